@@ -7,6 +7,7 @@
 #include <openssl/md5.h>
 
 #include "engine/base/must.h"
+#include "engine/base/sort.h"
 #include "engine/base/text.h"
 
 static const char HEX[] = "0123456789abcdef";
@@ -28,6 +29,17 @@ static const char *read_references(const struct json *list, struct arena *a, str
     return NULL;
 }
 
+static const char *object_text(const struct json *object, struct arena *a)
+{
+    const char *text = registry_print(object, a);
+    return object && !text ? "{}" : text;
+}
+
+const char *registry_unless_empty(const char *object)
+{
+    return registry_same_text(object, "{}") ? NULL : object;
+}
+
 const char *registry_content_read(const struct json *object, struct arena *a, struct registry_content *out)
 {
     const struct json *text = registry_member(object, "schema"),
@@ -45,8 +57,8 @@ const char *registry_content_read(const struct json *object, struct arena *a, st
         out->type = "AVRO";
     out->text = text->text;
     out->text_n = text->text_n;
-    out->metadata = registry_print(metadata, a);
-    out->rules = registry_print(rules, a);
+    out->metadata = object_text(metadata, a);
+    out->rules = object_text(rules, a);
     return references ? read_references(references, a, out) : NULL;
 }
 
@@ -94,14 +106,56 @@ struct registry_content registry_content_copy(const struct registry_content *fro
     return to;
 }
 
+static bool same_reference(const struct registry_reference *x, const struct registry_reference *y)
+{
+    return x->version == y->version && !strcmp(x->name, y->name) && !strcmp(x->subject, y->subject);
+}
+
 bool registry_same_references(const struct registry_content *a, const struct registry_content *b)
 {
     bool same = a->references_n == b->references_n;
-    for (uint32_t i = 0; same && i < a->references_n; i++) {
-        const struct registry_reference *x = &a->references[i], *y = &b->references[i];
-        same = x->version == y->version && !strcmp(x->name, y->name) && !strcmp(x->subject, y->subject);
-    }
+    for (uint32_t i = 0; same && i < a->references_n; i++)
+        same = same_reference(&a->references[i], &b->references[i]);
     return same;
+}
+
+static int by_name_and_place(const void *a, const void *b)
+{
+    const struct registry_reference *const *x = a, *const *y = b;
+    int order = strcmp((*x)->name, (*y)->name);
+    return order ? order : (*x > *y) - (*x < *y);
+}
+
+// The caller frees the array.
+static const struct registry_reference **sorted_references(const struct registry_content *c)
+{
+    const struct registry_reference **sorted = must_calloc(c->references_n, sizeof(*sorted));
+    for (uint32_t i = 0; i < c->references_n; i++)
+        sorted[i] = &c->references[i];
+    sl_sort(sorted, c->references_n, sizeof(*sorted), by_name_and_place);
+    return sorted;
+}
+
+bool registry_same_reference_set(const struct registry_content *a, const struct registry_content *b)
+{
+    if (a->references_n != b->references_n)
+        return false;
+    const struct registry_reference **x = sorted_references(a), **y = sorted_references(b);
+    bool same = true;
+    for (uint32_t i = 0; same && i < a->references_n; i++)
+        same = same_reference(x[i], y[i]);
+    free(x);
+    free(y);
+    return same;
+}
+
+bool registry_contents_alike(const struct registry_content *a, const struct registry_content *b)
+{
+    return a == b ||
+           (!strcmp(a->type, b->type) && a->text_n == b->text_n && !memcmp(a->text, b->text, a->text_n) &&
+            registry_same_references(a, b) &&
+            registry_same_text(registry_unless_empty(a->metadata), registry_unless_empty(b->metadata)) &&
+            registry_same_text(registry_unless_empty(a->rules), registry_unless_empty(b->rules)));
 }
 
 bool registry_same_text(const char *a, const char *b)
@@ -116,9 +170,60 @@ static void digest_text(MD5_CTX *md5, const char *text)
         MD5_Update(md5, text, strlen(text));
 }
 
-struct sl_uuid registry_content_guid(const struct registry_content *c)
+static const char *scalar_text(const struct json *j)
 {
-    struct sl_uuid guid;
+    if (j->type == JSON_STRING || j->type == JSON_NUMBER)
+        return j->text;
+    return j->type == JSON_TRUE ? "true" : j->type == JSON_FALSE ? "false" : "";
+}
+
+static int by_text(const void *a, const void *b)
+{
+    return strcmp(scalar_text(a), scalar_text(b));
+}
+
+// An array counts as a sorted set, and is sorted in place. The members of an object are sorted already. `j` may be NULL.
+static void digest_strings(MD5_CTX *md5, const struct json *j)
+{
+    if (!j)
+        return;
+    digest_text(md5, scalar_text(j));
+    if (j->type == JSON_ARRAY)
+        sl_sort(j->items, j->items_n, sizeof(*j->items), by_text);
+    for (uint32_t i = 0; i < j->items_n; i++) {
+        if (j->type == JSON_OBJECT)
+            digest_text(md5, j->items[i].name);
+        if (j->type == JSON_OBJECT || !i || by_text(&j->items[i - 1], &j->items[i]))
+            digest_strings(md5, &j->items[i]);
+    }
+}
+
+static void digest_metadata(MD5_CTX *md5, const struct json *metadata)
+{
+    static const char *const members[] = {"tags", "properties", "sensitive"};
+    digest_text(md5, metadata ? "\1" : NULL);
+    for (size_t i = 0; i < SL_ARRAY_LEN(members); i++)
+        digest_strings(md5, registry_member(metadata, members[i]));
+}
+
+static void digest_rules(MD5_CTX *md5, const struct json *rules)
+{
+    static const char *const lists[] = {"migrationRules", "domainRules", "encodingRules"};
+    static const char *const members[] = {"name", "doc",    "kind", "mode",      "type",
+                                          "tags", "params", "expr", "onSuccess", "onFailure"};
+    digest_text(md5, rules ? "\1" : NULL);
+    for (size_t i = 0; i < SL_ARRAY_LEN(lists); i++) {
+        const struct json *list = registry_member(rules, lists[i]);
+        for (uint32_t k = 0; list && k < list->items_n; k++) {
+            for (size_t m = 0; m < SL_ARRAY_LEN(members); m++)
+                digest_strings(md5, registry_member(&list->items[k], members[m]));
+            digest_text(md5, registry_member_is_true(&list->items[k], "disabled") ? "\1" : NULL);
+        }
+    }
+}
+
+static MD5_CTX digest_text_and_references(const struct registry_content *c)
+{
     MD5_CTX md5;
     MD5_Init(&md5);
     MD5_Update(&md5, c->text, c->text_n);
@@ -129,8 +234,28 @@ struct sl_uuid registry_content_guid(const struct registry_content *c)
         digest_text(&md5, c->references[i].subject);
         MD5_Update(&md5, version, sizeof(version));
     }
-    digest_text(&md5, c->metadata);
-    digest_text(&md5, c->rules);
+    return md5;
+}
+
+struct sl_uuid registry_content_guid(const struct registry_content *c)
+{
+    struct sl_uuid guid;
+    struct arena a;
+    MD5_CTX md5 = digest_text_and_references(c);
+    arena_init(&a, 0);
+    digest_metadata(&md5, registry_parse(c->metadata, &a));
+    digest_rules(&md5, registry_parse(c->rules, &a));
+    arena_free(&a);
+    MD5_Final(guid.b, &md5);
+    return guid;
+}
+
+struct sl_uuid registry_content_legacy_guid(const struct registry_content *c)
+{
+    struct sl_uuid guid;
+    MD5_CTX md5 = digest_text_and_references(c);
+    digest_text(&md5, registry_unless_empty(c->metadata));
+    digest_text(&md5, registry_unless_empty(c->rules));
     MD5_Final(guid.b, &md5);
     return guid;
 }

@@ -7,6 +7,10 @@
 enum registry_form {
     REGISTRY_CANONICAL,
     REGISTRY_NORMALIZED,
+    REGISTRY_KEY,            // equal schemas have equal keys, which are never stored
+    REGISTRY_NORMALIZED_KEY, // the same with normalize=true
+    REGISTRY_STRIPPED, // canonical, but Protobuf without the custom options that Confluent's registry drops from a descriptor
+    REGISTRY_VALIDATED,  // canonical, after the checks of validateNewSchemas
     REGISTRY_SERIALIZED, // Protobuf as a descriptor in base64
     REGISTRY_RESOLVED,   // Avro with the referenced types written out
 };
@@ -28,9 +32,9 @@ struct registry_source {
 // REGISTRY_OK, REGISTRY_INCOMPATIBLE, REGISTRY_INVALID_SCHEMA or REGISTRY_UNAVAILABLE.
 struct registry_parser {
     int (*print)(void *arg, const struct registry_source *schema, enum registry_form form, struct sbuf *out);
-    // `earlier` has the latest version first. `directions`: REGISTRY_BACKWARD, REGISTRY_FORWARD or both.
+    // `earlier` has the latest version first. `directions`: REGISTRY_BACKWARD, REGISTRY_FORWARD or both. `lenient`: the compatibility policy.
     int (*compare)(void *arg, const struct registry_source *schema, const struct registry_source *earlier,
-                   uint32_t n, unsigned directions, struct sbuf *out);
+                   uint32_t n, unsigned directions, bool lenient, struct sbuf *out);
     void *arg;
 };
 

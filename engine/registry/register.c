@@ -111,9 +111,10 @@ static int decide(struct registry_change *x, struct registry_batch *b)
         rc = choose_numbers(n, known);
     if (!rc && n->review.importing)
         rc = check_import(n, known, &present);
-    n->out->guid = known                                               ? known->guid
-                   : n->review.importing && !sl_uuid_is_zero(&q->guid) ? q->guid
-                                                                       : registry_content_guid(n->content);
+    n->out->guid = known ? known->guid
+                   : n->review.importing && !sl_uuid_is_zero(&q->guid)
+                       ? q->guid
+                       : registry_new_guid(&c->registry->store, n->content);
     if (rc || present)
         return rc;
     rc = registry_enter_context(c, b);
@@ -147,7 +148,7 @@ static int review_import(struct registration *n)
 
 static bool adds_rules(const struct registry_review *r)
 {
-    bool known = !r->request->content.rules;
+    bool known = !registry_unless_empty(r->request->content.rules);
     for (uint32_t i = 0; i < r->versions_n && !known; i++)
         known = registry_same_text(r->versions[i].schema->content.rules, r->content.rules);
     return !known || registry_member(r->config, "defaultRuleSet") ||
@@ -174,8 +175,9 @@ static int review_new(struct registration *n)
                                c->subject, sbuf_cstr(&c->message));
     if (!rc)
         rc = registry_review_find(r, true, &deleted);
-    // A schema that returns after a soft deletion gets its id again.
-    if (!rc && deleted && registry_same_text(deleted->schema->content.metadata, r->content.metadata) &&
+    // A schema that returns after a soft deletion gets its id again. It gets no references that the request lacks: they may be deleted.
+    if (!rc && deleted && registry_same_reference_set(&deleted->schema->content, &r->content) &&
+        registry_same_text(deleted->schema->content.metadata, r->content.metadata) &&
         registry_same_text(deleted->schema->content.rules, r->content.rules))
         n->content = &deleted->schema->content;
     return rc;

@@ -1,6 +1,8 @@
 // See review_private.h.
 #include "engine/registry/review_private.h"
 
+#include <strings.h>
+
 #include "engine/base/must.h"
 #include "engine/registry/names.h"
 #include "engine/registry/registry_private.h"
@@ -41,13 +43,26 @@ static void pin_references(struct registry_review *r)
 static void inherit(struct registry_review *r, const struct registry_version *latest)
 {
     struct arena *a = &r->c->arena;
-    const char *own = r->content.metadata || !latest ? r->content.metadata : latest->schema->content.metadata;
+    const char *own = r->content.metadata;
+    if (!registry_unless_empty(own) && latest && latest->schema->content.metadata)
+        own = latest->schema->content.metadata;
     const struct json *merged = registry_merge(registry_member(r->config, "defaultMetadata"),
                                                registry_parse(own, a), METADATA_DEPTH, a);
     r->content.metadata = registry_print(
         registry_merge(merged, registry_member(r->config, "overrideMetadata"), METADATA_DEPTH, a), a);
-    if (!r->content.rules && latest)
-        r->content.rules = latest->schema->content.rules;
+    if (own && !r->content.metadata)
+        r->content.metadata = "{}";
+    if (!registry_unless_empty(r->content.rules))
+        r->content.rules = latest ? latest->schema->content.rules : NULL;
+}
+
+// An import can be repeated after an earlier build has stored it without its empty metadata or rules.
+static void adopt_imported(struct registry_review *r)
+{
+    const struct registry_id *id =
+        registry_find_id(registry_find_context(&r->c->registry->store, r->c->subject), r->request->id);
+    if (id && registry_contents_alike(&registry_id_schema(id)->content, &r->content))
+        r->content = registry_held_add(&r->held, registry_id_schema(id))->content;
 }
 
 void registry_review_begin(struct registry_review *r, struct registry_call *c,
@@ -62,7 +77,9 @@ void registry_review_begin(struct registry_review *r, struct registry_call *c,
                                   .content = q->content};
     take_versions(r, subject);
     pin_references(r);
-    if (!r->importing)
+    if (r->importing)
+        adopt_imported(r);
+    else
         inherit(r, registry_find_version(subject, REGISTRY_LATEST, false));
     r->unresolved = registry_source_make(c, &r->content, r->importing, &r->held, &r->source);
 }
@@ -117,25 +134,72 @@ static bool has_text(const struct registry_content *c, const char *text, size_t 
     return c->text_n == n && !memcmp(c->text, text, n);
 }
 
-// A request without metadata or rules matches a version with any.
-static bool differs_at_most_in_text(const struct registry_review *r, const struct review_version *v,
-                                    bool deleted)
+// One pass over the versions, which compares their text in one form with the request's.
+struct search {
+    struct registry_review *r;
+    bool deleted;      // softly deleted versions count
+    uint64_t deadline; // of all passes
+    enum registry_form form;
+    struct registry_content wanted; // its text is in that form
+    const struct review_version *found;
+};
+
+// Java's Avro serializer sends a schema with all types written out, and without references.
+static bool references_match(const struct search *s, const struct registry_content *has)
 {
-    const struct registry_content *asked = &r->request->content, *has = &v->schema->content;
-    return (deleted || !v->deleted) && !strcmp(has->type, asked->type) &&
-           registry_same_references(has, &r->content) &&
-           (!asked->metadata || registry_same_text(has->metadata, asked->metadata) ||
-            registry_same_text(has->metadata, r->content.metadata)) &&
-           (!asked->rules || registry_same_text(has->rules, asked->rules));
+    const struct registry_content *asked = &s->r->content;
+    bool by_key = s->form == REGISTRY_KEY || s->form == REGISTRY_NORMALIZED_KEY;
+    return registry_same_references(has, asked) ||
+           (by_key && !asked->references_n && !strcmp(asked->type, "AVRO")) ||
+           (s->form == REGISTRY_NORMALIZED_KEY && registry_same_reference_set(has, asked));
 }
 
-static const struct review_version *find_text(const struct registry_review *r, bool deleted)
+// A request without metadata or rules matches a version with any.
+static bool is_candidate(const struct search *s, const struct review_version *v)
 {
-    for (const struct review_version *v = r->versions; v < r->versions + r->versions_n; v++)
-        if (differs_at_most_in_text(r, v, deleted) &&
-            has_text(&v->schema->content, r->content.text, r->content.text_n))
-            return v;
-    return NULL;
+    const struct registry_content *asked = &s->r->request->content, *has = &v->schema->content;
+    return (s->deleted || !v->deleted) && !strcmp(has->type, asked->type) && references_match(s, has) &&
+           (!registry_unless_empty(asked->metadata) || registry_same_text(has->metadata, asked->metadata) ||
+            registry_same_text(has->metadata, s->r->content.metadata)) &&
+           (!registry_unless_empty(asked->rules) || registry_same_text(has->rules, asked->rules));
+}
+
+static bool has_candidate(const struct search *s)
+{
+    bool any = false;
+    for (uint32_t i = 0; i < s->r->versions_n && !any; i++)
+        any = is_candidate(s, &s->r->versions[i]);
+    return any;
+}
+
+static bool find_stored_text(struct search *s, const struct registry_content *wanted)
+{
+    for (const struct review_version *v = s->r->versions; v < s->r->versions + s->r->versions_n && !s->found;
+         v++)
+        if (is_candidate(s, v) && has_text(&v->schema->content, wanted->text, wanted->text_n))
+            s->found = v;
+    return s->found;
+}
+
+// Replaces the text of a content that has the request's references.
+static int reprint(struct registry_review *r, struct registry_content *content, enum registry_form form)
+{
+    struct registry_call *c = r->c;
+    const struct registry_parser *parser = &c->registry->cfg.parser;
+    struct registry_source source = r->source;
+    source.content = content;
+    int rc = parser->print(parser->arg, &source, form, &c->message);
+    if (!rc) {
+        content->text = must_have(arena_strndup(&c->arena, sbuf_cstr(&c->message), c->message.len));
+        content->text_n = c->message.len;
+    }
+    return rc;
+}
+
+// A text that cannot be printed in some form is equal to nothing in that form.
+static int unless_invalid(int rc)
+{
+    return rc == REGISTRY_INVALID_SCHEMA ? REGISTRY_OK : rc;
 }
 
 static uint64_t hash_of(const char *text, size_t n)
@@ -143,61 +207,118 @@ static uint64_t hash_of(const char *text, size_t n)
     return sl_hash64(text, n, 0) | 1;
 }
 
-// Whether the parser prints the stored text as it has printed the request's. The two have the same references.
-static int prints_alike(struct registry_review *r, struct registry_schema *schema, uint64_t wanted,
-                        bool *alike)
+// Where the hash of the schema's form is kept. Ask again after a suspension.
+static uint64_t *cached_hash(struct registry_schema *schema, const struct registry_held *imports,
+                             enum registry_form form)
 {
-    const struct registry_parser *parser = &r->c->registry->cfg.parser;
-    struct registry_source source = r->source;
-    struct sbuf *text = &r->c->message;
-    uint64_t *hash = &schema->printed[form_of(r)];
-    *alike = false;
-    if (*hash && *hash != wanted)
+    uint64_t hash = 0;
+    SL_ASSERT(form < SL_ARRAY_LEN(schema->printed.forms));
+    for (uint32_t i = 0; i < imports->n; i++)
+        hash = sl_hash64(&imports->v[i]->guid, sizeof(imports->v[i]->guid), hash);
+    if (schema->printed.imports != hash)
+        schema->printed = (struct registry_printed){.imports = hash};
+    return &schema->printed.forms[form];
+}
+
+static int try_version(struct search *s, const struct review_version *v, uint64_t wanted_hash)
+{
+    struct registry_call *c = s->r->c;
+    const struct registry_parser *parser = &c->registry->cfg.parser;
+    struct registry_held imports = {0};
+    struct registry_source source;
+    struct sbuf *text = &c->message;
+    int rc = registry_source_make(c, &v->schema->content, true, &imports, &source);
+    uint64_t hash = *cached_hash(v->schema, &imports, s->form);
+    if (!rc && (!hash || hash == wanted_hash)) {
+        rc = parser->print(parser->arg, &source, s->form, text);
+        if (rc != REGISTRY_UNAVAILABLE)
+            *cached_hash(v->schema, &imports, s->form) = hash_of(sbuf_cstr(text), rc ? 0 : text->len);
+        if (!rc && has_text(&s->wanted, sbuf_cstr(text), text->len))
+            s->found = v;
+    }
+    registry_held_release(&imports);
+    return unless_invalid(rc);
+}
+
+static int find_printed_text(struct search *s)
+{
+    struct registry_review *r = s->r;
+    uint64_t hash = hash_of(s->wanted.text, s->wanted.text_n);
+    int rc = REGISTRY_OK;
+    for (const struct review_version *v = r->versions; v < r->versions + r->versions_n && !rc && !s->found;
+         v++) {
+        // The hashes so far are kept, so the next request gets further.
+        if (reactor_now(r->c->registry->r) > s->deadline)
+            return registry_refuse(r->c, REGISTRY_TIMED_OUT,
+                                   "Parsing the versions of subject '%s' took too long. Try again.",
+                                   r->c->subject);
+        if (is_candidate(s, v))
+            rc = try_version(s, v, hash);
+    }
+    return rc;
+}
+
+static int find_key(struct search *s, bool stripped)
+{
+    s->wanted = s->r->request->content;
+    int rc = stripped ? reprint(s->r, &s->wanted, REGISTRY_STRIPPED) : REGISTRY_OK;
+    if (!rc)
+        rc = reprint(s->r, &s->wanted, s->form);
+    return rc ? unless_invalid(rc) : find_printed_text(s);
+}
+
+// Without normalization the spelling of Protobuf options counts, unless the request is a descriptor, which has none. Confluent's registry
+// has stored a descriptor without its custom options.
+static int find_by_keys(struct search *s)
+{
+    const struct registry_content *asked = &s->r->request->content;
+    bool protobuf = !strcmp(asked->type, "PROTOBUF"), descriptor = protobuf && !strpbrk(asked->text, ";{");
+    s->form = form_of(s->r) == REGISTRY_NORMALIZED ? REGISTRY_NORMALIZED_KEY : REGISTRY_KEY;
+    if ((protobuf && !descriptor && s->form == REGISTRY_KEY) || !has_candidate(s))
         return REGISTRY_OK;
-    source.content = &schema->content;
-    int rc = parser->print(parser->arg, &source, form_of(r), text);
-    if (rc == REGISTRY_UNAVAILABLE)
+    int rc = find_key(s, false);
+    return rc || s->found || !descriptor ? rc : find_key(s, true);
+}
+
+static int find_equal(struct search *s)
+{
+    struct registry_review *r = s->r;
+    if (find_stored_text(s, &r->request->content))
+        return REGISTRY_OK;
+    int rc = registry_review_print(r);
+    s->deadline = registry_change_deadline(r->c->registry);
+    // Normalization refuses an unfit Avro default, but a stored schema that has one must still be found.
+    if (rc == REGISTRY_INVALID_SCHEMA && !r->unresolved && s->form == REGISTRY_NORMALIZED &&
+        !strcmp(r->content.type, "AVRO")) {
+        char *reason = must_have(sbuf_steal(&r->c->message));
+        rc = find_by_keys(s);
+        if (!rc && !s->found)
+            rc = registry_refuse(r->c, REGISTRY_INVALID_SCHEMA, "%s", reason);
+        free(reason);
         return rc;
-    *hash = rc ? hash_of("", 0) : hash_of(sbuf_cstr(text), text->len);
-    *alike = !rc && has_text(&r->content, sbuf_cstr(text), text->len);
-    return REGISTRY_OK;
+    }
+    if (rc || find_stored_text(s, &r->content))
+        return rc;
+    s->wanted = r->content;
+    rc = find_printed_text(s);
+    return rc || s->found ? rc : find_by_keys(s);
 }
 
 int registry_review_find(struct registry_review *r, bool deleted, const struct review_version **out)
 {
-    *out = find_text(r, deleted);
-    int rc = *out ? REGISTRY_OK : registry_review_print(r);
-    if (rc || *out || (*out = find_text(r, deleted)))
-        return rc;
-    uint64_t wanted = hash_of(r->content.text, r->content.text_n),
-             deadline = registry_change_deadline(r->c->registry);
-    for (const struct review_version *v = r->versions; v < r->versions + r->versions_n && !rc && !*out; v++) {
-        bool alike = false;
-        if (reactor_now(r->c->registry->r) >
-            deadline) // the hashes so far are kept, so the next request gets further
-            return registry_refuse(r->c, REGISTRY_TIMED_OUT,
-                                   "Parsing the versions of subject '%s' took too long. Try again.",
-                                   r->c->subject);
-        if (differs_at_most_in_text(r, v, deleted))
-            rc = prints_alike(r, v->schema, wanted, &alike);
-        *out = alike ? v : NULL;
-    }
+    struct search s = {.r = r, .deleted = deleted, .form = form_of(r)};
+    int rc = find_equal(&s);
+    *out = s.found;
     return rc;
 }
 
 int registry_review_print(struct registry_review *r)
 {
-    const struct registry_parser *parser = &r->c->registry->cfg.parser;
-    struct registry_call *c = r->c;
     if (r->unresolved || r->printed)
         return r->unresolved;
-    int rc = parser->print(parser->arg, &r->source, form_of(r), &c->message);
-    if (rc)
-        return rc;
-    r->content.text = must_have(arena_strndup(&c->arena, sbuf_cstr(&c->message), c->message.len));
-    r->content.text_n = c->message.len;
-    r->printed = true;
-    return REGISTRY_OK;
+    int rc = reprint(r, &r->content, form_of(r));
+    r->printed = !rc;
+    return rc;
 }
 
 // ---- compatibility ---------------------------------------------------------------------------------------------------
@@ -218,7 +339,10 @@ int registry_review_compare(struct registry_review *r, const struct review_versi
     const struct registry_level *set =
         registry_level_named(registry_member_text(r->config, "compatibilityLevel"));
     const struct registry_level *level = set ? set : cfg->level;
+    const char *policy = registry_member_text(r->config, "compatibilityPolicy");
     int rc = registry_review_print(r);
+    if (!rc && registry_member_is_true(r->config, "validateNewSchemas"))
+        rc = cfg->parser.print(cfg->parser.arg, &r->source, REGISTRY_VALIDATED, &c->message);
     if (rc || !level->directions)
         return rc;
     struct registry_source *earlier =
@@ -233,7 +357,7 @@ int registry_review_compare(struct registry_review *r, const struct review_versi
         rc = registry_source_make(c, &v->schema->content, true, &r->held, &earlier[n]);
         earlier[n++].version = v->number;
     }
-    return rc || !n
-               ? rc
-               : cfg->parser.compare(cfg->parser.arg, &r->source, earlier, n, level->directions, &c->message);
+    return rc || !n ? rc
+                    : cfg->parser.compare(cfg->parser.arg, &r->source, earlier, n, level->directions,
+                                          policy && !strcasecmp(policy, "LENIENT"), &c->message);
 }

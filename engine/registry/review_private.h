@@ -34,11 +34,13 @@ void registry_review_end(struct registry_review *r);
 // Does not suspend. Whether a new snapshot would be the same.
 bool registry_review_is_current(const struct registry_review *r);
 
-// Finds the latest version with the same schema, and sets *out to it or to NULL. It needs the parser only if no text is equal (R7).
+// Finds an equal schema, and sets *out to its version or to NULL. The closest match wins, and among those the latest. Its text and
+// references may differ from the request's. It needs the parser only if no text is equal (R7).
 int registry_review_find(struct registry_review *r, bool deleted, const struct review_version **out);
 // Parses the schema, and makes its text canonical.
 int registry_review_print(struct registry_review *r);
-// Compares it with `only`, or if that is NULL with the versions that the subject's level requires.
+// Compares it with `only`, or if that is NULL with the versions that the subject's level requires. It applies
+// validateNewSchemas and compatibilityPolicy.
 int registry_review_compare(struct registry_review *r, const struct review_version *only);
 
 #endif

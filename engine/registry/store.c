@@ -108,8 +108,38 @@ struct registry_schema *registry_find_content(const struct registry_store *s,
 struct registry_schema *registry_find_guid(const struct registry_store *s, const struct sl_uuid *guid)
 {
     struct registry_schema *schema;
+    struct registry_computed_guid *computed = NULL;
     HASH_FIND(by_guid, s->by_guid, guid, sizeof(*guid), schema);
-    return schema;
+    if (!schema)
+        HASH_FIND(hh, s->by_computed_guid, guid, sizeof(*guid), computed);
+    return computed ? computed->schema : schema;
+}
+
+struct sl_uuid registry_new_guid(const struct registry_store *s, const struct registry_content *c)
+{
+    struct sl_uuid guid = registry_content_guid(c);
+    return registry_find_guid(s, &guid) ? registry_content_legacy_guid(c) : guid;
+}
+
+static void add_computed_guids(struct registry_store *s, struct registry_schema *schema)
+{
+    struct registry_computed_guid *g = schema->computed = allocate(s, REGISTRY_COMPUTED_GUIDS * sizeof(*g));
+    g[0].guid = registry_content_guid(&schema->content);
+    g[1].guid = registry_content_legacy_guid(&schema->content);
+    for (; g < schema->computed + REGISTRY_COMPUTED_GUIDS; g++) {
+        g->schema = schema;
+        HASH_ADD(hh, s->by_computed_guid, guid, sizeof(g->guid), g);
+    }
+}
+
+static void drop_computed_guids(struct registry_store *s, struct registry_schema *schema)
+{
+    for (int i = 0; i < REGISTRY_COMPUTED_GUIDS; i++) {
+        SL_ASSERT(s->by_computed_guid);
+        HASH_DELETE(hh, s->by_computed_guid, &schema->computed[i]);
+    }
+    discard(s, schema->computed, REGISTRY_COMPUTED_GUIDS * sizeof(*schema->computed));
+    schema->computed = NULL;
 }
 
 static struct registry_schema *add_schema(struct registry_store *s, const struct version_record *r,
@@ -126,6 +156,8 @@ static struct registry_schema *add_schema(struct registry_store *s, const struct
     list_init(&schema->versions);
     HASH_ADD_KEYPTR(by_content, s->by_content, bytes, flat->len, schema);
     HASH_ADD(by_guid, s->by_guid, guid, sizeof(schema->guid), schema);
+    if (r->content.metadata || r->content.rules)
+        add_computed_guids(s, schema);
     return schema;
 }
 
@@ -306,7 +338,7 @@ static void attach(struct registry_store *s, struct registry_version *v, const s
         HASH_ADD(hh, c->ids, id, sizeof(id->id), id);
     }
     list_push_back(&id->versions, &v->of_id);
-    s->ambiguous += registry_id_schema(id) != v->schema;
+    s->ambiguous += !registry_contents_alike(&registry_id_schema(id)->content, &v->schema->content);
 }
 
 static void detach(struct registry_store *s, struct registry_version *v)
@@ -321,6 +353,8 @@ static void detach(struct registry_store *s, struct registry_version *v)
     if (list_empty(&v->schema->versions)) {
         HASH_DELETE(by_content, s->by_content, v->schema);
         HASH_DELETE(by_guid, s->by_guid, v->schema);
+        if (v->schema->computed)
+            drop_computed_guids(s, v->schema);
         s->bytes -= v->schema->bytes + OVERHEAD;
     }
     registry_schema_release(v->schema);
@@ -346,7 +380,7 @@ void registry_store_put_version(struct registry_store *s, const char *subject, c
     // A soft deletion repeats the content. The version then keeps its place among those of its id.
     if (!v || v->id != r->id || v->schema != registry_find_content(s, &r->content)) {
         if (v) {
-            s->ambiguous += v->id == r->id;
+            s->ambiguous += v->id == r->id && !registry_contents_alike(&v->schema->content, &r->content);
             detach(s, v);
         } else {
             v = add_version(s, to, r->number);

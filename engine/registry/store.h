@@ -7,16 +7,30 @@
 
 #include "engine/base/list.h"
 #include "engine/base/table.h"
-#include "engine/registry/content.h"
+#include "engine/registry/parser.h"
+
+// A schema with metadata or rules is also found by both GUIDs that content.h computes, whichever its record has (R15).
+enum { REGISTRY_COMPUTED_GUIDS = 2 };
+struct registry_computed_guid {
+    struct sl_uuid guid;
+    struct registry_schema *schema;
+    UT_hash_handle hh;
+};
+
+// Hashes of a schema's forms as the parser prints them today.
+struct registry_printed {
+    uint64_t imports; // what they hold for: in another context the same references name other schemas
+    uint64_t forms[REGISTRY_NORMALIZED_KEY + 1]; // 0: not known yet
+};
 
 // Equal contents are stored once.
 struct registry_schema {
     struct registry_content content;
     struct sl_uuid guid;
-    struct list_node versions; // that have it, by `of_schema`
-    uint32_t holders;          // its versions, and registry_schema_hold
-    uint64_t printed
-        [2]; // hashes of its canonical and normalized text as the parser prints them today; 0: not known yet
+    struct list_node versions;               // that have it, by `of_schema`
+    uint32_t holders;                        // its versions, and registry_schema_hold
+    struct registry_computed_guid *computed; // REGISTRY_COMPUTED_GUIDS of them, or NULL
+    struct registry_printed printed;
     size_t bytes;
     UT_hash_handle by_content, by_guid;
 };
@@ -76,6 +90,7 @@ struct registry_store {
     struct registry_subject *subjects;
     struct registry_context *contexts;
     struct registry_schema *by_content, *by_guid;
+    struct registry_computed_guid *by_computed_guid;
     int32_t highest_anywhere; // id in a record whose context is not known
     size_t bytes;             // of memory
     uint64_t versions;
@@ -103,6 +118,8 @@ static inline struct registry_schema *registry_id_schema(const struct registry_i
     return list_entry(id->versions.next, struct registry_version, of_id)->schema;
 }
 
+// The GUID for a content that the store does not have: Confluent's, or the legacy one if another schema has that.
+struct sl_uuid registry_new_guid(const struct registry_store *s, const struct registry_content *c);
 // No new schema in the subject's context may get this id or a lower one.
 int32_t registry_highest_id(const struct registry_store *s, const char *subject);
 // Whether the context has a schema or a record of its own. The default context always exists.

@@ -95,7 +95,7 @@ static int take_status(struct call *call)
 
 // It does nothing once the call has failed.
 static void ask(struct call *call, enum checking_kind kind, const struct checker_schema *s,
-                enum checker_form form, enum checker_direction direction)
+                enum checker_form form, enum checker_direction direction, bool lenient)
 {
     struct process *p = &call->checker->process;
     struct checking_request request;
@@ -111,6 +111,7 @@ static void ask(struct call *call, enum checking_kind kind, const struct checker
     request.type = s->type;
     request.form = form;
     request.direction = direction;
+    request.lenient = lenient;
     request.version = s->version;
     const struct record_bytes parts[PIPE_PARTS] = {
         record_bytes_make(&request, sizeof(request)), {0}, record_bytes_make(s->text, s->text_n)};
@@ -161,13 +162,13 @@ enum checker_result checker_print(struct checker *c, const struct checker_schema
     if (!within_limits(schema, false, out))
         return CHECKER_TOO_COSTLY;
     struct call call = begin(c);
-    ask(&call, CHECKING_PRINT, schema, form, 0);
+    ask(&call, CHECKING_PRINT, schema, form, 0, false);
     return end(&call, out);
 }
 
 enum checker_result checker_compare(struct checker *c, const struct checker_schema *schema,
                                     const struct checker_schema *earlier, uint32_t n,
-                                    enum checker_direction direction, struct sbuf *out)
+                                    enum checker_direction direction, bool lenient, struct sbuf *out)
 {
     bool ok = within_limits(schema, false, out);
     for (uint32_t i = 0; ok && i < n; i++)
@@ -175,8 +176,8 @@ enum checker_result checker_compare(struct checker *c, const struct checker_sche
     if (!ok)
         return CHECKER_TOO_COSTLY;
     struct call call = begin(c);
-    ask(&call, CHECKING_NEW, schema, 0, 0);
+    ask(&call, CHECKING_NEW, schema, 0, 0, false);
     for (uint32_t i = 0; i < n; i++)
-        ask(&call, CHECKING_EARLIER, &earlier[i], 0, direction);
+        ask(&call, CHECKING_EARLIER, &earlier[i], 0, direction, lenient);
     return end(&call, out);
 }

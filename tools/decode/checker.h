@@ -32,10 +32,14 @@ struct checker_schema {
 };
 
 enum checker_form {
-    CHECKER_CANONICAL,  // what the registry stores and compares
+    CHECKER_CANONICAL,  // what the registry stores
     CHECKER_NORMALIZED, // the same with normalize=true. Avro's defaults must fit their types
     CHECKER_SERIALIZED, // format=serialized: Protobuf as a FileDescriptorProto in base64; other types as CHECKER_CANONICAL
     CHECKER_RESOLVED, // format=resolved: Avro with the referenced types written out; other types as CHECKER_CANONICAL
+    CHECKER_KEY, // equal schemas have equal keys (docs/internals/schemas.md). A key need not parse, and may change with a release
+    CHECKER_NORMALIZED_KEY, // the same with normalize=true
+    CHECKER_STRIPPED, // as CHECKER_CANONICAL, but of Protobuf's custom options only those of confluent/meta.proto are left
+    CHECKER_VALIDATED, // as CHECKER_CANONICAL, but Avro's defaults must fit their types, and its namespaces be valid
 };
 
 enum checker_direction {
@@ -66,10 +70,10 @@ enum checker_result checker_print(struct checker *c, const struct checker_schema
 
 // Compares `schema` with the n earlier versions in their order, and stops at the first that is incompatible: put the latest first. An
 // earlier version of another type, or one that does not parse, is incompatible. Replaces *out, which is empty with CHECKER_OK.
-// Each version after the first extends the limit on CPU time, by a second for a megabyte.
+// Each version after the first extends the limit on CPU time, by a second for a megabyte. `lenient`: compatibilityPolicy=LENIENT.
 enum checker_result checker_compare(struct checker *c, const struct checker_schema *schema,
                                     const struct checker_schema *earlier, uint32_t n,
-                                    enum checker_direction direction, struct sbuf *out);
+                                    enum checker_direction direction, bool lenient, struct sbuf *out);
 
 // Call it about once a second: it ends a process that has been idle for five minutes.
 void checker_tick(struct checker *c);

@@ -25,6 +25,7 @@ enum {
 
 struct checking_request {
     uint8_t type, form, direction; // enums of checker.h
+    bool lenient;
     int32_t version;
 };
 

@@ -46,6 +46,10 @@ static int print(void *server, const struct registry_source *schema, enum regist
 {
     static const enum checker_form forms[] = {[REGISTRY_CANONICAL] = CHECKER_CANONICAL,
                                               [REGISTRY_NORMALIZED] = CHECKER_NORMALIZED,
+                                              [REGISTRY_KEY] = CHECKER_KEY,
+                                              [REGISTRY_NORMALIZED_KEY] = CHECKER_NORMALIZED_KEY,
+                                              [REGISTRY_STRIPPED] = CHECKER_STRIPPED,
+                                              [REGISTRY_VALIDATED] = CHECKER_VALIDATED,
                                               [REGISTRY_SERIALIZED] = CHECKER_SERIALIZED,
                                               [REGISTRY_RESOLVED] = CHECKER_RESOLVED};
     const struct registry_server *s = server;
@@ -62,7 +66,7 @@ static int print(void *server, const struct registry_source *schema, enum regist
 }
 
 static int compare(void *server, const struct registry_source *schema, const struct registry_source *earlier,
-                   uint32_t n, unsigned directions, struct sbuf *out)
+                   uint32_t n, unsigned directions, bool lenient, struct sbuf *out)
 {
     const struct registry_server *s = server;
     enum checker_direction direction = directions == REGISTRY_BACKWARD  ? CHECKER_BACKWARD
@@ -75,7 +79,7 @@ static int compare(void *server, const struct registry_source *schema, const str
     for (uint32_t i = 0; i < n && !result; i++)
         result = convert(&earlier[i], &a, &versions[i], out) ? CHECKER_OK : CHECKER_INCOMPATIBLE;
     if (!result)
-        result = checker_compare(s->checker, &converted, versions, n, direction, out);
+        result = checker_compare(s->checker, &converted, versions, n, direction, lenient, out);
     arena_free(&a);
     return code_of(result, out);
 }

@@ -55,16 +55,21 @@ struct avsc {
 // The schema is the last of the n texts, after its references. It lives in the work's arena. NULL: the work has the reason.
 const struct avsc *avsc_parse(struct schema_work *w, const struct schema_text *texts, uint32_t n);
 
+// Whether it can be a name, or a part of a namespace.
+bool avsc_name_is_valid(const char *name, size_t n);
+
 // A record's field or NULL, and the index of an enum's symbol or -1.
 const struct avsc_field *avsc_field_named(const struct avsc *record, const char *name, size_t n);
 int32_t avsc_symbol_index(const struct avsc *type, const char *name, size_t n);
 
-// Whether `value` can be the default of a field of this type.
-bool avsc_default_fits(struct schema_work *w, const struct avsc *type, const struct json *value);
+// Whether the field has a default that fits its type, by the check of Java's parser.
+bool avsc_default_fits(struct schema_work *w, const struct avsc_field *f);
+// Whether a reader can also use it: the default of an enum must be one of the symbols.
+bool avsc_default_is_usable(struct schema_work *w, const struct avsc_field *f);
 // The number that a string stands for as the default of a float or a double, such as "NaN".
 bool avsc_default_number(const struct avsc_field *f, double *out);
 
-// Appends the text. SCHEMA_NORMALIZED refuses a default that does not fit.
+// Appends the text. SCHEMA_NORMALIZED and SCHEMA_VALIDATED refuse a default that does not fit, and the latter an invalid namespace.
 bool avsc_print(struct schema_work *w, const struct avsc *type, enum schema_form form, struct sbuf *out);
 
 // Whether the reader can read all that the writer can write.

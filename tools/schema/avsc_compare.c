@@ -40,7 +40,9 @@ static bool field_reads(struct comparison *c, const struct avsc_field *f, const 
     }
     if (written)
         return avsc_reads(c, f->type, written->type);
-    return f->fallback || comparison_fail(c, "the field has no default, and the writer does not have it");
+    return avsc_default_is_usable(c->work, f) ||
+           comparison_fail(c, "the field has %s, and the writer does not have it",
+                           f->fallback ? "a default that does not fit its type" : "no default");
 }
 
 static bool record_reads(struct comparison *c, const void *record, const void *writer, uint32_t variant)

@@ -42,15 +42,21 @@ static int kind_named(const char *name, enum avsc_kind last)
 }
 
 // Java also takes letters outside of ASCII. Before 1.12 it did not check namespaces, and stored ones often have a hyphen.
-static bool check_name(struct parser *p, const char *name, size_t n, const char *what)
+bool avsc_name_is_valid(const char *name, size_t n)
 {
     bool ok = n && !(*name >= '0' && *name <= '9');
     for (size_t i = 0; ok && i < n; i++) {
         uint8_t c = (uint8_t)name[i];
         ok = c >= 0x80 || c == '_' || (c >= '0' && c <= '9') || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z');
     }
-    return ok || invalid(p, "\"%.200s\" is not a valid %s: use letters, digits and _, and no digit first",
-                         name, what);
+    return ok;
+}
+
+static bool check_name(struct parser *p, const char *name, size_t n, const char *what)
+{
+    return avsc_name_is_valid(name, n) ||
+           invalid(p, "\"%.200s\" is not a valid %s: use letters, digits and _, and no digit first", name,
+                   what);
 }
 
 static const char *full_name(struct parser *p, const char *space, const char *name)

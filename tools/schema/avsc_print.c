@@ -1,8 +1,10 @@
-// The text of an Avro schema, as Java's Schema.toString writes it. Registries store this text, so it must not change.
+// The text of an Avro schema, as Java's Schema.toString writes it. Registries store this text, so it must not change. Keys may.
 #include "tools/schema/avsc.h"
 
 #include <string.h>
 
+#include "engine/base/must.h"
+#include "engine/base/sort.h"
 #include "tools/schema/json_text.h"
 #include "tools/schema/lookup.h"
 
@@ -30,7 +32,7 @@ static void put_text(struct printer *p, const char *before, const char *text)
 
 static void put_doc(struct printer *p, const struct json *j)
 {
-    if (json_text_member(j, "doc")) {
+    if (json_text_member(j, "doc") && (p->form != SCHEMA_NORMALIZED_KEY || json_member(j, "doc")->text_n)) {
         sbuf_puts(p->out, ",\"doc\":");
         json_text_put(p->out, json_member(j, "doc"), 0);
     }
@@ -70,10 +72,32 @@ static void put_reference(struct printer *p, const struct avsc *t, const char *s
     put_text(p, "", name);
 }
 
+static int by_string(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+static int by_json_string(const void *a, const void *b)
+{
+    return strcmp(((const struct json *)a)->text, ((const struct json *)b)->text);
+}
+
+// The aliases in the order in which the form has them.
+static const void *ordered(struct printer *p, const void *aliases, uint32_t n, size_t size,
+                           int (*compare)(const void *, const void *))
+{
+    if (p->form != SCHEMA_NORMALIZED_KEY || !n)
+        return aliases;
+    void *sorted = memcpy(must_array(&p->work->arena, n, size), aliases, n * size);
+    sl_sort(sorted, n, size, compare);
+    return sorted;
+}
+
 static void put_aliases(struct printer *p, const struct avsc *t)
 {
+    const char *const *aliases = ordered(p, t->aliases, t->aliases_n, sizeof(*aliases), by_string);
     for (uint32_t i = 0; i < t->aliases_n; i++) {
-        const char *alias = t->aliases[i];
+        const char *alias = aliases[i];
         bool outside = *t->space && !strchr(alias, '.');
         put_text(p, i ? "," : ",\"aliases\":[",
                  outside ? schema_printf(p->work, ".%s", alias) : relative(alias, t->space));
@@ -89,8 +113,10 @@ static bool put_default(struct printer *p, const struct avsc *record, const stru
         json_text_put_double(p->out, number);
         return true;
     }
-    json_text_put(p->out, f->fallback, p->style);
-    return p->form != SCHEMA_NORMALIZED || avsc_default_fits(p->work, f->type, f->fallback) ||
+    bool by_value =
+        p->form == SCHEMA_NORMALIZED_KEY && (f->type->kind == AVSC_FLOAT || f->type->kind == AVSC_DOUBLE);
+    json_text_put(p->out, f->fallback, p->style | (by_value ? JSON_TEXT_VALUES : 0));
+    return (p->form != SCHEMA_NORMALIZED && p->form != SCHEMA_VALIDATED) || avsc_default_fits(p->work, f) ||
            schema_invalid(p->work, "the default of the field %.200s of %.200s does not fit its type, %.200s",
                           f->name, record->name, f->type->name);
 }
@@ -98,6 +124,8 @@ static bool put_default(struct printer *p, const struct avsc *record, const stru
 static bool put_field(struct printer *p, const struct avsc *record, const struct avsc_field *f)
 {
     uint32_t aliases_n = f->aliases ? f->aliases->items_n : 0;
+    const struct json *aliases =
+        aliases_n ? ordered(p, f->aliases->items, aliases_n, sizeof(*aliases), by_json_string) : NULL;
     put_text(p, "{\"name\":", f->name);
     sbuf_puts(p->out, ",\"type\":");
     if (!put_type(p, f->type, record->space))
@@ -108,7 +136,7 @@ static bool put_field(struct printer *p, const struct avsc *record, const struct
     if (f->order)
         put_text(p, ",\"order\":", f->order);
     for (uint32_t i = 0; i < aliases_n; i++) {
-        const struct json *alias = &f->aliases->items[i];
+        const struct json *alias = &aliases[i];
         if (is_first(p, f, alias->text, alias->text_n)) {
             sbuf_puts(p->out, i ? "," : ",\"aliases\":[");
             json_text_put(p->out, alias, 0);
@@ -120,10 +148,22 @@ static bool put_field(struct printer *p, const struct avsc *record, const struct
     return true;
 }
 
+static bool check_namespace(struct printer *p, const struct avsc *t)
+{
+    for (const char *part = t->name, *dot; (dot = strchr(part, '.')); part = dot + 1)
+        if (!avsc_name_is_valid(part, (size_t)(dot - part)))
+            return schema_invalid(p->work,
+                                  "\"%.200s\" is not a valid namespace: between its dots use letters, digits "
+                                  "and _, and no digit first",
+                                  t->space);
+    return true;
+}
+
 static bool put_definition(struct printer *p, const struct avsc *t, const char *space)
 {
-    bool ok = true;
-    put_text(p, "{\"type\":", json_text_member(t->json, "type"));
+    bool ok = p->form != SCHEMA_VALIDATED || check_namespace(p, t);
+    bool as_record = p->form == SCHEMA_NORMALIZED_KEY && t->kind == AVSC_RECORD; // also an "error"
+    put_text(p, "{\"type\":", as_record ? "record" : json_text_member(t->json, "type"));
     put_text(p, ",\"name\":", t->short_name);
     if (strcmp(t->space, space) != 0)
         put_text(p, ",\"namespace\":", t->space);
@@ -189,7 +229,8 @@ static bool put_type(struct printer *p, const struct avsc *t, const char *space)
         ok = put_union(p, t, space);
     else if (t->kind < AVSC_RECORD)
         ok = put_unnamed(p, t, space);
-    else if ((!t->referenced || p->form == SCHEMA_RESOLVED) && is_first(p, t, "", 0))
+    else if ((!t->referenced || p->form == SCHEMA_RESOLVED || schema_form_is_key(p->form)) &&
+             is_first(p, t, "", 0))
         ok = put_definition(p, t, space);
     else
         put_reference(p, t, space);
@@ -198,7 +239,8 @@ static bool put_type(struct printer *p, const struct avsc *t, const char *space)
 
 bool avsc_print(struct schema_work *w, const struct avsc *type, enum schema_form form, struct sbuf *out)
 {
-    struct printer p = {w, out, form, JSON_TEXT_DOUBLES | (form == SCHEMA_NORMALIZED ? JSON_TEXT_SORTED : 0),
+    struct printer p = {w, out, form,
+                        JSON_TEXT_DOUBLES | (schema_form_is_normalized(form) ? JSON_TEXT_SORTED : 0),
                         lookup_new(&w->arena)};
     return put_type(&p, type, "");
 }

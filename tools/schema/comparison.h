@@ -14,6 +14,7 @@ struct comparison {
     struct schema_work *work;
     const char *heading; // begins each reason
     uint32_t quiet;      // above 0 an alternative is being tried, whose failure is no reason
+    bool lenient;        // JSON Schema: a property that only one side names is not compared
     const struct comparison_step *path;
     struct lookup *pairs;
     struct comparison_pair *held; // the latest pair that was found compatible

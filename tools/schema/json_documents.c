@@ -30,8 +30,9 @@ struct json_documents {
     struct lookup *members;   // of the objects that a pointer has passed, by name
     struct lookup *
         attached; // by address: the reference of a $ref, the pattern of a text, and whether an object is in `members`
-    struct reference *references;
+    struct reference *references; // that wait to be resolved
     struct pattern *patterns;
+    bool all_ids; // an $id beside a $ref counts in every draft
 };
 
 // ---- URIs ---------------------------------------------------------------------------------------------------------------
@@ -110,7 +111,8 @@ static bool is_among(const char *name, const char *const *words)
 // Returns the base URI inside of the schema.
 static const char *add_identifiers(struct json_documents *s, struct subschema at, const char *base)
 {
-    const char *id = json_text_member(at.json, at.draft == DRAFT_4 ? "id" : "$id");
+    bool hidden = at.draft < DRAFT_2019 && !s->all_ids && json_member(at.json, "$ref");
+    const char *id = hidden ? NULL : json_text_member(at.json, at.draft == DRAFT_4 ? "id" : "$id");
     const char *anchors[] = {id && *id == '#' ? id + 1 : NULL, json_text_member(at.json, "$anchor"),
                              json_text_member(at.json, "$dynamicAnchor")};
     if (id)
@@ -133,7 +135,8 @@ static void collect(struct json_documents *s, struct subschema at, const char *b
     base = is_schema ? add_identifiers(s, at, base) : base;
     for (uint32_t i = 0; i < at.json->items_n; i++) {
         const struct json *item = &at.json->items[i];
-        if (is_schema && item->type == JSON_STRING && is_among(item->name, refs)) {
+        if (is_schema && item->type == JSON_STRING && is_among(item->name, refs) &&
+            !json_documents_target(s, item).json) {
             struct reference *r = must_array(&s->arena, 1, sizeof(*r));
             *r = (struct reference){.ref = item, .base = base, .next = s->references};
             *lookup_slot(s->attached, item, "", 0) = s->references = r;
@@ -252,6 +255,23 @@ int json_documents_matches(struct json_documents *s, const char *pattern, const 
 }
 
 // ---- all of them ----------------------------------------------------------------------------------------------------------
+// Resolves the references that have no target yet. False: some still have none.
+static bool resolve_all(struct json_documents *s, const struct json_document *documents, uint32_t n)
+{
+    bool all = true;
+    for (uint32_t i = n; i--;) {
+        const struct subschema document = {documents[i].json, draft_of(documents[i].json, s->root.draft)};
+        const char *uri = i + 1 < n ? join(s, "", documents[i].name) : "";
+        add_resource(s, uri, document);
+        collect(s, document, uri, true);
+    }
+    for (; s->references; s->references = s->references->next) {
+        resolve(s, s->references);
+        all &= s->references->target.json != NULL;
+    }
+    return all;
+}
+
 struct json_documents *json_documents_new(const struct json_document *documents, uint32_t n)
 {
     struct json_documents *s = must_calloc(1, sizeof(*s));
@@ -260,14 +280,11 @@ struct json_documents *json_documents_new(const struct json_document *documents,
     s->members = lookup_new(&s->arena);
     s->attached = lookup_new(&s->arena);
     s->root = (struct subschema){documents[n - 1].json, draft_of(documents[n - 1].json, DRAFT_7)};
-    for (uint32_t i = n; i--;) {
-        const struct subschema document = {documents[i].json, draft_of(documents[i].json, s->root.draft)};
-        const char *uri = i + 1 < n ? join(s, "", documents[i].name) : "";
-        add_resource(s, uri, document);
-        collect(s, document, uri, true);
+    // Before draft 2019-09 a $ref hides the $id beside it. Stored schemas rely on such an $id, so it serves where a $ref finds nothing else.
+    if (!resolve_all(s, documents, n)) {
+        s->all_ids = true;
+        (void)resolve_all(s, documents, n);
     }
-    for (struct reference *r = s->references; r; r = r->next)
-        resolve(s, r);
     return s;
 }
 

@@ -377,5 +377,7 @@ const struct json_rules *json_rules_parse(struct schema_work *w, const struct sc
 
 void json_rules_print(const struct json_rules *s, enum schema_form form, struct sbuf *out)
 {
-    json_text_put(out, s->json, form == SCHEMA_NORMALIZED ? JSON_TEXT_SORTED : 0);
+    json_text_put(out, s->json,
+                  (schema_form_is_normalized(form) ? JSON_TEXT_SORTED : 0) |
+                      (schema_form_is_key(form) ? JSON_TEXT_EXACT : 0));
 }

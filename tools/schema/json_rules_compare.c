@@ -234,6 +234,10 @@ static bool accepts_unlisted(struct comparison *c, struct rule *reader, struct r
                                            : rule_accepts(c, parts->at[i], writer, types);
         return ok;
     }
+    // From here on one part of the writer is enough, and leniency would pass a part that does not name a changed property.
+    if (c->lenient && choices->n && reader->kind == RULE_LEAF && (types & T_OBJECT) &&
+        !shared_properties_accept(c, reader, writer))
+        return false;
     for (uint32_t i = 0; i < choices->n; i++)
         if (rule_accepts_quietly(c, reader, choices->at[i], types))
             return true;
@@ -272,5 +276,8 @@ bool rule_accepts(struct comparison *c, struct rule *reader, struct rule *writer
 
 bool json_rules_read(struct comparison *c, const struct json_rules *reader, const struct json_rules *writer)
 {
-    return rule_accepts(c, reader->root, writer->root, T_ANY);
+    struct comparison strict = *c;
+    c->lenient = c->work->lenient;
+    return (c->lenient && rule_accepts_quietly(&strict, reader->root, writer->root, T_ANY)) ||
+           rule_accepts(c, reader->root, writer->root, T_ANY);
 }

@@ -62,6 +62,15 @@ static bool forbids(const struct rule *writer, struct name name)
     return false;
 }
 
+// Whether one of the writer's leaves has the name under that keyword.
+static bool writer_lists(const struct rule *writer, enum keyword k, struct name name)
+{
+    for (uint32_t i = 0; i < writer->leaves.n; i++)
+        if (find(writer->leaves.at[i], k, name))
+            return true;
+    return false;
+}
+
 // ---- properties ---------------------------------------------------------------------------------------------------------
 static bool property_accepts(struct comparison *c, const struct rule *leaf, const struct rule *writer,
                              struct name name)
@@ -69,6 +78,9 @@ static bool property_accepts(struct comparison *c, const struct rule *leaf, cons
     struct comparison_step step;
     struct rule *ours, *theirs;
     bool ok = true;
+    // A reader that refuses a property which the writer requires would refuse every record.
+    if (c->lenient && !writer_lists(writer, find(leaf, K_PROPERTIES, name) ? K_PROPERTIES : K_REQUIRED, name))
+        return true;
     comparison_push(c, &step, name.text);
     for (uint32_t our_cursor = 0; (ours = next_rule(leaf, name, &our_cursor));) {
         struct attempt a = {c, ours, writer->schema->anything};
@@ -78,6 +90,30 @@ static bool property_accepts(struct comparison *c, const struct rule *leaf, cons
         ok &= attempt_end(&a, "property");
     }
     return comparison_pop(c, ok);
+}
+
+static bool shared_property_accepts(struct comparison *c, const struct rule *leaf, const struct rule *writer,
+                                    struct name name)
+{
+    bool ok = true;
+    if (writer_lists(writer, K_PROPERTIES, name))
+        return property_accepts(c, leaf, writer, name);
+    if (!schema_enter(c->work))
+        return false;
+    for (uint32_t i = 0; i < writer->choices.n; i++)
+        for (uint32_t k = 0; ok && k < writer->choices.at[i]->parts.n; k++)
+            ok = shared_property_accepts(c, leaf, writer->choices.at[i]->parts.at[k], name);
+    return schema_leave(c->work, ok);
+}
+
+bool shared_properties_accept(struct comparison *c, const struct rule *leaf, const struct rule *writer)
+{
+    bool ok = true;
+    FOR_EACH_IN(p, leaf->keywords[K_PROPERTIES])
+    {
+        ok &= shared_property_accepts(c, leaf, writer, (struct name){p->name, p->name_n});
+    }
+    return ok;
 }
 
 // The properties that `declaring` names, unless they have been compared as the reader's own.
@@ -109,6 +145,9 @@ static bool unnamed_accept(struct comparison *c, const struct rule *leaf, const 
     comparison_push(c, &step, pattern.text ? pattern.text : "{}");
     for (uint32_t i = 0; i < writer->leaves.n; i++)
         attempt_try(&a, rule_of_pattern(writer->leaves.at[i], pattern));
+    // Leniency lets an object be closed, and an open one be restricted. The values of a map must still fit.
+    if (c->lenient && !a.accepted)
+        a.accepted = !a.reader->types || rule_accepts_quietly(c, a.nearest, leaf->schema->anything, T_ANY);
     if (!a.accepted && !pattern.text && !a.reader->types)
         return comparison_pop(
             c, comparison_fail(c, "the writer allows additional properties, and the reader does not"));

@@ -123,6 +123,8 @@ bool rule_accepts_quietly(struct comparison *c, struct rule *reader, struct rule
 // json_rules_array.c and json_rules_object.c. The same for a leaf's keywords about that type.
 bool arrays_accept(struct comparison *c, const struct rule *leaf, const struct rule *writer);
 bool objects_accept(struct comparison *c, const struct rule *leaf, const struct rule *writer);
+// For a lenient comparison: whether the leaf accepts its properties as the writer names them, in its leaves or else in its branches.
+bool shared_properties_accept(struct comparison *c, const struct rule *leaf, const struct rule *writer);
 
 // Several of the writer's rules can apply to one item or property, and it is enough that the reader accepts one of them.
 struct attempt {

@@ -120,9 +120,29 @@ void json_text_put_double(struct sbuf *out, double value)
         sbuf_printf(out, "%.*f", SL_MAX(decimals - exponent, 1), value);
 }
 
+static void put_exact(struct sbuf *out, const char *text)
+{
+    const char *first = text + strspn(text, "-0."), *end = text + strcspn(text, "eE"),
+               *point = text + strcspn(text, ".eE");
+    long long exponent = *end ? strtoll(end + 1, NULL, 10) : 0;
+    if (first == end || exponent < INT32_MIN || exponent > INT32_MAX) {
+        sbuf_puts(out, first == end ? "0" : text);
+        return;
+    }
+    while (end[-1] == '0' || end[-1] == '.')
+        end--;
+    sbuf_puts(out, *text == '-' ? "-" : "");
+    for (; first < end; first++)
+        if (first != point)
+            sbuf_putc(out, *first);
+    sbuf_printf(out, "e%lld", exponent + (point - end) + (point < end));
+}
+
 static void put_number(struct sbuf *out, const char *text, unsigned style)
 {
-    if (!(style & (JSON_TEXT_DOUBLES | JSON_TEXT_VALUES))) {
+    if (style & JSON_TEXT_EXACT) {
+        put_exact(out, text);
+    } else if (!(style & (JSON_TEXT_DOUBLES | JSON_TEXT_VALUES))) {
         sbuf_puts(out, text);
     } else if (!strpbrk(text, ".eE")) {
         sbuf_puts(out, strcmp(text, "-0") ? text : "0");

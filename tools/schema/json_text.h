@@ -17,6 +17,7 @@ enum json_text_style {
     JSON_TEXT_DOUBLES =
         2, // a number with a fraction or an exponent as Java prints a double; otherwise as it was written
     JSON_TEXT_VALUES = 4, // equal numbers get equal text: 1.0 is 1
+    JSON_TEXT_EXACT = 8,  // the same without rounding to a double, as digits and an exponent: 1.50 is 15e-1
 };
 
 // These append compact JSON. `style` is a set of the above.

@@ -21,6 +21,7 @@ struct schema_work {
     enum schema_outcome outcome;
     struct sbuf reasons; // for that outcome: lines of plain UTF-8, with \n between them
     const char *within;  // the name of the reference that is being parsed, or NULL
+    bool lenient;        // the caller sets it to compare by the policy LENIENT
     uint32_t reasons_n, depth, steps;
     struct schema_owned *owned;
 };
@@ -50,7 +51,27 @@ struct schema_text {
     size_t n;
 };
 
-enum schema_form { SCHEMA_CANONICAL, SCHEMA_NORMALIZED, SCHEMA_SERIALIZED, SCHEMA_RESOLVED };
+// tools/decode/checker.h describes them.
+enum schema_form {
+    SCHEMA_CANONICAL,
+    SCHEMA_NORMALIZED,
+    SCHEMA_SERIALIZED,
+    SCHEMA_RESOLVED,
+    SCHEMA_KEY,
+    SCHEMA_NORMALIZED_KEY,
+    SCHEMA_STRIPPED,
+    SCHEMA_VALIDATED,
+};
+
+static inline bool schema_form_is_key(enum schema_form form)
+{
+    return form == SCHEMA_KEY || form == SCHEMA_NORMALIZED_KEY;
+}
+
+static inline bool schema_form_is_normalized(enum schema_form form)
+{
+    return form == SCHEMA_NORMALIZED || form == SCHEMA_NORMALIZED_KEY;
+}
 
 SL_EXTERN_C_END
 

@@ -17,6 +17,10 @@ SAME(CHECKER_JSON, SCHEMA_FORMAT_JSON);
 SAME(CHECKER_NORMALIZED, SCHEMA_NORMALIZED);
 SAME(CHECKER_SERIALIZED, SCHEMA_SERIALIZED);
 SAME(CHECKER_RESOLVED, SCHEMA_RESOLVED);
+SAME(CHECKER_KEY, SCHEMA_KEY);
+SAME(CHECKER_NORMALIZED_KEY, SCHEMA_NORMALIZED_KEY);
+SAME(CHECKER_STRIPPED, SCHEMA_STRIPPED);
+SAME(CHECKER_VALIDATED, SCHEMA_VALIDATED);
 SAME(CHECKER_INCOMPATIBLE, SCHEMA_INCOMPATIBLE);
 SAME(CHECKER_INVALID, SCHEMA_INVALID);
 SAME(CHECKER_TOO_COSTLY, SCHEMA_TOO_COSTLY);
@@ -61,6 +65,7 @@ static void allow_for_version(void)
 static void compare(const struct parsed_schema *earlier, const struct checking_request *r)
 {
     struct schema_work *w = &the.work;
+    w->lenient = r->lenient;
     if (!earlier && w->outcome == SCHEMA_INVALID) {
         const char *why = schema_printf(w, "%s", sbuf_cstr(&w->reasons));
         w->outcome = SCHEMA_OK;

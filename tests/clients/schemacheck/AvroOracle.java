@@ -7,7 +7,9 @@ import java.io.InputStreamReader;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
 import org.apache.avro.AvroRuntimeException;
 import org.apache.avro.Schema;
 import org.apache.avro.SchemaCompatibility;
@@ -21,7 +23,36 @@ public class AvroOracle {
         }
     }
 
-    static boolean compatible(Schema reader, Schema writer) {
+    static boolean fits(Schema type, JsonNode value) {
+        try {
+            return type.isValidDefault(value);
+        } catch (StackOverflowError e) { // the default contains itself
+            return false;
+        }
+    }
+
+    // SchemaCompatibility counts any default, though a reader throws when it needs one that does not fit.
+    static void dropUnfitDefaults(Schema s, Set<String> seen) throws ReflectiveOperationException {
+        Schema.Type type = s.getType();
+        if (type == Schema.Type.ARRAY || type == Schema.Type.MAP) {
+            dropUnfitDefaults(type == Schema.Type.MAP ? s.getValueType() : s.getElementType(), seen);
+        } else if (type == Schema.Type.UNION) {
+            for (Schema branch : s.getTypes())
+                dropUnfitDefaults(branch, seen);
+        } else if (type == Schema.Type.RECORD && seen.add(s.getFullName())) {
+            var value = Schema.Field.class.getDeclaredField("defaultValue");
+            value.setAccessible(true);
+            for (Schema.Field field : s.getFields()) {
+                if (!fits(field.schema(), (JsonNode) value.get(field)))
+                    value.set(field, null);
+                dropUnfitDefaults(field.schema(), seen);
+            }
+        }
+    }
+
+    // It changes the reader.
+    static boolean compatible(Schema reader, Schema writer) throws ReflectiveOperationException {
+        dropUnfitDefaults(reader, new HashSet<>());
         try {
             return SchemaCompatibility.checkReaderWriterCompatibility(reader, writer).getType()
                 == SchemaCompatibility.SchemaCompatibilityType.COMPATIBLE;

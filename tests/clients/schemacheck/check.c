@@ -46,7 +46,7 @@ static enum checker_result ask(struct checker *c, const struct json *request, st
     struct checker_schema *earlier = must_array(a, list->items_n, sizeof(*earlier));
     for (uint32_t i = 0; i < list->items_n; i++)
         earlier[i] = schema_of(&list->items[i], (int32_t)(list->items_n - i), a);
-    return checker_compare(c, &schema, earlier, list->items_n, number_of(request, "direction"), out);
+    return checker_compare(c, &schema, earlier, list->items_n, number_of(request, "direction"), false, out);
 }
 
 static void serve(void *checker)

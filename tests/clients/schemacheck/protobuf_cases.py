@@ -83,3 +83,13 @@ def test_custom_options_of_a_descriptor(ctx):
               extend google.protobuf.FieldOptions { string unit = 50008; }"""
     text = printed(ctx, encoded(file), references=[("unit.proto", base64.b64encode(compiled(ctx, unit).SerializeToString()).decode())])
     check('int32 a = 1 [(confluent.field_meta) = { tags: "PII" }, (lab.unit) = "kg"];' in text, text)
+
+
+def test_python_finds_field_tags(ctx):
+    """Its serializer masks or encrypts the fields that have a rule's tag here."""
+    tags = '(confluent.field_meta).tags = "PII", (undeclared) = 1, (confluent.field_meta).tags = "KEY"'
+    for head in ('import "confluent/meta.proto";', ""):
+        for option in (tags, '(undeclared) = 1, (.confluent.field_meta) = {tags: ["PII", "KEY"], later: 1}'):
+            file = compiled(ctx, f'syntax = "proto3"; package p; {head} message M {{ string a = 1 [{option}]; }}')
+            options = file.message_type[0].field[0].options
+            same((["PII", "KEY"], 1), (list(options.Extensions[meta_pb2.field_meta].tags), len(options.uninterpreted_option)), option)

@@ -49,9 +49,10 @@ static void check_properties(enum schema_format format, const uint8_t *data, siz
     }
     schema_work_init(&w);
     const struct parsed_schema *s = parse(&w, format, texts[2], texts[0]);
-    for (int form = 0; s && form <= SCHEMA_RESOLVED; form++)
+    for (int form = 0; s && form <= SCHEMA_VALIDATED; form++)
         check_text(format, s, texts[2], form);
     const struct parsed_schema *other = s ? parse(&w, format, texts[2], texts[1]) : NULL;
+    w.lenient = size % 2;
     if (other)
         SL_ASSERT(schema_reads(&w, s, other, "") == (w.outcome == SCHEMA_OK));
     SL_ASSERT(!w.outcome == !w.reasons.len && text_is_utf8(sbuf_cstr(&w.reasons), w.reasons.len));

@@ -18,7 +18,8 @@ static int print(void *registries, const struct registry_source *schema, enum re
 }
 
 static int compare(void *registries, const struct registry_source *schema,
-                   const struct registry_source *earlier, uint32_t n, unsigned directions, struct sbuf *out)
+                   const struct registry_source *earlier, uint32_t n, unsigned directions, bool lenient,
+                   struct sbuf *out)
 {
     struct registries *x = registries;
     fiber_sleep(run_skewed(x->r, 1, x->marathon ? 5 : 200) * MS);

@@ -191,6 +191,8 @@ static void test_texts(void **state)
         "\xef\xbb\xbf{ 'z': 1.50,\r\n 'a': { 'y': '\\u00e9\\/\\u0001', 'x': [2, 1] } }";
     static const struct text_case cases[] = {
         {text, SCHEMA_CANONICAL, "{'z':1.50,'a':{'y':'\xc3\xa9/\\u0001','x':[2,1]}}"},
+        {"{'z':[1.50,-0.0,100,100.0,-0.0120,10.01E+2,1e99999999999999999999]}", SCHEMA_KEY,
+         "{'z':[15e-1,0,1e2,1e2,-12e-3,1001e0,1e99999999999999999999]}"},
         {text, SCHEMA_NORMALIZED, "{'a':{'x':[2,1],'y':'\xc3\xa9/\\u0001'},'z':1.50}"},
         {"{'$ref':'//json-schema.org/draft-07/schema#'}", SCHEMA_CANONICAL,
          "{'$ref':'//json-schema.org/draft-07/schema#'}"},

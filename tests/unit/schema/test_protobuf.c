@@ -42,7 +42,10 @@ static void test_fields(void **state)
         {M("map<string, int32> a = 1;"), M("repeated M a = 1;"), "is map for the writer"},
         {M("string a = 1; repeated bytes b = 2; M c = 3; int32 d = 4;"),
          M("repeated string a = 1; bytes b = 2; repeated M c = 3; optional int32 d = 4;"), NULL},
-        {M("int32 a = 1;"), M("repeated int32 a = 1;"), "numeric, and repeated only for the reader"},
+        {M("int32 a = 1;"), M("repeated int32 a = 1;"), NULL},
+        {M2("optional int32 a = 1;"), M2("repeated int32 a = 1;"),
+         "numeric, and repeated only for the reader"},
+        {M("optional int32 a = 1;"), M("repeated int32 a = 1;"), "numeric, and repeated only for the reader"},
         {M("repeated double a = 1;"), M("double a = 1;"), "numeric, and repeated only for the writer"},
         {M2("required int32 a = 1;"), M2("optional int32 a = 1; optional int32 b = 2;"), NULL},
         {M2(""), M2("required int32 a = 1;"),
@@ -134,6 +137,13 @@ static void test_texts(void **state)
          "  extensions 10 to max;\n}\n\nextend M {\n  optional string s = 10 [default = 'a\\n'];\n}\n"},
         {M("repeated AEntry a = 1; message AEntry { option map_entry = true; string key = 1; M value = 2; }"),
          SCHEMA_CANONICAL, "syntax = 'proto3';\n\nmessage M {\n  map<string, M> a = 1;\n}\n"},
+        {"/*/ ' **/ option a = '\\'//\r'; // '\rmessage M {}\r", SCHEMA_CANONICAL,
+         "syntax = 'proto2';\n\noption a = '\\'//\\r';\n\nmessage M {}\n"},
+        {"option (b).z = -1.50; option (b).(c.d).e = 'x'; option (a) = {n: [0x10, 2]; m <s: 'a' 'b'> n: 1 o: "
+         "[]}; option (odd) = {1};",
+         SCHEMA_KEY,
+         "syntax = 'proto2';\n\noption (a) = { m: { s: 'ab' } n: 16 n: 2 n: 1 };\noption (b) = { [c.d]: { e: "
+         "'x' } z: -1.5 };\noption (odd) = { 1 };\n"},
         {"message M {}", SCHEMA_SERIALIZED, "CgdkZWZhdWx0IgMKAU0="},
         {"CgdkZWZhdWx0IgMKAU0=", SCHEMA_CANONICAL, "syntax = 'proto2';\n\nmessage M {}\n"},
     };

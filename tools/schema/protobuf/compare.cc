@@ -53,6 +53,15 @@ const char *type_text(const protofile *f, const Field &field)
                                    : scalar_name(field);
 }
 
+// The name of an imported type within its package, or "" if the schema itself defines the type.
+std::string imported_name(const protofile *f, const Field &field)
+{
+    const File *file = f->types.at(field.type_name()).file;
+    return file == &f->files.back()
+               ? ""
+               : field.type_name().substr(file->package().size() + !file->package().empty());
+}
+
 // "" for none. The oneof that the parser adds for an `optional` field of proto3 is none.
 const std::string &oneof_of(const Message &m, const Field &field)
 {
@@ -66,35 +75,45 @@ struct Comparer {
     comparison base;
     const protofile *reader, *writer;
 
-    static bool compare_messages(comparison *c, const void *r, const void *w, uint32_t)
+    static bool compare_messages(comparison *c, const void *r, const void *w, uint32_t proto3)
     {
         return reinterpret_cast<Comparer *>(c)->fields_read(*static_cast<const Message *>(r),
-                                                            *static_cast<const Message *>(w));
+                                                            *static_cast<const Message *>(w), proto3);
     }
 
-    bool message_reads(const Message &r, const Message &w)
+    bool message_reads(const Message &r, const Message &w, const File &w_file)
     {
         return schema_enter(base.work) &&
-               schema_leave(base.work, comparison_once(&base, compare_messages, &r, &w, 0));
+               schema_leave(base.work,
+                            comparison_once(&base, compare_messages, &r, &w, w_file.syntax() == "proto3"));
     }
 
-    bool field_reads(const Field &r, const Field &w)
+    // An imported message may move to another package, since no record names it.
+    bool names_match(const Field &r, const Field &w) const
+    {
+        const std::string name = imported_name(reader, r);
+        return r.type_name() == w.type_name() || (!name.empty() && name == imported_name(writer, w));
+    }
+
+    // `proto3` is the syntax of the writer's field.
+    bool field_reads(const Field &r, const Field &w, bool proto3)
     {
         const Message *r_type = message_of(reader, r), *w_type = message_of(writer, w);
         bool maps = r_type && w_type && is_map_entry(*r_type) && is_map_entry(*w_type);
-        if (encoding_of(r) != encoding_of(w) || !r_type != !w_type ||
-            (r_type && !maps && r.type_name() != w.type_name()))
+        if (encoding_of(r) != encoding_of(w) || !r_type != !w_type || (r_type && !maps && !names_match(r, w)))
             return comparison_fail(&base,
                                    "field number %d is %.100s for the writer, which cannot be read as %.100s",
                                    r.number(), type_text(writer, w), type_text(reader, r));
         if (r.label() == Field::LABEL_REQUIRED && w.label() != Field::LABEL_REQUIRED)
             return comparison_fail(&base, "field number %d is required only by the reader", r.number());
-        // Repeated numbers may be packed.
-        if ((r.label() == Field::LABEL_REPEATED) != (w.label() == Field::LABEL_REPEATED) && !r_type &&
-            encoding_of(r) != Field::TYPE_STRING)
+        // Repeated numbers may be packed, which a reader of one number skips. A field without a label may become repeated, as in
+        // Confluent's registry.
+        bool unlabeled = proto3 && w.label() == Field::LABEL_OPTIONAL && !w.proto3_optional();
+        if (!unlabeled && (r.label() == Field::LABEL_REPEATED) != (w.label() == Field::LABEL_REPEATED) &&
+            !r_type && encoding_of(r) != Field::TYPE_STRING)
             return comparison_fail(&base, "field number %d is numeric, and repeated only for the %s",
                                    r.number(), r.label() == Field::LABEL_REPEATED ? "reader" : "writer");
-        return !r_type || message_reads(*r_type, *w_type);
+        return !r_type || message_reads(*r_type, *w_type, *writer->types.at(w.type_name()).file);
     }
 
     // A reader's oneof keeps one value, so the writer must not be able to set two of its fields. `sources` has, for each of the reader's
@@ -110,7 +129,7 @@ struct Comparer {
                                ours.c_str(), first.c_str(), source.c_str());
     }
 
-    bool fields_read(const Message &r, const Message &w)
+    bool fields_read(const Message &r, const Message &w, bool proto3)
     {
         const Numbered ours = numbered(r), theirs = numbered(w);
         std::map<std::string, std::string> sources;
@@ -140,7 +159,7 @@ struct Comparer {
             else if (!our_oneof.empty())
                 ok &= oneof_reads(our_oneof, their_oneof, *field, &sources);
             if (our)
-                ok &= field_reads(*our, *field);
+                ok &= field_reads(*our, *field, proto3);
             else if (field->label() == Field::LABEL_REQUIRED)
                 ok = comparison_fail(
                     &base, "field number %d is required by the writer, and the reader does not have it",
@@ -163,7 +182,7 @@ struct Comparer {
                 continue;
             comparison_push(&base, &step, m.name().c_str());
             if (const Message *our = ours[m.name()]) {
-                ok &= message_reads(*our, m);
+                ok &= message_reads(*our, m, writer->files.back());
                 ok &= messages_read(our->nested_type(), m.nested_type());
             } else {
                 ok = comparison_fail(&base, "the reader does not have this message");

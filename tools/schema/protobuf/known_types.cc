@@ -57,6 +57,9 @@ std::string known_types_text(const std::string &import)
     if (import == "confluent/type/decimal.proto")
         return "syntax = 'proto3'; package confluent.type; message Decimal {bytes value = 1; uint32 "
                "precision = 2; int32 scale = 3;}";
+    if (import == "confluent/type/variant.proto")
+        return "syntax = 'proto3'; package confluent.type; message Variant {bytes metadata = 1; bytes value "
+               "= 2;}";
     return "";
 }
 

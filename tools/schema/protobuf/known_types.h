@@ -1,4 +1,4 @@
-// Serializers do not register the files of Google's common types, nor Confluent's decimal: every registry knows them.
+// Serializers do not register the files of Google's common types, nor Confluent's decimal and variant: every registry knows them.
 #ifndef SLUICE_TOOLS_SCHEMA_PROTOBUF_KNOWN_TYPES_H
 #define SLUICE_TOOLS_SCHEMA_PROTOBUF_KNOWN_TYPES_H
 #ifdef __cplusplus

@@ -79,8 +79,10 @@ class Resolver
             if (field.number() < 1 || (field.number() > NUMBER_MAX && !field.has_extendee()))
                 schema_invalid(work, "the number of the field %.200s must be between 1 and %d",
                                field.name().c_str(), NUMBER_MAX);
-            if (field.has_extendee())
+            if (field.has_extendee()) {
                 resolve(scope, field.name(), field.mutable_extendee());
+                f->extensions.insert(scope + "." + field.name());
+            }
             const auto *type =
                 field.has_type_name() ? resolve(scope, field.name(), field.mutable_type_name()) : nullptr;
             if (type && !field.has_type())
@@ -118,6 +120,16 @@ class Resolver
 bool names_resolve(schema_work *w, protofile *f)
 {
     return Resolver(w, f).run();
+}
+
+std::string extension_name(const protofile &f, std::string scope, const std::string &name)
+{
+    if (name[0] == '.')
+        return name.substr(1);
+    const std::string relative = "." + name;
+    while (!scope.empty() && !f.extensions.count(scope + relative))
+        scope.erase(scope.rfind('.'));
+    return (scope + relative).substr(1);
 }
 
 bool is_map_entry(const Message &m)

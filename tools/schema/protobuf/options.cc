@@ -1,13 +1,11 @@
 // A compiled file has its options as fields of messages. The parser leaves them as names and values, and so they are printed.
 #include <google/protobuf/dynamic_message.h>
-#include <google/protobuf/io/tokenizer.h>
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 #include <google/protobuf/stubs/strutil.h>
 #include <google/protobuf/text_format.h>
 
 #include <functional>
 #include <memory>
-#include <vector>
 
 #include "tools/schema/protobuf/protofile_private.h"
 
@@ -19,11 +17,11 @@ namespace
 {
 
 using Option = pb::UninterpretedOption;
-using Visitor = std::function<void(pb::Message *options, Repeated<Option> *uninterpreted)>;
-
-struct IgnoredErrors : pb::io::ErrorCollector {
-    void AddError(int, pb::io::ColumnNumber, const std::string &) override {}
-};
+// `scope` is where the search for the names of custom options begins.
+using Reader =
+    std::function<void(const pb::Message &options, Repeated<Option> uninterpreted, const std::string &scope)>;
+using Editor =
+    std::function<void(pb::Message *options, Repeated<Option> *uninterpreted, const std::string &scope)>;
 
 std::vector<const pb::FieldDescriptor *> fields_of(const pb::Message &m)
 {
@@ -32,36 +30,48 @@ std::vector<const pb::FieldDescriptor *> fields_of(const pb::Message &m)
     return fields;
 }
 
-// Visits the options of a file and of everything in it.
-void for_each_options(pb::Message *m, const Visitor &visit)
+const pb::FieldDescriptor *uninterpreted_field(const pb::Message &m)
 {
-    const pb::Reflection *r = m->GetReflection();
-    if (const pb::FieldDescriptor *list = m->GetDescriptor()->FindFieldByName("uninterpreted_option")) {
-        const auto before = r->GetMutableRepeatedFieldRef<Option>(m, list);
+    return m.GetDescriptor()->FindFieldByName("uninterpreted_option");
+}
+
+void read_options(const pb::Message &m, const std::string &scope, const Reader &visit)
+{
+    const pb::Reflection *r = m.GetReflection();
+    if (const pb::FieldDescriptor *list = uninterpreted_field(m)) {
         Repeated<Option> options;
-        for (int i = 0; i < before.size(); i++)
-            options.Add()->CopyFrom(r->GetRepeatedMessage(*m, list, i));
-        before.Clear();
-        visit(m, &options);
-        before.MergeFrom(options);
+        for (int i = 0; i < r->FieldSize(m, list); i++)
+            options.Add()->CopyFrom(r->GetRepeatedMessage(m, list, i));
+        visit(m, std::move(options), scope);
         return;
     }
-    for (const pb::FieldDescriptor *field : fields_of(*m)) {
+    const std::string inner = m.GetDescriptor() == Message::descriptor()
+                                  ? scope + "." + static_cast<const Message &>(m).name()
+                                  : scope;
+    for (const pb::FieldDescriptor *field : fields_of(m)) {
         if (field->message_type() && !field->is_repeated())
-            for_each_options(r->MutableMessage(m, field), visit);
-        for (int i = 0; field->message_type() && field->is_repeated() && i < r->FieldSize(*m, field); i++)
-            for_each_options(r->MutableRepeatedMessage(m, field, i), visit);
+            read_options(r->GetMessage(m, field), scope, visit);
+        for (int i = 0; field->message_type() && field->is_repeated() && i < r->FieldSize(m, field); i++)
+            read_options(r->GetRepeatedMessage(m, field, i), inner, visit);
     }
 }
 
-// The files with their custom options declared. One that cannot be built is left out.
-void build_declarations(pb::DescriptorPool *pool, File file)
+// These two visit the options of a file and of everything in it.
+void read_options(const File &file, const Reader &visit)
 {
-    if (pool->FindFileByName(file.name()))
-        return;
-    options_interpret(&file);
-    for_each_options(&file, [](pb::Message *, Repeated<Option> *custom) { custom->Clear(); });
-    pool->BuildFile(file);
+    read_options(file, file.package().empty() ? "" : "." + file.package(), visit);
+}
+
+void edit_options(File *file, const Editor &visit)
+{
+    read_options(*file, [&](const pb::Message &in_file, Repeated<Option> list, const std::string &scope) {
+        auto *options = const_cast<pb::Message *>(&in_file);
+        const auto stored = options->GetReflection()->GetMutableRepeatedFieldRef<Option>(
+            options, uninterpreted_field(*options));
+        stored.Clear();
+        visit(options, &list, scope);
+        stored.MergeFrom(list);
+    });
 }
 
 // The value is kept as text, which is all that the printer needs.
@@ -77,6 +87,16 @@ void add_as_text(const pb::Message &options, const pb::FieldDescriptor *field, i
     option->add_name()->set_name_part(field->is_extension() ? field->full_name() : field->name());
     option->mutable_name(0)->set_is_extension(field->is_extension());
     *(field->message_type() ? option->mutable_aggregate_value() : option->mutable_identifier_value()) = value;
+}
+
+void add_as_text(const pb::Message &options, Repeated<Option> *to)
+{
+    for (const pb::FieldDescriptor *field : fields_of(options)) {
+        if (!field->is_repeated())
+            add_as_text(options, field, -1, to);
+        for (int i = 0; field->is_repeated() && i < options.GetReflection()->FieldSize(options, field); i++)
+            add_as_text(options, field, i, to);
+    }
 }
 
 // One blank between its tokens, but none before a colon or a comma.
@@ -110,57 +130,200 @@ std::string value_text(const Option &option)
                                         : option.identifier_value();
 }
 
+bool parse_value(const std::string &text, const pb::FieldDescriptor *field, pb::Message *options,
+                 bool skip_unknown)
+{
+    IgnoredErrors errors;
+    pb::TextFormat::Parser parser;
+    parser.RecordErrorsTo(&errors);
+    parser.AllowUnknownField(skip_unknown);
+    return parser.ParseFieldValueFromString(text, field, options);
+}
+
+// False: it is not a standard option, or its value does not fit.
+bool interpret_standard(const Option &option, pb::Message *options)
+{
+    const pb::FieldDescriptor *field =
+        option.name_size() == 1 && !option.name(0).is_extension()
+            ? options->GetDescriptor()->FindFieldByName(option.name(0).name_part())
+            : nullptr;
+    return field && !field->message_type() && parse_value(value_text(option), field, options, false);
+}
+
+bool is_meta(const std::string &extension)
+{
+    return pb::HasPrefixString(extension, "confluent.") && pb::HasSuffixString(extension, "_meta");
+}
+
+// The custom options that some files declare, and those of confluent/meta.proto, which need no import. The files are built at the first
+// use, and one that cannot be built is left out.
+class Declarations
+{
+  public:
+    explicit Declarations(const std::list<File> &files)
+    {
+        pool.AllowUnknownDependencies();
+        for (const File &file : files)
+            add(&file);
+    }
+
+    void add(const File *file)
+    {
+        waiting.push_back(file);
+    }
+
+    // A copy of the options in which the declared ones are no longer unknown fields.
+    std::unique_ptr<pb::Message> decode(const pb::Message &options)
+    {
+        if (!options.GetReflection()->GetUnknownFields(options).empty())
+            build();
+        const std::string bytes = options.SerializePartialAsString();
+        pb::io::CodedInputStream input(reinterpret_cast<const uint8_t *>(bytes.data()),
+                                       static_cast<int>(bytes.size()));
+        std::unique_ptr<pb::Message> known(options.New());
+        input.SetExtensionRegistry(&pool, &factory);
+        known->MergePartialFromCodedStream(&input);
+        return known;
+    }
+
+    // Options of the same type as `like`, with only that extension. nullptr: it is not declared for them, or the value does not fit.
+    std::unique_ptr<pb::Message> encode(const pb::Message &like, const std::string &extension,
+                                        const OptionValue &value, bool skip_unknown)
+    {
+        build();
+        const pb::FieldDescriptor *field = pool.FindExtensionByName(extension);
+        if (!field || field->containing_type() != like.GetDescriptor())
+            return nullptr;
+        std::unique_ptr<pb::Message> options(factory.GetPrototype(like.GetDescriptor())->New());
+        for (const std::string &text : value.texts())
+            if (!parse_value(text, field, options.get(), skip_unknown))
+                return nullptr;
+        return options;
+    }
+
+  private:
+    pb::DescriptorPool pool{pb::DescriptorPool::generated_pool()};
+    pb::DynamicMessageFactory factory{&pool};
+    std::vector<const File *> waiting;
+
+    void build(File file)
+    {
+        if (pool.FindFileByName(file.name()))
+            return;
+        edit_options(&file, [](pb::Message *options, Repeated<Option> *list, const std::string &) {
+            for (const Option &option : *list)
+                interpret_standard(option, options);
+            list->Clear();
+        });
+        pool.BuildFile(file);
+    }
+
+    void build()
+    {
+        for (const File *file : waiting)
+            build(*file);
+        if (!waiting.empty())
+            build(meta_file());
+        waiting.clear();
+    }
+};
+
+// The full name of the extension that the statement sets; "" for a standard option.
+std::string extension_of(const protofile &f, const std::string &scope, const Option &option)
+{
+    return option.name(0).is_extension() ? extension_name(f, scope, option.name(0).name_part()) : "";
+}
+
+// Merges the statements that set an extension or parts of it. An extension with a malformed value is left out.
+std::map<std::string, OptionValue> custom_options(const protofile &f, const std::string &scope,
+                                                  const Repeated<Option> &list)
+{
+    std::map<std::string, OptionValue> by_extension;
+    Lines left_out = {""};
+    for (const Option &option : list) {
+        Lines path;
+        for (auto part = option.name().begin() + 1; part != option.name().end(); ++part)
+            path.push_back(part->is_extension() ? "[" + extension_name(f, scope, part->name_part()) + "]"
+                                                : part->name_part());
+        const std::string extension = extension_of(f, scope, option);
+        if (!by_extension[extension].add(path, value_text(option)))
+            left_out.push_back(extension);
+    }
+    for (const std::string &extension : left_out)
+        by_extension.erase(extension);
+    return by_extension;
+}
+
+// Only the declaration tells that a map has no order, that a float is rounded, or that proto3 leaves out a zero.
+OptionValue as_declared(Declarations *declarations, const pb::Message &options, const std::string &extension,
+                        const OptionValue &written)
+{
+    const auto encoded = declarations->encode(options, extension, written, false);
+    Repeated<Option> list;
+    OptionValue value;
+    if (!encoded)
+        return written;
+    add_as_text(*encoded, &list);
+    for (const Option &option : list)
+        if (!value.add({}, value_text(option)))
+            return written;
+    return value;
+}
+
 } // namespace
 
 void options_uninterpret(File *file, const std::list<File> &imports)
 {
-    pb::DescriptorPool pool(pb::DescriptorPool::generated_pool());
-    pb::DynamicMessageFactory factory(&pool);
-    bool custom = false;
-    for_each_options(file, [&](pb::Message *options, Repeated<Option> *) {
-        custom |= !options->GetReflection()->GetUnknownFields(*options).empty();
-    });
-    if (custom) {
-        pool.AllowUnknownDependencies();
-        for (const File &import : imports)
-            build_declarations(&pool, import);
-        build_declarations(&pool, *file);
-    }
-    for_each_options(file, [&](pb::Message *options, Repeated<Option> *list) {
-        const std::string bytes = options->SerializePartialAsString();
-        pb::io::CodedInputStream input(reinterpret_cast<const uint8_t *>(bytes.data()),
-                                       static_cast<int>(bytes.size()));
-        std::unique_ptr<pb::Message> known(options->New());
-        input.SetExtensionRegistry(&pool, &factory);
-        known->MergePartialFromCodedStream(&input);
-        for (const pb::FieldDescriptor *field : fields_of(*known)) {
-            if (!field->is_repeated())
-                add_as_text(*known, field, -1, list);
-            for (int i = 0; field->is_repeated() && i < known->GetReflection()->FieldSize(*known, field); i++)
-                add_as_text(*known, field, i, list);
-        }
+    Declarations declarations(imports);
+    const File compiled = *file;
+    declarations.add(&compiled);
+    edit_options(file, [&](pb::Message *options, Repeated<Option> *list, const std::string &) {
+        add_as_text(*declarations.decode(*options), list);
         options->Clear();
     });
 }
 
-void options_interpret(File *file)
+File options_interpreted(const protofile &f)
 {
-    for_each_options(file, [](pb::Message *options, Repeated<Option> *list) {
-        IgnoredErrors errors;
-        pb::TextFormat::Parser parser;
-        Repeated<Option> custom;
-        parser.RecordErrorsTo(&errors);
-        for (const Option &option : *list) {
-            const pb::FieldDescriptor *field =
-                option.name_size() == 1 && !option.name(0).is_extension()
-                    ? options->GetDescriptor()->FindFieldByName(option.name(0).name_part())
-                    : nullptr;
-            if (!field || field->message_type() ||
-                !parser.ParseFieldValueFromString(value_text(option), field, options))
-                *custom.Add() = option;
+    Declarations declarations(f.files);
+    File file = f.files.back();
+    edit_options(&file, [&](pb::Message *options, Repeated<Option> *list, const std::string &scope) {
+        std::set<std::string> interpreted;
+        Repeated<Option> left;
+        for (const auto &[extension, value] : custom_options(f, scope, *list)) {
+            // A member that only a later meta.proto has must not cost a field its tags.
+            const auto encoded = declarations.encode(*options, extension, value, is_meta(extension));
+            if (encoded && options->MergeFromString(encoded->SerializePartialAsString()))
+                interpreted.insert(extension);
         }
-        list->Swap(&custom);
+        for (const Option &option : *list)
+            if (!interpreted.count(extension_of(f, scope, option)) && !interpret_standard(option, options))
+                *left.Add() = option;
+        list->Swap(&left);
     });
+    return file;
+}
+
+std::map<const pb::Message *, Lines> options_by_value(const protofile &f)
+{
+    Declarations declarations(f.files);
+    std::map<const pb::Message *, Lines> all;
+    read_options(f.files.back(), [&](const pb::Message &options, const Repeated<Option> &list,
+                                     const std::string &scope) {
+        const auto custom = custom_options(f, scope, list);
+        for (const auto &[extension, value] : custom)
+            for (const std::string &text : as_declared(&declarations, options, extension, value).texts())
+                all[&options].push_back(("(" + extension).append(") = ").append(text));
+        for (const Option &option : list)
+            if (!custom.count(extension_of(f, scope, option)))
+                all[&options].push_back(option_text(option));
+    });
+    return all;
+}
+
+bool option_is_foreign(const Option &option)
+{
+    return option.name(0).is_extension() && !is_meta(option.name(0).name_part());
 }
 
 std::string option_text(const Option &option)

@@ -1,4 +1,4 @@
-// The text of a Protobuf schema. Registries store this text, so it must not change.
+// The text of a Protobuf schema. Registries store this text, so it must not change. Keys may.
 //
 // Messages keep their order in every form, because a record names its type by its position.
 #include <algorithm>
@@ -15,7 +15,6 @@ namespace
 {
 
 using std::string;
-using Lines = std::vector<string>;
 using Fields = std::vector<const Field *>;
 
 string joined(const Lines &parts, const char *between)
@@ -68,9 +67,12 @@ struct Scope {
 class Printer
 {
   public:
-    Printer(const File &of, const protofile *resolved, bool normalize)
-        : file(of), f(resolved), sorts(normalize)
+    Printer(const File &of, const protofile *resolved, schema_form as)
+        : file(of), f(resolved), form(as), sorts(schema_form_is_normalized(as)),
+          is_key(schema_form_is_key(as))
     {
+        if (is_key)
+            option_values = options_by_value(*f);
     }
 
     string text()
@@ -91,7 +93,15 @@ class Printer
   private:
     const File &file;
     const protofile *f; // nullptr: the file is a descriptor that nothing has checked
-    bool sorts;
+    schema_form form;
+    bool sorts, is_key;
+    std::map<const pb::Message *, Lines> option_values; // for a key
+
+    // For what only a normalized key sorts.
+    string sorted_in_key(const Lines &lines) const
+    {
+        return is_key ? sorted(lines) : joined(lines, "");
+    }
 
     string sorted(Lines lines) const
     {
@@ -117,8 +127,11 @@ class Printer
     template <typename Options> Lines option_list(const Options &options, Lines list = {}) const
     {
         for (const auto &option : options.uninterpreted_option())
-            list.push_back(option_text(option));
-        if (sorts)
+            if (!is_key && !(form == SCHEMA_STRIPPED && option_is_foreign(option)))
+                list.push_back(option_text(option));
+        if (auto values = option_values.find(&options); values != option_values.end())
+            list.insert(list.end(), values->second.begin(), values->second.end());
+        if (sorts || is_key)
             std::stable_sort(list.begin(), list.end(), [](const string &a, const string &b) {
                 return a.compare(0, a.find(' '), b, 0, b.find(' ')) < 0;
             });
@@ -208,14 +221,22 @@ class Printer
         return out;
     }
 
-    string extensions_text(Scope *scope, const Repeated<Field> &fields)
+    string extensions_text(Scope *scope, const Repeated<Field> &declared)
     {
+        Fields fields;
         string out;
-        for (int i = 0; i < fields.size();) {
-            const string &extendee = fields[i].extendee();
+        for (const Field &field : declared)
+            fields.push_back(&field);
+        if (is_key)
+            std::stable_sort(fields.begin(), fields.end(), [this](auto *a, auto *b) {
+                return a->extendee() != b->extendee() ? a->extendee() < b->extendee()
+                                                      : sorts && a->number() < b->number();
+            });
+        for (size_t i = 0; i < fields.size();) {
+            const string &extendee = fields[i]->extendee();
             Fields same;
-            for (; i < fields.size() && fields[i].extendee() == extendee; i++)
-                same.push_back(&fields[i]);
+            for (; i < fields.size() && fields[i]->extendee() == extendee; i++)
+                same.push_back(fields[i]);
             out += block("extend " + type_text(extendee), {fields_text(scope, same)});
         }
         return out;
@@ -239,7 +260,8 @@ class Printer
         Fields all, plain;
         std::vector<int> order; // of the oneofs, by their first fields
         std::map<int, Fields> members;
-        string oneofs, ranges;
+        string oneofs;
+        Lines ranges;
         for (const Field &field : m.field())
             all.push_back(&field);
         if (sorts)
@@ -257,23 +279,25 @@ class Printer
             oneofs += block("oneof " + m.oneof_decl(i).name(),
                             {statements(m.oneof_decl(i).options()), fields_text(&scope, members[i])});
         for (const auto &range : m.extension_range())
-            ranges += "extensions " +
-                      range_text(range.start(), int64_t{range.end()} - 1, pb::FieldDescriptor::kMaxNumber) +
-                      bracketed(option_list(range.options())) + ";\n";
+            ranges.push_back(
+                "extensions " +
+                range_text(range.start(), int64_t{range.end()} - 1, pb::FieldDescriptor::kMaxNumber) +
+                bracketed(option_list(range.options())) + ";\n");
         const string extensions = extensions_text(&scope, m.extension());
-        return block(head,
-                     {reserved_text(m, 1, pb::FieldDescriptor::kMaxNumber), statements(m.options()), fields,
-                      oneofs, ranges, extensions, types_text(scope, m.nested_type(), m.enum_type())});
+        return block(head, {reserved_text(m, 1, pb::FieldDescriptor::kMaxNumber), statements(m.options()),
+                            fields, oneofs, sorted_in_key(ranges), extensions,
+                            types_text(scope, m.nested_type(), m.enum_type())});
     }
 
-    // The values keep their order, because the first is the default.
+    // In stored text the values keep their order, because the first is the default.
     string enum_text(const pb::EnumDescriptorProto &e) const
     {
-        string values;
+        Lines values;
         for (const auto &value : e.value())
-            values += value.name() + " = " + std::to_string(value.number()) +
-                      bracketed(option_list(value.options())) + ";\n";
-        return block("enum " + e.name(), {reserved_text(e, 0, INT32_MAX), statements(e.options()), values});
+            values.push_back(value.name() + " = " + std::to_string(value.number()) +
+                             bracketed(option_list(value.options())) + ";\n");
+        return block("enum " + e.name(),
+                     {reserved_text(e, 0, INT32_MAX), statements(e.options()), sorted_in_key(values)});
     }
 
     string types_text(const Scope &scope, const Repeated<Message> &messages,
@@ -306,19 +330,17 @@ class Printer
 
 std::string text_of_descriptor(const File &file)
 {
-    return Printer(file, nullptr, false).text();
+    return Printer(file, nullptr, SCHEMA_CANONICAL).text();
 }
 
 void protofile_print(const protofile *f, schema_form form, sbuf *out)
 {
     pb::LogSilencer silence;
     if (form == SCHEMA_SERIALIZED) {
-        File compiled = f->files.back();
-        options_interpret(&compiled);
-        const std::string bytes = compiled.SerializeAsString();
+        const std::string bytes = options_interpreted(*f).SerializeAsString();
         base64_put(out, bytes.data(), bytes.size());
     } else {
-        const std::string text = Printer(f->files.back(), f, form == SCHEMA_NORMALIZED).text();
+        const std::string text = Printer(f->files.back(), f, form).text();
         sbuf_append(out, text.data(), text.size());
     }
 }

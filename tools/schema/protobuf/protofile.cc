@@ -6,6 +6,7 @@
 #include <set>
 
 #include "tools/schema/protobuf/known_types.h"
+#include "tools/schema/protobuf/line_ends.h"
 #include "tools/schema/protobuf/protofile_private.h"
 
 extern "C" {
@@ -19,19 +20,20 @@ const int BRACES_MAX = 64; // the parser recurses without a limit
 
 // Confluent's clients describe fields with these options, and do not register the file.
 const char META_NAME[] = "confluent/meta.proto";
-const char META_TEXT[] =
-    "syntax = 'proto3'; package confluent; import 'google/protobuf/descriptor.proto';"
-    "message Meta {string doc = 1; map<string, string> params = 2; repeated string tags = 3;}"
-    "extend google.protobuf.FileOptions {Meta file_meta = 1088;}"
-    "extend google.protobuf.MessageOptions {Meta message_meta = 1088;}"
-    "extend google.protobuf.FieldOptions {Meta field_meta = 1088;}"
-    "extend google.protobuf.EnumOptions {Meta enum_meta = 1088;}"
-    "extend google.protobuf.EnumValueOptions {Meta enum_value_meta = 1088;}";
+const char META_TEXT[] = "syntax = 'proto3'; package confluent; import 'google/protobuf/descriptor.proto';"
+                         "message Meta {string doc = 1; map<string, string> params = 2; repeated string tags "
+                         "= 3; repeated Rule rules = 4;}"
+                         "message Rule {string name = 1; string doc = 2; string expr = 3; string sql = 4;}"
+                         "extend google.protobuf.FileOptions {Meta file_meta = 1088;}"
+                         "extend google.protobuf.MessageOptions {Meta message_meta = 1088;}"
+                         "extend google.protobuf.FieldOptions {Meta field_meta = 1088;}"
+                         "extend google.protobuf.EnumOptions {Meta enum_meta = 1088;}"
+                         "extend google.protobuf.EnumValueOptions {Meta enum_value_meta = 1088;}";
 
 // Without a byte order mark.
 std::string text_of(const schema_text &t)
 {
-    std::string text(t.text, t.n);
+    std::string text = line_ends_to_lf({t.text, t.n});
     return text.compare(0, 3, "\xef\xbb\xbf") ? text : text.substr(3);
 }
 
@@ -142,6 +144,17 @@ class Loader : pb::io::ErrorCollector
 };
 
 } // namespace
+
+File meta_file()
+{
+    File file;
+    IgnoredErrors errors;
+    pb::io::ArrayInputStream input(META_TEXT, sizeof(META_TEXT) - 1);
+    pb::io::Tokenizer tokens(&input, &errors);
+    pb::compiler::Parser().Parse(&tokens, &file);
+    file.set_name(META_NAME);
+    return file;
+}
 
 const protofile *protofile_parse(schema_work *w, const schema_text *texts, uint32_t n)
 {

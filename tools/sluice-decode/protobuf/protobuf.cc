@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "tools/schema/protobuf/known_types.h"
+#include "tools/schema/protobuf/line_ends.h"
 #include "tools/sluice-decode/schema.h"
 
 namespace pb = google::protobuf;
@@ -92,7 +93,7 @@ class Loader : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCollector
         seen.insert(name);
         if (built_in)
             built_in->CopyTo(&proto);
-        else if (!parse(text, &proto))
+        else if (!parse(line_ends_to_lf(text), &proto))
             return nullptr;
         proto.set_name(name);
         for (const std::string &import : proto.dependency()) {
