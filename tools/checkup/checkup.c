@@ -166,8 +166,17 @@ static int32_t awaited_broker(const struct checkup *k, const checkup_partition *
     return -1;
 }
 
+static bool lacks_eligible_replica(const struct checkup *k, const checkup_partition *p)
+{
+    for (int32_t i = 0; p->leader_id < 0 && i < p->replica_nodes_n; i++)
+        if (!serves(checkup_node(k, p->replica_nodes[i])))
+            return false;
+    return p->leader_id < 0 && p->replica_nodes_n > 1;
+}
+
 static void judge_partitions(struct checkup *k)
 {
+    struct kp_str stuck = {0};
     struct checkup_tally waiting = {0};
     int32_t awaited = -1;
     for (int32_t t = 0; t < k->metadata.topics_n; t++) {
@@ -179,6 +188,8 @@ static void judge_partitions(struct checkup *k)
                 count(&waiting, k->metadata.topics[t].name, p);
             if (awaited < 0)
                 awaited = broker;
+            if (!stuck.n && lacks_eligible_replica(k, p))
+                stuck = k->metadata.topics[t].name;
         }
     }
     report_tally(k, CHECKUP_UNAVAILABLE, &k->offline, "without a leader");
@@ -198,6 +209,15 @@ static void judge_partitions(struct checkup *k)
                          "Bring that disk back, or start the other replicas. To give the copy up, stop that "
                          "broker and run `sluice log give-up METADATA_LOG_DIR %s`",
                          first_of(k, &waiting), awaited, waiting.count, first_of(k, &waiting)));
+    if (stuck.n)
+        checkup_add_finding(
+            k, CHECKUP_UNAVAILABLE, -1, "elections",
+            checkup_text(
+                k,
+                "a partition has no leader although all its brokers run. If that lasts and no missing disk "
+                "will return, run `sluice topic alter %.*s unclean.leader.election.enable=true`, which "
+                "can lose records, and unset that afterwards",
+                stuck.n, stuck.p));
 }
 
 // ---- nodes ------------------------------------------------------------------------------------------------------------

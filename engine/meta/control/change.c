@@ -255,9 +255,10 @@ void change_settle(struct change *c)
 }
 
 // ---- the record ---------------------------------------------------------------------------------------------------------
+// The last known leader keeps LOST until another leads (verdict.h). If all have lost records, its log has to compete too.
 static struct ids last_leader(const struct change *c)
 {
-    if (!c->d->elr || c->leader != NO_LEADER)
+    if (!c->d->elr || c->leader != NO_LEADER || losses_cover_all(c))
         return NOBODY;
     return c->was->leader != NO_LEADER ? only(c->d, c->was->leader) : IDS(c->was, last_known_elr);
 }
@@ -342,6 +343,7 @@ bool change_record(struct change *c)
     p.partition_epoch++;
     assert_sound(c, &p);
     balance_note(c);
+    losses_note(c);
     d->unclean_elections += c->went_unclean && c->replicas.n > 1;
     recs_add(&d->rs, REC_PARTITION_CHANGE, version_partition_at(d->level), &r);
     decision_note(d, c->topic, c->index, &p);

@@ -36,6 +36,7 @@ struct sessions {
         balance_interval; // leader.imbalance.check.interval.seconds, in ns; 0: no automatic preferred elections
     struct displaced *displaced;
     uint32_t displaced_n, displaced_cap;
+    struct loss *losses; // losses.c
 };
 // Forgets all, and gives each unfenced broker a whole term.
 void sessions_begin(struct sessions *s, const struct meta_image *img, uint64_t term, uint64_t now);
@@ -182,6 +183,12 @@ struct log_report *log_queries_report(const struct log_queries *q, struct kp_str
                                       int32_t broker);
 // The leader for a partition that has no clean candidate, or NO_LEADER. May add to the decision's `wanted`.
 int32_t recovery_elect(struct change *c);
+
+// ---- losses.c: replicas that have lost records although their disk is there ---------------------------------------------
+void losses_note(const struct change *c); // a change that is recorded
+// Whether nobody is electable, and every replica has reported such a loss and serves with that disk. Then waiting brings nothing back.
+bool losses_cover_all(const struct change *c);
+void losses_clear(struct sessions *s);
 
 // ---- balance.c: when preferred leaders are elected automatically --------------------------------------------------------
 void balance_note(const struct change *c); // a change that is recorded

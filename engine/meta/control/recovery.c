@@ -190,18 +190,18 @@ static bool recovers_by_itself(const struct change *c)
     if (p->leader != NO_LEADER || p->isr_n || p->elr_n)
         return false;
     // A sole replica would be elected whatever it has lost. A reassignment that adds others must not prevent that.
-    return p->replicas_n - p->adding_n == 1 ||
+    return p->replicas_n - p->adding_n == 1 || losses_cover_all(c) ||
            (!p->last_known_elr_n && c->topic->config->min_insync_replicas > 1);
 }
 
-// That holds only for fewer lost disks than min.insync.replicas, and sizes prove nothing.
-static bool proves_complete(const struct change *c, const struct ballot *b, const struct candidate *best)
+// That holds only for fewer lost disks than min.insync.replicas, unless no disk is away. Sizes prove nothing.
+static bool proves_best(const struct change *c, const struct ballot *b, const struct candidate *best)
 {
     uint32_t empty = 0;
     for (const struct candidate *k = b->v; k < b->v + b->ids.n; k++)
         empty += k->at.end == 0 && !ids_have(c->adding, k->id);
     return b->responded == c->replicas.n && b->measure != BY_SIZE &&
-           (best->at.end == 0 || empty < c->topic->config->min_insync_replicas);
+           (best->at.end == 0 || empty < c->topic->config->min_insync_replicas || losses_cover_all(c));
 }
 
 // After a restart of all brokers the one with the empty disk may be back first. The others get one session.
@@ -239,6 +239,26 @@ static void log_choice(const struct change *c, const struct ballot *b, const str
            "electing the most complete replica partition=%s-%d leader=%d compared=%s%s", c->topic->name,
            c->index, best->id, MEASURES[b->measure], sbuf_cstr(&text));
     sbuf_free(&text);
+    if (losses_cover_all(c))
+        sl_log(SL_ERROR, "controller",
+               "every replica has reported a loss, and the partition continues with what is left "
+               "partition=%s-%d "
+               "end_offset=%lld",
+               c->topic->name, c->index, (long long)best->at.end);
+}
+
+static void log_need_of_operator(const struct change *c)
+{
+    if (c->was->isr_n || c->was->elr_n || c->unclean || losses_cover_all(c))
+        return;
+    for (uint32_t i = 0; i < c->replicas.n; i++)
+        if (!broker_serves(decision_broker(c->d, c->replicas.v[i])))
+            return;
+    SL_LOG_EVERY(
+        10000, SL_ERROR, "controller",
+        "no replica is known to have all records partition=%s-%d; if no missing disk will return, run "
+        "`sluice topic alter %s unclean.leader.election.enable=true`, and unset that afterwards",
+        c->topic->name, c->index, c->topic->name);
 }
 
 // ---- after a crash of all replicas that use write caching -----------------------------------------------------------------
@@ -315,8 +335,12 @@ int32_t recovery_elect(struct change *c)
 {
     if (c->d->sessions && !c->unclean && all_are_unsynced(c))
         return elect_unsynced(c);
-    if (!c->d->sessions || (!c->unclean && !recovers_by_itself(c)))
+    if (!c->d->sessions)
         return NO_LEADER;
+    if (!c->unclean && !recovers_by_itself(c)) {
+        log_need_of_operator(c);
+        return NO_LEADER;
+    }
     struct ballot b = ballot_of(c);
     if (!b.ids.n || (!c->unclean && b.ids.n < c->replicas.n))
         return NO_LEADER;
@@ -329,7 +353,8 @@ int32_t recovery_elect(struct change *c)
         return NO_LEADER;
     }
     const struct candidate *best = most_complete(&b);
-    if (c->unclean ? awaits_others(c, &b, best) : !proves_complete(c, &b, best)) {
+    if (c->unclean ? awaits_others(c, &b, best) : !proves_best(c, &b, best)) {
+        log_need_of_operator(c);
         c->d->recheck = true;
         return NO_LEADER;
     }

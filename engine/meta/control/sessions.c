@@ -21,6 +21,7 @@ struct session *session_of(struct sessions *s, int32_t id)
 void sessions_begin(struct sessions *s, const struct meta_image *img, uint64_t term, uint64_t now)
 {
     s->n = s->displaced_n = 0;
+    losses_clear(s);
     s->term = term;
     s->looked = now;
     for (uint32_t i = 0; i < img->brokers_n; i++) {
@@ -37,6 +38,7 @@ void sessions_free(struct sessions *s)
 {
     free(s->v);
     free(s->displaced);
+    losses_clear(s);
     *s = (struct sessions){0};
 }
 

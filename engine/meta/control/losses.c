@@ -1,0 +1,84 @@
+// This file remembers which replicas have lost records in a log directory that is present.
+//
+// A replica whose disk is only unmounted assigns LOST too, so the metadata cannot tell them apart afterwards. A controller that has not
+// seen the reports itself leaves the election to the operator.
+#include "engine/meta/control/control_private.h"
+
+#include "engine/base/must.h"
+
+struct loss_key {
+    struct sl_uuid topic;
+    int32_t index, broker;
+};
+struct loss {
+    UT_hash_handle hh;
+    struct loss_key key;
+    struct sl_uuid dir;
+};
+
+static struct loss *find(const struct change *c, int32_t broker)
+{
+    struct loss_key key = {c->topic->id, c->index, broker};
+    struct loss *x = NULL;
+    if (c->d->sessions)
+        HASH_FIND(hh, c->d->sessions->losses, &key, sizeof(key), x);
+    return x;
+}
+
+static void forget(const struct change *c, int32_t broker)
+{
+    struct loss *x = find(c, broker);
+    if (x)
+        HASH_DEL(c->d->sessions->losses, x);
+    free(x);
+}
+
+static bool is_registered(const struct meta_broker *b, const struct sl_uuid *dir)
+{
+    for (uint32_t i = 0; b && i < b->dirs_n; i++) {
+        struct sl_uuid unsynced = meta_dir_unsynced(&b->dirs[i]);
+        if (sl_uuid_eq(dir, &b->dirs[i]) || sl_uuid_eq(dir, &unsynced))
+            return true;
+    }
+    return false;
+}
+
+void losses_note(const struct change *c)
+{
+    const struct meta_partition *p = c->was;
+    for (uint32_t i = 0; i < p->replicas_n && c->d->sessions; i++) {
+        int32_t id = p->replicas[i];
+        bool reports = id == c->lost && id == c->moved && !dir_is(&p->directories[i], DIR_LOST);
+        if (reports || ids_have(IDS(p, isr), id))
+            forget(c, id);
+        if (!reports || !is_registered(decision_broker(c->d, id), &p->directories[i]))
+            continue;
+        struct loss *x = must_calloc(1, sizeof(*x));
+        *x = (struct loss){.key = {c->topic->id, c->index, id}, .dir = p->directories[i]};
+        HASH_ADD(hh, c->d->sessions->losses, key, sizeof(x->key), x);
+    }
+}
+
+bool losses_cover_all(const struct change *c)
+{
+    if (c->was->leader != NO_LEADER || c->was->isr_n || c->was->elr_n ||
+        !ids_equal(c->replicas, IDS(c->was, replicas)))
+        return false;
+    for (uint32_t i = 0; i < c->replicas.n; i++) {
+        const struct meta_broker *b = decision_broker(c->d, c->replicas.v[i]);
+        const struct loss *x = find(c, c->replicas.v[i]);
+        if (!x || !broker_serves(b) || !is_registered(b, &x->dir))
+            return false;
+    }
+    return true;
+}
+
+void losses_clear(struct sessions *s)
+{
+    struct loss *x = s->losses;
+    HASH_CLEAR(hh, s->losses);
+    for (struct loss *next; x; x = next) {
+        next = x->hh.next;
+        free(x);
+    }
+}
