@@ -3,6 +3,7 @@
 // wait.
 #include "engine/repl/repl_private.h"
 
+#include "engine/shard/damage_probe.h"
 #include "proto/gen/fetch_request.h"
 #include "proto/gen/fetch_response.h"
 #include "proto/gen/keys.h"
@@ -28,7 +29,6 @@ static int ask(struct repair *r, const struct followed *t, struct kp_fetch_reque
     part->partition = t->key.partition;
     part->current_leader_epoch = t->epoch;
     part->log_start_offset = e.log_start;
-    part->partition_max_bytes = (int32_t)cfg_int(r->x->cfg, CFG_REPLICA_FETCH_MAX_BYTES);
     kp_fetch_request_init(&request);
     request.topics = &topic;
     request.topics_n = 1;
@@ -38,8 +38,8 @@ static int ask(struct repair *r, const struct followed *t, struct kp_fetch_reque
                     (uint32_t)cfg_int(r->x->cfg, CFG_REPLICA_SOCKET_TIMEOUT_MS));
 }
 
-static int fetch(struct repair_source *source, int64_t offset, int32_t last_epoch, const uint8_t **p,
-                 uint32_t *n)
+static int fetch_bytes(struct repair_source *source, int64_t offset, int32_t last_epoch, int32_t max_bytes,
+                       const uint8_t **p, uint32_t *n)
 {
     struct repair *r = SL_CONTAINER_OF(source, struct repair, source);
     struct kp_fetch_request_fetch_partition part;
@@ -53,6 +53,7 @@ static int fetch(struct repair_source *source, int64_t offset, int32_t last_epoc
     kp_fetch_request_fetch_partition_init(&part);
     part.fetch_offset = offset;
     part.last_fetched_epoch = last_epoch;
+    part.partition_max_bytes = max_bytes;
     rc = ask(r, t, &part, (int16_t)rc, &m);
     if (rc || m.error_code || m.responses_n != 1 || m.responses[0].partitions_n != 1)
         return rc ? rc : -EPROTO;
@@ -72,6 +73,17 @@ static int fetch(struct repair_source *source, int64_t offset, int32_t last_epoc
     default:
         return -ENODATA;
     }
+}
+
+static int fetch(struct repair_source *source, int64_t offset, int32_t last_epoch, const uint8_t **p,
+                 uint32_t *n)
+{
+    struct repair *r = SL_CONTAINER_OF(source, struct repair, source);
+    int32_t max_bytes = (int32_t)cfg_int(r->x->cfg, CFG_REPLICA_FETCH_MAX_BYTES);
+    int rc = fetch_bytes(source, offset, last_epoch, SL_MAX(max_bytes, DAMAGE_PROBE_BYTES + 1), p, n);
+    if (rc == -ENODATA && !source->cancelled && damage_plan_probe(r->part, &offset, &last_epoch))
+        (void)fetch_bytes(source, offset, last_epoch, DAMAGE_PROBE_BYTES, p, n);
+    return rc;
 }
 
 static void repair_fiber(void *arg)

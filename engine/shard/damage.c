@@ -2,12 +2,14 @@
 #include "engine/shard/shard_private.h"
 
 #include "engine/base/must.h"
+#include "engine/shard/damage_probe.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#define METADATA_TOPIC "__cluster_metadata"
 #define SECOND         UINT64_C(1000000000)
 #define VISIT_NS       (SECOND / 10)
 #define RETRY_NS       SECOND
@@ -126,6 +128,13 @@ static void note_no_copy(struct part *p, struct segment *s, const char *why)
         {
             other->damage.suspect = true;
         }
+    } else if (!strcmp(topic, METADATA_TOPIC)) { // of a standalone broker; it has no topic settings
+        sl_log(
+            SL_ERROR, "shard",
+            "the metadata log is damaged and cannot be repaired file=%s; if the broker runs, keep it running "
+            "until a newer *.checkpoint appears beside that file, and then make a backup. If it does not "
+            "start, restore a backup",
+            path);
     } else if (first <= last) {
         const char *remote = log_get_config(p->log)->tiered
                                  ? "If the segment is uploaded, the remote copy soon takes its place. "
@@ -164,24 +173,69 @@ static const struct damaged_range *gap_of(const struct segment *s)
                : NULL;
 }
 
-// A follower asks for the first and the last offset that it lacks.
+bool damage_plan_probe(const struct part *p, int64_t *offset, int32_t *last_epoch)
+{
+    struct log_ends e;
+    const struct segment *s = log_segment_at(p->log, *offset);
+    log_get_ends(p->log, &e);
+    for (uint32_t i = 0; s && i < s->damage.ranges_n; i++) {
+        if (s->damage.ranges[i].upto <= *offset)
+            continue;
+        *offset = s->damage.ranges[i].upto;
+        *last_epoch = epoch_cache_for_offset(log_epochs(p->log), *offset - 1);
+        return *offset < e.appended_end;
+    }
+    return false;
+}
+
+void damage_on_failed_probe(struct part *p, int64_t offset)
+{
+    struct segment *s = log_segment_at(p->log, offset);
+    const struct damaged_range *gap = s ? gap_of(s) : NULL;
+    if (gap && offset > gap->from)
+        s->damage.partly_held = true;
+}
+
+// A follower asks for the first offset that it lacks.
 static void note_lacking(struct part *p, int32_t follower, int64_t offset)
 {
     struct segment *s = log_segment_at(p->log, offset);
     const struct damaged_range *gap = s ? gap_of(s) : NULL;
     if (!gap)
         return;
-    s->damage.partly_held |= offset > gap->from && offset < gap->upto - 1;
+    s->damage.partly_held |= offset > gap->from;
     if (offset == gap->from && !(s->damage.lacking & bit_of(follower))) {
         s->damage.lacking |= bit_of(follower);
         p->damage->accept_after = now_of(p) + GAP_WAIT_NS;
     }
 }
 
+static bool has_gap(const struct part *p)
+{
+    EACH_DOUBTED(s, p)
+    {
+        if (gap_of(s))
+            return true;
+    }
+    return false;
+}
+
+// Until the next crash.
+static void skip_gap(struct segment *s)
+{
+    s->damage.lacks_end = false;
+    s->damage.suspect = true;
+}
+
+// The local repair then puts fillers there, which outlast a crash, and which the followers fetch. If it cannot, as on a full disk,
+// readers skip the gap from the next visit on.
 static void accept_if_all_lack(struct part *p, struct segment *s)
 {
     const struct damaged_range *gap = gap_of(s);
-    if (!gap || !leads(p) || s->damage.partly_held || now_of(p) < p->damage->accept_after)
+    if (gap && s->damage.gap_accepted && !p->damage->repairing)
+        skip_gap(s);
+    if (!gap || s->damage.gap_accepted || !leads(p) || s->damage.partly_held ||
+        now_of(p) < p->damage->accept_after)
         return;
     for (uint32_t i = 0; i < p->replica->lead.peers_n; i++)
         if (!(s->damage.lacking & bit_of(p->replica->lead.peers[i].is.id)))
@@ -190,8 +244,9 @@ static void accept_if_all_lack(struct part *p, struct segment *s)
            "missing records are lost: no replica has them, and consumers skip them partition=%s-%d "
            "offsets=%lld-%lld",
            log_topic(p->log), p->key.partition, (long long)gap->from, (long long)gap->upto - 1);
-    s->damage.lacks_end = false;
-    s->damage.gap_accepted = s->damage.suspect = true;
+    s->damage.gap_accepted = true;
+    if (gap->upto - s->base_offset > INT32_MAX) // more offsets than a segment can index
+        skip_gap(s);
 }
 
 // ---- repairing ----------------------------------------------------------------------------------------------------------------
@@ -281,7 +336,9 @@ static void plan_rounds(struct part *p)
             s->damage.no_copy = false;
         }
     } else if (d->counted && !first_untried(p)) {
-        d->tolerated_until = d->next_round = SL_MIN(d->next_round, now_of(p) + no_copy_ns(p));
+        // The leader may soon have fillers for a gap.
+        uint64_t pause = has_gap(p) ? SL_MIN(d->recheck_ns, no_copy_ns(p)) : no_copy_ns(p);
+        d->tolerated_until = d->next_round = SL_MIN(d->next_round, now_of(p) + pause);
     }
 }
 

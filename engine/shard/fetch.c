@@ -8,6 +8,7 @@
 #include "engine/shard/fetch_cursor.h"
 #include "engine/shard/pins.h"
 #include "engine/shard/shard_private.h"
+#include "engine/shard/damage_probe.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -330,7 +331,9 @@ static void fetch_part_done(struct fetch_run *run, struct shard_fetch_part *fp, 
     else if (!rd->bytes && !rd->min_one)
         part_does_not_fit(run, fp);
     run->part->use.fetches_failed += fp->error == KERR_UNKNOWN_SERVER_ERROR;
-    if (!remote && rd->err == -EBADMSG)
+    if (!remote && rd->err == -EBADMSG && run->f->who.follower && fp->max_bytes == DAMAGE_PROBE_BYTES)
+        damage_on_failed_probe(run->part, rd->offset);
+    else if (!remote && rd->err == -EBADMSG)
         damage_on_failed_read(run->part, run->f->who.follower ? run->f->who.broker : -1, rd->offset);
     if (run->f->who.follower) {
         leader_on_sent(run->part, rd->bytes);

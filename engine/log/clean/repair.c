@@ -27,6 +27,11 @@ static bool is_given_up(const struct log *l, int64_t from, int64_t upto)
     return g->partition == l->partition && g->from <= from && upto <= g->upto;
 }
 
+static bool is_accepted_gap(const struct segment *s, const struct damaged_range *r)
+{
+    return s->damage.gap_accepted && r->position == s->size;
+}
+
 bool log_can_repair_alone(const struct segment *s, bool gives_up)
 {
     const struct log *l = log_of(s->log);
@@ -35,7 +40,8 @@ bool log_can_repair_alone(const struct segment *s, bool gives_up)
         const struct damaged_range *r = &s->damage.ranges[i];
         int64_t from = SL_MAX(r->from, l->log_start);
         bool in_memory = r->position < r->end && r->position >= SL_MAX(s->mem_start, s->damage.unchecked);
-        if (from < r->upto && !in_memory && !(gives_up && is_given_up(l, from, r->upto)))
+        if (from < r->upto && !in_memory && !is_accepted_gap(s, r) &&
+            !(gives_up && is_given_up(l, from, r->upto)))
             return false;
     }
     return true;
@@ -129,9 +135,6 @@ static int fetch_range(struct repair *x, int64_t to)
         tries = first_needed(x) > offset || x->full ? 0 : tries + 1;
         if (tries == 1 && w->pos > x->range.position && damage_walk_finds(w, w->pos, w->next))
             return 1;
-        if (tries ==
-            1) // a leader that lacks more learns that this replica has the rest (damage_on_failed_read)
-            (void)ask(x, to - 1, &p, &n);
     }
     return 0;
 }
@@ -167,6 +170,8 @@ static int replace_range(struct repair *x)
     int rc = fetch_range(x, to);
     if (rc > 0 || x->full)
         return 0;
+    if (rc == -ENODATA && is_accepted_gap(x->w.s, &x->range))
+        rc = 0;
     if (rc == -ENODATA && !x->w.doubts_epochs && is_given_up(x->w.l, first_needed(x), to)) {
         x->given_up += to - first_needed(x);
         rc = 0;

@@ -400,6 +400,46 @@ static void fillers_keep_aborts(struct broker *b)
 }
 T_SIM(fillers_keep_aborts, 1)
 
+static char advice[2048];
+
+static void keep_advice(void *ctx, enum sl_log_level level, const char *line, size_t len)
+{
+    if (!strstr(advice, "cannot be repaired"))
+        snprintf(advice, sizeof(advice), "%.*s", (int)len, line);
+}
+
+static void write_metadata(struct broker *b)
+{
+    struct log_config c = t_log_config();
+    assert_int_equal(t_open(b, 0, "__cluster_metadata", 1, &c), 0);
+    assert_int_equal(t_produce(b, 0, 0, &(struct t_spec){.records = RECORDS, .value = 100}, NULL), 0);
+}
+
+static void read_damaged_metadata(struct broker *b)
+{
+    char path[400];
+    struct shard_fetch_part fp;
+    snprintf(path, sizeof(path), "%s/__cluster_metadata-0/%020d.log", b->dir, 0);
+    assert_int_equal(sim_disk_poke(b->host, path, 200, "damage", 6), 0);
+    sl_log_set_sink(keep_advice, NULL);
+    free(t_fetch(b, 0, 0, 0, 1 << 20, 0, &fp));
+    fiber_sleep(UINT64_C(1000000000));
+    sl_log_set_sink(t_sink, NULL);
+}
+
+static void metadata_cannot_be_given_up(struct broker *b)
+{
+    t_boot_ok(b);
+    t_run(b, write_metadata);
+    assert_int_equal(t_stop(b), 0);
+    t_boot_ok(b);
+    t_run(b, read_damaged_metadata);
+    assert_int_equal(t_stop(b), 0);
+    assert_null(strstr(advice, "give.up"));
+    assert_non_null(strstr(advice, "backup"));
+}
+T_SIM(metadata_cannot_be_given_up, 1)
+
 // ---- a log with gaps ----------------------------------------------------------------------------------------------------------
 // A mirror of a compacted topic, whose batches begin STRIDE offsets apart. It is damaged after its policy has become `delete`.
 enum { STRIDE = 10, SPARSE = 8 };
@@ -485,6 +525,7 @@ int main(void)
         cmocka_unit_test(drawn_damage),
         T_SIM_ENTRY(a_gap_of_several_segments),
         T_SIM_ENTRY(fillers_keep_aborts),
+        T_SIM_ENTRY(metadata_cannot_be_given_up),
         cmocka_unit_test(repairs_between_gaps),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
