@@ -1,4 +1,6 @@
 // This file finds what a log's files hold (judge.h).
+#include "engine/log/recover/measure.h"
+
 #include "engine/log/clean/repair.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/log/recover/recover.h"
@@ -103,6 +105,29 @@ static bool is_sparse(struct segment *s)
     return sparse;
 }
 
+bool log_note_lone_index(struct log *l, int64_t base)
+{
+    struct segment *s = log_segment_at(l, base);
+    if (!s || s == log_active(l) || s->touched || base <= SL_MAX(s->base_offset, l->log_start))
+        return false;
+    int64_t end = end_of(l->dir, s->base_offset, s->size);
+    if (end < 0 || end > base)
+        return false;
+    s->lacks_end = true;
+    return true;
+}
+
+// The gaps that log_note_lone_index has found come first, since the others may be compaction's.
+static void note_certain_gap(const struct log *l, struct log_found *f)
+{
+    for (uint32_t i = 0; i + 1 < l->segments_n && !f->has_lone_index; i++) {
+        const struct segment *s = l->segments[i];
+        f->has_lone_index =
+            s->lacks_end && note_gap(f, end_of(l->dir, s->base_offset, s->size), log_segment_end(l, s));
+        f->lone_index = f->gap_from;
+    }
+}
+
 struct log_found log_measure(struct log *l, const struct log_expected *e)
 {
     struct log_found f = log_outline(l);
@@ -112,6 +137,7 @@ struct log_found log_measure(struct log *l, const struct log_expected *e)
     if (store_kind(l->env->store) == STORE_CLEAN && !recover_list(l->dir, &d))
         f.has_lone_index = recover_find_lone_index(&d, &f.lone_index);
     recover_dir_free(&d);
+    note_certain_gap(l, &f);
     for (uint32_t i = 0; i < l->segments_n && !l->cfg.compacted; i++) {
         struct segment *s = l->segments[i];
         int64_t next = i + 1 < l->segments_n ? l->segments[i + 1]->base_offset : f.end;

@@ -347,7 +347,11 @@ static int forget_empty(struct log *l, struct recover_dir *d, int64_t below)
         if (i > 0 && i + 1 < d->logs.n && !d->sizes[i] && d->logs.v[i] < below) {
             sl_log(SL_WARN, "log", "%s-%d: segment %lld is empty and not the last: removed", l->topic,
                    l->partition, (long long)d->logs.v[i]);
-            rc = recover_unlink_segment(l, d->logs.v[i]);
+            if (has(&d->indexes, d->logs.v[i])) { // left alone by a crash, it would look like a loss
+                rc = recover_unlink(l, d->logs.v[i], "index");
+                rc = rc ? rc : fio_sync_dir(l->dir);
+            }
+            rc = rc ? rc : recover_unlink_segment(l, d->logs.v[i]);
             continue;
         }
         d->logs.v[keep] = d->logs.v[i];

@@ -39,9 +39,14 @@ int log_reopen_front(struct log *l, int64_t start)
 {
     SL_ASSERT(start >= 0 && start < l->log_start);
     // A tiered log may have those records in the remote store.
-    if (l->tier || !l->segments_n || l->segments[0]->base_offset < l->log_start)
+    if (l->tier || (l->segments_n && l->segments[0]->base_offset < l->log_start))
         return 0;
-    int rc = recover_add_empty(l, start);
+    int rc = 0;
+    if (!l->segments_n) { // the gap needs a segment to end at
+        rc = recover_add_empty(l, l->appended.offset);
+        recover_set_end(l, l->appended.offset);
+    }
+    rc = rc ? rc : recover_add_empty(l, start);
     if (rc)
         return rc;
     struct segment *s = log_active(l);
@@ -93,6 +98,9 @@ static int finish_swap(struct log *l, const char *path, int64_t base, int64_t ne
     for (uint32_t i = 0; i < d.logs.n && !rc; i++)
         if (d.logs.v[i] >= base && d.logs.v[i] < next)
             rc = recover_unlink_segment(l, d.logs.v[i]);
+    for (uint32_t i = 0; i < d.indexes.n && !rc; i++) // one without its segment would look like a loss
+        if (d.indexes.v[i] > base && d.indexes.v[i] < next)
+            rc = recover_unlink(l, d.indexes.v[i], "index");
     rc = rc ? rc : recover_unlink_snapshots(l, &d, base + 1, next);
     recover_dir_free(&d);
     rc = rc ? rc : recover_unlink(l, base, "index"); // its own may be there in part only

@@ -7,6 +7,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/point.h"
+#include "engine/log/recover/measure.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -335,11 +336,13 @@ static int restore_indexes(struct journal_recovery *r)
     return rc || !restored || !r->sync ? rc : fio_sync_dir(l->dir);
 }
 
+// The index of a removed segment stays, so that the next start finds the loss too.
 static int remove_orphans(struct journal_recovery *r, const struct offsets *bases, const char *suffix)
 {
     int rc = 0;
     for (uint32_t i = 0; i < bases->n && !rc; i++)
-        if (!find_segment(r->l, bases->v[i]) && bases->v[i] != r->l->torn_segment) {
+        if (!find_segment(r->l, bases->v[i]) && bases->v[i] != r->l->torn_segment &&
+            !(bases == &r->dir->indexes && log_note_lone_index(r->l, bases->v[i]))) {
             r->changed = true;
             rc = recover_unlink(r->l, bases->v[i], suffix);
         }

@@ -13,6 +13,7 @@ from lib.results import check, same
 
 from .disks import values
 
+CONTROL = 0x20  # in the attributes of a batch
 SMALL = {"retention.ms": -1, "internal.segment.bytes": 1024}
 WRITTEN = [bytes([i]) * 700 for i in range(4)]  # a segment each
 # By topic: the segments that are removed (None: the directory), and the finding.
@@ -88,7 +89,7 @@ def served(c, topic):
 
     while at <= end:
         got = c.until(fetch, f"records of {topic} at offset {at}")  # a new leader's high watermark may lag
-        found += [r.value for head, raw in got for r in batch.decode_records(head, raw)]
+        found += [r.value for head, raw in got if not head.attributes & CONTROL for r in batch.decode_records(head, raw)]
         at = got[-1][0].base_offset + got[-1][0].last_delta + 1
     return found[:-1]
 
@@ -132,6 +133,149 @@ def matrix(ctx):
             column(ctx, mode, dirs, killed)
 
 
+def first_segment_after_crash(ctx):
+    """Consumers do not hang at an earliest offset that no segment has."""
+    c, a = cluster(ctx, "standalone")
+    fill(c, ["t"])
+    a.stop()
+    c.start()
+    a.kill()
+    remove(a.data, "t", [0])
+    c.start()
+    with a.connect() as wire:
+        earliest = wire.list_offset("t", 0, -2)[2]
+        got = wire.fetch("t", 0, earliest)
+    check(got.records, f"no records at the earliest offset {earliest}, and error {got.error}")
+    c.stop()
+
+
+def directory_is_reported(ctx):
+    c, a = cluster(ctx, "standalone")
+    fill(c, ["orders"])
+    a.stop()
+    remove(a.data, "orders", None)
+    c.start()
+    same(0, c.write("orders", b"new"), "next offset")
+    check(re.search(r"(?i)(warn|error).*orders-0", a.said()), "the partition restarts at offset 0 without a warning")
+    c.stop()
+
+
+def loss_does_not_spread(ctx):
+    """A replica leads after its first segment was removed. The next leader still has those records."""
+    c, a = cluster(ctx, "replicated")
+    fill(c, ["t"])
+    a.stop()
+    remove(a.data, "t", [0])
+    c.start()
+    c.prefer()
+    for value in WRITTEN:
+        c.write("t", value)
+    a.stop()
+    same([0, 1, 2, 3] * 2, [value[0] for value in served(c, "t")], "records under the next leader")
+    c.stop()
+
+
+def empty_last_segment(ctx):
+    """The first repair leaves an empty last segment. The journal needs no byte of that, so the second removal stops no start."""
+    c, a = cluster(ctx, "replicated")
+    fill(c, ["t"])
+    a.stop()
+    remove(a.data, "t", [3])
+    c.start()
+    a.stop()
+    c.start()
+    a.kill()
+    remove(a.data, "t", range(5))
+    c.start()
+    c.prefer()
+    same([0, 1, 2, 3], [value[0] for value in served(c, "t")], "records")
+    c.stop()
+
+
+def lost_on_all_replicas(ctx):
+    """All replicas are back with their disks, so the longest of what is left leads."""
+    c, a = cluster(ctx, "replicated")
+    b = c.brokers[1]
+    fill(c, ["directory", "end"], {"min.insync.replicas": 2})
+    for node, bases in ((a, [2, 3, 4]), (b, [3, 4])):  # 4 is the producer snapshot at the end
+        node.stop()
+        remove(node.data, "directory", None)
+        remove(node.data, "end", bases)
+    c.start()
+    for topic, expected in (("directory", []), ("end", WRITTEN[:3])):
+        same(expected, served(c, topic), f"records of {topic}")
+        check(re.search(f"every replica has reported a loss.* partition={topic}-0", c.nodes[0].said()), f"the loss of {topic} is silent")
+    fill(c, ["journal"])
+    for node in (a, b):
+        node.stop()
+    c.start()
+    for node in (a, b):
+        node.kill()
+        shutil.rmtree(node.data / "sluice.journal.d")
+    c.start()
+    same(WRITTEN, served(c, "journal"), "records without the journals")
+    c.stop()
+
+
+def unmounted_is_not_lost(ctx):
+    """The last leader has lost the partition, and the other replica's mount point is empty. The operator has to decide."""
+    c, a = cluster(ctx, "replicated", dirs=2)
+    b = c.brokers[1]
+    fill(c, ["t"])
+    a.stop()
+    b.stop()
+    a.home.rename(a.dir / "unmounted")
+    remove(b.data, "t", None)
+    a.start()
+    b.start()
+    command = "sluice topic alter t unclean.leader.election.enable=true"
+    c.until(lambda: command in c.nodes[0].said(), "the command in the controller's log")
+    doctor = [ctx.build / "sluice", "doctor", "-b", c.bootstrap, "--json"]
+    c.until(lambda: command in subprocess.run(doctor, capture_output=True, text=True, check=False).stdout, "the command from doctor")
+    same(-1, c.partitions("t")[0].leader, "leader")
+    c.sluice(*command.split()[1:])
+    same([], served(c, "t"), "records")
+    c.stop()
+
+
+def accepted_gap(ctx):
+    """After a crash no consumer waits for the other replica at a gap that both were known to have."""
+    c, a = cluster(ctx, "replicated")
+    fill(c, ["t", "overlap"])
+    for node, bases in zip(c.brokers, ([1], [1, 2]), strict=True):
+        node.stop()
+        remove(node.data, "t", [1, 2])
+        remove(node.data, "overlap", bases)
+    c.start()
+    same(left([1, 2]), served(c, "t"), "records")
+    same(left([1]), served(c, "overlap"), "records around gaps that overlap")
+    last = c.node(c.partitions("t")[0].leader)
+    c.until(lambda: all(re.search("segment repaired .*partition=t-0", n.said()) for n in c.brokers), "both replicas to store the gap")
+    c.brokers[last is a].stop()
+    last.kill()
+    last.start()
+    same([*left([1, 2]), b"new"], served(c, "t"), "records after a crash")
+    check("records are missing partition=t-0" not in last.said(), "the gap is reported again")
+    c.stop()
+
+
+def compacted_after_crash(ctx):
+    """Only the index that is left tells this gap from compaction's."""
+    for mode in ("standalone", "replicated"):
+        c, a = cluster(ctx, mode)
+        fill(c, ["t"])
+        c.sluice("topic", "alter", "t", f"min.compaction.lag.ms={10**14}", "cleanup.policy=compact")
+        a.stop()
+        c.start()
+        a.kill()
+        (a.data / f"t-0/{1:020}.log").unlink()
+        c.start()
+        check("records are missing partition=t-0 finding=gap from=1 to=1" in a.said(), f"the loss is silent ({mode})")
+        c.prefer()
+        same(WRITTEN if mode == "replicated" else left([1]), values(c, "t"), f"records ({mode})")
+        c.stop()
+
+
 def on_all_replicas(ctx):
     """Replicas that lack different segments complete each other. What all lack is reported, and one leads without an operator."""
     c, a = cluster(ctx, "replicated")
@@ -148,11 +292,11 @@ def on_all_replicas(ctx):
         same(left(REMOVALS[topic][0]), served(c, topic), f"records of {topic}")
         check(all(f"records are missing partition={topic}-0" in n.said() for n in (a, b)), f"the loss of {topic} is silent")
     same(WRITTEN, values(c, "different"), "records that one replica has")
-    for end in (a.stop, a.kill):  # a start may find the gap again
+    for writes, end in enumerate((a.stop, a.kill), 1):
         end()
         c.start()
         c.prefer()
-        same([*left([1, 2]), b"new"], values(c, "middle"), "records after a restart")
+        same(left([1, 2]) + [b"new"] * writes, served(c, "middle"), "records after a restart")
     c.stop()
 
 
@@ -190,6 +334,11 @@ def once_compacted(ctx):
         a.start()
         same(5, len(values(c, "t")), "records")
         check("records are missing" not in a.said(), "a loss is reported")
+    c.start()
+    a.kill()
+    a.segments("t")[1].unlink()  # its index stays
+    c.start()
+    check("records are missing partition=t-0" in a.said(), "a removed segment passes for compaction")
     c.stop()
 
 
@@ -232,4 +381,18 @@ def damaged_journal(ctx):
 
 
 CASES = [matrix]
-LONG = [on_all_replicas, compacted, once_compacted, aborted, damaged_journal]
+LONG = [
+    first_segment_after_crash,
+    directory_is_reported,
+    loss_does_not_spread,
+    empty_last_segment,
+    lost_on_all_replicas,
+    unmounted_is_not_lost,
+    accepted_gap,
+    compacted_after_crash,
+    on_all_replicas,
+    compacted,
+    once_compacted,
+    aborted,
+    damaged_journal,
+]
