@@ -30,6 +30,13 @@ static int decompress(struct unpacking *u, unsigned codec, const uint8_t *p, siz
     return (int)got;
 }
 
+static int64_t timestamp_of(const uint8_t *batch, const struct record *r)
+{
+    if (batch_attributes(batch) & BATCH_ATTR_LOG_APPEND_TIME)
+        return batch_max_timestamp(batch);
+    return (int64_t)((uint64_t)batch_base_timestamp(batch) + (uint64_t)r->timestamp_delta);
+}
+
 static int apply_records(struct registry *g, struct unpacking *u, const uint8_t *batch)
 {
     unsigned codec = batch_attr_codec(batch_attributes(batch));
@@ -46,7 +53,7 @@ static int apply_records(struct registry *g, struct unpacking *u, const uint8_t 
         int64_t offset = batch_base_offset(batch) + r.offset_delta;
         if (offset < g->offset)
             continue;
-        registry_record_apply(&g->store, offset, r.key, r.value);
+        registry_record_apply(&g->store, offset, timestamp_of(batch, &r), r.key, r.value);
         g->offset = offset + 1;
     }
     return rc;

@@ -21,7 +21,8 @@
 #define BACKOFF_MAX (16 * MS_NS)
 #define FAILURE_NS  (50 * MS_NS)
 
-enum { RETRY = -1 }; // beside the registry_codes
+enum { RETRY = -1 };          // beside the registry_codes
+enum { CONTEXTS_MAX = 1000 }; // a read that misses searches them all
 
 struct attempt {
     struct registry_change *x;
@@ -54,6 +55,38 @@ int registry_refuse_unreadable(struct registry_call *c)
     const struct registry *g = c->registry;
     return registry_refuse(c, REGISTRY_UNAVAILABLE, "The registry cannot read its schemas: %s.",
                            *g->unreadable ? g->unreadable : "the topic's leader does not respond");
+}
+
+bool registry_call_resolve(struct registry_call *c)
+{
+    c->current = registry_catch_up(c->registry);
+    c->named = c->subject;
+    c->subject = registry_resolve_alias(&c->registry->store, c->named, &c->arena);
+    return c->current;
+}
+
+bool registry_call_catch_up(struct registry_call *c)
+{
+    return c->named ? c->current : registry_catch_up(c->registry);
+}
+
+// The change was authorized and checked for the subject that its name stood for at the start (R16).
+static int check_alias_unchanged(struct registry_call *c)
+{
+    if (!c->named || !strcmp(c->subject, registry_resolve_alias(&c->registry->store, c->named, &c->arena)))
+        return REGISTRY_OK;
+    return registry_refuse(c, REGISTRY_UNAVAILABLE,
+                           "The alias '%s' was changed during the request. Try again.", c->named);
+}
+
+int registry_check_name(struct registry_call *c, const char *name, bool or_context)
+{
+    if (registry_name_is_valid(name) && (or_context || !registry_name_is_context(name)))
+        return REGISTRY_OK;
+    return registry_refuse(c, REGISTRY_INVALID_SUBJECT,
+                           "A subject has 1 to %d bytes of UTF-8 without control characters. The names "
+                           "__GLOBAL and __EMPTY are reserved.",
+                           REGISTRY_NAME_MAX);
 }
 
 int registry_authorize(struct registry_call *c, bool importing)
@@ -89,14 +122,17 @@ int registry_check_memory(struct registry_call *c, size_t more)
 
 int registry_enter_context(struct registry_call *c, struct registry_batch *b)
 {
-    size_t n = registry_prefix_length(c->subject);
-    if (!n || registry_context_exists(registry_find_context(&c->registry->store, c->subject)))
+    const struct registry_store *s = &c->registry->store;
+    uint32_t n = 0;
+    if (!registry_prefix_length(c->subject) || !strcmp(c->subject, REGISTRY_GLOBAL_CONTEXT) ||
+        registry_context_exists(registry_find_context(s, c->subject)))
         return REGISTRY_OK;
-    if (!registry_is_importing(c))
-        return registry_refuse(
-            c, REGISTRY_NOT_PERMITTED,
-            "Context '%.*s' does not exist. This registry serves imported contexts, but creates none.",
-            (int)n - 2, c->subject + 1);
+    for (const struct registry_context *other = s->contexts; other; other = other->hh.next)
+        n += *other->prefix && registry_context_exists(other);
+    if (n >= CONTEXTS_MAX && !registry_is_importing(c))
+        return registry_refuse(c, REGISTRY_NOT_PERMITTED,
+                               "Contexts are limited to %d: delete one with DELETE /contexts/NAME.",
+                               CONTEXTS_MAX);
     registry_record_context(b, c->subject);
     return REGISTRY_OK;
 }
@@ -241,7 +277,9 @@ static int attempt(struct attempt *t)
     }
     batch_builder_reset(&t->batch.builder);
     t->batch.too_large = false;
-    int rc = t->x->decide(t->x, &t->batch);
+    int rc = check_alias_unchanged(t->x->call);
+    if (!rc)
+        rc = t->x->decide(t->x, &t->batch);
     return rc || !(t->batch.builder.count || t->batch.too_large) ? rc : write_batch(t);
 }
 

@@ -1,8 +1,6 @@
 // This file changes the configuration and the mode: a subject's, a context's, or the global ones.
 #include "engine/registry/registry_private.h"
 
-#include <strings.h>
-
 #include "engine/base/must.h"
 #include "engine/registry/names.h"
 
@@ -10,43 +8,70 @@ struct setting {
     struct registry_change change;
     const struct json *update;
     const char *mode;
-    bool force;
+    bool force, recursive;
     enum registry_slot slot;
     const char *was;
 };
 
-static bool is_scope(const char *subject)
+// `scope` is a subject or a context.
+static bool is_within(const struct registry_subject *subject, const char *scope)
 {
-    return !subject[registry_prefix_length(subject)];
+    return !strcmp(scope, subject->name) || !strcmp(scope, subject->context->prefix) ||
+           !strcmp(scope, REGISTRY_GLOBAL_CONTEXT);
 }
 
 // Settings take memory too, and need no schema.
 static int check_room(struct registry_call *c)
 {
-    if (!is_scope(c->subject) && !registry_name_is_valid(c->subject))
-        return registry_refuse(c, REGISTRY_INVALID_SUBJECT,
-                               "A subject has 1 to %d bytes of UTF-8 without control characters.",
-                               REGISTRY_NAME_MAX);
-    return *c->subject ? registry_check_memory(c, REGISTRY_METADATA_MAX) : REGISTRY_OK;
+    int rc = registry_check_name(c, c->subject, true);
+    return rc || !*c->subject ? rc : registry_check_memory(c, REGISTRY_METADATA_MAX);
 }
 
 // Repeating what is stored is allowed, as a client does that reads the configuration and writes it back.
-static int check_unsupported(struct registry_call *c, const struct json *stored, const struct json *update)
+static int check_rules(struct registry_call *c, const struct json *stored, const struct json *update)
 {
-    static const struct {
-        const char *name;
-        int code;
-    } members[] = {{"alias", REGISTRY_NOT_PERMITTED},
-                   {"defaultRuleSet", REGISTRY_INVALID_RULES},
-                   {"overrideRuleSet", REGISTRY_INVALID_RULES}};
+    static const char *const members[] = {"defaultRuleSet", "overrideRuleSet"};
     for (size_t i = 0; i < SL_ARRAY_LEN(members) && !registry_is_importing(c); i++) {
-        const char *wanted = registry_print(registry_member(update, members[i].name), &c->arena);
-        if (wanted && strcmp(wanted, "\"\"") != 0 &&
-            !registry_same_text(wanted, registry_print(registry_member(stored, members[i].name), &c->arena)))
-            return registry_refuse(c, members[i].code,
-                                   "This registry serves an imported %s, but creates none.", members[i].name);
+        const char *wanted = registry_print(registry_member(update, members[i]), &c->arena);
+        if (wanted &&
+            !registry_same_text(wanted, registry_print(registry_member(stored, members[i]), &c->arena)))
+            return registry_refuse(c, REGISTRY_INVALID_RULES,
+                                   "This registry serves an imported %s, but creates none.", members[i]);
     }
     return REGISTRY_OK;
+}
+
+// The subject that the update makes the call's subject an alias of. NULL: none, or it is one already.
+static const char *new_alias_target(struct registry_call *c, const struct json *update)
+{
+    const char *alias = registry_member_text(update, "alias");
+    if (!alias || !*alias || registry_name_is_context(c->subject))
+        return NULL;
+    const char *target = registry_name_beside(c->subject, alias, &c->arena);
+    return strcmp(target, registry_resolve_alias(&c->registry->store, c->subject, &c->arena)) != 0 ? target
+                                                                                                   : NULL;
+}
+
+static bool take_referrer(void *out, const struct registry_version *referrer, int32_t number)
+{
+    *(const struct registry_version **)out = referrer;
+    return false;
+}
+
+// An alias hides the subject's own versions, and clients fetch a reference by its subject (R16).
+static int check_alias(struct registry_call *c, const struct json *update)
+{
+    const char *target = new_alias_target(c, update);
+    const struct registry_version *referrer = NULL;
+    if (!target || registry_is_importing(c))
+        return REGISTRY_OK;
+    registry_each_referrer(&c->registry->store, c->subject, take_referrer, &referrer);
+    if (referrer)
+        return registry_refuse(
+            c, REGISTRY_REFERENCED,
+            "Subject '%s' cannot become an alias while version %d of subject '%s' references it.", c->subject,
+            referrer->number, referrer->subject->name);
+    return registry_check_name(c, target, false);
 }
 
 static int decide_config(struct registry_change *x, struct registry_batch *b)
@@ -57,13 +82,13 @@ static int decide_config(struct registry_change *x, struct registry_batch *b)
     const struct json *stored = registry_parse(was, &c->arena);
     const char *text = registry_print(registry_merge(stored, s->update, 1, &c->arena), &c->arena);
     int rc;
-    if ((rc = registry_check_mode(c)) || (rc = check_unsupported(c, stored, s->update)) || !text ||
+    if ((rc = registry_check_mode(c)) || (rc = check_rules(c, stored, s->update)) || !text ||
         registry_same_text(text, was))
         return rc;
     if (strlen(text) > REGISTRY_METADATA_MAX)
         return registry_refuse(c, REGISTRY_INVALID_LEVEL, "A configuration is limited to %d bytes.",
                                REGISTRY_METADATA_MAX);
-    if (!(rc = check_room(c)) && !(rc = registry_enter_context(c, b)))
+    if (!(rc = check_room(c)) && !(rc = check_alias(c, s->update)) && !(rc = registry_enter_context(c, b)))
         registry_record_config(b, c->subject, text);
     return rc;
 }
@@ -71,8 +96,7 @@ static int decide_config(struct registry_change *x, struct registry_batch *b)
 static bool has_live_schemas(const struct registry_store *s, const char *scope)
 {
     for (const struct registry_subject *subject = s->subjects; subject; subject = subject->hh.next)
-        if (!strcmp(is_scope(scope) ? subject->context->prefix : subject->name, scope) &&
-            registry_find_version(subject, REGISTRY_LATEST, false))
+        if (is_within(subject, scope) && registry_find_version(subject, REGISTRY_LATEST, false))
             return true;
     return false;
 }
@@ -104,10 +128,14 @@ static int decide_unset(struct registry_change *x, struct registry_batch *b)
     const struct registry_subject *subject = registry_find_subject(&c->registry->store, c->subject);
     const char *was = subject ? subject->slots[s->slot].text : NULL;
     s->was = was ? must_have(arena_strndup(&c->arena, was, strlen(was))) : NULL;
-    if (!was && *c->subject)
+    if (!was && *c->subject && !s->recursive)
         return registry_refuse(c, REGISTRY_NO_SUBJECT, "Subject '%s' has no such setting of its own.",
                                c->subject);
     registry_record_tombstones(b, was ? subject->slots[s->slot].keys : NULL);
+    for (const struct registry_subject *other = c->registry->store.subjects; other && s->recursive;
+         other = other->hh.next)
+        if (other != subject && !strcmp(other->context->prefix, c->subject))
+            registry_record_tombstones(b, other->slots[s->slot].keys);
     return s->slot == REGISTRY_CONFIG ? registry_check_mode(c) : REGISTRY_OK;
 }
 
@@ -117,18 +145,30 @@ static int commit(struct setting *s, bool importing)
     return rc ? rc : registry_change_commit(&s->change);
 }
 
+// An alias sends other users' registrations and deletions to its target, with their rights (R16).
+static int authorize_alias(struct registry_call *c, const struct json *update)
+{
+    const char *subject = c->subject, *target = new_alias_target(c, update);
+    if (!target || registry_is_importing(c))
+        return REGISTRY_OK;
+    c->subject = target;
+    int rc = registry_authorize(c, false);
+    c->subject = subject;
+    return rc;
+}
+
 int registry_set_config(struct registry_call *c, const struct json *update)
 {
-    return commit(&(struct setting){.change = {.call = c, .decide = decide_config}, .update = update}, false);
+    int rc = authorize_alias(c, update);
+    return rc ? rc
+              : commit(&(struct setting){.change = {.call = c, .decide = decide_config}, .update = update},
+                       false);
 }
 
 int registry_set_mode(struct registry_call *c, const char *mode, bool force)
 {
-    static const char *const modes[] = {"READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT"};
-    struct setting s = {.change = {.call = c, .decide = decide_mode}, .force = force};
-    for (size_t i = 0; mode && i < SL_ARRAY_LEN(modes); i++)
-        if (!strcasecmp(mode, modes[i]))
-            s.mode = modes[i];
+    struct setting s = {
+        .change = {.call = c, .decide = decide_mode}, .mode = registry_mode_named(mode), .force = force};
     if (!s.mode)
         return registry_refuse(
             c, REGISTRY_INVALID_MODE,
@@ -136,9 +176,11 @@ int registry_set_mode(struct registry_call *c, const char *mode, bool force)
     return commit(&s, !strcmp(s.mode, "IMPORT"));
 }
 
-int registry_unset(struct registry_call *c, enum registry_slot slot, const char **was)
+int registry_unset(struct registry_call *c, enum registry_slot slot, bool recursive, const char **was)
 {
-    struct setting s = {.change = {.call = c, .decide = decide_unset}, .slot = slot};
+    struct setting s = {.change = {.call = c, .decide = decide_unset},
+                        .slot = slot,
+                        .recursive = recursive && registry_name_is_context(c->subject)};
     int rc = commit(&s, false);
     *was = s.was;
     return rc;

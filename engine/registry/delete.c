@@ -39,10 +39,11 @@ static int check_referrers(struct deletion *d)
                            d->referrer->number, d->referrer->subject->name, d->referrer->id);
 }
 
-// A subject's settings go with its last version, but not in the middle of an import, which deletes as it goes.
-static void drop_settings(struct registry_call *c, const struct registry_subject *subject,
-                          struct registry_batch *b)
+// This follows the permanent deletion of a subject's last version. Its settings stay during an import, which may delete as it goes.
+static void drop_subject(struct registry_call *c, const struct registry_subject *subject,
+                         struct registry_batch *b)
 {
+    registry_record_tombstones(b, subject->slots[REGISTRY_DELETION].keys);
     if (registry_is_importing(c))
         return;
     registry_record_tombstones(b, subject->slots[REGISTRY_CONFIG].keys);
@@ -54,14 +55,6 @@ static void keep_highest_id(struct registry_call *c, struct registry_batch *b)
 {
     if (!SL_CANARY(REGISTRY_FORGETS_HIGHEST))
         registry_record_highest_id(b, c->subject, registry_highest_id(&c->registry->store, c->subject));
-}
-
-static bool is_only_live_version(const struct registry_version *v)
-{
-    for (uint32_t i = 0; i < v->subject->versions_n; i++)
-        if (v->subject->versions[i] != v && !v->subject->versions[i]->deleted)
-            return false;
-    return true;
 }
 
 static int decide_version(struct registry_change *x, struct registry_batch *b)
@@ -88,11 +81,9 @@ static int decide_version(struct registry_change *x, struct registry_batch *b)
         keep_highest_id(c, b);
         registry_record_tombstones(b, v->keys);
         if (v->subject->versions_n == 1)
-            registry_record_tombstones(b, v->subject->slots[REGISTRY_DELETION].keys);
+            drop_subject(c, v->subject, b);
     } else {
         registry_record_version(b, c->subject, v->number, v->id, &v->schema->content, &v->schema->guid, true);
-        if (is_only_live_version(v))
-            drop_settings(c, v->subject, b);
     }
     return REGISTRY_OK;
 }
@@ -129,8 +120,8 @@ static int decide_subject(struct registry_change *x, struct registry_batch *b)
         d->numbers[d->numbers_n++] = v->number;
         registry_record_tombstones(b, d->permanent ? v->keys : NULL);
     }
-    registry_record_tombstones(b, d->permanent ? subject->slots[REGISTRY_DELETION].keys : NULL);
-    drop_settings(c, subject, b);
+    if (d->permanent)
+        drop_subject(c, subject, b);
     return REGISTRY_OK;
 }
 

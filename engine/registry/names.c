@@ -41,6 +41,11 @@ const char *registry_name_beside(const char *from, const char *name, struct aren
     return has_context(name) || !n ? registry_name_normalize(name, a) : join(a, from, n, name);
 }
 
+bool registry_name_is_context(const char *subject)
+{
+    return !subject[registry_prefix_length(subject)];
+}
+
 bool registry_name_is_valid(const char *subject)
 {
     const char *local = subject + registry_prefix_length(subject);
@@ -48,7 +53,9 @@ bool registry_name_is_valid(const char *subject)
     for (size_t i = 0; i < n; i++)
         if ((uint8_t)subject[i] < ' ' || subject[i] == 127)
             return false;
+    if (*local && !strncmp(subject, REGISTRY_GLOBAL_CONTEXT, strlen(REGISTRY_GLOBAL_CONTEXT)))
+        return false;
     // Confluent's registry reserves the last three.
-    return *local && n <= REGISTRY_NAME_MAX && text_is_utf8(subject, n) && strncmp(subject, ":*:", 3) != 0 &&
+    return n <= REGISTRY_NAME_MAX && text_is_utf8(subject, n) && strncmp(subject, ":*:", 3) != 0 &&
            strcmp(local, "__GLOBAL") != 0 && strcmp(local, "__EMPTY") != 0;
 }

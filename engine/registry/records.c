@@ -10,6 +10,7 @@
 
 struct reading {
     struct registry_store *store;
+    int64_t time;
     struct record_bytes key_bytes;
     const struct json *key, *value; // `value` NULL: a tombstone
     const char *subject;            // the key's; "" if it has none
@@ -18,9 +19,8 @@ struct reading {
 
 static bool read_schema(const struct reading *r)
 {
-    struct version_record v = {.deleted = registry_member_is_true(r->value, "deleted")};
-    if (!r->subject[registry_prefix_length(r->subject)] ||
-        !registry_member_int(r->key, "version", 1, &v.number))
+    struct version_record v = {.time = r->time, .deleted = registry_member_is_true(r->value, "deleted")};
+    if (registry_name_is_context(r->subject) || !registry_member_int(r->key, "version", 1, &v.number))
         return false;
     if (!r->value) {
         registry_store_drop_version(r->store, r->subject, v.number);
@@ -170,13 +170,13 @@ static bool has_lost_race(const struct reading *r, int64_t offset)
     return r->value && seq && json_int(seq, 0, INT64_MAX, &expected) && expected != offset;
 }
 
-void registry_record_apply(struct registry_store *s, int64_t offset, struct record_bytes key,
+void registry_record_apply(struct registry_store *s, int64_t offset, int64_t time, struct record_bytes key,
                            struct record_bytes value)
 {
     struct arena parsed, work;
     arena_init(&parsed, registry_parse_limit((size_t)SL_MAX(key.len, 0) + (size_t)SL_MAX(value.len, 0)));
     arena_init(&work, 0);
-    struct reading r = {.store = s, .key_bytes = key, .arena = &work};
+    struct reading r = {.store = s, .time = time, .key_bytes = key, .arena = &work};
     r.key = parse_object(key, &parsed);
     r.value = parse_object(value, &parsed);
     const char *subject = registry_member_text(r.key, "subject");

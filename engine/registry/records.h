@@ -20,8 +20,8 @@
 
 #define REGISTRY_HIGHEST_ID "sluice:highest-id"
 
-// Applies a record to the store. One that cannot be read is counted, and an id in it is taken.
-void registry_record_apply(struct registry_store *s, int64_t offset, struct record_bytes key,
+// Applies a record to the store. One that cannot be read is counted, and an id in it is taken. `time` is its timestamp.
+void registry_record_apply(struct registry_store *s, int64_t offset, int64_t time, struct record_bytes key,
                            struct record_bytes value);
 
 // The records of one change. The owner sets `time` and the builder's limit, and destroys the builder.

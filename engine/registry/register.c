@@ -11,6 +11,7 @@ struct registration {
     struct registry_change change;
     struct registry_review review;
     const struct registry_content *content; // what is to be stored
+    struct registry_content repeated;       // of an earlier version that becomes the latest again
     struct registry_entry *out;
     bool authorized[2]; // by `importing`
 };
@@ -35,8 +36,14 @@ static int check_request(struct registry_call *c, const struct registry_request 
 
 static struct registry_entry entry_of(struct registry_call *c, const struct review_version *v)
 {
-    return (struct registry_entry){v->number, v->id, registry_content_copy(&v->schema->content, &c->arena),
-                                   v->schema->guid};
+    const struct registry_version *stored =
+        registry_find_version(registry_find_subject(&c->registry->store, c->subject), v->number, true);
+    return (struct registry_entry){v->number,
+                                   v->id,
+                                   registry_content_copy(&v->schema->content, &c->arena),
+                                   v->schema->guid,
+                                   stored ? stored->time : -1,
+                                   v->deleted};
 }
 
 // ---- deciding --------------------------------------------------------------------------------------------------------
@@ -94,6 +101,24 @@ static int check_import(struct registration *n, const struct registry_schema *kn
         return registry_refuse(c, REGISTRY_OTHER_ID, "Version %d of subject '%s' has id %d, not %d.",
                                v->number, c->subject, v->id, n->out->id);
     *present = v && !v->deleted;
+    if (*present)
+        n->out->time = v->time;
+    return REGISTRY_OK;
+}
+
+// Clients fetch a reference by its subject, and would get the schema of the alias's target (R16).
+static int check_references(struct registration *n)
+{
+    struct registry_call *c = n->change.call;
+    for (uint32_t i = 0; i < n->content->references_n; i++) {
+        const char *subject = registry_name_beside(c->subject, n->content->references[i].subject, &c->arena);
+        const char *target = registry_resolve_alias(&c->registry->store, subject, &c->arena);
+        if (strcmp(subject, target) != 0)
+            return registry_refuse(
+                c, REGISTRY_INVALID_SCHEMA,
+                "Invalid schema: a reference names the alias '%s', and must name its subject '%s'.", subject,
+                target);
+    }
     return REGISTRY_OK;
 }
 
@@ -106,11 +131,12 @@ static int decide(struct registry_change *x, struct registry_batch *b)
     bool present = false;
     if (!registry_review_is_current(&n->review) && !SL_CANARY(REGISTRY_KEEPS_VERDICT))
         return OUTDATED;
+    *n->out = (struct registry_entry){.time = b->time};
     int rc = registry_check_mode(c);
     if (!rc)
         rc = choose_numbers(n, known);
-    if (!rc && n->review.importing)
-        rc = check_import(n, known, &present);
+    if (!rc)
+        rc = n->review.importing ? check_import(n, known, &present) : check_references(n);
     n->out->guid = known ? known->guid
                    : n->review.importing && !sl_uuid_is_zero(&q->guid)
                        ? q->guid
@@ -183,6 +209,24 @@ static int review_new(struct registration *n)
     return rc;
 }
 
+static bool answers_request(const struct registry_review *r, const struct review_version *same)
+{
+    const struct registry_request *q = r->request;
+    for (const struct review_version *later = r->versions; later < same; later++)
+        if (q->as_latest && !r->importing && !later->deleted)
+            return false;
+    return (!q->id || q->id == same->id) && (!q->version || q->version == same->number);
+}
+
+// It keeps its text, and so its id. Like any new version, it must not strip the subject of its metadata or rules.
+static void repeat_version(struct registration *n, const struct review_version *earlier)
+{
+    n->repeated = earlier->schema->content;
+    n->repeated.metadata = n->review.content.metadata;
+    n->repeated.rules = n->review.content.rules;
+    n->content = &n->repeated;
+}
+
 // `current`: the store had caught up when the review began.
 static int register_reviewed(struct registration *n, bool current)
 {
@@ -191,7 +235,7 @@ static int register_reviewed(struct registration *n, bool current)
     const struct registry_request *q = r->request;
     const struct review_version *same = NULL;
     int rc = r->importing && q->id && q->version ? REGISTRY_OK : registry_review_find(r, false, &same);
-    if (same && (!q->id || q->id == same->id) && (!q->version || q->version == same->number)) {
+    if (same && answers_request(r, same)) {
         *n->out = entry_of(c, same);
         return REGISTRY_OK;
     }
@@ -205,6 +249,8 @@ static int register_reviewed(struct registration *n, bool current)
         rc = registry_check_mode(c);
     if (!rc)
         rc = r->importing ? review_import(n) : review_new(n);
+    if (!rc && same && q->as_latest && !r->importing)
+        repeat_version(n, same);
     if (!rc)
         rc = registry_change_commit(&n->change);
     if (!rc)
@@ -218,13 +264,11 @@ int registry_register(struct registry_call *c, const struct registry_request *q,
         .change = {.call = c, .decide = decide, .deadline = registry_change_deadline(c->registry)},
         .out = out};
     int rc = check_request(c, q);
+    if (!rc)
+        rc = registry_check_name(c, c->subject, false);
     if (rc)
         return rc;
-    if (!registry_name_is_valid(c->subject))
-        return registry_refuse(c, REGISTRY_INVALID_SUBJECT,
-                               "A subject has 1 to %d bytes of UTF-8 without control characters.",
-                               REGISTRY_NAME_MAX);
-    bool current = registry_catch_up(c->registry);
+    bool current = registry_call_catch_up(c);
     do {
         registry_review_begin(&n.review, c, q);
         rc = register_reviewed(&n, current);
@@ -240,7 +284,7 @@ int registry_look_up(struct registry_call *c, const struct registry_request *q, 
     struct registry_review r;
     struct registry_version *latest;
     const struct review_version *same = NULL;
-    bool current = registry_catch_up(c->registry);
+    bool current = registry_call_catch_up(c);
     int rc = check_request(c, q);
     if (!rc)
         rc = registry_get_version(c, REGISTRY_LATEST, deleted, &latest);
@@ -262,7 +306,7 @@ int registry_check(struct registry_call *c, const struct registry_request *q, in
     struct registry_version *named = NULL;
     const struct review_version *only = NULL;
     int rc = check_request(c, q);
-    if (!rc && !registry_catch_up(c->registry))
+    if (!rc && !registry_call_catch_up(c))
         rc = registry_refuse_unreadable(c);
     // A subject without versions accepts any schema, so "latest" need not exist.
     if (!rc && version && registry_get_version(c, version, false, &named) && version != REGISTRY_LATEST)

@@ -1,4 +1,4 @@
-// The schema registry (docs/internals/registry.md, which has the rules R1 to R14) is a Kafka client that follows one topic and appends
+// The schema registry (docs/internals/registry.md, which has the rules R1 to R16) is a Kafka client that follows one topic and appends
 // to it conditionally. Any number of them may serve the same topic. This module has neither HTTP nor a parser of schemas.
 //
 // Everything belongs to one reactor. Unless they say otherwise, functions are called from a fiber and suspend.
@@ -97,7 +97,14 @@ struct registry_call {
     // Called before the first write, and not at all for a registration that changes nothing. It may suspend. It returns REGISTRY_OK, or
     // the result of registry_refuse. `importing`: the subject is in IMPORT mode, or is to be. NULL allows everything.
     int (*authorize)(struct registry_call *c, bool importing);
+    // Set by registry_call_resolve.
+    const char *named; // the subject as the client named it
+    bool current;      // what registry_catch_up returned
 };
+
+// As registry_catch_up, and then replaces the call's subject with the one that it is an alias of. The call does not catch up again for
+// reading. Its change fails if by then the name stands for another subject (R16).
+bool registry_call_resolve(struct registry_call *c);
 
 // Does not suspend. Sets the message, and returns `code`.
 __attribute__((format(printf, 3, 4))) int registry_refuse(struct registry_call *c, int code, const char *fmt,
@@ -113,6 +120,7 @@ struct registry_request {
     struct registry_content content;
     bool normalize;      // whatever the subject's settings say
     int32_t id, version; // 0: the registry chooses
+    bool as_latest;      // a schema that only earlier versions have gets a new version
     struct sl_uuid guid; // of an imported schema; zero: the registry computes it
 };
 
@@ -121,6 +129,8 @@ struct registry_entry {
     int32_t version, id;
     struct registry_content content;
     struct sl_uuid guid;
+    int64_t time; // as in registry_version
+    bool deleted;
 };
 
 // Adds a version, unless the subject has that schema already; this case works even where changes are refused.
@@ -140,12 +150,13 @@ int registry_delete_subject(struct registry_call *c, bool permanent, int32_t **n
 // For the context of the call's subject.
 int registry_delete_context(struct registry_call *c);
 
-// `update` has members of a CONFIG record (records.h); the others stay.
+// `update` has members of a CONFIG record (records.h); the others stay. A new alias is authorized for its target too.
 int registry_set_config(struct registry_call *c, const struct json *update);
 // Without `force`, IMPORT is refused where there are schemas.
 int registry_set_mode(struct registry_call *c, const char *mode, bool force);
-// Deletes REGISTRY_CONFIG or REGISTRY_MODE. *was: its text; NULL if a global one was not set.
-int registry_unset(struct registry_call *c, enum registry_slot slot, const char **was);
+// Deletes REGISTRY_CONFIG or REGISTRY_MODE. *was: its text; NULL if a global one was not set. `recursive`: for a context, also
+// those of its subjects.
+int registry_unset(struct registry_call *c, enum registry_slot slot, bool recursive, const char **was);
 
 // Reserves the topic for registries of this kind, and ends a global IMPORT mode. Before that it skips `gap` ids in every context, because
 // the previous registry may have issued some that the topic lacks. *done: false if there was nothing to do.

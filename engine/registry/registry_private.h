@@ -101,6 +101,10 @@ struct registry_change {
 uint64_t registry_change_deadline(const struct registry *g);
 // Appends what `decide` wants in one batch, on the condition that the topic has not changed since (R1).
 int registry_change_commit(struct registry_change *x);
+// registry_catch_up, unless registry_call_resolve has done that.
+bool registry_call_catch_up(struct registry_call *c);
+// Does not suspend. REGISTRY_OK if a subject of this name may be created, or with `or_context` a context.
+int registry_check_name(struct registry_call *c, const char *name, bool or_context);
 // Calls the call's `authorize`, if it has one.
 int registry_authorize(struct registry_call *c, bool importing);
 // Does not suspend. REGISTRY_OK unless the subject's mode forbids changes.
@@ -109,7 +113,7 @@ int registry_check_mode(struct registry_call *c);
 int registry_check_memory(struct registry_call *c, size_t more);
 // Does not suspend.
 bool registry_is_importing(struct registry_call *c);
-// Does not suspend. REGISTRY_OK if the call's subject may be written to in its context; adds the record of a new context.
+// Does not suspend. Adds the record of the subject's context if that is new, or refuses one too many.
 int registry_enter_context(struct registry_call *c, struct registry_batch *b);
 
 #endif

@@ -387,6 +387,7 @@ void registry_store_put_version(struct registry_store *s, const char *subject, c
         }
         attach(s, v, r);
     }
+    v->time = r->time;
     v->deleted = r->deleted;
     remember_key(s, &v->keys, key);
     registry_store_take_id(s, subject, r->id);

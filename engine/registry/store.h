@@ -46,6 +46,7 @@ struct registry_version {
     struct registry_subject *subject;
     struct registry_schema *schema;
     int32_t number, id;
+    int64_t time; // of its last record, in ms of the epoch; below 0: not known
     bool deleted; // softly
     struct registry_key *keys;
     struct list_node of_schema, of_id;

@@ -7,6 +7,7 @@
 
 struct version_record {
     int32_t number, id;
+    int64_t time;
     bool deleted;
     struct registry_content content;
     struct sl_uuid guid; // zero: the record has none

@@ -6,6 +6,8 @@
 
 #include <errno.h>
 
+#include "engine/registry/names.h"
+
 #define POLL_NS (50 * MS_NS)
 
 struct take_over {
@@ -13,9 +15,14 @@ struct take_over {
     int32_t gap;
 };
 
+static bool has_import_mode(const struct registry *g, const char *context)
+{
+    return registry_same_text(registry_own_setting(&g->store, context, REGISTRY_MODE), "IMPORT");
+}
+
 static bool is_importing(const struct registry *g)
 {
-    return registry_same_text(registry_own_setting(&g->store, "", REGISTRY_MODE), "IMPORT");
+    return has_import_mode(g, "") || has_import_mode(g, REGISTRY_GLOBAL_CONTEXT);
 }
 
 static void skip_ids(const struct take_over *t, const char *prefix, struct registry_batch *b)
@@ -32,8 +39,10 @@ static int decide(struct registry_change *x, struct registry_batch *b)
     for (const struct registry_context *c = g->store.contexts; c; c = c->hh.next)
         if (*c->prefix)
             skip_ids(t, c->prefix, b);
-    if (is_importing(g))
+    if (has_import_mode(g, ""))
         registry_record_mode(b, "", "READWRITE");
+    if (has_import_mode(g, REGISTRY_GLOBAL_CONTEXT))
+        registry_record_mode(b, REGISTRY_GLOBAL_CONTEXT, "READWRITE");
     return REGISTRY_OK;
 }
 

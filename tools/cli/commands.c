@@ -378,7 +378,11 @@ const struct cli_command cli_commands[] = {
      schema_compatibility, 0, 1, CLI_WORD},
     {"schema mode", "[SUBJECT]", "show or change the mode of a subject, or the global one", NULL,
      schema_mode_options, schema_mode, 0, 1, CLI_WORD},
-    {"registry export", "", "print all schemas and compatibility settings as JSON Lines",
+    {"schema alias", "NAME", "show or change the subject that a name is an alias of",
+     "Requests for the versions of NAME then go to that subject.\n\nsluice schema alias sales-value --set "
+     "orders-value",
+     schema_alias_options, schema_alias, 1, 1, CLI_WORD},
+    {"registry export", "", "print all schemas and settings as JSON Lines",
      "Includes soft-deleted versions.\n\nsluice registry export > schemas.jsonl", schema_registry_options,
      registry_export_command, 0, 0, CLI_WORD},
     {"registry import", "FILE", "register exported schemas with their ids and versions",

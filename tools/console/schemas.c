@@ -86,7 +86,7 @@ void serve_subject(struct exchange *x)
         return;
     }
     put_array(&x->out, "versions", c.response);
-    const char *level = rest_text(ask(x, &c, "config/", "", NULL), "compatibilityLevel");
+    const char *level = rest_text(ask(x, &c, "config/", "?defaultToGlobal=true", NULL), "compatibilityLevel");
     if (!level && (c.status == 404 || c.status == 200))
         level = rest_text(ask(x, &c, "config", NULL, NULL), "compatibilityLevel");
     put_text(&x->out, "compatibility", level ? kp_str_of(level) : KP_STR_NULL);

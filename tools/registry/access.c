@@ -139,8 +139,7 @@ int registry_authorize_exchange(struct registry_call *c, bool importing)
     if (s->acls.authorizer != AUTHORIZER_NONE && !s->acls.set)
         rc = refuse_unknown_rights(x);
     else if (s->acls.authorizer != AUTHORIZER_NONE)
-        rc = check_acls(x, importing || x->needs == ACL_ALTER ||
-                               !c->subject[registry_prefix_length(c->subject)]);
+        rc = check_acls(x, importing || x->needs == ACL_ALTER || registry_name_is_context(c->subject));
     x->authorized = !rc;
     return rc;
 }

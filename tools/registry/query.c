@@ -100,3 +100,26 @@ const struct registry_subject **registry_select_subjects(struct exchange *x, uin
     sl_sort(found, *n, sizeof(*found), by_name);
     return found;
 }
+
+const char **registry_in_other_contexts(struct exchange *x, const char *subject, uint32_t *n)
+{
+    const struct registry_store *store = registry_store(x->call.registry);
+    struct arena *a = &x->call.arena;
+    struct sbuf name = {0};
+    *n = 0;
+    if (!*subject || registry_prefix_length(subject))
+        return NULL;
+    const struct registry_subject **found = must_array(a, HASH_COUNT(store->contexts), sizeof(*found));
+    for (const struct registry_context *c = store->contexts; c; c = c->hh.next) {
+        sbuf_reset(&name);
+        sbuf_printf(&name, "%s%s", c->prefix, subject);
+        found[*n] = *c->prefix ? registry_find_subject(store, sbuf_cstr(&name)) : NULL;
+        *n += found[*n] != NULL;
+    }
+    sbuf_free(&name);
+    sl_sort(found, *n, sizeof(*found), by_name); // the table's order differs between nodes
+    const char **names = must_array(a, *n, sizeof(*names));
+    for (uint32_t i = 0; i < *n; i++)
+        names[i] = registry_name_beside(found[i]->name, subject, a);
+    return names;
+}

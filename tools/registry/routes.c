@@ -12,39 +12,41 @@
 static const struct registry_route ROUTES[] = {
     {"GET", "schemas/ids/#", registry_serve_id, ROUTE_HIT},
     {"GET", "schemas/ids/#/schema", registry_serve_id_text, ROUTE_HIT},
-    {"GET", "schemas/ids/#/subjects", registry_serve_id_subjects, ROUTE_READ},
-    {"GET", "schemas/ids/#/versions", registry_serve_id_versions, ROUTE_READ},
+    {"GET", "schemas/ids/#/subjects", registry_serve_id_subjects, ROUTE_FRESH},
+    {"GET", "schemas/ids/#/versions", registry_serve_id_versions, ROUTE_FRESH},
     {"GET", "schemas/guids/#", registry_serve_guid, ROUTE_HIT},
-    {"GET", "schemas/guids/#/ids", registry_serve_guid_ids, ROUTE_READ},
+    {"GET", "schemas/guids/#/ids", registry_serve_guid_ids, ROUTE_FRESH},
     {"GET", "schemas/types", registry_serve_types, ROUTE_HIT},
-    {"GET", "schemas", registry_serve_schemas, ROUTE_READ},
-    {"GET", "subjects", registry_serve_subjects, ROUTE_READ},
-    {"POST", "subjects/S", registry_serve_look_up, ROUTE_CALL},
-    {"DELETE", "subjects/S", registry_serve_delete_subject, ROUTE_CALL, ACL_DELETE},
-    {"GET", "subjects/S/metadata", registry_serve_by_metadata, ROUTE_READ},
-    {"GET", "subjects/S/versions", registry_serve_versions, ROUTE_READ},
-    {"POST", "subjects/S/versions", registry_serve_register, ROUTE_CALL, ACL_WRITE},
-    {"GET", "subjects/S/versions/#", registry_serve_version, ROUTE_READ},
-    {"DELETE", "subjects/S/versions/#", registry_serve_delete_version, ROUTE_CALL, ACL_DELETE},
-    {"GET", "subjects/S/versions/#/schema", registry_serve_version_text, ROUTE_READ},
-    {"GET", "subjects/S/versions/#/referencedby", registry_serve_referrers, ROUTE_READ},
-    {"POST", "compatibility/subjects/S/versions", registry_serve_check, ROUTE_CALL},
-    {"POST", "compatibility/subjects/S/versions/#", registry_serve_check, ROUTE_CALL},
-    {"GET", "config", registry_serve_config, ROUTE_READ},
-    {"PUT", "config", registry_serve_set_config, ROUTE_CALL, ACL_ALTER},
-    {"DELETE", "config", registry_serve_delete_config, ROUTE_CALL, ACL_ALTER},
-    {"GET", "config/N", registry_serve_config, ROUTE_READ},
-    {"PUT", "config/N", registry_serve_set_config, ROUTE_CALL, ACL_ALTER_CONFIGS},
-    {"DELETE", "config/N", registry_serve_delete_config, ROUTE_CALL, ACL_ALTER_CONFIGS},
-    {"GET", "mode", registry_serve_mode, ROUTE_READ},
-    {"PUT", "mode", registry_serve_set_mode, ROUTE_CALL, ACL_ALTER},
-    {"DELETE", "mode", registry_serve_delete_mode, ROUTE_CALL, ACL_ALTER},
-    {"GET", "mode/N", registry_serve_mode, ROUTE_READ},
-    {"PUT", "mode/N", registry_serve_set_mode, ROUTE_CALL, ACL_ALTER_CONFIGS},
-    {"DELETE", "mode/N", registry_serve_delete_mode, ROUTE_CALL, ACL_ALTER_CONFIGS},
-    {"GET", "contexts", registry_serve_contexts, ROUTE_READ},
-    {"DELETE", "contexts/C", registry_serve_delete_context, ROUTE_CALL, ACL_ALTER},
+    {"GET", "schemas", registry_serve_schemas, ROUTE_FRESH},
+    {"GET", "subjects", registry_serve_subjects, ROUTE_FRESH},
+    {"POST", "subjects/S", registry_serve_look_up, ROUTE_FRESH},
+    {"DELETE", "subjects/S", registry_serve_delete_subject, ROUTE_FRESH, ACL_DELETE},
+    {"GET", "subjects/S/metadata", registry_serve_by_metadata, ROUTE_FRESH},
+    {"GET", "subjects/S/versions", registry_serve_versions, ROUTE_FRESH},
+    {"POST", "subjects/S/versions", registry_serve_register, ROUTE_FRESH, ACL_WRITE},
+    {"GET", "subjects/S/versions/#", registry_serve_version, ROUTE_FRESH},
+    {"DELETE", "subjects/S/versions/#", registry_serve_delete_version, ROUTE_FRESH, ACL_DELETE},
+    {"GET", "subjects/S/versions/#/schema", registry_serve_version_text, ROUTE_FRESH},
+    {"GET", "subjects/S/versions/#/referencedby", registry_serve_referrers, ROUTE_FRESH},
+    {"POST", "compatibility/subjects/S/versions", registry_serve_check, ROUTE_FRESH},
+    {"POST", "compatibility/subjects/S/versions/#", registry_serve_check, ROUTE_FRESH},
+    {"GET", "config", registry_serve_config, ROUTE_FRESH},
+    {"PUT", "config", registry_serve_set_config, ROUTE_FRESH, ACL_ALTER},
+    {"DELETE", "config", registry_serve_delete_config, ROUTE_FRESH, ACL_ALTER},
+    {"GET", "config/N", registry_serve_config, ROUTE_FRESH},
+    {"PUT", "config/N", registry_serve_set_config, ROUTE_FRESH, ACL_ALTER_CONFIGS},
+    {"DELETE", "config/N", registry_serve_delete_config, ROUTE_FRESH, ACL_ALTER_CONFIGS},
+    {"GET", "mode", registry_serve_mode, ROUTE_FRESH},
+    {"PUT", "mode", registry_serve_set_mode, ROUTE_FRESH, ACL_ALTER},
+    {"DELETE", "mode", registry_serve_delete_mode, ROUTE_FRESH, ACL_ALTER},
+    {"GET", "mode/N", registry_serve_mode, ROUTE_FRESH},
+    {"PUT", "mode/N", registry_serve_set_mode, ROUTE_FRESH, ACL_ALTER_CONFIGS},
+    {"DELETE", "mode/N", registry_serve_delete_mode, ROUTE_FRESH, ACL_ALTER_CONFIGS},
+    {"GET", "contexts", registry_serve_contexts, ROUTE_FRESH},
+    {"DELETE", "contexts/C", registry_serve_delete_context, ROUTE_FRESH, ACL_ALTER},
     {"GET", "v1/metadata/id", registry_serve_cluster_id, ROUTE_PROBE},
+    {"GET", "v1/metadata/version", registry_serve_release, ROUTE_HIT},
+    {"GET", "sluice/settings", registry_serve_settings, ROUTE_FRESH},
     {"GET", "", registry_serve_root, ROUTE_HIT},
     {"POST", "", registry_serve_root, ROUTE_HIT},
     {"GET", "healthz", registry_serve_health, ROUTE_PROBE},
@@ -138,17 +140,17 @@ int registry_route_serve(struct exchange *x, const struct registry_route *to)
     struct registry *g = x->call.registry;
     if (to->kind == ROUTE_HIT && !registry_status(g).loaded) // a schema's references may not be there yet
         (void)registry_catch_up(g);
+    x->from_memory = true;
     int rc = to->kind <= ROUTE_HIT ? to->handler(x) : REGISTRY_OK;
     if (to->kind <= ROUTE_HIT && !is_miss(rc))
         return rc;
-    bool current = (to->kind == ROUTE_CALL && registry_status(g).loaded) || registry_catch_up(g);
+    x->from_memory = false;
+    bool current = strchr(to->path, 'S') ? registry_call_resolve(&x->call) : registry_catch_up(g);
     if (!registry_status(g).loaded)
         return registry_refuse_unreadable(&x->call);
-    if (strchr(to->path, 'S'))
-        x->call.subject = registry_resolve_alias(registry_store(g), x->call.subject, &x->call.arena);
     rc = to->handler(x);
     if (!rc && x->authorized)
-        sl_log(SL_INFO, "registry", "changed method=%s path=%s user=%s from=%s", to->method,
-               x->request->head.path, *x->user ? x->user : "ANONYMOUS", x->request->peer);
+        sl_log(SL_INFO, "registry", "changed method=%s path=%s subject=%s user=%s from=%s", to->method,
+               x->request->head.path, x->call.subject, *x->user ? x->user : "ANONYMOUS", x->request->peer);
     return is_miss(rc) && !current ? registry_refuse_unreadable(&x->call) : rc;
 }

@@ -7,23 +7,38 @@
 
 enum { SCHEMAS_PER_PAGE = 1000 }; // without a limit in the query, as in Confluent's registry
 
-void registry_put_schema(struct sbuf *out, char before, const struct sl_uuid *guid,
-                         const struct registry_content *content)
+struct registry_entry registry_entry_of(const struct registry_version *v)
 {
-    char text[REGISTRY_GUID_TEXT + 1];
-    registry_guid_print(guid, text);
-    registry_put_name(out, before, "guid");
-    registry_put_text(out, text);
-    registry_content_put(out, content, true);
+    return (struct registry_entry){v->number,       v->id,   v->schema->content,
+                                   v->schema->guid, v->time, v->deleted};
 }
 
-void registry_put_entry(struct sbuf *out, const char *subject, const struct registry_entry *e, bool deleted)
+static void put_subject(struct sbuf *out, const char *subject)
 {
     registry_put_name(out, '{', "subject");
     registry_put_text(out, subject);
-    sbuf_printf(out, ",\"version\":%d,\"id\":%d", e->version, e->id);
-    registry_put_schema(out, ',', &e->guid, &e->content);
-    sbuf_puts(out, deleted ? ",\"deleted\":true}" : "}");
+}
+
+static void put_schema(struct sbuf *out, const struct registry_entry *e)
+{
+    char guid[REGISTRY_GUID_TEXT + 1];
+    registry_guid_print(&e->guid, guid);
+    sbuf_printf(out, ",\"guid\":\"%s\"", guid);
+    registry_content_put(out, &e->content, true);
+    if (e->time >= 0)
+        sbuf_printf(out, ",\"ts\":%lld", (long long)e->time);
+    sbuf_printf(out, ",\"deleted\":%s", e->deleted ? "true" : "false");
+}
+
+void registry_put_entry(struct sbuf *out, const char *subject, const struct registry_entry *e)
+{
+    if (subject) {
+        put_subject(out, subject);
+        sbuf_printf(out, ",\"version\":%d,\"id\":%d", e->version, e->id);
+    } else {
+        sbuf_printf(out, "{\"id\":%d,\"version\":%d", e->id, e->version);
+    }
+    put_schema(out, e);
 }
 
 int registry_apply_format(struct exchange *x, struct registry_content *content)
@@ -44,21 +59,72 @@ int registry_serve_types(struct exchange *x)
     return REGISTRY_OK;
 }
 
+// ---- the list --------------------------------------------------------------------------------------------------------
+// A subject of the list, once for itself and once for each of its aliases.
+struct listed {
+    const struct registry_subject *subject;
+    const char *alias; // "": itself
+};
+
+static int by_subject_and_alias(const void *x, const void *y)
+{
+    const struct listed *a = x, *b = y;
+    return a->subject != b->subject ? strcmp(a->subject->name, b->subject->name) : strcmp(a->alias, b->alias);
+}
+
+// With `aliases`, an alias that has the prefix selects its target.
+static const struct listed *select_listed(struct exchange *x, uint32_t *n)
+{
+    const struct registry_store *store = registry_store(x->call.registry);
+    bool aliases = registry_query_flag(x, "aliases");
+    uint32_t selected;
+    const struct registry_subject **subjects = registry_select_subjects(x, &selected);
+    struct listed *all = must_array(&x->call.arena, (size_t)selected * 2, sizeof(*all));
+    struct arena a;
+    arena_init(&a, 0);
+    *n = 0;
+    for (uint32_t i = 0; i < selected; i++, arena_reset(&a)) {
+        const struct registry_subject *target =
+            aliases ? registry_find_subject(store, registry_resolve_alias(store, subjects[i]->name, &a))
+                    : NULL;
+        all[(*n)++] = (struct listed){subjects[i], ""};
+        if (target && target != subjects[i])
+            all[(*n)++] = (struct listed){target, subjects[i]->name};
+    }
+    arena_free(&a);
+    if (*n > selected)
+        sl_sort(all, *n, sizeof(*all), by_subject_and_alias);
+    return all;
+}
+
+static void put_listed(struct sbuf *out, const struct registry_version *v, const struct listed *from,
+                       const struct listed *end)
+{
+    struct registry_entry e = registry_entry_of(v);
+    registry_put_entry(out, v->subject->name, &e);
+    from += !*from->alias;
+    for (const struct listed *l = from; l < end; l++) {
+        sbuf_puts(out, l == from ? ",\"aliases\":[" : ",");
+        registry_put_text(out, l->alias);
+    }
+    sbuf_puts(out, from < end ? "]}" : "}");
+}
+
 int registry_serve_schemas(struct exchange *x)
 {
     bool deleted = registry_query_flag(x, "deleted"), latest_only = registry_query_flag(x, "latestOnly");
     uint32_t n;
-    const struct registry_subject **subjects = registry_select_subjects(x, &n);
+    const struct listed *all = select_listed(x, &n);
     struct registry_page page = registry_page_begin(x, SCHEMAS_PER_PAGE);
-    for (uint32_t i = 0; i < n; i++) {
-        const struct registry_version *latest = registry_find_version(subjects[i], REGISTRY_LATEST, deleted);
-        for (uint32_t k = 0; k < subjects[i]->versions_n; k++) {
-            const struct registry_version *v = subjects[i]->versions[k];
+    for (uint32_t i = 0, end = 0; i < n; i = end) {
+        const struct registry_subject *subject = all[i].subject;
+        const struct registry_version *latest = registry_find_version(subject, REGISTRY_LATEST, deleted);
+        while (end < n && all[end].subject == subject)
+            end++;
+        for (uint32_t k = 0; k < subject->versions_n; k++) {
+            const struct registry_version *v = subject->versions[k];
             if ((latest_only ? v == latest : deleted || !v->deleted) && registry_page_next(&page))
-                registry_put_entry(
-                    &x->out, subjects[i]->name,
-                    &(struct registry_entry){v->number, v->id, v->schema->content, v->schema->guid},
-                    v->deleted);
+                put_listed(&x->out, v, all + i, all + end);
         }
     }
     return registry_page_end(&page);
@@ -70,57 +136,90 @@ static const struct registry_version *first_version(const struct registry_id *id
     return list_entry(id->versions.next, struct registry_version, of_id);
 }
 
-static bool is_of_subject(const struct registry_id *id, const char *local_name)
+static const struct registry_id *id_of(const struct registry_version *v)
 {
+    return registry_find_id(v->subject->context, v->id);
+}
+
+// The subject's latest version with that id, a live one if there is any. NULL: it has none.
+static const struct registry_version *version_in_subject(const struct registry_store *store, const char *name,
+                                                         int32_t id)
+{
+    const struct registry_subject *subject = registry_find_subject(store, name);
+    const struct registry_version *found = NULL;
+    for (uint32_t i = subject ? subject->versions_n : 0; i-- && (!found || found->deleted);)
+        if (subject->versions[i]->id == id && (!found || !subject->versions[i]->deleted))
+            found = subject->versions[i];
+    return found;
+}
+
+// The first version that has the id's schema, a live one if there is any. `id` may be NULL.
+static const struct registry_version *any_version(const struct registry_id *id)
+{
+    if (!id)
+        return NULL;
     list_foreach(node, &id->versions)
     {
-        const struct registry_subject *s = list_entry(node, struct registry_version, of_id)->subject;
-        if (!strcmp(s->name + strlen(s->context->prefix), local_name))
-            return true;
+        const struct registry_version *v = list_entry(node, struct registry_version, of_id);
+        if (!v->deleted && v->schema == registry_id_schema(id))
+            return v;
     }
-    return false;
+    return first_version(id);
 }
 
-// A deserializer names its subject without a context. Its records may then be of any context that has this id in such a subject.
-static const struct registry_id *search_contexts(const struct registry_store *store, int32_t number,
-                                                 const char *subject)
+// Each context counts its ids from 1, and a deserializer names only its subject. That may be an alias, or be in another context.
+static const struct registry_version *search_id(struct exchange *x, int32_t id, const char *named)
 {
-    const struct registry_id *own = registry_find_id(registry_find_context(store, subject), number);
-    if (!*subject || registry_prefix_length(subject) || HASH_COUNT(store->contexts) < 1u + (own != NULL) ||
-        (own && is_of_subject(own, subject)))
-        return own;
-    for (const struct registry_context *c = store->contexts; c; c = c->hh.next) {
-        const struct registry_id *id = registry_find_id(c, number);
-        if (id && is_of_subject(id, subject))
-            return id;
-    }
-    return own;
+    const struct registry_store *store = registry_store(x->call.registry);
+    const struct registry_version *v = version_in_subject(store, named, id);
+    // A store that lags would choose another context's schema, and the client would keep it (R4).
+    if (v || (x->from_memory && !registry_name_is_context(named)))
+        return v;
+    uint32_t n;
+    const char *subject = registry_resolve_alias(store, named, &x->call.arena);
+    const char **others = registry_in_other_contexts(x, subject, &n);
+    v = version_in_subject(store, subject, id);
+    for (uint32_t i = 0; i < n && !v; i++)
+        v = version_in_subject(store, others[i], id);
+    if (!v)
+        v = any_version(registry_find_id(registry_find_context(store, named), id));
+    return v ? v : any_version(registry_find_id(registry_find_context(store, subject), id));
 }
 
-// The call's subject becomes the id's context, in which its references are.
-static int find_id(struct exchange *x, const struct registry_id **out)
+// Finds a version that has the schema which is served for the id (R9).
+static int find_id(struct exchange *x, const struct registry_version **out)
 {
     const char *subject = registry_query(x, "subject");
     int64_t number;
     *out = NULL;
     if (json_int(&(struct json){.type = JSON_STRING, .text = x->item, .text_n = strlen(x->item)}, 0,
                  INT32_MAX, &number))
-        *out = search_contexts(registry_store(x->call.registry), (int32_t)number,
-                               registry_name_beside(x->context, subject ? subject : "", &x->call.arena));
+        *out = search_id(x, (int32_t)number,
+                         registry_name_beside(x->context, subject ? subject : "", &x->call.arena));
     if (!*out)
         return X_REFUSE(x, REGISTRY_NO_SCHEMA, "Schema %s not found.", x->item);
-    x->call.subject = first_version(*out)->subject->context->prefix; // contexts last as long as the store
+    if ((*out)->schema != registry_id_schema(id_of(*out)))
+        *out = any_version(id_of(*out));
     return REGISTRY_OK;
 }
 
-static int put_formatted(struct exchange *x, const struct registry_schema *schema)
+// The call's subject becomes the version's, in whose context its references are.
+static int format_version(struct exchange *x, const struct registry_version *v, struct registry_entry *out)
 {
-    struct registry_content content = schema->content;
-    struct sl_uuid guid = schema->guid;
-    int rc = registry_apply_format(x, &content);
+    x->call.subject = must_have(arena_strndup(&x->call.arena, v->subject->name, strlen(v->subject->name)));
+    *out = registry_entry_of(v);
+    return registry_apply_format(x, &out->content);
+}
+
+static int put_formatted(struct exchange *x, const struct registry_version *v)
+{
+    struct registry_entry e;
+    int rc = format_version(x, v, &e);
     if (rc)
         return rc;
-    registry_put_schema(&x->out, '{', &guid, &content);
+    put_subject(&x->out, x->call.subject);
+    sbuf_printf(&x->out, ",\"version\":%d", e.version);
+    put_schema(&x->out, &e);
     if (registry_query_flag(x, "fetchMaxId"))
         sbuf_printf(&x->out, ",\"maxId\":%d",
                     registry_highest_id(registry_store(x->call.registry), x->call.subject));
@@ -130,21 +229,21 @@ static int put_formatted(struct exchange *x, const struct registry_schema *schem
 
 int registry_serve_id(struct exchange *x)
 {
-    const struct registry_id *id;
-    int rc = find_id(x, &id);
-    return rc ? rc : put_formatted(x, registry_id_schema(id));
+    const struct registry_version *v;
+    int rc = find_id(x, &v);
+    return v ? put_formatted(x, v) : rc;
 }
 
 int registry_serve_id_text(struct exchange *x)
 {
-    const struct registry_id *id;
-    int rc = find_id(x, &id);
-    if (rc)
+    const struct registry_version *v;
+    struct registry_entry e;
+    int rc = find_id(x, &v);
+    if (!v)
         return rc;
-    struct registry_content content = registry_id_schema(id)->content;
-    rc = registry_apply_format(x, &content);
+    rc = format_version(x, v, &e);
     if (!rc)
-        sbuf_append(&x->out, content.text, content.text_n);
+        sbuf_append(&x->out, e.content.text, e.content.text_n);
     return rc;
 }
 
@@ -158,12 +257,12 @@ static int by_subject(const void *x, const void *y)
 
 static int list_users(struct exchange *x, bool with_versions)
 {
-    const struct registry_id *id;
-    const struct registry_version **users = NULL;
+    const struct registry_version *found, **users = NULL;
     uint32_t n = 0, cap = 0;
-    int rc = find_id(x, &id);
-    if (rc)
+    int rc = find_id(x, &found);
+    if (!found)
         return rc;
+    const struct registry_id *id = id_of(found);
     list_foreach(node, &id->versions)
     {
         MUST_ROOM(users, n, cap);
@@ -203,16 +302,32 @@ static int find_guid(struct exchange *x, const struct registry_schema **out)
                                               : NULL;
     if (!*out)
         return X_REFUSE(x, REGISTRY_NO_SCHEMA, "Schema %s not found.", x->item);
-    x->call.subject =
-        list_entry((*out)->versions.next, struct registry_version, of_schema)->subject->context->prefix;
     return REGISTRY_OK;
+}
+
+// In another context the same references name other schemas. So that context's versions come first, and then live ones.
+static const struct registry_version *version_for_context(const struct registry_schema *schema,
+                                                          const char *prefix)
+{
+    const struct registry_version *best =
+        list_entry(schema->versions.next, struct registry_version, of_schema);
+    list_foreach(node, &schema->versions)
+    {
+        const struct registry_version *v = list_entry(node, struct registry_version, of_schema);
+        bool wanted = !strcmp(v->subject->context->prefix, prefix);
+        if (wanted && !v->deleted)
+            return v;
+        if (v->subject->context == best->subject->context ? best->deleted && !v->deleted : wanted)
+            best = v;
+    }
+    return best;
 }
 
 int registry_serve_guid(struct exchange *x)
 {
     const struct registry_schema *schema;
     int rc = find_guid(x, &schema);
-    return rc ? rc : put_formatted(x, schema);
+    return schema ? put_formatted(x, version_for_context(schema, x->context)) : rc;
 }
 
 int registry_serve_guid_ids(struct exchange *x)
@@ -225,7 +340,7 @@ int registry_serve_guid_ids(struct exchange *x)
     list_foreach(node, &schema->versions)
     {
         const struct registry_version *v = list_entry(node, struct registry_version, of_schema);
-        if (first_version(registry_find_id(v->subject->context, v->id)) != v || !registry_page_next(&page))
+        if (first_version(id_of(v)) != v || !registry_page_next(&page))
             continue;
         registry_put_name(&x->out, '{', "context");
         registry_put_context(&x->out, v->subject->context);

@@ -66,6 +66,7 @@ struct exchange {
     const char *item;         // the path's version, id or GUID; NULL: it has none
     enum acl_operation needs; // on the subject's topic; ACL_ALTER: on the cluster
     bool authorized;
+    bool from_memory;      // the first attempt of a ROUTE_HIT: the store may lag
     const struct json *in; // the body
     const char *type;      // of the response; NULL: JSON
     char allow[64];        // with 405: the methods of the path
@@ -80,8 +81,7 @@ typedef int (*registry_handler)(struct exchange *x);
 enum route_kind {
     ROUTE_PROBE, // needs no credentials
     ROUTE_HIT,   // a hit comes straight from memory (R4)
-    ROUTE_READ,  // catches up first
-    ROUTE_CALL,  // the engine catches up itself
+    ROUTE_FRESH, // catches up first
 };
 struct registry_route {
     const char *method, *path;
@@ -111,14 +111,16 @@ bool registry_page_next(struct registry_page *p);
 int registry_page_end(struct registry_page *p);
 // The subjects that `subjectPrefix` selects, by name; they may have no versions.
 const struct registry_subject **registry_select_subjects(struct exchange *x, uint32_t *n);
+// The subjects with this name in other contexts, sorted; none if the name has a context. Their names live in the call's arena.
+const char **registry_in_other_contexts(struct exchange *x, const char *subject, uint32_t *n);
 
 // ---- schemas.c, subjects.c, settings.c, status.c: the handlers --------------------------------------------------------
 // Applies the query's `format`. It may suspend, and then the content is a copy.
 int registry_apply_format(struct exchange *x, struct registry_content *content);
-// Appends the members guid, schemaType, references, metadata, ruleSet and schema; the first after `before`.
-void registry_put_schema(struct sbuf *out, char before, const struct sl_uuid *guid,
-                         const struct registry_content *content);
-void registry_put_entry(struct sbuf *out, const char *subject, const struct registry_entry *e, bool deleted);
+// Its content points into the store.
+struct registry_entry registry_entry_of(const struct registry_version *v);
+// Appends an object without its closing brace. `subject` may be NULL.
+void registry_put_entry(struct sbuf *out, const char *subject, const struct registry_entry *e);
 void registry_put_context(struct sbuf *out, const struct registry_context *c);
 
 int registry_serve_types(struct exchange *x);
@@ -148,11 +150,13 @@ int registry_serve_delete_config(struct exchange *x);
 int registry_serve_mode(struct exchange *x);
 int registry_serve_set_mode(struct exchange *x);
 int registry_serve_delete_mode(struct exchange *x);
+int registry_serve_settings(struct exchange *x);
 int registry_serve_contexts(struct exchange *x);
 int registry_serve_delete_context(struct exchange *x);
 
 int registry_serve_root(struct exchange *x);
 int registry_serve_cluster_id(struct exchange *x);
+int registry_serve_release(struct exchange *x);
 int registry_serve_health(struct exchange *x);
 int registry_serve_ready(struct exchange *x);
 int registry_serve_metrics(struct exchange *x);

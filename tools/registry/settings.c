@@ -1,24 +1,14 @@
-// This file serves /config, /mode and /contexts. A PUT calls the level "compatibility"; a GET and the records call it
-// "compatibilityLevel".
+// This file serves /config, /mode, /sluice/settings and /contexts. A PUT calls the level "compatibility"; a GET and the records call it
+// "compatibilityLevel". A setting without effect is stored and served too, and responses name it in their member "unsupported".
 #include "tools/registry/server_private.h"
 
+#include "engine/base/log.h"
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
 #include "engine/base/text.h"
+#include "engine/registry/names.h"
 
-// The members of a configuration besides its level. Others are ignored.
-static const struct {
-    const char *name;
-    enum json_type type; // JSON_TRUE: a boolean
-} MEMBERS[] = {{"alias", JSON_STRING},
-               {"normalize", JSON_TRUE},
-               {"validateFields", JSON_TRUE},
-               {"validateRules", JSON_TRUE},
-               {"compatibilityGroup", JSON_STRING},
-               {"defaultMetadata", JSON_OBJECT},
-               {"overrideMetadata", JSON_OBJECT},
-               {"defaultRuleSet", JSON_OBJECT},
-               {"overrideRuleSet", JSON_OBJECT}};
+enum { MEMBERS_MAX = 100 }; // of a request
 
 static struct json text_member(const char *name, const char *text)
 {
@@ -26,42 +16,76 @@ static struct json text_member(const char *name, const char *text)
         .type = JSON_STRING, .text = text, .text_n = strlen(text), .name = name, .name_n = strlen(name)};
 }
 
-// The known members of `from`, which may be NULL, and the level under the given name unless it is NULL.
-static const struct json *make_config(const struct json *from, const char *level_name, const char *level,
-                                      struct arena *a)
+// The settings of `from`, which may be NULL, with the level under the given name unless it is NULL. There is room for one more member.
+static struct json *make_config(const struct json *from, const char *level_name, const char *level,
+                                struct arena *a)
 {
+    uint32_t n = from ? from->items_n : 0;
+    const char *policy = registry_policy_named(registry_member_text(from, "compatibilityPolicy"));
     struct json *config = must_array(a, 1, sizeof(*config));
-    *config = (struct json){.type = JSON_OBJECT,
-                            .items = must_array(a, SL_ARRAY_LEN(MEMBERS) + 1, sizeof(*config->items))};
+    *config =
+        (struct json){.type = JSON_OBJECT, .items = must_array(a, (size_t)n + 2, sizeof(*config->items))};
     if (level)
         config->items[config->items_n++] = text_member(level_name, level);
-    for (size_t i = 0; i < SL_ARRAY_LEN(MEMBERS); i++)
-        if (registry_member(from, MEMBERS[i].name))
-            config->items[config->items_n++] = *registry_member(from, MEMBERS[i].name);
+    for (uint32_t i = 0; i < n; i++) {
+        const struct json *m = &from->items[i];
+        if (policy && !strcmp(m->name, "compatibilityPolicy"))
+            config->items[config->items_n++] = text_member(m->name, policy);
+        else if (registry_is_setting(m) && strcmp(m->name, "compatibility") != 0 &&
+                 strcmp(m->name, "compatibilityLevel") != 0)
+            config->items[config->items_n++] = *m;
+    }
     return config;
 }
 
-static void put_object(struct exchange *x, const struct json *object)
+// The member "unsupported": an array of names, which is not printed if it is empty.
+static struct json list_unsupported(struct exchange *x, const struct json *config)
 {
-    const char *text = registry_print(object, &x->call.arena);
-    sbuf_puts(&x->out, text ? text : "{}");
+    struct json names = {.type = JSON_ARRAY,
+                         .name = "unsupported",
+                         .name_n = strlen("unsupported"),
+                         .items = must_array(&x->call.arena, config->items_n, sizeof(*names.items))};
+    for (uint32_t i = 0; i < config->items_n; i++)
+        if (registry_setting_is_unsupported(x->call.subject, &config->items[i]))
+            names.items[names.items_n++] = text_member("", config->items[i].name);
+    return names;
+}
+
+static void put_object(struct sbuf *out, const struct json *object, struct arena *a)
+{
+    const char *text = registry_print(object, a);
+    sbuf_puts(out, text ? text : "{}");
+}
+
+// NULL: the server's default applies.
+static const char *stored_level(struct exchange *x, const char *subject)
+{
+    return registry_member_text(registry_config_of(registry_store(x->call.registry), subject, &x->call.arena),
+                                "compatibilityLevel");
+}
+
+static const char *default_level(const struct exchange *x)
+{
+    return registry_level_named(x->server->cfg.compatibility)->name;
 }
 
 // A configuration without a level of its own shows the one in force.
 static void put_config(struct exchange *x, const struct json *config)
 {
-    struct arena *a = &x->call.arena;
     const char *level = registry_member_text(config, "compatibilityLevel");
     if (!level)
-        level = registry_member_text(registry_config_of(registry_store(x->call.registry), x->call.subject, a),
-                                     "compatibilityLevel");
-    put_object(x, make_config(config, "compatibilityLevel",
-                              level ? level : registry_level_named(x->server->cfg.compatibility)->name, a));
+        level = stored_level(x, x->call.subject);
+    struct json *shown =
+        make_config(config, "compatibilityLevel", level ? level : default_level(x), &x->call.arena);
+    struct json unsupported = list_unsupported(x, shown);
+    shown->items[shown->items_n++] = unsupported;
+    put_object(&x->out, shown, &x->call.arena);
 }
 
 static bool inherits(const struct exchange *x)
 {
-    return !*x->call.subject || registry_query_flag(x, "defaultToGlobal");
+    return !*x->call.subject || !strcmp(x->call.subject, REGISTRY_GLOBAL_CONTEXT) ||
+           registry_query_flag(x, "defaultToGlobal");
 }
 
 int registry_serve_config(struct exchange *x)
@@ -77,17 +101,39 @@ int registry_serve_config(struct exchange *x)
     return REGISTRY_OK;
 }
 
-static int check_members(struct exchange *x)
+static int check_member(struct exchange *x, const struct json *update, const struct json *m)
 {
-    for (size_t i = 0; i < SL_ARRAY_LEN(MEMBERS); i++) {
-        const struct json *m = registry_member(x->in, MEMBERS[i].name);
-        if (m && (m->type == JSON_FALSE ? JSON_TRUE : m->type) != MEMBERS[i].type)
-            return X_REFUSE(x, 400, "The member \"%s\" must be %s.", MEMBERS[i].name,
-                            MEMBERS[i].type == JSON_TRUE     ? "true or false"
-                            : MEMBERS[i].type == JSON_STRING ? "a string"
-                                                             : "an object");
-    }
+    enum json_type type = registry_setting_type(m->name);
+    if (json_member(update, m->name) != m || strlen(m->name) != m->name_n ||
+        (m->type == JSON_STRING && strlen(m->text) != m->text_n))
+        return X_REFUSE(x, 400, "The member \"%s\" must appear once, and contain no NUL.", m->name);
+    if (type != JSON_NULL && (m->type == JSON_FALSE ? JSON_TRUE : m->type) != type)
+        return X_REFUSE(x, 400, "The member \"%s\" must be %s.", m->name,
+                        type == JSON_TRUE     ? "true or false"
+                        : type == JSON_STRING ? "a string"
+                                              : "an object");
+    if (!strcmp(m->name, "compatibilityPolicy") && m->text_n && !registry_policy_named(m->text))
+        return X_REFUSE(x, REGISTRY_INVALID_LEVEL,
+                        "Invalid compatibilityPolicy. Valid policies are STRICT and LENIENT.");
     return REGISTRY_OK;
+}
+
+// Outside an import, a request without any known setting is probably misspelled.
+static int check_members(struct exchange *x, const struct json *update)
+{
+    bool known = false;
+    if (update->items_n > MEMBERS_MAX)
+        return X_REFUSE(x, 400, "A request is limited to %d settings.", MEMBERS_MAX);
+    for (uint32_t i = 0; i < update->items_n; i++) {
+        int rc = check_member(x, update, &update->items[i]);
+        if (rc)
+            return rc;
+        known |= registry_setting_type(update->items[i].name) != JSON_NULL;
+    }
+    if (known || !strcmp(registry_mode_of(registry_store(x->call.registry), x->call.subject, &x->call.arena),
+                         "IMPORT"))
+        return REGISTRY_OK;
+    return X_REFUSE(x, REGISTRY_INVALID_LEVEL, "The setting \"%s\" is not supported.", update->items->name);
 }
 
 int registry_serve_set_config(struct exchange *x)
@@ -101,17 +147,25 @@ int registry_serve_set_config(struct exchange *x)
                         "Invalid compatibility level. Valid levels are NONE, BACKWARD, BACKWARD_TRANSITIVE, "
                         "FORWARD, FORWARD_TRANSITIVE, "
                         "FULL and FULL_TRANSITIVE.");
-    int rc = check_members(x);
+    int rc = check_members(x, update);
     if (!rc)
         rc = registry_set_config(&x->call, update);
-    put_object(x, make_config(x->in, "compatibility", level ? level->name : NULL, a));
-    return rc;
+    if (rc)
+        return rc;
+    struct json unsupported = list_unsupported(x, update);
+    struct json *shown = make_config(update, "compatibility", level ? level->name : NULL, a);
+    shown->items[shown->items_n++] = unsupported;
+    put_object(&x->out, shown, a);
+    if (unsupported.items_n)
+        sl_log(SL_WARN, "registry", "unsupported settings have no effect subject=%s settings=%s",
+               x->call.subject, registry_print(&unsupported, a));
+    return REGISTRY_OK;
 }
 
 int registry_serve_delete_config(struct exchange *x)
 {
     const char *was;
-    int rc = registry_unset(&x->call, REGISTRY_CONFIG, &was);
+    int rc = registry_unset(&x->call, REGISTRY_CONFIG, false, &was);
     put_config(x, registry_parse(was, &x->call.arena));
     return rc;
 }
@@ -145,8 +199,49 @@ int registry_serve_set_mode(struct exchange *x)
 int registry_serve_delete_mode(struct exchange *x)
 {
     const char *was;
-    int rc = registry_unset(&x->call, REGISTRY_MODE, &was);
+    int rc = registry_unset(&x->call, REGISTRY_MODE, registry_query_flag(x, "recursive"), &was);
     return rc ? rc : put_mode(x, was ? was : "READWRITE");
+}
+
+// ---- all settings ----------------------------------------------------------------------------------------------------
+// `level` stands in for one of its own, and may be NULL.
+static void put_own_settings(struct exchange *x, const char *subject, const char *level)
+{
+    const struct registry_store *store = registry_store(x->call.registry);
+    const char *mode = registry_own_setting(store, subject, REGISTRY_MODE);
+    struct arena a;
+    arena_init(&a, 0);
+    const struct json *config = registry_parse(registry_own_setting(store, subject, REGISTRY_CONFIG), &a);
+    registry_put_name(&x->out, '{', "subject");
+    registry_put_text(&x->out, subject);
+    registry_put_name(&x->out, ',', "config");
+    put_object(&x->out,
+               make_config(config, "compatibilityLevel",
+                           level ? level : registry_member_text(config, "compatibilityLevel"), &a),
+               &a);
+    if (mode) {
+        registry_put_name(&x->out, ',', "mode");
+        registry_put_text(&x->out, mode);
+    }
+    sbuf_putc(&x->out, '}');
+    arena_free(&a);
+}
+
+// An export needs this: Confluent's API lists no names without versions, and does not tell an inherited level from a subject's own.
+int registry_serve_settings(struct exchange *x)
+{
+    uint32_t n;
+    const struct registry_subject **subjects = registry_select_subjects(x, &n);
+    struct registry_page page = registry_page_begin(x, -1);
+    if (!*x->context && registry_page_next(&page))
+        put_own_settings(x, "", stored_level(x, "") ? NULL : default_level(x));
+    for (uint32_t i = 0; i < n; i++) {
+        const struct registry_subject *s = subjects[i];
+        if (*s->name && (s->slots[REGISTRY_CONFIG].text || s->slots[REGISTRY_MODE].text) &&
+            registry_page_next(&page))
+            put_own_settings(x, s->name, NULL);
+    }
+    return registry_page_end(&page);
 }
 
 // ---- contexts --------------------------------------------------------------------------------------------------------

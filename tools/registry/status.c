@@ -1,6 +1,11 @@
 // This file serves what concerns the registry as a whole. The probes and the metrics need no credentials, and name no subject.
 #include "tools/registry/server_private.h"
 
+#include "engine/base/version.h"
+
+// Unit tests do not link it, so that a new commit does not relink them.
+#pragma weak sl_commit
+
 #define TEXT "text/plain; version=0.0.4; charset=utf-8"
 
 int registry_serve_root(struct exchange *x)
@@ -18,6 +23,14 @@ int registry_serve_cluster_id(struct exchange *x)
     sbuf_puts(&x->out, "{\"scope\":{\"path\":[],\"clusters\":{\"kafka-cluster\":");
     registry_put_text(&x->out, id);
     sbuf_puts(&x->out, ",\"schema-registry-cluster\":\"schema-registry\"}}}");
+    return REGISTRY_OK;
+}
+
+int registry_serve_release(struct exchange *x)
+{
+    sbuf_puts(&x->out, "{\"version\":\"" SLUICE_VERSION "\",\"commitId\":");
+    registry_put_text(&x->out, sl_commit ? sl_commit : "unknown");
+    sbuf_putc(&x->out, '}');
     return REGISTRY_OK;
 }
 

@@ -47,28 +47,54 @@ static int find_version(struct exchange *x, bool deleted, struct registry_versio
     return rc ? rc : registry_get_version(&x->call, number, deleted, out);
 }
 
-static int put_formatted(struct exchange *x, struct registry_entry *e, bool deleted)
+static int put_formatted(struct exchange *x, const char *subject, struct registry_entry *e)
 {
     int rc = registry_apply_format(x, &e->content);
-    if (!rc)
-        registry_put_entry(&x->out, x->call.subject, e, deleted);
-    return rc;
+    if (rc)
+        return rc;
+    registry_put_entry(&x->out, subject, e);
+    sbuf_putc(&x->out, '}');
+    return REGISTRY_OK;
 }
 
 static int put_version(struct exchange *x, const struct registry_version *v)
 {
-    return put_formatted(x, &(struct registry_entry){v->number, v->id, v->schema->content, v->schema->guid},
-                         v->deleted);
+    struct registry_entry e = registry_entry_of(v);
+    return put_formatted(x, x->call.subject, &e);
 }
 
-int registry_serve_version(struct exchange *x)
+// A client that found an id in another context asks for its version and its references without naming that context.
+static int serve_from_any_context(struct exchange *x, registry_handler serve)
+{
+    uint32_t n;
+    int missed = serve(x);
+    if (missed / 100 != 404 || !x->call.current)
+        return missed;
+    const char *why =
+        must_have(arena_strndup(&x->call.arena, sbuf_cstr(&x->call.message), x->call.message.len));
+    const char **others = registry_in_other_contexts(x, x->call.subject, &n);
+    for (uint32_t i = 0; i < n; i++) {
+        x->call.subject = others[i];
+        int rc = serve(x);
+        if (!rc || rc >= REGISTRY_UNAVAILABLE)
+            return rc;
+    }
+    return X_REFUSE(x, missed, "%s", why);
+}
+
+static int serve_version(struct exchange *x)
 {
     struct registry_version *v;
     int rc = find_version(x, registry_query_flag(x, "deleted"), &v);
     return rc ? rc : put_version(x, v);
 }
 
-int registry_serve_version_text(struct exchange *x)
+int registry_serve_version(struct exchange *x)
+{
+    return serve_from_any_context(x, serve_version);
+}
+
+static int serve_version_text(struct exchange *x)
 {
     struct registry_version *v;
     int rc = find_version(x, registry_query_flag(x, "deleted"), &v);
@@ -79,6 +105,11 @@ int registry_serve_version_text(struct exchange *x)
     if (!rc)
         sbuf_append(&x->out, content.text, content.text_n);
     return rc;
+}
+
+int registry_serve_version_text(struct exchange *x)
+{
+    return serve_from_any_context(x, serve_version_text);
 }
 
 // The query has `key` and `value` any number of times, and they pair up in their order.
@@ -154,7 +185,7 @@ int registry_serve_referrers(struct exchange *x)
 }
 
 // ---- requests with a schema ------------------------------------------------------------------------------------------
-// Clients send 0 or -1 for "none".
+// With 0 or -1 the registry chooses.
 static bool read_choice(const struct json *in, const char *name, int32_t *out)
 {
     bool valid = !registry_member(in, name) || registry_member_int(in, name, -1, out);
@@ -164,13 +195,29 @@ static bool read_choice(const struct json *in, const char *name, int32_t *out)
 
 static int read_request(struct exchange *x, struct registry_request *q)
 {
+    int32_t version;
     *q = (struct registry_request){.normalize = registry_query_flag(x, "normalize")};
     const char *wrong = registry_content_read(x->in, &x->call.arena, &q->content);
     if (!wrong && (!read_choice(x->in, "id", &q->id) || !read_choice(x->in, "version", &q->version)))
         wrong = "id and version must be positive integers";
+    q->as_latest = registry_member_int(x->in, "version", -1, &version) && version == REGISTRY_LATEST;
     if (!registry_guid_read(registry_member_text(x->in, "guid"), &q->guid))
         q->guid = (struct sl_uuid){0};
     return wrong ? X_REFUSE(x, REGISTRY_INVALID_SCHEMA, "Invalid schema: %s.", wrong) : REGISTRY_OK;
+}
+
+// Without its tags, a field would escape the rules that mask or encrypt it.
+static int check_tag_edits(struct exchange *x)
+{
+    static const char *const names[] = {"schemaTagsToAdd", "schemaTagsToRemove"};
+    for (size_t i = 0; i < SL_ARRAY_LEN(names); i++) {
+        const struct json *edits = registry_member(x->in, names[i]);
+        if (edits && registry_setting_is_on(edits))
+            return X_REFUSE(x, REGISTRY_INVALID_SCHEMA,
+                            "Invalid schema: %s is not supported. Edit the tags in the schema's text.",
+                            names[i]);
+    }
+    return REGISTRY_OK;
 }
 
 int registry_serve_register(struct exchange *x)
@@ -179,25 +226,25 @@ int registry_serve_register(struct exchange *x)
     struct registry_entry e;
     int rc = read_request(x, &q);
     if (!rc)
-        rc = registry_register(&x->call, &q, &e);
+        rc = check_tag_edits(x);
     if (!rc)
-        rc = registry_apply_format(x, &e.content);
-    if (rc)
-        return rc;
-    sbuf_printf(&x->out, "{\"id\":%d,\"version\":%d", e.id, e.version);
-    registry_put_schema(&x->out, ',', &e.guid, &e.content);
-    sbuf_putc(&x->out, '}');
-    return REGISTRY_OK;
+        rc = registry_register(&x->call, &q, &e);
+    return rc ? rc : put_formatted(x, NULL, &e);
 }
 
-int registry_serve_look_up(struct exchange *x)
+static int look_up(struct exchange *x)
 {
     struct registry_request q;
     struct registry_entry e;
     int rc = read_request(x, &q);
     if (!rc)
         rc = registry_look_up(&x->call, &q, registry_query_flag(x, "deleted"), &e);
-    return rc ? rc : put_formatted(x, &e, false);
+    return rc ? rc : put_formatted(x, x->call.subject, &e);
+}
+
+int registry_serve_look_up(struct exchange *x)
+{
+    return serve_from_any_context(x, look_up);
 }
 
 static void put_lines(struct sbuf *out, const char *text)

@@ -79,6 +79,34 @@ def alias(api, _, cli):
     check("topic 'orders'" in carol.delete("/contexts/.eu/subjects/orders-value", 40301), "the topic of a subject in a context")
 
 
+def new_aliases_and_contexts(api, _, cli):
+    alice, carol = as_user(api, "alice"), as_user(api, "carol")
+    cli.run("acl", "allow", "carol", "all", "--topic", "own*")
+    carol.register(":.team:own-value", '"int"')
+    carol.put("/config/own2-value", alias=":.team:own-value")
+    carol.register("own2-value", '"long"')
+    for name in ("orders-value", ":.:orders-value", ":.other:orders-value"):
+        check("Write on topic 'orders'" in carol.register(name, '"null"', 40301), name)
+        for source, target in ((name, "own-value"), ("own3-value", name)):
+            check("AlterConfigs on topic 'orders'" in carol.put(f"/config/{source}", 40301, alias=target), f"{source} for {target}")
+    same([".", ".team"], carol.get("/contexts"), "contexts after the refusals")
+    for path in ("/config/:.team:", "/contexts/.team/config", "/config/:.__GLOBAL:"):
+        check("Alter on the cluster" in carol.put(path, 40301, compatibility="NONE"), path)
+    for path in ("/contexts/.team", "/mode/:.team:?recursive=true", "/subjects/own2-value?permanent=true"):
+        check("Alter on the cluster" in carol.delete(path, 40301), path)
+    alice.put("/mode/:.team:own-value", mode="READONLY")
+    carol.put("/mode/own2-value", mode="READWRITE")
+    carol.register("own2-value", '"double"', 42205)
+    for text in ('"int"', '"long"'):
+        alice.register("theirs-value", text)
+    alice.put("/config/own2-value", alias="theirs-value")
+    carol.register("own2-value", '"int"', 40301, version=-1)
+    carol.delete("/subjects/own2-value/versions/1", 40301)
+    carol.put("/config/own2-value", alias="")
+    for path in ("/sluice/settings", "/contexts/.team/subjects", "/v1/metadata/version"):
+        api.get(path, 401)
+
+
 def deleted_user(api, broker, _):
     admin, dora = logins.Session(broker), as_user(api, "dora")
     admin.add_user("dora")
@@ -139,7 +167,7 @@ def run(ctx):
     mirror.send(broker, TOPIC, [pair("CONFIG", "sales-value", {"alias": "orders-value"})])
     cli.run("registry", "take-over")
     api.wait_ready()
-    for test in (strangers, rights, alias, doctor, *([deleted_user] if ctx.long else [])):
+    for test in (strangers, rights, alias, new_aliases_and_contexts, doctor, *([deleted_user] if ctx.long else [])):
         ctx.results.run(f"registry_access/{test.__name__}", lambda test=test: test(api, broker, cli), ctx.logs)
     ctx.results.run("registry_access/alone", lambda: alone(ctx, broker, cli, ca), ctx.logs)
     broker.stop()

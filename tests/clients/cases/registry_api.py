@@ -37,8 +37,9 @@ def versions(api, _):
     same((1, 2, 1, 1), (one, two, api.register("v-value", first), api.register("w-value", first)), "ids")
     same(one, api.register("v-value", json.dumps(json.loads(first), indent=2)), "the id of another spelling")
     guid = str(uuid.UUID(bytes=hashlib.md5(second.encode()).digest()))
-    schema = {"guid": guid, "schemaType": "AVRO", "schema": second}
-    entry = {"subject": "v-value", "version": 2, "id": two, **schema}
+    schema = {"subject": "v-value", "version": 2, "guid": guid, "schemaType": "AVRO", "schema": second, "deleted": False}
+    schema["ts"] = api.get(f"/schemas/ids/{two}")["ts"]
+    entry = {"id": two, **schema}
     for got in (*(api.get(f"/subjects/v-value/versions/{v}") for v in (2, "latest", -1)), api.look_up("v-value", second)):
         same(entry, got, "the latest version")
     same((schema, schema), (api.get(f"/schemas/ids/{two}"), api.get(f"/schemas/guids/{guid}")), "the schema by id and by GUID")
@@ -174,10 +175,10 @@ def deletions(api, _):
     api.delete("/subjects/d?permanent=true", 40405)
     same([1, 4], api.delete("/subjects/d"), "versions of the deleted subject")
     api.delete("/subjects/d", 40404)
-    api.get("/config/d", 40408)
     same([False, True], ["d" in api.get(f"/subjects{q}") for q in ("", "?deleted=true")], "whether it is listed")
     same([1, 2, 4], api.delete("/subjects/d?permanent=true"), "versions of the permanently deleted subject")
     api.delete("/subjects/d", 40401)
+    api.get("/config/d", 40408)
     same((ids[2] + 1, [1]), (api.register("d", schemas[3]), api.get("/subjects/d/versions")), "the next id and version")
 
 
@@ -226,8 +227,7 @@ def metadata(api, _):
     same(3, api.get("/subjects/meta/metadata?key=major&value=1")["version"], "the latest version of a group")
     api.get("/subjects/meta/metadata?key=major&value=3", 40403)
     api.register("rules", '"int"', 42210, ruleSet={"domainRules": [{"name": "r", "kind": "CONDITION"}]})
-    api.put("/config/rules", 42205, alias="meta")
-    api.register(":.new:s", '"int"', 42205)
+    api.put("/config/rules", 42210, defaultRuleSet={"domainRules": [{"name": "r", "kind": "CONDITION"}]})
 
 
 def http(api, _):

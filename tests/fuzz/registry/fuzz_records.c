@@ -14,7 +14,7 @@ static void apply_lines(struct registry_store *s, const uint8_t *at, const uint8
     for (int64_t offset = 0; at < end; offset++) {
         const uint8_t *newline = memchr(at, '\n', (size_t)(end - at)), *stop = newline ? newline : end;
         const uint8_t *tab = memchr(at, '\t', (size_t)(stop - at));
-        registry_record_apply(s, offset, record_bytes_make(at, (size_t)((tab ? tab : stop) - at)),
+        registry_record_apply(s, offset, 0, record_bytes_make(at, (size_t)((tab ? tab : stop) - at)),
                               tab ? record_bytes_make(tab + 1, (size_t)(stop - tab - 1)) : RECORD_NULL);
         at = newline ? newline + 1 : end;
     }
@@ -33,7 +33,7 @@ static void check_version(const struct registry_store *s, const struct registry_
     registry_record_version(&b, name, v->number, v->id, &v->schema->content, &v->schema->guid, v->deleted);
     const uint8_t *p = b.builder.buf + BATCH_HEADER_SIZE;
     SL_ASSERT(!record_parse(&p, b.builder.buf + b.builder.len, &r));
-    registry_record_apply(&copy, 0, r.key, r.value);
+    registry_record_apply(&copy, 0, 0, r.key, r.value);
     const struct registry_version *again =
         registry_find_version(registry_find_subject(&copy, name), v->number, true);
     SL_ASSERT(again && again->id == v->id && again->deleted == v->deleted &&
@@ -61,7 +61,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         uint32_t referrers = 0;
         SL_ASSERT(!strcmp(subject->name, registry_name_normalize(subject->name, &a)));
         SL_ASSERT(registry_mode_of(&s, subject->name, &a) && registry_resolve_alias(&s, subject->name, &a));
-        (void)registry_print(registry_config_of(&s, subject->name, &a), &a);
+        const struct json *config = registry_config_of(&s, subject->name, &a);
+        (void)registry_print(config, &a);
+        for (uint32_t i = 0; config && i < config->items_n; i++)
+            (void)registry_setting_is_unsupported(subject->name, &config->items[i]);
         registry_each_referrer(&s, subject->name, count_referrer, &referrers);
         for (uint32_t i = 0; i < subject->versions_n; i++, versions++)
             check_version(&s, subject->versions[i]);

@@ -51,6 +51,22 @@ static int with_registry(struct cli *c, int (*body)(struct cli *c, struct regist
     return cli_status(c);
 }
 
+static void warn_of_unsupported(const struct registry_store *store)
+{
+    struct arena a;
+    arena_init(&a, 0);
+    for (const struct registry_subject *s = store->subjects; s; s = s->hh.next, arena_reset(&a)) {
+        const struct json *config = registry_parse(s->slots[REGISTRY_CONFIG].text, &a);
+        const char *mode = s->slots[REGISTRY_MODE].text, *owner = *s->name ? s->name : "the registry";
+        for (uint32_t i = 0; config && i < config->items_n; i++)
+            if (registry_setting_is_unsupported(s->name, &config->items[i]))
+                cli_warn("setting %s of %s is stored, but not supported", config->items[i].name, owner);
+        if (mode && !registry_mode_named(mode))
+            cli_warn("mode %s of %s is not supported, and acts as READONLY", mode, owner);
+    }
+    arena_free(&a);
+}
+
 static int show_status(struct cli *c, struct registry_call *call)
 {
     const struct registry_store *store = registry_store(call->registry);
@@ -69,6 +85,7 @@ static int show_status(struct cli *c, struct registry_call *call)
     out_int(&c->out, (int64_t)(store->unreadable + store->ignored + store->ambiguous));
     out_text(&c->out, status.exists ? status.read_only : "the first change creates the topic");
     out_end(&c->out);
+    warn_of_unsupported(store);
     return REGISTRY_OK;
 }
 
@@ -88,6 +105,7 @@ static int take_over(struct cli *c, struct registry_call *call)
     cli_done(c, "topic", topic_of(c), done ? "took over" : "kept");
     out_say(&c->out, "The next new schema gets id %lld.\n",
             (long long)registry_highest_id(registry_store(call->registry), "") + 1);
+    warn_of_unsupported(registry_store(call->registry));
     return REGISTRY_OK;
 }
 

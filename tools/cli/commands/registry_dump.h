@@ -1,7 +1,7 @@
-// A dump holds all versions and compatibility settings of a registry. Its file has one JSON object on each line:
+// A dump holds all versions and settings of a registry. Its file has one JSON object on each line:
 //
 //   {"subject":"orders-value","version":1,"id":7,"schema":"...","deleted":false}   also guid, schemaType, references, metadata and ruleSet
-//   {"subject":"orders-value","config":{"compatibility":"FULL"}}                   without a subject: the global settings
+//   {"subject":"orders-value","config":{"compatibility":"FULL"}}                   also mode. Without a subject: the global settings
 #ifndef SLUICE_TOOLS_CLI_COMMANDS_REGISTRY_DUMP_H
 #define SLUICE_TOOLS_CLI_COMMANDS_REGISTRY_DUMP_H
 
@@ -13,6 +13,8 @@ struct dump_entry {
     bool deleted;
     const char *body;              // the request that stores it in a registry
     const struct json *references; // NULL: none
+    const struct json *config;     // of settings: the body, parsed
+    const char *mode;              // of settings; NULL: none
     uint8_t mark;                  // for the dump's owner
 };
 
@@ -21,6 +23,7 @@ struct dump {
     struct arena arena;
     struct dump_entry *entries;
     uint32_t n, cap;
+    bool partial; // the registry cannot list the settings of names without versions
 };
 
 // Both fill an unused dump, which must be freed in either case. False: reported.
@@ -32,5 +35,7 @@ void dump_free(struct dump *d);
 void dump_print(struct sbuf *out, const struct dump_entry *e);
 // NULL: there is none.
 struct dump_entry *dump_find(const struct dump *d, const char *subject, int32_t version);
+// Whether the name is an alias, so that requests for it reach another subject.
+bool dump_is_alias(const struct dump *d, const char *subject);
 
 #endif

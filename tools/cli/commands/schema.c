@@ -1,4 +1,4 @@
-// `sluice schema list | show | delete | compatibility | mode`.
+// `sluice schema list | show | delete | compatibility | mode | alias`.
 #include "tools/cli/commands/schema.h"
 
 #include <ctype.h>
@@ -7,6 +7,8 @@
 
 #include "engine/base/must.h"
 #include "engine/base/text.h"
+#include "engine/registry/names.h"
+#include "engine/registry/settings.h"
 
 enum { INDENT = 2 };
 
@@ -31,6 +33,11 @@ const struct cli_option schema_mode_options[] = {
     {"set", 0, "MODE", "READWRITE, READONLY or IMPORT", CLI_WORD},
     {"unset", 0, NULL, "Return to the default", CLI_WORD},
     {0}};
+const struct cli_option schema_alias_options[] = {
+    REGISTRY_OPTION,
+    {"set", 0, "SUBJECT", "Make NAME stand for this subject", CLI_WORD},
+    {"unset", 0, NULL, "Remove the alias; its subject stays", CLI_WORD},
+    {0}};
 
 int schema_with_registry(struct cli *c, int (*work)(struct registry_link *l))
 {
@@ -54,6 +61,31 @@ void schema_put_json(struct sbuf *out, const struct json *value)
         sbuf_puts(out, value->type == JSON_NULL ? "null" : value->type == JSON_TRUE ? "true" : "false");
     for (size_t i = 0; i < value->source_n; i++) // in JSON a line can end only between tokens
         sbuf_append(out, value->source + i, value->source[i] != '\n' && value->source[i] != '\r');
+}
+
+const char *schema_config_request(const struct json *config, bool with_level, struct arena *a)
+{
+    if (!config || config->type != JSON_OBJECT)
+        return NULL;
+    struct json request = {.type = JSON_OBJECT,
+                           .items = must_array(a, config->items_n, sizeof(*request.items))};
+    for (uint32_t i = 0; i < config->items_n; i++) {
+        struct json member = config->items[i];
+        if (!strcmp(member.name, "compatibilityLevel")) { // a PUT has another name for it
+            member.name = "compatibility";
+            member.name_n = strlen(member.name);
+        }
+        if (registry_is_setting(&member) && (with_level || strcmp(member.name, "compatibility") != 0))
+            request.items[request.items_n++] = member;
+    }
+    return registry_print(&request, a);
+}
+
+// NULL: the name is no alias, or the request has failed.
+static const char *alias_target(struct registry_link *l, const char *name)
+{
+    const char *target = rest_text(registry_try(l, "GET", name, NULL, "config/*"), "alias");
+    return target && *target ? registry_name_beside(name, target, &l->arena) : NULL;
 }
 
 // The second argument, as a path has it. NULL: reported.
@@ -213,6 +245,11 @@ static int delete_versions(struct registry_link *l)
         (void)snprintf(version, sizeof(version), "/versions/%lld", (long long)rest_number(latest, "version"));
     }
     const char *number = *version ? strrchr(version, '/') + 1 : NULL;
+    const char *target = alias_target(l, subject);
+    if (target)
+        cli_warn(
+            "%s is an alias, so this deletes from subject %s; `sluice schema alias --unset` removes an alias",
+            subject, target);
     if (!cli_sure(c, "%s%s of subject %s will be deleted%s", number ? "version " : "all versions",
                   number ? number : "", subject,
                   permanent ? " permanently, and records written with them may no longer be readable" : ""))
@@ -246,13 +283,25 @@ struct setting {
     const char *name, *name_in_response;
 };
 
+// The API deletes only a whole configuration, so the settings besides the level are stored again.
+static bool unset(struct registry_link *l, const struct setting *s, const char *subject)
+{
+    const char *path = subject ? s->subject_path : s->path;
+    const struct json *was = registry_try(l, "DELETE", subject, NULL, "%s", path);
+    if (!was)
+        return l->status == 404;
+    const char *others = strcmp(s->path, "config") != 0 ? NULL : schema_config_request(was, false, &l->arena);
+    return !others || registry_try(l, "PUT", subject, others, "%s", path) ||
+           !cli_error(l->c, "these settings were deleted with the level, and cannot be stored again: %s",
+                      others);
+}
+
 static bool change(struct registry_link *l, const struct setting *s, const char *subject)
 {
     const char *value = cli_option(l->c, "set"), *path = subject ? s->subject_path : s->path;
     struct sbuf body = {0};
     if (!value)
-        return !cli_flag(l->c, "unset") || registry_try(l, "DELETE", subject, NULL, "%s", path) ||
-               l->status == 404;
+        return !cli_flag(l->c, "unset") || unset(l, s, subject);
     char *word = must_have(arena_strndup(&l->arena, value, strlen(value)));
     for (char *p = word; *p; p++)
         *p = (char)(*p == '-' ? '_' : toupper((unsigned char)*p));
@@ -264,22 +313,43 @@ static bool change(struct registry_link *l, const struct setting *s, const char 
     return done;
 }
 
+// The value that applies to a subject, which may be NULL, and where it is set. NULL: the last request says why there is none.
+static const char *find_setting(struct registry_link *l, const struct setting *s, const char *subject,
+                                const char **source)
+{
+    size_t n = rest_context_length(subject);
+    const char *context = n ? must_have(arena_strndup(&l->arena, subject, n)) : NULL;
+    const struct {
+        const char *name, *query, *source;
+    } scopes[] = {
+        {subject, "", "subject"}, {context, "", "context"}, {context, "?defaultToGlobal=true", "global"}};
+    for (size_t i = 0; i < SL_ARRAY_LEN(scopes) && scopes[i].name; i++) {
+        const char *value =
+            rest_text(registry_try(l, "GET", scopes[i].name, NULL, "%s%s", s->subject_path, scopes[i].query),
+                      s->name_in_response);
+        *source = scopes[i].source;
+        if (value || (l->status != 200 && l->status != 404))
+            return value;
+    }
+    *source = "global";
+    return rest_text(registry_try(l, "GET", NULL, NULL, "%s", s->path), s->name_in_response);
+}
+
 // Changes it if that is asked for, and shows what applies now.
 static int apply_setting(struct registry_link *l, const struct setting *s)
 {
     struct cli *c = l->c;
     char columns[64];
-    const char *subject = c->args->rest[0], *own = NULL, *value;
+    const char *subject = c->args->rest[0], *source;
     if (cli_flag(c, "set") && cli_flag(c, "unset"))
         return cli_wrong(c, "--set and --unset exclude each other");
     if (!change(l, s, subject))
         return registry_failed(l);
-    if (subject)
-        own = rest_text(registry_try(l, "GET", subject, NULL, "%s", s->subject_path), s->name_in_response);
-    if (subject && l->status != 200 && l->status != 404)
-        return registry_failed(l);
-    if (!(value =
-              own ? own : rest_text(registry_try(l, "GET", NULL, NULL, "%s", s->path), s->name_in_response)))
+    const char *target = subject ? alias_target(l, subject) : NULL;
+    if (target)
+        cli_warn("%s is an alias, so the %s of subject %s applies instead", subject, s->name, target);
+    const char *value = find_setting(l, s, subject, &source);
+    if (!value)
         return l->status == 200 ? cli_error(c, "schema registry: the response holds no %s", s->name)
                                 : registry_failed(l);
     (void)snprintf(columns, sizeof(columns), "subject %s source", s->name);
@@ -288,7 +358,7 @@ static int apply_setting(struct registry_link *l, const struct setting *s)
         out_text(&c->out, subject);
     out_text(&c->out, value);
     if (!c->quiet)
-        out_text(&c->out, own ? "subject" : "global");
+        out_text(&c->out, source);
     out_end(&c->out);
     return CLI_OK;
 }
@@ -311,4 +381,44 @@ int schema_compatibility(struct cli *c)
 int schema_mode(struct cli *c)
 {
     return schema_with_registry(c, mode);
+}
+
+// ---- aliases ------------------------------------------------------------------------------------------------------------
+static bool put_alias(struct registry_link *l, const char *name, const char *target)
+{
+    struct sbuf body = {0};
+    registry_put_name(&body, '{', "alias");
+    registry_put_text(&body, target);
+    sbuf_putc(&body, '}');
+    bool done = registry_try(l, "PUT", name, sbuf_cstr(&body), "config/*");
+    sbuf_free(&body);
+    return done;
+}
+
+static int alias(struct registry_link *l)
+{
+    struct cli *c = l->c;
+    const char *name = c->args->rest[0], *wanted = cli_flag(c, "unset") ? "" : cli_option(c, "set");
+    if (wanted && !put_alias(l, name, wanted))
+        return registry_failed(l);
+    const char *target = alias_target(l, name);
+    if (l->status != 200 && l->status != 404)
+        return registry_failed(l);
+    if (wanted && *wanted && !target)
+        return cli_error(c, "schema registry: aliases are not supported");
+    out_begin(&c->out, c->quiet ? "subject" : "alias subject");
+    if (!c->quiet)
+        out_text(&c->out, name);
+    out_text(&c->out, target);
+    out_end(&c->out);
+    return CLI_OK;
+}
+
+int schema_alias(struct cli *c)
+{
+    if (cli_flag(c, "set") && cli_flag(c, "unset"))
+        return cli_wrong(c, "--set and --unset exclude each other");
+    if (registry_name_is_context(c->args->rest[0]))
+        return cli_wrong(c, "%s: must be the name of a subject, not of a context", c->args->rest[0]);
+    return schema_with_registry(c, alias);
 }

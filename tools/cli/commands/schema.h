@@ -8,6 +8,8 @@
 int schema_with_registry(struct cli *c, int (*work)(struct registry_link *l));
 // Appends a value as JSON on one line.
 void schema_put_json(struct sbuf *out, const struct json *value);
+// The body of a PUT that stores a configuration as a registry has reported it, with sorted members. NULL: it has no settings, or is NULL.
+const char *schema_config_request(const struct json *config, bool with_level, struct arena *a);
 
 // schema.c
 extern const struct cli_option schema_registry_options[], schema_list_options[], schema_show_options[],
@@ -15,9 +17,10 @@ extern const struct cli_option schema_registry_options[], schema_list_options[],
 int schema_list(struct cli *c);
 int schema_show(struct cli *c);
 int schema_delete(struct cli *c);
-extern const struct cli_option schema_compatibility_options[], schema_mode_options[];
+extern const struct cli_option schema_compatibility_options[], schema_mode_options[], schema_alias_options[];
 int schema_compatibility(struct cli *c);
 int schema_mode(struct cli *c);
+int schema_alias(struct cli *c);
 
 // schema_add.c
 extern const struct cli_option schema_add_options[];

@@ -7,6 +7,7 @@
 
 #include "engine/base/must.h"
 #include "engine/base/text.h"
+#include "engine/registry/names.h"
 #include "tools/decode/avro_schema.h"
 
 const struct cli_option schema_add_options[] = {
@@ -62,7 +63,8 @@ static int put_reference(struct registry_link *l, const char *given, struct sbuf
     if (numbered)
         *colon = 0;
     const struct json *found =
-        registry_try(l, "GET", subject, NULL, "subjects/*/versions/%s", numbered ? colon + 1 : "latest");
+        registry_try(l, "GET", registry_name_beside(l->c->args->rest[0], subject, &l->arena), NULL,
+                     "subjects/*/versions/%s", numbered ? colon + 1 : "latest");
     if (!found)
         return registry_failed(l);
     sbuf_puts(body, "{\"name\":");
