@@ -125,7 +125,8 @@ def distant(ctx):
         m.start()
         m.until_copied({"big": 8})
         sizes = [size for api, size, _ in far.responses if api == "Fetch" and size > 10_000]
-        check(len(sizes) <= 12, f"{len(sizes)} fetches for 32 MiB: {sizes}")
+        check(len(sizes) <= 20, f"{len(sizes)} fetches for 32 MiB: {sizes}")
+        check(max(r["MaxBytes"] for r in far.decoded("Fetch")) > 4 * MIB, "the fetches have not grown")
         for partition in range(8):
             send(m.source, "big", [b"on each connection"], partition)
         m.until_copied({"big": 8})
@@ -246,7 +247,7 @@ def no_acls(ctx):
 
 # ---- client properties -------------------------------------------------------------------------------------------------------
 def unapplied(text):
-    return [set(line.split("properties: ")[1].split(", ")) for line in text.splitlines() if "does not apply" in line]
+    return [set(line.split("these properties: ")[1].split(", ")) for line in text.splitlines() if "does not apply" in line]
 
 
 def properties(ctx):
