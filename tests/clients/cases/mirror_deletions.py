@@ -55,6 +55,7 @@ def deleted(m):
         create(m.source, topic)
         send(m.source, topic, [b"old"])
     m.start()
+    m.until_copied(dict.fromkeys(topics, 1))
     m.promote()
     m.sluice("topic", "delete", "d-gone", "d-reset", "-y")
     refreshed(m, "d-y")
