@@ -32,7 +32,8 @@ struct registry_source {
 // REGISTRY_OK, REGISTRY_INCOMPATIBLE, REGISTRY_INVALID_SCHEMA or REGISTRY_UNAVAILABLE.
 struct registry_parser {
     int (*print)(void *arg, const struct registry_source *schema, enum registry_form form, struct sbuf *out);
-    // `earlier` has the latest version first. `directions`: REGISTRY_BACKWARD, REGISTRY_FORWARD or both. `lenient`: the compatibility policy.
+    // `earlier` has the latest version first. `directions`: REGISTRY_BACKWARD, REGISTRY_FORWARD or both.
+    // `lenient`: compatibilityPolicy is LENIENT.
     int (*compare)(void *arg, const struct registry_source *schema, const struct registry_source *earlier,
                    uint32_t n, unsigned directions, bool lenient, struct sbuf *out);
     void *arg;

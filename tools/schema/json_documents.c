@@ -280,7 +280,8 @@ struct json_documents *json_documents_new(const struct json_document *documents,
     s->members = lookup_new(&s->arena);
     s->attached = lookup_new(&s->arena);
     s->root = (struct subschema){documents[n - 1].json, draft_of(documents[n - 1].json, DRAFT_7)};
-    // Before draft 2019-09 a $ref hides the $id beside it. Stored schemas rely on such an $id, so it serves where a $ref finds nothing else.
+    // Before draft 2019-09 a $ref hides the $id beside it. Stored schemas rely on such an $id, so it serves where a $ref
+    // finds nothing else.
     if (!resolve_all(s, documents, n)) {
         s->all_ids = true;
         (void)resolve_all(s, documents, n);

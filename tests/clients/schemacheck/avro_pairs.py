@@ -42,8 +42,9 @@ class Maker:
         node = {"name": name, "type": self.type(depth, space)}
         if self.sometimes(0.4):
             node["default"] = self.rng.choice([v for v in VALUES if not isinstance(v, str)])
-            if self.sometimes(0.5) and node["type"] in PRIMITIVES:  # few of those fit
-                node["default"] = {"null": None, "boolean": True, "bytes": "", "string": "A"}.get(node["type"], 7)
+            # Few of those fit. The strings are numbers: if the type becomes a float, Java parses no others, and we do.
+            if self.sometimes(0.5) and node["type"] in PRIMITIVES:
+                node["default"] = {"null": None, "boolean": True, "bytes": "0", "string": "1"}.get(node["type"], 7)
         if self.sometimes(0.05):
             node["order"] = self.rng.choice(["ascending", "descending", "IGNORE"])
         return self.decorated(node)
