@@ -252,7 +252,7 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_MIRROR_NEVER_STALE] = MIRROR SET("scene=4,starts-high=0,source-writers=1"),
     [SL_CANARY_MIRROR_NO_GAP] = MIRROR SET("scene=1"),
     [SL_CANARY_MIRROR_PROMOTES_EARLY] = MIRROR SET("open-transaction=1,copy-behind=0"),
-    [SL_CANARY_MIRROR_LAG_STABLE] = MIRROR SET("commands-before=5"),
+    [SL_CANARY_MIRROR_LAG_STABLE] = MIRROR SET("commands-before=555"),
     [SL_CANARY_MIRROR_TRIMS_UNREAD] = MIRROR SET("commands-before=138,source-deletes=0"),
     [SL_CANARY_MIRROR_MOVE_SKIPS_PROMOTED] = MIRROR SET("commands-after=13"),
     [SL_CANARY_MIRROR_NO_RECHECK] = MIRROR SET("late-writes=9,late-write-now=1,late-part=0"),

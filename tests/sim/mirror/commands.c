@@ -12,7 +12,7 @@
 #include "engine/mirror/plan.h"
 #include "tests/sim/steer.h"
 
-enum { GROUPS = 2, WAIT_MS = 1200, REREADS = 100 };
+enum { GROUPS = 2, WAIT_MS = 1200, REREADS = 100, STATUS_TRIES = 5 };
 static const char *const NAMES[GROUPS] = {"billing", "audit"};
 
 // The digits of `commands-before` and `commands-after`.
@@ -175,26 +175,37 @@ static int64_t acknowledged(const struct commands *k, uint32_t part)
 }
 
 // ---- commands ---------------------------------------------------------------------------------------------------------------
+// Of the first partition; NULL: there is none now.
+static const struct mirror_partition_status *read_status(struct commands *k)
+{
+    struct mirror_status *all = NULL;
+    uint32_t n = 0;
+    arena_reset(&k->target.arena);
+    if (mirror_status_compare(k->target.client, run_chance(k->x->r, 1, 4), &k->target.arena, &all, &n) || !n)
+        return NULL;
+    for (const struct mirror_topic_status *t = all->topics; t < all->topics + all->topics_n; t++)
+        if (strcmp(t->name, PLAIN_TOPIC) == 0 && t->partitions_n)
+            return t->partitions;
+    return NULL;
+}
+
 // A status that is newer than a record has it in the copy or in the lag.
 static void run_status(struct commands *k)
 {
     struct mirroring *x = k->x;
     int64_t end = acknowledged(k, 0), since_ms = sim_wall_ms(x->r->w);
-    struct mirror_status *all = NULL;
-    uint32_t n = 0;
-    fiber_sleep(1600 * MS);
-    arena_reset(&k->target.arena);
-    if (mirror_status_compare(k->target.client, true, &k->target.arena, &all, &n) || !n)
-        return;
-    for (const struct mirror_topic_status *t = all->topics; t < all->topics + all->topics_n; t++) {
-        const struct mirror_partition_status *p = t->partitions;
-        if (strcmp(t->name, PLAIN_TOPIC) == 0 && t->partitions_n && p->seen_ms > since_ms &&
-            (p->source_end < end || (!x->deletes && SL_MAX(p->copied_end, x->deleted[0]) + p->lag < end)))
-            PART_FAIL(x, 0,
-                      "the status has a lag of %" PRId64 " at offset %" PRId64
-                      ", but the source ends at %" PRId64,
-                      p->lag, p->copied_end, end);
+    const struct mirror_partition_status *p = read_status(k);
+    for (uint32_t tries = 0; !p || p->seen_ms <= since_ms; tries++) {
+        if (x->promoting || tries == (k->scripted ? REREADS : STATUS_TRIES))
+            return;
+        fiber_sleep(500 * MS);
+        p = read_status(k);
     }
+    if (p->source_end < end || (!x->deletes && SL_MAX(p->copied_end, x->deleted[0]) + p->lag < end))
+        PART_FAIL(x, 0,
+                  "the status has a lag of %" PRId64 " at offset %" PRId64
+                  ", but the source ends at %" PRId64,
+                  p->lag, p->copied_end, end);
 }
 
 static int run_plan(struct commands *k, const struct mirror_config *cfg)
