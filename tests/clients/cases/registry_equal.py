@@ -89,7 +89,8 @@ def inlined(s):
         wanted = s.store(f"{context}customer", customer("Address"), references=to("address"))
         for query in ("", NORMALIZE):
             s.finds(wanted, f"{context}customer", customer(json.loads(address)), query=query)
-    s.api.look_up("customer", customer(json.loads(addresses[":.eu:"])), 40403)
+    same(":.eu:customer", s.api.look_up("customer", customer(json.loads(addresses[":.eu:"])))["subject"], "the subject that has it")
+    s.api.look_up(":.eu:customer", customer(json.loads(addresses[""])), 40403)
 
 
 def spellings(s):
