@@ -337,7 +337,8 @@ void protofile_print(const protofile *f, schema_form form, sbuf *out)
 {
     pb::LogSilencer silence;
     if (form == SCHEMA_SERIALIZED) {
-        const std::string bytes = options_interpreted(*f).SerializeAsString();
+        // The parser takes `()` as the name of an option, and leaves a required member of it unset.
+        const std::string bytes = options_interpreted(*f).SerializePartialAsString();
         base64_put(out, bytes.data(), bytes.size());
     } else {
         const std::string text = Printer(f->files.back(), f, form).text();
