@@ -151,7 +151,8 @@
     X(STORAGE_IDLE, "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent", PROCESS, GAUGE, \
       "Mean idle share of the threads with a shard in the last few seconds, from 0 to 1") \
     X(REQUESTS, "kafka_network_requestmetrics_requests_total", REQUEST, COUNTER, "Requests handled, by API") \
-    X(CONNECTIONS, "kafka_server_socket_server_metrics_connection_count", LISTENER, GAUGE, "Open connections, of clients and of other nodes")
+    X(CONNECTIONS, "kafka_server_socket_server_metrics_connection_count", LISTENER, GAUGE, \
+      "Open connections, of clients and of other nodes")
 
 /* clang-format on */
 

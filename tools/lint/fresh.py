@@ -105,7 +105,7 @@ def tidy(tree, selection):
     found = selection(tree.select(".c", ".h"))
     paths = [path for path in new_files(tree, tree.select(".c", ".h")) if path not in tree.unchanged]
     found.checked = len(paths)
-    gone = {path: number for path, number in old_files(tree).items() if path not in tree.files}
+    gone = {path: number for path, number in old_files(tree).items() if not (tree.root / path).exists()}
     found.extend((OLD_FILES, number, f"{path} does not exist: update or remove this line") for path, number in gone.items())
     program = find_tool("clang-tidy-14") if paths else None
     if not program:

@@ -713,6 +713,7 @@ def every_key_has_a_test(ctx, broker, apis):
     tested |= {(GROUP, key) for key in GROUP_KEYS} | {(BROKER, key) for key in {**BROKER_KEYS, **SLOW_BROKER_KEYS}}
     tested |= set(in_a_cluster.KEYS) | set(settings_tiered.KEYS) | {(BROKER, dir_moves.RATE)}
     tested.add((TOPIC, "sluice.damage.give.up"))  # lib/damaged.py
+    tested.add((BROKER, "sluice.scrub.interval.ms"))  # tests/clients/damages
     same([], sorted(dynamic - tested), "dynamic keys without a test")
     same([], sorted(tested - dynamic), "tests of keys that are not dynamic")
 

@@ -410,7 +410,7 @@ static void destroy_with_buffer_out(void *arg)
 static void test_misuse(void **state)
 {
     death_expect(free_twice, NULL, "BUF_USED");
-    death_expect(free_wrong_size, NULL, "BUF_USED");
+    death_expect(free_wrong_size, NULL, "order == order");
     death_expect(free_inside, NULL, "BUF_USED");
     death_expect(free_foreign, NULL, "buf_in_slabs");
     death_expect(destroy_with_buffer_out, NULL, "in_use == 0");

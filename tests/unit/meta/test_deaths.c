@@ -5,10 +5,10 @@
 #include "tests/unit/base/sample.h"
 
 // What a killed life's fibers held is lost with them.
-const char *__asan_default_options(void);
-const char *__asan_default_options(void)
+int __lsan_is_turned_off(void);
+int __lsan_is_turned_off(void)
 {
-    return "detect_leaks=0:handle_sigill=2";
+    return 1;
 }
 
 // ---- deaths in the middle of requests ---------------------------------------------------------------------
