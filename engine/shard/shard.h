@@ -403,7 +403,7 @@ struct shard_config {
     void (*cleaner_now)(void *arg, struct reactor *r, struct shard_config *cfg);
     // On its reactor: the present sluice.scrub.interval.ms (scrub.h). NULL: the shard has no scrubber.
     int64_t (*scrub_interval_ms)(void *arg, struct reactor *r);
-    uint32_t dir_no;            // which directory, below SHARD_DIRS_MAX
+    uint32_t dir_no; // which directory, below SHARD_DIRS_MAX
     void (*offline)(void *arg,
                     struct shard *s); // its directory failed: on its reactor, at most once; NULL: nobody asks
     uint64_t tail_pool_bytes, read_pool_bytes;
