@@ -17,6 +17,7 @@
 #include "tests/sim/steer.h"
 #include "tests/sim/tier/tiering.h"
 #include "tests/sim/index_cache.h"
+#include "tests/sim/alarms.h"
 
 static void set(struct config *c, const char *key, const char *fmt, long long v)
 {
@@ -221,8 +222,22 @@ static void check_online(struct blife *l)
         run_fail(l->r, "a shortage has taken a directory offline, or ended the broker: %d %s", rc, text);
 }
 
+static void check_alarms(struct blife *l)
+{
+    struct run *r = l->r;
+    if (r->several &&
+        (r->sum->drives_broken || r->k.faults)) // a start misses the logs of a directory that fails
+        alarms_allow(r->host, ALARM_MISSING);
+    alarms_check(r, r->host, l->metrics, l->n);
+    if (l->stops && (r->sum->drives_broken || blife_has_offline_dir(l)))
+        alarms_on_broken_stop(r->host);
+}
+
 static void ended(struct blife *l)
 {
+    check_alarms(l);
+    if (l->stops)
+        alarms_on_broken_stop(l->r->host);
     check_online(l);
     check_extending(l);
     l->r->sum->boots_broken += !l->boot_said;
@@ -276,6 +291,7 @@ bool blife_finished(void *blife)
 
 void blife_free(struct blife *l)
 {
+    check_alarms(l);
     check_extending(l);
     sim_detach(l->p);
     broker_destroy(l->b);

@@ -8,6 +8,7 @@
 
 #include "engine/base/must.h"
 #include "engine/batch/batch.h"
+#include "tests/sim/alarms.h"
 
 enum {
     REMOVED = 1 << 0,
@@ -167,6 +168,7 @@ void damage_do(struct dir_mistakes *m, const char *dir)
     d->disk = sim_disk_id(r->host, dir);
     snprintf(d->name, sizeof(d->name), "%s", c.path + strlen(dir));
     r->sum->damages++;
+    alarms_allow(r->host, ALARM_ANY);
 }
 
 // A move or a compaction may have taken the damage to another file.

@@ -14,6 +14,7 @@
 #include "tests/sim/steer.h"
 #include "tests/sim/traffic.h"
 #include "tests/sim/index_cache.h"
+#include "tests/sim/alarms.h"
 
 enum { RING_SLOTS = 16 };
 
@@ -288,7 +289,7 @@ struct life *life_start(struct run *r)
     l->p = sim_process_create(r->w, r->host);
     for (uint32_t i = 0; i < l->reactors; i++)
         l->ios[i] = sim_io_create(l->p);
-    l->g = reactor_group_create(l->reactors, l->ios, RING_SLOTS, NULL);
+    l->g = reactor_group_create(l->reactors, l->ios, RING_SLOTS, metrics_create(l->reactors));
     SL_ASSERT(l->g);
     l->t = traffic_create(l);
     run_say(r, "life %u: %u drivers, %u shards", l->no, l->drivers, l->shards_n);
@@ -322,8 +323,16 @@ static void count_spare(void *arg, const char *path, uint64_t size)
     r->sum->spares += strstr(path, ".spare.") != NULL;
 }
 
+static struct metrics *metrics_of(const struct life *l)
+{
+    return reactor_metrics(reactor_group_get(l->g, 0));
+}
+
 static void life_ended(struct life *l)
 {
+    alarms_check(l->r, l->r->host, metrics_of(l), l->reactors);
+    if (reactor_group_stopping(l->g))
+        alarms_on_broken_stop(l->r->host);
     check_online(l);
     check_extending(l);
     sim_disk_walk(l->r->host, LIFE_DIR, count_spare, l->r);
@@ -393,6 +402,8 @@ bool life_booted(void *life)
 
 void life_free(struct life *l)
 {
+    struct metrics *metrics = metrics_of(l);
+    alarms_check(l->r, l->r->host, metrics, l->reactors);
     sim_detach(l->p);
     traffic_free(l->t);
     check_extending(l);
@@ -400,6 +411,7 @@ void life_free(struct life *l)
         shard_destroy(l->shards[i]); // asserts that no buffer is out
     store_close(l->store);
     reactor_group_destroy(l->g);
+    metrics_destroy(metrics);
     for (uint32_t i = 0; i < l->reactors; i++)
         io_destroy(l->ios[i]);
     sim_process_free(l->p);

@@ -27,6 +27,7 @@
 #include "tests/sim/stray.h"
 #include "tests/sim/tier/tiering.h"
 #include "tests/sim/traffic.h"
+#include "tests/sim/alarms.h"
 
 // ---- chance ----------------------------------------------------------------------------------------------------------
 uint64_t run_skewed(struct run *r, uint64_t lo, uint64_t hi)
@@ -723,6 +724,7 @@ static void rot(struct run *r, uint64_t content)
     while (sim_disk_busy(r->host) && sim_step(r->w))
         ;
     r->host = sim_host_clone(sound);
+    alarms_allow(r->host, x.index ? ALARM_AUXILIARY : 0);
     sim_disk_walk(r->host, x.index ? LIFE_DIR : LIFE_DIR "/sluice.journal.d", find_rot, &x);
     if (x.seen)
         spoil(r, &x);
@@ -821,6 +823,7 @@ void scenario_run(struct run *r)
         tier_knobs(r);
     steer_knobs(&r->k);
     dirs_make(r);
+    alarms_enable();
     run_say(
         r,
         "segments %u, batches to %u%s, journal %u x %u, slots %u, groups %u, %u producers, %u readers%s%s%s",

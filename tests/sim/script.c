@@ -8,6 +8,7 @@
 #include "engine/io/fiber.h"
 #include "tests/sim/steer.h"
 #include "tests/sim/story.h"
+#include "tests/sim/alarms.h"
 
 // The linker defines the bounds of the section.
 extern const char *points_begin[] __asm__("__start_sl_points");
@@ -64,6 +65,7 @@ static void fill_disk(void)
 static void fail_reads(void)
 {
     sim_world_faults(script.r->w)->eio_read = ALWAYS_PPM;
+    alarms_allow(script.r->host, ALARM_SEGMENT | ALARM_AUXILIARY);
 }
 
 static void lose_syncs(void)

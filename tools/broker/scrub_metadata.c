@@ -104,6 +104,8 @@ static void check_file(struct metadata_scrubber *x, const char *path)
             return;
         position = valid;
     }
+    if (broker_error(x->b, NULL)) // a failed write leaves a torn end, which the next start removes
+        return;
     reactor_count(x->r, METRIC_SCRUB_FOUND_METADATA, 1);
     sl_log(SL_ERROR, "scrub",
            "a metadata file is damaged, and the next start may be refused: see docs/SCRUBBING.md file=%s "

@@ -11,6 +11,7 @@
 #include "tests/sim/bounds.h"
 #include "tests/sim/shortages.h"
 #include "tests/sim/index_cache.h"
+#include "tests/sim/alarms.h"
 
 void machine_set(struct config *cfg, const char *key, const char *fmt, ...)
 {
@@ -187,6 +188,9 @@ static void ended(struct cluster *c, struct machine *m, uint64_t down_ns)
 {
     for (uint32_t k = 0; k < m->reactors; k++)
         c->r->sum->cuts += metric_get(metrics_at(m->metrics, k), METRIC_LOG_CUTS);
+    alarms_check(c->r, m->host, m->metrics, m->reactors);
+    if (m->state != MACHINE_UP && (m->ailed || !*broker_finished(m->b)))
+        alarms_on_broken_stop(m->host);
     tiering_detach(c->r->tiering, m->id);
     sim_detach(m->p);
     m->state = MACHINE_DOWN;

@@ -11,6 +11,7 @@
 #include "engine/log/format/txnindex.h"
 #include "engine/meta/tier_recall.h"
 #include "tests/sim/cluster/cluster.h"
+#include "tests/sim/alarms.h"
 
 enum { PATH_BYTES = 200, FILES_MAX = 512, TEXT_BYTES = 16384 };
 
@@ -23,6 +24,7 @@ static bool remove_file(struct tiering *t, struct sim_host *host, const char *pa
              t->removals++);
     if (sim_disk_rename(host, path, removed))
         return false;
+    alarms_allow(host, ALARM_AUXILIARY);
     run_say(t->r, "%s is deleted", path);
     return true;
 }
@@ -33,6 +35,7 @@ static bool flip_bit(struct tiering *t, struct sim_host *host, const char *path,
     if (sim_disk_read(host, path, pos, &byte, 1) != 1)
         return false;
     byte ^= mask;
+    alarms_allow(host, strstr(path, ".log") ? ALARM_SEGMENT : ALARM_AUXILIARY);
     run_say(t->r, "byte %" PRIu64 " of %s decays", pos, path);
     return !sim_disk_poke(host, path, pos, &byte, 1);
 }
