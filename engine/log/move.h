@@ -34,6 +34,7 @@ struct log_move_pace {
     bool (*pay)(void *arg, uint32_t bytes);
     uint32_t (*most)(void *arg); // bytes to copy at once
     void *arg;
+    int (*replace)(struct log *l, const char *name); // an unreadable file, as log_scrub_unreadable
 };
 // No suspension. `to` and `to_dir` outlive it; the log does until log_move_free.
 struct log_move *log_move_new(struct log *l, struct log_env *to, const char *to_dir,

@@ -341,7 +341,6 @@ static int copy_whole(struct log_move *m, const char *from, const char *name, ui
     snprintf(to, sizeof(to), "%s/%s", m->future, name);
     int rc = pay(m, size);
     rc = rc ? rc : fio_read_file(from, SMALL_MAX, &bytes, &n);
-    m->hopeless |= rc == -EIO;
     if (!rc) {
         struct io_transfer t = take_turn(m, m->to, (uint32_t)n);
         rc = move_wrote_target(m, fio_put_file(to, bytes, n, true));
@@ -359,7 +358,7 @@ static int copy_small(struct log_move *m, const char *name)
     struct io_stat st;
     int64_t base = base_of(name), now = reactor_wall_ms(m->from->r);
     bool changes = base < 0 || !l->segments_n || base >= l->segments[l->finished_n]->base_offset;
-    if (changes && !move_is_switching(m))
+    if (changes && !move_is_switching(m) && !m->reads_all)
         return 0;
     snprintf(path, sizeof(path), "%s/%s", l->dir, name);
     int rc = fio_stat(path, &st);
@@ -379,6 +378,19 @@ static int copy_small(struct log_move *m, const char *name)
     return 0;
 }
 
+// An unreadable file is written again, but not during the switch: appends would wait while a whole segment is read.
+static int copy_or_replace(struct log_move *m, const char *name)
+{
+    int rc = copy_small(m, name);
+    if (rc != -EIO || m->hopeless)
+        return rc;
+    m->reads_all = true;
+    rc = move_is_switching(m) ? -EAGAIN : m->pace.replace(m->l, name);
+    rc = rc ? rc : copy_small(m, name);
+    m->hopeless |= rc == -EIO;
+    return rc;
+}
+
 static int each_name(struct log_move *m, const struct sbuf *names, int (*fn)(struct log_move *, const char *))
 {
     int rc = 0;
@@ -392,7 +404,7 @@ static int copy_others(struct log_move *m)
     struct sbuf names;
     sbuf_init(&names);
     int rc = fio_names(m->l->dir, is_small_file, NULL, &names);
-    rc = rc ? rc : each_name(m, &names, copy_small);
+    rc = rc ? rc : each_name(m, &names, copy_or_replace);
     sbuf_free(&names);
     return rc;
 }

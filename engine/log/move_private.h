@@ -17,7 +17,8 @@ struct log_move {
     // move_copy.c
     struct copied_file *files; // hash, by name
     uint32_t round;
-    uint8_t *buf; // during a round
+    bool reads_all; // a file was unreadable, so each round also tries those that still change
+    uint8_t *buf;   // during a round
     // move_switch.c
     bool journalled, named;
     int64_t high_watermark; // in the entry

@@ -3,6 +3,7 @@
 #include "engine/base/must.h"
 #include "engine/io/space.h"
 #include "engine/log/move.h"
+#include "engine/log/scrub/scrub.h"
 #include "engine/shard/shard_private.h"
 
 #include <errno.h>
@@ -448,7 +449,8 @@ static int move_begin(struct part *p, struct shard *to)
     struct shard *front = shard_front(to);
     struct move *m = must_calloc(1, sizeof(*m));
     *m = (struct move){.p = p, .from = p->s, .to = to};
-    m->copy = log_move_new(p->log, &to->env, to->cfg.dir, &(struct log_move_pace){pace_pay, pace_most, m});
+    m->copy = log_move_new(p->log, &to->env, to->cfg.dir,
+                           &(struct log_move_pace){pace_pay, pace_most, m, log_scrub_unreadable});
     list_init(&m->node);
     int rc = log_move_begin(m->copy);
     if (rc) {

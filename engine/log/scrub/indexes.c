@@ -157,13 +157,9 @@ static int change_files(struct segment *s, int (*change)(struct segment *s))
     return rc;
 }
 
-int scrub_indexes_end(struct log_scrub *x, struct segment *s)
+int scrub_indexes_replace(struct segment *s, int64_t damaged)
 {
-    bool whole = s->finished && s->size && x->at.pos == s->size;
-    int rc = whole ? check_ends(x, s) : 0;
-    if (rc || !(x->at.index_damaged || (whole && ends_early(x, s))))
-        return rc;
-    rc = change_files(s, segment_remove_indexes);
+    int rc = change_files(s, segment_remove_indexes);
     if (!rc)
         rc = segment_rebuild_index_yielding(s);
     if (!rc)
@@ -173,9 +169,20 @@ int scrub_indexes_end(struct log_scrub *x, struct segment *s)
     for (enum index_kind k = 0; k < INDEX_KINDS; k++) {
         char path[SCRUB_PATH];
         path_of(s, k, path);
-        if (x->at.index_damaged & 1 << k)
+        if (damaged & 1 << k)
             scrub_report(log_of(s->log), path, rc);
     }
-    x->at.index_damaged = 0;
     return 0;
+}
+
+int scrub_indexes_end(struct log_scrub *x, struct segment *s)
+{
+    bool whole = s->finished && s->size && x->at.pos == s->size;
+    int rc = whole ? check_ends(x, s) : 0;
+    if (rc || !(x->at.index_damaged || (whole && ends_early(x, s))))
+        return rc;
+    rc = scrub_indexes_replace(s, x->at.index_damaged);
+    if (!rc)
+        x->at.index_damaged = 0;
+    return rc;
 }

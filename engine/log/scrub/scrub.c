@@ -1,7 +1,10 @@
 // This file walks over a log's segments and checks their batches. See scrub.h.
 #include "engine/log/scrub/scrub_private.h"
 
+#include "engine/base/file_names.h"
 #include "engine/base/must.h"
+
+#include <string.h>
 
 uint64_t log_scrub_cost(const struct log *l, const struct scrub_position *at)
 {
@@ -187,5 +190,34 @@ int log_scrub_step(struct log *l, struct log_scrub *x, uint32_t bytes, struct sc
     int rc = step(l, x, bytes, out);
     gate_leave(&l->gate);
     out->at = x->at;
+    return rc;
+}
+
+// ---- one file ------------------------------------------------------------------------------------------------------------------
+static int replace_of_segment(struct log *l, int64_t base, const char *suffix)
+{
+    fiber_lock(&l->io_lock); // as in a step
+    struct segment *s = log_segment_for(l, base, NULL);
+    fiber_unlock(&l->io_lock);
+    bool is_base = s && s->base_offset == base;
+    if (!strcmp(suffix, ".snapshot"))
+        return scrub_snapshot(l, base, is_base);
+    if (!is_base)
+        return 0;
+    enum index_kind kind = !strcmp(suffix, ".index") ? INDEX_OF_OFFSETS : INDEX_OF_TIMES;
+    segment_hold(s);
+    int rc = !strcmp(suffix, ".txnindex") ? scrub_txnindex(l, s) : scrub_indexes_replace(s, 1 << kind);
+    segment_release(s);
+    return rc;
+}
+
+int log_scrub_unreadable(struct log *l, const char *name)
+{
+    int64_t base = file_name_offset(name);
+    if (gate_is_taken(&l->gate))
+        return -ECANCELED;
+    gate_join(&l->gate);
+    int rc = base < 0 ? scrub_partition_files(l) : replace_of_segment(l, base, name + FILE_OFFSET_DIGITS);
+    gate_leave(&l->gate);
     return rc;
 }

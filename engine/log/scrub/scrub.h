@@ -34,5 +34,8 @@ struct scrub_step {
 // Checks up to `bytes` of a segment (two or more whole blocks), or some auxiliary files. Returns 0, or -errno if the step has to
 // be repeated: -ECANCELED while an operation has the log or the shard stops, or a shortage.
 int log_scrub_step(struct log *l, struct log_scrub *x, uint32_t bytes, struct scrub_step *out);
+// Reports and replaces the auxiliary file `name` of the log's directory, which the caller could not read. Errors as above; 0 also if
+// there is no way to replace it.
+int log_scrub_unreadable(struct log *l, const char *name);
 
 #endif

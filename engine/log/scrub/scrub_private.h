@@ -65,5 +65,7 @@ int scrub_partition_files(struct log *l);
 int scrub_indexes_on_batch(struct log_scrub *x, struct segment *s);
 // After the segment's last batch in this pass. Rebuilds the indexes if they are damaged.
 int scrub_indexes_end(struct log_scrub *x, struct segment *s);
+// Rebuilds both indexes, and reports those whose bit (1 << kind) is set in `damaged`.
+int scrub_indexes_replace(struct segment *s, int64_t damaged);
 
 #endif
