@@ -196,8 +196,11 @@ static struct aborted_sum decode_row(const uint8_t *p)
     return (struct aborted_sum){(int64_t)be64_load(p), (int64_t)be64_load(p + 8), be32_load(p + 16)};
 }
 
+// A row of these bytes stands for log.aborts_unread. It matches no entries, so older releases read the list from the batches too.
+#define UNREAD_ROW INT64_C(0x7f7f7f7f7f7f7f7f)
+
 // Without the rows below `first`, whose segments retention has removed.
-static int read_sums(const struct log *l, int64_t first, struct aborted_sums *out)
+static int read_sums(struct log *l, int64_t first, struct aborted_sums *out)
 {
     char path[1500];
     uint8_t *p = NULL;
@@ -206,7 +209,9 @@ static int read_sums(const struct log *l, int64_t first, struct aborted_sums *ou
     int rc = fio_read_file(path, FILE_MAX, &p, &n);
     for (size_t at = 0; !rc && at + SUMS_ROW <= n; at += SUMS_ROW) {
         struct aborted_sum row = decode_row(p + at);
-        if (row.lowest >= first)
+        if (row.lowest == UNREAD_ROW)
+            l->aborts_unread = true;
+        else if (row.lowest >= first)
             rc = sums_push(out, row);
     }
     free(p);
@@ -263,7 +268,7 @@ static int encode_sums(struct log *l, struct sbuf *out)
     if (!rc)
         rc = add_row(x, x->written, x->appending, &rows);
     uint8_t row[SUMS_ROW];
-    memset(row, 0x7f, sizeof(row)); // it matches nothing, so a start reads the list from the batches
+    memset(row, (uint8_t)UNREAD_ROW, sizeof(row));
     if (!rc && l->aborts_unread)
         rc = sbuf_append(out, row, sizeof(row));
     for (uint32_t i = 0; i < rows.n && !rc; i++) {
@@ -472,11 +477,29 @@ int log_aborted_replace(struct log *l, int64_t from, int64_t upto, const struct 
     return rc == -EIO ? rc : 1;
 }
 
+// After a repair has filled a gap, damage does not fail the start: the list stays as the files have it, until log_restore_aborts.
+static int scan_at_start(struct log *l)
+{
+    struct aborted_list loaded = l->aborted;
+    l->aborted = (struct aborted_list){0};
+    int rc = log_aborted_scan(l);
+    l->aborts_unread &= rc == -EBADMSG || rc == -EIO;
+    if (!l->aborts_unread) {
+        aborted_list_free(&loaded);
+        return rc;
+    }
+    aborted_list_free(&l->aborted);
+    l->aborted = loaded;
+    l->aborted.lost = false;
+    return 0;
+}
+
 int log_aborted_recovered(struct log *l)
 {
+    l->aborted.lost |= l->aborts_unread;
     bool too_many = l->aborted.lost ||
                     lower(&l->aborted, l->appended.offset) < l->aborted.n; // a cut did not get to the file
-    int rc = l->aborted.lost ? log_aborted_scan(l) : 0;
+    int rc = l->aborted.lost ? scan_at_start(l) : 0;
     l->aborted.sums_stale |= too_many;
     log_aborted_cut_start(l, l->log_start);
     log_aborted_cut_end(l, l->appended.offset);

@@ -62,7 +62,7 @@ static int fetch_bytes(struct repair_source *source, int64_t offset, int32_t las
     case KERR_NONE:
         *p = in->records.p;
         *n = (uint32_t)SL_MAX(in->records.n, 0);
-        return in->diverging_epoch.end_offset >= 0 ? -ENODATA : 0;
+        return in->diverging_epoch.end_offset >= 0 ? -ESTALE : 0;
     case KERR_NOT_LEADER_OR_FOLLOWER:
     case KERR_UNKNOWN_LEADER_EPOCH:
     case KERR_FENCED_LEADER_EPOCH: // one of the two has not seen the election yet

@@ -38,6 +38,8 @@ struct damage {
         tolerated_until; // not 0: a round has failed, and the replica serves as it is; a leader does until then
     uint64_t pass_on_after, accept_after, aborts_after;
     struct offset_range give_up; // the setting, as last seen
+    int32_t followers[64];       // the broker ids of the bits of segment_damage.lacking
+    uint32_t followers_n;
 };
 
 static uint64_t now_of(const struct part *p)
@@ -159,9 +161,16 @@ static void count_unrepaired(struct part *p)
 }
 
 // ---- missing records ----------------------------------------------------------------------------------------------------------
-static uint64_t bit_of(int32_t broker)
+// 0 if no bit is left: that broker never counts as lacking the records.
+static uint64_t bit_of(struct damage *d, int32_t broker)
 {
-    return UINT64_C(1) << (broker & 63);
+    for (uint32_t i = 0; i < SL_ARRAY_LEN(d->followers); i++) {
+        if (i == d->followers_n)
+            d->followers[d->followers_n++] = broker;
+        if (d->followers[i] == broker)
+            return UINT64_C(1) << i;
+    }
+    return 0;
 }
 
 // NULL: it lacks nothing after its last byte.
@@ -204,8 +213,8 @@ static void note_lacking(struct part *p, int32_t follower, int64_t offset)
     if (!gap)
         return;
     s->damage.partly_held |= offset > gap->from;
-    if (offset == gap->from && !(s->damage.lacking & bit_of(follower))) {
-        s->damage.lacking |= bit_of(follower);
+    if (offset == gap->from && !(s->damage.lacking & bit_of(p->damage, follower))) {
+        s->damage.lacking |= bit_of(p->damage, follower);
         p->damage->accept_after = now_of(p) + GAP_WAIT_NS;
     }
 }
@@ -238,7 +247,7 @@ static void accept_if_all_lack(struct part *p, struct segment *s)
         now_of(p) < p->damage->accept_after)
         return;
     for (uint32_t i = 0; i < p->replica->lead.peers_n; i++)
-        if (!(s->damage.lacking & bit_of(p->replica->lead.peers[i].is.id)))
+        if (!(s->damage.lacking & bit_of(p->damage, p->replica->lead.peers[i].is.id)))
             return;
     sl_log(SL_ERROR, "shard",
            "missing records are lost: no replica has them, and consumers skip them partition=%s-%d "
@@ -272,7 +281,7 @@ static int repair(struct part *p, const struct segment *segment, struct repair_s
         upkeep_trash_later(s);
     } else if (rc == -EIO && !s->env.failed) { // of a write, which is never retried (S8)
         background_fail(s, "repairing a segment", rc);
-    } else if (rc && rc != -ECANCELED && rc != -ENODATA) {
+    } else if (rc && rc != -ECANCELED && rc != -ENODATA && rc != -ESTALE) {
         SL_LOG_EVERY(10000, SL_ERROR, "shard",
                      "repair of a damaged segment failed partition=%s-%d file=%s error=%s", log_topic(p->log),
                      p->key.partition, path, strerror(-rc));
@@ -311,6 +320,8 @@ void damage_repair(struct part *p, struct repair_source *leader)
     s = log_segment_at(p->log, base);
     if ((rc == -ENODATA || rc == -EBADMSG) && s && s->damage.cause && !leader->cancelled)
         note_no_copy(p, s, "the leader has no valid copy");
+    else if (rc == -ESTALE && s && s->damage.cause && !leader->cancelled)
+        s->damage.no_copy = true; // the next fetch truncates it
     else if (rc <= 0)
         d->repair_after = now_of(p) + (rc == -ECANCELED ? VISIT_NS : RETRY_NS);
     shard_part_unref(p);
@@ -445,15 +456,19 @@ static void visit_due(struct timer *t)
 }
 
 // ---- signs of damage ----------------------------------------------------------------------------------------------------------
-static void on_suspected(struct log_home *home)
+static void watch(struct part *p)
 {
-    struct part *p = log_user(log_of_home(home));
     if (!p || p->damage)
         return;
     p->damage = must_calloc(1, sizeof(*p->damage));
     *p->damage = (struct damage){.part = p, .recheck_ns = RECHECK_NS};
     list_push_back(&shard_front(p->s)->damage.parts, &p->damage->node);
     visit_later(shard_front(p->s), 0);
+}
+
+static void on_suspected(struct log_home *home)
+{
+    watch(log_user(log_of_home(home)));
 }
 
 void damage_report(struct part *p, const struct log_damage *at)
@@ -463,6 +478,7 @@ void damage_report(struct part *p, const struct log_damage *at)
         return;
     if (at->gap && !s->damage.lacks_end && !s->damage.gap_accepted && !is_only_replica(p)) {
         s->damage.lacks_end = s->damage.suspect = true;
+        s->damage.lacking = 0;
         on_suspected(s->log);
     }
     (void)segment_suspect(s);
@@ -521,6 +537,9 @@ void damage_init(struct shard *s)
 void damage_start(struct shard *s)
 {
     s->env.suspected = on_suspected;
+    for (struct part *p = s->parts; p; p = p->hh.next)
+        if (log_lacks_aborts(p->log))
+            watch(p);
 }
 
 void damage_stop(struct shard *s)

@@ -18,6 +18,7 @@ struct repair {
     struct repair_source *from;
     struct damaged_range range;
     bool full;                // the segment takes no more of its missing records
+    bool mended, diverged;    // some damage is gone; some stays, because the source has other records there
     int64_t given_up, absent; // offsets that the operator gave up; missing ones that the source lacks too
 };
 
@@ -94,6 +95,8 @@ static int take_batches(struct repair *x, const uint8_t *p, uint32_t n, int64_t 
     for (; !rc && w->next < to && !stored_parse(p, n, &b) && stored_crc_ok(p); p += b.size, n -= b.size) {
         bool skips = b.magic >= BATCH_MAGIC_V2 && b.base_offset > first_needed(x),
              beyond = b.base_offset >= to;
+        if (skips && compacted) // the gap holds even if the logs diverge after it
+            w->next = SL_MIN(b.base_offset, to);
         if ((skips && !gaps) ||
             (!beyond && !(batch_is_within(&b, w->next, to) && batch_epoch_matches(w->s, &b))))
             break;
@@ -130,7 +133,7 @@ static int fetch_range(struct repair *x, int64_t to)
         int rc = ask(x, offset, &p, &n);
         if (!rc && n)
             rc = take_batches(x, p, n, to);
-        if (rc && rc != -ENODATA)
+        if (rc && rc != -ENODATA && rc != -ESTALE)
             return rc;
         tries = first_needed(x) > offset || x->full ? 0 : tries + 1;
         if (tries == 1 && w->pos > x->range.position && damage_walk_finds(w, w->pos, w->next))
@@ -142,7 +145,7 @@ static int fetch_range(struct repair *x, int64_t to)
 // ---- giving up ----------------------------------------------------------------------------------------------------------------
 // Fillers leave no gap, which would look like missing records. One lies within a leader epoch. An abort marker is made anew, or else
 // consumers would get the records of its transaction.
-static int fill_one(struct repair *x)
+static int fill_one(struct repair *x, bool valid)
 {
     struct log *l = x->w.l;
     uint8_t batch[FILLER_BYTES_MAX];
@@ -157,10 +160,33 @@ static int fill_one(struct repair *x)
     if (aborted)
         filler_turn_into_abort(batch, aborted->producer_id);
     batch_set_leader_epoch(batch, epoch);
+    if (!valid)
+        batch[BATCH_CRC] ^= 1;
     int rc = batch_parse(batch, n, &b);
     if (reactor_turn_spent(l->env->r))
         fiber_yield();
     return rc ? rc : put(x, batch, &b);
+}
+
+// ---- diverged records ----------------------------------------------------------------------------------------------------------
+// Whether the source's log has none of the records that are left of the range, so that a truncation will remove them. A leader that
+// cannot serve the first is not asked for the next, which it would take for a sign that this replica has the first.
+static bool rest_has_diverged(struct repair *x)
+{
+    const uint8_t *p = NULL;
+    uint32_t n = 0;
+    int rc = x->from->fetch ? ask(x, first_needed(x), &p, &n) : -ENODATA;
+    return (rc ? rc : ask(x, first_needed(x) + 1, &p, &n)) == -ESTALE;
+}
+
+// Whether the range had damage before its diverged records. Offsets that compaction has removed do not count.
+static bool had_common_damage(const struct repair *x)
+{
+    struct batch_info b = {0};
+    if (x->w.pos > x->range.position)
+        return true;
+    return first_needed(x) > x->range.from &&
+           (segment_header_at(x->w.s, x->range.position, &b) || b.base_offset != first_needed(x));
 }
 
 // ---- the new segment ----------------------------------------------------------------------------------------------------------
@@ -168,16 +194,20 @@ static int replace_range(struct repair *x)
 {
     int64_t to = x->range.upto;
     int rc = fetch_range(x, to);
+    bool may_fill = rc == -ENODATA && !x->w.doubts_epochs, diverged = may_fill && rest_has_diverged(x);
+    x->mended |= !diverged || had_common_damage(x);
+    x->diverged |= diverged;
     if (rc > 0 || x->full)
         return 0;
-    if (rc == -ENODATA && is_accepted_gap(x->w.s, &x->range))
+    if (diverged || (rc == -ENODATA && is_accepted_gap(x->w.s, &x->range))) {
         rc = 0;
-    if (rc == -ENODATA && !x->w.doubts_epochs && is_given_up(x->w.l, first_needed(x), to)) {
+    } else if (may_fill && is_given_up(x->w.l, first_needed(x), to)) {
         x->given_up += to - first_needed(x);
         rc = 0;
     }
+    // Diverged records stay damaged: a replica that has them may be elected before the truncation, and commit them.
     while (!rc && first_needed(x) < x->range.upto)
-        rc = fill_one(x);
+        rc = fill_one(x, !diverged);
     x->w.pos = x->range.end;
     x->w.next = x->range.upto;
     return rc;
@@ -197,7 +227,7 @@ static int copy_segment(struct repair *x)
         else if (rc == -EBADMSG)
             rc = replace_range(x);
     }
-    return rc;
+    return !rc && x->diverged && !x->mended ? -ESTALE : rc;
 }
 
 // An empty segment, which lacks all its records.
@@ -328,6 +358,7 @@ static int repair_locked(struct log *l, int64_t base, struct compactor *c, struc
     if (l->visible.seg == s) // positions may change; this one is looked up again
         l->visible = (struct log_mark){.offset = l->visible.offset};
     x.out.s->damage.gap_accepted = s->damage.lacks_end || s->damage.gap_accepted;
+    x.out.s->damage.suspect = x.diverged;
     rc = compact_swap(&x.out);
     if (rc)
         return rc;

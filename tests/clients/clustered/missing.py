@@ -5,6 +5,7 @@ import re
 import shutil
 import subprocess
 import sys
+import time
 
 from lib import batch
 from lib.broker import BrokerDied
@@ -259,6 +260,27 @@ def accepted_gap(ctx):
     c.stop()
 
 
+def gap_waits_for_every_replica(ctx):
+    """Only broker 67 has the records, and it is down. Its id equals that of broker 3 modulo 64."""
+    c, a = cluster(ctx, "replicated")
+    b, keeper = c.brokers[1], Node(c, 67, BROKER, "sluice", None)
+    c.nodes.append(keeper)
+    c.start()
+    fill(c, ["t"])
+    for node in (keeper, b, a):
+        node.stop()
+    for node in (a, b):
+        remove(node.data, "t", [1])
+    for node in (a, b):
+        node.start()
+    c.until(lambda: "the leader has no valid copy" in a.said() + b.said(), "a follower to ask for the records")
+    time.sleep(4)  # a leader accepts a gap 2 s after the last follower has asked
+    check("missing records are lost" not in a.said() + b.said(), "records are given up although a replica has them")
+    c.start()
+    same(WRITTEN, served(c, "t"), "records")
+    c.stop()
+
+
 def compacted_after_crash(ctx):
     """Only the index that is left tells this gap from compaction's."""
     for mode in ("standalone", "replicated"):
@@ -389,6 +411,7 @@ LONG = [
     lost_on_all_replicas,
     unmounted_is_not_lost,
     accepted_gap,
+    gap_waits_for_every_replica,
     compacted_after_crash,
     on_all_replicas,
     compacted,

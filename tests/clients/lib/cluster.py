@@ -154,7 +154,7 @@ class Cluster:
         return self.nodes[-1]
 
     def node(self, node_id):
-        return self.nodes[node_id - 1]
+        return next((n for n in self.nodes if n.id == node_id), None) or self.nodes[node_id - 1]
 
     @property
     def brokers(self):

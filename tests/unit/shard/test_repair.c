@@ -180,6 +180,43 @@ static void neighbours_on_two_replicas(void **state)
     play((struct flip){.batch = 9, .byte = BATCH_MAGIC, .mask = 0x40}, repair_beside_other_damage);
 }
 
+// The source's log differs from the batch after the first damaged one on.
+static int fetch_diverged(struct repair_source *from, int64_t offset, int32_t last_epoch, const uint8_t **p,
+                          uint32_t *n)
+{
+    int64_t divergence = (int64_t)(flip.batch + 1) * RECORDS;
+    source_is = offset < divergence ? SOUND : OTHER_EPOCH;
+    return offset > divergence ? -ESTALE : fetch(from, offset, last_epoch, p, n);
+}
+
+// No truncation follows, because a replica that has those records becomes the leader.
+static void repair_under_two_leaders(struct broker *b)
+{
+    struct shard_fetch_part fp;
+    struct repair_source diverged = {.fetch = fetch_diverged};
+    assert_int_equal(repair_segment(b, find_damage(b), diverged), 1);
+    for (uint32_t i = 0; i < 2; i++) {
+        free(t_fetch(b, 0, 0, (int64_t)(flip.batch + i) * RECORDS, 1, 0, &fp));
+        assert_int_equal(fp.error != 0, i);
+    }
+    assert_int_equal(repair_segment(b, find_damage(b), diverged), -ESTALE);
+    flip.batch++;
+    repair_soundly(b);
+}
+
+static void damage_next_and_repair(struct broker *b)
+{
+    flip.batch++;
+    damage_disk(b);
+    flip.batch--;
+    repair_under_two_leaders(b);
+}
+
+static void diverged_offsets_stay_damaged(void **state)
+{
+    play((struct flip){.batch = 9, .byte = BATCH_MAGIC, .mask = 0x40}, damage_next_and_repair);
+}
+
 // The log's epochs are wrong for the first segment's last batches, beside real damage.
 static void serve_despite_epochs(struct broker *b)
 {
@@ -312,6 +349,7 @@ static void fill_first_segment(struct broker *b)
     struct log *l = t_log(b, 0, 0);
     log_aborted_add(
         l, &(struct producer_completed){.producer_id = 7, .last_offset = STRAY_ABORT, .aborted = true});
+    assert_int_equal(log_aborted_rewrite_active(l), 0);
     log_segment_at(l, 0)->damage.lacks_end = true;
     struct log_config c = *log_get_config(l), expiring = c;
     expiring.deletes = true;
@@ -361,6 +399,62 @@ static void a_gap_of_several_segments(struct broker *b)
     assert_int_equal(t_stop(b), 0);
 }
 T_SIM(a_gap_of_several_segments, 1)
+
+static int16_t fetch_committed(struct broker *b)
+{
+    struct t_call call;
+    struct shard_fetch_part fp = {
+        .topic_id = b->topics[0].id, .max_bytes = 1, .current_leader_epoch = -1, .last_fetched_epoch = -1};
+    struct shard_fetch f = {
+        .parts = &fp, .n = 1, .max_bytes = 1, .min_one = true, .read_committed = true, .owner = &call};
+    t_ask(b, SHARD_FETCH, &f, &call);
+    if (f.pins)
+        t_settle(b, f.pins, 0, 0);
+    return fp.error;
+}
+
+// The known entries stay, because giving up a marker needs its entry.
+static void refuse_committed(struct broker *b)
+{
+    struct shard_fetch_part fp;
+    assert_int_equal(fetch_committed(b), KERR_KAFKA_STORAGE_ERROR);
+    fiber_sleep(30 * T_SECOND);
+    assert_int_equal(fetch_committed(b), KERR_KAFKA_STORAGE_ERROR);
+    assert_int_equal(metrics_value(b->metrics, METRIC_SEGMENTS_UNREPAIRED), 1);
+    assert_non_null(log_aborted_at(t_log(b, 0, 0), STRAY_ABORT));
+    free(t_fetch(b, 0, 0, 0, 1, 0, &fp));
+    assert_int_equal(fp.error, 0);
+}
+
+static void retry_after_repair(struct broker *b)
+{
+    refuse_committed(b);
+    assert_int_equal(repair(b), 1);
+    fiber_sleep(100 * T_SECOND);
+    assert_null(log_aborted_at(t_log(b, 0, 0), STRAY_ABORT));
+    assert_int_equal(fetch_committed(b), 0);
+}
+
+// A damaged header keeps the aborted transactions of a filled gap from being read, also at a start.
+static void unread_aborts_outlast_restarts(struct broker *b)
+{
+    flip = (struct flip){.batch = 9, .byte = BATCH_MAGIC, .mask = 0x40};
+    t_boot_ok(b);
+    t_run(b, write_log);
+    assert_int_equal(t_stop(b), 0);
+    t_between_lives(b, empty_two_segments);
+    t_boot_ok(b);
+    t_run(b, fill_first_segment);
+    assert_int_equal(t_stop(b), 0);
+    damage_disk(b);
+    t_boot_ok(b);
+    t_run(b, refuse_committed);
+    t_crash(b, true);
+    t_boot_ok(b);
+    t_run(b, retry_after_repair);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(unread_aborts_outlast_restarts, 1)
 
 static int give_up(struct broker *b, int64_t from, int64_t upto)
 {
@@ -522,8 +616,10 @@ int main(void)
         cmocka_unit_test(readers_notice),
         cmocka_unit_test(wrong_epochs_cost_no_records),
         cmocka_unit_test(neighbours_on_two_replicas),
+        cmocka_unit_test(diverged_offsets_stay_damaged),
         cmocka_unit_test(drawn_damage),
         T_SIM_ENTRY(a_gap_of_several_segments),
+        T_SIM_ENTRY(unread_aborts_outlast_restarts),
         T_SIM_ENTRY(fillers_keep_aborts),
         T_SIM_ENTRY(metadata_cannot_be_given_up),
         cmocka_unit_test(repairs_between_gaps),

@@ -156,8 +156,8 @@ void plot_damage_given_up(struct stage *s)
     stage_compare(s, "t", 1, 2);
 }
 
-// The damaged batch is one that only the old leader has, and that it has to truncate.
-void plot_damage_in_diverged_tail(struct stage *s)
+// Node 1 has to truncate at offset 5 when its link to node 2 heals.
+static void diverge(struct stage *s)
 {
     begin_cold(s, "12", 0);
     stage_cut(s, 1, "2", true);
@@ -169,11 +169,37 @@ void plot_damage_in_diverged_tail(struct stage *s)
     STAGE_AWAIT(s, stage_leader(s, "t") == 2, "node 2 does not take over");
     stage_write(s, "t");
     stage_up(s, "1");
+}
+
+// The damaged batch is one that only the old leader has, and that it has to truncate.
+void plot_damage_in_diverged_tail(struct stage *s)
+{
+    diverge(s);
     poke(s, 1, 5, BATCH_MAGIC);
     stage_cut(s, 1, "2", false);
     stage_await_sets(s, "t", "12", "");
     if (!stage_metric(s, 1, METRIC_LOG_CUTS) || stage_metric(s, 1, METRIC_SEGMENTS_REPAIRED))
         run_fail(s->r, "the damage is not simply truncated");
+    stage_compare(s, "t", 1, 2);
+    stage_verify(s, "t");
+}
+
+// The truncation needs the batches before it, and the leader has no copy of those after it.
+void plot_damage_across_divergence(struct stage *s)
+{
+    diverge(s);
+    stage_stop(s, 1);
+    stage_up(s, "1");
+    for (int64_t offset = 3; offset <= 6; offset++)
+        poke(s, 1, offset, BATCH_MAGIC);
+    stage_cut(s, 1, "2", false);
+    STAGE_AWAIT(s, stage_metric(s, 1, METRIC_SEGMENTS_REPAIRED), "the common records are not repaired");
+    if (run_chance(s->r, 1, 2)) {
+        stage_power_cut(s, 1);
+        stage_up(s, "1");
+    }
+    stage_await_sets(s, "t", "12", "");
+    STAGE_AWAIT(s, !stage_metric(s, 1, METRIC_SEGMENTS_UNREPAIRED), "damage outlasts the truncation");
     stage_compare(s, "t", 1, 2);
     stage_verify(s, "t");
 }

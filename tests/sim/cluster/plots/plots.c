@@ -73,6 +73,8 @@ static const struct plot {
     {plot_damage_side_by_side, SL_CANARY_DAMAGE_HIDES_SOUND},
     {plot_damage_given_up, SL_CANARY_NONE},
     {plot_damage_in_diverged_tail, SL_CANARY_NONE},
+    {plot_damage_across_divergence, SL_CANARY_NONE},
+    {plot_move_of_unreadable_files, SL_CANARY_NONE},
     {plot_damage_after_upload, SL_CANARY_NONE},
     {plot_last_sound_copy, SL_CANARY_REPAIR_DROPS},
     {plot_stale_follower, SL_CANARY_STALE_FOLLOWER_SERVES},

@@ -184,6 +184,7 @@ void plot_outdated_copy(struct stage *s);
 void plot_stray_on_failing_disk(struct stage *s);
 void plot_checkpoint_beside_move(struct stage *s);
 void plot_crash_in_move(struct stage *s);
+void plot_move_of_unreadable_files(struct stage *s);
 void plot_move_of_deferred_records(struct stage *s);
 // members.c
 void plot_static_id_forgotten(struct stage *s);
@@ -237,6 +238,7 @@ void plot_damaged_first_batch(struct stage *s);
 void plot_damage_side_by_side(struct stage *s);
 void plot_damage_given_up(struct stage *s);
 void plot_damage_in_diverged_tail(struct stage *s);
+void plot_damage_across_divergence(struct stage *s);
 void plot_damage_after_upload(struct stage *s);
 void plot_last_sound_copy(struct stage *s);
 // replicas.c

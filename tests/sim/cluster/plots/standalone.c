@@ -428,3 +428,30 @@ void plot_move_of_deferred_records(struct stage *s)
     STAGE_AWAIT(s, sim_disk_size(m->host, "/data/t-0") == -ENOENT, "the move does not end");
     stage_verify(s, "t");
 }
+
+// The files of a finished segment are copied beforehand, and the others during the switch.
+void plot_move_of_unreadable_files(struct stage *s)
+{
+    static const char *const FILES[] = {
+        "/data/t-0/00000000000000000000.index", "/data/t-0/00000000000000000013.timeindex",
+        "/data/t-0/00000000000000000013.snapshot", "/data/t-0/00000000000000000026.index",
+        "/data/t-0/leader-epoch-checkpoint"};
+    struct machine *m = begin(s);
+    stage_set_config(s, "t", "index.interval.bytes", "100");
+    stage_set_config(s, "t", "segment.bytes", "1024");
+    for (int i = 0; i < 32; i++)
+        stage_write(s, "t");
+    stage_stop(s, 1);
+    stage_up(s, "1");
+    for (size_t i = 0; i < SL_ARRAY_LEN(FILES); i++)
+        SL_ASSERT(!sim_disk_break(m->host, FILES[i], 0));
+    begin_move(s);
+    stage_pass(s, 15 * SEC); // each failed read is retried for some seconds
+    STAGE_AWAIT(s, sim_disk_size(m->host, "/data/t-0") == -ENOENT, "the move does not end");
+    if (!stage_metric(s, 1, METRIC_SCRUB_FOUND_AUXILIARY))
+        run_fail(s->r, "the unreadable files are not reported");
+    stage_verify(s, "t");
+    stage_power_cut(s, 1);
+    stage_up(s, "1");
+    stage_verify(s, "t");
+}
