@@ -337,6 +337,16 @@ void layer_free(struct layer *y)
     y->paused = false;
 }
 
+static bool take_out(struct offsets *o, int64_t base)
+{
+    uint32_t had = o->n;
+    o->n = 0;
+    for (uint32_t i = 0; i < had; i++)
+        if (o->v[i] != base)
+            o->v[o->n++] = o->v[i];
+    return o->n < had;
+}
+
 // Files of segments below `below` that hold nothing and are followed by others were rolls that failed: their names lie
 // within the segment before them and would hide its offsets.
 static int forget_empty(struct log *l, struct recover_dir *d, int64_t below)
@@ -347,7 +357,7 @@ static int forget_empty(struct log *l, struct recover_dir *d, int64_t below)
         if (i > 0 && i + 1 < d->logs.n && !d->sizes[i] && d->logs.v[i] < below) {
             sl_log(SL_WARN, "log", "%s-%d: segment %lld is empty and not the last: removed", l->topic,
                    l->partition, (long long)d->logs.v[i]);
-            if (has(&d->indexes, d->logs.v[i])) { // left alone by a crash, it would look like a loss
+            if (take_out(&d->indexes, d->logs.v[i])) { // left alone by a crash, it would look like a loss
                 rc = recover_unlink(l, d->logs.v[i], "index");
                 rc = rc ? rc : fio_sync_dir(l->dir);
             }
