@@ -42,7 +42,8 @@ int log_read_snapshot(const struct log *l, int64_t offset, struct producer_state
     if (!rc)
         rc = producer_state_snapshot_load(out, p, n, offset, 0, INT64_MAX);
     free(p);
-    return rc;
+    // While the log serves, callers take -EIO for a failed write (S8).
+    return rc == -EIO && l->env->suspected ? -EBADMSG : rc;
 }
 
 static int write_partition_metadata(struct log *l, bool bulk)

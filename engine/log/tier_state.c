@@ -38,13 +38,20 @@ void tier_state_create(struct log *l, bool unknown)
 }
 
 // A power cut may leave the slot that was being written unreadable. As elsewhere, the operator says whether that is believed (S5).
+// After a clean shutdown no write was under way, and a cluster node takes the slot for a damaged one.
+static bool skips_unreadable(const struct log *l)
+{
+    return store_takes_unreadable(l->env->store) ||
+           (l->cfg.provisional && store_kind(l->env->store) == STORE_CLEAN);
+}
+
 static int read_slots(const struct log *l, const char *path, uint8_t *image)
 {
     io_file f = fio_open(path, IO_RDONLY, 0);
     int rc = SL_MIN(f, 0);
     for (size_t at = 0; at < TIER_FILE_BYTES && rc >= 0; at += TIER_FILE_SLOT) {
         rc = fio_read(f, image + at, TIER_FILE_SLOT, at);
-        if (rc == -EIO && store_takes_unreadable(l->env->store)) {
+        if (rc == -EIO && skips_unreadable(l)) {
             memset(image + at, 0, TIER_FILE_SLOT);
             rc = 0;
         }

@@ -270,7 +270,7 @@ part_cluster() {
     long && args+=(--long)
     programs asan
     counted tests/clients/cluster "$BUILD/asan" --deps "$BUILD" "${args[@]}"
-    long && args=(--count 200 --seed "${SLUICE_TEST_DATE:-$(date -u +%Y%m%d)}0")
+    long && args=(--count 250 --seed "$((5 * ${SLUICE_TEST_DATE:-$(date -u +%Y%m%d)}))")
     counted tests/clients/damages "$BUILD/asan" --deps "$BUILD" "${args[@]}"
 }
 

@@ -151,10 +151,11 @@ static int count_unwanted(struct tier *t, uint32_t *n)
             .ms = c->local_retention_ms, .bytes = c->local_retention_bytes, .local = true};
     *n = 0;
     int rc = c->deletes || trims(t) ? log_count_expired(t->log, &rule, n) : 0;
-    // The store's copy replaces a segment that cannot be repaired. A follower learns what is uploaded only when it trims.
-    for (uint32_t i = *n; trims(t) && i + 1 < t->log->segments_n; i++)
+    // The store's copy replaces a segment that cannot be repaired. A follower learns what is uploaded only when it trims, and
+    // the object with the damaged records may end in its next segment.
+    for (uint32_t i = 0; trims(t) && i + 1 < t->log->segments_n; i++)
         if (t->log->segments[i]->damage.no_copy && (!t->leads || segment_end(t->log, i) <= tier_end(t)))
-            *n = i + 1;
+            *n = SL_MAX(*n, i + 1 + !t->leads);
     return rc;
 }
 
@@ -212,6 +213,14 @@ int tier_decide(struct tier *t)
     return rc;
 }
 
+static bool is_unrepairable_below(const struct log *l, int64_t offset)
+{
+    for (uint32_t i = 0; i < l->segments_n && l->segments[i]->base_offset < offset; i++)
+        if (l->segments[i]->damage.no_copy)
+            return true;
+    return false;
+}
+
 // Holds life_lock, after a listing. *waits: more could go once the next object has been compared.
 static int trim_locked(struct tier *t, bool *waits)
 {
@@ -246,7 +255,8 @@ static int trim_locked(struct tier *t, bool *waits)
     next.log_start = log_start_offset(l);
     next.remote = true;
     rc = log_ensure_snapshot(l, log_segment_for(l, to, NULL)->base_offset);
-    if (rc == -ENOSPC) // removing segments is what makes space, and only a truncation would miss the snapshot
+    // Removing segments is what makes space, or ends the damage. Only a truncation would miss the snapshot.
+    if (rc == -ENOSPC || (rc == -EBADMSG && is_unrepairable_below(l, to)))
         rc = 0;
     if (!rc && (!l->tier->file.remote || !l->tier->has_file))
         rc = tier_write_state(l, next);
