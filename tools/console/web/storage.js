@@ -27,8 +27,8 @@ function engine({ metrics, reactors, node }) {
         'Disk limit reached': !reached ? 'none' : reached.includes('throughput')
             ? `throughput, ${byteRate(total('disk_limit_bytes_per_second'))}` : `IOPS, ${count(total('disk_limit_requests_per_second'))}`,
         Checkpoints: count(total('checkpoints_total')),
-        Scrubber: left ? `${Math.floor(100 * (pass - left) / pass)} % of its pass` : 'idle',
-        'Damaged files it found': count(total('scrub_findings_total')),
+        Scrubber: left ? `${Math.floor(100 * (pass - left) / pass)} % done` : 'idle',
+        'Scrubber findings': count(total('scrub_findings_total')),
         'Cache hits of cold reads': reads ? `${count(100 * hits / reads)} %` : '–',
         'Stalls caused by the broker': count(total('reactor_stalls_busy_total')),
         'Stalls caused by the host': count(total('reactor_stalls_total') - total('reactor_stalls_busy_total')),
