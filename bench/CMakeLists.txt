@@ -17,7 +17,7 @@ target_link_libraries(sluice-commit PRIVATE sluice_io)
 # bench/micro/*.cc: one google-benchmark program (a C++ harness over the C rooms).
 if(SLUICE_BENCH AND benchmark_FOUND)
   file(GLOB micro CONFIGURE_DEPENDS micro/*.cc)
-  add_executable(sluice-micro ${micro})
+  add_executable(sluice-micro ${micro} ${CMAKE_SOURCE_DIR}/tests/rig/log_check.c)
   set_target_properties(sluice-micro PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
   target_link_libraries(sluice-micro PRIVATE sluice_net sluice_load benchmark::benchmark)
 elseif(SLUICE_BENCH)
