@@ -90,7 +90,7 @@ def open_transaction(m, _):
     same(5001, m.metrics()['sluice_mirror_lag_records{mirror="held",topic="held"}'], "the metric")
     same(5001, m.rows("mirror", "plan", m.file)[0]["missing"], "what the plan misses")
     says(m.promote("--wait", "0s", status=1)[1], "transactional id undecided")
-    says(m.promote("--force", "-y")[1], "held-0 lacks 5001 offsets", "open transaction", "topic held is unverified", "offsets are unverified")
+    says(m.promote("--force", "-y")[1], "held-0 lacks 5001 offsets", "open transaction", "held is unverified", "offsets are unverified")
     m.driver.call("abort")
 
 
@@ -220,18 +220,18 @@ def written_at_the_cut(m, relay):
 
 
 def messages(m, _):
-    begin(m, "told", ["told"])
-    m.until(lambda: m.status("told")["state"] == "copying", "a report")
-    says(m.promote("told", "tpyo*", status=1)[1], "matches tpyo*")
+    begin(m, "worded", ["worded"])
+    m.until(lambda: m.status("worded")["state"] == "copying", "a report")
+    says(m.promote("worded", "tpyo*", status=1)[1], "matches tpyo*")
     m.stop()
-    send(m.source, "told", [b"missed"] * 5)
-    trim(m, "told", 1004)
+    send(m.source, "worded", [b"missed"] * 5)
+    trim(m, "worded", 1004)
     says(m.promote("--wait", "0s", status=1)[1], "must be running")
     m.start()
-    m.until_problem("told", "missed")
+    m.until_problem("worded", "missed")
     said = m.promote()[1]
     check("must be running" not in said, f"a healthy promotion: {said}")
-    says(said, "told has missed 4 offsets")
+    says(said, "worded has missed 4 offsets")
 
 
 def still_written(m, relay):
