@@ -142,9 +142,9 @@ static void judge_promoted(struct comparison *c, const struct compared_topic *t)
         if (p->source_end >= 0)
             late = SL_MIN(late + mirror_late_offsets(c->s, &t->promotion, p->index, p->source_end, c->a),
                           MIRROR_OFFSET_MAX);
-    if (t->replaced)
+    if (t->replaced || (c->live && !t->both->source))
         MIRROR_FIND(c, MIRROR_FOUND_NOTE, NULL,
-                    "topic %s is unverified: the source has another one than was promoted", t->name);
+                    "topic %s is unverified: the source does not show the one that was promoted", t->name);
     if (late)
         MIRROR_FIND(c, MIRROR_FOUND_LATE, t,
                     "topic %s is promoted, but the source has %" PRId64
@@ -254,7 +254,7 @@ static void judge_group_patterns(struct comparison *c)
     const char *list = c->s->cfg.groups, *begin, *end;
     while (mirror_list_next(&list, &begin, &end)) {
         const char *pattern = mirror_text(c->a, "%.*s", (int)(end - begin), begin);
-        bool any = strcmp(pattern, "*") == 0, expression = strpbrk(pattern, "|[(\\^$+?");
+        bool any = strcmp(pattern, "*") == 0, expression = strpbrk(pattern, "|[(\\^+?") || end[-1] == '$';
         for (uint32_t i = 0; i < c->groups_n && !any; i++)
             any = c->groups[i].has_offsets && mirror_list_has(pattern, c->groups[i].name);
         if (!any)

@@ -7,6 +7,7 @@
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
 #include "engine/mirror/cutover_private.h"
+#include "engine/mirror/offsets.h"
 #include "proto/gen/append_at_request.h"
 #include "proto/gen/append_at_response.h"
 #include "proto/gen/keys.h"
@@ -87,19 +88,43 @@ static int copy_settings(struct cutover *c, const struct compared_topic *t, cons
     return n ? mirror_of_target(&c->s, mirror_alter_topic(c->s.target, t->name, settings, n)) : 0;
 }
 
-// For each partition, the group with the lowest offset on the target; `group` is NULL without one.
-static struct mirror_group_position *find_slowest(struct cutover *c)
+static void note_reader(struct cutover *c, const char *group, const struct mirror_topic_offsets *in,
+                        struct mirror_group_position *slowest)
 {
-    struct mirror_group_position *slowest = must_array(&c->arena, c->now.parts_n, sizeof(*slowest));
-    for (const struct compared_group *g = c->now.groups; g < c->now.groups + c->now.groups_n; g++) {
-        for (const struct compared_offset *o = g->offsets; o < g->offsets + g->offsets_n; o++) {
-            struct mirror_group_position *s = &slowest[o->part - c->now.parts];
-            if (o->at.target >= 0 && (!s->group || o->at.target < s->target) &&
-                !SL_CANARY(MIRROR_TRIMS_UNREAD))
-                *s = o->at;
-        }
+    const struct compared_topic *t = mirror_compared_topic(&c->now, in->name);
+    for (uint32_t i = 0; t && i < in->n && in->v[i].partition < t->parts_n; i++) {
+        struct mirror_group_position *s = &slowest[t->parts - c->now.parts + in->v[i].partition];
+        if (!s->group || in->v[i].offset < s->target)
+            *s = (struct mirror_group_position){.group = group, .target = in->v[i].offset};
     }
-    return slowest;
+}
+
+// For each partition, the group with the lowest offset on the target; `group` stays NULL without one. Groups that only the target has
+// count too, as far as this client may see them.
+static int find_slowest(struct cutover *c, struct mirror_group_position *slowest)
+{
+    struct mirror_groups groups = {0};
+    bool trims = false;
+    for (const struct compared_part *p = c->now.parts; p < c->now.parts + c->now.parts_n; p++)
+        trims |= is_copying(p) && p->source_start > p->start;
+    if (!trims || SL_CANARY(MIRROR_TRIMS_UNREAD))
+        return 0;
+    int rc = mirror_groups_of(c->s.target, &(struct mirror_config){.groups = "*"}, false, &groups, &c->arena);
+    if (rc)
+        return mirror_of_target(&c->s, rc);
+    for (uint32_t i = 0; i < c->now.groups_n; i++)
+        mirror_groups_add(&groups, (struct mirror_group){.name = c->now.groups[i].name}, &c->arena);
+    struct mirror_group_offsets *v = must_array(&c->arena, groups.n, sizeof(*v));
+    for (uint32_t i = 0; i < groups.n; i++)
+        v[i] = (struct mirror_group_offsets){.name = groups.v[i].name, .coordinator = -1};
+    (void)mirror_offsets_fetch(c->s.target, v, groups.n, 0, &c->arena); // each has its own result
+    for (const struct mirror_group_offsets *g = v; g < v + groups.n; g++) {
+        if (g->rc && g->rc != -EACCES)
+            return MIRROR_FAIL(&c->s, g->rc, "target: %s", g->message);
+        for (uint32_t i = 0; i < g->topics_n; i++)
+            note_reader(c, g->name, &g->topics[i], slowest);
+    }
+    return 0;
 }
 
 // Returns where the partition is to start, and prints what that deletes and what it keeps.
@@ -132,10 +157,10 @@ static int64_t choose_start(struct cutover *c, const struct compared_part *p, co
 
 static int copy_settings_and_starts(struct cutover *c)
 {
-    const struct mirror_group_position *slowest = find_slowest(c);
+    struct mirror_group_position *slowest = must_array(&c->arena, c->now.parts_n, sizeof(*slowest));
     struct client_part *starts = must_array(&c->arena, c->now.parts_n, sizeof(*starts));
     uint32_t n = 0;
-    int rc = 0;
+    int rc = find_slowest(c, slowest);
     for (const struct compared_topic *t = c->now.topics; t < c->now.topics + c->now.topics_n && !rc; t++) {
         const char *keeps = NULL;
         if (t->state != TOPIC_COPYING)
@@ -170,7 +195,7 @@ static bool is_cut_exact(struct cutover *c, const struct compared_topic *t)
     bool grown = false;
     for (int32_t i = 0; i < t->parts_n; i++)
         grown |= t->parts[i].log_end != t->parts[i].copied_end;
-    if (!c->how->force || !grown || (t->state == TOPIC_COPYING && c->how->gap))
+    if ((t->both->source && !t->replaced) || !grown || (t->state == TOPIC_COPYING && c->how->gap))
         return true;
     MIRROR_WARN(c,
                 "where the copied records of topic %s end is unverified: if the source returns, run `sluice "
@@ -334,7 +359,7 @@ static int move_groups(struct cutover *c)
 {
     int rc = mirror_compare_groups(&c->now, true);
     if (!rc)
-        rc = mirror_cutover_require(c, MIRROR_FOUND_BEHIND);
+        rc = mirror_cutover_require(c, MIRROR_FOUND_PENDING);
     if (rc)
         return rc;
     mirror_cutover_tell(c);
@@ -374,7 +399,7 @@ static int hand_over(struct cutover *c)
 static int verify(struct cutover *c)
 {
     for (const struct compared_topic *t = c->now.topics; t < c->now.topics + c->now.topics_n; t++)
-        if (needs_cut(t))
+        if (t->state == TOPIC_COPYING)
             return MIRROR_FAIL(&c->s, -EBUSY, "topic %s is not promoted yet", t->name);
     int rc = move_groups(c);
     if (!rc)

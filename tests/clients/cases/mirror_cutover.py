@@ -70,13 +70,15 @@ def own_retention(m, _):
 
 
 def unread(m, _):
-    begin(m, "unread", ["unread"])
+    begin(m, "unread", ["unread", "unread-new"])
+    commit(m.target, "only-on-the-target", "unread-new", 50)
+    trim(m, "unread-new", 1000)
     commit(m.source, "unread", "unread", 100)
     move(m, "unread")
     commit(m.target, "unread", "unread", 200)
     trim(m, "unread", 1000)
     said = m.promote()[1]
-    same([200], offsets(m.target, "unread", 1, wire.EARLIEST), "the log start")
+    same([[200], [50]], [offsets(m.target, t, 1, wire.EARLIEST) for t in ("unread", "unread-new")], "the log starts")
     says(said, "trimming partition unread-0 to start at offset 200", "group unread has not read")
 
 
