@@ -65,6 +65,7 @@ struct part {
     int64_t sent_end;   // the target's end after everything that was sent
     int64_t copied_end; // the target's committed end; -1: not known
     int64_t target_start;
+    enum { FIRST_UNSENT, FIRST_FLYING, FIRST_ACKNOWLEDGED } first_append; // of this attempt
     struct tail tail;
     int64_t batch_end; // of the source's last batch in this attempt; 0: there was none
     // A batch after a gap, which is fetched once more, by its last offset, before it is believed. `size` 0: none.

@@ -34,8 +34,10 @@ static void take_partition(struct mirror *m, const struct load *l,
     if (!mirror_probe_valid(&l->probe))
         return;
     if (!r->error_code) {
+        p->first_append = FIRST_ACKNOWLEDGED;
         mirror_part_copied(p, l->probe.offset);
     } else if (r->error_code == KERR_OFFSET_OUT_OF_RANGE && SL_CANARY(MIRROR_TRUSTS_CONFLICT)) {
+        p->first_append = FIRST_ACKNOWLEDGED;
         p->next = p->sent_end = r->end_offset;
         mirror_part_copied(p, r->end_offset);
     } else if (r->error_code == KERR_OFFSET_OUT_OF_RANGE) {
@@ -107,8 +109,18 @@ static void board(struct flight *f, struct load *l, uint64_t most)
         part.bytes += (uint64_t)batch.n;
         part.records += (uint64_t)batch_record_count(batch.p);
     }
-    if (part.batches_n)
-        f->loads[f->loads_n++] = part;
+    if (!part.batches_n)
+        return;
+    f->loads[f->loads_n++] = part;
+    if (l->probe.part->first_append == FIRST_UNSENT)
+        l->probe.part->first_append = FIRST_FLYING;
+}
+
+// Above its high watermark the target may have records that were not compared, and that the source has lost since. The first append
+// then conflicts, but a second one behind it could fit by chance, and would join two histories.
+static bool must_wait(const struct load *l)
+{
+    return mirror_probe_valid(&l->probe) && l->probe.part->first_append == FIRST_FLYING;
 }
 
 // Sends one request. Returns how many of the loads are finished with it.
@@ -118,7 +130,7 @@ static uint32_t send_some(struct mirror *m, struct link *link, int16_t version, 
     struct kp_append_at_request req;
     struct flight *f = must_calloc(1, sizeof(*f) + n * sizeof(*loads));
     uint32_t done = 0;
-    for (; done < n; done++) {
+    for (; done < n && !must_wait(&loads[done]); done++) {
         // While the link connected, a partition may have failed, or become one of another topic.
         if (!mirror_probe_valid(&loads[done].probe))
             continue;
@@ -143,13 +155,19 @@ static uint32_t send_some(struct mirror *m, struct link *link, int16_t version, 
 static void send_to(struct mirror *m, struct load *loads, uint32_t n, struct arena *a)
 {
     struct client *c = m->cluster[SIDE_TARGET].data;
-    struct link *link;
-    int version = client_connect(c, loads->node, KEY_APPEND_AT, &link);
-    for (uint32_t i = 0; version < 0 && i < n; i++)
-        if (mirror_probe_valid(&loads[i].probe))
-            mirror_part_fail(m, loads[i].probe.part, "target: %s", client_error(c));
-    for (uint32_t i = 0; version >= 0 && i < n;)
-        i += send_some(m, link, (int16_t)version, loads + i, n - i, a);
+    for (uint32_t i = 0; i < n && !m->stopping;) {
+        struct link *link;
+        if (must_wait(&loads[i])) {
+            fiber_cond_wait(&m->work, UINT64_MAX); // every append ends, at the latest by its timeout
+            continue;
+        }
+        int version = client_connect(c, loads->node, KEY_APPEND_AT, &link);
+        if (version >= 0)
+            i += send_some(m, link, (int16_t)version, loads + i, n - i, a);
+        for (; version < 0 && i < n; i++)
+            if (mirror_probe_valid(&loads[i].probe))
+                mirror_part_fail(m, loads[i].probe.part, "target: %s", client_error(c));
+    }
 }
 
 static int compare_loads(const void *x, const void *y)
