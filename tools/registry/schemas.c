@@ -186,6 +186,12 @@ static const struct registry_version *search_id(struct exchange *x, int32_t id, 
     return v ? v : any_version(registry_find_id(registry_find_context(store, subject), id));
 }
 
+bool registry_id_resolves(struct exchange *x, int32_t id, const char *named)
+{
+    const struct registry_version *theirs = search_id(x, id, named);
+    return theirs && !strcmp(theirs->subject->name, x->call.subject);
+}
+
 // Finds a version that has the schema which is served for the id (R9).
 static int find_id(struct exchange *x, const struct registry_version **out)
 {

@@ -67,6 +67,7 @@ struct exchange {
     enum acl_operation needs; // on the subject's topic; ACL_ALTER: on the cluster
     bool authorized;
     bool from_memory;      // the first attempt of a ROUTE_HIT: the store may lag
+    bool in_other_context; // the subject that was named has no match
     const struct json *in; // the body
     const char *type;      // of the response; NULL: JSON
     char allow[64];        // with 405: the methods of the path
@@ -117,6 +118,8 @@ const char **registry_in_other_contexts(struct exchange *x, const char *subject,
 // ---- schemas.c, subjects.c, settings.c, status.c: the handlers --------------------------------------------------------
 // Applies the query's `format`. It may suspend, and then the content is a copy.
 int registry_apply_format(struct exchange *x, struct registry_content *content);
+// Whether a deserializer that names the subject `named` gets, for that id, the schema that it has in the call's subject.
+bool registry_id_resolves(struct exchange *x, int32_t id, const char *named);
 // Its content points into the store.
 struct registry_entry registry_entry_of(const struct registry_version *v);
 // Appends an object without its closing brace. `subject` may be NULL.

@@ -73,6 +73,7 @@ static int serve_from_any_context(struct exchange *x, registry_handler serve)
     const char *why =
         must_have(arena_strndup(&x->call.arena, sbuf_cstr(&x->call.message), x->call.message.len));
     const char **others = registry_in_other_contexts(x, x->call.subject, &n);
+    x->in_other_context = true;
     for (uint32_t i = 0; i < n; i++) {
         x->call.subject = others[i];
         int rc = serve(x);
@@ -239,6 +240,9 @@ static int look_up(struct exchange *x)
     int rc = read_request(x, &q);
     if (!rc)
         rc = registry_look_up(&x->call, &q, registry_query_flag(x, "deleted"), &e);
+    // Each context counts its ids from 1, so records with another context's id could be decoded with the wrong schema.
+    if (!rc && x->in_other_context && !registry_id_resolves(x, e.id, x->call.named))
+        return REGISTRY_NO_SCHEMA;
     return rc ? rc : put_formatted(x, x->call.subject, &e);
 }
 

@@ -84,6 +84,7 @@ def contexts(s):
     for got in (api.get("/subjects/only/versions/1"), api.get("/subjects/only/versions/latest"), api.look_up("only", '"int"')):
         same(":.us:only", got["subject"], "the subject that is found without its context")
     api.look_up("only", '"long"', 40401)
+    api.look_up("item", record("sku", name="Item"), 40403)  # consumers would take its id for the other schema
     api.get("/subjects/:.eu:only/versions/1", 40401)
     api.delete("/subjects/only", 40401)
     for subject in (":.eu:line", "line"):
