@@ -68,6 +68,12 @@ static void hold(struct holding *h, const char *key, const char *value)
         h->v[h->n++] = (struct mirror_setting){key, value};
 }
 
+// Whether the copy has a limit that does not follow the source, and so cannot be lifted during the delay.
+static bool has_own_limit(const struct mirror_config *cfg, const struct holding *h, const char *key)
+{
+    return mirror_list_has(cfg->settings_exclude, key) && amount(current(h, key)) < INT64_MAX;
+}
+
 const char *mirror_settings_hold(const struct mirror_config *cfg, const struct catalog_topic *t,
                                  struct arena *a, struct mirror_setting *v, uint32_t *n)
 {
@@ -75,6 +81,11 @@ const char *mirror_settings_hold(const struct mirror_config *cfg, const struct c
     if (!t->target || !cfg->retention_delay_ms)
         return NULL;
     const char *before = current(&h, POLICY), *after = wanted(&h, POLICY);
+    if (strstr(after, "delete") && !strstr(before, "delete") &&
+        (has_own_limit(cfg, &h, "retention.ms") || has_own_limit(cfg, &h, "retention.bytes"))) {
+        hold(&h, POLICY, before);
+        after = before;
+    }
     if (strstr(after, "compact") && !strstr(before, "compact"))
         hold(&h, POLICY, before);
     for (const struct limit *l = LIMITS; l < LIMITS + SL_ARRAY_LEN(LIMITS); l++) {
@@ -89,12 +100,19 @@ const char *mirror_settings_hold(const struct mirror_config *cfg, const struct c
     return *h.held ? h.held : NULL;
 }
 
+int64_t mirror_tombstones_ms(const mirror_topic_settings *settings, struct arena *a)
+{
+    return strstr(value_in(settings, POLICY, a), "compact")
+               ? amount(value_in(settings, "delete.retention.ms", a))
+               : INT64_MAX;
+}
+
 const char *mirror_topic_advice(const struct mirror_config *cfg, const struct catalog_topic *t, int64_t bytes,
                                 struct arena *a)
 {
-    int64_t tombstones_ms = amount(value_in(&t->source_settings, "delete.retention.ms", a));
+    int64_t tombstones_ms = mirror_tombstones_ms(&t->source_settings, a);
     int64_t copy_ms = ASSUMED_PAUSE_MS + SL_MAX(bytes, INT64_C(0)) / ASSUMED_BYTES_PER_MS;
-    if (strstr(value_in(&t->source_settings, POLICY, a), "compact") && tombstones_ms < copy_ms)
+    if (tombstones_ms < copy_ms)
         return mirror_text(a,
                            "source: topic %s has delete.retention.ms=%" PRId64
                            ", and its copy stops as stale if the first copy or a pause takes longer: raise "

@@ -82,6 +82,8 @@ const char *mirror_transaction_text(const struct client_part *stable, const char
 // back, as "KEY=VALUE KEY=VALUE"; NULL if there are none, or no delay.
 const char *mirror_settings_hold(const struct mirror_config *cfg, const struct catalog_topic *t,
                                  struct arena *a, struct mirror_setting *v, uint32_t *n);
+// How long compaction keeps a topic's tombstones. INT64_MAX: it is not compacted, or that is not known.
+int64_t mirror_tombstones_ms(const mirror_topic_settings *settings, struct arena *a);
 // A plan's warning about a topic, or NULL. `bytes`: of all topics that are to be copied; -1: not known.
 const char *mirror_topic_advice(const struct mirror_config *cfg, const struct catalog_topic *t, int64_t bytes,
                                 struct arena *a);

@@ -36,7 +36,8 @@ static void forget_all(struct state *s)
     s->next = 0;
 }
 
-static void apply(struct state *s, struct record_bytes key, struct record_bytes value, int64_t offset)
+static void apply(struct state *s, struct record_bytes key, struct record_bytes value, int64_t offset,
+                  int64_t time_ms)
 {
     struct state_entry *e;
     if (key.len <= 0 || memchr(key.p, 0, (size_t)key.len))
@@ -55,6 +56,7 @@ static void apply(struct state *s, struct record_bytes key, struct record_bytes 
     free(e->value);
     e->value = must_have(strndup((const char *)value.p, (size_t)value.len));
     e->offset = offset;
+    e->time_ms = time_ms;
 }
 
 void mirror_state_init(struct state *s, struct client *target)
@@ -133,7 +135,7 @@ int mirror_state_create(struct state *s, int16_t replicas)
 
 static bool take(void *arg, const struct reader_record *r)
 {
-    apply(arg, r->r.key, r->r.value, r->offset);
+    apply(arg, r->r.key, r->r.value, r->offset, r->timestamp);
     return true;
 }
 
@@ -187,7 +189,7 @@ int mirror_state_write(struct state *s, const struct state_changes *changes)
     if (rc)
         writer_close(&s->writer); // its sequence numbers are in doubt
     for (const struct state_change *c = changes->first; c && !rc; c = c->next)
-        apply(s, bytes_of(c->key), bytes_of(c->value), -1);
+        apply(s, bytes_of(c->key), bytes_of(c->value), -1, 0);
     fiber_unlock(&s->lock);
     return rc;
 }
@@ -228,7 +230,7 @@ static int append(struct state *s, const struct state_changes *changes, struct k
     if (error)
         return mirror_refused(s->client, "writing to topic", MIRROR_STATE_TOPIC, error, KP_STR_NULL);
     for (const struct state_change *c = changes->first; c; c = c->next)
-        apply(s, bytes_of(c->key), bytes_of(c->value), s->next++);
+        apply(s, bytes_of(c->key), bytes_of(c->value), s->next++, 0);
     return 0;
 }
 

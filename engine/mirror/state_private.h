@@ -9,7 +9,8 @@
 
 struct state_entry {
     char *key, *value;
-    int64_t offset; // in the topic; -1: written by this process, and not read back yet
+    int64_t offset;  // in the topic; -1: written by this process, and not read back yet
+    int64_t time_ms; // of the record; 0: it was not read from the topic
     UT_hash_handle hh;
 };
 

@@ -37,6 +37,14 @@ static struct mirror_copied *result_of(struct transfer *x, const char *topic)
     return *at;
 }
 
+static bool is_overdue(struct transfer *x, const struct catalog_topic *t, const struct sl_uuid *id)
+{
+    const struct state_entry *cut = mirror_state_find(&x->s.state, mirror_key(&x->arena, "cut", id, NULL));
+    const mirror_topic_settings *origin =
+        x->direction == MIRROR_FETCHED ? &t->source_settings : &t->target_settings;
+    return cut && cut->time_ms <= reactor_wall_ms(x->s.r) - mirror_tombstones_ms(origin, &x->arena);
+}
+
 static int add_pairs(struct transfer *x, const struct catalog_topic *t,
                      const struct mirror_promotion *promotion)
 {
@@ -45,6 +53,7 @@ static int add_pairs(struct transfer *x, const struct catalog_topic *t,
     enum mirror_direction to = mirror_opposite(x->direction);
     struct mirror_copied *copied = result_of(x, t->name);
     int32_t n = counts[x->direction];
+    bool overdue = is_overdue(x, t, &promotion->id);
     if (counts[to] < n) {
         int rc = mirror_of_origin(x, to, mirror_add_partitions(mirror_origin(x, to), t->name, n));
         if (rc)
@@ -54,7 +63,8 @@ static int add_pairs(struct transfer *x, const struct catalog_topic *t,
     }
     for (int32_t i = 0; i < n; i++) {
         struct pair *p = &x->pairs[x->pairs_n++];
-        *p = (struct pair){.topic = t->name, .id = promotion->id, .index = i, .copied = copied};
+        *p = (struct pair){
+            .topic = t->name, .id = promotion->id, .index = i, .overdue = overdue, .copied = copied};
         if (!mirror_spans_load(&x->s, promotion, i, &x->arena, p->spans))
             return MIRROR_FAIL(
                 &x->s, -EINVAL,
@@ -227,6 +237,22 @@ static int compare_tails(struct transfer *x)
     return rc;
 }
 
+// A tombstone that compaction has removed leaves no trace, while the destination still has the key's older value.
+static void warn_of_tombstones(struct transfer *x)
+{
+    enum mirror_direction d = x->direction;
+    const char *named = NULL;
+    for (const struct pair *p = x->pairs; p < x->pairs + x->pairs_n; p++) {
+        if (!p->overdue || p->topic == named || mirror_spans_position(&p->spans[d]) >= p->log[d].end)
+            continue;
+        named = p->topic;
+        mirror_transfer_warn(x,
+                             "the %s may have removed tombstones of topic %s, because the promotion is older "
+                             "than its delete.retention.ms: deleted keys may remain at the %s",
+                             mirror_origin_name(d), p->topic, mirror_origin_name(mirror_opposite(d)));
+    }
+}
+
 // ---- attempts --------------------------------------------------------------------------------------------------------
 static int survey(struct transfer *x)
 {
@@ -235,6 +261,8 @@ static int survey(struct transfer *x)
         rc = read_logs(x, d);
     if (!rc && !x->surveyed)
         rc = compare_tails(x);
+    if (!rc && !x->surveyed)
+        warn_of_tombstones(x);
     x->surveyed |= !rc;
     // The other direction's batches too, or they would be taken for new records.
     for (uint32_t i = 0; i < x->pairs_n && !rc; i++)

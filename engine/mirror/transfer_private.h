@@ -23,6 +23,7 @@ struct pair {
     struct mirror_spans spans[MIRROR_DIRECTIONS];
     int32_t sequence;     // of this attempt's next batch
     uint32_t batch_bytes; // less after the destination has refused a size; 0: it has not
+    bool overdue;         // the cut is older than the origin keeps tombstones
     struct mirror_copied *copied;
     int64_t counted_to,
         counted; // the last offset below which its span's records were counted, and their number

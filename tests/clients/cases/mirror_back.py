@@ -164,6 +164,19 @@ def limits(m):
     same([3, 31], offsets(m.source, "small", 2), "the source's ends")
 
 
+def expired_tombstones(m):
+    mirrored(m, "expired", "recent")
+    m.promote()
+    m.stop()
+    m.sluice("topic", "alter", "expired", "cleanup.policy=compact", "delete.retention.ms=0")
+    m.sluice("topic", "alter", "recent", "cleanup.policy=compact", "delete.retention.ms=86400000")
+    check("tombstones" not in transfer(m, "failback")[1], "a warning about a topic without new records")
+    for topic in ("expired", "recent"):
+        send(m.target, topic, [(b"key", None)])
+    said = transfer(m, "failback")[1]
+    same([1, 0], [said.count(f"tombstones of topic {topic}") for topic in ("expired", "recent")], "warnings")
+
+
 def after_a_failover(m):
     """The source comes back with records that were never copied, and in two topics without some that were."""
     topics = ("ahead", "shorter", "rewritten")
@@ -270,5 +283,5 @@ def run(ctx):
                 test(m, *args)
 
         for case in ((under_load, "txn"), (late_writes, "orders"), (limits, "small"), (interrupted, "killed", trap),
-                     (after_a_failover, "ahead,shorter,rewritten")):
+                     (expired_tombstones, "expired,recent"), (after_a_failover, "ahead,shorter,rewritten")):
             ctx.results.run(f"mirror_back/{case[0].__name__}", lambda case=case: with_mirror(*case), ctx.logs)

@@ -48,6 +48,18 @@ def retention(m):
     m.until_problem("r-delete", None)
 
 
+def own_retention(m):
+    """The copy's own retention.ms would begin to apply with the new policy."""
+    m.configure({"topics": "o-*", "settings.exclude": "retention.ms"})
+    create(m.source, "o-table", 1, {"cleanup.policy": "compact"})
+    m.start()
+    refreshed(m, "o-y")
+    alter(m, "o-table", {"cleanup.policy": "delete"})
+    refreshed(m, "o-z")
+    same("compact", m.setting("o-table", "cleanup.policy"), "the copy's policy")
+    check("cleanup.policy=delete" in m.until_problem("o-table", "retention"), "the status does not name the setting")
+
+
 def deleted(m):
     """Of d-earlier the state has only the records that the first mirrors wrote."""
     topics = ("d-earlier", "d-gone", "d-reset")
@@ -140,5 +152,6 @@ def run(ctx):
         with Mirror(ctx, source, target, {"topics": topics}) as m:
             test(m)
 
-    for case in ((retention, "r-*"), (deleted, "d-*"), (purges, "p-*"), (once_compacted, "compacted"), (short_tombstones, "t")):
+    for case in ((retention, "r-*"), (deleted, "d-*"), (purges, "p-*"), (once_compacted, "compacted"), (short_tombstones, "t"),
+                 (own_retention, "o-*")):
         ctx.results.run(f"mirror_deletions/{case[0].__name__}", lambda case=case: with_mirror(*case), ctx.logs)
