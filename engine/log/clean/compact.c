@@ -511,7 +511,8 @@ static int clean_all(struct round *r)
                               .txns = &txns,
                               .producers = &l->producers,
                               .now_ms = reactor_wall_ms(l->env->r),
-                              .delete_retention_ms = l->cfg.delete_retention_ms,
+                              // The horizon, and the records' distances from it, must not overflow.
+                              .delete_retention_ms = SL_MIN(l->cfg.delete_retention_ms, INT64_MAX / 2),
                               .end = r->what.end,
                               .keep_deletes = r->c->keep_deletes};
     int rc = 0;

@@ -357,11 +357,15 @@ static void batches_with_more_keys_than_the_map(struct broker *b)
 T_SIM(batches_with_more_keys_than_the_map, 32)
 
 // ---- tombstones -------------------------------------------------------------------------------------------------------------------
+static bool keeps_tombstones;
+
 static void tombstone_part(struct broker *b)
 {
     struct log_config c = config();
     struct spec s = {.records = 10}, all = {.records = 10, .tombstones = 1};
     uint32_t dead = 0;
+    if (keeps_tombstones)
+        c.delete_retention_ms = INT64_MAX;
     assert_int_equal(t_open(b, 0, "tomb", 1, &c), 0);
     for (int i = 0; i < 30; i++)
         produce(b, &s);
@@ -393,7 +397,7 @@ static void tombstone_part(struct broker *b)
     dead = 0;
     for (int64_t i = 300; i < 600; i++)
         dead += x.seen[i];
-    assert_int_equal(dead, 0);
+    assert_true(keeps_tombstones ? dead > KEYS / 2 : dead == 0);
     free(x.seen);
 }
 
@@ -407,6 +411,14 @@ static void tombstones_go_in_time(struct broker *b)
     assert_int_equal(t_stop(b), 0);
 }
 T_SIM(tombstones_go_in_time, 33)
+
+static void tombstones_can_stay_for_ever(struct broker *b)
+{
+    keeps_tombstones = true;
+    tombstones_go_in_time(b);
+    keeps_tombstones = false;
+}
+T_SIM(tombstones_can_stay_for_ever, 33)
 
 // ---- with retention ---------------------------------------------------------------------------------------------------------------
 // Segments that compaction emptied at the front are no older than what follows them: retention does not move the log's start
@@ -962,6 +974,7 @@ int main(void)
         T_SIM_ENTRY(rounds_with_a_small_map),
         T_SIM_ENTRY(batches_with_more_keys_than_the_map),
         T_SIM_ENTRY(tombstones_go_in_time),
+        T_SIM_ENTRY(tombstones_can_stay_for_ever),
         T_SIM_ENTRY(lag_rolls),
         T_SIM_ENTRY(emptied_segments_wait),
         T_SIM_ENTRY(transactions_and_producers),
