@@ -70,6 +70,7 @@ static void follow(struct replicator *x, struct part *p, const struct meta_topic
         return;
     }
     struct followed *f = fetcher_add(x, p, mp->leader, mp->leader_epoch);
+    bool was_held_back = f->throttled && !f->in_sync;
     f->in_sync = meta_ids_have(mp->isr, mp->isr_n, self);
     bool listed = f->in_sync || meta_ids_have(mp->elr, mp->elr_n, self);
     f->electable = listed && (!meta_dir_is_lost(&mp->directory) || SL_CANARY(LOST_IS_ROLLBACK));
@@ -79,6 +80,9 @@ static void follow(struct replicator *x, struct part *p, const struct meta_topic
     f->partition_epoch = mp->partition_epoch;
     fetcher_check_readers(p);
     f->throttled = x->follower_throttle.rate && mp->follower_throttled;
+    // Its fetcher may sleep until the throttle is due, while acks=all now waits for this replica.
+    if (was_held_back && (f->in_sync || !f->throttled))
+        fiber_cond_broadcast(&f->f->changed);
 }
 
 // A replica takes no records before the metadata names its directory (KIP-858). So a broker that starts without one of its disks

@@ -73,14 +73,13 @@ def add_users(c):
 def guarded(ctx, roles, config=None):
     c = Guarded(ctx, [(role, "sluice") for role in roles], **{"replica.fetch.max.bytes": 1024, **(config or {})})
     add_users(c)
-    c.create("orders", len(c.brokers), 3)
+    c.create("orders", len(c.brokers), 3, {"follower.replication.throttled.replicas": "*"})
     return c
 
 
 def hold_back(c, node):
-    """The node runs, and cannot catch up with one partition of `orders`. From the others a busy machine may drop it for a moment."""
+    """The node runs, and cannot catch up with one partition of `orders`. Its other replicas are throttled too."""
     partition = next(p.index for p in c.partitions("orders") if node.id in p.replicas)
-    c.sluice("topic", "alter", "orders", f"follower.replication.throttled.replicas={partition}:{node.id}")
     c.sluice("config", "set", "broker", str(node.id), "follower.replication.throttled.rate=1")
     node.stop()
     for _ in range(20):
@@ -92,6 +91,28 @@ def hold_back(c, node):
 def let_go(c, node):
     words = ("config", "set", "broker", node.id, "--unset", "follower.replication.throttled.rate")
     c.until(lambda: ask(c, *words).status == 0, "the throttle to be removed")
+
+
+def throttled_rejoin(ctx):
+    """A follower that joins the ISR while it waits for its throttle fetches again, so the verdicts may count on it."""
+    c = three(ctx, QUICK)
+    leader, follower = c.node(1), c.node(2)
+    c.create("orders", replicas=[leader, follower], config={"follower.replication.throttled.replicas": "*"})
+    c.sluice("config", "set", "broker", str(follower.id), "follower.replication.throttled.rate=1")
+    c.write("orders", b"first")
+    follower.stop()
+    c.whole()
+    # Below min.insync.replicas the high watermark stands still. So one fetch both earns the ISR and uses up the throttle.
+    c.at_leader("orders", 0, lambda to: to.produce("orders", 0, batch.encode([bytes(2000)]), acks=1))
+    follower.start()
+    c.whole()
+
+    def accepts():
+        with leader.connect() as to:
+            return not to.produce("orders", 0, batch.encode([b"test"]), timeout_ms=2000).error
+
+    c.until(accepts, "a write with acks=all")
+    c.stop()
 
 
 def no_quorum(ctx):
@@ -333,4 +354,4 @@ def drawn_states(ctx):
 
 
 CASES = [few_rights, unprotected, drawn_states]
-LONG = [no_quorum, dead_controller, checklist, last_release, kafka_brokers]
+LONG = [throttled_rejoin, no_quorum, dead_controller, checklist, last_release, kafka_brokers]
