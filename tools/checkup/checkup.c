@@ -335,6 +335,12 @@ static struct checkup_risk quorum_risk(struct stop *s)
                                 voters / 2 + 1, voters, left));
 }
 
+// A broker with stale metadata stays in the ISR for a while, but would not learn of a new leader or ISR.
+static bool can_take_over(const struct checkup_node *n)
+{
+    return !n->sickness && !n->silent && !n->lagging;
+}
+
 static struct checkup_risk partition_risk(const struct stop *s, const checkup_partition *p, int32_t min_isr)
 {
     const struct checkup *k = s->k;
@@ -359,7 +365,7 @@ static struct checkup_risk partition_risk(const struct stop *s, const checkup_pa
         if (other != s->id && !replica_serves(k, p, other))
             failing_over = true;
         else if (other != s->id)
-            left += !checkup_node(k, other)->sickness;
+            left += can_take_over(checkup_node(k, other));
     }
     if (left < min_isr)
         return blocker("too few of its other replicas are in sync for min.insync.replicas");

@@ -200,6 +200,25 @@ static void test_drawn_clusters(void **state)
         assert_true(level == CHECKUP_WARNING ? !verdicts[level] : verdicts[level] > 200);
 }
 
+// Broker 2 responds and is in the ISR, but would not learn of the next leader.
+static void test_replica_with_stale_metadata(void **state)
+{
+    struct world w = {.brokers = 0x07, .voters = 0x38};
+    struct checkup_risk *risks;
+    struct arena a;
+    for (int i = 0; i < PARTS; i++)
+        w.parts[i] = (struct part){.replicas = w.brokers, .isr = w.brokers, .min_isr = 2};
+    arena_init(&a, 0);
+    const struct checkup k = observe(&w, &a);
+    for (int fault = 0; fault < 3; fault++) {
+        checkup_node(&k, 2)->silent = fault == 1;
+        checkup_node(&k, 2)->lagging = fault == 2;
+        assert_int_equal(checkup_may_stop(&k, 0, &risks), !fault);
+        assert_true(checkup_may_stop(&k, 2, &risks));
+    }
+    arena_free(&a);
+}
+
 // Node 2 joins with a new disk, node 3 has just done so, and the observer 4 has had two.
 static void test_node_with_several_disks(void **state)
 {
@@ -239,6 +258,7 @@ static void test_node_with_several_disks(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_drawn_clusters),
+                                       cmocka_unit_test(test_replica_with_stale_metadata),
                                        cmocka_unit_test(test_node_with_several_disks)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
