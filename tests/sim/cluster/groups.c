@@ -6,6 +6,7 @@
 #include "tests/sim/cluster/cluster.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "proto/gen/consumer_group_heartbeat_request.h"
 #include "proto/gen/consumer_group_heartbeat_response.h"
@@ -82,6 +83,20 @@ static bool commit(struct consumer *k)
     return true;
 }
 
+// With write caching, an offset beyond the end of its leader epoch is lowered to that end, so that no new record is skipped.
+static bool ends_a_caching_epoch(struct cluster *c, int32_t partition, int64_t offset)
+{
+    cluster_each_part(h, c)
+    {
+        if (strcmp(h->topic, "t0") != 0 || h->partition != partition || !h->cache.possible)
+            continue;
+        for (int32_t epoch = 1; epoch <= h->cache.last_led; epoch++)
+            if (h->cache.epochs[epoch].start == offset + 1)
+                return true;
+    }
+    return false;
+}
+
 // Returns whether an answer was judged.
 static bool check_offsets(struct consumer *k)
 {
@@ -99,7 +114,8 @@ static bool check_offsets(struct consumer *k)
         return went_well(k, KERR_NOT_COORDINATOR);
     for (int32_t i = 0; i < OFFSETS; i++) {
         int64_t is = m.topics[0].partitions[i].committed_offset;
-        if (is > k->sent || (is < k->floor[i] && (is < 0 || !k->unanswered[is])))
+        if (is > k->sent ||
+            (is < k->floor[i] && (is < 0 || !(k->unanswered[is] || ends_a_caching_epoch(c, i, is)))))
             run_fail(c->r, "node %d says that offset %" PRId64 " is committed, after %" PRId64 " was",
                      k->v.node, is, k->floor[i]);
         // What was read stays too, unless coordinators may serve below min.insync.replicas.

@@ -772,6 +772,8 @@ void plot_tier_recall_inside_batch(struct stage *s)
     stage_set_config(s, "t", "local.retention.bytes", "-2");
     recall(s, "1");
     scene_audit(s, 1);
+    if (stage_metric(s, 1, METRIC_SEGMENTS_DAMAGED)) // the repair would hide that from the audit
+        run_fail(s->r, "a recalled segment is damaged");
 }
 
 // ---- T19: damage before an upload -------------------------------------------------------------------------------------------
