@@ -63,6 +63,12 @@ static int list_log(void *arg, struct log *l)
     struct listing *x = arg;
     char name[NAME_BYTES];
     struct log_found f = log_outline(l);
+    struct log_ends ends;
+    log_get_ends(l, &ends);
+    if (ends.local_start > f.start) { // a tiered log has expired segments, which the next start deletes
+        f.start = ends.local_start;
+        f.bytes = -1;
+    }
     for (uint32_t i = 0; i < l->segments_n; i++) {
         const struct segment *s = l->segments[i];
         if (s->lacks_end || s->damage.lacks_end) // the next start has to look for the gap again
