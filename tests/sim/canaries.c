@@ -39,7 +39,7 @@
 // `scene` is an enum scene. OUTRUN: once, and only once, the source deletes records that were not copied.
 #define MIRROR          "--mirror" QUIET_CLUSTER SET("mirror-troubles=0,scene=0,source-outruns=0,source-deletes=1") \
                         SET("source-writers=3,starts-high=1,early-producer=1") \
-                        SET("commands-before=0,commands-after=0,late-writes=0")
+                        SET("commands-before=0,commands-after=0,late-writes=0,transfers=0")
 #define OUTRUN          MIRROR SET("source-outruns=1,source-deletes=0")
 
 // A canary that is missing here has a plot (cluster/plots/plots.c) or a crowd (progress/scripts.c).

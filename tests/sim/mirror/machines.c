@@ -83,9 +83,9 @@ static void start_copier(struct mirroring *x, struct station *s)
 }
 
 // A process is killed between runs of the world, so it stands still until then.
-static void halt_promoter(struct mirroring *x)
+void mirroring_halt_command(struct mirroring *x)
 {
-    sim_process_pause(x->promoter.p, 1000 * SEC);
+    sim_process_pause(x->command.p, 1000 * SEC);
     x->doomed_is_due = true;
     fiber_sleep(1000 * SEC);
 }
@@ -95,14 +95,14 @@ static void promoter_has_done(void *mirroring, const char *kind, const char *nam
     (void)kind;
     (void)name;
     (void)what;
-    halt_promoter(mirroring);
+    mirroring_halt_command(mirroring);
 }
 
 static void halt_promoter_soon(void *mirroring)
 {
     struct mirroring *x = mirroring;
     fiber_sleep(run_skewed(x->r, 1000, 500000) * (MS / 1000));
-    halt_promoter(x);
+    mirroring_halt_command(x);
 }
 
 // It ends at a drawn moment, or after its first visible step.
@@ -119,19 +119,20 @@ static void promoter_main(void *mirroring)
 }
 
 // It runs on the first copier's machine.
-static void tend_promoter(struct mirroring *x)
+static void tend_command(struct mirroring *x)
 {
     if (x->doomed_is_due) {
-        run_say(x->r, "the promotion is killed");
-        sim_process_kill(x->promoter.p);
-        sim_detach(x->promoter.p);
-        x->promoter.p = NULL;
+        run_say(x->r, "the command's process ends");
+        sim_process_kill(x->command.p);
+        sim_detach(x->command.p);
+        x->command.p = NULL;
         x->doomed = NULL;
         x->doomed_is_due = false;
-    } else if (x->doomed && !x->promoter.p) {
-        run_say(x->r, "a promotion begins, with a gap of %lld", (long long)x->doomed->gap);
-        x->promoter.host = x->copiers->host;
-        start_process(x, &x->promoter, promoter_main);
+    } else if (x->doomed && !x->command.p) {
+        if (!x->transferring)
+            run_say(x->r, "a promotion begins, with a gap of %lld", (long long)x->doomed->gap);
+        x->command.host = x->copiers->host;
+        start_process(x, &x->command, x->transferring ? transfers_command_main : promoter_main);
     }
 }
 
@@ -190,7 +191,7 @@ static void trouble(struct mirroring *x)
 void mirroring_tend(struct mirroring *x)
 {
     const char *text = "";
-    if (!x || x->done)
+    if (!x || (x->done && !x->transferring))
         return;
     if (x->source.p && broker_error(x->broker, &text))
         run_fail(x->r, "the source failed: %s", text);
@@ -206,7 +207,7 @@ void mirroring_tend(struct mirroring *x)
     x->crash_source = false;
     if (script_take(SCRIPT_KILL))
         crash(x, x->copiers, false);
-    tend_promoter(x);
+    tend_command(x);
     if (!x->source.p && now(x) >= x->source.due)
         start_source(x);
     for (struct station *s = x->copiers; s < x->copiers + x->copiers_n; s++)
@@ -277,7 +278,41 @@ struct mirroring *mirroring_start(struct cluster *c)
 
 static bool is_done(struct cluster *c)
 {
-    return c->mirroring->done;
+    return c->mirroring->done && !c->mirroring->transferring;
+}
+
+static bool has_resumed(struct cluster *c)
+{
+    return !c->mirroring->finishing;
+}
+
+static void trouble_target(struct cluster *c)
+{
+    struct machine *m = cluster_victim(c);
+    uint32_t what = run_below(c->r, 4);
+    cluster_heal(c);
+    if (what < 2)
+        machine_crash(c, m, what == 0, cluster_a_while(c));
+    for (uint32_t other = 1; what == 2 && other <= c->n; other++)
+        cluster_cut(c, (uint32_t)m->id, other, true);
+}
+
+// The faults begin again, and end before the last transfers. With default timeouts a failover would outlast all the commands.
+static void run_transfers(struct mirroring *x)
+{
+    struct cluster *c = x->c;
+    x->transferring = x->target_troubled = true;
+    mirroring_spawn(x, transfers_direct, x);
+    cluster_await(c, has_resumed, "the transfers begin");
+    for (uint32_t n = CHOICE("transfer-troubles", 12u); n && !x->finishing; n--) {
+        if (!c->default_timeouts)
+            trouble_target(c);
+        cluster_pass(c, cluster_a_while(c));
+    }
+    x->finishing = true;
+    cluster_calm(c);
+    x->target_troubled = false;
+    cluster_await(c, is_done, "the transfers are checked");
 }
 
 void mirroring_finish(struct mirroring *x)
@@ -286,6 +321,8 @@ void mirroring_finish(struct mirroring *x)
         return;
     x->finishing = true;
     cluster_await(x->c, is_done, "the mirror is promoted and checked");
+    if (x->scene <= SCENE_FORCED && CHOICE("transfers", true))
+        run_transfers(x);
     crash(x, &x->source, false);
     for (struct station *s = x->copiers; s < x->copiers + x->copiers_n; s++)
         crash(x, s, false);

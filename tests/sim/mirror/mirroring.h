@@ -5,6 +5,7 @@
 //   target.c    readers of the mirror topics, an operator, and a producer that comes too early
 //   story.c     the course of a seed up to the promotion, and what has to be true afterwards
 //   commands.c  the mirror's commands in a drawn order, and what they have to print
+//   transfers.c fetch-late and failback after that, under new faults
 //   reading.c   partitions as a read_committed consumer sees them, and their comparison
 //
 // Every function does nothing if `x` is NULL.
@@ -20,7 +21,7 @@ struct mirroring;
 struct mirroring *mirroring_start(struct cluster *c);
 // Between runs of the world: machines start and fail.
 void mirroring_tend(struct mirroring *x);
-// When the cluster is calm. Lets time pass until the topics are promoted and checked.
+// When the cluster is calm. Lets time pass until the topics are promoted and checked, and the transfers too. It is calm again then.
 void mirroring_finish(struct mirroring *x);
 
 // The oracles of tiered storage leave these topics to the mirror's.

@@ -50,7 +50,7 @@ struct label {
 struct seen_record {
     int64_t offset;
     uint64_t hash; // of key, value, header and timestamp
-    uint32_t key;
+    uint32_t key, serial;
     bool tombstone, local;
 };
 struct view {
@@ -75,7 +75,7 @@ struct mirroring {
     bool append_time; // PLAIN_TOPIC has LogAppendTime
     bool namesake;    // there is a TAKEN_TOPIC, which a promotion of all topics refuses
     // machines.c
-    struct station source, copiers[COPIERS], promoter;
+    struct station source, copiers[COPIERS], command;
     struct broker *broker;
     uint32_t copiers_n;
     uint64_t trouble_at;
@@ -83,7 +83,7 @@ struct mirroring {
     // What the story asks of machines.c
     uint64_t copiers_from; // they are down until then
     bool crash_source, isolate_source;
-    const struct mirror_cutover *doomed; // a promotion whose process is killed at some point; NULL once it is
+    const struct mirror_cutover *doomed; // a command whose process is killed at some point; NULL once it is
     bool doomed_is_due;
     // source.c
     uint32_t serial, writers;
@@ -96,6 +96,9 @@ struct mirroring {
     struct commands *commands;
     bool late[PARTS];        // the source may have been written to after a promotion without a gap
     int64_t verified[PARTS]; // a promotion has reported success for the records below this
+    // transfers.c
+    struct transfers *transfers;
+    bool transferring, target_troubled;
     // target.c
     struct view shown[PARTS]; // all that the target has ever returned, of its last topic id
     uint32_t reached;         // bits: partitions of which the target has served a record
@@ -176,6 +179,14 @@ void commands_note(void *mirroring, bool warning, const char *text);
 void commands_check_start(struct mirroring *x, uint32_t part, const struct view *source,
                           const struct view *copy);
 void commands_end(struct mirroring *x);
+
+// transfers.c; fibers
+void transfers_direct(void *mirroring);
+// Of the process that runs `doomed`.
+void transfers_command_main(void *mirroring);
+
+// machines.c; a fiber of the process that runs `doomed`, which is then killed
+void mirroring_halt_command(struct mirroring *x);
 
 // story.c
 void story_direct_mirror(void *mirroring);

@@ -136,6 +136,7 @@ static struct seen_record see_record(struct actor *a, uint32_t part, const struc
     if (label.local && !a->x->promoting)
         PART_FAIL(a->x, part, "the record at offset %" PRId64 " is not the source's", s.offset);
     s.local = label.local;
+    s.serial = label.serial;
     s.hash =
         sl_hash64(r->headers, (size_t)(r->headers_end - r->headers), sl_hash_pair(s.key, (uint64_t)time));
     s.hash = s.tombstone ? s.hash : sl_hash64(r->value.p, (size_t)r->value.len, s.hash);
