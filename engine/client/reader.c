@@ -101,9 +101,25 @@ static bool is_aborted(answer *a, const struct batch_info *b)
     return false;
 }
 
+// No CRC covers a base offset, and one that damage has raised looks like a gap. But the batches from byte `at` up to the next gap then
+// overlap their successor, or end beyond the log. Where the response ends too early to show that, only its first batch is believed.
+static bool is_gap_plausible(const answer *a, int32_t at, int64_t base_offset)
+{
+    struct batch_info b;
+    int64_t end = base_offset;
+    for (int32_t i = at; !batch_parse(a->records.p + i, (size_t)(a->records.n - i), &b);
+         i += (int32_t)b.size) {
+        if (b.base_offset != end)
+            return b.base_offset > end && b.base_offset < a->high_watermark;
+        end = batch_info_last_offset(&b) + 1;
+    }
+    return !at && end <= a->high_watermark;
+}
+
 static int take_batches(struct lane *l, struct reader_part *p, answer *a)
 {
     struct reader *r = l->r;
+    int64_t end = 0; // of the previous batch
     r->fetched += (uint64_t)SL_MAX(a->records.n, 0);
     for (int32_t at = 0; at < a->records.n && !r->stop && !is_over(p);) {
         struct batch_info b;
@@ -120,6 +136,15 @@ static int take_batches(struct lane *l, struct reader_part *p, answer *a)
                 r->client, -EBADMSG,
                 "%s-%d: the batch at offset %lld is corrupt (wrong CRC); the next begins at offset %lld",
                 p->topic, p->partition, (long long)b.base_offset, (long long)batch_info_last_offset(&b) + 1);
+        bool doubtful = r->checks_offsets && b.base_offset > p->at && !is_gap_plausible(a, at, b.base_offset);
+        if (doubtful && at)
+            break; // the next response begins with it
+        if (doubtful || (r->checks_offsets && b.base_offset < end))
+            return client_fail(r->client, -EAGAIN,
+                               "%s-%d: the base offset of the batch after offset %lld contradicts the rest "
+                               "of the log, which seems damaged",
+                               p->topic, p->partition, (long long)p->at - 1);
+        end = batch_info_last_offset(&b) + 1;
         bool hidden = r->committed && batch_info_is_transactional(&b) && is_aborted(a, &b);
         bool wanted = !r->take_batch || r->take_batch(r->arg, p, batch, &b);
         if (wanted && !hidden && !batch_info_is_control(&b))

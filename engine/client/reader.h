@@ -28,6 +28,7 @@ struct reader {
     struct reader_part *parts;
     uint32_t parts_n;
     bool committed;      // leaves out what belongs to open and aborted transactions
+    bool checks_offsets; // fails with -EAGAIN at a base offset that contradicts the rest of its response
     int32_t fetch_bytes; // of an answer; 0: 16 MiB
     int32_t part_bytes;  // of one partition in it; 0: 1 MiB
     uint32_t plain_max;  // bytes of a batch once unpacked; 0: 1 GiB

@@ -38,6 +38,7 @@ static int read_window(struct client *client, const struct compared_part *p, int
                        .parts = &part,
                        .parts_n = 1,
                        .committed = committed,
+                       .checks_offsets = true,
                        .take = take,
                        .take_batch = take_batch,
                        .arg = w};

@@ -226,6 +226,7 @@ static int compare_tails(struct transfer *x)
                                    .parts = parts,
                                    .parts_n = x->pairs_n,
                                    .part_bytes = COMPARED_BYTES,
+                                   .checks_offsets = true,
                                    .take = compare_record,
                                    .arg = &t};
         rc = mirror_of_origin(x, d, reader_run(&t.reader));

@@ -121,6 +121,7 @@ static int collect(struct round *r)
                             .parts_n = r->n,
                             .committed = true,
                             .reset = READER_NO_RESET,
+                            .checks_offsets = true,
                             .take = take_record,
                             .take_batch = note_codec,
                             .arg = r};
@@ -257,6 +258,7 @@ static int search_pending(struct round *r, struct pair *p)
     s.reader = (struct reader){.client = mirror_origin(r->x, to),
                                .parts = &range,
                                .parts_n = 1,
+                               .checks_offsets = true,
                                .take_batch = match_batch,
                                .arg = &s};
     int rc = mirror_of_origin(r->x, to, reader_run(&s.reader));

@@ -54,6 +54,7 @@ static int count_read(struct transfer *x, struct pair *p, struct mirror_position
                                 .parts = &range,
                                 .parts_n = 1,
                                 .committed = true,
+                                .checks_offsets = true,
                                 .take = count_record,
                                 .arg = p};
         p->counted = 0;
