@@ -18,8 +18,8 @@ void BatchCheck(benchmark::State &state)
         check_rig_run(rig, kPiece);
     check_rig_destroy(rig);
     state.SetBytesProcessed(state.iterations() * bytes);
-    state.counters["cpu_per_GB"] =
-        benchmark::Counter(bytes / 1e9, benchmark::Counter::kIsIterationInvariantRate | benchmark::Counter::kInvert);
+    state.counters["cpu_per_GB"] = benchmark::Counter(
+        bytes / 1e9, benchmark::Counter::kIsIterationInvariantRate | benchmark::Counter::kInvert);
 }
 
 BENCHMARK(BatchCheck)->ArgNames({"batch", "MiB"})->ArgsProduct({{170, 1100, 16000, 1000000}, {1, 128}});

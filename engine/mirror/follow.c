@@ -194,7 +194,7 @@ static bool copy(struct following *f)
                          "it has not caught up for %" PRId64
                          " s, longer than delete.retention.ms, and the source was "
                          "compacted at offset %" PRId64 ", so deleted keys may remain in the copy; raise "
-                                                        "delete.retention.ms at the source before a restart",
+                         "delete.retention.ms at the source before a restart",
                          (f->now_ms - p->caught_up_ms) / 1000, p->next);
         return false;
     }

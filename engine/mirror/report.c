@@ -114,7 +114,7 @@ static struct mirror_topic_status status_of_topic(struct mirror *m, const struct
         worsen(&s, MIRROR_MISSED,
                mirror_text(a,
                            "%" PRId64 " offsets were gone at the source before they were copied, usually by "
-                                      "its retention: accept the gap with `sluice mirror acknowledge`",
+                           "its retention: accept the gap with `sluice mirror acknowledge`",
                            missed),
                a);
     if (s.late)
