@@ -315,7 +315,14 @@ class Scene:
         same([], [f for f in files if str(self.broker.data) in f or "io_uring" in f], "files of the broker that it holds")
         check(str(256 << 20) in (proc / "limits").read_text(), "it has no memory limit")
         os.kill(pid, signal.SIGKILL)
-        wait_until(lambda: ") Z " in (proc / "stat").read_text(), 60, "its end")
+
+        def has_ended():
+            try:
+                return ") Z " in (proc / "stat").read_text()
+            except (FileNotFoundError, ProcessLookupError):  # the broker has already reaped it
+                return True
+
+        wait_until(has_ended, 60, "its end")
         self.registry.responds.clear()
         asked = len(self.registry.requests)
         with concurrent.futures.ThreadPoolExecutor() as pool:
