@@ -113,21 +113,25 @@ def alert_cases(promtool, directory):
 
 @contextlib.contextmanager
 def copier(ctx, broker, name, topics=()):
-    """A running copier whose source has these topics. Yields the address of its metrics."""
+    """A running copier whose source has these topics. Yields the address of its metrics, and the mirror."""
     source = ctx.broker(mirror.BROKER, name)
     for topic in topics:
         mirror.create(source, topic)
     with mirror.Mirror(ctx, source, broker) as m:
         m.start()
         m.until(m.metrics, "the copier's metrics")
-        yield f"127.0.0.1:{m.port}"
+        yield f"127.0.0.1:{m.port}", m
     source.stop()
 
 
 def alerts_are_covered(ctx, broker, address):
     """Every alert has both cases in tests/clients/monitoring, and its metrics exist. A planted alert shows that this can fail."""
     pages = get(address, "/metrics")[1] + get(address, "/metrics/kafka")[1]
-    with copier(ctx, broker, "source") as at:
+    with copier(ctx, broker, "source", ["purged"]) as (at, m):
+        m.until(lambda: 'topic="purged"' in get(address, "/metrics/kafka")[1], "the topic's copy")
+        with wire.Connection(m.source.host, m.source.port) as c:
+            same(0, c.alter_config("purged", {"retention.ms": 1000}), "error of a shorter retention")
+        m.until(lambda: "sluice_mirror_problem{" in get(at, "/metrics")[1], "the topic's problem")
         pages += get(at, "/metrics")[1]
     with schema_registry.served(ctx, "-b", broker.bootstrap) as api:
         pages += api.send("GET", "/metrics")[1]
@@ -143,7 +147,7 @@ def alerts_are_covered(ctx, broker, address):
 def dashboard(ctx, broker, address, program):
     """Prometheus scrapes with our configuration; every panel of the dashboard has something to show. The name orders is taken."""
     with (
-        copier(ctx, broker, "shown", ("orders", "mirrored")) as at,
+        copier(ctx, broker, "shown", ("orders", "mirrored")) as (at, _),
         prometheus.scraping(program, ctx.tmp / "prometheus", address, copier=at) as server,
     ):
         for query in prometheus.panel_queries():
