@@ -229,14 +229,16 @@ static int open_tables(struct build *b, uint32_t *pos)
 
 // Indexes the batches from `pos` to the end, which may move meanwhile. It does not suspend after it has reached the end.
 // Appends and checkpoints wait for an unfinished segment, so it does not queue behind the rebuilds of other logs.
+// -ERANGE: the time index names an offset beyond the last batch.
 static int walk(struct build *b, uint32_t pos)
 {
     struct segment *s = b->s;
     struct index_entry newest = b->tables.of[INDEX_OF_TIMES].last;
     struct batch_info i;
     bool has_turn = false;
+    int64_t last = -1, stored = b->tables.of[INDEX_OF_TIMES].count ? newest.offset : INT64_MIN;
     int rc = 0;
-    for (int64_t last = -1; pos < s->size && !(rc = segment_scan_header(&b->scan, pos, &i)); pos += i.size) {
+    for (; pos < s->size && !(rc = segment_scan_header(&b->scan, pos, &i)); pos += i.size) {
         if (i.base_offset <= last && s->log->env->suspected) { // an entry would confirm the wrong offset
             rc = segment_suspect(s);
             break;
@@ -257,6 +259,9 @@ static int walk(struct build *b, uint32_t pos)
     }
     if (has_turn)
         fiber_unlock(&cache_of(s)->walk);
+    // A torn entry would pass for the segment's age, and might keep it from ever expiring.
+    if (!rc && stored > SL_MAX(last - s->base_offset, b->tables.of[INDEX_OF_OFFSETS].last.offset))
+        return -ERANGE;
     b->partial = rc == -EBADMSG && b->mode < BUILD_ANEW && s->log->env->suspected;
     if (b->partial)
         rc = 0;
@@ -278,6 +283,10 @@ static int build(struct segment *s, enum build_mode mode)
     int rc = from_files ? open_tables(&b, &pos) : 0;
     if (!rc)
         rc = walk(&b, pos);
+    if (rc == -ERANGE) {
+        pair_clear(&b.tables);
+        rc = walk(&b, 0);
+    }
     free(b.scan.buf);
     if (rc) {
         pair_clear(&b.tables);

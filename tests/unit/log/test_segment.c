@@ -260,8 +260,8 @@ static void test_indexes(void **state)
         struct crash c = {.x = &x, .junk = junks[i % 3]};
         c.bytes = i < 3 ? 0 : (uint32_t)sl_rand_below(&x.rand, (uint64_t)size + 1);
         c.time_bytes = i < 6 ? 0 : (uint32_t)sl_rand_below(&x.rand, (uint64_t)time_size + 1);
-        if (c.junk == 1) // nonsense that may rise: time entries are hints that only a search by time verifies
-            c.time_bytes = (uint32_t)time_size;
+        if (c.junk == 1) // nonsense that may rise, in the entry that gives the segment's age
+            c.time_bytes = (uint32_t)time_size - TIME_INDEX_ENTRY_SIZE;
         t_life_run(&x.life, load, &c);
     }
     t_life_run(&x.life, shut, &x);
