@@ -72,6 +72,7 @@ def sparse_segments(ctx):
     partitions, segments = (1000, 11) if ctx.long else (16, 4)
     cache = 33 * MIB if ctx.long else MIB // 4  # the plan's, or one that these few segments fill
     config = {"sluice.metrics.listener": f"127.0.0.1:{free_port()}", "log.retention.check.interval.ms": 500}
+    config["sluice.scrub.interval.ms"] = 0  # the holes are damage, and a search for its end reads indexes too
     broker = ctx.broker(config | {"sluice.index.cache.bytes": None if ctx.long else cache}, name="sparse")
     with wire.Connection(broker.host, broker.port) as c:
         same(0, c.create_topic(TOPIC, partitions, {}), "error of CreateTopics")
