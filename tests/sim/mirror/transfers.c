@@ -226,11 +226,15 @@ static void take_step(struct transfers *t)
 // Without faults both commands must succeed, whatever the earlier ones have left.
 static void finish(struct transfers *t)
 {
+    struct mirror_cutover again = {.topics = t->x->namesake ? PLAIN_TOPIC "," KEYED_TOPIC : NULL};
     allow_old_records(t);
     for (uint32_t i = 0, first = draw(t, SIDES); i <= SIDES; i++) {
-        for (uint32_t tries = 1; !run_command(t, (enum mirror_direction)((first + i) % SIDES), 0); tries++)
+        for (uint32_t tries = 1; !run_command(t, (enum mirror_direction)((first + i) % SIDES), 0); tries++) {
             if (tries == CALM_TRIES)
                 run_fail(t->x->r, "%s keeps failing: %s", COMMANDS[t->direction], t->err);
+            if (strstr(t->err, "is not final")) // after an interrupted failover; the message asks for this
+                (void)mirror_promote(t->x->c->people, &t->x->cfg, &again, t->err, sizeof(t->err));
+        }
         check_success(t);
     }
 }
