@@ -169,6 +169,8 @@ static int step(struct log *l, struct log_scrub *x, uint32_t bytes, struct scrub
     fiber_lock(&l->io_lock);
     struct segment *s = present_segment(l, x);
     fiber_unlock(&l->io_lock);
+    if (l->env->failed || l->env->stopping) // the swap may have been left to the next start
+        return -ECANCELED;
     if (s) {
         segment_hold(s);
         int rc = step_in_segment(l, x, s, bytes, out);
