@@ -70,7 +70,7 @@ void client_node_free(struct client_node *n); // Fiber
 struct client *client_clone_at(const struct client *c, const struct client_address *at, uint32_t timeout_ms);
 
 // ---- watch.c ---------------------------------------------------------------------------------------------------------
-// Breaks the connection that a request waits on, with -ESTALE, once its broker has left the cluster.
+// Breaks the connection that a request waits on, with -ENOLINK, once its broker has left the cluster.
 struct client_watch {
     struct client_node *node; // set by the caller before each wait; may be NULL
     struct client *c, *prober;

@@ -158,7 +158,7 @@ int client_node_failed(struct client_node *n, int rc)
     const char *said = n->link.said[0]     ? n->link.said
                        : rc == -ECONNRESET ? why_closed(n)
                        : rc == -ETIMEDOUT  ? "no response in time"
-                       : rc == -ESTALE     ? "no response, and the broker has left the cluster"
+                       : rc == -ENOLINK    ? "no response, and the broker has left the cluster"
                        : rc == -EBADMSG    ? "that port does not use the Kafka protocol, or requires TLS"
                        : rc == -EADDRNOTAVAIL || rc == -ENOENT || rc == -ENXIO ? "the name cannot be resolved"
                                                                                : strerror(-rc);
@@ -241,7 +241,7 @@ static int dial(struct client_node *n, uint64_t deadline)
         if (i + 1 < count && !responds(n, deadline, count - i))
             continue;
         rc = greet(n, deadline);
-        if (rc == -ETIMEDOUT || rc == -ESTALE || rc == -ECONNRESET || n->link.said[0]) // somebody is there
+        if (rc == -ETIMEDOUT || rc == -ENOLINK || rc == -ECONNRESET || n->link.said[0]) // somebody is there
             break;
     }
     return rc;

@@ -110,7 +110,7 @@ int client_ask_all(struct client *c, struct client_to to, int16_t api, int16_t v
 bool client_connection_lost(int rc)
 {
     return rc == -ECONNRESET || rc == -ECONNREFUSED || rc == -EPIPE || rc == -ECANCELED ||
-           rc == -ECONNABORTED || rc == -EHOSTUNREACH || rc == -ESTALE;
+           rc == -ECONNABORTED || rc == -EHOSTUNREACH || rc == -ENOLINK;
 }
 
 // ---- many brokers ----------------------------------------------------------------------------------------------------

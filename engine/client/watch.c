@@ -46,7 +46,7 @@ static void check(void *arg)
     bool gone = probe(w, &c->nodes[w->witness]->at, id) == 0 && (id >= 0 || probe(w, &silent->at, id) < 0);
     if (gone && !w->over && w->node == silent && silent->link.r && !silent->link.broken) {
         c->last = w->witness;
-        link_fail(&silent->link, -ESTALE);
+        link_fail(&silent->link, -ENOLINK);
     }
     if (!w->over)
         arm(w);
