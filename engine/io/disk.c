@@ -17,8 +17,8 @@ static const uint64_t BACKOFF_NS = 50 * MS, BACKOFF_MAX_NS = 10 * SECOND;
 static const uint64_t ALLOWED_MIN[DISK_UNITS] = {4 << 20, 100};
 enum {
     WINDOW_COMMITS = 8,
-    FIRST_SAMPLES = 16, // windows in which the round trip is still being found
-    SMALL_COMMIT = 64 << 10,
+    FIRST_SAMPLES = 16,       // windows in which the round trip is still being found
+    SMALL_COMMIT = 128 << 10, // below it a commit shows the round trip, and from it on the rate
     // Volumes reach both limits at once with requests of 16 to 64 KiB.
     KNEE_BYTES = 32 << 10,
 };
@@ -109,17 +109,15 @@ static bool near_configured(const struct disk *d, const struct period *p, enum d
 }
 
 // Overlap shortens the wait for a commit by less than half a round trip, so it must not lengthen the commit by much. A disk that
-// does one sync at a time is tried ever more rarely.
+// does one sync at a time queues in every such window, and is tried ever more rarely. Write-back makes only some windows queue.
 static void follow_overlap(struct disk *d, uint64_t now, uint64_t usual, bool queues)
 {
     struct disk_learner *l = &d->learner;
-    if (queues && LOAD(d->overlap) > 1) {
-        if (now > l->overlap_at + 8 * WINDOW_NS)
-            l->backoff_ns = BACKOFF_NS;
+    if (LOAD(d->overlap) > 1 && queues) {
         l->overlap_at = now + l->backoff_ns;
         l->backoff_ns = SL_MIN(2 * l->backoff_ns, BACKOFF_MAX_NS);
-    } else if (queues) {
-        l->overlap_at = SL_MAX(l->overlap_at, now);
+    } else if (LOAD(d->overlap) > 1) {
+        l->backoff_ns = SL_MAX(l->backoff_ns / 2, BACKOFF_NS);
     }
     bool off = queues || now < l->overlap_at || l->samples < FIRST_SAMPLES;
     uint64_t n = off ? 1 : (usual + STAGGER_NS / 4) / STAGGER_NS;
@@ -145,7 +143,7 @@ static void look_at_second(struct disk *d, uint64_t now)
 // Large commits, one after the other. They need not look slow: if the load has no others, `usual` includes the time of their bytes.
 static bool waits_for_bytes(const struct period *p)
 {
-    return p->did.commit_bytes >= p->did.commits * 2 * SMALL_COMMIT && p->did.commit_ns >= p->ns - p->ns / 8;
+    return p->did.commit_bytes >= p->did.commits * SMALL_COMMIT && p->did.commit_ns >= p->ns - p->ns / 8;
 }
 
 static void look(struct disk *d, uint64_t now)

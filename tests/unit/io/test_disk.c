@@ -5,6 +5,7 @@
 
 #include <cmocka.h>
 
+#include "engine/base/rand.h"
 #include "engine/io/disk.h"
 
 #define MS     1000000ull
@@ -152,14 +153,36 @@ static void commits_overlap_only_where_it_pays(void **state)
     }
 }
 
+// Each burst makes commits queue for a moment, although the disk takes them side by side.
+static void write_back_does_not_end_the_overlap(void **state)
+{
+    for (uint64_t seed = 1; seed <= 10; seed++) {
+        struct world w;
+        struct sl_rand rng;
+        uint64_t overlapped_ns = 0;
+        sl_rand_seed(&rng, seed);
+        world_init(&w, 3 * MS, 131000000, 3000);
+        w.commits = 0;
+        run(&w, 2 * SECOND);
+        for (uint64_t end = w.now + 10 * SECOND; w.now < end; overlapped_ns += w.overlapped_ns) {
+            submit(&w, IO_WRITEBACK, 3 << 20);
+            run(&w, (100 + sl_rand_below(&rng, 100)) * MS);
+        }
+        assert_in_range(overlapped_ns, 4 * SECOND, 10 * SECOND);
+    }
+}
+
 static void a_start_under_load_finds_the_round_trip(void **state)
 {
-    struct world w;
-    world_init(&w, 4 * MS, 131000000, 3000);
-    w.commits = 3;
-    run(&w, SECOND);
-    assert_in_range(disk_round_trip(&w.d), 39 * MS / 10, 41 * MS / 10);
-    assert_false(disk_is_slow(&w.d, w.now));
+    for (uint64_t bytes = 8 << 10; bytes < 128 << 10; bytes += 8 << 10) {
+        struct world w;
+        world_init(&w, 4 * MS, 131000000, 3000);
+        w.commits = 3;
+        w.commit_bytes = bytes;
+        run(&w, SECOND);
+        assert_in_range(disk_round_trip(&w.d), 39 * MS / 10, 41 * MS / 10);
+        assert_false(disk_is_slow(&w.d, w.now));
+    }
 }
 
 static void one_slow_commit_after_a_rest_sets_no_limit(void **state)
@@ -209,6 +232,7 @@ int main(void)
                                        cmocka_unit_test(a_configured_limit_is_never_overrun),
                                        cmocka_unit_test(the_limit_that_is_reached_is_named),
                                        cmocka_unit_test(commits_overlap_only_where_it_pays),
+                                       cmocka_unit_test(write_back_does_not_end_the_overlap),
                                        cmocka_unit_test(a_start_under_load_finds_the_round_trip),
                                        cmocka_unit_test(large_commits_without_a_pause_try_direct_writes),
                                        cmocka_unit_test(one_slow_commit_after_a_rest_sets_no_limit)};
