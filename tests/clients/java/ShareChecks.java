@@ -180,11 +180,12 @@ final class ShareChecks extends Checks {
         }
     }
 
-    // The other member leaves the record open, so that it is still in flight.
+    // The other member leaves the record open, so that it is still in flight. The slow one polls only once: a poll that begins just as
+    // records arrive makes the client fetch on in the background, and it would take the second delivery itself.
     private void lockRunsOut() {
         send("a");
         try (var slow = consumer("share.acquire.mode", "record_limit")) {
-            expect(slow, 1, "a");
+            same(1, slow.poll(Duration.ofSeconds(60)).count(), "records of the first delivery");
             try (var other = consumer("share.acquire.mode", "record_limit")) {
                 expect(other, 2, "a");
                 var error = slow.commitSync().values().iterator().next();
