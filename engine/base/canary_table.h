@@ -35,6 +35,7 @@
     X(SLOW_DIRECT_KEPT, "shapes: records stay on the direct path although the journal was faster")           \
     X(READS_NOT_COUNTED, "shapes: records are written twice although a consumer waits for the disk")         \
     X(WAVES_DELAY_TRIAL, "shapes: direct writes are not tried while write-back comes in waves")              \
+    X(SMALL_RANGES_QUEUE, "shapes: small direct writes fill the disk's queue instead of growing")            \
     X(DIRECT_NOT_AWAITED, "S7: the durable end does not wait for the segment's own bytes")                   \
     X(RANGE_NOT_SYNCED, "S7: a direct write that is to be synced later counts at once")                      \
     X(DIRECT_OVER_BLOCK, "S5: a direct write goes over a block that write-back wrote before")                \

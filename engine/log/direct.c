@@ -423,7 +423,10 @@ static bool may_start(const struct direct *x)
     if ((l->env->direct.cached >= DEFER_WINDOW && log_is_cached_at_once(l)) || waits_for_group(x))
         return false;
     // Its group has left. If it waited, the next batch would tie it to the next group, and its producers would wait for both.
-    if (is_crowded(l->env) && slack_ns(l) && x->sequence != journal_open_sequence(l->env->journal))
+    // But slow ranges show a queue in the disk. Another one would lengthen it, and could no longer grow.
+    bool keeps_up = l->range_ns <= SLACK_MAX_NS / 2 || SL_CANARY(SMALL_RANGES_QUEUE);
+    if (is_crowded(l->env) && slack_ns(l) && keeps_up &&
+        x->sequence != journal_open_sequence(l->env->journal))
         return true;
     return list_first(&l->directs) == &x->node || newest(l) != x ||
            x->to - x->from >=
