@@ -122,6 +122,7 @@ int dir_give_up(struct broker *b, uint32_t dir, int rc, const char *why);
 int dirs_begin_life(struct broker *b, const struct journal_config *jc);
 // Clean ends, of those that were stopped cleanly. The first error of one that had not failed before.
 int dirs_end(struct broker *b);
+void dirs_remove_sizes(const struct broker *b); // sluice.sizes, once a start has judged all logs by it. Fiber
 void dirs_destroy(struct broker *b);
 // shard_count.c. Fiber, after dirs_open. Finds the directories' devices, and makes the placement final.
 void shard_count_choose(struct broker *b, uint64_t first_file_bytes);

@@ -7,12 +7,13 @@
 #include "engine/config/memory_plan.h"
 #include "engine/io/shortage.h"
 #include "engine/log/format/textfiles.h"
+#include "engine/log/recover/recover.h"
+#include "engine/log/recover/sizes.h"
 #include "engine/meta/dir_moves.h"
 #include "engine/meta/tiered.h"
 #include "engine/meta/node/incarnation.h"
 #include "engine/shard/start.h"
 #include "tools/broker/generations.h"
-#include "tools/broker/log_sizes.h"
 
 #include <errno.h>
 #include <stdatomic.h>
@@ -561,6 +562,41 @@ static int end_one(struct broker *b, struct bdir *d)
     return rc ? rc : store_end_clean(d->store, -1);
 }
 
+void dirs_remove_sizes(const struct broker *b)
+{
+    char path[sizeof(b->dirs->path) + sizeof(LOG_SIZES_FILE)];
+    snprintf(path, sizeof(path), "%s/" LOG_SIZES_FILE, b->dirs[b->meta_dir].path);
+    (void)fio_unlink(path, false);
+}
+
+struct listing {
+    struct points sizes;
+    const struct bdir *d;
+};
+
+static int list_log(void *arg, struct log *l)
+{
+    struct listing *x = arg;
+    if (!sl_uuid_eq(&l->topic_id, &meta_topic_uuid))
+        log_sizes_note(&x->sizes, l, &x->d->id);
+    return 0;
+}
+
+// After the shards have closed their logs. It keeps the rows of other logs. A failure only leaves the sizes unknown.
+static void store_sizes(const struct broker *b)
+{
+    struct listing x;
+    if (b->dirs[b->meta_dir].offline)
+        return;
+    (void)points_load(&x.sizes, b->dirs[b->meta_dir].path, LOG_SIZES_FILE);
+    for (x.d = b->dirs; x.d < b->dirs + b->dirs_n; x.d++)
+        for (uint32_t i = 0; x.d->data && dir_up(x.d) && !x.d->offline && i < x.d->shards_n; i++)
+            if (!shard_stop_error(x.d->shards[i]))
+                (void)shard_each_log(x.d->shards[i], list_log, &x);
+    if (!x.sizes.n || points_write(&x.sizes, b->dirs[b->meta_dir].path, LOG_SIZES_FILE))
+        dirs_remove_sizes(b);
+}
+
 int dirs_end(struct broker *b)
 {
     int errors[SHARD_DIRS_MAX], rc = 0;
@@ -573,7 +609,7 @@ int dirs_end(struct broker *b)
                    d->path, strerror(-e));
         rc = rc || d->offline ? rc : e; // of one that failed while the broker ran, everybody was told then
     }
-    log_sizes_store(b); // last, since on a full disk the journals have made space by now
+    store_sizes(b); // last, since on a full disk the journals have made space by now
     return rc;
 }
 

@@ -33,8 +33,9 @@ static struct generation generation_of(const struct bdir *d, const struct points
     return g;
 }
 
-static int report(struct broker *b, const struct bdir *older, const struct bdir *newer)
+static int report(struct broker *b, struct bdir *older, const struct bdir *newer)
 {
+    older->went_back = true;
     if (log_verdict_of(LOG_OLDER_COPY, cfg_clustered(b->cfg) ? LOG_REPLICA : LOG_STANDALONE, false) ==
         LOG_REFUSE)
         return boot_fail(
@@ -50,7 +51,7 @@ static int report(struct broker *b, const struct bdir *older, const struct bdir 
 
 int generations_check(struct broker *b)
 {
-    const struct bdir *metadata = &b->dirs[b->meta_dir];
+    struct bdir *metadata = &b->dirs[b->meta_dir];
     struct points expected;
     int rc = 0;
     if (b->dirs_n == 1 || SL_CANARY(OLDER_DIR_TRUSTED))
@@ -61,15 +62,9 @@ int generations_check(struct broker *b)
         if (!takes_part(b, i))
             continue;
         struct generation g = generation_of(d, &expected);
-        if (g.stored < 0 || g.expected < 0)
-            continue;
-        if (g.stored < g.expected) {
-            d->went_back = true;
-            rc = report(b, d, metadata);
-        } else if (g.stored - g.expected > 1) {
-            b->dirs[b->meta_dir].went_back = true;
-            rc = report(b, metadata, d);
-        }
+        enum older_dir older = log_compare_generations(g.stored, g.expected);
+        if (older != OLDER_NONE)
+            rc = older == OLDER_DATA_DIR ? report(b, d, metadata) : report(b, metadata, d);
     }
     points_free(&expected);
     return rc;

@@ -269,7 +269,7 @@ int recover_partitions(struct broker *b)
         points_free(&run.ends[i]);
     }
     if (found_all && run.sizes.n)
-        log_sizes_remove(b);
+        dirs_remove_sizes(b);
     points_free(&run.sizes);
     doubts_free(&run.stored);
     doubts_free(&run.noted);

@@ -27,18 +27,9 @@ struct log_expected judge_expected(const struct recovery *run, const struct job 
             e.dir = i;
         }
     }
-    int64_t size[SIZE_ROWS];
-    for (enum size_row row = 0; row < SIZE_ROWS; row++)
-        size[row] = log_sizes_get(&run->sizes, &j->topic->id, j->partition, row);
-    if ((e.end < 0 || e.end == size[ROW_END]) && !(d && store_lost_journal(d->store)) &&
-        (!j->twins || log_sizes_was_in(&run->sizes, &j->topic->id, j->partition, d))) {
-        e.start = size[ROW_START];
-        e.end = size[ROW_END];
-        e.bytes = size[ROW_BYTES];
-        e.epoch = size[ROW_EPOCH];
-        e.epochs_crc = size[ROW_CRC];
-        e.first_dirty = SL_MAX(size[ROW_DIRTY], 0);
-    }
+    if (!(d && store_lost_journal(d->store)) &&
+        (!j->twins || (d && log_sizes_was_in(&run->sizes, &j->topic->id, j->partition, &d->id))))
+        log_sizes_expect(&run->sizes, &j->topic->id, j->partition, &e);
     e.existed = e.end > 0;
     return e;
 }

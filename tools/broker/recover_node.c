@@ -55,12 +55,12 @@ static int identify(struct recovery *run, const struct job *j, int dir)
     int64_t end = points_find(&run->ends[dir], j->topic->name, j->partition);
     if (!rc && sl_uuid_is_zero(id) && !j->linked && !SL_CANARY(UNFINISHED_DIR_STAYS))
         remove_unfinished(run, j, dir);
-    if (end < 0 || log_sizes_get(&run->sizes, id, j->partition, ROW_END) >= 0)
+    if (end < 0 || log_sizes_end(&run->sizes, id, j->partition) >= 0)
         return rc;
-    struct sl_uuid noted = log_sizes_id_of(&run->sizes, j->topic->name, j->partition, d);
+    struct sl_uuid noted = log_sizes_id_of(&run->sizes, j->topic->name, j->partition, &d->id);
     if (!rc && !sl_uuid_is_zero(&noted) && end)
         doubts_add(&run->noted, &(struct doubt){DOUBT_SHORT, d->id, noted, NULL, j->partition});
-    if (rc != -EIO || log_sizes_get(&run->sizes, &noted, j->partition, ROW_END) != end)
+    if (rc != -EIO || log_sizes_end(&run->sizes, &noted, j->partition) != end)
         return rc;
     *id = noted;
     sl_log(SL_WARN, "broker", "partition.metadata is unreadable, and is written again dir=%s", path);

@@ -4,9 +4,10 @@
 #ifndef SLUICE_TOOLS_BROKER_RECOVER_PRIVATE_H
 #define SLUICE_TOOLS_BROKER_RECOVER_PRIVATE_H
 
+#include "engine/log/recover/sizes.h"
 #include "engine/meta/node/doubt_file.h"
 #include "engine/shard/start.h"
-#include "tools/broker/log_sizes.h"
+#include "tools/broker/broker_private.h"
 
 enum { JOB_PATH_BYTES = 1700 };
 

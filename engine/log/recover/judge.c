@@ -34,6 +34,15 @@ struct log_loss log_compare(const struct log_expected *e, const struct log_found
     return (struct log_loss){e->end < 0 ? LOG_UNKNOWN : LOG_WHOLE, 0, 0};
 }
 
+enum older_dir log_compare_generations(int64_t stored, int64_t expected)
+{
+    if (stored < 0 || expected < 0)
+        return OLDER_NONE;
+    if (stored < expected)
+        return OLDER_DATA_DIR;
+    return stored - expected > 1 ? OLDER_METADATA_DIR : OLDER_NONE;
+}
+
 // clang-format off
 static const struct {
     const char *name;

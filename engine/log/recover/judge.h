@@ -67,6 +67,10 @@ enum log_verdict {
 };
 
 struct log_loss log_compare(const struct log_expected *e, const struct log_found *f);
+// Which of two log directories is LOG_OLDER_COPY, by the generation that one stores and the one that the metadata log's expects of it
+// (-1: not known). A crash may leave the former one ahead.
+enum older_dir { OLDER_NONE, OLDER_DATA_DIR, OLDER_METADATA_DIR };
+enum older_dir log_compare_generations(int64_t stored, int64_t expected);
 enum log_verdict log_verdict_of(enum log_finding finding, enum log_mode mode, bool by_journal);
 const char *log_finding_name(enum log_finding finding);
 

@@ -140,10 +140,25 @@ static void every_verdict(void **state)
     }
 }
 
+static void generations_name_the_older_directory(void **state)
+{
+    static const int64_t GENERATIONS[] = {2, 77, INT64_MAX - 2};
+    for (size_t i = 0; i < sizeof(GENERATIONS) / sizeof(*GENERATIONS); i++) {
+        int64_t g = GENERATIONS[i];
+        assert_int_equal(log_compare_generations(g, g), OLDER_NONE);
+        assert_int_equal(log_compare_generations(g + 1, g), OLDER_NONE);
+        assert_int_equal(log_compare_generations(g + 2, g), OLDER_METADATA_DIR);
+        assert_int_equal(log_compare_generations(g - 1, g), OLDER_DATA_DIR);
+        assert_int_equal(log_compare_generations(-1, g), OLDER_NONE);
+        assert_int_equal(log_compare_generations(g, -1), OLDER_NONE);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(any_segments_removed),
+        cmocka_unit_test(generations_name_the_older_directory),
         cmocka_unit_test(absent_or_older),
         cmocka_unit_test(compaction_explains_gaps_but_not_sizes),
         cmocka_unit_test(another_broker_has_changed_the_log),

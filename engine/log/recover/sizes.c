@@ -1,0 +1,90 @@
+#include "engine/log/recover/sizes.h"
+
+#include "engine/base/bytes.h"
+#include "engine/base/crc32c.h"
+#include "engine/log/recover/recover.h"
+
+#include <stdio.h>
+
+enum { NAME_BYTES = SL_UUID_TEXT_LEN + 8 };
+enum size_row { ROW_BYTES, ROW_DIR, ROW_EPOCH, ROW_END, ROW_START, ROW_DIRTY, ROW_NAME, ROW_CRC, SIZE_ROWS };
+
+static const char *name_row(char out[NAME_BYTES], const struct sl_uuid *topic, enum size_row row)
+{
+    static const char *const SUFFIXES[] = {"bytes", "dir", "epoch", "end", "start", "dirty", "name", "crc"};
+    sl_uuid_to_text(topic, out);
+    snprintf(out + SL_UUID_TEXT_LEN, NAME_BYTES - SL_UUID_TEXT_LEN, ".%s", SUFFIXES[row]);
+    return out;
+}
+
+static int64_t get_row(const struct points *sizes, const struct sl_uuid *topic, int32_t partition,
+                       enum size_row row)
+{
+    char name[NAME_BYTES];
+    return points_find(sizes, name_row(name, topic, row), partition);
+}
+
+int64_t log_sizes_end(const struct points *sizes, const struct sl_uuid *topic, int32_t partition)
+{
+    return get_row(sizes, topic, partition, ROW_END);
+}
+
+static int64_t dir_hash(const struct sl_uuid *dir)
+{
+    return (int64_t)(be64_load(dir->b) >> 1);
+}
+
+bool log_sizes_was_in(const struct points *sizes, const struct sl_uuid *topic, int32_t partition,
+                      const struct sl_uuid *dir)
+{
+    return get_row(sizes, topic, partition, ROW_DIR) == dir_hash(dir);
+}
+
+struct sl_uuid log_sizes_id_of(const struct points *sizes, const char *topic, int32_t partition,
+                               const struct sl_uuid *dir)
+{
+    struct sl_uuid id, latest = {0};
+    int64_t hash = crc32c(0, topic, strlen(topic));
+    for (const struct point_row *row = sizes->rows; row; row = row->hh.next)
+        if (row->offset == hash && !sl_uuid_from_text(row->topic, strcspn(row->topic, "."), &id) &&
+            get_row(sizes, &id, partition, ROW_NAME) == hash && log_sizes_was_in(sizes, &id, partition, dir))
+            latest = id;
+    return latest;
+}
+
+void log_sizes_expect(const struct points *sizes, const struct sl_uuid *topic, int32_t partition,
+                      struct log_expected *e)
+{
+    int64_t size[SIZE_ROWS];
+    for (enum size_row row = 0; row < SIZE_ROWS; row++)
+        size[row] = get_row(sizes, topic, partition, row);
+    if (e->end >= 0 && e->end != size[ROW_END])
+        return;
+    e->start = size[ROW_START];
+    e->end = size[ROW_END];
+    e->bytes = size[ROW_BYTES];
+    e->epoch = size[ROW_EPOCH];
+    e->epochs_crc = size[ROW_CRC];
+    e->first_dirty = SL_MAX(size[ROW_DIRTY], 0);
+}
+
+void log_sizes_note(struct points *sizes, struct log *l, const struct sl_uuid *dir)
+{
+    char name[NAME_BYTES];
+    struct log_found f = log_outline(l);
+    struct log_ends ends;
+    log_get_ends(l, &ends);
+    if (ends.local_start > f.start) { // a tiered log has expired segments, which the next start deletes
+        f.start = ends.local_start;
+        f.bytes = -1;
+    }
+    for (uint32_t i = 0; i < l->segments_n; i++) {
+        const struct segment *s = l->segments[i];
+        if (s->lacks_end || s->damage.lacks_end) // the next start has to look for the gap again
+            f.bytes = -1;
+    }
+    int64_t hash = crc32c(0, l->topic, strlen(l->topic)), crc = recover_epochs_crc(l, f.end);
+    const int64_t rows[] = {f.bytes, dir_hash(dir), f.epoch, f.end, f.start, f.first_dirty, hash, crc};
+    for (enum size_row row = 0; row < SIZE_ROWS; row++)
+        points_set(sizes, name_row(name, &l->topic_id, row), l->partition, rows[row]);
+}
