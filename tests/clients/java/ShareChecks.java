@@ -135,7 +135,11 @@ final class ShareChecks extends Checks {
 
     /** The next records are these, at this delivery. */
     private static List<ConsumerRecord<String, String>> expect(KafkaShareConsumer<String, String> c, int delivery, String... values) {
-        var got = take(c, values.length, null);
+        return delivered(take(c, values.length, null), delivery, values);
+    }
+
+    private static List<ConsumerRecord<String, String>> delivered(
+            List<ConsumerRecord<String, String>> got, int delivery, String... values) {
         same(List.of(values), got.stream().map(ConsumerRecord::value).toList(), "records");
         got.forEach(r -> same((short) delivery, r.deliveryCount().get(), "delivery count of " + r.value()));
         return got;
@@ -185,7 +189,8 @@ final class ShareChecks extends Checks {
     private void lockRunsOut() {
         send("a");
         try (var slow = consumer("share.acquire.mode", "record_limit")) {
-            same(1, slow.poll(Duration.ofSeconds(60)).count(), "records of the first delivery");
+            var first = slow.poll(Duration.ofSeconds(60)).records(new TopicPartition(name, 0));
+            delivered(first, 1, "a");
             try (var other = consumer("share.acquire.mode", "record_limit")) {
                 expect(other, 2, "a");
                 var error = slow.commitSync().values().iterator().next();
