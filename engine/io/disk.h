@@ -89,7 +89,7 @@ static inline uint64_t disk_requests_of(uint64_t bytes)
 // A transfer of `bytes` is submitted; it has completed, `took_ns` after that.
 void disk_begin(struct disk *d, uint64_t now, enum io_class cls, uint64_t bytes);
 void disk_end(struct disk *d, uint64_t now, enum io_class cls, uint64_t bytes, uint64_t took_ns);
-// In place of disk_end for a direct write. It also waits for the file system, so its time says nothing of the disk's queue.
+// In place of disk_end for a direct write. It also waits for the file system, so its time must not count as a round trip.
 void disk_end_direct(struct disk *d, uint64_t now, uint64_t bytes, uint64_t took_ns);
 
 // Whether commits were under way in the last 50 ms.

@@ -14,8 +14,8 @@
 // that lies inside a block of the run's range has both flags and no payload, and one inside the run's last, partial block is inline.
 //
 // Each range changes the file system's metadata, so its sync costs a commit of that journal, with blocks of all files that are being
-// written. So while many ranges are open, small ones start together with the group that has their last batch. They are synced at
-// the next tick of a clock, and share such a commit. Other ranges are written with RWF_DSYNC.
+// written. So while many ranges are open, small ones start together with the group that has their last batch, unless they are
+// behind a slow one of their log. They are synced at the next tick of a clock, and share such a commit. Others are written with RWF_DSYNC.
 //
 // How an acknowledged record could be lost, and why it is not:
 // - Told before it is there. A log's durable end passes a direct batch when its entry's group *and* its range are durable: the
