@@ -245,6 +245,8 @@ static void work(struct qlife *l)
             fiber_sleep(run_below(all->run, 600) * MS);
         } else if (s->read_end == s->high_watermark) {
             fiber_park();
+        } else if (s->read_end > s->high_watermark) {
+            run_fail(all->run, "node %d has read beyond its high watermark", l->node->key.id);
         }
     }
 }
