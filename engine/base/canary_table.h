@@ -59,6 +59,8 @@
     X(SHORTAGE_NOT_AWAITED, "S8: file operations give up when descriptors or memory stay short")             \
     X(ONLY_EIO_IS_BROKEN, "S8: a broken disk counts as one only if the kernel says EIO")                     \
     X(SYNC_TRIED_AGAIN, "S8: a segment's sync that failed is tried again")                                   \
+    X(SYNC_AFTER_FAILURE,                                                                                    \
+      "S8: a segment's sync counts after another shard's sync of the directory has failed")                  \
     X(OWN_FAILURE_ONLY, "S8: a shard serves reads after another shard's sync of its files has failed")       \
     X(INDEX_BELIEVED, "S10: an index entry is not verified at the batch that it points to")                  \
     X(TXNINDEX_BELIEVED, "S10: a start does not compare the transaction indexes with their checksums")       \

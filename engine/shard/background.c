@@ -394,6 +394,8 @@ static int checkpoint_once(struct shard *s, uint64_t generation)
     if (!rc)
         rc = sweep((struct sweep){.s = s, .fn = settle_one, .checkpoint = true}, FLUSHERS);
     if (!rc)
+        rc = bulk_await(s->store);
+    if (!rc)
         rc = shard_failure(s);
     store_checkpoint_path(s->store, s->cfg.shard, path, sizeof(path));
     if (!rc)
@@ -495,7 +497,7 @@ static void wait_idle(struct shard *s)
 static int close_all(struct shard *s)
 {
     struct bulk b;
-    bulk_begin(&b, s->cfg.dir, HASH_COUNT(s->parts), s->cfg.bulk_logs);
+    bulk_begin(&b, s->store, HASH_COUNT(s->parts), s->cfg.bulk_logs);
     s->closing_in_bulk = b.on;
     int rc = sweep((struct sweep){.s = s, .fn = close_one}, FLUSHERS_STOP);
     if (!rc)

@@ -75,7 +75,7 @@ static int open_all(struct shard *s, const struct shard_open *o, struct log **ma
 {
     struct open_all w = {.s = s, .o = o, .made = made};
     uint32_t workers = files_workers(&s->env.files, SL_MIN((uint32_t)OPENERS, o->n));
-    bulk_begin(&w.bulk, s->cfg.dir, o->n, s->cfg.bulk_logs);
+    bulk_begin(&w.bulk, s->store, o->n, s->cfg.bulk_logs);
     fiber_wait_add(&w.wait, workers);
     for (uint32_t i = 0; i < workers; i++)
         if (!fiber_spawn(s->r, opener, &w, 0))

@@ -32,7 +32,7 @@ void start_begin(struct start *st, struct store *store, uint32_t logs, uint32_t 
 {
     *st = (struct start){.store = store};
     start_points_load(&st->points, store_dir(store), store_kind(store));
-    bulk_begin(&st->bulk, store_dir(store), logs, bulk_logs);
+    bulk_begin(&st->bulk, store, logs, bulk_logs);
 }
 
 // Under a name of its own: there may be an earlier one.

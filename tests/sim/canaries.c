@@ -122,6 +122,9 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_ONLY_EIO_IS_BROKEN] = "--with faults",
     [SL_CANARY_SYNC_TRIED_AGAIN] = FAULTY
         SCRIPT("serving,wait=30,segment-syncing,lose-syncs,segment-synced,heal,wait=20,stop"),
+    [SL_CANARY_SYNC_AFTER_FAILURE] = FAULTY
+        SET("bulk=1,shards=4,topics=3,partitions=2,direct=1,slow-disk=0,pause-us=1000,segment-bytes=65536")
+        SCRIPT("serving,wait=20,delete-topic,bulk-syncing,lose-syncs,bulk-synced,heal,wait=30,kill"),
     [SL_CANARY_OWN_FAILURE_ONLY] = FAULTY EAGER_WRITEBACK
         SET("bulk=1,shards=4,topics=3,partitions=2,consumers=12,slow-disk=0,segment-bytes=65536")
         SET("cache-bytes=65536")

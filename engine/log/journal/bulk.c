@@ -2,16 +2,40 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/point.h"
+#include "engine/log/journal/store_private.h"
 
-void bulk_begin(struct bulk *b, const char *dir, uint32_t n, uint32_t min)
+#include <errno.h>
+#include <stdatomic.h>
+
+void bulk_begin(struct bulk *b, struct store *store, uint32_t n, uint32_t min)
 {
-    *b = (struct bulk){.dir = -1};
+    *b = (struct bulk){.store = store, .dir = -1};
     if (!min || n < min)
         return;
-    b->dir = fio_open(dir, IO_RDONLY | IO_DIRECTORY, 0);
+    b->dir = fio_open(store_dir(store), IO_RDONLY | IO_DIRECTORY, 0);
     b->on = b->dir >= 0 && io_can_syncfs(reactor_io(fiber_reactor(fiber_current())), b->dir);
     if (!b->on)
         bulk_drop(b);
+}
+
+static int sync_file_system(const struct bulk *b)
+{
+    atomic_fetch_add(&b->store->bulk_syncs, 1);
+    int rc = fio_syncfs(b->dir);
+    if (rc == -EIO)
+        store_fail(b->store, rc);
+    atomic_fetch_sub(&b->store->bulk_syncs, 1);
+    return rc;
+}
+
+int bulk_await(const struct store *store)
+{
+    enum { POLL_NS = 500 * 1000 };
+    if (SL_CANARY(SYNC_AFTER_FAILURE) || SL_CANARY(OWN_FAILURE_ONLY))
+        return 0;
+    while (atomic_load(&store->bulk_syncs))
+        fiber_sleep(POLL_NS);
+    return store_failed(store) == -EIO ? -EIO : 0;
 }
 
 int bulk_end(struct bulk *b)
@@ -21,7 +45,7 @@ int bulk_end(struct bulk *b)
         return 0;
     SL_POINT("bulk-syncing");
     if (!SL_CANARY(BULK_NOT_SYNCED))
-        rc = fio_syncfs(b->dir);
+        rc = sync_file_system(b);
     SL_POINT("bulk-synced");
     // Names that syncfs handed to the drive may be in its cache still: a sync empties that.
     if (!rc)

@@ -8,17 +8,23 @@
 
 #include "engine/io/fiber.h"
 
+struct store;
+
 struct bulk {
+    struct store *store;
     io_file dir;
     bool on; // files are written without a sync of their own
 };
 
-// Fiber, before the first write that it is to cover. It is on if `n` logs are `min` or more (0: never), `dir` can be opened and its file
-// system is one where syncfs is known to hold its promise; else everything is synced as it is written.
-void bulk_begin(struct bulk *b, const char *dir, uint32_t n, uint32_t min);
-// Fiber. If it is on: makes all of that durable, `dir`'s entries too. 0 or -errno; it is off afterwards.
+// Fiber, before the first write that it is to cover. It is on if `n` logs are `min` or more (0: never), the directory can be opened and
+// its file system is one where syncfs is known to hold its promise; else everything is synced as it is written.
+void bulk_begin(struct bulk *b, struct store *store, uint32_t n, uint32_t min);
+// Fiber. If it is on: makes all of that durable, the directory's entries too. 0 or -errno; it is off afterwards.
 int bulk_end(struct bulk *b);
 // Fiber. Ends it without making anything durable: what it was for has failed.
 void bulk_drop(struct bulk *b);
+// Fiber, of any reactor, after a file's own sync has succeeded. A syncfs that fails may have lost that file's bytes and taken the error
+// (S8), so this waits for those in flight. 0, or -EIO if the directory has failed.
+int bulk_await(const struct store *store);
 
 #endif

@@ -43,6 +43,7 @@ struct store {
     _Atomic uint64_t checkpoint_bytes[REACTOR_MAX]; // of each shard's first checkpoint, if a start came now
     uint64_t ballast_base;                          // its bytes without those; written before `ballast`
     _Atomic int failed;
+    _Atomic uint32_t bulk_syncs; // calls of syncfs in flight (bulk.c)
 };
 
 // <dir>/<name> and <journal dir>/<name>; out has STORE_PATH_MAX bytes.

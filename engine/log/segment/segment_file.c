@@ -5,6 +5,7 @@
 #include "engine/base/point.h"
 #include "engine/io/shortage.h"
 #include "engine/log/format/textfiles.h"
+#include "engine/log/journal/bulk.h"
 #include "engine/log/journal/store.h"
 
 #include <errno.h>
@@ -375,6 +376,8 @@ int segment_sync_file(struct segment *s, bool datasync)
     int rc = s->sync_failed ? -EIO : fio_fsync(s->file, datasync);
     if (rc && SL_CANARY(SYNC_TRIED_AGAIN))
         rc = fio_fsync(s->file, datasync);
+    if (!rc && s->log->env->store)
+        rc = bulk_await(s->log->env->store);
     SL_POINT("segment-synced");
     s->sync_failed = rc == -EIO;
     fiber_unlock(&s->sync_lock);
