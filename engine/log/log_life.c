@@ -175,6 +175,9 @@ static int close_segments(struct log *l, bool bulk)
         rc = segment_cut(s, !bulk);
     if (!rc)
         rc = segment_put_indexes(s, !bulk);
+    // A truncation that was given up has removed these, and the next run would report them as missing.
+    for (uint32_t i = 0; i < l->segments_n && !rc; i++)
+        rc = l->segments[i]->index.removed ? segment_repair_indexes(l->segments[i]) : 0;
     for (uint32_t i = 0; i < l->segments_n; i++) {
         int e = segment_close(l->segments[i]);
         rc = rc ? rc : e;

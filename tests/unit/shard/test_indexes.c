@@ -3,6 +3,7 @@
 #include "engine/log/cut/cut.h"
 #include "engine/log/format/index.h"
 #include "engine/log/format/timeindex.h"
+#include "engine/log/recover/recover.h"
 #include "tests/rig/shard.h"
 
 enum { BATCHES = 1500, CACHE_BYTES = 8192, SEGMENT_BYTES = 100000 };
@@ -251,6 +252,24 @@ static void abandoned_truncation_leaves_no_short_index(struct broker *b)
 }
 T_SIM(abandoned_truncation_leaves_no_short_index, 5)
 
+// What a truncation leaves that has found no room in the journal.
+static void give_up_truncation(struct broker *b)
+{
+    struct segment heir = {0};
+    uint8_t byte;
+    assert_int_equal(segment_truncate_indexes(t_log(b, 0, 0)->segments[0], 300, &heir), 0);
+    assert_int_equal(sim_disk_read(b->host, FIRST_INDEX, 0, &byte, 1), -ENOENT);
+}
+
+static void shutdown_restores_what_a_truncation_removed(struct broker *b)
+{
+    start_filled(b);
+    t_run(b, give_up_truncation);
+    assert_int_equal(t_stop(b), 0);
+    check_files(b);
+}
+T_SIM(shutdown_restores_what_a_truncation_removed, 2)
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -259,6 +278,7 @@ int main(void)
         T_SIM_ENTRY(evicted_indexes_are_truncated),
         T_SIM_ENTRY(appends_do_not_wait_for_other_rebuilds),
         T_SIM_ENTRY(abandoned_truncation_leaves_no_short_index),
+        T_SIM_ENTRY(shutdown_restores_what_a_truncation_removed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
