@@ -17,8 +17,8 @@ static const uint64_t BACKOFF_NS = 50 * MS, BACKOFF_MAX_NS = 10 * SECOND;
 static const uint64_t ALLOWED_MIN[DISK_UNITS] = {4 << 20, 100};
 enum {
     WINDOW_COMMITS = 8,
-    FIRST_SAMPLES = 16,       // windows in which the round trip is still being found
-    SMALL_COMMIT = 128 << 10, // below it a commit shows the round trip, and from it on the rate
+    FIRST_SAMPLES = 16, // windows in which the round trip is still being found
+    SMALL_COMMIT = 64 << 10,
     // Volumes reach both limits at once with requests of 16 to 64 KiB.
     KNEE_BYTES = 32 << 10,
 };
@@ -143,7 +143,7 @@ static void look_at_second(struct disk *d, uint64_t now)
 // Large commits, one after the other. They need not look slow: if the load has no others, `usual` includes the time of their bytes.
 static bool waits_for_bytes(const struct period *p)
 {
-    return p->did.commit_bytes >= p->did.commits * SMALL_COMMIT && p->did.commit_ns >= p->ns - p->ns / 8;
+    return p->did.commit_bytes >= p->did.commits * 2 * SMALL_COMMIT && p->did.commit_ns >= p->ns - p->ns / 8;
 }
 
 static void look(struct disk *d, uint64_t now)

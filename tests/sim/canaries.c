@@ -85,7 +85,7 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
         SET("paced=1,load-percent=40,partitions=4,value-bytes=60000,latency-us=2000"),
     [SL_CANARY_WAVES_DELAY_TRIAL] = "--shapes" SET("waves=1"),
     [SL_CANARY_SMALL_RANGES_QUEUE] = "--shapes"
-        SET("paced=1,load-percent=48,partitions=23,value-bytes=18200,latency-us=510"),
+        SET("paced=1,load-percent=53,partitions=23,value-bytes=18200,latency-us=510"),
     [SL_CANARY_DIRECT_NOT_AWAITED] = "--with direct",
     [SL_CANARY_RANGE_NOT_SYNCED] = "--with direct",
     [SL_CANARY_DIRECT_OVER_BLOCK] = "--with direct" TORN SCRIPT("direct-write-after-head,within=3,power-cut"),

@@ -174,7 +174,7 @@ static void write_back_does_not_end_the_overlap(void **state)
 
 static void a_start_under_load_finds_the_round_trip(void **state)
 {
-    for (uint64_t bytes = 8 << 10; bytes < 128 << 10; bytes += 8 << 10) {
+    for (uint64_t bytes = 8 << 10; bytes < 64 << 10; bytes += 8 << 10) {
         struct world w;
         world_init(&w, 4 * MS, 131000000, 3000);
         w.commits = 3;
@@ -226,6 +226,13 @@ static void large_commits_without_a_pause_try_direct_writes(void **state)
     }
 }
 
+// Their time is that of the disk's bytes. Taken for the round trip, it would hide that the disk is saturated.
+static void a_full_load_of_medium_commits_tries_direct_writes(void **state)
+{
+    for (uint64_t bytes = 64 << 10; bytes < 128 << 10; bytes += 16 << 10)
+        assert_true(tries_direct(bytes, 7 * MS, 7 * MS));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(background_gets_what_commits_leave),
@@ -235,6 +242,7 @@ int main(void)
                                        cmocka_unit_test(write_back_does_not_end_the_overlap),
                                        cmocka_unit_test(a_start_under_load_finds_the_round_trip),
                                        cmocka_unit_test(large_commits_without_a_pause_try_direct_writes),
+                                       cmocka_unit_test(a_full_load_of_medium_commits_tries_direct_writes),
                                        cmocka_unit_test(one_slow_commit_after_a_rest_sets_no_limit)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
