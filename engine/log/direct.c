@@ -428,9 +428,10 @@ static bool may_start(const struct direct *x)
     if (is_crowded(l->env) && slack_ns(l) && keeps_up &&
         x->sequence != journal_open_sequence(l->env->journal))
         return true;
+    // While requests are plenty, a higher limit lets the two halves of a small window take turns, at half the rate.
+    uint64_t large = DISK_REQUEST_BYTES / (is_crowded(l->env) ? 1 : 4);
     return list_first(&l->directs) == &x->node || newest(l) != x ||
-           x->to - x->from >=
-               SL_MAX(l->backlog / 2, (uint64_t)DISK_REQUEST_BYTES / (is_crowded(l->env) ? 1 : 2));
+           x->to - x->from >= SL_MAX(l->backlog / 2, large);
 }
 
 // Small ranges need many in flight to keep the disk busy. As many large ones would only wait in its queue, where they no longer grow.

@@ -197,6 +197,39 @@ static void small_ranges_start_with_their_group(struct broker *b)
 }
 T_SIM(small_ranges_start_with_their_group, 10)
 
+static void two_halves(struct broker *b)
+{
+    struct t_append x[2];
+    struct log_config c = t_log_config();
+    c.segment_bytes = 64 << 20;
+    assert_int_equal(t_open(b, 0, "big", 1, &c), 0);
+    for (int i = 0; i < 12; i++) // until space is allocated well ahead
+        assert_int_equal(append(b, BIG, 1), 0);
+    fiber_sleep(T_SECOND);
+    sim_disk_slow_drive(b->host, 0, T_SECOND / 10);
+    for (uint32_t i = 0; i < 2; i++) {
+        uint32_t size;
+        uint8_t *batch = t_batch(b, &(struct t_spec){.records = 1, .value = BIG}, &size);
+        t_append_start(b, &x[i], 0, 0, batch, size, 1, -1);
+        fiber_sleep(T_SECOND / 40);
+    }
+    assert_int_equal(b->s->env.direct.flying, 2);
+    sim_disk_slow_drive(b->host, 0, 0);
+    for (uint32_t i = 0; i < 2; i++)
+        assert_int_equal(t_append_end(b, &x[i]), 0);
+    t_verify_all(b, true);
+}
+
+// If the second waited, it could not grow, and the two would take turns for good.
+static void the_halves_of_a_window_are_written_together(struct broker *b)
+{
+    b->cfg.direct = (struct direct_config){.min = 1, .flying = 64};
+    t_boot_ok(b);
+    t_run(b, two_halves);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(the_halves_of_a_window_are_written_together, 4)
+
 static uint64_t timed_appends(struct broker *b, int32_t partition, int count)
 {
     uint64_t began = reactor_now(b->r);
@@ -464,6 +497,7 @@ int main(void)
         T_SIM_ENTRY(torn_shared_block),
         T_SIM_ENTRY(small_batches),
         T_SIM_ENTRY(small_ranges_start_with_their_group),
+        T_SIM_ENTRY(the_halves_of_a_window_are_written_together),
         T_SIM_ENTRY(a_slow_write_delays_no_other_log),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
