@@ -70,12 +70,14 @@ static struct period period_end(const struct disk *d, uint64_t now, struct disk_
 }
 
 // It follows a faster disk at once. A slower one counts only when nothing but single, small commits was on it; at first any small
-// ones do, since a broker may start into its load.
+// ones do, since a broker may start into its load. So do somewhat larger ones, if the disk is known to carry many more bytes.
 static uint64_t follow_usual(struct disk *d, const struct period *p, uint64_t mean)
 {
     uint64_t usual = SL_MAX(LOAD(d->usual_ns), US);
     bool small = !p->did.direct_ns && p->did.commit_bytes < p->did.commits * SMALL_COMMIT;
-    bool early = small && d->learner.samples < FIRST_SAMPLES;
+    bool unhindered = !p->did.direct_ns && p->did.commit_bytes < p->did.commits * 2 * SMALL_COMMIT &&
+                      (double)p->rate[DISK_BYTES] < 0.8 * d->path.capacity;
+    bool early = (small || unhindered) && d->learner.samples < FIRST_SAMPLES;
     bool alone = small && !p->did.background && p->did.commit_ns <= p->ns + p->ns / 8;
     d->learner.samples += early;
     if (mean < usual)

@@ -185,6 +185,22 @@ static void a_start_under_load_finds_the_round_trip(void **state)
     }
 }
 
+// Reads have shown that the disk carries far more bytes than these commits have.
+static void a_start_under_medium_commits_finds_the_round_trip(void **state)
+{
+    for (uint64_t bytes = 64 << 10; bytes < 128 << 10; bytes += 16 << 10) {
+        struct world w;
+        world_init(&w, 4 * MS, 131000000, 3000);
+        w.commit_bytes = bytes;
+        w.read_bytes = 256 << 10;
+        run(&w, SECOND / 2);
+        w.read_bytes = 0;
+        run(&w, SECOND);
+        assert_in_range(disk_round_trip(&w.d), 39 * MS / 10, 41 * MS / 10);
+        assert_false(disk_is_slow(&w.d, w.now));
+    }
+}
+
 static void one_slow_commit_after_a_rest_sets_no_limit(void **state)
 {
     struct world w;
@@ -241,6 +257,7 @@ int main(void)
                                        cmocka_unit_test(commits_overlap_only_where_it_pays),
                                        cmocka_unit_test(write_back_does_not_end_the_overlap),
                                        cmocka_unit_test(a_start_under_load_finds_the_round_trip),
+                                       cmocka_unit_test(a_start_under_medium_commits_finds_the_round_trip),
                                        cmocka_unit_test(large_commits_without_a_pause_try_direct_writes),
                                        cmocka_unit_test(a_full_load_of_medium_commits_tries_direct_writes),
                                        cmocka_unit_test(one_slow_commit_after_a_rest_sets_no_limit)};
