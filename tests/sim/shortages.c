@@ -8,6 +8,8 @@
 static const uint64_t LONGEST_NS = 20 * SEC;
 static const uint64_t BUSY_NS = 300 * MS;     // of it with clients at full speed, which is what a seed costs
 static const uint64_t PATIENCE_NS = 10 * SEC; // of a start and a stop (engine/io/shortage.h)
+// A time without a strike, in which the few retries may all meet scattered failures.
+static const uint64_t UNNOTICED_NS = 500 * MS;
 
 static struct sim_shortage scattered(struct run *r)
 {
@@ -83,4 +85,19 @@ void shortages_check_gave_up(struct run *r, int rc, const char *text)
     if (shortages_on(r) && !(shortage_is_awaited(rc) && r->shortage_lasted))
         run_fail(r, "a shortage that %s has ended the broker with %d: %s",
                  r->shortage_lasted ? "lasted" : "passed", rc, text);
+}
+
+void shortage_spell_add(const struct run *r, struct shortage_spell *s, uint64_t ns)
+{
+    uint64_t now = sim_now_ns(r->w);
+    if (now > s->until + UNNOTICED_NS)
+        s->since = now;
+    s->until = now + ns;
+}
+
+bool shortage_spell_explains(const struct run *r, const struct shortage_spell *s, int rc)
+{
+    uint64_t now = sim_now_ns(r->w);
+    return shortage_is_awaited(rc) && now <= s->until + UNNOTICED_NS &&
+           now + UNNOTICED_NS >= s->since + PATIENCE_NS;
 }

@@ -25,4 +25,13 @@ void shortages_outlast(struct run *r);
 // `rc` is why a start or a stop failed: it has to be a shortage, and one that has lasted.
 void shortages_check_gave_up(struct run *r, int rc, const char *text);
 
+// Of a machine in a cluster, where a shortage may follow another at once.
+struct shortage_spell {
+    uint64_t since, until;
+};
+// A strike of `ns` has just begun.
+void shortage_spell_add(const struct run *r, struct shortage_spell *s, uint64_t ns);
+// Whether `rc` is a shortage, and the spell has lasted for as long as a start or a stop waits.
+bool shortage_spell_explains(const struct run *r, const struct shortage_spell *s, int rc);
+
 #endif

@@ -18,6 +18,7 @@
 #include "engine/batch/record.h"
 #include "engine/log/log.h"
 #include "engine/meta/meta.h"
+#include "tests/sim/shortages.h"
 #include "tests/sim/story.h"
 #include "tests/sim/tier/tiering.h"
 #include "tools/broker/broker.h"
@@ -60,6 +61,7 @@ struct machine {
     uint64_t capacity;     // of its disk; 0: no limit
     uint32_t second_drive; // of its second log directory; 0: it has one only
     bool metadata_drive;   // metadata.log.dir is on a drive of its own; set before its first start
+    struct shortage_spell shortage;
     uint32_t life, reactors;
     int64_t broker_epoch; // of this life; 0: none yet
     struct sim_process *p;

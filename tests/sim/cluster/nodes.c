@@ -263,7 +263,8 @@ void machine_tend(struct cluster *c, struct machine *m, bool may_start)
     }
     int rc = broker_error(m->b, &text);
     bool corrected = rc == -EUCLEAN && mistakes_put_back(c, m, text);
-    if (rc && !corrected &&
+    bool may_give_up = m->state != MACHINE_UP || !broker_serving(m->b);
+    if (rc && !corrected && !(may_give_up && shortage_spell_explains(c->r, &m->shortage, rc)) &&
         !(m->ailed && (rc == -EIO || rc == -ENOSPC || (rc == -ENOTDIR && m->unmountable))))
         run_fail(c->r, "node %d failed: %d %s", m->id, rc, text);
     if (rc && *text) {

@@ -16,7 +16,7 @@
 #include "tests/sim/steer.h"
 
 static const uint64_t TEND_NS = 40 * MS, PATIENCE_NS = 45 * SEC;
-static const uint64_t SHORTAGE_NS = 4 * SEC; // several sessions, but less than a start or a stop waits
+static const uint64_t SHORTAGE_NS = 4 * SEC; // several sessions; a few in a row outlast a start or a stop
 
 bool cluster_has(const struct cluster *c, uint32_t part)
 {
@@ -216,7 +216,9 @@ static void trouble(struct cluster *c)
     if (c->erring && run_chance(r, 1, 4)) // mistakes happen at starts
         what = run_below(r, 8);
     if (shortages_on(r) && run_chance(r, 1, 2)) {
-        cluster_pass(c, shortages_strike(r, m->host, 1, SHORTAGE_NS) / (1 + run_below(r, 2)));
+        uint64_t ns = shortages_strike(r, m->host, 1, SHORTAGE_NS);
+        shortage_spell_add(r, &m->shortage, ns);
+        cluster_pass(c, ns / (1 + run_below(r, 2)));
     } else if (what >= 27) {
         disks_trouble(c, m);
     } else if (what == 26) {
