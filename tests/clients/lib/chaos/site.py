@@ -102,6 +102,9 @@ class Site:
     def path(self, node, slot):
         return node.dir / slot
 
+    def count_segments(self, node):
+        return sum(name.endswith(".log") for slot in SLOTS for _, _, names in os.walk(self.path(node, slot)) for name in names)
+
     def list_dirs(self, node, slots):
         node.config["log.dirs"] = ",".join(str(self.path(node, slot)) for slot in slots)
 
@@ -164,13 +167,24 @@ class Site:
                 node.proc.send_signal(signal.SIGCONT)
 
     # ---- the command line, and requests
-    def offline_tool(self, *args):
-        """Its exit status and its output."""
-        done = subprocess.run([self.ctx.build / "sluice", *map(str, args)], capture_output=True, text=True, check=False, timeout=LIMIT)
-        return done.returncode, done.stdout + done.stderr
+    def offline_tool(self, *args, progress=lambda: 0):
+        """Its exit status and its output. Where its work grows with the data, the time limit begins again while `progress()` rises."""
+        command, done = [self.ctx.build / "sluice", *map(str, args)], progress()
+        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as tool:
+            try:
+                while True:
+                    try:
+                        output = "".join(tool.communicate(timeout=LIMIT))
+                        return tool.returncode, output
+                    except subprocess.TimeoutExpired:
+                        before, done = done, progress()
+                        if done <= before:
+                            raise
+            finally:
+                tool.kill()
 
-    def offline_must(self, *args):
-        status, output = self.offline_tool(*args)
+    def offline_must(self, *args, progress=lambda: 0):
+        status, output = self.offline_tool(*args, progress=progress)
         check(status == 0, f"sluice {' '.join(map(str, args))} ended with {status}:\n{output[-3000:]}")
 
     def until(self, condition, what):
