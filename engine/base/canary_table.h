@@ -35,6 +35,8 @@
     X(SLOW_DIRECT_KEPT, "shapes: records stay on the direct path although the journal was faster")           \
     X(READS_NOT_COUNTED, "shapes: records are written twice although a consumer waits for the disk")         \
     X(WAVES_DELAY_TRIAL, "shapes: direct writes are not tried while write-back comes in waves")              \
+    X(FITTING_LOAD_DIRECT, "shapes: a load that the journal carries stays on the slower direct path")        \
+    X(RETURN_CATCHES_UP, "shapes: after direct writes, write-back begins late and queues commits")           \
     X(SMALL_RANGES_QUEUE, "shapes: small direct writes fill the disk's queue instead of growing")            \
     X(DIRECT_NOT_AWAITED, "S7: the durable end does not wait for the segment's own bytes")                   \
     X(RANGE_NOT_SYNCED, "S7: a direct write that is to be synced later counts at once")                      \

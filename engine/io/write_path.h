@@ -25,6 +25,7 @@ enum path_flow {
     FLOW_ZEROS,   // for new journal files: they show the capacity, but are no lasting demand
     FLOW_GROUPS,  // commit groups alone
     FLOW_RECORDS, // the batches that those describe
+    FLOW_ARRIVED, // the same batches, but when they entered the journal's memory
     FLOWS
 };
 
@@ -36,19 +37,24 @@ struct write_path {
     _Atomic bool direct;
     // The rest belongs to the caller of write_path_observe. Rates are bytes a second.
     uint64_t sample_at, queued_ns;
-    double mean[FLOWS]; // recent rates
-    double weight;      // of the samples in those means: it grows from 0 towards 1
+    double mean[FLOWS];                    // recent rates
+    double weight;                         // of the samples in those means: it grows from 0 towards 1
+    double lasting[FLOWS], lasting_weight; // the same over seconds, since direct writes were tried
     double capacity;
     struct path_overload {
         double seconds, transferred, demanded; // the latter two in bytes
     } overload;                                // the current stretch of saturation on the journal's path
-    double overhead;     // bytes of headers and padding in the journal for a byte of records
-    double journal_rate; // of records, that it sustained before direct writes began
-    double limit;        // the demand that it did not meet then
-    uint64_t since;      // when the path last changed
-    uint64_t limited_at; // when direct writes began, or last seemed to use all of the disk's bytes
-    uint64_t retry_wait; // on the journal's path, after direct writes were slower
-    uint64_t check_wait; // from limited_at, before the capacity is measured again
+    struct path_fit {
+        double demand, most; // the lasting demand then, and up to which it is the same load; 0: none is known
+        double excess;       // bytes of demand that have arrived beyond what the disk could transfer
+    } fit;                   // a load that direct writes have shown to need less than the capacity
+    double overhead;         // bytes of headers and padding in the journal for a byte of records
+    double journal_rate;     // of records, that it sustained before direct writes began
+    double limit;            // the demand that it did not meet then
+    uint64_t since;          // when the path last changed
+    uint64_t limited_at;     // when direct writes began, or last seemed to use all of the disk's bytes
+    uint64_t retry_wait;     // on the journal's path, after direct writes were slower
+    uint64_t check_wait;     // from limited_at, before the capacity is measured again
 };
 
 // Any thread. A transfer has completed.

@@ -153,6 +153,7 @@ struct writeback_account {
 struct writeback {
     struct writeback_account oldest, ripe;
     uint64_t journal_bytes; // for which credit was given
+    uint64_t direct_bytes;  // the same, when records last went direct; 0: never
     uint64_t aged_at;       // when a log was last taken
     uint64_t retry_at;      // after a shortage
     uint32_t workers;

@@ -24,7 +24,7 @@ enum {
     BEHIND_GROUPS = 4, // unspent credit, in largest commit groups, from which appends wait
 };
 static const uint64_t MS = 1000ull * 1000, REST_NS = 100 * MS;
-static const double RIPE_RATE = 1.25;
+static const double RIPE_RATE = 1.25, RETURN_RATE = 0.5;
 
 // ---- credit -------------------------------------------------------------------------------------------------------------
 // The oldest log gets 1.75 spans old after a rest, and files are freed and filled a quarter of a span at a time.
@@ -55,6 +55,19 @@ static void earn(const struct shard *s, struct writeback_account *a, uint64_t by
     a->credit = SL_MIN(a->credit + (int64_t)((double)bytes * rate), most);
 }
 
+// A load that returns from direct writes is no burst, and the gaps in front of those writes make all logs ripe at once. Write-back
+// that began late, or hurried, would queue commits, which looks like the overload again. Half a byte for a byte over one span leaves
+// the dirty bytes of the steady state.
+static bool is_returning(struct shard *s, uint64_t at, uint64_t span)
+{
+    struct writeback *w = &s->writeback;
+    if (write_path_is_direct(&s->env.sched.disk->path)) {
+        w->direct_bytes = at;
+        return false;
+    }
+    return w->direct_bytes && at - w->direct_bytes < span && !SL_CANARY(RETURN_CATCHES_UP);
+}
+
 static void earn_all(struct shard *s)
 {
     struct writeback *w = &s->writeback;
@@ -62,9 +75,12 @@ static void earn_all(struct shard *s)
              span = writeback_span(s);
     const struct log *oldest = log_env_oldest(&s->env);
     double rate = oldest ? rate_at((double)(at - log_dirty_age(oldest)->journal_bytes) / (double)span) : 0;
+    bool returning = is_returning(s, at, span);
+    if (returning && oldest)
+        rate = SL_MAX(rate, RETURN_RATE);
     w->journal_bytes = at;
     earn(s, &w->oldest, bytes, rate, rate > 0);
-    earn(s, &w->ripe, bytes, RIPE_RATE, !list_empty(&s->env.ripe));
+    earn(s, &w->ripe, bytes, returning ? RETURN_RATE : RIPE_RATE, !list_empty(&s->env.ripe));
     journal_want(s->journal, journal_for_span(s, span));
 }
 

@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "engine/base/canary.h"
 #include "engine/batch/record.h"
 #include "engine/io/write_path.h"
 #include "engine/shard/start.h"
@@ -385,6 +386,8 @@ static const struct seen *play_in_child(struct run *r, struct load load, struct 
     pid_t pid = fork();
     SL_ASSERT(seen != MAP_FAILED && pid >= 0);
     if (!pid) {
+        if (!direct.adaptive) // a canary that also slowed the fixed paths would raise the bound
+            sl_canary_active = SL_CANARY_NONE;
         play(r, &load, seen);
         _exit(0);
     }

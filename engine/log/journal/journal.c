@@ -348,6 +348,7 @@ void journal_put(struct journal *j, const struct jentry *entry, const struct iov
     j->stats.inline_bytes += inl;
     if (e.type == JE_BATCH) {
         j->open->records += e.bytes;
+        j->arrived += e.bytes;
         j->stats.direct_bytes += e.bytes - inl;
         reactor_count(j->r, METRIC_JOURNAL_INLINE_BYTES, inl);
         reactor_count(j->r, METRIC_JOURNAL_DIRECT_BYTES, e.bytes - inl);
@@ -662,6 +663,8 @@ void journal_write_done(struct io_op *op, int32_t res)
         return;
     }
     write_path_count_group(&j->sched->disk->path, g->length, g->records);
+    write_path_count(&j->sched->disk->path, FLOW_ARRIVED, j->arrived);
+    j->arrived = 0;
     iosched_end(j->sched, &g->transfer);
     if (rc == 0 && !j->failed) {
         g->written = true;

@@ -10,6 +10,7 @@
 #include "engine/io/write_path.h"
 
 static const uint64_t MS = 1000ULL * 1000, SECOND = 1000 * MS, STEP_NS = 20 * MS;
+static const double UNLIMITED = 1e12; // a demand of producers that wait for their responses
 enum { SEEDS = 300 };
 
 struct world {
@@ -19,6 +20,7 @@ struct world {
     double journal, direct, demand; // bytes a second that each path can carry, and that the producers offer
     uint64_t direct_ns, changes;    // of the last run
     bool at_byte_limit;
+    bool catches_up; // write-back takes all that a load in the journal leaves of the disk
 };
 
 static double between(struct world *w, double low, double high)
@@ -28,7 +30,7 @@ static double between(struct world *w, double low, double high)
 
 static void world_init(struct world *w, uint64_t seed)
 {
-    *w = (struct world){.now = 5 * SECOND, .demand = 1e12};
+    *w = (struct world){.now = 5 * SECOND, .demand = UNLIMITED};
     sl_rand_seed(&w->rng, seed);
     w->journal = between(w, 20e6, 500e6);
 }
@@ -44,9 +46,14 @@ static double run(struct world *w, uint64_t ns)
         double records = SL_MIN(most, w->demand) * between(w, 0.9, 1.1) * (double)STEP_NS / (double)SECOND;
         double groups = records * (direct ? 0.1 : 1.05);
         write_path_count_group(&w->p, (uint64_t)groups, (uint64_t)records);
-        write_path_count(&w->p, FLOW_WRITTEN, (uint64_t)(groups + records));
+        double offered = w->demand * (double)STEP_NS / (double)SECOND;
+        write_path_count(&w->p, FLOW_ARRIVED, (uint64_t)(w->demand < UNLIMITED ? offered : records));
+        bool catches_up = w->catches_up && !direct && w->demand < most,
+             queued = w->demand >= most || catches_up;
+        write_path_count(&w->p, FLOW_WRITTEN,
+                         (uint64_t)((groups + records) * (catches_up ? most / w->demand : 1)));
         w->now += STEP_NS;
-        write_path_observe(&w->p, w->now, w->demand >= most ? STEP_NS : 0, w->at_byte_limit);
+        write_path_observe(&w->p, w->now, queued ? STEP_NS : 0, w->at_byte_limit);
         w->direct_ns += direct ? STEP_NS : 0;
         w->changes += direct != write_path_is_direct(&w->p);
         sum += records;
@@ -97,6 +104,44 @@ static void a_load_that_the_journal_carries_stays_there(void **state)
         (void)run(&w, SECOND);
         (void)run(&w, 60 * SECOND);
         assert_int_equal(w.direct_ns, 0);
+    }
+}
+
+// A load of 90 to 95 % of the journal's rate, on a disk that is saturated all the time.
+static void begin_near_the_limit(struct world *w, uint64_t seed)
+{
+    world_init(w, seed);
+    w->direct = 2 * w->journal;
+    (void)run(w, 5 * SECOND);
+    w->demand = w->journal * between(w, 0.9, 0.95);
+    w->catches_up = true;
+    (void)run(w, 30 * SECOND);
+}
+
+static void a_load_near_the_limit_stays_in_the_journal(void **state)
+{
+    struct world w;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        begin_near_the_limit(&w, seed);
+        (void)run(&w, 100 * SECOND);
+        assert_in_range(w.direct_ns, 0, 2 * SECOND);
+    }
+}
+
+static void a_load_that_fitted_may_grow_and_its_disk_slow_down(void **state)
+{
+    struct world w;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        begin_near_the_limit(&w, seed);
+        if (seed % 2)
+            w.demand = w.journal * between(&w, 1.2, 2);
+        else
+            w.journal *= between(&w, 0.5, 0.8);
+        uint64_t began = w.now;
+        while (!write_path_is_direct(&w.p) && w.now < began + 3 * SECOND)
+            (void)run(&w, STEP_NS);
+        assert_true((double)(w.now - began) * (1 - w.journal / w.demand) < 60.0 * (double)MS);
+        assert_true(run(&w, 10 * SECOND) > 0.95 * w.demand);
     }
 }
 
@@ -387,6 +432,8 @@ int main(void)
         cmocka_unit_test(takes_the_faster_path),
         cmocka_unit_test(follows_the_load),
         cmocka_unit_test(a_load_that_the_journal_carries_stays_there),
+        cmocka_unit_test(a_load_near_the_limit_stays_in_the_journal),
+        cmocka_unit_test(a_load_that_fitted_may_grow_and_its_disk_slow_down),
         cmocka_unit_test(bursts_of_write_back_start_no_trial),
         cmocka_unit_test(waves_of_write_back_do_not_hide_the_limit),
         cmocka_unit_test(a_pause_forgets_the_previous_load),
