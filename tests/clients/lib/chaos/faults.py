@@ -519,7 +519,7 @@ class Faults:
             with self.in_background("tier", "recall", "-c", node.properties):
                 self.nap(0.3)
         self.site.say("  recall")
-        self.site.offline_must("tier", "recall", "-c", node.properties, progress=lambda: self.site.count_segments(node))
+        self.site.offline_must("tier", "recall", "-c", node.properties, progress=lambda: self.site.count_recalled_files(node))
         self.site.start(node)
         self.site.whole()
 

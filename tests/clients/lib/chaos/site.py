@@ -102,8 +102,8 @@ class Site:
     def path(self, node, slot):
         return node.dir / slot
 
-    def count_segments(self, node):
-        return sum(name.endswith(".log") for slot in SLOTS for _, _, names in os.walk(self.path(node, slot)) for name in names)
+    def count_recalled_files(self, node):
+        return sum(".recall-" in name for slot in SLOTS for _, _, names in os.walk(self.path(node, slot)) for name in names)
 
     def list_dirs(self, node, slots):
         node.config["log.dirs"] = ",".join(str(self.path(node, slot)) for slot in slots)
