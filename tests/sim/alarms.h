@@ -1,4 +1,4 @@
-// The oracle against false alarms: a broker reports damage or missing records only on a machine where the story has caused them.
+// The oracle against false alarms: a broker reports damage or missing records only for a replica in which the story has caused them.
 // Crashes, failed writes and full disks are no such cause. Without it, a repair would hide a storage bug from all other oracles.
 //
 // The state is global, because each seed has a process of its own.
@@ -15,16 +15,22 @@ enum {
     ALARM_ANY = 7,
 };
 
+#define ALARM_METADATA_LOG "__cluster_metadata-0"
+#define ALARM_WHOLE_DISK   "/" // for a fault that strikes every partition
+
 // Turns the oracle on. Plots do not: they check the reports that they expect.
 void alarms_enable(void);
-// From now on the brokers of `host` may report these kinds.
-void alarms_allow(const struct sim_host *host, uint32_t kinds);
+// From now on the brokers of `host` may report these kinds for one partition. `what` is TOPIC-N, or the path of its directory or of a
+// file in that. A path outside any partition, such as the journal's, stands for all partitions.
+void alarms_allow(const struct sim_host *host, const char *what, uint32_t kinds);
+// Every sink of the log passes its lines on to this.
+void alarms_see_line(const char *line);
 // A clean shutdown has failed or was interrupted. It writes producer snapshots and leader epochs in place, so they may be torn.
 static inline void alarms_on_broken_stop(const struct sim_host *host)
 {
-    alarms_allow(host, ALARM_AUXILIARY);
+    alarms_allow(host, ALARM_WHOLE_DISK, ALARM_AUXILIARY);
 }
-// At the end of a broker's run. Fails the seed if one of its `reactors` has counted another kind.
+// Once, at the end of a broker's run. Fails the seed if one of its `reactors` has reported anything else.
 void alarms_check(struct run *r, const struct sim_host *host, struct metrics *metrics, uint32_t reactors);
 
 #endif

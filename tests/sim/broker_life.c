@@ -209,7 +209,7 @@ static void check_alarms(struct blife *l)
     struct run *r = l->r;
     if (r->several &&
         (r->sum->drives_broken || r->k.faults)) // a start misses the logs of a directory that fails
-        alarms_allow(r->host, ALARM_MISSING);
+        alarms_allow(r->host, ALARM_WHOLE_DISK, ALARM_MISSING);
     alarms_check(r, r->host, l->metrics, l->n);
     if (l->stops && (r->sum->drives_broken || blife_has_offline_dir(l)))
         alarms_on_broken_stop(r->host);

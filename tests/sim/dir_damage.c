@@ -168,7 +168,7 @@ void damage_do(struct dir_mistakes *m, const char *dir)
     d->disk = sim_disk_id(r->host, dir);
     snprintf(d->name, sizeof(d->name), "%s", c.path + strlen(dir));
     r->sum->damages++;
-    alarms_allow(r->host, ALARM_ANY);
+    alarms_allow(r->host, c.path, ALARM_ANY);
 }
 
 // A move or a compaction may have taken the damage to another file. A valid batch can have the same bytes, because

@@ -186,7 +186,7 @@ static void mount_wrongly(struct dir_mistakes *m)
     }
     if (!can_be_noticed(m))
         mount_all(m);
-    alarms_allow(r->host, r->unlisted ? ALARM_MISSING : 0);
+    alarms_allow(r->host, ALARM_WHOLE_DISK, r->unlisted ? ALARM_MISSING : 0);
     r->sum->wrong_mounts += r->unlisted || has_wrong_metadata_disk(m);
     run_say(r, "  log.dirs lacks %#x%s", r->unlisted,
             r->unopenable ? ", and has a path that cannot be opened" : "");
@@ -288,7 +288,7 @@ static bool move_by_hand(struct dir_mistakes *m, bool after_crash)
         !(clean || (after_crash && disk_has(m, from, "sluice.journal.d/current"))))
         return false;
     r->sum->moves_by_hand++;
-    alarms_allow(r->host, ALARM_MISSING);
+    alarms_allow(r->host, p.name, ALARM_MISSING);
     m->twins[0] = disk_at(m, slot);
     m->twins[1] = disk_at(m, target);
     if (clean && m->habit != HABIT_MOVES && (m->habit == HABIT_COPIES || run_chance(r, 1, 2))) {

@@ -43,6 +43,7 @@
 #include <unistd.h>
 
 #include "engine/base/log.h"
+#include "tests/sim/alarms.h"
 #include "tests/sim/canaries.h"
 #include "tests/sim/cluster/plots/plots.h"
 #include "tests/sim/progress/scripts.h"
@@ -75,12 +76,12 @@ struct job {
     struct totals *sum; // shared with the child
 };
 
-static void silent(void *ctx, enum sl_log_level level, const char *line, size_t len)
+static void on_log_line(void *options, enum sl_log_level level, const char *line, size_t len)
 {
-    (void)ctx;
     (void)level;
-    (void)line;
-    (void)len;
+    alarms_see_line(line);
+    if (((const struct options *)options)->verbose)
+        fprintf(stderr, "%.*s", (int)len, line);
 }
 
 static void child(const struct options *o, uint64_t seed, struct totals *sum)
@@ -90,8 +91,7 @@ static void child(const struct options *o, uint64_t seed, struct totals *sum)
     (void)setrlimit(RLIMIT_CPU, &cpu);
     (void)prctl(PR_SET_THP_DISABLE, 1, 0, 0,
                 0); // a short life touches little of each huge page, and clearing one is dear
-    if (!o->verbose)
-        sl_log_set_sink(silent, NULL);
+    sl_log_set_sink(on_log_line, (void *)o);
     if (o->canary != SL_CANARY_NONE && !o->verbose && !freopen("/dev/null", "w", stderr))
         _exit(2);
     struct run r = {.seed = seed,

@@ -502,7 +502,7 @@ static void lose_path(struct run *r, struct life *l)
     // The first shards run before the start has ended, and rightly report their failed reads.
     if (sim_run(r->w, sl_rand_below(&g, sl_rand_chance(&g, 1, 2) ? 10 * SEC : 10 * MS), life_booted, l) &&
         l->serving && sim_world_stats(r->w)->faults > faults)
-        alarms_allow(r->host, ALARM_SEGMENT | ALARM_AUXILIARY);
+        alarms_allow(r->host, ALARM_WHOLE_DISK, ALARM_SEGMENT | ALARM_AUXILIARY);
     sim_world_faults(r->w)->eio_read = 0;
 }
 
@@ -728,8 +728,9 @@ static void rot(struct run *r, uint64_t content)
     while (sim_disk_busy(r->host) && sim_step(r->w))
         ;
     r->host = sim_host_clone(sound);
-    alarms_allow(r->host, x.index ? ALARM_AUXILIARY : 0);
     sim_disk_walk(r->host, x.index ? LIFE_DIR : LIFE_DIR "/sluice.journal.d", find_rot, &x);
+    if (x.seen && x.index)
+        alarms_allow(r->host, x.path, ALARM_AUXILIARY);
     if (x.seen)
         spoil(r, &x);
     struct life *l = life_start(r);

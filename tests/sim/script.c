@@ -65,7 +65,7 @@ static void fill_disk(void)
 static void fail_reads(void)
 {
     sim_world_faults(script.r->w)->eio_read = ALWAYS_PPM;
-    alarms_allow(script.r->host, ALARM_SEGMENT | ALARM_AUXILIARY);
+    alarms_allow(script.r->host, ALARM_WHOLE_DISK, ALARM_SEGMENT | ALARM_AUXILIARY);
 }
 
 static void lose_syncs(void)

@@ -49,7 +49,7 @@ static void mount_wrongly(struct cluster *c, struct machine *m)
     m->unmountable = run_chance(r, 1, 4);
     c->disks_failed = true;
     r->sum->wrong_mounts++;
-    alarms_allow(m->host, ALARM_MISSING);
+    alarms_allow(m->host, ALARM_WHOLE_DISK, ALARM_MISSING);
     run_say(r, "node %d lacks directories %#x of %#x%s", m->id, m->unmounted, machine_dirs(m),
             m->unmountable ? ", and cannot open one" : "");
 }
@@ -106,7 +106,7 @@ static void remove_files(struct cluster *c, struct machine *m)
     snprintf(c->removed, sizeof(c->removed), "%s", path);
     c->disks_failed = c->elects_unclean = true;
     c->r->sum->removals++;
-    alarms_allow(m->host, ALARM_ANY); // without its journal a log has holes
+    alarms_allow(m->host, path, ALARM_ANY); // without its journal a log has holes
 }
 
 // Beside a stale copy on another disk, a removed log looks like one that was moved by hand after a crash.

@@ -296,6 +296,7 @@ static void say_line(void *cluster, enum sl_log_level level, const char *line, s
     const char *text = memchr(line, ' ', len); // behind its time
     int32_t id = 0;
     (void)level;
+    alarms_see_line(line);
     cluster_each_node(m, c)
     {
         if (m->state != MACHINE_DOWN && reactor_current() &&

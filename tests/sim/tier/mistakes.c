@@ -24,7 +24,7 @@ static bool remove_file(struct tiering *t, struct sim_host *host, const char *pa
              t->removals++);
     if (sim_disk_rename(host, path, removed))
         return false;
-    alarms_allow(host, ALARM_AUXILIARY);
+    alarms_allow(host, path, ALARM_AUXILIARY);
     run_say(t->r, "%s is deleted", path);
     return true;
 }
@@ -35,7 +35,7 @@ static bool flip_bit(struct tiering *t, struct sim_host *host, const char *path,
     if (sim_disk_read(host, path, pos, &byte, 1) != 1)
         return false;
     byte ^= mask;
-    alarms_allow(host, strstr(path, ".log") ? ALARM_SEGMENT : ALARM_AUXILIARY);
+    alarms_allow(host, path, strstr(path, ".log") ? ALARM_SEGMENT : ALARM_AUXILIARY);
     run_say(t->r, "byte %" PRIu64 " of %s decays", pos, path);
     return !sim_disk_poke(host, path, pos, &byte, 1);
 }
@@ -145,7 +145,7 @@ static void spoil_epochs(const struct victim *v)
         return;
     uint32_t kept = run_below(v->t->r, epochs.count + 1);
     if (kept && kept < epochs.count) // later batches then seem to have a wrong epoch
-        alarms_allow(v->host, ALARM_SEGMENT);
+        alarms_allow(v->host, path, ALARM_SEGMENT);
     epochs.count = kept;
     SL_ASSERT(!epoch_cache_print(&epochs, &older));
     replace_text(v->t, v->host, path, older.data, older.len);
