@@ -248,6 +248,15 @@
     X(APPLY_UNCOMMITTED, "quorum: records are read before they are committed")                               \
     X(FORM_BY_MAJORITY, "quorum: a majority of empty voters forms a cluster")                                \
     X(WIPED_VOTES, "quorum: a node with a new disk counts as the voter that it was")                         \
+    X(QUORUM_LOSS_VOTES, "quorum: a voter that has lost records or its vote still votes")                    \
+    X(QUORUM_LOSS_STANDS, "quorum: a voter that has lost records stands for election")                       \
+    X(QUORUM_LOSS_NOT_STORED, "quorum: a restart ends a voter's wait to rejoin")                             \
+    X(QUORUM_REMOVED_IS_NEW, "quorum: a removed metadata log counts as a new one")                           \
+    X(QUORUM_LOST_EPOCH_COUNTS, "quorum: fetches of a voter that has lost its epoch count")                  \
+    X(QUORUM_OLDER_SLOT_CUTS, "quorum: damage to sluice.tail drops the last append")                         \
+    X(QUORUM_STATE_UNCHECKED, "quorum: the checksum of quorum-state is ignored")                             \
+    X(QUORUM_COVERED_IS_LOST, "quorum: damage below a snapshot counts as a loss")                            \
+    X(QUORUM_SOLE_VOTER_STARTS, "quorum: the only voter starts although it has lost records")                \
     X(QUORUM_COUNTS_DIVERGING, "quorum: a fetch that is told to cut counts for the commit")                  \
     X(QUORUM_NO_PREFIX, "quorum: a start does not restore the log's last block")                             \
     X(QUORUM_STALL_UNNOTICED, "quorum: a node whose disk hangs goes on as if it were only slow")             \

@@ -24,6 +24,8 @@
 #define CONSOLE_TOKEN_FILE "sluice.token"
 #define META_FIRST_USERS   "bootstrap-users.checkpoint"
 #define RESERVE_FILE       "sluice.reserve"
+#define MEMBERSHIP_FILE    "sluice.quorum"
+#define REJOIN_FILE        "sluice.rejoin"
 #define INCARNATION_FILE   "sluice.incarnation"
 #define PROGRESS_FILE      "sluice.progress"
 #define LOG_SIZES_FILE     "sluice.sizes"

@@ -22,6 +22,8 @@ static const char *vote(struct raft *q, const struct kp_vote_request_partition_d
     (void)raft_observe(q, p->replica_epoch, -1, NULL);
     if (!q->controller)
         return "this node is not a controller";
+    if (q->rejoin.lost && !SL_CANARY(QUORUM_LOSS_VOTES))
+        return "this node has lost metadata, and has not rejoined yet";
     // It may be meant for the disk that this node had before.
     if (sl_uuid_is_zero(&p->voter_directory_id) && !q->is_static)
         return "the request names no directory id";
@@ -146,7 +148,9 @@ static void canvass(struct raft *q)
             q->ballots[i] = raft_key_fits(&s->v[i].key, &q->self.key) ? BALLOT_YES : BALLOT_NO;
         count[q->ballots[i]]++;
     }
-    bool won = count[BALLOT_YES] >= voters_needed(q);
+    // A voter that has lost its vote relies on the limit, also if this process was paused.
+    bool won =
+        count[BALLOT_YES] >= voters_needed(q) && raft_now(q) <= q->role_since + raft_candidacy_limit(q);
     if (won && q->role == ROLE_PROSPECTIVE) {
         raft_become(q, ROLE_CANDIDATE, q->epoch + 1, -1);
     } else if (won) {
@@ -165,7 +169,7 @@ void raft_election_step(struct raft *q)
     if (q->role == ROLE_LEADER || q->ruling.taking)
         return;
     if (q->role == ROLE_PROSPECTIVE || q->role == ROLE_CANDIDATE) {
-        if (q->leaving)
+        if (q->leaving || (q->rejoin.lost && !SL_CANARY(QUORUM_LOSS_STANDS)))
             raft_become(q, ROLE_UNATTACHED, q->epoch, q->leader_id);
         else
             canvass(q);

@@ -84,7 +84,9 @@ static void fail_history(struct raft *q, int64_t offset)
 {
     raft_fail(q, -EUCLEAN,
               "%s is committed up to offset %lld, but the log of its leader, node %d, differs from offset "
-              "%lld on: the controllers have lost records",
+              "%lld on: the controllers have lost records. Keep this node's files. Stop all nodes, run "
+              "sluice recover-quorum with this log, and start the voters that lost records with empty log "
+              "directories; see \"The controllers have lost records\" in RECOVERY.md",
               q->log.dir, (long long)q->log.committed, q->leader_id, (long long)offset);
 }
 
@@ -225,6 +227,7 @@ static void take_records(struct raft *q, struct kp_records records, int64_t comm
     q->leader_committed = SL_MAX(committed, -1);
     if (q->catch_up_to < 0 && committed > 0)
         q->catch_up_to = committed;
+    raft_rejoin_fetched(q);
 }
 
 static void on_fetched(struct raft *q, struct raft_peer *p, const void *response)
@@ -275,10 +278,17 @@ static void fetch(struct raft *q)
                                                  .topic_id = sl_uuid_make(0, 1),
                                                  .partitions = &part,
                                                  .partitions_n = 1};
+    // In search of the leader it names itself, so that one of an earlier epoch resigns. An offset that no log has counts neither
+    // towards a commit nor as an empty voter of a new cluster.
+    bool searches = q->rejoin.lost && q->role != ROLE_FOLLOWER;
+    int32_t id = searches ? q->self.key.id : raft_fetcher_id(q);
+    if (searches)
+        part.fetch_offset = INT64_MAX / 2;
+    q->rejoin.fetch_counts = !searches && id >= 0;
     struct kp_fetch_request m;
     kp_fetch_request_init(&m);
     m.cluster_id = kp_str_of(q->cluster_id);
-    *(q->fetcher.versions[KEY_FETCH] >= 15 ? &m.replica_state.replica_id : &m.replica_id) = q->self.key.id;
+    *(q->fetcher.versions[KEY_FETCH] >= 15 ? &m.replica_state.replica_id : &m.replica_id) = id;
     m.max_wait_ms = q->heard ? (int32_t)wait_ms : 0;
     m.max_bytes = most;
     m.topics = &topic;
@@ -308,11 +318,13 @@ static void warn_if_leaderless(struct raft *q)
         return;
     q->led_at = raft_now(q);
     if (q->role != ROLE_LEADER && !raft_arbiter_explain(q))
-        sl_log(SL_WARN, "quorum", "the metadata log has no leader%s; last asked %s:%u: %s",
-               raft_unformed(q)
-                   ? ": a new cluster forms when all of controller.quorum.voters are up and empty"
-                   : "",
-               p->address.host, p->address.port, p->rc ? link_strerror(p->rc) : "it does not lead");
+        sl_log(
+            SL_WARN, "quorum", "the metadata log has no leader%s; last asked %s:%u: %s",
+            raft_unformed(q) ? ": a new cluster forms when all of controller.quorum.voters are up and empty"
+            : q->rejoin.lost ? ": this node has lost metadata and does not vote. Start the other voters; if "
+                               "they are no majority, see \"Recovering a lost quorum\" in RECOVERY.md"
+                             : "",
+            p->address.host, p->address.port, p->rc ? link_strerror(p->rc) : "it does not lead");
 }
 
 void raft_follow_step(struct raft *q)

@@ -21,7 +21,7 @@ enum { ARBITER_VOTERS = 5 };
 
 bool raft_unformed(const struct raft *q)
 {
-    return q->controller && !q->log.end && !q->sets_n && !q->is_static &&
+    return q->controller && !q->log.end && !q->rejoin.lost && !q->sets_n && !q->is_static &&
            voters_by_id(&q->named, q->self.key.id);
 }
 
@@ -159,7 +159,7 @@ void raft_join_step(struct raft *q)
         q->unlogged = q->named;
         raft_state_store(q);
     }
-    if (!q->sets_n || !q->controller || !voters_committed(q))
+    if (!q->sets_n || !q->controller || !voters_committed(q) || q->rejoin.lost)
         return;
     const struct voter *v = voters_by_id(voters_now(q), q->self.key.id);
     bool is_voter = v && raft_key_fits(&v->key, &q->self.key);

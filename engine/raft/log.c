@@ -256,7 +256,10 @@ int rlog_drop_snapshot(struct rlog *l)
 int rlog_reset(struct rlog *l)
 {
     struct rlog_point id = rlog_newest_snapshot(l);
-    int rc = rlog_tail_remove(l);
+    // The tail first: after a crash it shows that the segments were not lost.
+    l->tail.base = l->committed = id.end;
+    l->tail.size = 0;
+    int rc = l->tail_file < 0 ? rlog_tail_create(l) : rlog_tail_write(l);
     while (!rc && l->segments_n)
         rc = rlog_drop_last(l);
     while (!rc && l->snapshots_n > 1)
@@ -264,9 +267,9 @@ int rlog_reset(struct rlog *l)
     epoch_cache_truncate_end(&l->epochs, 0);
     if (!rc && id.end)
         rc = SL_MIN(epoch_cache_assign(&l->epochs, id.epoch, id.end - 1), 0);
-    l->end = l->committed = id.end;
-    rc = rc ? rc : roll(l);
-    return rc ? rc : rlog_tail_create(l);
+    l->end = id.end;
+    rc = rc ? rc : rlog_tail_write(l); // so that neither slot describes the old log
+    return rc ? rc : roll(l);
 }
 
 int rlog_add_snapshot(struct rlog *l, struct rlog_point id, const void *p, size_t n, bool needed)

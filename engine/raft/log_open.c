@@ -1,6 +1,6 @@
 // This file recovers the metadata log's directory at startup. It may come from this code, from a broker that
 // ran alone, or from Kafka. The other two write index files and know nothing of sluice.tail, so an index file
-// means that the tail is out of date.
+// means that the tail is out of date. Damage has been taken out before (salvage.c).
 #include "engine/raft/log_private.h"
 
 #include "engine/base/must.h"
@@ -23,27 +23,56 @@ struct opening {
     char why[160];
 };
 
-// Notes segments and snapshots. True: the file is left over, or would go out of date.
-static bool sort_file(void *arg, const struct io_dirent *e)
+bool rlog_note_file(struct rlog *l, const char *name)
 {
-    static const char *const spent[] = {".index",   ".timeindex", ".txnindex", ".snapshot",
-                                        ".deleted", ".part",      ".tmp",      "leader-epoch-checkpoint"};
-    struct opening *o = arg;
-    struct rlog *l = o->l;
     struct rlog_point id;
-    int64_t offset = file_name_offset(e->name);
-    if (offset >= 0 && !strcmp(e->name + FILE_OFFSET_DIGITS, ".log")) {
+    int64_t offset = file_name_offset(name);
+    if (offset >= 0 && !strcmp(name + FILE_OFFSET_DIGITS, ".log")) {
         MUST_ROOM(l->segments, l->segments_n, l->segments_cap);
         l->segments[l->segments_n++] = (struct rlog_segment){.base = offset};
-    } else if (offset > 0 && file_parse_snapshot(e->name, &id.end, &id.epoch)) {
+    } else if (offset > 0 && file_parse_snapshot(name, &id.end, &id.epoch)) {
         MUST_ROOM(l->snapshots, l->snapshots_n, l->snapshots_cap);
         l->snapshots[l->snapshots_n++] = id;
     }
-    o->foreign |= text_ends_with(e->name, ".index");
+    return text_ends_with(name, ".index");
+}
+
+bool rlog_reset_began(const struct rlog *l, struct rlog_point snapshot)
+{
+    for (uint32_t i = 0; i < l->segments_n; i++)
+        if (l->segments[i].base == snapshot.end)
+            return false;
+    return l->tail.base == snapshot.end && !l->tail.size;
+}
+
+// Notes segments and snapshots. True: the file is left over, or would go out of date.
+static bool sort_file(void *arg, const struct io_dirent *e)
+{
+    static const char *const spent[] = {
+        ".timeindex", ".txnindex", ".snapshot", ".deleted", ".part", ".tmp", "leader-epoch-checkpoint"};
+    struct opening *o = arg;
+    o->foreign |= rlog_note_file(o->l, e->name);
     for (size_t i = 0; i < SL_ARRAY_LEN(spent); i++)
         if (text_ends_with(e->name, spent[i]))
             return !e->is_dir;
     return false;
+}
+
+static bool is_index(void *arg, const struct io_dirent *e)
+{
+    (void)arg;
+    return !e->is_dir && text_ends_with(e->name, ".index");
+}
+
+static int remove_listed(struct opening *o)
+{
+    struct rlog *l = o->l;
+    int rc = 0;
+    for (size_t at = 0; !rc && at < l->scratch.len; at += strlen(l->scratch.data + at) + 1) {
+        rlog_path(l, l->scratch.data + at, o->path);
+        rc = fio_unlink(o->path, false);
+    }
+    return rc ? rc : fio_sync_dir(l->dir); // also what a killed process has renamed
 }
 
 static int list_files(struct opening *o)
@@ -56,11 +85,7 @@ static int list_files(struct opening *o)
     sl_sort(l->snapshots, l->snapshots_n, sizeof(*l->snapshots), sl_compare_i64);
     if (!rc && o->foreign)
         rc = rlog_tail_remove(l);
-    for (size_t at = 0; !rc && at < l->scratch.len; at += strlen(l->scratch.data + at) + 1) {
-        rlog_path(l, l->scratch.data + at, o->path);
-        rc = fio_unlink(o->path, false);
-    }
-    return rc ? rc : fio_sync_dir(l->dir); // also what a killed process has renamed
+    return rc ? rc : remove_listed(o);
 }
 
 static int name_partition(struct opening *o)
@@ -176,6 +201,8 @@ static int open_files(struct opening *o)
     rlog_path(l, RLOG_TAIL, o->path);
     rc = rlog_tail_load(l);
     bool has_tail = !rc;
+    if (has_tail && rlog_reset_began(l, rlog_newest_snapshot(l)))
+        return rlog_reset(l);
     rc = has_tail ? restore_end(o) : rc == -ENOENT ? 0 : rc;
     if (!rc && l->segments_n)
         rc = scan(o, has_tail);
@@ -200,6 +227,11 @@ int rlog_open(struct rlog *l, char *err, size_t cap)
     l->file = l->tail_file = -1;
     rlog_path(l, "", o.path);
     int rc = open_files(&o);
+    if (!rc && o.foreign) { // only now: a log with neither indexes nor a tail has lost its tail
+        sbuf_reset(&l->scratch);
+        rc = fio_names(l->dir, is_index, NULL, &l->scratch);
+        rc = rc ? rc : remove_listed(&o);
+    }
     sbuf_free(&l->scratch);
     if (rc)
         snprintf(err, cap, "%s: %s", o.path,

@@ -71,6 +71,10 @@ struct rlog {
 // ---- log_open.c
 // The first five fields are set, the others zero. err names the file.
 int rlog_open(struct rlog *l, char *err, size_t cap);
+// Adds a segment or snapshot to its list, unsorted. True: the name shows that another program had the log last.
+bool rlog_note_file(struct rlog *l, const char *name);
+// Whether the tail says that the log begins anew at that snapshot, but the segment for it is not there yet.
+bool rlog_reset_began(const struct rlog *l, struct rlog_point snapshot);
 int rlog_close(struct rlog *l);
 void rlog_destroy(struct rlog *l);
 
@@ -117,6 +121,8 @@ enum { RLOG_SLOT = 2 * IO_BLOCK };
 // 0, -EBADMSG, or -EPROTONOSUPPORT for a later version.
 int rlog_tail_parse(const uint8_t slot[RLOG_SLOT], struct rlog_tail *out);
 int rlog_tail_load(struct rlog *l); // -ENOENT: there is none
+// Only reads. Returns the number of valid slots, or -EUCLEAN for none.
+int rlog_tail_read(struct rlog *l);
 int rlog_tail_create(struct rlog *l);
 int rlog_tail_write(struct rlog *l);
 int rlog_tail_remove(struct rlog *l);

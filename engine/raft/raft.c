@@ -1,5 +1,5 @@
 // This file opens and stops the quorum, runs the fiber that takes its steps, and publishes its status.
-#include "engine/raft/raft_private.h"
+#include "engine/raft/survey_private.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -55,9 +55,9 @@ void raft_publish(struct raft *q)
     // The reader has applied what was committed, and cannot take it back.
     SL_ASSERT(s->high_watermark >= was.high_watermark || SL_CANARY(APPLY_UNCOMMITTED));
     const struct voter_set *agreed = voters_before(q, q->log.committed);
-    s->voter = q->controller && voters_have(voters_now(q), &q->self.key) &&
+    s->voter = q->controller && !q->rejoin.lost && voters_have(voters_now(q), &q->self.key) &&
                (agreed ? voters_have(agreed, &q->self.key) : q->is_static);
-    s->joining = raft_is_joining(q);
+    s->joining = q->rejoin.lost || raft_is_joining(q);
     s->end = q->log.end;
     s->kraft_version = (int16_t)(q->sets_n > 0);
     raft_release_waiters(q);
@@ -107,9 +107,10 @@ static void step(struct raft *q)
 {
     static void (*const parts[])(struct raft *) = {raft_form_step,     raft_arbiter_step,  raft_lead_step,
                                                    raft_election_step, raft_announce_step, raft_follow_step,
-                                                   raft_join_step};
+                                                   raft_join_step,     raft_rejoin_step};
     q->wake_at = raft_now(q) + q->fetch_ns / 4;
     raft_stall_step(q);
+    raft_membership_store(q);
     raft_peers_step(q);
     raft_serve(q);
     for (size_t i = 0; i < SL_ARRAY_LEN(parts) && !q->status.failed; i++)
@@ -223,6 +224,7 @@ static void configure(struct raft *q, const struct raft_options *o)
     const struct config *c = o->cfg;
     bool small = !cfg_is_null(c, CFG_INTERNAL_METADATA_LOG_SEGMENT_BYTES);
     q->o = *o;
+    snprintf(q->dir, sizeof(q->dir), "%s", o->dir);
     snprintf(q->cluster_id, sizeof(q->cluster_id), "%s", o->cluster_id);
     q->election_ns = duration(c, CFG_CONTROLLER_QUORUM_ELECTION_TIMEOUT_MS);
     q->fetch_ns = duration(c, CFG_CONTROLLER_QUORUM_FETCH_TIMEOUT_MS);
@@ -273,16 +275,19 @@ int raft_open(const struct raft_options *o, struct raft **out, char *err, size_t
     list_init(&q->waiters);
     arena_init(&q->arena, 1 << 20);
     configure(q, o);
+    bool sole_voter = false;
     int rc = voters_configure(q, err, cap);
+    rc = rc ? rc : raft_salvage(q, &sole_voter, err, cap);
     rc = rc ? rc : rlog_open(&q->log, err, cap);
     rc = rc ? rc : load_first_voters(q, err, cap);
-    rc = rc ? rc : raft_state_load(q, err, cap);
+    rc = rc ? rc : raft_state_load(q, sole_voter, err, cap);
     if (rc) {
         (void)rlog_close(&q->log);
         raft_destroy(q);
         return rc;
     }
-    if (voters_only_self(q) && q->leader_id == q->self.key.id) // it led, and was the majority
+    if (voters_only_self(q) && !q->rejoin.lost &&
+        q->leader_id == q->self.key.id) // it led, and was the majority
         q->log.committed = q->log.end;
     raft_publish(q);
     *out = q;

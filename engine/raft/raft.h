@@ -31,6 +31,7 @@ struct raft_options {
     struct sl_uuid directory_id;
     uint64_t reserve_bytes;       // of disk space that is kept for the log in <dir>/sluice.reserve; 0: none
     struct raft_arbiter *arbiter; // takes the place of the votes (arbiter.h); NULL: there are votes
+    bool accept_loss;             // for raft_recover: the only voter opens what is left of a damaged log
     // Sees each fetched data record before it is stored. -errno, with a sentence, makes the log fail. May be NULL.
     int (*check)(const uint8_t *p, size_t n, char *err, size_t cap);
     // raft_status has changed, or raft_read has more. It must not wait or call back: wake a fiber.
@@ -39,7 +40,7 @@ struct raft_options {
 };
 
 // Fiber. Opens the log, or makes an empty one. From here on raft_read gives what is known to be committed, which after a crash may
-// be less than the last life has read. 0, or -errno with a sentence in err.
+// be less than the last run has read. Damage is handled as survey.h decides. 0, or -errno with a sentence in err.
 int raft_open(const struct raft_options *o, struct raft **out, char *err, size_t cap);
 // Before the reactors run. Puts the service SVC_RAFT on `r`: it fetches, votes and leads from then on, and when the reactors stop
 // it hands over and closes its files, after all other services.
@@ -56,7 +57,7 @@ struct raft_status {
     // raft_read has reached a high watermark that a leader named in this life. Stays true.
     bool caught_up;
     bool voter;             // this node is one, and that is committed
-    bool joining;           // it is not in the latest voter set, and asks to be added by itself
+    bool joining;           // it asks to be added to the voters by itself, or is rejoining after a loss
     int64_t read_end;       // the offset behind what raft_read has given
     int64_t high_watermark; // the offset behind what is committed
     int64_t end;            // the offset of the next record that is appended

@@ -11,6 +11,7 @@
 #include "engine/base/log.h"
 #include "engine/raft/arbiter.h"
 #include "engine/raft/log_private.h"
+#include "engine/raft/rejoin_private.h"
 #include "engine/raft/stats.h"
 #include "proto/gen/keys.h"
 
@@ -103,7 +104,7 @@ struct raft {
     struct reactor *r;
     struct raft_options o;
     struct raft_status status;
-    char cluster_id[64], why[RLOG_PATH_MAX + 300];
+    char cluster_id[64], dir[RLOG_DIR_MAX], why[RLOG_PATH_MAX + 400];
     struct voter self;
     bool controller; // may be a voter
     uint64_t election_ns, fetch_ns, request_ns, backoff_ns;
@@ -183,6 +184,8 @@ struct raft {
     struct raft_peer joiner;
     bool joined, predecessor_silent;
     uint64_t join_at;
+
+    struct raft_rejoin rejoin;
 
     // arbiter.c
     struct {
@@ -284,7 +287,7 @@ int voters_put(struct batch_builder *b, int64_t now, const struct voter_set *s, 
 void voters_log(const char *what, const struct voter_set *s);
 
 // ---- state.c
-int raft_state_load(struct raft *q, char *err, size_t cap);
+int raft_state_load(struct raft *q, bool sole_voter, char *err, size_t cap);
 void raft_state_store(struct raft *q);
 // Durably. A higher epoch forgets the vote; a candidate votes for itself.
 void raft_become(struct raft *q, enum raft_role role, int32_t epoch, int32_t leader_id);
@@ -354,6 +357,8 @@ void raft_count_commit(struct raft *q);
 void raft_take_stats(struct raft *q, struct raft_stats *s);
 
 // ---- recover.c
+// Of the epoch. Half of it counts as a leap: the others may have held elections that the survivor has missed.
+enum { RAFT_RECOVERY_LEAP = 10000000 };
 // Whether the quorum was recovered after `epoch`, for a log that is not empty.
 bool raft_leapt_since(const struct raft *q, int32_t epoch);
 

@@ -7,12 +7,9 @@
 
 #include "engine/raft/raft_private.h"
 
-// Half of it counts as a leap: the others may have held elections that the survivor has missed.
-enum { LEAP = 10000000 };
-
 bool raft_leapt_since(const struct raft *q, int32_t epoch)
 {
-    return q->log.end && q->epoch - epoch >= LEAP / 2;
+    return q->log.end && q->epoch - epoch >= RAFT_RECOVERY_LEAP / 2;
 }
 
 int32_t raft_last_epoch(const struct raft *q)
@@ -22,13 +19,13 @@ int32_t raft_last_epoch(const struct raft *q)
 
 bool raft_is_only_voter(const struct raft *q)
 {
-    return voters_only_self(q) && !raft_leapt_since(q, raft_last_epoch(q));
+    return voters_only_self(q) && !q->rejoin.lost && !raft_leapt_since(q, raft_last_epoch(q));
 }
 
 int raft_recover(struct raft *q)
 {
     SL_ASSERT(!q->fiber && q->controller && q->log.end && !q->o.arbiter);
-    if (q->epoch > INT32_MAX - 2 * LEAP)
+    if (q->epoch > INT32_MAX - 2 * RAFT_RECOVERY_LEAP)
         return -ERANGE;
     struct voter_set alone = {.n = 1, .v = {q->self}};
     struct record_voter self = {.id = q->self.key.id};
@@ -37,7 +34,7 @@ int raft_recover(struct raft *q)
     size_t n = 0;
     int64_t now = reactor_wall_ms(q->r);
     o.base_offset = q->log.end;
-    o.leader_epoch = q->epoch + LEAP;
+    o.leader_epoch = q->epoch + RAFT_RECOVERY_LEAP;
     o.control = true;
     int rc = batch_builder_leader_change(&q->builder, now, self.id, &self, 1, &self, 1);
     rc = rc ? rc : voters_put(&q->builder, now, &alone, !q->sets_n);
@@ -46,7 +43,8 @@ int raft_recover(struct raft *q)
         return rc;
     // sluice.tail takes both at once. The next start finds the epoch in the log, so quorum-state needs no change.
     q->log.committed = q->log.end + q->builder.count;
-    return rlog_append(&q->log, batch, n);
+    rc = rlog_append(&q->log, batch, n);
+    return rc ? rc : raft_rejoin_end(q, RAFT_LOST_VOTES | RAFT_LOST_RECORDS);
 }
 
 void raft_close(struct raft *q)

@@ -217,6 +217,9 @@ void raft_on_fetch_snapshot(struct raft *q, struct raft_inbound *in)
     if (!out.error_code) {
         topic.name = m->topics->name;
         part.error_code = read_piece(q, m, &part);
+        if (m->replica_id < 0 && part.error_code &&
+            !q->status.voter) // it cannot vouch for the epoch (rejoin.c)
+            part.current_leader.leader_id = -1;
         out.topics_n = 1;
         out.node_endpoints_n = in->call->version >= 1 && raft_leader(q) >= 0;
     }

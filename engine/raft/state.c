@@ -3,9 +3,11 @@
 //
 // The file's version also says whether this directory may vote by the configuration alone. Version 0: it may; Kafka's tool has
 // formatted it, or it has caught up with a quorum of kraft.version 0. Version 1: only a voter set in the log makes it a voter.
-#include "engine/raft/raft_private.h"
+//
+// The last member, "crc32c", has the checksum of the text before it as eight hex digits. Kafka ignores it, and writes none.
+#include "engine/raft/survey_private.h"
 
-#include "engine/log/format/textfiles.h"
+#include "engine/base/crc32c.h"
 #include "engine/raft/format.h"
 
 #include <stdio.h>
@@ -19,28 +21,55 @@ static int find_file(const struct raft *q, const char *name)
     return fio_stat(path, &st);
 }
 
-static int read_state(struct raft *q, const char *path, struct quorum_state *s)
+#define CHECKSUM_KEY ",\"crc32c\":"
+enum { CHECKSUM_BYTES = 32 };
+
+static void print_checksum(const char *text, size_t n, char out[CHECKSUM_BYTES])
 {
-    uint8_t *text = NULL;
+    snprintf(out, CHECKSUM_BYTES, CHECKSUM_KEY "\"%08x\"}", crc32c(0, text, n));
+}
+
+int raft_state_read(const char *path, struct quorum_state *out)
+{
+    char expected[CHECKSUM_BYTES];
+    uint8_t *bytes = NULL;
     size_t n = 0;
-    int rc = fio_read_file(path, 64 << 10, &text, &n);
-    rc = rc ? rc : quorum_state_parse((const char *)text, n, s);
-    free(text);
+    int rc = fio_read_file(path, 64 << 10, &bytes, &n);
+    if (rc)
+        return rc == -EFBIG ? -EBADMSG : rc;
+    const char *text = (const char *)bytes, *sum = strstr(text, CHECKSUM_KEY);
+    bool checked = sum && !SL_CANARY(QUORUM_STATE_UNCHECKED);
+    if (checked) {
+        print_checksum(text, (size_t)(sum - text), expected);
+        rc = strncmp(sum, expected, strlen(expected)) ? -EBADMSG : 0;
+    }
+    rc = rc ? rc : quorum_state_parse(text, n, out);
+    free(bytes);
+    return rc ? rc : checked;
+}
+
+static int read_state(struct raft *q, const char *path, bool sole_voter, struct quorum_state *s)
+{
+    int rc = raft_state_read(path, s);
     if (rc != -ENOENT)
-        return rc;
+        return SL_MIN(rc, 0);
     rc = q->log.end ? 0 : find_file(q, RAFT_BOOTSTRAP_FILE);
     if (rc == -ENOENT && !q->sets_n) // `sluice format` writes this one only with voters
         rc = find_file(q, RAFT_FIRST_SNAPSHOT);
     *s = (struct quorum_state){.version = (int16_t)(rc != 0), .leader_id = -1, .voted_id = -1};
+    if (q->rejoin.lost & RAFT_LOST_RECORDS) // the voter set may have been among them
+        s->version = 1;
+    else if (q->rejoin.lost && sole_voter)
+        s->voters[s->voter_count++] = q->self.key.id;
     return rc == -ENOENT ? 0 : rc;
 }
 
-int raft_state_load(struct raft *q, char *err, size_t cap)
+int raft_state_load(struct raft *q, bool sole_voter, char *err, size_t cap)
 {
     char path[RLOG_PATH_MAX];
     struct quorum_state s = {0};
     rlog_path(&q->log, "quorum-state", path);
-    int rc = read_state(q, path, &s);
+    int rc = read_state(q, path, sole_voter, &s);
     if (rc) {
         snprintf(err, cap, "%s: %s", path, rc == -EBADMSG ? "it is damaged" : strerror(-rc));
         return rc;
@@ -74,12 +103,19 @@ void raft_state_store(struct raft *q)
         s.voters[s.voter_count] = q->unlogged.v[s.voter_count].key.id;
     sbuf_reset(&q->bytes);
     int rc = quorum_state_print(&q->bytes, &s);
+    if (!rc) {
+        char sum[CHECKSUM_BYTES];
+        q->bytes.len--; // the closing brace
+        print_checksum(q->bytes.data, q->bytes.len, sum);
+        rc = sbuf_puts(&q->bytes, sum);
+    }
     if (!rc && !strcmp(sbuf_cstr(&q->bytes), sbuf_cstr(&q->stored)))
         return;
     sbuf_reset(&q->stored);
     rlog_path(&q->log, "quorum-state", path);
     rc = rc ? rc : sbuf_puts(&q->stored, q->bytes.data);
     (void)raft_check_disk(q, rc ? rc : rlog_write_file(&q->log, path, q->stored.data, q->stored.len));
+    raft_membership_store(q);
 }
 
 static bool change_is_legal(const struct raft *q, enum raft_role role, int32_t epoch, int32_t leader_id)
@@ -190,6 +226,8 @@ void raft_vote_for(struct raft *q, struct raft_key candidate)
 bool raft_may_stand(const struct raft *q)
 {
     if (!q->controller || q->leaving || q->epoch == INT32_MAX)
+        return false;
+    if (q->rejoin.lost && !SL_CANARY(QUORUM_LOSS_STANDS))
         return false;
     if (raft_leapt_since(q, rlog_end(&q->log).epoch) && !SL_CANARY(QUORUM_OLD_VOTERS_STAND))
         return false;

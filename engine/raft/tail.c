@@ -51,24 +51,42 @@ int rlog_tail_parse(const uint8_t slot[RLOG_SLOT], struct rlog_tail *out)
     return out->base < 0 || out->committed < 0 ? -EBADMSG : 0;
 }
 
-int rlog_tail_load(struct rlog *l)
+static int read_slots(struct rlog *l, io_file f)
 {
-    char path[RLOG_PATH_MAX];
     uint8_t slots[2][RLOG_SLOT] = {0};
     struct rlog_tail second;
-    rlog_path(l, RLOG_TAIL, path);
-    l->tail_file = fio_open(path, IO_RDWR, 0);
-    if (l->tail_file < 0)
-        return l->tail_file;
-    int rc = fio_fsync(l->tail_file, true); // a killed process may have left a slot in the page cache alone
-    rc = rc ? rc : fio_read(l->tail_file, slots, sizeof(slots), 0);
+    int rc = fio_read(f, slots, sizeof(slots), 0);
     if (rc < 0)
         return rc;
     int a = rlog_tail_parse(slots[0], &l->tail), b = rlog_tail_parse(slots[1], &second);
     int current = two_slots_current(a, l->tail.sequence, b, second.sequence);
     if (current == 1)
         l->tail = second;
-    return current == -EBADMSG ? -EUCLEAN : SL_MIN(current, 0);
+    return current == -EBADMSG ? -EUCLEAN : current < 0 ? current : !a + !b;
+}
+
+int rlog_tail_read(struct rlog *l)
+{
+    char path[RLOG_PATH_MAX];
+    rlog_path(l, RLOG_TAIL, path);
+    io_file f = fio_open(path, IO_RDONLY, 0);
+    if (f < 0)
+        return f;
+    int rc = read_slots(l, f);
+    (void)fio_close(f);
+    return rc;
+}
+
+int rlog_tail_load(struct rlog *l)
+{
+    char path[RLOG_PATH_MAX];
+    rlog_path(l, RLOG_TAIL, path);
+    l->tail_file = fio_open(path, IO_RDWR, 0);
+    if (l->tail_file < 0)
+        return l->tail_file;
+    int rc = fio_fsync(l->tail_file, true); // a killed process may have left a slot in the page cache alone
+    rc = rc ? rc : read_slots(l, l->tail_file);
+    return SL_MIN(rc, 0);
 }
 
 int rlog_tail_create(struct rlog *l)
@@ -77,6 +95,8 @@ int rlog_tail_create(struct rlog *l)
     uint8_t slots[2][RLOG_SLOT] = {0};
     l->tail.sequence = 0;
     encode(l, slots[0]);
+    l->tail.sequence = 1;
+    encode(l, slots[1]);
     rlog_path(l, RLOG_TAIL, path);
     int rc = rlog_write_file(l, path, slots, sizeof(slots));
     l->tail_file = rc ? rc : fio_open(path, IO_RDWR, 0);

@@ -3,6 +3,7 @@
 #include "tests/sim/quorum.h"
 
 #include "engine/base/log.h"
+#include "tests/sim/metadata_loss.h"
 #include "tests/sim/steer.h"
 
 #include <stdarg.h>
@@ -59,7 +60,7 @@ void qnode_new_disk(struct qnode *n)
     sim_host_place(n->host, (uint32_t)n->key.id);
     sim_host_clock(n->host, (int64_t)run_below(r, 1200000) - 600000, (int32_t)run_below(r, 20000) - 10000);
     n->key.dir = sl_uuid_make((uint64_t)n->key.id, sl_uuid_lsb(&n->key.dir) + 1);
-    n->was_voter = n->outdated = false;
+    n->was_voter = n->outdated = n->rejoins = false;
     n->voted_epoch = 0;
 }
 
@@ -157,18 +158,20 @@ static void cut(const struct qnode *n)
     }
 }
 
-// One disk at a time, and never the only one with a record. Voters of kraft.version 0 cannot be told from their successors.
-static bool may_lose_disk(const struct qnode *n)
+// One disk or metadata log at a time, and never the only one with a record. Voters of kraft.version 0 look like their successors on a new disk.
+static bool may_lose(const struct qnode *n, bool disk)
 {
     const struct quorum *all = n->all;
     uint32_t others = 0, writes = 0;
     for (uint32_t i = 0; i < all->controllers; i++) {
+        if (all->nodes[i].rejoins && &all->nodes[i] != n)
+            return false;
         writes += all->nodes[i].writes;
         others += all->nodes[i].was_voter;
     }
     if (all->kind != QUORUM_ARBITER)
         return (uint32_t)n->key.id > all->controllers ||
-               (all->kind != QUORUM_STATIC && others == all->controllers);
+               ((all->kind != QUORUM_STATIC || !disk) && others == all->controllers);
     for (uint32_t i = 0; i < all->ruling.ruling.members_n && !writes; i++) {
         const struct raft_key *key = &all->ruling.ruling.members[i];
         if (key->id != n->key.id && sl_uuid_eq(&key->dir, &all->nodes[key->id - 1].key.dir))
@@ -177,10 +180,25 @@ static bool may_lose_disk(const struct qnode *n)
     return false;
 }
 
+// A sole voter would refuse to start.
+static bool ran_with_others(const struct qnode *n)
+{
+    char first = 0;
+    return n->life && n->life->raft &&
+           raft_voters(n->life->raft, (struct raft_node[RAFT_VOTERS_MAX]){0}) > 1 &&
+           sim_disk_read(n->host, "/d/sluice.quorum", 0, &first, 1) == 1 && first == 'w';
+}
+
 static void lose_something(struct qnode *n)
 {
     struct quorum *all = n->all;
-    if (all->loses_disks && may_lose_disk(n)) {
+    if (all->loses_disks && CHOICE("loses-metadata", run_chance(all->run, 1, 2)) && may_lose(n, false) &&
+        ran_with_others(n)) {
+        qnode_crash(n, true);
+        metadata_loss_draw(all->run, n->host, "/d");
+        n->rejoins = true;
+        qnode_start(n);
+    } else if (all->loses_disks && may_lose(n, true)) {
         run_say(all->run, "node %d loses its disk", n->key.id);
         all->run->sum->quorum_wipes++;
         qnode_crash(n, true);

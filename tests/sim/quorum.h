@@ -48,9 +48,11 @@ struct qnode {
     int32_t voted_epoch, voted_for;
     uint64_t no_arbiter_until;
     uint16_t port;
-    bool recovers;   // its next run is `sluice recover-quorum`; false again when that has succeeded
-    bool outdated;   // it has committed records that a recovery has dropped
-    uint32_t writes; // to the arbiter, under way
+    bool recovers;    // its next run is `sluice recover-quorum`; false again when that has succeeded
+    bool rejoins;     // its metadata was damaged while it was down, and it has not caught up since
+    bool must_refuse; // its next start; false again when it has
+    bool outdated;    // it has committed records that a recovery has dropped
+    uint32_t writes;  // to the arbiter, under way
 };
 
 struct quorum {
@@ -81,6 +83,11 @@ void quorum_cut_off(const struct qnode *n, bool cut); // from all others, both w
 void quorum_await_whole(struct quorum *all);
 // quorum_drills.c: the last act of a run, as it may leave faults in place.
 void quorum_drill(struct quorum *all);
+// quorum_losses.c. The follower has the last records, and the leader goes down.
+void quorum_lose_beside_stale_voter(struct qnode *leader, struct qnode *follower);
+// The follower loses its epoch, and one voter cannot be asked for it.
+void quorum_lose_beside_silent_voter(struct qnode *leader, struct qnode *follower);
+void quorum_lose_sole_voter(struct qnode *n); // and gets its files back
 // quorum_node.c
 void qnode_start(struct qnode *n);
 void qnode_remove_voter(struct qlife *leader);

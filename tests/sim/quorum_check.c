@@ -8,6 +8,7 @@ static void check_members(const struct quorum *all, int64_t committed)
         const struct raft_key *key = &all->ruling.ruling.members[i];
         const struct qnode *n = &all->nodes[key->id - 1];
         if (n->life && n->life->raft && sl_uuid_eq(&n->key.dir, &key->dir) &&
+            !(n->rejoins && raft_status(n->life->raft)->joining) &&
             raft_status(n->life->raft)->end < committed)
             run_fail(all->run, "the arbiter would let node %d lead, which lacks committed records", key->id);
     }
@@ -26,6 +27,7 @@ void quorum_check_status(struct qlife *l)
     if (epoch >= QUORUM_EPOCHS || s->end >= QUORUM_OFFSETS)
         run_fail(all->run, "the quorum does not come to rest");
     n->was_voter |= s->voter && s->caught_up;
+    n->rejoins &= !s->caught_up || s->joining;
     check_members(all, s->high_watermark);
     if (s->leader_id != n->key.id)
         return;

@@ -248,6 +248,7 @@ static void quorum_is_lost(struct drill *d)
     recover(survivor, end);
     qnode_start(survivor);
     sim_run(all->run->w, 2 * SEC, NULL, NULL);
+    quorum_lose_sole_voter(survivor);
     if (!status_of(survivor)->leading || survivor->life->read_end < end)
         run_fail(all->run, "node %d does not lead with all its records after the recovery", survivor->key.id);
     outdated_return(all, survivor);
@@ -260,6 +261,16 @@ static void quorum_is_lost(struct drill *d)
     quorum_await_whole(all);
 }
 
+static void loss_beside_stale_voter(struct drill *d)
+{
+    quorum_lose_beside_stale_voter(d->leader, d->follower);
+}
+
+static void loss_beside_silent_voter(struct drill *d)
+{
+    quorum_lose_beside_silent_voter(d->leader, d->follower);
+}
+
 void quorum_drill(struct quorum *all)
 {
     static void (*const drills[])(struct drill *) = {leader_hangs,
@@ -270,7 +281,9 @@ void quorum_drill(struct quorum *all)
                                                      quorum_is_lost,
                                                      election_beside_hanging_disk,
                                                      election_on_slow_disks,
-                                                     diverged_voter_fetches_first};
+                                                     diverged_voter_fetches_first,
+                                                     loss_beside_stale_voter,
+                                                     loss_beside_silent_voter};
     struct drill d = {.all = all};
     uint32_t which = (uint32_t)(CHOICE("drill", all->run->seed / QUORUM_KINDS) % SL_ARRAY_LEN(drills));
     run_say(all->run, "drill %u", which);

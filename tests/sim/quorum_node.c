@@ -290,7 +290,7 @@ static void live(void *arg)
     SL_ASSERT(!io_lock_register(io, lock));
     (void)fio_mkdir("/d", 0700);
     SL_ASSERT(!fio_sync_dir("/"));
-    if (sl_uuid_lsb(&n->key.dir) == 1)
+    if (sl_uuid_lsb(&n->key.dir) == 1 && !n->must_refuse)
         format(n);
     struct raft_options o = {.cfg = n->cfg,
                              .dir = "/d",
@@ -303,7 +303,12 @@ static void live(void *arg)
         quorum_arbiter_attach(l);
         o.arbiter = &l->arbiter;
     }
-    if (raft_open(&o, &l->raft, err, sizeof(err)))
+    int rc = raft_open(&o, &l->raft, err, sizeof(err));
+    if (rc && n->must_refuse && strstr(err, "recover-quorum")) {
+        n->must_refuse = false;
+        return;
+    }
+    if (rc)
         run_fail(n->all->run, "node %d does not start: %s", n->key.id, err);
     if (n->recovers) {
         SL_ASSERT(raft_is_only_voter(l->raft) || !raft_recover(l->raft));

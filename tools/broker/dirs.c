@@ -14,6 +14,7 @@
 #include "engine/meta/node/incarnation.h"
 #include "engine/shard/start.h"
 #include "tools/broker/generations.h"
+#include "engine/raft/survey.h"
 
 #include <errno.h>
 #include <stdatomic.h>
@@ -383,6 +384,23 @@ static int64_t clean_epoch(const struct broker *b)
     return all;
 }
 
+// identify_meta removes .kafka_cleanshutdown, so a cluster node keeps what follows from that file.
+static int identify_node(struct broker *b, struct meta_identity *id)
+{
+    const char *dir = b->dirs[b->meta_dir].path;
+    struct raft_survey found;
+    int rc = raft_survey_foreign(dir, (int32_t)cfg_int(b->cfg, CFG_NODE_ID), &found);
+    if (found.verdict == RAFT_START_REFUSED)
+        return boot_fail(b, rc ? rc : -EUCLEAN, "%s; %s", found.finding, found.remedy);
+    b->clean_epoch = clean_epoch(b);
+    rc = identify_meta(b, id);
+    if (rc)
+        return rc;
+    incarnation_keep_clean_epoch(dir, b->clean_epoch);
+    rc = found.lost & RAFT_LOST_RECORDS ? raft_store_loss(dir, found.lost) : 0;
+    return rc ? boot_fail(b, rc, "%s/" REJOIN_FILE ": %s", dir, strerror(-rc)) : 0;
+}
+
 int dirs_open(struct broker *b, struct meta_identity *id)
 {
     int rc = list(b);
@@ -394,12 +412,8 @@ int dirs_open(struct broker *b, struct meta_identity *id)
         rc = generations_check(b);
     if (!rc)
         rc = check_not_tiered(b);
-    if (!rc && cfg_clustered(b->cfg))
-        b->clean_epoch = clean_epoch(b);
     if (!rc)
-        rc = identify_meta(b, id);
-    if (!rc && cfg_clustered(b->cfg))
-        incarnation_keep_clean_epoch(b->dirs[b->meta_dir].path, b->clean_epoch);
+        rc = cfg_clustered(b->cfg) ? identify_node(b, id) : identify_meta(b, id);
     for (uint32_t i = 0; i < b->dirs_n && !rc; i++)
         if (i != b->meta_dir && dir_up(&b->dirs[i]))
             rc = identify_other(b, i, id);

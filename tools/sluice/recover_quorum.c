@@ -10,6 +10,7 @@
 #include "engine/client/program.h"
 #include "engine/log/journal/store.h"
 #include "engine/raft/recover.h"
+#include "engine/raft/survey.h"
 #include "tools/sluice/command.h"
 
 enum { PATH_BYTES = 1400, LOCK_WAIT_MS = 1000 };
@@ -119,6 +120,23 @@ static int recover(struct recovery *x, struct raft *q)
     return 0;
 }
 
+// Opening a damaged log changes it, so the confirmation comes first.
+static int confirm_damage(struct recovery *x, const struct raft_survey *found)
+{
+    printf("Node %d of cluster %s, in %s\n  damage: %s\n  metadata log: last epoch %d, end offset %lld\n",
+           x->id.node_id, x->id.cluster_id, x->dir, found->finding, found->epoch, (long long)found->end);
+    if (!found->end)
+        return REFUSE(x, "%s: no metadata records are left; run this on a node that survived", x->dir);
+    if (x->dry_run)
+        return 0;
+    printf("\nDamaged files will be set aside.%s\n",
+           found->lost & RAFT_LOST_RECORDS
+               ? " Metadata changes from that offset on are lost, even committed ones."
+               : "");
+    fflush(stdout);
+    return confirm(x);
+}
+
 static int open_and_recover(struct recovery *x, const struct store *s)
 {
     struct raft *q = NULL;
@@ -128,8 +146,16 @@ static int open_and_recover(struct recovery *x, const struct store *s)
                                    .dir = x->dir,
                                    .cluster_id = x->id.cluster_id,
                                    .node_id = x->id.node_id,
-                                   .directory_id = x->id.directory_id};
-    int rc = raft_open(&o, &q, x->err, sizeof(x->err));
+                                   .directory_id = x->id.directory_id,
+                                   .accept_loss = true};
+    struct raft_survey found;
+    if (raft_survey(x->dir, x->id.node_id, RAFT_COMPANY_UNKNOWN, &found))
+        return REFUSE(x, "%.600s; %s", found.finding, found.remedy);
+    bool damaged = found.verdict != RAFT_START_SOUND;
+    int rc = damaged ? confirm_damage(x, &found) : 0;
+    if (rc || (damaged && x->dry_run))
+        return rc;
+    rc = raft_open(&o, &q, x->err, sizeof(x->err));
     if (rc)
         return rc;
     rc = recover(x, q);

@@ -219,7 +219,8 @@ zookeeper_members(const struct cluster *c); // the nodes that have all committed
 
 // outages.c
 void outage_of_all(struct cluster *c);
-void outage_lose_disk(struct cluster *c); // and waits until all is in sync again
+void outage_lose_metadata(struct cluster *c); // in some runs: of one node, while it is down
+void outage_lose_disk(struct cluster *c);     // and waits until all is in sync again
 
 // progress.c
 void progress_choose(struct cluster *c); // the fault, and timeouts that suit it

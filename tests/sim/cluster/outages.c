@@ -3,6 +3,8 @@
 // A cluster bears the loss of min.insync.replicas - 1 disks. So a disk is lost only when all is in sync, and nodes go down one after the
 // other only if every topic needs two replicas. Otherwise they all fail in one instant.
 #include "tests/sim/cluster/cluster.h"
+#include "tests/sim/metadata_loss.h"
+#include "tests/sim/steer.h"
 
 static const uint64_t NEVER = 1000 * SEC;
 
@@ -94,6 +96,18 @@ static void note_replicated(struct cluster *c)
     SL_ASSERT(img->topics_n <= SL_ARRAY_LEN(c->replicated));
     for (c->replicated_n = 0; c->replicated_n < img->topics_n; c->replicated_n++)
         c->replicated[c->replicated_n] = img->topics[c->replicated_n]->id;
+}
+
+void outage_lose_metadata(struct cluster *c)
+{
+    if (!CHOICE("loses-metadata", run_chance(c->r, 1, 3)))
+        return;
+    cluster_calm_with_voters(c);
+    struct machine *m = &c->nodes[run_below(c->r, c->n)];
+    run_say(c->r, "node %d loses metadata", m->id);
+    machine_crash(c, m, true, cluster_a_while(c));
+    metadata_loss_draw(c->r, m->host, m->metadata_drive ? DISKS_METADATA_PATH : "/data");
+    cluster_calm_with_voters(c);
 }
 
 void outage_lose_disk(struct cluster *c)

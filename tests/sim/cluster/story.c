@@ -404,6 +404,8 @@ static void end(struct cluster *c)
         progress_check(c);
     if (sometimes(c, c->r->with & WITHOUT_WIPES, 3) && !c->default_timeouts)
         outage_lose_disk(c);
+    if (cluster_has(c, WITHOUT_WIPES) && !c->default_timeouts)
+        outage_lose_metadata(c);
     if (run_chance(c->r, 1, 3) && !c->default_timeouts) {
         troubles(c, 1, blackout);
         cluster_calm(c);

@@ -66,7 +66,7 @@ static void last_block_is_mended_and_other_damage_refused(struct rig *g)
     assert_int_equal(g->q->log.end, 4);
     assert_int_equal(sim_disk_poke(g->host, FIRST, 100, "rot", 3), 0);
     assert_int_equal(rig_open(g), -EUCLEAN);
-    assert_string_equal(g->err, FIRST ": no valid batch at position 0");
+    assert_non_null(strstr(g->err, FIRST ": no valid batch at position 0; this node is the only voter"));
 }
 
 // The last block is written again, which can need space.

@@ -1,0 +1,190 @@
+// This file keeps a voter that has lost metadata out of elections, until its promises hold again.
+//
+// Lost votes. It may have voted in an epoch that it has forgotten. So it must not vote there again, nor help the leader of an earlier
+// epoch to commit. It fetches without its id, and asks the voters for their epochs. The candidate knows that epoch, so responses from
+// all are enough. Once every candidacy from before has ended, so is one response from each majority that can have elected somebody.
+//
+// Lost records. A fetch under its id replaces what the leader remembers of its log. So the high watermark of the response covers all
+// that was committed with its help, and it has rejoined when it has that much.
+//
+// Two files of one line lie beside the log's directory, so that they outlast its removal:
+//   sluice.quorum  "sole voter" or "with others". It exists from before the node's first vote or acknowledgement.
+//   sluice.rejoin  what is lost: "votes", "records", or anything else for both. It is removed when nothing is.
+#include "engine/raft/raft_private.h"
+
+#include "proto/gen/fetch_snapshot_request.h"
+#include "proto/gen/fetch_snapshot_response.h"
+
+#include <stdio.h>
+
+enum { LINES = 4, LOST_BOTH = RAFT_LOST_VOTES | RAFT_LOST_RECORDS };
+static const char *const MEMBERSHIPS[LINES] = {
+    [MEMBER_SOLE_VOTER] = "sole voter\n", [MEMBER_WITH_OTHERS] = "with others\n"};
+static const char *const LOSSES[LINES] = {
+    [RAFT_LOST_VOTES] = "votes\n", [RAFT_LOST_RECORDS] = "records\n", [LOST_BOTH] = "votes and records\n"};
+
+// ---- the files ------------------------------------------------------------------------------------------------------------
+// The index of the file's line, or `other`; 0 without a file; or -errno.
+static int load_line(const char *dir, const char *name, const char *const lines[LINES], int other)
+{
+    char path[RLOG_PATH_MAX];
+    struct sbuf text = {0};
+    (void)snprintf(path, sizeof(path), "%s/%s", dir, name);
+    int rc = rlog_read_file(path, 0, 64, &text), found = other;
+    for (int i = 0; !rc && i < LINES; i++)
+        if (lines[i] && text.len == strlen(lines[i]) && !memcmp(text.data, lines[i], text.len))
+            found = i;
+    sbuf_free(&text);
+    return rc == -ENOENT ? 0 : rc ? rc : found;
+}
+
+// NULL removes the file.
+static int store_line(struct raft *q, const char *name, const char *line)
+{
+    char path[RLOG_PATH_MAX];
+    (void)snprintf(path, sizeof(path), "%s/%s", q->dir, name);
+    if (line)
+        return rlog_write_file(&q->log, path, line, strlen(line));
+    int rc = fio_unlink(path, false);
+    return rc && rc != -ENOENT ? rc : fio_sync_dir(q->dir);
+}
+
+int raft_store_loss(const char *dir, uint32_t lost)
+{
+    char path[RLOG_PATH_MAX];
+    SL_ASSERT(lost && lost <= LOST_BOTH);
+    (void)snprintf(path, sizeof(path), "%s/" REJOIN_FILE, dir);
+    return fio_write_file(path, LOSSES[lost], strlen(LOSSES[lost]));
+}
+
+int raft_rejoin_load(const char *dir, struct raft_rejoin *out)
+{
+    int membership = load_line(dir, MEMBERSHIP_FILE, MEMBERSHIPS, MEMBER_UNKNOWN);
+    int lost = membership < 0 ? membership : load_line(dir, REJOIN_FILE, LOSSES, LOST_BOTH);
+    if (lost < 0)
+        return lost;
+    out->membership = (enum raft_membership)membership;
+    out->lost = SL_CANARY(QUORUM_LOSS_NOT_STORED) ? 0 : (uint32_t)lost;
+    return 0;
+}
+
+void raft_membership_store(struct raft *q)
+{
+    // A log that is fetched again may pass through a time when this node was alone.
+    bool alone = voters_only_self(q) && !(q->rejoin.lost & RAFT_LOST_RECORDS);
+    enum raft_membership now = alone ? MEMBER_SOLE_VOTER : MEMBER_WITH_OTHERS;
+    if (now == q->rejoin.membership || !q->epoch || q->status.failed)
+        return;
+    q->rejoin.membership = now;
+    (void)raft_check_disk(q, store_line(q, MEMBERSHIP_FILE, MEMBERSHIPS[now]));
+}
+
+int raft_rejoin_begin(struct raft *q, uint32_t lost)
+{
+    SL_ASSERT(q->role != ROLE_LEADER && q->role != ROLE_CANDIDATE && lost <= LOST_BOTH);
+    if (!lost || !q->controller)
+        return 0;
+    q->rejoin = (struct raft_rejoin){.lost = q->rejoin.lost | lost, .membership = q->rejoin.membership};
+    return store_line(q, REJOIN_FILE, LOSSES[q->rejoin.lost]);
+}
+
+int raft_rejoin_end(struct raft *q, uint32_t regained)
+{
+    uint32_t left = q->rejoin.lost & ~regained;
+    if (left == q->rejoin.lost || q->status.failed)
+        return q->status.failed;
+    int rc = store_line(q, REJOIN_FILE, LOSSES[left]);
+    if (rc)
+        return rc;
+    q->rejoin.lost = left;
+    if (!left)
+        sl_log(SL_INFO, "quorum", "this node has rejoined the quorum epoch=%d log.end=%lld", q->epoch,
+               (long long)q->log.end);
+    raft_wake(q);
+    return 0;
+}
+
+// ---- lost records ---------------------------------------------------------------------------------------------------------
+static bool caught_up(const struct raft *q)
+{
+    return q->leader_committed > 0 && q->log.end >= q->leader_committed;
+}
+
+void raft_rejoin_fetched(struct raft *q)
+{
+    if (q->rejoin.fetch_counts && caught_up(q))
+        (void)raft_check_disk(q, raft_rejoin_end(q, RAFT_LOST_RECORDS));
+}
+
+// ---- lost votes -----------------------------------------------------------------------------------------------------------
+int32_t raft_fetcher_id(const struct raft *q)
+{
+    return q->rejoin.lost & RAFT_LOST_VOTES && !SL_CANARY(QUORUM_LOST_EPOCH_COUNTS) ? -1 : q->self.key.id;
+}
+
+// The longest deadline that raft_become gives.
+uint64_t raft_candidacy_limit(const struct raft *q)
+{
+    return 2 * q->election_ns + 9 * q->fetch_ns;
+}
+
+static void on_epoch(struct raft *q, struct raft_peer *p, const void *response)
+{
+    const struct kp_fetch_snapshot_response *m = response;
+    struct raft_witness *w = &q->rejoin.witnesses[p - q->peers];
+    if (!m || m->error_code || !RAFT_SINGLE(m) || !w->asked_at)
+        return;
+    int32_t leader = m->topics->partitions->current_leader.leader_id;
+    struct raft_address hint = RAFT_HINT(m, leader);
+    w->responded = true;
+    // A voter that has lost its own epoch names no leader here (serve.c).
+    w->vouches |= leader >= 0 && w->asked_at > q->rejoin.asking_since + raft_candidacy_limit(q);
+    (void)raft_observe(q, m->topics->partitions->current_leader.leader_epoch, leader, &hint);
+}
+
+// Every role of every version responds to a request for a snapshot with its epoch.
+static void ask_epoch(struct raft *q, uint32_t voter)
+{
+    struct raft_witness *w = &q->rejoin.witnesses[voter];
+    struct raft_address to = voters_address(q, w->id, NULL);
+    if ((w->asked_at && !raft_due(q, w->asked_at + q->fetch_ns / 4)) ||
+        !raft_peer_ready(q, &q->peers[voter], &to, on_epoch))
+        return;
+    struct kp_fetch_snapshot_request_partition_snapshot part = {0};
+    struct kp_fetch_snapshot_request_topic_snapshot topic = {KP_STR_LIT(RAFT_TOPIC), &part, 1};
+    struct kp_fetch_snapshot_request m = {
+        .cluster_id = kp_str_of(q->cluster_id), .replica_id = -1, .topics = &topic, .topics_n = 1};
+    w->asked_at = raft_now(q);
+    raft_peer_send(&q->peers[voter], KEY_FETCH_SNAPSHOT, &m, on_epoch);
+}
+
+static bool knows_epoch(struct raft *q)
+{
+    const struct voter_set *s = voters_now(q);
+    uint32_t silent = 0, unsure = 0;
+    for (uint32_t i = 0; i < s->n; i++) {
+        struct raft_witness *w = &q->rejoin.witnesses[i];
+        if (w->id != s->v[i].key.id)
+            *w = (struct raft_witness){.id = s->v[i].key.id};
+        if (w->id == q->self.key.id || w->vouches)
+            continue;
+        silent += !w->responded;
+        unsure++;
+        ask_epoch(q, i);
+    }
+    return s->n && (!silent || (!q->o.arbiter && unsure + 1 < voters_needed(q)));
+}
+
+void raft_rejoin_step(struct raft *q)
+{
+    if (!(q->rejoin.lost & RAFT_LOST_VOTES) || q->stopping)
+        return;
+    if (!q->rejoin.asking_since)
+        q->rejoin.asking_since = raft_now(q);
+    bool knows_voters = !(q->rejoin.lost & RAFT_LOST_RECORDS) || (caught_up(q) && voters_committed(q));
+    if (!knows_voters || !knows_epoch(q))
+        return;
+    q->voted = q->self.key; // so that nobody gets a second vote in this epoch
+    raft_state_store(q);
+    (void)raft_check_disk(q, raft_rejoin_end(q, RAFT_LOST_VOTES));
+}

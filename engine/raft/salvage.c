@@ -1,0 +1,180 @@
+// This file carries out the survey's decision at startup. It keeps the newest sound snapshot and the sound log
+// after it. What it takes out stays in the directory as NAME.N.damaged, which nothing reads or deletes.
+//
+// A loss is stored first. After a crash at any later step, the next survey keeps the same records.
+#include "engine/raft/survey_private.h"
+
+#include <stdio.h>
+
+enum { ASIDE_PATH_MAX = RLOG_PATH_MAX + 32 };
+
+static int aside_path(const char *path, char out[ASIDE_PATH_MAX])
+{
+    struct io_stat st;
+    int rc = 0;
+    for (uint32_t i = 1; !rc; i++) {
+        (void)snprintf(out, ASIDE_PATH_MAX, "%s.%u.damaged", path, i);
+        rc = fio_stat(out, &st);
+    }
+    return rc == -ENOENT ? 0 : rc;
+}
+
+// The file in hand.
+static int set_aside(struct survey *s)
+{
+    char to[ASIDE_PATH_MAX];
+    int rc = aside_path(s->path, to);
+    rc = rc ? rc : fio_rename(s->path, to);
+    if (!rc)
+        sl_log(SL_INFO, "quorum", "metadata file set aside path=%s", to);
+    return rc ? rc : fio_sync_dir(s->files.dir);
+}
+
+static int set_segments_aside(struct survey *s, uint32_t from, uint32_t to)
+{
+    int rc = 0;
+    while (!rc && to > from) {
+        rlog_segment_path(&s->files, s->files.segments[--to].base, s->path);
+        rc = set_aside(s);
+    }
+    return rc;
+}
+
+// Makes a file of a segment's bytes from `pos` on, atomically.
+static int copy_segment(struct rlog *l, struct survey *s, uint32_t segment, uint64_t pos, const char *to)
+{
+    char part[RLOG_PATH_MAX];
+    uint64_t size = s->files.segments[segment].size;
+    rlog_path(l, "salvage.part", part);
+    (void)fio_unlink(part, false);
+    io_file f = fio_open(part, IO_RDWR | IO_CREATE | IO_EXCL, 0600);
+    if (f < 0)
+        return f;
+    int rc = 0;
+    for (uint64_t at = pos; !rc && at < size; at += SURVEY_STEP) {
+        rc = survey_read(s, segment, at, SL_MIN((uint64_t)SURVEY_STEP, size - at));
+        rc = rc ? rc : rlog_write(l, f, s->files.scratch.data, s->files.scratch.len, at - pos, 0);
+    }
+    rc = rc ? rc : fio_fsync(f, false);
+    (void)fio_close(f);
+    rc = rc ? rc : fio_rename(part, to);
+    return rc ? rc : fio_sync_dir(l->dir);
+}
+
+static int set_end_aside(struct rlog *l, struct survey *s)
+{
+    char to[ASIDE_PATH_MAX];
+    int rc = set_segments_aside(s, s->keeps_log ? s->to.segment + 1 : 0, s->files.segments_n);
+    if (rc || !s->keeps_log || s->to.pos == s->files.segments[s->to.segment].size)
+        return rc;
+    rlog_segment_path(l, s->files.segments[s->to.segment].base, s->path);
+    rc = aside_path(s->path, to);
+    return rc ? rc : copy_segment(l, s, s->to.segment, 0, to);
+}
+
+// Stores the end of what is kept. rlog_open truncates the segment there, but it ignores the tail of a foreign log.
+static int store_end(struct rlog *l, struct survey *s, bool split)
+{
+    bool moved = !s->keeps_log || (split && s->to.segment == s->from.segment);
+    l->tail.base = moved ? s->snapshot.end : s->files.segments[s->to.segment].base;
+    l->tail.size = s->keeps_log ? s->to.pos - (moved ? s->from.pos : 0) : 0;
+    l->committed = SL_MIN(s->files.tail.committed, s->result.end);
+    size_t n = l->tail.size % IO_BLOCK;
+    int rc = n ? survey_read(s, s->to.segment, s->to.pos - n, n) : 0;
+    if (!rc && n)
+        memcpy(l->tail.block, s->files.scratch.data, n);
+    rc = rc ? rc : rlog_tail_create(l);
+    if (!rc && s->foreign && s->keeps_log) {
+        rlog_segment_path(l, l->tail.base, s->path);
+        l->file = fio_open(s->path, IO_RDWR, 0);
+        rc = l->file < 0 ? l->file : fio_ftruncate(l->file, l->tail.size);
+        rc = rc ? rc : fio_fsync(l->file, false);
+    }
+    (void)rlog_close(l);
+    return rc;
+}
+
+// Before the tail moves beyond its one slot: the survey has read that slot's block, and perhaps unsynced batches.
+static int settle_segment(struct rlog *l, struct survey *s, int64_t base)
+{
+    const struct rlog_tail *t = &s->files.tail;
+    uint8_t block[IO_BLOCK];
+    size_t n = base == t->base ? t->size % IO_BLOCK : 0;
+    rlog_segment_path(l, base, s->path);
+    io_file f = fio_open(s->path, IO_RDWR, 0);
+    if (f < 0)
+        return f;
+    bool differs = n && (fio_read(f, block, n, t->size - n) != (int)n || memcmp(block, t->block, n) != 0);
+    int rc = differs ? rlog_write(l, f, t->block, n, t->size - n, 0) : 0;
+    rc = rc ? rc : fio_fsync(f, false);
+    (void)fio_close(f);
+    return rc;
+}
+
+static int salvage_log(struct rlog *l, struct survey *s)
+{
+    char first[RLOG_PATH_MAX];
+    bool split = s->drops_head && s->from.pos;
+    int rc = s->drops_end ? set_end_aside(l, s) : 0;
+    for (uint32_t i = 0; !rc && s->one_slot && s->keeps_log && i <= s->to.segment; i++)
+        if (s->files.segments[i].base >= s->files.tail.base)
+            rc = settle_segment(l, s, s->files.segments[i].base);
+    rlog_segment_path(l, s->snapshot.end, first);
+    if (!rc && split)
+        rc = copy_segment(l, s, s->from.segment, s->from.pos, first);
+    if (!rc && (s->drops_end || split || s->one_slot))
+        rc = store_end(l, s, split);
+    return !rc && s->drops_head ? set_segments_aside(s, 0, s->from.segment + split) : rc;
+}
+
+static int salvage(struct raft *q, struct survey *s)
+{
+    struct rlog *l = &q->log;
+    int rc = raft_rejoin_begin(q, s->result.lost);
+    rc = rc ? rc : fio_mkdir(l->dir, 0700);
+    rc = rc && rc != -EEXIST ? rc : fio_sync_dir(l->dir); // what a killed process has renamed
+    if (!rc && s->state_damaged) {
+        rlog_path(l, "quorum-state", s->path);
+        rc = set_aside(s);
+    }
+    if (!rc && s->tail_damaged) {
+        rlog_path(l, RLOG_TAIL, s->path);
+        rc = set_aside(s);
+    }
+    if (!rc && s->first_snapshot_damaged) {
+        rlog_snapshot_path(l, (struct rlog_point){0}, s->path);
+        rc = set_aside(s);
+    }
+    for (uint32_t i = s->sound_snapshots; !rc && i < s->files.snapshots_n; i++) {
+        rlog_snapshot_path(l, s->files.snapshots[i], s->path);
+        rc = set_aside(s);
+    }
+    return rc ? rc : salvage_log(l, s);
+}
+
+static enum raft_company company_of(const struct raft *q)
+{
+    if (!q->controller || q->named.n > 1)
+        return RAFT_COMPANY_OTHERS;
+    return voters_by_id(&q->named, q->self.key.id) ? RAFT_COMPANY_NONE : RAFT_COMPANY_UNKNOWN;
+}
+
+int raft_salvage(struct raft *q, bool *sole_voter, char *err, size_t cap)
+{
+    struct survey s = {.dir = q->dir, .node_id = q->self.key.id, .company = company_of(q)};
+    const struct raft_survey *r = &s.result;
+    int rc = survey_run(&s);
+    q->rejoin = s.stored;
+    *sole_voter = s.sole_voter;
+    if (rc || (r->verdict == RAFT_START_REFUSED && !q->o.accept_loss)) {
+        rc = sl_fail(err, cap, rc ? rc : -EUCLEAN, "%s; %s", r->finding, r->remedy);
+    } else if (r->verdict != RAFT_START_SOUND || s.one_slot) {
+        if (r->verdict != RAFT_START_SOUND && !q->o.accept_loss)
+            sl_log(SL_WARN, "quorum", "metadata is damaged or missing: %s; %s", r->finding, r->remedy);
+        rc = salvage(q, &s);
+        if (rc)
+            (void)sl_fail(err, cap, rc, "%s: cannot repair the metadata log: %s", q->log.dir, strerror(-rc));
+    }
+    survey_destroy(&s);
+    return rc;
+}

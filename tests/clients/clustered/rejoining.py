@@ -1,0 +1,192 @@
+"""A stopped controller's metadata is damaged or removed: "Damaged metadata on a cluster node" in docs/RECOVERY.md."""
+
+import random
+import shutil
+
+from clustered.recovery import recover
+from lib.cluster import BOTH, BROKER, CLUSTER_ID, CONTROLLER, QUICK, SMALL_JVM, Cluster, run
+from lib.results import check, same
+
+SNAPSHOTS = {"metadata.log.max.record.bytes.between.snapshots": 3000}
+
+
+def metadata(node):
+    return node.data / "__cluster_metadata-0"
+
+
+def flip(path, position):
+    data = bytearray(path.read_bytes())
+    data[position] ^= 1
+    path.write_bytes(data)
+
+
+def three(ctx, config=None):
+    c = Cluster(ctx, {**QUICK, **(config or {})})
+    for _ in range(3):
+        c.add(BOTH)
+    return c
+
+
+def rejoined(c):
+    c.start()
+    c.until(lambda: not any((n.data / "sluice.rejoin").exists() for n in c.nodes), "all voters to rejoin")
+    c.settled_voters(3)
+
+
+def write_without(c, stale):
+    stale.kill()
+    c.whole()
+    c.create("late", 1, 2)
+    return c.write("late", b"kept")
+
+
+def removed_directory(ctx, c=None):
+    """With the emptied voter's vote, one that has missed a topic would be elected."""
+    c = c or three(ctx)
+    sound, emptied, stale = c.nodes
+    rejoined(c)
+    offset = write_without(c, stale)
+    sound.kill()
+    emptied.kill()
+    shutil.rmtree(metadata(emptied))
+    stale.spawn()
+    for _ in range(2):
+        emptied.spawn()
+        c.until(lambda: "has not rejoined yet" in emptied.said() or "vote granted" in emptied.said(), "a request for a vote")
+        check("vote granted" not in emptied.said(), "a voter without its log has voted")
+        emptied.kill()
+    rejoined(c)
+    sound.kill()
+    c.whole()
+    c.create("with-its-vote", 1, 2)
+    same(b"kept", c.read("late", offset), "the record")
+    c.stop()
+
+
+def removed_directory_static(ctx):
+    c = three(ctx)
+    for n in c.nodes:
+        n.data.mkdir(parents=True, exist_ok=True)
+        n.prepare()
+        run(c.java(SMALL_JVM, "kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c", n.properties))
+    removed_directory(ctx, c)
+
+
+def drawn_damage(ctx):
+    c = three(ctx, SNAPSHOTS)
+    rejoined(c)
+    c.create("orders", 30)
+    rng, offsets = random.Random(1), []
+    for pattern in ("*.log", "*.checkpoint", "quorum-state", "sluice.tail") * 4:
+        offsets.append(c.write("orders", b"kept"))
+        node = rng.choice(c.nodes)
+        rng.choice((node.kill, node.stop))()
+        for path in sorted(metadata(node).glob(pattern))[-1:]:
+            data = path.read_bytes()
+            at, how = rng.randrange(len(data) or 1), rng.randrange(3)
+            if how == 0 and data:
+                flip(path, at)
+            elif how == 1:
+                path.write_bytes(data[:at])
+            else:
+                path.unlink()
+        rejoined(c)
+    same([b"kept"] * len(offsets), [c.read("orders", o) for o in offsets], "the records")
+    check(any(list(metadata(n).glob("*.damaged")) for n in c.nodes), "no file was set aside")
+    c.stop()
+
+
+def sole_voter(ctx):
+    """Covered damage lets it start. A loss does not, until it has a broker's log."""
+    c = Cluster(ctx, {**QUICK, **SNAPSHOTS, "min.insync.replicas": 1})
+    controller, broker = c.add(CONTROLLER), c.add(BROKER)
+    c.start()
+    c.create("orders", 60, 1)
+    offset = c.write("orders", b"kept")
+    c.until(lambda: list(metadata(controller).glob("*.checkpoint")), "a snapshot")
+    c.stop()
+    flip(metadata(controller) / f"{0:020}.log", 100)
+    c.start()
+    check("no metadata is lost" in controller.said(), "the damage is not reported")
+    c.stop()
+
+    (metadata(controller) / "sluice.tail").write_bytes(b"damaged")
+    recover(controller, 0, "damage: ", "--dry-run")
+    recover(controller, 1, "give --yes")
+    controller.refused("would forget committed metadata")
+    recover(controller, 0, "is now the only voter", "--yes")
+    c.start()
+    c.stop()
+
+    shutil.rmtree(metadata(controller))
+    controller.refused("recover-quorum")
+    shutil.copytree(metadata(broker), metadata(controller))
+    recover(controller, 0, "the only voter", "--yes")
+    c.start()
+    same(b"kept", c.read("orders", offset), "the record")
+    c.stop()
+
+
+def restored_voter(ctx):
+    """A restored voter and a stale one elect a leader. The steps in the sound node's message bring everything back."""
+    c = three(ctx)
+    sound, restored, stale = c.nodes
+    rejoined(c)
+    restored.stop()
+    backup = shutil.copytree(restored.data, restored.data.with_name("backup"))
+    c.start()
+    offset = write_without(c, stale)
+    sound.stop()
+    restored.kill()
+    shutil.rmtree(restored.data)
+    backup.rename(restored.data)
+    restored.spawn()
+    stale.spawn()
+    c.until(lambda: restored.serving() and stale.serving(), "the two to elect a leader")
+    sound.refused("sluice recover-quorum")
+    for n in (restored, stale):
+        n.kill()
+        shutil.rmtree(n.data)
+    recover(sound, 0, "is now the only voter", "--yes")
+    sound.start()
+    c.until(lambda: c.metadata()[0] == {sound.id}, "the others to be fenced")
+    c.sluice("api", "ElectLeaders", '{"electionType":1,"topicPartitions":null}')
+    rejoined(c)
+    same(b"kept", c.read("late", offset), "the record")
+    c.stop()
+
+
+def grows_with_damage(ctx):
+    """After a standalone broker's clean shutdown, a damaged last batch is no torn write."""
+    c = Cluster(ctx, QUICK)
+    first = c.add(BOTH)
+    first.start()
+    first.stop()
+    flip(metadata(first) / f"{0:020}.log", -1)
+    c.add(BOTH)
+    for _ in range(2):
+        first.refused("would forget committed metadata")
+
+
+def beside_kafka(ctx):
+    """Kafka's controllers let a voter rejoin, and Kafka opens its directory afterwards."""
+    c = Cluster(ctx)
+    ours = c.add(BOTH)
+    for _ in range(2):
+        c.add(CONTROLLER, "kafka")
+    rejoined(c)
+    ours.stop()
+    (metadata(ours) / "quorum-state").write_text("damaged")
+    (metadata(ours) / "sluice.tail").unlink()
+    rejoined(c)
+    ours.replace("kafka")
+    ours.stop()
+    flip(max(metadata(ours).glob("*.log")), -1)
+    ours.kind = "sluice"
+    rejoined(c)
+    check("has rejoined the quorum" in ours.said(), "damage after Kafka's clean shutdown counts as a torn write")
+    c.stop()
+
+
+CASES = [removed_directory, sole_voter, grows_with_damage]
+LONG = [removed_directory_static, drawn_damage, restored_voter, beside_kafka]
