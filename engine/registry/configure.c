@@ -74,13 +74,26 @@ static int check_alias(struct registry_call *c, const struct json *update)
     return registry_check_name(c, target, false);
 }
 
+// The stored configuration, which may be NULL, after the update. NULL: it is empty.
+static const char *updated_text(const struct json *stored, const struct json *update, struct arena *a)
+{
+    uint32_t n = stored ? stored->items_n : 0;
+    struct json kept = {.type = JSON_OBJECT, .items = must_array(a, n, sizeof(*kept.items))};
+    for (uint32_t i = 0; i < n; i++)
+        if (!json_member(update, stored->items[i].name))
+            kept.items[kept.items_n++] = stored->items[i];
+    return registry_print(registry_merge(&kept, update, 1, a), a);
+}
+
 static int decide_config(struct registry_change *x, struct registry_batch *b)
 {
     const struct setting *s = SL_CONTAINER_OF(x, struct setting, change);
     struct registry_call *c = x->call;
     const char *was = registry_own_setting(&c->registry->store, c->subject, REGISTRY_CONFIG);
     const struct json *stored = registry_parse(was, &c->arena);
-    const char *text = registry_print(registry_merge(stored, s->update, 1, &c->arena), &c->arena);
+    const char *text = updated_text(stored, s->update, &c->arena);
+    if (was && !text)
+        text = "{}";
     int rc;
     if ((rc = registry_check_mode(c)) || (rc = check_rules(c, stored, s->update)) || !text ||
         registry_same_text(text, was))

@@ -9,6 +9,7 @@ enum registry_form {
     REGISTRY_NORMALIZED,
     REGISTRY_KEY,            // equal schemas have equal keys, which are never stored
     REGISTRY_NORMALIZED_KEY, // the same with normalize=true
+    REGISTRY_UNIFORM,        // canonical, but Protobuf with one spelling for each literal, as 0.3.0 stored it
     REGISTRY_STRIPPED, // canonical, but Protobuf without the custom options that Confluent's registry drops from a descriptor
     REGISTRY_VALIDATED,  // canonical, after the checks of validateNewSchemas
     REGISTRY_SERIALIZED, // Protobuf as a descriptor in base64

@@ -3,6 +3,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/registry/names.h"
+#include "engine/registry/portable.h"
 #include "engine/registry/registry_private.h"
 
 enum { OUTDATED = -2 }; // beside the registry_codes: the review has to be repeated
@@ -12,6 +13,7 @@ struct registration {
     struct registry_review review;
     const struct registry_content *content; // what is to be stored
     struct registry_content repeated;       // of an earlier version that becomes the latest again
+    struct registry_content portable;       // of a new schema
     struct registry_entry *out;
     bool authorized[2]; // by `importing`
 };
@@ -122,11 +124,23 @@ static int check_references(struct registration *n)
     return REGISTRY_OK;
 }
 
+// New text is stored as it is served. A schema that an earlier build has stored in another subject keeps that text, and so its id and GUID.
+static void choose_spelling(struct registration *n)
+{
+    struct registry_call *c = n->change.call;
+    if (n->review.importing || n->content != &n->review.content ||
+        registry_find_content(&c->registry->store, n->content))
+        return;
+    n->portable = registry_content_portable(n->content, &c->arena);
+    n->content = &n->portable;
+}
+
 static int decide(struct registry_change *x, struct registry_batch *b)
 {
     struct registration *n = SL_CONTAINER_OF(x, struct registration, change);
     struct registry_call *c = x->call;
     const struct registry_request *q = n->review.request;
+    choose_spelling(n);
     const struct registry_schema *known = registry_find_content(&c->registry->store, n->content);
     bool present = false;
     if (!registry_review_is_current(&n->review) && !SL_CANARY(REGISTRY_KEEPS_VERDICT))

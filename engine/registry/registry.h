@@ -150,7 +150,8 @@ int registry_delete_subject(struct registry_call *c, bool permanent, int32_t **n
 // For the context of the call's subject.
 int registry_delete_context(struct registry_call *c);
 
-// `update` has members of a CONFIG record (records.h); the others stay. A new alias is authorized for its target too.
+// `update` has members of a CONFIG record (records.h); a null one is removed, and the others stay.
+// A new alias is authorized for its target too.
 int registry_set_config(struct registry_call *c, const struct json *update);
 // Without `force`, IMPORT is refused where there are schemas.
 int registry_set_mode(struct registry_call *c, const char *mode, bool force);

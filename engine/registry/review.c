@@ -5,6 +5,7 @@
 
 #include "engine/base/must.h"
 #include "engine/registry/names.h"
+#include "engine/registry/portable.h"
 #include "engine/registry/registry_private.h"
 
 // Metadata has tags and properties, whose members are merged.
@@ -56,12 +57,17 @@ static void inherit(struct registry_review *r, const struct registry_version *la
         r->content.rules = latest ? latest->schema->content.rules : NULL;
 }
 
-// An import can be repeated after an earlier build has stored it without its empty metadata or rules.
+// An import can be repeated after an earlier build has stored it without its empty metadata or rules, or in the spelling that it served.
 static void adopt_imported(struct registry_review *r)
 {
     const struct registry_id *id =
         registry_find_id(registry_find_context(&r->c->registry->store, r->c->subject), r->request->id);
-    if (id && registry_contents_alike(&registry_id_schema(id)->content, &r->content))
+    if (!id)
+        return;
+    const struct registry_content has = registry_content_portable(&registry_id_schema(id)->content,
+                                                                  &r->c->arena),
+                                  asked = registry_content_portable(&r->content, &r->c->arena);
+    if (registry_contents_alike(&has, &asked))
         r->content = registry_held_add(&r->held, registry_id_schema(id))->content;
 }
 
@@ -140,7 +146,7 @@ struct search {
     bool deleted;      // softly deleted versions count
     uint64_t deadline; // of all passes
     enum registry_form form;
-    struct registry_content wanted; // its text is in that form
+    struct registry_content wanted; // its text is in that form, and portable
     const struct review_version *found;
 };
 
@@ -231,10 +237,16 @@ static int try_version(struct search *s, const struct review_version *v, uint64_
     uint64_t hash = *cached_hash(v->schema, &imports, s->form);
     if (!rc && (!hash || hash == wanted_hash)) {
         rc = parser->print(parser->arg, &source, s->form, text);
+        struct arena a;
+        arena_init(&a, 0);
+        struct registry_content printed = {
+            .type = s->wanted.type, .text = sbuf_cstr(text), .text_n = text->len};
+        printed = registry_content_portable(&printed, &a);
         if (rc != REGISTRY_UNAVAILABLE)
-            *cached_hash(v->schema, &imports, s->form) = hash_of(sbuf_cstr(text), rc ? 0 : text->len);
-        if (!rc && has_text(&s->wanted, sbuf_cstr(text), text->len))
+            *cached_hash(v->schema, &imports, s->form) = hash_of(printed.text, rc ? 0 : printed.text_n);
+        if (!rc && has_text(&s->wanted, printed.text, printed.text_n))
             s->found = v;
+        arena_free(&a);
     }
     registry_held_release(&imports);
     return unless_invalid(rc);
@@ -264,6 +276,7 @@ static int find_key(struct search *s, bool stripped)
     int rc = stripped ? reprint(s->r, &s->wanted, REGISTRY_STRIPPED) : REGISTRY_OK;
     if (!rc)
         rc = reprint(s->r, &s->wanted, s->form);
+    s->wanted = registry_content_portable(&s->wanted, &s->r->c->arena);
     return rc ? unless_invalid(rc) : find_printed_text(s);
 }
 
@@ -274,7 +287,9 @@ static int find_by_keys(struct search *s)
     const struct registry_content *asked = &s->r->request->content;
     bool protobuf = !strcmp(asked->type, "PROTOBUF"), descriptor = protobuf && !strpbrk(asked->text, ";{");
     s->form = form_of(s->r) == REGISTRY_NORMALIZED ? REGISTRY_NORMALIZED_KEY : REGISTRY_KEY;
-    if ((protobuf && !descriptor && s->form == REGISTRY_KEY) || !has_candidate(s))
+    if (protobuf && !descriptor && s->form == REGISTRY_KEY)
+        s->form = REGISTRY_UNIFORM;
+    if (!has_candidate(s))
         return REGISTRY_OK;
     int rc = find_key(s, false);
     return rc || s->found || !descriptor ? rc : find_key(s, true);
@@ -299,8 +314,8 @@ static int find_equal(struct search *s)
     }
     if (rc || find_stored_text(s, &r->content))
         return rc;
-    s->wanted = r->content;
-    rc = find_printed_text(s);
+    s->wanted = registry_content_portable(&r->content, &r->c->arena);
+    rc = find_stored_text(s, &s->wanted) ? REGISTRY_OK : find_printed_text(s);
     return rc || s->found ? rc : find_by_keys(s);
 }
 

@@ -20,7 +20,7 @@ struct registry_computed_guid {
 // Hashes of a schema's forms as the parser prints them today.
 struct registry_printed {
     uint64_t imports; // what they hold for: in another context the same references name other schemas
-    uint64_t forms[REGISTRY_NORMALIZED_KEY + 1]; // 0: not known yet
+    uint64_t forms[REGISTRY_UNIFORM + 1]; // 0: not known yet
 };
 
 // Equal contents are stored once.

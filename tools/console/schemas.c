@@ -148,6 +148,12 @@ void serve_schema_check(struct exchange *x)
         return;
     }
     const struct json *verdict = said ? json_member(said, "is_compatible") : NULL;
+    // With `verbose`, an invalid schema is reported as incompatible.
+    if (verdict && verdict->type == JSON_FALSE && !ask(x, &c, "compatibility/subjects/", "/versions", body) &&
+        rest_number(c.response, "error_code") == REST_INVALID_SCHEMA) {
+        refuse(x, &c);
+        return;
+    }
     put_flag(&x->out, "compatible", !said || (verdict && verdict->type == JSON_TRUE));
     put_array(&x->out, "messages", said ? json_member(said, "messages") : NULL);
 }

@@ -63,6 +63,7 @@ clients              xz-utils                     xz                     xz     
 clients,network      iproute2                     iproute                =                 have ip
 clients              zsh                          =                      =                 have zsh
 kcat                 kcat                         =                      -                 have kcat
+protoc               protobuf-compiler            =                      protobuf          have protoc
 node,lint            nodejs                       =                      =                 version 16 node --version
 addons               libnode-dev                  nodejs-devel           nodejs            node_headers
 network              iproute2                     iproute-tc             =                 have tc

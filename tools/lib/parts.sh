@@ -30,9 +30,9 @@ COMPUTING_NICENESS=10
 # a build that is configured while another part installs would lack what comes later.
 declare -A NEEDS=(
     [lint]="lint clang-14 test faults" [unit]="test" [micro]="micro" [tsan]="test tsan clients" [fuzz]="test fuzz" [proto]="clients"
-    [sim]="test" [coverage]="test" [machine]="clients kcat node" [clients]="test clients kcat node addons browser zookeeper kerberos"
+    [sim]="test" [coverage]="test" [machine]="clients kcat node" [clients]="test clients kcat protoc node addons browser zookeeper kerberos"
     [hostile]="test clients" [kill9]="test clients kcat" [cluster]="test clients kcat node addons browser zookeeper"
-    [chaos]="test clients kcat" [crowd]="clients" [noring]="test clients kcat node addons browser zookeeper kerberos"
+    [chaos]="test clients kcat" [crowd]="clients" [noring]="test clients kcat protoc node addons browser zookeeper kerberos"
     [interop]="clients kcat node" [containers]="clients kcat node" [helm]="clients kcat node" [packages]="deb rpm" [systems]=""
     [toolchains]="clients" [arm64]="deb rpm clients kcat" [timed]="clients kcat node" [bare]="kcat"
 )
@@ -43,7 +43,7 @@ declare -A NEEDS_AS_ROOT=(
     [helm]="containers" [arm64]="cross guest containers"
 )
 # A part runs without these groups. Its tests that need one skip themselves (`require` in tests/clients/lib/results.py).
-DISPENSABLE="addons browser btrfs kerberos zookeeper"
+DISPENSABLE="addons browser btrfs kerberos protoc zookeeper"
 # These parts make or use Debian's packages.
 DEBIAN_ONLY="containers helm packages arm64 bare"
 

@@ -48,6 +48,7 @@ static int print(void *server, const struct registry_source *schema, enum regist
                                               [REGISTRY_NORMALIZED] = CHECKER_NORMALIZED,
                                               [REGISTRY_KEY] = CHECKER_KEY,
                                               [REGISTRY_NORMALIZED_KEY] = CHECKER_NORMALIZED_KEY,
+                                              [REGISTRY_UNIFORM] = CHECKER_UNIFORM,
                                               [REGISTRY_STRIPPED] = CHECKER_STRIPPED,
                                               [REGISTRY_VALIDATED] = CHECKER_VALIDATED,
                                               [REGISTRY_SERIALIZED] = CHECKER_SERIALIZED,

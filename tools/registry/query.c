@@ -78,13 +78,13 @@ static int by_name(const void *x, const void *y)
                   (*(const struct registry_subject *const *)y)->name);
 }
 
-const struct registry_subject **registry_select_subjects(struct exchange *x, uint32_t *n)
+const struct registry_subject **registry_select_subjects(struct exchange *x, bool everywhere, uint32_t *n)
 {
     const struct registry_store *store = registry_store(x->call.registry);
     const struct registry_subject **found =
         must_array(&x->call.arena, HASH_COUNT(store->subjects), sizeof(*found));
     const char *prefix = registry_query(x, "subjectPrefix");
-    bool anywhere = prefix ? !strncmp(prefix, ":*:", 3) : true;
+    bool anywhere = prefix ? !strncmp(prefix, ":*:", 3) : everywhere;
     const char *wanted = registry_name_beside(x->context,
                                               !prefix    ? ""
                                               : anywhere ? prefix + 3
@@ -94,7 +94,7 @@ const struct registry_subject **registry_select_subjects(struct exchange *x, uin
     const struct registry_context *context = registry_find_context(store, wanted);
     *n = 0;
     for (const struct registry_subject *s = store->subjects; s; s = s->hh.next)
-        if (((anywhere && !*x->context) || s->context == context) &&
+        if (((anywhere && !x->names_context) || s->context == context) &&
             !strncmp(s->name + strlen(s->context->prefix), local, strlen(local)))
             found[(*n)++] = s;
     sl_sort(found, *n, sizeof(*found), by_name);

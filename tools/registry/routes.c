@@ -112,6 +112,7 @@ int registry_route_find(struct exchange *x, const struct registry_route **out)
     x->context = "";
     if (n > 2 && !strcmp(segments[0], "contexts")) {
         x->context = context_prefix(segments[1], &x->call.arena);
+        x->names_context = true;
         segments += 2;
         n -= 2;
     }

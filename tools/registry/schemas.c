@@ -1,9 +1,12 @@
 // This file serves /schemas: schemas by id and by GUID, and the list of all.
 #include "tools/registry/server_private.h"
 
+#include <strings.h>
+
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
 #include "engine/registry/names.h"
+#include "engine/registry/portable.h"
 
 enum { SCHEMAS_PER_PAGE = 1000 }; // without a limit in the query, as in Confluent's registry
 
@@ -41,8 +44,23 @@ void registry_put_entry(struct sbuf *out, const char *subject, const struct regi
     put_schema(out, e);
 }
 
+// A reference into the default context keeps its ":.:", without which a client would look for it beside the schema.
+static void qualify_references(struct exchange *x, struct registry_content *content)
+{
+    *content = registry_content_copy(content, &x->call.arena);
+    for (uint32_t i = 0; i < content->references_n; i++) {
+        struct registry_reference *r = &content->references[i];
+        if (!registry_prefix_length(r->subject))
+            r->subject = registry_name_beside(x->call.subject, r->subject, &x->call.arena);
+    }
+}
+
 int registry_apply_format(struct exchange *x, struct registry_content *content)
 {
+    const char *references = registry_query(x, "referenceFormat");
+    if (references && !strcasecmp(references, "qualified"))
+        qualify_references(x, content);
+    *content = registry_content_portable(content, &x->call.arena);
     const char *format = registry_query(x, "format");
     bool serialized = format && !strcmp(format, "serialized") && !strcmp(content->type, "PROTOBUF");
     bool resolved =
@@ -78,7 +96,7 @@ static const struct listed *select_listed(struct exchange *x, uint32_t *n)
     const struct registry_store *store = registry_store(x->call.registry);
     bool aliases = registry_query_flag(x, "aliases");
     uint32_t selected;
-    const struct registry_subject **subjects = registry_select_subjects(x, &selected);
+    const struct registry_subject **subjects = registry_select_subjects(x, false, &selected);
     struct listed *all = must_array(&x->call.arena, (size_t)selected * 2, sizeof(*all));
     struct arena a;
     arena_init(&a, 0);
@@ -97,10 +115,12 @@ static const struct listed *select_listed(struct exchange *x, uint32_t *n)
     return all;
 }
 
-static void put_listed(struct sbuf *out, const struct registry_version *v, const struct listed *from,
+static void put_listed(struct exchange *x, const struct registry_version *v, const struct listed *from,
                        const struct listed *end)
 {
     struct registry_entry e = registry_entry_of(v);
+    struct sbuf *out = &x->out;
+    e.content = registry_content_portable(&e.content, &x->call.arena);
     registry_put_entry(out, v->subject->name, &e);
     from += !*from->alias;
     for (const struct listed *l = from; l < end; l++) {
@@ -110,8 +130,23 @@ static void put_listed(struct sbuf *out, const struct registry_version *v, const
     sbuf_puts(out, from < end ? "]}" : "}");
 }
 
+// A rule set has a list of rules for each phase.
+static bool has_rule_of_type(const struct registry_content *content, const char *type)
+{
+    struct arena a;
+    bool found = false;
+    arena_init(&a, 0);
+    const struct json *set = registry_parse(content->rules, &a);
+    for (uint32_t i = 0; set && i < set->items_n; i++)
+        for (uint32_t k = 0; k < set->items[i].items_n; k++)
+            found |= registry_same_text(registry_member_text(&set->items[i].items[k], "type"), type);
+    arena_free(&a);
+    return found;
+}
+
 int registry_serve_schemas(struct exchange *x)
 {
+    const char *rule_type = registry_query(x, "ruleType");
     bool deleted = registry_query_flag(x, "deleted"), latest_only = registry_query_flag(x, "latestOnly");
     uint32_t n;
     const struct listed *all = select_listed(x, &n);
@@ -123,8 +158,10 @@ int registry_serve_schemas(struct exchange *x)
             end++;
         for (uint32_t k = 0; k < subject->versions_n; k++) {
             const struct registry_version *v = subject->versions[k];
-            if ((latest_only ? v == latest : deleted || !v->deleted) && registry_page_next(&page))
-                put_listed(&x->out, v, all + i, all + end);
+            if ((latest_only ? v == latest : deleted || !v->deleted) &&
+                (!rule_type || !*rule_type || has_rule_of_type(&v->schema->content, rule_type)) &&
+                registry_page_next(&page))
+                put_listed(x, v, all + i, all + end);
         }
     }
     return registry_page_end(&page);

@@ -65,6 +65,7 @@ struct exchange {
     const char *context;      // ":.NAME:" from a path that begins with /contexts/NAME; otherwise ""
     const char *item;         // the path's version, id or GUID; NULL: it has none
     enum acl_operation needs; // on the subject's topic; ACL_ALTER: on the cluster
+    bool names_context;       // the path begins with /contexts/NAME, which may be the default one
     bool authorized;
     bool from_memory;      // the first attempt of a ROUTE_HIT: the store may lag
     bool in_other_context; // the subject that was named has no match
@@ -110,13 +111,14 @@ struct registry_page registry_page_begin(struct exchange *x, int64_t most);
 // Whether the caller is to append the next element.
 bool registry_page_next(struct registry_page *p);
 int registry_page_end(struct registry_page *p);
-// The subjects that `subjectPrefix` selects, by name; they may have no versions.
-const struct registry_subject **registry_select_subjects(struct exchange *x, uint32_t *n);
+// The subjects that `subjectPrefix` selects, by name; they may have no versions. `everywhere`: without that parameter,
+// those of all contexts, unless the path names one.
+const struct registry_subject **registry_select_subjects(struct exchange *x, bool everywhere, uint32_t *n);
 // The subjects with this name in other contexts, sorted; none if the name has a context. Their names live in the call's arena.
 const char **registry_in_other_contexts(struct exchange *x, const char *subject, uint32_t *n);
 
 // ---- schemas.c, subjects.c, settings.c, status.c: the handlers --------------------------------------------------------
-// Applies the query's `format`. It may suspend, and then the content is a copy.
+// Makes a stored content the one to serve, by the query's `format` and `referenceFormat`. It may suspend, and then the content is a copy.
 int registry_apply_format(struct exchange *x, struct registry_content *content);
 // Whether a deserializer that names the subject `named` gets, for that id, the schema that it has in the call's subject.
 bool registry_id_resolves(struct exchange *x, int32_t id, const char *named);

@@ -107,7 +107,7 @@ static int check_member(struct exchange *x, const struct json *update, const str
     if (json_member(update, m->name) != m || strlen(m->name) != m->name_n ||
         (m->type == JSON_STRING && strlen(m->text) != m->text_n))
         return X_REFUSE(x, 400, "The member \"%s\" must appear once, and contain no NUL.", m->name);
-    if (type != JSON_NULL && (m->type == JSON_FALSE ? JSON_TRUE : m->type) != type)
+    if (type != JSON_NULL && m->type != JSON_NULL && (m->type == JSON_FALSE ? JSON_TRUE : m->type) != type)
         return X_REFUSE(x, 400, "The member \"%s\" must be %s.", m->name,
                         type == JSON_TRUE     ? "true or false"
                         : type == JSON_STRING ? "a string"
@@ -121,14 +121,19 @@ static int check_member(struct exchange *x, const struct json *update, const str
 // Outside an import, a request without any known setting is probably misspelled.
 static int check_members(struct exchange *x, const struct json *update)
 {
+    const struct json *stored = registry_parse(
+        registry_own_setting(registry_store(x->call.registry), x->call.subject, REGISTRY_CONFIG),
+        &x->call.arena);
     bool known = false;
     if (update->items_n > MEMBERS_MAX)
         return X_REFUSE(x, 400, "A request is limited to %d settings.", MEMBERS_MAX);
     for (uint32_t i = 0; i < update->items_n; i++) {
-        int rc = check_member(x, update, &update->items[i]);
+        const struct json *m = &update->items[i];
+        int rc = check_member(x, update, m);
         if (rc)
             return rc;
-        known |= registry_setting_type(update->items[i].name) != JSON_NULL;
+        known |= registry_setting_type(m->name) != JSON_NULL ||
+                 (m->type == JSON_NULL && registry_member(stored, m->name));
     }
     if (known || !strcmp(registry_mode_of(registry_store(x->call.registry), x->call.subject, &x->call.arena),
                          "IMPORT"))
@@ -136,12 +141,29 @@ static int check_members(struct exchange *x, const struct json *update)
     return X_REFUSE(x, REGISTRY_INVALID_LEVEL, "The setting \"%s\" is not supported.", update->items->name);
 }
 
+// The request's settings, and its null members, which remove one. `level` may be NULL.
+static const struct json *make_update(struct exchange *x, const char *level)
+{
+    struct arena *a = &x->call.arena;
+    struct json *update = make_config(x->in, "compatibilityLevel", level, a);
+    for (uint32_t i = 0; x->in && i < x->in->items_n && update->items_n <= MEMBERS_MAX; i++) {
+        const struct json *m = &x->in->items[i];
+        if (m->type != JSON_NULL || strlen(m->name) != m->name_n)
+            continue;
+        const char *name = strcmp(m->name, "compatibility") != 0 ? m->name : "compatibilityLevel";
+        if (!json_member(update, name))
+            update->items[update->items_n++] =
+                (struct json){.type = JSON_NULL, .name = name, .name_n = strlen(name)};
+    }
+    return update;
+}
+
 int registry_serve_set_config(struct exchange *x)
 {
     struct arena *a = &x->call.arena;
     const char *name = registry_member(x->in, "compatibility") ? "compatibility" : "compatibilityLevel";
     const struct registry_level *level = registry_level_named(registry_member_text(x->in, name));
-    const struct json *update = make_config(x->in, "compatibilityLevel", level ? level->name : NULL, a);
+    const struct json *update = make_update(x, level ? level->name : NULL);
     if (!level && (registry_member(x->in, name) || !update->items_n))
         return X_REFUSE(x, REGISTRY_INVALID_LEVEL,
                         "Invalid compatibility level. Valid levels are NONE, BACKWARD, BACKWARD_TRANSITIVE, "
@@ -189,8 +211,20 @@ int registry_serve_mode(struct exchange *x)
     return put_mode(x, inherits(x) ? registry_mode_of(store, x->call.subject, &x->call.arena) : own);
 }
 
+// Unlike a DELETE, it succeeds where no mode is set.
+static int set_null_mode(struct exchange *x)
+{
+    const char *was;
+    int rc = registry_unset(&x->call, REGISTRY_MODE, false, &was);
+    sbuf_puts(&x->out, "{}");
+    return rc == REGISTRY_NO_SUBJECT ? REGISTRY_OK : rc;
+}
+
 int registry_serve_set_mode(struct exchange *x)
 {
+    const struct json *member = x->in ? json_member(x->in, "mode") : NULL;
+    if (member && member->type == JSON_NULL)
+        return set_null_mode(x);
     const char *mode = registry_member_text(x->in, "mode");
     int rc = registry_set_mode(&x->call, mode, registry_query_flag(x, "force"));
     return rc ? rc : put_mode(x, mode);
@@ -231,7 +265,7 @@ static void put_own_settings(struct exchange *x, const char *subject, const char
 int registry_serve_settings(struct exchange *x)
 {
     uint32_t n;
-    const struct registry_subject **subjects = registry_select_subjects(x, &n);
+    const struct registry_subject **subjects = registry_select_subjects(x, true, &n);
     struct registry_page page = registry_page_begin(x, -1);
     if (!*x->context && registry_page_next(&page))
         put_own_settings(x, "", stored_level(x, "") ? NULL : default_level(x));
@@ -253,28 +287,21 @@ void registry_put_context(struct sbuf *out, const struct registry_context *c)
         registry_put_text(out, ".");
 }
 
-static int by_prefix(const void *x, const void *y)
-{
-    return strcmp((*(const struct registry_context *const *)x)->prefix,
-                  (*(const struct registry_context *const *)y)->prefix);
-}
-
 int registry_serve_contexts(struct exchange *x)
 {
     const struct registry_store *store = registry_store(x->call.registry);
-    const struct registry_context **named =
-        must_array(&x->call.arena, HASH_COUNT(store->contexts), sizeof(*named));
+    const char *wanted = registry_query(x, "contextPrefix");
+    const char **names = must_array(&x->call.arena, (size_t)HASH_COUNT(store->contexts) + 1, sizeof(*names));
     uint32_t n = 0;
+    names[n++] = ".";
     for (const struct registry_context *c = store->contexts; c; c = c->hh.next)
         if (*c->prefix && registry_context_exists(c))
-            named[n++] = c;
-    sl_sort(named, n, sizeof(*named), by_prefix);
+            names[n++] = must_have(arena_strndup(&x->call.arena, c->prefix + 1, strlen(c->prefix) - 2));
+    sl_sort(names, n, sizeof(*names), sl_compare_text);
     struct registry_page page = registry_page_begin(x, -1);
-    if (registry_page_next(&page))
-        registry_put_text(&x->out, ".");
     for (uint32_t i = 0; i < n; i++)
-        if (registry_page_next(&page))
-            registry_put_context(&x->out, named[i]);
+        if ((!wanted || !strncmp(names[i], wanted, strlen(wanted))) && registry_page_next(&page))
+            registry_put_text(&x->out, names[i]);
     return registry_page_end(&page);
 }
 

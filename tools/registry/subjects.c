@@ -4,6 +4,7 @@
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
 #include "engine/base/text.h"
+#include "engine/registry/names.h"
 
 // ---- reading ---------------------------------------------------------------------------------------------------------
 static bool is_listed(const struct exchange *x, bool deleted)
@@ -14,7 +15,7 @@ static bool is_listed(const struct exchange *x, bool deleted)
 int registry_serve_subjects(struct exchange *x)
 {
     uint32_t n;
-    const struct registry_subject **subjects = registry_select_subjects(x, &n);
+    const struct registry_subject **subjects = registry_select_subjects(x, true, &n);
     struct registry_page page = registry_page_begin(x, -1);
     for (uint32_t i = 0; i < n; i++)
         if (subjects[i]->versions_n &&
@@ -67,12 +68,13 @@ static int put_version(struct exchange *x, const struct registry_version *v)
 static int serve_from_any_context(struct exchange *x, registry_handler serve)
 {
     uint32_t n;
+    const char *subject = x->call.subject;
     int missed = serve(x);
     if (missed / 100 != 404 || !x->call.current)
         return missed;
     const char *why =
         must_have(arena_strndup(&x->call.arena, sbuf_cstr(&x->call.message), x->call.message.len));
-    const char **others = registry_in_other_contexts(x, x->call.subject, &n);
+    const char **others = registry_in_other_contexts(x, subject, &n);
     x->in_other_context = true;
     for (uint32_t i = 0; i < n; i++) {
         x->call.subject = others[i];
@@ -83,10 +85,21 @@ static int serve_from_any_context(struct exchange *x, registry_handler serve)
     return X_REFUSE(x, missed, "%s", why);
 }
 
+// Java's clients put a schema's context before a reference into the default context, and so ask for ":.NAME::.:SUBJECT".
+static int find_referenced_version(struct exchange *x, struct registry_version **out)
+{
+    const char *local = x->call.subject + registry_prefix_length(x->call.subject);
+    int rc = find_version(x, registry_query_flag(x, "deleted"), out);
+    if (rc != REGISTRY_NO_SUBJECT || strncmp(local, ":.:", 3) != 0)
+        return rc;
+    x->call.subject = registry_name_normalize(local, &x->call.arena);
+    return find_version(x, registry_query_flag(x, "deleted"), out);
+}
+
 static int serve_version(struct exchange *x)
 {
     struct registry_version *v;
-    int rc = find_version(x, registry_query_flag(x, "deleted"), &v);
+    int rc = find_referenced_version(x, &v);
     return rc ? rc : put_version(x, v);
 }
 
@@ -98,7 +111,7 @@ int registry_serve_version(struct exchange *x)
 static int serve_version_text(struct exchange *x)
 {
     struct registry_version *v;
-    int rc = find_version(x, registry_query_flag(x, "deleted"), &v);
+    int rc = find_referenced_version(x, &v);
     if (rc)
         return rc;
     struct registry_content content = v->schema->content;
@@ -154,6 +167,7 @@ int registry_serve_by_metadata(struct exchange *x)
 
 struct referrers {
     int32_t number; // of the version that they refer to
+    bool deleted;   // softly deleted ones count
     int64_t *ids;
     uint32_t n, cap;
 };
@@ -161,7 +175,7 @@ struct referrers {
 static bool add_referrer(void *arg, const struct registry_version *referrer, int32_t number)
 {
     struct referrers *r = arg;
-    if (number == r->number && !referrer->deleted) {
+    if (number == r->number && (r->deleted || !referrer->deleted)) {
         MUST_ROOM(r->ids, r->n, r->cap);
         r->ids[r->n++] = referrer->id;
     }
@@ -174,7 +188,7 @@ int registry_serve_referrers(struct exchange *x)
     int rc = find_version(x, true, &v);
     if (rc)
         return rc;
-    struct referrers r = {.number = v->number};
+    struct referrers r = {.number = v->number, .deleted = registry_query_flag(x, "deleted")};
     registry_each_referrer(registry_store(x->call.registry), x->call.subject, add_referrer, &r);
     sl_sort(r.ids, r.n, sizeof(*r.ids), sl_compare_i64);
     struct registry_page page = registry_page_begin(x, -1);
@@ -271,12 +285,14 @@ int registry_serve_check(struct exchange *x)
     int rc = x->item ? registry_path_version(x, &version) : REGISTRY_OK;
     if (!rc)
         rc = read_request(x, &q);
-    if (!rc)
-        rc = registry_check(&x->call, &q, version);
-    if (rc && rc != REGISTRY_INCOMPATIBLE)
+    if (rc)
+        return rc;
+    bool verbose = registry_query_flag(x, "verbose");
+    rc = registry_check(&x->call, &q, version);
+    if (rc && rc != REGISTRY_INCOMPATIBLE && !(verbose && rc == REGISTRY_INVALID_SCHEMA))
         return rc;
     sbuf_printf(&x->out, "{\"is_compatible\":%s", rc ? "false" : "true");
-    if (registry_query_flag(x, "verbose")) {
+    if (verbose) {
         registry_put_name(&x->out, ',', "messages");
         put_lines(&x->out, rc ? sbuf_cstr(&x->call.message) : "");
     }

@@ -61,6 +61,7 @@ enum schema_form {
     SCHEMA_NORMALIZED_KEY,
     SCHEMA_STRIPPED,
     SCHEMA_VALIDATED,
+    SCHEMA_UNIFORM,
 };
 
 static inline bool schema_form_is_key(enum schema_form form)

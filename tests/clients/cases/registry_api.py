@@ -298,7 +298,7 @@ def parser_stands_still(api, broker):
 
 
 def restart(api, broker):
-    paths = ("/schemas?deleted=true", "/config/json", "/config/meta", "/mode", "/subjects?deleted=true")
+    paths = ("/schemas?deleted=true&subjectPrefix=:*:", "/config/json", "/config/meta", "/mode", "/subjects?deleted=true")
     before = [api.get(path) for path in paths]
     broker.kill()
     broker.start()

@@ -327,7 +327,8 @@ def source_with_settings(s):
 
 def check_copy(s, source, target, said):
     check("validateFields of item" in said and "READONLY of item" in said, said)
-    same(*([{**e, "ts": 0} for e in api.get("/schemas?deleted=true&aliases=true")] for api in (source, target)), "schemas and aliases")
+    same(*([{**e, "ts": 0} for e in api.get("/schemas?deleted=true&aliases=true&subjectPrefix=:*:")] for api in (source, target)),
+         "schemas and aliases")
     s.cli.run("schema", "mode", "--set", "readwrite", *target.at)
     honours_policies(target, "a", ":.eu:b")
 

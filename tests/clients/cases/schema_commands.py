@@ -131,7 +131,7 @@ class Scene:
         (counts,) = target.rows("registry", "import", self.file("all.jsonl", exported, encoding="utf-8-sig", newline="\r\n"))
         same({"added": 11, "present": 0, "deleted": 3, "settings": 1}, counts, "what was imported")
         same(exported, target.text("registry", "export"), "the target's export")
-        same(*([{**e, "ts": 0} for e in side.get("/schemas?deleted=true")] for side in (self.api, api)), "schemas")
+        same(*([{**e, "ts": 0} for e in side.get("/schemas?deleted=true&subjectPrefix=:*:")] for side in (self.api, api)), "schemas")
         api.register("early", json.dumps(BREAKING), error=42205)
         with subprocess.Popen([target.program, "registry", "copy", self.url, "--every", "100ms", "-q"], env=target.env) as copying:
             try:

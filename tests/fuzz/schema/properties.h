@@ -49,7 +49,7 @@ static void check_properties(enum schema_format format, const uint8_t *data, siz
     }
     schema_work_init(&w);
     const struct parsed_schema *s = parse(&w, format, texts[2], texts[0]);
-    for (int form = 0; s && form <= SCHEMA_VALIDATED; form++)
+    for (int form = 0; s && form <= SCHEMA_UNIFORM; form++)
         check_text(format, s, texts[2], form);
     const struct parsed_schema *other = s ? parse(&w, format, texts[2], texts[1]) : NULL;
     w.lenient = size % 2;

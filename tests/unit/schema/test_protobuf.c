@@ -110,6 +110,8 @@ static void test_texts(void **state)
         "7,10 to 12;reserved 'old';"
         "optional google.type.Money price=2[json_name='p',(x).y=1.0];repeated State states=1;}"
         "service Shop{rpc Put(stream Order)returns(Order.Line);}";
+    static const char literals[] =
+        "option a = '\\303''\\251'; option b = '\\u0041'; option c = '\\x41' '\xc3\xa9';";
     static const struct text_case cases[] = {
         {shop, SCHEMA_CANONICAL,
          "syntax = 'proto3';\npackage shop;\n\nimport 'google/type/money.proto';\nimport public "
@@ -144,6 +146,11 @@ static void test_texts(void **state)
          SCHEMA_KEY,
          "syntax = 'proto2';\n\noption (a) = { m: { s: 'ab' } n: 16 n: 2 n: 1 };\noption (b) = { [c.d]: { e: "
          "'x' } z: -1.5 };\noption (odd) = { 1 };\n"},
+        {literals, SCHEMA_CANONICAL,
+         "syntax = 'proto2';\n\noption a = '\\303' '\\251';\noption b = '\\u0041';\noption c = "
+         "'A\xc3\xa9';\n"},
+        {literals, SCHEMA_UNIFORM,
+         "syntax = 'proto2';\n\noption a = '\xc3\xa9';\noption b = 'A';\noption c = 'A\xc3\xa9';\n"},
         {"message M {}", SCHEMA_SERIALIZED, "CgdkZWZhdWx0IgMKAU0="},
         {"CgdkZWZhdWx0IgMKAU0=", SCHEMA_CANONICAL, "syntax = 'proto2';\n\nmessage M {}\n"},
     };

@@ -6,6 +6,7 @@
 #include "engine/base/must.h"
 #include "engine/http/client.h"
 #include "engine/registry/names.h"
+#include "engine/registry/portable.h"
 #include "engine/registry/registry.h"
 #include "tools/cli/commands/registry_dump.h"
 #include "tools/cli/commands/schema.h"
@@ -118,9 +119,13 @@ static bool begin(struct importing *m)
     return m->began;
 }
 
+// As it is served. NULL: it has none.
 static const char *text_of(const struct dump_entry *e, struct arena *a)
 {
-    return rest_text(registry_parse(e->body, a), "schema");
+    const struct json *body = registry_parse(e->body, a);
+    struct registry_content content;
+    return registry_content_read(body, a, &content) ? rest_text(body, "schema")
+                                                    : registry_content_portable(&content, a).text;
 }
 
 // Two registries that began empty both have a version 1 with id 1, so equal numbers prove nothing. Their formatting may differ.
@@ -178,6 +183,18 @@ static bool is_reachable(struct importing *m, const struct dump_entry *e)
                       e->version, e->subject, e->subject);
 }
 
+// Two schemas can be served with one text, for which the target has only one GUID.
+static void check_guid(struct importing *m, const struct dump_entry *e, const char *issued)
+{
+    const char *guid = rest_text(registry_parse(e->body, &m->to->arena), "guid");
+    if (guid && issued && strcmp(guid, issued) != 0 &&
+        !registry_try(m->to, "GET", guid, NULL, "schemas/guids/*"))
+        warn_once(m->warnings,
+                  "version %d of subject %s has another GUID in the target: records that name it as %s "
+                  "cannot be read there",
+                  e->version, e->subject, guid);
+}
+
 static bool store(struct importing *m, const struct dump_entry *e)
 {
     const struct dump_entry *there = dump_find(&m->target, e->subject, e->version);
@@ -194,6 +211,7 @@ static bool store(struct importing *m, const struct dump_entry *e)
                           "version %d of subject %s has id %d, but the target has stored it with another id "
                           "(%lld) or version",
                           e->version, e->subject, e->id, (long long)id);
+    check_guid(m, e, rest_text(said, "guid"));
     m->added++;
     return true;
 }

@@ -160,6 +160,12 @@ static int send_check(struct registry_link *l, const char *subject, const char *
     const struct json *verdict = said ? json_member(said, "is_compatible") : NULL,
                       *reasons = said ? json_member(said, "messages") : NULL;
     bool compatible = first || (verdict && verdict->type == JSON_TRUE);
+    // With `verbose`, an invalid schema is reported as incompatible.
+    if (!compatible &&
+        !registry_try(l, "POST", subject, body, "compatibility/subjects/*/versions?normalize=%s",
+                      normalize(c)) &&
+        l->error == REST_INVALID_SCHEMA)
+        return registry_failed(l);
     print_verdict(c, subject, compatible, reasons);
     if (!compatible)
         cli_error(c, "%s is not compatible with subject %s", c->args->rest[1], subject);

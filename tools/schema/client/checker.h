@@ -40,6 +40,7 @@ enum checker_form {
     CHECKER_NORMALIZED_KEY, // the same with normalize=true
     CHECKER_STRIPPED, // as CHECKER_CANONICAL, but of Protobuf's custom options only those of confluent/meta.proto are left
     CHECKER_VALIDATED, // as CHECKER_CANONICAL, but Avro's defaults must fit their types, and its namespaces be valid
+    CHECKER_UNIFORM, // as CHECKER_CANONICAL, but no Protobuf literal keeps its spelling
 };
 
 enum checker_direction {

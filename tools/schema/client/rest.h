@@ -11,7 +11,7 @@
 #define REST_LOGIN_INHERITED "SASL_INHERIT"
 
 // Values of error_code.
-enum { REST_NO_SUBJECT = 40401, REST_NO_VERSION = 40402 };
+enum { REST_NO_SUBJECT = 40401, REST_NO_VERSION = 40402, REST_INVALID_SCHEMA = 42201 };
 
 struct http_session;
 struct jaas_option;

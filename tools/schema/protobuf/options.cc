@@ -82,6 +82,8 @@ void add_as_text(const gpb::Message &options, const gpb::FieldDescriptor *field,
     printer.SetSingleLineMode(true);
     printer.SetHideUnknownFields(true);
     printer.PrintFieldValueToString(options, field, index, &value);
+    if (value == "-inf") // the parser takes that only within braces
+        value = "-1e999";
     Option *option = to->Add();
     option->add_name()->set_name_part(field->is_extension() ? field->full_name() : field->name());
     option->mutable_name(0)->set_is_extension(field->is_extension());
@@ -98,7 +100,7 @@ void add_as_text(const gpb::Message &options, Repeated<Option> *to)
     }
 }
 
-// One blank between its tokens, but none before a colon or a comma.
+// One blank between its tokens, but none before a colon or a comma. engine/registry/portable.h makes that readable for Java.
 std::string tidy_aggregate(const std::string &text)
 {
     IgnoredErrors errors;
@@ -325,13 +327,13 @@ bool option_is_foreign(const Option &option)
     return option.name(0).is_extension() && !is_meta(option.name(0).name_part());
 }
 
-std::string option_text(const Option &option)
+std::string option_text(const Option &option, const Literals &literals)
 {
     std::string name;
     for (const auto &part : option.name())
         name += (name.empty() ? "" : ".") +
                 (part.is_extension() ? "(" + part.name_part() + ")" : part.name_part());
-    return name + " = " + value_text(option);
+    return name + " = " + literals.of_string(option.string_value(), value_text(option));
 }
 
 std::string quoted(const std::string &bytes)

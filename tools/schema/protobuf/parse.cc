@@ -53,7 +53,8 @@ void restore_option(gpb::Message *m)
 
 } // namespace
 
-bool parse_proto(std::string text, gpb::io::ErrorCollector *errors, File *file)
+bool parse_proto(std::string text, gpb::io::ErrorCollector *errors, File *file,
+                 gpb::SourceCodeInfo *positions)
 {
     const bool hidden = hide_option(&text);
     gpb::io::ArrayInputStream input(text.data(), static_cast<int>(text.size()));
@@ -61,6 +62,8 @@ bool parse_proto(std::string text, gpb::io::ErrorCollector *errors, File *file)
     gpb::compiler::Parser parser;
     parser.RecordErrorsTo(errors);
     const bool ok = parser.Parse(&tokens, file);
+    if (positions)
+        positions->Swap(file->mutable_source_code_info());
     file->clear_source_code_info();
     if (hidden)
         restore_option(file);

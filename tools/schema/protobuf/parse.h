@@ -9,7 +9,9 @@
 #include "tools/schema/protobuf/library.h"
 
 // Accepts that option with every version, and leaves it uninterpreted like all others. False: `errors` has got the reason.
-bool parse_proto(std::string text, gpb::io::ErrorCollector *errors, gpb::FileDescriptorProto *file);
+// The source code info goes to `positions`, and not into the file.
+bool parse_proto(std::string text, gpb::io::ErrorCollector *errors, gpb::FileDescriptorProto *file,
+                 gpb::SourceCodeInfo *positions = nullptr);
 
 #endif
 #endif

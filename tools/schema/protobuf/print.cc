@@ -35,12 +35,6 @@ string block(const string &head, const Lines &sections)
     return out + "}\n";
 }
 
-string range_text(int64_t first, int64_t last, int64_t max)
-{
-    return std::to_string(first) +
-           (last == first ? "" : " to " + (last == max ? "max" : std::to_string(last)));
-}
-
 // A file or a message, with the messages in it that are printed as part of a field: groups and the entries of maps.
 struct Scope {
     string name;
@@ -73,6 +67,8 @@ class Printer
     {
         if (is_key)
             option_values = options_by_value(*f);
+        else if (f && form != SCHEMA_UNIFORM)
+            literals = f->literals;
     }
 
     string text()
@@ -96,6 +92,7 @@ class Printer
     schema_form form;
     bool sorts, is_key;
     std::map<const gpb::Message *, Lines> option_values; // for a key
+    Literals literals;
 
     // For what only a normalized key sorts.
     string sorted_in_key(const Lines &lines) const
@@ -128,7 +125,7 @@ class Printer
     {
         for (const auto &option : options.uninterpreted_option())
             if (!is_key && !(form == SCHEMA_STRIPPED && option_is_foreign(option)))
-                list.push_back(option_text(option));
+                list.push_back(option_text(option, literals));
         if (auto values = option_values.find(&options); values != option_values.end())
             list.insert(list.end(), values->second.begin(), values->second.end());
         if (sorts || is_key)
@@ -161,16 +158,22 @@ class Printer
         return field.has_type_name() ? type_text(field.type_name()) : scalar_name(field);
     }
 
+    string default_text(const Field &field) const
+    {
+        const string &value = field.default_value(); // the parser has escaped that of bytes
+        if (field.type() != Field::TYPE_STRING && field.type() != Field::TYPE_BYTES)
+            return value;
+        return literals.of_string(value,
+                                  field.type() == Field::TYPE_STRING ? quoted(value) : '"' + value + '"');
+    }
+
     string field_options(const Field &field) const
     {
         Lines own;
         if (field.has_default_value())
-            own.push_back("default = " + (field.type() == Field::TYPE_STRING ? quoted(field.default_value())
-                                          : field.type() == Field::TYPE_BYTES
-                                              ? '"' + field.default_value() + '"'
-                                              : field.default_value()));
+            own.push_back("default = " + default_text(field));
         if (field.has_json_name() && field.json_name() != camel_case(field.name()))
-            own.push_back("json_name = " + quoted(field.json_name()));
+            own.push_back("json_name = " + literals.of_string(field.json_name(), quoted(field.json_name())));
         return bracketed(option_list(field.options(), own));
     }
 
@@ -243,12 +246,18 @@ class Printer
     }
 
     // `beyond`: 1 if the end of a range is not part of it.
+    template <typename Range> string range_text(const Range &range, int beyond, int64_t max) const
+    {
+        const int64_t last = int64_t{range.end()} - beyond;
+        const string end = literals.of_end(range, last == max ? "max" : std::to_string(last));
+        return std::to_string(range.start()) + (last == range.start() ? "" : " to " + end);
+    }
+
     template <typename Type> string reserved_text(const Type &t, int beyond, int64_t max) const
     {
         Lines numbers, names;
         for (const auto &range : t.reserved_range())
-            numbers.push_back("reserved " + range_text(range.start(), int64_t{range.end()} - beyond, max) +
-                              ";\n");
+            numbers.push_back("reserved " + range_text(range, beyond, max) + ";\n");
         for (const string &name : t.reserved_name())
             names.push_back("reserved " + quoted(name) + ";\n");
         return sorted(numbers) + sorted(names);
@@ -279,10 +288,8 @@ class Printer
             oneofs += block("oneof " + m.oneof_decl(i).name(),
                             {statements(m.oneof_decl(i).options()), fields_text(&scope, members[i])});
         for (const auto &range : m.extension_range())
-            ranges.push_back(
-                "extensions " +
-                range_text(range.start(), int64_t{range.end()} - 1, gpb::FieldDescriptor::kMaxNumber) +
-                bracketed(option_list(range.options())) + ";\n");
+            ranges.push_back("extensions " + range_text(range, 1, gpb::FieldDescriptor::kMaxNumber) +
+                             bracketed(option_list(range.options())) + ";\n");
         const string extensions = extensions_text(&scope, m.extension());
         return block(head, {reserved_text(m, 1, gpb::FieldDescriptor::kMaxNumber), statements(m.options()),
                             fields, oneofs, sorted_in_key(ranges), extensions,

@@ -45,17 +45,21 @@ class Loader : gpb::io::ErrorCollector
     bool load(std::string text)
     {
         File file;
-        if (decode(text, &file)) {
+        gpb::SourceCodeInfo positions;
+        const bool descriptor = decode(text, &file), keeps_literals = !descriptor && !work->within;
+        if (descriptor) {
             if (!load_imports(file))
                 return false;
             options_uninterpret(&file, result->files);
             text = text_of_descriptor(file);
             file.Clear();
         }
-        if (!parse(text, &file) || !load_imports(file))
+        if (!parse(text, &file, keeps_literals ? &positions : nullptr) || !load_imports(file))
             return false;
         file.set_name(work->within ? work->within : "default");
         result->files.push_back(std::move(file));
+        if (keeps_literals)
+            result->literals = Literals(text, result->files.back(), positions);
         return names_resolve(work, result);
     }
 
@@ -96,13 +100,13 @@ class Loader : gpb::io::ErrorCollector
         return !work->outcome;
     }
 
-    bool parse(const std::string &text, File *file)
+    bool parse(const std::string &text, File *file, gpb::SourceCodeInfo *positions)
     {
         if (!text_is_utf8(text.data(), text.size()))
             return schema_invalid(work, "it is not UTF-8");
         if (!scan(text))
             return false;
-        return parse_proto(text, this, file) || schema_invalid(work, "it is not a .proto file");
+        return parse_proto(text, this, file, positions) || schema_invalid(work, "it is not a .proto file");
     }
 
     bool load_imports(const File &file)

@@ -24,6 +24,20 @@ using Field = gpb::FieldDescriptorProto;
 using Lines = std::vector<std::string>;
 template <typename T> using Repeated = gpb::RepeatedPtrField<T>;
 
+// literals.cc. The literals of a file that must be printed as they were written.
+class Literals
+{
+  public:
+    Literals() = default;
+    Literals(const std::string &text, const File &file, const gpb::SourceCodeInfo &positions);
+    // The text for a string, or for the end of a range, which is found by its address in the file. For most it is `usual`.
+    std::string of_string(const std::string &value, const std::string &usual) const;
+    std::string of_end(const gpb::Message &range, const std::string &usual) const;
+
+  private:
+    std::map<const void *, std::string> written;
+};
+
 struct protofile {
     struct Type {
         const Message *message; // nullptr: an enum
@@ -33,6 +47,7 @@ struct protofile {
     std::map<std::string, Type> types;                  // by full name, which begins with a dot
     std::map<const std::string *, std::string> written; // a resolved name, by its address, as the text had it
     std::set<std::string> extensions;                   // their full names, which begin with a dot
+    Literals literals;                                  // of the schema; none if it is a descriptor
 };
 
 struct IgnoredErrors : gpb::io::ErrorCollector {
@@ -64,7 +79,7 @@ std::map<const gpb::Message *, Lines> options_by_value(const protofile &f);
 // Whether it is neither a standard option nor one of confluent/meta.proto.
 bool option_is_foreign(const gpb::UninterpretedOption &option);
 // `NAME = VALUE`
-std::string option_text(const gpb::UninterpretedOption &option);
+std::string option_text(const gpb::UninterpretedOption &option, const Literals &literals = {});
 std::string quoted(const std::string &bytes);
 
 // option_value.cc. The value of an option, however it was written: as paths or in braces, as a list or repeated. It needs no declaration.
