@@ -123,6 +123,8 @@ int rlog_append(struct rlog *l, const uint8_t *p, size_t n)
     size_t filled = l->tail.size % IO_BLOCK, fresh = SL_MIN(filled, n);
     memcpy(l->tail.block + filled - fresh, p + n - fresh, fresh);
     rc = rlog_tail_write(l);
+    if (!rc && l->tail.size == n) // both slots name a new segment, so that either shows its removal
+        rc = rlog_tail_write(l);
     return rc ? rc : rlog_note(l, last(l), p, n);
 }
 

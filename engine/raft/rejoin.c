@@ -12,8 +12,8 @@
 //   sluice.rejoin  what is lost: "votes", "records", or anything else for both. It is removed when nothing is.
 #include "engine/raft/raft_private.h"
 
-#include "proto/gen/fetch_snapshot_request.h"
-#include "proto/gen/fetch_snapshot_response.h"
+#include "proto/gen/fetch_request.h"
+#include "proto/gen/fetch_response.h"
 
 #include <stdio.h>
 
@@ -130,19 +130,19 @@ uint64_t raft_candidacy_limit(const struct raft *q)
 
 static void on_epoch(struct raft *q, struct raft_peer *p, const void *response)
 {
-    const struct kp_fetch_snapshot_response *m = response;
+    const struct kp_fetch_response *m = response;
     struct raft_witness *w = &q->rejoin.witnesses[p - q->peers];
-    if (!m || m->error_code || !RAFT_SINGLE(m) || !w->asked_at)
+    if (!m || m->error_code || m->responses_n != 1 || m->responses->partitions_n != 1 || !w->asked_at)
         return;
-    int32_t leader = m->topics->partitions->current_leader.leader_id;
+    int32_t leader = m->responses->partitions->current_leader.leader_id;
     struct raft_address hint = RAFT_HINT(m, leader);
     w->responded = true;
     // A voter that has lost its own epoch names no leader here (serve.c).
     w->vouches |= leader >= 0 && w->asked_at > q->rejoin.asking_since + raft_candidacy_limit(q);
-    (void)raft_observe(q, m->topics->partitions->current_leader.leader_epoch, leader, &hint);
+    (void)raft_observe(q, m->responses->partitions->current_leader.leader_epoch, leader, &hint);
 }
 
-// Every role of every version responds to a request for a snapshot with its epoch.
+// Every role of every version refuses a fetch of epoch 0, and names its own.
 static void ask_epoch(struct raft *q, uint32_t voter)
 {
     struct raft_witness *w = &q->rejoin.witnesses[voter];
@@ -150,17 +150,25 @@ static void ask_epoch(struct raft *q, uint32_t voter)
     if ((w->asked_at && !raft_due(q, w->asked_at + q->fetch_ns / 4)) ||
         !raft_peer_ready(q, &q->peers[voter], &to, on_epoch))
         return;
-    struct kp_fetch_snapshot_request_partition_snapshot part = {0};
-    struct kp_fetch_snapshot_request_topic_snapshot topic = {KP_STR_LIT(RAFT_TOPIC), &part, 1};
-    struct kp_fetch_snapshot_request m = {
-        .cluster_id = kp_str_of(q->cluster_id), .replica_id = -1, .topics = &topic, .topics_n = 1};
+    struct kp_fetch_request_fetch_partition part;
+    struct kp_fetch_request m;
+    kp_fetch_request_fetch_partition_init(&part);
+    kp_fetch_request_init(&m);
+    part.current_leader_epoch = part.last_fetched_epoch = 0;
+    m.cluster_id = kp_str_of(q->cluster_id);
+    m.topics = &(struct kp_fetch_request_fetch_topic){.topic = KP_STR_LIT(RAFT_TOPIC),
+                                                      .topic_id = sl_uuid_make(0, 1),
+                                                      .partitions = &part,
+                                                      .partitions_n = 1};
+    m.topics_n = 1;
     w->asked_at = raft_now(q);
-    raft_peer_send(&q->peers[voter], KEY_FETCH_SNAPSHOT, &m, on_epoch);
+    raft_peer_send(&q->peers[voter], KEY_FETCH, &m, on_epoch);
 }
 
 static bool knows_epoch(struct raft *q)
 {
-    const struct voter_set *s = voters_now(q);
+    bool unformed = !voters_now(q)->n && voters_by_id(&q->named, q->self.key.id);
+    const struct voter_set *s = unformed ? &q->named : voters_now(q);
     uint32_t silent = 0, unsure = 0;
     for (uint32_t i = 0; i < s->n; i++) {
         struct raft_witness *w = &q->rejoin.witnesses[i];

@@ -148,7 +148,9 @@ static bool respond(struct raft *q, struct raft_inbound *in,
     int16_t refusal = raft_refusal(q, m->cluster_id, names_log(m, in->call->version));
     if (!refusal && !fill(q, in, &part))
         return false;
-    part.current_leader.leader_id = raft_leader(q);
+    // To a voter that has lost its epoch, naming the leader vouches for this node's (rejoin.c).
+    bool unsure = part.error_code && fetcher_of(in).id < 0 && !q->status.voter;
+    part.current_leader.leader_id = unsure ? -1 : raft_leader(q);
     part.current_leader.leader_epoch = q->epoch;
     struct kp_fetch_response_fetchable_topic_response topic = {.topic = KP_STR_LIT(RAFT_TOPIC),
                                                                .topic_id = sl_uuid_make(0, 1),
@@ -217,9 +219,6 @@ void raft_on_fetch_snapshot(struct raft *q, struct raft_inbound *in)
     if (!out.error_code) {
         topic.name = m->topics->name;
         part.error_code = read_piece(q, m, &part);
-        if (m->replica_id < 0 && part.error_code &&
-            !q->status.voter) // it cannot vouch for the epoch (rejoin.c)
-            part.current_leader.leader_id = -1;
         out.topics_n = 1;
         out.node_endpoints_n = in->call->version >= 1 && raft_leader(q) >= 0;
     }

@@ -116,9 +116,14 @@ static int read_tail(struct survey *s)
     rc = find_rewrite(s);
     while (!s->one_slot && l->segments_n && l->segments[l->segments_n - 1].base > l->tail.base)
         l->segments_n--;
-    for (uint32_t i = 0; i < l->segments_n; i++)
-        if (l->segments[i].base == l->tail.base && (!s->one_slot || l->segments[i].size < l->tail.size))
-            l->segments[i].size = l->tail.size;
+    for (uint32_t i = 0; i < l->segments_n; i++) {
+        if (l->segments[i].base != l->tail.base || (s->one_slot && l->segments[i].size >= l->tail.size))
+            continue;
+        l->segments[i].size = l->tail.size;
+        rlog_segment_path(l, l->tail.base, s->path);
+        if (s->one_slot && s->stored.membership)
+            find(s, RAFT_LOST_RECORDS, "it is truncated, and " RLOG_TAIL " is damaged");
+    }
     return rc;
 }
 

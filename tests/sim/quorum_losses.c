@@ -10,8 +10,8 @@
 
 #define LOG_DIR "/d/__cluster_metadata-0"
 
-// From NEWER_SLOT on, nothing is lost.
-enum loss { DIRECTORY, TAIL, STATE, STATE_DIGIT, NEWER_SLOT, COVERED_SEGMENT, LOSSES };
+// NEWER_SLOT and COVERED_SEGMENT lose nothing. After DRAWN, only the oracles of every run apply.
+enum loss { DIRECTORY, TAIL, STATE, STATE_DIGIT, NEWER_SLOT, COVERED_SEGMENT, DRAWN, LOSSES };
 
 static void flip(const struct qnode *n, const char *path, uint64_t pos)
 {
@@ -41,7 +41,7 @@ static void note_head(void *arg, const char *file, uint64_t size)
 static void inflict(struct qnode *n, enum loss loss)
 {
     static const char *const removed[] = {
-        [DIRECTORY] = "", [TAIL] = "/" RLOG_TAIL, [STATE] = "/quorum-state"};
+        [DIRECTORY] = "", [TAIL] = ("/" RLOG_TAIL), [STATE] = "/quorum-state"};
     enum { SLOT = 8192, SEQUENCE = 16 };
     char bytes[2 * SLOT] = "";
     struct head h = {0};
@@ -50,6 +50,8 @@ static void inflict(struct qnode *n, enum loss loss)
     } else if (loss == STATE_DIGIT) { // the epoch's last
         SL_ASSERT(sim_disk_read(n->host, LOG_DIR "/quorum-state", 0, bytes, SLOT) > 0);
         flip(n, LOG_DIR "/quorum-state", (uint64_t)(strstr(bytes, ",\"votedId") - bytes) - 1);
+    } else if (loss == DRAWN) {
+        metadata_loss_draw(n->all->run, n->host, "/d");
     } else if (loss == NEWER_SLOT) {
         SL_ASSERT(sim_disk_read(n->host, LOG_DIR "/" RLOG_TAIL, 0, bytes, sizeof(bytes)) > 0);
         flip(n, LOG_DIR "/" RLOG_TAIL, memcmp(bytes + SEQUENCE, bytes + SLOT + SEQUENCE, 8) > 0 ? 0 : SLOT);
@@ -105,7 +107,7 @@ void quorum_lose_beside_stale_voter(struct qnode *leader, struct qnode *follower
     }
     qnode_start(follower);
     qnode_start(stale);
-    if (sim_run(r->w, 30 * SEC, has_leader, all) != (loss >= NEWER_SLOT))
+    if (sim_run(r->w, 30 * SEC, has_leader, all) != (loss >= NEWER_SLOT) && loss != DRAWN)
         run_fail(r, "node %d takes %spart in an election after loss %d", follower->key.id,
                  loss >= NEWER_SLOT ? "no " : "", loss);
     quorum_await_whole(all);
