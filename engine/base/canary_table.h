@@ -226,6 +226,7 @@
     X(STALE_HEARTBEAT_UNFENCES, "controller: a heartbeat that has waited long unfences its broker")          \
     X(SILENT_SOLE_HEIR, "controller: a broker that may be dead becomes the only replica that may lead")      \
     X(UNCLEAN_TAKES_ANY, "controller: an unclean election does not compare the replicas' logs")              \
+    X(LATER_EPOCH_WINS, "controller: of two logs that have diverged, the one with the later epoch leads")    \
     X(UNCLEAN_TAKES_EMPTY, "controller: an unclean election takes an empty replica that is back first")      \
     X(SURVEYS_ALTERNATE, "controller: logs are queried for some of the waiting elections only")              \
     X(PREFERRED_WAITS, "controller: after a restart of all, preferred leaders wait for the periodic check")  \

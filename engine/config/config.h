@@ -304,6 +304,10 @@ struct topic_config {
     int64_t zstd_level;
     int64_t internal_segment_bytes; /* 0: not set */
     struct offset_range give_up;    /* sluice.damage.give.up */
+    struct leader_choice {
+        bool is_set;
+        int32_t partition, leader_epoch, broker;
+    } unclean_leader;
     double min_cleanable_dirty_ratio;
     int8_t compression_type; /* enum cfg_compression */
     uint8_t timestamp_type;  /* enum cfg_timestamp_type */

@@ -59,6 +59,7 @@ enum topic_field_kind {
     TOPIC_FIELD_FLAG,    /* bool */
     TOPIC_FIELD_PRESENT, /* bool: it has a value */
     TOPIC_FIELD_OFFSETS, /* struct offset_range */
+    TOPIC_FIELD_LEADER,  /* struct leader_choice */
     TOPIC_FIELD_REAL,    /* double */
     TOPIC_FIELD_POLICY,  /* CFG_CLEANUP_ bits */
     TOPIC_FIELD_CODEC,   /* enum cfg_compression */

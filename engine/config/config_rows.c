@@ -88,6 +88,10 @@ const struct cfg_row cfg_rows[CFG_KEY_COUNT] = {
     {                                                                                                        \
         .kind = TOPIC_FIELD_OFFSETS, .offset = offsetof(struct topic_config, f)                              \
     }
+#define FIELD_LEADER(f)                                                                                      \
+    {                                                                                                        \
+        .kind = TOPIC_FIELD_LEADER, .offset = offsetof(struct topic_config, f)                               \
+    }
 #define FIELD_REAL(f)                                                                                        \
     {                                                                                                        \
         .kind = TOPIC_FIELD_REAL, .offset = offsetof(struct topic_config, f)                                 \

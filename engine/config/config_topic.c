@@ -60,6 +60,16 @@ static struct offset_range offsets_of(const char *p)
     return (struct offset_range){0};
 }
 
+/* PARTITION:LEADER_EPOCH:BROKER. Anything else is not set. */
+static struct leader_choice leader_of(const char *p)
+{
+    int64_t partition, epoch, broker;
+    if (p && take_number(&p, ':', &partition) && take_number(&p, ':', &epoch) &&
+        take_number(&p, 0, &broker) && partition <= INT32_MAX && epoch <= INT32_MAX && broker <= INT32_MAX)
+        return (struct leader_choice){true, (int32_t)partition, (int32_t)epoch, (int32_t)broker};
+    return (struct leader_choice){0};
+}
+
 /* Stores a parsed value in its field; unit scales a number. */
 static void store_field(struct topic_config *t, const struct topic_row *row, const struct cfg_value *v,
                         int64_t unit)
@@ -83,6 +93,9 @@ static void store_field(struct topic_config *t, const struct topic_row *row, con
         break;
     case TOPIC_FIELD_OFFSETS:
         *(struct offset_range *)field = offsets_of(v->text);
+        break;
+    case TOPIC_FIELD_LEADER:
+        *(struct leader_choice *)field = leader_of(v->text);
         break;
     case TOPIC_FIELD_REAL:
         *(double *)field = v->real;
@@ -140,6 +153,11 @@ int topic_config_set(struct topic_config *t, const char *key, const char *value,
     if (row->field.kind == TOPIC_FIELD_OFFSETS && v.text && !offsets_of(v.text).upto) {
         config_value_clear(&v);
         return config_fail(err, err_len, "%s=%s: must be PARTITION:FIRST-LAST, such as 0:500-509", key,
+                           value);
+    }
+    if (row->field.kind == TOPIC_FIELD_LEADER && v.text && !leader_of(v.text).is_set) {
+        config_value_clear(&v);
+        return config_fail(err, err_len, "%s=%s: must be PARTITION:LEADER_EPOCH:BROKER, such as 0:7:1", key,
                            value);
     }
     store_field(t, row, &v, 1);

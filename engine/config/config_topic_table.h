@@ -141,6 +141,9 @@
     X(SLUICE_REGISTRY, "sluice.registry", STRING, NULL, ONE_OF("true"), USED, OPTIONAL, PRESENT(registry), NO_SYNONYM, \
       "The topic holds the schema registry's data: producers and deletion are refused. The registry or `sluice registry " \
       "take-over` sets it, and only `sluice registry release` removes it.") \
+    X(SLUICE_UNCLEAN_LEADER, "sluice.unclean.leader", STRING, NULL, NOT_EMPTY, USED, OPTIONAL, LEADER(unclean_leader), NO_SYNONYM, \
+      "PARTITION:LEADER_EPOCH:BROKER. Elects this broker if the partition has no in-sync or eligible replica in that epoch. " \
+      "Records that only other replicas have are lost. The controller's log names the epoch.") \
     X(UNCLEAN_LEADER_ELECTION_ENABLE, "unclean.leader.election.enable", BOOLEAN, "false", ANY, \
       USED, 0, FLAG(unclean_leader_election_enable), SYNONYM(UNCLEAN_LEADER_ELECTION_ENABLE), \
       "Whether an out-of-sync replica may become leader as a last resort, which can lose records.") \

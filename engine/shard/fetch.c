@@ -160,12 +160,21 @@ static void part_of_replica(const struct fetch_run *run, struct part *p, struct 
                  (part_owner(p)->followers_serve && e->high_watermark > fp->told_high_watermark);
 }
 
+// The controller asks where an epoch ends, while the partition has no leader (meta/control/log_survey.h). That offset always diverges.
+static bool is_surveyed(const struct fetch_run *run, const struct part *p, const struct shard_fetch_part *fp)
+{
+    return fp->fetch_offset == INT64_MAX && fp->last_fetched_epoch >= 0 && run->f->who.any_replica && p &&
+           p->replica && p->replica->role == REPLICA_RESTS && !part_truncates(p);
+}
+
 static int16_t part_check(const struct fetch_run *run, const struct part *p,
                           const struct shard_fetch_part *fp)
 {
     const struct shard_reader *who = &run->f->who;
     if (p && shard_failure(p->s))
         return KERR_KAFKA_STORAGE_ERROR;
+    if (is_surveyed(run, p, fp))
+        return KERR_NONE;
     int16_t error = shard_check_serves(run->s, p, fp->current_leader_epoch, who->any_replica);
     if (!error && p && p->damage && run->f->read_committed && !who->follower && log_lacks_aborts(p->log))
         return KERR_KAFKA_STORAGE_ERROR;
@@ -217,7 +226,8 @@ static struct part *part_prepare(const struct fetch_run *run, struct shard_fetch
     fp->last_stable = e->last_stable;
     fp->log_start = e->log_start;
     fp->log_end = run->f->to_end || run->f->who.follower ? e->appended_end : e->durable_end;
-    if (!p->replica || (p->replica->role == REPLICA_LEADS && fp->fetch_offset >= e->log_start))
+    if (!p->replica || (p->replica->role == REPLICA_LEADS && fp->fetch_offset >= e->log_start) ||
+        is_surveyed(run, p, fp))
         part_diverging(p, fp);
     if (!fp->error && !fp->diverging && !is_in_range(run->f, p, e, fp->fetch_offset)) {
         fp->error = KERR_OFFSET_OUT_OF_RANGE;
@@ -228,7 +238,7 @@ static struct part *part_prepare(const struct fetch_run *run, struct shard_fetch
         fp->error = KERR_OFFSET_MOVED_TO_TIERED_STORAGE;
         fp->last_stable = -1;
     }
-    if (p->replica && !fp->error && (!fp->diverging || SL_CANARY(COUNT_DIVERGING)))
+    if (p->replica && !fp->error && (!fp->diverging || (SL_CANARY(COUNT_DIVERGING) && run->f->who.follower)))
         part_of_replica(run, p, fp, e);
     return fp->error || fp->diverging || fp->preferred >= 0 ? NULL : p;
 }

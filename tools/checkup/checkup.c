@@ -216,7 +216,8 @@ static void judge_partitions(struct checkup *k)
                 k,
                 "a partition has no leader although all its brokers run. If that lasts and no missing disk "
                 "will return, run `sluice topic alter %.*s unclean.leader.election.enable=true`, which "
-                "can lose records, and unset that afterwards",
+                "can lose records, and unset that afterwards. If the controller logs `replica logs may have "
+                "diverged`, use the command in that line instead",
                 stuck.n, stuck.p));
 }
 

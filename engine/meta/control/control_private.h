@@ -6,6 +6,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/meta/control/control.h"
+#include "engine/meta/control/log_report.h"
 #include "engine/meta/meta_private.h"
 
 // ---- sessions.c: what the active controller knows of brokers beyond the log ---------------------------------------------
@@ -144,25 +145,6 @@ void change_settle(struct change *c);
 bool change_record(struct change *c);
 
 // ---- recovery.c: elections among replicas that may all lack records -----------------------------------------------------
-// Ways to compare logs, the best first. Each kind of broker supports some; see log_survey.h.
-enum log_measure {
-    BY_LAST_EPOCH,      // leader epoch of the last record, then log end offset
-    BY_TIMESTAMP_EPOCH, // leader epoch of the record with the largest timestamp, then log end offset
-    BY_SIZE,            // bytes on disk
-    LOG_MEASURES
-};
-struct log_position {
-    bool known;
-    int32_t epoch; // -1: none
-    int64_t end;
-};
-struct log_report {
-    int32_t broker;
-    int64_t broker_epoch;
-    int32_t leader_epoch; // the partition's, when it was queried
-    bool has_end;         // by[BY_LAST_EPOCH].end is valid, even if its epoch is not
-    struct log_position by[LOG_MEASURES];
-};
 struct log_query { // of one partition
     UT_hash_handle hh;
     struct sl_uuid topic_id;

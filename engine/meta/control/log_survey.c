@@ -2,15 +2,19 @@
 #include "engine/meta/control/log_survey.h"
 
 #include "engine/base/must.h"
+#include "engine/client/ask.h"
 #include "engine/client/peer.h"
 #include "proto/gen/describe_log_dirs_request.h"
 #include "proto/gen/describe_log_dirs_response.h"
+#include "proto/gen/fetch_request.h"
+#include "proto/gen/fetch_response.h"
 #include "proto/gen/keys.h"
 #include "proto/gen/list_offsets_request.h"
 #include "proto/gen/list_offsets_response.h"
 
 #define MS 1000000ull
 enum { RETRY_MS = 100, ANY_REPLICA = -2, LATEST = -1, MAX_TIMESTAMP = -3 };
+enum { FETCH_VERSION = 12 }; // the only one with both topic names and diverging epochs
 
 struct visit {
     struct visit *next;
@@ -137,6 +141,76 @@ static int query_sizes(struct visit *v)
     return rc;
 }
 
+// Only a leader responds to OffsetForLeaderEpoch. But any replica reports where an epoch ends to a fetcher that claims more of it.
+static struct kp_fetch_request epochs_request(struct visit *v)
+{
+    const struct log_query *all = v->of->queries.all;
+    struct kp_fetch_request_fetch_partition *p = must_array(&v->arena, HASH_COUNT(all), sizeof(*p));
+    struct kp_fetch_request q;
+    kp_fetch_request_init(&q);
+    q.replica_id = ANY_REPLICA;
+    q.topics = must_array(&v->arena, HASH_COUNT(all), sizeof(*q.topics));
+    for (const struct log_query *x = all; x; x = x->hh.next) {
+        struct kp_str name = kp_str_of(x->topic);
+        const struct log_report *r = report_of(v, name, x->index);
+        if (!r || r->next_epoch < 0)
+            continue;
+        if (!q.topics_n || !kp_str_eq(q.topics[q.topics_n - 1].topic, name))
+            q.topics[q.topics_n++] = (struct kp_fetch_request_fetch_topic){.topic = name, .partitions = p};
+        kp_fetch_request_fetch_partition_init(p);
+        p->partition = x->index;
+        p->current_leader_epoch = x->leader_epoch;
+        p->fetch_offset = INT64_MAX;
+        p->last_fetched_epoch = r->next_epoch;
+        p++;
+        q.topics[q.topics_n - 1].partitions_n++;
+    }
+    return q;
+}
+
+// False: it has no partition that was asked for.
+static bool take_epochs(struct visit *v, const struct kp_fetch_response *in)
+{
+    bool any = false;
+    for (int32_t i = 0; i < in->responses_n; i++)
+        for (int32_t k = 0; k < in->responses[i].partitions_n; k++) {
+            const struct kp_fetch_response_partition_data *p = &in->responses[i].partitions[k];
+            struct log_report *r = report_of(v, in->responses[i].topic, p->partition_index);
+            struct log_epoch_reply reply = {p->diverging_epoch.epoch, p->diverging_epoch.end_offset,
+                                            p->log_start_offset, p->high_watermark};
+            if (!r || r->next_epoch < 0)
+                continue;
+            any = true;
+            if (p->error_code ? p->error_code == KERR_OFFSET_OUT_OF_RANGE : reply.epoch >= 0)
+                log_report_take_epoch(r, &reply);
+            else
+                r->next_epoch = -1;
+        }
+    return any;
+}
+
+static int query_epochs(struct visit *v)
+{
+    for (const struct log_query *x = v->of->queries.all; x; x = x->hh.next) {
+        struct log_report *r = report_of(v, kp_str_of(x->topic), x->index);
+        if (r)
+            log_report_begin_epochs(r);
+    }
+    while (ms_left(v->of) && peer_up(&v->peer)) {
+        struct kp_fetch_response in;
+        struct ask call;
+        arena_reset(&v->arena);
+        struct kp_fetch_request q = epochs_request(v);
+        if (!q.topics_n)
+            return 0;
+        int rc = ask_into(&v->peer.link, &call, KEY_FETCH, FETCH_VERSION, &q, &in, &v->arena, ms_left(v->of));
+        ask_free(&call);
+        if (rc || !take_epochs(v, &in))
+            return rc;
+    }
+    return ms_left(v->of) ? -ENOTCONN : -ETIMEDOUT;
+}
+
 // ---- one broker ---------------------------------------------------------------------------------------------------------
 static const struct meta_endpoint *endpoint_with(const struct meta_broker *b, int16_t protocol)
 {
@@ -170,7 +244,9 @@ static int attempt(struct visit *v)
         rc = query_sizes(v);
     if (!rc)
         rc = query_offsets(v, LATEST);
-    return rc ? rc : query_offsets(v, MAX_TIMESTAMP);
+    if (!rc)
+        rc = query_offsets(v, MAX_TIMESTAMP);
+    return rc ? rc : query_epochs(v);
 }
 
 // A broker opens its listeners only after it is unfenced.

@@ -1,5 +1,6 @@
 // If a partition has no in-sync or eligible replica, the most complete log wins the election (KIP-966's
 // unclean recovery). The same holds when all of those may have lost records that they had cached.
+// With unclean elections off, the winner must be proven to have every committed record that another replica has (log_report.h).
 //
 // The rules do no I/O. One that needs to know the replicas' logs notes that in its decision and elects nobody; control.c has them
 // queried (log_survey.h), and runs the rule again with the results.
@@ -167,6 +168,28 @@ static bool is_doubtful(const struct candidate *k)
     return k->lost || (k->at.known && k->at.end == 0);
 }
 
+static bool covers_all(const struct ballot *b, const struct candidate *best)
+{
+    for (const struct candidate *k = b->v; k < b->v + b->ids.n; k++)
+        if (k != best && !log_report_covers(best->report, k->report))
+            return false;
+    return true;
+}
+
+// The longest log with committed records that `latest` lacks, or else that one.
+static const struct candidate *keep_committed(const struct ballot *b, const struct candidate *latest)
+{
+    const struct candidate *best = NULL;
+    for (const struct candidate *k = b->v; k < b->v + b->ids.n; k++)
+        if (k->at.known && log_report_lacks_committed(latest->report, k->report) &&
+            (!best || k->report->high_watermark > best->report->high_watermark))
+            best = k;
+    for (const struct candidate *k = b->v; best && k < b->v + b->ids.n; k++)
+        if (k->at.known && has_more(k, best) && log_report_covers(k->report, best->report))
+            best = k;
+    return best && !SL_CANARY(LATER_EPOCH_WINS) ? best : latest;
+}
+
 static const struct candidate *most_complete(const struct ballot *b)
 {
     const struct candidate *longest = NULL, *unknown = NULL;
@@ -176,6 +199,8 @@ static const struct candidate *most_complete(const struct ballot *b)
         if (!k->at.known && (!unknown || is_safer(k, unknown)))
             unknown = k;
     }
+    if (longest)
+        longest = keep_committed(b, longest);
     if (!longest || !unknown)
         return longest ? longest : unknown;
     return longest->at.end == 0 || (longest->lost && !unknown->lost) ? unknown : longest;
@@ -183,7 +208,7 @@ static const struct candidate *most_complete(const struct ballot *b)
 
 // ---- electing -----------------------------------------------------------------------------------------------------------
 // Without the ELR, the loss of the ISR's last member leaves no record of who else had everything. With min.insync.replicas above 1
-// somebody had: once all replicas are back, the most complete one has every acknowledged record.
+// somebody had: once all replicas are back, one of them has every acknowledged record.
 static bool recovers_by_itself(const struct change *c)
 {
     const struct meta_partition *p = c->was;
@@ -195,7 +220,7 @@ static bool recovers_by_itself(const struct change *c)
 }
 
 // That holds only for fewer lost disks than min.insync.replicas, unless no disk is away. Sizes prove nothing.
-static bool proves_best(const struct change *c, const struct ballot *b, const struct candidate *best)
+static bool has_all_records(const struct change *c, const struct ballot *b, const struct candidate *best)
 {
     uint32_t empty = 0;
     for (const struct candidate *k = b->v; k < b->v + b->ids.n; k++)
@@ -219,25 +244,32 @@ static void want_logs(const struct change *c, const struct ballot *b)
     c->d->wanted = w;
 }
 
+static void describe_logs(const struct ballot *b, struct sbuf *text)
+{
+    sbuf_init(text);
+    sbuf_printf(text, "compared=%s", b->measure == BY_SIZE ? "bytes" : "epoch:end_offset");
+    for (const struct candidate *k = b->v; k < b->v + b->ids.n; k++) {
+        sbuf_printf(text, " broker.%d=", k->id);
+        if (k->at.known && b->measure != BY_SIZE)
+            sbuf_printf(text, "%d:", k->at.epoch);
+        if (k->at.known)
+            sbuf_printf(text, "%lld", (long long)k->at.end);
+        else
+            sbuf_puts(text, "unknown");
+    }
+    for (const struct candidate *k = b->v; k < b->v + b->ids.n; k++)
+        if (k->report && k->report->epochs_n)
+            sbuf_printf(text, " high_watermark.%d=%lld", k->id, (long long)k->report->high_watermark);
+}
+
 static void log_choice(const struct change *c, const struct ballot *b, const struct candidate *best)
 {
-    static const char *const MEASURES[] = {"epoch:end_offset", "epoch:end_offset", "bytes"};
     struct sbuf text;
     if (c->d->trial || c->d->unclean_elections >= LOGGED_MAX)
         return;
-    sbuf_init(&text);
-    for (const struct candidate *k = b->v; k < b->v + b->ids.n; k++) {
-        sbuf_printf(&text, " broker.%d=", k->id);
-        if (k->at.known && b->measure != BY_SIZE)
-            sbuf_printf(&text, "%d:", k->at.epoch);
-        if (k->at.known)
-            sbuf_printf(&text, "%lld", (long long)k->at.end);
-        else
-            sbuf_puts(&text, "unknown");
-    }
-    sl_log(SL_WARN, "controller",
-           "electing the most complete replica partition=%s-%d leader=%d compared=%s%s", c->topic->name,
-           c->index, best->id, MEASURES[b->measure], sbuf_cstr(&text));
+    describe_logs(b, &text);
+    sl_log(SL_WARN, "controller", "electing the most complete replica partition=%s-%d leader=%d %s",
+           c->topic->name, c->index, best->id, sbuf_cstr(&text));
     sbuf_free(&text);
     if (losses_cover_all(c))
         sl_log(SL_ERROR, "controller",
@@ -254,11 +286,44 @@ static void log_need_of_operator(const struct change *c)
     for (uint32_t i = 0; i < c->replicas.n; i++)
         if (!broker_serves(decision_broker(c->d, c->replicas.v[i])))
             return;
-    SL_LOG_EVERY(
-        10000, SL_ERROR, "controller",
-        "no replica is known to have all records partition=%s-%d; if no missing disk will return, run "
-        "`sluice topic alter %s unclean.leader.election.enable=true`, and unset that afterwards",
-        c->topic->name, c->index, c->topic->name);
+    SL_LOG_EVERY(10000, SL_ERROR, "controller",
+                 "no replica is known to have all records partition=%s-%d leader_epoch=%d; if no missing "
+                 "disk will return, run "
+                 "`sluice topic alter %s unclean.leader.election.enable=true`, and unset that afterwards",
+                 c->topic->name, c->index, c->was->leader_epoch, c->topic->name);
+}
+
+static void log_divergence(const struct change *c, const struct ballot *b, const struct candidate *best)
+{
+    struct sbuf text;
+    describe_logs(b, &text);
+    SL_LOG_EVERY(10000, SL_ERROR, "controller",
+                 "replica logs may have diverged, and an election could drop committed records "
+                 "partition=%s-%d %s unclean_choice=%d; choose the leader with "
+                 "`sluice topic alter %s sluice.unclean.leader=%d:%d:BROKER`",
+                 c->topic->name, c->index, sbuf_cstr(&text), best->id, c->topic->name, c->index,
+                 c->was->leader_epoch);
+    sbuf_free(&text);
+}
+
+// The setting names the leader epoch, so one that is left behind decides no later election.
+static int32_t chosen_by_operator(const struct change *c)
+{
+    const struct leader_choice *x = &c->topic->config->unclean_leader;
+    if (!x->is_set || x->partition != c->index || x->leader_epoch != c->was->leader_epoch ||
+        c->was->leader != NO_LEADER || c->was->isr_n || c->was->elr_n)
+        return NO_LEADER;
+    if (!ids_have(ballot_of(c).ids, x->broker)) {
+        SL_LOG_EVERY(10000, SL_ERROR, "controller",
+                     "sluice.unclean.leader names no online replica partition=%s-%d broker=%d",
+                     c->topic->name, c->index, x->broker);
+        return NO_LEADER;
+    }
+    if (!c->d->trial)
+        sl_log(SL_WARN, "controller",
+               "electing the replica that sluice.unclean.leader names partition=%s-%d leader=%d",
+               c->topic->name, c->index, x->broker);
+    return x->broker;
 }
 
 // ---- after a crash of all replicas that use write caching -----------------------------------------------------------------
@@ -337,6 +402,9 @@ int32_t recovery_elect(struct change *c)
         return elect_unsynced(c);
     if (!c->d->sessions)
         return NO_LEADER;
+    int32_t chosen = chosen_by_operator(c);
+    if (chosen != NO_LEADER)
+        return chosen;
     if (!c->unclean && !recovers_by_itself(c)) {
         log_need_of_operator(c);
         return NO_LEADER;
@@ -353,8 +421,13 @@ int32_t recovery_elect(struct change *c)
         return NO_LEADER;
     }
     const struct candidate *best = most_complete(&b);
-    if (c->unclean ? awaits_others(c, &b, best) : !proves_best(c, &b, best)) {
+    if (c->unclean ? awaits_others(c, &b, best) : !has_all_records(c, &b, best)) {
         log_need_of_operator(c);
+        c->d->recheck = true;
+        return NO_LEADER;
+    }
+    if (!c->unclean && !covers_all(&b, best) && !SL_CANARY(LATER_EPOCH_WINS)) {
+        log_divergence(c, &b, best);
         c->d->recheck = true;
         return NO_LEADER;
     }

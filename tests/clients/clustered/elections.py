@@ -13,6 +13,7 @@ from . import secured
 
 UNCLEAN = {"min.insync.replicas": 1}
 TOPIC, ALL_BROKERS = 2, 4  # resource types
+INVALID_CONFIG = 40
 
 
 def logged(c, node, pattern):
@@ -24,11 +25,11 @@ def leaders(c, topic):
 
 
 def elect_uncleanly(c):
-    """One replica lags, one has all, and the last leader returns empty. Both kinds of unclean election take the complete one."""
+    """One replica lags, one has all, and the last leader returns empty. Unclean elections take the complete one, or the chosen one."""
     controller, behind, whole, wiped = c.nodes
     controller.config |= {**SHORT_SESSION, "sluice.metrics.listener": f"127.0.0.1:{free_port()}"}
     c.start()
-    topics = ("asked", "configured")
+    topics = ("asked", "configured", "chosen")
     for topic in topics:
         c.create(topic, replicas=[behind, whole, wiped])
         c.write(topic, b"first")
@@ -51,11 +52,17 @@ def elect_uncleanly(c):
     same([-1], leaders(c, "configured"), "leader of the topic that the request did not name")
     allow = {"ResourceType": TOPIC, "ResourceName": "configured", "Configs": [{"Name": "unclean.leader.election.enable", "Value": "true"}]}
     same(0, behind.call("IncrementalAlterConfigs", 1, {"Resources": [allow]})["Responses"][0]["ErrorCode"], "error of the change")
+    epoch = behind.call("Metadata", 9, {"Topics": [{"Name": "chosen"}]})["Topics"][0]["Partitions"][0]["LeaderEpoch"]
+    for value, error in ((f"0:{epoch}:BROKER", INVALID_CONFIG), (f"0:{epoch}:{behind.id}", 0)):
+        choice = {"ResourceType": TOPIC, "ResourceName": "chosen", "Configs": [{"Name": "sluice.unclean.leader", "Value": value}]}
+        same(error, behind.call("IncrementalAlterConfigs", 1, {"Resources": [choice]})["Responses"][0]["ErrorCode"], f"error of {value}")
     c.whole()
-    for topic in topics:
+    same(offsets["chosen"], c.write("chosen", b"other"), "the next offset of the chosen replica")
+    for topic in topics[:2]:
+        logged(c, controller, rf"partition={topic}-0 .* high_watermark\.{whole.id}=")
         same(b"second", c.read(topic, offsets[topic]), f"the last record of {topic}")
         logged(c, controller, f"electing the most complete replica partition={topic}-0 leader={whole.id} compared=epoch:end_offset")
-    same(2, metric(controller, "sluice_unclean_elections_total"), "unclean elections")
+    same(3, metric(controller, "sluice_unclean_elections_total"), "unclean elections")
     c.stop()
 
 

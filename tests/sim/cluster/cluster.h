@@ -332,6 +332,7 @@ const struct meta_image *
 cluster_image(struct cluster *c); // the newest of any running node, until time passes; NULL: none
 int64_t inside_metadata_offset(const struct machine *m); // that all its reactors have; -1: none
 struct log_ends inside_ends(const struct machine *m, const char *topic, int32_t partition); // it runs
+struct log *inside_log(const struct machine *m, const char *topic, int32_t partition);      // or NULL
 bool inside_level(struct cluster *c); // every replica has all that any has, and knows that it is committed
 
 #endif

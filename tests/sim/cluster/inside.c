@@ -320,23 +320,32 @@ bool inside_level(struct cluster *c)
 struct sought_log {
     const char *topic;
     int32_t partition;
-    struct log_ends ends;
+    struct log *log;
 };
 
-static void note_ends(void *sought, struct part *p)
+static void note_log(void *sought, struct part *p)
 {
     struct sought_log *x = sought;
     if (!strcmp(log_topic(replica_log(p)), x->topic) && log_partition(replica_log(p)) == x->partition)
-        log_get_ends(replica_log(p), &x->ends);
+        x->log = replica_log(p);
 }
 
-struct log_ends inside_ends(const struct machine *m, const char *topic, int32_t partition)
+struct log *inside_log(const struct machine *m, const char *topic, int32_t partition)
 {
     struct sought_log x = {.topic = topic, .partition = partition};
     for (uint32_t i = 0; i < m->reactors; i++) {
         struct shard *front = shard_on(reactor_group_get(broker_group(m->b), i));
         if (front)
-            replica_each(front, note_ends, &x);
+            replica_each(front, note_log, &x);
     }
-    return x.ends;
+    return x.log;
+}
+
+struct log_ends inside_ends(const struct machine *m, const char *topic, int32_t partition)
+{
+    const struct log *l = inside_log(m, topic, partition);
+    struct log_ends ends = {0};
+    if (l)
+        log_get_ends(l, &ends);
+    return ends;
 }

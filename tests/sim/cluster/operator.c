@@ -19,6 +19,7 @@
 #include "proto/gen/elect_leaders_request.h"
 #include "proto/gen/elect_leaders_response.h"
 #include "proto/gen/keys.h"
+#include "tests/sim/cluster/divergence.h"
 #include "tests/sim/cluster/setting.h"
 
 static void create(struct visitor *v, const struct history *h)
@@ -223,11 +224,8 @@ static bool had_single_copy(const struct cluster *c, const struct meta_topic *t,
     return t->config->min_insync_replicas < 2;
 }
 
-// The runbook's step for a partition whose only eligible replica has lost its disk. It must not lose what another replica has. With ELR
-// and min.insync.replicas=2 there is always another eligible one, unless that has lost its disk too.
-// A disk that can be repaired has to be back first.
-static bool needs_unclean_election(struct cluster *c, const struct meta_image *img,
-                                   const struct meta_topic *t, uint32_t i)
+// A disk that can be repaired has to be back before the operator decides an election.
+static bool all_are_back(struct cluster *c, const struct meta_image *img)
 {
     cluster_each_node(m, c)
     {
@@ -235,9 +233,56 @@ static bool needs_unclean_election(struct cluster *c, const struct meta_image *i
             disks_need_restart(c, m))
             return false;
     }
-    return t->partitions[i].leader < 0 &&
+    return !c->erring && !has_fenced_broker(c, img);
+}
+
+// Without the ELR the controller has to find the complete log by itself, unless the logs have diverged.
+static bool is_left_to_controller(struct cluster *c, const struct meta_topic *t, uint32_t index)
+{
+    const struct meta_partition *p = &t->partitions[index];
+    uint32_t empty = 0;
+    for (uint32_t i = 0; i < p->replicas_n; i++)
+        empty += !inside_ends(&c->nodes[p->replicas[i] - 1], t->name, (int32_t)index).appended_end;
+    return c->replicated_n && !sl_canary_old_controller && !p->isr_n && empty < 2;
+}
+
+static bool needs_choice(struct cluster *c, const struct meta_image *img, const struct meta_topic *t,
+                         uint32_t i)
+{
+    const struct meta_partition *p = &t->partitions[i];
+    return !p->isr_n && !p->elr_n && !p->last_known_elr_n && all_are_back(c, img) &&
+           divergence_exists(c, t, (int32_t)i);
+}
+
+// The operator knows what the story's clients saw committed. For other topics it takes the controller's guess.
+static void choose_leader(struct visitor *v, const char *name, int32_t index)
+{
+    char value[48];
+    cluster_each_part(h, v->c)
+    {
+        cluster_each_node(m, v->c)
+        {
+            if (strcmp(h->topic, name) != 0 || h->partition != index || !(h->replicas >> m->id & 1) ||
+                h->committed_epoch < 0 ||
+                divergence_epoch_at(m, name, index, h->committed - 1) != h->committed_epoch)
+                continue;
+            snprintf(value, sizeof(value), "%d:%d:%d", index, h->leader_epoch, m->id);
+            change_setting(v, name, "sluice.unclean.leader", value);
+            return;
+        }
+    }
+    elect_unclean(v, name, index);
+}
+
+// The runbook's step for a partition whose only eligible replica has lost its disk. It must not lose what another replica has. With ELR
+// and min.insync.replicas=2 there is always another eligible one, unless that has lost its disk too.
+static bool needs_unclean_election(struct cluster *c, const struct meta_image *img,
+                                   const struct meta_topic *t, uint32_t i)
+{
+    return t->partitions[i].leader < 0 && all_are_back(c, img) &&
            (had_single_copy(c, t, i) || c->two_disks || was_created_in_outage(c, t) ||
-            !meta_feature_level(img, "eligible.leader.replicas.version"));
+            (!meta_feature_level(img, "eligible.leader.replicas.version") &&
+             !is_left_to_controller(c, t, i)));
 }
 
 // Kafka's controllers keep LOST replicas eligible, and elect none. If all are, `sluice cluster` asks for `sluice log give-up`.
@@ -272,8 +317,10 @@ static bool tend_partitions(struct visitor *v)
                 operator_reassign(v, name, (int32_t)i);
             else if (c->raises_min_isr && t->config->min_insync_replicas < 2)
                 change_setting(v, name, "min.insync.replicas", "2");
-            else if (c->elects_unclean && !c->erring && !has_unsynced_member(&t->partitions[i]) &&
-                     !has_fenced_broker(c, img) && needs_unclean_election(c, img, t, i))
+            else if (needs_choice(c, img, t, i))
+                choose_leader(v, name, (int32_t)i);
+            else if (c->elects_unclean && !has_unsynced_member(&t->partitions[i]) &&
+                     needs_unclean_election(c, img, t, i))
                 end_outage(v, name, i, &t->partitions[i]);
             else
                 continue;

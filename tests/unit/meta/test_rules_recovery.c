@@ -11,6 +11,16 @@ static void report(int32_t index, struct log_report *r)
     r->by[BY_SIZE].epoch = -1;
 }
 
+// The first ten records of every log are of epoch 0. Broker 1 knows that all of its own are committed.
+static void report_with_epochs(int32_t index, struct log_report *r)
+{
+    report(index, r);
+    r->high_watermark = r->broker == 1 ? logs[1].end : 0;
+    r->epochs[r->epochs_n++] = logs[r->broker];
+    if (logs[r->broker].epoch > 0)
+        r->epochs[r->epochs_n++] = (struct log_position){true, 0, 10};
+}
+
 static void set_log(int32_t id, int32_t epoch, int64_t end)
 {
     logs[id] = (struct log_position){true, epoch, end};
@@ -58,11 +68,23 @@ static void start(int32_t id, bool wiped)
 // ---- every order of stops and starts ------------------------------------------------------------------------------------
 static const int32_t ORDERS[6][3] = {{1, 2, 3}, {1, 3, 2}, {2, 1, 3}, {2, 3, 1}, {3, 1, 2}, {3, 2, 1}};
 
+static int64_t epoch_ends[4]; // in the history that all logs share; 0: that epoch has no record
+
+static void report_history(int32_t index, struct log_report *r)
+{
+    report(index, r);
+    for (int32_t epoch = logs[r->broker].epoch; epoch >= 0; epoch--)
+        if (epoch_ends[epoch])
+            r->epochs[r->epochs_n++] =
+                (struct log_position){true, epoch, SL_MIN(epoch_ends[epoch], logs[r->broker].end)};
+}
+
 // The leader takes a record. Returns the end of what is acknowledged with acks=all.
 static int64_t produce(int64_t acknowledged)
 {
     const struct meta_partition *p = part(0);
     int64_t end = p->leader < 0 ? 0 : logs[p->leader].end + 1;
+    epoch_ends[p->leader_epoch] = end;
     for (uint32_t i = 0; i < p->isr_n && end; i++)
         set_log(p->isr[i], p->leader_epoch, end);
     return end && p->isr_n >= image()->topics[0]->config->min_insync_replicas ? end : acknowledged;
@@ -72,6 +94,9 @@ static int64_t produce(int64_t acknowledged)
 static void outage(const int32_t *stops, const int32_t *starts, int32_t wiped, bool at_once)
 {
     int64_t acknowledged = 10;
+    memset(epoch_ends, 0, sizeof(epoch_ends));
+    epoch_ends[0] = acknowledged;
+    log_of = report_history;
     if (at_once)
         fail_over();
     for (int i = 0; i < 3; i++) {
@@ -151,9 +176,54 @@ static void test_recovery_without_elr_needs_proof(void **state)
     best_measure[1] = BY_SIZE;
     tick();
     assert_int_equal(part(0)->leader, NO_LEADER);
-    best_measure[1] = BY_TIMESTAMP_EPOCH;
+    best_measure[1] = BY_TIMESTAMP_EPOCH; // its last record may be of any later epoch
+    tick();
+    assert_int_equal(part(0)->leader, NO_LEADER);
+    best_measure[1] = BY_LAST_EPOCH;
     tick();
     assert_true(part(0)->leader == 2 && part(0)->recovering);
+}
+
+static void diverge(void)
+{
+    log_of = report_with_epochs;
+    set_log(1, 0, 20);
+    set_log(2, 1, 11);
+    tick();
+    assert_true(part(0)->leader == NO_LEADER && part(0)->leader_epoch == 3);
+}
+
+static void test_the_operator_chooses_among_diverged_logs(void **state)
+{
+    static const char *const WITHOUT_EFFECT[] = {"1:3:2", "0:2:2", "0:4:2", "0:3:7"};
+    for (int elr = 0; elr < 2; elr++) {
+        lose_the_last_in_sync(elr, elr ? "1" : "2");
+        diverge();
+        for (size_t i = 0; i < SL_ARRAY_LEN(WITHOUT_EFFECT); i++) {
+            configure("sluice.unclean.leader", WITHOUT_EFFECT[i]);
+            tick();
+            assert_int_equal(part(0)->leader, NO_LEADER);
+        }
+        configure("sluice.unclean.leader", "0:3:2");
+        tick();
+        assert_true(part(0)->leader == 2 && part(0)->recovering);
+        cluster_end();
+    }
+}
+
+static void test_diverged_logs_wait_after_all_have_reported_a_loss(void **state)
+{
+    begin(true, "2");
+    for (int32_t id = 1; id <= 3; id++)
+        assert_int_equal(assign(0, id, dir_of(id, 0)), 0);
+    for (int32_t id = 1; id <= 3; id++)
+        assert_int_equal(assign(0, id, sl_uuid_make(0, DIR_LOST)), 0);
+    for (int32_t id = 1; id <= 3; id++)
+        assert_int_equal(assign(0, id, dir_of(id, 0)), 0);
+    diverge();
+    set_log(1, 0, 10);
+    tick();
+    assert_int_equal(part(0)->leader, 2);
 }
 
 static void test_a_silent_broker_leads_alone_after_its_heartbeat(void **state)
@@ -197,6 +267,7 @@ static void test_the_most_complete_replica_wins(void **state)
     ELECTS(1, (void)0);
     ELECTS(2, set_log(2, 0, 11));
     ELECTS(2, set_log(1, 0, 99), set_log(2, 1, 11)); // the longer one has diverged
+    ELECTS(1, diverge());                            // unless it is known to be committed
     ELECTS(2, set_log(2, -1, 500));                  // all its records have expired
     ELECTS(3, set_log(3, 2, 12));                    // it lost only the tail of its log
     ELECTS(1, set_log(3, 0, 10));                    // equal, but it is known to have lost records
@@ -384,6 +455,8 @@ int main(void)
         cmocka_unit_test(test_nor_with_min_isr_1_if_all_died_at_once),
         cmocka_unit_test(test_a_possible_loss_waits_for_the_operator),
         cmocka_unit_test_teardown(test_recovery_without_elr_needs_proof, end),
+        cmocka_unit_test(test_the_operator_chooses_among_diverged_logs),
+        cmocka_unit_test_teardown(test_diverged_logs_wait_after_all_have_reported_a_loss, end),
         cmocka_unit_test_teardown(test_silence_counts_at_each_decision, end),
         cmocka_unit_test_teardown(test_a_silent_broker_leads_alone_after_its_heartbeat, end),
         cmocka_unit_test(test_the_most_complete_replica_wins),

@@ -205,6 +205,10 @@ void plot_unclean_election(struct stage *s);
 void plot_empty_returns_first(struct stage *s);
 void plot_two_elections_wait(struct stage *s);
 void plot_cold_start(struct stage *s);
+// diverged.c
+void plot_older_epoch_committed(struct stage *s);
+void plot_later_epoch_committed(struct stage *s);
+void plot_drawn_divergence(struct stage *s);
 // health.c
 void plot_full_leader(struct stage *s);
 void plot_full_follower(struct stage *s);
