@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "engine/io/descriptors.h"
+#include "engine/io/expiry_clock.h"
 #include "engine/shard/slow_follower.h"
 #include "net/api/common.h"
 #include "proto/checkup.h"
@@ -114,12 +115,35 @@ static void report_scrubber(struct report rep)
         overdue ? ". It is overdue: give the disk more throughput, or raise sluice.scrub.interval.ms" : "");
 }
 
+// Downtime looks like a leap, so after a start a clock that is ahead is no more than a warning.
+static void judge_clock(struct report rep)
+{
+    struct clock_status s = expiry_clock_status(rep.r->net->r);
+    const char *level = s.suspect ? KP_FINDING_WARNING : KP_FINDING_OK;
+    char text[CLOCK_TEXT_MAX];
+    if (s.state == CLOCK_LEAPED || s.state == CLOCK_DISAGREES)
+        level = KP_FINDING_PROBLEM;
+    clock_status_print(&s, text);
+    if (s.suspect || s.state == CLOCK_RESUMED)
+        add(rep, level, "clock", "%s", text);
+}
+
+void report_clock(struct req *r, struct kp_describe_configs_response_describe_configs_result *out)
+{
+    struct report rep = begin(r, out);
+    struct clock_status s = expiry_clock_status(r->net->r);
+    add(rep, "", KP_CLOCK_WALL, "%" PRId64, reactor_wall_ms(r->net->r));
+    add(rep, "", KP_CLOCK_STEADY, "%" PRId64, s.steady_ms);
+    add(rep, "", KP_CLOCK_STATE, "%s", clock_state_name(s.state));
+}
+
 void report_health(struct req *r, struct kp_describe_configs_response_describe_configs_result *out)
 {
     struct report rep = begin(r, out);
     add(rep, "", KP_VERSION, SLUICE_VERSION);
     add(rep, "", KP_METADATA_END, "%" PRId64, net_image(r->net)->offset + 1);
     warn_of_slow_follower(rep);
+    judge_clock(rep);
     for (size_t i = 0; i < SL_ARRAY_LEN(FINDINGS); i++) {
         uint64_t n = report_metric(r->net, FINDINGS[i].metric);
         if (n)

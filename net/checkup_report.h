@@ -6,8 +6,9 @@
 #include "net/net_private.h"
 #include "proto/gen/describe_configs_response.h"
 
-// Both fill the configs of `out`, from the request's arena. The caller has checked the permission.
+// These fill the configs of `out`, from the request's arena. The caller has checked the permission.
 void report_health(struct req *r, struct kp_describe_configs_response_describe_configs_result *out);
+void report_clock(struct req *r, struct kp_describe_configs_response_describe_configs_result *out);
 void report_checklist(struct req *r, struct kp_describe_configs_response_describe_configs_result *out);
 
 // A counter or gauge, summed over all reactors.

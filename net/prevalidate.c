@@ -5,6 +5,7 @@
 #include "engine/base/canary.h"
 #include "engine/base/must.h"
 #include "engine/batch/convert.h"
+#include "engine/io/expiry_clock.h"
 #include "engine/shard/prevalidated.h"
 #include "net/api/common.h"
 
@@ -66,7 +67,7 @@ static bool check_header(const struct req *r, struct batch *b)
     if (!topic || (uint32_t)part->partition >= topic->partitions_n || r->conn->closing)
         return false;
     meta_log_config(net_config(r->net), topic, part->partition, &log);
-    b->out.rules = producer_rules(&log, r->version, reactor_wall_ms(r->net->r));
+    b->out.rules = producer_rules(&log, r->version, expiry_stamp_ms(r->net->r));
     b->out.codec = log.converts && !SL_CANARY(CONVERT_IGNORED)
                        ? log.codec
                        : batch_attr_codec(batch_attributes(part->records));

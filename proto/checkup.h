@@ -17,6 +17,13 @@
 #define KP_VERSION      "version"
 #define KP_METADATA_END "metadata.end.offset"
 
+// Likewise, for a broker or a controller. It needs Describe or ClusterAction on the cluster, and returns two times in ms since
+// 1970, and the name of a state (engine/base/steady_clock.h).
+#define KP_CLOCK        "sluice:clock"
+#define KP_CLOCK_WALL   "wall.ms"
+#define KP_CLOCK_STEADY "steady.ms"
+#define KP_CLOCK_STATE  "state"
+
 // A finding's name is one of these, followed by the name of the check. Its value is a sentence for the operator.
 #define KP_FINDING_OK      "ok:"
 #define KP_FINDING_WARNING "warning:"

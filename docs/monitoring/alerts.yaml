@@ -23,6 +23,11 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Requests to {{ $labels.instance }} wait without any progress: /readyz names the resource"
+      - alert: SluiceClockSuspect
+        expr: sluice_clock_suspect > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} may be wrong: correct it before data expires by it"
       - alert: SluiceLogDirectoryFull
         expr: sluice_full_log_dirs > 0
         labels: {severity: critical}

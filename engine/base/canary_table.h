@@ -188,6 +188,14 @@
     X(ELIGIBLE_COPY_DISCARDED, "node: a compacted copy that was eligible while it was added is deleted")     \
     X(SUSPENDED_SOLE_SILENT, "health: a suspended broker refuses reads of its only replicas")                \
     X(TRUNCATION_IS_ROLLBACK, "node: records that a leader has truncated count as lost by the disk")         \
+    X(CLOCK_FOLLOWS_LEAP, "clock: expiry follows a leap of the wall clock at once")                          \
+    X(CLOCK_TRUSTED_AT_START, "clock: a start ignores the last run's time")                                  \
+    X(CLOCK_IGNORES_PEERS, "clock: a node does not compare its clock with the others'")                      \
+    X(CLOCK_UNCHECKED_EXPIRES, "clock: data expires before the clock was compared with anything")            \
+    X(CLOCK_STAMPS_BEHIND, "clock: a clock that is behind stamps offsets and records")                       \
+    X(CLOCK_LEAP_NEVER_ENDS, "clock: a real leap never takes effect")                                        \
+    X(CLOCK_SETS_HORIZON, "clock: a clock that is not trusted sets delete horizons")                         \
+    X(FOLLOWER_EXPIRES, "clock: a follower expires by time what its leader keeps")                           \
     X(FULL_DISK_LEADS, "health: a broker whose disk is full keeps its leaderships")                          \
     X(STALLED_DISK_LEADS, "health: a broker whose disk is stalled keeps its leaderships")                    \
     X(SLOW_IS_STALLED, "health: a disk that is always busy counts as stalled")                               \

@@ -29,6 +29,7 @@
 #define INCARNATION_FILE   "sluice.incarnation"
 #define PROGRESS_FILE      "sluice.progress"
 #define LOG_SIZES_FILE     "sluice.sizes"
+#define CLOCK_FILE         "sluice.clock"
 #define DOUBT_FILE_NAME    "sluice.doubt"
 #define KEEPER_MARK        "sluice.zookeeper"
 #define TIER_BINDING_FILE  "sluice.remote.store"

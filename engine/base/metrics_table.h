@@ -285,6 +285,10 @@
       "The longest current wait for the resource") \
     X(STUCK, "sluice_stuck", "", PEAK, "boolean", \
       "1 while requests wait for a resource without any progress; /readyz then fails") \
+    X(CLOCK_SUSPECT, "sluice_clock_suspect", "", PEAK, "boolean", \
+      "1 while the wall clock has leaped, disagrees with the other nodes or cannot be checked; expiry by time is then delayed") \
+    X(CLOCK_DIFFERENCE, "sluice_clock_difference_ms", "", PEAK, "ms", \
+      "How far the wall clock is ahead of or behind the expected time; 0 within sluice.clock.tolerance.ms") \
     X(UNSUPPORTED_REQUESTS, "sluice_unsupported_requests_total", "", COUNTER, "requests", \
       "Requests refused for their API or its version; the log names the client") \
     X(PRODUCE_CONVERSIONS, "sluice_message_conversions_total", "request=\"produce\"", COUNTER, "records", \

@@ -85,6 +85,15 @@
     X(SLUICE_SCRUB_INTERVAL_MS, "sluice.scrub.interval.ms", LONG, "1209600000", RANGE(0, INT64_C(1) << 40), MEDIUM, \
       CLUSTER_WIDE, USED, 0, \
       "The scrubber reads and checks all local data within this time, and has damaged files repaired. 0: it is off.") \
+    X(SLUICE_CLOCK_TOLERANCE_MS, "sluice.clock.tolerance.ms", LONG, "60000", RANGE(5000, INT64_C(1) << 50), LOW, \
+      CLUSTER_WIDE, USED, 0, \
+      "The wall clock may leap, or differ from the other nodes' clocks, by this much before expiry stops following it.") \
+    X(SLUICE_CLOCK_LEAP_MAX_WAIT_MS, "sluice.clock.leap.max.wait.ms", LONG, "86400000", RANGE(0, INT64_C(1) << 50), LOW, \
+      CLUSTER_WIDE, USED, 0, \
+      "A leap of the wall clock takes effect on expiry when it has lasted for a tenth of its size, or for this long.") \
+    X(SLUICE_CLOCK_ACCEPTED_MS, "sluice.clock.accepted.ms", LONG, "-1", RANGE(-1, INT64_C(1) << 50), LOW, \
+      CLUSTER_WIDE, USED, 0, \
+      "A leap to this time, in ms since 1970, takes effect at once. sluice clock accept sets and removes it.") \
     X(SLUICE_COMMIT_MAX_BYTES, "sluice.commit.max.bytes", INT, "4194304", RANGE(65536, 67108864), \
       MEDIUM, READ_ONLY, USED, 0, "Maximum size of a commit group.") \
     X(SLUICE_DIRECT_MIN_BYTES, "sluice.direct.min.bytes", INT, "65536", RANGE(0, 1073741824), MEDIUM, \

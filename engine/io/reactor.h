@@ -32,7 +32,8 @@ enum service_kind {
     SVC_REPL = 5,
     SVC_RAFT = 6,
     SVC_NODE = 7,
-    SVC_COUNT = 8
+    SVC_CLOCK = 8,
+    SVC_COUNT = 9
 };
 #define MSG_OP(kind, n) ((uint16_t)(((kind) << 8) | (n)))
 #define MSG_KIND(op)    ((enum service_kind)((op) >> 8))
@@ -107,7 +108,7 @@ int reactor_hold_lock(struct reactor *r, int lock);
 // Runs turns of reactor `r` alone on the caller's thread until *flag is true (boot, before the other threads run).
 void reactor_run_until(struct reactor *r, const bool *flag);
 // Any thread or a signal handler: ask every service to stop, in the order NODE, NET, COORD and REPL, META, SHARD and RAFT,
-// SYS, each kind on all reactors before the next; then the loops end. A service without on_stop is stopped at once.
+// SYS and CLOCK, each kind on all reactors before the next; then the loops end. A service without on_stop is stopped at once.
 void reactor_group_stop(struct reactor_group *g);
 void reactor_service_stopped(struct reactor *r, struct service *s);
 bool reactor_group_stopping(const struct reactor_group *g); // was asked to stop; any thread
@@ -124,6 +125,7 @@ uint32_t reactor_id(const struct reactor *r);
 struct io *reactor_io(struct reactor *r);
 struct reactor_group *reactor_get_group(struct reactor *r);
 // The time of this turn: monotonic ns and wall ms, read once a turn (and again after a sleep). Cheap.
+// Nothing stored may expire by the wall clock: see expiry_clock.h.
 uint64_t reactor_now(const struct reactor *r);
 int64_t reactor_wall_ms(const struct reactor *r);
 // From on_flush. Saves the wake-ups for messages that could only wait: if this turn ends in a sleep, messages with `op` (not 0) do not

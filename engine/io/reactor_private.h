@@ -2,6 +2,7 @@
 #ifndef SLUICE_ENGINE_IO_REACTOR_PRIVATE_H
 #define SLUICE_ENGINE_IO_REACTOR_PRIVATE_H
 
+#include "engine/base/steady_clock.h"
 #include "engine/io/reactor.h"
 
 enum {
@@ -92,11 +93,23 @@ struct reactor {
     struct peer peers[];
 };
 
+// expiry_clock.c. One reactor writes it, about once a second; the others read only the atomic members.
+struct shared_clock {
+    _Atomic int64_t earliest, latest, tolerance; // a clock_range; tolerance 0: none was published
+    _Atomic int64_t steady, difference, wait;
+    _Atomic enum clock_state state;
+    _Atomic bool suspect;
+    struct steady_clock rules;
+    enum clock_state logged;
+    int64_t began_at, logged_at; // monotonic ms
+};
+
 struct reactor_group {
     uint32_t n;
     struct reactor *reactors[REACTOR_MAX];
     struct io *ios[REACTOR_MAX];
     const struct peer_security *security;
+    struct shared_clock clock;
     // Shared words; off the data path but for one relaxed load of each a turn.
     uint32_t stop_asked __attribute__((aligned(SL_CACHE_LINE)));
     uint32_t stop_step;

@@ -4,8 +4,9 @@
 #include "engine/io/reactor_private.h"
 
 static const uint8_t kind_step[SVC_COUNT] = {
-    [SVC_NET] = STOP_NET,    [SVC_COORD] = STOP_COORD, [SVC_META] = STOP_META,  [SVC_SHARD] = STOP_SHARD,
-    [SVC_SYS] = STOP_OTHERS, [SVC_REPL] = STOP_COORD,  [SVC_RAFT] = STOP_SHARD, [SVC_NODE] = STOP_NODE,
+    [SVC_NET] = STOP_NET,     [SVC_COORD] = STOP_COORD, [SVC_META] = STOP_META,
+    [SVC_SHARD] = STOP_SHARD, [SVC_SYS] = STOP_OTHERS,  [SVC_REPL] = STOP_COORD,
+    [SVC_RAFT] = STOP_SHARD,  [SVC_NODE] = STOP_NODE,   [SVC_CLOCK] = STOP_OTHERS,
 };
 
 // Signal-safe: one write(2) for each reactor.

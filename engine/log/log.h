@@ -138,6 +138,8 @@ int log_start_fenced(struct log *l, int64_t offset, uint64_t sequence, uint64_t 
 // Fiber. Removes the segments that lie below the log start, that are too many (retention_bytes), or too old (retention_ms),
 // as upstream's deleteOldSegments; an active one whose time is over is rolled. Returns how many went, or -errno.
 int log_retain(struct log *l);
+// The same for a replica that does not lead. Only what lies below the log start, which follows the leader's, can be too old.
+int log_retain_following(struct log *l);
 // Fiber, at the start only, before its shard owns it: the log starts at `offset` at least, as the checkpoint file of a clean
 // stop says. 0 or -errno.
 int log_start_at(struct log *l, int64_t offset);

@@ -201,6 +201,7 @@ int log_roll(struct log *l);
 struct retention_rule {
     int64_t ms, bytes;
     bool local;
+    bool follows; // log_retain_following
 };
 int log_count_expired(struct log *l, const struct retention_rule *rule, uint32_t *n);
 // Fiber; holds life_lock. Removes the segments below the start. Returns how many, or -errno.

@@ -4,6 +4,7 @@
 // delegation.token.expiry.check.interval.ms has passed.
 #include "engine/meta/logins_private.h"
 
+#include "engine/io/expiry_clock.h"
 #include "proto/gen/delegation_token_record.h"
 #include "proto/gen/remove_delegation_token_record.h"
 
@@ -65,7 +66,7 @@ static int16_t create(struct meta *m, struct meta_alter_token *a, struct recs *r
     size_t bytes = strlen(t->owner) + strlen(a->by);
     for (uint32_t i = 0; i < t->renewers_n; i++)
         bytes += strlen(t->renewers[i]);
-    if (bytes > NAMES_MAX || sweep(m, rs, now, a->by) >= TOKENS_OF_ONE_MAX)
+    if (bytes > NAMES_MAX || sweep(m, rs, expiry_now_ms(m->r), a->by) >= TOKENS_OF_ONE_MAX)
         return KERR_POLICY_VIOLATION;
     meta_random_id(m, &id);
     sl_uuid_to_text(&id, a->id);

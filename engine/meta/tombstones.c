@@ -4,6 +4,7 @@
 #include "engine/base/canary.h"
 #include "engine/config/config_tier.h"
 #include "engine/base/must.h"
+#include "engine/io/expiry_clock.h"
 #include "engine/log/format/tier_name.h"
 #include "engine/log/tier_host.h"
 #include "engine/meta/meta_private.h"
@@ -92,7 +93,7 @@ static struct note *note_get(struct tombstones *t, const char *topic, const stru
     memcpy(x->topic, topic, strlen(topic) + 1);
     x->id = *id;
     x->state = state;
-    x->at_ms = reactor_wall_ms(t->m->r);
+    x->at_ms = expiry_stamp_ms(t->m->r);
     HASH_ADD(hh, t->notes, id, sizeof(x->id), x);
     t->changed = true;
     return x;
@@ -132,7 +133,7 @@ void tombstones_note(struct meta *m, const struct topic_state *s)
     struct note *x = note_get(t, s->name, &s->id, has_tier_settings(s) ? DUE : PLAIN);
     if (x->state == FOUND) { // its tombstone came first
         x->state = DUE;
-        x->at_ms = reactor_wall_ms(m->r);
+        x->at_ms = expiry_stamp_ms(m->r);
         t->changed = true;
     }
     t->unsaved = true;
@@ -359,7 +360,7 @@ static int sweep(struct tombstones *t, struct note *x)
         sl_log(SL_INFO, "tier",
                "removed a deleted topic from the remote store topic=%s objects=%" PRIu64 " bytes=%" PRIu64,
                x->topic, s.objects, s.bytes);
-    int64_t age = reactor_wall_ms(t->m->r) - x->at_ms;
+    int64_t age = expiry_now_ms(t->m->r) - x->at_ms;
     if (s.objects || age < (x->state == PLAIN ? (int64_t)(longest / MS) : KEEP_MS))
         return 0;
     tombstone_key(key, t->m->id.cluster_id, x->topic, &x->id);

@@ -3,6 +3,7 @@
 // from 0.
 #include "engine/raft/raft_private.h"
 
+#include "engine/io/expiry_clock.h"
 #include "engine/raft/format.h"
 
 #include <stdio.h>
@@ -108,7 +109,7 @@ static int write_snapshot(struct raft *q, struct rlog_point id, const struct raf
         voters_rebase(q, id.end, &copy);
     }
     return raft_check_disk(q, rlog_trim(&q->log, cfg_int(q->o.cfg, CFG_METADATA_MAX_RETENTION_BYTES),
-                                        keep_ms < 0 ? INT64_MIN : reactor_wall_ms(q->r) - keep_ms));
+                                        keep_ms < 0 ? INT64_MIN : expiry_now_ms(q->r) - keep_ms));
 }
 
 int raft_snapshot(struct raft *q, const struct raft_record *v, uint32_t n)

@@ -13,6 +13,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/crc32c.h"
+#include "engine/io/expiry_clock.h"
 #include "engine/io/shortage.h"
 #include "engine/shard/prevalidated.h"
 #include "engine/shard/sequence_gaps.h"
@@ -140,7 +141,7 @@ static void rules_fill(const struct shard *s, const struct log_config *c, const 
                                      .no_producer = true};
         return;
     }
-    *r = producer_rules(c, a->api_version, reactor_wall_ms(s->r));
+    *r = producer_rules(c, a->api_version, expiry_stamp_ms(s->r));
     r->no_producer = ap->at != NULL;
     if (a->internal) {
         r->max_message_bytes = UINT32_MAX;

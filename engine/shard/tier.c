@@ -2,6 +2,7 @@
 // tiered end.
 #include "engine/base/must.h"
 #include "engine/batch/record.h"
+#include "engine/io/expiry_clock.h"
 #include "engine/shard/sequence_gaps.h"
 #include "engine/shard/shard_private.h"
 
@@ -85,7 +86,7 @@ static int end_transaction(struct log *l, int64_t producer_id, bool commit)
     how.producer_id = producer_id;
     how.producer_epoch = e->epoch;
     how.transactional = how.control = true;
-    int rc = batch_builder_end_txn(&b, reactor_wall_ms(p->s->r), commit, SL_MAX(e->coordinator_epoch, 0));
+    int rc = batch_builder_end_txn(&b, expiry_stamp_ms(p->s->r), commit, SL_MAX(e->coordinator_epoch, 0));
     rc = rc ? rc : batch_builder_finish(&b, &how, NULL, &batch, &n);
     p->refs++;
     rc = rc ? rc : append_marker(p, batch, n);

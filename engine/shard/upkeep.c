@@ -4,6 +4,7 @@
 // Retention looks at every log each retention_check_ms. Files of removed segments are unlinked when their delay is over, by
 // one fiber, so that a file system that is slow at it holds up nothing else.
 #include "engine/shard/scrub.h"
+#include "engine/io/expiry_clock.h"
 #include "engine/shard/shard_private.h"
 
 #include <errno.h>
@@ -26,7 +27,7 @@ static void retain(struct part *p)
     struct shard *s = p->s;
     struct log_ends was, is;
     log_get_ends(p->log, &was);
-    int rc = log_retain(p->log);
+    int rc = p->replica && !replica_leads(p) ? log_retain_following(p->log) : log_retain(p->log);
     log_get_ends(p->log, &is);
     if (is.log_start != was.log_start)
         watch_fire_part(p); // who waits at an offset that is gone
@@ -74,7 +75,7 @@ static void retention_tick(struct timer *t)
 // ---- producers that are gone ------------------------------------------------------------------------------------------------
 static int expire_one(struct sweep *w, struct part *p)
 {
-    log_expire_producers(p->log, reactor_wall_ms(w->s->r));
+    log_expire_producers(p->log, expiry_now_ms(w->s->r));
     return 0;
 }
 

@@ -7,6 +7,7 @@
 
 #include "engine/coord/runtime/ctx.h"
 #include "engine/batch/record.h"
+#include "engine/io/expiry_clock.h"
 #include "proto/gen/write_txn_markers_request.h"
 #include "proto/gen/write_txn_markers_response.h"
 
@@ -75,7 +76,7 @@ static void to_log(struct req *r, const struct coord_txn *t, const struct meta_t
     opt.producer_id = t->producer_id;
     opt.producer_epoch = t->epoch;
     opt.transactional = opt.control = true;
-    if (batch_builder_end_txn(&b, reactor_wall_ms(r->net->r), t->kind == COORD_TXN_COMMIT,
+    if (batch_builder_end_txn(&b, expiry_stamp_ms(r->net->r), t->kind == COORD_TXN_COMMIT,
                               t->coordinator_epoch) ||
         batch_builder_finish(&b, &opt, NULL, &bytes, &n))
         sl_panic("out of memory for a marker");

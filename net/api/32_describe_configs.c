@@ -8,7 +8,7 @@
 // - Version 0 says which values are defaults; Kafka 3.9 says so of none.
 // - inter.broker.protocol.version is listed as in Kafka 3, and the other keys of Kafka 3 when they are set.
 // - The states for `sluice doctor`, such as sluice.disk.limit.reached, are no settings, and are described when asked for by name.
-// - KP_HEALTH and KP_CHECKLIST ask for reports (proto/checkup.h).
+// - KP_HEALTH, KP_CHECKLIST and KP_CLOCK ask for reports (proto/checkup.h).
 // - There is one logger, "root".
 // - A resource that is named twice is answered once.
 #include "net/api/common.h"
@@ -366,11 +366,23 @@ static void describe_health(struct req *r, const struct kp_describe_configs_requ
         report_health(r, out);
 }
 
+static void describe_clock(struct req *r, const in_resource *in, out_resource *out)
+{
+    if (!auth_sees(r, ACL_DESCRIBE, AUTH_CLUSTER) && !auth_sees(r, ACL_CLUSTER_ACTION, AUTH_CLUSTER))
+        out->error_code = KERR_CLUSTER_AUTHORIZATION_FAILED;
+    else if (!check_broker(r, in, false, out))
+        report_clock(r, out);
+}
+
 static void describe(struct req *r, const struct kp_describe_configs_request *m, const in_resource *in,
                      out_resource *out)
 {
     if (asks_for(in, KP_HEALTH)) {
         describe_health(r, m, in, out);
+        return;
+    }
+    if (in->resource_type == META_RES_BROKER && asks_for(in, KP_CLOCK)) {
+        describe_clock(r, in, out);
         return;
     }
     int16_t denied = auth_configs(r, ACL_DESCRIBE_CONFIGS, in->resource_type, in->resource_name);

@@ -6,6 +6,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/coord/share/letters.h"
+#include "engine/io/expiry_clock.h"
 #include "net/cluster/cluster.h"
 #include "proto/gen/produce_request.h"
 #include "proto/gen/produce_response.h"
@@ -418,7 +419,7 @@ static void start_writer(struct share_part *p)
     w->letters = (struct share_letters){.topic = w->source,
                                         .group = p->group->id,
                                         .partition = p->key.partition,
-                                        .timestamp = reactor_wall_ms(n->r),
+                                        .timestamp = expiry_stamp_ms(n->r),
                                         .due = w->due,
                                         .due_n = share_window_due(&p->window, w->due, ranges),
                                         .reserve = reserve_for_batch,

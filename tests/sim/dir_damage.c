@@ -46,6 +46,7 @@ static const struct kind {
     {"/ballast", REMOVED},
     {"/sluice.generation", ANYHOW},
     {"/sluice.sizes", ANYHOW},
+    {"/sluice.clock", ANYHOW},
     {"/meta.properties", ANYHOW | UNCHECKED | VITAL},
     {"/quorum-state", ANYHOW | UNCHECKED | VITAL},
     {"/current", ANYHOW | VITAL},

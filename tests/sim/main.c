@@ -507,7 +507,8 @@ static bool parse_parts(const char *s, uint32_t *parts)
         "cuts",          "direct",       "caching",         "front",          "keyed",
         "stops",         "wipes",        "pipelining",      "held-requests",  "full-leader",
         "frozen-leader", "slow-leader",  "isolated-leader", "blocked-leader", "default-timeouts",
-        "shortages",     "store-faults", "mistakes",        "bounds",         "crowds"};
+        "shortages",     "store-faults", "mistakes",        "bounds",         "crowds",
+        "clocks"};
     while (*s) {
         size_t n = strcspn(s, ","), k = 0;
         while (k < SL_ARRAY_LEN(names) && (strlen(names[k]) != n || strncmp(names[k], s, n) != 0))

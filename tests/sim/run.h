@@ -75,6 +75,7 @@ enum {
     WITHOUT_MISTAKES = 1u << 22,     // of the operator (cluster/mistakes.c, dir_mistakes.h)
     WITHOUT_BOUNDS = 1u << 23,       // bounds.h
     WITHOUT_CROWDS = 1u << 24,       // progress/drawn.h
+    WITHOUT_CLOCKS = 1u << 25,       // wrong_clocks.h
 };
 
 // How a cluster came to be (cluster/origins.c).

@@ -28,6 +28,7 @@
 #include "tests/sim/tier/tiering.h"
 #include "tests/sim/traffic.h"
 #include "tests/sim/alarms.h"
+#include "tests/sim/wrong_clocks.h"
 
 // ---- chance ----------------------------------------------------------------------------------------------------------
 uint64_t run_skewed(struct run *r, uint64_t lo, uint64_t hi)
@@ -310,7 +311,7 @@ void story_faults_on(struct run *r)
         sim_disk_set_capacity(r->host,
                               run_chance(r, 1, 2) ? sim_disk_used(r->host) + 4096u * run_below(r, 256) : 0);
     model_wall(r->model, false);
-    if (run_chance(r, 1, 4)) {
+    if (run_chance(r, 1, 4) && !wrong_clocks_on(r)) { // whose oracle needs a true time
         int64_t ms = (int64_t)run_skewed(r, 0, 3600000) - 600000;
         run_say(r, "the clock jumps by %" PRId64 " ms", ms);
         sim_wall_jump(r->w, ms);

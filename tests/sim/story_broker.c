@@ -21,6 +21,7 @@
 #include "tests/sim/steer.h"
 #include "tests/sim/stray.h"
 #include "tests/sim/tier/tiering.h"
+#include "tests/sim/wrong_clocks.h"
 
 static void wait_or_fail(struct run *r, struct people *p, bool (*done)(void *), void *arg, const char *what)
 {
@@ -232,8 +233,17 @@ static void follow_script(struct run *r, struct people *p, struct blife *l)
     script_heal();
 }
 
+// A start has only sluice.clock to compare with, so the clock stays wrong only where no fault takes that file.
+static void clock_before_start(struct run *r)
+{
+    if (wrong_clocks_on(r) &&
+        (r->k.faults || r->k.tight_disk || r->several || shortages_on(r) || run_chance(r, 1, 3)))
+        wrong_clocks_set(r, r->host, 1, 0);
+}
+
 static void one_life(struct run *r, struct people *p)
 {
+    clock_before_start(r);
     story_faults_on(r);
     if (r->several && run_chance(r, 3, 4))
         repair_drives(r);
@@ -250,6 +260,8 @@ static void one_life(struct run *r, struct people *p)
     }
     if (!boot(r, p, l))
         return;
+    if (wrong_clocks_on(r) && run_chance(r, 1, 2))
+        wrong_clocks_draw(r, r->host, 1);
     if (run_chance(r, 1, 6)) { // right behind the start
         sim_run(r->w, run_skewed(r, 1, MS), NULL, NULL);
     } else if (r->k.follow_cut) {
@@ -277,6 +289,7 @@ static void one_life(struct run *r, struct people *p)
         sharers_run_to_news(r->sharers, r->life_no % 2);
     if (r->movers && run_chance(r, 2, 3))
         movers_run_to_step(r->movers);
+    wrong_clocks_check(r, l->b, 1);
     end_life(r, p, l);
     if (run_chance(r, 1, 4))
         sim_run(r->w, run_skewed(r, 1, SEC), NULL, NULL); // nobody serves for a while
@@ -363,6 +376,7 @@ static struct blife *freeze_store(struct run *r, struct people *p, struct blife 
 
 static void calm_end(struct run *r, struct people *p)
 {
+    wrong_clocks_set(r, r->host, 1, 0);
     run_say(r, "calm");
     story_faults_off(r);
     repair_drives(r);

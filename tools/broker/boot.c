@@ -1,5 +1,6 @@
 // Boot, in one fiber on reactor 0 before the other reactors run: see store.h for the order and why.
 #include "tools/broker/broker_private.h"
+#include "engine/io/expiry_clock.h"
 #include "tools/broker/notify.h"
 
 #include "engine/base/canary.h"
@@ -296,6 +297,7 @@ static int place_services(struct broker *b)
 {
     uint32_t controller = b->placement.shard_reactor[shard_of(&meta_topic_uuid, 0, b->placement.shards)];
     uint64_t frames = divide_request_memory(b);
+    clock_watch_start(&b->clock_watch, reactor_group_get(b->group, controller));
     int rc = cfg_is_broker(b->cfg) ? place_storage(b) : 0;
     if (rc)
         return rc;
@@ -377,8 +379,12 @@ static int boot(struct broker *b)
     if (!rc && cfg_is_broker(b->cfg))
         rc = recover_partitions(b);
     rc = rc ? rc : tier_check_logs(b);
-    if (!rc && cfg_clustered(b->cfg))
+    if (!rc)
+        clock_watch_load(&b->clock_watch, b->cfg, b->dirs[b->meta_dir].path);
+    if (!rc && cfg_clustered(b->cfg)) {
+        steady_await_check(expiry_clock_rules(reactor_current()));
         cluster_make_room(b, &jc);
+    }
     if (!rc)
         rc = dirs_begin_life(b, &jc);
     return rc ? rc : place_services(b);

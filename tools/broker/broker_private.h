@@ -16,6 +16,7 @@
 #include "net/login/failures.h"
 #include "net/net.h"
 #include "tools/broker/broker.h"
+#include "tools/broker/clock_watch.h"
 #include "tools/broker/scrub_metadata.h"
 
 // So many logs made or closed together are made durable by one syncfs (engine/log/journal/bulk.h). Fewer are not worth what the
@@ -66,6 +67,7 @@ struct broker {
     struct health health;
     struct stuck_monitor monitors[REACTOR_MAX];
     struct metadata_scrubber metadata_scrubber;
+    struct clock_watch clock_watch;
     void (*on_stuck_shutdown)(void);
     struct meta *meta;
     struct tier_host tier;

@@ -496,6 +496,15 @@ const struct cli_command cli_commands[] = {
      "no waiting can protect, such as those with one replica, are listed but do not block.\n\n"
      "sluice may-stop 2 --wait 1h && systemctl restart sluice",
      MAY_STOP, health_may_stop, 1, 1, CLI_WORD},
+    {"clock show", "", "show each broker's clock, and whether expiry follows it",
+     "EXPECTED is the time that the broker would have without recent leaps of its clock. Exits with status 1 "
+     "if a broker does not trust its clock. Needs Describe on the cluster.",
+     NULL, clock_show, 0, 0, CLI_WORD},
+    {"clock accept", "", "let a real leap of the clock take effect on expiry now",
+     "Shows the clocks, and has each node accept its own if that agrees with this machine's. Records and "
+     "offsets that are too old by the new time are then deleted. Exits with status 1 unless all brokers "
+     "trust their clock afterwards. Needs Describe and AlterConfigs on the cluster.",
+     SURE, clock_accept, 0, 0, CLI_WORD},
     {"spread", "[TOPIC...]", "reassign partitions to balance replicas and leaders across brokers",
      "Covers all topics if none is given. Spreads each partition's replicas across racks, then balances the "
      "replicas and preferred leaders of each topic, then the totals per broker, copying as few replicas as "

@@ -11,6 +11,8 @@ int config_diff_command(struct cli *c);
 int status_show(struct cli *c);
 int cluster_nodes(struct cli *c);
 int health_may_stop(struct cli *c);
+int clock_show(struct cli *c);
+int clock_accept(struct cli *c);
 int spread_run(struct cli *c);
 int broker_decommission(struct cli *c);
 int broker_recommission(struct cli *c);

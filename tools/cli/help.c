@@ -18,7 +18,7 @@ static const struct section {
     {"Topics and records", {"topic", "produce", "consume", "copy"}},
     {"Consumer groups and transactions", {"group", "transaction"}},
     {"Configuration and quotas", {"config", "quota"}},
-    {"Brokers and disks", {"spread", "broker", "drain"}},
+    {"Brokers and disks", {"spread", "broker", "drain", "clock"}},
     {"Users and ACLs", {"user", "acl"}},
     {"Schemas and the schema registry", {"schema", "registry"}},
     {"Mirroring", {"mirror"}},

@@ -53,9 +53,9 @@ static bool expired(const struct groups *gs, const struct offset_value *v, enum 
                     int64_t since)
 {
     if (v->expire_ms != -1)
-        return gs->x->wall_ms >= v->expire_ms;
+        return gs->x->expiry_ms >= v->expire_ms;
     int64_t base = how == GROUP_EXPIRY_STATE && since >= 0 ? since : v->commit_ms;
-    return gs->x->wall_ms - base >= gs->env->set.keep_ms;
+    return gs->x->expiry_ms - base >= gs->env->set.keep_ms;
 }
 
 static void expire_topic(struct groups *gs, struct group *g, struct offset_topic *t, enum group_expiry how,

@@ -4,6 +4,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/log.h"
 #include "engine/base/vec.h"
+#include "engine/io/expiry_clock.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -32,10 +33,16 @@ void coord_ctx_begin(struct coord_ctx *x, uint64_t now_ns, int64_t wall_ms)
 {
     SL_ASSERT(list_empty(&x->answered));
     x->now_ns = now_ns;
-    x->wall_ms = wall_ms;
+    x->wall_ms = x->expiry_ms = wall_ms;
     x->touch = 0;
     x->forgot = false;
     coord_emit_undo(x);
+}
+
+void coord_ctx_begin_on(struct coord_ctx *x, const struct reactor *r)
+{
+    coord_ctx_begin(x, reactor_now(r), expiry_stamp_ms(r));
+    x->expiry_ms = expiry_now_ms(r);
 }
 
 // ---- records -------------------------------------------------------------------------------------------------------

@@ -126,8 +126,9 @@ struct coord_writes {
 };
 
 struct coord_ctx {
-    uint64_t now_ns; // of this operation, monotonic
-    int64_t wall_ms;
+    uint64_t now_ns;   // of this operation, monotonic
+    int64_t wall_ms;   // for timestamps: expiry_stamp_ms
+    int64_t expiry_ms; // for what they are compared with: expiry_now_ms
     struct heap timers;
     struct coord_sink sink;
     struct list_node answered; // struct coord_req.node, by this operation
@@ -148,6 +149,9 @@ void coord_ctx_init(struct coord_ctx *x, size_t batch_limit);
 void coord_ctx_destroy(struct coord_ctx *x);
 // Begins an operation at this time.
 void coord_ctx_begin(struct coord_ctx *x, uint64_t now_ns, int64_t wall_ms);
+// The same at the time of this reactor's turn.
+struct reactor;
+void coord_ctx_begin_on(struct coord_ctx *x, const struct reactor *r);
 // A random UUID (RFC 4122, version 4) as text of 36 characters, terminated.
 void coord_random_uuid(struct coord_ctx *x, char out[37]);
 

@@ -282,7 +282,7 @@ void load_begin(struct crt_part *p)
     // Batch numbers go on: what waited for an earlier life's has been answered.
     p->durable = p->next - 1;
     p->ctx.gone = 0;
-    coord_ctx_begin(&p->ctx, p->load_since, reactor_wall_ms(p->rt->r));
+    coord_ctx_begin_on(&p->ctx, p->rt->r);
     p->co = p->ops->create(p, &p->ctx, p->arg);
     load_ask(p);
 }

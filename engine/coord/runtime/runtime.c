@@ -178,7 +178,7 @@ static void answer_later(struct crt_part *p, struct coord_req *q, uint64_t numbe
 // ---- operations ----------------------------------------------------------------------------------------------------------
 static void op_begin(struct crt_part *p)
 {
-    coord_ctx_begin(&p->ctx, reactor_now(p->rt->r), reactor_wall_ms(p->rt->r));
+    coord_ctx_begin_on(&p->ctx, p->rt->r);
 }
 
 static void arm_timer(struct crt_part *p)
@@ -424,7 +424,7 @@ static void unload(struct crt_part *p, int16_t error)
 {
     struct list_node *n;
     if (p->co) {
-        coord_ctx_begin(&p->ctx, reactor_now(p->rt->r), reactor_wall_ms(p->rt->r));
+        coord_ctx_begin_on(&p->ctx, p->rt->r);
         if (p->state == CRT_ACTIVE)
             p->ops->let_go(p->co, error);
         coord_emit_undo(&p->ctx);

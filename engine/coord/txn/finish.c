@@ -19,6 +19,7 @@
 #include "engine/coord/groups/group.h"
 #include "engine/coord/txn/remote.h"
 #include "engine/batch/record.h"
+#include "engine/io/expiry_clock.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -223,7 +224,7 @@ static void marker_make(const struct txn_finish *f, uint8_t *to, struct shard_ap
     o.producer_id = f->marker.producer_id;
     o.producer_epoch = f->marker.epoch;
     o.transactional = o.control = true;
-    if (batch_builder_end_txn(&b, reactor_wall_ms(f->env->r), f->marker.kind == COORD_TXN_COMMIT,
+    if (batch_builder_end_txn(&b, expiry_stamp_ms(f->env->r), f->marker.kind == COORD_TXN_COMMIT,
                               f->marker.coordinator_epoch) ||
         batch_builder_finish(&b, &o, NULL, &out, &n))
         sl_panic("coordinator: a marker cannot be built");

@@ -73,7 +73,7 @@ static int apply(struct txns *ts, struct kp_str id, const struct kp_transaction_
     m->start_ms = v->transaction_start_timestamp_ms;
     m->updated_ms = v->transaction_last_update_timestamp_ms;
     // The log's order is that of the changes. One from the future counts from now; the load's end takes the busy ones out.
-    txns_idle(e, txns_now(ts) - SL_MIN(SL_MAX(m->updated_ms, INT64_C(0)), txns_now(ts)));
+    txns_idle(e, ts->x->expiry_ms - SL_MIN(SL_MAX(m->updated_ms, INT64_C(0)), ts->x->expiry_ms));
     return 0;
 }
 

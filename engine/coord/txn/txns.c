@@ -120,7 +120,7 @@ static void drive(struct txn_entry *e)
     const struct txn_meta *m = &e->m;
     if (m->state == TXN_ONGOING && m->timeout_ms != TXN_NO_TIMEOUT)
         coord_timer_set(ts->x, &e->work->timeout,
-                        SL_MIN(m->start_ms + m->timeout_ms - txns_now(ts), (int64_t)m->timeout_ms));
+                        SL_MIN(m->start_ms + m->timeout_ms - ts->x->expiry_ms, (int64_t)m->timeout_ms));
     else
         coord_timer_cancel(ts->x, &e->work->timeout);
     if (txn_undecided(m))

@@ -161,6 +161,8 @@ enum { SIM_PLACES = 16 };
 void sim_host_place(struct sim_host *h, uint32_t place);
 // Its wall clock is ahead by wall_ms, and both of its clocks run fast by rate_ppm. The rate may change only while no process lives.
 void sim_host_clock(struct sim_host *h, int64_t wall_ms, int32_t rate_ppm);
+// Its wall clock is wrong by so much more, from now on. Returns the last such error.
+int64_t sim_host_clock_error(struct sim_host *h, int64_t ms);
 // One direction between two places. While it is cut, bytes, closes and connects wait, as with TCP; they arrive when it heals.
 void sim_link_cut(struct sim_world *w, uint32_t from, uint32_t to, bool cut);
 void sim_link_delay(struct sim_world *w, uint32_t from, uint32_t to, uint64_t ns); // on top of sim_config.net

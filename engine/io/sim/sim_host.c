@@ -28,6 +28,13 @@ void sim_host_clock(struct sim_host *h, int64_t wall_ms, int32_t rate_ppm)
     h->rate_ppm = rate_ppm;
 }
 
+int64_t sim_host_clock_error(struct sim_host *h, int64_t ms)
+{
+    int64_t was = h->wall_error_ms;
+    h->wall_error_ms = ms;
+    return was;
+}
+
 // Ends what is in flight without effect.
 static void drop_ops(struct sim_disk *d)
 {

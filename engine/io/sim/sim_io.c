@@ -166,7 +166,8 @@ static int64_t sim_wall(struct io *base)
 {
     struct sim_world *w = sim_io_of(base)->w;
     const struct sim_host *h = sim_io_of(base)->p->host;
-    return w->cfg.wall_ms + (int64_t)(sim_now(base) / 1000000) + w->wall_offset + (h ? h->wall_ms : 0);
+    return w->cfg.wall_ms + (int64_t)(sim_now(base) / 1000000) + w->wall_offset +
+           (h ? h->wall_ms + h->wall_error_ms : 0);
 }
 
 static void sim_random(struct io *base, void *buf, size_t len)

@@ -110,7 +110,7 @@ struct sim_host {
     struct sim_disk disk;
     uint32_t place;
     int32_t rate_ppm;
-    int64_t wall_ms;
+    int64_t wall_ms, wall_error_ms;
     struct sim_shortage shortage;
 };
 

@@ -2,6 +2,7 @@
 #include "engine/log/clean/compact_private.h"
 
 #include "engine/base/varint.h"
+#include "engine/io/expiry_clock.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -252,7 +253,7 @@ void log_set_first_dirty(struct log *l, int64_t offset)
 // The index of the first segment that must not be compacted: finished ones below the last stable offset, old enough.
 static int first_untouchable(struct log *l, int64_t first_dirty, uint32_t *out)
 {
-    int64_t young = reactor_wall_ms(l->env->r) - l->cfg.min_compaction_lag_ms;
+    int64_t young = expiry_now_ms(l->env->r) - l->cfg.min_compaction_lag_ms;
     int64_t stable = producer_state_last_stable(&l->producers, l->visible.offset, l->log_start);
     stable = SL_MIN(stable, log_aborted_first_unreplicated(l));
     uint32_t i = 0;
@@ -274,7 +275,7 @@ static int first_untouchable(struct log *l, int64_t first_dirty, uint32_t *out)
 // Holds life_lock, so that no segment goes meanwhile.
 static int look(struct log *l, struct compactable *out, uint32_t *segments)
 {
-    int64_t now = reactor_wall_ms(l->env->r), time;
+    int64_t now = expiry_now_ms(l->env->r), time;
     *out = (struct compactable){.first_dirty = SL_MAX(l->first_dirty, l->log_start)};
     int rc = first_untouchable(l, out->first_dirty, segments);
     if (rc || !*segments)
@@ -529,11 +530,12 @@ static int clean_all(struct round *r)
     struct compact_rules k = {.map = &r->map,
                               .txns = &txns,
                               .producers = &l->producers,
-                              .now_ms = reactor_wall_ms(l->env->r),
+                              .now_ms = expiry_now_ms(l->env->r),
                               // The horizon, and the records' distances from it, must not overflow.
                               .delete_retention_ms = SL_MIN(l->cfg.delete_retention_ms, INT64_MAX / 2),
                               .end = r->what.end,
                               .keep_deletes = r->c->keep_deletes};
+    k.defers_horizons = k.now_ms != expiry_stamp_ms(l->env->r) && !SL_CANARY(CLOCK_SETS_HORIZON);
     int rc = 0;
     // A producer whose id has expired may not go on: nothing is kept for it, as upstream forgets it when it loads a log.
     log_expire_producers(l, k.now_ms);

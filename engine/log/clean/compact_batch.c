@@ -174,7 +174,7 @@ static int write_some(struct compactor *c, const struct compact_rules *k, const 
                       const struct batch_info *b, const uint8_t *p, size_t n, const struct verdict *v,
                       uint32_t *size)
 {
-    bool mark = !has_horizon(b) && (v->tombstones || v->no_data);
+    bool mark = !has_horizon(b) && !k->defers_horizons && (v->tombstones || v->no_data);
     int64_t base = mark             ? k->now_ms + k->delete_retention_ms
                    : has_horizon(b) ? b->base_timestamp
                                     : v->first_timestamp;
@@ -236,7 +236,7 @@ int compact_batch(struct compactor *c, const struct compact_rules *k, const uint
         rc = judge_records(c, k, b, p, n, &v);
     if (rc)
         return rc;
-    bool mark = !has_horizon(b) && v.kept && (v.tombstones || v.no_data);
+    bool mark = !has_horizon(b) && !k->defers_horizons && v.kept && (v.tombstones || v.no_data);
     if (v.kept && v.kept == b->record_count && !mark && !c->is_legacy)
         return 0;
     *out = c->out;

@@ -110,6 +110,7 @@ struct compact_rules {
     struct compact_txns *txns;
     const struct producer_state *producers;
     int64_t now_ms, delete_retention_ms;
+    bool defers_horizons; // the clock is not trusted, so a later round sets them
     int64_t end;          // of the part that may be compacted
     int64_t keep_deletes; // compactor_keep_deletes
 };

@@ -9,6 +9,7 @@
 #include "engine/log/log_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/io/expiry_clock.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -124,13 +125,16 @@ static bool precedes_gap(const struct segment *s)
 // while the next record is there.
 static int count_too_old(struct log *l, const struct retention_rule *rule, uint32_t from, uint32_t *n)
 {
-    int64_t now = reactor_wall_ms(l->env->r);
+    // Local retention loses no record, and a small disk could not wait for the clock.
+    int64_t now = rule->local ? reactor_wall_ms(l->env->r) : expiry_now_ms(l->env->r);
     int rc = 0;
     *n = from;
     while (rule->ms >= 0 && may_go(l, *n)) {
         uint32_t i = *n;
         while ((l->segments[i]->size == 0 || precedes_gap(l->segments[i])) && may_go(l, i + 1))
             i++;
+        if (rule->follows && end_of(l, i) > l->log_start)
+            break;
         rc = precedes_gap(l->segments[i]) ? 0 : too_old(rule, l->segments[i], now);
         if (rc <= 0)
             return rc;
@@ -146,20 +150,21 @@ int log_count_expired(struct log *l, const struct retention_rule *rule, uint32_t
 }
 
 // A tiered log expires by its leader's decision alone (T6).
-static int count_expired(struct log *l, uint32_t *n)
+static int count_expired(struct log *l, bool follows, uint32_t *n)
 {
-    const struct retention_rule rule = {.ms = l->cfg.retention_ms, .bytes = l->cfg.retention_bytes};
+    const struct retention_rule rule = {
+        .ms = l->cfg.retention_ms, .bytes = l->cfg.retention_bytes, .follows = follows};
     *n = count_below_start(l);
     return l->cfg.deletes && !l->tier ? log_count_expired(l, &rule, n) : 0;
 }
 
 // On a full disk what can go does: the active segment stays if there is no space for the next one, and what lies below the start
 // does not wait for a fence of more.
-static int retain_locked(struct log *l)
+static int retain_locked(struct log *l, bool follows)
 {
     uint32_t n;
     log_settle_start(l);
-    int rc = count_expired(l, &n);
+    int rc = count_expired(l, follows, &n);
     if (!rc && n && n == l->segments_n) { // the active one goes too, if nothing new came until it is rolled
         int64_t end = l->appended.offset;
         rc = log_roll(l);
@@ -168,7 +173,7 @@ static int retain_locked(struct log *l)
             rc = 0;
         } else if (!rc &&
                    end_of(l, n - 1) != end) { // else it is as old as before, though its file was just trimmed
-            rc = count_expired(l, &n);
+            rc = count_expired(l, follows, &n);
         }
     }
     if (!rc && n && n < l->segments_n && l->segments[n]->base_offset > l->log_start) {
@@ -182,15 +187,25 @@ static int retain_locked(struct log *l)
     return removed ? removed : rc;
 }
 
-int log_retain(struct log *l)
+static int retain(struct log *l, bool follows)
 {
     if (!gate_enter(&l->gate))
         return 0;
     fiber_lock(&l->life_lock);
-    int rc = l->env->failed ? l->env->failed : retain_locked(l);
+    int rc = l->env->failed ? l->env->failed : retain_locked(l, follows);
     fiber_unlock(&l->life_lock);
     gate_leave(&l->gate);
     return rc;
+}
+
+int log_retain(struct log *l)
+{
+    return retain(l, false);
+}
+
+int log_retain_following(struct log *l)
+{
+    return retain(l, !SL_CANARY(FOLLOWER_EXPIRES));
 }
 
 void log_expire_producers(struct log *l, int64_t now_ms)

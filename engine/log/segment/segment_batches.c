@@ -3,6 +3,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
+#include "engine/io/expiry_clock.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -114,7 +115,7 @@ int segment_first_ms(struct segment *s, int64_t *ms)
 int segment_modified_ms(struct segment *s, int64_t *ms)
 {
     char path[1300];
-    struct io_stat st = {.modified_ms = reactor_wall_ms(s->log->env->r)};
+    struct io_stat st = {.modified_ms = expiry_stamp_ms(s->log->env->r)};
     segment_path(s, SEG_LOG, path, sizeof(path));
     int rc = s->flushed < s->size || s->name != SEG_NAMED ? 0 : fio_stat(path, &st);
     if (rc == -ENOENT)
@@ -131,7 +132,7 @@ int segment_newest_ms(struct segment *s, int64_t *ms)
         rc = segment_load_index(s);
     *ms = s->max_timestamp;
     if (!rc && s->damage.unindexed) // newer records may follow the damage
-        *ms = segment_modified_ms(s, ms) ? reactor_wall_ms(s->log->env->r) : SL_MAX(*ms, s->max_timestamp);
+        *ms = segment_modified_ms(s, ms) ? expiry_stamp_ms(s->log->env->r) : SL_MAX(*ms, s->max_timestamp);
     else if (!rc && *ms < 0 && s->size)
         rc = segment_modified_ms(s, ms);
     segment_release(s);

@@ -2,6 +2,8 @@
 // from its own disk (T3).
 #include "engine/log/tier/tier_private.h"
 
+#include "engine/io/expiry_clock.h"
+
 #include <errno.h>
 
 // ---- sizes --------------------------------------------------------------------------------------------------------------------
@@ -75,7 +77,7 @@ static int64_t expire_remote(const struct tier *t, int64_t start)
     const struct log *l = t->log;
     const struct log_config *cfg = &l->cfg;
     struct chain c = tier_chain(t);
-    int64_t local = log_local_start(l), now = reactor_wall_ms(t->env->r), counted = -1;
+    int64_t local = log_local_start(l), now = expiry_now_ms(t->env->r), counted = -1;
     uint64_t behind = bytes_between(t, start, local) + local_bytes(l, local, l->segments_n);
     for (uint32_t i = chain_behind(&c, start); cfg->retention_bytes >= 0 && i < c.n; i++) {
         const struct tier_object *o = &c.objects[i];

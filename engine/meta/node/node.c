@@ -68,6 +68,7 @@ static void stop_fiber(void *arg)
     timer_cancel(n->m->r, &n->retry);
     timer_cancel(n->m->r, &n->monitor.tick);
     contact_stop(n);
+    clock_poll_stop(n);
     raft_resign(n->raft, true);
     loader_changed(n);
     for (int i = 0; i < LANES; i++)
@@ -159,6 +160,7 @@ static int begin(struct meta *m, char *err, size_t cap)
         control_start(m);
     node_spawn(n, requests_fiber, n);
     monitor_start(n);
+    node_spawn(n, clock_poll_fiber, n);
     if (!cfg_is_broker(m->cfg)) {
         n->host.serving(n->host.arg);
         return 0;

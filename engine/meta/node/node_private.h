@@ -8,6 +8,7 @@
 //   monitor.c   whether metadata is still applied, and followers still fetch
 //   resign.c    leaves ISRs and hands leaderships over
 //   contact.c   whether it is fenced, when the image cannot say
+//   clock_poll.c the other nodes' clocks
 //   progress.c  a counter whose copy in the metadata shows that the disks are older
 //   disk_rollback.c        whether its disk went back in time
 //   controller_requests.c  what else the active controller is sent
@@ -171,6 +172,7 @@ struct node {
     struct monitor monitor;
     struct resigning resign;
     struct contact contact;
+    struct clock_poll *clock_poll; // the one that is under way, or NULL
     // channel.c
     struct peer lanes[LANES];
     // By API, the versions of the controller that a lane reached last. Every reactor reads them.
@@ -275,6 +277,10 @@ void resign_fiber(void *node);
 bool resign_is_due(const struct node *n); // there may be something to resign from
 void resign_wish(struct node *n, const struct node_resignation *r);
 void resign_destroy(struct node *n);
+
+// ---- clock_poll.c
+void clock_poll_fiber(void *node);
+void clock_poll_stop(struct node *n); // ends its requests
 
 // ---- contact.c
 void contact_fiber(void *node);

@@ -11,6 +11,7 @@
 #include "engine/meta/standalone/standalone_private.h"
 
 #include "engine/batch/record.h"
+#include "engine/io/expiry_clock.h"
 #include "proto/gen/snapshot_header_record.h"
 
 #include <errno.h>
@@ -65,7 +66,7 @@ static bool is_too_much(struct meta *m, const struct snapshots *s, uint64_t log_
     if (most >= 0 && log_bytes + bytes_of(m, s) > (uint64_t)most)
         return true;
     int64_t time = ms >= 0 ? time_of(m, &s->v[0]) : -1;
-    return time >= 0 && reactor_wall_ms(m->r) - time > ms;
+    return time >= 0 && expiry_now_ms(m->r) - time > ms;
 }
 
 // ---- what goes ----------------------------------------------------------------------------------------------------------------

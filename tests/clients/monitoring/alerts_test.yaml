@@ -38,6 +38,8 @@ tests:
         values: "2500x10 60000x20"
       - series: 'sluice_stuck{instance="a"}'
         values: "0x10 1x20"
+      - series: 'sluice_clock_suspect{instance="a"}'
+        values: "0x10 1x20"
       - series: 'sluice_full_log_dirs{instance="a"}'
         values: "0x10 1x20"
       - series: 'sluice_broker_suspended{instance="a"}'
@@ -99,6 +101,14 @@ tests:
           - exp_labels: {severity: critical, instance: a}
             exp_annotations:
               summary: "Requests to a wait without any progress: /readyz names the resource"
+      - eval_time: 5m
+        alertname: SluiceClockSuspect
+      - eval_time: 14m
+        alertname: SluiceClockSuspect
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: "The clock of a may be wrong: correct it before data expires by it"
       - eval_time: 5m
         alertname: SluiceLogDirectoryFull
       - eval_time: 14m

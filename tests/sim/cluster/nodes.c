@@ -14,6 +14,7 @@
 #include "tests/sim/index_cache.h"
 #include "tests/sim/alarms.h"
 #include "tests/sim/steer.h"
+#include "tests/sim/wrong_clocks.h"
 
 void machine_set(struct config *cfg, const char *key, const char *fmt, ...)
 {
@@ -82,6 +83,7 @@ static struct config *config_make(struct cluster *c, struct machine *m, const st
         shorten_timeouts(c, cfg);
     origin_configure(c, m, cfg);
     machine_set(cfg, "node.id", "%d", m->id);
+    machine_set(cfg, "sluice.clock.tolerance.ms", "%d", WRONG_CLOCKS_TOLERANCE_MS);
     mistakes_configure(m, cfg);
     if (m->metadata_drive)
         machine_set(cfg, "metadata.log.dir", DISKS_METADATA_PATH);

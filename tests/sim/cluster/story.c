@@ -14,6 +14,7 @@
 #include "tests/sim/sharers.h"
 #include "tests/sim/shortages.h"
 #include "tests/sim/steer.h"
+#include "tests/sim/wrong_clocks.h"
 
 static const uint64_t TEND_NS = 40 * MS, PATIENCE_NS = 45 * SEC;
 static const uint64_t SHORTAGE_NS = 4 * SEC; // several sessions; a few in a row outlast a start or a stop
@@ -53,6 +54,8 @@ void cluster_pass(struct cluster *c, uint64_t ns)
         cluster_each_node(m, c)
         {
             machine_tend(c, m, !c->closing);
+            if (m->state == MACHINE_UP)
+                wrong_clocks_check(c->r, m->b, m->id);
         }
         mirroring_tend(c->mirroring);
         registries_tend(c->registries);
@@ -206,6 +209,23 @@ static void power_cut(struct cluster *c, bool all)
     }
 }
 
+static void correct_clocks(struct cluster *c)
+{
+    cluster_each_node(m, c)
+    {
+        wrong_clocks_set(c->r, m->host, m->id, 0);
+    }
+}
+
+// One at a time. It stays wrong during the next troubles.
+static void clock_trouble(struct cluster *c)
+{
+    struct machine *m = cluster_victim(c);
+    correct_clocks(c);
+    if (m->state == MACHINE_UP && broker_serving(m->b))
+        wrong_clocks_draw(c->r, m->host, m->id);
+}
+
 static void trouble(struct cluster *c)
 {
     struct run *r = c->r;
@@ -213,6 +233,8 @@ static void trouble(struct cluster *c)
     uint32_t what = run_below(r, c->bad_disks ? 36 : 27);
     if (run_chance(r, 1, 12))
         origin_upgrade(c);
+    if (wrong_clocks_on(r) && run_chance(r, 1, 3))
+        clock_trouble(c);
     if (c->erring && run_chance(r, 1, 4)) // mistakes happen at starts
         what = run_below(r, 8);
     if (shortages_on(r) && run_chance(r, 1, 2)) {
@@ -294,6 +316,7 @@ static bool whole(struct cluster *c)
 
 void cluster_calm(struct cluster *c)
 {
+    correct_clocks(c);
     release_requests(c);
     cluster_heal(c);
     cluster_each_part(h, c)

@@ -11,6 +11,7 @@
 #include "engine/meta/meta.h"
 #include "engine/shard/replica.h"
 #include "tests/sim/mirror/mirroring.h"
+#include "tests/sim/wrong_clocks.h"
 
 // At rest: the active one, one whose records have just left, and those that another replica's object ends in.
 enum { RESTING_SEGMENTS = 4 };
@@ -325,7 +326,10 @@ static void see_images(struct look *k)
         for (uint32_t i = 0; runs(n) && i < n->reactors; i++) {
             struct reactor *r = reactor_group_get(broker_group(n->b), i);
             const struct meta_image *img = meta_image_get(r);
-            k->wall_ms = SL_MAX(k->wall_ms, reactor_wall_ms(r));
+            int64_t wall_ms = reactor_wall_ms(r); // a wrong clock permits nothing that a sound one could not
+            if (wrong_clocks_on(k->t->r))
+                wall_ms = SL_MIN(wall_ms, sim_wall_ms(k->t->r->w) + WRONG_CLOCKS_TOLERANCE_MS);
+            k->wall_ms = SL_MAX(k->wall_ms, wall_ms);
             if (img && img->offset > k->t->metadata_offset) {
                 k->t->metadata_offset = img->offset;
                 k->img = img;

@@ -13,6 +13,7 @@
 #include "proto/gen/init_producer_id_response.h"
 #include "proto/gen/produce_request.h"
 #include "proto/gen/produce_response.h"
+#include "tests/sim/wrong_clocks.h"
 
 typedef struct kp_fetch_response_partition_data fetched;
 
@@ -171,6 +172,23 @@ void plot_missed_tombstone(struct stage *s)
         expect_held(s, node, 0);
         if (newest_of_key(s, node) != NO_RECORD)
             run_fail(s->r, "node %d keeps a tombstone that all replicas had", node);
+    }
+}
+
+// A tombstone that is to stay for a day is compacted while the clock is a month behind, right, and a month ahead.
+void plot_tombstone_and_wrong_clock(struct stage *s)
+{
+    const int64_t month_ms = INT64_C(30) * 86400000;
+    begin_compacted(s);
+    stage_set_config(s, "t", "delete.retention.ms", "86400000");
+    put_surely(s, "gone", "value");
+    wrong_clocks_set(s->r, stage_node(s, 1)->host, 1, -month_ms);
+    put_surely(s, "gone", NULL);
+    for (int months = -1; months <= 1; months++) {
+        wrong_clocks_set(s->r, stage_node(s, 1)->host, 1, months * month_ms);
+        churn(s);
+        if (newest_of_key(s, 1) != TOMBSTONE)
+            run_fail(s->r, "a tombstone has expired early");
     }
 }
 

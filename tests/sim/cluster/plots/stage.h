@@ -123,6 +123,14 @@ void plot_old_image(struct stage *s);
 void plot_young_topic(struct stage *s);
 void plot_lost_metadata(struct stage *s);
 void plot_late_registration(struct stage *s);
+// clocks.c
+void plot_clocks_leap(struct stage *s);
+void plot_start_with_wrong_clock(struct stage *s);
+void plot_clock_disagrees(struct stage *s);
+void plot_clock_file_damaged(struct stage *s);
+void plot_clock_behind(struct stage *s);
+void plot_real_leap(struct stage *s);
+void plot_follower_clock_ahead(struct stage *s);
 // scrub.c
 void plot_idle_damage(struct stage *s);
 void plot_scrub_across_restarts(struct stage *s);
@@ -247,6 +255,7 @@ void plot_damage_after_upload(struct stage *s);
 void plot_last_sound_copy(struct stage *s);
 // replicas.c
 void plot_missed_tombstone(struct stage *s);
+void plot_tombstone_and_wrong_clock(struct stage *s);
 void plot_reassigned_back(struct stage *s);
 void plot_added_and_eligible(struct stage *s);
 void plot_missed_marker(struct stage *s);
