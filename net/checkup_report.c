@@ -72,8 +72,8 @@ static const struct {
      "damaged indexes and other auxiliary files that the scrubber found since the start",
      "No record is affected. Check the drive"},
     {METRIC_SCRUB_FOUND_METADATA, KP_FINDING_WARNING, "damage",
-     "times that the scrubber found a damaged metadata file",
-     "The next start may be refused: see docs/SCRUBBING.md"},
+     "times that a damaged metadata file was found",
+     "Check the drive, and before a restart search the broker's log for `written again from memory`"},
 };
 
 static void warn_of_slow_follower(struct report rep)

@@ -274,6 +274,13 @@
     X(QUORUM_OLD_LOG_REPLACED, "quorum: a log from before a recovery is silently truncated or replaced")     \
     X(QUORUM_LOGGED_ADDRESS_ONLY, "quorum: a voter is looked for only at the address in the log")            \
     X(QUORUM_HASTY_ELECTION, "quorum: an election does not wait for slow disks to store the votes")          \
+    X(QUORUM_DAMAGE_STAYS, "quorum: damaged files are not written again")                                    \
+    X(QUORUM_REWRITE_DROPS_TAIL, "quorum: a repair keeps only committed records")                            \
+    X(QUORUM_REWRITE_NO_STATE, "quorum: a repair does not write quorum-state")                               \
+    X(QUORUM_REWRITE_UNFINISHED, "quorum: a start does not finish an interrupted repair")                    \
+    X(QUORUM_SNAPSHOT_UNCHECKED, "quorum: a leader sends a snapshot without checking it")                    \
+    X(QUORUM_DAMAGED_LEADS, "quorum: a leader that can neither read nor repair its log stays")               \
+    X(META_DAMAGE_STAYS, "a standalone broker keeps the damaged files of its metadata log")                  \
     X(ZK_DROPS_MAJORITY, "quorum: a leader that is cut off drops the running majority at once")              \
     X(ZK_EPOCH_RESTARTS, "quorum: the epoch in ZooKeeper does not go on from the log's")                     \
     X(ZK_LOSS_DECIDES, "quorum: a write to ZooKeeper whose answer was lost counts as done")                  \

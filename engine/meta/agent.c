@@ -9,6 +9,7 @@
 #include "engine/meta/meta_private.h"
 
 #include "engine/meta/control/control.h"
+#include "engine/meta/scrub.h"
 #include "proto/gen/keys.h"
 
 #include <errno.h>
@@ -164,6 +165,18 @@ void meta_work(struct meta *m)
     m->working = true;
     if (!fiber_spawn(m->r, worker, m, 0))
         sl_panic("meta: out of memory for a fiber");
+}
+
+void meta_scrub(struct meta *m, const struct raft_pace *pace)
+{
+    BACKEND_CALL(m, scrub, m, pace);
+    meta_scrub_tick(m);
+}
+
+void meta_scrub_tick(struct meta *m)
+{
+    if (!m->stopping)
+        meta_work(m);
 }
 
 static bool is_heartbeat(const struct meta_job *j)

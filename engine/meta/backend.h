@@ -15,6 +15,7 @@ struct meta_open;
 struct move_assignment;
 struct placing;
 struct raft_node;
+struct raft_pace;
 struct raft_record;
 struct recs;
 
@@ -57,6 +58,9 @@ struct meta_backend {
     void (*open_later)(struct meta *m, const struct sl_uuid *topic); // retries after an error
     void (*drop_topic)(struct meta_drop *run, const struct sl_uuid *topic, uint32_t partitions,
                        int16_t *error);
+
+    // ---- the scrubber's fiber
+    void (*scrub)(struct meta *m, const struct raft_pace *pace); // meta_scrub
 
     // ---- messages
     void (*dir_offline)(struct meta *m, uint32_t dir);

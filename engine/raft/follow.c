@@ -143,6 +143,9 @@ static void install(struct raft *q)
     q->sets_n = 0;
     voters_rebase(q, id.end, found ? &set : NULL);
     sl_log(SL_INFO, "quorum", "fetched a snapshot offset=%lld bytes=%zu", (long long)id.end, q->download.len);
+    sbuf_free(&q->fetched);
+    q->fetched = q->download;
+    sbuf_init(&q->download);
 }
 
 // True: more of it is to be fetched.

@@ -40,6 +40,14 @@ struct rlog_point rlog_newest_snapshot(const struct rlog *l)
     return l->snapshots_n ? l->snapshots[l->snapshots_n - 1] : (struct rlog_point){0};
 }
 
+bool rlog_has_snapshot(const struct rlog *l, struct rlog_point id)
+{
+    for (uint32_t i = 0; i < l->snapshots_n; i++)
+        if (l->snapshots[i].end == id.end && l->snapshots[i].epoch == id.epoch)
+            return true;
+    return false;
+}
+
 struct rlog_point rlog_epoch_end(const struct rlog *l, int32_t epoch)
 {
     int64_t end = l->end;
@@ -63,26 +71,41 @@ size_t rlog_sound(const uint8_t *p, size_t n, struct rlog_point after, int32_t e
     return at;
 }
 
+size_t rlog_verify(const struct rlog *l, const uint8_t *p, size_t n, int64_t offset)
+{
+    size_t at = 0, valid = rlog_sound(p, n, (struct rlog_point){offset, 0}, INT32_MAX);
+    while (at < valid &&
+           batch_leader_epoch(p + at) == epoch_cache_for_offset(&l->epochs, batch_base_offset(p + at)))
+        at += batch_size(p + at);
+    return at;
+}
+
+void rlog_index_batch(struct rlog_segment *s, const uint8_t *batch)
+{
+    if (!s->size)
+        s->first_ms = batch_max_timestamp(batch);
+    if (!s->marks_n || s->size - s->marks[s->marks_n - 1].pos >= IO_BLOCK) {
+        MUST_ROOM(s->marks, s->marks_n, s->marks_cap);
+        s->marks[s->marks_n++] = (struct rlog_mark){batch_base_offset(batch), s->size};
+    }
+    s->size += batch_size(batch);
+}
+
 int rlog_note(struct rlog *l, struct rlog_segment *s, const uint8_t *p, size_t n)
 {
     int rc = 0;
     for (const uint8_t *stop = p + n; p < stop && rc >= 0; p += batch_size(p)) {
-        if (!s->size)
-            s->first_ms = batch_max_timestamp(p);
-        if (!s->marks_n || s->size - s->marks[s->marks_n - 1].pos >= IO_BLOCK) {
-            MUST_ROOM(s->marks, s->marks_n, s->marks_cap);
-            s->marks[s->marks_n++] = (struct rlog_mark){l->end, s->size};
-        }
+        rlog_index_batch(s, p);
+        rlog_unread_add(l, p);
         rc = epoch_cache_assign(&l->epochs, batch_leader_epoch(p), l->end);
         if (rc >= 0 && (batch_attributes(p) & BATCH_ATTR_CONTROL) && l->end >= rlog_newest_snapshot(l).end)
             rc = l->on_control(l, p);
-        s->size += batch_size(p);
         l->end += (int64_t)batch_last_offset_delta(p) + 1;
     }
     return SL_MIN(rc, 0);
 }
 
-static int open_last(struct rlog *l, uint32_t flags)
+int rlog_open_last(struct rlog *l, uint32_t flags)
 {
     char path[RLOG_PATH_MAX];
     if (l->file >= 0)
@@ -90,8 +113,14 @@ static int open_last(struct rlog *l, uint32_t flags)
     rlog_segment_path(l, last(l)->base, path);
     do
         l->file = fio_open(path, IO_RDWR | flags, 0600);
-    while (rlog_reserve_spend(l, l->file, 0));
+    while (rlog_reserve_spend(l, l->file, 0) || rlog_restore_dir(l, l->file));
     return SL_MIN(l->file, 0);
+}
+
+static int sync_dir(struct rlog *l)
+{
+    int rc = fio_sync_dir(l->dir);
+    return rlog_restore_dir(l, rc) ? 0 : rc;
 }
 
 static int roll(struct rlog *l)
@@ -100,8 +129,8 @@ static int roll(struct rlog *l)
     l->segments[l->segments_n++] = (struct rlog_segment){.base = l->end};
     l->tail.base = l->end;
     l->tail.size = 0;
-    int rc = open_last(l, IO_CREATE | IO_EXCL);
-    return rc ? rc : fio_sync_dir(l->dir);
+    int rc = rlog_open_last(l, IO_CREATE | IO_EXCL);
+    return rc ? rc : sync_dir(l);
 }
 
 static bool roll_due(struct rlog *l, const uint8_t *p, size_t n)
@@ -170,28 +199,53 @@ struct place {
     uint32_t size;
 };
 
-static int locate(struct rlog *l, int64_t offset, struct place *out)
+uint32_t rlog_mark_before(const struct rlog_segment *s, int64_t offset)
 {
-    SL_ASSERT(offset >= l->segments[0].base && offset < l->end);
-    struct rlog_segment *s = last(l);
-    while (s->base > offset)
-        s--;
     uint32_t low = 0, high = s->marks_n;
     while (high - low > 1) {
         uint32_t mid = low + (high - low) / 2;
         *(s->marks[mid].offset <= offset ? &low : &high) = mid;
     }
-    int rc = read_segment(l, s, s->marks[low].pos, IO_BLOCK + BATCH_HEADER_SIZE, &l->scratch);
+    return low;
+}
+
+// Sets out->segment in any case.
+static int locate(struct rlog *l, int64_t offset, struct place *out)
+{
+    SL_ASSERT(offset >= l->segments[0].base && offset < l->end);
+    struct rlog_segment *s = last(l);
+    size_t behind = 0;
+    const uint8_t *held = rlog_unread_from(l, offset, &behind);
+    for (; s->base > offset; s--)
+        behind -= held ? s->size : 0;
+    out->segment = s;
+    if (held) {
+        *out = (struct place){s, s->size - behind, batch_base_offset(held), batch_size(held)};
+        return 0;
+    }
+    struct rlog_mark mark = s->marks[rlog_mark_before(s, offset)];
+    int rc = read_segment(l, s, mark.pos, IO_BLOCK + BATCH_HEADER_SIZE, &l->scratch);
     struct batch_info b;
     for (size_t at = 0; !rc && at + BATCH_HEADER_SIZE <= l->scratch.len; at += b.size) {
-        if (batch_parse((const uint8_t *)l->scratch.data + at, l->scratch.len - at, &b) == -EBADMSG)
+        if (batch_parse((const uint8_t *)l->scratch.data + at, l->scratch.len - at, &b) == -EBADMSG ||
+            b.base_offset != mark.offset || b.size > RLOG_BATCH_MAX)
             break;
         if (batch_info_holds(&b, offset)) {
-            *out = (struct place){s, s->marks[low].pos + at, b.base_offset, b.size};
+            *out = (struct place){s, mark.pos + at, b.base_offset, b.size};
             return 0;
         }
+        mark.offset = batch_info_last_offset(&b) + 1;
     }
     return rc ? rc : -EUCLEAN;
+}
+
+static bool note_damage(struct rlog *l, int rc, const struct rlog_segment *s)
+{
+    char path[RLOG_PATH_MAX];
+    if (!rc)
+        return false;
+    rlog_segment_path(l, s->base, path);
+    return rlog_note_damage(l, rc, path);
 }
 
 int rlog_read(struct rlog *l, int64_t offset, size_t most, struct sbuf *out)
@@ -199,17 +253,18 @@ int rlog_read(struct rlog *l, int64_t offset, size_t most, struct sbuf *out)
     struct place at = {0};
     int rc = locate(l, offset, &at);
     rc = rc ? rc : read_segment(l, at.segment, at.pos, SL_MAX(most, (size_t)at.size), out);
-    if (rc)
-        return rc;
-    out->len = rlog_sound((const uint8_t *)out->data, out->len, (struct rlog_point){at.base, 0}, INT32_MAX);
-    return out->len ? 0 : -EUCLEAN;
+    if (!rc) {
+        out->len = rlog_verify(l, (const uint8_t *)out->data, out->len, at.base);
+        rc = out->len ? 0 : -EUCLEAN;
+    }
+    return note_damage(l, rc, at.segment) && !rlog_unread_copy(l, offset, most, out) ? 0 : rc;
 }
 
 // ---- cutting --------------------------------------------------------------------------------------------------------------
 static int remove_file(struct rlog *l, const char *path)
 {
     int rc = fio_unlink(path, false);
-    return rc && rc != -ENOENT ? rc : fio_sync_dir(l->dir);
+    return rc && rc != -ENOENT ? rc : sync_dir(l);
 }
 
 static int drop_segment(struct rlog *l, uint32_t i)
@@ -234,6 +289,10 @@ int rlog_truncate(struct rlog *l, int64_t offset)
         return rc ? rc : -EUCLEAN;
     struct rlog_segment *s = at.segment;
     rc = rlog_tail_move(l, s->base, at.pos);
+    if (note_damage(l, rc, s)) { // the repair may have to wait for the records that follow
+        memset(l->tail.block, 0, sizeof(l->tail.block));
+        rc = 0;
+    }
     rc = rc ? rc : rlog_tail_write(l);
     while (!rc && last(l) != s)
         rc = rlog_drop_last(l);
@@ -242,7 +301,10 @@ int rlog_truncate(struct rlog *l, int64_t offset)
         s->marks_n--;
     l->end = at.base;
     epoch_cache_truncate_end(&l->epochs, l->end);
-    rc = rc ? rc : open_last(l, 0);
+    rlog_unread_truncate(l);
+    rc = rc ? rc : rlog_open_last(l, 0);
+    if (rc == -ENOENT && note_damage(l, rc, s))
+        rc = rlog_open_last(l, IO_CREATE);
     rc = rc ? rc : fio_ftruncate(l->file, at.pos);
     return rc ? rc : fio_fsync(l->file, false);
 }
@@ -267,6 +329,7 @@ int rlog_reset(struct rlog *l)
     while (!rc && l->snapshots_n > 1)
         rc = rlog_drop_snapshot(l);
     epoch_cache_truncate_end(&l->epochs, 0);
+    rlog_unread_release(l, INT64_MAX);
     if (!rc && id.end)
         rc = SL_MIN(epoch_cache_assign(&l->epochs, id.epoch, id.end - 1), 0);
     l->end = id.end;
@@ -277,10 +340,10 @@ int rlog_reset(struct rlog *l)
 int rlog_add_snapshot(struct rlog *l, struct rlog_point id, const void *p, size_t n, bool needed)
 {
     char path[RLOG_PATH_MAX];
-    SL_ASSERT(id.end > rlog_newest_snapshot(l).end);
+    SL_ASSERT(id.end > rlog_newest_snapshot(l).end || rlog_has_snapshot(l, id));
     rlog_snapshot_path(l, id, path);
     int rc = needed ? rlog_write_file(l, path, p, n) : fio_write_file(path, p, n);
-    if (rc)
+    if (rc || rlog_has_snapshot(l, id))
         return rc;
     MUST_ROOM(l->snapshots, l->snapshots_n, l->snapshots_cap);
     l->snapshots[l->snapshots_n++] = id;
@@ -288,12 +351,12 @@ int rlog_add_snapshot(struct rlog *l, struct rlog_point id, const void *p, size_
 }
 
 // One that cannot be looked at counts as empty and old.
-static struct io_stat stat_snapshot(const struct rlog *l, uint32_t i)
+static struct io_stat stat_snapshot(struct rlog *l, uint32_t i)
 {
     char path[RLOG_PATH_MAX];
     struct io_stat st = {0};
     rlog_snapshot_path(l, l->snapshots[i], path);
-    (void)fio_stat(path, &st);
+    (void)rlog_note_damage(l, fio_stat(path, &st), path);
     return st;
 }
 

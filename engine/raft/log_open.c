@@ -226,7 +226,8 @@ int rlog_open(struct rlog *l, char *err, size_t cap)
     struct opening o = {.l = l};
     l->file = l->tail_file = -1;
     rlog_path(l, "", o.path);
-    int rc = open_files(&o);
+    int rc = rlog_finish_rewrite(l);
+    rc = rc ? rc : open_files(&o);
     if (!rc && o.foreign) { // only now: a log with neither indexes nor a tail has lost its tail
         sbuf_reset(&l->scratch);
         rc = fio_names(l->dir, is_index, NULL, &l->scratch);
@@ -255,6 +256,7 @@ void rlog_destroy(struct rlog *l)
         free(l->segments[i].marks);
     free(l->segments);
     free(l->snapshots);
+    sbuf_free(&l->unread.bytes);
     epoch_cache_destroy(&l->epochs);
     sbuf_free(&l->scratch);
 }

@@ -9,6 +9,7 @@
 #include "engine/batch/record.h"
 #include "engine/io/fiber.h"
 #include "engine/log/format/epoch.h"
+#include "engine/raft/scrub.h"
 
 #define RAFT_TOPIC "__cluster_metadata"
 
@@ -42,6 +43,14 @@ struct rlog_tail {
     uint8_t block[IO_BLOCK]; // its last size % IO_BLOCK bytes
 };
 
+enum { RLOG_UNREAD_MAX = 16 << 20 };
+
+// The log's last batches, from `head` on.
+struct rlog_unread {
+    struct sbuf bytes;
+    size_t head;
+};
+
 struct rlog_reserve {
     char path[RLOG_PATH_MAX];
     uint64_t wanted, has; // bytes; wanted 0: there is none
@@ -61,6 +70,8 @@ struct rlog {
     struct rlog_point *snapshots; // oldest first; without the one that formatting leaves at offset 0
     uint32_t snapshots_n, snapshots_cap;
     struct epoch_cache epochs;
+    struct rlog_unread unread;
+    bool damaged; // a file is not what the fields here say
     int64_t end;
     int64_t committed; // the owner raises it; it is stored with the next change
     io_file file, tail_file;
@@ -88,10 +99,16 @@ struct rlog_point rlog_newest_snapshot(const struct rlog *l); // zeros: none
 struct rlog_point rlog_epoch_end(const struct rlog *l, int32_t epoch);
 // Bytes of the whole, sound batches at `p` that go on from `after` without a gap, in epochs up to `epoch`.
 size_t rlog_sound(const uint8_t *p, size_t n, struct rlog_point after, int32_t epoch);
+// The same for batches that were read from this log at `offset`. No CRC covers their epochs, which are compared with the memory.
+size_t rlog_verify(const struct rlog *l, const uint8_t *p, size_t n, int64_t offset);
+bool rlog_has_snapshot(const struct rlog *l, struct rlog_point id);
+uint32_t rlog_mark_before(const struct rlog_segment *s, int64_t offset); // or at it; 0 if there is none
+void rlog_index_batch(struct rlog_segment *s, const uint8_t *batch);     // the next one of its file
+int rlog_open_last(struct rlog *l, uint32_t flags);                      // as l->file
 // Takes note of sound batches that lie at the end of the segment's file.
 int rlog_note(struct rlog *l, struct rlog_segment *s, const uint8_t *p, size_t n);
 int rlog_append(struct rlog *l, const uint8_t *p, size_t n);
-// Replaces `out` by whole batches from the one that holds `offset` on: one, and more up to `most` bytes.
+// Replaces `out` by whole batches from the one that holds `offset` on: one, and more up to `most` bytes. It notes damage.
 int rlog_read(struct rlog *l, int64_t offset, size_t most, struct sbuf *out);
 // Replaces `out` by up to n bytes of a file.
 int rlog_read_file(const char *path, uint64_t pos, size_t n, struct sbuf *out);
@@ -101,12 +118,30 @@ int rlog_truncate(struct rlog *l, int64_t offset);
 int rlog_drop_last(struct rlog *l);
 // Removes all but the newest snapshot; the log begins anew behind it.
 int rlog_reset(struct rlog *l);
-// `needed`: the log cannot go on without it, so it may take of the reserve.
+// `needed`: the log cannot go on without it, so it may take of the reserve. It may replace the newest one.
 int rlog_add_snapshot(struct rlog *l, struct rlog_point id, const void *p, size_t n, bool needed);
 int rlog_drop_snapshot(struct rlog *l); // the oldest
 // Removes old snapshots, never the newest, while all files have more than `bytes` (-1: no limit) or they were written before
 // `before_ms`; and the segments that lie before the oldest that stays.
 int rlog_trim(struct rlog *l, int64_t bytes, int64_t before_ms);
+
+// ---- unread.c: no I/O
+void rlog_unread_add(struct rlog *l, const uint8_t *batch); // at l->end; beyond RLOG_UNREAD_MAX the oldest go
+void rlog_unread_release(struct rlog *l, int64_t end);      // the batches before `end`
+void rlog_unread_truncate(struct rlog *l);                  // to l->end
+// The *n bytes from the batch that holds `offset` to the log's end. NULL: that batch is not in memory.
+const uint8_t *rlog_unread_from(const struct rlog *l, int64_t offset, size_t *n);
+int rlog_unread_copy(const struct rlog *l, int64_t offset, size_t most,
+                     struct sbuf *out); // as rlog_read, or -ERANGE
+
+// ---- rewrite.c
+// If the result `rc` of reading that file means damage, it reports that, sets l->damaged and returns true.
+bool rlog_note_damage(struct rlog *l, int rc, const char *path);
+// True: `rc` came from the removal of the log's directory, which is there again for another try.
+bool rlog_restore_dir(struct rlog *l, int rc);
+bool rlog_can_rewrite(const struct rlog *l, int64_t base); // once there is a snapshot at `base`
+int rlog_rewrite(struct rlog *l);
+int rlog_finish_rewrite(struct rlog *l); // at a start, before all else
 
 // ---- reserve.c
 // True: `rc` says that the disk is full, and about `bytes` have been freed for another try.

@@ -59,10 +59,11 @@ void raft_publish(struct raft *q)
                (agreed ? voters_have(agreed, &q->self.key) : q->is_static);
     s->joining = q->rejoin.lost || raft_is_joining(q);
     s->end = q->log.end;
+    s->damaged = q->log.damaged;
     s->kraft_version = (int16_t)(q->sets_n > 0);
     raft_release_waiters(q);
     if (s->epoch != was.epoch || s->leader_id != was.leader_id || s->leading != was.leading ||
-        s->caught_up != was.caught_up || s->joining != was.joining ||
+        s->caught_up != was.caught_up || s->joining != was.joining || s->damaged != was.damaged ||
         s->high_watermark != was.high_watermark || !raft_address_eq(&s->leader, &was.leader))
         raft_notify(q);
 }
@@ -113,6 +114,7 @@ static void step(struct raft *q)
     raft_membership_store(q);
     raft_peers_step(q);
     raft_serve(q);
+    raft_repair_step(q);
     for (size_t i = 0; i < SL_ARRAY_LEN(parts) && !q->status.failed; i++)
         parts[i](q);
     SL_ASSERT(q->status.failed || (q->log.committed <= q->log.end && rlog_end(&q->log).epoch <= q->epoch));
@@ -308,6 +310,7 @@ void raft_destroy(struct raft *q)
     sbuf_free(&q->stored);
     sbuf_free(&q->download);
     sbuf_free(&q->reading);
+    sbuf_free(&q->fetched);
     free(q->sets);
     free(q->replicas);
     free(q);

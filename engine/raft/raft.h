@@ -65,6 +65,7 @@ struct raft_status {
     // A disk operation on the log has been outstanding for 1.5 fetch timeouts. Nothing new is read meanwhile, and this node does
     // not lead unless it is the only voter. epoch, leader_id and leader go on following the other nodes.
     bool stalled;
+    bool damaged; // a file is, and awaits its repair by raft_snapshot
     uint64_t
         disk_wait_since; // reactor_now at which a slow operation began; 0: none. No call of `changed` reports it
     int failed;          // not 0: -errno, for good (a broken disk, another cluster); the node has to stop
@@ -115,7 +116,8 @@ void raft_resign(struct raft *q, bool for_good);
 // Fiber. For other writes of `bytes` to `dir` that fail with `rc`. True: the disk is full, and some of the reserve was freed to try again.
 bool raft_free_space(struct raft *q, int rc, size_t bytes);
 
-// Whether so much has been read since the last snapshot, or for so long, that the configuration asks for the next.
+// Whether so much has been read since the last snapshot, or for so long, that the configuration asks for the next. Or a file is
+// damaged, and the snapshot will replace it; `changed` is called for that.
 bool raft_snapshot_due(const struct raft *q);
 // The reader's fiber, between two raft_read. Writes the records as the snapshot of all before read_end, and removes the snapshots
 // and segments that retention lets go. 0, or -errno, which was logged and does no harm.

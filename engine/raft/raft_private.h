@@ -205,7 +205,14 @@ struct raft {
         uint64_t timed_since;
     } stats;
 
+    // repair.c
+    struct {
+        uint64_t count, retry_at, remind_at;
+        uint64_t unable_since, unable_at; // the first and the last of a series of fetches that met damage
+    } repair;
+
     // read.c
+    struct sbuf fetched; // the newest snapshot, if it came from the leader and has not been read
     struct sbuf reading;
     int32_t read_epoch;
     int64_t read_ms;
@@ -361,6 +368,15 @@ void raft_take_stats(struct raft *q, struct raft_stats *s);
 enum { RAFT_RECOVERY_LEAP = 10000000 };
 // Whether the quorum was recovered after `epoch`, for a log that is not empty.
 bool raft_leapt_since(const struct raft *q, int32_t epoch);
+
+// ---- repair.c
+bool raft_repair_due(const struct raft *q);
+void raft_repair_step(struct raft *q);
+void raft_cannot_serve(struct raft *q);      // a fetch has met damage
+bool raft_avoids_disk(const struct raft *q); // for a moment after that
+// True: the log is damaged, and raft_repair_finish is to follow a new snapshot at `end`.
+bool raft_repair_begin(struct raft *q, int64_t end);
+int raft_repair_finish(struct raft *q);
 
 // ---- snapshot.c
 // Whether the bytes are a whole snapshot: as voters_parse of it.

@@ -38,6 +38,7 @@ static int give_snapshot(struct raft *q, const struct raft_reader *to, struct rl
         return rc;
     q->status.read_end = id.end;
     q->read_epoch = id.epoch;
+    q->read_ms = batch_max_timestamp((const uint8_t *)q->reading.data);
     q->snapshot_bytes = 0;
     return 0;
 }
@@ -57,17 +58,32 @@ static int give_log(struct raft *q, const struct raft_reader *to, int64_t commit
     return 0;
 }
 
-static int read_some(struct raft *q, const struct raft_reader *to)
+static int load_snapshot(struct raft *q, struct rlog_point id)
 {
     struct voter_set voters;
+    q->reading = q->fetched;
+    sbuf_init(&q->fetched);
+    int rc = q->reading.len ? 0 : raft_snapshot_load(q, id, &q->reading, &voters);
+    return SL_MIN(rc, 0);
+}
+
+static int load_batches(struct raft *q, int64_t from)
+{
+    rlog_unread_release(&q->log, from);
+    int rc = rlog_unread_copy(&q->log, from, READ_BYTES, &q->reading);
+    return rc == -ERANGE ? rlog_read(&q->log, from, READ_BYTES, &q->reading) : rc;
+}
+
+static int read_some(struct raft *q, const struct raft_reader *to)
+{
     raft_lock(q);
     struct rlog_point id = rlog_newest_snapshot(&q->log);
     int64_t from = q->status.read_end, committed = q->status.high_watermark;
     int rc = q->closed ? -ESHUTDOWN : q->status.failed;
     if (!rc && from < id.end)
-        rc = raft_check_disk(q, SL_MIN(raft_snapshot_load(q, id, &q->reading, &voters), 0));
+        rc = raft_check_disk(q, load_snapshot(q, id));
     else if (!rc && from < committed)
-        rc = raft_check_disk(q, rlog_read(&q->log, from, READ_BYTES, &q->reading));
+        rc = raft_check_disk(q, load_batches(q, from));
     raft_unlock(q);
     if (!rc && from < committed)
         rc = from < id.end ? give_snapshot(q, to, id) : give_log(q, to, committed);

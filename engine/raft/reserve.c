@@ -58,7 +58,7 @@ int rlog_write_file(struct rlog *l, const char *path, const void *p, size_t n)
     int rc;
     do
         rc = fio_write_file(path, p, n);
-    while (rlog_reserve_spend(l, rc, n));
+    while (rlog_reserve_spend(l, rc, n) || rlog_restore_dir(l, rc));
     return rc;
 }
 

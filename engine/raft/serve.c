@@ -24,13 +24,13 @@ static size_t bounded(int32_t max_bytes)
     return (size_t)SL_MIN(SL_MAX(max_bytes, 1), RAFT_BATCH_MAX);
 }
 
-// What was read into q->bytes, or the error of an answer. A leader that cannot read its log makes way for another.
+// What was read into q->bytes, or the error of a response.
 static int16_t give_bytes(struct raft *q, int rc, struct kp_records *out)
 {
     if (!rc)
         *out = (struct kp_records){.p = (const uint8_t *)q->bytes.data, .n = (int32_t)q->bytes.len};
-    else if (rc == -EIO || rc == -EUCLEAN)
-        (void)raft_check_disk(q, rc);
+    else if (raft_is_damage(rc))
+        raft_cannot_serve(q);
     return rc ? KERR_UNKNOWN_SERVER_ERROR : 0;
 }
 
@@ -63,6 +63,12 @@ static bool continues(const struct rlog *l, const fetch_in *p, fetch_out *out)
     return false;
 }
 
+static int read_log(struct raft *q, int64_t offset, size_t most)
+{
+    return raft_avoids_disk(q) ? rlog_unread_copy(&q->log, offset, most, &q->bytes)
+                               : rlog_read(&q->log, offset, most, &q->bytes);
+}
+
 // False: it waits.
 static bool fetch_from_leader(struct raft *q, struct raft_inbound *in, const struct raft_key *who,
                               fetch_out *out)
@@ -77,8 +83,7 @@ static bool fetch_from_leader(struct raft *q, struct raft_inbound *in, const str
     out->high_watermark = raft_established(q) ? q->log.committed : -1;
     bool news = !valid || p->high_watermark < out->high_watermark || (r && r->told != out->high_watermark);
     if (valid && p->fetch_offset < q->log.end)
-        out->error_code = give_bytes(q, rlog_read(&q->log, p->fetch_offset, bounded(m->max_bytes), &q->bytes),
-                                     &out->records);
+        out->error_code = give_bytes(q, read_log(q, p->fetch_offset, bounded(m->max_bytes)), &out->records);
     else if (!news && !q->leaving &&
              !raft_due(q, in->since + (uint64_t)SL_MIN(m->max_wait_ms, WAIT_MAX_MS) * RAFT_MS))
         return false;
@@ -184,7 +189,7 @@ static int16_t read_piece(struct raft *q, const struct kp_fetch_snapshot_request
 {
     const struct kp_fetch_snapshot_request_partition_snapshot *p = m->topics->partitions;
     char path[RLOG_PATH_MAX];
-    struct io_stat st;
+    struct io_stat st = {0};
     out->index = p->partition;
     if (p->partition || !kp_str_eq(m->topics->name, KP_STR_LIT(RAFT_TOPIC)))
         return KERR_UNKNOWN_TOPIC_OR_PARTITION;
@@ -192,8 +197,16 @@ static int16_t read_piece(struct raft *q, const struct kp_fetch_snapshot_request
     if (error)
         return error;
     (void)raft_replica_heard(q, &(struct raft_key){m->replica_id, p->replica_directory_id});
-    rlog_snapshot_path(&q->log, (struct rlog_point){p->snapshot_id.end_offset, p->snapshot_id.epoch}, path);
-    if (p->snapshot_id.end_offset <= 0 || fio_stat(path, &st))
+    struct rlog_point id = {p->snapshot_id.end_offset, p->snapshot_id.epoch};
+    if (!rlog_has_snapshot(&q->log, id) || raft_avoids_disk(q))
+        return KERR_SNAPSHOT_NOT_FOUND;
+    rlog_snapshot_path(&q->log, id, path);
+    // A piece cannot be checked by itself. A follower that finds later damage begins again.
+    int rc = p->position || SL_CANARY(QUORUM_SNAPSHOT_UNCHECKED) ? 0 : raft_scrub_snapshot(path, NULL);
+    rc = rc ? rc : fio_stat(path, &st);
+    if (rlog_note_damage(&q->log, rc, path))
+        raft_cannot_serve(q);
+    if (rc)
         return KERR_SNAPSHOT_NOT_FOUND;
     if (p->position < 0 || (uint64_t)p->position >= st.size)
         return KERR_POSITION_OUT_OF_RANGE;
@@ -202,7 +215,9 @@ static int16_t read_piece(struct raft *q, const struct kp_fetch_snapshot_request
     out->size = (int64_t)st.size;
     out->position = p->position;
     size_t n = SL_MIN(bounded(m->max_bytes), st.size - (uint64_t)p->position);
-    return give_bytes(q, rlog_read_file(path, (uint64_t)p->position, n, &q->bytes), &out->unaligned_records);
+    rc = rlog_read_file(path, (uint64_t)p->position, n, &q->bytes);
+    (void)rlog_note_damage(&q->log, rc, path);
+    return give_bytes(q, rc, &out->unaligned_records);
 }
 
 void raft_on_fetch_snapshot(struct raft *q, struct raft_inbound *in)

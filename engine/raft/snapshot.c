@@ -87,20 +87,20 @@ bool raft_snapshot_due(const struct raft *q)
     int64_t interval = cfg_int(q->o.cfg, CFG_METADATA_LOG_MAX_SNAPSHOT_INTERVAL_MS);
     bool old =
         interval > 0 && q->snapshot_at && (int64_t)((raft_now(q) - q->snapshot_at) / RAFT_MS) >= interval;
-    return q->snapshot_bytes && (old || q->snapshot_bytes >= (uint64_t)most);
+    return raft_repair_due(q) || (q->snapshot_bytes && (old || q->snapshot_bytes >= (uint64_t)most));
 }
 
 static int write_snapshot(struct raft *q, struct rlog_point id, const struct raft_record *v, uint32_t n)
 {
     SL_ASSERT(id.end <= q->log.committed || SL_CANARY(APPLY_UNCOMMITTED)); // the log below it may be deleted
     const struct voter_set *then = voters_before(q, id.end);
-    int64_t keep_ms = cfg_int(q->o.cfg, CFG_METADATA_MAX_RETENTION_MS);
     sbuf_reset(&q->bytes);
     int rc = raft_snapshot_encode(&q->bytes, id.epoch, q->read_ms, then, v, n);
     rc = rc ? rc : rlog_add_snapshot(&q->log, id, q->bytes.data, q->bytes.len, false);
     sbuf_free(&q->bytes);
     if (rc) {
-        sl_log(SL_WARN, "quorum", "no snapshot was written dir=%s: %s", q->log.dir, strerror(-rc));
+        SL_LOG_EVERY(10000, SL_WARN, "quorum", "no snapshot was written dir=%s: %s", q->log.dir,
+                     strerror(-rc));
         return rc;
     }
     sl_log(SL_INFO, "quorum", "snapshot offset=%lld records=%u", (long long)id.end, n);
@@ -108,6 +108,12 @@ static int write_snapshot(struct raft *q, struct rlog_point id, const struct raf
         struct voter_set copy = *then;
         voters_rebase(q, id.end, &copy);
     }
+    return 0;
+}
+
+static int trim(struct raft *q)
+{
+    int64_t keep_ms = cfg_int(q->o.cfg, CFG_METADATA_MAX_RETENTION_MS);
     return raft_check_disk(q, rlog_trim(&q->log, cfg_int(q->o.cfg, CFG_METADATA_MAX_RETENTION_BYTES),
                                         keep_ms < 0 ? INT64_MIN : expiry_now_ms(q->r) - keep_ms));
 }
@@ -119,8 +125,11 @@ int raft_snapshot(struct raft *q, const struct raft_record *v, uint32_t n)
     int rc = q->closed ? -ESHUTDOWN : q->status.failed;
     q->snapshot_bytes = 0;
     q->snapshot_at = raft_now(q);
-    if (!rc && id.end > rlog_newest_snapshot(&q->log).end)
+    bool repairs = !rc && raft_repair_begin(q, id.end);
+    if (repairs || (!rc && id.end > rlog_newest_snapshot(&q->log).end)) {
         rc = write_snapshot(q, id, v, n);
+        rc = rc ? rc : repairs ? raft_repair_finish(q) : trim(q);
+    }
     raft_unlock(q);
     return rc;
 }

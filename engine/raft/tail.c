@@ -99,6 +99,8 @@ int rlog_tail_create(struct rlog *l)
     encode(l, slots[1]);
     rlog_path(l, RLOG_TAIL, path);
     int rc = rlog_write_file(l, path, slots, sizeof(slots));
+    if (l->tail_file >= 0)
+        (void)fio_close(l->tail_file);
     l->tail_file = rc ? rc : fio_open(path, IO_RDWR, 0);
     return SL_MIN(l->tail_file, 0);
 }

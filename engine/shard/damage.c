@@ -119,8 +119,9 @@ static void note_no_copy(struct part *p, struct segment *s, const char *why)
     struct damaged_range r = extent_of(s);
     long long first = r.from, last = r.upto - 1;
     segment_path(s, SEG_LOG, path, sizeof(path));
-    s->damage.no_copy = !s->damage.epochs_only; // other damage gets its turn after the next check
-    if (s->damage.epochs_only) {
+    bool metadata = !strcmp(topic, METADATA_TOPIC);         // of a standalone broker, which acts on no_copy
+    s->damage.no_copy = metadata || !s->damage.epochs_only; // other damage gets its turn after the next check
+    if (!s->damage.no_copy) {
         sl_log(SL_WARN, "shard",
                "leader-epoch-checkpoint does not match valid batches, which are served as they are "
                "partition=%s-%d file=%s",
@@ -130,13 +131,9 @@ static void note_no_copy(struct part *p, struct segment *s, const char *why)
         {
             other->damage.suspect = true;
         }
-    } else if (!strcmp(topic, METADATA_TOPIC)) { // of a standalone broker; it has no topic settings
-        sl_log(
-            SL_ERROR, "shard",
-            "the metadata log is damaged and cannot be repaired file=%s; if the broker runs, keep it running "
-            "until a newer *.checkpoint appears beside that file, and then make a backup. If it does not "
-            "start, restore a backup",
-            path);
+    } else if (metadata) {
+        sl_log(SL_ERROR, "shard", "a metadata file is damaged, and will be replaced from memory file=%s",
+               path);
     } else if (first <= last) {
         const char *remote = log_get_config(p->log)->tiered
                                  ? "If the segment is uploaded, the remote copy soon takes its place. "

@@ -3,7 +3,6 @@
 #include "tests/sim/quorum.h"
 
 #include "engine/base/log.h"
-#include "tests/sim/metadata_loss.h"
 #include "tests/sim/steer.h"
 
 #include <stdarg.h>
@@ -194,8 +193,7 @@ static void lose_something(struct qnode *n)
     struct quorum *all = n->all;
     if (all->loses_disks && CHOICE("loses-metadata", run_chance(all->run, 1, 2)) && may_lose(n, false) &&
         ran_with_others(n)) {
-        qnode_crash(n, true);
-        metadata_loss_draw(all->run, n->host, "/d");
+        qnode_damage_and_crash(n);
         n->rejoins = true;
         qnode_start(n);
     } else if (all->loses_disks && may_lose(n, true)) {
@@ -268,6 +266,8 @@ static void fault(struct quorum *all)
     } else {
         heal(all);
     }
+    if (CHOICE("quorum-damage", run_chance(r, 1, 10)))
+        qnode_damage(victim(all));
     if (run_chance(r, 1, 2))
         start_all(all);
 }

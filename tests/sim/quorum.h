@@ -32,6 +32,7 @@ struct qlife {
     struct fiber *worker;
     struct raft_arbiter arbiter;
     bool dead, stopping, restoring;
+    bool scrubbing, only_repairs, no_snapshots; // the last two: which snapshots its reader writes
     int64_t read_end;
     uint64_t digest; // of everything before read_end
     int32_t led_epoch;
@@ -48,6 +49,7 @@ struct qnode {
     int32_t voted_epoch, voted_for;
     uint64_t no_arbiter_until;
     uint16_t port;
+    bool damaged;     // it may report damage
     bool recovers;    // its next run is `sluice recover-quorum`; false again when that has succeeded
     bool rejoins;     // its metadata was damaged while it was down, and it has not caught up since
     bool must_refuse; // its next start; false again when it has
@@ -88,6 +90,11 @@ void quorum_lose_beside_stale_voter(struct qnode *leader, struct qnode *follower
 // The follower loses its epoch, and one voter cannot be asked for it.
 void quorum_lose_beside_silent_voter(struct qnode *leader, struct qnode *follower);
 void quorum_lose_sole_voter(struct qnode *n); // and gets its files back
+// quorum_damage.c
+void qnode_damage(struct qnode *n);           // returns when it is repaired
+void qnode_damage_and_crash(struct qnode *n); // before the damage, before the repair or in it
+void quorum_drill_repair(struct qnode *leader);
+void quorum_drill_damaged_source(struct qnode *leader, struct qnode *follower, bool can_repair);
 // quorum_node.c
 void qnode_start(struct qnode *n);
 void qnode_remove_voter(struct qlife *leader);

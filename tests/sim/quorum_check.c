@@ -24,6 +24,8 @@ void quorum_check_status(struct qlife *l)
         return;
     if (s->failed)
         run_fail(all->run, "node %d: %s", n->key.id, s->why);
+    if (s->damaged && !n->damaged)
+        run_fail(all->run, "node %d reports damage that it should not have", n->key.id);
     if (epoch >= QUORUM_EPOCHS || s->end >= QUORUM_OFFSETS)
         run_fail(all->run, "the quorum does not come to rest");
     n->was_voter |= s->voter && s->caught_up;

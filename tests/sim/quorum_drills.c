@@ -271,6 +271,16 @@ static void loss_beside_silent_voter(struct drill *d)
     quorum_lose_beside_silent_voter(d->leader, d->follower);
 }
 
+static void crashes_in_repair(struct drill *d)
+{
+    quorum_drill_repair(d->leader);
+}
+
+static void leader_is_damaged(struct drill *d)
+{
+    quorum_drill_damaged_source(d->leader, d->follower, CHOICE("can-repair", run_chance(d->all->run, 2, 3)));
+}
+
 void quorum_drill(struct quorum *all)
 {
     static void (*const drills[])(struct drill *) = {leader_hangs,
@@ -283,7 +293,9 @@ void quorum_drill(struct quorum *all)
                                                      election_on_slow_disks,
                                                      diverged_voter_fetches_first,
                                                      loss_beside_stale_voter,
-                                                     loss_beside_silent_voter};
+                                                     loss_beside_silent_voter,
+                                                     crashes_in_repair,
+                                                     leader_is_damaged};
     struct drill d = {.all = all};
     uint32_t which = (uint32_t)(CHOICE("drill", all->run->seed / QUORUM_KINDS) % SL_ARRAY_LEN(drills));
     run_say(all->run, "drill %u", which);

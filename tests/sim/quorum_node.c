@@ -238,7 +238,7 @@ static void work(struct qlife *l)
             run_fail(all->run, "node %d has a high watermark within a batch", l->node->key.id);
         quorum_check_read(l, s->read_end, 0);
         be64_store(state, l->digest);
-        if (raft_snapshot_due(l->raft))
+        if (raft_snapshot_due(l->raft) && !l->no_snapshots && (s->damaged || !l->only_repairs))
             (void)raft_snapshot(l->raft, &(struct raft_record){state, sizeof(state)}, 1);
         if (s->leading && !all->quiet) {
             append(l);
@@ -289,6 +289,7 @@ static void live(void *arg)
         fiber_sleep(MS);
     SL_ASSERT(!io_lock_register(io, lock));
     (void)fio_mkdir("/d", 0700);
+    (void)sim_disk_create(n->host, "/d/meta.properties");
     SL_ASSERT(!fio_sync_dir("/"));
     if (sl_uuid_lsb(&n->key.dir) == 1 && !n->must_refuse)
         format(n);

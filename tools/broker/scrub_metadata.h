@@ -1,6 +1,5 @@
 // The shards' scrubbers (engine/shard/scrub.h) do not know the metadata snapshots or a cluster node's metadata log, and a controller
-// has no shard. This service reads those files from the disk and checks the CRC of each batch. It only reports damage, which would
-// otherwise show when the node next starts.
+// has no shard. This service times the passes over those files (engine/meta/scrub.h).
 //
 // A start reads all of them that it needs, so nothing is stored: the first pass begins after half of sluice.scrub.interval.ms.
 #ifndef SLUICE_TOOLS_BROKER_SCRUB_METADATA_H

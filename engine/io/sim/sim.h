@@ -197,6 +197,7 @@ int64_t sim_disk_size(struct sim_host *h, const char *path); // or -ENOENT
 int64_t sim_disk_id(struct sim_host *h, const char *path);   // the file's number in the trace, or -ENOENT
 // Overwrites bytes of a file, at once and durably.
 int sim_disk_poke(struct sim_host *h, const char *path, uint64_t pos, const void *buf, size_t len);
+int sim_disk_truncate(struct sim_host *h, const char *path, uint64_t size); // likewise
 // Makes an empty file, which a power cut may take back. 0, or -errno.
 int sim_disk_create(struct sim_host *h, const char *path);
 int sim_disk_mkdir(struct sim_host *h, const char *path);                  // the same of a directory

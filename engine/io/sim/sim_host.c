@@ -160,6 +160,18 @@ int sim_disk_poke(struct sim_host *h, const char *path, uint64_t pos, const void
     return err;
 }
 
+int sim_disk_truncate(struct sim_host *h, const char *path, uint64_t size)
+{
+    int err = 0;
+    struct sim_inode *i = sim_lookup(&h->disk, path, &err);
+    if (!i)
+        return err;
+    h->disk.seq++;
+    sim_inode_truncate(&h->disk, i, size);
+    sim_inode_persist_size(i, i->size, i->size_seq);
+    return 0;
+}
+
 static int make_name(struct sim_host *h, const char *path, bool is_dir)
 {
     int err = 0;

@@ -155,6 +155,11 @@ static int count_expired(struct log *l, bool follows, uint32_t *n)
     const struct retention_rule rule = {
         .ms = l->cfg.retention_ms, .bytes = l->cfg.retention_bytes, .follows = follows};
     *n = count_below_start(l);
+    // An active segment that is damaged beyond repair and has only deleted records need not wait until it is full.
+    if (!l->tier && l->log_start == l->appended.offset && may_go(l, *n) && l->segments[*n]->damage.no_copy) {
+        ++*n;
+        return 0;
+    }
     return l->cfg.deletes && !l->tier ? log_count_expired(l, &rule, n) : 0;
 }
 

@@ -1,6 +1,7 @@
 // This file starts and stops a node, and has the helpers of its fibers.
 #include "engine/meta/node/node_private.h"
 
+#include "engine/raft/scrub.h"
 #include "engine/io/space.h"
 
 #include <stdarg.h>
@@ -177,6 +178,11 @@ static uint32_t voters(const struct meta *m, struct raft_node *out)
     return raft_voters(m->node->raft, out);
 }
 
+static void scrub(struct meta *m, const struct raft_pace *pace)
+{
+    raft_scrub(m->node->raft, pace);
+}
+
 static const struct meta_backend BACKEND = {
     .clustered = true,
     .found = node_found,
@@ -191,6 +197,7 @@ static const struct meta_backend BACKEND = {
     .reconcile = node_reconcile,
     .topic_removed = node_topic_removed,
     .assign_dir = node_assign_dir,
+    .scrub = scrub,
     .dir_offline = node_dir_offline,
     .on_msg = node_on_msg,
 };

@@ -59,7 +59,7 @@ static int append_control(struct meta *m)
     return rc;
 }
 
-static int write_quorum_state(struct meta *m)
+int meta_write_quorum_state(struct meta *m)
 {
     struct quorum_state q = {.version = m->kraft_version == 1,
                              .leader_id = m->id.node_id,
@@ -288,7 +288,7 @@ static int begin(struct meta *m, char *err, size_t cap)
     uint64_t since = reactor_now(m->r);
     int rc;
     do
-        rc = write_quorum_state(m);
+        rc = meta_write_quorum_state(m);
     while (meta_start_awaits_space(m, rc, since));
     if (!rc && !SL_CANARY(DAMAGE_UNNOTICED) && check_active(m->standalone->adopted, err, cap))
         return -EUCLEAN;

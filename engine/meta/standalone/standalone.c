@@ -89,6 +89,8 @@ static meta_task *next_task(const struct meta *m, bool idle)
     const struct standalone *s = m->standalone;
     if (s->dirs_due && !s->dirs_waiting)
         return dirs_offline;
+    if (meta_repair_due(m))
+        return meta_repair;
     if (idle && s->reopen_due)
         return meta_reopen;
     return idle && s->trim_due ? meta_trim : NULL;
@@ -102,6 +104,9 @@ static void stopping(struct meta *m)
 
 static void stopped(struct meta *m)
 {
+    m->standalone->repair_at = 0;
+    if (meta_repair_due(m))
+        meta_repair(m);
     if (m->begun && meta_append_fence(m))
         sl_log(SL_WARN, "meta",
                "the broker could not be fenced: another broker on this directory waits for its session");
@@ -138,6 +143,7 @@ static const struct meta_backend BACKEND = {
     .open_topic = meta_open_topic,
     .open_later = meta_reopen_later,
     .drop_topic = meta_drop_topic,
+    .scrub = standalone_scrub,
     .dir_offline = dirs_note_offline,
 };
 

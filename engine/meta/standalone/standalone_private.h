@@ -28,6 +28,9 @@ struct standalone {
     int64_t snapshot_ms;    // when that was written
     struct timer trim;
     bool trim_due;
+    // repair.c
+    bool damaged;
+    uint64_t repair_at; // the earliest time of the next try
     // log_dirs.c
     struct placing boot_placing;
     bool boot_counted;
@@ -44,6 +47,7 @@ int meta_append_batch(struct meta *m, const uint8_t *batch, size_t n, uint32_t c
 
 // ---- begin.c
 int standalone_begin(struct meta *m, char *err, size_t cap);
+int meta_write_quorum_state(struct meta *m);
 int meta_append_fence(struct meta *m); // the record of a clean shutdown
 
 // ---- reopen.c: fibers, except for the first
@@ -56,11 +60,17 @@ void meta_reopen_later(struct meta *m, const struct sl_uuid *id);
 void meta_reopen(struct meta *m);
 
 // ---- write_snapshot.c, trim.c: the worker's fiber, between requests
+int snapshot_write(struct meta *m);  // 0 or -errno
 void snapshot_maybe(struct meta *m); // writes one if it is due
 void meta_trim_init(struct meta *m);
 void meta_trim(struct meta *m);
 void meta_trim_later(struct meta *m);
 int meta_start_log_at(struct meta *m, int64_t offset); // 0 once that is durable; -EIO
+
+// ---- repair.c
+void standalone_scrub(struct meta *m, const struct raft_pace *pace);
+bool meta_repair_due(const struct meta *m);
+void meta_repair(struct meta *m); // a task
 
 // ---- log_dirs.c
 void dirs_add_choice(struct meta *m, struct recs *rs, struct placing *pl, const struct sl_uuid *topic,

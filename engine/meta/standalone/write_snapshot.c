@@ -5,6 +5,7 @@
 #include "engine/base/point.h"
 #include "engine/raft/format.h"
 
+#include <errno.h>
 #include <stdio.h>
 
 static int encode(const struct meta *m, const struct recs *rs, int64_t now, struct sbuf *out)
@@ -23,7 +24,7 @@ static int encode(const struct meta *m, const struct recs *rs, int64_t now, stru
     return raft_format_snapshot(&f, out);
 }
 
-static void snapshot_write(struct meta *m)
+int snapshot_write(struct meta *m)
 {
     struct recs rs;
     struct sbuf bytes;
@@ -34,7 +35,7 @@ static void snapshot_write(struct meta *m)
     m->standalone->snapshot_bytes = 0;
     m->standalone->snapshot_ms = now;
     if (m->beyond_snapshots || m->in_txn || !tombstones_save(m))
-        return;
+        return -EAGAIN;
     recs_init(&rs);
     sbuf_init(&bytes);
     snapshot_path(m->dir, &id, path, sizeof(path));
@@ -48,10 +49,9 @@ static void snapshot_write(struct meta *m)
         sl_log(SL_WARN, "meta", "no snapshot was written path=%s: %s", path, strerror(-rc));
     else
         sl_log(SL_INFO, "meta", "snapshot path=%s records=%u bytes=%zu", path, rs.n, bytes.len);
-    if (!rc)
-        meta_trim(m);
     sbuf_free(&bytes);
     recs_free(&rs);
+    return rc;
 }
 
 void snapshot_maybe(struct meta *m)
@@ -61,5 +61,6 @@ void snapshot_maybe(struct meta *m)
     bool old = interval > 0 && reactor_wall_ms(m->r) - m->standalone->snapshot_ms >= interval;
     if (m->broken || !m->standalone->snapshot_bytes || (m->standalone->snapshot_bytes < most && !old))
         return;
-    snapshot_write(m); // after a failure the log still holds everything
+    if (!snapshot_write(m)) // after a failure the log still holds everything
+        meta_trim(m);
 }

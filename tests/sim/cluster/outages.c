@@ -3,6 +3,7 @@
 // A cluster bears the loss of min.insync.replicas - 1 disks. So a disk is lost only when all is in sync, and nodes go down one after the
 // other only if every topic needs two replicas. Otherwise they all fail in one instant.
 #include "tests/sim/cluster/cluster.h"
+#include "tests/sim/alarms.h"
 #include "tests/sim/metadata_loss.h"
 #include "tests/sim/steer.h"
 
@@ -105,8 +106,15 @@ void outage_lose_metadata(struct cluster *c)
     cluster_calm_with_voters(c);
     struct machine *m = &c->nodes[run_below(c->r, c->n)];
     run_say(c->r, "node %d loses metadata", m->id);
-    machine_crash(c, m, true, cluster_a_while(c));
+    alarms_allow(m->host, ALARM_METADATA_LOG, ALARM_SEGMENT);
+    bool runs = CHOICE("damaged-node-runs", run_chance(c->r, 1, 2));
+    if (!runs)
+        machine_crash(c, m, true, cluster_a_while(c));
     metadata_loss_draw(c->r, m->host, m->metadata_drive ? DISKS_METADATA_PATH : "/data");
+    if (runs) { // its scrubber may find the damage in time
+        cluster_pass(c, run_below(c->r, 3000) * MS);
+        machine_crash(c, m, true, cluster_a_while(c));
+    }
     cluster_calm_with_voters(c);
 }
 

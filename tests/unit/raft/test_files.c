@@ -133,6 +133,56 @@ static void retention_keeps_the_newest_snapshot(struct rig *g)
     assert_int_equal(rig_open(g), -EUCLEAN); // "x" is no snapshot
 }
 
+// Offsets, lengths and epochs are outside of the CRC.
+static void no_flipped_header_bit_is_read(struct rig *g)
+{
+    struct sbuf got = {0};
+    uint8_t sound[1000];
+    assert_int_equal(rig_open(g), 0);
+    struct rlog *l = &g->q->log;
+    size_t size = append(g, 10);
+    for (int i = 0; i < 3; i++)
+        append(g, i < 2 ? 10 : 5000);
+    rlog_unread_release(l, l->end);
+    assert_int_equal(sim_disk_read(g->host, FIRST, 0, sound, sizeof(sound)), sizeof(sound));
+    for (size_t bit = size * 8; bit < (size + BATCH_HEADER_SIZE) * 8; bit++) {
+        uint8_t wrong = (uint8_t)(sound[bit / 8] ^ 1 << bit % 8);
+        assert_int_equal(sim_disk_poke(g->host, FIRST, bit / 8, &wrong, 1), 0);
+        assert_int_equal(rlog_read(l, 2, 1, &got), -EUCLEAN);
+        assert_true(l->damaged);
+        if (!rlog_read(l, 4, 1, &got))
+            assert_memory_equal(got.data, sound + 2 * size, size);
+        assert_int_equal(sim_disk_poke(g->host, FIRST, bit / 8, sound + bit / 8, 1), 0);
+    }
+    sbuf_free(&got);
+}
+
+static void unread_batches_outlive_their_files(struct rig *g)
+{
+    struct sbuf bytes = {0};
+    assert_int_equal(rig_open(g), 0);
+    struct rlog *l = &g->q->log;
+    for (int i = 0; i < 8; i++)
+        append(g, 2500);
+    assert_int_equal(fio_unlink(FIRST, false), 0);
+    assert_int_equal(fio_unlink(RIG_DIR "/00000000000000000006.log", false), 0);
+    assert_int_equal(rlog_truncate(l, 10), 0);
+    assert_true(l->damaged);
+    append(g, 10);
+    assert_int_equal(raft_snapshot_encode(&bytes, 1, 0, NULL, NULL, 0), 0);
+    assert_int_equal(rlog_add_snapshot(l, (struct rlog_point){2, 1}, bytes.data, bytes.len, false), 0);
+    assert_int_equal(rlog_rewrite(l), 0);
+    assert_int_equal(rig_open(g), 0);
+    l = &g->q->log;
+    assert_int_equal(l->end, 12);
+    assert_true(rlog_can_rewrite(l, 2));
+    for (int i = 0; i < 6; i++)
+        append(g, 3 << 20);
+    assert_false(rlog_can_rewrite(l, 12)); // beyond RLOG_UNREAD_MAX
+    assert_true(rlog_can_rewrite(l, 14));
+    sbuf_free(&bytes);
+}
+
 static void run(void **body)
 {
     rig_run("controller.quorum.voters=1@h:1", (void (*)(struct rig *)) * body);
@@ -145,9 +195,13 @@ static void run(void **body)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        CASE(holds_what_a_list_holds),   CASE(last_block_is_mended_and_other_damage_refused),
-        CASE(opens_on_a_full_disk),      CASE(missing_segment_is_refused),
-        CASE(what_kafka_appended_stays), CASE(retention_keeps_the_newest_snapshot)};
+    const struct CMUnitTest tests[] = {CASE(holds_what_a_list_holds),
+                                       CASE(last_block_is_mended_and_other_damage_refused),
+                                       CASE(opens_on_a_full_disk),
+                                       CASE(missing_segment_is_refused),
+                                       CASE(what_kafka_appended_stays),
+                                       CASE(no_flipped_header_bit_is_read),
+                                       CASE(unread_batches_outlive_their_files),
+                                       CASE(retention_keeps_the_newest_snapshot)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

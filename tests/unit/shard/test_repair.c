@@ -498,7 +498,7 @@ static char advice[2048];
 
 static void keep_advice(void *ctx, enum sl_log_level level, const char *line, size_t len)
 {
-    if (!strstr(advice, "cannot be repaired"))
+    if (!strstr(advice, "a metadata file is damaged"))
         snprintf(advice, sizeof(advice), "%.*s", (int)len, line);
 }
 
@@ -530,7 +530,7 @@ static void metadata_cannot_be_given_up(struct broker *b)
     t_run(b, read_damaged_metadata);
     assert_int_equal(t_stop(b), 0);
     assert_null(strstr(advice, "give.up"));
-    assert_non_null(strstr(advice, "backup"));
+    assert_non_null(strstr(advice, "replaced from memory"));
 }
 T_SIM(metadata_cannot_be_given_up, 1)
 

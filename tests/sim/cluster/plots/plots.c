@@ -82,6 +82,8 @@ static const struct plot {
     {plot_last_sound_copy, SL_CANARY_REPAIR_DROPS},
     {plot_stale_follower, SL_CANARY_STALE_FOLLOWER_SERVES},
     {plot_idle_damage, SL_CANARY_SCRUB_SKIPS_ACTIVE},
+    {plot_metadata_is_repaired, SL_CANARY_NONE},
+    {plot_standalone_metadata_is_repaired, SL_CANARY_META_DAMAGE_STAYS},
     {plot_scrub_across_restarts, SL_CANARY_SCRUB_FORGETS},
     {plot_idle_partitions, SL_CANARY_CHANGE_NOT_REPORTED},
     {plot_parked_changes, SL_CANARY_FOLLOWER_STAYS_PARKED},

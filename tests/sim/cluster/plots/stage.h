@@ -133,6 +133,8 @@ void plot_real_leap(struct stage *s);
 void plot_follower_clock_ahead(struct stage *s);
 // scrub.c
 void plot_idle_damage(struct stage *s);
+void plot_metadata_is_repaired(struct stage *s);
+void plot_standalone_metadata_is_repaired(struct stage *s);
 void plot_scrub_across_restarts(struct stage *s);
 // disks.c
 void plot_returning_disk(struct stage *s);

@@ -1,0 +1,116 @@
+// A standalone broker repairs its metadata log from memory: it writes a snapshot at the log's end, lets the log start there, and removes
+// the older snapshots. The order is that of trim.c. The log's shard checks the segments, and this file the rest.
+#include "engine/meta/standalone/standalone_private.h"
+
+#include "engine/base/canary.h"
+#include "engine/log/clean/repair.h"
+#include "engine/log/format/textfiles.h"
+#include "engine/meta/scrub.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+static const uint64_t RETRY_NS = 1000000000;
+
+static int check_quorum_state(const struct meta *m, char *path, size_t cap)
+{
+    struct quorum_state q;
+    uint8_t *text = NULL;
+    size_t n = 0;
+    (void)snprintf(path, cap, "%s/" META_TOPIC_NAME "-0/quorum-state", m->dir);
+    int rc = fio_read_file(path, 64 << 10, &text, &n);
+    if (!rc && (quorum_state_parse((const char *)text, n, &q) || q.leader_epoch != m->epoch ||
+                (q.voter_count && q.voters[0] != m->id.node_id)))
+        rc = -EUCLEAN;
+    free(text);
+    return rc;
+}
+
+static int check_snapshots(struct meta *m, const struct raft_pace *pace, char *path, size_t cap)
+{
+    struct snapshots all;
+    struct log_ends e;
+    log_get_ends(m->standalone->adopted, &e);
+    (void)snprintf(path, cap, "%s/" META_TOPIC_NAME "-0/*.checkpoint", m->dir);
+    int rc = snapshots_list(m->dir, &all);
+    if (!rc && (all.n ? all.v[all.n - 1].offset : 0) < e.log_start)
+        rc = -ENOENT;
+    for (uint32_t i = 0; !rc && i < all.n; i++) {
+        snapshot_path(m->dir, &all.v[i], path, cap);
+        rc = raft_scrub_snapshot(path, pace);
+        rc = rc == -ENOENT ? 0 : rc; // it was trimmed meanwhile
+    }
+    snapshots_free(&all);
+    return rc;
+}
+
+static bool is_running(const struct meta *m)
+{
+    return m->begun && !m->broken && !store_failed(m->store);
+}
+
+void standalone_scrub(struct meta *m, const struct raft_pace *pace)
+{
+    char path[1200];
+    struct standalone *s = m->standalone;
+    uint64_t repair_at = s->repair_at;
+    if (!is_running(m) || s->damaged)
+        return;
+    int rc = check_snapshots(m, pace, path, sizeof(path));
+    rc = rc ? rc : check_quorum_state(m, path, sizeof(path));
+    if (raft_is_damage(rc) && repair_at == s->repair_at && is_running(m)) {
+        raft_report_damage(rc, path);
+        s->damaged = true;
+    }
+}
+
+// The shard has tried to repair it from its cache.
+static bool has_damaged_segment(const struct log *l)
+{
+    const struct segment *s = log_doubted_segment(l, -1);
+    while (s && !s->damage.no_copy)
+        s = log_doubted_segment(l, s->base_offset);
+    return s;
+}
+
+bool meta_repair_due(const struct meta *m)
+{
+    const struct standalone *s = m->standalone;
+    return is_running(m) && reactor_now(m->r) >= s->repair_at &&
+           (s->damaged || has_damaged_segment(s->adopted)) && !SL_CANARY(META_DAMAGE_STAYS);
+}
+
+static int remove_older_snapshots(const struct meta *m)
+{
+    char path[1200];
+    struct snapshots all;
+    int rc = snapshots_list(m->dir, &all);
+    for (uint32_t i = 0; !rc && i < all.n && all.v[i].offset < m->next_offset; i++) {
+        snapshot_path(m->dir, &all.v[i], path, sizeof(path));
+        rc = fio_unlink(path, false);
+    }
+    snapshots_free(&all);
+    return rc;
+}
+
+void meta_repair(struct meta *m)
+{
+    struct standalone *s = m->standalone;
+    s->damaged = true;
+    s->repair_at = reactor_now(m->r);
+    int rc = snapshot_write(m);
+    rc = rc ? rc : meta_start_log_at(m, m->next_offset);
+    rc = rc ? rc : remove_older_snapshots(m);
+    rc = rc ? rc : meta_write_quorum_state(m); // which syncs the directory
+    if (!rc && has_damaged_segment(s->adopted))
+        rc = -EAGAIN;
+    s->damaged = rc != 0;
+    s->repair_at = reactor_now(m->r) + (rc ? 10 * RETRY_NS : RETRY_NS);
+    if (rc)
+        sl_log(SL_ERROR, "meta",
+               "the damaged metadata log is not repaired yet; keep the broker running dir=%s: %s", m->dir,
+               strerror(-rc));
+    else
+        sl_log(SL_WARN, "meta", "the damaged metadata log was written again from memory dir=%s start=%lld",
+               m->dir, (long long)m->next_offset);
+}

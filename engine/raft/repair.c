@@ -1,0 +1,78 @@
+// A node whose metadata files are damaged keeps its role, and writes all of them again from memory: a snapshot of the reader's state,
+// the batches behind it (unread.c), and quorum-state. It needs no other node for that.
+#include "engine/raft/raft_private.h"
+
+#include "engine/log/format/textfiles.h"
+
+enum { RETRY_MS = 1000, REST_MS = 500, FAILED_READ_MS = 3500 };
+
+bool raft_repair_due(const struct raft *q)
+{
+    return q->log.damaged && raft_now(q) >= q->repair.retry_at && !SL_CANARY(QUORUM_DAMAGE_STAYS);
+}
+
+void raft_repair_step(struct raft *q)
+{
+    // The reader declines while its state is in the middle of a transaction.
+    if (q->log.damaged && raft_due(q, SL_MAX(q->repair.retry_at, q->repair.remind_at))) {
+        q->repair.remind_at = raft_now(q) + RETRY_MS * RAFT_MS;
+        raft_publish(q);
+        raft_notify(q);
+    }
+    if (q->role == ROLE_LEADER && q->repair.unable_since >= q->role_since && !voters_only_self(q) &&
+        q->repair.unable_at > q->repair.unable_since + q->fetch_ns && !SL_CANARY(QUORUM_DAMAGED_LEADS))
+        raft_step_down(q, "it cannot read its metadata log");
+}
+
+void raft_cannot_serve(struct raft *q)
+{
+    uint64_t now = raft_now(q);
+    // A follower that is refused gives its leader up for a while.
+    if (q->repair.unable_since < q->role_since ||
+        now > q->repair.unable_at + q->fetch_ns + 2 * q->election_ns + FAILED_READ_MS * RAFT_MS)
+        q->repair.unable_since = now;
+    q->repair.unable_at = now;
+}
+
+// Reading a bad sector holds the lock for seconds, in which more fetches queue up. The repair would never get its turn.
+bool raft_avoids_disk(const struct raft *q)
+{
+    return q->log.damaged && raft_now(q) < q->repair.unable_at + REST_MS * RAFT_MS;
+}
+
+static int write_small_files(struct raft *q)
+{
+    char path[RLOG_PATH_MAX];
+    struct sl_uuid id = sl_uuid_make(0, 1);
+    rlog_path(&q->log, "partition.metadata", path);
+    sbuf_reset(&q->bytes);
+    int rc = partition_metadata_print(&q->bytes, &id);
+    rc = rc ? rc : rlog_write_file(&q->log, path, q->bytes.data, q->bytes.len);
+    if (rc || SL_CANARY(QUORUM_REWRITE_NO_STATE))
+        return rc;
+    sbuf_reset(&q->stored);
+    raft_state_store(q);
+    return q->status.failed;
+}
+
+bool raft_repair_begin(struct raft *q, int64_t end)
+{
+    if (!raft_repair_due(q))
+        return false;
+    q->repair.retry_at = raft_now(q) + RETRY_MS * RAFT_MS;
+    (void)rlog_restore_dir(&q->log, -ENOENT);
+    return rlog_can_rewrite(&q->log, end);
+}
+
+int raft_repair_finish(struct raft *q)
+{
+    int rc = rlog_rewrite(&q->log);
+    if (raft_check_disk(q, rc ? rc : write_small_files(q)))
+        return q->status.failed;
+    q->log.damaged = q->status.damaged = false;
+    q->repair.count++;
+    sl_log(SL_WARN, "quorum",
+           "the damaged metadata log was written again from memory dir=%s start=%lld end=%lld", q->log.dir,
+           (long long)q->log.segments[0].base, (long long)q->log.end);
+    return 0;
+}
