@@ -187,6 +187,17 @@ static void take_way_up(struct machine *m, const char *root, const char *mount, 
     }
 }
 
+/* mountinfo writes white space and backslashes in paths as a backslash and three octal digits. */
+static void unescape(char *path)
+{
+    for (char *p = path; (p = strchr(p, '\\')); p++) {
+        if (strspn(p + 1, "01234567") < 3)
+            continue;
+        *p = (char)((p[1] - '0') << 6 | (p[2] - '0') << 3 | (p[3] - '0'));
+        memmove(p + 1, p + 4, strlen(p + 4) + 1);
+    }
+}
+
 /* One line of /proc/self/mountinfo (proc(5)): id parent device top mount options... - type source super-options */
 static void take_mount(struct machine *m, const char *root, char *line)
 {
@@ -194,8 +205,11 @@ static void take_mount(struct machine *m, const char *root, char *line)
     char top[LINE], mount[LINE], type[32], options[LINE], group[LINE];
     char *rest = strstr(line, " - ");
     if (!rest || sscanf(line, "%*s %*s %*s %4095s %4095s", top, mount) != 2 ||
-        sscanf(rest, " - %31s %*s %4095s", type, options) != 2)
+        sscanf(rest, " - %31s", type) != 1 ||
+        sscanf(strrchr(rest, ' '), "%4095s", options) != 1) /* the source may be empty */
         return;
+    unescape(top);
+    unescape(mount);
     if (!strcmp(type, "cgroup2") && group_of(root, "", group))
         take_way_up(m, root, mount, top, group);
     for (size_t i = 0; !strcmp(type, "cgroup") && i < SL_ARRAY_LEN(controllers); i++)
@@ -241,41 +255,59 @@ void machine_read(struct machine *m, const char *root)
     FILE *f = open_below(root, "/proc/self/mountinfo");
     while (f && fgets(line, sizeof(line), f))
         take_mount(m, root, line);
-    m->use_is_hidden = !f || m->limit == MACHINE_V1_INHERITED;
     if (f)
         fclose(f);
 }
 
-static bool is_ample(uint64_t limit, uint64_t available)
+static int64_t headroom_of(uint64_t limit, uint64_t used)
 {
-    return available <= limit && available >= SL_MAX(limit / 2, 4096 * MIB);
+    if (!is_limit(limit))
+        return INT64_MAX;
+    int64_t margin = (int64_t)SL_MIN(limit / 8, 4096 * MIB), available = (int64_t)limit - (int64_t)used;
+    if (available < margin)
+        return available - margin - margin / 4;
+    return SL_MAX(available - margin - margin / 2, INT64_C(0));
 }
 
-static bool group_is_ample(const char *root, const char *dir)
+/* Without the kernel's caches, which it drops before it kills. False: not known. */
+static bool group_use(const char *root, const char *dir, uint64_t *used)
 {
-    uint64_t limit[2], used[2];
-    for (enum machine_limit i = MACHINE_MAX; i <= MACHINE_V1; i++) {
-        const char *use = i == MACHINE_V1 ? "memory.usage_in_bytes" : "memory.current";
-        if (read_numbers(root, dir, LIMITS[i].name, limit) < 1 || !is_limit(limit[0]))
-            continue;
-        if (read_numbers(root, dir, use, used) < 1 ||
-            !is_ample(limit[0], limit[0] - SL_MIN(limit[0], used[0])))
-            return false;
+    static const char *const V2[] = {"inactive_file ", "active_file ", "slab_reclaimable ", NULL};
+    static const char *const V1[] = {"total_inactive_file ", "total_active_file ", NULL};
+    uint64_t all[2];
+    bool v2 = read_numbers(root, dir, "memory.current", all) >= 1;
+    if ((!v2 && read_numbers(root, dir, "memory.usage_in_bytes", all) < 1) || !is_limit(all[0]))
+        return false;
+    *used = all[0];
+    for (const char *const *label = v2 ? V2 : V1; *label; label++) {
+        uint64_t cached = read_labelled(root, dir, "memory.stat", *label);
+        *used -= cached == UINT64_MAX ? 0 : SL_MIN(*used, cached);
     }
     return true;
 }
 
-bool machine_memory_is_ample(const struct machine *m, const char *root)
+static int64_t group_headroom(const char *root, const char *dir, uint64_t limit)
+{
+    uint64_t own[2], used;
+    for (enum machine_limit i = MACHINE_MAX; i <= MACHINE_V1; i++)
+        if (read_numbers(root, dir, LIMITS[i].name, own) >= 1 && is_limit(own[0]))
+            limit = SL_MIN(limit, own[0]);
+    return is_limit(limit) && group_use(root, dir, &used) ? headroom_of(limit, used) : INT64_MAX;
+}
+
+int64_t machine_memory_headroom(const struct machine *m, const char *root)
 {
     char dir[sizeof(m->group)];
     uint64_t total = read_labelled(root, "/proc", "meminfo", "MemTotal:") << 10;
-    bool ample = !m->use_is_hidden && is_limit(total) &&
-                 is_ample(total, read_labelled(root, "/proc", "meminfo", "MemAvailable:") << 10);
+    uint64_t available = read_labelled(root, "/proc", "meminfo", "MemAvailable:") << 10;
+    int64_t least = available <= total ? headroom_of(total, total - available) : INT64_MAX;
+    /* Of a group that cannot be seen, only the use of those that can is known. */
+    uint64_t inherited = m->limit == MACHINE_V1_INHERITED ? m->memory : UINT64_MAX;
     memcpy(dir, m->group, sizeof(dir));
-    for (char *end = strchr(dir, 0); ample && end && end > dir && end >= dir + m->group_top;
-         end = strrchr(dir, '/')) {
+    for (char *end = strchr(dir, 0); end && end > dir && end >= dir + m->group_top; end = strrchr(dir, '/')) {
         *end = 0;
-        ample = group_is_ample(root, dir);
+        int64_t headroom = group_headroom(root, dir, inherited);
+        least = SL_MIN(least, headroom);
     }
-    return ample;
+    return least;
 }

@@ -29,7 +29,6 @@ struct machine {
     uint64_t addresses;       /* bytes of address space that it may reserve beside that memory; 0: any */
     char group[4096];         /* directory of its control group for memory; "": none */
     size_t group_top;         /* length of the mount point in `group` */
-    bool use_is_hidden;       /* it may have a limit whose use cannot be read */
 };
 
 SL_EXTERN_C_BEGIN
@@ -37,8 +36,10 @@ SL_EXTERN_C_BEGIN
 /* `root` stands before the names of files below /proc and /sys: "" but in tests. What cannot be read is no limit. */
 void machine_read(struct machine *m, const char *root);
 
-/* Whether the machine and each limited group have half of their memory available now, and at least 4 GiB. Reads a few files. */
-bool machine_memory_is_ample(const struct machine *m, const char *root);
+/* The bytes by which caches may grow now, or if negative must shrink, so that the machine and each limited group keep a margin
+ * available: an eighth of their memory, at most 4 GiB. It is 0 between one margin and one and a half, so that caches settle.
+ * INT64_MAX: nothing is known. Reads a few files. */
+int64_t machine_memory_headroom(const struct machine *m, const char *root);
 
 /* Cores to make use of. */
 static inline uint32_t machine_cores(const struct machine *m)

@@ -424,9 +424,9 @@
     X(SHARE_LETTER_WRITES_FAILED, "sluice_share_dead_letter_writes_failed_total", "", COUNTER, "requests", \
       "Writes to dead-letter topics that failed") \
     X(RETAINED_BYTES, "sluice_retained_bytes", "", GAUGE, "bytes", \
-      "Memory of recent records beyond the newest, which the kernel may reclaim like page cache") \
+      "Memory of recent records beyond the newest, which the broker gives back when memory is short") \
     X(RECLAIMED_BYTES, "sluice_cache_reclaimed_bytes_total", "", COUNTER, "bytes", \
-      "Cached records that were dropped because a fetch found that the kernel had reclaimed their memory") \
+      "Cached records that were dropped because the machine or a control group was short of memory") \
     X(COLD_HITS, "sluice_cold_hits_total", "", COUNTER, "extents", \
       "Read cache hits: segment extents that a fetch of older records found in memory") \
     X(COLD_JOINED, "sluice_cold_joined_total", "", COUNTER, "extents", \

@@ -21,9 +21,11 @@
  * A pool with a lender (lender.h) borrows what it holds beyond its limit, which is then its own reserve. Free slabs
  * are not kept on loan: they count as a surplus whatever keep_free says, unless keeps_loan is set.
  *
- * A buffer that only caches what is on disk can be marked idle. A slab with nothing but idle buffers is offered to the
- * kernel (MADV_FREE), which reclaims it like page cache when the machine or a control group needs memory. So the owner
- * must call buf_pool_secure before it reads such a buffer again.
+ * A pool whose buffers cache what is on disk has a budget (cache_budget.h). Beyond it the pool has no spare memory, so its owner
+ * frees old buffers for new ones.
+ *
+ * Memory goes back with MADV_DONTNEED, never with MADV_FREE. Some kernels (on x86 from Linux 6.6, and RHEL 9's) forget that a huge
+ * page was written to after MADV_FREE, and later replace it with zeros.
  *
  * A busy pool gives memory back gradually (on_surplus). Memory that is needed again costs a page fault, and a
  * virtual machine that reports free pages to its host can lose its disk for 0.3 ms for each MiB that is freed.
@@ -78,8 +80,8 @@ void obj_pool_free(struct obj_pool *p, void *obj);
 #define BUF_POOL_NO_SLAB     UINT32_MAX
 #define BUF_POOL_DECAY_NS    (UINT64_C(1000) * 1000 * 1000)
 #define BUF_POOL_DECAY_SLABS 8u
-#define BUF_POOL_OFFER_NS    (UINT64_C(20) * 1000 * 1000)
 
+struct cache_budget;
 struct lender;
 
 struct buf_pool_config {
@@ -90,8 +92,9 @@ struct buf_pool_config {
     struct lender *lender;     /* outlives the pool. NULL: it does not borrow */
     struct prefault *prefault; /* gets slabs ready; outlives the pool. NULL: nobody does */
     uint32_t ahead;            /* slabs to have ready; at most keep_free, and an eighth of the limit */
-    bool keeps_loan;    /* free and ready slabs may be on loan; the owner returns them with buf_pool_trim */
-    size_t offer_above; /* slabs are offered only while more bytes than this are reserved */
+    bool keeps_loan; /* free and ready slabs may be on loan; the owner returns them with buf_pool_trim */
+    struct cache_budget *budget; /* outlives the pool. NULL: only the limit applies */
+    size_t floor;                /* bytes that the budget does not count */
     void *ctx;
     /* A slab got memory: register it. Returns 0, or <0: the slab is used, but counts as not registered. May
      * be NULL. */
@@ -101,22 +104,21 @@ struct buf_pool_config {
     /* More than keep_free is free: call buf_pool_decay from now on, until it returns false. NULL: the surplus
      * is given back at once. */
     void (*on_surplus)(void *ctx);
-    /* A slab can be offered: call buf_pool_offer from now on, until it returns false. NULL: none ever is. Not with on_slab. */
-    void (*on_idle)(void *ctx);
+    /* The pool has grown above its floor, or was asked whether it can: keep the budget current. May be NULL. */
+    void (*on_demand)(void *ctx);
 };
 
 struct buf_pool_stats {
-    size_t limit;           /* without loans */
-    size_t most;            /* with all the loans that it has addresses for */
-    size_t borrowed;        /* the part of `reserved` that is on loan */
-    size_t reserved;        /* bytes held: slabs with memory, and large buffers */
-    size_t in_use;          /* bytes handed out, rounded up to their classes */
-    size_t peak;            /* largest in_use so far */
-    size_t offered;         /* the part of `reserved` that the kernel may reclaim, or has reclaimed */
-    uint64_t refused;       /* allocations that failed */
-    uint32_t slabs;         /* slabs with memory */
-    uint32_t slabs_free;    /* of these, wholly free */
-    uint32_t slabs_pending; /* being got ready: reserved, but not among `slabs` yet */
+    size_t limit;                       /* without loans */
+    size_t most;                        /* with all the loans that it has addresses for */
+    size_t borrowed;                    /* the part of `reserved` that is on loan */
+    size_t reserved;                    /* bytes held: slabs with memory, and large buffers */
+    size_t in_use;                      /* bytes handed out, rounded up to their classes */
+    size_t peak;                        /* largest in_use so far */
+    uint64_t refused;                   /* allocations that failed */
+    uint32_t slabs;                     /* slabs with memory */
+    uint32_t slabs_free;                /* of these, wholly free */
+    uint32_t slabs_pending;             /* being got ready: reserved, but not among `slabs` yet */
     uint64_t opened_ready, opened_cold; /* slabs that came into use touched, and untouched */
 };
 
@@ -152,18 +154,17 @@ size_t buf_pool_trim(struct buf_pool *p, size_t keep);
 bool buf_pool_decay(struct buf_pool *p);
 
 /* Whether `bytes` can be allocated, perhaps in pieces, without a page fault on this thread. Without a prefault thread: whether
- * the limit allows them. The pool is expected to grow, so as many slabs as keep_free allows are got ready. */
+ * limit and budget allow them. The pool is expected to grow, so as many slabs as keep_free allows are got ready. */
 bool buf_pool_has_spare(struct buf_pool *p, size_t bytes);
 
-/* Marks a buffer of at most a slab as idle, or ends that. Ending it does not secure the content. Freeing ends it too. */
-void buf_pool_set_idle(struct buf_pool *p, const void *ptr, bool idle);
+/* Whether the budget allows another slab. */
+bool buf_pool_may_grow(const struct buf_pool *p);
 
-/* Takes the buffer's slab back from the kernel. True: the content is intact, and stays so until the next buf_pool_offer, or for
- * as long as the buffer is not idle. False: it is lost, and the buffer can only be freed. */
-bool buf_pool_secure(struct buf_pool *p, const void *ptr);
+/* The bytes that count against the budget. */
+size_t buf_pool_above_floor(const struct buf_pool *p);
 
-/* Call every BUF_POOL_OFFER_NS. Offers a bounded number of the slabs that were idle since the previous call. True: more wait. */
-bool buf_pool_offer(struct buf_pool *p);
+/* Gives one free slab beyond keep_free back to the system. False: there is none. */
+bool buf_pool_shed(struct buf_pool *p);
 
 void buf_pool_get_stats(const struct buf_pool *p, struct buf_pool_stats *out);
 

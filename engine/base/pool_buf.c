@@ -8,11 +8,6 @@
  * Slabs got ready ahead: one that another thread works on counts as reserved, and is on no list. When it is found
  * ready, it becomes a free slab like any other, which trimming gives back. Ready slabs are looked for, and more are
  * asked for, only when a wholly free slab is broken up or handed out.
- *
- * Offered slabs: after MADV_FREE the kernel may replace any page with zeros, until that page is written to (madvise(2)). So
- * the first byte of each block is saved and replaced with a mark. An atomic exchange restores it, which is such a write, and
- * shows whether the mark was still there. A slab that was offered is sealed: its free buffers are on lists of their own, and
- * are used last. Otherwise a few new buffers in the holes would keep all slabs from being offered.
  */
 #include "engine/base/pool.h"
 
@@ -20,6 +15,7 @@
 #include <sys/mman.h>
 
 #include "engine/base/asan.h"
+#include "engine/base/cache_budget.h"
 #include "engine/base/lender.h"
 
 #define BLOCKS_PER_SLAB (1u << (BUF_POOL_ORDERS - 1))
@@ -32,21 +28,14 @@ struct buf_block {
     uint32_t next, prev; /* free list */
     uint8_t state;
     uint8_t order;
-    uint8_t saved; /* its first byte, while its slab is offered */
-    bool idle : 1, lost : 1;
 };
 
 struct buf_slab {
-    uint32_t used;         /* blocks handed out */
-    uint32_t next_idle;    /* list of slabs that gave their memory back */
-    uint32_t idle;         /* of `used`, in idle buffers */
-    uint32_t round;        /* in which it joined to_offer */
-    struct list_node node; /* on to_offer */
-    bool registered, sealed, offered;
-    bool lost; /* it has had no memory since the kernel reclaimed it */
+    uint32_t used;      /* blocks handed out */
+    uint32_t next_idle; /* list of slabs that gave their memory back */
+    bool registered;
 };
 
-enum { MARK = 0xa5, OFFER_SLABS = 32 };   /* at most so many at a time */
 enum { AHEAD_MAX = 32, AHEAD_SHARE = 8 }; /* at most so many, and one in so many of the limit's */
 
 struct buf_ahead {
@@ -72,10 +61,8 @@ struct buf_pool {
     struct buf_ahead ahead[AHEAD_MAX];
     struct buf_slab *slabs;
     struct buf_block *blocks; /* mapped: touched as slabs come into use */
-    uint32_t free_head[BUF_POOL_ORDERS], sealed_head[BUF_POOL_ORDERS];
+    uint32_t free_head[BUF_POOL_ORDERS];
     size_t free_bytes; /* on the lists of free_head */
-    struct list_node to_offer;
-    uint32_t round, offered; /* calls of buf_pool_offer; slabs */
     size_t reserved, borrowed, in_use, peak;
     uint64_t refused, opened_ready, opened_cold;
 };
@@ -84,6 +71,17 @@ static void *buf_map(size_t len, int prot)
 {
     void *p = mmap(NULL, len, prot, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     return p == MAP_FAILED ? NULL : p;
+}
+
+size_t buf_pool_above_floor(const struct buf_pool *p)
+{
+    return p->reserved - SL_MIN(p->reserved, p->cfg.floor);
+}
+
+static void buf_note_demand(const struct buf_pool *p)
+{
+    if (p->cfg.on_demand)
+        p->cfg.on_demand(p->cfg.ctx);
 }
 
 /* Sets `reserved`, and takes or repays the loan for what lies beyond the limit. False: nothing has changed. */
@@ -96,7 +94,12 @@ static bool buf_set_reserved(struct buf_pool *p, size_t bytes)
     if (loan < p->borrowed)
         lender_give(p->cfg.lender, p->borrowed - loan);
     p->borrowed = loan;
+    size_t before = buf_pool_above_floor(p);
     p->reserved = bytes;
+    if (p->cfg.budget)
+        __atomic_add_fetch(&p->cfg.budget->held, buf_pool_above_floor(p) - before, __ATOMIC_RELAXED);
+    if (buf_pool_above_floor(p) > before)
+        buf_note_demand(p);
     return true;
 }
 
@@ -116,6 +119,27 @@ static size_t buf_reach(const struct buf_pool *p)
     return SL_MIN(p->cfg.limit + SL_ALIGN_DOWN(loan, BUF_POOL_SLAB), p->nslabs * BUF_POOL_SLAB);
 }
 
+/* The bytes by which the budget lets it grow. */
+static size_t buf_budget_left(const struct buf_pool *p)
+{
+    if (!p->cfg.budget)
+        return SIZE_MAX;
+    size_t to_floor = p->cfg.floor - SL_MIN(p->cfg.floor, p->reserved);
+    return SL_ALIGN_DOWN(to_floor + cache_budget_left(p->cfg.budget), BUF_POOL_SLAB);
+}
+
+/* The bytes by which it may grow before a buffer needs that. */
+static size_t buf_growth(const struct buf_pool *p)
+{
+    return SL_MIN(SL_MAX(buf_reach(p), p->reserved) - p->reserved, buf_budget_left(p));
+}
+
+bool buf_pool_may_grow(const struct buf_pool *p)
+{
+    buf_note_demand(p);
+    return buf_budget_left(p) > 0;
+}
+
 static void buf_ahead_init(struct buf_pool *p)
 {
     size_t most =
@@ -129,7 +153,6 @@ static void buf_ahead_init(struct buf_pool *p)
 struct buf_pool *buf_pool_create(const struct buf_pool_config *cfg)
 {
     SL_ASSERT(cfg->limit > 0 && SL_MAX(cfg->limit, cfg->most) / BUF_POOL_SLAB < NO_BLOCK / BLOCKS_PER_SLAB);
-    SL_ASSERT(!cfg->on_idle || !cfg->on_slab);
     struct buf_pool *p = calloc(1, sizeof(*p));
     if (!p)
         return NULL;
@@ -139,8 +162,7 @@ struct buf_pool *buf_pool_create(const struct buf_pool_config *cfg)
     p->idle = NO_BLOCK;
     buf_ahead_init(p);
     for (int o = 0; o < BUF_POOL_ORDERS; o++)
-        p->free_head[o] = p->sealed_head[o] = NO_BLOCK;
-    list_init(&p->to_offer);
+        p->free_head[o] = NO_BLOCK;
     p->map_len = ((size_t)p->nslabs + 1) * BUF_POOL_SLAB;
     p->map = buf_map(p->map_len, PROT_NONE);
     p->blocks =
@@ -214,13 +236,12 @@ static bool buf_in_slabs(const struct buf_pool *p, const void *ptr)
 static void buf_list_push(struct buf_pool *p, uint32_t block, int order)
 {
     struct buf_block *b = &p->blocks[block];
-    bool sealed = p->slabs[block / BLOCKS_PER_SLAB].sealed;
-    uint32_t *heads = sealed ? p->sealed_head : p->free_head, head = heads[order];
+    uint32_t head = p->free_head[order];
     *b = (struct buf_block){.next = head, .prev = NO_BLOCK, .state = BUF_FREE, .order = (uint8_t)order};
     if (head != NO_BLOCK)
         p->blocks[head].prev = block;
-    heads[order] = block;
-    p->free_bytes += sealed ? 0 : BUF_POOL_MIN << order;
+    p->free_head[order] = block;
+    p->free_bytes += BUF_POOL_MIN << order;
     if (order == TOP_ORDER)
         p->free_slabs++;
 }
@@ -228,13 +249,12 @@ static void buf_list_push(struct buf_pool *p, uint32_t block, int order)
 static void buf_list_remove(struct buf_pool *p, uint32_t block)
 {
     struct buf_block *b = &p->blocks[block];
-    bool sealed = p->slabs[block / BLOCKS_PER_SLAB].sealed;
     SL_DASSERT(b->state == BUF_FREE);
-    p->free_bytes -= sealed ? 0 : BUF_POOL_MIN << b->order;
+    p->free_bytes -= BUF_POOL_MIN << b->order;
     if (b->prev != NO_BLOCK)
         p->blocks[b->prev].next = b->next;
     else
-        (sealed ? p->sealed_head : p->free_head)[b->order] = b->next;
+        p->free_head[b->order] = b->next;
     if (b->next != NO_BLOCK)
         p->blocks[b->next].prev = b->prev;
     if (b->order == TOP_ORDER)
@@ -243,111 +263,12 @@ static void buf_list_remove(struct buf_pool *p, uint32_t block)
     b->state = BUF_INSIDE;
 }
 
-static void buf_slab_seal(struct buf_pool *p, uint32_t i, bool sealed)
-{
-    if (p->slabs[i].sealed == sealed)
-        return;
-    for (uint32_t b = i * BLOCKS_PER_SLAB; b < (i + 1) * BLOCKS_PER_SLAB; b += 1u << p->blocks[b].order) {
-        if (p->blocks[b].state != BUF_FREE)
-            continue;
-        p->slabs[i].sealed = !sealed;
-        buf_list_remove(p, b);
-        p->slabs[i].sealed = sealed;
-        buf_list_push(p, b, p->blocks[b].order);
-    }
-    p->slabs[i].sealed = sealed;
-}
-
-/* Puts the slab at the end of to_offer if it can be offered, and takes it off otherwise. */
-static void buf_slab_requeue(struct buf_pool *p, struct buf_slab *s)
-{
-    list_remove(&s->node);
-    bool needed = s->used ? s->idle < s->used : p->free_slabs * BUF_POOL_SLAB <= p->cfg.keep_free;
-    if (needed || s->offered || s->lost || !p->cfg.on_idle)
-        return;
-    s->round = p->round;
-    list_push_back(&p->to_offer, &s->node);
-    if (p->reserved > p->cfg.offer_above)
-        p->cfg.on_idle(p->cfg.ctx);
-}
-
-/* Free blocks are marked too: a direct read into a page that is still offered could be lost. */
-__attribute__((no_sanitize_address)) static void buf_slab_offer(struct buf_pool *p, uint32_t i)
-{
-    buf_slab_seal(p, i, p->slabs[i].used > 0);
-    for (uint32_t b = i * BLOCKS_PER_SLAB; b < (i + 1) * BLOCKS_PER_SLAB; b++) {
-        p->blocks[b].saved = *buf_addr(p, b);
-        *buf_addr(p, b) = MARK;
-    }
-    (void)madvise(buf_addr(p, i * BLOCKS_PER_SLAB), BUF_POOL_SLAB, MADV_FREE); /* if refused, it stays ours */
-    p->slabs[i].offered = true;
-    p->offered++;
-}
-
-/* If one page is gone, all the slab's buffers are lost. */
-__attribute__((no_sanitize_address)) static void buf_slab_take_back(struct buf_pool *p, uint32_t i)
-{
-    struct buf_slab *s = &p->slabs[i];
-    uint32_t first = i * BLOCKS_PER_SLAB;
-    if (!s->offered)
-        return;
-    s->offered = false;
-    p->offered--;
-    /* Reading a page that is gone takes no memory, but writing would. */
-    for (uint32_t b = first; b < first + BLOCKS_PER_SLAB && !s->lost; b++)
-        s->lost = *buf_addr(p, b) != MARK;
-    for (uint32_t b = first; b < first + BLOCKS_PER_SLAB && !s->lost; b++)
-        s->lost = __atomic_exchange_n(buf_addr(p, b), p->blocks[b].saved, __ATOMIC_ACQ_REL) != MARK;
-    if (!s->lost)
-        return;
-    SL_ASSERT(madvise(buf_addr(p, first), BUF_POOL_SLAB, MADV_DONTNEED) == 0);
-    for (uint32_t b = first; b < first + BLOCKS_PER_SLAB; b++)
-        p->blocks[b].lost = true;
-}
-
 static uint32_t buf_block_of(const struct buf_pool *p, const void *ptr)
 {
     SL_ASSERT(buf_in_slabs(p, ptr));
     uint32_t block = (uint32_t)(((uintptr_t)ptr - (uintptr_t)p->base) >> BUF_POOL_MIN_SHIFT);
     SL_ASSERT(buf_addr(p, block) == ptr && p->blocks[block].state == BUF_USED);
     return block;
-}
-
-void buf_pool_set_idle(struct buf_pool *p, const void *ptr, bool idle)
-{
-    uint32_t block = buf_block_of(p, ptr);
-    struct buf_block *b = &p->blocks[block];
-    struct buf_slab *s = &p->slabs[block / BLOCKS_PER_SLAB];
-    SL_ASSERT(idle || (!s->offered && !b->lost));
-    if (b->idle == idle)
-        return;
-    b->idle = idle;
-    s->idle = idle ? s->idle + (1u << b->order) : s->idle - (1u << b->order);
-    buf_slab_requeue(p, s);
-}
-
-bool buf_pool_secure(struct buf_pool *p, const void *ptr)
-{
-    uint32_t block = buf_block_of(p, ptr);
-    buf_slab_take_back(p, block / BLOCKS_PER_SLAB);
-    buf_slab_requeue(p, &p->slabs[block / BLOCKS_PER_SLAB]);
-    return !p->blocks[block].lost;
-}
-
-bool buf_pool_offer(struct buf_pool *p)
-{
-    if (p->reserved <= p->cfg.offer_above)
-        return false;
-    for (int k = 0; k < OFFER_SLABS && !list_empty(&p->to_offer); k++) {
-        struct buf_slab *s = list_entry(list_first(&p->to_offer), struct buf_slab, node);
-        if (s->round == p->round)
-            break;
-        SL_ASSERT(s->idle == s->used);
-        list_remove(&s->node);
-        buf_slab_offer(p, (uint32_t)(s - p->slabs));
-    }
-    p->round++;
-    return !list_empty(&p->to_offer);
 }
 
 /* Makes slab i readable and writable. With a thread that gets slabs ready all of them at once: later changes of the
@@ -388,7 +309,6 @@ static int buf_slab_reserve(struct buf_pool *p, uint32_t *slab)
     else
         p->idle = p->slabs[i].next_idle;
     p->slabs[i] = (struct buf_slab){.next_idle = NO_BLOCK};
-    list_init(&p->slabs[i].node);
     *slab = i;
     return 0;
 }
@@ -432,7 +352,7 @@ static void buf_ahead_request(struct buf_pool *p)
         struct buf_ahead *a = &p->ahead[k];
         if (a->slab != NO_BLOCK || !prefault_is_done(&a->job))
             continue;
-        if (p->reserved + BUF_POOL_SLAB > buf_reach(p) || buf_slab_reserve(p, &a->slab))
+        if (buf_growth(p) < BUF_POOL_SLAB || buf_slab_reserve(p, &a->slab))
             return;
         a->job.addr = p->base + (size_t)a->slab * BUF_POOL_SLAB;
         a->job.len = BUF_POOL_SLAB;
@@ -444,8 +364,11 @@ static void buf_ahead_request(struct buf_pool *p)
 
 bool buf_pool_has_spare(struct buf_pool *p, size_t bytes)
 {
+    buf_note_demand(p);
+    if (!p->free_slabs && !p->pending && !buf_budget_left(p))
+        return false; /* the pieces may all be too small, and the pool would creep beyond the budget */
     if (!p->ahead_most)
-        return p->free_bytes + SL_MAX(buf_reach(p), p->reserved) - p->reserved >= bytes;
+        return p->free_bytes + buf_growth(p) >= bytes;
     p->ahead_want = p->ahead_most;
     if (p->free_bytes < bytes) {
         buf_ahead_collect(p, false);
@@ -486,8 +409,6 @@ static int buf_slab_close(struct buf_pool *p, uint32_t i)
     }
     SL_ASSERT(madvise(base, BUF_POOL_SLAB, MADV_DONTNEED) == 0);
     buf_list_remove(p, i * BLOCKS_PER_SLAB);
-    list_remove(&s->node);
-    p->offered -= s->offered;
     s->registered = false;
     s->next_idle = p->idle;
     p->idle = i;
@@ -526,6 +447,13 @@ static size_t buf_keep(const struct buf_pool *p)
 static bool buf_has_surplus(const struct buf_pool *p)
 {
     return (size_t)p->free_slabs * BUF_POOL_SLAB > buf_keep(p);
+}
+
+bool buf_pool_shed(struct buf_pool *p)
+{
+    if (p->pending)
+        buf_ahead_collect(p, false);
+    return buf_has_surplus(p) && buf_slab_close(p, p->free_head[TOP_ORDER] / BLOCKS_PER_SLAB) == 0;
 }
 
 bool buf_pool_decay(struct buf_pool *p)
@@ -584,11 +512,9 @@ static void *buf_alloc_small(struct buf_pool *p, int order, uint32_t *slab_index
     uint32_t block = buf_first_free(p->free_head, order);
     bool whole = block == NO_BLOCK || p->blocks[block].order == TOP_ORDER;
     if (whole)
-        block = buf_slab_open(p) ? buf_first_free(p->sealed_head, order) : p->free_head[TOP_ORDER];
+        block = buf_slab_open(p) ? NO_BLOCK : p->free_head[TOP_ORDER];
     if (block == NO_BLOCK)
         return NULL;
-    buf_slab_take_back(p, block / BLOCKS_PER_SLAB);
-    buf_slab_seal(p, block / BLOCKS_PER_SLAB, false);
     int o = p->blocks[block].order;
     buf_list_remove(p, block);
     if (whole && p->ahead_want)
@@ -600,8 +526,6 @@ static void *buf_alloc_small(struct buf_pool *p, int order, uint32_t *slab_index
     p->blocks[block] = (struct buf_block){.state = BUF_USED, .order = (uint8_t)order};
     struct buf_slab *s = &p->slabs[block / BLOCKS_PER_SLAB];
     s->used += 1u << order;
-    s->lost = false;
-    list_remove(&s->node);
     buf_count_out(p, BUF_POOL_MIN << order);
     *slab_index = s->registered ? block / BLOCKS_PER_SLAB : BUF_POOL_NO_SLAB;
     SL_ASAN_UNPOISON(buf_addr(p, block), BUF_POOL_MIN << order);
@@ -639,7 +563,6 @@ void buf_pool_free(struct buf_pool *p, void *ptr, size_t n)
     uint32_t block = buf_block_of(p, ptr);
     struct buf_slab *s = &p->slabs[block / BLOCKS_PER_SLAB];
     SL_ASSERT(p->blocks[block].order == order);
-    s->idle -= p->blocks[block].idle ? 1u << order : 0;
     SL_ASAN_POISON(ptr, bytes);
     p->blocks[block].state = BUF_INSIDE;
     s->used -= 1u << order;
@@ -651,14 +574,7 @@ void buf_pool_free(struct buf_pool *p, void *ptr, size_t n)
         buf_list_remove(p, buddy);
         block &= ~(1u << order);
     }
-    s->sealed &= order < TOP_ORDER;
     buf_list_push(p, block, order);
-    buf_slab_requeue(p, s);
-    /* A surplus stays on offer. One that is needed soon must have memory, or else be got ready again. */
-    if (order == TOP_ORDER && !buf_has_surplus(p))
-        buf_slab_take_back(p, block / BLOCKS_PER_SLAB);
-    if (order == TOP_ORDER && s->lost)
-        (void)buf_slab_close(p, block / BLOCKS_PER_SLAB);
     if (order == TOP_ORDER && !p->cfg.on_surplus)
         buf_pool_trim(p, buf_keep(p));
     else if (order == TOP_ORDER && buf_has_surplus(p))
@@ -686,7 +602,6 @@ void buf_pool_get_stats(const struct buf_pool *p, struct buf_pool_stats *out)
         .reserved = p->reserved,
         .in_use = p->in_use,
         .peak = p->peak,
-        .offered = p->offered * BUF_POOL_SLAB,
         .refused = p->refused,
         .slabs = p->active,
         .slabs_free = p->free_slabs,

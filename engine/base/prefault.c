@@ -13,6 +13,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "engine/base/cache_budget.h"
 #include "engine/base/machine.h"
 #include "engine/base/page.h"
 
@@ -28,7 +29,8 @@ struct prefault {
     bool started;
     bool stop;
     struct machine machine; /* read when first needed */
-    bool ample, asked;
+    struct cache_budget budget;
+    bool asked;
     uint64_t asked_at;
     bool own_policy; /* the process has a memory policy, which is not to be changed */
     uint32_t node;   /* where this thread's memory comes from now */
@@ -42,6 +44,7 @@ struct prefault *prefault_create(void)
     if (sem_init(&f->wake, 0, 0) != 0)
         sl_panic("sem_init failed");
     f->node = NO_NODE;
+    f->asked = true; /* with the first job, before any pool reaches its floor */
     return f;
 }
 
@@ -87,7 +90,8 @@ static void prefault_watch(struct prefault *f)
         return;
     if (!f->machine.allowed)
         machine_read(&f->machine, "");
-    __atomic_store_n(&f->ample, machine_memory_is_ample(&f->machine, ""), __ATOMIC_RELAXED);
+    uint64_t held = cache_budget_held(&f->budget);
+    cache_budget_set(&f->budget, held, machine_memory_headroom(&f->machine, ""));
     __atomic_store_n(&f->asked, false, __ATOMIC_RELEASE);
 }
 
@@ -109,18 +113,18 @@ void prefault_step(struct prefault *f)
     prefault_watch(f);
 }
 
-bool prefault_memory_is_ample(struct prefault *f, uint64_t now)
+struct cache_budget *prefault_budget(struct prefault *f)
 {
-    bool asked = __atomic_load_n(&f->asked, __ATOMIC_ACQUIRE);
-    uint64_t at = __atomic_load_n(&f->asked_at, __ATOMIC_RELAXED);
-    if (asked && now >= at + 3 * PREFAULT_WATCH_NS)
-        return false;
-    if (!asked && now >= at + PREFAULT_WATCH_NS) {
-        __atomic_store_n(&f->asked_at, now, __ATOMIC_RELAXED);
-        __atomic_store_n(&f->asked, true, __ATOMIC_RELEASE);
+    return &f->budget;
+}
+
+void prefault_watch_memory(struct prefault *f, uint64_t now)
+{
+    if (now < __atomic_load_n(&f->asked_at, __ATOMIC_RELAXED) + PREFAULT_WATCH_NS / 2)
+        return;
+    __atomic_store_n(&f->asked_at, now, __ATOMIC_RELAXED);
+    if (!__atomic_exchange_n(&f->asked, true, __ATOMIC_RELEASE))
         sem_post(&f->wake);
-    }
-    return __atomic_load_n(&f->ample, __ATOMIC_RELAXED);
 }
 
 /* sched_setattr(2), which the C library does not have yet. */

@@ -72,12 +72,14 @@ bool prefault_is_done(const struct prefault_job *job);
 /* Waits until all jobs that this thread pushed are done. */
 void prefault_drain(struct prefault *f);
 
-#define PREFAULT_WATCH_NS (UINT64_C(100) * 1000 * 1000)
+#define PREFAULT_WATCH_NS (UINT64_C(50) * 1000 * 1000)
 
-/* The thread also watches how much memory is free, because reading /proc and /sys could block a reactor. Returns what it last
- * found (machine_memory_is_ample), and has it look again if that was PREFAULT_WATCH_NS ago. False if there is no thread, or it
- * does not respond in time. `now`: monotonic ns. Any thread; never waits. */
-bool prefault_memory_is_ample(struct prefault *f, uint64_t now);
+/* The thread also measures how much memory is free, because reading /proc and /sys could block a reactor. The result goes into this
+ * budget, which lives as long as `f`. */
+struct cache_budget *prefault_budget(struct prefault *f);
+
+/* Has it measure again, unless it has just done so. Call it every PREFAULT_WATCH_NS. `now`: monotonic ns. Any thread; never waits. */
+void prefault_watch_memory(struct prefault *f, uint64_t now);
 
 /* Does what is queued, on the caller's thread: what the thread does over and over. For tests, before
  * prefault_start. */

@@ -275,7 +275,7 @@ static int collect(struct segment *s, uint32_t pos, uint32_t n, uint32_t first, 
                    const struct stream *st)
 {
     struct cache *c = s->log->env->cache;
-    uint32_t in_memory = retained_secure(s, pos, n);
+    uint32_t in_memory = retained_start(s);
     int rc = rd->ticket && !cache_admit(c, rd->ticket, first) ? -ENOMEM : 0;
     while (!rc && rd->bytes < n && pos + rd->bytes < in_memory) {
         uint32_t at = pos + rd->bytes, upto = SL_MIN(pos + n, in_memory);
@@ -508,7 +508,7 @@ bool log_read_cached(struct log *l, struct segment *s, struct log_read *rd)
     uint32_t pos = st.pos, n = read_size(s, rd, pos, (uint32_t)end, &b);
     if (!n)
         return true;
-    if (!cache_has(l->env->cache, s, pos, SL_MIN(pos + n, retained_secure(s, pos, n))) ||
+    if (!cache_has(l->env->cache, s, pos, SL_MIN(pos + n, retained_start(s))) ||
         !cache_allow(l->env->cache, b.size))
         return false;
     rd->err = collect(s, pos, n, b.size, rd, &st);

@@ -110,8 +110,6 @@ static int read_memory(struct log *l, struct segment *s, struct log_read *rd)
         end = at;
     }
     uint32_t n = end > pos ? log_want_bytes(rd, pos, (uint32_t)end, &b) : 0;
-    if (pos < retained_secure(s, pos, n))
-        return -EAGAIN;
     rc = n ? log_add_pieces(s, pos, n, rd) : 0;
     if (!rc && pos + n == (uint32_t)end)
         l->hint = (struct log_mark){.offset = rd->limit, .seg = s, .pos = pos + n};

@@ -83,12 +83,25 @@ bool log_env_balance(struct log_env *env, struct lender *lender)
     return env->retained_bytes || pool.borrowed || env->claim.need != LENDER_IDLE;
 }
 
-void log_env_reclaim(struct log_env *env, uint64_t bytes)
+uint64_t log_env_reclaim(struct log_env *env, uint64_t bytes)
 {
-    while (bytes && !(list_empty(&env->retained) && list_empty(&env->lru))) {
+    uint64_t freed = 0;
+    while (freed < bytes && !(list_empty(&env->retained) && list_empty(&env->lru))) {
         if (list_empty(&env->retained))
             retain(env, list_entry(list_first(&env->lru), struct extent, lru));
-        uint64_t freed = retained_evict(env);
-        bytes -= SL_MIN(bytes, freed);
+        freed += retained_evict(env);
     }
+    return freed;
+}
+
+uint64_t log_env_shed(struct log_env *env)
+{
+    struct buf_pool_stats pool;
+    buf_pool_get_stats(env->tail_pool, &pool);
+    // The newest go too if they are scattered over slabs that are mostly empty.
+    uint64_t occupied = (pool.slabs - pool.slabs_free) * BUF_POOL_SLAB;
+    bool scattered = occupied > 2 * (SL_MAX(pool.in_use, env->recent_bytes) + BUF_POOL_SLAB);
+    uint64_t freed = scattered ? log_env_reclaim(env, 1) : retained_evict(env);
+    report(env);
+    return freed;
 }

@@ -1,7 +1,7 @@
 // These functions decide how long a log's extents stay in memory once they are in its segments.
 //
 // They stay until appends need their memory, and then the oldest go first, whoever has read them. The newest
-// log_env.recent_bytes are ordinary memory. Older ones are retained (segment/retained.h): the kernel may reclaim them.
+// log_env.recent_bytes stay when the machine is short of memory. Older ones are retained (segment/retained.h), and go then.
 //
 //   dirty ──written──► log_env.lru ──old──► log_env.retained ──the pool has no spare memory──► freed
 //
@@ -22,7 +22,9 @@ void log_env_trim(struct log_env *env);
 // Returns what the tail pool has borrowed from `lender` (may be NULL) and other shards need. Call it every second while it
 // returns true.
 bool log_env_balance(struct log_env *env, struct lender *lender);
-// Frees `bytes` of clean extents, oldest first.
-void log_env_reclaim(struct log_env *env, uint64_t bytes);
+// Frees `bytes` of clean extents, oldest first. Returns the bytes freed.
+uint64_t log_env_reclaim(struct log_env *env, uint64_t bytes);
+// Frees the oldest extent that a machine which is short of memory should get back. Returns its bytes; 0: there is none.
+uint64_t log_env_shed(struct log_env *env);
 
 #endif

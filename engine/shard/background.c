@@ -534,7 +534,7 @@ static void stop_one(struct shard *s)
     timer_cancel(s->r, &s->disk.tick);
     timer_cancel(s->r, &s->decay);
     timer_cancel(s->r, &s->delay);
-    timer_cancel(s->r, &s->offer);
+    timer_cancel(s->r, &s->memory_check);
     cache_stop(s->env.cache);
     acks_stop(s);
     upkeep_stop(s);

@@ -17,11 +17,6 @@
 
 // perf/BUDGET.md has the reasons for these sizes.
 enum { CACHE_EXTENT = 256 << 10, CACHE_READS = 8, CACHE_READS_LOW = 2 };
-enum { SLABS_AHEAD = 2 };
-enum { OFFER_BACKLOG = 32 << 20, OFFER_HURRY_NS = 1000 * 1000 };
-// A shard that caches nothing new for so long offers its memory, and stops watching the machine.
-static const uint64_t WATCH_IDLE_NS = 600ull * 1000 * 1000 * 1000;
-static const uint64_t READ_MOST = UINT64_C(2) << 30; // a batch is smaller
 enum { BALLAST_RECOVERY = 1 << 20, BALLAST_TICKS = 60 };
 static const uint64_t BALLAST_TICK_NS = 500ull * 1000 * 1000;
 
@@ -273,87 +268,6 @@ static void start_fiber(void *arg)
     shard_fiber_ends(s);
 }
 
-static bool pools_are_live(const struct shard *s)
-{
-    return !s->stopping && !s->env.cache->stopping;
-}
-
-static void pools_on_surplus(void *ctx)
-{
-    struct shard *s = ctx;
-    if (!s->decay.armed && pools_are_live(s))
-        timer_set(s->r, &s->decay, reactor_now(s->r) + BUF_POOL_DECAY_NS);
-}
-
-static void pools_decay(struct timer *t)
-{
-    struct shard *s = SL_CONTAINER_OF(t, struct shard, decay);
-    bool tail = buf_pool_decay(s->env.tail_pool), read = buf_pool_decay(s->env.read_pool);
-    if (log_env_balance(&s->env, s->cfg.tail_lender) || tail || read)
-        pools_on_surplus(s);
-}
-
-static void pools_on_idle(void *ctx)
-{
-    struct shard *s = ctx;
-    if (!s->offer.armed && pools_are_live(s))
-        timer_set(s->r, &s->offer, reactor_now(s->r) + BUF_POOL_OFFER_NS);
-    pools_on_surplus(s); // for log_env_balance
-}
-
-// Bytes that the call has offered.
-static size_t pool_offer(struct buf_pool *p, bool *more)
-{
-    struct buf_pool_stats before, after;
-    buf_pool_get_stats(p, &before);
-    *more |= buf_pool_offer(p);
-    buf_pool_get_stats(p, &after);
-    return after.offered - before.offered;
-}
-
-// Some virtual machines reclaim all idle cache within seconds, so nothing is offered while memory is ample. When that ends, the
-// offers must outrun the program that takes it.
-static void pools_offer(struct timer *t)
-{
-    struct shard *s = SL_CONTAINER_OF(t, struct shard, offer);
-    uint64_t now = reactor_now(s->r), wait = PREFAULT_WATCH_NS;
-    bool more = false;
-    if (!s->decay.armed && !s->env.cache->borrowed) // no retained records, no surplus and no loan
-        return;
-    bool idle = now - SL_MAX(s->env.retained_at, s->env.cache->used_at) >= WATCH_IDLE_NS;
-    if (!idle && s->cfg.prefault && prefault_memory_is_ample(s->cfg.prefault, now)) {
-        more = true;
-    } else {
-        size_t bytes = pool_offer(s->env.tail_pool, &more) + pool_offer(s->env.read_pool, &more);
-        wait = bytes >= OFFER_BACKLOG ? OFFER_HURRY_NS : BUF_POOL_OFFER_NS;
-    }
-    if (more)
-        timer_set(s->r, t, now + wait);
-}
-
-// `most`: what it may grow to for a large batch.
-static struct buf_pool *pool_make(struct shard *s, uint64_t bytes, uint64_t most, struct lender *lender,
-                                  uint64_t offer_above)
-{
-    uint64_t with_loans = bytes + (lender ? lender->limit : 0);
-    most = SL_MAX(most, with_loans);
-    struct buf_pool_config c = {
-        .limit = bytes,
-        .most = s->cfg.growth_bytes ? SL_MIN(most, s->cfg.growth_bytes) : most,
-        .max_large = 128u << 20,
-        .keep_free = SL_MIN(SL_MAX(SL_ALIGN_DOWN(with_loans / 32, BUF_POOL_SLAB), 4 * BUF_POOL_SLAB),
-                            32 * BUF_POOL_SLAB),
-        .keeps_loan = true,
-        .offer_above = offer_above,
-        .on_idle = pools_on_idle,
-        .lender = lender,
-        .prefault = s->cfg.prefault,
-        .ahead = SLABS_AHEAD,
-        .on_surplus = pools_on_surplus,
-        .ctx = s};
-    return buf_pool_create(&c);
-}
-
 static struct cache *cache_make(struct shard *s)
 {
     const struct shard_config *cfg = &s->cfg;
@@ -426,8 +340,6 @@ struct shard *shard_create(struct reactor *r, struct store *store, const struct 
     list_init(&s->trims);
     list_init(&s->resends);
     s->slice_work.run = append_run_slices;
-    timer_init(&s->decay, pools_decay);
-    timer_init(&s->offer, pools_offer);
     background_init(s);
     acks_init(s);
     upkeep_init(s);
@@ -447,10 +359,7 @@ struct shard *shard_create(struct reactor *r, struct store *store, const struct 
     s->env.direct.failed = background_direct_failed;
     defer_env_init(&s->env, cfg->dirty_bytes,
                    &(struct defer_owner){.ctx = s, .flushed = acks_on_flushed, .resume = append_on_room});
-    uint64_t most = cfg->largest_batch ? READ_MOST : 0; // others' segments may have larger ones than may come
-    s->env.tail_pool = pool_make(s, cfg->tail_pool_bytes, 2 * (uint64_t)cfg->largest_batch + BUF_POOL_SLAB,
-                                 cfg->tail_lender, 0);
-    s->env.read_pool = pool_make(s, cfg->read_pool_bytes, most, cfg->read_lender, cfg->read_pool_bytes);
+    pools_create(s);
     if (s->env.read_pool)
         s->env.cache = cache_make(s);
     if (s->env.tail_pool && s->env.cache &&

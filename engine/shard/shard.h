@@ -407,9 +407,10 @@ struct shard_config {
     void (*offline)(void *arg,
                     struct shard *s); // its directory failed: on its reactor, at most once; NULL: nobody asks
     uint64_t tail_pool_bytes, read_pool_bytes;
-    struct lender *tail_lender; // lends to the tail pool, and outlives the shard; NULL: nobody does
-    struct lender *read_lender; // lends to the read pool, and outlives the shard; NULL: nobody does
-    uint64_t recent_bytes; // of the tail pool, for records that the kernel cannot reclaim (recent.h); 0: all
+    struct lender *tail_lender;        // lends to the tail pool, and outlives the shard; NULL: nobody does
+    struct lender *read_lender;        // lends to the read pool, and outlives the shard; NULL: nobody does
+    struct cache_budget *cache_budget; // of both pools, and outlives the shard; NULL: memory is never short
+    uint64_t recent_bytes; // of the tail pool, for records that stay when memory is short (recent.h); 0: all
     uint64_t retain_bytes; // and at most for older ones; 0: none are kept
     struct disk *disk;     // shared by the shards on its volume, and outlives them; NULL: it has one alone
     // The largest batch that may come. What the journal's files or the pools have too little for makes them grow when it

@@ -220,7 +220,7 @@ struct shard {
     uint64_t converted_bytes;                         // in memory
     struct slice slice;
     struct decompress_ctx ctx;
-    struct timer background, expiry, retention, trash, cleaner, decay, offer;
+    struct timer background, expiry, retention, trash, cleaner, decay, memory_check;
     struct disk_watch disk;
     struct damage_watch damage; // of the front one, for its row
     struct {                    // caching.c
@@ -442,5 +442,8 @@ void background_fail(struct shard *s, const char *what, int err); // the directo
 // The error that took the directory offline, or 0. Also one that only another shard has seen so far: its sync covers our files too.
 int shard_failure(const struct shard *s);
 int background_first_image(struct shard *s, const struct sl_uuid *life, struct sbuf *out);
+
+// pools.c. A pool for which there are no addresses stays NULL.
+void pools_create(struct shard *s);
 
 #endif

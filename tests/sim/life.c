@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/cache_budget.h"
 #include "engine/io/shortage.h"
 #include "engine/shard/start.h"
 #include "tests/sim/formats.h"
@@ -99,6 +100,7 @@ static int64_t scrub_interval_ms(void *life, struct reactor *reactor)
 
 static int make_shards(struct life *l)
 {
+    static struct cache_budget no_headroom = {.is_short = true};
     const struct knobs *k = &l->r->k;
     cleaner_budget_init(&l->cleaner_budget, l->shards_n);
     for (uint32_t i = 0; i < l->shards_n; i++) {
@@ -109,6 +111,7 @@ static int make_shards(struct life *l)
                                  .dirty_bytes = k->dirty_bytes,
                                  .writeback_age_ms = k->writeback_ms,
                                  .writeback_gap_ms = l->r->seed % 4 < 2 ? 20 : 0,
+                                 .cache_budget = l->r->seed % 7 == 3 ? &no_headroom : NULL,
                                  .recent_bytes = l->r->seed % 5 < 3 ? 32 << 10 : 0,
                                  .retain_bytes = l->r->seed % 5 * (48 << 10),
                                  .retention_check_ms = l->r->calm ? 0 : k->retention_ms,

@@ -104,7 +104,7 @@ static uint64_t divide_read_cache(struct broker *b, const struct memory_plan *pl
     return reserve;
 }
 
-// Of all shards' recent records, those that the kernel cannot reclaim.
+// Of all shards' recent records, those that stay when memory is short.
 static uint64_t newest_bytes(const struct memory_plan *plan)
 {
     return SL_MIN(plan->pool / 2, UINT64_C(128) << 20);
@@ -135,6 +135,7 @@ static int shards_make(struct broker *b, void (*ready)(void *, int))
         .retain_bytes = plan.recent - newest_bytes(&plan),
         .read_pool_bytes = divide_read_cache(b, &plan, n),
         .read_lender = &b->read_lender,
+        .cache_budget = b->prefault ? prefault_budget(b->prefault) : NULL,
         .largest_batch = (uint32_t)cfg_int(c, CFG_SOCKET_REQUEST_MAX_BYTES), // none comes in a larger request
         .growth_bytes = plan.growth / 2 / n,
         .prefault = b->prefault,

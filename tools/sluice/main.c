@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/allocator.h"
 #include "engine/base/err.h"
 #include "tools/cli/command.h"
 #include "tools/cli/compat/compat.h"
@@ -39,6 +40,7 @@ const size_t command_programs_n = SL_ARRAY_LEN(command_programs);
 
 int main(int argc, char **argv)
 {
+    allocator_configure();
     char name[64];
     signal_ends_init(SIGINT);
     signal_ends_init(SIGTERM);

@@ -2,6 +2,7 @@
 #include "engine/config/config.h"
 #include "engine/config/config_env.h"
 #include "engine/config/config_start.h"
+#include "engine/base/allocator.h"
 #include "engine/base/log.h"
 #include "engine/base/machine.h"
 #include "engine/config/memory_plan.h"
@@ -373,6 +374,7 @@ static void make_parents(const struct config *cfg)
 
 int main(int argc, char **argv)
 {
+    allocator_configure();
     signals_begin();
     struct args a = {.cfg = config_new()};
     const struct argp argp = {OPTIONS, parse, "[server.properties]", "A Kafka broker on io_uring.", NULL,

@@ -123,19 +123,34 @@ static void unindex(struct cache_entry *e)
     e->slot = NULL;
 }
 
+// Returns the bytes of the class's oldest entry; 0: it has none.
+static uint32_t evict_oldest(struct cache *c, enum cache_class cls)
+{
+    if (list_empty(&c->classes[cls]))
+        return 0;
+    struct cache_entry *e = list_entry(list_first(&c->classes[cls]), struct cache_entry, node);
+    uint32_t bytes = e->e.cap;
+    count(c, METRIC_COLD_EVICTIONS, 1);
+    count(c, METRIC_COLD_WASTED, cls == CACHE_AHEAD ? e->e.len : 0);
+    unindex(e);
+    maybe_free(e);
+    return bytes;
+}
+
 bool cache_evict(struct cache *c, enum cache_class last)
 {
-    for (enum cache_class cls = 0; cls <= last; cls++) {
-        if (list_empty(&c->classes[cls]))
-            continue;
-        struct cache_entry *e = list_entry(list_first(&c->classes[cls]), struct cache_entry, node);
-        count(c, METRIC_COLD_EVICTIONS, 1);
-        count(c, METRIC_COLD_WASTED, cls == CACHE_AHEAD ? e->e.len : 0);
-        unindex(e);
-        maybe_free(e);
-        return true;
-    }
+    for (enum cache_class cls = 0; cls <= last; cls++)
+        if (evict_oldest(c, cls))
+            return true;
     return false;
+}
+
+uint32_t cache_evict_used(struct cache *c)
+{
+    uint32_t bytes = 0;
+    for (enum cache_class cls = 0; cls < CACHE_CLASSES && !bytes; cls++)
+        bytes = cls == CACHE_AHEAD ? 0 : evict_oldest(c, cls);
+    return bytes;
 }
 
 // Ready, and nobody holds it.
@@ -146,7 +161,6 @@ static void shelve(struct cache_entry *e, enum cache_class cls)
     e->cls = cls;
     list_push_back(&c->classes[cls], &e->node);
     c->evictable[cls] += e->e.cap;
-    buf_pool_set_idle(c->cfg.pool, e->e.mem, cls != CACHE_AHEAD);
 }
 
 // Its last holder has gone, or its read has ended.
@@ -169,7 +183,6 @@ static void hold(struct cache_entry *e)
     if (e->e.refs++)
         return;
     e->e.cache->pinned += e->e.cap;
-    buf_pool_set_idle(e->e.cache->cfg.pool, e->e.mem, false);
     unshelve(e);
 }
 
@@ -307,8 +320,7 @@ static struct cache_slot *slot_of(const struct cache *c, const struct segment *s
 
 // The entry with the byte at `pos`. If there is none, *upto is lowered to where the next one begins. Two entries share a block
 // only where mem_start lay within it, or in a damaged segment.
-static struct cache_entry *look_up(const struct cache *c, const struct segment *s, uint32_t pos,
-                                   uint32_t *upto)
+static struct cache_entry *find(const struct cache *c, const struct segment *s, uint32_t pos, uint32_t *upto)
 {
     const struct cache_slot *slot = slot_of(c, s, pos);
     if (!slot)
@@ -322,18 +334,6 @@ static struct cache_entry *look_up(const struct cache *c, const struct segment *
             return e;
     }
     return NULL;
-}
-
-// The same, but an entry whose memory the kernel has reclaimed is dropped.
-static struct cache_entry *find(const struct cache *c, const struct segment *s, uint32_t pos, uint32_t *upto)
-{
-    struct cache_entry *e;
-    while ((e = look_up(c, s, pos, upto)) && !buf_pool_secure(c->cfg.pool, e->e.mem)) {
-        count(c, METRIC_RECLAIMED_BYTES, e->e.cap);
-        unindex(e);
-        maybe_free(e);
-    }
-    return e;
 }
 
 // Where the pool has only small pieces left, a reader takes one of those. Read-ahead takes the place of nothing that somebody

@@ -13,8 +13,8 @@
 // start when the I/O scheduler allows (engine/io/iosched.h).
 //
 // Eviction follows enum cache_class, oldest first, so a long scan takes the place of its own past only. An entry that a reader
-// holds stays. The tail's memory is another pool's. Once the cache exceeds its reserve, the kernel may reclaim entries that
-// have been used and are not held (engine/base/pool.h).
+// holds stays. The tail's memory is another pool's. While the machine is short of memory, the cache exceeds its reserve only
+// for entries that are held or read ahead (engine/shard/pools.c).
 //
 // The cache has a reserve, and borrows more from a lender that all shards share (engine/base/lender.h). A reader that finds no
 // memory and holds none may wait in a queue, with a ticket. It needs no fiber and no file meanwhile (cache_memory.c).
@@ -147,6 +147,8 @@ uint32_t cache_read_ahead(struct cache *c, struct segment *s, uint32_t pos);
 void cache_not_wanted(struct cache *c, const struct segment *s, uint32_t pos);
 // Its bytes are not to be found any more: the segment goes, or is cut. Who holds an entry keeps it.
 void cache_forget(struct segment *s);
+// Evicts an entry that is neither held nor read ahead. Returns its bytes; 0: there is none.
+uint32_t cache_evict_used(struct cache *c);
 // Sees to it that a batch of `bytes` fits, which a reader has to get whole. False: so much is never allowed.
 bool cache_allow(struct cache *c, uint32_t bytes);
 // Bytes that are free, or can be evicted or borrowed.

@@ -112,6 +112,9 @@ uint8_t *cache_memory_take(struct cache *c, uint32_t bytes, enum cache_class las
     // What one group has read stays for the others, unless the reactor would have to fault in new memory for that.
     for (int i = 0; i < REUSE_ENTRIES && c->evictable[CACHE_ONCE] > c->reserve / 2 && awaits_prefault(c); i++)
         (void)cache_evict(c, CACHE_ONCE);
+    while (c->held + bytes > c->reserve + c->borrowed && !buf_pool_may_grow(c->cfg.pool) &&
+           c->limit > c->reserve && cache_evict_used(c))
+        continue;
     do {
         uint8_t *mem = c->held + bytes <= c->limit ? buf_pool_alloc(c->cfg.pool, bytes, NULL) : NULL;
         if (mem)

@@ -71,7 +71,7 @@ struct log_env {
     uint32_t short_of_memory;       // fibers that wait for memory which write-back frees
     struct list_node lru, retained; // extents that are clean and may be dropped, oldest first (recent.h)
     uint64_t cleaned;               // bytes of all extents that were put on `lru`
-    uint64_t recent_bytes; // of the tail pool that the kernel cannot reclaim, beside dirty ones; 0: all
+    uint64_t recent_bytes; // of the tail pool that stay when memory is short, beside dirty ones; 0: all
     uint64_t retained_bytes, retained_reported; // of memory; and as the gauge has them
     uint64_t retained_most;                     // bytes
     uint64_t retained_at;                       // monotonic ns: when the last extent was retained

@@ -31,9 +31,7 @@ void extent_unref(struct extent *e)
         cache_unhold(SL_CONTAINER_OF(e, struct cache_entry, e));
         return;
     }
-    if (--e->refs == 1 && e->retained)
-        buf_pool_set_idle(e->pool, e->mem, true);
-    if (e->refs)
+    if (--e->refs)
         return;
     if (e->release) {
         e->release(e);

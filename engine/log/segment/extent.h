@@ -24,7 +24,6 @@ struct extent {
     uint32_t pos;
     uint32_t cap, len;
     uint32_t refs;
-    bool retained;    // its memory is idle while only its segment refers to it (retained.h)
     uint32_t pins;    // pieces of fetch responses among `refs` (engine/shard/pins.h)
     uint64_t *pinned; // while there are any: the sum in which `cap` counts
     int64_t

@@ -14,7 +14,6 @@ static uint32_t drop_first(struct segment *s)
     s->log->env->retained_bytes -= bytes;
     list_remove(&e->lru);
     e->seg = NULL;
-    e->retained = false;
     extent_unref(e);
     if (r->first == r->n) {
         free(r->v);
@@ -61,8 +60,6 @@ void retained_add(struct segment *s, struct extent *e)
     r->v[r->n++] = e;
     list_push_back(&env->retained, &e->lru);
     env->retained_bytes += e->cap;
-    e->retained = true;
-    buf_pool_set_idle(e->pool, e->mem, e->refs == 1);
 }
 
 uint32_t retained_start(const struct segment *s)
@@ -87,23 +84,10 @@ static struct extent *find(const struct segment *s, uint32_t pos, uint32_t *end)
     return e;
 }
 
-uint32_t retained_secure(struct segment *s, uint32_t pos, uint32_t n)
-{
-    for (uint32_t at = SL_MAX(pos, retained_start(s)), end; at < SL_MIN(pos + n, s->mem_start); at = end) {
-        end = UINT32_MAX;
-        const struct extent *e = find(s, at, &end);
-        if (buf_pool_secure(e->pool, e->mem))
-            continue;
-        while (retained_start(s) < end)
-            reactor_count(s->log->env->r, METRIC_RECLAIMED_BYTES, drop_first(s));
-    }
-    return retained_start(s);
-}
-
 bool retained_peek(struct segment *s, uint32_t pos, void *dst, uint32_t n)
 {
     uint8_t *to = dst;
-    if (pos < s->mem_start && pos < retained_secure(s, pos, n))
+    if (pos < retained_start(s))
         return false;
     for (uint32_t end; n && pos < s->mem_start; n -= end - pos, pos = end) {
         end = pos + n;
@@ -121,7 +105,6 @@ uint32_t retained_pieces(struct segment *s, uint32_t pos, uint32_t n, struct log
         struct extent *e = find(s, pos, &end);
         if (!out)
             continue;
-        buf_pool_set_idle(e->pool, e->mem, false);
         out[k] = (struct log_piece){.ext = extent_ref(e), .p = e->mem + (pos - e->pos), .len = end - pos};
     }
     if (!n)

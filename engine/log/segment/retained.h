@@ -3,8 +3,7 @@
 //   0 ........ retained_start ........ mem_start ........ size
 //     disk only               retained           the tail
 //
-// They are on disk, and the kernel may reclaim their memory while no response holds them (engine/base/pool.h). So each access
-// checks them first. One that is lost is dropped with those before it, and retained_start rises. Appends, write-back and the
+// They are on disk, and are dropped oldest first, so retained_start rises. Appends, write-back and the
 // journal never read them. Neighbours share a block where the tail was loaded from the file again.
 //
 // The shard's reactor only; no function suspends.
@@ -20,14 +19,11 @@ uint32_t retained_evict(struct log_env *env);
 // Drops all of a segment's.
 void retained_forget(struct segment *s);
 
-// The position from which the segment is in memory, as far as is known.
+// The position from which the segment is in memory.
 uint32_t retained_start(const struct segment *s);
-// Checks what is retained of [pos, pos + n), and returns retained_start. From there on that range can be read, until the
-// caller suspends.
-uint32_t retained_secure(struct segment *s, uint32_t pos, uint32_t n);
 // As segment_peek, from retained extents and the tail.
 bool retained_peek(struct segment *s, uint32_t pos, void *dst, uint32_t n);
-// Makes pieces, with a reference each, of a secured range of retained extents and the tail. Returns their number. With
+// Makes pieces, with a reference each, of a range of retained extents and the tail. Returns their number. With
 // out = NULL it only counts.
 uint32_t retained_pieces(struct segment *s, uint32_t pos, uint32_t n, struct log_piece *out);
 

@@ -33,7 +33,7 @@ static void put(const struct file *f)
     fclose(out);
 }
 
-static bool was_ample; /* in the last call of `with` */
+static int64_t headroom; /* in the last call of `with` */
 
 static struct machine with(const struct file *files)
 {
@@ -46,7 +46,7 @@ static struct machine with(const struct file *files)
     for (; files->path; files++)
         put(files);
     machine_read(&m, root);
-    was_ample = machine_memory_is_ample(&m, root);
+    headroom = machine_memory_headroom(&m, root);
     snprintf(cmd, sizeof(cmd), "rm -rf '%s'", root);
     assert_int_equal(system(cmd), 0);
     assert_true(m.allowed >= 1);
@@ -202,42 +202,85 @@ static void test_nonsense(void **state)
     assert_int_equal(m.quota, 0);
 }
 
-/* On a machine of 32 GB. */
-static bool ample(int available_gb, const char *max, const char *current)
+static void test_unusual_mounts(void **state)
 {
-    char meminfo[80];
-    snprintf(meminfo, sizeof(meminfo), "MemTotal: 32000000 kB\nMemAvailable: %d000000 kB\n", available_gb);
-    const struct file files[] = {
-        {"/proc/meminfo", meminfo},
-        {"/proc/self/cgroup", "0::/a/b\n"},
-        {"/proc/self/mountinfo", "31 30 0:27 / /sys/fs/cgroup rw - cgroup2 cgroup2 rw\n"},
-        {"/sys/fs/cgroup/a/memory.max", max},
-        {"/sys/fs/cgroup/a/memory.current", current},
-        {0}};
-    (void)with(files);
-    return was_ample;
+    static const struct {
+        const char *groups, *mount, *file;
+    } cases[] = {
+        {"0::/\n", "31 30 0:27 / /cg rw - cgroup2  rw\n", "/cg/memory.max"},
+        {"4:memory:/\n", "31 30 0:27 / /cg rw - cgroup  rw,memory\n", "/cg/memory.limit_in_bytes"},
+        {"0::/\n", "31 30 0:27 / /c\\040g rw - cgroup2 none rw\n", "/c g/memory.max"},
+        {"0::/a\\x2db/c\n", "31 30 0:27 /a\\134x2db /cg rw - cgroup2 none rw\n", "/cg/c/memory.max"},
+    };
+    for (size_t i = 0; i < SL_ARRAY_LEN(cases); i++) {
+        const struct file files[] = {{"/proc/self/cgroup", cases[i].groups},
+                                     {"/proc/self/mountinfo", cases[i].mount},
+                                     {cases[i].file, "536870912\n"},
+                                     {0}};
+        assert_int_equal(with(files).memory, 512 * MIB);
+    }
 }
 
-static void test_ample(void **state)
+static int64_t machine_headroom_mib(int total_mib, int available_mib)
 {
-    assert_true(ample(17, "max", "1"));
-    assert_false(ample(15, "max", "1"));
-    assert_true(ample(30, "16000000000", "7000000000"));
-    assert_false(ample(30, "16000000000", "9000000000"));
-    assert_false(ample(30, "16000000000", ""));
-    assert_false(ample(30, "4000000000", "1"));
-    (void)with((const struct file[]){{"/proc/self/mountinfo", ""}, {0}});
-    assert_false(was_ample);
+    char meminfo[80];
+    snprintf(meminfo, sizeof(meminfo), "MemTotal: %d kB\nMemAvailable: %d kB\n", total_mib << 10,
+             available_mib << 10);
+    (void)with((const struct file[]){{"/proc/meminfo", meminfo}, {0}});
+    return headroom / (int64_t)MIB;
+}
+
+static void test_headroom_follows_mem_available(void **state)
+{
+    assert_int_equal(machine_headroom_mib(8000, 5000), 3500);
+    assert_int_equal(machine_headroom_mib(8000, 1500), 0);
+    assert_int_equal(machine_headroom_mib(8000, 1000), 0);
+    assert_int_equal(machine_headroom_mib(8000, 999), -251);
+    assert_int_equal(machine_headroom_mib(8000, 0), -1250);
+    assert_int_equal(machine_headroom_mib(512000, 7144), 1000);
+    (void)with((const struct file[]){{0}});
+    assert_int_equal(headroom, INT64_MAX);
+}
+
+/* Of the parent group, with a limit of 8,000 bytes. */
+static int64_t group_headroom(const char *limit_file, const char *use_file, const char *use, const char *stat)
+{
+    const struct file files[] = {{"/proc/meminfo", "MemTotal: 8000 kB\nMemAvailable: 8000 kB\n"},
+                                 {"/proc/self/cgroup", "0::/a/b\n"},
+                                 {"/proc/self/mountinfo", "31 30 0:27 / /cg rw - cgroup2 cgroup2 rw\n"},
+                                 {"/cg/a/b/memory.max", "max"},
+                                 {limit_file, "8000"},
+                                 {use_file, use},
+                                 {"/cg/a/memory.stat", stat},
+                                 {0}};
+    (void)with(files);
+    return headroom;
+}
+
+static void test_headroom_of_groups(void **state)
+{
+    const char *max = "/cg/a/memory.max", *current = "/cg/a/memory.current",
+               *usage = "/cg/a/memory.usage_in_bytes";
+    assert_int_equal(group_headroom(max, current, "3000", ""), 3500);
+    assert_int_equal(group_headroom(max, current, "8000", "shmem 5000\n"), -1250);
+    assert_int_equal(group_headroom(max, current, "8000", "inactive_file 4000\nactive_file 1000\n"), 3500);
+    assert_int_equal(group_headroom("/cg/a/memory.high", current, "9000", ""), -2250);
+    assert_int_equal(group_headroom("/cg/a/memory.limit_in_bytes", usage, "8000",
+                                    "inactive_file 1\ntotal_inactive_file 5000\n"),
+                     3500);
+    assert_int_equal(group_headroom("/unseen", usage, "3000", "hierarchical_memory_limit 8000\n"), 3500);
+    assert_int_equal(group_headroom(max, current, "", ""), 6500 << 10);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_container),       cmocka_unit_test(test_slices),
-        cmocka_unit_test(test_version_1),       cmocka_unit_test(test_no_limits),
-        cmocka_unit_test(test_nonsense),        cmocka_unit_test(test_memory_high),
-        cmocka_unit_test(test_inherited_limit), cmocka_unit_test(test_resource_limits),
-        cmocka_unit_test(test_ample),
+        cmocka_unit_test(test_container),          cmocka_unit_test(test_slices),
+        cmocka_unit_test(test_version_1),          cmocka_unit_test(test_no_limits),
+        cmocka_unit_test(test_nonsense),           cmocka_unit_test(test_memory_high),
+        cmocka_unit_test(test_inherited_limit),    cmocka_unit_test(test_resource_limits),
+        cmocka_unit_test(test_unusual_mounts),     cmocka_unit_test(test_headroom_follows_mem_available),
+        cmocka_unit_test(test_headroom_of_groups),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

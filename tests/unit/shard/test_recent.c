@@ -1,14 +1,13 @@
-// Which records a shard keeps in memory (engine/log/recent.h), and fetches after the kernel has reclaimed some.
+// Which records a shard keeps in memory (engine/log/recent.h), also when the machine is short of it.
 #include "tests/rig/shard.h"
 
-#include "engine/base/page.h"
+#include "engine/base/cache_budget.h"
 #include "engine/log/segment/segment.h"
-
-#include <sys/mman.h>
 
 #define MIB (UINT64_C(1) << 20)
 
 static struct lender tail_lender, read_lender;
+static struct cache_budget budget;
 
 static void produce_mib(struct broker *b, int n)
 {
@@ -37,15 +36,17 @@ static struct buf_pool_stats stats(const struct buf_pool *p)
     return s;
 }
 
-// As the kernel may, if the extent's slab is on offer.
-static void reclaim_page(const struct extent *e)
+static void set_headroom_mib(int64_t mib)
 {
-    assert_int_equal(madvise(e->mem - (uintptr_t)e->mem % page_size(), page_size(), MADV_DONTNEED), 0);
+    cache_budget_set(&budget, budget.held, mib * (int64_t)MIB);
+    fiber_sleep(T_SECOND / 10);
 }
 
 static void run(struct broker *b, void (*fn)(struct broker *b))
 {
     tail_lender = read_lender = (struct lender){.limit = 16 * MIB};
+    cache_budget_set(&budget, 0, 1024 * MIB);
+    b->cfg.cache_budget = &budget;
     b->cfg.tail_lender = &tail_lender;
     b->cfg.read_lender = &read_lender;
     b->cfg.tail_pool_bytes = 8 * MIB;
@@ -55,7 +56,7 @@ static void run(struct broker *b, void (*fn)(struct broker *b))
     t_boot_ok(b);
     t_run(b, fn);
     assert_int_equal(t_stop(b), 0);
-    assert_int_equal(tail_lender.lent + tail_lender.active + tail_lender.refused, 0);
+    assert_int_equal(tail_lender.lent + tail_lender.active + tail_lender.refused + budget.held, 0);
 }
 #define CASE(name, seed)                                                                                     \
     static void name##_case(struct broker *b)                                                                \
@@ -73,10 +74,10 @@ static void late_consumers_read_from_memory(struct broker *b)
             t_produce(b, 0, 1, &(struct t_spec){.records = 1, .value = 1500, .timestamp = 1}, NULL), 0);
         fiber_sleep(40 * T_SECOND);
     }
-    assert_true(stats(b->s->env.tail_pool).offered >= 8 * MIB);
+    assert_true(metric_get(b->metrics, METRIC_RETAINED_BYTES) >= 8 * MIB);
     assert_int_equal(read_all(b), 0);
     fiber_sleep(T_SECOND);
-    assert_true(stats(b->s->env.tail_pool).offered >= 8 * MIB);
+    assert_true(metric_get(b->metrics, METRIC_RETAINED_BYTES) >= 8 * MIB);
     produce_mib(b, 16);
     assert_in_range(read_all(b), 6 * MIB, 14 * MIB);
     assert_int_equal(t_delete(b, 0), 0);
@@ -88,14 +89,27 @@ CASE(late_consumers_read_from_memory, 1)
 
 static void reclaimed_records_come_from_disk(struct broker *b)
 {
-    produce_mib(b, 16);
+    produce_mib(b, 20);
     fiber_sleep(10 * T_SECOND);
-    const struct retained *r =
-        &list_entry(list_first(&b->s->env.retained), struct extent, lru)->seg->retained;
-    reclaim_page(r->v[r->n - 3]);
-    assert_in_range(read_all(b), 1, 7 * MIB);
-    assert_true(metric_get(b->metrics, METRIC_RECLAIMED_BYTES) > 0);
-    produce_mib(b, 10);
+    uint64_t before = stats(b->s->env.tail_pool).reserved;
+    set_headroom_mib(-4);
+    assert_int_equal(stats(b->s->env.tail_pool).reserved, before - 4 * MIB);
+    // The pool keeps four slabs free, and two more may be emptied only in part.
+    assert_in_range(metric_get(b->metrics, METRIC_RECLAIMED_BYTES), 4 * MIB, 16 * MIB);
+    assert_in_range(read_all(b), 4 * MIB, 16 * MIB);
+    // The size settles, and grows again with the headroom.
+    set_headroom_mib(0);
+    uint64_t opened = 0;
+    for (int i = 0; i < 80; i++) {
+        opened = i <= 20 ? stats(b->s->env.tail_pool).opened_cold : opened;
+        produce_mib(b, 1);
+        assert_int_equal(log_write_back(t_log(b, 0, 0), false), 0);
+    }
+    assert_int_equal(stats(b->s->env.tail_pool).opened_cold, opened);
+    assert_true(stats(b->s->env.tail_pool).reserved < before);
+    set_headroom_mib(100);
+    produce_mib(b, 24);
+    assert_true(stats(b->s->env.tail_pool).reserved >= before);
     (void)read_all(b);
 }
 CASE(reclaimed_records_come_from_disk, 2)
@@ -108,9 +122,10 @@ static void groups_share_what_was_read(struct broker *b)
     fiber_sleep(T_SECOND);
     assert_int_equal(read_all(b), 0);
     fiber_sleep(T_SECOND);
-    assert_int_equal(stats(b->s->env.read_pool).offered, stats(b->s->env.read_pool).reserved);
-    reclaim_page(&list_entry(list_first(&b->s->env.cache->all), struct cache_entry, all)->e);
-    assert_in_range(read_all(b), MIB, 2 * MIB);
+    set_headroom_mib(-100);
+    assert_int_equal(b->s->env.cache->held, 0);
+    assert_true(stats(b->s->env.read_pool).reserved <= 8 * MIB);
+    assert_in_range(read_all(b), 9 * MIB, 11 * MIB);
 }
 CASE(groups_share_what_was_read, 3)
 
