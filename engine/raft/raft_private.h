@@ -208,6 +208,8 @@ struct raft {
     // repair.c
     struct {
         uint64_t count, retry_at, remind_at;
+        uint64_t blocked_since; // the reader waits for a commit beyond `committed`
+        int64_t committed;
         uint64_t unable_since, unable_at; // the first and the last of a series of fetches that met damage
     } repair;
 

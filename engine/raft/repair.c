@@ -11,6 +11,15 @@ bool raft_repair_due(const struct raft *q)
     return q->log.damaged && raft_now(q) >= q->repair.retry_at && !SL_CANARY(QUORUM_DAMAGE_STAYS);
 }
 
+// The reader cannot write a snapshot while it is in raft_wait. With an arbiter that is away, a leader waits there without limit.
+static bool is_blocked(struct raft *q)
+{
+    if (!q->log.damaged || list_empty(&q->waiters) || q->repair.committed != q->log.committed)
+        q->repair.blocked_since = raft_now(q);
+    q->repair.committed = q->log.committed;
+    return raft_now(q) > q->repair.blocked_since + 6 * q->fetch_ns;
+}
+
 void raft_repair_step(struct raft *q)
 {
     // The reader declines while its state is in the middle of a transaction.
@@ -19,6 +28,8 @@ void raft_repair_step(struct raft *q)
         raft_publish(q);
         raft_notify(q);
     }
+    if (is_blocked(q) && q->role == ROLE_LEADER && !SL_CANARY(QUORUM_DAMAGED_LEADS))
+        raft_step_down(q, "it cannot commit, and has to repair its metadata log");
     if (q->role == ROLE_LEADER && q->repair.unable_since >= q->role_since && !voters_only_self(q) &&
         q->repair.unable_at > q->repair.unable_since + q->fetch_ns && !SL_CANARY(QUORUM_DAMAGED_LEADS))
         raft_step_down(q, "it cannot read its metadata log");
