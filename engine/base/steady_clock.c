@@ -75,11 +75,14 @@ void steady_await_check(struct steady_clock *c)
 void steady_compare(struct steady_clock *c, const struct clock_peer *peers, uint32_t n, uint32_t asked)
 {
     SL_ASSERT(n <= asked && asked <= STEADY_PEERS_MAX);
+    c->unchecked_until = 0;
+    c->peers_outdated = asked && !n; // as when it becomes the active controller among Kafka's nodes
+    if (c->peers_outdated)
+        return;
     for (uint32_t i = 0; i < n; i++)
         c->peers[i] = peers[i];
     c->peers_n = SL_CANARY(CLOCK_IGNORES_PEERS) ? 0 : n;
     c->asked = asked;
-    c->unchecked_until = 0;
 }
 
 // By their steady clocks: one bad time server makes all wall clocks leap together.
@@ -159,6 +162,8 @@ void steady_accept(struct steady_clock *c, struct clock_reading now, int64_t tim
     if (!agree(c, now.wall, time))
         return;
     move_to(c, offset_of(now));
+    if (c->peers_outdated)
+        c->peers_n = 0;
     c->unchecked_until = 0;
 }
 

@@ -55,6 +55,7 @@ struct steady_clock {
     int64_t unchecked_until; // monotonic; 0: it is checked
     struct clock_peer peers[STEADY_PEERS_MAX];
     uint32_t peers_n, asked;
+    bool peers_outdated; // the last comparison had none
 };
 
 // Starts at the wall clock.
@@ -67,7 +68,8 @@ void steady_await_check(struct steady_clock *c);
 
 // About once a second.
 void steady_tick(struct steady_clock *c, struct clock_reading now);
-// The clocks of `n` of the `asked` other nodes. They count until the next call.
+// The clocks of `n` of the `asked` other nodes. They count until the next call; if no node reports its clock then,
+// until one does or until steady_accept.
 void steady_compare(struct steady_clock *c, const struct clock_peer *peers, uint32_t n, uint32_t asked);
 // The operator says that it is `time`. If the wall clock agrees, its leap takes effect; the other nodes still count.
 void steady_accept(struct steady_clock *c, struct clock_reading now, int64_t time);

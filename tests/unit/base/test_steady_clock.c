@@ -140,6 +140,16 @@ static void test_accept(void **state)
     assert_true(expiry(all) == 0 && state_of(all) == CLOCK_DISAGREES);
 }
 
+static void test_nodes_without_a_report_do_not_end_a_disagreement(void **state)
+{
+    struct machine all[] = {start(EPOCH, YEAR), start(EPOCH, 0)};
+    compare(all, 2, 0);
+    steady_compare(&all->c, NULL, 0, 1);
+    assert_int_equal(expiry(all), 0);
+    steady_accept(&all->c, reading(all), EPOCH + YEAR);
+    assert_int_equal(expiry(all), YEAR);
+}
+
 static void test_an_unchecked_clock_pauses_for_an_hour(void **state)
 {
     struct machine m = start(EPOCH, 0);
@@ -201,6 +211,7 @@ int main(void)
         cmocka_unit_test(test_downtime),
         cmocka_unit_test(test_other_nodes_confirm_a_downtime),
         cmocka_unit_test(test_accept),
+        cmocka_unit_test(test_nodes_without_a_report_do_not_end_a_disagreement),
         cmocka_unit_test(test_an_unchecked_clock_pauses_for_an_hour),
         cmocka_unit_test(test_a_damaged_file_is_rejected),
         cmocka_unit_test(test_no_minority_moves_the_time),
