@@ -14,6 +14,12 @@ static inline int64_t consumer_lag(int64_t committed, int64_t begin, int64_t end
     return end < 0 ? -1 : from < 0 ? end : from < end ? end - from : 0;
 }
 
+// The partition has lost records that the group had read. Its lag is 0, and it would skip new records up to its offset.
+static inline bool consumer_is_beyond_end(int64_t committed, int64_t end)
+{
+    return end >= 0 && committed > end;
+}
+
 // A sum of lags. It is unknown (-1) if a part of it is.
 static inline int64_t consumer_lag_add(int64_t sum, int64_t lag)
 {

@@ -44,6 +44,11 @@ static void put_topic(struct sbuf *out, const char *name, const struct survey_to
     sbuf_putc(out, '}');
 }
 
+static bool is_beyond_end(const struct survey_offset *o)
+{
+    return consumer_is_beyond_end(o->offset, o->topic->parts[o->partition].end);
+}
+
 static void put_offset(struct sbuf *out, const char *name, const struct survey_offset *o)
 {
     put_open(out, name, '{');
@@ -52,6 +57,7 @@ static void put_offset(struct sbuf *out, const char *name, const struct survey_o
     put_count(out, "offset", o->offset);
     put_count(out, "end", o->topic->parts[o->partition].end);
     put_count(out, "lag", survey_lag(o));
+    put_flag(out, "beyondEnd", is_beyond_end(o));
     sbuf_putc(out, '}');
 }
 
@@ -61,12 +67,14 @@ static void put_group(struct sbuf *out, const char *name, const struct survey_gr
 {
     const struct survey_offset *worst = NULL;
     int64_t lag = 0, topics = 0;
+    bool beyond_end = false;
     for (uint32_t i = 0; i < g->offsets_n; i++) {
         const struct survey_offset *o = &g->offsets[i];
         topics += !i || o->topic != o[-1].topic;
         if (only && o->topic != only)
             continue;
         lag = consumer_lag_add(lag, survey_lag(o));
+        beyond_end |= is_beyond_end(o);
         // Its lag in time is shown, which needs an offset.
         if (!worst || worst->offset < 0 || (o->offset >= 0 && survey_lag(o) > survey_lag(worst)))
             worst = o;
@@ -80,6 +88,7 @@ static void put_group(struct sbuf *out, const char *name, const struct survey_gr
     put_count(out, "node", g->node);
     put_count(out, "topics", topics);
     put_count(out, "lag", worst ? lag : -1);
+    put_flag(out, "beyondEnd", beyond_end);
     if (worst)
         put_offset(out, "worst", worst);
     sbuf_putc(out, '}');

@@ -111,6 +111,22 @@ class Scene:
         self.cli.run("group", "reset", "early", "--to", "end", "-y")
         same("", self.cli.text("consume", "t", "-g", "early", "--to", "end"), "records after a reset to the end")
 
+    def beyond(self):
+        """As after an unclean election. An offset at the end is normal, and the remedy leaves a backlog alone."""
+        self.fill("lost", [10, 10, 10, 10])
+        self.commit("ahead", "lost", {0: 10, 1: 11, 2: 3, 3: 500})
+        self.commit("level", "lost", {0: 10, 1: 10})
+        (found,) = [r for r in self.cli.rows("doctor", status=1) if r["check"] == "group offsets"]
+        check(found["result"] == "problem" and "group ahead " in found["finding"], f"{found}")
+        for command in ("lag", "describe"):
+            check("offset 11, beyond the end of lost-1 at 10" in self.cli.run("group", command, "ahead")[1], f"group {command}")
+            same("", self.cli.run("group", command, "level")[1], f"warnings of group {command}")
+        wait_until(lambda: self.console.ask("group", status=None, group="ahead").get("group", {}).get("beyondEnd"), 60, "the console")
+        same({1, 3}, {o["partition"] for o in self.console.ask("group", group="ahead")["offsets"] if o["beyondEnd"]}, "its partitions")
+        self.cli.run(*re.search("`sluice (.*)`", found["finding"])[1].replace("GROUP", "ahead").split(), "-y")
+        same([10, 10, 3, 10], list(self.offsets("ahead").values()), "offsets after the remedy")
+        self.cli.run("doctor")
+
     def shift(self):
         self.fill("shifted", [10, 10])
         self.commit("shifter", "shifted", {0: 5})
@@ -168,6 +184,6 @@ def run(ctx):
     if ctx.upstream:
         return
     s = Scene(ctx)
-    for step in (s.agree, s.reset, s.shift, s.given, s.guarded):
+    for step in (s.agree, s.reset, s.beyond, s.shift, s.given, s.guarded):
         ctx.results.run(f"lag/{step.__name__}", step, ctx.logs)
     s.broker.stop()

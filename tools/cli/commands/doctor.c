@@ -262,6 +262,7 @@ static void check_cluster(struct cli *c, const struct client_address *first)
     for (int32_t i = 0; i < k.metadata.brokers_n; i++)
         check_broker(c, &k.metadata, i, first);
     check_health(c, &k);
+    doctor_offsets(c, &k);
     doctor_checklist(c, &k);
 }
 

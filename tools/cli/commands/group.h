@@ -53,6 +53,9 @@ int group_commit_share(struct cli *c, const char *group, const struct client_par
 // The group's partitions with `committed` as their offset, sorted, in the arena. `known`: only those that have an offset.
 struct client_part *group_offsets(struct cli *c, const struct group_state *g, bool known, uint32_t *n);
 
+// For partitions of one topic: a message with the remedy, in the arena, if an offset is beyond the end. Otherwise NULL.
+const char *group_beyond_end(struct cli *c, const char *group, const struct group_part *parts, uint32_t n);
+
 int group_list(struct cli *c);
 int group_describe(struct cli *c);
 int group_lag(struct cli *c);

@@ -38,6 +38,44 @@ static int64_t lag_of(const struct group_part *p)
     return consumer_lag(p->committed, p->begin, p->end);
 }
 
+const char *group_beyond_end(struct cli *c, const char *group, const struct group_part *parts, uint32_t n)
+{
+    struct sbuf text = {0};
+    for (const struct group_part *p = parts; p < parts + n; p++) {
+        if (!consumer_is_beyond_end(p->committed, p->end))
+            continue;
+        if (text.len) {
+            sbuf_printf(&text, ",%d", p->partition);
+            continue;
+        }
+        sbuf_puts(&text, "group ");
+        text_show(&text, group, strlen(group), NULL);
+        sbuf_printf(
+            &text,
+            " has committed offset %lld, beyond the end of %s-%d at %lld, and would skip new records. "
+            "Before producers resume, run `sluice group reset GROUP %s --to end -p %d",
+            (long long)p->committed, p->topic, p->partition, (long long)p->end, p->topic, p->partition);
+    }
+    if (!text.len)
+        return NULL;
+    sbuf_putc(&text, '`');
+    const char *kept = cli_text(c, kp_str_of(sbuf_cstr(&text)));
+    sbuf_free(&text);
+    return kept;
+}
+
+static void warn_beyond_end(struct cli *c, const struct group_state *g)
+{
+    for (uint32_t first = 0, k = 1; k <= g->parts_n; k++) {
+        if (k < g->parts_n && strcmp(g->parts[k].topic, g->parts[first].topic) == 0)
+            continue;
+        const char *text = group_beyond_end(c, g->name, g->parts + first, k - first);
+        if (text)
+            cli_warn("%s", text);
+        first = k;
+    }
+}
+
 static void print_parts(struct cli *c, const struct group_state *g)
 {
     out_begin(&c->out, "group topic #partition #committed #end #lag member client host");
@@ -91,6 +129,7 @@ int group_describe(struct cli *c)
         if (c->out.form == OUT_TABLE && strcmp(g.type, "share") == 0)
             print_dead_letter_topic(c, g.name);
         print_parts(c, &g);
+        warn_beyond_end(c, &g);
         uint32_t idle = 0;
         for (uint32_t k = 0; k < g.members_n; k++)
             idle += !g.members[k].parts;
@@ -108,6 +147,7 @@ static bool print_lag(struct cli *c, const char *const *names, uint32_t n)
         struct group_state g;
         if (!group_load(c, names[i], true, &g))
             continue;
+        warn_beyond_end(c, &g);
         for (uint32_t k = 0; k < g.parts_n;) {
             uint32_t first = k;
             int64_t sum = 0;

@@ -14,6 +14,8 @@ void doctor_row(struct cli *c, const char *check, const char *where, enum checku
 // A broker's settings, or only `key`. NULL: it does not respond.
 const struct kp_describe_configs_response_describe_configs_result *
 doctor_describe(struct cli *c, int32_t node, const char *key);
+// Prints a problem for each group and topic with a committed offset beyond the end.
+void doctor_offsets(struct cli *c, const struct checkup *k);
 // Prints the rows of the production checklist, from a thorough checkup.
 void doctor_checklist(struct cli *c, const struct checkup *k);
 

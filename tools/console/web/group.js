@@ -3,7 +3,7 @@ import { api, call, unlessRefused } from './api.js';
 import { address, card, fill, h, link, select, tiles } from './dom.js';
 import { count, decode, many, short, sum } from './format.js';
 import { action, destroy, dialog, field, placeInput } from './forms.js';
-import { learnAges, showAge } from './groups.js';
+import { lagColumn, learnAges, showAge } from './groups.js';
 import { Plot, reach, reachChoice } from './plot.js';
 import { Table, figure, words } from './table.js';
 
@@ -108,7 +108,7 @@ export function groupPage(id) {
     /** @type {Table<Offset>} */
     const parts = new Table([
         words('Topic', o => o.topic, o => link('topic', o.topic)), figure('Partition', o => o.partition), figure('Offset', o => o.offset),
-        figure('End', o => o.end), figure('Lag', o => o.lag), { title: 'Time lag', show: showAge, style: 'number' },
+        figure('End', o => o.end), lagColumn(), { title: 'Time lag', show: showAge, style: 'number' },
         { title: '', show: o => o.end !== null && action('Edit', async () => move(await load(), o), 'plain') },
     ], { empty: 'No committed offsets.' });
     return {

@@ -1,7 +1,7 @@
 // The list of groups, and their lag in time.
 import { api, unlessRefused } from './api.js';
 import { badge, card, link } from './dom.js';
-import { millis } from './format.js';
+import { count, millis } from './format.js';
 import { Table, figure, words } from './table.js';
 
 /** When the record at a committed offset was written. A group that stands still costs one read.
@@ -39,6 +39,13 @@ export async function learnAges(table, offsetOf) {
     table.set(table.rows);
 }
 
+/** A lag of 0 would hide that the group is going to skip records.
+ * @template {Group | Offset} Row @returns {Column<Row>} */
+export const lagColumn = () => ({
+    title: 'Lag', order: row => row.lag, style: 'number',
+    show: row => row.beyondEnd ? badge('bad', 'Offset beyond the end') : count(row.lag),
+});
+
 /** @param {boolean} brief @returns {Table<Group>} */
 export function groupTable(brief) {
     /** @type {Column<Group>[]} */
@@ -47,7 +54,7 @@ export function groupTable(brief) {
         words('Group', g => g.id, g => link('group', g.id), 'wide'),
         words('State', g => g.state, g => badge(g.state === 'Stable' ? 'good' : g.state === 'Empty' ? 'dim' : 'warn', g.state)),
         ...(brief ? [] : more),
-        figure('Lag', g => g.lag),
+        lagColumn(),
         { title: 'Time lag', show: g => showAge(g.worst), style: 'number' },
     ], brief ? {} : { empty: 'No consumer groups.', find: g => g.id });
 }

@@ -17,9 +17,9 @@ interface Topic {
     records: Count; size: Count; remote: Count; written: Count; rate: Count;
 }
 /** `offset` is null for a partition that is assigned and has none yet. */
-interface Offset { topic: string; partition: number; offset: Count; end: Count; lag: Count; }
+interface Offset { topic: string; partition: number; offset: Count; end: Count; lag: Count; beyondEnd?: boolean; }
 interface Move { topic: string; partition: number; offset: Count; to: number; }
-interface Group { id: string; state: string; type: string; node: number; topics: number; lag: Count; worst?: Offset; }
+interface Group { id: string; state: string; type: string; node: number; topics: number; lag: Count; beyondEnd: boolean; worst?: Offset; }
 interface Dir { path: string; error: string | null; total: Count; usable: Count; size: number; }
 interface Broker {
     id: number; host: string; port: number; rack: string; leaders: number; replicas: number; behind: number;
