@@ -436,6 +436,13 @@
     X(COPY_SIZE_UNNOTICED, "mistakes: a copy that is smaller than its log was is served")                    \
     X(EARLIER_STAY_APPLIED, "mistakes: old journal entries are applied to a log that was moved back")        \
     X(METADATA_CUT_AT_DAMAGE, "mistakes: recovery truncates the metadata log before sound batches")          \
+    X(METADATA_TAIL_IS_TORN, "mistakes: the metadata log may end before its producer snapshot")              \
+    X(METADATA_END_NOT_NOTED, "mistakes: the metadata log may end before what sluice.sizes says")            \
+    X(SHORT_SNAPSHOT_LOADED, "mistakes: a metadata snapshot without its footer is loaded")                   \
+    X(COVERED_DAMAGE_REFUSED, "mistakes: damage to metadata files that are not needed stops a start")        \
+    X(COVERED_DAMAGE_CUTS, "mistakes: the metadata log is truncated before a snapshot replaces it")          \
+    X(GIVEN_UP_METADATA_EXPIRES, "mistakes: retention runs by settings whose change may be lost")            \
+    X(GIVEN_UP_TOPICS_VANISH, "mistakes: topics that the metadata has lost are not recovered")               \
     X(EMPTIED_SEGMENT_ENDS, "mistakes: without a recovery point, segments emptied by compaction end a log")  \
     X(MOVE_NO_ENTRY, "S15: the journal of the new log directory does not get the log's state")               \
     X(MOVE_NOT_SYNCED, "S15: the copy of a segment is not synced")                                           \

@@ -31,6 +31,7 @@
 #define LOG_SIZES_FILE     "sluice.sizes"
 #define CLOCK_FILE         "sluice.clock"
 #define DOUBT_FILE_NAME    "sluice.doubt"
+#define METADATA_LOST_FILE "sluice.metadata.lost"
 #define KEEPER_MARK        "sluice.zookeeper"
 #define TIER_BINDING_FILE  "sluice.remote.store"
 #define TIER_OWN_DIR       "sluice.tier.d"
@@ -41,6 +42,7 @@
 #define TIER_FILE_NAME    "sluice.tier"
 #define ABORTED_SUMS_FILE "sluice.aborted"
 #define SPARE_SUFFIX      ".spare.deleted"
+#define GIVEN_UP_SUFFIX   ".given-up"
 #define MOVE_MARK         "00000000000000000000.moving.deleted"
 
 SL_EXTERN_C_BEGIN

@@ -525,7 +525,9 @@ int log_append(struct log *l, struct log_append *a)
         l->first_dirty = 1;
     a->base_offset = b.base_offset;
     a->last_offset = b.base_offset + b.last_offset_delta;
-    enum direct_want want = batch_info_is_control(&b) ? DIRECT_NEVER : DIRECT_IF_FASTER;
+    // Damage to an unconfirmed direct batch looks like a torn write (S2), and a start must notice any loss of metadata.
+    bool is_metadata = l->topic[0] == '_' && !strcmp(l->topic, "__cluster_metadata");
+    enum direct_want want = batch_info_is_control(&b) || is_metadata ? DIRECT_NEVER : DIRECT_IF_FASTER;
     a->sequence = deferred ? 0 : log_journal_batch(l, &at, &b, a, want);
     l->appended = (struct log_mark){.offset = a->last_offset + 1, .seg = s, .pos = s->size};
     log_index_batch(l, s, pos, &b);

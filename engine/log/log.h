@@ -60,7 +60,7 @@ struct log_left {
     bool bulk; // what is laid is durable with the caller's bulk_end (bulk.h), before anyone is served (S4)
     // its directory is a symbolic link: on another file system, maybe, which no bulk covers; `bulk` is not set
     bool linked;
-    bool refuses_holes; // damage that sound batches follow fails the recovery, instead of ending the log
+    bool refuses_holes; // damage fails a recovery from the files, instead of ending the log
     bool keeps_mark;    // of a move (move.h): the caller removes it
 };
 // Recovers one log from its directory and what the last life's journal says: rule text in store.h. Every byte accepted is

@@ -1,15 +1,17 @@
 // Boot: formatting an empty directory, and the empty state that a backend loads the metadata log into.
+#include "engine/log/format/textfiles.h"
 #include "engine/meta/logins.h"
 #include "engine/meta/meta_private.h"
 #include "engine/raft/format.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 const struct sl_uuid meta_topic_uuid = {.b = {[15] = 1}};
 
-enum { BATCH_LIMIT_MIN = 8 << 10, BATCH_LIMIT_MAX = 512 << 10 };
+enum { BATCH_LIMIT_MIN = 8 << 10, BATCH_LIMIT_MAX = 512 << 10, PARTITIONS_MAX = 1 << 20 };
 
 // Version 4, variant 2, as Java's UUID.randomUUID, which is never one of Kafka's reserved ids; and none whose text
 // starts with a dash, which upstream avoids for command lines' sake.
@@ -65,6 +67,18 @@ int meta_format(struct store *st, const struct config *cfg, struct meta_identity
     sl_log(SL_INFO, "meta", "formatted dir=%s cluster.id=%s node.id=%d", store_dir(st), out->cluster_id,
            out->node_id);
     return 0;
+}
+
+int32_t meta_parse_partition_dir(const struct io_dirent *e, size_t *topic_len)
+{
+    const char *dash = strrchr(e->name, '-');
+    char *end;
+    if ((!e->is_dir && !e->is_link) || !dash || !isdigit((unsigned char)dash[1]) ||
+        (dash[1] == '0' && dash[2]) || !strcmp(e->name, META_TOPIC_NAME "-0"))
+        return -1;
+    long n = strtol(dash + 1, &end, 10);
+    *topic_len = (size_t)(dash - e->name);
+    return *end || n >= PARTITIONS_MAX || !topic_name_ok(e->name, *topic_len) ? -1 : (int32_t)n;
 }
 
 static int load_bootstrap_file(struct meta *m, const char *name, char *err, size_t cap)

@@ -414,8 +414,11 @@ struct meta_identity {
     struct sl_uuid directory_id; // of the metadata log's directory
     // By number (shard_config.dir_no), those of log.dirs first. None: the metadata log's directory is the only one.
     struct meta_dir dirs[SHARD_DIRS_MAX];
+    struct store *stores[SHARD_DIRS_MAX]; // of those that are online; valid during meta_load
     uint32_t dirs_n;
 };
+// The partition of a directory named TOPIC-N, and the length of TOPIC. -1 for any other entry, and for the metadata log. Pure.
+int32_t meta_parse_partition_dir(const struct io_dirent *e, size_t *topic_len);
 // Formats an empty directory as upstream's storage tool would: meta.properties (store_write_identity), a cluster id
 // and directory id from io_random, and later the metadata log's first records.
 int meta_format(struct store *st, const struct config *cfg, struct meta_identity *out, char *err, size_t cap);

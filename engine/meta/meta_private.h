@@ -462,8 +462,11 @@ struct meta *meta_new(struct reactor *r, struct store *st, const struct config *
                       const struct meta_identity *id);
 // What a format tool left for the first start, if anything.
 int meta_load_bootstrap(struct meta *m, char *err, size_t cap);
-// Applies the batches of the log's segment files from `from` up to `end`, and adds their size to *bytes.
-int replay_log(struct meta *m, int64_t from, int64_t end, int64_t *bytes, char *err, size_t cap);
+// Applies a batch's records from offset `from` on. `after_loss`: those that refer to something unknown are skipped.
+int replay_batch(struct meta *m, const uint8_t *p, const struct batch_info *b, int64_t from, bool after_loss,
+                 char *err, size_t cap);
+// The entry at or below `offset` in the index file of a segment in `dir`, unverified. Without one its position is 0.
+struct offset_position replay_index_hint(const char *dir, int64_t base, int64_t offset);
 // Applies a snapshot file. Of the one at offset 0 only the control records count: the others are bootstrap records.
 int replay_snapshot(struct meta *m, const struct snapshot_id *id, char *err, size_t cap);
 // Adds the data records of a file to m->bootstrap.

@@ -1,6 +1,5 @@
-// Reading the metadata log at boot: segment files and snapshots, batch by batch. The log was recovered before, so
-// that its files hold every accepted byte; the shard that will own it does not run yet, which is why the files are
-// read here.
+// Reading the metadata log at boot: segment files and snapshots, batch by batch. The shard that will own the
+// log does not run yet, which is why the files are read here.
 #include "engine/meta/meta_private.h"
 
 #include "engine/base/file_names.h"
@@ -93,26 +92,32 @@ struct segment_from {
     int64_t base, from;
 };
 
-// Skips what a snapshot holds. The index is a hint (S10): its entry counts only if the batch there is the one that it names.
-static void reader_skip(struct reader *rd, const struct segment_from *seg)
+struct offset_position replay_index_hint(const char *dir, int64_t base, int64_t offset)
 {
     char path[1200];
     uint8_t *bytes = NULL;
     size_t n = 0;
     struct offset_index index;
+    struct offset_position hit = {0};
+    text_segment_path(path, sizeof(path), dir, base, "index");
+    offset_index_init(&index, base, INDEX_MAX);
+    if (!fio_read_file(path, INDEX_MAX, &bytes, &n) && !offset_index_load(&index, bytes, n, UINT32_MAX))
+        hit = offset_index_lookup(&index, offset);
+    offset_index_destroy(&index);
+    free(bytes);
+    return hit;
+}
+
+// Skips what a snapshot holds. The index is a hint (S10): its entry counts only if the batch there is the one that it names.
+static void reader_skip(struct reader *rd, const struct segment_from *seg)
+{
     struct batch_info b;
     if (seg->from <= seg->base)
         return;
-    text_segment_path(path, sizeof(path), seg->dir, seg->base, "index");
-    offset_index_init(&index, seg->base, INDEX_MAX);
-    if (!fio_read_file(path, INDEX_MAX, &bytes, &n) && !offset_index_load(&index, bytes, n, UINT32_MAX)) {
-        struct offset_position hit = offset_index_lookup(&index, seg->from);
-        reader_seek(rd, hit.position);
-        if (hit.position && (reader_batch(rd, &b) != 1 || !batch_info_holds(&b, hit.offset)))
-            reader_seek(rd, 0);
-    }
-    offset_index_destroy(&index);
-    free(bytes);
+    struct offset_position hit = replay_index_hint(seg->dir, seg->base, seg->from);
+    reader_seek(rd, hit.position);
+    if (hit.position && (reader_batch(rd, &b) != 1 || !batch_info_holds(&b, hit.offset)))
+        reader_seek(rd, 0);
 }
 
 static int reader_close(struct reader *rd, int rc)
@@ -128,7 +133,7 @@ struct sink {
     struct replay_peek *peek; // only look, instead of applying; then `m` is NULL
     bool only_control;        // skip the data records
     int64_t end;              // of the last batch
-    int64_t bytes;            // of the batches that were applied
+    bool after_loss;          // skip the records that do not fit the state
     char *err;
     size_t cap;
 };
@@ -189,12 +194,20 @@ static int on_batch(struct sink *s, const uint8_t *p, const struct batch_info *b
             rc = s->peek->visit(s->peek->arg, r.value.p, (size_t)SL_MAX(r.value.len, 0));
         else
             rc = meta_apply(s->m, offset, r.value.p, (size_t)SL_MAX(r.value.len, 0), s->err, s->cap);
-        if (rc)
+        if (rc == -EUCLEAN && s->after_loss)
+            s->err[0] = 0;
+        else if (rc)
             return rc;
     }
     return rc == -EBADMSG ? sl_fail(s->err, s->cap, -EUCLEAN, "a broken record in the batch at offset %lld",
                                     (long long)b->base_offset)
                           : rc;
+}
+
+int replay_batch(struct meta *m, const uint8_t *p, const struct batch_info *b, int64_t from, bool after_loss,
+                 char *err, size_t cap)
+{
+    return on_batch(&(struct sink){.m = m, .after_loss = after_loss, .err = err, .cap = cap}, p, b, from);
 }
 
 // `seg`: NULL for a snapshot.
@@ -267,66 +280,6 @@ static int list_bases(const char *dir, struct bases *b)
     int rc = fio_listdir(dir, add_base, b);
     if (b->n)
         qsort(b->v, b->n, sizeof(*b->v), sl_compare_i64);
-    return rc;
-}
-
-// Applies what the segment holds in [seg->from, end). *next: the offset that must follow.
-static int replay_segment(struct sink *s, const struct segment_from *seg, int64_t end, int64_t *next)
-{
-    char path[1200];
-    text_segment_path(path, sizeof(path), seg->dir, seg->base, "log");
-    struct reader rd;
-    struct batch_info b;
-    int rc = reader_open(&rd, path);
-    if (rc)
-        return sl_fail(s->err, s->cap, rc, "%s: %s", path, strerror(-rc));
-    reader_skip(&rd, seg);
-    while (*next < end && (rc = reader_batch(&rd, &b)) == 1) {
-        // No CRC covers the base offset. One that is too high would end the replay early.
-        if (b.base_offset < *next || b.base_offset > SL_MAX(*next, seg->from)) {
-            rc = -EBADMSG;
-            break;
-        }
-        rc = on_batch(s, rd.buf + rd.at, &b, seg->from);
-        if (rc)
-            break;
-        *next = batch_info_last_offset(&b) + 1;
-        if (*next > seg->from)
-            s->bytes += b.size;
-        if (b.leader_epoch > s->m->epoch)
-            s->m->epoch = b.leader_epoch;
-        reader_next(&rd, &b);
-    }
-    if (rc == -EBADMSG)
-        rc = sl_fail(s->err, s->cap, -EUCLEAN, "%s: no sound batch at position %llu", path,
-                     (unsigned long long)rd.pos);
-    return reader_close(&rd, rc);
-}
-
-int replay_log(struct meta *m, int64_t from, int64_t end, int64_t *bytes, char *err, size_t cap)
-{
-    struct sink s = {.m = m, .err = err, .cap = cap};
-    struct bases b = {0};
-    char dir[1100];
-    snprintf(dir, sizeof(dir), "%s/%s-0", m->dir, META_TOPIC_NAME);
-    int rc = list_bases(dir, &b);
-    int64_t next = from;
-    for (uint32_t i = 0; i < b.n && !rc && next < end; i++) {
-        if (i + 1 < b.n && b.v[i + 1] <= from)
-            continue; // wholly below
-        if (b.v[i] > next) {
-            rc = sl_fail(err, cap, -EUCLEAN, "%s: offsets %lld to %lld are missing", dir, (long long)next,
-                         (long long)b.v[i] - 1);
-            break;
-        }
-        next = b.v[i];
-        rc = replay_segment(&s, &(struct segment_from){dir, b.v[i], from}, end, &next);
-    }
-    if (!rc && next < end)
-        rc = sl_fail(err, cap, -EUCLEAN, "%s: offsets %lld to %lld are missing", dir, (long long)next,
-                     (long long)end - 1);
-    *bytes += s.bytes;
-    free(b.v);
     return rc;
 }
 

@@ -23,6 +23,7 @@ enum {
     METADATA = 1 << 8,  // only in the metadata log's directory
     WHOLE_DIR = 1 << 9, // the directory that the file is in
     SUMMED = 1 << 10,   // another file has its checksums, unless a crash or a full disk came between the two
+    TAIL = 1 << 11,     // truncated or zeroed, in place of most removals
     ANYHOW = REMOVED | OVERWRITTEN,
 };
 
@@ -32,7 +33,7 @@ static const struct kind {
 } KINDS[] = {
     // The first three in the order of enum habit.
     {"/partition.metadata", ANYHOW | UNCHECKED | VITAL},
-    {".log", OVERWRITTEN | METADATA | VITAL},
+    {".log", ANYHOW | TAIL | METADATA | VITAL},
     {"/current", REMOVED | WHOLE_DIR | VITAL},
     {".index", ANYHOW},
     {".timeindex", REMOVED},
@@ -51,6 +52,8 @@ static const struct kind {
     {"/quorum-state", ANYHOW | UNCHECKED | VITAL},
     {"/current", ANYHOW | VITAL},
     {".checkpoint", ANYHOW | VITAL},
+    {".checkpoint", ANYHOW | TAIL | METADATA | VITAL},
+    {"/quorum-state", REMOVED | WHOLE_DIR | METADATA | VITAL},
     {".journal", OVERWRITTEN | IDLE | VITAL},
     {".log", OVERWRITTEN | RECORDS | UNTIERED},
 };
@@ -144,6 +147,29 @@ static bool overwrite(struct dir_mistakes *m, const char *path, uint32_t flags)
     return !sim_disk_poke(r->host, path, d->position, d->wrong, DAMAGE_BYTES);
 }
 
+void dir_damage_tail(struct sim_host *host, const char *path, uint64_t position, bool zeroed,
+                     const char *saved)
+{
+    uint64_t size = zeroed ? (uint64_t)sim_disk_size(host, path) : position;
+    uint8_t *bytes = must_calloc(1, size + 1);
+    (void)sim_disk_read(host, path, 0, bytes, position);
+    SL_ASSERT(!sim_disk_rename(host, path, saved) && !sim_disk_create(host, path));
+    SL_ASSERT(!size || !sim_disk_poke(host, path, 0, bytes, size));
+    free(bytes);
+}
+
+static void take_away(struct dir_mistakes *m, const char *path, uint32_t flags)
+{
+    int64_t at = flags & TAIL && run_chance(m->r, 2, 3) ? choose_position(m->r, path, flags) : -1;
+    if (at < 0) {
+        disk_remove(m, path, m->damage.removed_to);
+        return;
+    }
+    snprintf(m->damage.removed_to, MISTAKE_PATH, "/removed.%u", m->removals++);
+    run_say(m->r, "  %s loses its tail at %" PRId64, path, at);
+    dir_damage_tail(m->r->host, path, (uint64_t)at, run_chance(m->r, 1, 2), m->damage.removed_to);
+}
+
 void damage_do(struct dir_mistakes *m, const char *dir)
 {
     struct run *r = m->r;
@@ -161,9 +187,10 @@ void damage_do(struct dir_mistakes *m, const char *dir)
     uint32_t flags = c.kind->flags;
     if (flags & WHOLE_DIR)
         *strrchr(c.path, '/') = 0;
-    *d = (struct damage){.vital = flags & VITAL, .in_records = flags & RECORDS};
+    *d = (struct damage){
+        .vital = flags & VITAL, .in_records = flags & RECORDS, .in_metadata = flags & METADATA};
     if (flags & REMOVED && (!(flags & OVERWRITTEN) || run_chance(r, 1, 2)))
-        disk_remove(m, c.path, d->removed_to);
+        take_away(m, c.path, flags);
     else if (!overwrite(m, c.path, flags))
         return;
     d->disk = sim_disk_id(r->host, dir);
@@ -199,10 +226,12 @@ void damage_undo(struct dir_mistakes *m, bool accepted)
     uint8_t now[DAMAGE_BYTES];
     snprintf(path, sizeof(path), "%s%s", disk_path(m, d->disk), d->name);
     run_say(m->r, "  %s is restored, if that is needed", path);
+    bool is_wanted = d->in_metadata
+                         ? !accepted
+                         : sim_disk_size(host, path) < 0 && !(accepted && strstr(path, "/sluice.journal.d"));
     if (d->in_records)
         sim_disk_walk(host, "/", mend_records, m);
-    else if (d->removed_to[0] && d->vital && sim_disk_size(host, path) < 0 &&
-             !(accepted && strstr(path, "/sluice.journal.d")))
+    else if (d->removed_to[0] && d->vital && is_wanted)
         (void)sim_disk_rename(host, d->removed_to, path);
     else if (!d->removed_to[0] && d->vital && sim_disk_id(host, path) == d->file &&
              sim_disk_read(host, path, d->position, now, sizeof(now)) == sizeof(now) &&

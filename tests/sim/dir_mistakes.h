@@ -2,7 +2,7 @@
 // half done, and files are damaged or removed. When a startup is refused, he does what its message says, or restores the file.
 //
 // Nothing of that destroys the last copy of a record. So a partition may be offline and a startup refused, but nothing may be lost.
-// All functions but dir_mistakes_idled take NULL, for a story without mistakes.
+// All dir_mistakes functions but dir_mistakes_idled take NULL, for a story without mistakes.
 #ifndef SLUICE_TESTS_SIM_DIR_MISTAKES_H
 #define SLUICE_TESTS_SIM_DIR_MISTAKES_H
 
@@ -21,6 +21,10 @@ void dir_mistakes_served(struct dir_mistakes *m, struct blife *l);
 bool dir_mistakes_refused(struct dir_mistakes *m, int rc, const char *text);
 // Whether partitions may be offline or unreadable in this run, although all disks work.
 bool dir_mistakes_pending(const struct dir_mistakes *m);
+
+// A file loses its bytes from `position` on, or gets zeros there. The whole one is kept as `saved`.
+void dir_damage_tail(struct sim_host *host, const char *path, uint64_t position, bool zeroed,
+                     const char *saved);
 
 enum run_ending { ENDING_ANY, ENDING_CLEAN, ENDING_IDLE_KILL };
 // How the run that serves is to end, for mistakes that need a clean shutdown or a journal without writes in flight.

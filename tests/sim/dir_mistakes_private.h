@@ -10,8 +10,9 @@ enum { MISTAKE_PATH = 256, DAMAGE_BYTES = 8 };
 struct damage {
     int64_t disk; // 0: nothing is damaged
     char name[MISTAKE_PATH], removed_to[MISTAKE_PATH];
-    bool vital;      // a startup may refuse it
-    bool in_records; // of a partition, whose consumers get them as they are
+    bool vital;       // a startup may refuse it
+    bool in_records;  // of a partition, whose consumers get them as they are
+    bool in_metadata; // a removal is undone only if a startup refuses it
     int64_t file;
     uint64_t position;
     uint8_t sound[DAMAGE_BYTES], wrong[DAMAGE_BYTES];

@@ -15,6 +15,7 @@
 #include "engine/shard/start.h"
 #include "tools/broker/generations.h"
 #include "engine/raft/survey.h"
+#include "engine/meta/standalone/survey.h"
 
 #include <errno.h>
 #include <stdatomic.h>
@@ -227,8 +228,8 @@ static int check_contents(struct broker *b, uint32_t dir, bool has_metadata)
         return dir_give_up(b, dir, rc, strerror(-rc));
     return any ? boot_fail(b, -EUCLEAN,
                            "%s holds partitions, but %s has no metadata log: set metadata.log.dir to the "
-                           "directory that has " META_TOPIC_NAME "-0",
-                           d->path, b->dirs[b->meta_dir].path)
+                           "directory that has " META_TOPIC_NAME "-0, " META_LOSS_REMEDY,
+                           d->path, b->dirs[b->meta_dir].path, b->dirs[b->meta_dir].path)
                : 0;
 }
 
@@ -280,6 +281,7 @@ static int check_all(struct broker *b)
     bool formatted = store_get_identity(md->store, &ref);
     snprintf(path, sizeof(path), "%s/" META_TOPIC_NAME "-0", md->path);
     bool has_metadata = fio_stat(path, &st) == 0 || cfg_clustered(b->cfg); // there it is fetched again
+    has_metadata = has_metadata || meta_is_given_up(md->path);
     for (uint32_t i = 0; i < b->dirs_n; i++) {
         if (!dir_up(&b->dirs[i]) || store_kind(b->dirs[i].store) == STORE_EMPTY)
             continue;
@@ -418,6 +420,8 @@ int dirs_open(struct broker *b, struct meta_identity *id)
         if (i != b->meta_dir && dir_up(&b->dirs[i]))
             rc = identify_other(b, i, id);
     id->dirs_n = b->dirs_n;
+    for (uint32_t i = 0; i < b->dirs_n; i++)
+        id->stores[i] = b->dirs[i].store;
     for (uint32_t i = 0; i < b->dirs_n; i++)
         id->dirs[i] = (struct meta_dir){.path = b->dirs[i].path,
                                         .id = b->dirs[i].id,
@@ -591,8 +595,7 @@ struct listing {
 static int list_log(void *arg, struct log *l)
 {
     struct listing *x = arg;
-    if (!sl_uuid_eq(&l->topic_id, &meta_topic_uuid))
-        log_sizes_note(&x->sizes, l, &x->d->id);
+    log_sizes_note(&x->sizes, l, &x->d->id);
     return 0;
 }
 
@@ -604,7 +607,7 @@ static void store_sizes(const struct broker *b)
         return;
     (void)points_load(&x.sizes, b->dirs[b->meta_dir].path, LOG_SIZES_FILE);
     for (x.d = b->dirs; x.d < b->dirs + b->dirs_n; x.d++)
-        for (uint32_t i = 0; x.d->data && dir_up(x.d) && !x.d->offline && i < x.d->shards_n; i++)
+        for (uint32_t i = 0; dir_up(x.d) && !x.d->offline && i < x.d->shards_n; i++)
             if (!shard_stop_error(x.d->shards[i]))
                 (void)shard_each_log(x.d->shards[i], list_log, &x);
     if (!x.sizes.n || points_write(&x.sizes, b->dirs[b->meta_dir].path, LOG_SIZES_FILE))

@@ -6,27 +6,14 @@
 #include "engine/config/memory_plan.h"
 #include "engine/log/move.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { PROGRESS_NS = 1000 * 1000 * 1000, PARTITIONS_MAX = 1 << 20 };
+enum { PROGRESS_NS = 1000 * 1000 * 1000 };
 
 // ---- where it lies --------------------------------------------------------------------------------------------------------
-int32_t recover_parse_name(const struct io_dirent *e, size_t *topic_len)
-{
-    const char *dash = strrchr(e->name, '-');
-    char *end;
-    if ((!e->is_dir && !e->is_link) || !dash || !isdigit((unsigned char)dash[1]) ||
-        (dash[1] == '0' && dash[2]) || !strcmp(e->name, META_TOPIC_NAME "-0"))
-        return -1;
-    long n = strtol(dash + 1, &end, 10);
-    *topic_len = (size_t)(dash - e->name);
-    return *end || n >= PARTITIONS_MAX || !topic_name_ok(e->name, *topic_len) ? -1 : (int32_t)n;
-}
-
 char *job_path(const struct recovery *run, const struct job *j, int dir, const char *suffix, char *out)
 {
     snprintf(out, JOB_PATH_BYTES, "%s/%s-%d%s", run->b->dirs[dir].path, j->topic->name, j->partition, suffix);

@@ -15,7 +15,7 @@ static int on_dirent(void *arg, const struct io_dirent *e)
 {
     struct recovery *run = arg;
     size_t len;
-    int32_t partition = recover_parse_name(e, &len);
+    int32_t partition = meta_parse_partition_dir(e, &len);
     if (partition < 0)
         return 0;
     struct meta_topic *t = must_calloc(1, sizeof(*t) + len + 1);

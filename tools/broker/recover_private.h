@@ -48,8 +48,6 @@ struct recovery {
 int recover_standalone(struct recovery *run);
 int recover_node(struct recovery *run);
 
-// The partition of a directory entry TOPIC-N, and the length of TOPIC; -1: it is something else, or the metadata log.
-int32_t recover_parse_name(const struct io_dirent *e, size_t *topic_len);
 // Returns `out`: the partition's directory in `dir`, followed by `suffix`.
 char *job_path(const struct recovery *run, const struct job *j, int dir, const char *suffix, char *out);
 

@@ -4,6 +4,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/log/move.h"
+#include "engine/meta/standalone/survey.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -20,7 +21,7 @@ static int on_dirent(void *arg, const struct io_dirent *e)
     struct survey *s = arg;
     const struct meta_image *img = meta_boot_image(s->run->b->meta);
     size_t len;
-    int32_t n = recover_parse_name(e, &len);
+    int32_t n = meta_parse_partition_dir(e, &len);
     const struct meta_topic *t = n < 0 ? NULL : meta_find_topic(img, e->name, len);
     s->has_partitions |= n >= 0;
     if (!t || (uint32_t)n >= t->partitions_n)
@@ -38,11 +39,8 @@ static int on_dirent(void *arg, const struct io_dirent *e)
 // A topic's record is durable before its directories (S3), so the metadata log has lost its segments.
 static int refuse_without_metadata(struct broker *b, uint32_t dir)
 {
-    return boot_fail(
-        b, -EUCLEAN,
-        "%s holds partitions, but the metadata log is empty: put the files of %s/" META_TOPIC_NAME
-        "-0 back, or restore a backup of all directories",
-        b->dirs[dir].path, b->dirs[b->meta_dir].path);
+    return boot_fail(b, -EUCLEAN, "%s holds partitions, but the metadata log is empty: " META_LOSS_REMEDY,
+                     b->dirs[dir].path, b->dirs[b->meta_dir].path);
 }
 
 static int survey_dirs(struct recovery *run)

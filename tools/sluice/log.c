@@ -14,6 +14,8 @@ static const struct argp_option OPTIONS[] = {
     {"directory", 0, "ID", 0, "give-up: the replicas in the log directory with this directory.id", 3},
     {"all", 0, NULL, 0, "give-up: all replicas that wait", 3},
     {"journal", 0, NULL, 0, "give-up: on a standalone broker, DIR starts although its journal is missing", 3},
+    {"metadata", 0, NULL, 0,
+     "give-up: a standalone broker starts without its lost metadata, and keeps all records", 3},
     {0}};
 
 const struct argp command_log_argp = {

@@ -27,9 +27,10 @@ void check_problem(struct check *c, const char *path, const char *fmt, ...)
 {
     va_list ap;
     va_start(ap, fmt);
-    say(c, path, "problem", fmt, ap);
+    say(c, path, c->covered ? "note (no metadata is lost)" : "problem", fmt, ap);
     va_end(ap);
-    c->problems++;
+    c->problems += !c->covered;
+    c->notes += c->covered;
 }
 
 void check_note(struct check *c, const char *path, const char *fmt, ...)

@@ -14,6 +14,7 @@ struct check {
     enum store_kind kind;
     struct store *store;  /* NULL: without journals */
     struct points starts; /* log-start-offset-checkpoint */
+    bool covered;         /* the start does not need what is being checked, so problems are notes */
     /* counted */
     uint64_t partitions, segments, batches, records, bytes, indexes;
     uint64_t problems, repaired, notes;
@@ -51,6 +52,11 @@ void check_note(struct check *c, const char *path, const char *fmt, ...)
 
 /* log_check_dir.c: every partition directory, then what the journals know and the directory lacks. */
 void check_directory(struct check *c);
+void check_partition(struct check *c, const char *name, int32_t partition);
+/* log_check_metadata.c: the metadata log, if it belongs here; and who wrote it last, once the journals are read. */
+void check_metadata(struct check *c);
+enum metadata_owner { METADATA_NONE, METADATA_STANDALONE, METADATA_CLUSTER };
+enum metadata_owner check_metadata_owner(struct store *s);
 /* log_check_segment.c: every batch of a segment and its records. Moves log->end. False: it is damaged. */
 bool check_batches(struct check_segment *s);
 /* log_check_txns.c: the .txnindex of each segment in turn, against the markers among its batches, which are sound. */

@@ -16,6 +16,7 @@
 #include "engine/io/fiber.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/log/format/tier_file.h"
+#include "engine/meta/meta.h"
 #include "tools/sluice/log_check.h"
 
 struct bases {
@@ -277,7 +278,7 @@ static int64_t check_first_name(struct check_log *l, int64_t base)
     return b.base_offset;
 }
 
-static void check_partition(struct check *c, const char *name, int32_t partition)
+void check_partition(struct check *c, const char *name, int32_t partition)
 {
     struct check_log l = {.c = c, .last_epoch = -1};
     struct bases segments = {0};
@@ -332,7 +333,7 @@ static void check_entry(struct check *c, const char *name)
 {
     char path[1400];
     if (name[0] == '.' || !is_directory(c, name) || strcmp(name, JOURNAL_DIR) == 0 ||
-        strcmp(name, TIER_OWN_DIR) == 0)
+        strcmp(name, TIER_OWN_DIR) == 0 || strcmp(name, META_TOPIC_NAME "-0") == 0)
         return;
     snprintf(path, sizeof(path), "%s/%s", c->dir, name);
     int32_t partition = partition_of(name);
@@ -348,6 +349,7 @@ void check_directory(struct check *c)
 {
     struct dirent **names = NULL;
     (void)points_load(&c->starts, c->dir, LOG_STARTS_FILE);
+    check_metadata(c);
     int n = scandir(c->dir, &names, NULL, alphasort);
     if (n < 0)
         check_problem(c, c->dir, "%s", strerror(errno));
@@ -360,7 +362,7 @@ void check_directory(struct check *c)
     struct store_log *sl;
     for (uint32_t i = 0; c->kind == STORE_OURS && (sl = store_log_at(c->store, i)); i++) {
         char id[SL_UUID_TEXT_LEN + 1];
-        if (sl->used || sl->deleted)
+        if (sl->used || sl->deleted || sl_uuid_eq(&sl->topic_id, &meta_topic_uuid))
             continue;
         sl_uuid_to_text(&sl->topic_id, id);
         check_note(c, c->dir,

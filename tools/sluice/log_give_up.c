@@ -13,13 +13,15 @@
 #include "engine/log/journal/store.h"
 #include "engine/meta/meta.h"
 #include "engine/meta/node/doubt_file.h"
+#include "engine/meta/standalone/survey.h"
+#include "tools/sluice/log_check.h"
 #include "tools/sluice/log_command.h"
 
 enum { LOCK_WAIT_MS = 200, PATH_BYTES = 1100, NAME_BYTES = 256 };
 
 struct give_up {
     const char *dir;
-    bool journal;
+    bool journal, metadata;
     struct doubts wishes;
 };
 
@@ -54,6 +56,31 @@ static int give_up_journal(const struct give_up *g, struct store *s)
     if (rc)
         return refuse("%s: %s", g->dir, strerror(-rc));
     printf("%s: the next start continues without the records that were only in the journal\n", g->dir);
+    if (!g->metadata && check_metadata_owner(s) == METADATA_STANDALONE)
+        puts("If topics were created or changed just before the crash, add --metadata: it keeps their "
+             "records.");
+    return 0;
+}
+
+static int give_up_metadata(const struct give_up *g, struct store *s)
+{
+    char err[900] = "";
+    struct meta_survey survey = {.store = s, .accepts_loss = true};
+    if (store_read_journals(s, err, sizeof(err)) || meta_survey(&survey, err, sizeof(err)))
+        return refuse("%s", err);
+    if (check_metadata_owner(s) == METADATA_CLUSTER)
+        return refuse("%s belongs to a node of a cluster: `sluice log check` names its remedy", g->dir);
+    if (!meta_survey_may_lack(&survey)) {
+        printf("%s: no metadata is missing\n", g->dir);
+        return 0;
+    }
+    int rc = meta_give_up(g->dir);
+    if (rc)
+        return refuse("%s: %s", g->dir, strerror(-rc));
+    printf("%s: if this is metadata.log.dir, the next start continues without the lost metadata.\n"
+           "It recovers topics from their directories, and turns retention and compaction off.\n"
+           "Check all settings, ACLs, users and quotas before clients return.\n",
+           g->dir);
     return 0;
 }
 
@@ -87,6 +114,8 @@ static int run(void *arg)
     if (!s)
         return refuse("%s%s", err, rc == -EAGAIN ? "; stop it first" : "");
     int status = g->journal ? give_up_journal(g, s) : 0;
+    if (!status && g->metadata)
+        status = give_up_metadata(g, s);
     if (!status && g->wishes.n)
         status = give_up_replicas(g);
     store_close(s);
@@ -124,6 +153,8 @@ static bool parse(struct give_up *g, int argc, char **argv)
     for (int i = 1; i < argc && ok; i++) {
         if (!strcmp(argv[i], "--journal"))
             g->journal = true;
+        else if (!strcmp(argv[i], "--metadata"))
+            g->metadata = true;
         else if (!strcmp(argv[i], "--all"))
             doubts_add(&g->wishes, &(struct doubt){.kind = DOUBT_GIVE_UP});
         else if (!strcmp(argv[i], "--directory") && i + 1 < argc)
@@ -135,7 +166,7 @@ static bool parse(struct give_up *g, int argc, char **argv)
         else
             ok = add_partition(g, argv[i]);
     }
-    return ok && ((g->dir && (g->journal || g->wishes.n)) || !log_usage());
+    return ok && ((g->dir && (g->journal || g->metadata || g->wishes.n)) || !log_usage());
 }
 
 int log_command_give_up(int argc, char **argv)

@@ -14,8 +14,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { HOLE_SEARCH_BYTES = 32 << 20 }; // several of the metadata log's largest batches
-
 struct scan {
     struct log *l;
     const struct log_left *left;
@@ -146,30 +144,12 @@ static int check_format(struct scan *sc, struct segment *s, uint32_t pos)
                    s->log->dir, (long long)s->base_offset, pos, batch_magic(head));
 }
 
-// 1: a sound batch lies at `pos` or behind it, so what does not hold there is no torn write. 0: none does. Or -errno.
-static int has_batch_behind(struct scan *sc, struct segment *s, uint32_t pos)
-{
-    struct batch_info b;
-    for (uint32_t i = sc->l->segments_n; sc->l->segments[--i] != s;)
-        if (sc->l->segments[i]->size)
-            return 1;
-    uint32_t n = SL_MIN(s->size - pos, (uint32_t)HOLE_SEARCH_BYTES);
-    int rc = grow(sc, n);
-    rc = rc ? rc : taken(sc, segment_read_bytes(s, pos, sc->buf, n));
-    for (uint32_t at = 0; !rc && at < n; at++)
-        rc = !batch_parse(sc->buf + at, n - at, &b) && batch_crc_ok(sc->buf + at);
-    return rc == -EBADMSG ? 0 : rc;
-}
-
+// The log is about to end at `pos`.
 static int check_hole(struct scan *sc, struct segment *s, uint32_t pos)
 {
-    bool checks = sc->left->refuses_holes && pos < s->size && !SL_CANARY(METADATA_CUT_AT_DAMAGE);
-    int rc = checks ? has_batch_behind(sc, s, pos) : 0;
-    if (rc <= 0)
-        return rc;
-    return sl_fail(sc->err, sc->err_cap, -EUCLEAN,
-                   "%s/%020lld.log is damaged at position %u, and sound batches follow: restore a backup or, "
-                   "to give them up, truncate the file there and remove the later segments",
+    if (!sc->left->refuses_holes)
+        return 0;
+    return sl_fail(sc->err, sc->err_cap, -EUCLEAN, "%s/%020lld.log has no sound batch at position %u",
                    s->log->dir, (long long)s->base_offset, pos);
 }
 
@@ -419,7 +399,9 @@ static int check_from(struct scan *sc, uint32_t first)
         struct segment *s = l->segments[i];
         bool overlaps = s->base_offset < sc->end;
         uint32_t pos = 0;
-        rc = overlaps ? check_hole(sc, s, 0) : scan_segment(sc, s, &pos, base);
+        rc = overlaps ? 0 : scan_segment(sc, s, &pos, base);
+        if (!rc && (!belongs(sc, i, first, overlaps) || lacks_its_end(sc, i)))
+            rc = check_hole(sc, s, pos);
         bool whole = rc || overlaps || pos >= s->size;
         if (!whole)
             segment_set_on_disk(s, pos);

@@ -10,8 +10,6 @@
 //   clean stop:  BrokerRegistrationChange (fence)
 #include "engine/meta/standalone/standalone_private.h"
 
-#include "engine/base/canary.h"
-#include "engine/log/clean/repair.h"
 #include "engine/config/config_tier.h"
 #include "engine/batch/record.h"
 #include "engine/log/format/textfiles.h"
@@ -263,21 +261,6 @@ static void warn_of_others(const struct meta *m)
                    m->brokers[i].b.id);
 }
 
-// Recovery may not have read the active segment's first batch. An append would roll past it, and a later start would fail, when a
-// backup lacks more.
-static int check_active(const struct log *l, char *err, size_t cap)
-{
-    char path[1500];
-    int64_t first;
-    struct segment *s = log_segment_at(l, INT64_MAX);
-    if (!s)
-        return 0;
-    segment_path(s, SEG_LOG, path, sizeof(path));
-    return segment_first_ms(s, &first) == -EBADMSG
-               ? sl_fail(err, cap, -EUCLEAN, "%s is damaged at position 0: restore a backup", path)
-               : 0;
-}
-
 static int begin(struct meta *m, char *err, size_t cap)
 {
     bool fresh = m->next_offset == 0;
@@ -290,8 +273,6 @@ static int begin(struct meta *m, char *err, size_t cap)
     do
         rc = meta_write_quorum_state(m);
     while (meta_start_awaits_space(m, rc, since));
-    if (!rc && !SL_CANARY(DAMAGE_UNNOTICED) && check_active(m->standalone->adopted, err, cap))
-        return -EUCLEAN;
     if (!rc)
         rc = append_control(m);
     if (!rc && state_feature(m, "metadata.version") == 0)

@@ -1,10 +1,14 @@
-// At startup a standalone broker recovers or creates its metadata log, and replays the newest snapshot and the
-// records after it.
+// At startup a standalone broker loads its metadata (survey.h), and then recovers or creates its metadata log.
+//
+// A log that cannot be continued is replaced: a snapshot of what was loaded becomes durable, and an empty log starts there. Until
+// then nothing is removed that was loaded, so a start that is interrupted finds the same metadata again.
 #include "engine/meta/standalone/standalone_private.h"
 
 #include "engine/base/canary.h"
 #include "engine/base/file_names.h"
+#include "engine/log/clean/repair.h"
 #include "engine/log/format/textfiles.h"
+#include "engine/meta/standalone/survey.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -53,9 +57,13 @@ static int restore_identity(const struct meta *m)
     int rc = partition_metadata_print(&text, &meta_topic_uuid);
     rc = rc ? rc : fio_write_file(path, text.data, text.len);
     sbuf_free(&text);
-    if (!rc)
-        sl_log(SL_WARN, "meta", "a missing or damaged file was written again file=%s", path);
     return rc;
+}
+
+// A log without its bootstrap records has nothing to lose, and gives no snapshot.
+static bool is_replaceable(const struct meta *m)
+{
+    return state_feature(m, "metadata.version") != 0;
 }
 
 static int recover_log(struct meta *m, struct log_env *env, const struct log_config *lc, char *err,
@@ -64,14 +72,35 @@ static int recover_log(struct meta *m, struct log_env *env, const struct log_con
     struct log **out = &m->standalone->log;
     const struct log_left left = {.kind = store_kind(m->store),
                                   .sl = store_find_log(m->store, &meta_topic_uuid, 0),
-                                  .refuses_holes = !store_lost_journal(m->store)};
+                                  .refuses_holes = is_replaceable(m) && !SL_CANARY(COVERED_DAMAGE_CUTS)};
     int rc = log_recover(env, m->dir, META_TOPIC_NAME, &meta_topic_uuid, 0, &left, lc, out, err, cap);
     // After a crash the journal may have all records, and the directory then looks like an unfinished one.
     bool unnamed = rc == -ESTALE || (rc == -ENOENT && left.sl && store_log_has_entries(left.sl));
-    if (!unnamed || SL_CANARY(UNNAMED_METADATA_IS_NEW))
+    if (!unnamed)
         return rc;
+    if (SL_CANARY(UNNAMED_METADATA_IS_NEW))
+        return -ESTALE;
     rc = restore_identity(m);
+    if (!rc)
+        sl_log(SL_WARN, "meta", "a missing or damaged file was written again file=%s/%s-0/partition.metadata",
+               m->dir, META_TOPIC_NAME);
     return rc ? rc : log_recover(env, m->dir, META_TOPIC_NAME, &meta_topic_uuid, 0, &left, lc, out, err, cap);
+}
+
+// Recovery does not read all that the first append will. -EBADMSG: the log cannot be continued.
+static int check_recovered(const struct meta *m)
+{
+    struct log_ends e;
+    int64_t first_ms;
+    struct segment *s = log_segment_at(m->standalone->log, INT64_MAX);
+    log_get_ends(m->standalone->log, &e);
+    int rc = e.appended_end == m->next_offset ? 0 : -EBADMSG;
+    if (rc || !s)
+        return rc;
+    rc = segment_first_ms(s, &first_ms);
+    rc = rc ? rc : segment_load_index(s);
+    (void)segment_close(s);
+    return rc;
 }
 
 // The log itself; created when the directory was only just formatted.
@@ -81,39 +110,105 @@ static int open_log(struct meta *m, struct log_env *env, char *err, size_t cap)
     struct survey s = {0};
     log_settings(m->cfg, &lc);
     int rc = recover_log(m, env, &lc, err, cap);
-    if (rc == -ENOENT) {
-        rc = fio_listdir(m->dir, survey_dir, &s);
-        if (!rc && s.other[0])
-            return sl_fail(err, cap, -EUCLEAN,
-                           "%s holds %s, but no metadata log: set metadata.log.dir to the directory that "
-                           "has " META_TOPIC_NAME "-0",
-                           m->dir, s.other);
-        m->standalone->log =
-            rc ? NULL : log_create(env, m->dir, META_TOPIC_NAME, &meta_topic_uuid, 0, 0, &lc, false, &rc);
-        if (m->standalone->log)
-            rc = fio_sync_dir(m->dir);
-    }
-    if (rc && !err[0])
-        sl_fail(err, cap, rc, "%s/%s-0: %s", m->dir, META_TOPIC_NAME, strerror(-rc));
-    return rc;
+    if (rc != -ENOENT || m->next_offset)
+        return rc ? rc : check_recovered(m);
+    rc = fio_listdir(m->dir, survey_dir, &s);
+    if (!rc && s.other[0])
+        return sl_fail(err, cap, -EUCLEAN,
+                       "%s holds %s, but no metadata log: set metadata.log.dir to the directory that "
+                       "has " META_TOPIC_NAME "-0",
+                       m->dir, s.other);
+    m->standalone->log =
+        rc ? NULL : log_create(env, m->dir, META_TOPIC_NAME, &meta_topic_uuid, 0, 0, &lc, false, &rc);
+    return m->standalone->log ? fio_sync_dir(m->dir) : rc;
 }
 
-// ---- quorum-state -----------------------------------------------------------------------------------------
+// ---- replacing the log ------------------------------------------------------------------------------------
+static bool is_replaced(void *arg, const struct io_dirent *e)
+{
+    const struct meta *m = arg;
+    struct snapshot_id id;
+    if (file_parse_snapshot(e->name, &id.offset, &id.epoch))
+        return id.offset != m->next_offset || id.epoch != m->epoch;
+    return replay_segment_base(e) >= 0;
+}
+
+// `keeps`: they may have settings that only a person can still read.
+static int remove_replaced(struct meta *m, const char *dir, bool keeps)
+{
+    char path[1400], kept[1420];
+    struct sbuf names = {0};
+    int rc = fio_names(dir, is_replaced, m, &names);
+    for (size_t at = 0; !rc && at < names.len; at += strlen(names.data + at) + 1) {
+        snprintf(path, sizeof(path), "%s/%.255s", dir, names.data + at);
+        snprintf(kept, sizeof(kept), "%s" GIVEN_UP_SUFFIX, path);
+        rc = keeps ? fio_rename(path, kept) : fio_unlink(path, false);
+    }
+    sbuf_free(&names);
+    return rc ? rc : fio_sync_dir(dir);
+}
+
+// Its records were never applied, and its end is lost or was never written.
+static void drop_transaction(struct meta *m)
+{
+    m->in_txn = false;
+    recs_free(&m->txn_recs);
+    recs_init(&m->txn_recs);
+}
+
+static int replace_log(struct meta *m, struct log_env *env, bool keeps_files, char *err, size_t cap)
+{
+    char dir[1100];
+    struct log_config lc;
+    struct store_log *old = store_find_log(m->store, &meta_topic_uuid, 0);
+    struct store_log empty = {.has_checkpoint = true,
+                              .ckpt = {.log_start = m->next_offset,
+                                       .end_offset = m->next_offset,
+                                       .segment_base = -1,
+                                       .leader_epoch = -1}};
+    if (old)
+        old->used = true;
+    if (m->standalone->log)
+        log_destroy(m->standalone->log);
+    m->standalone->log = NULL;
+    m->standalone->snapshot_bytes = 0;
+    err[0] = 0;
+    drop_transaction(m);
+    log_settings(m->cfg, &lc);
+    snprintf(dir, sizeof(dir), "%s/%s-0", m->dir, META_TOPIC_NAME);
+    int rc = fio_mkdir(dir, 0755);
+    rc = rc && rc != -EEXIST ? rc : fio_sync_dir(m->dir);
+    rc = rc ? rc : restore_identity(m);
+    rc = rc ? rc : tombstones_save(m) ? snapshot_store(m) : -EIO;
+    rc = rc ? rc : remove_replaced(m, dir, keeps_files);
+    return rc ? rc
+              : log_recover(env, m->dir, META_TOPIC_NAME, &meta_topic_uuid, 0,
+                            &(struct log_left){.kind = STORE_OURS, .sl = &empty}, &lc, &m->standalone->log,
+                            err, cap);
+}
+
+// All metadata is loaded, so whatever recovery finds damaged is not needed.
+static int open_or_replace(struct meta *m, struct log_env *env, bool fell_back, char *err, size_t cap)
+{
+    int rc = fell_back && is_replaceable(m)
+                 ? sl_fail(err, cap, -EUCLEAN, "the newest snapshot is damaged or missing")
+                 : open_log(m, env, err, cap);
+    bool damaged = rc == -EUCLEAN || rc == -EBADMSG || rc == -EPROTONOSUPPORT || rc == -ENOENT;
+    if (!damaged || !is_replaceable(m) || SL_CANARY(COVERED_DAMAGE_REFUSED))
+        return rc;
+    reactor_count(m->r, METRIC_SCRUB_FOUND_METADATA, 1);
+    sl_log(SL_WARN, "meta", "damaged metadata files are replaced by a snapshot dir=%s offset=%lld: %s",
+           m->dir, (long long)m->next_offset, err[0] ? err : "a segment is damaged or missing");
+    return replace_log(m, env, false, err, cap);
+}
+
+// ---- loading ----------------------------------------------------------------------------------------------
 static int load_quorum(struct meta *m, char *err, size_t cap)
 {
-    char path[1200];
-    uint8_t *text = NULL;
-    size_t n = 0;
     struct quorum_state q;
-    snprintf(path, sizeof(path), "%s/%s-0/quorum-state", m->dir, META_TOPIC_NAME);
-    int rc = fio_read_file(path, 64 << 10, &text, &n);
-    if (rc == -ENOENT)
-        return 0;
-    if (!rc)
-        rc = quorum_state_parse((const char *)text, n, &q);
-    free(text);
+    int rc = meta_survey_quorum(m->dir, &q, err, cap);
     if (rc)
-        return sl_fail(err, cap, rc, "%s: %s", path, strerror(-rc));
+        return rc;
     for (uint32_t i = 0; i < q.voter_count && q.version == 0; i++)
         if (q.voter_count > 1 || q.voters[i] != m->id.node_id)
             return sl_fail(err, cap, -EPROTONOSUPPORT, META_OF_CLUSTER, m->dir);
@@ -121,65 +216,69 @@ static int load_quorum(struct meta *m, char *err, size_t cap)
     return 0;
 }
 
-// ---- loading ----------------------------------------------------------------------------------------------
-// The newest of the directory. A log that does not start at 0 needs one at its start or behind.
-static int newest_snapshot(struct meta *m, const struct log_ends *e, struct snapshot_id *id, char *err,
-                           size_t cap)
+struct loading {
+    struct meta_survey survey;
+    struct meta *m;
+    char *err;
+    size_t cap;
+};
+
+static int apply_batch(struct meta_survey *s, const uint8_t *p, const struct batch_info *b, int64_t from)
 {
-    struct snapshots s;
-    int rc = snapshots_list(m->dir, &s);
-    *id = s.n ? s.v[s.n - 1] : (struct snapshot_id){.offset = -1};
-    snapshots_free(&s);
-    if (rc)
-        return sl_fail(err, cap, rc, "%s/%s-0: %s", m->dir, META_TOPIC_NAME, strerror(-rc));
-    if (id->offset > e->appended_end)
-        return sl_fail(err, cap, -EUCLEAN, "%s/%s-0: the log ends at %lld, before its snapshot at %lld",
-                       m->dir, META_TOPIC_NAME, (long long)e->appended_end, (long long)id->offset);
-    if (SL_MAX(id->offset, (int64_t)0) < e->log_start)
-        return sl_fail(err, cap, -EUCLEAN,
-                       "%s/%s-0: the log starts at %lld, and no snapshot holds what was before", m->dir,
-                       META_TOPIC_NAME, (long long)e->log_start);
-    return 0;
+    struct loading *x = SL_CONTAINER_OF(s, struct loading, survey);
+    if (from == INT64_MIN && !s->snapshot && !batch_info_is_control(b))
+        return 0; // bootstrap records
+    if (from >= 0 && b->base_offset > from)
+        drop_transaction(x->m);
+    x->m->standalone->snapshot_bytes += from >= 0 ? b->size : 0;
+    return replay_batch(x->m, p, b, from, s->gaps > 0, x->err, x->cap);
 }
 
-static int load_snapshot(struct meta *m, const struct log_ends *e, int64_t *from, char *err, size_t cap)
+int meta_freeze_at_boot(struct meta *m)
 {
-    struct snapshot_id id;
-    int rc = newest_snapshot(m, e, &id, err, cap);
-    *from = 0;
-    if (rc || id.offset < 0)
-        return rc;
-    m->epoch = SL_MAX(m->epoch, id.epoch);
-    *from = id.offset;
-    return replay_snapshot(m, &id, err, cap);
+    struct image *img = meta_freeze(m);
+    if (!img)
+        return -ENOMEM;
+    image_free(m->image);
+    m->image = img;
+    return 0;
 }
 
 static int load(struct meta *m, struct log_env *env, char *err, size_t cap)
 {
-    struct log_ends e = {0};
-    int64_t from = 0;
-    int rc = open_log(m, env, err, cap);
+    struct loading x = {
+        {.store = m->store, .visit = apply_batch, .accepts_loss = meta_is_given_up(m->dir)}, m, err, cap};
+    const struct meta_survey *s = &x.survey;
+    struct log_ends e;
+    int rc = load_quorum(m, err, cap);
+    rc = rc ? rc : meta_survey(&x.survey, err, cap);
     if (rc)
         return rc;
-    log_get_ends(m->standalone->log, &e);
-    m->next_offset = e.appended_end;
-    m->epoch = SL_MAX(e.leader_epoch, 0);
-    rc = load_quorum(m, err, cap);
+    bool lost = s->accepts_loss && meta_survey_may_lack(s);
+    m->epoch = SL_MAX(m->epoch, s->epoch);
+    m->next_offset = s->end;
+    if (lost) {
+        sl_log(SL_WARN, "meta",
+               "lost metadata was given up: check topics, settings, ACLs, users and quotas dir=%s", m->dir);
+        m->next_offset = SL_MAX(s->end, s->committed) + 1; // no other snapshot has this name
+        drop_transaction(m);
+        rc = give_up_complete(m, err, cap);
+    }
     if (!rc)
-        rc = load_snapshot(m, &e, &from, err, cap);
-    if (!rc && e.appended_end > from)
-        rc = replay_log(m, from, e.appended_end, &m->standalone->snapshot_bytes, err, cap);
-    if (!rc && state_feature(m, "metadata.version") == 0)
-        rc = meta_load_bootstrap(m, err, cap);
-    if (!rc && state_feature(m, "metadata.version") != 0)
-        rc = dirs_check_version(m, err, cap);
+        rc = state_feature(m, "metadata.version") ? dirs_check_version(m, err, cap)
+                                                  : meta_load_bootstrap(m, err, cap);
+    rc = rc ? rc : meta_freeze_at_boot(m);
+    rc = rc ? rc : acls_check_enforced(m, err, cap);
+    if (!rc)
+        rc = lost ? replace_log(m, env, true, err, cap) : open_or_replace(m, env, s->fell_back, err, cap);
+    if (!rc && s->accepts_loss)
+        rc = give_up_end(m);
     if (rc)
-        return rc;
-    m->epoch++; // every start of the broker is an election
-    rc = log_set_leader_epoch(m->standalone->log, m->epoch);
-    m->image = rc ? NULL : meta_freeze(m);
-    return m->image ? acls_check_enforced(m, err, cap)
-                    : sl_fail(err, cap, -ENOMEM, "out of memory for the metadata image");
+        return err[0] ? rc : sl_fail(err, cap, rc, "%s/%s-0: %s", m->dir, META_TOPIC_NAME, strerror(-rc));
+    log_get_ends(m->standalone->log, &e);
+    SL_ASSERT(e.appended_end == m->next_offset);
+    m->epoch = SL_MAX(m->epoch, e.leader_epoch) + 1; // every start of the broker is an election
+    return log_set_leader_epoch(m->standalone->log, m->epoch);
 }
 
 int meta_load(struct reactor *r, struct log_env *env, struct store *st, const struct config *cfg,

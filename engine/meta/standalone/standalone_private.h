@@ -45,6 +45,13 @@ int standalone_attach(struct meta *m); // gives a new `m` this backend; 0 or -EN
 // Fiber. Appends an encoded batch of `count` records, and returns when it is durable. 0 or -errno.
 int meta_append_batch(struct meta *m, const uint8_t *batch, size_t n, uint32_t count);
 
+// ---- open_log.c, give_up.c: the boot fiber. 0 or -errno.
+int meta_freeze_at_boot(struct meta *m); // replaces m->image, which nobody has seen yet
+// Completes metadata of which a part is lost, from the log directories.
+int give_up_complete(struct meta *m, char *err, size_t cap);
+int give_up_end(const struct meta *m); // a later loss needs a new decision
+int snapshot_store(struct meta *m);    // write_snapshot.c: the file alone, of m->image
+
 // ---- begin.c
 int standalone_begin(struct meta *m, char *err, size_t cap);
 int meta_write_quorum_state(struct meta *m);

@@ -24,7 +24,7 @@ static int encode(const struct meta *m, const struct recs *rs, int64_t now, stru
     return raft_format_snapshot(&f, out);
 }
 
-int snapshot_write(struct meta *m)
+int snapshot_store(struct meta *m)
 {
     struct recs rs;
     struct sbuf bytes;
@@ -32,16 +32,12 @@ int snapshot_write(struct meta *m)
     int64_t now = reactor_wall_ms(m->r);
     struct snapshot_id id = {m->next_offset, m->epoch};
     SL_ASSERT(list_empty(&m->changed) && id.offset > 0);
-    m->standalone->snapshot_bytes = 0;
-    m->standalone->snapshot_ms = now;
-    if (m->beyond_snapshots || m->in_txn || !tombstones_save(m))
-        return -EAGAIN;
     recs_init(&rs);
     sbuf_init(&bytes);
     snapshot_path(m->dir, &id, path, sizeof(path));
     snapshot_records(m, &rs);
     int rc = rs.rc ? rs.rc : encode(m, &rs, now, &bytes);
-    if (SL_CANARY(META_CUT_EARLY))
+    if (SL_CANARY(META_CUT_EARLY) && m->standalone->adopted)
         (void)meta_start_log_at(m, id.offset);
     SL_POINT("metadata-snapshot-writing");
     rc = rc ? rc : fio_write_file(path, bytes.data, bytes.len);
@@ -52,6 +48,13 @@ int snapshot_write(struct meta *m)
     sbuf_free(&bytes);
     recs_free(&rs);
     return rc;
+}
+
+int snapshot_write(struct meta *m)
+{
+    m->standalone->snapshot_bytes = 0;
+    m->standalone->snapshot_ms = reactor_wall_ms(m->r);
+    return m->beyond_snapshots || m->in_txn || !tombstones_save(m) ? -EAGAIN : snapshot_store(m);
 }
 
 void snapshot_maybe(struct meta *m)

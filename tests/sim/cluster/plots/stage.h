@@ -175,11 +175,21 @@ void plot_snapshot_between_runs(struct stage *s);
 void plot_snapshot_and_late_report(struct stage *s);
 void plot_reports_to_slow_controller(struct stage *s);
 void plot_clone_outlasts_original(struct stage *s);
+// standalone_metadata.c
+void plot_emptied_metadata_log(struct stage *s);
+void plot_hole_in_metadata(struct stage *s);
+void plot_first_metadata_batch_damaged(struct stage *s);
+void plot_metadata_tail_lost(struct stage *s);
+void plot_metadata_log_older(struct stage *s);
+void plot_short_metadata_snapshot(struct stage *s);
+void plot_covered_metadata_hole(struct stage *s);
+void plot_retention_change_given_up(struct stage *s);
+void plot_metadata_log_given_up(struct stage *s);
 // standalone.c
+void stage_expect_refusal(struct stage *s, const char *words); // of node 1's start
 void plot_unnamed_metadata_log(struct stage *s);
 void plot_unnamed_in_journal(struct stage *s);
 void plot_unnamed_after_retention(struct stage *s);
-void plot_emptied_metadata_log(struct stage *s);
 void plot_recreated_topic(struct stage *s);
 void plot_miss_is_interrupted(struct stage *s);
 void plot_copy_lacks_middle(struct stage *s);
@@ -188,8 +198,6 @@ void plot_copy_lacks_beginning(struct stage *s);
 void plot_compacted_copy_lacks_middle(struct stage *s);
 void plot_moved_back_by_hand(struct stage *s);
 void plot_standalone_without_journal(struct stage *s);
-void plot_hole_in_metadata(struct stage *s);
-void plot_first_metadata_batch_damaged(struct stage *s);
 void plot_outdated_copy(struct stage *s);
 void plot_stray_on_failing_disk(struct stage *s);
 void plot_checkpoint_beside_move(struct stage *s);

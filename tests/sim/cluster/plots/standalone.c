@@ -48,7 +48,7 @@ static bool serves_or_fails(void *broker)
 }
 
 // Twice, because a service manager starts the broker again.
-static void expect_refusal(struct stage *s, const char *words)
+void stage_expect_refusal(struct stage *s, const char *words)
 {
     for (int i = 0; i < 2; i++) {
         const char *text = "";
@@ -63,7 +63,7 @@ static void expect_refusal(struct stage *s, const char *words)
 static void refuses_without(struct stage *s, const char *path, const char *words)
 {
     rename_by_hand(s, path, "/removed");
-    expect_refusal(s, words);
+    stage_expect_refusal(s, words);
     rename_by_hand(s, "/removed", path);
     stage_up(s, "1");
     stage_verify(s, "t");
@@ -126,73 +126,12 @@ void plot_unnamed_after_retention(struct stage *s)
         run_fail(s->r, "the log does not continue at its end");
 }
 
-void plot_emptied_metadata_log(struct stage *s)
-{
-    (void)begin(s);
-    stage_stop(s, 1);
-    refuses_without(s, METADATA_LOG "/" FIRST_SEGMENT, "but the metadata log is empty");
-}
-
 // ---- damage -------------------------------------------------------------------------------------------------------------------
 void plot_standalone_without_journal(struct stage *s)
 {
     (void)begin(s);
     stage_kill(s, 1);
     refuses_without(s, "/data/sluice.journal.d", "is missing after an unclean shutdown");
-}
-
-static void flip_metadata_byte(struct stage *s, uint64_t position)
-{
-    struct sim_host *host = stage_node(s, 1)->host;
-    uint8_t byte;
-    SL_ASSERT(sim_disk_read(host, METADATA_LOG "/" FIRST_SEGMENT, position, &byte, 1) == 1);
-    byte = (uint8_t)~byte;
-    SL_ASSERT(!sim_disk_poke(host, METADATA_LOG "/" FIRST_SEGMENT, position, &byte, 1));
-}
-
-static void refuses_damaged_metadata(struct stage *s, uint64_t position, const char *words)
-{
-    flip_metadata_byte(s, position);
-    expect_refusal(s, words);
-    flip_metadata_byte(s, position);
-    stage_up(s, "1");
-    stage_verify(s, "t");
-}
-
-void plot_hole_in_metadata(struct stage *s)
-{
-    (void)begin(s);
-    stage_stop(s, 1);
-    refuses_damaged_metadata(s, BATCH_LENGTH, "sound batches follow");
-    for (int i = 0; i < 100; i++) // so the journal does not have the first block
-        stage_set_config(s, "t", "segment.ms", i % 2 ? "600000" : "700000");
-    stage_stop(s, 1);
-    stage_up(s, "1");
-    stage_kill(s, 1);
-    refuses_damaged_metadata(s, 2, "no sound batch"); // in the base offset, which no CRC covers
-}
-
-// A snapshot and the journal let the start pass over the first batch. Only the first append reads it.
-void plot_first_metadata_batch_damaged(struct stage *s)
-{
-    static const char *const SETTINGS[] = {"internal.metadata.log.segment.bytes",
-                                           "1048576",
-                                           "metadata.log.max.record.bytes.between.snapshots",
-                                           "1",
-                                           "metadata.max.retention.bytes",
-                                           "-1",
-                                           NULL};
-    (void)begin(s);
-    stage_stop(s, 1);
-    s->settings = SETTINGS;
-    stage_up(s, "1");
-    for (int i = 0; i < 100; i++) // several index entries
-        stage_set_config(s, "t", "segment.ms", i % 2 ? "600000" : "700000");
-    stage_stop(s, 1);
-    stage_up(s, "1");
-    stage_pass(s, SEC);
-    stage_kill(s, 1);
-    refuses_damaged_metadata(s, BATCH_LENGTH, ""); // the broker only logs the text
 }
 
 // ---- a directory is missing ---------------------------------------------------------------------------------------------------
@@ -319,7 +258,7 @@ void plot_moved_back_by_hand(struct stage *s)
     stage_kill(s, 1);
     m->unmounted = 0;
     rename_by_hand(s, "/data2/t-0", "/data/t-0");
-    expect_refusal(s, "move it back");
+    stage_expect_refusal(s, "move it back");
     rename_by_hand(s, "/data/t-0", "/data2/t-0");
     stage_up(s, "1");
     stage_verify(s, "t");

@@ -1,0 +1,244 @@
+// Plots about a standalone broker that starts with damaged metadata files; see stage.h.
+#include "tests/sim/cluster/plots/stage.h"
+
+#include <stdio.h>
+
+#include "engine/base/file_names.h"
+#include "engine/base/text.h"
+#include "tests/sim/dir_mistakes.h"
+
+#define METADATA_LOG DISKS_METADATA_PATH "/" META_TOPIC_NAME "-0"
+#define SEGMENT      METADATA_LOG "/00000000000000000000.log"
+#define SIZES        DISKS_METADATA_PATH "/" LOG_SIZES_FILE
+#define LOST         "has lost committed metadata"
+
+#define SETTINGS(snapshot_bytes)                                                                             \
+    {                                                                                                        \
+        "internal.metadata.log.segment.bytes", "1048576", "metadata.max.retention.bytes", "-1",              \
+            "metadata.log.max.record.bytes.between.snapshots", snapshot_bytes, NULL                          \
+    }
+static const char *const NO_SNAPSHOTS[] = SETTINGS("1000000");
+static const char *const SNAPSHOTS[] = SETTINGS("1");
+
+static struct sim_host *begin(struct stage *s, const char *const *settings)
+{
+    struct machine *m = stage_node(s, 1);
+    s->settings = settings;
+    s->c.standalone = m->metadata_drive = true;
+    m->second_drive = 1;
+    stage_up(s, "1");
+    stage_create(s, "t", "1", "1");
+    return m->host;
+}
+
+struct newest {
+    const char *ending;
+    char path[128];
+};
+
+static void see_file(void *arg, const char *path, uint64_t size)
+{
+    struct newest *n = arg;
+    if (text_ends_with(path, n->ending))
+        (void)snprintf(n->path, sizeof(n->path), "%s", path);
+}
+
+static struct newest newest(struct sim_host *host, const char *ending)
+{
+    struct newest n = {.ending = ending};
+    sim_disk_walk(host, METADATA_LOG, see_file, &n);
+    SL_ASSERT(n.path[0]);
+    return n;
+}
+
+static void flip(struct stage *s, uint64_t position)
+{
+    struct sim_host *host = stage_node(s, 1)->host;
+    uint8_t byte;
+    STAGE_AWAIT(s, !sim_disk_busy(host), "the disk never rests");
+    SL_ASSERT(sim_disk_read(host, SEGMENT, position, &byte, 1) == 1);
+    byte = (uint8_t)~byte;
+    SL_ASSERT(!sim_disk_poke(host, SEGMENT, position, &byte, 1));
+}
+
+static void remove_producer_snapshot(struct stage *s)
+{
+    struct newest n = newest(stage_node(s, 1)->host, ".snapshot");
+    stage_remove(s, 1, n.path);
+}
+
+// The power fails later in each start, until one serves.
+static void start_with_power_cuts(struct stage *s)
+{
+    struct machine *m = stage_node(s, 1);
+    sim_disk_settle(m->host);
+    for (uint32_t steps = 1;; steps += 1 + run_below(s->r, 8 + steps / 8)) {
+        const char *text = "";
+        m->due = 0;
+        machine_tend(&s->c, m, true);
+        for (uint32_t i = 0; i < steps && !broker_serving(m->b); i++)
+            (void)sim_step(s->r->w);
+        if (broker_error(m->b, &text))
+            run_fail(s->r, "the start is refused: %s", text);
+        if (broker_serving(m->b))
+            return;
+        stage_power_cut(s, 1);
+    }
+}
+
+// ---- what is lost -------------------------------------------------------------------------------------------------------------
+static void refuses_without_tail(struct stage *s, struct sim_host *host)
+{
+    dir_damage_tail(host, SEGMENT, (uint64_t)sim_disk_size(host, SEGMENT) - 2 - run_below(s->r, 300), false,
+                    "/whole");
+    stage_expect_refusal(s, LOST);
+    SL_ASSERT(!sim_disk_rename(host, "/whole", SEGMENT));
+    stage_up(s, "1");
+    stage_verify(s, "t");
+}
+
+// As after a shutdown by Kafka or an earlier release.
+void plot_metadata_tail_lost(struct stage *s)
+{
+    struct sim_host *host = begin(s, NO_SNAPSHOTS);
+    stage_stop(s, 1);
+    stage_remove(s, 1, SIZES);
+    refuses_without_tail(s, host);
+}
+
+// Nothing in the log's own directory shows the loss, as in an older copy of it.
+void plot_metadata_log_older(struct stage *s)
+{
+    struct sim_host *host = begin(s, NO_SNAPSHOTS);
+    stage_stop(s, 1);
+    remove_producer_snapshot(s);
+    refuses_without_tail(s, host);
+}
+
+static void refuses_flipped(struct stage *s, uint64_t position)
+{
+    flip(s, position);
+    stage_expect_refusal(s, LOST);
+    flip(s, position);
+    stage_up(s, "1");
+    stage_verify(s, "t");
+}
+
+// The first block and the first batch are then neither in the journal nor after the last index entry.
+static void grow_and_crash(struct stage *s)
+{
+    for (int i = 0; i < 100; i++)
+        stage_set_config(s, "t", "segment.ms", i % 2 ? "600000" : "700000");
+    stage_stop(s, 1);
+    stage_up(s, "1");
+    stage_pass(s, SEC);
+    stage_kill(s, 1);
+}
+
+// At first nothing has noted the end, as after a crash of Kafka.
+void plot_hole_in_metadata(struct stage *s)
+{
+    struct sim_host *host = begin(s, NO_SNAPSHOTS);
+    stage_stop(s, 1);
+    stage_remove(s, 1, SIZES);
+    remove_producer_snapshot(s);
+    refuses_flipped(s, (uint64_t)sim_disk_size(host, SEGMENT) - 120);
+    grow_and_crash(s);
+    refuses_flipped(s, 2); // in the base offset, which no CRC covers
+}
+
+// Only the partitions in other directories show the loss.
+void plot_emptied_metadata_log(struct stage *s)
+{
+    struct sim_host *host = begin(s, NO_SNAPSHOTS);
+    stage_stop(s, 1);
+    stage_remove(s, 1, SIZES);
+    remove_producer_snapshot(s);
+    SL_ASSERT(!sim_disk_rename(host, SEGMENT, "/whole"));
+    stage_expect_refusal(s, "but the metadata log is empty");
+    SL_ASSERT(!sim_disk_rename(host, "/whole", SEGMENT));
+    stage_up(s, "1");
+    stage_verify(s, "t");
+}
+
+// ---- what is covered ----------------------------------------------------------------------------------------------------------
+void plot_short_metadata_snapshot(struct stage *s)
+{
+    struct sim_host *host = begin(s, SNAPSHOTS);
+    uint8_t header[BATCH_HEADER_SIZE];
+    stage_stop(s, 1);
+    struct newest n = newest(host, ".checkpoint");
+    SL_ASSERT(sim_disk_read(host, n.path, 0, header, sizeof(header)) == sizeof(header));
+    dir_damage_tail(host, n.path, batch_size(header), false, "/whole");
+    start_with_power_cuts(s);
+    stage_verify(s, "t");
+}
+
+// Recovery passes over the first batch, and the first append would read it.
+void plot_first_metadata_batch_damaged(struct stage *s)
+{
+    (void)begin(s, SNAPSHOTS);
+    grow_and_crash(s);
+    flip(s, BATCH_LENGTH);
+    start_with_power_cuts(s);
+    stage_verify(s, "t");
+}
+
+// The snapshot covers the damage, and the second topic is only in the same segment.
+void plot_covered_metadata_hole(struct stage *s)
+{
+    (void)begin(s, SNAPSHOTS);
+    stage_stop(s, 1);
+    s->settings = NO_SNAPSHOTS;
+    stage_up(s, "1");
+    stage_create(s, "u", "1", "1");
+    stage_stop(s, 1);
+    flip(s, BATCH_RECORDS);
+    start_with_power_cuts(s);
+    stage_verify(s, "t");
+    stage_verify(s, "u");
+}
+
+// ---- sluice log give-up --metadata --------------------------------------------------------------------------------------------
+static void give_up(struct stage *s, struct sim_host *host)
+{
+    stage_expect_refusal(s, "sluice log give-up " DISKS_METADATA_PATH " --metadata");
+    SL_ASSERT(!sim_disk_create(host, DISKS_METADATA_PATH "/" METADATA_LOST_FILE));
+    start_with_power_cuts(s);
+    if (sim_disk_size(host, DISKS_METADATA_PATH "/" METADATA_LOST_FILE) >= 0)
+        run_fail(s->r, "the decision would hold for a later loss too");
+}
+
+void plot_retention_change_given_up(struct stage *s)
+{
+    struct sim_host *host = begin(s, NO_SNAPSHOTS);
+    SL_ASSERT(stage_create_at(s, "1", "u", "1", "1"));
+    stage_set_config(s, "u", "retention.bytes", "0");
+    stage_stop(s, 1);
+    uint64_t before = (uint64_t)sim_disk_size(host, SEGMENT);
+    stage_up(s, "1");
+    stage_set_config(s, "u", "retention.bytes", "-1");
+    stage_write(s, "u");
+    stage_stop(s, 1);
+    dir_damage_tail(host, SEGMENT, before, true, "/whole");
+    give_up(s, host);
+    stage_pass(s, 40 * SEC);
+    stage_verify(s, "u");
+}
+
+void plot_metadata_log_given_up(struct stage *s)
+{
+    struct sim_host *host = begin(s, NO_SNAPSHOTS);
+    stage_create(s, "u", "1", "1"); // in the second directory
+    grow_and_crash(s);
+    stage_up(s, "1");
+    stage_write(s, "t");
+    int32_t epoch = stage_partition(s, "t")->leader_epoch;
+    stage_power_cut(s, 1);
+    stage_remove(s, 1, METADATA_LOG);
+    give_up(s, host);
+    if (!stage_topic(s, "t") || stage_partition(s, "t")->leader_epoch <= epoch)
+        run_fail(s->r, "the topic is gone, or uses a leader epoch again");
+    stage_verify(s, "t");
+    stage_verify(s, "u");
+}

@@ -1,0 +1,81 @@
+/* The metadata log and its snapshots. The verdict is the start's own, so the two cannot differ. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "engine/base/file_names.h"
+#include "engine/io/fiber.h"
+#include "engine/meta/meta.h"
+#include "engine/meta/standalone/survey.h"
+#include "tools/sluice/log_check.h"
+
+enum { PATH_BYTES = 1300, TEXT_BYTES = 3000 };
+
+static bool has(const struct store *s, const char *name)
+{
+    char path[PATH_BYTES];
+    struct io_stat st;
+    (void)snprintf(path, sizeof(path), "%s/%s", store_dir(s), name);
+    return fio_stat(path, &st) == 0;
+}
+
+enum metadata_owner check_metadata_owner(struct store *s)
+{
+    if (store_find_log(s, &meta_topic_uuid, 0))
+        return METADATA_STANDALONE;
+    /* A node removes this file of a standalone broker or of Kafka. */
+    bool foreign = has(s, META_TOPIC_NAME "-0/leader-epoch-checkpoint");
+    if (!foreign && (has(s, RESERVE_FILE) || has(s, META_TOPIC_NAME "-0/" RLOG_TAIL)))
+        return METADATA_CLUSTER;
+    return has(s, LOG_SIZES_FILE) || has(s, META_TOPIC_NAME "-0") ? METADATA_STANDALONE : METADATA_NONE;
+}
+
+static bool is_snapshot(void *arg, const struct io_dirent *e)
+{
+    return file_parse_snapshot(e->name, &(int64_t){0}, &(int32_t){0});
+}
+
+static void check_snapshots(struct check *c, const char *dir)
+{
+    char path[PATH_BYTES + 100];
+    struct sbuf names = {0};
+    (void)fio_names(dir, is_snapshot, NULL, &names);
+    for (size_t at = 0; at < names.len; at += strlen(names.data + at) + 1) {
+        (void)snprintf(path, sizeof(path), "%s/%.60s", dir, names.data + at);
+        int rc = meta_survey_snapshot(path);
+        if (rc)
+            check_problem(c, path, "%s",
+                          rc == -EBADMSG ? "the snapshot is damaged or incomplete" : strerror(-rc));
+    }
+    sbuf_free(&names);
+}
+
+static void judge_standalone(struct check *c, const char *dir)
+{
+    char err[TEXT_BYTES];
+    struct quorum_state quorum;
+    struct meta_survey s = {.store = c->store, .accepts_loss = meta_is_given_up(c->dir)};
+    if (meta_survey_quorum(c->dir, &quorum, err, sizeof(err)) || meta_survey(&s, err, sizeof(err)))
+        check_problem(c, dir, "a standalone broker refuses to start: %s", err);
+    else if (s.gaps)
+        check_problem(c, dir,
+                      "committed metadata is lost, and was given up: the next start continues without it");
+}
+
+void check_metadata(struct check *c)
+{
+    char dir[PATH_BYTES];
+    enum metadata_owner owner = check_metadata_owner(c->store);
+    const struct check before = *c;
+    (void)snprintf(dir, sizeof(dir), "%s/" META_TOPIC_NAME "-0", c->dir);
+    if (owner == METADATA_STANDALONE)
+        judge_standalone(c, dir);
+    if (!has(c->store, META_TOPIC_NAME "-0"))
+        return;
+    c->covered = owner == METADATA_STANDALONE && c->problems == before.problems;
+    check_snapshots(c, dir);
+    check_partition(c, META_TOPIC_NAME "-0", 0);
+    if (c->covered) /* what was repaired counts as a problem, like elsewhere */
+        c->problems += c->repaired - before.repaired;
+    c->covered = false;
+}
