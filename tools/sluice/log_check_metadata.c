@@ -5,8 +5,10 @@
 
 #include "engine/base/file_names.h"
 #include "engine/io/fiber.h"
+#include "engine/log/recover/sizes.h"
 #include "engine/meta/meta.h"
 #include "engine/meta/standalone/survey.h"
+#include "engine/raft/survey.h"
 #include "tools/sluice/log_check.h"
 
 enum { PATH_BYTES = 1300, TEXT_BYTES = 3000 };
@@ -19,13 +21,23 @@ static bool has(const struct store *s, const char *name)
     return fio_stat(path, &st) == 0;
 }
 
+static bool was_stopped_standalone(const struct store *s)
+{
+    struct points sizes = {0};
+    (void)points_load(&sizes, store_dir(s), LOG_SIZES_FILE);
+    bool noted = log_sizes_end(&sizes, &meta_topic_uuid, 0) >= 0;
+    points_free(&sizes);
+    return noted;
+}
+
 enum metadata_owner check_metadata_owner(struct store *s)
 {
     if (store_find_log(s, &meta_topic_uuid, 0))
         return METADATA_STANDALONE;
     /* A node removes this file of a standalone broker or of Kafka. */
     bool foreign = has(s, META_TOPIC_NAME "-0/leader-epoch-checkpoint");
-    if (!foreign && (has(s, RESERVE_FILE) || has(s, META_TOPIC_NAME "-0/" RLOG_TAIL)))
+    if (!foreign &&
+        ((has(s, RESERVE_FILE) && !was_stopped_standalone(s)) || has(s, META_TOPIC_NAME "-0/" RLOG_TAIL)))
         return METADATA_CLUSTER;
     return has(s, LOG_SIZES_FILE) || has(s, META_TOPIC_NAME "-0") ? METADATA_STANDALONE : METADATA_NONE;
 }
@@ -62,6 +74,20 @@ static void judge_standalone(struct check *c, const char *dir)
                       "committed metadata is lost, and was given up: the next start continues without it");
 }
 
+/* A node that can fetch what it has lost starts, but its directory is no sound backup. */
+static void judge_node(struct check *c, const char *dir)
+{
+    struct store_identity id = {0};
+    struct raft_survey s;
+    (void)store_get_identity(c->store, &id);
+    if (raft_survey(c->dir, id.node_id, RAFT_COMPANY_UNKNOWN, &s) || s.verdict == RAFT_START_REFUSED)
+        check_problem(c, dir, "the node refuses to start: %s; %s", s.finding, s.remedy);
+    else if (s.verdict == RAFT_START_REJOINS)
+        check_problem(c, dir, "%s; %s", s.finding, s.remedy);
+    else if (s.verdict == RAFT_START_REPAIRS)
+        check_note(c, dir, "%s; %s", s.finding, s.remedy);
+}
+
 void check_metadata(struct check *c)
 {
     char dir[PATH_BYTES];
@@ -70,9 +96,11 @@ void check_metadata(struct check *c)
     (void)snprintf(dir, sizeof(dir), "%s/" META_TOPIC_NAME "-0", c->dir);
     if (owner == METADATA_STANDALONE)
         judge_standalone(c, dir);
+    else if (owner == METADATA_CLUSTER)
+        judge_node(c, dir);
     if (!has(c->store, META_TOPIC_NAME "-0"))
         return;
-    c->covered = owner == METADATA_STANDALONE && c->problems == before.problems;
+    c->covered = c->problems == before.problems;
     check_snapshots(c, dir);
     check_partition(c, META_TOPIC_NAME "-0", 0);
     if (c->covered) /* what was repaired counts as a problem, like elsewhere */

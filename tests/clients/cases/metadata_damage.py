@@ -27,7 +27,7 @@ class Scene:
     def __init__(self, ctx, config, rng):
         self.ctx, self.topics = ctx, {}
         self.broker = ctx.broker({"log.retention.check.interval.ms": 10, "log.initial.task.delay.ms": 0,
-                                  "offsets.topic.num.partitions": 2, **config})  # fmt: skip
+                                  "offsets.topic.num.partitions": 2, **config}, name=f"scene-{rng.random()}")  # fmt: skip
         self.cli = Cli(ctx, self.broker.bootstrap)
         for i in range(5):
             if i == 3:

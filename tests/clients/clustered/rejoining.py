@@ -3,9 +3,12 @@
 import random
 import shutil
 
+from cases.logtools import sluice
 from clustered.recovery import recover
 from lib.cluster import BOTH, BROKER, CLUSTER_ID, CONTROLLER, QUICK, SMALL_JVM, Cluster, run
+from lib.metadata_files import damage
 from lib.results import check, same
+from lib.wait import wait_until
 
 SNAPSHOTS = {"metadata.log.max.record.bytes.between.snapshots": 3000}
 
@@ -94,6 +97,39 @@ def drawn_damage(ctx):
     same([b"kept"] * len(offsets), [c.read("orders", o) for o in offsets], "the records")
     check(any(list(metadata(n).glob("*.damaged")) for n in c.nodes), "no file was set aside")
     c.stop()
+
+
+def check_agrees(ctx, voters=1):
+    """For drawn damage, `sluice log check` says what the start then does."""
+    c = Cluster(ctx, {**QUICK, **SNAPSHOTS, "min.insync.replicas": 1})
+    node, *_ = [c.add(BOTH) for _ in range(voters)]
+    rng, verdicts = random.Random(voters), set()
+    for end in ("stop", "kill"):
+        c.start()
+        c.settled_voters(voters)
+        c.create(end, 40, 1)
+        c.until(lambda: list(metadata(node).glob("*.checkpoint")), "a snapshot")
+        getattr(node, end)()
+        for n in c.nodes:
+            n.kill()
+        sound = node.data.rename(node.dir / "sound")
+        for _ in range(15 if ctx.long else 4):
+            shutil.copytree(sound, node.data)
+            done = damage(node.data, rng)
+            status, report = sluice(ctx, "check", node.data)
+            node.spawn()
+            wait_until(lambda: not node.alive() or "recovered partitions=" in node.said(), 60, "the start's decision")
+            refused, rejoins = not node.alive(), "fetches the metadata from the other voters" in node.said()
+            node.kill()
+            same((int(refused or rejoins), refused), (status, "refuses to start" in report), f"the verdict, {done}: {report}")
+            verdicts.add(status)
+            shutil.rmtree(node.data)
+        sound.rename(node.data)
+    same({0, 1}, verdicts, "verdicts that were reached")
+
+
+def check_agrees_of_three(ctx):
+    check_agrees(ctx, 3)
 
 
 def sole_voter(ctx):
@@ -188,5 +224,5 @@ def beside_kafka(ctx):
     c.stop()
 
 
-CASES = [removed_directory, sole_voter, grows_with_damage]
-LONG = [removed_directory_static, drawn_damage, restored_voter, beside_kafka]
+CASES = [check_agrees, removed_directory, sole_voter, grows_with_damage]
+LONG = [check_agrees_of_three, removed_directory_static, drawn_damage, restored_voter, beside_kafka]

@@ -67,23 +67,29 @@ static void remove_producer_snapshot(struct stage *s)
     stage_remove(s, 1, n.path);
 }
 
+static bool count_down(void *steps)
+{
+    uint32_t *left = steps;
+    return !*left || !--*left;
+}
+
 // The power fails later in each start, until one serves.
 static void start_with_power_cuts(struct stage *s)
 {
     struct machine *m = stage_node(s, 1);
     sim_disk_settle(m->host);
-    for (uint32_t steps = 1;; steps += 1 + run_below(s->r, 8 + steps / 8)) {
+    for (uint32_t steps = 1; steps < 100000; steps += 1 + run_below(s->r, 8 + steps / 8)) {
         const char *text = "";
         m->due = 0;
         machine_tend(&s->c, m, true);
-        for (uint32_t i = 0; i < steps && !broker_serving(m->b); i++)
-            (void)sim_step(s->r->w);
+        (void)sim_run(s->r->w, SEC, count_down, &(uint32_t){steps});
         if (broker_error(m->b, &text))
             run_fail(s->r, "the start is refused: %s", text);
         if (broker_serving(m->b))
             return;
         stage_power_cut(s, 1);
     }
+    run_fail(s->r, "no start serves");
 }
 
 // ---- what is lost -------------------------------------------------------------------------------------------------------------
