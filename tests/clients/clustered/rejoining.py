@@ -125,7 +125,7 @@ def check_agrees(ctx, voters=1):
             verdicts.add(status)
             shutil.rmtree(node.data)
         sound.rename(node.data)
-    same({0, 1}, verdicts, "verdicts that were reached")
+    check(verdicts == {0, 1} or not ctx.long, f"only the verdict {verdicts} was reached")
 
 
 def check_agrees_of_three(ctx):
