@@ -128,6 +128,14 @@
     X(READ_ERROR_IGNORED, "damage: a failed read starts no repair")                                          \
     X(DAMAGE_STOPS_WRITES, "damage: a damaged active segment is not rolled")                                 \
     X(DAMAGE_HIDES_SOUND, "damage: an unreadable sector fails the reads of the batches around it")           \
+    X(REPAIR_LEADER_ONLY, "replication: a repair takes copies only from the leader")                         \
+    X(REPAIR_ALL_OR_NOTHING, "replication: a repair that lacks one batch keeps none")                        \
+    X(DAMAGE_ENDS_AT_INDEX, "replication: a damaged header costs the batches up to an index entry")          \
+    X(GIVE_UP_WHOLE_RANGE, "replication: batches that a replica has are given up after a lost one")          \
+    X(GIVE_UP_UNASKED, "replication: records are given up while a replica does not respond")                 \
+    X(COMMIT_NOT_RESTORED, "replication: a commit marker that is given up becomes a filler")                 \
+    X(OUTCOME_GUESSED, "replication: a lost marker commits although the transaction index is lost")          \
+    X(DAMAGED_MARKER_BELIEVED, "replication: a transaction index is rebuilt from a damaged marker")          \
     X(REPAIR_DROPS, "replication: a repair leaves out the batches that the leader cannot supply")            \
     X(DIVERGED_AT_START, "replication: a follower that ends at the leader's log start keeps its state")      \
     X(STALE_FOLLOWER_SERVES, "replication: a follower that cannot fetch keeps its consumers")                \

@@ -4,9 +4,12 @@
 
 #include <stdint.h>
 
+enum stated_outcome { OUTCOME_UNSTATED, OUTCOME_COMMIT, OUTCOME_ABORT };
+
 // [from, upto). Zeroed is empty.
 struct offset_range {
     int64_t partition, from, upto;
+    int64_t outcome; // enum stated_outcome, of the transactions whose markers were there
 };
 
 #endif

@@ -33,12 +33,13 @@ uint32_t filler_make(uint8_t out[FILLER_BYTES_MAX], int64_t base_offset, int32_t
     return (uint32_t)(p - out);
 }
 
-void filler_turn_into_abort(uint8_t *filler, int64_t producer_id)
+void filler_turn_into_marker(uint8_t *filler, int64_t producer_id, int16_t epoch, bool commit)
 {
     uint8_t *type = filler + BATCH_RECORDS +
                     8; // after four fields of the record, the key's length and three of its bytes
     SL_ASSERT(!batch_last_offset_delta(filler) && *type == RECORD_CONTROL_COMMIT);
-    *type = RECORD_CONTROL_ABORT;
+    *type = commit ? RECORD_CONTROL_COMMIT : RECORD_CONTROL_ABORT;
+    batch_set_producer_epoch(filler, epoch);
     batch_set_producer_id(filler, producer_id);
     batch_seal(filler);
 }

@@ -12,8 +12,8 @@ enum { FILLER_BYTES_MAX = 82 };
 
 // Writes a filler for `span` offsets (1 to BATCH_SPAN_MAX) from `base_offset` on. `timestamp` is in ms, or -1. Returns its bytes.
 uint32_t filler_make(uint8_t out[FILLER_BYTES_MAX], int64_t base_offset, int32_t span, int64_t timestamp);
-// Makes a filler of one offset an abort marker of the producer, with producer epoch 0.
-void filler_turn_into_abort(uint8_t *filler, int64_t producer_id);
+// Makes a filler of one offset a marker of the producer.
+void filler_turn_into_marker(uint8_t *filler, int64_t producer_id, int16_t epoch, bool commit);
 
 static inline bool batch_info_is_filler(const struct batch_info *b)
 {

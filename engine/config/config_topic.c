@@ -50,13 +50,21 @@ static bool take_number(const char **p, char end, int64_t *out)
     return *out < INT64_MAX;
 }
 
-/* PARTITION:FIRST-LAST. Anything else gives an empty range. */
+/* PARTITION:FIRST-LAST[:commit|:abort]. Anything else gives an empty range. */
 static struct offset_range offsets_of(const char *p)
 {
     int64_t partition, first, last;
-    if (p && take_number(&p, ':', &partition) && take_number(&p, '-', &first) && take_number(&p, 0, &last) &&
-        first <= last)
-        return (struct offset_range){partition, first, last + 1};
+    if (!p || !take_number(&p, ':', &partition) || !take_number(&p, '-', &first))
+        return (struct offset_range){0};
+    bool states = strchr(p, ':');
+    if (!take_number(&p, states ? ':' : 0, &last) || first > last)
+        return (struct offset_range){0};
+    if (!states)
+        return (struct offset_range){partition, first, last + 1, OUTCOME_UNSTATED};
+    if (!strcasecmp(p, "commit"))
+        return (struct offset_range){partition, first, last + 1, OUTCOME_COMMIT};
+    if (!strcasecmp(p, "abort"))
+        return (struct offset_range){partition, first, last + 1, OUTCOME_ABORT};
     return (struct offset_range){0};
 }
 
@@ -152,8 +160,10 @@ int topic_config_set(struct topic_config *t, const char *key, const char *value,
         return rc;
     if (row->field.kind == TOPIC_FIELD_OFFSETS && v.text && !offsets_of(v.text).upto) {
         config_value_clear(&v);
-        return config_fail(err, err_len, "%s=%s: must be PARTITION:FIRST-LAST, such as 0:500-509", key,
-                           value);
+        return config_fail(
+            err, err_len,
+            "%s=%s: must be PARTITION:FIRST-LAST, such as 0:500-509, and may end in :commit or :abort", key,
+            value);
     }
     if (row->field.kind == TOPIC_FIELD_LEADER && v.text && !leader_of(v.text).is_set) {
         config_value_clear(&v);

@@ -219,7 +219,7 @@ static int read_sums(struct log *l, int64_t first, struct aborted_sums *out)
 }
 
 // 0, or -EBADMSG if one of the known rows does not match.
-static int compare_sums(struct log *l)
+static int compare_sums(struct log *l, bool reports)
 {
     struct aborted_list *x = &l->aborted;
     uint64_t covered = 0;
@@ -227,10 +227,11 @@ static int compare_sums(struct log *l)
         const struct aborted_sum *row = &x->known.v[i];
         uint32_t from = lower(x, row->lowest), last = lower(x, row->highest);
         if (last == x->n || from > last || sum_of(x, 0, from, last + 1) != row->crc) {
-            sl_log(SL_WARN, "log",
-                   "the transaction index does not match its checksums, and is rebuilt from the batches "
-                   "partition=%s-%d",
-                   l->topic, l->partition);
+            if (reports)
+                sl_log(SL_WARN, "log",
+                       "the transaction index does not match its checksums, and is rebuilt from the batches "
+                       "partition=%s-%d",
+                       l->topic, l->partition);
             return -EBADMSG;
         }
         covered += last + 1 - from;
@@ -380,15 +381,14 @@ static int load_file(struct log *l, const struct aborted_files *files, uint32_t 
 int log_aborted_load(struct log *l, const struct aborted_files *files)
 {
     struct aborted_list *x = &l->aborted;
-    bool compares = !files->lost && !SL_CANARY(TXNINDEX_BELIEVED);
     aborted_list_free(x);
     int rc = files->has_sums ? read_sums(l, files->first, &x->known) : 0;
     for (uint32_t i = 0; i < files->n && !rc; i++)
         rc = load_file(l, files, i);
-    if (!compares)
+    if (SL_CANARY(TXNINDEX_BELIEVED) || (files->lost && compare_sums(l, false)))
         x->known.n = 0;
-    else if (!rc)
-        rc = compare_sums(l);
+    else if (!rc && !files->lost)
+        rc = compare_sums(l, true);
     // A cluster node does not lose a directory for what the batches can replace.
     if (rc == -EIO && l->cfg.provisional)
         rc = -EBADMSG;
@@ -477,14 +477,15 @@ int log_aborted_replace(struct log *l, int64_t from, int64_t upto, const struct 
     return rc == -EIO ? rc : 1;
 }
 
-// After a repair has filled a gap, damage does not fail the start: the list stays as the files have it, until log_restore_aborts.
+// Damage does not fail the start: the list stays as the files have it. Unless their checksums matched, it awaits log_restore_aborts.
 static int scan_at_start(struct log *l)
 {
     struct aborted_list loaded = l->aborted;
     l->aborted = (struct aborted_list){0};
     int rc = log_aborted_scan(l);
-    l->aborts_unread &= rc == -EBADMSG || rc == -EIO;
-    if (!l->aborts_unread) {
+    bool damaged = rc == -EBADMSG || (rc == -EIO && l->aborts_unread);
+    l->aborts_unread = damaged && (l->aborts_unread || !loaded.known.n);
+    if (!damaged) {
         aborted_list_free(&loaded);
         return rc;
     }

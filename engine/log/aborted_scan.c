@@ -1,6 +1,7 @@
 // This file reads the aborted transactions of a log from its batches. That replaces a damaged or missing
 // .txnindex, and verifies the entries that go into the remote store or decide what compaction removes.
 #include "engine/base/vec.h"
+#include "engine/batch/filler.h"
 #include "engine/log/format/txn_walk.h"
 #include "engine/log/log_private.h"
 
@@ -40,10 +41,14 @@ static int scan_batch(struct scan *sc, const struct segment_scan *headers, uint3
     struct aborted_list *found = &sc->found;
     struct aborted_txn entry;
     const uint8_t *batch = NULL;
-    int rc = sc->verifies || batch_info_is_control(b) ? read_batch(sc, headers, pos, b->size, &batch) : 0;
+    // Damage may have taken a marker's control flag.
+    bool may_be_marker =
+        batch_info_is_control(b) || (batch_info_is_transactional(b) && b->size <= FILLER_BYTES_MAX);
+    int rc = sc->verifies || may_be_marker ? read_batch(sc, headers, pos, b->size, &batch) : 0;
     if (rc)
         return rc;
-    if (sc->verifies && (!stored_crc_ok(batch) || b->base_offset < sc->walk.next))
+    if (sc->verifies ? !stored_crc_ok(batch) || b->base_offset < sc->walk.next
+                     : may_be_marker && !stored_crc_ok(batch) && !SL_CANARY(DAMAGED_MARKER_BELIEVED))
         return segment_suspect(headers->seg);
     const struct aborted_txn *listed = log_aborted_at(sc->l, batch_info_last_offset(b));
     rc = txn_walk_batch(&sc->walk, batch, b, listed, &entry);

@@ -53,7 +53,7 @@ struct log {
     struct aborted_list aborted;
     struct epoch_cache epochs;
     bool epochs_differ;       // valid batches contradict `epochs`, so reads do not compare the two
-    bool aborts_unread;       // a repair has brought markers that `aborted` may lack
+    bool aborts_unread;       // the log has markers that `aborted` may lack
     struct log_mark hint;     // where the last read ended
     struct list_node streams; // sequential readers of its files (stream.h)
     uint32_t streams_n;

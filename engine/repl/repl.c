@@ -34,12 +34,13 @@ static void check_lag(void *arg, struct part *p)
     const struct followed *t = *replica_user(p);
     if (!t || t->in_sync)
         damage_resign(p);
+    repair_if_leading(arg, p);
 }
 
 static void lag_due(struct timer *t)
 {
     struct replicator *x = SL_CONTAINER_OF(t, struct replicator, lag);
-    replica_each(x->shard, check_lag, NULL);
+    replica_each(x->shard, check_lag, x);
     roles_log_rest(x);
     timer_set(x->r, t, reactor_now(x->r) + x->owner.lag_ns / 4);
 }
@@ -94,6 +95,7 @@ static void on_wants_role(struct replica_owner *o, struct part *p)
 
 static void on_closing(struct replica_owner *o, struct part *p)
 {
+    repair_cancel(SL_CONTAINER_OF(o, struct replicator, owner), p);
     fetcher_remove(p);
 }
 

@@ -146,8 +146,10 @@ void fetcher_identify(const struct replicator *x, struct kp_fetch_request *m,
                       int16_t version); // as this replica's
 
 // repair.c
-void repair_begin(struct replicator *x,
-                  struct part *p); // of a follower; nothing happens while another is under way
+void repair_begin(struct replicator *x, struct part *p);  // nothing happens while another is under way
+void repair_if_leading(void *replicator, struct part *p); // begins one that is due
+void repair_end_leading(struct replicator *x,
+                        const struct part *p); // cancels one that it began as the leader
 void repair_cancel(struct replicator *x, const struct part *p);
 
 // fetch_request.c

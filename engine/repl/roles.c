@@ -108,6 +108,8 @@ void roles_assign(struct replicator *x, struct part *p)
         replica_allow_caching(p,
                               meta_dir_is_real(&mp->directory) && !meta_is_withheld(img, &t->id, partition));
     enum meta_role role = rests ? META_ABSENT : meta_role_of(mp, img->node_id);
+    if (role != META_LEADER || mp->replicas_n == 1)
+        repair_end_leading(x, p);
     if (role == META_FOLLOWER) {
         follow(x, p, t, partition);
         return;

@@ -24,16 +24,17 @@ enum {
     for (struct segment * (s) = log_doubted_segment((p)->log, -1); (s);                                      \
          (s) = log_doubted_segment((p)->log, (s)->base_offset))
 
-// Times are monotonic ns. In a *round* a follower asks the leader once for each damaged segment.
+// Times are monotonic ns. In a *round* a replica asks the others once for each damaged segment.
 struct damage {
     struct list_node node;
     struct part *part;
     uint32_t counted; // in METRIC_SEGMENTS_UNREPAIRED
     bool repairing;
-    uint64_t repair_after, alone_after; // with the leader's copies, and without
+    uint64_t repair_after, alone_after; // with other replicas' copies, and without
     uint64_t recheck_at, recheck_ns;
     int32_t round_epoch;
     uint64_t next_round; // UINT64_MAX while one is under way
+    uint64_t round_ns;   // the pause after it: other replicas may soon have more. It doubles each time
     uint64_t
         tolerated_until; // not 0: a round has failed, and the replica serves as it is; a leader does until then
     uint64_t pass_on_after, accept_after, aborts_after;
@@ -216,16 +217,6 @@ static void note_lacking(struct part *p, int32_t follower, int64_t offset)
     }
 }
 
-static bool has_gap(const struct part *p)
-{
-    EACH_DOUBTED(s, p)
-    {
-        if (gap_of(s))
-            return true;
-    }
-    return false;
-}
-
 // Until the next crash.
 static void skip_gap(struct segment *s)
 {
@@ -237,8 +228,8 @@ static void skip_gap(struct segment *s)
 // readers skip the gap from the next visit on.
 static void accept_if_all_lack(struct part *p, struct segment *s)
 {
-    const struct damaged_range *gap = gap_of(s);
-    if (gap && s->damage.gap_accepted && !p->damage->repairing)
+    const struct damaged_range *gap = p->damage->repairing ? NULL : gap_of(s);
+    if (gap && s->damage.gap_accepted)
         skip_gap(s);
     if (!gap || s->damage.gap_accepted || !leads(p) || s->damage.partly_held ||
         now_of(p) < p->damage->accept_after)
@@ -265,14 +256,20 @@ static int repair(struct part *p, const struct segment *segment, struct repair_s
     segment_path(segment, SEG_LOG, path, sizeof(path));
     SL_ASSERT(!p->damage->repairing);
     p->damage->repairing = true;
-    int rc = c ? log_repair(p->log, segment->base_offset, c, from) : -ENOMEM;
+    int64_t base = segment->base_offset;
+    int rc = c ? log_repair(p->log, base, c, from) : -ENOMEM;
+    if (rc == REPAIRED_PARTLY) // readers need to know where the rest lies
+        (void)log_check_segment(log_segment_at(p->log, base));
     p->damage->repairing = false;
     compactor_destroy(c);
     count_unrepaired(p);
     if (rc > 0) {
-        sl_log(SL_INFO, "shard", "damaged segment repaired %s partition=%s-%d file=%s",
-               from->fetch ? "from the leader" : "locally", log_topic(p->log), p->key.partition, path);
-        reactor_count(s->r, METRIC_SEGMENTS_REPAIRED, 1);
+        sl_log(SL_INFO, "shard", "damaged segment %s %s partition=%s-%d file=%s",
+               rc == REPAIRED ? "repaired" : "partly repaired",
+               from->replicas_n ? "from other replicas" : "locally", log_topic(p->log), p->key.partition,
+               path);
+        reactor_count(s->r, METRIC_SEGMENTS_REPAIRED, rc == REPAIRED);
+        p->damage->round_ns = RETRY_NS;
         p->uncleanable = false;
         p->damage->aborts_after = 0;
         upkeep_trash_later(s);
@@ -292,49 +289,73 @@ bool damage_awaits_repair(const struct part *p)
     return d && !d->tolerated_until && (d->repairing || has_work(p));
 }
 
+// The next segment of a round. A leader would rather resign, unless that is impossible or was of no use, or records are given up.
+static struct segment *next_to_repair(const struct part *p)
+{
+    if (is_only_replica(p))
+        return NULL;
+    bool any = !leads(p) || is_on_its_own(p) || p->damage->tolerated_until;
+    EACH_DOUBTED(s, p)
+    {
+        if (s->damage.cause && !s->damage.no_copy && (any || log_may_give_up(s)))
+            return s;
+    }
+    return NULL;
+}
+
 void damage_resign(struct part *p)
 {
     const struct damage *d = p->damage;
-    if (d && p->replica && d->counted && !d->tolerated_until && !(d->repairing && leads(p)))
+    if (d && p->replica && d->counted && !d->tolerated_until &&
+        !(leads(p) && (d->repairing || next_to_repair(p))))
         replica_resign(p, "its log has a damaged batch");
 }
 
 bool damage_repair_due(const struct part *p)
 {
     const struct damage *d = p->damage;
-    return d && !d->repairing && is_available(p) && now_of(p) >= d->repair_after && first_untried(p);
+    return d && !d->repairing && is_available(p) && now_of(p) >= d->repair_after && next_to_repair(p);
 }
 
-void damage_repair(struct part *p, struct repair_source *leader)
+void damage_repair(struct part *p, struct repair_source *from)
 {
     if (!damage_repair_due(p))
         return;
     struct damage *d = p->damage;
-    struct segment *s = first_untried(p);
+    struct segment *s = next_to_repair(p);
     int64_t base = s->base_offset;
     p->refs++;
-    int rc = repair(p, s, leader);
+    int rc = repair(p, s, from);
     s = log_segment_at(p->log, base);
-    if ((rc == -ENODATA || rc == -EBADMSG) && s && s->damage.cause && !leader->cancelled)
-        note_no_copy(p, s, "the leader has no valid copy");
-    else if (rc == -ESTALE && s && s->damage.cause && !leader->cancelled)
+    if ((rc == -ENODATA || rc == -EBADMSG) && s && s->damage.cause && !from->cancelled)
+        note_no_copy(p, s, "the leader has no valid copy, nor has any replica that responds");
+    else if (rc == -ESTALE && s && s->damage.cause && !from->cancelled)
         s->damage.no_copy = true; // the next fetch truncates it
     else if (rc <= 0)
         d->repair_after = now_of(p) + (rc == -ECANCELED ? VISIT_NS : RETRY_NS);
+    if (from->needs_outcome) // the next leader may have a sound transaction index
+        damage_on_failed_read(p, -1, base);
     shard_part_unref(p);
 }
 
-// A follower tries again under each new leader, and now and then. A leader has to resign for that.
-static void plan_rounds(struct part *p)
+static void follow_setting(struct part *p)
 {
     struct damage *d = p->damage;
     const struct offset_range *give_up = &log_get_config(p->log)->give_up;
-    if (memcmp(give_up, &d->give_up, sizeof(*give_up)) != 0 && give_up->partition == p->key.partition)
-        d->next_round = d->tolerated_until = 0;
+    if (memcmp(give_up, &d->give_up, sizeof(*give_up)) != 0 && give_up->partition == p->key.partition) {
+        d->next_round = d->alone_after = 0;
+        d->round_ns = RETRY_NS;
+    }
     d->give_up = *give_up;
+}
+
+// A replica tries again under each new leader, and now and then.
+static void plan_rounds(struct part *p)
+{
+    struct damage *d = p->damage;
     if (leads(p) && now_of(p) >= d->tolerated_until)
         d->tolerated_until = 0;
-    if (p->replica->role != REPLICA_FOLLOWS || d->repairing)
+    if (p->replica->role == REPLICA_RESTS || is_only_replica(p) || d->repairing)
         return;
     if (p->replica->epoch != d->round_epoch || now_of(p) >= d->next_round) {
         d->round_epoch = p->replica->epoch;
@@ -343,10 +364,11 @@ static void plan_rounds(struct part *p)
         {
             s->damage.no_copy = false;
         }
-    } else if (d->counted && !first_untried(p)) {
-        // The leader may soon have fillers for a gap.
-        uint64_t pause = has_gap(p) ? SL_MIN(d->recheck_ns, no_copy_ns(p)) : no_copy_ns(p);
-        d->tolerated_until = d->next_round = SL_MIN(d->next_round, now_of(p) + pause);
+    } else if (d->counted && !first_untried(p) && d->next_round == UINT64_MAX) {
+        d->next_round = now_of(p) + d->round_ns;
+        d->round_ns = SL_MIN(2 * d->round_ns, no_copy_ns(p));
+        if (!leads(p))
+            d->tolerated_until = now_of(p) + no_copy_ns(p);
     }
 }
 
@@ -363,7 +385,8 @@ static bool check(struct part *p, struct segment *s)
     s->damage.no_copy &= is.from == was.from && is.upto == was.upto; // or else other offsets have to be named
     if (!known) {
         report_found(p, s);
-        d->tolerated_until = 0;
+        d->tolerated_until = d->next_round = 0;
+        d->round_ns = RETRY_NS;
         d->recheck_ns = RECHECK_NS;
         d->recheck_at = now_of(p) + RECHECK_NS;
     }
@@ -377,12 +400,12 @@ static void visit_segment(struct part *p, struct segment *s)
     accept_if_all_lack(p, s);
     if ((s->damage.suspect && !check(p, s)) || d->repairing || !is_available(p))
         return;
-    if (log_can_repair_alone(s, is_on_its_own(p))) {
+    if (log_can_repair_alone(s, is_only_replica(p))) {
         int rc = now_of(p) < d->alone_after ? 1 : repair(p, s, &(struct repair_source){0});
         if (rc <= 0)
             d->recheck_at = d->alone_after = now_of(p) + RECHECK_NS;
-    } else if (is_on_its_own(p) && !s->damage.no_copy) {
-        note_no_copy(p, s, is_only_replica(p) ? "there is no other replica" : "no other replica is in sync");
+    } else if (is_only_replica(p) && !s->damage.no_copy) {
+        note_no_copy(p, s, "there is no other replica");
     }
 }
 
@@ -395,6 +418,7 @@ static void visit(struct part *p)
         d->recheck_ns = SL_MIN(2 * d->recheck_ns, RECHECK_MAX_NS);
         d->recheck_at = now_of(p) + d->recheck_ns;
     }
+    follow_setting(p);
     int64_t base = -1;
     for (struct segment *s; is_available(p) && (s = log_doubted_segment(p->log, base));) {
         uint32_t counted = d->counted;
@@ -458,7 +482,7 @@ static void watch(struct part *p)
     if (!p || p->damage)
         return;
     p->damage = must_calloc(1, sizeof(*p->damage));
-    *p->damage = (struct damage){.part = p, .recheck_ns = RECHECK_NS};
+    *p->damage = (struct damage){.part = p, .recheck_ns = RECHECK_NS, .round_ns = RETRY_NS};
     list_push_back(&shard_front(p->s)->damage.parts, &p->damage->node);
     visit_later(shard_front(p->s), 0);
 }
@@ -493,8 +517,8 @@ bool damage_doubt_gap(struct part *p, int64_t from, int64_t upto)
     return true;
 }
 
-// A leader whose own repair has failed resigns all the same when a reader needs the batch. Else two damaged replicas would hand the
-// leadership to each other, and never to a third. Not often: all copies may be damaged.
+// A leader whose own repair has failed resigns all the same when a reader needs the batch. A replica of Kafka or of an older release
+// may serve more as the leader. Not often: all copies may be damaged.
 void damage_on_failed_read(struct part *p, int32_t follower, int64_t offset)
 {
     struct damage *d = p->damage;
@@ -506,6 +530,18 @@ void damage_on_failed_read(struct part *p, int32_t follower, int64_t offset)
         d->pass_on_after = now_of(p) + no_copy_ns(p);
         d->tolerated_until = 0;
     }
+}
+
+int64_t damage_end(struct part *p, int64_t offset)
+{
+    const struct segment *s = log_segment_at(p->log, offset);
+    if (!s || !p->damage || s->damage.epochs_only)
+        return offset;
+    for (uint32_t i = 0; i < s->damage.ranges_n; i++)
+        if (s->damage.ranges[i].from <= offset && offset < s->damage.ranges[i].upto)
+            return s->damage.ranges[i].upto;
+    p->damage->recheck_at = SL_MIN(p->damage->recheck_at, now_of(p) + RECHECK_NS); // it has grown
+    return offset;
 }
 
 bool damage_is_final(const struct part *p, int64_t offset)

@@ -2,9 +2,9 @@
 //
 //   any sign of damage (segment_suspect) ── the segment's file is checked ── logged and counted
 //      ── repaired at once, if that needs no other replica
-//      ── else the replica leaves the ISR, and so the leadership ── as a follower it repairs from the leader ── it rejoins
+//      ── else the replica leaves the ISR, and so the leadership ── it repairs from the other replicas ── it rejoins
 //
-// If the leader has no valid copy either, the replica rejoins as it is, because it has all other records, and tries again later.
+// If none has a valid copy, the replica rejoins as it is, because it has all other records, and tries again later.
 // The state is in memory only. The shard's thread; nothing suspends unless it says so.
 #ifndef SLUICE_ENGINE_SHARD_DAMAGE_H
 #define SLUICE_ENGINE_SHARD_DAMAGE_H
@@ -35,6 +35,8 @@ void damage_report(struct part *p, const struct log_damage *at);
 bool damage_doubt_gap(struct part *p, int64_t from, int64_t upto);
 // A fetch at `offset` met damage. `follower`: the broker that it was for; -1: a consumer.
 void damage_on_failed_read(struct part *p, int32_t follower, int64_t offset);
+// The offset after the damage at which a read of `offset` has failed; `offset` itself until a check has found it.
+int64_t damage_end(struct part *p, int64_t offset);
 // Whether the only replica has found that it cannot repair the segment with `offset`, so that retries are in vain.
 bool damage_is_final(const struct part *p, int64_t offset);
 // The log was truncated: what could not be repaired may be gone, or repairable now.
@@ -44,9 +46,9 @@ void damage_on_truncation(struct part *p);
 void damage_resign(struct part *p);
 // Whether it has damage that it expects to repair. It must not join the ISR meanwhile.
 bool damage_awaits_repair(const struct part *p);
-// Whether a follower should call damage_repair now.
+// Whether the replica should call damage_repair now.
 bool damage_repair_due(const struct part *p);
 // Fiber. Repairs one segment. `p` may be gone afterwards.
-void damage_repair(struct part *p, struct repair_source *leader);
+void damage_repair(struct part *p, struct repair_source *from);
 
 #endif

@@ -188,7 +188,7 @@ static int64_t part_limit(const struct shard_fetch *f, const struct part *p, con
         return 0;
     if (f->who.follower)
         return SL_CANARY(SERVE_DURABLE_ONLY) ? e->durable_end : e->appended_end;
-    if (f->to_end)
+    if (f->to_end || f->who.broker == SHARD_REPAIR_READER)
         return SL_MAX(e->durable_end, e->high_watermark);
     return f->read_committed ? e->last_stable : e->high_watermark;
 }
@@ -341,9 +341,11 @@ static void fetch_part_done(struct fetch_run *run, struct shard_fetch_part *fp, 
     else if (!rd->bytes && !rd->min_one)
         part_does_not_fit(run, fp);
     run->part->use.fetches_failed += fp->error == KERR_UNKNOWN_SERVER_ERROR;
+    if (!remote && rd->err == -EBADMSG)
+        fp->next_offset = damage_end(run->part, rd->offset);
     if (!remote && rd->err == -EBADMSG && run->f->who.follower && fp->max_bytes == DAMAGE_PROBE_BYTES)
         damage_on_failed_probe(run->part, rd->offset);
-    else if (!remote && rd->err == -EBADMSG)
+    else if (!remote && rd->err == -EBADMSG && run->f->who.broker != SHARD_REPAIR_READER)
         damage_on_failed_read(run->part, run->f->who.follower ? run->f->who.broker : -1, rd->offset);
     if (run->f->who.follower) {
         leader_on_sent(run->part, rd->bytes);

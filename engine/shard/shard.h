@@ -174,7 +174,8 @@ struct shard_fetch_part {
     uint32_t bytes;
     const struct aborted_txn *aborted; // read_committed: those among the bytes; valid until released
     uint32_t aborted_n;
-    int64_t next_offset; // of a pushed response, or with `again`: behind the bytes
+    // Of a pushed response, or with `again`: behind the bytes. With an error: behind the damage, if that is known to be the cause.
+    int64_t next_offset;
 };
 // Whether its answer should leave without waiting for records.
 static inline bool shard_fetch_urgent(const struct shard_fetch_part *p)
@@ -190,6 +191,9 @@ struct shard_reader {
     uint64_t rack;        // of a consumer: shard_rack
     uint64_t connection; // the same in each fetch; the shard notes where the last one stopped; 0: it does not
 };
+// The replica id of a repair's fetch, which is Kafka's for a future replica. Any replica serves it, up to its durable end. The response's
+// last stable offset says where damage ends.
+enum { SHARD_REPAIR_READER = -3 };
 // A rack by its name; 0: none.
 static inline uint64_t shard_rack(const char *name, size_t n)
 {

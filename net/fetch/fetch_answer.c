@@ -349,6 +349,8 @@ static void part_fill(struct fetch_state *st, const struct fetch_part *p, const 
     o->high_watermark = n->high_watermark;
     o->log_start_offset = n->log_start;
     o->last_stable_offset = p->in && !n->error ? p->in->last_stable : -1;
+    if (n->error && p->in && st->who.broker == SHARD_REPAIR_READER && p->in->next_offset > p->want.offset)
+        o->last_stable_offset = p->in->next_offset;
     o->aborted_transactions = n->bytes ? aborted(st->r, p->in) : NULL;
     o->aborted_transactions_n =
         st->read_committed || (!p->in && !st->who.follower) ? 0 : -1; // null: not asked for

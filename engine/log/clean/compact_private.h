@@ -132,6 +132,9 @@ struct compact_out {
 };
 int compact_out_begin(struct compact_out *o, struct compactor *c, struct log *l, int64_t base, int64_t next);
 int compact_out_put(struct compact_out *o, const uint8_t *batch, const struct batch_info *b);
+// Bytes that are no batch; and an offset among them whose entry in the transaction index stays.
+int compact_out_put_bytes(struct compact_out *o, const uint8_t *p, uint32_t n);
+int compact_out_note_marker(struct compact_out *o, int64_t offset);
 // It stands only for the segments below `next`.
 int compact_out_shorten(struct compact_out *o, int64_t next);
 int compact_out_finish(struct compact_out *o); // whole, cut and synced

@@ -75,7 +75,7 @@ static int out_flush(struct compact_out *o, uint32_t n)
     return rc;
 }
 
-static int note_marker(struct compact_out *o, int64_t offset)
+int compact_out_note_marker(struct compact_out *o, int64_t offset)
 {
     if (!VEC_ROOM(o->markers, o->markers_n, o->markers_cap))
         return -ENOMEM;
@@ -85,20 +85,26 @@ static int note_marker(struct compact_out *o, int64_t offset)
 
 int compact_out_put(struct compact_out *o, const uint8_t *batch, const struct batch_info *b)
 {
-    struct segment *s = o->s;
-    uint32_t n = b->size, pos = s->size;
     int rc = 0;
-    if ((uint64_t)pos + n > INT32_MAX)
+    if ((uint64_t)o->s->size + b->size > INT32_MAX)
         return -EFBIG;
     if (batch_info_is_control(b) && b->record_count)
-        rc = note_marker(o, batch_info_last_offset(b));
-    log_index_batch(o->l, s, pos, b);
-    s->size += n;
+        rc = compact_out_note_marker(o, batch_info_last_offset(b));
+    log_index_batch(o->l, o->s, o->s->size, b);
+    return rc ? rc : compact_out_put_bytes(o, batch, b->size);
+}
+
+int compact_out_put_bytes(struct compact_out *o, const uint8_t *p, uint32_t n)
+{
+    int rc = 0;
+    if ((uint64_t)o->s->size + n > INT32_MAX)
+        return -EFBIG;
+    o->s->size += n;
     while (n && !rc) {
         uint32_t k = SL_MIN(n, OUT_BUF - o->fill);
-        memcpy(o->buf + o->fill, batch, k);
+        memcpy(o->buf + o->fill, p, k);
         o->fill += k;
-        batch += k;
+        p += k;
         n -= k;
         if (o->fill == OUT_BUF) {
             rc = out_flush(o, OUT_BUF);

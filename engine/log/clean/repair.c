@@ -7,20 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-// A leader that finds its own copy damaged needs a moment to give way to another replica.
-enum { FETCH_TRIES = 6, FETCH_PAUSE_NS = 200 * 1000 * 1000 };
 enum { FILLER_SPAN = 1 << 16 }; // offsets; each is looked up, within one turn
-
-struct repair {
-    struct damage_walk
-        w; // within a damaged range, w.pos is where the next batch lay if the source has the same bytes
-    struct compact_out out;
-    struct repair_source *from;
-    struct damaged_range range;
-    bool full;                // the segment takes no more of its missing records
-    bool mended, diverged;    // some damage is gone; some stays, because the source has other records there
-    int64_t given_up, absent; // offsets that the operator gave up; missing ones that the source lacks too
-};
 
 static bool is_given_up(const struct log *l, int64_t from, int64_t upto)
 {
@@ -36,186 +23,209 @@ static bool is_accepted_gap(const struct segment *s, const struct damaged_range 
 bool log_can_repair_alone(const struct segment *s, bool gives_up)
 {
     const struct log *l = log_of(s->log);
-    gives_up &= !s->damage.epochs_only; // such batches have all their records
+    bool all = true;
     for (uint32_t i = 0; i < s->damage.ranges_n; i++) {
         const struct damaged_range *r = &s->damage.ranges[i];
         int64_t from = SL_MAX(r->from, l->log_start);
         bool in_memory = r->position < r->end && r->position >= SL_MAX(s->mem_start, s->damage.unchecked);
-        if (from < r->upto && !in_memory && !is_accepted_gap(s, r) &&
-            !(gives_up && is_given_up(l, from, r->upto)))
-            return false;
+        if (gives_up && !s->damage.epochs_only &&
+            is_given_up(l, from, r->upto)) // else it has all its records
+            return true;
+        all &= from >= r->upto || in_memory || is_accepted_gap(s, r);
     }
-    return true;
+    return all;
 }
 
-static int put(struct repair *x, const uint8_t *p, const struct batch_info *b)
+bool log_may_give_up(const struct segment *s)
+{
+    const struct log *l = log_of(s->log);
+    const struct offset_range *g = &l->cfg.give_up;
+    for (uint32_t i = 0; i < s->damage.ranges_n && g->partition == l->partition; i++)
+        if (g->from < s->damage.ranges[i].upto && s->damage.ranges[i].from < g->upto)
+            return true;
+    return false;
+}
+
+int repair_put(struct repair *x, const uint8_t *p, const struct batch_info *b)
 {
     SL_ASSERT(batch_is_within(b, x->w.next, x->w.end));
     damage_walk_pass(&x->w, b);
-    return compact_out_put(&x->out, p, b);
+    return x->planning ? marker_plan_add_batch(x->plan, p, b) : compact_out_put(&x->out, p, b);
 }
 
-static int64_t first_needed(const struct repair *x)
+// The transaction index keeps its entries for offsets that stay damaged.
+static int keep_aborts(struct repair *x, int64_t from, int64_t upto)
 {
-    return SL_MAX(x->w.next, SL_MAX(x->w.l->log_start, x->from->log_start));
-}
-
-// ---- copies -------------------------------------------------------------------------------------------------------------------
-// Whether a response's batches have as many bytes as are damaged. Then its gaps were this log's too, although the log may
-// no longer know that it, or the one that it copies, was once compacted. Nothing bounds a gap at the end of the segment.
-static bool replaces_all(const struct repair *x, const uint8_t *p, uint32_t n)
-{
-    struct batch_info b;
-    int64_t pos = x->w.pos, next = x->w.next, to = x->range.upto;
-    for (; !stored_parse(p, n, &b) && b.base_offset < to; p += b.size, n -= b.size) {
-        pos += b.size;
-        next = batch_info_last_offset(&b) + 1;
-    }
-    return pos == x->range.end && (next == to || to < x->w.end);
-}
-
-// Missing records may have filled many segments.
-static bool is_full(const struct repair *x, const struct batch_info *b)
-{
-    const struct damage_walk *w = &x->w;
-    return w->s->damage.lacks_end && x->range.end == w->size && w->pos >= w->size && x->out.s->size &&
-           ((uint64_t)x->out.s->size + b->size > w->l->cfg.segment_bytes ||
-            batch_info_last_offset(b) - w->s->base_offset > INT32_MAX);
-}
-
-// Takes batches out of one response, as long as they are valid. Equal offsets in equal epochs are the same records.
-static int take_batches(struct repair *x, const uint8_t *p, uint32_t n, int64_t to)
-{
-    struct damage_walk *w = &x->w;
-    struct batch_info b;
-    bool compacted = w->l->cfg.compacted || w->l->first_dirty > 0;
-    bool missing = x->range.position == x->range.end; // so a gap replaces no byte of this replica
-    bool gaps = compacted || missing || replaces_all(x, p, n);
+    const struct aborted_list *list = &x->w.l->aborted;
     int rc = 0;
-    for (; !rc && w->next < to && !stored_parse(p, n, &b) && stored_crc_ok(p); p += b.size, n -= b.size) {
-        bool skips = b.magic >= BATCH_MAGIC_V2 && b.base_offset > first_needed(x),
-             beyond = b.base_offset >= to;
-        if (skips && compacted) // the gap holds even if the logs diverge after it
-            w->next = SL_MIN(b.base_offset, to);
-        if ((skips && !gaps) ||
-            (!beyond && !(batch_is_within(&b, w->next, to) && batch_epoch_matches(w->s, &b))))
-            break;
-        x->full = !beyond && is_full(x, &b);
-        if (x->full)
-            break;
-        if (skips && missing && !compacted)
-            x->absent += SL_MIN(b.base_offset, to) - first_needed(x);
-        if (beyond)
-            w->next = to;
-        else
-            rc = put(x, p, &b);
-    }
+    for (uint32_t i = aborted_list_from(list, from); !rc && i < list->n && list->v[i].last_offset < upto; i++)
+        rc = compact_out_note_marker(&x->out, list->v[i].last_offset);
     return rc;
 }
 
-static int ask(struct repair *x, int64_t offset, const uint8_t **p, uint32_t *n)
-{
-    return x->from->fetch(x->from, offset, epoch_cache_for_offset(&x->w.l->epochs, offset - 1), p, n);
-}
-
-// The offsets below `to`. 1: the source lacks one, but its batches have led to a valid one of this replica at w.pos.
-static int fetch_range(struct repair *x, int64_t to)
-{
-    struct damage_walk *w = &x->w;
-    for (uint32_t tries = 0; first_needed(x) < to && !x->full;) {
-        int64_t offset = first_needed(x);
-        const uint8_t *p = NULL;
-        uint32_t n = 0;
-        if (!x->from->fetch || tries == FETCH_TRIES)
-            return SL_CANARY(REPAIR_DROPS) ? 0 : -ENODATA;
-        if (tries)
-            fiber_sleep(FETCH_PAUSE_NS);
-        int rc = ask(x, offset, &p, &n);
-        if (!rc && n)
-            rc = take_batches(x, p, n, to);
-        if (rc && rc != -ENODATA && rc != -ESTALE)
-            return rc;
-        tries = first_needed(x) > offset || x->full ? 0 : tries + 1;
-        if (tries == 1 && w->pos > x->range.position && damage_walk_finds(w, w->pos, w->next))
-            return 1;
-    }
-    return 0;
-}
-
-// ---- giving up ----------------------------------------------------------------------------------------------------------------
-// Fillers leave no gap, which would look like missing records. One lies within a leader epoch. An abort marker is made anew, or else
-// consumers would get the records of its transaction.
-static int fill_one(struct repair *x, bool valid)
+// ---- fillers ------------------------------------------------------------------------------------------------------------------
+// Fillers leave no gap, which would look like missing records. One lies within a leader epoch. Markers are made anew, or else their
+// producers' next ones would decide their transactions.
+static int fill_one(struct repair *x, int64_t upto, bool valid)
 {
     struct log *l = x->w.l;
     uint8_t batch[FILLER_BYTES_MAX];
     struct batch_info b;
-    int64_t from = first_needed(x), most = SL_MIN(x->range.upto - from, (int64_t)FILLER_SPAN);
+    int64_t from = repair_first_needed(x);
+    const struct lost_marker *m = valid && x->plan ? marker_plan_next(x->plan, from) : NULL;
+    int64_t most = SL_MIN((m ? SL_MIN(m->offset, upto) : upto) - from, (int64_t)FILLER_SPAN);
     int32_t epoch = epoch_cache_for_offset(&l->epochs, from), span = 1;
-    const struct aborted_txn *aborted = log_aborted_at(l, from);
-    while (!aborted && span < most && !log_aborted_at(l, from + span) &&
-           epoch_cache_for_offset(&l->epochs, from + span) == epoch)
+    while (span < most && epoch_cache_for_offset(&l->epochs, from + span) == epoch)
         span++;
     uint32_t n = filler_make(batch, from, span, x->out.s->max_timestamp);
-    if (aborted)
-        filler_turn_into_abort(batch, aborted->producer_id);
+    if (m && m->offset == from)
+        filler_turn_into_marker(batch, m->producer_id, m->epoch, m->commit);
     batch_set_leader_epoch(batch, epoch);
     if (!valid)
         batch[BATCH_CRC] ^= 1;
     int rc = batch_parse(batch, n, &b);
+    if (!rc && !valid)
+        rc = keep_aborts(x, from, from + span - 1);
     if (reactor_turn_spent(l->env->r))
         fiber_yield();
-    return rc ? rc : put(x, batch, &b);
+    return rc ? rc : repair_put(x, batch, &b);
 }
 
-// ---- diverged records ----------------------------------------------------------------------------------------------------------
-// Whether the source's log has none of the records that are left of the range, so that a truncation will remove them. A leader that
-// cannot serve the first is not asked for the next, which it would take for a sign that this replica has the first.
-static bool rest_has_diverged(struct repair *x)
+static int fill(struct repair *x, int64_t upto, bool valid)
 {
-    const uint8_t *p = NULL;
-    uint32_t n = 0;
-    int rc = x->from->fetch ? ask(x, first_needed(x), &p, &n) : -ENODATA;
-    return (rc ? rc : ask(x, first_needed(x) + 1, &p, &n)) == -ESTALE;
+    int rc = 0;
+    while (!rc && repair_first_needed(x) < upto)
+        rc = fill_one(x, upto, valid);
+    return rc;
 }
 
 // Whether the range had damage before its diverged records. Offsets that compaction has removed do not count.
 static bool had_common_damage(const struct repair *x)
 {
     struct batch_info b = {0};
-    if (x->w.pos > x->range.position)
-        return true;
-    return first_needed(x) > x->range.from &&
-           (segment_header_at(x->w.s, x->range.position, &b) || b.base_offset != first_needed(x));
+    return repair_first_needed(x) > x->range.from &&
+           (segment_header_at(x->w.s, x->range.position, &b) || b.base_offset != repair_first_needed(x));
+}
+
+// ---- holes: offsets that no replica supplies ----------------------------------------------------------------------------------
+// It has no bytes if this replica's headers do not show where they end.
+static struct damaged_range hole_until(struct repair *x, int64_t upto)
+{
+    uint32_t pos = SL_MIN(x->w.pos, x->range.end);
+    struct damaged_range rest = {pos, x->range.end, x->w.next, x->range.upto};
+    struct damaged_range hole = {pos, x->range.end, repair_first_needed(x), upto};
+    if (upto == x->range.upto)
+        return hole;
+    for (bool skipped = true; skipped && rest.from < upto;)
+        skipped = damage_walk_skip(&x->w, &rest);
+    hole.end = rest.from == upto ? rest.position : pos;
+    return hole;
+}
+
+// Whether the hole's bytes are all that is left of its offsets, and show the damage. Copies may have other sizes than the batches had.
+static bool has_own_bytes(struct repair *x, const struct damaged_range *hole)
+{
+    struct batch_info b;
+    if (hole->position == hole->end || hole->position == x->range.position)
+        return hole->position < hole->end;
+    if (damage_walk_header(&x->w, hole->position, &b))
+        return !log_was_compacted(x->w.l);
+    return (b.base_offset == hole->from || !log_was_compacted(x->w.l)) &&
+           !damage_walk_finds(&x->w, hole->position, b.base_offset);
+}
+
+static bool is_last_damage(const struct repair *x, const struct damaged_range *hole)
+{
+    const struct segment_damage *d = &x->w.s->damage;
+    return d->ranges_n && d->ranges[d->ranges_n - 1].upto <= hole->upto;
+}
+
+// Carries the damaged bytes over: valid batches may hide among them. If they cannot be read, the old file stays, since that may pass.
+static int keep(struct repair *x, const struct damaged_range *hole)
+{
+    struct segment *s = x->out.s;
+    x->kept = true;
+    x->kept_gap = x->w.s->damage.lacks_end && hole->upto == x->w.end;
+    if ((!x->mended && is_last_damage(x, hole)) || SL_CANARY(REPAIR_ALL_OR_NOTHING))
+        return -ENODATA;
+    if (!(x->kept_gap && hole->position == hole->end) && !has_own_bytes(x, hole))
+        return -ENODATA;
+    int rc = keep_aborts(x, hole->from, hole->upto);
+    for (uint32_t pos = hole->position; !rc && pos < hole->end; pos += IO_BLOCK) {
+        uint8_t *p = NULL;
+        uint32_t n = SL_MIN(hole->end - pos, (uint32_t)IO_BLOCK);
+        rc = damage_walk_load(&x->w, pos, n, &p);
+        rc = rc ? rc : compact_out_put_bytes(&x->out, p, n);
+    }
+    s->index.tables.bytes_since = s->log->cfg.index_interval_bytes + 1; // no header leads to the next batch
+    return rc == -EBADMSG ? -ENODATA : rc;
+}
+
+static bool gives_up(struct repair *x, const struct damaged_range *hole)
+{
+    if (!x->plan || !is_given_up(x->w.l, hole->from, hole->upto) || !repair_decides_loss(x) ||
+        !marker_plan_has_hole(x->plan, hole->from, hole->upto))
+        return false;
+    if (marker_plan_needs_outcome(x->plan, hole->from, hole->upto)) {
+        x->from->needs_outcome = true;
+        return false;
+    }
+    x->given_up += hole->upto - hole->from;
+    return true;
+}
+
+static int pass_hole(struct repair *x)
+{
+    bool diverged = repair_rest_has_diverged(x);
+    struct damaged_range hole = hole_until(x, diverged ? x->range.upto : repair_hole_end(x));
+    int rc = 0;
+    if (hole.from >= hole.upto) // the log start has passed it
+        return 0;
+    if (x->planning) {
+        rc = marker_plan_add_hole(x->plan, &x->w, &hole);
+    } else if (diverged) {
+        // They stay damaged: a replica that has them may be elected before the truncation, and commit them.
+        x->mended |= had_common_damage(x);
+        x->diverged = true;
+        rc = fill(x, hole.upto, false);
+    } else if ((x->plan && is_accepted_gap(x->w.s, &x->range)) || gives_up(x, &hole) ||
+               SL_CANARY(REPAIR_DROPS)) {
+        x->mended = true;
+        rc = fill(x, hole.upto, true);
+    } else {
+        if (hole.position == hole.end)
+            hole = hole_until(x, x->range.upto);
+        rc = keep(x, &hole);
+    }
+    x->after_hole = true;
+    x->w.pos = hole.end;
+    x->w.next = hole.upto;
+    return rc;
 }
 
 // ---- the new segment ----------------------------------------------------------------------------------------------------------
 static int replace_range(struct repair *x)
 {
-    int64_t to = x->range.upto;
-    int rc = fetch_range(x, to);
-    bool may_fill = rc == -ENODATA && !x->w.doubts_epochs, diverged = may_fill && rest_has_diverged(x);
-    x->mended |= !diverged || had_common_damage(x);
-    x->diverged |= diverged;
-    if (rc > 0 || x->full)
-        return 0;
-    if (diverged || (rc == -ENODATA && is_accepted_gap(x->w.s, &x->range))) {
-        rc = 0;
-    } else if (may_fill && is_given_up(x->w.l, first_needed(x), to)) {
-        x->given_up += to - first_needed(x);
-        rc = 0;
+    int rc = 0;
+    x->after_hole = false;
+    while ((rc = repair_fetch(x)) == -ENODATA && !x->w.doubts_epochs) {
+        rc = pass_hole(x);
+        if (rc)
+            return rc;
     }
-    // Diverged records stay damaged: a replica that has them may be elected before the truncation, and commit them.
-    while (!rc && first_needed(x) < x->range.upto)
-        rc = fill_one(x, !diverged);
+    x->mended |= !x->after_hole;
+    if (rc || x->full)
+        return SL_MIN(rc, 0);
     x->w.pos = x->range.end;
     x->w.next = x->range.upto;
-    return rc;
+    return 0;
 }
 
 static int copy_segment(struct repair *x)
 {
     int rc = 0;
+    for (uint32_t i = 0; i < x->from->replicas_n; i++)
+        x->from->replicas[i].lacks_until = 0;
     while (!rc && !x->full) {
         struct batch_info b;
         uint8_t *p = NULL;
@@ -223,11 +233,28 @@ static int copy_segment(struct repair *x)
         if (!rc)
             break;
         if (rc > 0)
-            rc = put(x, p, &b);
+            rc = repair_put(x, p, &b);
         else if (rc == -EBADMSG)
             rc = replace_range(x);
     }
-    return !rc && x->diverged && !x->mended ? -ESTALE : rc;
+    if (rc || x->mended)
+        return rc;
+    if (x->kept)
+        return -ENODATA;
+    return x->diverged ? -ESTALE : 0;
+}
+
+// Which markers a hole had depends on the batches after it too, and some of those may be on other replicas only.
+static int plan_markers(struct repair *x, struct segment *s)
+{
+    int rc = marker_plan_begin(&x->plan, s);
+    struct repair pass = {.from = x->from, .plan = x->plan, .planning = true};
+    if (!rc)
+        rc = damage_walk_begin(&pass.w, s);
+    if (!rc)
+        rc = copy_segment(&pass);
+    free(pass.w.buf);
+    return rc ? rc : marker_plan_finish(x->plan);
 }
 
 // An empty segment, which lacks all its records.
@@ -277,6 +304,8 @@ static int write_replacement(struct repair *x, struct segment *s, struct compact
 {
     struct log *l = log_of(s->log);
     int rc = finish(l, s);
+    if (!rc && (log_may_give_up(s) || (s->damage.gap_accepted && s->damage.lacks_end)))
+        rc = plan_markers(x, s);
     if (!rc)
         rc = damage_walk_begin(&x->w, s);
     if (!rc)
@@ -287,7 +316,13 @@ static int write_replacement(struct repair *x, struct segment *s, struct compact
         rc = insert_segment(l, x->w.next);
     if (!rc && x->full)
         rc = compact_out_shorten(&x->out, x->w.next);
+    if (!rc && x->kept &&
+        s->max_timestamp > x->out.s->max_timestamp) { // retention counts the damaged records too
+        x->out.s->max_timestamp = s->max_timestamp;
+        x->out.s->max_timestamp_offset = s->max_timestamp_offset;
+    }
     free(x->w.buf);
+    marker_plan_free(x->plan);
     return rc ? rc : compact_out_finish(&x->out);
 }
 
@@ -357,13 +392,15 @@ static int repair_locked(struct log *l, int64_t base, struct compactor *c, struc
     }
     if (l->visible.seg == s) // positions may change; this one is looked up again
         l->visible = (struct log_mark){.offset = l->visible.offset};
-    x.out.s->damage.gap_accepted = s->damage.lacks_end || s->damage.gap_accepted;
-    x.out.s->damage.suspect = x.diverged;
+    x.out.s->damage.gap_accepted = !x.kept_gap && (s->damage.lacks_end || s->damage.gap_accepted);
+    x.out.s->damage.lacks_end = x.kept_gap;
+    x.out.s->damage.suspect = x.diverged || x.kept;
+    x.out.s->damage.cause = x.kept ? s->damage.cause : NULL;
     rc = compact_swap(&x.out);
     if (rc)
         return rc;
     report_losses(&x, base);
-    return 1;
+    return x.kept ? REPAIRED_PARTLY : REPAIRED;
 }
 
 int log_repair(struct log *l, int64_t base, struct compactor *c, struct repair_source *from)

@@ -1,6 +1,7 @@
 // This file finds out which bytes and offsets of a segment are damaged. See repair.h and repair_private.h.
 #include "engine/log/clean/repair_private.h"
 
+#include "engine/base/crc32c.h"
 #include "engine/base/vec.h"
 #include "engine/io/file_error.h"
 
@@ -52,7 +53,7 @@ static int read_window(struct damage_walk *w, uint32_t pos, uint32_t n)
     return rc ? rc : segment_read_bytes(w->s, pos + k, w->buf + k, n - k);
 }
 
-static int load(struct damage_walk *w, uint32_t pos, uint32_t need, uint8_t **p)
+int damage_walk_load(struct damage_walk *w, uint32_t pos, uint32_t need, uint8_t **p)
 {
     const struct log *l = w->l;
     if (reactor_turn_spent(l->env->r))
@@ -74,13 +75,12 @@ static int load(struct damage_walk *w, uint32_t pos, uint32_t need, uint8_t **p)
     return 0;
 }
 
-// Only its format and length are checked.
-static int header_at(struct damage_walk *w, uint32_t pos, struct batch_info *b)
+int damage_walk_header(struct damage_walk *w, uint32_t pos, struct batch_info *b)
 {
     uint8_t *p = NULL;
     uint32_t n = SL_MIN(w->size - pos, (uint32_t)BATCH_HEADER_SIZE);
     *b = (struct batch_info){0};
-    int rc = n ? load(w, pos, n, &p) : -EBADMSG;
+    int rc = n ? damage_walk_load(w, pos, n, &p) : -EBADMSG;
     if (rc)
         return rc;
     (void)stored_parse(p, n, b);
@@ -91,18 +91,18 @@ static int header_at(struct damage_walk *w, uint32_t pos, struct batch_info *b)
 static int batch_at(struct damage_walk *w, uint32_t pos, uint8_t **p, struct batch_info *b)
 {
     struct batch_info behind;
-    int rc = header_at(w, pos, b);
+    int rc = damage_walk_header(w, pos, b);
     if (rc || !batch_is_within(b, w->next, w->end))
         return rc ? rc : damaged(w, "wrong offset");
     // A gap may be compaction's, or a base offset that has become too high: then the next batch overlaps.
     if (b->base_offset > w->next) {
-        rc = header_at(w, pos + b->size, &behind);
+        rc = damage_walk_header(w, pos + b->size, &behind);
         if (!rc && behind.base_offset <= batch_info_last_offset(b))
             return damaged(w, "wrong offset");
         if (rc && rc != -EBADMSG)
             return rc;
     }
-    rc = load(w, pos, b->size, p);
+    rc = damage_walk_load(w, pos, b->size, p);
     return !rc && !stored_crc_ok(*p) ? damaged(w, "wrong CRC") : rc;
 }
 
@@ -120,7 +120,7 @@ static int correct_epoch(struct damage_walk *w, uint8_t **p, struct batch_info *
     struct batch_info behind;
     if (!w->cause)
         w->cause = "wrong leader epoch";
-    int rc = header_at(w, w->pos + b->size, &behind);
+    int rc = damage_walk_header(w, w->pos + b->size, &behind);
     if (rc && rc != -EBADMSG)
         return rc;
     int32_t highest = rc || behind.leader_epoch < 0 ? w->l->leader_epoch : behind.leader_epoch;
@@ -128,7 +128,7 @@ static int correct_epoch(struct damage_walk *w, uint8_t **p, struct batch_info *
         w->doubts_epochs = true;
         return -EBADMSG;
     }
-    rc = load(w, w->pos, b->size, p);
+    rc = damage_walk_load(w, w->pos, b->size, p);
     if (rc)
         return rc;
     b->leader_epoch = epoch_cache_for_offset(&w->l->epochs, batch_info_last_offset(b));
@@ -148,16 +148,16 @@ static bool is_confirmed(struct damage_walk *w, const struct batch_info *before,
         return true;
     if (segment_index_peek_position(w->s, pos + 1, &entry) && entry.position == pos && entry.offset == last)
         return true;
-    return last + 1 == (header_at(w, pos + b->size, &behind) ? w->end : behind.base_offset);
+    return last + 1 == (damage_walk_header(w, pos + b->size, &behind) ? w->end : behind.base_offset);
 }
 
-// Moves *pos to the next valid batch, by a length or else by the index: a search through the bytes could take a record's value for
-// one. 1: it is confirmed; 0: it is not; -ENOENT: there is none; another -errno.
+// Moves *pos to the next valid batch, by a length or else by the index.
+// 1: it is confirmed; 0: it is not; -ENOENT: there is none; another -errno.
 static int step(struct damage_walk *w, uint32_t *pos, struct batch_info *b)
 {
     struct batch_info before;
     uint8_t *p = NULL;
-    int rc = header_at(w, *pos, &before);
+    int rc = damage_walk_header(w, *pos, &before);
     if (!rc)
         rc = batch_at(w, *pos + before.size, &p, b);
     if (!rc) {
@@ -170,6 +170,124 @@ static int step(struct damage_walk *w, uint32_t *pos, struct batch_info *b)
         rc = batch_at(w, *pos, &p, b);
     }
     return rc ? rc : is_confirmed(w, NULL, *pos, b);
+}
+
+// The size of the range's first batch, whose length is damaged: where its CRC matches, and offset `next` may begin. 0: nowhere.
+static uint32_t size_by_crc(struct damage_walk *w, const struct damaged_range *r, int64_t next)
+{
+    uint8_t *p = NULL;
+    uint32_t pos = r->position, n = SL_MIN(r->end - pos, (uint32_t)SEGMENT_SCAN_WINDOW),
+             summed = BATCH_ATTRIBUTES, crc = 0;
+    if (damage_walk_load(w, pos, n, &p))
+        return 0;
+    for (uint32_t at = BATCH_HEADER_SIZE; at + BATCH_HEADER_SIZE <= n; at++) {
+        if (batch_base_offset(p + at) != next && batch_magic(p + at) != BATCH_MAGIC_V2)
+            continue;
+        crc = crc32c(crc, p + summed, at - summed);
+        summed = at;
+        if (crc == batch_crc(p))
+            return at;
+    }
+    return crc32c(crc, p + summed, n - summed) == batch_crc(p) ? n : 0;
+}
+
+// The base offset at `pos`, or where the range ends there; -1: no header fits there.
+static int64_t offset_at(struct damage_walk *w, const struct damaged_range *r, uint64_t pos, bool *has_magic)
+{
+    uint8_t *p = NULL;
+    if (pos + BATCH_HEADER_SIZE > r->end || damage_walk_load(w, (uint32_t)pos, BATCH_HEADER_SIZE, &p))
+        return pos == r->end ? r->upto : -1;
+    *has_magic = batch_magic(p) == BATCH_MAGIC_V2;
+    return batch_base_offset(p);
+}
+
+// A header says twice how many offsets its batch has, and its length and its CRC both say where it ends.
+bool damage_walk_skip(struct damage_walk *w, struct damaged_range *r)
+{
+    uint8_t *p = NULL;
+    bool has_magic = false;
+    if (r->position + BATCH_HEADER_SIZE > r->end || damage_walk_load(w, r->position, BATCH_HEADER_SIZE, &p))
+        return false;
+    int64_t span = (int64_t)batch_last_offset_delta(p) + 1, count = batch_record_count(p),
+            left = r->upto - r->from;
+    uint32_t size = batch_length(p) < BATCH_MIN_LENGTH ? 0 : batch_size(p);
+    int64_t follows = size ? offset_at(w, r, (uint64_t)r->position + size, &has_magic) : -1;
+    if (span <= 0 || span > left || (follows > r->from && follows - r->from == count))
+        span = count;
+    if (span <= 0 || span > left)
+        return false;
+    if (follows != r->from + span) {
+        uint32_t proven = size_by_crc(w, r, r->from + span);
+        if (!proven && !has_magic)
+            return false;
+        size = proven ? proven : size;
+    }
+    r->position += size;
+    r->from += span;
+    return true;
+}
+
+// Follows the headers of `rest`. Whether they lead to its last byte and offset, or further than any record reaches.
+static bool leads_to_end(struct damage_walk *w, struct damaged_range *rest)
+{
+    uint64_t far = rest->position + SL_MAX((uint64_t)w->l->cfg.max_message_bytes, UINT64_C(1) << 20);
+    bool gaps = log_was_compacted(w->l);
+    while (rest->position < rest->end && rest->position <= far) {
+        struct batch_info b;
+        if (gaps && !damage_walk_header(w, rest->position, &b) &&
+            batch_is_within(&b, rest->from, rest->upto)) {
+            rest->position += b.size;
+            rest->from = batch_info_last_offset(&b) + 1;
+        } else if (!damage_walk_skip(w, rest)) {
+            return false;
+        }
+    }
+    return rest->position < rest->end || (rest->position == rest->end && (rest->from == rest->upto || gaps));
+}
+
+// Searches the bytes. A record's value may hold batches too, but the rest of its record follows them, so they do not lead to the end.
+static int search_end(struct damage_walk *w, struct damaged_range *r)
+{
+    uint32_t end = (uint32_t)SL_MIN((uint64_t)r->end, w->file_bytes);
+    for (uint32_t pos = r->position + BATCH_HEADER_SIZE; pos + BATCH_HEADER_SIZE <= end;) {
+        uint8_t *p = NULL;
+        int rc = damage_walk_load(w, pos, BATCH_HEADER_SIZE, &p);
+        if (rc && rc != -EBADMSG)
+            return rc;
+        if (rc) {
+            pos = SL_ALIGN_UP(pos + 1, (uint32_t)IO_BLOCK);
+            continue;
+        }
+        uint32_t last = SL_MIN(w->buf_pos + w->buf_n, end) - BATCH_HEADER_SIZE;
+        for (; pos < last && batch_magic(p) != BATCH_MAGIC_V2; p++)
+            pos++;
+        int64_t offset = batch_base_offset(p);
+        struct damaged_range rest = {pos, r->end, offset, r->upto};
+        if (offset > r->from && offset < r->upto && damage_walk_finds(w, pos, offset) &&
+            leads_to_end(w, &rest)) {
+            r->end = pos;
+            r->upto = offset;
+            break;
+        }
+        pos = SL_MAX(pos + 1, rest.position);
+    }
+    return 0;
+}
+
+// The index is sparse, so valid batches may lie before the one that it has led to.
+static int narrow(struct damage_walk *w, struct damaged_range *range)
+{
+    struct damaged_range rest = *range;
+    if (w->doubts_epochs || SL_CANARY(DAMAGE_ENDS_AT_INDEX))
+        return 0;
+    while (damage_walk_skip(w, &rest)) {
+        if (damage_walk_finds(w, rest.position, rest.from)) {
+            range->end = rest.position;
+            range->upto = rest.from;
+            return 0;
+        }
+    }
+    return rest.position == rest.end ? 0 : search_end(w, range);
 }
 
 static int find_end(struct damage_walk *w, struct damaged_range *range)
@@ -190,7 +308,8 @@ static int find_end(struct damage_walk *w, struct damaged_range *range)
     struct damaged_range last = known->ranges_n ? known->ranges[known->ranges_n - 1] : *range;
     if (last.position == w->pos && last.end < range->end && damage_walk_finds(w, last.end, last.upto))
         *range = last;
-    return -EBADMSG;
+    rc = narrow(w, range);
+    return rc ? rc : -EBADMSG;
 }
 
 // ---- the walk -----------------------------------------------------------------------------------------------------------------

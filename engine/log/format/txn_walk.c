@@ -2,6 +2,7 @@
 #include "engine/log/format/txn_walk.h"
 
 #include "engine/base/table.h"
+#include "engine/batch/filler.h"
 #include "engine/batch/record.h"
 
 #include <errno.h>
@@ -120,7 +121,8 @@ int txn_walk_batch(struct txn_walk *w, const uint8_t *batch, const struct batch_
                    const struct aborted_txn *listed, struct aborted_txn *entry)
 {
     bool transactional = b->magic >= BATCH_MAGIC_V2 && batch_info_is_transactional(b) && b->producer_id >= 0;
-    w->exact &= b->base_offset == w->next && b->record_count == b->last_offset_delta + 1;
+    w->exact &=
+        b->base_offset == w->next && b->record_count == b->last_offset_delta + 1 && !batch_info_is_filler(b);
     w->next = batch_info_last_offset(b) + 1;
     if (!transactional)
         return 0;

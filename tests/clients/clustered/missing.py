@@ -260,6 +260,21 @@ def accepted_gap(ctx):
     c.stop()
 
 
+def gap_filled_in_part(ctx):
+    """The other replica has only the first of two missing segments."""
+    c, a = cluster(ctx, "replicated")
+    fill(c, ["t"])
+    for node, bases in zip(c.brokers, ([1, 2], [2]), strict=True):
+        node.stop()
+        remove(node.data, "t", bases)
+    c.start()
+    c.until(lambda: "damaged segment partly repaired" in a.said(), "the copy of the first segment")
+    same(left([2]), served(c, "t"), "records")
+    c.until(lambda: all("damaged segment repaired" in n.said() for n in c.brokers), "both replicas to store the gap")
+    c.stop()
+    c.same_replicas("t", 2)
+
+
 def gap_waits_for_every_replica(ctx):
     """Only broker 67 has the records, and it is down. Its id equals that of broker 3 modulo 64."""
     c, a = cluster(ctx, "replicated")
@@ -432,6 +447,7 @@ LONG = [
     lost_on_all_replicas,
     unmounted_is_not_lost,
     accepted_gap,
+    gap_filled_in_part,
     gap_waits_for_every_replica,
     compacted_after_crash,
     on_all_replicas,

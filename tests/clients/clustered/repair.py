@@ -50,6 +50,30 @@ def flipped_byte(ctx):
     c.same_replicas("rot")
 
 
+def overlapping_damage(ctx):
+    """Each of three batches has one sound copy, on another node. A fourth has none, and is given up."""
+    c = three(ctx)
+    values = [b"value-%02d" % n for n in range(12)]
+    c.create("rot", replicas=c.nodes)
+    for value in values:
+        c.write("rot", value)
+    c.stop()
+    for node, offsets in zip(c.nodes, ((2, 4, 7, 8), (4, 6, 7), (2, 6, 7, 8)), strict=True):
+        segment = min(node.segments("rot"))
+        content = segment.read_bytes()
+        for offset in offsets:
+            content = content.replace(values[offset], b"damaged!")
+        segment.write_bytes(content)
+    c.start()
+    same([v.decode() for v in values[:7]], c.kcat("-C", "-q", "-c", "7", "-t", "rot").split(), "records before the lost one")
+    c.until(lambda: any("sluice.damage.give.up=0:7-7" in n.said() for n in c.nodes), "the advice")
+    c.sluice("topic", "alter", "rot", "sluice.damage.give.up=0:7-7")
+    c.until(lambda: all("damaged segment repaired" in n.said() for n in c.nodes), "the repairs")
+    same([v.decode() for v in values if v != values[7]], c.kcat("-C", "-q", "-e", "-t", "rot").split(), "records")
+    c.stop()
+    c.same_replicas("rot")
+
+
 def rack_reader(ctx):
     """librdkafka reads from the follower in its rack, which is then cut off from the leader."""
     selector = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
@@ -74,4 +98,4 @@ def rack_reader(ctx):
 
 
 CASES = [flipped_byte]
-LONG = [rack_reader]
+LONG = [overlapping_damage, rack_reader]

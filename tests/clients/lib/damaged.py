@@ -142,7 +142,7 @@ def no_valid_copy(ctx, disk):
         same(STORAGE_ERROR, conn.fetch(TOPIC, 0, 50).error, "error of a fetch at the damage")
         c.until(lambda: conn.fetch(TOPIC, 0, 50).error == CORRUPT_MESSAGE, "an error that clients report")
         same(COUNT, c.write(TOPIC, b"more"), "offset of a write")
-        for wrong in ("50", "0:51-50", "0:50-", "0:1-99999999999999999999"):
+        for wrong in ("50", "0:51-50", "0:50-", "0:50-50:", "0:50-50:maybe", "0:1-99999999999999999999"):
             check(conn.alter_config(TOPIC, {"sluice.damage.give.up": wrong}), f"{wrong} is accepted as a range")
         for path, offset in ((active, 50), (commits, 0)):
             pattern = rf"file={path} offsets={offset}-{offset};.* sluice (topic alter .*)"

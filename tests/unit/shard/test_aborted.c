@@ -623,6 +623,102 @@ static void large_index_is_appended_to(struct broker *b)
 }
 T_SIM(large_index_is_appended_to, 56)
 
+// ---- given up -----------------------------------------------------------------------------------------------------------
+static void write_transactions(struct broker *b)
+{
+    struct log_config c = config();
+    reset();
+    assert_int_equal(t_open(b, 0, "txn", 1, &c), 0);
+    for (int i = 0; i < 12; i++) {
+        some(b, 8);
+        marker(b, (uint32_t)sl_rand_below(&b->rand, PIDS), sl_rand_below(&b->rand, 2)); // maybe of no records
+    }
+}
+
+static bool is_damaged[OFFSETS];
+
+// Flips a bit in drawn batches, or zeroes one run of them, and may remove a snapshot. Returns the next segment's base offset.
+static int64_t damage_segment(struct broker *b, int64_t base)
+{
+    char path[400];
+    uint8_t bytes[4096];
+    struct batch_info i = {0};
+    snprintf(path, sizeof(path), "%s/txn-0/%020lld.log", b->dir, (long long)base);
+    size_t n = (size_t)sim_disk_read(b->host, path, 0, bytes, sizeof(bytes));
+    uint64_t zeros = sl_rand_below(&b->rand, 2 * n);
+    for (size_t at = 0; !batch_parse(bytes + at, n - at, &i); at += i.size) {
+        bool hit = zeros < n ? at >= zeros && at < zeros + 600
+                             : !sl_rand_below(&b->rand, batch_info_is_control(&i) ? 2 : 6);
+        for (; base <= batch_info_last_offset(&i); base++)
+            is_damaged[base] = hit;
+        if (hit && zeros < n)
+            memset(bytes + at, 0, i.size);
+        else if (hit)
+            bytes[at + BATCH_MAGIC + sl_rand_below(&b->rand, i.size - BATCH_MAGIC)] ^=
+                (uint8_t)(1 << sl_rand_below(&b->rand, 8));
+    }
+    assert_int_equal(sim_disk_poke(b->host, path, 0, bytes, n), 0);
+    snprintf(path, sizeof(path), "%s/txn-0/%020lld.snapshot", b->dir, (long long)base);
+    if (sl_rand_below(&b->rand, 2))
+        (void)fio_unlink(path, false);
+    return base;
+}
+
+// As a new replica decides: by each producer's next marker.
+static void expect_same_fates(struct broker *b)
+{
+    uint8_t next[PIDS];
+    memset(next, OPEN, sizeof(next));
+    for (int64_t offset = end; offset-- > 0;) {
+        struct shard_fetch_part fp;
+        struct producer_marker m;
+        uint8_t *got = t_fetch(b, 0, 0, offset, 1, 0, &fp);
+        assert_int_equal(fp.error, 0);
+        bool is_marker = producer_marker_parse(got, fp.bytes, &m) == 1;
+        if (is_marker && m.producer_id < 100 + PIDS)
+            next[m.producer_id - 100] = m.commit ? COMMITTED : ABORTED;
+        if (is_marker != (is_damaged[offset] || fate[offset] == MARKER))
+            fail_msg("offset %lld was sound, and is lost", (long long)offset);
+        if (!is_marker && next[pid_of[offset] - 100] != fate[offset])
+            fail_msg("offset %lld no longer has fate %u", (long long)offset, fate[offset]);
+        free(got);
+    }
+}
+
+static void give_up_drawn_damage(struct broker *b)
+{
+    struct log_config c = config();
+    log_set_first_dirty(t_log(b, 0, 0), !sl_rand_below(&b->rand, 3)); // as if it had been compacted
+    for (int64_t base = 0; base < end;)
+        base = damage_segment(b, base);
+    c.give_up = (struct offset_range){.upto = end};
+    log_set_config(t_log(b, 0, 0), &c);
+    int64_t first = (int64_t)sl_rand_below(&b->rand, (uint64_t)end);
+    for (int64_t i = 0; i < end; i++) {
+        struct shard_fetch_part fp;
+        free(t_fetch(b, 0, 0, (first + i) % end, 1, 0, &fp));
+        if (fp.error)
+            fiber_sleep(T_SECOND);
+    }
+    expect_same_fates(b);
+}
+
+static void outcomes_outlast_their_markers(void **state)
+{
+    static struct broker b;
+    for (uint32_t seed = 1; seed <= sample_of(20, 400); seed++) {
+        t_sim(&b, seed);
+        b.cfg.compactor.bytes_per_second = 1e300;
+        t_boot_ok(&b);
+        t_run(&b, write_transactions);
+        assert_int_equal(t_stop(&b), 0);
+        t_boot_ok(&b);
+        t_run(&b, give_up_drawn_damage);
+        assert_int_equal(t_stop(&b), 0);
+        t_down(&b);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -634,6 +730,7 @@ int main(void)
         T_BOTH_ENTRIES(compacted),
         T_SIM_ENTRY(compaction_verifies),
         T_SIM_ENTRY(start_compares_sums),
+        cmocka_unit_test(outcomes_outlast_their_markers),
         T_SIM_ENTRY(large_index_is_appended_to),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -168,6 +168,11 @@ static void readers_notice(void **state)
 // The source lacks a batch that only the length of a fetched one leads to.
 static void repair_beside_other_damage(struct broker *b)
 {
+    static const uint8_t ZEROS[BATCH_HEADER_SIZE];
+    char path[400];
+    snprintf(path, sizeof(path), "%s/rot-0/%020d.log", b->dir, 0);
+    for (uint64_t batch = 9; batch <= 11; batch += 2)
+        assert_int_equal(sim_disk_poke(b->host, path, batch * batch_bytes, ZEROS, sizeof(ZEROS)), 0);
     const struct segment *s = find_damage(b);
     flip = (struct flip){.batch = 10, .byte = 200, .mask = 1};
     source_is = SAME_DAMAGE;
@@ -178,6 +183,24 @@ static void repair_beside_other_damage(struct broker *b)
 static void neighbours_on_two_replicas(void **state)
 {
     play((struct flip){.batch = 9, .byte = BATCH_MAGIC, .mask = 0x40}, repair_beside_other_damage);
+}
+
+// The value of a record whose header is lost holds a valid batch, which would fit in.
+static void ignore_embedded_batch(struct broker *b)
+{
+    uint8_t bytes[BATCH_HEADER_SIZE + 8 + FILLER_BYTES_MAX] = {0};
+    char path[400];
+    filler_make(bytes + BATCH_HEADER_SIZE + 8, (int64_t)flip.batch * RECORDS + 1, RECORDS - 1, 1000);
+    snprintf(path, sizeof(path), "%s/rot-0/%020d.log", b->dir, 0);
+    assert_int_equal(sim_disk_poke(b->host, path, (uint64_t)flip.batch * batch_bytes, bytes, sizeof(bytes)),
+                     0);
+    assert_int_equal(find_damage(b)->damage.ranges->end, (flip.batch + 1) * batch_bytes);
+    repair_soundly(b);
+}
+
+static void a_value_is_no_batch(void **state)
+{
+    play((struct flip){.batch = 9}, ignore_embedded_batch);
 }
 
 // The source's log differs from the batch after the first damaged one on.
@@ -616,6 +639,7 @@ int main(void)
         cmocka_unit_test(readers_notice),
         cmocka_unit_test(wrong_epochs_cost_no_records),
         cmocka_unit_test(neighbours_on_two_replicas),
+        cmocka_unit_test(a_value_is_no_batch),
         cmocka_unit_test(diverged_offsets_stay_damaged),
         cmocka_unit_test(drawn_damage),
         T_SIM_ENTRY(a_gap_of_several_segments),

@@ -156,6 +156,174 @@ void plot_damage_given_up(struct stage *s)
     stage_compare(s, "t", 1, 2);
 }
 
+// ---- overlapping damage -------------------------------------------------------------------------------------------------------
+enum { IN_VALUE = BATCH_RECORDS + 8 };
+
+// A consumer tries each of these nodes, so that they find their damage.
+static void consume_at(struct stage *s, const char *nodes)
+{
+    for (; *nodes; nodes++)
+        (void)stage_serves_all(s, *nodes - '0', "t");
+    stage_pass(s, 3 * SEC);
+}
+
+static void expect_identical(struct stage *s, const char *nodes)
+{
+    for (const char *id = nodes; *id; id++)
+        STAGE_AWAIT(
+            s, stage_serves_all(s, *id - '0', "t") && !stage_metric(s, *id - '0', METRIC_SEGMENTS_UNREPAIRED),
+            "node %c stays damaged, or lacks a batch that a replica had", *id);
+    stage_await_sets(s, "t", nodes, "");
+    stage_verify(s, "t");
+    for (const char *id = nodes + 1; *id; id++)
+        stage_compare(s, "t", *nodes - '0', *id - '0');
+}
+
+static void expect_lost(struct stage *s, int64_t offset)
+{
+    for (uint32_t i = 0; i < s->acks_n; i++)
+        if (s->acks[i].offset == offset)
+            s->acks[i].topic = "";
+}
+
+// No replica has all that another lacks.
+void plot_damage_in_a_ring(struct stage *s)
+{
+    begin_cold(s, "123", 2);
+    for (int32_t node = 1; node <= 3; node++) {
+        poke(s, node, 2 * node - 1, IN_VALUE);
+        poke(s, node, 2 * (node % 3) + 1, IN_VALUE);
+    }
+    expect_identical(s, "123");
+}
+
+// Node 2 has the only copy of one batch, and cannot catch up because of another, which is lost.
+void plot_copy_out_of_sync(struct stage *s)
+{
+    begin(s, "12");
+    stage_stop(s, 2);
+    stage_write(s, "t");
+    stage_write(s, "t");
+    rot(s, "1", 2);
+    rot(s, "1", 5);
+    stage_up(s, "2");
+    stage_set_config(s, "t", "sluice.damage.give.up", "0:2-5");
+    expect_lost(s, 5);
+    expect_identical(s, "12");
+}
+
+// What can be repaired does not wait for the operator, and outlasts the replica that supplied it.
+void plot_repair_in_part(struct stage *s)
+{
+    begin_cold(s, "12", 2);
+    for (int64_t offset = 1; offset <= 3; offset++)
+        poke(s, 1, offset, IN_VALUE);
+    poke(s, 2, 2, IN_VALUE);
+    consume_at(s, "12");
+    stage_power_cut(s, 1);
+    stage_up(s, "1");
+    stage_await_sets(s, "t", "12", "");
+    stage_stop(s, 2);
+    expect_lost(s, 2);
+    STAGE_AWAIT(s, stage_serves_all(s, 1, "t"), "node 1 has not kept the copies that it got");
+}
+
+void plot_give_up_beside_copy(struct stage *s)
+{
+    begin_cold(s, "12", 4);
+    for (int64_t offset = 1; offset <= 6; offset++)
+        for (int32_t node = 1; node <= 2; node++)
+            if (offset != 3 * node - 1)
+                poke(s, node, offset, BATCH_LAST_OFFSET_DELTA);
+    consume_at(s, "12");
+    stage_set_config(s, "t", "sluice.damage.give.up", "0:1-6");
+    for (int64_t offset = 1; offset <= 6; offset++)
+        if (offset % 3 != 2)
+            expect_lost(s, offset);
+    expect_identical(s, "12");
+}
+
+static void zero(struct stage *s, int32_t node, int64_t offset)
+{
+    static const uint8_t ZEROS[BATCH_BYTES];
+    SL_ASSERT(!sim_disk_poke(stage_node(s, node)->host, SEGMENT, (uint64_t)offset * BATCH_BYTES, ZEROS,
+                             sizeof(ZEROS)));
+}
+
+// No index entry follows the damage.
+void plot_give_up_header(struct stage *s)
+{
+    static const char *const SETTINGS[] = {"log.index.interval.bytes", "4096", NULL};
+    s->settings = SETTINGS;
+    begin(s, "1");
+    stage_stop(s, 1);
+    stage_up(s, "1");
+    poke(s, 1, 1, BATCH_LENGTH);
+    zero(s, 1, 3);
+    consume_at(s, "1");
+    expect_lost(s, 1);
+    expect_lost(s, 3);
+    stage_verify_reads(s, "t");
+    stage_set_config(s, "t", "sluice.damage.give.up", "0:1-4");
+    expect_identical(s, "1");
+}
+
+// The only copy is on a node that is down. It returns, or the operator gives it up too.
+void plot_give_up_waits(struct stage *s)
+{
+    begin_cold(s, "12", 0);
+    stage_stop(s, 2);
+    poke(s, 1, 2, IN_VALUE);
+    stage_set_config(s, "t", "sluice.damage.give.up", "0:2-3");
+    consume_at(s, "1");
+    stage_up(s, "2");
+    expect_identical(s, "12");
+    stage_stop(s, 2);
+    rot(s, "1", 3);
+    consume_at(s, "1");
+    stage_move(s, "t", "1");
+    expect_lost(s, 3);
+    expect_identical(s, "1");
+}
+
+// Each batch is damaged on a drawn set of replicas. In half of the seeds that may be all of them.
+void plot_drawn_overlaps(struct stage *s)
+{
+    enum { BATCHES = 16 };
+    static const uint32_t PLACES[] = {0, BATCH_LENGTH, BATCH_MAGIC, BATCH_LAST_OFFSET_DELTA, BATCH_RECORDS};
+    const char *nodes = run_chance(s->r, 1, 2) ? "12" : "123";
+    uint32_t all = (1u << strlen(nodes)) - 1, lost = 0;
+    bool loses = run_chance(s->r, 1, 2);
+    begin_cold(s, nodes, BATCHES - 4);
+    for (int64_t offset = 0; offset < BATCHES; offset++) {
+        uint32_t set = (uint32_t)sl_rand_below(s->r->rng, all + loses);
+        lost |= (uint32_t)(set == all) << offset;
+        for (int32_t node = 1; set; node++, set >>= 1) {
+            uint64_t kind = sl_rand_below(s->r->rng, SL_ARRAY_LEN(PLACES) + 1);
+            if (!(set & 1))
+                continue;
+            run_say(s->r, "offset %d gets damage %d on node %d", (int)offset, (int)kind, node);
+            if (kind < SL_ARRAY_LEN(PLACES))
+                poke(s, node, offset, PLACES[kind]);
+            else
+                zero(s, node, offset);
+        }
+    }
+    consume_at(s, nodes);
+    if (run_chance(s->r, 1, 3)) {
+        stage_power_cut(s, 2);
+        stage_up(s, nodes);
+        consume_at(s, nodes);
+    }
+    if (lost)
+        stage_set_config(s, "t", "sluice.damage.give.up", "0:0-99");
+    for (int64_t offset = 0; offset < BATCHES; offset++)
+        if (lost >> offset & 1)
+            expect_lost(s, offset);
+    expect_identical(s, nodes);
+}
+
+// ---- damage beside other faults -----------------------------------------------------------------------------------------------
 // Node 1 has to truncate at offset 5 when its link to node 2 heals.
 static void diverge(struct stage *s)
 {

@@ -462,6 +462,86 @@ void plot_transaction_index_removed(struct stage *s)
         run_fail(s->r, "a fetch does not list an aborted transaction");
 }
 
+// ---- lost markers -------------------------------------------------------------------------------------------------------------
+// Node 1 alone gets two transactions of one producer, with opposite outcomes: records at offsets 1 and 3, markers at 2 and 4.
+// Then a flipped bit turns the first marker into its opposite, and the operator gives it up.
+static void lose_marker(struct stage *s, bool commit, bool loses_index)
+{
+    s->settings = ONE_COORDINATOR;
+    stage_up(s, "4123");
+    stage_create(s, "t", "1", "1");
+    for (int i = 0; i < 2; i++) {
+        struct batch_options o = transactional_producer(s);
+        struct kp_end_txn_request end = {.transactional_id = TXN_ID,
+                                         .producer_id = o.producer_id,
+                                         .producer_epoch = o.producer_epoch,
+                                         .committed = commit == !i};
+        struct kp_end_txn_response ended;
+        STAGE_AWAIT(s, put(s, "key", "value", &o, -1) >= 0, "t takes no transaction");
+        STAGE_AWAIT(s, stage_ask(s, coordinator(s), KEY_END_TXN, 5, &end, &ended) && !ended.error_code,
+                    "the transaction does not end");
+        stage_pass(s, SEC);
+    }
+    uint64_t marker = (uint64_t)(fetch(s, 1, 0, "").records.n - fetch(s, 1, 2, "").records.n);
+    uint8_t type = commit ? RECORD_CONTROL_ABORT : RECORD_CONTROL_COMMIT;
+    fetched in;
+    stage_stop(s, 1);
+    SL_ASSERT(!sim_disk_poke(stage_node(s, 1)->host, "/data/t-0/00000000000000000000.log",
+                             marker + BATCH_RECORDS + 8, &type, 1));
+    if (loses_index)
+        stage_remove(s, 1, "/data/t-0/00000000000000000000.txnindex");
+    else if (run_chance(s->r, 1, 2)) // after an interrupted repair the start reads the markers
+        SL_ASSERT(!sim_disk_create(stage_node(s, 1)->host,
+                                   "/data/t-0/00000000000000000000.00000000000000000005.cleaned"));
+    stage_up(s, "1");
+    STAGE_AWAIT(s, !try_fetch(s, 1, 2, "", &in) && stage_metric(s, 1, METRIC_SEGMENTS_DAMAGED),
+                "the damage is not noticed");
+    stage_set_config(s, "t", "sluice.damage.give.up", "0:2-2");
+    stage_pass(s, SEC);
+}
+
+// Also on a new replica, which has only the batches to go by.
+static void expect_outcome(struct stage *s, bool commit)
+{
+    stage_move(s, "t", "12");
+    stage_await_sets(s, "t", "12", "");
+    stage_compare(s, "t", 1, 2);
+    s->reads_committed = true;
+    for (int32_t node = 1; node <= 2; node++) {
+        fetched in = fetch(s, node, 0, "");
+        if (in.last_stable_offset != 5 || in.aborted_transactions_n != 1 ||
+            in.aborted_transactions->first_offset != (commit ? 3 : 1))
+            run_fail(s->r, "a transaction has changed its outcome on node %d", node);
+    }
+}
+
+void plot_commit_given_up(struct stage *s)
+{
+    lose_marker(s, true, false);
+    expect_outcome(s, true);
+}
+
+static void state_outcome(struct stage *s, bool commit)
+{
+    fetched in;
+    lose_marker(s, commit, true);
+    s->reads_committed = true;
+    if (try_fetch(s, 1, 0, "", &in))
+        run_fail(s->r, "a transaction is served whose outcome is unknown");
+    stage_set_config(s, "t", "sluice.damage.give.up", commit ? "0:2-2:commit" : "0:2-2:abort");
+    expect_outcome(s, commit);
+}
+
+void plot_outcome_stated(struct stage *s)
+{
+    state_outcome(s, false);
+}
+
+void plot_marker_and_index_damaged(struct stage *s)
+{
+    state_outcome(s, true);
+}
+
 // ---- the log start ------------------------------------------------------------------------------------------------------------
 static bool delete_all(struct stage *s)
 {
