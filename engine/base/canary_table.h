@@ -308,6 +308,7 @@
     X(SHARE_ACK_EARLY, "acknowledgements of share groups are answered before they are durable")              \
     X(SHARE_ANY_HOLDER, "a member of a share group may acknowledge records that it does not hold")           \
     X(SHARE_ARCHIVING_FORGOTTEN, "a new leader writes no dead letters for records stored as archiving")      \
+    X(SHARE_LETTERS_STRIPPED, "share groups: one damaged batch empties the dead letters of others")          \
     X(SHARE_LETTER_NOT_RETRIED, "a failed write of dead letters counts as done")                             \
     X(TXN_MARKER_EARLY, "markers are sent before the decision of their transaction is durable")              \
     X(TXN_NEXT_EARLY, "a transaction begins before all partitions have the marker of the one before")        \

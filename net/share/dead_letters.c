@@ -23,7 +23,7 @@ enum {
     PAUSE_FIRST_MS = 10,
     PAUSE_DOUBLINGS = 7,
     READS_MIN = 5,            // so that a process that was suspended does not give up at once
-    READ_PATIENCE_MS = 30000, // then the letters have headers only
+    READ_PATIENCE_MS = 30000, // then the unreadable records' letters have headers only
 };
 
 struct share_writer {
@@ -122,7 +122,7 @@ static void retry_later(struct share_writer *w, uint32_t *failures)
 static bool read_later(struct share_writer *w)
 {
     struct share_part *p = w->part;
-    if (!p->letters.failed_reads)
+    if (!p->letters.read_deadline)
         p->letters.read_deadline = share_after_ms(w->net, READ_PATIENCE_MS);
     if (p->letters.failed_reads >= READS_MIN && reactor_now(w->net->r) >= p->letters.read_deadline)
         return false;
@@ -133,6 +133,8 @@ static bool read_later(struct share_writer *w)
 // Archives the writer's records below offset `end`. Returns how many.
 static uint64_t archive(struct share_writer *w, int64_t end)
 {
+    if (end == INT64_MAX || share_letters_next(&w->letters) == INT64_MAX)
+        w->part->letters.read_deadline = 0;
     w->part->letters.failed_reads = w->part->letters.failed_writes = 0;
     return share_window_archive(&w->part->window, w->due, w->letters.due_n, end);
 }
@@ -246,12 +248,30 @@ static int copy_some(struct share_writer *w, struct shard_fetch *fetch, struct s
     return !rc && share_letters_next(&w->letters) == next ? -EAGAIN : rc;
 }
 
+// Gives headers only to what a read has failed on: the damaged offsets, or else one record.
+static int skip_unreadable(struct share_writer *w, const struct shard_fetch_part *fp)
+{
+    int64_t end = SL_MAX(fp->error ? fp->next_offset : 0, share_letters_next(&w->letters) + 1);
+    return share_letters_add_headers(&w->letters, SL_CANARY(SHARE_LETTERS_STRIPPED) ? INT64_MAX : end);
+}
+
+// Unreadable records in a row share one time limit. Each that fails for another reason than the last gets READS_MIN attempts.
 static void copy_records(struct share_writer *w)
 {
     struct shard_fetch *fetch = lend(w, sizeof(*fetch));
     struct shard_fetch_part *fp = lend(w, sizeof(*fp));
-    for (int rc = 0; !rc && !is_cancelled(w) && share_letters_next(&w->letters) != INT64_MAX;)
+    int16_t lasting = KERR_NONE;
+    for (int rc = 0; !rc && share_letters_next(&w->letters) != INT64_MAX;) {
         rc = copy_some(w, fetch, fp);
+        if (is_cancelled(w))
+            break;
+        if (w->letters.copied) {
+            w->part->letters.read_deadline = w->part->letters.failed_reads = 0;
+        } else if (rc && (w->letters.batch.count ? lasting && fp->error == lasting : !read_later(w))) {
+            lasting = fp->error;
+            rc = skip_unreadable(w, fp);
+        }
+    }
     transcoder_destroy(&w->transcoder);
     arena_free(&w->read_charge);
 }
@@ -261,13 +281,9 @@ static bool fill_batch(struct share_writer *w)
 {
     if (w->set.letter_copies)
         copy_records(w);
-    if (is_cancelled(w))
-        return false;
-    if (w->letters.batch.count)
-        w->part->letters.failed_reads = 0;
-    else if (!w->set.letter_copies || !read_later(w))
+    else
         (void)share_letters_add_headers(&w->letters, INT64_MAX); // the rest goes into the next batch
-    return w->letters.batch.count > 0;
+    return !is_cancelled(w) && w->letters.batch.count > 0;
 }
 
 // ---- writing the batch -----------------------------------------------------------------------------------------------

@@ -37,6 +37,7 @@ static void unload(struct share_part *p)
     answer_all(&p->unsaved, KERR_NOT_LEADER_OR_FOLLOWER);
     share_window_load(&p->window, 0, NULL, 0);
     p->generation++;
+    p->letters.read_deadline = 0;
     p->letters.failed_reads = p->letters.failed_writes = 0;
     p->phase = SHARE_UNLOADED;
     p->dry_at = -1;

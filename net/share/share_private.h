@@ -113,7 +113,7 @@ struct share_part {
         struct share_writer *writer;
         uint64_t pause_until;                 // ns
         uint32_t failed_reads, failed_writes; // in a row
-        uint64_t read_deadline;               // ns; set by the first failed read
+        uint64_t read_deadline;               // ns; set by the first failed read; 0: none has failed
     } letters;
 };
 

@@ -135,6 +135,61 @@ void script_dead_letters_offline(struct progress *p)
     expect_after(p, 10 * SEC, 2 * LETTERS - LETTERS / GROUPS, LETTERS / GROUPS);
 }
 
+static void unreplicate_round(struct crowd_client *c)
+{
+    int32_t only = 1;
+    struct kp_alter_partition_reassignments_request_reassignable_partition part = {.replicas = &only,
+                                                                                   .replicas_n = 1};
+    struct kp_alter_partition_reassignments_request_reassignable_topic topic = {kp_str_of(c->is.topic), &part,
+                                                                                1};
+    struct kp_alter_partition_reassignments_request request = {
+        .timeout_ms = 5000, .allow_replication_factor_change = true, .topics = &topic, .topics_n = 1};
+    struct kp_alter_partition_reassignments_response response;
+    crowd_ask(c, 1, KEY_ALTER_PARTITION_REASSIGNMENTS, 1, &request, &response);
+    SL_ASSERT(!response.error_code && !response.responses->partitions->error_code);
+}
+
+// The leader loads a share partition when a member asks for it.
+static void return_round(struct crowd_client *c)
+{
+    struct kp_share_fetch_request_fetch_partition part = {0};
+    struct kp_share_fetch_request_fetch_topic topic = {crowd_topic(c)->id, &part, 1};
+    struct kp_share_fetch_request request = {.group_id = kp_str_of(stalled_group),
+                                             .member_id = kp_str_of(stalled_group),
+                                             .max_wait_ms = 1000,
+                                             .max_bytes = 1 << 20,
+                                             .max_records = 1,
+                                             .batch_size = 1,
+                                             .topics = &topic,
+                                             .topics_n = 1};
+    struct kp_share_fetch_response response;
+    crowd_ask(c, 1, KEY_SHARE_FETCH, 2, &request, &response);
+}
+
+// One batch is damaged on its only replica while the letters of one group wait for their topic.
+void script_dead_letters_damage(struct progress *p)
+{
+    static const struct crowd_role member = {.name = "member", .round = return_round};
+    static const struct crowd_role mover = {.name = "mover", .round = unreplicate_round};
+    struct crowd *c = begin(p, (struct progress_setup){.cluster = true}, 100);
+    crowd_add(c, (struct crowd_clients){.role = &mover, .topic = "t"});
+    crowd_wait(c);
+    progress_stop(p, 3);
+    crowd_add(c, (struct crowd_clients){&rejecter, "t", .count = GROUPS + 1});
+    crowd_wait(c);
+    expect_after(p, SEC, LETTERS, 0);
+    progress_stop(p, 1);
+    SL_ASSERT(!sim_disk_poke(p->nodes[0].host, "/data/t-0/00000000000000000000.log", 100, "rot", 3));
+    progress_start(p, 1);
+    progress_start(p, 3);
+    crowd_pass(c, 5 * SEC);
+    crowd_add(c, (struct crowd_clients){.role = &member, .topic = "t"});
+    crowd_wait(c);
+    expect_after(p, 35 * SEC, RECORDS, 0);
+    if (progress_metric(p, 1, METRIC_SHARE_LETTERS_UNCOPIED) != 1)
+        run_fail(p->r, "not just the damaged record's letter lacks its copy");
+}
+
 // The copies are eight times the size of the memory for responses.
 void script_dead_letters_memory(struct progress *p)
 {

@@ -21,6 +21,7 @@ static const struct progress_script SCRIPTS[] = {
     {"cache-loans", script_cache_loans, {SL_CANARY_CACHE_KEEPS_LOAN}},
     {"share-large-batch", script_share_large_batch, {SL_CANARY_SHARE_SKIPS_LARGE}},
     {"dead-letters-offline", script_dead_letters_offline, {SL_CANARY_SHARE_LETTER_NOT_RETRIED}},
+    {"dead-letters-damage", script_dead_letters_damage, {SL_CANARY_SHARE_LETTERS_STRIPPED}},
     {"dead-letters-memory", script_dead_letters_memory, {SL_CANARY_NONE}},
 
     // Unsent responses

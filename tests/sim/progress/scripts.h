@@ -34,6 +34,7 @@ void script_many_cold_fetches(struct progress *p);
 void script_cache_loans(struct progress *p);
 void script_share_large_batch(struct progress *p);
 void script_dead_letters_offline(struct progress *p);
+void script_dead_letters_damage(struct progress *p);
 void script_dead_letters_memory(struct progress *p);
 
 // Unsent responses
