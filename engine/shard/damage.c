@@ -294,7 +294,8 @@ static struct segment *next_to_repair(const struct part *p)
 {
     if (is_only_replica(p))
         return NULL;
-    bool any = !leads(p) || is_on_its_own(p) || p->damage->tolerated_until;
+    bool still_leads = p->replica->resigning_until && now_of(p) >= p->replica->resigning_until;
+    bool any = !leads(p) || is_on_its_own(p) || still_leads || p->damage->tolerated_until;
     EACH_DOUBTED(s, p)
     {
         if (s->damage.cause && !s->damage.no_copy && (any || log_may_give_up(s)))

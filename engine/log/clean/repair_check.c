@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 struct segment *log_segment_at(const struct log *l, int64_t offset)
 {
@@ -181,7 +182,8 @@ static uint32_t size_by_crc(struct damage_walk *w, const struct damaged_range *r
     if (damage_walk_load(w, pos, n, &p))
         return 0;
     for (uint32_t at = BATCH_HEADER_SIZE; at + BATCH_HEADER_SIZE <= n; at++) {
-        if (batch_base_offset(p + at) != next && batch_magic(p + at) != BATCH_MAGIC_V2)
+        int64_t offset = batch_base_offset(p + at); // 0: that header may be erased
+        if (offset && offset != next && batch_magic(p + at) != BATCH_MAGIC_V2)
             continue;
         crc = crc32c(crc, p + summed, at - summed);
         summed = at;
@@ -201,6 +203,14 @@ static int64_t offset_at(struct damage_walk *w, const struct damaged_range *r, u
     return batch_base_offset(p);
 }
 
+static bool is_erased(struct damage_walk *w, uint32_t pos)
+{
+    static const uint8_t ZEROS[BATCH_HEADER_SIZE];
+    uint8_t *p = NULL;
+    int rc = pos + sizeof(ZEROS) > w->size ? -ERANGE : damage_walk_load(w, pos, sizeof(ZEROS), &p);
+    return rc ? rc == -EBADMSG : !memcmp(p, ZEROS, sizeof(ZEROS));
+}
+
 // A header says twice how many offsets its batch has, and its length and its CRC both say where it ends.
 bool damage_walk_skip(struct damage_walk *w, struct damaged_range *r)
 {
@@ -218,7 +228,7 @@ bool damage_walk_skip(struct damage_walk *w, struct damaged_range *r)
         return false;
     if (follows != r->from + span) {
         uint32_t proven = size_by_crc(w, r, r->from + span);
-        if (!proven && !has_magic)
+        if (!proven && !has_magic && (follows || !is_erased(w, r->position + size)))
             return false;
         size = proven ? proven : size;
     }
@@ -227,7 +237,7 @@ bool damage_walk_skip(struct damage_walk *w, struct damaged_range *r)
     return true;
 }
 
-// Follows the headers of `rest`. Whether they lead to its last byte and offset, or further than any record reaches.
+// Follows the headers of `rest`. Whether they lead to its last byte and offset, to an erased header, or further than any record reaches.
 static bool leads_to_end(struct damage_walk *w, struct damaged_range *rest)
 {
     uint64_t far = rest->position + SL_MAX((uint64_t)w->l->cfg.max_message_bytes, UINT64_C(1) << 20);
@@ -239,7 +249,7 @@ static bool leads_to_end(struct damage_walk *w, struct damaged_range *rest)
             rest->position += b.size;
             rest->from = batch_info_last_offset(&b) + 1;
         } else if (!damage_walk_skip(w, rest)) {
-            return false;
+            return is_erased(w, rest->position);
         }
     }
     return rest->position < rest->end || (rest->position == rest->end && (rest->from == rest->upto || gaps));

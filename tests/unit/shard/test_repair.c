@@ -168,11 +168,12 @@ static void readers_notice(void **state)
 // The source lacks a batch that only the length of a fetched one leads to.
 static void repair_beside_other_damage(struct broker *b)
 {
-    static const uint8_t ZEROS[BATCH_HEADER_SIZE];
+    uint8_t noise[BATCH_HEADER_SIZE];
     char path[400];
+    memset(noise, 0xa5, sizeof(noise));
     snprintf(path, sizeof(path), "%s/rot-0/%020d.log", b->dir, 0);
     for (uint64_t batch = 9; batch <= 11; batch += 2)
-        assert_int_equal(sim_disk_poke(b->host, path, batch * batch_bytes, ZEROS, sizeof(ZEROS)), 0);
+        assert_int_equal(sim_disk_poke(b->host, path, batch * batch_bytes, noise, sizeof(noise)), 0);
     const struct segment *s = find_damage(b);
     flip = (struct flip){.batch = 10, .byte = 200, .mask = 1};
     source_is = SAME_DAMAGE;
