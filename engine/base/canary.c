@@ -6,7 +6,11 @@
 
 #include "engine/base/point.h"
 
-enum sl_canary sl_canary_active = SL_CANARY_NONE;
+#define CANARY_ID_(n, t) const unsigned sl_canary_id_##n = SL_CANARY_##n;
+SL_CANARY_TABLE(CANARY_ID_)
+#undef CANARY_ID_
+
+unsigned sl_canary_active = SL_CANARY_NONE;
 void (*sl_point_hook)(const char *name);
 int16_t sl_canary_first_epoch;
 bool sl_canary_old_controller;

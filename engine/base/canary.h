@@ -8,9 +8,35 @@
 
 #include "engine/base/err.h"
 
+SL_EXTERN_C_BEGIN
+
+/* The rule that is broken in this process, at most one: an enum sl_canary. Written before the simulation starts. */
+extern unsigned sl_canary_active;
+
+/* The first epoch of new transactional ids. A producer's epochs end after 32,767 transactions, which no simulation lives to
+ * see: it begins close to them. Written before the simulation starts. */
+extern int16_t sl_canary_first_epoch;
+
+/* Controllers refuse a resignation from the ISR, as Kafka's do: the simulation has none of those. Written between its runs. */
+extern bool sl_canary_old_controller;
+
+/* Controllers register a new incarnation without taking its leaderships away, as Kafka 3's do when the last session has expired
+ * and the broker was not fenced yet. Written between runs of the simulation. */
+extern bool sl_canary_kafka3_controller;
+
+/* A handful of producers or aborted transactions are stored as thousands would be: by appending what has changed. Written before the
+ * simulation starts. */
+extern bool sl_canary_small_state;
+
+SL_EXTERN_C_END
+
 #ifdef SLUICE_CANARIES
-#include "engine/base/canary_table.h"
-#define SL_CANARY(name)             sl_unlikely(sl_canary_active == SL_CANARY_##name)
+/* The linker supplies its number, so that a new row of canary_table.h does not recompile every file with a canary. */
+#define SL_CANARY(name)                                                                                      \
+    ({                                                                                                       \
+        extern const unsigned sl_canary_id_##name;                                                           \
+        sl_unlikely(sl_canary_active == sl_canary_id_##name);                                                \
+    })
 #define SL_CANARY_FIRST_EPOCH       sl_canary_first_epoch
 #define SL_CANARY_OLD_CONTROLLER    sl_canary_old_controller
 #define SL_CANARY_KAFKA3_CONTROLLER sl_canary_kafka3_controller

@@ -1,8 +1,8 @@
-/* This table lists the canaries (canary.h). Only the simulator's and AddressSanitizer's builds include it. */
+/* This table lists the canaries (canary.h). Only the code that chooses one includes it. */
 #ifndef SLUICE_ENGINE_BASE_CANARY_TABLE_H
 #define SLUICE_ENGINE_BASE_CANARY_TABLE_H
 
-#include "engine/base/err.h"
+#include "engine/base/canary.h"
 
 /* X(name, text): the rule that the switch breaks. */
 #define SL_CANARY_TABLE(X)                                                                                   \
@@ -476,24 +476,6 @@ enum sl_canary {
 };
 
 SL_EXTERN_C_BEGIN
-
-/* The rule that is broken in this process, at most one. Written before the simulation starts. */
-extern enum sl_canary sl_canary_active;
-
-/* The first epoch of new transactional ids. A producer's epochs end after 32,767 transactions, which no simulation lives to
- * see: it begins close to them. Written before the simulation starts. */
-extern int16_t sl_canary_first_epoch;
-
-/* Controllers refuse a resignation from the ISR, as Kafka's do: the simulation has none of those. Written between its runs. */
-extern bool sl_canary_old_controller;
-
-/* Controllers register a new incarnation without taking its leaderships away, as Kafka 3's do when the last session has expired
- * and the broker was not fenced yet. Written between runs of the simulation. */
-extern bool sl_canary_kafka3_controller;
-
-/* A handful of producers or aborted transactions are stored as thousands would be: by appending what has changed. Written before the
- * simulation starts. */
-extern bool sl_canary_small_state;
 
 /* Name as in the table, in lower case with '-' for '_'; NULL out of range. Static storage. */
 const char *sl_canary_name(enum sl_canary c);

@@ -2,7 +2,7 @@
 #ifndef SLUICE_TESTS_SIM_CANARIES_H
 #define SLUICE_TESTS_SIM_CANARIES_H
 
-#include "engine/base/canary.h"
+#include "engine/base/canary_table.h"
 
 // Options of sluice-sim, separated by spaces; NULL if the canary has no story.
 const char *canary_story(enum sl_canary c);

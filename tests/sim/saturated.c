@@ -9,7 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "engine/base/canary.h"
+#include "engine/base/canary_table.h"
 #include "engine/batch/record.h"
 #include "engine/io/write_path.h"
 #include "engine/shard/start.h"

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "engine/base/canary_table.h"
 #include "engine/io/fiber.h"
 #include "engine/log/journal/store.h"
 #include "engine/raft/format.h"

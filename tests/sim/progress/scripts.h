@@ -3,6 +3,7 @@
 #define SLUICE_TESTS_SIM_PROGRESS_SCRIPTS_H
 
 #include "engine/base/canary_table.h"
+#include "engine/base/canary_table.h"
 #include "tests/sim/run.h"
 
 struct progress;

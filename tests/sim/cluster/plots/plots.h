@@ -3,6 +3,7 @@
 #ifndef SLUICE_TESTS_SIM_CLUSTER_PLOTS_PLOTS_H
 #define SLUICE_TESTS_SIM_CLUSTER_PLOTS_PLOTS_H
 
+#include "engine/base/canary_table.h"
 #include "tests/sim/run.h"
 
 // Seeds take the plots in turn, each time with other timings.
