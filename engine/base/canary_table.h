@@ -204,6 +204,10 @@
     X(CLOCK_LEAP_NEVER_ENDS, "clock: a real leap never takes effect")                                        \
     X(CLOCK_SETS_HORIZON, "clock: a clock that is not trusted sets delete horizons")                         \
     X(FOLLOWER_EXPIRES, "clock: a follower expires by time what its leader keeps")                           \
+    X(SLOW_REPLICA_STAYS, "a replica that is far slower than the others stays in the ISR")                   \
+    X(SLOW_WITHOUT_COMPARISON, "a replica is removed although the others are as slow")                       \
+    X(SLOW_WITHOUT_HISTORY, "a replica is removed although it has always been slower")                       \
+    X(PROBATION_NOT_DOUBLED, "a replica that is slow again and again returns as soon each time")             \
     X(FULL_DISK_LEADS, "health: a broker whose disk is full keeps its leaderships")                          \
     X(STALLED_DISK_LEADS, "health: a broker whose disk is stalled keeps its leaderships")                    \
     X(SLOW_IS_STALLED, "health: a disk that is always busy counts as stalled")                               \

@@ -12,7 +12,8 @@ struct section {
 static const struct section OWN[] = {
     {"Produce and fetch requests", "produce_ prevalidated_ append_ fetch_requests fetches_ fetch_bytes "
                                    "fetch_stage message_ throttled_ unsupported_"},
-    {"Replication", "replication_ replica_ isr_ log_cuts slow_follower unclean_ broker_"},
+    {"Replication", "replication_ replica_ isr_ log_cuts slow_follower slow_replica slow_leader "
+                    "slow_controller unclean_ broker_"},
     {"Groups and transactions", "groups transactional_ coordinator_ share_"},
     {"Connections and security", "net_ logins_ oauth_ sessions_ denied_ tls_"},
     {"Limits and response memory", "limit_ resource_ stuck response_ fetch_"},

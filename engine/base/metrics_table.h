@@ -93,6 +93,14 @@
       "Replicas added to the ISR of partitions that this broker leads") \
     X(SLOW_FOLLOWER_WAITS, "sluice_slow_follower_waits_total", "", COUNTER, "batches", \
       "Batches that waited 500 ms or longer for a follower, after this leader had stored them") \
+    X(SLOW_REMOVALS, "sluice_slow_replica_removals_total", "", COUNTER, "replicas", \
+      "Replicas that this leader removed from the ISR because they were far slower than the others") \
+    X(SLOW_HAND_OVERS, "sluice_slow_leader_handovers_total", "", COUNTER, "partitions", \
+      "Leaderships that this broker handed over because its disk was far slower than its followers'") \
+    X(SLOW_CONTROLLER_HAND_OVERS, "sluice_slow_controller_handovers_total", "", COUNTER, "times", \
+      "Times that this controller resigned because its metadata disk was far slower than the other voters'") \
+    X(SILENT_FENCINGS, "sluice_broker_unreachable_fencings_total", "", COUNTER, "brokers", \
+      "Brokers that this controller fenced before their session ended, because no node reached them") \
     X(ISR_REFUSED, "sluice_isr_refused_total", "", COUNTER, "proposals", \
       "ISR changes (AlterPartition) that the controller rejected") \
     X(UNCLEAN_ELECTIONS, "sluice_unclean_elections_total", "", COUNTER, "partitions", \

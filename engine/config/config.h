@@ -319,9 +319,10 @@ struct topic_config {
     bool remote_storage_enable;
     bool remote_log_copy_disable;
     bool remote_log_delete_on_disable;
-    bool dead_letters;  /* errors.deadletterqueue.group.enable */
-    bool mirror;        /* sluice.mirror is set */
-    bool registry;      /* sluice.registry is set */
+    bool dead_letters; /* errors.deadletterqueue.group.enable */
+    bool mirror;       /* sluice.mirror is set */
+    bool registry;     /* sluice.registry is set */
+    bool slow_replica_removal;
     bool write_caching; /* answer before durable (write.caching) */
 };
 

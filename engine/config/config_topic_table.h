@@ -141,6 +141,10 @@
     X(SLUICE_REGISTRY, "sluice.registry", STRING, NULL, ONE_OF("true"), USED, OPTIONAL, PRESENT(registry), NO_SYNONYM, \
       "The topic holds the schema registry's data: producers and deletion are refused. The registry or `sluice registry " \
       "take-over` sets it, and only `sluice registry release` removes it.") \
+    X(SLUICE_SLOW_REPLICA_REMOVAL, "sluice.slow.replica.removal", BOOLEAN, "true", ANY, USED, OPTIONAL, \
+      FLAG(slow_replica_removal), SYNONYM(SLUICE_SLOW_REPLICA_REMOVAL), \
+      "Whether a replica that is far slower than the others leaves the ISR at once. It applies only with eligible leader " \
+      "replicas (ELR) and min.insync.replicas of 2 or more.") \
     X(SLUICE_UNCLEAN_LEADER, "sluice.unclean.leader", STRING, NULL, NOT_EMPTY, USED, OPTIONAL, LEADER(unclean_leader), NO_SYNONYM, \
       "PARTITION:LEADER_EPOCH:BROKER. Elects this broker if the partition has no in-sync or eligible replica in that epoch. " \
       "Records that only other replicas have are lost. The controller's log names the epoch.") \

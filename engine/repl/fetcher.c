@@ -6,6 +6,7 @@
 // briefly at the leader.
 #include "engine/repl/repl_private.h"
 
+#include "engine/shard/slow_replicas.h"
 #include "proto/gen/fetch_request.h"
 #include "proto/gen/fetch_response.h"
 #include "proto/gen/keys.h"
@@ -116,6 +117,8 @@ static void request_fill(const struct fetcher *f, struct kp_fetch_request *m, in
     m->max_wait_ms = (int32_t)SL_MIN(wait, (due - now) / REPL_MS + 1);
     m->min_bytes = setting(f, CFG_REPLICA_FETCH_MIN_BYTES);
     m->max_bytes = setting(f, CFG_REPLICA_FETCH_RESPONSE_MAX_BYTES);
+    if (replica_reports_slow_disk(f->x->shard))
+        m->rack_id = kp_str_of(SLOW_DISK_RACK);
     fetcher_identify(f->x, m, version);
 }
 

@@ -1,6 +1,8 @@
 // This file derives the roles of this reactor's partitions from a metadata image.
 #include "engine/repl/repl_private.h"
 
+#include "engine/meta/replica_needs.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -30,6 +32,8 @@ static struct replica_peer peer_of(const struct meta_image *img, const struct me
     return (struct replica_peer){.id = id,
                                  .broker_epoch = b ? b->epoch : -1,
                                  .rack = rack_of(b),
+                                 .directory = mp->directories[index],
+                                 .syncs = !meta_broker_lacks(b, NEEDS_APPEND_AT),
                                  .in_sync = meta_ids_have(mp->isr, mp->isr_n, id),
                                  .alive = b && !b->fenced,
                                  .eligible = b && !b->fenced && !b->shutting_down &&
@@ -49,6 +53,8 @@ static void lead(struct replicator *x, struct part *p, const struct meta_topic *
                                 .min_in_sync = (uint32_t)t->config->min_insync_replicas,
                                 .rack = rack_of(meta_find_broker(img, img->node_id)),
                                 .peers = peers};
+    role.removes_slow =
+        t->config->slow_replica_removal && meta_feature_level(img, "eligible.leader.replicas.version") > 0;
     role.throttled = x->owner.leader_throttle.rate && mp->leader_throttled;
     for (uint32_t i = 0; i < mp->replicas_n; i++)
         if (mp->replicas[i] != img->node_id)

@@ -52,6 +52,7 @@ void acks_push(struct shard *s, struct part *p, const struct log_append *la)
     if (!p->replica)
         return;
     caching_on_append(p, la);
+    slow_on_append(p, la->last_offset + 1);
     if (replica_leads(p)) // the followers write while this disk does
         watch_appended(p, la->bytes);
 }
@@ -262,6 +263,7 @@ static void part_advance_durable(struct part *p)
         hw = part_visible(p, own_end(p, &e), bytes);
     release_durable(p, e.durable_end, hw);
     if (p->replica) {
+        slow_on_durable(p, e.durable_end, bytes);
         release_replicated(p, hw);
         follower_tell_idle(p);
     }

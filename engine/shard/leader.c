@@ -38,7 +38,8 @@ static bool awaited(const struct part *p, const struct progress *f)
         return proposed;
     if (f->is.in_sync || SL_CANARY(PENDING_NOT_COUNTED))
         return f->is.in_sync;
-    return proposed || (f->is.eligible && f->current_until > reactor_now(p->s->r) && fetches(p, f));
+    return proposed || (f->is.eligible && f->current_until > reactor_now(p->s->r) && fetches(p, f) &&
+                        slow_may_await(p, f, f->current_until - part_owner(p)->lag_ns));
 }
 
 static void advance(struct part *p)
@@ -59,6 +60,7 @@ static void advance(struct part *p)
     if (end != p->replicated)
         acks_replicated(p, end);
     x->slowest = slowest; // only now: the appends that were just released had waited for the previous one
+    slow_refresh(p);
 }
 
 int32_t leader_slowest_follower(const struct part *p)
@@ -106,7 +108,9 @@ static void log_proposal(const struct part *p)
                    "partition_epoch=%d reason=\"%s\"",
                    f->proposed ? "expand" : "shrink", log_topic(p->log), p->key.partition, f->is.id,
                    (long long)f->end, (long long)e.appended_end, x->partition_epoch,
-                   f->proposed ? "caught up" : "not caught up within replica.lag.time.max.ms");
+                   f->proposed       ? "caught up"
+                   : f->slow.removed ? "far slower than the other replicas"
+                                     : "not caught up within replica.lag.time.max.ms");
 }
 
 static void propose(struct part *p)
@@ -128,7 +132,7 @@ static void maybe_expand(struct part *p, struct progress *f)
 {
     struct leading *x = &p->replica->lead;
     struct log_ends e;
-    if (f->is.in_sync || !f->is.eligible || f->end < 0 || !may_propose(p))
+    if (f->is.in_sync || !f->is.eligible || f->end < 0 || !may_propose(p) || !slow_may_join(p, f))
         return;
     log_get_ends(p->log, &e);
     if ((f->end < e.high_watermark && !SL_CANARY(GROW_BEFORE_H)) ||
@@ -141,6 +145,7 @@ static void maybe_expand(struct part *p, struct progress *f)
         x->peers[i].proposed = x->peers[i].is.in_sync;
     f->proposed = true;
     f->proposed_epoch = f->is.broker_epoch;
+    slow_note_join(p, f);
     propose(p);
 }
 
@@ -149,6 +154,20 @@ static int64_t own_end(const struct part *p)
     struct log_ends e;
     log_get_ends(p->log, &e);
     return e.appended_end;
+}
+
+// Returns whether there are any. The proposal has all of the ISR so far.
+static bool drop_outliers(struct part *p)
+{
+    struct leading *x = &p->replica->lead;
+    bool any = false;
+    for (struct progress *f = x->peers; f < x->peers + x->peers_n; f++) {
+        if (!slow_must_leave(p, f))
+            continue;
+        f->proposed = false;
+        any = f->slow.removed = true;
+    }
+    return any;
 }
 
 void leader_check_lag(struct part *p)
@@ -168,7 +187,7 @@ void leader_check_lag(struct part *p)
             "%s-%d: broker %d has not caught up within replica.lag.time.max.ms (it is at %lld of %lld)",
             log_topic(p->log), p->key.partition, f->is.id, (long long)f->end, (long long)own_end(p));
     }
-    if (shrinks)
+    if (shrinks || (may_propose(p) && drop_outliers(p)))
         propose(p);
     advance(p);
 }
@@ -245,6 +264,9 @@ void leader_end(struct part *p)
 {
     leader_unpark(p);
     list_remove(&p->replica->proposing);
+    list_remove(&p->replica->delayed);
+    for (uint32_t i = 0; i < p->replica->lead.peers_n; i++)
+        slow_detach(p, &p->replica->lead.peers[i]);
     free(p->replica->lead.peers);
     p->replica->lead = (struct leading){0};
 }
@@ -266,14 +288,20 @@ static void peers_renew(struct part *p, const struct replica_lead *lead)
         sl_panic("shard %u: out of memory for a partition's replicas", p->s->cfg.shard);
     leader_unpark(p);
     for (uint32_t i = 0; i < lead->peers_n; i++) {
-        const struct progress *was = find(x, lead->peers[i].id);
-        if (was)
-            peers[i] = *was;
-        else
+        struct progress *was = find(x, lead->peers[i].id);
+        if (!was) {
             forget(&peers[i]);
-        if (was && was->is.in_sync != lead->peers[i].in_sync)
+            continue;
+        }
+        peers[i] = *was;
+        peers[i].slow.removed &= !lead->peers[i].in_sync;
+        was->slow.account = NULL;
+        if (was->is.in_sync != lead->peers[i].in_sync)
             reactor_count(p->s->r, was->is.in_sync ? METRIC_ISR_SHRINKS : METRIC_ISR_EXPANDS, 1);
+        reactor_count(p->s->r, METRIC_SLOW_REMOVALS, was->is.in_sync && peers[i].slow.removed);
     }
+    for (uint32_t i = 0; i < x->peers_n; i++) // those that are no replicas any more
+        slow_detach(p, &x->peers[i]);
     free(x->peers);
     x->peers = peers;
     x->peers_n = lead->peers_n;
@@ -286,6 +314,7 @@ static void peer_update(struct part *p, struct progress *f, const struct replica
 {
     struct replica_peer was = f->is;
     f->is = *is;
+    slow_attach(p, f);
     if (is->in_sync && !was.in_sync)
         f->current_until = reactor_now(p->s->r) + part_owner(p)->lag_ns;
     if (is->broker_epoch != was.broker_epoch || (was.alive && !is->alive) || (was.in_sync && !is->in_sync)) {
@@ -304,9 +333,14 @@ void leader_update(struct part *p, const struct replica_lead *lead, bool begins)
         log_get_ends(p->log, &e);
         x->epoch_start = e.appended_end;
         x->slowest = -1;
+        x->began_at = reactor_now(p->s->r);
     }
     if (begins || lead->partition_epoch != x->partition_epoch || lead->peers_n != x->peers_n)
         peers_renew(p, lead);
+    x->min_in_sync = lead->min_in_sync;
+    // With min.insync.replicas=1 another failure would leave one disk that acknowledges, where two did.
+    x->removes_slow =
+        lead->removes_slow && lead->min_in_sync >= 2 && x->peers_n >= 2 && !SL_CANARY(SLOW_REPLICA_STAYS);
     x->peers_in_sync = 0;
     for (uint32_t i = 0; i < x->peers_n; i++) {
         peer_update(p, &x->peers[i], &lead->peers[i]);
@@ -362,6 +396,7 @@ void leader_on_fetch(struct part *p, const struct shard_reader *who, const struc
     f->fetched_end = end;
     f->end = fp->fetch_offset;
     f->log_start = fp->follower_start;
+    slow_on_fetch(p, f, who->rack);
     maybe_expand(p, f);
     advance(p);
 }
@@ -372,8 +407,11 @@ bool leader_holds_back(const struct part *p, const struct shard_reader *who)
     return f && !awaited(p, f) && throttle_until(&part_owner(p)->leader_throttle) > reactor_now(p->s->r);
 }
 
-void leader_on_sent(struct part *p, uint32_t bytes)
+void leader_on_sent(struct part *p, const struct shard_reader *who, uint32_t bytes)
 {
+    struct progress *f = find(&p->replica->lead, who->broker);
+    if (f)
+        slow_on_sent(p, f, bytes);
     reactor_count(p->s->r, METRIC_REPLICATION_OUT_BYTES, bytes);
     if (p->replica->lead.throttled)
         throttle_count(&part_owner(p)->leader_throttle, reactor_now(p->s->r), bytes);

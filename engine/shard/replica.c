@@ -59,6 +59,7 @@ void replica_open(struct part *p)
         sl_panic("shard %u: out of memory for a partition", p->s->cfg.shard);
     p->replica->part = p;
     list_init(&p->replica->proposing);
+    list_init(&p->replica->delayed);
     p->replicated = -1;
     caching_configure(p, log_get_config(p->log));
     if (o)

@@ -19,6 +19,8 @@ struct replica_owner {
     void (*idle)(struct replica_owner *o, struct part *p); // a follower is through with what it was given
     void (*proposes)(struct replica_owner *o);             // leader_each_proposal has a new one
     void (*resigns)(struct replica_owner *o, struct part *p, const char *why); // replica_resign
+    // Every 25 ms while a log directory is an outlier; see leader_disk_slow_for (slow_replicas.h). May be NULL.
+    void (*disk_is_slow)(struct replica_owner *o);
     // A replica of the partition that is not in sync, by the metadata: its broker id, or -1 if all are. NULL: all always are.
     int32_t (*out_of_sync)(struct replica_owner *o, const struct part *p);
     uint64_t lag_ns; // replica.lag.time.max.ms
@@ -46,6 +48,8 @@ struct replica_peer {
     int32_t id;
     int64_t broker_epoch; // -1: not registered
     uint64_t rack;        // shard_rack
+    struct sl_uuid directory;
+    bool syncs; // it is known to run Sluice, and so reports only what is on its disk
     bool in_sync;
     bool alive;    // registered and not fenced
     bool eligible; // and not shutting down: it may join those in sync
@@ -56,6 +60,7 @@ struct replica_lead {
     uint32_t min_in_sync; // min.insync.replicas
     uint64_t rack;
     bool throttled;
+    bool removes_slow;                // sluice.slow.replica.removal is on, and the cluster has the ELR
     const struct replica_peer *peers; // copied
     uint32_t peers_n;
 };
@@ -82,7 +87,7 @@ void replica_learn_start(struct shard *front, const struct sl_uuid *topic_id, in
                          int32_t leader_epoch, int64_t start);
 
 // ---- the leader; nothing happens to a partition that does not lead ---------------------------------------------------------------
-// Proposes to go on without followers that have lagged for too long.
+// Proposes to go on without followers that have lagged for too long, or are outliers (slow_replicas.h).
 void leader_check_lag(struct part *p);
 // Whether a follower in sync lacks something that was appended.
 bool leader_is_ahead(const struct part *p);

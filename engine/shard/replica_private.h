@@ -7,8 +7,19 @@
 #include "engine/shard/replica.h"
 
 struct log_history;
+struct shard_row;
 
 enum replica_role { REPLICA_RESTS, REPLICA_FOLLOWS, REPLICA_LEADS };
+
+// One replica of a partition in the account of its log directory (slow_replicas.c).
+struct slow_track {
+    struct slow_account *account; // NULL: it is not measured
+    uint64_t sample;              // the last of the account's samples that waited for this partition,
+    int64_t offset;               // and at which offset
+    int64_t known_end;            // as progress.end, but kept when it leaves the ISR; 0: not known
+    bool behind;                  // it counts in the account's `behind`
+    bool removed; // its removal was proposed because it is an outlier, and it has not returned
+};
 
 // What a leader knows of a follower.
 struct progress {
@@ -21,6 +32,7 @@ struct progress {
     uint32_t parked_reactor;
     bool proposed;          // in the proposal, if there is one
     int64_t proposed_epoch; // its broker epoch when it was
+    struct slow_track slow;
 };
 
 struct leading {
@@ -34,6 +46,9 @@ struct leading {
     struct leader_proposal proposal;
     uint64_t quiet_until;   // no proposal before: the last one was refused
     uint64_t resends_until; // leader_awaits_resends
+    bool removes_slow;
+    uint32_t min_in_sync;
+    uint64_t began_at, written_at; // in this epoch; the latter only with removes_slow
 };
 
 struct following {
@@ -60,6 +75,8 @@ struct replica {
     int32_t epoch; // in which it leads or follows
     struct leading lead;
     struct list_node proposing; // on the row's `proposals`, while it has one
+    struct list_node delayed;   // slow_replicas.c
+    struct slow_track own_disk;
     struct following follow;
     struct caching caching;
     bool redirects; // follower_redirect
@@ -102,11 +119,27 @@ void leader_on_fetch(struct part *p, const struct shard_reader *who, const struc
 bool leader_park(struct part *p, const struct shard_fetch *f, const struct shard_fetch_part *fp);
 void leader_unpark(struct part *p); // reports the partition to all sessions that have parked it
 bool leader_holds_back(const struct part *p, const struct shard_reader *who);
-void leader_on_sent(struct part *p, uint32_t bytes);
+void leader_on_sent(struct part *p, const struct shard_reader *who, uint32_t bytes);
 // The follower that a consumer of this rack should read `offset` from; -1: the leader.
 int32_t leader_prefer(const struct part *p, uint64_t rack, int64_t offset);
 // The lowest log start of the replicas that are alive, and in sync or fetching.
 int64_t leader_low_watermark(const struct part *p);
+
+// slow_replicas.c
+void slow_attach(struct part *p, struct progress *f); // after f->is or the role has changed
+void slow_detach(const struct part *p, struct progress *f);
+void slow_refresh(struct part *p);                // after a follower's end or the ISR has changed
+void slow_on_append(struct part *p, int64_t end); // this and the next in any role
+void slow_on_durable(struct part *p, int64_t end, uint64_t bytes);
+void slow_on_sent(struct part *p, struct progress *f, uint32_t bytes);
+void slow_on_fetch(struct part *p, struct progress *f, uint64_t rack);
+bool slow_must_leave(const struct part *p, const struct progress *f);
+// Of a follower outside of the ISR.
+bool slow_may_await(const struct part *p, const struct progress *f, uint64_t caught_up_at);
+bool slow_may_join(const struct part *p, const struct progress *f);
+void slow_note_join(const struct part *p, const struct progress *f);
+void slow_stop(struct shard_row *row);
+void slow_destroy(struct shard_row *row);
 
 // follower.c
 void follower_resume(struct part *p);          // there may be room now

@@ -316,6 +316,7 @@ static void row_destroy(struct shard_row *row)
         }
         row->shards[i]->row = NULL;
     }
+    slow_destroy(row);
     free(row);
 }
 

@@ -174,6 +174,7 @@ struct shard_row {
     // In a cluster
     struct replica_owner *owner;
     struct list_node proposals; // struct replica
+    struct slow_watch *slow;    // slow_replicas.c; NULL until a leader needs it
     uint64_t joins;             // how often a follower began to join its leader's remote log
     // move.c
     struct list_node moves;       // struct move

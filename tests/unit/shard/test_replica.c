@@ -1,6 +1,8 @@
 // A partition as one replica of three. The others, and the controller, are played here.
 #include "tests/rig/shard.h"
 
+#include "engine/shard/slow_replicas.h"
+
 enum { MS = 1000000, LAG_MS = 1000, BROKER_EPOCH = 70 };
 
 static struct replica_owner owner;
@@ -581,6 +583,145 @@ static void rolls_at_its_end(struct broker *b)
     assert_int_equal(bounds[1], OFFSETS[1] + 1);
 }
 
+// ---- slow followers: docs/internals/slow-nodes.md ----------------------------------------------------------------------------
+// Broker 2 copies a new record at once, and so does 3 if it is fast.
+static void write_and_copy(struct broker *b, bool three)
+{
+    int64_t end = ends_of(b).appended_end;
+    struct t_append x;
+    uint32_t n;
+    uint8_t *batch = t_batch(b, &(struct t_spec){.records = 1, .value = 10, .timestamp = 1}, &n);
+    t_append_start(b, &x, 0, 0, batch, n, 1, 1);
+    assert_int_equal(t_append_end(b, &x), 0);
+    for (int32_t id = 2; id <= 2 + three; id++) {
+        report(b, id, end);
+        report(b, id, end + 1);
+    }
+}
+
+static void lead_with_history(struct broker *b)
+{
+    owner.lag_ns = 60 * T_SECOND;
+    role.removes_slow = peers[0].syncs = peers[1].syncs = true;
+    role.min_in_sync = 2;
+    in_sync(b, true, true);
+    for (int i = 0; i < 100; i++)
+        write_and_copy(b, true);
+}
+
+static int proposal_after_stall(struct broker *b)
+{
+    write_and_copy(b, false);
+    fiber_sleep(350ull * MS);
+    return proposal(b);
+}
+
+static bool all_is_committed(struct broker *b)
+{
+    return ends_of(b).high_watermark == ends_of(b).appended_end;
+}
+
+static void an_outlier_leaves_and_returns(struct broker *b)
+{
+    struct slow_replica slow;
+    lead_with_history(b);
+    assert_int_equal(proposal_after_stall(b), 12);
+    assert_false(all_is_committed(b));
+    assert_int_equal(leader_disk_slow_for(part_of(b)), 0);
+    in_sync(b, true, false);
+    assert_true(all_is_committed(b) && leader_slow_replica(part_of(b), &(uint32_t){0}, &slow));
+    assert_true(slow.broker == 3 && slow.behind == 1);
+    assert_int_equal(metric_get(b->metrics, METRIC_SLOW_REMOVALS), 1);
+    write_and_copy(b, true);
+    write_and_copy(b, false);
+    assert_true(all_is_committed(b) && !proposal(b));
+    fiber_sleep(5 * T_SECOND);
+    write_and_copy(b, true);
+    assert_int_equal(proposal(b), 123);
+    in_sync(b, true, true);
+    assert_false(leader_slow_replica(part_of(b), &(uint32_t){0}, &slow));
+}
+
+static void enough_replicas_remain(struct broker *b)
+{
+    for (int rule = 0; rule <= 6; rule++) {
+        peers[1].broker_epoch++;
+        in_sync(b, true, true);
+        peers[1].broker_epoch--;
+        lead_with_history(b);
+        role.removes_slow = rule != 0;
+        role.min_in_sync = rule == 1 ? 1 : rule == 2 ? 3 : 2;
+        peers[0].rack = rule == 3 ? role.rack : 2;
+        peers[0].syncs = rule != 4;
+        peers[0].eligible = rule != 5;
+        in_sync(b, rule != 5, true);
+        assert_int_equal(proposal_after_stall(b), rule == 6 ? 12 : 0);
+    }
+}
+
+static void probation_ends_in_an_outage(struct broker *b)
+{
+    lead_with_history(b);
+    assert_int_equal(proposal_after_stall(b), 12);
+    in_sync(b, false, false);
+    report(b, 3, ends_of(b).appended_end);
+    assert_int_equal(proposal(b), 13);
+}
+
+static void a_backlog_is_not_slowness(struct broker *b)
+{
+    lead_with_history(b);
+    for (int64_t at = ends_of(b).appended_end, last = at + 200; at < last; at++) {
+        write_and_copy(b, false);
+        write_and_copy(b, false);
+        report(b, 3, at);
+        fiber_sleep(5ull * MS);
+    }
+    assert_int_equal(proposal(b), 0);
+}
+
+static void own_pauses_do_not_count(struct broker *b)
+{
+    lead_with_history(b);
+    write_and_copy(b, false);
+    sim_process_pause(b->p, T_SECOND);
+    fiber_sleep(T_SECOND + 100ull * MS);
+    assert_int_equal(proposal(b), 0);
+    role.leader_epoch++;
+    in_sync(b, true, true);
+    assert_int_equal(proposal_after_stall(b), 0);
+    fiber_sleep(3 * T_SECOND);
+    assert_int_equal(proposal(b), 12);
+}
+
+// A new epoch has had no write, and shares the account with the last.
+static void idle_partitions_shrink_when_written(struct broker *b)
+{
+    lead_with_history(b);
+    assert_int_equal(proposal_after_stall(b), 12);
+    role.leader_epoch++;
+    in_sync(b, true, true);
+    fiber_sleep(T_SECOND);
+    assert_int_equal(proposal(b), 0);
+    write_and_copy(b, false);
+    fiber_sleep(55ull * MS);
+    assert_int_equal(proposal(b), 12);
+}
+
+static void an_outsider_is_awaited_briefly(struct broker *b)
+{
+    lead_with_history(b);
+    in_sync(b, true, false);
+    int64_t end = ends_of(b).appended_end;
+    report(b, 3, end - 1);
+    write_and_copy(b, false);
+    report(b, 3, end); // it keeps up, but is below the high watermark
+    write_and_copy(b, false);
+    assert_false(all_is_committed(b));
+    fiber_sleep(170ull * MS);
+    assert_true(all_is_committed(b) && !proposal(b));
+}
+
 #define ONE_LIFE(fn)                                                                                         \
     ((struct CMUnitTest){.name = #fn, .test_func = one_life, .initial_state = (void *)(uintptr_t)(fn)})
 
@@ -590,6 +731,13 @@ int main(void)
         ONE_LIFE(rolls_at_its_end),
         ONE_LIFE(waits_for_all_in_sync),
         ONE_LIFE(names_the_slowest_follower),
+        ONE_LIFE(an_outlier_leaves_and_returns),
+        ONE_LIFE(enough_replicas_remain),
+        ONE_LIFE(probation_ends_in_an_outage),
+        ONE_LIFE(a_backlog_is_not_slowness),
+        ONE_LIFE(own_pauses_do_not_count),
+        ONE_LIFE(idle_partitions_shrink_when_written),
+        ONE_LIFE(an_outsider_is_awaited_briefly),
         ONE_LIFE(tells_no_gap_of_its_own_making),
         ONE_LIFE(first_batch_is_not_overtaken),
         ONE_LIFE(unknown_producer_waits_briefly),

@@ -1,0 +1,499 @@
+// See slow_replicas.h. A follower's sample begins when records are ready for it, or are sent. It ends when the partition that was sent first
+// reports progress, so it measures one round and not the backlog.
+#include "engine/shard/slow_replicas.h"
+
+#include "engine/base/must.h"
+#include "engine/shard/shard_private.h"
+#include "engine/shard/slowness.h"
+
+#include <stdlib.h>
+
+#define MS     UINT64_C(1000000)
+#define SECOND (1000 * MS)
+
+static const uint64_t CHECK_NS = 25 * MS, OWN_PAUSE_NS = 50 * MS;
+static const uint64_t SAMPLE_MAX_NS = 3 * SECOND; // its partition may have failed alone
+static const uint64_t NEW_ROLE_NS =
+    3 * SECOND;                               // for a follower to learn of its leader, and to create the log
+static const uint64_t RECENT_NS = 5 * SECOND; // partitions that were written since then shrink together
+static const uint64_t SILENT_NS = 3 * SECOND;
+static const uint64_t OWN_VERDICT_NS =
+    30 * SECOND; // it outlasts the hand-over, during which nothing is written
+enum { SELF = -1 };
+
+// Of one broker's log directory. Topics with write caching have their own, because they do not wait for that disk.
+struct slow_account {
+    struct slowness s;
+    struct slow_account *next;
+    int32_t broker;
+    struct sl_uuid directory;
+    bool cached;
+    bool was_outlier;
+    int64_t broker_epoch;
+    uint32_t behind;      // in-sync partitions that lack records
+    uint64_t sample;      // the number of the running sample
+    uint64_t sent_at;     // when its records were sent; 0: not yet
+    uint64_t heard_at;    // its last fetch
+    uint64_t reported_at; // its last fetch with SLOW_DISK_RACK
+    uint64_t compared_at; // the own disk's last sample as a leader
+};
+
+// Of one reactor.
+struct slow_watch {
+    struct shard *front;
+    struct slow_account *accounts, *own[SHARD_DIRS_MAX];
+    struct list_node
+        delayed; // struct replica: leaders that wait for an outlier, or for a replica outside of the ISR
+    struct timer check;
+    uint64_t due, checks;
+    bool stopped;
+};
+
+static uint64_t now_of(const struct shard *s)
+{
+    return SL_MAX(reactor_now(s->r), UINT64_C(1));
+}
+
+static int64_t appended_end(const struct part *p)
+{
+    struct log_ends e;
+    log_get_ends(p->log, &e);
+    return e.appended_end;
+}
+
+// ---- accounts ---------------------------------------------------------------------------------------------------------------
+static struct slow_account *account_of(struct slow_watch *w, int32_t broker, struct sl_uuid directory,
+                                       bool cached)
+{
+    struct slow_account *a = w->accounts;
+    while (a && (a->broker != broker || a->cached != cached || !sl_uuid_eq(&a->directory, &directory)))
+        a = a->next;
+    if (!a) {
+        a = must_calloc(1, sizeof(*a));
+        *a = (struct slow_account){
+            .next = w->accounts, .broker = broker, .directory = directory, .cached = cached};
+        w->accounts = a;
+    }
+    return a;
+}
+
+// NULL: the partition's writes do not wait for it.
+static struct slow_account *own_disk(const struct part *p)
+{
+    struct slow_watch *w = p->s->row->slow;
+    uint32_t dir = p->s->cfg.dir_no;
+    if (!w->own[dir])
+        w->own[dir] = account_of(w, SELF, sl_uuid_make(0, dir), false);
+    return log_get_config(p->log)->write_caching ? NULL : w->own[dir];
+}
+
+static bool is_outlier(const struct slow_account *a, uint64_t now)
+{
+    return a && slowness_is_outlier(&a->s, now);
+}
+
+static bool own_verdict_stands(const struct slow_account *a, uint64_t now)
+{
+    return a && a->s.slow_at && now - a->s.slow_at < OWN_VERDICT_NS;
+}
+
+// ---- who may go -------------------------------------------------------------------------------------------------------------
+static uint32_t floor_of(const struct leading *x)
+{
+    return SL_MAX(SL_MAX(2u, x->min_in_sync), (x->peers_n + 1) / 2 + 1);
+}
+
+struct census {
+    uint32_t replicas, syncing;
+    uint64_t rack;
+    bool two_racks;
+};
+
+static void census_add(struct census *c, uint64_t rack, bool syncs)
+{
+    c->replicas++;
+    c->syncing += syncs;
+    c->two_racks |= c->rack && rack && rack != c->rack;
+    c->rack = rack ? rack : c->rack;
+}
+
+// Whether the in-sync replicas that are no outliers suffice.
+static bool enough_remain(const struct part *p)
+{
+    const struct leading *x = &p->replica->lead;
+    struct census all = {0}, fast = {0};
+    uint64_t now = now_of(p->s);
+    census_add(&all, x->rack, true);
+    if (!is_outlier(own_disk(p), now))
+        census_add(&fast, x->rack, true);
+    for (const struct progress *f = x->peers; f < x->peers + x->peers_n; f++) {
+        if (f->is.in_sync)
+            census_add(&all, f->is.rack, f->is.syncs);
+        if (f->is.in_sync && !is_outlier(f->slow.account, now))
+            census_add(&fast, f->is.rack, f->is.syncs);
+    }
+    return fast.replicas >= floor_of(x) && fast.two_racks == all.two_racks &&
+           fast.syncing >= SL_MIN(all.syncing, 2u);
+}
+
+bool slow_must_leave(const struct part *p, const struct progress *f)
+{
+    uint64_t now = now_of(p->s), written = p->replica->lead.written_at;
+    bool busy = f->slow.behind || (written && now - written < RECENT_NS);
+    return f->is.in_sync && is_outlier(f->slow.account, now) && busy && enough_remain(p);
+}
+
+// Whether the ISR lacks what a removal has to leave, and this follower would bring it.
+static bool is_needed(const struct leading *x, const struct progress *f)
+{
+    struct census in = {0};
+    census_add(&in, x->rack, true);
+    for (const struct progress *o = x->peers; o < x->peers + x->peers_n; o++)
+        if (o->is.in_sync)
+            census_add(&in, o->is.rack, o->is.syncs);
+    struct census with = in;
+    census_add(&with, f->is.rack, f->is.syncs);
+    return in.replicas < floor_of(x) || in.two_racks != with.two_racks ||
+           in.syncing < SL_MIN(with.syncing, 2u);
+}
+
+bool slow_may_join(const struct part *p, const struct progress *f)
+{
+    const struct slow_account *a = f->slow.account;
+    uint64_t now = now_of(p->s);
+    if (!a || is_needed(&p->replica->lead, f))
+        return true;
+    // One that has just handed over is measured first.
+    return slowness_may_return(&a->s, now) && !(a->s.admits_slow && a->s.last_was_slow);
+}
+
+void slow_note_join(const struct part *p, const struct progress *f)
+{
+    if (f->slow.account)
+        slowness_note_return(&f->slow.account->s, now_of(p->s));
+}
+
+bool slow_may_await(const struct part *p, const struct progress *f, uint64_t caught_up_at)
+{
+    uint64_t now = now_of(p->s);
+    if (!f->slow.account || is_needed(&p->replica->lead, f))
+        return true;
+    return slow_may_join(p, f) &&
+           now - SL_MIN(now, caught_up_at) <= slowness_allowance(&f->slow.account->s, now);
+}
+
+// ---- samples ----------------------------------------------------------------------------------------------------------------
+static void arm(struct slow_watch *w)
+{
+    if (w->check.armed || w->stopped)
+        return;
+    w->due = now_of(w->front) + CHECK_NS;
+    timer_set(w->front->r, &w->check, w->due);
+}
+
+static void begin(struct slow_watch *w, struct slow_account *a)
+{
+    a->sample++;
+    a->sent_at = 0;
+    slowness_begin(&a->s, now_of(w->front));
+    arm(w);
+}
+
+// A late timer shows that this reactor did not run. The followers' reports may have been waiting for it.
+static void discard_own_pause(struct slow_watch *w)
+{
+    uint64_t now = now_of(w->front);
+    if (now < w->due + OWN_PAUSE_NS)
+        return;
+    w->due = now;
+    for (struct slow_account *a = w->accounts; a; a = a->next)
+        slowness_discard(&a->s, now);
+}
+
+static void finish(struct slow_watch *w, struct slow_account *a)
+{
+    discard_own_pause(w);
+    slowness_end(&a->s, now_of(w->front));
+    if (a->behind)
+        begin(w, a);
+}
+
+// The own disk is compared only with followers that sync. The leader always remains, so without its disk one less is needed.
+static void compare_within(struct slow_account *a, const struct part *p)
+{
+    const struct leading *x = &p->replica->lead;
+    const struct slow_account *own = own_disk(p);
+    struct slowness *s = &a->s;
+    s->others_n = 0;
+    if (own && own != a)
+        s->others[s->others_n++] = &own->s;
+    for (const struct progress *f = x->peers; f < x->peers + x->peers_n && s->others_n < SLOWNESS_OTHERS; f++)
+        if (f->is.in_sync && f->slow.account != a && (f->is.syncs || own != a))
+            s->others[s->others_n++] = &f->slow.account->s;
+    s->remaining = own == a ? SL_MIN(floor_of(x), SL_MAX(s->others_n, 2u)) : floor_of(x) - !own;
+}
+
+static bool is_sampled(const struct slow_track *t)
+{
+    return t->account && t->account->s.since && t->account->sample == t->sample;
+}
+
+static void set_behind(const struct part *p, struct slow_track *t, bool behind)
+{
+    struct slow_account *a = t->account;
+    if (behind != t->behind) {
+        SL_ASSERT(behind || a->behind);
+        a->behind = behind ? a->behind + 1 : a->behind - 1;
+        t->behind = behind;
+    }
+    if (behind && !a->s.since) {
+        compare_within(a, p);
+        begin(p->s->row->slow, a);
+    } else if (!a->behind && !a->sent_at) {
+        slowness_cancel(&a->s);
+    }
+}
+
+void slow_refresh(struct part *p)
+{
+    struct leading *x = &p->replica->lead;
+    struct slow_watch *w = p->s->row->slow;
+    bool delayed = false;
+    if (!x->removes_slow)
+        return;
+    int64_t end = appended_end(p);
+    for (struct progress *f = x->peers; f < x->peers + x->peers_n; f++) {
+        bool lacks = x->written_at && f->end < end;
+        bool is_new = f->end < 0 && now_of(p->s) - x->began_at < NEW_ROLE_NS;
+        set_behind(p, &f->slow, lacks && f->is.in_sync && !is_new);
+        delayed |= slow_must_leave(p, f) ||
+                   (lacks && (f->is.in_sync ? is_new : f->end >= 0 && f->end == p->replicated));
+    }
+    if (delayed && !list_linked(&p->replica->delayed)) {
+        list_push_back(&w->delayed, &p->replica->delayed);
+        arm(w);
+    }
+}
+
+void slow_on_append(struct part *p, int64_t end)
+{
+    struct replica *x = p->replica;
+    struct slow_watch *w = p->s->row->slow;
+    struct slow_account *a = w ? own_disk(p) : NULL;
+    uint64_t now = now_of(p->s);
+    // After the hand-over, its writes as a follower show when the disk has recovered.
+    if (a && !a->s.since && (x->lead.removes_slow || own_verdict_stands(a, now))) {
+        if (x->lead.removes_slow && x->lead.peers_in_sync > 1)
+            compare_within(a, p);
+        begin(w, a);
+        x->own_disk = (struct slow_track){.account = a, .sample = a->sample, .offset = end};
+    }
+    if (!x->lead.removes_slow)
+        return;
+    if (a)
+        a->compared_at = now;
+    x->lead.written_at = now;
+    slow_refresh(p);
+}
+
+void slow_on_durable(struct part *p, int64_t end, uint64_t bytes)
+{
+    struct slow_watch *w = p->s->row->slow;
+    const struct slow_track *t = &p->replica->own_disk;
+    if (w && w->own[p->s->cfg.dir_no])
+        w->own[p->s->cfg.dir_no]->s.bytes += bytes;
+    if (w && is_sampled(t) && end >= t->offset)
+        finish(w, t->account);
+}
+
+void slow_on_sent(struct part *p, struct progress *f, uint32_t bytes)
+{
+    struct slow_account *a = f->slow.account;
+    uint64_t now = now_of(p->s);
+    if (!a || !bytes)
+        return;
+    // A partition that fails on the follower is sent again and again, which says nothing of the others.
+    if (!(a->s.since && a->sent_at) && f->slow.offset != f->end) {
+        if (!a->s.since)
+            begin(p->s->row->slow, a);
+        compare_within(a, p);
+        a->sent_at = now;
+        f->slow.sample = a->sample;
+        f->slow.offset = f->end;
+    }
+    a->s.bytes += bytes;
+}
+
+void slow_on_fetch(struct part *p, struct progress *f, uint64_t rack)
+{
+    struct slow_account *a = f->slow.account;
+    if (!a)
+        return;
+    a->heard_at = now_of(p->s);
+    if (rack && rack == shard_rack(SLOW_DISK_RACK, sizeof(SLOW_DISK_RACK) - 1))
+        a->reported_at = a->heard_at;
+    // Each of its storage threads reports for itself.
+    a->s.admits_slow = a->reported_at && a->heard_at - a->reported_at < SILENT_NS;
+    f->slow.known_end = f->end;
+    if (is_sampled(&f->slow) && f->end != f->slow.offset)
+        finish(p->s->row->slow, a);
+}
+
+// ---- the timer --------------------------------------------------------------------------------------------------------------
+static void refresh(void *arg, struct part *p)
+{
+    slow_refresh(p);
+}
+
+// Returns whether it has become an outlier.
+static bool check_account(struct slow_watch *w, struct slow_account *a, uint64_t now)
+{
+    slowness_check(&a->s, now);
+    if (a->s.since && now - a->s.since >= SAMPLE_MAX_NS)
+        finish(w, a);
+    bool was = a->was_outlier;
+    a->was_outlier = is_outlier(a, now);
+    if (was || !a->was_outlier)
+        return false;
+    double ms = (double)slowness_time(&a->s, now) / MS, usual = (double)a->s.usual / MS;
+    if (a->broker == SELF)
+        sl_log(SL_WARN, "repl",
+               "a log directory is far slower than the followers write_ms=%.1f usual_ms=%.1f", ms, usual);
+    else
+        sl_log(SL_WARN, "repl",
+               "a follower is far slower than the other replicas follower=%d write_ms=%.1f usual_ms=%.1f",
+               a->broker, ms, usual);
+    return true;
+}
+
+static void check(struct timer *t)
+{
+    struct slow_watch *w = SL_CONTAINER_OF(t, struct slow_watch, check);
+    struct replica_owner *o = w->front->row->owner;
+    uint64_t now = now_of(w->front);
+    bool found = false, again = false, own = false;
+    discard_own_pause(w);
+    for (struct slow_account *a = w->accounts; a; a = a->next) {
+        found |= check_account(w, a, now);
+        again |= a->s.since || a->was_outlier;
+        own |= a->broker == SELF && a->was_outlier;
+    }
+    if (found)
+        replica_each(w->front, refresh, NULL);
+    if (found || ++w->checks % 2 == 0) { // those of 50 ms share a request, and so an image
+        struct list_node due, *n;
+        list_init(&due);
+        list_splice_back(&due, &w->delayed);
+        while ((n = list_pop_front(&due)))
+            leader_check_lag(list_entry(n, struct replica, delayed)->part);
+    }
+    if (own && o->disk_is_slow)
+        o->disk_is_slow(o);
+    if (again || !list_empty(&w->delayed))
+        arm(w);
+}
+
+// ---- roles ------------------------------------------------------------------------------------------------------------------
+static struct slow_watch *watch_of(struct shard_row *row)
+{
+    if (!row->slow) {
+        row->slow = must_calloc(1, sizeof(*row->slow));
+        row->slow->front = row->shards[0];
+        row->slow->stopped = row->shards[0]->stopping;
+        list_init(&row->slow->delayed);
+        timer_init(&row->slow->check, check);
+    }
+    return row->slow;
+}
+
+void slow_detach(const struct part *p, struct progress *f)
+{
+    struct slow_account *a = f->slow.account;
+    if (a)
+        set_behind(p, &f->slow, false);
+    if (a && is_sampled(&f->slow)) {
+        slowness_cancel(&a->s);
+        if (a->behind)
+            begin(p->s->row->slow, a);
+    }
+    f->slow = (struct slow_track){.offset = -1};
+}
+
+void slow_attach(struct part *p, struct progress *f)
+{
+    struct slow_account *a = NULL;
+    if (p->replica->lead.removes_slow)
+        a = account_of(watch_of(p->s->row), f->is.id, f->is.directory, log_get_config(p->log)->write_caching);
+    else if (
+        f->slow.account) // turning removal off and on again accepts a replica that has become slower for good
+        slowness_forget(&f->slow.account->s, true);
+    if (a != f->slow.account)
+        slow_detach(p, f);
+    f->slow.account = a;
+    if (a && a->broker_epoch != f->is.broker_epoch) { // it was silent because it restarted
+        a->broker_epoch = f->is.broker_epoch;
+        slowness_forget(&a->s, false);
+    }
+}
+
+void slow_stop(struct shard_row *row)
+{
+    if (!row->slow)
+        return;
+    row->slow->stopped = true;
+    timer_cancel(row->slow->front->r, &row->slow->check);
+}
+
+void slow_destroy(struct shard_row *row)
+{
+    for (struct slow_account *a = row->slow ? row->slow->accounts : NULL, *next; a; a = next) {
+        next = a->next;
+        free(a);
+    }
+    free(row->slow);
+}
+
+// ---- what others ask --------------------------------------------------------------------------------------------------------
+bool replica_reports_slow_disk(const struct shard *front)
+{
+    const struct shard_row *row = front->row;
+    for (uint32_t i = 0; row->slow && i < row->n; i++)
+        if (own_verdict_stands(row->slow->own[row->shards[i]->cfg.dir_no], now_of(front)))
+            return true;
+    return false;
+}
+
+uint64_t leader_disk_slow_for(const struct part *p)
+{
+    const struct slow_account *a = p->replica->lead.removes_slow ? own_disk(p) : NULL;
+    uint64_t now = now_of(p->s);
+    if (!is_outlier(a, now) || now - a->compared_at >= OWN_VERDICT_NS || !enough_remain(p))
+        return 0;
+    return a->s.slow_at - a->s.slow_since + 1;
+}
+
+bool leader_slow_replica(const struct part *p, uint32_t *cursor, struct slow_replica *out)
+{
+    const struct leading *x = &p->replica->lead;
+    uint64_t now = now_of(p->s);
+    while (x->removes_slow && *cursor < x->peers_n) {
+        const struct progress *f = &x->peers[(*cursor)++];
+        const struct slow_account *a = f->slow.account;
+        if (f->is.in_sync || !f->is.alive || !a->s.slow_at ||
+            !(f->slow.removed || slowness_on_probation(&a->s, now)))
+            continue;
+        bool silent = now - a->heard_at >= SILENT_NS;
+        *out = (struct slow_replica){.broker = f->is.id,
+                                     .cause = silent             ? SLOW_SILENT
+                                              : a->s.admits_slow ? SLOW_DISK
+                                                                 : SLOW_ROUNDS,
+                                     .since = a->s.slow_since,
+                                     .behind = appended_end(p) -
+                                               (f->slow.known_end ? f->slow.known_end : x->epoch_start),
+                                     .time = slowness_time(&a->s, now),
+                                     .usual = a->s.usual,
+                                     .recovered = !silent && !is_outlier(a, now)};
+        return true;
+    }
+    return false;
+}

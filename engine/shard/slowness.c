@@ -1,0 +1,204 @@
+// See slowness.h.
+#include "engine/shard/slowness.h"
+
+#include "engine/base/canary.h"
+
+#define MS     UINT64_C(1000000)
+#define SECOND (1000 * MS)
+
+// A sample exceeds a bound if it takes `least`, and so many times as long as those of the others.
+struct bound {
+    uint64_t least, times_others;
+};
+static const struct bound STALLED = {100 * MS, 10}, SLOW = {20 * MS, 5};
+enum { TIMES_USUAL = 5, HISTORY_SAMPLES = 8 };
+
+// The account fills with the time beyond STALLED, and with a part of each SLOW sample. The same part of other time drains it.
+static const uint64_t OUTLIER_LEVEL = 150 * MS;
+enum { PART = 10 };
+
+// A large round is slow on every disk: it gets the time for 10 MB/s.
+enum { SMALL_BYTES = 256 << 10, NS_PER_BYTE = 100 };
+
+static const uint64_t MEAN_NS = 500 * MS, USUAL_NS = 300 * SECOND;
+static const uint64_t PROBATION_NS = 5 * SECOND, PROBATION_MAX_NS = 300 * SECOND, RELAPSE_NS = 600 * SECOND;
+enum { RELAPSES_MAX = 6 };
+static const uint64_t FIRST_RETURN_NS = 500 * MS, NEXT_RETURN_NS = MS;
+
+// ---- bounds -----------------------------------------------------------------------------------------------------------------
+static bool has_history(const struct slowness *a)
+{
+    return a->samples >= HISTORY_SAMPLES;
+}
+
+uint64_t slowness_time(const struct slowness *a, uint64_t now)
+{
+    return SL_MAX(SL_MAX(a->last, a->mean), a->since ? now - a->since : 0);
+}
+
+// The slowest of the fastest that would remain, so that two slow replicas of five do not hide each other. NULL: there are too few.
+static const struct slowness *slowest_remaining(const struct slowness *a, uint64_t now)
+{
+    const struct slowness *found = NULL;
+    SL_ASSERT(a->others_n <= SLOWNESS_OTHERS);
+    for (uint32_t i = 0; i < a->others_n; i++) {
+        uint64_t time = slowness_time(a->others[i], now);
+        uint32_t as_fast = 0;
+        for (uint32_t k = 0; k < a->others_n; k++)
+            as_fast += slowness_time(a->others[k], now) <= time;
+        if (as_fast >= a->remaining && (!found || time < slowness_time(found, now)))
+            found = a->others[i];
+    }
+    return found;
+}
+
+// What its writes should take by the others' times. One that has always been slower keeps that ratio under load.
+static uint64_t reference_of(const struct slowness *a, uint64_t now)
+{
+    const struct slowness *other = slowest_remaining(a, now);
+    if (!other || (!has_history(a) && !a->admits_slow))
+        return UINT64_MAX;
+    bool slower =
+        has_history(a) && other->usual && a->usual > other->usual && !SL_CANARY(SLOW_WITHOUT_HISTORY);
+    double time = SL_CANARY(SLOW_WITHOUT_COMPARISON) ? 0 : (double)slowness_time(other, now);
+    return (uint64_t)SL_MIN(slower ? time * (double)a->usual / (double)other->usual : time, (double)USUAL_NS);
+}
+
+static uint64_t limit_of(const struct slowness *a, const struct bound *b, uint64_t reference)
+{
+    if (reference == UINT64_MAX)
+        return UINT64_MAX;
+    uint64_t usual = has_history(a) && !SL_CANARY(SLOW_WITHOUT_HISTORY) ? a->usual : 0;
+    return SL_MAX(SL_MAX(b->least, b->times_others * reference), TIMES_USUAL * usual);
+}
+
+uint64_t slowness_allowance(const struct slowness *a, uint64_t now)
+{
+    return limit_of(a, &STALLED, reference_of(a, now));
+}
+
+// On probation its rounds are large because it is slow, so their size is no excuse.
+static uint64_t excess_over(const struct slowness *a, const struct bound *b, uint64_t now)
+{
+    uint64_t time = now - a->since;
+    if (a->bytes > SMALL_BYTES && !slowness_on_probation(a, now))
+        time -= SL_MIN(time, (a->bytes - SMALL_BYTES) * NS_PER_BYTE);
+    return time - SL_MIN(time, limit_of(a, b, a->reference));
+}
+
+// ---- the verdict ------------------------------------------------------------------------------------------------------------
+bool slowness_is_outlier(const struct slowness *a, uint64_t now)
+{
+    return a->slow_at && now - a->slow_at < PROBATION_NS;
+}
+
+bool slowness_on_probation(const struct slowness *a, uint64_t now)
+{
+    return a->slow_at && now - a->slow_at < SL_MIN(PROBATION_NS << a->relapses, PROBATION_MAX_NS);
+}
+
+bool slowness_may_return(const struct slowness *a, uint64_t now)
+{
+    if (slowness_on_probation(a, now))
+        return false;
+    return !a->returned || now - a->returned_at >= FIRST_RETURN_NS + a->returned * NEXT_RETURN_NS;
+}
+
+void slowness_note_return(struct slowness *a, uint64_t now)
+{
+    if (a->slow_at && !slowness_on_probation(a, now) && !a->returned++)
+        a->returned_at = now;
+}
+
+static void fill(struct slowness *a, uint64_t ns, uint64_t now)
+{
+    bool continues = slowness_on_probation(a, now);
+    a->level = SL_MIN(a->level + ns, OUTLIER_LEVEL);
+    if (!ns || a->level < (continues ? OUTLIER_LEVEL / 2 : OUTLIER_LEVEL))
+        return;
+    if (!continues) {
+        bool relapse = a->slow_at && now - a->slow_at < RELAPSE_NS && !SL_CANARY(PROBATION_NOT_DOUBLED);
+        a->relapses = relapse ? SL_MIN(a->relapses + 1, (uint32_t)RELAPSES_MAX) : 0;
+        a->slow_since = now;
+        a->returned = 0;
+    }
+    a->slow_at = now;
+}
+
+static void drain(struct slowness *a, uint64_t ns)
+{
+    a->level -= SL_MIN(a->level, ns / PART);
+}
+
+void slowness_forget(struct slowness *a, bool usual)
+{
+    a->since = a->slow_since = a->slow_at = a->level = a->returned = a->relapses = 0;
+    a->samples = usual ? 0 : a->samples;
+}
+
+// ---- samples ----------------------------------------------------------------------------------------------------------------
+// A short rest after a slow write proves nothing. Otherwise a light load would never fill the account.
+void slowness_begin(struct slowness *a, uint64_t now)
+{
+    uint64_t rest = now - a->drained_at;
+    SL_ASSERT(now && !a->since);
+    drain(a, a->last_was_slow ? rest - SL_MIN(rest, SECOND) : rest);
+    a->since = a->drained_at = now;
+    a->bytes = a->reference = a->charged = 0;
+    a->partial = false;
+}
+
+void slowness_check(struct slowness *a, uint64_t now)
+{
+    if (!a->since || now - a->since <= SLOW.least)
+        return;
+    a->reference = SL_MAX(a->reference, reference_of(a, now));
+    uint64_t excess = SL_MAX(excess_over(a, &STALLED, now), a->charged);
+    fill(a, excess - a->charged, now);
+    a->charged = excess;
+}
+
+static uint64_t toward(uint64_t from, uint64_t to, double weight)
+{
+    return (uint64_t)((double)from + ((double)to - (double)from) * SL_MIN(weight, 1.0));
+}
+
+static void learn_usual(struct slowness *a, uint64_t time)
+{
+    uint64_t capped = has_history(a) ? SL_MIN(time, TIMES_USUAL * SL_MAX(a->usual, MS)) : time;
+    a->samples++;
+    a->usual = toward(a->usual, capped, SL_MAX(1.0 / (double)a->samples, (double)time / (double)USUAL_NS));
+}
+
+void slowness_end(struct slowness *a, uint64_t now)
+{
+    SL_ASSERT(a->since && a->since <= now);
+    uint64_t time = now - a->since;
+    slowness_check(a, now);
+    a->last_was_slow = excess_over(a, &SLOW, now) > 0;
+    if (a->last_was_slow)
+        fill(a, SL_MIN(time, limit_of(a, &STALLED, a->reference)) / PART, now);
+    else
+        drain(a, time);
+    if (!a->partial) {
+        a->mean = toward(a->mean, time, (double)(now - a->sampled_at) / (double)MEAN_NS);
+        a->last = time;
+        a->sampled_at = now;
+    }
+    if (!a->partial && !a->last_was_slow && !a->admits_slow && !slowness_on_probation(a, now))
+        learn_usual(a, time);
+    a->drained_at = now;
+    a->since = 0;
+}
+
+void slowness_cancel(struct slowness *a)
+{
+    a->since = 0;
+}
+
+void slowness_discard(struct slowness *a, uint64_t now)
+{
+    a->since = a->since ? now : 0;
+    a->charged = 0;
+    a->partial = true;
+}

@@ -1,0 +1,59 @@
+// An account decides from the duration of its writes whether one replica is an outlier: far slower than the other replicas, and than it
+// usually is. docs/internals/slow-nodes.md has the rules; slow_replicas.h applies them to partitions.
+//
+// One sample runs at a time, so an account sums wall time, however many partitions it has. Times are monotonic ns, and `now` is never 0.
+// One thread; nothing here allocates, or reads a clock.
+#ifndef SLUICE_ENGINE_SHARD_SLOWNESS_H
+#define SLUICE_ENGINE_SHARD_SLOWNESS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum { SLOWNESS_OTHERS = 8 };
+
+// It begins as zeros.
+struct slowness {
+    // The caller sets these: the replicas to compare with, which outlive it, and how many of them would have to remain.
+    const struct slowness *others[SLOWNESS_OTHERS];
+    uint32_t others_n, remaining;
+    bool admits_slow; // the replica reports that its disk is slower than usual
+
+    uint64_t since;              // of the running sample; 0: none runs
+    uint64_t bytes;              // the caller adds what that sample has to move
+    uint64_t reference, charged; // the highest time of the others during it, and what it has added to `level`
+    bool partial;                // its beginning was discarded
+
+    uint64_t last, mean, usual; // of finished samples: the last, those of half a second, and those of minutes
+    uint64_t sampled_at, samples; // when the last ended, and how many `usual` has
+    bool last_was_slow;
+    uint64_t level, drained_at; // of the account
+
+    uint64_t slow_since, slow_at; // the first and the last evidence of the latest episode; 0: there was none
+    uint32_t relapses;
+    uint64_t returned, returned_at; // partitions since that episode, and when the first did
+};
+
+void slowness_begin(struct slowness *a, uint64_t now);
+// Counts the running sample so far. Call it every few tens of milliseconds.
+void slowness_check(struct slowness *a, uint64_t now);
+void slowness_end(struct slowness *a, uint64_t now);
+// Ends the running sample without a result.
+void slowness_cancel(struct slowness *a);
+// The observer has paused, so the running sample counts only from now on.
+void slowness_discard(struct slowness *a, uint64_t now);
+// Ends a probation, and forgets earlier ones. With `usual` it also forgets how fast the replica used to be.
+void slowness_forget(struct slowness *a, bool usual);
+
+// Whether it has been an outlier within the last seconds.
+bool slowness_is_outlier(const struct slowness *a, uint64_t now);
+// Whether it has not been fast for long enough since.
+bool slowness_on_probation(const struct slowness *a, uint64_t now);
+// Whether one more partition may take it back now; slowness_note_return counts one.
+bool slowness_may_return(const struct slowness *a, uint64_t now);
+void slowness_note_return(struct slowness *a, uint64_t now);
+// How long its writes take now.
+uint64_t slowness_time(const struct slowness *a, uint64_t now);
+// How long a write may wait for it. UINT64_MAX: there is nothing to compare with.
+uint64_t slowness_allowance(const struct slowness *a, uint64_t now);
+
+#endif

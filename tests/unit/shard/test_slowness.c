@@ -1,0 +1,139 @@
+// When a replica is an outlier (engine/shard/slowness.h). Replica 0 of three or five is judged.
+#include "engine/shard/slowness.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "engine/base/rand.h"
+
+#define MS UINT64_C(1000000)
+
+static struct slowness all[5], *const judged = all;
+static uint64_t now, round_bytes;
+
+static void begin(uint32_t replicas)
+{
+    memset(all, 0, sizeof(all));
+    now = MS;
+    round_bytes = 0;
+    for (uint32_t i = 1; i < replicas; i++)
+        judged->others[judged->others_n++] = &all[i];
+    judged->remaining = replicas / 2 + 1;
+}
+
+// Each replica writes without a rest, in rounds of so many ms. Returns after how many ms replica 0 was first an outlier; 0: never.
+static uint64_t run(uint64_t ms, uint64_t first, uint64_t second, uint64_t others)
+{
+    uint64_t found = 0;
+    for (uint64_t t = 1; t <= ms; t++, now += MS) {
+        for (uint32_t i = 0; i <= judged->others_n; i++) {
+            if (all[i].since && now - all[i].since >= (i == 0 ? first : i == 1 ? second : others) * MS)
+                slowness_end(&all[i], now);
+            if (!all[i].since)
+                slowness_begin(&all[i], now);
+        }
+        judged->bytes = round_bytes;
+        if (t % 25 == 0)
+            slowness_check(judged, now);
+        found = !found && slowness_is_outlier(judged, now) ? t : found;
+    }
+    return found;
+}
+
+static void begin_healthy(uint32_t replicas)
+{
+    begin(replicas);
+    assert_int_equal(run(5000, 1, 1, 1), 0);
+}
+
+static void outliers_are_found_in_time(void **state)
+{
+    begin_healthy(3);
+    assert_in_range(run(1000, 500, 1, 1), 250, 275);
+    begin_healthy(3);
+    assert_in_range(run(5000, 30, 1, 1), 1000, 2000);
+    assert_int_equal(run(600000, 30, 1, 1), 1); // it never becomes usual
+    assert_true(slowness_is_outlier(judged, now));
+    begin_healthy(5);
+    assert_in_range(run(1000, 500, 500, 1), 250, 275);
+}
+
+static void short_stalls_are_tolerated(void **state)
+{
+    begin_healthy(3);
+    for (int i = 0; i < 100; i++)
+        assert_int_equal(run(120, 120, 1, 1) + run(2900, 1, 1, 1), 0);
+    assert_int_equal(run(10000, 19, 1, 1), 0);
+}
+
+static void equals_and_the_always_slower_stay(void **state)
+{
+    struct sl_rand r;
+    sl_rand_seed(&r, 1);
+    for (int i = 0; i < 30; i++) {
+        uint64_t slow = 20 + sl_rand_below(&r, 900), load = 1 + sl_rand_below(&r, 8);
+        begin_healthy(3);
+        assert_int_equal(run(10000, slow, slow, slow) + run(5000, slow, slow, 1) + run(1000, 1, 1, 1), 0);
+        begin(3);
+        assert_int_equal(run(15000, slow, 1, 1) + run(15000, slow * load, load, load), 0);
+    }
+}
+
+static void a_report_replaces_the_history(void **state)
+{
+    begin(3);
+    judged->admits_slow = true;
+    assert_in_range(run(1000, 500, 1, 1), 250, 275);
+}
+
+static void large_rounds_take_longer(void **state)
+{
+    begin_healthy(3);
+    round_bytes = 10 << 20;
+    assert_int_equal(run(20000, 300, 1, 1), 0);
+}
+
+static void probation_doubles_up_to_five_minutes(void **state)
+{
+    begin_healthy(3);
+    for (uint64_t seconds = 5; seconds < 1000; seconds *= 2) {
+        assert_int_not_equal(run(500, 500, 1, 1), 0);
+        run(SL_MIN(seconds, UINT64_C(300)) * 1000 - 100, 1, 1, 1);
+        assert_false(slowness_may_return(judged, now));
+        now += 200 * MS; // without traffic it expires too
+        for (int i = 0; i < 3; i++)
+            slowness_cancel(&all[i]);
+        assert_true(slowness_may_return(judged, now));
+    }
+}
+
+static void one_partition_returns_first(void **state)
+{
+    uint32_t returned = 0;
+    begin_healthy(3);
+    run(500, 500, 1, 1);
+    run(6000, 1, 1, 1);
+    for (int ms = 0; ms <= 1500; ms++, now += MS) {
+        for (; slowness_may_return(judged, now); returned++)
+            slowness_note_return(judged, now);
+        assert_int_equal(returned, 1 + SL_MAX(ms - 500, 0));
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(outliers_are_found_in_time),
+        cmocka_unit_test(short_stalls_are_tolerated),
+        cmocka_unit_test(equals_and_the_always_slower_stay),
+        cmocka_unit_test(a_report_replaces_the_history),
+        cmocka_unit_test(large_rounds_take_longer),
+        cmocka_unit_test(probation_doubles_up_to_five_minutes),
+        cmocka_unit_test(one_partition_returns_first),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
