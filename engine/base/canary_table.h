@@ -210,6 +210,14 @@
     X(PROBATION_NOT_DOUBLED, "a replica that is slow again and again returns as soon each time")             \
     X(FULL_DISK_LEADS, "health: a broker whose disk is full keeps its leaderships")                          \
     X(STALLED_DISK_LEADS, "health: a broker whose disk is stalled keeps its leaderships")                    \
+    X(SLOW_DISK_LEADS, "slow: a broker whose disk is slow keeps its leaderships")                            \
+    X(HAND_OVER_UNDRAINED, "slow: a leader resigns while its followers lack records")                        \
+    X(HAND_OVER_ACKS_ALONE, "slow: acks=1 ignores a resignation that has no response yet")                   \
+    X(HAND_OVER_AWAITS_IMAGE, "slow: a leader that has resigned leads until its image says so")              \
+    X(SUCCESSOR_UNNAMED, "slow: the response to a resignation does not name the new leader")                 \
+    X(COORDINATOR_MOVES_AT_ONCE, "slow: a short stall moves coordinators")                                   \
+    X(HAND_OVER_INSISTS, "slow: a controller that takes no resignation is asked repeatedly")                 \
+    X(SLOW_LEADER_IS_FENCED, "slow: a refused resignation falls back to fencing")                            \
     X(SLOW_IS_STALLED, "health: a disk that is always busy counts as stalled")                               \
     X(SICK_FOLLOWER_STAYS, "health: a follower whose disk is full stays in the ISR")                         \
     X(SICK_DISK_REJOINS, "health: a replica rejoins the ISR before its disk has recovered")                  \

@@ -10,6 +10,7 @@
 
 #include "engine/meta/control/control.h"
 #include "engine/meta/scrub.h"
+#include "engine/meta/successors.h"
 #include "proto/gen/keys.h"
 
 #include <errno.h>
@@ -57,20 +58,32 @@ void meta_publish_begin(struct meta *m)
     m->backend->reconcile(m);
 }
 
-void meta_publish_end(struct meta *m)
+void meta_distribute(struct meta *m)
 {
-    struct image *img = m->next_image, *old = m->image;
     struct meta_wait *w = &m->publishing;
-    SL_ASSERT(img && w->pending == 0);
-    m->image = img;
-    m->next_image = NULL;
-    dirs_tell(m);
+    fiber_lock(&m->distributing);
+    SL_ASSERT(w->pending == 0);
+    struct image *old = m->amended;
+    m->amended = successors_amend(m->successors, m->image);
+    const struct image *img = m->amended ? m->amended : m->image;
     w->fiber = fiber_current();
     w->pending = m->agents_n;
     for (uint32_t i = 0; i < m->agents_n; i++) {
         reactor_request(m->r, i, META_IMAGE, SVC_META)->u[0] = (uint64_t)(uintptr_t)&img->pub;
     }
     call_wait(w, 0);
+    image_free(old);
+    fiber_unlock(&m->distributing);
+}
+
+void meta_publish_end(struct meta *m)
+{
+    struct image *old = m->image;
+    SL_ASSERT(m->next_image);
+    m->image = m->next_image;
+    m->next_image = NULL;
+    dirs_tell(m);
+    meta_distribute(m);
     image_free(old);
 }
 

@@ -2,6 +2,7 @@
 #include "engine/log/format/textfiles.h"
 #include "engine/meta/logins.h"
 #include "engine/meta/meta_private.h"
+#include "engine/meta/successors.h"
 #include "engine/raft/format.h"
 
 #include <ctype.h>
@@ -121,6 +122,7 @@ struct meta *meta_new(struct reactor *r, struct store *st, const struct config *
     topic_config_init(&m->base, cfg);
     list_init(&m->changed);
     list_init(&m->jobs);
+    fiber_mutex_init(&m->distributing);
     arena_init(&m->drafts, 0);
     arena_init(&m->decode, 0);
     recs_init(&m->txn_recs);
@@ -148,6 +150,8 @@ void meta_destroy(struct meta *m)
     m->backend->destroy(m);
     image_free(m->image);
     image_free(m->next_image);
+    image_free(m->amended);
+    successors_free(m->successors);
     control_destroy(m);
     state_destroy(m);
     mutations_free(m);

@@ -214,6 +214,9 @@ struct meta {
     // images
     struct image *image, *next_image; // the present one; the one that is about to be published
     uint64_t version;
+    struct successors *successors; // successors.h; may be NULL
+    struct image *amended;         // what the reactors have in place of `image`, or NULL
+    struct fiber_mutex distributing;
     // running
     struct placement placement;
     uint32_t controller;
@@ -255,7 +258,8 @@ static inline const char *meta_inactive_why(const struct meta *m)
     "other nodes; or set log.dirs to an empty directory"
 
 // ---- table.c ----------------------------------------------------------------------------------------------
-int table_put(struct topic_table *t, const struct meta_topic *x); // replaces one of the same key
+int table_put(struct topic_table *t, const struct meta_topic *x);      // replaces one of the same key
+void table_replace(struct topic_table *t, const struct meta_topic *x); // the key is there; allocates nothing
 void table_del(struct topic_table *t, const struct meta_topic *x);
 const struct meta_topic *table_find_name(const struct topic_table *t, const char *name, size_t len);
 const struct meta_topic *table_find_id(const struct topic_table *t, const struct sl_uuid *id);
@@ -387,6 +391,8 @@ void meta_publish(struct meta *m);
 // them.
 void meta_publish_begin(struct meta *m);
 void meta_publish_end(struct meta *m);
+// Any fiber of the controller's reactor. Gives every reactor m->image, amended by m->successors. Waits for no disk.
+void meta_distribute(struct meta *m);
 
 // agent.c: starts the fiber that works on the queue, if there is something to do.
 void meta_work(struct meta *m);

@@ -15,6 +15,15 @@ static bool same_key(const struct topic_table *t, const struct meta_topic *a, co
     return a->name_len == b->name_len && !memcmp(a->name, b->name, a->name_len);
 }
 
+// That of the same key, or else the free one where it belongs.
+static uint32_t slot_of(const struct topic_table *t, const struct meta_topic *x)
+{
+    uint32_t i = (uint32_t)hash_of(t, x) & t->mask;
+    while (t->slots[i] && !same_key(t, t->slots[i], x))
+        i = (i + 1) & t->mask;
+    return i;
+}
+
 static void put_slot(struct topic_table *t, const struct meta_topic *x)
 {
     uint32_t i = (uint32_t)hash_of(t, x) & t->mask;
@@ -45,20 +54,23 @@ int table_put(struct topic_table *t, const struct meta_topic *x)
         if (rc)
             return rc;
     }
-    uint32_t i = (uint32_t)hash_of(t, x) & t->mask;
-    while (t->slots[i] && !same_key(t, t->slots[i], x))
-        i = (i + 1) & t->mask;
+    uint32_t i = slot_of(t, x);
     t->n += t->slots[i] == NULL;
     t->slots[i] = x;
     return 0;
 }
 
+void table_replace(struct topic_table *t, const struct meta_topic *x)
+{
+    uint32_t i = slot_of(t, x);
+    SL_ASSERT(t->slots[i]);
+    t->slots[i] = x;
+}
+
 // Linear probing without tombstones: what follows the hole moves up when its home allows it.
 void table_del(struct topic_table *t, const struct meta_topic *x)
 {
-    uint32_t i = (uint32_t)hash_of(t, x) & t->mask;
-    while (t->slots[i] && !same_key(t, t->slots[i], x))
-        i = (i + 1) & t->mask;
+    uint32_t i = slot_of(t, x);
     if (!t->slots[i])
         return;
     t->n--;

@@ -235,6 +235,7 @@ static void replicator_init(struct replicator *x, struct repl *all, struct react
                                       .idle = on_idle,
                                       .proposes = on_proposes,
                                       .resigns = on_resigns,
+                                      .disk_is_slow = slow_leader_hand_over,
                                       .out_of_sync = on_out_of_sync,
                                       .lag_ns = interval(x, CFG_REPLICA_LAG_TIME_MAX_MS),
                                       .followers_serve = selector && *selector,

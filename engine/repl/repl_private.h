@@ -31,6 +31,10 @@ struct replicator {
     struct throttle follower_throttle;
     struct list_node fetchers;
     struct timer lag, watermarks, hand_over, alter, starts;
+    struct {
+        bool running;                  // the fiber of slow_leader.c
+        int64_t from_controller_epoch; // the controller before that one takes no resignation
+    } slow_leaders;
     struct node_doubt doubt;
     struct repair *repair; // NULL: none is under way
     bool doubting;         // a fiber asks the node about that
@@ -122,6 +126,9 @@ void roles_log_rest(struct replicator *x); // sums up the changes that were too 
 // log_starts.c
 void log_starts_watch(struct replicator *x); // a directory may have become full
 void log_starts_due(struct timer *t);
+
+// slow_leader.c
+void slow_leader_hand_over(struct replica_owner *o); // replica_owner.disk_is_slow
 
 // alter.c
 void alter_due(struct timer *t);

@@ -75,9 +75,10 @@ void acks_on_flushed(void *ctx, struct log *l, int64_t end_offset, uint64_t sequ
     background_start(ctx);
 }
 
-static bool wants_all(const struct shard_append_part *ap)
+static bool wants_all(const struct part *p, const struct shard_append_part *ap)
 {
-    return ap->req->acks == -1;
+    return ap->req->acks == -1 ||
+           (ap->req->acks == 1 && hand_over_is_pending(p) && !SL_CANARY(HAND_OVER_ACKS_ALONE));
 }
 
 // ---- waiting for the other replicas -----------------------------------------------------------------------------------
@@ -216,7 +217,7 @@ static void release_durable(struct part *p, int64_t durable, int64_t high_waterm
         list_remove(n);
         ap->req->t_written = p->s->written_ns;
         ap->req->t_durable = p->s->durable_ns;
-        if (wants_all(ap) && sl_unlikely(ap->wait_offset > high_watermark))
+        if (wants_all(p, ap) && sl_unlikely(ap->wait_offset > high_watermark))
             replicating_add(p, ap);
         else
             append_finish(p->s, ap, KERR_NONE, NULL);
@@ -332,7 +333,7 @@ void acks_wait(struct part *p, struct shard_append_part *ap, int64_t offset, boo
     bool early = SL_CANARY(ANSWER_BEFORE_DURABLE);
     if (!own && !early)
         list_push_back(&p->waiting, &ap->node);
-    else if (!early && wants_all(ap) && sl_unlikely(offset > e.high_watermark))
+    else if (!early && wants_all(p, ap) && sl_unlikely(offset > e.high_watermark))
         replicating_add(p, ap);
     else
         append_finish(p->s, ap, KERR_NONE, NULL);

@@ -241,7 +241,7 @@ void replica_learn_start(struct shard *front, const struct sl_uuid *topic_id, in
 static bool is_handing_over(const struct part *p)
 {
     uint64_t now = reactor_now(p->s->r);
-    if (part_owner(p)->handing_over || now < p->replica->resigning_until)
+    if (part_owner(p)->handing_over || now < p->replica->resigning_until || hand_over_refuses_appends(p))
         return true;
     return !replica_disk_is_healthy(p) &&
            now < p->s->disk.health->dirs[p->s->cfg.dir_no].since + RESIGNING_NS;

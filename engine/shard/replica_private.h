@@ -4,6 +4,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/shard/damage.h"
+#include "engine/shard/hand_over.h"
 #include "engine/shard/replica.h"
 
 struct log_history;
@@ -44,6 +45,7 @@ struct leading {
     uint32_t peers_n, peers_in_sync;
     int32_t slowest; // the follower that last limited the high watermark, or -1
     struct leader_proposal proposal;
+    struct hand_over hand_over;
     uint64_t quiet_until;   // no proposal before: the last one was refused
     uint64_t resends_until; // leader_awaits_resends
     bool removes_slow;

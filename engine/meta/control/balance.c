@@ -46,6 +46,33 @@ bool balance_trusts(const struct decision *d, int32_t broker)
     return d->now >= session_of(d->sessions, broker)->trusted_at;
 }
 
+static struct ids add_outsiders(struct decision *d, const struct meta_topic *t, int32_t index,
+                                struct ids found)
+{
+    struct change c;
+    change_begin(&c, d, t, index);
+    if (c.isr.n < t->config->min_insync_replicas) // no removal leaves so few
+        return found;
+    for (const int32_t *id = c.replicas.v; id < c.replicas.v + c.replicas.n; id++)
+        if (!ids_have(c.isr, *id) && !ids_have(c.adding, *id) && !ids_have(found, *id) &&
+            change_usable(&c, *id))
+            found = ids_join(d, found, (struct ids){id, 1});
+    return found;
+}
+
+// A slow broker is in sync in its idle partitions, and stays out of the busy ones. The image shows that to a new controller too.
+struct ids balance_slow_brokers(struct decision *d)
+{
+    struct ids found = {0};
+    for (uint32_t i = 0; d->elr && i < d->img->topics_n; i++) {
+        const struct meta_topic *t = d->img->topics[i];
+        bool removes = t->config->slow_replica_removal && t->config->min_insync_replicas > 1;
+        for (uint32_t k = 0; removes && k < t->partitions_n; k++)
+            found = add_outsiders(d, t, (int32_t)k, found);
+    }
+    return found;
+}
+
 // True when nothing more is to be done for it.
 static bool restore(struct decision *d, struct displaced x)
 {

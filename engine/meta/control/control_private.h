@@ -175,6 +175,8 @@ void losses_clear(struct sessions *s);
 // ---- balance.c: when preferred leaders are elected automatically --------------------------------------------------------
 void balance_note(const struct change *c); // a change that is recorded
 bool balance_trusts(const struct decision *d, int32_t broker);
+// Those that may be out of an ISR for their slowness. The list lives as long as the decision.
+struct ids balance_slow_brokers(struct decision *d);
 // Elects the preferred leaders of displaced partitions that are in sync by now.
 void rule_restore_preferred(struct decision *d);
 

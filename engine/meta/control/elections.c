@@ -11,14 +11,16 @@ typedef struct kp_elect_leaders_response_partition_result out_part;
 enum election { PREFERRED = 0, UNCLEAN = 1, AS_CONFIGURED, PREFERRED_IF_TRUSTED };
 enum { ELECTIONS_AT_ONCE = 1000 };
 
-static int16_t elect(struct decision *d, const struct meta_topic *t, int32_t index, enum election type)
+static int16_t elect(struct decision *d, const struct meta_topic *t, int32_t index, enum election type,
+                     struct ids slow)
 {
     struct change c;
     change_begin(&c, d, t, index);
     c.preferred = (type == PREFERRED || type == PREFERRED_IF_TRUSTED) && d->img->clustered && c.replicas.n;
     if (c.preferred ? c.was->leader == change_preferred(&c) : c.was->leader != NO_LEADER)
         return KERR_ELECTION_NOT_NEEDED;
-    if (type == PREFERRED_IF_TRUSTED && c.preferred && !balance_trusts(d, change_preferred(&c)))
+    if (type == PREFERRED_IF_TRUSTED && c.preferred &&
+        (!balance_trusts(d, change_preferred(&c)) || ids_have(slow, change_preferred(&c))))
         return KERR_PREFERRED_LEADER_NOT_AVAILABLE;
     if (type != AS_CONFIGURED)
         c.unclean = c.forced = type == UNCLEAN;
@@ -28,25 +30,25 @@ static int16_t elect(struct decision *d, const struct meta_topic *t, int32_t ind
     return type == PREFERRED ? KERR_PREFERRED_LEADER_NOT_AVAILABLE : KERR_ELIGIBLE_LEADERS_NOT_AVAILABLE;
 }
 
-static bool elect_some(struct decision *d, enum election type)
+static bool elect_some(struct decision *d, enum election type, struct ids slow)
 {
     for (uint32_t i = 0; i < d->img->topics_n; i++)
         for (uint32_t k = 0; k < d->img->topics[i]->partitions_n; k++) {
             if (d->rs.n >= ELECTIONS_AT_ONCE)
                 return true;
-            elect(d, d->img->topics[i], (int32_t)k, type);
+            elect(d, d->img->topics[i], (int32_t)k, type, slow);
         }
     return false;
 }
 
 bool rule_balance(struct decision *d)
 {
-    return elect_some(d, PREFERRED_IF_TRUSTED);
+    return elect_some(d, PREFERRED_IF_TRUSTED, balance_slow_brokers(d));
 }
 
 bool rule_leaderless(struct decision *d)
 {
-    return elect_some(d, AS_CONFIGURED);
+    return elect_some(d, AS_CONFIGURED, (struct ids){0});
 }
 
 // ---- ElectLeaders -------------------------------------------------------------------------------------------------------
@@ -64,7 +66,7 @@ static out_part answer_one(struct decision *d, struct meta_control *c, struct kp
     } else if (!decision_partition(d, t, index)) {
         o.error_message = control_text(c->arena, "No such partition as %s-%d", t->name, index);
     } else {
-        o.error_code = elect(d, t, index, (enum election)type);
+        o.error_code = elect(d, t, index, (enum election)type, (struct ids){0});
         o.error_message = kp_str_of(!o.error_code ? NULL
                                     : o.error_code == KERR_ELECTION_NOT_NEEDED
                                         ? "Leader election not needed for topic partition."

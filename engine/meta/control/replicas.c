@@ -112,6 +112,13 @@ static int16_t alter_one(struct decision *d, const struct meta_topic *t, int32_t
     return c.leader == sender ? KERR_NONE : KERR_NEW_LEADER_ELECTED;
 }
 
+// Unlike Kafka's controller it names the successor too: a leader on a slow disk sends its clients there before it has the record.
+static bool reports_state(int16_t error)
+{
+    bool deposed = error == KERR_NEW_LEADER_ELECTED || error == KERR_FENCED_LEADER_EPOCH;
+    return !error || (deposed && !SL_CANARY(SUCCESSOR_UNNAMED));
+}
+
 static void tell_state(struct arena *a, const struct meta_partition *p, verdict *out)
 {
     out->leader_id = p->leader;
@@ -139,7 +146,7 @@ int16_t rule_alter_partition(struct decision *d, struct meta_control *c)
         for (int32_t k = 0; k < in->topics[i].partitions_n; k++) {
             v[k].partition_index = in->topics[i].partitions[k].partition_index;
             v[k].error_code = alter_one(d, t, in->broker_id, &in->topics[i].partitions[k]);
-            if (!v[k].error_code)
+            if (reports_state(v[k].error_code))
                 tell_state(c->arena, decision_partition(d, t, v[k].partition_index), &v[k]);
         }
     }

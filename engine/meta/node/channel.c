@@ -144,6 +144,7 @@ enum {
     META_RESIGN = MSG_OP(SVC_META, 102),    // the same with a struct node_resignation
     META_PRESENT = MSG_OP(SVC_META, 103),   // struct meta_ask *, without a request
     META_CAUGHT_UP = MSG_OP(SVC_META, 104), // as META_DOUBT
+    META_HAND_OVER = MSG_OP(SVC_META, 105), // struct meta_ask *, whose response is a struct node_hand_overs
 };
 
 enum { FORWARDED_MAX = 8192 }; // each has a fiber, which takes two of the process's memory mappings
@@ -168,6 +169,8 @@ static void errand_fiber(void *arg)
         identity_caught_up(e.n, ((struct meta_ask *)e.req)->request);
     else if (e.op == META_PRESENT)
         ((struct meta_ask *)e.req)->rc = node_await_present(e.n) ? 0 : -ETIMEDOUT;
+    else if (e.op == META_HAND_OVER)
+        resign_slow_leaders(e.n, ((struct meta_ask *)e.req)->response);
     else if (e.op == META_RESIGN)
         resign_wish(e.n, ((struct meta_ask *)e.req)->request);
     else
@@ -180,7 +183,7 @@ bool node_on_msg(struct meta_agent *a, uint32_t from, const struct spsc_msg *msg
 {
     void *req = (void *)(uintptr_t)msg->u[0]; // NOLINT(performance-no-int-to-ptr): messages carry pointers
     if (msg->op != META_ASK && msg->op != META_DOUBT && msg->op != META_RESIGN && msg->op != META_PRESENT &&
-        msg->op != META_CAUGHT_UP && msg->op != META_ALLOC_PIDS)
+        msg->op != META_CAUGHT_UP && msg->op != META_HAND_OVER && msg->op != META_ALLOC_PIDS)
         return false;
     if (msg->flags & MSG_REPLY) {
         call_done(((struct meta_ask *)req)->owner);
@@ -236,4 +239,9 @@ bool node_present_wait(struct reactor *r)
 void node_resign_wait(struct reactor *r, const struct node_resignation *what)
 {
     errand_wait(r, META_RESIGN, &(struct meta_ask){.request = what});
+}
+
+void node_hand_over_wait(struct reactor *r, struct node_hand_overs *q)
+{
+    errand_wait(r, META_HAND_OVER, &(struct meta_ask){.response = q});
 }

@@ -96,9 +96,9 @@ static uint64_t silence_limit(const struct node *n)
 static void expect_followers(struct node *n)
 {
     struct monitor *x = &n->monitor;
-    const struct meta_image *img = &n->m->image->pub;
+    const struct meta_image *img = meta_image_get(n->m->r); // without the leaderships that it has handed over
     bool expected[HEALTH_FOLLOWERS] = {0};
-    if (x->expected_by == img->version)
+    if (!img || x->expected_by == img->version)
         return;
     x->expected_by = img->version;
     for (uint32_t i = 0; i < img->topics_n; i++)

@@ -19,6 +19,7 @@
 #include "engine/client/peer.h"
 #include "engine/base/canary.h"
 #include "engine/meta/meta_private.h"
+#include "engine/meta/node/hand_overs.h"
 #include "engine/meta/node/incarnation.h"
 #include "engine/meta/node/node.h"
 #include "engine/meta/node/verdict.h"
@@ -276,6 +277,7 @@ void monitor_found_unreachable(struct node *n);
 void resign_fiber(void *node);
 bool resign_is_due(const struct node *n); // there may be something to resign from
 void resign_wish(struct node *n, const struct node_resignation *r);
+void resign_slow_leaders(struct node *n, struct node_hand_overs *q); // Fiber. node_hand_over_wait
 void resign_destroy(struct node *n);
 
 // ---- clock_poll.c

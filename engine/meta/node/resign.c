@@ -3,10 +3,12 @@
 //
 // A resignation is an AlterPartition whose new ISR is the present one without the sender. Kafka's controllers, and Sluice's before
 // 0.2.0, refuse that as invalid. Under those the broker has itself fenced for a moment, which takes it out of every ISR.
+// A disk that is only slow is no reason for that.
 //
 // It goes by the image and not by the shards' partitions: a full disk has replicas whose logs could not be created.
 #include "engine/meta/node/node_private.h"
 
+#include "engine/meta/successors.h"
 #include "proto/gen/alter_partition_request.h"
 #include "proto/gen/alter_partition_response.h"
 #include "proto/gen/keys.h"
@@ -16,10 +18,11 @@
 typedef struct kp_alter_partition_request_topic_data out_topic;
 typedef struct kp_alter_partition_request_partition_data out_part;
 typedef struct kp_alter_partition_request_broker_state out_member;
+typedef struct kp_alter_partition_response_partition_data in_part;
 
-enum { PARTS_MAX = 1000, LOGGED_MAX = 100 }; // of a request
-enum { DRAIN_MS = 200 };                     // in which followers fetch what was acknowledged with acks=1
-enum { ASK_MS = 2000, PAUSE_MIN_MS = 100, PAUSE_MAX_MS = 1000, IDLE_MS = 60000 };
+enum { PARTS_MAX = NODE_HAND_OVERS_MAX, LOGGED_MAX = 100 }; // of a request
+enum { DRAIN_MS = 200 }; // in which followers fetch what was acknowledged with acks=1
+enum { ASK_MS = 2000, SLOW_ASK_MS = 5000, PAUSE_MIN_MS = 100, PAUSE_MAX_MS = 1000, IDLE_MS = 60000 };
 enum { BOUNCES_MAX = 6 }; // doublings of the time between two
 
 static const char UNREACHABLE[] = "followers cannot reach this broker";
@@ -109,6 +112,15 @@ static void *array(struct resignations *r, size_t n, size_t size)
     return p;
 }
 
+static void begin(const struct node *n, struct resignations *r)
+{
+    *r =
+        (struct resignations){.request = {.broker_id = n->m->id.node_id, .broker_epoch = n->m->broker_epoch}};
+    arena_init(&r->arena, 0);
+    r->parts = array(r, PARTS_MAX, sizeof(*r->parts));
+    r->request.topics = array(r, PARTS_MAX, sizeof(out_topic));
+}
+
 static void add(struct resignations *r, const struct meta_topic *t, uint32_t index)
 {
     struct kp_alter_partition_request *m = &r->request;
@@ -130,8 +142,6 @@ static void add(struct resignations *r, const struct meta_topic *t, uint32_t ind
 static void collect(struct node *n, struct resignations *r, bool log)
 {
     const struct meta_image *img = &n->m->image->pub;
-    r->parts = array(r, PARTS_MAX, sizeof(*r->parts));
-    r->request.topics = array(r, PARTS_MAX, sizeof(out_topic));
     for (uint32_t i = 0; i < img->topics_n; i++) {
         const struct meta_topic *t = img->topics[i];
         for (uint32_t k = 0; k < t->partitions_n && r->n < PARTS_MAX; k++) {
@@ -158,6 +168,22 @@ static uint32_t count_errors(const struct kp_alter_partition_response *m, int16_
         for (int32_t i = 0; i < m->topics[t].partitions_n; i++)
             count += m->topics[t].partitions[i].error_code == error;
     return count;
+}
+
+// False: there is no response for the single partitions.
+static bool call(struct node *n, struct resignations *r, uint32_t timeout_ms,
+                 struct kp_alter_partition_response *m)
+{
+    struct meta_ask a = {.api = KEY_ALTER_PARTITION,
+                         .request = &r->request,
+                         .response = m,
+                         .arena = &r->arena,
+                         .timeout_ms = timeout_ms};
+    if (channel_call(n, &a) || m->error_code)
+        return false;
+    reactor_count(n->m->r, METRIC_RESIGNATIONS,
+                  count_errors(m, KERR_NONE) + count_errors(m, KERR_NEW_LEADER_ELECTED));
+    return true;
 }
 
 // ---- under a controller that takes no resignation -----------------------------------------------------------------------------
@@ -196,30 +222,99 @@ static void bounce(struct node *n, const struct resignations *r)
     fiber_cond_broadcast(&n->changed);
 }
 
+// ---- leaders on a slow disk ---------------------------------------------------------------------------------------------------
+// NULL: the image has moved on.
+static const struct meta_topic *still_led(const struct node *n, const struct node_hand_over *h)
+{
+    const struct meta_topic *t = meta_find_topic_id(&n->m->image->pub, &h->replica.topic_id);
+    return t && t->partitions[h->replica.partition].partition_epoch == h->partition_epoch ? t : NULL;
+}
+
+// Responses have the order of their requests, so the search begins at the last match. NULL: it was not asked for.
+static struct node_hand_over *find_asked(struct node_hand_overs *q, uint32_t *at, const struct sl_uuid *topic,
+                                         int32_t partition)
+{
+    for (uint32_t tried = 0; tried < q->n; tried++, *at = (*at + 1) % q->n)
+        if (q->v[*at].replica.partition == partition && sl_uuid_eq(&q->v[*at].replica.topic_id, topic))
+            return &q->v[*at];
+    return NULL;
+}
+
+// Returns whether the leadership has ended. FENCED_LEADER_EPOCH is what a request gets whose first response was lost.
+static bool take_result(struct node *n, struct node_hand_over *h, const in_part *in)
+{
+    const struct meta_topic *t = still_led(n, h);
+    bool fenced = in->error_code == KERR_FENCED_LEADER_EPOCH;
+    bool leads_on = in->leader_epoch > 0 && in->leader_id == n->m->id.node_id;
+    h->refused = in->error_code == KERR_INVALID_REQUEST || in->error_code == KERR_INVALID_UPDATE_VERSION ||
+                 (fenced && leads_on);
+    if (leads_on || (!fenced && in->error_code != KERR_NEW_LEADER_ELECTED))
+        return false;
+    const struct meta_partition next = {.leader = in->leader_id,
+                                        .leader_epoch = in->leader_epoch,
+                                        .partition_epoch = in->partition_epoch,
+                                        .isr = in->isr,
+                                        .isr_n = (uint32_t)SL_MAX(in->isr_n, 0)};
+    if (t && !SL_CANARY(HAND_OVER_AWAITS_IMAGE))
+        successors_note(&n->m->successors, t, h->replica.partition, &next);
+    return true;
+}
+
+static void take_results(struct node *n, struct node_hand_overs *q,
+                         const struct kp_alter_partition_response *m)
+{
+    uint32_t at = 0, ended = 0;
+    for (int32_t t = 0; t < m->topics_n; t++)
+        for (int32_t i = 0; i < m->topics[t].partitions_n; i++) {
+            const in_part *in = &m->topics[t].partitions[i];
+            struct node_hand_over *h = find_asked(q, &at, &m->topics[t].topic_id, in->partition_index);
+            ended += h && take_result(n, h, in);
+        }
+    if (!ended)
+        return;
+    sl_log(SL_WARN, "node", "handed over leaderships count=%u reason=\"the log directory is slow\"", ended);
+    reactor_count(n->m->r, METRIC_SLOW_HAND_OVERS, ended);
+    meta_distribute(n->m);
+}
+
+void resign_slow_leaders(struct node *n, struct node_hand_overs *q)
+{
+    struct kp_alter_partition_response m;
+    struct resignations r;
+    begin(n, &r);
+    q->unsupported_in = 0;
+    for (const struct node_hand_over *h = q->v; h < q->v + q->n; h++) {
+        const struct meta_topic *t = still_led(n, h);
+        if (t)
+            add(&r, t, (uint32_t)h->replica.partition);
+    }
+    if (r.n && call(n, &r, SLOW_ASK_MS, &m)) {
+        q->unsupported_in = count_errors(&m, KERR_INVALID_REQUEST) ? n->status->epoch : 0;
+        take_results(n, q, &m);
+    }
+    if (q->unsupported_in)
+        SL_LOG_EVERY(60000, SL_WARN, "node",
+                     "leaders stay on a slow log directory: the controller does not support hand-overs");
+    if (q->unsupported_in && SL_CANARY(SLOW_LEADER_IS_FENCED))
+        bounce(n, &r);
+    arena_free(&r.arena);
+}
+
 // ---- the fiber --------------------------------------------------------------------------------------------------------------
 static void ask(struct node *n, struct resignations *r)
 {
     struct kp_alter_partition_response m;
-    struct meta_ask a = {.api = KEY_ALTER_PARTITION,
-                         .request = &r->request,
-                         .response = &m,
-                         .arena = &r->arena,
-                         .timeout_ms = ASK_MS};
     if (r->unreachable)
         monitor_found_unreachable(n);
-    if (channel_call(n, &a) || m.error_code)
-        return;
-    reactor_count(n->m->r, METRIC_RESIGNATIONS,
-                  count_errors(&m, KERR_NONE) + count_errors(&m, KERR_NEW_LEADER_ELECTED));
-    if (count_errors(&m, KERR_INVALID_REQUEST) && !SL_CANARY(NO_FENCE_FALLBACK))
+    if (call(n, r, ASK_MS, &m) && count_errors(&m, KERR_INVALID_REQUEST) && !SL_CANARY(NO_FENCE_FALLBACK))
         bounce(n, r);
 }
 
 // Returns whether there was anything to resign from.
 static bool resign_once(struct node *n, bool log)
 {
-    struct resignations r = {.request = {.broker_id = n->m->id.node_id, .broker_epoch = n->m->broker_epoch}};
-    arena_init(&r.arena, 0);
+    struct resignations r;
+    begin(n, &r);
     collect(n, &r, log);
     if (r.n)
         ask(n, &r);

@@ -271,7 +271,9 @@ static inline int16_t propose_as(int32_t sender, struct kp_alter_partition_reque
     struct kp_alter_partition_response out;
     assert_int_equal(ask(KEY_ALTER_PARTITION, &q, &out), 0);
     const struct kp_alter_partition_response_partition_data *o = &out.topics[0].partitions[n - 1];
-    if (!o->error_code) {
+    if (!o->error_code || o->error_code == KERR_NEW_LEADER_ELECTED ||
+        o->error_code == KERR_FENCED_LEADER_EPOCH) {
+        assert_int_equal(o->leader_id, part(o->partition_index)->leader);
         assert_int_equal(o->partition_epoch, part(o->partition_index)->partition_epoch);
         assert_int_equal(o->leader_epoch, part(o->partition_index)->leader_epoch);
         assert_true(ids_equal(IDS(o, isr), IDS(part(o->partition_index), isr)));

@@ -3,6 +3,7 @@
 
 #include "engine/meta/node/incarnation.h"
 #include "engine/meta/replica_needs.h"
+#include "engine/meta/successors.h"
 
 static int make(void **state)
 {
@@ -226,6 +227,50 @@ static void test_preferred_leaders(void **state)
     assert_int_equal(propose(0, LIST(2, 3, 1)), 0);
     DECIDE(rule_balance(&d));
     assert_true(part(0)->leader == 1 && part(0)->leader_epoch == 2);
+}
+
+// Partition 0 is idle, so the slow broker is in sync there at once.
+static void test_no_preferred_election_of_a_slow_broker(void **state)
+{
+    add_partition(LIST(2, 3, 1));
+    assert_int_equal(resign_as(1, proposal(0, LIST(2, 3))), KERR_NEW_LEADER_ELECTED);
+    assert_int_equal(propose(0, LIST(2, 3, 1)), 0);
+    assert_int_equal(propose(1, LIST(2, 3)), 0);
+    now += 86400 * SECOND;
+    DECIDE(rule_balance(&d));
+    assert_int_equal(part(0)->leader, 2);
+    assert_int_equal(propose(1, LIST(2, 3, 1)), 0);
+    DECIDE(rule_balance(&d));
+    assert_int_equal(part(0)->leader, 1);
+}
+
+// Partition 0 gets a successor. The response for 1 is that of an older controller, and that for 2 names no replica.
+static void test_images_are_amended_until_they_have_the_successor(void **state)
+{
+    const struct meta_partition responses[] = {
+        {.leader = 2, .leader_epoch = 1, .partition_epoch = 1, .isr = (const int32_t[]){2, 3}, .isr_n = 2},
+        {0},
+        {.leader = 4, .leader_epoch = 1, .partition_epoch = 1, .isr = (const int32_t[]){4}, .isr_n = 1}};
+    for (int32_t i = 0; i < 3; i++) {
+        add_partition(LIST(1, 2, 3));
+        successors_note(&m->successors, image()->topics[0], i, &responses[i]);
+    }
+    for (int32_t known = 0; known < 3; known++) {
+        struct image *copy = successors_amend(m->successors, m->image);
+        const struct meta_topic *t = copy->pub.topics[0];
+        assert_true(meta_find_topic(&copy->pub, "t", 1) == t && meta_find_topic_id(&copy->pub, &t->id) == t);
+        assert_true(copy->pub.version != image()->version && part(known)->leader == 1);
+        assert_ids(&t->partitions[0], isr, 2, 3);
+        for (int32_t i = 0; i < 3; i++) {
+            bool named = !i || i < known;
+            assert_int_equal(t->partitions[i].leader, named ? 2 : NO_LEADER);
+            assert_int_equal(t->partitions[i].leader_epoch, named);
+        }
+        assert_int_equal(t->partitions[3].leader, 1);
+        image_free(copy);
+        assert_int_equal(resign_as(1, proposal(known, LIST(2, 3))), KERR_NEW_LEADER_ELECTED);
+    }
+    assert_null(successors_amend(m->successors, m->image));
 }
 
 static void test_reassignment(void **state)
@@ -474,6 +519,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_the_last_leader_needs_an_unclean_election, make, end),
         cmocka_unit_test_setup_teardown(test_a_sole_replica_leads_again, make, end),
         cmocka_unit_test_setup_teardown(test_preferred_leaders, make, end),
+        cmocka_unit_test_setup_teardown(test_no_preferred_election_of_a_slow_broker, make, end),
+        cmocka_unit_test_setup_teardown(test_images_are_amended_until_they_have_the_successor, make, end),
         cmocka_unit_test_setup_teardown(test_reassignment, make, end),
         cmocka_unit_test_setup_teardown(test_requests_name_only_so_many_partitions, make, end),
         cmocka_unit_test_setup_teardown(test_a_lone_broker_moves_nothing, make, end),

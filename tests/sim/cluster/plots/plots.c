@@ -1,5 +1,6 @@
 #include "tests/sim/cluster/plots/plots.h"
 
+#include "tests/sim/cluster/plots/hand_overs.h"
 #include "tests/sim/cluster/plots/stage.h"
 
 static const struct plot {
@@ -44,6 +45,16 @@ static const struct plot {
     {plot_two_elections_wait, SL_CANARY_SURVEYS_ALTERNATE},
     {plot_cold_start, SL_CANARY_PREFERRED_WAITS},
     {plot_created_twice, SL_CANARY_DECIDE_TWICE},
+    {plot_slow_leader, SL_CANARY_SLOW_DISK_LEADS},
+    {plot_slow_leader, SL_CANARY_HAND_OVER_AWAITS_IMAGE},
+    {plot_slow_leader, SL_CANARY_SUCCESSOR_UNNAMED},
+    {plot_slow_leader_is_ahead, SL_CANARY_HAND_OVER_UNDRAINED},
+    {plot_late_resignation, SL_CANARY_HAND_OVER_ACKS_ALONE},
+    {plot_resignation_response_lost, SL_CANARY_NONE},
+    {plot_slow_coordinator, SL_CANARY_COORDINATOR_MOVES_AT_ONCE},
+    {plot_slow_leader_under_kafka, SL_CANARY_HAND_OVER_INSISTS},
+    {plot_slow_leader_under_kafka, SL_CANARY_SLOW_LEADER_IS_FENCED},
+    {plot_slow_leader_of_many, SL_CANARY_NONE},
     {plot_full_leader, SL_CANARY_FULL_DISK_LEADS},
     {plot_full_follower, SL_CANARY_SICK_FOLLOWER_STAYS},
     {plot_all_full, SL_CANARY_SICK_DISK_REJOINS},

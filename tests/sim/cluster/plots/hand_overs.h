@@ -1,0 +1,15 @@
+// Plots about a leader whose own disk is slow; see stage.h and docs/internals/slow-nodes.md.
+#ifndef SLUICE_TESTS_SIM_CLUSTER_PLOTS_HAND_OVERS_H
+#define SLUICE_TESTS_SIM_CLUSTER_PLOTS_HAND_OVERS_H
+
+#include "tests/sim/cluster/plots/stage.h"
+
+void plot_slow_leader(struct stage *s);
+void plot_slow_leader_is_ahead(struct stage *s);
+void plot_late_resignation(struct stage *s);
+void plot_resignation_response_lost(struct stage *s);
+void plot_slow_coordinator(struct stage *s);
+void plot_slow_leader_under_kafka(struct stage *s);
+void plot_slow_leader_of_many(struct stage *s);
+
+#endif
