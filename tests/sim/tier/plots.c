@@ -811,6 +811,8 @@ void plot_tier_wrong_abort(struct stage *s)
 {
     begin_without_uploads(s, "12");
     write_transaction(s, false, 2);
+    STAGE_AWAIT(s, stage_ends(s, 1, "t").last_stable == stage_ends(s, 1, "t").appended_end,
+                "the transaction gets no marker");
     scene_fill(s, 3);
     stage_stop(s, 1);
     poke(s, "00000000000000000006.txnindex", 5, "!");
