@@ -153,7 +153,7 @@ void report_health(struct req *r, struct kp_describe_configs_response_describe_c
     report_scrubber(rep);
 }
 
-// ---- the checklist of docs/PRODUCTION.md ------------------------------------------------------------------------------
+// ---- the checklist of docs/DEPLOY.md ------------------------------------------------------------------------------
 static void warn_if(struct report rep, const char *check, bool so, const char *text)
 {
     if (so)

@@ -169,7 +169,7 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "Closed segments of {{ $labels.instance }} wait for upload, and cannot leave its disks: see Tiered storage in TROUBLESHOOTING.md"
+          summary: "Closed segments of {{ $labels.instance }} wait for upload, and cannot leave its disks: see Tiered storage in RUNBOOKS.md"
       - alert: SluiceTierStoreErrors
         expr: sum without (op) (rate(sluice_tier_errors_total[5m])) > 0.1 * sum without (op) (rate(sluice_tier_requests_total[5m]))
         for: 10m

@@ -15,7 +15,7 @@ from cases.replay import LIMIT, SMALL, ended, sluice, started
 from lib import batch, mirror
 from lib.results import check, same
 
-MANUAL = Path(__file__).resolve().parents[3] / "docs/GENERATORS.md"
+MANUAL = Path(__file__).resolve().parents[3] / "docs/BENCH.md"
 STAND_INS = r"""
 ssh() { shift 2; sh -c "$*"; }
 kubectl() {

@@ -1,4 +1,4 @@
-"""Wrong wall clocks, by libfaketime, destroy nothing (docs/CLOCKS.md)."""
+"""Wrong wall clocks, by libfaketime, destroy nothing (docs/OPERATIONS.md)."""
 
 import subprocess
 import time

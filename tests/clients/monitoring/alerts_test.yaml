@@ -468,10 +468,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
-              summary: "Closed segments of a wait for upload, and cannot leave its disks: see Tiered storage in TROUBLESHOOTING.md"
+              summary: "Closed segments of a wait for upload, and cannot leave its disks: see Tiered storage in RUNBOOKS.md"
           - exp_labels: {severity: warning, instance: b}
             exp_annotations:
-              summary: "Closed segments of b wait for upload, and cannot leave its disks: see Tiered storage in TROUBLESHOOTING.md"
+              summary: "Closed segments of b wait for upload, and cannot leave its disks: see Tiered storage in RUNBOOKS.md"
   - interval: 1m
     input_series:
       - series: 'sluice_tier_errors_total{instance="a",op="put"}'

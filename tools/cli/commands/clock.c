@@ -1,4 +1,4 @@
-// `sluice clock show` and `sluice clock accept` (docs/CLOCKS.md).
+// `sluice clock show` and `sluice clock accept` (docs/OPERATIONS.md).
 #include "engine/client/node_clock.h"
 #include "engine/io/expiry_clock.h"
 #include "proto/gen/keys.h"

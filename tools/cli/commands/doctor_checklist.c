@@ -1,4 +1,4 @@
-// `sluice doctor` checks the list in docs/PRODUCTION.md. Replication is judged here from the metadata, so also
+// `sluice doctor` checks the list in docs/DEPLOY.md. Replication is judged here from the metadata, so also
 // for Kafka. Each broker judges the rest itself (net/checkup_report.c).
 #include "engine/base/must.h"
 #include "proto/checkup.h"
