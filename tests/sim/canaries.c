@@ -31,6 +31,9 @@
 #define BACKDROP        QUIET " --without mistakes,bounds,crowds" SET("pause-us=100000,drive-breaks=0")
 #define QUIET_CLUSTER   " --origin formed --without wipes,mistakes,caching,faults,bounds,crowds" SET("troubles=0,extra-nodes=0")
 
+// `latency-fault` is an index of the list in cluster/latency/faults.c.
+#define LATENCY         "--latency" SET("extra-nodes=0,reactors=1,partitions=1,only-follows=1,victim-controls=0")
+
 // `quorum-kind` is an enum quorum_kind, and `drill` an index of the list in quorum_drill.
 #define FORMED          "--quorum" SET("quorum-kind=0,troubles=0")
 #define ARBITER         "--quorum" SET("quorum-kind=3")
@@ -179,6 +182,10 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_TAKE_NEWER_EPOCH] = "--follower",
     [SL_CANARY_BEGIN_AT_START] = "--follower" QUIET SET("slow-disk=0"),
     [SL_CANARY_LAG_BY_APPENDED] = "--cluster" QUIET_CLUSTER SET("rush=1"),
+    [SL_CANARY_SLOW_REPLICA_STAYS] = LATENCY SET("latency-fault=3"),
+    [SL_CANARY_SLOW_WITHOUT_COMPARISON] = LATENCY SET("latency-fault=8,slow-ms=50"),
+    [SL_CANARY_SLOW_WITHOUT_HISTORY] = LATENCY SET("latency-fault=10"),
+    [SL_CANARY_PROBATION_NOT_DOUBLED] = LATENCY SET("latency-fault=0,minutes=8,slow-ms=400,records-per-s=2"),
     [SL_CANARY_STALE_ROLE] = LEADER_RACES,
     [SL_CANARY_COMPACT_NEWEST_GOES] = MANY_KEYS,
     [SL_CANARY_COMPACT_TOMBSTONE_EARLY] = MANY_KEYS SET("tombstone-ms=86400000,lives=3"),

@@ -14,6 +14,7 @@
 //   sluice-sim --tier ...                         with tiered storage: the whole broker; or with --txns, or with --cluster
 //   sluice-sim --mirror ...                       a cluster that mirrors a standalone broker, up to the promotion; also with --tier
 //   sluice-sim --registry ...                     a cluster with three schema registries
+//   sluice-sim --latency ...                      a cluster's latency while one node is slow, and when none is
 //   sluice-sim --plots ...                        a cluster's rare histories, step by step: the seed picks one
 //   sluice-sim --progress NAME ...                a script in which many clients exhaust one resource (progress/scripts.c)
 //   sluice-sim --saturated ...                    one shard on a disk with rate limits, at full load
@@ -45,6 +46,7 @@
 #include "engine/base/log.h"
 #include "tests/sim/alarms.h"
 #include "tests/sim/canaries.h"
+#include "tests/sim/cluster/latency/latency.h"
 #include "tests/sim/cluster/plots/plots.h"
 #include "tests/sim/progress/scripts.h"
 #include "tests/sim/quorum.h"
@@ -61,7 +63,7 @@ struct options {
     bool broker, groups, shares, txns, several, verbose, trace, replay_check, canaries, keep_going;
     bool follower, cluster, tiered, mirror, registry;
     bool ranged; // seeds were given
-    bool quorum, plots, saturated, shapes;
+    bool quorum, plots, saturated, shapes, latency;
     const struct progress_script *script;
     enum sl_canary canary;
     uint32_t without, with, origin;
@@ -122,6 +124,8 @@ static void child(const struct options *o, uint64_t seed, struct totals *sum)
         story_saturated(&r);
     else if (o->shapes)
         story_shapes(&r);
+    else if (o->latency)
+        story_latency(&r);
     else if (o->plots)
         story_plot(&r);
     else
@@ -233,6 +237,8 @@ static void summary_of_clusters(const struct totals *s)
            s->outage_wipes, s->progress_checks, s->requests_held);
     printf("starts with the wrong disks %" PRIu64 ", journals and logs removed %" PRIu64 "\n",
            s->wrong_mounts, s->removals);
+    printf("slow followers removed %" PRIu64 ", hand-overs of slow leaders %" PRIu64 "\n", s->slow_removals,
+           s->slow_hand_overs);
     printf("times that cached records were lost, after a crash of all eligible replicas %" PRIu64 "\n",
            s->cache_losses);
 }
@@ -327,7 +333,7 @@ static void note_form(struct options *o, int argc, char **argv);
 static bool names_story(const struct options *o)
 {
     return o->broker || o->shares || o->follower || o->cluster || o->tiered || o->quorum || o->plots ||
-           o->saturated || o->shapes || o->script;
+           o->saturated || o->shapes || o->latency || o->script;
 }
 
 static void add_options(struct options *o, const char *options)
@@ -477,7 +483,7 @@ static int usage(void)
             "                  [--broker] [--groups] [--txns] [--shares] [--dirs] [--follower] [--quorum]\n"
             "                  [--cluster [--origin NAME]] [--mirror] [--registry] [--tier] [--plots] "
             "[--saturated] "
-            "[--shapes] [--progress NAME]\n"
+            "[--shapes] [--latency] [--progress NAME]\n"
             "                  [--without LIST] [--with LIST] [--keep-going] [--canary NAME | --canaries]\n"
             "                  [--set NAME=NUMBER,...] [--script STEP,...] [--salt N] [--rate N]\n"
             "canaries:\n");
@@ -610,6 +616,8 @@ static bool parse(struct options *o, int argc, char **argv)
             o->saturated = true;
         else if (strcmp(a, "--shapes") == 0)
             o->shapes = true;
+        else if (strcmp(a, "--latency") == 0)
+            o->latency = true;
         else if (strcmp(a, "--canaries") == 0)
             o->canaries = true;
         else if (v && parse_value(o, a, v))

@@ -114,6 +114,7 @@ struct totals {
         commits;      // of logs; of leaders; of partitions to other brokers; of transactions
     uint64_t offsets; // that a cluster has committed for a group
     uint64_t origins[ORIGINS], outage_wipes, cache_losses, progress_checks, requests_held; // of clusters
+    uint64_t slow_removals, slow_hand_overs;
     uint64_t wrong_mounts, removals;                                        // by their operator
     uint64_t damages, moves_by_hand;                                        // by that of a standalone broker
     uint64_t objects_put, objects_read, objects_deleted, restores, recalls; // of the remote store

@@ -71,11 +71,16 @@ static void visitor_connect(struct visitor *v)
     link_open(&v->link, v->c->people, "sim", host, CLUSTER_PORT);
 }
 
+static uint32_t patience_ms(const struct visitor *v)
+{
+    return v->timeout_ms ? 2 * (uint32_t)v->timeout_ms : CLUSTER_TIMEOUT_MS + 500;
+}
+
 bool visitor_ask(struct visitor *v, int16_t api, int16_t version, const void *request, void *response)
 {
     struct ask a;
     visitor_connect(v);
-    int rc = ask_into(&v->link, &a, api, version, request, response, &v->arena, CLUSTER_TIMEOUT_MS + 500);
+    int rc = ask_into(&v->link, &a, api, version, request, response, &v->arena, patience_ms(v));
     ask_free(&a);
     if (rc == -EBADMSG)
         run_fail(v->c->r, "node %d's answer to API %d cannot be read", v->node, api);
@@ -148,13 +153,12 @@ static uint32_t send_batches(struct visitor *v, const struct history *h, struct 
     struct kp_produce_request_partition_produce_data part = {.index = h->partition};
     struct kp_produce_request_topic_produce_data topic = {
         .name = kp_str_of(h->topic), .partition_data = &part, .partition_data_n = 1};
-    uint64_t patience_ms = v->timeout_ms ? 2ull * (uint32_t)v->timeout_ms : CLUSTER_TIMEOUT_MS + 500;
     uint32_t sent = 0;
     request.topic_data = &topic;
     request.topic_data_n = 1;
     visitor_connect(v);
     timer_init(&v->timer, on_timeout);
-    timer_set(v->c->people, &v->timer, reactor_now(v->c->people) + patience_ms * MS);
+    timer_set(v->c->people, &v->timer, reactor_now(v->c->people) + patience_ms(v) * MS);
     do {
         struct produce_call *call = &calls[sent];
         part.records.p = batches[sent].batch->buf;
@@ -390,7 +394,7 @@ void clients_attend(struct history *h)
     clients_spawn(h->c, reader, h);
 }
 
-void clients_start(struct cluster *c)
+void clients_init(struct cluster *c)
 {
     struct sim_process *p = sim_process_create(c->r->w, NULL);
     struct io *io = sim_io_create(p);
@@ -398,5 +402,10 @@ void clients_start(struct cluster *c)
     SL_ASSERT(g);
     sim_attach(p, g);
     c->people = reactor_group_get(g, 0);
+}
+
+void clients_start(struct cluster *c)
+{
+    clients_init(c);
     clients_spawn(c, operator_work, c);
 }

@@ -3,6 +3,7 @@
 //   story.c    what happens to them: kills, power cuts of some and of all, stops, pauses, cut and slow links, lost disks
 //   origins.c  how the cluster came to be; zookeeper.c: a model of its arbiter
 //   outages.c  all nodes go down, and one may come back empty
+//   outliers.c one node becomes far slower than the others
 //   progress.c writes have to go on while one node has a lasting fault
 //   nodes.c    their lives; disks.c: their disks fill up and break
 //   mistakes.c an operator mounts the wrong disks, or removes files
@@ -135,6 +136,7 @@ struct cluster {
     bool standalone;       // node 1 is not part of a cluster yet
     bool default_timeouts; // else they are short, and a story takes seconds
     bool racks, bad_disks, compacts, remakes, caches;
+    bool has_outlier;                       // see outliers.c
     bool errs, erring;                      // the operator makes mistakes: in this story; now
     struct machine *robbed;                 // it has lost a journal or a log since the last calm
     char removed[64];                       // the path of that
@@ -218,9 +220,13 @@ uint32_t
 zookeeper_members(const struct cluster *c); // the nodes that have all committed metadata; 0 without ZooKeeper
 
 // outages.c
+void outage_raise_min_isr(struct cluster *c); // to 2, for every topic
 void outage_of_all(struct cluster *c);
 void outage_lose_metadata(struct cluster *c); // in some runs: of one node, while it is down
 void outage_lose_disk(struct cluster *c);     // and waits until all is in sync again
+
+// outliers.c. Returns at some time around its removal. The fault lasts until cluster_heal.
+void outlier_begin(struct cluster *c);
 
 // progress.c
 void progress_choose(struct cluster *c); // the fault, and timeouts that suit it
@@ -231,6 +237,7 @@ __attribute__((format(printf, 3, 4))) void machine_set(struct config *cfg, const
                                                        ...);
 void machines_say_logs(struct cluster *c); // their lines become part of the story
 void machine_say_state(struct cluster *c, struct machine *m);
+uint64_t machine_metric(const struct machine *m, enum metric_id metric); // of this run
 void machine_new_disk(struct cluster *c, struct machine *m);
 // It starts again after `down_ns`. Nothing happens to one that is down, but for the power cut.
 void machine_crash(struct cluster *c, struct machine *m, bool power_cut, uint64_t down_ns);
@@ -277,7 +284,8 @@ struct visitor {
     struct arena arena;
     struct batch_builder batch;
 };
-void clients_start(struct cluster *c);
+void clients_init(struct cluster *c);   // their reactor
+void clients_start(struct cluster *c);  // that, and the operator, who starts the others
 void clients_attend(struct history *h); // its writers and its reader
 void clients_rush(struct cluster *c);   // until `rush` is cleared
 void clients_spawn(struct cluster *c, fiber_fn fn, void *arg);

@@ -190,10 +190,19 @@ static void start(struct cluster *c, struct machine *m)
     SL_ASSERT(broker_boot(m->b) == 0);
 }
 
+uint64_t machine_metric(const struct machine *m, enum metric_id metric)
+{
+    uint64_t sum = 0;
+    for (uint32_t i = 0; i < m->reactors; i++)
+        sum += metrics_value(&m->metrics[i], metric);
+    return sum;
+}
+
 static void ended(struct cluster *c, struct machine *m, uint64_t down_ns)
 {
-    for (uint32_t k = 0; k < m->reactors; k++)
-        c->r->sum->cuts += metric_get(metrics_at(m->metrics, k), METRIC_LOG_CUTS);
+    c->r->sum->cuts += machine_metric(m, METRIC_LOG_CUTS);
+    c->r->sum->slow_removals += machine_metric(m, METRIC_SLOW_REMOVALS);
+    c->r->sum->slow_hand_overs += machine_metric(m, METRIC_SLOW_HAND_OVERS);
     alarms_check(c->r, m->host, m->metrics, m->reactors);
     if (m->state != MACHINE_UP && (m->ailed || !*broker_finished(m->b)))
         alarms_on_broken_stop(m->host);

@@ -1,7 +1,7 @@
 // All nodes of a simulated cluster go down, and disks are lost; see cluster.h.
 //
 // A cluster bears the loss of min.insync.replicas - 1 disks. So a disk is lost only when all is in sync, and nodes go down one after the
-// other only if every topic needs two replicas. Otherwise they all fail in one instant.
+// other, or one is slow meanwhile, only if every topic needs two replicas. Otherwise they all fail in one instant.
 #include "tests/sim/cluster/cluster.h"
 #include "tests/sim/alarms.h"
 #include "tests/sim/metadata_loss.h"
@@ -74,6 +74,13 @@ static bool all_need_two_replicas(struct cluster *c)
     return true;
 }
 
+void outage_raise_min_isr(struct cluster *c)
+{
+    c->raises_min_isr = true;
+    c->min_isr = 2;
+    cluster_await(c, all_need_two_replicas, "every topic has min.insync.replicas=2");
+}
+
 // The last node to go down is the most dangerous one to lose. But a cluster with ZooKeeper needs one of the members that ran last.
 static struct machine *lose_disk_in_outage(struct cluster *c, bool staggered)
 {
@@ -120,21 +127,24 @@ void outage_lose_metadata(struct cluster *c)
 
 void outage_lose_disk(struct cluster *c)
 {
-    bool all_down = cluster_has(c, WITHOUT_WIPES) && run_chance(c->r, 2, 3);
-    c->raises_min_isr = all_down && run_chance(c->r, 2, 3);
-    if (c->raises_min_isr) {
-        c->min_isr = 2;
-        cluster_await(c, all_need_two_replicas, "every topic has min.insync.replicas=2");
-    }
+    bool all_down = cluster_has(c, WITHOUT_WIPES) && run_chance(c->r, c->has_outlier ? 1 : 2, 3);
+    if (c->has_outlier || (all_down && run_chance(c->r, 2, 3)))
+        outage_raise_min_isr(c);
     cluster_pass(c, 2ull * c->session_ms * MS);
     cluster_calm_with_voters(c);
     note_replicated(c);
+    // With ZooKeeper an outlier may leave a single member with all metadata, which only lose_disk_in_outage spares.
+    bool slows = c->has_outlier && all_need_two_replicas(c) && (all_down || !cluster_has_zookeeper(c));
+    if (slows)
+        outlier_begin(c);
     struct machine *m = &c->nodes[run_below(c->r, c->n)];
     if (all_down)
         m = lose_disk_in_outage(c, c->raises_min_isr && all_need_two_replicas(c));
     else
         replace_disk(c, m);
-    c->elects_unclean = all_down;
+    if (slows)
+        cluster_pass(c, cluster_a_while(c));
+    c->elects_unclean = all_down || slows;
     cluster_calm_with_voters(c);
     m->wiped = c->elects_unclean = false;
     c->replicated_n = 0;

@@ -1,7 +1,8 @@
 // What happens to a simulated cluster; see cluster.h.
 //
 //   its origin - troubles, one upon the other - calm: every replica comes back in sync, every partition takes writes -
-//   perhaps a lasting fault of one node, a lost disk, or all lose power - calm - the clients go - all stop - the files are read
+//   perhaps a lasting fault of one node, an outlier, a lost disk, or all lose power - calm - the clients go - all stop -
+//   the files are read
 #include "tests/sim/cluster/cluster.h"
 
 #include <stdlib.h>
@@ -359,6 +360,17 @@ static void rush(struct cluster *c)
     cluster_heal(c);
 }
 
+static void troubles_beside_outlier(struct cluster *c)
+{
+    outage_raise_min_isr(c);
+    outlier_begin(c);
+    if (run_chance(c->r, 2, 3))
+        machine_crash(c, cluster_victim(c), run_chance(c->r, 1, 2), cluster_a_while(c));
+    troubles(c, run_below(c->r, 3), trouble);
+    cluster_pass(c, cluster_a_while(c));
+    cluster_calm(c);
+}
+
 static bool deserted(struct cluster *c)
 {
     return !c->clients;
@@ -427,6 +439,8 @@ static void end(struct cluster *c)
         progress_check(c);
     if (sometimes(c, c->r->with & WITHOUT_WIPES, 3) && !c->default_timeouts)
         outage_lose_disk(c);
+    else if (c->has_outlier)
+        troubles_beside_outlier(c);
     if (cluster_has(c, WITHOUT_WIPES) && !c->default_timeouts)
         outage_lose_metadata(c);
     if (run_chance(c->r, 1, 3) && !c->default_timeouts) {
@@ -497,6 +511,10 @@ static void choose_settings(struct cluster *c)
                                       : 4) &&
         !cluster_has_rush(r->seed))
         progress_choose(c);
+    c->has_outlier = CHOICE("outlier", run_chance(r, 1, 2)) && !c->fault && !c->default_timeouts &&
+                     !cluster_has_rush(r->seed) && !cluster_is_backdrop(r) && CHOICE("troubles", 1);
+    if (c->has_outlier) // else the lag limit would come first
+        c->lag_ms = 1600;
     c->errs = sometimes(c, WITHOUT_MISTAKES, 3) && !c->default_timeouts;
     c->caches = sometimes(c, WITHOUT_CACHING, 2) && !r->tiered && !cluster_has_rush(r->seed);
     sl_canary_old_controller = (c->errs || c->caches) && !c->fault && run_chance(r, 1, 4);
@@ -558,7 +576,8 @@ void story_cluster(struct run *r)
         cluster_await(c, created, "the cluster has formed");
     if (!c->default_timeouts) { // with those it would take minutes: such a story is for the progress oracle
         c->erring = c->errs;
-        troubles(c, CHOICE("troubles", 4 + run_below(r, r->tiered ? 8 : CLUSTER_TROUBLES - 4)), trouble);
+        uint32_t n = 4 + run_below(r, r->tiered ? 8 : CLUSTER_TROUBLES - 4);
+        troubles(c, CHOICE("troubles", c->has_outlier ? n / 3 : n), trouble);
         cluster_pass(c, cluster_a_while(c));
     }
     end(c);

@@ -83,12 +83,7 @@ void stage_init(struct stage *s, struct run *r)
         stage_node(s, id)->id = id;
         machine_new_disk(&s->c, stage_node(s, id));
     }
-    struct sim_process *p = sim_process_create(r->w, NULL);
-    struct io *io = sim_io_create(p);
-    struct reactor_group *g = reactor_group_create(1, &io, 16, NULL);
-    SL_ASSERT(g);
-    sim_attach(p, g);
-    s->c.people = reactor_group_get(g, 0);
+    clients_init(&s->c);
 }
 
 // ---- time -------------------------------------------------------------------------------------------------------------------
@@ -217,11 +212,7 @@ const struct meta_partition *stage_partition(struct stage *s, const char *topic)
 
 uint64_t stage_metric(struct stage *s, int32_t id, enum metric_id metric)
 {
-    const struct machine *m = stage_node(s, id);
-    uint64_t sum = 0;
-    for (uint32_t i = 0; i < m->reactors; i++)
-        sum += metrics_value(&m->metrics[i], metric);
-    return sum;
+    return machine_metric(stage_node(s, id), metric);
 }
 
 struct log_ends stage_ends(struct stage *s, int32_t id, const char *topic)
