@@ -163,8 +163,7 @@ bool slow_may_join(const struct part *p, const struct progress *f)
     uint64_t now = now_of(p->s);
     if (!a || is_needed(&p->replica->lead, f))
         return true;
-    // One that has just handed over is measured first.
-    return slowness_may_return(&a->s, now) && !(a->s.admits_slow && a->s.last_was_slow);
+    return slowness_may_return(&a->s, now);
 }
 
 void slow_note_join(const struct part *p, const struct progress *f)
@@ -334,6 +333,9 @@ void slow_on_fetch(struct part *p, struct progress *f, uint64_t rack)
         a->reported_at = a->heard_at;
     // Each of its storage threads reports for itself.
     a->s.admits_slow = a->reported_at && a->heard_at - a->reported_at < SILENT_NS;
+    // One that has just handed over has the whole log, and would rejoin before its first sample.
+    if (a->s.admits_slow && !f->is.in_sync && a->heard_at - p->replica->lead.began_at < NEW_ROLE_NS)
+        slowness_presume(&a->s, a->heard_at);
     f->slow.known_end = f->end;
     if (is_sampled(&f->slow) && f->end != f->slow.offset)
         finish(p->s->row->slow, a);

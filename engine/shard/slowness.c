@@ -16,6 +16,8 @@ enum { TIMES_USUAL = 5, HISTORY_SAMPLES = 8 };
 // The account fills with the time beyond STALLED, and with a part of each SLOW sample. The same part of other time drains it.
 static const uint64_t OUTLIER_LEVEL = 150 * MS;
 enum { PART = 10 };
+// So much of the rest between two SLOW samples counts with them, so that a light load finds an outlier as soon as a heavy one.
+static const uint64_t SLOW_REST_NS = 300 * MS;
 
 // A large round is slow on every disk: it gets the time for 10 MB/s.
 enum { SMALL_BYTES = 256 << 10, NS_PER_BYTE = 100 };
@@ -125,6 +127,14 @@ static void fill(struct slowness *a, uint64_t ns, uint64_t now)
     a->slow_at = now;
 }
 
+void slowness_presume(struct slowness *a, uint64_t now)
+{
+    if (slowness_on_probation(a, now))
+        return;
+    fill(a, OUTLIER_LEVEL, now);
+    a->drained_at = now;
+}
+
 static void drain(struct slowness *a, uint64_t ns)
 {
     a->level -= SL_MIN(a->level, ns / PART);
@@ -175,9 +185,10 @@ void slowness_end(struct slowness *a, uint64_t now)
     SL_ASSERT(a->since && a->since <= now);
     uint64_t time = now - a->since;
     slowness_check(a, now);
+    uint64_t rest = a->last_was_slow ? SL_MIN(a->since - a->sampled_at, SLOW_REST_NS) : 0;
     a->last_was_slow = excess_over(a, &SLOW, now) > 0;
     if (a->last_was_slow)
-        fill(a, SL_MIN(time, limit_of(a, &STALLED, a->reference)) / PART, now);
+        fill(a, (SL_MIN(time, limit_of(a, &STALLED, a->reference)) + rest) / PART, now);
     else
         drain(a, time);
     if (!a->partial) {

@@ -41,6 +41,8 @@ void slowness_end(struct slowness *a, uint64_t now);
 void slowness_cancel(struct slowness *a);
 // The observer has paused, so the running sample counts only from now on.
 void slowness_discard(struct slowness *a, uint64_t now);
+// Makes it an outlier without a sample, unless it is on probation already.
+void slowness_presume(struct slowness *a, uint64_t now);
 // Ends a probation, and forgets earlier ones. With `usual` it also forgets how fast the replica used to be.
 void slowness_forget(struct slowness *a, bool usual);
 
