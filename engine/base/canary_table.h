@@ -244,6 +244,11 @@
     X(DELETE_BY_ABSENCE, "node: a log is deleted because the metadata does not know it")                     \
     X(LATE_LIFE_UNKNOWN, "controller: the late registration of a dead life counts as a stranger's")          \
     X(PROPOSAL_NOT_JOURNALED, "controller: a proposal is taken that its leader's new life does not know")    \
+    X(DEAD_HOST_KEEPS_SESSION, "controller: a host that nobody reaches is fenced only after its session")    \
+    X(FENCE_WITHOUT_WITNESS, "controller: a host that only the controller misses is fenced early")           \
+    X(FENCE_ON_HEARSAY, "controller: a host that only another broker misses is fenced early")                \
+    X(FENCE_BUSY_HOST, "controller: a silent broker is fenced early although its host responds")             \
+    X(SUSPENDS_AFTER_SESSION, "health: a broker that is fenced early serves until its session ends")         \
     X(FENCE_ALL_ON_FLAP, "controller: a broker is fenced 500 ms after its connection broke")                 \
     X(FENCE_AFTER_PAUSE, "controller: time in which it stood still counts against sessions")                 \
     X(ELR_KEEPS_REMOVED, "controller: a replica that was moved away stays eligible")                         \
@@ -288,6 +293,14 @@
     X(QUORUM_SOLE_VOTER_STARTS, "quorum: the only voter starts although it has lost records")                \
     X(QUORUM_COUNTS_DIVERGING, "quorum: a fetch that is told to cut counts for the commit")                  \
     X(QUORUM_NO_PREFIX, "quorum: a start does not restore the log's last block")                             \
+    X(QUORUM_SLOW_LEADS, "quorum: the only voter with a slow disk keeps the lead")                           \
+    X(QUORUM_SLOW_FINDS_LATE, "quorum: a slow node learns of a new leader only between its writes")          \
+    X(QUORUM_SLOW_UNCOMPARED, "quorum: a leader hands over to disks that are as slow")                       \
+    X(QUORUM_SLOW_WITHOUT_HISTORY, "quorum: a leader that has always been slower hands over")                \
+    X(QUORUM_SLOW_WITHOUT_MAJORITY, "quorum: a slow leader hands over although commits need it")             \
+    X(QUORUM_SLOW_UNCONFIRMED, "quorum: a leader ignores that its broker has found the disk slow")           \
+    X(QUORUM_SLOW_CIRCLES, "quorum: a slow leader hands over however lately it did")                         \
+    X(QUORUM_HICCUP_IS_SLOW, "quorum: a leader hands over after one long write")                             \
     X(QUORUM_STALL_UNNOTICED, "quorum: a node whose disk hangs goes on as if it were only slow")             \
     X(QUORUM_SLOW_IS_SILENT, "quorum: a node that waits for a slow disk neither responds nor fetches")       \
     X(QUORUM_OLD_VOTERS_STAND, "quorum: voters from before a recovery stand in the epochs after it")         \

@@ -12,7 +12,7 @@ unsigned replica_needs(const struct topic_config *c)
            ((c->mirror || c->registry) && !SL_CANARY(MIRROR_ANY_REPLICA) ? NEEDS_APPEND_AT : 0u);
 }
 
-static bool has_feature(const struct meta_broker *b, const char *name)
+bool meta_broker_has_feature(const struct meta_broker *b, const char *name)
 {
     for (uint32_t i = 0; b && i < b->features_n; i++)
         if (!strcmp(b->features[i].name, name))
@@ -22,9 +22,9 @@ static bool has_feature(const struct meta_broker *b, const char *name)
 
 unsigned meta_broker_lacks(const struct meta_broker *b, unsigned needs)
 {
-    if ((needs & NEEDS_TIER) && has_feature(b, META_FEATURE_TIER))
+    if ((needs & NEEDS_TIER) && meta_broker_has_feature(b, META_FEATURE_TIER))
         needs &= ~(unsigned)NEEDS_TIER;
-    if ((needs & NEEDS_APPEND_AT) && has_feature(b, META_FEATURE_MIRROR))
+    if ((needs & NEEDS_APPEND_AT) && meta_broker_has_feature(b, META_FEATURE_MIRROR))
         needs &= ~(unsigned)NEEDS_APPEND_AT;
     return needs;
 }

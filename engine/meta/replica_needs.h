@@ -8,10 +8,13 @@
 // These are registered at levels 0 to 1. They are never finalized, so every controller, Kafka's too, accepts and records them.
 #define META_FEATURE_TIER   "sluice.tier"
 #define META_FEATURE_MIRROR "sluice.mirror"
+// A broker that suspends itself as early as a controller with this feature may fence it (node/reach.c).
+#define META_FEATURE_REACH "sluice.reach"
 // A number follows: the broker's progress (node/progress.c), for which a feature's levels are too small. A controller that knows of it
 // registers with 1.
 #define META_FEATURE_PROGRESS "sluice.progress."
 
+bool meta_broker_has_feature(const struct meta_broker *b, const char *name); // `b` may be NULL
 // The number in a feature's name of `n` bytes, or -1.
 int64_t meta_progress_parse(const char *name, size_t n);
 int64_t meta_broker_progress(const struct meta_broker *b); // 0: it has none

@@ -64,6 +64,8 @@ void raft_on_vote(struct raft *q, struct raft_inbound *in)
         return;
     }
     const struct kp_vote_request_partition_data *p = m->topics->partitions;
+    if (!p->pre_vote && raft_slow_defers_vote(q, in->since))
+        return;
     if (p->last_offset < 0 || p->last_offset_epoch < 0 ||
         p->last_offset_epoch > (int64_t)p->replica_epoch - !p->pre_vote)
         part.error_code = KERR_INVALID_REQUEST;

@@ -76,7 +76,7 @@ static void heard(struct raft *q)
     for (uint32_t i = 0; i < RAFT_VOTERS_MAX; i++)
         q->detours[i].server = 0;
     q->leader_gone = false;
-    q->led_at = raft_now(q);
+    q->led_at = q->contact_at = raft_now(q);
     q->deadline = q->led_at + q->fetch_ns + turn_to_stand(q);
 }
 
@@ -223,7 +223,7 @@ static void take_records(struct raft *q, struct kp_records records, int64_t comm
         on_refusal(q, &q->fetcher, KERR_CORRUPT_MESSAGE);
     q->log.committed = SL_MAX(q->log.committed, SL_MIN(committed, q->log.end));
     int64_t from = q->log.end;
-    if (n && (!may_store(q, records.p, n) || raft_check_disk(q, rlog_append(&q->log, records.p, n))))
+    if (n && (!may_store(q, records.p, n) || raft_check_disk(q, raft_timed_append(q, records.p, n))))
         return;
     raft_window(q)->fetched += (uint64_t)(q->log.end - from);
     q->log.committed = SL_MAX(q->log.committed, SL_MIN(committed, q->log.end));

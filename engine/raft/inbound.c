@@ -64,6 +64,8 @@ void raft_on_call(struct service *s, uint32_t from, const struct spsc_msg *m)
         raft_reply(q, in, NULL);
         return;
     }
+    if (c->api == KEY_FETCH)
+        raft_on_fetch_arrival(q, in);
     list_push_back(&q->inbound, &in->node);
     raft_wake(q);
 }

@@ -48,6 +48,17 @@ uint64_t raft_heard_at(const struct raft *q, const struct raft_key *voter)
     return voter->id == q->self.key.id ? raft_now(q) : SL_MAX(r ? r->fetched_at : 0, q->role_since);
 }
 
+uint64_t raft_fetched_at(const struct raft *q, int32_t node)
+{
+    const struct raft_replica *r = raft_replica_find(q, &(struct raft_key){.id = node});
+    return r && q->role == ROLE_LEADER ? r->fetched_at : 0;
+}
+
+uint64_t raft_contact_at(const struct raft *q)
+{
+    return q->contact_at;
+}
+
 static int64_t end_of(const struct raft *q, const struct raft_key *voter)
 {
     const struct raft_replica *r = raft_replica_find(q, voter);
@@ -101,7 +112,7 @@ static int append_built(struct raft *q, int rc, bool control)
     SL_ASSERT(raft_holds_lock(q) && (rc || q->role == ROLE_LEADER));
     rc = rc ? rc : batch_builder_finish(&q->builder, &o, NULL, &batch, &n);
     if (!rc || control)
-        rc = raft_check_disk(q, rc ? rc : rlog_append(&q->log, batch, n));
+        rc = raft_check_disk(q, rc ? rc : raft_timed_append(q, batch, n));
     batch_builder_destroy(&q->builder);
     q->builder = (struct batch_builder){0};
     if (!rc) {
@@ -122,7 +133,9 @@ int64_t raft_append(struct raft *q, int32_t epoch, int64_t at, const struct raft
 {
     SL_ASSERT(n > 0);
     raft_lock(q);
-    int rc = q->role != ROLE_LEADER || q->epoch != epoch ? -EPERM : at >= 0 && at != q->log.end ? -EAGAIN : 0;
+    int rc = raft_leader(q) != q->self.key.id || q->epoch != epoch ? -EPERM
+             : at >= 0 && at != q->log.end                         ? -EAGAIN
+                                                                   : 0;
     q->builder.limit = RAFT_BATCH_MAX;
     for (uint32_t i = 0; i < n && !rc; i++)
         rc = batch_builder_append(&q->builder, reactor_wall_ms(q->r), RECORD_NULL,
@@ -212,6 +225,8 @@ static const char *reason_to_resign(struct raft *q)
         return "it stops";
     if (voters_committed(q) && !voters_have(s, &q->self.key))
         return "it is no longer a voter";
+    if (raft_slow_hands_over(q))
+        return "its disk is slow";
     for (uint32_t i = 0; i < s->n; i++)
         fetching += !raft_due(q, raft_heard_at(q, &s->v[i].key) + q->fetch_ns * 3 / 2);
     return q->o.arbiter || fetching >= voters_needed(q) ? NULL : "a majority of the voters is not fetching";

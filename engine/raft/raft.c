@@ -44,7 +44,7 @@ void raft_publish(struct raft *q)
     s->epoch = q->epoch;
     s->leader_id = raft_leader(q);
     s->leader = s->leader_id < 0 ? (struct raft_address){.port = 0} : q->leader_address;
-    if (q->stall.epoch > q->epoch || (s->stalled && q->stall.epoch && q->stall.epoch == q->epoch)) {
+    if (raft_stall_knows_leader(q) || (s->stalled && q->stall.epoch && q->stall.epoch == q->epoch)) {
         s->epoch = q->stall.epoch;
         s->leader_id = q->stall.leader.id;
         s->leader = q->stall.leader.address;

@@ -80,6 +80,10 @@ struct raft_node {
 };
 // The voters as they are now; returns how many.
 uint32_t raft_voters(const struct raft *q, struct raft_node out[RAFT_VOTERS_MAX]);
+// The reactor_now at which that node last fetched from this one as the leader of its epoch; 0: it has not.
+uint64_t raft_fetched_at(const struct raft *q, int32_t node);
+// The same for the leader's last response or, on the leader, any node's last fetch.
+uint64_t raft_contact_at(const struct raft *q);
 
 // ---- reading --------------------------------------------------------------------------------------------------------------
 // The value of a data record.
@@ -112,6 +116,14 @@ int raft_wait(struct raft *q, int32_t epoch, int64_t end);
 // Gives the lead to another voter, if this node has it. `for_good`: it is about to stop, and does not stand again; the only voter
 // keeps the lead then.
 void raft_resign(struct raft *q, bool for_good);
+
+// What a leader does whose disk has become far slower than those of the other voters.
+enum raft_slow_policy {
+    RAFT_SLOW_HANDS_OVER, // once they have written the same batch; the default
+    RAFT_SLOW_CONFIRMED,  // in the middle of an append: the caller has compared the disks by other writes
+    RAFT_SLOW_STAYS,
+};
+void raft_set_slow_policy(struct raft *q, enum raft_slow_policy policy);
 
 // Fiber. For other writes of `bytes` to `dir` that fail with `rc`. True: the disk is full, and some of the reserve was freed to try again.
 bool raft_free_space(struct raft *q, int rc, size_t bytes);

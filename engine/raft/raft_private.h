@@ -82,6 +82,25 @@ struct raft_inbound {
 // Answers with raft_reply, or returns without: then it runs again in each step.
 typedef void raft_handler(struct raft *q, struct raft_inbound *in);
 
+// A round lasts from a response with records to the arrival of the fetch that reports them durable.
+struct raft_rounds {
+    int64_t offset;   // of the last fetch; not checked against the log
+    uint64_t sent_at; // 0: no round is under way
+    uint64_t last_ns, before_ns;
+    uint32_t count; // up to 2
+};
+
+// The times of this node's appends, in any role.
+struct raft_slow {
+    enum raft_slow_policy policy;
+    uint32_t samples; // in usual_ns, which leaves out slow ones
+    uint64_t usual_ns, last_ns;
+    uint64_t total_ns,
+        longest_ns; // of the slow appends since the last fast one: their sum, and the longest wait in them
+    uint64_t began, ticked_at; // of the append under way; began 0: there is none
+    uint64_t not_before;       // the next hand-over
+};
+
 // What a leader knows of a node that fetches.
 struct raft_replica {
     struct raft_key key;
@@ -89,6 +108,7 @@ struct raft_replica {
     int64_t leader_end;                // at its last fetch
     int64_t told;                      // the high watermark
     uint64_t fetched_at, caught_up_at; // 0: never
+    struct raft_rounds rounds;
 };
 
 // What happened in one period of stats.c.
@@ -132,9 +152,13 @@ struct raft {
         struct timer timer;
         struct raft_peer prober;
         uint64_t probe_at;
-        int32_t epoch; // in which the prober has found `leader`; 0: none
+        uint64_t locked_at;
+        bool leader_lost; // the last probe named none
+        int32_t epoch;    // in which the prober has found `leader`; 0: none
         struct raft_node leader;
     } stall;
+
+    struct raft_slow slow;
 
     // voters.c
     struct voter_set named; // by the configuration; bootstrap servers have the id -1
@@ -171,6 +195,7 @@ struct raft {
     bool leader_gone;                      // it has said that it leads no more, or its port is closed
     int64_t leader_committed, catch_up_to; // -1: not known
     uint64_t led_at;                       // when there last was a leader, or a warning that there is none
+    uint64_t contact_at;                   // raft_contact_at
     struct rlog_point wanted;              // the snapshot that is being fetched; end 0: none
     struct sbuf download;
     int32_t matched_epoch; // the last in which the log was found to be a prefix of the leader's
@@ -244,6 +269,16 @@ void raft_stall_init(struct raft *q);
 void raft_lock(struct raft *q);
 void raft_unlock(struct raft *q);
 void raft_stall_step(struct raft *q);
+// Whether stall.leader is later news than the role and epoch, which wait for the disk.
+bool raft_stall_knows_leader(const struct raft *q);
+
+// ---- slow.c. Only the first needs the lock.
+int raft_timed_append(struct raft *q, const uint8_t *batches, size_t n); // rlog_append
+void raft_slow_tick(struct raft *q, uint64_t waiting_since);             // that of fiber_io_since
+void raft_slow_fetched(struct raft *q, struct raft_rounds *r, int64_t offset);
+bool raft_slow_hands_over(struct raft *q); // true once: the caller must give up the lead
+// A slow voter lets the others elect, so that it stores only the result, and not the epoch and its vote before that.
+bool raft_slow_defers_vote(struct raft *q, uint64_t asked_at);
 
 // ---- inbound.c
 void raft_on_call(struct service *s, uint32_t from, const struct spsc_msg *m);
@@ -347,6 +382,7 @@ raft_handler raft_on_fetch, raft_on_fetch_snapshot, raft_on_describe, raft_on_ad
     raft_on_update_voter;
 // A leader's response that does not touch the log: no records, and no high watermark.
 void raft_on_fetch_without_log(struct raft *q, struct raft_inbound *in);
+void raft_on_fetch_arrival(struct raft *q, const struct raft_inbound *in); // without the lock
 void raft_form_step(struct raft *q);
 void raft_join_step(struct raft *q);
 bool raft_is_joining(const struct raft *q);

@@ -1,5 +1,5 @@
 // This file delivers committed records to the reader. Bytes are read under the lock and handed out without
-// it, so that a slow reader holds up neither fetches nor votes.
+// it, so that a slow reader holds up neither fetches nor votes. Batches in memory are read without waiting for it.
 #include "engine/raft/raft_private.h"
 
 enum { READ_BYTES = 256 << 10 };
@@ -74,6 +74,14 @@ static int load_batches(struct raft *q, int64_t from)
     return rc == -ERANGE ? rlog_read(&q->log, from, READ_BYTES, &q->reading) : rc;
 }
 
+// What is committed and on this disk does not change, whatever the holder of the lock is writing.
+static bool load_beside_write(struct raft *q)
+{
+    int64_t from = q->status.read_end;
+    return q->stall.holder && !q->closed && !q->status.failed && from >= rlog_newest_snapshot(&q->log).end &&
+           !rlog_unread_copy(&q->log, from, READ_BYTES, &q->reading);
+}
+
 static int read_some(struct raft *q, const struct raft_reader *to)
 {
     raft_lock(q);
@@ -87,7 +95,6 @@ static int read_some(struct raft *q, const struct raft_reader *to)
     raft_unlock(q);
     if (!rc && from < committed)
         rc = from < id.end ? give_snapshot(q, to, id) : give_log(q, to, committed);
-    sbuf_free(&q->reading);
     return rc;
 }
 
@@ -98,7 +105,8 @@ int raft_read(struct raft *q, const struct raft_reader *reader)
     int rc = s->failed;
     while (!rc && s->read_end < goal && s->read_end > before) {
         before = s->read_end;
-        rc = read_some(q, reader);
+        rc = load_beside_write(q) ? give_log(q, reader, s->high_watermark) : read_some(q, reader);
+        sbuf_free(&q->reading);
     }
     raft_publish(q);
     return rc ? rc : s->read_end > began;

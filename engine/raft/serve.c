@@ -89,6 +89,10 @@ static bool fetch_from_leader(struct raft *q, struct raft_inbound *in, const str
         return false;
     if (r)
         r->told = out->high_watermark;
+    if (r && out->records.n > 0) {
+        r->rounds.offset = p->fetch_offset;
+        r->rounds.sent_at = raft_now(q);
+    }
     return true;
 }
 
@@ -176,6 +180,20 @@ void raft_on_fetch(struct raft *q, struct raft_inbound *in)
 {
     if (respond(q, in, fetch_partition))
         release_bytes(q);
+}
+
+void raft_on_fetch_arrival(struct raft *q, const struct raft_inbound *in)
+{
+    const struct kp_fetch_request *m = in->request;
+    if (raft_refusal(q, m->cluster_id, names_log(m, in->call->version)) ||
+        leader_refusal(q, m->topics->partitions->current_leader_epoch))
+        return;
+    struct raft_key who = fetcher_of(in);
+    struct raft_replica *r = raft_replica_find(q, &who);
+    if (!r)
+        return;
+    r->fetched_at = q->contact_at = raft_now(q);
+    raft_slow_fetched(q, &r->rounds, m->topics->partitions->fetch_offset);
 }
 
 void raft_on_fetch_without_log(struct raft *q, struct raft_inbound *in)

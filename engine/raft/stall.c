@@ -2,10 +2,12 @@
 // quorum takes no steps. A timer stands in:
 //
 //   slow     Operations complete. A leader sends empty fetch responses and a voter keeps in touch with its leader, so that there
-//            is no election: another leader would have to write to slow disks too.
+//            is no election: another leader would have to write to slow disks too. If slow.c finds that it would not, the leader
+//            tells its followers that it leads no more.
 //   stalled  One operation has been outstanding for 1.5 fetch timeouts. A leader tells its followers that it leads no more. Other
-//            requests get no response, as a vote could not be stored. The node asks around for the leader, so that its broker can
-//            still reach the active controller.
+//            requests get no response, as a vote could not be stored.
+//
+// In both cases the node asks around for the leader, so that its broker reaches a new active controller before quorum-state is stored.
 //
 // The timer runs in the middle of any change to the log or the role. It reads no records and changes neither.
 #include "engine/raft/raft_private.h"
@@ -14,9 +16,17 @@
 #include "proto/gen/fetch_snapshot_request.h"
 #include "proto/gen/fetch_snapshot_response.h"
 
+enum { QUICK_TICK_MS = 25 }; // until the disk counts as stalled
+
 static uint64_t tick_ns(const struct raft *q)
 {
     return SL_MIN(q->fetch_ns, q->request_ns) / 16;
+}
+
+static void set_timer(struct raft *q)
+{
+    uint64_t ns = q->status.stalled ? tick_ns(q) : SL_MIN(tick_ns(q), QUICK_TICK_MS * RAFT_MS);
+    timer_set(q->r, &q->stall.timer, raft_now(q) + ns);
 }
 
 static void set_stalled(struct raft *q, bool stalled)
@@ -44,7 +54,7 @@ static void serve_meanwhile(struct raft *q, struct list_node *requests)
             q->role != ROLE_LEADER) { // another role's epoch may not be stored yet
             if (unable)
                 raft_reply(q, in, NULL);
-        } else if (unable || raft_now(q) >= in->since + 4 * tick_ns(q)) {
+        } else if (raft_leader(q) < 0 || raft_now(q) >= in->since + 4 * tick_ns(q)) {
             raft_on_fetch_without_log(q, in);
         }
     }
@@ -54,9 +64,10 @@ static void on_probed(struct raft *q, struct raft_peer *p, const void *response)
 {
     const struct kp_fetch_snapshot_response *m = response;
     (void)p;
-    if (!q->status.stalled)
+    if (SL_CANARY(QUORUM_SLOW_FINDS_LATE) && !q->status.stalled)
         return;
     q->next_seed++;
+    q->stall.leader_lost = true;
     if (!m || m->error_code || !RAFT_SINGLE(m))
         return;
     int32_t id = m->topics->partitions->current_leader.leader_id,
@@ -64,6 +75,7 @@ static void on_probed(struct raft *q, struct raft_peer *p, const void *response)
     struct raft_address hint = RAFT_HINT(m, id), address = voters_address(q, id, &hint);
     if (id < 0 || id == q->self.key.id || !address.port || epoch < SL_MAX(q->epoch, q->stall.epoch))
         return;
+    q->stall.leader_lost = false;
     q->stall.epoch = epoch;
     q->stall.leader = (struct raft_node){id, address};
 }
@@ -78,21 +90,22 @@ static void probe(struct raft *q)
     arena_init(&arena, 64 << 10);
     raft_peer_step(q, p, &arena);
     arena_free(&arena);
-    if (p->busy || raft_now(q) < q->stall.probe_at ||
-        (!stalled && (q->role != ROLE_FOLLOWER || !q->status.voter || q->o.arbiter)))
+    if (p->busy || raft_now(q) < q->stall.probe_at || (!stalled && raft_leader(q) == q->self.key.id))
         return;
-    struct raft_address to = stalled ? raft_seed(q) : q->leader_address;
+    bool searches = stalled || q->stall.leader_lost || q->status.leader_id < 0;
+    bool counts = !stalled && q->role == ROLE_FOLLOWER && q->status.voter && !q->o.arbiter;
+    struct raft_address to = searches ? raft_seed(q) : q->status.leader;
     if (!raft_peer_ready(q, p, &to, on_probed))
         return;
     struct kp_fetch_snapshot_request_partition_snapshot part = {.current_leader_epoch = q->epoch,
                                                                 .replica_directory_id = q->self.key.dir};
     struct kp_fetch_snapshot_request_topic_snapshot topic = {KP_STR_LIT(RAFT_TOPIC), &part, 1};
     struct kp_fetch_snapshot_request m = {.cluster_id = kp_str_of(q->cluster_id),
-                                          .replica_id = stalled ? -1 : q->self.key.id,
+                                          .replica_id = counts ? q->self.key.id : -1,
                                           .max_bytes = 1,
                                           .topics = &topic,
                                           .topics_n = 1};
-    q->stall.probe_at = raft_now(q) + 2 * tick_ns(q);
+    q->stall.probe_at = raft_now(q) + (searches && !stalled ? tick_ns(q) / 4 : 2 * tick_ns(q));
     raft_peer_send(p, KEY_FETCH_SNAPSHOT, &m, on_probed);
 }
 
@@ -102,16 +115,18 @@ static void on_tick(struct timer *t)
     uint64_t since = fiber_io_since(q->stall.holder);
     if (!q->fiber || q->closed || q->status.failed || SL_CANARY(QUORUM_SLOW_IS_SILENT))
         return;
-    timer_set(q->r, t, raft_now(q) + tick_ns(q));
+    set_timer(q);
+    raft_slow_tick(q, since);
     q->status.disk_wait_since = since;
     set_stalled(q, since && raft_now(q) >= since + q->fetch_ns * 3 / 2 && !SL_CANARY(QUORUM_STALL_UNNOTICED));
-    if (q->status.stalled && q->role == ROLE_LEADER && !voters_only_self(q))
+    if ((q->status.stalled && q->role == ROLE_LEADER && !voters_only_self(q)) || raft_slow_hands_over(q))
         q->stall.abdicated = q->role_generation;
     serve_meanwhile(q, &q->unserved);
     serve_meanwhile(q, &q->inbound);
+    if (raft_now(q) < q->stall.locked_at + tick_ns(q))
+        return;
+    raft_publish(q);
     probe(q);
-    if (q->status.stalled)
-        raft_publish(q);
 }
 
 void raft_stall_init(struct raft *q)
@@ -123,7 +138,8 @@ void raft_lock(struct raft *q)
 {
     fiber_lock(&q->lock);
     q->stall.holder = fiber_current();
-    timer_set(q->r, &q->stall.timer, raft_now(q) + tick_ns(q));
+    q->stall.locked_at = raft_now(q);
+    set_timer(q);
 }
 
 void raft_unlock(struct raft *q)
@@ -135,11 +151,16 @@ void raft_unlock(struct raft *q)
     fiber_unlock(&q->lock);
 }
 
+bool raft_stall_knows_leader(const struct raft *q)
+{
+    return q->stall.epoch > q->epoch || (q->stall.epoch && q->stall.epoch == q->epoch && q->leader_id < 0);
+}
+
 void raft_stall_step(struct raft *q)
 {
     if (q->role == ROLE_LEADER && q->stall.abdicated == q->role_generation)
-        raft_step_down(q, "its disk has stalled");
-    if (q->stall.epoch > q->epoch) {
+        raft_step_down(q, "its disk is slow or has stalled");
+    if (raft_stall_knows_leader(q)) {
         struct raft_node leader = q->stall.leader; // the prober may go on while this is stored
         (void)raft_observe(q, q->stall.epoch, leader.id, &leader.address);
     }

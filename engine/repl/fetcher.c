@@ -150,6 +150,7 @@ static int fetch_once(struct fetcher *f)
     rc = exchange(f, &request, version);
     if (rc)
         return rc;
+    health_note_response(f->x->all->health, f->leader, reactor_now(f->x->r));
     if (kp_fetch_response_decode(&response, f->body, f->body_n, version, &f->arena) < 0)
         rc = -EBADMSG;
     else if (!round_take(f, &response))

@@ -251,7 +251,7 @@ static void replicator_init(struct replicator *x, struct repl *all, struct react
 }
 
 struct repl *repl_start(struct reactor_group *g, const struct placement *pl, const struct config *cfg,
-                        const struct health *health)
+                        struct health *health)
 {
     struct repl *x = calloc(1, sizeof(*x) + pl->shards * sizeof(x->at[0]));
     if (x)

@@ -18,7 +18,7 @@ struct repl;
 // Before the reactors run, when they have their shard services, made with shard_config.clustered. `cfg` and `health` outlive it.
 // NULL on lack of memory. It stops with the coordinators.
 struct repl *repl_start(struct reactor_group *g, const struct placement *pl, const struct config *cfg,
-                        const struct health *health);
+                        struct health *health);
 // Fiber, on any reactor, before a broker that stops gives its leaderships away: clients' appends to replicated partitions are
 // refused from now on, and it returns when the followers in sync have all that was taken, or after 200 ms.
 void repl_hand_over(struct repl *x);

@@ -47,7 +47,7 @@ struct replicator {
 
 // What the reactors share, all of it by atomic operations.
 struct repl {
-    const struct health *health;
+    struct health *health;
     uint64_t leader_paid, follower_paid; // throttle.h
     bool handing_over;
     uint32_t handed_over; // replicators

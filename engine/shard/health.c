@@ -28,6 +28,12 @@ void health_note_fetch(struct health *h, int32_t broker, uint64_t now)
         h->fetched_at[health_follower(broker)] = now;
 }
 
+void health_note_response(struct health *h, int32_t broker, uint64_t now)
+{
+    if (h && h->responded_at[health_follower(broker)] + FETCH_GRAIN_NS < now)
+        h->responded_at[health_follower(broker)] = now;
+}
+
 bool health_suspended(const struct health *h)
 {
     return h && h->membership != MEMBERSHIP_BY_IMAGE;

@@ -42,7 +42,8 @@ struct health {
     _Atomic bool joining;                    // raft_status.joining
     _Atomic bool was_in_sync;                // since this start; net services write it (http_not_in_sync)
     _Atomic uint64_t metadata_waiting_since; // as dir_health.waiting_since
-    _Atomic uint64_t fetched_at[HEALTH_FOLLOWERS]; // by health_follower: a broker's last replica fetch
+    _Atomic uint64_t fetched_at[HEALTH_FOLLOWERS];   // by health_follower: a broker's last replica fetch
+    _Atomic uint64_t responded_at[HEALTH_FOLLOWERS]; // and its last response to one of this broker's
     _Atomic uint32_t stuck[REACTOR_MAX];    // by reactor, which writes it: bits of enum bounded_resource
     struct dir_health dirs[SHARD_DIRS_MAX]; // by shard_config.dir_no
 };
@@ -63,6 +64,7 @@ const struct health *health_on(struct reactor *r);
 void health_changed(struct health *h);
 // A Fetch request of a follower has arrived. `h` may be NULL.
 void health_note_fetch(struct health *h, int32_t broker, uint64_t now);
+void health_note_response(struct health *h, int32_t broker, uint64_t now); // the same of a leader's response
 // Whether the broker has to act as a fenced one, whatever its image says. `h` may be NULL.
 bool health_suspended(const struct health *h);
 // The age of the oldest outstanding write over all disks; 0: there is none. Up to a quarter of a second out of date.

@@ -33,7 +33,8 @@ static void add(struct req *r, struct kp_api_versions_response *out, const struc
 // These are in a registration only to inform the controller. They have no level that a client could set.
 static bool is_for_controllers(const char *feature)
 {
-    return !strcmp(feature, META_FEATURE_MIRROR) || meta_progress_parse(feature, strlen(feature)) >= 0;
+    return !strcmp(feature, META_FEATURE_MIRROR) || !strcmp(feature, META_FEATURE_REACH) ||
+           meta_progress_parse(feature, strlen(feature)) >= 0;
 }
 
 // A node of a cluster may be asked to go to any level that it has registered.

@@ -91,8 +91,12 @@ static void decide(struct meta *m, const struct meta_job *job, const struct log_
     d.logs = logs;
     d.waited = d.now - job->queued_at;
     int16_t error = decision_make(&d, c);
-    if (!error && c->api == KEY_BROKER_HEARTBEAT)
-        probes_heard(m->control->probes, ((const struct kp_broker_heartbeat_request *)c->request)->broker_id);
+    if (!error && c->api == KEY_BROKER_HEARTBEAT) {
+        const struct kp_broker_heartbeat_request *beat = c->request;
+        probes_heard(m->control->probes, beat->broker_id);
+        if (m->backend->heartbeat)
+            m->backend->heartbeat(m, beat->broker_id, beat->unreachable_brokers, beat->unreachable_brokers_n);
+    }
     if (error)
         decision_end(&d);
     else
@@ -205,9 +209,14 @@ void control_work(struct meta *m)
     uint64_t now = reactor_now(m->r);
     int32_t silent = sessions_expired(&c->sessions, &m->image->pub, now);
     int32_t gone = probes_take_gone(c->probes);
+    int32_t dead = m->backend->dead_broker ? m->backend->dead_broker(m) : -1;
     if (gone >= 0 && now >= c->hasty_at) {
         c->hasty_at = now + c->sessions.term; // a fault on this side must not take all brokers out
         fence(m, gone, "refuses connections");
+    } else if (dead >= 0 && now >= c->hasty_at) {
+        c->hasty_at = now + c->sessions.term;
+        reactor_count(m->r, METRIC_SILENT_FENCINGS, 1);
+        fence(m, dead, "is unreachable from this controller and from another broker");
     } else if (silent >= 0) {
         fence(m, silent, "sent no heartbeat within broker.session.timeout.ms");
     } else if (features_elr_is_due(m)) {

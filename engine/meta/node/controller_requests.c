@@ -115,6 +115,8 @@ static bool tell_controller(struct node *n)
     NODE_FILL_FEATURES(&r, features);
     features[r.features_n++] = (struct kp_controller_registration_request_feature){
         .name = KP_STR_LIT(META_FEATURE_PROGRESS "1"), .max_supported_version = 1};
+    features[r.features_n++] = (struct kp_controller_registration_request_feature){
+        .name = KP_STR_LIT(META_FEATURE_REACH), .max_supported_version = 1};
     (void)channel_ask(n, KEY_CONTROLLER_REGISTRATION, &r, &out, ASK_MS);
     return true;
 }

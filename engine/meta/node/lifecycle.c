@@ -74,6 +74,9 @@ static int beat(struct node *n, int64_t epoch, bool want_fence, struct kp_broker
     }
     if (level < MV_CORDONS || !node_admitted(n))
         r.cordoned_log_dirs_n = -1;
+    int32_t unreachable[REACH_HOSTS_MAX];
+    r.unreachable_brokers = unreachable;
+    r.unreachable_brokers_n = reach_unreachable(n, unreachable);
     n->beat_due = false;
     int rc = channel_ask(n, KEY_BROKER_HEARTBEAT, &r, out, node_leaving(n) ? LEAVE_MS : ASK_MS);
     return rc ? rc : out->error_code;
@@ -120,6 +123,9 @@ static int send_registration(struct node *n, int64_t timeout_ms)
     NODE_FILL_FEATURES(&r, features);
     features[r.features_n++] = (struct kp_broker_registration_request_feature){
         .name = KP_STR_LIT(META_FEATURE_MIRROR), .max_supported_version = 1};
+    if (cfg_bool(m->cfg, CFG_SLUICE_SLOW_REPLICA_REMOVAL))
+        features[r.features_n++] = (struct kp_broker_registration_request_feature){
+            .name = KP_STR_LIT(META_FEATURE_REACH), .max_supported_version = 1};
     if (cfg_tiers(m->cfg))
         features[r.features_n++] = (struct kp_broker_registration_request_feature){
             .name = KP_STR_LIT(META_FEATURE_TIER), .max_supported_version = 1};

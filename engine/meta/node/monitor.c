@@ -2,7 +2,7 @@
 // in a timer, since the fibers that it watches may hang.
 #include "engine/meta/node/node_private.h"
 
-enum { TICK_MS = 250, STOOD_STILL_MS = 1000, UNREACHABLE_SESSIONS = 4 };
+enum { TICK_MS = 250, STOOD_STILL_MS = 1000, UNREACHABLE_SESSIONS = 4, SLOW_DISK_MS = 2000 };
 
 static uint64_t since(const struct node *n, uint64_t then)
 {
@@ -69,6 +69,19 @@ static void watch_controller(struct node *n)
     sl_log(SL_WARN, "node", "resigning as the active controller, because a log directory is stalled");
     x->resigned_at = reactor_now(n->m->r);
     raft_resign(n->raft, false);
+}
+
+static enum raft_slow_policy slow_policy(const struct node *n)
+{
+    if (!node_avoids_slow_nodes(n))
+        return RAFT_SLOW_STAYS;
+    return node_past(n, n->monitor.slow_until) ? RAFT_SLOW_HANDS_OVER : RAFT_SLOW_CONFIRMED;
+}
+
+void monitor_found_slow_disk(struct node *n)
+{
+    n->monitor.slow_until = SL_CANARY(QUORUM_SLOW_UNCONFIRMED) ? 0 : node_in(n, SLOW_DISK_MS);
+    raft_set_slow_policy(n->raft, slow_policy(n));
 }
 
 // A controller whose own log hangs would carry the request out when that is over.
@@ -169,6 +182,7 @@ static void tick(struct timer *t)
     x->ticked_at = reactor_now(n->m->r);
     watch_metadata(n);
     watch_controller(n);
+    raft_set_slow_policy(n->raft, slow_policy(n));
     watch_followers(n);
     if (resign_is_due(n) || progress_is_due(n))
         fiber_cond_broadcast(&n->changed);

@@ -51,6 +51,11 @@ uint64_t node_session_ns(const struct node *n)
     return SL_MAX(node_setting_ns(n, CFG_BROKER_SESSION_TIMEOUT_MS), 100 * NODE_MS);
 }
 
+bool node_avoids_slow_nodes(const struct node *n)
+{
+    return cfg_bool(n->m->image->pub.config, CFG_SLUICE_SLOW_REPLICA_REMOVAL);
+}
+
 void node_pause(struct node *n, int64_t ms)
 {
     for (uint64_t at = node_in(n, ms); !node_leaving(n) && !node_past(n, at);)
@@ -98,6 +103,7 @@ static void destroy(struct meta *m)
     reconcile_destroy(n);
     doubts_free(&n->identity.noted);
     resign_destroy(n);
+    reach_destroy(n);
     fiber_cond_destroy(&n->changed);
     free(n);
 }
@@ -162,6 +168,7 @@ static int begin(struct meta *m, char *err, size_t cap)
     node_spawn(n, requests_fiber, n);
     monitor_start(n);
     node_spawn(n, clock_poll_fiber, n);
+    node_spawn(n, reach_fiber, n);
     if (!cfg_is_broker(m->cfg)) {
         n->host.serving(n->host.arg);
         return 0;
@@ -193,6 +200,8 @@ static const struct meta_backend BACKEND = {
     .next_task = node_next_task,
     .append = node_append,
     .voters = voters,
+    .heartbeat = reach_heartbeat,
+    .dead_broker = reach_dead_broker,
     .fill_image = node_fill_image,
     .reconcile = node_reconcile,
     .topic_removed = node_topic_removed,

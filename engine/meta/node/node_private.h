@@ -8,6 +8,7 @@
 //   monitor.c   whether metadata is still applied, and followers still fetch
 //   resign.c    leaves ISRs and hands leaderships over
 //   contact.c   whether it is fenced, when the image cannot say
+//   reach.c     which brokers' hosts do not respond
 //   clock_poll.c the other nodes' clocks
 //   progress.c  a counter whose copy in the metadata shows that the disks are older
 //   disk_rollback.c        whether its disk went back in time
@@ -98,6 +99,7 @@ struct monitor {
     uint64_t expected_since[HEALTH_FOLLOWERS];
     uint64_t silent_since; // of several followers
     uint64_t unreachable_until;
+    uint64_t slow_until; // monitor_found_slow_disk holds
 };
 struct resigning {
     struct resign_wish *wishes; // for single partitions
@@ -110,6 +112,20 @@ struct contact {
     bool fenced;              // says the last
     struct witness *witnesses;
     uint32_t witnesses_n;
+};
+
+enum { REACH_HOSTS_MAX = 8 }; // that a heartbeat names, or that a broker without a controller tries
+enum reach_state {
+    REACH_CONNECTED,
+    REACH_SOME,   // it reaches neither the controller nor some other broker, so it may be fenced early
+    REACH_NOBODY, // nor any broker that it has tried
+};
+struct reach {
+    struct reach_host *hosts;
+    uint64_t image;     // the version that `hosts` and `enabled` follow
+    bool enabled;       // a controller may fence early
+    int32_t controller; // the last that was known to be active
+    enum reach_state state;
 };
 
 struct progress {
@@ -173,6 +189,7 @@ struct node {
     struct monitor monitor;
     struct resigning resign;
     struct contact contact;
+    struct reach reach;
     struct clock_poll *clock_poll; // the one that is under way, or NULL
     // channel.c
     struct peer lanes[LANES];
@@ -198,7 +215,8 @@ uint64_t node_in(const struct node *n, int64_t ms); // the clock so much later
 bool node_past(const struct node *n, uint64_t at);
 uint64_t node_setting_ns(const struct node *n, enum cfg_key ms);
 uint64_t node_session_ns(const struct node *n);
-void node_pause(struct node *n, int64_t ms); // Fiber. Only the stop ends it early
+bool node_avoids_slow_nodes(const struct node *n); // sluice.slow.replica.removal is not turned off
+void node_pause(struct node *n, int64_t ms);       // Fiber. Only the stop ends it early
 
 // ---- members of struct meta_backend, which describes them
 void node_found(struct meta *m, const struct meta_topic *t, int32_t partition, uint32_t dir);
@@ -210,6 +228,8 @@ void node_reconcile(struct meta *m);
 void node_topic_removed(struct meta *m, const struct sl_uuid *topic);
 int node_assign_dir(struct meta *m, const struct move_assignment *a);
 void node_dir_offline(struct meta *m, uint32_t dir);
+void reach_heartbeat(struct meta *m, int32_t broker, const int32_t *unreachable, int32_t count);
+int32_t reach_dead_broker(const struct meta *m);
 bool node_on_msg(struct meta_agent *a, uint32_t from, const struct spsc_msg *msg);
 
 // ---- loader.c
@@ -254,7 +274,7 @@ void requests_fiber(void *node);
 // The same features, for the two kinds of registration.
 #define NODE_FILL_FEATURES(request, array)                                                                   \
     do {                                                                                                     \
-        SL_ASSERT(meta_supported_n + 3 <= SL_ARRAY_LEN(array));                                              \
+        SL_ASSERT(meta_supported_n + 4 <= SL_ARRAY_LEN(array));                                              \
         (request)->features = (array);                                                                       \
         (request)->features_n = (int32_t)meta_supported_n;                                                   \
         for (uint32_t i = 0; i < meta_supported_n; i++) {                                                    \
@@ -272,6 +292,7 @@ bool monitor_wants_fence(const struct node *n);
 // Whether this broker leads it, none of its followers in sync fetches, and the fault seems to be here.
 bool monitor_all_silent(const struct node *n, const struct meta_partition *p);
 void monitor_found_unreachable(struct node *n);
+void monitor_found_slow_disk(struct node *n); // a log directory is far slower than the followers' are
 
 // ---- resign.c
 void resign_fiber(void *node);
@@ -289,6 +310,12 @@ void contact_fiber(void *node);
 bool contact_has_lasted(const struct node *n, uint64_t since); // no heartbeat has failed from then on (ns)
 void contact_heartbeat(struct node *n, bool responded, bool fenced);
 void contact_stop(struct node *n); // ends its requests
+void contact_reach_changed(struct node *n);
+
+// ---- reach.c
+void reach_fiber(void *node);
+int32_t reach_unreachable(const struct node *n, int32_t out[REACH_HOSTS_MAX]); // returns how many brokers
+void reach_destroy(struct node *n);
 
 // ---- disk_rollback.c
 // Fiber. Waits for an image with all that is committed by now; false: none came.

@@ -283,6 +283,7 @@ void resign_slow_leaders(struct node *n, struct node_hand_overs *q)
     struct resignations r;
     begin(n, &r);
     q->unsupported_in = 0;
+    monitor_found_slow_disk(n);
     for (const struct node_hand_over *h = q->v; h < q->v + q->n; h++) {
         const struct meta_topic *t = still_led(n, h);
         if (t)

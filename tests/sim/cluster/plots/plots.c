@@ -1,6 +1,7 @@
 #include "tests/sim/cluster/plots/plots.h"
 
 #include "tests/sim/cluster/plots/hand_overs.h"
+#include "tests/sim/cluster/plots/failover.h"
 #include "tests/sim/cluster/plots/stage.h"
 
 static const struct plot {
@@ -272,6 +273,22 @@ static const struct plot {
     {plot_commit_on_frozen_disk, SL_CANARY_TXN_MARKER_EARLY},
     {plot_marker_for_failed_disk, SL_CANARY_TXN_OFFLINE_IS_DELETED},
     {plot_kafka_crashed_after_compaction, SL_CANARY_EMPTIED_SEGMENT_ENDS},
+    {plot_slow_controller, SL_CANARY_QUORUM_SLOW_LEADS},
+    {plot_slow_node_finds_controller, SL_CANARY_QUORUM_SLOW_FINDS_LATE},
+    {plot_slow_controller_leads_partition, SL_CANARY_QUORUM_SLOW_UNCONFIRMED},
+    {plot_all_voters_slow, SL_CANARY_QUORUM_SLOW_UNCOMPARED},
+    {plot_controller_always_slower, SL_CANARY_QUORUM_SLOW_WITHOUT_HISTORY},
+    {plot_slow_controller_is_needed, SL_CANARY_QUORUM_SLOW_WITHOUT_MAJORITY},
+    {plot_slowness_follows_controller, SL_CANARY_QUORUM_SLOW_CIRCLES},
+    {plot_controller_disk_hiccup, SL_CANARY_QUORUM_HICCUP_IS_SLOW},
+    {plot_dead_host, SL_CANARY_DEAD_HOST_KEEPS_SESSION},
+    {plot_dead_controller_host, SL_CANARY_NONE},
+    {plot_host_reaches_one_broker, SL_CANARY_SUSPENDS_AFTER_SESSION},
+    {plot_dead_link_to_controller, SL_CANARY_FENCE_WITHOUT_WITNESS},
+    {plot_dead_link_between_brokers, SL_CANARY_FENCE_ON_HEARSAY},
+    {plot_busy_host, SL_CANARY_FENCE_BUSY_HOST},
+    {plot_dead_host_without_feature, SL_CANARY_NONE},
+    {plot_all_links_fail_briefly, SL_CANARY_NONE},
     {plot_clocks_leap, SL_CANARY_CLOCK_FOLLOWS_LEAP},
     {plot_start_with_wrong_clock, SL_CANARY_CLOCK_TRUSTED_AT_START},
     {plot_clock_disagrees, SL_CANARY_CLOCK_IGNORES_PEERS},

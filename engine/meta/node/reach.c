@@ -1,0 +1,264 @@
+// This file finds hosts that have died or are cut off, long before their sessions end; see docs/internals/health.md.
+//
+// Nodes hear from each other twice a second, by fetches of partitions and of the metadata. When one falls silent they connect to its
+// listener. Its kernel accepts or refuses however busy the process is, so only a dead host or link lets the attempt time out.
+// Attempts are timed in steps, so that a pause of this process fails none.
+#include "engine/meta/node/node_private.h"
+#include "engine/meta/replica_needs.h"
+
+#include <stdlib.h>
+
+enum {
+    STEP_MS = 125,
+    ATTEMPT_STEPS = 4,
+    QUIET_MS = 250, // beyond the longest wait of a fetch, before the first attempt
+    METADATA_WAIT_MS = 500,
+    FAILURES = 2,      // in a row, for a verdict
+    SILENCE_MS = 2000, // at least, for a verdict
+};
+
+struct reach_host {
+    struct reach_host *next;
+    int32_t id;
+    struct link link;
+    bool open;           // the link
+    bool asked;          // whether this broker is cut off is judged by it
+    uint32_t steps;      // of the attempt under way; 0: there is none
+    uint32_t failures;   // since it was last heard
+    uint64_t reached_at; // when an attempt last succeeded
+    uint64_t beat_at;    // on the active controller: its last heartbeat
+    int32_t witness;     // and a broker that cannot reach it; -1: none
+};
+
+static struct reach_host *find(const struct node *n, int32_t id)
+{
+    struct reach_host *h = n->reach.hosts;
+    while (h && h->id != id)
+        h = h->next;
+    return h;
+}
+
+// An operator who has raised the session wants to ride out longer outages.
+static uint64_t silence_ns(const struct node *n)
+{
+    return SL_MAX(SILENCE_MS * NODE_MS, node_session_ns(n) / 9 * 2);
+}
+
+// ---- attempts ---------------------------------------------------------------------------------------------------------------
+static void set_failures(struct node *n, struct reach_host *h, uint32_t failures)
+{
+    if (!failures != !h->failures) {
+        n->beat_due = true;
+        fiber_cond_broadcast(&n->changed);
+    }
+    if (failures == FAILURES)
+        sl_log(SL_WARN, "node", "host of another broker is unreachable broker=%d address=%s:%u", h->id,
+               h->link.host, h->link.port);
+    h->failures = failures;
+}
+
+static void end_attempt(struct reach_host *h)
+{
+    h->steps = 0;
+    if (h->open)
+        link_close(&h->link);
+    h->open = h->open && !link_closed(&h->link);
+}
+
+// An error of this host, such as a lack of file descriptors, says nothing against the other.
+static bool is_unanswered(const struct link *l)
+{
+    return !l->met || l->why == -ETIMEDOUT || l->why == -EHOSTUNREACH || l->why == -ENETUNREACH ||
+           SL_CANARY(FENCE_BUSY_HOST);
+}
+
+static void attempt(struct node *n, struct reach_host *h, const struct meta_endpoint *at)
+{
+    if (!h->steps) {
+        end_attempt(h);
+        if (h->open)
+            return;
+        link_open(&h->link, n->m->r, "probe", at->host, at->port);
+        h->open = true;
+        h->steps = 1;
+    } else if (!is_unanswered(&h->link)) {
+        h->reached_at = reactor_now(n->m->r);
+        set_failures(n, h, 0);
+        end_attempt(h);
+    } else if (++h->steps == ATTEMPT_STEPS) {
+        set_failures(n, h, h->failures + 1);
+        end_attempt(h);
+    }
+}
+
+static uint64_t replicated_at(const struct node *n, int32_t broker)
+{
+    uint64_t fetched = n->host.health->fetched_at[health_follower(broker)],
+             responded = n->host.health->responded_at[health_follower(broker)];
+    return SL_MAX(fetched, responded);
+}
+
+static uint64_t heard_at(const struct node *n, const struct reach_host *h)
+{
+    return SL_MAX(SL_MAX(replicated_at(n, h->id), h->reached_at),
+                  SL_MAX(h->beat_at, raft_fetched_at(n->raft, h->id)));
+}
+
+static uint64_t controller_heard_at(const struct node *n)
+{
+    uint64_t beat = n->reach.controller == n->m->id.node_id ? 0 : n->contact.heard_at;
+    return SL_MAX(raft_contact_at(n->raft), beat);
+}
+
+static bool is_quiet(const struct node *n, uint64_t since, uint64_t wait_ns)
+{
+    return node_past(n, since + SL_MAX(wait_ns, METADATA_WAIT_MS * NODE_MS) + QUIET_MS * NODE_MS);
+}
+
+// After a session, fencing and suspension need no help from here.
+static bool is_missed(const struct node *n, uint64_t since, uint64_t wait_ns)
+{
+    return since && is_quiet(n, since, wait_ns) && !node_past(n, since + node_session_ns(n));
+}
+
+// NULL: the broker is of no interest.
+static const struct meta_endpoint *address_of(const struct node *n, int32_t id)
+{
+    const struct meta_broker *b = meta_find_broker(&n->m->image->pub, id);
+    const struct cfg_listener *among = cfg_inter_broker(n->m->cfg);
+    if (!b || b->fenced || !b->endpoints_n || !n->reach.enabled)
+        return NULL;
+    const struct meta_endpoint *at = among ? meta_find_endpoint(b, among->name) : NULL;
+    return at ? at : b->endpoints;
+}
+
+static void step_host(struct node *n, struct reach_host *h, const struct meta_endpoint *at)
+{
+    bool is_suspect =
+        h->asked || h->witness >= 0 || (SL_CANARY(FENCE_WITHOUT_WITNESS) && meta_active(n->m)) ||
+        is_missed(n, replicated_at(n, h->id), node_setting_ns(n, CFG_REPLICA_FETCH_WAIT_MAX_MS));
+    if (!at || !meta_active(n->m))
+        h->witness = -1;
+    if (at && is_suspect && is_quiet(n, heard_at(n, h), 0)) {
+        attempt(n, h, at);
+        return;
+    }
+    set_failures(n, h, 0);
+    end_attempt(h);
+}
+
+// ---- on a broker ------------------------------------------------------------------------------------------------------------
+int32_t reach_unreachable(const struct node *n, int32_t out[REACH_HOSTS_MAX])
+{
+    int32_t count = 0;
+    for (const struct reach_host *h = n->reach.hosts; h && count < REACH_HOSTS_MAX; h = h->next)
+        if (h->failures)
+            out[count++] = h->id;
+    return count;
+}
+
+static enum reach_state own_state(const struct node *n)
+{
+    bool all = true, witnessed = false;
+    for (const struct reach_host *h = n->reach.hosts; h; h = h->next) {
+        all &= !h->asked || h->failures >= FAILURES;
+        witnessed |= h->failures >= FAILURES && h->id != n->reach.controller;
+    }
+    uint64_t heard = controller_heard_at(n);
+    if (!witnessed || !node_admitted(n) || !is_missed(n, heard, 0) ||
+        !node_past(n, heard + silence_ns(n) - QUIET_MS * NODE_MS) || SL_CANARY(SUSPENDS_AFTER_SESSION))
+        return REACH_CONNECTED;
+    return all ? REACH_NOBODY : REACH_SOME;
+}
+
+// ---- on the active controller -----------------------------------------------------------------------------------------------
+void reach_heartbeat(struct meta *m, int32_t broker, const int32_t *unreachable, int32_t count)
+{
+    struct node *n = m->node;
+    if (broker == n->m->id.node_id) // it shares the controller's links
+        return;
+    for (struct reach_host *h = n->reach.hosts; h; h = h->next) {
+        bool named = meta_ids_have(unreachable, (uint32_t)SL_MIN(SL_MAX(count, 0), REACH_HOSTS_MAX), h->id);
+        if (h->id == broker) {
+            h->beat_at = reactor_now(n->m->r);
+            h->witness = -1;
+        } else if (named && h->witness < 0) {
+            h->witness = broker;
+            h->failures = 0; // the report may be from an outage that has just ended
+        } else if (!named && h->witness == broker) {
+            h->witness = -1;
+        }
+    }
+}
+
+int32_t reach_dead_broker(const struct meta *m)
+{
+    const struct node *n = m->node;
+    for (const struct reach_host *h = n->reach.hosts; h && !SL_CANARY(DEAD_HOST_KEEPS_SESSION); h = h->next) {
+        bool witnessed = h->witness >= 0 || SL_CANARY(FENCE_WITHOUT_WITNESS);
+        bool confirmed = h->failures >= FAILURES && node_past(n, heard_at(n, h) + silence_ns(n));
+        if (witnessed && (confirmed || SL_CANARY(FENCE_ON_HEARSAY)) && address_of(n, h->id) &&
+            meta_broker_has_feature(meta_find_broker(&n->m->image->pub, h->id), META_FEATURE_REACH))
+            return h->id;
+    }
+    return -1;
+}
+
+// ---- the fiber --------------------------------------------------------------------------------------------------------------
+// Any controller may be the next active one.
+static void follow_image(struct node *n)
+{
+    const struct meta_image *img = &n->m->image->pub;
+    n->reach.image = img->version;
+    n->reach.enabled = false;
+    for (uint32_t i = 0; i < img->controllers_n && node_avoids_slow_nodes(n); i++)
+        n->reach.enabled |= meta_broker_has_feature(&img->controllers[i], META_FEATURE_REACH);
+    for (uint32_t i = 0; i < img->brokers_n; i++) {
+        const struct meta_broker *b = &img->brokers[i];
+        if (b->id == img->node_id || find(n, b->id))
+            continue;
+        struct reach_host *h = malloc(sizeof(*h));
+        if (!h)
+            sl_panic("node: out of memory for a probe");
+        *h = (struct reach_host){.next = n->reach.hosts, .id = b->id, .witness = -1};
+        n->reach.hosts = h;
+    }
+}
+
+static void step(struct node *n)
+{
+    if (n->reach.image != n->m->image->pub.version)
+        follow_image(n);
+    if (n->status->leader_id >= 0)
+        n->reach.controller = n->status->leader_id;
+    uint32_t to_ask = node_admitted(n) && is_missed(n, controller_heard_at(n), 0) ? REACH_HOSTS_MAX : 0;
+    for (struct reach_host *h = n->reach.hosts; h; h = h->next) {
+        const struct meta_endpoint *at = address_of(n, h->id);
+        h->asked = at && to_ask;
+        to_ask -= h->asked;
+        step_host(n, h, at);
+    }
+    enum reach_state state = own_state(n);
+    if (state != n->reach.state) {
+        n->reach.state = state;
+        contact_reach_changed(n);
+    }
+}
+
+void reach_fiber(void *node)
+{
+    struct node *n = node;
+    for (; !node_leaving(n) && node_session_ns(n) > silence_ns(n); node_pause(n, STEP_MS))
+        step(n);
+    n->reach.enabled = false;
+    for (struct reach_host *h = n->reach.hosts; h; h = h->next)
+        if (h->open)
+            link_end(&h->link);
+    fiber_wait_done(&n->fibers);
+}
+
+void reach_destroy(struct node *n)
+{
+    for (struct reach_host *h; (h = n->reach.hosts); free(h))
+        n->reach.hosts = h->next;
+}

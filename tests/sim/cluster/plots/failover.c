@@ -1,0 +1,315 @@
+// See failover.h.
+#include "tests/sim/cluster/plots/failover.h"
+
+#include <stdio.h>
+
+#include "tests/sim/cluster/setting.h"
+
+static const uint64_t SLOW = 500 * MS;
+
+struct cast {
+    int32_t active, a, b; // the controller at first, and the two other nodes
+};
+
+static uint64_t now(const struct stage *s)
+{
+    return sim_now_ns(s->r->w);
+}
+
+static const struct meta_image *image_of(struct stage *s, int32_t id)
+{
+    return meta_image_get(broker_metadata_reactor(stage_node(s, id)->b));
+}
+
+static struct cast cast_of(struct stage *s)
+{
+    int32_t active = image_of(s, 1)->controller_id;
+    return (struct cast){active, active % 3 + 1, (active + 1) % 3 + 1};
+}
+
+static struct cast begin_with(struct stage *s,
+                              void (*configure)(struct cluster *, struct machine *, struct config *))
+{
+    s->c.configure = configure;
+    s->c.default_timeouts = true;
+    stage_up(s, "123");
+    stage_pass(s, SEC + run_below(s->r, 2000) * MS);
+    return cast_of(s);
+}
+
+static struct cast begin(struct stage *s)
+{
+    return begin_with(s, NULL);
+}
+
+#define IDS(...) digits((const int32_t[]){__VA_ARGS__, 0}, (char[STAGE_SPARE + 1]){0})
+static const char *digits(const int32_t *ids, char *out)
+{
+    for (size_t i = 0; ids[i]; i++)
+        out[i] = (char)('0' + ids[i]);
+    return out;
+}
+
+static void create(struct stage *s, const char *replicas)
+{
+    if (!stage_create_at(s, "1", "t", replicas, "2"))
+        run_fail(s->r, "t is not created");
+    STAGE_AWAIT(s, stage_try_write_at(s, replicas[0] - '0', "t", -1), "t takes no writes");
+    stage_pass(s, 3 * SEC + run_below(s->r, 500) * MS);
+}
+
+#define WITHIN(s, deadline, condition, ...)                                                                  \
+    for (uint64_t until_ = (deadline); !(condition); stage_pass(s, 10 * MS))                                 \
+        if (now(s) > until_)                                                                                 \
+    run_fail((s)->r, __VA_ARGS__)
+
+// ---- a slow controller ------------------------------------------------------------------------------------------------------
+// Has the controller append a record, through a broker. Nobody need wait for the response.
+static struct stage_call *decide(struct stage *s, int32_t broker)
+{
+    struct setting_change *c = arena_zalloc(&s->arena, sizeof(*c));
+    char *value = arena_zalloc(&s->arena, 32);
+    snprintf(value, 32, "%llu", (unsigned long long)now(s));
+    setting_change_init(c, "t", "retention.ms", value);
+    return stage_begin_ask(s, broker, KEY_INCREMENTAL_ALTER_CONFIGS, 1, &c->request, &c->response);
+}
+
+static void slow(struct stage *s, int32_t id, uint64_t ns)
+{
+    disks_slow(&s->c, stage_node(s, id), DISK_ALL, ns);
+}
+
+static void keeps_lead(struct stage *s, struct cast c, uint64_t ns, const char *although)
+{
+    for (uint64_t until = now(s) + ns; now(s) < until; stage_pass(s, SEC))
+        decide(s, c.a);
+    if (stage_metric(s, c.active, METRIC_SLOW_CONTROLLER_HAND_OVERS) ||
+        image_of(s, c.a)->controller_id != c.active)
+        run_fail(s->r, "the controller has handed over although %s", although);
+}
+
+static bool has_successor(struct stage *s, struct cast c)
+{
+    return image_of(s, c.a)->controller_id == c.a || image_of(s, c.a)->controller_id == c.b;
+}
+
+// One append is three operations here. The second one must not hold the hand-over up.
+void plot_slow_controller(struct stage *s)
+{
+    struct cast c = begin(s);
+    create(s, "123");
+    slow(s, c.active, SLOW);
+    decide(s, c.a);
+    stage_pass(s, MS);
+    decide(s, c.b);
+    WITHIN(s, now(s) + 5 * SLOW, has_successor(s, c), "a controller with a slow disk stays active");
+}
+
+// Writes are fast again before the controller could have completed one append.
+void plot_slow_controller_leads_partition(struct stage *s)
+{
+    struct cast c = begin(s);
+    create(s, IDS(c.active, c.a, c.b));
+    for (int i = 0; i < 20; i++)
+        (void)stage_try_write_at(s, c.active, "t", -1);
+    uint64_t deadline = now(s) + 3 * SLOW;
+    slow(s, c.active, SLOW);
+    (void)stage_try_write_at(s, c.active, "t", -1);
+    WITHIN(s, deadline, stage_try_write_at(s, c.a, "t", -1) && now(s) < deadline,
+           "producers wait for the disk of the controller");
+    if (!stage_serves_all(s, c.a, "t"))
+        run_fail(s->r, "acknowledged records are lost");
+}
+
+// The broker on node 4 is in the middle of an append when the controller changes.
+void plot_slow_node_finds_controller(struct stage *s)
+{
+    struct cast c = begin(s);
+    create(s, "123");
+    stage_up(s, "4");
+    stage_pass(s, SEC);
+    slow(s, 4, 4 * SLOW);
+    decide(s, c.a);
+    stage_pass(s, 200 * MS);
+    stage_kill(s, c.active);
+    STAGE_AWAIT(s, has_successor(s, c), "no other controller takes over");
+    WITHIN(s, now(s) + 3 * SLOW, image_of(s, 4)->controller_id == image_of(s, c.a)->controller_id,
+           "a broker waits for its disk before it finds the controller");
+}
+
+void plot_all_voters_slow(struct stage *s)
+{
+    struct cast c = begin(s);
+    create(s, "123");
+    for (int spell = 0; spell < 4; spell++) {
+        for (int32_t id = 1; id <= 3; id++)
+            slow(s, id, spell % 2 ? 0 : SLOW);
+        keeps_lead(s, c, spell % 2 ? 2 * SEC : 5 * SEC, "all disks are equally slow");
+        stage_pass(s, run_below(s->r, 3000) * MS);
+    }
+}
+
+void plot_controller_always_slower(struct stage *s)
+{
+    for (int32_t id = 1; id <= 3; id++)
+        slow(s, id, 40 * MS);
+    struct cast c = begin(s);
+    slow(s, c.a, 0);
+    slow(s, c.b, 0);
+    create(s, "123");
+    keeps_lead(s, c, 8 * SEC, "its disk is as fast as ever");
+}
+
+void plot_slow_controller_is_needed(struct stage *s)
+{
+    struct cast c = begin(s);
+    create(s, "123");
+    stage_kill(s, c.b);
+    slow(s, c.active, SLOW);
+    keeps_lead(s, c, 6 * SEC, "every commit needs its disk");
+}
+
+void plot_slowness_follows_controller(struct stage *s)
+{
+    begin(s);
+    create(s, "123");
+    for (int round = 0; round < 4; round++) {
+        struct cast c = cast_of(s);
+        slow(s, c.active, SLOW);
+        decide(s, c.a);
+        stage_pass(s, 5 * SLOW);
+        slow(s, c.active, 0);
+        stage_pass(s, 2 * SEC);
+        if (stage_metric(s, c.active, METRIC_SLOW_CONTROLLER_HAND_OVERS) > 1)
+            run_fail(s->r, "a controller hands over twice within a minute");
+    }
+}
+
+void plot_controller_disk_hiccup(struct stage *s)
+{
+    struct cast c = begin(s);
+    create(s, "123");
+    disks_freeze(&s->c, stage_node(s, c.active), DISK_ALL, true);
+    decide(s, c.a);
+    stage_pass(s, 3 * SLOW);
+    disks_freeze(&s->c, stage_node(s, c.active), DISK_ALL, false);
+    stage_pass(s, SLOW);
+    keeps_lead(s, c, 2 * SEC, "only one write was slow");
+}
+
+// ---- a dead host ------------------------------------------------------------------------------------------------------------
+static bool is_fenced(struct stage *s, int32_t seen_by, int32_t id)
+{
+    return meta_find_broker(image_of(s, seen_by), id)->fenced;
+}
+
+static void nobody_is_fenced(struct stage *s, int32_t seen_by, uint64_t ns, const char *when)
+{
+    for (uint64_t until = now(s) + ns; now(s) < until; stage_pass(s, 20 * MS))
+        for (int32_t id = 1; id <= 3; id++)
+            if (is_fenced(s, seen_by, id))
+                run_fail(s->r, "node %d is fenced within its session %s", id, when);
+}
+
+// The topic is idle, and the host follows no partition. `grace`: for it to learn that it is fenced.
+static void cut_leader_off(struct stage *s, int32_t id, int32_t heir, int32_t third, uint64_t limit,
+                           uint64_t grace)
+{
+    create(s, IDS(id, heir, third));
+    stage_cut(s, id, IDS(heir, third), true);
+    WITHIN(s, now(s) + limit, is_fenced(s, heir, id), "a host that nobody reaches is not fenced in time");
+    stage_pass(s, grace);
+    if (stage_try_write_at(s, id, "t", 1))
+        run_fail(s->r, "a broker that was fenced early acknowledges a record");
+    WITHIN(s, now(s) + SEC, stage_try_write_at(s, heir, "t", -1), "the successor takes no writes");
+    stage_cut(s, id, IDS(heir, third), false);
+    STAGE_AWAIT(s, meta_find_topic(image_of(s, heir), "t", 1)->partitions->isr_n == 3,
+                "node %d does not return", id);
+    if (!stage_serves_all(s, heir, "t"))
+        run_fail(s->r, "acknowledged records are lost");
+}
+
+void plot_dead_host(struct stage *s)
+{
+    struct cast c = begin(s);
+    cut_leader_off(s, c.a, c.b, c.active, 2800 * MS, 0);
+}
+
+void plot_dead_controller_host(struct stage *s)
+{
+    struct cast c = begin(s);
+    cut_leader_off(s, c.active, c.a, c.b, 4800 * MS, 0);
+}
+
+// It still reaches node 4, one of its followers, so it is not isolated.
+void plot_host_reaches_one_broker(struct stage *s)
+{
+    struct cast c = begin(s);
+    stage_up(s, "4");
+    if (!stage_create_at(s, "1", "u", IDS(c.a, 4), "1"))
+        run_fail(s->r, "u is not created");
+    cut_leader_off(s, c.a, c.b, c.active, 2800 * MS, 700 * MS);
+}
+
+static void cut_one_link(struct stage *s, struct cast c, int32_t to)
+{
+    create(s, IDS(c.a, c.b, c.active));
+    stage_cut(s, c.a, IDS(to), true);
+    nobody_is_fenced(s, c.active, 6 * SEC, "for one dead link");
+    if (!stage_try_write_at(s, c.a, "t", 1))
+        run_fail(s->r, "a broker suspends itself for one dead link");
+}
+
+void plot_dead_link_to_controller(struct stage *s)
+{
+    struct cast c = begin(s);
+    cut_one_link(s, c, c.active);
+}
+
+void plot_dead_link_between_brokers(struct stage *s)
+{
+    struct cast c = begin(s);
+    cut_one_link(s, c, c.b);
+}
+
+void plot_busy_host(struct stage *s)
+{
+    struct cast c = begin(s);
+    create(s, IDS(c.a, c.b, c.active));
+    sim_process_pause(stage_node(s, c.a)->p, 6 * SEC);
+    nobody_is_fenced(s, c.active, 6 * SEC + 200 * MS, "although its host responds");
+    if (!stage_try_write_at(s, c.a, "t", 1))
+        run_fail(s->r, "a broker suspends itself after a pause");
+}
+
+static void without_feature(struct cluster *c, struct machine *m, struct config *cfg)
+{
+    if (m->id == 4)
+        machine_set(cfg, "sluice.slow.replica.removal", "false");
+}
+
+// Node 4 registers as Kafka and earlier releases do.
+void plot_dead_host_without_feature(struct stage *s)
+{
+    begin_with(s, without_feature);
+    stage_up(s, "4");
+    create(s, "4123");
+    stage_cut(s, 4, "123", true);
+    stage_pass(s, 6 * SEC);
+    if (is_fenced(s, 1, 4))
+        run_fail(s->r, "a broker that would not suspend itself is fenced early");
+}
+
+// Each broker has reported the others, and those heartbeats arrive when the links heal.
+void plot_all_links_fail_briefly(struct stage *s)
+{
+    struct cast c = begin(s);
+    create(s, "123");
+    for (int cut = 1; cut >= 0; cut--) {
+        stage_cut(s, 1, "23", cut);
+        stage_cut(s, 2, "3", cut);
+        nobody_is_fenced(s, c.active, cut ? SEC + run_below(s->r, 3000) * MS : 4 * SEC,
+                         "when all links fail");
+    }
+    WITHIN(s, now(s) + SEC, stage_try_write_at(s, 1, "t", -1), "a broker stays suspended after the outage");
+}
