@@ -4,6 +4,9 @@
 // A loss is stored first. After a crash at any later step, the next survey keeps the same records.
 #include "engine/raft/survey_private.h"
 
+#include "engine/base/text.h"
+#include "engine/log/format/textfiles.h"
+
 #include <stdio.h>
 
 enum { ASIDE_PATH_MAX = RLOG_PATH_MAX + 32 };
@@ -111,6 +114,31 @@ static int settle_segment(struct rlog *l, struct survey *s, int64_t base)
     return rc;
 }
 
+static bool is_segment(void *arg, const struct io_dirent *e)
+{
+    (void)arg;
+    return file_name_offset(e->name) >= 0 && text_ends_with(e->name, ".log");
+}
+
+// Unlike rlog_finish_rewrite this deletes nothing: the old files may have what is damaged in the new ones.
+static int name_rewritten(struct survey *s)
+{
+    const struct rlog *l = &s->files;
+    char part[RLOG_PATH_MAX];
+    struct sbuf names = {0};
+    int rc = fio_names(l->dir, is_segment, NULL, &names);
+    for (size_t at = 0; !rc && at < names.len; at += strlen(names.data + at) + 1) {
+        rlog_path(l, names.data + at, s->path);
+        rc = set_aside(s);
+    }
+    sbuf_free(&names);
+    text_segment_path(part, sizeof(part), l->dir, l->tail.base, "log.part");
+    rlog_segment_path(l, l->tail.base, s->path);
+    s->rewritten = false;
+    rc = rc ? rc : fio_rename(part, s->path);
+    return rc ? rc : fio_sync_dir(l->dir);
+}
+
 static int salvage_log(struct rlog *l, struct survey *s)
 {
     char first[RLOG_PATH_MAX];
@@ -133,6 +161,8 @@ static int salvage(struct raft *q, struct survey *s)
     int rc = raft_rejoin_begin(q, s->result.lost);
     rc = rc ? rc : fio_mkdir(l->dir, 0700);
     rc = rc && rc != -EEXIST ? rc : fio_sync_dir(l->dir); // what a killed process has renamed
+    if (!rc && s->rewritten)
+        rc = name_rewritten(s);
     if (!rc && s->state_damaged) {
         rlog_path(l, "quorum-state", s->path);
         rc = set_aside(s);

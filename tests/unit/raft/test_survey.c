@@ -11,12 +11,13 @@
 #include "engine/base/crc32c.h"
 #include "engine/base/rand.h"
 #include "engine/base/text.h"
+#include "engine/log/format/textfiles.h"
 
-enum { BATCHES = 24, SEEDS = 600 };
+enum { BATCHES = 24, SEEDS = 800 };
 
 static struct model {
     struct sl_rand rng;
-    bool sole, foreign;
+    bool sole, foreign, rewriting;
     int64_t end, snapshot;
     struct {
         int64_t segment;
@@ -48,6 +49,24 @@ static void append(struct rlog *l)
     batch_builder_destroy(&b);
 }
 
+// As a crash leaves a repair (rewrite.c) whose new segment the tail names. Some of the old segments are still there.
+static void interrupt_rewrite(struct rig *g)
+{
+    struct rlog *l = &g->q->log;
+    char path[RLOG_PATH_MAX], part[RLOG_PATH_MAX];
+    assert_int_equal(rlog_rewrite(l), 0);
+    rlog_segment_path(l, m.snapshot, path);
+    text_segment_path(part, sizeof(part), l->dir, m.snapshot, "log.part");
+    assert_int_equal(fio_rename(path, part), 0);
+    uint32_t pos = 0;
+    for (int64_t i = m.snapshot; i < m.end; pos += m.batches[i++].size) {
+        rlog_segment_path(l, m.batches[i].segment, path);
+        if (below(2))
+            assert_int_equal(fio_write_file(path, "old", 3), 0);
+        m.batches[i].pos = pos;
+    }
+}
+
 static void fill(struct rig *g)
 {
     struct sbuf bytes = {0};
@@ -66,6 +85,9 @@ static void fill(struct rig *g)
             assert_int_equal(rlog_add_snapshot(&q->log, rlog_end(&q->log), bytes.data, bytes.len, false), 0);
     }
     sbuf_free(&bytes);
+    m.rewriting &= m.snapshot > 0 && m.snapshot < m.end;
+    if (m.rewriting)
+        interrupt_rewrite(g);
     if (m.foreign) {
         assert_int_equal(sim_disk_create(g->host, RIG_DIR "/00000000000000000000.index"), 0);
         assert_int_equal(sim_disk_create(g->host, "/d/.kafka_cleanshutdown"), 0);
@@ -76,15 +98,18 @@ static void fill(struct rig *g)
 static bool damage(struct rig *g)
 {
     char path[RLOG_PATH_MAX];
-    uint32_t batch = below(m.end), how = below(m.foreign ? 2 : 4);
+    uint32_t first = m.rewriting ? (uint32_t)m.snapshot : 0;
+    uint32_t batch = first + below(m.end - first), how = below(m.foreign ? 2 : 4);
     uint32_t pos = m.batches[batch].pos + below(how ? m.batches[batch].size : 27);
     bool covered = how < 2 && batch < m.snapshot && batch + 1 < m.end;
     uint8_t byte = 0;
     rlog_segment_path(&g->q->log, m.batches[batch].segment, path);
+    if (m.rewriting)
+        text_segment_path(path, sizeof(path), RIG_DIR, m.snapshot, "log.part");
     if (m.snapshot && !below(6)) {
         rlog_snapshot_path(&g->q->log, (struct rlog_point){m.snapshot, 1}, path);
         pos = below(sim_disk_size(g->host, path));
-        covered = true;
+        covered = !m.rewriting;
     } else if (!below(6)) {
         rlog_path(&g->q->log, RLOG_TAIL, path);
         pos = below(2) * RLOG_SLOT + below(100);
@@ -148,14 +173,14 @@ static void one_start(struct rig *g)
         assert_int_equal(raft_may_stand(g->q), !s.lost);
         check_log(&g->q->log, s.end);
     }
-    assert_true(stored_bytes(g) >= before);
+    assert_true(stored_bytes(g) >= before || m.rewriting);
 }
 
 static void drawn_damage(void **state)
 {
     (void)state;
     for (uint64_t seed = 0; seed < SEEDS; seed++) {
-        m = (struct model){.sole = seed % 3 == 0, .foreign = seed % 4 == 0};
+        m = (struct model){.sole = seed % 3 == 0, .foreign = seed % 4 == 0, .rewriting = seed % 4 == 1};
         sl_rand_seed(&m.rng, seed);
         rig_run(m.sole ? "controller.quorum.voters=1@h:1" : "controller.quorum.voters=1@h:1,2@h:2,3@h:3",
                 one_start);
