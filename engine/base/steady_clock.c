@@ -3,6 +3,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/canary.h"
 #include "engine/base/crc32c.h"
+#include "engine/base/sort.h"
 
 #include <stdlib.h>
 
@@ -102,12 +103,6 @@ static bool is_outvoted(const struct steady_clock *c, int64_t wall)
     return 2 * n > c->peers_n;
 }
 
-static int by_value(const void *a, const void *b)
-{
-    int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
-    return (x > y) - (x < y);
-}
-
 // It spans this node's steady clock and the median of all. Of an even number either middle one may be right.
 struct clock_range steady_range(const struct steady_clock *c)
 {
@@ -115,7 +110,7 @@ struct clock_range steady_range(const struct steady_clock *c)
     uint32_t n = 1;
     for (uint32_t i = 0; i < c->peers_n; i++)
         all[n++] = c->peers[i].steady;
-    qsort(all, n, sizeof(*all), by_value);
+    sl_sort(all, n, sizeof(*all), sl_compare_i64);
     return (struct clock_range){.earliest = SL_MIN(c->offset, all[(n - 1) / 2]),
                                 .latest = SL_MAX(c->offset, all[n / 2]),
                                 .tolerance = c->tolerance,

@@ -41,15 +41,6 @@ static void note_committed(struct walk *w, int64_t end)
 }
 
 // ---- snapshots --------------------------------------------------------------------------------------------
-static bool is_footer(const uint8_t *p, const struct batch_info *b)
-{
-    struct record_iter it;
-    struct record r;
-    record_iter_init(&it, p + BATCH_RECORDS, b->size - BATCH_RECORDS, b->record_count);
-    return batch_info_is_control(b) && record_iter_next(&it, &r) > 0 &&
-           record_control_type(r.key) == RECORD_CONTROL_SNAPSHOT_FOOTER;
-}
-
 // `s` NULL: nothing is visited.
 static int read_snapshot(const char *path, struct meta_survey *s)
 {
@@ -60,7 +51,7 @@ static int read_snapshot(const char *path, struct meta_survey *s)
     int rc = batch_search_open(&x, path);
     for (uint64_t pos = 0; !rc && !whole && (rc = batch_search_next(&x, &p, &b)) == 1; pos = x.pos) {
         rc = x.pos != pos + b.size ? -EBADMSG : s ? s->visit(s, p, &b, INT64_MIN) : 0;
-        whole = is_footer(p, &b);
+        whole = batch_info_is_control(&b) && record_control_of(p, &b) == RECORD_CONTROL_SNAPSHOT_FOOTER;
     }
     if (!rc && !whole && !SL_CANARY(SHORT_SNAPSHOT_LOADED))
         rc = -EBADMSG;
