@@ -60,6 +60,19 @@ static int restore_identity(const struct meta *m)
     return rc;
 }
 
+int meta_restore_dir(const struct meta *m)
+{
+    char path[1100];
+    struct io_stat st;
+    // Without that file the disk is not mounted, or all of it is lost.
+    snprintf(path, sizeof(path), "%s/meta.properties", m->dir);
+    int rc = fio_stat(path, &st);
+    snprintf(path, sizeof(path), "%s/%s-0", m->dir, META_TOPIC_NAME);
+    rc = rc ? rc : fio_mkdir(path, 0755);
+    rc = rc && rc != -EEXIST ? rc : fio_sync_dir(m->dir);
+    return rc ? rc : restore_identity(m);
+}
+
 // A log without its bootstrap records has nothing to lose, and gives no snapshot.
 static bool is_replaceable(const struct meta *m)
 {
@@ -176,9 +189,7 @@ static int replace_log(struct meta *m, struct log_env *env, bool keeps_files, ch
     drop_transaction(m);
     log_settings(m->cfg, &lc);
     snprintf(dir, sizeof(dir), "%s/%s-0", m->dir, META_TOPIC_NAME);
-    int rc = fio_mkdir(dir, 0755);
-    rc = rc && rc != -EEXIST ? rc : fio_sync_dir(m->dir);
-    rc = rc ? rc : restore_identity(m);
+    int rc = meta_restore_dir(m);
     rc = rc ? rc : tombstones_save(m) ? snapshot_store(m) : -EIO;
     rc = rc ? rc : remove_replaced(m, dir, keeps_files);
     return rc ? rc

@@ -6,6 +6,7 @@
 #include "engine/log/clean/repair.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/meta/scrub.h"
+#include "proto/gen/no_op_record.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -42,6 +43,17 @@ static int check_snapshots(struct meta *m, const struct raft_pace *pace, char *p
     }
     snapshots_free(&all);
     return rc;
+}
+
+// Appends to a removed file succeed.
+static bool lacks_active_segment(const struct meta *m, char *path, size_t cap)
+{
+    struct io_stat st;
+    const struct segment *s = log_segment_at(m->standalone->adopted, INT64_MAX);
+    if (!s || s->name != SEG_NAMED)
+        return false;
+    segment_path(s, SEG_LOG, path, cap);
+    return fio_stat(path, &st) == -ENOENT;
 }
 
 static bool is_running(const struct meta *m)
@@ -93,13 +105,40 @@ static int remove_older_snapshots(const struct meta *m)
     return rc;
 }
 
+// Only a segment with a record can be rolled.
+static int fill_active_segment(struct meta *m)
+{
+    struct recs rs;
+    recs_init(&rs);
+    if (!log_segment_at(m->standalone->adopted, INT64_MAX)->size)
+        recs_add(&rs, REC_NO_OP, 0, &(struct kp_no_op_record){0});
+    int rc = meta_append(m, &rs, false);
+    recs_free(&rs);
+    return rc;
+}
+
+static int replace_segments(struct meta *m)
+{
+    char path[1200];
+    bool removed = lacks_active_segment(m, path, sizeof(path));
+    int rc = meta_restore_dir(m);
+    if (!rc && removed)
+        rc = fill_active_segment(m);
+    rc = rc ? rc : snapshot_write(m);
+    if (rc)
+        return rc;
+    struct segment *active = log_segment_at(m->standalone->adopted, INT64_MAX);
+    if (removed && active->size) // so that retention takes it too
+        active->damage.no_copy = true;
+    return meta_start_log_at(m, m->next_offset);
+}
+
 void meta_repair(struct meta *m)
 {
     struct standalone *s = m->standalone;
     s->damaged = true;
     s->repair_at = reactor_now(m->r);
-    int rc = snapshot_write(m);
-    rc = rc ? rc : meta_start_log_at(m, m->next_offset);
+    int rc = replace_segments(m);
     rc = rc ? rc : remove_older_snapshots(m);
     rc = rc ? rc : meta_write_quorum_state(m); // which syncs the directory
     if (!rc && has_damaged_segment(s->adopted))
@@ -113,4 +152,18 @@ void meta_repair(struct meta *m)
     else
         sl_log(SL_WARN, "meta", "the damaged metadata log was written again from memory dir=%s start=%lld",
                m->dir, (long long)m->next_offset);
+}
+
+// The memory is the last copy of a removed directory, and the scrubber's next pass may be days away.
+void meta_repair_at_stop(struct meta *m)
+{
+    char path[1200];
+    struct standalone *s = m->standalone;
+    if (is_running(m) && !s->damaged && lacks_active_segment(m, path, sizeof(path))) {
+        raft_report_damage(-ENOENT, path);
+        s->damaged = true;
+    }
+    s->repair_at = 0;
+    if (meta_repair_due(m))
+        meta_repair(m);
 }

@@ -104,9 +104,7 @@ static void stopping(struct meta *m)
 
 static void stopped(struct meta *m)
 {
-    m->standalone->repair_at = 0;
-    if (meta_repair_due(m))
-        meta_repair(m);
+    meta_repair_at_stop(m);
     if (m->begun && meta_append_fence(m))
         sl_log(SL_WARN, "meta",
                "the broker could not be fenced: another broker on this directory waits for its session");

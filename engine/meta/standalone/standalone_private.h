@@ -46,7 +46,8 @@ int standalone_attach(struct meta *m); // gives a new `m` this backend; 0 or -EN
 int meta_append_batch(struct meta *m, const uint8_t *batch, size_t n, uint32_t count);
 
 // ---- open_log.c, give_up.c: the boot fiber. 0 or -errno.
-int meta_freeze_at_boot(struct meta *m); // replaces m->image, which nobody has seen yet
+int meta_freeze_at_boot(struct meta *m);    // replaces m->image, which nobody has seen yet
+int meta_restore_dir(const struct meta *m); // the log's directory and partition.metadata; also in a repair
 // Completes metadata of which a part is lost, from the log directories.
 int give_up_complete(struct meta *m, char *err, size_t cap);
 int give_up_end(const struct meta *m); // a later loss needs a new decision
@@ -78,6 +79,7 @@ int meta_start_log_at(struct meta *m, int64_t offset); // 0 once that is durable
 void standalone_scrub(struct meta *m, const struct raft_pace *pace);
 bool meta_repair_due(const struct meta *m);
 void meta_repair(struct meta *m); // a task
+void meta_repair_at_stop(struct meta *m);
 
 // ---- log_dirs.c
 void dirs_add_choice(struct meta *m, struct recs *rs, struct placing *pl, const struct sl_uuid *topic,

@@ -90,6 +90,22 @@ class Scene:
         return started
 
 
+def removed_while_running(ctx):
+    """The shutdown writes the directory again."""
+    scene = Scene(ctx, {"sluice.journal.file.bytes": 2 << 20, "sluice.direct.min.bytes": 1 << 30}, random.Random(1))
+    shutil.rmtree(scene.broker.data / LOG)
+    scene.add("meanwhile", 1)
+    scene.settings = scene.describe()
+    with wire.Connection(scene.broker.host, scene.broker.port, 60) as c:
+        same(0, c.create_topic("bulk", 1, {}), "error of CreateTopics")
+        c.wait_for_leaders("bulk", 1)
+        records = batch.encode([bytes(30_000)])
+        for _ in range(250):  # through several checkpoints
+            same(0, c.produce("bulk", 0, records).error, "error of Produce")
+    scene.broker.stop()
+    check(scene.judge(random.Random(1)), "the start is refused")
+
+
 def zeroed_tail(ctx):
     rng = random.Random(0)
     s = Scene(ctx, {}, rng)
@@ -126,5 +142,6 @@ def run(ctx):
     if ctx.upstream:
         return
     ctx.results.run("metadata_damage/zeroed-tail", lambda: zeroed_tail(ctx), ctx.logs)
+    ctx.results.run("metadata_damage/removed-while-running", lambda: removed_while_running(ctx), ctx.logs)
     first, last = map(int, os.environ.get("SLUICE_TEST_DAMAGES", "1..40" if ctx.long else "1..2").split(".."))
     ctx.results.run("metadata_damage/drawn", lambda: [drawn(ctx, seed) for seed in range(first, last + 1)], ctx.logs)

@@ -107,6 +107,8 @@ static const struct plot {
     {plot_idle_damage, SL_CANARY_SCRUB_SKIPS_ACTIVE},
     {plot_metadata_is_repaired, SL_CANARY_NONE},
     {plot_standalone_metadata_is_repaired, SL_CANARY_META_DAMAGE_STAYS},
+    {plot_metadata_repair_interrupted, SL_CANARY_NONE},
+    {plot_metadata_directory_removed, SL_CANARY_NONE},
     {plot_scrub_across_restarts, SL_CANARY_SCRUB_FORGETS},
     {plot_idle_partitions, SL_CANARY_CHANGE_NOT_REPORTED},
     {plot_parked_changes, SL_CANARY_FOLLOWER_STAYS_PARKED},

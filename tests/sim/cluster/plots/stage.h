@@ -183,6 +183,8 @@ void plot_metadata_tail_lost(struct stage *s);
 void plot_metadata_log_older(struct stage *s);
 void plot_short_metadata_snapshot(struct stage *s);
 void plot_covered_metadata_hole(struct stage *s);
+void plot_metadata_repair_interrupted(struct stage *s);
+void plot_metadata_directory_removed(struct stage *s);
 void plot_retention_change_given_up(struct stage *s);
 void plot_metadata_log_given_up(struct stage *s);
 // standalone.c

@@ -1,4 +1,4 @@
-// Plots about a standalone broker that starts with damaged metadata files; see stage.h.
+// Plots about a standalone broker with damaged metadata files; see stage.h.
 #include "tests/sim/cluster/plots/stage.h"
 
 #include <stdio.h>
@@ -6,19 +6,21 @@
 #include "engine/base/file_names.h"
 #include "engine/base/text.h"
 #include "tests/sim/dir_mistakes.h"
+#include "tests/sim/metadata_loss.h"
 
 #define METADATA_LOG DISKS_METADATA_PATH "/" META_TOPIC_NAME "-0"
 #define SEGMENT      METADATA_LOG "/00000000000000000000.log"
 #define SIZES        DISKS_METADATA_PATH "/" LOG_SIZES_FILE
 #define LOST         "has lost committed metadata"
 
-#define SETTINGS(snapshot_bytes)                                                                             \
+#define SETTINGS(snapshot_bytes, ...)                                                                        \
     {                                                                                                        \
         "internal.metadata.log.segment.bytes", "1048576", "metadata.max.retention.bytes", "-1",              \
-            "metadata.log.max.record.bytes.between.snapshots", snapshot_bytes, NULL                          \
+            "metadata.log.max.record.bytes.between.snapshots", snapshot_bytes, __VA_ARGS__                   \
     }
-static const char *const NO_SNAPSHOTS[] = SETTINGS("1000000");
-static const char *const SNAPSHOTS[] = SETTINGS("1");
+static const char *const NO_SNAPSHOTS[] = SETTINGS("1000000", NULL);
+static const char *const SNAPSHOTS[] = SETTINGS("1", NULL);
+static const char *const SCRUBBED[] = SETTINGS("1000000", "sluice.scrub.interval.ms", "2000", NULL);
 
 static struct sim_host *begin(struct stage *s, const char *const *settings)
 {
@@ -203,6 +205,72 @@ void plot_covered_metadata_hole(struct stage *s)
     start_with_power_cuts(s);
     stage_verify(s, "t");
     stage_verify(s, "u");
+}
+
+// ---- damage while it runs -----------------------------------------------------------------------------------------------------
+static bool has_file(struct sim_host *host, const char *ending)
+{
+    struct newest n = {.ending = ending};
+    sim_disk_walk(host, METADATA_LOG, see_file, &n);
+    return n.path[0];
+}
+
+static bool writes_snapshot(void *host)
+{
+    return has_file(host, ".checkpoint.tmp") || has_file(host, ".checkpoint");
+}
+
+// The crash comes later in each repair. Without the snapshot the start is refused, and with it nothing is lost.
+void plot_metadata_repair_interrupted(struct stage *s)
+{
+    struct machine *m = stage_node(s, 1);
+    (void)begin(s, SCRUBBED);
+    grow_and_crash(s);
+    for (uint32_t steps = 1, repaired = 0; repaired < 2; steps += 1 + run_below(s->r, 8 + steps / 2)) {
+        STAGE_AWAIT(s, !sim_disk_busy(m->host), "the disk never rests");
+        struct sim_host *sound = stage_snapshot(s, 1);
+        stage_up(s, "1");
+        flip(s, BATCH_RECORDS);
+        (void)sim_run(s->r->w, 20 * SEC, writes_snapshot, m->host);
+        (void)sim_run(s->r->w, 20 * SEC, count_down, &(uint32_t){steps});
+        if (steps > 100000)
+            run_fail(s->r, "the repair does not end");
+        (run_chance(s->r, 1, 2) ? stage_power_cut : stage_kill)(s, 1);
+        STAGE_AWAIT(s, !sim_disk_busy(m->host), "the disk never rests");
+        repaired += sim_disk_size(m->host, SEGMENT) < 0;
+        if (!has_file(m->host, ".checkpoint")) {
+            stage_expect_refusal(s, LOST);
+            flip(s, BATCH_RECORDS);
+        }
+        stage_up(s, "1");
+        stage_verify_reads(s, "t");
+        stage_kill(s, 1);
+        stage_restore(s, 1, sound);
+    }
+}
+
+// The scrubber notices, or else the shutdown. A second removal meets the empty segment that a repair leaves.
+void plot_metadata_directory_removed(struct stage *s)
+{
+    static const char *const TOPICS[] = {"t", "a", "b", "c", "d"};
+    struct sim_host *host = begin(s, SCRUBBED);
+    for (size_t i = 1; i < SL_ARRAY_LEN(TOPICS); i++) {
+        bool scrubbed = i % 2;
+        for (uint32_t left = 1 + run_below(s->r, 2); left--;) {
+            stage_pass(s, run_below(s->r, 2000) * (SEC / 1000));
+            metadata_loss_remove(s->r, host, DISKS_METADATA_PATH, "");
+            if (left || scrubbed)
+                stage_pass(s, 6 * SEC);
+        }
+        if (scrubbed)
+            stage_create(s, TOPICS[i], "1", "1");
+        (scrubbed && run_chance(s->r, 1, 2) ? stage_power_cut : stage_stop)(s, 1);
+        stage_up(s, "1");
+        if (!scrubbed)
+            stage_create(s, TOPICS[i], "1", "1");
+        for (size_t k = 0; k <= i; k++)
+            stage_verify(s, TOPICS[k]);
+    }
 }
 
 // ---- sluice log give-up --metadata --------------------------------------------------------------------------------------------
