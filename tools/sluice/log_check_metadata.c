@@ -36,8 +36,8 @@ enum metadata_owner check_metadata_owner(struct store *s)
         return METADATA_STANDALONE;
     /* A node removes this file of a standalone broker or of Kafka. */
     bool foreign = has(s, META_TOPIC_NAME "-0/leader-epoch-checkpoint");
-    if (!foreign &&
-        ((has(s, RESERVE_FILE) && !was_stopped_standalone(s)) || has(s, META_TOPIC_NAME "-0/" RLOG_TAIL)))
+    bool was_node = has(s, RESERVE_FILE) || has(s, MEMBERSHIP_FILE);
+    if (!foreign && ((was_node && !was_stopped_standalone(s)) || has(s, META_TOPIC_NAME "-0/" RLOG_TAIL)))
         return METADATA_CLUSTER;
     return has(s, LOG_SIZES_FILE) || has(s, META_TOPIC_NAME "-0") ? METADATA_STANDALONE : METADATA_NONE;
 }

@@ -5,6 +5,7 @@ import shutil
 
 from cases.logtools import sluice
 from clustered.recovery import recover
+from lib import release
 from lib.cluster import BOTH, BROKER, CLUSTER_ID, CONTROLLER, QUICK, SMALL_JVM, Cluster, run
 from lib.metadata_files import damage
 from lib.results import check, same
@@ -13,8 +14,12 @@ from lib.wait import wait_until
 SNAPSHOTS = {"metadata.log.max.record.bytes.between.snapshots": 3000}
 
 
+def metadata_dir(node):
+    return node.config.get("metadata.log.dir", node.data)
+
+
 def metadata(node):
-    return node.data / "__cluster_metadata-0"
+    return metadata_dir(node) / "__cluster_metadata-0"
 
 
 def flip(path, position):
@@ -32,7 +37,7 @@ def three(ctx, config=None):
 
 def rejoined(c):
     c.start()
-    c.until(lambda: not any((n.data / "sluice.rejoin").exists() for n in c.nodes), "all voters to rejoin")
+    c.until(lambda: not any((metadata_dir(n) / "sluice.rejoin").exists() for n in c.nodes), "all voters to rejoin")
     c.settled_voters(3)
 
 
@@ -73,6 +78,26 @@ def removed_directory_static(ctx):
         n.prepare()
         run(c.java(SMALL_JVM, "kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c", n.properties))
     removed_directory(ctx, c)
+
+
+def removed_in_each_layout(ctx):
+    """Either of the two files beside the directory shows its removal, to `log check` and to the start."""
+    c = Cluster(ctx, QUICK)
+    nodes = [c.add(roles) for roles in (CONTROLLER, CONTROLLER, BOTH)]
+    for node in nodes[1:]:
+        node.config["metadata.log.dir"] = node.dir / "metadata"
+    rejoined(c)
+    for node in nodes:
+        for name, end in (("sluice.quorum", node.kill), ("sluice.reserve", node.stop)):
+            end()
+            shutil.rmtree(metadata(node))
+            (metadata_dir(node) / name).unlink()
+            status, report = sluice(ctx, "check", metadata_dir(node))
+            same((1, True), (status, "does not vote" in report), f"the verdict without {name}: {report}")
+            node.spawn()
+            c.until(lambda node=node: "has rejoined the quorum" in node.said(), f"node {node.id} to rejoin")
+            rejoined(c)
+    c.stop()
 
 
 def drawn_damage(ctx):
@@ -224,5 +249,41 @@ def beside_kafka(ctx):
     c.stop()
 
 
+def changes_of_program(ctx):
+    """Neither sound nor repaired metadata stops a node that goes between this build, the last release and Kafka, or grows."""
+    c = Cluster(ctx, {**SNAPSHOTS, "min.insync.replicas": 1, "sluice.scrub.interval.ms": 1000})
+    node, offsets = c.add(BOTH), {}
+    new, old = node.binary, release.build_of("49651df", ctx.deps) / "sluiced"
+
+    def serve(binary):
+        node.kind, node.binary = ("sluice", binary) if binary else ("kafka", new)
+        c.start()
+        check("is damaged" not in node.said(), "sound metadata counts as damaged")
+        topic = f"t{len(offsets)}"
+        c.create(topic, 1, 1)
+        offsets[topic] = c.write(topic, b"kept")
+        same({b"kept"}, {c.read(t, at) for t, at in offsets.items()}, "the records")
+
+    for clustered in ("false", "true", "false"):
+        c.config["sluice.cluster.enable"] = clustered
+        for other, end in ((old, node.kill), (old, node.stop), (None, node.stop), (new, node.stop)):
+            serve(new)
+            shutil.rmtree(metadata(node).rename(node.dir / "removed"))
+            c.until(lambda: "written again from memory" in node.said(), "the repair")
+            end()
+            serve(other)
+            end()
+            status, report = sluice(ctx, "check", node.data)
+            same(0, status, f"exit status of log check: {report}")
+
+
 CASES = [check_agrees, removed_directory, sole_voter, grows_with_damage]
-LONG = [check_agrees_of_three, removed_directory_static, drawn_damage, restored_voter, beside_kafka]
+LONG = [
+    check_agrees_of_three,
+    removed_directory_static,
+    removed_in_each_layout,
+    drawn_damage,
+    restored_voter,
+    beside_kafka,
+    changes_of_program,
+]
