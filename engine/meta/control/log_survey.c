@@ -13,13 +13,14 @@
 #include "proto/gen/list_offsets_response.h"
 
 #define MS 1000000ull
-enum { RETRY_MS = 100, ANY_REPLICA = -2, LATEST = -1, MAX_TIMESTAMP = -3 };
+enum { RETRY_MS = 100, ANY_REPLICA = -2, ANY_REPLICA_AS_NODE = -3, LATEST = -1, MAX_TIMESTAMP = -3 };
 enum { FETCH_VERSION = 12 }; // the only one with both topic names and diverging epochs
 
 struct visit {
     struct visit *next;
     struct log_survey *of;
     int32_t broker;
+    bool as_node; // its principal lacks Read, so it fetches with ClusterAction
     struct peer peer;
     struct arena arena; // of one attempt's requests and responses
 };
@@ -148,7 +149,7 @@ static struct kp_fetch_request epochs_request(struct visit *v)
     struct kp_fetch_request_fetch_partition *p = must_array(&v->arena, HASH_COUNT(all), sizeof(*p));
     struct kp_fetch_request q;
     kp_fetch_request_init(&q);
-    q.replica_id = ANY_REPLICA;
+    q.replica_id = v->as_node ? ANY_REPLICA_AS_NODE : ANY_REPLICA;
     q.topics = must_array(&v->arena, HASH_COUNT(all), sizeof(*q.topics));
     for (const struct log_query *x = all; x; x = x->hh.next) {
         struct kp_str name = kp_str_of(x->topic);
@@ -171,7 +172,7 @@ static struct kp_fetch_request epochs_request(struct visit *v)
 // False: it has no partition that was asked for.
 static bool take_epochs(struct visit *v, const struct kp_fetch_response *in)
 {
-    bool any = false;
+    bool any = false, denied = false;
     for (int32_t i = 0; i < in->responses_n; i++)
         for (int32_t k = 0; k < in->responses[i].partitions_n; k++) {
             const struct kp_fetch_response_partition_data *p = &in->responses[i].partitions[k];
@@ -180,13 +181,18 @@ static bool take_epochs(struct visit *v, const struct kp_fetch_response *in)
                                             p->log_start_offset, p->high_watermark};
             if (!r || r->next_epoch < 0)
                 continue;
+            if (p->error_code == KERR_TOPIC_AUTHORIZATION_FAILED && !v->as_node) {
+                denied = true;
+                continue;
+            }
             any = true;
             if (p->error_code ? p->error_code == KERR_OFFSET_OUT_OF_RANGE : reply.epoch >= 0)
                 log_report_take_epoch(r, &reply);
             else
                 r->next_epoch = -1;
         }
-    return any;
+    v->as_node |= denied && !any; // once the topics that it may read are done
+    return any || denied;
 }
 
 static int query_epochs(struct visit *v)

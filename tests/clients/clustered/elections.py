@@ -4,7 +4,9 @@ import re
 import shutil
 import signal
 
+from lib import release
 from lib.cluster import BOTH, BROKER, CONTROLLER, SHORT_SESSION, Cluster, three
+from lib.logins import PLAIN, password_of
 from lib.results import check, same
 from lib.tiering import metric
 from lib.wait import free_port
@@ -24,11 +26,13 @@ def leaders(c, topic):
     return [p.leader for p in c.partitions(topic)]
 
 
-def elect_uncleanly(c):
+def elect_uncleanly(c, prepare=None, reporter=None):
     """One replica lags, one has all, and the last leader returns empty. Unclean elections take the complete one, or the chosen one."""
     controller, behind, whole, wiped = c.nodes
     controller.config |= {**SHORT_SESSION, "sluice.metrics.listener": f"127.0.0.1:{free_port()}"}
     c.start()
+    if prepare:
+        prepare()
     topics = ("asked", "configured", "chosen")
     for topic in topics:
         c.create(topic, replicas=[behind, whole, wiped])
@@ -59,7 +63,7 @@ def elect_uncleanly(c):
     c.whole()
     same(offsets["chosen"], c.write("chosen", b"other"), "the next offset of the chosen replica")
     for topic in topics[:2]:
-        logged(c, controller, rf"partition={topic}-0 .* high_watermark\.{whole.id}=")
+        logged(c, controller, rf"partition={topic}-0 .* high_watermark\.{(reporter or whole).id}=")
         same(b"second", c.read(topic, offsets[topic]), f"the last record of {topic}")
         logged(c, controller, f"electing the most complete replica partition={topic}-0 leader={whole.id} compared=epoch:end_offset")
     same(3, metric(controller, "sluice_unclean_elections_total"), "unclean elections")
@@ -82,6 +86,31 @@ def unclean_over_tls(ctx):
     """A node that is only a controller queries brokers that demand TLS, a login and ACLs."""
     logins = {"sasl.mechanism.controller.protocol": "PLAIN", "sasl.mechanism.inter.broker.protocol": "PLAIN"}
     elect_uncleanly(secured.cluster(ctx, [(CONTROLLER, "sluice"), *[(BROKER, "sluice")] * 3], {**UNCLEAN, **logins}))
+
+
+def unclean_beside_older(ctx):
+    """The most complete replica is on a release that does not report its epochs."""
+    c = Cluster(ctx, UNCLEAN)
+    _, behind, whole, _ = (c.add(roles) for roles in (CONTROLLER, BROKER, BROKER, BROKER))
+    whole.binary = release.build_of("49651df", ctx.deps) / "sluiced"
+    elect_uncleanly(c, reporter=behind)
+
+
+def unclean_without_read(ctx):
+    """The controller's principal has ClusterAction and Describe, which earlier releases asked for."""
+    logins = {"sasl.mechanism.controller.protocol": "PLAIN", "sasl.mechanism.inter.broker.protocol": "PLAIN"}
+    c = secured.cluster(ctx, [(CONTROLLER, "sluice"), *[(BROKER, "sluice")] * 3], {**UNCLEAN, **logins})
+    key, password = "listener.name.{}.plain.sasl.jaas.config", password_of("controller")
+    users = f'{secured.USERS} user_controller="{password}";'
+    c.config[key.format("plaintext")] = f"{PLAIN} {secured.OWN} {users}"
+    c.nodes[0].config[key.format("controller")] = f'{PLAIN} username="controller" password="{password}" {users}'
+    c.nodes[0].config["super.users"] = c.config["super.users"] + ";User:controller"  # not on the brokers
+
+    def allow():
+        for rule in (("describe", "--topic", "*"), ("describe", "--cluster"), ("cluster-action", "--cluster")):
+            secured.works(secured.command(c, "admin", "acl", "allow", "controller", *rule))
+
+    elect_uncleanly(c, allow)
 
 
 def all_killed_one_wiped(ctx):
@@ -170,4 +199,4 @@ def grown_settings(ctx):
 
 
 CASES = (unclean, state_changes, standalone_topics, grown_settings)
-LONG = (unclean_beside_kafka, unclean_over_tls, all_killed_one_wiped)
+LONG = (unclean_beside_kafka, unclean_beside_older, unclean_over_tls, unclean_without_read, all_killed_one_wiped)
