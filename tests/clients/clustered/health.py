@@ -268,8 +268,9 @@ def frozen_standalone(ctx):
 
 
 def slow(ctx):
-    """For 30 s the active controller's disk takes writes only every 2.5 s."""
+    """For 30 s the active controller's disk takes writes only every 2.5 s. That is no stall, so without removal nothing moves."""
     c = cluster(ctx)
+    c.config["sluice.slow.replica.removal"] = "false"
     with disks(c, [f"data-{n.id}" for n in c.nodes]) as made:
         for n in c.nodes:
             n.data = made[n.id - 1].dir / "data"

@@ -16,8 +16,8 @@ from lib.wait import free_port
 
 
 def start(ctx):
-    """Node 1 has the console. Node 2 leads `payments`, and has the metrics listener."""
-    c, console = Cluster(ctx), Console()
+    """Node 1 has the console. Node 2 leads `payments`, and has the metrics listener. A slow follower stays in the ISR."""
+    c, console = Cluster(ctx, {"sluice.slow.replica.removal": "false"}), Console()
     for config in ({"sluice.console.listener": console.address}, {"sluice.metrics.listener": f"127.0.0.1:{free_port()}"}, {}):
         c.add(BOTH, config=config)
     c.start()

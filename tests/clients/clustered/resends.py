@@ -70,7 +70,7 @@ def five_in_flight(ctx):
         c.add(roles)
     c.start()
     for kind in CLIENTS:
-        c.create(kind, replicas=c.brokers)
+        c.create(kind, replicas=c.brokers, config={"sluice.slow.replica.removal": "false"})  # the paused follower holds the responses back
     with ThreadPoolExecutor() as pool:
         producers = [Producer(c, kind, pool) for kind in CLIENTS]
         try:
