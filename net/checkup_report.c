@@ -6,6 +6,7 @@
 
 #include "engine/io/descriptors.h"
 #include "engine/io/expiry_clock.h"
+#include "engine/shard/slow_brokers.h"
 #include "engine/shard/slow_follower.h"
 #include "net/api/common.h"
 #include "proto/checkup.h"
@@ -94,6 +95,18 @@ static void warn_of_slow_follower(struct report rep)
             ms, worst.follower);
 }
 
+static void report_slow_brokers(struct report rep)
+{
+    struct slow_brokers all;
+    char name[32], text[SLOW_BROKER_TEXT_MAX];
+    slow_brokers_read(rep.r->net->cfg.health, &all);
+    for (uint32_t i = 0; i < all.n; i++) {
+        (void)snprintf(name, sizeof(name), KP_SLOW_BROKER "%d", all.v[i].id);
+        slow_broker_print(&all.v[i], text);
+        add(rep, "", name, "%s", text);
+    }
+}
+
 static void report_scrubber(struct report rep)
 {
     struct net *n = rep.r->net;
@@ -142,6 +155,7 @@ void report_health(struct req *r, struct kp_describe_configs_response_describe_c
     struct report rep = begin(r, out);
     add(rep, "", KP_VERSION, SLUICE_VERSION);
     add(rep, "", KP_METADATA_END, "%" PRId64, net_image(r->net)->offset + 1);
+    report_slow_brokers(rep);
     warn_of_slow_follower(rep);
     judge_clock(rep);
     for (size_t i = 0; i < SL_ARRAY_LEN(FINDINGS); i++) {

@@ -359,6 +359,19 @@ static void voters(struct page *p)
     }
 }
 
+static void slow_followers(struct page *p)
+{
+    for (uint32_t i = 0; i < p->o->slow.n; i++) {
+        const struct slow_broker *b = &p->o->slow.v[i];
+        sbuf_printf(p->out, "%s{follower=\"%d\"", ROWS[p->id].name, b->id);
+        if (p->id == KAFKA_SLOW_SECONDS)
+            sbuf_printf(p->out, ",cause=\"%s\"} %.3f\n", slow_broker_cause_name(b->cause),
+                        (double)b->age_ms / 1000);
+        else
+            sbuf_printf(p->out, "} %lld\n", (long long)(p->id == KAFKA_SLOW_LAG ? b->behind : b->partitions));
+    }
+}
+
 static void topics(struct page *p)
 {
     const struct overview *o = p->o;
@@ -472,6 +485,8 @@ int http_kafka_print(const struct overview *o, const struct metrics *sum, uint32
                                                    [KAFKA_OF_QUORUM] = quorum,
                                                    [KAFKA_OF_QUORUM_STATE] = quorum,
                                                    [KAFKA_OF_VOTER] = voters,
+                                                   [KAFKA_OF_FOLLOWER] = slow_followers,
+                                                   [KAFKA_OF_FOLLOWER_CAUSE] = slow_followers,
                                                    [KAFKA_OF_LISTENER] = listeners,
                                                    [KAFKA_OF_REQUEST] = requests,
                                                    [KAFKA_OF_NODE] = nodes,

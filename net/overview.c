@@ -360,6 +360,7 @@ int overview_gather(struct net *n, struct overview_times *known, struct overview
         gather_quorum(n, o);
     if (!o->is_broker) // it has no shards or coordinators to ask
         return rc;
+    slow_brokers_read(n->cfg.health, &o->slow);
     rc = rc ? rc : gather_groups(n, o);
     o->offsets_summed =
         o->offsets_n > cfg_int(n->cfg.cfg, CFG_SLUICE_METRICS_PARTITIONS_MAX) * OFFSETS_A_PARTITION;

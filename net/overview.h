@@ -8,6 +8,7 @@
 
 #include "engine/io/usage.h"
 #include "engine/raft/stats.h"
+#include "engine/shard/slow_brokers.h"
 #include "net/net_private.h"
 
 struct overview_topic {
@@ -70,6 +71,7 @@ struct overview {
     bool is_broker;
     uint32_t offline_dirs, fenced_brokers;
     struct raft_stats quorum; // its `state` is NULL on a standalone broker
+    struct slow_brokers slow;
     struct process_usage usage;
     double network_idle, storage_idle; // from 0 to 1
     struct overview_listener *listeners;

@@ -10,12 +10,14 @@
 
 // As the first key of a resource in DescribeConfigs, these ask for a report instead of settings.
 // KP_HEALTH needs Describe on the cluster or on the topic. It returns a topic's min.insync.replicas, or a broker's KP_VERSION,
-// KP_METADATA_END and findings. KP_CHECKLIST needs DescribeConfigs on the cluster, and returns a broker's findings.
+// KP_METADATA_END, KP_SLOW_BROKER and findings. KP_CHECKLIST needs DescribeConfigs on the cluster, and returns a broker's findings.
 #define KP_HEALTH    "sluice:health"
 #define KP_CHECKLIST "sluice:checklist"
 
 #define KP_VERSION      "version"
 #define KP_METADATA_END "metadata.end.offset"
+// Followed by the id of a broker that this leader has taken out of ISRs. The value is that of slow_broker_print.
+#define KP_SLOW_BROKER "slow.broker."
 
 // Likewise, for a broker or a controller. It needs Describe or ClusterAction on the cluster, and returns two times in ms since
 // 1970, and the name of a state (engine/base/steady_clock.h).

@@ -53,7 +53,7 @@ set_target_properties(sluice_zookeeper PROPERTIES SOURCES "${srcs}")
 sluice_shipped(sluiced ${CMAKE_CURRENT_SOURCE_DIR}/sluiced sluice_broker sluice_zookeeper sluice_console sluice_registry_server sluice_commit)
 # The commands over a cluster.
 sluice_room(cli ${CMAKE_CURRENT_SOURCE_DIR}/cli sluice_mirror sluice_registry_server sluice_console sluice_zookeeper sluice_coord)
-sluice_room(checkup ${CMAKE_CURRENT_SOURCE_DIR}/checkup sluice_client)
+sluice_room(checkup ${CMAKE_CURRENT_SOURCE_DIR}/checkup sluice_client sluice_shard)
 sluice_room(console ${CMAKE_CURRENT_SOURCE_DIR}/console sluice_checkup sluice_schema_client sluice_httpd sluice_mirror)
 sluice_room(registry_server ${CMAKE_CURRENT_SOURCE_DIR}/registry sluice_registry sluice_schema_client sluice_httpd)
 sluice_room(schema_client ${CMAKE_CURRENT_SOURCE_DIR}/schema/client sluice_client)

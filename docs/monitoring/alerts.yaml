@@ -45,6 +45,18 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Writes with acks=all on {{ $labels.instance }} keep waiting for a follower: `sluice slow` names it"
+      - alert: SluiceSlowReplica
+        expr: max by (follower, cause) (sluice_slow_replica_seconds) > 120
+        labels: {severity: warning}
+        annotations:
+          summary: "Broker {{ $labels.follower }} has been out of ISRs for {{ $value | humanizeDuration }} because it is slow (cause: {{ $labels.cause }})"
+          description: '{{ with printf "sum(sluice_slow_replica_lag_records{follower=%q})" $labels.follower | query }}It is {{ . | first | value | humanize }} records behind. {{ end }}Stop no other broker.'
+      - alert: SluiceSlowReplicaFarBehind
+        expr: sum by (follower) (sluice_slow_replica_lag_records) > 1e6
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "The slow broker {{ $labels.follower }} is {{ $value | humanize }} records behind: if another fails, writes may stop until it has caught up"
       - alert: SluiceDiskFullSoon
         expr: sluice_log_dir_free_bytes < 0.4 * sluice_log_dir_volume_bytes and predict_linear(sluice_log_dir_free_bytes[6h], 24 * 3600) < 0
         for: 30m

@@ -33,7 +33,7 @@ static const struct section KAFKA[] = {
     {"Topics and partitions", "topic_ partition_ cluster_partition_ log_log_"},
     {"Consumer groups", "consumergroup_"},
     {"Traffic", "server_brokertopic network_request server_socket_"},
-    {"Replicas", "server_replica"},
+    {"Replicas", "server_replica slow_replica_"},
     {"Brokers and the controller", "broker controller_"},
     {"The KRaft quorum", "server_raft server_brokermetadata quorum_"},
     {"Disks and threads", "log_ server_kafka network_"},

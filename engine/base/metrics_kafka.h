@@ -18,6 +18,8 @@
     X(QUORUM, "") /* every node of a cluster */ \
     X(QUORUM_STATE, "`current_state`") \
     X(VOTER, "`voter`") \
+    X(FOLLOWER, "`follower`") /* only while it is slow */ \
+    X(FOLLOWER_CAUSE, "`follower`, `cause`") \
     X(LISTENER, "`listener`") \
     X(REQUEST, "`request`") \
     X(NODE, "`id`, `address`") \
@@ -89,6 +91,12 @@
       "Replicas added to the ISR of partitions that this broker leads") \
     X(ISR_REFUSED, "kafka_server_replicamanager_failedisrupdates_total", BROKER, COUNTER, \
       "ISR changes that the controller rejected") \
+    X(SLOW_SECONDS, "sluice_slow_replica_seconds", FOLLOWER_CAUSE, GAUGE, \
+      "Time since this leader found the follower slow, while it is out of an ISR for that; " \
+      "the cause is `disk`, `replication`, `no_fetch` or `recovering`") \
+    X(SLOW_PARTITIONS, "sluice_slow_replica_partitions", FOLLOWER, GAUGE, \
+      "Partitions that this broker leads without the follower in the ISR, because it is slow") \
+    X(SLOW_LAG, "sluice_slow_replica_lag_records", FOLLOWER, GAUGE, "Records that a slow follower lacks, summed over those partitions") \
     X(REPLICATED_IN, "kafka_server_brokertopicmetrics_replicationbytesin_total", BROKER, COUNTER, \
       "Bytes appended as a follower") \
     X(REPLICATED_OUT, "kafka_server_brokertopicmetrics_replicationbytesout_total", BROKER, COUNTER, \

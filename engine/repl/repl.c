@@ -45,6 +45,21 @@ static void lag_due(struct timer *t)
     timer_set(x->r, t, reactor_now(x->r) + x->owner.lag_ns / 4);
 }
 
+static const uint64_t SLOW_REPORT_NS = 500ull * 1000 * 1000;
+
+static void slow_report_soon(struct replicator *x)
+{
+    if (!x->slow_report.armed)
+        timer_set(x->r, &x->slow_report, reactor_now(x->r) + SLOW_REPORT_NS);
+}
+
+static void slow_report_due(struct timer *t)
+{
+    struct replicator *x = SL_CONTAINER_OF(t, struct replicator, slow_report);
+    if (slow_brokers_publish(x->shard))
+        slow_report_soon(x);
+}
+
 static void note_watermark(void *arg, struct part *p)
 {
     *(bool *)arg &= log_note_high_watermark(replica_log(p));
@@ -160,6 +175,7 @@ static void leave(struct replicator *x)
 {
     x->leaving = true;
     timer_cancel(x->r, &x->lag);
+    timer_cancel(x->r, &x->slow_report);
     timer_cancel(x->r, &x->watermarks);
     timer_cancel(x->r, &x->hand_over);
     timer_cancel(x->r, &x->alter);
@@ -204,6 +220,7 @@ static bool on_flush(struct service *svc)
         return false;
     x->version = img->version + 1;
     roles_assign_all(x);
+    slow_report_soon(x);
     if (!x->lag.armed && img->broker_epoch >= 0) {
         lag_due(&x->lag);
         watermarks_due(&x->watermarks);
@@ -243,6 +260,7 @@ static void replicator_init(struct replicator *x, struct repl *all, struct react
     x->shard = replica_own(r, &x->owner);
     list_init(&x->fetchers);
     timer_init(&x->lag, lag_due);
+    timer_init(&x->slow_report, slow_report_due);
     timer_init(&x->watermarks, watermarks_due);
     timer_init(&x->hand_over, hand_over_due);
     timer_init(&x->alter, alter_due);

@@ -30,7 +30,7 @@ struct replicator {
     uint32_t health_version;
     struct throttle follower_throttle;
     struct list_node fetchers;
-    struct timer lag, watermarks, hand_over, alter, starts;
+    struct timer lag, watermarks, hand_over, alter, starts, slow_report;
     struct {
         bool running;                  // the fiber of slow_leader.c
         int64_t from_controller_epoch; // the controller before that one takes no resignation

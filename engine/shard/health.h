@@ -7,7 +7,10 @@
 #ifndef SLUICE_ENGINE_SHARD_HEALTH_H
 #define SLUICE_ENGINE_SHARD_HEALTH_H
 
+#include <pthread.h>
+
 #include "engine/shard/shard.h"
+#include "engine/shard/slow_brokers.h"
 
 enum dir_state { DIR_HEALTHY, DIR_FULL, DIR_STALLED };
 
@@ -46,6 +49,9 @@ struct health {
     _Atomic uint64_t responded_at[HEALTH_FOLLOWERS]; // and its last response to one of this broker's
     _Atomic uint32_t stuck[REACTOR_MAX];    // by reactor, which writes it: bits of enum bounded_resource
     struct dir_health dirs[SHARD_DIRS_MAX]; // by shard_config.dir_no
+
+    pthread_mutex_t slow_lock;
+    struct slow_brokers slow[REACTOR_MAX]; // by reactor, which writes it (slow_report.c)
 };
 
 // Brokers that share a slot count as heard from when either is.

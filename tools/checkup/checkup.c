@@ -65,7 +65,7 @@ const char *checkup_level_name(enum checkup_level level)
 
 const char *checkup_state_name(enum checkup_state state)
 {
-    static const char *const NAMES[] = {"up", "unknown", "behind", "silent", "fenced", "sick"};
+    static const char *const NAMES[] = {"up", "unknown", "behind", "slow", "silent", "fenced", "sick"};
     return NAMES[state];
 }
 
@@ -234,6 +234,7 @@ static const char *judge_node(const struct checkup *k, struct checkup_node *n)
         {n->fenced || n->unready, NODE_FENCED, "it is stopped, starting, or does not reach the controller"},
         {n->no_response, NODE_SILENT, n->no_response},
         {n->silent, NODE_SILENT, "it does not fetch metadata from the active controller"},
+        {n->slowness, NODE_SLOW, NULL}, // its finding stands beside that of a worse state too
         {n->joining, NODE_BEHIND, "it is not a voter yet"},
         {n->lagging, NODE_BEHIND, "it is catching up with the metadata log"},
         {n->in_sync < n->replicas, NODE_BEHIND, "some of its replicas are not in sync"},
@@ -271,6 +272,10 @@ void checkup_judge(struct checkup *k)
     judge_partitions(k);
     for (uint32_t i = 0; i < k->nodes_n; i++) {
         struct checkup_node *n = &k->nodes[i];
+        n->slowness = checkup_describe_slow(k, n);
+        if (n->slowness)
+            checkup_add_finding(k, CHECKUP_DEGRADED, n->id, "slow node",
+                                checkup_text(k, "node %d is slow: %s", n->id, n->slowness));
         const char *why = judge_node(k, n);
         if (why && (n->broker || n->voter)) // a removed node is listed as an observer for a while
             checkup_add_finding(
@@ -337,9 +342,19 @@ static struct checkup_risk quorum_risk(struct stop *s)
 }
 
 // A broker with stale metadata stays in the ISR for a while, but would not learn of a new leader or ISR.
+// A slow one stays in the ISR of idle partitions, whose next writes would then have to wait for it.
 static bool can_take_over(const struct checkup_node *n)
 {
-    return !n->sickness && !n->silent && !n->lagging;
+    return !n->sickness && !n->slowness && !n->silent && !n->lagging;
+}
+
+static const char *too_few_in_sync(const struct stop *s, const checkup_partition *p)
+{
+    const char *why = "too few of its other replicas are in sync for min.insync.replicas";
+    for (int32_t i = 0; i < p->replica_nodes_n; i++)
+        if (p->replica_nodes[i] != s->id && checkup_node(s->k, p->replica_nodes[i])->slowness)
+            return checkup_text(s->k, "%s: node %d is slow", why, p->replica_nodes[i]);
+    return why;
 }
 
 static struct checkup_risk partition_risk(const struct stop *s, const checkup_partition *p, int32_t min_isr)
@@ -369,7 +384,7 @@ static struct checkup_risk partition_risk(const struct stop *s, const checkup_pa
             left += can_take_over(checkup_node(k, other));
     }
     if (left < min_isr)
-        return blocker("too few of its other replicas are in sync for min.insync.replicas");
+        return blocker(too_few_in_sync(s, p));
     if (failing_over)
         return blocker("another in-sync replica does not respond, and has not been removed yet");
     return s->ends_quorum

@@ -5,6 +5,7 @@
 #ifndef SLUICE_TOOLS_CHECKUP_CHECKUP_H
 #define SLUICE_TOOLS_CHECKUP_CHECKUP_H
 
+#include "engine/shard/slow_brokers.h"
 #include "proto/gen/metadata_response.h"
 
 // In ascending order of severity. A warning leaves the cluster healthy.
@@ -17,7 +18,7 @@ struct checkup_finding {
     struct checkup_finding *next;
 };
 
-enum checkup_state { NODE_UP, NODE_UNKNOWN, NODE_BEHIND, NODE_SILENT, NODE_FENCED, NODE_SICK };
+enum checkup_state { NODE_UP, NODE_UNKNOWN, NODE_BEHIND, NODE_SLOW, NODE_SILENT, NODE_FENCED, NODE_SICK };
 
 struct checkup_node {
     int32_t id;
@@ -33,8 +34,12 @@ struct checkup_node {
     const char *no_response; // the reason; NULL: it responds, or is no broker
     const char *sickness;    // NULL: it reports none
     bool unready;            // it fails /readyz
+    // From the leaders of its partitions, through checkup_note_slow.
+    struct slow_broker slow;
+    const char *slow_leaders; // their ids, such as "1, 2"
     // From checkup_judge.
     enum checkup_state state;
+    const char *slowness; // the cause, since when, and how far it is behind; NULL: it is not slow
     uint32_t leads, replicas, in_sync;
 };
 
@@ -83,6 +88,11 @@ __attribute__((format(printf, 2, 3))) const char *checkup_text(const struct chec
 // `check` and `text` must live as long as the arena.
 void checkup_add_finding(struct checkup *k, enum checkup_level level, int32_t node, const char *check,
                          const char *text);
+
+// slow_nodes.c. Adds a leader's report, unless it is about a node that the checkup does not have.
+void checkup_note_slow(struct checkup *k, int32_t leader, const struct slow_broker *report);
+// The node's `slowness`, once its replicas are counted.
+const char *checkup_describe_slow(const struct checkup *k, const struct checkup_node *n);
 
 // Sets the verdict, the nodes' states and the tallies, and adds findings. Call it once.
 void checkup_judge(struct checkup *k);

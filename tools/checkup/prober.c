@@ -85,6 +85,22 @@ static void take_broker(const struct prober *c, const listed_broker *b)
         take_visit(c->k, n, &to->visit);
 }
 
+// A leader that is cut off itself would blame the others.
+static void take_slow_brokers(const struct prober *c, const listed_broker *b)
+{
+    const struct checkup_node *leader = checkup_node(c->k, b->broker_id);
+    const struct visit *v = &contact_of(c, b)->visit;
+    struct slow_broker slow;
+    if (leader->no_response || leader->fenced || leader->unready)
+        return;
+    for (int32_t i = 0; i < v->report.configs_n; i++) {
+        struct kp_str text = v->report.configs[i].value;
+        if (text.n > 0 && begins_with(v->report.configs[i].name, KP_SLOW_BROKER) &&
+            slow_broker_parse(text.p, (size_t)text.n, &slow))
+            checkup_note_slow(c->k, leader->id, &slow);
+    }
+}
+
 int prober_run(struct prober *c, bool thorough, struct arena *a, struct checkup *k)
 {
     *k = (struct checkup){.arena = a, .quorum.leader = -1};
@@ -97,6 +113,8 @@ int prober_run(struct prober *c, bool thorough, struct arena *a, struct checkup 
     source = best_contact(c); // now that it is known who follows the controller
     for (int32_t i = 0; i < source->visit.cluster.brokers_n; i++)
         take_broker(c, &source->visit.cluster.brokers[i]);
+    for (int32_t i = 0; i < source->visit.cluster.brokers_n; i++)
+        take_slow_brokers(c, &source->visit.cluster.brokers[i]);
     int rc = prober_ask_topics(source, thorough);
     if (rc)
         return sl_fail(c->error, sizeof(c->error), rc, "%s", client_error(source->client));

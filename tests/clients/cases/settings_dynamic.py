@@ -752,6 +752,7 @@ def every_key_has_a_test(ctx, broker, apis):
     tested |= set(in_a_cluster.KEYS) | set(settings_tiered.KEYS) | {(BROKER, dir_moves.RATE)}
     tested.add((TOPIC, "sluice.damage.give.up"))  # lib/damaged.py
     tested.add((TOPIC, "sluice.unclean.leader"))  # clustered/elections.py
+    tested |= {(kind, "sluice.slow.replica.removal") for kind in (TOPIC, BROKER)}  # clustered/slow_report.py
     tested.add((BROKER, "sluice.scrub.interval.ms"))  # tests/clients/damages
     tested.add((GROUP, "streams.assignor.name"))  # it has one valid value
     tested |= {(kind, key) for kind, key in dynamic if key.startswith("errors.deadletterqueue.")}  # dead_letters.py

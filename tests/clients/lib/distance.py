@@ -25,6 +25,7 @@ class Proxy:
         self.apis, self.port, self.behind = apis, free_port(), None
         self.bootstrap = f"127.0.0.1:{self.port}"
         self.delay, self.rate = 0.0, 1e9  # seconds of a round trip; bytes per second of all responses
+        self.delays = {}  # by client id, in place of `delay`
         self.versions = {}  # the highest version by an API's name; -1: it is not served
         self.changes = {"ApiVersions": self.limit_versions}  # by an API's name, a function that changes its decoded response
         self.requests, self.responses = [], []  # the latter: the API's name, the bytes, and when the last one was sent
@@ -92,14 +93,15 @@ class Proxy:
             while len(data := stream.read(8)) == 8:
                 size, correlation = struct.unpack(">ii", data)
                 left, request = size - 4, pending[correlation]
+                delay = self.delays.get(request.client, self.delay)
                 if change := self.changes.get(request.api.name):
                     body = changed(request, stream.read(left), change)
                     left, data = 0, struct.pack(">ii", len(body) + 4, correlation) + body
                 while left and data:
-                    line.put((time.monotonic() + self.delay, data, None))
+                    line.put((time.monotonic() + delay, data, None))
                     data = stream.read(min(left, int(self.rate / 200)))
                     left -= len(data)
-                line.put((time.monotonic() + self.delay, data, (correlation, size)))
+                line.put((time.monotonic() + delay, data, (correlation, size)))
         line.put(None)
 
 

@@ -559,6 +559,41 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: "Writes with acks=all on a keep waiting for a follower: `sluice slow` names it"
+  # Two leaders report broker 3, which falls ever further behind. Broker 2 is slow for a minute.
+  - interval: 1m
+    input_series:
+      - series: 'sluice_slow_replica_seconds{instance="a",follower="3",cause="disk"}'
+        values: "0+60x20 stale"
+      - series: 'sluice_slow_replica_seconds{instance="b",follower="3",cause="disk"}'
+        values: "_ 0+60x19 stale"
+      - series: 'sluice_slow_replica_lag_records{instance="a",follower="3"}'
+        values: "0+100000x20 stale"
+      - series: 'sluice_slow_replica_lag_records{instance="b",follower="3"}'
+        values: "_ 0+100000x19 stale"
+      - series: 'sluice_slow_replica_seconds{instance="a",follower="2",cause="no_fetch"}'
+        values: "_ _ 5 65 stale"
+      - series: 'sluice_slow_replica_lag_records{instance="a",follower="2"}'
+        values: "_ _ 2000000 2000000 stale"
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: SluiceSlowReplica
+      - eval_time: 3m
+        alertname: SluiceSlowReplica
+        exp_alerts:
+          - exp_labels: {severity: warning, follower: "3", cause: disk}
+            exp_annotations:
+              summary: "Broker 3 has been out of ISRs for 3m 0s because it is slow (cause: disk)"
+              description: "It is 500k records behind. Stop no other broker."
+      - eval_time: 22m
+        alertname: SluiceSlowReplica
+      - eval_time: 15m
+        alertname: SluiceSlowReplicaFarBehind
+      - eval_time: 20m
+        alertname: SluiceSlowReplicaFarBehind
+        exp_alerts:
+          - exp_labels: {severity: critical, follower: "3"}
+            exp_annotations:
+              summary: "The slow broker 3 is 3.9M records behind: if another fails, writes may stop until it has caught up"
   # Above sluice.metrics.partitions.max there is no partition label.
   - interval: 1m
     input_series:

@@ -91,7 +91,7 @@ static int32_t *ids_of(struct arena *a, unsigned set, int32_t *n)
     return ids;
 }
 
-static struct checkup observe(const struct world *w, struct arena *a)
+static struct checkup gather(const struct world *w, struct arena *a)
 {
     struct checkup k = {.arena = a, .complete = true, .quorum.why = "no quorum"};
     k.quorum.state = w->quorum_hidden                     ? QUORUM_UNKNOWN
@@ -127,6 +127,12 @@ static struct checkup observe(const struct world *w, struct arena *a)
         k.metadata.topics[k.metadata.topics_n++] = (struct kp_metadata_response_metadata_response_topic){
             .name = KP_STR_LIT("t"), .partitions = seen, .partitions_n = 1};
     }
+    return k;
+}
+
+static struct checkup observe(const struct world *w, struct arena *a)
+{
+    struct checkup k = gather(w, a);
     checkup_judge(&k);
     return k;
 }
@@ -219,6 +225,71 @@ static void test_replica_with_stale_metadata(void **state)
     arena_free(&a);
 }
 
+// Brokers 0 and 1 report. Broker 2 has a replica of each partition, and is in the ISR of all but the first `out`.
+static struct checkup judge_reports(struct arena *a, int out, const char *first, const char *second)
+{
+    struct world w = {.brokers = 0x07, .voters = 0x38};
+    const char *reports[] = {first, second, NULL};
+    struct slow_broker b;
+    for (int i = 0; i < PARTS; i++)
+        w.parts[i] = (struct part){.replicas = w.brokers, .isr = i < out ? 0x03 : 0x07, .min_isr = 2};
+    struct checkup k = gather(&w, a);
+    for (int32_t i = 0; reports[i]; i++) {
+        assert_true(slow_broker_parse(reports[i], strlen(reports[i]), &b));
+        checkup_note_slow(&k, i, &b);
+    }
+    checkup_judge(&k);
+    return k;
+}
+
+static void test_slow_node(void **state)
+{
+    const char *reports[] = {"2 3 1 10 86460000 125000 503000 1400", "2 1 2 300 86400000 185000 900000 0"};
+    struct checkup_risk *risks;
+    struct arena a;
+    arena_init(&a, 0);
+    for (int i = 0; i < 2; i++) {
+        const struct checkup k = judge_reports(&a, 3, reports[i], reports[!i]);
+        assert_true(k.verdict == CHECKUP_DEGRADED && k.writable && k.nodes[2].state == NODE_SLOW);
+        assert_string_equal(
+            k.nodes[2].slowness,
+            "its disk takes 503 ms for a write (usually 1.4 ms). Slow since 1970-01-02 00:00:00 UTC "
+            "(3 min ago), it is out of the ISR of 3 partitions led by brokers 0, 1, and 310 records behind");
+        assert_true(checkup_may_stop(&k, 2, &risks));
+        assert_false(checkup_may_stop(&k, 0, &risks));
+        for (int p = 0; p < PARTS; p++, risks = risks->next)
+            assert_true(risks && risks->blocks && strstr(risks->why, "node 2 is slow"));
+    }
+    assert_non_null(
+        strstr(judge_reports(&a, 1, "2 0 1 0 0 0 0 0", NULL).nodes[2].slowness, "waits to rejoin"));
+    assert_non_null(strstr(judge_reports(&a, 1, "2 2 1 0 0 0 0 0", NULL).nodes[2].slowness, "do not arrive"));
+    assert_non_null(
+        strstr(judge_reports(&a, 1, "2 9 1 0 0 0 0 0 later", NULL).nodes[2].slowness, "network or CPU"));
+    // It has just returned, and the other broker is not in the cluster.
+    assert_int_equal(judge_reports(&a, 0, reports[0], "9 1 1 0 0 0 0 0").verdict, CHECKUP_OK);
+    arena_free(&a);
+}
+
+static void test_bounds_of_slow_reports(void **state)
+{
+    static const char *const MALFORMED[] = {"",
+                                            "2 1 1 0 0 0 0",
+                                            "2 1 1 0 0 0 0 ",
+                                            "2 1 0 0 0 0 0 0",
+                                            "2 1 1 -1 0 0 0 0",
+                                            "2147483648 1 1 0 0 0 0 0",
+                                            "2 1 1 9223372036854775808 0 0 0 0"};
+    struct slow_brokers all = {0};
+    for (size_t i = 0; i < SL_ARRAY_LEN(MALFORMED); i++)
+        assert_false(slow_broker_parse(MALFORMED[i], strlen(MALFORMED[i]), all.v));
+    for (int32_t i = 0; i < 4 * SLOW_BROKERS_MAX; i++)
+        slow_brokers_add(&all, &(struct slow_broker){
+                                   .id = i % (2 * SLOW_BROKERS_MAX), .partitions = 1, .behind = INT64_MAX});
+    assert_int_equal(all.n, SLOW_BROKERS_MAX);
+    for (int32_t i = 0; i < SLOW_BROKERS_MAX; i++)
+        assert_true(all.v[i].id == i && all.v[i].partitions == 2 && all.v[i].behind == INT64_MAX);
+}
+
 // Node 2 joins with a new disk, node 3 has just done so, and the observer 4 has had two.
 static void test_node_with_several_disks(void **state)
 {
@@ -257,8 +328,9 @@ static void test_node_with_several_disks(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_drawn_clusters),
-                                       cmocka_unit_test(test_replica_with_stale_metadata),
-                                       cmocka_unit_test(test_node_with_several_disks)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_drawn_clusters), cmocka_unit_test(test_replica_with_stale_metadata),
+        cmocka_unit_test(test_slow_node), cmocka_unit_test(test_bounds_of_slow_reports),
+        cmocka_unit_test(test_node_with_several_disks)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

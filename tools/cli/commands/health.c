@@ -126,7 +126,7 @@ static void print_node(struct out *o, const struct checkup *k, const struct chec
     out_int(o, n->in_sync);
     out_text(o, n->version);
     if (o->form == OUT_JSON)
-        out_text(o, n->sickness);
+        out_text(o, n->sickness ? n->sickness : n->slowness);
 }
 
 int cluster_nodes(struct cli *c)

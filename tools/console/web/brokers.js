@@ -7,7 +7,7 @@ import { BROKER, settings } from './settings.js';
 import { Table, figure, words } from './table.js';
 
 /** @type {Record<ClusterNode['state'], Tone>} */
-const TONES = { up: 'good', unknown: 'dim', behind: 'warn', silent: 'bad', fenced: 'bad', sick: 'bad' };
+const TONES = { up: 'good', unknown: 'dim', behind: 'warn', slow: 'warn', silent: 'bad', fenced: 'bad', sick: 'bad' };
 /** @type {Column<ClusterNode>} */
 const STATE = { title: 'State', show: n => badge(TONES[n.state], n.state) };
 

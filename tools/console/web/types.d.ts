@@ -28,7 +28,7 @@ interface Broker {
 type Verdict = 'healthy' | 'degraded' | 'unknown' | 'unavailable';
 /** `role`, `end` and `lag` are about the metadata log. */
 interface ClusterNode {
-    id: number; broker: boolean; state: 'up' | 'unknown' | 'behind' | 'silent' | 'fenced' | 'sick'; address: string | null;
+    id: number; broker: boolean; state: 'up' | 'unknown' | 'behind' | 'slow' | 'silent' | 'fenced' | 'sick'; address: string | null;
     rack: string | null; version: string | null; role: string | null; end: Count; lag: Count; leaders: number; replicas: number;
     behind: number;
 }
