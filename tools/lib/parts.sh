@@ -325,6 +325,7 @@ part_timed() {
 part_cluster() {
     local args=()
     long && args+=(--long)
+    programs release # for libfaketime, which does not work with sanitizers
     programs asan
     counted tests/clients/cluster "$BUILD/asan" --deps "$BUILD" "${args[@]}"
     long && args=(--count 250 --seed "$((5 * ${SLUICE_TEST_DATE:-$(date -u +%Y%m%d)}))")
