@@ -5,11 +5,14 @@
 //
 // Every request takes DELAY_US, and requests overlap. Reads and writes share two smooth budgets, of requests and of bytes; each
 // 256 KiB count as a request. Vendors publish these limits, but not how they enforce them.
+//
+// A number written to MOUNTPOINT/extra_us adds so many microseconds to each request that begins later.
 #define FUSE_USE_VERSION 31
 #include <errno.h>
 #include <fcntl.h>
 #include <fuse3/fuse.h>
 #include <pthread.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,6 +25,7 @@ static const double BURST_S = 0.01; // unused budget is kept for so long
 
 static int backing;
 static double delay_s, iops, bytes_per_s;
+static _Atomic long extra_us;
 static double requests_spent_until, bytes_spent_until;
 static pthread_mutex_t budget_lock = PTHREAD_MUTEX_INITIALIZER;
 
@@ -41,6 +45,7 @@ static struct timespec completion_time(size_t n)
     bytes_spent_until = later(bytes_spent_until, now - BURST_S) + (double)n / bytes_per_s;
     double due = later(now, later(requests_spent_until, bytes_spent_until)) + delay_s;
     pthread_mutex_unlock(&budget_lock);
+    due += (double)extra_us / 1e6;
     return (struct timespec){(time_t)due, (long)((due - (double)(time_t)due) * 1e9)};
 }
 
@@ -64,20 +69,41 @@ static int transfer(char *into, const char *from, size_t n, off_t at)
     return (int)done;
 }
 
+static bool is_control(const char *path)
+{
+    return strcmp(path, "/extra_us") == 0;
+}
+
+static int set_extra(const char *buffer, size_t n)
+{
+    char text[16] = "", *end;
+    if (n >= sizeof(text))
+        return -EINVAL;
+    long us = strtol(memcpy(text, buffer, n), &end, 10);
+    if (end == text || us < 0 || end[strspn(end, " \r\n")])
+        return -EINVAL;
+    extra_us = us;
+    return (int)n;
+}
+
 static int on_read(const char *path, char *buffer, size_t n, off_t at, struct fuse_file_info *file)
 {
-    return transfer(buffer, NULL, n, at);
+    return is_control(path) ? 0 : transfer(buffer, NULL, n, at);
 }
 
 static int on_write(const char *path, const char *buffer, size_t n, off_t at, struct fuse_file_info *file)
 {
-    return transfer(NULL, buffer, n, at);
+    return is_control(path) ? set_extra(buffer, n) : transfer(NULL, buffer, n, at);
 }
 
 static int on_getattr(const char *path, struct stat *st, struct fuse_file_info *file)
 {
     if (strcmp(path, "/") == 0) {
         *st = (struct stat){.st_mode = S_IFDIR | 0700, .st_nlink = 2};
+        return 0;
+    }
+    if (is_control(path)) {
+        *st = (struct stat){.st_mode = S_IFREG | 0200, .st_nlink = 1};
         return 0;
     }
     return strcmp(path, "/disk") == 0 && fstat(backing, st) == 0 ? 0 : -ENOENT;

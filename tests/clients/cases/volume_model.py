@@ -1,4 +1,4 @@
-"""perf/volume: the model of a cloud volume keeps its limits, and leaves nothing behind."""
+"""perf/volume: the model of a cloud volume keeps its limits, can be slowed, and leaves nothing behind."""
 
 import os
 import pathlib
@@ -11,7 +11,9 @@ VOLUME = pathlib.Path(__file__).resolve().parents[3] / "perf/volume"
 PROBE = """
 import mmap, os, sys, time
 fd = os.open(sys.argv[1] + "/probe", os.O_CREAT | os.O_WRONLY | os.O_DIRECT)
-for size, count in ((4096, 40), (1 << 20, 2)):
+for size, count, extra_us in ((4096, 40, 0), (1 << 20, 2, 0), (4096, 1, 400000)):
+    with open(sys.argv[1] + ".extra_us", "w") as control:
+        print(extra_us, file=control)
     block, begin = mmap.mmap(-1, size), time.monotonic()
     for _ in range(count):
         os.write(fd, block)
@@ -24,9 +26,10 @@ def limits_and_cleanup(root):
     done = subprocess.run([VOLUME, root / "mnt", "python3", "-c", PROBE, root / "mnt"], capture_output=True, text=True, check=False,
                           env=os.environ | {"IOPS": "100", "BYTES_PER_S": "4000000"}, timeout=120)
     same(7, done.returncode, f"the command's exit status: {done.stderr}")
-    small, large = map(float, done.stdout.split())
+    small, large, slowed = map(float, done.stdout.split())
     check(small > 0.35, f"40 requests at 100 a second took {small} s")
     check(large > 0.45, f"2 MiB at 4 MB a second took {large} s")
+    check(slowed >= 0.4, f"a request that was slowed by 400 ms took {slowed} s")
     same([], list(root.iterdir()), "files left behind")
     check(str(root) not in subprocess.run(["losetup", "--all"], capture_output=True, text=True, check=True).stdout, "a loop device is left")
 
