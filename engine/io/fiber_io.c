@@ -213,12 +213,13 @@ int fio_read(io_file f, void *buf, size_t len, uint64_t pos)
     return rc;
 }
 
+// Only commits know whether the disk is fast at present (journal_write_flags). All other writes assume that it is not.
 int fio_write(io_file f, const void *buf, size_t len, uint64_t pos, uint32_t flags)
 {
     size_t put = 0;
     while (put < len) {
         uint32_t n = (uint32_t)SL_MIN(len - put, (size_t)FIO_CHUNK);
-        FIO(io_write(x.io, &x.op, f, (const uint8_t *)buf + put, n, pos + put, flags));
+        FIO(io_write(x.io, &x.op, f, (const uint8_t *)buf + put, n, pos + put, flags | IO_WRITE_BUSY));
         int32_t res = x.res;
         if (res == -EAGAIN)
             continue;
@@ -312,8 +313,7 @@ static int write_whole(const char *path, const void *buf, size_t len, bool sync)
     io_file f = fio_open(path, IO_RDWR | IO_CREATE | IO_TRUNC, 0644);
     if (f < 0)
         return f;
-    // XFS would copy all of a large file to the page cache on the reactor's thread.
-    int rc = fio_write(f, buf, len, 0, len > (1 << 20) ? IO_WRITE_BUSY : 0);
+    int rc = fio_write(f, buf, len, 0, 0);
     if (rc == 0 && sync)
         rc = fio_fsync(f, false);
     int rc2 = fio_close(f);

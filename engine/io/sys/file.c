@@ -92,11 +92,18 @@ static int entry_kind(DIR *d, const struct dirent *e, struct io_dirent *out)
     return errno == ENOMEM ? -ENOMEM : 0;
 }
 
+// Updating the access time would wait for the file system's journal, and so for the disk. Only the owner may omit it (open(2)).
+static void omit_access_time(DIR *d)
+{
+    (void)fcntl(dirfd(d), F_SETFL, O_NOATIME);
+}
+
 int sys_listdir(struct io *io, const char *path, io_dirent_fn fn, void *arg)
 {
     DIR *d = opendir(path);
     if (!d)
         return io_file_error(IO_CALL_NAME, -errno);
+    omit_access_time(d);
     int rc = 0;
     while (rc == 0) {
         errno = 0;

@@ -44,6 +44,14 @@ int32_t up_file_error(const struct up_op *o, int32_t err)
     }
 }
 
+// The kernel first tries a read, a write or a close on the submitting thread, where it may sleep although it is asked not to: for the
+// file's times while ext4's journal writes that inode, for an extent that is not cached, or to free blocks. Each such sleep takes as
+// long as the disk does. So a worker of the kernel submits, not the reactor.
+static void leave_to_worker(struct io_op *op)
+{
+    up_of(op)->sqe_flags |= IOSQE_ASYNC;
+}
+
 void up_open(struct io *io, struct io_op *op, const char *path, uint32_t flags, uint32_t mode)
 {
     up_prep(op, UK_FILE, IORING_OP_OPENAT, AT_FDCWD, path, mode, 0, (uint32_t)sys_open_flags(flags));
@@ -54,6 +62,7 @@ void up_close(struct io *io, struct io_op *op, io_file f)
 {
     SL_ASSERT(f >= 0);
     up_prep(op, UK_FILE, IORING_OP_CLOSE, f, NULL, 0, 0, 0);
+    leave_to_worker(op);
     up_issue(up_ring(io), op);
 }
 
@@ -64,16 +73,15 @@ void up_read(struct io *io, struct io_op *op, io_file f, void *buf, uint32_t len
     struct up_op *o =
         up_prep(op, UK_FILE, slab >= 0 ? IORING_OP_READ_FIXED : IORING_OP_READ, f, buf, len, pos, 0);
     o->buf_index = slab >= 0 ? (uint16_t)slab : 0;
+    leave_to_worker(op);
     up_issue(u, op);
 }
 
 // A write that is prepared, to the kernel.
 static void write_issue(struct uring *u, struct io_op *op, uint32_t fl)
 {
-    // Submitting updates the file's time. On ext4 that blocks, non-blocking or not, while the file system's journal writes the inode,
-    // and that write waits in the disk's queue: so a worker of the kernel submits, not the reactor.
     if (fl & IO_WRITE_BUSY)
-        up_of(op)->sqe_flags |= IOSQE_ASYNC;
+        leave_to_worker(op);
     if (fl & IO_WRITE_DSYNC) {
         up_count(u, IO_CTR_DSYNC_WRITES);
         up_of(op)->kind = UK_SYNCED;

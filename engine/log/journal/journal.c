@@ -403,8 +403,11 @@ uint64_t journal_started_ns(const struct journal *j)
 
 uint32_t journal_write_flags(const struct journal *j)
 {
-    static const uint64_t BUSY_NS = 8ull * 1000 * 1000;
-    return IO_WRITE_DSYNC | (j->last_done_ns > j->last_started_ns + BUSY_NS ? IO_WRITE_BUSY : 0);
+    static const uint64_t BUSY_NS = 8ull * 1000 * 1000, KNOWN_NS = 50ull * 1000 * 1000;
+    // The disk may have become slow since the last group ended, and then the file system's own commit may be waiting for it.
+    bool fast =
+        j->last_done_ns <= j->last_started_ns + BUSY_NS && reactor_now(j->r) <= j->last_done_ns + KNOWN_NS;
+    return IO_WRITE_DSYNC | (fast ? 0 : IO_WRITE_BUSY);
 }
 
 const struct journal_stats *journal_get_stats(const struct journal *j)

@@ -286,7 +286,7 @@ static void wb_start(struct wb_op *w)
     if (w->end > wb->whole && n < WRITE_IOV_MAX)
         w->iov[n++] = (struct iovec){.iov_base = (void *)wb->last, .iov_len = IO_BLOCK};
     w->op = (struct io_op){.done = wb_done};
-    io_writev(reactor_io(wb->s->log->env->r), &w->op, wb->s->file, w->iov, n, w->pos, 0);
+    io_writev(reactor_io(wb->s->log->env->r), &w->op, wb->s->file, w->iov, n, w->pos, IO_WRITE_BUSY);
 }
 
 static struct wb_op *wb_slot(struct wb_op *ops)
