@@ -30,7 +30,7 @@ def reference(ctx):
 
 
 def older_build(ctx):
-    found = gaps(ctx, release.build_of(release.LAST, ctx.deps), "4.4.0", 1)
+    found = gaps(ctx, release.build_of(release.LAST_AT_KAFKA_4_3, ctx.deps), "4.4.0", 1)
     same(set(), LACKED - found, "gaps that were not found")
     same(17, len({line.split()[-1] for line in found if " key " in line}), "missing keys")
 

@@ -250,7 +250,7 @@ def from_metadata(c, version):
 def last_release(ctx):
     c = Guarded(ctx, [(role, "sluice") for role in (CONTROLLER, BROKER, BROKER)])
     for n in c.nodes:
-        n.binary = release.build_of(release.LAST, ctx.deps) / "sluiced"
+        n.binary = release.build_of(release.LAST_AT_KAFKA_4_3, ctx.deps) / "sluiced"
     from_metadata(c, "<=0.2.0")
 
 

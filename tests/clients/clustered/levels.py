@@ -165,8 +165,8 @@ def unknown_cluster(ctx):
 
 
 def older_sluice(ctx):
-    """The last release blocks the levels while it is registered, and refuses a directory that has them."""
-    old, new = release.build_of(release.LAST, ctx.deps) / "sluiced", ctx.build / "sluiced"
+    """Sluice 0.2.0 blocks the levels while it is registered, and refuses a directory that has them."""
+    old, new = release.build_of(release.LAST_AT_KAFKA_4_3, ctx.deps) / "sluiced", ctx.build / "sluiced"
     for roles in ([BOTH], [CONTROLLER, BROKER]):
         c = Cluster(ctx, {"min.insync.replicas": 1})
         node = [c.add(r) for r in roles][-1]

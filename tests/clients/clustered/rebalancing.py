@@ -500,7 +500,7 @@ def beside_kafka(ctx):
 
 def beside_last_release(ctx):
     c = Cluster(ctx, SMALL)
-    c.add(BOTH).binary = release.build_of(release.LAST, ctx.deps) / "sluiced"
+    c.add(BOTH).binary = release.build_of(release.LAST_AT_KAFKA_4_3, ctx.deps) / "sluiced"
     beside(c)
 
 

@@ -45,9 +45,9 @@ class Disk:
         self.proc.wait(60)
 
 
-def compiled(build, name, *link):
+def compiled(build, name, *link, sources=HERE):
     """Made when its source is newer."""
-    source, program = HERE / f"{name}.c", build / name
+    source, program = sources / f"{name}.c", build / name
     if program.exists() and program.stat().st_mtime > source.stat().st_mtime:
         return program
     flags = ["-std=gnu17", "-D_GNU_SOURCE", "-O2", "-Wall", "-Wextra", "-Werror"]

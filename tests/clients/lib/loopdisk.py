@@ -36,8 +36,12 @@ class Disk:
         with open(self.image, "wb") as f:
             f.truncate(self.size)
         command(f"mkfs.{self.kind}", *MKFS[self.kind], self.image)
-        self.loop = command("losetup", "--find", "--show", "--direct-io=on", self.image)
+        self.loop = command("losetup", "--find", "--show", "--direct-io=on", self.backing())
         command("mount", "-t", self.kind, self.loop, self.dir)
+
+    def backing(self):
+        """The file behind the loop device."""
+        return self.image
 
     def down(self):
         # A killed broker's ring lets go of its files a little later than the process ends.

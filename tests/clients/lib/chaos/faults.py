@@ -11,7 +11,7 @@ import shutil
 import subprocess
 import time
 
-from .. import batch, faultdisk, loopdisk, network
+from .. import batch, faultdisk, loopdisk, network, slowness
 from ..results import check
 from ..s3mock import S3Mock
 from .ledger import is_compacted
@@ -141,6 +141,45 @@ class Faults:
         self.site.say(f"  nodes {[n.id for n in sources]} do not reach {'the listeners of ' * listeners}{[n.id for n in targets]}")
         with network.one_way(sources, targets, listeners):
             time.sleep(self.draw.choice([2, 6, 14]))
+
+    # ---- one slow node
+    def slow_node(self, kind):
+        """The cluster goes on with fewer replicas in sync. Then a second node may die or lose its disks, or the slow one may die."""
+        self.await_repairs()
+        node = self.pick()
+        node = self.site.cluster.active() if self.chance(0.3) else node
+        second = self.draw.choice(self.others(node))
+        dies, erased = self.draw.choice([(None, ""), (node, ""), (second, ""), (second, ""), (second, "b"), (second, SLOTS)])
+        with slowness.drawn(kind, self.draw, node, [self.site.disks[node.id, slot] for slot in SLOTS]) as what:
+            self.site.say(f"  {what}")
+            time.sleep(self.draw.choice([0.4, 2, 4, 8]))
+            if dies:
+                self.site.halt(dies, kill=True)
+                if erased:
+                    self.site.erase(dies, erased)
+                self.nap(0.1, 7)
+                if dies is second and self.chance(0.5):
+                    self.site.start(dies)
+            self.nap(4)
+        self.site.say("  it is fast again")
+        if dies and dies.proc is None:
+            self.site.start(dies)
+
+    @fault(MILD)
+    def slow_disk(self):
+        self.slow_node("slow_disk")
+
+    @fault(MILD, NEED_NETWORK)
+    def slow_link(self):
+        self.slow_node("slow_link")
+
+    @fault(MILD, NEED_NETWORK)
+    def dead_link(self):
+        self.slow_node("dead_link")
+
+    @fault(MILD)
+    def long_pause(self):
+        self.slow_node("long_pause")
 
     # ---- disks
     @fault()

@@ -1,17 +1,16 @@
 """One seed from its first start to its verdict."""
 
 import contextlib
+import itertools
 import random
 
-from .. import faultdisk, release
+from .. import faultdisk, release, slowdisk, slowness
 from ..results import check, same
 from . import verdict
 from .faults import FAULTS, MILD, NEED_FUSE, NEED_NETWORK, NEED_ROOT, Faults
 from .ledger import planted_violations
 from .load import Load
 from .site import Site, has_loop_devices
-
-NEW_KEYS = ["sluice.scrub.interval.ms"]  # the last release does not know them
 
 
 def deck(draw, names):
@@ -31,6 +30,8 @@ def obstacle(site, name):
     """Why this machine cannot make the fault, or None."""
     if name in NEED_NETWORK:
         return site.no_network
+    if name == "slow_disk":
+        return slowdisk.missing()
     if name in NEED_FUSE:
         return faultdisk.missing()
     return "loop devices need root" if name in NEED_ROOT and not has_loop_devices() else None
@@ -54,7 +55,6 @@ def upgrade(site, load, faults, seed):
         site.say(f"upgrade node {node.id}")
         site.halt(node, kill=draw.random() < 0.3)
         node.binary = site.ctx.build / "sluiced"
-        node.config = {key: value for key, value in node.config.items() if key not in NEW_KEYS}
         site.start(node)
         settle(site, load, faults, random.Random(seed))
 
@@ -64,19 +64,19 @@ def play(ctx, seed, args):
     for kind, reported in planted_violations().items():
         same([kind], reported, "what the ledger reports of a planted violation")
     old = None if seed % 4 else (args.old or release.build_of(release.LAST, ctx.deps)).resolve() / "sluiced"
-    draw = random.Random(seed)
+    cards = deck(random.Random(f"{seed}/faults"), args.only or [*FAULTS, *slowness.KINDS])  # those have the most variants
+    names = list(itertools.islice(cards, args.faults))
+    may_slow = (bool(old) or "slow_disk" in names) and not slowdisk.missing()
     with contextlib.ExitStack() as stack:
-        site = Site(ctx, draw, stack, args.verbose)
+        site = Site(ctx, random.Random(seed), stack, args.verbose, may_slow)
         for node in site.nodes:
             node.binary = old or node.binary
-            node.config |= dict.fromkeys(NEW_KEYS if old else ())
         site.cluster.start()
         load = Load(site, seed, stack)
         faults = Faults(site, load)
         load.flows()
         if old:
             upgrade(site, load, faults, seed)
-        names = [name for name, _ in zip(deck(draw, args.only or FAULTS), range(args.faults), strict=False)]
         for number, name in enumerate(names):
             strike(site, load, faults, name, random.Random(f"{seed}/{number}"))
         site.say("the clients end")

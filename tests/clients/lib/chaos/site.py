@@ -6,11 +6,10 @@ import json
 import os
 import re
 import shutil
-import signal
 import subprocess
 import time
 
-from .. import loopdisk, network, spec, tiering
+from .. import loopdisk, network, slowdisk, slowness, spec, tiering
 from ..cluster import BOTH, BROKER, LIMIT, Cluster
 from ..results import Failure, check
 from ..s3mock import S3Mock
@@ -62,7 +61,9 @@ def has_loop_devices():
 class Site:
     """A node's log directories are symbolic links, which stand for mount points."""
 
-    def __init__(self, ctx, draw, stack, verbose):
+    def __init__(self, ctx, draw, stack, verbose, may_slow):
+        """`may_slow`: its disks can be slowed, which costs CPU for each request."""
+        self.may_slow = may_slow
         self.ctx, self.verbose, self.serial = ctx, verbose, itertools.count()
         self.steps = stack.enter_context(open(ctx.tmp / "steps.log", "w", buffering=1))
         uses_s3 = draw.random() < 0.75
@@ -94,7 +95,8 @@ class Site:
     # ---- disks
     def add_disk(self, node, slot, stack):
         (root := node.dir / f"disk-{slot}").mkdir()
-        disk = self.disks[node.id, slot] = loopdisk.Disk(root, size=DISK_BYTES)
+        disk = slowdisk.Disk(self.ctx.tmp, root, size=DISK_BYTES) if self.may_slow else loopdisk.Disk(root, size=DISK_BYTES)
+        self.disks[node.id, slot] = disk
         if has_loop_devices():
             stack.callback(disk.down)
             disk.up()
@@ -156,15 +158,9 @@ class Site:
         wait_until(decided, LIMIT, f"node {node.id} to join or to refuse", step=0.1)
         return node.proc is not None
 
-    @contextlib.contextmanager
     def paused(self, node):
         self.say(f"  pause node {node.id}")
-        node.proc.send_signal(signal.SIGSTOP)
-        try:
-            yield
-        finally:
-            if node.proc:
-                node.proc.send_signal(signal.SIGCONT)
+        return slowness.paused(node)
 
     # ---- the command line, and requests
     def offline_tool(self, *args, progress=lambda: 0):
