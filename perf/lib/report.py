@@ -144,10 +144,11 @@ def kafka_wins(r):
 
 
 README_ROWS = [
-    ("Stored on disk, with 100 partitions and a consumer group, MB/s", "full-group", ["mb_per_s"]),
-    ("Broker CPU at that rate, s/GB", "full-group", ["cpu_s_per_gb"]),
+    ("Acknowledged to producers, with 100 partitions and a consumer group, MB/s", "full-group", ["acknowledged_mb_per_s"]),
+    ("Stored on disk meanwhile, MB/s", "full-group", ["mb_per_s"]),
+    ("Broker CPU meanwhile, s per acknowledged GB", "full-group", ["cpu_s_per_gb"]),
     ("End-to-end latency at 10 MB/s, p50 / p99 ms", "load-10", ["e2e.p50", "e2e.p99"]),
-    ("`kafka-producer-perf-test`, MB/s", "java", ["acknowledged_mb_per_s"]),
+    ("`kafka-producer-perf-test`, acknowledged MB/s", "java", ["acknowledged_mb_per_s"]),
     ("`kafka-consumer-perf-test` on recent records, MB/s", "recent", ["read_mb_per_s"]),
     ("Catching up from disk while 40 MB/s arrive, MB/s", "catch-up", ["read_mb_per_s"]),
     ("Idle memory, MiB", "start", ["rss_mib"]),
@@ -159,8 +160,8 @@ def readme(data, chart):
     r, both = Results(data), ("sluice", "upstream")
     rows = [[title, *(" / ".join(show(r.median(s, step, key)) for key in keys) for s in both),
              " and ".join(dict.fromkeys(str(len(r.rows(s, step))) for s in both))] for title, step, keys in README_ROWS]
-    rate, cpu = (100 * r.ratio("full-group", key, "upstream") for key in ("mb_per_s", "cpu_s_per_gb"))
-    return (f"**Sluice syncs every record before it acknowledges it, and still stores {rate:.0f} % as much per second as a Kafka "
-            f"{data['kafka']} that does not, with {cpu:.0f} % of the CPU per byte.**\n\n"
+    acked, stored, cpu = (100 * r.ratio("full-group", key, "upstream") for key in ("acknowledged_mb_per_s", "mb_per_s", "cpu_s_per_gb"))
+    return (f"**Sluice syncs every record before it acknowledges it. Against a Kafka {data['kafka']} that does not, it acknowledges "
+            f"{acked:.0f} % and stores {stored:.0f} % as much per second, with {cpu:.0f} % of the CPU per acknowledged byte.**\n\n"
             f"![End-to-end p50 and p99 against load]({chart})\n\n"
             + table(["With default settings", *map(plots.name_of, both), "Rounds"], rows))
