@@ -237,7 +237,8 @@ uint32_t link_head(struct link *l, struct link_call *c, int16_t api, int16_t ver
     SL_ASSERT(rc == 0);
     c->api = api;
     c->version = version;
-    c->correlation = l->next_correlation++;
+    c->correlation = l->next_correlation;
+    l->next_correlation = c->correlation == INT32_MAX ? 1 : c->correlation + 1;
     be32_store(out, (uint32_t)w.len + body);
     return 4 + (uint32_t)w.len;
 }
