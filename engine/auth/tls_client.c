@@ -35,6 +35,7 @@ static void warn(const char *err)
 static void trust_system(SSL_CTX *ctx)
 {
     static const char *const bundles[] = {"/etc/ssl/certs/ca-certificates.crt",
+                                          "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
                                           "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem"};
     struct stat st;
     bool found = getenv(X509_get_default_cert_file_env()) || !stat(X509_get_default_cert_file(), &st);
