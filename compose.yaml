@@ -4,6 +4,7 @@ services:
     kafka:
         build: .
         image: sluice
+        pull_policy: build # no image is published, and an old one would outlast `git pull`
         ports:
             - "127.0.0.1:9092:9092"
             - "127.0.0.1:8080:8080"

@@ -5,7 +5,9 @@
 #   sluice topic create archive -c remote.storage.enable=true -c segment.bytes=1048576 -c local.retention.bytes=1048576
 services:
     s3:
-        image: minio/minio:RELEASE.2025-01-20T14-49-07Z
+        build: .
+        image: sluice-example-s3
+        pull_policy: build
         # A directory is a bucket. The broker never creates one.
         entrypoint: ["sh", "-c", "mkdir -p /data/sluice && exec minio server /data"]
         volumes: ["s3:/data"]
