@@ -270,7 +270,9 @@ def gap_filled_in_part(ctx):
     c.start()
     c.until(lambda: "damaged segment partly repaired" in a.said(), "the copy of the first segment")
     same(left([2]), served(c, "t"), "records")
-    c.until(lambda: all("damaged segment repaired" in n.said() for n in c.brokers), "both replicas to store the gap")
+    for node in c.brokers:
+        with node.connect() as wire:
+            c.until(lambda w=wire: w.fetch("t", 0, 2).records, f"node {node.id} to store the gap")
     c.stop()
     c.same_replicas("t", 2)
 
