@@ -3,11 +3,15 @@
 import json
 import subprocess
 
-from lib import drivers, network, records
-from lib.cluster import BROKER, CONTROLLER, QUICK, Cluster, three
+from lib import drivers, network, records, release, rights
+from lib.cluster import BOTH, BROKER, CONTROLLER, QUICK, Cluster, three
 from lib.results import check, same
 
+from .acls import Guarded
+
 COUNT = 300
+WORDS = [b"first", b"second", b"third"]
+REPAIRS_FROM_LEADER_ONLY = "49651df"
 RACK_READER = """
 import sys
 from confluent_kafka import Consumer, TopicPartition
@@ -74,6 +78,95 @@ def overlapping_damage(ctx):
     c.same_replicas("rot")
 
 
+def damage(node, values):
+    segment = min(node.segments("rot"))
+    content = segment.read_bytes()
+    for value in values:
+        check(value in content, f"node {node.id} lacks {value}")
+        content = content.replace(value, value.upper())
+    segment.write_bytes(content)
+
+
+def await_repair(c, node):
+    def repaired():
+        with node.connect() as wire:
+            for offset in range(len(WORDS)):
+                wire.fetch("rot", 0, offset)
+        return "damaged segment repaired" in node.said()
+
+    c.until(repaired, f"the repair on node {node.id}")
+
+
+def write_words(c, replicas):
+    c.start()
+    c.create("rot", replicas=replicas)
+    for value in WORDS:
+        c.write("rot", value)
+
+
+def with_acls(ctx):
+    """A repair's replica id needs ClusterAction. Replicas that are all damaged complete each other with it."""
+    c = Guarded(ctx, [(BOTH, "sluice")] * 3)
+    write_words(c, c.nodes)
+    c.allow(rights.acl(rights.TOPIC, rights.ALL), rights.acl(rights.CLUSTER, rights.CLUSTER_ACTION, user="node"))
+    topic_id = c.nodes[0].call("Metadata", 12, {"Topics": [{"Name": "rot"}]})["Topics"][0]["TopicId"]
+    topics = [{"Topic": "rot", "TopicId": topic_id, "Partitions": [{"PartitionMaxBytes": 1000}]}]
+    for node in c.nodes:
+        for user, replica, error in (("bob", -1, 0), ("bob", -3, 29), ("eve", -3, 29), ("node", -3, 0)):
+            caller = c.user(user, node.tls_port)
+            for version, who in ((11, {"ReplicaId": replica}), (15, {"ReplicaState": {"ReplicaId": replica}})):
+                part = caller.call("Fetch", version, {**who, "Topics": topics})["Responses"][0]["Partitions"][0]
+                got = (part["ErrorCode"], bool(part["Records"]), max(part["HighWatermark"], part["LastStableOffset"]) >= 0)
+                same((error, not error, not error), got, f"Fetch {version} of {user} as replica {replica} at node {node.id}")
+            caller.close()
+    c.stop()
+    for node, sound in zip(c.nodes, WORDS, strict=True):
+        damage(node, set(WORDS) - {sound})
+    c.start()
+    for node in c.nodes:
+        await_repair(c, node)
+    c.stop()
+    c.same_replicas("rot")
+
+
+def beside(ctx, kind, binary=None):
+    """The other program leads and supplies a batch. Then it is a follower, and has the only copy of one."""
+    c = Cluster(ctx, {"auto.leader.rebalance.enable": "false"})
+    c.add(CONTROLLER)
+    other, a, b = c.add(BROKER, kind), c.add(BROKER), c.add(BROKER)
+    other.binary = binary or other.binary
+    write_words(c, [other, a, b])
+    for node in (a, other) if binary else (a,):
+        node.stop()
+        damage(node, WORDS[:1])
+        c.start()
+        await_repair(c, node)
+        c.whole()
+    for node in (a, b):
+        node.stop()
+        c.start()
+    part = {"PartitionIndex": 0, "Replicas": [a.id, b.id, other.id]}
+    a.call("AlterPartitionReassignments", 0, {"Topics": [{"Name": "rot", "Partitions": [part]}]})
+    c.until(lambda: c.partitions("rot")[0].replicas[0] == a.id, "the new order")
+    c.prefer()
+    c.sluice("topic", "alter", "rot", "sluice.damage.give.up=0:0-2")  # so the leader asks the others, and does not resign
+    for node in (a, b):
+        damage(node, WORDS[1:2])
+    for node in (a, b):
+        await_repair(c, node)
+    same(WORDS, [c.read("rot", offset) for offset in range(len(WORDS))], "records")
+    c.stop()
+    c.same_replicas("rot")
+
+
+def beside_release(ctx):
+    beside(ctx, "sluice", release.build_of(REPAIRS_FROM_LEADER_ONLY, ctx.deps) / "sluiced")
+
+
+def beside_kafka(ctx):
+    beside(ctx, "upstream")
+
+
 def rack_reader(ctx):
     """librdkafka reads from the follower in its rack, which is then cut off from the leader."""
     selector = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
@@ -98,4 +191,4 @@ def rack_reader(ctx):
 
 
 CASES = [flipped_byte]
-LONG = [overlapping_damage, rack_reader]
+LONG = [overlapping_damage, with_acls, beside_release, beside_kafka, rack_reader]
