@@ -133,6 +133,7 @@
     X(DAMAGE_ENDS_AT_INDEX, "replication: a damaged header costs the batches up to an index entry")          \
     X(GIVE_UP_WHOLE_RANGE, "replication: batches that a replica has are given up after a lost one")          \
     X(GIVE_UP_UNASKED, "replication: records are given up while a replica does not respond")                 \
+    X(FOLLOWER_GIVES_UP, "replication: a follower writes fillers before its damaged leader")                 \
     X(COMMIT_NOT_RESTORED, "replication: a commit marker that is given up becomes a filler")                 \
     X(OUTCOME_GUESSED, "replication: a lost marker commits although the transaction index is lost")          \
     X(DAMAGED_MARKER_BELIEVED, "replication: a transaction index is rebuilt from a damaged marker")          \

@@ -165,7 +165,7 @@ bool repair_decides_loss(const struct repair *x)
                    l->topic, l->partition, (long long)repair_first_needed(x), r->broker);
             return false;
         }
-        if (r->leads && r->damaged)
+        if (r->leads && r->damaged && !SL_CANARY(FOLLOWER_GIVES_UP))
             return false;
     }
     return true;

@@ -286,6 +286,24 @@ void plot_give_up_waits(struct stage *s)
     expect_identical(s, "1");
 }
 
+// Node 2 learns that no replica has a batch. The leader cannot learn that, nor resign, and the fillers are for it to choose.
+void plot_leader_gives_up_first(struct stage *s)
+{
+    begin_cold(s, "123", 0);
+    stage_set_config(s, "t", "sluice.damage.give.up", "0:2-2");
+    stage_pass(s, SEC);
+    stage_cut(s, 1, "34", true);
+    for (int32_t node = 1; node <= 3; node++)
+        poke(s, node, 2, IN_VALUE);
+    (void)stage_serves_all(s, 2, "t");
+    stage_pass(s, SEC);
+    if (stage_leader(s, "t") == 1 && stage_metric(s, 2, METRIC_SEGMENTS_REPAIRED))
+        run_fail(s->r, "a follower has fillers that its leader lacks");
+    stage_cut(s, 1, "34", false);
+    expect_lost(s, 2);
+    expect_identical(s, "123");
+}
+
 // Each batch is damaged on a drawn set of replicas. In half of the seeds that may be all of them.
 void plot_drawn_overlaps(struct stage *s)
 {

@@ -98,6 +98,7 @@ static const struct plot {
     {plot_give_up_beside_copy, SL_CANARY_GIVE_UP_WHOLE_RANGE},
     {plot_give_up_header, SL_CANARY_DAMAGE_ENDS_AT_INDEX},
     {plot_give_up_waits, SL_CANARY_GIVE_UP_UNASKED},
+    {plot_leader_gives_up_first, SL_CANARY_FOLLOWER_GIVES_UP},
     {plot_drawn_overlaps, SL_CANARY_NONE},
     {plot_commit_given_up, SL_CANARY_COMMIT_NOT_RESTORED},
     {plot_outcome_stated, SL_CANARY_OUTCOME_GUESSED},

@@ -271,6 +271,7 @@ void plot_repair_in_part(struct stage *s);
 void plot_give_up_beside_copy(struct stage *s);
 void plot_give_up_header(struct stage *s);
 void plot_give_up_waits(struct stage *s);
+void plot_leader_gives_up_first(struct stage *s);
 void plot_drawn_overlaps(struct stage *s);
 // replicas.c
 void plot_missed_tombstone(struct stage *s);
