@@ -2,6 +2,7 @@
 #include "engine/shard/shard_private.h"
 
 #include "engine/base/must.h"
+#include "engine/log/recover/judge.h"
 #include "engine/shard/damage_probe.h"
 
 #include <errno.h>
@@ -571,9 +572,14 @@ void damage_init(struct shard *s)
 void damage_start(struct shard *s)
 {
     s->env.suspected = on_suspected;
-    for (struct part *p = s->parts; p; p = p->hh.next)
+    for (struct part *p = s->parts; p; p = p->hh.next) {
+        struct log_damage at;
         if (log_lacks_aborts(p->log))
             watch(p);
+        // A replica reports these with its first role.
+        for (uint32_t i = 0; !s->cfg.clustered && log_next_finding(p->log, false, &i, &at);)
+            damage_report(p, &at);
+    }
 }
 
 void damage_stop(struct shard *s)

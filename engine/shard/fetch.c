@@ -167,6 +167,15 @@ static bool is_surveyed(const struct fetch_run *run, const struct part *p, const
            p->replica && p->replica->role == REPLICA_RESTS && !part_truncates(p);
 }
 
+// A missing segment may have had the abort marker of any record before it.
+static bool may_lack_aborts(const struct log *l, int64_t offset)
+{
+    for (const struct segment *s = log_doubted_segment(l, -1); s; s = log_doubted_segment(l, s->base_offset))
+        if (s->damage.lacks_end && (offset < s->base_offset || log_segment_at(l, offset) == s))
+            return true;
+    return log_lacks_aborts(l);
+}
+
 static int16_t part_check(const struct fetch_run *run, const struct part *p,
                           const struct shard_fetch_part *fp)
 {
@@ -176,7 +185,8 @@ static int16_t part_check(const struct fetch_run *run, const struct part *p,
     if (is_surveyed(run, p, fp))
         return KERR_NONE;
     int16_t error = shard_check_serves(run->s, p, fp->current_leader_epoch, who->any_replica);
-    if (!error && p && p->damage && run->f->read_committed && !who->follower && log_lacks_aborts(p->log))
+    if (!error && p && p->damage && run->f->read_committed && !who->follower &&
+        may_lack_aborts(p->log, fp->fetch_offset))
         return KERR_KAFKA_STORAGE_ERROR;
     return error || !who->follower ? error : leader_check_follower(p, who, fp->current_leader_epoch);
 }

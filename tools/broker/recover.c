@@ -116,8 +116,10 @@ int recover_in(struct recovery *run, struct job *j, uint32_t dir, const struct l
     struct log *l = NULL;
     char err[700] = "";
     struct log_expected e = judge_expected(run, j, (int)dir);
-    e.committed = points_find(&run->dirs[dir].points.replicated, x.topic, x.partition) == e.end;
-    x.repairable = run->mode == LOG_REPLICA ? &e : NULL;
+    // Only a replica can fetch missing bytes. A standalone broker keeps its end if the files have their sizes.
+    e.committed = run->mode == LOG_REPLICA &&
+                  points_find(&run->dirs[dir].points.replicated, x.topic, x.partition) == e.end;
+    x.repairable = run->mode == LOG_DISPLACED ? NULL : &e;
     x.tag = j;
     int rc = start_recover(&run->dirs[dir], &x, &l, err, sizeof(err));
     if (rc == START_WAITS) {

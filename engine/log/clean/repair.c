@@ -174,6 +174,19 @@ static bool gives_up(struct repair *x, const struct damaged_range *hole)
     return true;
 }
 
+// Missing records that no replica has need the operator only if a transaction may have ended among them.
+static bool fills_gap(struct repair *x, const struct damaged_range *hole)
+{
+    struct segment_damage *d = &x->w.s->damage;
+    if (!x->plan || !is_accepted_gap(x->w.s, &x->range))
+        return false;
+    if (marker_plan_needs_outcome(x->plan, hole->from, hole->upto)) {
+        d->gap_accepted = false;
+        d->partly_held = true; // a transaction is, so the gap is not accepted again
+    }
+    return d->gap_accepted;
+}
+
 static int pass_hole(struct repair *x)
 {
     bool diverged = repair_rest_has_diverged(x);
@@ -188,8 +201,7 @@ static int pass_hole(struct repair *x)
         x->mended |= had_common_damage(x);
         x->diverged = true;
         rc = fill(x, hole.upto, false);
-    } else if ((x->plan && is_accepted_gap(x->w.s, &x->range)) || gives_up(x, &hole) ||
-               SL_CANARY(REPAIR_DROPS)) {
+    } else if (fills_gap(x, &hole) || gives_up(x, &hole) || SL_CANARY(REPAIR_DROPS)) {
         x->mended = true;
         rc = fill(x, hole.upto, true);
     } else {

@@ -94,12 +94,18 @@ static int add_marker(struct marker_plan *m, struct lost_marker marker)
 }
 
 // ---- batches and holes --------------------------------------------------------------------------------------------------------
+// An index that was rebuilt without a missing segment joins a transaction that ended there to its producer's next one.
+static bool may_be_joined(const struct marker_plan *m, const struct writer *w, const struct aborted_txn *t)
+{
+    return m->s->damage.lacks_end && t->first_offset <= w->last && t->last_offset >= segment_end_offset(m->s);
+}
+
 // Where the producer's first transaction begins that was not committed, from that of its last batch on.
 static int64_t first_uncommitted(const struct marker_plan *m, const struct writer *w)
 {
     const struct aborted_list *list = &m->l->aborted;
     for (uint32_t i = aborted_list_from(list, w->last + 1); i < list->n; i++)
-        if (list->v[i].producer_id == w->id)
+        if (list->v[i].producer_id == w->id && !may_be_joined(m, w, &list->v[i]))
             return SL_MIN(list->v[i].first_offset, w->open_from);
     return w->open_from;
 }
@@ -280,9 +286,8 @@ int marker_plan_begin(struct marker_plan **out, struct segment *s)
     if (!m)
         return -ENOMEM;
     *m = (struct marker_plan){.l = l, .s = s, .give_up = l->cfg.give_up};
-    // Missing segments may have taken their indexes along. Once readers skip them, the index is what they have gone by.
-    m->index_is_sound =
-        (!l->aborts_unread && (!s->damage.lacks_end || s->damage.gap_accepted)) || SL_CANARY(OUTCOME_GUESSED);
+    // Missing segments may have taken their indexes along.
+    m->index_is_sound = (!l->aborts_unread && !s->damage.lacks_end) || SL_CANARY(OUTCOME_GUESSED);
     struct producer_state snapshot;
     producer_state_init(&snapshot, 0);
     int rc = find_end(m, &snapshot);
@@ -318,8 +323,7 @@ static int64_t free_offset(const struct marker_plan *m, int64_t from, int64_t up
 
 static bool knows_outcome(const struct marker_plan *m)
 {
-    return m->index_is_sound ||
-           (m->give_up.outcome != OUTCOME_UNSTATED && m->give_up.partition == m->l->partition);
+    return m->index_is_sound || (m->give_up.outcome != OUTCOME_UNSTATED && log_may_give_up(m->s));
 }
 
 int marker_plan_finish(struct marker_plan *m)

@@ -318,7 +318,7 @@ static int clean_last(struct scan *sc, bool *sound)
     return clean_end(sc, log_active(l), sound);
 }
 
-// Whether a replica can keep the end that the shutdown noted, and with it all that is sound, and leave the rest to the repair.
+// Whether a log can keep the end that the shutdown noted, and with it all that is sound, and leave the rest to the repair.
 // Missing records must have been committed, since no other replica may have the others.
 static bool may_keep_end(const struct scan *sc)
 {
