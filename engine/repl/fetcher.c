@@ -286,6 +286,7 @@ struct followed *fetcher_add(struct replicator *x, struct part *p, int32_t leade
     uint64_t lanes = (uint64_t)cfg_int(meta_image_get(x->r)->config, CFG_NUM_REPLICA_FETCHERS);
     uint32_t lane =
         (uint32_t)(sl_hash_u64(sl_uuid_hash(log_topic_id(l)) + (uint32_t)log_partition(l)) % lanes);
+    lane = lane * SLOW_DISK_GROUPS + replica_disk_group(p);
     struct followed *t = *replica_user(p);
     SL_ASSERT(!replica_leads(p) && (!t || t->part == p));
     if (!t || t->f->leader != leader || t->f->lane != lane) {

@@ -465,6 +465,11 @@ bool replica_reports_slow_disk(const struct shard *front)
     return false;
 }
 
+uint32_t replica_disk_group(const struct part *p)
+{
+    return p->s->cfg.dir_no % SLOW_DISK_GROUPS;
+}
+
 uint64_t leader_disk_slow_for(const struct part *p)
 {
     const struct slow_account *a = p->replica->lead.removes_slow ? own_disk(p) : NULL;

@@ -15,6 +15,10 @@ struct shard;
 #define SLOW_DISK_RACK "sluice.slow.disk"
 // Whether this reactor's fetchers are to send that.
 bool replica_reports_slow_disk(const struct shard *front);
+// A fetcher waits for its appends, so log directories have their own, and a slow one does not delay the others. This is the
+// partition's group, below SLOW_DISK_GROUPS. The limit bounds connections, receive buffers and fetch sessions.
+enum { SLOW_DISK_GROUPS = 4 };
+uint32_t replica_disk_group(const struct part *p);
 
 // For how long there has been evidence that this leader's own disk is the outlier. 0: it is not, it does not lead, removal is off, or
 // too few fast replicas would remain.

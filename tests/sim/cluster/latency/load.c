@@ -60,6 +60,8 @@ static void measure(struct load *l, enum load_kind kind, uint64_t since)
 
 static void complete(struct load *l, enum load_kind kind, uint64_t *since)
 {
+    if (l->gauges[kind].limit_ns && now(l) - *since > l->gauges[kind].limit_ns)
+        run_say(l->c->r, "  an operation of kind %d took %u ms", kind, (uint32_t)((now(l) - *since) / MS));
     measure(l, kind, *since);
     l->gauges[kind].completed++;
     *since = 0;
