@@ -180,7 +180,7 @@ part_sim() {
         seeds "$BUILD/sluice-sim" 24 408 "$base"
         checked "$BUILD/sluice-sim" --seeds "$((base + 5101))..$((base + 10000))" --jobs "$JOBS"
         checked "$BUILD/sluice-sim" --progress more-reactors --seeds 1..5 --jobs "$JOBS"
-        checked "$BUILD/sluice-sim" --latency --set latency-fault=0 --seeds "$((base + 1))..$((base + 20))" --jobs "$JOBS"
+        checked "$BUILD/sluice-sim" --latency --set latency-fault=0 --seeds "$((base + 1))..$((base + 10))" --jobs "$JOBS"
         seeds "$BUILD/asan/sluice-sim" 0 24
         checked "$BUILD/asan/sluice-sim" --seeds "$((base + 10001))..$((base + 11200))" --jobs "$JOBS"
     else

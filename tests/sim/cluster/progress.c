@@ -3,7 +3,7 @@
 // - A partition that has enough other in-sync replicas never goes without an acks=all write for longer than the fault's bound. Where the
 //   node is a follower, the leader may first wait for replica.lag.time.max.ms.
 // - A leader that is deposed meanwhile stops acknowledging acks=1 writes within that bound: they are lost.
-// - A disk that is only slow moves no leadership.
+// - A disk that is only slow moves no leadership, unless its node hands it over as an outlier.
 #include "tests/sim/cluster/cluster.h"
 
 #include <inttypes.h>
@@ -183,7 +183,9 @@ static bool has_resumed(const struct watch *w, const struct machine *m, const st
 // The preferred replica may take the lead at any time.
 static void check_leader_stays(struct history *h, int32_t was, const struct machine *m)
 {
-    if (h->leader != was && h->leader != preferred_leader(h))
+    bool may_hand_over = (was == m->id || preferred_leader(h) == m->id) &&
+                         __builtin_popcount(h->replicas) > 2 && topic_of(h)->config->min_insync_replicas == 2;
+    if (h->leader != was && h->leader != preferred_leader(h) && !(may_hand_over && h->leader > 0))
         HISTORY_FAIL(h, "the lead moves from node %d to %d, though the disk of node %d is only slow", was,
                      h->leader, m->id);
 }

@@ -155,6 +155,7 @@ static void flapping_disk(struct trial *t)
 {
     uint32_t spells = 0, minutes = CHOICE("minutes", 60U);
     uint64_t ns = CHOICE("slow-ms", 30 + run_below(t->r, 470)) * MS;
+    t->reactors = SL_MIN(t->reactors, 2U); // or the hour could exceed the CPU limit of a seed
     t->load.partitions = SL_MIN(t->load.partitions, 6U);
     t->load.rate = CHOICE("records-per-s", 1 + run_below(t->r, 2 * t->load.partitions));
     begin(t);
