@@ -79,22 +79,26 @@ def silent_host(ctx):
             subprocess.run([*mute, "del", "from", node.host, "blackhole"], check=True)
 
 
+def cut_leader_off(c, name, node):
+    rest = [n for n in c.nodes if n is not node]
+    c.create(name, 1, [node, *rest])
+    c.write(name, b"first")
+    with network.cut(node, rest):
+        began = time.monotonic()
+        c.until(lambda: c.partitions(name, rest[0])[0].leader != node.id, "another leader")
+        c.ctx.results.say(f"      a cut-off {name} led for {time.monotonic() - began:.1f} s")
+        check(any(f"fencing broker {node.id}: it is unreachable" in n.said() for n in rest), "it is not fenced early")
+        c.until(lambda: "this broker is isolated" in node.said(), "it to suspend itself")
+    c.until(lambda: len(c.partitions(name, rest[0])[0].isr) == 3, "it to return")
+
+
 def fenced_early(ctx):
     """A broker is cut off from the other nodes, and then the active controller. Neither keeps its session."""
     c = cluster(ctx)
     with network.routed(c.nodes):
         c.start()
-        for name, node in (("broker", other(c, c.active())), ("controller", c.active())):
-            rest = [n for n in c.nodes if n is not node]
-            c.create(name, 1, [node, *rest])
-            c.write(name, b"first")
-            with network.cut(node, rest):
-                began = time.monotonic()
-                c.until(lambda: c.partitions(name, rest[0])[0].leader != node.id, "another leader")
-                ctx.results.say(f"      a cut-off {name} led for {time.monotonic() - began:.1f} s")
-                check(any(f"fencing broker {node.id}: it is unreachable" in n.said() for n in rest), "it is not fenced early")
-                c.until(lambda: "this broker is isolated" in node.said(), "it to suspend itself")
-            c.until(lambda: len(c.partitions(name, rest[0])[0].isr) == 3, "it to return")
+        cut_leader_off(c, "broker", other(c, c.active()))
+        cut_leader_off(c, "controller", c.active())
 
 
 def connections(c, node):
