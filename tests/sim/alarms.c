@@ -56,12 +56,22 @@ static void partition_of(const char *text, char out[NAME_BYTES])
     }
 }
 
+// A node whose metadata does not have the topic yet reports its id. Then only the numbers can be compared.
+static bool is_same_partition(const char *excused, const char *reported)
+{
+    enum { TOPIC_ID_LENGTH = 22 };
+    const char *number = strrchr(reported, '-');
+    if (number && number - reported == TOPIC_ID_LENGTH)
+        return !strcmp(strrchr(excused, '-'), number);
+    return !strcmp(excused, reported);
+}
+
 // `partition` NULL: for any one.
 static bool is_excused(const struct sim_host *host, const char *partition, uint32_t kind)
 {
     for (const struct excuse *x = excuses; x; x = x->next)
         if (x->host == host && x->kinds & kind &&
-            (!partition || !x->partition[0] || !strcmp(x->partition, partition)))
+            (!partition || !x->partition[0] || is_same_partition(x->partition, partition)))
             return true;
     return false;
 }
