@@ -223,7 +223,7 @@ seeds() {
 2 --shapes --set paced=1
 1 --shapes --set paced=1,load-percent=48
 18 --cluster
-44 --latency
+48 --latency
 12 --tier
 12 --tier --txns
 12 --tier --cluster

@@ -105,7 +105,18 @@ static uint64_t silence_limit(const struct node *n)
     return SL_MAX(SL_MIN(session, lag / 4 * 3), least);
 }
 
-// The brokers that are in sync in a partition which this one leads.
+// The follower that falls silent first may be removed as slow. It still has to count, or the second would seem to be the only one.
+static bool should_fetch(const struct meta_image *img, const struct meta_topic *t,
+                         const struct meta_partition *p, int32_t id)
+{
+    if (meta_ids_have(p->isr, p->isr_n, id))
+        return id != img->node_id;
+    const struct meta_broker *b = meta_find_broker(img, id);
+    return b && !b->fenced && p->isr_n >= 2 && t->config->slow_replica_removal &&
+           t->config->min_insync_replicas >= 2;
+}
+
+// The followers of the partitions which this broker leads.
 static void expect_followers(struct node *n)
 {
     struct monitor *x = &n->monitor;
@@ -117,8 +128,9 @@ static void expect_followers(struct node *n)
     for (uint32_t i = 0; i < img->topics_n; i++)
         for (uint32_t k = 0; k < img->topics[i]->partitions_n; k++) {
             const struct meta_partition *p = &img->topics[i]->partitions[k];
-            for (uint32_t j = 0; p->leader == img->node_id && j < p->isr_n; j++)
-                expected[health_follower(p->isr[j])] |= p->isr[j] != img->node_id;
+            for (uint32_t j = 0; p->leader == img->node_id && j < p->replicas_n; j++)
+                expected[health_follower(p->replicas[j])] |=
+                    should_fetch(img, img->topics[i], p, p->replicas[j]);
         }
     for (uint32_t i = 0; i < HEALTH_FOLLOWERS; i++)
         if (!expected[i] || !x->expected_since[i])

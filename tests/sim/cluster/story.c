@@ -511,7 +511,7 @@ static void choose_settings(struct cluster *c)
                                       : 4) &&
         !cluster_has_rush(r->seed))
         progress_choose(c);
-    c->has_outlier = CHOICE("outlier", run_chance(r, 1, 2)) && !c->fault && !c->default_timeouts &&
+    c->has_outlier = CHOICE("outlier", run_chance(r, 1, 3)) && !c->fault && !c->default_timeouts &&
                      !cluster_has_rush(r->seed) && !cluster_is_backdrop(r) && CHOICE("troubles", 1);
     if (c->has_outlier) // else the lag limit would come first
         c->lag_ms = 1600;
@@ -577,7 +577,7 @@ void story_cluster(struct run *r)
     if (!c->default_timeouts) { // with those it would take minutes: such a story is for the progress oracle
         c->erring = c->errs;
         uint32_t n = 4 + run_below(r, r->tiered ? 8 : CLUSTER_TROUBLES - 4);
-        troubles(c, CHOICE("troubles", c->has_outlier ? n / 3 : n), trouble);
+        troubles(c, CHOICE("troubles", c->has_outlier ? n / 4 : n), trouble);
         cluster_pass(c, cluster_a_while(c));
     }
     end(c);

@@ -151,6 +151,22 @@ static void second_node_dies(struct trial *t)
     trial_heal(t, 2 * RETURN_MS);
 }
 
+// It has removed one follower when the others lose it too, and still has to find that the fault is its own.
+static void unreachable_leader(struct trial *t)
+{
+    begin(t);
+    uint32_t id = (uint32_t)t->victim->id, first = (uint32_t)other_node(t)->id;
+    t->removable = UINT32_MAX; // it cannot know that before
+    cluster_block_port(&t->c, first, id, CLUSTER_PORT);
+    trial_pass(t, run_below(t->r, 2000));
+    for (uint32_t other = 1; other <= t->c.n; other++)
+        cluster_block_port(&t->c, other, id, CLUSTER_PORT);
+    trial_pass(t, SESSION_BOUND_MS + 1000);
+    trial_expect(t, LOAD_PRODUCE, SESSION_BOUND_MS, TRIAL_UNBOUNDED);
+    trial_expect(t, LOAD_OFFSETS, SESSION_BOUND_MS, TRIAL_UNBOUNDED);
+    trial_heal(t, 2 * RETURN_MS);
+}
+
 static void flapping_disk(struct trial *t)
 {
     uint32_t spells = 0, minutes = CHOICE("minutes", 60U);
@@ -271,6 +287,7 @@ static const struct {
     {"overloaded disks", overloaded_disks},
     {"a node that was always slower", always_slower},
     {"short stalls", short_stalls},
+    {"an unreachable leader", unreachable_leader},
 };
 
 void story_latency(struct run *r)
