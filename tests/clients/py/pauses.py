@@ -10,12 +10,14 @@ import json
 import sys
 import threading
 import time
+import uuid
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 
 BOOTSTRAP, TOPIC, PARTITIONS, ACKS = sys.argv[1], sys.argv[2], int(sys.argv[3]), sys.argv[4]
 COMMON = {"bootstrap.servers": BOOTSTRAP, **dict(setting.split("=") for setting in sys.argv[5:])}
 PATIENCE = 60
+RUN = uuid.uuid4().bytes  # earlier runs have left the same numbers in the topic
 sent, unread, read = {}, {}, set()  # by number: since when it waits for its acknowledgement, and to be read
 worst = {"producer": 0.0, "consumer": 0.0}
 newest = [-1] * PARTITIONS  # that was read
@@ -39,7 +41,7 @@ def write():
         for partition in range(PARTITIONS):
             with lock:
                 sent[number] = time.monotonic()
-            producer.produce(TOPIC, b"%012d" % number + bytes(500), partition=partition, on_delivery=delivered)
+            producer.produce(TOPIC, b"%012d" % number + RUN.rjust(500, b"\0"), partition=partition, on_delivery=delivered)
             number += 1
         producer.poll(0)
     producer.flush(PATIENCE)
@@ -50,7 +52,7 @@ def consume():
     consumer.assign([TopicPartition(TOPIC, p, OFFSET_BEGINNING) for p in range(PARTITIONS)])
     while not over.is_set():
         for message in consumer.consume(1000, 0.05):
-            if message.error():
+            if message.error() or not message.value().endswith(RUN):
                 continue
             number, now = int(message.value()[:12]), time.monotonic()
             with lock:
