@@ -25,7 +25,7 @@ def drawn(kind, draw, node, disks):
     def some(items):
         return draw.sample(items, draw.choice([1, len(items)]))
 
-    others = [other for other in node.cluster.nodes if other is not node]
+    others = [other for other in node.cluster.brokers if other is not node]
     with contextlib.ExitStack() as stack:
         if kind == "slow_disk":
             ms, chosen = draw.choice([30, 100, 500, 500, 1500]), some(disks)
@@ -33,7 +33,7 @@ def drawn(kind, draw, node, disks):
                 stack.enter_context(disk.slowed(ms))
             yield f"node {node.id} takes {ms} ms more on {[disk.dir.parent.name for disk in chosen]}"
         elif kind == "slow_link":
-            kbit, sources = draw.choice([100, 400, 2000]), some(others)
+            kbit, sources = draw.choice([25, 100, 400]), some(others)
             stack.enter_context(network.throttled(node, sources, kbit))
             yield f"node {node.id} gets {kbit} kbit/s from nodes {[n.id for n in sources]}"
         elif kind == "dead_link":
