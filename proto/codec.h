@@ -146,7 +146,7 @@ struct kp_api {
 #ifdef __cplusplus
     char class_;
 #else
-    char class; /* 'A', 'B', 'C': see docs/PROTOCOL.md */
+    char class; /* 'A', 'B', 'C': see docs/internals/protocol.md */
 #endif
 };
 

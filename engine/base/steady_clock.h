@@ -1,4 +1,4 @@
-// The rules by which a node trusts its wall clock (docs/CLOCKS.md). No I/O; one thread.
+// The rules by which a node trusts its wall clock (docs/OPERATIONS.md). No I/O; one thread.
 //
 // The steady clock runs with the monotonic clock, and follows the wall clock only with a delay. Together with the other nodes'
 // steady clocks it gives a range for the true time. Expiry uses the earliest time that may be true, and stamps the latest, so an

@@ -1,4 +1,4 @@
-// The scrubber's access to the metadata log, on the controller's reactor. Damage is repaired from memory (docs/SCRUBBING.md).
+// The scrubber's access to the metadata log, on the controller's reactor. Damage is repaired from memory (docs/DISKS.md).
 #ifndef SLUICE_ENGINE_META_SCRUB_H
 #define SLUICE_ENGINE_META_SCRUB_H
 

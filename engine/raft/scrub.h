@@ -1,4 +1,4 @@
-// These functions look for damage in the files of a metadata log (docs/SCRUBBING.md). They run in a fiber on the log's reactor.
+// These functions look for damage in the files of a metadata log (docs/DISKS.md). They run in a fiber on the log's reactor.
 #ifndef SLUICE_ENGINE_RAFT_SCRUB_H
 #define SLUICE_ENGINE_RAFT_SCRUB_H
 

@@ -1,4 +1,4 @@
-"""Prints the definitions as JSON, for tests, and as docs/PROTOCOL.md."""
+"""Prints the definitions as JSON, for tests, and as docs/internals/protocol.md."""
 
 import json
 

@@ -5,7 +5,7 @@
                                    DIR/table.c, DIR/reflect.c; files whose text is unchanged are left alone
     protogen.py DEFS --list        the files that --out writes, one a line (CMake asks)
     protogen.py DEFS --json        the definitions, for tests that compare them
-    protogen.py DEFS --markdown    docs/PROTOCOL.md
+    protogen.py DEFS --markdown    docs/internals/protocol.md
 """
 
 import argparse
