@@ -189,7 +189,8 @@ static bool in_doubt(struct followed *t, int64_t committed)
         return false;
     if (may_lack_by_election(t, committed) && !SL_CANARY(TRUNCATION_IS_ROLLBACK))
         return false;
-    set_back(t, "it lacks committed records, and waits for the controller's decision");
+    set_back(
+        t, "it is behind the high watermark, and waits for metadata that shows whether it has left the ISR");
     if (!x->doubting) {
         x->doubting = true;
         x->doubt = (struct node_doubt){t->key.topic_id, t->key.partition, t->partition_epoch};
