@@ -208,6 +208,9 @@
     X(SLOW_REPLICA_STAYS, "a replica that is far slower than the others stays in the ISR")                   \
     X(SLOW_WITHOUT_COMPARISON, "a replica is removed although the others are as slow")                       \
     X(SLOW_WITHOUT_HISTORY, "a replica is removed although it has always been slower")                       \
+    X(THROTTLED_IS_SLOW, "the target of a throttled reassignment leaves its other ISRs")                     \
+    X(OWN_VERDICT_KEPT, "a former leader whose disk is slower for good cannot be accepted")                  \
+    X(EARLY_FENCINGS_UNLIMITED, "more than one broker is fenced early within a session")                     \
     X(PROBATION_NOT_DOUBLED, "a replica that is slow again and again returns as soon each time")             \
     X(FULL_DISK_LEADS, "health: a broker whose disk is full keeps its leaderships")                          \
     X(STALLED_DISK_LEADS, "health: a broker whose disk is stalled keeps its leaderships")                    \

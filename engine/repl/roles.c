@@ -2,6 +2,7 @@
 #include "engine/repl/repl_private.h"
 
 #include "engine/meta/replica_needs.h"
+#include "engine/shard/slow_replicas.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,6 +16,14 @@ static uint64_t throttled_rate(const struct meta_image *img, enum cfg_key key)
 {
     int64_t rate = cfg_int(img->config, key);
     return rate == INT64_MAX ? 0 : (uint64_t)SL_MAX(rate, INT64_C(1));
+}
+
+static bool throttles_followers(const struct meta_topic *t)
+{
+    for (const struct meta_config_entry *e = t->configs; e < t->configs + t->configs_n; e++)
+        if (!strcmp(e->key, "follower.replication.throttled.replicas"))
+            return e->value && *e->value;
+    return false;
 }
 
 // ---- roles ------------------------------------------------------------------------------------------------------------------
@@ -55,6 +64,7 @@ static void lead(struct replicator *x, struct part *p, const struct meta_topic *
                                 .peers = peers};
     role.removes_slow =
         t->config->slow_replica_removal && meta_feature_level(img, "eligible.leader.replicas.version") > 0;
+    role.followers_throttle = mp->isr_n < mp->replicas_n && throttles_followers(t);
     role.throttled = x->owner.leader_throttle.rate && mp->leader_throttled;
     for (uint32_t i = 0; i < mp->replicas_n; i++)
         if (mp->replicas[i] != img->node_id)
@@ -113,6 +123,8 @@ void roles_assign(struct replicator *x, struct part *p)
     if (mp)
         replica_allow_caching(p,
                               meta_dir_is_real(&mp->directory) && !meta_is_withheld(img, &t->id, partition));
+    if (t)
+        replica_configure_removal(p, t->config->slow_replica_removal);
     enum meta_role role = rests ? META_ABSENT : meta_role_of(mp, img->node_id);
     if (role != META_LEADER || mp->replicas_n == 1)
         repair_end_leading(x, p);

@@ -352,6 +352,7 @@ void leader_update(struct part *p, const struct replica_lead *lead, bool begins)
         append_expect_first_batches(p);
     x->too_few = x->peers_in_sync + 1 < SL_MIN(lead->min_in_sync, x->peers_n + 1);
     x->throttled = lead->throttled;
+    x->followers_throttle = lead->followers_throttle;
     x->rack = lead->rack;
     for (uint32_t i = 0; i < x->peers_n; i++)
         if (x->peers[i].current_until > reactor_now(p->s->r))

@@ -60,6 +60,7 @@ struct replica_lead {
     uint32_t min_in_sync; // min.insync.replicas
     uint64_t rack;
     bool throttled;
+    bool followers_throttle;          // those outside of the ISR may pause between their fetches
     bool removes_slow;                // sluice.slow.replica.removal is on, and the cluster has the ELR
     const struct replica_peer *peers; // copied
     uint32_t peers_n;

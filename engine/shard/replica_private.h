@@ -48,7 +48,7 @@ struct leading {
     struct hand_over hand_over;
     uint64_t quiet_until;   // no proposal before: the last one was refused
     uint64_t resends_until; // leader_awaits_resends
-    bool removes_slow;
+    bool removes_slow, followers_throttle;
     uint32_t min_in_sync;
     uint64_t began_at, written_at; // in this epoch; the latter only with removes_slow
 };
@@ -79,6 +79,7 @@ struct replica {
     struct list_node proposing; // on the row's `proposals`, while it has one
     struct list_node delayed;   // slow_replicas.c
     struct slow_track own_disk;
+    bool removal_is_on; // replica_configure_removal
     struct following follow;
     struct caching caching;
     bool redirects; // follower_redirect

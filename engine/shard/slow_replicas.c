@@ -1,5 +1,5 @@
-// See slow_replicas.h. A follower's sample begins when records are ready for it, or are sent. It ends when the partition that was sent first
-// reports progress, so it measures one round and not the backlog.
+// See slow_replicas.h. A follower's sample begins when records are ready for it, or are sent. It ends when the partition that was sent
+// first reports progress, so it measures one round and not the backlog.
 #include "engine/shard/slow_replicas.h"
 
 #include "engine/base/must.h"
@@ -280,6 +280,9 @@ void slow_on_append(struct part *p, int64_t end)
     struct slow_watch *w = p->s->row->slow;
     struct slow_account *a = w ? own_disk(p) : NULL;
     uint64_t now = now_of(p->s);
+    // A verdict that has stood without a comparison for so long may be due to a higher load, on all replicas.
+    if (a && x->lead.removes_slow && now - a->compared_at >= OWN_VERDICT_NS)
+        slowness_forget(&a->s, false);
     // After the hand-over, its writes as a follower show when the disk has recovered.
     if (a && !a->s.since && (x->lead.removes_slow || own_verdict_stands(a, now))) {
         if (x->lead.removes_slow && x->lead.peers_in_sync > 1)
@@ -312,7 +315,9 @@ void slow_on_sent(struct part *p, struct progress *f, uint32_t bytes)
     if (!a || !bytes)
         return;
     // A partition that fails on the follower is sent again and again, which says nothing of the others.
-    if (!(a->s.since && a->sent_at) && f->slow.offset != f->end) {
+    // Nor does one that waits for its throttle.
+    bool paced = !f->is.in_sync && p->replica->lead.followers_throttle && !SL_CANARY(THROTTLED_IS_SLOW);
+    if (!paced && !(a->s.since && a->sent_at) && f->slow.offset != f->end) {
         if (!a->s.since)
             begin(p->s->row->slow, a);
         compare_within(a, p);
@@ -426,15 +431,24 @@ void slow_attach(struct part *p, struct progress *f)
     struct slow_account *a = NULL;
     if (p->replica->lead.removes_slow)
         a = account_of(watch_of(p->s->row), f->is.id, f->is.directory, log_get_config(p->log)->write_caching);
-    else if (
-        f->slow.account) // turning removal off and on again accepts a replica that has become slower for good
-        slowness_forget(&f->slow.account->s, true);
     if (a != f->slow.account)
         slow_detach(p, f);
     f->slow.account = a;
     if (a && a->broker_epoch != f->is.broker_epoch) { // it was silent because it restarted
         a->broker_epoch = f->is.broker_epoch;
         slowness_forget(&a->s, false);
+    }
+}
+
+void replica_configure_removal(struct part *p, bool on)
+{
+    const struct slow_watch *w = p->s->row->slow;
+    bool ends = p->replica->removal_is_on && !on;
+    p->replica->removal_is_on = on;
+    for (struct slow_account *a = ends && w ? w->accounts : NULL; a; a = a->next) {
+        if (a->broker != SELF || !SL_CANARY(OWN_VERDICT_KEPT))
+            slowness_forget(&a->s, true);
+        a->reported_at = 0;
     }
 }
 

@@ -157,7 +157,8 @@ static void cut(const struct qnode *n)
     }
 }
 
-// One disk or metadata log at a time, and never the only one with a record. Voters of kraft.version 0 look like their successors on a new disk.
+// One disk or metadata log at a time, and never the only one with a record. Voters of kraft.version 0 look like their
+// successors on a new disk.
 static bool may_lose(const struct qnode *n, bool disk)
 {
     const struct quorum *all = n->all;

@@ -118,7 +118,8 @@ void qnode_damage_and_crash(struct qnode *n)
     qnode_crash(n, true);
 }
 
-// The leader is cut off with records that are not committed. Its first repairs are of damage that a start does not mind, and it crashes in them.
+// The leader is cut off with records that are not committed. Its first repairs are of damage that a start does not
+// mind, and it crashes in them.
 void quorum_drill_repair(struct qnode *leader)
 {
     struct quorum *all = leader->all;

@@ -213,7 +213,7 @@ void control_work(struct meta *m)
     if (gone >= 0 && now >= c->hasty_at) {
         c->hasty_at = now + c->sessions.term; // a fault on this side must not take all brokers out
         fence(m, gone, "refuses connections");
-    } else if (dead >= 0 && now >= c->hasty_at) {
+    } else if (dead >= 0 && (now >= c->hasty_at || SL_CANARY(EARLY_FENCINGS_UNLIMITED))) {
         c->hasty_at = now + c->sessions.term;
         reactor_count(m->r, METRIC_SILENT_FENCINGS, 1);
         fence(m, dead, "is unreachable from this controller and from another broker");

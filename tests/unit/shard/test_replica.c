@@ -6,7 +6,7 @@
 enum { MS = 1000000, LAG_MS = 1000, BROKER_EPOCH = 70 };
 
 static struct replica_owner owner;
-static struct replica_peer peers[2];
+static struct replica_peer peers[4]; // mostly two are in use
 static struct replica_lead role;
 static uint64_t paid_until;
 
@@ -44,7 +44,7 @@ static void begin(struct broker *b)
                                    .lag_ns = (uint64_t)LAG_MS * MS,
                                    .leader_throttle.paid_until = &paid_until};
     (void)replica_own(b->r, &owner);
-    for (int32_t i = 0; i < 2; i++)
+    for (int32_t i = 0; i < 4; i++)
         peers[i] = (struct replica_peer){.id = 2 + i,
                                          .broker_epoch = BROKER_EPOCH,
                                          .rack = 2 + (uint64_t)i,
@@ -644,7 +644,7 @@ static void an_outlier_leaves_and_returns(struct broker *b)
 
 static void enough_replicas_remain(struct broker *b)
 {
-    for (int rule = 0; rule <= 6; rule++) {
+    for (int rule = 0; rule <= 7; rule++) {
         peers[1].broker_epoch++;
         in_sync(b, true, true);
         peers[1].broker_epoch--;
@@ -654,8 +654,9 @@ static void enough_replicas_remain(struct broker *b)
         peers[0].rack = rule == 3 ? role.rack : 2;
         peers[0].syncs = rule != 4;
         peers[0].eligible = rule != 5;
+        role.peers_n = rule == 6 ? 4 : 2; // two of five are no majority
         in_sync(b, rule != 5, true);
-        assert_int_equal(proposal_after_stall(b), rule == 6 ? 12 : 0);
+        assert_int_equal(proposal_after_stall(b), rule == 7 ? 12 : 0);
     }
 }
 
@@ -663,9 +664,30 @@ static void probation_ends_in_an_outage(struct broker *b)
 {
     lead_with_history(b);
     assert_int_equal(proposal_after_stall(b), 12);
-    in_sync(b, false, false);
-    report(b, 3, ends_of(b).appended_end);
-    assert_int_equal(proposal(b), 13);
+    for (int lack = 0; lack < 3; lack++) { // a second rack, Sluice replica or replica
+        peers[0].rack = lack == 0 ? role.rack : 2;
+        peers[0].syncs = lack != 1;
+        in_sync(b, lack != 2, false);
+        report(b, 3, ends_of(b).appended_end);
+        assert_int_equal(proposal(b), lack == 2 ? 13 : 123);
+    }
+}
+
+static void own_disk_is_compared_with_disks(struct broker *b)
+{
+    for (int syncs = 0; syncs < 2; syncs++) {
+        struct t_append x;
+        lead_with_history(b);
+        peers[0].syncs = peers[1].syncs = syncs;
+        in_sync(b, true, true);
+        sim_world_faults(b->w)->writes_wait_until = sim_now_ns(b->w) + 2 * T_SECOND;
+        start(b, &x, 1);
+        report(b, 2, ends_of(b).appended_end);
+        report(b, 3, ends_of(b).appended_end);
+        assert_int_equal(t_append_end(b, &x), 0);
+        assert_int_equal(replica_reports_slow_disk(b->s), syncs);
+        assert_int_equal(leader_disk_slow_for(part_of(b)) > 0, syncs);
+    }
 }
 
 static void a_backlog_is_not_slowness(struct broker *b)
@@ -734,6 +756,7 @@ int main(void)
         ONE_LIFE(an_outlier_leaves_and_returns),
         ONE_LIFE(enough_replicas_remain),
         ONE_LIFE(probation_ends_in_an_outage),
+        ONE_LIFE(own_disk_is_compared_with_disks),
         ONE_LIFE(a_backlog_is_not_slowness),
         ONE_LIFE(own_pauses_do_not_count),
         ONE_LIFE(idle_partitions_shrink_when_written),

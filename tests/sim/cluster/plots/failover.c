@@ -235,6 +235,15 @@ void plot_dead_host(struct stage *s)
     cut_leader_off(s, c.a, c.b, c.active, 2800 * MS, 0);
 }
 
+void plot_second_dead_host(struct stage *s)
+{
+    struct cast c = begin(s);
+    uint64_t session_ends = now(s) + 9 * SEC;
+    cut_leader_off(s, c.a, c.b, c.active, 2800 * MS, 0);
+    stage_cut(s, c.b, IDS(c.a, c.active), true);
+    nobody_is_fenced(s, c.active, session_ends - SL_MIN(session_ends, now(s)), "right after another one");
+}
+
 void plot_dead_controller_host(struct stage *s)
 {
     struct cast c = begin(s);

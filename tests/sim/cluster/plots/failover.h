@@ -14,6 +14,7 @@ void plot_slowness_follows_controller(struct stage *s);
 void plot_controller_disk_hiccup(struct stage *s);
 
 void plot_dead_host(struct stage *s);
+void plot_second_dead_host(struct stage *s);
 void plot_dead_controller_host(struct stage *s);
 void plot_host_reaches_one_broker(struct stage *s);
 void plot_dead_link_to_controller(struct stage *s);

@@ -257,3 +257,71 @@ void plot_slow_leader_of_many(struct stage *s)
     expect_successor_named(s);
     stage_verify(s, "t");
 }
+
+// ---- who stays in the ISR -----------------------------------------------------------------------------------------------------
+static void write_for(struct stage *s, uint64_t ns)
+{
+    uint32_t acks = s->acks_n;
+    for (uint64_t until = now(s) + ns; now(s) < until; stage_pass(s, 100 * MS)) {
+        s->acks_n = acks; // the stage remembers only a few
+        stage_write(s, "t");
+    }
+}
+
+static void expect_in_sync(struct stage *s, const char *topic, uint32_t replicas)
+{
+    if (stage_partition(s, topic)->isr_n != replicas)
+        run_fail(s->r, "%s has %u in-sync replicas instead of %u", topic, stage_partition(s, topic)->isr_n,
+                 replicas);
+}
+
+void plot_slower_disk_is_accepted(struct stage *s)
+{
+    begin(s);
+    slow(s, 1, 30 * MS);
+    write_for(s, 8 * SEC);
+    expect_in_sync(s, "t", 2);
+    stage_set_config(s, "t", "sluice.slow.replica.removal", "false");
+    write_for(s, 6 * SEC);
+    stage_set_config(s, "t", "sluice.slow.replica.removal", "true");
+    write_for(s, 12 * SEC);
+    expect_in_sync(s, "t", 3);
+}
+
+void plot_throttled_move(struct stage *s)
+{
+    static const char *const SETTINGS[] = {"follower.replication.throttled.rate", "10", NULL};
+    s->settings = SETTINGS;
+    s->one_reactor = true;
+    begin(s);
+    stage_create(s, "moved", "12", "2");
+    stage_set_config(s, "moved", "follower.replication.throttled.replicas", "0:3");
+    stage_move(s, "moved", "123");
+    write_for(s, 3 * SEC);
+    expect_in_sync(s, "moved", 2);
+    expect_in_sync(s, "t", 3);
+}
+
+void plot_written_partitions_shrink_together(struct stage *s)
+{
+    s->one_reactor = true; // each has its own verdict
+    begin(s);
+    stage_create(s, "idle", "123", "2");
+    stage_create(s, "recent", "123", "2");
+    stage_pass(s, 6 * SEC);
+    stage_write(s, "recent");
+    slow(s, 3, 2 * SEC);
+    stage_write(s, "t");
+    expect_in_sync(s, "t", 2);
+    expect_in_sync(s, "recent", 2);
+    expect_in_sync(s, "idle", 3);
+}
+
+void plot_slow_follower_without_elr(struct stage *s)
+{
+    stage_format_without_elr(s);
+    begin(s);
+    slow(s, 3, 30 * MS);
+    write_for(s, 4 * SEC);
+    expect_in_sync(s, "t", 3);
+}
