@@ -333,7 +333,9 @@ static int recover_clean(struct scan *sc, bool *sound)
     struct log *l = sc->l;
     const struct log_expected *e = sc->left->repairable;
     int rc = clean_last(sc, sound);
-    if (may_keep_end(sc) && (rc ? rc == -EIO || rc == -EBADMSG : !*sound || sc->end != e->end)) {
+    // A read error may pass, and a standalone broker has no other copy: its start fails (S5).
+    bool damaged = rc == -EBADMSG || (rc == -EIO && sc->left->clustered);
+    if (may_keep_end(sc) && (rc ? damaged : !*sound || sc->end != e->end)) {
         *sound = log_active(l)->unverified = true;
         sc->end = e->end;
         rc = log_outline(l).bytes < e->bytes && log_active(l)->base_offset < e->end
