@@ -115,6 +115,19 @@ def year_ahead(ctx):
     c.stop()
 
 
+def dynamic_settings(ctx):
+    """Each of them lets a leap take effect that the defaults hold back."""
+    c = Cluster(ctx)
+    node = add_with_clock(c, BOTH)
+    c.start()
+    for leap, setting in ((YEAR, f"sluice.clock.tolerance.ms={2000 * YEAR}"), (5 * YEAR, "sluice.clock.leap.max.wait.ms=1000")):
+        set_clock(node, leap)
+        await_states(c, "leaped")
+        same(0, sluice(c, "config", "set", "broker", "default", setting).returncode, f"exit status of setting {setting}")
+        await_states(c, "trusted")
+    c.stop()
+
+
 def under_kafka(ctx):
     c = Cluster(ctx, {**OFTEN, "offsets.topic.replication.factor": 1, "min.insync.replicas": 1})
     c.add(CONTROLLER, "upstream")
@@ -130,5 +143,5 @@ def under_kafka(ctx):
     c.stop()
 
 
-CASES = [year_ahead]
+CASES = [year_ahead, dynamic_settings]
 LONG = [under_kafka]
