@@ -52,6 +52,7 @@ struct machine {
     struct sim_host *host;
     enum machine_state state;
     uint64_t due;          // when it starts, or has to have stopped
+    uint64_t slow_ns;      // what disks_slow adds to a write
     bool wiped;            // and not in sync again yet
     bool ails, ailed;      // a disk is full or broken: now; at some time in this life
     bool admitted;         // its last run has compared its disks with the metadata

@@ -26,6 +26,7 @@ void disks_slow(struct cluster *c, struct machine *m, uint32_t drives, uint64_t 
 {
     run_say(c->r, "drives %#x of node %d take %u ms more for each write", drives, m->id, (uint32_t)(ns / MS));
     c->disks_failed = true; // an append that waits five seconds for the journal is refused
+    m->slow_ns = ns;
     each_drive(d, drives) sim_disk_slow_drive(m->host, d, ns);
 }
 
@@ -71,6 +72,7 @@ void disks_trouble(struct cluster *c, struct machine *m)
 
 void disks_repair(struct cluster *c, struct machine *m)
 {
+    m->slow_ns = 0;
     each_drive(d, DISK_ALL)
     {
         sim_disk_freeze_drive(m->host, d, false);

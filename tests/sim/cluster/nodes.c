@@ -235,7 +235,8 @@ void machine_stop(struct cluster *c, struct machine *m)
         return;
     run_say(c->r, "node %d stops", m->id);
     m->state = MACHINE_STOPS;
-    m->due = sim_now_ns(c->r->w) + 40 * SEC;
+    // A stop syncs about a hundred times in a row.
+    m->due = sim_now_ns(c->r->w) + 40 * SEC + 100 * m->slow_ns;
     reactor_group_stop(broker_group(m->b));
 }
 

@@ -85,6 +85,11 @@ void outage_raise_min_isr(struct cluster *c)
 static struct machine *lose_disk_in_outage(struct cluster *c, bool staggered)
 {
     struct machine *m = take_all_down(c, staggered);
+    cluster_each_node(stopping, c)
+    {
+        while (stopping->slow_ns && (stopping->state == MACHINE_STOPS || stopping->state == MACHINE_FINISHES))
+            cluster_pass(c, 10 * MS); // machine_stop has set the limit
+    }
     cluster_await(c, cluster_is_down, "all have stopped");
     if (cluster_has_zookeeper(c))
         cluster_pass(c, 2ull * c->session_ms * MS); // until no write to it can land
