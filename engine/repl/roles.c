@@ -123,8 +123,6 @@ void roles_assign(struct replicator *x, struct part *p)
     if (mp)
         replica_allow_caching(p,
                               meta_dir_is_real(&mp->directory) && !meta_is_withheld(img, &t->id, partition));
-    if (t)
-        replica_configure_removal(p, t->config->slow_replica_removal);
     enum meta_role role = rests ? META_ABSENT : meta_role_of(mp, img->node_id);
     if (role != META_LEADER || mp->replicas_n == 1)
         repair_end_leading(x, p);
@@ -159,6 +157,7 @@ void roles_assign_all(struct replicator *x)
         return;
     x->owner.leader_throttle.rate = throttled_rate(img, CFG_LEADER_REPLICATION_THROTTLED_RATE);
     x->follower_throttle.rate = throttled_rate(img, CFG_FOLLOWER_REPLICATION_THROTTLED_RATE);
+    replica_configure_removal(x->shard, cfg_bool(img->config, CFG_SLUICE_SLOW_REPLICA_REMOVAL));
     replica_each(x->shard, assign, x);
     roles_log_rest(x);
 }

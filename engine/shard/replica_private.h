@@ -79,7 +79,6 @@ struct replica {
     struct list_node proposing; // on the row's `proposals`, while it has one
     struct list_node delayed;   // slow_replicas.c
     struct slow_track own_disk;
-    bool removal_is_on; // replica_configure_removal
     struct following follow;
     struct caching caching;
     bool redirects; // follower_redirect

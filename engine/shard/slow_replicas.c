@@ -46,7 +46,7 @@ struct slow_watch {
         delayed; // struct replica: leaders that wait for an outlier, or for a replica outside of the ISR
     struct timer check;
     uint64_t due, checks;
-    bool stopped;
+    bool stopped, is_off;
 };
 
 static uint64_t now_of(const struct shard *s)
@@ -440,12 +440,13 @@ void slow_attach(struct part *p, struct progress *f)
     }
 }
 
-void replica_configure_removal(struct part *p, bool on)
+void replica_configure_removal(struct shard *front, bool on)
 {
-    const struct slow_watch *w = p->s->row->slow;
-    bool ends = p->replica->removal_is_on && !on;
-    p->replica->removal_is_on = on;
-    for (struct slow_account *a = ends && w ? w->accounts : NULL; a; a = a->next) {
+    struct slow_watch *w = front->row->slow;
+    if (!w || w->is_off == !on)
+        return;
+    w->is_off = !on;
+    for (struct slow_account *a = w->accounts; a && !on; a = a->next) {
         if (a->broker != SELF || !SL_CANARY(OWN_VERDICT_KEPT))
             slowness_forget(&a->s, true);
         a->reported_at = 0;

@@ -20,9 +20,9 @@ bool replica_reports_slow_disk(const struct shard *front);
 enum { SLOW_DISK_GROUPS = 4 };
 uint32_t replica_disk_group(const struct part *p);
 
-// sluice.slow.replica.removal of the partition's topic, in any role. When it is turned off, the reactor forgets all verdicts and usual
-// times. That is how an operator accepts a replica that has become slower for good.
-void replica_configure_removal(struct part *p, bool on);
+// The broker's sluice.slow.replica.removal. When it is turned off, the reactor forgets all verdicts and usual times. That is how an
+// operator accepts a replica that has become slower for good. A topic's setting must not do that: the other topics share the accounts.
+void replica_configure_removal(struct shard *front, bool on);
 
 // For how long there has been evidence that this leader's own disk is the outlier. 0: it is not, it does not lead, removal is off, or
 // too few fast replicas would remain.

@@ -10,6 +10,7 @@
 #include "proto/gen/heartbeat_response.h"
 #include "proto/gen/metadata_request.h"
 #include "proto/gen/metadata_response.h"
+#include "tests/sim/cluster/setting.h"
 
 #define OFFSETS "__consumer_offsets"
 enum { HISTORY_WRITES = 16 };
@@ -275,15 +276,31 @@ static void expect_in_sync(struct stage *s, const char *topic, uint32_t replicas
                  replicas);
 }
 
+static void set_removal_of_brokers(struct stage *s, const char *value)
+{
+    struct setting_change c;
+    setting_change_init(&c, "", "sluice.slow.replica.removal", value);
+    c.resource.resource_type = META_RES_BROKER;
+    if (!stage_ask(s, STAGE_CONTROLLER, KEY_INCREMENTAL_ALTER_CONFIGS, 1, &c.request, &c.response) ||
+        c.response.responses[0].error_code)
+        run_fail(s->r, "the brokers' setting is not altered");
+}
+
 void plot_slower_disk_is_accepted(struct stage *s)
 {
+    // With the simulator's smaller size, every change of the brokers' settings is refused.
+    static const char *const SETTINGS[] = {"log.cleaner.dedupe.buffer.size", "2097152", NULL};
+    s->settings = SETTINGS;
     begin(s);
+    stage_create(s, "other", "123", "2");
     slow(s, 1, 30 * MS);
-    write_for(s, 8 * SEC);
-    expect_in_sync(s, "t", 2);
-    stage_set_config(s, "t", "sluice.slow.replica.removal", "false");
     write_for(s, 6 * SEC);
-    stage_set_config(s, "t", "sluice.slow.replica.removal", "true");
+    stage_set_config(s, "other", "sluice.slow.replica.removal", "false");
+    write_for(s, 2 * SEC);
+    expect_in_sync(s, "t", 2);
+    set_removal_of_brokers(s, "false");
+    write_for(s, 6 * SEC);
+    set_removal_of_brokers(s, "true");
     write_for(s, 12 * SEC);
     expect_in_sync(s, "t", 3);
 }
