@@ -415,11 +415,14 @@ bool append_room(struct part *p, uint32_t bytes, int64_t max_timestamp)
     if (p->backpressure) {
         reactor_count(
             s->r, p->backpressure == BACKPRESSURE_JOURNAL ? METRIC_JOURNAL_WAITS : METRIC_APPENDS_SLOWED, 1);
-        if (list_empty(&s->holds[HOLD_JOURNAL]))
+        // Otherwise each request that had queued behind a refused one would wait the whole time again.
+        bool continues = s->journal_stays_full && journal_is_short(s->journal);
+        if (list_empty(&s->holds[HOLD_JOURNAL]) && !continues)
             s->journal_waits_since = reactor_now(s->r);
         part_hold(p, HOLD_JOURNAL);
         return false;
     }
+    s->journal_stays_full = false;
     return true;
 }
 

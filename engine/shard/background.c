@@ -197,6 +197,7 @@ static void journal_wait_check(struct shard *s)
     if (list_empty(&s->holds[HOLD_JOURNAL]) ||
         (now < s->journal_waits_since + HELD_NS && (!since || now < since + HELD_NS)))
         return;
+    s->journal_stays_full = journal_is_short(s->journal);
     while ((n = list_pop_front(&s->holds[HOLD_JOURNAL]))) {
         struct part *p = list_entry(n, struct part, hold_node);
         SL_LOG_EVERY(10000, SL_ERROR, "shard",

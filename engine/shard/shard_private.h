@@ -212,6 +212,7 @@ struct shard {
     uint64_t overdue_at;
     struct list_node holds[HOLDS]; // parts by their hold, in order
     uint64_t journal_waits_since;
+    bool journal_stays_full; // appends have waited for it in vain, and none has found room since
     struct ready slice_work;
     struct list_node trims;   // DeleteRecords requests that wait for a fiber (upkeep.c)
     uint32_t trimmers;        // fibers that serve them

@@ -262,6 +262,10 @@ static void stall_in_two_ways(struct broker *b)
     assert_int_equal(t_open(b, 0, "cached", 1, &c), 0);
     b->s->checkpointing = true; // as if one did not end
     produce_until_refused(b, "the journal is full");
+    uint64_t refused_at = reactor_now(b->r);
+    for (int i = 0; i < 3; i++)
+        assert_int_equal(storm(b, 1, 50000, false, 0, KERR_KAFKA_STORAGE_ERROR), 1);
+    assert_true(reactor_now(b->r) - refused_at < 5 * T_SECOND); // they do not each wait as long
     b->s->checkpointing = false;
     background_check_checkpoint(b->s);
     fiber_sleep(20 * T_SECOND);
