@@ -241,8 +241,8 @@ static void always_slower(struct trial *t)
 {
     uint64_t ns = CHOICE("slow-ms", 10 + run_below(t->r, 140)) * MS;
     bool is_far = run_chance(t->r, 1, 2);
+    t->always_slower_ns = is_far ? 0 : ns;
     trial_form(t);
-    disks_slow(&t->c, t->victim, DISK_ALL, is_far ? 0 : ns);
     for (uint32_t id = (uint32_t)t->victim->id, other = 1; is_far && other <= t->c.n; other++) {
         sim_link_delay(t->r->w, id, other, other == id ? 0 : ns / 2);
         sim_link_delay(t->r->w, other, id, other == id ? 0 : ns / 2);

@@ -162,12 +162,16 @@ void trial_form(struct trial *t)
         m->metadata_drive = CHOICE("metadata-drive", run_chance(r, 1, 4));
         machine_new_disk(c, m);
     }
+    struct machine *slower = t->always_slower_ns ? &c->nodes[run_below(r, c->n)] : NULL;
+    if (slower)
+        disks_slow(c, slower, DISK_ALL, t->always_slower_ns);
     clients_init(c);
     await(t, all_serve, PATIENCE_MS, "all nodes serve");
     c->closing = true;
     t->controller = cluster_image(c)->controller_id;
     bool controls = CHOICE("victim-controls", run_chance(r, 1, 3)) && !t->spares_controller;
     t->victim = &c->nodes[((uint32_t)t->controller - 1 + (controls ? 0 : 1 + run_below(r, c->n - 1))) % c->n];
+    t->victim = slower ? slower : t->victim;
     STEER("only-follows", t->only_follows);
     run_say(r, "trial: %s; victim=%d controller=%d nodes=%u replicas=%u reactors=%u partitions=%u rate=%u",
             t->name, t->victim->id, t->controller, c->n, t->replicas, t->reactors, t->load.partitions,
