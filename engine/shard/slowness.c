@@ -11,7 +11,7 @@ struct bound {
     uint64_t least, times_others;
 };
 static const struct bound STALLED = {100 * MS, 10}, SLOW = {20 * MS, 5};
-enum { TIMES_USUAL = 5, HISTORY_SAMPLES = 8 };
+enum { TIMES_USUAL = 5, HISTORY_SAMPLES = 8, STRAIN_WEIGHT = 8 };
 
 // The account fills with the time beyond STALLED, and with a part of each SLOW sample. The same part of other time drains it.
 static const uint64_t OUTLIER_LEVEL = 150 * MS;
@@ -22,7 +22,7 @@ static const uint64_t SLOW_REST_NS = 300 * MS;
 // A large round is slow on every disk: it gets the time for 10 MB/s.
 enum { SMALL_BYTES = 256 << 10, NS_PER_BYTE = 100 };
 
-static const uint64_t MEAN_NS = 500 * MS, USUAL_NS = 300 * SECOND;
+static const uint64_t MEAN_NS = 500 * MS, STRAIN_NS = 4 * SECOND, USUAL_NS = 300 * SECOND;
 static const uint64_t PROBATION_NS = 5 * SECOND, PROBATION_MAX_NS = 300 * SECOND, RELAPSE_NS = 600 * SECOND;
 enum { RELAPSES_MAX = 6 };
 static const uint64_t FIRST_RETURN_NS = 500 * MS, NEXT_RETURN_NS = MS;
@@ -38,17 +38,23 @@ uint64_t slowness_time(const struct slowness *a, uint64_t now)
     return SL_MAX(SL_MAX(a->last, a->mean), a->since ? now - a->since : 0);
 }
 
+// Overloaded disks fall behind in turn. While producers wait for one of them the others are fast for a moment, which proves nothing.
+static uint64_t time_as_other(const struct slowness *a, uint64_t now)
+{
+    return SL_MAX(slowness_time(a, now), STRAIN_WEIGHT * a->strain);
+}
+
 // The slowest of the fastest that would remain, so that two slow replicas of five do not hide each other. NULL: there are too few.
 static const struct slowness *slowest_remaining(const struct slowness *a, uint64_t now)
 {
     const struct slowness *found = NULL;
     SL_ASSERT(a->others_n <= SLOWNESS_OTHERS);
     for (uint32_t i = 0; i < a->others_n; i++) {
-        uint64_t time = slowness_time(a->others[i], now);
+        uint64_t time = time_as_other(a->others[i], now);
         uint32_t as_fast = 0;
         for (uint32_t k = 0; k < a->others_n; k++)
-            as_fast += slowness_time(a->others[k], now) <= time;
-        if (as_fast >= a->remaining && (!found || time < slowness_time(found, now)))
+            as_fast += time_as_other(a->others[k], now) <= time;
+        if (as_fast >= a->remaining && (!found || time < time_as_other(found, now)))
             found = a->others[i];
     }
     return found;
@@ -62,7 +68,7 @@ static uint64_t reference_of(const struct slowness *a, uint64_t now)
         return UINT64_MAX;
     bool slower =
         has_history(a) && other->usual && a->usual > other->usual && !SL_CANARY(SLOW_WITHOUT_HISTORY);
-    double time = SL_CANARY(SLOW_WITHOUT_COMPARISON) ? 0 : (double)slowness_time(other, now);
+    double time = SL_CANARY(SLOW_WITHOUT_COMPARISON) ? 0 : (double)time_as_other(other, now);
     return (uint64_t)SL_MIN(slower ? time * (double)a->usual / (double)other->usual : time, (double)USUAL_NS);
 }
 
@@ -180,6 +186,16 @@ static void learn_usual(struct slowness *a, uint64_t time)
     a->usual = toward(a->usual, capped, SL_MAX(1.0 / (double)a->samples, (double)time / (double)USUAL_NS));
 }
 
+static void learn_strain(struct slowness *a, uint64_t now)
+{
+    uint64_t time = now - a->since;
+    a->strain = toward(a->strain, 0, (double)(now - a->sampled_at) / (double)STRAIN_NS);
+    if (slowness_on_probation(a, now)) // it was alone in that
+        a->strain = 0;
+    else if (has_history(a) && time > SL_MAX(SLOW.least, 2 * a->usual))
+        a->strain += toward(0, time, (double)time / (double)STRAIN_NS);
+}
+
 void slowness_end(struct slowness *a, uint64_t now)
 {
     SL_ASSERT(a->since && a->since <= now);
@@ -193,6 +209,7 @@ void slowness_end(struct slowness *a, uint64_t now)
         drain(a, time);
     if (!a->partial) {
         a->mean = toward(a->mean, time, (double)(now - a->sampled_at) / (double)MEAN_NS);
+        learn_strain(a, now);
         a->last = time;
         a->sampled_at = now;
     }

@@ -25,6 +25,7 @@ struct slowness {
 
     uint64_t last, mean, usual; // of finished samples: the last, those of half a second, and those of minutes
     uint64_t sampled_at, samples; // when the last ended, and how many `usual` has
+    uint64_t strain; // the mean over some seconds, in which rests and ordinary samples count as 0
     bool last_was_slow;
     uint64_t level, drained_at; // of the account
 

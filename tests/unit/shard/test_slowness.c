@@ -83,6 +83,15 @@ static void equals_and_the_always_slower_stay(void **state)
     }
 }
 
+static void overloaded_disks_take_turns(void **state)
+{
+    begin_healthy(3);
+    for (int i = 0; i < 10; i++)
+        assert_int_equal(run(600, 1, 300, 1) + run(2000, 1, 1, 1) + run(600, 600, 1, 1), 0);
+    assert_int_equal(run(30000, 1, 1, 1), 0);
+    assert_in_range(run(1000, 500, 1, 1), 250, 275);
+}
+
 static void a_report_replaces_the_history(void **state)
 {
     begin(3);
@@ -129,6 +138,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(outliers_are_found_in_time),
         cmocka_unit_test(short_stalls_are_tolerated),
+        cmocka_unit_test(overloaded_disks_take_turns),
         cmocka_unit_test(equals_and_the_always_slower_stay),
         cmocka_unit_test(a_report_replaces_the_history),
         cmocka_unit_test(large_rounds_take_longer),
