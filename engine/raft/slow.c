@@ -51,7 +51,8 @@ int raft_timed_append(struct raft *q, const uint8_t *batches, size_t n)
 void raft_slow_fetched(struct raft *q, struct raft_rounds *r, int64_t offset)
 {
     if (r->sent_at && offset > r->offset) {
-        r->before_ns = r->last_ns;
+        // A long round fades only gradually: on overloaded disks some rounds are fast by chance.
+        r->before_ns = SL_MAX(r->last_ns, r->before_ns / 4 * 3);
         r->last_ns = raft_now(q) - r->sent_at;
         r->count += r->count < 2;
     }
@@ -83,7 +84,7 @@ static uint64_t outlier_ns(const struct raft *q)
     uint64_t longest = SL_CANARY(QUORUM_HICCUP_IS_SLOW) ? 0 : s->longest_ns, own = 0;
     if (s->policy == RAFT_SLOW_CONFIRMED && s->total_ns + running >= CONFIRMED_MS * RAFT_MS)
         own = SL_MAX(running, s->last_ns);
-    else if (s->total_ns >= longest + EVIDENCE_MS * RAFT_MS)
+    else if (running && s->total_ns >= longest + EVIDENCE_MS * RAFT_MS) // all may have recovered otherwise
         own = s->last_ns;
     return own && majority_is_faster(q, own) ? own : 0;
 }

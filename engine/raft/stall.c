@@ -67,7 +67,8 @@ static void on_probed(struct raft *q, struct raft_peer *p, const void *response)
     if (SL_CANARY(QUORUM_SLOW_FINDS_LATE) && !q->status.stalled)
         return;
     q->next_seed++;
-    q->stall.leader_lost = true;
+    // A leader whose disk is slow too responds late, and must still hear from its voters.
+    q->stall.leader_lost = m || !q->stall.leader_lost;
     if (!m || m->error_code || !RAFT_SINGLE(m))
         return;
     int32_t id = m->topics->partitions->current_leader.leader_id,

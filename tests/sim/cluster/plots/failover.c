@@ -177,6 +177,8 @@ void plot_slowness_follows_controller(struct stage *s)
         struct cast c = cast_of(s);
         slow(s, c.active, SLOW);
         decide(s, c.a);
+        stage_pass(s, MS);
+        decide(s, c.b);
         stage_pass(s, 5 * SLOW);
         slow(s, c.active, 0);
         stage_pass(s, 2 * SEC);
@@ -193,6 +195,10 @@ void plot_controller_disk_hiccup(struct stage *s)
     decide(s, c.a);
     stage_pass(s, 3 * SLOW);
     disks_freeze(&s->c, stage_node(s, c.active), DISK_ALL, false);
+    slow(s, c.active, 20 * MS); // its queue takes a moment to drain
+    decide(s, c.b);
+    stage_pass(s, 150 * MS);
+    slow(s, c.active, 0);
     stage_pass(s, SLOW);
     keeps_lead(s, c, 2 * SEC, "only one write was slow");
 }
