@@ -53,6 +53,7 @@
 #include "tests/sim/run.h"
 #include "tests/sim/saturated.h"
 #include "tests/sim/script.h"
+#include "tests/sim/speed.h"
 #include "tests/sim/steer.h"
 
 enum { MAX_JOBS = 64, SEED_SECONDS = 120, LIST_BYTES = 400 };
@@ -62,7 +63,8 @@ struct options {
     uint32_t jobs;
     bool broker, groups, shares, txns, several, verbose, trace, replay_check, canaries, keep_going;
     bool follower, cluster, tiered, mirror, registry;
-    bool ranged; // seeds were given
+    bool ranged;      // seeds were given
+    bool tests_speed; // on any seed: for a canary, or for the plots
     bool quorum, plots, saturated, shapes, latency;
     const struct progress_script *script;
     enum sl_canary canary;
@@ -115,6 +117,7 @@ static void child(const struct options *o, uint64_t seed, struct totals *sum)
                     .with = o->with,
                     .origin = o->origin,
                     .sum = sum};
+    speed_begin_seed(o->tests_speed || (seed <= SPEED_FIXED_SEEDS && !o->salt));
     script_start(&r);
     if (o->quorum)
         story_quorum(&r);
@@ -185,6 +188,7 @@ static struct job *slot(struct job *jobs, uint32_t n, pid_t pid)
 }
 
 static uint64_t failing; // seeds of the last play
+static bool too_slow;    // the one that it returned failed by a bound on speed
 
 // Returns a failing seed, 0 if there was none: the first to end, or the last when it keeps going. Seeds run, in *ran.
 static uint64_t play(const struct options *o, struct totals *sum, uint64_t *ran)
@@ -199,6 +203,7 @@ static uint64_t play(const struct options *o, struct totals *sum, uint64_t *ran)
     uint64_t next = o->from, bad = 0;
     uint32_t running = 0;
     *ran = failing = 0;
+    too_slow = false;
     if (!steer_load(o->set) || !script_load(o->steps))
         exit(2);
     while (running || (next <= o->to && (!bad || o->keep_going))) {
@@ -220,6 +225,7 @@ static uint64_t play(const struct options *o, struct totals *sum, uint64_t *ran)
         if (status && (!bad || o->keep_going)) {
             bad = j->seed;
             failing++;
+            too_slow = WIFEXITED(status) && WEXITSTATUS(status) == SPEED_EXIT;
             say_died(o, j, status);
         }
     }
@@ -305,8 +311,10 @@ static int run_seeds(const struct options *o)
     struct totals sum = {0}, twice = {0};
     uint64_t ran;
     double t0 = seconds();
+    speed_collect();
     uint64_t bad = play(o, &sum, &ran);
     summary(&sum, ran, seconds() - t0);
+    speed_report();
     if (o->cluster)
         summary_of_clusters(&sum);
     if (bad)
@@ -362,11 +370,21 @@ static bool passes_unbroken(struct options o, uint64_t seed)
             return true;
     o.canary = SL_CANARY_NONE;
     o.from = o.to = seed;
-    if (play(&o, &sum, &ran))
-        return false;
+    enum sl_canary active = sl_canary_active;
+    sl_canary_active = SL_CANARY_NONE;
+    uint64_t bad = play(&o, &sum, &ran);
+    sl_canary_active = active;
+    if (bad || passed_n == SL_ARRAY_LEN(passed))
+        return !bad;
     memcpy(passed[passed_n].form, o.form, sizeof(o.form));
     passed[passed_n++].seed = seed;
     return true;
+}
+
+// With a salt the seed is a fresh one, which may miss a bound on speed by chance. Call it when the seed has failed with the canary.
+static bool is_slow_anyway(const struct options *o, uint64_t seed)
+{
+    return o->salt && too_slow && !passes_unbroken(*o, seed) && too_slow;
 }
 
 struct search {
@@ -388,7 +406,7 @@ static struct search search(struct options o)
     for (; s.noticed < (o.rate ? o.rate : 1) && s.tried < (o.rate ? ONE_IN * o.rate : SEARCH_SEEDS);
          s.tried++) {
         o.from = o.to = plot ? plot + s.tried * plot_count() : s.tried + 1;
-        if (play(&o, &sum, &ran) && !s.noticed++)
+        if (play(&o, &sum, &ran) && !is_slow_anyway(&o, o.from) && !s.noticed++)
             s.seed = o.from;
     }
     return s;
@@ -405,6 +423,7 @@ static bool run_canary(const struct options *o, enum sl_canary c)
         return false;
     }
     add_options(&with, story);
+    with.tests_speed = true;
     with.canary = sl_canary_active = c;
     struct search s = search(with);
     sl_canary_active = SL_CANARY_NONE;
@@ -441,6 +460,7 @@ static int run_other_plots(struct options o)
     uint64_t ran;
     int failed = 0;
     add_options(&o, "--plots");
+    o.tests_speed = !o.salt;
     for (o.from = o.to = 1; o.to <= plot_count(); o.from = ++o.to)
         failed += !plot_has_canary(o.to) && play(&o, &sum, &ran);
     return failed;

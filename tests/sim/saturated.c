@@ -13,6 +13,7 @@
 #include "engine/batch/record.h"
 #include "engine/io/write_path.h"
 #include "engine/shard/start.h"
+#include "tests/sim/speed.h"
 #include "tests/sim/steer.h"
 
 enum {
@@ -257,14 +258,11 @@ static void judge(struct story *x)
             "%u partitions: %.2f of the disk at first, then %.2f, amplification %.2f, longest wait %.1f "
             "times the usual",
             x->load.partitions, burst, share, amplification, (double)x->longest / (double)usual);
-    if (x->load.partitions >= BURST_PARTITIONS && burst < 0.7)
-        run_fail(r, "saturated: a burst had %.2f of the disk", burst);
-    if (share < 0.44 || amplification > 2.4)
-        run_fail(r, "saturated: producers had %.2f of the disk, with an amplification of %.2f", share,
-                 amplification);
-    if (x->longest > 3 * usual)
-        run_fail(r, "saturated: a batch waited %llu ms, and %llu are usual",
-                 (unsigned long long)(x->longest / MS), (unsigned long long)(usual / MS));
+    if (x->load.partitions >= BURST_PARTITIONS)
+        speed_at_least(r, burst, 0.7, "saturated: a burst's share of the disk");
+    speed_at_least(r, share, 0.44, "saturated: the producers' share of the disk");
+    speed_at_most(r, amplification, 2.4, "saturated: bytes written for a byte of records");
+    speed_at_most(r, (double)x->longest / (double)usual, 3, "saturated: the longest wait over the usual one");
     r->sum->batches_acked += BATCHES;
     r->sum->virtual_ns += sim_now_ns(r->w);
     r->sum->hash = sim_trace_hash(r->w);
@@ -340,6 +338,9 @@ static struct seen watch(struct story *x, uint64_t warm_ns, uint64_t ns)
     uint32_t before = x->acked;
     x->consumed = x->waits_n = 0;
     (void)sim_run(x->r->w, ns, NULL, NULL);
+    if (x->acked == before || (x->backlog && !x->consumed))
+        run_fail(x->r, "shapes: the %s no progress",
+                 x->acked == before ? "producers make" : "consumer makes");
     qsort(x->waits_us, x->waits_n, sizeof(x->waits_us[0]), by_value);
     uint32_t p50 = x->waits_us[x->waits_n / 2], p99 = x->waits_us[x->waits_n * 99 / 100];
     double disk = (double)disk_rate(&x->load) * (double)ns / (double)SECOND;
@@ -430,25 +431,21 @@ static void check_paced(struct run *r, struct sl_rand *g, struct load load)
     load.percent = CHOICE("load-percent", draw(g, 40, 70));
     const struct seen *journal = play_in_child(r, load, JOURNAL), *direct = play_in_child(r, load, DIRECT),
                       *chosen = play_in_child(r, load, CHOSEN);
-    const char *fault = NULL;
-    if (chosen[HEAVY].p99_ms > 2 * SL_MIN(journal[HEAVY].p99_ms, direct[HEAVY].p99_ms) + 20)
-        fault = "the choice makes a latency tail";
-    if (chosen[READING].consumed < 0.85 * SL_MAX(journal[READING].consumed, direct[READING].consumed))
-        fault = "the consumer is slow";
-    if (chosen[LIGHT].p50_ms > 1.25 * journal[LIGHT].p50_ms)
-        fault = "a light load stays slow";
-    if (fault || r->verbose)
+    if (r->verbose)
         fprintf(stderr,
-                "%sseed=%llu: %s: %u %% in batches of %u bytes to %u partitions, %llu us a request; journal, "
+                "seed=%llu: %u %% in batches of %u bytes to %u partitions, %llu us a request; journal, "
                 "direct, default: "
                 "p99 %.0f, %.0f, %.0f ms; the consumer %.2f, %.2f, %.2f; then p50 %.1f, %.1f, %.1f ms\n",
-                fault ? "FAILED " : "", (unsigned long long)r->seed, fault ? fault : "paced", load.percent,
-                load.value_bytes, load.partitions, (unsigned long long)load.latency_ns / 1000,
-                journal[HEAVY].p99_ms, direct[HEAVY].p99_ms, chosen[HEAVY].p99_ms, journal[READING].consumed,
-                direct[READING].consumed, chosen[READING].consumed, journal[LIGHT].p50_ms,
-                direct[LIGHT].p50_ms, chosen[LIGHT].p50_ms);
-    if (fault)
-        _exit(1);
+                (unsigned long long)r->seed, load.percent, load.value_bytes, load.partitions,
+                (unsigned long long)load.latency_ns / 1000, journal[HEAVY].p99_ms, direct[HEAVY].p99_ms,
+                chosen[HEAVY].p99_ms, journal[READING].consumed, direct[READING].consumed,
+                chosen[READING].consumed, journal[LIGHT].p50_ms, direct[LIGHT].p50_ms, chosen[LIGHT].p50_ms);
+    speed_at_most(r, chosen[HEAVY].p99_ms / (SL_MIN(journal[HEAVY].p99_ms, direct[HEAVY].p99_ms) + 10), 2,
+                  "paced: p99 over that of the better path plus 10 ms");
+    speed_at_least(r, chosen[READING].consumed / SL_MAX(journal[READING].consumed, direct[READING].consumed),
+                   0.85, "paced: the consumer's rate over that of the better path");
+    speed_at_most(r, chosen[LIGHT].p50_ms / journal[LIGHT].p50_ms, 1.25,
+                  "paced: p50 of a light load over the journal's");
 }
 
 void story_shapes(struct run *r)
@@ -475,16 +472,15 @@ void story_shapes(struct run *r)
     double journal = play_in_child(r, load, JOURNAL)->produced,
            direct = play_in_child(r, load, DIRECT)->produced,
            chosen = play_in_child(r, load, CHOSEN)->produced;
-    // Producers that respond in no time can fall into step with the file system's commits, which costs any direct run up to a
-    // fifth. The wrong path costs up to a half, or more.
-    bool slow = chosen < SL_MAX(0.85 * journal, 0.75 * direct);
-    if (slow || r->verbose)
+    if (r->verbose)
         fprintf(stderr,
-                "%sseed=%llu: %u batches of %u bytes in flight to %u partitions, %llu us a request: the "
+                "seed=%llu: %u batches of %u bytes in flight to %u partitions, %llu us a request: the "
                 "journal gives %.2f of "
                 "the disk, direct writes %.2f, the default %.2f\n",
-                slow ? "FAILED " : "", (unsigned long long)r->seed, load.window, load.value_bytes,
-                load.partitions, (unsigned long long)load.latency_ns / 1000, journal, direct, chosen);
-    if (slow)
-        _exit(1);
+                (unsigned long long)r->seed, load.window, load.value_bytes, load.partitions,
+                (unsigned long long)load.latency_ns / 1000, journal, direct, chosen);
+    speed_at_least(r, chosen / journal, 0.85, "shapes: the rate over the journal's");
+    // Producers that respond in no time can fall into step with the file system's commits, which costs any direct run up to a
+    // fifth. The wrong path costs up to a half, or more.
+    speed_at_least(r, chosen / direct, 0.75, "shapes: the rate over that of direct writes");
 }

@@ -168,6 +168,7 @@ part_tsan() {
 # The storage engine in a simulated world: fixed seeds, the same seeds twice, and every rule broken once. The sample is the first
 # quarter of each kind's seeds. The long form runs all of them with sanitizers, which takes four times as long, and many more without.
 # Those are new on each day, or those of SLUICE_TEST_DATE=YYYYMMDD. The date also salts the canaries, which must not depend on any draw.
+# On the new seeds, bounds on speed are reported and not tested (tests/sim/speed.h).
 part_sim() {
     local story
     build release sluice-sim

@@ -5,6 +5,7 @@
 
 #include "tests/sim/progress/client.h"
 #include "tests/sim/progress/progress.h"
+#include "tests/sim/speed.h"
 
 static const uint64_t MICROSECOND = 1000;
 
@@ -82,13 +83,13 @@ void script_more_reactors(struct progress *p)
                                    .settings = {{"sluice.commit.max.bytes", "1048576"}},
                                    .world = model_disk});
     crowd_create_topic(c, "t", PRODUCERS, 0);
-    uint64_t one = median_us(p, 1, 0), most = one + SL_MAX(one / 10, UINT64_C(100));
-    expect(p, "median microseconds with one reactor", one, disk->latency_us, 4 * disk->latency_us + 1000);
-    expect(p, "median microseconds with 4 reactors", median_us(p, 4, 0), 0, most);
-    expect(p, "median microseconds with 16 reactors", median_us(p, 16, 0), 0, most);
+    double one = (double)median_us(p, 1, 0), most = one + SL_MAX(one / 10, 100.0);
+    speed_at_least(p->r, one / (double)disk->latency_us, 1, "one reactor: p50 in round trips");
+    speed_at_most(p->r, one, 4 * (double)disk->latency_us + 1000, "one reactor: p50, us");
+    speed_at_most(p->r, (double)median_us(p, 4, 0), most, "4 reactors: p50, us");
+    speed_at_most(p->r, (double)median_us(p, 16, 0), most, "16 reactors: p50, us");
     // A probe that errs leads to four shards at most. A request then waits for two writes of each, or about that.
-    expect(p, "median microseconds with 4 shards", median_us(p, 16, 4), 0,
-           most + 12 * SEC / disk->iops / MICROSECOND);
+    speed_at_most(p->r, (double)median_us(p, 16, 4), most + 12e6 / (double)disk->iops, "4 shards: p50, us");
 }
 
 // ---- what a replicated request costs ----------------------------------------------------------------------------------------

@@ -298,6 +298,7 @@ void story_latency(struct run *r)
     t.name = FAULTS[fault].name;
     trial_draw(&t, r);
     FAULTS[fault].play(&t);
+    trial_end(&t);
     r->sum->events = sim_world_stats(r->w)->events;
     r->sum->virtual_ns = sim_now_ns(r->w);
     r->sum->hash = sim_trace_hash(r->w);

@@ -4,11 +4,13 @@
 #include "proto/gen/create_topics_request.h"
 #include "proto/gen/create_topics_response.h"
 #include "proto/gen/keys.h"
+#include "tests/sim/speed.h"
 #include "tests/sim/steer.h"
 
 enum {
     STEP_MS = 100,
     PATIENCE_MS = 60000,
+    STALL_MS = 20000,    // an operation with a bound that takes longer is not slow but stuck
     MARGIN_MS = 15,      // above the healthy maximum; half of the least delay that a fault adds
     HISTORY_WRITES = 12, // to each partition before the fault, on average
 };
@@ -270,11 +272,13 @@ void trial_expect(struct trial *t, enum load_kind kind, uint32_t longest_ms, uin
     uint32_t limit = (uint32_t)(g->limit_ns / MS), watched = ms_since_mark(t, sim_now_ns(t->r->w));
     run_say(t->r, "trial: %s take up to %u ms, and over %u ms for %u of %u ms", KINDS[kind], longest, limit,
             recovery, watched);
-    if (longest > longest_ms)
-        run_fail(t->r, "%s: %s take up to %u ms; the bound is %u", t->name, KINDS[kind], longest, longest_ms);
-    if (recovery > recovery_ms)
-        run_fail(t->r, "%s: %s take over %u ms (up to %u) for %u of %u ms; the bound is %u", t->name,
-                 KINDS[kind], limit, longest, recovery, watched, recovery_ms);
+    if (longest > SL_MAX(longest_ms, (uint32_t)STALL_MS))
+        run_fail(t->r, "%s: %s take up to %u ms", t->name, KINDS[kind], longest);
+    if (longest_ms != TRIAL_UNBOUNDED)
+        speed_at_most(t->r, longest, longest_ms, "%s: the longest of the %s, ms of %u", t->name, KINDS[kind],
+                      longest_ms);
+    if (recovery_ms != TRIAL_UNBOUNDED)
+        speed_at_most(t->r, recovery, recovery_ms, "%s: ms until %s recover", t->name, KINDS[kind]);
 }
 
 static bool is_in_sync(struct trial *t)
@@ -287,7 +291,20 @@ void trial_heal(struct trial *t, uint32_t within_ms)
     cluster_heal(&t->c);
     t->c.closing = false;
     trial_mark(t);
-    await(t, is_in_sync, within_ms, "every replica is in sync");
-    run_say(t->r, "trial: in sync after %u ms", ms_since_mark(t, sim_now_ns(t->r->w)));
+    await(t, is_in_sync, within_ms ? within_ms + PATIENCE_MS : 0, "every replica is in sync");
+    if (within_ms)
+        speed_at_most(t->r, ms_since_mark(t, sim_now_ns(t->r->w)), within_ms, "%s: ms until all are in sync",
+                      t->name);
     t->load.silent = 0;
+}
+
+static bool all_complete(struct trial *t)
+{
+    return t->load.gauges[LOAD_PRODUCE].completed && all_work(t);
+}
+
+void trial_end(struct trial *t)
+{
+    trial_mark(t);
+    await(t, all_complete, PATIENCE_MS, "the clients still work");
 }

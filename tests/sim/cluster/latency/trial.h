@@ -41,9 +41,11 @@ void trial_pass(struct trial *t, uint32_t ms);
 // Begins a new measurement.
 void trial_mark(struct trial *t);
 // Since the mark, no operation took more than `longest_ms`, and none that was slower than on the healthy cluster ended later than
-// `recovery_ms` after it. Else the seed fails.
+// `recovery_ms` after it. Both are bounds on speed (speed.h), but a wait beyond both `longest_ms` and 20 s fails every seed.
 void trial_expect(struct trial *t, enum load_kind kind, uint32_t longest_ms, uint32_t recovery_ms);
-// Ends all faults. Every replica must be in sync within that time.
+// Ends all faults. Every replica must come back in sync; `within_ms` is a bound on speed. 0: all must be in sync already.
 void trial_heal(struct trial *t, uint32_t within_ms);
+// Every kind of operation must still complete.
+void trial_end(struct trial *t);
 
 #endif

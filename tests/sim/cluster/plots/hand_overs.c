@@ -11,6 +11,7 @@
 #include "proto/gen/metadata_request.h"
 #include "proto/gen/metadata_response.h"
 #include "tests/sim/cluster/setting.h"
+#include "tests/sim/speed.h"
 
 #define OFFSETS "__consumer_offsets"
 enum { HISTORY_WRITES = 16 };
@@ -202,8 +203,8 @@ void plot_slow_coordinator(struct stage *s)
         run_fail(s->r, "the slow node does not send a group to its new coordinator");
     stage_verify_offset(s, 1);
     STAGE_AWAIT(s, stage_commit(s, 1, -1), "the new coordinator takes no commit");
-    if (now(s) - since > 4 * SEC)
-        run_fail(s->r, "commits were slow for %u ms", (uint32_t)((now(s) - since) / MS));
+    speed_at_most(s->r, (double)(now(s) - since) / (double)MS, 4000,
+                  "a slow coordinator: ms until commits recover");
 }
 
 // ---- controllers that take no resignation -------------------------------------------------------------------------------------

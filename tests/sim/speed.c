@@ -1,0 +1,108 @@
+// See speed.h.
+#include "tests/sim/speed.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "engine/base/err.h"
+#include "tests/sim/run.h"
+
+enum { NAME_BYTES = 100, FIGURES_MAX = 1 << 20 };
+
+struct figure {
+    uint64_t seed;
+    double value, bound;
+    int sign; // 1: more is worse; -1: less is
+    char name[NAME_BYTES];
+};
+
+// Shared by the processes of all seeds.
+static struct {
+    _Atomic size_t n;
+    struct figure all[FIGURES_MAX];
+} * figures;
+static bool are_tests;
+
+void speed_collect(void)
+{
+    figures = mmap(NULL, sizeof(*figures), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS | MAP_NORESERVE,
+                   -1, 0);
+    SL_ASSERT(figures != MAP_FAILED);
+}
+
+void speed_begin_seed(bool bounds_are_tests)
+{
+    are_tests = bounds_are_tests;
+}
+
+static bool misses(const struct figure *f)
+{
+    return !(f->sign * f->value <= f->sign * f->bound); // so does a value that is not a number
+}
+
+__attribute__((format(printf, 3, 0))) static void record(struct run *r, struct figure f, const char *fmt,
+                                                         va_list args)
+{
+    (void)vsnprintf(f.name, sizeof(f.name), fmt, args);
+    f.seed = r->seed;
+    size_t at = figures ? atomic_fetch_add(&figures->n, 1) : FIGURES_MAX;
+    if (at < FIGURES_MAX)
+        figures->all[at] = f;
+    bool fails = are_tests && misses(&f);
+    if (fails || r->verbose)
+        (void)fprintf(stderr, "%s seed=%" PRIu64 ": %s: %.4g; the bound is %.4g\n",
+                      fails ? "FAILED" : "speed:", f.seed, f.name, f.value, f.bound);
+    if (fails)
+        _exit(SPEED_EXIT);
+}
+
+void speed_at_most(struct run *r, double value, double bound, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    record(r, (struct figure){.value = value, .bound = bound, .sign = 1}, fmt, args);
+    va_end(args);
+}
+
+void speed_at_least(struct run *r, double value, double bound, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    record(r, (struct figure){.value = value, .bound = bound, .sign = -1}, fmt, args);
+    va_end(args);
+}
+
+// By name, then from the best to the worst. The seed breaks ties, so that --jobs changes nothing.
+static int in_order(const void *a, const void *b)
+{
+    const struct figure *x = a, *y = b;
+    int by_name = strcmp(x->name, y->name);
+    if (by_name)
+        return by_name;
+    if (x->value != y->value)
+        return x->value > y->value ? x->sign : -x->sign;
+    return (x->seed > y->seed) - (x->seed < y->seed);
+}
+
+void speed_report(void)
+{
+    size_t total = SL_MIN(atomic_load(&figures->n), (size_t)FIGURES_MAX);
+    qsort(figures->all, total, sizeof(figures->all[0]), in_order);
+    if (total)
+        printf("speed: %6s %6s %8s %8s %8s %8s %14s\n", "count", "missed", "median", "90 %", "worst", "bound",
+               "worst seed");
+    for (size_t first = 0, n; first < total; first += n) {
+        const struct figure *f = &figures->all[first];
+        size_t missed = 0;
+        for (n = 0; first + n < total && !strcmp(f[n].name, f->name); n++)
+            missed += misses(&f[n]);
+        printf("speed: %6zu %6zu %8.5g %8.5g %8.5g %8.5g %14" PRIu64 "  %s\n", n, missed, f[n / 2].value,
+               f[n * 9 / 10].value, f[n - 1].value, f[n - 1].bound, f[n - 1].seed, f->name);
+    }
+}

@@ -1,0 +1,34 @@
+// Bounds on speed: latencies, rates, and times to recover. Any change of timing gives a seed another history, and among thousands of
+// histories some are unlucky. So such a bound is a test only on the fixed seeds, and while a canary is searched. On all other seeds the
+// story goes on, and the run ends with the distribution of each figure.
+//
+// Checks of data and of progress are not for this file: they call run_fail, on every seed.
+#ifndef SLUICE_TESTS_SIM_SPEED_H
+#define SLUICE_TESTS_SIM_SPEED_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct run;
+
+enum {
+    SPEED_FIXED_SEEDS = 48, // the seeds from 1 to this one, without --salt
+    SPEED_EXIT = 3,         // the exit status of a seed that fails by such a bound
+};
+
+// Records a figure, also in a process that the seed has forked. The format gives its name, with the unit. Figures of one name form one
+// distribution, so the name has nothing that the seed drew. Where bounds are tests, a value beyond `bound` ends the process.
+__attribute__((format(printf, 4, 5))) void speed_at_most(struct run *r, double value, double bound,
+                                                         const char *fmt, ...);
+__attribute__((format(printf, 4, 5))) void speed_at_least(struct run *r, double value, double bound,
+                                                          const char *fmt, ...);
+
+// ---- for main.c
+// Before the first seed is forked. Without it nothing is recorded.
+void speed_collect(void);
+// In a seed's process, before its story.
+void speed_begin_seed(bool bounds_are_tests);
+// Prints a line for each name to stdout, when all seeds have ended.
+void speed_report(void);
+
+#endif
