@@ -209,6 +209,11 @@
     X(SLOW_WITHOUT_COMPARISON, "a replica is removed although the others are as slow")                       \
     X(SLOW_WITHOUT_HISTORY, "a replica is removed although it has always been slower")                       \
     X(THROTTLED_IS_SLOW, "the target of a throttled reassignment leaves its other ISRs")                     \
+    X(CATCH_UP_UNPACED, "producers wait behind the writes of a replica that catches up")                     \
+    X(CATCH_UP_SHARES_FETCH, "replicas that are in sync fetch together with those that catch up")            \
+    X(CATCH_UP_WITHOUT_FLOOR, "a replica that catches up gets only what commits leave")                      \
+    X(CATCH_UP_IS_SLOW, "a node that catches up is taken for a slow one")                                    \
+    X(CATCH_UP_IN_ANY_ORDER, "a partition below min.insync.replicas catches up no faster than others")       \
     X(OWN_VERDICT_KEPT, "a former leader whose disk is slower for good cannot be accepted")                  \
     X(EARLY_FENCINGS_UNLIMITED, "more than one broker is fenced early within a session")                     \
     X(PROBATION_NOT_DOUBLED, "a replica that is slow again and again returns as soon each time")             \

@@ -27,6 +27,8 @@
       "Bytes that the I/O scheduler passed to the disks, by class") \
     X(DISK_BYTES_READ, "sluice_disk_bytes_total", "class=\"read\"", COUNTER, "bytes", \
       "Bytes that the I/O scheduler passed to the disks, by class") \
+    X(DISK_BYTES_CATCH_UP, "sluice_disk_bytes_total", "class=\"catch_up\"", COUNTER, "bytes", \
+      "Bytes that the I/O scheduler passed to the disks, by class") \
     X(DISK_BYTES_COMPACTION, "sluice_disk_bytes_total", "class=\"compaction\"", COUNTER, "bytes", \
       "Bytes that the I/O scheduler passed to the disks, by class") \
     X(DISK_BYTES_DELETION, "sluice_disk_bytes_total", "class=\"deletion\"", COUNTER, "bytes", \
@@ -44,6 +46,8 @@
     X(DISK_REQUESTS_WRITEBACK, "sluice_disk_requests_total", "class=\"writeback\"", COUNTER, "requests", \
       "Requests that the I/O scheduler passed to the disks, by class; 256 KiB count as one") \
     X(DISK_REQUESTS_READ, "sluice_disk_requests_total", "class=\"read\"", COUNTER, "requests", \
+      "Requests that the I/O scheduler passed to the disks, by class; 256 KiB count as one") \
+    X(DISK_REQUESTS_CATCH_UP, "sluice_disk_requests_total", "class=\"catch_up\"", COUNTER, "requests", \
       "Requests that the I/O scheduler passed to the disks, by class; 256 KiB count as one") \
     X(DISK_REQUESTS_COMPACTION, "sluice_disk_requests_total", "class=\"compaction\"", COUNTER, "requests", \
       "Requests that the I/O scheduler passed to the disks, by class; 256 KiB count as one") \

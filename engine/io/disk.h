@@ -30,6 +30,7 @@ enum io_class {
     IO_COMMIT,      // journal groups and direct writes: producers wait for them
     IO_WRITEBACK,   // from memory to segments
     IO_READ,        // of records that have left memory
+    IO_CATCH_UP,    // writes of a replica that is out of sync
     IO_COMPACTION,  // its reads and writes
     IO_DELETION,    // truncating and unlinking removed segments
     IO_PREPARATION, // zeros for journal files

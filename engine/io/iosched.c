@@ -7,8 +7,8 @@ enum { URGENT_WRITE_MAX = 1 << 20 };
 static const uint64_t PAUSE_MAX_NS = 50ull * 1000 * 1000;
 // The floors: a class pauses for so many times its last transfer's duration.
 static const uint8_t PAUSE[IO_CLASSES] = {
-    [IO_WRITEBACK] = 2,   [IO_READ] = 8,   [IO_COMPACTION] = 3, [IO_DELETION] = 3,
-    [IO_PREPARATION] = 8, [IO_UPLOAD] = 2, [IO_MOVE] = 3,       [IO_SCRUB] = 3};
+    [IO_WRITEBACK] = 2,   [IO_READ] = 8,   [IO_CATCH_UP] = 3, [IO_COMPACTION] = 3, [IO_DELETION] = 3,
+    [IO_PREPARATION] = 8, [IO_UPLOAD] = 2, [IO_MOVE] = 3,     [IO_SCRUB] = 3};
 
 SL_STATIC_ASSERT(METRIC_DISK_BYTES_SCRUB - METRIC_DISK_BYTES_COMMIT == IO_SCRUB &&
                      METRIC_DISK_REQUESTS_SCRUB - METRIC_DISK_REQUESTS_COMMIT == IO_SCRUB,
@@ -37,14 +37,14 @@ void iosched_init(struct iosched *s, struct reactor *r)
 
 static uint64_t urgency(const struct iosched *s, enum io_class cls)
 {
-    if (cls != IO_WRITEBACK || !s->urgency || SL_CANARY(FLOOR_ONLY))
+    if (!s->urgency || SL_CANARY(FLOOR_ONLY))
         return 0;
-    return SL_MIN(s->urgency(s), (uint64_t)IOSCHED_URGENT_BYTES);
+    return SL_MIN(s->urgency(s, cls), (uint64_t)IOSCHED_URGENT_BYTES);
 }
 
-uint32_t iosched_write_max(const struct iosched *s)
+uint32_t iosched_write_max(const struct iosched *s, enum io_class cls)
 {
-    return urgency(s, IO_WRITEBACK) >= 2 * (uint64_t)URGENT_WRITE_MAX ? URGENT_WRITE_MAX : IOSCHED_CALM_BYTES;
+    return urgency(s, cls) >= 2 * (uint64_t)URGENT_WRITE_MAX ? URGENT_WRITE_MAX : IOSCHED_CALM_BYTES;
 }
 
 uint64_t iosched_when(struct iosched *s, enum io_class cls)

@@ -30,8 +30,8 @@ struct iosched_queue {
 struct iosched {
     struct reactor *r;
     struct disk *disk;
-    // Bytes of write-back that may be in flight regardless of the allowed rate, up to IOSCHED_URGENT_BYTES. NULL or 0: none.
-    uint64_t (*urgency)(const struct iosched *s);
+    // Bytes of the class that may be in flight regardless of the allowed rate, up to IOSCHED_URGENT_BYTES. NULL or 0: none.
+    uint64_t (*urgency)(const struct iosched *s, enum io_class cls);
     struct iosched_queue queues[IO_CLASSES];
     struct timer timer;
     struct disk own;
@@ -57,8 +57,8 @@ void iosched_end(struct iosched *s, const struct io_transfer *t);
 
 // For a caller with a queue and a depth of its own: from when (monotonic ns) the class may start a further transfer.
 uint64_t iosched_when(struct iosched *s, enum io_class cls);
-// The largest write-back to ask for now, in bytes.
-uint32_t iosched_write_max(const struct iosched *s);
+// The largest write of the class to ask for now, in bytes.
+uint32_t iosched_write_max(const struct iosched *s, enum io_class cls);
 // The urgency has risen: starts what may start.
 void iosched_pump(struct iosched *s);
 // Brings the gauges of the disk's limits up to date. True while it is at one: call again then, or the gauge stays.

@@ -165,7 +165,7 @@ bool defer_take(struct log *l, const struct log_append *a)
 {
     bool cached =
         l->cfg.write_caching && !(a->info.attributes & (BATCH_ATTR_TRANSACTIONAL | BATCH_ATTR_CONTROL));
-    if (cached && run_add(l, a))
+    if (cached && l->priority == LOG_AWAITED && run_add(l, a))
         return true;
     if (!SL_CANARY(DEFER_OVERTAKEN))
         log_flush(l);

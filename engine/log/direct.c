@@ -27,6 +27,7 @@ struct direct {
     uint64_t number;
     uint64_t sequence; // the group of its last batch
     bool flying, done;
+    bool background;      // `transfer` is that of a piece, and it does not count in direct_env.flying
     bool syncs_later;     // it is written without RWF_DSYNC
     bool cached;          // counts in direct_env.cached
     bool waits;           // for space
@@ -163,7 +164,9 @@ static bool is_crowded(const struct log_env *env)
 // Not with write caching, where it limits what a crash can take (S12).
 static uint32_t slack_ns(const struct log *l)
 {
-    return l->cfg.write_caching ? 0 : (uint32_t)SL_MIN(l->range_ns, (uint64_t)SLACK_MAX_NS);
+    return l->cfg.write_caching || l->priority != LOG_AWAITED
+               ? 0
+               : (uint32_t)SL_MIN(l->range_ns, (uint64_t)SLACK_MAX_NS);
 }
 
 struct direct_choice direct_choose(struct log *l, struct segment *s, uint32_t pos, uint32_t bytes,
@@ -235,14 +238,39 @@ void direct_add(struct log *l, struct segment *s, enum journal_run_step step, ui
 // ---- writing ------------------------------------------------------------------------------------------------------------
 static void range_done(struct io_op *op, int32_t res);
 
+static void range_submit(struct direct *x, uint32_t to, uint32_t flags)
+{
+    uint32_t n = segment_iov(x->s, x->at, to, x->iov, DIRECT_IOV_MAX);
+    SL_ASSERT(n > 0 && to <= x->to && x->to <= x->s->allocated);
+    x->op = (struct io_op){.done = range_done};
+    io_writev(reactor_io(x->l->env->r), &x->op, x->s->file, x->iov, n, x->at, flags);
+}
+
+static void range_spawn(struct direct *x, fiber_fn fn)
+{
+    if (!fiber_spawn(x->l->env->r, fn, x, 0))
+        sl_panic("%s-%d: out of memory for a fiber", x->l->topic, x->l->partition);
+}
+
+static void range_write_piece(void *arg)
+{
+    struct direct *x = arg;
+    struct iosched *sched = &x->l->env->sched;
+    uint32_t bytes = SL_MIN(x->to - x->at, iosched_write_max(sched, IO_CATCH_UP));
+    x->transfer = (x->l->priority == LOG_AWAITED ? iosched_begin : iosched_wait)(sched, IO_CATCH_UP, bytes);
+    if (x->l->env->failed)
+        range_done(&x->op, x->l->env->failed);
+    else
+        range_submit(x, x->at + bytes, IO_WRITE_BUSY);
+}
+
 static void range_write(struct direct *x)
 {
-    struct log_env *env = x->l->env;
-    uint32_t n = segment_iov(x->s, x->at, x->to, x->iov, DIRECT_IOV_MAX);
-    SL_ASSERT(n > 0 && x->to <= x->s->allocated);
-    x->op = (struct io_op){.done = range_done};
-    uint32_t flags = journal_write_flags(env->journal) & ~(x->syncs_later ? (uint32_t)IO_WRITE_DSYNC : 0);
-    io_writev(reactor_io(env->r), &x->op, x->s->file, x->iov, n, x->at, flags);
+    uint32_t flags = journal_write_flags(x->l->env->journal);
+    if (x->background)
+        range_spawn(x, range_write_piece);
+    else
+        range_submit(x, x->to, x->syncs_later ? flags & ~(uint32_t)IO_WRITE_DSYNC : flags);
 }
 
 // A separate sync costs a worker thread's time and half a tick. That pays for small ranges on a network volume, but not on a local disk.
@@ -259,18 +287,37 @@ static bool syncs_later(const struct direct *x)
            disk_round_trip(env->sched.disk) >= SYNC_TICK_NS / 4;
 }
 
-static void range_start(struct direct *x)
+static void commit_begin(struct direct *x)
 {
-    x->syncs_later = syncs_later(x);
-    list_remove(&x->queue);
-    x->l->env->direct.waiting_n--;
-    x->flying = true;
     x->cached = log_is_cached_at_once(x->l);
     x->l->env->direct.cached += x->cached ? x->to - x->from : 0;
     x->l->env->direct.flying++;
     x->l->env->direct.flying_bytes += x->to - x->from;
     x->transfer = iosched_begin(&x->l->env->sched, IO_COMMIT, x->to - x->from);
     x->transfer.direct = true;
+}
+
+static void commit_end(struct direct *x)
+{
+    struct log *l = x->l;
+    struct direct_env *d = &l->env->direct;
+    d->flying--;
+    d->flying_bytes -= x->to - x->from;
+    d->cached -= x->cached ? x->to - x->from : 0;
+    iosched_end(&l->env->sched, &x->transfer);
+    uint64_t took = SL_MAX(reactor_now(l->env->r), x->transfer.began) - x->transfer.began;
+    l->range_ns = l->range_ns ? (7 * l->range_ns + took) / 8 : took;
+}
+
+static void range_start(struct direct *x)
+{
+    x->background = x->l->priority != LOG_AWAITED;
+    x->syncs_later = x->background || syncs_later(x);
+    list_remove(&x->queue);
+    x->l->env->direct.waiting_n--;
+    x->flying = true;
+    if (!x->background)
+        commit_begin(x);
     range_write(x);
 }
 
@@ -312,12 +359,8 @@ static void range_over(struct direct *x, int rc)
     struct direct_env *d = &l->env->direct;
     x->flying = false;
     x->done = true;
-    d->flying--;
-    d->flying_bytes -= x->to - x->from;
-    d->cached -= x->cached ? x->to - x->from : 0;
-    iosched_end(&l->env->sched, &x->transfer);
-    uint64_t took = SL_MAX(reactor_now(l->env->r), x->transfer.began) - x->transfer.began;
-    l->range_ns = l->range_ns ? (7 * l->range_ns + took) / 8 : took;
+    if (!x->background)
+        commit_end(x);
     x->short_since = 0;
     if (rc && rc != -EAGAIN && !l->env->failed)
         d->failed(d->ctx, rc);
@@ -395,14 +438,16 @@ static void range_done(struct io_op *op, int32_t res)
     struct direct *x = SL_CONTAINER_OF(op, struct direct, op);
     struct log *l = x->l;
     int rc = range_progress(x, res);
+    if (x->background)
+        iosched_end(&l->env->sched, &x->transfer);
     if (rc == -EAGAIN && !l->env->failed)
         range_write(x);
     else if (io_is_shortage(rc) && !l->env->failed)
         range_wait(x, rc);
     else if (rc || !x->syncs_later)
         range_over(x, rc);
-    else if (!fiber_spawn(l->env->r, range_sync, x, 0))
-        sl_panic("%s-%d: out of memory for a fiber", l->topic, l->partition);
+    else
+        range_spawn(x, range_sync);
 }
 
 // Both the start of a range and the seal of a group end a run, at the price of its edge. If they coincide, that is paid once.

@@ -44,6 +44,9 @@
 // backlogs, whatever the batches' sizes. A log's backlog is its bytes that are not durable yet. With a configured threshold
 // (direct_config.min) that alone decides. On a saturated disk ranges queue, and grow while they wait. Never control batches, nor
 // those of a segment whose name is not durable yet (ahead.c).
+//
+// The ranges of a replica that catches up (LOG_BACKGROUND_DIRECT) are no commits. They are written a piece at a time, as the I/O
+// scheduler allows, and then synced. They take no slot, and no other log's choice depends on them.
 #ifndef SLUICE_ENGINE_LOG_DIRECT_H
 #define SLUICE_ENGINE_LOG_DIRECT_H
 
@@ -76,7 +79,7 @@ struct direct_choice {
 enum direct_want {
     DIRECT_IF_FASTER,
     DIRECT_NEVER,
-    DIRECT_ALWAYS, // for a deferred run (defer.h), which began when direct_is_possible: it gets one range, of any size
+    DIRECT_ALWAYS, // only if direct_is_possible, or was when its deferred run began (defer.h): one range, of any size
 };
 // Whether a range could be opened in the segment now.
 bool direct_is_possible(const struct log *l, const struct segment *s);

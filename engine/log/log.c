@@ -429,6 +429,7 @@ uint64_t log_journal_batch(struct log *l, const struct log_mark *at, const struc
                            const struct log_append *a, enum direct_want want)
 {
     struct segment *s = at->seg;
+    bool background = l->priority != LOG_AWAITED;
     journal_prefix(l, s, at->pos);
     journal_confirm(l);
     const struct direct_choice way = direct_choose(l, s, at->pos, b->size, want);
@@ -451,7 +452,8 @@ uint64_t log_journal_batch(struct log *l, const struct log_mark *at, const struc
                        .leader_epoch = b->leader_epoch,
                        .record_count = b->record_count,
                        .slack_ns = way.slack_ns,
-                       .patient = a && a->patient && way.flags == JE_INLINE};
+                       .background = background,
+                       .patient = a && a->patient && (way.flags == JE_INLINE || background)};
     struct iovec iov[PAYLOAD_PIECES];
     uint32_t n = payload_of(&e, s, a, iov);
     uint64_t sequence = journal_add_batch(l->env->journal, &l->run, way.step, &e, iov, n);
@@ -496,6 +498,26 @@ void log_note_journalled(struct log *l, uint32_t bytes, uint64_t sequence)
     log_mark_dirty(l, bytes, sequence);
 }
 
+void log_set_priority(struct log *l, enum log_priority priority)
+{
+    l->priority = priority;
+}
+
+bool log_writes_in_background(const struct log *l)
+{
+    return l->priority == LOG_BACKGROUND_DIRECT && direct_is_possible(l, log_active(l));
+}
+
+static enum direct_want wanted_path(const struct log *l, const struct batch_info *b)
+{
+    // Damage to an unconfirmed direct batch looks like a torn write (S2), and a start must notice any loss of metadata.
+    if (batch_info_is_control(b) || (l->topic[0] == '_' && !strcmp(l->topic, "__cluster_metadata")))
+        return DIRECT_NEVER;
+    if (sl_likely(l->priority == LOG_AWAITED))
+        return DIRECT_IF_FASTER;
+    return log_writes_in_background(l) ? DIRECT_ALWAYS : DIRECT_NEVER;
+}
+
 int log_append(struct log *l, struct log_append *a)
 {
     struct segment *s = log_active(l);
@@ -525,10 +547,7 @@ int log_append(struct log *l, struct log_append *a)
         l->first_dirty = 1;
     a->base_offset = b.base_offset;
     a->last_offset = b.base_offset + b.last_offset_delta;
-    // Damage to an unconfirmed direct batch looks like a torn write (S2), and a start must notice any loss of metadata.
-    bool is_metadata = l->topic[0] == '_' && !strcmp(l->topic, "__cluster_metadata");
-    enum direct_want want = batch_info_is_control(&b) || is_metadata ? DIRECT_NEVER : DIRECT_IF_FASTER;
-    a->sequence = deferred ? 0 : log_journal_batch(l, &at, &b, a, want);
+    a->sequence = deferred ? 0 : log_journal_batch(l, &at, &b, a, wanted_path(l, &b));
     l->appended = (struct log_mark){.offset = a->last_offset + 1, .seg = s, .pos = s->size};
     log_index_batch(l, s, pos, &b);
     log_index_write_if_due(l, s);

@@ -161,6 +161,17 @@ bool log_can_index(const struct log *l, int64_t offset);
 // that end. 0 or -errno.
 int log_roll_at(struct log *l, int64_t base);
 
+// Who waits for a log's appends.
+enum log_priority {
+    LOG_AWAITED,           // a client; so at first
+    LOG_BACKGROUND_INLINE, // nobody. They are never deferred, and are no load for the choice of the write path
+    LOG_BACKGROUND_DIRECT, // the same, and they go to the segment as the I/O scheduler allows (direct.h), if they can
+};
+// With LOG_AWAITED the rest of the writes that are under way is not held back either.
+void log_set_priority(struct log *l, enum log_priority priority);
+// Whether the next batch takes that last way. Requires log_has_room.
+bool log_writes_in_background(const struct log *l);
+
 struct log_append {
     // in
     uint8_t *batch; // one batch, header validated; base offset and leader epoch are rewritten on the copy

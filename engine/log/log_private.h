@@ -65,6 +65,7 @@ struct log {
     uint64_t backlog;              // bytes that were not durable at its recent appends: a moving average
     uint64_t range_ns;             // that a range of it takes: a moving average
     bool direct;                   // its batches go direct now
+    enum log_priority priority;
     struct defer defer;
     struct dirty dirty;
     struct fiber_mutex io_lock; // one write-back, checkpoint, seal or close at a time

@@ -52,7 +52,7 @@ static void *array(struct fetcher *f, uint32_t n, size_t size)
 static uint64_t due_at(struct followed *t, uint64_t now, struct follower_position *at)
 {
     uint64_t due = t->throttled && !t->in_sync ? throttle_until(&t->f->x->follower_throttle) : 0;
-    due = t->part ? SL_MAX(due, t->not_before) : UINT64_MAX;
+    due = t->part ? SL_MAX(SL_MAX(due, t->not_before), catch_up_due_at(t)) : UINT64_MAX;
     if (t->part && damage_repair_due(t->part))
         repair_begin(t->f->x, t->part);
     if (t->part && !t->in_sync && damage_awaits_repair(t->part)) // by fetching it would rejoin the ISR
@@ -148,6 +148,12 @@ bool round_ask(struct fetcher *f, struct kp_fetch_request *m, uint64_t *due)
         struct followed *t = list_entry(n, struct followed, node);
         struct follower_position at = {0};
         uint64_t when = due_at(t, now, &at);
+        if (when <= now)
+            catch_up_on_request(t, at.offset);
+        if (when <= now && catch_up_is_behind(t, at.offset) != f->catches_up) {
+            (void)fetcher_switch(t);
+            when = UINT64_MAX;
+        }
         t->in_session &= f->session_epoch != 0;
         t->out_of_range = false;
         t->asked = when <= now;
@@ -205,6 +211,7 @@ static void take_records(struct followed *t, const in_part *in)
     uint32_t bytes = (uint32_t)SL_MAX(in->records.n, 0);
     t->leader_start = in->log_start_offset;
     t->verified = true;
+    catch_up_on_response(t, bytes, in->high_watermark);
     follower_append(t->part, in->records.p, bytes, in->high_watermark, in->log_start_offset);
     if (!bytes) {
         t->failures = 0;

@@ -6,7 +6,6 @@
 // briefly at the leader.
 #include "engine/repl/repl_private.h"
 
-#include "engine/shard/slow_replicas.h"
 #include "proto/gen/fetch_request.h"
 #include "proto/gen/fetch_response.h"
 #include "proto/gen/keys.h"
@@ -14,9 +13,10 @@
 #include <stdlib.h>
 
 enum {
-    DISK_WAIT_MS = 50,    // then the others go on
-    BRIEF_WAIT_MS = 20,   // of a request at the leader
-    BACKOFF_FIRST_MS = 2, // most failures are images that have not arrived on one side
+    DISK_WAIT_MS = 50,       // then the others go on
+    CATCH_UP_WAIT_MS = 1000, // the same for background work, whose bytes in memory this bounds
+    BRIEF_WAIT_MS = 20,      // of a request at the leader
+    BACKOFF_FIRST_MS = 2,    // most failures are images that have not arrived on one side
     CONNECT_MS = 5000,
     IDS_SINCE = 13,
     REPLICA_STATE_SINCE = 15,
@@ -86,7 +86,7 @@ static void settle(struct followed *t)
 
 static void wait_for_disk(struct fetcher *f)
 {
-    uint64_t until = reactor_now(f->x->r) + DISK_WAIT_MS * REPL_MS;
+    uint64_t until = reactor_now(f->x->r) + (f->catches_up ? CATCH_UP_WAIT_MS : DISK_WAIT_MS) * REPL_MS;
     while (f->awaited && reactor_now(f->x->r) < until)
         fiber_cond_wait(&f->changed, until);
     for (struct followed *t = f->by_key; t && f->awaited; t = t->hh.next) {
@@ -117,6 +117,7 @@ static void request_fill(const struct fetcher *f, struct kp_fetch_request *m, in
     m->max_wait_ms = (int32_t)SL_MIN(wait, (due - now) / REPL_MS + 1);
     m->min_bytes = setting(f, CFG_REPLICA_FETCH_MIN_BYTES);
     m->max_bytes = setting(f, CFG_REPLICA_FETCH_RESPONSE_MAX_BYTES);
+    catch_up_fill(f, m);
     if (replica_reports_slow_disk(f->x->shard))
         m->rack_id = kp_str_of(SLOW_DISK_RACK);
     fetcher_identify(f->x, m, version);
@@ -143,7 +144,8 @@ static int fetch_once(struct fetcher *f)
     int16_t version = (int16_t)rc;
     arena_reset(&f->arena);
     if (!round_ask(f, &request, &due)) {
-        fiber_cond_wait(&f->changed, due);
+        if (f->following)
+            fiber_cond_wait(&f->changed, due);
         return 0;
     }
     request_fill(f, &request, version, due);
@@ -239,18 +241,19 @@ void fetcher_free(struct fetcher *f)
 }
 
 // One that has lost its last partition is on its way out.
-static struct fetcher *fetcher_for(struct replicator *x, int32_t leader, uint32_t lane)
+static struct fetcher *fetcher_for(struct replicator *x, int32_t leader, uint32_t lane, bool catches_up)
 {
     list_foreach(n, &x->fetchers)
     {
         struct fetcher *f = list_entry(n, struct fetcher, node);
-        if (f->leader == leader && f->lane == lane && f->following)
+        if (f->leader == leader && f->lane == lane && f->catches_up == catches_up && f->following)
             return f;
     }
     struct fetcher *f = malloc(sizeof(*f));
     if (!f)
         sl_panic("repl: out of memory for a fetcher");
-    *f = (struct fetcher){.x = x, .leader = leader, .lane = lane, .responded_at = reactor_now(x->r)};
+    *f = (struct fetcher){
+        .x = x, .leader = leader, .lane = lane, .catches_up = catches_up, .responded_at = reactor_now(x->r)};
     list_init(&f->parts);
     list_init(&f->parked);
     arena_init(&f->arena, REPL_ARENA_MAX);
@@ -275,12 +278,53 @@ static struct followed *join(struct fetcher *f, struct part *p)
     }
     t->part = p;
     t->epoch = -1;
+    t->committed = INT64_MAX;
     f->following++;
     *replica_user(p) = t;
     return t;
 }
 
-struct followed *fetcher_add(struct replicator *x, struct part *p, int32_t leader, int32_t epoch)
+static void leave(struct followed *t)
+{
+    follower_keep(t->part);
+    settle(t);
+    followed_unpark(t);
+    t->part = NULL;
+    t->asked = false;
+    if (--t->f->following == 0)
+        peer_shut(&t->f->peer);
+    fiber_cond_broadcast(&t->f->changed);
+}
+
+static void announce_addition(struct fetcher *f)
+{
+    f->added_at = reactor_now(f->x->r);
+    fiber_cond_broadcast(&f->changed);
+}
+
+// The other session may still have the partition, at any position.
+struct followed *fetcher_switch(struct followed *t)
+{
+    struct part *p = t->part;
+    struct fetcher *f = fetcher_for(t->f->x, t->f->leader, t->f->lane, !t->f->catches_up);
+    leave(t);
+    struct followed *to = join(f, p), there = *to;
+    *to = *t;
+    to->hh = there.hh;
+    to->node = there.node;
+    to->f = f;
+    to->part = p;
+    to->in_session = there.in_session;
+    to->sent_epoch = -1;
+    to->out_of_range = false;
+    f->proving |= to->proving;
+    catch_up_set(p, false);
+    announce_addition(f);
+    return to;
+}
+
+struct followed *fetcher_add(struct replicator *x, struct part *p, int32_t leader, int32_t epoch,
+                             bool in_sync)
 {
     const struct log *l = replica_log(p);
     uint64_t lanes = (uint64_t)cfg_int(meta_image_get(x->r)->config, CFG_NUM_REPLICA_FETCHERS);
@@ -291,8 +335,11 @@ struct followed *fetcher_add(struct replicator *x, struct part *p, int32_t leade
     SL_ASSERT(!replica_leads(p) && (!t || t->part == p));
     if (!t || t->f->leader != leader || t->f->lane != lane) {
         fetcher_remove(p);
-        t = join(fetcher_for(x, leader, lane), p);
+        t = join(fetcher_for(x, leader, lane, !in_sync && !SL_CANARY(CATCH_UP_SHARES_FETCH)), p);
+    } else if (in_sync && t->f->catches_up) {
+        t = fetcher_switch(t);
     }
+    t->in_sync = in_sync;
     followed_unpark(t);
     if (t->epoch == epoch)
         return t;
@@ -300,8 +347,7 @@ struct followed *fetcher_add(struct replicator *x, struct part *p, int32_t leade
     t->leader_start = 0;
     t->asked = t->verified = false;
     t->not_before = t->failures = t->f->failures = 0;
-    t->f->added_at = reactor_now(x->r);
-    fiber_cond_broadcast(&t->f->changed);
+    announce_addition(t->f);
     return t;
 }
 
@@ -312,14 +358,7 @@ void fetcher_remove(struct part *p)
         return;
     *replica_user(p) = NULL;
     repair_cancel(t->f->x, p);
-    follower_keep(p);
-    settle(t);
-    followed_unpark(t);
-    t->part = NULL;
-    t->asked = false;
-    if (--t->f->following == 0)
-        peer_shut(&t->f->peer);
-    fiber_cond_broadcast(&t->f->changed);
+    leave(t);
 }
 
 void fetcher_idle(struct part *p)

@@ -8,9 +8,11 @@
 #include "engine/base/table.h"
 #include "engine/meta/node/node.h"
 #include "engine/repl/repl.h"
+#include "engine/shard/catch_up.h"
 #include "engine/shard/damage.h"
 #include "engine/shard/health.h"
 #include "engine/shard/replica.h"
+#include "engine/shard/slow_replicas.h"
 
 #define REPL_MS UINT64_C(1000000)
 enum {
@@ -30,6 +32,8 @@ struct replicator {
     uint32_t health_version;
     struct throttle follower_throttle;
     struct list_node fetchers;
+    uint64_t
+        needed_until[SLOW_DISK_GROUPS]; // a partition below min.insync.replicas catches up on those disks
     struct timer lag, watermarks, hand_over, alter, starts, slow_report;
     struct {
         bool running;                  // the fiber of slow_leader.c
@@ -85,6 +89,11 @@ struct followed {
     uint32_t failures;      // in a row
     uint64_t failing_since; // the first of them
     uint64_t not_before;
+    // catch_up.c
+    bool needed;         // its partition is below min.insync.replicas
+    int64_t committed;   // the leader's high watermark, as last reported; INT64_MAX: it was not
+    uint32_t received;   // bytes of records in that response
+    double offset_bytes; // for each offset, in the last response that it has appended
 };
 
 // One connection to one leader, and the fiber that fetches over it.
@@ -93,6 +102,8 @@ struct fetcher {
     struct replicator *x;
     int32_t leader;
     uint32_t lane;           // of num.replica.fetchers
+    bool catches_up;         // its partitions are behind, and it is background work
+    uint64_t owed;           // to them: catch_up_account
     struct followed *by_key; // hash
     struct list_node parts;  // those that got records last are at the end
     struct list_node parked; // the others
@@ -134,7 +145,10 @@ void slow_leader_hand_over(struct replica_owner *o); // replica_owner.disk_is_sl
 void alter_due(struct timer *t);
 
 // fetcher.c
-struct followed *fetcher_add(struct replicator *x, struct part *p, int32_t leader, int32_t epoch);
+struct followed *fetcher_add(struct replicator *x, struct part *p, int32_t leader, int32_t epoch,
+                             bool in_sync);
+// Moves the partition to the fetcher that catches up, or back from it. Returns its entry there.
+struct followed *fetcher_switch(struct followed *t);
 void fetcher_remove(struct part *p); // if a fetcher has it
 void fetcher_idle(struct part *p);
 // If it is a follower that is out of sync, or has not fetched for replica.lag.time.max.ms, its consumers go to the leader.
@@ -151,6 +165,17 @@ int fetcher_reach(struct replicator *x, struct peer *peer, int32_t broker);
 struct kp_fetch_request;
 void fetcher_identify(const struct replicator *x, struct kp_fetch_request *m,
                       int16_t version); // as this replica's
+
+// catch_up.c
+bool catch_up_is_behind(const struct followed *t, int64_t offset);
+// From when it may be asked for; 0: at any time.
+uint64_t catch_up_due_at(const struct followed *t);
+// It is about to be asked for from `offset`. `t->sent` is still the position before.
+void catch_up_on_request(struct followed *t, int64_t offset);
+// Before its records, of so many bytes, are appended.
+void catch_up_on_response(struct followed *t, uint32_t bytes, int64_t high_watermark);
+struct kp_fetch_request;
+void catch_up_fill(const struct fetcher *f, struct kp_fetch_request *m);
 
 // repair.c
 void repair_begin(struct replicator *x, struct part *p);  // nothing happens while another is under way

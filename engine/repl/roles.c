@@ -85,9 +85,11 @@ static void follow(struct replicator *x, struct part *p, const struct meta_topic
         fetcher_remove(p);
         return;
     }
-    struct followed *f = fetcher_add(x, p, mp->leader, mp->leader_epoch);
-    bool was_held_back = f->throttled && !f->in_sync;
-    f->in_sync = meta_ids_have(mp->isr, mp->isr_n, self);
+    const struct followed *was = *replica_user(p);
+    bool was_held_back = was && was->throttled && !was->in_sync;
+    struct followed *f =
+        fetcher_add(x, p, mp->leader, mp->leader_epoch, meta_ids_have(mp->isr, mp->isr_n, self));
+    f->needed = mp->isr_n < SL_MIN((uint32_t)t->config->min_insync_replicas, (uint32_t)mp->replicas_n);
     bool listed = f->in_sync || meta_ids_have(mp->elr, mp->elr_n, self);
     f->electable = listed && (!meta_dir_is_lost(&mp->directory) || SL_CANARY(LOST_IS_ROLLBACK));
     f->proving = listed && !f->electable;

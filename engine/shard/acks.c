@@ -300,6 +300,7 @@ void acks_on_durable(void *ctx, uint64_t sequence)
         shard_part_unref(f.part);
     }
     fiber_cond_broadcast(&s->env.changed);
+    catch_up_on_durable(s, sequence);
     writeback_look(s);
 }
 

@@ -51,6 +51,7 @@ int follower_position(struct part *p, struct follower_position *out)
 void follower_fail(struct part *p, int error)
 {
     struct following *x = &p->replica->follow;
+    list_remove(&p->replica->awaits_slice);
     free(x->kept);
     *x = (struct following){.leader_start = x->leader_start, .error = error};
     follower_tell_idle(p);
@@ -205,7 +206,7 @@ static bool is_displaced(const struct following *x, const struct batch_info *b)
            behind.base_offset <= batch_info_last_offset(b);
 }
 
-// -EINPROGRESS: it waits for room, a roll or a cut.
+// -EINPROGRESS: it waits for room, a slice, a roll or a cut.
 static int append_batch(struct part *p, const uint8_t *batch, const struct batch_info *b)
 {
     struct log_ends e;
@@ -233,15 +234,17 @@ static int append_batch(struct part *p, const uint8_t *batch, const struct batch
             cut_spawn(p, roll_fiber, base);
         return -EINPROGRESS;
     }
-    if (!append_room(p, b->size, b->max_timestamp))
+    if (!catch_up_admit(p) || !append_room(p, b->size, b->max_timestamp))
         return -EINPROGRESS;
     struct log_append la = {
         .batch = (uint8_t *)(uintptr_t)batch, .bytes = b->size, .info = *b, .check_crc = true, .as_is = true};
     bool caches = log_get_config(p->log)->write_caching;
-    la.patient = caches && !batch_info_is_transactional(b);
+    bool direct = log_writes_in_background(p->log);
+    la.patient = p->replica->catches_up || (caches && !batch_info_is_transactional(b));
     rc = log_append(p->log, &la);
     if (rc || p->s->env.failed)
         return rc ? rc : p->s->env.failed;
+    catch_up_count(p, b->size, la.sequence, direct);
     acks_push(p->s, p, &la);
     if (caches)
         acks_cached(p, &la);
@@ -313,6 +316,7 @@ void follower_append(struct part *p, const uint8_t *records, uint32_t bytes, int
     struct following *x = &p->replica->follow;
     SL_ASSERT(p->replica->role == REPLICA_FOLLOWS && !follower_busy(p));
     *x = (struct following){.records = records, .bytes = bytes, .leader_start = log_start};
+    catch_up_begin(p, bytes);
     tier_confirm(p->log);
     acks_replicated(p, high_watermark);
     follower_resume(p);

@@ -38,8 +38,8 @@ static bool awaited(const struct part *p, const struct progress *f)
         return proposed;
     if (f->is.in_sync || SL_CANARY(PENDING_NOT_COUNTED))
         return f->is.in_sync;
-    return proposed || (f->is.eligible && f->current_until > reactor_now(p->s->r) && fetches(p, f) &&
-                        slow_may_await(p, f, f->current_until - part_owner(p)->lag_ns));
+    return proposed || (f->is.eligible && !f->catches_up && f->current_until > reactor_now(p->s->r) &&
+                        fetches(p, f) && slow_may_await(p, f, f->current_until - part_owner(p)->lag_ns));
 }
 
 static void advance(struct part *p)
@@ -132,7 +132,8 @@ static void maybe_expand(struct part *p, struct progress *f)
 {
     struct leading *x = &p->replica->lead;
     struct log_ends e;
-    if (f->is.in_sync || !f->is.eligible || f->end < 0 || !may_propose(p) || !slow_may_join(p, f))
+    if (f->is.in_sync || !f->is.eligible || f->end < 0 || f->catches_up || !may_propose(p) ||
+        !slow_may_join(p, f))
         return;
     log_get_ends(p->log, &e);
     if ((f->end < e.high_watermark && !SL_CANARY(GROW_BEFORE_H)) ||
@@ -393,6 +394,8 @@ void leader_on_fetch(struct part *p, const struct shard_reader *who, const struc
         f->current_until = now + lag;
     else if (fp->fetch_offset >= f->fetched_end && !SL_CANARY(LAG_BY_APPENDED))
         f->current_until = SL_MAX(f->current_until, f->fetched_at + lag);
+    f->catches_up =
+        !f->is.in_sync && who->rack && who->rack == shard_rack(CATCH_UP_RACK, sizeof(CATCH_UP_RACK) - 1);
     f->fetched_at = now;
     f->fetched_end = end;
     f->end = fp->fetch_offset;

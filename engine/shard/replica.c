@@ -60,6 +60,7 @@ void replica_open(struct part *p)
     p->replica->part = p;
     list_init(&p->replica->proposing);
     list_init(&p->replica->delayed);
+    list_init(&p->replica->awaits_slice);
     p->replicated = -1;
     caching_configure(p, log_get_config(p->log));
     if (o)
@@ -77,6 +78,7 @@ void replica_close(struct part *p)
 
 void replica_free(struct part *p)
 {
+    list_remove(&p->replica->awaits_slice);
     free(p->replica->lead.peers);
     free(p->replica->follow.kept);
     if (p->replica->cut_after)
@@ -142,6 +144,7 @@ static void end_role(struct part *p)
     tier_lead(p->log, false);
     leader_end(p);
     follower_fail(p, 0);
+    catch_up_set(p, false);
     answer_all(p);
     refusals_free(&p->refusals);
     sequence_gaps_free(p);

@@ -29,6 +29,7 @@ struct progress {
     uint64_t current_until; // it has caught up lately enough until then
     uint64_t fetched_at;    // its last fetch,
     int64_t fetched_end;    // and the leader's appended end then
+    bool catches_up;        // that fetch was background work (catch_up.h)
     int32_t parked_session; // the fetch session that leaves this partition out until it changes; 0: none
     uint32_t parked_reactor;
     bool proposed;          // in the proposal, if there is one
@@ -80,6 +81,8 @@ struct replica {
     struct list_node delayed;   // slow_replicas.c
     struct slow_track own_disk;
     struct following follow;
+    bool catches_up; // this and the next: catch_up.h
+    struct list_node awaits_slice;
     struct caching caching;
     bool redirects; // follower_redirect
     int32_t redirect_to;

@@ -8,6 +8,7 @@
 #include "engine/batch/convert.h"
 #include "engine/log/segment/trash.h"
 #include "engine/log/tier/tier.h"
+#include "engine/shard/catch_up.h"
 #include "engine/shard/health.h"
 #include "engine/shard/move.h"
 #include "engine/shard/producers.h"
@@ -236,6 +237,7 @@ struct shard {
     uint64_t cleaner_looked;            // when it last had, ns
     bool retaining, emptying, cleaning; // their fibers
     struct writeback writeback;
+    struct catch_up catch_up;
     bool checkpointing, stopping;
     bool closing_in_bulk;
     struct move_host *move_host;

@@ -278,7 +278,7 @@ void slow_on_append(struct part *p, int64_t end)
 {
     struct replica *x = p->replica;
     struct slow_watch *w = p->s->row->slow;
-    struct slow_account *a = w ? own_disk(p) : NULL;
+    struct slow_account *a = w && !x->catches_up ? own_disk(p) : NULL;
     uint64_t now = now_of(p->s);
     // A verdict that has stood without a comparison for so long may be due to a higher load, on all replicas.
     if (a && x->lead.removes_slow && now - a->compared_at >= OWN_VERDICT_NS)
@@ -315,8 +315,9 @@ void slow_on_sent(struct part *p, struct progress *f, uint32_t bytes)
     if (!a || !bytes)
         return;
     // A partition that fails on the follower is sent again and again, which says nothing of the others.
-    // Nor does one that waits for its throttle.
-    bool paced = !f->is.in_sync && p->replica->lead.followers_throttle && !SL_CANARY(THROTTLED_IS_SLOW);
+    // Nor does one that waits for its throttle, or catches up in the background.
+    bool throttled = !f->is.in_sync && p->replica->lead.followers_throttle && !SL_CANARY(THROTTLED_IS_SLOW);
+    bool paced = throttled || (f->catches_up && !SL_CANARY(CATCH_UP_IS_SLOW));
     if (!paced && !(a->s.since && a->sent_at) && f->slow.offset != f->end) {
         if (!a->s.since)
             begin(p->s->row->slow, a);

@@ -96,11 +96,16 @@ bool writeback_is_behind(const struct shard *s)
     return w->oldest.writing && backlog(&w->oldest) > (uint64_t)BEHIND_GROUPS * s->cfg.journal.max_group;
 }
 
-static uint64_t urgency(const struct iosched *sched)
+// Checkpoints and the memory for appends wait for write-back, and for the writes of replicas that catch up.
+static uint64_t urgency(const struct iosched *sched, enum io_class cls)
 {
     const struct shard *s = SL_CONTAINER_OF(sched, struct shard, env.sched);
+    if (cls != IO_WRITEBACK && cls != IO_CATCH_UP)
+        return 0;
     if (s->env.stopping || s->env.short_of_memory || !s->journal || journal_is_short(s->journal))
         return IOSCHED_URGENT_BYTES;
+    if (cls == IO_CATCH_UP)
+        return catch_up_owed(&s->catch_up);
     uint64_t bytes = SL_MAX(backlog(&s->writeback.oldest), backlog(&s->writeback.ripe)) / 2;
     return bytes > IOSCHED_CALM_BYTES || writeback_is_behind(s) ? SL_MAX(bytes, 1u) : 0;
 }

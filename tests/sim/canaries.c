@@ -34,6 +34,9 @@
 // `latency-fault` is an index of the list in cluster/latency/faults.c.
 #define LATENCY         "--latency" SET("extra-nodes=0,reactors=1,partitions=1,only-follows=1,victim-controls=0")
 
+// `maintenance` is an enum task of cluster/latency/maintenance.c.
+#define MAINTENANCE     "--maintenance" SET("extra-nodes=0,reactors=1,second-drive=0,disk-mb=20,load-percent=5,old-batch-bytes=50000")
+
 // `quorum-kind` is an enum quorum_kind, and `drill` an index of the list in quorum_drill.
 #define FORMED          "--quorum" SET("quorum-kind=0,troubles=0")
 #define ARBITER         "--quorum" SET("quorum-kind=3")
@@ -185,6 +188,12 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_SLOW_REPLICA_STAYS] = LATENCY SET("latency-fault=3"),
     [SL_CANARY_SLOW_WITHOUT_COMPARISON] = LATENCY SET("latency-fault=8,slow-ms=50"),
     [SL_CANARY_SLOW_WITHOUT_HISTORY] = LATENCY SET("latency-fault=10"),
+    [SL_CANARY_CATCH_UP_UNPACED] = MAINTENANCE SET("maintenance=2,old-partitions=8"),
+    [SL_CANARY_CATCH_UP_SHARES_FETCH] = MAINTENANCE SET("maintenance=2,old-partitions=8"),
+    [SL_CANARY_CATCH_UP_IS_SLOW] = MAINTENANCE SET("maintenance=2,old-partitions=8,disk-mb=8"),
+    [SL_CANARY_CATCH_UP_IN_ANY_ORDER] = MAINTENANCE SET("maintenance=3,old-partitions=8"),
+    [SL_CANARY_CATCH_UP_WITHOUT_FLOOR] =
+        MAINTENANCE SET("maintenance=1,old-partitions=1,partitions=32,load-percent=33,latency-us=60000"),
     [SL_CANARY_PROBATION_NOT_DOUBLED] = LATENCY SET("latency-fault=0,minutes=8,slow-ms=400,records-per-s=2"),
     [SL_CANARY_STALE_ROLE] = LEADER_RACES,
     [SL_CANARY_COMPACT_NEWEST_GOES] = MANY_KEYS,

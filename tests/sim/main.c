@@ -15,6 +15,7 @@
 //   sluice-sim --mirror ...                       a cluster that mirrors a standalone broker, up to the promotion; also with --tier
 //   sluice-sim --registry ...                     a cluster with three schema registries
 //   sluice-sim --latency ...                      a cluster's latency while one node is slow, and when none is
+//   sluice-sim --maintenance ...                  the same while one node catches up
 //   sluice-sim --plots ...                        a cluster's rare histories, step by step: the seed picks one
 //   sluice-sim --progress NAME ...                a script in which many clients exhaust one resource (progress/scripts.c)
 //   sluice-sim --saturated ...                    one shard on a disk with rate limits, at full load
@@ -47,6 +48,7 @@
 #include "tests/sim/alarms.h"
 #include "tests/sim/canaries.h"
 #include "tests/sim/cluster/latency/latency.h"
+#include "tests/sim/cluster/latency/maintenance.h"
 #include "tests/sim/cluster/plots/plots.h"
 #include "tests/sim/progress/scripts.h"
 #include "tests/sim/quorum.h"
@@ -65,7 +67,7 @@ struct options {
     bool follower, cluster, tiered, mirror, registry;
     bool ranged;      // seeds were given
     bool tests_speed; // on any seed: for a canary, or for the plots
-    bool quorum, plots, saturated, shapes, latency;
+    bool quorum, plots, saturated, shapes, latency, maintenance;
     const struct progress_script *script;
     enum sl_canary canary;
     uint32_t without, with, origin;
@@ -129,6 +131,8 @@ static void child(const struct options *o, uint64_t seed, struct totals *sum)
         story_shapes(&r);
     else if (o->latency)
         story_latency(&r);
+    else if (o->maintenance)
+        story_maintenance(&r);
     else if (o->plots)
         story_plot(&r);
     else
@@ -341,7 +345,7 @@ static void note_form(struct options *o, int argc, char **argv);
 static bool names_story(const struct options *o)
 {
     return o->broker || o->shares || o->follower || o->cluster || o->tiered || o->quorum || o->plots ||
-           o->saturated || o->shapes || o->latency || o->script;
+           o->saturated || o->shapes || o->latency || o->maintenance || o->script;
 }
 
 static void add_options(struct options *o, const char *options)
@@ -503,7 +507,7 @@ static int usage(void)
             "                  [--broker] [--groups] [--txns] [--shares] [--dirs] [--follower] [--quorum]\n"
             "                  [--cluster [--origin NAME]] [--mirror] [--registry] [--tier] [--plots] "
             "[--saturated] "
-            "[--shapes] [--latency] [--progress NAME]\n"
+            "[--shapes] [--latency] [--maintenance] [--progress NAME]\n"
             "                  [--without LIST] [--with LIST] [--keep-going] [--canary NAME | --canaries]\n"
             "                  [--set NAME=NUMBER,...] [--script STEP,...] [--salt N] [--rate N]\n"
             "canaries:\n");
@@ -638,6 +642,8 @@ static bool parse(struct options *o, int argc, char **argv)
             o->shapes = true;
         else if (strcmp(a, "--latency") == 0)
             o->latency = true;
+        else if (strcmp(a, "--maintenance") == 0)
+            o->maintenance = true;
         else if (strcmp(a, "--canaries") == 0)
             o->canaries = true;
         else if (v && parse_value(o, a, v))

@@ -225,6 +225,7 @@ seeds() {
 1 --shapes --set paced=1,load-percent=48
 18 --cluster
 48 --latency
+16 --maintenance
 12 --tier
 12 --tier --txns
 12 --tier --cluster

@@ -347,8 +347,8 @@ void journal_put(struct journal *j, const struct jentry *entry, const struct iov
     uint64_t inl = jentry_payload_len(&e);
     j->stats.inline_bytes += inl;
     if (e.type == JE_BATCH) {
-        j->open->records += e.bytes;
-        j->arrived += e.bytes;
+        j->open->records += e.background ? 0 : e.bytes;
+        j->arrived += e.background ? 0 : e.bytes;
         j->stats.direct_bytes += e.bytes - inl;
         reactor_count(j->r, METRIC_JOURNAL_INLINE_BYTES, inl);
         reactor_count(j->r, METRIC_JOURNAL_DIRECT_BYTES, e.bytes - inl);

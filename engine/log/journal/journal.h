@@ -119,6 +119,7 @@ struct jentry {
     int16_t producer_epoch;
     bool
         patient; // not stored. Of a batch: its group may wait for the commit interval, since more is likely to come
+    bool background; // not stored. Of a batch: it is no load for the choice of the write path
     int64_t max_timestamp;
     int32_t leader_epoch;
     int32_t record_count;

@@ -309,7 +309,7 @@ static int write_range(struct segment *s, uint32_t from, uint32_t to, const uint
     SL_ASSERT(end <= s->allocated);
     while (from < end && !wb.rc) {
         struct wb_op *w = wb_slot(ops);
-        uint32_t piece = SL_MIN(end - from, iosched_write_max(sched));
+        uint32_t piece = SL_MIN(end - from, iosched_write_max(sched, IO_WRITEBACK));
         *w = (struct wb_op){.wb = &wb, .pos = from, .end = from + piece, .busy = true};
         w->transfer = iosched_wait(sched, IO_WRITEBACK, piece);
         wb.in_flight++;

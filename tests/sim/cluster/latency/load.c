@@ -64,6 +64,7 @@ static void complete(struct load *l, enum load_kind kind, uint64_t *since)
         run_say(l->c->r, "  an operation of kind %d took %u ms", kind, (uint32_t)((now(l) - *since) / MS));
     measure(l, kind, *since);
     l->gauges[kind].completed++;
+    l->gauges[kind].slow += now(l) - *since > l->gauges[kind].limit_ns;
     *since = 0;
 }
 

@@ -13,9 +13,9 @@ enum load_kind { LOAD_PRODUCE, LOAD_OFFSETS, LOAD_TXNS, LOAD_KINDS };
 
 // The story resets it at will. Times are those of sim_now_ns.
 struct load_gauge {
-    uint64_t limit_ns;   // a longer operation is slow
-    uint64_t slow_until; // when the last such one ended
-    uint64_t longest_ns, completed;
+    uint64_t limit_ns;                    // a longer operation is slow
+    uint64_t slow_until;                  // when the last such one ended
+    uint64_t longest_ns, completed, slow; // slow: of the completed ones
 };
 
 struct load {

@@ -1,0 +1,64 @@
+// A replica that is out of the ISR and below its leader's high watermark is *behind*. Such replicas have a fetcher of their own, so
+// that those in sync wait neither for the leader's reads of old records nor for this disk, which takes them as background work
+// (engine/shard/catch_up.h). A replica joins the ISR from the ordinary fetcher.
+#include "engine/repl/repl_private.h"
+
+#include "proto/gen/fetch_request.h"
+
+enum {
+    // Long enough to hide the round trips between two responses, and short enough that a partition gets its turn before much
+    // more has arrived than the ordinary fetcher takes at once.
+    RESPONSE_BYTES = 4 << 20,
+    NEEDED_MS = 400, // longer than such a round
+};
+
+bool catch_up_is_behind(const struct followed *t, int64_t offset)
+{
+    return !t->in_sync && offset < t->committed && !SL_CANARY(CATCH_UP_SHARES_FETCH);
+}
+
+static uint64_t *needed_until(const struct fetcher *f)
+{
+    return &f->x->needed_until[f->lane % SLOW_DISK_GROUPS];
+}
+
+// One whose distance is not known may have none, so it does not wait.
+uint64_t catch_up_due_at(const struct followed *t)
+{
+    bool yields = t->f->catches_up && !t->needed && t->committed != INT64_MAX;
+    return yields && !SL_CANARY(CATCH_UP_IN_ANY_ORDER) ? *needed_until(t->f) : 0;
+}
+
+void catch_up_on_request(struct followed *t, int64_t offset)
+{
+    if (t->received && offset > t->sent.offset)
+        t->offset_bytes = t->received / (double)(offset - t->sent.offset);
+    t->received = 0;
+}
+
+// An operator's throttle stays an upper bound, so nothing is owed under it.
+void catch_up_on_response(struct followed *t, uint32_t bytes, int64_t high_watermark)
+{
+    struct fetcher *f = t->f;
+    double offsets = high_watermark > t->committed ? (double)high_watermark - (double)t->committed : 0;
+    t->committed = high_watermark;
+    t->received = bytes;
+    // Kafka's leaders wait for a replica that has reached them, whichever fetcher it has.
+    catch_up_set(t->part, f->catches_up && catch_up_is_behind(t, t->sent.offset));
+    if (!f->catches_up)
+        return;
+    double arrived = t->throttled ? 0 : SL_MIN(offsets * t->offset_bytes, (double)INT32_MAX);
+    f->owed = catch_up_account(t->part, (uint64_t)arrived, bytes);
+    if (t->needed && bytes)
+        *needed_until(f) = reactor_now(f->x->r) + NEEDED_MS * REPL_MS;
+}
+
+// A disk that owes the most is not held back any more, and still does not gain. Its leader may then judge it by its rounds.
+void catch_up_fill(const struct fetcher *f, struct kp_fetch_request *m)
+{
+    if (!f->catches_up)
+        return;
+    m->max_bytes = (int32_t)SL_MIN((int64_t)m->max_bytes, RESPONSE_BYTES + (int64_t)f->owed);
+    if (f->owed < CATCH_UP_OWED_MAX)
+        m->rack_id = kp_str_of(CATCH_UP_RACK);
+}
