@@ -12,9 +12,11 @@
 #include "engine/io/fiber.h"
 #include "tools/broker/syncs.h"
 
-enum { WRITERS = ROLES_PROBED_IOPS / ROLES_IOPS_PER_SHARD, BLOCKS = 256, FILE_BYTES = BLOCKS * IO_BLOCK };
-enum { STRIDE = 67 };  // in blocks; a volume may count adjacent writes as one
-enum { ATTEMPTS = 3 }; // the result stays, so one pause of the machine must not decide it
+enum { WRITERS = 64 }; // enough in flight to reach the rate where a write takes up to 4 ms
+enum { BLOCKS = 256, FILE_BYTES = BLOCKS * IO_BLOCK };
+enum { STRIDE = 67 }; // in blocks; a volume may count adjacent writes as one, and no two in flight are
+// The result stays, so neither a pause of the machine nor another program's writes must decide it. The pauses between attempts double.
+enum { ATTEMPTS = 4, FIRST_PAUSE_NS = 75000000 };
 enum { PATH_BYTES = 1100, RESULT_BYTES = 256 };
 static const uint64_t WRITE_NS = 1000000000 / ROLES_PROBED_IOPS, BEHIND_NS = 20000000;
 
@@ -94,8 +96,11 @@ static int measure(struct probe *p)
     rc = rc ? rc : fio_write(p->file, p->bytes, FILE_BYTES, 0, 0);
     p->err = rc ? rc : fio_fsync(p->file, false);
     p->behind = true;
-    for (int i = 0; i < ATTEMPTS && p->behind && !p->err; i++)
+    for (int i = 0; i < ATTEMPTS && p->behind && !p->err; i++) {
+        if (i)
+            fiber_sleep((uint64_t)FIRST_PAUSE_NS << (i - 1));
         attempt(p);
+    }
     free(p->bytes);
     return p->err;
 }

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -64,21 +65,23 @@ static void fails_quickly(void)
     uint64_t began = sim_now_ns(world);
     assert_int_equal(disk_probe_load("/a"), -ENOENT);
     assert_int_equal(disk_probe_run("/a"), 0);
-    assert_in_range(sim_now_ns(world) - began, 20 * MS, 200 * MS);
+    assert_in_range(sim_now_ns(world) - began, 500 * MS, 2000 * MS);
     assert_int_equal(disk_probe_load("/a"), 0);
 }
 
-static void needs_both_iops_and_latency(void **state)
+static void measures_requests_and_not_latency(void **state)
 {
     on_disk(50, 200000, passes);
+    on_disk(1000, 64000, passes);
+    on_disk(3000, 20000, passes);
     on_disk(50, 3000, fails_quickly);
-    on_disk(1000, 16000, fails_quickly);
+    on_disk(1000, 12000, fails_quickly);
     on_disk(4000, 250, fails_quickly);
 }
 
 static void end_burst(void *arg)
 {
-    sim_disk_slow_drive(host, 0, MS);
+    sim_disk_slow_drive(host, 0, 20 * MS); // about 3,000 writes a second
 }
 
 static void bursts(void)
@@ -89,7 +92,7 @@ static void bursts(void)
 
 static void a_short_burst_does_not_pass(void **state)
 {
-    on_disk(50, 0, bursts);
+    on_disk(50, 30000, bursts);
 }
 
 static void pause_disk(void *arg)
@@ -106,6 +109,47 @@ static void passes_despite_a_pause(void)
 static void one_pause_does_not_decide(void **state)
 {
     on_disk(50, 200000, passes_despite_a_pause);
+}
+
+static void begin_competing(void *arg)
+{
+    sim_disk_slow_drive(host, 0, 10 * MS);
+}
+
+static void end_competing(void *arg)
+{
+    sim_disk_slow_drive(host, 0, 0);
+}
+
+static void passes_despite_competition(void)
+{
+    sim_at(world, 2 * MS, begin_competing, NULL);
+    sim_at(world, 302 * MS, end_competing, NULL);
+    passes();
+}
+
+static void competing_writes_do_not_decide(void **state)
+{
+    on_disk(50, 200000, passes_despite_competition);
+}
+
+// As release 0.3.0 wrote them.
+static void loads_stored_results(void)
+{
+    char text[256];
+    struct io_stat st;
+    assert_int_equal(fio_stat("/a", &st), 0);
+    for (int iops = 0; iops <= 16000; iops += 16000) {
+        int n = snprintf(text, sizeof(text), "iops=%d\ndevice=%llu inode=%llu serial=\n", iops,
+                         (unsigned long long)st.device, (unsigned long long)st.inode);
+        assert_int_equal(fio_write_file("/a/" IOPS_FILE, text, (size_t)n), 0);
+        assert_int_equal(disk_probe_load("/a"), iops);
+    }
+}
+
+static void earlier_results_still_count(void **state)
+{
+    on_disk(50, 0, loads_stored_results);
 }
 
 static void damages_each_byte(void)
@@ -125,7 +169,7 @@ static void damages_each_byte(void)
 
 static void a_damaged_or_foreign_result_is_ignored(void **state)
 {
-    on_disk(1000, 0, damages_each_byte);
+    on_disk(1000, 3000, damages_each_byte);
 }
 
 static void fail_writes(void *arg)
@@ -145,15 +189,17 @@ static void meets_errors(void)
 
 static void an_error_leaves_nothing(void **state)
 {
-    on_disk(50, 0, meets_errors);
+    on_disk(50, 200000, meets_errors);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(needs_both_iops_and_latency),
+        cmocka_unit_test(measures_requests_and_not_latency),
         cmocka_unit_test(a_short_burst_does_not_pass),
         cmocka_unit_test(one_pause_does_not_decide),
+        cmocka_unit_test(competing_writes_do_not_decide),
+        cmocka_unit_test(earlier_results_still_count),
         cmocka_unit_test(a_damaged_or_foreign_result_is_ignored),
         cmocka_unit_test(an_error_leaves_nothing),
     };
