@@ -11,6 +11,8 @@
 
 #include "engine/base/log.h"
 #include "engine/base/machine.h"
+#include "engine/io/group.h"
+#include "engine/io/uring/uring.h"
 
 // ---- making ------------------------------------------------------------------------------------------------------
 
@@ -95,6 +97,7 @@ void reactor_group_set_stall(struct reactor_group *g, uint32_t warn_ms)
 struct cpus {
     cpu_set_t *set; // NULL: nobody is pinned
     size_t size;
+    uint32_t first; // among them, that of reactor 0
 };
 
 static void cpus_get(struct cpus *c, bool pin)
@@ -120,7 +123,7 @@ static void pin_to(pthread_t t, const struct cpus *c, uint32_t n)
     cpu_set_t *one = c->set ? calloc(1, c->size) : NULL;
     if (!one)
         return;
-    size_t cpu = nth_cpu(c, n);
+    size_t cpu = nth_cpu(c, c->first + n);
     CPU_SET_S(cpu, c->size, one);
     int rc = pthread_setaffinity_np(t, c->size, one);
     if (rc != 0)
@@ -153,11 +156,18 @@ static void *reactor_thread(void *arg)
 
 int reactor_group_run(struct reactor_group *g, bool pin)
 {
+    return reactor_group_run_from(g, pin, 0);
+}
+
+int reactor_group_run_from(struct reactor_group *g, bool pin, uint32_t first_core)
+{
     pthread_t threads[REACTOR_MAX];
-    struct cpus cpus;
+    struct cpus cpus = {.first = first_core};
     uint32_t made = 1;
     int rc = 0;
     cpus_get(&cpus, pin);
+    for (uint32_t i = 0; cpus.set && i < g->n; i++)
+        uring_keep_workers_off(g->ios[i], nth_cpu(&cpus, cpus.first + i));
     for (; made < g->n && rc == 0; made++) {
         char name[32];
         rc = -pthread_create(&threads[made], NULL, reactor_thread, g->reactors[made]);

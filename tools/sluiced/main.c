@@ -7,10 +7,12 @@
 #include "engine/base/machine.h"
 #include "engine/config/memory_plan.h"
 #include "engine/base/version.h"
+#include "engine/io/group.h"
 #include "engine/io/make.h"
 #include "engine/io/sys/buffers.h"
 #include "engine/io/sys/names.h"
 #include "tools/broker/broker.h"
+#include "tools/broker/cores.h"
 #include "tools/broker/syncs.h"
 #include "tools/sluiced/console.h"
 #include "tools/sluiced/metrics.h"
@@ -315,7 +317,9 @@ static int run(const struct config *cfg, uint32_t n, bool pin, struct io **ios, 
     bool no_port = !daemon_metrics_insist();
     if (no_port)
         reactor_group_stop(broker_group(b));
-    int rc = reactor_group_run(broker_group(b), pin);
+    struct cores cores = pin ? cores_choose(b) : (struct cores){0};
+    int rc = reactor_group_run_from(broker_group(b), pin, cores.first);
+    cores_release(&cores);
     if (rc)
         sl_log_plain("sluiced: the %u reactors cannot run: %s%s", n, strerror(-rc), thread_hint(rc));
     else if ((rc = broker_finish(b)))

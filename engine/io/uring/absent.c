@@ -17,3 +17,5 @@ int uring_create(const struct io_config *cfg, struct io **out, char *err, size_t
     (void)snprintf(err, err_cap, ABSENT);
     return -EOPNOTSUPP;
 }
+
+void uring_keep_workers_off(struct io *io, size_t cpu) {}

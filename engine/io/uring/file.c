@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <sched.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/sysmacros.h>
@@ -130,11 +131,15 @@ struct call_job {
     int fd; // the caller's
     int out;
     uint64_t len;
+    size_t cpus_size;     // 0: not known
+    unsigned long cpus[]; // a cpu_set_t: where there is room, not where its reactor is pinned
 };
 
 static void *call_thread(void *arg)
 {
     struct call_job job = *(struct call_job *)arg;
+    if (job.cpus_size)
+        (void)sched_setaffinity(0, job.cpus_size, (const cpu_set_t *)((struct call_job *)arg)->cpus);
     free(arg);
     int32_t rc =
         (job.kind == CALL_SYNCFS ? syncfs(job.fd) : ftruncate(job.fd, (off_t)job.len)) < 0 ? -errno : 0;
@@ -144,9 +149,10 @@ static void *call_thread(void *arg)
     return NULL;
 }
 
-static int call_spawn(const struct call_job *of)
+static int call_spawn(const struct uring *u, const struct call_job *of)
 {
-    struct call_job *job = malloc(sizeof(*job));
+    size_t cpus_size = u->cpus ? u->cpus_size : 0;
+    struct call_job *job = malloc(sizeof(*job) + cpus_size);
     pthread_attr_t attr;
     pthread_t t;
     int rc = job ? pthread_attr_init(&attr) : ENOMEM;
@@ -155,6 +161,9 @@ static int call_spawn(const struct call_job *of)
         return -rc;
     }
     *job = *of;
+    job->cpus_size = cpus_size;
+    if (cpus_size)
+        memcpy(job->cpus, u->cpus, cpus_size);
     rc = pthread_attr_setdetachstate(&attr, PTHREAD_CREATE_DETACHED);
     if (!rc)
         rc = pthread_create(&t, &attr, call_thread, job);
@@ -172,7 +181,7 @@ static void call_issue(struct uring *u, struct io_op *op, enum call_kind kind, i
     SL_ASSERT(f >= 0);
     if (!rc && pipe2(ends, O_CLOEXEC) < 0)
         rc = -errno;
-    if (!rc && (rc = call_spawn(&(struct call_job){kind, f, ends[1], len})) != 0) {
+    if (!rc && (rc = call_spawn(u, &(struct call_job){kind, f, ends[1], len})) != 0) {
         close(ends[0]);
         close(ends[1]);
     }

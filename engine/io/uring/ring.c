@@ -13,7 +13,10 @@ enum up_tag {
 
 #include "engine/io/uring/uring_private.h"
 
+#include "engine/base/machine.h"
+
 #include <errno.h>
+#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -68,6 +71,14 @@ static bool may_submit(const struct uring *u, const struct up_op *o)
     return !is_file_op(o) || u->file_ops < u->file_ops_max;
 }
 
+// On the owner's thread, for the workers that start from now on. Not fatal where it is refused.
+static void place_workers(const struct uring *u)
+{
+    if (u->cpus)
+        (void)io_uring_register((unsigned)u->ring.ring_fd, IORING_REGISTER_IOWQ_AFF, u->cpus,
+                                (unsigned)u->cpus_size);
+}
+
 static int ring_enable(struct uring *u)
 {
     // Not io_uring_enable_rings: the shared library of 2.3 declares it and does not export it.
@@ -82,6 +93,7 @@ static int ring_enable(struct uring *u)
     // than the kernel's default of four for each core.
     unsigned workers[2] = {UP_WORKERS, 0};
     (void)io_uring_register((unsigned)u->ring.ring_fd, IORING_REGISTER_IOWQ_MAX_WORKERS, workers, 2);
+    place_workers(u);
     return 0;
 }
 
@@ -467,6 +479,7 @@ static void up_destroy(struct io *io)
         free(a);
     }
     free(u->slabs);
+    CPU_FREE(u->cpus);
     free(u);
 }
 
@@ -515,6 +528,18 @@ static const struct io_vtable up_vtable = {
     .counter = up_counter,
     .destroy = up_destroy,
 };
+
+// From Linux 6.2 on a worker gets only those cores of the mask that its reactor is pinned to, unless there are none. So all cores
+// would not do: the mask must leave that one out.
+void uring_keep_workers_off(struct io *io, size_t cpu)
+{
+    struct uring *u = io->vt == &up_vtable ? up_ring(io) : NULL;
+    if (!u || !u->cpus || CPU_COUNT_S(u->cpus_size, (cpu_set_t *)u->cpus) < 2)
+        return;
+    CPU_CLR_S(cpu, u->cpus_size, (cpu_set_t *)u->cpus);
+    if (u->enabled)
+        place_workers(u);
+}
 
 // Rings count against the limit on locked memory of the user (RLIMIT_MEMLOCK; from Linux 6.14 on again), which zero-copy sends
 // need as well. If they can be so small, the completion queues of the process take half of it, and the submission queues a quarter.
@@ -574,6 +599,7 @@ static int uring_init(struct uring *u, const struct io_config *cfg, char *err, s
         return rc;
     }
     u->features = up_features_of(&u->ring) | (flags & IORING_SETUP_DEFER_TASKRUN ? UP_DEFER_TASKRUN : 0u);
+    u->cpus = machine_affinity(&u->cpus_size);
     u->file_ops_max = SL_MIN(2 * cfg->entries, u->ring.cq.ring_entries / 4);
     u->efd = eventfd(0, EFD_CLOEXEC);
     if (u->efd < 0) {

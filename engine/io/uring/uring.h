@@ -29,5 +29,8 @@ int uring_probe(struct uring_probe *p);
 // (SINGLE_ISSUER: the ring is enabled by the first io_poll). The CQ has 8 times cfg->entries, or more if the rest needs it.
 // 0, or -errno with `err` filled.
 int uring_create(const struct io_config *cfg, struct io **out, char *err, size_t err_cap);
+// Its reactor is about to be pinned to `cpu`: the ring's workers take the other cores. On the thread that uses `io`, or before any does.
+// It does nothing for an io of another kind.
+void uring_keep_workers_off(struct io *io, size_t cpu);
 
 #endif

@@ -98,6 +98,8 @@ struct uring {
     struct io io;
     struct io_uring ring;
     pid_t owner; // thread that enabled the ring; 0 before
+    void *cpus;  // a cpu_set_t: where its workers run; NULL: not known
+    size_t cpus_size;
     bool enabled;
     bool self_wake;     // a doorbell to ourselves: the next poll does not wait
     bool writes_staged; // entries that write files are to be submitted

@@ -1,5 +1,8 @@
 """The number of shards: its default, the stored result of the disk probe, and a change after a crash."""
 
+import contextlib
+import os
+import pathlib
 import re
 import struct
 
@@ -47,6 +50,33 @@ def limits_stay(ctx):
     broker.stop()
 
 
+def cores_of(broker, prefix):
+    """The name and the allowed cores of each thread whose name begins so."""
+    found = []
+    for task in pathlib.Path(f"/proc/{broker.pid}/task").iterdir():
+        with contextlib.suppress(OSError):  # a worker has ended
+            if (name := (task / "comm").read_text().strip()).startswith(prefix):
+                found.append((name, os.sched_getaffinity(int(task.name))))
+    return found
+
+
+def pinning(ctx):
+    """Two brokers on the same two cores: their storage threads differ, and no ring's worker is confined to its reactor's core."""
+    both = set(sorted(os.sched_getaffinity(0))[:2])
+    wrapper = ["taskset", "--cpu-list", ",".join(map(str, both))]
+    config = SMALL | {"sluice.pin.cores": "true", "sluice.reactors": 2}
+    storage = []
+    for b in [ctx.broker(config, f"pinned-{i}", wrapper) for i in range(2)]:
+        with wire.Connection(b.host, b.port) as c:
+            same(0, c.create_topic("t", 16), "error of CreateTopics")
+        storage += [cores for _, cores in cores_of(b, "reactor-1")]
+        for name, cores in cores_of(b, "iou-wrk-"):
+            reactor = name.removeprefix("iou-wrk-")  # a thread id of the host, which a container does not know
+            if pathlib.Path(f"/proc/{b.pid}/task/{reactor}").exists():
+                check(cores - os.sched_getaffinity(int(reactor)), f"{name} is confined to {cores}")
+    same(sorted(both), sorted(core for cores in storage for core in cores), "cores of the storage threads")
+
+
 def produce_everywhere(c, partitions, offset):
     for first in range(0, partitions, WIDTH):
         body = wire.string(None) + struct.pack(">hii", -1, 60_000, 1) + wire.string("wide") + struct.pack(">i", WIDTH)
@@ -92,4 +122,8 @@ def run(ctx):
         return
     ctx.results.run("shards/defaults", lambda: defaults(ctx), ctx.logs)
     ctx.results.run("shards/limits-stay", lambda: limits_stay(ctx), ctx.logs)
+    if len(os.sched_getaffinity(0)) < 2:
+        ctx.results.skip("shards/pinning", "needs two cores")
+    else:
+        ctx.results.run("shards/pinning", lambda: pinning(ctx), ctx.logs)
     ctx.results.run("shards/changed-after-a-crash", lambda: changed_after_a_crash(ctx), ctx.logs)
