@@ -3,6 +3,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/point.h"
+#include "engine/log/journal/bulk.h"
 #include "engine/log/log_private.h"
 
 #include <errno.h>
@@ -127,8 +128,11 @@ static bool has_file(const struct log *l, const struct segment *s)
     return s->file >= 0 && !files_over_limit(&l->env->files);
 }
 
+// The sync of a range would wait for a syncfs in flight (S8), and the journal does not.
 static bool may_open(const struct log *l, const struct segment *s)
 {
+    if (l->env->store && bulk_is_syncing(l->env->store))
+        return false;
     return s->cov_n < DIRECT_COV_MAX && l->env->direct.pool.in_use < DIRECT_OPEN_MAX;
 }
 

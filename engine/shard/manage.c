@@ -3,8 +3,10 @@
 
 #include "engine/log/journal/bulk.h"
 #include "engine/log/move.h"
+#include "engine/shard/rounds.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -22,17 +24,18 @@ static int16_t error_of(int rc)
     return rc == 0 ? KERR_NONE : KERR_KAFKA_STORAGE_ERROR;
 }
 
-// Directories made or removed at the same time: each costs a few syncs.
-enum { OPENERS = 16 };
+// Partitions in a round beside commits (rounds.h). A new one costs a write of its own, while deletions share all their writes.
+enum { CREATED_TOGETHER = 8, DELETED_TOGETHER = 16 };
 
 struct open_all {
     struct shard *s;
     const struct shard_open *o;
-    struct log **made;
-    uint32_t made_n, next;
+    int32_t *missing; // partitions without a log; those before `next` are begun
+    uint32_t missing_n, next;
+    struct log **made; // those from `synced` on were made in bulk, and are not durable
+    uint32_t made_n, synced;
+    bool in_bulk; // of this round
     int rc;
-    struct bulk bulk;
-    struct fiber_wait wait;
 };
 
 // A standalone broker leads a partition once its epoch of this run is durable in the metadata.
@@ -44,52 +47,80 @@ static int lead_alone(struct part *p, int32_t epoch)
     return rc;
 }
 
-static int open_one(struct open_all *w, int32_t partition)
+static int open_existing(struct open_all *w)
 {
     const struct shard_open *o = w->o;
-    struct part *p = shard_find(w->s, &o->topic_id, partition);
     int rc = 0;
-    if (p) {
+    for (uint32_t i = 0; i < o->n && !rc; i++) {
+        struct part *p = shard_find(w->s, &o->topic_id, o->partitions[i]);
+        if (!p) {
+            w->missing[w->missing_n++] = o->partitions[i];
+            continue;
+        }
         part_configure(p, &o->config);
-        return p->replica ? 0 : lead_alone(p, o->leader_epoch);
+        rc = p->replica ? 0 : lead_alone(p, o->leader_epoch);
     }
-    struct log *l = log_create(&w->s->env, w->s->cfg.dir, o->topic, &o->topic_id, partition,
-                               w->s->cfg.clustered ? -1 : o->leader_epoch, &o->config, w->bulk.on, &rc);
-    if (l)
-        w->made[w->made_n++] = l;
     return rc;
 }
 
-static void opener(void *arg)
+static void create_next(void *arg)
 {
     struct open_all *w = arg;
-    while (w->next < w->o->n && !w->rc) {
-        int rc = open_one(w, w->o->partitions[w->next++]);
-        w->rc = w->rc ? w->rc : rc;
-    }
-    fiber_wait_done(&w->wait);
+    const struct shard_open *o = w->o;
+    int rc = 0;
+    if (w->rc)
+        return;
+    struct log *l = log_create(&w->s->env, w->s->cfg.dir, o->topic, &o->topic_id, w->missing[w->next++],
+                               w->s->cfg.clustered ? -1 : o->leader_epoch, &o->config, w->in_bulk, &rc);
+    if (l)
+        w->made[w->made_n++] = l;
+    w->synced += l && !w->in_bulk;
+    w->rc = w->rc ? w->rc : rc;
+}
+
+static void sync_next(void *arg)
+{
+    struct open_all *w = arg;
+    char path[1500];
+    if (w->rc)
+        return;
+    snprintf(path, sizeof(path), "%s/%s-%d/partition.metadata", w->s->cfg.dir, w->o->topic,
+             log_partition(w->made[w->synced++]));
+    int rc = bulk_sync_file(path);
+    w->rc = w->rc ? w->rc : rc;
 }
 
 // The logs that are new are made first and served when their names are durable: nothing is acknowledged before (S3, S9).
+// One syncfs is fastest, but commits would queue behind all that it writes. So beside them each log is synced by itself, also those that
+// were made before the commits began.
+static int create_missing(struct open_all *w)
+{
+    struct shard *s = w->s;
+    const struct rounds rounds = {IO_PREPARATION, CREATED_TOGETHER, reactor_now(s->r), w};
+    struct bulk bulk;
+    bulk_begin(&bulk, s->store, w->missing_n, s->cfg.bulk_logs);
+    while (!w->rc && (w->next < w->missing_n || w->synced < w->made_n)) {
+        w->in_bulk = bulk.on && (s->cfg.bulk_logs == BULK_ALWAYS || !rounds_meet_commits(&s->env));
+        if (!w->in_bulk && w->synced < w->made_n)
+            rounds_run(&rounds, &s->env, w->made_n - w->synced, sync_next);
+        else if (w->next < w->missing_n)
+            rounds_run(&rounds, &s->env, w->missing_n - w->next, create_next);
+        else
+            return bulk_end(&bulk);
+    }
+    bulk_drop(&bulk);
+    return w->rc || !w->made_n ? w->rc : fio_sync_dir(s->cfg.dir);
+}
+
 static int open_all(struct shard *s, const struct shard_open *o, struct log **made, uint32_t *made_n)
 {
-    struct open_all w = {.s = s, .o = o, .made = made};
-    uint32_t workers = files_workers(&s->env.files, SL_MIN((uint32_t)OPENERS, o->n));
-    bulk_begin(&w.bulk, s->store, o->n, s->cfg.bulk_logs);
-    fiber_wait_add(&w.wait, workers);
-    for (uint32_t i = 0; i < workers; i++)
-        if (!fiber_spawn(s->r, opener, &w, 0))
-            sl_panic("shard %u: out of memory for a fiber", s->cfg.shard);
-    fiber_wait(&w.wait);
+    struct open_all w = {.s = s, .o = o, .made = made, .missing = malloc((o->n + 1) * sizeof(int32_t))};
+    int rc = w.missing ? open_existing(&w) : -ENOMEM;
+    if (!rc)
+        rc = create_missing(&w);
+    free(w.missing);
     *made_n = w.made_n;
-    bool synced = w.bulk.on;
-    if (w.rc)
-        bulk_drop(&w.bulk);
-    else if (w.bulk.on)
-        w.rc = bulk_end(&w.bulk);
-    else if (w.made_n && !synced)
-        w.rc = fio_sync_dir(s->cfg.dir);
-    return w.rc;
+    return rc;
 }
 
 static void open_fiber(void *arg)
@@ -207,7 +238,6 @@ struct delete_all {
     const struct shard_delete *d;
     uint32_t next;
     int rc;
-    struct fiber_wait wait;
 };
 
 // A node of a cluster may have found a partition in two directories.
@@ -239,14 +269,11 @@ static int delete_copies(struct shard_row *row, const struct shard_delete *d, in
     return rc;
 }
 
-static void deleter(void *arg)
+static void delete_next(void *arg)
 {
     struct delete_all *w = arg;
-    while (w->next < w->d->n) {
-        int rc = delete_copies(w->s->row, w->d, w->d->partitions[w->next++]);
-        w->rc = w->rc ? w->rc : rc;
-    }
-    fiber_wait_done(&w->wait);
+    int rc = delete_copies(w->s->row, w->d, w->d->partitions[w->next++]);
+    w->rc = w->rc ? w->rc : rc;
 }
 
 static void delete_fiber(void *arg)
@@ -255,15 +282,14 @@ static void delete_fiber(void *arg)
     struct shard *s = run->s;
     struct shard_delete *d = run->d;
     struct delete_all w = {.s = s, .d = d};
-    uint32_t workers = files_workers(&s->env.files, SL_MIN((uint32_t)OPENERS, d->n));
     fiber_lock(&s->row->manage);
     s->row->deleting = true;
     move_broadcast(s->row);
-    fiber_wait_add(&w.wait, workers);
-    for (uint32_t i = 0; i < workers; i++)
-        if (!fiber_spawn(s->r, deleter, &w, 0))
-            sl_panic("shard %u: out of memory for a fiber", s->cfg.shard);
-    fiber_wait(&w.wait);
+    const struct rounds rounds = {IO_DELETION, DELETED_TOGETHER, reactor_now(s->r), &w};
+    while (w.next < d->n) {
+        struct part *p = shard_find(s, &d->topic_id, d->partitions[w.next]);
+        rounds_run(&rounds, p ? &p->s->env : &s->env, d->n - w.next, delete_next);
+    }
     s->row->deleting = false;
     fiber_unlock(&s->row->manage);
     int rc = w.rc;

@@ -28,13 +28,29 @@ static int sync_file_system(const struct bulk *b)
     return rc;
 }
 
+int bulk_sync_file(const char *path)
+{
+    io_file f = fio_open(path, IO_RDWR, 0);
+    if (f < 0)
+        return f;
+    int rc = fio_fsync(f, false), closed = fio_close(f);
+    rc = rc ? rc : closed;
+    return rc ? rc : fio_sync_parent(path);
+}
+
+bool bulk_is_syncing(const struct store *store)
+{
+    return atomic_load(&store->bulk_syncs) > 0;
+}
+
+// The syncfs may be another thread's, so this polls.
 int bulk_await(const struct store *store)
 {
-    enum { POLL_NS = 500 * 1000 };
+    enum { POLL_MIN_NS = 500 * 1000, POLL_MAX_NS = 16 * 1000 * 1000 };
     if (SL_CANARY(SYNC_AFTER_FAILURE) || SL_CANARY(OWN_FAILURE_ONLY))
         return 0;
-    while (atomic_load(&store->bulk_syncs))
-        fiber_sleep(POLL_NS);
+    for (uint64_t ns = POLL_MIN_NS; bulk_is_syncing(store); ns = SL_MIN(2 * ns, (uint64_t)POLL_MAX_NS))
+        fiber_sleep(ns);
     return store_failed(store) == -EIO ? -EIO : 0;
 }
 

@@ -10,6 +10,9 @@
 
 struct store;
 
+// As `min`, for tests: partitions are created in bulk even beside commits, as happens when those begin just after the decision.
+enum { BULK_ALWAYS = 1 };
+
 struct bulk {
     struct store *store;
     io_file dir;
@@ -21,8 +24,12 @@ struct bulk {
 void bulk_begin(struct bulk *b, struct store *store, uint32_t n, uint32_t min);
 // Fiber. If it is on: makes all of that durable, the directory's entries too. 0 or -errno; it is off afterwards.
 int bulk_end(struct bulk *b);
-// Fiber. Ends it without making anything durable: what it was for has failed.
+// Fiber. Ends it without making anything durable: what it was for has failed, or was synced file by file.
 void bulk_drop(struct bulk *b);
+// Fiber. Makes one file that was written in bulk durable, and its name. 0 or -errno.
+int bulk_sync_file(const char *path);
+// Any thread. Whether bulk_await would wait now. That can take as long as other programs' writes, so no client should depend on it.
+bool bulk_is_syncing(const struct store *store);
 // Fiber, of any reactor, after a file's own sync has succeeded. A syncfs that fails may have lost that file's bytes and taken the error
 // (S8), so this waits for those in flight. 0, or -EIO if the directory has failed.
 int bulk_await(const struct store *store);

@@ -110,12 +110,161 @@ static void a_failed_sync_is_the_end(struct broker *b)
 }
 T_SIM(a_failed_sync_is_the_end, 3)
 
+// ---- beside commits ---------------------------------------------------------------------------------------------------------
+enum { WIDE = 600, MS = 1000 * 1000 };
+static const struct sl_uuid WIDE_ID = {{9}};
+
+struct producer {
+    struct broker *b;
+    uint64_t after_ns;
+    bool stops, stopped;
+};
+
+static void producer(void *arg)
+{
+    struct producer *x = arg;
+    fiber_sleep(x->after_ns);
+    while (!x->stops)
+        assert_int_equal(t_produce(x->b, 0, 0, &(struct t_spec){.records = 1, .value = 100}, NULL), 0);
+    x->stopped = true;
+}
+
+// Creates or deletes a wide topic, beside a producer that begins after `after_ns`. Returns how long that took.
+static uint64_t manage_wide(struct broker *b, uint16_t op, uint64_t after_ns)
+{
+    int32_t list[WIDE];
+    struct t_call call;
+    struct producer x = {.b = b, .after_ns = after_ns};
+    for (int32_t i = 0; i < WIDE; i++)
+        list[i] = i;
+    struct shard_open o = {.topic = "wide",
+                           .topic_id = WIDE_ID,
+                           .partitions = list,
+                           .n = WIDE,
+                           .config = small(),
+                           .owner = &call};
+    struct shard_delete d = {.topic_id = WIDE_ID, .partitions = list, .n = WIDE, .owner = &call};
+    assert_non_null(fiber_spawn(b->r, producer, &x, 0));
+    fiber_sleep(100 * MS);
+    uint64_t began = reactor_now(b->r);
+    t_ask(b, op, op == SHARD_OPEN ? (void *)&o : &d, &call);
+    uint64_t took = reactor_now(b->r) - began;
+    assert_int_equal(o.error | d.error, 0);
+    for (x.stops = true; !x.stopped;)
+        fiber_sleep(MS);
+    return took;
+}
+
+static void create_on_idle_disk(struct broker *b)
+{
+    open_part(b);
+    uint64_t before = syncs(b);
+    manage_wide(b, SHARD_OPEN, T_SECOND);
+    assert_in_range(syncs(b) - before, 2, 20);
+}
+
+static void one_sync_without_commits(struct broker *b)
+{
+    b->cfg.bulk_logs = 64;
+    t_boot_ok(b);
+    t_run(b, create_on_idle_disk);
+    t_crash(b, false);
+}
+T_SIM(one_sync_without_commits, 4)
+
+// The producer alone takes more requests than the disk is said to have, so only the floor is left.
+static void manage_on_saturated_disk(struct broker *b)
+{
+    open_part(b);
+    disk_init(b->s->env.sched.disk, 0, 200);
+    uint64_t before = syncs(b);
+    assert_in_range(manage_wide(b, SHARD_OPEN, 0), 300 * MS, 4 * T_SECOND);
+    assert_true(syncs(b) - before >= 2 * WIDE); // none was left to a syncfs
+    assert_in_range(manage_wide(b, SHARD_DELETE, 0), 100 * MS, 4 * T_SECOND);
+    assert_true(metric_get(b->metrics, METRIC_DISK_REQUESTS_DELETION) >= WIDE);
+}
+
+static void commits_go_first(struct broker *b)
+{
+    b->cfg.bulk_logs = 64;
+    t_boot_ok(b);
+    t_run(b, manage_on_saturated_disk);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(commits_go_first, 5)
+
+static void create_until_commits_begin(struct broker *b)
+{
+    open_part(b);
+    uint64_t before = syncs(b);
+    manage_wide(b, SHARD_OPEN, 101 * MS + sl_rand_below(&b->rand, MS));
+    assert_true(syncs(b) - before >= 2 * WIDE);
+}
+
+// Those that were made in bulk before the commits began are as durable as the rest.
+static void commits_begin_meanwhile(struct broker *b)
+{
+    char path[64], text[64];
+    b->cfg.bulk_logs = 64;
+    t_boot_ok(b);
+    t_run(b, create_until_commits_begin);
+    t_crash(b, true);
+    for (int i = 0; i < WIDE; i++) {
+        snprintf(path, sizeof(path), "/data/wide-%d/partition.metadata", i);
+        assert_true(sim_disk_read(b->host, path, 0, text, sizeof(text)) > 20);
+        assert_memory_equal(text, "version: 0", strlen("version: 0"));
+    }
+}
+T_SIM(commits_begin_meanwhile, 6)
+
+static void end_bulk(void *bulk)
+{
+    assert_int_equal(bulk_end(bulk), 0);
+}
+
+// As if another program had left gigabytes to write.
+static void produce_beside_long_syncfs(struct broker *b)
+{
+    struct bulk bulk;
+    const struct t_spec spec = {.records = 1, .value = 6000};
+    struct log_config c = t_log_config();
+    assert_int_equal(t_open(b, 0, "t", 1, &c), 0);
+    for (int i = 0; i < 3; i++)
+        assert_int_equal(t_produce(b, 0, 0, &spec, NULL), 0);
+    fiber_sleep(T_SECOND);
+    bulk_begin(&bulk, b->store, 1, 1);
+    sim_disk_slow_drive(b->host, 0, 10 * T_SECOND);
+    assert_non_null(fiber_spawn(b->r, end_bulk, &bulk, 0));
+    fiber_sleep(MS);
+    sim_disk_slow_drive(b->host, 0, 0);
+    uint64_t began = reactor_now(b->r);
+    for (int i = 0; i < 20; i++)
+        assert_int_equal(t_produce(b, 0, 0, &spec, NULL), 0);
+    assert_in_range(reactor_now(b->r) - began, 0, T_SECOND);
+    assert_true(bulk.on);
+    while (bulk.on)
+        fiber_sleep(100 * MS);
+}
+
+static void no_response_waits_for_syncfs(struct broker *b)
+{
+    b->cfg.direct = (struct direct_config){.min = 1, .flying = 64};
+    t_boot_ok(b);
+    t_run(b, produce_beside_long_syncfs);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(no_response_waits_for_syncfs, 7)
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T_BOTH_ENTRIES(made_and_closed),
         cmocka_unit_test(power_goes_behind),
         T_SIM_ENTRY(a_failed_sync_is_the_end),
+        T_SIM_ENTRY(one_sync_without_commits),
+        T_SIM_ENTRY(commits_go_first),
+        T_SIM_ENTRY(commits_begin_meanwhile),
+        T_SIM_ENTRY(no_response_waits_for_syncfs),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
