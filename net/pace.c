@@ -6,7 +6,7 @@
 // socket takes it, and is dropped like pins when it does not. The smallest window is never dropped or refused: its send is how the
 // connection learns that the peer reads again. So nothing here waits for memory.
 //
-// The length of a response is sent first. If its records are gone when they are needed, the connection can only be closed.
+// The length of a response is sent first. If its records are gone when they are needed (engine/log/reread.h), the connection is closed.
 // So it is if they have changed on disk: the last window is held back, and clients discard an incomplete response.
 #include "net/net_private.h"
 

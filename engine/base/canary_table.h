@@ -87,6 +87,7 @@
     X(PAUSED_PINS_CACHE, "S13: an unread response keeps its extents of the read cache")                      \
     X(PAUSED_PINS_TAIL, "S13: an unread response keeps its extents of recent records")                       \
     X(ZERO_COPY_BEYOND_WINDOW, "S13: a zero-copy send waits for a paused peer")                              \
+    X(REPLACED_NOT_READ, "S13: a response is not finished from a compacted or expired segment")              \
     X(CUT_UNFENCED, "S14: a log is cut without an entry in the journal")                                     \
     X(CUT_NOT_SYNCED, "S14: what stays of a log that is cut is not synced before its entries are void")      \
     X(CUT_IN_FLIGHT, "S14: a cut does not wait for what is under way")                                       \
@@ -97,6 +98,7 @@
     X(CUT_KEEPS_TXNINDEX, "S14: aborted transactions that were cut off stay in their file")                  \
     X(CUT_KEEPS_PRODUCERS, "S14: producers keep the sequences of batches that were cut off")                 \
     X(CUT_KEEPS_EPOCHS, "S14: leader epochs that were cut off stay")                                         \
+    X(CUT_KEEPS_OLD_FILES, "S14: a response is finished from a removed segment after a truncation")          \
     X(REPORT_APPENDED, "replication: a follower of a synced topic reports what it has in memory")            \
     X(SERVE_DURABLE_ONLY, "replication: followers wait for the leader's disk")                               \
     X(HW_ABOVE_OWN_DISK, "replication: the high watermark passes the leader's own disk")                     \

@@ -4,6 +4,7 @@
 #include "engine/log/log_private.h"
 #include "engine/log/segment/cache.h"
 #include "engine/log/segment/retained.h"
+#include "engine/log/segment/trash_read.h"
 
 #include <errno.h>
 #include <string.h>
@@ -16,6 +17,17 @@ static struct segment *segment_of(const struct log *l, const struct log_span *sp
             return (uint64_t)span->pos + n <= s->size ? s : NULL;
     }
     return NULL;
+}
+
+// For a file that is not the log's. 0: it is in the trash; -EAGAIN: that is not settled; -ESTALE.
+static int find_removed(const struct log *l, const struct log_span *span, uint32_t n)
+{
+    if (l->gate.op == LOG_OP_TRUNCATE)
+        return -EAGAIN;
+    if (trash_has(&l->home, span->file_id, (uint64_t)span->pos + n))
+        return 0;
+    // Retention and compaction hold both while a segment has left the log, and its files are being renamed.
+    return l->life_lock.held && l->io_lock.held ? -EAGAIN : -ESTALE;
 }
 
 // Returns how many bytes, at most to the end of one extent of the cache.
@@ -37,7 +49,7 @@ int log_reread_memory(struct log *l, const struct log_span *span, uint8_t *to, u
     struct segment *s = segment_of(l, span, *n);
     uint32_t done = 0;
     if (!s)
-        return -ESTALE;
+        return find_removed(l, span, *n) == -ESTALE ? -ESTALE : -EAGAIN;
     for (uint32_t k = 1; k && done < *n; done += k)
         k = copy_some(s, span->pos + done, to + done, *n - done);
     if (!done)
@@ -46,31 +58,48 @@ int log_reread_memory(struct log *l, const struct log_span *span, uint8_t *to, u
     return 0;
 }
 
-static int read_held(struct segment *s, uint32_t pos, uint8_t *to, uint32_t n)
+// Not iosched_wait: the cache keeps more reads in flight than that allows, so its turn might never come.
+static struct io_transfer begin_read(struct iosched *sched, uint32_t n)
 {
-    struct iosched *sched = &s->log->env->sched;
-    // Not iosched_wait: the cache keeps more reads in flight than that allows, so its turn might never come.
     uint64_t now = reactor_now(sched->r), at = iosched_when(sched, IO_READ);
     if (at > now)
         fiber_sleep(at - now);
-    struct io_transfer t = iosched_begin(sched, IO_READ, n);
-    int rc = s->retired ? 0 : segment_read_bytes(s, pos, to, n);
-    iosched_end(sched, &t);
-    return s->retired ? -ESTALE : rc;
+    return iosched_begin(sched, IO_READ, n);
+}
+
+// If the segment leaves the log meanwhile, the next attempt looks for it in the trash.
+static int read_segment(struct segment *s, uint32_t pos, uint8_t *to, uint32_t n)
+{
+    struct iosched *sched = &s->log->env->sched;
+    segment_hold(s);
+    int rc = segment_open(s, false);
+    if (!rc) {
+        struct io_transfer t = begin_read(sched, n);
+        rc = s->retired ? 0 : segment_read_bytes(s, pos, to, n);
+        iosched_end(sched, &t);
+    }
+    rc = s->retired ? -EAGAIN : rc;
+    segment_release(s);
+    return rc;
+}
+
+static int read_removed(struct log *l, const struct log_span *span, uint8_t *to, uint32_t n)
+{
+    struct io_transfer t = begin_read(&l->env->sched, n);
+    int rc = trash_read(&l->home, span->file_id, span->pos, to, n);
+    iosched_end(&l->env->sched, &t);
+    return rc;
 }
 
 int log_reread_file(struct log *l, const struct log_span *span, uint8_t *to, uint32_t n)
 {
     struct segment *s = segment_of(l, span, n);
-    if (!s)
-        return -ESTALE;
+    int rc = s ? 0 : find_removed(l, span, n);
+    if (rc)
+        return rc;
     if (!gate_enter(&l->gate))
         return -EAGAIN;
-    segment_hold(s);
-    int rc = segment_open(s, false);
-    if (!rc)
-        rc = read_held(s, span->pos, to, n);
-    segment_release(s);
+    rc = s ? read_segment(s, span->pos, to, n) : read_removed(l, span, to, n);
     gate_leave(&l->gate);
     return rc == -ENOMEM ? -EAGAIN : rc;
 }

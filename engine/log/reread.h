@@ -1,5 +1,6 @@
 // These functions copy bytes of a local segment that were read before. The span's file id proves that they are the same: a
-// truncation, a compaction and a move each give the segment a new one (S13). The log's thread only.
+// truncation, a compaction and a move each give the segment a new one (S13). A segment that compaction or retention has removed is
+// read for as long as its file stays (file.delete.delay.ms), but not once the log was truncated (S14). The log's thread only.
 #ifndef SLUICE_ENGINE_LOG_REREAD_H
 #define SLUICE_ENGINE_LOG_REREAD_H
 

@@ -172,6 +172,7 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_CUT_KEEPS_TXNINDEX] = "--follower",
     [SL_CANARY_CUT_KEEPS_PRODUCERS] = "--follower",
     [SL_CANARY_CUT_KEEPS_EPOCHS] = "--follower",
+    [SL_CANARY_CUT_KEEPS_OLD_FILES] = "--follower",
     [SL_CANARY_REPORT_APPENDED] = "--follower" QUIET SET("slow-disk=1"),
     [SL_CANARY_HW_ABOVE_OWN_DISK] = "--cluster",
     [SL_CANARY_PENDING_NOT_COUNTED] = LEADER_RACES,

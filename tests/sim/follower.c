@@ -130,10 +130,15 @@ static void cut(struct copy *c, uint64_t most)
 {
     elect(c);
     c->cut = SL_MAX(copy_end(c, c->n) - (int64_t)run_skewed(c->r, 1, most), (int64_t)0);
+    struct log_span span = {0};
+    int64_t doomed = (c->cut + copy_end(c, c->n)) / 2;
+    bool was_read = copy_find_span(c, doomed, &span);
     run_say(c->r, "  %s-%d is cut to %" PRId64, c->of->topic->name, c->of->n, c->cut);
     follower_out_of_range(c->part, 0, c->cut);
     c->r->sum->cuts++;
     settle(c);
+    if (was_read && !c->stops && c->cut < 0 && copy_end(c, c->n) <= doomed)
+        copy_verify_gone(c, &span);
     if (c->n && c->cut < 0)
         c->batch_epoch = c->v[c->n - 1].info.leader_epoch;
 }

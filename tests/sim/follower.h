@@ -40,6 +40,10 @@ static inline int64_t copy_end(const struct copy *c, uint32_t n)
 void copy_settle(struct copy *c, bool done);
 // Fiber. Bytes, times, epochs, producers and transactions are the copy's.
 void copy_verify(struct copy *c);
+// Fiber. Where the batch at `offset` lies, as a response would note it. False: it cannot be read now.
+bool copy_find_span(struct copy *c, int64_t offset, struct log_span *out);
+// Fiber, after a truncation has removed that batch: no response can be finished with its bytes (S14).
+void copy_verify_gone(struct copy *c, const struct log_span *span);
 
 // leader.c. Fiber: the log, which is empty, leads. Its followers may not lag at all.
 void leader_races(void *copy);

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/log/reread.h"
+
 #define FAIL(c, fmt, ...) run_fail((c)->r, "%s-%d: " fmt, (c)->of->topic->name, (c)->of->n, __VA_ARGS__)
 
 static void keep(struct copy *c, uint32_t n)
@@ -86,6 +88,27 @@ static void verify_batch(struct copy *c, struct log *l, const struct copy_batch 
         FAIL(c, "offset %" PRId64 " has other bytes than it was given (%u, error %d)", last, x.rd.bytes,
              x.rd.err);
     log_pieces_free(NULL, x.rd.pieces, x.rd.pieces_n);
+}
+
+bool copy_find_span(struct copy *c, int64_t offset, struct log_span *out)
+{
+    struct reading x = {
+        .rd = {.offset = offset, .limit = copy_end(c, c->n), .min_one = true, .done = read_done},
+        .f = fiber_current()};
+    if (log_read_start(replica_log(c->part), &x.rd) == -EINPROGRESS)
+        fiber_park_until(&x.done);
+    if (x.rd.err || !x.rd.pieces_n)
+        return false;
+    *out = log_span_of(x.rd.pieces);
+    log_pieces_free(NULL, x.rd.pieces, x.rd.pieces_n);
+    return true;
+}
+
+void copy_verify_gone(struct copy *c, const struct log_span *span)
+{
+    uint8_t byte = 0;
+    if (log_reread_file(replica_log(c->part), span, &byte, 1) == 0)
+        FAIL(c, "a response can be finished with bytes from position %u, which were truncated", span->pos);
 }
 
 static uint32_t first_left(const struct copy *c, struct log *l)

@@ -1,6 +1,7 @@
 // This file has the steps of a truncation; see cut.h.
 #include "engine/log/cut/cut_private.h"
 #include "engine/base/point.h"
+#include "engine/log/segment/trash_read.h"
 #include "engine/log/stream.h"
 
 #include <errno.h>
@@ -270,6 +271,7 @@ static int cut_taken(struct cut *c, int64_t offset, bool anew)
     if (old)
         segment_retire(old);
     rc = switch_files_surely(c, had);
+    trash_refuse_reads(&l->home);
     if (!rc && l->tier && !c->keep && !l->tier->unknown)
         (void)tier_state_write(l, l->tier->file); // else the leader reports the log start again after a crash
     return rc;

@@ -1,11 +1,13 @@
 // Removed segments and deleted directories leave the disk: see trash.h.
 #include "engine/log/segment/trash.h"
 
+#include "engine/base/canary.h"
 #include "engine/base/log.h"
 #include "engine/base/sbuf.h"
 #include "engine/io/space.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/log/segment/segment.h"
+#include "engine/log/segment/trash_read.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -16,6 +18,8 @@ static const uint64_t PAUSE_MAX = 100ull * 1000 * 1000;     // between two steps
 static const uint64_t LATE_NS = 30ull * 1000 * 1000 * 1000; // behind its time: no pauses any more
 static const uint64_t SPACE_SHORT = 1ull << 30;             // bytes
 
+enum { DIRS_PER_SYNC = 16 }; // beside commits
+
 static const char *const SUFFIX[] = {"log", "index", "timeindex", "txnindex", "snapshot"};
 
 struct trash {
@@ -24,6 +28,8 @@ struct trash {
     struct segment *of; // whose files these are, while there are readers of it
     int64_t base;       // below 0: all of the directory
     uint64_t number;
+    uint64_t file_id;  // of the segment
+    uint32_t readable; // bytes that trash_read may take from its file
     char dir[];
 };
 
@@ -55,6 +61,8 @@ static void add_segment(struct segment *s)
         return;
     t->of = s;
     t->number = s->trash_no;
+    t->file_id = s->file_id;
+    t->readable = s->finished && !SL_CANARY(REPLACED_NOT_READ) ? s->size : 0;
     s->trash = t;
 }
 
@@ -115,6 +123,70 @@ uint64_t trash_due(const struct log_env *env)
     return due;
 }
 
+// ---- responses that have begun ------------------------------------------------------------------------------------------
+
+// From the end, since it is most likely a recent one.
+static const struct trash *find_readable(const struct log_home *l, uint64_t file_id, uint64_t end)
+{
+    for (struct list_node *n = l->env->trash.prev; n != &l->env->trash; n = n->prev) {
+        const struct trash *t = list_entry(n, struct trash, node);
+        if (t->readable && t->file_id == file_id && !strcmp(t->dir, l->dir))
+            return end <= t->readable ? t : NULL;
+    }
+    return NULL;
+}
+
+bool trash_has(const struct log_home *l, uint64_t file_id, uint64_t end)
+{
+    return find_readable(l, file_id, end) != NULL;
+}
+
+// Returns the bytes that it has read, or -errno.
+static int read_once(struct log_env *env, const char *path, uint8_t *to, uint32_t pos, uint32_t n)
+{
+    files_open_begin(env);
+    io_file f = fio_open(path, IO_RDONLY | IO_DIRECT, 0);
+    int rc = f < 0 ? f : fio_read_once(f, to, n, pos);
+    if (f >= 0)
+        (void)fio_close(f);
+    files_open_end(env);
+    return rc;
+}
+
+int trash_read(const struct log_home *l, uint64_t file_id, uint32_t pos, uint8_t *to, uint32_t n)
+{
+    char path[1600];
+    uint64_t end = (uint64_t)pos + n;
+    const struct trash *t = find_readable(l, file_id, end);
+    if (!t)
+        return -ESTALE;
+    trash_path(t->dir, t->base, t->number, 0, path, sizeof(path));
+    uint32_t from = SL_ALIGN_DOWN(pos, (uint32_t)IO_BLOCK);
+    uint32_t bytes = SL_ALIGN_UP(pos + n, (uint32_t)IO_BLOCK) - from;
+    uint8_t *blocks = aligned_alloc(IO_BLOCK, bytes);
+    int rc = blocks ? read_once(l->env, path, blocks, from, bytes) : -ENOMEM;
+    if (rc == -ENOENT || !trash_has(l, file_id, end)) // its removal has begun meanwhile
+        rc = -ESTALE;
+    else if (rc >= 0)
+        rc = (uint32_t)rc < end - from ? -EBADMSG : 0;
+    if (!rc)
+        memcpy(to, blocks + (pos - from), n);
+    free(blocks);
+    return rc;
+}
+
+void trash_refuse_reads(const struct log_home *l)
+{
+    if (SL_CANARY(CUT_KEEPS_OLD_FILES))
+        return;
+    list_foreach(n, &l->env->trash)
+    {
+        struct trash *t = list_entry(n, struct trash, node);
+        if (t->readable && !strcmp(t->dir, l->dir))
+            t->readable = 0;
+    }
+}
+
 // ---- one file -----------------------------------------------------------------------------------------------------------
 
 // A clean stop leaves what is not begun to its own end (`all`); nothing is touched in a directory that failed (S8).
@@ -133,15 +205,20 @@ static uint64_t pause_after(const struct log_env *env, uint64_t took, uint64_t d
                   PAUSE_MAX); // at best the others have the disk for twice as long
 }
 
+// The disk must not fill with what is late. The file system's own writes for a step are not known.
+static struct io_transfer take_turn(struct log_env *env, uint64_t due)
+{
+    bool late = env->stopping || reactor_now(env->r) > due + LATE_NS / 3;
+    return (late ? iosched_begin : iosched_wait)(&env->sched, IO_DELETION, 0);
+}
+
 // Cuts it, from `size` on, until one step is left. A clean stop does not wait for the pauses. What remains after an error goes
 // with the unlink.
 static void cut(struct log_env *env, io_file f, uint64_t size, uint64_t due)
 {
     uint64_t at = (size - 1) / env->trash_step * env->trash_step;
     for (; at && !env->stopping && !env->failed; at -= env->trash_step) {
-        // The disk must not fill with what is late. The file system's own writes for a step are not known.
-        bool late = reactor_now(env->r) > due + LATE_NS / 3;
-        struct io_transfer t = (late ? iosched_begin : iosched_wait)(&env->sched, IO_DELETION, 0);
+        struct io_transfer t = take_turn(env, due);
         int rc = fio_ftruncate(f, at);
         iosched_end(&env->sched, &t);
         if (rc)
@@ -292,11 +369,23 @@ static struct trash *next_due(struct log_env *env, bool all)
     return NULL;
 }
 
+// The file system writes all removals since the last sync in one piece, which commits would queue behind.
+static int sync_beside_commits(struct log_env *env, const struct trash *t)
+{
+    if (interrupted(env, false) || !disk_has_commits(env->sched.disk, reactor_now(env->r)))
+        return 0;
+    struct io_transfer turn = take_turn(env, t->due);
+    int rc = env->failed ? 0 : fio_sync_parent(t->dir);
+    iosched_end(&env->sched, &turn);
+    return rc;
+}
+
 // A name that cannot be unlinked now goes at the next start.
 int trash_empty(struct log_env *env, bool all)
 {
     char last_dir[1500] = "";
     struct trash *t;
+    uint32_t dirs = 0;
     int rc = 0;
     while (!interrupted(env, all) && (t = next_due(env, all))) {
         list_remove(&t->node);
@@ -307,6 +396,8 @@ int trash_empty(struct log_env *env, bool all)
         }
         if (t->base < 0)
             snprintf(last_dir, sizeof(last_dir), "%s", t->dir);
+        if (!e && t->base < 0 && ++dirs % DIRS_PER_SYNC == 0)
+            e = sync_beside_commits(env, t);
         rc = rc == -EIO || !e ? rc : e;
         trash_free(t);
     }

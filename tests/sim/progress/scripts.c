@@ -29,6 +29,9 @@ static const struct progress_script SCRIPTS[] = {
      script_paused_on_disk,
      {SL_CANARY_PAUSED_PINS_CACHE, SL_CANARY_ZERO_COPY_BEYOND_WINDOW}},
     {"paused-at-tail", script_paused_at_tail, {SL_CANARY_PAUSED_PINS_TAIL}},
+    {"consumer-compacted", script_consumer_compacted, {SL_CANARY_REPLACED_NOT_READ}},
+    {"consumer-expired", script_consumer_expired, {SL_CANARY_NONE}},
+    {"follower-compacted", script_follower_compacted, {SL_CANARY_NONE}},
 
     // More reactors than shards
     {"more-reactors", script_more_reactors, {SL_CANARY_NONE}},

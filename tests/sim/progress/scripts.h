@@ -41,6 +41,9 @@ void script_dead_letters_memory(struct progress *p);
 // Unsent responses
 void script_paused_on_disk(struct progress *p);
 void script_paused_at_tail(struct progress *p);
+void script_consumer_compacted(struct progress *p);
+void script_consumer_expired(struct progress *p);
+void script_follower_compacted(struct progress *p);
 
 // More reactors than shards
 void script_more_reactors(struct progress *p);

@@ -5,7 +5,7 @@
 #include "engine/log/reread.h"
 #include "engine/shard/pins.h"
 
-enum { VALUE = 50000, BATCHES = 12, COPIED = 1000 };
+enum { VALUE = 50000, BATCHES = 12, COPIED = 1000, DELAY_MS = 2000 };
 
 struct response {
     struct shard_fetch f;
@@ -26,6 +26,7 @@ static struct log *fill(struct broker *b)
 {
     struct log_config c = t_log_config();
     c.segment_bytes = 5 * VALUE;
+    c.file_delete_delay_ms = DELAY_MS;
     assert_int_equal(t_open(b, 0, "t", 1, &c), 0);
     append(b, BATCHES);
     return t_log(b, 0, 0);
@@ -101,7 +102,8 @@ static void change_files(struct broker *b)
 
     assert_int_equal(t_delete_records(b, 4, NULL), 0);
     assert_true(log_retain(l) >= 0);
-    assert_int_equal(reread(l, &oldest, true), -ESTALE);
+    assert_int_equal(reread(l, &oldest, false), -EAGAIN);
+    assert_int_equal(reread(l, &oldest, true), 0);
 
     // Other bytes take the same position in a file of the same name.
     assert_int_equal(log_acquire(l, LOG_OP_TRUNCATE, UINT64_MAX), 0);
@@ -112,6 +114,7 @@ static void change_files(struct broker *b)
     assert_int_equal(reread(l, &newest, false), -ESTALE);
     assert_int_equal(reread(l, &newest, true), -ESTALE);
     assert_int_equal(reread(l, &middle, true), 0);
+    assert_int_equal(reread(l, &oldest, true), -ESTALE); // although its file is still there
 }
 
 static void only_from_the_same_file(struct broker *b)
@@ -122,9 +125,54 @@ static void only_from_the_same_file(struct broker *b)
 }
 T_SIM(only_from_the_same_file, 2)
 
+struct remover {
+    struct log *l;
+    bool done;
+};
+
+static void remove_expired(void *arg)
+{
+    struct remover *x = arg;
+    assert_true(log_retain(x->l) >= 0);
+    x->done = true;
+}
+
+static void expire_file(struct broker *b)
+{
+    struct response oldest;
+    struct remover x = {.l = fill(b)};
+    fetch(b, &oldest, 1);
+    fetch_release(b->s, oldest.f.pins);
+    t_cool(b, 0, 0);
+    uint64_t sequence = 0;
+    assert_int_equal(log_fence_start(x.l, 4, &sequence), 0);
+    fiber_sleep(T_SECOND / 10);
+    uint64_t due = reactor_now(b->r) + DELAY_MS * T_SECOND / 1000;
+    assert_non_null(fiber_spawn(b->r, remove_expired, &x, 0));
+    for (; !x.done; fiber_sleep(1000)) { // also while its files are being renamed
+        int rc = reread(x.l, &oldest, true);
+        assert_true(rc == 0 || rc == -EAGAIN);
+    }
+    upkeep_trash_later(b->s);
+    fiber_sleep(due - T_SECOND / 10 - reactor_now(b->r));
+    assert_int_equal(reread(x.l, &oldest, true), 0);
+    fiber_sleep(T_SECOND);
+    assert_int_equal(reread(x.l, &oldest, true), -ESTALE);
+    assert_int_equal(reread(x.l, &oldest, false), -ESTALE);
+}
+
+static void old_file_serves_until_it_is_deleted(struct broker *b)
+{
+    t_boot_ok(b);
+    t_run(b, expire_file);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(old_file_serves_until_it_is_deleted, 3)
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {T_SIM_ENTRY(whole_extents_count_once),
-                                       T_SIM_ENTRY(only_from_the_same_file)};
+                                       T_SIM_ENTRY(only_from_the_same_file),
+                                       T_SIM_ENTRY(old_file_serves_until_it_is_deleted)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
