@@ -9,10 +9,11 @@ enum {
     // Long enough to hide the round trips between two responses, and short enough that a partition gets its turn before much
     // more has arrived than the ordinary fetcher takes at once.
     RESPONSE_BYTES = 4 << 20,
+    SWITCH_BYTES = 128 << 10,
     NEEDED_MS = 400, // longer than such a round
 };
 
-bool catch_up_is_behind(const struct followed *t, int64_t offset)
+static bool is_behind(const struct followed *t, int64_t offset)
 {
     return !t->in_sync && offset < t->committed && !SL_CANARY(CATCH_UP_SHARES_FETCH);
 }
@@ -23,17 +24,30 @@ static uint64_t *needed_until(const struct fetcher *f)
 }
 
 // One whose distance is not known may have none, so it does not wait.
-uint64_t catch_up_due_at(const struct followed *t)
+uint64_t catch_up_due_at(struct followed *t)
 {
-    bool yields = t->f->catches_up && !t->needed && t->committed != INT64_MAX;
-    return yields && !SL_CANARY(CATCH_UP_IN_ANY_ORDER) ? *needed_until(t->f) : 0;
+    bool yields =
+        t->f->catches_up && !t->needed && t->committed != INT64_MAX && t->sent.offset < t->committed;
+    if (!yields || *needed_until(t->f) <= reactor_now(t->f->x->r) || SL_CANARY(CATCH_UP_IN_ANY_ORDER))
+        return 0;
+    t->offset_bytes = t->received = 0; // nothing is owed for what arrives meanwhile
+    return *needed_until(t->f);
 }
 
-void catch_up_on_request(struct followed *t, int64_t offset)
+// What has arrived since the last response becomes one commit of the ordinary fetcher. So that response must be recent, and in each
+// round only so many partitions go over as have just received a small commit's worth.
+bool catch_up_must_switch(struct followed *t, int64_t offset, uint32_t *switched_bytes)
 {
-    if (t->received && offset > t->sent.offset)
-        t->offset_bytes = t->received / (double)(offset - t->sent.offset);
+    uint32_t received = t->received;
+    if (received && offset > t->sent.offset)
+        t->offset_bytes = received / (double)(offset - t->sent.offset);
     t->received = 0;
+    if (!t->f->catches_up)
+        return is_behind(t, offset);
+    if (is_behind(t, offset) || !t->in_session || (received && *switched_bytes >= SWITCH_BYTES))
+        return false;
+    *switched_bytes += received;
+    return true;
 }
 
 // An operator's throttle stays an upper bound, so nothing is owed under it.
@@ -44,21 +58,21 @@ void catch_up_on_response(struct followed *t, uint32_t bytes, int64_t high_water
     t->committed = high_watermark;
     t->received = bytes;
     // Kafka's leaders wait for a replica that has reached them, whichever fetcher it has.
-    catch_up_set(t->part, f->catches_up && catch_up_is_behind(t, t->sent.offset));
+    catch_up_set(t->part, f->catches_up && is_behind(t, t->sent.offset));
     if (!f->catches_up)
         return;
     double arrived = t->throttled ? 0 : SL_MIN(offsets * t->offset_bytes, (double)INT32_MAX);
-    f->owed = catch_up_account(t->part, (uint64_t)arrived, bytes);
+    f->window = catch_up_account(t->part, (uint64_t)arrived, bytes);
     if (t->needed && bytes)
         *needed_until(f) = reactor_now(f->x->r) + NEEDED_MS * REPL_MS;
 }
 
-// A disk that owes the most is not held back any more, and still does not gain. Its leader may then judge it by its rounds.
+// A disk with the largest window is not held back any more, and still does not gain. Its leader may then judge it by its rounds.
 void catch_up_fill(const struct fetcher *f, struct kp_fetch_request *m)
 {
     if (!f->catches_up)
         return;
-    m->max_bytes = (int32_t)SL_MIN((int64_t)m->max_bytes, RESPONSE_BYTES + (int64_t)f->owed);
-    if (f->owed < CATCH_UP_OWED_MAX)
+    m->max_bytes = (int32_t)SL_MIN((int64_t)m->max_bytes, RESPONSE_BYTES + (int64_t)f->window);
+    if (f->window < CATCH_UP_WINDOW_MAX)
         m->rack_id = kp_str_of(CATCH_UP_RACK);
 }

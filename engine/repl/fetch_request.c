@@ -131,7 +131,7 @@ static uint32_t select_parts(struct fetcher *f, uint64_t now)
 bool round_ask(struct fetcher *f, struct kp_fetch_request *m, uint64_t *due)
 {
     uint64_t now = reactor_now(f->x->r);
-    uint32_t count = select_parts(f, now);
+    uint32_t count = select_parts(f, now), switched_bytes = 0;
     bool asked = !list_empty(&f->parked);
     struct question q = {.m = m,
                          .parts = array(f, count, sizeof(out_part)),
@@ -148,9 +148,7 @@ bool round_ask(struct fetcher *f, struct kp_fetch_request *m, uint64_t *due)
         struct followed *t = list_entry(n, struct followed, node);
         struct follower_position at = {0};
         uint64_t when = due_at(t, now, &at);
-        if (when <= now)
-            catch_up_on_request(t, at.offset);
-        if (when <= now && catch_up_is_behind(t, at.offset) != f->catches_up) {
+        if (when <= now && catch_up_must_switch(t, at.offset, &switched_bytes)) {
             (void)fetcher_switch(t);
             when = UINT64_MAX;
         }

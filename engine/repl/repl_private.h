@@ -103,7 +103,7 @@ struct fetcher {
     int32_t leader;
     uint32_t lane;           // of num.replica.fetchers
     bool catches_up;         // its partitions are behind, and it is background work
-    uint64_t owed;           // to them: catch_up_account
+    uint64_t window;         // of their disk: catch_up_account
     struct followed *by_key; // hash
     struct list_node parts;  // those that got records last are at the end
     struct list_node parked; // the others
@@ -167,11 +167,11 @@ void fetcher_identify(const struct replicator *x, struct kp_fetch_request *m,
                       int16_t version); // as this replica's
 
 // catch_up.c
-bool catch_up_is_behind(const struct followed *t, int64_t offset);
 // From when it may be asked for; 0: at any time.
-uint64_t catch_up_due_at(const struct followed *t);
-// It is about to be asked for from `offset`. `t->sent` is still the position before.
-void catch_up_on_request(struct followed *t, int64_t offset);
+uint64_t catch_up_due_at(struct followed *t);
+// Once for each request that could ask for it from `offset`; `t->sent` is still the position before. True: it belongs to the other
+// fetcher now. *switched_bytes is 0 at the beginning of a request.
+bool catch_up_must_switch(struct followed *t, int64_t offset, uint32_t *switched_bytes);
 // Before its records, of so many bytes, are appended.
 void catch_up_on_response(struct followed *t, uint32_t bytes, int64_t high_watermark);
 struct kp_fetch_request;

@@ -336,7 +336,7 @@ struct shard *shard_create(struct reactor *r, struct store *store, const struct 
     s->ready_arg = arg;
     s->big_batch = SL_MIN(journal_max_bytes(&cfg->journal), cfg->tail_pool_bytes / 2);
     s->max_batch = SL_MAX(s->big_batch, SL_MIN(journal_most_bytes(), (uint64_t)cfg->largest_batch));
-    list_init(&s->catch_up.waiting);
+    catch_up_init(s);
     for (int why = 0; why < HOLDS; why++)
         list_init(&s->holds[why]);
     list_init(&s->trims);

@@ -105,7 +105,7 @@ static uint64_t urgency(const struct iosched *sched, enum io_class cls)
     if (s->env.stopping || s->env.short_of_memory || !s->journal || journal_is_short(s->journal))
         return IOSCHED_URGENT_BYTES;
     if (cls == IO_CATCH_UP)
-        return catch_up_owed(&s->catch_up);
+        return catch_up_window(&s->catch_up);
     uint64_t bytes = SL_MAX(backlog(&s->writeback.oldest), backlog(&s->writeback.ripe)) / 2;
     return bytes > IOSCHED_CALM_BYTES || writeback_is_behind(s) ? SL_MAX(bytes, 1u) : 0;
 }

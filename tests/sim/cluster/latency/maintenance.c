@@ -19,14 +19,16 @@ enum {
     PATIENCE_MS = 120000,
     OLD_PARTITIONS = 128,
     OLD_BATCHES = 4000,
+    ORDERED_BYTES = 24 << 20, // of a topic: less is copied within the first rounds
     LOAD_RATE_MAX = 400,
     BOUNDED_PERCENT = 20, // of the disk: the load up to which latency has a bound
     TIMES_CALM = 4,
+    SLOW_PERCENT = 3, // of a few hundred writes; each partition that joins the ISR delays some
 };
 
 enum task { REBUILD, RETURN, MOVE, BELOW_MIN_ISR, TASKS };
 static const char *const TASK_NAMES[TASKS] = {"a rebuild", "a return", "a move",
-                                              "a return below min.insync.replicas"};
+                                              "a rebuild below min.insync.replicas"};
 
 // A topic that is written once. Its leaders are two nodes in turn, and the victim is the last of its replicas.
 struct old_topic {
@@ -76,7 +78,8 @@ static void draw(struct maintenance *x, struct run *r)
         (uint32_t)SL_MAX(load / LOAD_VALUE_MAX + 1, (uint64_t)(50 + run_below(r, LOAD_RATE_MAX - 50)));
     t->load.value_bytes = (uint32_t)(load / t->load.rate);
     x->partitions = CHOICE("old-partitions", (uint32_t)run_skewed(r, 1, OLD_PARTITIONS));
-    x->batch_bytes = CHOICE("old-batch-bytes", (uint32_t)run_skewed(r, 1000, LOAD_VALUE_MAX));
+    x->batch_bytes =
+        CHOICE("old-batch-bytes", (LOAD_VALUE_MAX - run_below(r, LOAD_VALUE_MAX / 2)) >> run_below(r, 7));
     x->batches = (uint32_t)SL_MIN(disk * 3 / 2 / x->batch_bytes, (uint64_t)OLD_BATCHES);
 }
 
@@ -107,7 +110,7 @@ static void fill(struct maintenance *x, struct visitor *v)
     struct kp_produce_request_topic_produce_data topic = {
         .name = kp_str_of(x->topic->name), .partition_data = &part, .partition_data_n = 1};
     struct kp_produce_request request = {.transactional_id = kp_str_of(NULL),
-                                         .acks = 1,
+                                         .acks = -1,
                                          .timeout_ms = PATIENCE_MS,
                                          .topic_data = &topic,
                                          .topic_data_n = 1};
@@ -216,13 +219,21 @@ static struct distance whole_distance(struct maintenance *x)
     return sum;
 }
 
+static unsigned long long written_kib(const struct maintenance *x, enum metric_id metric)
+{
+    return machine_metric(x->t.victim, metric) >> 10;
+}
+
 // Returns how long it took, in ms.
 static uint32_t await_sync(struct maintenance *x)
 {
     uint64_t closest = UINT64_MAX;
     uint32_t ms = 0, gained_at = 0;
-    bool needed = x->needed.name;
+    bool needed = x->needed.name && (uint64_t)x->batches * x->batch_bytes >= ORDERED_BYTES;
     for (struct distance d; !(d = whole_distance(x)).in_sync; ms += STEP_MS) {
+        run_say(x->t.r, "  node %d lacks %llu KiB; commits %llu, write-back %llu, catching up %llu",
+                x->t.victim->id, (unsigned long long)d.lacks >> 10, written_kib(x, METRIC_DISK_BYTES_COMMIT),
+                written_kib(x, METRIC_DISK_BYTES_WRITEBACK), written_kib(x, METRIC_DISK_BYTES_CATCH_UP));
         if (d.lacks < closest) {
             closest = d.lacks;
             gained_at = ms;
@@ -248,14 +259,13 @@ static void measure(struct maintenance *x)
     const struct load_gauge *g = &t->load.gauges[LOAD_PRODUCE];
     uint64_t lacked = whole_distance(x).lacks;
     t->removable = 0;
-    trial_mark(t);
     uint32_t ms = await_sync(x);
     double left = (double)t->world.disk_bytes_per_s * (1 - 0.021 * x->load_percent);
     run_say(t->r, "trial: %llu bytes in %u ms; %llu of %llu writes over %llu us, the longest %llu us",
             (unsigned long long)lacked, ms, (unsigned long long)g->slow, (unsigned long long)g->completed,
             (unsigned long long)g->limit_ns / 1000, (unsigned long long)g->longest_ns / 1000);
     if (x->load_percent <= BOUNDED_PERCENT && g->completed)
-        speed_at_most(t->r, 100.0 * (double)g->slow / (double)g->completed, 1,
+        speed_at_most(t->r, 100.0 * (double)g->slow / (double)g->completed, SLOW_PERCENT,
                       "%s: %% of writes that take %d times the calm maximum", t->name, TIMES_CALM);
     if (lacked >= t->world.disk_bytes_per_s) // else the time is that of joining
         speed_at_least(t->r, 100 * (double)lacked / (ms / 1000.0) / left, 40,
@@ -302,11 +312,11 @@ static void make_backlog(struct maintenance *x)
     struct trial *t = &x->t;
     uint32_t value_bytes = t->load.value_bytes;
     t->load.value_bytes = 1;
+    if (x->task == BELOW_MIN_ISR) // while it still takes writes
+        operate(x, &x->needed, fill);
     if (x->task != MOVE)
         stop_victim(t);
     operate(x, &x->old, fill);
-    if (x->task == BELOW_MIN_ISR)
-        operate(x, &x->needed, fill);
     t->load.value_bytes = value_bytes;
     trial_pass(t, CHOICE("away-ms", 1000 + run_below(t->r, 1000)));
 }
@@ -329,7 +339,8 @@ void story_maintenance(struct run *r)
             (unsigned long long)t->world.disk_bytes_per_s, x.load_percent, x.partitions, x.batches,
             x.batch_bytes);
     make_backlog(&x);
-    if (x.task == REBUILD)
+    trial_mark(t);
+    if (x.task == REBUILD || x.task == BELOW_MIN_ISR)
         machine_new_disk(&t->c, t->victim);
     if (x.task == MOVE)
         operate(&x, &x.old, move);
