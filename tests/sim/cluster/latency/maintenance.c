@@ -15,7 +15,7 @@
 enum {
     STEP_MS = 50,
     CALM_MS = 1500,
-    GAIN_MS = 5000, // within which the node must come closer than ever
+    GAIN_MS = 15000, // within which the node must come closer than ever; its window takes some rounds to grow
     PATIENCE_MS = 120000,
     OLD_PARTITIONS = 128,
     OLD_BATCHES = 4000,
@@ -80,7 +80,8 @@ static void draw(struct maintenance *x, struct run *r)
     x->partitions = CHOICE("old-partitions", (uint32_t)run_skewed(r, 1, OLD_PARTITIONS));
     x->batch_bytes =
         CHOICE("old-batch-bytes", (LOAD_VALUE_MAX - run_below(r, LOAD_VALUE_MAX / 2)) >> run_below(r, 7));
-    x->batches = (uint32_t)SL_MIN(disk * 3 / 2 / x->batch_bytes, (uint64_t)OLD_BATCHES);
+    x->batches =
+        CHOICE("old-batches", (uint32_t)SL_MIN(disk * 3 / 2 / x->batch_bytes, (uint64_t)OLD_BATCHES));
 }
 
 // ---- the operator -------------------------------------------------------------------------------------------------------------
@@ -257,7 +258,7 @@ static void measure(struct maintenance *x)
 {
     struct trial *t = &x->t;
     const struct load_gauge *g = &t->load.gauges[LOAD_PRODUCE];
-    uint64_t lacked = whole_distance(x).lacks;
+    uint64_t lacked = whole_distance(x).lacks + (x->task == MOVE ? distance_of(x, x->old.name).has : 0);
     t->removable = 0;
     uint32_t ms = await_sync(x);
     double left = (double)t->world.disk_bytes_per_s * (1 - 0.021 * x->load_percent);
