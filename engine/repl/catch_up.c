@@ -30,7 +30,7 @@ uint64_t catch_up_due_at(struct followed *t)
         t->f->catches_up && !t->needed && t->committed != INT64_MAX && t->sent.offset < t->committed;
     if (!yields || *needed_until(t->f) <= reactor_now(t->f->x->r) || SL_CANARY(CATCH_UP_IN_ANY_ORDER))
         return 0;
-    t->offset_bytes = t->received = 0; // nothing is owed for what arrives meanwhile
+    t->yielded = true;
     return *needed_until(t->f);
 }
 
@@ -40,7 +40,7 @@ bool catch_up_must_switch(struct followed *t, int64_t offset, uint32_t *switched
 {
     uint32_t received = t->received;
     if (received && offset > t->sent.offset)
-        t->offset_bytes = received / (double)(offset - t->sent.offset);
+        t->f->offset_bytes = t->offset_bytes = received / (double)(offset - t->sent.offset);
     t->received = 0;
     if (!t->f->catches_up)
         return is_behind(t, offset);
@@ -50,7 +50,7 @@ bool catch_up_must_switch(struct followed *t, int64_t offset, uint32_t *switched
     return true;
 }
 
-// An operator's throttle stays an upper bound, so nothing is owed under it.
+// An operator's throttle stays an upper bound, so nothing is owed under it, nor for the time that others went first.
 void catch_up_on_response(struct followed *t, uint32_t bytes, int64_t high_watermark)
 {
     struct fetcher *f = t->f;
@@ -61,7 +61,9 @@ void catch_up_on_response(struct followed *t, uint32_t bytes, int64_t high_water
     catch_up_set(t->part, f->catches_up && is_behind(t, t->sent.offset));
     if (!f->catches_up)
         return;
-    double arrived = t->throttled ? 0 : SL_MIN(offsets * t->offset_bytes, (double)INT32_MAX);
+    double offset_bytes = t->offset_bytes > 0 ? t->offset_bytes : f->offset_bytes;
+    double arrived = t->throttled || t->yielded ? 0 : SL_MIN(offsets * offset_bytes, (double)INT32_MAX);
+    t->yielded = false;
     f->window = catch_up_account(t->part, (uint64_t)arrived, bytes);
     if (t->needed && bytes)
         *needed_until(f) = reactor_now(f->x->r) + NEEDED_MS * REPL_MS;

@@ -14,7 +14,7 @@
 
 enum {
     DISK_WAIT_MS = 50,       // then the others go on
-    CATCH_UP_WAIT_MS = 1000, // the same for background work, whose bytes in memory this bounds
+    CATCH_UP_WAIT_MS = 5000, // the same for background work, whose bytes in memory this bounds
     BRIEF_WAIT_MS = 20,      // of a request at the leader
     BACKOFF_FIRST_MS = 2,    // most failures are images that have not arrived on one side
     CONNECT_MS = 5000,

@@ -91,6 +91,7 @@ struct followed {
     uint64_t not_before;
     // catch_up.c
     bool needed;         // its partition is below min.insync.replicas
+    bool yielded;        // it has waited for such a partition since its last response
     int64_t committed;   // the leader's high watermark, as last reported; INT64_MAX: it was not
     uint32_t received;   // bytes of records in that response
     double offset_bytes; // for each offset, in the last response that it has appended
@@ -104,6 +105,7 @@ struct fetcher {
     uint32_t lane;           // of num.replica.fetchers
     bool catches_up;         // its partitions are behind, and it is background work
     uint64_t window;         // of their disk: catch_up_account
+    double offset_bytes;     // of any of them, for those that have had no records yet
     struct followed *by_key; // hash
     struct list_node parts;  // those that got records last are at the end
     struct list_node parked; // the others

@@ -7,7 +7,7 @@ enum {
     SLICE_BYTES = 128 << 10, // lengthen a commit by about a round trip of a cloud volume
     DIRECT_COST_PART = 32,   // of their bytes, so that a slice of large batches is a short turn too
     WINDOW_SLICE_PART = 4,
-    AHEAD_MAX = 8 << 20, // more than a response: the order of its partitions must not matter
+    AHEAD_MAX = 4 << 20, // a response: the order of its partitions must not matter
 };
 
 // Longer than a round on a very slow disk. An older debt was that of replicas which have caught up.

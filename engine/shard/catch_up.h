@@ -36,7 +36,7 @@ struct catch_up {
 
 static inline uint64_t catch_up_window(const struct catch_up *c)
 {
-    return (uint64_t)SL_MAX(c->owed, 0) / CATCH_UP_WINDOW_PART;
+    return c->owed > 0 ? IOSCHED_CALM_BYTES + (uint64_t)c->owed / CATCH_UP_WINDOW_PART : 0;
 }
 
 // Whether the follower's appends are background work from now on. They are not at first, nor after a change of its role.

@@ -194,7 +194,7 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_CATCH_UP_IS_SLOW] = MAINTENANCE SET("maintenance=2,old-partitions=8,disk-mb=8"),
     [SL_CANARY_CATCH_UP_IN_ANY_ORDER] = MAINTENANCE SET("maintenance=3,old-partitions=8"),
     [SL_CANARY_CATCH_UP_WITHOUT_FLOOR] =
-        MAINTENANCE SET("maintenance=1,old-batches=1,partitions=32,load-percent=33,latency-us=60000,away-ms=5000"),
+        MAINTENANCE SET("maintenance=1,old-batches=1,partitions=32,load-percent=33,latency-us=80000,away-ms=15000"),
     [SL_CANARY_PROBATION_NOT_DOUBLED] = LATENCY SET("latency-fault=0,minutes=8,slow-ms=400,records-per-s=2"),
     [SL_CANARY_STALE_ROLE] = LEADER_RACES,
     [SL_CANARY_COMPACT_NEWEST_GOES] = MANY_KEYS,

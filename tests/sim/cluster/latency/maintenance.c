@@ -268,7 +268,8 @@ static void measure(struct maintenance *x)
     if (x->load_percent <= BOUNDED_PERCENT && g->completed)
         speed_at_most(t->r, 100.0 * (double)g->slow / (double)g->completed, SLOW_PERCENT,
                       "%s: %% of writes that take %d times the calm maximum", t->name, TIMES_CALM);
-    if (lacked >= t->world.disk_bytes_per_s) // else the time is that of joining
+    // Otherwise the time is that of joining, or of round trips.
+    if (lacked >= t->world.disk_bytes_per_s && t->world.disk_write.max_ns <= MS)
         speed_at_least(t->r, 100 * (double)lacked / (ms / 1000.0) / left, 40,
                        "%s: %% of what the producers leave of the disk", t->name);
     cluster_each_node(m, &t->c)
