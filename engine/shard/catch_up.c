@@ -34,8 +34,10 @@ uint64_t catch_up_account(struct part *p, uint64_t arrived, uint64_t copied)
 
 void catch_up_begin(struct part *p, uint32_t bytes)
 {
-    if (p->replica->catches_up)
-        log_set_priority(p->log, bytes < DEFER_SMALL_RUN ? LOG_BACKGROUND_INLINE : LOG_BACKGROUND_DIRECT);
+    if (!p->replica->catches_up)
+        return;
+    bool direct = bytes >= DEFER_SMALL_RUN || direct_wants_small_run(p->log, bytes);
+    log_set_priority(p->log, direct ? LOG_BACKGROUND_DIRECT : LOG_BACKGROUND_INLINE);
 }
 
 static bool is_spent(const struct catch_up *c)

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "engine/batch/record.h"
+#include "engine/shard/catch_up.h"
 #include "tests/sim/payload.h"
 #include "tests/sim/script.h"
 #include "tests/sim/shortages.h"
@@ -106,8 +107,11 @@ static void feed(struct copy *c, uint32_t first_records)
     c->told_start = SL_MAX(c->told_start, start);
     run_say(r, "  %s-%d is fed up to %" PRId64 ", start %" PRId64, c->of->topic->name, c->of->n,
             copy_end(c, c->n), start);
+    catch_up_set(c->part, watermark > from && CHOICE("catches-up", run_chance(r, 1, 2)));
     follower_append(c->part, (uint8_t *)answer.data, (uint32_t)answer.len, watermark, start);
     follower_keep(c->part);
+    if (run_chance(r, 1, 8)) // it has joined the ISR meanwhile
+        catch_up_set(c->part, false);
     sbuf_free(&answer);
     settle(c);
     if (c->of->topic->caching && watermark > from)
