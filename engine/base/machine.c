@@ -40,23 +40,32 @@ static int read_numbers(const char *root, const char *dir, const char *file, uin
     return SL_MAX(n, 0);
 }
 
-/* The number behind `label` at the start of a line; UINT64_MAX if there is none. */
-static uint64_t read_labelled(const char *root, const char *dir, const char *file, const char *label)
+/* The number behind each of `n` labels at the start of a line; UINT64_MAX where there is none. */
+static void read_labels(const char *root, const char *dir, const char *file, const char *const *labels,
+                        size_t n, uint64_t *values)
 {
     char path[2 * LINE], line[256];
-    uint64_t value = UINT64_MAX;
-    size_t n = strlen(label);
+    size_t missing = n;
+    memset(values, 0xff, n * sizeof(*values));
     snprintf(path, sizeof(path), "%s/%s", dir, file);
     FILE *f = open_below(root, path);
-    while (f && value == UINT64_MAX && fgets(line, sizeof(line), f)) {
-        if (strncmp(line, label, n) != 0)
-            continue;
-        char *end;
-        uint64_t v = strtoull(line + n, &end, 10);
-        value = end == line + n ? UINT64_MAX : v;
-    }
+    while (f && missing && fgets(line, sizeof(line), f))
+        for (size_t i = 0; i < n; i++) {
+            if (values[i] != UINT64_MAX || strncmp(line, labels[i], strlen(labels[i])) != 0)
+                continue;
+            char *number = line + strlen(labels[i]), *end = NULL;
+            uint64_t v = strtoull(number, &end, 10);
+            values[i] = end == number ? UINT64_MAX : v;
+            missing -= values[i] != UINT64_MAX;
+        }
     if (f)
         fclose(f);
+}
+
+static uint64_t read_labelled(const char *root, const char *dir, const char *file, const char *label)
+{
+    uint64_t value = 0;
+    read_labels(root, dir, file, &label, 1, &value);
     return value;
 }
 
@@ -272,17 +281,17 @@ static int64_t headroom_of(uint64_t limit, uint64_t used)
 /* Without the kernel's caches, which it drops before it kills. False: not known. */
 static bool group_use(const char *root, const char *dir, uint64_t *used)
 {
-    static const char *const V2[] = {"inactive_file ", "active_file ", "slab_reclaimable ", NULL};
-    static const char *const V1[] = {"total_inactive_file ", "total_active_file ", NULL};
-    uint64_t all[2];
+    static const char *const V2[] = {"inactive_file ", "active_file ", "slab_reclaimable "};
+    static const char *const V1[] = {"total_inactive_file ", "total_active_file "};
+    uint64_t all[2], cached[SL_ARRAY_LEN(V2)];
     bool v2 = read_numbers(root, dir, "memory.current", all) >= 1;
     if ((!v2 && read_numbers(root, dir, "memory.usage_in_bytes", all) < 1) || !is_limit(all[0]))
         return false;
     *used = all[0];
-    for (const char *const *label = v2 ? V2 : V1; *label; label++) {
-        uint64_t cached = read_labelled(root, dir, "memory.stat", *label);
-        *used -= cached == UINT64_MAX ? 0 : SL_MIN(*used, cached);
-    }
+    size_t n = v2 ? SL_ARRAY_LEN(V2) : SL_ARRAY_LEN(V1);
+    read_labels(root, dir, "memory.stat", v2 ? V2 : V1, n, cached);
+    for (size_t i = 0; i < n; i++)
+        *used -= cached[i] == UINT64_MAX ? 0 : SL_MIN(*used, cached[i]);
     return true;
 }
 
@@ -297,9 +306,11 @@ static int64_t group_headroom(const char *root, const char *dir, uint64_t limit)
 
 int64_t machine_memory_headroom(const struct machine *m, const char *root)
 {
+    static const char *const LABELS[] = {"MemTotal:", "MemAvailable:"};
     char dir[sizeof(m->group)];
-    uint64_t total = read_labelled(root, "/proc", "meminfo", "MemTotal:") << 10;
-    uint64_t available = read_labelled(root, "/proc", "meminfo", "MemAvailable:") << 10;
+    uint64_t kib[SL_ARRAY_LEN(LABELS)];
+    read_labels(root, "/proc", "meminfo", LABELS, SL_ARRAY_LEN(LABELS), kib);
+    uint64_t total = kib[0] << 10, available = kib[1] << 10;
     int64_t least = available <= total ? headroom_of(total, total - available) : INT64_MAX;
     /* Of a group that cannot be seen, only the use of those that can is known. */
     uint64_t inherited = m->limit == MACHINE_V1_INHERITED ? m->memory : UINT64_MAX;
