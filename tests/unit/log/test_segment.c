@@ -3,6 +3,7 @@
 #include "tests/rig/log_journal.h"
 
 #include "engine/log/log_private.h"
+#include "engine/log/recent.h"
 #include "tests/unit/base/sample.h"
 
 enum { LIMIT = 3 << 20 };
@@ -319,12 +320,75 @@ static void test_open_while_renamed(void **state)
     rig_down(&x);
 }
 
+// Appends and writes back 512 KiB. With `gaps`, other buffers take the rest of a slab behind each batch for a while.
+static void fill_recent(struct rig *x, bool gaps)
+{
+    enum { BATCHES = 8, BATCH = 64 << 10, FILLERS = BUF_POOL_SLAB / BATCH };
+    void *fillers[BATCHES * FILLERS];
+    size_t n = 0;
+    assert_int_equal(fio_mkdir("/d", 0755), 0);
+    assert_int_equal(fio_mkdir("/d/t-0", 0755), 0);
+    assert_int_equal(segment_open(x->s, true), 0);
+    assert_int_equal(segment_allocate(x->s, BATCHES * BATCH, LIMIT), 0);
+    x->env.recent_bytes = 1 << 20;
+    for (int i = 0; i < BATCHES; i++) {
+        assert_true(append(x, BATCH));
+        for (int k = 0; gaps && k < FILLERS; k++)
+            assert_non_null(fillers[n++] = buf_pool_alloc(x->env.tail_pool, BATCH, NULL));
+    }
+    while (n)
+        buf_pool_free(x->env.tail_pool, fillers[--n], BATCH);
+    assert_int_equal(segment_write(x->s, x->s->size), 0);
+    log_mark_written(x->l, x->s->size);
+    segment_mark_clean(x->s, 0);
+}
+
+static uint64_t occupied_slabs(const struct rig *x)
+{
+    struct buf_pool_stats st;
+    buf_pool_get_stats(x->env.tail_pool, &st);
+    return st.slabs - st.slabs_free;
+}
+
+static void dense_records_stay(void *arg)
+{
+    struct rig *x = arg;
+    fill_recent(x, false);
+    assert_int_equal(log_env_shed(&x->env), 0);
+    assert_int_equal(x->s->mem_start, 0);
+    assert_int_equal(segment_close(x->s), 0);
+}
+
+// The oldest go, until the rest has at most twice the slabs that recent_bytes can need.
+static void scattered_records_go(void *arg)
+{
+    struct rig *x = arg;
+    fill_recent(x, true);
+    assert_true(occupied_slabs(x) > 3);
+    while (log_env_shed(&x->env))
+        check_memory(x);
+    assert_int_equal(occupied_slabs(x), 3);
+    assert_in_range(x->s->mem_start, 1, x->s->size - 1);
+    assert_int_equal(segment_close(x->s), 0);
+}
+
+static void test_shed_recent_records(void **state)
+{
+    for (int scattered = 0; scattered < 2; scattered++) {
+        struct rig x;
+        rig_up(&x, 12);
+        t_life_run(&x.life, scattered ? scattered_records_go : dense_records_stay, &x);
+        rig_down(&x);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_turns),
         cmocka_unit_test(test_indexes),
         cmocka_unit_test(test_open_while_renamed),
+        cmocka_unit_test(test_shed_recent_records),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
