@@ -9,7 +9,6 @@
 #include "engine/coord/share/state.h"
 #include "net/api/groups.h"
 
-#include "net/cluster/cluster.h"
 #include "proto/gen/find_coordinator_request.h"
 #include "proto/gen/find_coordinator_response.h"
 
@@ -35,9 +34,7 @@ static bool share_key_ok(struct kp_str k)
 
 struct state {
     struct kp_find_coordinator_request m;
-    struct meta_create create;
-    struct meta_create_topic topic;
-    struct call call;
+    struct coordinator_topic missing;
 };
 
 typedef struct kp_find_coordinator_response_coordinator found;
@@ -127,24 +124,6 @@ static void answer(struct req *r)
     REQ_RESPOND(r, &out, find_coordinator_response);
 }
 
-static void created(struct call *c)
-{
-    const struct state *st = c->req->state;
-    if (st->topic.error && st->topic.error != KERR_TOPIC_ALREADY_EXISTS)
-        SL_LOG_EVERY(10000, SL_WARN, "net", "%s cannot be created: %s %s", st->topic.name,
-                     kerr_name(st->topic.error), st->topic.message);
-    answer(c->req);
-}
-
-// With what the configuration says of that topic.
-static void create(struct req *r, struct state *st, const char *topic)
-{
-    st->topic = (struct meta_create_topic){
-        .name = topic, .name_len = (int32_t)strlen(topic), .partitions = -1, .replication_factor = -1};
-    st->create = (struct meta_create){.topics = &st->topic, .n = 1, .auto_create = true};
-    net_create_topics(&st->call, r->net, r, &st->create, created);
-}
-
 static void start(struct req *r)
 {
     struct state *st = req_alloc(r, sizeof(*st));
@@ -158,7 +137,7 @@ static void start(struct req *r)
     if ((type == KEY_GROUP || type == KEY_TRANSACTION ||
          (type == KEY_SHARE && r->version >= KEY_SHARE_SINCE)) &&
         any && net_image(r->net) && !api_topic(r, kp_str_of(topic_of(type))))
-        create(r, st, topic_of(type));
+        groups_create_topic(r, &st->missing, topic_of(type), answer);
     else
         answer(r);
 }

@@ -1,7 +1,8 @@
 // AddOffsetsToTxn (key 25), versions 0-4, announces that a transaction is going to commit offsets of a group.
 // The group's partition of __consumer_offsets becomes part of it, as by AddPartitionsToTxn.
 //
-// Deviations from upstream 4.3: as AddPartitionsToTxn's.
+// Deviations from upstream 4.3: as AddPartitionsToTxn's. A missing __consumer_offsets is created first, where upstream assumes the
+// configured number of partitions: producers look for the group's coordinator only afterwards.
 #include "net/api/groups.h"
 
 #include "proto/gen/add_offsets_to_txn_request.h"
@@ -13,6 +14,7 @@ struct state {
     struct group_asks asks;
     struct kp_add_offsets_to_txn_request m;
     struct txn_group_part add;
+    struct coordinator_topic missing;
 };
 
 static void respond(struct req *r, int16_t error)
@@ -29,6 +31,20 @@ static void answered(struct req *r)
     respond(r, groups_answer(r, 0)->error);
 }
 
+static void add(struct req *r)
+{
+    struct state *st = r->state;
+    if (!groups_partitions(r)) {
+        respond(r, KERR_COORDINATOR_NOT_AVAILABLE);
+        return;
+    }
+    groups_init(r, 1);
+    txns_group_part(r, &st->add, st->m.transactional_id, st->m.producer_id, st->m.producer_epoch,
+                    st->m.group_id);
+    txns_ask(r, 0, st->m.transactional_id, TXNS_ADD, &st->add.txn);
+    txns_send(r, answered);
+}
+
 static void start(struct req *r)
 {
     struct state *st = req_alloc(r, sizeof(*st));
@@ -37,19 +53,12 @@ static void start(struct req *r)
         return;
     int16_t denied = auth_txn(r, st->m.transactional_id);
     denied = denied ? denied : auth_group(r, st->m.group_id);
-    if (denied) {
-        respond(r, denied);
-        return;
-    }
-    if (!groups_partitions(r) || st->m.group_id.n < 0) {
-        respond(r, groups_partitions(r) ? KERR_INVALID_GROUP_ID : KERR_COORDINATOR_NOT_AVAILABLE);
-        return;
-    }
-    groups_init(r, 1);
-    txns_group_part(r, &st->add, st->m.transactional_id, st->m.producer_id, st->m.producer_epoch,
-                    st->m.group_id);
-    txns_ask(r, 0, st->m.transactional_id, TXNS_ADD, &st->add.txn);
-    txns_send(r, answered);
+    if (denied || st->m.group_id.n < 0)
+        respond(r, denied ? denied : KERR_INVALID_GROUP_ID);
+    else if (!groups_partitions(r) && txns_partitions(r))
+        groups_create_topic(r, &st->missing, COORD_GROUP_TOPIC, add);
+    else
+        add(r);
 }
 
 const struct api_handler api_add_offsets_to_txn = {.key = 25, .min = 0, .max = 4, .start = start};

@@ -28,6 +28,25 @@ int32_t txns_partitions(const struct req *r)
     return t ? (int32_t)t->partitions_n : 0;
 }
 
+static void topic_created(struct call *call)
+{
+    const struct coordinator_topic *c = SL_CONTAINER_OF(call, struct coordinator_topic, call);
+    if (c->topic.error && c->topic.error != KERR_TOPIC_ALREADY_EXISTS)
+        SL_LOG_EVERY(10000, SL_WARN, "net", "%s cannot be created: %s %s", c->topic.name,
+                     kerr_name(c->topic.error), c->topic.message);
+    c->done(call->req);
+}
+
+void groups_create_topic(struct req *r, struct coordinator_topic *c, const char *name,
+                         void (*done)(struct req *r))
+{
+    c->topic = (struct meta_create_topic){
+        .name = name, .name_len = (int32_t)strlen(name), .partitions = -1, .replication_factor = -1};
+    c->create = (struct meta_create){.topics = &c->topic, .n = 1, .auto_create = true};
+    c->done = done;
+    net_create_topics(&c->call, r->net, r, &c->create, topic_created);
+}
+
 static void answers_free(struct req *r)
 {
     struct group_asks *a = r->state;

@@ -80,6 +80,15 @@ struct kp_str groups_client_host(struct req *r);
 bool groups_protocol(const struct req *r, const char *name, const char *feature);
 // Partitions of __consumer_offsets; 0: there is none yet.
 int32_t groups_partitions(const struct req *r);
+// Has a coordinators' topic created, with the configured settings. done(r) runs when that has succeeded or failed.
+struct coordinator_topic {
+    struct meta_create create;
+    struct meta_create_topic topic;
+    struct call call;
+    void (*done)(struct req *r);
+};
+void groups_create_topic(struct req *r, struct coordinator_topic *c, const char *name,
+                         void (*done)(struct req *r));
 // Reports a request of OffsetCommit 0 or OffsetFetch 0, and returns its error.
 int16_t groups_refuse_zookeeper(const struct req *r);
 

@@ -3,12 +3,16 @@
 The tool lists and describes an open transaction, ends it in a partition by `abort`, and altogether by forceTerminateTransaction.
 """
 
-from lib import drivers, wire
+import contextlib
+
+from lib import drivers, logins, wire
 from lib.results import check, same
+from lib.spec import Caller
 from lib.wait import wait_until
 
 from cases import exactly_once
 from cases.cli import Cli
+from cases.state_handover import ask
 from cases.tool_commands import tool
 
 FEATURES, TRANSACTIONS = "org.apache.kafka.tools.FeatureCommand", "org.apache.kafka.tools.TransactionsCommand"
@@ -55,6 +59,18 @@ def under(tools, version):
     same(0, found[kind], "new producers for errors")
 
 
+def offsets_first(broker):
+    """A producer adds a group's offsets before anybody has asked for a group's coordinator."""
+    with contextlib.closing(Caller(logins.apis(broker.deps), broker.host, broker.port)) as c:
+        ask(c, "FindCoordinator", 3, Key="first", KeyType=1)
+        got = ask(c, "InitProducerId", 4, TransactionalId="first", TransactionTimeoutMs=60_000)
+        who = {"TransactionalId": "first", "ProducerId": got["ProducerId"], "ProducerEpoch": got["ProducerEpoch"]}
+        same(0, c.call("AddOffsetsToTxn", 3, {**who, "GroupId": "first"})["ErrorCode"], "error of AddOffsetsToTxn")
+        offset = [{"Name": "__transaction_state", "Partitions": [{"PartitionIndex": 0, "CommittedOffset": 7}]}]
+        ask(c, "TxnOffsetCommit", 3, **who, GroupId="first", Topics=offset)
+        ask(c, "EndTxn", 3, **who, Committed=False)
+
+
 def held_at(broker):
     """Where readers of committed records are held; None if nowhere."""
     with wire.Connection(broker.host, broker.port) as c:
@@ -90,6 +106,7 @@ def run(ctx):
     broker = ctx.broker({"group.initial.rebalance.delay.ms": 0})
     tools = Tools(ctx, broker)
     try:
+        ctx.results.run("txn-tools/offsets-first", lambda: offsets_first(broker), ctx.logs)
         for version in (2, 1, 0) if ctx.long else (1,):  # exactly_once has version 2
             ctx.results.run(f"txn-tools/java-{version}", lambda v=version: under(tools, v), ctx.logs)
         ctx.results.run("txn-tools/kafka-transactions", lambda: administered(tools), ctx.logs)
