@@ -169,20 +169,12 @@ static bool is_checkable(const struct raft *q)
     return q->stored.len && !q->closed && !q->status.failed && !q->log.damaged;
 }
 
-static void judge(struct pass *p, int rc)
-{
-    if (!rlog_note_damage(&p->q->log, rc, p->path))
-        return;
-    raft_publish(p->q);
-    raft_wake(p->q);
-}
-
 // False, here and below: the pass is over.
 static bool check_locked(struct pass *p, int (*check)(struct pass *p))
 {
     raft_lock(p->q);
     int rc = is_checkable(p->q) ? check(p) : -ECANCELED;
-    judge(p, rc);
+    (void)rlog_note_damage(&p->q->log, rc, p->path);
     raft_unlock(p->q);
     return !rc && p->pace->after_read(p->pace->arg, p->bytes.len);
 }
@@ -197,7 +189,7 @@ static bool check_snapshot(struct pass *p, struct rlog_point id)
         return rc != -ECANCELED;
     raft_lock(q);
     if (is_checkable(q) && repairs == q->repair.count && (!id.end || rlog_has_snapshot(&q->log, id)))
-        judge(p, rc);
+        (void)rlog_note_damage(&p->q->log, rc, p->path);
     raft_unlock(q);
     return is_checkable(q);
 }

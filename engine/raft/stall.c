@@ -149,6 +149,10 @@ void raft_unlock(struct raft *q)
     q->stall.holder = NULL;
     q->status.disk_wait_since = 0;
     set_stalled(q, false);
+    if (q->log.damaged && !q->status.damaged) { // any holder may have met it, as when it trims snapshots
+        raft_publish(q);
+        raft_wake(q);
+    }
     fiber_unlock(&q->lock);
 }
 
