@@ -20,6 +20,8 @@
 #define CLIENT_ID "steady" // of the group and of the transactions
 enum { TIMEOUT_MS = 30000, BACKOFF_MS = 100, REQUEST_BYTES = 1 << 20, GROUP_KEY = 0, TXN_KEY = 1 };
 
+enum { TXN_TIMEOUT_MS = 3600000 }; // a new coordinator judges by its own clock, which may be 20 minutes ahead
+
 // A producer's records for one partition.
 struct queue {
     int32_t leader, leader_epoch;
@@ -250,7 +252,7 @@ static void commit_offsets(void *load)
 static struct batch_options init_producer(struct load *l, struct visitor *v)
 {
     struct kp_init_producer_id_request request = {.transactional_id = KP_STR_LIT(CLIENT_ID),
-                                                  .transaction_timeout_ms = 600000,
+                                                  .transaction_timeout_ms = TXN_TIMEOUT_MS,
                                                   .producer_id = -1,
                                                   .producer_epoch = -1};
     struct kp_init_producer_id_response m;

@@ -29,6 +29,7 @@ static const char *const SETTINGS[][2] = {
     {"internal.metadata.log.segment.bytes", "1048576"},
     {"metadata.log.max.record.bytes.between.snapshots", "1000000"},
     {"transaction.state.log.num.partitions", "1"},
+    {"transaction.max.timeout.ms", "3600000"},
     {"sluice.pool.bytes", "67108864"},
     {"sluice.journal.file.bytes", "1048576"},
     {"sluice.commit.max.bytes", "262144"},
