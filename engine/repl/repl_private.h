@@ -30,12 +30,15 @@ struct replicator {
     const struct config *cfg;
     uint64_t version; // of the image that it has followed, plus one
     uint32_t health_version;
+    uint64_t elr_version; // of the image that has_elr is from, plus one
+    bool has_elr;
     struct throttle follower_throttle;
     struct list_node fetchers;
     uint64_t
         needed_until[SLOW_DISK_GROUPS]; // a partition below min.insync.replicas catches up on those disks
     struct timer lag, watermarks, hand_over, alter, starts, slow_report;
     struct {
+        uint64_t look_at;              // at the partitions again
         bool running;                  // the fiber of slow_leader.c
         int64_t from_controller_epoch; // the controller before that one takes no resignation
     } slow_leaders;

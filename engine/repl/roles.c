@@ -49,6 +49,14 @@ static struct replica_peer peer_of(const struct meta_image *img, const struct me
                                              meta_dir_online(b, &mp->directories[index])};
 }
 
+static bool has_elr(struct replicator *x, const struct meta_image *img)
+{
+    if (x->elr_version != img->version + 1)
+        x->has_elr = meta_feature_level(img, "eligible.leader.replicas.version") > 0;
+    x->elr_version = img->version + 1;
+    return x->has_elr;
+}
+
 static void lead(struct replicator *x, struct part *p, const struct meta_topic *t, int32_t partition)
 {
     const struct meta_image *img = meta_image_get(x->r);
@@ -62,8 +70,7 @@ static void lead(struct replicator *x, struct part *p, const struct meta_topic *
                                 .min_in_sync = (uint32_t)t->config->min_insync_replicas,
                                 .rack = rack_of(meta_find_broker(img, img->node_id)),
                                 .peers = peers};
-    role.removes_slow =
-        t->config->slow_replica_removal && meta_feature_level(img, "eligible.leader.replicas.version") > 0;
+    role.removes_slow = t->config->slow_replica_removal && has_elr(x, img);
     role.followers_throttle = mp->isr_n < mp->replicas_n && throttles_followers(t);
     role.throttled = x->owner.leader_throttle.rate && mp->leader_throttled;
     for (uint32_t i = 0; i < mp->replicas_n; i++)

@@ -9,6 +9,7 @@
 #include "engine/shard/slow_replicas.h"
 
 enum { POLL_MS = 10 };
+enum { REST_NS = 20000 }; // for each partition, between two looks at all of them while the disk is slow
 enum { COORDINATOR_EVIDENCE_MS = 2000 }; // its successor has to load the partition
 
 struct batch {
@@ -62,6 +63,7 @@ static void consider(void *replicator, struct part *p)
 {
     struct replicator *x = replicator;
     uint64_t evidence = leader_disk_slow_for(p);
+    x->slow_leaders.look_at += REST_NS;
     const struct meta_topic *t =
         evidence ? meta_find_topic_id(meta_image_get(x->r), log_topic_id(replica_log(p))) : NULL;
     if (!t || (t->internal && evidence < COORDINATOR_EVIDENCE_MS * REPL_MS &&
@@ -77,8 +79,10 @@ static void consider(void *replicator, struct part *p)
 void slow_leader_hand_over(struct replica_owner *o)
 {
     struct replicator *x = SL_CONTAINER_OF(o, struct replicator, owner);
-    if (!x->leaving && !o->suspended && !o->handing_over &&
-        meta_image_get(x->r)->controller_epoch >= x->slow_leaders.from_controller_epoch &&
-        !SL_CANARY(SLOW_DISK_LEADS))
-        replica_each(x->shard, consider, x);
+    if (x->leaving || o->suspended || o->handing_over || reactor_now(x->r) < x->slow_leaders.look_at ||
+        meta_image_get(x->r)->controller_epoch < x->slow_leaders.from_controller_epoch ||
+        SL_CANARY(SLOW_DISK_LEADS))
+        return;
+    x->slow_leaders.look_at = reactor_now(x->r);
+    replica_each(x->shard, consider, x);
 }
