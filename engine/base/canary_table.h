@@ -227,6 +227,9 @@
     X(HAND_OVER_AWAITS_IMAGE, "slow: a leader that has resigned leads until its image says so")              \
     X(SUCCESSOR_UNNAMED, "slow: the response to a resignation does not name the new leader")                 \
     X(COORDINATOR_MOVES_AT_ONCE, "slow: a short stall moves coordinators")                                   \
+    X(COORDINATOR_KEEPS_DEAD_LINK, "slow: a transaction coordinator stays beside a dead link")               \
+    X(SLOW_VERDICT_UNSHARED, "slow: storage threads find an outlier one after the other")                    \
+    X(QUORUM_SLOW_IN_OVERLOAD, "slow: a controller hands over although its followers are strained too")      \
     X(HAND_OVER_INSISTS, "slow: a controller that takes no resignation is asked repeatedly")                 \
     X(SLOW_LEADER_IS_FENCED, "slow: a refused resignation falls back to fencing")                            \
     X(SLOW_IS_STALLED, "health: a disk that is always busy counts as stalled")                               \

@@ -20,7 +20,8 @@ struct line {
     struct target *to;
     struct peer peer;
     struct fiber *fiber;
-    struct timer timer; // busy: the next look at its node; else its end
+    struct timer timer;     // busy: the next look at its node; else its end
+    struct peer_call *call; // that it carries
     bool busy;
 };
 
@@ -50,6 +51,11 @@ static void line_wake(struct line *l)
     fiber_wake(l->fiber);
 }
 
+static bool is_obsolete(const struct peer_call *c)
+{
+    return c && c->is_obsolete && c->is_obsolete(c);
+}
+
 // A broker that froze breaks no connection. Once it is fenced its partitions have other leaders, who can be asked.
 static void on_timer(struct timer *t)
 {
@@ -58,7 +64,7 @@ static void on_timer(struct timer *t)
     struct peer_address at;
     if (!l->busy)
         line_wake(l);
-    else if (p->locate(p->r, l->to->node, &at))
+    else if (p->locate(p->r, l->to->node, &at) && !is_obsolete(l->call))
         timer_set(p->r, t, reactor_now(p->r) + WATCH_MS * MS);
     else
         peer_drop(&l->peer);
@@ -74,7 +80,7 @@ static int carry(struct line *l, struct peer_call *c)
 {
     struct peers *p = l->to->of;
     struct peer_address at;
-    if (p->stopping || c->err)
+    if (p->stopping || c->err || is_obsolete(c))
         return -ECANCELED;
     if (!p->locate(p->r, c->node, &at))
         return -EHOSTUNREACH;
@@ -103,7 +109,9 @@ static void line_run(void *arg)
     for (;;) {
         while ((n = list_pop_front(&l->to->waiting))) {
             struct peer_call *c = list_entry(n, struct peer_call, list);
+            l->call = c;
             c->err = carry(l, c);
+            l->call = NULL;
             c->done(c);
             used = reactor_now(p->r);
         }

@@ -27,6 +27,8 @@ struct peer_call {
     uint32_t timeout_ms; // from peers_send on
     // Runs once, never from within a function of this header.
     void (*done)(struct peer_call *c);
+    // May be NULL. Asked now and then until `done`; if it returns true the call ends with -ECANCELED.
+    bool (*is_obsolete)(const struct peer_call *c);
     // 0, or -errno: -EHOSTUNREACH: the node is nowhere; -ECANCELED: also when it is fenced meanwhile; those of peer_ask.
     int err;
     bool sent; // with err: the node may have done it

@@ -2,6 +2,7 @@
 // first reports progress, so it measures one round and not the backlog.
 #include "engine/shard/slow_replicas.h"
 
+#include "engine/base/hash.h"
 #include "engine/base/must.h"
 #include "engine/shard/shard_private.h"
 #include "engine/shard/slowness.h"
@@ -16,7 +17,7 @@ static const uint64_t SAMPLE_MAX_NS = 3 * SECOND; // its partition may have fail
 static const uint64_t NEW_ROLE_NS =
     3 * SECOND;                               // for a follower to learn of its leader, and to create the log
 static const uint64_t RECENT_NS = 5 * SECOND; // partitions that were written since then shrink together
-static const uint64_t SILENT_NS = 3 * SECOND;
+static const uint64_t SILENT_NS = 3 * SECOND, SHARED_VERDICT_NS = 3 * SECOND;
 static const uint64_t OWN_VERDICT_NS =
     30 * SECOND; // it outlasts the hand-over, during which nothing is written
 enum { SELF = -1 };
@@ -213,6 +214,8 @@ static void finish(struct slow_watch *w, struct slow_account *a)
 {
     discard_own_pause(w);
     slowness_end(&a->s, now_of(w->front));
+    if (a->broker != SELF && slowness_is_strained(&a->s) && w->front->disk.health)
+        w->front->disk.health->strained_at = now_of(w->front);
     if (a->behind)
         begin(w, a);
 }
@@ -353,9 +356,24 @@ static void refresh(void *arg, struct part *p)
     slow_refresh(p);
 }
 
+// A producer that waits for one storage thread writes nothing to the others, so each would begin to count only after the last.
+static void share_verdict(struct slow_watch *w, struct slow_account *a, uint64_t now)
+{
+    struct health *h = w->front->disk.health;
+    uint64_t key = sl_hash_u64(sl_uuid_hash(&a->directory) + 2 * (uint64_t)a->broker + a->cached);
+    if (!h || SL_CANARY(SLOW_VERDICT_UNSHARED))
+        return;
+    _Atomic uint64_t *at = &h->outlier_at[key % SL_ARRAY_LEN(h->outlier_at)];
+    if (a->s.slow_at > *at)
+        *at = a->s.slow_at;
+    else if (*at > a->s.slow_at && now < *at + SHARED_VERDICT_NS)
+        slowness_suspect(&a->s, now);
+}
+
 // Returns whether it has become an outlier.
 static bool check_account(struct slow_watch *w, struct slow_account *a, uint64_t now)
 {
+    share_verdict(w, a, now);
     slowness_check(&a->s, now);
     if (a->s.since && now - a->s.since >= SAMPLE_MAX_NS)
         finish(w, a);

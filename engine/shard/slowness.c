@@ -105,6 +105,11 @@ bool slowness_on_probation(const struct slowness *a, uint64_t now)
     return a->slow_at && now - a->slow_at < SL_MIN(PROBATION_NS << a->relapses, PROBATION_MAX_NS);
 }
 
+bool slowness_is_strained(const struct slowness *a)
+{
+    return STRAIN_WEIGHT * a->strain >= SLOW.least;
+}
+
 bool slowness_may_return(const struct slowness *a, uint64_t now)
 {
     if (slowness_on_probation(a, now))
@@ -139,6 +144,12 @@ void slowness_presume(struct slowness *a, uint64_t now)
         return;
     fill(a, OUTLIER_LEVEL, now);
     a->drained_at = now;
+}
+
+void slowness_suspect(struct slowness *a, uint64_t now)
+{
+    if (!slowness_on_probation(a, now))
+        a->level = OUTLIER_LEVEL;
 }
 
 static void drain(struct slowness *a, uint64_t ns)

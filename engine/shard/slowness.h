@@ -44,6 +44,8 @@ void slowness_cancel(struct slowness *a);
 void slowness_discard(struct slowness *a, uint64_t now);
 // Makes it an outlier without a sample, unless it is on probation already.
 void slowness_presume(struct slowness *a, uint64_t now);
+// Another observer has found it an outlier, so the next evidence suffices.
+void slowness_suspect(struct slowness *a, uint64_t now);
 // Ends a probation, and forgets earlier ones. With `usual` it also forgets how fast the replica used to be.
 void slowness_forget(struct slowness *a, bool usual);
 
@@ -51,6 +53,8 @@ void slowness_forget(struct slowness *a, bool usual);
 bool slowness_is_outlier(const struct slowness *a, uint64_t now);
 // Whether it has not been fast for long enough since.
 bool slowness_on_probation(const struct slowness *a, uint64_t now);
+// Whether its writes of the last seconds were unusually long, without making it an outlier.
+bool slowness_is_strained(const struct slowness *a);
 // Whether one more partition may take it back now; slowness_note_return counts one.
 bool slowness_may_return(const struct slowness *a, uint64_t now);
 void slowness_note_return(struct slowness *a, uint64_t now);

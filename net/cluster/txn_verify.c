@@ -132,6 +132,14 @@ static int16_t *take_errors(struct enlist *e)
     return errors;
 }
 
+// Behind a dead link the old coordinator would keep the producer waiting.
+static bool coordinator_has_moved(const struct peer_call *c)
+{
+    const struct enlist *e = SL_CONTAINER_OF(c, struct enlist, call);
+    const struct meta_topic *t = api_topic_by_id(e->r, &e->q->topic_id);
+    return !t || t->partitions[e->q->partition].leader != c->node;
+}
+
 static void ask(struct timer *t)
 {
     struct enlist *e = SL_CONTAINER_OF(t, struct enlist, again);
@@ -203,7 +211,8 @@ bool enlist_elsewhere(struct req *r, struct coord_req *q, void (*done)(struct co
                                  .resp = &e->response,
                                  .arena = &r->arena,
                                  .timeout_ms = ASK_MS,
-                                 .done = answered};
+                                 .done = answered,
+                                 .is_obsolete = coordinator_has_moved};
     timer_init(&e->again, ask);
     ask(&e->again);
     return true;

@@ -2,7 +2,13 @@
 // in a timer, since the fibers that it watches may hang.
 #include "engine/meta/node/node_private.h"
 
-enum { TICK_MS = 250, STOOD_STILL_MS = 1000, UNREACHABLE_SESSIONS = 4, SLOW_DISK_MS = 2000 };
+enum {
+    TICK_MS = 250,
+    STOOD_STILL_MS = 1000,
+    UNREACHABLE_SESSIONS = 4,
+    SLOW_DISK_MS = 2000,
+    STRAIN_MS = 2000
+};
 
 static uint64_t since(const struct node *n, uint64_t then)
 {
@@ -75,7 +81,12 @@ static enum raft_slow_policy slow_policy(const struct node *n)
 {
     if (!node_avoids_slow_nodes(n))
         return RAFT_SLOW_STAYS;
-    return node_past(n, n->monitor.slow_until) ? RAFT_SLOW_HANDS_OVER : RAFT_SLOW_CONFIRMED;
+    if (!node_past(n, n->monitor.slow_until))
+        return RAFT_SLOW_CONFIRMED;
+    // On overloaded disks the few small appends of the other voters may all be fast by chance. Their brokers' writes are not.
+    uint64_t strained_at = n->host.health->strained_at;
+    bool overloaded = strained_at && since(n, strained_at) < STRAIN_MS * NODE_MS;
+    return overloaded && !SL_CANARY(QUORUM_SLOW_IN_OVERLOAD) ? RAFT_SLOW_STAYS : RAFT_SLOW_HANDS_OVER;
 }
 
 void monitor_found_slow_disk(struct node *n)

@@ -106,6 +106,7 @@ struct resigning {
     bool bounce;                // heartbeats ask to be fenced, until one has been
     uint32_t bounces;           // of late
     uint64_t not_before;
+    bool moves_coordinators; // a fiber does
 };
 struct contact {
     uint64_t since, heard_at; // heartbeat responses: the first without a failure since, and the last
@@ -126,6 +127,8 @@ struct reach {
     bool enabled;       // a controller may fence early
     int32_t controller; // the last that was known to be active
     enum reach_state state;
+    uint64_t controlled_since; // ns: that controller has been heard without a break
+    bool dead_link;            // reach_link_is_dead holds for some broker
 };
 
 struct progress {
@@ -299,6 +302,7 @@ void resign_fiber(void *node);
 bool resign_is_due(const struct node *n); // there may be something to resign from
 void resign_wish(struct node *n, const struct node_resignation *r);
 void resign_slow_leaders(struct node *n, struct node_hand_overs *q); // Fiber. node_hand_over_wait
+void resign_coordinators(struct node *n);                            // a link has been found dead
 void resign_destroy(struct node *n);
 
 // ---- clock_poll.c
@@ -315,6 +319,8 @@ void contact_reach_changed(struct node *n);
 // ---- reach.c
 void reach_fiber(void *node);
 int32_t reach_unreachable(const struct node *n, int32_t out[REACH_HOSTS_MAX]); // returns how many brokers
+// Whether that broker cannot be reached from here, although the controller can.
+bool reach_link_is_dead(const struct node *n, int32_t broker);
 void reach_destroy(struct node *n);
 
 // ---- disk_rollback.c

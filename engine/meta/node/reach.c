@@ -157,6 +157,34 @@ int32_t reach_unreachable(const struct node *n, int32_t out[REACH_HOSTS_MAX])
     return count;
 }
 
+// The controller would have fenced a dead host by now.
+static bool link_is_dead(const struct node *n, const struct reach_host *h)
+{
+    uint64_t since = SL_MAX(heard_at(n, h), n->reach.controlled_since);
+    return h->failures >= FAILURES && node_past(n, since + silence_ns(n) / 2 * 3) && address_of(n, h->id) &&
+           meta_broker_has_feature(meta_find_broker(&n->m->image->pub, h->id), META_FEATURE_REACH);
+}
+
+bool reach_link_is_dead(const struct node *n, int32_t broker)
+{
+    const struct reach_host *h = find(n, broker);
+    return h && link_is_dead(n, h);
+}
+
+// A broker that the active controller's own node cannot reach is fenced after a session.
+static void watch_links(struct node *n)
+{
+    bool was = n->reach.dead_link;
+    if (n->status->leader_id != n->reach.controller || meta_active(n->m) ||
+        is_quiet(n, controller_heard_at(n), 0))
+        n->reach.controlled_since = reactor_now(n->m->r);
+    n->reach.dead_link = false;
+    for (const struct reach_host *h = n->reach.hosts; h; h = h->next)
+        n->reach.dead_link |= link_is_dead(n, h);
+    if (n->reach.dead_link && !was)
+        resign_coordinators(n);
+}
+
 static enum reach_state own_state(const struct node *n)
 {
     bool all = true, witnessed = false;
@@ -229,6 +257,7 @@ static void step(struct node *n)
 {
     if (n->reach.image != n->m->image->pub.version)
         follow_image(n);
+    watch_links(n);
     if (n->status->leader_id >= 0)
         n->reach.controller = n->status->leader_id;
     uint32_t to_ask = node_admitted(n) && is_missed(n, controller_heard_at(n), 0) ? REACH_HOSTS_MAX : 0;

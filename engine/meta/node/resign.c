@@ -8,6 +8,7 @@
 // It goes by the image and not by the shards' partitions: a full disk has replicas whose logs could not be created.
 #include "engine/meta/node/node_private.h"
 
+#include "engine/base/must.h"
 #include "engine/meta/successors.h"
 #include "proto/gen/alter_partition_request.h"
 #include "proto/gen/alter_partition_response.h"
@@ -121,7 +122,7 @@ static void begin(const struct node *n, struct resignations *r)
     r->request.topics = array(r, PARTS_MAX, sizeof(out_topic));
 }
 
-static void add(struct resignations *r, const struct meta_topic *t, uint32_t index)
+static void add_without(struct resignations *r, const struct meta_topic *t, uint32_t index, int32_t leaves)
 {
     struct kp_alter_partition_request *m = &r->request;
     const struct meta_partition *p = &t->partitions[index];
@@ -134,9 +135,14 @@ static void add(struct resignations *r, const struct meta_topic *t, uint32_t ind
                     .partition_epoch = p->partition_epoch,
                     .new_isr_with_epochs = array(r, p->isr_n, sizeof(out_member))};
     for (uint32_t i = 0; i < p->isr_n; i++)
-        if (p->isr[i] != m->broker_id)
+        if (p->isr[i] != leaves)
             o->new_isr_with_epochs[o->new_isr_with_epochs_n++] =
                 (out_member){.broker_id = p->isr[i], .broker_epoch = -1};
+}
+
+static void add(struct resignations *r, const struct meta_topic *t, uint32_t index)
+{
+    add_without(r, t, index, r->request.broker_id);
 }
 
 static void collect(struct node *n, struct resignations *r, bool log)
@@ -299,6 +305,80 @@ void resign_slow_leaders(struct node *n, struct node_hand_overs *q)
     if (q->unsupported_in && SL_CANARY(SLOW_LEADER_IS_FENCED))
         bounce(n, &r);
     arena_free(&r.arena);
+}
+
+// ---- transaction coordinators beside a dead link ------------------------------------------------------------------------------
+// NULL: there is none, or slow replicas stay in its ISRs.
+static const struct meta_topic *transaction_topic(const struct node *n)
+{
+    static const char NAME[] = "__transaction_state";
+    const struct meta_image *img = &n->m->image->pub;
+    const struct meta_topic *t = meta_find_topic(img, NAME, sizeof(NAME) - 1);
+    bool removes = t && t->config->slow_replica_removal && t->config->min_insync_replicas >= 2 &&
+                   meta_feature_level(img, "eligible.leader.replicas.version") > 0;
+    return removes ? t : NULL;
+}
+
+// Who leaves the ISR next; -1: nobody. Those behind the link go first, so that none of them becomes the successor.
+static int32_t next_to_leave(const struct node *n, const struct meta_topic *t, const struct meta_partition *p)
+{
+    int32_t leaves = p->leader;
+    uint32_t reachable = 0;
+    for (uint32_t i = 0; i < p->isr_n; i++) {
+        if (reach_link_is_dead(n, p->isr[i]))
+            leaves = p->isr[i];
+        else
+            reachable++;
+    }
+    return reachable >= (uint32_t)t->config->min_insync_replicas ? leaves : -1;
+}
+
+// `gone`: by partition, whether another broker has led it since the link was found dead. It may have had the same reason to resign.
+// Returns whether to go on.
+static bool move_coordinators(struct node *n, bool *gone, uint32_t count)
+{
+    const struct meta_topic *t = transaction_topic(n);
+    struct kp_alter_partition_response m;
+    struct resignations r;
+    begin(n, &r);
+    for (uint32_t k = 0; t && k < SL_MIN(count, t->partitions_n); k++) {
+        gone[k] |= t->partitions[k].leader != n->m->id.node_id;
+        int32_t leaves = gone[k] ? -1 : next_to_leave(n, t, &t->partitions[k]);
+        if (leaves >= 0 && r.n < PARTS_MAX)
+            add_without(&r, t, k, leaves);
+    }
+    bool responded = r.n && call(n, &r, ASK_MS, &m);
+    uint32_t moved = responded ? count_errors(&m, KERR_NEW_LEADER_ELECTED) : 0;
+    bool unsupported = responded && count_errors(&m, KERR_INVALID_REQUEST);
+    if (moved)
+        sl_log(SL_WARN, "node",
+               "handed over transaction coordinators count=%u reason=\"another broker is unreachable\"",
+               moved);
+    arena_free(&r.arena);
+    return r.n && !unsupported;
+}
+
+static void coordinators_fiber(void *node)
+{
+    struct node *n = node;
+    const struct meta_topic *t = transaction_topic(n);
+    uint32_t count = t ? t->partitions_n : 0;
+    bool *gone = must_calloc(count, sizeof(*gone));
+    while (!node_leaving(n) && n->reach.dead_link && move_coordinators(n, gone, count))
+        node_pause(n, PAUSE_MIN_MS);
+    free(gone);
+    n->resign.moves_coordinators = false;
+    fiber_wait_done(&n->fibers);
+}
+
+// A coordinator has to reach every leader, and each of them has to reach it. Its successor's epoch fences markers that are still on
+// their way, which a request by way of a third broker would not.
+void resign_coordinators(struct node *n)
+{
+    if (n->resign.moves_coordinators || !node_admitted(n) || SL_CANARY(COORDINATOR_KEEPS_DEAD_LINK))
+        return;
+    n->resign.moves_coordinators = true;
+    node_spawn(n, coordinators_fiber, n);
 }
 
 // ---- the fiber --------------------------------------------------------------------------------------------------------------

@@ -99,6 +99,15 @@ static void a_report_replaces_the_history(void **state)
     assert_in_range(run(1000, 500, 1, 1), 250, 275);
 }
 
+static void a_suspect_needs_less_evidence(void **state)
+{
+    begin_healthy(3);
+    slowness_suspect(judged, now);
+    assert_int_equal(run(5000, 1, 1, 1), 0);
+    slowness_suspect(judged, now);
+    assert_in_range(run(1000, 500, 1, 1), 100, 125);
+}
+
 static void large_rounds_take_longer(void **state)
 {
     begin_healthy(3);
@@ -141,6 +150,7 @@ int main(void)
         cmocka_unit_test(overloaded_disks_take_turns),
         cmocka_unit_test(equals_and_the_always_slower_stay),
         cmocka_unit_test(a_report_replaces_the_history),
+        cmocka_unit_test(a_suspect_needs_less_evidence),
         cmocka_unit_test(large_rounds_take_longer),
         cmocka_unit_test(probation_doubles_up_to_five_minutes),
         cmocka_unit_test(one_partition_returns_first),

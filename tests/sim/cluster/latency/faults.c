@@ -93,8 +93,9 @@ static void paused_follower(struct trial *t)
 static void bad_link(struct trial *t, uint32_t delay_ms)
 {
     t->spares_controller = true;
+    t->txns_cross = CHOICE("txns-cross", !delay_ms && run_chance(t->r, 1, 2));
     begin(t);
-    uint32_t a = (uint32_t)t->victim->id, b = (uint32_t)other_node(t)->id;
+    uint32_t a = (uint32_t)t->victim->id, b = (uint32_t)(t->txns_cross ? t->txn_leader : other_node(t)->id);
     t->removable |= 1U << b;
     if (delay_ms)
         run_say(t->r, "the link from node %u to node %u takes %u ms", a, b, delay_ms);
@@ -104,7 +105,8 @@ static void bad_link(struct trial *t, uint32_t delay_ms)
     let_fault_last(t);
     trial_expect(t, LOAD_PRODUCE, 1000, delay_ms ? 5000 : 3000);
     trial_expect(t, LOAD_OFFSETS, COORDINATORS_MS, COORDINATORS_MS);
-    if ((1U << t->txn_leader | 1U << t->txn_coordinator) != t->removable) // else they need this link
+    if (!delay_ms ||
+        (1U << t->txn_leader | 1U << t->txn_coordinator) != t->removable) // else they need the slow link
         trial_expect(t, LOAD_TXNS, COORDINATORS_MS, COORDINATORS_MS);
     expect_return(t);
 }

@@ -181,8 +181,17 @@ void trial_form(struct trial *t)
             t->load.rate);
 }
 
+static bool may_lead(const struct trial *t, const char *topic, uint32_t partition, int32_t id)
+{
+    if (t->txns_cross && topic == TOPICS[LOAD_TXNS])
+        return id == t->victim->id;
+    if (t->txns_cross && topic == TOPICS[LOAD_PRODUCE] && !partition)
+        return id != t->victim->id && id != t->controller;
+    return !t->only_follows || id != t->victim->id;
+}
+
 // The victim has a replica of each topic's first partition.
-static void draw_replicas(struct trial *t, uint32_t partition, int32_t ids[CLUSTER_NODES])
+static void draw_replicas(struct trial *t, const char *topic, uint32_t partition, int32_t ids[CLUSTER_NODES])
 {
     do {
         for (uint32_t i = 0; i < t->c.n; i++) {
@@ -190,7 +199,7 @@ static void draw_replicas(struct trial *t, uint32_t partition, int32_t ids[CLUST
             ids[i] = ids[at];
             ids[at] = (int32_t)i + 1;
         }
-    } while ((t->only_follows && ids[0] == t->victim->id) ||
+    } while (!may_lead(t, topic, partition, ids[0]) ||
              (!partition && !meta_ids_have(ids, t->replicas, t->victim->id)));
 }
 
@@ -208,7 +217,7 @@ static int32_t create_topic(struct trial *t, struct visitor *v, const char *name
     struct kp_create_topics_response m = {0};
     SL_ASSERT(partitions <= LOAD_PARTITIONS);
     for (uint32_t i = 0; i < partitions; i++) {
-        draw_replicas(t, i, ids[i]);
+        draw_replicas(t, name, i, ids[i]);
         assignments[i].partition_index = (int32_t)i;
         assignments[i].broker_ids = ids[i];
         assignments[i].broker_ids_n = (int32_t)t->replicas;
@@ -224,7 +233,7 @@ static void create_topics(void *trial)
     struct visitor v;
     visitor_init(&v, &t->c);
     v.timeout_ms = PATIENCE_MS;
-    t->txn_leader = create_topic(t, &v, LOAD_TOPIC, t->load.partitions);
+    t->txn_leader = create_topic(t, &v, TOPICS[LOAD_PRODUCE], t->load.partitions);
     t->txn_coordinator = create_topic(t, &v, TOPICS[LOAD_TXNS], 1);
     (void)create_topic(t, &v, TOPICS[LOAD_OFFSETS], 1);
     visitor_end(&v);

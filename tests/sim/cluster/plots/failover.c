@@ -149,6 +149,26 @@ void plot_all_voters_slow(struct stage *s)
     }
 }
 
+// Overload in which only the controller's appends meet a queue. The others' metadata drives stand for their good luck.
+void plot_all_brokers_strained(struct stage *s)
+{
+    for (int32_t id = 1; id <= 3; id++)
+        stage_node(s, id)->metadata_drive = true;
+    struct cast c = begin(s);
+    create(s, IDS(c.active, c.a, c.b));
+    for (int i = 0; i < 20; i++)
+        (void)stage_try_write_at(s, c.active, "t", -1);
+    for (int32_t id = 1; id <= 3; id++)
+        disks_slow(&s->c, stage_node(s, id), DISK_DATA, 150 * MS);
+    disks_slow(&s->c, stage_node(s, c.active), DISK_METADATA, 100 * MS);
+    for (int i = 0; i < 12; i++) {
+        decide(s, c.a);
+        (void)stage_try_write_at(s, c.active, "t", -1);
+    }
+    if (stage_metric(s, c.active, METRIC_SLOW_CONTROLLER_HAND_OVERS))
+        run_fail(s->r, "the controller has handed over although all brokers write slowly");
+}
+
 void plot_controller_always_slower(struct stage *s)
 {
     for (int32_t id = 1; id <= 3; id++)

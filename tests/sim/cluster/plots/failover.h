@@ -8,6 +8,7 @@ void plot_slow_controller(struct stage *s);
 void plot_slow_node_finds_controller(struct stage *s);
 void plot_slow_controller_leads_partition(struct stage *s);
 void plot_all_voters_slow(struct stage *s);
+void plot_all_brokers_strained(struct stage *s);
 void plot_controller_always_slower(struct stage *s);
 void plot_slow_controller_is_needed(struct stage *s);
 void plot_slowness_follows_controller(struct stage *s);

@@ -335,6 +335,28 @@ void plot_written_partitions_shrink_together(struct stage *s)
     expect_in_sync(s, "idle", 3);
 }
 
+// The producer waits for one storage thread, and only then writes to the other.
+void plot_slow_follower_of_two_shards(struct stage *s)
+{
+    static char other[] = "a";
+    s->two_shards = true;
+    begin(s);
+    uint32_t first = shard_of(&stage_topic(s, "t")->id, 0, 2);
+    for (stage_create(s, other, "123", "2"); shard_of(&stage_topic(s, other)->id, 0, 2) == first;) {
+        other[0]++;
+        stage_create(s, other, "123", "2");
+    }
+    for (int i = 0; i < HISTORY_WRITES; i++)
+        stage_write(s, other);
+    slow(s, 3, 2 * SEC);
+    stage_write(s, "t");
+    uint64_t since = now(s);
+    stage_write(s, other);
+    if (now(s) - since > 230 * MS)
+        run_fail(s->r, "a producer waits for a second storage thread as long as for the first");
+    expect_in_sync(s, other, 2);
+}
+
 void plot_slow_follower_without_elr(struct stage *s)
 {
     stage_format_without_elr(s);

@@ -14,6 +14,7 @@ void plot_slow_leader_of_many(struct stage *s);
 void plot_slower_disk_is_accepted(struct stage *s);
 void plot_throttled_move(struct stage *s);
 void plot_written_partitions_shrink_together(struct stage *s);
+void plot_slow_follower_of_two_shards(struct stage *s);
 void plot_slow_follower_without_elr(struct stage *s);
 
 #endif

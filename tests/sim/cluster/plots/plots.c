@@ -309,6 +309,8 @@ static const struct plot {
     {plot_written_partitions_shrink_together, SL_CANARY_NONE},
     {plot_slow_follower_without_elr, SL_CANARY_NONE},
     {plot_second_dead_host, SL_CANARY_EARLY_FENCINGS_UNLIMITED},
+    {plot_slow_follower_of_two_shards, SL_CANARY_SLOW_VERDICT_UNSHARED},
+    {plot_all_brokers_strained, SL_CANARY_QUORUM_SLOW_IN_OVERLOAD},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)

@@ -49,6 +49,10 @@ static void configure(struct cluster *c, struct machine *m, struct config *cfg)
         set(cfg, at[0], at[1]);
     if (s->one_reactor)
         m->reactors = 1;
+    if (s->two_shards) {
+        m->reactors = 2;
+        set(cfg, "sluice.shards", "2");
+    }
 }
 
 static void on_fail(void *run, const char *what)

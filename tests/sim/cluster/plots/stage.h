@@ -25,6 +25,7 @@ struct stage {
     bool two_voters;
     bool combined; // the two voters are brokers too
     bool one_reactor;
+    bool two_shards;             // on each node
     bool reads_committed;        // the consumer of replicas.c
     const char *const *settings; // of all nodes: key, value, ..., NULL; or NULL
     uint32_t acks_n;
