@@ -5,7 +5,7 @@ KP_FN int kp_get_len(struct kp_reader *r, bool flex, bool wide, bool nul, int32_
     const uint8_t *p;
     uint32_t u;
     if (flex) {
-        if (sl_unlikely(sl_uvarint32_get(&r->p, r->end, &u) < 0 || u > (uint32_t)INT32_MAX + 1))
+        if (sl_unlikely(kp_get_uvarint(r, &u) < 0 || u > (uint32_t)INT32_MAX + 1))
             return -EBADMSG;
         *n = (int32_t)(u - 1);
     } else if (wide) {
@@ -108,10 +108,10 @@ KP_FN int kp_get_strs(struct kp_reader *r, bool flex, struct kp_str *v, int32_t 
 KP_FN int kp_get_tag(struct kp_reader *r, int64_t *prev, uint32_t *tag, const uint8_t **limit)
 {
     uint32_t size;
-    if (sl_uvarint32_get(&r->p, r->end, tag) < 0 || (int64_t)*tag <= *prev)
+    if (kp_get_uvarint(r, tag) < 0 || (int64_t)*tag <= *prev)
         return -EBADMSG;
     *prev = *tag;
-    if (sl_uvarint32_get(&r->p, r->end, &size) < 0 || size > (size_t)(r->end - r->p))
+    if (kp_get_uvarint(r, &size) < 0 || size > (size_t)(r->end - r->p))
         return -EBADMSG;
     *limit = r->p + size;
     return 0;
@@ -125,7 +125,7 @@ KP_FN int kp_skip_tags(struct kp_reader *r)
         r->p++;
         return 0;
     }
-    if (sl_uvarint32_get(&r->p, r->end, &n) < 0)
+    if (kp_get_uvarint(r, &n) < 0)
         return -EBADMSG;
     for (; n > 0; n--) { /* each turn consumes two bytes or ends it */
         const uint8_t *limit;
@@ -138,7 +138,7 @@ KP_FN int kp_skip_tags(struct kp_reader *r)
 
 KP_FN int kp_put_uvarint(struct kp_writer *w, uint32_t v)
 {
-    uint8_t *p = kp_room(w, (size_t)sl_uvarint32_size(v));
+    uint8_t *p = kp_room(w, v < 0x80 ? 1 : (size_t)sl_uvarint32_size(v));
     if (sl_unlikely(!p))
         return -ENOBUFS;
     sl_uvarint32_put(p, v);
@@ -264,7 +264,7 @@ KP_FN int kp_put_strs(struct kp_writer *w, bool flex, const struct kp_str *v, in
 /* Bytes of a length prefix. */
 static inline int kp_size_len(bool flex, int plain, int32_t n)
 {
-    return flex ? sl_uvarint32_size(n < 0 ? 0 : (uint32_t)n + 1) : plain;
+    return !flex ? plain : n < 0x7f ? 1 : sl_uvarint32_size((uint32_t)n + 1);
 }
 
 KP_FN int kp_size_str(bool flex, bool nul, const struct kp_str *s, int64_t *n)

@@ -28,6 +28,15 @@ static inline const uint8_t *kp_take(struct kp_reader *r, size_t n)
     return p;
 }
 
+/* 0 or -EBADMSG. The reader's address does not escape, so that it can stay in registers. */
+static inline int kp_get_uvarint(struct kp_reader *r, uint32_t *out)
+{
+    const uint8_t *p = r->p;
+    int rc = sl_uvarint32_get(&p, r->end, out);
+    r->p = p;
+    return rc;
+}
+
 /* Room for n more bytes, or NULL. */
 static inline uint8_t *kp_room(struct kp_writer *w, size_t n)
 {

@@ -257,7 +257,7 @@ class Writer:
         n, nul = "m->" + f.c_name, self.nul_expr(f, s)
         if f.tag is not None:
             c.add("uint32_t there;")
-            c.add("if (sl_unlikely(sl_uvarint32_get(&r->p, r->end, &there) < 0))")
+            c.add("if (sl_unlikely(kp_get_uvarint(r, &there) < 0))")
             c.add("    return -EBADMSG;")
             c.open("if (there == 0)")
         else:
@@ -300,7 +300,7 @@ class Writer:
             c.open("if (flex)")
         c.add("uint32_t tags, tag;")
         c.add("int64_t prev = -1;")
-        c.add("if (sl_unlikely(sl_uvarint32_get(&r->p, r->end, &tags) < 0))")
+        c.add("if (sl_unlikely(kp_get_uvarint(r, &tags) < 0))")
         c.add("    return -EBADMSG;")
         c.open("for (; tags > 0; tags--)")
         c.add("const uint8_t *limit, *end = r->end;")
@@ -617,7 +617,9 @@ class Writer:
     def public(self):
         m, t = self.msg, self.msg.top.c_name
         outside = f"sl_unlikely(version < {m.lo} || version > {m.hi})"
-        return f"""int64_t {t}_decode(struct {t} *m, const uint8_t *buf, size_t len, int16_t version, struct arena *a)
+        # With everything inlined, and a writer that the stores of bytes cannot alias, the position stays in a register.
+        flat = "__attribute__((flatten)) " if m.hot else ""
+        return f"""{flat}int64_t {t}_decode(struct {t} *m, const uint8_t *buf, size_t len, int16_t version, struct arena *a)
 {{
     if ({outside})
         return -EPROTONOSUPPORT;
@@ -626,25 +628,23 @@ class Writer:
     return rc < 0 ? rc : r.p - buf;
 }}
 
-int64_t {t}_size(const struct {t} *m, int16_t version)
+{flat}int64_t {t}_size(const struct {t} *m, int16_t version)
 {{
     if ({outside})
         return -EPROTONOSUPPORT;
     return sz_{t}(m, version);
 }}
 
-int {t}_encode(const struct {t} *m, int16_t version, struct kp_writer *w)
+{flat}int {t}_encode(const struct {t} *m, int16_t version, struct kp_writer *w)
 {{
-    const size_t len = w->len;
-    const uint32_t splices_n = w->splices_n;
+    struct kp_writer own = *w;
     if (sl_unlikely(w->err))
         return w->err;
-    int rc = {outside} ? -EPROTONOSUPPORT : enc_{t}(m, w, version);
-    if (sl_unlikely(rc < 0)) {{
+    int rc = {outside} ? -EPROTONOSUPPORT : enc_{t}(m, &own, version);
+    if (sl_unlikely(rc < 0))
         w->err = rc;
-        w->len = len;
-        w->splices_n = splices_n;
-    }}
+    else
+        *w = own;
     return rc;
 }}
 """
