@@ -220,35 +220,46 @@ static void part_add(struct state *st, uint32_t topic, const in_part *in)
     p->out->base_offset = -1;
 }
 
-struct part_key {
-    uint32_t topic;
-    int32_t index;
+// A hash table of the distinct partitions, with linear probing. A slot has a place in state.parts + 1, or 0.
+struct part_table {
+    uint32_t *slots, mask;
+    uint64_t seed; // so that a client cannot choose collisions
 };
+
+// The slot of this partition, or else the free one for it.
+static uint32_t *part_slot(const struct part_table *t, const struct state *st, uint32_t topic, int32_t index)
+{
+    uint32_t i = (uint32_t)sl_hash_u64(((uint64_t)topic << 32 | (uint32_t)index) ^ t->seed) & t->mask;
+    for (; t->slots[i]; i = (i + 1) & t->mask) {
+        const struct part *p = &st->parts[t->slots[i] - 1];
+        if (p->topic == topic && p->in->index == index)
+            break;
+    }
+    return &t->slots[i];
+}
 
 static void parts_make(struct req *r, struct state *st)
 {
-    struct api_set seen;
-    uint32_t n = (uint32_t)st->m.topic_data_n, named = 0;
+    struct part_table seen = {.mask = 1, .seed = sl_hash_u64(r->t_received ^ (uint64_t)(uintptr_t)r)};
+    uint32_t n = (uint32_t)st->m.topic_data_n;
     uint32_t *of = req_alloc_array(r, n, sizeof(*of)), *counts = req_alloc_array(r, n, sizeof(*counts));
     st->topics = req_alloc_array(r, n, sizeof(in_topic *));
     kp_produce_response_init(&st->out);
     topics_make(r, st, of, counts);
     st->parts = req_alloc_array(r, st->named_n, sizeof(*st->parts));
-    struct part_key *keys = st->named_n > 1 ? req_alloc_array(r, st->named_n, sizeof(*keys)) : NULL;
-    if (keys)
-        api_set_init(r, &seen, st->named_n);
+    while (seen.mask / 2 < st->named_n)
+        seen.mask = seen.mask * 2 + 1;
+    seen.slots = req_alloc_array(r, (size_t)seen.mask + 1, sizeof(*seen.slots));
     for (uint32_t i = 0; i < n; i++)
         for (int32_t k = 0; k < st->m.topic_data[i].partition_data_n; k++) {
             const in_part *in = &st->m.topic_data[i].partition_data[k];
-            uint32_t at = st->parts_n;
-            if (keys) {
-                keys[named] = (struct part_key){of[i], in->index};
-                at = api_set_put(&seen, &keys[named++], sizeof(*keys), st->parts_n);
-            }
-            if (at == st->parts_n)
+            uint32_t *slot = part_slot(&seen, st, of[i], in->index);
+            if (*slot) {
+                st->parts[*slot - 1].in = in; // named again
+            } else {
                 part_add(st, of[i], in);
-            else
-                st->parts[at].in = in; // named again
+                *slot = st->parts_n;
+            }
         }
 }
 

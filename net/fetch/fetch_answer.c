@@ -69,20 +69,22 @@ static const void *want_key(struct req *r, const struct fetch_state *st, const s
 }
 
 static struct fetch_want *wants_make(struct fetch_state *st, const struct kp_fetch_request *m,
-                                     uint32_t *count)
+                                     uint32_t session_size, uint32_t *count)
 {
     struct req *r = st->r;
     uint32_t max = count_wants(m), n = 0;
     struct fetch_want *wants = req_alloc_array(r, max, sizeof(*wants)), w;
     struct api_set seen;
-    if (max > 1)
+    // A session merges repeated partitions by itself. One that the request might empty does not count: the request would then stand alone.
+    bool merge = max > 1 && (m->forgotten_topics_data_n > 0 || max > session_size);
+    if (merge)
         api_set_init(r, &seen, max);
     for (int32_t t = 0; t < m->topics_n; t++) {
         for (int32_t i = 0; i < m->topics[t].partitions_n; i++) {
             size_t len;
             uint32_t at = n;
             want_fill(&w, &m->topics[t], &m->topics[t].partitions[i]);
-            if (max > 1) {
+            if (merge) {
                 const void *key = want_key(r, st, &w, &len);
                 at = api_set_put(&seen, key, len, n);
             }
@@ -110,25 +112,37 @@ static struct fetch_want *forgotten_make(struct fetch_state *st, const struct kp
     return wants;
 }
 
+static inline bool same_topic(const struct fetch_state *st, const struct fetch_part *a,
+                              const struct fetch_part *b)
+{
+    return by_id(st) ? sl_uuid_eq(&a->want.id, &b->want.id) : kp_str_eq(a->want.name, b->want.name);
+}
+
+static int16_t part_error(const struct fetch_state *st, const struct meta_image *img,
+                          const struct meta_topic *t, int32_t partition)
+{
+    if (!t && by_id(st))
+        return KERR_UNKNOWN_TOPIC_ID;
+    bool leads =
+        t && (uint32_t)partition < t->partitions_n && t->partitions[partition].leader == img->node_id;
+    return sl_likely(leads) ? (int16_t)KERR_NONE : api_check_replica(st->r, t, partition);
+}
+
 // Looks the parts' topics up in this turn's image; runs of one topic are looked up once.
 static void parts_resolve(struct fetch_state *st)
 {
-    struct req *r = st->r;
+    const struct meta_image *img = net_image(st->r->net);
     const struct meta_topic *t = NULL;
-    for (uint32_t i = 0; i < st->parts_n; i++) {
-        struct fetch_part *p = &st->parts[i], *prev = i ? p - 1 : NULL;
-        struct sl_uuid asked = p->want.id;
-        if (by_id(st))
-            t = prev && sl_uuid_eq(&prev->want.id, &asked) ? t : api_topic_by_id(r, &asked);
-        else
-            t = prev && kp_str_eq(prev->want.name, p->want.name) ? t : api_topic(r, p->want.name);
-        p->error = api_check_replica(r, t, p->want.partition);
-        if (!t && by_id(st))
-            p->error = KERR_UNKNOWN_TOPIC_ID;
+    const bool ids = by_id(st), unwanted = st->who.follower && img && !img->clustered;
+    for (struct fetch_part *p = st->parts, *end = p + st->parts_n; p < end; p++) {
+        if (p == st->parts || !same_topic(st, p - 1, p))
+            t = ids ? api_topic_by_id(st->r, &p->want.id) : api_topic(st->r, p->want.name);
+        p->error = part_error(st, img, t, p->want.partition);
         if (p->error != KERR_NONE && p->error != KERR_NOT_LEADER_OR_FOLLOWER)
             continue;
-        p->want.id = t->id;
-        if (st->who.follower && !net_image(r->net)->clustered)
+        if (!ids)
+            p->want.id = t->id;
+        if (unwanted)
             p->error = KERR_NOT_LEADER_OR_FOLLOWER;
     }
 }
@@ -215,9 +229,10 @@ int16_t fetch_plan(struct fetch_state *st, const struct kp_fetch_request *m)
     b->by_id = by_id(st);
     b->user = st->r->conn->user;
     b->now_ms = now_ms(st);
-    b->wants = wants_make(st, m, &b->wants_n);
+    uint32_t session_size = fetch_session_size(sessions(st->r->net), b);
+    b->wants = wants_make(st, m, session_size, &b->wants_n);
     b->forgotten = forgotten_make(st, m, &b->forgotten_n);
-    req_expect(st->r, ((size_t)b->wants_n + fetch_session_size(sessions(st->r->net), b)) * PART_BYTES);
+    req_expect(st->r, ((size_t)b->wants_n + session_size) * PART_BYTES);
     req_commit(st->r);
     int16_t error = fetch_session_begin(sessions(st->r->net), b);
     if (error)
@@ -341,7 +356,7 @@ static struct kp_fetch_response_aborted_transaction *aborted(struct req *r, cons
 }
 
 static void part_fill(struct fetch_state *st, const struct fetch_part *p, const struct fetch_news *n,
-                      out_part *o)
+                      out_part *o, struct splice_bytes *b)
 {
     kp_fetch_response_partition_data_init(o);
     o->partition_index = p->want.partition;
@@ -365,7 +380,6 @@ static void part_fill(struct fetch_state *st, const struct fetch_part *p, const 
         o->diverging_epoch.end_offset = p->in->diverging_end;
     }
     if (n->bytes) {
-        struct splice_bytes *b = req_alloc(st->r, sizeof(*b));
         *b = (struct splice_bytes){.pieces = p->in->pieces,
                                    .n = p->in->pieces_n,
                                    .topic_id = p->want.id,
@@ -373,11 +387,6 @@ static void part_fill(struct fetch_state *st, const struct fetch_part *p, const 
         o->records = (struct kp_records){.n = (int32_t)n->bytes, .ext = b};
         census_records(st->r, &p->want.id, p->want.partition, 0, n->bytes);
     }
-}
-
-static bool same_topic(const struct fetch_state *st, const struct fetch_part *a, const struct fetch_part *b)
-{
-    return by_id(st) ? sl_uuid_eq(&a->want.id, &b->want.id) : kp_str_eq(a->want.name, b->want.name);
 }
 
 // Parts that are told; those that no shard was asked for come last, as upstream has it. How many they are.
@@ -405,6 +414,7 @@ static void fill_topics(struct fetch_state *st, const struct fetch_news *news, c
     const struct fetch_part *prev = NULL;
     uint32_t *order = req_alloc_array(r, st->parts_n, sizeof(*order)), n = told_order(st, told, order);
     out_part *parts = req_alloc_array(r, n, sizeof(*parts));
+    struct splice_bytes *splices = req_alloc_array(r, n, sizeof(*splices));
     out->responses = req_alloc_array(r, n, sizeof(*out->responses));
     for (uint32_t k = 0; k < n; k++) {
         const struct fetch_part *p = &st->parts[order[k]];
@@ -415,7 +425,7 @@ static void fill_topics(struct fetch_state *st, const struct fetch_news *news, c
             t->topic_id = p->want.id;
             t->partitions = parts;
         }
-        part_fill(st, p, &news[order[k]], parts++);
+        part_fill(st, p, &news[order[k]], parts++, &splices[k]);
         out->responses[out->responses_n - 1].partitions_n++;
         prev = p;
     }

@@ -149,7 +149,7 @@ static void group_ask(struct fetch_state *st, struct fetch_group *g, uint32_t n,
     f->min_one = true;
 }
 
-static bool part_equals(const struct shard_fetch_part *in, const struct fetch_want *w)
+static inline bool part_equals(const struct shard_fetch_part *in, const struct fetch_want *w)
 {
     return in->partition == w->partition && sl_uuid_eq(&in->topic_id, &w->id) &&
            in->fetch_offset == w->offset && in->max_bytes == w->max_bytes &&

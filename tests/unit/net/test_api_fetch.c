@@ -780,6 +780,40 @@ static void test_named_twice(void **state)
     rig_free(t);
 }
 
+// The session merges them. If the request also empties the session, it stands alone, and must have done so itself.
+static void test_named_twice_in_session(void **state)
+{
+    for (int32_t forgets = 0; forgets <= 1; forgets++) {
+        struct rig *t = rig_new();
+        struct meta_topic *mt = rig_topic(t, "a", 2);
+        struct kp_fetch_request_forgotten_topic gone = {
+            .topic_id = mt->id, .partitions = (int32_t[]){0, 1}, .partitions_n = 2};
+        struct conn *c = &t->conns[0];
+        struct ask a;
+        rig_append(t, mt, 0, 5);
+        ask_init(&a, mt);
+        ask_part(&a, 0, 0);
+        in_part *second = ask_part(&a, 1, 0);
+        a.m.session_epoch = FETCH_EPOCH_INITIAL;
+        ask_send(t, c, &a, 13);
+        a.m.session_id = peek(t, c, 13).session_id;
+        rig_drop(t, c);
+        a.m.session_epoch = 1;
+        a.m.forgotten_topics_data = &gone;
+        a.m.forgotten_topics_data_n = forgets;
+        second->partition = 0;
+        second->fetch_offset = 4;
+        ask_send(t, c, &a, 13);
+        struct kp_fetch_response m = peek(t, c, 13);
+        assert_int_equal(m.session_id, forgets ? 0 : a.m.session_id);
+        assert_int_equal(m.responses[0].partitions_n, 1);
+        assert_int_equal(m.responses[0].partitions[0].records.n, 100);
+        rig_drop(t, c);
+        rig_quiet(t);
+        rig_free(t);
+    }
+}
+
 // ---- crowds ------------------------------------------------------------------------------------------------------------------
 // Many connections whose responses are never sent hold up no others.
 static void crowd(uint32_t slots, uint32_t conns)
@@ -965,6 +999,7 @@ int main(void)
         cmocka_unit_test(test_leader_elsewhere),
         cmocka_unit_test(test_no_current_leader_without_a_leader),
         cmocka_unit_test(test_named_twice),
+        cmocka_unit_test(test_named_twice_in_session),
         cmocka_unit_test(test_crowd),
         cmocka_unit_test(test_session),
         cmocka_unit_test(test_session_by_name_and_deletion),
