@@ -139,6 +139,7 @@ crc_block_copy(uint32_t reg, uint8_t *d, const uint8_t *p, uint32_t lane, const 
 {
     uint64_t c0 = reg, c1 = 0, c2 = 0;
     const uint8_t *end = p + lane;
+#pragma GCC unroll 4
     for (; p != end; p += 16, d += 16) {
         crc_vector v0 = copy_get(p);
         crc_vector v1 = copy_get(p + lane);

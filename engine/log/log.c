@@ -197,15 +197,25 @@ int32_t log_partition(const struct log *l)
     return l->partition;
 }
 
+// For tiered storage and open transactions. Out of line, so that other logs' ends take no call: each batch needs them several times.
+static __attribute__((noinline)) void adjust_ends(const struct log *l, struct log_ends *e)
+{
+    e->log_start = log_start_offset(l);
+    e->local_start = log_local_start(l);
+    e->last_stable = producer_state_last_stable(&l->producers, l->visible.offset, e->log_start);
+}
+
 void log_get_ends(const struct log *l, struct log_ends *out)
 {
-    *out = (struct log_ends){.log_start = log_start_offset(l),
-                             .local_start = log_local_start(l),
+    *out = (struct log_ends){.log_start = l->log_start,
+                             .local_start = l->log_start,
                              .appended_end = l->appended.offset,
                              .durable_end = l->durable.offset,
                              .high_watermark = l->visible.offset,
+                             .last_stable = l->visible.offset,
                              .leader_epoch = l->leader_epoch};
-    out->last_stable = producer_state_last_stable(&l->producers, l->visible.offset, out->log_start);
+    if (l->tier || l->producers.ongoing.count || l->producers.unreplicated.count)
+        adjust_ends(l, out);
 }
 
 const struct log_config *log_get_config(const struct log *l)
@@ -327,6 +337,12 @@ bool log_has_room(struct log *l, uint32_t bytes, int64_t max_timestamp)
     return segment_tail_in_memory(s) && segment_reserve(s, l->env->tail_pool, bytes);
 }
 
+// The ring's size is a power of two.
+static struct log_mark *mark_at(const struct log *l, uint32_t i)
+{
+    return &l->marks[(l->marks_head + i) & (l->marks_cap - 1)];
+}
+
 static void marks_push(struct log *l, const struct log_mark *m)
 {
     if (l->marks_n == l->marks_cap) {
@@ -335,13 +351,13 @@ static void marks_push(struct log *l, const struct log_mark *m)
         if (!p)
             sl_panic("%s-%d: out of memory for appends in flight", l->topic, l->partition);
         for (uint32_t i = 0; i < l->marks_n; i++)
-            p[i] = l->marks[(l->marks_head + i) % l->marks_cap];
+            p[i] = *mark_at(l, i);
         free(l->marks);
         l->marks = p;
         l->marks_cap = cap;
         l->marks_head = 0;
     }
-    l->marks[(l->marks_head + l->marks_n++) % l->marks_cap] = *m;
+    *mark_at(l, l->marks_n++) = *m;
 }
 
 // Logs the head of the block that `pos` lies in, unless the open generation has it: `head` holds pos % IO_BLOCK bytes.
@@ -578,7 +594,7 @@ uint64_t log_at_risk_bytes(const struct log *l)
     const struct log_mark *before = &l->durable;
     uint64_t bytes = 0;
     for (uint32_t i = 0; i < l->marks_n && before->offset < l->visible.offset; i++) {
-        const struct log_mark *m = &l->marks[(l->marks_head + i) % l->marks_cap];
+        const struct log_mark *m = mark_at(l, i);
         bytes += m->seg == before->seg ? m->pos - before->pos : m->pos;
         before = m;
     }
@@ -593,7 +609,7 @@ uint64_t log_durable_to(struct log *l, int64_t end_offset)
         const struct log_mark *m = &l->marks[l->marks_head];
         bytes += m->seg == l->durable.seg ? m->pos - l->durable.pos : m->pos;
         l->durable = *m;
-        l->marks_head = (l->marks_head + 1) % l->marks_cap;
+        l->marks_head = (l->marks_head + 1) & (l->marks_cap - 1);
         l->marks_n--;
     }
     SL_ASSERT(l->durable.offset == end_offset || !bytes);

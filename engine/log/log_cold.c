@@ -213,6 +213,10 @@ int64_t log_read_end(const struct log_read *rd)
 {
     struct batch_info b;
     int64_t next = rd->offset;
+    const uint8_t *p = rd->pieces_n && rd->pieces[0].len >= BATCH_HEADER_SIZE ? rd->pieces[0].p : NULL;
+    if (p && batch_magic(p) == BATCH_MAGIC_V2 &&
+        batch_size(p) == rd->bytes) // one batch, as is usual at the tail
+        return (int64_t)((uint64_t)batch_base_offset(p) + (uint64_t)batch_last_offset_delta(p) + 1);
     for (uint32_t at = 0; read_header(rd, at, &b) && b.size <= rd->bytes - at; at += b.size)
         next = batch_info_last_offset(&b) + 1;
     return next;

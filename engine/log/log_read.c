@@ -51,19 +51,24 @@ static int find_in_memory(struct segment *s, int64_t offset, uint32_t from, cons
 static bool floor_position(const struct log *l, const struct segment *s, int64_t offset,
                            struct offset_position *hit)
 {
+    if (l->hint.seg == s && l->hint.offset == offset) { // a reader that goes on where the last one ended
+        *hit = (struct offset_position){.offset = -1, .position = l->hint.pos};
+        return true;
+    }
     bool near = segment_index_peek(s, offset, hit);
     if (!hit->position)
         hit->offset = -1;
-    if (l->hint.seg != s || l->hint.offset > offset || l->hint.pos <= hit->position)
-        return near;
-    *hit = (struct offset_position){.offset = -1, .position = l->hint.pos};
-    return near || l->hint.offset == offset;
+    if (l->hint.seg == s && l->hint.offset < offset && l->hint.pos > hit->position)
+        *hit = (struct offset_position){.offset = -1, .position = l->hint.pos};
+    return near;
 }
 
 int log_add_pieces(struct segment *s, uint32_t pos, uint32_t n, struct log_read *rd)
 {
     uint32_t k = retained_pieces(s, pos, n, NULL);
-    struct log_piece *p = realloc(rd->pieces, (rd->pieces_n + k) * sizeof(*p));
+    size_t size = (rd->pieces_n + k) * sizeof(struct log_piece);
+    struct log_piece *p =
+        rd->pieces ? realloc(rd->pieces, size) : malloc(size); // jemalloc's realloc has no fast path
     if (!p)
         return -ENOMEM;
     rd->pieces = p;

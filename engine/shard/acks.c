@@ -23,6 +23,20 @@ enum { OVERDUE_LOOK_MS = 5 }; // looks for requests whose time is over come no f
 enum { SLOW_FOLLOWER_LOG_MS = 10000 };
 enum { NAP_BATCH_BYTES = 8 << 10, NO_NAPS_MS = 100 };
 
+// The ring's size is a power of two.
+static struct inflight *inflight_at(const struct shard *s, uint32_t i)
+{
+    return &s->inflight[(s->inflight_head + i) & (s->inflight_cap - 1)];
+}
+
+static struct inflight inflight_pop(struct shard *s)
+{
+    struct inflight f = *inflight_at(s, 0);
+    s->inflight_head = (s->inflight_head + 1) & (s->inflight_cap - 1);
+    s->inflight_n--;
+    return f;
+}
+
 static void inflight_add(struct shard *s, struct part *p, uint64_t sequence, int64_t end_offset)
 {
     if (s->inflight_n == s->inflight_cap) {
@@ -31,13 +45,13 @@ static void inflight_add(struct shard *s, struct part *p, uint64_t sequence, int
         if (!ring)
             sl_panic("shard %u: out of memory for appends in flight", s->cfg.shard);
         for (uint32_t i = 0; i < s->inflight_n; i++)
-            ring[i] = s->inflight[(s->inflight_head + i) % s->inflight_cap];
+            ring[i] = *inflight_at(s, i);
         free(s->inflight);
         s->inflight = ring;
         s->inflight_cap = cap;
         s->inflight_head = 0;
     }
-    s->inflight[(s->inflight_head + s->inflight_n++) % s->inflight_cap] = (struct inflight){
+    *inflight_at(s, s->inflight_n++) = (struct inflight){
         .sequence = sequence, .part = p, .end_offset = end_offset, .since = reactor_now(s->r)};
     p->refs++;
 }
@@ -224,31 +238,29 @@ static void release_durable(struct part *p, int64_t durable, int64_t high_waterm
     }
 }
 
-// The high watermark follows `end`, this replica's, as far as the others have come. Returns where it is. `bytes`: how many are
-// new below `end`. How many of them lie below the high watermark is not known while it lags: readers are told of all, and look
-// again if there is too little for them.
-static int64_t part_visible(struct part *p, int64_t end, uint64_t bytes)
-{
-    struct log_ends e;
-    int64_t hw = SL_MIN(end, p->replicated);
-    p->hidden += bytes;
-    log_get_ends(p->log, &e);
-    if (hw <= e.high_watermark)
-        return e.high_watermark;
-    log_set_high_watermark(p->log, hw);
-    watch_arrived(p, p->hidden ? (int64_t)SL_MIN(p->hidden, (uint64_t)INT32_MAX)
-                               : INT32_MAX); // 0: they came before a start
-    if (hw == end)
-        p->hidden = 0;
-    return hw;
-}
-
 // Followers may be ahead of this disk. A leader that counted its memory without a caching flag could return with less, and truncate them.
 static int64_t own_end(const struct part *p, const struct log_ends *e)
 {
     if (p->replica)
         return SL_CANARY(HW_ABOVE_OWN_DISK) ? e->appended_end : caching_safe_end(p, e);
     return log_get_config(p->log)->write_caching ? e->appended_end : e->durable_end;
+}
+
+// The high watermark follows this replica's `end` as far as the others have come. Returns where it is. `bytes`: how many are
+// new below `end`. How many of them lie below the high watermark is not known while it lags: readers are told of all, and look
+// again if there is too little for them.
+static int64_t part_visible(struct part *p, const struct log_ends *e, uint64_t bytes)
+{
+    int64_t end = own_end(p, e), hw = SL_MIN(end, p->replicated);
+    p->hidden += bytes;
+    if (hw <= e->high_watermark)
+        return e->high_watermark;
+    log_set_high_watermark(p->log, hw);
+    watch_arrived(p, p->hidden ? (int64_t)SL_MIN(p->hidden, (uint64_t)INT32_MAX)
+                               : INT32_MAX); // 0: they came before a start
+    if (hw == end)
+        p->hidden = 0;
+    return hw;
 }
 
 // Moves the durable end as far as the journal and the log's direct writes let it.
@@ -261,7 +273,7 @@ static void part_advance_durable(struct part *p)
     log_get_ends(p->log, &e);
     int64_t hw = e.high_watermark;
     if (hw < own_end(p, &e))
-        hw = part_visible(p, own_end(p, &e), bytes);
+        hw = part_visible(p, &e, bytes);
     release_durable(p, e.durable_end, hw);
     if (p->replica) {
         slow_on_durable(p, e.durable_end, bytes);
@@ -274,7 +286,7 @@ void acks_cached(struct part *p, const struct log_append *la)
 {
     struct log_ends e;
     log_get_ends(p->log, &e);
-    (void)part_visible(p, own_end(p, &e), la->bytes);
+    (void)part_visible(p, &e, la->bytes);
 }
 
 void acks_replicated(struct part *p, int64_t end)
@@ -282,7 +294,7 @@ void acks_replicated(struct part *p, int64_t end)
     struct log_ends e;
     log_get_ends(p->log, &e);
     p->replicated = end;
-    release_replicated(p, part_visible(p, own_end(p, &e), 0));
+    release_replicated(p, part_visible(p, &e, 0));
 }
 
 // The journal's word that every group up to `sequence` is on disk.
@@ -292,9 +304,7 @@ void acks_on_durable(void *ctx, uint64_t sequence)
     s->written_ns = journal_started_ns(s->journal);
     s->durable_ns = io_now_ns(reactor_io(s->r));
     while (s->inflight_n && s->inflight[s->inflight_head].sequence <= sequence) {
-        struct inflight f = s->inflight[s->inflight_head];
-        s->inflight_head = (s->inflight_head + 1) % s->inflight_cap;
-        s->inflight_n--;
+        struct inflight f = inflight_pop(s);
         f.part->journal_end = f.end_offset;
         part_advance_durable(f.part);
         shard_part_unref(f.part);
@@ -317,12 +327,8 @@ void acks_on_direct_done(void *ctx, struct log *l)
 // The parts' references of what was in flight come home. Their answers were given by background_fail.
 void acks_forget(struct shard *s)
 {
-    while (s->inflight_n) {
-        struct part *p = s->inflight[s->inflight_head].part;
-        s->inflight_head = (s->inflight_head + 1) % s->inflight_cap;
-        s->inflight_n--;
-        shard_part_unref(p);
-    }
+    while (s->inflight_n)
+        shard_part_unref(inflight_pop(s).part);
 }
 
 void acks_wait(struct part *p, struct shard_append_part *ap, int64_t offset, bool cached)

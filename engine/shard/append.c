@@ -68,7 +68,8 @@ static void append_part_done(struct shard *s, struct shard_append_part *ap, int1
 {
     struct shard_append *a = ap->req;
     converted_drop(s, ap);
-    free(ap->checked);
+    if (ap->checked) // free(NULL) takes jemalloc's slow path
+        free(ap->checked);
     ap->checked = NULL;
     ap->error = error;
     if (error) {
@@ -229,7 +230,7 @@ static void append_store(struct part *p, struct shard_append_part *ap, struct va
     converted_drop(s, ap);
     ap->base_offset = la.base_offset;
     ap->log_append_time = res->log_append_time;
-    ap->req->t_appended = io_now_ns(reactor_io(s->r));
+    ap->req->t_appended = SL_MAX(reactor_now(s->r), ap->req->t_taken); // append_handle reads the clock, once
     reactor_count(s->r, METRIC_APPEND_BATCHES, 1);
     reactor_count(s->r, METRIC_APPEND_RECORDS, (uint64_t)la.info.record_count);
     reactor_count(s->r, METRIC_APPEND_BYTES, la.bytes);
@@ -805,6 +806,8 @@ void append_handle(struct shard *s, struct asker from, struct shard_append *a)
         a->parts[i].req = a;
         append_one(s, &a->parts[i]);
     }
+    if (a->t_appended)
+        a->t_appended = io_now_ns(reactor_io(s->r));
     a->pending--;
     append_reply_if_done(s, a);
 }

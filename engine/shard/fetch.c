@@ -59,7 +59,8 @@ void fetch_release(struct shard *s, struct shard_pins *pins)
     for (uint32_t i = 0; i < pins->n; i++) {
         pins_uncount(s, pins->pins[i].pieces, pins->pins[i].n);
         log_pieces_free(&s->env, pins->pins[i].pieces, pins->pins[i].n); // of whichever directory
-        free(pins->pins[i].aborted);
+        if (pins->pins[i].aborted) // free(NULL) takes jemalloc's slow path
+            free(pins->pins[i].aborted);
     }
     free(pins);
 }
@@ -223,7 +224,8 @@ static struct part *part_prepare(const struct fetch_run *run, struct shard_fetch
     fp->log_end = fp->preferred = -1;
     fp->on_disk = fp->skipped = false;
     fp->downloading = fp->diverging = fp->urgent = fp->under_min_isr = fp->parked = false;
-    struct part *p = shard_find(run->s, &fp->topic_id, fp->partition);
+    struct part *p = run->w ? watch_part(run->s, &run->w->nodes[run->at], fp)
+                            : shard_find(run->s, &fp->topic_id, fp->partition);
     fp->error = part_check(run, p, fp);
     if (!p)
         return NULL;

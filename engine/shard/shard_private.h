@@ -100,6 +100,7 @@ struct slice {
 struct watch;
 struct watch_node {
     struct list_node node; // on the part, if it is there
+    struct part *part;     // that one, while `node` is linked
     struct watch *w;
     bool news; // something happened to it since it was last read
 };
@@ -359,7 +360,13 @@ void watch_read_done(struct shard *s, struct watch *w, bool state); // `state`: 
 void watch_drop(struct shard *s, uint32_t from, uint64_t key);
 void watch_arrived(struct part *p, int64_t bytes);  // high watermark moved
 void watch_appended(struct part *p, int64_t bytes); // a leader's appended end moved
-void watch_fire_part(struct part *p);               // its state changed
+// As shard_find, for the part `fp` of the watch's question that `n` stands for.
+static inline struct part *watch_part(struct shard *s, const struct watch_node *n,
+                                      const struct shard_fetch_part *fp)
+{
+    return list_linked(&n->node) ? n->part : shard_find(s, &fp->topic_id, fp->partition);
+}
+void watch_fire_part(struct part *p); // its state changed
 void watch_report_change(struct part *p, uint32_t reactor, int32_t session);
 void watch_ack(struct shard *s, uint32_t from, struct shard_fired *f);
 void watch_settle(struct shard *s, struct asker from, const struct spsc_msg *m);

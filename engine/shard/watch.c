@@ -154,7 +154,7 @@ static void watch_arm(struct shard *s, struct watch *w, const struct shard_fetch
         struct watch_node *n = &w->nodes[i];
         if (list_linked(&n->node) && !n->news && !w->all)
             continue;
-        struct part *p = shard_find(s, &f->parts[i].topic_id, f->parts[i].partition);
+        struct part *p = n->part = watch_part(s, n, &f->parts[i]);
         missed |= watch_missed(w, p, &f->parts[i]);
         n->news = false;
         list_remove(&n->node);

@@ -58,6 +58,13 @@ int producer_state_reserve(struct producer_state *s, bool txn)
     return producer_table_reserve(s);
 }
 
+/* Room for the batch of a producer whose entry is `e`, or NULL. */
+static int reserve_for(struct producer_state *s, const struct batch_info *b, const struct producer_entry *e)
+{
+    return e && !batch_info_is_transactional(b) ? 0
+                                                : producer_state_reserve(s, batch_info_is_transactional(b));
+}
+
 /* Inserts by first offset; nearly always at the end. Room was reserved. */
 void producer_txns_insert(struct producer_txns *x, struct producer_txn t)
 {
@@ -128,10 +135,13 @@ static bool find_duplicate(const struct producer_entry *e, const struct batch_in
 {
     if (e->epoch != b->producer_epoch)
         return false;
-    for (uint32_t i = 0; i < e->batch_count; i++) {
-        const struct producer_batch *k = batch_at(e, i);
-        if (k->last_sequence != batch_info_last_sequence(b) ||
-            batch_sequence_sub(k->last_sequence, k->offset_delta) != b->base_sequence)
+    int32_t last = batch_info_last_sequence(b);
+    const struct producer_batch *k = &e->batches[e->batch_first];
+    for (uint32_t n = e->batch_count; n; n--, k++) {
+        if (k == e->batches + PRODUCER_BATCHES_KEPT)
+            k = e->batches;
+        if (sl_likely(k->last_sequence != last) ||
+            batch_sequence_sub(last, k->offset_delta) != b->base_sequence)
             continue;
         *dup = place_of(k);
         return true;
@@ -186,8 +196,7 @@ int16_t producer_state_check(struct producer_state *s, const struct batch_info *
         return rc;
     if (e && e->txn_first_offset >= 0 && !batch_info_is_transactional(b))
         return KERR_INVALID_TXN_STATE;
-    return producer_state_reserve(s, batch_info_is_transactional(b)) < 0 ? KERR_UNKNOWN_SERVER_ERROR
-                                                                         : KERR_NONE;
+    return reserve_for(s, b, e) < 0 ? KERR_UNKNOWN_SERVER_ERROR : KERR_NONE;
 }
 
 int16_t producer_state_check_marker(struct producer_state *s, const struct producer_marker *m,
@@ -221,7 +230,7 @@ int producer_state_apply(struct producer_state *s, const struct batch_info *b)
     int64_t last_offset = batch_info_last_offset(b);
     SL_ASSERT(!batch_info_is_control(b) || !batch_info_has_producer(b));
     if (batch_info_has_producer(b)) {
-        if (producer_state_reserve(s, batch_info_is_transactional(b)) < 0)
+        if (reserve_for(s, b, find(s, b->producer_id)) < 0)
             return -ENOMEM;
         struct producer_entry *e = producer_table_change(s, b->producer_id);
         set_epoch(e, b->producer_epoch);

@@ -142,7 +142,7 @@ static bool group_grow(struct journal *j, struct jgrp *g)
     return true;
 }
 
-static bool stream_put(struct journal *j, struct jgrp *g, const void *p, size_t n)
+static bool stream_put_pieces(struct journal *j, struct jgrp *g, const void *p, size_t n)
 {
     const uint8_t *from = p;
     while (n > 0) {
@@ -158,6 +158,17 @@ static bool stream_put(struct journal *j, struct jgrp *g, const void *p, size_t 
     return true;
 }
 
+// Nearly everything fits into the last chunk.
+static inline bool stream_put(struct journal *j, struct jgrp *g, const void *p, size_t n)
+{
+    size_t at = g->len % JOURNAL_CHUNK;
+    if (sl_unlikely(at == 0 || n == 0 || n > JOURNAL_CHUNK - at))
+        return stream_put_pieces(j, g, p, n);
+    memcpy(g->last->data + at, p, n);
+    g->len += n;
+    return true;
+}
+
 bool group_append(struct journal *j, struct jgrp *g, const struct jentry *e, const struct iovec *payload,
                   uint32_t n)
 {
@@ -169,12 +180,12 @@ bool group_append(struct journal *j, struct jgrp *g, const struct jentry *e, con
         return false;
     g->entries_crc = crc32c(g->entries_crc, b, sizeof(b));
     g->count++;
-    uint64_t start = g->len;
-    if (jentry_payload_len(e) > 0)
+    uint64_t start = g->len, bytes = jentry_payload_len(e);
+    if (bytes > 0)
         for (uint32_t i = 0; i < n; i++)
             if (!stream_put(j, g, payload[i].iov_base, payload[i].iov_len))
                 return false;
-    SL_ASSERT(g->len - start == jentry_payload_len(e));
+    SL_ASSERT(g->len - start == bytes);
     return stream_put(j, g, zeros, SL_ALIGN_UP(g->len, 8) - g->len);
 }
 
