@@ -21,7 +21,8 @@ COPY tests tests
 COPY tools tools
 # What `sluice version` reports. The build cannot ask git.
 ARG SLUICE_COMMIT
-RUN [ -d /out ] || { bash -c '. tools/lib/common.sh && SHOW_PROGRESS=1 build release sluiced sluice' && packaging/image/tree build /out; }
+RUN [ -d /out ] || { cmake --preset release -DSLUICE_LTO=ON \
+    && bash -c '. tools/lib/common.sh && SHOW_PROGRESS=1 build release sluiced sluice' && packaging/image/tree build /out; }
 
 FROM build AS packager
 ARG SLUICE_COMMIT
