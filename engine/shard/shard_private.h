@@ -360,7 +360,7 @@ void watch_read_done(struct shard *s, struct watch *w, bool state); // `state`: 
 void watch_drop(struct shard *s, uint32_t from, uint64_t key);
 void watch_arrived(struct part *p, int64_t bytes);  // high watermark moved
 void watch_appended(struct part *p, int64_t bytes); // a leader's appended end moved
-// As shard_find, for the part `fp` of the watch's question that `n` stands for.
+// As shard_find, for the part `fp` of the watch's request that `n` stands for.
 static inline struct part *watch_part(struct shard *s, const struct watch_node *n,
                                       const struct shard_fetch_part *fp)
 {
