@@ -34,6 +34,10 @@
     X(DIRECT_NOT_TRIED, "shapes: records stay on the journal's path although bytes are the disk's limit")    \
     X(SLOW_DIRECT_KEPT, "shapes: records stay on the direct path although the journal was faster")           \
     X(READS_NOT_COUNTED, "shapes: records are written twice although a consumer waits for the disk")         \
+    X(READER_FORCES_DIRECT, "shapes: producers wait for direct writes although a consumer has enough")       \
+    X(READER_NOT_OWED, "shapes: a consumer of old records gets less than producers write")                   \
+    X(BACKGROUND_IN_BURSTS, "shapes: commits queue behind compaction")                                       \
+    X(SLOWER_DISK_QUEUES, "shapes: a disk that has become slower loses its overlapping commits")             \
     X(WAVES_DELAY_TRIAL, "shapes: direct writes are not tried while write-back comes in waves")              \
     X(FITTING_LOAD_DIRECT, "shapes: a load that the journal carries stays on the slower direct path")        \
     X(RETURN_CATCHES_UP, "shapes: after direct writes, write-back begins late and queues commits")           \

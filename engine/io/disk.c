@@ -1,5 +1,7 @@
 #include "engine/io/disk.h"
 
+#include "engine/base/canary.h"
+
 #define LOAD(x)     atomic_load_explicit(&(x), memory_order_relaxed)
 #define STORE(x, v) atomic_store_explicit(&(x), v, memory_order_relaxed)
 #define ADD(x, v)   atomic_fetch_add_explicit(&(x), v, memory_order_relaxed)
@@ -10,6 +12,7 @@ static const uint64_t WINDOW_NS = 20 * MS, WINDOW_MAX_NS = 100 * MS;
 static const uint64_t COMMITS_NS = 50 * MS;
 static const uint64_t SAVED_NS = 2 * MS;  // of the allowed rate that was not used
 static const uint64_t SPENT_NS = 20 * MS; // that commits may run ahead of it
+static const uint64_t REST_NS = 5 * SECOND;
 static const uint64_t NOISE_NS = 200 * US;
 static const uint64_t INTERVAL_NS = 600 * US, INTERVAL_MAX_NS = 1 * MS;
 static const uint64_t STAGGER_NS = 400 * US; // overlapping commits start about so far apart, at least
@@ -18,7 +21,10 @@ static const uint64_t ALLOWED_MIN[DISK_UNITS] = {4 << 20, 100};
 enum {
     WINDOW_COMMITS = 8,
     FIRST_SAMPLES = 16, // windows in which the round trip is still being found
+    SLOWER_WINDOWS = 3, // from which the disk counts as having become slower; a stall spoils two at most
     SMALL_COMMIT = 64 << 10,
+    IDLE_BYTES_PER_MS = 20 << 10, // background work at its floors stays below this
+    OWED_MAX = 2 << 20,           // a class saves up no more, and is never further ahead
     // Volumes reach both limits at once with requests of 16 to 64 KiB.
     KNEE_BYTES = 32 << 10,
 };
@@ -29,7 +35,6 @@ void disk_init(struct disk *d, uint64_t bytes, uint64_t requests)
                        .allowed = {bytes - bytes / 10, requests - requests / 10},
                        .interval_ns = INTERVAL_NS,
                        .overlap = 1,
-                       .readers_behind = true,
                        .learner.backoff_ns = BACKOFF_NS};
 }
 
@@ -50,14 +55,12 @@ static struct period period_end(const struct disk *d, uint64_t now, struct disk_
                                   .commit_ns = LOAD(d->commit_ns),
                                   .commit_bytes = LOAD(d->commit_bytes),
                                   .direct_ns = LOAD(d->direct_ns),
-                                  .background = LOAD(d->background),
-                                  .read_bytes = LOAD(d->read_bytes)};
+                                  .background = LOAD(d->background)};
     struct period p = {.did = {.commits = t.commits - was->commits,
                                .commit_ns = t.commit_ns - was->commit_ns,
                                .commit_bytes = t.commit_bytes - was->commit_bytes,
                                .direct_ns = t.direct_ns - was->direct_ns,
-                               .background = t.background - was->background,
-                               .read_bytes = t.read_bytes - was->read_bytes},
+                               .background = t.background - was->background},
                        .ns = now - *was_at};
     for (int u = 0; u < DISK_UNITS; u++) {
         p.did.done[u] = t.done[u] - was->done[u];
@@ -69,7 +72,37 @@ static struct period period_end(const struct disk *d, uint64_t now, struct disk_
     return p;
 }
 
-// It follows a faster disk at once. A slower one counts only when nothing but single, small commits was on it; at first any small
+// Whether no queue explains how long the commits took: there were few bytes, and the disk would have been faster even doing one
+// request at a time at its usual speed. Background work does not hide that for long, because a slow disk allows it ever less.
+static bool is_slower(const struct period *p, uint64_t usual)
+{
+    uint64_t other = p->did.done[DISK_BYTES] - SL_MIN(p->did.commit_bytes, p->did.done[DISK_BYTES]);
+    return p->did.commit_bytes < p->did.commits * SMALL_COMMIT && other < p->ns * IDLE_BYTES_PER_MS / MS &&
+           SL_MIN(p->did.commit_ns, p->ns) > p->did.done[DISK_REQUESTS] * (usual + usual / 2 + NOISE_NS) &&
+           !SL_CANARY(SLOWER_DISK_QUEUES);
+}
+
+// Else overlap would stay off just when it helps most. The rates that were allowed meanwhile came from a queue that did not exist.
+static void follow_slower(struct disk *d, const struct period *p, uint64_t mean)
+{
+    struct disk_learner *l = &d->learner;
+    uint64_t usual = LOAD(d->usual_ns);
+    if (mean <= usual + usual / 2) {
+        l->slower_windows = 0;
+        return;
+    }
+    l->slower_ns = l->slower_windows > 1 ? SL_MIN(l->slower_ns, mean) : mean; // the first one is a mixture
+    l->slower_windows += is_slower(p, usual);
+    if (l->slower_windows < SLOWER_WINDOWS)
+        return;
+    l->slower_windows = 0;
+    STORE(d->usual_ns, l->slower_ns);
+    for (enum disk_unit u = 0; u < DISK_UNITS; u++)
+        if (!d->configured[u])
+            STORE(d->allowed[u], 0);
+}
+
+// It follows a faster disk at once. A slightly slower one counts only when nothing but single, small commits was on it; at first any small
 // ones do, since a broker may start into its load. So do somewhat larger ones, if the disk is known to carry many more bytes.
 static uint64_t follow_usual(struct disk *d, const struct period *p, uint64_t mean)
 {
@@ -88,19 +121,29 @@ static uint64_t follow_usual(struct disk *d, const struct period *p, uint64_t me
     return usual;
 }
 
-static void follow_allowed(struct disk *d, const struct period *p, bool slow)
+// Commits queue whenever the rate is probed, so after a queue it rests below the limit for a while. A queue during that rest had
+// another cause. No rest follows then, or the stalls of a noisy disk would lower the rate step by step.
+static void follow_allowed(struct disk *d, uint64_t now, const struct period *p, bool slow)
 {
+    struct disk_learner *l = &d->learner;
     bool held = atomic_exchange_explicit(&d->held, false, memory_order_relaxed);
     if (p->ns > 2 * WINDOW_MAX_NS || p->did.commits < 2) // its rate says nothing of the moment of a commit
         return;
+    bool begins = slow && !LOAD(d->slow);
+    if (begins)
+        l->rest_until = now < l->rest_until ? 0 : now + REST_NS;
     for (enum disk_unit u = 0; u < DISK_UNITS; u++) {
         uint64_t allowed = LOAD(d->allowed[u]);
         if (d->configured[u])
             continue;
-        if (slow && u == p->binding && p->did.background)
+        bool falls = slow && u == p->binding && p->did.background;
+        bool rises = held && (now >= l->rest_until || allowed < l->rest[u]);
+        if (falls)
             allowed = SL_MAX((allowed ? SL_MIN(allowed, p->rate[u]) : p->rate[u]) / 8 * 7, ALLOWED_MIN[u]);
         else if (!slow && allowed)
-            allowed = SL_MAX(allowed + (held ? allowed / 100 : 0), p->rate[u] / 8 * 7);
+            allowed = SL_MAX(allowed + (rises ? allowed / 100 : 0), p->rate[u] / 8 * 7);
+        if (begins)
+            l->rest[u] = falls ? allowed : UINT64_MAX;
         STORE(d->allowed[u], allowed);
     }
 }
@@ -132,7 +175,6 @@ static void look_at_second(struct disk *d, uint64_t now)
     struct period p = period_end(d, now, &l->second, &l->second_at);
     bool saturated = l->slow_ns >= p.ns / 4 * 3 && p.did.commit_ns + p.did.direct_ns >= p.ns / 4 * 3;
     l->slow_ns = 0;
-    STORE(d->readers_behind, p.did.read_bytes < p.did.commit_bytes + p.did.commit_bytes / 2);
     bool stated = near_configured(d, &p, DISK_BYTES) || near_configured(d, &p, DISK_REQUESTS);
     for (enum disk_unit u = 0; u < DISK_UNITS; u++) {
         bool there = stated ? near_configured(d, &p, u) : saturated && u == p.binding;
@@ -155,17 +197,21 @@ static void look(struct disk *d, uint64_t now)
     if (now < l->window_at + (commits < WINDOW_COMMITS ? WINDOW_MAX_NS : WINDOW_NS) || !commits)
         return;
     struct period p = period_end(d, now, &l->window, &l->window_at);
-    uint64_t mean = p.did.commit_ns / p.did.commits, usual = follow_usual(d, &p, mean);
+    uint64_t mean = p.did.commit_ns / p.did.commits;
+    follow_slower(d, &p, mean);
+    uint64_t usual = follow_usual(d, &p, mean);
     bool slow = mean > 2 * usual + NOISE_NS, scarce = near_configured(d, &p, DISK_REQUESTS);
     uint64_t interval = LOAD(d->interval_ns);
     interval = slow || scarce ? interval + interval / 8 : interval - interval / 16;
     STORE(d->interval_ns, SL_MAX(SL_MIN(interval, INTERVAL_MAX_NS), INTERVAL_NS));
-    follow_allowed(d, &p, slow);
+    // On a disk that has become much faster a queue looks like the new round trip, until it has drained once.
+    follow_allowed(d, now, &p, slow || 2 * mean + NOISE_NS < usual);
     follow_overlap(d, now, usual, scarce || mean > usual + usual / 2);
     STORE(d->slow, slow);
     l->slow_ns += slow ? p.ns : 0;
     write_path_observe(&d->path, now, slow || waits_for_bytes(&p) ? SL_MIN(p.did.commit_ns, p.ns) : 0,
                        disk_at_limit(d, now, DISK_BYTES));
+    STORE(d->capacity, (uint64_t)SL_MAX(d->path.capacity, 0.0));
     if (now >= l->second_at + SECOND)
         look_at_second(d, now);
     STORE(d->look_at, now + WINDOW_NS);
@@ -183,8 +229,27 @@ static void spend(struct disk *d, uint64_t now, enum disk_unit u, uint64_t amoun
                                                   memory_order_relaxed));
 }
 
+// An update that races with another may be lost, which changes a floor by one transfer.
+static void owe(struct disk *d, enum io_class cls, int64_t bytes)
+{
+    int64_t was = LOAD(d->owed[cls]),
+            owed = SL_MAX(SL_MIN(was + bytes, (int64_t)OWED_MAX), -(int64_t)OWED_MAX);
+    if (owed != was)
+        STORE(d->owed[cls], owed);
+}
+
+void disk_count_group(struct disk *d, uint64_t bytes, uint64_t records, uint64_t arrived)
+{
+    write_path_count_group(&d->path, bytes, records);
+    write_path_count(&d->path, FLOW_ARRIVED, arrived);
+    for (enum io_class cls = IO_READ; disk_class_chases(cls); cls++)
+        owe(d, cls, CHASE_FACTOR * (int64_t)records);
+}
+
 void disk_begin(struct disk *d, uint64_t now, enum io_class cls, uint64_t bytes)
 {
+    if (disk_class_chases(cls))
+        owe(d, cls, -(int64_t)bytes);
     if (cls == IO_COMMIT)
         ADD(d->committing, 1);
     spend(d, now, DISK_BYTES, bytes);
@@ -195,13 +260,11 @@ static void count_done(struct disk *d, uint64_t now, enum io_class cls, uint64_t
 {
     ADD(d->done[DISK_BYTES], bytes);
     ADD(d->done[DISK_REQUESTS], disk_requests_of(bytes));
-    if (cls == IO_READ)
-        ADD(d->read_bytes, bytes);
     bool writes = cls == IO_COMMIT || cls == IO_WRITEBACK;
     write_path_count(&d->path,
-                     writes                  ? FLOW_WRITTEN
-                     : cls == IO_PREPARATION ? FLOW_ZEROS
-                                             : FLOW_OTHER,
+                     writes                   ? FLOW_WRITTEN
+                     : disk_class_chases(cls) ? FLOW_CHASING
+                                              : FLOW_SPARE,
                      bytes);
     if (cls != IO_COMMIT) {
         ADD(d->background, 1);
@@ -254,6 +317,31 @@ uint64_t disk_room_at(struct disk *d, uint64_t now)
     if (at > now)
         STORE(d->held, true);
     return at;
+}
+
+bool disk_owes(const struct disk *d, enum io_class cls)
+{
+    if (cls == IO_READ ? SL_CANARY(READER_NOT_OWED) : SL_CANARY(CATCH_UP_WITHOUT_FLOOR))
+        return false;
+    return LOAD(d->owed[cls]) > 0;
+}
+
+bool disk_owes_much(const struct disk *d, enum io_class cls)
+{
+    return LOAD(d->owed[cls]) > OWED_MAX / 2 || (cls == IO_READ && SL_CANARY(READER_FORCES_DIRECT));
+}
+
+uint64_t disk_cost_ns(const struct disk *d, uint64_t bytes, uint64_t took_ns)
+{
+    uint64_t capacity = LOAD(d->capacity);
+    return capacity && !SL_CANARY(BACKGROUND_IN_BURSTS) ? SL_MAX(took_ns, bytes * SECOND / capacity)
+                                                        : took_ns;
+}
+
+// The capacity is only what the disk has been asked for so far, so there is room for it to grow.
+uint64_t disk_depth(const struct disk *d)
+{
+    return (uint64_t)(2.5 * (double)LOAD(d->capacity) * (double)LOAD(d->usual_ns) / (double)SECOND);
 }
 
 uint64_t disk_limit(const struct disk *d, enum disk_unit unit)

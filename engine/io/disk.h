@@ -3,7 +3,8 @@
 //
 // Commits are never held back; they are the measure. While they take twice their usual time the disk is *slow*, and the rate that
 // is allowed for all I/O together falls; while they do not, it rises (as in congestion control). Background work gets what commits
-// leave of that rate (iosched.h). A configured limit takes the place of the learned one.
+// leave of that rate (iosched.h). A configured limit takes the place of the learned one. Commits that are slow although the disk has
+// little to do show that its round trip has grown: that becomes their usual time.
 //
 // The same observations pace small commits: how far apart they start, and how many may overlap. They also choose
 // between the journal and direct writes (write_path.h).
@@ -40,12 +41,18 @@ enum io_class {
     IO_CLASSES
 };
 
+// Whether the class chases the ends of logs, and so is owed a multiple of the records that arrive (iosched.h).
+static inline bool disk_class_chases(enum io_class cls)
+{
+    return cls == IO_READ || cls == IO_CATCH_UP;
+}
+
 // Totals of completed I/O; they only grow.
 struct disk_totals {
     uint64_t done[DISK_UNITS];
     uint64_t commits, commit_ns;      // of journal groups
     uint64_t commit_bytes, direct_ns; // the former with direct writes
-    uint64_t background, read_bytes;
+    uint64_t background;
 };
 
 // Belongs to whoever holds disk.looking.
@@ -53,13 +60,17 @@ struct disk_learner {
     struct disk_totals window, second; // at their beginnings
     uint64_t window_at, second_at;
     uint32_t samples;                // of the round trip
+    uint32_t slower_windows;         // in which commits were slow without a queue, since they last were not
+    uint64_t slower_ns;              // their least mean
     uint64_t slow_ns;                // of this second
     uint64_t overlap_at, backoff_ns; // when commits may overlap again, and the next such pause
+    uint64_t rest[DISK_UNITS];       // the allowed rates do not rise beyond these
+    uint64_t rest_until;
 };
 
 struct disk {
     uint64_t configured[DISK_UNITS]; // 0: learned
-    _Atomic uint64_t done[DISK_UNITS], commits, commit_ns, commit_bytes, direct_ns, background, read_bytes;
+    _Atomic uint64_t done[DISK_UNITS], commits, commit_ns, commit_bytes, direct_ns, background;
     _Atomic uint32_t committing;          // commits in flight
     _Atomic uint64_t commit_at;           // when one last ended
     _Atomic uint64_t clock[DISK_UNITS];   // until when the allowed rate is spent
@@ -69,7 +80,8 @@ struct disk {
     _Atomic bool slow;                    // in the last window
     _Atomic uint64_t interval_ns;
     _Atomic uint32_t overlap;
-    _Atomic bool readers_behind;               // less than half as much again is read as is committed
+    _Atomic int64_t owed[IO_CLASSES];          // bytes, to the classes that chase; negative: they are ahead
+    _Atomic uint64_t capacity;                 // of `path`, for other threads
     _Atomic uint64_t limit[DISK_UNITS];        // the rate at which it was last saturated; 0: it never was
     _Atomic uint64_t reached[DISK_UNITS];      // until when it counts as being there
     _Atomic uint64_t reported[2 * DISK_UNITS]; // what the gauges have of both
@@ -92,6 +104,17 @@ void disk_begin(struct disk *d, uint64_t now, enum io_class cls, uint64_t bytes)
 void disk_end(struct disk *d, uint64_t now, enum io_class cls, uint64_t bytes, uint64_t took_ns);
 // In place of disk_end for a direct write. It also waits for the file system, so its time must not count as a round trip.
 void disk_end_direct(struct disk *d, uint64_t now, uint64_t bytes, uint64_t took_ns);
+// Before disk_end for a group of the journal: it has `bytes`, and describes batches of `records` bytes. `arrived`: the bytes of
+// batches that have entered the journal's memory since the previous call.
+void disk_count_group(struct disk *d, uint64_t bytes, uint64_t records, uint64_t arrived);
+
+// Whether the class has had less than CHASE_FACTOR times the records of late, and whether it lacks much of that.
+bool disk_owes(const struct disk *d, enum io_class cls);
+bool disk_owes_much(const struct disk *d, enum io_class cls);
+// How long a transfer kept the disk from other work. A volume that has saved up its budget completes it sooner, and delays later ones.
+uint64_t disk_cost_ns(const struct disk *d, uint64_t bytes, uint64_t took_ns);
+// Bytes in flight that keep the disk busy, and delay a commit by about a round trip; 0: not known.
+uint64_t disk_depth(const struct disk *d);
 
 // Whether commits were under way in the last 50 ms.
 bool disk_has_commits(const struct disk *d, uint64_t now);

@@ -3,9 +3,9 @@
 #include "engine/base/canary.h"
 #include "engine/io/fiber.h"
 
-enum { URGENT_WRITE_MAX = 1 << 20 };
+enum { URGENT_WRITE_MAX = 1 << 20, PIECE_MAX = 1 << 20 };
 static const uint64_t PAUSE_MAX_NS = 50ull * 1000 * 1000;
-// The floors: a class pauses for so many times its last transfer's duration.
+// The floors: a class pauses for so many times its last transfer's cost.
 static const uint8_t PAUSE[IO_CLASSES] = {
     [IO_WRITEBACK] = 2,   [IO_READ] = 8,   [IO_CATCH_UP] = 3, [IO_COMPACTION] = 3, [IO_DELETION] = 3,
     [IO_PREPARATION] = 8, [IO_UPLOAD] = 2, [IO_MOVE] = 3,     [IO_SCRUB] = 3};
@@ -47,13 +47,23 @@ uint32_t iosched_write_max(const struct iosched *s, enum io_class cls)
     return urgency(s, cls) >= 2 * (uint64_t)URGENT_WRITE_MAX ? URGENT_WRITE_MAX : IOSCHED_CALM_BYTES;
 }
 
+uint32_t iosched_piece_max(const struct iosched *s)
+{
+    if (!disk_has_commits(s->disk, reactor_now(s->r)) || SL_CANARY(BACKGROUND_IN_BURSTS))
+        return PIECE_MAX;
+    uint64_t pieces = SL_MIN(disk_depth(s->disk), (uint64_t)PIECE_MAX) / IOSCHED_CALM_BYTES;
+    return (uint32_t)SL_MAX(pieces, 1U) * IOSCHED_CALM_BYTES;
+}
+
 uint64_t iosched_when(struct iosched *s, enum io_class cls)
 {
     const struct iosched_queue *q = &s->queues[cls];
     uint64_t at = disk_room_at(s->disk, reactor_now(s->r));
-    if (cls == IO_READ && at > reactor_now(s->r))
+    if (at > reactor_now(s->r) && disk_owes_much(s->disk, cls))
         write_path_reader_waits(&s->disk->path);
-    return q->transfers ? at : SL_MIN(at, q->floor_at);
+    if (q->transfers)
+        return at;
+    return disk_owes(s->disk, cls) ? 0 : SL_MIN(at, q->floor_at);
 }
 
 // UINT64_MAX: after a completion.
@@ -64,7 +74,7 @@ static uint64_t start_at(struct iosched *s, enum io_class cls, uint64_t bytes)
     if (urgent && (!q->transfers || (q->transfers < IOSCHED_URGENT_TRANSFERS && q->bytes + bytes <= urgent)))
         return 0;
     // Without commits nobody is in the way but the next one, which should not find a long queue.
-    uint64_t most = (uint64_t)IOSCHED_CALM_BYTES * (disk_has_commits(s->disk, reactor_now(s->r)) ? 1 : 2);
+    uint64_t most = SL_MIN(iosched_piece_max(s), 2U * IOSCHED_CALM_BYTES);
     if (q->transfers && (q->transfers >= IOSCHED_CALM_TRANSFERS || q->bytes + bytes > most))
         return UINT64_MAX;
     return iosched_when(s, cls);
@@ -125,11 +135,9 @@ void iosched_end(struct iosched *s, const struct io_transfer *t)
     SL_ASSERT(q->transfers > 0 && q->bytes >= t->bytes);
     q->bytes -= t->bytes;
     q->transfers--;
-    // A reader that gets less than producers write would never catch up. And what direct writes save is meant for it.
-    bool behind =
-        t->cls == IO_READ && (atomic_load_explicit(&s->disk->readers_behind, memory_order_relaxed) ||
-                              write_path_is_direct(&s->disk->path));
-    q->floor_at = now + (behind ? 0 : SL_MIN(took * PAUSE[t->cls], PAUSE_MAX_NS));
+    // Write-back is the producers' own work, and the journal paces it already.
+    uint64_t cost = t->cls == IO_WRITEBACK ? took : disk_cost_ns(s->disk, t->bytes, took);
+    q->floor_at = now + SL_MIN(cost * PAUSE[t->cls], PAUSE_MAX_NS);
     if (t->direct)
         disk_end_direct(s->disk, now, t->bytes, took);
     else

@@ -1,10 +1,18 @@
 // The I/O scheduler decides when a reactor's background work may use a disk. What it knows of the disk is
 // shared (disk.h).
 //
-// A commit queues behind whatever the disk has already been given. So beside commits each class of background work has little in
-// flight, and starts only while the disk's allowed rate has room. Two rules keep that from starving anything:
-// - A floor. A class with nothing in flight may always start after a pause of a few times its last transfer's duration.
-// - Work takes the rank of its waiter. Write-back that appends wait for, or soon will, is not held back (`urgency`).
+// One rule shares a disk: commits, which clients wait for, go first, and other work takes the rest, down to a floor at which it still
+// finishes.
+//
+// - First. Commits are never held back, but they queue behind whatever the disk has already been given. So beside commits each class of
+//   background work has little in flight, in small pieces.
+// - The rest. It starts only while the disk's allowed rate has room, which is kept below the rate at which commits queue.
+// - The floor. A class with nothing in flight may start without room after a pause of a few times what its last transfer cost the disk.
+//   Readers of old records and replicas that catch up chase the ends of logs, and finish only if they outrun the producers. They
+//   need no pause while they get less than CHASE_FACTOR times the records that arrive. Only that much counts as demand for the choice of
+//   the write path (write_path.h), so only for that much do producers pay.
+//
+// Work takes the rank of its waiter: write-back that appends wait for, or soon will, is not held back (`urgency`).
 //
 // Belongs to one reactor's thread.
 #ifndef SLUICE_ENGINE_IO_IOSCHED_H
@@ -59,6 +67,8 @@ void iosched_end(struct iosched *s, const struct io_transfer *t);
 uint64_t iosched_when(struct iosched *s, enum io_class cls);
 // The largest write of the class to ask for now, in bytes.
 uint32_t iosched_write_max(const struct iosched *s, enum io_class cls);
+// The largest transfer of background work to ask for now, in bytes: a multiple of IOSCHED_CALM_BYTES, up to 1 MiB.
+uint32_t iosched_piece_max(const struct iosched *s);
 // The urgency has risen: starts what may start.
 void iosched_pump(struct iosched *s);
 // Brings the gauges of the disk's limits up to date. True while it is at one: call again then, or the gauge stays.

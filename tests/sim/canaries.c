@@ -89,9 +89,13 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
         SET("in-flight=700,value-bytes=1100,partitions=64,latency-us=550"),
     [SL_CANARY_READS_NOT_COUNTED] = "--shapes"
         SET("paced=1,load-percent=40,partitions=4,value-bytes=60000,latency-us=2000"),
+    [SL_CANARY_READER_FORCES_DIRECT] = "--shapes" SET("beside=1,disk-scale=2,load-percent=19,latency-us=1000"),
+    [SL_CANARY_READER_NOT_OWED] = "--shapes" SET("beside=1,disk-scale=2,load-percent=42,latency-us=1000"),
+    [SL_CANARY_BACKGROUND_IN_BURSTS] = "--shapes" SET("beside=2,disk-scale=2,load-percent=19,latency-us=1000"),
+    [SL_CANARY_SLOWER_DISK_QUEUES] = "--shapes" SET("beside=3"),
     [SL_CANARY_WAVES_DELAY_TRIAL] = "--shapes" SET("waves=1"),
     [SL_CANARY_FITTING_LOAD_DIRECT] = "--shapes"
-        SET("paced=1,load-percent=47,partitions=19,value-bytes=20879,latency-us=1016"),
+        SET("paced=1,load-percent=48,partitions=19,value-bytes=20879,latency-us=1016"),
     [SL_CANARY_RETURN_CATCHES_UP] = "--shapes"
         SET("paced=1,load-percent=46,partitions=23,value-bytes=22223,latency-us=2216"),
     [SL_CANARY_SMALL_RANGES_QUEUE] = "--shapes"

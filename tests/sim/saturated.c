@@ -48,7 +48,9 @@ struct load {
     uint32_t scale;    // of the disk's bytes and the shard's sizes; 0: 1
     uint32_t requests; // a second, of the disk; 0: 1,000
     uint32_t
-        percent; // of the disk's bytes that arrive, whatever the latency; 0: as many as the window allows
+        percent;   // of the disk's bytes that arrive, whatever the latency; 0: as many as the window allows
+    uint32_t keys; // that records draw from, in a compacted topic; 0: they have none
+    bool compacts; // the cleaner runs
 };
 
 struct story {
@@ -79,8 +81,26 @@ static uint64_t disk_rate(const struct load *load)
     return (uint64_t)DISK_BYTES_PER_S * SL_MAX(load->scale, 1U);
 }
 
+static void make_batch(struct story *x)
+{
+    static const uint8_t value[VALUE_MAX];
+    const struct batch_options options = BATCH_OPTIONS_DEFAULT;
+    struct batch_builder b = {0};
+    const uint8_t *out;
+    size_t n;
+    uint32_t key = x->load.keys ? run_below(x->r, x->load.keys) : 0;
+    SL_ASSERT(!batch_builder_append(&b, 1, x->load.keys ? record_bytes_make(&key, sizeof(key)) : RECORD_NULL,
+                                    record_bytes_make(value, x->load.value_bytes), NULL, 0));
+    SL_ASSERT(!batch_builder_finish(&b, &options, NULL, &out, &n) && n <= sizeof(x->batch));
+    memcpy(x->batch, out, n);
+    x->batch_bytes = (uint32_t)n;
+    batch_builder_destroy(&b);
+}
+
 static void send_next(struct story *x, struct flight *f)
 {
+    if (x->load.keys)
+        make_batch(x);
     SL_ASSERT(f->batch || (f->batch = malloc(x->batch_bytes)));
     memcpy(f->batch, x->batch, x->batch_bytes);
     f->part = (struct shard_append_part){.topic_id = x->topic,
@@ -175,21 +195,6 @@ static void shard_ready(void *arg, int err)
         send_next(x, &x->flights[i]);
 }
 
-static void make_batch(struct story *x)
-{
-    static const uint8_t value[VALUE_MAX];
-    const struct batch_options options = BATCH_OPTIONS_DEFAULT;
-    struct batch_builder b = {0};
-    const uint8_t *out;
-    size_t n;
-    SL_ASSERT(
-        !batch_builder_append(&b, 1, RECORD_NULL, record_bytes_make(value, x->load.value_bytes), NULL, 0));
-    SL_ASSERT(!batch_builder_finish(&b, &options, NULL, &out, &n) && n <= sizeof(x->batch));
-    memcpy(x->batch, out, n);
-    x->batch_bytes = (uint32_t)n;
-    batch_builder_destroy(&b);
-}
-
 static void boot(void *arg)
 {
     struct story *x = arg;
@@ -197,26 +202,31 @@ static void boot(void *arg)
     struct start st;
     char err[600] = "";
     uint64_t mib = (uint64_t)SL_MAX(x->load.scale, 1U) << 20;
-    struct shard_config c = {.shards = 1,
-                             .tail_pool_bytes = 64 * mib,
-                             .recent_bytes = 2 << 20,
-                             .read_pool_bytes = 8 << 20,
-                             .read_ahead = 1 << 20,
-                             .fetch_window = 4 << 20,
-                             .dirty_bytes = 24 * mib,
-                             .writeback_age_ms = 1000,
-                             .writeback_gap_ms = 20,
-                             .dir = "/data",
-                             .direct = x->load.direct,
-                             .journal = {.dir = "/data/sluice.journal.d",
-                                         .file_bytes = 4 * mib,
-                                         .first_file_bytes = 1 << 20,
-                                         .files = 3,
-                                         .bytes_most = 128 * mib,
-                                         .max_group = 1 << 20,
-                                         .large_group = 64 << 10,
-                                         .interval_us = JOURNAL_INTERVAL_BY_DISK}};
-    const struct log_config config = {.segment_bytes = 1 << 30,
+    struct shard_config c = {
+        .shards = 1,
+        .tail_pool_bytes = 64 * mib,
+        .recent_bytes = 2 << 20,
+        .read_pool_bytes = 8 << 20,
+        .read_ahead = 1 << 20,
+        .fetch_window = 4 << 20,
+        .dirty_bytes = 24 * mib,
+        .writeback_age_ms = 1000,
+        .writeback_gap_ms = 20,
+        .cleaner_backoff_ms = x->load.compacts ? 10 : 0,
+        .compactor = {.map_bytes = 4 << 20, .load_factor = 0.9, .bytes_per_second = 1e12},
+        .dir = "/data",
+        .direct = x->load.direct,
+        .journal = {.dir = "/data/sluice.journal.d",
+                    .file_bytes = 4 * mib,
+                    .first_file_bytes = 1 << 20,
+                    .files = 3,
+                    .bytes_most = 128 * mib,
+                    .max_group = 1 << 20,
+                    .large_group = 64 << 10,
+                    .interval_us = JOURNAL_INTERVAL_BY_DISK}};
+    const struct log_config config = {.segment_bytes = x->load.keys ? (int32_t)mib : 1 << 30,
+                                      .compacted = x->load.keys,
+                                      .max_compaction_lag_ms = INT64_MAX,
                                       .segment_ms = INT64_MAX,
                                       .index_interval_bytes = 4096,
                                       .segment_index_bytes = 1 << 20,
@@ -323,6 +333,7 @@ static bool has_begun(void *arg)
 // What clients saw in some time.
 struct seen {
     double produced, consumed; // shares of the disk's bytes
+    double read;               // from the disk, likewise
     double p50_ms, p99_ms;
 };
 
@@ -336,6 +347,7 @@ static struct seen watch(struct story *x, uint64_t warm_ns, uint64_t ns)
 {
     (void)sim_run(x->r->w, warm_ns, NULL, NULL);
     uint32_t before = x->acked;
+    uint64_t read = sim_world_stats(x->r->w)->bytes_read;
     x->consumed = x->waits_n = 0;
     (void)sim_run(x->r->w, ns, NULL, NULL);
     if (x->acked == before || (x->backlog && !x->consumed))
@@ -346,6 +358,7 @@ static struct seen watch(struct story *x, uint64_t warm_ns, uint64_t ns)
     double disk = (double)disk_rate(&x->load) * (double)ns / (double)SECOND;
     return (struct seen){.produced = (double)(x->acked - before) * x->batch_bytes / disk,
                          .consumed = (double)x->consumed / disk,
+                         .read = (double)(sim_world_stats(x->r->w)->bytes_read - read) / disk,
                          .p50_ms = p50 / 1e3,
                          .p99_ms = p99 / 1e3};
 }
@@ -354,12 +367,13 @@ static struct seen watch(struct story *x, uint64_t warm_ns, uint64_t ns)
 enum phase { HEAVY, READING, LIGHT, PHASES };
 enum { LIGHT_PERCENT = 30 };
 
-static void play(struct run *r, const struct load *load, struct seen *seen)
+typedef void play_fn(struct story *x, struct seen *seen);
+
+static void play_shape(struct story *x, struct seen *seen)
 {
-    struct story *x = story_begin(r, load);
-    SL_ASSERT(sim_run(r->w, 60 * SECOND, has_begun, x));
-    seen[HEAVY] = watch(x, 4 * SECOND, CHOICE("measured-s", load->percent ? 8U : 3U) * SECOND);
-    if (load->percent) {
+    struct run *r = x->r;
+    seen[HEAVY] = watch(x, 4 * SECOND, CHOICE("measured-s", x->load.percent ? 8U : 3U) * SECOND);
+    if (x->load.percent) {
         x->load.percent = LIGHT_PERCENT;
         x->due = sim_now_ns(r->w); // what a path could not carry is dropped
         (void)sim_run(r->w, 2 * SECOND, NULL, NULL);
@@ -368,9 +382,6 @@ static void play(struct run *r, const struct load *load, struct seen *seen)
         x->backlog = 0;
         seen[LIGHT] = watch(x, SECOND, 2 * SECOND);
     }
-    r->sum->batches_acked += x->acked;
-    r->sum->virtual_ns += sim_now_ns(r->w);
-    r->sum->hash ^= sim_trace_hash(r->w);
 }
 
 enum { FLYING = 64 };
@@ -378,7 +389,8 @@ static const struct direct_config JOURNAL = {.flying = FLYING}, DIRECT = {.min =
                                   CHOSEN = {.min = 64 << 10, .flying = FLYING, .adaptive = true};
 
 // One result for each phase, valid until the process ends.
-static const struct seen *play_in_child(struct run *r, struct load load, struct direct_config direct)
+static const struct seen *play_in_child(struct run *r, struct load load, struct direct_config direct,
+                                        play_fn *play)
 {
     struct seen *seen =
         mmap(NULL, PHASES * sizeof(*seen), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
@@ -389,11 +401,16 @@ static const struct seen *play_in_child(struct run *r, struct load load, struct 
     if (!pid) {
         if (!direct.adaptive) // a canary that also slowed the fixed paths would raise the bound
             sl_canary_active = SL_CANARY_NONE;
-        play(r, &load, seen);
+        struct story *x = story_begin(r, &load);
+        SL_ASSERT(sim_run(r->w, 60 * SECOND, has_begun, x));
+        play(x, seen);
+        r->sum->batches_acked += x->acked;
+        r->sum->virtual_ns += sim_now_ns(r->w);
+        r->sum->hash ^= sim_trace_hash(r->w);
         _exit(0);
     }
     if (waitpid(pid, &status, 0) != pid || status)
-        _exit(1);
+        _exit(WIFEXITED(status) && WEXITSTATUS(status) ? WEXITSTATUS(status) : 1);
     return seen;
 }
 
@@ -413,6 +430,7 @@ static void check_waves(struct run *r)
         uint64_t records = i % 5 < 3 ? BYTES : BYTES / 5, ns = SECOND / PERIODS_A_SECOND;
         write_path_count(&path, FLOW_WRITTEN, BYTES);
         write_path_count_group(&path, records, records);
+        write_path_count(&path, FLOW_ARRIVED, records);
         write_path_observe(&path, (i + 1) * ns, ns, true);
         if (i > PERIODS_A_SECOND) {
             fprintf(stderr, "FAILED seed=%llu: direct writes are not tried while write-back comes in waves\n",
@@ -429,8 +447,9 @@ static void check_paced(struct run *r, struct sl_rand *g, struct load load)
     load.value_bytes = CHOICE("value-bytes", draw(g, 16000, 64000));
     load.latency_ns = CHOICE("latency-us", draw(g, 500, 4000)) * 1000ULL;
     load.percent = CHOICE("load-percent", draw(g, 40, 70));
-    const struct seen *journal = play_in_child(r, load, JOURNAL), *direct = play_in_child(r, load, DIRECT),
-                      *chosen = play_in_child(r, load, CHOSEN);
+    const struct seen *journal = play_in_child(r, load, JOURNAL, play_shape),
+                      *direct = play_in_child(r, load, DIRECT, play_shape),
+                      *chosen = play_in_child(r, load, CHOSEN, play_shape);
     if (r->verbose)
         fprintf(stderr,
                 "seed=%llu: %u %% in batches of %u bytes to %u partitions, %llu us a request; journal, "
@@ -448,6 +467,94 @@ static void check_paced(struct run *r, struct sl_rand *g, struct load load)
                   "paced: p50 of a light load over the journal's");
 }
 
+// ---- producers go first -------------------------------------------------------------------------------------------------
+enum neighbor { NO_NEIGHBOR, READER, COMPACTION, SLOWER_DISK };
+
+// The calm latency has no client and no network in it here. On a small disk the three pieces that the neighbor and write-back may have
+// in flight take longer than a few times that.
+static void check_latency(struct run *r, const struct load *load, const struct seen *calm,
+                          const struct seen *beside, const char *name)
+{
+    double pieces_ms = 3e3 * DISK_REQUEST_BYTES / (double)disk_rate(load);
+    speed_at_most(r, beside->p50_ms / calm->p50_ms, 2, "%s: p50 over the calm one", name);
+    speed_at_most(r, beside->p99_ms / calm->p99_ms, SL_MAX(1 + pieces_ms / calm->p99_ms, 4.0),
+                  "%s: p99 over the calm one", name);
+}
+
+static void play_steady(struct story *x, struct seen *seen)
+{
+    seen[HEAVY] = watch(x, 2 * SECOND, 6 * SECOND);
+    if (x->load.compacts && seen[HEAVY].read == 0)
+        run_fail(x->r, "shapes: compaction makes no progress");
+}
+
+static void play_reader(struct story *x, struct seen *seen)
+{
+    seen[LIGHT] = watch(x, 2 * SECOND, 2 * SECOND);
+    x->backlog = x->acked / x->load.partitions / 3 * 2;
+    seen[READING] = watch(x, SECOND, 6 * SECOND);
+}
+
+// Up to a fifth of the disk the journal leaves a reader more than twice what arrives. Above that the producers may have to pay.
+static void check_reader(struct run *r, struct load load)
+{
+    const struct seen *seen = play_in_child(r, load, CHOSEN, play_reader), *calm = &seen[LIGHT],
+                      *beside = &seen[READING];
+    double share = load.percent / 100.0;
+    speed_at_least(r, beside->produced / share, 0.97, "reader: the share of the load that is served");
+    speed_at_least(r, beside->consumed / SL_MIN(2 * share, 1 - 1.3 * share), 0.9,
+                   "reader: its rate over twice the load, or over what direct writes leave");
+    if (load.percent > 20)
+        return;
+    speed_at_least(r, beside->consumed / (1 - 2 * share), 0.7, "reader: its share of what producers leave");
+    check_latency(r, &load, calm, beside, "reader");
+}
+
+// There is always something to remove, from about three seconds of records.
+static void check_compaction(struct run *r, struct load load)
+{
+    load.keys = (uint32_t)(3 * disk_rate(&load) * load.percent / 100 / load.value_bytes / load.partitions);
+    const struct seen *calm = play_in_child(r, load, CHOSEN, play_steady);
+    load.compacts = true;
+    const struct seen *beside = play_in_child(r, load, CHOSEN, play_steady);
+    speed_at_least(r, beside->read, 0.125, "compaction: its reads' share of the disk");
+    check_latency(r, &load, calm, beside, "compaction");
+}
+
+static void play_slower(struct story *x, struct seen *seen)
+{
+    uint64_t extra = CHOICE("slow-ms", 5 + run_below(x->r, 26)) * MS;
+    (void)watch(x, 0, 3 * SECOND);
+    sim_disk_slow_drive(x->r->host, 0, extra);
+    double round_trip_ms = (double)(extra + x->load.latency_ns + x->load.latency_ns / 8) / (double)MS;
+    // Without overlap a batch waits for half a commit and then for its own.
+    speed_at_most(x->r, watch(x, SECOND, 2 * SECOND).p50_ms / round_trip_ms, 1.25,
+                  "a slower disk: p50 in round trips");
+}
+
+static void check_beside(struct run *r, struct sl_rand *g, struct load load, enum neighbor neighbor)
+{
+    load.scale = CHOICE("disk-scale", draw(g, 2, 5));
+    load.requests = CHOICE("disk-requests", SL_MAX(750 * load.scale, 3000U));
+    load.partitions = CHOICE("partitions", draw(g, 1, 12));
+    load.value_bytes =
+        CHOICE("value-bytes", neighbor == SLOWER_DISK ? draw(g, 1000, 2000) : draw(g, 4000, 32000));
+    load.latency_ns = CHOICE("latency-us", draw(g, 800, 2000)) * 1000ULL;
+    load.percent =
+        CHOICE("load-percent", neighbor == SLOWER_DISK ? 1 : draw(g, 8, neighbor == READER ? 34 : 21));
+    if (r->verbose)
+        fprintf(stderr,
+                "seed=%llu: %u %% of %llu MB/s in batches of %u bytes to %u partitions, %llu us a request\n",
+                (unsigned long long)r->seed, load.percent, (unsigned long long)disk_rate(&load) / 1000000,
+                load.value_bytes, load.partitions, (unsigned long long)load.latency_ns / 1000);
+    if (neighbor == READER)
+        check_reader(r, load);
+    else if (neighbor == COMPACTION)
+        check_compaction(r, load);
+    else
+        (void)play_in_child(r, load, CHOSEN, play_slower);
+}
+
 void story_shapes(struct run *r)
 {
     enum { WINDOW_BYTES_MAX = 4 << 20 };
@@ -459,6 +566,11 @@ void story_shapes(struct run *r)
     sl_rand_seed(&g, run_salted_seed(r));
     struct load load = {
         .as_volume = true, .scale = CHOICE("disk-scale", 1U), .requests = CHOICE("disk-requests", 1000U)};
+    enum neighbor neighbor = CHOICE("beside", NO_NEIGHBOR);
+    if (neighbor != NO_NEIGHBOR) {
+        check_beside(r, &g, load, neighbor);
+        return;
+    }
     if (CHOICE("paced", false)) {
         check_paced(r, &g, load);
         return;
@@ -469,9 +581,9 @@ void story_shapes(struct run *r)
     uint32_t window_max = SL_MIN((uint32_t)FLIGHTS_MAX, WINDOW_BYTES_MAX / load.value_bytes);
     load.window = CHOICE("in-flight", draw(&g, 5, window_max));
     load.latency_ns = CHOICE("latency-us", draw(&g, 500, 4000)) * 1000ULL;
-    double journal = play_in_child(r, load, JOURNAL)->produced,
-           direct = play_in_child(r, load, DIRECT)->produced,
-           chosen = play_in_child(r, load, CHOSEN)->produced;
+    double journal = play_in_child(r, load, JOURNAL, play_shape)->produced,
+           direct = play_in_child(r, load, DIRECT, play_shape)->produced,
+           chosen = play_in_child(r, load, CHOSEN, play_shape)->produced;
     if (r->verbose)
         fprintf(stderr,
                 "seed=%llu: %u batches of %u bytes in flight to %u partitions, %llu us a request: the "

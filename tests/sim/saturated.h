@@ -9,6 +9,7 @@
 void story_saturated(struct run *r);
 // A drawn shape of load on a drawn disk: the default write path is nearly as fast as the better of the two fixed ones.
 // With the choice `paced`, records arrive at a fixed rate, and latency and the rate of a consumer that catches up are compared.
+// With `beside`, a paced load shares the disk with other work, or the disk becomes slower.
 void story_shapes(struct run *r);
 
 #endif

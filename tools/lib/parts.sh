@@ -223,6 +223,9 @@ seeds() {
 12 --shapes
 2 --shapes --set paced=1
 1 --shapes --set paced=1,load-percent=48
+4 --shapes --set beside=1
+2 --shapes --set beside=2
+4 --shapes --set beside=3
 18 --cluster
 48 --latency
 16 --maintenance

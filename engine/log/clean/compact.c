@@ -126,7 +126,8 @@ static int load(struct compact_reader *rd, uint32_t pos, uint32_t need)
     struct compactor *c = rd->c;
     struct segment *s = rd->s;
     uint32_t from = SL_ALIGN_DOWN(pos, (uint32_t)IO_BLOCK);
-    uint32_t want = SL_ALIGN_UP(SL_MAX(pos - from + need, (uint32_t)WINDOW), (uint32_t)IO_BLOCK);
+    uint32_t window = SL_MIN(iosched_piece_max(&s->log->env->sched), (uint32_t)WINDOW);
+    uint32_t want = SL_ALIGN_UP(SL_MAX(pos - from + need, window), (uint32_t)IO_BLOCK);
     if (want > c->in_cap) {
         free(c->in);
         c->in = aligned_alloc(IO_BLOCK, want);

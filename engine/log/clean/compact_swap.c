@@ -67,9 +67,13 @@ static int out_flush(struct compact_out *o, uint32_t n)
     if (rc)
         return rc;
     s->allocated = SL_MAX(s->allocated, at + n);
-    struct io_transfer t = iosched_wait(&o->l->env->sched, IO_COMPACTION, n);
-    rc = fio_write(s->file, o->buf, n, at, 0);
-    iosched_end(&o->l->env->sched, &t);
+    struct iosched *sched = &o->l->env->sched;
+    for (uint32_t done = 0, piece; done < n && !rc; done += piece) {
+        piece = SL_MIN(n - done, iosched_piece_max(sched));
+        struct io_transfer t = iosched_wait(sched, IO_COMPACTION, piece);
+        rc = fio_write(s->file, o->buf + done, piece, at + done, 0);
+        iosched_end(sched, &t);
+    }
     s->flushed += n;
     compactor_pace(o->c, n);
     return rc;

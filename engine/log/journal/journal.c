@@ -665,8 +665,7 @@ void journal_write_done(struct io_op *op, int32_t res)
         group_write(j, g);
         return;
     }
-    write_path_count_group(&j->sched->disk->path, g->length, g->records);
-    write_path_count(&j->sched->disk->path, FLOW_ARRIVED, j->arrived);
+    disk_count_group(j->sched->disk, g->length, g->records, j->arrived);
     j->arrived = 0;
     iosched_end(j->sched, &g->transfer);
     if (rc == 0 && !j->failed) {

@@ -172,6 +172,83 @@ static void write_back_does_not_end_the_overlap(void **state)
     }
 }
 
+// Also beside a reader, which gets its rate back.
+static void a_disk_that_becomes_slower_keeps_its_overlap(void **state)
+{
+    for (uint64_t seed = 1; seed <= 12; seed++) {
+        struct world w;
+        struct sl_rand rng;
+        sl_rand_seed(&rng, seed);
+        uint64_t before = (1 + sl_rand_below(&rng, 10)) * MS / 5;
+        world_init(&w, before, 131000000, 3000 + 30000 * MS / before);
+        w.commits = 0;
+        w.commit_bytes = (1 + sl_rand_below(&rng, 8)) * 4096;
+        run(&w, SECOND);
+        w.read_bytes = seed % 2 ? 256 << 10 : 0;
+        run(&w, SECOND);
+        w.round_trip = (6 + sl_rand_below(&rng, 25)) * MS;
+        run(&w, w.read_bytes ? 5 * SECOND : SECOND);
+        run(&w, SECOND);
+        assert_int_equal(w.overlapped_ns, SECOND);
+        assert_int_equal(disk_commit_overlap(&w.d), DISK_OVERLAP_MAX);
+        assert_false(disk_is_slow(&w.d, w.now));
+        assert_true(w.read >= w.read_bytes * (SECOND / w.round_trip));
+        w.round_trip = before;
+        run(&w, SECOND);
+        assert_in_range(disk_round_trip(&w.d), 0, 2 * before);
+    }
+}
+
+// Neither stalls, nor a limit that has fallen under a load that stays.
+static void a_queue_is_not_taken_for_a_slower_disk(void **state)
+{
+    for (uint64_t seed = 1; seed <= 9; seed++) {
+        struct world w;
+        struct sl_rand rng;
+        sl_rand_seed(&rng, seed);
+        world_init(&w, MS, 131000000, 3000);
+        run(&w, SECOND);
+        if (seed % 3 == 1) {
+            w.commits = 4 + (uint32_t)sl_rand_below(&rng, 12);
+            w.requests_per_s = 1000;
+        } else if (seed % 3 == 2) {
+            w.read_bytes = 256 << 10;
+            w.bytes_per_s = (20 + sl_rand_below(&rng, 40)) * 1000000;
+        }
+        for (int i = 0; i < 10; i++) {
+            if (seed % 3 == 0)
+                w.bytes_clock = w.now + (20 + sl_rand_below(&rng, 200)) * MS;
+            run(&w, 300 * MS);
+            assert_in_range(disk_round_trip(&w.d), 0, 3 * MS / 2);
+        }
+    }
+}
+
+static void only_classes_that_chase_are_owed_twice_the_records(void **state)
+{
+    for (enum io_class cls = IO_WRITEBACK; cls < IO_CLASSES; cls++) {
+        struct disk d;
+        uint64_t records = 0, got = 0;
+        struct sl_rand rng;
+        sl_rand_seed(&rng, cls);
+        disk_init(&d, 0, 0);
+        for (uint64_t now = SECOND; now < 2 * SECOND; now += MS) {
+            uint64_t bytes = sl_rand_below(&rng, 200000);
+            disk_count_group(&d, bytes, bytes, bytes);
+            records += bytes;
+            for (; disk_owes(&d, cls); got += 65536)
+                disk_begin(&d, now, cls, 65536);
+            assert_false(disk_owes_much(&d, cls));
+        }
+        bool chases = disk_class_chases(cls);
+        assert_in_range(got, chases ? 2 * records : 0, chases ? 2 * records + 65536 : 0);
+        disk_count_group(&d, records, records, records); // a class that had nothing to do saves up little
+        assert_int_equal(disk_owes_much(&d, cls), chases);
+        disk_begin(&d, 2 * SECOND, cls, 4 << 20);
+        assert_false(disk_owes(&d, cls));
+    }
+}
+
 static void a_start_under_load_finds_the_round_trip(void **state)
 {
     for (uint64_t bytes = 8 << 10; bytes < 64 << 10; bytes += 8 << 10) {
@@ -225,7 +302,7 @@ static bool tries_direct(uint64_t bytes, uint64_t took_ns, uint64_t every_ns)
     for (uint64_t now = SECOND; now < 5 * SECOND && !write_path_is_direct(&d.path); now += every_ns) {
         disk_begin(&d, now, IO_COMMIT, bytes);
         disk_begin(&d, now, IO_WRITEBACK, bytes);
-        write_path_count_group(&d.path, bytes, bytes);
+        disk_count_group(&d, bytes, bytes, bytes);
         disk_end(&d, now + took_ns, IO_WRITEBACK, bytes, took_ns);
         disk_end(&d, now + took_ns, IO_COMMIT, bytes, took_ns);
     }
@@ -256,6 +333,9 @@ int main(void)
                                        cmocka_unit_test(the_limit_that_is_reached_is_named),
                                        cmocka_unit_test(commits_overlap_only_where_it_pays),
                                        cmocka_unit_test(write_back_does_not_end_the_overlap),
+                                       cmocka_unit_test(a_disk_that_becomes_slower_keeps_its_overlap),
+                                       cmocka_unit_test(a_queue_is_not_taken_for_a_slower_disk),
+                                       cmocka_unit_test(only_classes_that_chase_are_owed_twice_the_records),
                                        cmocka_unit_test(a_start_under_load_finds_the_round_trip),
                                        cmocka_unit_test(a_start_under_medium_commits_finds_the_round_trip),
                                        cmocka_unit_test(large_commits_without_a_pause_try_direct_writes),

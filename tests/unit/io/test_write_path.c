@@ -61,6 +61,13 @@ static double run(struct world *w, uint64_t ns)
     return sum * (double)SECOND / (double)ns;
 }
 
+// A group with the records that have just arrived.
+static void commit(struct world *w, uint64_t records)
+{
+    write_path_count_group(&w->p, records, records);
+    write_path_count(&w->p, FLOW_ARRIVED, records);
+}
+
 static void stall(struct world *w, uint64_t ns)
 {
     w->now += ns;
@@ -159,7 +166,7 @@ static void bursts_of_write_back_start_no_trial(void **state)
             writing = dirty > (writing ? 2 * step : burst);
             double back = writing ? 2 * step - records : 0;
             dirty += records - back;
-            write_path_count_group(&w.p, (uint64_t)records, (uint64_t)records);
+            commit(&w, (uint64_t)records);
             write_path_count(&w.p, FLOW_WRITTEN, (uint64_t)(records + back));
             write_path_observe(&w.p, w.now += STEP_NS, writing ? STEP_NS : 0, writing);
             assert_false(write_path_is_direct(&w.p));
@@ -176,7 +183,7 @@ static void waves_of_write_back_do_not_hide_the_limit(void **state)
         double step = w.journal * (double)STEP_NS / (double)SECOND, slow = between(&w, 0.6, 0.8);
         for (int i = 0; i < 150 && !write_path_is_direct(&w.p); i++) {
             uint64_t records = (uint64_t)(step * (i / 5 % 3 ? slow : 3 - 2 * slow));
-            write_path_count_group(&w.p, records, records);
+            commit(&w, records);
             write_path_count(&w.p, FLOW_WRITTEN, (uint64_t)(2 * step));
             write_path_observe(&w.p, w.now += STEP_NS, STEP_NS, true);
         }
@@ -194,7 +201,7 @@ static void a_pause_forgets_the_previous_load(void **state)
         (void)run(&w, 10 * SECOND);
         uint64_t back = (uint64_t)(w.journal * between(&w, 0.3, 1) * (double)STEP_NS / (double)SECOND);
         for (uint64_t end = w.now + SECOND; w.now < end;) {
-            write_path_count_group(&w.p, 4096, 4096);
+            commit(&w, 4096);
             write_path_count(&w.p, FLOW_WRITTEN, 4096 + back);
             write_path_observe(&w.p, w.now += STEP_NS, 0, false);
         }
@@ -299,7 +306,7 @@ static void a_measurement_does_not_wait_for_write_back(void **state)
         double step = w.journal * (double)STEP_NS / (double)SECOND;
         uint64_t records = (uint64_t)(step * between(&w, 0.4, 0.8));
         for (uint64_t end = w.now + SECOND; w.now < end && !write_path_is_direct(&w.p);) {
-            write_path_count_group(&w.p, records, records);
+            commit(&w, records);
             write_path_count(&w.p, FLOW_WRITTEN, (uint64_t)(2 * step));
             write_path_observe(&w.p, w.now += STEP_NS, STEP_NS, false);
         }
@@ -314,7 +321,7 @@ static double run_with_reader(struct world *w, uint64_t ns)
     for (uint64_t end = w->now + ns; w->now < end;) {
         double writes = write_path_is_direct(&w->p) ? 1.1 * SL_MIN(w->demand, w->direct) : 2.05 * w->demand;
         double read = (disk - writes) * (double)STEP_NS / (double)SECOND;
-        write_path_count(&w->p, FLOW_OTHER, (uint64_t)read);
+        write_path_count(&w->p, FLOW_CHASING, (uint64_t)read);
         write_path_reader_waits(&w->p);
         (void)run(w, STEP_NS);
         sum += read;
@@ -322,13 +329,13 @@ static double run_with_reader(struct world *w, uint64_t ns)
     return sum * (double)SECOND / (double)ns;
 }
 
-static void a_reader_gets_the_bytes_of_the_second_write(void **state)
+static void a_reader_that_lacks_them_gets_the_bytes_of_the_second_write(void **state)
 {
     struct world w;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         world_init(&w, seed);
         w.direct = 2 * w.journal;
-        w.demand = w.journal * between(&w, 0.35, 0.9);
+        w.demand = w.journal * between(&w, 0.55, 0.9);
         (void)run(&w, 5 * SECOND);
         assert_true(run_with_reader(&w, 20 * SECOND) > 0.95 * (2.05 * w.journal - 1.1 * w.demand));
         (void)run(&w, SECOND);
@@ -336,14 +343,14 @@ static void a_reader_gets_the_bytes_of_the_second_write(void **state)
     }
 }
 
-// Neither a light load, which has little to give, nor one that direct writes would slow down.
+// Neither from a load that leaves it more than twice as much, nor from one that direct writes would slow down.
 static void a_reader_does_not_gain_at_any_price(void **state)
 {
     struct world w;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         world_init(&w, seed);
         bool light = seed % 2;
-        w.demand = w.journal * (light ? between(&w, 0.01, 0.2) : between(&w, 0.5, 0.9));
+        w.demand = w.journal * (light ? between(&w, 0.01, 0.4) : between(&w, 0.5, 0.9));
         w.direct = light ? 2 * w.journal : w.demand * between(&w, 0.3, 0.75);
         (void)run(&w, 5 * SECOND);
         (void)run_with_reader(&w, 10 * SECOND);
@@ -351,6 +358,23 @@ static void a_reader_does_not_gain_at_any_price(void **state)
         for (uint64_t end = w.now + 60 * SECOND; w.now < end; direct_ns += w.direct_ns)
             (void)run_with_reader(&w, STEP_NS);
         assert_in_range(direct_ns, 0, light ? 0 : SECOND);
+    }
+}
+
+// Compaction, for example, saturates the disk with whatever the producers leave.
+static void other_work_starts_no_trial(void **state)
+{
+    struct world w;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        world_init(&w, seed);
+        double step = w.journal * (double)STEP_NS / (double)SECOND, records = step * between(&w, 0.01, 0.85);
+        for (int i = 0; i < 1000; i++) {
+            commit(&w, (uint64_t)records);
+            write_path_count(&w.p, FLOW_WRITTEN, (uint64_t)(2 * records));
+            write_path_count(&w.p, FLOW_SPARE, (uint64_t)(2 * (step - records)));
+            write_path_observe(&w.p, w.now += STEP_NS, STEP_NS, true);
+            assert_false(write_path_is_direct(&w.p));
+        }
     }
 }
 
@@ -396,7 +420,7 @@ static void an_early_slow_moment_is_soon_corrected(void **state)
         uint64_t records = (uint64_t)(w.demand * (double)STEP_NS / (double)SECOND);
         for (int i = 0; i < 25; i++) {
             bool slow = i >= 20;
-            write_path_count_group(&w.p, records, records);
+            commit(&w, records);
             write_path_count(&w.p, FLOW_WRITTEN, slow ? records * 8 / 5 : records);
             write_path_observe(&w.p, w.now += STEP_NS, slow ? STEP_NS : 0, false);
         }
@@ -426,9 +450,53 @@ static void follows_a_disk_that_changes_its_rate(void **state)
     }
 }
 
+// ---- the table ----------------------------------------------------------------------------------------------------------
+static bool goes_direct(enum path_state s)
+{
+    return s == PATH_TRIAL || s == PATH_DIRECT;
+}
+
+static void each_event_has_its_documented_effect(void **state)
+{
+    static const char LETTERS[PATH_STATES + 1] = "JBCFOTD"; // O: fitted
+    // By event: light, overload, tight, room, new load, slower, proven, timeout.
+    static const char *const NEXT[PATH_STATES] = {
+        [PATH_JOURNAL] = "JTJJJJJJ", [PATH_BACKOFF] = "JBBBBBBJ", [PATH_CHECK] = "JTFJCCCJ",
+        [PATH_FITS] = "JTFFJFFO",    [PATH_FITTED] = "JTOOJOOO",  [PATH_TRIAL] = "TTFJTBDC",
+        [PATH_DIRECT] = "DDFJDJDC"};
+    for (enum path_state s = 0; s < PATH_STATES; s++) {
+        assert_int_equal(write_path_next(s, 0), s);
+        for (unsigned e = 0; 1U << e < PATH_EVENT_SETS; e++)
+            assert_int_equal(LETTERS[write_path_next(s, 1U << e)], NEXT[s][e]);
+    }
+}
+
+static void no_combination_of_events_traps_a_load(void **state)
+{
+    for (enum path_state s = 0; s < PATH_STATES; s++)
+        for (unsigned events = 0; events < PATH_EVENT_SETS; events++) {
+            enum path_state next = write_path_next(s, events);
+            if (goes_direct(s)) {
+                assert_true(goes_direct(next) !=
+                            (bool)(events & (PATH_SLOWER | PATH_TIGHT | PATH_ROOM | PATH_TIMEOUT)));
+                continue;
+            }
+            if (events & PATH_LIGHT)
+                assert_int_equal(next, PATH_JOURNAL);
+            if (goes_direct(next))
+                assert_true(next == PATH_TRIAL && events & PATH_OVERLOAD && s != PATH_BACKOFF);
+            // An overload that lasts ends on the direct path.
+            unsigned lasting = PATH_OVERLOAD | PATH_TIMEOUT | (events & PATH_NEW_LOAD);
+            next = write_path_next(s, lasting);
+            assert_true(goes_direct(next) || goes_direct(write_path_next(next, lasting)));
+        }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_event_has_its_documented_effect),
+        cmocka_unit_test(no_combination_of_events_traps_a_load),
         cmocka_unit_test(takes_the_faster_path),
         cmocka_unit_test(follows_the_load),
         cmocka_unit_test(a_load_that_the_journal_carries_stays_there),
@@ -443,7 +511,8 @@ int main(void)
         cmocka_unit_test(the_journal_is_rarely_measured_at_the_byte_limit),
         cmocka_unit_test(a_second_below_the_byte_limit_starts_no_measurement),
         cmocka_unit_test(a_measurement_does_not_wait_for_write_back),
-        cmocka_unit_test(a_reader_gets_the_bytes_of_the_second_write),
+        cmocka_unit_test(a_reader_that_lacks_them_gets_the_bytes_of_the_second_write),
+        cmocka_unit_test(other_work_starts_no_trial),
         cmocka_unit_test(a_reader_does_not_gain_at_any_price),
         cmocka_unit_test(a_paced_load_visits_the_journal_only_briefly),
         cmocka_unit_test(a_slow_moment_does_not_end_the_direct_path),
