@@ -44,7 +44,8 @@ bool catch_up_must_switch(struct followed *t, int64_t offset, uint32_t *switched
     t->received = 0;
     if (!t->f->catches_up)
         return is_behind(t, offset);
-    if (is_behind(t, offset) || !t->in_session || (received && *switched_bytes >= SWITCH_BYTES))
+    bool recent = t->in_session || t->throttled; // under a throttle it may never be asked twice in a row
+    if (is_behind(t, offset) || !recent || (received && *switched_bytes >= SWITCH_BYTES))
         return false;
     *switched_bytes += received;
     return true;

@@ -278,6 +278,8 @@ static void take_part(struct followed *t, const in_part *in)
 {
     if (!SL_CANARY(FOLLOWER_STAYS_PARKED))
         followed_unpark(t);
+    if (!in->error_code && t->committed == INT64_MAX) // the session does not repeat it after a truncation
+        t->committed = in->high_watermark;
     t->tiered = in->error_code == KERR_OFFSET_MOVED_TO_TIERED_STORAGE || skips_local(t, in);
     t->out_of_range = t->tiered || in->error_code == KERR_OFFSET_OUT_OF_RANGE;
     t->f->out_of_range |= t->out_of_range;

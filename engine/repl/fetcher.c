@@ -117,9 +117,9 @@ static void request_fill(const struct fetcher *f, struct kp_fetch_request *m, in
     m->max_wait_ms = (int32_t)SL_MIN(wait, (due - now) / REPL_MS + 1);
     m->min_bytes = setting(f, CFG_REPLICA_FETCH_MIN_BYTES);
     m->max_bytes = setting(f, CFG_REPLICA_FETCH_RESPONSE_MAX_BYTES);
-    catch_up_fill(f, m);
     if (replica_reports_slow_disk(f->x->shard))
         m->rack_id = kp_str_of(SLOW_DISK_RACK);
+    catch_up_fill(f, m);
     fetcher_identify(f->x, m, version);
 }
 
@@ -272,13 +272,14 @@ static struct followed *join(struct fetcher *f, struct part *p)
         t = malloc(sizeof(*t));
         if (!t)
             sl_panic("repl: out of memory for a partition");
-        *t = (struct followed){.key = {.topic_id = *log_topic_id(l), .partition = log_partition(l)}, .f = f};
+        *t = (struct followed){.key = {.topic_id = *log_topic_id(l), .partition = log_partition(l)},
+                               .f = f,
+                               .committed = INT64_MAX};
         HASH_ADD(hh, f->by_key, key, sizeof(t->key), t);
         list_push_back(&f->parts, &t->node);
     }
     t->part = p;
     t->epoch = -1;
-    t->committed = INT64_MAX;
     f->following++;
     *replica_user(p) = t;
     return t;

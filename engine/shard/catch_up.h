@@ -20,8 +20,8 @@ struct shard;
 #define CATCH_UP_RACK "sluice.catch.up"
 enum {
     CATCH_UP_WINDOW_MAX = IOSCHED_URGENT_BYTES,
-    CATCH_UP_WINDOW_PART =
-        16, // of the debt: one late round must not put a long queue in front of the commits
+    // Of the debt: one late round must not put a long queue in front of the commits.
+    CATCH_UP_WINDOW_PART = 16,
 };
 
 // Of one shard.

@@ -360,7 +360,7 @@ static void fetch_part_done(struct fetch_run *run, struct shard_fetch_part *fp, 
     else if (!remote && rd->err == -EBADMSG && run->f->who.broker != SHARD_REPAIR_READER)
         damage_on_failed_read(run->part, run->f->who.follower ? run->f->who.broker : -1, rd->offset);
     if (run->f->who.follower) {
-        leader_on_sent(run->part, &run->f->who, rd->bytes);
+        leader_on_sent(run->part, &run->f->who, rd);
     } else {
         run->part->use.bytes_out += rd->bytes;
         reactor_count(run->s->r, METRIC_FETCH_BYTES, rd->bytes);

@@ -132,8 +132,7 @@ static void maybe_expand(struct part *p, struct progress *f)
 {
     struct leading *x = &p->replica->lead;
     struct log_ends e;
-    if (f->is.in_sync || !f->is.eligible || f->end < 0 || f->catches_up || !may_propose(p) ||
-        !slow_may_join(p, f))
+    if (f->is.in_sync || !f->is.eligible || f->end < 0 || f->paced || !may_propose(p) || !slow_may_join(p, f))
         return;
     log_get_ends(p->log, &e);
     if ((f->end < e.high_watermark && !SL_CANARY(GROW_BEFORE_H)) ||
@@ -383,6 +382,16 @@ int16_t leader_check_follower(const struct part *p, const struct shard_reader *w
     return who->broker_epoch < f->is.broker_epoch ? KERR_NOT_LEADER_OR_FOLLOWER : KERR_UNKNOWN_LEADER_EPOCH;
 }
 
+// Whether a follower that has everything below `end` would go on with its other fetcher. Kafka's have none.
+static bool stays_behind(const struct part *p, const struct progress *f, int64_t end)
+{
+    struct log_ends e;
+    if (f->is.in_sync || !f->is.syncs)
+        return false;
+    log_get_ends(p->log, &e);
+    return end < e.high_watermark;
+}
+
 void leader_on_fetch(struct part *p, const struct shard_reader *who, const struct shard_fetch_part *fp)
 {
     struct progress *f = find(&p->replica->lead, who->broker);
@@ -394,8 +403,9 @@ void leader_on_fetch(struct part *p, const struct shard_reader *who, const struc
         f->current_until = now + lag;
     else if (fp->fetch_offset >= f->fetched_end && !SL_CANARY(LAG_BY_APPENDED))
         f->current_until = SL_MAX(f->current_until, f->fetched_at + lag);
-    f->catches_up =
+    f->paced =
         !f->is.in_sync && who->rack && who->rack == shard_rack(CATCH_UP_RACK, sizeof(CATCH_UP_RACK) - 1);
+    f->catches_up = f->paced || stays_behind(p, f, fp->fetch_offset);
     f->fetched_at = now;
     f->fetched_end = end;
     f->end = fp->fetch_offset;
@@ -411,9 +421,14 @@ bool leader_holds_back(const struct part *p, const struct shard_reader *who)
     return f && !awaited(p, f) && throttle_until(&part_owner(p)->leader_throttle) > reactor_now(p->s->r);
 }
 
-void leader_on_sent(struct part *p, const struct shard_reader *who, uint32_t bytes)
+void leader_on_sent(struct part *p, const struct shard_reader *who, const struct log_read *rd)
 {
     struct progress *f = find(&p->replica->lead, who->broker);
+    uint32_t bytes = rd->bytes;
+    if (f && f->catches_up && !f->paced && bytes && !stays_behind(p, f, log_read_end(rd))) {
+        f->catches_up = false;
+        advance(p);
+    }
     if (f)
         slow_on_sent(p, f, bytes);
     reactor_count(p->s->r, METRIC_REPLICATION_OUT_BYTES, bytes);

@@ -29,7 +29,8 @@ struct progress {
     uint64_t current_until; // it has caught up lately enough until then
     uint64_t fetched_at;    // its last fetch,
     int64_t fetched_end;    // and the leader's appended end then
-    bool catches_up;        // that fetch was background work (catch_up.h)
+    bool paced;             // that fetch was background work (catch_up.h)
+    bool catches_up;        // or the next one will be, as its response ends below the high watermark
     int32_t parked_session; // the fetch session that leaves this partition out until it changes; 0: none
     uint32_t parked_reactor;
     bool proposed;          // in the proposal, if there is one
@@ -124,7 +125,7 @@ void leader_on_fetch(struct part *p, const struct shard_reader *who, const struc
 bool leader_park(struct part *p, const struct shard_fetch *f, const struct shard_fetch_part *fp);
 void leader_unpark(struct part *p); // reports the partition to all sessions that have parked it
 bool leader_holds_back(const struct part *p, const struct shard_reader *who);
-void leader_on_sent(struct part *p, const struct shard_reader *who, uint32_t bytes);
+void leader_on_sent(struct part *p, const struct shard_reader *who, const struct log_read *rd);
 // The follower that a consumer of this rack should read `offset` from; -1: the leader.
 int32_t leader_prefer(const struct part *p, uint64_t rack, int64_t offset);
 // The lowest log start of the replicas that are alive, and in sync or fetching.

@@ -320,6 +320,27 @@ void plot_throttled_move(struct stage *s)
     expect_in_sync(s, "t", 3);
 }
 
+// The large one keeps the throttle in debt, so the small one is never in two requests in a row.
+void plot_throttled_replicas_join_in_turn(struct stage *s)
+{
+    static const char *const SETTINGS[] = {"follower.replication.throttled.rate", "200",
+                                           "replica.fetch.max.bytes", "50", NULL};
+    static const char *const TOPICS[] = {"large", "small"};
+    s->settings = SETTINGS;
+    s->one_reactor = true;
+    begin(s);
+    for (size_t i = 0; i < SL_ARRAY_LEN(TOPICS); i++) {
+        stage_create(s, TOPICS[i], "12", "2");
+        stage_set_config(s, TOPICS[i], "follower.replication.throttled.replicas", "0:3");
+    }
+    for (int i = 0; i < 30; i++)
+        stage_write(s, "large");
+    for (size_t i = 0; i < SL_ARRAY_LEN(TOPICS); i++)
+        stage_move(s, TOPICS[i], "123");
+    stage_await_sets(s, "small", "123", "");
+    expect_in_sync(s, "large", 2);
+}
+
 void plot_written_partitions_shrink_together(struct stage *s)
 {
     s->one_reactor = true; // each has its own verdict

@@ -13,6 +13,7 @@ void plot_slow_leader_under_kafka(struct stage *s);
 void plot_slow_leader_of_many(struct stage *s);
 void plot_slower_disk_is_accepted(struct stage *s);
 void plot_throttled_move(struct stage *s);
+void plot_throttled_replicas_join_in_turn(struct stage *s);
 void plot_written_partitions_shrink_together(struct stage *s);
 void plot_slow_follower_of_two_shards(struct stage *s);
 void plot_slow_follower_without_elr(struct stage *s);

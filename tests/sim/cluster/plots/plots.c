@@ -306,6 +306,7 @@ static const struct plot {
     {plot_tier_delay_on_full_disk, SL_CANARY_NONE},
     {plot_slower_disk_is_accepted, SL_CANARY_OWN_VERDICT_KEPT},
     {plot_throttled_move, SL_CANARY_THROTTLED_IS_SLOW},
+    {plot_throttled_replicas_join_in_turn, SL_CANARY_NONE},
     {plot_written_partitions_shrink_together, SL_CANARY_NONE},
     {plot_slow_follower_without_elr, SL_CANARY_NONE},
     {plot_second_dead_host, SL_CANARY_EARLY_FENCINGS_UNLIMITED},
