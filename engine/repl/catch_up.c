@@ -52,22 +52,24 @@ bool catch_up_must_switch(struct followed *t, int64_t offset, uint32_t *switched
 }
 
 // An operator's throttle stays an upper bound, so nothing is owed under it, nor for the time that others went first.
-void catch_up_on_response(struct followed *t, uint32_t bytes, int64_t high_watermark)
+bool catch_up_on_response(struct followed *t, uint32_t bytes, int64_t high_watermark)
 {
     struct fetcher *f = t->f;
     double offsets = high_watermark > t->committed ? (double)high_watermark - (double)t->committed : 0;
     t->committed = high_watermark;
+    catch_up_set(t->part, f->catches_up);
+    if (f->catches_up && !is_behind(t, t->sent.offset)) // a leader may be waiting for these records
+        return false;
     t->received = bytes;
-    // Kafka's leaders wait for a replica that has reached them, whichever fetcher it has.
-    catch_up_set(t->part, f->catches_up && is_behind(t, t->sent.offset));
     if (!f->catches_up)
-        return;
+        return true;
     double offset_bytes = t->offset_bytes > 0 ? t->offset_bytes : f->offset_bytes;
     double arrived = t->throttled || t->yielded ? 0 : SL_MIN(offsets * offset_bytes, (double)INT32_MAX);
     t->yielded = false;
     f->window = catch_up_account(t->part, (uint64_t)arrived, bytes);
     if (t->needed && bytes)
         *needed_until(f) = reactor_now(f->x->r) + NEEDED_MS * REPL_MS;
+    return true;
 }
 
 // A disk with the largest window is not held back any more, and still does not gain. Its leader may then judge it by its rounds.

@@ -51,7 +51,7 @@ static void *array(struct fetcher *f, uint32_t n, size_t size)
 // When it may be asked for; now or earlier: from *at.
 static uint64_t due_at(struct followed *t, uint64_t now, struct follower_position *at)
 {
-    uint64_t due = t->throttled && !t->in_sync ? throttle_until(&t->f->x->follower_throttle) : 0;
+    uint64_t due = t->throttled && t->f->catches_up ? throttle_until(&t->f->x->follower_throttle) : 0;
     due = t->part ? SL_MAX(SL_MAX(due, t->not_before), catch_up_due_at(t)) : UINT64_MAX;
     if (t->part && damage_repair_due(t->part))
         repair_begin(t->f->x, t->part);
@@ -209,7 +209,8 @@ static void take_records(struct followed *t, const in_part *in)
     uint32_t bytes = (uint32_t)SL_MAX(in->records.n, 0);
     t->leader_start = in->log_start_offset;
     t->verified = true;
-    catch_up_on_response(t, bytes, in->high_watermark);
+    if (!catch_up_on_response(t, bytes, in->high_watermark))
+        bytes = 0;
     follower_append(t->part, in->records.p, bytes, in->high_watermark, in->log_start_offset);
     if (!bytes) {
         t->failures = 0;

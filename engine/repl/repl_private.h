@@ -177,8 +177,8 @@ uint64_t catch_up_due_at(struct followed *t);
 // Once for each request that could ask for it from `offset`; `t->sent` is still the position before. True: it belongs to the other
 // fetcher now. *switched_bytes is 0 at the beginning of a request.
 bool catch_up_must_switch(struct followed *t, int64_t offset, uint32_t *switched_bytes);
-// Before its records, of so many bytes, are appended.
-void catch_up_on_response(struct followed *t, uint32_t bytes, int64_t high_watermark);
+// Before its records, of so many bytes, are appended. False: they are to be left for the other fetcher.
+bool catch_up_on_response(struct followed *t, uint32_t bytes, int64_t high_watermark);
 struct kp_fetch_request;
 void catch_up_fill(const struct fetcher *f, struct kp_fetch_request *m);
 

@@ -93,7 +93,7 @@ static void follow(struct replicator *x, struct part *p, const struct meta_topic
         return;
     }
     const struct followed *was = *replica_user(p);
-    bool was_held_back = was && was->throttled && !was->in_sync;
+    bool was_held_back = was && was->throttled;
     struct followed *f =
         fetcher_add(x, p, mp->leader, mp->leader_epoch, meta_ids_have(mp->isr, mp->isr_n, self));
     f->needed = mp->isr_n < SL_MIN((uint32_t)t->config->min_insync_replicas, (uint32_t)mp->replicas_n);
@@ -105,8 +105,7 @@ static void follow(struct replicator *x, struct part *p, const struct meta_topic
     f->partition_epoch = mp->partition_epoch;
     fetcher_check_readers(p);
     f->throttled = x->follower_throttle.rate && mp->follower_throttled;
-    // Its fetcher may sleep until the throttle is due, while acks=all now waits for this replica.
-    if (was_held_back && (f->in_sync || !f->throttled))
+    if (was_held_back && !f->throttled) // its fetcher may sleep until the throttle is due
         fiber_cond_broadcast(&f->f->changed);
 }
 
