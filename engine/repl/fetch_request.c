@@ -67,7 +67,7 @@ static uint64_t due_at(struct followed *t, uint64_t now, struct follower_positio
 // It stays `asked`. A log start follows the leader's only in follower_position, some time after the response.
 static void maybe_park(struct followed *t)
 {
-    if (!t->in_sync || t->failures || t->sent.log_start < t->leader_start)
+    if (t->f->catches_up || t->proving || t->failures || t->sent.log_start < t->leader_start)
         return;
     t->parked = true;
     list_remove(&t->node);

@@ -248,8 +248,8 @@ bool leader_park(struct part *p, const struct shard_fetch *fetch, const struct s
     struct progress *f = find(&p->replica->lead, fetch->who.broker);
     struct log_ends e;
     log_get_ends(p->log, &e);
-    bool parks = fp->may_park && f->is.in_sync && fp->fetch_offset == e.appended_end &&
-                 fp->fetch_offset == e.high_watermark;
+    bool parks = fp->may_park && (f->is.in_sync || slow_stays_out(p, f)) &&
+                 fp->fetch_offset == e.appended_end && fp->fetch_offset == e.high_watermark;
     if (!parks || f->parked_session != fetch->session || f->parked_reactor != fetch->from.reactor)
         unpark(p, f);
     if (parks) {

@@ -141,6 +141,7 @@ void slow_on_sent(struct part *p, struct progress *f, uint32_t bytes);
 void slow_on_fetch(struct part *p, struct progress *f, uint64_t rack);
 bool slow_must_leave(const struct part *p, const struct progress *f);
 // Of a follower outside of the ISR.
+bool slow_stays_out(const struct part *p, const struct progress *f); // for seconds, whatever it fetches
 bool slow_may_await(const struct part *p, const struct progress *f, uint64_t caught_up_at);
 bool slow_may_join(const struct part *p, const struct progress *f);
 void slow_note_join(const struct part *p, const struct progress *f);

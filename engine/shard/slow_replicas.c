@@ -158,6 +158,11 @@ static bool is_needed(const struct leading *x, const struct progress *f)
            in.syncing < SL_MIN(with.syncing, 2u);
 }
 
+bool slow_stays_out(const struct part *p, const struct progress *f)
+{
+    return is_outlier(f->slow.account, now_of(p->s)) && !is_needed(&p->replica->lead, f);
+}
+
 bool slow_may_join(const struct part *p, const struct progress *f)
 {
     const struct slow_account *a = f->slow.account;

@@ -261,6 +261,8 @@ static void measure(struct maintenance *x)
     uint64_t lacked = whole_distance(x).lacks + (x->task == MOVE ? distance_of(x, x->old.name).has : 0);
     t->removable = 0;
     uint32_t ms = await_sync(x);
+    // What arrives meanwhile is copied too, until its partition is in sync.
+    double copied = (double)SL_MAX(lacked, machine_metric(t->victim, METRIC_DISK_BYTES_CATCH_UP));
     double left = (double)t->world.disk_bytes_per_s * (1 - 0.021 * x->load_percent);
     run_say(t->r, "trial: %llu bytes in %u ms; %llu of %llu writes over %llu us, the longest %llu us",
             (unsigned long long)lacked, ms, (unsigned long long)g->slow, (unsigned long long)g->completed,
@@ -270,7 +272,7 @@ static void measure(struct maintenance *x)
                       "%s: %% of writes that take %d times the calm maximum", t->name, TIMES_CALM);
     // Otherwise the time is that of joining, or of round trips.
     if (lacked >= t->world.disk_bytes_per_s && t->world.disk_write.max_ns <= MS)
-        speed_at_least(t->r, 100 * (double)lacked / (ms / 1000.0) / left, 40,
+        speed_at_least(t->r, 100 * copied / (ms / 1000.0) / left, 40,
                        "%s: %% of what the producers leave of the disk", t->name);
     cluster_each_node(m, &t->c)
     {
