@@ -6,8 +6,8 @@
 #include "proto/gen/fetch_request.h"
 
 enum {
-    // Long enough to hide the round trips between two responses, and short enough that a partition gets its turn before much
-    // more has arrived than the ordinary fetcher takes at once.
+    // Unless the link is the limit. Long enough to hide the round trips between two responses, and short enough that a partition gets
+    // its turn before much more has arrived than the ordinary fetcher takes at once.
     RESPONSE_BYTES = 4 << 20,
     SWITCH_BYTES = 128 << 10,
     NEEDED_MS = 400, // longer than such a round
@@ -77,7 +77,8 @@ void catch_up_fill(const struct fetcher *f, struct kp_fetch_request *m)
 {
     if (!f->catches_up)
         return;
-    m->max_bytes = (int32_t)SL_MIN((int64_t)m->max_bytes, RESPONSE_BYTES + (int64_t)f->window);
+    if (f->disk_bound)
+        m->max_bytes = (int32_t)SL_MIN((int64_t)m->max_bytes, RESPONSE_BYTES + (int64_t)f->window);
     if (f->window < CATCH_UP_WINDOW_MAX)
         m->rack_id = kp_str_of(CATCH_UP_RACK);
 }

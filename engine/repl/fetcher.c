@@ -149,15 +149,18 @@ static int fetch_once(struct fetcher *f)
         return 0;
     }
     request_fill(f, &request, version, due);
+    uint64_t sent_at = reactor_now(f->x->r);
     rc = exchange(f, &request, version);
     if (rc)
         return rc;
-    health_note_response(f->x->all->health, f->leader, reactor_now(f->x->r));
+    uint64_t received_at = reactor_now(f->x->r);
+    health_note_response(f->x->all->health, f->leader, received_at);
     if (kp_fetch_response_decode(&response, f->body, f->body_n, version, &f->arena) < 0)
         rc = -EBADMSG;
     else if (!round_take(f, &response))
         rc = -EPROTO;
     wait_for_disk(f);
+    f->disk_bound = reactor_now(f->x->r) - received_at > received_at - sent_at;
     link_resume(&f->peer.link);
     rc = rc ? rc : round_find_ranges(f);
     return rc ? rc : round_prove(f);

@@ -108,6 +108,7 @@ struct fetcher {
     uint32_t lane;           // of num.replica.fetchers
     bool catches_up;         // its partitions are behind, and it is background work
     uint64_t window;         // of their disk: catch_up_account
+    bool disk_bound;         // the last response took longer to write than to get
     double offset_bytes;     // of any of them, for those that have had no records yet
     struct followed *by_key; // hash
     struct list_node parts;  // those that got records last are at the end

@@ -324,8 +324,9 @@ void slow_on_sent(struct part *p, struct progress *f, uint32_t bytes)
         return;
     // A partition that fails on the follower is sent again and again, which says nothing of the others.
     // Nor does one that waits for its throttle, or catches up in the background.
-    bool throttled = !f->is.in_sync && p->replica->lead.followers_throttle && !SL_CANARY(THROTTLED_IS_SLOW);
-    bool paced = throttled || (f->catches_up && !SL_CANARY(CATCH_UP_IS_SLOW));
+    bool throttled = !f->is.in_sync && p->replica->lead.followers_throttle;
+    bool paced =
+        (throttled || (f->catches_up && !SL_CANARY(CATCH_UP_IS_SLOW))) && !SL_CANARY(THROTTLED_IS_SLOW);
     if (!paced && !(a->s.since && a->sent_at) && f->slow.offset != f->end) {
         if (!a->s.since)
             begin(p->s->row->slow, a);

@@ -307,7 +307,9 @@ static void measure_calm(struct trial *t)
     struct load_gauge *g = &t->load.gauges[LOAD_PRODUCE];
     trial_mark(t);
     trial_pass(t, CALM_MS);
-    g->limit_ns = TIMES_CALM * g->longest_ns;
+    // On a small disk, a piece each of reads, copies and write-back takes longer than that.
+    uint64_t pieces_ns = 3ULL * IOSCHED_CALM_BYTES * SEC / t->world.disk_bytes_per_s;
+    g->limit_ns = SL_MAX(TIMES_CALM * g->longest_ns, g->longest_ns + pieces_ns);
 }
 
 // The old records are written beside a light load, so that they are most of the backlog.

@@ -34,6 +34,8 @@ void plot_answer_before_image(struct stage *s)
 // A batch has rotted on the leader's disk, so a new follower never gets it. Another topic shares that fetcher.
 void plot_damaged_batch(struct stage *s)
 {
+    static const char *const SETTINGS[] = {"replica.fetch.max.bytes", "1", NULL}; // a batch in each round
+    s->settings = SETTINGS;
     s->one_reactor = true;
     stage_up(s, "412");
     stage_create(s, "rotten", "1", "1");
@@ -43,8 +45,15 @@ void plot_damaged_batch(struct stage *s)
                              BATCH_RECORDS + 8, "rot", 3));
     stage_up(s, "1");
     stage_create(s, "t", "12", "2");
+    stage_create(s, "sound", "1", "1");
+    for (int i = 0; i < 8; i++)
+        stage_write(s, "sound");
     stage_move(s, "rotten", "12");
     stage_pass(s, STAGE_LAG_MS * MS);
+    sim_link_delay(s->r->w, 2, 1, 30 * MS); // so that the copy outlasts a backoff
+    stage_move(s, "sound", "12");
+    stage_await_sets(s, "sound", "12", "");
+    sim_link_delay(s->r->w, 2, 1, 0);
     stage_write(s, "t");
     stage_verify(s, "t");
     stage_await_sets(s, "rotten", "1", "");
