@@ -75,9 +75,9 @@ static uint64_t start_at(struct iosched *s, enum io_class cls, uint64_t bytes)
         return 0;
     // Without commits nobody is in the way but the next one, which should not find a long queue.
     uint64_t most = SL_MIN(iosched_piece_max(s), 2U * IOSCHED_CALM_BYTES);
-    if (cls == IO_CATCH_UP &&
-        SL_CANARY(CATCH_UP_WITHOUT_FLOOR)) // on a long round trip a second piece hides that
-        most = IOSCHED_CALM_BYTES;
+    // As a reader does, a copy overlaps two pieces if the allowed rate has room: with one, the round trip would limit it.
+    if (cls == IO_CATCH_UP)
+        most = SL_CANARY(CATCH_UP_WITHOUT_FLOOR) ? IOSCHED_CALM_BYTES : 2ULL * iosched_piece_max(s);
     if (q->transfers && (q->transfers >= IOSCHED_CALM_TRANSFERS || q->bytes + bytes > most))
         return UINT64_MAX;
     return iosched_when(s, cls);
