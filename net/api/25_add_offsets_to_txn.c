@@ -1,7 +1,7 @@
 // AddOffsetsToTxn (key 25), versions 0-4, announces that a transaction is going to commit offsets of a group.
 // The group's partition of __consumer_offsets becomes part of it, as by AddPartitionsToTxn.
 //
-// Deviations from upstream 4.3: as AddPartitionsToTxn's. A missing __consumer_offsets is created first, where Kafka assumes the
+// Deviations from Kafka: as AddPartitionsToTxn's. A missing __consumer_offsets is created first, where Kafka assumes the
 // configured number of partitions: producers look for the group's coordinator only afterwards.
 #include "net/api/groups.h"
 
