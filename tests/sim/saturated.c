@@ -526,7 +526,7 @@ static void play_slower(struct story *x, struct seen *seen)
     uint64_t extra = CHOICE("slow-ms", 5 + run_below(x->r, 26)) * MS;
     (void)watch(x, 0, 3 * SECOND);
     sim_disk_slow_drive(x->r->host, 0, extra);
-    double round_trip_ms = (double)(extra + x->load.latency_ns + x->load.latency_ns / 8) / (double)MS;
+    double round_trip_ms = ((double)extra + 1.125 * (double)x->load.latency_ns) / (double)MS;
     // Without overlap a batch waits for half a commit and then for its own.
     speed_at_most(x->r, watch(x, SECOND, 2 * SECOND).p50_ms / round_trip_ms, 1.25,
                   "a slower disk: p50 in round trips");

@@ -2,6 +2,7 @@
 #ifndef SLUICE_TESTS_UNIT_NET_FETCH_TEST_H
 #define SLUICE_TESTS_UNIT_NET_FETCH_TEST_H
 
+#include "net/fetch/fetch_session.h"
 #include "tests/rig/net_api.h"
 
 typedef struct kp_fetch_request_fetch_topic in_topic;
