@@ -6,7 +6,7 @@ import pathlib
 import re
 import struct
 
-from lib import batch, wire
+from lib import batch, network, wire
 from lib.results import check, same
 from lib.tiering import metric
 from lib.wait import free_port, wait_until
@@ -61,6 +61,11 @@ def cores_of(broker, prefix):
 
 
 def pinning(ctx):
+    with network.new_namespace():  # the brokers of other tests claim cores too
+        pinned_brokers(ctx)
+
+
+def pinned_brokers(ctx):
     """Two brokers on the same two cores: their storage threads differ, and no ring's worker is confined to its reactor's core."""
     both = set(sorted(os.sched_getaffinity(0))[:2])
     wrapper = ["taskset", "--cpu-list", ",".join(map(str, both))]
