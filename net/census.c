@@ -28,12 +28,28 @@ static enum census_kind kind_of(int16_t key)
     }
 }
 
+static void copy_client(char out[SLOW_CLIENT], struct kp_str id)
+{
+    static const char CUT[] = "...";
+    size_t n = (size_t)SL_MAX(id.n, 0), kept = SL_MIN(n, (size_t)SLOW_CLIENT - 1);
+    if (kept)
+        memcpy(out, id.p, kept);
+    out[kept] = '\0';
+    if (kept < n)
+        memcpy(out + SLOW_CLIENT - sizeof(CUT), CUT, sizeof(CUT));
+}
+
+void census_copy_client(struct req *r)
+{
+    copy_client(r->client, r->client_id);
+}
+
 void census_request(const struct req *r)
 {
     struct census_seen *seen = &r->conn->seen;
     seen->requests[kind_of(r->key)]++;
-    if (!seen->client[0] && r->client_id.n > 0)
-        memcpy(seen->client, r->client_id.p, SL_MIN((size_t)r->client_id.n, sizeof(seen->client) - 1));
+    if (!seen->client[0])
+        copy_client(seen->client, r->client_id);
 }
 
 static bool is_client_traffic(const struct req *r)

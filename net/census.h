@@ -2,6 +2,7 @@
 #ifndef SLUICE_NET_CENSUS_H
 #define SLUICE_NET_CENSUS_H
 
+#include "engine/base/slow.h"
 #include "engine/base/uuid.h"
 
 enum { CENSUS_ROWS = 4096, CENSUS_CLOSED = 32 }; // open connections of all services; closed ones of each
@@ -11,7 +12,7 @@ enum census_kind { CENSUS_PRODUCE, CENSUS_FETCH, CENSUS_LOOKUP, CENSUS_GREETING,
 // What a connection's requests told. Text is the client's, cut short.
 struct census_seen {
     uint64_t requests[CENSUS_KINDS];
-    char client[64], software[56];
+    char client[SLOW_CLIENT], software[56];
     bool follower; // its last Fetch was a follower's
 };
 struct census_row {
@@ -37,6 +38,8 @@ struct census_moved {
 
 struct conn;
 struct req;
+// Copies r->client_id, which goes with the frame, to r->client. One that does not fit ends in "...".
+void census_copy_client(struct req *r);
 // A request starts.
 void census_request(const struct req *r);
 // A request has brought or will return so many bytes of a partition's records. Call it in the turn of the response.

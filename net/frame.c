@@ -378,8 +378,7 @@ static int parse_header(struct req *r, const uint8_t *p, uint32_t n)
     if (k < 0)
         return (int)k;
     r->client_id = h.client_id;
-    if (h.client_id.n > 0) // for /slow: the frame will be gone
-        memcpy(r->client, h.client_id.p, (size_t)SL_MIN(h.client_id.n, SLOW_CLIENT - 1));
+    census_copy_client(r);
     r->body = p + k;
     r->body_len = n - (size_t)k;
     return 0;

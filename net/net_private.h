@@ -129,7 +129,7 @@ struct req {
     uint32_t throttle_ms;     // by the quota of what it moved
     bool counted;             // its time was
     bool untimed;             // its time is nobody's: it has no answer that could tell (acks=0)
-    char client[SLOW_CLIENT]; // the client id, cut short
+    char client[SLOW_CLIENT]; // census_copy_client
     struct census_moved moved;
     bool done;
     bool from_node;                // auth_is_node has said so

@@ -193,6 +193,8 @@
       "Record batches appended to logs") \
     X(APPEND_RECORDS, "sluice_append_records_total", "", COUNTER, "records", \
       "Records appended to logs") \
+    X(APPEND_EXPIRED, "sluice_append_expired_records_total", "", COUNTER, "records", \
+      "Records that were older than their topic's retention.ms when they were appended") \
     X(APPEND_BYTES, "sluice_append_bytes_total", "", COUNTER, "bytes", \
       "Bytes of record batches appended to logs") \
     X(FETCH_BYTES, "sluice_fetch_bytes_total", "", COUNTER, "bytes", \
@@ -430,7 +432,7 @@
     X(SHARE_LETTERS_UNCOPIED, "sluice_share_dead_letters_uncopied_total", "", COUNTER, "records", \
       "Dead letters that lack the requested copy of key and value: the record was gone, unreadable or too large") \
     X(SHARE_LETTERS_DROPPED, "sluice_share_dead_letters_dropped_total", "", COUNTER, "records", \
-      "Records archived without a dead letter, because the topic was invalid or refused the write") \
+      "Records archived without a dead letter, because the topic was invalid or refused the write, or share.version is below 2") \
     X(SHARE_LETTER_WRITES, "sluice_share_dead_letter_writes_total", "", COUNTER, "requests", \
       "Writes to dead-letter topics") \
     X(SHARE_LETTER_WRITES_FAILED, "sluice_share_dead_letter_writes_failed_total", "", COUNTER, "requests", \

@@ -10,7 +10,7 @@
 #include "engine/base/err.h"
 #include "engine/base/uuid.h"
 
-enum { SLOW_KEEP = 8, SLOW_STAGES = 9, SLOW_CLIENT = 24 };
+enum { SLOW_KEEP = 8, SLOW_STAGES = 9, SLOW_CLIENT = 256 };
 #define SLOW_WINDOW_NS UINT64_C(60000000000)
 
 /* 8-byte words throughout. */
@@ -23,7 +23,7 @@ struct slow_request {
     struct sl_uuid topic; /* with `partition`: the last to be replicated, else the largest; zero: none */
     int64_t partition;
     int64_t follower;         /* the broker that it waited for longest; -1: none */
-    char client[SLOW_CLIENT]; /* its client id, cut short, NUL at the end */
+    char client[SLOW_CLIENT]; /* its client id, as census_copy_client leaves it */
 };
 
 struct slow {

@@ -12,7 +12,10 @@ static const uint64_t FETCH_GRAIN_NS = 50ull * 1000 * 1000;
 void health_init(struct health *h, struct reactor_group *g, int64_t session_ms)
 {
     uint64_t ms = (uint64_t)SL_MIN(SL_MAX(session_ms, (int64_t)SESSION_MIN_MS), (int64_t)INT32_MAX);
-    *h = (struct health){.group = g, .stall_ns = ms * 2000000 / 3, .slow_lock = PTHREAD_MUTEX_INITIALIZER};
+    *h = (struct health){.group = g,
+                         .stall_ns = ms * 2000000 / 3,
+                         .slow_lock = PTHREAD_MUTEX_INITIALIZER,
+                         .recent.lock = PTHREAD_MUTEX_INITIALIZER};
 }
 
 void health_changed(struct health *h)

@@ -9,6 +9,7 @@
 
 #include <pthread.h>
 
+#include "engine/shard/recent_failures.h"
 #include "engine/shard/shard.h"
 #include "engine/shard/slow_brokers.h"
 
@@ -56,6 +57,8 @@ struct health {
     _Atomic uint64_t strained_at;     // when a follower that is no outlier last had unusually long rounds
     pthread_mutex_t slow_lock;
     struct slow_brokers slow[REACTOR_MAX]; // by reactor, which writes it (slow_report.c)
+
+    struct recent_failures recent; // any reactor writes it
 };
 
 // Brokers that share a slot count as heard from when either is.

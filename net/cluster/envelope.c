@@ -65,8 +65,7 @@ static int16_t take_request(struct req *r, struct kp_bytes data)
     r->version = version;
     r->correlation_id = h.correlation_id;
     r->client_id = h.client_id;
-    snprintf(r->client, sizeof(r->client), "%.*s", SL_MAX(h.client_id.n, 0),
-             h.client_id.n > 0 ? h.client_id.p : "");
+    census_copy_client(r);
     r->body = data.p + used;
     r->body_len = (size_t)(data.n - used);
     return KERR_NONE;

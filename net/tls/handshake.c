@@ -156,6 +156,15 @@ void tls_shake_free(struct tls *t)
     t->shake = NULL;
 }
 
+const char *tls_take_failure(struct tls *t)
+{
+    struct tls_shake *s = t->shake;
+    if (t->ready || s->reported || !s->rounds || s->result == TLS_READY)
+        return NULL;
+    s->reported = true;
+    return s->result ? s->why : "the connection ended during the handshake, without an alert";
+}
+
 bool tls_full(const struct tls *t)
 {
     return t->working && t->shake->arrived.len > ARRIVED_MAX;

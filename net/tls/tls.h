@@ -73,8 +73,11 @@ struct tls_in {
 enum { TLS_READY = -EISCONN };
 int32_t tls_open(struct wire *w, struct tls_in *in, uint8_t *out, uint32_t cap);
 const char *tls_why(const struct tls *t); // in words, why tls_open has just returned -EPROTO
-bool tls_pending(const struct tls *t);    // tls_open has work, without receiving more
-void tls_drop(struct tls *t);             // nobody wants it any more
+// For a connection that ends, once it is not busy. NULL: its handshake has succeeded or never began, or this was asked before.
+// Otherwise the reason why it failed, which lives as long as t.
+const char *tls_take_failure(struct tls *t);
+bool tls_pending(const struct tls *t); // tls_open has work, without receiving more
+void tls_drop(struct tls *t);          // nobody wants it any more
 // As io_send: the result is how many bytes of plaintext have left, perhaps fewer than there are.
 void tls_send(struct wire *w, struct io_op *op, const struct iovec *iov, uint32_t n);
 void tls_bye(struct wire *w); // says that nothing more will come

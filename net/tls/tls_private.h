@@ -73,6 +73,7 @@ struct tls_shake {
     struct offload_inbox *inbox;
     uint64_t since, queued;
     uint32_t rounds;     // jobs so far
+    bool reported;       // tls_take_failure was called
     bool gone;           // atomic: the peer is, so nothing has to be computed for it
     int32_t result;      // of the last job, not told yet: TLS_READY or -EPROTO; else 0
     struct sbuf arrived; // for the next job
