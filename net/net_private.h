@@ -495,6 +495,10 @@ struct net {
     bool stopping, stopped;
     struct call let_go[REACTOR_MAX]; // of a stop: to coordinators
     struct pid_block pids;
+    struct { // producer_flood.c
+        uint64_t client;
+        uint32_t lead, votes;
+    } flood;
     struct offload_inbox offloaded; // jobs that come back from other threads
     struct renew_state renew;
     struct auth *auth;         // auth/auth.h; NULL: there is no authorizer

@@ -359,6 +359,8 @@
       "Use of a limit: groups, their offsets and share state") \
     X(USED_TXN_IDS, "sluice_limit_used", "limit=\"transactional_ids_bytes\"", GAUGE, "bytes", \
       "Use of a limit: transactional ids") \
+    X(USED_PRODUCERS, "sluice_limit_used", "limit=\"producer_entries\"", PEAK, "entries", \
+      "Use of a limit: pairs of producer id and partition") \
     X(USED_GROUP_RECORD, "sluice_limit_used", "limit=\"group_record_bytes\"", PEAK, "bytes", \
       "Use of a limit: the largest write of a group in the last one to two hours") \
     X(USED_CONNECTIONS, "sluice_limit_used", "limit=\"connections\"", GAUGE, "connections", \
@@ -382,6 +384,8 @@
     X(MAX_GROUPS, "sluice_limit_max", "limit=\"groups_bytes\"", PEAK, "bytes", \
       "Current value of the limit") \
     X(MAX_TXN_IDS, "sluice_limit_max", "limit=\"transactional_ids_bytes\"", PEAK, "bytes", \
+      "Current value of the limit") \
+    X(MAX_PRODUCERS, "sluice_limit_max", "limit=\"producer_entries\"", PEAK, "entries", \
       "Current value of the limit") \
     X(MAX_GROUP_RECORD, "sluice_limit_max", "limit=\"group_record_bytes\"", PEAK, "bytes", \
       "Current value of the limit") \
@@ -409,6 +413,10 @@
       "Transactional ids that this broker coordinates") \
     X(TXN_IDS_EVICTED, "sluice_transactional_ids_evicted_total", "", COUNTER, "ids", \
       "Idle transactional ids evicted before their expiration, to free memory for new ones") \
+    X(PRODUCERS_EVICTED, "sluice_producer_entries_evicted_total", "", COUNTER, "entries", \
+      "Producer entries evicted before their expiration, to free memory for new ones") \
+    X(PRODUCERS_REFUSED, "sluice_new_producer_refusals_total", "", COUNTER, "batches", \
+      "Batches of new producers that were refused, or whose replication was delayed, at the limit of producer entries") \
     X(REFUSED_GROUPS, "sluice_coordinator_refusals_total", "limit=\"groups_bytes\"", COUNTER, "refusals", \
       "Requests that the group and transaction coordinators rejected, by the limit reached") \
     X(REFUSED_TXN_IDS, "sluice_coordinator_refusals_total", "limit=\"transactional_ids_bytes\"", COUNTER, "refusals", \

@@ -44,6 +44,11 @@
       READ_ONLY, USED, 0, \
       "Memory for the offset and time indexes of segments, across all reactors. Other entries are read from the " \
       "index files when needed. 0 means a 32nd of the memory limit.") \
+    X(SLUICE_PRODUCER_ENTRIES_MAX, "sluice.producer.entries.max", LONG, "0", RANGE(0, INT32_MAX), MEDIUM, \
+      READ_ONLY, USED, 0, \
+      "Pairs of producer id and partition that a broker remembers. At the limit, those that have been idle for five " \
+      "minutes are evicted, and if there are none, the partitions with the most entries refuse new producers. " \
+      "0: it follows the memory that the process may have.") \
     X(SLUICE_GROUPS_MAX_BYTES, "sluice.groups.max.bytes", LONG, "0", RANGE(0, INT64_C(1) << 42), MEDIUM, \
       CLUSTER_WIDE, USED, 0, \
       "Memory of a broker for groups, their offsets and share state. Beyond it new groups and offsets of further " \

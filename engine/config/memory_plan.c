@@ -53,7 +53,8 @@ static uint64_t plan_fixed(struct memory_plan *p, const struct config *cfg, uint
         p->recv_buffers /= 2;
     uint64_t indexes = bytes_of(cfg, CFG_SLUICE_INDEX_CACHE_BYTES);
     p->indexes = indexes ? indexes : p->limit / 32;
-    p->program = PROGRAM + p->limit / 8 - p->limit / 32;
+    p->metadata = p->limit / 8 - p->limit / 32;
+    p->program = PROGRAM + p->metadata;
     p->reactor_own = n * (REACTOR + (uint64_t)p->recv_buffers * MEMORY_RECV_BUFFER_BYTES + n * RING);
     return less(p->limit, p->program + p->indexes + p->reactor_own);
 }

@@ -4,8 +4,9 @@
  * process unless it says otherwise: a module that runs on each reactor divides it by their number.
  *
  * After the program, its reactors, the indexes and the schema registry, half of the limit is for records, a quarter for responses,
- * and an eighth each for coordinators and compaction. Recovery runs before responses and compaction do, and has their memory. A key
- * that is set explicitly wins; the other parts shrink around it, and `total` may then exceed `limit`.
+ * an eighth for coordinators and a sixteenth for compaction. Producer entries get what is left, up to an eighth of the limit.
+ * Recovery runs before responses and compaction do, and has their memory. A key that is set explicitly wins; the other parts shrink
+ * around it, and `total` may then exceed `limit`.
  */
 #ifndef SLUICE_ENGINE_CONFIG_MEMORY_PLAN_H
 #define SLUICE_ENGINE_CONFIG_MEMORY_PLAN_H
@@ -28,6 +29,7 @@ struct memory_plan {
     uint32_t tier_connections; /* sluice.tier.connections, or fewer if that is not set */
 
     uint64_t program;     /* code, metadata, the state of partitions and connections, the kernel's share */
+    uint64_t metadata;    /* the part of `program` for metadata, partitions and segments */
     uint64_t reactor_own; /* rings, receive buffers and stacks */
     uint64_t indexes;     /* offset and time indexes of segments */
     uint64_t pool;     /* sluice.pool.bytes. Unless it is set, the next three may exceed their parts of it */
@@ -40,9 +42,15 @@ struct memory_plan {
     uint64_t registry;     /* the schema registry's schemas and requests; 0 without its listener */
     uint64_t responses;    /* what handlers build, and responses that are not sent yet */
     uint64_t coordinators; /* groups, offsets and transactional ids together */
+    uint64_t producers;    /* producer entries, with their copies for snapshots and checkpoints */
     uint64_t compaction;   /* the cleaner's maps */
     uint64_t recovery;     /* replay of the journals */
     uint64_t growth;       /* address space that the pools may reserve, to grow for large batches; 0: any */
+
+    /* Not bytes, but entries (engine/log/format/producer_budget.h). */
+    uint64_t producer_entries;  /* sluice.producer.entries.max, or what `producers` holds */
+    uint64_t producer_followed; /* a follower may have so many */
+    uint64_t producer_loaded;   /* and startup so many, in the memory of recent records */
 };
 
 SL_EXTERN_C_BEGIN

@@ -179,6 +179,7 @@ struct log_append {
     struct batch_info info; // as parsed
     bool check_crc;         // compute CRC during the copy and compare with info.crc
     bool as_is;             // keep base offset and epoch (followers)
+    bool late;              // it was sent at some earlier time (a follower that catches up)
     bool own_offsets;       // keep the base offset only (mirrors)
     bool patient;           // its commit may wait a moment for further batches (jentry.patient)
     // out
@@ -269,7 +270,8 @@ int log_checkpoint(struct log *l, uint64_t through, struct producer_file *file, 
 int log_describe_checkpoint(struct log *l, struct producer_file *file, struct sbuf *out);
 // Fiber. Forgets the producers that have expired by `now_ms`, a slice in each turn.
 void log_expire_producers(struct log *l, int64_t now_ms);
-// Fiber, while appends wait for a roll. The producers' snapshot, malloc'd and encoded a slice in each turn. NULL: out of memory.
+// Fiber, while appends wait for a roll. The producers' snapshot, malloc'd and encoded a slice in each turn.
+// NULL: out of memory, or too many snapshots wait to be written.
 uint8_t *log_snapshot_for_roll(const struct log *l, size_t *n);
 
 #endif

@@ -82,6 +82,7 @@ struct shard_append_part {
     int16_t error;     // KERR_*
     // with an error: nothing was appended, nor will be; without it the batch's fate is not known
     bool refused;
+    bool crowds; // its producer is new to the partition, and the producer entries are near their limit
     int64_t base_offset;
     int64_t log_append_time; // -1 for CreateTime
     int64_t log_start;
@@ -434,7 +435,8 @@ struct shard_config {
     int64_t retention_check_ms; // how often segments are looked for that may go; 0: never
     int64_t cleaner_backoff_ms; // pause between two looks for logs to compact; 0: never
     struct compactor_config compactor;
-    uint64_t index_bytes; // of the index cache (index_table.h); 0: without limit
+    uint64_t index_bytes;              // of the index cache (index_table.h); 0: without limit
+    struct producer_budget *producers; // shared by all shards, and outlives them; NULL: there is no limit
     uint32_t max_watches;
     uint32_t coalesce_ns;  // sluice.coalesce.us; 0: nothing is delayed
     uint32_t fetch_window; // bytes that one fetch request pins at most; its first batch may exceed it

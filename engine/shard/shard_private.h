@@ -52,6 +52,7 @@ struct part {
     uint64_t marker_skipped; // when it last acknowledged a marker without writing it, as a mirror; 0: never
     uint32_t refs;           // in-flight appends, reads, fibers
     bool closing;            // being deleted: new requests find nothing
+    bool crowded;            // it has refused a new producer (producer_limit.h)
     bool uncleanable;        // compaction gave it up
     // Compaction met a record above this max_record_bytes. It waits for another limit, or until then (monotonic ns).
     uint32_t oversized_limit;
@@ -231,6 +232,11 @@ struct shard {
         bool stale, writing;
         uint32_t written; // how many the file has; UINT32_MAX: unknown
     } flags;
+    struct { // producer_limit.c
+        struct timer tick;
+        uint64_t not_before; // monotonic ns
+        bool running;
+    } eviction;
     struct scrubber *scrubber; // NULL: it has none
     struct compactor *compactor;
     struct choice *cleaner_choice;      // while it looks

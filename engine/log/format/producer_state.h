@@ -17,12 +17,13 @@
 //         8 timestamp, 4 coordinator epoch, 8 first offset of the open transaction (-1: none)
 // Only the last batch of each producer survives a snapshot; engine/log/resend.h finds the others in the log.
 //
-// Memory: 160 bytes a producer in a paged array, and from 9 producers on a hash table of 4 bytes a slot; nothing
-// for a log without producers. One owner thread.
+// Memory: 168 bytes a producer in a paged array, and from 9 producers on a hash table of 4 bytes a slot; nothing
+// for a log without producers. producer_budget.h limits the entries of all logs together. One owner thread.
 #ifndef SLUICE_ENGINE_LOG_FORMAT_PRODUCER_STATE_H
 #define SLUICE_ENGINE_LOG_FORMAT_PRODUCER_STATE_H
 
 #include "engine/base/kerr.h"
+#include "engine/base/list.h"
 #include "engine/batch/batch.h"
 
 #define PRODUCER_BATCHES_KEPT        5
@@ -43,12 +44,13 @@ struct producer_entry {
     int64_t txn_first_offset;  /* -1: no open transaction */
     uint64_t txn_ended;        /* ticket of the last marker in this life, 0: none */
     int32_t coordinator_epoch; /* of the last marker, -1: none */
+    uint32_t seen;             /* producer_state.clock at the last batch or marker */
     int16_t epoch;
     uint8_t batch_count;
     uint8_t batch_first; /* ring position of the oldest batch */
     struct producer_batch batches[PRODUCER_BATCHES_KEPT];
 };
-SL_STATIC_ASSERT(sizeof(struct producer_entry) == 160, "memory matters: many logs times many producers");
+SL_STATIC_ASSERT(sizeof(struct producer_entry) == 168, "memory matters: many logs times many producers");
 
 /* A transaction by its first offset; sorted arrays of these. */
 struct producer_txn {
@@ -79,6 +81,8 @@ struct producer_copy {
     uint32_t number;
 };
 
+struct producer_budget;
+
 struct producer_state {
     struct producer_entry *entries, **pages; /* the first page and the others; dense, in any order */
     uint32_t count, cap;
@@ -89,6 +93,13 @@ struct producer_state {
     struct producer_txns ongoing;
     struct producer_txns unreplicated; /* completed, the marker not yet below the high watermark */
     int64_t end_offset;                /* of the log, as of the last apply */
+
+    /* For producer_budget.h. Times are those of producer_clock. */
+    struct producer_budget *budget; /* counts the entries; NULL: nobody does */
+    struct list_node loading;       /* on the budget's list, during startup */
+    uint32_t clock;                 /* when what is applied now was sent; 0: at some earlier time */
+    uint32_t inherited_at;          /* no entry whose `seen` is 0 was sent after this */
+    uint32_t oldest;                /* no entry without an open transaction was seen before this */
 };
 
 /* `index` is below s->count. Only this module may change the entry. */
@@ -144,7 +155,7 @@ void producer_state_init(struct producer_state *s, int64_t end_offset);
 
 void producer_state_destroy(struct producer_state *s);
 
-/* Forgets everything: truncation, or a reload from a snapshot. */
+/* Forgets everything but its budget: truncation, or a reload from a snapshot. */
 void producer_state_clear(struct producer_state *s, int64_t end_offset);
 
 /* The producer's entry, or NULL. Valid until the next apply, load or expiry. */

@@ -16,6 +16,7 @@
 
 struct journal;
 struct log_home;
+struct producer_budget;
 struct store;
 struct tier_env;
 
@@ -93,7 +94,8 @@ struct log_env {
     // Fibers wait here for all state of this shard and its logs. It is broadcast when a commit group is durable, the journal has room, a
     // fiber leaves a gate or ends, a partition is released, and when the shard fails or stops (docs/internals/storage.md).
     struct fiber_cond changed;
-    struct tier_env *tier; // NULL: its logs cannot be tiered
+    struct tier_env *tier;             // NULL: its logs cannot be tiered
+    struct producer_budget *producers; // of the whole broker; NULL: there is no limit
     // A segment of the log needs a check (segment_suspect). It does not suspend. NULL during recovery.
     void (*suspected)(struct log_home *log);
     struct direct_env direct;
