@@ -10,7 +10,8 @@
 
 // As the first key of a resource in DescribeConfigs, these ask for a report instead of settings.
 // KP_HEALTH needs Describe on the cluster or on the topic. It returns a topic's min.insync.replicas, or a broker's KP_VERSION,
-// KP_METADATA_END, KP_SLOW_BROKER and findings. KP_CHECKLIST needs DescribeConfigs on the cluster, and returns a broker's findings.
+// KP_METADATA_END, KP_SLOW_BROKER, KP_DEMOTED, KP_CORDONED and findings. KP_CHECKLIST needs DescribeConfigs on the cluster, and
+// returns a broker's findings.
 #define KP_HEALTH    "sluice:health"
 #define KP_CHECKLIST "sluice:checklist"
 
@@ -18,6 +19,9 @@
 #define KP_METADATA_END "metadata.end.offset"
 // Followed by the id of a broker that this leader has taken out of ISRs. The value is that of slow_broker_print.
 #define KP_SLOW_BROKER "slow.broker."
+// The ids of the registered brokers in that state, with commas between them. A cordoned broker gets no new partitions at all.
+#define KP_DEMOTED  "demoted.brokers"
+#define KP_CORDONED "cordoned.brokers"
 
 // Likewise, for a broker or a controller. It needs Describe or ClusterAction on the cluster, and returns two times in ms since
 // 1970, and the name of a state (engine/base/steady_clock.h).
@@ -30,5 +34,7 @@
 #define KP_FINDING_OK      "ok:"
 #define KP_FINDING_WARNING "warning:"
 #define KP_FINDING_PROBLEM "problem:" // the cluster is degraded
+// A warning that follows from the metadata, so that every broker has it. Tools take it from one.
+#define KP_FINDING_SHARED "cluster-warning:"
 
 #endif

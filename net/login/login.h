@@ -34,6 +34,15 @@ void login_tick(struct conn *c);
 void login_handshake(struct req *r, struct kp_str mechanism);
 void login_authenticate(struct req *r, struct kp_bytes message);
 
+// ---- lockout.c ---------------------------------------------------------------------------------------------------------
+// These tell the operator of clients that cannot get in.
+// With TLS, whenever it is not computing: counts and logs its handshake, once, if that has ended in an error.
+void lockout_check_handshake(struct conn *c);
+// It speaks plaintext on a listener with TLS.
+void lockout_note_plaintext(struct conn *c);
+// For the health report, beside the caller's own log line. `remedy` holds no text of the client's.
+void lockout_note_authentication(struct conn *c, const char *remedy);
+
 // ---- salter.c ----------------------------------------------------------------------------------------------------------
 void login_salter_destroy(struct net *n); // after the connections
 

@@ -15,6 +15,8 @@ extern const struct api_handler api_share_group_heartbeat, api_share_group_descr
 
 // Whether share groups are served: share.version is finalized.
 bool share_served(const struct net *n);
+// Why a group with these configs gets no dead letters in the topic that it names: static text. NULL: it does, or names none.
+const char *share_letters_obstacle(const struct net *n, const struct meta_resource *group);
 // Member ids are the clients' own UUIDs in text.
 enum { SHARE_MEMBER_ID_MAX = 36 };
 static inline bool share_member_id_ok(struct kp_str id)

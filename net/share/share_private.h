@@ -154,6 +154,10 @@ void share_part_free(struct share_part *p); // tear-down
 // Has the part's due records written to the dead-letter topic. The part is touched after each attempt, and must call this again
 // then and at letters.pause_until.
 void share_part_write_letters(struct share_part *p);
+// The window has given up so many records without making them due. That is reported if their group names a dead-letter topic.
+void share_part_skipped_letters(struct share_part *p, uint64_t records);
+// `out` is zeroed, and stays so if the group names no dead-letter topic.
+void share_read_letter_topic(const struct meta_resource *group, char out[SHARE_TOPIC_TEXT]); // home.c
 void share_writer_free(struct share_writer *w); // also as a tear-down; NULL is allowed
 
 // ---- fetch.c ---------------------------------------------------------------------------------------------------------

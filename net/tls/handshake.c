@@ -159,10 +159,10 @@ void tls_shake_free(struct tls *t)
 const char *tls_take_failure(struct tls *t)
 {
     struct tls_shake *s = t->shake;
-    if (t->ready || s->reported || !s->rounds || s->result == TLS_READY)
+    if (t->ready || s->reported || s->result != -EPROTO)
         return NULL;
     s->reported = true;
-    return s->result ? s->why : "the connection ended during the handshake, without an alert";
+    return s->why;
 }
 
 bool tls_full(const struct tls *t)

@@ -73,8 +73,8 @@ struct tls_in {
 enum { TLS_READY = -EISCONN };
 int32_t tls_open(struct wire *w, struct tls_in *in, uint8_t *out, uint32_t cap);
 const char *tls_why(const struct tls *t); // in words, why tls_open has just returned -EPROTO
-// For a connection that ends, once it is not busy. NULL: its handshake has succeeded or never began, or this was asked before.
-// Otherwise the reason why it failed, which lives as long as t.
+// The reason why its handshake has ended in an error, which lives as long as t. NULL: it has not, or that was returned before.
+// Not while it is computing.
 const char *tls_take_failure(struct tls *t);
 bool tls_pending(const struct tls *t); // tls_open has work, without receiving more
 void tls_drop(struct tls *t);          // nobody wants it any more

@@ -200,6 +200,11 @@ bool cli_sure(struct cli *c, const char *fmt, ...)
     return true;
 }
 
+bool cli_sure_on_terminal(struct cli *c, const char *question)
+{
+    return !isatty(STDIN_FILENO) || !isatty(STDERR_FILENO) || cli_sure(c, "%s", question);
+}
+
 // ---- the cluster ----------------------------------------------------------------------------------------------------
 bool cli_connect(struct cli *c)
 {

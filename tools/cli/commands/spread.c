@@ -1,6 +1,4 @@
 // `sluice spread` balances replicas over the brokers (rebalance.h), or cancels running reassignments.
-#include <unistd.h>
-
 #include "tools/cli/commands.h"
 #include "tools/cli/commands/moves.h"
 #include "tools/cli/commands/overrides.h"
@@ -66,8 +64,7 @@ static bool confirm_deletion(const struct rebalance *r)
         return true;
     cli_warn("--replicas %lld deletes replicas of %u partitions%s", (long long)r->factor, r->shrunk,
              r->topics_n ? "" : ": no topic is named, so it covers all, the internal ones too");
-    return !isatty(STDIN_FILENO) || !isatty(STDERR_FILENO) ||
-           cli_sure(r->layout.c, "They will survive fewer failures.");
+    return cli_sure_on_terminal(r->layout.c, "They will survive fewer failures.");
 }
 
 static bool cordon(struct rebalance *r)
