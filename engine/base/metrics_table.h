@@ -361,6 +361,12 @@
       "Use of a limit: transactional ids") \
     X(USED_PRODUCERS, "sluice_limit_used", "limit=\"producer_entries\"", PEAK, "entries", \
       "Use of a limit: pairs of producer id and partition") \
+    X(USED_METADATA, "sluice_limit_used", "limit=\"metadata_bytes\"", PEAK, "bytes", \
+      "Use of a limit: the cluster's metadata and this node's replicas, as the controller estimates them") \
+    X(USED_SEGMENTS, "sluice_limit_used", "limit=\"segments\"", PEAK, "segments", \
+      "Use of a limit: closed segments") \
+    X(USED_ABORTED, "sluice_limit_used", "limit=\"aborted_transactions\"", PEAK, "transactions", \
+      "Use of a limit: aborted transactions, once for each partition that still has their records") \
     X(USED_GROUP_RECORD, "sluice_limit_used", "limit=\"group_record_bytes\"", PEAK, "bytes", \
       "Use of a limit: the largest write of a group in the last one to two hours") \
     X(USED_CONNECTIONS, "sluice_limit_used", "limit=\"connections\"", GAUGE, "connections", \
@@ -386,6 +392,12 @@
     X(MAX_TXN_IDS, "sluice_limit_max", "limit=\"transactional_ids_bytes\"", PEAK, "bytes", \
       "Current value of the limit") \
     X(MAX_PRODUCERS, "sluice_limit_max", "limit=\"producer_entries\"", PEAK, "entries", \
+      "Current value of the limit") \
+    X(MAX_METADATA, "sluice_limit_max", "limit=\"metadata_bytes\"", PEAK, "bytes", \
+      "Current value of the limit") \
+    X(MAX_SEGMENTS, "sluice_limit_max", "limit=\"segments\"", PEAK, "segments", \
+      "Current value of the limit") \
+    X(MAX_ABORTED, "sluice_limit_max", "limit=\"aborted_transactions\"", PEAK, "transactions", \
       "Current value of the limit") \
     X(MAX_GROUP_RECORD, "sluice_limit_max", "limit=\"group_record_bytes\"", PEAK, "bytes", \
       "Current value of the limit") \

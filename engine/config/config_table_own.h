@@ -49,6 +49,26 @@
       "Pairs of producer id and partition that a broker remembers. At the limit, those that have been idle for five " \
       "minutes are evicted, and if there are none, the partitions with the most entries refuse new producers. " \
       "0: it follows the memory that the process may have.") \
+    X(SLUICE_METADATA_MAX_BYTES, "sluice.metadata.max.bytes", LONG, "0", RANGE(0, INT64_C(1) << 42), MEDIUM, \
+      CLUSTER_WIDE, USED, 0, \
+      "Memory of a node for the cluster's metadata and its own replicas. The controller refuses new topics, partitions, " \
+      "ACLs, configs, quotas, users and tokens that would exceed it on any node. 0: it follows the node's memory limit.") \
+    X(SLUICE_SEGMENTS_MAX, "sluice.segments.max", LONG, "0", RANGE(0, INT64_C(1) << 40), LOW, CLUSTER_WIDE, USED, 0, \
+      "Number of closed segments on a broker. Beyond it, partitions with more than an equal share fill their segments " \
+      "to 1 GiB, whatever segment.ms and segment.bytes say. 0: one for each 16 KiB of the memory limit.") \
+    X(SLUICE_ABORTED_TRANSACTIONS_MAX, "sluice.aborted.transactions.max", LONG, "0", RANGE(0, INT64_C(1) << 40), LOW, \
+      CLUSTER_WIDE, USED, 0, \
+      "Number of aborted transactions in a broker's partitions. Beyond it, partitions with more than an equal share " \
+      "refuse new transactions. 0: one for each KiB of the memory limit.") \
+    X(SLUICE_PROTECTED_TOPICS, "sluice.protected.topics", LIST, "", ANY, MEDIUM, CLUSTER_WIDE, USED, 0, \
+      "Topics that no client can delete. In a name, * stands for any text. The active controller's value applies.") \
+    X(SLUICE_MIN_REPLICATION_FACTOR, "sluice.min.replication.factor", INT, "1", RANGE(1, 32767), MEDIUM, CLUSTER_WIDE, \
+      USED, 0, \
+      "Lowest replication factor of new topics and partitions, and to which a reassignment may reduce a partition. " \
+      "The active controller's value applies.") \
+    X(SLUICE_MAX_PARTITIONS_PER_TOPIC, "sluice.max.partitions.per.topic", INT, "0", AT_LEAST(0), MEDIUM, CLUSTER_WIDE, \
+      USED, 0, \
+      "Most partitions that a topic can be created with or increased to. 0: no limit. The active controller's value applies.") \
     X(SLUICE_GROUPS_MAX_BYTES, "sluice.groups.max.bytes", LONG, "0", RANGE(0, INT64_C(1) << 42), MEDIUM, \
       CLUSTER_WIDE, USED, 0, \
       "Memory of a broker for groups, their offsets and share state. Beyond it new groups and offsets of further " \

@@ -136,6 +136,16 @@ static uint64_t plan_registry(const struct config *cfg, uint64_t rest)
     return is_set(cfg, CFG_SLUICE_REGISTRY_MEMORY_BYTES) ? asked : SL_MIN(asked, SL_MAX(rest / 8, MIB));
 }
 
+/* A start holds these beside the recovery, while the memory for records is still unused. */
+static void plan_limits(struct memory_plan *p)
+{
+    static const uint64_t SEGMENT = KIB, ABORTED = 32;
+    static const uint64_t METADATA_MOST = 4 * GIB; /* its snapshot stays below the quorum's limit of 1 GiB */
+    p->metadata_max = SL_MIN(SL_MAX(less(p->limit, PROGRAM + p->reactor_own) / 5 * 2, MIB), METADATA_MOST);
+    p->segments_max = p->limit / 16 / SEGMENT;
+    p->aborted_max = p->limit / 32 / ABORTED;
+}
+
 struct memory_plan memory_plan_make(const struct machine *m, const struct config *cfg, uint32_t reactors)
 {
     struct memory_plan p = {.limit = m->memory ? m->memory : UNKNOWN_MEMORY,
@@ -146,6 +156,7 @@ struct memory_plan memory_plan_make(const struct machine *m, const struct config
     uint64_t rest = plan_fixed(&p, cfg, reactors);
     while (p.reactors > 1 && pool_of_roles(&p, cfg) > rest / 2)
         rest = plan_fixed(&p, cfg, p.reactors - 1);
+    plan_limits(&p);
     p.registry = plan_registry(cfg, rest);
     rest = less(rest, p.registry);
     uint64_t records = plan_records(&p, cfg, rest / 2);

@@ -47,6 +47,11 @@ struct memory_plan {
     uint64_t recovery;     /* replay of the journals */
     uint64_t growth;       /* address space that the pools may reserve, to grow for large batches; 0: any */
 
+    /* Where growth ends. These are not in `total`: beyond `metadata` they use what other parts leave idle, and caches give back. */
+    uint64_t metadata_max; /* the cluster's metadata and this node's replicas (engine/meta/capacity.h) */
+    uint64_t segments_max; /* a number of closed segments (engine/log/log_limits.h) */
+    uint64_t aborted_max;  /* a number of aborted transactions; likewise */
+
     /* Not bytes, but entries (engine/log/format/producer_budget.h). */
     uint64_t producer_entries;  /* sluice.producer.entries.max, or what `producers` holds */
     uint64_t producer_followed; /* a follower may have so many */

@@ -51,6 +51,10 @@ struct log {
     uint32_t segments_n, segments_cap;
     struct producer_state producers;
     struct aborted_list aborted;
+    struct {
+        struct log_limits *in; // NULL: it is not counted yet
+        uint32_t segments, aborted;
+    } counted; // log_limits.c
     struct epoch_cache epochs;
     bool epochs_differ;       // valid batches contradict `epochs`, so reads do not compare the two
     bool aborts_unread;       // the log has markers that `aborted` may lack

@@ -133,7 +133,8 @@ struct recs {
     struct arena arena;
     struct raft_record *v;
     uint32_t n, cap;
-    int rc; // sticky
+    int rc;                    // sticky
+    struct capacity *capacity; // what the nodes hold with these records (capacity.c); NULL: not counted yet
 };
 
 struct meta;

@@ -16,6 +16,7 @@
 
 struct journal;
 struct log_home;
+struct log_limits;
 struct producer_budget;
 struct store;
 struct tier_env;
@@ -65,8 +66,9 @@ struct log_env {
     struct buf_pool *read_pool; // cold reads; apart from the tail (S13)
     struct journal *journal;    // NULL during recovery
     struct store *store;
-    uint64_t next_file_id; // extent cache keys are never reused
-    uint64_t dirty_bytes;  // appended, not yet written back, over all logs
+    struct log_limits *limits; // of the broker (log_limits.h); NULL: there are none
+    uint64_t next_file_id;     // extent cache keys are never reused
+    uint64_t dirty_bytes;      // appended, not yet written back, over all logs
     uint32_t dirty_logs;
     struct list_node dirty, ripe;   // logs with dirty bytes, oldest first (dirty.h)
     uint32_t short_of_memory;       // fibers that wait for memory which write-back frees

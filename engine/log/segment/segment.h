@@ -102,6 +102,7 @@ struct segment {
     bool lacks_end;      // recovery found offsets missing between its last batch and the next segment
     bool unverified;     // recovery could not follow its batches to the log's end
     bool touched;        // recovery laid bytes into it
+    bool stretched;      // it grows beyond its log's settings, because the broker has too many (log_limits.h)
     bool retired;        // not of the log any more: its last user frees it
     struct trash *trash; // its files wait to be removed; NULL: they do not, or did
     uint64_t trash_no;   // in their names then; 0: none yet
