@@ -388,7 +388,9 @@ static int listen_one(struct net *n, const struct cfg_listener *cl, char *err, s
 {
     io_sock socks[NET_DOORS];
     renew_first(n);
-    int got = net_listen_all(n, cl->host, cl->port, BACKLOG, socks);
+    // Kafka's default of 50 would drop connections when many clients return at once.
+    int64_t backlog = SL_MAX(cfg_int(n->cfg.cfg, CFG_SOCKET_LISTEN_BACKLOG_SIZE), (int64_t)BACKLOG);
+    int got = net_listen_all(n, cl->host, cl->port, (uint32_t)backlog, socks);
     if (got < 0) {
         snprintf(err, cap, "listeners=%s://%s:%u: %s", cl->name, cl->host, cl->port, strerror(-got));
         return got;

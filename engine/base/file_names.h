@@ -41,6 +41,7 @@
 #define RLOG_TAIL         "sluice.tail"
 #define TIER_FILE_NAME    "sluice.tier"
 #define ABORTED_SUMS_FILE "sluice.aborted"
+#define DELETED_FILE      "sluice.removed"
 #define SPARE_SUFFIX      ".spare.deleted"
 #define GIVEN_UP_SUFFIX   ".given-up"
 #define MOVE_MARK         "00000000000000000000.moving.deleted"

@@ -137,7 +137,8 @@
     X(LOG_RETENTION_CHECK_INTERVAL_MS, "log.retention.check.interval.ms", LONG, "300000", \
       AT_LEAST(1), MEDIUM, READ_ONLY, USED, 0, "How often retention checks for segments to delete.") \
     X(LOG_SEGMENT_DELETE_DELAY_MS, "log.segment.delete.delay.ms", LONG, "60000", AT_LEAST(0), HIGH, \
-      CLUSTER_WIDE, USED, 0, "Delay before the files of a deleted segment are removed from disk.") \
+      CLUSTER_WIDE, USED, 0, "Delay before the files of a deleted segment or topic are removed from disk, " \
+      "unless space is short.") \
     X(LOG_CLEANUP_POLICY, "log.cleanup.policy", LIST, "delete", ITEMS("compact|delete"), MEDIUM, \
       CLUSTER_WIDE, USED, 0, "Cleanup policy for old segments: delete, compact or both. Empty retains everything.") \
     X(LOG_CLEANER_ENABLE, "log.cleaner.enable", BOOLEAN, "true", ANY, MEDIUM, READ_ONLY, USED, \

@@ -54,7 +54,8 @@
       "SO_RCVBUF of accepted connections. With the default, -1 or a value above net.core.rmem_max, the kernel " \
       "sizes the buffer automatically (net.ipv4.tcp_rmem).") \
     X(SOCKET_LISTEN_BACKLOG_SIZE, "socket.listen.backlog.size", INT, "50", AT_LEAST(1), MEDIUM, \
-      READ_ONLY, ACCEPTED, 0, "Kafka's backlog of connections waiting to be accepted. Sluice uses a fixed backlog.") \
+      READ_ONLY, USED, 0, "Connections that may wait to be accepted, for each listener. Sluice uses at least " \
+      "1024, and the kernel at most net.core.somaxconn.") \
     X(SOCKET_CONNECTION_SETUP_TIMEOUT_MS, "socket.connection.setup.timeout.ms", LONG, "10000", ANY, \
       MEDIUM, READ_ONLY, ACCEPTED, 0, \
       "Kafka's timeout for opening a connection to another node.") \

@@ -32,7 +32,7 @@
       "Whether share groups may use the topic as their dead-letter topic.") \
     X(FILE_DELETE_DELAY_MS, "file.delete.delay.ms", LONG, "60000", AT_LEAST(0), USED, 0, \
       NUMBER(file_delete_delay_ms), SYNONYM(LOG_SEGMENT_DELETE_DELAY_MS), \
-      "Delay before the files of a deleted segment are removed from disk.") \
+      "Delay before the files of a deleted segment or topic are removed from disk, unless space is short.") \
     X(FLUSH_MESSAGES, "flush.messages", LONG, "9223372036854775807", AT_LEAST(1), USED, 0, \
       NUMBER(flush_messages), SYNONYM(LOG_FLUSH_INTERVAL_MESSAGES), \
       "With write.caching and flush.ms, a partition's records are written when so many wait in memory. 1 turns write " \

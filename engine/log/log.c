@@ -107,6 +107,7 @@ void log_env_init(struct log_env *env, struct reactor *r, struct store *store)
     list_init(&env->lru);
     list_init(&env->retained);
     list_init(&env->trash);
+    list_init(&env->kept);
     list_init(&env->streams);
     list_init(&env->idle);
     fiber_cond_init(&env->changed);

@@ -380,7 +380,10 @@ struct meta_drop {
     struct meta *m;
     struct meta_wait w;
     struct drop_req *all;
-    uint32_t spared; // as in struct shard_delete
+    // As in struct shard_delete.
+    uint32_t spared;
+    bool topic_deleted;
+    uint32_t topic_partitions;
 };
 // One request: for partitions of one shard. `stray`: as in struct shard_delete.
 void meta_drop_parts(struct meta_drop *run, const struct sl_uuid *id, const int32_t *ids, uint32_t n,

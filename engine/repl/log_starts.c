@@ -94,8 +94,9 @@ static void take(struct replicator *x, const struct starts *s, const struct kp_l
             const struct start key = {.topic = m->topics[t].name, .partition = in->partition_index};
             const struct start *asked = bsearch(&key, s->v, s->n, sizeof(key), by_name);
             if (asked && !in->error_code)
-                replica_learn_start(x->shard, &asked->topic_id, asked->partition, asked->leader_epoch,
-                                    in->offset);
+                replica_learn_start(
+                    x->shard, &asked->topic_id, asked->partition,
+                    &(struct leader_start){.leader_epoch = asked->leader_epoch, .offset = in->offset});
         }
 }
 

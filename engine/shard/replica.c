@@ -233,12 +233,12 @@ bool replica_disk_is_healthy(const struct part *p)
 }
 
 void replica_learn_start(struct shard *front, const struct sl_uuid *topic_id, int32_t partition,
-                         int32_t leader_epoch, int64_t start)
+                         const struct leader_start *start)
 {
     struct part *p = shard_find(front, topic_id, partition);
-    if (p && p->replica->role == REPLICA_FOLLOWS && p->replica->epoch == leader_epoch && !follower_busy(p) &&
-        !p->s->env.failed)
-        follower_follow_start(p, start);
+    if (p && p->replica->role == REPLICA_FOLLOWS && p->replica->epoch == start->leader_epoch &&
+        !follower_busy(p) && !p->s->env.failed)
+        follower_follow_start(p, start->offset);
 }
 
 static bool is_handing_over(const struct part *p)

@@ -83,9 +83,17 @@ bool replica_may_have_cached(const struct part *p);
 void replica_resign(struct part *p, const char *why);
 // Whether its log directory is neither full nor stalled.
 bool replica_disk_is_healthy(const struct part *p);
-// For a follower that does not fetch: the log of its leader in this epoch starts at `start`. Nothing happens in another role or epoch.
+// Where the log of the leader in `leader_epoch` starts, and what the metadata of that epoch says of this replica.
+struct leader_start {
+    int32_t leader_epoch;
+    int64_t offset;
+    int32_t epoch;  // of the leader's record there, or of its next one; -1: unknown
+    bool electable; // it is in the ISR or the ELR
+    bool spare;     // the high watermark stands still, and min.insync.replicas other replicas are electable
+};
+// For a follower that does not fetch. Nothing happens in another role or epoch.
 void replica_learn_start(struct shard *front, const struct sl_uuid *topic_id, int32_t partition,
-                         int32_t leader_epoch, int64_t start);
+                         const struct leader_start *start);
 
 // ---- the leader; nothing happens to a partition that does not lead ---------------------------------------------------------------
 // Proposes to go on without followers that have lagged for too long, or are outliers (slow_replicas.h).

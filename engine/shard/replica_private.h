@@ -152,5 +152,6 @@ void follower_fail(struct part *p, int error); // forgets what is still to be ap
 void follower_tell_idle(struct part *p);
 void follower_begin_after(struct part *p, struct log_history *h); // takes `h`, which is on malloc
 void follower_follow_start(struct part *p, int64_t leader_start);
+void follower_learn_start(struct part *p, const struct leader_start *start); // replica_learn_start
 
 #endif

@@ -342,6 +342,9 @@ struct shard_delete {
     uint32_t n;
     uint32_t spared; // bits: log directories in which they stay
     bool stray;      // their files are kept, under another name
+    // The topic itself is deleted, not only these replicas, so their files stay for file.delete.delay.ms.
+    bool topic_deleted;
+    uint32_t topic_partitions; // how many it had; 0: unknown
     int16_t error;
     void *owner;
     struct asker from;

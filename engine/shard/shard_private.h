@@ -146,6 +146,7 @@ struct disk_watch {
     uint64_t ticked_at, progress_at; // the last tick, and what dir_health said then
     bool busy;                       // writes were outstanding then
     uint64_t stuck_ns;               // and for so long none has completed
+    uint64_t no_space_at;            // as in dir_health, for this shard alone
 };
 
 // writeback.c
@@ -227,6 +228,8 @@ struct shard {
     struct decompress_ctx ctx;
     struct timer background, expiry, retention, trash, cleaner, decay, memory_check;
     struct disk_watch disk;
+    struct timer space;         // upkeep_watch_space
+    bool follower_is_full;      // one has asked for a log start since retention last began
     struct damage_watch damage; // of the front one, for its row
     struct {                    // caching.c
         bool stale, writing;
@@ -428,6 +431,8 @@ void upkeep_init(struct shard *s);
 void upkeep_start_timers(struct shard *s);
 void upkeep_stop(struct shard *s);        // no new work
 void upkeep_trash_later(struct shard *s); // segments were removed: their files are to be unlinked in time
+// Something may have become removable. If space is short, it then waits neither for the retention check nor for its delay.
+void upkeep_watch_space(struct shard *s);
 void upkeep_delete_records(struct shard *s, struct asker from, struct shard_trim *t);
 const char *upkeep_why(int rc); // in words, why what failed with `rc` is tried again later
 // cleaner.c
@@ -437,6 +442,12 @@ void cleaner_stop(struct shard *s);
 // disk_watch.c
 void disk_watch_start(struct shard *s);          // a write may be outstanding
 void disk_watch_error(struct shard *s, int err); // the result of one that allocates; any may be passed
+enum disk_space {
+    DISK_SPACE_AMPLE,
+    DISK_SPACE_LOW,  // less than a tenth of the volume, and less than 4 GiB
+    DISK_SPACE_NONE, // writes have just failed, or would soon
+};
+enum disk_space disk_watch_space(const struct shard *s); // makes a system call
 // writeback.c
 void writeback_init(struct shard *s);
 void writeback_look(struct shard *s);  // a commit has ended, or time has passed

@@ -91,8 +91,11 @@ struct log_env {
     struct list_node trash; // files of removed segments and deleted topics (trash.h)
     uint64_t trash_no;      // the last number given
     uint32_t trash_step;    // bytes that are freed at once
-    bool stopping;          // a clean stop is under way: fibers that wait for a fence give up
-    int failed;             // -errno once the directory is offline
+    struct list_node kept;  // directories of deleted topics that wait for their delay, oldest first
+    uint32_t kept_n;
+    bool short_of_space; // on this disk or a follower's: retention frees all that it can (retention.c)
+    bool stopping;       // a clean stop is under way: fibers that wait for a fence give up
+    int failed;          // -errno once the directory is offline
     // Fibers wait here for all state of this shard and its logs. It is broadcast when a commit group is durable, the journal has room, a
     // fiber leaves a gate or ends, a partition is released, and when the shard fails or stops (docs/internals/storage.md).
     struct fiber_cond changed;

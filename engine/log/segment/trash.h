@@ -18,13 +18,19 @@ struct log_env;
 struct segment;
 struct trash;
 
-enum { TRASH_STEP = 4 << 20 }; // bytes that one step frees at most
+enum { TRASH_STEP = 4 << 20 };   // bytes that one step frees at most
+enum { TRASH_KEPT_MAX = 16384 }; // directories of a shard
 
 // What file `k` of a segment is called when it is removed; 0: its records.
 void trash_path(const char *dir, int64_t base, uint64_t number, size_t k, char *out, size_t cap);
 // No suspension. A directory that is called *-delete by now goes at once. On lack of memory the next start removes it.
 void trash_add_dir(struct log_env *env, const char *path);
-// Fiber. Adds the directories in `dir` that deletions of an earlier life left behind. 0 or -errno.
+// The same for that of a deleted topic, which stays for `delay_ms`, also across a clean stop. Beyond TRASH_KEPT_MAX the oldest go.
+void trash_keep_dir(struct log_env *env, const char *path, int64_t delay_ms);
+// No suspension. Everything is due now, because space is short. Returns how many kept directories that concerns.
+uint32_t trash_hurry(struct log_env *env);
+// Fiber. Adds the directories in `dir` that deletions of an earlier life left behind. The delay of those that were kept begins
+// again, as in Kafka. 0 or -errno.
 int trash_add_left(struct log_env *env, const char *dir);
 // Fiber. Whether `name` in `dir` is a long file of a segment that an earlier life removed, and did not get to: it goes when its
 // shard runs, so that a start does not wait for it. False: it is the caller's, as it is where less than a GiB is left.

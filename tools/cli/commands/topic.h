@@ -51,6 +51,7 @@ int topic_create(struct cli *c);
 int topic_alter(struct cli *c);
 int topic_delete(struct cli *c);
 int topic_trim(struct cli *c);
+int topic_restore(struct cli *c);
 int topic_size(struct cli *c);
 
 #endif
