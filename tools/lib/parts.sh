@@ -272,6 +272,7 @@ part_machine() {
     local all=()
     long && all=(--long)
     counted tests/clients/memory "$BUILD" "${all[@]}"
+    counted tests/clients/floods "$BUILD" "${all[@]}"
     counted tests/clients/overload "$BUILD" "${all[@]}"
     counted tests/clients/paused "$BUILD" "${all[@]}"
     if long; then counted tests/clients/backlog "$BUILD"; fi
