@@ -6,6 +6,7 @@
 
 #include "engine/io/descriptors.h"
 #include "engine/io/expiry_clock.h"
+#include "engine/shard/recent_failures.h"
 #include "engine/shard/slow_brokers.h"
 #include "engine/shard/slow_follower.h"
 #include "net/api/common.h"
@@ -76,6 +77,32 @@ static const struct {
      "times that a damaged metadata file was found",
      "Check the drive, and before a restart search the broker's log for `written again from memory`"},
 };
+
+// A client that is locked out retries, whereas a few failures are mistyped passwords and port scans.
+enum { LOCKED_OUT = 10 };
+
+static void warn_of_recent_failures(struct report rep)
+{
+    static const struct {
+        const char *check, *counted;
+        uint64_t least;
+    } KINDS[RECENT_KINDS] = {
+        [RECENT_HANDSHAKES] = {"TLS handshakes", "failed TLS handshakes", LOCKED_OUT},
+        [RECENT_AUTHENTICATIONS] = {"authentication", "failed authentications", LOCKED_OUT},
+        [RECENT_DROPPED_LETTERS] = {"dead letters", "records archived without a dead letter", 1},
+        [RECENT_DELAYED_LETTERS] = {"dead letters", "failed attempts to write dead letters", 1},
+        [RECENT_EXPIRED_RECORDS] = {"timestamps", "records that arrived already expired", 1},
+    };
+    const struct net *n = rep.r->net;
+    char cause[RECENT_CAUSE_MAX];
+    for (enum recent_kind i = 0; i < RECENT_KINDS; i++) {
+        uint64_t count = recent_failures_read(n->cfg.health, i, reactor_now(n->r), cause);
+        if (count >= KINDS[i].least)
+            add(rep, KP_FINDING_WARNING, KINDS[i].check,
+                "%s in the last %d minutes: %" PRIu64 ". The latest %s", KINDS[i].counted, RECENT_MINUTES,
+                count, cause);
+    }
+}
 
 static void warn_of_slow_follower(struct report rep)
 {
@@ -158,6 +185,7 @@ void report_health(struct req *r, struct kp_describe_configs_response_describe_c
     report_slow_brokers(rep);
     warn_of_slow_follower(rep);
     judge_clock(rep);
+    warn_of_recent_failures(rep);
     for (size_t i = 0; i < SL_ARRAY_LEN(FINDINGS); i++) {
         uint64_t n = report_metric(r->net, FINDINGS[i].metric);
         if (n)

@@ -104,6 +104,8 @@ void conn_maybe_free(struct conn *c)
     struct net *n = c->net;
     if (!c->closing || c->ops || c->requests_n || c->receiving || wire_busy(&c->wire))
         return;
+    if (c->wire.tls)
+        lockout_check_handshake(c);
     census_closed(c);
     conn_discard(n, c->wire.sock);
     fetch_keep_free(c, true);
@@ -247,7 +249,8 @@ void conn_end(struct conn *c, const char *why, bool mute)
 // answered, a waiting request at once.
 static void recv_ended(struct conn *c, int32_t res)
 {
-    if (res < 0) {
+    // A client that rejects our certificate often resets the connection right behind its alert, which is still read.
+    if (res < 0 && (!c->wire.tls || tls_ready(c->wire.tls))) {
         conn_close(c, NULL);
         return;
     }
@@ -310,15 +313,14 @@ static void secured(struct conn *c)
 
 static void open_failed(struct conn *c, int32_t rc)
 {
-    reactor_count(c->net->r, METRIC_TLS_HANDSHAKES_FAILED, !tls_ready(c->wire.tls));
     if (rc && rc != -ENOMSG && !tls_ready(c->wire.tls))
         login_failed(c);
     if (rc == 0)
         recv_ended(c, 0);
     else if (rc == -ENOMSG)
-        SL_LOG_EVERY(1000, SL_WARN, "net",
-                     "%s speaks plaintext on listener %s: it needs security.protocol=%s", c->peer,
-                     c->listener->name, c->logs_in ? "SASL_SSL" : "SSL");
+        lockout_note_plaintext(c);
+    else if (!tls_ready(c->wire.tls))
+        lockout_check_handshake(c);
     else
         SL_LOG_EVERY(1000, SL_INFO, "net", "TLS with %s on listener %s failed: %s", c->peer,
                      c->listener->name, tls_why(c->wire.tls));

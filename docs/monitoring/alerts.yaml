@@ -146,6 +146,18 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} closed connections for lack of response memory: fix the client that its log names, or add memory"
+      - alert: SluiceHandshakesFailing
+        expr: sum without (result) (increase(sluice_tls_handshakes_total{result="failed"}[5m])) >= 10
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "TLS handshakes with {{ $labels.instance }} keep failing: `sluice doctor` names a client and the cause"
+      - alert: SluiceAuthenticationsFailing
+        expr: sum without (result) (increase(sluice_logins_total{result="failed"}[5m])) >= 10
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Authentications at {{ $labels.instance }} keep failing: search its log for `login failed`"
       - alert: SluiceKeystoreRejected
         expr: sluice_tls_rejected_stores > 0
         for: 10m

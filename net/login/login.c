@@ -108,6 +108,9 @@ static void note_failure(struct login *g, const char *mechanism, const char *why
     if (g->failed)
         return;
     reactor_count(c->net->r, METRIC_LOGINS_FAILED, 1);
+    lockout_note_authentication(
+        c,
+        "check the client's sasl.mechanism and sasl.jaas.config. Search the broker's log for `login failed`");
     if (!login_failed(c) && !sl_log_every_due(&beyond_rate, 100, &unlogged))
         return;
     if (unlogged)
@@ -238,6 +241,8 @@ bool login_admits(struct req *r)
                  "sasl.mechanism and credentials; client=%s",
                  c->peer, kp_api_find(r->key)->name, c->listener->name,
                  c->wire.tls ? "SASL_SSL" : "SASL_PLAINTEXT", r->client);
+    lockout_note_authentication(
+        c, "the client does not authenticate: set its security.protocol and sasl.mechanism");
     req_close(r, "a request before authentication");
     return false;
 }
@@ -351,6 +356,8 @@ static void withhold(struct login *g, enum sasl_step outcome, uint64_t wait)
         c->peer, c->listener->name, g->sasl.known ? sbuf_cstr(&g->sasl.user) : "?");
     if (wait == LOGIN_NO_TURN) {
         reactor_count(c->net->r, METRIC_LOGINS_FAILED, 1);
+        lockout_note_authentication(c, "more have failed than sluice.login.failures.per.ip allows. Search "
+                                       "the broker's log for `login failed`");
         (void)login_failed(c);
         g->phase = LOGIN_REFUSED;
         req_close(take_pending(g), "too many authentications of its user name have failed");

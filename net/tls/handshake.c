@@ -24,10 +24,12 @@ static const char *advice(unsigned long e)
     case SSL_R_CERTIFICATE_VERIFY_FAILED:
         return "the client's certificate is rejected by our truststore";
     case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
-        return "the client does not trust the issuer of our certificate";
+        return "the client does not trust the issuer of our certificate: add it to the client's "
+               "ssl.truststore.location";
     case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
     case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
-        return "the client does not trust our certificate, or connects by a name that it lacks";
+        return "the client's ssl.truststore.location does not cover our certificate, or it connects by a "
+               "name that the certificate lacks";
     case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED:
         return "our certificate has expired, by the client's clock";
     case SSL_R_UNSUPPORTED_PROTOCOL:

@@ -74,7 +74,7 @@ __attribute__((format(printf, 2, 3))) int cli_wrong(struct cli *c, const char *f
 void cli_done(struct cli *c, const char *kind, const char *name, const char *done);
 // Asks the person, unless --yes was given. False: no. Who cannot be asked has to give --yes.
 __attribute__((format(printf, 2, 3))) bool cli_sure(struct cli *c, const char *fmt, ...);
-// For a command that earlier releases ran without a question, after it has warned: as cli_sure, but a script continues.
+// For a command that earlier releases ran without asking, after it has warned: as cli_sure, but a script continues.
 bool cli_sure_on_terminal(struct cli *c, const char *question);
 
 // CLI_OK, or CLI_FAILED after a failure.

@@ -3,6 +3,36 @@ rule_files:
   - alerts.yaml
 evaluation_interval: 1m
 tests:
+  # Instance b has a few failures among many successes.
+  - interval: 1m
+    input_series:
+      - series: 'sluice_tls_handshakes_total{instance="a",result="failed"}'
+        values: "0x10 0+60x20"
+      - series: 'sluice_tls_handshakes_total{instance="b",result="failed"}'
+        values: "0+1x30"
+      - series: 'sluice_tls_handshakes_total{instance="b",result="ok"}'
+        values: "0+500x30"
+      - series: 'sluice_logins_total{instance="a",result="failed"}'
+        values: "0x10 0+60x20"
+      - series: 'sluice_logins_total{instance="b",result="failed"}'
+        values: "0+1x30"
+    alert_rule_test:
+      - eval_time: 14m
+        alertname: SluiceHandshakesFailing
+      - eval_time: 20m
+        alertname: SluiceHandshakesFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "TLS handshakes with a keep failing: `sluice doctor` names a client and the cause"
+      - eval_time: 14m
+        alertname: SluiceAuthenticationsFailing
+      - eval_time: 20m
+        alertname: SluiceAuthenticationsFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "Authentications at a keep failing: search its log for `login failed`"
   - interval: 1m
     input_series:
       - series: 'sluice_scrub_overdue{instance="a"}'
