@@ -10,6 +10,7 @@
 #include "engine/shard/slow_brokers.h"
 #include "engine/shard/slow_follower.h"
 #include "net/api/common.h"
+#include "net/share/share.h"
 #include "proto/checkup.h"
 
 enum { ENTRIES_MAX = 64, FINDING_MAX = 1024, FILES_PER_REPLICA = 4, FILES_FOR_CONNECTIONS = 1024 };
@@ -104,6 +105,32 @@ static void warn_of_recent_failures(struct report rep)
     }
 }
 
+// One finding for each reason.
+static void warn_of_dead_letter_topics(struct report rep)
+{
+    const struct meta_image *img = net_image(rep.r->net);
+    struct {
+        const char *why, *example;
+        uint32_t groups;
+    } found[8] = {0};
+    for (const struct meta_resource *g = img->resources; g < img->resources + img->resources_n; g++) {
+        const char *why = g->type == META_RES_GROUP ? share_letters_obstacle(rep.r->net, g) : NULL;
+        size_t i = 0;
+        if (!why)
+            continue;
+        while (i + 1 < SL_ARRAY_LEN(found) && found[i].why && found[i].why != why)
+            i++;
+        found[i].why = why;
+        found[i].groups++;
+        if (!found[i].example && auth_sees(rep.r, ACL_DESCRIBE, ACL_GROUP, kp_str_of(g->name)))
+            found[i].example = g->name;
+    }
+    for (size_t i = 0; i < SL_ARRAY_LEN(found) && found[i].why; i++)
+        add(rep, KP_FINDING_SHARED, "dead letters",
+            "groups that get no dead letters in their errors.deadletterqueue.topic.name: %u%s%.255s; %s",
+            found[i].groups, found[i].example ? ", such as " : "", found[i].example ?: "", found[i].why);
+}
+
 static void warn_of_slow_follower(struct report rep)
 {
     const struct net *n = rep.r->net;
@@ -186,6 +213,7 @@ void report_health(struct req *r, struct kp_describe_configs_response_describe_c
     warn_of_slow_follower(rep);
     judge_clock(rep);
     warn_of_recent_failures(rep);
+    warn_of_dead_letter_topics(rep);
     for (size_t i = 0; i < SL_ARRAY_LEN(FINDINGS); i++) {
         uint64_t n = report_metric(r->net, FINDINGS[i].metric);
         if (n)

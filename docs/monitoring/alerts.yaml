@@ -146,6 +146,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} closed connections for lack of response memory: fix the client that its log names, or add memory"
+      - alert: SluiceDeadLettersDropped
+        expr: increase(sluice_share_dead_letters_dropped_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} archives rejected records without their dead letters: `sluice doctor` names the setting"
       - alert: SluiceHandshakesFailing
         expr: sum without (result) (increase(sluice_tls_handshakes_total{result="failed"}[5m])) >= 10
         for: 5m

@@ -5,8 +5,10 @@
 #include "net/share/share_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/config/dead_letters.h"
 #include "engine/coord/share/letters.h"
 #include "engine/io/expiry_clock.h"
+#include "engine/shard/recent_failures.h"
 #include "net/cluster/cluster.h"
 #include "proto/gen/produce_request.h"
 #include "proto/gen/produce_response.h"
@@ -139,16 +141,46 @@ static uint64_t archive(struct share_writer *w, int64_t end)
     return share_window_archive(&w->part->window, w->due, w->letters.due_n, end);
 }
 
+static void note_failure(struct net *n, enum recent_kind kind, uint64_t count, const char *why)
+{
+    char cause[RECENT_CAUSE_MAX];
+    (void)snprintf(cause, sizeof(cause), "cause: %s. The broker's log names the group and the topic", why);
+    recent_failures_add(n->cfg.health, kind, reactor_now(n->r), count, cause);
+}
+
+static void count_dropped(struct net *n, uint64_t records, const char *why)
+{
+    reactor_count(n->r, METRIC_SHARE_LETTERS_DROPPED, records);
+    note_failure(n, RECENT_DROPPED_LETTERS, records, why);
+}
+
 static void drop(struct share_writer *w, int64_t end, const char *why)
 {
     uint64_t records = archive(w, end);
-    reactor_count(w->net->r, METRIC_SHARE_LETTERS_DROPPED, records);
+    count_dropped(w->net, records, why);
     SL_LOG_EVERY(
         1000, SL_ERROR, "share",
         "records are archived without dead letters: group=%s partition=%s-%d offset=%lld records=%llu "
         "topic=%s error=%s",
         w->letters.group, w->source, w->letters.partition, (long long)w->due->first,
         (unsigned long long)records, w->set.letter_topic, why);
+}
+
+static const char *level_refusal(const struct net *n)
+{
+    return dead_letters_check_level(meta_feature_level(net_image(n), "share.version"));
+}
+
+void share_part_skipped_letters(struct share_part *p, uint64_t records)
+{
+    struct share_group *g = p->group;
+    const char *topic = share_settings(g)->letter_topic, *why = level_refusal(g->net);
+    if (!topic[0] || !why)
+        return;
+    count_dropped(g->net, records, why);
+    SL_LOG_EVERY(10000, SL_ERROR, "share",
+                 "records are archived without dead letters: group=%s records=%llu topic=%s error=%s", g->id,
+                 (unsigned long long)records, topic, why);
 }
 
 // A lasting error concerns the records below offset `end`. Too few brokers for a new topic may be a passing state.
@@ -161,29 +193,38 @@ static void fail(struct share_writer *w, int16_t error, int64_t end)
         return;
     }
     retry_later(w, &w->part->letters.failed_writes);
-    if (w->part->letters.failed_writes > PAUSE_DOUBLINGS)
-        SL_LOG_EVERY(
-            10000, SL_WARN, "share",
-            "dead letters are delayed, which can stop the group: repair the topic, or delete the group's "
-            "errors.deadletterqueue.topic.name to drop them; group=%s partition=%s-%d topic=%s error=%s",
-            w->letters.group, w->source, w->letters.partition, w->set.letter_topic, kerr_name(error));
+    if (w->part->letters.failed_writes <= PAUSE_DOUBLINGS)
+        return;
+    note_failure(w->net, RECENT_DELAYED_LETTERS, 1,
+                 error == KERR_NOT_ENOUGH_REPLICAS ? "the dead-letter topic is below its min.insync.replicas"
+                                                   : kerr_name(error));
+    SL_LOG_EVERY(
+        10000, SL_WARN, "share",
+        "dead letters are delayed, which can stop the group: repair the topic, or delete the group's "
+        "errors.deadletterqueue.topic.name to drop them; group=%s partition=%s-%d topic=%s error=%s",
+        w->letters.group, w->source, w->letters.partition, w->set.letter_topic, kerr_name(error));
 }
 
 // ---- the topic -------------------------------------------------------------------------------------------------------
 // Why the topic takes no dead letters, or NULL. `t` is NULL if it does not exist.
 static const char *topic_refusal(const struct config *cfg, const char *name, const struct meta_topic *t)
 {
-    const char *prefix = cfg_str(cfg, CFG_ERRORS_DEADLETTERQUEUE_TOPIC_NAME_PREFIX);
-    if (!name[0] || !strncmp(name, "__", 2))
-        return "errors.deadletterqueue.topic.name must not be empty or start with __";
-    if (prefix && strncmp(name, prefix, strlen(prefix)) != 0)
-        return "the topic's name must start with errors.deadletterqueue.topic.name.prefix";
-    if (t && !t->config->dead_letters)
-        return "the topic needs errors.deadletterqueue.group.enable=true";
-    if (!t && !cfg_bool(cfg, CFG_ERRORS_DEADLETTERQUEUE_AUTO_CREATE_TOPICS_ENABLE))
-        return "the topic does not exist; create it, or set "
-               "errors.deadletterqueue.auto.create.topics.enable=true";
-    return NULL;
+    return dead_letters_check_topic(&(struct dead_letter_topic){
+        .name = name,
+        .prefix = cfg_str(cfg, CFG_ERRORS_DEADLETTERQUEUE_TOPIC_NAME_PREFIX),
+        .exists = t != NULL,
+        .enabled = t && t->config->dead_letters,
+        .auto_create = cfg_bool(cfg, CFG_ERRORS_DEADLETTERQUEUE_AUTO_CREATE_TOPICS_ENABLE)});
+}
+
+const char *share_letters_obstacle(const struct net *n, const struct meta_resource *group)
+{
+    char name[SHARE_TOPIC_TEXT] = "";
+    share_read_letter_topic(group, name);
+    if (!name[0])
+        return NULL;
+    return level_refusal(n)
+               ?: topic_refusal(net_config(n), name, meta_find_topic(net_image(n), name, strlen(name)));
 }
 
 // Success is LEADER_NOT_AVAILABLE too: the next attempt finds the topic.

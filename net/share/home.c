@@ -4,6 +4,7 @@
 
 #include "engine/base/duration.h"
 #include "engine/config/config_groups.h"
+#include "engine/config/dead_letters.h"
 #include "engine/config/memory_plan.h"
 #include "engine/coord/groups/group.h"
 
@@ -122,10 +123,9 @@ static const char *behind(const struct meta_resource *own, const char *key, cons
     return text && !strncasecmp(text, word, strlen(word)) ? text + strlen(word) : NULL;
 }
 
-// `out` is zeroed.
-static void read_topic_name(const struct meta_resource *own, const char *key, char out[SHARE_TOPIC_TEXT])
+void share_read_letter_topic(const struct meta_resource *group, char out[SHARE_TOPIC_TEXT])
 {
-    const char *text = behind(own, key, "");
+    const char *text = behind(group, DEAD_LETTERS_TOPIC_KEY, "");
     size_t n = text ? strlen(text) : 0;
     while (n && isspace((unsigned char)text[n - 1]))
         n--;
@@ -152,7 +152,7 @@ const struct share_settings *share_settings(struct share_group *g)
         .reset = behind(own, "share.auto.offset.reset", "earliest") ? SHARE_EARLIEST : SHARE_LATEST};
     if (duration && iso_duration_ms(duration, &g->set.reset_ms))
         g->set.reset = SHARE_BY_DURATION;
-    read_topic_name(own, "errors.deadletterqueue.topic.name", g->set.letter_topic);
+    share_read_letter_topic(own, g->set.letter_topic);
     return &g->set;
 }
 

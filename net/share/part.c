@@ -6,6 +6,7 @@
 #include "net/share/share_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/config/dead_letters.h"
 
 enum { PAUSE_MS = 500 };
 
@@ -249,7 +250,8 @@ int16_t share_part_check(struct share_part *p)
     p->leader_epoch = epoch;
     p->window.delivery_limit = set->delivery_limit;
     p->window.max_locks = set->max_locks;
-    p->window.dead_letters = set->letter_topic[0] && meta_feature_level(img, "share.version") >= 2;
+    p->window.dead_letters =
+        set->letter_topic[0] && !dead_letters_check_level(meta_feature_level(img, "share.version"));
     return p->absent;
 }
 
@@ -340,6 +342,8 @@ static void step(struct ready *w)
         load_or_write(p, now);
         share_part_write_letters(p);
     }
+    if (!p->window.dead_letters && (p->window.rejected || p->window.given_up))
+        share_part_skipped_letters(p, p->window.rejected + p->window.given_up);
     count(n->r, &p->window);
     set_timer(p, now);
     if (!list_empty(&p->links) || !at_rest(p))

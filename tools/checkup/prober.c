@@ -101,6 +101,19 @@ static void take_slow_brokers(const struct prober *c, const listed_broker *b)
     }
 }
 
+// What follows from the metadata is taken from the broker with the newest.
+static void take_shared(struct checkup *k, const struct visit *v)
+{
+    const int32_t prefix = sizeof(KP_FINDING_SHARED) - 1;
+    for (int32_t i = 0; i < v->report.configs_n; i++) {
+        struct kp_str name = v->report.configs[i].name, text = v->report.configs[i].value;
+        if (text.n > 0 && name.n > prefix && begins_with(name, KP_FINDING_SHARED))
+            checkup_add_finding(k, CHECKUP_WARNING, -1,
+                                text_of(k, (struct kp_str){name.p + prefix, name.n - prefix}),
+                                text_of(k, text));
+    }
+}
+
 int prober_run(struct prober *c, bool thorough, struct arena *a, struct checkup *k)
 {
     *k = (struct checkup){.arena = a, .quorum.leader = -1};
@@ -115,6 +128,7 @@ int prober_run(struct prober *c, bool thorough, struct arena *a, struct checkup 
         take_broker(c, &source->visit.cluster.brokers[i]);
     for (int32_t i = 0; i < source->visit.cluster.brokers_n; i++)
         take_slow_brokers(c, &source->visit.cluster.brokers[i]);
+    take_shared(k, &source->visit);
     int rc = prober_ask_topics(source, thorough);
     if (rc)
         return sl_fail(c->error, sizeof(c->error), rc, "%s", client_error(source->client));

@@ -2,14 +2,16 @@
 
 import contextlib
 import random
+import shlex
 import time
 
-from lib import batch, drivers, share, tiering, wire
+from lib import batch, drivers, logins, share, tiering, wire
 from lib.results import check, same
 from lib.spec import Apis, Caller
 from lib.wait import wait_until
 
 from cases import share_groups
+from cases.cli import Cli
 from cases.share_groups import send
 from cases.state_handover import Transaction, ask
 
@@ -244,9 +246,42 @@ def tiered(apis, broker):
 
 def metrics(broker):
     """Ours only. They count the tests before this one."""
-    wanted = {"letters": 212, "letters_uncopied": 2, "letters_dropped": 5, "letter_writes_failed": 1}
+    wanted = {"letters": 212, "letters_uncopied": 2, "letters_dropped": 6, "letter_writes_failed": 1}
     wait_until(lambda: tiering.metric(broker, "sluice_share_dead_letters_total") >= wanted["letters"], 30, "the last write to count")
     same(wanted, {name: tiering.metric(broker, f"sluice_share_dead_{name}_total") for name in wanted}, "metrics")
+
+
+def reported(ctx, apis):
+    """Ours only. On a new broker, `config set`, the log and doctor name each reason for missing letters until it is removed."""
+    broker = ctx.broker(share.CONFIG | {"log.retention.ms": -1}, name="reported")
+    cli = Cli(ctx, broker.bootstrap)
+
+    def name_topic(topic):
+        return cli.run("config", "set", "group", "jobs", f"{KEY}topic.name={topic}")[1]
+
+    def findings(start):
+        return [r["finding"] for r in cli.rows("doctor", "--timeout", "60s") if r["check"] == "dead letters" and start in r["finding"]]
+
+    def expect_reason(topic, reason):
+        check(reason in (said := name_topic(topic)), f"config set does not name {reason}: {said}")
+        wait_until(lambda: any("such as jobs" in text and reason in text for text in findings("groups that")), 60, f"{reason} in doctor")
+        return said
+
+    prepare(broker, "jobs")
+    said = expect_reason("dlq.jobs", "share.version=2")
+    send(broker, "jobs", [b"v"] * 5)
+    settle(reject(apis, broker, "jobs", 5))
+    logins.logged(broker, "topic=dlq.jobs error=dead letters need share.version=2")
+    (dropped,) = findings("records archived")
+    check("minutes: 5." in dropped and "share.version" in dropped, f"doctor says: {dropped}")
+    cli.run(*shlex.split(said.split("`sluice ")[1].split("`")[0]))
+    cli.run("topic", "create", "dlq.closed")
+    expect_reason("dlq.closed", KEY + "group.enable")
+    expect_reason("dlq.absent", KEY + "auto.create.topics.enable")
+    expect_reason("jobs", KEY + "topic.name.prefix")
+    same("", name_topic("dlq.jobs"), "warnings of a topic that takes letters")
+    wait_until(lambda: not findings("groups that"), 60, "the finding to end")
+    broker.stop()
 
 
 def run(ctx):
@@ -257,6 +292,7 @@ def run(ctx):
         cases = {t.__name__.replace("_", "-"): lambda t=t: t(apis, broker) for t in tests}
         if not ctx.upstream:
             cases |= {"tiered": lambda: tiered(apis, broker), "metrics": lambda: metrics(broker)}
+            cases["reported"] = lambda: reported(ctx, apis)
         if ctx.long:
             cases["java"] = lambda: java(ctx, broker)
         cases["kills"] = lambda: kills(apis, broker, 1 if ctx.upstream else 12 if ctx.long else 2)

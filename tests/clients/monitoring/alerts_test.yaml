@@ -3,6 +3,19 @@ rule_files:
   - alerts.yaml
 evaluation_interval: 1m
 tests:
+  - interval: 1m
+    input_series:
+      - series: 'sluice_share_dead_letters_dropped_total{instance="a"}'
+        values: "0x10 5x30"
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: SluiceDeadLettersDropped
+      - eval_time: 14m
+        alertname: SluiceDeadLettersDropped
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "a archives rejected records without their dead letters: `sluice doctor` names the setting"
   # Instance b has a few failures among many successes.
   - interval: 1m
     input_series:

@@ -5,7 +5,7 @@
 #include "proto/gen/describe_configs_request.h"
 #include "proto/gen/describe_configs_response.h"
 #include "tools/cli/commands.h"
-#include "tools/cli/commands/topic.h"
+#include "tools/cli/commands/preview.h"
 #include "engine/base/sort.h"
 
 typedef struct kp_describe_configs_response_describe_configs_resource_result setting;
@@ -149,5 +149,7 @@ int config_set_command(struct cli *c)
     if (!topic_configure(c, type, name, changes, n))
         return CLI_FAILED;
     cli_done(c, c->args->rest[0], *name ? name : "default", "changed");
+    if (type == RESOURCE_GROUP)
+        preview_dead_letters(c, changes, n);
     return CLI_OK;
 }

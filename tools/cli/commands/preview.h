@@ -1,0 +1,18 @@
+// Commands that change settings say through these functions what the change will destroy or leave without effect. They print warnings.
+// What the user may not read is left out, and never fails the command. The command's fiber.
+#ifndef SLUICE_TOOLS_CLI_COMMANDS_PREVIEW_H
+#define SLUICE_TOOLS_CLI_COMMANDS_PREVIEW_H
+
+#include "tools/cli/commands/overrides.h"
+
+// ---- preview.c
+// The last change of `key`; NULL: there is none.
+const struct topic_change *preview_find(const struct topic_change *changes, uint32_t n, const char *key);
+// Describes `keys`, a list that ends with NULL, with their synonyms. A broker is asked itself. NULL: there is no response.
+const config_list *preview_describe(struct cli *c, int8_t type, const char *name, const char *const *keys);
+// In the command's arena. NULL: it is not listed or has no value, or `list` is NULL.
+const char *preview_value(struct cli *c, const config_list *list, const char *key);
+// After a group's configs have changed: warns if it will get no dead letters in the topic that the change names.
+void preview_dead_letters(struct cli *c, const struct topic_change *changes, uint32_t n);
+
+#endif
