@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "engine/coord/share/state.h"
 #include "engine/io/descriptors.h"
 #include "engine/io/expiry_clock.h"
 #include "engine/shard/recent_failures.h"
@@ -131,6 +132,23 @@ static void warn_of_dead_letter_topics(struct report rep)
             found[i].groups, found[i].example ? ", such as " : "", found[i].example ?: "", found[i].why);
 }
 
+static void warn_of_internal_topics(struct report rep)
+{
+    const struct meta_image *img = net_image(rep.r->net);
+    for (uint32_t i = 0; i < img->topics_n; i++) {
+        const struct meta_topic *t = img->topics[i];
+        if (!t->internal || !(t->config->cleanup_policy & CFG_CLEANUP_DELETE) ||
+            (t->config->retention_ms < 0 && t->config->retention_bytes < 0))
+            continue;
+        add(rep, KP_FINDING_SHARED, "internal topics",
+            "retention can delete records of %s that its coordinator still needs: run `sluice topic alter %s "
+            "%s`",
+            t->name, t->name,
+            strcmp(t->name, COORD_SHARE_TOPIC) != 0 ? "cleanup.policy=compact"
+                                                    : "retention.ms=-1 retention.bytes=-1");
+    }
+}
+
 static void warn_of_slow_follower(struct report rep)
 {
     const struct net *n = rep.r->net;
@@ -214,6 +232,7 @@ void report_health(struct req *r, struct kp_describe_configs_response_describe_c
     judge_clock(rep);
     warn_of_recent_failures(rep);
     warn_of_dead_letter_topics(rep);
+    warn_of_internal_topics(rep);
     for (size_t i = 0; i < SL_ARRAY_LEN(FINDINGS); i++) {
         uint64_t n = report_metric(r->net, FINDINGS[i].metric);
         if (n)

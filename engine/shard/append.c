@@ -15,6 +15,7 @@
 #include "engine/base/crc32c.h"
 #include "engine/io/expiry_clock.h"
 #include "engine/io/shortage.h"
+#include "engine/shard/expired_private.h"
 #include "engine/shard/prevalidated.h"
 #include "engine/shard/sequence_gaps.h"
 
@@ -194,7 +195,8 @@ void append_duplicate(struct part *p, struct shard_append_part *ap, const struct
 }
 
 // Appends a validated batch. The CRC is verified in the copying pass, unless the header had to change.
-static void append_store(struct part *p, struct shard_append_part *ap, struct validate_result *res)
+static void append_store(struct part *p, struct shard_append_part *ap, struct validate_result *res,
+                         int64_t now_ms)
 {
     struct shard *s = p->s;
     struct log_append la = {
@@ -237,6 +239,7 @@ static void append_store(struct part *p, struct shard_append_part *ap, struct va
     p->use.appends++;
     p->use.records_in += (uint64_t)la.info.record_count;
     p->use.bytes_in += la.bytes;
+    expired_check(p, &la.info, now_ms);
     if (append_is_marker(ap))
         producer_state_txn_ended(log_producers(p->log), la.info.producer_id, ap->txn_ticket);
     if (sl_unlikely(ap->at))
@@ -333,7 +336,7 @@ static void append_checked(struct part *p, struct shard_append_part *ap, const s
     if (err)
         append_finish(s, ap, err, NULL);
     else
-        append_store(p, ap, res);
+        append_store(p, ap, res, r->now_ms);
 }
 
 // ---- room ----------------------------------------------------------------------------------------------------------------

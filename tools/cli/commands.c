@@ -49,9 +49,10 @@ static const struct cli_option CREATE[] = {
 static const struct cli_option ALTER[] = {
     {"partitions", 'p', "N", "Increase the number of partitions to N", CLI_WORD},
     {"unset", 'u', "KEY", "Reset this key to its default (repeatable)", CLI_WORD},
+    YES,
     END};
 static const struct cli_option UNSET[] = {
-    {"unset", 'u', "KEY", "Reset this key to its default (repeatable)", CLI_WORD}, END};
+    {"unset", 'u', "KEY", "Reset this key to its default (repeatable)", CLI_WORD}, YES, END};
 static const struct cli_option SURE[] = {YES, END};
 static const struct cli_option TRIM[] = {
     {"before", 0, "PLACE",
@@ -204,7 +205,8 @@ const struct cli_command cli_commands[] = {
      CREATE, topic_create, 1, -1, CLI_WORD},
     {"topic alter", "TOPIC [KEY=VALUE...]", "change a topic's configuration, or add partitions",
      "Adding partitions does not move existing records, but new records with the same key may go to another "
-     "partition.",
+     "partition. It warns of the records that a shorter retention expires, and of what an internal topic "
+     "loses, and on a terminal it then asks.",
      ALTER, topic_alter, 1, -1, CLI_TOPIC},
     {"topic delete", "TOPIC...", "delete topics and their records", NULL, SURE, topic_delete, 1, -1,
      CLI_TOPIC},
@@ -477,8 +479,9 @@ const struct cli_command cli_commands[] = {
      "show configuration values that differ from their defaults", NULL, NULL, config_diff_command, 1, 2,
      CLI_WORD},
     {"config set", "topic|broker|group|metrics NAME KEY=VALUE...", "change dynamic configuration",
-     "sluice config set broker default log.retention.ms=604800000", UNSET, config_set_command, 2, -1,
-     CLI_WORD},
+     "It warns of the records that a shorter retention expires, and on a terminal it then asks.\n\n"
+     "sluice config set broker default log.retention.ms=604800000",
+     UNSET, config_set_command, 2, -1, CLI_WORD},
     {"status", "", "show a summary of the cluster's health",
      "The cluster is healthy, degraded, unavailable or unknown; the reasons go to standard error. Exits with "
      "status 0 if every partition is known to accept writes with acks=all, and the controller quorum is not "

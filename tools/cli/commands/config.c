@@ -146,7 +146,7 @@ int config_set_command(struct cli *c)
         return CLI_WRONG;
     if (!n)
         return cli_wrong(c, "nothing to change: specify KEY=VALUE or --unset KEY");
-    if (!topic_configure(c, type, name, changes, n))
+    if (!preview_confirm(c, type, name, changes, n, false) || !topic_configure(c, type, name, changes, n))
         return CLI_FAILED;
     cli_done(c, c->args->rest[0], *name ? name : "default", "changed");
     if (type == RESOURCE_GROUP)

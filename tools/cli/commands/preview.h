@@ -15,4 +15,12 @@ const char *preview_value(struct cli *c, const config_list *list, const char *ke
 // After a group's configs have changed: warns if it will get no dead letters in the topic that the change names.
 void preview_dead_letters(struct cli *c, const struct topic_change *changes, uint32_t n);
 
+// ---- preview_retention.c
+// Before the configs of a topic or broker change, or a topic gets more partitions: warns of the records that expire, and of the state
+// that an internal topic loses. Then it asks on a terminal. False: the user declines, or the cluster does not respond; reported.
+bool preview_confirm(struct cli *c, int8_t type, const char *name, const struct topic_change *changes,
+                     uint32_t n, bool adds_partitions);
+// Warns if the topic is an internal one.
+void preview_deletion(struct kp_str topic);
+
 #endif

@@ -13,6 +13,7 @@
 #include "proto/gen/delete_topics_response.h"
 #include "proto/gen/incremental_alter_configs_request.h"
 #include "proto/gen/incremental_alter_configs_response.h"
+#include "tools/cli/commands/preview.h"
 
 enum { SET = 0, DELETE = 1 };
 
@@ -161,6 +162,8 @@ int topic_alter(struct cli *c)
         return CLI_WRONG;
     if (!n && !partitions)
         return cli_wrong(c, "nothing to change: specify KEY=VALUE, --unset KEY or --partitions N");
+    if (!preview_confirm(c, RESOURCE_TOPIC, name, changes, n, partitions > 0))
+        return CLI_FAILED;
     if (partitions && !add_partitions(c, name, (int32_t)partitions))
         return CLI_FAILED;
     if (n && !topic_configure(c, RESOURCE_TOPIC, name, changes, n))
@@ -196,6 +199,8 @@ int topic_delete(struct cli *c)
         return CLI_FAILED;
     if (!cli_flag(c, "yes") && !preview(c, &m))
         return CLI_FAILED;
+    for (int32_t i = 0; i < m.topics_n; i++)
+        preview_deletion(m.topics[i].name);
     if (!cli_sure(c, "%s and all records will be deleted", m.topics_n == 1 ? "the topic" : "the topics"))
         return CLI_FAILED;
     // By name, which every version knows.
