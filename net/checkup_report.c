@@ -7,6 +7,7 @@
 #include "engine/coord/share/state.h"
 #include "engine/io/descriptors.h"
 #include "engine/io/expiry_clock.h"
+#include "engine/meta/node_flags.h"
 #include "engine/shard/recent_failures.h"
 #include "engine/shard/slow_brokers.h"
 #include "engine/shard/slow_follower.h"
@@ -149,6 +150,43 @@ static void warn_of_internal_topics(struct report rep)
     }
 }
 
+static bool is_demoted(const struct meta_image *img, const struct meta_broker *b)
+{
+    return node_flag_is_set(img, b->id, NODE_FLAG_DEMOTED);
+}
+
+// As the controller sees it, which learns of cordoned.log.dirs from heartbeats.
+static bool is_cordoned(const struct meta_image *img, const struct meta_broker *b)
+{
+    return node_flag_is_set(img, b->id, NODE_FLAG_LEAVING) || (b->dirs_n && b->cordoned_n >= b->dirs_n);
+}
+
+static void report_brokers(struct report rep, const char *name,
+                           bool (*matches)(const struct meta_image *img, const struct meta_broker *b))
+{
+    const struct meta_image *img = net_image(rep.r->net);
+    char ids[FINDING_MAX] = "";
+    size_t n = 0;
+    for (uint32_t i = 0; i < img->brokers_n && n + sizeof(",-2147483648") <= sizeof(ids); i++)
+        if (matches(img, &img->brokers[i]))
+            n += (size_t)snprintf(ids + n, sizeof(ids) - n, "%s%d", n ? "," : "", img->brokers[i].id);
+    add(rep, "", name, "%s", ids);
+}
+
+static void warn_of_cordoned_dirs(struct report rep)
+{
+    const struct meta_image *img = net_image(rep.r->net);
+    const struct meta_broker *self = meta_find_broker(img, img->node_id);
+    uint32_t all = 0, cordoned = 0;
+    for (const struct meta_dir *d = img->dirs; d < img->dirs + img->dirs_n; d++) {
+        all += d->data;
+        cordoned += d->data && cfg_dir_cordoned(net_config(rep.r->net), d->path);
+    }
+    if (cordoned && !(self && is_cordoned(img, self)))
+        add(rep, KP_FINDING_WARNING, "cordon",
+            "cordoned.log.dirs keeps new partitions off %u of its %u log directories", cordoned, all);
+}
+
 static void warn_of_slow_follower(struct report rep)
 {
     const struct net *n = rep.r->net;
@@ -227,7 +265,10 @@ void report_health(struct req *r, struct kp_describe_configs_response_describe_c
     struct report rep = begin(r, out);
     add(rep, "", KP_VERSION, SLUICE_VERSION);
     add(rep, "", KP_METADATA_END, "%" PRId64, net_image(r->net)->offset + 1);
+    report_brokers(rep, KP_DEMOTED, is_demoted);
+    report_brokers(rep, KP_CORDONED, is_cordoned);
     report_slow_brokers(rep);
+    warn_of_cordoned_dirs(rep);
     warn_of_slow_follower(rep);
     judge_clock(rep);
     warn_of_recent_failures(rep);

@@ -122,6 +122,28 @@ static void count(struct checkup_tally *t, struct kp_str topic, const checkup_pa
     t->partition = p->partition_index;
 }
 
+// Returns how many of its new replicas are not in sync yet.
+static int32_t tally_move(struct checkup *k, struct checkup_move *move, const checkup_partition *p,
+                          enum outcome outcome)
+{
+    const checkup_reassignment *r = move->replicas;
+    int32_t copying = 0;
+    for (int32_t i = 0; i < p->replica_nodes_n; i++) {
+        struct checkup_node *n = checkup_node(k, p->replica_nodes[i]);
+        SL_ASSERT(n);
+        bool adding = among(r->adding_replicas, r->adding_replicas_n, n->id);
+        bool copies = adding && !among(p->isr_nodes, p->isr_nodes_n, n->id);
+        n->adding += adding;
+        n->removing += among(r->removing_replicas, r->removing_replicas_n, n->id);
+        n->copying += copies;
+        copying += copies;
+    }
+    move->ordinary = p->isr_nodes_n + copying >= p->replica_nodes_n;
+    k->moving_unwritable += move->ordinary && outcome == BELOW_MIN_ISR;
+    count(&k->moving, move->topic, p);
+    return copying;
+}
+
 static void tally_partition(struct checkup *k, int32_t topic, const checkup_partition *p)
 {
     struct checkup_tally *tallies[] = {[OFFLINE] = &k->offline,
@@ -129,10 +151,12 @@ static void tally_partition(struct checkup *k, int32_t topic, const checkup_part
                                        [STALLED] = &k->stalled,
                                        [DOUBTFUL] = &k->doubtful};
     enum outcome outcome = outcome_of(k, p, k->min_isr[topic]);
+    struct checkup_move *move = checkup_move(k, k->metadata.topics[topic].name, p->partition_index);
+    int32_t copying = move ? tally_move(k, move, p, outcome) : 0;
     k->partitions++;
     if (outcome != WRITABLE)
         count(tallies[outcome], k->metadata.topics[topic].name, p);
-    if (p->isr_nodes_n < p->replica_nodes_n)
+    if (p->isr_nodes_n + copying < p->replica_nodes_n)
         count(&k->under_replicated, k->metadata.topics[topic].name, p);
     for (int32_t i = 0; i < p->replica_nodes_n; i++) {
         struct checkup_node *n = checkup_node(k, p->replica_nodes[i]);
@@ -237,7 +261,8 @@ static const char *judge_node(const struct checkup *k, struct checkup_node *n)
         {n->slowness, NODE_SLOW, NULL}, // its finding stands beside that of a worse state too
         {n->joining, NODE_BEHIND, "it is not a voter yet"},
         {n->lagging, NODE_BEHIND, "it is catching up with the metadata log"},
-        {n->in_sync < n->replicas, NODE_BEHIND, "some of its replicas are not in sync"},
+        {n->in_sync + n->copying < n->replicas, NODE_BEHIND, "some of its replicas are not in sync"},
+        {n->copying, NODE_BEHIND, NULL},
         {n->broker && !k->complete, NODE_UNKNOWN, NULL},
         {true, NODE_UP, NULL},
     };
@@ -282,6 +307,7 @@ void checkup_judge(struct checkup *k)
                 k, CHECKUP_DEGRADED, n->id, n->sickness ? "readiness" : "node",
                 checkup_text(k, "node %d is %s: %s", n->id, checkup_state_name(n->state), why));
     }
+    checkup_report_maintenance(k);
     k->verdict = k->findings && k->findings->level > CHECKUP_WARNING ? k->findings->level : CHECKUP_OK;
     k->writable = k->verdict != CHECKUP_UNAVAILABLE && k->complete && !k->doubtful.count;
 }

@@ -6,6 +6,7 @@
 #define SLUICE_TOOLS_CHECKUP_CHECKUP_H
 
 #include "engine/shard/slow_brokers.h"
+#include "proto/gen/list_partition_reassignments_response.h"
 #include "proto/gen/metadata_response.h"
 
 // In ascending order of severity. A warning leaves the cluster healthy.
@@ -25,6 +26,7 @@ struct checkup_node {
     const char *address, *rack, *version; // NULL: not known
     // From the metadata. A broker that has replicas and is not registered counts as fenced.
     bool broker, fenced;
+    bool demoted, cordoned; // false where no broker reports that
     // From the active controller.
     bool voter, observer;
     bool silent, lagging; // it has not fetched the metadata log lately, or not up to its end
@@ -41,6 +43,8 @@ struct checkup_node {
     enum checkup_state state;
     const char *slowness; // the cause, since when, and how far it is behind; NULL: it is not slow
     uint32_t leads, replicas, in_sync;
+    uint32_t adding, removing; // of those replicas, by reassignments
+    uint32_t copying;          // of `adding`, those that are not in sync
 };
 
 enum checkup_quorum {
@@ -58,6 +62,15 @@ struct checkup_tally {
     int32_t partition;
 };
 
+typedef struct kp_list_partition_reassignments_response_ongoing_partition_reassignment checkup_reassignment;
+
+struct checkup_move {
+    struct kp_str topic;
+    int32_t partition;
+    const checkup_reassignment *replicas;
+    bool ordinary; // from checkup_judge: all the replicas that it had before are in sync
+};
+
 struct checkup {
     struct arena *arena;
     struct kp_metadata_response metadata; // of the broker that has the newest; topics by name
@@ -65,6 +78,8 @@ struct checkup {
     int32_t *min_isr;                     // min.insync.replicas of each of its topics; 0: not known
     struct checkup_node *nodes;           // by id; every replica's broker is among them
     uint32_t nodes_n, nodes_cap;
+    struct checkup_move *moves; // running reassignments, by topic and partition
+    uint32_t moves_n;
     struct {
         enum checkup_quorum state;
         const char *why;       // it is not active
@@ -77,7 +92,9 @@ struct checkup {
     enum checkup_level verdict; // never CHECKUP_WARNING
     bool writable;              // every partition is known to take acks=all, and the quorum is not lost
     uint32_t partitions;
-    struct checkup_tally offline, under_replicated, below_min_isr, stalled, doubtful;
+    struct checkup_tally offline, below_min_isr, stalled, doubtful, moving;
+    struct checkup_tally under_replicated; // a replica that is being added does not count
+    uint32_t moving_unwritable;            // ordinary moves that are below min.insync.replicas
 };
 
 // NULL: there is none.
@@ -93,6 +110,15 @@ void checkup_add_finding(struct checkup *k, enum checkup_level level, int32_t no
 void checkup_note_slow(struct checkup *k, int32_t leader, const struct slow_broker *report);
 // The node's `slowness`, once its replicas are counted.
 const char *checkup_describe_slow(const struct checkup *k, const struct checkup_node *n);
+
+// maintenance.c. Whether the value of KP_DEMOTED or KP_CORDONED has this id.
+bool checkup_list_has(struct kp_str list, int32_t id);
+// Adds reassignments, which replace those of the same partitions. `listed` must live as long as the arena.
+void checkup_note_moves(struct checkup *k, const struct kp_list_partition_reassignments_response *listed);
+// NULL: the partition is not being reassigned.
+struct checkup_move *checkup_move(const struct checkup *k, struct kp_str topic, int32_t partition);
+// For checkup_judge, once the partitions are counted: adds the warnings of demotions, cordons and reassignments.
+void checkup_report_maintenance(struct checkup *k);
 
 // Sets the verdict, the nodes' states and the tallies, and adds findings. Call it once.
 void checkup_judge(struct checkup *k);

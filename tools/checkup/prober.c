@@ -107,6 +107,12 @@ static void take_shared(struct checkup *k, const struct visit *v)
     const int32_t prefix = sizeof(KP_FINDING_SHARED) - 1;
     for (int32_t i = 0; i < v->report.configs_n; i++) {
         struct kp_str name = v->report.configs[i].name, text = v->report.configs[i].value;
+        bool demoted = kp_str_eq(name, KP_STR_LIT(KP_DEMOTED)),
+             cordoned = kp_str_eq(name, KP_STR_LIT(KP_CORDONED));
+        for (struct checkup_node *n = k->nodes; n < k->nodes + k->nodes_n; n++) {
+            n->demoted |= demoted && checkup_list_has(text, n->id);
+            n->cordoned |= cordoned && checkup_list_has(text, n->id);
+        }
         if (text.n > 0 && name.n > prefix && begins_with(name, KP_FINDING_SHARED))
             checkup_add_finding(k, CHECKUP_WARNING, -1,
                                 text_of(k, (struct kp_str){name.p + prefix, name.n - prefix}),

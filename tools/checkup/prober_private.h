@@ -54,7 +54,7 @@ int contact_ask(struct contact *to, int16_t api, const void *req, void *resp);
 
 // Fiber. Sets the checkup's quorum, and what the active controller knows of each node.
 void prober_ask_quorum(struct contact *via, bool thorough);
-// Fiber. Sets the checkup's metadata, `complete` and min_isr, once it has the listed brokers. 0 or -errno, as contact_ask.
+// Fiber. Sets the checkup's metadata, moves, `complete` and min_isr, once it has the listed brokers. 0 or -errno, as contact_ask.
 int prober_ask_topics(struct contact *source, bool thorough);
 
 #endif

@@ -1,4 +1,4 @@
-// This file reads the partitions from one broker, and finds out whether ACLs hide any.
+// This file reads the partitions and their reassignments from one broker, and finds out whether ACLs hide any.
 #include "tools/checkup/prober_private.h"
 
 #include "engine/auth/acl.h"
@@ -11,6 +11,7 @@
 #include "proto/gen/describe_configs_request.h"
 #include "proto/gen/describe_log_dirs_request.h"
 #include "proto/gen/describe_log_dirs_response.h"
+#include "proto/gen/list_partition_reassignments_request.h"
 #include "proto/gen/metadata_request.h"
 
 enum { SLICE = 500 }; // topics of one DescribeConfigs
@@ -132,6 +133,28 @@ static void ask_min_isr(struct contact *source, bool thorough)
     }
 }
 
+// ---- reassignments ----------------------------------------------------------------------------------------------------
+// The request goes to the controller, and needs the same permission as DescribeQuorum.
+static void ask_moves(struct contact *source)
+{
+    struct checkup *k = source->prober->k;
+    const struct kp_list_partition_reassignments_request req = {
+        .timeout_ms = (int32_t)source->prober->cfg.timeout_ms, .topics_n = -1};
+    struct kp_list_partition_reassignments_response resp;
+    if (k->quorum.state == QUORUM_ACTIVE &&
+        !contact_ask(source, KEY_LIST_PARTITION_REASSIGNMENTS, &req, &resp) && !resp.error_code)
+        checkup_note_moves(k, &resp);
+}
+
+static bool has_replica_out_of_sync(const struct kp_metadata_response *m)
+{
+    for (int32_t t = 0; t < m->topics_n; t++)
+        if (needs_min_isr(&m->topics[t], false))
+            return true;
+    return false;
+}
+
+// ---- the whole --------------------------------------------------------------------------------------------------------
 static void add_unlisted_brokers(struct checkup *k, const topic *t)
 {
     for (int32_t i = 0; i < t->partitions_n; i++) {
@@ -147,6 +170,7 @@ int prober_ask_topics(struct contact *source, bool thorough)
 {
     struct checkup *k = source->prober->k;
     struct kp_metadata_response *m = &k->metadata;
+    ask_moves(source); // before and after the metadata, since one may end or begin in between
     int rc = ask_metadata(source, KP_STR_LIT(KP_ALL_TOPICS), m);
     if (rc)
         return rc;
@@ -162,6 +186,8 @@ int prober_ask_topics(struct contact *source, bool thorough)
                                source->address);
         add_unlisted_brokers(k, &m->topics[t]);
     }
+    if (has_replica_out_of_sync(m))
+        ask_moves(source);
     k->complete = !refused || sees_all_topics(source, wildcard);
     ask_min_isr(source, thorough);
     return 0;

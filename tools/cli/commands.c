@@ -491,7 +491,8 @@ const struct cli_command cli_commands[] = {
      "LAG is in records of the KRaft metadata log. Exits with status 1 if a node is sick, is fenced, does "
      "not respond, is joining the quorum or has out-of-sync replicas, and if the cluster's health is "
      "unavailable or unknown. The reasons go to standard error; that of a sick or slow node is also in "
-     "the JSON field reason.",
+     "the JSON field reason. A table gets the column MAINTENANCE while a broker is demoted or cordoned, or a "
+     "reassignment adds or removes its replicas.",
      NULL, cluster_nodes, 0, 0, CLI_WORD},
     {"may-stop", "NODE", "exit with status 0 if a node can be stopped or restarted safely",
      "Lists the partitions that would refuse writes without the node. Exits with status 1 if waiting or a "

@@ -35,6 +35,7 @@ static void put_topic(struct sbuf *out, const char *name, const struct survey_to
     put_count(out, "replicas", t->replicas);
     put_count(out, "offline", t->offline);
     put_count(out, "under", t->under);
+    put_count(out, "moving", t->moving);
     put_count(out, "groups", t->groups);
     put_count(out, "records", t->records);
     put_count(out, "size", t->size);
@@ -125,7 +126,7 @@ static void put_missing(struct sbuf *out, const struct survey *s)
     uint32_t n = 0;
     put_open(out, "missing", '[');
     for (const struct survey_topic *t = s->topics; t < s->topics + s->topics_n; t++) {
-        for (int32_t p = 0; (t->under || t->offline) && p < t->parts_n; p++) {
+        for (int32_t p = 0; (t->under || t->offline || t->moving) && p < t->parts_n; p++) {
             for (int32_t r = 0; r < t->parts[p].replicas_n && n < SL_ARRAY_LEN(ids); r++) {
                 int32_t id = t->parts[p].replicas[r];
                 bool met = false;
@@ -182,6 +183,10 @@ void put_checkup(struct sbuf *out, const struct checkup *k)
         put_count(out, "leaders", n->leads);
         put_count(out, "replicas", n->replicas);
         put_count(out, "behind", n->replicas - n->in_sync);
+        put_flag(out, "demoted", n->demoted);
+        put_flag(out, "cordoned", n->cordoned);
+        put_count(out, "adding", n->adding);
+        put_count(out, "removing", n->removing);
         sbuf_putc(out, '}');
     }
     sbuf_puts(out, "]}");

@@ -110,7 +110,8 @@ static void take_part(struct survey *s, struct survey_topic *t,
     p->replicas = array(s, p->replicas_n, sizeof(*p->replicas));
     t->replicas = SL_MAX(t->replicas, p->replicas_n);
     t->offline += p->leader < 0;
-    t->under += p->leader >= 0 && m->isr_nodes_n < p->replicas_n;
+    p->under = p->leader >= 0 && m->isr_nodes_n < p->replicas_n;
+    t->under += p->under;
     for (int32_t i = 0; i < p->replicas_n; i++) {
         p->replicas[i] = m->replica_nodes[i];
         struct survey_node *n = bsearch(&p->replicas[i], s->nodes, s->nodes_n, sizeof(*n), sl_compare_i32);
@@ -159,6 +160,17 @@ static int take_metadata(struct taking *k)
     return 0;
 }
 
+static void take_move(const struct survey *s, const struct checkup_move *move)
+{
+    struct survey_topic *t = survey_topic(s, move->topic);
+    struct survey_part *p = part_of(t, move->partition);
+    if (!p)
+        return;
+    t->moving++;
+    t->under -= p->under && move->ordinary;
+    p->under &= !move->ordinary;
+}
+
 // Only the JSON is kept, since a checkup holds a second copy of the metadata.
 static int take_health(struct taking *k, struct prober *prober)
 {
@@ -173,6 +185,8 @@ static int take_health(struct taking *k, struct prober *prober)
         if (n && n->no_response)
             k->s->nodes[i].error = keep(k->s, kp_str_of(n->no_response)).p;
     }
+    for (uint32_t i = 0; i < health.moves_n; i++)
+        take_move(k->s, &health.moves[i]);
     put_checkup(&json, &health);
     k->s->health = keep(k->s, kp_str_of(sbuf_cstr(&json)));
     sbuf_free(&json);

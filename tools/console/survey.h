@@ -20,6 +20,7 @@ struct survey_node {
 };
 struct survey_part {
     int32_t leader, *replicas, replicas_n;
+    bool under;               // it counts in its topic's `under`
     int64_t begin, end, size; // size: bytes of the largest replica
     int64_t remote;           // bytes in the remote store; -1: it is not tiered
 };
@@ -28,7 +29,8 @@ struct survey_topic {
     bool internal;
     struct survey_part *parts;
     int32_t parts_n, replicas;
-    uint32_t offline, under; // partitions without a leader, and with replicas out of sync
+    uint32_t offline, under; // partitions without a leader, and with replicas out of sync that are not new
+    uint32_t moving;         // partitions that are being reassigned
     uint32_t groups;
     int64_t records, ends, size; // sums over partitions
     int64_t remote;              // the same; -1: it is not tiered

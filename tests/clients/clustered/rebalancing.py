@@ -15,6 +15,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from cases.cli import Cli
+from cases.incident import on_terminal
 from lib import release
 from lib.cluster import BOTH, BROKER, CONTROLLER, LIMIT, Cluster
 from lib.results import Unavailable, check, same
@@ -206,6 +207,30 @@ def demoted(c, cli):
     same(before, leaders("led"), "leaders after the promotion")
 
 
+def shown(c, cli):
+    """The health commands show a demotion, a cordon and a running move, and the cluster stays healthy."""
+
+    def warnings():
+        return {r["check"]: r["finding"] for r in cli.rows("doctor", "--timeout", "60s") if r["result"] == "warning"}
+
+    fill(c, "copied", 1, c.nodes[1:], records=8)
+    cli.run("broker", "demote", 2)
+    interrupted(c, cli, "spread", "--without", 4)
+    c.until(lambda: all(len(c.metadata(n)[1]["copied"][0].replicas) == 4 for n in c.running), "all brokers to know of the move")
+    found = warnings()
+    for name, words in (("demotion", "promote 2"), ("cordon", "recommission 4"), ("reassignments", "copied-0")):
+        check(words in found.get(name, ""), f"doctor does not warn of the {name}: {found}")
+    (status,) = cli.rows("status", "--timeout", "60s")
+    same(("healthy", 0), (status["health"], status["under_replicated"]), "health and under-replicated partitions")
+    rows = cli.rows("cluster", "--timeout", "60s", status=1)
+    wanted = [("behind", False, False, 1, 0), ("up", True, False, 0, 0), ("up", False, False, 0, 0), ("up", False, True, 0, 1)]
+    same(wanted, [tuple(r[k] for k in ("state", "demoted", "cordoned", "adding", "removing")) for r in rows], "the nodes")
+    check("cordoned, removing 1" in (table := on_terminal(cli, "cluster")), table)
+    cli.run("broker", "recommission", 4)
+    cli.run("broker", "promote", 2)
+    c.until(lambda: not warnings().keys() & {"demotion", "cordon", "reassignments"}, "the warnings to end")
+
+
 def dead_target(c, cli):
     fill(c, "filled", 2, c.nodes[:3])
     interrupted(c, cli, "spread", "--replicas", 4)
@@ -250,6 +275,7 @@ STEPS = (
     by_bytes,
     own_throttles,
     demoted,
+    shown,
     dead_target,
 )
 

@@ -18,6 +18,7 @@ struct world {
     unsigned brokers, voters, dead, fenced, full;
     struct part {
         unsigned replicas, isr;
+        unsigned adding; // among the replicas, by a reassignment
         int min_isr;
         bool hidden, min_isr_hidden;
     } parts[PARTS];
@@ -78,6 +79,11 @@ static struct world draw(uint64_t seed)
         p->hidden = w.restricted && sl_rand_chance(&r, 1, 6);
         p->min_isr_hidden = w.restricted && sl_rand_chance(&r, 1, 3);
     }
+    for (struct part *p = w.parts; p < w.parts + PARTS; p++) {
+        p->adding = sl_rand_chance(&r, 1, 8) ? some(&r, w.brokers & ~w.full & ~p->replicas, 60) : 0;
+        p->replicas |= p->adding;
+        p->isr |= p->isr && !(p->isr & w.full) ? some(&r, p->adding, 30) : 0;
+    }
     stop(&w, some(&r, w.brokers | w.voters, 10));
     w.dead |= some(&r, w.brokers | w.voters, 3); // nobody has noticed yet
     return w;
@@ -89,6 +95,17 @@ static int32_t *ids_of(struct arena *a, unsigned set, int32_t *n)
     for (; set; set &= set - 1)
         ids[(*n)++] = __builtin_ctz(set);
     return ids;
+}
+
+static void list_move(struct checkup *k, int32_t partition, unsigned adding)
+{
+    checkup_reassignment *move = must_array(k->arena, 1, sizeof(*move));
+    struct kp_list_partition_reassignments_response_ongoing_topic_reassignment topic = {KP_STR_LIT("t"), move,
+                                                                                        1};
+    move->partition_index = partition;
+    move->adding_replicas = ids_of(k->arena, adding, &move->adding_replicas_n);
+    checkup_note_moves(k,
+                       &(struct kp_list_partition_reassignments_response){.topics = &topic, .topics_n = 1});
 }
 
 static struct checkup gather(const struct world *w, struct arena *a)
@@ -127,6 +144,9 @@ static struct checkup gather(const struct world *w, struct arena *a)
         k.metadata.topics[k.metadata.topics_n++] = (struct kp_metadata_response_metadata_response_topic){
             .name = KP_STR_LIT("t"), .partitions = seen, .partitions_n = 1};
     }
+    for (int i = 2 * PARTS - 1; i >= 0; i--) // a prober lists them twice
+        if (w->parts[i % PARTS].adding)
+            list_move(&k, i % PARTS, w->parts[i % PARTS].adding);
     return k;
 }
 
@@ -145,19 +165,66 @@ static bool is_whole(const struct world *w)
     return whole;
 }
 
+static bool lacks_old_replica(const struct part *p)
+{
+    return p->replicas & ~p->adding & ~p->isr;
+}
+
+// New replicas may still be copying, unless writes wait for them.
+static bool is_healthy(const struct world *w)
+{
+    bool healthy = !w->dead && !w->full;
+    for (int i = 0; i < PARTS; i++)
+        healthy &= !lacks_old_replica(&w->parts[i]) && write_succeeds(w, &w->parts[i]);
+    return healthy;
+}
+
+static const struct checkup_finding *find(const struct checkup *k, const char *check)
+{
+    const struct checkup_finding *f = k->findings;
+    while (f && strcmp(f->check, check) != 0)
+        f = f->next;
+    return f;
+}
+
 // These return the property that does not hold, or NULL.
 static const char *check_verdict(const struct world *w, const struct checkup *k)
 {
     bool writable = has_quorum(w) || w->quorum_hidden;
     for (int i = 0; i < PARTS; i++)
         writable &= write_succeeds(w, &w->parts[i]);
-    if (k->verdict == CHECKUP_OK && (!is_whole(w) || !k->complete || w->quorum_hidden))
+    if (k->verdict == CHECKUP_OK && (!is_healthy(w) || !k->complete || w->quorum_hidden))
         return "only a whole cluster that was seen whole is healthy";
     if (!writable && (k->writable || k->verdict < CHECKUP_UNKNOWN))
         return "a write that fails is reported";
-    if (!w->restricted && (k->writable != writable || (k->verdict == CHECKUP_OK) != is_whole(w)))
+    if (!w->restricted && (k->writable != writable || (k->verdict == CHECKUP_OK) != is_healthy(w)))
         return "an administrator gets no false alarm";
     return k->verdict == CHECKUP_OK || k->findings ? NULL : "a verdict has a reason";
+}
+
+static const char *check_moves(const struct world *w, const struct checkup *k)
+{
+    unsigned moving = 0, under = 0, paused = 0, copying = 0;
+    for (const struct part *p = w->parts; p < w->parts + PARTS; p++) {
+        if (p->hidden)
+            continue;
+        moving += p->adding != 0;
+        under += lacks_old_replica(p);
+        paused += !p->min_isr_hidden && !lacks_old_replica(p) &&
+                  size(p->isr) < SL_MIN(p->min_isr, size(p->replicas));
+        copying |= p->adding & ~p->isr;
+    }
+    const struct checkup_finding *f = find(k, "reassignments");
+    if (k->under_replicated.count != under)
+        return "a partition is under-replicated if a replica that is not new is out of sync";
+    if (k->moving.count != moving || !f != !moving || (f && f->level != CHECKUP_WARNING))
+        return "reassignments are a warning";
+    if (k->moving_unwritable != paused || (paused && !strstr(f->text, "min.insync.replicas")))
+        return "a reassignment that stops writes names the setting";
+    for (; copying; copying &= copying - 1)
+        if (checkup_node(k, __builtin_ctz(copying))->state == NODE_UP)
+            return "a node that copies is not up";
+    return NULL;
 }
 
 static const char *check_stop(const struct world *w, const struct checkup *k, int id)
@@ -194,7 +261,7 @@ static void test_drawn_clusters(void **state)
         arena_init(&a, 0);
         const struct world w = draw(seed);
         const struct checkup k = observe(&w, &a);
-        const char *broken = check_verdict(&w, &k);
+        const char *broken = check_verdict(&w, &k) ?: check_moves(&w, &k);
         for (int id = 0; id < NODES && !broken; id++)
             broken = check_stop(&w, &k, id);
         verdicts[k.verdict]++;
@@ -221,6 +288,28 @@ static void test_replica_with_stale_metadata(void **state)
         checkup_node(&k, 2)->lagging = fault == 2;
         assert_int_equal(checkup_may_stop(&k, 0, &risks), !fault);
         assert_true(checkup_may_stop(&k, 2, &risks));
+    }
+    arena_free(&a);
+}
+
+static void test_demoted_and_cordoned(void **state)
+{
+    struct world w = {.brokers = 0x07, .voters = 0x38};
+    struct checkup_risk *risks;
+    struct arena a;
+    for (int i = 0; i < PARTS; i++)
+        w.parts[i] = (struct part){.replicas = w.brokers, .isr = w.brokers, .min_isr = 2};
+    arena_init(&a, 0);
+    struct checkup k = gather(&w, &a);
+    checkup_node(&k, 1)->demoted = checkup_node(&k, 2)->cordoned = true;
+    checkup_judge(&k);
+    assert_true(k.verdict == CHECKUP_OK && k.writable && checkup_may_stop(&k, 0, &risks));
+    assert_true(k.nodes[1].state == NODE_UP && k.nodes[2].state == NODE_UP);
+    assert_non_null(strstr(find(&k, "demotion")->text, "`sluice broker promote 1`"));
+    assert_non_null(strstr(find(&k, "cordon")->text, "`sluice broker recommission 2`"));
+    for (int32_t id = 0; id < 200; id++) {
+        assert_int_equal(checkup_list_has(KP_STR_LIT("12,,3,140"), id), id == 12 || id == 3 || id == 140);
+        assert_false(checkup_list_has(KP_STR_LIT(""), id) || checkup_list_has(KP_STR_NULL, id));
     }
     arena_free(&a);
 }
@@ -328,9 +417,11 @@ static void test_node_with_several_disks(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_drawn_clusters), cmocka_unit_test(test_replica_with_stale_metadata),
-        cmocka_unit_test(test_slow_node), cmocka_unit_test(test_bounds_of_slow_reports),
-        cmocka_unit_test(test_node_with_several_disks)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_drawn_clusters),
+                                       cmocka_unit_test(test_replica_with_stale_metadata),
+                                       cmocka_unit_test(test_slow_node),
+                                       cmocka_unit_test(test_bounds_of_slow_reports),
+                                       cmocka_unit_test(test_node_with_several_disks),
+                                       cmocka_unit_test(test_demoted_and_cordoned)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

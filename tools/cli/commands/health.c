@@ -109,6 +109,16 @@ int status_show(struct cli *c)
 // ---- cluster ----------------------------------------------------------------------------------------------------------
 #define NODE_COLUMNS "#node roles address rack state quorum #lag #leads #replicas #in_sync version"
 
+// NULL: there is none.
+static const char *describe_maintenance(const struct checkup *k, const struct checkup_node *n)
+{
+    const char *text =
+        checkup_text(k, "%s%s%s%s", n->demoted ? ", demoted" : "", n->cordoned ? ", cordoned" : "",
+                     n->adding ? checkup_text(k, ", adding %u", n->adding) : "",
+                     n->removing ? checkup_text(k, ", removing %u", n->removing) : "");
+    return *text ? text + 2 : NULL;
+}
+
 static void print_node(struct out *o, const struct checkup *k, const struct checkup_node *n)
 {
     static const char *const ROLES[2][2] = {{NULL, "controller"}, {"broker", "broker,controller"}};
@@ -125,8 +135,13 @@ static void print_node(struct out *o, const struct checkup *k, const struct chec
     out_int(o, n->replicas);
     out_int(o, n->in_sync);
     out_text(o, n->version);
-    if (o->form == OUT_JSON)
-        out_text(o, n->sickness ? n->sickness : n->slowness);
+    if (o->form != OUT_JSON)
+        return;
+    out_text(o, n->sickness ? n->sickness : n->slowness);
+    out_bool(o, n->demoted);
+    out_bool(o, n->cordoned);
+    out_int(o, n->adding);
+    out_int(o, n->removing);
 }
 
 int cluster_nodes(struct cli *c)
@@ -134,14 +149,21 @@ int cluster_nodes(struct cli *c)
     struct checkup k;
     if (!health_check(c, false, &k))
         return CLI_FAILED;
-    bool well = k.verdict < CHECKUP_UNKNOWN;
+    bool well = k.verdict < CHECKUP_UNKNOWN, maintenance = false;
+    for (uint32_t i = 0; i < k.nodes_n && c->out.form == OUT_TABLE;
+         i++) // scripts rely on the fields of a pipe
+        maintenance |= describe_maintenance(&k, &k.nodes[i]) != NULL;
     if (k.quorum.leader >= 0 && k.quorum.end)
         out_say(&c->out, "active controller %d in epoch %d, metadata up to offset %lld\n\n", k.quorum.leader,
                 k.quorum.epoch, (long long)k.quorum.end);
-    out_begin(&c->out, c->out.form == OUT_JSON ? NODE_COLUMNS " reason" : NODE_COLUMNS);
+    out_begin(&c->out, c->out.form == OUT_JSON ? NODE_COLUMNS " reason demoted cordoned #adding #removing"
+                       : maintenance           ? NODE_COLUMNS " maintenance"
+                                               : NODE_COLUMNS);
     for (uint32_t i = 0; i < k.nodes_n; i++) {
         const struct checkup_node *n = &k.nodes[i];
         print_node(&c->out, &k, n);
+        if (maintenance)
+            out_text(&c->out, describe_maintenance(&k, n));
         well &= n->state == NODE_UP || (!n->broker && !n->voter);
     }
     out_end(&c->out);

@@ -10,12 +10,19 @@ import { Table, figure, words } from './table.js';
 const TONES = { up: 'good', unknown: 'dim', behind: 'warn', slow: 'warn', silent: 'bad', fenced: 'bad', sick: 'bad' };
 /** @type {Column<ClusterNode>} */
 const STATE = { title: 'State', show: n => badge(TONES[n.state], n.state) };
+/** @type {Column<ClusterNode>} */
+const BROKER_STATE = {
+    title: 'State',
+    show: n => [badge(TONES[n.state], n.state), n.demoted && badge('warn', 'demoted'), n.cordoned && badge('warn', 'cordoned'),
+        n.adding > 0 && badge('dim', `adding ${n.adding}`), n.removing > 0 && badge('dim', `removing ${n.removing}`)],
+    style: 'badges',
+};
 
 /** @returns {Page} */
 export function brokersPage() {
     /** @type {Table<ClusterNode & {dirs?: Dir[]}>} */
     const brokers = new Table([
-        { title: 'Broker', order: b => b.id, show: b => b.dirs ? link('broker', `${b.id}`) : b.id }, STATE,
+        { title: 'Broker', order: b => b.id, show: b => b.dirs ? link('broker', `${b.id}`) : b.id }, BROKER_STATE,
         words('Address', b => b.address ?? '–'), words('Rack', b => b.rack ?? '–'), words('Version', b => b.version ?? '–'),
         figure('Leaders', b => b.leaders), figure('Replicas', b => b.replicas), figure('Out of sync', b => b.behind),
         figure('On disk', b => b.dirs?.length ? sum(b.dirs.map(dir => dir.size)) : null, bytes),

@@ -32,8 +32,10 @@ export function health(c) {
     const reasons = findings.filter(f => f.level !== 'warning').map(f => sentence(f.text));
     const warnings = [...findings.filter(f => f.level === 'warning').map(f => sentence(f.text)), ...diskWarnings(c)];
     const lines = (/** @type {string[]} */ texts) => texts.length > 1 ? texts.map(text => h('div', '', text)) : texts[0];
+    const well = c.health.nodes.some(n => n.adding) ? 'All nodes serve, and only replicas that are being added may be out of sync.'
+        : 'All nodes are up, and all replicas are in sync.';
     return [
-        notice(TONES[verdict], sentence(verdict), lines(reasons) ?? 'All nodes are up, and all replicas are in sync.'),
+        notice(TONES[verdict], sentence(verdict), lines(reasons) ?? well),
         warnings.length > 0 && notice('warn', 'Needs attention.', lines(warnings)),
     ];
 }

@@ -112,6 +112,7 @@ export function topicPage(name, query) {
                 Records: count(t.records), Size: bytes(t.size), ...t.remote === null ? {} : { 'Remote size': bytes(t.remote) },
                 'Records per second': short(t.rate), Partitions: count(t.partitions),
                 Replicas: t.replicas, 'In sync': `${count(t.partitions - t.under - t.offline)} of ${count(t.partitions)}`,
+                ...(t.moving > 0 && { 'Being reassigned': count(t.moving) }),
             }));
             await content.refresh(now);
         },

@@ -11,7 +11,8 @@ export const timeoutMs = 6000;
 /** @type {Column<Topic>[]} */
 export const TOPIC_COLUMNS = [
     words('Topic', t => t.name, t => [link('topic', t.name), t.internal && badge('dim', 'internal'),
-        t.offline > 0 && badge('bad', `${t.offline} offline`), t.under > 0 && badge('warn', `${t.under} under-replicated`)], 'wide'),
+        t.offline > 0 && badge('bad', `${t.offline} offline`), t.under > 0 && badge('warn', `${t.under} under-replicated`),
+        t.moving > 0 && badge('dim', `${t.moving} being reassigned`)], 'wide'),
     figure('Partitions', t => t.partitions),
     figure('Replicas', t => t.replicas),
     figure('Records', t => t.records),

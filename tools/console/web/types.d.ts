@@ -13,7 +13,7 @@ interface Session {
     right: 'none' | 'read' | 'write'; user: string; inside: boolean; registry: boolean; token: boolean; password: boolean;
 }
 interface Topic {
-    name: string; internal: boolean; partitions: number; replicas: number; offline: number; under: number; groups: number;
+    name: string; internal: boolean; partitions: number; replicas: number; offline: number; under: number; moving: number; groups: number;
     records: Count; size: Count; remote: Count; written: Count; rate: Count;
 }
 /** `offset` is null for a partition that is assigned and has none yet. */
@@ -30,7 +30,7 @@ type Verdict = 'healthy' | 'degraded' | 'unknown' | 'unavailable';
 interface ClusterNode {
     id: number; broker: boolean; state: 'up' | 'unknown' | 'behind' | 'slow' | 'silent' | 'fenced' | 'sick'; address: string | null;
     rack: string | null; version: string | null; role: string | null; end: Count; lag: Count; leaders: number; replicas: number;
-    behind: number;
+    behind: number; demoted: boolean; cordoned: boolean; adding: number; removing: number;
 }
 interface Cluster {
     health: { verdict: Verdict; findings: { level: Verdict | 'warning'; text: string }[]; nodes: ClusterNode[] };
