@@ -16,6 +16,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from cases.cli import Cli
 from cases.incident import on_terminal
+from cases.previews import answered
 from lib import release
 from lib.cluster import BOTH, BROKER, CONTROLLER, LIMIT, Cluster
 from lib.results import Unavailable, check, same
@@ -158,6 +159,20 @@ def fewer_replicas(c, cli):
     same(2, held(c, *c.nodes), "replicas")
 
 
+def paused_writes(c, cli):
+    """The warning names exactly the topics that refuse writes during the move."""
+    on = {"single": ([c.node(4)], 2), "lenient": ([c.node(4)], 1), "double": ([c.node(4), c.node(3)], 2), "stays": ([c.node(1)], 2)}
+    for topic, (nodes, min_isr) in on.items():
+        c.create(topic, 1, nodes, {"min.insync.replicas": str(min_isr)})
+    for command in (("spread", "single", "lenient", "double", "--without", 4), ("broker", "decommission", 4)):
+        said = [line for line in cli.run(*command, "--dry-run")[1].splitlines() if "refuse writes" in line]
+        check(len(said) == 1 and "of single " in said[0] and "min.insync.replicas=2" in said[0], f"{command} says {said}")
+        same((1, 3), (answered(cli, b"n", *command), held(c, c.node(4))), "exit status and replicas after a no")
+    check("cordoned" not in cli.run("cluster", "--timeout", "60s")[1], "a no has left a cordon")
+    check("of stays that refuse writes" in cli.run("spread", "stays", "--replicas", 3)[1], "a script gets no warning")
+    same(3, len(c.partitions("stays")[0].replicas), "replicas")
+
+
 def by_bytes(c, cli):
     """Each broker has as many replicas as the others, and no partition exceeds a tenth of the mean."""
     for node, size in zip(c.nodes, (20_000, 14_000, 7000, 100), strict=True):
@@ -272,6 +287,7 @@ STEPS = (
     without_several,
     cordoned,
     fewer_replicas,
+    paused_writes,
     by_bytes,
     own_throttles,
     demoted,

@@ -269,9 +269,10 @@ static void decommission(struct rebalance *r)
         return;
     if (cli_flag(l->c, "dry-run")) {
         rebalance_print(r);
+        rebalance_confirm_writes(r);
         return;
     }
-    if (!rebalance_cordon(r) || !rebalance_run(r) || !rebalance_finish(r) ||
+    if (!rebalance_confirm_writes(r) || !rebalance_cordon(r) || !rebalance_run(r) || !rebalance_finish(r) ||
         !overrides_put_flag(l, NODE_FLAG_REMOVED, true) || !overrides_put_flag(l, NODE_FLAG_DEMOTED, false))
         return;
     // The unregistration stops a broker. A KRaft voter must have left the quorum by then.

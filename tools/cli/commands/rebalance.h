@@ -26,11 +26,17 @@ struct rebalance {
 
 // ---- rebalance_plan.c
 bool rebalance_covers(const struct rebalance *r, const struct layout_part *p);
+// Returns a copy of the partition's replicas after its running reassignment, with space for the new replication factor.
+struct id_list rebalance_settled(struct rebalance *r, const struct layout_part *p);
 // Plans from the layout as it will be after the running reassignments, and sets `chosen` and `target` of its partitions. It changes
 // nothing in the cluster, but may read the layout again.
 bool rebalance_plan(struct rebalance *r);
 // Prints the planned moves, and on standard error their effect on each broker.
 void rebalance_print(struct rebalance *r);
+
+// ---- rebalance_writes.c
+// Warns of the planned moves during which a partition refuses acks=all. Without --dry-run, it then asks on a terminal.
+bool rebalance_confirm_writes(struct rebalance *r);
 
 // ---- rebalance.c
 // Keeps new partitions off the brokers that leave.

@@ -26,8 +26,7 @@ bool rebalance_covers(const struct rebalance *r, const struct layout_part *p)
     return !r->topics_n;
 }
 
-// Returns a copy of the partition's replicas after its running reassignment, with space for the new replication factor.
-static struct id_list settled(struct rebalance *r, const struct layout_part *p)
+struct id_list rebalance_settled(struct rebalance *r, const struct layout_part *p)
 {
     struct layout *l = &r->layout;
     bool cancelled = layout_first_named(l, p->adding) >= 0 && rebalance_covers(r, p);
@@ -114,7 +113,7 @@ static bool take_parts(struct input *in)
     uint32_t topic = 0;
     for (uint32_t i = 0; i < l->parts_n; i++) {
         const struct layout_part *p = &l->parts[i];
-        struct id_list now = settled(in->r, p);
+        struct id_list now = rebalance_settled(in->r, p);
         uint32_t wanted = (uint32_t)(in->r->factor ? in->r->factor : now.n);
         if (!rebalance_covers(in->r, p) || (p->leader < 0 && l->named.n && !in->r->factor)) {
             for (uint32_t b = 0; b < in->brokers_n; b++)
@@ -187,7 +186,7 @@ static bool plan_once(struct input *in, const config_list *flags)
     r->planned = r->shrunk = 0;
     for (uint32_t i = 0; i < in->parts_n; i++) {
         struct layout_part *p = &in->l->parts[in->source[i]];
-        struct id_list now = settled(r, p);
+        struct id_list now = rebalance_settled(r, p);
         p->target = target_of(&in->parts[i]);
         p->chosen = !id_list_equal(now, p->target);
         r->planned += p->chosen;
@@ -252,7 +251,7 @@ static void print_summary(struct rebalance *r)
     int64_t copied = 0;
     uint32_t fewer_racks = 0;
     for (const struct layout_part *p = l->parts; p < l->parts + l->parts_n; p++) {
-        struct id_list now = settled(r, p), target = p->chosen ? p->target : now;
+        struct id_list now = rebalance_settled(r, p), target = p->chosen ? p->target : now;
         add_holdings(l, before, now, p->bytes);
         add_holdings(l, after, target, p->bytes);
         for (int32_t i = 0; i < target.n; i++)
@@ -285,7 +284,7 @@ void rebalance_print(struct rebalance *r)
     for (const struct layout_part *p = l->parts; p < l->parts + l->parts_n; p++) {
         if (!p->chosen)
             continue;
-        struct id_list now = settled(r, p);
+        struct id_list now = rebalance_settled(r, p);
         out_text(o, p->topic);
         out_int(o, p->index);
         out_ints(o, now.v, now.n);

@@ -101,7 +101,9 @@ static void spread(struct rebalance *r)
         return;
     if (cli_flag(l->c, "dry-run")) {
         rebalance_print(r);
-    } else if (confirm_deletion(r) && cordon(r) && rebalance_run(r) && rebalance_finish(r)) {
+        rebalance_confirm_writes(r);
+    } else if (confirm_deletion(r) && rebalance_confirm_writes(r) && cordon(r) && rebalance_run(r) &&
+               rebalance_finish(r)) {
         for (struct layout_part *p = l->parts; p < l->parts + l->parts_n; p++)
             p->chosen = rebalance_covers(r, p);
         moves_elect(l);
