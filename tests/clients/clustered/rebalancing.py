@@ -423,6 +423,19 @@ def small_disk(ctx):
         subprocess.run(["umount", "-l", small.data], check=True)
 
 
+def recommissioned(ctx):
+    """A topic that is created at once uses the broker, although its heartbeats are rare."""
+    c = Cluster(ctx, SMALL)
+    c.add(BOTH)
+    c.add(BROKER, config={"broker.heartbeat.interval.ms": 1000})
+    c.start()
+    cli = Cli(ctx, c.bootstrap)
+    cli.run("spread", "--without", 2)
+    cli.run("broker", "recommission", 2)
+    cli.run("topic", "create", "both", "-r", 2)
+    c.stop()
+
+
 def few_rights(ctx):
     """The user may describe no topic."""
     mechanisms = {"sasl.mechanism.inter.broker.protocol": "PLAIN", "sasl.mechanism.controller.protocol": "PLAIN"}
@@ -567,6 +580,6 @@ def static_quorum(ctx):
     c.stop()
 
 
-CASES = [commands, voter, few_rights]
+CASES = [commands, recommissioned, voter, few_rights]
 LONG = [killed_removals, dead_controller, uncommitted_removal, progress, small_disk]
 LONG += [with_zookeeper, beside_kafka, beside_last_release, static_quorum]

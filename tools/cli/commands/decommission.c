@@ -4,6 +4,7 @@
 // The controller assigns nothing to a broker that is not registered. So success is reported only from metadata that shows the
 // unregistration, and no replica.
 #include "engine/meta/features.h"
+#include "proto/checkup.h"
 #include "proto/gen/api_versions_response.h"
 #include "proto/gen/describe_quorum_request.h"
 #include "proto/gen/describe_quorum_response.h"
@@ -13,9 +14,11 @@
 #include "proto/gen/unregister_broker_response.h"
 #include "proto/gen/unregister_controller_request.h"
 #include "proto/gen/unregister_controller_response.h"
+#include "tools/checkup/checkup.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/commands/moves.h"
 #include "tools/cli/commands/overrides.h"
+#include "tools/cli/commands/preview.h"
 #include "tools/cli/commands/rebalance.h"
 #include "tools/cli/commands/throttle.h"
 
@@ -296,15 +299,49 @@ int broker_decommission(struct cli *c)
     return cli_status(c);
 }
 
+// Returns a running node of the command that some broker still takes for cordoned, or -1. Sets *reported if any broker can tell.
+static int32_t find_cordoned(struct layout *l, bool *reported)
+{
+    static const char *const KEYS[] = {KP_HEALTH, NULL};
+    for (const struct layout_broker *b = l->brokers; b < l->brokers + l->brokers_n; b++) {
+        const config_list *report =
+            b->up ? preview_describe(l->c, RESOURCE_BROKER, overrides_broker_name(l->c, b->id), KEYS) : NULL;
+        const config_entry *cordoned = report ? overrides_find(report, KP_CORDONED) : NULL;
+        *reported |= cordoned != NULL;
+        for (int32_t i = 0; cordoned && i < l->named.n; i++) {
+            const struct layout_broker *named = layout_broker(l, l->named.v[i]);
+            if (named && named->up && checkup_list_has(cordoned->value, named->id))
+                return named->id;
+        }
+    }
+    return -1;
+}
+
+// The controller learns that a cordon has ended from the broker's next heartbeat, and until then places nothing there.
+static void await_open(struct layout *l, uint64_t heartbeat_ms)
+{
+    uint64_t deadline = client_deadline(l->c->client);
+    bool reported = false;
+    int32_t id = find_cordoned(l, &reported);
+    for (uint32_t tries = 0; id >= 0 && client_pause(l->c->client, tries, deadline); tries++)
+        id = find_cordoned(l, &reported);
+    if (id >= 0)
+        cli_warn("broker %d still gets no new partitions: check its cordoned.log.dirs", id);
+    if (!reported)
+        fiber_sleep(2 * heartbeat_ms * 1000000);
+}
+
 static void recommission(struct layout *l)
 {
+    uint64_t heartbeat_ms = 0;
     if (!layout_read(l) || !check_nodes(l) || !overrides_put_flag(l, NODE_FLAG_REMOVED, false) ||
-        !overrides_cordon(l, false, NULL))
+        !overrides_cordon(l, false, &heartbeat_ms))
         return;
     for (struct layout_part *p = l->parts; p < l->parts + l->parts_n; p++)
         p->chosen = layout_first_named(l, p->removing) >= 0;
     if (!moves_cancel(l) || !layout_read(l) || !throttle_restore(l))
         return;
+    await_open(l, heartbeat_ms);
     for (int32_t i = 0; i < l->named.n; i++)
         cli_done(l->c, "node", overrides_broker_name(l->c, l->named.v[i]), "recommissioned");
 }
