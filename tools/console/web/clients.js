@@ -1,6 +1,6 @@
 // Who is connected to the brokers, and how much they send and receive.
 import { api, session } from './api.js';
-import { badge, card, fill, h, notice, refreshNow, titled } from './dom.js';
+import { badge, card, fill, h, notice, refreshNow, titled, unclipped } from './dom.js';
 import { ago, count, many, short } from './format.js';
 import { Plot, reach, reachChoice } from './plot.js';
 import { Table, figure, words } from './table.js';
@@ -28,7 +28,7 @@ function byClient(connections) {
 const isLost = c => c.lookups >= 3 && !(c.produces + c.fetches + c.others) && !c.software.startsWith('sluice ');
 
 /** @param {string} first @param {Child} second */
-const twoLines = (first, second) => [h('div', '', titled(first)), h('div', 'dim', second)];
+const twoLines = (first, second) => [h('div', '', unclipped(first)), h('div', 'dim', second)];
 
 /** @returns {Page} */
 export function clientsPage() {

@@ -48,6 +48,10 @@ export const link = (page, name) => h('a', { href: address(page, { name }), titl
  * @param {string} text */
 export const titled = text => h('span', { title: visible(text) }, text);
 
+/** A name that wraps in a narrow cell.
+ * @param {string} text */
+export const unclipped = text => h('span', 'whole', text);
+
 /** @param {string} label @param {string} href @param {boolean} current */
 export function tab(label, href, current) {
     const element = h('a', { href }, label);

@@ -1,6 +1,6 @@
 // Where the time of requests goes, in one broker.
 import { api, call, session } from './api.js';
-import { address, card, fill, h, notice, select, titled } from './dom.js';
+import { address, card, fill, h, notice, select, titled, unclipped } from './dom.js';
 import { bytes, nanos, sum, time } from './format.js';
 import { Plot, bar, reach, reachChoice } from './plot.js';
 import { Table, figure, words } from './table.js';
@@ -69,7 +69,7 @@ export function latencyPage(name) {
     /** @type {Table<Slow>} */
     const slow = new Table([
         words('Ended', s => time(s.time), s => time(s.time).slice(11, 19)), words('Request', s => s.fetch ? 'Fetch' : 'Produce'),
-        words('Client', s => s.client, s => titled(s.client), 'name'), words('Partition', partitionOf, s => titled(partitionOf(s)), 'name'),
+        words('Client', s => s.client, s => unclipped(s.client), 'name'), words('Partition', partitionOf, s => titled(partitionOf(s)), 'name'),
         figure('Size', s => s.bytes, bytes), figure('Duration', s => s.took, nanos), figure('Slowest follower', s => s.follower, id => id ?? '–'),
         words('Longest stage', s => piecesOf(s).reduce((a, b) => b.value > a.value ? b : a).name), { title: '', show: s => stacked(piecesOf(s)) },
     ], { size: 10 });

@@ -1,11 +1,11 @@
 // Bytes and requests per second across the cluster, by client, user or topic.
 import { api } from './api.js';
-import { card, fill, h, link, notice, refreshNow, select, titled } from './dom.js';
+import { card, fill, h, link, notice, refreshNow, select, unclipped } from './dom.js';
 import { byteRate, many, short } from './format.js';
 import { Table, figure, words } from './table.js';
 
 /** @param {string | null} name null: the brokers did not attribute the traffic */
-const named = name => name === null ? h('span', 'dim', '(other)') : titled(name || '(no id)');
+const named = name => name === null ? h('span', 'dim', '(other)') : unclipped(name || '(no id)');
 
 /** @type {Column<Traffic>[]} */
 const [CLIENT, USER, TOPIC] = [
