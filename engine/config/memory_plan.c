@@ -24,6 +24,10 @@ static const uint64_t REQUESTS_WANTED = 32 * MIB, READ_CACHE_WANTED = 16 * MIB;
 static const uint64_t DIRTY_MOST = 512 * MIB, RESPONSES_MOST = 2 * GIB;
 /* A response's size over the round trip limits the rate of a distant reader. All shards together, and the least of one. */
 static const uint64_t FETCH_WINDOWS = 64 * MIB, FETCH_WINDOW_LEAST = 4 * MIB;
+/* Bytes of a producer entry with its hash slots and one copy. For each entry of the limit, followers may have about 1.6. */
+static const uint64_t PRODUCER_ENTRY = 232, PRODUCER_PLANNED = 376;
+/* Entries by which the leaders of a cluster may together overshoot a small limit, before they see each other's. */
+static const uint64_t PRODUCERS_IN_FLIGHT = 4096;
 enum { RECV_BUFFERS_LEAST = 32, RECV_BUFFERS_MOST = 256 };
 
 static bool is_set(const struct config *cfg, enum cfg_key key)
@@ -146,6 +150,18 @@ static void plan_limits(struct memory_plan *p)
     p->aborted_max = p->limit / 32 / ABORTED;
 }
 
+/* Of `left` bytes. It has at least p->producers already. */
+static void plan_producers(struct memory_plan *p, const struct config *cfg, uint64_t left)
+{
+    uint64_t asked = bytes_of(cfg, CFG_SLUICE_PRODUCER_ENTRIES_MAX);
+    if (!asked)
+        p->producers = SL_MAX(p->producers, SL_MIN(left, p->limit / 8));
+    p->producer_entries =
+        asked ? asked : SL_MIN(SL_MAX(p->producers / PRODUCER_PLANNED, UINT64_C(1)), (uint64_t)INT32_MAX);
+    p->producer_followed = p->producer_entries + SL_MAX(p->producer_entries / 2, PRODUCERS_IN_FLIGHT);
+    p->producer_loaded = p->producer_followed + p->producer_entries / 4 + p->recent / PRODUCER_ENTRY;
+}
+
 struct memory_plan memory_plan_make(const struct machine *m, const struct config *cfg, uint32_t reactors)
 {
     struct memory_plan p = {.limit = m->memory ? m->memory : UNKNOWN_MEMORY,
@@ -165,12 +181,16 @@ struct memory_plan memory_plan_make(const struct machine *m, const struct config
     /* What keys take beyond their share comes out of the others', down to a quarter of those. */
     uint64_t others = SL_MIN(less(rest, records), rest / 2), floor = SL_MAX(rest / 32, MIB);
     p.compaction =
-        is_set(cfg, CFG_LOG_CLEANER_DEDUPE_BUFFER_SIZE) ? map : SL_MIN(map, SL_MAX(others / 4, floor));
-    p.coordinators = SL_MAX(SL_MIN(others / 4, less(rest, records + p.compaction) / 3), floor);
+        is_set(cfg, CFG_LOG_CLEANER_DEDUPE_BUFFER_SIZE) ? map : SL_MIN(map, SL_MAX(others / 8, floor));
+    uint64_t entries = bytes_of(cfg, CFG_SLUICE_PRODUCER_ENTRIES_MAX);
+    p.producers = entries ? entries * PRODUCER_PLANNED : rest / 64;
+    p.coordinators = SL_MAX(SL_MIN(others / 4, less(rest, records + p.compaction + p.producers) / 3), floor);
     p.responses = SL_MIN(2 * p.coordinators, RESPONSES_MOST);
-    p.recovery = 3 * p.coordinators;
+    plan_producers(&p, cfg, less(rest, records + p.compaction + p.coordinators + p.responses));
+    p.recovery =
+        SL_MAX(SL_MIN(3 * p.coordinators, less(rest, records + p.coordinators + p.producers)), p.responses);
     p.total = p.program + p.indexes + p.reactor_own + p.registry + records + p.responses + p.coordinators +
-              p.compaction;
+              p.producers + p.compaction;
     return p;
 }
 
@@ -202,15 +222,16 @@ static void describe(const struct memory_plan *p, char *text, size_t cap)
     if (p->tier_buffers)
         snprintf(tier, sizeof(tier), "tiered storage %llu (%u connections), ", mib(p->tier + p->tier_buffers),
                  p->tier_connections);
-    snprintf(text, cap,
-             "limit %llu MiB (%s): program %llu, reactors %llu (%u of %u), requests %llu, read cache %llu, "
-             "recent records %llu, indexes %llu, "
-             "%s%sresponses %llu, coordinators %llu, compaction %llu; recovery %llu at startup; "
-             "total %llu%s",
-             mib(p->limit), p->source, mib(p->program), mib(p->reactor_own), p->reactors, p->reactors_wanted,
-             mib(p->requests), mib(p->read_cache), mib(p->recent), mib(p->indexes), tier, registry,
-             mib(p->responses), mib(p->coordinators), mib(p->compaction), mib(p->recovery), mib(p->total),
-             p->total > p->limit ? " " MEMORY_PLAN_EXCEEDED : "");
+    snprintf(
+        text, cap,
+        "limit %llu MiB (%s): program %llu, reactors %llu (%u of %u), requests %llu, read cache %llu, "
+        "recent records %llu, indexes %llu, "
+        "%s%sresponses %llu, coordinators %llu, producers %llu, compaction %llu; recovery %llu at startup; "
+        "total %llu%s",
+        mib(p->limit), p->source, mib(p->program), mib(p->reactor_own), p->reactors, p->reactors_wanted,
+        mib(p->requests), mib(p->read_cache), mib(p->recent), mib(p->indexes), tier, registry,
+        mib(p->responses), mib(p->coordinators), mib(p->producers), mib(p->compaction), mib(p->recovery),
+        mib(p->total), p->total > p->limit ? " " MEMORY_PLAN_EXCEEDED : "");
 }
 
 void memory_plan_adopt(struct config *cfg, const struct memory_plan *plan)

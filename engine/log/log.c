@@ -4,6 +4,7 @@
 #include "engine/log/log_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/log/format/producer_budget.h"
 #include "engine/base/vec.h"
 #include "engine/log/stream.h"
 
@@ -43,6 +44,7 @@ struct log *log_alloc(struct log_env *env, const char *dir, const char *topic, c
     l->torn_segment = -1;
     fiber_mutex_init(&l->life_lock);
     producer_state_init(&l->producers, 0);
+    producer_budget_join(env->producers, &l->producers, 0);
     dirty_init(&l->dirty);
     defer_init(l);
     list_init(&l->confirm_node);
@@ -492,6 +494,14 @@ void log_index_batch(struct log *l, struct segment *s, uint32_t pos, const struc
     segment_index_add(s, pos, b);
 }
 
+static void set_producer_clock(struct log *l, bool late)
+{
+    uint32_t now = producer_clock(reactor_now(l->env->r));
+    l->producers.clock = late ? 0 : now;
+    if (late)
+        l->producers.inherited_at = now;
+}
+
 // What is in the journal cannot be taken back: state that does not follow it is the end.
 static void apply_state(struct log *l, const uint8_t *batch, const struct batch_info *b)
 {
@@ -568,6 +578,8 @@ int log_append(struct log *l, struct log_append *a)
     l->appended = (struct log_mark){.offset = a->last_offset + 1, .seg = s, .pos = s->size};
     log_index_batch(l, s, pos, &b);
     log_index_write_if_due(l, s);
+    if (batch_info_has_producer(&b))
+        set_producer_clock(l, a->late);
     apply_state(l, a->batch, &b);
     if (!deferred) {
         log_note_journalled(l, a->bytes, a->sequence);

@@ -4,6 +4,7 @@
 #include "engine/log/log_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/log/format/producer_budget.h"
 #include "engine/base/point.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/log/journal/producer_file.h"
@@ -219,11 +220,13 @@ int log_encode_snapshot(const struct log *l, uint8_t **image, size_t *n)
     return 0;
 }
 
-// Only expiry can change the state meanwhile. It moves entries, so the encoding begins again.
+// Only expiry and eviction can change the state meanwhile. They move entries, so the encoding begins again.
 uint8_t *log_snapshot_for_roll(const struct log *l, size_t *n)
 {
     const struct producer_state *state = &l->producers;
-    uint8_t *image = malloc(producer_state_snapshot_size(state));
+    size_t bytes = producer_state_snapshot_size(state);
+    bool allowed = !state->budget || producer_budget_allows_copy(state->budget, bytes);
+    uint8_t *image = allowed ? malloc(bytes) : NULL;
     for (uint32_t at = 0; image && (at = producer_state_snapshot_slice(state, image, at)) < state->count;) {
         uint32_t count = state->count;
         int64_t end = l->appended.offset;
@@ -285,6 +288,8 @@ static void seal_run(struct later_work *w, bool go)
     struct seal_run *run = SL_CONTAINER_OF(w, struct seal_run, work);
     if (go)
         seal_now(log_of(w->log), run);
+    if (run->snapshot && w->log->env->producers)
+        w->log->env->producers->copies -= run->snapshot_len;
     free(run->snapshot);
     free(run);
 }
@@ -300,6 +305,8 @@ void log_seal_later(struct log *l, struct segment *s, uint8_t *snapshot, size_t 
     run->next_base = l->appended.offset;
     run->snapshot = snapshot;
     run->snapshot_len = snapshot_len;
+    if (snapshot && l->env->producers)
+        l->env->producers->copies += snapshot_len;
     later_work_init(&run->work, &l->home, seal_run);
     later_add(&l->env->seals, &run->work, false);
 }

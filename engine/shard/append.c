@@ -17,6 +17,7 @@
 #include "engine/io/shortage.h"
 #include "engine/shard/expired_private.h"
 #include "engine/shard/prevalidated.h"
+#include "engine/shard/producer_limit.h"
 #include "engine/shard/sequence_gaps.h"
 
 #include <errno.h>
@@ -280,6 +281,20 @@ static bool overtakes_refused(struct part *p, const struct batch_info *b, int16_
            !SL_CANARY(FIRST_BATCH_SKIPPED) && !producer_state_find(log_producers(p->log), b->producer_id);
 }
 
+// The log would take any sequence from a producer that it does not know, so later batches must not get in before this one.
+// A flood displaces the notes of refusals, but it also keeps the first batches expected.
+static void refuse_new_producer(struct part *p, struct shard_append_part *ap, const struct batch_info *b)
+{
+    if (!batch_info_is_control(b)) {
+        p->crowded = true;
+        append_expect_first_batches(p);
+        refusals_note(&p->refusals, b->producer_id, b->producer_epoch, b->base_sequence);
+    }
+    append_finish(
+        p->s, ap, KERR_NOT_ENOUGH_REPLICAS,
+        "the partition has too many producers: reuse producers, or raise sluice.producer.entries.max");
+}
+
 static void append_checked(struct part *p, struct shard_append_part *ap, const struct validate_rules *r,
                            struct validate_result *res)
 {
@@ -319,6 +334,10 @@ static void append_checked(struct part *p, struct shard_append_part *ap, const s
                             res->info.base_sequence))
             err = KERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
         if (gap == GAP_SUSPECTED || overtakes_refused(p, &res->info, err)) {
+            if (p->crowded && !err &&
+                gap != GAP_SUSPECTED) // it may be the oldest batch of an evicted producer
+                refusals_note(&p->refusals, res->info.producer_id, res->info.producer_epoch,
+                              res->info.base_sequence);
             append_finish(s, ap, KERR_NOT_ENOUGH_REPLICAS, "an earlier batch has to be sent again first");
             return;
         }
@@ -335,6 +354,8 @@ static void append_checked(struct part *p, struct shard_append_part *ap, const s
         append_is_marker(ap) && !SL_CANARY(TXN_MARKER_UNCHECKED) ? check_marker(p, ap) : (int16_t)KERR_NONE;
     if (err)
         append_finish(s, ap, err, NULL);
+    else if (!producer_limit_admits(p, ap, &res->info))
+        refuse_new_producer(p, ap, &res->info);
     else
         append_store(p, ap, res, r->now_ms);
 }
@@ -775,7 +796,7 @@ static void append_one(struct shard *s, struct shard_append_part *ap)
 {
     struct part *p = shard_find(s, &ap->topic_id, ap->partition);
     ap->bad_n = 0;
-    ap->refused = false;
+    ap->refused = ap->crowds = false;
     ap->converted = NULL;
     ap->checked = NULL;
     ap->error_text[0] = 0;

@@ -2,6 +2,7 @@
 //
 // The bytes are another broker's: what is wrong with them fails this partition, which fetches again, and nothing else.
 #include "engine/batch/legacy.h"
+#include "engine/shard/producer_limit.h"
 #include "engine/log/cut/cut.h"
 #include "engine/shard/shard_private.h"
 
@@ -234,10 +235,13 @@ static int append_batch(struct part *p, const uint8_t *batch, const struct batch
             cut_spawn(p, roll_fiber, base);
         return -EINPROGRESS;
     }
+    if (!producer_limit_follows(p, b))
+        return -ENOMEM;
     if (!catch_up_admit(p) || !append_room(p, b->size, b->max_timestamp))
         return -EINPROGRESS;
     struct log_append la = {
         .batch = (uint8_t *)(uintptr_t)batch, .bytes = b->size, .info = *b, .check_crc = true, .as_is = true};
+    la.late = b->base_offset < p->replicated;
     bool caches = log_get_config(p->log)->write_caching;
     bool direct = log_writes_in_background(p->log);
     la.patient = p->replica->catches_up || (caches && !batch_info_is_transactional(b));

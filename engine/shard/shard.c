@@ -350,6 +350,7 @@ struct shard *shard_create(struct reactor *r, struct store *store, const struct 
                            << 48; // a log that moves here must not get one of its old ids
     s->env.indexes.limit = cfg->index_bytes ? cfg->index_bytes : UINT64_MAX;
     s->env.files.max = cfg->files_max;
+    s->env.producers = cfg->producers;
     s->env.recent_bytes = cfg->recent_bytes;
     s->env.retained_most = cfg->retain_bytes;
     if (cfg->disk)

@@ -5,6 +5,7 @@
 // one fiber, so that a file system that is slow at it holds up nothing else.
 #include "engine/shard/scrub.h"
 #include "engine/io/expiry_clock.h"
+#include "engine/shard/producer_limit.h"
 #include "engine/shard/shard_private.h"
 
 #include <errno.h>
@@ -272,6 +273,7 @@ void upkeep_init(struct shard *s)
     timer_init(&s->retention, retention_tick);
     timer_init(&s->expiry, expiry_tick);
     timer_init(&s->trash, trash_tick);
+    producer_limit_init(s);
     cleaner_init(s);
     damage_init(s);
 }
@@ -280,6 +282,7 @@ void upkeep_start_timers(struct shard *s)
 {
     retention_again(s);
     expiry_again(s);
+    producer_limit_start(s);
     cleaner_start(s);
     damage_start(s);
     scrub_start(s);
@@ -293,6 +296,7 @@ void upkeep_stop(struct shard *s)
     timer_cancel(s->r, &s->retention);
     timer_cancel(s->r, &s->expiry);
     timer_cancel(s->r, &s->trash);
+    producer_limit_stop(s);
     cleaner_stop(s);
     damage_stop(s);
     scrub_stop(s);

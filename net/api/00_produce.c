@@ -21,6 +21,7 @@
 #include "engine/batch/validate.h"
 #include "net/conversion.h"
 #include "net/prevalidate.h"
+#include "net/producer_flood.h"
 #include "proto/gen/produce_request.h"
 #include "proto/gen/produce_response.h"
 
@@ -158,6 +159,8 @@ static void finish(struct req *r)
         const struct part *p = &st->parts[k];
         if (p->ask) {
             part_answer(r, p->ask, p->out);
+            if (sl_unlikely(p->ask->crowds))
+                producer_flood_note(r);
             census_records(r, &p->topic_id, p->in->index, (uint32_t)p->in->records.n, 0);
         }
         failed |= p->out->error_code != 0;

@@ -7,6 +7,7 @@
 #include "engine/base/err.h"
 #include "engine/config/config_env.h"
 #include "engine/config/memory_plan.h"
+#include "engine/shard/producer_limit.h"
 #include "engine/io/shortage.h"
 #include "engine/io/space.h"
 #include "engine/meta/tier_keeper.h"
@@ -141,6 +142,7 @@ static int shards_make(struct broker *b, void (*ready)(void *, int))
         .prefault = b->prefault,
         .read_ahead = (uint32_t)cfg_int(c, CFG_SLUICE_READ_AHEAD_BYTES),
         .index_bytes = SL_MAX(plan.indexes / n, UINT64_C(1)),
+        .producers = &b->producers,
         .dirty_bytes = plan.dirty / n,
         .writeback_age_ms = (uint32_t)cfg_int(c, CFG_SLUICE_WRITEBACK_AGE_MS),
         .writeback_gap_ms = is_default(c, CFG_SLUICE_WRITEBACK_AGE_MS) ? WRITEBACK_GAP_MS : 0,
@@ -159,6 +161,10 @@ static int shards_make(struct broker *b, void (*ready)(void *, int))
         .direct = {.min = (uint32_t)cfg_int(c, CFG_SLUICE_DIRECT_MIN_BYTES),
                    .flying = DIRECT_FLYING,
                    .adaptive = is_default(c, CFG_SLUICE_DIRECT_MIN_BYTES)}};
+    producer_budget_init(
+        &b->producers,
+        (struct producer_limits){plan.producer_entries, plan.producer_followed, plan.producer_loaded},
+        reactor_wall_ms(reactor_current()));
     b->tier.memory_bytes = plan.tier / n;
     b->tier.reads_max = SL_MAX(TIER_READS / n, 2u);
     cleaner_budget_init(&b->cleaner_budget, n);
@@ -379,6 +385,8 @@ static int boot(struct broker *b)
     struct journal_config jc = journal_settings(b);
     if (!rc && cfg_is_broker(b->cfg))
         rc = recover_partitions(b);
+    if (!rc && cfg_is_broker(b->cfg))
+        producer_limit_loaded(reactor_current(), &b->producers);
     rc = rc ? rc : tier_check_logs(b);
     if (!rc)
         clock_watch_load(&b->clock_watch, b->cfg, b->dirs[b->meta_dir].path);

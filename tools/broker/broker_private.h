@@ -2,6 +2,7 @@
 #ifndef SLUICE_TOOLS_BROKER_BROKER_PRIVATE_H
 #define SLUICE_TOOLS_BROKER_BROKER_PRIVATE_H
 
+#include "engine/log/format/producer_budget.h"
 #include "engine/log/tier_host.h"
 #include "engine/client/peer.h"
 #include "engine/auth/sasl/realm.h"
@@ -83,6 +84,7 @@ struct broker {
     struct net_limits *limits;
     struct net_budget budget;
     struct lender request_memory;
+    struct producer_budget producers;
     struct lender tail_lender; // what the shards borrow for recent records
     struct lender read_lender; // what the shards' read caches borrow
     struct cleaner_budget cleaner_budget;

@@ -1,5 +1,6 @@
 // This file has the steps of a truncation; see cut.h.
 #include "engine/log/cut/cut_private.h"
+#include "engine/log/format/producer_budget.h"
 #include "engine/base/point.h"
 #include "engine/log/segment/trash_read.h"
 #include "engine/log/stream.h"
@@ -166,6 +167,7 @@ static struct segment *switch_memory(struct cut *c)
     producer_state_destroy(&l->producers);
     l->producers = c->producers;
     l->producers.end_offset = c->end;
+    producer_budget_join(l->env->producers, &l->producers, producer_clock(reactor_now(l->env->r)));
     producer_state_init(&c->producers, 0);
     c->last = NULL;
     return old;

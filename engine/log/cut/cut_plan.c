@@ -1,5 +1,6 @@
 // The plan says where a log will end after truncation, and what its producer state is there.
 #include "engine/log/cut/cut_private.h"
+#include "engine/log/format/producer_budget.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -97,6 +98,7 @@ static int apply_batch(struct cut *c, struct segment *s, uint32_t pos, const str
     struct producer_completed done;
     if (batch_info_last_offset(b) >= c->end)
         return 1;
+    producer_state_prune(&c->producers, &c->l->producers);
     if (!batch_info_is_control(b))
         return producer_state_apply(&c->producers, b);
     uint8_t *raw = malloc(b->size);

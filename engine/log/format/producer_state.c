@@ -13,15 +13,18 @@ void producer_state_init(struct producer_state *s, int64_t end_offset)
 
 void producer_state_destroy(struct producer_state *s)
 {
-    producer_table_free(s);
-    free(s->ongoing.t);
-    free(s->unreplicated.t);
+    producer_state_clear(s, 0);
+    producer_budget_leave(s);
     producer_state_init(s, 0);
 }
 
 void producer_state_clear(struct producer_state *s, int64_t end_offset)
 {
-    producer_state_destroy(s);
+    producer_table_free(s);
+    free(s->ongoing.t);
+    free(s->unreplicated.t);
+    s->ongoing = s->unreplicated = (struct producer_txns){0};
+    s->saved_in = (struct producer_copy){0};
     s->end_offset = end_offset;
 }
 
@@ -52,6 +55,7 @@ static int txns_reserve(struct producer_txns *x, uint32_t count)
 /* Room for one more producer, and for its transaction to begin and to complete. */
 int producer_state_reserve(struct producer_state *s, bool txn)
 {
+    producer_budget_make_room(s->budget);
     if (txn && (txns_reserve(&s->ongoing, s->ongoing.count + 1) < 0 ||
                 txns_reserve(&s->unreplicated, s->unreplicated.count + 1) < 0))
         return -ENOMEM;
@@ -235,6 +239,7 @@ int producer_state_apply(struct producer_state *s, const struct batch_info *b)
         struct producer_entry *e = producer_table_change(s, b->producer_id);
         set_epoch(e, b->producer_epoch);
         e->last_timestamp = b->max_timestamp;
+        e->seen = s->clock;
         producer_entry_add_batch(e, (struct producer_batch){.last_offset = last_offset,
                                                             .timestamp = b->max_timestamp,
                                                             .last_sequence = batch_info_last_sequence(b),
@@ -282,6 +287,7 @@ int producer_state_apply_marker(struct producer_state *s, const struct producer_
     set_epoch(e, m->epoch);
     e->coordinator_epoch = m->coordinator_epoch;
     e->last_timestamp = m->timestamp;
+    e->seen = s->clock;
     e->txn_first_offset = -1;
     s->end_offset = m->offset + 1;
     return 0;

@@ -1,4 +1,4 @@
-// Shared by producer_state.c, producer_table.c and producer_state_snapshot.c.
+// Shared by producer_state.c, producer_table.c, producer_budget.c and producer_state_snapshot.c.
 #ifndef SLUICE_ENGINE_LOG_FORMAT_PRODUCER_STATE_PRIVATE_H
 #define SLUICE_ENGINE_LOG_FORMAT_PRODUCER_STATE_PRIVATE_H
 
@@ -23,6 +23,15 @@ struct producer_entry *producer_table_change(struct producer_state *s, int64_t p
 void producer_table_remove(struct producer_state *s, uint32_t index);
 
 void producer_table_free(struct producer_state *s);
+
+/* A state of the budget, which may be NULL, has gone from so many entries to so many. */
+void producer_budget_count(struct producer_budget *b, uint64_t from, uint64_t to);
+
+/* Before an entry is added. While the budget, which may be NULL, is loading, this may remove entries of any of its states. */
+void producer_budget_make_room(struct producer_budget *b);
+
+/* Of a state without entries. */
+void producer_budget_leave(struct producer_state *s);
 
 void producer_entry_encode(const struct producer_entry *e, uint8_t *p);
 

@@ -1,6 +1,6 @@
 // This file stores a log's producer entries, finds them by id, and tracks which ones a checkpoint has saved. No call but the ones
 // that free everything takes time in proportion to the number of entries: they lie in pages, which never move, and a larger hash
-// table is filled a few entries at a time beside the one in use.
+// table is filled a few entries at a time beside the one in use. A smaller one is filled at once, when few entries are left.
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +12,7 @@
 enum {
     SCAN_MAX = 8,  // up to so many producers a scan is as fast as a table
     FILL_STEP = 8, // entries that each reservation adds to the next table
+    SPARSE = 32,   // slots for each entry at which the table shrinks
     WORD_BITS = 64,
 };
 
@@ -148,6 +149,7 @@ static void mark_unsaved(struct producer_state *s, uint32_t index)
 struct producer_entry *producer_state_add(struct producer_state *s, int64_t producer_id)
 {
     SL_ASSERT(s->count < s->cap);
+    producer_budget_count(s->budget, s->count, s->count + 1);
     struct producer_entry *e = producer_state_at(s, s->count++);
     *e = (struct producer_entry){.producer_id = producer_id,
                                  .last_timestamp = BATCH_NO_TIMESTAMP,
@@ -169,6 +171,31 @@ struct producer_entry *producer_table_change(struct producer_state *s, int64_t p
     return producer_state_at(s, index);
 }
 
+// Otherwise each log that was once flooded would keep memory that the budget does not count. Without memory it stays as it is.
+static void shrink(struct producer_state *s)
+{
+    free_unused_pages(s);
+    if (s->count < s->cap / 4 && s->cap <= PRODUCER_PAGE) {
+        struct producer_entry *entries = reallocarray(s->entries, 2 * (size_t)s->count, sizeof(*entries));
+        s->entries = entries ? entries : s->entries;
+        s->cap = entries ? 2 * s->count : s->cap;
+    }
+    uint32_t size = s->index.mask + 1;
+    struct producer_index small = {.mask = size / 8 - 1};
+    if (s->count < SCAN_MAX && size <= SCAN_MAX * SPARSE)
+        index_free(&s->index);
+    if (!s->index.slots || s->count >= size / SPARSE ||
+        !(small.slots = calloc(size / 8, sizeof(*small.slots))))
+        return;
+    while (small.count < s->count)
+        index_extend(s, &small);
+    free(s->index.slots);
+    s->index = small;
+    free(s->saved); // the next checkpoint saves these few again
+    s->saved = NULL;
+    s->saved_words = 0;
+}
+
 void producer_table_remove(struct producer_state *s, uint32_t index)
 {
     SL_ASSERT(index < s->count);
@@ -183,14 +210,16 @@ void producer_table_remove(struct producer_state *s, uint32_t index)
         mark_unsaved(s, index);
     }
     mark_unsaved(s, last);
+    producer_budget_count(s->budget, s->count, last);
     if (--s->count)
-        free_unused_pages(s);
+        shrink(s);
     else
         producer_table_free(s);
 }
 
 void producer_table_free(struct producer_state *s)
 {
+    producer_budget_count(s->budget, s->count, 0);
     s->count = 0;
     free_unused_pages(s);
     free(s->entries);

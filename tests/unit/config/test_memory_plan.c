@@ -49,7 +49,7 @@ static void defaults_fit_any_limit(void **state)
             uint32_t wanted = 1 + (uint32_t)sl_rand_below(&r, 64);
             struct memory_plan p = memory_plan_make(&m, c, wanted);
             uint64_t records = p.requests + p.read_cache + p.recent;
-            uint64_t serving = p.program + p.indexes + p.reactor_own + records + p.coordinators;
+            uint64_t serving = p.program + p.indexes + p.reactor_own + records + p.coordinators + p.producers;
             assert_int_equal(p.total, serving + p.responses + p.compaction);
             assert_true(p.total <= m.memory && serving + p.recovery <= m.memory);
             assert_in_range(p.reactors, 1, wanted);
@@ -58,6 +58,8 @@ static void defaults_fit_any_limit(void **state)
             assert_in_range(p.dirty, MIB, p.recent / 4);
             assert_in_range(p.compaction, MIB, 128 * MIB);
             assert_true(p.responses >= MIB && p.coordinators >= MIB && p.recovery >= MIB);
+            assert_in_range(p.producer_entries, 500, p.limit / 8 / 256);
+            assert_true(p.producer_followed > p.producer_entries && p.producer_loaded > p.producer_followed);
             assert_int_equal(p.recv_buffers & (p.recv_buffers - 1), 0);
             /* A slab for each pool of each shard, and one for requests. */
             uint64_t slabs = 2 * MIB * p.shards * (d == 2 ? 6 : d + 1);
@@ -113,6 +115,7 @@ static void a_large_machine(void **state)
     assert_int_equal(p.dirty, 512 * MIB);
     assert_int_equal(p.compaction, 128 * MIB);
     assert_int_equal(p.recv_buffers, 256);
+    assert_true(plan_of(4 * GIB, 2, NULL).producer_entries > 1000000); /* a tested size of docs/SIZING.md */
     assert_true(p.coordinators >= 2 * GIB && p.responses >= GIB && p.recovery >= 4 * GIB);
 }
 
@@ -168,6 +171,8 @@ static void keys_win(void **state)
     p = plan_of(128 * MIB, 1, "log.cleaner.dedupe.buffer.size=134217728");
     assert_int_equal(p.compaction, 128 * MIB);
     assert_true(p.total > p.limit);
+    p = plan_of(GIB, 1, "sluice.producer.entries.max=700000");
+    assert_true(p.producer_entries == 700000 && p.producers > p.limit / 8 && p.total <= p.limit);
     assert_int_equal(plan_of(8 * GIB, 1, "sluice.writeback.dirty.bytes=65536").dirty, 65536);
 }
 

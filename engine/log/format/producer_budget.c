@@ -1,0 +1,238 @@
+// See producer_budget.h.
+#include "engine/log/format/producer_budget.h"
+
+#include "engine/base/sort.h"
+#include "engine/log/format/producer_state_private.h"
+
+enum { SAMPLES = 256 }; // entries from which a log's oldest quarter is estimated
+static const int64_t IDLE_MS = PRODUCER_IDLE_S * INT64_C(1000);
+
+// ---- counting -----------------------------------------------------------------------------------------------------------------
+static uint64_t tight_from(const struct producer_budget *b)
+{
+    return b->limits.entries - b->limits.entries / 16;
+}
+
+void producer_budget_init(struct producer_budget *b, struct producer_limits limits, int64_t wall_ms)
+{
+    SL_ASSERT(limits.entries && limits.entries <= limits.followed && limits.followed <= limits.loaded);
+    *b = (struct producer_budget){.limits = limits, .loading = {.on = true, .wall_ms = wall_ms}};
+    b->loading.next = tight_from(b);
+    list_init(&b->loading.states);
+}
+
+void producer_budget_loaded(struct producer_budget *b, uint32_t now)
+{
+    b->loading.on = false;
+    for (struct list_node *n; (n = list_pop_front(&b->loading.states));)
+        list_entry(n, struct producer_state, loading)->inherited_at = now;
+}
+
+// A fall wraps around, and so subtracts.
+void producer_budget_count(struct producer_budget *b, uint64_t from, uint64_t to)
+{
+    if (!b || from == to)
+        return;
+    b->used += to - from;
+    b->squares += to * to - from * from;
+}
+
+void producer_budget_join(struct producer_budget *b, struct producer_state *s, uint32_t now)
+{
+    SL_ASSERT(!s->budget);
+    if (!b)
+        return;
+    s->budget = b;
+    s->inherited_at = now;
+    b->states++;
+    producer_budget_count(b, 0, s->count);
+    list_init(&s->loading);
+    if (b->loading.on)
+        list_push_back(&b->loading.states, &s->loading);
+}
+
+void producer_budget_leave(struct producer_state *s)
+{
+    SL_ASSERT(!s->count);
+    if (!s->budget)
+        return;
+    s->budget->states--;
+    list_remove(&s->loading);
+    s->budget = NULL;
+}
+
+// ---- admission ----------------------------------------------------------------------------------------------------------------
+bool producer_budget_is_near(const struct producer_budget *b)
+{
+    return b->used >= b->limits.entries - b->limits.entries / 4;
+}
+
+bool producer_budget_is_tight(const struct producer_budget *b)
+{
+    return b->used >= tight_from(b);
+}
+
+static uint64_t reserve_of(const struct producer_budget *b)
+{
+    return b->limits.entries / 8 + 1;
+}
+
+static uint64_t small_share(const struct producer_budget *b)
+{
+    uint64_t states = b->states;
+    return SL_MAX(reserve_of(b) / SL_MAX(states, UINT64_C(1)), (uint64_t)PRODUCER_FEW);
+}
+
+// Half of the size of the log that the average entry is in. The largest log is above it, and so are logs that are filled evenly.
+static uint64_t large_from(const struct producer_budget *b)
+{
+    uint64_t used = b->used;
+    return b->squares / SL_MAX(used, UINT64_C(1)) / 2;
+}
+
+bool producer_budget_admits(const struct producer_budget *b, const struct producer_state *s, uint64_t limit)
+{
+    uint64_t used = b->used, reserve = reserve_of(b);
+    // What would end the open transactions may be queued behind this batch.
+    uint64_t count = s->count - (limit > b->limits.entries ? s->ongoing.count : 0);
+    if (used < limit || count < small_share(b))
+        return true;
+    return used < limit + reserve && count * reserve < large_from(b) * (limit + reserve - used);
+}
+
+bool producer_budget_allows_copy(const struct producer_budget *b, size_t bytes)
+{
+    uint64_t copies = b->copies, used = b->used;
+    uint64_t most = SL_MAX(used, b->limits.followed) * PRODUCER_SNAPSHOT_ENTRY_SIZE +
+                    b->states * PRODUCER_SNAPSHOT_HEADER;
+    return !copies || copies + bytes <= most;
+}
+
+// ---- eviction -----------------------------------------------------------------------------------------------------------------
+// After a marker with a new epoch an entry has no batch that could come again, so it counts as the oldest.
+static int64_t offset_of(const struct producer_entry *e)
+{
+    return e->batch_count ? producer_entry_last_batch(e)->last_offset : -1;
+}
+
+static int64_t oldest_quarter(const struct producer_state *s)
+{
+    int64_t offsets[SAMPLES];
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < s->count; i += s->count / SAMPLES + 1)
+        if (producer_state_at(s, i)->txn_first_offset < 0)
+            offsets[n++] = offset_of(producer_state_at(s, i));
+    sl_sort(offsets, n, sizeof(*offsets), sl_compare_i64);
+    return n ? offsets[(n - 1) / 4] : INT64_MIN;
+}
+
+static bool is_past(uint32_t seen, uint32_t now, uint32_t seconds)
+{
+    return seen < now && now - seen > seconds;
+}
+
+static bool is_concerned(const struct producer_state *s, const struct producer_eviction *x)
+{
+    if (x->rule == EVICT_IDLE)
+        return is_past(s->oldest, x->now, x->idle_s);
+    uint64_t evictable = s->count - s->ongoing.count;
+    if (evictable <= small_share(s->budget) || (x->rule != EVICT_STAMPED && s->count < large_from(s->budget)))
+        return false;
+    return x->rule == EVICT_OLDEST || (x->wall_ms && !is_past(s->inherited_at, x->now, PRODUCER_IDLE_S));
+}
+
+// Batches arrive in the order of their offsets, so all behind a recent one are recent, whatever their timestamps say. A timestamp
+// far in the future says nothing.
+static void survey(const struct producer_entry *e, struct producer_eviction *x)
+{
+    bool recent = e->seen
+                      ? !is_past(e->seen, x->now, PRODUCER_IDLE_S)
+                      : e->last_timestamp > x->wall_ms - IDLE_MS && e->last_timestamp < x->wall_ms + IDLE_MS;
+    if (recent && e->batch_count)
+        x->cutoff = SL_MIN(x->cutoff, offset_of(e) - 1);
+}
+
+static bool goes(const struct producer_state *s, const struct producer_entry *e, struct producer_eviction *x)
+{
+    if (e->txn_first_offset >= 0)
+        return false;
+    if (x->rule != EVICT_IDLE)
+        return offset_of(e) <= x->cutoff &&
+               (x->rule == EVICT_OLDEST || (!e->seen && e->last_timestamp <= x->wall_ms - IDLE_MS));
+    uint32_t seen = e->seen ? e->seen : s->inherited_at;
+    if (is_past(seen, x->now, x->idle_s))
+        return true;
+    x->oldest = SL_MIN(x->oldest, seen);
+    return false;
+}
+
+// Backwards, so that the entry that fills a gap has been looked at.
+bool producer_evict_slice(struct producer_state *s, struct producer_eviction *x)
+{
+    if (x->phase == EVICTION_NEW) {
+        if (!s->count || !is_concerned(s, x))
+            return false;
+        x->phase = x->rule == EVICT_IDLE || x->rule == EVICT_OLDEST ? EVICTION_REMOVES : EVICTION_SURVEYS;
+        x->cutoff = x->rule == EVICT_IDLE ? INT64_MAX : oldest_quarter(s);
+        x->oldest = x->now;
+        x->below = s->count;
+    }
+    x->below = SL_MIN(x->below, s->count);
+    for (uint32_t n = 0; x->below && n < PRODUCER_SLICE; n++) {
+        const struct producer_entry *e = producer_state_at(s, --x->below);
+        if (x->phase == EVICTION_SURVEYS) {
+            survey(e, x);
+        } else if (goes(s, e, x)) {
+            producer_table_remove(s, x->below);
+            x->evicted++;
+        }
+    }
+    if (!x->below && x->phase == EVICTION_SURVEYS) {
+        x->phase = EVICTION_REMOVES;
+        x->below = s->count;
+    }
+    if (!x->below && x->rule == EVICT_IDLE)
+        s->oldest = x->oldest;
+    return x->below > 0;
+}
+
+void producer_state_prune(struct producer_state *s, const struct producer_state *live)
+{
+    if (s->count - s->ongoing.count <= (uint64_t)live->count + live->count / 8 + PRODUCER_SLICE)
+        return;
+    for (uint32_t i = s->count; i-- > 0;) {
+        const struct producer_entry *e = producer_state_at(s, i);
+        if (e->txn_first_offset < 0 && !producer_state_find(live, e->producer_id))
+            producer_table_remove(s, i);
+    }
+}
+
+// ---- loading ------------------------------------------------------------------------------------------------------------------
+// Returns how many entries went until fewer than `goal` were left, or the rule found no more.
+static uint64_t evict_loaded(struct producer_budget *b, enum producer_eviction_rule rule, uint64_t goal)
+{
+    uint64_t was = b->used;
+    for (uint64_t before = UINT64_MAX; b->used >= goal && b->used < before;) {
+        before = b->used;
+        for (struct list_node *n = b->loading.states.next; n != &b->loading.states; n = n->next) {
+            struct producer_eviction x = {.rule = rule, .wall_ms = b->loading.wall_ms};
+            while (producer_evict_slice(list_entry(n, struct producer_state, loading), &x))
+                continue;
+        }
+    }
+    return was - b->used;
+}
+
+// A search that finds nothing is repeated only when the use has grown by an eighth, so loading takes linear time.
+void producer_budget_make_room(struct producer_budget *b)
+{
+    if (!b || !b->loading.on || b->used < b->loading.next)
+        return;
+    uint64_t goal = b->limits.entries - b->limits.entries / 4, most = b->limits.loaded;
+    b->loading.idle += evict_loaded(b, EVICT_STAMPED_LARGE, goal);
+    b->loading.idle += evict_loaded(b, EVICT_STAMPED, goal);
+    if (b->used >= most)
+        b->loading.young += evict_loaded(b, EVICT_OLDEST, most - most / 8);
+    uint64_t next = SL_MAX(b->used + b->used / 8 + 1, tight_from(b));
+    b->loading.next = b->used < most ? SL_MIN(next, most) : next;
+}

@@ -1,0 +1,93 @@
+// The producer entries of all logs of a broker share one limit. This file has its rules, without I/O or clocks of its own.
+//
+// An entry is idle after five minutes without a batch or marker, by the broker's monotonic clock. That clock has not seen what was
+// loaded from disk, or copied by a follower that is behind. Such an entry is *inherited*. It is idle five minutes after it came, or
+// sooner by its timestamp. A client chooses that, so it counts only for the lowest offsets of a log with many entries, and only if no
+// earlier batch is recent. An entry with an open transaction always stays.
+//
+// Any thread may read a budget. A state belongs to its owner, and while the budget is loading all states belong to one thread.
+#ifndef SLUICE_ENGINE_LOG_FORMAT_PRODUCER_BUDGET_H
+#define SLUICE_ENGINE_LOG_FORMAT_PRODUCER_BUDGET_H
+
+#include <stdatomic.h>
+
+#include "engine/log/format/producer_state.h"
+
+enum {
+    PRODUCER_IDLE_S = 300,
+    PRODUCER_FEW = 4, // a log may always have so many entries
+};
+
+// In entries; 0 < entries <= followed <= loaded.
+struct producer_limits {
+    uint64_t entries;  // from here on the logs with the most entries refuse a client's new producer
+    uint64_t followed; // the same for what can only be delayed: markers and replication
+    uint64_t loaded;   // at startup, entries go from here on although they are not idle
+};
+
+struct producer_budget {
+    struct producer_limits limits;
+    _Atomic uint64_t used, states;
+    _Atomic uint64_t squares; // the sum of each state's count, squared
+    _Atomic uint64_t copies;  // bytes of snapshots that wait to be written
+    struct {
+        bool on;
+        struct list_node states;
+        int64_t wall_ms;
+        uint64_t next;        // the use at which it evicts again
+        uint64_t idle, young; // evicted entries
+    } loading;
+};
+
+// The time of entries, in seconds; never 0.
+static inline uint32_t producer_clock(uint64_t monotonic_ns)
+{
+    return (uint32_t)(monotonic_ns / 1000000000) + 1;
+}
+
+// A budget begins as loading: whenever one of its states grows, entries of any of them may be evicted.
+void producer_budget_init(struct producer_budget *b, struct producer_limits limits, int64_t wall_ms);
+// Ends that. What was loaded counts as inherited at `now`.
+void producer_budget_loaded(struct producer_budget *b, uint32_t now);
+// Counts the entries of `s` until it is destroyed; it must not move meanwhile. `b` may be NULL.
+void producer_budget_join(struct producer_budget *b, struct producer_state *s, uint32_t now);
+
+// Whether three quarters of the limit are used. That is worth a warning, and eviction goes on until it is over.
+bool producer_budget_is_near(const struct producer_budget *b);
+// Whether eviction has to begin. That is shortly before the limit, so that nobody is refused while idle entries remain.
+bool producer_budget_is_tight(const struct producer_budget *b);
+// Whether `s` may get another entry. `limit` is b->limits.entries or .followed. The last eighth of b->limits.entries above it
+// goes to ever smaller logs, and beyond that a log keeps only a small equal share.
+bool producer_budget_admits(const struct producer_budget *b, const struct producer_state *s, uint64_t limit);
+// Whether another snapshot of so many bytes may wait beside b->copies.
+bool producer_budget_allows_copy(const struct producer_budget *b, size_t bytes);
+
+// For a state that is being rebuilt from the batches of a log whose present state is `live`: once it has clearly more entries than
+// that, it loses those that were evicted there or have expired. A segment may name far more producers than memory holds.
+void producer_state_prune(struct producer_state *s, const struct producer_state *live);
+
+enum producer_eviction_rule {
+    EVICT_IDLE, // all that the broker has not seen for more than `idle_s`
+    EVICT_STAMPED_LARGE, // of the oldest quarter, inherited ones that are idle by their timestamps; in the largest logs
+    EVICT_STAMPED, // the same in all logs above their small share
+    EVICT_OLDEST,  // the oldest quarter of the largest logs, idle or not
+};
+
+// One pass over one state.
+struct producer_eviction {
+    // in
+    enum producer_eviction_rule rule;
+    uint32_t now, idle_s;
+    int64_t wall_ms; // 0: it is not trusted
+    // out
+    uint32_t evicted;
+    // The pass's own, zero at first.
+    enum { EVICTION_NEW, EVICTION_SURVEYS, EVICTION_REMOVES } phase;
+    uint32_t below, oldest;
+    int64_t cutoff; // the highest offset that may go
+};
+
+// Works on up to PRODUCER_SLICE entries of a state that has joined a budget. True: call it again; the state may change meanwhile.
+bool producer_evict_slice(struct producer_state *s, struct producer_eviction *x);
+
+#endif

@@ -1,0 +1,182 @@
+// See producer_limit.h.
+#include "engine/shard/producer_limit.h"
+
+#include "engine/base/must.h"
+#include "engine/io/expiry_clock.h"
+#include "engine/log/format/producer_budget.h"
+#include "engine/shard/shard_private.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define REMEDY "reuse producers, or raise sluice.producer.entries.max or the memory limit"
+
+static const uint64_t TICK_NS = UINT64_C(1000000000);
+enum { WARN_MS = 10 * 1000, REMIND_MS = 10 * 60 * 1000 };
+
+void producer_limit_loaded(struct reactor *r, struct producer_budget *b)
+{
+    producer_budget_loaded(b, producer_clock(io_now_ns(reactor_io(r))));
+    reactor_count(r, METRIC_PRODUCERS_EVICTED, b->loading.idle + b->loading.young);
+    if (b->loading.idle)
+        sl_log(SL_INFO, "shard", "idle producer entries were not loaded entries=%llu limit=%llu",
+               (unsigned long long)b->loading.idle, (unsigned long long)b->limits.entries);
+    if (b->loading.young)
+        sl_log(SL_WARN, "shard",
+               "producer entries that may be in use have been evicted to start within the memory limit "
+               "entries=%llu kept=%llu: a batch that their producers send again is stored twice",
+               (unsigned long long)b->loading.young, (unsigned long long)b->used);
+}
+
+// ---- eviction -----------------------------------------------------------------------------------------------------------------
+struct eviction {
+    struct shard *s;
+    struct part_key *keys; // of the partitions that have entries
+    uint32_t n;
+};
+
+static bool goes_on(const struct shard *s)
+{
+    return !s->stopping && producer_budget_is_near(s->cfg.producers);
+}
+
+// Returns how many entries went.
+static uint64_t evict_by(const struct eviction *v, enum producer_eviction_rule rule, uint32_t idle_s)
+{
+    struct shard *s = v->s;
+    uint64_t evicted = 0;
+    for (uint32_t i = 0; i < v->n && goes_on(s); i++) {
+        struct part *p = shard_take_part(s, &v->keys[i]);
+        if (!p)
+            continue;
+        struct producer_eviction x = {.rule = rule,
+                                      .now = producer_clock(reactor_now(s->r)),
+                                      .idle_s = idle_s,
+                                      .wall_ms = expiry_now_ms(s->r)};
+        while (producer_evict_slice(log_producers(p->log), &x) && goes_on(s))
+            fiber_yield();
+        evicted += x.evicted;
+        shard_part_unref(p);
+        if (reactor_turn_spent(s->r))
+            fiber_yield();
+    }
+    reactor_count(s->r, METRIC_PRODUCERS_EVICTED, evicted);
+    return evicted;
+}
+
+// The longest idle go first.
+static void evict_fiber(void *arg)
+{
+    static const uint32_t IDLE_S[] = {16 * 3600, 4 * 3600, 3600, 900, PRODUCER_IDLE_S};
+    struct shard *s = arg;
+    struct eviction v = {.s = s, .keys = must_calloc(HASH_COUNT(s->parts) + 1, sizeof(*v.keys))};
+    for (struct part *p = s->parts; p; p = p->hh.next)
+        if (log_producers(p->log)->count)
+            v.keys[v.n++] = p->key;
+    for (size_t i = 0; i < SL_ARRAY_LEN(IDLE_S); i++)
+        (void)evict_by(&v, EVICT_IDLE, IDLE_S[i]);
+    while (evict_by(&v, EVICT_STAMPED_LARGE, 0) || evict_by(&v, EVICT_STAMPED, 0))
+        continue;
+    free(v.keys);
+    s->eviction.not_before = goes_on(s) ? reactor_now(s->r) + TICK_NS : 0;
+    s->eviction.running = false;
+    shard_fiber_ends(s);
+}
+
+static void publish(const struct shard *s, uint64_t used)
+{
+    struct metrics *m = reactor_metrics(s->r);
+    if (!m)
+        return;
+    metric_set(m, METRIC_USED_PRODUCERS, used);
+    metric_set(m, METRIC_MAX_PRODUCERS, s->cfg.producers->limits.entries);
+}
+
+static void look(struct shard *s)
+{
+    const struct producer_budget *b = s->cfg.producers;
+    publish(s, b->used);
+    if (producer_budget_is_near(b))
+        SL_LOG_EVERY(REMIND_MS, SL_WARN, "shard",
+                     "producer entries are near their limit, at which idle ones are evicted: " REMEDY
+                     " used=%llu limit=%llu",
+                     (unsigned long long)b->used, (unsigned long long)b->limits.entries);
+    if (!producer_budget_is_tight(b) || s->eviction.running || s->stopping ||
+        reactor_now(s->r) < s->eviction.not_before)
+        return;
+    s->eviction.running = true;
+    shard_spawn(s, evict_fiber, s);
+}
+
+// Another shard's new producers may need what is idle here.
+static void tick(struct timer *t)
+{
+    producer_limit_start(SL_CONTAINER_OF(t, struct shard, eviction.tick));
+}
+
+void producer_limit_init(struct shard *s)
+{
+    timer_init(&s->eviction.tick, tick);
+}
+
+void producer_limit_start(struct shard *s)
+{
+    if (!s->cfg.producers || s->stopping)
+        return;
+    look(s);
+    timer_set(s->r, &s->eviction.tick, reactor_now(s->r) + TICK_NS);
+}
+
+void producer_limit_stop(struct shard *s)
+{
+    timer_cancel(s->r, &s->eviction.tick);
+}
+
+// ---- new producers ------------------------------------------------------------------------------------------------------------
+static bool crowds(const struct part *p, const struct batch_info *b)
+{
+    const struct producer_budget *budget = p->s->cfg.producers;
+    return budget && producer_budget_is_near(budget) && batch_info_has_producer(b) &&
+           !producer_state_find(log_producers(p->log), b->producer_id);
+}
+
+// Groups must not wait for a flood. Of the coordinators' logs only theirs has producers: those that commit offsets in transactions.
+static bool has_room(struct part *p, uint64_t limit)
+{
+    look(p->s);
+    if (producer_budget_admits(p->s->cfg.producers, log_producers(p->log), limit) ||
+        !strcmp(log_topic(p->log), "__consumer_offsets"))
+        return true;
+    reactor_count(p->s->r, METRIC_PRODUCERS_REFUSED, 1);
+    return false;
+}
+
+// A marker of an unknown producer ends no transaction here, so no consumer waits for it.
+bool producer_limit_admits(struct part *p, struct shard_append_part *ap, const struct batch_info *b)
+{
+    const struct producer_budget *budget = p->s->cfg.producers;
+    bool marker = append_is_marker(ap);
+    ap->crowds = (marker || !ap->req->internal) && crowds(p, b);
+    if (!ap->crowds || has_room(p, marker ? budget->limits.followed : budget->limits.entries))
+        return true;
+    SL_LOG_EVERY(WARN_MS, SL_WARN, "shard",
+                 "new producers are refused until entries have been idle for five minutes: " REMEDY
+                 " partition=%s-%d entries=%u used=%llu limit=%llu",
+                 log_topic(p->log), p->key.partition, log_producers(p->log)->count,
+                 (unsigned long long)budget->used, (unsigned long long)budget->limits.entries);
+    return false;
+}
+
+// A follower that forgot producers in use would store duplicates once it leads. Falling behind loses nothing.
+bool producer_limit_follows(struct part *p, const struct batch_info *b)
+{
+    const struct producer_budget *budget = p->s->cfg.producers;
+    if (!crowds(p, b) || has_room(p, budget->limits.followed))
+        return true;
+    SL_LOG_EVERY(WARN_MS, SL_WARN, "shard",
+                 "replication waits until producer entries have been idle for five minutes: " REMEDY
+                 " partition=%s-%d entries=%u used=%llu limit=%llu",
+                 log_topic(p->log), p->key.partition, log_producers(p->log)->count,
+                 (unsigned long long)budget->used, (unsigned long long)budget->limits.entries);
+    return false;
+}

@@ -1,0 +1,145 @@
+// A shard at the limit of producer entries, as a leader and as a follower, in simulated time.
+#include "engine/log/format/producer_budget.h"
+#include "engine/shard/producer_limit.h"
+#include "tests/rig/shard.h"
+
+enum { LIMIT = 64, FOLLOWED = 96, STEADY = 1000000 };
+
+static struct producer_budget budget;
+
+static void boot(struct broker *b)
+{
+    producer_budget_init(&budget, (struct producer_limits){LIMIT, FOLLOWED, 4 * LIMIT}, 0);
+    b->cfg.producers = &budget;
+    t_boot_ok(b);
+    producer_limit_loaded(b->r, &budget);
+}
+
+static void open_topic(struct broker *b, int at, const char *name)
+{
+    struct log_config c = t_log_config();
+    assert_int_equal(t_open(b, at, name, b->cfg.clustered ? 1 : 2, &c), 0);
+}
+
+static int16_t send_as(struct broker *b, int32_t part, int64_t pid, int32_t sequence)
+{
+    const struct t_spec s = {.records = 1, .value = 8, .timestamp = 1, .pid = pid, .sequence = sequence};
+    return t_produce(b, 0, part, &s, NULL);
+}
+
+static void flood(struct broker *b)
+{
+    open_topic(b, 0, "flooded");
+    assert_int_equal(send_as(b, 0, STEADY, 0), 0);
+    for (int64_t pid = 1; pid < 3 * LIMIT; pid++)
+        assert_int_equal(send_as(b, 0, pid, 0), pid < LIMIT ? 0 : KERR_NOT_ENOUGH_REPLICAS);
+    assert_int_equal(send_as(b, 1, 1, 0), 0);
+    fiber_sleep(280 * T_SECOND);
+    assert_int_equal(send_as(b, 0, STEADY, 1), 0);
+    assert_int_equal(send_as(b, 0, LIMIT, 0), KERR_NOT_ENOUGH_REPLICAS);
+    assert_int_equal(metric_get(b->metrics, METRIC_PRODUCERS_EVICTED), 0);
+    assert_int_equal(metric_get(b->metrics, METRIC_USED_PRODUCERS), LIMIT + 1);
+    fiber_sleep(30 * T_SECOND);
+    assert_in_range(metric_get(b->metrics, METRIC_PRODUCERS_EVICTED), LIMIT - 1, LIMIT);
+    assert_int_equal(send_as(b, 0, STEADY, 5), KERR_OUT_OF_ORDER_SEQUENCE_NUMBER); // it is still known
+    assert_int_equal(send_as(b, 0, LIMIT, 0), 0);
+    assert_int_equal(send_as(b, 0, 1, 1), 0); // an evicted producer goes on
+    t_verify_all(b, false);
+}
+
+static void refuses_until_entries_are_idle(struct broker *b)
+{
+    boot(b);
+    t_run(b, flood);
+    assert_int_equal(t_stop(b), 0);
+    assert_int_equal(budget.used, 0);
+}
+T_SIM(refuses_until_entries_are_idle, 1)
+
+// Room appears between two batches that a producer has in flight, when the flood has displaced the note of its refusal.
+static void overtake(struct broker *b)
+{
+    open_topic(b, 0, "flooded");
+    for (int64_t pid = 1; pid <= LIMIT; pid++)
+        assert_int_equal(send_as(b, 0, pid, 0), 0);
+    assert_int_equal(send_as(b, 0, STEADY, 0), KERR_NOT_ENOUGH_REPLICAS);
+    for (int64_t pid = 0; pid < 2 * REFUSALS_MAX; pid++)
+        assert_int_equal(send_as(b, 0, 2 * LIMIT + pid, 0), KERR_NOT_ENOUGH_REPLICAS);
+    producer_state_expire(log_producers(t_log(b, 0, 0)), 1, 0);
+    assert_int_equal(send_as(b, 0, STEADY, 1), KERR_NOT_ENOUGH_REPLICAS);
+    assert_int_equal(send_as(b, 0, STEADY, 0), 0);
+    assert_int_equal(send_as(b, 0, STEADY, 1), 0);
+}
+
+static void a_refused_batch_is_not_overtaken(struct broker *b)
+{
+    boot(b);
+    t_run(b, overtake);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(a_refused_batch_is_not_overtaken, 2)
+
+static void ignore(struct replica_owner *o, struct part *p) {}
+static void ignore_proposal(struct replica_owner *o) {}
+
+// The batch of a new producer at the log's end. `behind`: the leader's high watermark is above it.
+static int replicate(struct broker *b, int topic, int64_t timestamp, bool behind)
+{
+    struct part *p = shard_find(b->s, &b->topics[topic].id, 0);
+    struct follower_position at;
+    uint32_t n;
+    int rc = follower_position(p, &at);
+    assert_int_equal(rc, 0);
+    const struct t_spec s = {.records = 1, .value = 8, .timestamp = timestamp, .pid = at.offset + 1};
+    uint8_t *batch = t_batch(b, &s, &n);
+    batch_set_base_offset(batch, at.offset);
+    batch_set_leader_epoch(batch, 5);
+    follower_append(p, batch, n, at.offset + behind, 0);
+    while ((rc = follower_position(p, &at)) == -EBUSY)
+        fiber_sleep(T_SECOND / 1000);
+    free(batch);
+    return rc;
+}
+
+static void follow(struct broker *b)
+{
+    static struct replica_owner owner = {
+        .wants_role = ignore, .closing = ignore, .idle = ignore, .proposes = ignore_proposal};
+    (void)replica_own(b->r, &owner);
+    open_topic(b, 0, "flooded");
+    open_topic(b, 1, "__consumer_offsets");
+    for (int topic = 0; topic < 2; topic++)
+        replica_follow(shard_find(b->s, &b->topics[topic].id, 0), 5);
+    for (int i = 0; i < 5 * LIMIT; i++) // an old backlog does not wait
+        assert_int_equal(replicate(b, 0, 1, true), 0);
+    assert_true(budget.used <= LIMIT);
+    uint32_t taken = 0;
+    while (!replicate(b, 0, 1, false))
+        assert_in_range(++taken, 1, FOLLOWED);
+    assert_in_range(taken, FOLLOWED - 1, FOLLOWED);
+    for (int i = 0; i < LIMIT; i++)
+        assert_int_equal(replicate(b, 1, 1, false), 0);
+    fiber_sleep(280 * T_SECOND);
+    assert_int_equal(replicate(b, 0, 1, false), -ENOMEM);
+    fiber_sleep(30 * T_SECOND);
+    assert_int_equal(replicate(b, 0, 1, false), 0);
+}
+
+static void a_follower_waits_and_forgets_nothing_young(struct broker *b)
+{
+    b->cfg.clustered = b->cfg.journal.clustered = true;
+    boot(b);
+    t_run(b, follow);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(a_follower_waits_and_forgets_nothing_young, 3)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        T_SIM_ENTRY(refuses_until_entries_are_idle),
+        T_SIM_ENTRY(a_refused_batch_is_not_overtaken),
+        T_SIM_ENTRY(a_follower_waits_and_forgets_nothing_young),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
