@@ -257,13 +257,15 @@ int log_keep_producers(struct log *l)
     return rc;
 }
 
-// The snapshot is of the state at the roll, and due when what it tells of is durable (S6).
+// The snapshot is of the state at the roll, and due when what it tells of is durable (S6). It goes with the next segment,
+// so nothing would remove it if that is gone already.
 static int seal(struct log *l, struct seal_run *run)
 {
     int rc = log_write_locked(l, false, true);
     if (!rc)
         rc = log_wait_durable(l, run->next_base);
-    if (!rc && run->snapshot)
+    const struct segment *next = log_segment_for(l, run->next_base, NULL);
+    if (!rc && run->snapshot && next && next->base_offset == run->next_base)
         rc = log_write_snapshot(l, run->next_base, run->snapshot, run->snapshot_len);
     return rc;
 }

@@ -584,6 +584,20 @@ static int keep_producers(struct log *l)
     return rc == -ENOSPC ? 0 : rc;
 }
 
+// Each clean shutdown leaves a snapshot at the log's end, and only those at a segment's base go with their segment. The newest stays:
+// it may be all that the files know of producers whose records are gone. Whether the others are gone durably does not matter.
+static int drop_stray_snapshots(struct log *l, const struct offsets *snapshots)
+{
+    const int64_t *v = snapshots->v;
+    int rc = 0;
+    for (uint32_t i = 0; i + 1 < snapshots->n && v[i + 1] <= l->appended.offset && !rc; i++) {
+        const struct segment *s = log_segment_for(l, v[i], NULL);
+        if (!s || s->base_offset != v[i])
+            rc = recover_unlink(l, v[i], "snapshot");
+    }
+    return rc;
+}
+
 int log_recover_end(struct log_recovery *x, struct log **out, char *err, size_t cap)
 {
     struct log *l = x->l;
@@ -599,6 +613,7 @@ int log_recover_end(struct log_recovery *x, struct log **out, char *err, size_t 
     if (!rc && l->tier)
         tier_state_recovered(l);
     rc = rc ? rc : keep_producers(l);
+    rc = rc ? rc : drop_stray_snapshots(l, &x->dir.snapshots);
     if (!rc) {
         SL_ASSERT((l->segments_n ? l->segments[0]->base_offset : l->appended.offset) <= l->log_start);
         SL_ASSERT(l->log_start <= l->appended.offset && log_start_offset(l) <= l->appended.offset);
