@@ -3,6 +3,7 @@
 // The state is the last frozen set and the changes since, by id. Freezing makes a new set only if there are changes.
 #include "engine/meta/acls.h"
 
+#include "engine/meta/capacity.h"
 #include "engine/meta/meta_private.h"
 #include "proto/gen/access_control_entry_record.h"
 #include "proto/gen/remove_access_control_entry_record.h"
@@ -200,6 +201,8 @@ static int by_acl(const void *a, const void *b)
 static void create_all(struct meta *m, struct meta_acls *q, struct recs *rs)
 {
     struct meta_acl_item **sorted = room(q, q->n, sizeof(struct meta_acl_item *));
+    struct capacity_growth growth = {0};
+    char why[META_MESSAGE_MAX];
     for (uint32_t i = 0; i < q->n; i++)
         sorted[i] = &q->items[i];
     qsort(sorted, q->n, sizeof(struct meta_acl_item *), by_acl);
@@ -211,9 +214,12 @@ static void create_all(struct meta *m, struct meta_acls *q, struct recs *rs)
         it->changed = &it->acl;
         it->changed_n = 1;
         add_entry(rs, &it->acl);
+        growth.shared += capacity_of_acl(&it->acl);
     }
     if (rs->n > META_ACLS_MAX)
         refuse(q, KERR_POLICY_VIOLATION, "One request may create at most 10000 ACLs.");
+    else if (capacity_admit(&m->image->pub, rs, growth, why, sizeof(why)))
+        refuse(q, KERR_POLICY_VIOLATION, CAPACITY_EXCEEDED);
 }
 
 // `gone`: for each ACL of the set, whether an earlier filter took it. `left`: how many the answer may still list.

@@ -7,6 +7,7 @@
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
 
+#include "engine/meta/capacity.h"
 #include "engine/meta/mirror_topic.h"
 #include "engine/meta/registry_topic.h"
 #include "engine/meta/replica_needs.h"
@@ -389,6 +390,38 @@ static int16_t check_change(struct change *c)
                                            : check_other(c);
 }
 
+// What an operator sets to relieve or repair a topic, or to move it. A full node must not prevent that.
+static bool is_remedy(const struct change *c, const struct cfg_pair *p)
+{
+    static const char *const parts[] = {"retention.", "throttled.replicas", "segment.ms", "segment.bytes",
+                                        MIN_ISR,      "unclean.leader",     "sluice."};
+    enum { VALUE = 64, VALUE_OF_PARTITION = 64 };
+    if (!c->topic || strlen(p->value) > VALUE + (size_t)VALUE_OF_PARTITION * c->topic->frozen->partitions_n)
+        return false;
+    for (size_t i = 0; i < SL_ARRAY_LEN(parts); i++)
+        if (strstr(p->key, parts[i]))
+            return true;
+    return false;
+}
+
+static int16_t check_capacity(struct change *c, struct recs *rs)
+{
+    enum { BROKER_BYTES = 1 << 20 }; // are always admitted: the limit itself is among a broker's configs
+    size_t name_len = strlen(c->r->name);
+    uint64_t own = c->topic ? 0 : capacity_of_resource(name_len);
+    uint64_t was = c->was_n ? own : 0, now = c->now_n ? own : 0;
+    for (uint32_t i = 0; i < c->was_n; i++)
+        if (!is_remedy(c, &(struct cfg_pair){c->was[i].key, c->was[i].value}))
+            was += capacity_of_config(name_len, c->was[i].key, c->was[i].value);
+    for (size_t i = 0; i < c->now_n; i++)
+        if (!is_remedy(c, &c->now[i]))
+            now += capacity_of_config(name_len, c->now[i].key, c->now[i].value);
+    if (now <= was || (c->r->type == META_RES_BROKER && now <= BROKER_BYTES))
+        return KERR_NONE;
+    return c->r->error = capacity_admit(&c->m->image->pub, rs, (struct capacity_growth){.shared = now - was},
+                                        c->r->message, sizeof(c->r->message));
+}
+
 // ---- records -----------------------------------------------------------------------------------------------------
 static void add_record(struct change *c, struct recs *rs, const char *key, const char *value)
 {
@@ -433,11 +466,12 @@ static void alter_one(struct meta *m, const struct meta_alter *a, struct meta_al
     if (check_entries(r) || check_kind(m, r, !m->backend->clustered || a->as_broker))
         return;
     load_current(&c);
-    if (work_out(&c, a->incremental) || check_change(&c) || a->validate_only)
+    if (work_out(&c, a->incremental) || check_change(&c))
         return;
     if (c.topic)
         c.now_n = topic_config_to_stored(c.now, c.now_n);
-    add_records(&c, rs);
+    if (!check_capacity(&c, rs) && !a->validate_only)
+        add_records(&c, rs);
 }
 
 static int by_resource(const void *a, const void *b)

@@ -1,6 +1,7 @@
 // Altering client quotas, as upstream's ClientQuotaControlManager does it (KIP-546): the same checks, the same words.
 #include "engine/meta/meta_private.h"
 
+#include "engine/meta/capacity.h"
 #include "proto/gen/client_quota_record.h"
 
 #include <arpa/inet.h>
@@ -105,13 +106,26 @@ static int16_t check_ops(struct meta_quota_entry *e, const struct meta_quota *en
     return KERR_NONE;
 }
 
+// Of an entity that has no quota yet.
+static int16_t check_capacity(const struct meta *m, struct meta_quota_entry *e,
+                              const struct meta_quota *entity, struct recs *rs)
+{
+    struct capacity_growth growth = {0};
+    for (uint32_t i = 0; i < e->ops_n; i++)
+        if (!e->ops[i].remove)
+            growth.shared = capacity_of_quota(entity);
+    return e->error = capacity_admit(&m->image->pub, rs, growth, e->message, sizeof(e->message));
+}
+
 static void alter_one(struct meta *m, const struct meta_alter_quotas *a, struct meta_quota_entry *e,
                       struct recs *rs)
 {
     struct meta_quota entity;
-    if (read_entity(e, &entity) || check_ops(e, &entity) || a->validate_only)
+    if (read_entity(e, &entity) || check_ops(e, &entity))
         return;
     const struct meta_quota *now = settings_quota(m, &entity);
+    if ((!now && check_capacity(m, e, &entity, rs)) || a->validate_only)
+        return;
     for (uint32_t i = 0; i < e->ops_n; i++) {
         int key = key_index(&entity, e->ops[i].key);
         bool set = now && now->set & 1u << key;

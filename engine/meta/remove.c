@@ -1,6 +1,8 @@
 // Deleting topics and adding partitions to them, with upstream's checks and words.
 #include "engine/meta/meta_private.h"
 
+#include "engine/base/must.h"
+#include "engine/meta/capacity.h"
 #include "engine/meta/registry_topic.h"
 #include "engine/meta/replica_needs.h"
 #include "proto/gen/remove_topic_record.h"
@@ -144,6 +146,14 @@ static void add_directories(struct meta *m, const struct meta_grow *g, const uin
     }
 }
 
+static const int32_t *join_assignments(const struct meta_grow_topic *t, size_t factor, struct recs *rs)
+{
+    int32_t *all = must_array(&rs->arena, t->assignments_n * factor, sizeof(*all));
+    for (uint32_t i = 0; i < t->assignments_n; i++)
+        memcpy(all + i * factor, t->assignments[i], factor * sizeof(*all));
+    return all;
+}
+
 static void grow_one(struct meta *m, struct meta_grow *g, struct meta_grow_topic *t, struct recs *rs,
                      struct placer **pl)
 {
@@ -168,15 +178,19 @@ static void grow_one(struct meta *m, struct meta_grow *g, struct meta_grow_topic
         t->error = replication_check(m, (int16_t)factor, needs, t->message, sizeof(t->message));
     if (!t->error && mutations_count(m, &g->quota, (uint32_t)(t->count - have)))
         refuse_grow(t, KERR_THROTTLING_QUOTA_EXCEEDED, "");
-    if (t->error || g->validate_only)
+    if (t->error)
         return;
-    const int32_t *placed =
-        t->has_assignments
-            ? NULL
-            : replicas_choose(m, rs, pl, s->frozen, (uint32_t)(t->count - have), (uint32_t)factor, needs);
-    for (int32_t i = 0; i < t->count - have; i++)
-        recs_add_partition(m, rs, &s->id, have + i,
-                           placed ? placed + (ptrdiff_t)i * factor : t->assignments[i], factor);
+    uint32_t more = (uint32_t)(t->count - have);
+    const int32_t *replicas = t->has_assignments
+                                  ? join_assignments(t, (size_t)factor, rs)
+                                  : replicas_choose(m, rs, pl, s->frozen, more, (uint32_t)factor, needs);
+    struct capacity_growth growth = {.topic_name_len = s->name_len,
+                                     .partitions = more,
+                                     .replicas = replicas,
+                                     .replicas_n = (size_t)more * (size_t)factor};
+    t->error = capacity_admit(&m->image->pub, rs, growth, t->message, sizeof(t->message));
+    for (int32_t i = 0; i < t->count - have && !t->error && !g->validate_only; i++)
+        recs_add_partition(m, rs, &s->id, have + i, replicas + (ptrdiff_t)i * factor, factor);
 }
 
 static void note_unopened(struct meta *m, struct meta_grow_topic *t)

@@ -5,6 +5,7 @@
 #include "engine/meta/logins_private.h"
 
 #include "engine/io/expiry_clock.h"
+#include "engine/meta/capacity.h"
 #include "proto/gen/delegation_token_record.h"
 #include "proto/gen/remove_delegation_token_record.h"
 
@@ -63,15 +64,19 @@ static int16_t create(struct meta *m, struct meta_alter_token *a, struct recs *r
 {
     struct delegation_token *t = &a->token;
     struct sl_uuid id;
+    char why[META_MESSAGE_MAX];
     size_t bytes = strlen(t->owner) + strlen(a->by);
     for (uint32_t i = 0; i < t->renewers_n; i++)
         bytes += strlen(t->renewers[i]);
     if (bytes > NAMES_MAX || sweep(m, rs, expiry_now_ms(m->r), a->by) >= TOKENS_OF_ONE_MAX)
         return KERR_POLICY_VIOLATION;
+    t->requester = a->by;
+    struct capacity_growth growth = {.shared = capacity_of_token(t)};
+    if (capacity_admit(&m->image->pub, rs, growth, why, sizeof(why)))
+        return KERR_POLICY_VIOLATION;
     meta_random_id(m, &id);
     sl_uuid_to_text(&id, a->id);
     t->id = a->id;
-    t->requester = a->by;
     t->issued_ms = now;
     t->max_ms = after(now, period(m, CFG_DELEGATION_TOKEN_MAX_LIFETIME_MS, a->period_ms));
     t->expires_ms = SL_MIN(t->max_ms, after(now, cfg_int(m->cfg, CFG_DELEGATION_TOKEN_EXPIRY_TIME_MS)));

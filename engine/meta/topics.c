@@ -2,7 +2,9 @@
 // same errors, the same words.
 #include "engine/meta/meta_private.h"
 
+#include "engine/base/must.h"
 #include "engine/config/config_tier.h"
+#include "engine/meta/capacity.h"
 #include "engine/meta/mirror_topic.h"
 #include "engine/meta/registry_topic.h"
 #include "engine/meta/replica_needs.h"
@@ -167,27 +169,58 @@ static void add_configs(const struct meta_create_topic *t, struct recs *rs)
     }
 }
 
-static void add_records(struct meta *m, struct meta_create_topic *t, unsigned needs, struct recs *rs,
-                        struct placer **pl)
+// The replicas of all its partitions, in their order.
+static const int32_t *choose_replicas(struct meta *m, const struct meta_create_topic *t, unsigned needs,
+                                      struct recs *rs, struct placer **pl)
+{
+    size_t factor = (size_t)t->out_replication;
+    if (!t->assignments)
+        return replicas_choose(m, rs, pl, NULL, (uint32_t)t->out_partitions, (uint32_t)factor, needs);
+    int32_t *all = must_array(&rs->arena, t->assignments_n * factor, sizeof(*all));
+    for (uint32_t i = 0; i < t->assignments_n; i++) {
+        size_t partition = t->assignment_ids ? (size_t)t->assignment_ids[i] : i;
+        memcpy(all + partition * factor, t->assignments[i], factor * sizeof(*all));
+    }
+    return all;
+}
+
+// What the configuration says of a coordinators' topic. Any other topic gets -1 partitions.
+static struct meta_create_topic configured_internal(const struct meta *m, const struct meta_create_topic *t)
+{
+    struct meta_create_topic c = {.name = t->name, .name_len = t->name_len, .partitions = -1};
+    meta_fill_internal(m->cfg, &c, &(struct meta_internal){0});
+    return (struct meta_create_topic){.partitions = c.partitions, .replication_factor = c.replication_factor};
+}
+
+// Groups and transactions need their topics, also on a full node. The broker that asks may be configured differently.
+static bool is_always_admitted(const struct meta *m, const struct meta_create_topic *t)
+{
+    enum { USUAL_PARTITIONS_MAX = 256 };
+    int32_t configured = configured_internal(m, t).partitions;
+    return configured > 0 && t->out_partitions <= SL_MAX(configured, (int32_t)USUAL_PARTITIONS_MAX);
+}
+
+static int16_t check_capacity(const struct meta *m, struct meta_create_topic *t, const int32_t *replicas,
+                              struct recs *rs)
+{
+    struct capacity_growth g = {.shared = capacity_of_topic((size_t)t->name_len),
+                                .topic_name_len = (size_t)t->name_len,
+                                .partitions = (uint32_t)t->out_partitions,
+                                .replicas = replicas,
+                                .replicas_n = (size_t)t->out_partitions * (size_t)t->out_replication};
+    for (uint32_t i = 0; i < t->configs_n; i++)
+        g.shared += capacity_of_config((size_t)t->name_len, t->configs[i].key, t->configs[i].value);
+    return t->error = capacity_admit(&m->image->pub, rs, g, t->message, sizeof(t->message));
+}
+
+static void add_records(struct meta *m, struct meta_create_topic *t, const int32_t *replicas, struct recs *rs)
 {
     struct kp_topic_record r = {.name = {t->name, t->name_len}, .topic_id = t->id};
     recs_add(rs, REC_TOPIC, 0, &r);
     add_configs(t, rs);
-    uint32_t *at = arena_array(&rs->arena, (size_t)t->out_partitions, sizeof(*at)); // partition -> assignment
-    for (uint32_t i = 0; i < t->assignments_n && t->assignments && at; i++)
-        at[t->assignment_ids ? t->assignment_ids[i] : (int32_t)i] = i;
-    if (!at)
-        rs->rc = -ENOMEM;
-    const int32_t *placed = t->assignments ? NULL
-                                           : replicas_choose(m, rs, pl, NULL, (uint32_t)t->out_partitions,
-                                                             (uint32_t)t->out_replication, needs);
-    for (int32_t p = 0; p < t->out_partitions && !rs->rc; p++) {
-        if (t->assignments)
-            recs_add_partition(m, rs, &t->id, p, t->assignments[at[p]], t->assignment_n[at[p]]);
-        else
-            recs_add_partition(m, rs, &t->id, p, placed + (ptrdiff_t)p * t->out_replication,
-                               t->out_replication);
-    }
+    for (int32_t p = 0; p < t->out_partitions && !rs->rc; p++)
+        recs_add_partition(m, rs, &t->id, p, replicas + (ptrdiff_t)p * t->out_replication,
+                           t->out_replication);
 }
 
 // ---- the request ------------------------------------------------------------------------------------------
@@ -214,8 +247,11 @@ static void create_one(struct meta *m, struct meta_create *c, struct meta_create
         return;
     }
     meta_random_id(m, &t->id);
-    if (!c->validate_only)
-        add_records(m, t, needs, rs, pl);
+    const int32_t *replicas = choose_replicas(m, t, needs, rs, pl);
+    if (!is_always_admitted(m, t) && check_capacity(m, t, replicas, rs))
+        t->id = (struct sl_uuid){0};
+    else if (!c->validate_only)
+        add_records(m, t, replicas, rs);
 }
 
 // The topics are in the log: opens their partitions. The frozen topics exist only once the image does.

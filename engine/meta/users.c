@@ -4,6 +4,7 @@
 
 #include "engine/auth/principal.h"
 #include "engine/auth/sasl/realm.h"
+#include "engine/meta/capacity.h"
 #include "proto/gen/remove_user_scram_credential_record.h"
 #include "proto/gen/user_scram_credential_record.h"
 
@@ -63,6 +64,19 @@ static int16_t check(struct meta *m, const struct meta_alter_users *a, struct me
     return KERR_NONE;
 }
 
+// A new password is always accepted.
+static int16_t check_capacity(const struct meta *m, struct meta_user_change *c, struct recs *rs)
+{
+    char why[META_MESSAGE_MAX];
+    if (c->remove || exists(m, c))
+        return KERR_NONE;
+    struct capacity_growth growth = {.shared =
+                                         capacity_of_user((size_t)c->name.n, (size_t)SL_MAX(c->salt.n, 0))};
+    if (capacity_admit(&m->image->pub, rs, growth, why, sizeof(why)))
+        return refuse(c, KERR_POLICY_VIOLATION, CAPACITY_EXCEEDED);
+    return KERR_NONE;
+}
+
 static void add_record(struct recs *rs, const struct meta_user_change *c)
 {
     struct scram_keys keys;
@@ -88,7 +102,7 @@ void op_alter_users(struct meta *m, struct meta_alter_users *a)
     struct recs rs;
     recs_init(&rs);
     for (uint32_t i = 0; i < a->n; i++)
-        if (!check(m, a, &a->changes[i]))
+        if (!check(m, a, &a->changes[i]) && !check_capacity(m, &a->changes[i], &rs))
             add_record(&rs, &a->changes[i]);
     int16_t error = logins_commit(m, &rs);
     for (struct meta_user_change *c = a->changes; c < a->changes + a->n; c++)

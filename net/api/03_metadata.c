@@ -108,7 +108,7 @@ static int16_t missing_error(struct req *r, const struct state *st, const in_top
         return KERR_INVALID_TOPIC_EXCEPTION;
     int16_t e = create_error(st, w->name);
     return e == KERR_INVALID_TOPIC_EXCEPTION || e == KERR_INVALID_REPLICATION_FACTOR ||
-                   e == KERR_INVALID_PARTITIONS
+                   e == KERR_INVALID_PARTITIONS || e == KERR_POLICY_VIOLATION
                ? e
                : KERR_UNKNOWN_TOPIC_OR_PARTITION;
 }

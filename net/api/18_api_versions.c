@@ -4,6 +4,7 @@
 #include "net/net_private.h"
 
 #include "engine/meta/features.h"
+#include "engine/meta/capacity.h"
 #include "engine/meta/replica_needs.h"
 #include "net/cluster/cluster.h"
 #include "proto/gen/api_versions_request.h"
@@ -34,6 +35,7 @@ static void add(struct req *r, struct kp_api_versions_response *out, const struc
 static bool is_for_controllers(const char *feature)
 {
     return !strcmp(feature, META_FEATURE_MIRROR) || !strcmp(feature, META_FEATURE_REACH) ||
+           !strncmp(feature, META_FEATURE_CAPACITY, strlen(META_FEATURE_CAPACITY)) ||
            meta_progress_parse(feature, strlen(feature)) >= 0;
 }
 

@@ -2,6 +2,7 @@
 // by those that will go; change.c completes it.
 #include "engine/meta/control/control_private.h"
 
+#include "engine/meta/capacity.h"
 #include "engine/meta/replica_needs.h"
 #include "proto/gen/alter_partition_reassignments_request.h"
 #include "proto/gen/alter_partition_reassignments_response.h"
@@ -48,6 +49,11 @@ static int16_t begin(struct change *c, struct ids target, bool any_factor, char 
     struct ids fresh = ids_without(c->d, target, c->replicas);
     if (!replica_needs_met(c->d->img, replica_needs(c->topic->config), fresh.v, fresh.n, why, cap))
         return KERR_INVALID_REPLICA_ASSIGNMENT;
+    struct capacity_growth growth = {
+        .topic_name_len = c->topic->name_len, .replicas = fresh.v, .replicas_n = fresh.n};
+    error = capacity_admit(c->d->img, &c->d->rs, growth, why, cap);
+    if (error)
+        return error;
     // Who was being added and still is wanted has yet to catch up.
     struct ids original = ids_without(c->d, c->replicas, c->adding);
     c->removing = ids_without(c->d, c->replicas, target);

@@ -6,6 +6,7 @@
 #include "engine/meta/node/node_private.h"
 
 #include "engine/config/config_tier.h"
+#include "engine/meta/capacity.h"
 #include "engine/meta/node_flags.h"
 #include "engine/meta/replica_needs.h"
 #include "proto/gen/broker_heartbeat_request.h"
@@ -96,7 +97,7 @@ static int64_t previous_epoch(const struct node *n)
 static int send_registration(struct node *n, int64_t timeout_ms)
 {
     struct meta *m = n->m;
-    char progress[sizeof(META_FEATURE_PROGRESS) + FILE_OFFSET_DIGITS];
+    char progress[sizeof(META_FEATURE_PROGRESS) + FILE_OFFSET_DIGITS], capacity[CAPACITY_FEATURE_MAX];
     struct kp_broker_registration_request_feature features[NODE_FEATURES_MAX];
     struct kp_broker_registration_response out;
     struct sl_uuid dirs[SHARD_DIRS_MAX];
@@ -129,6 +130,8 @@ static int send_registration(struct node *n, int64_t timeout_ms)
     if (cfg_tiers(m->cfg))
         features[r.features_n++] = (struct kp_broker_registration_request_feature){
             .name = KP_STR_LIT(META_FEATURE_TIER), .max_supported_version = 1};
+    features[r.features_n++] = (struct kp_broker_registration_request_feature){
+        .name = kp_str_of(capacity_feature(m->cfg, capacity)), .max_supported_version = 1};
     n->progress.sent = n->progress.stored;
     snprintf(progress, sizeof(progress), META_FEATURE_PROGRESS "%lld", (long long)n->progress.sent);
     features[r.features_n++] = (struct kp_broker_registration_request_feature){.name = kp_str_of(progress),
