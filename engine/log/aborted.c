@@ -8,6 +8,7 @@
 #include "engine/base/vec.h"
 #include "engine/io/file_error.h"
 #include "engine/log/format/textfiles.h"
+#include "engine/log/log_limits.h"
 #include "engine/log/log_private.h"
 
 #include <errno.h>
@@ -31,6 +32,7 @@ static void push(struct log *l, const struct aborted_txn *t)
     if (!VEC_ROOM(x->v, x->n, x->cap)) // the marker is in the journal and cannot be taken back
         sl_panic("%s-%d: out of memory for aborted transactions", l->topic, l->partition);
     x->v[x->n++] = *t;
+    log_limits_count(l);
 }
 
 void log_aborted_add(struct log *l, const struct producer_completed *done)
@@ -58,6 +60,19 @@ static void erase(struct aborted_list *x, uint32_t from, uint32_t to)
     x->n -= to - from;
 }
 
+// Entries have gone. The memory of a flood goes with them, because the limit counts only entries.
+static void shrink(struct log *l)
+{
+    struct aborted_list *x = &l->aborted;
+    uint32_t cap = SL_MAX(2 * x->n, 16u);
+    struct aborted_txn *v = cap < x->cap / 2 ? realloc(x->v, cap * sizeof(*v)) : NULL;
+    if (v) {
+        x->v = v;
+        x->cap = cap;
+    }
+    log_limits_count(l);
+}
+
 // The entries of the markers in [from, upto) change.
 static void forget_sums(struct aborted_list *x, int64_t from, int64_t upto)
 {
@@ -71,6 +86,7 @@ static void forget_sums(struct aborted_list *x, int64_t from, int64_t upto)
 void log_aborted_cut_start(struct log *l, int64_t start)
 {
     erase(&l->aborted, 0, lower(&l->aborted, start));
+    shrink(l);
 }
 
 void log_aborted_cut_end(struct log *l, int64_t end)
@@ -104,6 +120,7 @@ void log_aborted_keep(struct log *l, int64_t base, int64_t next, const int64_t *
     x->sums_stale |= kept < to;
     forget_sums(x, base, next);
     erase(x, kept, to);
+    shrink(l);
 }
 
 uint32_t log_aborted_between(const struct log *l, int64_t from, int64_t upto, struct aborted_txn **out)

@@ -5,6 +5,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/log/format/producer_budget.h"
+#include "engine/log/log_limits.h"
 #include "engine/base/vec.h"
 #include "engine/log/stream.h"
 
@@ -67,6 +68,7 @@ int log_push_segment(struct log *l, struct segment *s)
     if (!VEC_ROOM(l->segments, l->segments_n, l->segments_cap))
         return -ENOMEM;
     l->segments[l->segments_n++] = s;
+    log_limits_count(l);
     return 0;
 }
 
@@ -74,6 +76,7 @@ void log_destroy(struct log *l)
 {
     if (!l)
         return;
+    log_limits_forget(l);
     stream_drop_all(l);
     ahead_forget(l);
     defer_forget(l);
@@ -304,17 +307,17 @@ static bool is_old(const struct log *l, const struct segment *s, int64_t max_tim
     return max_timestamp >= 0 && max_timestamp - s->first_timestamp > most;
 }
 
-static bool must_roll(const struct log *l, const struct segment *s, uint32_t bytes, int64_t max_timestamp)
+static bool must_roll(const struct log *l, struct segment *s, uint32_t bytes, int64_t max_timestamp)
 {
     if (s->size == 0)
         return false;
-    if ((uint64_t)s->size + bytes > l->cfg.segment_bytes || s->sealed || s->damage.unindexed)
-        return true;
-    if (segment_index_is_full(s))
+    if (s->sealed || s->damage.unindexed)
         return true;
     if (l->appended.offset - s->base_offset > INT32_MAX - BATCH_SPAN_MAX) // relative offsets could run out
         return true;
-    return is_old(l, s, max_timestamp);
+    bool due = (uint64_t)s->size + bytes > l->cfg.segment_bytes || segment_index_is_full(s) ||
+               is_old(l, s, max_timestamp);
+    return due && !log_limits_stretch(l, s, bytes);
 }
 
 bool log_wants_roll(const struct log *l, uint32_t bytes, int64_t max_timestamp)

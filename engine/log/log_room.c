@@ -5,6 +5,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/point.h"
+#include "engine/log/log_limits.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -162,7 +163,8 @@ static int make_space(struct room_run *run)
     if (!rc)
         rc = segment_first_ms(s, &first); // the age of a recovered one counts from its first batch
     if (!rc && !segment_has_space(s, run->bytes))
-        rc = segment_allocate(s, s->size + run->bytes, SL_MAX(l->cfg.segment_bytes, s->size + run->bytes));
+        rc = segment_allocate(s, s->size + run->bytes,
+                              SL_MAX(log_limits_segment_bytes(s), s->size + run->bytes));
     return rc;
 }
 
@@ -227,7 +229,7 @@ static void grow(struct log *l)
 {
     fiber_lock(&l->space_lock);
     struct segment *s = log_active(l);
-    uint32_t limit = SL_ALIGN_UP(l->cfg.segment_bytes, (uint32_t)IO_BLOCK);
+    uint32_t limit = SL_ALIGN_UP(log_limits_segment_bytes(s), (uint32_t)IO_BLOCK);
     if (!gate_is_closed(&l->gate) && !l->env->failed && s->allocated < limit &&
         (s->file >= 0 || (s->evicted && !segment_open(s, false))))
         (void)segment_allocate(s, SL_MIN(s->allocated + grow_step(l), limit),
@@ -249,7 +251,8 @@ void log_room_init(struct log *l)
 
 void log_allocate_ahead(struct log *l)
 {
-    if (l->allocating || gate_is_closed(&l->gate) || log_active(l)->allocated >= l->cfg.segment_bytes)
+    const struct segment *s = log_active(l);
+    if (l->allocating || gate_is_closed(&l->gate) || s->allocated >= log_limits_segment_bytes(s))
         return;
     l->allocating = true;
     later_add(&l->env->grows, &l->grow, l->direct);

@@ -15,6 +15,7 @@
 #include "engine/base/crc32c.h"
 #include "engine/io/expiry_clock.h"
 #include "engine/io/shortage.h"
+#include "engine/log/log_limits.h"
 #include "engine/shard/expired_private.h"
 #include "engine/shard/prevalidated.h"
 #include "engine/shard/producer_limit.h"
@@ -682,6 +683,13 @@ static bool append_turned_away(struct part *p, struct shard_append_part *ap)
             leader_expect_resends(p);
         note_refusal(p, ap);
         append_finish(s, ap, refusal, NULL);
+        return true;
+    }
+    if (!ap->req->internal && ap->bytes >= BATCH_HEADER_SIZE && is_transactional(ap) &&
+        log_limits_refuse_transaction(p->log, batch_producer_id(ap->records))) {
+        append_finish(
+            s, ap, KERR_POLICY_VIOLATION,
+            "too many aborted transactions: delete old records, or raise sluice.aborted.transactions.max");
         return true;
     }
     if (!p->replica && ap->req->acks == -1 && c->min_insync_replicas > 1 && !append_is_marker(ap)) {

@@ -1,5 +1,6 @@
 // The storage service: message dispatch, the partition table, life cycle. See shard.h.
 #include "engine/base/canary.h"
+#include "engine/log/log_limits.h"
 #include "engine/base/prefault.h"
 #include "engine/log/journal/producer_file.h"
 #include "engine/log/segment/cache.h"
@@ -52,6 +53,7 @@ struct part *shard_add_part(struct shard *s, struct log *l)
     list_init(&p->watches);
     list_init(&p->hold_node);
     log_set_user(l, p);
+    log_limits_count(l);
     HASH_ADD(hh, s->parts, key, sizeof(p->key), p);
     if (s->env.tier)
         tier_open(l, false);
@@ -349,6 +351,7 @@ struct shard *shard_create(struct reactor *r, struct store *store, const struct 
     s->env.next_file_id += (uint64_t)cfg->dir_no
                            << 48; // a log that moves here must not get one of its old ids
     s->env.indexes.limit = cfg->index_bytes ? cfg->index_bytes : UINT64_MAX;
+    s->env.limits = cfg->limits;
     s->env.files.max = cfg->files_max;
     s->env.producers = cfg->producers;
     s->env.recent_bytes = cfg->recent_bytes;

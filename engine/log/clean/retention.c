@@ -9,6 +9,7 @@
 #include "engine/log/log_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/log/log_limits.h"
 #include "engine/io/expiry_clock.h"
 
 #include <errno.h>
@@ -38,6 +39,7 @@ static void detach_first(struct log *l)
     l->finished_n--;
     l->segments_n--;
     memmove(l->segments, l->segments + 1, l->segments_n * sizeof(*l->segments));
+    log_limits_count(l);
 }
 
 static uint32_t count_below_start(const struct log *l)

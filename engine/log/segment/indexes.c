@@ -47,7 +47,9 @@ static uint32_t unwritten(const struct index_pair *p)
 
 static bool has_room(const struct segment *s, const struct index_table *t, uint32_t entries)
 {
-    return index_table_bytes(t, t->count + entries) <= s->log->cfg.segment_index_bytes;
+    enum { STRETCHED_BYTES = 10 << 20 }; // Kafka's default
+    return index_table_bytes(t, t->count + entries) <=
+           SL_MAX(s->log->cfg.segment_index_bytes, s->stretched ? (uint32_t)STRETCHED_BYTES : 0);
 }
 
 // Kafka's rule. The time index keeps its last place for the entry that seals it.

@@ -1,0 +1,77 @@
+// See log_limits.h.
+#include "engine/log/log_limits.h"
+
+#include "engine/log/log_private.h"
+
+enum { STRETCHED_BYTES = 1 << 30, WARN_MS = 60000 };
+
+static void set_part(struct log_limit *limit, uint32_t *part, uint32_t now)
+{
+    if (now != *part)
+        limit->used += (uint64_t)now - *part;
+    *part = now;
+}
+
+void log_limits_count(struct log *l)
+{
+    if (!l->counted.in) {
+        if (!l->env->limits)
+            return;
+        l->counted.in = l->env->limits;
+        l->counted.in->logs++;
+    }
+    set_part(&l->counted.in->segments, &l->counted.segments, l->segments_n ? l->segments_n - 1 : 0);
+    set_part(&l->counted.in->aborted, &l->counted.aborted, l->aborted.n);
+}
+
+void log_limits_forget(struct log *l)
+{
+    if (!l->counted.in)
+        return;
+    set_part(&l->counted.in->segments, &l->counted.segments, 0);
+    set_part(&l->counted.in->aborted, &l->counted.aborted, 0);
+    l->counted.in->logs--;
+    l->counted.in = NULL;
+}
+
+static bool is_held_back(const struct log_limits *all, const struct log_limit *limit, uint32_t part)
+{
+    uint64_t max = limit->max;
+    return max && limit->used >= max && part >= SL_MAX(max / all->logs, UINT64_C(1));
+}
+
+bool log_limits_stretch(const struct log *l, struct segment *s, uint32_t bytes)
+{
+    const struct log_limits *all = l->counted.in;
+    if (!all || !is_held_back(all, &all->segments, l->counted.segments))
+        return false;
+    if (!s->stretched)
+        SL_LOG_EVERY(
+            WARN_MS, SL_WARN, "log",
+            "too many segments, so segment.ms and segment.bytes are overridden partition=%s-%d "
+            "segments=%u: raise them for this topic, lower its retention, or raise sluice.segments.max",
+            l->topic, l->partition, l->segments_n);
+    s->stretched = true;
+    return (uint64_t)s->size + bytes <= log_limits_segment_bytes(s) && !segment_index_is_full(s);
+}
+
+uint32_t log_limits_segment_bytes(const struct segment *s)
+{
+    return SL_MAX(s->log->cfg.segment_bytes, s->stretched ? (uint32_t)STRETCHED_BYTES : 0);
+}
+
+bool log_limits_refuse_transaction(struct log *l, int64_t producer_id)
+{
+    const struct log_limits *all = l->counted.in;
+    if (!all || !is_held_back(all, &all->aborted, l->counted.aborted))
+        return false;
+    const struct producer_entry *e = producer_state_find(&l->producers, producer_id);
+    if (e && e->txn_first_offset >= 0)
+        return false;
+    SL_LOG_EVERY(
+        WARN_MS, SL_WARN, "log",
+        "too many aborted transactions, so new ones are refused partition=%s-%d aborted=%u: delete its "
+        "old records, or raise sluice.aborted.transactions.max",
+        l->topic, l->partition, l->aborted.n);
+    return true;
+}

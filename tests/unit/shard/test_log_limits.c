@@ -1,0 +1,101 @@
+// At the limit of segments a log that floods stops rolling, whatever setting made it roll. Others roll on, and no record is refused.
+#include "tests/rig/shard.h"
+
+#include "engine/log/log_limits.h"
+
+enum { MAX = 12, FLOODED = 0, QUIET = 1 };
+
+static struct log_limits limits;
+static struct log_config config;
+static int64_t timestamp;
+
+static void produce(struct broker *b, int32_t part, int batches)
+{
+    for (int i = 0; i < batches; i++) {
+        struct t_spec s = {.records = 1, .value = 100 + (uint32_t)sl_rand_below(&b->rand, 3000)};
+        s.timestamp = timestamp += 10;
+        assert_int_equal(t_produce(b, 0, part, &s, NULL), 0);
+    }
+}
+
+static uint32_t closed(struct broker *b, int32_t part)
+{
+    return log_segment_count(t_log(b, 0, part)) - 1;
+}
+
+static void flood(struct broker *b)
+{
+    assert_int_equal(t_open(b, 0, "flooded", 2, &config), 0);
+    produce(b, FLOODED, 150);
+    assert_int_equal(closed(b, FLOODED), MAX);
+    produce(b, QUIET, 100);
+    assert_int_equal(closed(b, QUIET), MAX / 2); // its share
+    assert_int_equal(limits.segments.used, MAX + MAX / 2);
+    t_cool(b, 0, FLOODED);
+    t_verify_all(b, false);
+}
+
+static void relieve(struct broker *b)
+{
+    struct log_ends ends;
+    int64_t low;
+    assert_int_equal(limits.segments.used, MAX + MAX / 2);
+    produce(b, FLOODED, 20);
+    assert_int_equal(closed(b, FLOODED), MAX);
+    t_verify_all(b, false);
+
+    log_get_ends(t_log(b, 0, FLOODED), &ends);
+    assert_int_equal(t_delete_records(b, ends.high_watermark - 1, &low), 0);
+    assert_true(log_retain(t_log(b, 0, FLOODED)) >= 0);
+    assert_int_equal(limits.segments.used, MAX / 2);
+    produce(b, FLOODED, 1);
+    assert_int_equal(closed(b, FLOODED), 1);
+}
+
+static void flood_and_crash(struct broker *b, struct log_config c)
+{
+    config = c;
+    limits.segments.max = MAX;
+    b->cfg.limits = &limits;
+    t_boot_ok(b);
+    t_run(b, flood);
+    t_crash(b, true);
+    limits.segments.used = limits.logs = 0; // a new process
+    t_boot_ok(b);
+    t_run(b, relieve);
+    assert_int_equal(t_stop(b), 0);
+    assert_true(!limits.segments.used && !limits.logs);
+}
+
+static void by_time(struct broker *b)
+{
+    struct log_config c = t_log_config();
+    c.segment_ms = 1;
+    flood_and_crash(b, c);
+}
+T_SIM(by_time, 1)
+
+static void by_size(struct broker *b)
+{
+    struct log_config c = t_log_config();
+    c.segment_bytes = 4000;
+    flood_and_crash(b, c);
+}
+T_SIM(by_size, 2)
+
+static void by_index(struct broker *b)
+{
+    struct log_config c = t_log_config();
+    c.segment_index_bytes = 36;
+    c.index_interval_bytes = 0;
+    c.segment_bytes = 100000; // a stretched segment keeps its larger index
+    flood_and_crash(b, c);
+}
+T_SIM(by_index, 3)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {T_SIM_ENTRY(by_time), T_SIM_ENTRY(by_size), T_SIM_ENTRY(by_index)};
+    sl_log_set_sink(t_sink, NULL);
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
