@@ -4,9 +4,11 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "engine/base/limit_gauges.h"
 #include "engine/coord/share/state.h"
 #include "engine/io/descriptors.h"
 #include "engine/io/expiry_clock.h"
+#include "engine/meta/capacity.h"
 #include "engine/meta/node_flags.h"
 #include "engine/shard/recent_failures.h"
 #include "engine/shard/slow_brokers.h"
@@ -251,6 +253,51 @@ static void judge_clock(struct report rep)
         add(rep, level, "clock", "%s", text);
 }
 
+static void report_limit(struct report rep, const char *prefix, const struct limit_gauge *g)
+{
+    char text[LIMIT_TEXT_MAX];
+    if (g->level == LIMIT_FAR)
+        return;
+    limit_gauge_print(g, text);
+    add(rep, g->level == LIMIT_REACHED && g->refuses ? KP_FINDING_PROBLEM : KP_FINDING_WARNING, "limits",
+        "%s%s", prefix, text);
+}
+
+// No client asks a dedicated controller, so the first broker that serves speaks for them.
+static void report_limits_of_controllers(struct report rep)
+{
+    const struct meta_image *img = net_image(rep.r->net);
+    const struct meta_broker *first = img->brokers;
+    bool any = false;
+    struct arena a;
+    for (uint32_t i = 0; i < img->controllers_n; i++)
+        any |= !meta_find_broker(img, img->controllers[i].id);
+    while (first < img->brokers + img->brokers_n && first->fenced)
+        first++;
+    if (!any || first != meta_find_broker(img, img->node_id))
+        return;
+    struct capacity_node fullest = {0};
+    arena_init(&a, 0);
+    const struct capacity *c = capacity_count(img, &a);
+    for (const struct capacity_node *n = c->nodes + c->brokers_n; n < c->nodes + c->nodes_n; n++)
+        if (n->max && (!fullest.max || n->max < fullest.max))
+            fullest = *n;
+    arena_free(&a);
+    char prefix[40];
+    struct limit_gauge g = limit_gauge_make("metadata_bytes", fullest.used, fullest.max);
+    (void)snprintf(prefix, sizeof(prefix), "on controller %d, ", fullest.id);
+    report_limit(rep, prefix, &g);
+}
+
+static void report_limits(struct report rep)
+{
+    const struct net *n = rep.r->net;
+    struct limit_gauge gauges[LIMIT_GAUGES_MAX];
+    for (uint32_t i = 0, count = limit_gauges_read(n->cfg.metrics, n->cfg.metrics_n, gauges); i < count; i++)
+        report_limit(rep, "", &gauges[i]);
+    report_limits_of_controllers(rep);
+}
+
 void report_clock(struct req *r, struct kp_describe_configs_response_describe_configs_result *out)
 {
     struct report rep = begin(r, out);
@@ -274,6 +321,7 @@ void report_health(struct req *r, struct kp_describe_configs_response_describe_c
     warn_of_recent_failures(rep);
     warn_of_dead_letter_topics(rep);
     warn_of_internal_topics(rep);
+    report_limits(rep);
     for (size_t i = 0; i < SL_ARRAY_LEN(FINDINGS); i++) {
         uint64_t n = report_metric(r->net, FINDINGS[i].metric);
         if (n)

@@ -157,6 +157,7 @@ static int shards_make(struct broker *b, void (*ready)(void *, int))
         .bulk_logs = BROKER_BULK_LOGS,
         .files_max = broker_segment_files(b, n),
         .tier = &b->tier,
+        .limits = &b->limit_watch.logs,
         .journal = journal_settings(b),
         .direct = {.min = (uint32_t)cfg_int(c, CFG_SLUICE_DIRECT_MIN_BYTES),
                    .flying = DIRECT_FLYING,

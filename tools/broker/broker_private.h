@@ -18,6 +18,7 @@
 #include "net/net.h"
 #include "tools/broker/broker.h"
 #include "tools/broker/clock_watch.h"
+#include "tools/broker/limit_watch.h"
 #include "tools/broker/scrub_metadata.h"
 
 // So many logs made or closed together are made durable by one syncfs (engine/log/journal/bulk.h). Fewer are not worth what the
@@ -69,6 +70,7 @@ struct broker {
     struct stuck_monitor monitors[REACTOR_MAX];
     struct metadata_scrubber metadata_scrubber;
     struct clock_watch clock_watch;
+    struct limit_watch limit_watch;
     void (*on_stuck_shutdown)(void);
     struct meta *meta;
     struct tier_host tier;

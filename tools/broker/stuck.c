@@ -1,5 +1,5 @@
 // Each reactor samples its bounded resources once a second (engine/shard/resources.h), exports them as metrics, and reports those
-// for which requests wait without progress. It samples its CPU time too.
+// for which requests wait without progress. It samples its CPU time too, and one of them the limits (limit_watch.h).
 #include "tools/broker/broker_private.h"
 
 #define MS        1000000ULL
@@ -54,6 +54,8 @@ static void sample(struct timer *t)
         cpu_use_sample(&m->cpu, &m->b->placement, reactor_id(m->r), reactor_now(m->r),
                        io_cpu_ns(reactor_io(m->r)), reactor_metrics(m->r));
     }
+    if (reactor_id(m->r) == m->b->placement.net_reactor[0])
+        limit_watch_sample(m->b, m->r);
     if (stuck && reactor_group_stopping(m->b->group) && ++m->in_shutdown == SHUTDOWN_SAMPLES &&
         m->b->on_stuck_shutdown)
         m->b->on_stuck_shutdown();
@@ -71,6 +73,7 @@ void stuck_monitors_start(struct broker *b)
     }
     for (uint32_t i = 0; i < b->placement.nets; i++)
         b->monitors[b->placement.net_reactor[i]].net = b->nets[i];
+    limit_watch_sample(b, reactor_group_get(b->group, b->placement.net_reactor[0]));
 }
 
 void broker_on_stuck_shutdown(struct broker *b, void (*fn)(void))

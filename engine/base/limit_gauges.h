@@ -1,0 +1,31 @@
+// These functions judge every pair of sluice_limit_used and sluice_limit_max, for the broker's log and for `sluice doctor`. A new limit
+// needs only its two rows in the table of metrics. Any thread.
+#ifndef SLUICE_BASE_LIMIT_GAUGES_H
+#define SLUICE_BASE_LIMIT_GAUGES_H
+
+#include "engine/base/metrics.h"
+
+enum { LIMIT_GAUGES_MAX = 32, LIMIT_TEXT_MAX = 400 };
+
+enum limit_level {
+    LIMIT_FAR,
+    LIMIT_NEAR,    // from 80 % on, as the alert SluiceLimitNear
+    LIMIT_REACHED, // from 99 % on: what is left is too little for most things
+};
+
+struct limit_gauge {
+    char name[40];      // the label's value
+    uint64_t used, max; // max 0: the limit is not in use
+    enum limit_level level;
+    bool refuses; // at the limit, requests fail until an operator acts
+};
+
+// Reads the limits from the metrics of `reactors` reactors, always in the same order. Returns how many there are.
+uint32_t limit_gauges_read(const struct metrics *each, uint32_t reactors,
+                           struct limit_gauge out[LIMIT_GAUGES_MAX]);
+// The same for figures from elsewhere.
+struct limit_gauge limit_gauge_make(const char *name, uint64_t used, uint64_t max);
+// Says how much is used, what happens at the limit, and what cures it. Requires a `max`.
+void limit_gauge_print(const struct limit_gauge *g, char out[LIMIT_TEXT_MAX]);
+
+#endif

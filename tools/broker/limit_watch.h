@@ -1,0 +1,25 @@
+// The limit watch reports the limits that belong to no single reactor, puts their dynamic settings in force, and logs a warning when any
+// limit of the broker is near or reached.
+#ifndef SLUICE_TOOLS_BROKER_LIMIT_WATCH_H
+#define SLUICE_TOOLS_BROKER_LIMIT_WATCH_H
+
+#include "engine/base/limit_gauges.h"
+#include "engine/log/log_limits.h"
+
+struct broker;
+struct reactor;
+
+// Zeroed is ready.
+struct limit_watch {
+    struct log_limits logs;
+    uint64_t counted_version; // of the image that the gauge of metadata shows
+    struct limit_warning {
+        enum limit_level level; // the highest that was logged
+        uint64_t quiet_until;   // monotonic ns: until then that level is not logged again
+    } warnings[LIMIT_GAUGES_MAX];
+};
+
+// Once a second, always for the same reactor: on its thread, or before that runs.
+void limit_watch_sample(struct broker *b, struct reactor *r);
+
+#endif
