@@ -9,6 +9,7 @@
 #include "engine/io/descriptors.h"
 #include "engine/io/expiry_clock.h"
 #include "engine/meta/capacity.h"
+#include "engine/meta/guard_rails.h"
 #include "engine/meta/node_flags.h"
 #include "engine/shard/recent_failures.h"
 #include "engine/shard/slow_brokers.h"
@@ -298,6 +299,13 @@ static void report_limits(struct report rep)
     report_limits_of_controllers(rep);
 }
 
+static void warn_of_guard_rails(struct report rep)
+{
+    char gap[META_MESSAGE_MAX];
+    if (guard_rails_have_gap(net_image(rep.r->net), gap, sizeof(gap)))
+        add(rep, KP_FINDING_WARNING, "guard rails", "%s", gap);
+}
+
 void report_clock(struct req *r, struct kp_describe_configs_response_describe_configs_result *out)
 {
     struct report rep = begin(r, out);
@@ -322,6 +330,7 @@ void report_health(struct req *r, struct kp_describe_configs_response_describe_c
     warn_of_dead_letter_topics(rep);
     warn_of_internal_topics(rep);
     report_limits(rep);
+    warn_of_guard_rails(rep);
     for (size_t i = 0; i < SL_ARRAY_LEN(FINDINGS); i++) {
         uint64_t n = report_metric(r->net, FINDINGS[i].metric);
         if (n)

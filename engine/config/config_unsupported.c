@@ -31,7 +31,8 @@ static const struct {
     {"control.plane.listener.name", "",
      "controller requests do not use this listener; see controller.listener.names"},
     {"create.topic.policy.class.name", "",
-     "Java policies do not run, so new topics are not checked against this one; restrict creation with ACLs"},
+     "Java policies do not run, so new topics are not checked against this one; use ACLs, "
+     "sluice.min.replication.factor and sluice.max.partitions.per.topic"},
     {"group.share.dlq.manager.class.name", "org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager",
      "Java plugins do not run, so the broker itself writes to dead-letter topics"},
     {"group.streams.topology.description.plugin.class", "",

@@ -3,6 +3,7 @@
 
 #include "engine/base/must.h"
 #include "engine/meta/capacity.h"
+#include "engine/meta/guard_rails.h"
 #include "engine/meta/registry_topic.h"
 #include "engine/meta/replica_needs.h"
 #include "proto/gen/remove_topic_record.h"
@@ -30,6 +31,9 @@ static void find(struct meta *m, struct meta_delete_topic *t)
         snprintf(t->out_name, sizeof(t->out_name), "%s", s->name);
         if (s->frozen->config->registry)
             refuse(t, KERR_POLICY_VIOLATION, REGISTRY_TOPIC_PROTECTED);
+        else
+            t->error =
+                guard_rails_check_deletion(m->image->pub.config, s->name, t->message, sizeof(t->message));
     }
 }
 
@@ -176,6 +180,12 @@ static void grow_one(struct meta *m, struct meta_grow *g, struct meta_grow_topic
                                     needs, t->message, sizeof(t->message));
     if (!t->error && !t->has_assignments)
         t->error = replication_check(m, (int16_t)factor, needs, t->message, sizeof(t->message));
+    if (!t->error)
+        t->error =
+            guard_rails_check_partitions(m->image->pub.config, t->count, t->message, sizeof(t->message));
+    if (!t->error)
+        t->error =
+            guard_rails_check_replication(m->image->pub.config, factor, t->message, sizeof(t->message));
     if (!t->error && mutations_count(m, &g->quota, (uint32_t)(t->count - have)))
         refuse_grow(t, KERR_THROTTLING_QUOTA_EXCEEDED, "");
     if (t->error)

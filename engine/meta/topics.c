@@ -5,6 +5,7 @@
 #include "engine/base/must.h"
 #include "engine/config/config_tier.h"
 #include "engine/meta/capacity.h"
+#include "engine/meta/guard_rails.h"
 #include "engine/meta/mirror_topic.h"
 #include "engine/meta/registry_topic.h"
 #include "engine/meta/replica_needs.h"
@@ -200,6 +201,19 @@ static bool is_always_admitted(const struct meta *m, const struct meta_create_to
     return configured > 0 && t->out_partitions <= SL_MAX(configured, (int32_t)USUAL_PARTITIONS_MAX);
 }
 
+// A coordinators' topic may be as its own keys say, or no group and no transaction would work.
+static int16_t check_guard_rails(const struct meta *m, struct meta_create_topic *t, bool automatic)
+{
+    const struct config *cfg = m->image->pub.config;
+    struct meta_create_topic own = configured_internal(m, t);
+    bool own_factor = own.partitions > 0 && (automatic || t->out_replication >= own.replication_factor);
+    if (t->out_partitions > own.partitions)
+        t->error = guard_rails_check_partitions(cfg, t->out_partitions, t->message, sizeof(t->message));
+    if (!t->error && !own_factor)
+        t->error = guard_rails_check_replication(cfg, t->out_replication, t->message, sizeof(t->message));
+    return t->error;
+}
+
 static int16_t check_capacity(const struct meta *m, struct meta_create_topic *t, const int32_t *replicas,
                               struct recs *rs)
 {
@@ -239,7 +253,8 @@ static void create_one(struct meta *m, struct meta_create *c, struct meta_create
     if (c->auto_create)
         meta_fill_internal(m->cfg, t, &d);
     if (check_configs(m, t, &needs) ||
-        (t->assignments ? check_assignments(m, t, needs) : check_numbers(m, t, c->auto_create, needs)))
+        (t->assignments ? check_assignments(m, t, needs) : check_numbers(m, t, c->auto_create, needs)) ||
+        check_guard_rails(m, t, c->auto_create))
         return;
     if (mutations_count(m, &c->quota,
                         (uint32_t)t->out_partitions)) { // also of what is only validated, as upstream

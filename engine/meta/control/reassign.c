@@ -3,6 +3,7 @@
 #include "engine/meta/control/control_private.h"
 
 #include "engine/meta/capacity.h"
+#include "engine/meta/guard_rails.h"
 #include "engine/meta/replica_needs.h"
 #include "proto/gen/alter_partition_reassignments_request.h"
 #include "proto/gen/alter_partition_reassignments_response.h"
@@ -46,6 +47,9 @@ static int16_t begin(struct change *c, struct ids target, bool any_factor, char 
         snprintf(why, cap, "The replication factor is changed from %u to %u", factor, target.n);
         return KERR_INVALID_REPLICATION_FACTOR;
     }
+    // A partition that has too few replicas may still move, or get more.
+    if (target.n < factor && guard_rails_check_replication(c->d->img->config, target.n, why, cap))
+        return KERR_POLICY_VIOLATION;
     struct ids fresh = ids_without(c->d, target, c->replicas);
     if (!replica_needs_met(c->d->img, replica_needs(c->topic->config), fresh.v, fresh.n, why, cap))
         return KERR_INVALID_REPLICA_ASSIGNMENT;

@@ -756,6 +756,8 @@ def every_key_has_a_test(ctx, broker, apis):
     tested |= {(BROKER, f"sluice.clock.{key}.ms") for key in ("accepted", "leap.max.wait", "tolerance")}  # clustered/clocks.py
     tested.add((BROKER, "sluice.metadata.max.bytes"))  # clustered/limits.py
     tested |= {(BROKER, f"sluice.{key}.max") for key in ("segments", "aborted.transactions")}  # flooded/logs.py
+    rails = ("protected.topics", "min.replication.factor", "max.partitions.per.topic")
+    tested |= {(BROKER, f"sluice.{key}") for key in rails}  # clustered/guard_rails.py
     tested.add((BROKER, "sluice.scrub.interval.ms"))  # tests/clients/damages
     tested.add((GROUP, "streams.assignor.name"))  # it has one valid value
     tested |= {(kind, key) for kind, key in dynamic if key.startswith("errors.deadletterqueue.")}  # dead_letters.py
