@@ -243,6 +243,10 @@
     X(STALLED_METADATA_SERVES, "health: a broker that can apply no metadata goes on serving")                \
     X(NO_METADATA_RESERVE, "health: no space is kept for the metadata log")                                  \
     X(FULL_FOLLOWER_KEEPS_ALL, "health: DeleteRecords does not reach a follower whose disk is full")         \
+    X(FULL_FOLLOWER_STOPS_AT_HW, "health: a full follower drops nothing above its own high watermark")       \
+    X(FULL_FOLLOWERS_DEADLOCK, "health: full followers keep the tails that pin their segments")              \
+    X(FULL_DISK_AWAITS_CHECK, "health: a full disk waits for the retention check and the delete delay")      \
+    X(LEADER_IGNORES_FULL_FOLLOWER, "health: a full follower waits for its leader's retention check")        \
     X(NO_FENCE_FALLBACK, "health: a broker whose resignation is refused as invalid does nothing")            \
     X(UNREACHABLE_LEADS, "health: a leader that no follower reaches keeps its leaderships")                  \
     X(RESIGN_TO_THE_DEAD, "health: the controller hands a partition to a broker that is silent")             \

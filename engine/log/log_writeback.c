@@ -129,6 +129,14 @@ int log_wait_tail(struct log *l, const struct segment *s)
     return l->env->journal ? log_wait_journal(l, s->tail_sequence) : l->env->failed;
 }
 
+// A segment below the log start is about to go, and that may be the only way to get space.
+static int put_last_indexes(struct log *l, struct segment *s)
+{
+    int rc = segment_put_indexes(s, true);
+    bool deleted = l->segments[l->finished_n + 1]->base_offset <= l->log_start;
+    return deleted && (rc == -ENOSPC || rc == -EDQUOT) ? 0 : rc;
+}
+
 // Write the tail, sync, cut to length, sync the file and its indexes (S9).
 static int finish_segment(struct log *l, struct segment *s)
 {
@@ -142,7 +150,7 @@ static int finish_segment(struct log *l, struct segment *s)
     if (!rc)
         rc = segment_cut(s, true);
     if (!rc)
-        rc = segment_put_indexes(s, true);
+        rc = put_last_indexes(l, s);
     if (!rc)
         rc = log_aborted_write(l);
     if (rc)

@@ -1,5 +1,5 @@
 // A follower on a full disk does not fetch, and a fetch is how it would learn of DeleteRecords, which may be what frees that disk.
-// So it asks its leaders for their log start offsets instead.
+// So it asks its leaders for their log start offsets instead, which also makes them apply their retention at once.
 #include "engine/repl/repl_private.h"
 
 #include "engine/base/sort.h"
@@ -13,7 +13,7 @@
 typedef struct kp_list_offsets_request_list_offsets_topic out_topic;
 typedef struct kp_list_offsets_request_list_offsets_partition out_part;
 
-enum { EVERY_MS = 2000, ASK_MS = 2000, OFFSET_EARLIEST = -2 };
+enum { EVERY_MS = 1000, ASK_MS = 2000, OFFSET_EARLIEST = -2 };
 
 struct start {
     struct kp_str topic;
@@ -85,6 +85,23 @@ static bool collect(struct replicator *x, struct starts *s, struct kp_list_offse
     return true;
 }
 
+static void learn(struct replicator *x, const struct start *asked, int64_t offset, int32_t epoch)
+{
+    const struct meta_image *img = meta_image_get(x->r);
+    const struct meta_topic *t = meta_find_topic_id(img, &asked->topic_id);
+    if (!t || (uint32_t)asked->partition >= t->partitions_n || offset < 0)
+        return;
+    const struct meta_partition *p = &t->partitions[asked->partition];
+    if (p->leader_epoch != asked->leader_epoch)
+        return;
+    uint32_t least = SL_MIN((uint32_t)t->config->min_insync_replicas, (uint32_t)p->replicas_n);
+    struct leader_start start = {.leader_epoch = asked->leader_epoch, .offset = offset, .epoch = epoch};
+    start.electable =
+        meta_ids_have(p->isr, p->isr_n, img->node_id) || meta_ids_have(p->elr, p->elr_n, img->node_id);
+    start.spare = !start.electable && p->isr_n < least && (uint32_t)p->isr_n + p->elr_n >= least;
+    replica_learn_start(x->shard, &asked->topic_id, asked->partition, &start);
+}
+
 static void take(struct replicator *x, const struct starts *s, const struct kp_list_offsets_response *m)
 {
     for (int32_t t = 0; t < m->topics_n; t++)
@@ -94,9 +111,7 @@ static void take(struct replicator *x, const struct starts *s, const struct kp_l
             const struct start key = {.topic = m->topics[t].name, .partition = in->partition_index};
             const struct start *asked = bsearch(&key, s->v, s->n, sizeof(key), by_name);
             if (asked && !in->error_code)
-                replica_learn_start(
-                    x->shard, &asked->topic_id, asked->partition,
-                    &(struct leader_start){.leader_epoch = asked->leader_epoch, .offset = in->offset});
+                learn(x, asked, in->offset, in->leader_epoch);
         }
 }
 

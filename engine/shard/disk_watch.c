@@ -15,6 +15,8 @@ static const uint64_t MS = 1000ull * 1000;
 static const uint64_t TICK_NS = 250 * MS;
 static const uint64_t HEADROOM_MAX =
     256 << 20; // of a twentieth of the volume, which a full one has to have free again
+static const uint64_t LOW_SPACE_MAX = 4ull << 30; // of a tenth of it
+static const uint64_t NO_SPACE_NS = 5000 * MS;    // for which a failed write shows that it is full
 enum { PROBE_BYTES = 256 << 10, RELAPSES_MAX = 5 };
 
 static struct dir_health *dir_of(const struct shard *s)
@@ -58,12 +60,33 @@ static void declare(struct shard *s, enum dir_state state)
 // A standalone broker has nobody to step aside for: it refuses appends one by one (S8).
 void disk_watch_error(struct shard *s, int err)
 {
-    if (!watched(s) || !is_no_space(err))
+    if (!is_no_space(err))
         return;
-    dir_of(s)->progress_at = reactor_now(s->r);
+    s->disk.no_space_at = reactor_now(s->r);
+    upkeep_watch_space(s);
+    if (!watched(s))
+        return;
+    dir_of(s)->progress_at = dir_of(s)->no_space_at = reactor_now(s->r);
     if (s->cfg.clustered && !SL_CANARY(FULL_DISK_LEADS))
         declare(s, DIR_FULL);
     disk_watch_start(s);
+}
+
+static enum disk_space measure_space(const struct shard *s)
+{
+    uint64_t total, usable;
+    if (io_space(s->cfg.dir, &total, &usable) || usable >= SL_MIN(total / 10, LOW_SPACE_MAX))
+        return DISK_SPACE_AMPLE;
+    return usable < SL_MIN(total / 20, HEADROOM_MAX) ? DISK_SPACE_NONE : DISK_SPACE_LOW;
+}
+
+// The free bytes do not show a quota, or a lack of inodes.
+enum disk_space disk_watch_space(const struct shard *s)
+{
+    uint64_t failed_at = s->disk.health ? dir_of(s)->no_space_at : s->disk.no_space_at;
+    if ((failed_at && since(s, failed_at) < NO_SPACE_NS) || (s->disk.health && dir_of(s)->state == DIR_FULL))
+        return DISK_SPACE_NONE;
+    return measure_space(s);
 }
 
 // ---- probes -----------------------------------------------------------------------------------------------------------------
@@ -91,12 +114,6 @@ static int probe_write(struct shard *s)
     return rc;
 }
 
-static bool lacks_headroom(const struct shard *s)
-{
-    uint64_t total, usable;
-    return !io_space(s->cfg.dir, &total, &usable) && usable < SL_MIN(total / 20, HEADROOM_MAX);
-}
-
 static void probe(struct shard *s)
 {
     struct dir_health *d = dir_of(s);
@@ -105,7 +122,8 @@ static void probe(struct shard *s)
     disk_watch_error(s, rc);
     if (SL_CANARY(SICK_DISK_REJOINS))
         d->trouble_at = 0;
-    else if (since(s, began) >= s->disk.health->stall_ns || (d->state == DIR_FULL && lacks_headroom(s)))
+    else if (since(s, began) >= s->disk.health->stall_ns ||
+             (d->state == DIR_FULL && measure_space(s) == DISK_SPACE_NONE))
         d->trouble_at = reactor_now(s->r);
 }
 

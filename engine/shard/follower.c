@@ -184,6 +184,47 @@ void follower_diverged(struct part *p, int32_t epoch, int64_t end)
     follower_out_of_range(p, 0, own.end_offset < 0 ? end : SL_MIN(end, own.end_offset));
 }
 
+// ---- on a full disk ---------------------------------------------------------------------------------------------------------
+// Whether its records up to the leader's start are the leader's, and so committed.
+static bool agrees_up_to(const struct part *p, const struct log_ends *e, const struct leader_start *start)
+{
+    if (start->offset >= e->appended_end)
+        return start->offset == e->appended_end && start->electable;
+    return start->epoch >= 0 && start->epoch == epoch_cache_for_offset(log_epochs(p->log), start->offset);
+}
+
+// Whether the log may go whole. It has no record that it knows to be committed and that the leader still has.
+static bool is_dispensable(const struct part *p, const struct log_ends *e, const struct leader_start *start)
+{
+    if (!start->offset || start->offset < e->high_watermark || !log_size_bytes(p->log))
+        return false;
+    // One that can be elected and ends below the start has an old image, or an old disk: a fetch settles that.
+    if (start->offset >= e->appended_end)
+        return start->offset > e->high_watermark && !start->electable;
+    int32_t last = epoch_cache_latest(log_epochs(p->log));
+    if (last >= 0 && last < start->epoch) // its epochs had ended there: the rest has diverged
+        return true;
+    // The rest pins its segment until the high watermark moves, and that waits for a follower with free space.
+    return start->spare && !SL_CANARY(FULL_FOLLOWERS_DEADLOCK);
+}
+
+// Without fetches its high watermark stands still, and its log start cannot pass that.
+void follower_learn_start(struct part *p, const struct leader_start *start)
+{
+    struct log_ends e;
+    log_get_ends(p->log, &e);
+    upkeep_watch_space(p->s);
+    if (!part_is_frozen(p) && !SL_CANARY(FULL_FOLLOWER_STOPS_AT_HW)) {
+        if (is_dispensable(p, &e, start)) {
+            follower_begin_anew(p, start->offset);
+            return;
+        }
+        if (start->offset > e.high_watermark && agrees_up_to(p, &e, start))
+            acks_replicated(p, start->offset);
+    }
+    follower_follow_start(p, start->offset);
+}
+
 // ---- appends ----------------------------------------------------------------------------------------------------------------
 static int check_batch(struct part *p, const uint8_t *batch, const struct batch_info *b)
 {

@@ -238,7 +238,7 @@ void replica_learn_start(struct shard *front, const struct sl_uuid *topic_id, in
     struct part *p = shard_find(front, topic_id, partition);
     if (p && p->replica->role == REPLICA_FOLLOWS && p->replica->epoch == start->leader_epoch &&
         !follower_busy(p) && !p->s->env.failed)
-        follower_follow_start(p, start->offset);
+        follower_learn_start(p, start);
 }
 
 static bool is_handing_over(const struct part *p)

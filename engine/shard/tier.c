@@ -125,6 +125,7 @@ void part_configure(struct part *p, const struct log_config *cfg)
         tier_open(p->log, known_local);
     if (p->replica)
         tier_lead(p->log, replica_leads(p));
+    upkeep_watch_space(p->s);
 }
 
 // The first epoch that it has seems to begin at the local start, and a follower would keep its own records below that.

@@ -2,7 +2,7 @@
 // these leave behind.
 //
 // Retention looks at every log each retention_check_ms. Files of removed segments are unlinked when their delay is over, by
-// one fiber, so that a file system that is slow at it holds up nothing else.
+// one fiber, so that a file system that is slow at it holds up nothing else. On a full disk neither waits.
 #include "engine/shard/scrub.h"
 #include "engine/io/expiry_clock.h"
 #include "engine/shard/producer_limit.h"
@@ -15,6 +15,7 @@
 static const uint64_t MS = 1000 * 1000;
 static const uint64_t TRIM_WAIT_MS = 5000; // for the fence; clients ask again
 static const uint64_t TRIM_LOOK_MS = 10;   // for the followers
+static const uint64_t SPACE_LOOK_MS = 500;
 
 // Why something is tried again later.
 const char *upkeep_why(int rc)
@@ -58,6 +59,8 @@ static void retention_again(struct shard *s)
 static void retention_fiber(void *arg)
 {
     struct shard *s = arg;
+    s->env.short_of_space = s->follower_is_full || disk_watch_space(s) != DISK_SPACE_AMPLE;
+    s->follower_is_full = false;
     (void)shard_sweep(s, retain_one, NULL);
     s->retaining = false;
     retention_again(s);
@@ -102,11 +105,18 @@ static void expiry_tick(struct timer *t)
 }
 
 // ---- files of removed segments ----------------------------------------------------------------------------------------------
+static bool has_trash(const struct shard *s)
+{
+    return !list_empty(&s->env.trash) || s->env.kept_n;
+}
+
 void upkeep_trash_later(struct shard *s)
 {
     uint64_t due = s->emptying || s->stopping ? UINT64_MAX : trash_due(&s->env);
     if (due != UINT64_MAX)
         timer_set(s->r, &s->trash, due);
+    if (has_trash(s))
+        upkeep_watch_space(s);
 }
 
 static void trash_fiber(void *arg)
@@ -130,6 +140,30 @@ static void trash_tick(struct timer *t)
         return;
     s->emptying = true;
     shard_spawn(s, trash_fiber, s);
+}
+
+// ---- space that is short ----------------------------------------------------------------------------------------------------
+void upkeep_watch_space(struct shard *s)
+{
+    if (!s->space.armed && s->journal && !s->stopping && !s->env.failed)
+        timer_set(s->r, &s->space, reactor_now(s->r) + SPACE_LOOK_MS * MS);
+}
+
+// A follower drops records by age only behind its leader, so the leader of one on a full disk hurries too.
+static void space_tick(struct timer *t)
+{
+    struct shard *s = SL_CONTAINER_OF(t, struct shard, space);
+    if (s->stopping || s->env.failed || SL_CANARY(FULL_DISK_AWAITS_CHECK))
+        return;
+    enum disk_space space = disk_watch_space(s);
+    if (space != DISK_SPACE_AMPLE) {
+        (void)trash_hurry(&s->env);
+        upkeep_trash_later(s);
+    }
+    if ((space == DISK_SPACE_NONE || s->follower_is_full) && s->cfg.retention_check_ms > 0)
+        retention_tick(&s->retention);
+    if (space == DISK_SPACE_NONE || has_trash(s))
+        upkeep_watch_space(s);
 }
 
 // ---- DeleteRecords ----------------------------------------------------------------------------------------------------------
@@ -198,6 +232,7 @@ static void trim_end(struct shard *s, struct shard_trim_part *tp, bool remove, u
         watch_fire_part(tp->part);
         if (remove)
             retain(tp->part);
+        upkeep_watch_space(tp->part->s);
     }
     part_read_ends(tp->part);
 }
@@ -274,6 +309,7 @@ void upkeep_init(struct shard *s)
     timer_init(&s->expiry, expiry_tick);
     timer_init(&s->trash, trash_tick);
     producer_limit_init(s);
+    timer_init(&s->space, space_tick);
     cleaner_init(s);
     damage_init(s);
 }
@@ -297,6 +333,7 @@ void upkeep_stop(struct shard *s)
     timer_cancel(s->r, &s->expiry);
     timer_cancel(s->r, &s->trash);
     producer_limit_stop(s);
+    timer_cancel(s->r, &s->space);
     cleaner_stop(s);
     damage_stop(s);
     scrub_stop(s);

@@ -157,12 +157,31 @@ static int count_expired(struct log *l, bool follows, uint32_t *n)
     const struct retention_rule rule = {
         .ms = l->cfg.retention_ms, .bytes = l->cfg.retention_bytes, .follows = follows};
     *n = count_below_start(l);
-    // An active segment that is damaged beyond repair and has only deleted records need not wait until it is full.
-    if (!l->tier && l->log_start == l->appended.offset && may_go(l, *n) && l->segments[*n]->damage.no_copy) {
+    // An active segment with only deleted records need not wait until it is full, if it is beyond repair or its space is needed.
+    if (!l->tier && l->log_start == l->appended.offset && may_go(l, *n) &&
+        (l->segments[*n]->damage.no_copy || l->env->short_of_space)) {
         ++*n;
         return 0;
     }
     return l->cfg.deletes && !l->tier ? log_count_expired(l, &rule, n) : 0;
+}
+
+// While followers are full the high watermark may stand still inside of a segment, which then cannot go. If all of it is too old,
+// the log starts at the high watermark, so that they can drop their copies and fetch again.
+static int expire_committed(struct log *l)
+{
+    const struct retention_rule rule = {.ms = l->cfg.retention_ms};
+    int64_t committed = l->visible.offset;
+    struct segment *s = log_segment_for(l, committed, NULL);
+    if (!l->cfg.deletes || l->tier || rule.ms < 0 || committed <= l->log_start ||
+        committed >= l->durable.offset || s != l->segments[0] || precedes_gap(s))
+        return 0;
+    int rc = too_old(&rule, s, expiry_now_ms(l->env->r));
+    if (rc <= 0)
+        return rc;
+    sl_log(SL_INFO, "log", "%s-%d: the records below the high watermark expired, the log starts at %lld",
+           l->topic, l->partition, (long long)committed);
+    return advance_start(l, committed);
 }
 
 // On a full disk what can go does: the active segment stays if there is no space for the next one, and what lies below the start
@@ -191,6 +210,8 @@ static int retain_locked(struct log *l, bool follows)
     if (rc && rc != -ETIMEDOUT)
         return rc;
     int removed = log_remove_below_start(l);
+    if (!rc && !removed && !follows && l->env->short_of_space && l->segments_n)
+        rc = expire_committed(l);
     return removed ? removed : rc;
 }
 

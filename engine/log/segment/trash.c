@@ -358,6 +358,12 @@ void trash_begin(struct log_env *env)
     }
 }
 
+uint32_t trash_hurry(struct log_env *env)
+{
+    trash_begin(env);
+    return 0;
+}
+
 static struct trash *next_due(struct log_env *env, bool all)
 {
     list_foreach(x, &env->trash)

@@ -2,6 +2,7 @@
 
 #include "tests/sim/cluster/plots/hand_overs.h"
 #include "tests/sim/cluster/plots/failover.h"
+#include "tests/sim/cluster/plots/full_disks.h"
 #include "tests/sim/cluster/plots/stage.h"
 
 static const struct plot {
@@ -312,6 +313,10 @@ static const struct plot {
     {plot_second_dead_host, SL_CANARY_EARLY_FENCINGS_UNLIMITED},
     {plot_slow_follower_of_two_shards, SL_CANARY_SLOW_VERDICT_UNSHARED},
     {plot_all_brokers_strained, SL_CANARY_QUORUM_SLOW_IN_OVERLOAD},
+    {plot_full_follower_is_behind, SL_CANARY_FULL_FOLLOWER_STOPS_AT_HW},
+    {plot_retention_for_full_follower, SL_CANARY_LEADER_IGNORES_FULL_FOLLOWER},
+    {plot_retention_on_full_disk, SL_CANARY_FULL_DISK_AWAITS_CHECK},
+    {plot_all_full_with_tails, SL_CANARY_FULL_FOLLOWERS_DEADLOCK},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)
