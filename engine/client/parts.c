@@ -51,11 +51,14 @@ static void answered(struct client_part *p, int16_t error)
 }
 
 // ---- ListOffsets --------------------------------------------------------------------------------------------------
-static int ask_offsets(struct client *c, int32_t node, struct client_part **p, uint32_t n, bool committed)
+enum { CONSUMER = -1, DEBUGGING_REPLICA = -2 };
+
+static int ask_as(int32_t replica, struct client *c, int32_t node, struct client_part **p, uint32_t n,
+                  bool committed)
 {
     struct arena a;
     struct kp_list_offsets_response resp;
-    struct kp_list_offsets_request req = {.replica_id = -1, .isolation_level = committed};
+    struct kp_list_offsets_request req = {.replica_id = replica, .isolation_level = committed};
     arena_init(&a, 0);
     req.topics = arena_array(&a, n, sizeof(*req.topics));
     struct kp_list_offsets_request_list_offsets_partition *parts = arena_array(&a, n, sizeof(*parts));
@@ -86,6 +89,16 @@ static int ask_offsets(struct client *c, int32_t node, struct client_part **p, u
     }
     arena_free(&a);
     return rc;
+}
+
+static int ask_offsets(struct client *c, int32_t node, struct client_part **p, uint32_t n, bool committed)
+{
+    return ask_as(CONSUMER, c, node, p, n, committed);
+}
+
+static int ask_log_offsets(struct client *c, int32_t node, struct client_part **p, uint32_t n, bool committed)
+{
+    return ask_as(DEBUGGING_REPLICA, c, node, p, n, committed);
 }
 
 // ---- DeleteRecords --------------------------------------------------------------------------------------------------
@@ -221,6 +234,11 @@ static int run(struct client *c, struct client_part *parts, uint32_t n, ask_fn a
 int client_list_offsets(struct client *c, struct client_part *parts, uint32_t n, bool committed)
 {
     return run(c, parts, n, ask_offsets, committed);
+}
+
+int client_list_log_offsets(struct client *c, struct client_part *parts, uint32_t n)
+{
+    return run(c, parts, n, ask_log_offsets, false);
 }
 
 int client_delete_records(struct client *c, struct client_part *parts, uint32_t n)

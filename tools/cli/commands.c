@@ -213,7 +213,10 @@ const struct cli_command cli_commands[] = {
     {"topic trim", "TOPIC --before PLACE", "delete the oldest records",
      "sluice topic trim orders --before 7d\n\n" PLACES
      " -N keeps the last N records of each partition. An offset applies to every partition and empties those "
-     "that end before it; an offset beyond the end of all partitions is rejected.",
+     "that end before it; an offset beyond the end of all partitions is rejected.\n\n"
+     "Records above a high watermark are deleted once it has passed them, which the command awaits until "
+     "--timeout. "
+     "A partition that fails does not stop the others, and the exit status is then 1.",
      TRIM, topic_trim, 1, 1, CLI_TOPIC},
     {"topic size", "[TOPIC...]", "show disk usage by topic, largest first", NULL, NULL, topic_size, 0, -1,
      CLI_TOPIC},

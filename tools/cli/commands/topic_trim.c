@@ -1,38 +1,188 @@
 // This file implements `sluice topic trim`.
+//
+// It has to work when disks are full. Then a high watermark may stand still, and a new leader does not even report it. So the
+// command goes by the ends of the leaders' logs. DeleteRecords refuses an offset above the high watermark: such a partition is
+// trimmed as far as possible, which frees its followers, and further once they have caught up. A partition that fails stops no other.
 #include "tools/cli/commands/topic.h"
 
 #include "tools/cli/when.h"
 
-// Where each partition will begin. False: told.
-static bool trim_to(struct cli *c, const struct when *to, struct client_part *p,
-                    const struct client_part *end, uint32_t n)
+enum { LEADER_WAIT_MS = 5000 };
+
+struct trim {
+    struct cli *c;
+    const char *topic;
+    struct trim_part {
+        int32_t partition;
+        bool failed;        // and that was reported
+        int64_t was, start; // the log start at first, and now
+        int64_t end, goal;
+        int64_t refused; // the lowest offset that was above the high watermark
+    } * parts;
+    uint32_t n;
+    struct client_part *asked; // for one request: some of `parts`, in their order
+    struct trim_part **of;     // which ones
+    uint32_t asked_n;
+};
+
+static void fail(struct trim *t, struct trim_part *p, const char *what, int16_t error)
 {
-    if (to->kind == WHEN_TIME) {
-        for (uint32_t i = 0; i < n; i++)
-            p[i].time = to->n;
-        int rc = client_list_offsets(c->client, p, n, false);
-        if (rc)
-            cli_lost(c, rc);
-        if (rc || !topic_known(c, p, n))
-            return false;
+    p->failed = true;
+    cli_error(t->c, "%s-%d: cannot %s: %s: %s", t->topic, p->partition, what, kerr_name(error),
+              kerr_text(error));
+}
+
+static struct client_part *include(struct trim *t, struct trim_part *p)
+{
+    t->of[t->asked_n] = p;
+    t->asked[t->asked_n] =
+        (struct client_part){.topic = t->topic, .partition = p->partition, .error = KERR_REQUEST_TIMED_OUT};
+    return &t->asked[t->asked_n++];
+}
+
+// ---- the plan -------------------------------------------------------------------------------------------------------------
+static bool has_leader(const struct client_topic *known, int32_t partition)
+{
+    return known && !known->error && partition < known->parts_n && known->leaders[partition] >= 0;
+}
+
+// An election is waited for, but an offline partition must not hold up the others for the whole timeout.
+static void skip_offline(struct trim *t)
+{
+    struct client *k = t->c->client;
+    uint64_t deadline =
+        SL_MIN(client_deadline(k), reactor_now(reactor_current()) + LEADER_WAIT_MS * UINT64_C(1000000));
+    uint32_t led = 0;
+    for (uint32_t tries = 0; led < t->n && (!tries || client_pause(k, tries, deadline)); tries++) {
+        if (client_learn_topics(k, &t->topic, 1))
+            return;
+        led = 0;
+        for (uint32_t i = 0; i < t->n; i++)
+            led += has_leader(client_topic(k, t->topic), t->parts[i].partition);
     }
-    for (uint32_t i = 0; i < n; i++) {
+    for (uint32_t i = 0; i < t->n && led; i++)
+        if (!has_leader(client_topic(k, t->topic), t->parts[i].partition))
+            fail(t, &t->parts[i], "list offsets", KERR_LEADER_NOT_AVAILABLE);
+}
+
+// Leaves the offsets in `asked`. A partition without one has failed.
+static void list_offsets(struct trim *t, int64_t time)
+{
+    t->asked_n = 0;
+    for (uint32_t i = 0; i < t->n; i++)
+        if (!t->parts[i].failed)
+            include(t, &t->parts[i])->time = time;
+    // Only a leader may state the start: a replica that is behind has a lower one.
+    int rc = time == CLIENT_EARLIEST ? client_list_offsets(t->c->client, t->asked, t->asked_n, false)
+                                     : client_list_log_offsets(t->c->client, t->asked, t->asked_n);
+    if (rc)
+        cli_lost(t->c, rc);
+    for (uint32_t i = 0; i < t->asked_n; i++)
+        if (t->asked[i].error)
+            fail(t, t->of[i], "list offsets", t->asked[i].error);
+}
+
+// False: the offset is beyond every partition, and that was reported.
+static bool plan(struct trim *t, const struct when *to)
+{
+    skip_offline(t);
+    list_offsets(t, CLIENT_EARLIEST);
+    for (uint32_t i = 0; i < t->asked_n; i++)
+        t->of[i]->was = t->of[i]->start = t->asked[i].offset;
+    list_offsets(t, CLIENT_LATEST);
+    bool has_records = false;
+    for (uint32_t i = 0; i < t->asked_n; i++) {
+        struct trim_part *p = t->of[i];
+        p->end = p->goal = t->asked[i].offset;
+        has_records |= !p->failed && p->end > p->start;
         if (to->kind == WHEN_OFFSET)
-            p[i].offset = SL_MIN(to->n, end[i].offset);
+            p->goal = SL_MIN(to->n, p->end);
         else if (to->kind == WHEN_BACK)
-            p[i].offset = SL_MAX(end[i].offset - to->n, 0);
-        else if (to->kind == WHEN_END || p[i].offset < 0) // all are older
-            p[i].offset = end[i].offset;
+            p->goal = SL_MAX(p->end - to->n, 0);
     }
+    if (to->kind == WHEN_OFFSET)
+        return !has_records || topic_has_offset(t->c, "before", to->n, t->asked, t->asked_n);
+    if (to->kind != WHEN_TIME)
+        return true;
+    list_offsets(t, to->n);
+    for (uint32_t i = 0; i < t->asked_n; i++)
+        if (t->asked[i].offset >= 0) // otherwise all are older
+            t->of[i]->goal = t->asked[i].offset;
     return true;
+}
+
+// ---- deleting -------------------------------------------------------------------------------------------------------------
+static bool is_open(const struct trim_part *p)
+{
+    return !p->failed && p->start < p->goal;
+}
+
+// Asks for each goal or, with `halfway`, for the middle between the start and the offset that was refused. The offset -1 would find
+// the high watermark at once, but that may have passed the goal by then. Returns how many partitions it has asked for.
+static uint32_t delete_records(struct trim *t, bool halfway)
+{
+    t->asked_n = 0;
+    for (struct trim_part *p = t->parts; p < t->parts + t->n; p++)
+        if (is_open(p) && (!halfway || p->refused - p->start > 1))
+            include(t, p)->offset = halfway ? p->start + (p->refused - p->start) / 2 : p->goal;
+    int rc = t->asked_n ? client_delete_records(t->c->client, t->asked, t->asked_n) : 0;
+    if (rc)
+        cli_lost(t->c, rc);
+    for (uint32_t i = 0; i < t->asked_n; i++) {
+        const struct client_part *a = &t->asked[i];
+        struct trim_part *p = t->of[i];
+        if (a->error == KERR_OFFSET_OUT_OF_RANGE) {
+            p->refused = SL_MIN(p->refused, a->offset);
+        } else if (a->error) {
+            p->failed = true;
+            cli_refused(t->c, "topic", t->topic, a->error, KP_STR_NULL);
+        } else {
+            p->start = SL_MAX(p->start, a->offset);
+        }
+    }
+    return t->asked_n;
+}
+
+static void delete_all(struct trim *t)
+{
+    uint64_t deadline = client_deadline(t->c->client);
+    for (uint32_t i = 0; i < t->n; i++)
+        t->parts[i].refused = t->parts[i].goal;
+    for (uint32_t tries = 0; delete_records(t, false);) {
+        bool left = false;
+        for (uint32_t i = 0; i < t->n; i++)
+            left |= is_open(&t->parts[i]);
+        bool halved = left && delete_records(t, true);
+        if (!left || reactor_now(reactor_current()) >= deadline ||
+            (!halved && !client_pause(t->c->client, tries++, deadline)))
+            return;
+    }
+}
+
+static void report(struct trim *t)
+{
+    struct cli *c = t->c;
+    out_begin(&c->out, "topic #partition #start");
+    for (const struct trim_part *p = t->parts; p < t->parts + t->n; p++) {
+        if (p->start == p->was)
+            continue;
+        out_text(&c->out, t->topic);
+        out_int(&c->out, p->partition);
+        out_int(&c->out, p->start);
+    }
+    out_end(&c->out);
+    for (const struct trim_part *p = t->parts; p < t->parts + t->n; p++)
+        if (is_open(p))
+            cli_error(c,
+                      "%s-%d: offsets %lld to %lld stay, because they are above the high watermark. Run the "
+                      "command again when its replicas are in sync, or lower the topic's min.insync.replicas",
+                      t->topic, p->partition, (long long)p->start, (long long)p->goal - 1);
 }
 
 int topic_trim(struct cli *c)
 {
     struct kp_metadata_response m;
     struct when to;
-    uint32_t n;
-    int64_t gone = 0;
     const char *before = cli_option(c, "before");
     if (!before || !when_place(before, reactor_wall_ms(reactor_current()), false, &to) ||
         to.kind == WHEN_START)
@@ -41,44 +191,28 @@ int topic_trim(struct cli *c)
                          before ? before : "is missing");
     if (!topic_existing(c, c->args->rest, 1, &m))
         return CLI_FAILED;
-    struct client_part *begin = topic_parts(c, &m, &n), *end = topic_parts(c, &m, &n),
-                       *p = topic_parts(c, &m, &n);
-    int rc = topic_ends(c->client, begin, end, n);
-    if (rc)
-        cli_lost(c, rc);
-    if (rc || !topic_known(c, begin, n) || !topic_known(c, end, n))
-        return CLI_FAILED;
-    if (!trim_to(c, &to, p, end, n))
-        return CLI_FAILED;
-    uint32_t kept = 0;
-    for (uint32_t i = 0; i < n; i++) {
-        if (p[i].offset <= begin[i].offset)
-            continue;
-        gone += p[i].offset - begin[i].offset;
-        p[kept++] = p[i];
-    }
-    if (!kept) {
-        out_say(&c->out, "no records to delete\n");
-        return CLI_OK;
-    }
-    if (to.kind == WHEN_OFFSET && !topic_has_offset(c, "before", to.n, end, n))
+    struct trim t = {.c = c, .topic = c->args->rest[0]};
+    t.asked = topic_parts(c, &m, &t.n);
+    t.parts = arena_array(&c->arena, t.n + 1, sizeof(*t.parts));
+    t.of = arena_array(&c->arena, t.n + 1, sizeof(struct trim_part *));
+    for (uint32_t i = 0; i < t.n; i++)
+        t.parts[i] = (struct trim_part){.partition = t.asked[i].partition};
+    if (!plan(&t, &to))
         return CLI_WRONG;
-    if (!cli_sure(c, "%lld records in %u partitions of %s will be deleted", (long long)gone, kept,
-                  c->args->rest[0]))
-        return CLI_FAILED;
-    rc = client_delete_records(c->client, p, kept);
-    if (rc)
-        cli_lost(c, rc);
-    out_begin(&c->out, "topic #partition #start");
-    for (uint32_t i = 0; !rc && i < kept; i++) {
-        if (p[i].error) {
-            cli_refused(c, "topic", p[i].topic, p[i].error, KP_STR_NULL);
-            continue;
-        }
-        out_text(&c->out, p[i].topic);
-        out_int(&c->out, p[i].partition);
-        out_int(&c->out, p[i].offset);
+    int64_t records = 0;
+    uint32_t partitions = 0;
+    for (const struct trim_part *p = t.parts; p < t.parts + t.n; p++) {
+        records += is_open(p) ? p->goal - p->start : 0;
+        partitions += is_open(p);
     }
-    out_end(&c->out);
+    if (!partitions && !c->failures)
+        out_say(&c->out, "no records to delete\n");
+    if (!partitions)
+        return cli_status(c);
+    if (!cli_sure(c, "%lld records in %u partitions of %s will be deleted", (long long)records, partitions,
+                  t.topic))
+        return CLI_FAILED;
+    delete_all(&t);
+    report(&t);
     return cli_status(c);
 }
