@@ -3,7 +3,9 @@
 
 #include "engine/base/canary.h"
 #include "engine/log/segment/aside.h"
+#include "engine/log/format/removed_file.h"
 #include "engine/log/format/textfiles.h"
+#include "engine/log/keep.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -228,34 +230,100 @@ void log_aside_path(const struct log *l, const struct sl_uuid *id, const char *w
     snprintf(out, cap, "%s/%.*s%s", parent, 255 - n, l->topic, tail);
 }
 
-int log_delete(struct log *l, bool stray)
+static int put_aside(struct log *l, char *gone, size_t cap)
+{
+    free_aside_path(l, &l->topic_id, "stray", gone, cap);
+    sl_log(SL_WARN, "log",
+           "%s is of no topic that the cluster knows, or a copy that is not the replica: kept as %s", l->dir,
+           gone);
+    return aside_move(l->dir, gone);
+}
+
+static int put_in_trash(struct log *l, char *gone, size_t cap)
+{
+    log_aside_path(l, &l->topic_id, "delete", gone, cap);
+    int rc = aside_delete(l->dir, gone);
+    if (rc != -ENOTEMPTY && rc != -EEXIST)
+        return rc;
+    free_aside_path(l, &l->topic_id, "delete", gone, cap); // an earlier copy is still being removed
+    return aside_delete(l->dir, gone);
+}
+
+void log_write_for_keeping(struct log *l)
+{
+    SL_ASSERT(log_is_claimed(l, LOG_OP_DELETE));
+    log_flush(l);
+    FIBER_AWAIT(&l->env->changed, reactor_now(l->env->r) + LOG_FENCE_WAIT_NS,
+                l->durable.offset >= l->appended.offset || l->env->failed);
+    int rc = log_write_back(l, true);
+    if (rc && !l->env->failed)
+        sl_log(SL_WARN, "log", "the last records of a deleted topic are not kept partition=%s-%d error=%s",
+               l->topic, l->partition, strerror(-rc));
+}
+
+// Kafka loads these directories too, and takes the zeros of allocated space for damage.
+static int put_in_keeping(struct log *l, uint32_t partitions, char *gone, size_t cap)
+{
+    char text[REMOVED_FILE_MAX], path[1500];
+    struct log_ends e;
+    int rc = ahead_drop(l);
+    for (uint32_t i = l->finished_n; i < l->segments_n && !rc; i++)
+        if (l->segments[i]->name == SEG_NAMED && l->segments[i]->allocated != l->segments[i]->size)
+            rc = segment_cut(l->segments[i], true);
+    log_get_ends(l, &e);
+    const struct removed_file f = {.delay_ms = l->cfg.file_delete_delay_ms,
+                                   .partitions = partitions,
+                                   .log_start = e.log_start,
+                                   .local_start = e.local_start,
+                                   .high_watermark = e.high_watermark,
+                                   .log_end = e.appended_end,
+                                   .bytes = (int64_t)log_size_bytes(l)};
+    snprintf(path, sizeof(path), "%s/" DELETED_FILE, l->dir);
+    size_t n = removed_file_print(&f, text);
+    if (!rc) // an empty log is not worth two syncs
+        rc = f.bytes ? fio_write_file(path, text, n) : fio_put_file(path, text, n, false);
+    free_aside_path(l, &l->topic_id, "delete", gone, cap);
+    return rc ? rc : aside_move(l->dir, gone);
+}
+
+enum dir_fate { DIR_GOES, DIR_WAITS, DIR_STAYS };
+
+static int delete_log(struct log *l, enum dir_fate fate, uint32_t partitions)
 {
     char gone[1500];
     drain(l, LOG_OP_DELETE);
     fiber_lock(&l->io_lock);
     int rc = log_fence_all(l);
-    if (stray)
-        free_aside_path(l, &l->topic_id, "stray", gone, sizeof(gone));
-    else
-        log_aside_path(l, &l->topic_id, "delete", gone, sizeof(gone));
-    if (stray)
-        sl_log(SL_WARN, "log",
-               "%s is of no topic that the cluster knows, or a copy that is not the replica: kept as %s",
-               l->dir, gone);
-    if (!rc)
-        rc = stray ? aside_move(l->dir, gone) : aside_delete(l->dir, gone);
-    if (!stray && (rc == -ENOTEMPTY || rc == -EEXIST)) { // an earlier copy is still being removed
-        free_aside_path(l, &l->topic_id, "delete", gone, sizeof(gone));
-        rc = aside_delete(l->dir, gone);
+    if (!rc && fate == DIR_WAITS && (rc = put_in_keeping(l, partitions, gone, sizeof(gone))) && rc != -EIO) {
+        sl_log(SL_WARN, "log", "the files of a deleted topic are not kept partition=%s-%d error=%s", l->topic,
+               l->partition, strerror(-rc));
+        fate = DIR_GOES;
+        rc = l->env->failed;
     }
+    if (!rc && fate == DIR_STAYS)
+        rc = put_aside(l, gone, sizeof(gone));
+    if (!rc && fate == DIR_GOES)
+        rc = put_in_trash(l, gone, sizeof(gone));
     if (!rc)
         rc = fio_sync_parent(gone);
     for (uint32_t i = 0; i < l->segments_n; i++)
         (void)segment_close(l->segments[i]);
     (void)ahead_drop(l); // its name is gone
-    if (!rc && !stray)
+    if (!rc && fate == DIR_GOES)
         trash_add_dir(l->env, gone);
+    if (!rc && fate == DIR_WAITS)
+        trash_keep_dir(l->env, gone, l->cfg.file_delete_delay_ms);
     log_mark_written(l, l->dirty.bytes);
     fiber_unlock(&l->io_lock);
     return rc;
+}
+
+int log_delete(struct log *l, bool stray)
+{
+    return delete_log(l, stray ? DIR_STAYS : DIR_GOES, 0);
+}
+
+int log_delete_keeping(struct log *l, uint32_t partitions)
+{
+    return delete_log(l, DIR_WAITS, partitions);
 }

@@ -159,6 +159,8 @@ void meta_drop_parts(struct meta_drop *run, const struct sl_uuid *id, const int3
                                  .n = n,
                                  .spared = run->spared,
                                  .stray = stray,
+                                 .topic_deleted = run->topic_deleted,
+                                 .topic_partitions = run->topic_partitions,
                                  .owner = &run->w};
     q->error = error;
     q->next = run->all;

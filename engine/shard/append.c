@@ -423,10 +423,16 @@ static enum backpressure backpressure_of(struct part *p, uint32_t bytes)
     return journal_room(s->journal, bytes) ? BACKPRESSURE_NONE : BACKPRESSURE_JOURNAL;
 }
 
+// A deletion writes the log back first, and then fails the appends that have waited.
+static bool is_claimed(const struct part *p)
+{
+    return part_is_frozen(p) || log_is_claimed(p->log, LOG_OP_DELETE);
+}
+
 bool append_room(struct part *p, uint32_t bytes, int64_t max_timestamp)
 {
     struct shard *s = p->s;
-    if (part_is_frozen(p))
+    if (is_claimed(p))
         return false;
     if (bytes > s->big_batch)
         make_place(s, bytes);
@@ -756,7 +762,7 @@ void append_resume(struct part *p)
     p->refs++;
     if (p->replica && p->replica->follow.bytes)
         follower_resume(p);
-    while (!p->hold && !part_is_frozen(p) && (ap = held_head(p))) {
+    while (!p->hold && !is_claimed(p) && (ap = held_head(p))) {
         list_remove(&ap->node);
         if (!append_try(p, ap)) {
             list_push_front(&p->held, &ap->node);

@@ -2,6 +2,7 @@
 #include "engine/shard/shard_private.h"
 
 #include "engine/log/journal/bulk.h"
+#include "engine/log/keep.h"
 #include "engine/log/move.h"
 #include "engine/shard/rounds.h"
 
@@ -210,9 +211,28 @@ static void part_close(struct part *p)
     watch_fire_part(p);
 }
 
-static int delete_one(struct part *p, bool stray)
+static bool keeps_files(const struct part *p, const struct shard_delete *d)
 {
-    if (log_acquire(p->log, LOG_OP_DELETE, UINT64_MAX)) // it was named twice
+    if (!d->topic_deleted || d->stray || !p->s->journal || p->s->env.failed ||
+        log_get_config(p->log)->file_delete_delay_ms <= 0)
+        return false;
+    if (disk_watch_space(p->s) == DISK_SPACE_AMPLE)
+        return true;
+    SL_LOG_EVERY(1000, SL_WARN, "shard",
+                 "space is short: the files of a deleted topic go at once topic=%s dir=%s", log_topic(p->log),
+                 p->s->cfg.dir);
+    return false;
+}
+
+static int delete_one(struct part *p, const struct shard_delete *d, bool stray)
+{
+    if (log_is_claimed(p->log, LOG_OP_DELETE)) // it was named twice
+        return 0;
+    log_claim(p->log, LOG_OP_DELETE);
+    bool keeps = keeps_files(p, d);
+    if (keeps)
+        log_write_for_keeping(p->log);
+    if (log_acquire(p->log, LOG_OP_DELETE, UINT64_MAX))
         return 0;
     if (p->replica)
         replica_close(p);
@@ -221,7 +241,9 @@ static int delete_one(struct part *p, bool stray)
     part_close(p);
     // The table has one reference, and so has every append, read and query in flight.
     FIBER_AWAIT(part_changed(p), UINT64_MAX, p->refs == 1);
-    int rc = p->s->journal ? log_delete(p->log, stray) : 0;
+    int rc = keeps           ? log_delete_keeping(p->log, d->topic_partitions)
+             : p->s->journal ? log_delete(p->log, stray)
+                             : 0;
     if (rc == -EIO && !p->s->env.failed)
         background_fail(p->s, "deleting partitions", rc);
     upkeep_trash_later(p->s);
@@ -259,7 +281,7 @@ static int delete_copies(struct shard_row *row, const struct shard_delete *d, in
         HASH_FIND(hh, row->shards[i]->parts, &key, sizeof(key), p);
         if (!p || p->closing || d->spared >> p->s->cfg.dir_no & 1) // one that is closing was named twice
             continue;
-        int e = delete_one(p, d->stray && !(marked && p->marked));
+        int e = delete_one(p, d, d->stray && !(marked && p->marked));
         rc = rc ? rc : e;
     }
     if (marked && !marked->s->env.failed) {

@@ -157,7 +157,12 @@ static void space_tick(struct timer *t)
         return;
     enum disk_space space = disk_watch_space(s);
     if (space != DISK_SPACE_AMPLE) {
-        (void)trash_hurry(&s->env);
+        uint32_t kept = trash_hurry(&s->env);
+        if (kept)
+            sl_log(SL_WARN, "shard",
+                   "space is short: the files of deleted topics go before their delay is over dir=%s "
+                   "partitions=%u",
+                   s->cfg.dir, kept);
         upkeep_trash_later(s);
     }
     if ((space == DISK_SPACE_NONE || s->follower_is_full) && s->cfg.retention_check_ms > 0)

@@ -5,6 +5,7 @@
 #include "engine/base/log.h"
 #include "engine/base/sbuf.h"
 #include "engine/io/space.h"
+#include "engine/log/format/removed_file.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/log/segment/segment.h"
 #include "engine/log/segment/trash_read.h"
@@ -30,6 +31,7 @@ struct trash {
     uint64_t number;
     uint64_t file_id;  // of the segment
     uint32_t readable; // bytes that trash_read may take from its file
+    bool was_kept;     // it has a DELETED_FILE
     char dir[];
 };
 
@@ -52,11 +54,16 @@ static struct trash *add(struct log_env *env, const char *dir, int64_t base, uin
     return t;
 }
 
+static uint64_t due_after(const struct log_env *env, int64_t delay_ms)
+{
+    uint64_t delay = (uint64_t)SL_MAX(SL_MIN(delay_ms, (int64_t)INT32_MAX * 1000), 0);
+    return reactor_now(env->r) + delay * 1000 * 1000;
+}
+
 static void add_segment(struct segment *s)
 {
     const struct log_home *l = s->log;
-    uint64_t delay = (uint64_t)SL_MAX(SL_MIN(l->cfg.file_delete_delay_ms, (int64_t)INT32_MAX * 1000), 0);
-    struct trash *t = add(l->env, l->dir, s->base_offset, reactor_now(l->env->r) + delay * 1000 * 1000);
+    struct trash *t = add(l->env, l->dir, s->base_offset, due_after(l->env, l->cfg.file_delete_delay_ms));
     if (!t)
         return;
     t->of = s;
@@ -94,6 +101,31 @@ void trash_add_dir(struct log_env *env, const char *path)
     (void)add(env, path, -1, reactor_now(env->r));
 }
 
+static void stop_keeping(struct log_env *env, struct list_node *n)
+{
+    struct trash *t = list_entry(n, struct trash, node);
+    t->due = SL_MIN(t->due, reactor_now(env->r));
+    list_remove(n);
+    list_push_back(&env->trash, n);
+    env->kept_n--;
+}
+
+void trash_keep_dir(struct log_env *env, const char *path, int64_t delay_ms)
+{
+    struct trash *t = add(env, path, -1, due_after(env, delay_ms));
+    if (!t)
+        return;
+    t->was_kept = true;
+    list_remove(&t->node);
+    list_push_back(&env->kept, &t->node);
+    if (++env->kept_n <= TRASH_KEPT_MAX)
+        return;
+    SL_LOG_EVERY(10000, SL_WARN, "log",
+                 "the files of deleted topics go before their delay is over: more than %d partitions wait",
+                 TRASH_KEPT_MAX);
+    stop_keeping(env, list_first(&env->kept));
+}
+
 void trash_unread(struct trash *t)
 {
     t->of = NULL;
@@ -109,14 +141,19 @@ static void trash_free(struct trash *t)
 void trash_forget(struct log_env *env)
 {
     struct list_node *n;
-    while ((n = list_pop_front(&env->trash)))
+    while ((n = list_pop_front(&env->trash)) || (n = list_pop_front(&env->kept)))
         trash_free(list_entry(n, struct trash, node));
+    env->kept_n = 0;
 }
 
 uint64_t trash_due(const struct log_env *env)
 {
     uint64_t due = UINT64_MAX;
     list_foreach(n, &env->trash)
+    {
+        due = SL_MIN(due, list_entry(n, struct trash, node)->due);
+    }
+    list_foreach(n, &env->kept)
     {
         due = SL_MIN(due, list_entry(n, struct trash, node)->due);
     }
@@ -284,7 +321,11 @@ static int remove_dir(struct log_env *env, const struct trash *t, bool all)
     struct sbuf names;
     char path[2000];
     sbuf_init(&names);
-    int rc = fio_names(t->dir, NULL, NULL, &names);
+    // First, so that the next start does not keep half of it.
+    snprintf(path, sizeof(path), "%s/" DELETED_FILE, t->dir);
+    int rc = t->was_kept ? fio_unlink(path, false) : 0;
+    if (rc != -EIO)
+        rc = fio_names(t->dir, NULL, NULL, &names);
     for (size_t at = 0; at < names.len && (!rc || rc == -ENOENT); at += strlen(names.data + at) + 1) {
         const char *name = names.data + at;
         snprintf(path, sizeof(path), "%s/%s", t->dir, name);
@@ -306,6 +347,20 @@ static bool is_deleted(void *arg, const struct io_dirent *e)
     return n > k && !strcmp(e->name + n - k, end) && strchr(e->name, '.');
 }
 
+static void add_left_dir(struct log_env *env, const char *dir)
+{
+    char path[2100];
+    uint8_t *text = NULL;
+    size_t n = 0;
+    struct removed_file f;
+    snprintf(path, sizeof(path), "%s/" DELETED_FILE, dir);
+    if (!fio_read_file(path, REMOVED_FILE_MAX, &text, &n) && !removed_file_parse((const char *)text, n, &f))
+        trash_keep_dir(env, dir, f.delay_ms);
+    else
+        trash_add_dir(env, dir);
+    free(text);
+}
+
 int trash_add_left(struct log_env *env, const char *dir)
 {
     struct sbuf names;
@@ -314,7 +369,7 @@ int trash_add_left(struct log_env *env, const char *dir)
     int rc = fio_names(dir, is_deleted, NULL, &names);
     for (size_t at = 0; at < names.len && !rc; at += strlen(names.data + at) + 1) {
         snprintf(path, sizeof(path), "%s/%s", dir, names.data + at);
-        trash_add_dir(env, path);
+        add_left_dir(env, path);
     }
     sbuf_free(&names);
     return rc;
@@ -360,8 +415,11 @@ void trash_begin(struct log_env *env)
 
 uint32_t trash_hurry(struct log_env *env)
 {
+    uint32_t kept = env->kept_n;
+    while (env->kept_n)
+        stop_keeping(env, list_first(&env->kept));
     trash_begin(env);
-    return 0;
+    return kept;
 }
 
 static struct trash *next_due(struct log_env *env, bool all)
@@ -393,6 +451,11 @@ int trash_empty(struct log_env *env, bool all)
     struct trash *t;
     uint32_t dirs = 0;
     int rc = 0;
+    list_foreach_safe(n, &env->kept)
+    {
+        if (list_entry(n, struct trash, node)->due <= reactor_now(env->r))
+            stop_keeping(env, n);
+    }
     while (!interrupted(env, all) && (t = next_due(env, all))) {
         list_remove(&t->node);
         int e = t->base < 0 ? remove_dir(env, t, all) : remove_segment(env, t, all);

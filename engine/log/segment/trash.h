@@ -29,7 +29,7 @@ void trash_add_dir(struct log_env *env, const char *path);
 void trash_keep_dir(struct log_env *env, const char *path, int64_t delay_ms);
 // No suspension. Everything is due now, because space is short. Returns how many kept directories that concerns.
 uint32_t trash_hurry(struct log_env *env);
-// Fiber. Adds the directories in `dir` that deletions of an earlier life left behind. The delay of those that were kept begins
+// Fiber. Adds the directories in `dir` that deletions of an earlier run left behind. The delay of those that were kept begins
 // again, as in Kafka. 0 or -errno.
 int trash_add_left(struct log_env *env, const char *dir);
 // Fiber. Whether `name` in `dir` is a long file of a segment that an earlier life removed, and did not get to: it goes when its

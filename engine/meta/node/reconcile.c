@@ -143,6 +143,9 @@ static void remove_logs(struct node *n, const struct meta_image *was, const stru
         h->caught_up = false;
         if (!h->unsettled)
             continue;
+        const struct meta_topic *last = meta_find_topic_id(was, &h->id);
+        run.topic_deleted = !t;
+        run.topic_partitions = last ? last->partitions_n : 0;
         remove_of_topic(n, &run, h, t);
     }
     meta_drop_wait(&run);

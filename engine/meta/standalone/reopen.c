@@ -92,6 +92,8 @@ void meta_drop_topic(struct meta_drop *run, const struct sl_uuid *id, uint32_t n
     int32_t *ids = malloc((n / shards + 1) * sizeof(*ids));
     if (!ids)
         sl_panic("meta: out of memory for deleting partitions");
+    run->topic_deleted = true;
+    run->topic_partitions = n;
     for (uint32_t i = 0; i < SL_MIN(shards, n); i++) {
         uint32_t count = 0;
         for (uint32_t p = i; p < n; p += shards)

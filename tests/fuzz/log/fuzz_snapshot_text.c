@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "engine/log/format/epoch.h"
+#include "engine/log/format/removed_file.h"
 #include "engine/log/format/textfiles.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n);
@@ -58,6 +59,15 @@ static void identity(const char *p, size_t n)
     sbuf_free(&out);
 }
 
+static void removed(const char *p, size_t n)
+{
+    struct removed_file a, b;
+    char text[REMOVED_FILE_MAX];
+    if (removed_file_parse(p, n, &a) == 0)
+        SL_ASSERT(removed_file_parse(text, removed_file_print(&a, text), &b) == 0 &&
+                  !memcmp(&a, &b, sizeof(a)));
+}
+
 static void quorum(const char *p, size_t n)
 {
     struct quorum_state a, b;
@@ -80,7 +90,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
     /* Exactly as many bytes as there are: no parser may look for a NUL. */
     char *text = malloc(n - 1 + !(n - 1));
     memcpy(text, p + 1, n - 1);
-    switch (p[0] % 6) {
+    switch (p[0] % 7) {
     case 0:
         offsets(text, n - 1);
         break;
@@ -95,6 +105,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
         break;
     case 4:
         (void)clean_shutdown_parse(text, n - 1, &epoch);
+        break;
+    case 6:
+        removed(text, n - 1);
         break;
     default:
         (void)partition_metadata_parse(text, n - 1, &id);

@@ -1,0 +1,52 @@
+// See removed_file.h.
+#include "engine/log/format/removed_file.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+size_t removed_file_print(const struct removed_file *f, char out[REMOVED_FILE_MAX])
+{
+    int n = snprintf(out, REMOVED_FILE_MAX,
+                     "version=0\ndelay_ms=%lld\npartitions=%lld\nlog_start=%lld\nlocal_start=%lld\n"
+                     "high_watermark=%lld\nlog_end=%lld\nbytes=%lld\n",
+                     (long long)f->delay_ms, (long long)f->partitions, (long long)f->log_start,
+                     (long long)f->local_start, (long long)f->high_watermark, (long long)f->log_end,
+                     (long long)f->bytes);
+    SL_ASSERT(n > 0 && n < REMOVED_FILE_MAX);
+    return (size_t)n;
+}
+
+static bool take_line(const char **at, const char *end, const char *key, int64_t *value)
+{
+    size_t n = strlen(key);
+    if ((size_t)(end - *at) <= n || memcmp(*at, key, n) != 0)
+        return false;
+    const char *digits = *at + n;
+    const char *p = digits;
+    for (*value = 0; p < end && *p >= '0' && *p <= '9'; p++)
+        if (__builtin_mul_overflow(*value, 10, value) || __builtin_add_overflow(*value, *p - '0', value))
+            return false;
+    if (p == digits || p == end || *p != '\n')
+        return false;
+    *at = p + 1;
+    return true;
+}
+
+int removed_file_parse(const char *text, size_t n, struct removed_file *out)
+{
+    int64_t version = -1;
+    if (!n)
+        return -EBADMSG;
+    const char *end = text + n;
+    bool whole =
+        take_line(&text, end, "version=", &version) && take_line(&text, end, "delay_ms=", &out->delay_ms) &&
+        take_line(&text, end, "partitions=", &out->partitions) &&
+        take_line(&text, end, "log_start=", &out->log_start) &&
+        take_line(&text, end, "local_start=", &out->local_start) &&
+        take_line(&text, end, "high_watermark=", &out->high_watermark) &&
+        take_line(&text, end, "log_end=", &out->log_end) && take_line(&text, end, "bytes=", &out->bytes);
+    bool sound = whole && !version && out->partitions <= INT32_MAX && out->log_start <= out->local_start &&
+                 out->local_start <= out->high_watermark && out->high_watermark <= out->log_end;
+    return sound ? 0 : -EBADMSG;
+}

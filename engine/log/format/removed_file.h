@@ -1,0 +1,27 @@
+// The directory of a deleted topic's partition has the file sluice.removed for as long as it is kept (trash.h). It has one line
+// KEY=NUMBER for `version`, which is 0, and then for each member below, in their order. Pure; any thread.
+#ifndef SLUICE_ENGINE_LOG_FORMAT_REMOVED_FILE_H
+#define SLUICE_ENGINE_LOG_FORMAT_REMOVED_FILE_H
+
+#include "engine/base/err.h"
+#include "engine/base/file_names.h"
+
+enum { REMOVED_FILE_MAX = 512 }; // bytes
+
+// None is negative, and the offsets ascend.
+struct removed_file {
+    int64_t delay_ms;
+    int64_t partitions; // of the topic; 0: unknown
+    int64_t log_start;
+    int64_t local_start; // the records below were only in the remote store
+    int64_t high_watermark;
+    int64_t log_end;
+    int64_t bytes; // of the segments
+};
+
+// Returns the length of the text.
+size_t removed_file_print(const struct removed_file *f, char out[REMOVED_FILE_MAX]);
+// 0 or -EBADMSG. The text needs no NUL.
+int removed_file_parse(const char *text, size_t n, struct removed_file *out);
+
+#endif

@@ -1,0 +1,16 @@
+// A deleted topic's files stay for file.delete.delay.ms, so that `sluice topic restore` can read them. Fibers of the log's shard.
+#ifndef SLUICE_ENGINE_LOG_KEEP_H
+#define SLUICE_ENGINE_LOG_KEEP_H
+
+#include <stdint.h>
+
+struct log;
+
+// Writes and syncs all records, which the journal no longer restores after the fence of the deletion (S3). The caller has claimed
+// LOG_OP_DELETE, and appends nothing more. It acquires the log only afterwards, because checkpoints leave it out from then on.
+// A failure is logged, and does not stop the deletion.
+void log_write_for_keeping(struct log *l);
+// As log_delete, but the directory stays for the delay if it can. `partitions`: of the topic; 0: unknown.
+int log_delete_keeping(struct log *l, uint32_t partitions);
+
+#endif
