@@ -59,6 +59,11 @@ static const struct cli_option TRIM[] = {
      "Delete the records before this offset or time, all but the last N (-N), or all (end)", CLI_WORD},
     YES,
     END};
+static const struct cli_option RESTORE[] = {
+    {"replicas", 'r', "N",
+     "Replication factor of a new topic (default: the broker's default.replication.factor)", CLI_WORD},
+    {"append", 0, NULL, "Copy even into partitions that already have records", CLI_WORD},
+    END};
 static const struct cli_option PRODUCE[] = {
     {"key", 'k', "KEY", "The key of every record", CLI_WORD},
     {"key-separator", 'K', "TEXT", "Split each line into key and value at the first TEXT; \\t is a tab",
@@ -218,6 +223,16 @@ const struct cli_command cli_commands[] = {
      "--timeout. "
      "A partition that fails does not stop the others, and the exit status is then 1.",
      TRIM, topic_trim, 1, 1, CLI_TOPIC},
+    {"topic restore", "TOPIC DIRECTORY...", "copy the records of a deleted topic from its files into a topic",
+     "A deleted topic's directories stay on the brokers' disks for file.delete.delay.ms. This copies their "
+     "committed "
+     "records with their keys, headers, timestamps and partitions, and skips aborted and open transactions. "
+     "Offsets are "
+     "not preserved. A missing TOPIC is created with unlimited retention. The exit status is 1 if records "
+     "are missing, "
+     "and each range is named. RECOVERY.md has the procedure.\n\n"
+     "sluice topic restore orders /var/lib/rescue/orders-*-delete",
+     RESTORE, topic_restore, 2, -1, CLI_TOPIC},
     {"topic size", "[TOPIC...]", "show disk usage by topic, largest first", NULL, NULL, topic_size, 0, -1,
      CLI_TOPIC},
     {"produce", "TOPIC [FILE]", "write records, one per input line",

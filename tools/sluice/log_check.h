@@ -6,7 +6,7 @@
 #include "engine/log/format/txn_walk.h"
 #include "engine/log/journal/store.h"
 #include "engine/log/recover/points.h"
-#include "tools/sluice/logfile.h"
+#include "tools/cli/logfile.h"
 
 struct check {
     bool repair;

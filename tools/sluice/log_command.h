@@ -3,7 +3,7 @@
 #ifndef SLUICE_TOOLS_SLUICE_LOG_COMMAND_H
 #define SLUICE_TOOLS_SLUICE_LOG_COMMAND_H
 
-#include "tools/sluice/logfile.h"
+#include "tools/cli/logfile.h"
 
 struct log_dump_options {
     bool records; /* each record, not only each batch */
@@ -22,9 +22,6 @@ int log_command_give_up(int argc, char **argv); /* it writes sluice.doubt or slu
 int log_dump_batches(const struct logfile *f, const struct log_dump_options *o);
 /* The records of one batch of n bytes, if the options ask for them. 0, or -EBADMSG when it or they cannot be read. */
 int log_dump_batch(const uint8_t *p, size_t n, const struct log_dump_options *o);
-/* The records of a batch of format 2 in one piece of new memory, which the caller frees in any case. 0 or a negative error. */
-struct batch_info;
-int log_inflate(const uint8_t *p, const struct batch_info *b, uint8_t **out, size_t *n);
 int log_dump_journal(const struct logfile *f, const struct log_dump_options *o);
 int log_dump_shard_checkpoint(const struct logfile *f);
 int log_dump_producer_file(const struct logfile *f);

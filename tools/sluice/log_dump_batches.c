@@ -11,7 +11,7 @@
 #include "engine/batch/record.h"
 #include "tools/sluice/log_command.h"
 
-enum { DECOMPRESSED_MAX = 1 << 30, READ_STEP = 1 << 20 };
+enum { DECOMPRESSED_MAX = 1 << 30 };
 
 /* Everything but what a terminal shows as it is becomes \xNN. */
 static void print_bytes(const char *label, struct record_bytes b, bool whole)
@@ -56,35 +56,6 @@ static void print_record(const struct batch_info *b, const struct record *r, boo
         print_bytes("value", h.value, values);
     }
     putchar('\n');
-}
-
-int log_inflate(const uint8_t *p, const struct batch_info *b, uint8_t **out, size_t *n)
-{
-    struct decompress_ctx ctx = {0};
-    struct decompressor d;
-    size_t cap = 0;
-    ssize_t got = 0;
-    *out = NULL;
-    *n = 0;
-    int rc = decompressor_init(&d, &ctx, batch_attr_codec(b->attributes), p + BATCH_RECORDS,
-                               b->size - BATCH_HEADER_SIZE, DECOMPRESSED_MAX);
-    if (rc)
-        return rc;
-    do {
-        if (cap - *n < READ_STEP) {
-            cap = cap * 2 + READ_STEP;
-            uint8_t *grown = realloc(*out, cap);
-            got = grown ? 0 : -ENOMEM;
-            if (!grown)
-                break;
-            *out = grown;
-        }
-        got = decompressor_next(&d, *out + *n, cap - *n);
-        *n += got > 0 ? (size_t)got : 0;
-    } while (got > 0);
-    decompressor_destroy(&d);
-    decompress_ctx_destroy(&ctx);
-    return got < 0 ? (int)got : 0;
 }
 
 static int print_records(const uint8_t *p, const struct batch_info *b, bool values)

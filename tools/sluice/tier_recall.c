@@ -15,7 +15,7 @@
 #include "engine/log/journal/store.h"
 #include "engine/meta/tier_recall.h"
 #include "engine/meta/tier_restore.h"
-#include "tools/sluice/logfile.h"
+#include "tools/cli/logfile.h"
 
 enum { DIRS_MAX = 64, LOCK_WAIT_MS = 1000, PATH_BYTES = 1600 };
 

@@ -1,7 +1,7 @@
-/* Files of a log directory, read whole for the offline commands `sluice log dump` and `sluice log check`. One thread;
+/* Files of a log directory, read whole for `sluice log dump`, `sluice log check` and `sluice topic restore`. One thread;
  * nothing here writes. */
-#ifndef SLUICE_TOOLS_SLUICE_LOGFILE_H
-#define SLUICE_TOOLS_SLUICE_LOGFILE_H
+#ifndef SLUICE_TOOLS_CLI_LOGFILE_H
+#define SLUICE_TOOLS_CLI_LOGFILE_H
 
 #include <stddef.h>
 #include <stdint.h>
@@ -37,5 +37,9 @@ void logfile_close(struct logfile *f);
 
 /* The number of a name like 00000000000000001234.log (20 digits and the suffix given), or -1. */
 int64_t logfile_number(const char *name, const char *suffix);
+
+/* The records of a batch of format 2 in one piece of new memory, which the caller frees in any case. 0 or a negative error. */
+struct batch_info;
+int log_inflate(const uint8_t *p, const struct batch_info *b, uint8_t **out, size_t *n);
 
 #endif

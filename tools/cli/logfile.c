@@ -1,4 +1,4 @@
-#include "tools/sluice/logfile.h"
+#include "tools/cli/logfile.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -12,9 +12,12 @@
 #include "engine/base/bytes.h"
 #include "engine/base/file_names.h"
 #include "engine/base/text.h"
+#include "engine/batch/batch.h"
+#include "engine/batch/compress.h"
 
 #define SHARD_CHECKPOINT_MAGIC "SLUICECP"
 enum { NAME_DIGITS = 20 };
+enum { DECOMPRESSED_MAX = 1 << 30, READ_STEP = 1 << 20 };
 
 int64_t logfile_number(const char *name, const char *suffix)
 {
@@ -99,4 +102,33 @@ void logfile_close(struct logfile *f)
         munmap((void *)(uintptr_t)f->data, f->len);
     f->data = NULL;
     f->len = 0;
+}
+
+int log_inflate(const uint8_t *p, const struct batch_info *b, uint8_t **out, size_t *n)
+{
+    struct decompress_ctx ctx = {0};
+    struct decompressor d;
+    size_t cap = 0;
+    ssize_t got = 0;
+    *out = NULL;
+    *n = 0;
+    int rc = decompressor_init(&d, &ctx, batch_attr_codec(b->attributes), p + BATCH_RECORDS,
+                               b->size - BATCH_HEADER_SIZE, DECOMPRESSED_MAX);
+    if (rc)
+        return rc;
+    do {
+        if (cap - *n < READ_STEP) {
+            cap = cap * 2 + READ_STEP;
+            uint8_t *grown = realloc(*out, cap);
+            got = grown ? 0 : -ENOMEM;
+            if (!grown)
+                break;
+            *out = grown;
+        }
+        got = decompressor_next(&d, *out + *n, cap - *n);
+        *n += got > 0 ? (size_t)got : 0;
+    } while (got > 0);
+    decompressor_destroy(&d);
+    decompress_ctx_destroy(&ctx);
+    return got < 0 ? (int)got : 0;
 }

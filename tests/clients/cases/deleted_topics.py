@@ -1,0 +1,142 @@
+"""A deleted topic's files stay for the delete delay, and `sluice topic restore` copies their committed records."""
+
+import json
+import shutil
+
+from cases.cli import Cli
+from lib import batch, spec, tiering, wire
+from lib.broker import Upstream
+from lib.by_hand import Transactions
+from lib.results import check, same
+from lib.wait import wait_until
+
+CONFIG = {
+    "log.segment.delete.delay.ms": 3_600_000,
+    "sluice.writeback.age.ms": 60_000,  # so the records are only in the journal when their topic is deleted
+    "transaction.state.log.num.partitions": 1,
+}
+LONG_AGO = 1_000_000_000_000
+
+
+def write(broker, topic, partition, records, **more):
+    with wire.Connection(broker.host, broker.port) as c:
+        same(0, c.produce(topic, partition, batch.encode(records, **more)).error, "error of Produce")
+
+
+def values(cli, topic, partition=0):
+    return cli.text("consume", topic, "-p", partition, "--from", "start", "--to", "end").split()
+
+
+def delete(broker, cli, topic):
+    cli.run("topic", "delete", topic, "--yes")
+    return sorted(broker.data.glob(f"{topic}-*-delete"))
+
+
+def restore(cli, topic, dirs, status):
+    """For each partition the records that were copied, aborted and open; and what the command has reported."""
+    out, said = cli.run("topic", "restore", topic, *dirs, "--json", status=status)
+    return [(r["records"], r["aborted"], r["open"]) for r in map(json.loads, out.splitlines())], said
+
+
+def committed_records(ctx, broker, cli):
+    cli.run("topic", "create", "orders", "-p", 3, "-c", "retention.ms=-1")
+    write(broker, "orders", 0, [b"trimmed", b"first"])
+    cli.run("topic", "trim", "orders", "--before", 1, "--yes")
+    one, two = (Transactions(spec.Apis(ctx.deps / "jars"), broker, name, "orders") for name in ("one", "two"))
+    one.write([b"aborted"] * 2)
+    two.write([b"second"])
+    one.end(False)
+    one.write([b"third"])
+    two.end(True)
+    one.end(True)
+    two.write([b"open"] * 3)
+    write(broker, "orders", 0, [b"last"])
+    write(broker, "orders", 1, [(b"key", b"value", [("name", b"header")]), (b"key", None)], timestamp=LONG_AGO, codec="gzip")
+    before = cli.rows("consume", "orders", "-p", 1, "--from", "start", "--to", "end")
+    dirs = delete(broker, cli, "orders")
+    for end in (broker.kill, broker.stop):
+        end()
+        broker.start()
+    counts, said = restore(cli, "orders", dirs, 0)
+    same([(4, 2, 3), (2, 0, 0), (0, 0, 0)], counts, "records")
+    check("offsets below 1 had been deleted" in said, said)
+    same(["first", "second", "third", "last"], values(cli, "orders"), "values")
+    same(before, cli.rows("consume", "orders", "-p", 1, "--from", "start", "--to", "end"), "keys, headers and timestamps")
+    same("-1\n", cli.text("config", "get", "topic", "orders", "retention.ms", "-q"), "retention of the new topic")
+    check("use --append" in cli.error("topic", "restore", "orders", *dirs), "the records are copied twice")
+    other = set(delete(broker, cli, "orders")) - set(dirs)
+    check("different topics" in cli.error("topic", "restore", "mixed", *dirs, *other), "two topics of one name are mixed")
+    check("partitions 1 to 2 are missing" in restore(cli, "part", dirs[:1], 1)[1], "partitions are left out silently")
+
+
+def losses(ctx, broker, cli):
+    """Each batch has a segment of its own, and its offset as its value."""
+    cli.run("topic", "create", "lossy", "-c", "segment.bytes=100")
+    producer = Transactions(spec.Apis(ctx.deps / "jars"), broker, "lossy", "lossy")
+    write(broker, "lossy", 0, [b"0"])
+    write(broker, "lossy", 0, [b"1"])
+    producer.write([b"2"])
+    producer.end(False)
+    producer.write([b"4"])
+    producer.end(True)
+    write(broker, "lossy", 0, [b"6"])
+    (kept,) = delete(broker, cli, "lossy")
+    saved = shutil.copytree(kept, ctx.tmp / kept.name)
+    damaged = saved / f"{1:020}.log"
+    damaged.write_bytes(damaged.read_bytes()[:-2] + b"?\0")
+    for offset in (3, 6):  # without the abort marker, the next one must not commit offset 2
+        (saved / f"{offset:020}.log").unlink()
+    said = restore(cli, "lossy", [saved], 1)[1]
+    for words in ("1 to 1 are missing: their segment is damaged", "3 to 3 are missing: no segment", "6 to 6 are missing: no segment",
+                  "1 records are left out"):
+        check(words in said, f"{words!r} is not in {said}")
+    same(["0", "4"], values(cli, "lossy"), "values")
+    (kept / "sluice.removed").unlink()
+    check("no sound sluice.removed" in restore(cli, "unnoted", [kept], 1)[1], "an unknown end passes for whole")
+    same(["0", "1", "4", "6"], values(cli, "unnoted"), "values")
+
+
+def remote_records(_, broker, cli):
+    tiering.create(broker, "tiered", 1, tiering.SMALL | {"file.delete.delay.ms": 3_600_000})
+    end = tiering.fill(broker, "tiered", 2)
+    tiering.wait_remote(broker, "tiered")
+    counts, said = restore(cli, "local", delete(broker, cli, "tiered"), 1)
+    check(f"offsets 0 to {end - counts[0][0] - 1} are missing: they were only in the remote store" in said, said)
+
+
+def delay_ends(_, broker, cli):
+    cli.run("topic", "create", "brief", "-c", "file.delete.delay.ms=300")
+    write(broker, "brief", 0, [b"gone"])
+    delete(broker, cli, "brief")
+    wait_until(lambda: not list(broker.data.glob("brief-*")), 60, "the files to go")
+
+
+def handover(ctx):
+    """Kafka loads the kept directories at its start, and removes them after its own delay."""
+    ours = ctx.broker(CONFIG, "ours")
+    cli = Cli(ctx, ours.bootstrap)
+    cli.run("topic", "create", "gone", "-p", 3, "-c", "segment.bytes=1048576")
+    for partition in (0, 1, 1, 1, 1, 1):
+        write(ours, "gone", partition, [bytes(300_000)])
+    same(3, len(delete(ours, cli, "gone")), "directories that are kept")
+    ours.stop()
+    kafka = Upstream(ctx.build, ctx.deps, ctx.tmp / "kafka", {"log.segment.delete.delay.ms": 100, "log.initial.task.delay.ms": 0})
+    kafka.data = ours.data
+    ctx.brokers.append(kafka)
+    kafka.start()
+    wait_until(lambda: not list(ours.data.glob("gone-*")), 60, "Kafka to remove the directories")
+    check(kafka.alive() and "Corrupt" not in kafka.log_path.read_text(), "Kafka finds damage")
+    kafka.kill()
+
+
+def run(ctx):
+    if ctx.upstream:
+        return
+    with tiering.directory(ctx) as store:
+        broker = ctx.broker({**tiering.config(store), **CONFIG})
+        cli = Cli(ctx, broker.bootstrap)
+        for test in (committed_records, losses, remote_records, delay_ends):
+            ctx.results.run(f"deleted_topics/{test.__name__}", lambda test=test: test(ctx, broker, cli), ctx.logs)
+        broker.stop()
+    if ctx.long:
+        ctx.results.run("deleted_topics/handover", lambda: handover(ctx), ctx.logs)

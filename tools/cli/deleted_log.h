@@ -1,0 +1,33 @@
+// This reads the committed records from the directory that a deleted topic's partition has left. It only reads files. The command's fiber.
+#ifndef SLUICE_TOOLS_CLI_DELETED_LOG_H
+#define SLUICE_TOOLS_CLI_DELETED_LOG_H
+
+#include "engine/batch/record.h"
+#include "engine/log/format/removed_file.h"
+#include "tools/cli/cli.h"
+
+struct deleted_log {
+    const char *dir;
+    int32_t partition;
+    struct sl_uuid topic_id; // zero: unknown
+    bool noted;              // it has a sound sluice.removed; otherwise `note` spans all that the files have
+    struct removed_file note;
+    bool intact;    // its segments have the noted size
+    int64_t *bases; // of its segments, ascending, in the command's arena
+    uint32_t bases_n;
+};
+
+// Lists the directory, whose name must outlive `out`. False: reported.
+bool deleted_log_open(struct cli *c, const char *dir, struct deleted_log *out);
+
+struct deleted_counts {
+    uint64_t committed, aborted, open; // records
+};
+// False ends the reading. The record is lent.
+typedef bool (*deleted_take_fn)(void *arg, int64_t timestamp, const struct record *r);
+// Passes the committed records between the log start and the high watermark to `take`, in order. Records that may have been committed
+// and are left out are reported with cli_error, and other omissions with cli_note.
+struct deleted_counts deleted_log_read(struct cli *c, const struct deleted_log *l, deleted_take_fn take,
+                                       void *arg);
+
+#endif
