@@ -1,6 +1,7 @@
 // Calls to shards and the controller on behalf of requests, and watches.
 #include "engine/coord/runtime/coord.h"
 #include "net/net_private.h"
+#include "net/fetch/session_ends.h"
 #include "net/share/share.h"
 #include "net/telemetry/telemetry.h"
 
@@ -88,6 +89,8 @@ void net_on_msg(struct service *svc, uint32_t from, const struct spsc_msg *m)
         fired(n, from, m);
     else if (m->op == NET_HAND_OVER)
         listeners_on_msg(n, from, m);
+    else if (m->op == NET_END_SESSION)
+        fetch_sessions_on_msg(n, m);
     else if (m->op == NET_USED)
         quota_on_msg(n, from, m);
     else if (m->op == NET_SHARE && !(m->flags & MSG_REPLY))

@@ -14,6 +14,7 @@
 // Nothing is freed under a caller: conn_close and conn_end only mark, and `go` does the rest in this turn or the
 // next. Whatever may allow progress ends in conn_wake or conn_read_more: an answer, bytes sent, memory given back.
 #include "net/login/login.h"
+#include "net/fetch/session_ends.h"
 #include "engine/base/canary.h"
 #include "engine/base/must.h"
 #include "engine/base/vec.h"
@@ -109,6 +110,7 @@ void conn_maybe_free(struct conn *c)
     census_closed(c);
     conn_discard(n, c->wire.sock);
     fetch_keep_free(c, true);
+    fetch_sessions_on_close(c);
     share_conn_gone(c);
     conn_free(c);
     net_maybe_stopped(n);

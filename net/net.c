@@ -1,6 +1,7 @@
 // The net service: flushing once a turn, idle connections, the stop.
 #include "engine/coord/runtime/coord.h"
 #include "net/auth/auth.h"
+#include "net/fetch/session_ends.h"
 #include "net/login/login.h"
 #include "net/conversion.h"
 #include "net/net_private.h"
@@ -151,6 +152,7 @@ static void net_tick(struct timer *t)
     listeners_tick(n);
     http_tick(n);
     renew_tick(n);
+    fetch_sessions_tick(n);
     gauges_tick(n);
     net_budget_tick(n);
     list_foreach_safe(node, &n->conns)

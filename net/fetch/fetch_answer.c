@@ -1,5 +1,6 @@
 // What a Fetch request asks for, from the request or its session, and its answer. See 01_fetch.c.
 #include "net/fetch/fetch.h"
+#include "net/fetch/session_ends.h"
 
 #include <string.h>
 
@@ -190,6 +191,8 @@ static struct fetch_sessions *sessions(struct net *n)
         uint32_t slots = (uint32_t)cfg_int(n->cfg.cfg, CFG_MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS);
         uint32_t nets = SL_MAX(n->cfg.placement->nets, 1u);
         struct fetch_sessions_config cfg = {.slots = (slots + nets - 1) / nets,
+                                            .home = reactor_id(n->r) % nets,
+                                            .homes = nets,
                                             .budget = n->cfg.budget ? &n->cfg.budget->sessions : NULL,
                                             .random = random_id,
                                             .arg = n};
@@ -203,6 +206,37 @@ void fetch_sessions_destroy(struct net *n)
     if (n->sessions)
         fetch_sessions_free(n->sessions);
     n->sessions = NULL;
+}
+
+void fetch_sessions_on_msg(struct net *n, const struct spsc_msg *m)
+{
+    if (n->sessions)
+        fetch_session_end(n->sessions, (int32_t)m->u[0], m->u[1]);
+}
+
+// A follower begins a new session with every connection.
+void fetch_sessions_on_close(const struct conn *c)
+{
+    if (c->seen.follower && c->net->sessions)
+        fetch_sessions_disconnect(c->net->sessions, c->id + 1);
+}
+
+void fetch_sessions_tick(struct net *n)
+{
+    if (n->sessions)
+        fetch_sessions_expire(n->sessions, reactor_now(n->r) / 1000000);
+}
+
+static void end_elsewhere(struct net *n, const struct fetch_begin *b)
+{
+    if (b->session_id <= FETCH_SESSION_NONE || n->cfg.placement->nets < 2)
+        return;
+    uint32_t to = n->cfg.placement->net_reactor[fetch_session_home(n->sessions, b->session_id)];
+    if (to == reactor_id(n->r) || !reactor_service(reactor_group_get(reactor_get_group(n->r), to), SVC_NET))
+        return;
+    struct spsc_msg *m = reactor_send(n->r, to, NET_END_SESSION);
+    m->u[0] = (uint64_t)b->session_id;
+    m->u[1] = fetch_session_user_hash(b->user);
 }
 
 static void parts_check(struct fetch_state *st)
@@ -235,6 +269,9 @@ int16_t fetch_plan(struct fetch_state *st, const struct kp_fetch_request *m)
     req_expect(st->r, ((size_t)b->wants_n + session_size) * PART_BYTES);
     req_commit(st->r);
     int16_t error = fetch_session_begin(sessions(st->r->net), b);
+    // A client whose session is not found forgets its id.
+    if (error ? error == KERR_FETCH_SESSION_ID_NOT_FOUND : b->kind != FETCH_INCREMENTAL)
+        end_elsewhere(st->r->net, b);
     if (error)
         return error;
     if (b->kind == FETCH_INCREMENTAL) {
@@ -457,9 +494,14 @@ static void fill_endpoints(struct fetch_state *st, struct kp_fetch_response *out
 static int32_t answer_session(struct fetch_state *st, const struct fetch_news *news, bool *told)
 {
     struct fetch_begin *b = &st->begin;
-    if (b->kind == FETCH_FULL)
-        return fetch_session_add(sessions(st->r->net), b->user, b->by_id, st->who.follower, b->wants, news,
-                                 b->wants_n, now_ms(st));
+    if (b->kind == FETCH_FULL) {
+        struct fetch_sessions *fs = sessions(st->r->net);
+        int32_t id = fetch_session_add(fs, b->user, b->by_id, st->who.follower, b->wants, news, b->wants_n,
+                                       now_ms(st));
+        if (st->who.follower)
+            fetch_session_bind(fs, id, st->r->conn->id + 1);
+        return id;
+    }
     if (b->kind == FETCH_SESSIONLESS)
         return FETCH_SESSION_NONE;
     for (uint32_t i = 0; i < st->parts_n; i++)

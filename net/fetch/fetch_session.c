@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/hash.h"
+
 struct fetch_sessions {
     struct fetch_sessions_config cfg;
     struct fetch_session *by_id;
@@ -18,6 +20,7 @@ struct fetch_sessions *fetch_sessions_create(const struct fetch_sessions_config 
     if (!fs)
         sl_panic("out of memory for fetch sessions");
     fs->cfg = *cfg;
+    fs->cfg.homes = SL_MAX(cfg->homes, 1u);
     list_init(&fs->lru);
     return fs;
 }
@@ -253,11 +256,59 @@ static bool charge_new(struct fetch_sessions *fs, struct fetch_session *s, uint6
 
 static int32_t fresh_id(struct fetch_sessions *fs)
 {
+    uint32_t homes = fs->cfg.homes;
     int32_t id;
     do
-        id = (int32_t)(fs->cfg.random(fs->cfg.arg) & INT32_MAX);
+        id = (int32_t)(fs->cfg.random(fs->cfg.arg) % (INT32_MAX / homes) * homes + fs->cfg.home);
     while (id == FETCH_SESSION_NONE || session_find(fs, id));
     return id;
+}
+
+// ---- sessions that nobody will use again -------------------------------------------------------------------------------
+uint32_t fetch_session_home(const struct fetch_sessions *fs, int32_t id)
+{
+    return (uint32_t)id % fs->cfg.homes;
+}
+
+uint64_t fetch_session_user_hash(const char *user)
+{
+    return sl_hash64(user ? user : "", user ? strlen(user) : 0, 0);
+}
+
+void fetch_session_end(struct fetch_sessions *fs, int32_t id, uint64_t user_hash)
+{
+    struct fetch_session *s = session_find(fs, id);
+    if (s && fetch_session_user_hash(s->user) == user_hash)
+        session_remove(fs, s);
+}
+
+void fetch_session_bind(struct fetch_sessions *fs, int32_t id, uint64_t connection)
+{
+    struct fetch_session *s = session_find(fs, id);
+    if (s)
+        s->connection = connection;
+}
+
+void fetch_sessions_disconnect(struct fetch_sessions *fs, uint64_t connection)
+{
+    list_foreach_safe(n, &fs->lru)
+    {
+        struct fetch_session *s = list_entry(n, struct fetch_session, lru);
+        if (s->connection == connection)
+            session_remove(fs, s);
+    }
+}
+
+void fetch_sessions_expire(struct fetch_sessions *fs, uint64_t now_ms)
+{
+    list_foreach_safe(n, &fs->lru)
+    {
+        struct fetch_session *s = list_entry(n, struct fetch_session, lru);
+        if (now_ms - s->used_ms <= FETCH_SESSION_IDLE_MS)
+            break;
+        if (s->refs == 1)
+            session_remove(fs, s);
+    }
 }
 
 // ---- requests and answers ----------------------------------------------------------------------------------------------

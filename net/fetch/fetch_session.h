@@ -5,6 +5,9 @@
 // anew. Bounded in sessions (max.incremental.fetch.session.cache.slots, divided among the net services) and in partitions
 // a session. Owner thread only.
 //
+// A client that reconnects mostly reaches another net service, so a session's id says whose it is, and that one is asked to end
+// it. A follower's ends with its connection, and any that is idle for FETCH_SESSION_IDLE_MS.
+//
 // A follower's partition without news is parked: requests do not visit it until the follower names it or its shard reports a change.
 #ifndef SLUICE_NET_FETCH_FETCH_SESSION_H
 #define SLUICE_NET_FETCH_FETCH_SESSION_H
@@ -24,6 +27,7 @@ enum {
     FETCH_SESSION_PARTS_MAX = 1 << 20,
     // Responses without news. Unparking costs a round, which busy partitions should not pay.
     FETCH_PARK_AFTER = 8,
+    FETCH_SESSION_IDLE_MS = 600000,
     FETCH_SESSION_EVICT_MS =
         120000, // idle for so long: may go for a newcomer; a larger one may after so long a life
 };
@@ -69,6 +73,7 @@ struct fetch_session {
     struct fetch_state *waiter;     // the newest request, until it ends
     struct fetch_session_part *index;
     uint64_t used_ms, created_ms;
+    uint64_t connection; // a follower's, on which it was made
     struct budget *budget;
     uint64_t bytes, charged; // of its partitions now, and at most so far
     struct list_node lru;    // the least recently used first
@@ -79,6 +84,7 @@ struct fetch_session {
 struct fetch_sessions;
 struct fetch_sessions_config {
     uint32_t slots;
+    uint32_t home, homes;          // this net service's number, and how many there are; 0: one
     struct budget *budget;         // for the sessions' partitions; outlives them; NULL: no limit
     uint32_t (*random)(void *arg); // unpredictable
     void *arg;
@@ -88,6 +94,18 @@ void fetch_sessions_free(struct fetch_sessions *fs); // no request may hold a se
 uint32_t fetch_sessions_count(const struct fetch_sessions *fs);
 // Sessions that are idle long enough to make way for any newcomer do not count.
 struct limit_use fetch_sessions_use(const struct fetch_sessions *fs, uint64_t now_ms);
+
+// The net service that has the session, if any has.
+uint32_t fetch_session_home(const struct fetch_sessions *fs, int32_t id);
+// For fetch_session_end, where the name cannot be passed.
+uint64_t fetch_session_user_hash(const char *user);
+// Ends the session, if it is there and that user's.
+void fetch_session_end(struct fetch_sessions *fs, int32_t id, uint64_t user_hash);
+// Notes the connection of a follower's new session, if it is there, and ends those of one that has closed. `connection` is not 0.
+void fetch_session_bind(struct fetch_sessions *fs, int32_t id, uint64_t connection);
+void fetch_sessions_disconnect(struct fetch_sessions *fs, uint64_t connection);
+// Frees those that are idle, and not held by a request.
+void fetch_sessions_expire(struct fetch_sessions *fs, uint64_t now_ms);
 
 // How a request is to be answered.
 enum fetch_kind { FETCH_SESSIONLESS, FETCH_FULL, FETCH_INCREMENTAL };

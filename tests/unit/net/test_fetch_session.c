@@ -326,6 +326,32 @@ static void sessions_stay_within_their_budget(void **state)
     assert_int_equal(budget.used + budget.holders, 0);
 }
 
+static void test_unused_sessions_end(void **state)
+{
+    struct fetch_sessions_config cfg = {.slots = 9, .home = 2, .homes = 3, .random = counted};
+    struct fetch_sessions *fs = fetch_sessions_create(&cfg);
+    struct fetch_begin b = {.now_ms = 1};
+    next_random = UINT32_MAX - 1;
+    int32_t replaced = add(fs, 2, false, 0), closed = add(fs, 2, true, 0), held = add(fs, 2, false, 0);
+    assert_true(replaced > 0 && fetch_session_home(fs, replaced) == 2 && fetch_session_home(fs, held) == 2);
+    (void)add(fs, 2, false, 0);
+    fetch_session_end(fs, replaced, fetch_session_user_hash("another"));
+    fetch_session_bind(fs, closed, 7);
+    fetch_sessions_disconnect(fs, 8);
+    fetch_sessions_expire(fs, FETCH_SESSION_IDLE_MS);
+    assert_int_equal(fetch_sessions_count(fs), 4);
+    fetch_session_end(fs, replaced, fetch_session_user_hash(NULL));
+    fetch_sessions_disconnect(fs, 7);
+    assert_int_equal(fetch_sessions_count(fs), 2);
+    assert_int_equal(begin(fs, &b, held, 1), KERR_NONE);
+    fetch_sessions_expire(fs, 2 * FETCH_SESSION_IDLE_MS);
+    assert_int_equal(fetch_sessions_count(fs), 1);
+    fetch_session_unref(b.session);
+    fetch_sessions_expire(fs, 2 * FETCH_SESSION_IDLE_MS);
+    assert_int_equal(fetch_sessions_count(fs), 0);
+    fetch_sessions_free(fs);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -340,6 +366,7 @@ int main(void)
         cmocka_unit_test(test_followers_come_first),
         cmocka_unit_test(test_a_held_session_outlives_its_eviction),
         cmocka_unit_test(test_no_slots),
+        cmocka_unit_test(test_unused_sessions_end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
