@@ -512,6 +512,7 @@
     X(TIER_CHANGED_STORE, "T17: a store without the broker's remote records is used")                        \
     X(TIER_DESCRIBED_ONCE, "T20: a topic's description in the store does not follow its changes")            \
     X(TIER_IDS_REUSED, "T12: a restored broker uses leader epochs and producer ids again")                   \
+    X(TIER_FOLLOWER_REMEMBERS, "tier: a follower keeps the names of expired objects")                        \
     X(TIER_MOVE_UNCHECKED, "T14: a replica of a tiered topic goes to a broker that does not tier")
 
 enum sl_canary {

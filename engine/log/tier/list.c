@@ -3,6 +3,8 @@
 
 #include <errno.h>
 
+#include "engine/log/tier/listed.h"
+
 struct listing {
     struct tier *t;
     struct tier_object *objects;
@@ -117,6 +119,14 @@ static int take_objects(struct tier *t, const struct listing *x, int64_t from, i
 {
     struct chain c = tier_chain(t);
     uint32_t n = chain_behind(&c, from - 1);
+    // Only the leader sweeps, and it lists everything again when it is elected.
+    if (!t->leads && !SL_CANARY(TIER_FOLLOWER_REMEMBERS)) {
+        uint32_t expired = SL_MIN(chain_behind(&c, log_start_offset(t->log) - 1), n);
+        if (expired)
+            memmove(t->objects, t->objects + expired, (t->objects_n - expired) * sizeof(*t->objects));
+        t->objects_n -= expired;
+        n -= expired;
+    }
     struct tier_object *all = reallocarray(t->objects, (size_t)SL_MAX(n + x->objects_n, 1u), sizeof(*all));
     if (!all)
         return -ENOMEM;
@@ -238,4 +248,9 @@ int tier_resume(struct tier *t)
         sl_log(SL_INFO, "tier", "tiering resumes: a later object has this replica's records partition=%s",
                t->name);
     return rc ? rc : tier_list(t, 0);
+}
+
+uint32_t tier_count_listed(const struct log *l)
+{
+    return tier_of(l) ? tier_of(l)->objects_n : 0;
 }

@@ -1,6 +1,8 @@
 // Plots about when records leave a broker's disk, and come back to it; see scene.h.
 #include "tests/sim/tier/scene.h"
 
+#include "engine/log/tier/listed.h"
+
 void plot_tier_idle_partition(struct stage *s)
 {
     s->c.standalone = true;
@@ -122,4 +124,24 @@ void plot_tier_recall_without_file(struct stage *s)
     stage_up(s, "1");
     scene_rounds(s);
     scene_audit(s, 1);
+}
+
+// Each round uploads two segments, and deletes those of the round before.
+void plot_tier_follower_forgets(struct stage *s)
+{
+    enum { ROUND = 6, ROUNDS = 5 };
+    scene_begin(s, "12");
+    scene_fill(s, 1);
+    for (int64_t start = 0; start < ROUND * ROUNDS; start += ROUND) {
+        scene_delete_records(s, start);
+        STAGE_AWAIT(s, scene_ends(s, 2).log_start == start, "the follower's log start does not follow");
+        scene_fill(s, ROUND);
+        scene_await_trim(s, "12", start + ROUND);
+    }
+    uint32_t listed = tier_count_listed(inside_log(stage_node(s, 2), "t", 0));
+    if (listed > 4)
+        run_fail(s->r, "a follower remembers %u remote segments, of which two have records", listed);
+    stage_kill(s, 1);
+    scene_elect(s, 2);
+    scene_audit(s, 2);
 }

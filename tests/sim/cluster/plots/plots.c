@@ -317,6 +317,7 @@ static const struct plot {
     {plot_retention_for_full_follower, SL_CANARY_LEADER_IGNORES_FULL_FOLLOWER},
     {plot_retention_on_full_disk, SL_CANARY_FULL_DISK_AWAITS_CHECK},
     {plot_all_full_with_tails, SL_CANARY_FULL_FOLLOWERS_DEADLOCK},
+    {plot_tier_follower_forgets, SL_CANARY_TIER_FOLLOWER_REMEMBERS},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)

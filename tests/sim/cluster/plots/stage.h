@@ -395,6 +395,7 @@ void plot_tier_follower_resumes(struct stage *s);
 void plot_tier_delayed_uploads(struct stage *s);
 void plot_tier_delay_on_full_disk(struct stage *s);
 void plot_tier_idle_partition(struct stage *s);
+void plot_tier_follower_forgets(struct stage *s);
 void plot_tier_full_disk(struct stage *s);
 void plot_tier_recall_without_file(struct stage *s);
 
