@@ -45,7 +45,11 @@ static int on_dirent(void *arg, const struct io_dirent *e)
     // What a crash while formatting leaves.
     if (strcmp(e->name, META_FILE ".tmp") == 0)
         return 0;
-    l->clean |= strcmp(e->name, CLEAN_FILE) == 0;
+    // A shell's wildcard leaves it, when an operator empties the directory.
+    if (strcmp(e->name, CLEAN_FILE) == 0) {
+        l->clean = true;
+        return 0;
+    }
     l->journal |= e->is_dir && strcmp(e->name, JOURNAL_DIR) == 0;
     l->journal_flag |= strcmp(e->name, JOURNAL_FLAG) == 0;
     snprintf(l->foreign, sizeof(l->foreign), "%.63s", e->name);
@@ -89,7 +93,9 @@ static int classify(struct store *s, char *err, size_t cap)
         return sl_fail(err, cap, rc, "cannot list %s: %s", s->dir, strerror(-rc));
     if (!l.meta && !l.foreign[0]) {
         s->kind = STORE_EMPTY;
-        return 0;
+        // Beside a new meta.properties, whoever writes that, it would claim that the broker still has its records.
+        rc = l.clean ? store_remove_file(s, CLEAN_FILE, &l.clean) : 0;
+        return rc ? sl_fail(err, cap, rc, "cannot remove %s/" CLEAN_FILE ": %s", s->dir, strerror(-rc)) : 0;
     }
     if (!l.meta)
         return sl_fail(err, cap, -ENOTEMPTY,

@@ -150,6 +150,7 @@ static void classification(void **state)
     assert_non_null(strstr(b.err, "notes.txt"));
     assert_non_null(strstr(b.err, DIR));
     drop(&b, "notes.txt", false);
+    put(&b, ".kafka_cleanshutdown", "{\"version\":0,\"brokerEpoch\":9}"); // of a directory that was emptied
     open_as(&b, 0, STORE_EMPTY);
     t_life_run(&b.life, do_format, &b);
     assert_true(store_get_identity(b.s, &id));
