@@ -1,0 +1,107 @@
+"""Client commands alone free a cluster whose disks are all full, and work while high watermarks stand still."""
+
+import json
+import time
+
+from cases.cli import Cli
+from clustered import health
+from lib import batch, wire
+from lib.cluster import BROKER, CONTROLLER, Cluster
+from lib.results import check, same
+
+OFFSET_NOT_AVAILABLE = 78
+AT_ONCE = 45  # seconds: less than the delete delay, and far less than the retention check
+
+
+def append(c, topic, partition, records):
+    """With acks=1. The error."""
+    leader = c.partitions(topic)[partition].leader
+    with c.node(leader).connect() as to:
+        return to.produce(topic, partition, records, acks=1).error
+
+
+def trim_without_end(ctx):
+    """Partition 0 has a new leader that reports no end offset, 1 is healthy, and 2 is offline."""
+    c = Cluster(ctx, {"min.insync.replicas": 3, "sluice.reactors": 1})
+    c.add(CONTROLLER)
+    first, heir, absent = (c.add(BROKER) for _ in range(3))
+    c.start()
+    c.create("t", 3, [first, heir, absent])
+    moves = [{"PartitionIndex": 1, "Replicas": [heir.id]}, {"PartitionIndex": 2, "Replicas": [absent.id]}]
+    heir.call("AlterPartitionReassignments", 0, {"Topics": [{"Name": "t", "Partitions": moves}]})
+    c.until(lambda: all([len(p.replicas) for p in c.partitions("t", n)] == [3, 1, 1] for n in c.brokers), "the reassignment")
+    for partition in (0, 1, 2) * 5:
+        c.write("t", b"committed", partition)
+    absent.stop()
+    c.until(lambda: all(absent.id not in c.partitions("t", n)[0].isr for n in c.running), "a smaller ISR")
+    same(0, append(c, "t", 0, batch.encode([b"above"] * 3)), "error of Produce")
+    first.stop()
+    with heir.connect() as to:
+        c.until(lambda: to.list_offset("t", 0, wire.LATEST)[0] == OFFSET_NOT_AVAILABLE, "a leader without an end offset")
+    cli = Cli(ctx, heir.bootstrap)
+
+    def trim(before):
+        out, said = cli.run("topic", "trim", "t", "--before", before, "--yes", "--json", "--timeout", "1s", status=1)
+        check("t-2: cannot list offsets" in said, said)
+        return {r["partition"]: r["start"] for r in map(json.loads, out.splitlines())}, said
+
+    same({0: 2, 1: 2}, trim(2)[0], "log starts")
+    starts, said = trim("end")
+    same({0: 5, 1: 5}, starts, "log starts")
+    check("t-0: offsets 5 to 7 stay" in said and "min.insync.replicas" in said, said)
+    cli.run("topic", "delete", "t", "--yes")
+    c.until(lambda: len(list(heir.data.glob("t-*-delete"))) == 2, "the files to be kept")
+    said = cli.error("topic", "restore", "again", *heir.data.glob("t-*-delete"))
+    check("offsets 5 to 7 are missing: they lay above" in said and "partition 2 is missing" in said, said)
+
+
+def all_full(ctx, partitions, *command):
+    """One segment for each partition, filled with acks=1, under the default retention check and delete delay."""
+    c = health.cluster(ctx)
+    with health.disks(c, [f"data-{n.id}" for n in c.nodes]) as disks:
+        for n, disk in zip(c.nodes, disks, strict=True):
+            n.data = disk.dir / "data"
+            disk.fill(70 << 20)
+        c.start()
+        c.create("bulk", partitions)
+        c.create("other")
+        records = batch.encode([bytes(300_000)])
+
+        def all_are_full():
+            for partition in [*range(partitions)] * 5:
+                append(c, "bulk", partition, records)
+            return all(health.metric(n, "sluice_full_log_dirs") for n in c.nodes)
+
+        c.until(all_are_full, "all disks to be full")
+        began = time.monotonic()
+        c.sluice(*command)
+        c.until(lambda: not any(health.metric(n, "sluice_full_log_dirs") for n in c.nodes), "all disks to be free")
+        c.write("other", b"served again")
+        took = time.monotonic() - began
+        ctx.results.say(f"      all disks are free after {took:.1f} s")
+        check(took < AT_ONCE, f"it took {took:.0f} s")
+        c.whole()
+
+
+def trim(ctx):
+    all_full(ctx, 6, "topic", "trim", "bulk", "--before", "end", "--yes")
+
+
+def trim_one_partition(ctx):
+    all_full(ctx, 1, "topic", "trim", "bulk", "--before", "end", "--yes")
+
+
+def retention(ctx):
+    all_full(ctx, 6, "topic", "alter", "bulk", "retention.ms=1")
+
+
+def retention_one_partition(ctx):
+    all_full(ctx, 1, "topic", "alter", "bulk", "retention.ms=1")
+
+
+def deletion(ctx):
+    all_full(ctx, 6, "topic", "delete", "bulk", "--yes")
+
+
+CASES = [trim_without_end]
+LONG = [trim, trim_one_partition, retention, retention_one_partition, deletion]
