@@ -4,11 +4,18 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "engine/base/limit_gauges.h"
+#include "engine/coord/share/state.h"
 #include "engine/io/descriptors.h"
 #include "engine/io/expiry_clock.h"
+#include "engine/meta/capacity.h"
+#include "engine/meta/guard_rails.h"
+#include "engine/meta/node_flags.h"
+#include "engine/shard/recent_failures.h"
 #include "engine/shard/slow_brokers.h"
 #include "engine/shard/slow_follower.h"
 #include "net/api/common.h"
+#include "net/share/share.h"
 #include "proto/checkup.h"
 
 enum { ENTRIES_MAX = 64, FINDING_MAX = 1024, FILES_PER_REPLICA = 4, FILES_FOR_CONNECTIONS = 1024 };
@@ -77,6 +84,112 @@ static const struct {
      "Check the drive, and before a restart search the broker's log for `written again from memory`"},
 };
 
+// A client that is locked out retries, whereas a few failures are mistyped passwords and port scans.
+enum { LOCKED_OUT = 10 };
+
+static void warn_of_recent_failures(struct report rep)
+{
+    static const struct {
+        const char *check, *counted;
+        uint64_t least;
+    } KINDS[RECENT_KINDS] = {
+        [RECENT_HANDSHAKES] = {"TLS handshakes", "failed TLS handshakes", LOCKED_OUT},
+        [RECENT_AUTHENTICATIONS] = {"authentication", "failed authentications", LOCKED_OUT},
+        [RECENT_DROPPED_LETTERS] = {"dead letters", "records archived without a dead letter", 1},
+        [RECENT_DELAYED_LETTERS] = {"dead letters", "failed attempts to write dead letters", 1},
+        [RECENT_EXPIRED_RECORDS] = {"timestamps", "records that arrived already expired", 1},
+    };
+    const struct net *n = rep.r->net;
+    char cause[RECENT_CAUSE_MAX];
+    for (enum recent_kind i = 0; i < RECENT_KINDS; i++) {
+        uint64_t count = recent_failures_read(n->cfg.health, i, reactor_now(n->r), cause);
+        if (count >= KINDS[i].least)
+            add(rep, KP_FINDING_WARNING, KINDS[i].check,
+                "%s in the last %d minutes: %" PRIu64 ". The latest %s", KINDS[i].counted, RECENT_MINUTES,
+                count, cause);
+    }
+}
+
+// One finding for each reason.
+static void warn_of_dead_letter_topics(struct report rep)
+{
+    const struct meta_image *img = net_image(rep.r->net);
+    struct {
+        const char *why, *example;
+        uint32_t groups;
+    } found[8] = {0};
+    for (const struct meta_resource *g = img->resources; g < img->resources + img->resources_n; g++) {
+        const char *why = g->type == META_RES_GROUP ? share_letters_obstacle(rep.r->net, g) : NULL;
+        size_t i = 0;
+        if (!why)
+            continue;
+        while (i + 1 < SL_ARRAY_LEN(found) && found[i].why && found[i].why != why)
+            i++;
+        found[i].why = why;
+        found[i].groups++;
+        if (!found[i].example && auth_sees(rep.r, ACL_DESCRIBE, ACL_GROUP, kp_str_of(g->name)))
+            found[i].example = g->name;
+    }
+    for (size_t i = 0; i < SL_ARRAY_LEN(found) && found[i].why; i++)
+        add(rep, KP_FINDING_SHARED, "dead letters",
+            "groups that get no dead letters in their errors.deadletterqueue.topic.name: %u%s%.255s; %s",
+            found[i].groups, found[i].example ? ", such as " : "", found[i].example ?: "", found[i].why);
+}
+
+static void warn_of_internal_topics(struct report rep)
+{
+    const struct meta_image *img = net_image(rep.r->net);
+    for (uint32_t i = 0; i < img->topics_n; i++) {
+        const struct meta_topic *t = img->topics[i];
+        if (!t->internal || !(t->config->cleanup_policy & CFG_CLEANUP_DELETE) ||
+            (t->config->retention_ms < 0 && t->config->retention_bytes < 0))
+            continue;
+        add(rep, KP_FINDING_SHARED, "internal topics",
+            "retention can delete records of %s that its coordinator still needs: run `sluice topic alter %s "
+            "%s`",
+            t->name, t->name,
+            strcmp(t->name, COORD_SHARE_TOPIC) != 0 ? "cleanup.policy=compact"
+                                                    : "retention.ms=-1 retention.bytes=-1");
+    }
+}
+
+static bool is_demoted(const struct meta_image *img, const struct meta_broker *b)
+{
+    return node_flag_is_set(img, b->id, NODE_FLAG_DEMOTED);
+}
+
+// As the controller sees it, which learns of cordoned.log.dirs from heartbeats.
+static bool is_cordoned(const struct meta_image *img, const struct meta_broker *b)
+{
+    return node_flag_is_set(img, b->id, NODE_FLAG_LEAVING) || (b->dirs_n && b->cordoned_n >= b->dirs_n);
+}
+
+static void report_brokers(struct report rep, const char *name,
+                           bool (*matches)(const struct meta_image *img, const struct meta_broker *b))
+{
+    const struct meta_image *img = net_image(rep.r->net);
+    char ids[FINDING_MAX] = "";
+    size_t n = 0;
+    for (uint32_t i = 0; i < img->brokers_n && n + sizeof(",-2147483648") <= sizeof(ids); i++)
+        if (matches(img, &img->brokers[i]))
+            n += (size_t)snprintf(ids + n, sizeof(ids) - n, "%s%d", n ? "," : "", img->brokers[i].id);
+    add(rep, "", name, "%s", ids);
+}
+
+static void warn_of_cordoned_dirs(struct report rep)
+{
+    const struct meta_image *img = net_image(rep.r->net);
+    const struct meta_broker *self = meta_find_broker(img, img->node_id);
+    uint32_t all = 0, cordoned = 0;
+    for (const struct meta_dir *d = img->dirs; d < img->dirs + img->dirs_n; d++) {
+        all += d->data;
+        cordoned += d->data && cfg_dir_cordoned(net_config(rep.r->net), d->path);
+    }
+    if (cordoned && !(self && is_cordoned(img, self)))
+        add(rep, KP_FINDING_WARNING, "cordon",
+            "cordoned.log.dirs keeps new partitions off %u of its %u log directories", cordoned, all);
+}
+
 static void warn_of_slow_follower(struct report rep)
 {
     const struct net *n = rep.r->net;
@@ -141,6 +254,58 @@ static void judge_clock(struct report rep)
         add(rep, level, "clock", "%s", text);
 }
 
+static void report_limit(struct report rep, const char *prefix, const struct limit_gauge *g)
+{
+    char text[LIMIT_TEXT_MAX];
+    if (g->level == LIMIT_FAR)
+        return;
+    limit_gauge_print(g, text);
+    add(rep, g->level == LIMIT_REACHED && g->refuses ? KP_FINDING_PROBLEM : KP_FINDING_WARNING, "limits",
+        "%s%s", prefix, text);
+}
+
+// No client asks a dedicated controller, so the first broker that serves speaks for them.
+static void report_limits_of_controllers(struct report rep)
+{
+    const struct meta_image *img = net_image(rep.r->net);
+    const struct meta_broker *first = img->brokers;
+    bool any = false;
+    struct arena a;
+    for (uint32_t i = 0; i < img->controllers_n; i++)
+        any |= !meta_find_broker(img, img->controllers[i].id);
+    while (first < img->brokers + img->brokers_n && first->fenced)
+        first++;
+    if (!any || first != meta_find_broker(img, img->node_id))
+        return;
+    struct capacity_node fullest = {0};
+    arena_init(&a, 0);
+    const struct capacity *c = capacity_count(img, &a);
+    for (const struct capacity_node *n = c->nodes + c->brokers_n; n < c->nodes + c->nodes_n; n++)
+        if (n->max && (!fullest.max || n->max < fullest.max))
+            fullest = *n;
+    arena_free(&a);
+    char prefix[40];
+    struct limit_gauge g = limit_gauge_make("metadata_bytes", fullest.used, fullest.max);
+    (void)snprintf(prefix, sizeof(prefix), "on controller %d, ", fullest.id);
+    report_limit(rep, prefix, &g);
+}
+
+static void report_limits(struct report rep)
+{
+    const struct net *n = rep.r->net;
+    struct limit_gauge gauges[LIMIT_GAUGES_MAX];
+    for (uint32_t i = 0, count = limit_gauges_read(n->cfg.metrics, n->cfg.metrics_n, gauges); i < count; i++)
+        report_limit(rep, "", &gauges[i]);
+    report_limits_of_controllers(rep);
+}
+
+static void warn_of_guard_rails(struct report rep)
+{
+    char gap[META_MESSAGE_MAX];
+    if (guard_rails_have_gap(net_image(rep.r->net), gap, sizeof(gap)))
+        add(rep, KP_FINDING_WARNING, "guard rails", "%s", gap);
+}
+
 void report_clock(struct req *r, struct kp_describe_configs_response_describe_configs_result *out)
 {
     struct report rep = begin(r, out);
@@ -155,9 +320,17 @@ void report_health(struct req *r, struct kp_describe_configs_response_describe_c
     struct report rep = begin(r, out);
     add(rep, "", KP_VERSION, SLUICE_VERSION);
     add(rep, "", KP_METADATA_END, "%" PRId64, net_image(r->net)->offset + 1);
+    report_brokers(rep, KP_DEMOTED, is_demoted);
+    report_brokers(rep, KP_CORDONED, is_cordoned);
     report_slow_brokers(rep);
+    warn_of_cordoned_dirs(rep);
     warn_of_slow_follower(rep);
     judge_clock(rep);
+    warn_of_recent_failures(rep);
+    warn_of_dead_letter_topics(rep);
+    warn_of_internal_topics(rep);
+    report_limits(rep);
+    warn_of_guard_rails(rep);
     for (size_t i = 0; i < SL_ARRAY_LEN(FINDINGS); i++) {
         uint64_t n = report_metric(r->net, FINDINGS[i].metric);
         if (n)

@@ -129,7 +129,7 @@ struct req {
     uint32_t throttle_ms;     // by the quota of what it moved
     bool counted;             // its time was
     bool untimed;             // its time is nobody's: it has no answer that could tell (acks=0)
-    char client[SLOW_CLIENT]; // the client id, cut short
+    char client[SLOW_CLIENT]; // census_copy_client
     struct census_moved moved;
     bool done;
     bool from_node;                // auth_is_node has said so
@@ -495,6 +495,10 @@ struct net {
     bool stopping, stopped;
     struct call let_go[REACTOR_MAX]; // of a stop: to coordinators
     struct pid_block pids;
+    struct { // producer_flood.c
+        uint64_t client;
+        uint32_t lead, votes;
+    } flood;
     struct offload_inbox offloaded; // jobs that come back from other threads
     struct renew_state renew;
     struct auth *auth;         // auth/auth.h; NULL: there is no authorizer

@@ -193,6 +193,8 @@
       "Record batches appended to logs") \
     X(APPEND_RECORDS, "sluice_append_records_total", "", COUNTER, "records", \
       "Records appended to logs") \
+    X(APPEND_EXPIRED, "sluice_append_expired_records_total", "", COUNTER, "records", \
+      "Records that were older than their topic's retention.ms when they were appended") \
     X(APPEND_BYTES, "sluice_append_bytes_total", "", COUNTER, "bytes", \
       "Bytes of record batches appended to logs") \
     X(FETCH_BYTES, "sluice_fetch_bytes_total", "", COUNTER, "bytes", \
@@ -357,6 +359,14 @@
       "Use of a limit: groups, their offsets and share state") \
     X(USED_TXN_IDS, "sluice_limit_used", "limit=\"transactional_ids_bytes\"", GAUGE, "bytes", \
       "Use of a limit: transactional ids") \
+    X(USED_PRODUCERS, "sluice_limit_used", "limit=\"producer_entries\"", PEAK, "entries", \
+      "Use of a limit: pairs of producer id and partition") \
+    X(USED_METADATA, "sluice_limit_used", "limit=\"metadata_bytes\"", PEAK, "bytes", \
+      "Use of a limit: the cluster's metadata and this node's replicas, as the controller estimates them") \
+    X(USED_SEGMENTS, "sluice_limit_used", "limit=\"segments\"", PEAK, "segments", \
+      "Use of a limit: closed segments") \
+    X(USED_ABORTED, "sluice_limit_used", "limit=\"aborted_transactions\"", PEAK, "transactions", \
+      "Use of a limit: aborted transactions, once for each partition that still has their records") \
     X(USED_GROUP_RECORD, "sluice_limit_used", "limit=\"group_record_bytes\"", PEAK, "bytes", \
       "Use of a limit: the largest write of a group in the last one to two hours") \
     X(USED_CONNECTIONS, "sluice_limit_used", "limit=\"connections\"", GAUGE, "connections", \
@@ -380,6 +390,14 @@
     X(MAX_GROUPS, "sluice_limit_max", "limit=\"groups_bytes\"", PEAK, "bytes", \
       "Current value of the limit") \
     X(MAX_TXN_IDS, "sluice_limit_max", "limit=\"transactional_ids_bytes\"", PEAK, "bytes", \
+      "Current value of the limit") \
+    X(MAX_PRODUCERS, "sluice_limit_max", "limit=\"producer_entries\"", PEAK, "entries", \
+      "Current value of the limit") \
+    X(MAX_METADATA, "sluice_limit_max", "limit=\"metadata_bytes\"", PEAK, "bytes", \
+      "Current value of the limit") \
+    X(MAX_SEGMENTS, "sluice_limit_max", "limit=\"segments\"", PEAK, "segments", \
+      "Current value of the limit") \
+    X(MAX_ABORTED, "sluice_limit_max", "limit=\"aborted_transactions\"", PEAK, "transactions", \
       "Current value of the limit") \
     X(MAX_GROUP_RECORD, "sluice_limit_max", "limit=\"group_record_bytes\"", PEAK, "bytes", \
       "Current value of the limit") \
@@ -407,6 +425,10 @@
       "Transactional ids that this broker coordinates") \
     X(TXN_IDS_EVICTED, "sluice_transactional_ids_evicted_total", "", COUNTER, "ids", \
       "Idle transactional ids evicted before their expiration, to free memory for new ones") \
+    X(PRODUCERS_EVICTED, "sluice_producer_entries_evicted_total", "", COUNTER, "entries", \
+      "Producer entries evicted before their expiration, to free memory for new ones") \
+    X(PRODUCERS_REFUSED, "sluice_new_producer_refusals_total", "", COUNTER, "batches", \
+      "Batches of new producers that were refused, or whose replication was delayed, at the limit of producer entries") \
     X(REFUSED_GROUPS, "sluice_coordinator_refusals_total", "limit=\"groups_bytes\"", COUNTER, "refusals", \
       "Requests that the group and transaction coordinators rejected, by the limit reached") \
     X(REFUSED_TXN_IDS, "sluice_coordinator_refusals_total", "limit=\"transactional_ids_bytes\"", COUNTER, "refusals", \
@@ -430,7 +452,7 @@
     X(SHARE_LETTERS_UNCOPIED, "sluice_share_dead_letters_uncopied_total", "", COUNTER, "records", \
       "Dead letters that lack the requested copy of key and value: the record was gone, unreadable or too large") \
     X(SHARE_LETTERS_DROPPED, "sluice_share_dead_letters_dropped_total", "", COUNTER, "records", \
-      "Records archived without a dead letter, because the topic was invalid or refused the write") \
+      "Records archived without a dead letter, because the topic was invalid or refused the write, or share.version is below 2") \
     X(SHARE_LETTER_WRITES, "sluice_share_dead_letter_writes_total", "", COUNTER, "requests", \
       "Writes to dead-letter topics") \
     X(SHARE_LETTER_WRITES_FAILED, "sluice_share_dead_letter_writes_failed_total", "", COUNTER, "requests", \

@@ -4,6 +4,8 @@
 #include "engine/log/log_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/log/format/producer_budget.h"
+#include "engine/log/log_limits.h"
 #include "engine/base/vec.h"
 #include "engine/log/stream.h"
 
@@ -43,6 +45,7 @@ struct log *log_alloc(struct log_env *env, const char *dir, const char *topic, c
     l->torn_segment = -1;
     fiber_mutex_init(&l->life_lock);
     producer_state_init(&l->producers, 0);
+    producer_budget_join(env->producers, &l->producers, 0);
     dirty_init(&l->dirty);
     defer_init(l);
     list_init(&l->confirm_node);
@@ -65,6 +68,7 @@ int log_push_segment(struct log *l, struct segment *s)
     if (!VEC_ROOM(l->segments, l->segments_n, l->segments_cap))
         return -ENOMEM;
     l->segments[l->segments_n++] = s;
+    log_limits_count(l);
     return 0;
 }
 
@@ -72,6 +76,7 @@ void log_destroy(struct log *l)
 {
     if (!l)
         return;
+    log_limits_forget(l);
     stream_drop_all(l);
     ahead_forget(l);
     defer_forget(l);
@@ -107,6 +112,7 @@ void log_env_init(struct log_env *env, struct reactor *r, struct store *store)
     list_init(&env->lru);
     list_init(&env->retained);
     list_init(&env->trash);
+    list_init(&env->kept);
     list_init(&env->streams);
     list_init(&env->idle);
     fiber_cond_init(&env->changed);
@@ -301,17 +307,17 @@ static bool is_old(const struct log *l, const struct segment *s, int64_t max_tim
     return max_timestamp >= 0 && max_timestamp - s->first_timestamp > most;
 }
 
-static bool must_roll(const struct log *l, const struct segment *s, uint32_t bytes, int64_t max_timestamp)
+static bool must_roll(const struct log *l, struct segment *s, uint32_t bytes, int64_t max_timestamp)
 {
     if (s->size == 0)
         return false;
-    if ((uint64_t)s->size + bytes > l->cfg.segment_bytes || s->sealed || s->damage.unindexed)
-        return true;
-    if (segment_index_is_full(s))
+    if (s->sealed || s->damage.unindexed)
         return true;
     if (l->appended.offset - s->base_offset > INT32_MAX - BATCH_SPAN_MAX) // relative offsets could run out
         return true;
-    return is_old(l, s, max_timestamp);
+    bool due = (uint64_t)s->size + bytes > l->cfg.segment_bytes || segment_index_is_full(s) ||
+               is_old(l, s, max_timestamp);
+    return due && !log_limits_stretch(l, s, bytes);
 }
 
 bool log_wants_roll(const struct log *l, uint32_t bytes, int64_t max_timestamp)
@@ -491,6 +497,14 @@ void log_index_batch(struct log *l, struct segment *s, uint32_t pos, const struc
     segment_index_add(s, pos, b);
 }
 
+static void set_producer_clock(struct log *l, bool late)
+{
+    uint32_t now = producer_clock(reactor_now(l->env->r));
+    l->producers.clock = late ? 0 : now;
+    if (late)
+        l->producers.inherited_at = now;
+}
+
 // What is in the journal cannot be taken back: state that does not follow it is the end.
 static void apply_state(struct log *l, const uint8_t *batch, const struct batch_info *b)
 {
@@ -567,6 +581,8 @@ int log_append(struct log *l, struct log_append *a)
     l->appended = (struct log_mark){.offset = a->last_offset + 1, .seg = s, .pos = s->size};
     log_index_batch(l, s, pos, &b);
     log_index_write_if_due(l, s);
+    if (batch_info_has_producer(&b))
+        set_producer_clock(l, a->late);
     apply_state(l, a->batch, &b);
     if (!deferred) {
         log_note_journalled(l, a->bytes, a->sequence);

@@ -4,6 +4,7 @@
 #include "engine/log/log_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/log/format/producer_budget.h"
 #include "engine/base/point.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/log/journal/producer_file.h"
@@ -128,6 +129,14 @@ int log_wait_tail(struct log *l, const struct segment *s)
     return l->env->journal ? log_wait_journal(l, s->tail_sequence) : l->env->failed;
 }
 
+// A segment below the log start is about to go, and that may be the only way to get space.
+static int put_last_indexes(struct log *l, struct segment *s)
+{
+    int rc = segment_put_indexes(s, true);
+    bool deleted = l->segments[l->finished_n + 1]->base_offset <= l->log_start;
+    return deleted && (rc == -ENOSPC || rc == -EDQUOT) ? 0 : rc;
+}
+
 // Write the tail, sync, cut to length, sync the file and its indexes (S9).
 static int finish_segment(struct log *l, struct segment *s)
 {
@@ -141,7 +150,7 @@ static int finish_segment(struct log *l, struct segment *s)
     if (!rc)
         rc = segment_cut(s, true);
     if (!rc)
-        rc = segment_put_indexes(s, true);
+        rc = put_last_indexes(l, s);
     if (!rc)
         rc = log_aborted_write(l);
     if (rc)
@@ -219,11 +228,13 @@ int log_encode_snapshot(const struct log *l, uint8_t **image, size_t *n)
     return 0;
 }
 
-// Only expiry can change the state meanwhile. It moves entries, so the encoding begins again.
+// Only expiry and eviction can change the state meanwhile. They move entries, so the encoding begins again.
 uint8_t *log_snapshot_for_roll(const struct log *l, size_t *n)
 {
     const struct producer_state *state = &l->producers;
-    uint8_t *image = malloc(producer_state_snapshot_size(state));
+    size_t bytes = producer_state_snapshot_size(state);
+    bool allowed = !state->budget || producer_budget_allows_copy(state->budget, bytes);
+    uint8_t *image = allowed ? malloc(bytes) : NULL;
     for (uint32_t at = 0; image && (at = producer_state_snapshot_slice(state, image, at)) < state->count;) {
         uint32_t count = state->count;
         int64_t end = l->appended.offset;
@@ -254,13 +265,15 @@ int log_keep_producers(struct log *l)
     return rc;
 }
 
-// The snapshot is of the state at the roll, and due when what it tells of is durable (S6).
+// The snapshot is of the state at the roll, and due when what it tells of is durable (S6). It goes with the next segment,
+// so nothing would remove it if that is gone already.
 static int seal(struct log *l, struct seal_run *run)
 {
     int rc = log_write_locked(l, false, true);
     if (!rc)
         rc = log_wait_durable(l, run->next_base);
-    if (!rc && run->snapshot)
+    const struct segment *next = log_segment_for(l, run->next_base, NULL);
+    if (!rc && run->snapshot && next && next->base_offset == run->next_base)
         rc = log_write_snapshot(l, run->next_base, run->snapshot, run->snapshot_len);
     return rc;
 }
@@ -285,6 +298,8 @@ static void seal_run(struct later_work *w, bool go)
     struct seal_run *run = SL_CONTAINER_OF(w, struct seal_run, work);
     if (go)
         seal_now(log_of(w->log), run);
+    if (run->snapshot && w->log->env->producers)
+        w->log->env->producers->copies -= run->snapshot_len;
     free(run->snapshot);
     free(run);
 }
@@ -300,6 +315,8 @@ void log_seal_later(struct log *l, struct segment *s, uint8_t *snapshot, size_t 
     run->next_base = l->appended.offset;
     run->snapshot = snapshot;
     run->snapshot_len = snapshot_len;
+    if (snapshot && l->env->producers)
+        l->env->producers->copies += snapshot_len;
     later_work_init(&run->work, &l->home, seal_run);
     later_add(&l->env->seals, &run->work, false);
 }

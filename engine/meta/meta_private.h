@@ -133,7 +133,8 @@ struct recs {
     struct arena arena;
     struct raft_record *v;
     uint32_t n, cap;
-    int rc; // sticky
+    int rc;                    // sticky
+    struct capacity *capacity; // what the nodes hold with these records (capacity.c); NULL: not counted yet
 };
 
 struct meta;
@@ -379,7 +380,10 @@ struct meta_drop {
     struct meta *m;
     struct meta_wait w;
     struct drop_req *all;
-    uint32_t spared; // as in struct shard_delete
+    // As in struct shard_delete.
+    uint32_t spared;
+    bool topic_deleted;
+    uint32_t topic_partitions;
 };
 // One request: for partitions of one shard. `stray`: as in struct shard_delete.
 void meta_drop_parts(struct meta_drop *run, const struct sl_uuid *id, const int32_t *ids, uint32_t n,

@@ -15,7 +15,10 @@
 #include "engine/base/crc32c.h"
 #include "engine/io/expiry_clock.h"
 #include "engine/io/shortage.h"
+#include "engine/log/log_limits.h"
+#include "engine/shard/expired_private.h"
 #include "engine/shard/prevalidated.h"
+#include "engine/shard/producer_limit.h"
 #include "engine/shard/sequence_gaps.h"
 
 #include <errno.h>
@@ -194,7 +197,8 @@ void append_duplicate(struct part *p, struct shard_append_part *ap, const struct
 }
 
 // Appends a validated batch. The CRC is verified in the copying pass, unless the header had to change.
-static void append_store(struct part *p, struct shard_append_part *ap, struct validate_result *res)
+static void append_store(struct part *p, struct shard_append_part *ap, struct validate_result *res,
+                         int64_t now_ms)
 {
     struct shard *s = p->s;
     struct log_append la = {
@@ -237,6 +241,7 @@ static void append_store(struct part *p, struct shard_append_part *ap, struct va
     p->use.appends++;
     p->use.records_in += (uint64_t)la.info.record_count;
     p->use.bytes_in += la.bytes;
+    expired_check(p, &la.info, now_ms);
     if (append_is_marker(ap))
         producer_state_txn_ended(log_producers(p->log), la.info.producer_id, ap->txn_ticket);
     if (sl_unlikely(ap->at))
@@ -275,6 +280,20 @@ static bool overtakes_refused(struct part *p, const struct batch_info *b, int16_
         return err == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && p->replica && leader_awaits_resends(p);
     return b->base_sequence > 0 && reactor_now(p->s->r) < p->first_batches_until &&
            !SL_CANARY(FIRST_BATCH_SKIPPED) && !producer_state_find(log_producers(p->log), b->producer_id);
+}
+
+// The log would take any sequence from a producer that it does not know, so later batches must not get in before this one.
+// A flood displaces the notes of refusals, but it also keeps the first batches expected.
+static void refuse_new_producer(struct part *p, struct shard_append_part *ap, const struct batch_info *b)
+{
+    if (!batch_info_is_control(b)) {
+        p->crowded = true;
+        append_expect_first_batches(p);
+        refusals_note(&p->refusals, b->producer_id, b->producer_epoch, b->base_sequence);
+    }
+    append_finish(
+        p->s, ap, KERR_NOT_ENOUGH_REPLICAS,
+        "the partition has too many producers: reuse producers, or raise sluice.producer.entries.max");
 }
 
 static void append_checked(struct part *p, struct shard_append_part *ap, const struct validate_rules *r,
@@ -316,6 +335,10 @@ static void append_checked(struct part *p, struct shard_append_part *ap, const s
                             res->info.base_sequence))
             err = KERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
         if (gap == GAP_SUSPECTED || overtakes_refused(p, &res->info, err)) {
+            if (p->crowded && !err &&
+                gap != GAP_SUSPECTED) // it may be the oldest batch of an evicted producer
+                refusals_note(&p->refusals, res->info.producer_id, res->info.producer_epoch,
+                              res->info.base_sequence);
             append_finish(s, ap, KERR_NOT_ENOUGH_REPLICAS, "an earlier batch has to be sent again first");
             return;
         }
@@ -332,8 +355,10 @@ static void append_checked(struct part *p, struct shard_append_part *ap, const s
         append_is_marker(ap) && !SL_CANARY(TXN_MARKER_UNCHECKED) ? check_marker(p, ap) : (int16_t)KERR_NONE;
     if (err)
         append_finish(s, ap, err, NULL);
+    else if (!producer_limit_admits(p, ap, &res->info))
+        refuse_new_producer(p, ap, &res->info);
     else
-        append_store(p, ap, res);
+        append_store(p, ap, res, r->now_ms);
 }
 
 // ---- room ----------------------------------------------------------------------------------------------------------------
@@ -398,10 +423,16 @@ static enum backpressure backpressure_of(struct part *p, uint32_t bytes)
     return journal_room(s->journal, bytes) ? BACKPRESSURE_NONE : BACKPRESSURE_JOURNAL;
 }
 
+// A deletion writes the log back first, and then fails the appends that have waited.
+static bool is_claimed(const struct part *p)
+{
+    return part_is_frozen(p) || log_is_claimed(p->log, LOG_OP_DELETE);
+}
+
 bool append_room(struct part *p, uint32_t bytes, int64_t max_timestamp)
 {
     struct shard *s = p->s;
-    if (part_is_frozen(p))
+    if (is_claimed(p))
         return false;
     if (bytes > s->big_batch)
         make_place(s, bytes);
@@ -660,6 +691,13 @@ static bool append_turned_away(struct part *p, struct shard_append_part *ap)
         append_finish(s, ap, refusal, NULL);
         return true;
     }
+    if (!ap->req->internal && ap->bytes >= BATCH_HEADER_SIZE && is_transactional(ap) &&
+        log_limits_refuse_transaction(p->log, batch_producer_id(ap->records))) {
+        append_finish(
+            s, ap, KERR_POLICY_VIOLATION,
+            "too many aborted transactions: delete old records, or raise sluice.aborted.transactions.max");
+        return true;
+    }
     if (!p->replica && ap->req->acks == -1 && c->min_insync_replicas > 1 && !append_is_marker(ap)) {
         append_finish(s, ap, KERR_NOT_ENOUGH_REPLICAS, NULL);
         return true;
@@ -724,7 +762,7 @@ void append_resume(struct part *p)
     p->refs++;
     if (p->replica && p->replica->follow.bytes)
         follower_resume(p);
-    while (!p->hold && !part_is_frozen(p) && (ap = held_head(p))) {
+    while (!p->hold && !is_claimed(p) && (ap = held_head(p))) {
         list_remove(&ap->node);
         if (!append_try(p, ap)) {
             list_push_front(&p->held, &ap->node);
@@ -772,7 +810,7 @@ static void append_one(struct shard *s, struct shard_append_part *ap)
 {
     struct part *p = shard_find(s, &ap->topic_id, ap->partition);
     ap->bad_n = 0;
-    ap->refused = false;
+    ap->refused = ap->crowds = false;
     ap->converted = NULL;
     ap->checked = NULL;
     ap->error_text[0] = 0;

@@ -82,6 +82,7 @@ struct shard_append_part {
     int16_t error;     // KERR_*
     // with an error: nothing was appended, nor will be; without it the batch's fate is not known
     bool refused;
+    bool crowds; // its producer is new to the partition, and the producer entries are near their limit
     int64_t base_offset;
     int64_t log_append_time; // -1 for CreateTime
     int64_t log_start;
@@ -341,6 +342,9 @@ struct shard_delete {
     uint32_t n;
     uint32_t spared; // bits: log directories in which they stay
     bool stray;      // their files are kept, under another name
+    // The topic itself is deleted, not only these replicas, so their files stay for file.delete.delay.ms.
+    bool topic_deleted;
+    uint32_t topic_partitions; // how many it had; 0: unknown
     int16_t error;
     void *owner;
     struct asker from;
@@ -434,13 +438,15 @@ struct shard_config {
     int64_t retention_check_ms; // how often segments are looked for that may go; 0: never
     int64_t cleaner_backoff_ms; // pause between two looks for logs to compact; 0: never
     struct compactor_config compactor;
-    uint64_t index_bytes; // of the index cache (index_table.h); 0: without limit
+    uint64_t index_bytes;              // of the index cache (index_table.h); 0: without limit
+    struct producer_budget *producers; // shared by all shards, and outlives them; NULL: there is no limit
     uint32_t max_watches;
     uint32_t coalesce_ns;  // sluice.coalesce.us; 0: nothing is delayed
     uint32_t fetch_window; // bytes that one fetch request pins at most; its first batch may exceed it
     uint32_t bulk_logs; // so many logs made or closed together are made durable together (bulk.h); 0: never
     uint32_t files_max; // open segment files, about (files.h); 0: without limit
-    struct tier_host *tier; // outlives the shard; NULL: no log is tiered, or ever was
+    struct tier_host *tier;    // outlives the shard; NULL: no log is tiered, or ever was
+    struct log_limits *limits; // shared by all shards, and outlives them; NULL: there are none
     struct journal_config journal;
     struct direct_config direct;
     char dir[1024]; // the log directory

@@ -2,6 +2,7 @@
 #ifndef SLUICE_TOOLS_BROKER_BROKER_PRIVATE_H
 #define SLUICE_TOOLS_BROKER_BROKER_PRIVATE_H
 
+#include "engine/log/format/producer_budget.h"
 #include "engine/log/tier_host.h"
 #include "engine/client/peer.h"
 #include "engine/auth/sasl/realm.h"
@@ -17,6 +18,7 @@
 #include "net/net.h"
 #include "tools/broker/broker.h"
 #include "tools/broker/clock_watch.h"
+#include "tools/broker/limit_watch.h"
 #include "tools/broker/scrub_metadata.h"
 
 // So many logs made or closed together are made durable by one syncfs (engine/log/journal/bulk.h). Fewer are not worth what the
@@ -68,6 +70,7 @@ struct broker {
     struct stuck_monitor monitors[REACTOR_MAX];
     struct metadata_scrubber metadata_scrubber;
     struct clock_watch clock_watch;
+    struct limit_watch limit_watch;
     void (*on_stuck_shutdown)(void);
     struct meta *meta;
     struct tier_host tier;
@@ -83,6 +86,7 @@ struct broker {
     struct net_limits *limits;
     struct net_budget budget;
     struct lender request_memory;
+    struct producer_budget producers;
     struct lender tail_lender; // what the shards borrow for recent records
     struct lender read_lender; // what the shards' read caches borrow
     struct cleaner_budget cleaner_budget;

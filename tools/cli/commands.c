@@ -49,14 +49,20 @@ static const struct cli_option CREATE[] = {
 static const struct cli_option ALTER[] = {
     {"partitions", 'p', "N", "Increase the number of partitions to N", CLI_WORD},
     {"unset", 'u', "KEY", "Reset this key to its default (repeatable)", CLI_WORD},
+    YES,
     END};
 static const struct cli_option UNSET[] = {
-    {"unset", 'u', "KEY", "Reset this key to its default (repeatable)", CLI_WORD}, END};
+    {"unset", 'u', "KEY", "Reset this key to its default (repeatable)", CLI_WORD}, YES, END};
 static const struct cli_option SURE[] = {YES, END};
 static const struct cli_option TRIM[] = {
     {"before", 0, "PLACE",
      "Delete the records before this offset or time, all but the last N (-N), or all (end)", CLI_WORD},
     YES,
+    END};
+static const struct cli_option RESTORE[] = {
+    {"replicas", 'r', "N",
+     "Replication factor of a new topic (default: the broker's default.replication.factor)", CLI_WORD},
+    {"append", 0, NULL, "Copy even into partitions that already have records", CLI_WORD},
     END};
 static const struct cli_option PRODUCE[] = {
     {"key", 'k', "KEY", "The key of every record", CLI_WORD},
@@ -204,15 +210,29 @@ const struct cli_command cli_commands[] = {
      CREATE, topic_create, 1, -1, CLI_WORD},
     {"topic alter", "TOPIC [KEY=VALUE...]", "change a topic's configuration, or add partitions",
      "Adding partitions does not move existing records, but new records with the same key may go to another "
-     "partition.",
+     "partition. It warns of the records that a shorter retention expires, and of what an internal topic "
+     "loses, and on a terminal it then asks.",
      ALTER, topic_alter, 1, -1, CLI_TOPIC},
     {"topic delete", "TOPIC...", "delete topics and their records", NULL, SURE, topic_delete, 1, -1,
      CLI_TOPIC},
     {"topic trim", "TOPIC --before PLACE", "delete the oldest records",
      "sluice topic trim orders --before 7d\n\n" PLACES
      " -N keeps the last N records of each partition. An offset applies to every partition and empties those "
-     "that end before it; an offset beyond the end of all partitions is rejected.",
+     "that end before it; an offset beyond the end of all partitions is rejected.\n\n"
+     "Records above a high watermark are deleted once it has passed them, which the command awaits until "
+     "--timeout. "
+     "A partition that fails does not stop the others, and the exit status is then 1.",
      TRIM, topic_trim, 1, 1, CLI_TOPIC},
+    {"topic restore", "TOPIC DIRECTORY...", "copy the records of a deleted topic from its files into a topic",
+     "A deleted topic's directories stay on the brokers' disks for file.delete.delay.ms. This copies their "
+     "committed "
+     "records with their keys, headers, timestamps and partitions, and skips aborted and open transactions. "
+     "Offsets are "
+     "not preserved. A missing TOPIC is created with unlimited retention. The exit status is 1 if records "
+     "are missing, "
+     "and each range is named. RECOVERY.md has the procedure.\n\n"
+     "sluice topic restore orders /var/lib/rescue/orders-*-delete",
+     RESTORE, topic_restore, 2, -1, CLI_TOPIC},
     {"topic size", "[TOPIC...]", "show disk usage by topic, largest first", NULL, NULL, topic_size, 0, -1,
      CLI_TOPIC},
     {"produce", "TOPIC [FILE]", "write records, one per input line",
@@ -477,8 +497,9 @@ const struct cli_command cli_commands[] = {
      "show configuration values that differ from their defaults", NULL, NULL, config_diff_command, 1, 2,
      CLI_WORD},
     {"config set", "topic|broker|group|metrics NAME KEY=VALUE...", "change dynamic configuration",
-     "sluice config set broker default log.retention.ms=604800000", UNSET, config_set_command, 2, -1,
-     CLI_WORD},
+     "It warns of the records that a shorter retention expires, and on a terminal it then asks.\n\n"
+     "sluice config set broker default log.retention.ms=604800000",
+     UNSET, config_set_command, 2, -1, CLI_WORD},
     {"status", "", "show a summary of the cluster's health",
      "The cluster is healthy, degraded, unavailable or unknown; the reasons go to standard error. Exits with "
      "status 0 if every partition is known to accept writes with acks=all, and the controller quorum is not "
@@ -488,7 +509,8 @@ const struct cli_command cli_commands[] = {
      "LAG is in records of the KRaft metadata log. Exits with status 1 if a node is sick, is fenced, does "
      "not respond, is joining the quorum or has out-of-sync replicas, and if the cluster's health is "
      "unavailable or unknown. The reasons go to standard error; that of a sick or slow node is also in "
-     "the JSON field reason.",
+     "the JSON field reason. A table gets the column MAINTENANCE while a broker is demoted or cordoned, or a "
+     "reassignment adds or removes its replicas.",
      NULL, cluster_nodes, 0, 0, CLI_WORD},
     {"may-stop", "NODE", "exit with status 0 if a node can be stopped or restarted safely",
      "Lists the partitions that would refuse writes without the node. Exits with status 1 if waiting or a "

@@ -16,6 +16,8 @@
 
 struct journal;
 struct log_home;
+struct log_limits;
+struct producer_budget;
 struct store;
 struct tier_env;
 
@@ -64,8 +66,9 @@ struct log_env {
     struct buf_pool *read_pool; // cold reads; apart from the tail (S13)
     struct journal *journal;    // NULL during recovery
     struct store *store;
-    uint64_t next_file_id; // extent cache keys are never reused
-    uint64_t dirty_bytes;  // appended, not yet written back, over all logs
+    struct log_limits *limits; // of the broker (log_limits.h); NULL: there are none
+    uint64_t next_file_id;     // extent cache keys are never reused
+    uint64_t dirty_bytes;      // appended, not yet written back, over all logs
     uint32_t dirty_logs;
     struct list_node dirty, ripe;   // logs with dirty bytes, oldest first (dirty.h)
     uint32_t short_of_memory;       // fibers that wait for memory which write-back frees
@@ -88,12 +91,16 @@ struct log_env {
     struct list_node trash; // files of removed segments and deleted topics (trash.h)
     uint64_t trash_no;      // the last number given
     uint32_t trash_step;    // bytes that are freed at once
-    bool stopping;          // a clean stop is under way: fibers that wait for a fence give up
-    int failed;             // -errno once the directory is offline
+    struct list_node kept;  // directories of deleted topics that wait for their delay, oldest first
+    uint32_t kept_n;
+    bool short_of_space; // on this disk or a follower's: retention frees all that it can (retention.c)
+    bool stopping;       // a clean stop is under way: fibers that wait for a fence give up
+    int failed;          // -errno once the directory is offline
     // Fibers wait here for all state of this shard and its logs. It is broadcast when a commit group is durable, the journal has room, a
     // fiber leaves a gate or ends, a partition is released, and when the shard fails or stops (docs/internals/storage.md).
     struct fiber_cond changed;
-    struct tier_env *tier; // NULL: its logs cannot be tiered
+    struct tier_env *tier;             // NULL: its logs cannot be tiered
+    struct producer_budget *producers; // of the whole broker; NULL: there is no limit
     // A segment of the log needs a check (segment_suspect). It does not suspend. NULL during recovery.
     void (*suspected)(struct log_home *log);
     struct direct_env direct;

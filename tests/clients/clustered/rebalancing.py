@@ -15,6 +15,8 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from cases.cli import Cli
+from cases.incident import on_terminal
+from cases.previews import answered
 from lib import release
 from lib.cluster import BOTH, BROKER, CONTROLLER, LIMIT, Cluster
 from lib.results import Unavailable, check, same
@@ -157,6 +159,20 @@ def fewer_replicas(c, cli):
     same(2, held(c, *c.nodes), "replicas")
 
 
+def paused_writes(c, cli):
+    """The warning names exactly the topics that refuse writes during the move."""
+    on = {"single": ([c.node(4)], 2), "lenient": ([c.node(4)], 1), "double": ([c.node(4), c.node(3)], 2), "stays": ([c.node(1)], 2)}
+    for topic, (nodes, min_isr) in on.items():
+        c.create(topic, 1, nodes, {"min.insync.replicas": str(min_isr)})
+    for command in (("spread", "single", "lenient", "double", "--without", 4), ("broker", "decommission", 4)):
+        said = [line for line in cli.run(*command, "--dry-run")[1].splitlines() if "refuse writes" in line]
+        check(len(said) == 1 and "of single " in said[0] and "min.insync.replicas=2" in said[0], f"{command} says {said}")
+        same((1, 3), (answered(cli, b"n", *command), held(c, c.node(4))), "exit status and replicas after a no")
+    check("cordoned" not in cli.run("cluster", "--timeout", "60s")[1], "a no has left a cordon")
+    check("of stays that refuse writes" in cli.run("spread", "stays", "--replicas", 3)[1], "a script gets no warning")
+    same(3, len(c.partitions("stays")[0].replicas), "replicas")
+
+
 def by_bytes(c, cli):
     """Each broker has as many replicas as the others, and no partition exceeds a tenth of the mean."""
     for node, size in zip(c.nodes, (20_000, 14_000, 7000, 100), strict=True):
@@ -206,6 +222,30 @@ def demoted(c, cli):
     same(before, leaders("led"), "leaders after the promotion")
 
 
+def shown(c, cli):
+    """The health commands show a demotion, a cordon and a running move, and the cluster stays healthy."""
+
+    def warnings():
+        return {r["check"]: r["finding"] for r in cli.rows("doctor", "--timeout", "60s") if r["result"] == "warning"}
+
+    fill(c, "copied", 1, c.nodes[1:], records=8)
+    cli.run("broker", "demote", 2)
+    interrupted(c, cli, "spread", "--without", 4)
+    c.until(lambda: all(len(c.metadata(n)[1]["copied"][0].replicas) == 4 for n in c.running), "all brokers to know of the move")
+    found = warnings()
+    for name, words in (("demotion", "promote 2"), ("cordon", "recommission 4"), ("reassignments", "copied-0")):
+        check(words in found.get(name, ""), f"doctor does not warn of the {name}: {found}")
+    (status,) = cli.rows("status", "--timeout", "60s")
+    same(("healthy", 0), (status["health"], status["under_replicated"]), "health and under-replicated partitions")
+    rows = cli.rows("cluster", "--timeout", "60s", status=1)
+    wanted = [("behind", False, False, 1, 0), ("up", True, False, 0, 0), ("up", False, False, 0, 0), ("up", False, True, 0, 1)]
+    same(wanted, [tuple(r[k] for k in ("state", "demoted", "cordoned", "adding", "removing")) for r in rows], "the nodes")
+    check("cordoned, removing 1" in (table := on_terminal(cli, "cluster")), table)
+    cli.run("broker", "recommission", 4)
+    cli.run("broker", "promote", 2)
+    c.until(lambda: not warnings().keys() & {"demotion", "cordon", "reassignments"}, "the warnings to end")
+
+
 def dead_target(c, cli):
     fill(c, "filled", 2, c.nodes[:3])
     interrupted(c, cli, "spread", "--replicas", 4)
@@ -247,9 +287,11 @@ STEPS = (
     without_several,
     cordoned,
     fewer_replicas,
+    paused_writes,
     by_bytes,
     own_throttles,
     demoted,
+    shown,
     dead_target,
 )
 
@@ -379,6 +421,19 @@ def small_disk(ctx):
     finally:
         small.kill()
         subprocess.run(["umount", "-l", small.data], check=True)
+
+
+def recommissioned(ctx):
+    """A topic that is created at once uses the broker, although its heartbeats are rare."""
+    c = Cluster(ctx, SMALL)
+    c.add(BOTH)
+    c.add(BROKER, config={"broker.heartbeat.interval.ms": 1000})
+    c.start()
+    cli = Cli(ctx, c.bootstrap)
+    cli.run("spread", "--without", 2)
+    cli.run("broker", "recommission", 2)
+    cli.run("topic", "create", "both", "-r", 2)
+    c.stop()
 
 
 def few_rights(ctx):
@@ -525,6 +580,6 @@ def static_quorum(ctx):
     c.stop()
 
 
-CASES = [commands, voter, few_rights]
+CASES = [commands, recommissioned, voter, few_rights]
 LONG = [killed_removals, dead_controller, uncommitted_removal, progress, small_disk]
 LONG += [with_zookeeper, beside_kafka, beside_last_release, static_quorum]

@@ -1,6 +1,4 @@
 // `sluice spread` balances replicas over the brokers (rebalance.h), or cancels running reassignments.
-#include <unistd.h>
-
 #include "tools/cli/commands.h"
 #include "tools/cli/commands/moves.h"
 #include "tools/cli/commands/overrides.h"
@@ -66,8 +64,7 @@ static bool confirm_deletion(const struct rebalance *r)
         return true;
     cli_warn("--replicas %lld deletes replicas of %u partitions%s", (long long)r->factor, r->shrunk,
              r->topics_n ? "" : ": no topic is named, so it covers all, the internal ones too");
-    return !isatty(STDIN_FILENO) || !isatty(STDERR_FILENO) ||
-           cli_sure(r->layout.c, "They will survive fewer failures.");
+    return cli_sure_on_terminal(r->layout.c, "They will survive fewer failures.");
 }
 
 static bool cordon(struct rebalance *r)
@@ -104,7 +101,9 @@ static void spread(struct rebalance *r)
         return;
     if (cli_flag(l->c, "dry-run")) {
         rebalance_print(r);
-    } else if (confirm_deletion(r) && cordon(r) && rebalance_run(r) && rebalance_finish(r)) {
+        rebalance_confirm_writes(r);
+    } else if (confirm_deletion(r) && rebalance_confirm_writes(r) && cordon(r) && rebalance_run(r) &&
+               rebalance_finish(r)) {
         for (struct layout_part *p = l->parts; p < l->parts + l->parts_n; p++)
             p->chosen = rebalance_covers(r, p);
         moves_elect(l);
