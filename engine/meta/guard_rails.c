@@ -84,6 +84,8 @@ static bool has_gap(const struct meta_image *img, const char *key, bool shared, 
 bool guard_rails_have_gap(const struct meta_image *img, char *msg, size_t cap)
 {
     const struct config *cfg = img->config;
+    if (!cfg)
+        return false;
     const struct {
         enum cfg_key id;
         const char *key;

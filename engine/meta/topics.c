@@ -185,31 +185,23 @@ static const int32_t *choose_replicas(struct meta *m, const struct meta_create_t
     return all;
 }
 
-// What the configuration says of a coordinators' topic. Any other topic gets -1 partitions.
-static struct meta_create_topic configured_internal(const struct meta *m, const struct meta_create_topic *t)
-{
-    struct meta_create_topic c = {.name = t->name, .name_len = t->name_len, .partitions = -1};
-    meta_fill_internal(m->cfg, &c, &(struct meta_internal){0});
-    return (struct meta_create_topic){.partitions = c.partitions, .replication_factor = c.replication_factor};
-}
-
-// Groups and transactions need their topics, also on a full node. The broker that asks may be configured differently.
+// Groups and transactions need their topics, also on a full node and against the guard rails.
+// The broker that asks may be configured differently.
 static bool is_always_admitted(const struct meta *m, const struct meta_create_topic *t)
 {
     enum { USUAL_PARTITIONS_MAX = 256 };
-    int32_t configured = configured_internal(m, t).partitions;
-    return configured > 0 && t->out_partitions <= SL_MAX(configured, (int32_t)USUAL_PARTITIONS_MAX);
+    struct meta_create_topic own = {.name = t->name, .name_len = t->name_len, .partitions = -1};
+    meta_fill_internal(m->cfg, &own, &(struct meta_internal){0}); // any other topic keeps -1
+    return own.partitions > 0 && t->out_partitions <= SL_MAX(own.partitions, (int32_t)USUAL_PARTITIONS_MAX);
 }
 
-// A coordinators' topic may be as its own keys say, or no group and no transaction would work.
-static int16_t check_guard_rails(const struct meta *m, struct meta_create_topic *t, bool automatic)
+static int16_t check_guard_rails(const struct meta *m, struct meta_create_topic *t)
 {
     const struct config *cfg = m->image->pub.config;
-    struct meta_create_topic own = configured_internal(m, t);
-    bool own_factor = own.partitions > 0 && (automatic || t->out_replication >= own.replication_factor);
-    if (t->out_partitions > own.partitions)
-        t->error = guard_rails_check_partitions(cfg, t->out_partitions, t->message, sizeof(t->message));
-    if (!t->error && !own_factor)
+    if (is_always_admitted(m, t))
+        return t->error;
+    t->error = guard_rails_check_partitions(cfg, t->out_partitions, t->message, sizeof(t->message));
+    if (!t->error)
         t->error = guard_rails_check_replication(cfg, t->out_replication, t->message, sizeof(t->message));
     return t->error;
 }

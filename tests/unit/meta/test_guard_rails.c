@@ -82,8 +82,9 @@ static void script(struct rig *r, void *arg)
     create(r, counted("b", 1), true, REPLICATION);
     create(r, assigned("b", 1), false, REPLICATION);
     grow(r, "prod-orders", 3, REPLICATION);
-    create(r, counted("__consumer_offsets", 6), false, PARTITIONS);
+    create(r, counted("__consumer_offsets", 257), false, PARTITIONS);
     create(r, counted("__consumer_offsets", -1), true, NULL);
+    create(r, counted("__transaction_state", 100), false, NULL); // as a broker with other settings asks
     set(r, REPLICATION, NULL);
     create(r, counted("ab", 1), false, NULL);
 
