@@ -143,6 +143,21 @@ static uint32_t delete_records(struct trim *t, bool halfway)
     return t->asked_n;
 }
 
+// A new leader may lack the records above the high watermark. Those that get their offsets next are not meant.
+static void lower_goals(struct trim *t)
+{
+    t->asked_n = 0;
+    for (struct trim_part *p = t->parts; p < t->parts + t->n; p++)
+        if (is_open(p))
+            include(t, p)->time = CLIENT_LATEST;
+    (void)client_list_log_offsets(t->c->client, t->asked, t->asked_n); // the next deletion reports what lasts
+    for (uint32_t i = 0; i < t->asked_n; i++) {
+        struct trim_part *p = t->of[i];
+        p->goal = t->asked[i].error ? p->goal : SL_MIN(p->goal, t->asked[i].offset);
+        p->refused = SL_MIN(p->refused, p->goal + 1);
+    }
+}
+
 static void delete_all(struct trim *t)
 {
     uint64_t deadline = client_deadline(t->c->client);
@@ -152,6 +167,8 @@ static void delete_all(struct trim *t)
         bool left = false;
         for (uint32_t i = 0; i < t->n; i++)
             left |= is_open(&t->parts[i]);
+        if (left)
+            lower_goals(t);
         bool halved = left && delete_records(t, true);
         if (!left || reactor_now(reactor_current()) >= deadline ||
             (!halved && !client_pause(t->c->client, tries++, deadline)))
