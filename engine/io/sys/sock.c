@@ -142,10 +142,9 @@ static int bind_and_listen(int fd, const struct addrinfo *a, uint32_t backlog)
     bool shared = held_here(a);
     if (shared)
         opt_on(fd, SOL_SOCKET, SO_REUSEPORT);
-    int rc =
-        bind(fd, a->ai_addr, a->ai_addrlen) || listen(fd, (int)SL_MIN(backlog, (uint32_t)SYS_BACKLOG_MAX))
-            ? -errno
-            : 0;
+    int rc = bind(fd, a->ai_addr, a->ai_addrlen) || listen(fd, (int)SL_MIN(backlog, (uint32_t)INT32_MAX))
+                 ? -errno
+                 : 0;
     if (!rc && !shared)
         opt_on(fd, SOL_SOCKET, SO_REUSEPORT);
     if (!rc)

@@ -9,9 +9,6 @@
 
 #include "engine/io/io.h"
 
-// Connections that wait to be accepted, at most, on one listener.
-enum { SYS_BACKLOG_MAX = 1024 };
-
 // file.c
 int sys_open_flags(uint32_t flags); // of open(2), for those of io_open
 // Whether the file system of this st_dev is 9P, for which statfs(2) may give the type of the server's: 1, 0 or -errno.

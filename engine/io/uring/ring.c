@@ -26,10 +26,9 @@ enum up_tag {
 
 #include "engine/base/log.h"
 
-// Completions kept free for what has no budget: doorbells, failed cancels, bursts of a multishot accept (whose backlog
-// sys_listen limits to half of it).
+// Completions kept free for what has no budget: doorbells, failed cancels, bursts of a multishot accept. The default
+// backlog is half of it. A larger burst takes the budget of sockets that have no operation yet; beyond that the kernel ends the accept.
 enum { UP_CQ_SLACK = 2048 };
-_Static_assert(2 * SYS_BACKLOG_MAX <= UP_CQ_SLACK, "a burst of accepted connections fits");
 enum { UP_WORKERS = 64, UP_PLUG_ENTRIES = 3 };
 enum { UP_CQ_PER_ENTRY = 2, UP_LOCKED_BACK_US = 1000 * 1000 };
 enum { UP_SLAB_SLOTS = 8192 };

@@ -1,6 +1,7 @@
 """Clients that reconnect: their old fetch sessions end on any reactor, and many of them fit into the listeners' backlog."""
 
 import contextlib
+import os
 import pathlib
 import resource
 import select
@@ -12,7 +13,7 @@ from lib import coordinators, spec, wire
 from lib.results import Unavailable, same
 from lib.wait import wait_until
 
-BACKLOG, WAITING = 1500, 1400
+BACKLOG, WAITING = 3000, 2900
 
 
 def replaced_sessions(ctx, broker):
@@ -34,19 +35,23 @@ def replaced_sessions(ctx, broker):
 def backlog(_, broker):
     """The kernel completes the handshakes while the broker stands still."""
     most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-    if min(most - 100, int(pathlib.Path("/proc/sys/net/core/somaxconn").read_text())) < BACKLOG:
+    if min(most // 2, int(pathlib.Path("/proc/sys/net/core/somaxconn").read_text())) < BACKLOG:
         raise Unavailable("net.core.somaxconn or the limit of open files is too low")
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     connected = select.poll()
     with contextlib.ExitStack() as stack:
         stack.callback(broker.proc.send_signal, signal.SIGCONT)
         broker.proc.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, broker.pid, os.WSTOPPED)
         for _ in range(WAITING):
             sock = stack.enter_context(socket.socket())
             sock.setblocking(False)
             sock.connect_ex((broker.host, broker.port))
             connected.register(sock, select.POLLOUT)
         wait_until(lambda: sum(events == select.POLLOUT for _, events in connected.poll(0)) == WAITING, 10, "all to be connected")
+        broker.proc.send_signal(signal.SIGCONT)
+        wait_until(lambda: coordinators.limit(broker, "connections")[0] == WAITING, 60, "all to be accepted")
+    same(0, coordinators.metric(broker, "sluice_cq_overflows_total"), "overflows of the completion queue")
 
 
 def run(ctx):
