@@ -158,20 +158,27 @@ static void lower_goals(struct trim *t)
     }
 }
 
+static bool any_open(const struct trim *t)
+{
+    for (uint32_t i = 0; i < t->n; i++)
+        if (is_open(&t->parts[i]))
+            return true;
+    return false;
+}
+
+// A high watermark may move only a part of the way, so each round searches for it again.
 static void delete_all(struct trim *t)
 {
     uint64_t deadline = client_deadline(t->c->client);
-    for (uint32_t i = 0; i < t->n; i++)
-        t->parts[i].refused = t->parts[i].goal;
-    for (uint32_t tries = 0; delete_records(t, false);) {
-        bool left = false;
+    for (uint32_t tries = 0;; tries++) {
         for (uint32_t i = 0; i < t->n; i++)
-            left |= is_open(&t->parts[i]);
-        if (left)
+            t->parts[i].refused = t->parts[i].goal;
+        (void)delete_records(t, false);
+        if (any_open(t))
             lower_goals(t);
-        bool halved = left && delete_records(t, true);
-        if (!left || reactor_now(reactor_current()) >= deadline ||
-            (!halved && !client_pause(t->c->client, tries++, deadline)))
+        while (delete_records(t, true) && reactor_now(reactor_current()) < deadline)
+            (void)delete_records(t, false); // it is usually just a moment behind
+        if (!any_open(t) || !client_pause(t->c->client, tries, deadline))
             return;
     }
 }
