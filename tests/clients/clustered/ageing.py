@@ -174,7 +174,8 @@ def levels_off(ctx):
         c = Cluster(ctx, CONFIG)
         c.sessions = {}
         for reactors in (1, 4, 3):
-            c.add(BOTH, config={**tiering.config(store), **CONFIG, "sluice.reactors": reactors, "sluice.metrics.listener": f":{free_port()}"})
+            own = {"sluice.reactors": reactors, "sluice.metrics.listener": f":{free_port()}"}
+            c.add(BOTH, config={**tiering.config(store), **CONFIG, **own})
         c.start()
         c.create("idle", IDLE_PARTITIONS)
         c.create("steady", replicas=c.nodes)
