@@ -261,6 +261,16 @@ void log_write_for_keeping(struct log *l)
                l->topic, l->partition, strerror(-rc));
 }
 
+static bool has_gaps(const struct log *l)
+{
+    for (uint32_t i = 0; i < l->segments_n; i++) {
+        const struct segment *s = l->segments[i];
+        if (s->lacks_end || s->damage.lacks_end || s->damage.gap_accepted)
+            return true;
+    }
+    return false;
+}
+
 // Kafka loads these directories too, and takes the zeros of allocated space for damage.
 static int put_in_keeping(struct log *l, uint32_t partitions, char *gone, size_t cap)
 {
@@ -277,7 +287,8 @@ static int put_in_keeping(struct log *l, uint32_t partitions, char *gone, size_t
                                    .local_start = e.local_start,
                                    .high_watermark = e.high_watermark,
                                    .log_end = e.appended_end,
-                                   .bytes = (int64_t)log_size_bytes(l)};
+                                   .bytes = (int64_t)log_size_bytes(l),
+                                   .gaps = has_gaps(l)};
     snprintf(path, sizeof(path), "%s/" DELETED_FILE, l->dir);
     size_t n = removed_file_print(&f, text);
     if (!rc) // an empty log is not worth two syncs

@@ -95,7 +95,7 @@ bool deleted_log_open(struct cli *c, const char *dir, struct deleted_log *out)
                  !removed_file_parse((const char *)f.data, f.len, &out->note) &&
                  out->note.partitions <= PARTITIONS_MAX;
     logfile_close(&f);
-    out->intact = out->noted && bytes == out->note.bytes;
+    out->intact = out->noted && bytes == out->note.bytes && !out->note.gaps;
     int64_t first = out->bases_n ? out->bases[0] : 0;
     if (!out->noted)
         out->note = (struct removed_file){
@@ -198,7 +198,7 @@ static void reach(struct walk *w, int64_t offset, bool boundary)
     const struct removed_file *note = &w->l->note;
     int64_t from = SL_MAX(w->next, note->local_start);
     int64_t upto = SL_MIN(offset, note->high_watermark);
-    bool lost = w->damaged || (boundary && !w->l->intact);
+    bool lost = w->damaged || note->gaps || (boundary && !w->l->intact);
     if (lost && w->next < upto)
         end_txns(w, OUTCOME_UNKNOWN);
     if (lost && !w->take)

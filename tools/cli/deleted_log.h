@@ -12,7 +12,7 @@ struct deleted_log {
     struct sl_uuid topic_id; // zero: unknown
     bool noted;              // it has a sound sluice.removed; otherwise `note` spans all that the files have
     struct removed_file note;
-    bool intact;    // its segments have the noted size
+    bool intact;    // its segments have the noted size, and the replica knew of no gap
     int64_t *bases; // of its segments, ascending, in the command's arena
     uint32_t bases_n;
 };

@@ -17,6 +17,7 @@ struct removed_file {
     int64_t high_watermark;
     int64_t log_end;
     int64_t bytes; // of the segments
+    int64_t gaps;  // 1: offsets were known to be lost, so a gap need not be from compaction; else 0
 };
 
 // Returns the length of the text.

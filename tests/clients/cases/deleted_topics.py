@@ -38,6 +38,14 @@ def restore(cli, topic, dirs, status):
     return [(r["records"], r["aborted"], r["open"]) for r in map(json.loads, out.splitlines())], said
 
 
+def replica(ctx, kept, name, **noted):
+    """A copy of the directory, with other values in its sluice.removed."""
+    copy = shutil.copytree(kept, ctx.tmp / name / kept.name)
+    lines = dict(line.split("=") for line in (copy / "sluice.removed").read_text().split())
+    (copy / "sluice.removed").write_text("".join(f"{key}={value}\n" for key, value in (lines | noted).items()))
+    return copy
+
+
 def committed_records(ctx, broker, cli):
     cli.run("topic", "create", "orders", "-p", 3, "-c", "retention.ms=-1")
     write(broker, "orders", 0, [b"trimmed", b"first"])
@@ -91,6 +99,11 @@ def losses(ctx, broker, cli):
                   "1 records are left out"):
         check(words in said, f"{words!r} is not in {said}")
     same(["0", "4"], values(cli, "lossy"), "values")
+    marker = f"{3:020}.log"
+    gapped = replica(ctx, kept, "gapped", gaps=1, bytes=sum(f.stat().st_size for f in kept.glob("*.log") if f.name != marker))
+    (gapped / marker).unlink()
+    check("1 records are left out" in restore(cli, "gapped", [gapped], 1)[1], "a known gap passes for compaction")
+    same([(4, 1, 0)], restore(cli, "healthy", [gapped, kept], 0)[0], "records of the healthy replica")
     (kept / "sluice.removed").unlink()
     check("no sound sluice.removed" in restore(cli, "unnoted", [kept], 1)[1], "an unknown end passes for whole")
     same(["0", "1", "4", "6"], values(cli, "unnoted"), "values")
