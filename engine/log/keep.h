@@ -2,6 +2,7 @@
 #ifndef SLUICE_ENGINE_LOG_KEEP_H
 #define SLUICE_ENGINE_LOG_KEEP_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct log;
@@ -10,7 +11,7 @@ struct log;
 // LOG_OP_DELETE, and appends nothing more. It acquires the log only afterwards, because checkpoints leave it out from then on.
 // A failure is logged, and does not stop the deletion.
 void log_write_for_keeping(struct log *l);
-// As log_delete, but the directory stays for the delay if it can. `partitions`: of the topic; 0: unknown.
-int log_delete_keeping(struct log *l, uint32_t partitions);
+// As log_delete, but the directory stays for the delay if it can. `partitions`: of the topic; 0: unknown. `leader`: as in removed_file.h.
+int log_delete_keeping(struct log *l, uint32_t partitions, bool leader);
 
 #endif

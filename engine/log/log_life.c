@@ -272,7 +272,7 @@ static bool has_gaps(const struct log *l)
 }
 
 // Kafka loads these directories too, and takes the zeros of allocated space for damage.
-static int put_in_keeping(struct log *l, uint32_t partitions, char *gone, size_t cap)
+static int put_in_keeping(struct log *l, uint32_t partitions, bool leader, char *gone, size_t cap)
 {
     char text[REMOVED_FILE_MAX], path[1500];
     struct log_ends e;
@@ -288,7 +288,8 @@ static int put_in_keeping(struct log *l, uint32_t partitions, char *gone, size_t
                                    .high_watermark = e.high_watermark,
                                    .log_end = e.appended_end,
                                    .bytes = (int64_t)log_size_bytes(l),
-                                   .gaps = has_gaps(l)};
+                                   .gaps = has_gaps(l),
+                                   .leader = leader};
     snprintf(path, sizeof(path), "%s/" DELETED_FILE, l->dir);
     size_t n = removed_file_print(&f, text);
     if (!rc) // an empty log is not worth two syncs
@@ -299,13 +300,14 @@ static int put_in_keeping(struct log *l, uint32_t partitions, char *gone, size_t
 
 enum dir_fate { DIR_GOES, DIR_WAITS, DIR_STAYS };
 
-static int delete_log(struct log *l, enum dir_fate fate, uint32_t partitions)
+static int delete_log(struct log *l, enum dir_fate fate, uint32_t partitions, bool leader)
 {
     char gone[1500];
     drain(l, LOG_OP_DELETE);
     fiber_lock(&l->io_lock);
     int rc = log_fence_all(l);
-    if (!rc && fate == DIR_WAITS && (rc = put_in_keeping(l, partitions, gone, sizeof(gone))) && rc != -EIO) {
+    if (!rc && fate == DIR_WAITS && (rc = put_in_keeping(l, partitions, leader, gone, sizeof(gone))) &&
+        rc != -EIO) {
         sl_log(SL_WARN, "log", "the files of a deleted topic are not kept partition=%s-%d error=%s", l->topic,
                l->partition, strerror(-rc));
         fate = DIR_GOES;
@@ -331,10 +333,10 @@ static int delete_log(struct log *l, enum dir_fate fate, uint32_t partitions)
 
 int log_delete(struct log *l, bool stray)
 {
-    return delete_log(l, stray ? DIR_STAYS : DIR_GOES, 0);
+    return delete_log(l, stray ? DIR_STAYS : DIR_GOES, 0, false);
 }
 
-int log_delete_keeping(struct log *l, uint32_t partitions)
+int log_delete_keeping(struct log *l, uint32_t partitions, bool leader)
 {
-    return delete_log(l, DIR_WAITS, partitions);
+    return delete_log(l, DIR_WAITS, partitions, leader);
 }

@@ -230,6 +230,7 @@ static int delete_one(struct part *p, const struct shard_delete *d, bool stray)
         return 0;
     log_claim(p->log, LOG_OP_DELETE);
     bool keeps = keeps_files(p, d);
+    bool leader = !p->replica || (replica_leads(p) && !part_owner(p)->suspended);
     if (keeps)
         log_write_for_keeping(p->log);
     if (log_acquire(p->log, LOG_OP_DELETE, UINT64_MAX))
@@ -241,7 +242,7 @@ static int delete_one(struct part *p, const struct shard_delete *d, bool stray)
     part_close(p);
     // The table has one reference, and so has every append, read and query in flight.
     FIBER_AWAIT(part_changed(p), UINT64_MAX, p->refs == 1);
-    int rc = keeps           ? log_delete_keeping(p->log, d->topic_partitions)
+    int rc = keeps           ? log_delete_keeping(p->log, d->topic_partitions, leader)
              : p->s->journal ? log_delete(p->log, stray)
                              : 0;
     if (rc == -EIO && !p->s->env.failed)

@@ -96,6 +96,7 @@ bool deleted_log_open(struct cli *c, const char *dir, struct deleted_log *out)
                  out->note.partitions <= PARTITIONS_MAX;
     logfile_close(&f);
     out->intact = out->noted && bytes == out->note.bytes && !out->note.gaps;
+    out->end_known = out->noted && out->note.leader;
     int64_t first = out->bases_n ? out->bases[0] : 0;
     if (!out->noted)
         out->note = (struct removed_file){
@@ -311,6 +312,11 @@ static void say_bounds(struct cli *c, const struct deleted_log *l)
                   "partition %d: %s has no sound " DELETED_FILE ": the newest records may be missing, and "
                   "trimmed or uncommitted ones may be copied",
                   l->partition, l->dir);
+    else if (!l->end_known)
+        cli_error(c,
+                  "partition %d: the end at offset %lld is unverified, because %s is not the leader's "
+                  "directory: the leader's may have more",
+                  l->partition, (long long)note->high_watermark, l->dir);
     if (note->log_start)
         cli_note(c, "partition %d: offsets below %lld had been deleted before the topic was", l->partition,
                  (long long)note->log_start);

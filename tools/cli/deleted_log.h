@@ -13,6 +13,7 @@ struct deleted_log {
     bool noted;              // it has a sound sluice.removed; otherwise `note` spans all that the files have
     struct removed_file note;
     bool intact;    // its segments have the noted size, and the replica knew of no gap
+    bool end_known; // it, or a replica that ends at its high watermark, was the leader
     int64_t *bases; // of its segments, ascending, in the command's arena
     uint32_t bases_n;
 };

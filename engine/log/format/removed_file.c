@@ -9,10 +9,10 @@ size_t removed_file_print(const struct removed_file *f, char out[REMOVED_FILE_MA
 {
     int n = snprintf(out, REMOVED_FILE_MAX,
                      "version=0\ndelay_ms=%lld\npartitions=%lld\nlog_start=%lld\nlocal_start=%lld\n"
-                     "high_watermark=%lld\nlog_end=%lld\nbytes=%lld\ngaps=%lld\n",
+                     "high_watermark=%lld\nlog_end=%lld\nbytes=%lld\ngaps=%lld\nleader=%lld\n",
                      (long long)f->delay_ms, (long long)f->partitions, (long long)f->log_start,
                      (long long)f->local_start, (long long)f->high_watermark, (long long)f->log_end,
-                     (long long)f->bytes, (long long)f->gaps);
+                     (long long)f->bytes, (long long)f->gaps, (long long)f->leader);
     SL_ASSERT(n > 0 && n < REMOVED_FILE_MAX);
     return (size_t)n;
 }
@@ -39,14 +39,14 @@ int removed_file_parse(const char *text, size_t n, struct removed_file *out)
     if (!n)
         return -EBADMSG;
     const char *end = text + n;
-    bool whole = take_line(&text, end, "version=", &version) &&
-                 take_line(&text, end, "delay_ms=", &out->delay_ms) &&
-                 take_line(&text, end, "partitions=", &out->partitions) &&
-                 take_line(&text, end, "log_start=", &out->log_start) &&
-                 take_line(&text, end, "local_start=", &out->local_start) &&
-                 take_line(&text, end, "high_watermark=", &out->high_watermark) &&
-                 take_line(&text, end, "log_end=", &out->log_end) &&
-                 take_line(&text, end, "bytes=", &out->bytes) && take_line(&text, end, "gaps=", &out->gaps);
+    bool whole =
+        take_line(&text, end, "version=", &version) && take_line(&text, end, "delay_ms=", &out->delay_ms) &&
+        take_line(&text, end, "partitions=", &out->partitions) &&
+        take_line(&text, end, "log_start=", &out->log_start) &&
+        take_line(&text, end, "local_start=", &out->local_start) &&
+        take_line(&text, end, "high_watermark=", &out->high_watermark) &&
+        take_line(&text, end, "log_end=", &out->log_end) && take_line(&text, end, "bytes=", &out->bytes) &&
+        take_line(&text, end, "gaps=", &out->gaps) && take_line(&text, end, "leader=", &out->leader);
     bool sound = whole && !version && out->partitions <= INT32_MAX && out->log_start <= out->local_start &&
                  out->local_start <= out->high_watermark && out->high_watermark <= out->log_end;
     return sound ? 0 : -EBADMSG;

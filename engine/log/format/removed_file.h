@@ -16,8 +16,9 @@ struct removed_file {
     int64_t local_start; // the records below were only in the remote store
     int64_t high_watermark;
     int64_t log_end;
-    int64_t bytes; // of the segments
-    int64_t gaps;  // 1: offsets were known to be lost, so a gap need not be from compaction; else 0
+    int64_t bytes;  // of the segments
+    int64_t gaps;   // 1: offsets were known to be lost, so a gap need not be from compaction; else 0
+    int64_t leader; // 1: it was the leader or a standalone broker, so no replica had committed more; else 0
 };
 
 // Returns the length of the text.

@@ -53,6 +53,7 @@ def trim_without_end(ctx):
     c.until(lambda: len(list(heir.data.glob("t-*-delete"))) == 2, "the files to be kept")
     said = cli.error("topic", "restore", "again", *heir.data.glob("t-*-delete"))
     check("offsets 5 to 7 are missing: they lay above" in said and "partition 2 is missing" in said, said)
+    check("unverified" not in said, said)
 
 
 def all_full(ctx, partitions, *command):

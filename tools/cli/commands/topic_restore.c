@@ -27,8 +27,17 @@ static bool is_better(const struct deleted_log *a, const struct deleted_log *b)
 {
     if (!b->dir || a->noted != b->noted)
         return !b->dir || a->noted;
-    return a->note.high_watermark != b->note.high_watermark ? a->note.high_watermark > b->note.high_watermark
-                                                            : a->intact && !b->intact;
+    if (a->note.high_watermark != b->note.high_watermark)
+        return a->note.high_watermark > b->note.high_watermark;
+    return a->intact != b->intact ? a->intact : a->end_known && !b->end_known;
+}
+
+// What another replica has noted holds for the chosen one too.
+static void learn_from(struct deleted_log *chosen, const struct deleted_log *other)
+{
+    if (!other->noted)
+        return;
+    chosen->end_known |= other->end_known && other->note.log_end == chosen->note.high_watermark;
 }
 
 // False: reported.
@@ -55,6 +64,8 @@ static bool open_logs(struct restore *x)
     for (uint32_t i = 0; i < n; i++)
         if (is_better(&all[i], &x->logs[all[i].partition]))
             x->logs[all[i].partition] = all[i];
+    for (uint32_t i = 0; i < n; i++)
+        learn_from(&x->logs[all[i].partition], &all[i]);
     return true;
 }
 
