@@ -107,6 +107,8 @@ def losses(ctx, broker, cli):
     stale, follower = replica(ctx, kept, "stale", leader=0, high_watermark=2), replica(ctx, kept, "follower", leader=0)
     check("end at offset 7 is unverified" in restore(cli, "followers", [stale, follower], 1)[1], "a follower's end passes for the leader's")
     same([(4, 1, 0)], restore(cli, "verified", [stale, gapped, follower], 0)[0], "records up to the leader's end")
+    trimmed = replica(ctx, stale, "trimmed", log_start=2, local_start=2)
+    same([(2, 1, 0)], restore(cli, "trimmed", [kept, trimmed], 0)[0], "records above the highest log start")
     (kept / "sluice.removed").unlink()
     check("no sound sluice.removed" in restore(cli, "unnoted", [kept], 1)[1], "an unknown end passes for whole")
     same(["0", "1", "4", "6"], values(cli, "unnoted"), "values")

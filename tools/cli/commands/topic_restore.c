@@ -38,6 +38,8 @@ static void learn_from(struct deleted_log *chosen, const struct deleted_log *oth
     if (!other->noted)
         return;
     chosen->end_known |= other->end_known && other->note.log_end == chosen->note.high_watermark;
+    chosen->note.log_start = SL_MAX(chosen->note.log_start, other->note.log_start);
+    chosen->note.local_start = SL_MAX(chosen->note.local_start, chosen->note.log_start);
 }
 
 // False: reported.
