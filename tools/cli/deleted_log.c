@@ -4,10 +4,12 @@
 #include <dirent.h>
 #include <errno.h>
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
+#include "engine/base/bytes.h"
 #include "engine/base/must.h"
 #include "engine/base/table.h"
 #include "engine/base/text.h"
@@ -119,6 +121,7 @@ struct walk {
     deleted_take_fn take; // NULL in the first pass
     void *arg;
     bool stopped;
+    bool changed;     // a file has shrunk
     int64_t next;     // the offset behind the last sound batch
     bool damaged;     // bytes behind that batch could not be read
     uint64_t batches; // sound ones
@@ -265,20 +268,60 @@ static bool visit_legacy(struct walk *w, const uint8_t *message, int64_t limit)
     return sound;
 }
 
+// Reads the next batch into *p, which has *cap bytes. `left`: bytes up to the end of the file. False: no whole batch is there.
+static bool read_batch(FILE *f, size_t left, uint8_t **p, size_t *cap, struct batch_info *b)
+{
+    uint8_t head[sizeof(int64_t) + sizeof(int32_t)]; // the offset, and the length of the rest
+    if (left < sizeof(head) || fread(head, sizeof(head), 1, f) != 1)
+        return false;
+    size_t rest = be32_load(head + sizeof(int64_t));
+    if (rest > left - sizeof(head))
+        return false;
+    if (!*p || sizeof(head) + rest > *cap) {
+        free(*p);
+        *cap = sizeof(head) + rest;
+        *p = must_calloc(1, *cap);
+    }
+    memcpy(*p, head, sizeof(head));
+    return fread(*p + sizeof(head), 1, rest, f) == rest && !stored_parse(*p, sizeof(head) + rest, b);
+}
+
 // A damaged batch is skipped by its length. No batch is searched for, since a record's value may look like one.
-static void walk_file(struct walk *w, const struct logfile *f, int64_t limit)
+static void walk_batches(struct walk *w, FILE *f, size_t len, int64_t limit)
 {
     struct batch_info b;
+    uint8_t *p = NULL;
+    size_t cap = 0;
     size_t at = 0;
-    for (; at < f->len && !w->stopped && !stored_parse(f->data + at, f->len - at, &b); at += b.size) {
-        const uint8_t *p = f->data + at;
+    for (; at < len && !w->stopped && read_batch(f, len - at, &p, &cap, &b); at += b.size)
         if (!stored_crc_ok(p) ||
             !(b.magic < BATCH_MAGIC_V2 ? visit_legacy(w, p, limit) : visit(w, p, &b, limit)))
             w->damaged = true;
+    free(p);
+    w->changed |= feof(f) != 0;
+    if (limit == INT64_MAX && !fseeko(f, (off_t)at, SEEK_SET))
+        while (at < len && !getc(f)) // space that was allocated ahead
+            at++;
+    w->damaged |= at < len;
+}
+
+// The file is not mapped, because a broker may truncate it meanwhile, which would raise SIGBUS.
+static void walk_file(struct walk *w, int64_t base, int64_t limit)
+{
+    char path[PATH_MAX];
+    struct stat st;
+    int n = snprintf(path, sizeof(path), "%s/%020lld.log", w->l->dir, (long long)base);
+    errno = ENAMETOOLONG;
+    FILE *f = n < (int)sizeof(path) ? fopen(path, "re") : NULL;
+    bool opened = f && !fstat(fileno(f), &st);
+    if (opened)
+        walk_batches(w, f, (size_t)st.st_size, limit);
+    if (!opened || ferror(f)) {
+        w->damaged = true;
+        cli_error(w->c, "%s: %s", path, strerror(errno));
     }
-    while (limit == INT64_MAX && at < f->len && !f->data[at]) // space that was allocated ahead
-        at++;
-    w->damaged |= at < f->len;
+    if (f)
+        (void)fclose(f);
 }
 
 static void walk(struct walk *w)
@@ -288,16 +331,8 @@ static void walk(struct walk *w)
     w->batches = w->unused = w->begun = 0;
     w->damaged = false;
     for (uint32_t i = 0; i < l->bases_n && !w->stopped; i++) {
-        char name[32];
-        struct logfile f;
-        (void)snprintf(name, sizeof(name), "%020lld.log", (long long)l->bases[i]);
         reach(w, l->bases[i], true);
-        int rc = open_in(l, name, &f);
-        if (rc)
-            cli_error(w->c, "%s/%s: %s", l->dir, name, strerror(-rc));
-        w->damaged = rc != 0;
-        walk_file(w, &f, i + 1 < l->bases_n ? l->bases[i + 1] : l->note.log_end);
-        logfile_close(&f);
+        walk_file(w, l->bases[i], i + 1 < l->bases_n ? l->bases[i + 1] : l->note.log_end);
     }
     if (l->noted || w->damaged)
         reach(w, l->note.log_end, true);
@@ -342,7 +377,7 @@ struct deleted_counts deleted_log_read(struct cli *c, const struct deleted_log *
     w.arg = arg;
     walk(&w);
     progress_end();
-    if (!w.stopped && w.batches != batches)
+    if (w.changed || (!w.stopped && w.batches != batches))
         cli_error(c, "partition %d: %s changed while it was read: move it out of the log directory first",
                   l->partition, l->dir);
     if (w.records[OUTCOME_UNKNOWN])
