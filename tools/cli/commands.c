@@ -231,7 +231,7 @@ const struct cli_command cli_commands[] = {
      "not preserved. A missing TOPIC is created with unlimited retention. The exit status is 1 if records "
      "are missing, "
      "and each range is named. RECOVERY.md has the procedure.\n\n"
-     "sluice topic restore orders /var/lib/rescue/orders-*-delete",
+     "sluice topic restore orders /var/lib/rescue/*/orders-*-delete",
      RESTORE, topic_restore, 2, -1, CLI_TOPIC},
     {"topic size", "[TOPIC...]", "show disk usage by topic, largest first", NULL, NULL, topic_size, 0, -1,
      CLI_TOPIC},
