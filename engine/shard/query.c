@@ -129,8 +129,9 @@ static bool offset_at_once(struct part *p, struct shard_offset_part *o, const st
         return true;
     case TS_EARLIEST:
     case TS_EARLIEST_LOCAL:
-        // One that fetches learns the start from the responses (engine/repl/log_starts.c).
-        if (q->who.follower && o->timestamp == TS_EARLIEST && !SL_CANARY(LEADER_IGNORES_FULL_FOLLOWER)) {
+        // One that fetches learns the start from the responses (engine/repl/log_starts.c). Without ClusterAction it has no id.
+        if (q->who.follower && q->who.broker >= 0 && o->timestamp == TS_EARLIEST &&
+            !SL_CANARY(LEADER_IGNORES_FULL_FOLLOWER)) {
             p->s->follower_is_full = true;
             upkeep_watch_space(p->s);
         }

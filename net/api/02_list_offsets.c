@@ -170,6 +170,8 @@ static void start(struct req *r)
     int64_t remote_ms = r->version >= 10 && st->m.timeout_ms > 0
                             ? st->m.timeout_ms
                             : cfg_int(net_config(r->net), CFG_REMOTE_LIST_OFFSETS_REQUEST_TIMEOUT_MS);
+    // As in Kafka, anybody may ask as a follower. Only a broker's request has an effect on retention.
+    bool is_broker = st->m.replica_id >= 0 && auth_sees(r, ACL_CLUSTER_ACTION, AUTH_CLUSTER);
     for (uint32_t s = 0; s < net_shards(r->net); s++) {
         if (!st->asks[s].n)
             continue;
@@ -178,6 +180,7 @@ static void start(struct req *r)
         st->asks[s].read_committed = st->m.isolation_level == API_READ_COMMITTED;
         if (net_image(r->net)->clustered)
             st->asks[s].who = (struct shard_reader){.follower = st->m.replica_id >= 0,
+                                                    .broker = is_broker ? st->m.replica_id : -1,
                                                     .any_replica = st->m.replica_id == API_DEBUGGING_REPLICA};
     }
     fanout_send(&st->fanout, r, SHARD_LIST_OFFSETS, st->asks, sizeof(*st->asks));
