@@ -21,7 +21,7 @@ void lockout_check_handshake(struct conn *c)
     reactor_count(c->net->r, METRIC_TLS_HANDSHAKES_FAILED, 1);
     note(c, RECENT_HANDSHAKES, why);
     SL_LOG_EVERY(1000, SL_WARN, "net", "TLS with %s on listener %s failed: %s", c->peer, c->listener->name,
-                 why);
+                 tls_why(c->wire.tls)); // only the log may have a certificate's subject
 }
 
 void lockout_note_plaintext(struct conn *c)

@@ -64,11 +64,14 @@ static int32_t name_user(struct tls *t, X509 *cert)
         rc = principal_rules_apply(t->listener->rules, sbuf_cstr(&dn), &name);
     if (!rc && (!name.len || principal_name_ok(name.data, name.len)))
         t->user = strdup(sbuf_cstr(&name));
-    if (!t->user)
-        snprintf(t->shake->why, sizeof(t->shake->why), "the certificate of %.200s %s", sbuf_cstr(&dn),
-                 rc == -ENOENT
-                     ? "matches none of ssl.principal.mapping.rules"
-                     : "gives no user's name: not ANONYMOUS, *, control characters or over 1024 bytes");
+    if (!t->user) {
+        t->shake->cause = rc == -ENOENT
+                              ? "the client's certificate matches none of ssl.principal.mapping.rules"
+                              : "the client's certificate gives no user's name: not ANONYMOUS, *, control "
+                                "characters or over 1024 bytes";
+        snprintf(t->shake->why, sizeof(t->shake->why), "%s; its subject is %.190s", t->shake->cause,
+                 sbuf_cstr(&dn));
+    }
     sbuf_free(&dn);
     sbuf_free(&name);
     return t->user ? TLS_READY : -EPROTO;
@@ -164,7 +167,7 @@ const char *tls_take_failure(struct tls *t)
     if (t->ready || s->reported || s->result != -EPROTO)
         return NULL;
     s->reported = true;
-    return s->why;
+    return s->cause ? s->cause : s->why;
 }
 
 bool tls_full(const struct tls *t)

@@ -80,10 +80,11 @@ struct tls_shake {
     struct sbuf taken;   // the job's; what it leaves are the first records
     size_t taken_at;
     char why[320];
+    const char *cause; // static: `why` without the certificate's subject; NULL: it has none
 };
 
 struct tls {
-    // While `working`, the job's thread owns ssl, out, user, and of the shake `taken`, `result` and `why`.
+    // While `working`, the job's thread owns ssl, out, user, and of the shake `taken`, `result`, `why` and `cause`.
     bool working, ready, dropped;
     SSL *ssl;
     const struct tls_listener *listener;

@@ -7,6 +7,8 @@ import ssl
 import subprocess
 import threading
 
+from cases.cli import Cli
+from cases.lockouts import finding
 from lib import batch, certs, wire
 from lib import rights as r
 from lib.results import check, same
@@ -55,6 +57,7 @@ class Scene:
         self.broker = ctx.broker({**r.CONFIG, "sluice.tls.reload.ms": "1"}, start=False)
         self.ports = certs.add_listeners(self.broker, ca, doors)
         self.broker.start()
+        self.cli = Cli(ctx, self.broker.bootstrap)
         self.admin = Caller(Apis(f"{ctx.deps}/jars"), self.broker.host, self.broker.port)
 
     def pack(self, name):
@@ -112,6 +115,16 @@ def principals(s):
         seen = wait_until(lambda c=c: [t["Name"] for t in c.call("Metadata", 12, topics)["Topics"] if t["ErrorCode"] != 29], 60, name)
         same([door], seen, f"topics that {subject} may describe")
     check(not s.admits("PEM", s.ca.issue("named", "/O=x/CN=y")), "a certificate that no rule matches gets in")
+
+
+def private_subjects(s):
+    """The log has the subject of a refused certificate, and the health report does not."""
+    unmatched = s.ca.issue("named", "/O=x/CN=secret")
+    wait_until(lambda: not s.admits("PEM", unmatched) and s.logged("its subject is CN=secret"), 60, "the subject in the log")
+    for _ in range(10):  # enough for a finding
+        s.admits("PEM", unmatched)
+    report = wait_until(lambda: "mapping.rules" in (text := finding(s.cli, "TLS handshakes") or "") and text, 60, "the finding")
+    check("CN=secret" not in report, f"the health report has the subject: {report}")
 
 
 def borrowed_names(s):
@@ -233,7 +246,7 @@ def renewal_by_request(s):
 
 def run(ctx):
     s = Scene(ctx)
-    own = [] if ctx.upstream else [borrowed_names, words, scan, resumption, renewal_by_files]
+    own = [] if ctx.upstream else [private_subjects, borrowed_names, words, scan, resumption, renewal_by_files]
     for f in (trust, principals, *own, renewal_by_request):
         ctx.results.run(f"mutual_tls/{f.__name__.replace('_', '-')}", lambda f=f: f(s), ctx.logs)
     ctx.results.run("mutual_tls/clean-stop", s.broker.stop, ctx.logs)
