@@ -4,11 +4,14 @@
 
 #include "engine/base/kerr.h"
 #include "engine/base/sort.h"
+#include "engine/client/trim.h"
 #include "proto/gen/delete_records_request.h"
 #include "proto/gen/delete_records_response.h"
 #include "proto/gen/keys.h"
 #include "proto/gen/list_offsets_request.h"
 #include "proto/gen/list_offsets_response.h"
+#include "proto/gen/offset_for_leader_epoch_request.h"
+#include "proto/gen/offset_for_leader_epoch_response.h"
 
 // Asks one broker for sorted partitions of it; sets `error` and `over` of those that the answer names. 0 or -errno.
 typedef int (*ask_fn)(struct client *c, int32_t node, struct client_part **p, uint32_t n, bool committed);
@@ -50,11 +53,17 @@ static void answered(struct client_part *p, int16_t error)
     p->over = true;
 }
 
+static struct client_trim *trim_of(struct client_part *p)
+{
+    return SL_CONTAINER_OF(p, struct client_trim, part);
+}
+
 // ---- ListOffsets --------------------------------------------------------------------------------------------------
 enum { CONSUMER = -1, DEBUGGING_REPLICA = -2 };
 
-static int ask_as(int32_t replica, struct client *c, int32_t node, struct client_part **p, uint32_t n,
-                  bool committed)
+// `trims`: the partitions are members of client_trim.
+static int ask_as(int32_t replica, bool trims, struct client *c, int32_t node, struct client_part **p,
+                  uint32_t n, bool committed)
 {
     struct arena a;
     struct kp_list_offsets_response resp;
@@ -85,6 +94,8 @@ static int ask_as(int32_t replica, struct client *c, int32_t node, struct client
                 continue;
             part->offset = r->offset;
             part->time = r->timestamp;
+            if (trims)
+                trim_of(part)->epoch = r->leader_epoch;
         }
     }
     arena_free(&a);
@@ -93,12 +104,17 @@ static int ask_as(int32_t replica, struct client *c, int32_t node, struct client
 
 static int ask_offsets(struct client *c, int32_t node, struct client_part **p, uint32_t n, bool committed)
 {
-    return ask_as(CONSUMER, c, node, p, n, committed);
+    return ask_as(CONSUMER, false, c, node, p, n, committed);
 }
 
 static int ask_log_offsets(struct client *c, int32_t node, struct client_part **p, uint32_t n, bool committed)
 {
-    return ask_as(DEBUGGING_REPLICA, c, node, p, n, committed);
+    return ask_as(DEBUGGING_REPLICA, false, c, node, p, n, committed);
+}
+
+static int ask_trim_ends(struct client *c, int32_t node, struct client_part **p, uint32_t n, bool committed)
+{
+    return ask_as(DEBUGGING_REPLICA, true, c, node, p, n, committed);
 }
 
 // ---- DeleteRecords --------------------------------------------------------------------------------------------------
@@ -135,6 +151,67 @@ static int ask_delete(struct client *c, int32_t node, struct client_part **p, ui
     }
     arena_free(&a);
     return rc;
+}
+
+// An end of -1 means that the leader knows no later epoch, and so has no later records.
+static int ask_epoch_ends(struct client *c, int32_t node, struct client_part **p, uint32_t n)
+{
+    struct arena a;
+    struct kp_offset_for_leader_epoch_response resp;
+    struct kp_offset_for_leader_epoch_request req = {.replica_id = CONSUMER};
+    arena_init(&a, 0);
+    req.topics = arena_array(&a, n, sizeof(*req.topics));
+    struct kp_offset_for_leader_epoch_request_offset_for_leader_partition *parts =
+        arena_array(&a, n, sizeof(*parts));
+    SL_ASSERT(req.topics && parts);
+    for (uint32_t i = 0; i < n; i++) {
+        if (!i || strcmp(p[i]->topic, p[i - 1]->topic) != 0)
+            req.topics[req.topics_n++] = (struct kp_offset_for_leader_epoch_request_offset_for_leader_topic){
+                .topic = kp_str_of(p[i]->topic), .partitions = &parts[i]};
+        req.topics[req.topics_n - 1].partitions_n++;
+        parts[i] = (struct kp_offset_for_leader_epoch_request_offset_for_leader_partition){
+            .partition = p[i]->partition, .current_leader_epoch = -1, .leader_epoch = trim_of(p[i])->epoch};
+    }
+    struct client_to to = {.route = CLIENT_LEADER, .node = node};
+    int rc = client_ask(c, to, KEY_OFFSET_FOR_LEADER_EPOCH, &req, &resp, &a);
+    for (int32_t t = 0; !rc && t < resp.topics_n; t++) {
+        for (int32_t i = 0; i < resp.topics[t].partitions_n; i++) {
+            const struct kp_offset_for_leader_epoch_response_epoch_end_offset *r =
+                &resp.topics[t].partitions[i];
+            struct client_part *part = find(p, n, resp.topics[t].topic, r->partition);
+            if (!part)
+                continue;
+            answered(part, r->error_code);
+            if (r->error_code || r->end_offset < 0)
+                continue;
+            trim_of(part)->goal = SL_MIN(trim_of(part)->goal, r->end_offset);
+            part->offset = SL_MIN(part->offset, r->end_offset);
+        }
+    }
+    arena_free(&a);
+    return rc;
+}
+
+// DeleteRecords has no leader epoch, so it goes only to a leader that has just stated where the epoch ends.
+static int ask_trim(struct client *c, int32_t node, struct client_part **p, uint32_t n, bool committed)
+{
+    bool has_epochs = false;
+    for (uint32_t i = 0; i < n; i++)
+        has_epochs |= trim_of(p[i])->epoch >= 0;
+    if (!has_epochs)
+        return ask_delete(c, node, p, n, committed);
+    int rc = ask_epoch_ends(c, node, p, n);
+    uint32_t checked = 0;
+    for (uint32_t i = 0; i < n; i++) { // they move to the front, in their order
+        struct client_part *one = p[i];
+        if (!one->over || one->error)
+            continue;
+        one->over = false;
+        one->error = KERR_REQUEST_TIMED_OUT;
+        p[i] = p[checked];
+        p[checked++] = one;
+    }
+    return rc || !checked ? rc : ask_delete(c, node, p, checked, committed);
 }
 
 // ---- all of them ------------------------------------------------------------------------------------------------------
@@ -197,7 +274,8 @@ static int ask_all(struct client *c, struct client_part **p, uint32_t n, ask_fn 
     return lost;
 }
 
-static int run(struct client *c, struct client_part *parts, uint32_t n, ask_fn ask, bool committed)
+// `parts`: n structs of `size` bytes, each of which begins with a client_part.
+static int run(struct client *c, void *parts, size_t size, uint32_t n, ask_fn ask, bool committed)
 {
     struct client_part **p = calloc(n + 1, sizeof(*p));
     uint64_t deadline = client_deadline(c);
@@ -205,7 +283,7 @@ static int run(struct client *c, struct client_part *parts, uint32_t n, ask_fn a
     int rc = 0;
     SL_ASSERT(p);
     for (uint32_t i = 0; i < n; i++) {
-        p[i] = &parts[i];
+        p[i] = (struct client_part *)((char *)parts + i * size);
         p[i]->leader = -1;
         p[i]->over = false;
     }
@@ -233,15 +311,25 @@ static int run(struct client *c, struct client_part *parts, uint32_t n, ask_fn a
 
 int client_list_offsets(struct client *c, struct client_part *parts, uint32_t n, bool committed)
 {
-    return run(c, parts, n, ask_offsets, committed);
+    return run(c, parts, sizeof(*parts), n, ask_offsets, committed);
 }
 
 int client_list_log_offsets(struct client *c, struct client_part *parts, uint32_t n)
 {
-    return run(c, parts, n, ask_log_offsets, false);
+    return run(c, parts, sizeof(*parts), n, ask_log_offsets, false);
 }
 
 int client_delete_records(struct client *c, struct client_part *parts, uint32_t n)
 {
-    return run(c, parts, n, ask_delete, false);
+    return run(c, parts, sizeof(*parts), n, ask_delete, false);
+}
+
+int client_trim_list_ends(struct client *c, struct client_trim *trims, uint32_t n)
+{
+    return run(c, trims, sizeof(*trims), n, ask_trim_ends, false);
+}
+
+int client_trim_delete(struct client *c, struct client_trim *trims, uint32_t n)
+{
+    return run(c, trims, sizeof(*trims), n, ask_trim, false);
 }

@@ -1,6 +1,8 @@
 """Client commands alone free a cluster whose disks are all full, and work while high watermarks stand still."""
 
 import json
+import signal
+import subprocess
 import time
 
 from cases.cli import Cli
@@ -56,6 +58,42 @@ def trim_without_end(ctx):
     check("unverified" not in said, said)
 
 
+def trim_across_election(ctx):
+    """While the command waits for offsets 5 to 7, an election gives them to new records."""
+    c = Cluster(ctx, {"min.insync.replicas": 2, "sluice.reactors": 1})
+    c.add(CONTROLLER)
+    first, heir, bootstrap = (c.add(BROKER) for _ in range(3))
+    c.start()
+    c.create("t", 1, [first, heir])
+    for _ in range(5):
+        c.write("t", b"committed")
+    heir.stop()
+    c.until(lambda: c.partitions("t", first)[0].isr == [first.id], "a smaller ISR")
+    same(0, append(c, "t", 0, batch.encode([b"above"] * 3)), "error of Produce")
+
+    def offset(node, which):
+        with node.connect() as to:
+            return to.list_offset("t", 0, which)[2]
+
+    cli = Cli(ctx, bootstrap.bootstrap)
+    with subprocess.Popen([cli.program, "topic", "trim", "t", "--before", "end", "--yes", "--timeout", "120s"], env=cli.env,
+                          stdout=subprocess.DEVNULL) as command:
+        try:
+            c.until(lambda: offset(first, wire.EARLIEST) == 5, "the committed records to go")
+            command.send_signal(signal.SIGSTOP)
+            first.stop()
+            heir.start()
+            c.until(lambda: c.partitions("t", heir)[0].leader == heir.id, "an election")
+            first.start()
+            for _ in range(5):
+                c.write("t", b"new")
+            command.send_signal(signal.SIGCONT)
+            same(0, command.wait(120), "exit status")
+        finally:
+            command.kill()
+    same(["new"] * 5, cli.text("consume", "t", "--from", "start", "--to", "end").split(), "values")
+
+
 def all_full(ctx, partitions, *command):
     """One segment for each partition, filled with acks=1, under the default retention check and delete delay."""
     c = health.cluster(ctx)
@@ -105,4 +143,4 @@ def deletion(ctx):
 
 
 CASES = [trim_without_end]
-LONG = [trim, trim_one_partition, retention, retention_one_partition, deletion]
+LONG = [trim_across_election, trim, trim_one_partition, retention, retention_one_partition, deletion]

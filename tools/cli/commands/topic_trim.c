@@ -3,8 +3,10 @@
 // It has to work when disks are full. Then a high watermark may stand still, and a new leader does not even report it. So the
 // command goes by the ends of the leaders' logs. DeleteRecords refuses an offset above the high watermark: such a partition is
 // trimmed as far as possible, which frees its followers, and further once they have caught up. A partition that fails stops no other.
+// An election may truncate the records above the high watermark. Those that get their offsets next are not meant (client/trim.h).
 #include "tools/cli/commands/topic.h"
 
+#include "engine/client/trim.h"
 #include "tools/cli/when.h"
 
 enum { LEADER_WAIT_MS = 5000 };
@@ -17,11 +19,13 @@ struct trim {
         bool failed;        // and that was reported
         int64_t was, start; // the log start at first, and now
         int64_t end, goal;
+        int32_t epoch;   // of the leader that stated the end
         int64_t refused; // the lowest offset that was above the high watermark
     } * parts;
     uint32_t n;
     struct client_part *asked; // for one request: some of `parts`, in their order
     struct trim_part **of;     // which ones
+    struct client_trim *trims; // the same, for ask_with_epochs
     uint32_t asked_n;
 };
 
@@ -38,6 +42,20 @@ static struct client_part *include(struct trim *t, struct trim_part *p)
     t->asked[t->asked_n] =
         (struct client_part){.topic = t->topic, .partition = p->partition, .error = KERR_REQUEST_TIMED_OUT};
     return &t->asked[t->asked_n++];
+}
+
+static int ask_with_epochs(struct trim *t,
+                           int (*ask)(struct client *c, struct client_trim *trims, uint32_t n))
+{
+    for (uint32_t i = 0; i < t->asked_n; i++)
+        t->trims[i] = (struct client_trim){t->asked[i], t->of[i]->epoch, t->of[i]->goal};
+    int rc = ask(t->c->client, t->trims, t->asked_n);
+    for (uint32_t i = 0; i < t->asked_n; i++) {
+        t->asked[i] = t->trims[i].part;
+        t->of[i]->epoch = t->trims[i].epoch;
+        t->of[i]->goal = t->trims[i].goal;
+    }
+    return rc;
 }
 
 // ---- the plan -------------------------------------------------------------------------------------------------------------
@@ -74,6 +92,7 @@ static void list_offsets(struct trim *t, int64_t time)
             include(t, &t->parts[i])->time = time;
     // Only a leader may state the start: a replica that is behind has a lower one.
     int rc = time == CLIENT_EARLIEST ? client_list_offsets(t->c->client, t->asked, t->asked_n, false)
+             : time == CLIENT_LATEST ? ask_with_epochs(t, client_trim_list_ends)
                                      : client_list_log_offsets(t->c->client, t->asked, t->asked_n);
     if (rc)
         cli_lost(t->c, rc);
@@ -107,7 +126,7 @@ static bool plan(struct trim *t, const struct when *to)
     list_offsets(t, to->n);
     for (uint32_t i = 0; i < t->asked_n; i++)
         if (t->asked[i].offset >= 0) // otherwise all are older
-            t->of[i]->goal = t->asked[i].offset;
+            t->of[i]->goal = SL_MIN(t->asked[i].offset, t->of[i]->end);
     return true;
 }
 
@@ -125,12 +144,13 @@ static uint32_t delete_records(struct trim *t, bool halfway)
     for (struct trim_part *p = t->parts; p < t->parts + t->n; p++)
         if (is_open(p) && (!halfway || p->refused - p->start > 1))
             include(t, p)->offset = halfway ? p->start + (p->refused - p->start) / 2 : p->goal;
-    int rc = t->asked_n ? client_delete_records(t->c->client, t->asked, t->asked_n) : 0;
+    int rc = t->asked_n ? ask_with_epochs(t, client_trim_delete) : 0;
     if (rc)
         cli_lost(t->c, rc);
     for (uint32_t i = 0; i < t->asked_n; i++) {
         const struct client_part *a = &t->asked[i];
         struct trim_part *p = t->of[i];
+        p->refused = SL_MIN(p->refused, p->goal + 1);
         if (a->error == KERR_OFFSET_OUT_OF_RANGE) {
             p->refused = SL_MIN(p->refused, a->offset);
         } else if (a->error) {
@@ -141,21 +161,6 @@ static uint32_t delete_records(struct trim *t, bool halfway)
         }
     }
     return t->asked_n;
-}
-
-// A new leader may lack the records above the high watermark. Those that get their offsets next are not meant.
-static void lower_goals(struct trim *t)
-{
-    t->asked_n = 0;
-    for (struct trim_part *p = t->parts; p < t->parts + t->n; p++)
-        if (is_open(p))
-            include(t, p)->time = CLIENT_LATEST;
-    (void)client_list_log_offsets(t->c->client, t->asked, t->asked_n); // the next deletion reports what lasts
-    for (uint32_t i = 0; i < t->asked_n; i++) {
-        struct trim_part *p = t->of[i];
-        p->goal = t->asked[i].error ? p->goal : SL_MIN(p->goal, t->asked[i].offset);
-        p->refused = SL_MIN(p->refused, p->goal + 1);
-    }
 }
 
 static bool any_open(const struct trim *t)
@@ -174,8 +179,6 @@ static void delete_all(struct trim *t)
         for (uint32_t i = 0; i < t->n; i++)
             t->parts[i].refused = t->parts[i].goal;
         (void)delete_records(t, false);
-        if (any_open(t))
-            lower_goals(t);
         while (delete_records(t, true) && reactor_now(reactor_current()) < deadline)
             (void)delete_records(t, false); // it is usually just a moment behind
         if (!any_open(t) || !client_pause(t->c->client, tries, deadline))
@@ -218,6 +221,7 @@ int topic_trim(struct cli *c)
     struct trim t = {.c = c, .topic = c->args->rest[0]};
     t.asked = topic_parts(c, &m, &t.n);
     t.parts = arena_array(&c->arena, t.n + 1, sizeof(*t.parts));
+    t.trims = arena_array(&c->arena, t.n + 1, sizeof(*t.trims));
     t.of = arena_array(&c->arena, t.n + 1, sizeof(struct trim_part *));
     for (uint32_t i = 0; i < t.n; i++)
         t.parts[i] = (struct trim_part){.partition = t.asked[i].partition};
