@@ -7,6 +7,7 @@
 
 #include "engine/base/file_names.h"
 #include "engine/io/space.h"
+#include "engine/shard/disk_space.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
@@ -17,6 +18,7 @@ static const uint64_t HEADROOM_MAX =
     256 << 20; // of a twentieth of the volume, which a full one has to have free again
 static const uint64_t LOW_SPACE_MAX = 4ull << 30; // of a tenth of it
 static const uint64_t NO_SPACE_NS = 5000 * MS;    // for which a failed write shows that it is full
+static const uint64_t SPACE_AGE_NS = 2000 * MS;   // for which a measurement holds
 enum { PROBE_BYTES = 256 << 10, RELAPSES_MAX = 5 };
 
 static struct dir_health *dir_of(const struct shard *s)
@@ -72,10 +74,11 @@ void disk_watch_error(struct shard *s, int err)
     disk_watch_start(s);
 }
 
-static enum disk_space measure_space(const struct shard *s)
+static enum disk_space measure_space(const struct shard *s, uint64_t max_age_ns)
 {
     uint64_t total, usable;
-    if (io_space(s->cfg.dir, &total, &usable) || usable >= SL_MIN(total / 10, LOW_SPACE_MAX))
+    if (io_space_recent(s->cfg.dir, max_age_ns, &total, &usable) ||
+        usable >= SL_MIN(total / 10, LOW_SPACE_MAX))
         return DISK_SPACE_AMPLE;
     return usable < SL_MIN(total / 20, HEADROOM_MAX) ? DISK_SPACE_NONE : DISK_SPACE_LOW;
 }
@@ -86,7 +89,12 @@ enum disk_space disk_watch_space(const struct shard *s)
     uint64_t failed_at = s->disk.health ? dir_of(s)->no_space_at : s->disk.no_space_at;
     if ((failed_at && since(s, failed_at) < NO_SPACE_NS) || (s->disk.health && dir_of(s)->state == DIR_FULL))
         return DISK_SPACE_NONE;
-    return measure_space(s);
+    return measure_space(s, SPACE_AGE_NS);
+}
+
+bool disk_watch_was_short(const struct shard *s)
+{
+    return disk_watch_space(s) != DISK_SPACE_AMPLE || measure_space(s, UINT64_MAX) != DISK_SPACE_AMPLE;
 }
 
 // ---- probes -----------------------------------------------------------------------------------------------------------------
@@ -123,7 +131,7 @@ static void probe(struct shard *s)
     if (SL_CANARY(SICK_DISK_REJOINS))
         d->trouble_at = 0;
     else if (since(s, began) >= s->disk.health->stall_ns ||
-             (d->state == DIR_FULL && measure_space(s) == DISK_SPACE_NONE))
+             (d->state == DIR_FULL && measure_space(s, UINT64_MAX) == DISK_SPACE_NONE))
         d->trouble_at = reactor_now(s->r);
 }
 

@@ -5,6 +5,7 @@
 // one fiber, so that a file system that is slow at it holds up nothing else. On a full disk neither waits.
 #include "engine/shard/scrub.h"
 #include "engine/io/expiry_clock.h"
+#include "engine/shard/disk_space.h"
 #include "engine/shard/producer_limit.h"
 #include "engine/shard/shard_private.h"
 
@@ -59,7 +60,7 @@ static void retention_again(struct shard *s)
 static void retention_fiber(void *arg)
 {
     struct shard *s = arg;
-    s->env.short_of_space = s->follower_is_full || disk_watch_space(s) != DISK_SPACE_AMPLE;
+    s->env.short_of_space = s->follower_is_full || disk_watch_was_short(s);
     s->follower_is_full = false;
     (void)shard_sweep(s, retain_one, NULL);
     s->retaining = false;
@@ -145,8 +146,10 @@ static void trash_tick(struct timer *t)
 // ---- space that is short ----------------------------------------------------------------------------------------------------
 void upkeep_watch_space(struct shard *s)
 {
-    if (!s->space.armed && s->journal && !s->stopping && !s->env.failed)
-        timer_set(s->r, &s->space, reactor_now(s->r) + SPACE_LOOK_MS * MS);
+    if (s->space.armed || !s->journal || s->stopping || s->env.failed)
+        return;
+    (void)disk_watch_space(s); // starts the measurement that the tick reads
+    timer_set(s->r, &s->space, reactor_now(s->r) + SPACE_LOOK_MS * MS);
 }
 
 // A follower drops records by age only behind its leader, so the leader of one on a full disk hurries too.

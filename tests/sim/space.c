@@ -9,6 +9,11 @@ int io_space(const char *path, uint64_t *total, uint64_t *usable)
     return -ENOENT;
 }
 
+int io_space_recent(const char *path, uint64_t max_age_ns, uint64_t *total, uint64_t *usable)
+{
+    return io_space(path, total, usable);
+}
+
 int io_device(const char *path, uint64_t *device)
 {
     *device = 0;
