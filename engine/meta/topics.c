@@ -246,7 +246,7 @@ static void create_one(struct meta *m, struct meta_create *c, struct meta_create
         meta_fill_internal(m->cfg, t, &d);
     if (check_configs(m, t, &needs) ||
         (t->assignments ? check_assignments(m, t, needs) : check_numbers(m, t, c->auto_create, needs)) ||
-        check_guard_rails(m, t, c->auto_create))
+        check_guard_rails(m, t))
         return;
     if (mutations_count(m, &c->quota,
                         (uint32_t)t->out_partitions)) { // also of what is only validated, as upstream
