@@ -16,7 +16,7 @@ static const struct section OWN[] = {
                     "slow_controller unclean_ broker_"},
     {"Groups and transactions", "groups transactional_ coordinator_ share_"},
     {"Connections and security", "net_ logins_ oauth_ sessions_ denied_ tls_"},
-    {"Limits and response memory", "limit_ resource_ stuck response_ fetch_"},
+    {"Limits and response memory", "limit_ resource_ stuck response_ fetch_ new_producer_ producer_"},
     {"Clock", "clock_"},
     {"The journal and syncs", "commit_ journal_ dirty_ deferred_ appends_ checkpoint fsyncs_ dsync_ linked_"},
     {"Disks and log directories", "disk log_dir offline_ full_ stalled_ replicas_waiting oldest_write"},

@@ -336,7 +336,11 @@ static void second_owner_and_clean_end(void **state)
     assert_int_equal(stat(path, &st), 0);
     run(&b, close_only);
     bench_stop(&b);
+    snprintf(path, sizeof(path), "%s/t-0", b.dir);
+    assert_int_equal(mkdir(path, 0700), 0);
     assert_int_equal(in_child(b.dir), 2); // never formatted: what is there is not ours
+    assert_int_equal(rmdir(path), 0);
+    assert_int_equal(in_child(b.dir), 0); // the locks and the mark of a clean shutdown are no content
     snprintf(cmd, sizeof(cmd), "rm -r '%s'", b.dir);
     assert_int_equal(system(cmd), 0);
 }
