@@ -20,7 +20,7 @@
 #define IDLE_NS    SECOND                          // allowed between two requests
 #define STALLED_NS (5 * SECOND)                    // allowed for 16 KiB; at most a fifth of head_ns
 enum { QUEUED_MAX = 1024, DESCRIPTORS_PART = 16 }; // further ones wait in the kernel's backlog
-enum { STACK = 256 << 10, SOCKETS = 2, BACKLOG = 1024, DRAIN_MAX = 4 << 20, TLS_HANDSHAKE_RECORD = 22 };
+enum { STACK = 256 << 10, SOCKETS = 2, BACKLOG = 2048, DRAIN_MAX = 4 << 20, TLS_HANDSHAKE_RECORD = 22 };
 enum { JOINED_MAX = 16 << 10 }; // a body up to this size leaves with its head, in one packet or TLS record
 
 struct peer {
