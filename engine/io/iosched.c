@@ -76,7 +76,8 @@ static uint64_t start_at(struct iosched *s, enum io_class cls, uint64_t bytes)
     // Without commits nobody is in the way but the next one, which should not find a long queue.
     uint64_t most = SL_MIN(iosched_piece_max(s), 2U * IOSCHED_CALM_BYTES);
     // As a reader does, a copy overlaps two pieces if the allowed rate has room: with one, the round trip would limit it.
-    if (cls == IO_CATCH_UP)
+    // Not on a disk that takes many round trips for one piece, where the second would only double the commits' wait.
+    if (cls == IO_CATCH_UP && disk_depth(s->disk) >= IOSCHED_CALM_BYTES / 2)
         most = SL_CANARY(CATCH_UP_WITHOUT_FLOOR) ? IOSCHED_CALM_BYTES : 2ULL * iosched_piece_max(s);
     if (q->transfers && (q->transfers >= IOSCHED_CALM_TRANSFERS || q->bytes + bytes > most))
         return UINT64_MAX;
