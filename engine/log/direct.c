@@ -261,7 +261,8 @@ static void range_write_piece(void *arg)
     struct direct *x = arg;
     struct iosched *sched = &x->l->env->sched;
     uint32_t most = SL_MAX(iosched_write_max(sched, IO_CATCH_UP), iosched_piece_max(sched));
-    uint32_t bytes = SL_MIN(x->to - x->at, most);
+    uint32_t bytes =
+        SL_MIN(x->to - x->at, SL_CANARY(CATCH_UP_WITHOUT_FLOOR) ? (uint32_t)IOSCHED_CALM_BYTES : most);
     x->transfer = (x->l->priority == LOG_AWAITED ? iosched_begin : iosched_wait)(sched, IO_CATCH_UP, bytes);
     if (x->l->env->failed)
         range_done(&x->op, x->l->env->failed);
