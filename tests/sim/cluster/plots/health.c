@@ -31,6 +31,17 @@ static void find_full(struct stage *s, const char *replicas)
 {
     if (!stage_create_at(s, "1", "new", replicas, "1"))
         run_fail(s->r, "new is not created");
+    // If these records needed a new block, the metadata log has just freed a part of its reserve, and the log may have got that.
+    bool found_space = false;
+    stage_pass(s, 20 * MS);
+    for (int32_t id = 1; id <= 3; id++) {
+        if (stage_node(s, id)->ails && inside_log(stage_node(s, id), "new", 0)) {
+            fill(s, id, true);
+            found_space = true;
+        }
+    }
+    if (found_space && !stage_create_at(s, "1", "newer", replicas, "1"))
+        run_fail(s->r, "newer is not created");
 }
 
 static void stays(struct stage *s, const char *topic, uint64_t ns)
