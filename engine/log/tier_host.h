@@ -37,7 +37,7 @@ struct tier_host {
     uint32_t reads_max;    // downloads of each shard at a time, and searches by time: each has a fiber
     uint32_t block_bytes;  // TIER_BLOCK_BYTES, or less in tests
     uint64_t interval_ns;  // between two looks at a log
-    _Atomic enum tier_standing standing; // set by engine/meta/tier_keeper.h
+    _Atomic enum tier_standing standing; // set by engine/meta/tier/keeper.h
     // False: the metadata has no such partition. `settings`, unless NULL, gets the topic's own, as in tier_footer.h.
     bool (*facts)(struct reactor *r, const struct log *l, struct tier_facts *out, struct sbuf *settings);
     // Fiber. True: the reactor's metadata, and its logs' settings, have all that was committed before the call.

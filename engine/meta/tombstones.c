@@ -9,7 +9,7 @@
 #include "engine/log/tier_host.h"
 #include "engine/meta/meta_private.h"
 #include "engine/meta/replica_needs.h"
-#include "engine/meta/tier_catalog.h"
+#include "engine/meta/tier/catalog.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -10,7 +10,7 @@
 #include "engine/shard/producer_limit.h"
 #include "engine/io/shortage.h"
 #include "engine/io/space.h"
-#include "engine/meta/tier_keeper.h"
+#include "engine/meta/tier/keeper.h"
 
 #include <errno.h>
 #include <stdatomic.h>

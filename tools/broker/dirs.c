@@ -10,7 +10,7 @@
 #include "engine/log/recover/recover.h"
 #include "engine/log/recover/sizes.h"
 #include "engine/meta/dir_moves.h"
-#include "engine/meta/tiered.h"
+#include "engine/meta/tier/foreign.h"
 #include "engine/meta/node/incarnation.h"
 #include "engine/shard/start.h"
 #include "tools/broker/generations.h"

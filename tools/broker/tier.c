@@ -5,9 +5,9 @@
 #include "engine/bucket/bucket.h"
 #include "engine/log/format/tier_footer.h"
 #include "engine/meta/node/node.h"
-#include "engine/meta/tier_binding.h"
+#include "engine/meta/tier/binding.h"
 #include "engine/meta/replica_needs.h"
-#include "engine/meta/tier_keeper.h"
+#include "engine/meta/tier/keeper.h"
 
 #include <errno.h>
 #include <stdio.h>

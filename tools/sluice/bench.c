@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "bench/load/about.h"
-#include "bench/load/compare.h"
+#include "bench/load/compare/compare.h"
 #include "bench/load/input.h"
 #include "bench/load/load.h"
 #include "bench/load/merge.h"

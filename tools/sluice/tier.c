@@ -15,7 +15,7 @@
 #include "engine/config/config_tier.h"
 #include "engine/client/program.h"
 #include "engine/io/fiber.h"
-#include "engine/meta/tier_restore.h"
+#include "engine/meta/tier/restore.h"
 #include "tools/sluice/command.h"
 
 void tier_out_id(struct out *o, const struct sl_uuid *id)

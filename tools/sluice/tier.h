@@ -3,7 +3,7 @@
 #ifndef SLUICE_TOOLS_SLUICE_TIER_H
 #define SLUICE_TOOLS_SLUICE_TIER_H
 
-#include "engine/meta/tier_survey.h"
+#include "engine/meta/tier/survey.h"
 #include "tools/cli/out.h"
 
 enum { TIER_EXIT_FAILED = 1, TIER_EXIT_UNABLE = 2 };

@@ -12,7 +12,7 @@
 #include "engine/batch/legacy.h"
 #include "engine/bucket/backend.h"
 #include "engine/io/fiber.h"
-#include "engine/meta/tier_binding.h"
+#include "engine/meta/tier/binding.h"
 
 enum { GET_BYTES = 8 << 20 };
 

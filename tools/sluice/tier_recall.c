@@ -1,4 +1,4 @@
-// `sluice tier recall` opens the directories for engine/meta/tier_recall.h, reports the result, and removes
+// `sluice tier recall` opens the directories for engine/meta/tier/recall.h, reports the result, and removes
 // the embedded store.
 #include "tools/sluice/tier.h"
 
@@ -13,8 +13,8 @@
 #include "engine/io/fiber.h"
 #include "engine/io/space.h"
 #include "engine/log/journal/store.h"
-#include "engine/meta/tier_recall.h"
-#include "engine/meta/tier_restore.h"
+#include "engine/meta/tier/recall.h"
+#include "engine/meta/tier/restore.h"
 #include "tools/cli/logfile.h"
 
 enum { DIRS_MAX = 64, LOCK_WAIT_MS = 1000, PATH_BYTES = 1600 };

@@ -1,7 +1,7 @@
 // Any bytes as generators' results, with a form feed between two files: what merges must give valid JSON and a report. The bytes are
 // also a histogram, a payload file and a list of bounds.
 #include "bench/load/bounds.h"
-#include "bench/load/compare.h"
+#include "bench/load/compare/compare.h"
 #include "bench/load/input.h"
 #include "bench/load/merge.h"
 #include "bench/load/payloads.h"

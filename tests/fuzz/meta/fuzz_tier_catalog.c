@@ -1,6 +1,6 @@
 // A topic's description, its key, and a node's file that names its store. What is accepted is printed again as it was.
-#include "engine/meta/tier_binding.h"
-#include "engine/meta/tier_catalog.h"
+#include "engine/meta/tier/binding.h"
+#include "engine/meta/tier/catalog.h"
 
 #include <stdlib.h>
 #include <string.h>

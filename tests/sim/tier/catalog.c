@@ -2,7 +2,7 @@
 #include "tests/sim/tier/tiering_private.h"
 
 #include "engine/base/crc32c.h"
-#include "engine/meta/tier_catalog.h"
+#include "engine/meta/tier/catalog.h"
 
 static const char *below_area(const char *key)
 {

@@ -9,7 +9,7 @@
 #include "engine/io/fiber.h"
 #include "engine/log/aborted.h"
 #include "engine/log/format/txnindex.h"
-#include "engine/meta/tier_recall.h"
+#include "engine/meta/tier/recall.h"
 #include "tests/sim/cluster/cluster.h"
 #include "tests/sim/alarms.h"
 

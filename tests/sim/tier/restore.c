@@ -6,7 +6,7 @@
 
 #include "engine/bucket/bucket.h"
 #include "engine/io/fiber.h"
-#include "engine/meta/tier_restore.h"
+#include "engine/meta/tier/restore.h"
 #include "proto/gen/init_producer_id_request.h"
 #include "proto/gen/init_producer_id_response.h"
 #include "proto/gen/keys.h"

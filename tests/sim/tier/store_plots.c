@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "engine/base/canary.h"
-#include "engine/meta/tier_catalog.h"
+#include "engine/meta/tier/catalog.h"
 
 static void await_rest(struct stage *s)
 {

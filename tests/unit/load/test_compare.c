@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "bench/load/about.h"
-#include "bench/load/compare_result.h"
+#include "bench/load/compare/result.h"
 #include "bench/load/plot.h"
 #include "bench/load/run.h"
 #include "engine/base/json.h"

@@ -7,7 +7,7 @@
 
 #include <math.h>
 
-#include "bench/load/compare_result.h"
+#include "bench/load/compare/result.h"
 #include "engine/base/rand.h"
 
 struct noise {

@@ -1,12 +1,12 @@
-// See tier_keeper.h. An image does not outlast a request, so the fiber copies what it needs from one before it makes any.
-#include "engine/meta/tier_keeper.h"
+// See keeper.h. An image does not outlast a request, so the fiber copies what it needs from one before it makes any.
+#include "engine/meta/tier/keeper.h"
 
 #include "engine/base/canary.h"
 #include "engine/base/crc32c.h"
 #include "engine/base/must.h"
 #include "engine/log/format/tier_name.h"
 #include "engine/meta/meta_private.h"
-#include "engine/meta/tier_binding.h"
+#include "engine/meta/tier/binding.h"
 
 #include <errno.h>
 #include <stdio.h>

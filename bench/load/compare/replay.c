@@ -1,5 +1,5 @@
 // The sessions that replay a recording, on two clusters or on one.
-#include "bench/load/compare_private.h"
+#include "bench/load/compare/compare_private.h"
 
 #include <math.h>
 

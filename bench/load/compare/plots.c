@@ -1,5 +1,5 @@
 // This file chooses a load's plots. No text in them comes from a user or a broker.
-#include "bench/load/compare_result.h"
+#include "bench/load/compare/result.h"
 
 #include "bench/load/plot.h"
 

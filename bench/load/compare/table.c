@@ -1,5 +1,5 @@
 // This file makes the rows of a comparison, and prints them for a terminal.
-#include "bench/load/compare_result.h"
+#include "bench/load/compare/result.h"
 
 #include <math.h>
 #include <string.h>

@@ -1,5 +1,5 @@
-// See tier_survey.h.
-#include "engine/meta/tier_survey.h"
+// See survey.h.
+#include "engine/meta/tier/survey.h"
 
 #include "engine/base/must.h"
 #include "engine/base/sort.h"

@@ -5,7 +5,7 @@
 //   T16  It writes only to a folder that has topics of its metadata, or describes no others. It claims the folder first.
 //   T20  It then describes each tiered topic there, and again after each change.
 //
-// Every broker does all of this, so none depends on another's release or access to the store. The keys are in tier_catalog.h.
+// Every broker does all of this, so none depends on another's release or access to the store. The keys are in catalog.h.
 #ifndef SLUICE_ENGINE_META_TIER_KEEPER_H
 #define SLUICE_ENGINE_META_TIER_KEEPER_H
 

@@ -3,7 +3,7 @@
 #ifndef SLUICE_BENCH_LOAD_COMPARE_H
 #define SLUICE_BENCH_LOAD_COMPARE_H
 
-#include "bench/load/compare_result.h"
+#include "bench/load/compare/result.h"
 
 struct link_security;
 struct replay;

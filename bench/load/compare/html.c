@@ -1,5 +1,5 @@
 // This file prints a result as one HTML page, which is also well-formed XML. It has no scripts, and loads nothing.
-#include "bench/load/compare_result.h"
+#include "bench/load/compare/result.h"
 
 #include <string.h>
 

@@ -1,5 +1,5 @@
 // This file prints a comparison as JSON.
-#include "bench/load/compare_result.h"
+#include "bench/load/compare/result.h"
 
 #include <math.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 #ifndef SLUICE_BENCH_LOAD_COMPARE_PRIVATE_H
 #define SLUICE_BENCH_LOAD_COMPARE_PRIVATE_H
 
-#include "bench/load/compare.h"
+#include "bench/load/compare/compare.h"
 #include "bench/load/run.h"
 
 // One load on one cluster, with topics of its own.
@@ -36,11 +36,11 @@ int compare_check_faults(const struct conduct *c, void *contender);
 // Prints why the contender's run failed, and keeps that for the report. Returns 1.
 int compare_fail(const struct contender *k, const char *why);
 
-// compare_output.c
+// output.c
 // Adds what the configuration knows to the result, and writes the table, the page and the JSON.
 int compare_present(const struct compare_config *config, struct comparison *result);
 
-// compare_replay.c
+// replay.c
 // Before anything is created: refuses the recording's source and disks without room, and prepares the replay for the clusters.
 int compare_replay_admit(struct session *s);
 // Searches each cluster's largest scale, in alternating steps, and then compares both in rounds at the larger one.

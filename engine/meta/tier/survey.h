@@ -4,7 +4,7 @@
 #define SLUICE_ENGINE_META_TIER_SURVEY_H
 
 #include "engine/log/format/tier_footer.h"
-#include "engine/meta/tier_catalog.h"
+#include "engine/meta/tier/catalog.h"
 
 struct survey_partition {
     int32_t partition;

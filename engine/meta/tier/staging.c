@@ -1,5 +1,5 @@
-// See tier_staging.h. The staged .log appears last and is renamed first, so it is there only with all of its other files.
-#include "engine/meta/tier_staging.h"
+// See staging.h. The staged .log appears last and is renamed first, so it is there only with all of its other files.
+#include "engine/meta/tier/staging.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -11,7 +11,7 @@
 #define SLUICE_ENGINE_META_TIER_RECALL_H
 
 #include "engine/log/format/textfiles.h"
-#include "engine/meta/tier_survey.h"
+#include "engine/meta/tier/survey.h"
 
 struct store;
 

@@ -5,14 +5,14 @@
 // Written in this order, each durable before the next:
 //   FIRST/sluice.tier.d/restored                        unless it takes over; FIRST is the first of log.dirs
 //   META/__cluster_metadata-0/00000000000000000000.log  FeatureLevel, ProducerIds, then Topic, Config and Partition of each topic
-//   META/sluice.remote.store                            tier_binding.h
+//   META/sluice.remote.store                            binding.h
 //   FIRST/meta.properties, META/meta.properties         of data format 5
 // A broker refuses the directories until the last is there.
 #ifndef SLUICE_ENGINE_META_TIER_RESTORE_H
 #define SLUICE_ENGINE_META_TIER_RESTORE_H
 
-#include "engine/meta/tier_binding.h"
-#include "engine/meta/tier_survey.h"
+#include "engine/meta/tier/binding.h"
+#include "engine/meta/tier/survey.h"
 
 #define TIER_RETENTION_UNKNOWN INT64_MIN
 

@@ -1,5 +1,5 @@
-// See tiered.h.
-#include "engine/meta/tiered.h"
+// See foreign.h.
+#include "engine/meta/tier/foreign.h"
 
 #include "engine/base/canary.h"
 #include "engine/base/file_names.h"

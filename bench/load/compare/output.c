@@ -1,5 +1,5 @@
 // This file writes the reports of a session and of a single run.
-#include "bench/load/compare_private.h"
+#include "bench/load/compare/compare_private.h"
 
 #include <errno.h>
 #include <string.h>

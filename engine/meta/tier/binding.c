@@ -1,5 +1,5 @@
-// See tier_binding.h.
-#include "engine/meta/tier_binding.h"
+// See binding.h.
+#include "engine/meta/tier/binding.h"
 
 #include "engine/io/fiber.h"
 

@@ -1,5 +1,5 @@
-// See tier_restore.h.
-#include "engine/meta/tier_restore.h"
+// See restore.h.
+#include "engine/meta/tier/restore.h"
 
 #include "engine/base/canary.h"
 #include "engine/base/must.h"

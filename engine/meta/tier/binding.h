@@ -2,14 +2,14 @@
 //
 // TIER_BINDING_FILE lies beside the metadata log's directory, and has these lines:
 //   store=NAME      where the node last found its records: tier_store_name
-//   owner=OWNER     its cluster's name in the store (tier_catalog.h), or "unknown"
+//   owner=OWNER     its cluster's name in the store (catalog.h), or "unknown"
 //   restored=true   only from a restore until the broker has found its topics in the store
 // The file is a hint: without it the store has to show the node's topics.
 #ifndef SLUICE_ENGINE_META_TIER_BINDING_H
 #define SLUICE_ENGINE_META_TIER_BINDING_H
 
 #include "engine/base/file_names.h"
-#include "engine/meta/tier_catalog.h"
+#include "engine/meta/tier/catalog.h"
 
 #define TIER_EMBEDDED TIER_OWN_DIR "/store"
 #define TIER_RESTORED TIER_OWN_DIR "/restored"

@@ -127,7 +127,7 @@ static inline uint32_t compare_sides(const struct comparison *c)
     return c->alone ? 1 : 2;
 }
 
-// ---- compare_result.c: collecting -----------------------------------------------------------------------------------
+// ---- result.c: collecting -------------------------------------------------------------------------------------------
 // Without a name it takes the plan's.
 struct compare_load *compare_new_load(struct comparison *c, const char *name, const struct plan *plan);
 // Keeps a run's JSON, and from a cluster's first run its facts.
@@ -137,7 +137,7 @@ void compare_keep_round(struct comparison *c, uint32_t load, uint32_t side, cons
 // Frees what it holds, but not `c`.
 void compare_free(struct comparison *c);
 
-// ---- compare_figures.c: judging -------------------------------------------------------------------------------------
+// ---- figures.c: judging ---------------------------------------------------------------------------------------------
 // The rounds that all sides have finished. Nothing else is presented.
 uint32_t compare_rounds(const struct comparison *c, const struct compare_load *load);
 bool compare_is_ramp(const struct comparison *c, const struct compare_load *load);
@@ -182,7 +182,7 @@ void compare_notes(const struct comparison *c, struct sbuf *out);
 // 'A' or 'B' if only that side syncs before it acknowledges, else 0.
 char compare_only_synced(const struct comparison *c);
 
-// ---- compare_table.c ------------------------------------------------------------------------------------------------
+// ---- table.c --------------------------------------------------------------------------------------------------------
 // Cells are label, A, B, ratio and verdict, never NULL, not escaped, and valid during the call.
 // A COMPARE_SECTION has a load's name and description, and the kinds after it have one sentence.
 enum { COMPARE_CELLS = 5 };

@@ -38,7 +38,7 @@ int staged_verify(const struct staged *s, int64_t expected);
 // Calls `fn` with each batch of any segment file, until that returns non-zero: positive to end well. -EBADMSG: a batch is not whole.
 int staged_each_batch(const char *path,
                       int (*fn)(void *arg, const uint8_t *batch, const struct batch_info *b), void *arg);
-// `set_time`: as in tier_recall.h.
+// `set_time`: as in recall.h.
 int staging_begin(struct staging *w, const struct staged *s, int (*set_time)(const char *path, int64_t ms));
 // Of the whole batches at `p`, appends those in [base, end). -EBADMSG: they are not whole, or a CRC does not match.
 int staging_add(struct staging *w, const uint8_t *p, size_t n);

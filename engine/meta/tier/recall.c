@@ -1,5 +1,5 @@
-// See tier_recall.h.
-#include "engine/meta/tier_recall.h"
+// See recall.h.
+#include "engine/meta/tier/recall.h"
 
 #include "engine/base/canary.h"
 #include "engine/base/file_names.h"
@@ -7,8 +7,8 @@
 #include "engine/batch/legacy.h"
 #include "engine/log/format/tier_file.h"
 #include "engine/log/recover/points.h"
-#include "engine/meta/tier_binding.h"
-#include "engine/meta/tier_staging.h"
+#include "engine/meta/tier/binding.h"
+#include "engine/meta/tier/staging.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,5 +1,5 @@
 // This file keeps what a report needs of each run.
-#include "bench/load/compare_result.h"
+#include "bench/load/compare/result.h"
 
 #include <math.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "bench/load/compare_private.h"
+#include "bench/load/compare/compare_private.h"
 
 #include <spawn.h>
 #include <stdarg.h>

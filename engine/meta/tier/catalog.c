@@ -1,5 +1,5 @@
-// See tier_catalog.h.
-#include "engine/meta/tier_catalog.h"
+// See catalog.h.
+#include "engine/meta/tier/catalog.h"
 
 #include "engine/base/bytes.h"
 #include "engine/base/crc32c.h"
