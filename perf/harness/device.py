@@ -1,6 +1,5 @@
 """What the block device under a broker did, by the kernel's counters."""
 
-import contextlib
 import dataclasses
 import os
 import pathlib
@@ -10,6 +9,7 @@ import time
 import urllib.request
 from typing import Any
 
+from . import proc
 from .subjects import Subject, is_upstream
 
 Result = dict[str, Any]
@@ -27,28 +27,21 @@ class Sample:
     flushes: int = 0
     read: int = 0
     prefault_s: float = 0  # the part of cpu_s in which Sluice touched new memory
-
-
-def thread_seconds(pid: int) -> dict[str, float]:
-    """The CPU time of each thread, by "ID NAME"."""
-    found = {}
-    for task in pathlib.Path(f"/proc/{pid}/task").iterdir():
-        with contextlib.suppress(OSError):  # io_uring's workers come and go
-            name = "reactor-0" if task.name == str(pid) else (task / "comm").read_text().strip()
-            found[f"{task.name} {name}"] = int((task / "schedstat").read_text().split()[0]) / 1e9
-    return found
+    compiler_s: float = 0  # of a JVM's compilers, which end their work some day, and so are no part of cpu_s
 
 
 def sample(subject: Subject) -> Sample:
-    now = sample_directory(subject.broker.dir, subject.reading().cpu_s)
-    if not is_upstream(subject.name):
-        now.prefault_s = sum(s for thread, s in thread_seconds(subject.broker.pid).items() if thread.endswith(" prefault"))
+    now = sample_directory(subject.broker.dir, subject.cpu_seconds())
+    if is_upstream(subject.name):
+        now.compiler_s = proc.named_seconds(subject.broker.pid, *proc.COMPILERS)
+        now.cpu_s -= now.compiler_s
+    else:
+        now.prefault_s = proc.named_seconds(subject.broker.pid, "prefault")
     return now
 
 
-def sample_directory(directory: pathlib.Path, cpu_s: float) -> Sample:
-    dirty_kib = re.findall(r"^(?:Dirty|Writeback): +(\d+)", pathlib.Path("/proc/meminfo").read_text(), re.M)
-    now = Sample(time.monotonic(), cpu_s, sum(map(int, dirty_kib)) << 10)
+def sample_directory(directory: pathlib.Path, cpu_s: float = 0) -> Sample:
+    now = Sample(time.monotonic(), cpu_s, proc.dirty_bytes())
     device = directory.stat().st_dev
     path = pathlib.Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
     if path.exists():
@@ -68,7 +61,11 @@ def sync(subject: Subject) -> None:
     """Sluice caches writes in its own memory, which a sync of the file system does not reach."""
     while subject.durability == "write-cached" and at_risk_bytes(subject):
         time.sleep(0.02)
-    subprocess.run(["sync", "--file-system", subject.broker.dir], check=True, timeout=300)
+    sync_directory(subject.broker.dir)
+
+
+def sync_directory(directory: pathlib.Path) -> None:
+    subprocess.run(["sync", "--file-system", directory], check=True, timeout=300)
 
 
 def rest(subject: Subject) -> None:
@@ -91,7 +88,11 @@ def evict(subject: Subject, topic: str) -> None:
         subject.broker.stop()
         subject.broker.start()
     sync(subject)
-    for path in subject.broker.segments(topic):
+    drop_pages(subject.broker.segments(topic))
+
+
+def drop_pages(paths: list[pathlib.Path]) -> None:
+    for path in paths:
         with path.open("rb") as segment:
             os.posix_fadvise(segment.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
@@ -101,6 +102,8 @@ def costs(first: Sample, last: Sample, produced: int) -> Result:
     result = {"cores": (last.cpu_s - first.cpu_s) / seconds, "device_read_mb_per_s": (last.read - first.read) / 1e6 / seconds}
     if last.prefault_s:
         result["prefault_cores"] = (last.prefault_s - first.prefault_s) / seconds
+    if last.compiler_s:
+        result["compiler_cores"] = (last.compiler_s - first.compiler_s) / seconds
     if written and produced:
         result |= {"writes_per_s": max(last.writes - first.writes, 0) / seconds, "flushes_per_s": (last.flushes - first.flushes) / seconds,
                    "device_mb_per_s": written / 1e6 / seconds, "amplification": written / produced}

@@ -58,6 +58,9 @@ STEPS = {
        for codec in CODECS},
     "small": Step("acknowledged", "100 B records", shared(24), acknowledged("record.bytes=100")),
     "batch-128k": Step("acknowledged", "128 KB batches", shared(24), acknowledged("batch.bytes=128000")),
+    "commits-10": Step("other", "10,000 offsets/s for 1,000 groups, 10 in a commit", shared(12), sustained.commits(10)),
+    "commits-1": Step("other", "10,000 offsets/s for 1,000 groups, 1 in a commit", shared(12), sustained.commits(1)),
+    "many-partitions": Step("other", "10,000 idle partitions", shared(12), sustained.many_partitions),
     "restart": Step("other", "`kill -9` at full load on 1,000 partitions", shared(1000), sustained.restart),
 }
 

@@ -3,21 +3,19 @@
 A load is measured in a window after its warm-up, without a pause between the two, in which the broker would catch up on write-back.
 """
 
-import json
 import mmap
 import os
-import pathlib
 import re
 import subprocess
-import tempfile
 import time
 import uuid
 from collections.abc import Callable
 from typing import NamedTuple
 
-from . import steps
+from lib import wire
+
+from . import bench, proc, steps
 from .device import Result, Sample, costs, is_writing, rest, sample, sync
-from .lib_clients import wire
 from .subjects import Subject, is_upstream
 
 
@@ -57,27 +55,19 @@ def stored_records(subject: Subject, topic: Topic) -> int:
 
 def sampled_load(run: steps.Runner, subject: Subject, args: list[str], seconds: float) -> tuple[Result, list[tuple[bool, Sample]]]:
     """Runs `sluice bench`, and takes a sample at each of its progress lines: (the result, [(in the warm-up, sample)])."""
-    if run.left() < seconds + 3:
-        raise steps.Skipped(f"{run.left():.0f} s left, {seconds:.0f} needed")
-    command = ["timeout", f"{seconds * 3 + 90:.0f}", "taskset", "-c", run.load_cpus, run.sluice, "bench", "--json", "-",
-               f"brokers={subject.address}", *args]
-    samples, messages = [], []
-    with tempfile.TemporaryFile("w+") as out:
-        with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.PIPE, text=True) as load:
-            try:
-                for line in load.stderr or ():
-                    if progress := PROGRESS.match(line):
-                        samples.append((bool(progress[1]), sample(subject)))
-                    elif line.strip():
-                        messages.append(line)
-            except BaseException:
-                load.terminate()
-                raise
-        out.seek(0)
-        if load.returncode:
-            faults = re.findall(r'"faults\w*": {.*?}', out.read())
-            raise RuntimeError(f"sluice bench ended with {load.returncode}: {''.join(messages)[-1000:]} {faults}")
-        return json.load(out), samples
+    samples, wrapper = [], ["timeout", round(run.limit(seconds)), *run.wrapper]
+    with bench.Load(run.build, subject.address, *args, wrapper=wrapper, progress=True) as load:
+        try:
+            for line in load.process.stderr or ():
+                if progress := PROGRESS.match(line):
+                    samples.append((bool(progress[1]), sample(subject)))
+                else:
+                    load.errors.write(line)
+        except BaseException:
+            load.process.terminate()  # `timeout` passes this signal on, but not SIGKILL
+            load.process.wait()
+            raise
+        return load.result(), samples
 
 
 def steady_load(run: steps.Runner, subject: Subject, args: list[str], seconds: float, warm: float, on_disk: bool = False) -> Result:
@@ -148,7 +138,7 @@ def full(keys: str = "", groups: int = 0, share: float = 1.0) -> Load:
 def start_write_back(run: steps.Runner, subject: Subject, args: list[str]) -> None:
     """Produces until the kernel writes dirty pages in the background. Before that, the disk's rate would count as 0."""
     for _ in range(30):
-        pages = dict(line.split() for line in pathlib.Path("/proc/vmstat").read_text().splitlines())
+        pages = proc.fields("/proc/vmstat")
         if int(pages["nr_dirty"]) + int(pages["nr_writeback"]) > 0.9 * int(pages["nr_dirty_background_threshold"]) and is_writing(subject):
             return
         run.bench(subject, [*args, "group=", "consumers=0", f"duration.s={run.scale * 0.4:.3f}"], run.scale)
@@ -204,13 +194,9 @@ def restart(run: steps.Runner, subject: Subject, topic: Topic) -> Result:
     """`kill -9` at full load on 1,000 partitions, when the journal is at its largest. Last, since the broker is another afterwards."""
     args = prepared(run, subject, *topic, ["producers=4"])
     seconds = 1000 * 1.4e6 / (model_rate() or 400e6)
-    with subprocess.Popen([run.sluice, "bench", "--quiet", f"brokers={subject.address}", *args, "duration.s=600"],
-                          stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as producers:
-        try:
-            time.sleep(seconds)
-            subject.broker.kill()
-        finally:
-            producers.kill()
+    with bench.Load(run.build, subject.address, *args, "duration.s=600"):
+        time.sleep(seconds)
+        subject.broker.kill()
     begin, logged = time.monotonic(), subject.broker.log_path.stat().st_size
     subject.broker.start()
     took = time.monotonic() - begin
@@ -218,6 +204,35 @@ def restart(run: steps.Runner, subject: Subject, topic: Topic) -> Result:
         log.seek(logged)
         journal = sum(int(kib) << 10 for kib in re.findall(rb"read\.kib=(\d+)", log.read()))
     return {"restart_s": took, "journal_mb": journal / 1e6}
+
+
+def many_partitions(_run: steps.Runner, subject: Subject, _topic: Topic) -> Result:
+    """Seconds to create 10,000 idle partitions, to stop with them, and to start after that and after a kill."""
+    broker, began = subject.broker, time.monotonic()
+    broker.start_limit = broker.stop_limit = 300
+    with wire.Connection(broker.host, broker.port, 300) as c:
+        if error := c.create_topic("many", 10000, timeout_ms=300_000):
+            raise RuntimeError(f"the topic was refused with error {error}")
+    result = {"create_s": time.monotonic() - began, "stop_s": broker.stop(), "start_s": broker.start()}
+    broker.kill()
+    return result | {"restart_s": broker.start()}
+
+
+def commits(offsets: int) -> Load:
+    """10,000 offsets a second for 1,000 groups, so many in each request."""
+
+    def step(run: steps.Runner, subject: Subject, _topic: Topic) -> Result:
+        args = ["commit", "groups=1000", "rate=10000", f"commit.offsets={offsets}"]
+        for _ in range(90):  # until all coordinators have loaded
+            if not bench.faults(run.bench(subject, [*args, "duration.s=1"], 1, allow_faults=True)):
+                break
+        run.bench(subject, [*args, f"duration.s={run.paced_s}"], run.paced_s)
+        first = sample(subject)
+        raw = run.bench(subject, [*args, f"duration.s={run.paced_s}"], run.paced_s)
+        result = {"offsets_per_s": raw["committed"]["offsets_per_s"], "latency": steps.percentiles(raw["latency_us"])}
+        return result | costs(first, sample(subject), 0)
+
+    return step
 
 
 def idle(run: steps.Runner, subject: Subject, _topic: Topic) -> Result:

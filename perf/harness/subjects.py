@@ -5,7 +5,9 @@ import pathlib
 import socket
 import time
 
-from .lib_clients import brokers
+from lib import broker as brokers
+
+from . import proc
 
 HEAP = ["-Xms1g", "-Xmx1g"]
 # As upstream's own start script sets them.
@@ -104,30 +106,11 @@ class Subject:
     def address(self):
         return self.broker.bootstrap
 
-    def reading(self):
-        return Reading(self.broker.pid)
+    def cpu_seconds(self):
+        return proc.cpu_seconds(self.broker.pid)
 
     def rss(self):
         return self.broker.rss_bytes()
 
     def idle_connections(self, n):
         return [socket.create_connection((self.broker.host, self.broker.port)) for _ in range(n)]
-
-
-class Reading:
-    """CPU seconds and bytes written of a process until now; differences of two are what a step cost."""
-
-    def __init__(self, pid):
-        fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
-        self.cpu_s = (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-        self.written = self.read = 0
-        try:
-            for line in pathlib.Path(f"/proc/{pid}/io").read_text().splitlines():
-                key, value = line.split(": ")
-                self.written = int(value) if key == "write_bytes" else self.written
-                self.read = int(value) if key == "read_bytes" else self.read
-        except OSError:
-            pass
-
-    def since(self, before):
-        return {"cpu_s": self.cpu_s - before.cpu_s, "written": self.written - before.written, "read": self.read - before.read}

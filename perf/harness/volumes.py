@@ -1,15 +1,17 @@
-"""A model of a cloud volume (perf/volume) for each of three nodes."""
+"""A model of a cloud volume (perf/volume) for each node."""
 
 import os
 import pathlib
 import sys
 
+from . import ROOT
 
-def enter_volumes(parent: pathlib.Path) -> list[pathlib.Path]:
+
+def enter_volumes(parent: pathlib.Path, count: int = 3) -> list[pathlib.Path]:
     """Runs this command again inside the mounts, and returns their paths there."""
-    paths = [parent.resolve() / f"volume-{i}" for i in (1, 2, 3)]
+    paths = [parent.resolve() / f"volume-{i}" for i in range(1, count + 1)]
     if not all(path.is_mount() for path in paths):
-        volume = str(pathlib.Path(__file__).resolve().parents[1] / "volume")
+        volume = str(ROOT / "perf/volume")
         os.execv(volume, [word for path in paths for word in (volume, str(path))] + [sys.executable, *sys.argv])
     return paths
 

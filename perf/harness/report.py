@@ -22,8 +22,8 @@ SECTIONS = {
     "acknowledged": ("Full rate, acknowledged", "Bytes count before compression, and also if they are only in Kafka's page cache.",
                      {"MB/s": "mb_per_s", "In the best second": "best_mb_per_s", **PRODUCE, "CPU s/GB": "cpu_s_per_gb", **CORES}),
     "other": ("Other steps", "",
-              {"p50 ms": "latency.p50", "p99": "latency.p99", "Restart s": "restart_s",
-               "Journal MB": "journal_mb", **CORES}),
+              {"p50 ms": "latency.p50", "p99": "latency.p99", "Offsets/s": "offsets_per_s", "Creation s": "create_s",
+               "Stop s": "stop_s", "Start s": "start_s", "Start after a kill, s": "restart_s", "Journal MB": "journal_mb", **CORES}),
 }
 
 

@@ -1,9 +1,10 @@
 """Runs load generators against a subject, within a time limit."""
 
-import json
 import re
 import subprocess
 import time
+
+from . import bench
 
 KB = "record.bytes=1000"
 MB_BATCH = ["batch.bytes=256k", "request.bytes=1m"]
@@ -20,28 +21,31 @@ class Skipped(Exception):
 class Runner:
     """Runs programs against one subject; knows where everything is and how much time is left."""
 
-    def __init__(self, sluice, deps, load_cpus, deadline, scale, paced_s=PACED_S):
-        self.sluice, self.deps, self.load_cpus, self.deadline = sluice, deps, load_cpus, deadline
+    def __init__(self, build, deps, load_cpus, deadline, scale, paced_s=PACED_S):
+        self.build, self.deps, self.deadline = build, deps, deadline
+        self.wrapper = ["taskset", "-c", load_cpus]
         self.scale = scale  # seconds of an ordinary measurement
         self.paced_s = paced_s
 
     def left(self):
         return self.deadline - time.monotonic()
 
-    def execute(self, command, seconds):
-        """Runs a load program; returns (stdout, None) or raises."""
+    def limit(self, seconds):
+        """The timeout of a load that should take so long."""
         if self.left() < seconds + 3:
             raise Skipped(f"{self.left():.0f} s left, {seconds:.0f} needed")
-        limit = min(self.left() + 20, seconds * 3 + 30)
-        done = subprocess.run(["taskset", "-c", self.load_cpus, *command], stdin=subprocess.DEVNULL, capture_output=True,
-                              text=True, check=False, timeout=limit)
+        return min(self.left() + 20, seconds * 3 + 90)
+
+    def execute(self, command, seconds):
+        """Runs a load program, and returns its output."""
+        done = subprocess.run([*self.wrapper, *command], stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False,
+                              timeout=self.limit(seconds))
         if done.returncode:
             raise RuntimeError(f"{command[:3]} ended with {done.returncode}:\n{done.stdout[-1500:]}\n{done.stderr[-1500:]}")
         return done.stdout
 
-    def bench(self, subject, args, seconds):
-        command = [self.sluice, "bench", "--quiet", "--json", "-", f"brokers={subject.address}", *args]
-        return json.loads(self.execute(command, seconds))
+    def bench(self, subject, args, seconds, allow_faults=False):
+        return bench.run(self.build, subject.address, *args, wrapper=self.wrapper, timeout=self.limit(seconds), allow_faults=allow_faults)
 
     def java(self, main, args, seconds):
         classpath = f"{self.deps}/java-classes:{self.deps}/jars/*"
@@ -70,5 +74,5 @@ def summary(r):
         "gb_out": r["totals"]["read"] * read_per / 1e9,
         "generator_cpu_s_per_gb": r["generator_cpu_s_per_gb"],
         "generator_late": r["generator_late"],
-        "faults": sum(r["faults"].values()) + sum(r["faults_after_end"].values()),
+        "faults": bench.faults(r),
     }

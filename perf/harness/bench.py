@@ -1,0 +1,58 @@
+"""Runs `sluice bench`, and returns its JSON result."""
+
+import json
+import os
+import pathlib
+import subprocess
+from collections.abc import Sequence
+from typing import Any
+
+Json = dict[str, Any]
+Build = pathlib.Path | str
+
+
+class Load:
+    """One run in the background. Leaving a `with` block ends it.
+
+    `wrapper` goes before the command, as taskset does. With `progress`, the caller reads the progress lines from `process.stderr`.
+    """
+
+    def __init__(self, build: Build, address: str, *args: object, wrapper: Sequence[object] = (), progress: bool = False) -> None:
+        command = [*wrapper, f"{build}/sluice", "bench", *args, "-b", address, "--json", "-", *([] if progress else ["--quiet"])]
+        # A pipe would fill while the caller polls, and a file would be written to a disk that is being measured.
+        self.out, self.errors = (open(os.memfd_create("bench"), "w+", encoding="utf-8") for _ in range(2))
+        self.process = subprocess.Popen(list(map(str, command)), stdin=subprocess.DEVNULL, stdout=self.out,
+                                        stderr=subprocess.PIPE if progress else self.errors, text=True)
+
+    def __enter__(self) -> "Load":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.process.kill()
+        self.process.wait()
+        self.out.close()
+        self.errors.close()
+
+    def running(self) -> bool:
+        return self.process.poll() is None
+
+    def result(self, timeout: float = 600, allow_faults: bool = False) -> Json:
+        """Waits for the end. A run that failed raises, unless it has a result and `allow_faults` is set."""
+        status = self.process.wait(timeout)
+        self.out.seek(0)
+        self.errors.seek(0)
+        text = self.out.read()
+        result: Json = json.loads(text) if text.startswith("{") else {}
+        if not result or status and not allow_faults:
+            raise RuntimeError(f"sluice bench ended with {status}: {self.errors.read()[-1000:]} {result.get('faults', '')}")
+        return result
+
+
+def run(build: Build, address: str, *args: object, wrapper: Sequence[object] = (), timeout: float = 600,
+        allow_faults: bool = False) -> Json:
+    with Load(build, address, *args, wrapper=wrapper) as load:
+        return load.result(timeout, allow_faults)
+
+
+def faults(result: Json) -> int:
+    return int(sum(result["faults"].values()) + sum(result["faults_after_end"].values()))
