@@ -20,6 +20,8 @@ static const struct allowed {
     {"Metadata", CONSOLE_READ, CLIENT_ANY, 0},
     {"DescribeConfigs", CONSOLE_READ, CLIENT_ANY, 0},
     {"DescribeQuorum", CONSOLE_READ, CLIENT_ANY, 0},
+    {"DescribeLogDirs", CONSOLE_READ, CLIENT_ANY, 0},
+    {"ListPartitionReassignments", CONSOLE_READ, CLIENT_CONTROLLER, 0},
     {"DescribeClientQuotas", CONSOLE_READ, CLIENT_ANY, 0},
     {"DescribeAcls", CONSOLE_READ, CLIENT_ANY, 0},
     {"DescribeUserScramCredentials", CONSOLE_READ, CLIENT_ANY, 0},

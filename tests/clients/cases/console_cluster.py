@@ -1,9 +1,32 @@
-"""The console of one node shows the whole cluster, a broker that has gone, and a lost quorum."""
+"""The console of one node shows the whole cluster, a reassignment, a broker that has gone, and a lost quorum."""
+
+import json
+import re
 
 from cases.console_pages import Tour
 from lib.browser import Browser
 from lib.cluster import BOTH, Cluster
 from lib.console import Console
+
+
+def reassignment(c, t):
+    """A throttled copy stops after its first fetch."""
+    c.create("moved", 1, [c.node(2)], {"min.insync.replicas": "1", "follower.replication.throttled.replicas": "*"})
+    for _ in range(8):
+        c.write("moved", bytes(500_000))
+    c.sluice("config", "set", "broker", "3", "follower.replication.throttled.rate=1000")
+
+    def reassign(replicas):
+        request = {"topics": [{"name": "moved", "partitions": [{"partitionIndex": 0, "replicas": replicas}]}]}
+        c.sluice("api", "AlterPartitionReassignments", json.dumps(request))
+
+    reassign([3])
+    row = r"moved\s+0\t2\t3\t4 MB\t([\d.]+ [kK]B|[1-3](\.\d+)? MB)"
+    t.b.wait(lambda: re.search(row, t.b.text()), "a partly copied replica")
+    t.look("cluster-reassignment", "adding 1")
+    reassign(None)
+    t.b.sees("No partition is being reassigned.")
+    c.sluice("topic", "delete", "moved", "--yes")
 
 
 def story(ctx):
@@ -31,6 +54,7 @@ def story(ctx):
         c.sluice("broker", "demote", "2")
         t.look("cluster-demoted", "Healthy.", "Broker 2 is demoted", "updemoted")
         c.sluice("broker", "promote", "2")
+        reassignment(c, t)
         three.kill()
         t.look("cluster-brokers", "1 partition without a leader", "Node 3 is fenced", "3\tfenced", "active controller")
         t.open("topic", name="copied", tab="Partitions")

@@ -19,6 +19,7 @@ GROUPS = [MARKUP, "javascript:window.owned=1", "../?name=a&code=b#c%", "__proto_
 ORDERS = 300
 LAST_TABLE = "[...document.querySelectorAll('table')].pop().innerText"
 CUT_OFF = "[...document.querySelectorAll('.scroll')].filter(e => e.scrollWidth > e.clientWidth).map(e => e.innerText.slice(0, 80))"
+CLIPPED_STAGES = "[...document.querySelectorAll('.stages + * td')].filter(e => e.scrollWidth > e.clientWidth).map(e => e.innerText)"
 
 
 def fill(cli, broker):
@@ -80,10 +81,10 @@ class Tour:
 
     def pages(self):
         for page, *texts in (
-            ("overview", "Healthy.", "orders", MARKUP),
+            ("overview", "Healthy.", "orders", MARKUP, "Throughput, broker 1", "Connections to broker 1"),
             ("topics", "orders\t3\t1\t300", "constructor"),
             ("groups", MARKUP, "gro\\u202epu\\u001b[2J", "180", " min"),
-            ("brokers", self.broker.bootstrap, "active controller"),
+            ("brokers", self.broker.bootstrap, "active controller", "No partition is being reassigned."),
             ("latency", "durable", "Produce\t"),
             ("storage", str(self.broker.data), "Checkpoints", "Scrubber"),
             ("clients", MARKUP, "lost-client\nmetadata only"),
@@ -102,6 +103,26 @@ class Tour:
         self.open("overview")
         self.look("overview-narrow-dark")
         self.b.screen(1360, 900)
+
+    def charts(self):
+        """No description is clipped, and the series of a chart differ in more than colour."""
+
+        def styles(selector, name, part=None):
+            return self.b.run(f"[...document.querySelectorAll('{selector}')].map(e => getComputedStyle(e, {json.dumps(part)}).{name})")
+
+        self.b.screen(1280, 900)
+        try:
+            self.open("latency")
+            self.look("1280-latency", "replicated")
+            same([], self.b.run(CLIPPED_STAGES), "clipped cells")
+            for card, series, name in ((".plot:first-child", 3, "borderTopStyle"), (".card:nth-child(3)", 8, "backgroundImage")):
+                same(series, len(set(styles(f".grid > {card} .legend", name, "::before"))), f"different {name}s in a legend")
+            same(styles(".grid > :nth-child(3) .legend", "background", "::before"), styles(".grid > :nth-child(3) .bar span", "background"),
+                 "the bar's patterns")  # fmt: skip
+            self.open("overview")
+            self.b.wait(lambda: len(set(styles(".plot:nth-child(3) .line", "strokeDasharray"))) == 2, "a solid and a dashed line")
+        finally:
+            self.b.screen(1360, 900)
 
     def narrow(self):
         """No column is off the screen, and a record's value has room."""
@@ -495,6 +516,6 @@ def run(ctx):
         t = Tour(ctx, browser, console, broker, registry)
         reading = (t.records, t.search, t.typed_early, t.share, *[t.decoded] * decodes, t.internal, t.tail, t.clients, t.editable)
         changing = (t.changes, t.quotas, t.plain_text, *[t.schemas] * decodes, t.groups, t.mirrors)
-        for step in (t.empty, t.pages, *[t.narrow] * ctx.long, t.labels, t.hostile, *reading, *changing):
+        for step in (t.empty, t.pages, t.charts, *[t.narrow] * ctx.long, t.labels, t.hostile, *reading, *changing):
             ctx.results.run(f"console_pages/{step.__name__}", step, ctx.logs)
         broker.stop()

@@ -1,6 +1,7 @@
 """The console on a broker with logins and access control lists: each person sees and does what the broker allows that person."""
 
 import json
+import time
 
 from cases.cli import Cli
 from cases.console import ALL, READING, creation, token_of
@@ -11,6 +12,8 @@ from lib.console import Console, keep_up, served
 from lib.logins import password_of
 from lib.results import check, same
 from lib.wait import wait_until
+
+DRAWN = "[...document.querySelectorAll('.plot')].slice(0, 2).every(plot => plot.querySelector('.line')?.getBBox().width > 0)"
 
 
 def sign_in(c, user):
@@ -102,9 +105,15 @@ def form(ctx, c, cli):
         b.enter("User", "alice")
         b.enter("Password", password_of("alice"))
         b.screenshot(ctx.build / "screenshots/sign-in.png")
+        signed_in = time.monotonic()
         b.click("Sign in")
         b.sees("Signed in: alice", "User:bob\tallow\tRead\tTopic\topen")
         edit(b, c, cli)
+        b.click("Overview")
+        b.sees("Total consumer lag")
+        b.wait(lambda: b.run(DRAWN), "a line in both plots of the cluster")
+        b.screenshot(ctx.build / "screenshots/signed-in.png")
+        check("History begins at your sign-in" in b.text() or time.monotonic() - signed_in > 45, "the short history is not explained")
         same([], b.complaints, "complaints of the browser")
 
 

@@ -3,6 +3,7 @@ import { api } from './api.js';
 import { badge, card, fill, h, link } from './dom.js';
 import { bytes, sum } from './format.js';
 import { health, healthUnknown } from './overview.js';
+import { reassignments } from './reassignments.js';
 import { BROKER, settings } from './settings.js';
 import { Table, figure, words } from './table.js';
 
@@ -32,17 +33,18 @@ export function brokersPage() {
         words('Node', n => `${n.id}`), words('Role', n => n.role ?? ''), STATE,
         figure('Committed offset', n => n.end), figure('Lag', n => n.lag),
     ], { empty: 'Not reported by the cluster.' });
-    const state = h('div', 'stack'), id = h('span', 'dim');
+    const state = h('div', 'stack'), id = h('span', 'dim'), moves = reassignments();
     return {
         title: 'Brokers',
         actions: id,
-        body: [state, card('', brokers.node), card('Metadata quorum', voters.node)],
+        body: [state, card('', brokers.node), moves.node, card('Metadata quorum', voters.node)],
         async refresh() {
             const c = await api('cluster').catch(healthUnknown(state));
             fill(id, 'Cluster ', h('code', '', c.id));
             fill(state, health(c));
             brokers.set(c.health.nodes.filter(n => n.broker).map(n => ({ ...n, dirs: c.brokers.find(b => b.id === n.id)?.dirs })));
             voters.set(c.health.nodes.filter(n => n.role));
+            moves.refresh(c);
         },
     };
 }

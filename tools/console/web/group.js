@@ -4,7 +4,7 @@ import { address, card, fill, h, link, select, tiles } from './dom.js';
 import { count, decode, many, short, sum } from './format.js';
 import { action, destroy, dialog, field, placeInput } from './forms.js';
 import { lagColumn, learnAges, showAge } from './groups.js';
-import { Plot, reach, reachChoice } from './plot.js';
+import { Plot, reach, reachChoice, youngHistory } from './plot.js';
 import { Table, figure, words } from './table.js';
 
 /** @typedef {{topicName: string, partitions: number[]}} Share */
@@ -119,7 +119,7 @@ export function groupPage(id) {
         async refresh() {
             const { group, offsets: committed, past } = await load(), shared = group.type.toLowerCase() === 'share';
             const rows = shared ? await shareOffsets(group) : committed;
-            plot.set(shared ? undefined : past);
+            plot.set(shared ? undefined : past, youngHistory());
             parts.set(rows.sort((a, b) => a.topic.localeCompare(b.topic) || a.partition - b.partition));
             members.set(await membersOf(group));
             fill(figures, tiles({

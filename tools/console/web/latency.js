@@ -27,7 +27,7 @@ function stages(kind) {
     /** @type {Table<Metric & {stage: string, colour: number}>} */
     const table = new Table([
         { title: 'Stage', show: m => h('span', `legend c${m.colour}`, m.stage) },
-        { title: '', show: m => h('span', { className: 'dim', title: m.about }, m.about.split(': ')[1]), style: 'wide' },
+        { title: '', show: m => h('span', 'dim', m.about.split(': ')[1]), style: 'prose' },
         figure('Mean', m => m.mean, nanos), figure('p99', m => m.p99, nanos),
     ]);
     return {

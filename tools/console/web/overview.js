@@ -4,7 +4,7 @@ import { card, fill, h, notice, tiles } from './dom.js';
 import { byteRate, bytes, count, millis, nanos, short } from './format.js';
 import { groupTable, learnAges } from './groups.js';
 import { mirrorWarnings } from './mirrors.js';
-import { Plot, reach, reachChoice } from './plot.js';
+import { Plot, reach, reachChoice, youngHistory } from './plot.js';
 import { untilFull } from './storage.js';
 import { Table } from './table.js';
 import { TOPIC_COLUMNS } from './topics.js';
@@ -57,8 +57,8 @@ export function overviewPage() {
     const state = h('div', 'stack'), mirrors = h('div', 'stack'), figures = h('div', 'tiles');
     const ofCluster = [new Plot('Records per second', { rate: 'written' }, short), new Plot('Total consumer lag', { lag: 'records' }, short)];
     const ofBroker = !session.inside ? [] : [
-        new Plot('Throughput of this broker', { bytesIn: 'in', bytesOut: 'out' }, byteRate),
-        new Plot('Produce latency of this broker', { produce50: 'median', produce99: 'p99' }, nanos)];
+        new Plot('Throughput', { bytesIn: 'in', bytesOut: 'out' }, byteRate),
+        new Plot('Produce latency', { produce50: 'median', produce99: 'p99' }, nanos)];
     const topics = new Table(TOPIC_COLUMNS.filter(c => ['Topic', 'Records', 'Size', 'Records/s'].includes(c.title)));
     const groups = groupTable(true);
     let asking = false;
@@ -78,14 +78,15 @@ export function overviewPage() {
             const [c, own] = await Promise.all([api('cluster', reach), session.inside ? api('broker', reach).catch(unlessRefused) : null])
                 .catch(healthUnknown(state));
             const brokers = c.health.nodes.filter(n => n.broker), running = brokers.filter(n => !['fenced', 'silent'].includes(n.state));
+            const connections = own?.metrics.find(m => m.name === 'sluice_net_connections')?.value;
             fill(state, health(c), !c.topics && firstSteps());
             fill(figures, tiles({
                 Brokers: running.length < brokers.length ? `${running.length} of ${brokers.length}` : brokers.length,
                 Topics: count(c.topics), Partitions: count(c.partitions), Groups: count(c.groups), 'On disk': bytes(c.size),
-                ...(own && { 'Connections to this broker': count(own.metrics.find(m => m.name === 'sluice_net_connections')?.value) }),
+                ...(own && { [`Connections to broker ${own.node}`]: count(connections) }),
             }));
-            ofCluster.forEach(plot => plot.set(c.past));
-            ofBroker.forEach(plot => plot.set(own?.past));
+            ofCluster.forEach(plot => plot.set(c.past, youngHistory()));
+            ofBroker.forEach(plot => plot.setOfBroker(own));
             topics.set(c.busiest);
             learnAges(groups.set(c.behind), group => group.worst);
             learnMirrors();

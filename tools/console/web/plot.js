@@ -1,4 +1,5 @@
 // Plots over time, and bars.
+import { session } from './api.js';
 import { fill, h, refreshNow, select } from './dom.js';
 import { time } from './format.js';
 
@@ -14,6 +15,9 @@ export function reachChoice() {
     };
     return choice;
 }
+
+/** Why a named user's plot of topics or groups is short. It takes no history from others, who may see more. */
+export const youngHistory = () => ['', '(token)'].includes(session.user) ? '' : 'History begins at your sign-in.';
 
 /** @param {string} tag @param {Record<string, string>} attributes */
 function svg(tag, attributes) {
@@ -41,12 +45,15 @@ function runs(values, top) {
         all[0].push([100 * i / (values.length - 1), 100 - 100 * value / top].map(n => n.toFixed(2)));
         last = i;
     });
-    return all;
+    // A lone value would be a dot. It is the mean of its step, so it is drawn as wide as that.
+    const width = 100 / (values.length - 1), before = (/** @type {string} */ x) => Math.abs(Number(x) - width).toFixed(2);
+    return all.map(run => run.length > 1 ? run : [[before(run[0][0]), run[0][1]], run[0]]);
 }
 
 export class Plot {
     /** @param {string} title @param {Record<string, string>} lines labels by the names of series @param {(n: Count) => string} format */
     constructor(title, lines, format) {
+        this.title = title;
         this.lines = lines;
         this.format = format;
         /** @type {Count[][]} */
@@ -58,26 +65,43 @@ export class Plot {
         this.legend = h('div', 'row');
         this.x = h('div', 'x');
         this.y = h('div', 'y');
-        this.picture = svg('svg', { viewBox: '0 0 100 100', preserveAspectRatio: 'none', role: 'img', 'aria-label': title });
-        const frame = h('div', 'frame', this.y, this.picture);
+        this.heading = h('h2');
+        this.note = h('div', 'note dim');
+        this.picture = svg('svg', { viewBox: '0 0 100 100', preserveAspectRatio: 'none', role: 'img' });
+        this.rename(title);
+        const frame = h('div', 'frame', this.y, this.picture, this.note);
         frame.onpointermove = frame.onpointerleave = event => {
             const box = frame.getBoundingClientRect();
             this.pointer = event.type === 'pointermove' ? Math.min(1, Math.max(0, (event.clientX - box.left) / box.width)) : null;
             this.draw();
         };
-        this.node = h('section', 'card plot', h('div', 'row', h('h2', '', title), this.legend), frame, this.x);
+        this.node = h('section', 'card plot', h('div', 'row', this.heading, this.legend), frame, this.x);
+    }
+
+    /** @param {string} title */
+    rename(title) {
+        fill(this.heading, title);
+        this.picture.setAttribute('aria-label', title);
     }
 
     /** Without a past the plot is not shown. The time before the first value is left out.
-     * @param {Past | undefined} past */
-    set(past) {
+     * @param {Past | undefined} past @param {string} young shown while the values do not yet fill the plot */
+    set(past, young = '') {
         this.node.hidden = !past;
         if (!past) return;
         const values = Object.keys(this.lines).map(name => past[name]), n = values[0].length;
         const first = values[0].findIndex((_, i) => values.some(line => line[i] !== null));
         this.values = values.map(line => line.slice(Math.min(first < 0 ? n : first, n - 1 - Math.ceil(n / 15))));
         this.step = past.step * 1000;
+        fill(this.note, (first < 0 || n - first < this.values[0].length) && young);
         this.draw();
+    }
+
+    /** For figures of one broker on a page about the whole cluster.
+     * @param {Answers['broker'] | null} broker */
+    setOfBroker(broker) {
+        if (broker) this.rename(`${this.title}, broker ${broker.node}`);
+        this.set(broker?.past);
     }
 
     draw() {
@@ -97,7 +121,8 @@ export class Plot {
     }
 }
 
-/** @param {{title: string, value: number, colour: number}[]} pieces @param {number} whole */
+/** Each colour has its own pattern, which a `legend` of that colour repeats.
+ * @param {{title: string, value: number, colour: number}[]} pieces @param {number} whole */
 export function bar(pieces, whole) {
     return h('div', 'bar', pieces.map(({ title, value, colour }) => {
         const piece = h('span', { title, className: `c${colour}` });

@@ -2,7 +2,7 @@
 import { api, session, unlessRefused } from './api.js';
 import { badge, card, fill, h, tiles } from './dom.js';
 import { byteRate, bytes, count, millis, nanos, short, sum } from './format.js';
-import { Plot, bar, reach, reachChoice } from './plot.js';
+import { Plot, bar, reach, reachChoice, youngHistory } from './plot.js';
 import { Table, figure, words } from './table.js';
 
 /** ms until a directory's volume is full, if it takes its share of what the cluster grew by in the time shown. null: it does not grow,
@@ -50,22 +50,23 @@ export function storagePage() {
         figure('Log size', d => d.size, bytes), figure('Free', d => d.usable, bytes), figure('Capacity', d => d.total, bytes),
         figure('Full in', d => d.full, millis),
     ], { empty: 'Log directories require the Describe permission on the cluster.' });
+    const legend = h('div', 'row end', h('span', 'legend c0', 'Logs'), h('span', 'legend c6', 'Other files'));
     const size = new Plot('On disk, all replicas', { size: 'size' }, bytes), figures = h('div', 'tiles');
     const plots = !session.inside ? [] : [
         new Plot('Synced write (fsync) latency', { commit50: 'median', commit99: 'p99' }, nanos),
-        new Plot('Produce requests and synced writes per second', { produces: 'produces', commits: 'writes' }, short),
+        new Plot('Produces and synced writes per second', { produces: 'produces', commits: 'writes' }, short),
         new Plot('Synced write size', { commitBytes: 'mean' }, bytes),
         new Plot('Read for consumers', { bytesOut: 'all', coldBytes: 'from disk' }, byteRate),
         new Plot('Appended', { bytesIn: 'batches' }, byteRate)];
     return {
         title: 'Storage',
         actions: reachChoice(),
-        body: [card('Log directories', dirs.node), figures, h('div', 'grid', [size, ...plots].map(plot => plot.node))],
+        body: [card('Log directories', dirs.node, legend), figures, h('div', 'grid', [size, ...plots].map(plot => plot.node))],
         async refresh() {
             const [c, own] = await Promise.all([api('cluster', reach), session.inside ? api('broker', reach).catch(unlessRefused) : null]);
             dirs.set(c.brokers.flatMap(b => b.dirs.map(dir => ({ ...dir, broker: b.id, full: untilFull(c, dir) }))));
-            size.set(c.past);
-            plots.forEach(plot => plot.set(own?.past));
+            size.set(c.past, youngHistory());
+            plots.forEach(plot => plot.setOfBroker(own));
             figures.hidden = !own;
             fill(figures, own && engine(own));
         },
