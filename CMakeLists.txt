@@ -1,5 +1,5 @@
 # Sluice: a Kafka-protocol broker on io_uring.
-# docs/ARCHITECTURE.md lists the modules and which may depend on which.
+# docs/internals/architecture.md lists the modules and which may depend on which.
 cmake_minimum_required(VERSION 3.22)
 
 # The version stands only in the chart, because Helm cannot read it from another file.

@@ -1,5 +1,5 @@
 // This HTTP/1.1 server, with or without TLS, serves the metrics endpoint, the console and the schema registry.
-// docs/ARCHITECTURE.md says why it is not libmicrohttpd.
+// docs/internals/architecture.md says why it is not libmicrohttpd.
 //
 // A server belongs to one reactor's thread, which its TLS handshakes keep busy: not one of the broker's. Each connection is a fiber.
 // Memory is bounded by `connections` heads, by `bodies_max` and one body, and by what the handler allocates.
