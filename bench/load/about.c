@@ -57,22 +57,41 @@ static void quote(const char *word, struct sbuf *out)
     sbuf_puts(out, plain ? "" : "'");
 }
 
-void about_command(int argc, char *const *argv, const char *script, struct sbuf *out)
+// `script` points into `word`, or at its end.
+static void hide_arguments(const char *word, const char *script, struct sbuf *out)
 {
-    struct sbuf shown = {0}, word = {0};
+    struct sbuf shown = {0};
+    script += strspn(script, " \t\n");
+    script += strcspn(script, " \t\n=");
+    sbuf_printf(&shown, "%.*s%s", (int)(script - word), word, *script ? " ***" : "");
+    about_hide_secrets(sbuf_cstr(&shown), out);
+    sbuf_free(&shown);
+}
+
+void about_script(const char *script, struct sbuf *out)
+{
+    hide_arguments(script, script, out);
+}
+
+static bool is_script(const char *at, const char *const *scripts)
+{
+    while (*scripts && *scripts != at)
+        scripts++;
+    return *scripts != NULL;
+}
+
+void about_command(int argc, char *const *argv, const char *const *scripts, struct sbuf *out)
+{
+    struct sbuf word = {0};
     sbuf_puts(out, argv[0]);
     for (int i = 1; i < argc; i++) {
-        const char *end = argv[i];
-        while (*end && end != script)
-            end++;
-        end += strcspn(end, " \t\n=");
-        sbuf_reset(&shown);
-        sbuf_printf(&shown, "%.*s%s", (int)(end - argv[i]), argv[i], *end ? " ***" : "");
+        const char *script = argv[i];
+        while (*script && !is_script(script, scripts))
+            script++;
         sbuf_reset(&word);
-        about_hide_secrets(sbuf_cstr(&shown), &word);
+        hide_arguments(argv[i], script, &word);
         quote(sbuf_cstr(&word), out);
     }
-    sbuf_free(&shown);
     sbuf_free(&word);
 }
 

@@ -10,9 +10,12 @@ struct client;
 // Appends `word` with *** for a URL's credentials and query, and for all that follows a key that names a secret. Pure.
 void about_hide_secrets(const char *word, struct sbuf *out);
 
+// Appends a shell command's first word, and *** for the rest: any argument could be a secret. Pure.
+void about_script(const char *script, struct sbuf *out);
+
 // Appends the command, without secrets and quoted for a shell. argv[0] stays as it is. Pure.
-// `script` is NULL, or points at a shell command within argv. Any of its arguments could be a secret, so only its first word is shown.
-void about_command(int argc, char *const *argv, const char *script, struct sbuf *out);
+// `scripts` point at shell commands within argv, which are shown as by about_script. A NULL ends them.
+void about_command(int argc, char *const *argv, const char *const *scripts, struct sbuf *out);
 
 // This machine's processor, memory and kernel. It blocks.
 void about_machine(char *out, size_t cap);

@@ -178,9 +178,8 @@ static void progress(const struct conduct *c, const struct stats *s, double t, d
 
 static void sleep_until(uint64_t t)
 {
-    uint64_t now = now_ns();
-    if (t > now)
-        fiber_sleep(t - now);
+    for (uint64_t now = now_ns(); now < t && !load_interrupted(); now = now_ns())
+        fiber_sleep(SL_MIN(t - now, (uint64_t)TICK_NS / 10));
 }
 
 // One tick up to `until`: collects, shows, and keeps it unless it is of the warm-up. Returns the state.
@@ -190,7 +189,7 @@ static uint64_t tick(struct conduct *c, uint64_t until, uint64_t *last, struct s
     bool warm = until <= run->t_measure;
     sleep_until(until);
     uint64_t state = collect(c, s);
-    double seconds = (double)(s->t - *last) / 1e9;
+    double seconds = (double)(s->t - SL_MIN(s->t, *last)) / 1e9; // a signal can come before the beginning
     double t = ((double)s->t - (double)run->t_begin) / 1e9;
     progress(c, s, t, seconds, warm);
     row_add(c, s, t, seconds);
@@ -286,7 +285,7 @@ static void groups_end(struct conduct *c, struct stats *s)
     if (!plan_has_groups(c->run->plan))
         return;
     uint64_t lack = groups_lack(c, where, sizeof(where));
-    if (lack && !c->allow_backlog) {
+    if (lack && !c->allow_backlog && !load_interrupted()) {
         stats_error(&c->drained, "%s within drain.s=%g", where, c->run->plan->drain_s);
         c->drained.lost += lack;
     }
@@ -325,6 +324,8 @@ static bool ramp_step(struct conduct *c, double rate, struct stats *s, uint64_t 
         state = tick(c, now_ns() + fifth, last, s);
         stats_merge(&sum, s);
     }
+    if (load_interrupted())
+        return false;
     uint32_t k = c->steps_n++;
     c->steps[k].rate = rate;
     c->steps[k].achieved = (double)sum.acked / ((double)(*last - from) / 1e9);
@@ -350,7 +351,7 @@ static void ramp_settle(struct conduct *c, struct stats *s, uint64_t *last)
     for (uint32_t i = 0; i < RUN_THREADS_MAX; i++)
         args[i] = word;
     ask_all(c, OP_RATE, args);
-    for (int i = 0; i < 20; i++) {
+    for (int i = 0; i < 20 && !load_interrupted(); i++) {
         tick(c, now_ns() + TICK_NS / 2, last, s);
         if (s->ack.count && (double)hist_percentile(&s->ack, 50) <= p->ramp_p99_ms * 1e3)
             return;
@@ -379,7 +380,7 @@ static void ramp(struct conduct *c, struct stats *s)
     double cpu = own_cpu();
     uint64_t last = now_ns();
     sleep_until(c->run->t_begin);
-    while (c->steps_n < SL_ARRAY_LEN(c->steps) && !c->total.errors) {
+    while (c->steps_n < SL_ARRAY_LEN(c->steps) && !c->total.errors && !load_interrupted()) {
         bool ok = ramp_step(c, rate, s, &last);
         if (ok)
             good = rate;
@@ -473,6 +474,8 @@ void conduct_fiber(void *arg)
     times_set(run);
     c->started_ms = ((int64_t)(run->t_begin / 1000) + run->wall_offset_us) / 1000;
     gethostname(c->host, sizeof(c->host) - 1);
+    if (c->schedule)
+        run->effects = effects_begin(run, c->schedule);
     ask_all(c, OP_BEGIN, NULL);
     if (plan_is_ramp(run->plan) && run->plan->ramp_steps)
         ramp_fixed(c, s);
@@ -480,6 +483,8 @@ void conduct_fiber(void *arg)
         ramp(c, s);
     else
         measure(c, s);
+    if (run->effects)
+        effects_close(run->effects);
     drain(c, s);
     groups_end(c, s);
     latencies_complete(c);
@@ -489,6 +494,9 @@ void conduct_fiber(void *arg)
         fiber_sleep(1000000);
     if (!c->quiet)
         fputs(isatty(2) ? "\n" : "", stderr);
+    if (run->effects)
+        effects_finish(c);
+    c->interrupted = load_interrupted();
     free(s);
     reactor_group_stop(run->group);
 }

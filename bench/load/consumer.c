@@ -12,6 +12,7 @@
 
 #include "engine/base/kerr.h"
 #include "engine/base/sort.h"
+#include "engine/base/time_units.h"
 #include "proto/gen/fetch_request.h"
 #include "proto/gen/fetch_response.h"
 #include "proto/gen/keys.h"
@@ -26,6 +27,7 @@ struct cpart {
     uint32_t place;     // among the lane's
     struct session_part session;
     int64_t at, end;     // next offset; end: through at this one
+    int64_t first_new;   // the records of the last response below it had been delivered before
     int64_t log_start;   // as last seen
     bool behind;         // it began with a backlog, and has not reached the high watermark yet
     struct cover *cover; // NULL: in no group
@@ -233,13 +235,16 @@ static void count_records(struct clane *l, uint64_t records, uint64_t bytes)
 }
 
 // A member's read; gap: that something is missing before it is known.
-static void group_read(struct stats *s, struct cover *c, int64_t from, int64_t next, bool gap)
+static void group_read(struct worker *w, struct cover *c, int64_t from, int64_t next, bool gap)
 {
+    struct stats *s = &w->now;
     uint64_t missing, twice;
     cover_read(c, from, next, &missing, &twice);
     s->gaps += missing && !gap;
     s->lost += gap ? 0 : missing;
     s->twice += twice;
+    if (twice && w->timeline)
+        timeline_repeat(w->timeline, reactor_now(w->r) / US, twice);
 }
 
 // Walks the headers: offsets go on without gaps. The last batch may be cut short.
@@ -259,7 +264,7 @@ static void walk_headers(struct clane *l, struct cpart *p, const uint8_t *at, ui
             count_records(l, (uint64_t)(last - from + 1), b.size);
             s->backlog_bytes += p->behind ? b.size : 0;
             if (p->cover)
-                group_read(s, p->cover, from, last + 1, gap);
+                group_read(l->c->w, p->cover, from, last + 1, gap);
             p->at = last + 1;
         }
         at += b.size;
@@ -287,17 +292,41 @@ static void part_through(struct clane *l, struct cpart *p)
     l->c->through_n++;
 }
 
-// Its error: one that passes, or a fault.
-static void part_refused(struct clane *l, const struct cpart *p, int16_t error)
+// With --at, it goes on as by auto.offset.reset=latest. What it skips is a gap; what a truncation took, only the log can tell.
+static void part_reset(struct clane *l, struct cpart *p)
 {
     struct worker *w = l->c->w;
+    int64_t at = atomic_load_explicit(&w->run->effects->newest_offset[number_of(l, p)], memory_order_relaxed);
+    w->now.refused++;
+    if (at > p->at && !l->c->catchup) {
+        w->now.gaps++;
+        w->now.lost += (uint64_t)(at - p->at);
+    }
+    if (p->cover)
+        p->cover->upto = at;
+    p->at = at;
+    free(p->expect);
+    p->expect = NULL;
+}
+
+// Its error: one that passes, or a fault. True: the partition has another leader, so the others need not wait.
+static bool part_refused(struct clane *l, struct cpart *p, const struct kp_fetch_response_partition_data *d)
+{
+    struct worker *w = l->c->w;
+    int16_t error = d->error_code;
+    if (error == KERR_OFFSET_OUT_OF_RANGE && w->timeline) {
+        part_reset(l, p);
+        return false;
+    }
     if (l->c->plan->reconnect && kerr_retriable(error)) {
         w->now.refused++;
         view_want(w->view);
-        return;
+        return view_hint(w->view, number_of(l, p), d->current_leader.leader_id,
+                         d->current_leader.leader_epoch, l->link.node_id);
     }
     stats_error(&w->now, "%s-%d: fetch: %s", w->run->cluster.topics[p->part->topic].name, p->part->index,
                 kerr_name(error));
+    return false;
 }
 
 static bool part_take(struct clane *l, const struct kp_fetch_response_fetchable_topic_response *t,
@@ -315,10 +344,10 @@ static bool part_take(struct clane *l, const struct kp_fetch_response_fetchable_
     }
     if (d->error_code) {
         session_moved(&l->session, &p->session);
-        part_refused(l, p, d->error_code);
-        return false;
+        return part_refused(l, p, d);
     }
     if (d->records.n > 0) {
+        p->first_new = p->cover ? SL_MAX(p->at, (int64_t)p->cover->upto) : p->at;
         walk_headers(l, p, d->records.p, (uint32_t)d->records.n);
         session_moved(&l->session, &p->session);
     }
@@ -399,7 +428,8 @@ static const uint8_t *plain_records(struct consumer *c, const uint8_t *at, const
 static void verify_records(struct clane *l, struct cpart *p, const uint8_t *at, const struct batch_info *b,
                            uint64_t now_us)
 {
-    struct stats *s = &l->c->w->now;
+    struct worker *w = l->c->w;
+    struct stats *s = &w->now;
     struct record_iter it;
     struct record r;
     struct prep_stamp st;
@@ -414,8 +444,12 @@ static void verify_records(struct clane *l, struct cpart *p, const uint8_t *at, 
     for (int32_t i = 0; (rc = record_iter_next(&it, &r)) == 1; i++) {
         s->bad_order += r.offset_delta != i;
         s->read_bytes += (uint64_t)SL_MAX(r.key.len, 0) + (uint64_t)SL_MAX(r.value.len, 0);
-        if (!l->c->catchup && !l->c->plan->recorded && prep_stamp_find(&r, &st))
-            verify_stamp(l, p, &st, now_us);
+        if (l->c->catchup || l->c->plan->recorded || !prep_stamp_find(&r, &st))
+            continue;
+        verify_stamp(l, p, &st, now_us);
+        if (w->timeline && b->base_offset + i >= p->first_new)
+            timeline_record(w->timeline, TIMELINE_E2E, st.time_us - (uint64_t)w->run->wall_offset_us,
+                            now_us - (uint64_t)w->run->wall_offset_us);
     }
     s->malformed += rc < 0;
 }
@@ -525,6 +559,7 @@ static void answer_done(struct link_call *call, int rc, const uint8_t *body, uin
         return;
     }
     bool ok = answer_walk(l);
+    view_announce(l->c->w->view);
     if (ok)
         fetch(l);
     else
@@ -594,6 +629,8 @@ static void lane_add(struct clane *l, struct cpart *p)
         l->parts = realloc(l->parts, l->parts_cap * sizeof(struct cpart *));
         SL_ASSERT(l->parts);
     }
+    if (!l->parts_n)
+        redial_renew(&l->redial);
     p->lane = l;
     p->fresh = true;
     p->place = l->parts_n;
@@ -627,6 +664,14 @@ void consumer_moved(struct consumer *c)
     for (uint32_t i = 0; i < c->lanes_n; i++)
         if (c->lanes[i]->parts_n)
             lane_go(c->lanes[i]);
+}
+
+void consumer_watch(struct consumer *c)
+{
+    for (uint32_t i = 0; i < c->lanes_n; i++)
+        redial_watch(&c->lanes[i]->redial, c->lanes[i]->parts_n > 0, (uint64_t)c->plan->fetch_wait_ms * MS);
+    if (c->member)
+        member_watch(c->member);
 }
 
 // ---- members ------------------------------------------------------------------------------------------------------

@@ -107,6 +107,17 @@ enum existing_sync existing_sync(const existing_configs *found)
                : SYNC_UNKNOWN;
 }
 
+bool existing_may_expire(const existing_configs *found, int64_t age_ms)
+{
+    char text[24] = "0";
+    for (int32_t i = 0; i < found->configs_n; i++)
+        if (kp_str_eq(found->configs[i].name, kp_str_of("retention.ms")) && found->configs[i].value.n > 0)
+            snprintf(text, sizeof(text), "%.*s", found->configs[i].value.n, found->configs[i].value.p);
+    int64_t retention_ms = strtoll(text, NULL, 10);
+    return (retention_ms >= 0 && retention_ms <= age_ms) || !has_value(found, "retention.bytes", "-1") ||
+           !has_value(found, "cleanup.policy", "delete");
+}
+
 static const char *next_setting(const char *text)
 {
     text += strcspn(text, ",");

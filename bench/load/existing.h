@@ -21,6 +21,9 @@ void existing_settings(const existing_configs *found, struct sbuf *out);
 enum existing_sync { SYNC_UNKNOWN, SYNC_YES, SYNC_NO };
 enum existing_sync existing_sync(const existing_configs *found);
 
+// Whether retention or compaction can remove records that are up to so old.
+bool existing_may_expire(const existing_configs *found, int64_t age_ms);
+
 // Appends the settings of `common` whose keys `own` lacks, then those of `own`. Both are "key=value,...", or empty.
 void existing_merge(const char *common, const char *own, struct sbuf *out);
 

@@ -176,12 +176,15 @@ static int run_load(struct run *run, struct load *l)
     struct conduct *c = calloc(1, sizeof(*c));
     SL_ASSERT(c);
     c->run = run;
+    c->schedule = l->schedule;
     c->quiet = l->quiet;
     c->allow_backlog = l->allow_backlog || run->plan->generators > 1; // the merge counts it
     snprintf(c->command, sizeof(c->command), "%s", l->command ? l->command : "");
     about_machine(c->machine, sizeof(c->machine));
     for (uint32_t i = 0; i < threads; i++)
         run->workers[i] = worker_create(run, i);
+    if (l->catch_signals)
+        load_catch_signals();
     SL_ASSERT(fiber_spawn(first, conduct_fiber, c, 512 << 10));
     int rc = reactor_group_run(run->group, false);
     if (rc)
@@ -189,6 +192,7 @@ static int run_load(struct run *run, struct load *l)
     rc = rc ? 1 : l->done(c, l->arg);
     for (uint32_t i = 0; i < threads; i++)
         worker_destroy(run->workers[i]);
+    effects_free(run->effects);
     free(c->rows);
     sbuf_free(&c->share_rows);
     free(c);

@@ -8,14 +8,18 @@
 struct conduct;
 struct link_security;
 struct replay;
+struct schedule;
 
 struct load {
     struct plan *plan;              // `partitions` and `replication` become what the topic has
     struct link_security *security; // finished
     const struct replay *replay; // the load, if the plan is of a recording; replay_size_plan has been applied
     const char *command;         // for the report; may be NULL
-    bool allow_backlog;          // what a group has not read within drain.s is no fault
-    bool quiet;                  // no progress on standard error
+    struct schedule *schedule;   // NULL, or commands that run beside the load; schedule_fit has been applied
+    bool
+        catch_signals; // calls load_catch_signals when the load begins; until then there is nothing to report or end
+    bool allow_backlog; // what a group has not read within drain.s is no fault
+    bool quiet;         // no progress on standard error
     // Gets the result, which lives until it returns; returns the exit status. NULL: only create and check the topics.
     int (*done)(const struct conduct *c, void *arg);
     void *arg;

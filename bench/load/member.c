@@ -417,6 +417,8 @@ static void ask_done(struct link_call *call, int rc, const uint8_t *body, uint32
     if (m->ended || rc) {
         if (m->phase == SYNC)
             m->phase = JOIN;
+        if (!m->ended && m->plan->reconnect) // the timer of on_broken may have fired while this call was busy
+            wake_in(m, 0);
         return;
     }
     if (m->down_since)
@@ -623,7 +625,7 @@ static bool dialled(struct member *m, uint64_t now)
     const struct node *n = m->coordinator >= 0 ? view_node(m->w->view, m->coordinator) : NULL;
     if (m->link.r && !m->link.broken)
         return true;
-    if (m->down_since && now - m->down_since > (uint64_t)m->plan->timeout_ms * MS_NS) {
+    if (!m->w->run->effects && m->down_since && now - m->down_since > (uint64_t)m->plan->timeout_ms * MS_NS) {
         consumer_fail(m->c, "a group's coordinator does not come back");
         return false;
     }
@@ -810,6 +812,13 @@ void member_leave(struct member *m)
     if (m->phase == STABLE)
         m->beat_at = NEVER;
     step(m);
+}
+
+void member_watch(struct member *m)
+{
+    bool joining = m->ask.busy && (m->ask.call.api == KEY_JOIN_GROUP || m->ask.call.api == KEY_SYNC_GROUP);
+    redial_time_out(&m->link,
+                    (uint64_t)(m->plan->timeout_ms + (joining ? MEMBERSHIP_REBALANCE_MS : 0)) * MS_NS);
 }
 
 bool member_left(const struct member *m)

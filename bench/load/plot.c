@@ -194,6 +194,21 @@ static void draw_values(struct canvas *c, const struct plot *p)
     }
 }
 
+// Of events that are too close for a number each, the first has one.
+static void draw_events(const struct canvas *c, const struct plot *p)
+{
+    double free_from = 0;
+    for (const struct plot_event *e = p->events; e < p->events + p->events_n; e++) {
+        double x = pixel(&c->x, e->x);
+        sbuf_printf(c->out, "<g class=\"event\"><path d=\"M%.1f %dV%d\"/>", x, TOP, BOTTOM);
+        if (x >= free_from) {
+            sbuf_printf(c->out, "<text x=\"%.1f\" y=\"%d\">%u</text>", x, TOP - 3, e->number);
+            free_from = x + (e->number < 9 ? 8 : 15);
+        }
+        sbuf_puts(c->out, "</g>\n");
+    }
+}
+
 void plot_finish(struct plot *p, struct sbuf *out)
 {
     struct canvas c = {out,
@@ -206,6 +221,8 @@ void plot_finish(struct plot *p, struct sbuf *out)
         c.y.low = fmin(c.y.low, p->points[i].low);
         c.y.high = fmax(c.y.high, p->points[i].high);
     }
+    if (p->events_n)
+        c.x.high = fmax(c.x.high, p->events[p->events_n - 1].x);
     c.y.high *= 1.03; // keeps a level line off the frame
     axis_round(&c.x);
     axis_round(&c.y);
@@ -220,6 +237,7 @@ void plot_finish(struct plot *p, struct sbuf *out)
             out,
             "<g class=\"bound\"><path d=\"M%d %.1fH%d\"/><text x=\"%d\" y=\"%.1f\">bound: %g</text></g>\n",
             LEFT, pixel(&c.y, p->bound), RIGHT, LEFT + 5, pixel(&c.y, p->bound) - 4, p->bound);
+    draw_events(&c, p);
     draw_values(&c, p);
     sbuf_puts(out, "</svg>\n");
     free(p->points);

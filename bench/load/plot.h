@@ -18,12 +18,20 @@ struct plot_point {
     bool hollow;
 };
 
+// A vertical line with a number.
+struct plot_event {
+    double x;
+    uint32_t number;
+};
+
 // Texts are not escaped. The points begin as zeros.
 struct plot {
     const char *title, *x_title;
     enum plot_scale x_scale, y_scale;
     enum { PLOT_LINES, PLOT_DOTS, PLOT_BOTH } marks;
-    double bound; // a horizontal line, or 0
+    double bound;                    // a horizontal line, or 0
+    const struct plot_event *events; // by x
+    uint32_t events_n;
     struct plot_point *points;
     uint32_t points_n, points_cap;
 };

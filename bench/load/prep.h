@@ -8,7 +8,7 @@
 // Stamped records carry in the first bytes of their value, big-endian:
 //   0  4  magic "SLB1"
 //   4  4  producer
-//   8  8  sequence: counts the records of this producer and partition from 0
+//   8  8  sequence: counts the records of this producer and partition, from 0 or, with --at, from a number of the run
 //  16  8  intended time: microseconds since the epoch, by the generator's clock
 // These differ per record, so stamped (and compressed) batches are copied and their CRC computed in full.
 //

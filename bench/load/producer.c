@@ -22,6 +22,7 @@
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
+#include "engine/base/time_units.h"
 #include "proto/gen/produce_response.h"
 
 enum { PACE_SLICE_NS = 20000, HOLD_NS = 50000000, INFLIGHT_UNORDERED = 1000 };
@@ -56,6 +57,26 @@ static void batch_acked(struct producer *p, const struct preq *q, const struct p
             hist_record(&s->ack, now > b->due[i] ? (now - b->due[i]) / 1000 : 0);
 }
 
+// With --at: the batch has waited until now.
+static void batch_timed(struct producer *p, const struct pbatch *b, uint64_t now)
+{
+    for (uint32_t i = 0; i < b->n; i++)
+        timeline_record(p->w->timeline, TIMELINE_ACK, b->due[i] / US, now / US);
+    timeline_wait(p->w->timeline, SL_MAX(b->part->acked_at, b->due[0]) / US, now / US);
+}
+
+static void batch_booked(struct producer *p, const struct pbatch *b, uint32_t part, int64_t offset,
+                         uint64_t now)
+{
+    struct effects *e = p->w->run->effects;
+    batch_timed(p, b, now);
+    b->part->acked_at = now;
+    ledger_acknowledged(e->ledger, &(struct ledger_batch){p->index, part, b->n, b->first_stamp, offset},
+                        now / US);
+    if (offset >= 0)
+        atomic_store_explicit(&e->newest_offset[part], offset, memory_order_relaxed);
+}
+
 static struct pbatch *batch_find(const struct preq *q, const struct topic *topics, int16_t version,
                                  const struct kp_produce_response_topic_produce_response *t, int32_t index,
                                  uint32_t hint)
@@ -79,6 +100,15 @@ static bool goes_again(const struct producer *p, const struct pbatch *b, int16_t
     return error == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER ? !list_empty(&b->part->retry) : kerr_retriable(error);
 }
 
+// With --at: whether the error says that the leader has lost batches that were acknowledged.
+static bool sequence_lost(const struct producer *p, const struct pbatch *b, int16_t error)
+{
+    struct list_node *first = list_first(&b->part->retry);
+    return (error == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER || error == KERR_UNKNOWN_PRODUCER_ID) &&
+           p->w->timeline && p->plan->reconnect && p->epoch + b->part->epochs < INT16_MAX - 1 &&
+           (!first || list_entry(first, struct pbatch, node)->order > b->order);
+}
+
 static void batch_answered(struct preq *q, struct pbatch *b,
                            const struct kp_produce_response_partition_produce_response *a, uint64_t now)
 {
@@ -89,10 +119,18 @@ static void batch_answered(struct preq *q, struct pbatch *b,
         batch_acked(p, q, b, now);
         if (cl->acked_end && a->base_offset >= 0)
             end_acked(&cl->acked_end[part], a->base_offset + b->n);
+        if (p->w->timeline)
+            batch_booked(p, b, part, a->base_offset, now);
+    } else if (b->part->renumber || sequence_lost(p, b, a->error_code)) {
+        b->again = b->part->renumber = true;
+        p->w->now.refused++;
+        p->hold_until = now + HOLD_NS;
     } else if (goes_again(p, b, a->error_code)) {
         b->again = true;
         p->w->now.refused++;
-        p->hold_until = now + HOLD_NS;
+        if (!view_hint(p->w->view, part, a->current_leader.leader_id, a->current_leader.leader_epoch,
+                       q->lane->link.node_id))
+            p->hold_until = now + HOLD_NS;
         view_want(p->w->view);
     } else {
         stats_error(&p->w->now, "%s-%d: %s", cl->topics[b->part->part->topic].name, a->index,
@@ -210,6 +248,7 @@ static void req_done(struct link_call *call, int rc, const uint8_t *body, uint32
     redial_works(&l->redial);
     if (p->w->now.t_last_ack == now)
         worker_acked(p->w, now);
+    view_announce(p->w->view);
     pump(p);
 }
 
@@ -319,6 +358,8 @@ static struct preq *again_request(struct lane *l)
         struct ppart *part = list_entry(n, struct ppart, again);
         struct pbatch *b = list_entry(list_first(&part->retry), struct pbatch, node);
         uint32_t size = BATCH_HEADER_SIZE + b->len;
+        if (part->renumber)
+            part_renumber(l->p, part);
         if (q && bytes + size > l->p->plan->request_bytes)
             break;
         q = q ? q : req_get(l);
@@ -564,6 +605,8 @@ static void part_move(struct producer *p, struct ppart *part, struct lane *to)
     list_remove(&part->ready);
     list_remove(&part->again);
     part->lane = to;
+    if (!to->parts_n)
+        redial_renew(&to->redial);
     to->parts[to->parts_n++] = part;
     part->muted |= part->inflight > 0;
     if (part->muted)
@@ -574,6 +617,15 @@ static void part_move(struct producer *p, struct ppart *part, struct lane *to)
         redial_open(&to->redial, to, on_broken);
     else if (to->link.broken)
         redial_start(&to->redial);
+    // A broker that hangs still accepts connections. Java's producer sends it no batch before it has responded on a new one.
+    if (part->inflight && from->redial.since && !from->link.broken)
+        link_fail(&from->link, -ETIMEDOUT);
+}
+
+void producer_watch(struct producer *p)
+{
+    for (uint32_t i = 0; i < p->lanes_n; i++)
+        redial_watch(&p->lanes[i]->redial, p->lanes[i]->parts_n > 0, 0);
 }
 
 void producer_moved(struct producer *p)
@@ -677,6 +729,8 @@ void producer_begin(struct producer *p)
 {
     struct run *run = p->w->run;
     double rate = p->plan->rate / (double)p->plan->producers;
+    for (uint32_t i = 0; run->effects && i < p->parts_n; i++)
+        p->parts[i].stamp_sequence = run->effects->first_sequence;
     for (uint32_t i = 0; i < p->lanes_n; i++)
         redial_open(&p->lanes[i]->redial, p->lanes[i], on_broken);
     p->begun = true;
@@ -709,8 +763,49 @@ bool producer_dead(const struct producer *p)
     return p->dead;
 }
 
+static void batch_abandoned(struct producer *p, const struct pbatch *b)
+{
+    batch_timed(p, b, reactor_now(p->w->r));
+    timeline_miss(p->w->timeline, b->due[0] / US);
+}
+
+static void batches_abandoned(struct producer *p, struct list_node *batches)
+{
+    list_foreach(n, batches)
+    {
+        batch_abandoned(p, list_entry(n, struct pbatch, node));
+    }
+}
+
+static void calls_abandoned(struct producer *p, struct list_node *calls)
+{
+    list_foreach(n, calls)
+    {
+        struct link_call *call = list_entry(n, struct link_call, node);
+        for (uint32_t i = 0; call->done == req_done && i < SL_CONTAINER_OF(call, struct preq, call)->n; i++)
+            batch_abandoned(p, SL_CONTAINER_OF(call, struct preq, call)->batches[i]);
+    }
+}
+
+// With --at, a pause that outlasts the run counts up to here.
+static void producer_abandon(struct producer *p)
+{
+    for (uint32_t i = 0; i < p->parts_n; i++) {
+        batches_abandoned(p, &p->parts[i].batches);
+        batches_abandoned(p, &p->parts[i].retry);
+    }
+    for (uint32_t i = 0; i < p->lanes_n; i++) {
+        calls_abandoned(p, &p->lanes[i]->link.calls);
+        calls_abandoned(p, &p->lanes[i]->link.parked);
+    }
+    if (p->blocked)
+        timeline_miss(p->w->timeline, p->pace.next / US);
+}
+
 void producer_end(struct producer *p)
 {
+    if (p->w->timeline)
+        producer_abandon(p);
     p->stopped = p->ended = true;
     timer_cancel(p->w->r, &p->timer);
     for (uint32_t i = 0; i < p->lanes_n; i++) {

@@ -54,6 +54,7 @@ static void batch_own(struct pbatch *b, size_t n)
 static void batch_stamp(struct producer *p, struct pbatch *b, uint8_t *records)
 {
     struct prep_stamp s = {.producer = p->index};
+    b->first_stamp = b->part->stamp_sequence;
     for (uint32_t i = 0; i < b->n; i++) {
         uint64_t due = p->paced ? b->due[i] : b->made;
         s.sequence = b->part->stamp_sequence++;
@@ -117,7 +118,7 @@ static void batch_finish(struct producer *p, struct pbatch *b, int64_t wall_ms)
     b->order = b->part->next_order++;
     struct prep_header h = {.time_ms = wall_ms,
                             .producer_id = p->id,
-                            .epoch = p->epoch,
+                            .epoch = (int16_t)(p->epoch + b->part->epochs),
                             .sequence = p->id >= 0 ? b->part->sequence : BATCH_NO_SEQUENCE,
                             .attributes = (uint16_t)plan->compression};
     b->part->sequence = batch_sequence_add(b->part->sequence, (int32_t)b->n);
@@ -137,6 +138,24 @@ static void batch_finish(struct producer *p, struct pbatch *b, int64_t wall_ms)
         b->body = b->prep->records;
         b->len = b->prep->ends[b->n];
         prep_header_plain(b->prep, b->n, &h, b->head);
+    }
+}
+
+void part_renumber(struct producer *p, struct ppart *part)
+{
+    part->renumber = false;
+    part->epochs++;
+    part->sequence = 0;
+    list_foreach(n, &part->retry)
+    {
+        struct pbatch *b = list_entry(n, struct pbatch, node);
+        struct prep_header h = {.time_ms = batch_base_timestamp(b->head),
+                                .producer_id = p->id,
+                                .epoch = (int16_t)(p->epoch + part->epochs),
+                                .sequence = part->sequence,
+                                .attributes = (uint16_t)p->plan->compression};
+        part->sequence = batch_sequence_add(part->sequence, (int32_t)b->n);
+        prep_header_over(b->n, &h, b->body, b->len, b->head);
     }
 }
 

@@ -20,10 +20,11 @@ struct pbatch {
     uint8_t head[BATCH_HEADER_SIZE];
     const uint8_t *body;
     uint32_t len;
-    bool finished;  // has its header, and so its sequence
-    bool again;     // the answer says to try again
-    uint64_t order; // among the batches of its partition
-    uint8_t *own;   // stamped or compressed
+    bool finished;        // has its header, and so its sequence
+    bool again;           // the response says to try again
+    uint64_t order;       // among the batches of its partition
+    uint64_t first_stamp; // the sequence in its first record's stamp
+    uint8_t *own;         // stamped or compressed
     size_t own_cap;
 };
 
@@ -33,6 +34,9 @@ struct ppart {
     struct lane *lane;
     int32_t sequence;
     uint64_t stamp_sequence;
+    int16_t epochs; // that it is ahead of the producer
+    bool renumber;  // the leader has lost earlier batches, and refuses its sequence
+    uint64_t acked_at;
     struct list_node batches;   // paced: to be sent; the last one may be filling
     struct list_node ready;     // on lane->ready
     struct list_node lingering; // on producer->lingering
@@ -104,6 +108,9 @@ struct pbatch *batch_get(struct producer *p, struct ppart *part);
 
 // Back to the free ones; its bytes are no longer held.
 void batch_put(struct producer *p, struct pbatch *b);
+
+// Gives the batches that wait to be sent again the next epoch and sequences from 0 (KIP-360). None may be in flight.
+void part_renumber(struct producer *p, struct ppart *part);
 
 // An empty request of the lane, from the free ones.
 struct preq *req_get(struct lane *l);

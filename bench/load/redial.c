@@ -1,6 +1,9 @@
 #include "bench/load/redial.h"
 
+#include <errno.h>
+
 #include "bench/load/run.h"
+#include "engine/base/time_units.h"
 
 enum { PAUSE_NS = 20000000, PAUSE_MAX_NS = 500000000, CLOSING_NS = 5000000 };
 // A TLS handshake or a SCRAM exchange takes milliseconds. With thousands in one turn the broker would give up waiting for each.
@@ -38,7 +41,7 @@ static void fire(struct timer *t)
     struct redial *rd = SL_CONTAINER_OF(t, struct redial, timer);
     const struct node *n = view_node(rd->w->view, rd->link->node_id);
     rd->waiting = false;
-    if (now_of(rd) - rd->since > (uint64_t)rd->w->run->plan->timeout_ms * 1000000) {
+    if (!rd->w->run->effects && now_of(rd) - rd->since > (uint64_t)rd->w->run->plan->timeout_ms * MS) {
         rd->lost(rd);
         return;
     }
@@ -81,6 +84,34 @@ void redial_start(struct redial *rd)
         rd->since = now_of(rd);
     again_in(rd, SL_MIN((uint64_t)PAUSE_NS << SL_MIN(rd->tries, 10u), (uint64_t)PAUSE_MAX_NS));
     rd->tries++;
+}
+
+void redial_renew(struct redial *rd)
+{
+    if (!rd->since)
+        return;
+    rd->since = now_of(rd);
+    rd->tries = 0;
+    if (rd->waiting)
+        again_in(rd, 0);
+}
+
+bool redial_time_out(struct link *link, uint64_t limit_ns)
+{
+    if (!link->r || link->broken)
+        return false;
+    struct list_node *oldest = list_first(list_empty(&link->parked) ? &link->calls : &link->parked);
+    if (!oldest || reactor_now(link->r) < list_entry(oldest, struct link_call, node)->t_send + limit_ns)
+        return false;
+    link_fail(link, -ETIMEDOUT);
+    return true;
+}
+
+void redial_watch(struct redial *rd, bool needed, uint64_t extra_ns)
+{
+    redial_time_out(rd->link, (uint64_t)rd->w->run->plan->timeout_ms * MS + extra_ns);
+    if (needed && rd->since)
+        view_want(rd->w->view);
 }
 
 void redial_worked(struct redial *rd)

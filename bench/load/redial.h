@@ -16,7 +16,7 @@ struct redial {
     uint32_t tries;
     bool waiting;
     void (*up)(struct redial *rd);   // it connects: calls may be sent
-    void (*lost)(struct redial *rd); // it did not come back within timeout.ms
+    void (*lost)(struct redial *rd); // it did not come back within timeout.ms; never with --at
 };
 
 // up, lost: run on the reactor's thread, from the timer.
@@ -28,6 +28,15 @@ void redial_open(struct redial *rd, void *owner, void (*on_broken)(struct link *
 
 // The link broke, or was never open: opens it after a pause. Nothing, if that is under way.
 void redial_start(struct redial *rd);
+
+// The link is needed again. Its earlier outage ended when nobody needed it, so timeout.ms and the pauses begin anew.
+void redial_renew(struct redial *rd);
+
+// Breaks a link whose oldest request has had no response for `limit_ns`, and returns whether it did.
+bool redial_time_out(struct link *link, uint64_t limit_ns);
+
+// The same after timeout.ms and `extra_ns`. While a link that is `needed` is down, the view keeps looking for other leaders.
+void redial_watch(struct redial *rd, bool needed, uint64_t extra_ns);
 
 // Once in each turn: lets a few of the opened links connect. False: none was waiting.
 bool redial_connect_some(struct worker *w);

@@ -6,6 +6,7 @@
 #include "bench/load/bounds.h"
 #include "bench/load/load.h"
 #include "bench/load/share.h"
+#include "engine/base/json_write.h"
 #include "engine/base/text.h"
 
 static const double PERCENTS[] = {50, 75, 90, 95, 99, 99.9, 99.99};
@@ -246,12 +247,14 @@ static void report_text(const struct conduct *c, FILE *out)
         fprintf(out, "ramp       %.0f records/s with p99 <= %g ms\n", c->ramp_best, p->ramp_p99_ms);
     scrape_text(&c->before, &c->after, out);
     fprintf(out, "generator  %.2f s of CPU, %.3f s a GB\n", c->cpu_s, cpu_per_gb(c));
+    if (c->run->effects)
+        effects_text(c->run->effects, out);
     if (report_was_late(c))
         fprintf(
             out,
             "WARNING: the generator itself was late: its p99 is %.3f ms (late.ms=%g); latencies include it\n",
             ms(hist_percentile(&c->total.late, 99)), p->late_ms);
-    if (plan_writes(p) && c->made_all > c->acked_all)
+    if (plan_writes(p) && c->made_all > c->acked_all && !c->interrupted)
         fprintf(out, "WARNING: %llu records or offsets were not acknowledged within drain.s\n",
                 (unsigned long long)(c->made_all - c->acked_all));
     if (c->unread)
@@ -262,6 +265,11 @@ static void report_text(const struct conduct *c, FILE *out)
     for (int i = 0; i < WARN_KINDS; i++)
         if (c->warnings[i])
             fprintf(out, "WARNING: %s\n", c->warnings[i]);
+    for (const char *line = c->run->effects ? sbuf_cstr(&c->run->effects->warnings) : ""; *line;
+         line = strchr(line, '\n') + 1)
+        fprintf(out, "WARNING: %.*s\n", (int)strcspn(line, "\n"), line);
+    if (c->interrupted)
+        fputs("WARNING: the run was interrupted\n", out);
     faults_text(&c->total, "", out);
     faults_text(&c->drained, " after the end", out);
 }
@@ -325,6 +333,16 @@ static void events_json(const struct conduct *c, struct sbuf *out)
         (double)SL_MAX(s->idle_max_ns, d->idle_max_ns) / 1e9);
 }
 
+static void due_json(const struct series_row *row, struct sbuf *out)
+{
+    json_put_uint(out, "due_p50_us", row->due[TIMELINE_ACK].p50);
+    json_put_uint(out, "due_p99_us", row->due[TIMELINE_ACK].p99);
+    json_put_uint(out, "due_max_us", row->due[TIMELINE_ACK].max);
+    json_put_uint(out, "due_e2e_p50_us", row->due[TIMELINE_E2E].p50);
+    json_put_uint(out, "due_e2e_p99_us", row->due[TIMELINE_E2E].p99);
+    json_put_uint(out, "due_e2e_max_us", row->due[TIMELINE_E2E].max);
+}
+
 static void series_json(const struct conduct *c, struct sbuf *out)
 {
     sbuf_puts(out, ", \"series\": [");
@@ -335,13 +353,16 @@ static void series_json(const struct conduct *c, struct sbuf *out)
             "%s\n  {\"t\": %.3f, \"made\": %.0f, \"acked\": %.0f, \"mb_per_s\": %.3f, \"read\": %.0f, "
             "\"read_mb_per_s\": %.3f, \"catchup_mb_per_s\": %.3f, \"p50_us\": %llu, \"p99_us\": %llu, "
             "\"max_us\": %llu, "
-            "\"e2e_p50_us\": %llu, \"e2e_p99_us\": %llu, \"late_p99_us\": %llu, \"backlog\": %.0f}",
+            "\"e2e_p50_us\": %llu, \"e2e_p99_us\": %llu, \"late_p99_us\": %llu, \"backlog\": %.0f",
             i ? "," : "", c->rows[i].t, c->rows[i].made / s, c->rows[i].acked / s,
             c->rows[i].acked_bytes / 1e6 / s, c->rows[i].read / s, c->rows[i].read_bytes / 1e6 / s,
             c->rows[i].catchup_bytes / 1e6 / s, (unsigned long long)c->rows[i].p50,
             (unsigned long long)c->rows[i].p99, (unsigned long long)c->rows[i].max,
             (unsigned long long)c->rows[i].e2e50, (unsigned long long)c->rows[i].e2e99,
             (unsigned long long)c->rows[i].late99, c->rows[i].backlog);
+        if (c->run->effects)
+            due_json(&c->rows[i], out);
+        sbuf_putc(out, '}');
     }
     sbuf_puts(out, "]");
 }
@@ -400,6 +421,9 @@ static void outcome_json(const struct conduct *c, struct sbuf *out)
     for (int i = 0, n = 0; i < WARN_KINDS; i++)
         if (c->warnings[i])
             sbuf_printf(out, "%s\"%s\"", n++ ? ", " : "", c->warnings[i]);
+    for (const char *line = c->run->effects ? sbuf_cstr(&c->run->effects->warnings) : ""; *line;
+         line = strchr(line, '\n') + 1)
+        json_put_bytes(out, NULL, line, (int64_t)strcspn(line, "\n"));
     sbuf_puts(out, "], \"bounds\": [");
     bounds_judge(c, NULL, out);
     sbuf_putc(out, ']');
@@ -465,6 +489,10 @@ void report_json(const struct conduct *c, struct sbuf *out)
     if (c->steps_n)
         steps_json(c, out);
     outcome_json(c, out);
+    if (c->interrupted)
+        json_put_bool(out, "interrupted", true);
+    if (c->run->effects)
+        effects_json(c->run->effects, out);
     series_json(c, out);
     if (c->run->plan->start_ms)
         share_write(c, out);

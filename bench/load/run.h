@@ -7,6 +7,7 @@
 #ifndef SLUICE_BENCH_LOAD_RUN_H
 #define SLUICE_BENCH_LOAD_RUN_H
 
+#include "bench/load/at/effects.h"
 #include "bench/load/cover.h"
 #include "engine/client/link.h"
 #include "bench/load/existing.h"
@@ -99,6 +100,8 @@ struct run {
     uint64_t t_begin, t_measure, t_end; // ns; t_end 0: none
     int64_t wall_offset_us;             // wall clock minus monotonic
     struct worker *workers[RUN_THREADS_MAX];
+    // NULL without --at. With it, clients outlast any fault as Java's do, and the log is what says whether records were lost.
+    struct effects *effects;
     char error[1024]; // what made it fail
     bool created;     // a topic was created, or may have been
     bool ready;       // control.c is through
@@ -125,6 +128,9 @@ struct worker {
     uint32_t backlog;            // its batches that were due and have no response yet
     struct list_node to_connect; // see redial_connect_some
     struct view *view;
+    uint32_t index;
+    struct timeline *timeline; // with --at, from OP_BEGIN to OP_END
+    struct timer watch;
     uint64_t acked_at; // ns: the last acknowledgement
     struct stats now;  // since the last report
     struct arena arena;
@@ -165,7 +171,11 @@ void view_want(struct view *v);                           // asks again, soon
 int32_t view_leader(const struct view *v, uint32_t part); // part: place in the cluster; below 0: none now
 const struct node *view_node(const struct view *v, int32_t id); // NULL: unknown. Until the next refresh
 const struct node *view_any_node(const struct view *v, uint32_t turn);
-void view_end(struct view *v); // closes
+// A broker's error has named a partition's leader (KIP-951), or -1. Returns whether the leader now is another node than `asked`.
+bool view_hint(struct view *v, uint32_t part, int32_t leader, int32_t epoch, int32_t asked);
+void view_announce(struct view *v); // tells producers and consumers of the hints so far
+void view_watch(struct view *v);    // with --at, ten times a second: gives up on a silent broker
+void view_end(struct view *v);      // closes
 void view_destroy(struct view *v);
 
 // A batch of a replay.
@@ -187,6 +197,7 @@ void producer_flush(struct producer *p);
 bool producer_done(const struct producer *p); // nothing to send or in flight any more
 bool producer_dead(const struct producer *p); // a connection broke for good
 void producer_moved(struct producer *p);      // the view is new
+void producer_watch(struct producer *p);      // as view_watch
 void producer_end(struct producer *p);        // closes
 void producer_destroy(struct producer *p);
 
@@ -196,6 +207,7 @@ void consumer_begin(struct consumer *c);
 bool consumer_done(const struct consumer *c); // all offsets that were there at the beginning are read
 bool consumer_dead(const struct consumer *c);
 void consumer_moved(struct consumer *c); // the view is new
+void consumer_watch(struct consumer *c); // as view_watch
 void consumer_leave(struct consumer *c); // leaves its group, if it is in one
 bool consumer_left(const struct consumer *c);
 // For its member: gives it a partition (place in the cluster) to read from offset `at` on, or takes it away. The position
@@ -212,6 +224,7 @@ struct member *member_create(struct worker *w, struct consumer *c, const struct 
                              uint32_t index);
 void member_begin(struct member *m);
 void member_leave(struct member *m); // for good: commits, leaves
+void member_watch(struct member *m); // as view_watch
 bool member_left(const struct member *m);
 void member_end(struct member *m); // closes
 void member_destroy(struct member *m);
@@ -244,13 +257,15 @@ struct series_row {
     double made, acked, acked_bytes, read, read_bytes, catchup_bytes;
     double backlog; // at its end: records that were acknowledged and not read, summed over the subscriptions
     uint64_t p50, p99, max, e2e50, e2e99, late99;
+    struct timeline_level due[TIMELINE_KINDS]; // with --at: of the records that were due in it
 };
 // The figures that a warning weakens: all of them, or the end-to-end times.
 enum conduct_warning { WARN_LOAD, WARN_E2E, WARN_KINDS };
 struct conduct {
     struct run *run;
-    struct stats total;   // of the measured time
-    struct stats drained; // after it
+    struct schedule *schedule; // NULL: no commands
+    struct stats total;        // of the measured time
+    struct stats drained;      // after it
     double seconds;
     double cpu_s;                     // the generator's own, over the measured time
     int64_t started_ms;               // the beginning, by the wall clock
@@ -273,7 +288,8 @@ struct conduct {
     struct scrape before, after;            // the broker's stages around the measured time
     uint64_t unread;                        // the backlog when drain.s was over
     bool unacknowledged;                    // records were, by then
-    bool allow_backlog;                     // as in struct load
+    bool interrupted;
+    bool allow_backlog; // as in struct load
     bool quiet;
 };
 void conduct_fiber(void *arg);

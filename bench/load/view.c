@@ -5,6 +5,8 @@
 
 #include <stdlib.h>
 
+#include "engine/base/must.h"
+#include "engine/base/time_units.h"
 #include "proto/gen/keys.h"
 #include "proto/gen/metadata_request.h"
 #include "proto/gen/metadata_response.h"
@@ -17,10 +19,10 @@ struct view {
     struct link_call call;
     struct link_request request;
     struct timer timer;
-    int32_t *leaders; // by partition, in the cluster's order
+    int32_t *leaders, *epochs; // by partition, in the cluster's order; an epoch of -1 is unknown
     struct node *nodes;
-    uint32_t nodes_n, turn;
-    bool asking, waiting, ended;
+    uint32_t nodes_n, turn, failures, timeouts;
+    bool asking, waiting, ended, hinted;
 };
 
 static void ask_in(struct view *v, uint64_t ns)
@@ -49,8 +51,18 @@ static void nodes_take(struct view *v, const struct kp_metadata_response *m)
     }
 }
 
+// False: the broker lags behind one that named another leader.
+static bool leader_take(struct view *v, uint32_t part, int32_t leader, int32_t epoch)
+{
+    if (epoch >= 0 && epoch < v->epochs[part] && v->leaders[part] >= 0)
+        return leader == v->leaders[part];
+    v->leaders[part] = view_node(v, leader) ? leader : -1;
+    v->epochs[part] = epoch;
+    return true;
+}
+
 // False: a partition has no leader now.
-static bool leaders_take(struct view *v, const struct kp_metadata_response *m)
+static bool leaders_take(struct view *v, const struct kp_metadata_response *m, bool *current)
 {
     const struct cluster *cl = &v->w->run->cluster;
     bool all = true;
@@ -63,11 +75,22 @@ static bool leaders_take(struct view *v, const struct kp_metadata_response *m)
             int32_t index = m->topics[t].partitions[i].partition_index;
             if (index < 0 || (uint32_t)index >= cl->topics[k].parts_n)
                 continue;
-            v->leaders[cl->topics[k].first_part + (uint32_t)index] = m->topics[t].partitions[i].leader_id;
-            all &= m->topics[t].partitions[i].leader_id >= 0;
+            uint32_t part = cl->topics[k].first_part + (uint32_t)index;
+            *current &= leader_take(v, part, m->topics[t].partitions[i].leader_id,
+                                    m->topics[t].partitions[i].leader_epoch);
+            all &= v->leaders[part] >= 0;
         }
     }
     return all;
+}
+
+static void announce(struct view *v)
+{
+    v->hinted = false;
+    for (uint32_t i = 0; i < v->w->producers_n; i++)
+        producer_moved(v->w->producers[i]);
+    for (uint32_t i = 0; i < v->w->consumers_n; i++)
+        consumer_moved(v->w->consumers[i]);
 }
 
 static void answered(struct link_call *call, int rc, const uint8_t *body, uint32_t n)
@@ -80,17 +103,18 @@ static void answered(struct link_call *call, int rc, const uint8_t *body, uint32
         return;
     arena_reset(&w->arena);
     if (rc || kp_metadata_response_decode(&m, body, n, call->version, &w->arena) < 0) {
-        ask_in(v, PAUSE_NS);
+        ask_in(v, ++v->failures % v->nodes_n ? SOON_NS : PAUSE_NS);
         return;
     }
     w->now.refreshes++;
+    v->timeouts = 0;
     nodes_take(v, &m);
-    if (!leaders_take(v, &m))
+    bool current = true;
+    if (!leaders_take(v, &m, &current))
         ask_in(v, PAUSE_NS);
-    for (uint32_t i = 0; i < w->producers_n; i++)
-        producer_moved(w->producers[i]);
-    for (uint32_t i = 0; i < w->consumers_n; i++)
-        consumer_moved(w->consumers[i]);
+    announce(v);
+    if (!current) // the next request goes to another node
+        link_close(&v->link);
 }
 
 // ---- the question ---------------------------------------------------------------------------------------------------
@@ -138,6 +162,27 @@ void view_want(struct view *v)
         ask_in(v, SOON_NS);
 }
 
+// Java's clients ask the broker with the fewest open requests, which is hardly ever a silent one.
+void view_watch(struct view *v)
+{
+    v->timeouts += redial_time_out(&v->link, SECOND << SL_MIN(v->timeouts, 5u));
+}
+
+bool view_hint(struct view *v, uint32_t part, int32_t leader, int32_t epoch, int32_t asked)
+{
+    if (epoch > v->epochs[part] && view_node(v, leader)) {
+        v->hinted |= leader != v->leaders[part];
+        leader_take(v, part, leader, epoch);
+    }
+    return v->leaders[part] >= 0 && v->leaders[part] != asked;
+}
+
+void view_announce(struct view *v)
+{
+    if (v->hinted)
+        announce(v);
+}
+
 // ---- what is known --------------------------------------------------------------------------------------------------
 int32_t view_leader(const struct view *v, uint32_t part)
 {
@@ -167,8 +212,11 @@ struct view *view_create(struct worker *w)
     v->leaders = calloc(cl->parts_n + 1, sizeof(*v->leaders));
     v->nodes = calloc(cl->nodes_n + 1, sizeof(*v->nodes));
     SL_ASSERT(v->leaders && v->nodes);
-    for (uint32_t i = 0; i < cl->parts_n; i++)
+    v->epochs = must_calloc(cl->parts_n, sizeof(*v->epochs));
+    for (uint32_t i = 0; i < cl->parts_n; i++) {
         v->leaders[i] = cl->parts[i].leader;
+        v->epochs[i] = -1;
+    }
     memcpy(v->nodes, cl->nodes, cl->nodes_n * sizeof(*v->nodes));
     v->nodes_n = cl->nodes_n;
     timer_init(&v->timer, fire);
@@ -187,6 +235,7 @@ void view_destroy(struct view *v)
 {
     link_request_free(&v->request);
     free(v->leaders);
+    free(v->epochs);
     free(v->nodes);
     free(v);
 }

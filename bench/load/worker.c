@@ -6,6 +6,9 @@
 #include <string.h>
 
 #include "bench/load/replay/player.h"
+#include "engine/base/time_units.h"
+
+enum { WATCH_NS = 100 * MS };
 
 static uint64_t worker_state(const struct worker *w)
 {
@@ -68,8 +71,23 @@ static void report(struct worker *w, struct stats *out)
     stats_init(&w->now);
 }
 
+static void watch(struct timer *t)
+{
+    struct worker *w = SL_CONTAINER_OF(t, struct worker, watch);
+    for (uint32_t i = 0; i < w->producers_n; i++)
+        producer_watch(w->producers[i]);
+    for (uint32_t i = 0; i < w->consumers_n; i++)
+        consumer_watch(w->consumers[i]);
+    view_watch(w->view);
+    timer_set(w->r, t, reactor_now(w->r) + WATCH_NS);
+}
+
 static void begin(struct worker *w)
 {
+    if (w->run->effects) {
+        w->timeline = w->run->effects->timelines[w->index];
+        timer_set(w->r, &w->watch, reactor_now(w->r) + WATCH_NS);
+    }
     for (uint32_t i = 0; i < w->consumers_n; i++)
         consumer_begin(w->consumers[i]);
     for (uint32_t i = 0; i < w->producers_n; i++)
@@ -93,6 +111,8 @@ static void end(struct worker *w)
     for (uint32_t i = 0; i < w->committers_n; i++)
         committer_end(w->committers[i]);
     view_end(w->view);
+    timer_cancel(w->r, &w->watch);
+    w->timeline = NULL;
 }
 
 static void on_msg(struct service *svc, uint32_t from, const struct spsc_msg *m)
@@ -172,6 +192,8 @@ struct worker *worker_create(struct run *run, uint32_t reactor)
     w->run = run;
     w->r = reactor_group_get(run->group, reactor);
     w->svc = (struct service){.kind = SVC_LOAD, .name = "load", .on_msg = on_msg, .on_flush = on_flush};
+    w->index = reactor;
+    timer_init(&w->watch, watch);
     list_init(&w->to_connect);
     stats_init(&w->now);
     arena_init(&w->arena, 0);

@@ -31,6 +31,9 @@ struct options {
     const char **words; // record's patterns, or the files of show and merge
     uint32_t words_n;
     const char *recording; // of -w
+    struct schedule *schedule;
+    const char **scripts; // of --at and --between
+    uint32_t scripts_n;
     bool quiet, estimate, compare_options, load_options;
     struct bench_record_options record;
     struct compare_config compare;
@@ -38,7 +41,7 @@ struct options {
 };
 
 enum { OPT_KEYS = 0x100, OPT_LIST, OPT_ROUNDS, OPT_WARM, OPT_HTML, OPT_A_CONFIG, OPT_B_CONFIG };
-enum { OPT_LABEL = 0x180, OPT_A_LABEL, OPT_B_LABEL, OPT_BETWEEN, OPT_ESTIMATE };
+enum { OPT_LABEL = 0x180, OPT_A_LABEL, OPT_B_LABEL, OPT_BETWEEN, OPT_ESTIMATE, OPT_AT };
 enum { OPT_SAME_CLUSTER = 0x200, OPT_KEEP_TOPICS, OPT_FOR, OPT_FROM, OPT_RATE, OPT_NAMES, OPT_REQUIRE };
 
 static const struct argp_option OPTIONS[] = {
@@ -59,6 +62,10 @@ static const struct argp_option OPTIONS[] = {
     {"require", OPT_REQUIRE, "BOUND", 0,
      "Exit with status 3 unless the result meets this, as in 'latency.p99<=20' (ms) or "
      "'produced.mb_per_s>=100'; repeatable",
+     0},
+    {"at", OPT_AT, "SECONDS[:LABEL]=COMMAND", 0,
+     "Run a shell command so long after the warm-up, and report the pause, the time until latency is normal, "
+     "and lost or repeated records; repeatable",
      0},
     {"quiet", 'q', NULL, 0, "No progress", 0},
     {"keys", OPT_KEYS, NULL, 0, "Print all keys and exit", 0},
@@ -152,7 +159,7 @@ static int take_compare_option(struct options *o, int key, const char *text)
     if (key == OPT_A_LABEL || key == OPT_B_LABEL)
         o->compare.labels[key == OPT_B_LABEL] = text;
     else if (key == OPT_BETWEEN)
-        o->compare.between = text;
+        o->compare.between = o->scripts[o->scripts_n++] = text;
     else if (key == OPT_A_CONFIG || key == OPT_B_CONFIG)
         return take_topic_config(o, key == OPT_B_CONFIG, text);
     else if (key == OPT_WARM && number && value >= 0 && value <= 3600)
@@ -229,8 +236,12 @@ static error_t parse(int key, char *arg, struct argp_state *state)
     case OPT_LABEL:
         o->compare.labels[0] = arg;
         break;
+    case OPT_AT:
+        rc = !(o->scripts[o->scripts_n++] = schedule_add(o->schedule, arg, o->err, sizeof(o->err)));
+        break;
     case 'q':
-        o->quiet = true;
+    case OPT_ESTIMATE:
+        *(key == 'q' ? &o->quiet : &o->estimate) = true;
         break;
     case OPT_KEYS:
         plan_print_keys(stdout);
@@ -238,9 +249,6 @@ static error_t parse(int key, char *arg, struct argp_state *state)
     case OPT_LIST:
         plan_print_workloads(stdout);
         exit(0);
-    case OPT_ESTIMATE:
-        o->estimate = true;
-        break;
     case OPT_BETWEEN:
     case OPT_ROUNDS:
     case OPT_WARM:
@@ -322,13 +330,15 @@ static int run_one(struct options *o, struct cli *c)
     struct load l = {.plan = o->plan,
                      .security = c->security,
                      .command = o->compare.command,
+                     .schedule = o->schedule->n ? o->schedule : NULL,
+                     .catch_signals = true,
                      .quiet = o->quiet,
                      .done = print_result,
                      .arg = o};
     int status = load_run(&l);
     if (l.err[0])
         load_say("%s", l.err);
-    return status;
+    return load_interrupted() ? 128 + load_last_signal() : status;
 }
 
 static int run_session(struct options *o)
@@ -400,7 +410,10 @@ static int read_start(struct options *o)
 static int run_load(struct options *o, struct cli *c)
 {
     struct recording *file = NULL;
-    int status = read_start(o) || plan_check_given(o->plan, o->err, sizeof(o->err)) ? CLI_WRONG : CLI_OK;
+    int status = read_start(o) || schedule_fit(o->schedule, o->plan, o->err, sizeof(o->err)) ||
+                         plan_check_given(o->plan, o->err, sizeof(o->err))
+                     ? CLI_WRONG
+                     : CLI_OK;
     if (!status && o->recording) {
         file = recording_open(o->recording, o->err, sizeof(o->err));
         o->compare.replay = file ? replay_new(file, o->plan, o->err, sizeof(o->err)) : NULL;
@@ -423,6 +436,9 @@ static const char *misplaced(const struct options *o)
     if (o->compare_options && o->action != COMPARE && o->action != SUITE)
         return "--rounds, --warm, --between, --a-label, --b-label, --a-config and --b-config are options of "
                "`sluice bench compare A B` and `sluice bench suite`";
+    if (o->schedule->n && o->action != RUN)
+        return "--at is an option of a single run, such as `sluice bench e2e`: run it on each cluster in "
+               "turn";
     if (o->estimate && o->action != SUITE)
         return "--estimate is an option of `sluice bench suite`";
     if (o->action == SUITE && o->clusters_n < 2 && (o->compare.labels[1] || o->compare.topic_config[1]))
@@ -475,10 +491,13 @@ const struct argp command_bench_argp = {
 int command_bench(int argc, char **argv)
 {
     struct sbuf command = {0};
-    struct options o = {
-        .plan = plan_new(), .words = must_calloc((size_t)argc, sizeof(char *)), .compare = {.warm_s = 10}};
+    struct options o = {.plan = plan_new(),
+                        .words = must_calloc((size_t)argc, sizeof(char *)),
+                        .schedule = must_calloc(1, sizeof(struct schedule)),
+                        .scripts = must_calloc((size_t)argc + 1, sizeof(char *)),
+                        .compare = {.warm_s = 10}};
     argp_parse(&command_bench_argp, argc, argv, ARGP_IN_ORDER, NULL, &o);
-    about_command(argc, argv, o.compare.between, &command);
+    about_command(argc, argv, o.scripts, &command);
     o.compare.command = sbuf_cstr(&command);
     struct cli c = {.args = calloc(1, sizeof(*c.args))};
     SL_ASSERT(c.args);
@@ -489,6 +508,8 @@ int command_bench(int argc, char **argv)
     free(c.args);
     sbuf_free(&command);
     free(o.words);
+    free(o.scripts);
+    free(o.schedule);
     plan_free(o.plan);
     return status;
 }

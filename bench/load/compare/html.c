@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "bench/load/at/effects.h"
 #include "engine/base/text.h"
 
 static const char HEAD[] =
@@ -26,13 +27,14 @@ static const char HEAD[] =
     "td,th{text-align:left;vertical-align:top;padding:.3em .8em .3em 0}td.a,td.b{font-weight:700}\n"
     "td span{display:inline-block}td abbr{text-decoration:none;font-weight:700}\n"
     ".plots{display:grid;grid-template-columns:1fr 1fr;gap:1.4em 2em;margin:1.4em 0}\n"
-    "figure{margin:0;break-inside:avoid}\n"
+    ".wide{overflow-x:auto}figure{margin:0;break-inside:avoid}\n"
     "h3{font-size:1em;margin:0 0 .2em;display:flex;justify-content:space-between;gap:1em}\n"
     "h3 span{white-space:nowrap}.key:before{content:'';display:inline-block;width:1.3em;margin:.3em}\n"
     ".key.a:before{border-top:2px solid}.key.b:before{border-top:2px dashed}\n"
     "svg{display:block;overflow:visible;font-size:12px}text{fill:var(--dim);text-anchor:middle}\n"
     ".y{text-anchor:end}path{fill:none;stroke:var(--line)}\n"
     ".bound path{stroke:CanvasText}.bound text{text-anchor:start;fill:CanvasText}\n"
+    ".event path{stroke:CanvasText;stroke-dasharray:2 3}.event text{fill:CanvasText;font-weight:700}\n"
     "polyline{fill:none;stroke:currentColor;stroke-width:1.8;stroke-linejoin:round}\n"
     ".b polyline{stroke-dasharray:5 2}polygon{fill:currentColor;opacity:.13}\n"
     "circle{fill:currentColor;stroke:currentColor}.hollow{fill:Canvas}.cloud circle{opacity:.5}\n"
@@ -208,6 +210,23 @@ static void overview(const struct comparison *c, struct sbuf *out)
     sbuf_puts(out, "</tbody></table>\n");
 }
 
+static void commands(const struct effects *e, struct sbuf *out)
+{
+    char cells[EFFECT_CELLS][EFFECT_CELL_MAX];
+    sbuf_puts(out, "<div class=\"wide\"><table><thead><tr><th></th>");
+    for (int i = 0; i < EFFECT_CELLS; i++)
+        element(out, "<th>", effect_titles[i], "</th>");
+    sbuf_puts(out, "</tr></thead><tbody>\n");
+    for (uint32_t k = 0; k < e->n; k++) {
+        effect_cells(&e->commands[k], cells);
+        sbuf_printf(out, "<tr><th scope=\"row\"><b>%u</b></th>", k + 1);
+        for (int i = 0; i < EFFECT_CELLS; i++)
+            element(out, "<td>", cells[i], "</td>");
+        sbuf_puts(out, "</tr>\n");
+    }
+    sbuf_puts(out, "</tbody></table></div>\n");
+}
+
 static void load_section(struct page *p, uint32_t index)
 {
     const struct compare_load *load = &p->c->loads[index];
@@ -219,6 +238,8 @@ static void load_section(struct page *p, uint32_t index)
     if (compare_only_synced(p->c))
         sbuf_printf(out, "<p class=\"warning\">Warning: only %c's figures include a sync to disk.</p>\n",
                     compare_only_synced(p->c));
+    if (load->effects)
+        commands(load->effects, out);
     table_begin(p, true);
     compare_load_rows(&(struct compare_rows){p->c, table_row, p}, load);
     sbuf_puts(out, "</tbody></table>\n<div class=\"plots\">\n");

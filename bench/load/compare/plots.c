@@ -1,6 +1,9 @@
 // This file chooses a load's plots. No text in them comes from a user or a broker.
 #include "bench/load/compare/result.h"
 
+#include <math.h>
+
+#include "bench/load/at/effects.h"
 #include "bench/load/plot.h"
 
 struct gallery {
@@ -66,11 +69,16 @@ static bool has_series(const struct gallery *g, enum compare_series series)
 static void over_time(const struct gallery *g, enum compare_series series, enum compare_metric metric,
                       const char *title)
 {
-    bool latency = series == SERIES_P99_MS || series == SERIES_E2E_P99_MS, several = g->rounds > 1;
+    bool latency = series >= SERIES_P99_MS && series <= SERIES_MAX_MS, several = g->rounds > 1;
     char rounds[64];
     snprintf(rounds, sizeof(rounds), "rounds of %.*f s", g->load->seconds < 10, g->load->seconds);
     struct plot p = {title, several ? rounds : "seconds", several ? PLOT_ROUNDS : PLOT_LINEAR,
                      latency ? PLOT_LOG : PLOT_LINEAR};
+    const struct effects *effects = g->load->effects;
+    struct plot_event events[TIMELINE_COMMANDS_MAX];
+    p.events = events;
+    for (; effects && p.events_n < effects->n && !isnan(effects->commands[p.events_n].at_s); p.events_n++)
+        events[p.events_n] = (struct plot_event){effects->commands[p.events_n].at_s, p.events_n + 1};
     for (uint32_t side = 0; side < compare_sides(g->c); side++) {
         const struct compare_side *s = &g->load->sides[side];
         for (uint32_t i = 0; i < s->points_n && s->points[i].round < g->rounds; i++) {
@@ -81,7 +89,9 @@ static void over_time(const struct gallery *g, enum compare_series series, enum 
         }
     }
     figure(g, &p, metric,
-           latency ? "The p99 of each second or less, which can exceed that of the whole run."
+           latency && effects
+               ? "Of the records that were due in each second. Numbered lines are the commands."
+           : latency ? "The p99 of each second or less, which can exceed that of the whole run."
            : series == SERIES_BACKLOG ? "Acknowledged and not yet read, summed over all subscriptions."
                                       : "");
 }
@@ -144,6 +154,7 @@ void compare_plots(const struct comparison *c, const struct compare_load *load, 
     against_rate(&g);
     percentiles(&g, false, produced ? "Produce latency by percentile, ms" : "Latency by percentile, ms");
     percentiles(&g, true, "End-to-end latency by percentile, ms");
+    over_time(&g, SERIES_MAX_MS, COMPARE_P99_MS, "Highest latency over time, ms");
     over_time(&g, SERIES_P99_MS, COMPARE_P99_MS, "Latency p99 over time, ms");
     over_time(&g, SERIES_E2E_P99_MS, COMPARE_E2E_P99_MS, "End-to-end p99 over time, ms");
     if (produced)

@@ -184,7 +184,7 @@ static void keep_flaws(struct compare_side *side, const struct conduct *run)
     double replayed = report_replayed(run);
     const double amounts[COMPARE_FLAWS] = {
         [COMPARE_LATE] = report_was_late(run) ? ms_at(&s->late, 99) : 0,
-        [COMPARE_OUTAGE] = (double)(s->reconnects + s->refused),
+        [COMPARE_OUTAGE] = run->run->effects ? 0 : (double)(s->reconnects + s->refused),
         [COMPARE_UNACKNOWLEDGED] = fmax((double)run->made_all - (double)run->acked_all, 0),
         [COMPARE_UNREAD] = (double)run->unread,
         [COMPARE_HELD_BACK] = replayed < REPLAYED_ENOUGH ? 100 * (1 - replayed) : 0,
@@ -199,6 +199,7 @@ static void keep_points(struct compare_load *load, struct compare_side *side, co
 {
     const struct plan *p = run->run->plan;
     double warmup = plan_writes(p) ? p->warmup_s : 0, measured = report_seconds(run, plan_writes(p));
+    bool by_due = run->run->effects != NULL;
     load->seconds = fmax(load->seconds, measured);
     for (uint32_t i = 0; i < run->rows_n; i++) {
         const struct series_row *row = &run->rows[i];
@@ -214,8 +215,9 @@ static void keep_points(struct compare_load *load, struct compare_side *side, co
                 [SERIES_PRODUCED] = row->acked_bytes / 1e6 / seconds,
                 [SERIES_CONSUMED] =
                     (consumed_mb(run, row->read, row->read_bytes) + row->catchup_bytes / 1e6) / seconds,
-                [SERIES_P99_MS] = (double)row->p99 / 1e3,
-                [SERIES_E2E_P99_MS] = (double)row->e2e99 / 1e3,
+                [SERIES_P99_MS] = (double)(by_due ? row->due[TIMELINE_ACK].p99 : row->p99) / 1e3,
+                [SERIES_E2E_P99_MS] = (double)(by_due ? row->due[TIMELINE_E2E].p99 : row->e2e99) / 1e3,
+                [SERIES_MAX_MS] = (double)row->due[TIMELINE_ACK].max / 1e3,
                 [SERIES_BACKLOG] = row->backlog,
                 [SERIES_RECORDS] = row->acked / seconds,
             }};

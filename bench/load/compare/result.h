@@ -8,6 +8,7 @@
 #include "bench/load/verdict.h"
 
 struct conduct;
+struct effects;
 
 enum { COMPARE_ROUNDS_MAX = VERDICT_ROUNDS_MAX, COMPARE_LOADS_MAX = 16 };
 
@@ -51,6 +52,7 @@ enum compare_series {
     SERIES_CONSUMED,
     SERIES_P99_MS,
     SERIES_E2E_P99_MS,
+    SERIES_MAX_MS, // only with --at, where latencies are by the time at which records were due
     SERIES_BACKLOG,
     SERIES_RECORDS,
     SERIES_COUNT
@@ -92,6 +94,7 @@ struct compare_load {
     const char *load_warning, *e2e_warning; // as a run's `warnings`
     double seconds;                         // of the longest round
     double drain_s, bound_ms;
+    const struct effects *effects; // of a single run with --at, or NULL
     struct compare_side sides[2];
 };
 

@@ -3,8 +3,8 @@
 import json
 import subprocess
 
-from lib import cluster
-from lib.results import same
+from lib import bench_at, cluster
+from lib.results import check, same
 
 
 def new_topics(ctx):
@@ -20,4 +20,26 @@ def new_topics(ctx):
     c.stop()
 
 
-CASES = [new_topics]
+def through_faults(ctx):
+    """The load of --at outlasts a kill, a node that is away for longer than timeout.ms, a stop, and leaders and coordinators that move."""
+    c = cluster.three(ctx)
+    one, two, _ = c.brokers
+
+    def come_back(node):
+        node.start()
+        c.prefer()
+
+    for protocol in ("classic", "consumer") if ctx.long else ("classic",):
+        c.create(protocol, 6)
+        commands = {"1:kill": one.kill, "3.5:start": lambda: come_back(one), "5:stop": two.stop, "6:start": lambda: come_back(two)}
+        r = bench_at.run(ctx, c.bootstrap, commands, f"topic={protocol}", "partitions=6", "replication=3", "producers=2", "consumers=2",
+                         "subscriptions=2", f"group={protocol}", f"group.protocol={protocol}", "commit.ms=200", "heartbeat.ms=200",
+                         "timeout.ms=2000", "duration.s=8", "verify=records")
+        same([0] * 4, [command["lost"] for command in r["commands"]], "lost records")
+        same((r["totals"]["made"], 0), (r["totals"]["acked"], r["unread"]), "acknowledged, and unread")
+        same(r["groups"]["read_twice"], r["totals"]["read"] - 2 * r["totals"]["acked"], "records that were read again")
+        check(r["outages"]["reconnects"] > 0, f"the faults did not hit the load: {r['outages']}")
+    c.stop()
+
+
+CASES = [new_topics, through_faults]

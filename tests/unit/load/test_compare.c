@@ -191,7 +191,7 @@ static void the_command_is_quoted_and_has_no_secrets(void **state)
                      "--between=sshpass -p x"};
     struct sbuf text = {0};
     (void)state;
-    about_command(SL_ARRAY_LEN(words), words, strchr(words[9], '=') + 1, &text);
+    about_command(SL_ARRAY_LEN(words), words, (const char *[]){strchr(words[9], '=') + 1, NULL}, &text);
     assert_string_equal(
         sbuf_cstr(&text),
         "sluice bench key.bytes=8 'it'\\''s' '' 'metrics=https://***@host:1/x?***' 'metrics=***@host:1' "
