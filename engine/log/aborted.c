@@ -3,6 +3,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/canary.h"
 #include "engine/base/crc32c.h"
+#include "engine/base/path_sizes.h"
 #include "engine/base/point.h"
 #include "engine/base/sort.h"
 #include "engine/base/vec.h"
@@ -219,7 +220,7 @@ static struct aborted_sum decode_row(const uint8_t *p)
 // Without the rows below `first`, whose segments retention has removed.
 static int read_sums(struct log *l, int64_t first, struct aborted_sums *out)
 {
-    char path[1500];
+    char path[SL_PATH_BYTES];
     uint8_t *p = NULL;
     size_t n = 0;
     sums_path(l, path, sizeof(path));
@@ -302,7 +303,7 @@ static int encode_sums(struct log *l, struct sbuf *out)
 
 static int write_sums(struct log *l)
 {
-    char path[1500];
+    char path[SL_PATH_BYTES];
     struct sbuf rows;
     l->aborted.sums_stale = false;
     sums_path(l, path, sizeof(path));
@@ -367,7 +368,7 @@ static int undo_append(struct aborted_list *x, const char *path, const uint8_t *
 
 static int load_file(struct log *l, const struct aborted_files *files, uint32_t i)
 {
-    char path[1500];
+    char path[SL_PATH_BYTES];
     uint8_t *p = NULL;
     size_t len = 0;
     struct aborted_txn t;
@@ -429,7 +430,7 @@ static uint8_t *encode_entries(const struct aborted_list *x, uint32_t from, uint
 // Those of the list's places [from, to).
 static int write_file(struct log *l, int64_t base, uint32_t from, uint32_t to)
 {
-    char path[1500];
+    char path[SL_PATH_BYTES];
     size_t n;
     uint8_t *p = encode_entries(&l->aborted, from, to, &n);
     if (!p)
@@ -449,7 +450,7 @@ int log_aborted_write_segment(struct log *l, int64_t base, int64_t next)
 
 static int rewrite_segment(struct log *l, int64_t base, int64_t next)
 {
-    char path[1500];
+    char path[SL_PATH_BYTES];
     if (lower(&l->aborted, base) < lower(&l->aborted, next))
         return log_aborted_write_segment(l, base, next);
     path_of(l, base, path, sizeof(path));
@@ -546,7 +547,7 @@ int log_aborted_sync(struct log *l)
 static int extend_segment(struct log *l, int64_t base, int64_t next)
 {
     struct aborted_list *x = &l->aborted;
-    char path[1500];
+    char path[SL_PATH_BYTES];
     struct io_stat st;
     uint32_t had = x->written > base ? lower(x, x->written) - lower(x, base) : 0;
     path_of(l, base, path, sizeof(path));

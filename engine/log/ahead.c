@@ -18,6 +18,7 @@
 #include "engine/log/log_private.h"
 
 #include "engine/base/file_names.h"
+#include "engine/base/path_sizes.h"
 #include "engine/base/point.h"
 
 #include <errno.h>
@@ -40,7 +41,7 @@ bool ahead_parse_name(const char *name, int64_t *base)
 // ---- spares -------------------------------------------------------------------------------------------------------------
 int ahead_unlink(struct log *l, int64_t base)
 {
-    char path[1500];
+    char path[SL_PATH_BYTES];
     spare_path(l, base, path, sizeof(path));
     int rc = fio_unlink(path, false);
     return rc == -ENOENT ? 0 : rc;
@@ -49,7 +50,7 @@ int ahead_unlink(struct log *l, int64_t base)
 // Who really needs the file hears of a failure.
 static void spare_make(struct log *l)
 {
-    char path[1500];
+    char path[SL_PATH_BYTES];
     int64_t base = l->ahead.asked_for;
     uint32_t n = l->direct ? LOG_AHEAD : SPARE_BYTES;
     n = SL_ALIGN_UP(SL_MIN(n, l->cfg.segment_bytes), (uint32_t)IO_BLOCK);
@@ -147,7 +148,7 @@ static struct segment *called(const struct log *l, enum segment_name name)
 
 static int rename_spare(struct log *l, struct segment *s)
 {
-    char from[1500], to[1500];
+    char from[SL_PATH_BYTES], to[SL_PATH_BYTES];
     spare_path(l, s->spare_base, from, sizeof(from));
     segment_path(s, SEG_LOG, to, sizeof(to));
     int rc = fio_rename(from, to);

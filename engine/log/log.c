@@ -1,4 +1,5 @@
 // A log's memory: ends, segments, append on the data path. See log.h.
+#include "engine/base/path_sizes.h"
 #include "engine/base/sort.h"
 #include "engine/base/point.h"
 #include "engine/log/log_private.h"
@@ -30,7 +31,7 @@ void log_dir_path(const char *dir, const char *topic, int32_t partition, char *o
 struct log *log_alloc(struct log_env *env, const char *dir, const char *topic, const struct sl_uuid *topic_id,
                       int32_t partition, const struct log_config *cfg)
 {
-    char path[1400];
+    char path[SL_PATH_BYTES];
     struct log *l = calloc(1, sizeof(*l));
     if (!l)
         return NULL;

@@ -2,6 +2,7 @@
 #include "engine/log/log_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/base/path_sizes.h"
 #include "engine/log/segment/aside.h"
 #include "engine/log/format/removed_file.h"
 #include "engine/log/format/textfiles.h"
@@ -14,21 +15,21 @@
 
 int log_write_small(struct log *l, const char *name, const struct sbuf *b)
 {
-    char path[1500];
+    char path[SL_PATH_BYTES];
     snprintf(path, sizeof(path), "%s/%s", l->dir, name);
     return fio_write_file(path, b->data, b->len);
 }
 
 static int put_small(struct log *l, const char *name, const struct sbuf *b, bool sync)
 {
-    char path[1500];
+    char path[SL_PATH_BYTES];
     snprintf(path, sizeof(path), "%s/%s", l->dir, name);
     return fio_put_file(path, b->data, b->len, sync);
 }
 
 static int put_snapshot(struct log *l, const uint8_t *image, size_t n, bool sync)
 {
-    char path[1500];
+    char path[SL_PATH_BYTES];
     text_segment_path(path, sizeof(path), l->dir, l->appended.offset, "snapshot");
     return fio_put_file(path, image, n, sync);
 }
@@ -36,7 +37,7 @@ static int put_snapshot(struct log *l, const uint8_t *image, size_t n, bool sync
 int log_read_snapshot(const struct log *l, int64_t offset, struct producer_state *out)
 {
     enum { SNAPSHOT_MAX = 1 << 30 };
-    char path[1500];
+    char path[SL_PATH_BYTES];
     uint8_t *p = NULL;
     size_t n = 0;
     text_segment_path(path, sizeof(path), l->dir, offset, "snapshot");
@@ -87,7 +88,7 @@ static void free_aside_path(const struct log *l, const struct sl_uuid *id, const
 // another topic (its deletion did not get that far) is put aside, never mixed with.
 static int reuse_dir(struct log *l)
 {
-    char path[1500], aside[1500];
+    char path[SL_PATH_BYTES], aside[SL_PATH_BYTES];
     uint8_t *text = NULL;
     size_t n = 0;
     struct sl_uuid id;
@@ -221,13 +222,13 @@ int log_close_clean(struct log *l, bool bulk)
 // <dir>/<topic>-<partition>.<uuid>-<what>, as upstream names it; the topic is cut so that the name is a name.
 void log_aside_path(const struct log *l, const struct sl_uuid *id, const char *what, char *out, size_t cap)
 {
-    char parent[1400], tail[96], uuid[32] = "unknown";
+    char parent[SL_DIR_BYTES], tail[96], uuid[32] = "unknown";
     snprintf(parent, sizeof(parent), "%s", l->dir);
     *strrchr(parent, '/') = 0;
     if (id)
         sl_uuid_to_text(id, uuid);
     int n = snprintf(tail, sizeof(tail), "-%d.%s-%s", l->partition, uuid, what);
-    snprintf(out, cap, "%s/%.*s%s", parent, 255 - n, l->topic, tail);
+    snprintf(out, cap, "%s/%.*s%s", parent, SL_NAME_MAX - n, l->topic, tail);
 }
 
 static int put_aside(struct log *l, char *gone, size_t cap)
@@ -274,7 +275,7 @@ static bool has_gaps(const struct log *l)
 // Kafka loads these directories too, and takes the zeros of allocated space for damage.
 static int put_in_keeping(struct log *l, uint32_t partitions, bool leader, char *gone, size_t cap)
 {
-    char text[REMOVED_FILE_MAX], path[1500];
+    char text[REMOVED_FILE_MAX], path[SL_PATH_BYTES];
     struct log_ends e;
     int rc = ahead_drop(l);
     for (uint32_t i = l->finished_n; i < l->segments_n && !rc; i++)
@@ -302,7 +303,7 @@ enum dir_fate { DIR_GOES, DIR_WAITS, DIR_STAYS };
 
 static int delete_log(struct log *l, enum dir_fate fate, uint32_t partitions, bool leader)
 {
-    char gone[1500];
+    char gone[SL_PATH_BYTES];
     drain(l, LOG_OP_DELETE);
     fiber_lock(&l->io_lock);
     int rc = log_fence_all(l);

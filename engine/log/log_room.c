@@ -4,6 +4,7 @@
 #include "engine/log/log_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/base/path_sizes.h"
 #include "engine/base/point.h"
 #include "engine/log/log_limits.h"
 
@@ -27,7 +28,7 @@ struct room_run {
 // one would hide their offsets after the next start.
 static int roll_undo(struct log *l, struct segment *s, bool made, int rc)
 {
-    char path[1500];
+    char path[SL_PATH_BYTES];
     if (s->name != SEG_NAMED)
         ahead_return(l, s);
     segment_close(s);

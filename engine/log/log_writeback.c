@@ -5,6 +5,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/log/format/producer_budget.h"
+#include "engine/base/path_sizes.h"
 #include "engine/base/point.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/log/journal/producer_file.h"
@@ -249,7 +250,7 @@ uint8_t *log_snapshot_for_roll(const struct log *l, size_t *n)
 
 int log_write_snapshot(struct log *l, int64_t offset, const uint8_t *image, size_t n)
 {
-    char path[1500];
+    char path[SL_PATH_BYTES];
     text_segment_path(path, sizeof(path), l->dir, offset, "snapshot");
     return fio_write_file(path, image, n);
 }

@@ -11,14 +11,13 @@
 #define SLUICE_ENGINE_LOG_MOVE_H
 
 #include "engine/base/file_names.h"
+#include "engine/base/path_sizes.h"
 #include "engine/log/log.h"
-
-enum { MOVE_PATH_MAX = 1500 };
 
 // ---- what a start finds -------------------------------------------------------------------------------------------------------
 // No suspension. The path of the copy in log directory `dir`, and the partition that the name of one stands for.
 void log_future_path(const char *dir, const char *topic, const struct sl_uuid *topic_id, int32_t partition,
-                     char out[MOVE_PATH_MAX]);
+                     char out[SL_PATH_BYTES]);
 bool log_future_parse(const char *name, struct sl_uuid *topic_id, int32_t *partition);
 // Whether the partition's directory in `dir` has the mark: 1, 0 or -errno.
 int log_is_marked(const char *dir, const char *topic, int32_t partition);

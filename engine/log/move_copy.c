@@ -6,6 +6,7 @@
 #include "engine/log/check.h"
 #include "engine/base/file_names.h"
 #include "engine/base/must.h"
+#include "engine/base/path_sizes.h"
 #include "engine/base/table.h"
 #include "engine/io/space.h"
 #include "engine/log/segment/aside.h"
@@ -39,12 +40,12 @@ struct copied_file {
 
 // ---- names --------------------------------------------------------------------------------------------------------------------
 void log_future_path(const char *dir, const char *topic, const struct sl_uuid *topic_id, int32_t partition,
-                     char out[MOVE_PATH_MAX])
+                     char out[SL_PATH_BYTES])
 {
     char id[SL_UUID_TEXT_LEN + 1], tail[64];
     sl_uuid_to_text(topic_id, id);
     int n = snprintf(tail, sizeof(tail), "-%d.%s%s", partition, id, FUTURE_END);
-    snprintf(out, MOVE_PATH_MAX, "%s/%.*s%s", dir, 255 - n, topic, tail);
+    snprintf(out, SL_PATH_BYTES, "%s/%.*s%s", dir, SL_NAME_MAX - n, topic, tail);
 }
 
 bool log_future_parse(const char *name, struct sl_uuid *topic_id, int32_t *partition)
@@ -64,7 +65,7 @@ bool log_future_parse(const char *name, struct sl_uuid *topic_id, int32_t *parti
 // Under a name of its own: an earlier copy of the partition may still be in the trash.
 int log_discard_copy(struct log_env *env, const char *path)
 {
-    char gone[MOVE_PATH_MAX + 64], unique[SL_UUID_TEXT_LEN + 1];
+    char gone[SL_PATH_BYTES], unique[SL_UUID_TEXT_LEN + 1];
     struct sl_uuid id;
     int32_t partition = 0;
     const char *name = strrchr(path, '/') + 1;
@@ -101,7 +102,7 @@ int move_wrote_target(struct log_move *m, int rc)
 struct log_move *log_move_new(struct log *l, struct log_env *to, const char *to_dir,
                               const struct log_move_pace *pace)
 {
-    char path[MOVE_PATH_MAX];
+    char path[SL_PATH_BYTES];
     struct log_move *m = must_calloc(1, sizeof(*m));
     log_future_path(to_dir, l->topic, &l->topic_id, l->partition, path);
     *m = (struct log_move){
@@ -272,7 +273,7 @@ static int allocate(struct log_move *m, io_file out, uint32_t from, uint32_t upt
 // Afterwards the file is durable and as long as what it holds: that is a finished segment's length (S9).
 static int copy_segment(struct log_move *m, const struct segment *s)
 {
-    char name[NAME_BYTES], path[MOVE_PATH_MAX + NAME_BYTES];
+    char name[NAME_BYTES], path[SL_PATH_BYTES];
     int64_t base = s->base_offset;
     uint32_t upto = log_durable_position(m->l, s);
     segment_name(base, name);
@@ -335,7 +336,7 @@ static bool is_small_file(void *arg, const struct io_dirent *e)
 
 static int copy_whole(struct log_move *m, const char *from, const char *name, uint32_t size)
 {
-    char to[MOVE_PATH_MAX + NAME_BYTES];
+    char to[SL_PATH_BYTES];
     uint8_t *bytes = NULL;
     size_t n = 0;
     snprintf(to, sizeof(to), "%s/%s", m->future, name);
@@ -354,7 +355,7 @@ static int copy_whole(struct log_move *m, const char *from, const char *name, ui
 static int copy_small(struct log_move *m, const char *name)
 {
     const struct log *l = m->l;
-    char path[MOVE_PATH_MAX + NAME_BYTES];
+    char path[SL_PATH_BYTES];
     struct io_stat st;
     int64_t base = base_of(name), now = reactor_wall_ms(m->from->r);
     bool changes = base < 0 || !l->segments_n || base >= l->segments[l->finished_n]->base_offset;
@@ -412,7 +413,7 @@ static int copy_others(struct log_move *m)
 // ---- a round ------------------------------------------------------------------------------------------------------------------
 static int remove_if_stale(struct log_move *m, const char *name)
 {
-    char path[MOVE_PATH_MAX + 256];
+    char path[SL_PATH_BYTES];
     struct copied_file *f = file_find(m, name);
     if (f && f->round == m->round)
         return 0;

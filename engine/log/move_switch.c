@@ -3,6 +3,7 @@
 #include "engine/log/move_private.h"
 
 #include "engine/base/must.h"
+#include "engine/base/path_sizes.h"
 #include "engine/log/segment/aside.h"
 #include "engine/log/stream.h"
 
@@ -14,14 +15,14 @@
 static const uint64_t JOURNAL_WAIT_NS = UINT64_C(2000) * 1000 * 1000;
 
 // ---- marks --------------------------------------------------------------------------------------------------------------------
-static void mark_path(const char *dir, char out[MOVE_PATH_MAX])
+static void mark_path(const char *dir, char out[SL_PATH_BYTES])
 {
-    snprintf(out, MOVE_PATH_MAX, "%.1400s/" MOVE_MARK, dir);
+    snprintf(out, SL_PATH_BYTES, "%.*s/" MOVE_MARK, SL_DIR_BYTES, dir);
 }
 
 int log_is_marked(const char *dir, const char *topic, int32_t partition)
 {
-    char own[MOVE_PATH_MAX], path[MOVE_PATH_MAX];
+    char own[SL_PATH_BYTES], path[SL_PATH_BYTES];
     struct io_stat st;
     log_dir_path(dir, topic, partition, own, sizeof(own));
     mark_path(own, path);
@@ -31,7 +32,7 @@ int log_is_marked(const char *dir, const char *topic, int32_t partition)
 
 int log_remove_mark(const struct log *l)
 {
-    char path[MOVE_PATH_MAX];
+    char path[SL_PATH_BYTES];
     mark_path(l->dir, path);
     int rc = fio_unlink(path, false);
     return rc ? rc : fio_sync_dir(l->dir);
@@ -40,7 +41,7 @@ int log_remove_mark(const struct log *l)
 // All other names in the directory become durable with it.
 static int mark(const char *dir)
 {
-    char path[MOVE_PATH_MAX];
+    char path[SL_PATH_BYTES];
     if (SL_CANARY(MOVE_UNMARKED))
         return fio_sync_dir(dir);
     mark_path(dir, path);
@@ -52,7 +53,7 @@ static int mark(const char *dir)
 // It need not be durable: the metadata names this copy.
 static void unmark(const struct log *l)
 {
-    char path[MOVE_PATH_MAX];
+    char path[SL_PATH_BYTES];
     mark_path(l->dir, path);
     if (!l->env->failed)
         (void)move_wrote(l->env, fio_unlink(path, false));
@@ -94,7 +95,7 @@ int log_move_freeze(struct log_move *m, uint64_t until)
 static int clear_name(struct log_move *m)
 {
     const struct log *l = m->l;
-    char path[MOVE_PATH_MAX], aside[MOVE_PATH_MAX], id[SL_UUID_TEXT_LEN + 1];
+    char path[SL_PATH_BYTES], aside[SL_PATH_BYTES], id[SL_UUID_TEXT_LEN + 1];
     struct io_stat st;
     struct sl_uuid unique;
     log_dir_path(m->to_dir, l->topic, l->partition, path, sizeof(path));
@@ -188,14 +189,14 @@ static uint64_t void_in(struct log *l, struct log_env *env)
 }
 
 // ---- the switch ---------------------------------------------------------------------------------------------------------------
-static void new_path(const struct log_move *m, char out[MOVE_PATH_MAX])
+static void new_path(const struct log_move *m, char out[SL_PATH_BYTES])
 {
-    log_dir_path(m->to_dir, m->l->topic, m->l->partition, out, MOVE_PATH_MAX);
+    log_dir_path(m->to_dir, m->l->topic, m->l->partition, out, SL_PATH_BYTES);
 }
 
 int log_move_offer(struct log_move *m)
 {
-    char path[MOVE_PATH_MAX];
+    char path[SL_PATH_BYTES];
     new_path(m, path);
     int rc = move_wrote_target(m, mark(m->future));
     rc = rc ? rc : journal_state(m);
@@ -210,7 +211,7 @@ int log_move_offer(struct log_move *m)
 
 void log_move_revoke(struct log_move *m)
 {
-    char path[MOVE_PATH_MAX];
+    char path[SL_PATH_BYTES];
     new_path(m, path);
     if (m->named && !m->to->failed) {
         int rc = fio_rename(path, m->future);
@@ -238,7 +239,7 @@ static void segment_rehome(struct segment *s, struct log_env *to)
 void log_move_commit(struct log_move *m)
 {
     struct log *l = m->l;
-    char path[MOVE_PATH_MAX];
+    char path[SL_PATH_BYTES];
     SL_ASSERT(move_is_switching(m) && !l->gate.inside && !l->dirty.bytes && !l->marks_n &&
               list_empty(&l->directs));
     ahead_forget(l);

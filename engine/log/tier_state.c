@@ -1,12 +1,11 @@
 #include "engine/log/tier_state.h"
 
 #include "engine/base/must.h"
+#include "engine/base/path_sizes.h"
 #include "engine/log/log_private.h"
 
 #include <errno.h>
 #include <stdio.h>
-
-enum { PATH_BYTES = 1500 };
 
 int64_t log_start_offset(const struct log *l)
 {
@@ -26,9 +25,9 @@ void log_trim_epochs(struct log *l)
     (void)epoch_cache_truncate_start(&l->epochs, log_start_offset(l));
 }
 
-static void path_of(const struct log *l, char out[PATH_BYTES])
+static void path_of(const struct log *l, char out[SL_PATH_BYTES])
 {
-    snprintf(out, PATH_BYTES, "%s/" TIER_FILE_NAME, l->dir);
+    snprintf(out, SL_PATH_BYTES, "%s/" TIER_FILE_NAME, l->dir);
 }
 
 void tier_state_create(struct log *l, bool unknown)
@@ -66,7 +65,7 @@ static int read_slots(const struct log *l, const char *path, uint8_t *image)
 
 int tier_state_load(struct log *l)
 {
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     uint8_t *image = must_calloc(1, TIER_FILE_BYTES);
     struct tier_file file;
     path_of(l, path);
@@ -108,7 +107,7 @@ static int overwrite_slot(const char *path, const uint8_t *image, size_t at)
 static int write_slot(struct log *l, struct tier_file next)
 {
     struct tier_state *t = l->tier;
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     // Older releases must refuse the directory before its first records leave.
     int rc = l->env->failed ? l->env->failed : next.remote ? store_mark_tiered(l->env->store) : 0;
     uint8_t *image = must_calloc(1, TIER_FILE_BYTES);

@@ -1,6 +1,7 @@
 // See features.h.
 #include "engine/meta/features.h"
 
+#include "engine/base/path_sizes.h"
 #include "engine/meta/meta_private.h"
 #include "engine/raft/format.h"
 #include "proto/gen/feature_level_record.h"
@@ -91,7 +92,7 @@ static int on_record(void *arg, const uint8_t *p, size_t n)
 
 int features_check_dir(const char *log_dir, char *err, size_t cap)
 {
-    char path[1200];
+    char path[SL_PATH_BYTES];
     struct findings f = {0};
     struct replay_peek peek = {.visit = on_record, .arg = &f};
     (void)replay_peek(log_dir, &peek);

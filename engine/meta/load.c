@@ -5,6 +5,8 @@
 #include "engine/meta/successors.h"
 #include "engine/raft/format.h"
 
+#include "engine/base/path_sizes.h"
+
 #include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
@@ -13,6 +15,7 @@
 const struct sl_uuid meta_topic_uuid = {.b = {[15] = 1}};
 
 enum { BATCH_LIMIT_MIN = 8 << 10, BATCH_LIMIT_MAX = 512 << 10, PARTITIONS_MAX = 1 << 20 };
+SL_STATIC_ASSERT(SL_LOG_DIR_MAX < sizeof((struct meta){0}.dir), "the longest log directory fits");
 
 // Version 4, variant 2, as Java's UUID.randomUUID, which is never one of Kafka's reserved ids; and none whose text
 // starts with a dash, which upstream avoids for command lines' sake.
@@ -84,7 +87,7 @@ int32_t meta_parse_partition_dir(const struct io_dirent *e, size_t *topic_len)
 
 static int load_bootstrap_file(struct meta *m, const char *name, char *err, size_t cap)
 {
-    char path[1200];
+    char path[SL_PATH_BYTES];
     struct io_stat st;
     snprintf(path, sizeof(path), "%s/%s", m->dir, name);
     return m->bootstrap.n || fio_stat(path, &st) == -ENOENT ? 0 : replay_bootstrap(m, path, err, cap);

@@ -3,6 +3,7 @@
 #include "engine/meta/meta_private.h"
 
 #include "engine/base/file_names.h"
+#include "engine/base/path_sizes.h"
 #include "engine/base/sort.h"
 #include "engine/base/vec.h"
 #include "engine/batch/record.h"
@@ -94,7 +95,7 @@ struct segment_from {
 
 struct offset_position replay_index_hint(const char *dir, int64_t base, int64_t offset)
 {
-    char path[1200];
+    char path[SL_PATH_BYTES];
     uint8_t *bytes = NULL;
     size_t n = 0;
     struct offset_index index;
@@ -234,7 +235,7 @@ static int replay_file(struct sink *s, const char *path, const struct segment_fr
 
 int replay_snapshot(struct meta *m, const struct snapshot_id *id, char *err, size_t cap)
 {
-    char path[1200];
+    char path[SL_PATH_BYTES];
     snapshot_path(m->dir, id, path, sizeof(path));
     return replay_file(&(struct sink){.m = m, .only_control = !id->offset, .err = err, .cap = cap}, path,
                        NULL);
@@ -291,7 +292,7 @@ int replay_peek_file(const char *path, struct replay_peek *peek)
 
 int replay_peek(const char *log_dir, struct replay_peek *peek)
 {
-    char dir[1100], path[1200], err[128];
+    char dir[SL_DIR_BYTES], path[SL_PATH_BYTES], err[128];
     struct sink s = {.peek = peek, .err = err, .cap = sizeof(err)};
     struct snapshots all;
     struct bases b = {0};

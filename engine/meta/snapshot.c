@@ -13,6 +13,7 @@
 #include "engine/meta/meta_private.h"
 
 #include "engine/base/file_names.h"
+#include "engine/base/path_sizes.h"
 #include "engine/base/vec.h"
 #include "proto/gen/client_quota_record.h"
 #include "proto/gen/config_record.h"
@@ -196,7 +197,7 @@ static int id_cmp(const void *a, const void *b)
 
 int snapshots_list(const char *log_dir, struct snapshots *out)
 {
-    char dir[1100];
+    char dir[SL_DIR_BYTES];
     *out = (struct snapshots){0};
     snprintf(dir, sizeof(dir), "%s/%s-0", log_dir, META_TOPIC_NAME);
     int rc = fio_listdir(dir, add_one, out);
@@ -213,7 +214,7 @@ void snapshots_free(struct snapshots *s)
 
 void snapshot_path(const char *log_dir, const struct snapshot_id *id, char *out, size_t cap)
 {
-    char dir[1100];
+    char dir[SL_DIR_BYTES];
     snprintf(dir, sizeof(dir), "%s/%s-0", log_dir, META_TOPIC_NAME);
     file_snapshot_path(out, cap, dir, id->offset, id->epoch);
 }

@@ -4,6 +4,7 @@
 #include "engine/base/canary.h"
 #include "engine/config/config_tier.h"
 #include "engine/base/must.h"
+#include "engine/base/path_sizes.h"
 #include "engine/io/expiry_clock.h"
 #include "engine/log/format/tier_name.h"
 #include "engine/log/tier_host.h"
@@ -197,7 +198,7 @@ static int store(struct tombstones *t, const char *path)
 
 static bool save(struct tombstones *t)
 {
-    char path[1100];
+    char path[SL_PATH_BYTES];
     snprintf(path, sizeof(path), "%s/" TOMBSTONES_FILE, t->m->dir);
     fiber_lock(&t->saving);
     int rc = t->loaded ? 0 : load(t, path);

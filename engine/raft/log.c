@@ -4,25 +4,26 @@
 #include "engine/raft/log_private.h"
 
 #include "engine/base/must.h"
+#include "engine/base/path_sizes.h"
 #include "engine/log/format/textfiles.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-void rlog_path(const struct rlog *l, const char *name, char out[RLOG_PATH_MAX])
+void rlog_path(const struct rlog *l, const char *name, char out[SL_PATH_BYTES])
 {
-    snprintf(out, RLOG_PATH_MAX, "%s/%s", l->dir, name);
+    snprintf(out, SL_PATH_BYTES, "%s/%s", l->dir, name);
 }
 
-void rlog_segment_path(const struct rlog *l, int64_t base, char out[RLOG_PATH_MAX])
+void rlog_segment_path(const struct rlog *l, int64_t base, char out[SL_PATH_BYTES])
 {
-    text_segment_path(out, RLOG_PATH_MAX, l->dir, base, "log");
+    text_segment_path(out, SL_PATH_BYTES, l->dir, base, "log");
 }
 
-void rlog_snapshot_path(const struct rlog *l, struct rlog_point id, char out[RLOG_PATH_MAX])
+void rlog_snapshot_path(const struct rlog *l, struct rlog_point id, char out[SL_PATH_BYTES])
 {
-    file_snapshot_path(out, RLOG_PATH_MAX, l->dir, id.end, id.epoch);
+    file_snapshot_path(out, SL_PATH_BYTES, l->dir, id.end, id.epoch);
 }
 
 static struct rlog_segment *last(struct rlog *l)
@@ -107,7 +108,7 @@ int rlog_note(struct rlog *l, struct rlog_segment *s, const uint8_t *p, size_t n
 
 int rlog_open_last(struct rlog *l, uint32_t flags)
 {
-    char path[RLOG_PATH_MAX];
+    char path[SL_PATH_BYTES];
     if (l->file >= 0)
         (void)fio_close(l->file);
     rlog_segment_path(l, last(l)->base, path);
@@ -180,7 +181,7 @@ int rlog_read_file(const char *path, uint64_t pos, size_t n, struct sbuf *out)
 static int read_segment(struct rlog *l, const struct rlog_segment *s, uint64_t pos, size_t n,
                         struct sbuf *out)
 {
-    char path[RLOG_PATH_MAX];
+    char path[SL_PATH_BYTES];
     n = SL_MIN(n, s->size - pos);
     if (s == last(l) && pos >= SL_ALIGN_DOWN(s->size, IO_BLOCK)) { // what those ask for who keep up
         sbuf_reset(out);
@@ -241,7 +242,7 @@ static int locate(struct rlog *l, int64_t offset, struct place *out)
 
 static bool note_damage(struct rlog *l, int rc, const struct rlog_segment *s)
 {
-    char path[RLOG_PATH_MAX];
+    char path[SL_PATH_BYTES];
     if (!rc)
         return false;
     rlog_segment_path(l, s->base, path);
@@ -269,7 +270,7 @@ static int remove_file(struct rlog *l, const char *path)
 
 static int drop_segment(struct rlog *l, uint32_t i)
 {
-    char path[RLOG_PATH_MAX];
+    char path[SL_PATH_BYTES];
     rlog_segment_path(l, l->segments[i].base, path);
     free(l->segments[i].marks);
     memmove(l->segments + i, l->segments + i + 1, (--l->segments_n - i) * sizeof(*l->segments));
@@ -311,7 +312,7 @@ int rlog_truncate(struct rlog *l, int64_t offset)
 
 int rlog_drop_snapshot(struct rlog *l)
 {
-    char path[RLOG_PATH_MAX];
+    char path[SL_PATH_BYTES];
     rlog_snapshot_path(l, l->snapshots[0], path);
     memmove(l->snapshots, l->snapshots + 1, --l->snapshots_n * sizeof(*l->snapshots));
     return remove_file(l, path);
@@ -339,7 +340,7 @@ int rlog_reset(struct rlog *l)
 
 int rlog_add_snapshot(struct rlog *l, struct rlog_point id, const void *p, size_t n, bool needed)
 {
-    char path[RLOG_PATH_MAX];
+    char path[SL_PATH_BYTES];
     SL_ASSERT(id.end > rlog_newest_snapshot(l).end || rlog_has_snapshot(l, id));
     rlog_snapshot_path(l, id, path);
     int rc = needed ? rlog_write_file(l, path, p, n) : fio_write_file(path, p, n);
@@ -353,7 +354,7 @@ int rlog_add_snapshot(struct rlog *l, struct rlog_point id, const void *p, size_
 // One that cannot be looked at counts as empty and old.
 static struct io_stat stat_snapshot(struct rlog *l, uint32_t i)
 {
-    char path[RLOG_PATH_MAX];
+    char path[SL_PATH_BYTES];
     struct io_stat st = {0};
     rlog_snapshot_path(l, l->snapshots[i], path);
     (void)rlog_note_damage(l, fio_stat(path, &st), path);

@@ -6,6 +6,7 @@
 #include "engine/base/must.h"
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
+#include "engine/base/path_sizes.h"
 #include "engine/base/sort.h"
 #include "engine/base/text.h"
 #include "engine/log/format/textfiles.h"
@@ -19,7 +20,7 @@ enum { SCAN_STEP = 1 << 20 };
 struct opening {
     struct rlog *l;
     bool foreign;
-    char path[RLOG_PATH_MAX]; // of the file in hand
+    char path[SL_PATH_BYTES]; // of the file in hand
     char why[160];
 };
 

@@ -5,6 +5,7 @@
 #define SLUICE_ENGINE_RAFT_LOG_PRIVATE_H
 
 #include "engine/base/file_names.h"
+#include "engine/base/path_sizes.h"
 #include "engine/base/sbuf.h"
 #include "engine/batch/record.h"
 #include "engine/io/fiber.h"
@@ -13,7 +14,7 @@
 
 #define RAFT_TOPIC "__cluster_metadata"
 
-enum { RLOG_DIR_MAX = 1100, RLOG_PATH_MAX = 1400, RLOG_BATCH_MAX = 64 << 20, RLOG_SNAPSHOT_MAX = 1 << 30 };
+enum { RLOG_BATCH_MAX = 64 << 20, RLOG_SNAPSHOT_MAX = 1 << 30 };
 
 // A place in the log, and the name of a snapshot: the offset behind a record, and that record's epoch.
 struct rlog_point {
@@ -52,13 +53,13 @@ struct rlog_unread {
 };
 
 struct rlog_reserve {
-    char path[RLOG_PATH_MAX];
+    char path[SL_PATH_BYTES];
     uint64_t wanted, has; // bytes; wanted 0: there is none
     uint64_t refill_at;
 };
 
 struct rlog {
-    char dir[RLOG_DIR_MAX];
+    char dir[SL_DIR_BYTES];
     uint64_t segment_bytes;
     int64_t segment_ms;
     // Called for each control batch that is found behind the newest snapshot, or appended. 0 or -errno.
@@ -90,9 +91,9 @@ int rlog_close(struct rlog *l);
 void rlog_destroy(struct rlog *l);
 
 // ---- log.c
-void rlog_path(const struct rlog *l, const char *name, char out[RLOG_PATH_MAX]);
-void rlog_segment_path(const struct rlog *l, int64_t base, char out[RLOG_PATH_MAX]);
-void rlog_snapshot_path(const struct rlog *l, struct rlog_point id, char out[RLOG_PATH_MAX]);
+void rlog_path(const struct rlog *l, const char *name, char out[SL_PATH_BYTES]);
+void rlog_segment_path(const struct rlog *l, int64_t base, char out[SL_PATH_BYTES]);
+void rlog_snapshot_path(const struct rlog *l, struct rlog_point id, char out[SL_PATH_BYTES]);
 struct rlog_point rlog_end(const struct rlog *l);
 struct rlog_point rlog_newest_snapshot(const struct rlog *l); // zeros: none
 // The greatest epoch that is not above `epoch`, and where it ends. Zeros: none.

@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "engine/base/path_sizes.h"
+
 uint64_t raft_now(const struct raft *q)
 {
     return reactor_now(q->r);
@@ -245,7 +247,7 @@ static void configure(struct raft *q, const struct raft_options *o)
 // The voters at the newest snapshot; without one, those that formatting has named.
 static int load_first_voters(struct raft *q, char *err, size_t cap)
 {
-    char path[RLOG_PATH_MAX];
+    char path[SL_PATH_BYTES];
     struct voter_set set;
     struct rlog_point id = rlog_newest_snapshot(&q->log);
     int rc = raft_snapshot_load(q, id, &q->bytes, &set);

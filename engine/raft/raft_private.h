@@ -9,6 +9,7 @@
 #include "engine/base/canary.h"
 #include "engine/base/kerr.h"
 #include "engine/base/log.h"
+#include "engine/base/path_sizes.h"
 #include "engine/raft/arbiter.h"
 #include "engine/raft/log_private.h"
 #include "engine/raft/rejoin_private.h"
@@ -124,7 +125,7 @@ struct raft {
     struct reactor *r;
     struct raft_options o;
     struct raft_status status;
-    char cluster_id[64], dir[RLOG_DIR_MAX], why[RLOG_PATH_MAX + 400];
+    char cluster_id[64], dir[SL_DIR_BYTES], why[SL_PATH_BYTES + 400];
     struct voter self;
     bool controller; // may be a voter
     uint64_t election_ns, fetch_ns, request_ns, backoff_ns;

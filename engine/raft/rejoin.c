@@ -12,6 +12,7 @@
 //   sluice.rejoin  what is lost: "votes", "records", or anything else for both. It is removed when nothing is.
 #include "engine/raft/raft_private.h"
 
+#include "engine/base/path_sizes.h"
 #include "proto/gen/fetch_request.h"
 #include "proto/gen/fetch_response.h"
 
@@ -27,7 +28,7 @@ static const char *const LOSSES[LINES] = {
 // The index of the file's line, or `other`; 0 without a file; or -errno.
 static int load_line(const char *dir, const char *name, const char *const lines[LINES], int other)
 {
-    char path[RLOG_PATH_MAX];
+    char path[SL_PATH_BYTES];
     struct sbuf text = {0};
     (void)snprintf(path, sizeof(path), "%s/%s", dir, name);
     int rc = rlog_read_file(path, 0, 64, &text), found = other;
@@ -41,7 +42,7 @@ static int load_line(const char *dir, const char *name, const char *const lines[
 // NULL removes the file.
 static int store_line(struct raft *q, const char *name, const char *line)
 {
-    char path[RLOG_PATH_MAX];
+    char path[SL_PATH_BYTES];
     (void)snprintf(path, sizeof(path), "%s/%s", q->dir, name);
     if (line)
         return rlog_write_file(&q->log, path, line, strlen(line));
@@ -51,7 +52,7 @@ static int store_line(struct raft *q, const char *name, const char *line)
 
 int raft_store_loss(const char *dir, uint32_t lost)
 {
-    char path[RLOG_PATH_MAX];
+    char path[SL_PATH_BYTES];
     SL_ASSERT(lost && lost <= LOST_BOTH);
     (void)snprintf(path, sizeof(path), "%s/" REJOIN_FILE, dir);
     return fio_write_file(path, LOSSES[lost], strlen(LOSSES[lost]));

@@ -2,6 +2,7 @@
 // the batches behind it (unread.c), and quorum-state. It needs no other node for that.
 #include "engine/raft/raft_private.h"
 
+#include "engine/base/path_sizes.h"
 #include "engine/log/format/textfiles.h"
 
 enum { RETRY_MS = 1000, REST_MS = 500, FAILED_READ_MS = 3500 };
@@ -53,7 +54,7 @@ bool raft_avoids_disk(const struct raft *q)
 
 static int write_small_files(struct raft *q)
 {
-    char path[RLOG_PATH_MAX];
+    char path[SL_PATH_BYTES];
     struct sl_uuid id = sl_uuid_make(0, 1);
     rlog_path(&q->log, "partition.metadata", path);
     sbuf_reset(&q->bytes);

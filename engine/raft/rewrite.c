@@ -9,6 +9,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
+#include "engine/base/path_sizes.h"
 #include "engine/base/text.h"
 #include "engine/log/format/textfiles.h"
 
@@ -30,7 +31,7 @@ bool rlog_note_damage(struct rlog *l, int rc, const char *path)
 
 bool rlog_restore_dir(struct rlog *l, int rc)
 {
-    char path[RLOG_PATH_MAX];
+    char path[SL_PATH_BYTES];
     struct io_stat st;
     if (rc != -ENOENT)
         return false;
@@ -43,9 +44,9 @@ bool rlog_restore_dir(struct rlog *l, int rc)
     return !fio_sync_parent(l->dir) && !rlog_tail_create(l);
 }
 
-static void part_path(const struct rlog *l, int64_t base, char out[RLOG_PATH_MAX])
+static void part_path(const struct rlog *l, int64_t base, char out[SL_PATH_BYTES])
 {
-    text_segment_path(out, RLOG_PATH_MAX, l->dir, base, PART);
+    text_segment_path(out, SL_PATH_BYTES, l->dir, base, PART);
 }
 
 static bool is_replaced(void *log, const struct io_dirent *e)
@@ -60,7 +61,7 @@ static bool is_replaced(void *log, const struct io_dirent *e)
 // Steps 3 and 4.
 static int swap_files(struct rlog *l)
 {
-    char path[RLOG_PATH_MAX], part[RLOG_PATH_MAX];
+    char path[SL_PATH_BYTES], part[SL_PATH_BYTES];
     struct sbuf names = {0};
     int rc = fio_names(l->dir, is_replaced, l, &names);
     for (size_t at = 0; !rc && at < names.len; at += strlen(names.data + at) + 1) {
@@ -105,7 +106,7 @@ bool rlog_can_rewrite(const struct rlog *l, int64_t base)
 
 int rlog_rewrite(struct rlog *l)
 {
-    char part[RLOG_PATH_MAX];
+    char part[SL_PATH_BYTES];
     int64_t base = rlog_newest_snapshot(l).end;
     size_t n = 0;
     SL_ASSERT(rlog_can_rewrite(l, base));
@@ -136,7 +137,7 @@ static int find_traces(void *arg, const struct io_dirent *e)
 
 int rlog_finish_rewrite(struct rlog *l)
 {
-    char part[RLOG_PATH_MAX];
+    char part[SL_PATH_BYTES];
     struct traces t = {0};
     struct io_stat st;
     int rc = fio_listdir(l->dir, find_traces, &t);

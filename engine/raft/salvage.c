@@ -4,19 +4,20 @@
 // A loss is stored first. After a crash at any later step, the next survey keeps the same records.
 #include "engine/raft/survey_private.h"
 
+#include "engine/base/path_sizes.h"
 #include "engine/base/text.h"
 #include "engine/log/format/textfiles.h"
 
 #include <stdio.h>
 
-enum { ASIDE_PATH_MAX = RLOG_PATH_MAX + 32 };
+enum { ASIDE_BYTES = SL_PATH_BYTES + 32 };
 
-static int aside_path(const char *path, char out[ASIDE_PATH_MAX])
+static int aside_path(const char *path, char out[ASIDE_BYTES])
 {
     struct io_stat st;
     int rc = 0;
     for (uint32_t i = 1; !rc; i++) {
-        (void)snprintf(out, ASIDE_PATH_MAX, "%s.%u.damaged", path, i);
+        (void)snprintf(out, ASIDE_BYTES, "%s.%u.damaged", path, i);
         rc = fio_stat(out, &st);
     }
     return rc == -ENOENT ? 0 : rc;
@@ -25,7 +26,7 @@ static int aside_path(const char *path, char out[ASIDE_PATH_MAX])
 // The file in hand.
 static int set_aside(struct survey *s)
 {
-    char to[ASIDE_PATH_MAX];
+    char to[ASIDE_BYTES];
     int rc = aside_path(s->path, to);
     rc = rc ? rc : fio_rename(s->path, to);
     if (!rc)
@@ -46,7 +47,7 @@ static int set_segments_aside(struct survey *s, uint32_t from, uint32_t to)
 // Makes a file of a segment's bytes from `pos` on, atomically.
 static int copy_segment(struct rlog *l, struct survey *s, uint32_t segment, uint64_t pos, const char *to)
 {
-    char part[RLOG_PATH_MAX];
+    char part[SL_PATH_BYTES];
     uint64_t size = s->files.segments[segment].size;
     rlog_path(l, "salvage.part", part);
     (void)fio_unlink(part, false);
@@ -66,7 +67,7 @@ static int copy_segment(struct rlog *l, struct survey *s, uint32_t segment, uint
 
 static int set_end_aside(struct rlog *l, struct survey *s)
 {
-    char to[ASIDE_PATH_MAX];
+    char to[ASIDE_BYTES];
     int rc = set_segments_aside(s, s->keeps_log ? s->to.segment + 1 : 0, s->files.segments_n);
     if (rc || !s->keeps_log || s->to.pos == s->files.segments[s->to.segment].size)
         return rc;
@@ -124,7 +125,7 @@ static bool is_segment(void *arg, const struct io_dirent *e)
 static int name_rewritten(struct survey *s)
 {
     const struct rlog *l = &s->files;
-    char part[RLOG_PATH_MAX];
+    char part[SL_PATH_BYTES];
     struct sbuf names = {0};
     int rc = fio_names(l->dir, is_segment, NULL, &names);
     for (size_t at = 0; !rc && at < names.len; at += strlen(names.data + at) + 1) {
@@ -141,7 +142,7 @@ static int name_rewritten(struct survey *s)
 
 static int salvage_log(struct rlog *l, struct survey *s)
 {
-    char first[RLOG_PATH_MAX];
+    char first[SL_PATH_BYTES];
     bool split = s->drops_head && s->from.pos;
     int rc = s->drops_end ? set_end_aside(l, s) : 0;
     for (uint32_t i = 0; !rc && s->one_slot && s->keeps_log && i <= s->to.segment; i++)

@@ -1,6 +1,7 @@
 // See scrub.h. A file that can change is read under the lock, piece by piece, so any difference from the memory is damage.
 #include "engine/raft/raft_private.h"
 
+#include "engine/base/path_sizes.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/log/format/two_slots.h"
 
@@ -102,7 +103,7 @@ int raft_scrub_snapshot(const char *path, const struct raft_pace *pace)
 struct pass {
     struct raft *q;
     const struct raft_pace *pace;
-    char path[RLOG_PATH_MAX];
+    char path[SL_PATH_BYTES];
     struct sbuf bytes;
     uint64_t size;  // of that file
     int64_t offset; // the log is checked up to here

@@ -2,6 +2,7 @@
 // high watermark.
 #include "engine/raft/raft_private.h"
 
+#include "engine/base/path_sizes.h"
 #include "proto/gen/fetch_request.h"
 #include "proto/gen/fetch_response.h"
 #include "proto/gen/fetch_snapshot_request.h"
@@ -206,7 +207,7 @@ static int16_t read_piece(struct raft *q, const struct kp_fetch_snapshot_request
                           struct kp_fetch_snapshot_response_partition_snapshot *out)
 {
     const struct kp_fetch_snapshot_request_partition_snapshot *p = m->topics->partitions;
-    char path[RLOG_PATH_MAX];
+    char path[SL_PATH_BYTES];
     struct io_stat st = {0};
     out->index = p->partition;
     if (p->partition || !kp_str_eq(m->topics->name, KP_STR_LIT(RAFT_TOPIC)))

@@ -3,6 +3,7 @@
 // from 0.
 #include "engine/raft/raft_private.h"
 
+#include "engine/base/path_sizes.h"
 #include "engine/io/expiry_clock.h"
 #include "engine/raft/format.h"
 
@@ -30,7 +31,7 @@ int raft_snapshot_check(const uint8_t *p, size_t n, const char *listener, struct
 
 int raft_snapshot_load(struct raft *q, struct rlog_point id, struct sbuf *out, struct voter_set *voters)
 {
-    char path[RLOG_PATH_MAX];
+    char path[SL_PATH_BYTES];
     struct io_stat st = {0};
     rlog_snapshot_path(&q->log, id, path);
     int rc = fio_stat(path, &st);

@@ -8,6 +8,7 @@
 #include "engine/raft/survey_private.h"
 
 #include "engine/base/crc32c.h"
+#include "engine/base/path_sizes.h"
 #include "engine/raft/format.h"
 
 #include <stdio.h>
@@ -15,7 +16,7 @@
 
 static int find_file(const struct raft *q, const char *name)
 {
-    char path[RLOG_PATH_MAX];
+    char path[SL_PATH_BYTES];
     struct io_stat st;
     snprintf(path, sizeof(path), "%s/%s", q->o.dir, name);
     return fio_stat(path, &st);
@@ -66,7 +67,7 @@ static int read_state(struct raft *q, const char *path, bool sole_voter, struct 
 
 int raft_state_load(struct raft *q, bool sole_voter, char *err, size_t cap)
 {
-    char path[RLOG_PATH_MAX];
+    char path[SL_PATH_BYTES];
     struct quorum_state s = {0};
     rlog_path(&q->log, "quorum-state", path);
     int rc = read_state(q, path, sole_voter, &s);
@@ -93,7 +94,7 @@ int raft_state_load(struct raft *q, bool sole_voter, char *err, size_t cap)
 
 void raft_state_store(struct raft *q)
 {
-    char path[RLOG_PATH_MAX];
+    char path[SL_PATH_BYTES];
     struct quorum_state s = {.version = (int16_t)(!q->is_static || q->sets_n),
                              .leader_id = q->leader_id,
                              .leader_epoch = q->epoch,

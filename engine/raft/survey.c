@@ -3,6 +3,7 @@
 #include "engine/raft/survey_private.h"
 
 #include "engine/base/must.h"
+#include "engine/base/path_sizes.h"
 #include "engine/base/sort.h"
 
 #include <stdarg.h>
@@ -20,13 +21,13 @@ __attribute__((format(printf, 3, 4))) static void find(struct survey *s, uint32_
     (void)vsnprintf(what, sizeof(what), fmt, ap);
     va_end(ap);
     if (!s->result.finding[0] || lost > s->result.lost)
-        (void)snprintf(s->result.finding, sizeof(s->result.finding), "%s: %s", s->path, what);
+        (void)snprintf(s->result.finding, sizeof(s->result.finding), "%.*s: %s", SL_DIR_BYTES, s->path, what);
     s->result.lost |= lost;
 }
 
 static bool has_file(const struct survey *s, const char *name)
 {
-    char path[RLOG_PATH_MAX];
+    char path[SL_PATH_BYTES];
     struct io_stat st;
     (void)snprintf(path, sizeof(path), "%s/%s", s->dir, name);
     return !fio_stat(path, &st);

@@ -2,6 +2,7 @@
 #ifndef SLUICE_ENGINE_RAFT_SURVEY_PRIVATE_H
 #define SLUICE_ENGINE_RAFT_SURVEY_PRIVATE_H
 
+#include "engine/base/path_sizes.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/raft/raft_private.h"
 
@@ -23,7 +24,7 @@ struct survey {
     struct raft_survey result;
     struct raft_rejoin stored;
     struct rlog files;        // names, sizes and the tail; nothing is open
-    char path[RLOG_PATH_MAX]; // of the file in hand
+    char path[SL_PATH_BYTES]; // of the file in hand
     bool used;                // a cluster node has run here
     bool foreign;             // Kafka or a standalone broker had the log last
     bool sole_voter;

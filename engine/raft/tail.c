@@ -16,6 +16,7 @@
 #include "engine/raft/log_private.h"
 
 #include "engine/base/crc32c.h"
+#include "engine/base/path_sizes.h"
 #include "engine/log/format/two_slots.h"
 
 #include <errno.h>
@@ -67,7 +68,7 @@ static int read_slots(struct rlog *l, io_file f)
 
 int rlog_tail_read(struct rlog *l)
 {
-    char path[RLOG_PATH_MAX];
+    char path[SL_PATH_BYTES];
     rlog_path(l, RLOG_TAIL, path);
     io_file f = fio_open(path, IO_RDONLY, 0);
     if (f < 0)
@@ -79,7 +80,7 @@ int rlog_tail_read(struct rlog *l)
 
 int rlog_tail_load(struct rlog *l)
 {
-    char path[RLOG_PATH_MAX];
+    char path[SL_PATH_BYTES];
     rlog_path(l, RLOG_TAIL, path);
     l->tail_file = fio_open(path, IO_RDWR, 0);
     if (l->tail_file < 0)
@@ -91,7 +92,7 @@ int rlog_tail_load(struct rlog *l)
 
 int rlog_tail_create(struct rlog *l)
 {
-    char path[RLOG_PATH_MAX];
+    char path[SL_PATH_BYTES];
     uint8_t slots[2][RLOG_SLOT] = {0};
     l->tail.sequence = 0;
     encode(l, slots[0]);
@@ -117,7 +118,7 @@ int rlog_tail_write(struct rlog *l)
 
 int rlog_tail_remove(struct rlog *l)
 {
-    char path[RLOG_PATH_MAX];
+    char path[SL_PATH_BYTES];
     if (l->tail_file >= 0)
         (void)fio_close(l->tail_file);
     l->tail_file = -1;
@@ -128,7 +129,7 @@ int rlog_tail_remove(struct rlog *l)
 
 int rlog_tail_move(struct rlog *l, int64_t base, uint64_t size)
 {
-    char path[RLOG_PATH_MAX];
+    char path[SL_PATH_BYTES];
     size_t n = size % IO_BLOCK;
     l->tail.base = base;
     l->tail.size = size;

@@ -110,7 +110,8 @@ static void replicating_remove(struct part *p, struct shard_append_part *ap)
     reactor_count(p->s->r, METRIC_SLOW_FOLLOWER_WAITS, 1);
     SL_LOG_EVERY(SLOW_FOLLOWER_LOG_MS, SL_WARN, "repl",
                  "a slow follower delays acks=all writes partition=%s-%d follower=%d waited_ms=%llu",
-                 log_topic(p->log), p->key.partition, a->follower, (a->t_replicated - since) / MS);
+                 log_topic(p->log), p->key.partition, a->follower,
+                 (unsigned long long)((a->t_replicated - since) / MS));
 }
 
 static void release_replicated(struct part *p, int64_t high_watermark)

@@ -9,6 +9,7 @@
 #include "engine/shard/shard_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/base/path_sizes.h"
 #include "engine/base/point.h"
 #include "engine/io/shortage.h"
 #include "engine/log/journal/bulk.h"
@@ -375,7 +376,7 @@ static uint32_t checkpoint_flushers(const struct shard *s)
 static int checkpoint_once(struct shard *s, uint64_t generation)
 {
     struct sbuf image;
-    char path[1200];
+    char path[SL_PATH_BYTES];
     sbuf_init(&image);
     s->checkpoint_through = journal_last_sequence(s->journal, generation);
     int rc = image_begin(s, &image, &s->cfg.journal.life, generation + 1);

@@ -2,6 +2,7 @@
 #include "engine/shard/shard_private.h"
 
 #include "engine/base/must.h"
+#include "engine/base/path_sizes.h"
 #include "engine/log/recover/judge.h"
 #include "engine/shard/damage_probe.h"
 
@@ -103,7 +104,7 @@ static struct damaged_range extent_of(const struct segment *s)
 
 static void report_found(struct part *p, const struct segment *s)
 {
-    char path[1500], where[100] = "";
+    char path[SL_PATH_BYTES], where[100] = "";
     struct damaged_range r = extent_of(s);
     segment_path(s, SEG_LOG, path, sizeof(path));
     if (r.from < r.upto)
@@ -116,7 +117,7 @@ static void report_found(struct part *p, const struct segment *s)
 
 static void note_no_copy(struct part *p, struct segment *s, const char *why)
 {
-    char path[1500];
+    char path[SL_PATH_BYTES];
     const char *topic = log_topic(p->log);
     struct damaged_range r = extent_of(s);
     long long first = r.from, last = r.upto - 1;
@@ -251,7 +252,7 @@ static void accept_if_all_lack(struct part *p, struct segment *s)
 // Fiber. As log_repair.
 static int repair(struct part *p, const struct segment *segment, struct repair_source *from)
 {
-    char path[1500];
+    char path[SL_PATH_BYTES];
     struct shard *s = p->s;
     struct compactor *c = compactor_create(s->r, &s->cfg.compactor);
     segment_path(segment, SEG_LOG, path, sizeof(path));

@@ -1,6 +1,7 @@
 // Opening, configuring and deleting partitions: cold paths, each request in a fiber of its own.
 #include "engine/shard/shard_private.h"
 
+#include "engine/base/path_sizes.h"
 #include "engine/log/journal/bulk.h"
 #include "engine/log/keep.h"
 #include "engine/log/move.h"
@@ -82,7 +83,7 @@ static void create_next(void *arg)
 static void sync_next(void *arg)
 {
     struct open_all *w = arg;
-    char path[1500];
+    char path[SL_PATH_BYTES];
     if (w->rc)
         return;
     snprintf(path, sizeof(path), "%s/%s-%d/partition.metadata", w->s->cfg.dir, w->o->topic,

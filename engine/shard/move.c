@@ -1,6 +1,7 @@
 // One fiber moves the partitions of a row, one after another. The files and journals are engine/log/move.h's.
 #include "engine/base/canary.h"
 #include "engine/base/must.h"
+#include "engine/base/path_sizes.h"
 #include "engine/io/space.h"
 #include "engine/log/move.h"
 #include "engine/log/scrub/scrub.h"
@@ -535,7 +536,7 @@ static bool is_own_future(void *arg, const struct io_dirent *e)
 
 static int resume_one(struct shard *s, const char *name)
 {
-    char path[MOVE_PATH_MAX];
+    char path[SL_PATH_BYTES];
     struct part_key key;
     (void)log_future_parse(name, &key.topic_id, &key.partition);
     struct part *p = shard_find(s, &key.topic_id, key.partition);

@@ -4,6 +4,7 @@
 #include "engine/base/canary.h"
 #include "engine/base/file_names.h"
 #include "engine/base/must.h"
+#include "engine/base/path_sizes.h"
 #include "engine/base/sort.h"
 #include "engine/log/scrub/scrub.h"
 #include "engine/shard/shard_private.h"
@@ -23,7 +24,6 @@ enum {
     // A commit may queue behind a read. So beside commits reads are small, unless that would take too many of the disk's IOPS.
     SMALL_READ = 64 << 10,
     SMALL_READS_PER_SECOND = 100,
-    PATH_BYTES = 1100,
 };
 
 struct planned {
@@ -83,7 +83,7 @@ static void publish(const struct shard *s)
 // ---- the file -----------------------------------------------------------------------------------------------------------------
 static io_file open_file(const struct shard *s, uint32_t flags)
 {
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     (void)snprintf(path, sizeof(path), "%s/" SCRUB_FILE, s->cfg.dir);
     return fio_open(path, flags, 0644);
 }

@@ -1,6 +1,7 @@
 // See start.h.
 #include "engine/shard/start.h"
 
+#include "engine/base/path_sizes.h"
 #include "engine/base/vec.h"
 #include "engine/log/segment/aside.h"
 #include "engine/shard/shard_private.h"
@@ -8,7 +9,8 @@
 #include <errno.h>
 #include <stdio.h>
 
-enum { LOCK_WAIT_MS = 10000, NAME_BYTES = 255 };
+enum { LOCK_WAIT_MS = 10000 };
+SL_STATIC_ASSERT(SL_LOG_DIR_MAX < sizeof((struct shard_config){0}.dir), "the longest log directory fits");
 
 struct start_waiting {
     struct log_recovery *recovery;
@@ -38,13 +40,13 @@ void start_begin(struct start *st, struct store *store, uint32_t logs, uint32_t 
 // Under a name of its own: there may be an earlier one.
 int start_set_aside(const char *dir, const char *topic, int32_t partition)
 {
-    char from[1400], to[1500], tail[64], unique[SL_UUID_TEXT_LEN + 1];
+    char from[SL_PATH_BYTES], to[SL_PATH_BYTES], tail[64], unique[SL_UUID_TEXT_LEN + 1];
     struct sl_uuid id;
     io_random(reactor_io(fiber_reactor(fiber_current())), id.b, sizeof(id.b));
     sl_uuid_to_text(&id, unique);
     int n = snprintf(tail, sizeof(tail), "-%d.%s-stray", partition, unique);
     snprintf(from, sizeof(from), "%s/%s-%d", dir, topic, partition);
-    snprintf(to, sizeof(to), "%s/%.*s%s", dir, NAME_BYTES - n, topic, tail);
+    snprintf(to, sizeof(to), "%s/%.*s%s", dir, SL_NAME_MAX - n, topic, tail);
     sl_log(SL_WARN, "broker", "%s has no partition.metadata, or one with another topic id: kept as %s", from,
            to);
     int rc = aside_move(from, to);

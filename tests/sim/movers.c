@@ -7,6 +7,7 @@
 
 #include "engine/base/must.h"
 #include "engine/base/kerr.h"
+#include "engine/base/path_sizes.h"
 #include "engine/log/move.h"
 #include "proto/gen/all.h"
 #include "proto/gen/keys.h"
@@ -168,7 +169,7 @@ static bool any_file(const struct run *r, struct search *s)
 // That file is copied when the log is frozen.
 static bool is_frozen(const struct run *r, const struct mtopic *t, int32_t partition)
 {
-    char future[MOVE_PATH_MAX], path[MOVE_PATH_MAX + 32];
+    char future[SL_PATH_BYTES], path[SL_PATH_BYTES + 32];
     for (uint32_t i = 0; i < r->dirs; i++) {
         log_future_path(run_dirs[i], t->name, &t->id, partition, future);
         snprintf(path, sizeof(path), "%s/partition.metadata", future);

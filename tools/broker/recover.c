@@ -3,6 +3,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/file_names.h"
+#include "engine/base/path_sizes.h"
 #include "engine/config/memory_plan.h"
 #include "engine/log/move.h"
 
@@ -23,7 +24,7 @@ char *job_path(const struct recovery *run, const struct job *j, int dir, const c
 // Whether a move to `other` did not end, so that what its journal says of the partition is of that move.
 static bool is_move_target(const struct broker *b, const struct job *j, uint32_t other)
 {
-    char future[MOVE_PATH_MAX];
+    char future[SL_PATH_BYTES];
     struct io_stat st;
     log_future_path(b->dirs[other].path, j->topic->name, &j->topic->id, j->partition, future);
     return fio_stat(future, &st) == 0;

@@ -1,4 +1,5 @@
 // A standalone broker recovers the partitions that its metadata has, from whichever directory holds them.
+#include "engine/base/path_sizes.h"
 #include "engine/base/sort.h"
 #include "tools/broker/recover_private.h"
 
@@ -121,7 +122,7 @@ static int failed_dir(const struct broker *b, const struct job *j)
 // alone. If that one is here and has no copy, this one was moved by hand since.
 static int drop_marked(struct broker *b, struct job *j)
 {
-    char path[MOVE_PATH_MAX];
+    char path[SL_PATH_BYTES];
     int assigned = assigned_dir(b, j), rc = 0;
     uint32_t others = assigned < 0 ? j->found : j->found & ~(1u << assigned);
     if (!others || (assigned >= 0 && !(j->own >> assigned & 1)))

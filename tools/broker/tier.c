@@ -1,6 +1,7 @@
 // The broker gives tiered logs (engine/log/tier_host.h) their store, and their metadata.
 #include "tools/broker/broker_private.h"
 
+#include "engine/base/path_sizes.h"
 #include "engine/config/config_tier.h"
 #include "engine/bucket/bucket.h"
 #include "engine/log/format/tier_footer.h"
@@ -68,7 +69,7 @@ static bool all_dirs_up(const struct broker *b)
     return true;
 }
 
-static void find_embedded(const struct broker *b, char path[TIER_PATH_MAX])
+static void find_embedded(const struct broker *b, char path[SL_PATH_BYTES])
 {
     int found = tier_own_find(b->cfg, TIER_EMBEDDED, path);
     tier_embedded_find(b->cfg, path);
@@ -79,7 +80,7 @@ static void find_embedded(const struct broker *b, char path[TIER_PATH_MAX])
 
 static int open_store(struct broker *b)
 {
-    char path[TIER_PATH_MAX], err[600];
+    char path[SL_PATH_BYTES], err[600];
     int rc = tier_own_find(b->cfg, TIER_RESTORED, path);
     if (rc < 0 && all_dirs_up(b))
         return boot_fail(b, rc, "cannot look for %s: %s", path, strerror(-rc));

@@ -11,6 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "engine/base/path_sizes.h"
 #include "engine/config/config_env.h"
 #include "engine/config/config_tier.h"
 #include "engine/client/program.h"
@@ -79,7 +80,7 @@ static int find_cluster(struct tier_tool *t)
 
 int tier_connect(struct tier_tool *t)
 {
-    char embedded[TIER_PATH_MAX];
+    char embedded[SL_PATH_BYTES];
     struct io_stat st;
     tier_embedded_find(t->cfg, embedded);
     if (!*cfg_str(t->cfg, CFG_SLUICE_TIER_URL) && fio_stat(embedded, &st))

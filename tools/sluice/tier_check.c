@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "engine/base/must.h"
+#include "engine/base/path_sizes.h"
 #include "engine/base/sort.h"
 #include "engine/batch/legacy.h"
 #include "engine/bucket/backend.h"
@@ -432,7 +433,7 @@ static int check_purge(struct check *c, const struct survey_topic *topic)
 // Its metadata lacks the topics that the original has made since.
 static int check_not_a_copy(struct tier_tool *t)
 {
-    char path[TIER_PATH_MAX];
+    char path[SL_PATH_BYTES];
     if (tier_own_find(t->cfg, TIER_RESTORED, path) <= 0)
         return 0;
     return tier_fail(t, -EPERM,

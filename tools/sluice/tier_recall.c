@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "engine/base/path_sizes.h"
 #include "engine/bucket/backend.h"
 #include "engine/io/fiber.h"
 #include "engine/io/space.h"
@@ -125,7 +126,7 @@ static bool holds_only_copies(struct recall *r)
 {
     struct tier_tool *t = r->t;
     struct tier_survey s = {0};
-    char path[TIER_PATH_MAX];
+    char path[SL_PATH_BYTES];
     bool only = !*cfg_str(t->cfg, CFG_SLUICE_TIER_URL) && tier_own_find(t->cfg, TIER_EMBEDDED, path) == 1 &&
                 (t->port || !tier_connect(t)) && !tier_survey_list(t->port, t->cluster_id, NULL, &s, &t->why);
     for (const struct survey_topic *x = s.topics; x < s.topics + s.topics_n; x++)
@@ -155,7 +156,7 @@ static int remove_own_dir(struct recall *r, const char *dir)
 // The file that keeps a restored copy from writing to the original's store has to go with its directory.
 static int check_not_restored(struct recall *r)
 {
-    char path[TIER_PATH_MAX];
+    char path[SL_PATH_BYTES];
     if (tier_own_find(r->t->cfg, TIER_RESTORED, path) <= 0 || cfg_bool(r->t->cfg, CFG_SLUICE_TIER_READ_ONLY))
         return 0;
     return tier_fail(r->t, -EPERM,

@@ -14,6 +14,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/file_names.h"
+#include "engine/base/path_sizes.h"
 #include "engine/base/point.h"
 #include "engine/base/vec.h"
 
@@ -42,7 +43,7 @@ bool compact_parse_name(const char *name, const char *end, int64_t *base, int64_
 // ---- writing ------------------------------------------------------------------------------------------------------------------
 int compact_out_begin(struct compact_out *o, struct compactor *c, struct log *l, int64_t base, int64_t next)
 {
-    char path[1600];
+    char path[SL_PATH_BYTES];
     *o = (struct compact_out){.c = c, .l = l, .next = next};
     o->s = segment_new(&l->home, base);
     o->buf = aligned_alloc(IO_BLOCK, OUT_BUF);
@@ -120,7 +121,7 @@ int compact_out_put_bytes(struct compact_out *o, const uint8_t *p, uint32_t n)
 
 int compact_out_shorten(struct compact_out *o, int64_t next)
 {
-    char from[1600], to[1600];
+    char from[SL_PATH_BYTES], to[SL_PATH_BYTES];
     out_path(o->l, o->s->base_offset, o->next, "cleaned", from, sizeof(from));
     out_path(o->l, o->s->base_offset, next, "cleaned", to, sizeof(to));
     int rc = fio_rename(from, to);
@@ -157,7 +158,7 @@ static void out_free(struct compact_out *o)
 
 void compact_out_drop(struct compact_out *o)
 {
-    char path[1600];
+    char path[SL_PATH_BYTES];
     if (o->s) {
         out_path(o->l, o->s->base_offset, o->next, "cleaned", path, sizeof(path));
         if (segment_close(o->s) == 0)
@@ -180,7 +181,7 @@ static int fence(struct log *l, int64_t next)
 
 static int rename_cleaned(struct compact_out *o)
 {
-    char from[1600], to[1600];
+    char from[SL_PATH_BYTES], to[SL_PATH_BYTES];
     out_path(o->l, o->s->base_offset, o->next, "cleaned", from, sizeof(from));
     out_path(o->l, o->s->base_offset, o->next, "swap", to, sizeof(to));
     int rc = fio_rename(from, to);
@@ -215,7 +216,7 @@ static void replace(struct compact_out *o, struct segment **old, uint32_t *n)
 
 static int rename_swap(struct compact_out *o)
 {
-    char from[1600], to[1600];
+    char from[SL_PATH_BYTES], to[SL_PATH_BYTES];
     out_path(o->l, o->s->base_offset, o->next, "swap", from, sizeof(from));
     segment_path(o->s, SEG_LOG, to, sizeof(to));
     return fio_rename(from, to);

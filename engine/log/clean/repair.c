@@ -1,6 +1,7 @@
 // See repair.h.
 #include "engine/log/clean/repair_private.h"
 
+#include "engine/base/path_sizes.h"
 #include "engine/batch/filler.h"
 
 #include <errno.h>
@@ -272,7 +273,7 @@ static int plan_markers(struct repair *x, struct segment *s)
 // An empty segment, which lacks all its records.
 static int insert_segment(struct log *l, int64_t base)
 {
-    char path[1500];
+    char path[SL_PATH_BYTES];
     uint32_t at = 0;
     struct segment *s = segment_new(&l->home, base);
     if (!s)

@@ -2,6 +2,7 @@
 #include "engine/log/clean/repair_private.h"
 
 #include "engine/base/crc32c.h"
+#include "engine/base/path_sizes.h"
 #include "engine/base/vec.h"
 #include "engine/io/file_error.h"
 
@@ -327,7 +328,7 @@ static int find_end(struct damage_walk *w, struct damaged_range *range)
 static int check_file(struct damage_walk *w)
 {
     const struct segment *s = w->s;
-    char path[1500];
+    char path[SL_PATH_BYTES];
     struct io_stat st = {.size = UINT64_MAX};
     fiber_lock(&w->l->io_lock);
     uint32_t written = s->flushed;

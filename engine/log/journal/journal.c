@@ -9,6 +9,7 @@
 #include "engine/base/canary.h"
 #include "engine/base/crc32c.h"
 #include "engine/base/log.h"
+#include "engine/base/path_sizes.h"
 
 enum { SEAL_BYTES = JOURNAL_BLOCK + JOURNAL_HEADER }; // at most: a group's padding, and the next one's header
 
@@ -125,7 +126,7 @@ static void journal_init(struct journal *j, struct reactor *r, const struct jour
 
 static int first_file_open(struct journal *j)
 {
-    char path[1280];
+    char path[SL_PATH_BYTES];
     journal_file_path(&j->cfg, 0, path, sizeof(path));
     struct io_stat st;
     int rc = fio_stat(path, &st);

@@ -15,6 +15,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
+#include "engine/base/path_sizes.h"
 #include "engine/io/space.h"
 
 enum {
@@ -358,7 +359,7 @@ static int file_extend(struct journal *j, struct jfile *f, io_file h, uint64_t b
 // Under another name until its zeros are synced: a start would wait for each block that a power cut left unreadable.
 static int file_make(struct journal *j, struct jfile *f, uint64_t bytes)
 {
-    char path[1280], unfinished[1300];
+    char path[SL_PATH_BYTES], unfinished[SL_PATH_BYTES + sizeof(".new")];
     journal_file_path(&j->cfg, f->n, path, sizeof(path));
     snprintf(unfinished, sizeof(unfinished), "%s.new", path);
     io_file h = fio_open(unfinished, IO_RDWR | IO_CREATE | IO_TRUNC | IO_DIRECT, 0600);

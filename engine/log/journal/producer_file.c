@@ -9,6 +9,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/canary.h"
 #include "engine/base/crc32c.h"
+#include "engine/base/path_sizes.h"
 #include "engine/base/point.h"
 #include "engine/log/journal/store_private.h"
 
@@ -191,7 +192,7 @@ static bool has_full_chunk(const struct producer_file *f)
 // Without `all` the last chunk stays, because other fibers still add to it.
 static int write_queue(struct producer_file *f, bool all)
 {
-    char path[STORE_PATH_MAX];
+    char path[SL_PATH_BYTES];
     producer_file_path(f->store->journal_dir, &f->head, path, sizeof(path));
     io_file h = fio_open(path, IO_RDWR | IO_DIRECT | (f->head.producer_blocks ? 0 : IO_CREATE), 0600);
     if (h < 0)
@@ -249,7 +250,7 @@ int producer_file_sync(struct producer_file *f, struct sbuf *image)
 // If a power cut brings the name back, the next start removes it with the other files of this run.
 int producer_file_commit(struct producer_file *f)
 {
-    char path[STORE_PATH_MAX];
+    char path[SL_PATH_BYTES];
     struct ckpt_head previous = f->head;
     if (f->oldest == f->head.producer_file)
         return 0;

@@ -9,6 +9,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
+#include "engine/base/path_sizes.h"
 #include "engine/log/journal/producer_file.h"
 
 enum {
@@ -126,7 +127,7 @@ static int on_dirent(void *arg, const struct io_dirent *e)
 
 static int size_file(struct shard_files *s, struct replay_file *f)
 {
-    char path[1400];
+    char path[SL_PATH_BYTES];
     struct io_stat st;
     snprintf(path, sizeof(path), "%s/%s", s->from->dir, f->name);
     int rc = fio_stat(path, &st);
@@ -147,7 +148,7 @@ static void close_file(struct shard_files *s)
 
 static int open_file(struct shard_files *s, struct replay_file *f)
 {
-    char path[1400];
+    char path[SL_PATH_BYTES];
     if (s->open == f)
         return 0;
     close_file(s);
@@ -208,7 +209,7 @@ static int load(void *arg, struct replay_file *f, uint64_t at, uint64_t upto, ui
 
 static int read_checkpoint(struct shard_files *s, uint64_t *first_generation)
 {
-    char path[1400];
+    char path[SL_PATH_BYTES];
     uint8_t *image;
     size_t n;
     const uint8_t *l = s->from->life->b;

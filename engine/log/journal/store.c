@@ -8,22 +8,26 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
+#include "engine/base/path_sizes.h"
 #include "engine/log/format/textfiles.h"
 
 #define JAVA_LOCK  ".lock"
 #define META_FILE  "meta.properties"
 #define CLEAN_FILE ".kafka_cleanshutdown"
 
+SL_STATIC_ASSERT(SL_LOG_DIR_MAX + sizeof("/" JOURNAL_DIR) <= sizeof((struct journal_config){0}.dir),
+                 "the journal of the longest log directory has a path");
+
 void store_path(const struct store *s, const char *name, char *out)
 {
-    int n = snprintf(out, STORE_PATH_MAX, "%s/%s", s->dir, name);
-    SL_ASSERT(n > 0 && n < STORE_PATH_MAX);
+    int n = snprintf(out, SL_PATH_BYTES, "%s/%s", s->dir, name);
+    SL_ASSERT(n > 0 && n < SL_PATH_BYTES);
 }
 
 void store_journal_path(const struct store *s, const char *name, char *out)
 {
-    int n = snprintf(out, STORE_PATH_MAX, "%s/%s", s->journal_dir, name);
-    SL_ASSERT(n > 0 && n < STORE_PATH_MAX);
+    int n = snprintf(out, SL_PATH_BYTES, "%s/%s", s->journal_dir, name);
+    SL_ASSERT(n > 0 && n < SL_PATH_BYTES);
 }
 
 // ---- classification -------------------------------------------------------------------------------------------------
@@ -58,7 +62,7 @@ static int on_dirent(void *arg, const struct io_dirent *e)
 
 static int read_identity(struct store *s, char *err, size_t cap)
 {
-    char path[STORE_PATH_MAX];
+    char path[SL_PATH_BYTES];
     uint8_t *text;
     size_t n;
     struct meta_properties m;
@@ -139,7 +143,7 @@ static int make_dir(struct store *s, char *err, size_t cap)
 static int take_lock(struct store *s, const char *name, bool java, uint32_t wait_ms, int *lock, char *err,
                      size_t cap)
 {
-    char path[STORE_PATH_MAX];
+    char path[SL_PATH_BYTES];
     store_path(s, name, path);
     int id = io_lock_file(reactor_io(s->r), path, java, wait_ms);
     if (id == -EAGAIN)
@@ -181,7 +185,7 @@ static uint32_t find_sector_bytes(io_file f)
 // they cannot.
 static int probe(const struct store *s, char *err, size_t cap)
 {
-    char path[STORE_PATH_MAX];
+    char path[SL_PATH_BYTES];
     uint8_t *block = aligned_alloc(IO_BLOCK, IO_BLOCK);
     if (!block)
         return sl_fail(err, cap, -ENOMEM, "out of memory");
@@ -211,11 +215,11 @@ struct store *store_open(struct reactor *r, const char *dir, uint32_t wait_ms, c
 {
     struct store *s = NULL;
     size_t n = strlen(dir);
-    *rc = n == 0 || n > 1000
-              ? sl_fail(err, cap, -EINVAL, "log directory: a path of 1 to 1000 bytes is needed")
-              : 0;
-    if (*rc)
+    if (n == 0 || n > SL_LOG_DIR_MAX) {
+        *rc = sl_fail(err, cap, -EINVAL, "log directory: a path of 1 to %d bytes is needed%s%.60s%s",
+                      SL_LOG_DIR_MAX, n ? "; use a shorter symbolic link to " : "", dir, n ? "..." : "");
         return NULL;
+    }
     s = calloc(1, sizeof(*s));
     if (s) {
         s->r = r;
@@ -297,7 +301,7 @@ bool store_get_identity(const struct store *s, struct store_identity *out)
 
 static int write_properties(const struct store *s, const struct store_identity *id, bool tiered)
 {
-    char path[STORE_PATH_MAX];
+    char path[SL_PATH_BYTES];
     struct sbuf text;
     struct meta_properties m = {
         .node_id = id->node_id, .has_directory_id = true, .directory_id = id->directory_id, .tiered = tiered};
@@ -355,7 +359,7 @@ int store_mark_tiered(struct store *s)
 
 int store_remove_file(struct store *s, const char *name, bool *present)
 {
-    char path[STORE_PATH_MAX];
+    char path[SL_PATH_BYTES];
     if (!*present)
         return 0;
     store_path(s, name, path);

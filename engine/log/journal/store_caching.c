@@ -11,6 +11,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/crc32c.h"
+#include "engine/base/path_sizes.h"
 
 #define CACHING_MAGIC 0x4357454349554c53ull
 
@@ -18,7 +19,7 @@ enum { AT_CRC = 8, AT_COUNT = 12, HEADER = 16, AT_PARTITION = 16, ENTRY = 20, FI
 
 int store_write_caching(struct store *s, uint32_t shard, const struct store_log_id *logs, uint32_t n)
 {
-    char path[STORE_PATH_MAX];
+    char path[SL_PATH_BYTES];
     size_t size = HEADER + (size_t)n * ENTRY;
     int rc = store_raise_format(s, JOURNAL_CACHING_FORMAT);
     uint8_t *image = rc ? NULL : malloc(size);
@@ -59,7 +60,7 @@ int store_read_caching(struct store *s, store_log_id_fn each, void *arg)
     int rc = 0;
     bool has_flags = s->has_life && s->format.value >= JOURNAL_CACHING_FORMAT;
     for (uint32_t shard = 0; has_flags && shard < s->shards && !rc; shard++) {
-        char path[STORE_PATH_MAX];
+        char path[SL_PATH_BYTES];
         uint8_t *image = NULL;
         size_t size = 0;
         store_shard_path(s, &s->life, shard, "caching", path, sizeof(path));

@@ -10,6 +10,7 @@
 #include "engine/base/canary.h"
 #include "engine/base/crc32c.h"
 #include "engine/base/log.h"
+#include "engine/base/path_sizes.h"
 #include "engine/base/point.h"
 #include "engine/log/format/textfiles.h"
 
@@ -61,7 +62,7 @@ static int current_decode(const uint8_t *p, size_t n, struct sl_uuid *life, uint
 
 int store_read_current(struct store *s, char *err, size_t cap)
 {
-    char path[STORE_PATH_MAX];
+    char path[SL_PATH_BYTES];
     uint8_t *image;
     size_t n;
     store_journal_path(s, "current", path);
@@ -151,7 +152,7 @@ static bool is_leftover(void *keep, const struct io_dirent *e)
 // Removes every file of the journal directory, but those of the life that is kept, and syncs the directory.
 static int remove_files(struct store *s, const struct sl_uuid *keep)
 {
-    char prefix[10], path[STORE_PATH_MAX];
+    char prefix[10], path[SL_PATH_BYTES];
     struct sbuf names;
     if (keep)
         life_prefix(keep, prefix);
@@ -189,7 +190,7 @@ static int make_journal_dir(struct store *s)
 static int make_shard(struct store *s, const struct journal_config *cfg,
                       const struct store_shard_begin *begin)
 {
-    char path[STORE_PATH_MAX];
+    char path[SL_PATH_BYTES];
     s->checkpoint_bytes[cfg->shard] = begin->checkpoint_len;
     uint8_t *image = malloc(begin->checkpoint_len + 1);
     if (!image)
@@ -219,7 +220,7 @@ static int make_life(struct store *s, const struct journal_config *base, uint32_
 static int write_current(struct store *s, uint32_t shards, const struct sl_uuid *life, uint16_t format)
 {
     uint8_t image[CURRENT_MAX];
-    char path[STORE_PATH_MAX];
+    char path[SL_PATH_BYTES];
     size_t n = current_encode(image, life, shards, format);
     store_journal_path(s, "current", path);
     return fio_write_file(path, image, n);
@@ -272,7 +273,7 @@ int store_raise_format(struct store *s, uint16_t format)
 
 int store_free_space(struct store *s)
 {
-    char path[STORE_PATH_MAX];
+    char path[SL_PATH_BYTES];
     // Journal files that have lost their `current` may hold records, and stay until a new run has begun.
     if (!s->has_journal_dir || store_lost_journal(s) || s->no_ballast)
         return 0;
@@ -300,7 +301,7 @@ static uint64_t ballast_wanted(const struct store *s)
 
 int store_make_ballast(struct store *s, uint64_t bytes)
 {
-    char path[STORE_PATH_MAX];
+    char path[SL_PATH_BYTES];
     SL_ASSERT(s->has_life && bytes > 0);
     s->ballast_base = bytes;
     bytes = ballast_wanted(s);
@@ -321,7 +322,7 @@ int store_make_ballast(struct store *s, uint64_t bytes)
 // Holds `resizing`.
 static int resize_ballast(struct store *s, uint64_t borrowed)
 {
-    char path[STORE_PATH_MAX];
+    char path[SL_PATH_BYTES];
     store_journal_path(s, BALLAST_FILE, path);
     io_file f = fio_open(path, IO_RDWR, 0);
     if (f < 0)
@@ -382,14 +383,14 @@ void store_refill_ballast(struct store *s)
 int store_give_up_journal(struct store *s)
 {
     static const char TEXT[] = "given up\n";
-    char path[STORE_PATH_MAX];
+    char path[SL_PATH_BYTES];
     store_path(s, JOURNAL_FLAG, path);
     return fio_write_file(path, TEXT, sizeof(TEXT) - 1);
 }
 
 bool store_journal_is_given_up(const struct store *s)
 {
-    char path[STORE_PATH_MAX];
+    char path[SL_PATH_BYTES];
     struct io_stat st;
     store_path(s, JOURNAL_FLAG, path);
     return s->has_journal_flag && !fio_stat(path, &st) && st.size > 0;
@@ -397,7 +398,7 @@ bool store_journal_is_given_up(const struct store *s)
 
 int store_flag_journal(struct store *s)
 {
-    char path[STORE_PATH_MAX];
+    char path[SL_PATH_BYTES];
     store_path(s, JOURNAL_FLAG, path);
     if (store_journal_is_given_up(s))
         (void)fio_unlink(path, false);
@@ -414,7 +415,7 @@ int store_flag_journal(struct store *s)
 // its recovery points, which the caller has written.
 static int remove_journals(struct store *s)
 {
-    char path[STORE_PATH_MAX];
+    char path[SL_PATH_BYTES];
     store_journal_path(s, "current", path);
     int rc = fio_unlink(path, false);
     if (rc == 0 || rc == -ENOENT)
@@ -432,7 +433,7 @@ static int remove_journals(struct store *s)
 
 static int write_clean_file(struct store *s, int64_t broker_epoch)
 {
-    char path[STORE_PATH_MAX];
+    char path[SL_PATH_BYTES];
     struct sbuf text;
     sbuf_init(&text);
     store_path(s, ".kafka_cleanshutdown", path);

@@ -3,12 +3,11 @@
 #define SLUICE_ENGINE_LOG_JOURNAL_STORE_PRIVATE_H
 
 #include "engine/base/file_names.h"
+#include "engine/base/path_sizes.h"
 #include "engine/log/journal/replay.h"
 #include "engine/log/journal/store.h"
 
 #include <stdatomic.h>
-
-enum { STORE_PATH_MAX = 1200 };
 
 // A number on disk that only rises, and that any shard may be the first to raise.
 struct store_level {
@@ -46,7 +45,7 @@ struct store {
     _Atomic uint32_t bulk_syncs; // calls of syncfs in flight (bulk.c)
 };
 
-// <dir>/<name> and <journal dir>/<name>; out has STORE_PATH_MAX bytes.
+// <dir>/<name> and <journal dir>/<name>; out has SL_PATH_BYTES bytes.
 void store_path(const struct store *s, const char *name, char *out);
 void store_journal_path(const struct store *s, const char *name, char *out);
 // Fiber. Once for a start: removes the ballast, and the files of every run but the one that `current` names. 0 or -errno.

@@ -1,18 +1,17 @@
 // This file finds what a log's files hold (judge.h).
 #include "engine/log/recover/judge.h"
 
+#include "engine/base/path_sizes.h"
 #include "engine/log/clean/repair.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/log/recover/recover.h"
 
 #include <stdlib.h>
 
-enum { PATH_BYTES = 1500 };
-
 // The position in the last entry of a segment's index; 0 if there is none.
 static uint64_t last_indexed(const char *dir, int64_t base)
 {
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     uint8_t position[4];
     struct io_stat st;
     text_segment_path(path, sizeof(path), dir, base, "index");
@@ -48,7 +47,7 @@ static bool walk(io_file f, uint64_t position, uint64_t size, int64_t *end)
 // The offset after a segment's last whole batch; -1: not known.
 static int64_t end_of(const char *dir, int64_t base, uint64_t size)
 {
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     int64_t end = base;
     text_segment_path(path, sizeof(path), dir, base, "log");
     io_file f = SL_CANARY(COPY_GAP_UNNOTICED) ? -1 : fio_open(path, IO_RDONLY, 0);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "engine/base/canary.h"
+#include "engine/base/path_sizes.h"
 #include "engine/base/point.h"
 #include "engine/base/must.h"
 #include "engine/log/clean/compact.h"
@@ -55,7 +56,7 @@ static int add(void *points, const struct offset_checkpoint *c)
 
 int points_load(struct points *p, const char *dir, const char *name)
 {
-    char path[1300];
+    char path[SL_PATH_BYTES];
     uint8_t *text = NULL;
     size_t len = 0;
     *p = (struct points){0};
@@ -70,7 +71,7 @@ int points_load(struct points *p, const char *dir, const char *name)
 
 int points_write(struct points *p, const char *dir, const char *name)
 {
-    char path[1300];
+    char path[SL_PATH_BYTES];
     struct sbuf text = {0};
     uint32_t n = 0;
     for (const struct point_row *row = p->rows; row; row = row->hh.next)

@@ -3,6 +3,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/file_names.h"
+#include "engine/base/path_sizes.h"
 #include "engine/base/sort.h"
 #include "engine/base/vec.h"
 #include "engine/log/format/textfiles.h"
@@ -81,7 +82,7 @@ bool recover_find_lone_index(const struct recover_dir *d, int64_t *base)
 
 int recover_list(const char *dir, struct recover_dir *d)
 {
-    char path[1500];
+    char path[SL_PATH_BYTES];
     int rc = fio_listdir(dir, list_entry_of_dir, d);
     sort(&d->logs);
     sort(&d->snapshots);
@@ -148,7 +149,7 @@ int recover_add_empty(struct log *l, int64_t base)
 
 int recover_unlink(struct log *l, int64_t base, const char *suffix)
 {
-    char path[1500];
+    char path[SL_PATH_BYTES];
     text_segment_path(path, sizeof(path), l->dir, base, suffix);
     int rc = fio_unlink(path, false);
     return rc == -ENOENT ? 0 : rc;
@@ -371,7 +372,7 @@ static int forget_empty(struct log *l, struct recover_dir *d, int64_t below)
 // ---- the choice -------------------------------------------------------------------------------------------------------------
 int log_read_id(const char *dir, struct sl_uuid *id)
 {
-    char path[1800];
+    char path[SL_PATH_BYTES];
     uint8_t *text = NULL;
     size_t n = 0;
     *id = (struct sl_uuid){0};
@@ -519,7 +520,7 @@ int log_recover_begin(struct log_env *env, const char *dir, const char *topic, c
     static struct store_log nothing = {.has_checkpoint = true,
                                        .ckpt = {.segment_base = -1, .leader_epoch = -1}};
     struct io_stat st;
-    char path[1400];
+    char path[SL_PATH_BYTES];
     log_dir_path(dir, topic, partition, path, sizeof(path));
     err[0] = 0;
     if (left->sl)

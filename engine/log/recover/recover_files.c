@@ -6,6 +6,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/crc32c.h"
+#include "engine/base/path_sizes.h"
 #include "engine/batch/legacy.h"
 #include "engine/log/format/textfiles.h"
 
@@ -47,7 +48,7 @@ bool recover_keeps_holes(const struct log *l)
 
 int recover_read_epochs(const char *dir, struct epoch_cache *out)
 {
-    char path[1500];
+    char path[SL_PATH_BYTES];
     uint8_t *text = NULL;
     size_t n = 0;
     snprintf(path, sizeof(path), "%s/leader-epoch-checkpoint", dir);
@@ -64,9 +65,9 @@ int recover_read_epochs(const char *dir, struct epoch_cache *out)
 static int64_t load_snapshot(struct scan *sc, int64_t upto)
 {
     struct log *l = sc->l;
-    char unread[1500] = "";
+    char unread[SL_PATH_BYTES] = "";
     for (uint32_t i = sc->dir->snapshots.n; i-- > 0;) {
-        char path[1500];
+        char path[SL_PATH_BYTES];
         int64_t at = sc->dir->snapshots.v[i];
         if (at > upto || at < l->log_start)
             continue;

@@ -1,6 +1,7 @@
 // Recovery of what moved the front of a log, or put other segments in the place of some, when a crash came.
 #include "engine/log/recover/recover.h"
 
+#include "engine/base/path_sizes.h"
 #include "engine/log/clean/compact.h"
 #include "engine/log/format/textfiles.h"
 
@@ -88,7 +89,7 @@ static bool is_leftover(void *arg, const struct io_dirent *e)
 static int finish_swap(struct log *l, const char *path, int64_t base, int64_t next)
 {
     struct recover_dir d = {0};
-    char to[1600];
+    char to[SL_PATH_BYTES];
     int rc = recover_list(l->dir, &d);
     for (uint32_t i = 0; i < d.logs.n && !rc; i++)
         if (d.logs.v[i] >= base && d.logs.v[i] < next)
@@ -109,7 +110,7 @@ static int finish_swap(struct log *l, const char *path, int64_t base, int64_t ne
 int recover_leftovers(struct log *l, bool keeps_mark)
 {
     struct sbuf names;
-    char path[1800];
+    char path[SL_PATH_BYTES];
     int64_t base, next;
     bool upstream = false;
     sbuf_init(&names);

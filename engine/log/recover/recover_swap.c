@@ -10,6 +10,7 @@
 #include "engine/log/recover/recover.h"
 
 #include "engine/base/file_names.h"
+#include "engine/base/path_sizes.h"
 #include "engine/log/format/textfiles.h"
 
 #include <errno.h>
@@ -92,7 +93,7 @@ static int find_end(struct log *l, const char *path, int64_t base, int64_t *end)
 
 static int on_swap(struct swaps *x, int64_t base, const char *suffix)
 {
-    char path[1600];
+    char path[SL_PATH_BYTES];
     int64_t end;
     if (base >= x->cleaned)
         return 0;
@@ -117,7 +118,7 @@ static int drop_replaced(struct swaps *x)
 
 static int give_name(struct swaps *x, int64_t base, const char *suffix)
 {
-    char path[1600], to[1600];
+    char path[SL_PATH_BYTES], to[SL_PATH_BYTES];
     text_segment_path(path, sizeof(path), x->l->dir, base, suffix);
     snprintf(to, sizeof(to), "%.*s", (int)(strlen(path) - strlen(".swap")), path);
     int rc = fio_rename(path, to);

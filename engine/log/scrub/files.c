@@ -2,6 +2,7 @@
 // never waits for the scrubber's turn at the disk. One that seems damaged is read again under the lock of its writers.
 #include "engine/log/scrub/scrub_private.h"
 
+#include "engine/base/path_sizes.h"
 #include "engine/log/cut/cut.h"
 #include "engine/log/format/textfiles.h"
 
@@ -56,7 +57,7 @@ void scrub_report(struct log *l, const char *path, int rc)
 // ---- any file -----------------------------------------------------------------------------------------------------------------
 struct file {
     struct log *l;
-    char path[SCRUB_PATH];
+    char path[SL_PATH_BYTES];
     struct fiber_mutex *lock; // of its writers
     bool optional;            // otherwise a missing file is judged as an empty one
     struct segment *segment;  // that it belongs to, or NULL

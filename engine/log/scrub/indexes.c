@@ -5,14 +5,16 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/path_sizes.h"
+
 // scrub_position.index_damaged has a bit for each damaged file, and this one for a rebuild that is no finding.
 enum { INEXACT = 1 << INDEX_KINDS };
 
 static const uint32_t ENTRY_BYTES[INDEX_KINDS] = {OFFSET_INDEX_ENTRY_SIZE, TIME_INDEX_ENTRY_SIZE};
 
-static void path_of(const struct segment *s, enum index_kind kind, char path[SCRUB_PATH])
+static void path_of(const struct segment *s, enum index_kind kind, char path[SL_PATH_BYTES])
 {
-    segment_path(s, kind == INDEX_OF_TIMES ? SEG_TIMEINDEX : SEG_INDEX, path, SCRUB_PATH);
+    segment_path(s, kind == INDEX_OF_TIMES ? SEG_TIMEINDEX : SEG_INDEX, path, SL_PATH_BYTES);
 }
 
 // Returns 0: there is no further entry.
@@ -25,7 +27,7 @@ static int set_damaged(struct log_scrub *x, enum index_kind kind)
 
 static int read_piece(struct segment *s, enum index_kind kind, uint64_t pos, struct index_piece *piece)
 {
-    char path[SCRUB_PATH];
+    char path[SL_PATH_BYTES];
     uint8_t *p = NULL;
     uint64_t written = (uint64_t)s->index.tables.of[kind].written * ENTRY_BYTES[kind];
     piece->pos = pos - pos % SCRUB_INDEX_BYTES;
@@ -167,7 +169,7 @@ int scrub_indexes_replace(struct segment *s, int64_t damaged)
     if (rc == -ECANCELED)
         return rc;
     for (enum index_kind k = 0; k < INDEX_KINDS; k++) {
-        char path[SCRUB_PATH];
+        char path[SL_PATH_BYTES];
         path_of(s, k, path);
         if (damaged & 1 << k)
             scrub_report(log_of(s->log), path, rc);

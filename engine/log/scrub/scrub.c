@@ -3,6 +3,7 @@
 
 #include "engine/base/file_names.h"
 #include "engine/base/must.h"
+#include "engine/base/path_sizes.h"
 
 #include <string.h>
 
@@ -117,7 +118,7 @@ static int check_bytes(struct log_scrub *x, struct segment *s, const uint8_t *p,
 // Returns any -errno: all but an interruption mean damage.
 static int check_window(struct log *l, struct log_scrub *x, struct segment *s, uint32_t bytes)
 {
-    char path[SCRUB_PATH];
+    char path[SL_PATH_BYTES];
     uint8_t *p = NULL;
     uint32_t pos = (uint32_t)x->at.pos + x->fed, from = SL_ALIGN_DOWN(pos, (uint32_t)IO_BLOCK);
     uint32_t n = SL_MIN(bytes, s->flushed - from);

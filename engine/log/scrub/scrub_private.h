@@ -8,7 +8,6 @@
 #include "engine/log/scrub/scrub.h"
 
 enum {
-    SCRUB_PATH = 1500,
     SCRUB_INDEX_BYTES = 3 * IO_BLOCK, // whole entries of either index
 };
 

@@ -1,6 +1,7 @@
 // See aside.h.
 #include "engine/log/segment/aside.h"
 
+#include "engine/base/path_sizes.h"
 #include "engine/base/sbuf.h"
 #include "engine/io/fiber.h"
 
@@ -20,7 +21,7 @@ static bool is_not_last(void *arg, const struct io_dirent *e)
 // `to` NULL: it is removed.
 static int file_go(const char *from, const char *to, const char *name)
 {
-    char a[2000], b[2000];
+    char a[SL_PATH_BYTES], b[SL_PATH_BYTES];
     snprintf(a, sizeof(a), "%s/%s", from, name);
     if (!to)
         return fio_unlink(a, false);

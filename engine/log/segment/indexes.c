@@ -3,6 +3,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
+#include "engine/base/path_sizes.h"
 #include "engine/io/file_error.h"
 #include "engine/log/segment/trash.h"
 
@@ -12,7 +13,6 @@
 // Numbers of unwritten entries. A checkpoint leaves fewer than FEW: after a crash their batches are soon read, and thousands of
 // logs' files are not opened for a few entries each. MANY are worth a write between checkpoints.
 enum { FEW = 64, MANY = 512 };
-enum { PATH_BYTES = 1600 };
 
 static struct index_cache *cache_of(const struct segment *s)
 {
@@ -113,20 +113,20 @@ bool segment_index_wants_write(const struct segment *s)
 
 // ---- reading the files ----------------------------------------------------------------------------------------------------------
 // The readers of a segment that has left its log find its files in the trash: their old names may be a compacted segment's.
-static void path_of(const struct segment *s, enum index_kind kind, char path[PATH_BYTES])
+static void path_of(const struct segment *s, enum index_kind kind, char path[SL_PATH_BYTES])
 {
     enum segment_file which = kind == INDEX_OF_TIMES ? SEG_TIMEINDEX : SEG_INDEX;
     if (s->trash_no)
-        trash_path(s->log->dir, s->base_offset, s->trash_no, which, path, PATH_BYTES);
+        trash_path(s->log->dir, s->base_offset, s->trash_no, which, path, SL_PATH_BYTES);
     else
-        segment_path(s, which, path, PATH_BYTES);
+        segment_path(s, which, path, SL_PATH_BYTES);
 }
 
 // `st` may be NULL.
 static io_file open_to_read(const struct segment *s, enum index_kind kind, struct io_stat *st)
 {
     for (;;) {
-        char path[PATH_BYTES];
+        char path[SL_PATH_BYTES];
         uint64_t trash_no = s->trash_no;
         path_of(s, kind, path);
         int rc = st ? fio_stat(path, st) : 0;
@@ -453,7 +453,7 @@ int segment_index_next_position(struct segment *s, uint32_t *pos)
 // Durably, and only if the file exists.
 static int truncate_file(const struct segment *s, enum index_kind kind, uint32_t entries)
 {
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     path_of(s, kind, path);
     io_file f = fio_open(path, IO_RDWR, 0);
     if (f < 0)
@@ -467,7 +467,7 @@ static int truncate_file(const struct segment *s, enum index_kind kind, uint32_t
 
 static int write_file(const struct segment *s, enum index_kind kind, uint32_t upto, bool sync)
 {
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     const struct index_table *t = &s->index.tables.of[kind];
     path_of(s, kind, path);
     io_file f = fio_open(path, IO_RDWR | (t->written ? 0 : IO_CREATE), 0644);
@@ -578,7 +578,7 @@ static int truncate_locked(struct segment *s, int64_t end)
 static int remove_locked(struct segment *s)
 {
     for (enum index_kind k = 0; k < INDEX_KINDS; k++) {
-        char path[PATH_BYTES];
+        char path[SL_PATH_BYTES];
         path_of(s, k, path);
         int rc = fio_unlink(path, false);
         if (rc && rc != -ENOENT)

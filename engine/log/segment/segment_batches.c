@@ -3,6 +3,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
+#include "engine/base/path_sizes.h"
 #include "engine/io/expiry_clock.h"
 
 #include <errno.h>
@@ -114,7 +115,7 @@ int segment_first_ms(struct segment *s, int64_t *ms)
 
 int segment_modified_ms(struct segment *s, int64_t *ms)
 {
-    char path[1300];
+    char path[SL_PATH_BYTES];
     struct io_stat st = {.modified_ms = expiry_stamp_ms(s->log->env->r)};
     segment_path(s, SEG_LOG, path, sizeof(path));
     int rc = s->flushed < s->size || s->name != SEG_NAMED ? 0 : fio_stat(path, &st);

@@ -2,6 +2,7 @@
 #include "engine/log/segment/segment.h"
 
 #include "engine/base/canary.h"
+#include "engine/base/path_sizes.h"
 #include "engine/base/point.h"
 #include "engine/io/shortage.h"
 #include "engine/log/format/textfiles.h"
@@ -48,7 +49,7 @@ static int restore_space(struct segment *s, io_file f, struct io_stat *st)
 
 static int open_now(struct segment *s, bool create)
 {
-    char path[1500];
+    char path[SL_PATH_BYTES];
     struct io_stat st;
     SL_ASSERT(s->name == SEG_NAMED);
     segment_path(s, SEG_LOG, path, sizeof(path));

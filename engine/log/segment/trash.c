@@ -3,6 +3,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
+#include "engine/base/path_sizes.h"
 #include "engine/base/sbuf.h"
 #include "engine/io/space.h"
 #include "engine/log/format/removed_file.h"
@@ -76,7 +77,7 @@ static void add_segment(struct segment *s)
 int segment_put_away(struct segment *s, bool with_snapshot)
 {
     const struct log_home *l = s->log;
-    char from[1500], to[1600];
+    char from[SL_PATH_BYTES], to[SL_PATH_BYTES];
     int rc = s->users ? segment_try_open(s) : 0;
     if (rc && rc != -ENOENT)
         return rc;
@@ -192,7 +193,7 @@ static int read_once(struct log_env *env, const char *path, uint8_t *to, uint32_
 
 int trash_read(const struct log_home *l, uint64_t file_id, uint32_t pos, uint8_t *to, uint32_t n)
 {
-    char path[1600];
+    char path[SL_PATH_BYTES];
     uint64_t end = (uint64_t)pos + n;
     const struct trash *t = find_readable(l, file_id, end);
     if (!t)
@@ -298,7 +299,7 @@ int trash_remove_file(struct log_env *env, const char *dir, const char *path)
 
 static int remove_segment(struct log_env *env, const struct trash *t, bool all)
 {
-    char path[1500];
+    char path[SL_PATH_BYTES];
     int rc = 0;
     for (size_t k = 0; k < SL_ARRAY_LEN(SUFFIX); k++) {
         if (interrupted(env, all))
@@ -319,7 +320,7 @@ static bool may_be_long(const char *name)
 static int remove_dir(struct log_env *env, const struct trash *t, bool all)
 {
     struct sbuf names;
-    char path[2000];
+    char path[SL_PATH_BYTES];
     sbuf_init(&names);
     // First, so that the next start does not keep half of it.
     snprintf(path, sizeof(path), "%s/" DELETED_FILE, t->dir);
@@ -349,7 +350,7 @@ static bool is_deleted(void *arg, const struct io_dirent *e)
 
 static void add_left_dir(struct log_env *env, const char *dir)
 {
-    char path[2100];
+    char path[SL_PATH_BYTES];
     uint8_t *text = NULL;
     size_t n = 0;
     struct removed_file f;
@@ -364,7 +365,7 @@ static void add_left_dir(struct log_env *env, const char *dir)
 int trash_add_left(struct log_env *env, const char *dir)
 {
     struct sbuf names;
-    char path[2000];
+    char path[SL_DIR_BYTES];
     sbuf_init(&names);
     int rc = fio_names(dir, is_deleted, NULL, &names);
     for (size_t at = 0; at < names.len && !rc; at += strlen(names.data + at) + 1) {
@@ -386,7 +387,7 @@ static bool space_is_short(const char *dir)
 bool trash_add_left_file(struct log_env *env, const char *dir, const char *name)
 {
     struct io_stat st;
-    char path[1600];
+    char path[SL_PATH_BYTES];
     long long base = -1;
     unsigned long long number = 0;
     int end = 0;
@@ -447,7 +448,7 @@ static int sync_beside_commits(struct log_env *env, const struct trash *t)
 // A name that cannot be unlinked now goes at the next start.
 int trash_empty(struct log_env *env, bool all)
 {
-    char last_dir[1500] = "";
+    char last_dir[SL_DIR_BYTES] = "";
     struct trash *t;
     uint32_t dirs = 0;
     int rc = 0;

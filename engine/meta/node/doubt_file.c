@@ -2,6 +2,7 @@
 
 #include "engine/base/log.h"
 #include "engine/base/must.h"
+#include "engine/base/path_sizes.h"
 #include "engine/io/fiber.h"
 #include "engine/log/format/textfiles.h"
 
@@ -9,7 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { PATH_BYTES = 1100, LINE_BYTES = 400, FILE_BYTES = 256 << 20, FIELDS = 4 };
+enum { LINE_BYTES = 400, FILE_BYTES = 256 << 20, FIELDS = 4 };
 
 static const char *const KINDS[DOUBT_KINDS] = {"short", "at", "give-up", "unsynced", "partial"};
 
@@ -103,7 +104,7 @@ int doubts_parse(const char *text, struct doubts *list)
 
 int doubts_load(const char *dir, struct doubts *list)
 {
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     uint8_t *text = NULL;
     size_t n = 0;
     snprintf(path, sizeof(path), "%s/" DOUBT_FILE_NAME, dir);
@@ -121,7 +122,7 @@ int doubts_load(const char *dir, struct doubts *list)
 
 int doubts_store(const char *dir, const struct doubts *list)
 {
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     snprintf(path, sizeof(path), "%s/" DOUBT_FILE_NAME, dir);
     if (!list->n) {
         int rc = fio_unlink(path, false);

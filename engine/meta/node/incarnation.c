@@ -3,6 +3,7 @@
 #include "engine/base/canary.h"
 #include "engine/base/file_names.h"
 #include "engine/base/log.h"
+#include "engine/base/path_sizes.h"
 #include "engine/io/fiber.h"
 
 #include <errno.h>
@@ -12,7 +13,7 @@
 #include <string.h>
 
 #define BOOT_ID_LETTERS "0123456789abcdef-"
-enum { PATH_BYTES = 1100, OWN_BYTES = 4 };
+enum { OWN_BYTES = 4 };
 
 size_t incarnation_print(const struct incarnation *x, char out[INCARNATION_TEXT_MAX])
 {
@@ -104,7 +105,7 @@ static int find_place(const char *dir, struct incarnation_place *here)
 
 int incarnation_load(const char *dir, struct incarnation *last, struct incarnation_place *here)
 {
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     uint8_t *text = NULL;
     size_t n;
     int rc = find_place(dir, here);
@@ -126,7 +127,7 @@ int incarnation_load(const char *dir, struct incarnation *last, struct incarnati
 
 int incarnation_store(const char *dir, const struct incarnation *x)
 {
-    char path[PATH_BYTES], text[INCARNATION_TEXT_MAX];
+    char path[SL_PATH_BYTES], text[INCARNATION_TEXT_MAX];
     snprintf(path, sizeof(path), "%s/" INCARNATION_FILE, dir);
     size_t n = incarnation_print(x, text);
     return fio_write_file(path, text, n);

@@ -10,6 +10,7 @@
 //   clean stop:  BrokerRegistrationChange (fence)
 #include "engine/meta/standalone/standalone_private.h"
 
+#include "engine/base/path_sizes.h"
 #include "engine/config/config_tier.h"
 #include "engine/batch/record.h"
 #include "engine/log/format/textfiles.h"
@@ -65,7 +66,7 @@ int meta_write_quorum_state(struct meta *m)
                              .voted_id = -1,
                              .voter_count = 1,
                              .voters = {m->id.node_id}};
-    char path[1200];
+    char path[SL_PATH_BYTES];
     struct sbuf text;
     sbuf_init(&text);
     snprintf(path, sizeof(path), "%s/%s-0/quorum-state", m->dir, META_TOPIC_NAME);

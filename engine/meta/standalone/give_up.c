@@ -8,6 +8,7 @@
 #include "engine/base/canary.h"
 #include "engine/base/file_names.h"
 #include "engine/base/must.h"
+#include "engine/base/path_sizes.h"
 #include "engine/config/config_tier.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/log/recover/recover.h"
@@ -17,30 +18,30 @@
 #include <errno.h>
 #include <stdio.h>
 
-enum { PATH_BYTES = 1400, EPOCH_GAP = 1000, PIDS_PER_MS = 1024 };
+enum { EPOCH_GAP = 1000, PIDS_PER_MS = 1024 };
 #define CENTURY_MS "3153600000000"
 
 // ---- the operator's decision ------------------------------------------------------------------------------
-static const char *flag_path(const char *dir, char out[PATH_BYTES])
+static const char *flag_path(const char *dir, char out[SL_PATH_BYTES])
 {
-    (void)snprintf(out, PATH_BYTES, "%s/" METADATA_LOST_FILE, dir);
+    (void)snprintf(out, SL_PATH_BYTES, "%s/" METADATA_LOST_FILE, dir);
     return out;
 }
 
 int meta_give_up(const char *dir)
 {
-    return fio_write_file(flag_path(dir, (char[PATH_BYTES]){0}), "", 0);
+    return fio_write_file(flag_path(dir, (char[SL_PATH_BYTES]){0}), "", 0);
 }
 
 bool meta_is_given_up(const char *dir)
 {
     struct io_stat st;
-    return fio_stat(flag_path(dir, (char[PATH_BYTES]){0}), &st) == 0;
+    return fio_stat(flag_path(dir, (char[SL_PATH_BYTES]){0}), &st) == 0;
 }
 
 int give_up_end(const struct meta *m)
 {
-    int rc = fio_unlink(flag_path(m->dir, (char[PATH_BYTES]){0}), false);
+    int rc = fio_unlink(flag_path(m->dir, (char[SL_PATH_BYTES]){0}), false);
     return rc ? rc : fio_sync_dir(m->dir);
 }
 
@@ -74,7 +75,7 @@ static int add_stored(void *arg, const struct io_dirent *e)
 
 static int read_stored(const struct meta *m, struct stored *x, char *err, size_t cap)
 {
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     struct recover_dir files = {0};
     struct epoch_cache epochs = {0};
     log_dir_path(m->id.dirs[x->dir].path, x->topic, x->partition, path, sizeof(path));

@@ -6,6 +6,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/file_names.h"
+#include "engine/base/path_sizes.h"
 #include "engine/log/clean/repair.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/meta/standalone/survey.h"
@@ -50,7 +51,7 @@ static void log_settings(const struct config *cfg, struct log_config *out)
 // The metadata log has the same topic id in every cluster, so its partition.metadata can be written again.
 static int restore_identity(const struct meta *m)
 {
-    char path[1200];
+    char path[SL_PATH_BYTES];
     struct sbuf text;
     sbuf_init(&text);
     snprintf(path, sizeof(path), "%s/%s-0/partition.metadata", m->dir, META_TOPIC_NAME);
@@ -62,7 +63,7 @@ static int restore_identity(const struct meta *m)
 
 int meta_restore_dir(const struct meta *m)
 {
-    char path[1100];
+    char path[SL_PATH_BYTES];
     struct io_stat st;
     // Without that file the disk is not mounted, or all of it is lost.
     snprintf(path, sizeof(path), "%s/meta.properties", m->dir);
@@ -149,7 +150,7 @@ static bool is_replaced(void *arg, const struct io_dirent *e)
 // `keeps`: they may have settings that only a person can still read.
 static int remove_replaced(struct meta *m, const char *dir, bool keeps)
 {
-    char path[1400], kept[1420];
+    char path[SL_PATH_BYTES], kept[SL_PATH_BYTES + sizeof(GIVEN_UP_SUFFIX)];
     struct sbuf names = {0};
     int rc = fio_names(dir, is_replaced, m, &names);
     for (size_t at = 0; !rc && at < names.len; at += strlen(names.data + at) + 1) {
@@ -171,7 +172,7 @@ static void drop_transaction(struct meta *m)
 
 static int replace_log(struct meta *m, struct log_env *env, bool keeps_files, char *err, size_t cap)
 {
-    char dir[1100];
+    char dir[SL_DIR_BYTES];
     struct log_config lc;
     struct store_log *old = store_find_log(m->store, &meta_topic_uuid, 0);
     struct store_log empty = {.has_checkpoint = true,

@@ -3,6 +3,7 @@
 #include "engine/meta/standalone/standalone_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/base/path_sizes.h"
 #include "engine/log/clean/repair.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/meta/scrub.h"
@@ -63,7 +64,7 @@ static bool is_running(const struct meta *m)
 
 void standalone_scrub(struct meta *m, const struct raft_pace *pace)
 {
-    char path[1200];
+    char path[SL_PATH_BYTES];
     struct standalone *s = m->standalone;
     uint64_t repair_at = s->repair_at;
     if (!is_running(m) || s->damaged)
@@ -94,7 +95,7 @@ bool meta_repair_due(const struct meta *m)
 
 static int remove_older_snapshots(const struct meta *m)
 {
-    char path[1200];
+    char path[SL_PATH_BYTES];
     struct snapshots all;
     int rc = snapshots_list(m->dir, &all);
     for (uint32_t i = 0; !rc && i < all.n && all.v[i].offset < m->next_offset; i++) {
@@ -119,7 +120,7 @@ static int fill_active_segment(struct meta *m)
 
 static int replace_segments(struct meta *m)
 {
-    char path[1200];
+    char path[SL_PATH_BYTES];
     bool removed = lacks_active_segment(m, path, sizeof(path));
     int rc = meta_restore_dir(m);
     if (!rc && removed)
@@ -157,7 +158,7 @@ void meta_repair(struct meta *m)
 // The memory is the last copy of a removed directory, and the scrubber's next pass may be days away.
 void meta_repair_at_stop(struct meta *m)
 {
-    char path[1200];
+    char path[SL_PATH_BYTES];
     struct standalone *s = m->standalone;
     if (is_running(m) && !s->damaged && lacks_active_segment(m, path, sizeof(path))) {
         raft_report_damage(-ENOENT, path);

@@ -4,6 +4,7 @@
 #include "engine/base/canary.h"
 #include "engine/base/file_names.h"
 #include "engine/base/must.h"
+#include "engine/base/path_sizes.h"
 #include "engine/base/sort.h"
 #include "engine/batch/record.h"
 #include "engine/log/recover/recover.h"
@@ -14,11 +15,11 @@
 #include <errno.h>
 #include <stdio.h>
 
-enum { DIR_BYTES = 1100, PATH_BYTES = 1200, STOP = 1 };
+enum { STOP = 1 };
 
 struct walk {
     struct meta_survey *s;
-    char dir[DIR_BYTES];
+    char dir[SL_DIR_BYTES];
     struct recover_dir files;
     int64_t from; // the first offset that is needed of the log
 
@@ -29,7 +30,7 @@ struct walk {
     int64_t journal_end;
     bool unconfirmed; // an earlier release's direct batch may be torn (S2)
 
-    char bad_snapshot[PATH_BYTES], unreadable[PATH_BYTES];
+    char bad_snapshot[SL_PATH_BYTES], unreadable[SL_PATH_BYTES];
     int64_t last_segment; // where the last visited batch ends; -1: there is none
     uint64_t last_pos;
     int64_t resumes; // the offset of the sound batch after the first gap; 0: none
@@ -68,7 +69,7 @@ static int walk_snapshots(struct walk *w)
 {
     struct meta_survey *s = w->s;
     struct snapshots all;
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     int rc = snapshots_list(store_dir(s->store), &all);
     for (uint32_t i = all.n; !rc && s->snapshot < 0 && i-- > 0;) {
         note_committed(w, all.v[i].offset);
@@ -253,7 +254,7 @@ static int walk_segment(struct walk *w, int64_t base)
     struct batch_search x = {.base = base, .entries = w->entries, .entries_n = w->entries_n};
     struct batch_info b;
     const uint8_t *p;
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     text_segment_path(path, sizeof(path), w->dir, base, "log");
     int rc = batch_search_open(&x, path);
     if (!is_finished(w->sl, base))
@@ -282,7 +283,7 @@ static int walk_log(struct walk *w)
     int rc = 0;
     uint32_t first = 0;
     for (uint32_t i = 0; i < logs->n && logs->v[i] <= w->from; i++) {
-        char path[PATH_BYTES];
+        char path[SL_PATH_BYTES];
         struct io_stat st;
         text_segment_path(path, sizeof(path), w->dir, logs->v[i], "log");
         // A roll that failed leaves an empty file, whose name lies within the segment before it.
@@ -358,7 +359,7 @@ int meta_survey(struct meta_survey *s, char *err, size_t cap)
 
 int meta_survey_quorum(const char *dir, struct quorum_state *out, char *err, size_t cap)
 {
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     uint8_t *text = NULL;
     size_t n = 0;
     *out = (struct quorum_state){0};

@@ -10,6 +10,7 @@
 // its segments go; the older snapshot goes. A snapshot below the log start, which such a crash left, goes with the next look.
 #include "engine/meta/standalone/standalone_private.h"
 
+#include "engine/base/path_sizes.h"
 #include "engine/batch/record.h"
 #include "engine/io/expiry_clock.h"
 #include "proto/gen/snapshot_header_record.h"
@@ -23,7 +24,7 @@ static const uint64_t LOOK_NS = 60ull * 1000 * 1000 * 1000;
 // ---- how much, and how old --------------------------------------------------------------------------------------------------
 static uint64_t bytes_of(const struct meta *m, const struct snapshots *s)
 {
-    char path[1200];
+    char path[SL_PATH_BYTES];
     uint64_t sum = 0;
     for (uint32_t i = 0; i < s->n; i++) {
         struct io_stat st;
@@ -37,7 +38,7 @@ static uint64_t bytes_of(const struct meta *m, const struct snapshots *s)
 // The append time of the last record in it, as its header says; -1: it says nothing.
 static int64_t time_of(struct meta *m, const struct snapshot_id *id)
 {
-    char path[1200];
+    char path[SL_PATH_BYTES];
     uint8_t head[1024];
     struct batch_info b;
     struct record_iter it;
@@ -93,7 +94,7 @@ int meta_start_log_at(struct meta *m, int64_t offset)
 // It may have been seen only, after a kill: then a power cut could still take it.
 static int make_durable(struct meta *m, const struct snapshot_id *id)
 {
-    char path[1200], dir[1100];
+    char path[SL_PATH_BYTES], dir[SL_DIR_BYTES];
     snapshot_path(m->dir, id, path, sizeof(path));
     snprintf(dir, sizeof(dir), "%s/%s-0", m->dir, META_TOPIC_NAME);
     io_file f = fio_open(path, IO_RDONLY, 0);
@@ -119,7 +120,7 @@ static int advance(struct meta *m, const struct snapshot_id *to)
 // One snapshot less. 1: there may be another; 0: what is there stays; -errno.
 static int trim_once(struct meta *m)
 {
-    char path[1200];
+    char path[SL_PATH_BYTES];
     struct snapshots s;
     struct shard_describe_part log;
     int rc = snapshots_list(m->dir, &s);

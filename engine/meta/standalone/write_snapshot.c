@@ -2,6 +2,7 @@
 #include "engine/meta/standalone/standalone_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/base/path_sizes.h"
 #include "engine/base/point.h"
 #include "engine/raft/format.h"
 
@@ -28,7 +29,7 @@ int snapshot_store(struct meta *m)
 {
     struct recs rs;
     struct sbuf bytes;
-    char path[1200];
+    char path[SL_PATH_BYTES];
     int64_t now = reactor_wall_ms(m->r);
     struct snapshot_id id = {m->next_offset, m->epoch};
     SL_ASSERT(list_empty(&m->changed) && id.offset > 0);

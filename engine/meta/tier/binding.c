@@ -1,6 +1,7 @@
 // See binding.h.
 #include "engine/meta/tier/binding.h"
 
+#include "engine/base/path_sizes.h"
 #include "engine/io/fiber.h"
 
 #include <errno.h>
@@ -47,14 +48,14 @@ void tier_binding_parse(const char *text, struct tier_binding *out)
     }
 }
 
-static void file_path(const struct config *cfg, char out[TIER_PATH_MAX])
+static void file_path(const struct config *cfg, char out[SL_PATH_BYTES])
 {
-    snprintf(out, TIER_PATH_MAX, "%s/" TIER_BINDING_FILE, cfg_str(cfg, CFG_METADATA_LOG_DIR));
+    snprintf(out, SL_PATH_BYTES, "%s/" TIER_BINDING_FILE, cfg_str(cfg, CFG_METADATA_LOG_DIR));
 }
 
 void tier_binding_load(const struct config *cfg, struct tier_binding *out)
 {
-    char path[TIER_PATH_MAX];
+    char path[SL_PATH_BYTES];
     uint8_t *text = NULL;
     size_t n;
     file_path(cfg, path);
@@ -64,7 +65,7 @@ void tier_binding_load(const struct config *cfg, struct tier_binding *out)
 
 int tier_binding_save(const struct config *cfg, const struct tier_binding *b)
 {
-    char path[TIER_PATH_MAX], owner[CATALOG_OWNER_MAX], text[TIER_STORE_NAME_MAX + 100];
+    char path[SL_PATH_BYTES], owner[CATALOG_OWNER_MAX], text[TIER_STORE_NAME_MAX + 100];
     file_path(cfg, path);
     catalog_owner_print(&b->owner, owner);
     int n = snprintf(text, sizeof(text), "store=%s\nowner=%s\n%s", b->store, owner,
@@ -72,20 +73,20 @@ int tier_binding_save(const struct config *cfg, const struct tier_binding *b)
     return fio_write_file(path, text, (size_t)n);
 }
 
-static int look_for(const char *dir, const char *name, char path[TIER_PATH_MAX])
+static int look_for(const char *dir, const char *name, char path[SL_PATH_BYTES])
 {
     struct io_stat st;
     size_t n = strlen(dir);
     while (n > 1 && dir[n - 1] == '/')
         n--;
-    snprintf(path, TIER_PATH_MAX, "%.*s/%s", (int)n, dir, name);
+    snprintf(path, SL_PATH_BYTES, "%.*s/%s", (int)n, dir, name);
     return fio_stat(path, &st);
 }
 
-int tier_own_find(const struct config *cfg, const char *name, char out[TIER_PATH_MAX])
+int tier_own_find(const struct config *cfg, const char *name, char out[SL_PATH_BYTES])
 {
     const struct cfg_list *dirs = cfg_list(cfg, CFG_LOG_DIRS);
-    char path[TIER_PATH_MAX];
+    char path[SL_PATH_BYTES];
     int found = 0, failure = 0;
     for (size_t i = 0; i < dirs->count; i++) {
         int rc = look_for(dirs->items[i], name, path);
@@ -98,11 +99,11 @@ int tier_own_find(const struct config *cfg, const char *name, char out[TIER_PATH
     return found ? found : failure;
 }
 
-void tier_embedded_find(const struct config *cfg, char out[TIER_PATH_MAX])
+void tier_embedded_find(const struct config *cfg, char out[SL_PATH_BYTES])
 {
     const struct cfg_list *dirs = cfg_list(cfg, CFG_LOG_DIRS);
     struct tier_binding known;
-    char path[TIER_PATH_MAX];
+    char path[SL_PATH_BYTES];
     tier_binding_load(cfg, &known);
     bool found = tier_own_find(cfg, TIER_EMBEDDED, out) > 0;
     for (size_t i = 0; i < dirs->count && !strncmp(known.store, "file://", strlen("file://")); i++) {

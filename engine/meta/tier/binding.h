@@ -9,12 +9,13 @@
 #define SLUICE_ENGINE_META_TIER_BINDING_H
 
 #include "engine/base/file_names.h"
+#include "engine/base/path_sizes.h"
 #include "engine/meta/tier/catalog.h"
 
 #define TIER_EMBEDDED TIER_OWN_DIR "/store"
 #define TIER_RESTORED TIER_OWN_DIR "/restored"
 
-enum { TIER_STORE_NAME_MAX = 1400, TIER_PATH_MAX = 1200 };
+enum { TIER_STORE_NAME_MAX = 1400 };
 
 // Zeroed: the node remembers nothing.
 struct tier_binding {
@@ -34,8 +35,8 @@ int tier_binding_save(const struct config *cfg, const struct tier_binding *b); /
 
 // Looks for `name`, TIER_EMBEDDED or TIER_RESTORED, in all log directories. Returns how many have it, with the first in `out`; if
 // none has, its path in the first directory. -errno, with that path in `out`: a directory could not be searched, and no other has it.
-int tier_own_find(const struct config *cfg, const char *name, char out[TIER_PATH_MAX]);
+int tier_own_find(const struct config *cfg, const char *name, char out[SL_PATH_BYTES]);
 // The path of the embedded store. It stays in the directory that the node remembers, also while that one is offline.
-void tier_embedded_find(const struct config *cfg, char out[TIER_PATH_MAX]);
+void tier_embedded_find(const struct config *cfg, char out[SL_PATH_BYTES]);
 
 #endif

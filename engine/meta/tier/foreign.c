@@ -3,6 +3,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/file_names.h"
+#include "engine/base/path_sizes.h"
 #include "engine/base/vec.h"
 #include "engine/log/format/tier_file.h"
 #include "engine/log/move.h"
@@ -129,7 +130,7 @@ static int on_segment(void *arg, const struct io_dirent *e)
 // A crash may leave the directories of a deleted topic, which no checkpoint file names.
 static bool is_deleted(const struct topics *t, const char *dir)
 {
-    char path[1500];
+    char path[SL_PATH_BYTES];
     uint8_t *text = NULL;
     size_t n = 0;
     struct sl_uuid id;
@@ -144,7 +145,7 @@ static bool is_deleted(const struct topics *t, const char *dir)
 // as all of its records were local, Kafka may have run on it since.
 static bool is_ours(const struct topics *t, const char *dir)
 {
-    char path[1500];
+    char path[SL_PATH_BYTES];
     uint8_t *image = NULL;
     size_t n = 0;
     struct tier_file file;
@@ -157,7 +158,7 @@ static bool is_ours(const struct topics *t, const char *dir)
 
 static bool has_entry(const char *dir, const char *name)
 {
-    char path[1500];
+    char path[SL_PATH_BYTES];
     struct io_stat st;
     snprintf(path, sizeof(path), "%s/%s", dir, name);
     return !fio_stat(path, &st);
@@ -172,7 +173,7 @@ static bool has_lost_journal(const struct topics *t, const char *dir)
 // Kafka refuses data format 5, so it has not run here.
 static bool has_tiered_format(const char *dir)
 {
-    char path[1500];
+    char path[SL_PATH_BYTES];
     uint8_t *text = NULL;
     size_t n = 0;
     struct meta_properties m;
@@ -188,7 +189,7 @@ static int check_dir(const struct topics *topics, const char *dir, char *err, si
 {
     struct scan s = {.topics = topics};
     struct points starts = {0};
-    char path[1400];
+    char path[SL_DIR_BYTES];
     int rc = fio_listdir(dir, on_partition, &s) == -ENOMEM ? -ENOMEM : 0;
     (void)points_load(&starts, dir, LOG_STARTS_FILE);
     for (uint32_t i = 0; i < s.n && !rc; i++) {

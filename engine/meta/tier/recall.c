@@ -4,6 +4,7 @@
 #include "engine/base/canary.h"
 #include "engine/base/file_names.h"
 #include "engine/base/must.h"
+#include "engine/base/path_sizes.h"
 #include "engine/batch/legacy.h"
 #include "engine/log/format/tier_file.h"
 #include "engine/log/recover/points.h"
@@ -16,7 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { GET_BYTES = 8 << 20, SMALL_FILE_MAX = 1 << 30, PATH_BYTES = STAGED_PATH_BYTES };
+enum { GET_BYTES = 8 << 20, SMALL_FILE_MAX = 1 << 30 };
 
 struct piece {
     struct tier_object object;
@@ -26,7 +27,7 @@ struct piece {
 struct part {
     struct offset_checkpoint name; // with the log start
     struct sl_uuid id;
-    char path[1300];
+    char path[SL_DIR_BYTES];
     struct tier_file file;
     int64_t local_start;
     int64_t split; // the base of the local segment that has the local start inside it; -1: none
@@ -198,7 +199,7 @@ static int list_part(struct recall *r, const struct part *p, struct survey_parti
 
 static int plan_pieces(struct recall *r, struct part *p)
 {
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     struct survey_partition x = {0};
     struct epoch_cache epochs = {0};
     struct file f;
@@ -288,7 +289,7 @@ static int find_straddler(void *arg, const uint8_t *batch, const struct batch_in
 // `file` NULL: it has none.
 static int plan_part(struct recall *r, const struct dir *d, struct part *p, const struct tier_file *file)
 {
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     struct file f;
     int64_t start = points_find(&d->starts, p->name.topic, p->name.partition);
     struct bases b = {SL_MAX(start, file ? file->log_start : 0), -1, -1};
@@ -316,7 +317,7 @@ static int plan_part(struct recall *r, const struct dir *d, struct part *p, cons
 static int plan_entry(struct recall *r, struct dir *d, const char *name)
 {
     const char *dash = strrchr(name, '-');
-    char path[PATH_BYTES], *end;
+    char path[SL_PATH_BYTES], *end;
     struct tier_file file;
     struct file f;
     long partition = dash ? strtol(dash + 1, &end, 10) : -1;
@@ -458,7 +459,7 @@ static int add_batch(void *copying, const uint8_t *batch, const struct batch_inf
 static int stage_tail(struct recall *r, const struct part *p)
 {
     const struct staged s = tail_of(p);
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     struct aborted_txn *aborted;
     uint32_t aborted_n;
     struct io_stat st = {0};
@@ -506,7 +507,7 @@ static bool is_leftover(void *arg, const struct io_dirent *e)
 
 static int remove_files(struct part *p, bool (*want)(void *arg, const struct io_dirent *e))
 {
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     struct sbuf names = {0};
     int rc = fio_names(p->path, want, p, &names);
     for (size_t at = 0; at < names.len && !rc; at += strlen(names.data + at) + 1) {
@@ -532,7 +533,7 @@ static int commit_part(struct part *p)
 
 static int put_starts(struct recall *r, struct dir *d)
 {
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     for (const struct part *p = d->parts; p < d->parts + d->parts_n; p++)
         points_set(&d->starts, p->name.topic, p->name.partition, p->name.offset);
     snprintf(path, sizeof(path), "%s/" LOG_STARTS_FILE, store_dir(d->store));
@@ -541,7 +542,7 @@ static int put_starts(struct recall *r, struct dir *d)
 
 static int put_plain_format(struct recall *r, const char *dir)
 {
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     struct meta_properties m = {0};
     struct sbuf text = {0};
     struct file f;
@@ -561,7 +562,7 @@ static int put_plain_format(struct recall *r, const char *dir)
 // In data format 5 a missing sluice.tier counts as a lost one. So the files stay until the format is plain, and say that all is local.
 static int put_local_state(struct recall *r, const struct part *p)
 {
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     const struct tier_file file = {
         .log_start = p->name.offset, .epoch = p->file.epoch, .halted = p->file.halted};
     uint8_t *image = must_calloc(1, TIER_FILE_BYTES);

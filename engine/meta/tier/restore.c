@@ -3,6 +3,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/must.h"
+#include "engine/base/path_sizes.h"
 #include "engine/batch/record.h"
 #include "engine/log/format/producer_state.h"
 #include "engine/meta/meta_private.h"
@@ -18,7 +19,7 @@
 // The lost cluster went on after its last upload, and its clients remember epochs and producer ids that no footer has.
 enum { EPOCH_GAP = 1000000, PIDS_PER_MS = 1024 };
 static const int64_t PID_GAP = INT64_C(1) << 32;
-enum { PARTITIONS_MAX = 1000000, BATCH_BYTES = 256 << 10, LOCK_WAIT_MS = 1000, PATH_BYTES = 1200 };
+enum { PARTITIONS_MAX = 1000000, BATCH_BYTES = 256 << 10, LOCK_WAIT_MS = 1000 };
 
 struct topic {
     struct tier_restored pub;
@@ -408,7 +409,7 @@ static int open_dirs(struct run *run)
 // `bytes` NULL: a directory.
 static int put(struct run *run, const struct store *s, const char *name, const struct sbuf *bytes)
 {
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     snprintf(path, sizeof(path), "%s/%s", store_dir(s), name);
     int rc = !bytes          ? fio_mkdir(path, 0700)
              : bytes->failed ? -ENOMEM
@@ -507,7 +508,7 @@ int tier_restore(struct tier_restore *x)
 
 int tier_take_over(struct tier_restore *x)
 {
-    char path[TIER_PATH_MAX], dir[TIER_PATH_MAX];
+    char path[SL_PATH_BYTES], dir[SL_PATH_BYTES];
     int found = tier_own_find(x->cfg, TIER_RESTORED, path), rc = found ? found : -ENOENT;
     if (rc < 0)
         return FAIL(x, rc, "%s: %s", path, strerror(-rc));

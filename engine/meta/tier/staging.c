@@ -7,6 +7,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/must.h"
+#include "engine/base/path_sizes.h"
 #include "engine/batch/legacy.h"
 #include "engine/log/format/textfiles.h"
 
@@ -14,20 +15,20 @@ enum { INTERVAL = 4096, INDEX_BYTES = 10 << 20 }; // Kafka's defaults
 enum { READ_BYTES = 1 << 20 };
 
 // A snapshot is named by the offset behind its segment.
-static void final_path(char out[STAGED_PATH_BYTES], const struct staged *s, const char *suffix)
+static void final_path(char out[SL_PATH_BYTES], const struct staged *s, const char *suffix)
 {
-    text_segment_path(out, STAGED_PATH_BYTES, s->dir, strcmp(suffix, "snapshot") ? s->base : s->end, suffix);
+    text_segment_path(out, SL_PATH_BYTES, s->dir, strcmp(suffix, "snapshot") ? s->base : s->end, suffix);
 }
 
-static void staged_path(char out[STAGED_PATH_BYTES], const struct staged *s, const char *suffix)
+static void staged_path(char out[SL_PATH_BYTES], const struct staged *s, const char *suffix)
 {
-    snprintf(out, STAGED_PATH_BYTES, "%s/%020" PRId64 ".%s" STAGED_INFIX "%" PRId64 "-%d", s->dir, s->base,
+    snprintf(out, SL_PATH_BYTES, "%s/%020" PRId64 ".%s" STAGED_INFIX "%" PRId64 "-%d", s->dir, s->base,
              suffix, s->end, s->epoch);
 }
 
 bool staged_exists(const struct staged *s)
 {
-    char path[STAGED_PATH_BYTES];
+    char path[SL_PATH_BYTES];
     struct io_stat st;
     staged_path(path, s, "log");
     return !fio_stat(path, &st);
@@ -79,7 +80,7 @@ static int verify_batch(void *arg, const uint8_t *batch, const struct batch_info
 
 int staged_verify(const struct staged *s, int64_t expected)
 {
-    char path[STAGED_PATH_BYTES];
+    char path[SL_PATH_BYTES];
     struct verifying v = {.next = s->base, .end = s->end, .exact = s->base < expected};
     staged_path(path, s, "log");
     return staged_each_batch(path, verify_batch, &v);
@@ -87,7 +88,7 @@ int staged_verify(const struct staged *s, int64_t expected)
 
 int staging_begin(struct staging *w, const struct staged *s, int (*set_time)(const char *path, int64_t ms))
 {
-    char path[STAGED_PATH_BYTES];
+    char path[SL_PATH_BYTES];
     *w = (struct staging){
         .id = *s, .set_time = set_time, .newest_ms = BATCH_NO_TIMESTAMP, .newest_at = s->base};
     offset_index_init(&w->index, s->base, INDEX_BYTES);
@@ -134,7 +135,7 @@ int staging_add(struct staging *w, const uint8_t *p, size_t n)
 
 static int put(const struct staging *w, const char *suffix, const uint8_t *p, size_t n)
 {
-    char path[STAGED_PATH_BYTES];
+    char path[SL_PATH_BYTES];
     staged_path(path, &w->id, suffix);
     return fio_put_file(path, p, n, true);
 }
@@ -168,7 +169,7 @@ static int put_indexes(struct staging *w, const struct aborted_txn *aborted, uin
 
 int staging_end(struct staging *w, int rc, const struct aborted_txn *aborted, uint32_t n, int64_t modified_ms)
 {
-    char part[STAGED_PATH_BYTES], whole[STAGED_PATH_BYTES];
+    char part[SL_PATH_BYTES], whole[SL_PATH_BYTES];
     staged_path(part, &w->id, "part");
     staged_path(whole, &w->id, "log");
     rc = rc ? rc : put_indexes(w, aborted, n);
@@ -189,7 +190,7 @@ int staging_end(struct staging *w, int rc, const struct aborted_txn *aborted, ui
 int staged_commit(const struct staged *s)
 {
     static const char *const suffixes[] = {"log", "index", "timeindex", "txnindex", "snapshot"};
-    char from[STAGED_PATH_BYTES], to[STAGED_PATH_BYTES];
+    char from[SL_PATH_BYTES], to[SL_PATH_BYTES];
     // The tail of a local segment is its only copy once its .log has the name: its other files must have theirs by then.
     bool tail = s->end == INT64_MAX;
     for (size_t k = 0; k < SL_ARRAY_LEN(suffixes); k++) {

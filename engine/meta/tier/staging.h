@@ -10,7 +10,6 @@
 #include "engine/log/format/txnindex.h"
 
 #define STAGED_INFIX ".recall-"
-enum { STAGED_PATH_BYTES = 1600 };
 
 // The records [base, end) of a partition's directory. `epoch` tells one history of them from another. `end` is INT64_MAX for the
 // tail of a local segment, which is staged anew by each run.

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "engine/base/crc32c.h"
+#include "engine/base/path_sizes.h"
 #include "engine/base/rand.h"
 #include "engine/base/text.h"
 #include "engine/log/format/textfiles.h"
@@ -53,7 +54,7 @@ static void append(struct rlog *l)
 static void interrupt_rewrite(struct rig *g)
 {
     struct rlog *l = &g->q->log;
-    char path[RLOG_PATH_MAX], part[RLOG_PATH_MAX];
+    char path[SL_PATH_BYTES], part[SL_PATH_BYTES];
     assert_int_equal(rlog_rewrite(l), 0);
     rlog_segment_path(l, m.snapshot, path);
     text_segment_path(part, sizeof(part), l->dir, m.snapshot, "log.part");
@@ -97,7 +98,7 @@ static void fill(struct rig *g)
 // True: the other files certainly cover it.
 static bool damage(struct rig *g)
 {
-    char path[RLOG_PATH_MAX];
+    char path[SL_PATH_BYTES];
     uint32_t first = m.rewriting ? (uint32_t)m.snapshot : 0;
     uint32_t batch = first + below(m.end - first), how = below(m.foreign ? 2 : 4);
     uint32_t pos = m.batches[batch].pos + below(how ? m.batches[batch].size : 27);
