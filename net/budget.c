@@ -13,11 +13,11 @@
 //   largest go first without any message between reactors.
 #include "net/net_private.h"
 
+#include "engine/base/time_units.h"
 #include "engine/io/fiber.h"
 
 #include <errno.h>
 
-#define MS              1000000ull
 #define RETRY_NS        (10 * MS) // memory comes back on other reactors too, which send no notice
 #define WAIT_MAX_NS     (10000 * MS)
 #define WAIT_PRESSED_NS (3500 * MS) // long enough for those who do not read to be closed

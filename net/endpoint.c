@@ -1,6 +1,7 @@
 #include "net/endpoint.h"
 
 #include "engine/base/must.h"
+#include "engine/base/time_units.h"
 #include "engine/httpd/server.h"
 #include "engine/io/fiber.h"
 #include "net/http_pages.h"
@@ -12,8 +13,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define MS       UINT64_C(1000000)
-#define SECOND   (1000 * MS)
 #define STARTING "the broker is starting: it is loading and recovering its logs"
 #define STOPPING "the broker is stopping"
 #define TYPE     "text/plain; version=0.0.4; charset=utf-8"

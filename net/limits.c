@@ -4,6 +4,7 @@
 #include "engine/base/log.h"
 #include "engine/base/rate.h"
 #include "engine/base/table.h"
+#include "engine/base/time_units.h"
 #include "net/quota.h"
 
 #include <arpa/inet.h>
@@ -13,8 +14,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define MS        1000000ull
-#define SECOND    (1000 * MS)
 #define ASK_AGAIN (20 * MS) // who waits for another to leave
 #define UNLIMITED INT32_MAX
 enum { COMERS_MAX = 20000 };

@@ -11,11 +11,11 @@
 #include "net/traffic.h"
 
 #include "engine/base/lender.h"
+#include "engine/base/time_units.h"
 #include "net/cluster/cluster.h"
 
 #include <stdlib.h>
 
-#define MS               1000000ull
 #define TICK_NS          (1000 * MS)
 #define TICK_PRESSED_NS  (100 * MS)  // while someone waits for frame memory
 #define RELAX_NS         (1000 * MS) // an idle direct receive gives its buffer back...

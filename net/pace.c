@@ -13,13 +13,13 @@
 #include "engine/base/canary.h"
 #include "engine/base/crc32c.h"
 #include "engine/base/must.h"
+#include "engine/base/time_units.h"
 #include "engine/shard/pins.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define MS               UINT64_C(1000000)
 #define SCARCE_NS        (250 * MS) // the longest that scarce pins are held, by a peer that never stalls
 #define AMPLE_NS         (1000 * MS)
 #define SILENT_SCARCE_NS (2000 * MS) // three retransmissions

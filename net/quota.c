@@ -2,6 +2,7 @@
 
 #include "engine/base/rate.h"
 #include "engine/base/sbuf.h"
+#include "engine/base/time_units.h"
 #include "net/net_private.h"
 
 #include <math.h>
@@ -9,7 +10,6 @@
 #include <string.h>
 
 enum { KINDS = META_QUOTA_REQUEST + 1, BUDGETS_MAX = 20000, IDLE_S = 3600 };
-#define MS       1000000ull
 #define SHARE_NS (100 * MS)
 #define TRIM_NS  (60000 * MS)
 

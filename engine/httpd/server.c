@@ -2,6 +2,7 @@
 
 #include "engine/base/log.h"
 #include "engine/base/must.h"
+#include "engine/base/time_units.h"
 #include "engine/httpd/chunks.h"
 #include "engine/httpd/stream_private.h"
 #include "engine/io/descriptors.h"
@@ -13,8 +14,6 @@
 #include <strings.h>
 #include <time.h>
 
-#define MS     UINT64_C(1000000)
-#define SECOND (1000 * MS)
 // While others wait for a place or for memory:
 #define LOOK_NS    (20 * MS)                       // between searches for connections to close
 #define IDLE_NS    SECOND                          // allowed between two requests

@@ -1,12 +1,12 @@
 #include "engine/io/disk.h"
 
 #include "engine/base/canary.h"
+#include "engine/base/time_units.h"
 
 #define LOAD(x)     atomic_load_explicit(&(x), memory_order_relaxed)
 #define STORE(x, v) atomic_store_explicit(&(x), v, memory_order_relaxed)
 #define ADD(x, v)   atomic_fetch_add_explicit(&(x), v, memory_order_relaxed)
 
-static const uint64_t US = 1000, MS = 1000 * US, SECOND = 1000 * MS;
 // A window ends after WINDOW_NS if it has enough commits for a mean, else after WINDOW_MAX_NS.
 static const uint64_t WINDOW_NS = 20 * MS, WINDOW_MAX_NS = 100 * MS;
 static const uint64_t COMMITS_NS = 50 * MS;

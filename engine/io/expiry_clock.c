@@ -1,22 +1,23 @@
 #include "engine/io/expiry_clock.h"
 
 #include "engine/base/log.h"
+#include "engine/base/time_units.h"
 #include "engine/io/reactor_private.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { SECOND = 1000, MINUTE = 60 * SECOND, HOUR = 60 * MINUTE, DAY = 24 * HOUR, NS_PER_MS = 1000000 };
-enum { SPAN_MAX = 32, REMIND_MS = 10 * MINUTE };
+enum { SECOND_MS = SECOND / MS, MINUTE_MS = MINUTE / MS, HOUR_MS = HOUR / MS, DAY_MS = DAY / MS };
+enum { SPAN_MAX = 32, REMIND_MS = 10 * MINUTE_MS };
 
 static struct clock_reading of_turn(const struct reactor *r)
 {
-    return (struct clock_reading){(int64_t)(reactor_now(r) / NS_PER_MS), reactor_wall_ms(r)};
+    return (struct clock_reading){(int64_t)(reactor_now(r) / MS), reactor_wall_ms(r)};
 }
 
 struct clock_reading expiry_clock_read(struct reactor *r)
 {
-    return (struct clock_reading){(int64_t)(io_now_ns(r->io) / NS_PER_MS), io_wall_ms(r->io)};
+    return (struct clock_reading){(int64_t)(io_now_ns(r->io) / MS), io_wall_ms(r->io)};
 }
 
 // The state is read first and written last: a reader that finds the clock checked has the range of that check.
@@ -61,7 +62,7 @@ static const char *span(int64_t ms, char out[SPAN_MAX])
     static const struct {
         long long ms;
         const char *name;
-    } UNITS[] = {{DAY, "days"}, {HOUR, "h"}, {MINUTE, "min"}, {SECOND, "s"}};
+    } UNITS[] = {{DAY_MS, "days"}, {HOUR_MS, "h"}, {MINUTE_MS, "min"}, {SECOND_MS, "s"}};
     size_t i = 0;
     while (i + 1 < SL_ARRAY_LEN(UNITS) && llabs(ms) < 2 * UNITS[i].ms)
         i++;
@@ -105,8 +106,8 @@ struct steady_clock *expiry_clock_rules(struct reactor *r)
 static bool is_suspect(const struct shared_clock *c, enum clock_state state, int64_t now)
 {
     if (state == CLOCK_UNCHECKED)
-        return now - c->began_at > MINUTE;
-    return state == CLOCK_RESUMED ? c->difference > DAY : state != CLOCK_TRUSTED;
+        return now - c->began_at > MINUTE_MS;
+    return state == CLOCK_RESUMED ? c->difference > DAY_MS : state != CLOCK_TRUSTED;
 }
 
 static void log_status(struct reactor *r, int64_t now)

@@ -3,12 +3,12 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
+#include "engine/base/time_units.h"
 #include "engine/io/fiber_watch.h"
 #include "engine/io/reactor_private.h"
 
 #include <string.h>
 
-static const uint64_t MS = 1000ull * 1000;
 static const uint64_t PAUSE_NS = 10 * MS; // the first; then twice as long, DOUBLINGS times
 static const uint64_t PROGRAM_NS = 2500 * MS, BROKER_NS = 10000 * MS;
 enum { DOUBLINGS = 4, QUIET_TRIES = 3 };

@@ -8,7 +8,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#define SECOND UINT64_C(1000000000)
+#include "engine/base/time_units.h"
+
 enum { BLOCK_BYTES = 512 };                                                // getrusage(2)
 enum { STAT_NAME = 2, STAT_THREADS = 20, STAT_START = 22, STAT_RSS = 24 }; // fields in proc_pid_stat(5)
 

@@ -2,8 +2,8 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/err.h"
+#include "engine/base/time_units.h"
 
-static const uint64_t SECOND = 1000ULL * 1000 * 1000;
 static const uint64_t STALE_NS = 16 * SECOND; // what direct writes have shown is believed for so long at most
 // A check delays the records of a few tenths of a second, so the wait grows quickly once one has confirmed the overload.
 static const uint64_t CHECK_WAIT_MIN_NS = SECOND / 2, CHECK_WAIT_MAX_NS = 512 * SECOND;

@@ -5,6 +5,7 @@
 #include "engine/config/config_tier.h"
 #include "engine/base/must.h"
 #include "engine/base/path_sizes.h"
+#include "engine/base/time_units.h"
 #include "engine/io/expiry_clock.h"
 #include "engine/log/format/tier_name.h"
 #include "engine/log/tier_host.h"
@@ -20,7 +21,6 @@
 enum { ROUNDS_MAX = 120 }; // task intervals between two sweeps at most: an hour by default
 enum { FILE_MAX = 1 << 30 };
 static const int64_t KEEP_MS = INT64_C(7) * 24 * 3600 * 1000;
-static const uint64_t MS = 1000000;
 
 enum state {
     PLAIN = 'p',   // it had no setting of tiering at its end, and gets a tombstone only if it has objects

@@ -3,6 +3,7 @@
 // shares a voter with every new one.
 #include "engine/raft/raft_private.h"
 
+#include "engine/base/time_units.h"
 #include "proto/gen/add_raft_voter_request.h"
 #include "proto/gen/add_raft_voter_response.h"
 #include "proto/gen/remove_raft_voter_request.h"
@@ -103,7 +104,7 @@ void raft_on_add_voter(struct raft *q, struct raft_inbound *in)
 {
     const struct kp_add_raft_voter_request *m = in->request;
     struct outcome o = in->commit_end ? await_commit(q, in) : add(q, in, m);
-    if (!waits(q, in, o, (uint64_t)SL_MIN(SL_MAX(m->timeout_ms, 0), WAIT_MAX_MS) * RAFT_MS))
+    if (!waits(q, in, o, (uint64_t)SL_MIN(SL_MAX(m->timeout_ms, 0), WAIT_MAX_MS) * MS))
         raft_reply(
             q, in,
             &(struct kp_add_raft_voter_response){.error_code = o.error, .error_message = kp_str_of(o.text)});

@@ -1,6 +1,7 @@
 // DescribeQuorum (KIP-836) reports what the leader knows of voters and observers.
 #include "engine/raft/raft_private.h"
 
+#include "engine/base/time_units.h"
 #include "proto/gen/describe_quorum_request.h"
 #include "proto/gen/describe_quorum_response.h"
 
@@ -8,7 +9,7 @@ typedef struct kp_describe_quorum_response_replica_state replica_out;
 
 static int64_t wall_of(const struct raft *q, uint64_t at)
 {
-    return at ? reactor_wall_ms(q->r) - (int64_t)((raft_now(q) - at) / RAFT_MS) : -1;
+    return at ? reactor_wall_ms(q->r) - (int64_t)((raft_now(q) - at) / MS) : -1;
 }
 
 static replica_out describe_replica(const struct raft *q, const struct raft_key *key,

@@ -1,6 +1,7 @@
 // An election begins with a pre-vote that changes nothing (KIP-996). The votes in the next epoch follow.
 #include "engine/raft/raft_private.h"
 
+#include "engine/base/time_units.h"
 #include "proto/gen/vote_request.h"
 #include "proto/gen/vote_response.h"
 
@@ -136,7 +137,7 @@ static void give_up(struct raft *q)
     if (q->role == ROLE_PROSPECTIVE && raft_arbiter_take_over(q))
         return;
     bool follow = q->leader_id >= 0 && q->leader_id != q->self.key.id && q->leader_address.port;
-    uint64_t most = (uint64_t)cfg_int(q->o.cfg, CFG_CONTROLLER_QUORUM_ELECTION_BACKOFF_MAX_MS) * RAFT_MS;
+    uint64_t most = (uint64_t)cfg_int(q->o.cfg, CFG_CONTROLLER_QUORUM_ELECTION_BACKOFF_MAX_MS) * MS;
     raft_become(q, follow ? ROLE_FOLLOWER : ROLE_UNATTACHED, q->epoch, q->leader_id);
     q->deadline = raft_now(q) + q->election_ns / 10 + raft_random(q, SL_MIN(most, q->election_ns / 2));
 }

@@ -3,6 +3,7 @@
 // disk.
 #include "engine/raft/raft_private.h"
 
+#include "engine/base/time_units.h"
 #include "proto/gen/fetch_request.h"
 #include "proto/gen/fetch_response.h"
 #include "proto/gen/fetch_snapshot_request.h"
@@ -269,7 +270,7 @@ static void on_fetched(struct raft *q, struct raft_peer *p, const void *response
 static void fetch(struct raft *q)
 {
     int32_t most = (int32_t)cfg_int(q->o.cfg, CFG_CONTROLLER_QUORUM_FETCH_MAX_BYTES);
-    uint64_t wait_ms = SL_MIN(SL_MIN(q->fetch_ns, q->request_ns) / 4 / RAFT_MS, (uint64_t)WAIT_MS);
+    uint64_t wait_ms = SL_MIN(SL_MIN(q->fetch_ns, q->request_ns) / 4 / MS, (uint64_t)WAIT_MS);
     struct kp_fetch_request_fetch_partition part = {.current_leader_epoch = q->epoch,
                                                     .fetch_offset = q->log.end,
                                                     .last_fetched_epoch = rlog_end(&q->log).epoch,
@@ -317,7 +318,7 @@ struct raft_address raft_seed(struct raft *q)
 static void warn_if_leaderless(struct raft *q)
 {
     const struct raft_peer *p = &q->fetcher;
-    if (q->role != ROLE_LEADER && raft_now(q) < q->led_at + WARN_MS * RAFT_MS)
+    if (q->role != ROLE_LEADER && raft_now(q) < q->led_at + WARN_MS * MS)
         return;
     q->led_at = raft_now(q);
     if (q->role != ROLE_LEADER && !raft_arbiter_explain(q))

@@ -8,6 +8,7 @@
 // disk, and add itself.
 #include "engine/raft/raft_private.h"
 
+#include "engine/base/time_units.h"
 #include "proto/gen/add_raft_voter_request.h"
 #include "proto/gen/describe_quorum_request.h"
 #include "proto/gen/describe_quorum_response.h"
@@ -78,7 +79,7 @@ static void on_described(struct raft *q, struct raft_peer *p, const void *respon
         if (v->replica_id == q->self.key.id)
             fetched = SL_MAX(v->last_fetch_timestamp, 0);
     }
-    q->predecessor_silent = now - fetched > (int64_t)(q->fetch_ns / RAFT_MS);
+    q->predecessor_silent = now - fetched > (int64_t)(q->fetch_ns / MS);
     if (!q->predecessor_silent && raft_now(q) > q->role_since + 2 * q->fetch_ns)
         SL_LOG_EVERY(10000, SL_WARN, "quorum", "another running controller has node.id=%d", q->self.key.id);
 }
@@ -110,7 +111,7 @@ static void ask_to_add(struct raft *q)
     struct kp_add_raft_voter_request_listener own = {kp_str_of(q->self.listener),
                                                      kp_str_of(q->self.address.host), q->self.address.port};
     struct kp_add_raft_voter_request m = {.cluster_id = kp_str_of(q->cluster_id),
-                                          .timeout_ms = (int32_t)(q->request_ns / 2 / RAFT_MS),
+                                          .timeout_ms = (int32_t)(q->request_ns / 2 / MS),
                                           .voter_id = q->self.key.id,
                                           .voter_directory_id = q->self.key.dir,
                                           .listeners = &own,

@@ -3,6 +3,7 @@
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/must.h"
+#include "engine/base/time_units.h"
 
 enum { REPLICAS_MAX = 4096, OBSERVER_MS = 300000 };
 
@@ -241,7 +242,7 @@ void raft_step_down(struct raft *q, const char *why)
 void raft_lead_step(struct raft *q)
 {
     for (uint32_t i = q->replicas_n; i--;)
-        if (raft_now(q) > q->replicas[i].fetched_at + OBSERVER_MS * RAFT_MS &&
+        if (raft_now(q) > q->replicas[i].fetched_at + OBSERVER_MS * MS &&
             !voters_have(voters_now(q), &q->replicas[i].key))
             q->replicas[i] = q->replicas[--q->replicas_n];
     const char *why = q->role == ROLE_LEADER ? reason_to_resign(q) : NULL;

@@ -2,6 +2,7 @@
 // request at a time.
 #include "engine/raft/raft_private.h"
 
+#include "engine/base/time_units.h"
 #include "engine/client/peer.h"
 #include "proto/gen/api_versions_request.h"
 #include "proto/gen/api_versions_response.h"
@@ -77,7 +78,7 @@ bool raft_peer_ready(struct raft *q, struct raft_peer *p, const struct raft_addr
     if (!p->open || link_closed(&p->link))
         dial(q, p, failed);
     else
-        (void)raft_due(q, raft_now(q) + RAFT_MS);
+        (void)raft_due(q, raft_now(q) + MS);
     return false;
 }
 

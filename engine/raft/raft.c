@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "engine/base/path_sizes.h"
+#include "engine/base/time_units.h"
 
 uint64_t raft_now(const struct raft *q)
 {
@@ -220,7 +221,7 @@ void raft_start(struct raft *q, struct reactor *r)
 // ---- opening --------------------------------------------------------------------------------------------------------------
 static uint64_t duration(const struct config *c, enum cfg_key key)
 {
-    return (uint64_t)SL_MAX(cfg_int(c, key), 1) * RAFT_MS;
+    return (uint64_t)SL_MAX(cfg_int(c, key), 1) * MS;
 }
 
 static void configure(struct raft *q, const struct raft_options *o)

@@ -16,8 +16,6 @@
 #include "engine/raft/stats.h"
 #include "proto/gen/keys.h"
 
-#define RAFT_MS ((uint64_t)1000000)
-
 enum { RAFT_APIS = KEY_UPDATE_RAFT_VOTER + 1 };
 
 // Whether a message has one topic with one partition, as all of the quorum's have.

@@ -3,6 +3,7 @@
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/path_sizes.h"
+#include "engine/base/time_units.h"
 #include "engine/log/format/textfiles.h"
 
 enum { RETRY_MS = 1000, REST_MS = 500, FAILED_READ_MS = 3500 };
@@ -25,7 +26,7 @@ void raft_repair_step(struct raft *q)
 {
     // The reader declines while its state is in the middle of a transaction.
     if (q->log.damaged && raft_due(q, SL_MAX(q->repair.retry_at, q->repair.remind_at))) {
-        q->repair.remind_at = raft_now(q) + RETRY_MS * RAFT_MS;
+        q->repair.remind_at = raft_now(q) + RETRY_MS * MS;
         raft_publish(q);
         raft_notify(q);
     }
@@ -41,7 +42,7 @@ void raft_cannot_serve(struct raft *q)
     uint64_t now = raft_now(q);
     // A follower that is refused gives its leader up for a while.
     if (q->repair.unable_since < q->role_since ||
-        now > q->repair.unable_at + q->fetch_ns + 2 * q->election_ns + FAILED_READ_MS * RAFT_MS)
+        now > q->repair.unable_at + q->fetch_ns + 2 * q->election_ns + FAILED_READ_MS * MS)
         q->repair.unable_since = now;
     q->repair.unable_at = now;
 }
@@ -49,7 +50,7 @@ void raft_cannot_serve(struct raft *q)
 // Reading a bad sector holds the lock for seconds, in which more fetches queue up. The repair would never get its turn.
 bool raft_avoids_disk(const struct raft *q)
 {
-    return q->log.damaged && raft_now(q) < q->repair.unable_at + REST_MS * RAFT_MS;
+    return q->log.damaged && raft_now(q) < q->repair.unable_at + REST_MS * MS;
 }
 
 static int write_small_files(struct raft *q)
@@ -71,7 +72,7 @@ bool raft_repair_begin(struct raft *q, int64_t end)
 {
     if (!raft_repair_due(q))
         return false;
-    q->repair.retry_at = raft_now(q) + RETRY_MS * RAFT_MS;
+    q->repair.retry_at = raft_now(q) + RETRY_MS * MS;
     (void)rlog_restore_dir(&q->log, -ENOENT);
     return rlog_can_rewrite(&q->log, end);
 }

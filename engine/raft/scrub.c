@@ -2,6 +2,7 @@
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/path_sizes.h"
+#include "engine/base/time_units.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/log/format/two_slots.h"
 
@@ -27,7 +28,7 @@ static int read_blocks(io_file f, uint8_t *blocks, size_t n, uint64_t pos, uint6
         else if (!rc)
             break;
         else if (rc == -EIO && tries++ < TRIES)
-            fiber_sleep(RETRY_MS * RAFT_MS);
+            fiber_sleep(RETRY_MS * MS);
         else
             return rc;
     }

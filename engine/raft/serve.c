@@ -3,6 +3,7 @@
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/path_sizes.h"
+#include "engine/base/time_units.h"
 #include "proto/gen/fetch_request.h"
 #include "proto/gen/fetch_response.h"
 #include "proto/gen/fetch_snapshot_request.h"
@@ -86,7 +87,7 @@ static bool fetch_from_leader(struct raft *q, struct raft_inbound *in, const str
     if (valid && p->fetch_offset < q->log.end)
         out->error_code = give_bytes(q, read_log(q, p->fetch_offset, bounded(m->max_bytes)), &out->records);
     else if (!news && !q->leaving &&
-             !raft_due(q, in->since + (uint64_t)SL_MIN(m->max_wait_ms, WAIT_MAX_MS) * RAFT_MS))
+             !raft_due(q, in->since + (uint64_t)SL_MIN(m->max_wait_ms, WAIT_MAX_MS) * MS))
         return false;
     if (r)
         r->told = out->high_watermark;

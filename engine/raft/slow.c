@@ -2,6 +2,8 @@
 // is so much slower than the other voters' that one of them should lead. docs/internals/slow-nodes.md has the rules.
 #include "engine/raft/raft_private.h"
 
+#include "engine/base/time_units.h"
+
 enum {
     HISTORY = 4,      // appends before there is a verdict
     USUAL_OVER = 16,  // appends that the usual time is a mean of
@@ -16,7 +18,7 @@ enum {
 static bool is_slow(const struct raft_slow *s, uint64_t ns)
 {
     uint64_t usual = SL_CANARY(QUORUM_SLOW_WITHOUT_HISTORY) ? 0 : s->usual_ns;
-    return s->samples >= HISTORY && ns >= SL_MAX(SLOW_MIN_MS * RAFT_MS, TIMES_USUAL * usual);
+    return s->samples >= HISTORY && ns >= SL_MAX(SLOW_MIN_MS * MS, TIMES_USUAL * usual);
 }
 
 // A tick that comes late shows that the process stood still, which counts as one long wait.
@@ -82,9 +84,9 @@ static uint64_t outlier_ns(const struct raft *q)
     const struct raft_slow *s = &q->slow;
     uint64_t running = s->began && is_slow(s, raft_now(q) - s->began) ? raft_now(q) - s->began : 0;
     uint64_t longest = SL_CANARY(QUORUM_HICCUP_IS_SLOW) ? 0 : s->longest_ns, own = 0;
-    if (s->policy == RAFT_SLOW_CONFIRMED && s->total_ns + running >= CONFIRMED_MS * RAFT_MS)
+    if (s->policy == RAFT_SLOW_CONFIRMED && s->total_ns + running >= CONFIRMED_MS * MS)
         own = SL_MAX(running, s->last_ns);
-    else if (running && s->total_ns >= longest + EVIDENCE_MS * RAFT_MS) // all may have recovered otherwise
+    else if (running && s->total_ns >= longest + EVIDENCE_MS * MS) // all may have recovered otherwise
         own = s->last_ns;
     return own && majority_is_faster(q, own) ? own : 0;
 }
@@ -98,12 +100,12 @@ bool raft_slow_hands_over(struct raft *q)
     uint64_t own = outlier_ns(q);
     if (!own)
         return false;
-    s->not_before = SL_CANARY(QUORUM_SLOW_CIRCLES) ? 0 : raft_now(q) + INTERVAL_MS * RAFT_MS;
+    s->not_before = SL_CANARY(QUORUM_SLOW_CIRCLES) ? 0 : raft_now(q) + INTERVAL_MS * MS;
     reactor_count(q->r, METRIC_SLOW_CONTROLLER_HAND_OVERS, 1);
     sl_log(
         SL_WARN, "quorum",
         "metadata log disk is slow, handing over to another controller dir=%s append.ms=%llu usual.ms=%llu",
-        q->log.dir, (unsigned long long)(own / RAFT_MS), (unsigned long long)(s->usual_ns / RAFT_MS));
+        q->log.dir, (unsigned long long)(own / MS), (unsigned long long)(s->usual_ns / MS));
     return true;
 }
 

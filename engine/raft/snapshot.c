@@ -4,6 +4,7 @@
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/path_sizes.h"
+#include "engine/base/time_units.h"
 #include "engine/io/expiry_clock.h"
 #include "engine/raft/format.h"
 
@@ -86,8 +87,7 @@ bool raft_snapshot_due(const struct raft *q)
 {
     int64_t most = cfg_int(q->o.cfg, CFG_METADATA_LOG_MAX_RECORD_BYTES_BETWEEN_SNAPSHOTS);
     int64_t interval = cfg_int(q->o.cfg, CFG_METADATA_LOG_MAX_SNAPSHOT_INTERVAL_MS);
-    bool old =
-        interval > 0 && q->snapshot_at && (int64_t)((raft_now(q) - q->snapshot_at) / RAFT_MS) >= interval;
+    bool old = interval > 0 && q->snapshot_at && (int64_t)((raft_now(q) - q->snapshot_at) / MS) >= interval;
     return raft_repair_due(q) || (q->snapshot_bytes && (old || q->snapshot_bytes >= (uint64_t)most));
 }
 

@@ -12,6 +12,7 @@
 // The timer runs in the middle of any change to the log or the role. It reads no records and changes neither.
 #include "engine/raft/raft_private.h"
 
+#include "engine/base/time_units.h"
 #include "engine/io/fiber_watch.h"
 #include "proto/gen/fetch_snapshot_request.h"
 #include "proto/gen/fetch_snapshot_response.h"
@@ -25,7 +26,7 @@ static uint64_t tick_ns(const struct raft *q)
 
 static void set_timer(struct raft *q)
 {
-    uint64_t ns = q->status.stalled ? tick_ns(q) : SL_MIN(tick_ns(q), QUICK_TICK_MS * RAFT_MS);
+    uint64_t ns = q->status.stalled ? tick_ns(q) : SL_MIN(tick_ns(q), QUICK_TICK_MS * MS);
     timer_set(q->r, &q->stall.timer, raft_now(q) + ns);
 }
 
@@ -36,7 +37,7 @@ static void set_stalled(struct raft *q, bool stalled)
     q->status.stalled = stalled;
     if (stalled)
         sl_log(SL_WARN, "quorum", "metadata log disk stalled dir=%s waited.ms=%llu", q->log.dir,
-               (unsigned long long)((raft_now(q) - q->status.disk_wait_since) / RAFT_MS));
+               (unsigned long long)((raft_now(q) - q->status.disk_wait_since) / MS));
     else
         sl_log(SL_INFO, "quorum", "metadata log disk responds again dir=%s", q->log.dir);
     raft_notify(q);

@@ -1,7 +1,9 @@
 // See stats.h. Nothing here takes the lock, or influences the quorum.
 #include "engine/raft/raft_private.h"
 
-#define WINDOW_NS (30000 * RAFT_MS)
+#include "engine/base/time_units.h"
+
+#define WINDOW_NS (30000 * MS)
 
 struct raft_window *raft_window(struct raft *q)
 {

@@ -10,16 +10,17 @@
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
 #include "engine/base/must.h"
+#include "engine/base/time_units.h"
 #include "engine/registry/names.h"
 #include "proto/gen/append_at_request.h"
 #include "proto/gen/append_at_response.h"
 #include "proto/gen/keys.h"
 
 // Below the 30 s after which most clients give up.
-#define CHANGE_NS   (25 * SECOND_NS)
-#define BACKOFF_NS  (MS_NS / 4)
-#define BACKOFF_MAX (16 * MS_NS)
-#define FAILURE_NS  (50 * MS_NS)
+#define CHANGE_NS   (25 * SECOND)
+#define BACKOFF_NS  (MS / 4)
+#define BACKOFF_MAX (16 * MS)
+#define FAILURE_NS  (50 * MS)
 
 enum { RETRY = -1 };          // beside the registry_codes
 enum { CONTEXTS_MAX = 1000 }; // a read that misses searches them all
@@ -303,6 +304,6 @@ int registry_change_commit(struct registry_change *x)
     batch_builder_destroy(&t.batch.builder);
     // Reads by id do not catch up, and this node's clients should see the change in them too.
     if (t.wrote)
-        (void)registry_catch_up_until(g, reactor_now(g->r) + SECOND_NS, false);
+        (void)registry_catch_up_until(g, reactor_now(g->r) + SECOND, false);
     return rc;
 }

@@ -10,6 +10,7 @@
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
 #include "engine/base/must.h"
+#include "engine/base/time_units.h"
 #include "engine/client/parts.h"
 #include "proto/gen/fetch_request.h"
 #include "proto/gen/fetch_response.h"
@@ -19,11 +20,11 @@
 #include "proto/gen/offset_for_leader_epoch_request.h"
 #include "proto/gen/offset_for_leader_epoch_response.h"
 
-#define IDLE_NS     SECOND_NS
-#define INSPECT_NS  (5 * SECOND_NS)
-#define PATIENCE_NS (10 * SECOND_NS) // covers a leader's election
-#define RETRY_NS    (10 * MS_NS)
-#define RETRY_MAX   (320 * MS_NS)
+#define IDLE_NS     SECOND
+#define INSPECT_NS  (5 * SECOND)
+#define PATIENCE_NS (10 * SECOND) // covers a leader's election
+#define RETRY_NS    (10 * MS)
+#define RETRY_MAX   (320 * MS)
 enum { STACK = 256 << 10, FETCH_BYTES = 512 << 10, FETCH_WAIT_MS = 200 };
 
 // ---- requests to the leader ------------------------------------------------------------------------------------------
@@ -169,7 +170,7 @@ static int check_history(struct registry *g, int64_t end, struct arena *a)
 // Since the store was last complete, compaction may have removed a tombstone, and with it the only sign of a deletion.
 static bool is_stale(const struct registry *g)
 {
-    return (reactor_now(g->r) - g->complete) / MS_NS >= (uint64_t)g->topic.tombstone_ms;
+    return (reactor_now(g->r) - g->complete) / MS >= (uint64_t)g->topic.tombstone_ms;
 }
 
 static void load_again(struct registry *g)

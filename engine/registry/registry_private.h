@@ -8,9 +8,6 @@
 #include "engine/registry/records.h"
 #include "engine/registry/registry.h"
 
-#define MS_NS     UINT64_C(1000000)
-#define SECOND_NS (1000 * MS_NS)
-
 enum {
     REQUEST_MS = 5000, // for one request to a broker
     BATCH_MAX =

@@ -6,9 +6,10 @@
 
 #include <errno.h>
 
+#include "engine/base/time_units.h"
 #include "engine/registry/names.h"
 
-#define POLL_NS (50 * MS_NS)
+#define POLL_NS (50 * MS)
 
 struct take_over {
     struct registry_change change;

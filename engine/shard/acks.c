@@ -14,11 +14,11 @@
 #include "engine/shard/shard_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/base/time_units.h"
 #include "engine/shard/slow_follower.h"
 
 #include <stdlib.h>
 
-#define MS 1000000ull
 enum { OVERDUE_LOOK_MS = 5 }; // looks for requests whose time is over come no faster
 enum { SLOW_FOLLOWER_LOG_MS = 10000 };
 enum { NAP_BATCH_BYTES = 8 << 10, NO_NAPS_MS = 100 };

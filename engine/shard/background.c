@@ -11,6 +11,7 @@
 #include "engine/base/canary.h"
 #include "engine/base/path_sizes.h"
 #include "engine/base/point.h"
+#include "engine/base/time_units.h"
 #include "engine/io/shortage.h"
 #include "engine/log/journal/bulk.h"
 #include "engine/log/journal/producer_file.h"
@@ -23,7 +24,6 @@ enum {
     FLUSHERS = 8,       // logs worked on at the same time
     FLUSHERS_STOP = 64, // at a stop nothing else wants the disk, and syncs that run together cost one
 };
-static const uint64_t MS = 1000 * 1000;
 static const uint64_t BACKGROUND_NS = 50 * MS;        // how often write-back looks
 static const uint64_t CHECKPOINT_RETRY_NS = 500 * MS; // after ENOSPC
 static const uint64_t HELD_NS =

@@ -9,7 +9,8 @@
 #include <errno.h>
 #include <string.h>
 
-static const uint64_t MS = 1000 * 1000;
+#include "engine/base/time_units.h"
+
 enum { SETTINGS_MS = 5000, TURN_POLL_MS = 10 };
 
 struct choice {

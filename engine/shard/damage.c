@@ -3,6 +3,7 @@
 
 #include "engine/base/must.h"
 #include "engine/base/path_sizes.h"
+#include "engine/base/time_units.h"
 #include "engine/log/recover/judge.h"
 #include "engine/shard/damage_probe.h"
 
@@ -12,7 +13,6 @@
 #include <string.h>
 
 #define METADATA_TOPIC "__cluster_metadata"
-#define SECOND         UINT64_C(1000000000)
 #define VISIT_NS       (SECOND / 10)
 #define RETRY_NS       SECOND
 #define GAP_WAIT_NS    (2 * SECOND)  // for a follower to show that it has a part of the missing records

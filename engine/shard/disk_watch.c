@@ -6,13 +6,13 @@
 #include "engine/shard/shard_private.h"
 
 #include "engine/base/file_names.h"
+#include "engine/base/time_units.h"
 #include "engine/io/space.h"
 #include "engine/shard/disk_space.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
 
-static const uint64_t MS = 1000ull * 1000;
 static const uint64_t TICK_NS = 250 * MS;
 static const uint64_t HEADROOM_MAX =
     256 << 20; // of a twentieth of the volume, which a full one has to have free again

@@ -1,9 +1,9 @@
 // See hand_over.h.
 #include "engine/shard/hand_over.h"
 
+#include "engine/base/time_units.h"
 #include "engine/shard/shard_private.h"
 
-#define MS UINT64_C(1000000)
 static const uint64_t REFUSAL_NS = 3000 * MS, AFTER_CANCEL_NS = 10000 * MS;
 static const uint64_t RESEND_MIN_NS = 50 * MS, RESEND_MAX_NS = 1000 * MS;
 

@@ -2,6 +2,7 @@
 #include "engine/base/canary.h"
 #include "engine/base/must.h"
 #include "engine/base/path_sizes.h"
+#include "engine/base/time_units.h"
 #include "engine/io/space.h"
 #include "engine/log/move.h"
 #include "engine/log/scrub/scrub.h"
@@ -12,7 +13,6 @@
 #include <stdio.h>
 #include <string.h>
 
-static const uint64_t MS = UINT64_C(1000) * 1000;
 enum {
     IDLE_MS = 50,
     HOLD_MS = 2000, // that appends wait for each of two things: the log's background work, and the metadata

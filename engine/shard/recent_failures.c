@@ -3,14 +3,13 @@
 
 #include <stdio.h>
 
+#include "engine/base/time_units.h"
 #include "engine/shard/health.h"
-
-#define MINUTE_NS (60 * UINT64_C(1000000000))
 
 // Another reactor's clock may be slightly behind, so the ring never turns back.
 static void advance(struct recent_counts *c, uint64_t now)
 {
-    uint64_t minute = SL_MAX(now / MINUTE_NS, c->minute);
+    uint64_t minute = SL_MAX(now / MINUTE, c->minute);
     for (uint64_t i = 0; i < SL_MIN(minute - c->minute, (uint64_t)RECENT_MINUTES); i++)
         c->by_minute[(minute - i) % RECENT_MINUTES] = 0;
     c->minute = minute;

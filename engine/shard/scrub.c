@@ -6,13 +6,13 @@
 #include "engine/base/must.h"
 #include "engine/base/path_sizes.h"
 #include "engine/base/sort.h"
+#include "engine/base/time_units.h"
 #include "engine/log/scrub/scrub.h"
 #include "engine/shard/shard_private.h"
 
 #include <errno.h>
 #include <stdio.h>
 
-static const uint64_t MS = UINT64_C(1000) * 1000;
 // Parts of the interval.
 static const double PASS_EVERY = 0.5, PASS_DUE = 0.45, PASS_IDLE = 0.125, PASS_FASTEST = 0.0625;
 enum {

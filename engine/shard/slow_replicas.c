@@ -4,13 +4,11 @@
 
 #include "engine/base/hash.h"
 #include "engine/base/must.h"
+#include "engine/base/time_units.h"
 #include "engine/shard/shard_private.h"
 #include "engine/shard/slowness.h"
 
 #include <stdlib.h>
-
-#define MS     UINT64_C(1000000)
-#define SECOND (1000 * MS)
 
 static const uint64_t CHECK_NS = 25 * MS, OWN_PAUSE_NS = 50 * MS;
 static const uint64_t SAMPLE_MAX_NS = 3 * SECOND; // its partition may have failed alone

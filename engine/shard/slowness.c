@@ -2,9 +2,7 @@
 #include "engine/shard/slowness.h"
 
 #include "engine/base/canary.h"
-
-#define MS     UINT64_C(1000000)
-#define SECOND (1000 * MS)
+#include "engine/base/time_units.h"
 
 // A sample exceeds a bound if it takes `least`, and so many times as long as those of the others.
 struct bound {

@@ -9,11 +9,12 @@
 #include "engine/shard/producer_limit.h"
 #include "engine/shard/shard_private.h"
 
+#include "engine/base/time_units.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
-static const uint64_t MS = 1000 * 1000;
 static const uint64_t TRIM_WAIT_MS = 5000; // for the fence; clients ask again
 static const uint64_t TRIM_LOOK_MS = 10;   // for the followers
 static const uint64_t SPACE_LOOK_MS = 500;

@@ -13,6 +13,7 @@
 #include "engine/shard/shard_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/base/time_units.h"
 
 #include <errno.h>
 #include <string.h>
@@ -23,7 +24,7 @@ enum {
     WORKERS_CALM = 4,
     BEHIND_GROUPS = 4, // unspent credit, in largest commit groups, from which appends wait
 };
-static const uint64_t MS = 1000ull * 1000, REST_NS = 100 * MS;
+static const uint64_t REST_NS = 100 * MS;
 static const double RIPE_RATE = 1.25, RETURN_RATE = 0.5;
 
 // ---- credit -------------------------------------------------------------------------------------------------------------

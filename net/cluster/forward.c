@@ -5,6 +5,7 @@
 // The last two steps are ours: who has created a topic through a broker finds it there. They take CATCH_UP_MS at most.
 #include "net/cluster/cluster.h"
 
+#include "engine/base/time_units.h"
 #include "engine/meta/control/control.h"
 #include "net/auth/auth.h"
 #include "net/cluster/encoded.h"
@@ -20,7 +21,6 @@
 #include <arpa/inet.h>
 
 enum { FORWARD_MS = 60000, CATCH_UP_MS = 2000, LOOK_MS = 2 };
-#define MS 1000000ull
 
 struct trip {
     struct forward *f;

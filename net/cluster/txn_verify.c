@@ -8,6 +8,7 @@
 #include "net/cluster/cluster.h"
 
 #include "engine/base/hash.h"
+#include "engine/base/time_units.h"
 #include "engine/shard/health.h"
 #include "net/api/groups.h"
 #include "proto/gen/add_partitions_to_txn_response.h"
@@ -16,7 +17,6 @@
 #include <stdlib.h>
 
 enum { ASK_MS = 5000, BUSY_PAUSE_MS = 5, BUSY_MS = 200, REMEMBERED = 2048, REMEMBERED_MS = 10000 };
-#define MS 1000000ull
 
 typedef struct kp_add_partitions_to_txn_request_add_partitions_to_txn_transaction transaction;
 

@@ -1,13 +1,13 @@
 #include "net/login/failures.h"
 
 #include "engine/base/table.h"
+#include "engine/base/time_units.h"
 
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#define SECOND   1000000000ull
 #define BURST_NS (10 * SECOND)
 enum { KEY_MAX = 160, SOURCES_MAX = 20000 };
 

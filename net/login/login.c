@@ -15,6 +15,7 @@
 
 #include "engine/auth/sasl/kerberos.h"
 #include "engine/base/hash.h"
+#include "engine/base/time_units.h"
 #include "net/login/failures.h"
 #include "proto/gen/keys.h"
 #include "proto/gen/sasl_authenticate_response.h"
@@ -23,10 +24,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define RENEW_APART_NS (1000 * LOGIN_MS)
-#define GRACE_NS       (5000 * LOGIN_MS)
-#define LINGER_NS      (500 * LOGIN_MS)
-#define LOOK_AGAIN_NS  (50 * LOGIN_MS)
+#define RENEW_APART_NS (1000 * MS)
+#define GRACE_NS       (5000 * MS)
+#define LINGER_NS      (500 * MS)
+#define LOOK_AGAIN_NS  (50 * MS)
 #define SESSION_MAX_MS (INT64_C(1) << 40)
 enum { OPENINGS_MAX = 16 };
 
@@ -129,7 +130,7 @@ static void refuse(struct login *g, int16_t error)
     g->conn->on_close = cut_delay;
     timer_set(n->r, &g->delay,
               g->asked_at +
-                  (uint64_t)cfg_int(n->cfg.cfg, CFG_CONNECTION_FAILED_AUTHENTICATION_DELAY_MS) * LOGIN_MS);
+                  (uint64_t)cfg_int(n->cfg.cfg, CFG_CONNECTION_FAILED_AUTHENTICATION_DELAY_MS) * MS);
 }
 
 // ---- the session -------------------------------------------------------------------------------------------------------
@@ -195,7 +196,7 @@ static void begin_session(struct login *g)
     c->mechanism = sasl_name(g->sasl.mechanism);
     c->logs_in = false;
     login_welcome(g);
-    g->ends = ms ? reactor_now(c->net->r) + (uint64_t)ms * LOGIN_MS : 0;
+    g->ends = ms ? reactor_now(c->net->r) + (uint64_t)ms * MS : 0;
     timer_cancel(c->net->r, &g->expiry);
     if (ms)
         timer_set(c->net->r, &g->expiry, g->ends);

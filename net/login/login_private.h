@@ -5,8 +5,6 @@
 #include "engine/auth/sasl/server.h"
 #include "net/login/login.h"
 
-#define LOGIN_MS 1000000ull
-
 enum login_phase {
     LOGIN_OPENS,   // ApiVersions or SaslHandshake is due
     LOGIN_FRAMED,  // SaslAuthenticate is due

@@ -7,13 +7,14 @@
 #include "net/login/failures.h"
 #include "net/login/login_private.h"
 
+#include "engine/base/time_units.h"
+
 #include <stdlib.h>
 
 enum { STRANGERS_MAX = 1024, STRANGERS_MIN = 4, SMALL_FRAME = 16 << 10, POOL_PART = 8 };
-#define QUIET_NS                                                                                             \
-    (1000 * LOGIN_MS) // while others wait for its place, a stranger may say nothing for so long...
-#define CROWDED_NS   (3000 * LOGIN_MS) // ...and has so long in all
-#define ASK_AGAIN_NS (20 * LOGIN_MS)
+#define QUIET_NS     (1000 * MS) // while others wait for its place, a stranger may say nothing for so long...
+#define CROWDED_NS   (3000 * MS) // ...and has so long in all
+#define ASK_AGAIN_NS (20 * MS)
 
 static uint32_t strangers_max(const struct net *n)
 {
@@ -69,8 +70,7 @@ static void patience_over(struct timer *t)
 {
     struct login *g = SL_CONTAINER_OF(t, struct login, patience);
     struct net *n = g->conn->net;
-    uint64_t now = reactor_now(n->r),
-             limit = (uint64_t)cfg_int(n->cfg.cfg, CFG_SLUICE_LOGIN_TIMEOUT_MS) * LOGIN_MS;
+    uint64_t now = reactor_now(n->r), limit = (uint64_t)cfg_int(n->cfg.cfg, CFG_SLUICE_LOGIN_TIMEOUT_MS) * MS;
     if (g->waits) {
         g->waits = false;
         g->since = now;
@@ -129,7 +129,7 @@ void login_open(struct conn *c, struct listener *l)
         conn_close(c, NULL);
         return;
     }
-    conn_throttle(c, (uint32_t)(wait / LOGIN_MS) + 1);
+    conn_throttle(c, (uint32_t)(wait / MS) + 1);
     timer_set(n->r, &g->patience, now + wait);
 }
 

@@ -1,9 +1,9 @@
 // This file decides when a client may ask and push, and passes its metrics to the store. See telemetry.h.
 #include "net/telemetry/telemetry.h"
 
+#include "engine/base/time_units.h"
 #include "engine/batch/compress.h"
 
-#define MS          UINT64_C(1000000)
 #define KEEP_MIN_NS (60000 * MS)
 
 bool telemetry_served(const struct net *n)

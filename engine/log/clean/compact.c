@@ -1,6 +1,7 @@
 // Rounds of compaction: what is dirty, the map, the groups of segments. See compact.h.
 #include "engine/log/clean/compact_private.h"
 
+#include "engine/base/time_units.h"
 #include "engine/base/varint.h"
 #include "engine/io/expiry_clock.h"
 
@@ -10,7 +11,6 @@
 
 enum { WINDOW = 512 << 10, UNPACKED_MAX = 256 << 20, SLICE = 64 << 10 };
 enum { MAP_GROWTH = 8 };
-static const uint64_t SECOND = 1000ull * 1000 * 1000;
 
 struct compactor *compactor_create(struct reactor *r, const struct compactor_config *cfg)
 {

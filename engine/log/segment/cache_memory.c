@@ -3,9 +3,8 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
+#include "engine/base/time_units.h"
 #include "engine/log/segment/env.h"
-
-#define MS (UINT64_C(1000) * 1000)
 
 enum { EXTENTS_MIN = 32, EXTENTS_RESERVED = 16 };  // that fit the cache with all loans, and without any
 enum { RETURN_SLABS = 16, RETURN_ENTRIES = 4096 }; // at most, in one turn

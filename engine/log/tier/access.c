@@ -5,6 +5,8 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
+#include "engine/base/time_units.h"
+
 bool tier_lock(struct tier *t, uint32_t cuts)
 {
     if (!tier_same(t, cuts))
@@ -75,7 +77,7 @@ void tier_pace(struct tier *t, enum tier_direction d, uint64_t bytes)
         turn = SL_MAX(paid, reactor_now(env->r));
     while (!atomic_compare_exchange_weak(&env->host->paid_until[d], &paid, turn + cost));
     while (reactor_now(env->r) < turn && tier_alive(t) && env->host->rate(env->r, d) == rate)
-        fiber_cond_wait(&env->logs->changed, SL_MIN(turn, reactor_now(env->r) + 100 * TIER_MS));
+        fiber_cond_wait(&env->logs->changed, SL_MIN(turn, reactor_now(env->r) + 100 * MS));
     if (env->host->rate(env->r, d) != rate) // what is owed at a rate that was too low is forgiven
         env->host->paid_until[d] = 0;
 }
@@ -86,7 +88,7 @@ bool tier_count_hole(struct tier *t)
     reactor_count(t->env->r, METRIC_TIER_HOLES, 1);
     if (now < t->next_hole_report)
         return false;
-    t->next_hole_report = now + 60000 * TIER_MS;
+    t->next_hole_report = now + 60000 * MS;
     return true;
 }
 

@@ -5,6 +5,7 @@
 #include "engine/log/tier/tier_private.h"
 
 #include "engine/base/bytes.h"
+#include "engine/base/time_units.h"
 
 #include <errno.h>
 
@@ -47,7 +48,7 @@ static bool make_room(struct tier_env *env, uint64_t bytes, uint64_t limit)
         struct chunk *c = list_entry(n, struct chunk, by_use);
         if (env->chunk_bytes + bytes <= limit)
             break;
-        uint64_t due = SL_MIN(c->ready_at + UNUSED_MS * TIER_MS, c->used_at + PAUSED_MS * TIER_MS);
+        uint64_t due = SL_MIN(c->ready_at + UNUSED_MS * MS, c->used_at + PAUSED_MS * MS);
         bool overdue = !list_empty(&env->starved) && reactor_now(env->r) >= due;
         if (c->state == CHUNK_READY && (c->served || overdue))
             drop(c);
@@ -108,7 +109,7 @@ static void age(struct timer *timer)
         struct chunk *c = list_entry(n, struct chunk, by_use);
         struct tier *t = c->t;
         bool reported = c->state == CHUNK_FAILED && c->served, waited_for = c->state != CHUNK_READY;
-        if (now - c->used_at < (reported ? FAILED_MS : UNUSED_MS) * TIER_MS ||
+        if (now - c->used_at < (reported ? FAILED_MS : UNUSED_MS) * MS ||
             (c->fiber && !list_linked(&c->starving)))
             continue;
         drop(c);
@@ -117,9 +118,9 @@ static void age(struct timer *timer)
             tier_changed(t);
     }
     admit(env);
-    index_age(env, now > INDEX_UNUSED_MS * TIER_MS ? now - INDEX_UNUSED_MS * TIER_MS : 0);
+    index_age(env, now > INDEX_UNUSED_MS * MS ? now - INDEX_UNUSED_MS * MS : 0);
     if (!env->stopping && (!list_empty(&env->chunks) || !list_empty(&env->indexes)))
-        timer_set(env->r, timer, now + AGING_MS * TIER_MS);
+        timer_set(env->r, timer, now + AGING_MS * MS);
 }
 
 // ---- one chunk ----------------------------------------------------------------------------------------------------------------
@@ -279,7 +280,7 @@ static struct chunk *begin(struct tier *t, int64_t offset)
     tier_ref(t);
     tier_spawn(env, chunk_fiber, c);
     if (!env->aging.armed)
-        timer_set(env->r, &env->aging, reactor_now(env->r) + AGING_MS * TIER_MS);
+        timer_set(env->r, &env->aging, reactor_now(env->r) + AGING_MS * MS);
     return c;
 }
 

@@ -2,6 +2,7 @@
 // from its own disk (T3).
 #include "engine/log/tier/tier_private.h"
 
+#include "engine/base/time_units.h"
 #include "engine/io/expiry_clock.h"
 
 #include <errno.h>
@@ -111,7 +112,7 @@ static void remind_of_recall(struct tier *t)
     uint64_t now = reactor_now(t->env->r);
     if (!ends_recall(l) || l->tier->unknown || log_start_offset(l) >= l->log_start || now < t->remind_at)
         return;
-    t->remind_at = now + 600000 * TIER_MS;
+    t->remind_at = now + 600000 * MS;
     sl_log(
         SL_WARN, "tier",
         "tiering is off, but this broker has offsets %lld to %lld only in the remote store: run `sluice tier "
@@ -267,7 +268,7 @@ static int trim_locked(struct tier *t, bool *waits)
         rc = 0;
     if (!rc && (!l->tier->file.remote || !l->tier->has_file))
         rc = tier_write_state(l, next);
-    return rc ? rc : tier_remove_local(l, to, reactor_now(t->env->r) + 1000 * TIER_MS);
+    return rc ? rc : tier_remove_local(l, to, reactor_now(t->env->r) + 1000 * MS);
 }
 
 int tier_trim(struct tier *t)

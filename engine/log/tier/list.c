@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "engine/base/time_units.h"
 #include "engine/log/tier/listed.h"
 
 struct listing {
@@ -172,7 +173,7 @@ int tier_follow_marks(struct tier *t)
     start = SL_MIN(start, l->visible.offset);
     if (start <= log_start_offset(l) || l->tier->unknown)
         return 0;
-    int rc = tier_advance(t, tier_cuts(t), start, reactor_now(t->env->r) + 1000 * TIER_MS);
+    int rc = tier_advance(t, tier_cuts(t), start, reactor_now(t->env->r) + 1000 * MS);
     return tier_failed(t, rc, "moving the log start offset", NULL);
 }
 
@@ -180,7 +181,7 @@ int tier_follow_marks(struct tier *t)
 static int check_store(const struct tier *t, struct bucket_why *why)
 {
     while (t->env->host->standing == TIER_STORE_UNCHECKED && tier_alive(t))
-        fiber_sleep(10 * TIER_MS);
+        fiber_sleep(10 * MS);
     if (t->env->host->standing != TIER_STORE_CHANGED)
         return 0;
     *why = (struct bucket_why){"the store has changed, and lacks this broker's remote records"};

@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "engine/base/point.h"
+#include "engine/base/time_units.h"
 
 int tier_remove_local(struct log *l, int64_t offset, uint64_t until)
 {
@@ -94,7 +95,7 @@ int tier_settle(struct tier *t)
     if (gate_is_taken(&l->gate))
         return 0;
     if (start > log_start_offset(l) || start > l->log_start)
-        rc = tier_advance(t, cuts, start, reactor_now(t->env->r) + 1000 * TIER_MS);
+        rc = tier_advance(t, cuts, start, reactor_now(t->env->r) + 1000 * MS);
     if (!rc && tier_alive(t) && l->tier->file.remote && l->tier->has_file)
         rc = store_mark_tiered(l->env->store);
     if (rc || !tier_alive(t))

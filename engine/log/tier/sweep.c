@@ -5,6 +5,8 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "engine/base/time_units.h"
+
 // While deletions fail, old marks stay and lengthen every listing. So a new one is written only once in so many rounds.
 enum { REFUSED_ROUNDS = 120 };
 
@@ -21,7 +23,7 @@ static struct tier_mark own_mark(const struct tier *t)
 // Downloads that began before the mark may still be under way.
 static bool is_ripe(const struct tier *t, const struct listed_mark *m)
 {
-    uint64_t waited_ms = (reactor_now(t->env->r) - m->seen_at) / TIER_MS;
+    uint64_t waited_ms = (reactor_now(t->env->r) - m->seen_at) / MS;
     return waited_ms >= (uint64_t)SL_MAX(t->log->cfg.file_delete_delay_ms, (int64_t)0);
 }
 

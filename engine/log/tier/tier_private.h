@@ -12,8 +12,6 @@
 #include "engine/log/tier/chain.h"
 #include "engine/log/tier/tier.h"
 
-static const uint64_t TIER_MS = UINT64_C(1000) * 1000;
-
 // Each kind has its own workers, so that none waits behind a store that hangs, or behind uploads.
 enum tier_work {
     TIER_LOCAL,  // sluice.tier and the log start

@@ -4,10 +4,11 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "engine/base/time_units.h"
+
 enum { RETRY_FIRST_MS = 100, RETRY_MOST_MS = 20000, LATE_ROUNDS = 8 };
 static const uint32_t WORKERS[TIER_WORKS] = {
     [TIER_LOCAL] = 4, [TIER_URGENT] = 16, [TIER_REMOTE] = 12, [TIER_SWEEP] = 4};
-static const uint64_t DAY_NS = UINT64_C(24) * 3600 * 1000 * 1000 * 1000;
 
 void tier_ref(struct tier *t)
 {
@@ -91,7 +92,7 @@ static int relist(struct tier *t)
     if (rc)
         return rc;
     t->surveyed = true;
-    t->relist_ns = SL_MIN(SL_MAX(2 * t->relist_ns, t->env->host->interval_ns), DAY_NS);
+    t->relist_ns = SL_MIN(SL_MAX(2 * t->relist_ns, t->env->host->interval_ns), DAY);
     t->relist_at = reactor_now(t->env->r) + t->relist_ns;
     if (!SL_CANARY(TIER_SWEEP_ONCE))
         tier_sweep_again(t);
@@ -153,7 +154,7 @@ static void retry_later(struct tier_job *j)
              dice;
     io_random(reactor_io(env->r), &dice, sizeof(dice));
     j->failures++;
-    uint64_t pause = SL_MIN((RETRY_FIRST_MS / 2 + dice % most) * TIER_MS, env->host->interval_ns);
+    uint64_t pause = SL_MIN((RETRY_FIRST_MS / 2 + dice % most) * MS, env->host->interval_ns);
     if (!j->retry.armed)
         timer_set(env->r, &j->retry, reactor_now(env->r) + pause);
 }
@@ -260,7 +261,7 @@ static void expire(struct tier *t, bool *present)
     if (!holds && !(SL_CANARY(TIER_STALE_EXPIRY) && t->leads))
         return;
     sl_log(SL_INFO, "tier", "records expired partition=%s log_start=%lld", t->name, (long long)offset);
-    int rc = tier_advance(t, tier_cuts(t), offset, reactor_now(t->env->r) + 1000 * TIER_MS);
+    int rc = tier_advance(t, tier_cuts(t), offset, reactor_now(t->env->r) + 1000 * MS);
     (void)tier_failed(t, rc, "expiring records", NULL);
 }
 

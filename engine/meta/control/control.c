@@ -1,6 +1,7 @@
 // The metadata's worker runs the controller's rules, for requests and periodically.
 #include "engine/meta/control/control_private.h"
 
+#include "engine/base/time_units.h"
 #include "engine/meta/control/log_survey.h"
 #include "engine/meta/control/probe.h"
 #include "proto/gen/broker_heartbeat_request.h"
@@ -9,7 +10,6 @@
 
 #include <stdlib.h>
 
-#define MS 1000000ull
 enum { TICK_MS = 125, RECHECK_MS = 1000, UNCLEAN_ELECTION = 1 };
 
 struct control {

@@ -2,6 +2,7 @@
 #include "engine/meta/control/log_survey.h"
 
 #include "engine/base/must.h"
+#include "engine/base/time_units.h"
 #include "engine/client/ask.h"
 #include "engine/client/peer.h"
 #include "proto/gen/describe_log_dirs_request.h"
@@ -12,7 +13,6 @@
 #include "proto/gen/list_offsets_request.h"
 #include "proto/gen/list_offsets_response.h"
 
-#define MS 1000000ull
 enum { RETRY_MS = 100, ANY_REPLICA = -2, ANY_REPLICA_AS_NODE = -3, LATEST = -1, MAX_TIMESTAMP = -3 };
 enum { FETCH_VERSION = 12 }; // the only one with both topic names and diverging epochs
 

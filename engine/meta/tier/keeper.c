@@ -4,6 +4,7 @@
 #include "engine/base/canary.h"
 #include "engine/base/crc32c.h"
 #include "engine/base/must.h"
+#include "engine/base/time_units.h"
 #include "engine/log/format/tier_name.h"
 #include "engine/meta/meta_private.h"
 #include "engine/meta/tier/binding.h"
@@ -12,7 +13,7 @@
 #include <stdio.h>
 
 enum { ROUNDS_MAX = 120 }; // task intervals between two listings at most: an hour by default
-static const uint64_t MS = 1000000, TICK_NS = 2000 * MS, RETRY_FIRST_NS = 20 * MS, RETRY_MOST_NS = 5000 * MS;
+static const uint64_t TICK_NS = 2000 * MS, RETRY_FIRST_NS = 20 * MS, RETRY_MOST_NS = 5000 * MS;
 // For each described topic: so long a new image waits for the next tick, which keeps a burst of them from filling the reactor.
 static const uint64_t REST_NS = 10000;
 

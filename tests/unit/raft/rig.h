@@ -2,6 +2,7 @@
 #ifndef SLUICE_TESTS_UNIT_RAFT_RIG_H
 #define SLUICE_TESTS_UNIT_RAFT_RIG_H
 
+#include "engine/base/time_units.h"
 #include "engine/io/sim/sim.h"
 #include "engine/raft/raft_private.h"
 
@@ -37,7 +38,7 @@ static inline void rig_start(struct rig *g)
 {
     SL_ASSERT(!rig_open(g));
     raft_start(g->q, g->r);
-    fiber_sleep(200 * RAFT_MS);
+    fiber_sleep(200 * MS);
 }
 
 static inline void rig_on_reply(struct service *s, uint32_t from, const struct spsc_msg *m)
@@ -113,7 +114,7 @@ static inline void rig_run(const char *voters, void (*body)(struct rig *g))
     reactor_add_service(g.r, &g.net);
     g.fiber = fiber_spawn(g.r, rig_fiber, &g, 512 << 10);
     sim_attach(p, group);
-    SL_ASSERT(sim_run(w, 3600000 * RAFT_MS, rig_stopped, group));
+    SL_ASSERT(sim_run(w, 3600000 * MS, rig_stopped, group));
     sim_detach(p);
     raft_destroy(g.q);
     reactor_group_destroy(group);
