@@ -44,7 +44,11 @@ static uint64_t urgency(const struct iosched *s, enum io_class cls)
 
 uint32_t iosched_write_max(const struct iosched *s, enum io_class cls)
 {
-    return urgency(s, cls) >= 2 * (uint64_t)URGENT_WRITE_MAX ? URGENT_WRITE_MAX : IOSCHED_CALM_BYTES;
+    if (cls == IO_CATCH_UP && SL_CANARY(CATCH_UP_WITHOUT_FLOOR))
+        return IOSCHED_CALM_BYTES;
+    if (urgency(s, cls) >= 2 * (uint64_t)URGENT_WRITE_MAX)
+        return URGENT_WRITE_MAX;
+    return cls == IO_CATCH_UP ? iosched_piece_max(s) : IOSCHED_CALM_BYTES;
 }
 
 uint32_t iosched_piece_max(const struct iosched *s)
@@ -78,7 +82,7 @@ static uint64_t start_at(struct iosched *s, enum io_class cls, uint64_t bytes)
     // As a reader does, a copy overlaps two pieces if the allowed rate has room: with one, the round trip would limit it.
     // Not on a disk that takes many round trips for one piece, where the second would only double the commits' wait.
     if (cls == IO_CATCH_UP && disk_depth(s->disk) >= IOSCHED_CALM_BYTES / 2)
-        most = SL_CANARY(CATCH_UP_WITHOUT_FLOOR) ? IOSCHED_CALM_BYTES : 2ULL * iosched_piece_max(s);
+        most = 2ULL * iosched_write_max(s, cls);
     if (q->transfers && (q->transfers >= IOSCHED_CALM_TRANSFERS || q->bytes + bytes > most))
         return UINT64_MAX;
     return iosched_when(s, cls);

@@ -260,9 +260,7 @@ static void range_write_piece(void *arg)
 {
     struct direct *x = arg;
     struct iosched *sched = &x->l->env->sched;
-    uint32_t most = SL_MAX(iosched_write_max(sched, IO_CATCH_UP), iosched_piece_max(sched));
-    uint32_t bytes =
-        SL_MIN(x->to - x->at, SL_CANARY(CATCH_UP_WITHOUT_FLOOR) ? (uint32_t)IOSCHED_CALM_BYTES : most);
+    uint32_t bytes = SL_MIN(x->to - x->at, iosched_write_max(sched, IO_CATCH_UP));
     x->transfer = (x->l->priority == LOG_AWAITED ? iosched_begin : iosched_wait)(sched, IO_CATCH_UP, bytes);
     if (x->l->env->failed)
         range_done(&x->op, x->l->env->failed);
@@ -272,11 +270,12 @@ static void range_write_piece(void *arg)
 
 static void range_write(struct direct *x)
 {
-    uint32_t flags = journal_write_flags(x->l->env->journal);
-    if (x->background)
+    if (x->background) {
         range_spawn(x, range_write_piece);
-    else
-        range_submit(x, x->to, x->syncs_later ? flags & ~(uint32_t)IO_WRITE_DSYNC : flags);
+        return;
+    }
+    uint32_t flags = journal_write_flags(x->l->env->journal);
+    range_submit(x, x->to, x->syncs_later ? flags & ~(uint32_t)IO_WRITE_DSYNC : flags);
 }
 
 // A separate sync costs a worker thread's time and half a tick. That pays for small ranges on a network volume, but not on a local disk.

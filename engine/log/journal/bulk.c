@@ -43,7 +43,8 @@ bool bulk_is_syncing(const struct store *store)
     return atomic_load(&store->bulk_syncs) > 0;
 }
 
-// The syncfs may be another thread's, so this polls.
+// The syncfs may be another thread's, so this polls. There is no time limit, because only its result says whether the caller's bytes are
+// durable. It waits for nothing but the disk, and beside commits no further one begins (create_missing in engine/shard/manage.c).
 int bulk_await(const struct store *store)
 {
     enum { POLL_MIN_NS = 500 * 1000, POLL_MAX_NS = 16 * 1000 * 1000 };
