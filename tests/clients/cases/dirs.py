@@ -21,6 +21,7 @@ TOPIC, LATER = "dirs", "dirs-later"
 PARTS = 9
 DESCRIBE_LOG_DIRS = 35
 STORAGE_ERROR = 56
+LOG_DIR_MAX = 1000  # engine/base/path_sizes.h
 
 
 def use(broker, root, names, **more):
@@ -307,6 +308,38 @@ def linked(broker):
     broker.stop()
 
 
+def longest(broker):
+    """The longest log directory holds the longest topic through rolls, a kill, a clean shutdown and a deletion. A longer one is refused."""
+    parent, topic = broker.dir, "t" * 249
+    while len(bytes(parent)) < LOG_DIR_MAX - 250:
+        parent /= "d" * 200
+    parent.mkdir(parents=True)
+    name = "e" * (LOG_DIR_MAX - len(bytes(parent)) - 1)
+    use(broker, parent, [name + "e"], **{"log.segment.delete.delay.ms": "0"})
+    refuses(broker, f"a path of 1 to {LOG_DIR_MAX} bytes is needed; use a shorter symbolic link")
+    (data,) = use(broker, parent, [name])
+    broker.start()
+    with connect(broker) as c:
+        same(0, c.create_topic(topic, 1, {"segment.bytes": 1000}), "error of CreateTopics")
+        c.wait_for_leaders(topic, 1)
+        for i in range(3):
+            same(0, c.produce(topic, 0, batch.encode([bytes([i]) * 600])).error, "error of Produce")
+        before = restart.read_all(c, topic, 0)[0]
+    for end in (broker.kill, broker.stop):
+        end()
+        broker.start()
+        with connect(broker) as c:
+            c.wait_for_leaders(topic, 1)
+            check(before == restart.read_all(c, topic, 0)[0], f"the records differ after {end.__name__}")
+    files = {f.name for f in (data / f"{topic}-0").iterdir()}
+    wanted = {f"{base:020}.{kind}" for base in range(3) for kind in ("log", "index", "timeindex")} | {"partition.metadata"}
+    same(set(), wanted - files, "missing files")
+    with connect(broker) as c:
+        same(0, c.delete_topic(topic), "error of DeleteTopics")
+        wait_until(lambda: not list(data.glob("ttt*")), 60, "the files to go")
+    broker.stop()
+
+
 def run(ctx):
     config = {} if ctx.long else {"sluice.journal.file.bytes": 2 << 20}  # each directory gets several, written in full
     if ctx.long and not ctx.upstream:
@@ -316,7 +349,7 @@ def run(ctx):
         broker = ctx.broker(config, name="displaced", start=False)
         ctx.results.run("dirs/displaced", lambda: displaced(ctx, broker), ctx.logs)
         broker.kill()
-    tests = [spread, apart] if ctx.upstream else [spread, unreadable, refused, linked, *[removed, apart] * ctx.long]
+    tests = [spread, apart] if ctx.upstream else [spread, unreadable, refused, linked, longest, *[removed, apart] * ctx.long]
     for test in tests:
         broker = ctx.broker(config, name=test.__name__, start=False)
         ctx.results.run(f"dirs/{test.__name__}", lambda t=test, b=broker: t(b), ctx.logs)
