@@ -102,16 +102,16 @@ void script_one_write_per_replica(struct progress *p)
                .cluster = true, .bounds = {.reactors = 16, .auto_placement = true}, .world = model_disk});
     crowd_create_topic(c, "t", WIDTH, 1);
     crowd_fill(c, "t", 1, 100);
-    crowd_pass(c, SEC);
+    crowd_pass(c, 4 * SEC); // for two seconds after it gets a partition, an idle fetcher asks far more often
     uint64_t writes = cluster_metric(p, METRIC_COMMIT_GROUPS),
              fetches = cluster_metric(p, METRIC_REPLICA_FETCHES);
     crowd_add(c, (struct crowd_clients){&crowd_producer, "t", .rounds = (uint32_t)requests, .width = WIDTH});
     crowd_wait(c);
-    // Timers add a few of each, and so do the idle fetchers of other topics.
+    // Timers add a few writes. The load is shorter than replica.fetch.wait.max.ms, so an idle link adds one fetch at most.
     expect(p, "synced writes", cluster_metric(p, METRIC_COMMIT_GROUPS) - writes, 3 * requests,
            3 * requests + links);
     expect(p, "replica fetches", cluster_metric(p, METRIC_REPLICA_FETCHES) - fetches, 2 * requests - links,
-           3 * requests);
+           2 * requests + links);
 }
 
 // ---- the fetch window -------------------------------------------------------------------------------------------------------
