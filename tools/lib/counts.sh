@@ -6,13 +6,15 @@ PASSED=0
 FAILED=0
 
 # add_counts NAME LOG STATUS: adds the last such line of LOG to PASSED and FAILED. A program without one, or one
-# that fails without saying so, is a failure.
+# that fails without saying so, is a failure. Status 77 says that all its tests were skipped, which tools/test lists.
 add_counts() {
     local name=$1 log=$2 status=$3 line
     line=$(grep -E '^[0-9]+ passed, [0-9]+ failed$' "$log" | tail -1 || true)
     if [ -z "$line" ]; then
         say "$name ended with status $status and without counts"
         line="0 passed, 1 failed"
+    elif [ "$status" -eq 77 ] && [ "$line" = "0 passed, 0 failed" ]; then
+        return
     elif [ "$status" -ne 0 ] && [[ $line == *", 0 failed" ]]; then
         say "$name ended with status $status though nothing failed"
         line="${line%%,*}, 1 failed"

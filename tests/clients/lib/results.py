@@ -6,6 +6,8 @@ import threading
 import time
 import traceback
 
+ALL_SKIPPED = 77  # the exit status of a run that has verified nothing, as tools/lib/counts.sh expects it
+
 
 class Failure(AssertionError):
     """A check of a test did not hold."""
@@ -103,4 +105,6 @@ class Results:
         if self.failed:
             self.say("failed: " + " ".join(self.failed))
         self.say(f"{self.passed} passed, {len(self.failed)} failed")
-        return 1 if self.failed or self.passed + self.skipped == 0 else 0
+        if self.skipped and not self.passed and not self.failed:
+            return ALL_SKIPPED
+        return 1 if self.failed or not self.passed else 0
