@@ -2,7 +2,7 @@
 // and `kafka-transactions abort`. Markers of groups' partitions go to their coordinators, and are confirmed
 // when the offsets are applied.
 //
-// Deviations from upstream 4.3: none known.
+// Deviations from Kafka 4.4: none known.
 #include "net/api/groups.h"
 
 #include "engine/coord/runtime/ctx.h"

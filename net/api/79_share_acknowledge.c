@@ -1,7 +1,7 @@
 // ShareAcknowledge (key 79), versions 1-2, acknowledges acquired records (KIP-932; 2: renewed locks).
 // net/share does the work.
 //
-// Deviation from upstream 4.3, here and in ShareFetch: acknowledging a record below the start offset is INVALID_RECORD_STATE.
+// Deviation from Kafka 4.4, here and in ShareFetch: acknowledging a record below the start offset is INVALID_RECORD_STATE.
 // Upstream answers NONE, also to a member whose lock ran out and whose record another one has accepted since.
 #include "net/share/job.h"
 
