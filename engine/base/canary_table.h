@@ -232,6 +232,10 @@
     X(SUCCESSOR_UNNAMED, "slow: the response to a resignation does not name the new leader")                 \
     X(COORDINATOR_MOVES_AT_ONCE, "slow: a short stall moves coordinators")                                   \
     X(COORDINATOR_KEEPS_DEAD_LINK, "slow: a transaction coordinator stays beside a dead link")               \
+    X(COORDINATOR_RETURNS_TO_DEAD_LINK, "slow: an elected coordinator stays beside a dead link")             \
+    X(COORDINATORS_CIRCLE, "slow: brokers that miss the same one pass coordinators around")                  \
+    X(CONTROLLER_KEEPS_DEAD_LINK, "slow: the active controller stays at one end of a dead link")             \
+    X(CONTROLLER_LEAVES_IN_VAIN, "slow: it leaves a dead link although no ISR could shrink")                 \
     X(SLOW_VERDICT_UNSHARED, "slow: storage threads find an outlier one after the other")                    \
     X(QUORUM_SLOW_IN_OVERLOAD, "slow: a controller hands over although its followers are strained too")      \
     X(HAND_OVER_INSISTS, "slow: a controller that takes no resignation is asked repeatedly")                 \

@@ -191,7 +191,7 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_BEGIN_AT_START] = "--follower" QUIET SET("slow-disk=0"),
     [SL_CANARY_LAG_BY_APPENDED] = "--cluster" QUIET_CLUSTER SET("rush=1"),
     [SL_CANARY_SLOW_REPLICA_STAYS] = LATENCY SET("latency-fault=3"),
-    [SL_CANARY_COORDINATOR_KEEPS_DEAD_LINK] = "--latency" SET("latency-fault=4,extra-nodes=0,reactors=1,txns-cross=1"),
+    [SL_CANARY_COORDINATOR_KEEPS_DEAD_LINK] = "--latency" SET("latency-fault=4,extra-nodes=0,reactors=1,txns-cross=1,to-controller=0"),
     [SL_CANARY_SLOW_WITHOUT_COMPARISON] = LATENCY SET("latency-fault=8,slow-ms=50"),
     [SL_CANARY_SLOW_WITHOUT_HISTORY] = LATENCY SET("latency-fault=10"),
     [SL_CANARY_CATCH_UP_UNPACED] = MAINTENANCE SET("maintenance=2,old-partitions=8"),

@@ -56,6 +56,12 @@ bool node_avoids_slow_nodes(const struct node *n)
     return cfg_bool(n->m->image->pub.config, CFG_SLUICE_SLOW_REPLICA_REMOVAL);
 }
 
+bool node_removes_slow_replicas(const struct node *n, const struct meta_topic *t)
+{
+    return t->config->slow_replica_removal && t->config->min_insync_replicas >= 2 &&
+           meta_feature_level(&n->m->image->pub, "eligible.leader.replicas.version") > 0;
+}
+
 void node_pause(struct node *n, int64_t ms)
 {
     for (uint64_t at = node_in(n, ms); !node_leaving(n) && !node_past(n, at);)

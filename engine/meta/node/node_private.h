@@ -8,7 +8,7 @@
 //   monitor.c   whether metadata is still applied, and followers still fetch
 //   resign.c    leaves ISRs and hands leaderships over
 //   contact.c   whether it is fenced, when the image cannot say
-//   reach.c     which brokers' hosts do not respond
+//   reach.c     which brokers' hosts do not respond, and which links are dead
 //   clock_poll.c the other nodes' clocks
 //   progress.c  a counter whose copy in the metadata shows that the disks are older
 //   disk_rollback.c        whether its disk went back in time
@@ -128,6 +128,8 @@ struct reach {
     int32_t controller; // the last that was known to be active
     enum reach_state state;
     uint64_t controlled_since; // ns: that controller has been heard without a break
+    uint64_t led_since;        // ns: when this node last was not the active controller
+    uint64_t leads_until;      // ns: as the active controller it does not hand over again before
     bool dead_link;            // reach_link_is_dead holds for some broker
 };
 
@@ -219,7 +221,8 @@ bool node_past(const struct node *n, uint64_t at);
 uint64_t node_setting_ns(const struct node *n, enum cfg_key ms);
 uint64_t node_session_ns(const struct node *n);
 bool node_avoids_slow_nodes(const struct node *n); // sluice.slow.replica.removal is not turned off
-void node_pause(struct node *n, int64_t ms);       // Fiber. Only the stop ends it early
+bool node_removes_slow_replicas(const struct node *n, const struct meta_topic *t); // from that topic's ISRs
+void node_pause(struct node *n, int64_t ms); // Fiber. Only the stop ends it early
 
 // ---- members of struct meta_backend, which describes them
 void node_found(struct meta *m, const struct meta_topic *t, int32_t partition, uint32_t dir);

@@ -15,6 +15,7 @@ enum {
     METADATA_WAIT_MS = 500,
     FAILURES = 2,      // in a row, for a verdict
     SILENCE_MS = 2000, // at least, for a verdict
+    HAND_OVER_INTERVAL_MS = 60000,
 };
 
 struct reach_host {
@@ -134,8 +135,9 @@ static const struct meta_endpoint *address_of(const struct node *n, int32_t id)
 
 static void step_host(struct node *n, struct reach_host *h, const struct meta_endpoint *at)
 {
-    bool is_suspect =
-        h->asked || h->witness >= 0 || (SL_CANARY(FENCE_WITHOUT_WITNESS) && meta_active(n->m)) ||
+    bool is_suspect = // a dead link may outlast the session, since neither end is fenced
+        h->asked || h->witness >= 0 || h->failures ||
+        (SL_CANARY(FENCE_WITHOUT_WITNESS) && meta_active(n->m)) ||
         is_missed(n, replicated_at(n, h->id), node_setting_ns(n, CFG_REPLICA_FETCH_WAIT_MAX_MS));
     if (!at || !meta_active(n->m))
         h->witness = -1;
@@ -157,12 +159,23 @@ int32_t reach_unreachable(const struct node *n, int32_t out[REACH_HOSTS_MAX])
     return count;
 }
 
-// The controller would have fenced a dead host by now.
+static bool has_feature(const struct node *n, int32_t id)
+{
+    const struct meta_broker *b = meta_find_broker(&n->m->image->pub, id);
+    return b && meta_broker_has_feature(b, META_FEATURE_REACH);
+}
+
+static bool is_unreachable(const struct node *n, const struct reach_host *h)
+{
+    return h->failures >= FAILURES && address_of(n, h->id) && has_feature(n, h->id);
+}
+
+// The controller would have fenced a dead host by now. A new one needs only its own two attempts for that.
 static bool link_is_dead(const struct node *n, const struct reach_host *h)
 {
-    uint64_t since = SL_MAX(heard_at(n, h), n->reach.controlled_since);
-    return h->failures >= FAILURES && node_past(n, since + silence_ns(n) / 2 * 3) && address_of(n, h->id) &&
-           meta_broker_has_feature(meta_find_broker(&n->m->image->pub, h->id), META_FEATURE_REACH);
+    return is_unreachable(n, h) && !meta_active(n->m) &&
+           node_past(n, heard_at(n, h) + silence_ns(n) / 2 * 3) &&
+           node_past(n, n->reach.controlled_since + silence_ns(n) / 4 * 3);
 }
 
 bool reach_link_is_dead(const struct node *n, int32_t broker)
@@ -171,12 +184,10 @@ bool reach_link_is_dead(const struct node *n, int32_t broker)
     return h && link_is_dead(n, h);
 }
 
-// A broker that the active controller's own node cannot reach is fenced after a session.
 static void watch_links(struct node *n)
 {
     bool was = n->reach.dead_link;
-    if (n->status->leader_id != n->reach.controller || meta_active(n->m) ||
-        is_quiet(n, controller_heard_at(n), 0))
+    if (n->status->leader_id != n->reach.controller || is_quiet(n, controller_heard_at(n), 0))
         n->reach.controlled_since = reactor_now(n->m->r);
     n->reach.dead_link = false;
     for (const struct reach_host *h = n->reach.hosts; h; h = h->next)
@@ -226,10 +237,98 @@ int32_t reach_dead_broker(const struct meta *m)
         bool witnessed = h->witness >= 0 || SL_CANARY(FENCE_WITHOUT_WITNESS);
         bool confirmed = h->failures >= FAILURES && node_past(n, heard_at(n, h) + silence_ns(n));
         if (witnessed && (confirmed || SL_CANARY(FENCE_ON_HEARSAY)) && address_of(n, h->id) &&
-            meta_broker_has_feature(meta_find_broker(&n->m->image->pub, h->id), META_FEATURE_REACH))
+            has_feature(n, h->id))
             return h->id;
     }
     return -1;
+}
+
+// Whether a leader would remove that follower from the ISR, by the rules of engine/shard/slow_replicas.c.
+static bool can_spare(const struct node *n, const struct meta_topic *t, const struct meta_partition *p,
+                      int32_t follower)
+{
+    const char *rack = NULL, *lost_rack = NULL;
+    uint32_t syncing = 0;
+    bool two_racks = false;
+    for (const int32_t *id = p->isr; id < p->isr + p->isr_n; id++) {
+        const struct meta_broker *b = meta_find_broker(&n->m->image->pub, *id);
+        if (!b || *id == follower) {
+            lost_rack = b ? b->rack : lost_rack;
+            continue;
+        }
+        syncing += has_feature(n, *id);
+        two_racks |= rack && b->rack && strcmp(rack, b->rack) != 0;
+        rack = b->rack ? b->rack : rack;
+    }
+    return node_removes_slow_replicas(n, t) && syncing >= 2 && p->isr_n - 1 > p->replicas_n / 2 &&
+           p->isr_n > (uint32_t)t->config->min_insync_replicas &&
+           (two_racks || !rack || !lost_rack || !strcmp(rack, lost_rack));
+}
+
+static bool fetches_metadata(const struct node *n, int32_t id)
+{
+    return id != n->m->id.node_id && !is_quiet(n, raft_fetched_at(n->raft, id), 0);
+}
+
+// Whether another follower would have reported it if it missed their leader too.
+static bool has_possible_witness(const struct node *n, const struct meta_partition *p)
+{
+    for (const struct reach_host *h = n->reach.hosts; h; h = h->next)
+        if (meta_ids_have(p->isr, p->isr_n, h->id) && has_feature(n, h->id) &&
+            h->beat_at >= n->reach.led_since && fetches_metadata(n, h->id))
+            return true;
+    return false;
+}
+
+static bool has_successor(const struct node *n)
+{
+    struct raft_node voters[RAFT_VOTERS_MAX];
+    for (uint32_t i = raft_voters(n->raft, voters); i--;)
+        if (fetches_metadata(n, voters[i].id))
+            return true;
+    return false;
+}
+
+// Under another controller both ends of the link remove each other from their ISRs. Where they could not, that broker is better fenced
+// after its session: writes would wait for replica.lag.time.max.ms.
+static bool successor_would_help(const struct node *n, int32_t broker)
+{
+    const struct meta_image *img = &n->m->image->pub;
+    bool helps = false;
+    for (uint32_t i = 0; i < img->topics_n; i++)
+        for (uint32_t k = 0; k < img->topics[i]->partitions_n; k++) {
+            const struct meta_partition *p = &img->topics[i]->partitions[k];
+            int32_t follower = p->leader == broker ? img->node_id : broker;
+            if ((p->leader != broker && p->leader != img->node_id) ||
+                !meta_ids_have(p->isr, p->isr_n, follower))
+                continue;
+            if (!can_spare(n, img->topics[i], p, follower) && !SL_CANARY(CONTROLLER_LEAVES_IN_VAIN))
+                return false;
+            helps = helps || (p->leader == broker && has_possible_witness(n, p));
+        }
+    return helps && has_successor(n);
+}
+
+// A broker that cannot reach the controller changes no ISR, so its writes wait for this node's replicas. The wait is for witnesses,
+// which may have had their last response later than this node.
+static void leave_dead_link(struct node *n)
+{
+    uint64_t fetch_ns = SL_MAX(node_setting_ns(n, CFG_REPLICA_FETCH_WAIT_MAX_MS), METADATA_WAIT_MS * NODE_MS);
+    if (!meta_active(n->m) || n->host.arbiter || !node_past(n, n->reach.leads_until) ||
+        SL_CANARY(CONTROLLER_KEEPS_DEAD_LINK))
+        return;
+    for (const struct reach_host *h = n->reach.hosts; h; h = h->next) {
+        if (!is_unreachable(n, h) || h->witness >= 0 ||
+            !node_past(n, heard_at(n, h) + silence_ns(n) / 4 * 3 + fetch_ns) ||
+            !successor_would_help(n, h->id))
+            continue;
+        sl_log(SL_WARN, "node",
+               "resigning as the active controller, because only this node cannot reach a broker broker=%d",
+               h->id);
+        n->reach.leads_until = node_in(n, HAND_OVER_INTERVAL_MS);
+        raft_resign(n->raft, false);
+        return;
+    }
 }
 
 // ---- the fiber --------------------------------------------------------------------------------------------------------------
@@ -258,6 +357,8 @@ static void step(struct node *n)
     if (n->reach.image != n->m->image->pub.version)
         follow_image(n);
     watch_links(n);
+    if (!meta_active(n->m))
+        n->reach.led_since = reactor_now(n->m->r);
     if (n->status->leader_id >= 0)
         n->reach.controller = n->status->leader_id;
     uint32_t to_ask = node_admitted(n) && is_missed(n, controller_heard_at(n), 0) ? REACH_HOSTS_MAX : 0;
@@ -267,6 +368,7 @@ static void step(struct node *n)
         to_ask -= h->asked;
         step_host(n, h, at);
     }
+    leave_dead_link(n);
     enum reach_state state = own_state(n);
     if (state != n->reach.state) {
         n->reach.state = state;

@@ -307,17 +307,15 @@ void resign_slow_leaders(struct node *n, struct node_hand_overs *q)
     arena_free(&r.arena);
 }
 
-// ---- transaction coordinators beside a dead link ------------------------------------------------------------------------------
-// NULL: there is none, or slow replicas stay in its ISRs.
-static const struct meta_topic *transaction_topic(const struct node *n)
-{
-    static const char NAME[] = "__transaction_state";
-    const struct meta_image *img = &n->m->image->pub;
-    const struct meta_topic *t = meta_find_topic(img, NAME, sizeof(NAME) - 1);
-    bool removes = t && t->config->slow_replica_removal && t->config->min_insync_replicas >= 2 &&
-                   meta_feature_level(img, "eligible.leader.replicas.version") > 0;
-    return removes ? t : NULL;
-}
+// ---- coordinators beside a dead link ------------------------------------------------------------------------------------------
+// Those that exchange requests with the leaders of partitions.
+static const char *const COORDINATORS[] = {"__transaction_state", "__share_group_state"};
+
+// By partition of such a topic: the first leader epoch in which this broker has led it since the link was found dead; -1: none.
+struct turns {
+    int32_t *v;
+    uint32_t n, cap;
+};
 
 // Who leaves the ISR next; -1: nobody. Those behind the link go first, so that none of them becomes the successor.
 static int32_t next_to_leave(const struct node *n, const struct meta_topic *t, const struct meta_partition *p)
@@ -333,40 +331,62 @@ static int32_t next_to_leave(const struct node *n, const struct meta_topic *t, c
     return reachable >= (uint32_t)t->config->min_insync_replicas ? leaves : -1;
 }
 
-// `gone`: by partition, whether another broker has led it since the link was found dead. It may have had the same reason to resign.
-// Returns whether to go on.
-static bool move_coordinators(struct node *n, bool *gone, uint32_t count)
+// The broker that a partition comes back from may have had the same reason to resign, so each hands it over once. Only the preferred
+// leader does so again, because elections return it there.
+static bool take_turn(const struct node *n, const struct meta_partition *p, int32_t *first_epoch)
 {
-    const struct meta_topic *t = transaction_topic(n);
+    if (p->leader != n->m->id.node_id)
+        return false;
+    if (*first_epoch < 0)
+        *first_epoch = p->leader_epoch;
+    bool preferred = p->replicas[0] == p->leader && !SL_CANARY(COORDINATOR_RETURNS_TO_DEAD_LINK);
+    return *first_epoch == p->leader_epoch || preferred || SL_CANARY(COORDINATORS_CIRCLE);
+}
+
+static void collect_coordinators(struct node *n, struct resignations *r, const char *topic,
+                                 struct turns *turns)
+{
+    const struct meta_topic *t = meta_find_topic(&n->m->image->pub, topic, strlen(topic));
+    if (!t || !node_removes_slow_replicas(n, t))
+        return;
+    while (turns->n < t->partitions_n) {
+        MUST_ROOM(turns->v, turns->n, turns->cap);
+        turns->v[turns->n++] = -1;
+    }
+    for (uint32_t k = 0; k < t->partitions_n; k++) {
+        const struct meta_partition *p = &t->partitions[k];
+        int32_t leaves = take_turn(n, p, &turns->v[k]) ? next_to_leave(n, t, p) : -1;
+        if (leaves >= 0 && r->n < PARTS_MAX)
+            add_without(r, t, k, leaves);
+    }
+}
+
+// False: the controller takes no resignation.
+static bool move_coordinators(struct node *n, struct turns *turns)
+{
     struct kp_alter_partition_response m;
     struct resignations r;
     begin(n, &r);
-    for (uint32_t k = 0; t && k < SL_MIN(count, t->partitions_n); k++) {
-        gone[k] |= t->partitions[k].leader != n->m->id.node_id;
-        int32_t leaves = gone[k] ? -1 : next_to_leave(n, t, &t->partitions[k]);
-        if (leaves >= 0 && r.n < PARTS_MAX)
-            add_without(&r, t, k, leaves);
-    }
+    for (size_t i = 0; i < SL_ARRAY_LEN(COORDINATORS); i++)
+        collect_coordinators(n, &r, COORDINATORS[i], &turns[i]);
     bool responded = r.n && call(n, &r, ASK_MS, &m);
     uint32_t moved = responded ? count_errors(&m, KERR_NEW_LEADER_ELECTED) : 0;
     bool unsupported = responded && count_errors(&m, KERR_INVALID_REQUEST);
     if (moved)
-        sl_log(SL_WARN, "node",
-               "handed over transaction coordinators count=%u reason=\"another broker is unreachable\"",
+        sl_log(SL_WARN, "node", "handed over coordinators count=%u reason=\"another broker is unreachable\"",
                moved);
     arena_free(&r.arena);
-    return r.n && !unsupported;
+    return !unsupported;
 }
 
 static void coordinators_fiber(void *node)
 {
     struct node *n = node;
-    const struct meta_topic *t = transaction_topic(n);
-    uint32_t count = t ? t->partitions_n : 0;
-    bool *gone = must_calloc(count, sizeof(*gone));
-    while (!node_leaving(n) && n->reach.dead_link && move_coordinators(n, gone, count))
+    struct turns turns[SL_ARRAY_LEN(COORDINATORS)] = {0};
+    while (!node_leaving(n) && n->reach.dead_link && move_coordinators(n, turns))
         node_pause(n, PAUSE_MIN_MS);
-    free(gone);
+    for (size_t i = 0; i < SL_ARRAY_LEN(turns); i++)
+        free(turns[i].v);
     n->resign.moves_coordinators = false;
     fiber_wait_done(&n->fibers);
 }

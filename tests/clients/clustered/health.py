@@ -293,6 +293,7 @@ def cut_off(ctx):
     c = cluster(ctx)
     with network.routed(c.nodes):
         c.start()
+        c.create("unsafe", 3, 3, {"min.insync.replicas": 1})  # else the controller would hand over, and nobody be fenced
         for who, whom, acks, words in (
             ("a broker", "the controller", "1", "is fenced"),
             ("a broker", "all", "all", "reaches no controller"),

@@ -101,6 +101,20 @@ def fenced_early(ctx):
         cut_leader_off(c, "controller", c.active())
 
 
+def controller_link(ctx):
+    """A broker loses only the active controller, which hands over to the third node. Nobody is fenced, and transactions go on."""
+    c = cluster(ctx)
+    with network.routed(c.nodes):
+        c.start()
+        with java_commits(c) as commits, loaded(c) as load:
+            node = other(c, active := c.active())
+            with network.cut(node, [active]):
+                c.until(lambda: c.active() not in (node, active), "the third node to be the controller")
+                load.paused("dead link to the controller", PAUSE)
+                commits.flows()
+                check(not any("fencing broker" in n.said() for n in c.nodes), "a broker is fenced")
+
+
 def connections(c, node):
     """The local ports of those that it has opened to other nodes."""
     targets = {f"{n.host}:{port}" for n in c.nodes if n is not node for port in (n.port, n.controller_port)}
@@ -157,4 +171,4 @@ def slow(ctx):
 
 
 CASES = []
-LONG = [transaction, java_transactions, silent_host, fenced_early, forgotten, all_cut, slow]
+LONG = [transaction, java_transactions, silent_host, fenced_early, controller_link, forgotten, all_cut, slow]

@@ -89,25 +89,40 @@ static void paused_follower(struct trial *t)
     expect_return(t);
 }
 
+// How much longer operations take if one end of the link is the active controller. The other end's ISR changes have to cross a slow
+// link, or wait for the next controller. A node that is no voter has to search for that one, and may first ask the wrong node.
+static uint32_t controller_penalty_ms(const struct trial *t, uint32_t delay_ms)
+{
+    if (!t->to_controller)
+        return 0;
+    return delay_ms || t->c.n == CLUSTER_VOTERS ? 2500 : 6000;
+}
+
 // `delay_ms` 0 cuts it.
 static void bad_link(struct trial *t, uint32_t delay_ms)
 {
     t->spares_controller = true;
     t->txns_cross = CHOICE("txns-cross", !delay_ms && run_chance(t->r, 1, 2));
+    t->to_controller = CHOICE("to-controller", t->r->seed / 8 % 2); // so that the fixed seeds have both
     begin(t);
-    uint32_t a = (uint32_t)t->victim->id, b = (uint32_t)(t->txns_cross ? t->txn_leader : other_node(t)->id);
+    int32_t other = t->txns_cross ? t->txn_leader : t->to_controller ? t->controller : other_node(t)->id;
+    uint32_t a = (uint32_t)t->victim->id, b = (uint32_t)other, later = controller_penalty_ms(t, delay_ms);
+    // A broker that leads no partition with a replica on the controller's node loses its session, and then its leaderships.
+    uint32_t until = t->to_controller && !delay_ms && t->replicas < t->c.n ? SESSION_BOUND_MS : later;
+    bool reverse = run_chance(t->r, 1, 2);
     t->removable |= 1U << b;
     if (delay_ms)
-        run_say(t->r, "the link from node %u to node %u takes %u ms", a, b, delay_ms);
+        run_say(t->r, "the link between nodes %u and %u takes %u ms one way", a, b, delay_ms);
     else
-        cluster_cut(&t->c, a, b, run_chance(t->r, 2, 3));
-    sim_link_delay(t->r->w, a, b, delay_ms * MS);
+        cluster_cut(&t->c, reverse ? b : a, reverse ? a : b, run_chance(t->r, 2, 3));
+    sim_link_delay(t->r->w, reverse ? b : a, reverse ? a : b, delay_ms * MS);
+    trial_pass(t, later);
     let_fault_last(t);
-    trial_expect(t, LOAD_PRODUCE, 1000, delay_ms ? 5000 : 3000);
-    trial_expect(t, LOAD_OFFSETS, COORDINATORS_MS, COORDINATORS_MS);
+    trial_expect(t, LOAD_PRODUCE, 1000 + later, (delay_ms ? 5000 : 3000) + until);
+    trial_expect(t, LOAD_OFFSETS, COORDINATORS_MS + later, COORDINATORS_MS + until);
     if (!delay_ms ||
         (1U << t->txn_leader | 1U << t->txn_coordinator) != t->removable) // else they need the slow link
-        trial_expect(t, LOAD_TXNS, COORDINATORS_MS, COORDINATORS_MS);
+        trial_expect(t, LOAD_TXNS, COORDINATORS_MS + later, COORDINATORS_MS + until);
     expect_return(t);
 }
 

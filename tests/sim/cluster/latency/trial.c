@@ -186,7 +186,7 @@ static bool may_lead(const struct trial *t, const char *topic, uint32_t partitio
     if (t->txns_cross && topic == TOPICS[LOAD_TXNS])
         return id == t->victim->id;
     if (t->txns_cross && topic == TOPICS[LOAD_PRODUCE] && !partition)
-        return id != t->victim->id && id != t->controller;
+        return id != t->victim->id && (id == t->controller) == t->to_controller;
     return !t->only_follows || id != t->victim->id;
 }
 

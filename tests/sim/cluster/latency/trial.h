@@ -14,10 +14,10 @@ struct trial {
     struct sim_config world;
     struct load load;
     uint32_t reactors, replicas;
-    bool only_follows;      // the victim leads nothing
-    bool spares_controller; // it is not the active controller
-    bool
-        txns_cross; // it coordinates the transactions, and neither it nor the active controller leads their partition
+    bool only_follows;         // the victim leads nothing
+    bool spares_controller;    // it is not the active controller
+    bool txns_cross;           // it coordinates the transactions, and another node leads their partition
+    bool to_controller;        // that node is the active controller; otherwise it is not
     uint64_t always_slower_ns; // its disks take so much longer from its first start on
 
     struct machine *victim;

@@ -3,6 +3,8 @@
 
 #include <stdio.h>
 
+#include "proto/gen/elect_leaders_request.h"
+#include "proto/gen/elect_leaders_response.h"
 #include "tests/sim/cluster/setting.h"
 
 static const uint64_t SLOW = 500 * MS;
@@ -50,10 +52,15 @@ static const char *digits(const int32_t *ids, char *out)
     return out;
 }
 
+static void create_idle(struct stage *s, const char *topic, const char *replicas, const char *min_isr)
+{
+    if (!stage_create_at(s, "1", topic, replicas, min_isr))
+        run_fail(s->r, "%s is not created", topic);
+}
+
 static void create(struct stage *s, const char *replicas)
 {
-    if (!stage_create_at(s, "1", "t", replicas, "2"))
-        run_fail(s->r, "t is not created");
+    create_idle(s, "t", replicas, "2");
     STAGE_AWAIT(s, stage_try_write_at(s, replicas[0] - '0', "t", -1), "t takes no writes");
     stage_pass(s, 3 * SEC + run_below(s->r, 500) * MS);
 }
@@ -259,6 +266,8 @@ void plot_dead_host(struct stage *s)
 {
     struct cast c = begin(s);
     cut_leader_off(s, c.a, c.b, c.active, 2800 * MS, 0);
+    if (has_successor(s, c))
+        run_fail(s->r, "the controller takes a dead host for a dead link");
 }
 
 void plot_second_dead_host(struct stage *s)
@@ -281,8 +290,7 @@ void plot_host_reaches_one_broker(struct stage *s)
 {
     struct cast c = begin(s);
     stage_up(s, "4");
-    if (!stage_create_at(s, "1", "u", IDS(c.a, 4), "1"))
-        run_fail(s->r, "u is not created");
+    create_idle(s, "u", IDS(c.a, 4), "1");
     cut_leader_off(s, c.a, c.b, c.active, 2800 * MS, 700 * MS);
 }
 
@@ -298,6 +306,7 @@ static void cut_one_link(struct stage *s, struct cast c, int32_t to)
 void plot_dead_link_to_controller(struct stage *s)
 {
     struct cast c = begin(s);
+    create_idle(s, "u", IDS(c.a, c.b, c.active), "1"); // so that the controller stays
     cut_one_link(s, c, c.active);
 }
 
@@ -347,4 +356,92 @@ void plot_all_links_fail_briefly(struct stage *s)
                          "when all links fail");
     }
     WITHIN(s, now(s) + SEC, stage_try_write_at(s, 1, "t", -1), "a broker stays suspended after the outage");
+}
+
+// ---- a dead link ------------------------------------------------------------------------------------------------------------
+static const char *const COORDINATORS[] = {"__transaction_state", "__share_group_state"};
+
+static const struct meta_partition *partition_of(struct stage *s, int32_t seen_by, const char *topic)
+{
+    return meta_find_topic(image_of(s, seen_by), topic, strlen(topic))->partitions;
+}
+
+// Node `a` leads "t", and knows how fast its followers usually are.
+static void cut_from_controller(struct stage *s, struct cast c)
+{
+    create(s, IDS(c.a, c.b, c.active));
+    for (int i = 0; i < 20; i++)
+        (void)stage_try_write_at(s, c.a, "t", -1);
+    stage_pass(s, run_below(s->r, 1000) * MS);
+    stage_cut(s, c.a, IDS(c.active), true);
+}
+
+void plot_controller_leaves_dead_link(struct stage *s)
+{
+    struct cast c = begin(s);
+    cut_from_controller(s, c);
+    uint64_t deadline = now(s) + 3 * SEC;
+    WITHIN(s, deadline, stage_try_write_at(s, c.a, "t", -1) && now(s) < deadline,
+           "writes wait for a broker's dead link to the controller");
+    nobody_is_fenced(s, c.b, 12 * SEC, "for one dead link");
+    if (image_of(s, c.b)->controller_id != c.b || !stage_serves_all(s, c.a, "t"))
+        run_fail(s->r, "the third node is not the controller, or acknowledged records are lost");
+}
+
+// Only fencing helps a topic that removes no slow replica.
+void plot_dead_link_needs_fencing(struct stage *s)
+{
+    struct cast c = begin(s);
+    create_idle(s, "u", IDS(c.a, c.b, c.active), "1");
+    cut_from_controller(s, c);
+    WITHIN(s, now(s) + 10 * SEC, is_fenced(s, c.b, c.a), "writes wait for replica.lag.time.max.ms");
+}
+
+static void without_periodic_elections(struct cluster *c, struct machine *m, struct config *cfg)
+{
+    machine_set(cfg, "auto.leader.rebalance.enable", "false");
+}
+
+static bool coordinates(struct stage *s, int32_t id)
+{
+    for (size_t i = 0; i < SL_ARRAY_LEN(COORDINATORS); i++)
+        if (partition_of(s, id, COORDINATORS[i])->leader != id)
+            return false;
+    return true;
+}
+
+void plot_coordinators_elected_back(struct stage *s)
+{
+    struct kp_elect_leaders_request elect = {.topic_partitions_n = -1, .timeout_ms = 3000};
+    struct kp_elect_leaders_response m;
+    struct cast c = begin_with(s, without_periodic_elections);
+    for (size_t i = 0; i < SL_ARRAY_LEN(COORDINATORS); i++)
+        create_idle(s, COORDINATORS[i], IDS(c.a, c.b, c.active), "2");
+    create(s, IDS(c.a, c.b, c.active));
+    stage_cut(s, c.a, IDS(c.b), true);
+    WITHIN(s, now(s) + 4 * SEC, coordinates(s, c.active), "coordinators stay beside a dead link");
+    for (int round = 0; round < 3; round++) { // the last is after more than a session
+        stage_pass(s, 3 * SEC + run_below(s->r, 2000) * MS);
+        int32_t epoch = partition_of(s, c.active, COORDINATORS[0])->leader_epoch;
+        if (!stage_ask(s, c.active, KEY_ELECT_LEADERS, 2, &elect, &m) || m.error_code)
+            run_fail(s->r, "there is no preferred election");
+        WITHIN(s, now(s) + SEC,
+               partition_of(s, c.active, COORDINATORS[0])->leader_epoch > epoch && coordinates(s, c.active),
+               "coordinators that were elected back stay beside a dead link");
+    }
+}
+
+// Only the controller reaches node 4, so neither replica is a better coordinator than the other.
+void plot_coordinators_miss_same_broker(struct stage *s)
+{
+    struct cast c = begin_with(s, without_periodic_elections);
+    stage_up(s, "4");
+    create_idle(s, COORDINATORS[0], IDS(c.a, c.b), "2");
+    create(s, IDS(4, c.a, c.b));
+    int32_t epoch = partition_of(s, c.active, COORDINATORS[0])->leader_epoch;
+    stage_cut(s, 4, IDS(c.a, c.b), true);
+    stage_pass(s, 15 * SEC);
+    int32_t moves = partition_of(s, c.active, COORDINATORS[0])->leader_epoch - epoch;
+    if (moves < 1 || moves > 3)
+        run_fail(s->r, "a coordinator moves %d times between brokers that miss the same one", moves);
 }

@@ -1,4 +1,4 @@
-// Plots about how soon a slow controller or a dead host is replaced. Nodes 1 to 3 have both roles, and the default timeouts.
+// Plots about slow controllers, dead hosts and dead links. Nodes 1 to 3 have both roles, and the default timeouts.
 #ifndef SLUICE_TESTS_SIM_CLUSTER_PLOTS_FAILOVER_H
 #define SLUICE_TESTS_SIM_CLUSTER_PLOTS_FAILOVER_H
 
@@ -23,5 +23,10 @@ void plot_dead_link_between_brokers(struct stage *s);
 void plot_busy_host(struct stage *s);
 void plot_dead_host_without_feature(struct stage *s);
 void plot_all_links_fail_briefly(struct stage *s);
+
+void plot_controller_leaves_dead_link(struct stage *s);
+void plot_dead_link_needs_fencing(struct stage *s);
+void plot_coordinators_elected_back(struct stage *s);
+void plot_coordinators_miss_same_broker(struct stage *s);
 
 #endif
