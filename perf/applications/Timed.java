@@ -9,11 +9,11 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
-/** Java's producer with its default settings, for perf/slow. timed.py describes the input and the output. */
+/** Java's producer with its default settings, for perf/slow. As timed.py, but a line of input is BOOTSTRAP TOPIC PARTITIONS RATE BURST. */
 public final class Timed {
     private static volatile boolean ending;
 
-    private static void produce(String bootstrap, String topic, int partitions, int rate) {
+    private static void produce(String bootstrap, String topic, int partitions, int rate, int burst) {
         Map<String, Object> config = Map.of("bootstrap.servers", bootstrap);
         var producer = new KafkaProducer<>(config, new ByteArraySerializer(), new ByteArraySerializer());
         byte[] value = new byte[100];
@@ -22,7 +22,7 @@ public final class Timed {
         System.out.println("ready");
         Queue<long[]> times = new ConcurrentLinkedQueue<>();
         for (long n = 0, begin = System.nanoTime(); !ending; n++) {
-            LockSupport.parkNanos(begin + n * 1_000_000_000 / rate - System.nanoTime());
+            LockSupport.parkNanos(begin + (n - n % burst) * 1_000_000_000 / rate - System.nanoTime());
             long[] time = {System.nanoTime(), 0};
             times.add(time);
             producer.send(new ProducerRecord<>(topic, (int) (n % partitions), null, value), (at, error) -> {
@@ -43,7 +43,8 @@ public final class Timed {
         var input = new BufferedReader(new InputStreamReader(System.in));
         for (String line; (line = input.readLine()) != null;) {
             String[] words = line.split(" ");
-            var thread = new Thread(() -> produce(words[0], words[1], Integer.parseInt(words[2]), Integer.parseInt(words[3])));
+            int partitions = Integer.parseInt(words[2]), rate = Integer.parseInt(words[3]), burst = Integer.parseInt(words[4]);
+            var thread = new Thread(() -> produce(words[0], words[1], partitions, rate, burst));
             ending = false;
             thread.start();
             input.readLine();
