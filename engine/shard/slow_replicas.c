@@ -158,7 +158,8 @@ static bool is_needed(const struct leading *x, const struct progress *f)
 
 bool slow_stays_out(const struct part *p, const struct progress *f)
 {
-    return is_outlier(f->slow.account, now_of(p->s)) && !is_needed(&p->replica->lead, f);
+    const struct slow_account *a = f->slow.account;
+    return a && slowness_on_probation(&a->s, now_of(p->s)) && !is_needed(&p->replica->lead, f);
 }
 
 bool slow_may_join(const struct part *p, const struct progress *f)
