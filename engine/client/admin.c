@@ -13,7 +13,8 @@
 #include "proto/gen/offset_fetch_request.h"
 
 enum {
-    TOPICS_AT_ONCE = 200, // all configs of a topic take a few kilobytes
+    TOPICS_AT_ONCE = 500,       // of a DescribeConfigs that names its keys
+    WHOLE_TOPICS_AT_ONCE = 200, // all configs of a topic take a few kilobytes
     CONFIG_SET = 0,
     CONFIG_DELETE = 1,
     GROUPS_VERSION = 8,     // of OffsetFetch: it names several groups, in other structs
@@ -81,15 +82,15 @@ static void match_results(config_list *topics, int32_t n, const struct kp_descri
 int client_describe_topics(struct client *c, struct client_to to, const char *const *keys,
                            config_list *topics, uint32_t n, struct arena *a)
 {
+    const uint32_t most = keys ? TOPICS_AT_ONCE : WHOLE_TOPICS_AT_ONCE;
     const config_resource like = resource_of(RESOURCE_TOPIC, keys, a);
-    struct kp_describe_configs_request req = {
-        .resources = must_array(a, SL_MIN(n, (uint32_t)TOPICS_AT_ONCE), sizeof(like))};
+    struct kp_describe_configs_request req = {.resources = must_array(a, SL_MIN(n, most), sizeof(like))};
     int rc = 0;
     for (uint32_t i = 0; i < n; i++)
         topics[i] = (config_list){MISSING, .resource_name = topics[i].resource_name};
-    for (uint32_t at = 0; at < n && !rc; at += TOPICS_AT_ONCE) {
+    for (uint32_t at = 0; at < n && !rc; at += most) {
         struct kp_describe_configs_response resp;
-        req.resources_n = (int32_t)SL_MIN(n - at, (uint32_t)TOPICS_AT_ONCE);
+        req.resources_n = (int32_t)SL_MIN(n - at, most);
         for (uint32_t i = 0; i < (uint32_t)req.resources_n; i++) {
             req.resources[i] = like;
             req.resources[i].resource_name = topics[at + i].resource_name;

@@ -22,7 +22,7 @@ enum {
     RESOURCE_CLIENT_METRICS = 16,
     RESOURCE_GROUP = 32,
 };
-// Where a value is set: an entry's config_source.
+// Where a value is set: an entry's config_source. A lower one overrides a higher one.
 enum { SOURCE_TOPIC = 1, SOURCE_BROKER = 2, SOURCE_CLUSTER = 3, SOURCE_DEFAULT = 5 };
 
 typedef struct kp_describe_configs_response_describe_configs_result config_list;

@@ -1,11 +1,10 @@
 #include "engine/client/node_clock.h"
 
 #include "engine/base/steady_clock.h"
+#include "engine/client/admin.h"
 #include "proto/checkup.h"
 
 #include <stdio.h>
-
-enum { RESOURCE_BROKER = 4 };
 
 void node_clock_query_init(struct node_clock_query *q, int32_t node)
 {

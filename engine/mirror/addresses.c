@@ -39,7 +39,7 @@ int mirror_check_addresses(struct session *s, const struct catalog *all)
     if (mirror_find_topic(&all->target, MIRROR_STATE_TOPIC)) // it may be the last in a chain of mirrors
         return 0;
     for (const struct catalog_topic *t = all->topics; t < all->topics + all->topics_n; t++) {
-        const mirror_setting_value *v = mirror_find_setting(&t->source_settings, MIRROR_TOPIC_KEY);
+        const config_entry *v = mirror_find_setting(&t->source_settings, MIRROR_TOPIC_KEY);
         if (t->target && !t->mirrored && v && kp_str_eq(v->value, kp_str_of(s->cfg.name)))
             return MIRROR_FAIL(s, -EXDEV,
                                "source and target seem swapped, because topic %s is a copy at the source and "

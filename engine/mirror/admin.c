@@ -7,23 +7,12 @@
 #include "engine/mirror/mirror.h"
 #include "proto/gen/create_partitions_request.h"
 #include "proto/gen/create_partitions_response.h"
-#include "proto/gen/create_topics_request.h"
-#include "proto/gen/create_topics_response.h"
 #include "proto/gen/delete_topics_request.h"
 #include "proto/gen/delete_topics_response.h"
-#include "proto/gen/describe_configs_request.h"
-#include "proto/gen/incremental_alter_configs_request.h"
-#include "proto/gen/incremental_alter_configs_response.h"
 #include "proto/gen/keys.h"
 #include "proto/gen/metadata_request.h"
 
-enum {
-    RESOURCE_TOPIC = 2,
-    SOURCE_TOPIC = 1,
-    TIMEOUT_MS = 30000,
-    DESCRIBED_AT_ONCE = 200,
-    RIGHTS_VERSION = 8
-};
+enum { TIMEOUT_MS = 30000, RIGHTS_VERSION = 8 };
 
 static const struct client_to CONTROLLER = {.route = CLIENT_CONTROLLER};
 
@@ -115,7 +104,7 @@ static const struct spelling {
     {"message.timestamp.after.max.ms", "-*", "9223372036854775807"},
 };
 
-static void translate(mirror_setting_value *v, struct arena *a)
+static void translate(config_entry *v, struct arena *a)
 {
     bool is_int = kp_str_eq(v->name, KP_STR_LIT("segment.bytes")) ||
                   kp_str_eq(v->name, KP_STR_LIT("max.message.bytes"));
@@ -129,75 +118,39 @@ static void translate(mirror_setting_value *v, struct arena *a)
             v->value = kp_str_of(s->ours);
 }
 
-static int describe_some(struct client *c, const char **names, uint32_t n, mirror_topic_settings *out,
-                         struct arena *a)
+int mirror_describe(struct client *c, const struct mirror_names *names, config_list *out, struct arena *a)
 {
-    struct kp_describe_configs_request req = {.resources = must_array(a, n, sizeof(*req.resources)),
-                                              .resources_n = (int32_t)n};
-    struct kp_describe_configs_response resp;
-    for (uint32_t i = 0; i < n; i++) {
-        req.resources[i] = (struct kp_describe_configs_request_describe_configs_resource){
-            .resource_type = RESOURCE_TOPIC,
-            .resource_name = kp_str_of(names[i]),
-            .configuration_keys_n = -1};
-        out[i] =
-            (mirror_topic_settings){.error_code = KERR_REQUEST_TIMED_OUT}; // unless the response names it
-    }
-    int rc = client_ask(c, (struct client_to){0}, KEY_DESCRIBE_CONFIGS, &req, &resp, a);
-    for (uint32_t i = 0; i < n; i++) {
-        if (rc == -EPROTONOSUPPORT)
-            out[i].error_code = KERR_UNSUPPORTED_VERSION;
-        for (int32_t k = 0; !rc && k < resp.results_n; k++)
-            if (kp_str_eq(resp.results[k].resource_name, req.resources[i].resource_name))
-                out[i] = resp.results[k];
-        for (int32_t k = 0; k < out[i].configs_n; k++)
-            translate(&out[i].configs[k], a);
+    for (uint32_t i = 0; i < names->n; i++)
+        out[i].resource_name = kp_str_of(names->v[i]);
+    int rc = client_describe_topics(c, (struct client_to){0}, NULL, out, names->n, a);
+    for (config_list *t = out; t < out + names->n; t++) {
+        if (t->resource_type == RESOURCE_MISSING)
+            t->error_code = rc == -EPROTONOSUPPORT ? KERR_UNSUPPORTED_VERSION : KERR_REQUEST_TIMED_OUT;
+        for (int32_t k = 0; k < t->configs_n; k++)
+            translate(&t->configs[k], a);
     }
     return rc == -EPROTONOSUPPORT ? 0 : rc;
 }
 
-int mirror_describe(struct client *c, const struct mirror_names *names, mirror_topic_settings *out,
-                    struct arena *a)
+const config_entry *mirror_find_setting(const config_list *s, const char *key)
 {
-    int rc = 0;
-    for (uint32_t at = 0; at < names->n && !rc; at += DESCRIBED_AT_ONCE)
-        rc = describe_some(c, names->v + at, SL_MIN(names->n - at, (uint32_t)DESCRIBED_AT_ONCE), out + at, a);
-    return rc;
+    const config_entry *e = s->error_code ? NULL : config_list_find(s, key);
+    return e && e->value.n >= 0 ? e : NULL;
 }
 
-const mirror_setting_value *mirror_find_setting(const mirror_topic_settings *s, const char *key)
-{
-    for (int32_t i = 0; !s->error_code && i < s->configs_n; i++)
-        if (kp_str_eq(s->configs[i].name, kp_str_of(key)))
-            return s->configs[i].value.n >= 0 ? &s->configs[i] : NULL;
-    return NULL;
-}
-
-bool mirror_setting_is_own(const mirror_setting_value *v)
+bool mirror_setting_is_own(const config_entry *v)
 {
     return v->config_source == SOURCE_TOPIC;
 }
 
-int mirror_alter_topic(struct client *c, const char *topic, const struct mirror_setting *v, uint32_t n)
+int mirror_alter_topic(struct client *c, const char *topic, const struct client_setting *v, uint32_t n)
 {
     struct arena a;
+    alter_result r;
     arena_init(&a, 0);
-    struct kp_incremental_alter_configs_request_alter_configs_resource r = {
-        .resource_type = RESOURCE_TOPIC,
-        .resource_name = kp_str_of(topic),
-        .configs = must_array(&a, n, sizeof(*r.configs)),
-        .configs_n = (int32_t)n};
-    struct kp_incremental_alter_configs_request req = {.resources = &r, .resources_n = 1};
-    struct kp_incremental_alter_configs_response resp;
-    for (uint32_t i = 0; i < n; i++) {
-        r.configs[i].name = kp_str_of(v[i].key);
-        r.configs[i].value = kp_str_of(v[i].value);
-    }
-    int rc = client_ask(c, CONTROLLER, KEY_INCREMENTAL_ALTER_CONFIGS, &req, &resp, &a);
-    for (int32_t i = 0; !rc && i < resp.responses_n; i++)
-        if (resp.responses[i].error_code)
-            rc = mirror_refused(c, "changing the settings of topic", topic, resp.responses[i].error_code,
-                                resp.responses[i].error_message);
+    int rc = client_alter_configs(c, (struct config_change){CONTROLLER, RESOURCE_TOPIC, topic, v, n}, &r, &a);
+    if (!rc && r.error_code)
+        rc = mirror_refused(c, "changing the settings of topic", topic, r.error_code, r.error_message);
     arena_free(&a);
     return rc;
 }
@@ -206,28 +159,15 @@ int mirror_alter_topic(struct client *c, const char *topic, const struct mirror_
 int mirror_create_topic(struct client *c, struct mirror_new_topic *t, bool dry_run)
 {
     struct arena a;
+    created_topic r;
     arena_init(&a, 0);
-    struct kp_create_topics_request_creatable_topic made = {
-        .name = kp_str_of(t->name),
-        .num_partitions = t->partitions,
-        .replication_factor = (int16_t)(t->replicas ? t->replicas : -1),
-        .configs = must_array(&a, t->settings_n, sizeof(*made.configs)),
-        .configs_n = (int32_t)t->settings_n};
-    struct kp_create_topics_request req = {
-        .topics = &made, .topics_n = 1, .timeout_ms = TIMEOUT_MS, .validate_only = dry_run};
-    struct kp_create_topics_response resp;
-    for (uint32_t i = 0; i < t->settings_n; i++) {
-        made.configs[i].name = kp_str_of(t->settings[i].key);
-        made.configs[i].value = kp_str_of(t->settings[i].value);
-    }
-    int rc = client_ask(c, CONTROLLER, KEY_CREATE_TOPICS, &req, &resp, &a);
-    for (int32_t i = 0; !rc && i < resp.topics_n; i++) {
-        if (resp.topics[i].error_code)
-            rc = mirror_refused(c, "creating topic", t->name, resp.topics[i].error_code,
-                                resp.topics[i].error_message);
-        else if (resp.topics[i].replication_factor > 0)
-            t->replicas = resp.topics[i].replication_factor;
-    }
+    new_topic made = client_new_topic(t->name, t->partitions, (int16_t)(t->replicas ? t->replicas : -1),
+                                      t->settings, t->settings_n, &a);
+    int rc = client_create_topic(c, made, TIMEOUT_MS, dry_run, &r, &a);
+    if (!rc && r.error_code)
+        rc = mirror_refused(c, "creating topic", t->name, r.error_code, r.error_message);
+    if (!rc && r.replication_factor > 0)
+        t->replicas = r.replication_factor;
     arena_free(&a);
     return rc;
 }

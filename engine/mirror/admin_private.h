@@ -2,14 +2,11 @@
 #ifndef SLUICE_ENGINE_MIRROR_ADMIN_PRIVATE_H
 #define SLUICE_ENGINE_MIRROR_ADMIN_PRIVATE_H
 
-#include "engine/client/client.h"
+#include "engine/client/admin.h"
 #include "engine/config/mirror_setting.h"
-#include "proto/gen/describe_configs_response.h"
 #include "proto/gen/metadata_response.h"
 
 typedef struct kp_metadata_response_metadata_response_topic mirror_topic_metadata;
-typedef struct kp_describe_configs_response_describe_configs_result mirror_topic_settings;
-typedef struct kp_describe_configs_response_describe_configs_resource_result mirror_setting_value;
 
 // Sets client_error to "DOING NAME: ERROR: ...". Returns -ENOENT, -EEXIST, -EACCES, -EAGAIN for a retriable error, or -EPROTO.
 int mirror_refused(struct client *c, const char *doing, const char *name, int16_t error,
@@ -28,26 +25,22 @@ int mirror_metadata(struct client *c, struct client_to to, const struct mirror_n
 const mirror_topic_metadata *mirror_find_topic(const struct kp_metadata_response *m, const char *name);
 
 // Fills out[i] for names->v[i]; each has its own error. Other vendors' values are translated into Kafka's.
-int mirror_describe(struct client *c, const struct mirror_names *names, mirror_topic_settings *out,
-                    struct arena *a);
+int mirror_describe(struct client *c, const struct mirror_names *names, config_list *out, struct arena *a);
 // NULL: the key is not listed, or has no value. Pure.
-const mirror_setting_value *mirror_find_setting(const mirror_topic_settings *s, const char *key);
+const config_entry *mirror_find_setting(const config_list *s, const char *key);
 // Whether the value is the topic's own, and not inherited from its brokers. Pure.
-bool mirror_setting_is_own(const mirror_setting_value *v);
+bool mirror_setting_is_own(const config_entry *v);
 
-struct mirror_setting {
-    const char *key, *value;
-};
 struct mirror_new_topic {
     const char *name;
     int32_t partitions;
     int16_t replicas; // 0: the cluster's default, which it is set to
-    const struct mirror_setting *settings;
+    const struct client_setting *settings;
     uint32_t settings_n;
 };
 int mirror_create_topic(struct client *c, struct mirror_new_topic *t, bool dry_run);
 int mirror_add_partitions(struct client *c, const char *topic, int32_t count);
-int mirror_alter_topic(struct client *c, const char *topic, const struct mirror_setting *v, uint32_t n);
+int mirror_alter_topic(struct client *c, const char *topic, const struct client_setting *v, uint32_t n);
 // By its id, so that a repeated request cannot delete a successor.
 int mirror_delete_topic(struct client *c, const char *topic, const struct sl_uuid *id);
 

@@ -32,7 +32,7 @@ static void add_selected(struct session *s, const struct kp_metadata_response *m
 static int describe(struct session *s, bool source, struct arena *a, struct catalog *c)
 {
     struct mirror_names names = {.v = must_array(a, c->topics_n, sizeof(*names.v))};
-    mirror_topic_settings *found = must_array(a, c->topics_n, sizeof(*found));
+    config_list *found = must_array(a, c->topics_n, sizeof(*found));
     for (uint32_t i = 0; i < c->topics_n; i++)
         if (source ? c->topics[i].source : c->topics[i].target)
             names.v[names.n++] = c->topics[i].name;
@@ -65,8 +65,7 @@ int mirror_catalog_read(struct session *s, bool with_source, struct arena *a, st
     if (!rc)
         rc = describe(s, false, a, out);
     for (uint32_t i = 0; i < out->topics_n && !rc; i++) {
-        const mirror_setting_value *v =
-            mirror_find_setting(&out->topics[i].target_settings, MIRROR_TOPIC_KEY);
+        const config_entry *v = mirror_find_setting(&out->topics[i].target_settings, MIRROR_TOPIC_KEY);
         out->topics[i].mirrored = v && kp_str_eq(v->value, kp_str_of(s->cfg.name));
     }
     return rc ? rc : mirror_check_addresses(s, out);
@@ -105,7 +104,7 @@ bool mirror_settings_denied(const struct catalog_topic *t)
 // A service that hides a key gets the same treatment as one that hides all of them.
 static const char *wanted(const struct catalog_topic *t, const struct followed *f, struct arena *a)
 {
-    const mirror_setting_value *v = mirror_find_setting(&t->source_settings, f->key);
+    const config_entry *v = mirror_find_setting(&t->source_settings, f->key);
     if (!v)
         return !t->source_settings.error_code || mirror_settings_denied(t) ? f->unreadable : NULL;
     if (!f->inherited && !mirror_setting_is_own(v))
@@ -114,20 +113,20 @@ static const char *wanted(const struct catalog_topic *t, const struct followed *
 }
 
 uint32_t mirror_settings_wanted(const struct mirror_config *cfg, const struct catalog_topic *t,
-                                struct arena *a, struct mirror_setting **out)
+                                struct arena *a, struct client_setting **out)
 {
     uint32_t n = 0;
     *out = must_array(a, SL_ARRAY_LEN(FOLLOWED) + 1, sizeof(**out));
     if (!t->target)
-        (*out)[n++] = (struct mirror_setting){MIRROR_TOPIC_KEY, cfg->name};
+        (*out)[n++] = (struct client_setting){MIRROR_TOPIC_KEY, cfg->name};
     for (const struct followed *f = FOLLOWED; f < FOLLOWED + SL_ARRAY_LEN(FOLLOWED); f++) {
-        const mirror_setting_value *now = mirror_find_setting(&t->target_settings, f->key);
+        const config_entry *now = mirror_find_setting(&t->target_settings, f->key);
         const char *value = wanted(t, f, a);
         if (!value || mirror_list_has(cfg->settings_exclude, f->key) ||
             (f->unreadable && SL_CANARY(MIRROR_OWN_RETENTION)))
             continue;
         if (!now || !mirror_setting_is_own(now) || !kp_str_eq(now->value, kp_str_of(value)))
-            (*out)[n++] = (struct mirror_setting){f->key, value};
+            (*out)[n++] = (struct client_setting){f->key, value};
     }
     return n;
 }

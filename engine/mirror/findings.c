@@ -6,11 +6,10 @@
 #include "engine/mirror/compare_private.h"
 #include "proto/gen/describe_cluster_request.h"
 #include "proto/gen/describe_cluster_response.h"
-#include "proto/gen/describe_configs_request.h"
 #include "proto/gen/keys.h"
 
 #define METADATA_KEY "offset.metadata.max.bytes"
-enum { METADATA_DEFAULT = 4096, RESOURCE_BROKER = 4 };
+enum { METADATA_DEFAULT = 4096 };
 
 void mirror_find(struct comparison *c, enum mirror_finding_kind kind, const struct compared_topic *t,
                  const char *text)
@@ -199,19 +198,13 @@ void mirror_judge_topics(struct comparison *c)
 // The default stands in if the target does not tell.
 static int64_t metadata_limit(struct comparison *c)
 {
-    int32_t node = c->all.target.brokers->node_id;
-    struct kp_str key = KP_STR_LIT(METADATA_KEY);
-    struct kp_describe_configs_request_describe_configs_resource broker = {
-        .resource_type = RESOURCE_BROKER,
-        .resource_name = kp_str_of(mirror_text(c->a, "%d", node)),
-        .configuration_keys = &key,
-        .configuration_keys_n = 1};
-    struct kp_describe_configs_request req = {.resources = &broker, .resources_n = 1};
-    struct kp_describe_configs_response resp;
-    struct client_to to = {.route = CLIENT_NODE, .node = node, .no_retry = true};
-    if (client_ask(c->s->target, to, KEY_DESCRIBE_CONFIGS, &req, &resp, c->a) || resp.results_n != 1)
-        return METADATA_DEFAULT;
-    const mirror_setting_value *v = mirror_find_setting(resp.results, METADATA_KEY);
+    const struct client_to to = {
+        .route = CLIENT_NODE, .node = c->all.target.brokers->node_id, .no_retry = true};
+    config_list list;
+    (void)client_describe_configs(
+        c->s->target, (struct config_query){to, RESOURCE_BROKER, .keys = CONFIG_KEYS(METADATA_KEY)}, &list,
+        c->a);
+    const config_entry *v = mirror_find_setting(&list, METADATA_KEY);
     return v ? strtoll(mirror_text(c->a, "%.*s", v->value.n, v->value.p), NULL, 10) : METADATA_DEFAULT;
 }
 

@@ -4,6 +4,7 @@
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
+#include "engine/client/admin.h"
 #include "engine/client/pipeline.h"
 #include "engine/mirror/admin_private.h"
 #include "proto/gen/describe_groups_request.h"
@@ -14,7 +15,6 @@
 #include "proto/gen/offset_commit_request.h"
 #include "proto/gen/offset_commit_response.h"
 #include "proto/gen/offset_fetch_request.h"
-#include "proto/gen/offset_fetch_response.h"
 
 enum {
     GROUPS_PER_REQUEST = 200,
@@ -118,30 +118,6 @@ static const void *fetch_request(const struct job *j, group **v, uint32_t n)
     return req;
 }
 
-typedef struct kp_offset_fetch_response_offset_fetch_response_group fetched_group;
-typedef struct kp_offset_fetch_response_offset_fetch_response_topics fetched_topic;
-typedef struct kp_offset_fetch_response_offset_fetch_response_partitions fetched_partition;
-
-// The older versions have the same fields in other structs.
-static fetched_group as_batched(const struct kp_offset_fetch_response *r, struct arena *a)
-{
-    fetched_group g = {.topics = must_array(a, (size_t)r->topics_n, sizeof(*g.topics)),
-                       .topics_n = r->topics_n,
-                       .error_code = r->error_code};
-    for (int32_t t = 0; t < r->topics_n; t++) {
-        int32_t n = r->topics[t].partitions_n;
-        fetched_partition *v = must_array(a, (size_t)n, sizeof(*v));
-        g.topics[t] = (fetched_topic){.name = r->topics[t].name, .partitions = v, .partitions_n = n};
-        for (int32_t i = 0; i < n; i++) {
-            const struct kp_offset_fetch_response_offset_fetch_response_partition *p =
-                &r->topics[t].partitions[i];
-            v[i] = (fetched_partition){p->partition_index, p->committed_offset, p->committed_leader_epoch,
-                                       p->metadata, p->error_code};
-        }
-    }
-    return g;
-}
-
 static int compare_partitions(const void *x, const void *y)
 {
     const struct mirror_offset *a = x, *b = y;
@@ -190,7 +166,7 @@ static int16_t fetch_take(const struct job *j, const void *response, group *g)
     const struct kp_offset_fetch_response *r = response;
     struct kp_str name = kp_str_of(g->name);
     if (!j->batched)
-        return take_offsets(j, as_batched(r, j->arena), g);
+        return take_offsets(j, client_offsets_of(r, j->arena), g);
     for (int32_t i = 0; i < r->groups_n; i++)
         if (kp_str_eq(r->groups[i].group_id, name))
             return take_offsets(j, r->groups[i], g);

@@ -6,9 +6,6 @@
 #include "engine/base/sort.h"
 #include "engine/mirror/compare_private.h"
 #include "engine/mirror/offsets.h"
-#include "proto/gen/describe_log_dirs_request.h"
-#include "proto/gen/describe_log_dirs_response.h"
-#include "proto/gen/keys.h"
 
 #define RIGHTS_UNKNOWN INT32_MIN
 #define STATE_RIGHTS   (1u << ACL_READ | 1u << ACL_WRITE)
@@ -135,7 +132,7 @@ static void plan_topic(struct planning *p, const struct compared_topic *compared
     const struct catalog_topic *c = compared->both;
     uint32_t at = p->plan->topics_n++;
     struct mirror_plan_topic *out = &p->plan->topics[at];
-    struct mirror_setting *settings;
+    struct client_setting *settings;
     struct mirror_new_topic t = {
         .name = c->name, .partitions = c->source->partitions_n, .replicas = p->s.cfg.replicas};
     t.settings_n = mirror_settings_wanted(&p->s.cfg, c, p->a, &settings);
@@ -163,8 +160,7 @@ static void plan_topic(struct planning *p, const struct compared_topic *compared
 }
 
 // ---- disks -----------------------------------------------------------------------------------------------------------
-static void take_dir(struct planning *p, bool source,
-                     const struct kp_describe_log_dirs_response_describe_log_dirs_result *d)
+static void take_dir(struct planning *p, bool source, const log_dir *d)
 {
     for (int32_t i = 0; i < d->topics_n; i++) {
         const char *name = mirror_text(p->a, "%.*s", d->topics[i].name.n, d->topics[i].name.p);
@@ -187,15 +183,13 @@ static int64_t read_dirs(struct planning *p, bool source)
     const struct kp_metadata_response *m = source ? &p->now.all.source : &p->now.all.target;
     int64_t usable = 0;
     for (int32_t i = 0; i < m->brokers_n; i++) {
-        struct kp_describe_log_dirs_request req = {.topics_n = -1};
-        struct kp_describe_log_dirs_response resp;
+        log_dirs resp;
         struct client_to to = {.route = CLIENT_NODE, .node = m->brokers[i].node_id};
-        if (client_ask(source ? p->s.source : p->s.target, to, KEY_DESCRIBE_LOG_DIRS, &req, &resp, p->a) ||
+        if (client_describe_log_dirs(source ? p->s.source : p->s.target, to, true, &resp, p->a) ||
             resp.error_code || resp.results_n < 1)
             return -1;
         for (int32_t k = 0; k < resp.results_n; k++) {
-            const struct kp_describe_log_dirs_response_describe_log_dirs_result *d = &resp.results[k],
-                                                                                *first = resp.results;
+            const log_dir *d = &resp.results[k], *first = resp.results;
             while (first->total_bytes != d->total_bytes ||
                    llabs(first->usable_bytes - d->usable_bytes) > (64 << 20))
                 first++;

@@ -64,7 +64,7 @@ static int check_source(struct cutover *c)
 static int copy_settings(struct cutover *c, const struct compared_topic *t, const char **keeps)
 {
     static const char *const RETENTION[] = {"retention.ms", "retention.bytes", "cleanup.policy"};
-    struct mirror_setting *settings;
+    struct client_setting *settings;
     uint32_t n = mirror_settings_wanted(&c->s.cfg, t->both, &c->arena, &settings);
     const char *held = mirror_settings_hold(&c->s.cfg, t->both, &c->arena, settings, &n);
     for (size_t i = 0; i < SL_ARRAY_LEN(RETENTION); i++)
@@ -131,8 +131,7 @@ static int find_slowest(struct cutover *c, struct mirror_group_position *slowest
 static int64_t choose_start(struct cutover *c, const struct compared_part *p, const char *keeps,
                             const struct mirror_group_position *slowest)
 {
-    const mirror_setting_value *policy =
-        mirror_find_setting(&p->topic->both->target_settings, "cleanup.policy");
+    const config_entry *policy = mirror_find_setting(&p->topic->both->target_settings, "cleanup.policy");
     int64_t theirs = SL_MIN(p->source_start, p->copied_end), start = keeps ? p->start : theirs;
     // A topic that is only compacted refuses DeleteRecords.
     if (theirs <= p->start || (policy && kp_str_eq(policy->value, KP_STR_LIT("compact"))) ||
@@ -305,7 +304,7 @@ static int64_t wait_for_leader(struct cutover *c, const struct compared_part *p)
 
 static int open_topics(struct cutover *c)
 {
-    const struct mirror_setting promote = {MIRROR_TOPIC_KEY,
+    const struct client_setting promote = {MIRROR_TOPIC_KEY,
                                            mirror_text(&c->arena, MIRROR_PROMOTE "%s", c->s.cfg.name)};
     int rc = write_cuts(c, false);
     for (const struct compared_topic *t = c->now.topics; t < c->now.topics + c->now.topics_n && !rc; t++) {

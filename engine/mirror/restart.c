@@ -9,7 +9,7 @@ static int describe(struct client *target, const char *name, struct arena *a, st
 {
     struct mirror_names names = {.v = &name, .n = 1};
     struct kp_metadata_response m;
-    mirror_topic_settings now;
+    config_list now;
     int rc = mirror_metadata(target, (struct client_to){0}, &names, &m, a);
     if (!rc)
         rc = mirror_describe(target, &names, &now, a);
@@ -23,13 +23,13 @@ static int describe(struct client *target, const char *name, struct arena *a, st
                               (int16_t)(t->error_code ? t->error_code : now.error_code), KP_STR_NULL);
     if (!mirror_find_setting(&now, MIRROR_TOPIC_KEY) || t->partitions_n < 1)
         return client_fail(target, -EINVAL, "topic %s is not a mirror topic, and stays as it is", name);
-    struct mirror_setting *own = must_array(a, (size_t)now.configs_n, sizeof(*own));
+    struct client_setting *own = must_array(a, (size_t)now.configs_n, sizeof(*own));
     *id = t->topic_id;
     *out = (struct mirror_new_topic){
         .name = name, .partitions = 1, .replicas = (int16_t)t->partitions->replica_nodes_n, .settings = own};
-    for (const mirror_setting_value *v = now.configs; v < now.configs + now.configs_n; v++)
+    for (const config_entry *v = now.configs; v < now.configs + now.configs_n; v++)
         if (mirror_setting_is_own(v) && v->value.n >= 0)
-            own[out->settings_n++] = (struct mirror_setting){mirror_text(a, "%.*s", v->name.n, v->name.p),
+            own[out->settings_n++] = (struct client_setting){mirror_text(a, "%.*s", v->name.n, v->name.p),
                                                              mirror_text(a, "%.*s", v->value.n, v->value.p)};
     return 0;
 }

@@ -20,15 +20,15 @@ static const struct limit {
 struct holding {
     const struct catalog_topic *topic;
     struct arena *arena;
-    struct mirror_setting *v;
+    struct client_setting *v;
     uint32_t n;
     const char *held;
 };
 
 // "": it is not known.
-static const char *value_in(const mirror_topic_settings *settings, const char *key, struct arena *a)
+static const char *value_in(const config_list *settings, const char *key, struct arena *a)
 {
-    const mirror_setting_value *v = mirror_find_setting(settings, key);
+    const config_entry *v = mirror_find_setting(settings, key);
     return v ? mirror_text(a, "%.*s", v->value.n, v->value.p) : "";
 }
 
@@ -65,7 +65,7 @@ static void hold(struct holding *h, const char *key, const char *value)
     if (i < h->n)
         h->v[i] = h->v[--h->n];
     if (strcmp(value, current(h, key)) != 0)
-        h->v[h->n++] = (struct mirror_setting){key, value};
+        h->v[h->n++] = (struct client_setting){key, value};
 }
 
 // Whether the copy has a limit that does not follow the source, and so cannot be lifted during the delay.
@@ -75,7 +75,7 @@ static bool has_own_limit(const struct mirror_config *cfg, const struct holding 
 }
 
 const char *mirror_settings_hold(const struct mirror_config *cfg, const struct catalog_topic *t,
-                                 struct arena *a, struct mirror_setting *v, uint32_t *n)
+                                 struct arena *a, struct client_setting *v, uint32_t *n)
 {
     struct holding h = {.topic = t, .arena = a, .v = v, .n = *n, .held = ""};
     if (!t->target || !cfg->retention_delay_ms)
@@ -100,7 +100,7 @@ const char *mirror_settings_hold(const struct mirror_config *cfg, const struct c
     return *h.held ? h.held : NULL;
 }
 
-int64_t mirror_tombstones_ms(const mirror_topic_settings *settings, struct arena *a)
+int64_t mirror_tombstones_ms(const config_list *settings, struct arena *a)
 {
     return strstr(value_in(settings, POLICY, a), "compact")
                ? amount(value_in(settings, "delete.retention.ms", a))

@@ -37,7 +37,7 @@ int mirror_of_target(struct session *s, int rc);
 struct catalog_topic {
     const char *name;
     const mirror_topic_metadata *source, *target; // NULL: that cluster has no such topic
-    mirror_topic_settings source_settings, target_settings;
+    config_list source_settings, target_settings;
     bool mirrored; // the target's topic has this mirror's name
 };
 struct catalog {
@@ -53,7 +53,7 @@ bool mirror_selects_topic(const struct mirror_config *cfg, const char *name);
 bool mirror_settings_denied(const struct catalog_topic *t);
 // The settings that the target's topic needs and does not have; all of them for a topic that is to be created, sluice.mirror included.
 uint32_t mirror_settings_wanted(const struct mirror_config *cfg, const struct catalog_topic *t,
-                                struct arena *a, struct mirror_setting **out);
+                                struct arena *a, struct client_setting **out);
 
 // False: the target's topic has no pin yet.
 bool mirror_pin_of(const struct session *s, const struct sl_uuid *id, struct arena *a,
@@ -81,9 +81,9 @@ const char *mirror_transaction_text(const struct client_part *stable, const char
 // Changes a result of mirror_settings_wanted so that the copy removes no record sooner than now. Returns the settings that it holds
 // back, as "KEY=VALUE KEY=VALUE"; NULL if there are none, or no delay.
 const char *mirror_settings_hold(const struct mirror_config *cfg, const struct catalog_topic *t,
-                                 struct arena *a, struct mirror_setting *v, uint32_t *n);
+                                 struct arena *a, struct client_setting *v, uint32_t *n);
 // How long compaction keeps a topic's tombstones. INT64_MAX: it is not compacted, or that is not known.
-int64_t mirror_tombstones_ms(const mirror_topic_settings *settings, struct arena *a);
+int64_t mirror_tombstones_ms(const config_list *settings, struct arena *a);
 // A plan's warning about a topic, or NULL. `bytes`: of all topics that are to be copied; -1: not known.
 const char *mirror_topic_advice(const struct mirror_config *cfg, const struct catalog_topic *t, int64_t bytes,
                                 struct arena *a);

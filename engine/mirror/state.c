@@ -115,7 +115,7 @@ void mirror_state_drop(const struct state *s, struct state_changes *changes, con
 int mirror_state_create(struct state *s, int16_t replicas)
 {
     // Short segments keep the part that is not compacted yet small, which every reader of the status has to read.
-    static const struct mirror_setting settings[] = {
+    static const struct client_setting settings[] = {
         {"cleanup.policy", "compact"},        {"segment.ms", "120000"},
         {"segment.bytes", "16777216"},        {"max.message.bytes", "16777216"},
         {"min.cleanable.dirty.ratio", "0.1"}, {"min.compaction.lag.ms", "0"}};

@@ -146,7 +146,7 @@ static enum mirror_problem source_refuses(struct mirror *m, const struct catalog
 
 static enum mirror_problem create(struct mirror *m, const struct catalog_topic *c, struct arena *a)
 {
-    struct mirror_setting *settings;
+    struct client_setting *settings;
     struct mirror_new_topic t = {
         .name = c->name, .partitions = c->source->partitions_n, .replicas = m->s.cfg.replicas};
     if (c->source->error_code)
@@ -166,8 +166,8 @@ static enum mirror_problem create(struct mirror *m, const struct catalog_topic *
 
 static void note_compaction(struct topic *t, const struct catalog_topic *c, struct arena *a)
 {
-    const mirror_setting_value *policy = mirror_find_setting(&c->source_settings, "cleanup.policy");
-    const mirror_setting_value *ms = mirror_find_setting(&c->source_settings, "delete.retention.ms");
+    const config_entry *policy = mirror_find_setting(&c->source_settings, "cleanup.policy");
+    const config_entry *ms = mirror_find_setting(&c->source_settings, "delete.retention.ms");
     if (policy)
         t->compacted = strstr(mirror_text(a, "%.*s", policy->value.n, policy->value.p), "compact") != NULL;
     if (ms)
@@ -202,7 +202,7 @@ static int time_held(struct mirror *m, const struct catalog_topic *c, const char
 
 static enum mirror_problem follow_settings(struct mirror *m, const struct catalog_topic *c, struct arena *a)
 {
-    struct mirror_setting *settings;
+    struct client_setting *settings;
     uint32_t n = mirror_settings_wanted(&m->s.cfg, c, a, &settings);
     const char *held = mirror_settings_hold(&m->s.cfg, c, a, settings, &n);
     int64_t left_ms;

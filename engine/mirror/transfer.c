@@ -40,8 +40,7 @@ static struct mirror_copied *result_of(struct transfer *x, const char *topic)
 static bool is_overdue(struct transfer *x, const struct catalog_topic *t, const struct sl_uuid *id)
 {
     const struct state_entry *cut = mirror_state_find(&x->s.state, mirror_key(&x->arena, "cut", id, NULL));
-    const mirror_topic_settings *origin =
-        x->direction == MIRROR_FETCHED ? &t->source_settings : &t->target_settings;
+    const config_list *origin = x->direction == MIRROR_FETCHED ? &t->source_settings : &t->target_settings;
     return cut && cut->time_ms <= reactor_wall_ms(x->s.r) - mirror_tombstones_ms(origin, &x->arena);
 }
 

@@ -5,39 +5,22 @@
 #include <stdio.h>
 
 #include "engine/base/must.h"
+#include "engine/client/admin.h"
 #include "engine/config/mirror_setting.h"
 #include "engine/config/registry_setting.h"
-#include "proto/gen/create_topics_request.h"
-#include "proto/gen/create_topics_response.h"
-#include "proto/gen/describe_configs_request.h"
-#include "proto/gen/describe_configs_response.h"
-#include "proto/gen/incremental_alter_configs_request.h"
-#include "proto/gen/incremental_alter_configs_response.h"
 #include "proto/gen/keys.h"
 #include "proto/gen/metadata_request.h"
 #include "proto/gen/metadata_response.h"
 
-enum {
-    RESOURCE_TOPIC = 2,
-    SOURCE_TOPIC = 1,
-    REPLICAS = 3,
-    KAFKA_BATCH_MAX = 1048588,
-    KAFKA_TOMBSTONE_MS = 86400000
-};
-
-typedef struct kp_describe_configs_response_describe_configs_result described;
-
-struct setting {
-    const char *key, *value;
-};
+enum { REPLICAS = 3, KAFKA_BATCH_MAX = 1048588, KAFKA_TOMBSTONE_MS = 86400000 };
 
 // R5. The last is left out where it would stop all changes while one broker is down.
-static const struct setting SETTINGS[] = {{REGISTRY_TOPIC_KEY, REGISTRY_OWNS},
-                                          {"cleanup.policy", "compact"},
-                                          {"unclean.leader.election.enable", "false"},
-                                          {"max.message.bytes", "8388608"},
-                                          {"min.insync.replicas", "2"}};
-static const struct setting *const MIN_INSYNC = &SETTINGS[SL_ARRAY_LEN(SETTINGS) - 1];
+static const struct client_setting SETTINGS[] = {{REGISTRY_TOPIC_KEY, REGISTRY_OWNS},
+                                                 {"cleanup.policy", "compact"},
+                                                 {"unclean.leader.election.enable", "false"},
+                                                 {"max.message.bytes", "8388608"},
+                                                 {"min.insync.replicas", "2"}};
+static const struct client_setting *const MIN_INSYNC = &SETTINGS[SL_ARRAY_LEN(SETTINGS) - 1];
 
 static const struct client_to CONTROLLER = {.route = CLIENT_CONTROLLER};
 
@@ -59,27 +42,14 @@ int registry_topic_error(struct client *c, const char *doing, const char *topic,
 // ---- creating --------------------------------------------------------------------------------------------------------
 static int create(struct client *c, const char *topic, int16_t replicas, bool validate_only)
 {
-    struct kp_create_topics_request_creatable_topic_config configs[SL_ARRAY_LEN(SETTINGS)];
-    struct kp_create_topics_request_creatable_topic made = {.name = kp_str_of(topic),
-                                                            .num_partitions = 1,
-                                                            .replication_factor = replicas,
-                                                            .configs = configs,
-                                                            .configs_n = (int32_t)SL_ARRAY_LEN(SETTINGS) -
-                                                                         (replicas < REPLICAS)};
-    struct kp_create_topics_request req = {
-        .topics = &made, .topics_n = 1, .timeout_ms = REQUEST_MS, .validate_only = validate_only};
-    struct kp_create_topics_response resp;
+    uint32_t n = validate_only ? 0 : SL_ARRAY_LEN(SETTINGS) - (replicas < REPLICAS);
+    created_topic r;
     struct arena a;
-    for (size_t i = 0; i < SL_ARRAY_LEN(SETTINGS); i++)
-        configs[i] = (struct kp_create_topics_request_creatable_topic_config){kp_str_of(SETTINGS[i].key),
-                                                                              kp_str_of(SETTINGS[i].value)};
-    if (validate_only)
-        made.configs_n = 0;
     arena_init(&a, 0);
-    int rc = client_ask(c, CONTROLLER, KEY_CREATE_TOPICS, &req, &resp, &a);
-    if (!rc && resp.topics_n == 1)
-        rc = registry_topic_error(c, "creating", topic, resp.topics[0].error_code,
-                                  resp.topics[0].error_message);
+    int rc = client_create_topic(c, client_new_topic(topic, 1, replicas, SETTINGS, n, &a), REQUEST_MS,
+                                 validate_only, &r, &a);
+    if (!rc)
+        rc = registry_topic_error(c, "creating", topic, r.error_code, r.error_message);
     arena_free(&a);
     return rc;
 }
@@ -151,30 +121,26 @@ int registry_topic_find(struct registry *g, struct registry_topic *out)
 
 // ---- settings --------------------------------------------------------------------------------------------------------
 // "" if the topic has no such setting.
-static const char *value_of(const described *d, const char *key, struct arena *a)
+static const char *value_of(const config_list *d, const char *key, struct arena *a)
 {
-    for (int32_t i = 0; i < d->configs_n; i++)
-        if (kp_str_eq(d->configs[i].name, kp_str_of(key)) && d->configs[i].value.n > 0)
-            return must_have(arena_strndup(a, d->configs[i].value.p, (size_t)d->configs[i].value.n));
-    return "";
+    struct kp_str value = config_list_value(d, key);
+    return value.n > 0 ? must_have(arena_strndup(a, value.p, (size_t)value.n)) : "";
 }
 
-static bool is_own(const described *d, const char *key)
+static bool is_own(const config_list *d, const char *key)
 {
-    for (int32_t i = 0; i < d->configs_n; i++)
-        if (kp_str_eq(d->configs[i].name, kp_str_of(key)))
-            return d->configs[i].config_source == SOURCE_TOPIC;
-    return false;
+    const config_entry *e = config_list_find(d, key);
+    return e && e->config_source == SOURCE_TOPIC;
 }
 
-static int64_t number_of(const described *d, const char *key, int64_t none, struct arena *a)
+static int64_t number_of(const config_list *d, const char *key, int64_t none, struct arena *a)
 {
     const char *text = value_of(d, key, a);
     return *text ? strtoll(text, NULL, 10) : none;
 }
 
 // The broker enforces the rest of R5 for a reserved topic.
-static const char *why_read_only(const struct registry_topic *t, const described *d, bool conditional,
+static const char *why_read_only(const struct registry_topic *t, const config_list *d, bool conditional,
                                  struct arena *a)
 {
     if (!conditional)
@@ -192,8 +158,8 @@ static const char *why_read_only(const struct registry_topic *t, const described
     return NULL;
 }
 
-static void take_settings(struct registry *g, struct registry_topic *t, const described *d, bool conditional,
-                          struct arena *a)
+static void take_settings(struct registry *g, struct registry_topic *t, const config_list *d,
+                          bool conditional, struct arena *a)
 {
     t->owned = *value_of(d, REGISTRY_TOPIC_KEY, a);
     t->mirrored = *value_of(d, MIRROR_TOPIC_KEY, a);
@@ -212,49 +178,35 @@ static void take_settings(struct registry *g, struct registry_topic *t, const de
 
 int registry_topic_inspect(struct registry *g, struct registry_topic *t)
 {
-    struct kp_describe_configs_request_describe_configs_resource topic = {.resource_type = RESOURCE_TOPIC,
-                                                                          .resource_name =
-                                                                              kp_str_of(g->cfg.topic),
-                                                                          .configuration_keys_n = -1};
-    struct kp_describe_configs_request req = {.resources = &topic, .resources_n = 1};
-    struct kp_describe_configs_response resp;
+    config_list d;
     struct client_to leader = {.route = CLIENT_NODE, .node = t->leader, .no_retry = true};
     struct arena a;
     int version = client_version(g->reader, leader, KEY_APPEND_AT);
     if (version < 0 && version != -EPROTONOSUPPORT)
         return version;
     arena_init(&a, 0);
-    int rc = client_ask(g->reader, leader, KEY_DESCRIBE_CONFIGS, &req, &resp, &a);
-    if (!rc && resp.results_n != 1)
+    int rc = client_describe_configs(g->reader, (struct config_query){leader, RESOURCE_TOPIC, g->cfg.topic},
+                                     &d, &a);
+    if (!rc && d.resource_type == RESOURCE_MISSING)
         rc = client_fail(g->reader, -EPROTO, "the response to DescribeConfigs lacks topic %s", g->cfg.topic);
-    if (!rc && kerr_retriable(resp.results->error_code))
-        rc = registry_topic_error(g->reader, "describing", g->cfg.topic, resp.results->error_code,
-                                  KP_STR_NULL);
+    if (!rc && kerr_retriable(d.error_code))
+        rc = registry_topic_error(g->reader, "describing", g->cfg.topic, d.error_code, KP_STR_NULL);
     if (!rc)
-        take_settings(g, t, resp.results, version >= 0, &a);
+        take_settings(g, t, &d, version >= 0, &a);
     arena_free(&a);
     return rc;
 }
 
-static int alter(struct registry *g, const struct setting *settings, size_t n)
+static int alter(struct registry *g, const struct client_setting *settings, size_t n)
 {
-    struct kp_incremental_alter_configs_request_alterable_config configs[SL_ARRAY_LEN(SETTINGS)];
-    struct kp_incremental_alter_configs_request_alter_configs_resource topic = {
-        .resource_type = RESOURCE_TOPIC,
-        .resource_name = kp_str_of(g->cfg.topic),
-        .configs = configs,
-        .configs_n = (int32_t)n};
-    struct kp_incremental_alter_configs_request req = {.resources = &topic, .resources_n = 1};
-    struct kp_incremental_alter_configs_response resp;
+    const struct config_change change = {CONTROLLER, RESOURCE_TOPIC, g->cfg.topic, settings, (uint32_t)n};
+    alter_result r;
     struct arena a;
-    for (size_t i = 0; i < n; i++)
-        configs[i] = (struct kp_incremental_alter_configs_request_alterable_config){
-            .name = kp_str_of(settings[i].key), .value = kp_str_of(settings[i].value)};
     arena_init(&a, 0);
-    int rc = client_ask(g->writer, CONTROLLER, KEY_INCREMENTAL_ALTER_CONFIGS, &req, &resp, &a);
-    if (!rc && resp.responses_n == 1)
-        rc = registry_topic_error(g->writer, "changing the settings of", g->cfg.topic,
-                                  resp.responses->error_code, resp.responses->error_message);
+    int rc = client_alter_configs(g->writer, change, &r, &a);
+    if (!rc)
+        rc = registry_topic_error(g->writer, "changing the settings of", g->cfg.topic, r.error_code,
+                                  r.error_message);
     arena_free(&a);
     return rc;
 }
@@ -271,5 +223,5 @@ int registry_topic_raise_min_insync(struct registry *g)
 
 int registry_topic_release(struct registry *g)
 {
-    return alter(g, &(struct setting){REGISTRY_TOPIC_KEY, REGISTRY_RELEASE}, 1);
+    return alter(g, &(struct client_setting){REGISTRY_TOPIC_KEY, REGISTRY_RELEASE}, 1);
 }

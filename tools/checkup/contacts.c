@@ -6,7 +6,6 @@
 #include "engine/base/must.h"
 #include "proto/checkup.h"
 #include "proto/gen/describe_cluster_request.h"
-#include "proto/gen/describe_configs_request.h"
 #include "proto/gen/metadata_request.h"
 
 enum { TIMEOUT_MS = 5000, FENCED_TIMEOUT_MS = 2000 }; // a fenced broker can only add the reason
@@ -189,16 +188,15 @@ static void report_fiber(void *arg)
 {
     struct contact *to = arg;
     const struct checkup *k = to->prober->k;
-    struct kp_str keys[] = {KP_STR_LIT(KP_HEALTH), KP_STR_LIT(KEY_OF_EVERY_RELEASE)};
-    struct kp_describe_configs_request_describe_configs_resource broker = {
-        RESOURCE_BROKER, kp_str_of(checkup_text(k, "%d", to->id)), keys, SL_ARRAY_LEN(keys)};
-    const struct kp_describe_configs_request req = {.resources = &broker, .resources_n = 1};
-    struct kp_describe_configs_response resp;
-    int rc = contact_ask(to, KEY_DESCRIBE_CONFIGS, &req, &resp);
+    const struct config_query q = {{.node = to->id, .no_retry = true},
+                                   RESOURCE_BROKER,
+                                   .keys = CONFIG_KEYS(KP_HEALTH, KEY_OF_EVERY_RELEASE)};
+    config_list report;
+    int rc = client_describe_configs(to->client, q, &report, k->arena);
     if (rc && rc != -EPROTONOSUPPORT) {
         fail(to, rc, client_error(to->client));
-    } else if (!rc && resp.results_n == 1 && !resp.results->error_code) {
-        to->visit.report = *resp.results;
+    } else if (!report.error_code) {
+        to->visit.report = report;
         take_report(k, &to->visit);
     }
     fiber_wait_done(&to->prober->visits);

@@ -3,12 +3,10 @@
 #ifndef SLUICE_TOOLS_CHECKUP_PROBER_PRIVATE_H
 #define SLUICE_TOOLS_CHECKUP_PROBER_PRIVATE_H
 
+#include "engine/client/admin.h"
 #include "engine/io/fiber.h"
-#include "proto/gen/describe_configs_response.h"
 #include "proto/gen/keys.h"
 #include "tools/checkup/prober.h"
-
-enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 };
 
 typedef struct kp_describe_cluster_response_describe_cluster_broker listed_broker;
 
@@ -26,7 +24,7 @@ struct contact {
         int rc;
         const char *error; // NULL: it responds
         struct kp_describe_cluster_response cluster;
-        struct kp_describe_configs_response_describe_configs_result report;
+        config_list report;
         const char *version;  // NULL: not known
         int64_t metadata_end; // 0: it gave no report
         bool listed;

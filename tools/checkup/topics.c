@@ -8,13 +8,8 @@
 #include "proto/checkup.h"
 #include "proto/gen/describe_acls_request.h"
 #include "proto/gen/describe_acls_response.h"
-#include "proto/gen/describe_configs_request.h"
-#include "proto/gen/describe_log_dirs_request.h"
-#include "proto/gen/describe_log_dirs_response.h"
 #include "proto/gen/list_partition_reassignments_request.h"
 #include "proto/gen/metadata_request.h"
-
-enum { SLICE = 500 }; // topics of one DescribeConfigs
 
 #define MIN_ISR "min.insync.replicas"
 
@@ -66,8 +61,9 @@ static bool is_hidden(struct contact *to, struct kp_str name)
 // DescribeLogDirs names every topic on a broker, whatever the topics' ACLs are.
 static bool stores_no_hidden_topic(struct contact *to)
 {
-    struct kp_describe_log_dirs_response resp;
-    if (contact_ask(to, KEY_DESCRIBE_LOG_DIRS, &(struct kp_describe_log_dirs_request){.topics_n = -1}, &resp))
+    log_dirs resp;
+    if (client_describe_log_dirs(to->client, (struct client_to){.no_retry = true}, true, &resp,
+                                 to->prober->k->arena))
         return false;
     for (int32_t d = 0; d < resp.results_n; d++)
         for (int32_t t = 0; t < resp.results[d].topics_n; t++)
@@ -99,38 +95,29 @@ static bool needs_min_isr(const topic *t, bool thorough)
     return false;
 }
 
-static void take_min_isr(struct checkup *k,
-                         const struct kp_describe_configs_response_describe_configs_result *r)
+static void take_min_isr(struct checkup *k, const config_list *r)
 {
     int32_t at = topic_index(k, r->resource_name);
-    for (int32_t i = 0; at >= 0 && i < r->configs_n; i++) {
-        struct kp_str value = r->configs[i].value;
-        if (value.n <= 0 || !kp_str_eq(r->configs[i].name, KP_STR_LIT(MIN_ISR)))
-            continue;
-        long n = strtol(checkup_text(k, "%.*s", value.n, value.p), NULL, 10);
-        k->min_isr[at] = n > 0 && n <= INT32_MAX ? (int32_t)n : 0;
-    }
+    struct kp_str value = config_list_value(r, MIN_ISR);
+    if (at < 0 || value.n <= 0)
+        return;
+    long n = strtol(checkup_text(k, "%.*s", value.n, value.p), NULL, 10);
+    k->min_isr[at] = n > 0 && n <= INT32_MAX ? (int32_t)n : 0;
 }
 
 static void ask_min_isr(struct contact *source, bool thorough)
 {
     struct checkup *k = source->prober->k;
-    struct kp_str keys[] = {KP_STR_LIT(KP_HEALTH), KP_STR_LIT(MIN_ISR)};
-    struct kp_describe_configs_request req = {.resources =
-                                                  must_array(k->arena, SLICE, sizeof(*req.resources))};
+    config_list *topics = must_array(k->arena, (size_t)k->metadata.topics_n, sizeof(*topics));
+    uint32_t n = 0;
     k->min_isr = must_array(k->arena, (size_t)k->metadata.topics_n, sizeof(*k->min_isr));
-    for (int32_t t = 0; t < k->metadata.topics_n;) {
-        struct kp_describe_configs_response resp;
-        for (req.resources_n = 0; t < k->metadata.topics_n && req.resources_n < SLICE; t++)
-            if (needs_min_isr(&k->metadata.topics[t], thorough))
-                req.resources[req.resources_n++] =
-                    (struct kp_describe_configs_request_describe_configs_resource){
-                        RESOURCE_TOPIC, k->metadata.topics[t].name, keys, SL_ARRAY_LEN(keys)};
-        if (!req.resources_n || contact_ask(source, KEY_DESCRIBE_CONFIGS, &req, &resp))
-            return;
-        for (int32_t i = 0; i < resp.results_n; i++)
-            take_min_isr(k, &resp.results[i]);
-    }
+    for (int32_t t = 0; t < k->metadata.topics_n; t++)
+        if (needs_min_isr(&k->metadata.topics[t], thorough))
+            topics[n++].resource_name = k->metadata.topics[t].name;
+    (void)client_describe_topics(source->client, (struct client_to){.no_retry = true},
+                                 CONFIG_KEYS(KP_HEALTH, MIN_ISR), topics, n, k->arena);
+    for (uint32_t i = 0; i < n; i++)
+        take_min_isr(k, &topics[i]);
 }
 
 // ---- reassignments ----------------------------------------------------------------------------------------------------

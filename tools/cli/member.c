@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/client/admin.h"
 #include "engine/client/membership.h"
 #include "engine/client/parts.h"
 #include "proto/gen/heartbeat_response.h"
@@ -12,8 +13,6 @@
 #include "proto/gen/leave_group_request.h"
 #include "proto/gen/leave_group_response.h"
 #include "proto/gen/offset_commit_response.h"
-#include "proto/gen/offset_fetch_request.h"
-#include "proto/gen/offset_fetch_response.h"
 #include "proto/gen/sync_group_response.h"
 #include "tools/cli/signals.h"
 
@@ -118,9 +117,8 @@ static int get_assignment(struct member *m, struct kp_consumer_protocol_assignme
 // ---- offsets ----------------------------------------------------------------------------------------------------------
 static int load_committed(struct member *m, struct reader *r)
 {
-    struct kp_offset_fetch_request q = {.group_id = kp_str_of(m->self.group), .topics_n = -1};
-    struct kp_offset_fetch_response f;
-    int rc = ask(m, KEY_OFFSET_FETCH, 8, &q, &f);
+    fetched_group f;
+    int rc = client_fetch_offsets(m->c->client, m->to, kp_str_of(m->self.group), &f, &m->arena);
     if (rc || f.error_code)
         return rc ? rc : refused(m, f.error_code);
     for (int32_t t = 0; t < f.topics_n; t++)

@@ -7,12 +7,11 @@
 #include "engine/auth/acl.h"
 #include "engine/auth/sasl/jaas.h"
 #include "engine/base/must.h"
+#include "engine/client/admin.h"
 #include "engine/http/client.h"
 #include "engine/httpd/head.h"
 #include "proto/gen/describe_cluster_request.h"
 #include "proto/gen/describe_cluster_response.h"
-#include "proto/gen/describe_configs_request.h"
-#include "proto/gen/describe_configs_response.h"
 #include "proto/gen/keys.h"
 #include "tools/cli/commands/topic.h"
 
@@ -96,26 +95,15 @@ struct advertised {
 
 static struct advertised ask_broker(struct cli *c, int32_t node)
 {
-    char id[16];
-    (void)snprintf(id, sizeof(id), "%d", node);
-    struct kp_str keys[] = {KP_STR_LIT("sluice.registry.listener"), KP_STR_LIT("sluice.registry.ssl.enable")};
-    struct kp_describe_configs_request_describe_configs_resource broker = {.resource_type = RESOURCE_BROKER,
-                                                                           .resource_name = kp_str_of(id),
-                                                                           .configuration_keys = keys,
-                                                                           .configuration_keys_n = 2};
-    struct kp_describe_configs_request q = {.resources = &broker, .resources_n = 1};
-    struct kp_describe_configs_response m;
-    struct advertised found = {0};
-    if (client_ask(c->client, (struct client_to){.route = CLIENT_NODE, .node = node, .no_retry = true},
-                   KEY_DESCRIBE_CONFIGS, &q, &m, &c->arena))
+    const struct config_query q = {{.route = CLIENT_NODE, .node = node, .no_retry = true},
+                                   RESOURCE_BROKER,
+                                   .keys =
+                                       CONFIG_KEYS("sluice.registry.listener", "sluice.registry.ssl.enable")};
+    config_list list;
+    if (client_describe_configs(c->client, q, &list, &c->arena))
         return (struct advertised){.listener = ""};
-    for (int32_t i = 0; m.results_n && i < m.results->configs_n; i++) {
-        if (kp_str_eq(m.results->configs[i].name, keys[0]))
-            found.listener = cli_text(c, m.results->configs[i].value);
-        else
-            found.tls = kp_str_eq(m.results->configs[i].value, KP_STR_LIT("true"));
-    }
-    return found;
+    return (struct advertised){.listener = cli_text(c, config_list_value(&list, q.keys[0])),
+                               .tls = kp_str_eq(config_list_value(&list, q.keys[1]), KP_STR_LIT("true"))};
 }
 
 static bool is_local(const char *address)

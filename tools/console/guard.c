@@ -7,10 +7,10 @@
 
 #include "engine/base/must.h"
 #include "engine/base/units.h"
+#include "engine/client/admin.h"
 #include "engine/client/reset.h"
 #include "proto/gen/create_acls_request.h"
 #include "proto/gen/create_partitions_request.h"
-#include "proto/gen/create_topics_request.h"
 #include "proto/gen/delete_acls_request.h"
 #include "proto/gen/delete_records_request.h"
 #include "proto/gen/delete_topics_request.h"
@@ -19,7 +19,7 @@
 #include "proto/gen/offset_commit_request.h"
 #include "proto/internal_json.h"
 
-enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, ACL_ANY = 1, PATTERN_LITERAL = 3, PATTERN_PREFIXED = 4 };
+enum { ACL_ANY = 1, PATTERN_LITERAL = 3, PATTERN_PREFIXED = 4 };
 
 static const char *text_of(struct exchange *x, struct kp_str s)
 {

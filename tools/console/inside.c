@@ -6,8 +6,7 @@
 #include <stdlib.h>
 
 #include "engine/client/activity.h"
-#include "proto/gen/describe_log_dirs_request.h"
-#include "proto/gen/describe_log_dirs_response.h"
+#include "engine/client/admin.h"
 #include "proto/gen/keys.h"
 
 enum measure { RATE, LEVEL, MEAN, P50, P99 };
@@ -169,12 +168,11 @@ static struct inside *sample_other(struct console *k, const struct broker_activi
 // The broker decides: it names its directories to who may describe the cluster.
 static bool may_look(struct exchange *x)
 {
-    struct kp_describe_log_dirs_request q = {0};
-    struct kp_describe_log_dirs_response m;
+    log_dirs m;
     if (!x->k->inside)
         x_refuse(x, 404,
                  "This page requires the console that is embedded in a broker: set sluice.console.listener.");
-    else if (client_ask(x->view->client, (struct client_to){0}, KEY_DESCRIBE_LOG_DIRS, &q, &m, &x->arena))
+    else if (client_describe_log_dirs(x->view->client, (struct client_to){0}, false, &m, &x->arena))
         x_lost(x);
     else if (m.error_code)
         x_refuse(x, 403, CONSOLE_NEEDS_DESCRIBE);

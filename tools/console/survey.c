@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "engine/client/admin.h"
 #include "engine/client/parts.h"
 #include "engine/base/lag.h"
 #include "engine/base/must.h"
@@ -14,7 +15,6 @@
 #include "proto/gen/describe_groups_request.h"
 #include "proto/gen/describe_groups_response.h"
 #include "proto/gen/describe_log_dirs_request.h"
-#include "proto/gen/describe_log_dirs_response.h"
 #include "proto/gen/keys.h"
 #include "proto/gen/list_groups_request.h"
 #include "proto/gen/list_groups_response.h"
@@ -22,8 +22,6 @@
 #include "proto/gen/list_offsets_response.h"
 #include "proto/gen/metadata_request.h"
 #include "proto/gen/metadata_response.h"
-#include "proto/gen/offset_fetch_request.h"
-#include "proto/gen/offset_fetch_response.h"
 #include "proto/remote_dir.h"
 #include "tools/console/console_private.h"
 
@@ -81,6 +79,13 @@ static bool among(const int32_t *ids, int32_t n, int32_t id)
 }
 
 // A broker that did not answer is not waited for again.
+static bool responded(struct taking *k, struct survey_node *n, int rc)
+{
+    if (rc && rc != -EINVAL && rc != -EPROTONOSUPPORT)
+        n->error = keep(k->s, kp_str_of(client_error(k->client))).p;
+    return !rc;
+}
+
 static bool ask_node(struct taking *k, struct survey_node *n, int16_t api, int16_t below, const void *req,
                      void *resp)
 {
@@ -88,10 +93,7 @@ static bool ask_node(struct taking *k, struct survey_node *n, int16_t api, int16
         return false;
     arena_reset(&k->answer);
     struct client_to to = {.route = CLIENT_NODE, .node = n->id, .below = below};
-    int rc = client_ask(k->client, to, api, req, resp, &k->answer);
-    if (rc && rc != -EINVAL && rc != -EPROTONOSUPPORT)
-        n->error = keep(k->s, kp_str_of(client_error(k->client))).p;
-    return !rc;
+    return responded(k, n, client_ask(k->client, to, api, req, resp, &k->answer));
 }
 
 // ---- metadata ---------------------------------------------------------------------------------------------------------
@@ -219,8 +221,7 @@ static void add_offset(struct survey_group *g, struct survey_topic *t, int32_t p
     g->offsets[g->offsets_n++] = (struct survey_offset){t, partition, offset};
 }
 
-static void take_offsets(struct survey *s,
-                         const struct kp_offset_fetch_response_offset_fetch_response_group *m)
+static void take_offsets(struct survey *s, const fetched_group *m)
 {
     struct survey_group *g = m->error_code ? NULL : survey_group(s, m->group_id);
     if (!g)
@@ -237,19 +238,16 @@ static void take_offsets(struct survey *s,
 
 static void ask_offsets(struct taking *k, struct survey_node *n)
 {
-    struct kp_offset_fetch_request_offset_fetch_request_group groups[SLICE];
-    for (uint32_t at = 0; at < k->s->groups_n;) {
-        struct kp_offset_fetch_request q;
+    const struct client_to to = {.route = CLIENT_NODE, .node = n->id};
+    struct kp_str groups[SLICE];
+    for (uint32_t at = 0; at < k->s->groups_n && !n->error;) {
         struct kp_offset_fetch_response m;
-        kp_offset_fetch_request_init(&q);
-        for (q.groups = groups; at < k->s->groups_n && q.groups_n < SLICE; at++) {
-            if (k->s->groups[at].node != n->id)
-                continue;
-            kp_offset_fetch_request_offset_fetch_request_group_init(&groups[q.groups_n]);
-            groups[q.groups_n].group_id = k->s->groups[at].id;
-            groups[q.groups_n++].topics_n = -1;
-        }
-        if (!q.groups_n || !ask_node(k, n, KEY_OFFSET_FETCH, 10, &q, &m)) // topics by name
+        uint32_t count = 0;
+        for (; at < k->s->groups_n && count < SLICE; at++)
+            if (k->s->groups[at].node == n->id)
+                groups[count++] = k->s->groups[at].id;
+        arena_reset(&k->answer);
+        if (!count || !responded(k, n, client_fetch_groups(k->client, to, groups, count, &m, &k->answer)))
             return;
         for (int32_t i = 0; i < m.groups_n; i++)
             take_offsets(k->s, &m.groups[i]);
@@ -335,9 +333,9 @@ static void merge_offsets(struct survey_group *g)
     sl_sort(g->offsets, g->offsets_n, sizeof(*g->offsets), by_partition);
     for (uint32_t i = 0; i < g->offsets_n; i++) {
         struct survey_offset o = g->offsets[i];
-        bool new_topic = !kept || g->offsets[kept - 1].topic != o.topic;
-        o.topic->groups += new_topic;
-        if (new_topic || g->offsets[kept - 1].partition != o.partition)
+        bool first_of_topic = !kept || g->offsets[kept - 1].topic != o.topic;
+        o.topic->groups += first_of_topic;
+        if (first_of_topic || g->offsets[kept - 1].partition != o.partition)
             g->offsets[kept++] = o;
     }
     g->offsets_n = kept;
@@ -394,8 +392,7 @@ static void ask_ends(struct taking *k, struct survey_node *n, const struct slice
     }
 }
 
-static void take_dir(struct survey *s, struct survey_node *n,
-                     const struct kp_describe_log_dirs_response_describe_log_dirs_result *m)
+static void take_dir(struct survey *s, struct survey_node *n, const log_dir *m)
 {
     struct survey_dir **d = &n->dirs;
     while (*d && !kp_str_eq((*d)->path, m->log_dir))
@@ -420,8 +417,7 @@ static void take_dir(struct survey *s, struct survey_node *n,
 }
 
 // Only the leader's listing is sure to be current.
-static void take_remote(struct survey *s, const struct survey_node *n,
-                        const struct kp_describe_log_dirs_response_describe_log_dirs_result *m)
+static void take_remote(struct survey *s, const struct survey_node *n, const log_dir *m)
 {
     for (int32_t i = 0; i < m->topics_n; i++) {
         const struct survey_topic *t = survey_topic(s, m->topics[i].name);
@@ -439,7 +435,7 @@ static void ask_sizes(struct taking *k, struct survey_node *n)
     slice_next(&c, k->s, n->id, false);
     do { // a broker without partitions has directories too
         struct kp_describe_log_dirs_request q = {.topics = c.topics, .topics_n = c.topics_n + 1};
-        struct kp_describe_log_dirs_response m;
+        log_dirs m;
         c.topics[c.topics_n].topic = KP_STR_LIT(KP_REMOTE_DIR);
         c.topics[c.topics_n].partitions_n = 0;
         if (!ask_node(k, n, KEY_DESCRIBE_LOG_DIRS, 0, &q, &m) || m.error_code)

@@ -6,13 +6,10 @@
 
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
+#include "engine/client/admin.h"
 #include "proto/gen/describe_acls_request.h"
 #include "proto/gen/describe_acls_response.h"
-#include "proto/gen/describe_configs_request.h"
-#include "proto/gen/describe_configs_response.h"
 #include "proto/gen/keys.h"
-
-enum { RESOURCE_BROKER = 4 };
 
 static int refused(struct client *c, const char *request, int16_t error)
 {
@@ -24,28 +21,17 @@ static int refused(struct client *c, const char *request, int16_t error)
 
 static int read_policy_at(struct client *c, int32_t node, struct acl_policy *out, struct arena *a)
 {
-    char name[16];
-    struct kp_str keys[] = {KP_STR_LIT("super.users"), KP_STR_LIT("allow.everyone.if.no.acl.found")};
-    (void)snprintf(name, sizeof(name), "%d", node);
-    struct kp_describe_configs_request_describe_configs_resource broker = {.resource_type = RESOURCE_BROKER,
-                                                                           .resource_name = kp_str_of(name),
-                                                                           .configuration_keys = keys,
-                                                                           .configuration_keys_n =
-                                                                               SL_ARRAY_LEN(keys)};
-    struct kp_describe_configs_request req = {.resources = &broker, .resources_n = 1};
-    struct kp_describe_configs_response resp;
-    int rc = client_ask(c, (struct client_to){.route = CLIENT_NODE, .node = node, .no_retry = true},
-                        KEY_DESCRIBE_CONFIGS, &req, &resp, a);
-    if (rc || resp.results_n != 1 || resp.results->error_code)
-        return rc ? rc
-                  : refused(c, "DescribeConfigs",
-                            resp.results_n == 1 ? resp.results->error_code : KERR_UNKNOWN_SERVER_ERROR);
-    for (int32_t i = 0; i < resp.results->configs_n; i++) {
-        struct kp_str key = resp.results->configs[i].name, value = resp.results->configs[i].value;
-        if (kp_str_eq(key, keys[0]) && value.n > 0)
-            out->super_users = must_have(arena_strndup(a, value.p, (size_t)value.n));
-        out->allow_if_none |= kp_str_eq(key, keys[1]) && kp_str_eq(value, KP_STR_LIT("true"));
-    }
+    const struct config_query q = {{.route = CLIENT_NODE, .node = node, .no_retry = true},
+                                   RESOURCE_BROKER,
+                                   .keys = CONFIG_KEYS("super.users", "allow.everyone.if.no.acl.found")};
+    config_list list;
+    int rc = client_describe_configs(c, q, &list, a);
+    if (rc || list.error_code)
+        return rc ? rc : refused(c, "DescribeConfigs", list.error_code);
+    struct kp_str users = config_list_value(&list, q.keys[0]);
+    if (users.n > 0)
+        out->super_users = must_have(arena_strndup(a, users.p, (size_t)users.n));
+    out->allow_if_none |= kp_str_eq(config_list_value(&list, q.keys[1]), KP_STR_LIT("true"));
     return 0;
 }
 

@@ -12,13 +12,11 @@
 #include "engine/base/redact.h"
 #include "engine/base/text.h"
 #include "engine/client/activity.h"
-#include "proto/gen/describe_configs_request.h"
-#include "proto/gen/describe_configs_response.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/commands/topic.h"
 #include "tools/cli/tarball.h"
 
-enum { TIMEOUT_MS = 5000, WORDS_MAX = 6, TOPICS_AT_ONCE = 200, SOURCE_TOPIC = 1 };
+enum { TIMEOUT_MS = 5000, WORDS_MAX = 6 };
 
 struct bundle {
     struct cli *c;
@@ -41,8 +39,7 @@ static int print_about(struct cli *c)
     return CLI_OK;
 }
 
-static void print_overrides(struct cli *c,
-                            const struct kp_describe_configs_response_describe_configs_result *r)
+static void print_overrides(struct cli *c, const config_list *r)
 {
     if (r->error_code)
         cli_refused(c, "topic", cli_text(c, r->resource_name), r->error_code, r->error_message);
@@ -61,20 +58,16 @@ static int print_topic_configs(struct cli *c)
     if (!topic_metadata(c, NULL, 0, &m))
         return CLI_FAILED;
     out_begin(&c->out, "topic key value");
-    for (int32_t at = 0; at < m.topics_n;) {
-        struct kp_describe_configs_request_describe_configs_resource topics[TOPICS_AT_ONCE];
-        struct kp_describe_configs_request req = {.resources = topics};
-        struct kp_describe_configs_response resp;
-        while (at < m.topics_n && req.resources_n < TOPICS_AT_ONCE)
-            topics[req.resources_n++] = (struct kp_describe_configs_request_describe_configs_resource){
-                .resource_type = RESOURCE_TOPIC,
-                .resource_name = m.topics[at++].name,
-                .configuration_keys_n = -1};
-        if (!cli_ask(c, (struct client_to){0}, KEY_DESCRIBE_CONFIGS, &req, &resp))
-            break;
-        for (int32_t i = 0; i < resp.results_n; i++)
-            print_overrides(c, &resp.results[i]);
-    }
+    config_list *topics = must_array(&c->arena, (size_t)m.topics_n, sizeof(*topics));
+    for (int32_t i = 0; i < m.topics_n; i++)
+        topics[i].resource_name = m.topics[i].name;
+    int rc = client_describe_topics(c->client, (struct client_to){0}, NULL, topics, (uint32_t)m.topics_n,
+                                    &c->arena);
+    for (int32_t i = 0; i < m.topics_n; i++)
+        if (topics[i].resource_type != RESOURCE_MISSING)
+            print_overrides(c, &topics[i]);
+    if (rc)
+        cli_lost(c, rc);
     out_end(&c->out);
     return cli_status(c);
 }

@@ -71,7 +71,7 @@ int clock_show(struct cli *c)
 
 static bool set_accepted(struct cli *c, const char *value)
 {
-    return topic_configure(c, RESOURCE_BROKER, "", &(struct topic_change){ACCEPTED_KEY, value}, 1);
+    return topic_configure(c, RESOURCE_BROKER, "", &(struct client_setting){ACCEPTED_KEY, value}, 1);
 }
 
 // The setting names a time, so it cannot accept a later leap if the command is interrupted and leaves it behind.

@@ -2,15 +2,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/gen/describe_configs_request.h"
-#include "proto/gen/describe_configs_response.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/commands/preview.h"
 #include "engine/base/sort.h"
-
-typedef struct kp_describe_configs_response_describe_configs_resource_result setting;
-
-enum { SOURCE_DEFAULT = 5 };
 
 static const struct {
     const char *name;
@@ -53,35 +47,25 @@ static bool resource(struct cli *c, int8_t *type, const char **name)
     return true;
 }
 
-static bool load(struct cli *c, int8_t type, const char *name, struct kp_describe_configs_response *resp)
+static bool load(struct cli *c, int8_t type, const char *name, config_list *list)
 {
-    struct kp_describe_configs_request_describe_configs_resource r = {
-        .resource_type = type, .resource_name = kp_str_of(name), .configuration_keys_n = -1};
-    struct kp_describe_configs_request req = {.resources = &r, .resources_n = 1};
-    struct client_to to = {0};
-    if (type == RESOURCE_BROKER && *name)
-        to = (struct client_to){.route = CLIENT_NODE, .node = (int32_t)strtol(name, NULL, 10)};
-    if (!cli_ask(c, to, KEY_DESCRIBE_CONFIGS, &req, resp))
+    const struct config_query q = {client_resource_route(type, name, CLIENT_ANY), type, name};
+    if (!cli_connect(c) || !topic_responded(c, client_describe_configs(c->client, q, list, &c->arena)))
         return false;
-    if (resp->results_n != 1 || resp->results[0].error_code) {
-        int16_t error = resp->results_n == 1 ? resp->results[0].error_code : KERR_UNKNOWN_SERVER_ERROR;
-        if (error == KERR_UNKNOWN_TOPIC_OR_PARTITION)
-            topic_missing(c, name);
-        else
-            cli_refused(c, "", name, error,
-                        resp->results_n == 1 ? resp->results[0].error_message : KP_STR_NULL);
-        return false;
-    }
-    return true;
+    if (list->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION)
+        topic_missing(c, name);
+    else if (list->error_code)
+        cli_refused(c, "", name, list->error_code, list->error_message);
+    return !list->error_code;
 }
 
 static int by_name(const void *x, const void *y)
 {
-    const setting *a = x, *b = y;
+    const config_entry *a = x, *b = y;
     return kp_str_cmp(a->name, b->name);
 }
 
-static bool wanted(const struct cli *c, const setting *s)
+static bool wanted(const struct cli *c, const config_entry *s)
 {
     for (uint32_t i = 2; i < c->args->rest_n; i++)
         if (kp_str_eq(kp_str_of(c->args->rest[i]), s->name))
@@ -91,18 +75,18 @@ static bool wanted(const struct cli *c, const setting *s)
 
 static int show(struct cli *c, bool changed_only)
 {
-    struct kp_describe_configs_response resp;
+    config_list list;
     const char *name;
     int8_t type;
     uint32_t shown = 0;
     if (!resource(c, &type, &name))
         return CLI_WRONG;
-    if (!load(c, type, name, &resp))
+    if (!load(c, type, name, &list))
         return CLI_FAILED;
-    sl_sort(resp.results[0].configs, (size_t)resp.results[0].configs_n, sizeof(setting), by_name);
+    sl_sort(list.configs, (size_t)list.configs_n, sizeof(config_entry), by_name);
     out_begin(&c->out, c->quiet ? "value" : "key value source");
-    for (int32_t i = 0; i < resp.results[0].configs_n; i++) {
-        const setting *s = &resp.results[0].configs[i];
+    for (int32_t i = 0; i < list.configs_n; i++) {
+        const config_entry *s = &list.configs[i];
         if (!wanted(c, s) || (changed_only && s->config_source == SOURCE_DEFAULT))
             continue;
         shown++;
@@ -141,7 +125,7 @@ int config_set_command(struct cli *c)
     const char *name;
     if (!resource(c, &type, &name))
         return CLI_WRONG;
-    const struct topic_change *changes = topic_changes(c, 2, &n);
+    const struct client_setting *changes = topic_changes(c, 2, &n);
     if (!changes)
         return CLI_WRONG;
     if (!n)

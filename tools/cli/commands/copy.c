@@ -3,10 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/gen/create_topics_request.h"
-#include "proto/gen/create_topics_response.h"
-#include "proto/gen/describe_configs_request.h"
-#include "proto/gen/describe_configs_response.h"
 #include "tools/cli/commands.h"
 #include "engine/client/reader.h"
 #include "engine/config/mirror_setting.h"
@@ -14,8 +10,6 @@
 #include "tools/cli/progress.h"
 #include "tools/cli/commands/topic.h"
 #include "engine/client/writer.h"
-
-enum { OWN_SETTING = 1 };
 
 struct copying {
     struct cli *c;
@@ -59,8 +53,6 @@ static const char *const KEEPING[] = {"cleanup.policy",
                                       "message.timestamp.before.max.ms",
                                       "message.timestamp.after.max.ms"};
 
-typedef struct kp_describe_configs_response_describe_configs_result settings;
-
 static bool is_keeping(struct kp_str name)
 {
     for (size_t i = 0; i < SL_ARRAY_LEN(KEEPING); i++)
@@ -70,15 +62,11 @@ static bool is_keeping(struct kp_str name)
 }
 
 // Without any setting if the broker refuses. False: reported.
-static bool describe(struct cli *c, struct client *k, struct kp_str topic, settings *out)
+static bool describe(struct cli *c, struct client *k, struct kp_str topic, config_list *out)
 {
-    struct kp_describe_configs_request_describe_configs_resource r = {
-        .resource_type = RESOURCE_TOPIC, .resource_name = topic, .configuration_keys_n = -1};
-    struct kp_describe_configs_request q = {.resources = &r, .resources_n = 1};
-    struct kp_describe_configs_response d;
-    if (client_ask(k, (struct client_to){0}, KEY_DESCRIBE_CONFIGS, &q, &d, &c->arena))
+    if (client_describe_configs(k, (struct config_query){.type = RESOURCE_TOPIC, .name = cli_text(c, topic)},
+                                out, &c->arena))
         return !cli_error(c, "%s", client_error(k));
-    *out = d.results_n == 1 ? d.results[0] : (settings){.error_code = KERR_UNKNOWN_SERVER_ERROR};
     out->configs_n = out->error_code ? 0 : SL_MAX(out->configs_n, 0);
     return true;
 }
@@ -86,7 +74,7 @@ static bool describe(struct cli *c, struct client *k, struct kp_str topic, setti
 // An existing topic is not changed. False: reported.
 static bool compare_settings(struct copying *x, struct kp_str source, const char *name)
 {
-    settings from, to;
+    config_list from, to;
     if (!describe(x->c, x->c->client, source, &from) || !describe(x->c, x->to, kp_str_of(name), &to))
         return false;
     for (int32_t i = 0; i < from.configs_n; i++)
@@ -101,31 +89,25 @@ static bool compare_settings(struct copying *x, struct kp_str source, const char
 
 // Adds what the source inherits from its brokers, where the target's would give another value. A dry run of the creation reports theirs;
 // from a broker that does not, the topic gets all.
-static void add_inherited(struct copying *x, const settings *from,
-                          struct kp_create_topics_request_creatable_topic *made)
+static void add_inherited(struct copying *x, const config_list *from, new_topic *made)
 {
-    struct kp_create_topics_request_creatable_topic bare = *made;
-    struct kp_create_topics_request q = {
-        .topics = &bare, .topics_n = 1, .timeout_ms = 30000, .validate_only = true};
-    struct kp_create_topics_response m;
+    new_topic bare = *made;
+    created_topic m;
     bare.configs_n = 0;
-    int rc = client_ask(x->to, (struct client_to){.route = CLIENT_CONTROLLER}, KEY_CREATE_TOPICS, &q, &m,
-                        &x->c->arena);
-    int32_t n = !rc && m.topics_n == 1 ? m.topics->configs_n : 0;
+    (void)client_create_topic(x->to, bare, CLIENT_CREATE_TIMEOUT_MS, true, &m, &x->c->arena);
+    int32_t n = m.configs_n;
     for (int32_t i = 0; i < from->configs_n; i++) {
         struct kp_str name = from->configs[i].name, value = from->configs[i].value;
         bool differs = n <= 0; // a key that the target does not list is unknown there
         for (int32_t k = 0; k < n; k++)
-            differs |=
-                kp_str_eq(m.topics->configs[k].name, name) && !kp_str_eq(m.topics->configs[k].value, value);
-        if (differs && from->configs[i].config_source != OWN_SETTING && value.n >= 0 && is_keeping(name))
-            made->configs[made->configs_n++] =
-                (struct kp_create_topics_request_creatable_topic_config){name, value};
+            differs |= kp_str_eq(m.configs[k].name, name) && !kp_str_eq(m.configs[k].value, value);
+        if (differs && from->configs[i].config_source != SOURCE_TOPIC && value.n >= 0 && is_keeping(name))
+            made->configs[made->configs_n++] = (new_topic_config){name, value};
     }
 }
 
 // False: the topic is not tiered.
-static bool drop_tiering(struct kp_create_topics_request_creatable_topic *t)
+static bool drop_tiering(new_topic *t)
 {
     for (int32_t i = 0; i < t->configs_n; i++) {
         if (kp_str_eq(t->configs[i].name, KP_STR_LIT("remote.storage.enable"))) {
@@ -141,11 +123,9 @@ static bool create(struct copying *x, const struct kp_metadata_response_metadata
                    const char *name)
 {
     struct cli *c = x->c;
-    settings from;
-    struct kp_create_topics_request_creatable_topic made = {
-        .name = kp_str_of(name), .num_partitions = t->partitions_n, .replication_factor = -1};
-    struct kp_create_topics_request req = {.topics = &made, .topics_n = 1, .timeout_ms = 30000};
-    struct kp_create_topics_response resp;
+    config_list from;
+    new_topic made = {.name = kp_str_of(name), .num_partitions = t->partitions_n, .replication_factor = -1};
+    created_topic r;
     if (!describe(c, c->client, t->name, &from))
         return false;
     if (from.error_code)
@@ -154,26 +134,20 @@ static bool create(struct copying *x, const struct kp_metadata_response_metadata
                  kerr_name(from.error_code));
     made.configs = arena_array(&c->arena, (size_t)from.configs_n + 1, sizeof(*made.configs));
     for (int32_t i = 0; i < from.configs_n; i++)
-        if (from.configs[i].config_source == OWN_SETTING &&
+        if (from.configs[i].config_source == SOURCE_TOPIC &&
             !kp_str_eq(from.configs[i].name, KP_STR_LIT(REGISTRY_TOPIC_KEY)) &&
             !kp_str_eq(from.configs[i].name, KP_STR_LIT(MIRROR_TOPIC_KEY))) // the copy is written by Produce
-            made.configs[made.configs_n++] = (struct kp_create_topics_request_creatable_topic_config){
-                from.configs[i].name, from.configs[i].value};
+            made.configs[made.configs_n++] = (new_topic_config){from.configs[i].name, from.configs[i].value};
     add_inherited(x, &from, &made);
-    int rc = client_ask(x->to, (struct client_to){.route = CLIENT_CONTROLLER}, KEY_CREATE_TOPICS, &req, &resp,
-                        &c->arena);
-    if (!rc && resp.topics_n == 1 && resp.topics[0].error_code == KERR_INVALID_CONFIG &&
-        drop_tiering(&made)) {
+    int rc = client_create_topic(x->to, made, CLIENT_CREATE_TIMEOUT_MS, false, &r, &c->arena);
+    if (r.error_code == KERR_INVALID_CONFIG && drop_tiering(&made)) {
         cli_warn("the target cluster rejects the topic's configuration: retrying without tiered storage");
-        rc = client_ask(x->to, (struct client_to){.route = CLIENT_CONTROLLER}, KEY_CREATE_TOPICS, &req, &resp,
-                        &c->arena);
+        rc = client_create_topic(x->to, made, CLIENT_CREATE_TIMEOUT_MS, false, &r, &c->arena);
     }
     if (rc)
         return !cli_error(c, "%s", client_error(x->to));
-    if (resp.topics_n != 1 || resp.topics[0].error_code)
-        return !cli_refused(c, "topic", name,
-                            resp.topics_n == 1 ? resp.topics[0].error_code : KERR_UNKNOWN_SERVER_ERROR,
-                            resp.topics_n == 1 ? resp.topics[0].error_message : KP_STR_NULL);
+    if (r.error_code)
+        return !cli_refused(c, "topic", name, r.error_code, r.error_message);
     return true;
 }
 

@@ -88,7 +88,7 @@ static bool keeps_majority(const struct layout *l, const quorum *q, int *staying
 
 static bool has_value(const config_list *list, const char *key)
 {
-    const config_entry *e = overrides_find(list, key);
+    const config_entry *e = config_list_find(list, key);
     return e && e->value.n > 0;
 }
 
@@ -306,7 +306,7 @@ static int32_t find_cordoned(struct layout *l, bool *reported)
     for (const struct layout_broker *b = l->brokers; b < l->brokers + l->brokers_n; b++) {
         const config_list *report =
             b->up ? preview_describe(l->c, RESOURCE_BROKER, overrides_broker_name(l->c, b->id), KEYS) : NULL;
-        const config_entry *cordoned = report ? overrides_find(report, KP_CORDONED) : NULL;
+        const config_entry *cordoned = report ? config_list_find(report, KP_CORDONED) : NULL;
         *reported |= cordoned != NULL;
         for (int32_t i = 0; cordoned && i < l->named.n; i++) {
             const struct layout_broker *named = layout_broker(l, l->named.v[i]);

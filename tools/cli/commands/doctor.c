@@ -5,11 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/must.h"
 #include "engine/config/config.h"
 #include "engine/config/config_start.h"
 #include "engine/config/memory_plan.h"
-#include "proto/gen/describe_configs_request.h"
-#include "proto/gen/describe_configs_response.h"
 #include "proto/gen/metadata_request.h"
 #include "proto/gen/metadata_response.h"
 #include "tools/cli/commands.h"
@@ -83,8 +82,7 @@ static void advise(struct sbuf *b, const struct look *there, const struct client
 }
 
 // A warning does not change the exit status: clients can work.
-static void warn_of_setting(struct cli *c, const char *where,
-                            const struct kp_describe_configs_response_describe_configs_resource_result *s)
+static void warn_of_setting(struct cli *c, const char *where, const config_entry *s)
 {
     if (s->value.n < 0 || s->config_source == CFG_ORIGIN_DEFAULT)
         return;
@@ -98,8 +96,7 @@ static void warn_of_setting(struct cli *c, const char *where,
     doctor_row(c, "setting", where, CHECKUP_WARNING, said);
 }
 
-static void show_memory_plan(struct cli *c, const char *where,
-                             const struct kp_describe_configs_response_describe_configs_resource_result *s)
+static void show_memory_plan(struct cli *c, const char *where, const config_entry *s)
 {
     if (!kp_str_eq(s->name, KP_STR_LIT("sluice.memory.plan")) || s->value.n <= 0)
         return;
@@ -107,32 +104,21 @@ static void show_memory_plan(struct cli *c, const char *where,
     doctor_row(c, "memory", where, strstr(plan, MEMORY_PLAN_EXCEEDED) ? CHECKUP_WARNING : CHECKUP_OK, plan);
 }
 
-const struct kp_describe_configs_response_describe_configs_result *
-doctor_describe(struct cli *c, int32_t node, const char *key)
+const config_list *doctor_describe(struct cli *c, int32_t node, const char *key)
 {
-    char id[16];
-    snprintf(id, sizeof(id), "%d", node);
-    struct kp_str keys = kp_str_of(key ? key : "");
-    struct kp_describe_configs_request_describe_configs_resource broker = {.resource_type = RESOURCE_BROKER,
-                                                                           .resource_name = kp_str_of(id),
-                                                                           .configuration_keys = &keys,
-                                                                           .configuration_keys_n =
-                                                                               key ? 1 : -1};
-    struct kp_describe_configs_request req = {.resources = &broker, .resources_n = 1};
-    struct kp_describe_configs_response resp;
-    struct client_to to = {.route = CLIENT_NODE, .node = node};
-    if (client_ask(c->client, to, KEY_DESCRIBE_CONFIGS, &req, &resp, &c->arena) || resp.results_n != 1)
-        return NULL;
-    return resp.results;
+    const struct config_query q = {
+        {.route = CLIENT_NODE, .node = node}, RESOURCE_BROKER, .keys = key ? CONFIG_KEYS(key) : NULL};
+    config_list *list = must_array(&c->arena, 1, sizeof(*list));
+    return client_describe_configs(c->client, q, list, &c->arena) || list->resource_type == RESOURCE_MISSING
+               ? NULL
+               : list;
 }
 
 // Reports nothing about Apache Kafka.
 static void check_settings(struct cli *c, int32_t node, const char *where)
 {
-    const struct kp_describe_configs_response_describe_configs_result *all = doctor_describe(c, node, NULL);
-    bool sluice = false;
-    for (int32_t i = 0; all && i < all->configs_n; i++)
-        sluice |= kp_str_eq(all->configs[i].name, KP_STR_LIT("sluice.placement"));
+    const config_list *all = doctor_describe(c, node, NULL);
+    bool sluice = all && config_list_find(all, "sluice.placement");
     for (int32_t i = 0; sluice && i < all->configs_n; i++) {
         show_memory_plan(c, where, &all->configs[i]);
         warn_of_setting(c, where, &all->configs[i]);
@@ -143,7 +129,7 @@ static void check_settings(struct cli *c, int32_t node, const char *where)
 static void warn_of_disk(struct cli *c, int32_t node, const char *where, const char *key, const char *before,
                          const char *after)
 {
-    const struct kp_describe_configs_response_describe_configs_result *r = doctor_describe(c, node, key);
+    const config_list *r = doctor_describe(c, node, key);
     struct sbuf said;
     if (!r || r->configs_n != 1 || r->configs[0].value.n <= 0)
         return;
@@ -165,8 +151,7 @@ static void check_disk(struct cli *c, int32_t node, const char *where)
 
 static void check_shards(struct cli *c, int32_t node, const char *where)
 {
-    const struct kp_describe_configs_response_describe_configs_result *r =
-        doctor_describe(c, node, "sluice.shards.advice");
+    const config_list *r = doctor_describe(c, node, "sluice.shards.advice");
     if (!r || r->configs_n != 1 || r->configs[0].value.n <= 0)
         return;
     doctor_row(c, "shards", where, CHECKUP_WARNING, cli_text(c, r->configs[0].value));
@@ -174,8 +159,7 @@ static void check_shards(struct cli *c, int32_t node, const char *where)
 
 static void check_store(struct cli *c, int32_t node, const char *where)
 {
-    const struct kp_describe_configs_response_describe_configs_result *r =
-        doctor_describe(c, node, "sluice.tier.store.problem");
+    const config_list *r = doctor_describe(c, node, "sluice.tier.store.problem");
     char said[300];
     if (!r || r->configs_n != 1 || r->configs[0].value.n <= 0)
         return;
@@ -187,14 +171,12 @@ static void check_store(struct cli *c, int32_t node, const char *where)
 // A cluster of which only one broker is up still has partitions with several replicas, which the checkup reports.
 static void check_single_replica(struct cli *c, const struct kp_metadata_response *m, const char *where)
 {
-    bool single = m->brokers_n == 1, sluice = false;
+    bool single = m->brokers_n == 1;
     for (int32_t t = 0; t < m->topics_n; t++)
         for (int32_t i = 0; i < m->topics[t].partitions_n; i++)
             single &= m->topics[t].partitions[i].replica_nodes_n <= 1;
-    const struct kp_describe_configs_response_describe_configs_result *all =
-        single ? doctor_describe(c, m->brokers[0].node_id, NULL) : NULL;
-    for (int32_t i = 0; all && i < all->configs_n; i++)
-        sluice |= kp_str_eq(all->configs[i].name, KP_STR_LIT("sluice.placement"));
+    const config_list *all = single ? doctor_describe(c, m->brokers[0].node_id, NULL) : NULL;
+    bool sluice = all && config_list_find(all, "sluice.placement");
     for (int32_t i = 0; sluice && i < all->configs_n; i++) {
         if (all->configs[i].value.n <= 0 || all->configs[i].config_source == CFG_ORIGIN_DEFAULT)
             continue;

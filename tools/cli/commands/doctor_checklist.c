@@ -2,7 +2,6 @@
 // for Kafka. Each broker judges the rest itself (net/checkup_report.c).
 #include "engine/base/must.h"
 #include "proto/checkup.h"
-#include "proto/gen/describe_configs_response.h"
 #include "tools/cli/commands/health.h"
 
 enum { COPIES = 3, EXAMPLES = 5 }; // with three, one may fail while two acknowledge
@@ -115,8 +114,7 @@ static void merge(const struct checkup *k, struct row **at, int32_t broker, stru
 static void ask_broker(struct cli *c, const struct checkup *k, const struct checkup_node *n,
                        struct row **rows)
 {
-    const struct kp_describe_configs_response_describe_configs_result *r =
-        n->fenced || n->no_response ? NULL : doctor_describe(c, n->id, KP_CHECKLIST);
+    const config_list *r = n->fenced || n->no_response ? NULL : doctor_describe(c, n->id, KP_CHECKLIST);
     struct row row = {.check = CHECKLIST "brokers", .level = CHECKUP_UNKNOWN};
     if (!r || r->configs_n <= 0) {
         row.text = !r              ? "not checked: the broker does not serve"

@@ -4,14 +4,12 @@
 #include "engine/base/sort.h"
 #include "proto/gen/list_groups_request.h"
 #include "proto/gen/list_groups_response.h"
-#include "proto/gen/offset_fetch_request.h"
-#include "proto/gen/offset_fetch_response.h"
 #include "tools/cli/commands/group.h"
 #include "tools/cli/commands/health.h"
 
 #include <string.h>
 
-enum { GROUPS_PER_REQUEST = 100, FIRST_WITH_GROUPS = 8, FIRST_WITH_TOPIC_IDS = 10 };
+enum { GROUPS_PER_REQUEST = 100 };
 
 struct commit {
     const char *group;
@@ -43,8 +41,7 @@ static bool is_led(const struct checkup *k, struct kp_str topic, int32_t partiti
     return false;
 }
 
-static void take_group(struct commits *all,
-                       const struct kp_offset_fetch_response_offset_fetch_response_group *g)
+static void take_group(struct commits *all, const fetched_group *g)
 {
     struct commit x = {.group = cli_text(all->c, g->group_id)};
     for (int32_t t = 0; t < g->topics_n; t++) {
@@ -64,25 +61,20 @@ static int ask_node(struct commits *all, int32_t node)
 {
     struct cli *c = all->c;
     struct client_to to = {.route = CLIENT_NODE, .node = node, .no_retry = true};
-    struct kp_offset_fetch_request_offset_fetch_request_group groups[GROUPS_PER_REQUEST];
+    struct kp_str groups[GROUPS_PER_REQUEST];
     struct kp_list_groups_request list;
     struct kp_list_groups_response listed;
     kp_list_groups_request_init(&list);
     int rc = client_ask(c->client, to, KEY_LIST_GROUPS, &list, &listed, &c->arena);
-    to.below = FIRST_WITH_TOPIC_IDS;
-    if (rc || client_version(c->client, to, KEY_OFFSET_FETCH) < FIRST_WITH_GROUPS)
-        return rc;
     for (int32_t at = 0; !rc && at < listed.groups_n;) {
-        struct kp_offset_fetch_request q;
         struct kp_offset_fetch_response r;
-        kp_offset_fetch_request_init(&q);
-        for (q.groups = groups; at < listed.groups_n && q.groups_n < GROUPS_PER_REQUEST; q.groups_n++) {
-            kp_offset_fetch_request_offset_fetch_request_group_init(&groups[q.groups_n]);
-            groups[q.groups_n].group_id = listed.groups[at++].group_id;
-            groups[q.groups_n].topics_n = -1;
-        }
-        rc = client_ask(c->client, to, KEY_OFFSET_FETCH, &q, &r, &c->arena);
-        for (int32_t i = 0; !rc && i < r.groups_n; i++)
+        uint32_t n = 0;
+        while (at < listed.groups_n && n < GROUPS_PER_REQUEST)
+            groups[n++] = listed.groups[at++].group_id;
+        rc = client_fetch_groups(c->client, to, groups, n, &r, &c->arena);
+        if (rc == -EPROTONOSUPPORT)
+            return 0;
+        for (int32_t i = 0; i < r.groups_n; i++)
             take_group(all, &r.groups[i]);
     }
     return rc;

@@ -1,9 +1,6 @@
 // This file has the findings of `sluice doctor` about the schema registry.
 #include "engine/base/must.h"
 #include "engine/config/registry_setting.h"
-#include "proto/gen/describe_configs_request.h"
-#include "proto/gen/describe_configs_response.h"
-#include "proto/gen/keys.h"
 #include "tools/cli/commands/acl.h"
 #include "tools/cli/commands/health.h"
 #include "tools/cli/commands/registry.h"
@@ -12,20 +9,11 @@
 // NULL: there is no such resource, or the user may not describe it. "": the key has no value.
 static const char *setting(struct cli *c, int32_t node, int8_t type, const char *name, const char *key)
 {
-    struct kp_str wanted = kp_str_of(key);
-    struct kp_describe_configs_request_describe_configs_resource resource = {.resource_type = type,
-                                                                             .resource_name = kp_str_of(name),
-                                                                             .configuration_keys = &wanted,
-                                                                             .configuration_keys_n = 1};
-    struct kp_describe_configs_request req = {.resources = &resource, .resources_n = 1};
-    struct kp_describe_configs_response resp;
-    if (client_ask(c->client, (struct client_to){.route = CLIENT_NODE, .node = node}, KEY_DESCRIBE_CONFIGS,
-                   &req, &resp, &c->arena) ||
-        resp.results_n != 1 || resp.results->error_code)
+    const struct config_query q = {{.route = CLIENT_NODE, .node = node}, type, name, CONFIG_KEYS(key)};
+    config_list list;
+    if (client_describe_configs(c->client, q, &list, &c->arena) || list.error_code)
         return NULL;
-    return resp.results->configs_n && resp.results->configs->value.n > 0
-               ? cli_text(c, resp.results->configs->value)
-               : "";
+    return list.configs_n && list.configs->value.n > 0 ? cli_text(c, list.configs->value) : "";
 }
 
 static const char *text_of(struct cli *c, struct acl_text text)

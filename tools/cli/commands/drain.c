@@ -9,12 +9,8 @@
 #include "engine/base/sort.h"
 #include "proto/gen/alter_replica_log_dirs_request.h"
 #include "proto/gen/alter_replica_log_dirs_response.h"
-#include "proto/gen/describe_log_dirs_request.h"
-#include "proto/gen/describe_log_dirs_response.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/commands/topic.h"
-
-typedef struct kp_describe_log_dirs_response_describe_log_dirs_result log_dir;
 
 #define RATE "replica.alter.log.dirs.io.max.bytes.per.second"
 enum { LOOK_NS = 250 * 1000 * 1000, ATTEMPTS = 3, LINE_MS = 5000, TERMINAL_MS = 500 };
@@ -32,7 +28,7 @@ struct drain {
     struct client_to broker;
     const char *broker_name, *path;
     struct arena arena; // of one look
-    struct kp_describe_log_dirs_response dirs;
+    log_dirs dirs;
     int32_t dir, only; // the one to drain; --to, or -1
     struct copy *v;    // current replicas, the largest first
     size_t n;
@@ -65,8 +61,7 @@ static size_t list_copies(const struct drain *d, struct copy *out)
     size_t n = 0;
     for (int32_t i = 0; i < d->dirs.results_n; i++)
         for (int32_t t = 0; t < d->dirs.results[i].topics_n; t++) {
-            const struct kp_describe_log_dirs_response_describe_log_dirs_topic *x =
-                &d->dirs.results[i].topics[t];
+            const log_dir_topic *x = &d->dirs.results[i].topics[t];
             for (int32_t k = 0; k < x->partitions_n; k++, n++)
                 if (out)
                     out[n] = (struct copy){
@@ -117,10 +112,9 @@ static int32_t find_dir(struct drain *d, const char *path)
 
 static bool look(struct drain *d)
 {
-    const struct kp_describe_log_dirs_request req = {.topics_n = -1};
     const char *only = cli_option(d->c, "to");
     arena_reset(&d->arena);
-    int rc = client_ask(d->c->client, d->broker, KEY_DESCRIBE_LOG_DIRS, &req, &d->dirs, &d->arena);
+    int rc = client_describe_log_dirs(d->c->client, d->broker, true, &d->dirs, &d->arena);
     if (rc)
         cli_lost(d->c, rc);
     else if (d->dirs.error_code)
@@ -235,13 +229,13 @@ static void cordon(struct drain *d)
             sbuf_printf(&list, "%s%s", list.len ? "," : "", cli_text(d->c, d->dirs.results[i].log_dir));
     if (!d->dirs.results[d->dir].is_cordoned)
         topic_configure(d->c, RESOURCE_BROKER, d->broker_name,
-                        &(struct topic_change){"cordoned.log.dirs", sbuf_cstr(&list)}, 1);
+                        &(struct client_setting){"cordoned.log.dirs", sbuf_cstr(&list)}, 1);
     sbuf_free(&list);
 }
 
 static void set_rate(struct drain *d, const char *rate)
 {
-    topic_configure(d->c, RESOURCE_BROKER, d->broker_name, &(struct topic_change){RATE, rate}, 1);
+    topic_configure(d->c, RESOURCE_BROKER, d->broker_name, &(struct client_setting){RATE, rate}, 1);
 }
 
 // Returns how many partitions are in the directory, or on their way there.

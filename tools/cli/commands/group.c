@@ -14,14 +14,13 @@
 #include "proto/gen/describe_share_group_offsets_response.h"
 #include "proto/gen/list_groups_request.h"
 #include "proto/gen/list_groups_response.h"
-#include "proto/gen/offset_fetch_request.h"
-#include "proto/gen/offset_fetch_response.h"
 #include "proto/gen/share_group_describe_request.h"
 #include "proto/gen/share_group_describe_response.h"
 #include "proto/gen/streams_group_describe_request.h"
 #include "proto/gen/streams_group_describe_response.h"
 #include "engine/base/sort.h"
 #include "engine/client/assign.h"
+#include "tools/cli/commands/topic.h"
 
 static int by_name(const void *x, const void *y)
 {
@@ -187,18 +186,17 @@ static int load_modern(struct cli *c, const char *name, struct group_state *g)
 // ---- offsets ------------------------------------------------------------------------------------------------------
 static int16_t load_offsets(struct cli *c, struct group_state *g)
 {
-    struct kp_offset_fetch_request req = {.group_id = kp_str_of(g->name), .topics_n = -1};
-    struct kp_offset_fetch_response resp;
-    struct client_to to = {.route = CLIENT_GROUP, .key = g->name, .below = 8};
-    if (!cli_ask(c, to, KEY_OFFSET_FETCH, &req, &resp))
+    const struct client_to to = {.route = CLIENT_GROUP, .key = g->name};
+    fetched_group resp;
+    if (!cli_connect(c) ||
+        !topic_responded(c, client_fetch_offsets(c->client, to, kp_str_of(g->name), &resp, &c->arena)))
         return -1;
     if (resp.error_code)
         return resp.error_code;
     for (int32_t t = 0; t < resp.topics_n; t++) {
         const char *topic = cli_text(c, resp.topics[t].name);
         for (int32_t i = 0; i < resp.topics[t].partitions_n; i++) {
-            const struct kp_offset_fetch_response_offset_fetch_response_partition *r =
-                &resp.topics[t].partitions[i];
+            const fetched_partition *r = &resp.topics[t].partitions[i];
             if (r->committed_offset < 0)
                 continue;
             struct group_part *p = part_add(c, g, topic, r->partition_index);

@@ -6,7 +6,6 @@
 #include "engine/base/text.h"
 #include "proto/gen/delete_groups_request.h"
 #include "proto/gen/delete_groups_response.h"
-#include "proto/gen/describe_configs_request.h"
 #include "tools/cli/commands/group.h"
 #include "tools/cli/commands/overrides.h"
 #include "tools/cli/commands/topic.h"
@@ -97,15 +96,14 @@ static void print_parts(struct cli *c, const struct group_state *g)
 // Nothing is printed for a user who may describe the group but not its configs.
 static void print_dead_letter_topic(struct cli *c, const char *group)
 {
-    struct kp_describe_configs_request_describe_configs_resource all = {RESOURCE_GROUP, kp_str_of(group),
-                                                                        NULL, -1};
-    const struct kp_describe_configs_request req = {.resources = &all, .resources_n = 1};
     const struct client_to to = {.route = CLIENT_GROUP, .key = group};
-    struct kp_describe_configs_response resp;
+    config_list list;
     struct kp_api_versions_response versions;
-    if (!cli_ask(c, to, KEY_DESCRIBE_CONFIGS, &req, &resp) || resp.results_n != 1)
+    if (!topic_responded(c,
+                         client_describe_configs(c->client, (struct config_query){to, RESOURCE_GROUP, group},
+                                                 &list, &c->arena)))
         return;
-    const config_entry *topic = overrides_find(resp.results, "errors.deadletterqueue.topic.name");
+    const config_entry *topic = config_list_find(&list, "errors.deadletterqueue.topic.name");
     if (!topic || topic->value.n <= 0)
         return;
     struct sbuf name = {0};

@@ -2,6 +2,7 @@
 #ifndef SLUICE_TOOLS_CLI_COMMANDS_HEALTH_H
 #define SLUICE_TOOLS_CLI_COMMANDS_HEALTH_H
 
+#include "engine/client/admin.h"
 #include "tools/checkup/prober.h"
 #include "tools/cli/cli.h"
 
@@ -12,8 +13,7 @@ bool health_check(struct cli *c, bool thorough, struct checkup *k);
 void doctor_row(struct cli *c, const char *check, const char *where, enum checkup_level level,
                 const char *text);
 // A broker's settings, or only `key`. NULL: it does not respond.
-const struct kp_describe_configs_response_describe_configs_result *
-doctor_describe(struct cli *c, int32_t node, const char *key);
+const config_list *doctor_describe(struct cli *c, int32_t node, const char *key);
 // Prints a problem for each group and topic with a committed offset beyond the end.
 void doctor_offsets(struct cli *c, const struct checkup *k);
 // Prints the rows of the production checklist, from a thorough checkup.

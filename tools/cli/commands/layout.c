@@ -9,14 +9,9 @@
 #include "proto/checkup.h"
 #include "proto/gen/describe_cluster_request.h"
 #include "proto/gen/describe_cluster_response.h"
-#include "proto/gen/describe_log_dirs_request.h"
-#include "proto/gen/describe_log_dirs_response.h"
 #include "proto/gen/list_partition_reassignments_request.h"
 #include "proto/gen/list_partition_reassignments_response.h"
 #include "proto/gen/metadata_request.h"
-
-typedef struct kp_describe_log_dirs_response_describe_log_dirs_topic dir_topic;
-typedef struct kp_describe_log_dirs_response_describe_log_dirs_result log_dir;
 
 enum { SIZES_TIMEOUT_MS = 10000, LIST_TIMEOUT_MS = 60000, RESERVE_PERCENT = 5 };
 #define RESERVE_MAX   (INT64_C(1) << 30)
@@ -70,14 +65,22 @@ int32_t layout_first_named(const struct layout *l, struct id_list list)
 }
 
 // ---- brokers --------------------------------------------------------------------------------------------------------------
+bool layout_ask_again(struct layout *l, int rc)
+{
+    bool again = rc && l->via.route == CLIENT_NODE;
+    if (rc)
+        l->via = (struct client_to){0};
+    if (rc && !again)
+        cli_lost(l->c, rc);
+    return again;
+}
+
 bool layout_ask(struct layout *l, int16_t api, const void *req, void *resp)
 {
-    if (l->via.route == CLIENT_NODE && !client_ask(l->c->client, l->via, api, req, resp, &l->arena))
-        return true;
-    l->via = (struct client_to){0};
-    int rc = client_ask(l->c->client, l->via, api, req, resp, &l->arena);
-    if (rc)
-        cli_lost(l->c, rc);
+    int rc;
+    do
+        rc = client_ask(l->c->client, l->via, api, req, resp, &l->arena);
+    while (layout_ask_again(l, rc));
     return !rc;
 }
 
@@ -240,7 +243,7 @@ static void add_reassignments(struct layout *l, const struct kp_list_partition_r
 }
 
 // ---- sizes ----------------------------------------------------------------------------------------------------------------
-static void add_sizes(struct layout *l, int32_t broker, const dir_topic *t, bool filtered)
+static void add_sizes(struct layout *l, int32_t broker, const log_dir_topic *t, bool filtered)
 {
     struct kp_metadata_response m;
     // DescribeLogDirs ignores the ACLs of topics. One that Metadata has left out is new, deleted or denied.
@@ -279,12 +282,11 @@ static bool is_space_counted(const struct kp_describe_activity_response *devices
 static void read_sizes(struct layout *l, struct layout_broker *b, bool filtered)
 {
     const struct client_to to = {.route = CLIENT_NODE, .node = b->id, .no_retry = true};
-    const struct kp_describe_log_dirs_request req = {.topics_n = -1};
-    struct kp_describe_log_dirs_response resp;
+    log_dirs resp;
     const struct kp_describe_activity_request of_dirs = {.traffic_by = TRAFFIC_NONE, .log_dirs = true};
     struct broker_activity devices = {.id = b->id};
     uint32_t timeout = client_swap_timeout(l->c->client, SIZES_TIMEOUT_MS);
-    b->up = !client_ask(l->c->client, to, KEY_DESCRIBE_LOG_DIRS, &req, &resp, &l->arena) && !resp.error_code;
+    b->up = !client_describe_log_dirs(l->c->client, to, true, &resp, &l->arena) && !resp.error_code;
     if (b->up && resp.results_n > 1)
         activity_of_broker(l->c->client, &of_dirs, &l->arena, &devices);
     client_set_timeout(l->c->client, timeout);

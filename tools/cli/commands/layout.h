@@ -59,6 +59,9 @@ int layout_run_on_nodes(struct cli *c, void (*run)(struct layout *l));
 bool layout_read(struct layout *l);
 // Sends a request to l->via, or to any broker if that fails. The response lives until the next reading. False: reported.
 bool layout_ask(struct layout *l, int16_t api, const void *req, void *resp);
+// The same for a caller that sends to l->via itself, and passes the result. True: it failed, and l->via now leads to any broker.
+// A final failure is reported.
+bool layout_ask_again(struct layout *l, int rc);
 // NULL: it is neither registered nor a replica.
 struct layout_broker *layout_broker(const struct layout *l, int32_t id);
 // NULL: it does not exist, or is hidden.

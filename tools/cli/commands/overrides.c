@@ -2,44 +2,30 @@
 #include "tools/cli/commands/overrides.h"
 
 #include "engine/base/must.h"
-#include "proto/gen/describe_configs_request.h"
-#include "proto/gen/incremental_alter_configs_request.h"
-#include "proto/gen/incremental_alter_configs_response.h"
-
-typedef struct kp_incremental_alter_configs_response_alter_configs_resource_response alter_result;
 
 #define CORDON_KEY "cordoned.log.dirs"
-enum { SOURCE_TOPIC = 1, SOURCE_BROKER = 2 };
-enum { SET = 0, DELETE = 1 };
 
 const config_list *overrides_read(struct layout *l, int8_t type, const char *name)
 {
-    struct kp_describe_configs_request_describe_configs_resource resource = {type, kp_str_of(name), NULL, -1};
-    const struct kp_describe_configs_request req = {.resources = &resource, .resources_n = 1};
-    struct kp_describe_configs_response resp;
-    if (type == RESOURCE_BROKER && *name) {
-        const struct client_to to = {.route = CLIENT_NODE, .node = (int32_t)strtol(name, NULL, 10)};
-        if (!cli_ask(l->c, to, KEY_DESCRIBE_CONFIGS, &req, &resp))
-            return NULL;
-    } else if (!layout_ask(l, KEY_DESCRIBE_CONFIGS, &req, &resp)) {
-        return NULL;
-    }
-    if (resp.results_n != 1)
-        cli_error(l->c, "the response to DescribeConfigs has %d results for one resource", resp.results_n);
-    return resp.results_n == 1 ? resp.results : NULL;
-}
-
-const config_entry *overrides_find(const config_list *list, const char *key)
-{
-    for (int32_t i = 0; i < list->configs_n; i++)
-        if (kp_str_eq(list->configs[i].name, kp_str_of(key)))
-            return &list->configs[i];
-    return NULL;
+    const struct client_to own = client_resource_route(type, name, CLIENT_ANY);
+    const bool direct = own.route == CLIENT_NODE;
+    struct arena *a = direct ? &l->c->arena : &l->arena;
+    config_list *list = must_array(a, 1, sizeof(*list));
+    int rc;
+    do
+        rc = client_describe_configs(l->c->client, (struct config_query){direct ? own : l->via, type, name},
+                                     list, a);
+    while (!direct && layout_ask_again(l, rc));
+    if (rc && direct)
+        cli_lost(l->c, rc);
+    if (!rc && list->resource_type == RESOURCE_MISSING)
+        cli_error(l->c, "the response to DescribeConfigs lacks its result");
+    return list->resource_type == RESOURCE_MISSING ? NULL : list;
 }
 
 const char *overrides_own_value(struct cli *c, const config_list *list, const char *key)
 {
-    const config_entry *e = overrides_find(list, key);
+    const config_entry *e = config_list_find(list, key);
     bool own =
         e && e->config_source == (list->resource_type == RESOURCE_TOPIC ? SOURCE_TOPIC : SOURCE_BROKER);
     return own ? cli_text(c, e->value) : NULL;
@@ -55,19 +41,15 @@ const char *overrides_broker_name(struct cli *c, int32_t id)
 // Without a key it only checks the permission. NULL: reported.
 static const alter_result *alter(struct layout *l, const char *key, bool present)
 {
-    struct kp_incremental_alter_configs_request_alterable_config change = {
-        kp_str_of(key), present ? SET : DELETE, kp_str_of(present ? "true" : NULL)};
-    struct kp_incremental_alter_configs_request_alter_configs_resource all = {RESOURCE_BROKER, KP_STR_LIT(""),
-                                                                              &change, key != NULL};
-    const struct kp_incremental_alter_configs_request req = {
-        .resources = &all, .resources_n = 1, .validate_only = !key};
-    struct kp_incremental_alter_configs_response resp;
-    if (!layout_ask(l, KEY_INCREMENTAL_ALTER_CONFIGS, &req, &resp))
-        return NULL;
-    if (resp.responses_n != 1)
-        cli_error(l->c, "the response to IncrementalAlterConfigs has %d results for one resource",
-                  resp.responses_n);
-    return resp.responses_n == 1 ? resp.responses : NULL;
+    const struct client_setting setting = {key, present ? "true" : NULL};
+    alter_result *r = must_array(&l->arena, 1, sizeof(*r));
+    int rc;
+    do
+        rc = client_alter_configs(
+            l->c->client, (struct config_change){l->via, RESOURCE_BROKER, "", &setting, key != NULL, !key}, r,
+            &l->arena);
+    while (layout_ask_again(l, rc));
+    return rc ? NULL : r;
 }
 
 bool overrides_put_key(struct layout *l, const char *key, bool present)
@@ -96,7 +78,7 @@ bool overrides_put_flag(struct layout *l, enum node_flag flag, bool present)
 bool overrides_have_flag(const config_list *all, int32_t node, enum node_flag flag)
 {
     char key[NODE_FLAG_KEY_MAX];
-    return overrides_find(all, node_flag_key(node, flag, key)) != NULL;
+    return config_list_find(all, node_flag_key(node, flag, key)) != NULL;
 }
 
 // Sets the key on a broker that does not know the flag, and removes a `*` that does not come from the flag.
@@ -106,8 +88,8 @@ static bool cordon_broker(struct layout *l, int32_t id, bool cordoned, uint64_t 
     const config_list *list = overrides_read(l, RESOURCE_BROKER, name);
     if (!list)
         return false;
-    const config_entry *dirs = overrides_find(list, CORDON_KEY),
-                       *beat = overrides_find(list, "broker.heartbeat.interval.ms");
+    const config_entry *dirs = config_list_find(list, CORDON_KEY),
+                       *beat = config_list_find(list, "broker.heartbeat.interval.ms");
     if (heartbeat_ms && beat && beat->value.n > 0)
         *heartbeat_ms = SL_MAX(*heartbeat_ms, (uint64_t)strtoull(cli_text(l->c, beat->value), NULL, 10));
     if (!dirs || kp_str_eq(dirs->value, KP_STR_LIT("*")) == cordoned)
@@ -115,7 +97,7 @@ static bool cordon_broker(struct layout *l, int32_t id, bool cordoned, uint64_t 
     const char *none =
         dirs->config_source == SOURCE_BROKER ? NULL : ""; // an empty value overrides the broker's file
     return topic_configure(l->c, RESOURCE_BROKER, name,
-                           &(struct topic_change){CORDON_KEY, cordoned ? "*" : none}, 1);
+                           &(struct client_setting){CORDON_KEY, cordoned ? "*" : none}, 1);
 }
 
 // The flag is written through the broker that it concerns, which has applied it when it responds.

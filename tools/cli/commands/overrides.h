@@ -3,17 +3,11 @@
 #define SLUICE_TOOLS_CLI_COMMANDS_OVERRIDES_H
 
 #include "engine/meta/node_flags.h"
-#include "proto/gen/describe_configs_response.h"
 #include "tools/cli/commands/layout.h"
-
-typedef struct kp_describe_configs_response_describe_configs_result config_list;
-typedef struct kp_describe_configs_response_describe_configs_resource_result config_entry;
 
 // Describes a topic, a broker, or with the name "" the dynamic configs of all brokers. The result lives until the layout's next reading,
 // and is empty if it has an error_code. NULL: reported.
 const config_list *overrides_read(struct layout *l, int8_t type, const char *name);
-// NULL: it is not listed.
-const config_entry *overrides_find(const config_list *list, const char *key);
 // Returns the value that is set on the topic or broker itself, in the command's arena, or NULL.
 const char *overrides_own_value(struct cli *c, const config_list *list, const char *key);
 // Returns a broker's name as a resource, in the command's arena.

@@ -3,9 +3,8 @@
 
 #include "engine/base/must.h"
 #include "engine/config/dead_letters.h"
-#include "proto/gen/describe_configs_request.h"
 
-const struct topic_change *preview_find(const struct topic_change *changes, uint32_t n, const char *key)
+const struct client_setting *preview_find(const struct client_setting *changes, uint32_t n, const char *key)
 {
     while (n--)
         if (!strcmp(changes[n].key, key))
@@ -15,27 +14,18 @@ const struct topic_change *preview_find(const struct topic_change *changes, uint
 
 const config_list *preview_describe(struct cli *c, int8_t type, const char *name, const char *const *keys)
 {
-    struct kp_describe_configs_request_describe_configs_resource r = {type, kp_str_of(name), NULL, 0};
-    const struct kp_describe_configs_request req = {
-        .resources = &r, .resources_n = 1, .include_synonyms = true};
-    struct kp_describe_configs_response resp;
-    struct client_to to = {0};
-    if (type == RESOURCE_BROKER)
-        to = (struct client_to){
-            .route = CLIENT_NODE, .node = (int32_t)strtol(name, NULL, 10), .no_retry = true};
-    while (keys[r.configuration_keys_n])
-        r.configuration_keys_n++;
-    r.configuration_keys =
-        must_array(&c->arena, (size_t)r.configuration_keys_n, sizeof(*r.configuration_keys));
-    for (int32_t i = 0; i < r.configuration_keys_n; i++)
-        r.configuration_keys[i] = kp_str_of(keys[i]);
-    int rc = client_ask(c->client, to, KEY_DESCRIBE_CONFIGS, &req, &resp, &c->arena);
-    return !rc && resp.results_n == 1 ? resp.results : NULL;
+    struct config_query q = {client_resource_route(type, name, CLIENT_ANY), type, name, keys,
+                             .synonyms = true};
+    config_list *list = must_array(&c->arena, 1, sizeof(*list));
+    q.to.no_retry = type == RESOURCE_BROKER;
+    return client_describe_configs(c->client, q, list, &c->arena) || list->resource_type == RESOURCE_MISSING
+               ? NULL
+               : list;
 }
 
 const char *preview_value(struct cli *c, const config_list *list, const char *key)
 {
-    const config_entry *e = list ? overrides_find(list, key) : NULL;
+    const config_entry *e = list ? config_list_find(list, key) : NULL;
     return e ? cli_text(c, e->value) : NULL;
 }
 
@@ -59,9 +49,9 @@ static const char *check_topic(struct cli *c, const char *name)
                                     .auto_create = !creates || !strcmp(creates, "true")});
 }
 
-void preview_dead_letters(struct cli *c, const struct topic_change *changes, uint32_t n)
+void preview_dead_letters(struct cli *c, const struct client_setting *changes, uint32_t n)
 {
-    const struct topic_change *topic = preview_find(changes, n, DEAD_LETTERS_TOPIC_KEY);
+    const struct client_setting *topic = preview_find(changes, n, DEAD_LETTERS_TOPIC_KEY);
     struct kp_api_versions_response versions;
     if (!topic || !topic->value || !topic->value[0] || cli_api_versions(c, (struct client_to){0}, &versions))
         return;

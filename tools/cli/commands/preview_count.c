@@ -3,8 +3,6 @@
 
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
-#include "proto/gen/describe_log_dirs_request.h"
-#include "proto/gen/describe_log_dirs_response.h"
 
 // A shorter retention is the remedy for a full disk, whose partitions may not tell their offsets.
 enum { PATIENCE_MS = 2000 };
@@ -81,8 +79,7 @@ static int compare_part(const struct part *p, struct kp_str topic, int32_t index
     return order ? order : sl_compare_i32(&p->index, &index);
 }
 
-static void take_sizes(struct count *k, int32_t leader,
-                       const struct kp_describe_log_dirs_response_describe_log_dirs_topic *t)
+static void take_sizes(struct count *k, int32_t leader, const log_dir_topic *t)
 {
     for (int32_t i = 0; i < t->partitions_n; i++) {
         int32_t index = t->partitions[i].partition_index;
@@ -102,12 +99,11 @@ static void read_sizes(struct count *k)
     struct id_list asked = {must_array(&k->c->arena, k->n, sizeof(int32_t)), 0};
     for (const struct part *p = k->parts; p < k->parts + k->n; p++) {
         const struct client_to to = {.route = CLIENT_NODE, .node = p->leader, .no_retry = true};
-        struct kp_describe_log_dirs_response resp;
+        log_dirs resp;
         if (!needs_size(p) || id_list_has(asked, p->leader))
             continue;
         asked.v[asked.n++] = p->leader;
-        if (client_ask(k->c->client, to, KEY_DESCRIBE_LOG_DIRS,
-                       &(struct kp_describe_log_dirs_request){.topics_n = -1}, &resp, &k->c->arena))
+        if (client_describe_log_dirs(k->c->client, to, true, &resp, &k->c->arena))
             continue;
         for (int32_t d = 0; d < resp.results_n; d++)
             for (int32_t t = 0; t < resp.results[d].topics_n; t++)

@@ -6,18 +6,15 @@
 #include "engine/coord/runtime/coord.h"
 #include "engine/coord/share/state.h"
 #include "engine/mirror/status.h"
-#include "proto/gen/describe_configs_request.h"
 #include "proto/gen/metadata_request.h"
 #include "tools/cli/commands/registry.h"
 
-enum { SLICE = 500, TOPICS_NAMED = 10 }; // topics of one DescribeConfigs, and those that get a line each
-
-// DescribeConfigs' sources. A lower one overrides a higher one.
-enum { SOURCE_TOPIC = 1, SOURCE_BROKER = 2, SOURCE_CLUSTER = 3 };
+enum { TOPICS_NAMED = 10 }; // those that get a line each
 
 enum key { RETENTION_MS, RETENTION_BYTES, CLEANUP_POLICY, KEYS };
 #define TIERED_KEY "remote.storage.enable"
-static const char *const TOPIC_KEYS[] = {"retention.ms", "retention.bytes", "cleanup.policy"};
+static const char *const TOPIC_KEYS[] = {"retention.ms", "retention.bytes", "cleanup.policy", TIERED_KEY,
+                                         NULL};
 static const char *const BROKER_KEYS[] = {"log.retention.ms",    "log.retention.bytes",
                                           "log.cleanup.policy",  "log.retention.minutes",
                                           "log.retention.hours", NULL};
@@ -92,7 +89,7 @@ static bool read_retention(const char *const values[KEYS], struct retention *out
 
 static const char *value_behind(const struct change *x, const config_list *broker, const char *key)
 {
-    const config_entry *e = broker ? overrides_find(broker, key) : NULL;
+    const config_entry *e = broker ? config_list_find(broker, key) : NULL;
     for (int32_t i = 0; e && i < e->synonyms_n; i++)
         if (e->synonyms[i].source > x->source && e->synonyms[i].value.n >= 0 &&
             kp_str_eq(e->synonyms[i].name, e->name))
@@ -130,7 +127,7 @@ static void take_topic(struct change *x, const metadata_topic *topic, const conf
     struct retention was, is;
     char settings[256] = "";
     for (enum key k = 0; k < KEYS; k++) {
-        const config_entry *e = overrides_find(list, TOPIC_KEYS[k]);
+        const config_entry *e = config_list_find(list, TOPIC_KEYS[k]);
         before[k] = e ? cli_text(x->c, e->value) : NULL;
         bool changes =
             e && (x->sets[k] ? e->config_source >= x->source : x->unsets[k] && e->config_source == x->source);
@@ -159,35 +156,6 @@ static void take_topic(struct change *x, const metadata_topic *topic, const conf
                                                   .settings = cli_text(x->c, kp_str_of(settings))};
 }
 
-static int by_name(const void *a, const void *b)
-{
-    return kp_str_cmp(((const metadata_topic *)a)->name, ((const metadata_topic *)b)->name);
-}
-
-static void read_slice(struct change *x, const metadata_topic *topics, int32_t n)
-{
-    struct kp_str keys[KEYS + 1] = {[KEYS] = KP_STR_LIT(TIERED_KEY)};
-    struct kp_describe_configs_request req = {
-        .resources = must_array(&x->c->arena, (size_t)n, sizeof(*req.resources)), .resources_n = n};
-    struct kp_describe_configs_response resp;
-    for (enum key k = 0; k < KEYS; k++)
-        keys[k] = kp_str_of(TOPIC_KEYS[k]);
-    for (int32_t i = 0; i < n; i++)
-        req.resources[i] = (struct kp_describe_configs_request_describe_configs_resource){
-            RESOURCE_TOPIC, topics[i].name, keys, SL_ARRAY_LEN(keys)};
-    if (client_ask(x->c->client, x->source == SOURCE_BROKER ? x->broker : (struct client_to){0},
-                   KEY_DESCRIBE_CONFIGS, &req, &resp, &x->c->arena)) {
-        x->unread += (uint32_t)n;
-        return;
-    }
-    for (int32_t i = 0; i < SL_MIN(resp.results_n, n); i++) {
-        const metadata_topic wanted = {.name = resp.results[i].resource_name};
-        const metadata_topic *topic = bsearch(&wanted, topics, (size_t)n, sizeof(*topics), by_name);
-        if (topic)
-            take_topic(x, topic, &resp.results[i]);
-    }
-}
-
 // False: the cluster does not respond, which is reported.
 static bool read_topics(struct change *x, const char *name)
 {
@@ -203,8 +171,17 @@ static bool read_topics(struct change *x, const char *name)
         if (x->unsets[k])
             x->values[k] = read_fallback(x, k);
     x->topics = must_array(&x->c->arena, (size_t)m->topics_n, sizeof(*x->topics));
-    for (int32_t at = 0; at < m->topics_n; at += SLICE)
-        read_slice(x, m->topics + at, SL_MIN(m->topics_n - at, (int32_t)SLICE));
+    config_list *lists = must_array(&x->c->arena, (size_t)m->topics_n, sizeof(*lists));
+    for (int32_t i = 0; i < m->topics_n; i++)
+        lists[i].resource_name = m->topics[i].name;
+    (void)client_describe_topics(x->c->client, x->source == SOURCE_BROKER ? x->broker : (struct client_to){0},
+                                 TOPIC_KEYS, lists, (uint32_t)m->topics_n, &x->c->arena);
+    for (int32_t i = 0; i < m->topics_n; i++) {
+        if (lists[i].resource_type == RESOURCE_MISSING)
+            x->unread++;
+        else
+            take_topic(x, &m->topics[i], &lists[i]);
+    }
     return true;
 }
 
@@ -256,8 +233,8 @@ static bool warn_of_topics(const struct change *x)
 }
 
 // 1: it has warned; 0: nothing is lost; -1: the cluster does not respond, which is reported.
-static int warn_of_retention(struct cli *c, int8_t type, const char *name, const struct topic_change *changes,
-                             uint32_t n)
+static int warn_of_retention(struct cli *c, int8_t type, const char *name,
+                             const struct client_setting *changes, uint32_t n)
 {
     struct change x = {.c = c,
                        .source = type == RESOURCE_TOPIC ? SOURCE_TOPIC
@@ -265,7 +242,7 @@ static int warn_of_retention(struct cli *c, int8_t type, const char *name, const
                                                         : SOURCE_CLUSTER};
     bool any = false;
     for (enum key k = 0; k < KEYS && (type == RESOURCE_TOPIC || type == RESOURCE_BROKER); k++) {
-        const struct topic_change *change =
+        const struct client_setting *change =
             preview_find(changes, n, (type == RESOURCE_TOPIC ? TOPIC_KEYS : BROKER_KEYS)[k]);
         x.sets[k] = change && change->value;
         x.unsets[k] = change && !change->value;
@@ -280,7 +257,7 @@ static int warn_of_retention(struct cli *c, int8_t type, const char *name, const
     return warn_of_topics(&x);
 }
 
-bool preview_confirm(struct cli *c, int8_t type, const char *name, const struct topic_change *changes,
+bool preview_confirm(struct cli *c, int8_t type, const char *name, const struct client_setting *changes,
                      uint32_t n, bool adds_partitions)
 {
     int warned = warn_of_retention(c, type, name, changes, n);

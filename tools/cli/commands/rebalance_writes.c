@@ -6,10 +6,9 @@
 
 #include "engine/base/must.h"
 #include "proto/checkup.h"
-#include "proto/gen/describe_configs_request.h"
 #include "tools/cli/commands/preview.h"
 
-enum { SLICE = 500, TOPICS_NAMED = 10 }; // topics of one DescribeConfigs, and those that get a line each
+enum { TOPICS_NAMED = 10 }; // those that get a line each
 
 #define MIN_ISR "min.insync.replicas"
 
@@ -60,28 +59,24 @@ static void check_topic(struct rebalance *r, const config_list *configs, struct 
 static bool check_topics(struct rebalance *r, struct paused *all)
 {
     struct layout *l = &r->layout;
-    struct kp_str keys[] = {KP_STR_LIT(KP_HEALTH),
-                            KP_STR_LIT(MIN_ISR)}; // the first spares the permission DescribeConfigs
-    struct kp_describe_configs_request req = {.resources =
-                                                  must_array(&l->arena, SLICE, sizeof(*req.resources))};
-    const char *last = NULL;
-    for (const struct layout_part *p = l->parts; p < l->parts + l->parts_n;) {
-        struct kp_describe_configs_response resp;
-        for (req.resources_n = 0; p < l->parts + l->parts_n && req.resources_n < SLICE; p++) {
-            if (p->topic == last || !replicas_before_copy(r, p))
-                continue;
-            last = p->topic;
-            req.resources[req.resources_n++] = (struct kp_describe_configs_request_describe_configs_resource){
-                RESOURCE_TOPIC, kp_str_of(last), keys, SL_ARRAY_LEN(keys)};
-        }
-        if (!req.resources_n)
-            break;
-        if (!layout_ask(l, KEY_DESCRIBE_CONFIGS, &req, &resp))
-            return false;
-        for (int32_t i = 0; i < resp.results_n; i++)
-            check_topic(r, &resp.results[i], all);
+    const char *const *keys =
+        CONFIG_KEYS(KP_HEALTH, MIN_ISR); // the first spares the permission DescribeConfigs
+    config_list *topics = NULL;
+    uint32_t n = 0, cap = 0;
+    int rc;
+    for (const struct layout_part *p = l->parts; p < l->parts + l->parts_n; p++) {
+        if ((n && topics[n - 1].resource_name.p == p->topic) || !replicas_before_copy(r, p))
+            continue;
+        MUST_ROOM(topics, n, cap);
+        topics[n++].resource_name = kp_str_of(p->topic);
     }
-    return true;
+    do
+        rc = client_describe_topics(l->c->client, l->via, keys, topics, n, &l->arena);
+    while (layout_ask_again(l, rc));
+    for (uint32_t i = 0; !rc && i < n; i++)
+        check_topic(r, &topics[i], all);
+    free(topics);
+    return !rc;
 }
 
 bool rebalance_confirm_writes(struct rebalance *r)

@@ -96,7 +96,7 @@ static bool read_values(struct layout *l, const struct saved_throttle *s, const 
 static bool write_values(struct layout *l, const struct saved_throttle *s, const char *leader,
                          const char *follower)
 {
-    const struct topic_change changes[] = {{key_of(s->type, 0), leader}, {key_of(s->type, 1), follower}};
+    const struct client_setting changes[] = {{key_of(s->type, 0), leader}, {key_of(s->type, 1), follower}};
     return topic_configure(l->c, s->type, s->name, changes, SIDES);
 }
 

@@ -5,10 +5,7 @@
 #include <string.h>
 
 #include "engine/client/brokers.h"
-#include "proto/gen/describe_configs_request.h"
-#include "proto/gen/describe_configs_response.h"
 #include "proto/gen/describe_log_dirs_request.h"
-#include "proto/gen/describe_log_dirs_response.h"
 #include "proto/gen/metadata_request.h"
 #include "proto/remote_dir.h"
 #include "engine/base/must.h"
@@ -28,6 +25,13 @@ static int by_index(const void *x, const void *y)
 {
     const partition *a = x, *b = y;
     return (a->partition_index > b->partition_index) - (a->partition_index < b->partition_index);
+}
+
+bool topic_responded(struct cli *c, int rc)
+{
+    if (rc)
+        cli_lost(c, rc);
+    return !rc;
 }
 
 bool topic_metadata(struct cli *c, const char *const *names, uint32_t n, struct kp_metadata_response *out)
@@ -173,17 +177,15 @@ int topic_list(struct cli *c)
 // Settings that are the topic's own, in a line for people.
 static void describe_settings(struct cli *c, const topic *t)
 {
-    struct kp_describe_configs_request_describe_configs_resource r = {
-        .resource_type = RESOURCE_TOPIC, .resource_name = t->name, .configuration_keys_n = -1};
-    struct kp_describe_configs_request req = {.resources = &r, .resources_n = 1};
-    struct kp_describe_configs_response resp;
-    if (c->out.form != OUT_TABLE || !cli_ask(c, (struct client_to){0}, KEY_DESCRIBE_CONFIGS, &req, &resp))
+    const struct config_query q = {.type = RESOURCE_TOPIC, .name = cli_text(c, t->name)};
+    config_list list;
+    if (c->out.form != OUT_TABLE ||
+        !topic_responded(c, client_describe_configs(c->client, q, &list, &c->arena)))
         return;
-    for (int32_t i = 0; resp.results_n == 1 && i < resp.results[0].configs_n; i++) {
-        const struct kp_describe_configs_response_describe_configs_resource_result *k =
-            &resp.results[0].configs[i];
+    for (int32_t i = 0; i < list.configs_n; i++) {
+        const config_entry *k = &list.configs[i];
         struct sbuf b;
-        if (k->config_source != 1) // a topic's own
+        if (k->config_source != SOURCE_TOPIC)
             continue;
         sbuf_init(&b);
         text_show(&b, k->name.p, (size_t)SL_MAX(k->name.n, 0), NULL);
@@ -215,16 +217,11 @@ struct tiers {
 
 static bool is_tiered(struct cli *c, const topic *t)
 {
-    struct kp_str key = KP_STR_LIT("remote.storage.enable");
-    struct kp_describe_configs_request_describe_configs_resource r = {.resource_type = RESOURCE_TOPIC,
-                                                                      .resource_name = t->name,
-                                                                      .configuration_keys = &key,
-                                                                      .configuration_keys_n = 1};
-    struct kp_describe_configs_request req = {.resources = &r, .resources_n = 1};
-    struct kp_describe_configs_response resp;
-    return !client_ask(c->client, (struct client_to){0}, KEY_DESCRIBE_CONFIGS, &req, &resp, &c->arena) &&
-           resp.results_n == 1 && resp.results[0].configs_n == 1 &&
-           kp_str_eq(resp.results[0].configs[0].value, KP_STR_LIT("true"));
+    const struct config_query q = {
+        .type = RESOURCE_TOPIC, .name = cli_text(c, t->name), .keys = CONFIG_KEYS("remote.storage.enable")};
+    config_list list;
+    return !client_describe_configs(c->client, q, &list, &c->arena) &&
+           kp_str_eq(config_list_value(&list, q.keys[0]), KP_STR_LIT("true"));
 }
 
 static void sizes_of_leader(struct cli *c, const topic *t, int32_t node, struct tiers *all)
@@ -236,7 +233,7 @@ static void sizes_of_leader(struct cli *c, const topic *t, int32_t node, struct 
     struct kp_describe_log_dirs_request_describable_log_dir_topic topics[] = {
         {.topic = t->name, .partitions = led, .partitions_n = n}, {.topic = KP_STR_LIT(KP_REMOTE_DIR)}};
     struct kp_describe_log_dirs_request req = {.topics = topics, .topics_n = 2};
-    struct kp_describe_log_dirs_response resp;
+    log_dirs resp;
     struct client_to to = {.route = CLIENT_LEADER, .node = node};
     if (!n || client_ask(c->client, to, KEY_DESCRIBE_LOG_DIRS, &req, &resp, &c->arena))
         return;
@@ -244,8 +241,7 @@ static void sizes_of_leader(struct cli *c, const topic *t, int32_t node, struct 
         bool remote = kp_str_eq(resp.results[d].log_dir, KP_STR_LIT(KP_REMOTE_DIR));
         for (int32_t i = 0; resp.results[d].topics_n == 1 && i < resp.results[d].topics[0].partitions_n;
              i++) {
-            const struct kp_describe_log_dirs_response_describe_log_dirs_partition *p =
-                &resp.results[d].topics[0].partitions[i];
+            const log_dir_partition *p = &resp.results[d].topics[0].partitions[i];
             if (p->partition_index >= 0 && p->partition_index < t->partitions_n && !p->is_future_key)
                 *(remote ? &all[p->partition_index].remote_bytes : &all[p->partition_index].local_bytes) =
                     p->partition_size;
@@ -348,16 +344,14 @@ static int by_bytes(const void *x, const void *y)
 }
 
 // Adds what one broker has on its disks.
-static void add_sizes(struct cli *c, const struct kp_describe_log_dirs_response *resp, struct sized *all,
-                      uint32_t n)
+static void add_sizes(struct cli *c, const log_dirs *resp, struct sized *all, uint32_t n)
 {
     for (int32_t d = 0; d < resp->results_n; d++) {
         if (resp->results[d].error_code)
             cli_refused(c, "log directory", cli_text(c, resp->results[d].log_dir),
                         resp->results[d].error_code, KP_STR_NULL);
         for (int32_t t = 0; t < resp->results[d].topics_n; t++) {
-            const struct kp_describe_log_dirs_response_describe_log_dirs_topic *x =
-                &resp->results[d].topics[t];
+            const log_dir_topic *x = &resp->results[d].topics[t];
             struct sized key = {.name = cli_text(c, x->name)};
             struct sized *s = key.name ? bsearch(&key, all, n, sizeof(*all), by_text) : NULL;
             for (int32_t i = 0; s && i < x->partitions_n; i++) {

@@ -2,12 +2,14 @@
 #ifndef SLUICE_TOOLS_CLI_COMMANDS_TOPIC_H
 #define SLUICE_TOOLS_CLI_COMMANDS_TOPIC_H
 
+#include "engine/client/admin.h"
 #include "engine/client/parts.h"
 #include "proto/gen/keys.h"
 #include "proto/gen/metadata_response.h"
 #include "tools/cli/cli.h"
 
-enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, RESOURCE_CLIENT_METRICS = 16, RESOURCE_GROUP = 32 };
+// Takes the result of a request of admin.h. False: it failed, which is reported.
+bool topic_responded(struct cli *c, int rc);
 
 // Metadata of the named topics, or of all when n is 0, sorted by name. False: told.
 bool topic_metadata(struct cli *c, const char *const *names, uint32_t n, struct kp_metadata_response *out);
@@ -36,13 +38,10 @@ bool topic_known(struct cli *c, const struct client_part *p, uint32_t n);
 bool topic_has_offset(struct cli *c, const char *option, int64_t offset, const struct client_part *end,
                       uint32_t n);
 
-struct topic_change {
-    const char *key, *value; // value NULL: the default is in force again
-};
 // What the arguments from `first` on (KEY=VALUE) and --unset KEY ask for, in the arena. NULL: told.
-struct topic_change *topic_changes(struct cli *c, uint32_t first, uint32_t *n);
+struct client_setting *topic_changes(struct cli *c, uint32_t first, uint32_t *n);
 // Sets and removes settings. False: told.
-bool topic_configure(struct cli *c, int8_t type, const char *name, const struct topic_change *changes,
+bool topic_configure(struct cli *c, int8_t type, const char *name, const struct client_setting *changes,
                      uint32_t n);
 
 int topic_list(struct cli *c);

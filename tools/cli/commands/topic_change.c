@@ -7,15 +7,9 @@
 
 #include "proto/gen/create_partitions_request.h"
 #include "proto/gen/create_partitions_response.h"
-#include "proto/gen/create_topics_request.h"
-#include "proto/gen/create_topics_response.h"
 #include "proto/gen/delete_topics_request.h"
 #include "proto/gen/delete_topics_response.h"
-#include "proto/gen/incremental_alter_configs_request.h"
-#include "proto/gen/incremental_alter_configs_response.h"
 #include "tools/cli/commands/preview.h"
-
-enum { SET = 0, DELETE = 1 };
 
 static const struct client_to CONTROLLER = {.route = CLIENT_CONTROLLER};
 
@@ -36,13 +30,13 @@ static void await_leaders(struct cli *c, const char *name)
     }
 }
 
-static bool create_settings(struct cli *c, struct kp_create_topics_request_creatable_topic *t)
+static bool create_settings(struct cli *c, new_topic *t)
 {
     uint32_t at = 0;
     const char *pair;
     t->configs = arena_array(&c->arena, c->args->given_n, sizeof(*t->configs));
     while ((pair = args_next(c->args, "config", &at))) {
-        struct kp_create_topics_request_creatable_topic_config *k = &t->configs[t->configs_n];
+        new_topic_config *k = &t->configs[t->configs_n];
         if (!cli_pair(c, pair, &k->name, &k->value)) {
             cli_wrong(c, "--config %s: must be KEY=VALUE, for example retention.ms=86400000", pair);
             return false;
@@ -56,13 +50,13 @@ static bool create_settings(struct cli *c, struct kp_create_topics_request_creat
 int topic_create(struct cli *c)
 {
     int64_t partitions, replicas;
-    struct kp_create_topics_request_creatable_topic first = {0};
+    new_topic first = {0};
     struct kp_create_topics_response resp;
     if (!cli_number(c, "partitions", 1, 1000000, -1, &partitions) ||
         !cli_number(c, "replicas", 1, INT16_MAX, -1, &replicas) || !create_settings(c, &first))
         return CLI_WRONG;
     uint32_t n = c->args->rest_n;
-    struct kp_create_topics_request req = {.topics_n = (int32_t)n, .timeout_ms = 30000};
+    struct kp_create_topics_request req = {.topics_n = (int32_t)n, .timeout_ms = CLIENT_CREATE_TIMEOUT_MS};
     req.topics = arena_array(&c->arena, n, sizeof(*req.topics));
     for (uint32_t i = 0; i < n; i++) {
         req.topics[i] = first;
@@ -88,10 +82,10 @@ int topic_create(struct cli *c)
 }
 
 // ---- alter ------------------------------------------------------------------------------------------------------------
-struct topic_change *topic_changes(struct cli *c, uint32_t first, uint32_t *n)
+struct client_setting *topic_changes(struct cli *c, uint32_t first, uint32_t *n)
 {
     const struct args *a = c->args;
-    struct topic_change *out = arena_array(&c->arena, (size_t)a->rest_n + a->given_n, sizeof(*out));
+    struct client_setting *out = arena_array(&c->arena, (size_t)a->rest_n + a->given_n, sizeof(*out));
     const char *gone;
     uint32_t at = 0;
     *n = 0;
@@ -101,37 +95,24 @@ struct topic_change *topic_changes(struct cli *c, uint32_t first, uint32_t *n)
             cli_wrong(c, "%s: must be KEY=VALUE, for example retention.ms=86400000", a->rest[i]);
             return NULL;
         }
-        out[(*n)++] = (struct topic_change){key.p, topic_plain_value(c, key.p, value.p)};
+        out[(*n)++] = (struct client_setting){key.p, topic_plain_value(c, key.p, value.p)};
     }
     while ((gone = args_next(a, "unset", &at)))
-        out[(*n)++] = (struct topic_change){gone, NULL};
+        out[(*n)++] = (struct client_setting){gone, NULL};
     return out;
 }
 
-bool topic_configure(struct cli *c, int8_t type, const char *name, const struct topic_change *changes,
+bool topic_configure(struct cli *c, int8_t type, const char *name, const struct client_setting *changes,
                      uint32_t n)
 {
-    struct kp_incremental_alter_configs_request_alter_configs_resource r = {
-        .resource_type = type, .resource_name = kp_str_of(name), .configs_n = (int32_t)n};
-    struct kp_incremental_alter_configs_request req = {.resources = &r, .resources_n = 1};
-    struct kp_incremental_alter_configs_response resp;
-    // A broker's own settings are set where it is.
-    struct client_to to = CONTROLLER;
-    if (type == RESOURCE_BROKER && *name)
-        to = (struct client_to){.route = CLIENT_NODE, .node = (int32_t)strtol(name, NULL, 10)};
-    r.configs = arena_array(&c->arena, n, sizeof(*r.configs));
-    for (uint32_t i = 0; i < n; i++)
-        r.configs[i] = (struct kp_incremental_alter_configs_request_alterable_config){
-            .name = kp_str_of(changes[i].key),
-            .config_operation = changes[i].value ? SET : DELETE,
-            .value = kp_str_of(changes[i].value)};
-    if (!cli_ask(c, to, KEY_INCREMENTAL_ALTER_CONFIGS, &req, &resp))
+    const struct config_change change = {client_resource_route(type, name, CLIENT_CONTROLLER), type, name,
+                                         changes, n};
+    alter_result r;
+    if (!cli_connect(c) || !topic_responded(c, client_alter_configs(c->client, change, &r, &c->arena)))
         return false;
-    if (resp.responses_n == 1 && resp.responses[0].error_code) {
-        cli_refused(c, "", name, resp.responses[0].error_code, resp.responses[0].error_message);
-        return false;
-    }
-    return true;
+    if (r.error_code)
+        cli_refused(c, "", name, r.error_code, r.error_message);
+    return !r.error_code;
 }
 
 static bool add_partitions(struct cli *c, const char *name, int32_t count)
@@ -157,7 +138,7 @@ int topic_alter(struct cli *c)
     const char *name = c->args->rest[0];
     if (!cli_number(c, "partitions", 1, 1000000, 0, &partitions))
         return CLI_WRONG;
-    const struct topic_change *changes = topic_changes(c, 1, &n);
+    const struct client_setting *changes = topic_changes(c, 1, &n);
     if (!changes)
         return CLI_WRONG;
     if (!n && !partitions)

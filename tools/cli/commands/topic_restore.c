@@ -5,8 +5,6 @@
 
 #include "engine/base/must.h"
 #include "engine/client/writer.h"
-#include "proto/gen/create_topics_request.h"
-#include "proto/gen/create_topics_response.h"
 #include "tools/cli/deleted_log.h"
 #include "tools/cli/progress.h"
 
@@ -75,21 +73,16 @@ static bool open_logs(struct restore *x)
 // The records keep their timestamps, so the brokers' default retention might delete them again. False: reported.
 static bool create(struct restore *x, int16_t replicas)
 {
-    struct kp_create_topics_request_creatable_topic_config configs[] = {
-        {KP_STR_LIT("retention.ms"), KP_STR_LIT("-1")}, {KP_STR_LIT("retention.bytes"), KP_STR_LIT("-1")}};
-    struct kp_create_topics_request_creatable_topic t = {.name = kp_str_of(x->topic),
-                                                         .num_partitions = x->partitions,
-                                                         .replication_factor = replicas,
-                                                         .configs = configs,
-                                                         .configs_n = SL_ARRAY_LEN(configs)};
-    struct kp_create_topics_request req = {.topics = &t, .topics_n = 1, .timeout_ms = 30000};
-    struct kp_create_topics_response resp;
-    if (!cli_ask(x->c, (struct client_to){.route = CLIENT_CONTROLLER}, KEY_CREATE_TOPICS, &req, &resp))
+    static const struct client_setting unlimited[] = {{"retention.ms", "-1"}, {"retention.bytes", "-1"}};
+    struct cli *c = x->c;
+    new_topic t =
+        client_new_topic(x->topic, x->partitions, replicas, unlimited, SL_ARRAY_LEN(unlimited), &c->arena);
+    created_topic r;
+    if (!cli_connect(c) || !topic_responded(c, client_create_topic(c->client, t, CLIENT_CREATE_TIMEOUT_MS,
+                                                                   false, &r, &c->arena)))
         return false;
-    if (resp.topics_n != 1)
-        return !cli_refused(x->c, "topic", x->topic, KERR_UNKNOWN_SERVER_ERROR, KP_STR_NULL);
-    if (resp.topics[0].error_code)
-        return !cli_refused(x->c, "topic", x->topic, resp.topics[0].error_code, resp.topics[0].error_message);
+    if (r.error_code)
+        return !cli_refused(c, "topic", x->topic, r.error_code, r.error_message);
     cli_note(x->c, "created topic %s with %d partitions and unlimited retention: set its configuration again",
              x->topic, x->partitions);
     uint64_t deadline = client_deadline(x->c->client);

@@ -4,10 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/gen/describe_configs_request.h"
-#include "proto/gen/describe_configs_response.h"
-#include "proto/gen/incremental_alter_configs_request.h"
-#include "proto/gen/incremental_alter_configs_response.h"
 #include "proto/gen/list_config_resources_request.h"
 #include "proto/gen/list_config_resources_response.h"
 #include "engine/config/config.h"
@@ -18,7 +14,6 @@
 #include "tools/cli/commands/topic.h"
 #include "tools/cli/commands/user.h"
 
-enum { LOGGER = 8 };
 enum { ENTITIES_MAX = 2, CHANGES_MAX = 256 };
 
 static const struct cli_option OPTIONS[] = {
@@ -55,7 +50,7 @@ static const struct {
     const char *quota;
 } TYPES[] = {{"topics", "topic", "topic", NULL, RESOURCE_TOPIC, NULL},
              {"brokers", "broker", "broker", "broker-defaults", RESOURCE_BROKER, NULL},
-             {"broker-loggers", "broker-logger", "broker-logger", NULL, LOGGER, NULL},
+             {"broker-loggers", "broker-logger", "broker-logger", NULL, RESOURCE_LOGGER, NULL},
              {"client-metrics", "client-metric", "client-metrics", NULL, RESOURCE_CLIENT_METRICS, NULL},
              {"groups", "group", "group", NULL, RESOURCE_GROUP, NULL},
              {"clients", "client", "client", "client-defaults", 0, "client-id"},
@@ -122,11 +117,12 @@ static bool check_name(struct cli *c, const struct entity *e)
 {
     int8_t resource = TYPES[e->type].resource;
     int64_t id;
-    if (e->name ? !*e->name && !TYPES[e->type].defaults : cli_flag(c, "alter") || resource == LOGGER)
+    if (e->name ? !*e->name && !TYPES[e->type].defaults : cli_flag(c, "alter") || resource == RESOURCE_LOGGER)
         return !wrong(c, "An entity name must be specified for ", TYPES[e->type].type);
     if (!e->name || !*e->name)
         return true;
-    if ((resource == RESOURCE_BROKER || resource == LOGGER) && !java_integer(e->name, INT32_MAX, &id))
+    if ((resource == RESOURCE_BROKER || resource == RESOURCE_LOGGER) &&
+        !java_integer(e->name, INT32_MAX, &id))
         return !wrong(c, "The entity name must be a valid integer broker id, but it is: ", e->name);
     return resource != RESOURCE_TOPIC || compat_is_topic_name(e->name) ||
            !wrong(c, "Topic name is invalid: ", e->name);
@@ -162,11 +158,9 @@ static const char *source_name(int8_t source)
     return source >= 0 && (size_t)source < SL_ARRAY_LEN(SOURCES) ? SOURCES[source] : SOURCES[0];
 }
 
-typedef struct kp_describe_configs_response_describe_configs_resource_result setting;
-
 static int by_name(const void *x, const void *y)
 {
-    const setting *a = x, *b = y;
+    const config_entry *a = x, *b = y;
     return kp_str_cmp(a->name, b->name);
 }
 
@@ -182,25 +176,21 @@ static int8_t own_source(int8_t resource, const char *name)
 
 static bool print_settings(struct cli *c, int8_t resource, const char *name)
 {
-    struct kp_describe_configs_request_describe_configs_resource r = {
-        .resource_type = resource, .resource_name = kp_str_of(name), .configuration_keys_n = -1};
-    struct kp_describe_configs_request req = {.resources = &r, .resources_n = 1, .include_synonyms = true};
-    struct kp_describe_configs_response resp;
-    struct client_to to = {0};
+    const struct config_query q = {client_resource_route(resource, name, CLIENT_ANY), resource, name,
+                                   .synonyms = true};
+    config_list list;
     int8_t own = own_source(resource, name);
-    if ((resource == RESOURCE_BROKER || resource == LOGGER) && *name)
-        to = (struct client_to){.route = CLIENT_NODE, .node = (int32_t)strtol(name, NULL, 10)};
-    if (!compat_ask(c, to, KEY_DESCRIBE_CONFIGS, &req, &resp))
+    if (!topic_responded(c, client_describe_configs(c->client, q, &list, &c->arena)))
         return false;
-    if (resp.results_n != 1 || resp.results[0].error_code)
+    if (list.error_code)
         return !wrong(c,
-                      resp.results_n == 1
-                          ? compat_text(c, resp.results[0].error_code, resp.results[0].error_message)
-                          : "no response",
+                      list.resource_type == RESOURCE_MISSING
+                          ? "no response"
+                          : compat_text(c, list.error_code, list.error_message),
                       NULL);
-    sl_sort(resp.results[0].configs, (size_t)resp.results[0].configs_n, sizeof(setting), by_name);
-    for (int32_t i = 0; i < resp.results[0].configs_n; i++) {
-        const setting *s = &resp.results[0].configs[i];
+    sl_sort(list.configs, (size_t)list.configs_n, sizeof(config_entry), by_name);
+    for (int32_t i = 0; i < list.configs_n; i++) {
+        const config_entry *s = &list.configs[i];
         if (!cli_flag(c, "all") && own >= 0 && s->config_source != own)
             continue;
         printf("  %s=%s sensitive=%s synonyms={", compat_str(c, s->name), compat_str(c, s->value),
@@ -228,7 +218,7 @@ static bool all_names(struct cli *c, int8_t resource, const char ***out, uint32_
 {
     struct kp_metadata_response m;
     *n = 0;
-    if (resource == RESOURCE_TOPIC || resource == RESOURCE_BROKER || resource == LOGGER) {
+    if (resource == RESOURCE_TOPIC || resource == RESOURCE_BROKER || resource == RESOURCE_LOGGER) {
         if (!topic_metadata(c, NULL, 0, &m))
             return false;
         *out = arena_array(&c->arena, (size_t)m.topics_n + (size_t)m.brokers_n + 1, sizeof(**out));
@@ -287,12 +277,9 @@ static int describe_settings(struct cli *c, const struct entity *e)
 }
 
 // ---- what to change -----------------------------------------------------------------------------------------------------------
-struct change {
-    const char *key, *value; // NULL: removed
-};
 struct changes {
     struct cli *c;
-    struct change all[CHANGES_MAX];
+    struct client_setting all[CHANGES_MAX];
     uint32_t n;
 };
 
@@ -306,8 +293,8 @@ static int take_pair(void *arg, char *key, char *value, unsigned line)
         i++;
     x->n += i == x->n && x->n < CHANGES_MAX;
     if (i < x->n)
-        x->all[i] = (struct change){arena_strndup(&x->c->arena, key, strlen(key)),
-                                    arena_strndup(&x->c->arena, value, strlen(value))};
+        x->all[i] = (struct client_setting){arena_strndup(&x->c->arena, key, strlen(key)),
+                                            arena_strndup(&x->c->arena, value, strlen(value))};
     return 0;
 }
 
@@ -359,7 +346,7 @@ static bool read_changes(struct changes *x)
     for (uint32_t at = 0, n; (gone = args_next(c->args, "delete-config", &at));)
         for (char **key = java_split(&c->arena, gone, ',', &n); *key && x->n < CHANGES_MAX; key++)
             if (**key)
-                x->all[x->n++] = (struct change){java_trim(&c->arena, *key), NULL};
+                x->all[x->n++] = (struct client_setting){java_trim(&c->arena, *key), NULL};
     if (file && config_each_pair(file, take_pair, x, err, sizeof(err)))
         return !wrong(c, err, NULL);
     if (added && !read_added(x, added))
@@ -381,24 +368,12 @@ static int refused(struct cli *c, int16_t error, struct kp_str message)
 static int alter_settings(struct cli *c, const struct entity *e, const struct changes *x)
 {
     int8_t resource = TYPES[e->type].resource;
-    struct kp_incremental_alter_configs_request_alter_configs_resource r = {
-        .resource_type = resource, .resource_name = kp_str_of(e->name), .configs_n = (int32_t)x->n};
-    struct kp_incremental_alter_configs_request req = {.resources = &r, .resources_n = 1};
-    struct kp_incremental_alter_configs_response resp;
-    struct client_to to = {.route = CLIENT_CONTROLLER};
-    if ((resource == RESOURCE_BROKER || resource == LOGGER) && *e->name)
-        to = (struct client_to){.route = CLIENT_NODE, .node = (int32_t)strtol(e->name, NULL, 10)};
-    r.configs = compat_array(c, x->n, sizeof(*r.configs));
-    for (uint32_t i = 0; i < x->n; i++)
-        r.configs[i] = (struct kp_incremental_alter_configs_request_alterable_config){
-            .name = kp_str_of(x->all[i].key),
-            .config_operation = !x->all[i].value,
-            .value = kp_str_of(x->all[i].value)};
-    if (!compat_ask(c, to, KEY_INCREMENTAL_ALTER_CONFIGS, &req, &resp))
+    const struct config_change change = {client_resource_route(resource, e->name, CLIENT_CONTROLLER),
+                                         resource, e->name, x->all, x->n};
+    alter_result r;
+    if (!topic_responded(c, client_alter_configs(c->client, change, &r, &c->arena)))
         return 1;
-    return resp.responses_n == 1 && resp.responses[0].error_code
-               ? refused(c, resp.responses[0].error_code, resp.responses[0].error_message)
-               : 0;
+    return r.error_code ? refused(c, r.error_code, r.error_message) : 0;
 }
 
 // ---- quotas ---------------------------------------------------------------------------------------------------------------------
@@ -482,7 +457,7 @@ static int describe_quotas(struct configs *x)
 }
 
 // ---- credentials ----------------------------------------------------------------------------------------------------------------
-static int mechanism_of(const struct change *one)
+static int mechanism_of(const struct client_setting *one)
 {
     return sasl_find(one->key, strlen(one->key));
 }

@@ -4,8 +4,6 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "proto/gen/describe_log_dirs_request.h"
-#include "proto/gen/describe_log_dirs_response.h"
 #include "tools/cli/compat/compat.h"
 #include "engine/base/text.h"
 #include "tools/cli/commands/topic.h"
@@ -216,8 +214,7 @@ static bool names_topic(const char *list, struct kp_str topic)
     return !list || !list[strspn(list, ",")];
 }
 
-static void print_dir(struct cli *c, struct sbuf *b,
-                      const struct kp_describe_log_dirs_response_describe_log_dirs_result *d)
+static void print_dir(struct cli *c, struct sbuf *b, const log_dir *d)
 {
     bool first = true;
     sbuf_puts(b, "{\"partitions\":[");
@@ -225,8 +222,7 @@ static void print_dir(struct cli *c, struct sbuf *b,
         if (!names_topic(cli_option(c, "topic-list"), d->topics[t].name))
             continue;
         for (int32_t i = 0; i < d->topics[t].partitions_n; i++) {
-            const struct kp_describe_log_dirs_response_describe_log_dirs_partition *p =
-                &d->topics[t].partitions[i];
+            const log_dir_partition *p = &d->topics[t].partitions[i];
             sbuf_printf(b, "%s{\"partition\":\"%s-%d\",\"size\":%lld,\"offsetLag\":%lld,\"isFuture\":%s}",
                         first ? "" : ",", compat_str(c, d->topics[t].name), p->partition_index,
                         (long long)p->partition_size, (long long)p->offset_lag,
@@ -246,10 +242,9 @@ static void print_dir(struct cli *c, struct sbuf *b,
 
 static bool print_broker(struct cli *c, struct sbuf *b, int32_t id, bool first)
 {
-    struct kp_describe_log_dirs_request req = {.topics_n = -1};
-    struct kp_describe_log_dirs_response resp;
+    log_dirs resp;
     struct client_to to = {.route = CLIENT_NODE, .node = id};
-    if (!compat_ask(c, to, KEY_DESCRIBE_LOG_DIRS, &req, &resp))
+    if (!topic_responded(c, client_describe_log_dirs(c->client, to, true, &resp, &c->arena)))
         return false;
     sbuf_printf(b, "%s{\"broker\":%d,\"logDirs\":[", first ? "" : ",", id);
     for (int32_t i = 0; i < resp.results_n; i++) {

@@ -3,7 +3,7 @@
 #ifndef SLUICE_TOOLS_CLI_COMPAT_KAFKA_REASSIGN_H
 #define SLUICE_TOOLS_CLI_COMPAT_KAFKA_REASSIGN_H
 
-#include "proto/gen/describe_log_dirs_response.h"
+#include "engine/client/admin.h"
 #include "tools/cli/commands/topic.h"
 #include "tools/cli/compat/partition_file.h"
 
@@ -27,7 +27,7 @@ struct reassign {
     struct assignments wanted, running,
         current;                   // the file's; the controller's; all partitions of the file's topics
     struct kp_metadata_response m; // the live brokers, and the file's topics
-    struct kp_describe_log_dirs_response **dirs; // by index in m.brokers; NULL: not requested yet
+    log_dirs **dirs;               // by index in m.brokers; NULL: not requested yet
 };
 
 bool reassign_has(struct broker_ids ids, int32_t id);

@@ -4,7 +4,7 @@
 #include "engine/base/sort.h"
 #include "proto/gen/alter_replica_log_dirs_request.h"
 #include "proto/gen/alter_replica_log_dirs_response.h"
-#include "proto/gen/describe_log_dirs_request.h"
+#include "tools/cli/commands/topic.h"
 #include "tools/cli/compat/kafka_reassign.h"
 
 enum { RETRY_NS = 100 * 1000 * 1000, TIMEOUT_MS = 10000 };
@@ -15,27 +15,25 @@ struct dir_move {
     const char *dir;
 };
 
-static const struct kp_describe_log_dirs_response *dirs_of(struct reassign *r, int32_t broker)
+static const log_dirs *dirs_of(struct reassign *r, int32_t broker)
 {
-    const struct kp_describe_log_dirs_request req = {.topics_n = -1};
     for (int32_t i = 0; i < r->m.brokers_n; i++) {
         if (r->m.brokers[i].node_id != broker)
             continue;
         if (r->dirs[i])
             return r->dirs[i];
         r->dirs[i] = compat_array(r->c, 0, sizeof(*r->dirs[i]));
-        if (!compat_ask(r->c, (struct client_to){.route = CLIENT_NODE, .node = broker}, KEY_DESCRIBE_LOG_DIRS,
-                        &req, r->dirs[i]))
-            r->dirs[i]->results_n = 0;
-        else if (r->dirs[i]->error_code)
+        const struct client_to to = {.route = CLIENT_NODE, .node = broker};
+        if (topic_responded(r->c,
+                            client_describe_log_dirs(r->c->client, to, true, r->dirs[i], &r->c->arena)) &&
+            r->dirs[i]->error_code)
             cli_refused(r->c, "log directories of", r->c->brokers, r->dirs[i]->error_code, KP_STR_NULL);
         return r->dirs[i];
     }
     return NULL;
 }
 
-static bool holds(const struct kp_describe_log_dirs_response_describe_log_dirs_result *dir,
-                  const struct partition_name *name, bool future)
+static bool holds(const log_dir *dir, const struct partition_name *name, bool future)
 {
     struct kp_str topic = kp_str_of(name->topic);
     for (int32_t t = 0; t < dir->topics_n; t++) {
@@ -52,7 +50,7 @@ static bool holds(const struct kp_describe_log_dirs_response_describe_log_dirs_r
 const char *reassign_dir_of(struct reassign *r, int32_t broker, const struct partition_name *name,
                             bool future)
 {
-    const struct kp_describe_log_dirs_response *all = dirs_of(r, broker);
+    const log_dirs *all = dirs_of(r, broker);
     for (int32_t d = 0; all && d < all->results_n; d++)
         if (holds(&all->results[d], name, future))
             return cli_text(r->c, all->results[d].log_dir);

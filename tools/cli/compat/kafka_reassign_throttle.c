@@ -82,8 +82,8 @@ static bool throttle_topics(struct cli *c, const struct copies *all)
             struct sbuf *list = all->v[i].source ? &leaders : &followers;
             sbuf_printf(list, "%s%s", list->len ? "," : "", all->v[i].text);
         }
-        const struct topic_change changes[] = {{LEADER_REPLICAS, sbuf_cstr(&leaders)},
-                                               {FOLLOWER_REPLICAS, sbuf_cstr(&followers)}};
+        const struct client_setting changes[] = {{LEADER_REPLICAS, sbuf_cstr(&leaders)},
+                                                 {FOLLOWER_REPLICAS, sbuf_cstr(&followers)}};
         ok = topic_configure(c, RESOURCE_TOPIC, topic, changes, SL_ARRAY_LEN(changes));
         sbuf_free(&leaders);
         sbuf_free(&followers);
@@ -91,7 +91,7 @@ static bool throttle_topics(struct cli *c, const struct copies *all)
     return ok;
 }
 
-static bool configure_broker(struct cli *c, int32_t id, const struct topic_change *changes, uint32_t n)
+static bool configure_broker(struct cli *c, int32_t id, const struct client_setting *changes, uint32_t n)
 {
     char name[16];
     snprintf(name, sizeof(name), "%d", id);
@@ -100,7 +100,7 @@ static bool configure_broker(struct cli *c, int32_t id, const struct topic_chang
 
 static bool throttle_brokers(struct reassign *r, const char *rate)
 {
-    const struct topic_change changes[] = {{LEADER_RATE, rate}, {FOLLOWER_RATE, rate}};
+    const struct client_setting changes[] = {{LEADER_RATE, rate}, {FOLLOWER_RATE, rate}};
     const struct copies all = copies_of(r);
     bool ok = throttle_topics(r->c, &all);
     for (int32_t b = 0; ok && b < r->m.brokers_n; b++) {
@@ -127,7 +127,7 @@ static bool throttle_dirs(struct reassign *r, const char *rate)
 {
     for (int32_t b = 0; b < r->m.brokers_n; b++)
         if (moves_between_dirs(&r->wanted, r->m.brokers[b].node_id) &&
-            !configure_broker(r->c, r->m.brokers[b].node_id, &(struct topic_change){DIRS_RATE, rate}, 1))
+            !configure_broker(r->c, r->m.brokers[b].node_id, &(struct client_setting){DIRS_RATE, rate}, 1))
             return false;
     printf("The replica-alter-dir throttle limit was set to %s B/s\n", rate);
     return true;
@@ -148,10 +148,10 @@ bool reassign_throttles_set(struct reassign *r, int64_t between_brokers, int64_t
 
 bool reassign_throttles_clear(struct reassign *r)
 {
-    static const struct topic_change of_brokers[] = {{LEADER_RATE, NULL},
-                                                     {FOLLOWER_RATE, NULL},
-                                                     {DIRS_RATE, NULL}},
-                                     of_topics[] = {{LEADER_REPLICAS, NULL}, {FOLLOWER_REPLICAS, NULL}};
+    static const struct client_setting of_brokers[] = {{LEADER_RATE, NULL},
+                                                       {FOLLOWER_RATE, NULL},
+                                                       {DIRS_RATE, NULL}},
+                                       of_topics[] = {{LEADER_REPLICAS, NULL}, {FOLLOWER_REPLICAS, NULL}};
     printf("Clearing broker-level throttles on broker%s ", r->m.brokers_n == 1 ? "" : "s");
     for (int32_t b = 0; b < r->m.brokers_n; b++)
         printf("%s%d", b ? "," : "", r->m.brokers[b].node_id);

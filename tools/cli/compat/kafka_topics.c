@@ -5,12 +5,8 @@
 
 #include "proto/gen/create_partitions_request.h"
 #include "proto/gen/create_partitions_response.h"
-#include "proto/gen/create_topics_request.h"
-#include "proto/gen/create_topics_response.h"
 #include "proto/gen/delete_topics_request.h"
 #include "proto/gen/delete_topics_response.h"
-#include "proto/gen/describe_configs_request.h"
-#include "proto/gen/describe_configs_response.h"
 #include "proto/gen/describe_topic_partitions_request.h"
 #include "proto/gen/describe_topic_partitions_response.h"
 #include "tools/cli/compat/kafka_reassign.h"
@@ -20,7 +16,6 @@ enum { DEFAULT_CONFIG = 5 };
 
 typedef struct kp_metadata_response_metadata_response_topic topic;
 typedef struct kp_metadata_response_metadata_response_partition partition;
-typedef struct kp_describe_configs_response_describe_configs_result settings;
 
 static const struct cli_option OPTIONS[] = {
     {"bootstrap-server", 0, "server to connect to", "REQUIRED: The Kafka server to connect to.", CLI_WORD},
@@ -111,23 +106,14 @@ static int list(struct cli *c)
 }
 
 // ---- describe ---------------------------------------------------------------------------------------------------------
-static const settings *load_settings(struct cli *c, const struct kp_metadata_response *m)
+static const config_list *load_settings(struct cli *c, const struct kp_metadata_response *m)
 {
-    struct kp_describe_configs_request req = {.resources_n = m->topics_n};
-    struct kp_describe_configs_response resp;
-    req.resources = arena_zalloc(&c->arena, ((size_t)m->topics_n + 1) * sizeof(*req.resources));
+    config_list *out = compat_array(c, (uint32_t)m->topics_n, sizeof(*out));
     for (int32_t i = 0; i < m->topics_n; i++)
-        req.resources[i] = (struct kp_describe_configs_request_describe_configs_resource){
-            .resource_type = RESOURCE_TOPIC, .resource_name = m->topics[i].name, .configuration_keys_n = -1};
-    if (!compat_ask(c, (struct client_to){0}, KEY_DESCRIBE_CONFIGS, &req, &resp))
-        return NULL;
-    // In the order of the topics.
-    settings *out = arena_zalloc(&c->arena, ((size_t)m->topics_n + 1) * sizeof(*out));
-    for (int32_t i = 0; i < m->topics_n; i++)
-        for (int32_t k = 0; k < resp.results_n; k++)
-            if (kp_str_eq(resp.results[k].resource_name, m->topics[i].name))
-                out[i] = resp.results[k];
-    return out;
+        out[i].resource_name = m->topics[i].name;
+    int rc =
+        client_describe_topics(c->client, (struct client_to){0}, NULL, out, (uint32_t)m->topics_n, &c->arena);
+    return topic_responded(c, rc) ? out : NULL;
 }
 
 // The partition's reassignment, or NULL.
@@ -148,7 +134,7 @@ static int32_t replication_factor(const partition *p, const struct assignment *m
     return p->replica_nodes_n;
 }
 
-static bool print_head(struct cli *c, const topic *t, const settings *s, const struct assignments *moves)
+static bool print_head(struct cli *c, const topic *t, const config_list *s, const struct assignments *moves)
 {
     char id[SL_UUID_TEXT_LEN + 1];
     struct sbuf own;
@@ -176,7 +162,7 @@ static void print_ids(const char *name, const int32_t *ids, int32_t n)
         printf("%s%d", i ? "," : "", ids[i]);
 }
 
-static int32_t min_isr(const settings *s)
+static int32_t min_isr(const config_list *s)
 {
     for (int32_t i = 0; i < s->configs_n; i++)
         if (kp_str_eq(s->configs[i].name, KP_STR_LIT("min.insync.replicas")) && s->configs[i].value.n > 0)
@@ -185,7 +171,7 @@ static int32_t min_isr(const settings *s)
 }
 
 // Whether the options ask for this partition; without such an option all are.
-static bool is_wanted(struct cli *c, const partition *p, const settings *s, const struct assignment *move)
+static bool is_wanted(struct cli *c, const partition *p, const config_list *s, const struct assignment *move)
 {
     bool under = cli_flag(c, "under-replicated-partitions"), away = cli_flag(c, "unavailable-partitions");
     bool below = cli_flag(c, "under-min-isr-partitions"), at = cli_flag(c, "at-min-isr-partitions");
@@ -221,7 +207,7 @@ static const eligible *find_eligible(struct cli *c, const topic *t, int32_t *n)
     return all;
 }
 
-static void print_partitions(struct cli *c, const topic *t, const settings *s,
+static void print_partitions(struct cli *c, const topic *t, const config_list *s,
                              const struct assignments *moves)
 {
     int32_t n;
@@ -266,7 +252,7 @@ static int describe(struct cli *c)
         return 1;
     if (!m.topics_n)
         return 0;
-    const settings *s = load_settings(c, &m);
+    const config_list *s = load_settings(c, &m);
     if (!s)
         return 1;
     // An older broker, or a user without rights on the cluster, still gets the rest.
@@ -311,7 +297,7 @@ static struct broker_ids *read_assignment(struct cli *c, uint32_t *n)
     return valid ? all : NULL;
 }
 
-static bool read_configs(struct cli *c, struct kp_create_topics_request_creatable_topic *t)
+static bool read_configs(struct cli *c, new_topic *t)
 {
     const char *pair;
     t->configs = compat_array(c, c->args->given_n, sizeof(*t->configs));
@@ -334,9 +320,8 @@ static bool read_configs(struct cli *c, struct kp_create_topics_request_creatabl
 static int create(struct cli *c)
 {
     const char *name = cli_option(c, "topic");
-    struct kp_create_topics_request_creatable_topic t = {.name = kp_str_of(name)};
-    struct kp_create_topics_request req = {.topics = &t, .topics_n = 1, .timeout_ms = 30000};
-    struct kp_create_topics_response resp;
+    new_topic t = {.name = kp_str_of(name)};
+    created_topic r;
     int64_t partitions = compat_number(c, "partitions", -1),
             replicas = compat_number(c, "replication-factor", -1);
     uint32_t n;
@@ -357,13 +342,13 @@ static int create(struct cli *c)
     for (int32_t i = 0; i < (int32_t)n; i++)
         t.assignments[t.assignments_n++] = (struct kp_create_topics_request_creatable_replica_assignment){
             .partition_index = i, .broker_ids = assigned[i].v, .broker_ids_n = assigned[i].n};
-    if (!compat_ask(c, (struct client_to){.route = CLIENT_CONTROLLER}, KEY_CREATE_TOPICS, &req, &resp))
+    if (!topic_responded(c,
+                         client_create_topic(c->client, t, CLIENT_CREATE_TIMEOUT_MS, false, &r, &c->arena)))
         return 1;
-    int16_t error = resp.topics_n == 1 ? resp.topics[0].error_code : KERR_UNKNOWN_SERVER_ERROR;
-    if (error == KERR_TOPIC_ALREADY_EXISTS && cli_flag(c, "if-not-exists"))
+    if (r.error_code == KERR_TOPIC_ALREADY_EXISTS && cli_flag(c, "if-not-exists"))
         return 0;
-    if (error)
-        return refused(c, error, resp.topics_n == 1 ? resp.topics[0].error_message : KP_STR_NULL);
+    if (r.error_code)
+        return refused(c, r.error_code, r.error_message);
     printf("Created topic %s.\n", compat_safe(c, name));
     return 0;
 }
