@@ -2,13 +2,12 @@
 
 #include <ctype.h>
 #include <inttypes.h>
-#include <math.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "engine/base/base64.h"
-#include "engine/base/text.h"
+#include "engine/base/json_write.h"
 
 static bool has(const struct kp_field_info *f, int16_t version)
 {
@@ -18,6 +17,7 @@ static bool has(const struct kp_field_info *f, int16_t version)
 // Kafka's name begins with a small letter in JSON: topicData.
 static void put_name(struct sbuf *out, const char *name)
 {
+    json_put_name(out, NULL);
     sbuf_printf(out, "\"%c%s\":", tolower((unsigned char)name[0]), name + 1);
 }
 
@@ -72,27 +72,19 @@ static void put_binary(struct sbuf *out, const uint8_t *p, int32_t n)
 
 static void put_value(struct sbuf *out, const struct kp_field_info *f, const void *p, int16_t version)
 {
-    char id[SL_UUID_TEXT_LEN + 1];
     const struct kp_str *s = p;
     switch (f->type) {
     case KP_TYPE_BOOL:
         sbuf_puts(out, *(const bool *)p ? "true" : "false");
         break;
     case KP_TYPE_FLOAT64:
-        if (isfinite(*(const double *)p))
-            sbuf_printf(out, "%.17g", *(const double *)p);
-        else
-            sbuf_puts(out, "null");
+        json_put_real(out, NULL, *(const double *)p, 17);
         break;
     case KP_TYPE_UUID:
-        sl_uuid_to_text(p, id);
-        sbuf_printf(out, "\"%s\"", id);
+        json_put_uuid(out, NULL, p);
         break;
     case KP_TYPE_STRING:
-        if (s->n < 0)
-            sbuf_puts(out, "null");
-        else
-            text_json(out, s->p, (size_t)s->n);
+        json_put_bytes(out, NULL, s->p, s->n);
         break;
     case KP_TYPE_BYTES:
         put_binary(out, ((const struct kp_bytes *)p)->p, ((const struct kp_bytes *)p)->n);
@@ -131,8 +123,7 @@ void message_print_field(struct sbuf *out, const struct kp_field_info *f, const 
     }
     sbuf_putc(out, '[');
     for (int32_t i = 0; i < n; i++) {
-        if (i)
-            sbuf_putc(out, ',');
+        json_put_name(out, NULL);
         put_value(out, f, at + (size_t)i * size_of(f), version);
     }
     sbuf_putc(out, ']');
@@ -140,14 +131,10 @@ void message_print_field(struct sbuf *out, const struct kp_field_info *f, const 
 
 void message_print(struct sbuf *out, const struct kp_struct_info *info, const void *s, int16_t version)
 {
-    bool first = true;
     sbuf_putc(out, '{');
     for (uint32_t i = 0; i < info->fields_n; i++) {
         if (!has(&info->fields[i], version))
             continue;
-        if (!first)
-            sbuf_putc(out, ',');
-        first = false;
         put_name(out, info->fields[i].name);
         message_print_field(out, &info->fields[i], s, version);
     }

@@ -7,8 +7,8 @@
 
 #include "engine/base/base64.h"
 #include "engine/base/json.h"
+#include "engine/base/json_write.h"
 #include "engine/base/must.h"
-#include "engine/base/text.h"
 
 #define TIME_MAX (INT64_C(1) << 53)
 enum { PARTITION_FIELDS = 8, OFFSET_FIELDS = 4 };
@@ -57,47 +57,17 @@ const char *mirror_key(struct arena *a, const char *kind, const struct sl_uuid *
     return mirror_text(a, "%s/%s%s%s", kind, text, rest ? "/" : "", rest ? rest : "");
 }
 
-// Each member begins with the brace or comma before it.
-static void put_name(struct sbuf *b, const char *name)
+static struct sbuf begin(void)
 {
-    sbuf_printf(b, "%c\"%s\":", b->len ? ',' : '{', name);
-}
-
-static void put_text(struct sbuf *b, const char *name, const char *text)
-{
-    put_name(b, name);
-    text_json(b, text, strlen(text));
+    struct sbuf b = {0};
+    json_open(&b, NULL, '{');
+    return b;
 }
 
 static void put_optional(struct sbuf *b, const char *name, const char *text)
 {
     if (text)
-        put_text(b, name, text);
-}
-
-static void put_id(struct sbuf *b, const char *name, const struct sl_uuid *id)
-{
-    char text[SL_UUID_TEXT_LEN + 1];
-    sl_uuid_to_text(id, text);
-    put_text(b, name, text);
-}
-
-static void put_int(struct sbuf *b, const char *name, int64_t n)
-{
-    put_name(b, name);
-    sbuf_printf(b, "%" PRId64, n);
-}
-
-static void put_bool(struct sbuf *b, const char *name, bool yes)
-{
-    put_name(b, name);
-    sbuf_puts(b, yes ? "true" : "false");
-}
-
-static void begin_array(struct sbuf *b, const char *name)
-{
-    put_name(b, name);
-    sbuf_putc(b, '[');
+        json_put_text(b, name, text);
 }
 
 static const char *finish(struct arena *a, struct sbuf *b, const char *end)
@@ -160,10 +130,10 @@ static bool get_problem(const struct json *j, enum mirror_problem *out)
 // ---- the records -----------------------------------------------------------------------------------------------------
 const char *mirror_pin_write(struct arena *a, const struct mirror_pin *pin)
 {
-    struct sbuf b = {0};
-    put_text(&b, "cluster", pin->cluster);
-    put_id(&b, "topic", &pin->topic);
-    put_int(&b, "time", pin->time_ms);
+    struct sbuf b = begin();
+    json_put_text(&b, "cluster", pin->cluster);
+    json_put_uuid(&b, "topic", &pin->topic);
+    json_put_int(&b, "time", pin->time_ms);
     return finish(a, &b, "}");
 }
 
@@ -177,9 +147,9 @@ bool mirror_pin_read(struct arena *a, const char *value, struct mirror_pin *out)
 
 const char *mirror_halt_write(struct arena *a, const struct mirror_halt *halt)
 {
-    struct sbuf b = {0};
-    put_text(&b, "problem", mirror_problem_name(halt->problem));
-    put_text(&b, "message", halt->message);
+    struct sbuf b = begin();
+    json_put_text(&b, "problem", mirror_problem_name(halt->problem));
+    json_put_text(&b, "message", halt->message);
     return finish(a, &b, "}");
 }
 
@@ -194,9 +164,9 @@ bool mirror_halt_read(struct arena *a, const char *value, struct mirror_halt *ou
 
 const char *mirror_missed_write(struct arena *a, const struct mirror_missed *missed)
 {
-    struct sbuf b = {0};
-    put_int(&b, "missed", missed->count);
-    put_int(&b, "until", missed->until);
+    struct sbuf b = begin();
+    json_put_int(&b, "missed", missed->count);
+    json_put_int(&b, "until", missed->until);
     return finish(a, &b, "}");
 }
 
@@ -209,8 +179,8 @@ bool mirror_missed_read(struct arena *a, const char *value, struct mirror_missed
 
 const char *mirror_offsets_write(struct arena *a, const struct mirror_offset *v, uint32_t n)
 {
-    struct sbuf b = {0};
-    begin_array(&b, "offsets");
+    struct sbuf b = begin();
+    json_open(&b, "offsets", '[');
     for (uint32_t i = 0; i < n; i++) {
         sbuf_printf(&b, "%s[%d,%" PRId64 ",%d,\"", i ? "," : "", v[i].partition, v[i].offset, v[i].epoch);
         base64_put(&b, v[i].metadata.p, (size_t)v[i].metadata.n);
@@ -250,11 +220,11 @@ bool mirror_offsets_read(struct arena *a, const char *value, struct mirror_offse
 
 const char *mirror_cut_write(struct arena *a, const struct mirror_cut *cut)
 {
-    struct sbuf b = {0};
-    put_bool(&b, "promoted", cut->promoted);
-    begin_array(&b, "ends");
+    struct sbuf b = begin();
+    json_put_bool(&b, "promoted", cut->promoted);
+    json_open(&b, "ends", '[');
     for (int32_t i = 0; i < cut->ends_n; i++)
-        sbuf_printf(&b, "%s%" PRId64, i ? "," : "", cut->ends[i]);
+        json_put_int(&b, NULL, cut->ends[i]);
     return finish(a, &b, "]}");
 }
 
@@ -273,8 +243,8 @@ bool mirror_cut_read(struct arena *a, const char *value, struct mirror_cut *out)
 
 const char *mirror_copy_write(struct arena *a, const struct sl_uuid *id)
 {
-    struct sbuf b = {0};
-    put_id(&b, "id", id);
+    struct sbuf b = begin();
+    json_put_uuid(&b, "id", id);
     return finish(a, &b, "}");
 }
 
@@ -286,9 +256,9 @@ bool mirror_copy_read(struct arena *a, const char *value, struct sl_uuid *out)
 
 const char *mirror_held_write(struct arena *a, const struct mirror_held *held)
 {
-    struct sbuf b = {0};
-    put_text(&b, "settings", held->settings);
-    put_int(&b, "time", held->time_ms);
+    struct sbuf b = begin();
+    json_put_text(&b, "settings", held->settings);
+    json_put_int(&b, "time", held->time_ms);
     return finish(a, &b, "}");
 }
 
@@ -301,15 +271,15 @@ bool mirror_held_read(struct arena *a, const char *value, struct mirror_held *ou
 
 const char *mirror_span_write(struct arena *a, const struct mirror_span *span)
 {
-    struct sbuf b = {0};
-    put_int(&b, "from", span->from);
-    put_int(&b, "until", span->until);
-    put_int(&b, "at", span->at);
-    put_int(&b, "count", span->count);
+    struct sbuf b = begin();
+    json_put_int(&b, "from", span->from);
+    json_put_int(&b, "until", span->until);
+    json_put_int(&b, "at", span->at);
+    json_put_int(&b, "count", span->count);
     if (span->pending) {
-        put_int(&b, "producer", span->producer);
-        put_int(&b, "epoch", span->epoch);
-        put_int(&b, "sequence", span->sequence);
+        json_put_int(&b, "producer", span->producer);
+        json_put_int(&b, "epoch", span->epoch);
+        json_put_int(&b, "sequence", span->sequence);
     }
     return finish(a, &b, "}");
 }
@@ -338,19 +308,19 @@ bool mirror_span_read(struct arena *a, const char *value, struct mirror_span *ou
 const char *mirror_progress_write(struct arena *a, const struct mirror_progress *progress)
 {
     const struct mirror_topic_status *t = &progress->topic;
-    struct sbuf b = {0};
-    put_id(&b, "id", &progress->id);
-    put_int(&b, "time", progress->time_ms);
-    put_bool(&b, "promoted", t->promoted);
-    put_int(&b, "late", t->late);
-    put_text(&b, "problem", mirror_problem_name(t->problem));
-    put_text(&b, "message", t->message);
-    begin_array(&b, "seen");
+    struct sbuf b = begin();
+    json_put_uuid(&b, "id", &progress->id);
+    json_put_int(&b, "time", progress->time_ms);
+    json_put_bool(&b, "promoted", t->promoted);
+    json_put_int(&b, "late", t->late);
+    json_put_text(&b, "problem", mirror_problem_name(t->problem));
+    json_put_text(&b, "message", t->message);
+    json_open(&b, "seen", '[');
     for (int32_t i = 0; i < t->partitions_n; i++)
         sbuf_printf(&b, "%s[%" PRId64 ",%" PRId64 "]", i ? "," : "", t->partitions[i].source_stable,
                     t->partitions[i].seen_ms);
     sbuf_putc(&b, ']');
-    begin_array(&b, "partitions");
+    json_open(&b, "partitions", '[');
     for (int32_t i = 0; i < t->partitions_n; i++) {
         const struct mirror_partition_status *p = &t->partitions[i];
         sbuf_printf(&b,
@@ -419,17 +389,17 @@ void mirror_topic_sum(struct mirror_topic_status *t)
 
 const char *mirror_report_write(struct arena *a, const struct mirror_status *s, uint32_t interval_ms)
 {
-    struct sbuf b = {0};
-    put_text(&b, "source", s->source);
-    put_int(&b, "time", s->reported_ms);
-    put_int(&b, "interval", interval_ms);
-    put_int(&b, "groups", s->groups_ms);
-    put_bool(&b, "source_up", s->source_up);
-    put_bool(&b, "target_up", s->target_up);
-    put_text(&b, "error", s->error);
-    put_int(&b, "records", (int64_t)s->records);
-    put_int(&b, "bytes", (int64_t)s->bytes);
-    put_int(&b, "groups_interval", s->groups_interval_ms);
+    struct sbuf b = begin();
+    json_put_text(&b, "source", s->source);
+    json_put_int(&b, "time", s->reported_ms);
+    json_put_int(&b, "interval", interval_ms);
+    json_put_int(&b, "groups", s->groups_ms);
+    json_put_bool(&b, "source_up", s->source_up);
+    json_put_bool(&b, "target_up", s->target_up);
+    json_put_text(&b, "error", s->error);
+    json_put_int(&b, "records", (int64_t)s->records);
+    json_put_int(&b, "bytes", (int64_t)s->bytes);
+    json_put_int(&b, "groups_interval", s->groups_interval_ms);
     put_optional(&b, "topics_list", s->topics_list);
     put_optional(&b, "topics_exclude", s->topics_exclude);
     put_optional(&b, "groups_list", s->groups_list);

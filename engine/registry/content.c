@@ -6,9 +6,9 @@
 #include <ctype.h>
 #include <openssl/md5.h>
 
+#include "engine/base/json_write.h"
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
-#include "engine/base/text.h"
 
 static const char HEX[] = "0123456789abcdef";
 
@@ -64,24 +64,22 @@ const char *registry_content_read(const struct json *object, struct arena *a, st
 
 void registry_content_put(struct sbuf *out, const struct registry_content *c, bool with_type)
 {
-    if (with_type || strcmp(c->type, "AVRO") != 0) {
-        registry_put_name(out, ',', "schemaType");
-        registry_put_text(out, c->type);
-    }
+    if (with_type || strcmp(c->type, "AVRO") != 0)
+        json_put_text(out, "schemaType", c->type);
     for (uint32_t i = 0; i < c->references_n; i++) {
-        sbuf_puts(out, i ? "," : ",\"references\":[");
-        registry_put_name(out, '{', "name");
-        registry_put_text(out, c->references[i].name);
-        registry_put_name(out, ',', "subject");
-        registry_put_text(out, c->references[i].subject);
-        sbuf_printf(out, ",\"version\":%d}%s", c->references[i].version, i + 1 == c->references_n ? "]" : "");
+        if (!i)
+            json_open(out, "references", '[');
+        json_open(out, NULL, '{');
+        json_put_text(out, "name", c->references[i].name);
+        json_put_text(out, "subject", c->references[i].subject);
+        json_put_int(out, "version", c->references[i].version);
+        sbuf_puts(out, i + 1 == c->references_n ? "}]" : "}");
     }
     if (c->metadata)
-        sbuf_printf(out, ",\"metadata\":%s", c->metadata);
+        json_put_raw(out, "metadata", c->metadata);
     if (c->rules)
-        sbuf_printf(out, ",\"ruleSet\":%s", c->rules);
-    registry_put_name(out, ',', "schema");
-    text_json(out, c->text, c->text_n);
+        json_put_raw(out, "ruleSet", c->rules);
+    json_put_bytes(out, "schema", c->text, (int64_t)c->text_n);
 }
 
 static const char *copy_text(struct arena *a, const char *text)

@@ -30,7 +30,7 @@ struct registry_content {
 
 // Reads schemaType, schema, references, metadata and ruleSet. It lives in `a` and `object`. NULL, or what is wrong.
 const char *registry_content_read(const struct json *object, struct arena *a, struct registry_content *out);
-// Appends those members, each after a comma. As in Confluent's records, the type is left out for Avro unless `with_type` is set.
+// Appends those members to an open object. As in Confluent's records, the type is left out for Avro unless `with_type` is set.
 void registry_content_put(struct sbuf *out, const struct registry_content *c, bool with_type);
 
 struct registry_content registry_content_copy(const struct registry_content *from, struct arena *a);

@@ -1,6 +1,7 @@
 // This file makes the records of records.h. Keys are spelled as by Confluent's registry, so that either's records replace the other's.
 #include "engine/registry/records.h"
 
+#include "engine/base/json_write.h"
 #include "engine/base/must.h"
 #include "engine/base/text.h"
 #include "engine/registry/names.h"
@@ -23,11 +24,8 @@ static void add_texts(struct registry_batch *b, struct sbuf *key, struct sbuf *v
 static struct sbuf begin_key(const char *type, const char *subject)
 {
     struct sbuf key = {0};
-    sbuf_printf(&key, "{\"keytype\":\"%s\",\"subject\":", type);
-    if (*subject)
-        registry_put_text(&key, subject);
-    else
-        sbuf_puts(&key, "null");
+    sbuf_printf(&key, "{\"keytype\":\"%s\"", type);
+    json_put_text(&key, "subject", *subject ? subject : NULL);
     return key;
 }
 
@@ -46,8 +44,8 @@ void registry_record_version(struct registry_batch *b, const char *subject, int3
     struct sbuf key = begin_key("SCHEMA", subject), value = {0};
     sbuf_printf(&key, ",\"version\":%d,\"magic\":1}", number);
     registry_guid_print(guid, guid_text);
-    registry_put_name(&value, '{', "subject");
-    registry_put_text(&value, subject);
+    json_open(&value, NULL, '{');
+    json_put_text(&value, "subject", subject);
     sbuf_printf(&value, ",\"version\":%d,\"id\":%d,\"guid\":\"%s\"", number, id, guid_text);
     registry_content_put(&value, c, false);
     sbuf_printf(&value, ",\"deleted\":%s}", deleted ? "true" : "false");
@@ -64,12 +62,10 @@ void registry_record_config(struct registry_batch *b, const char *subject, const
 void registry_record_mode(struct registry_batch *b, const char *subject, const char *mode)
 {
     struct sbuf value = {0};
-    if (*subject) {
-        registry_put_name(&value, '{', "subject");
-        registry_put_text(&value, subject);
-    }
-    registry_put_name(&value, *subject ? ',' : '{', "mode");
-    registry_put_text(&value, mode);
+    json_open(&value, NULL, '{');
+    if (*subject)
+        json_put_text(&value, "subject", subject);
+    json_put_text(&value, "mode", mode);
     sbuf_putc(&value, '}');
     add_of_subject(b, "MODE", subject, &value);
 }
@@ -77,8 +73,8 @@ void registry_record_mode(struct registry_batch *b, const char *subject, const c
 void registry_record_subject_deleted(struct registry_batch *b, const char *subject, int32_t up_to)
 {
     struct sbuf value = {0};
-    registry_put_name(&value, '{', "subject");
-    registry_put_text(&value, subject);
+    json_open(&value, NULL, '{');
+    json_put_text(&value, "subject", subject);
     sbuf_printf(&value, ",\"version\":%d}", up_to);
     add_of_subject(b, "DELETE_SUBJECT", subject, &value);
 }

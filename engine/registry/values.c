@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "engine/base/json_write.h"
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
 #include "engine/base/text.h"
@@ -42,18 +43,6 @@ bool registry_member_is_true(const struct json *object, const char *name)
     return member && member->type == JSON_TRUE;
 }
 
-void registry_put_name(struct sbuf *out, char before, const char *name)
-{
-    sbuf_putc(out, before);
-    registry_put_text(out, name);
-    sbuf_putc(out, ':');
-}
-
-void registry_put_text(struct sbuf *out, const char *text)
-{
-    text_json(out, text, strlen(text));
-}
-
 // ---- printing --------------------------------------------------------------------------------------------------------
 static int by_name(const void *x, const void *y)
 {
@@ -81,8 +70,7 @@ static void put_items(struct sbuf *out, const struct json *j, bool top)
         sl_sort(items, n, sizeof(*items), by_name);
     sbuf_putc(out, object ? '{' : '[');
     for (uint32_t i = 0; i < n; i++) {
-        if (i)
-            sbuf_putc(out, ',');
+        json_put_name(out, NULL);
         if (object) {
             text_json(out, items[i]->name, items[i]->name_n);
             sbuf_putc(out, ':');

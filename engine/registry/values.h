@@ -21,10 +21,6 @@ const char *registry_member_text(const struct json *object, const char *name);
 bool registry_member_int(const struct json *object, const char *name, int32_t least, int32_t *out);
 bool registry_member_is_true(const struct json *object, const char *name);
 
-// Appends `before`, and the name as that of a member.
-void registry_put_name(struct sbuf *out, char before, const char *name);
-void registry_put_text(struct sbuf *out, const char *text);
-
 // Compact text with sorted members, in which equal values are equal bytes. Members that are null are left out, and at the top also
 // empty ones. NULL: `value` is NULL or an object of which nothing is left.
 const char *registry_print(const struct json *value, struct arena *a);

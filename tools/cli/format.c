@@ -9,6 +9,7 @@
 #include <time.h>
 
 #include "engine/base/base64.h"
+#include "engine/base/json_write.h"
 #include "engine/base/text.h"
 
 static const char FIELDS[] = "tpokvshTdKS%";
@@ -149,16 +150,14 @@ static void put_field(struct sbuf *out, char c, const struct format *f, const st
 // "name":"text", or "name_base64" when it is not text.
 static void put_json(struct sbuf *out, const char *name, struct record_bytes b)
 {
-    if (b.len < 0) {
-        sbuf_printf(out, "\"%s\":null", name);
-    } else if (text_is_utf8(b.p, (size_t)b.len)) {
-        sbuf_printf(out, "\"%s\":", name);
-        text_json(out, b.p, (size_t)b.len);
-    } else {
-        sbuf_printf(out, "\"%s_base64\":\"", name);
-        base64_put(out, b.p, (size_t)b.len);
-        sbuf_putc(out, '"');
+    if (b.len < 0 || text_is_utf8(b.p, (size_t)b.len)) {
+        json_put_bytes(out, name, b.p, b.len);
+        return;
     }
+    json_put_name(out, NULL);
+    sbuf_printf(out, "\"%s_base64\":\"", name);
+    base64_put(out, b.p, (size_t)b.len);
+    sbuf_putc(out, '"');
 }
 
 static void put_decoded(struct sbuf *out, const char *name, const struct decoded *d)
@@ -175,20 +174,19 @@ static void record_json(struct sbuf *out, const struct format *f, const struct r
 {
     const uint8_t *p = r->r.headers;
     struct record_header h;
-    sbuf_puts(out, "{\"topic\":");
-    text_json(out, r->part->topic, strlen(r->part->topic));
-    sbuf_printf(out, ",\"partition\":%d,\"offset\":%" PRId64 ",\"timestamp\":%" PRId64 ",",
-                r->part->partition, r->offset, r->timestamp);
+    sbuf_putc(out, '{');
+    json_put_text(out, "topic", r->part->topic);
+    json_put_int(out, "partition", r->part->partition);
+    json_put_int(out, "offset", r->offset);
+    json_put_int(out, "timestamp", r->timestamp);
     put_json(out, "key", r->r.key);
-    sbuf_putc(out, ',');
     put_json(out, "value", r->r.value);
     put_decoded(out, "key", f->key);
     put_decoded(out, "value", f->value);
-    sbuf_puts(out, ",\"headers\":[");
-    for (bool first = true; record_header_next(&r->r, &p, &h); first = false) {
-        sbuf_puts(out, first ? "{" : ",{");
+    json_open(out, "headers", '[');
+    while (record_header_next(&r->r, &p, &h)) {
+        json_open(out, NULL, '{');
         put_json(out, "key", h.key);
-        sbuf_putc(out, ',');
         put_json(out, "value", h.value);
         sbuf_putc(out, '}');
     }

@@ -5,6 +5,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "engine/base/json_write.h"
 #include "engine/base/varint.h"
 #include "proto/gen/group_metadata_value.h"
 #include "proto/message_json.h"
@@ -88,15 +89,14 @@ static void put_field(struct printing *x, const struct kp_field_info *f, const u
 static void put_struct(struct printing *x, const struct kp_struct_info *info, const uint8_t *s,
                        int16_t version)
 {
-    const char *comma = "";
     sbuf_putc(x->out, '{');
     for (uint32_t i = 0; i < info->fields_n; i++) {
         const struct kp_field_info *f = &info->fields[i];
         if (is_left_out(x, info, f, s, version))
             continue;
-        sbuf_printf(x->out, "%s\"%c%s\":", comma, tolower((unsigned char)f->name[0]), f->name + 1);
+        json_put_name(x->out, NULL);
+        sbuf_printf(x->out, "\"%c%s\":", tolower((unsigned char)f->name[0]), f->name + 1);
         put_field(x, f, s, version);
-        comma = ",";
     }
     sbuf_putc(x->out, '}');
 }

@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "engine/base/json_write.h"
 #include "engine/base/must.h"
 #include "engine/base/text.h"
 
@@ -154,10 +155,7 @@ void out_ints(struct out *o, const int32_t *v, int32_t n)
 {
     struct sbuf b;
     sbuf_init(&b);
-    sbuf_putc(&b, '[');
-    for (int32_t i = 0; i < n; i++)
-        sbuf_printf(&b, "%s%d", i ? "," : "", v[i]);
-    sbuf_putc(&b, ']');
+    json_put_ints(&b, NULL, v, n);
     put(o, sbuf_cstr(&b), n > 0 ? b.data + 1 : "-", n > 0 ? b.len - 2 : 1);
     sbuf_free(&b);
 }

@@ -142,7 +142,7 @@ static void session_begin(struct exchange *x, struct console_view *v, const char
     s->view = v;
     s->mechanism = mechanism;
     s->checked = s->accepted = reactor_now(x->k->r);
-    put_text(&x->out, "session", kp_str_of(s->id));
+    json_put_text(&x->out, "session", s->id);
     sl_log(SL_INFO, "console", "signed in: from=%s by=%s", x->peer, user);
 }
 
@@ -156,15 +156,15 @@ static bool offered(const struct console *k, const char *mechanism)
 
 void serve_session(struct exchange *x)
 {
-    put_text(&x->out, "right", kp_str_of(console_rights[x->right]));
-    put_text(&x->out, "user", kp_str_of(x->user));
-    put_flag(&x->out, "inside", x->k->inside);
-    put_flag(&x->out, "registry", decoder_has_registry(x->k->decoder));
-    put_flag(&x->out, "token", x->k->own);
+    json_put_text(&x->out, "right", console_rights[x->right]);
+    json_put_text(&x->out, "user", x->user);
+    json_put_bool(&x->out, "inside", x->k->inside);
+    json_put_bool(&x->out, "registry", decoder_has_registry(x->k->decoder));
+    json_put_bool(&x->out, "token", x->k->own);
     bool password = false;
     for (size_t i = 0; i < SL_ARRAY_LEN(MECHANISMS); i++)
         password |= offered(x->k, MECHANISMS[i]);
-    put_flag(&x->out, "password", password);
+    json_put_bool(&x->out, "password", password);
 }
 
 static void login_by_token(struct exchange *x, const char *given)

@@ -85,10 +85,10 @@ static void put_answer(struct sbuf *out, const struct kp_struct_info *info, cons
     struct kp_str message;
     int16_t error = first_error(info, resp, &message);
     if (error) {
-        put_text(out, "refused", kp_str_of(kerr_name(error)));
+        json_put_text(out, "refused", kerr_name(error));
         put_text(out, "why", message.n > 0 ? message : kp_str_of(kerr_text(error)));
     }
-    put_name(out, "answer");
+    json_put_name(out, "answer");
     message_print(out, info, resp, version);
 }
 

@@ -23,13 +23,13 @@ static bool put_missing(struct exchange *x, int rc, const struct activity *all)
         x_unreported(x, all->brokers);
     if (x->status != 200)
         return false;
-    put_open(&x->out, "missing", '[');
+    json_open(&x->out, "missing", '[');
     for (const struct broker_activity *b = all->brokers; b < all->brokers + all->n; b++) {
         if (!b->error)
             continue;
-        put_open(&x->out, NULL, '{');
+        json_open(&x->out, NULL, '{');
         put_count(&x->out, "node", b->id);
-        put_text(&x->out, "error", kp_str_of(b->error));
+        json_put_text(&x->out, "error", b->error);
         sbuf_putc(&x->out, '}');
     }
     sbuf_putc(&x->out, ']');
@@ -48,9 +48,9 @@ void serve_traffic(struct exchange *x)
     if (!put_missing(x, activity_traffic(x->view->client, &q, &x->arena, &t), &t.from))
         return;
     uint32_t listed = SL_MIN(t.n, (uint32_t)TRAFFIC_ROWS);
-    put_open(&x->out, "rows", '[');
+    json_open(&x->out, "rows", '[');
     for (const struct traffic_rate *r = t.rows; r < t.rows + listed; r++) {
-        put_open(&x->out, NULL, '{');
+        json_open(&x->out, NULL, '{');
         put_text(&x->out, "client", r->client);
         put_text(&x->out, "user", r->user);
         put_text(&x->out, "topic", r->topic);
@@ -66,7 +66,7 @@ void serve_traffic(struct exchange *x)
 static void put_connection(struct sbuf *out, int32_t node,
                            const struct kp_describe_activity_response_connection *c)
 {
-    put_open(out, NULL, '{');
+    json_open(out, NULL, '{');
     put_count(out, "node", node);
     put_text(out, "id", c->client_id);
     put_text(out, "software", c->software);
@@ -78,9 +78,9 @@ static void put_connection(struct sbuf *out, int32_t node,
     put_count(out, "lookups", c->lookups);
     put_count(out, "others", c->others);
     put_count(out, "quiet", c->idle_ms);
-    put_flag(out, "open", c->open);
-    put_flag(out, "throttled", c->throttled);
-    put_flag(out, "internal", c->internal);
+    json_put_bool(out, "open", c->open);
+    json_put_bool(out, "throttled", c->throttled);
+    json_put_bool(out, "internal", c->internal);
     sbuf_putc(out, '}');
 }
 
@@ -92,7 +92,7 @@ void serve_clients(struct exchange *x)
     if (!put_missing(x, activity_of_cluster(x->view->client, &req, &x->arena, &all), &all))
         return;
     put_count(&x->out, "node", x->k->inside ? x->k->cfg.node : -1);
-    put_open(&x->out, "connections", '[');
+    json_open(&x->out, "connections", '[');
     for (const struct broker_activity *b = all.brokers; b < all.brokers + all.n; b++) {
         for (int32_t i = 0; i < b->response.connections_n; i++)
             put_connection(&x->out, b->id, &b->response.connections[i]);

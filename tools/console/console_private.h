@@ -4,6 +4,7 @@
 #ifndef SLUICE_TOOLS_CONSOLE_CONSOLE_PRIVATE_H
 #define SLUICE_TOOLS_CONSOLE_CONSOLE_PRIVATE_H
 
+#include "engine/base/json_write.h"
 #include "engine/base/table.h"
 #include "engine/io/fiber.h"
 #include "tools/console/console.h"
@@ -129,13 +130,10 @@ const char *x_text(const struct exchange *x, const char *name);
 struct kp_str x_string(const struct json *object, const char *name);
 int64_t x_number(const struct json *object, const char *name, int64_t lo, int64_t hi, int64_t none);
 enum series_span x_span(const struct exchange *x);
-// The answer's JSON. Each puts a comma where one is due; `name` is NULL in an array. Numbers below 0 are not known: null.
-void put_name(struct sbuf *out, const char *name);
-void put_open(struct sbuf *out, const char *name, char bracket);
+// These add to json_write.h. Numbers below 0 are not known: null.
 void put_text(struct sbuf *out, const char *name, struct kp_str text);
 void put_count(struct sbuf *out, const char *name, int64_t v);
 void put_real(struct sbuf *out, const char *name, double v);
-void put_flag(struct sbuf *out, const char *name, bool v);
 void put_checkup(struct sbuf *out, const struct checkup *k); // as one object
 
 // access.c

@@ -183,10 +183,10 @@ static void put_metric(struct sbuf *out, enum metric_id id, const struct metrics
                        const struct metrics *lately)
 {
     const struct metric_info *info = metric_describe(id);
-    put_open(out, NULL, '{');
-    put_text(out, "name", kp_str_of(info->name));
-    put_text(out, "labels", kp_str_of(info->labels));
-    put_text(out, "about", kp_str_of(info->prose));
+    json_open(out, NULL, '{');
+    json_put_text(out, "name", info->name);
+    json_put_text(out, "labels", info->labels);
+    json_put_text(out, "about", info->prose);
     put_count(out, "value", (int64_t)metrics_value(all, id));
     if (info->kind == METRIC_HISTOGRAM) {
         put_real(out, "mean", typical(lately, id, MEAN));
@@ -198,8 +198,8 @@ static void put_metric(struct sbuf *out, enum metric_id id, const struct metrics
 
 static void put_slow(struct sbuf *out, const struct kp_describe_activity_response_slow_request *s)
 {
-    put_open(out, NULL, '{');
-    put_flag(out, "fetch", s->api_key == KEY_FETCH);
+    json_open(out, NULL, '{');
+    json_put_bool(out, "fetch", s->api_key == KEY_FETCH);
     put_text(out, "client", s->client_id);
     put_text(out, "topic", s->topic);
     put_count(out, "partition", s->partition);
@@ -207,9 +207,9 @@ static void put_slow(struct sbuf *out, const struct kp_describe_activity_respons
     put_count(out, "time", s->ended_ms);
     put_count(out, "took", s->total_ns);
     put_count(out, "bytes", s->request_bytes);
-    put_open(out, "stages", '[');
+    json_open(out, "stages", '[');
     for (int32_t i = 0; i < s->stages_n; i++) {
-        put_open(out, NULL, '{');
+        json_open(out, NULL, '{');
         put_text(out, "name", s->stages[i].name);
         put_count(out, "took", s->stages[i].ns);
         sbuf_putc(out, '}');
@@ -222,10 +222,10 @@ static void put_history(struct exchange *x, struct inside *in)
     const char *names[COLUMNS_N];
     for (int i = 0; i < COLUMNS_N; i++)
         names[i] = COLUMNS[i].name;
-    put_name(&x->out, "past");
+    json_put_name(&x->out, "past");
     series_print(&in->series[x_span(x)], reactor_now(x->k->r) / SECOND, names, &x->out);
     const struct metrics *lately = since(in, BEFORE);
-    put_open(&x->out, "metrics", '[');
+    json_open(&x->out, "metrics", '[');
     for (enum metric_id id = 0; id < METRIC_COUNT; id++)
         put_metric(&x->out, id, &in->sums[NOW], lately);
     sbuf_putc(&x->out, ']');
@@ -251,7 +251,7 @@ void serve_broker(struct exchange *x)
     put_count(&x->out, "node", b.id);
     put_count(&x->out, "reactors", own ? (int64_t)k->cfg.reactors : -1);
     put_history(x, own ? k->inside : sample_other(k, &b));
-    put_open(&x->out, "slow", '[');
+    json_open(&x->out, "slow", '[');
     for (int32_t i = 0; i < b.response.slow_requests_n; i++)
         put_slow(&x->out, &b.response.slow_requests[i]);
     sbuf_putc(&x->out, ']');

@@ -7,26 +7,26 @@ enum { FRESH_SHARE = 20 }; // the response is kept for this multiple of the time
 
 static void put_topic(struct sbuf *out, const struct mirror_topic_status *t)
 {
-    put_open(out, NULL, '{');
-    put_text(out, "name", kp_str_of(t->name));
-    put_text(out, "state", kp_str_of(mirror_topic_state(t)));
+    json_open(out, NULL, '{');
+    json_put_text(out, "name", t->name);
+    json_put_text(out, "state", mirror_topic_state(t));
     put_count(out, "lag", mirror_topic_has_lag(t) ? t->lag : -1);
     put_count(out, "lagMs", mirror_topic_has_lag(t) ? t->lag_ms : -1);
     put_text(out, "problem", t->problem ? kp_str_of(mirror_problem_name(t->problem)) : KP_STR_NULL);
-    put_text(out, "message", kp_str_of(t->message));
+    json_put_text(out, "message", t->message);
     sbuf_putc(out, '}');
 }
 
 static void put_mirror(struct sbuf *out, const struct mirror_status *s)
 {
-    put_open(out, NULL, '{');
-    put_text(out, "name", kp_str_of(s->name));
-    put_text(out, "source", kp_str_of(s->source));
-    put_flag(out, "running", s->running);
-    put_flag(out, "sourceUp", s->source_up);
+    json_open(out, NULL, '{');
+    json_put_text(out, "name", s->name);
+    json_put_text(out, "source", s->source);
+    json_put_bool(out, "running", s->running);
+    json_put_bool(out, "sourceUp", s->source_up);
     put_count(out, "groupsSaved", s->groups_ms ? s->groups_ms : -1);
-    put_text(out, "error", kp_str_of(s->error));
-    put_open(out, "topics", '[');
+    json_put_text(out, "error", s->error);
+    json_open(out, "topics", '[');
     for (uint32_t i = 0; i < s->topics_n; i++)
         put_topic(out, &s->topics[i]);
     sbuf_puts(out, "]}");
@@ -41,12 +41,12 @@ static void read_mirrors(struct console_view *v)
     arena_init(&a, 0);
     int rc = mirror_status_read(v->client, &a, &all, &n);
     sbuf_reset(&v->mirrors);
-    put_open(&v->mirrors, "mirrors", '[');
+    json_open(&v->mirrors, "mirrors", '[');
     for (uint32_t i = 0; i < n && !rc; i++)
         put_mirror(&v->mirrors, &all[i]);
     sbuf_putc(&v->mirrors, ']');
     if (rc)
-        put_text(&v->mirrors, "error", kp_str_of(client_error(v->client)));
+        json_put_text(&v->mirrors, "error", client_error(v->client));
     arena_free(&a);
     uint64_t now = io_now_ns(reactor_io(v->k->r));
     v->mirrors_due = now + SL_MIN(SL_MAX(SECOND, FRESH_SHARE * (now - began)), 30 * SECOND);

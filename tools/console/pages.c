@@ -28,9 +28,9 @@ static void top_offer(struct top *t, uint32_t row, double score)
 
 static void put_topic(struct sbuf *out, const char *name, const struct survey_topic *t)
 {
-    put_open(out, name, '{');
+    json_open(out, name, '{');
     put_text(out, "name", t->name);
-    put_flag(out, "internal", t->internal);
+    json_put_bool(out, "internal", t->internal);
     put_count(out, "partitions", t->parts_n);
     put_count(out, "replicas", t->replicas);
     put_count(out, "offline", t->offline);
@@ -52,13 +52,13 @@ static bool is_beyond_end(const struct survey_offset *o)
 
 static void put_offset(struct sbuf *out, const char *name, const struct survey_offset *o)
 {
-    put_open(out, name, '{');
+    json_open(out, name, '{');
     put_text(out, "topic", o->topic->name);
     put_count(out, "partition", o->partition);
     put_count(out, "offset", o->offset);
     put_count(out, "end", o->topic->parts[o->partition].end);
     put_count(out, "lag", survey_lag(o));
-    put_flag(out, "beyondEnd", is_beyond_end(o));
+    json_put_bool(out, "beyondEnd", is_beyond_end(o));
     sbuf_putc(out, '}');
 }
 
@@ -82,14 +82,14 @@ static void put_group(struct sbuf *out, const char *name, const struct survey_gr
     }
     if (only && !worst)
         return;
-    put_open(out, name, '{');
+    json_open(out, name, '{');
     put_text(out, "id", g->id);
     put_text(out, "state", g->state);
     put_text(out, "type", g->type);
     put_count(out, "node", g->node);
     put_count(out, "topics", topics);
     put_count(out, "lag", worst ? lag : -1);
-    put_flag(out, "beyondEnd", beyond_end);
+    json_put_bool(out, "beyondEnd", beyond_end);
     if (worst)
         put_offset(out, "worst", worst);
     sbuf_putc(out, '}');
@@ -97,7 +97,7 @@ static void put_group(struct sbuf *out, const char *name, const struct survey_gr
 
 static void put_node(struct sbuf *out, const struct survey_node *n)
 {
-    put_open(out, NULL, '{');
+    json_open(out, NULL, '{');
     put_count(out, "id", n->id);
     put_text(out, "host", n->host);
     put_count(out, "port", n->port);
@@ -106,9 +106,9 @@ static void put_node(struct sbuf *out, const struct survey_node *n)
     put_count(out, "replicas", n->replicas);
     put_count(out, "behind", n->behind);
     put_text(out, "error", n->error ? kp_str_of(n->error) : KP_STR_NULL);
-    put_open(out, "dirs", '[');
+    json_open(out, "dirs", '[');
     for (const struct survey_dir *d = n->dirs; d; d = d->next) {
-        put_open(out, NULL, '{');
+        json_open(out, NULL, '{');
         put_text(out, "path", d->path);
         put_text(out, "error", d->error ? kp_str_of(kerr_name(d->error)) : KP_STR_NULL);
         put_count(out, "total", d->total);
@@ -124,7 +124,7 @@ static void put_missing(struct sbuf *out, const struct survey *s)
 {
     int32_t ids[64];
     uint32_t n = 0;
-    put_open(out, "missing", '[');
+    json_open(out, "missing", '[');
     for (const struct survey_topic *t = s->topics; t < s->topics + s->topics_n; t++) {
         for (int32_t p = 0; (t->under || t->offline || t->moving) && p < t->parts_n; p++) {
             for (int32_t r = 0; r < t->parts[p].replicas_n && n < SL_ARRAY_LEN(ids); r++) {
@@ -144,7 +144,7 @@ static void put_waiting(struct sbuf *out, const struct survey *s)
 {
     if (!s->waiting.count)
         return;
-    put_open(out, "waiting", '{');
+    json_open(out, "waiting", '{');
     put_count(out, "count", s->waiting.count);
     put_text(out, "topic", s->waiting.topic);
     put_count(out, "partition", s->waiting.partition);
@@ -155,36 +155,36 @@ static void put_waiting(struct sbuf *out, const struct survey *s)
 void put_checkup(struct sbuf *out, const struct checkup *k)
 {
     sbuf_putc(out, '{');
-    put_text(out, "verdict", kp_str_of(checkup_level_name(k->verdict)));
-    put_open(out, "findings", '[');
+    json_put_text(out, "verdict", checkup_level_name(k->verdict));
+    json_open(out, "findings", '[');
     for (const struct checkup_finding *f = k->findings; f && f->level > CHECKUP_OK; f = f->next) {
-        put_open(out, NULL, '{');
-        put_text(out, "level", kp_str_of(checkup_level_name(f->level)));
-        put_text(out, "text", kp_str_of(f->text));
+        json_open(out, NULL, '{');
+        json_put_text(out, "level", checkup_level_name(f->level));
+        json_put_text(out, "text", f->text);
         sbuf_putc(out, '}');
     }
     sbuf_putc(out, ']');
-    put_open(out, "nodes", '[');
+    json_open(out, "nodes", '[');
     for (uint32_t i = 0; i < k->nodes_n; i++) {
         const struct checkup_node *n = &k->nodes[i];
         const char *voter = n->id == k->quorum.leader ? "active controller"
                             : n->joining              ? "joining with a new disk"
                                                       : "voter";
-        put_open(out, NULL, '{');
+        json_open(out, NULL, '{');
         put_count(out, "id", n->id);
-        put_flag(out, "broker", n->broker);
-        put_text(out, "state", kp_str_of(checkup_state_name(n->state)));
-        put_text(out, "address", kp_str_of(n->address));
-        put_text(out, "rack", kp_str_of(n->rack));
-        put_text(out, "version", kp_str_of(n->version));
-        put_text(out, "role", kp_str_of(n->voter ? voter : n->observer ? "observer" : NULL));
+        json_put_bool(out, "broker", n->broker);
+        json_put_text(out, "state", checkup_state_name(n->state));
+        json_put_text(out, "address", n->address);
+        json_put_text(out, "rack", n->rack);
+        json_put_text(out, "version", n->version);
+        json_put_text(out, "role", n->voter ? voter : n->observer ? "observer" : NULL);
         put_count(out, "end", n->lag < 0 ? -1 : k->quorum.end - n->lag);
         put_count(out, "lag", n->lag);
         put_count(out, "leaders", n->leads);
         put_count(out, "replicas", n->replicas);
         put_count(out, "behind", n->replicas - n->in_sync);
-        put_flag(out, "demoted", n->demoted);
-        put_flag(out, "cordoned", n->cordoned);
+        json_put_bool(out, "demoted", n->demoted);
+        json_put_bool(out, "cordoned", n->cordoned);
         put_count(out, "adding", n->adding);
         put_count(out, "removing", n->removing);
         sbuf_putc(out, '}');
@@ -211,7 +211,7 @@ static void put_topic_sums(struct sbuf *out, const struct survey *s)
     put_count(out, "partitions", parts);
     put_count(out, "offline", offline);
     put_count(out, "under", under);
-    put_open(out, "busiest", '[');
+    json_open(out, "busiest", '[');
     for (uint32_t i = 0; i < busiest.n; i++)
         put_topic(out, NULL, &s->topics[busiest.row[i]]);
     sbuf_putc(out, ']');
@@ -232,16 +232,15 @@ void serve_cluster(struct exchange *x)
     put_topic_sums(out, s);
     put_missing(out, s);
     put_waiting(out, s);
-    put_name(out, "health");
-    sbuf_puts(out, s->health.p);
+    json_put_raw(out, "health", s->health.p);
     view_print_totals(x);
     for (uint32_t i = 0; i < s->groups_n; i++)
         top_offer(&behind, i, (double)s->groups[i].lag);
-    put_open(out, "behind", '[');
+    json_open(out, "behind", '[');
     for (uint32_t i = 0; i < behind.n; i++)
         put_group(out, NULL, &s->groups[behind.row[i]], NULL);
     sbuf_putc(out, ']');
-    put_open(out, "brokers", '[');
+    json_open(out, "brokers", '[');
     for (uint32_t i = 0; i < s->nodes_n; i++)
         put_node(out, &s->nodes[i]);
     sbuf_putc(out, ']');
@@ -252,7 +251,7 @@ void serve_topics(struct exchange *x)
     const struct survey *s = view_survey(x);
     if (!s)
         return;
-    put_open(&x->out, "topics", '[');
+    json_open(&x->out, "topics", '[');
     for (uint32_t i = 0; i < s->topics_n; i++)
         put_topic(&x->out, NULL, &s->topics[i]);
     sbuf_putc(&x->out, ']');
@@ -260,7 +259,7 @@ void serve_topics(struct exchange *x)
 
 static void put_groups(struct sbuf *out, const struct survey *s, const struct survey_topic *only)
 {
-    put_open(out, "groups", '[');
+    json_open(out, "groups", '[');
     for (uint32_t i = 0; i < s->groups_n; i++)
         put_group(out, NULL, &s->groups[i], only);
     sbuf_putc(out, ']');
@@ -276,9 +275,9 @@ void serve_topic(struct exchange *x)
         return;
     put_topic(&x->out, "topic", t);
     put_groups(&x->out, s, t);
-    put_open(&x->out, "parts", '[');
+    json_open(&x->out, "parts", '[');
     for (const struct survey_part *p = t->parts; p < t->parts + t->parts_n; p++) {
-        put_open(&x->out, NULL, '{');
+        json_open(&x->out, NULL, '{');
         put_count(&x->out, "begin", p->begin);
         put_count(&x->out, "end", p->end);
         put_count(&x->out, "size", p->size);
@@ -305,7 +304,7 @@ void serve_group(struct exchange *x)
         return;
     put_group(&x->out, "group", g, NULL);
     view_print_lag(x, g->id);
-    put_open(&x->out, "offsets", '[');
+    json_open(&x->out, "offsets", '[');
     for (uint32_t i = 0; i < g->offsets_n; i++)
         put_offset(&x->out, NULL, &g->offsets[i]);
     sbuf_putc(&x->out, ']');

@@ -67,7 +67,7 @@ void serve_offsets(struct exchange *x)
         x_lost(x);
         return;
     }
-    put_open(&x->out, "offsets", '[');
+    json_open(&x->out, "offsets", '[');
     for (int32_t i = 0; i < all; i++) {
         const struct client_part *p = at < n && parts[at].partition == i ? &parts[at++] : NULL;
         put_count(&x->out, NULL, p && !p->error ? p->offset : -1);
@@ -88,7 +88,7 @@ struct reading {
 // null, or its size and at most `most` bytes of it.
 static void put_bytes(struct sbuf *out, const char *name, struct record_bytes b, int64_t most)
 {
-    put_name(out, name);
+    json_put_name(out, name);
     if (b.len < 0) {
         sbuf_puts(out, "null");
         return;
@@ -113,10 +113,10 @@ static void put_field(struct sbuf *out, const char *name, struct record_bytes b,
     out->len--; // opens the object again
     if (d->json.len) {
         put_bytes(out, "decoded", json_or(d, b), most);
-        put_text(out, "format", kp_str_of(d->format));
+        json_put_text(out, "format", d->format);
     }
     if (*d->problem)
-        put_text(out, "problem", kp_str_of(d->problem));
+        json_put_text(out, "problem", d->problem);
     sbuf_putc(out, '}');
 }
 
@@ -126,16 +126,16 @@ static void put_record(struct sbuf *out, const struct reader_record *r, const st
     struct record_header h;
     const uint8_t *at = r->r.headers;
     int64_t most = SL_MIN(shown, (int64_t)SHOWN_MAX / CONSOLE_HEADERS_MAX);
-    put_open(out, NULL, '{');
+    json_open(out, NULL, '{');
     put_count(out, "partition", r->part->partition);
     put_count(out, "offset", r->offset);
     put_count(out, "time", r->timestamp);
     put_field(out, "key", r->r.key, key, shown);
     put_field(out, "value", r->r.value, value, shown);
     put_count(out, "headerCount", r->r.header_count);
-    put_open(out, "headers", '[');
+    json_open(out, "headers", '[');
     for (int i = 0; i < CONSOLE_HEADERS_MAX && record_header_next(&r->r, &at, &h); i++) {
-        put_open(out, NULL, '{');
+        json_open(out, NULL, '{');
         put_bytes(out, "key", h.key, most);
         put_bytes(out, "value", h.value, most);
         sbuf_putc(out, '}');
@@ -220,7 +220,7 @@ static void read_records(struct exchange *x, struct search *search)
             "parts: must be a list of {partition, at, until}, each partition of the topic at most once.");
         return;
     }
-    put_open(&x->out, "records", '[');
+    json_open(&x->out, "records", '[');
     fiber_lock(&x->k->reading); // one at a time holds unpacked batches
     g.until = reactor_now(x->k->r) + 400 * MS;
     int rc = reader_run(&g.reader);
@@ -233,7 +233,7 @@ static void read_records(struct exchange *x, struct search *search)
     put_count(&x->out, "scanned", g.scanned);
     put_count(&x->out, "bytes", g.bytes);
     put_count(&x->out, "unread", g.unread);
-    put_open(&x->out, "next", '[');
+    json_open(&x->out, "next", '[');
     for (uint32_t i = 0; i < g.reader.parts_n; i++)
         put_count(&x->out, NULL, g.reader.parts[i].at);
     sbuf_putc(&x->out, ']');

@@ -83,10 +83,10 @@ void serve_reset(struct exchange *x)
     int rc = one.partition < 0 ? reset_choose(&r, topic) : 0;
     if (!x_placed(x, &r, rc ? rc : reset_place(&r, (enum reset_kind)kind, at)))
         return;
-    put_open(&x->out, "moves", '[');
+    json_open(&x->out, "moves", '[');
     for (uint32_t i = 0; i < r.parts_n; i++) {
-        put_open(&x->out, NULL, '{');
-        put_text(&x->out, "topic", kp_str_of(r.parts[i].topic));
+        json_open(&x->out, NULL, '{');
+        json_put_text(&x->out, "topic", r.parts[i].topic);
         put_count(&x->out, "partition", r.parts[i].partition);
         put_count(&x->out, "offset", reset_committed(&r, &r.parts[i]));
         put_count(&x->out, "to", r.parts[i].offset);

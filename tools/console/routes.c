@@ -3,6 +3,7 @@
 // and none is ever granted.
 #include "tools/console/console_private.h"
 
+#include <math.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -113,7 +114,7 @@ void x_refuse(struct exchange *x, int status, const char *fmt, ...)
     x->status = status;
     sbuf_reset(&x->out);
     sbuf_putc(&x->out, '{');
-    put_text(&x->out, "error", kp_str_of(text));
+    json_put_text(&x->out, "error", text);
     sbuf_puts(&x->out, "}\n");
 }
 
@@ -167,52 +168,20 @@ enum series_span x_span(const struct exchange *x)
     return kp_str_eq(x_string(x->in, "span"), KP_STR_LIT("day")) ? SPAN_DAY : SPAN_RECENT;
 }
 
-void put_name(struct sbuf *out, const char *name)
-{
-    if (out->len && !strchr("{[", out->data[out->len - 1]))
-        sbuf_putc(out, ',');
-    if (!name)
-        return;
-    sbuf_putc(out, '"');
-    sbuf_puts(out, name);
-    sbuf_puts(out, "\":");
-}
-
-void put_open(struct sbuf *out, const char *name, char bracket)
-{
-    put_name(out, name);
-    sbuf_putc(out, bracket);
-}
-
 void put_text(struct sbuf *out, const char *name, struct kp_str text)
 {
-    put_name(out, name);
-    if (text.n < 0)
-        sbuf_puts(out, "null");
-    else
-        text_json(out, text.p, (size_t)text.n);
+    json_put_bytes(out, name, text.p, text.n);
 }
 
 void put_count(struct sbuf *out, const char *name, int64_t v)
 {
-    put_name(out, name);
     if (v < 0)
-        sbuf_puts(out, "null");
+        json_put_raw(out, name, NULL);
     else
-        sbuf_printf(out, "%lld", (long long)v);
+        json_put_int(out, name, v);
 }
 
 void put_real(struct sbuf *out, const char *name, double v)
 {
-    put_name(out, name);
-    if (v < 0)
-        sbuf_puts(out, "null");
-    else
-        sbuf_printf(out, "%.6g", v);
-}
-
-void put_flag(struct sbuf *out, const char *name, bool v)
-{
-    put_name(out, name);
-    sbuf_puts(out, v ? "true" : "false");
+    json_put_real(out, name, v < 0 ? NAN : v, 6);
 }

@@ -61,7 +61,7 @@ static void refuse(struct exchange *x, const struct call *c)
 
 static void put_array(struct sbuf *out, const char *name, const struct json *array)
 {
-    put_name(out, name);
+    json_put_name(out, name);
     if (array && array->type == JSON_ARRAY)
         sbuf_append(out, array->source, array->source_n);
     else
@@ -106,8 +106,8 @@ void serve_schema(struct exchange *x)
     const char *type = rest_text(c.response, "schemaType"), *text = rest_text(c.response, "schema");
     put_count(&x->out, "version", rest_number(c.response, "version"));
     put_count(&x->out, "id", rest_number(c.response, "id"));
-    put_text(&x->out, "type", kp_str_of(type ? type : "AVRO"));
-    put_text(&x->out, "schema", kp_str_of(text ? text : ""));
+    json_put_text(&x->out, "type", type ? type : "AVRO");
+    json_put_text(&x->out, "schema", text ? text : "");
     put_array(&x->out, "references", json_member(c.response, "references"));
 }
 
@@ -154,7 +154,7 @@ void serve_schema_check(struct exchange *x)
         refuse(x, &c);
         return;
     }
-    put_flag(&x->out, "compatible", !said || (verdict && verdict->type == JSON_TRUE));
+    json_put_bool(&x->out, "compatible", !said || (verdict && verdict->type == JSON_TRUE));
     put_array(&x->out, "messages", said ? json_member(said, "messages") : NULL);
 }
 

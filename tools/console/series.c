@@ -3,6 +3,8 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "engine/base/json_write.h"
+
 void series_init(struct series *s, enum series_span span, uint32_t step, uint32_t columns)
 {
     *s = (struct series){.step = step, .rows = (span == SPAN_DAY ? 86400 : 900) / step, .columns = columns};
@@ -41,15 +43,11 @@ void series_print(const struct series *s, uint64_t now, const char *const *names
     uint64_t number = now / s->step;
     sbuf_printf(out, "{\"step\":%u", s->step);
     for (uint32_t c = 0; c < s->columns; c++) {
-        sbuf_printf(out, ",\"%s\":[", names[c]);
-        for (uint32_t ago = s->rows; ago--;) {
-            float v = ago <= number && number - ago <= s->last ? row_of(s, number - ago)[c] : NAN;
-            if (isfinite(v))
-                sbuf_printf(out, "%.7g", (double)v);
-            else
-                sbuf_puts(out, "null");
-            sbuf_putc(out, ago ? ',' : ']');
-        }
+        json_open(out, names[c], '[');
+        for (uint32_t ago = s->rows; ago--;)
+            json_put_real(out, NULL,
+                          ago <= number && number - ago <= s->last ? row_of(s, number - ago)[c] : NAN, 7);
+        sbuf_putc(out, ']');
     }
     sbuf_putc(out, '}');
 }

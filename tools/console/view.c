@@ -73,7 +73,7 @@ static void note(struct console_view *v, const struct survey *s)
 
 void view_print_totals(struct exchange *x)
 {
-    put_name(&x->out, "past");
+    json_put_name(&x->out, "past");
     series_print(&x->view->totals[x_span(x)], now_of(x->view) / SECOND, TOTALS, &x->out);
 }
 
@@ -82,7 +82,7 @@ void view_print_lag(struct exchange *x, struct kp_str group)
     const struct group_past *p = past_find(x->view, group);
     if (!p)
         return;
-    put_name(&x->out, "past");
+    json_put_name(&x->out, "past");
     series_print(&p->lag[x_span(x)], now_of(x->view) / SECOND, LAG, &x->out);
 }
 

@@ -56,9 +56,8 @@ bool registry_page_next(struct registry_page *p)
 {
     if (p->skip-- > 0 || p->left-- <= 0 || is_overlong(p))
         return false;
-    if (p->any)
-        sbuf_putc(&p->x->out, ',');
-    return p->any = true;
+    json_put_name(&p->x->out, NULL);
+    return true;
 }
 
 int registry_page_end(struct registry_page *p)

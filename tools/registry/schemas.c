@@ -18,19 +18,19 @@ struct registry_entry registry_entry_of(const struct registry_version *v)
 
 static void put_subject(struct sbuf *out, const char *subject)
 {
-    registry_put_name(out, '{', "subject");
-    registry_put_text(out, subject);
+    json_open(out, NULL, '{');
+    json_put_text(out, "subject", subject);
 }
 
 static void put_schema(struct sbuf *out, const struct registry_entry *e)
 {
     char guid[REGISTRY_GUID_TEXT + 1];
     registry_guid_print(&e->guid, guid);
-    sbuf_printf(out, ",\"guid\":\"%s\"", guid);
+    json_put_text(out, "guid", guid);
     registry_content_put(out, &e->content, true);
     if (e->time >= 0)
-        sbuf_printf(out, ",\"ts\":%lld", (long long)e->time);
-    sbuf_printf(out, ",\"deleted\":%s", e->deleted ? "true" : "false");
+        json_put_int(out, "ts", e->time);
+    json_put_bool(out, "deleted", e->deleted);
 }
 
 void registry_put_entry(struct sbuf *out, const char *subject, const struct registry_entry *e)
@@ -123,10 +123,10 @@ static void put_listed(struct exchange *x, const struct registry_version *v, con
     e.content = registry_content_portable(&e.content, &x->call.arena);
     registry_put_entry(out, v->subject->name, &e);
     from += !*from->alias;
-    for (const struct listed *l = from; l < end; l++) {
-        sbuf_puts(out, l == from ? ",\"aliases\":[" : ",");
-        registry_put_text(out, l->alias);
-    }
+    if (from < end)
+        json_open(out, "aliases", '[');
+    for (const struct listed *l = from; l < end; l++)
+        json_put_text(out, NULL, l->alias);
     sbuf_puts(out, from < end ? "]}" : "}");
 }
 
@@ -318,8 +318,9 @@ static int list_users(struct exchange *x, bool with_versions)
         if ((!with_versions && i && users[i]->subject == users[i - 1]->subject) || !registry_page_next(&page))
             continue;
         if (with_versions)
-            registry_put_name(&x->out, '{', "subject");
-        registry_put_text(&x->out, users[i]->subject->name);
+            put_subject(&x->out, users[i]->subject->name);
+        else
+            json_put_text(&x->out, NULL, users[i]->subject->name);
         if (with_versions)
             sbuf_printf(&x->out, ",\"version\":%d}", users[i]->number);
     }
@@ -385,7 +386,7 @@ int registry_serve_guid_ids(struct exchange *x)
         const struct registry_version *v = list_entry(node, struct registry_version, of_schema);
         if (first_version(id_of(v)) != v || !registry_page_next(&page))
             continue;
-        registry_put_name(&x->out, '{', "context");
+        sbuf_puts(&x->out, "{\"context\":");
         registry_put_context(&x->out, v->subject->context);
         sbuf_printf(&x->out, ",\"id\":%d}", v->id);
     }

@@ -105,7 +105,7 @@ static void respond(struct exchange *x, int code)
     if (code) {
         sbuf_free(&x->out);
         sbuf_printf(&x->out, "{\"error_code\":%d,\"message\":", code);
-        registry_put_text(&x->out, sbuf_cstr(&x->call.message));
+        json_put_text(&x->out, NULL, sbuf_cstr(&x->call.message));
         sbuf_putc(&x->out, '}');
     }
     sbuf_free(&x->call.message);

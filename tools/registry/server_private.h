@@ -5,6 +5,7 @@
 #define SLUICE_TOOLS_REGISTRY_SERVER_PRIVATE_H
 
 #include "engine/auth/acl.h"
+#include "engine/base/json_write.h"
 #include "engine/httpd/target.h"
 #include "engine/io/fiber.h"
 #include "tools/registry/server.h"
@@ -104,7 +105,6 @@ int registry_path_version(struct exchange *x, int32_t *out);
 struct registry_page {
     struct exchange *x;
     int64_t skip, left;
-    bool any;
 };
 // `most`: the limit without one in the query; -1: none.
 struct registry_page registry_page_begin(struct exchange *x, int64_t most);

@@ -195,8 +195,8 @@ int registry_serve_delete_config(struct exchange *x)
 // ---- modes -----------------------------------------------------------------------------------------------------------
 static int put_mode(struct exchange *x, const char *mode)
 {
-    registry_put_name(&x->out, '{', "mode");
-    registry_put_text(&x->out, mode);
+    json_open(&x->out, NULL, '{');
+    json_put_text(&x->out, "mode", mode);
     sbuf_putc(&x->out, '}');
     return REGISTRY_OK;
 }
@@ -246,17 +246,15 @@ static void put_own_settings(struct exchange *x, const char *subject, const char
     struct arena a;
     arena_init(&a, 0);
     const struct json *config = registry_parse(registry_own_setting(store, subject, REGISTRY_CONFIG), &a);
-    registry_put_name(&x->out, '{', "subject");
-    registry_put_text(&x->out, subject);
-    registry_put_name(&x->out, ',', "config");
+    json_open(&x->out, NULL, '{');
+    json_put_text(&x->out, "subject", subject);
+    json_put_name(&x->out, "config");
     put_object(&x->out,
                make_config(config, "compatibilityLevel",
                            level ? level : registry_member_text(config, "compatibilityLevel"), &a),
                &a);
-    if (mode) {
-        registry_put_name(&x->out, ',', "mode");
-        registry_put_text(&x->out, mode);
-    }
+    if (mode)
+        json_put_text(&x->out, "mode", mode);
     sbuf_putc(&x->out, '}');
     arena_free(&a);
 }
@@ -284,7 +282,7 @@ void registry_put_context(struct sbuf *out, const struct registry_context *c)
     if (*c->prefix)
         text_json(out, c->prefix + 1, strlen(c->prefix) - 2);
     else
-        registry_put_text(out, ".");
+        json_put_text(out, NULL, ".");
 }
 
 int registry_serve_contexts(struct exchange *x)
@@ -301,7 +299,7 @@ int registry_serve_contexts(struct exchange *x)
     struct registry_page page = registry_page_begin(x, -1);
     for (uint32_t i = 0; i < n; i++)
         if ((!wanted || !strncmp(names[i], wanted, strlen(wanted))) && registry_page_next(&page))
-            registry_put_text(&x->out, names[i]);
+            json_put_text(&x->out, NULL, names[i]);
     return registry_page_end(&page);
 }
 

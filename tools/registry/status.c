@@ -21,7 +21,7 @@ int registry_serve_cluster_id(struct exchange *x)
     if (!id || !*id)
         return X_REFUSE(x, 503, "Not ready: the cluster has not responded yet.");
     sbuf_puts(&x->out, "{\"scope\":{\"path\":[],\"clusters\":{\"kafka-cluster\":");
-    registry_put_text(&x->out, id);
+    json_put_text(&x->out, NULL, id);
     sbuf_puts(&x->out, ",\"schema-registry-cluster\":\"schema-registry\"}}}");
     return REGISTRY_OK;
 }
@@ -29,7 +29,7 @@ int registry_serve_cluster_id(struct exchange *x)
 int registry_serve_release(struct exchange *x)
 {
     sbuf_puts(&x->out, "{\"version\":\"" SLUICE_VERSION "\",\"commitId\":");
-    registry_put_text(&x->out, sl_commit ? sl_commit : "unknown");
+    json_put_text(&x->out, NULL, sl_commit ? sl_commit : "unknown");
     sbuf_putc(&x->out, '}');
     return REGISTRY_OK;
 }

@@ -3,7 +3,6 @@
 
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
-#include "engine/base/text.h"
 #include "engine/registry/names.h"
 
 // ---- reading ---------------------------------------------------------------------------------------------------------
@@ -21,7 +20,7 @@ int registry_serve_subjects(struct exchange *x)
         if (subjects[i]->versions_n &&
             is_listed(x, !registry_find_version(subjects[i], REGISTRY_LATEST, false)) &&
             registry_page_next(&page))
-            registry_put_text(&x->out, subjects[i]->name);
+            json_put_text(&x->out, NULL, subjects[i]->name);
     return registry_page_end(&page);
 }
 
@@ -270,10 +269,8 @@ static void put_lines(struct sbuf *out, const char *text)
     sbuf_putc(out, '[');
     while (*text) {
         size_t n = strcspn(text, "\n");
-        text_json(out, text, n);
+        json_put_bytes(out, NULL, text, (int64_t)n);
         text += n + (text[n] != 0);
-        if (*text)
-            sbuf_putc(out, ',');
     }
     sbuf_putc(out, ']');
 }
@@ -293,7 +290,7 @@ int registry_serve_check(struct exchange *x)
         return rc;
     sbuf_printf(&x->out, "{\"is_compatible\":%s", rc ? "false" : "true");
     if (verbose) {
-        registry_put_name(&x->out, ',', "messages");
+        json_put_name(&x->out, "messages");
         put_lines(&x->out, rc ? sbuf_cstr(&x->call.message) : "");
     }
     sbuf_putc(&x->out, '}');
@@ -326,9 +323,6 @@ int registry_serve_delete_subject(struct exchange *x)
     int32_t *numbers;
     uint32_t n;
     int rc = registry_delete_subject(&x->call, is_permanent(x), &numbers, &n);
-    sbuf_putc(&x->out, '[');
-    for (uint32_t i = 0; i < n; i++)
-        sbuf_printf(&x->out, i ? ",%d" : "%d", numbers[i]);
-    sbuf_putc(&x->out, ']');
+    json_put_ints(&x->out, NULL, numbers, n);
     return rc;
 }

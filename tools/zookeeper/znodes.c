@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "engine/base/json_write.h"
 #include "engine/raft/format.h"
 #include "proto/gen/alter_partition_reassignments_request.h"
 #include "proto/gen/elect_leaders_request.h"
@@ -135,28 +136,13 @@ bool znode_read_elections(const struct json *j, struct arena *a, struct kp_elect
 }
 
 // ---- printing -------------------------------------------------------------------------------------------------------------
-// `before`, then `text` as a string.
+// `before`, then `text` as a string. Unlike json_put_text, it keeps bytes that are not UTF-8.
 static void put_text(struct sbuf *out, const char *before, const char *text)
 {
     sbuf_printf(out, "%s\"", before);
     for (const unsigned char *p = (const unsigned char *)text; *p; p++)
         sbuf_printf(out, *p < ' ' || *p == '"' || *p == '\\' ? "\\u%04x" : "%c", *p);
     sbuf_putc(out, '"');
-}
-
-static void put_uuid(struct sbuf *out, const char *before, const struct sl_uuid *id)
-{
-    char text[SL_UUID_TEXT_LEN + 1];
-    sl_uuid_to_text(id, text);
-    put_text(out, before, text);
-}
-
-static void put_ids(struct sbuf *out, const int32_t *ids, uint32_t n)
-{
-    sbuf_putc(out, '[');
-    for (uint32_t i = 0; i < n; i++)
-        sbuf_printf(out, "%s%d", i ? "," : "", ids[i]);
-    sbuf_putc(out, ']');
 }
 
 static void put_address(struct sbuf *out, const char *before, const struct cfg_listener *l, bool named)
@@ -212,19 +198,20 @@ void znode_print_ruling(struct sbuf *out, const struct raft_ruling *r)
 {
     sbuf_printf(out, "{\"version\":1,\"leader\":%d,\"leader_epoch\":%d,\"isr\":[", r->leader, r->epoch);
     for (uint32_t i = 0; i < r->members_n; i++)
-        sbuf_printf(out, "%s%d", i ? "," : "", r->members[i].id);
+        json_put_int(out, NULL, r->members[i].id);
     sbuf_puts(out, "],\"directories\":[");
     for (uint32_t i = 0; i < r->members_n; i++)
-        put_uuid(out, i ? "," : "", &r->members[i].dir);
+        json_put_uuid(out, NULL, &r->members[i].dir);
     sbuf_puts(out, "]}");
 }
 
 static void put_assignment(struct sbuf *out, const struct meta_topic *t)
 {
     static const char *const names[] = {"partitions", "adding_replicas", "removing_replicas"};
-    put_uuid(out, "{\"version\":3,\"topic_id\":", &t->id);
+    sbuf_puts(out, "{\"version\":3");
+    json_put_uuid(out, "topic_id", &t->id);
     for (size_t k = 0; k < SL_ARRAY_LEN(names); k++) {
-        sbuf_printf(out, ",\"%s\":{", names[k]);
+        json_open(out, names[k], '{');
         for (uint32_t i = 0, printed = 0; i < t->partitions_n; i++) {
             const struct meta_partition *p = &t->partitions[i];
             const int32_t *ids[] = {p->replicas, p->adding, p->removing};
@@ -232,7 +219,7 @@ static void put_assignment(struct sbuf *out, const struct meta_topic *t)
             if (!counts[k])
                 continue;
             sbuf_printf(out, "%s\"%u\":", printed++ ? "," : "", i);
-            put_ids(out, ids[k], counts[k]);
+            json_put_ints(out, NULL, ids[k], counts[k]);
         }
         sbuf_putc(out, '}');
     }
@@ -255,7 +242,7 @@ void znode_print_topic(struct sbuf *out, const struct meta_topic *t, int32_t con
         sbuf_printf(out, "/brokers/topics/%s/partitions/%u/state%c", t->name, i, 0);
         sbuf_printf(out, "{\"controller_epoch\":%d,\"leader\":%d,\"version\":1,\"leader_epoch\":%d,\"isr\":",
                     controller_epoch, p->leader, p->leader_epoch);
-        put_ids(out, p->isr, p->isr_n);
+        json_put_ints(out, NULL, p->isr, p->isr_n);
         sbuf_printf(out, "}%c", 0);
     }
 }

@@ -3,8 +3,8 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "engine/base/json_write.h"
 #include "engine/base/must.h"
-#include "engine/base/text.h"
 #include "engine/registry/names.h"
 #include "engine/registry/settings.h"
 #include "tools/cli/commands/schema.h"
@@ -30,9 +30,7 @@ static void put_member(struct sbuf *body, const char *name, const struct json *v
 {
     if (!value || value->type == JSON_NULL)
         return;
-    sbuf_putc(body, body->len ? ',' : '{');
-    text_json(body, name, strlen(name));
-    sbuf_putc(body, ':');
+    json_put_name(body, name);
     schema_put_json(body, value);
 }
 
@@ -61,6 +59,7 @@ static bool add_version(struct dump *d, const char *subject, const struct json *
         !rest_text(j, "schema"))
         return false;
     references = references && references->type == JSON_ARRAY && references->items_n ? references : NULL;
+    json_open(&body, NULL, '{');
     for (size_t i = 0; i < SL_ARRAY_LEN(members); i++)
         put_member(&body, members[i],
                    strcmp(members[i], "references") ? json_member(j, members[i]) : references);
@@ -318,16 +317,11 @@ bool dump_fetch(struct dump *d, struct registry_link *l)
 void dump_print(struct sbuf *out, const struct dump_entry *e)
 {
     sbuf_putc(out, '{');
-    if (*e->subject) {
-        sbuf_puts(out, "\"subject\":");
-        text_json(out, e->subject, strlen(e->subject));
-        sbuf_putc(out, ',');
-    }
-    if (e->mode) {
-        sbuf_puts(out, "\"mode\":");
-        text_json(out, e->mode, strlen(e->mode));
-        sbuf_putc(out, ',');
-    }
+    if (*e->subject)
+        json_put_text(out, "subject", e->subject);
+    if (e->mode)
+        json_put_text(out, "mode", e->mode);
+    json_put_name(out, NULL);
     if (e->version)
         sbuf_printf(out, "%.*s,\"deleted\":%s}\n", (int)strlen(e->body) - 2, e->body + 1,
                     e->deleted ? "true" : "false");

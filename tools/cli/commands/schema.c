@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/json_write.h"
 #include "engine/base/must.h"
 #include "engine/base/text.h"
 #include "engine/registry/names.h"
@@ -305,8 +306,8 @@ static bool change(struct registry_link *l, const struct setting *s, const char 
     char *word = must_have(arena_strndup(&l->arena, value, strlen(value)));
     for (char *p = word; *p; p++)
         *p = (char)(*p == '-' ? '_' : toupper((unsigned char)*p));
-    sbuf_printf(&body, "{\"%s\":", s->name);
-    text_json(&body, word, strlen(word));
+    json_open(&body, NULL, '{');
+    json_put_text(&body, s->name, word);
     sbuf_putc(&body, '}');
     bool done = registry_try(l, "PUT", subject, sbuf_cstr(&body), "%s", path);
     sbuf_free(&body);
@@ -387,8 +388,8 @@ int schema_mode(struct cli *c)
 static bool put_alias(struct registry_link *l, const char *name, const char *target)
 {
     struct sbuf body = {0};
-    registry_put_name(&body, '{', "alias");
-    registry_put_text(&body, target);
+    json_open(&body, NULL, '{');
+    json_put_text(&body, "alias", target);
     sbuf_putc(&body, '}');
     bool done = registry_try(l, "PUT", name, sbuf_cstr(&body), "config/*");
     sbuf_free(&body);

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "engine/base/json_write.h"
 #include "engine/base/must.h"
 #include "engine/base/text.h"
 #include "engine/registry/names.h"
@@ -68,10 +69,9 @@ static int put_reference(struct registry_link *l, const char *given, struct sbuf
                      "subjects/*/versions/%s", numbered ? colon + 1 : "latest");
     if (!found)
         return registry_failed(l);
-    sbuf_puts(body, "{\"name\":");
-    text_json(body, name.p, (size_t)name.n);
-    sbuf_puts(body, ",\"subject\":");
-    text_json(body, subject, strlen(subject));
+    json_open(body, NULL, '{');
+    json_put_bytes(body, "name", name.p, name.n);
+    json_put_text(body, "subject", subject);
     sbuf_printf(body, ",\"version\":%lld}", (long long)rest_number(found, "version"));
     return CLI_OK;
 }
@@ -90,10 +90,8 @@ static int make_request(struct registry_link *l, struct sbuf *body)
     text_json(body, text, strlen(text));
     free(text);
     sbuf_puts(body, ",\"references\":[");
-    for (uint32_t at = 0, n = 0; !status && (reference = args_next(c->args, "reference", &at)); n++) {
-        sbuf_puts(body, n ? "," : "");
+    for (uint32_t at = 0; !status && (reference = args_next(c->args, "reference", &at));)
         status = put_reference(l, reference, body);
-    }
     sbuf_puts(body, "]}");
     return status;
 }
@@ -132,9 +130,10 @@ static void print_verdict(struct cli *c, const char *subject, bool compatible, c
             puts("compatible");
         return;
     }
-    sbuf_puts(&line, "{\"subject\":");
-    text_json(&line, subject, strlen(subject));
-    sbuf_printf(&line, ",\"compatible\":%s,\"messages\":", compatible ? "true" : "false");
+    json_open(&line, NULL, '{');
+    json_put_text(&line, "subject", subject);
+    json_put_bool(&line, "compatible", compatible);
+    json_put_name(&line, "messages");
     schema_put_json(&line, reasons && reasons->type == JSON_ARRAY
                                ? reasons
                                : &(struct json){JSON_ARRAY, .source = "[]", .source_n = 2});

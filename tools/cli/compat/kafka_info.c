@@ -4,8 +4,8 @@
 #include <string.h>
 #include <sys/random.h>
 
+#include "engine/base/json_write.h"
 #include "tools/cli/compat/compat.h"
-#include "engine/base/text.h"
 #include "tools/cli/commands/topic.h"
 #include "engine/base/sort.h"
 
@@ -216,42 +216,38 @@ static bool names_topic(const char *list, struct kp_str topic)
 
 static void print_dir(struct cli *c, struct sbuf *b, const log_dir *d)
 {
-    bool first = true;
-    sbuf_puts(b, "{\"partitions\":[");
+    json_open(b, NULL, '{');
+    json_open(b, "partitions", '[');
     for (int32_t t = 0; t < d->topics_n; t++) {
         if (!names_topic(cli_option(c, "topic-list"), d->topics[t].name))
             continue;
         for (int32_t i = 0; i < d->topics[t].partitions_n; i++) {
             const log_dir_partition *p = &d->topics[t].partitions[i];
-            sbuf_printf(b, "%s{\"partition\":\"%s-%d\",\"size\":%lld,\"offsetLag\":%lld,\"isFuture\":%s}",
-                        first ? "" : ",", compat_str(c, d->topics[t].name), p->partition_index,
-                        (long long)p->partition_size, (long long)p->offset_lag,
-                        p->is_future_key ? "true" : "false");
-            first = false;
+            json_open(b, NULL, '{');
+            sbuf_printf(b, "\"partition\":\"%s-%d\"", compat_str(c, d->topics[t].name), p->partition_index);
+            json_put_int(b, "size", p->partition_size);
+            json_put_int(b, "offsetLag", p->offset_lag);
+            json_put_bool(b, "isFuture", p->is_future_key);
+            sbuf_putc(b, '}');
         }
     }
-    sbuf_puts(b, "],\"error\":");
-    if (d->error_code)
-        sbuf_printf(b, "\"%s\"", compat_class(c, d->error_code));
-    else
-        sbuf_puts(b, "null");
-    sbuf_puts(b, ",\"logDir\":");
-    text_json(b, d->log_dir.p, (size_t)SL_MAX(d->log_dir.n, 0));
+    sbuf_putc(b, ']');
+    json_put_text(b, "error", d->error_code ? compat_class(c, d->error_code) : NULL);
+    json_put_bytes(b, "logDir", d->log_dir.p, SL_MAX(d->log_dir.n, 0));
     sbuf_putc(b, '}');
 }
 
-static bool print_broker(struct cli *c, struct sbuf *b, int32_t id, bool first)
+static bool print_broker(struct cli *c, struct sbuf *b, int32_t id)
 {
     log_dirs resp;
     struct client_to to = {.route = CLIENT_NODE, .node = id};
     if (!topic_responded(c, client_describe_log_dirs(c->client, to, true, &resp, &c->arena)))
         return false;
-    sbuf_printf(b, "%s{\"broker\":%d,\"logDirs\":[", first ? "" : ",", id);
-    for (int32_t i = 0; i < resp.results_n; i++) {
-        if (i)
-            sbuf_putc(b, ',');
+    json_open(b, NULL, '{');
+    json_put_int(b, "broker", id);
+    json_open(b, "logDirs", '[');
+    for (int32_t i = 0; i < resp.results_n; i++)
         print_dir(c, b, &resp.results[i]);
-    }
     sbuf_puts(b, "]}");
     return true;
 }
@@ -298,15 +294,11 @@ static int describe_dirs(struct cli *c)
             missing.data, sbuf_cstr(&ids));
         rc = 1;
     } else {
-        bool first = true;
         puts("Querying brokers for log directories information");
         sbuf_puts(&b, "{\"brokers\":[");
         for (uint32_t i = 0; !rc && i < client_nodes_n(c->client); i++) {
             int32_t id = client_node(c->client, i)->id;
-            if (!in_list(list, id))
-                continue;
-            rc = !print_broker(c, &b, id, first);
-            first = false;
+            rc = in_list(list, id) && !print_broker(c, &b, id);
         }
         if (!rc)
             printf("Received log directory information from brokers %s\n%s],\"version\":1}\n",

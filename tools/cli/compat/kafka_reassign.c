@@ -4,8 +4,8 @@
 
 #include <string.h>
 
+#include "engine/base/json_write.h"
 #include "engine/base/sort.h"
-#include "engine/base/text.h"
 #include "proto/gen/alter_partition_reassignments_request.h"
 #include "proto/gen/alter_partition_reassignments_response.h"
 #include "proto/gen/list_partition_reassignments_request.h"
@@ -210,18 +210,15 @@ static bool print_file(struct reassign *r, const struct assignments *which, cons
     struct sbuf b = {0};
     for (uint32_t i = 0; i < which->n; i++) {
         const struct assignment *a = reassign_find(from, &which->v[i].name);
-        sbuf_puts(&b, i ? ",{\"topic\":" : "{\"topic\":");
-        text_json(&b, a->name.topic, strlen(a->name.topic));
-        sbuf_printf(&b, ",\"partition\":%d,\"replicas\":[", a->name.partition);
-        for (int32_t k = 0; k < a->replicas.n; k++)
-            sbuf_printf(&b, "%s%d", k ? "," : "", a->replicas.v[k]);
-        sbuf_puts(&b, "],\"log_dirs\":[");
+        json_open(&b, NULL, '{');
+        json_put_text(&b, "topic", a->name.topic);
+        json_put_int(&b, "partition", a->name.partition);
+        json_put_ints(&b, "replicas", a->replicas.v, a->replicas.n);
+        json_open(&b, "log_dirs", '[');
         for (int32_t k = 0; k < a->replicas.n; k++) {
             const char *dir =
                 from == &r->current ? reassign_dir_of(r, a->replicas.v[k], &a->name, false) : NULL;
-            dir = dir ? dir : "any";
-            sbuf_puts(&b, k ? "," : "");
-            text_json(&b, dir, strlen(dir));
+            json_put_text(&b, NULL, dir ? dir : "any");
         }
         sbuf_puts(&b, "]}");
     }
