@@ -2,6 +2,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/kerr.h"
+#include "engine/base/time_units.h"
 #include "engine/io/fiber.h"
 #include "proto/gen/keys.h"
 
@@ -84,7 +85,7 @@ static int send_and_wait(struct link *l, struct ask *a, const void *req, uint32_
     a->waiter = fiber_current();
     timer_init(&limit.timer, too_late);
     if (timeout_ms)
-        timer_set(r, &limit.timer, io_now_ns(reactor_io(r)) + timeout_ms * 1000000ull);
+        timer_set(r, &limit.timer, io_now_ns(reactor_io(r)) + timeout_ms * MS);
     ask_send(l, a, req);
     fiber_park_until(&a->over);
     timer_cancel(r, &limit.timer);

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "engine/base/kerr.h"
+#include "engine/base/time_units.h"
 #include "engine/client/pipeline.h"
 #include "proto/gen/find_coordinator_request.h"
 #include "proto/gen/find_coordinator_response.h"
@@ -79,7 +80,7 @@ void client_set_timeout(struct client *c, uint32_t ms)
 
 uint64_t client_deadline(const struct client *c)
 {
-    return io_now_ns(reactor_io(c->r)) + c->timeout_ms * 1000000ull;
+    return io_now_ns(reactor_io(c->r)) + c->timeout_ms * MS;
 }
 
 uint32_t client_swap_timeout(struct client *c, uint32_t ms)
@@ -91,7 +92,7 @@ uint32_t client_swap_timeout(struct client *c, uint32_t ms)
 
 bool client_pause(struct client *c, uint32_t tries, uint64_t deadline)
 {
-    uint64_t pause = SL_MIN((uint64_t)PAUSE_MS << SL_MIN(tries, 10u), (uint64_t)PAUSE_MAX_MS) * 1000000;
+    uint64_t pause = SL_MIN((uint64_t)PAUSE_MS << SL_MIN(tries, 10u), (uint64_t)PAUSE_MAX_MS) * MS;
     if (c->given_up || io_now_ns(reactor_io(c->r)) + pause >= deadline)
         return false;
     fiber_sleep(pause);

@@ -1,6 +1,7 @@
 // A link authenticates with SaslHandshake, and then SaslAuthenticate until the mechanism is done. Both are of
 // version 1, which brokers have since Kafka 2.2. Where the broker names a lifetime, the first call after most
 // of it has passed begins the next login (KIP-368).
+#include "engine/base/time_units.h"
 #include "engine/client/ask.h"
 #include "engine/client/link_private.h"
 #include "engine/client/security_private.h"
@@ -69,7 +70,7 @@ static void logged_in(struct link *l, int64_t lifetime_ms)
 {
     int64_t ms = SL_MIN(lifetime_ms, (int64_t)INT32_MAX);
     l->login_again =
-        ms > 0 ? reactor_now(l->r) + (uint64_t)SL_MAX(ms * 3 / 4, (int64_t)AGAIN_MIN_MS) * 1000000 : 0;
+        ms > 0 ? reactor_now(l->r) + (uint64_t)SL_MAX(ms * 3 / 4, (int64_t)AGAIN_MIN_MS) * MS : 0;
     link_login_free(l);
     link_logged_in(l);
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "engine/base/time_units.h"
 #include "engine/client/client_private.h"
 #include "engine/client/pipeline.h"
 #include "engine/client/security.h"
@@ -136,7 +137,7 @@ void client_nodes_take(struct client *c, const struct kp_metadata_response *m)
 static uint32_t left_ms(const struct client *c, uint64_t deadline)
 {
     uint64_t now = io_now_ns(reactor_io(c->r));
-    return deadline > now ? (uint32_t)((deadline - now) / 1000000) + 1 : 1;
+    return deadline > now ? (uint32_t)((deadline - now) / MS) + 1 : 1;
 }
 
 // A broker says nothing to a client of the wrong protocol: how far the connection came tells which one is missing.
@@ -245,10 +246,9 @@ static int greet(struct client_node *n, uint64_t deadline)
 // False: the address has neither accepted nor refused within its share of the time that is left.
 static bool responds(struct client_node *n, uint64_t deadline, int addresses)
 {
-    uint64_t until =
-        io_now_ns(reactor_io(n->c->r)) + left_ms(n->c, deadline) * 1000000ull / (uint64_t)addresses;
+    uint64_t until = io_now_ns(reactor_io(n->c->r)) + left_ms(n->c, deadline) * MS / (uint64_t)addresses;
     while (n->link.connecting && io_now_ns(reactor_io(n->c->r)) < until)
-        fiber_sleep(1000000);
+        fiber_sleep(MS);
     return !n->link.connecting;
 }
 

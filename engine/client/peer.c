@@ -1,5 +1,6 @@
 #include "engine/client/peer.h"
 
+#include "engine/base/time_units.h"
 #include "engine/client/security.h"
 #include "engine/base/canary.h"
 #include "engine/base/kerr.h"
@@ -99,7 +100,7 @@ static int dial(struct peer *p, const char *host, uint16_t port, uint32_t timeou
     struct connect_limit limit = {.link = &p->link};
     timer_init(&limit.timer, connect_overdue);
     if (p->link.keep_alive_ms)
-        timer_set(p->r, &limit.timer, io_now_ns(reactor_io(p->r)) + p->link.keep_alive_ms * 1000000ull);
+        timer_set(p->r, &limit.timer, io_now_ns(reactor_io(p->r)) + p->link.keep_alive_ms * MS);
     int rc = greet(p, timeout_ms);
     timer_cancel(p->r, &limit.timer);
     p->greeted = !rc;

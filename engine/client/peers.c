@@ -3,8 +3,9 @@
 
 #include <stdlib.h>
 
+#include "engine/base/time_units.h"
+
 enum { WATCH_MS = 100, IDLE_MS = 60000 };
-#define MS 1000000ull
 
 struct target {
     struct list_node list;

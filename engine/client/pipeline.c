@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "engine/base/must.h"
+#include "engine/base/time_units.h"
 #include "engine/client/client_private.h"
 
 enum { IDLE_STEPS = 4, STACK = 256 << 10 };
@@ -23,8 +24,7 @@ static void check_idle(struct timer *t)
 
 void idle_limit_begin(struct idle_limit *limit, struct link *link, uint32_t ms)
 {
-    *limit = (struct idle_limit){
-        .link = link, .received = link->bytes_in, .step_ns = ms * UINT64_C(1000000) / IDLE_STEPS};
+    *limit = (struct idle_limit){.link = link, .received = link->bytes_in, .step_ns = ms * MS / IDLE_STEPS};
     timer_init(&limit->timer, check_idle);
     timer_set(link->r, &limit->timer, reactor_now(link->r) + limit->step_ns);
 }

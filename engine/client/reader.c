@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/time_units.h"
 #include "engine/client/parts.h"
 #include "engine/base/kerr.h"
 #include "engine/batch/compress.h"
@@ -12,7 +13,7 @@
 #include "proto/gen/keys.h"
 
 enum { WAIT_MS = 500, FETCH_BYTES = 16 << 20, PART_BYTES = 1 << 20, PLAIN_MAX = 1 << 30, STEP = 1 << 16 };
-#define RECHECK_NS UINT64_C(1000000000)
+#define RECHECK_NS SECOND
 
 typedef struct kp_fetch_response_partition_data answer;
 

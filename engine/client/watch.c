@@ -2,6 +2,7 @@
 // broker may hold a request for minutes (JoinGroup). So while a request has no response, the other brokers are
 // asked whether its broker is still in the cluster. That takes new connections: the client's own may be
 // occupied by such requests.
+#include "engine/base/time_units.h"
 #include "engine/client/client_private.h"
 #include "proto/gen/metadata_request.h"
 #include "proto/gen/metadata_response.h"
@@ -30,7 +31,7 @@ static int probe(struct client_watch *w, const struct client_address *at, int32_
 
 static void arm(struct client_watch *w)
 {
-    timer_set(w->c->r, &w->timer, reactor_now(w->c->r) + SILENCE_MS * UINT64_C(1000000));
+    timer_set(w->c->r, &w->timer, reactor_now(w->c->r) + SILENCE_MS * MS);
 }
 
 static void check(void *arg)

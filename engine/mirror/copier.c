@@ -24,7 +24,7 @@ void mirror_spawn(struct mirror *m, fiber_fn fn, void *arg)
 
 void mirror_wake(struct mirror *m, struct alarm *alarm, uint64_t ms)
 {
-    uint64_t at = reactor_now(m->s.r) + ms * MIRROR_MS;
+    uint64_t at = reactor_now(m->s.r) + ms * MS;
     if (at >= alarm->at_ns)
         return;
     alarm->at_ns = at;

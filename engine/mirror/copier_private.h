@@ -15,13 +15,12 @@
 #ifndef SLUICE_ENGINE_MIRROR_COPIER_PRIVATE_H
 #define SLUICE_ENGINE_MIRROR_COPIER_PRIVATE_H
 
+#include "engine/base/time_units.h"
 #include "engine/mirror/batches.h"
 #include "engine/mirror/fetch_size_private.h"
 #include "engine/mirror/session_private.h"
 #include "proto/gen/append_at_request.h"
 #include "proto/gen/fetch_request.h"
-
-#define MIRROR_MS UINT64_C(1000000) // ns
 
 enum mirror_side { SIDE_SOURCE, SIDE_TARGET, SIDES };
 enum part_step { PART_LOCATING, PART_COMPARING, PART_COPYING };

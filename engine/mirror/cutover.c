@@ -1,6 +1,7 @@
 // This file has what a promotion shares with the move of a group: the attempts, and what they make of the findings.
 #include "engine/base/canary.h"
 #include "engine/base/must.h"
+#include "engine/base/time_units.h"
 #include "engine/mirror/cutover_private.h"
 
 enum { PAUSE_MS = 200 };
@@ -158,7 +159,7 @@ int mirror_cutover_run(struct cutover *c, struct reactor *r, const struct mirror
 {
     char noted[MIRROR_ERROR_MAX] = "";
     int rc = mirror_session_open(&c->s, r, cfg);
-    uint64_t deadline = reactor_now(r) + ms * 1000000;
+    uint64_t deadline = reactor_now(r) + ms * MS;
     c->began_at = -1;
     arena_init(&c->lasting, 0);
     for (bool again = !rc; again;) {
@@ -175,7 +176,7 @@ int mirror_cutover_run(struct cutover *c, struct reactor *r, const struct mirror
             c->how->note(c->how->arg, false, c->s.error);
         memcpy(noted, c->s.error, sizeof(noted));
         if (again)
-            fiber_sleep(PAUSE_MS * UINT64_C(1000000));
+            fiber_sleep(PAUSE_MS * MS);
     }
     HASH_CLEAR(hh, c->said);
     arena_free(&c->lasting);

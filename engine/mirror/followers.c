@@ -23,7 +23,7 @@ struct leader_query {
 
 void mirror_follower_leave(struct mirror *m, struct part *p)
 {
-    p->follower = (struct follower){.ask_ns = reactor_now(m->s.r) + m->s.cfg.topics_ms * MIRROR_MS};
+    p->follower = (struct follower){.ask_ns = reactor_now(m->s.r) + m->s.cfg.topics_ms * MS};
 }
 
 int64_t mirror_follower_correct(const struct part *p, struct kp_fetch_response_partition_data *response)

@@ -65,7 +65,7 @@ static void fail_all(struct lane *l, const char *why)
 
 static uint64_t burst_ms(const struct lane *l)
 {
-    return BURST_MS / l->m->lanes_n + 1 + BURST_ROUND_TRIPS * l->size.round_trip_ns / MIRROR_MS;
+    return BURST_MS / l->m->lanes_n + 1 + BURST_ROUND_TRIPS * l->size.round_trip_ns / MS;
 }
 
 static bool has_grown(const struct lane *l)
@@ -116,7 +116,7 @@ static bool begin_round(struct lane *l, struct round *r)
     if (partial)
         n = l->width;
     else
-        l->survey_ns = now + SURVEY_MS * MIRROR_MS;
+        l->survey_ns = now + SURVEY_MS * MS;
     *r = (struct round){.probes = {.v = must_have(arena_array(&l->arena, n, sizeof(struct probe)))},
                         .doubts = {.v = must_have(arena_array(&l->arena, n, sizeof(struct probe)))},
                         .loads = must_have(arena_array(&l->arena, n, sizeof(struct load))),
@@ -198,10 +198,9 @@ static void settle_doubts(struct lane *l, struct probes *starts)
 static void pace(const struct lane *l, uint64_t bytes)
 {
     struct mirror *m = l->m;
-    uint64_t now = reactor_now(m->s.r), slack = SL_MAX(burst_ms(l), (uint64_t)BURST_MS) * MIRROR_MS;
+    uint64_t now = reactor_now(m->s.r), slack = SL_MAX(burst_ms(l), (uint64_t)BURST_MS) * MS;
     if (m->s.cfg.rate)
-        m->paced_ns =
-            SL_MAX(m->paced_ns, now - SL_MIN(now, slack)) + bytes * 1000 * MIRROR_MS / m->s.cfg.rate;
+        m->paced_ns = SL_MAX(m->paced_ns, now - SL_MIN(now, slack)) + bytes * 1000 * MS / m->s.cfg.rate;
 }
 
 static void fetch(struct lane *l)
@@ -283,7 +282,7 @@ static void enter_lane(struct mirror *m, struct part *p);
 // fetch, so that they are compared on it.
 static void hand_over(struct lane *l)
 {
-    uint32_t connections = l->size.round_trip_ns >= DISTANT_MS * MIRROR_MS ? MIRROR_CONNECTIONS : 1;
+    uint32_t connections = l->size.round_trip_ns >= DISTANT_MS * MS ? MIRROR_CONNECTIONS : 1;
     for (struct list_node *at = l->parts.next, *next; at != &l->parts; at = next) {
         struct part *p = list_entry(at, struct part, in_lane);
         next = at->next;

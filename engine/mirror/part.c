@@ -17,7 +17,7 @@ static void reset_after(struct mirror *m, struct part *p, uint64_t ms)
     p->attempt++;
     p->first_append = FIRST_UNSENT;
     p->batch_end = p->suspect.size = 0;
-    p->retry_ns = reactor_now(m->s.r) + ms * MIRROR_MS;
+    p->retry_ns = reactor_now(m->s.r) + ms * MS;
     mirror_wake(m, &m->positions_alarm, ms);
 }
 

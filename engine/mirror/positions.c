@@ -268,7 +268,7 @@ static struct probes collect_due(struct mirror *m, struct arena *a)
             if (p->retry_ns <= now)
                 due.v[due.n++] = (struct probe){.part = p, .attempt = p->attempt};
             else
-                mirror_wake(m, &m->positions_alarm, (p->retry_ns - now) / MIRROR_MS + 1);
+                mirror_wake(m, &m->positions_alarm, (p->retry_ns - now) / MS + 1);
         }
     }
     return due;

@@ -6,6 +6,7 @@
 #include "engine/base/hash.h"
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
+#include "engine/base/time_units.h"
 #include "engine/mirror/cutover_private.h"
 #include "engine/mirror/offsets.h"
 #include "proto/gen/append_at_request.h"
@@ -54,7 +55,7 @@ static int check_source(struct cutover *c)
                            "partition %s-%d is still written to at the source: stop its producers",
                            written->topic->name, written->index);
     rc = mirror_cutover_require(c, MIRROR_FOUND_BEHIND);
-    if (!rc && c->how->quiet_ms && c->compared_ns < c->unchanged_ns + c->how->quiet_ms * UINT64_C(1000000))
+    if (!rc && c->how->quiet_ms && c->compared_ns < c->unchanged_ns + c->how->quiet_ms * MS)
         return MIRROR_FAIL(&c->s, -EBUSY, "the source has not been without writes for %.10g s yet",
                            c->how->quiet_ms / 1000.0);
     return rc ? rc : mirror_cutover_confirmed(c);

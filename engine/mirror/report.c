@@ -84,8 +84,7 @@ static struct mirror_partition_status status_of_part(struct mirror *m, const str
                mirror_transaction_text(&stable, knows_transaction(p) ? p->topic->transaction.owner : "", a),
                a);
     }
-    if (p->failures &&
-        reactor_now(m->s.r) - p->failing_ns >= MIRROR_MS * FAILING_REPORTS * m->s.cfg.report_ms) {
+    if (p->failures && reactor_now(m->s.r) - p->failing_ns >= MS * FAILING_REPORTS * m->s.cfg.report_ms) {
         s.problem = MIRROR_FAILING;
         worsen(topic, s.problem, p->failure.message, a);
     }

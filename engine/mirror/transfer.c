@@ -4,13 +4,13 @@
 #include <stdio.h>
 
 #include "engine/base/must.h"
+#include "engine/base/time_units.h"
 #include "engine/client/parts.h"
 #include "engine/mirror/batches.h"
 #include "engine/mirror/compare_private.h"
 #include "engine/mirror/transfer_private.h"
 
 enum { PAUSE_MS = 200, COMPARED_OFFSETS = 16, COMPARED_BYTES = 64 << 10 };
-#define MS     UINT64_C(1000000)
 #define NO_CUT "so the cut does not apply: leave it out, and use `sluice copy`"
 
 void mirror_transfer_warn(struct transfer *x, const char *fmt, ...)

@@ -2,6 +2,7 @@
 #ifndef SLUICE_TOOLS_BROKER_BROKER_PRIVATE_H
 #define SLUICE_TOOLS_BROKER_BROKER_PRIVATE_H
 
+#include "engine/base/path_sizes.h"
 #include "engine/log/format/producer_budget.h"
 #include "engine/log/tier_host.h"
 #include "engine/client/peer.h"
@@ -28,7 +29,7 @@ enum { BROKER_BULK_LOGS = 64 };
 // A log directory: one of log.dirs, or that of the metadata log alone. A data directory has a shard for each place; the
 // other one a single shard, where the metadata log belongs.
 struct bdir {
-    char path[1024];
+    char path[SL_DIR_BYTES];
     bool data;
     struct store *store; // NULL: it could not be opened
     struct sl_uuid id;

@@ -3,6 +3,7 @@
 #ifndef SLUICE_TOOLS_BROKER_CLOCK_WATCH_H
 #define SLUICE_TOOLS_BROKER_CLOCK_WATCH_H
 
+#include "engine/base/path_sizes.h"
 #include "engine/config/config.h"
 #include "engine/io/reactor.h"
 
@@ -10,7 +11,7 @@ struct clock_watch {
     struct service svc;
     struct reactor *r;
     struct timer timer;
-    char path[1100];
+    char path[SL_PATH_BYTES];
     int64_t tried_ms; // the steady clock at the last attempt to write the file
     bool failed;      // that attempt
     bool saving, stopping;

@@ -217,7 +217,7 @@ static int check_contents(struct broker *b, uint32_t dir, bool has_metadata)
 {
     const struct bdir *d = &b->dirs[dir];
     struct io_stat st;
-    char path[1100];
+    char path[SL_PATH_BYTES];
     bool any = false;
     snprintf(path, sizeof(path), "%s/" META_TOPIC_NAME "-0", d->path);
     if (fio_stat(path, &st) == 0)
@@ -277,7 +277,7 @@ static int check_all(struct broker *b)
     const struct bdir *md = &b->dirs[b->meta_dir];
     struct store_identity ref;
     struct io_stat st;
-    char path[1100];
+    char path[SL_PATH_BYTES];
     bool formatted = store_get_identity(md->store, &ref);
     snprintf(path, sizeof(path), "%s/" META_TOPIC_NAME "-0", md->path);
     bool has_metadata = fio_stat(path, &st) == 0 || cfg_clustered(b->cfg); // there it is fetched again
@@ -369,7 +369,7 @@ static int64_t clean_epoch(const struct broker *b)
     int64_t all = -1;
     for (uint32_t i = 0; i < b->dirs_n; i++) {
         const struct bdir *d = &b->dirs[i];
-        char path[1100];
+        char path[SL_PATH_BYTES];
         uint8_t *text = NULL;
         size_t n;
         int64_t epoch = -1;
@@ -488,7 +488,7 @@ int dirs_make_shards(struct broker *b, const struct shard_config *common, void (
             sc.shards = d->shards_n;
             sc.dir_no = k;
             sc.offline = went_offline;
-            snprintf(sc.dir, sizeof(sc.dir), "%s", d->path);
+            snprintf(sc.dir, sizeof(sc.dir), "%.*s", (int)sizeof(sc.dir) - 1, d->path);
             snprintf(sc.journal.dir, sizeof(sc.journal.dir), "%.1000s/" JOURNAL_DIR, d->path);
             struct reactor *r = reactor_group_get(b->group, b->placement.shard_reactor[place]);
             d->shards[i] = shard_create(r, d->store, &sc, ready, b);
@@ -582,7 +582,7 @@ static int end_one(struct broker *b, struct bdir *d)
 
 void dirs_remove_sizes(const struct broker *b)
 {
-    char path[sizeof(b->dirs->path) + sizeof(LOG_SIZES_FILE)];
+    char path[SL_PATH_BYTES];
     snprintf(path, sizeof(path), "%s/" LOG_SIZES_FILE, b->dirs[b->meta_dir].path);
     (void)fio_unlink(path, false);
 }

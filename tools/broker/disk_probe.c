@@ -8,6 +8,7 @@
 
 #include "engine/base/file_names.h"
 #include "engine/base/log.h"
+#include "engine/base/path_sizes.h"
 #include "engine/config/roles.h"
 #include "engine/io/fiber.h"
 #include "tools/broker/syncs.h"
@@ -17,7 +18,7 @@ enum { BLOCKS = 256, FILE_BYTES = BLOCKS * IO_BLOCK };
 enum { STRIDE = 67 }; // in blocks; a volume may count adjacent writes as one, and no two in flight are
 // The result stays, so neither a pause of the machine nor another program's writes must decide it. The pauses between attempts double.
 enum { ATTEMPTS = 4, FIRST_PAUSE_NS = 75000000 };
-enum { PATH_BYTES = 1100, RESULT_BYTES = 256 };
+enum { RESULT_BYTES = 256 };
 static const uint64_t WRITE_NS = 1000000000 / ROLES_PROBED_IOPS, BEHIND_NS = 20000000;
 
 struct probe {
@@ -47,7 +48,7 @@ static int print_result(const char *dir, int iops, char out[RESULT_BYTES])
 
 int disk_probe_load(const char *dir)
 {
-    char path[PATH_BYTES], expected[RESULT_BYTES];
+    char path[SL_PATH_BYTES], expected[RESULT_BYTES];
     uint8_t *stored = NULL;
     size_t n = 0;
     (void)snprintf(path, sizeof(path), "%s/" IOPS_FILE, dir);
@@ -107,7 +108,7 @@ static int measure(struct probe *p)
 
 int disk_probe_run(const char *dir)
 {
-    char path[PATH_BYTES], result[RESULT_BYTES];
+    char path[SL_PATH_BYTES], result[RESULT_BYTES];
     (void)snprintf(path, sizeof(path), "%s/" PROBE_FILE, dir);
     struct probe p = {.r = fiber_reactor(fiber_current()),
                       .file = fio_open(path, IO_RDWR | IO_CREATE | IO_TRUNC | IO_DIRECT | IO_COMMITS, 0600)};

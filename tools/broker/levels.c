@@ -74,7 +74,7 @@ static int check_cluster(struct broker *b)
 int levels_check(struct broker *b)
 {
     const char *dir = cfg_str(b->cfg, CFG_METADATA_LOG_DIR);
-    char reserve[1100]; // every cluster node leaves that file
+    char reserve[SL_PATH_BYTES]; // every cluster node leaves that file
     struct io_stat st;
     int rc = features_check_dir(dir, b->text, sizeof(b->text));
     snprintf(reserve, sizeof(reserve), "%s/" RESERVE_FILE, dir);

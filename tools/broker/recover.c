@@ -17,7 +17,7 @@ enum { PROGRESS_NS = 1000 * 1000 * 1000 };
 // ---- where it lies --------------------------------------------------------------------------------------------------------
 char *job_path(const struct recovery *run, const struct job *j, int dir, const char *suffix, char *out)
 {
-    snprintf(out, JOB_PATH_BYTES, "%s/%s-%d%s", run->b->dirs[dir].path, j->topic->name, j->partition, suffix);
+    snprintf(out, SL_PATH_BYTES, "%s/%s-%d%s", run->b->dirs[dir].path, j->topic->name, j->partition, suffix);
     return out;
 }
 
@@ -76,7 +76,7 @@ static int fail_one(struct recovery *run, const struct job *j, uint32_t dir, int
 // The journal describes bytes that are missing, damaged or unreadable (S2, S5).
 static int refuse_one(struct recovery *run, const struct job *j, uint32_t dir, int rc, const char *err)
 {
-    char path[JOB_PATH_BYTES];
+    char path[SL_PATH_BYTES];
     struct log_expected e = judge_expected(run, j, (int)dir);
     if (rc == -EUCLEAN && e.by_journal)
         (void)judge_files(run, j, run->mode, &e, (int)dir, true);

@@ -60,7 +60,7 @@ static enum log_verdict report(struct recovery *run, const struct job *j, enum l
 enum log_verdict judge_files(struct recovery *run, const struct job *j, enum log_mode mode,
                              const struct log_expected *e, int dir, bool compacted)
 {
-    char path[JOB_PATH_BYTES];
+    char path[SL_PATH_BYTES];
     struct log_found f =
         dir < 0 ? (struct log_found){0} : log_measure_files(job_path(run, j, dir, "", path), compacted);
     return report(run, j, mode, e, log_compare(e, &f));

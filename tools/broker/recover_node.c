@@ -35,7 +35,7 @@ static int on_other_file(void *arg, const struct io_dirent *e)
 // After a failure the next start tries again.
 static void remove_unfinished(const struct recovery *run, const struct job *j, int dir)
 {
-    char path[JOB_PATH_BYTES];
+    char path[SL_PATH_BYTES];
     bool has_more = false;
     if (fio_listdir(job_path(run, j, dir, "", path), on_other_file, &has_more) || has_more)
         return;
@@ -49,7 +49,7 @@ static int identify(struct recovery *run, const struct job *j, int dir)
 {
     const struct bdir *d = &run->b->dirs[dir];
     struct sl_uuid *id = (struct sl_uuid *)&j->topic->id;
-    char path[JOB_PATH_BYTES];
+    char path[SL_PATH_BYTES];
     struct sbuf text = {0};
     int rc = log_read_id(job_path(run, j, dir, "", path), id);
     int64_t end = points_find(&run->ends[dir], j->topic->name, j->partition);
@@ -93,7 +93,7 @@ static int by_id(const void *a, const void *b)
 
 static int find_twins(struct recovery *run)
 {
-    char one[JOB_PATH_BYTES], other[JOB_PATH_BYTES];
+    char one[SL_PATH_BYTES], other[SL_PATH_BYTES];
     qsort(run->jobs, run->n, sizeof(*run->jobs), by_id);
     for (struct job *x = run->jobs; x < run->jobs + run->n; x++) {
         for (struct job *y = x + 1; y < run->jobs + run->n && !by_id(x, y); y++) {
@@ -119,7 +119,7 @@ static int find_twins(struct recovery *run)
 // make an empty log of it. Of two copies, each keeps its mark, so that the one that loses is deleted and not set aside.
 static int judge_marked(struct recovery *run, struct job *j, uint32_t dir)
 {
-    char path[JOB_PATH_BYTES];
+    char path[SL_PATH_BYTES];
     const struct bdir *d = &run->b->dirs[dir];
     if (!dir_up(d))
         return 0;

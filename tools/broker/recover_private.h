@@ -9,8 +9,6 @@
 #include "engine/shard/start.h"
 #include "tools/broker/broker_private.h"
 
-enum { JOB_PATH_BYTES = 1700 };
-
 struct job {
     const struct meta_topic *topic;
     int32_t partition;

@@ -65,7 +65,7 @@ static int survey_dirs(struct recovery *run)
 // A copy that cannot be read is not one of another topic: it may be the only one that is whole.
 static int identify(struct recovery *run, struct job *j)
 {
-    char path[JOB_PATH_BYTES], why[JOB_PATH_BYTES + 100];
+    char path[SL_PATH_BYTES], why[SL_PATH_BYTES + 100];
     int rc = 0;
     for (uint32_t i = 0; i < run->b->dirs_n && !rc; i++) {
         struct sl_uuid id;
@@ -84,7 +84,7 @@ static int identify(struct recovery *run, struct job *j)
 // an empty log in their place would give their offsets out again. After a crash the journal may have them all.
 static int refuse_unnamed(struct recovery *run, const struct job *j, int dir)
 {
-    char path[JOB_PATH_BYTES], id[SL_UUID_TEXT_LEN + 1];
+    char path[SL_PATH_BYTES], id[SL_UUID_TEXT_LEN + 1];
     if (dir < 0 || !(j->unnamed >> dir & 1) || SL_CANARY(UNNAMED_IS_STRAY))
         return 0;
     struct log_found f = log_measure_files(job_path(run, j, dir, "", path), true);

@@ -2,10 +2,10 @@
 #include "tools/broker/scrub_metadata.h"
 
 #include "engine/base/must.h"
+#include "engine/base/time_units.h"
 #include "engine/meta/scrub.h"
 #include "tools/broker/broker_private.h"
 
-static const uint64_t MS = UINT64_C(1000) * 1000;
 enum {
     LOOK_MS = 5000, // at the setting
     PASS_GAP_MIN_MS = 500,

@@ -2,7 +2,8 @@
 // for which requests wait without progress. It samples its CPU time too, and one of them the limits (limit_watch.h).
 #include "tools/broker/broker_private.h"
 
-#define MS        1000000ULL
+#include "engine/base/time_units.h"
+
 #define SAMPLE_NS (1000 * MS)
 enum { SHUTDOWN_SAMPLES = 5 }; // closing the connections may free what is stuck
 

@@ -2,6 +2,7 @@
 #include "tools/checkup/prober_private.h"
 
 #include "engine/base/kerr.h"
+#include "engine/base/time_units.h"
 #include "proto/gen/describe_quorum_request.h"
 
 // A node that runs fetches twice a second. The last fetch of one that has died may still wait at the leader for that long.
@@ -123,7 +124,7 @@ void prober_ask_quorum(struct contact *via, bool thorough)
         q = describe(via, &resp); // an election may be under way
     // A controller that was stopped a moment ago is not silent yet, and must not count when the next one is to stop.
     int64_t since = q && thorough && time_of(q) >= 0 ? time_of(q) + FETCH_WAIT_MS : INT64_MIN;
-    deadline = reactor_now(reactor_current()) + SILENT_MS * UINT64_C(1000000);
+    deadline = reactor_now(reactor_current()) + SILENT_MS * MS;
     while (q && awaits_fetch(via, q, since) && reactor_now(reactor_current()) < deadline) {
         fiber_sleep(POLL_NS);
         q = describe(via, &resp);

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "engine/base/err.h"
+#include "engine/base/path_sizes.h"
 
 /* What a file is, by its name and, where names are shared, by its first bytes. */
 enum logfile_kind {
@@ -28,7 +29,7 @@ struct logfile {
     size_t len;
     int64_t base_offset; /* of a segment's files: the number in the name; else -1 */
     enum logfile_kind kind;
-    char path[1400];
+    char path[SL_PATH_BYTES];
 };
 
 /* Maps the file at `path`. 0 or -errno. logfile_close gives the mapping back; it may be called twice. */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/time_units.h"
 #include "engine/client/admin.h"
 #include "engine/client/membership.h"
 #include "engine/client/parts.h"
@@ -199,7 +200,7 @@ static void member_pause(void *arg)
 {
     struct member *m = arg;
     m->pause(m->arg);
-    if (io_now_ns(reactor_io(reactor_current())) - m->committed_at > COMMIT_MS * 1000000ull)
+    if (io_now_ns(reactor_io(reactor_current())) - m->committed_at > COMMIT_MS * MS)
         commit(m);
 }
 
@@ -219,7 +220,7 @@ static void beat_fiber(void *arg)
 {
     struct member *m = arg;
     for (uint32_t ms = 0; !m->r->stop; ms += LOOK_MS) {
-        fiber_sleep(LOOK_MS * 1000000ull);
+        fiber_sleep(LOOK_MS * MS);
         if (asked_to_end || m->r->done)
             m->ended = m->r->stop = true;
         else if (m->r->stale || (ms % BEAT_MS == 0 && !beat(m)))
@@ -254,7 +255,7 @@ static void watch_fiber(void *arg)
 {
     struct member *m = arg;
     while (!m->over) {
-        fiber_sleep(LOOK_MS * 1000000ull);
+        fiber_sleep(LOOK_MS * MS);
         if ((asked_to_end || m->r->done) && m->r->joining)
             leave_now(m);
     }
@@ -284,7 +285,7 @@ static int one_generation(struct member *m)
     if (!m->r->stop && (m->flags & MEMBER_TO_END))
         m->ended = m->r->stop = true;
     while (!rc && !m->r->stop) // as many members as partitions: this one waits for its turn
-        fiber_sleep(LOOK_MS * 1000000ull);
+        fiber_sleep(LOOK_MS * MS);
     m->ended |= m->r->done;
     m->r->stop = true;
     fiber_wait(&m->beating);

@@ -7,6 +7,7 @@
 #include "engine/auth/acl.h"
 #include "engine/auth/sasl/jaas.h"
 #include "engine/base/must.h"
+#include "engine/base/time_units.h"
 #include "engine/client/admin.h"
 #include "engine/http/client.h"
 #include "engine/httpd/head.h"
@@ -153,7 +154,7 @@ static const char *probe(struct cli *c, const char *url, struct kp_str cluster, 
         j = registry_try(&l, "GET", NULL, NULL, "v1/metadata/id");
         if (l.status != 503 || !patient || waited >= l.client.timeout_ms) // it is still starting
             break;
-        fiber_sleep(PAUSE_MS * UINT64_C(1000000));
+        fiber_sleep(PAUSE_MS * MS);
     }
     j = j ? json_member(j, "scope") : NULL;
     const char *id = rest_text(j ? json_member(j, "clusters") : NULL, "kafka-cluster");

@@ -6,6 +6,7 @@
 
 #include "engine/base/json_write.h"
 #include "engine/base/table.h"
+#include "engine/base/time_units.h"
 #include "engine/io/fiber.h"
 #include "tools/console/console.h"
 #include "tools/console/series.h"
@@ -15,8 +16,6 @@
 #include "proto/message_json.h"
 #include "engine/base/text.h"
 
-#define MS     UINT64_C(1000000)
-#define SECOND (1000 * MS)
 // Bytes of a request's arena while it holds a schema or a registry's responses: parsed JSON can be 100 times as large as its text.
 enum { CONSOLE_ARENA_MAX = 32 << 20 };
 enum { CONSOLE_STACK = 256 << 10, CONSOLE_SESSIONS = 32, CONSOLE_USER_MAX = 256, CONSOLE_HEADERS_MAX = 100 };

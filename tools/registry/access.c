@@ -11,7 +11,7 @@
 #include "engine/base/text.h"
 #include "engine/registry/names.h"
 
-#define ACLS_OLDEST_NS (60 * SECOND_NS)
+#define ACLS_OLDEST_NS (60 * SECOND)
 enum { CREDENTIALS_MAX = 2048 };
 
 // ---- authentication --------------------------------------------------------------------------------------------------

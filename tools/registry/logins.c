@@ -10,10 +10,9 @@
 #include "engine/base/log.h"
 #include "engine/base/must.h"
 
-#define RECHECK_NS  (10 * SECOND_NS)
-#define REJECTED_NS SECOND_NS
-#define UNCHECKED_NS                                                                                         \
-    (60 * SECOND_NS) // an accepted password counts this long while the cluster cannot be asked
+#define RECHECK_NS   (10 * SECOND)
+#define REJECTED_NS  SECOND
+#define UNCHECKED_NS (60 * SECOND) // an accepted password counts this long while the cluster cannot be asked
 enum { USERS_MAX = 1024, CHECK_MS = 10000 };
 enum { RETRIES_MAX = 4 }; // a rejected password is tried again early only beside fewer checks than this
 

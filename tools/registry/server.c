@@ -13,8 +13,8 @@
 #include "engine/base/must.h"
 #include "tools/schema/client/checker.h"
 
-#define IDLE_NS     (120 * SECOND_NS) // clients keep connections for about a minute
-#define TRANSFER_NS (30 * SECOND_NS)
+#define IDLE_NS     (120 * SECOND) // clients keep connections for about a minute
+#define TRANSFER_NS (30 * SECOND)
 enum {
     BODY_MAX = 4 << 20,         // a schema of the largest size, escaped
     SMALL = HTTPD_SMALL_BODY,   // bytes of a body that is not counted
@@ -149,7 +149,7 @@ static void tick(struct timer *t)
     checker_tick(s->checker);
     checker_tick(s->formatter);
     registry_logins_expire(&s->logins, reactor_now(s->r));
-    timer_set(s->r, t, (reactor_now(s->r) / SECOND_NS + 1) * SECOND_NS);
+    timer_set(s->r, t, (reactor_now(s->r) / SECOND + 1) * SECOND);
 }
 
 static int check_config(struct registry_server *s, char *err, size_t cap)

@@ -6,12 +6,10 @@
 
 #include "engine/auth/acl.h"
 #include "engine/base/json_write.h"
+#include "engine/base/time_units.h"
 #include "engine/httpd/target.h"
 #include "engine/io/fiber.h"
 #include "tools/registry/server.h"
-
-#define MS_NS     UINT64_C(1000000)
-#define SECOND_NS (1000 * MS_NS)
 
 enum { USER_MAX = 256, STATUS_CLASSES = 6, CHECKS_MAX = 32 };
 enum anonymous { ANONYMOUS_NONE, ANONYMOUS_READ, ANONYMOUS_WRITE, ANONYMOUS_AUTO };

@@ -13,6 +13,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/kerr.h"
+#include "engine/base/path_sizes.h"
 #include "proto/gen/api_versions_request.h"
 #include "proto/gen/api_versions_response.h"
 #include "proto/gen/create_topics_request.h"
@@ -39,7 +40,7 @@ static uint16_t free_port(void)
 static void become_broker(struct crash_run *run)
 {
     const struct crash_options *o = run->o;
-    char listeners[64], dirs[CRASH_DIRS_MAX * 1100], log[1100];
+    char listeners[64], dirs[CRASH_DIRS_MAX * SL_DIR_BYTES], log[SL_DIR_BYTES];
     const char **argv = calloc((size_t)(ARGS_FIXED + 2 * o->sets_n + 1), sizeof(*argv));
     int n = 0;
     if (!argv)

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "engine/base/path_sizes.h"
 #include "engine/config/config_env.h"
 #include "engine/config/config_start.h"
 #include "engine/client/program.h"
@@ -20,7 +21,7 @@
 #include "tools/sluice/command.h"
 #include "tools/sluice/format_users.h"
 
-enum { DIRS_MAX = 64, USERS_MAX = 256, PATH_BYTES = 1400 };
+enum { DIRS_MAX = 64, USERS_MAX = 256 };
 
 struct format {
     const char *cluster_id, *file;
@@ -34,7 +35,7 @@ struct format {
     struct raft_record users[USERS_MAX];
     uint32_t users_n;
     struct arena arena;
-    char err[PATH_BYTES + 200];
+    char err[SL_PATH_BYTES + 200];
 };
 
 #define REFUSE(f, ...) (snprintf((f)->err, sizeof((f)->err), __VA_ARGS__), -EINVAL)
@@ -199,7 +200,7 @@ static int open_dir(struct format *f, const char *dir)
 
 static int write_first_snapshot(const struct format *f, const char *dir)
 {
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     struct sbuf bytes = {0};
     snprintf(path, sizeof(path), "%s/__cluster_metadata-0", dir);
     int rc = fio_mkdir(path, 0700);
@@ -212,7 +213,7 @@ static int write_first_snapshot(const struct format *f, const char *dir)
 
 static int write_users(const struct format *f, const char *dir)
 {
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     struct sbuf bytes = {0};
     snprintf(path, sizeof(path), "%s/" META_FIRST_USERS, dir);
     int rc =

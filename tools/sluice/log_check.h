@@ -2,6 +2,7 @@
 #ifndef SLUICE_TOOLS_SLUICE_LOG_CHECK_H
 #define SLUICE_TOOLS_SLUICE_LOG_CHECK_H
 
+#include "engine/base/path_sizes.h"
 #include "engine/log/format/epoch.h"
 #include "engine/log/format/txn_walk.h"
 #include "engine/log/journal/store.h"
@@ -23,8 +24,8 @@ struct check {
 /* A partition under check. */
 struct check_log {
     struct check *c;
-    char path[1300];      /* its directory */
-    struct store_log *sl; /* what the journals and checkpoints know of it; NULL: nothing */
+    char path[SL_DIR_BYTES]; /* its directory */
+    struct store_log *sl;    /* what the journals and checkpoints know of it; NULL: nothing */
     struct epoch_cache epochs;
     bool has_epochs;
     int64_t end; /* offset behind the last batch so far */

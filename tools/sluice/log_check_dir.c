@@ -34,7 +34,7 @@ static bool add_base(struct bases *x, int64_t base)
 
 static void check_producers(struct check_log *l, const char *name)
 {
-    char path[1400];
+    char path[SL_PATH_BYTES];
     struct logfile f;
     struct producer_state s;
     snprintf(path, sizeof(path), "%.1300s/%.60s", l->path, name);
@@ -50,7 +50,7 @@ static void check_producers(struct check_log *l, const char *name)
 
 static void check_tier_file(struct check_log *l)
 {
-    char path[1400];
+    char path[SL_PATH_BYTES];
     struct logfile f;
     struct tier_file state;
     snprintf(path, sizeof(path), "%s/" TIER_FILE_NAME, l->path);
@@ -180,7 +180,7 @@ static uint8_t *lay_over(struct check_log *l, int64_t base, const struct logfile
 /* False: the rest of the log is not looked at. */
 static bool check_segment(struct check_log *l, int64_t base, bool last)
 {
-    char path[1400];
+    char path[SL_PATH_BYTES];
     struct logfile f;
     text_segment_path(path, sizeof(path), l->path, base, "log");
     int rc = logfile_open(&f, path);
@@ -216,7 +216,7 @@ static bool check_segment(struct check_log *l, int64_t base, bool last)
 
 static void load_epochs(struct check_log *l)
 {
-    char path[1400];
+    char path[SL_PATH_BYTES];
     struct logfile f;
     snprintf(path, sizeof(path), "%s/leader-epoch-checkpoint", l->path);
     int rc = logfile_open(&f, path);
@@ -230,7 +230,7 @@ static void load_epochs(struct check_log *l)
 
 static bool load_identity(struct check_log *l, int32_t partition)
 {
-    char path[1400];
+    char path[SL_PATH_BYTES];
     struct logfile f;
     struct sl_uuid id;
     snprintf(path, sizeof(path), "%s/partition.metadata", l->path);
@@ -253,7 +253,7 @@ static bool load_identity(struct check_log *l, int32_t partition)
 static int64_t check_first_name(struct check_log *l, int64_t base)
 {
     static const char *const suffixes[] = {"index", "timeindex", "txnindex", "log"};
-    char from[1400], to[1400];
+    char from[SL_PATH_BYTES], to[SL_PATH_BYTES];
     struct logfile f;
     struct batch_info b;
     text_segment_path(from, sizeof(from), l->path, base, "log");
@@ -323,7 +323,7 @@ static int32_t partition_of(const char *name)
 
 static bool is_directory(const struct check *c, const char *name)
 {
-    char path[1400];
+    char path[SL_PATH_BYTES];
     struct stat st;
     snprintf(path, sizeof(path), "%s/%.255s", c->dir, name);
     return stat(path, &st) == 0 && S_ISDIR(st.st_mode);
@@ -331,7 +331,7 @@ static bool is_directory(const struct check *c, const char *name)
 
 static void check_entry(struct check *c, const char *name)
 {
-    char path[1400];
+    char path[SL_PATH_BYTES];
     if (name[0] == '.' || !is_directory(c, name) || strcmp(name, JOURNAL_DIR) == 0 ||
         strcmp(name, TIER_OWN_DIR) == 0 || strcmp(name, META_TOPIC_NAME "-0") == 0)
         return;

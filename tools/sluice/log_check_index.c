@@ -103,7 +103,7 @@ static const char *check_times(const struct check_segment *s, const struct batch
 
 int check_write_file(const char *path, const uint8_t *p, size_t n)
 {
-    char tmp[1500];
+    char tmp[SL_PATH_BYTES];
     snprintf(tmp, sizeof(tmp), "%s.tmp", path);
     int fd = open(tmp, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd < 0)
@@ -189,7 +189,7 @@ void check_indexes(struct check_segment *s)
 {
     struct check *c = s->log->c;
     struct batches x = {0};
-    char index_path[1500], time_path[1500];
+    char index_path[SL_PATH_BYTES], time_path[SL_PATH_BYTES];
     text_segment_path(index_path, sizeof(index_path), s->log->path, s->base, "index");
     text_segment_path(time_path, sizeof(time_path), s->log->path, s->base, "timeindex");
     if (collect(s, &x)) {

@@ -11,11 +11,11 @@
 #include "engine/raft/survey.h"
 #include "tools/sluice/log_check.h"
 
-enum { PATH_BYTES = 1300, TEXT_BYTES = 3000 };
+enum { TEXT_BYTES = 3000 };
 
 static bool has(const struct store *s, const char *name)
 {
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     struct io_stat st;
     (void)snprintf(path, sizeof(path), "%s/%s", store_dir(s), name);
     return fio_stat(path, &st) == 0;
@@ -49,7 +49,7 @@ static bool is_snapshot(void *arg, const struct io_dirent *e)
 
 static void check_snapshots(struct check *c, const char *dir)
 {
-    char path[PATH_BYTES + 100];
+    char path[SL_PATH_BYTES];
     struct sbuf names = {0};
     (void)fio_names(dir, is_snapshot, NULL, &names);
     for (size_t at = 0; at < names.len; at += strlen(names.data + at) + 1) {
@@ -90,7 +90,7 @@ static void judge_node(struct check *c, const char *dir)
 
 void check_metadata(struct check *c)
 {
-    char dir[PATH_BYTES];
+    char dir[SL_DIR_BYTES];
     enum metadata_owner owner = check_metadata_owner(c->store);
     const struct check before = *c;
     (void)snprintf(dir, sizeof(dir), "%s/" META_TOPIC_NAME "-0", c->dir);

@@ -13,7 +13,7 @@
 
 static bool bad(struct check_segment *s, size_t at, const char *what)
 {
-    char path[1400];
+    char path[SL_PATH_BYTES];
     text_segment_path(path, sizeof(path), s->log->path, s->base, "log");
     check_problem(s->log->c, path, "position %zu, offset %" PRId64 ": %s; %zu bytes follow", at, s->log->end,
                   what, s->len - at);

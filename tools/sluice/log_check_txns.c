@@ -9,11 +9,9 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { PATH_BYTES = 1500 };
-
 void check_txns_begin(struct check_log *l, int64_t first_base)
 {
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     struct logfile f;
     struct producer_state state;
     producer_state_init(&state, 0);
@@ -79,7 +77,7 @@ static void repair(struct check *c, const char *path, const struct sbuf *right)
 void check_txns(struct check_segment *s)
 {
     struct check *c = s->log->c;
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     struct logfile f;
     struct sbuf right = {0};
     text_segment_path(path, sizeof(path), s->log->path, s->base, "txnindex");

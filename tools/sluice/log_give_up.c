@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "engine/base/log.h"
+#include "engine/base/path_sizes.h"
 #include "engine/client/program.h"
 #include "engine/io/fiber.h"
 #include "engine/log/format/textfiles.h"
@@ -17,7 +18,7 @@
 #include "tools/sluice/log_check.h"
 #include "tools/sluice/log_command.h"
 
-enum { LOCK_WAIT_MS = 200, PATH_BYTES = 1100, NAME_BYTES = 256 };
+enum { LOCK_WAIT_MS = 200, NAME_BYTES = 256 };
 
 struct give_up {
     const char *dir;
@@ -38,7 +39,7 @@ __attribute__((format(printf, 1, 2))) static int refuse(const char *fmt, ...)
 
 static bool has_file(const char *dir, const char *name)
 {
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     struct io_stat st;
     snprintf(path, sizeof(path), "%s/%s", dir, name);
     return fio_stat(path, &st) == 0;

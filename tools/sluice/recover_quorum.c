@@ -7,20 +7,21 @@
 #include <unistd.h>
 
 #include "engine/base/file_names.h"
+#include "engine/base/path_sizes.h"
 #include "engine/client/program.h"
 #include "engine/log/journal/store.h"
 #include "engine/raft/recover.h"
 #include "engine/raft/survey.h"
 #include "tools/sluice/command.h"
 
-enum { PATH_BYTES = 1400, LOCK_WAIT_MS = 1000 };
+enum { LOCK_WAIT_MS = 1000 };
 
 struct recovery {
     const char *file, *dir;
     bool yes, dry_run;
     struct config *cfg;
     struct store_identity id;
-    char err[PATH_BYTES + 400];
+    char err[SL_PATH_BYTES + 400];
 };
 
 #define REFUSE(x, ...) (snprintf((x)->err, sizeof((x)->err), __VA_ARGS__), -EINVAL)
@@ -178,7 +179,7 @@ static int run(void *arg)
 // Before anything is opened, which would create files.
 static int check_node(struct recovery *x)
 {
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     struct stat st;
     x->dir = cfg_str(x->cfg, CFG_METADATA_LOG_DIR);
     snprintf(path, sizeof(path), "%s/" KEEPER_MARK, x->dir);

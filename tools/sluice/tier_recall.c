@@ -18,7 +18,7 @@
 #include "engine/meta/tier/restore.h"
 #include "tools/cli/logfile.h"
 
-enum { DIRS_MAX = 64, LOCK_WAIT_MS = 1000, PATH_BYTES = 1600 };
+enum { DIRS_MAX = 64, LOCK_WAIT_MS = 1000 };
 
 struct recall {
     struct tier_tool *t;
@@ -107,7 +107,7 @@ static int remove_entry(const char *path, const struct stat *st, int type, struc
 
 static bool has_partition(const struct recall *r, const struct survey_topic *topic, int32_t partition)
 {
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     struct sl_uuid id;
     struct logfile f;
     bool has = false;
@@ -139,7 +139,7 @@ static bool holds_only_copies(struct recall *r)
 // Kafka refuses a log directory with this one in it.
 static int remove_own_dir(struct recall *r, const char *dir)
 {
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     struct io_stat st;
     snprintf(path, sizeof(path), "%s/" TIER_EMBEDDED, dir);
     if (!fio_stat(path, &st) && !holds_only_copies(r))

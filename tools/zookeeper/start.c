@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "engine/base/path_sizes.h"
 #include "engine/log/format/textfiles.h"
 #include "tools/zookeeper/unused.h"
 
@@ -22,14 +23,13 @@ enum {
     YIELD_MS = 3000,
     EXPIRY_SLACK_MS = 4000,
     FILE_MAX = 4096,
-    PATH_BYTES = 1200,
     ARENA_BYTES = 64 << 20
 };
 
 // ---- the directory --------------------------------------------------------------------------------------------------------
-static const char *path_of(const struct keeper *k, const char *name, char out[PATH_BYTES])
+static const char *path_of(const struct keeper *k, const char *name, char out[SL_PATH_BYTES])
 {
-    snprintf(out, PATH_BYTES, "%s/%s", cfg_str(k->cfg, CFG_METADATA_LOG_DIR), name);
+    snprintf(out, SL_PATH_BYTES, "%s/%s", cfg_str(k->cfg, CFG_METADATA_LOG_DIR), name);
     return out;
 }
 
@@ -46,7 +46,7 @@ static int read_file(const char *path, char out[FILE_MAX])
 
 static int write_mark(const struct keeper *k)
 {
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     struct sbuf text = {0};
     znode_print_cluster(&text, &k->cluster);
     errno = ENOSPC; // what a short write means
@@ -66,7 +66,7 @@ static int write_mark(const struct keeper *k)
 // The place; and of a lone broker what it would write into /cluster/id. False: the directory is not formatted.
 static bool read_identity(struct keeper *k)
 {
-    char path[PATH_BYTES], text[FILE_MAX];
+    char path[SL_PATH_BYTES], text[FILE_MAX];
     struct meta_properties m;
     struct stat st;
     int n = read_file(path_of(k, "meta.properties", path), text);
@@ -84,14 +84,14 @@ static bool read_identity(struct keeper *k)
 
 static bool has_log(const struct keeper *k)
 {
-    char path[PATH_BYTES], text[FILE_MAX];
+    char path[SL_PATH_BYTES], text[FILE_MAX];
     return read_file(path_of(k, META_TOPIC_NAME "-0/quorum-state", path), text) > 0 ||
            read_file(path_of(k, META_TOPIC_NAME "-0/00000000000000000000.log", path), text) > 0;
 }
 
 static int read_mark(struct keeper *k, char *err, size_t cap)
 {
-    char path[PATH_BYTES], text[FILE_MAX];
+    char path[SL_PATH_BYTES], text[FILE_MAX];
     if (access(path_of(k, KEEPER_MARK, path), F_OK))
         return 0;
     int n = read_file(path, text);
@@ -207,7 +207,7 @@ static int consult(struct keeper *k, bool empty, char *err, size_t cap)
 // ---- keeper.h -------------------------------------------------------------------------------------------------------------
 static int decide(struct keeper *k, struct config *cfg, char *err, size_t cap)
 {
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     snprintf(k->own_path, sizeof(k->own_path), "/brokers/ids/%d", k->id);
     snprintf(k->cluster.id, sizeof(k->cluster.id), "%s", cfg_str(cfg, CFG_SLUICE_CLUSTER_ID));
     k->imported = !access(path_of(k, "meta.properties.zookeeper", path), F_OK);
@@ -255,7 +255,7 @@ struct raft_arbiter *keeper_arbiter(struct keeper *k)
 
 int keeper_start(struct keeper *k, struct reactor *r, char *err, size_t cap)
 {
-    char path[PATH_BYTES];
+    char path[SL_PATH_BYTES];
     sigset_t all, before;
     if (!k)
         return 0;

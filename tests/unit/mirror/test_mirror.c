@@ -184,17 +184,17 @@ static void fetches_fit_the_link(void **state)
     sl_rand_seed(&rand, 1);
     for (int link = 0; link < 2000; link++) {
         uint64_t ns_per_byte = UINT64_C(10) << sl_rand_below(&rand, 14);
-        uint64_t trip_ns = sl_rand_range(&rand, 1, 300) * MIRROR_MS >> sl_rand_below(&rand, 8);
+        uint64_t trip_ns = sl_rand_range(&rand, 1, 300) * MS >> sl_rand_below(&rand, 8);
         struct fetch_size s = {trip_ns, MIRROR_FETCH_FIRST};
         for (int change = 0; change < 2; change++, ns_per_byte *= 10) {
             for (int fetch = 0; fetch < 4; fetch++)
                 mirror_fetch_size_learn(&s, s.bytes, s.bytes, trip_ns + s.bytes * ns_per_byte);
             uint64_t bytes = s.bytes, busy_ns = bytes * ns_per_byte;
             assert_true(busy_ns >= 5 * trip_ns);
-            assert_true(busy_ns <= 5000 * MIRROR_MS || bytes <= 16 << 10);
-            assert_true(trip_ns > 4 * MIRROR_MS || bytes <= MIRROR_FETCH_NEARBY);
+            assert_true(busy_ns <= 5000 * MS || bytes <= 16 << 10);
+            assert_true(trip_ns > 4 * MS || bytes <= MIRROR_FETCH_NEARBY);
             // A source that has no backlog does not look like a slow link.
-            mirror_fetch_size_learn(&s, bytes, 100, trip_ns + 500 * MIRROR_MS);
+            mirror_fetch_size_learn(&s, bytes, 100, trip_ns + 500 * MS);
             assert_int_equal(s.bytes, bytes);
         }
     }

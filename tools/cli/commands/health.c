@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "engine/base/text.h"
+#include "engine/base/time_units.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/when.h"
 
@@ -241,6 +242,6 @@ int health_may_stop(struct cli *c)
         return cli_wrong(c, "--wait %s: must be a duration such as 30s", wait);
     struct prober *prober = open_prober(c);
     if (prober)
-        await_may_stop(c, prober, (int32_t)id, reactor_now(reactor_current()) + (uint64_t)ms * 1000000);
+        await_may_stop(c, prober, (int32_t)id, reactor_now(reactor_current()) + (uint64_t)ms * MS);
     return cli_status(c);
 }

@@ -6,6 +6,7 @@
 #include "engine/auth/sasl/jaas.h"
 #include "engine/base/sort.h"
 #include "engine/base/text.h"
+#include "engine/base/time_units.h"
 #include "engine/client/properties.h"
 #include "engine/mirror/plan.h"
 #include "tools/cli/when.h"
@@ -322,7 +323,7 @@ static void on_note(void *arg, bool warning, const char *text)
         cli_warn("%s", text);
     if (warning || t->c->quiet || now < t->next_note_ns)
         return;
-    t->next_note_ns = now + NOTES_APART_MS * UINT64_C(1000000);
+    t->next_note_ns = now + NOTES_APART_MS * MS;
     text_show(&shown, text, strlen(text), NULL);
     (void)fprintf(stderr, "waiting: %s\n", sbuf_cstr(&shown));
     sbuf_free(&shown);

@@ -4,10 +4,10 @@
 #include <unistd.h>
 
 #include "engine/base/log.h"
+#include "engine/base/time_units.h"
 #include "engine/httpd/server.h"
 #include "tools/cli/commands/mirror.h"
 
-#define SECOND_NS UINT64_C(1000000000)
 enum { TICKS_PER_SECOND = 5, LOG_SECONDS = 30, SMOOTHING_SECONDS = 10, CONNECTIONS = 16 };
 
 const struct cli_option mirror_run_options[] = {
@@ -57,8 +57,8 @@ static int open_endpoint(struct cli *c, char host[256], struct mirror **m, struc
     const char *address = cli_option(c, "metrics");
     struct httpd_config cfg = {.host = host,
                                .connections = CONNECTIONS,
-                               .head_ns = 10 * SECOND_NS,
-                               .transfer_ns = 30 * SECOND_NS,
+                               .head_ns = 10 * SECOND,
+                               .transfer_ns = 30 * SECOND,
                                .serve = serve,
                                .arg = m};
     if (!address)
@@ -138,7 +138,7 @@ static void show_progress(struct progress *p, struct mirror *m)
     describe(p, text, sizeof(text));
     if (p->on_terminal && (behind || p->behind))
         (void)fprintf(stderr, "\033[K%s\r", behind ? text : "");
-    if (behind && !p->on_terminal && (!p->behind || now - p->logged_ns >= LOG_SECONDS * SECOND_NS)) {
+    if (behind && !p->on_terminal && (!p->behind || now - p->logged_ns >= LOG_SECONDS * SECOND)) {
         sl_log(SL_INFO, "mirror", "%s", text);
         p->logged_ns = now;
     }
@@ -165,7 +165,7 @@ static void run_until_signal(struct cli *c, struct mirror *m)
     (void)signal(SIGTERM, on_signal);
     (void)signal(SIGPIPE, SIG_IGN);
     for (uint32_t tick = 1; !asked_to_end && !mirror_refusal(m); tick++) {
-        fiber_sleep(SECOND_NS / TICKS_PER_SECOND);
+        fiber_sleep(SECOND / TICKS_PER_SECOND);
         if (tick % TICKS_PER_SECOND == 0 && !c->quiet)
             show_progress(&progress, m);
     }

@@ -2,6 +2,7 @@
 #include "tools/cli/commands/moves.h"
 
 #include "engine/base/must.h"
+#include "engine/base/time_units.h"
 #include "proto/gen/alter_partition_reassignments_request.h"
 #include "proto/gen/alter_partition_reassignments_response.h"
 #include "proto/gen/elect_leaders_request.h"
@@ -12,7 +13,6 @@ typedef struct kp_alter_partition_reassignments_request_reassignable_partition m
 
 static const struct client_to CONTROLLER = {.route = CLIENT_CONTROLLER};
 enum { REQUEST_TIMEOUT_MS = 60000, PARTS_PER_REQUEST = 1000, IDLE_TIMEOUTS = 10, CAUSE_MAX = 512 };
-#define SECOND UINT64_C(1000000000)
 
 // ---- requests -------------------------------------------------------------------------------------------------------------
 // Groups the next chosen partitions from *at on by topic, as many as one request takes. Returns the number of topics.

@@ -1,6 +1,7 @@
 // This file cordons the brokers that leave, carries plans out, and verifies the result. See rebalance.h.
 #include "tools/cli/commands/rebalance.h"
 
+#include "engine/base/time_units.h"
 #include "tools/cli/commands/moves.h"
 #include "tools/cli/commands/overrides.h"
 #include "tools/cli/commands/throttle.h"
@@ -14,7 +15,7 @@ bool rebalance_cordon(struct rebalance *r)
     uint64_t heartbeat_ms = 0;
     if (!overrides_cordon(l, true, &heartbeat_ms))
         return false;
-    r->cordoned_at = reactor_now(reactor_current()) + 2 * heartbeat_ms * 1000000;
+    r->cordoned_at = reactor_now(reactor_current()) + 2 * heartbeat_ms * MS;
     for (int32_t i = 0; i < l->named.n; i++)
         if (layout_broker(l, l->named.v[i]))
             cli_note(l->c, "broker %d is cordoned", l->named.v[i]);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "engine/base/must.h"
+#include "engine/base/time_units.h"
 #include "engine/http/client.h"
 #include "engine/registry/names.h"
 #include "engine/registry/portable.h"
@@ -392,7 +393,7 @@ static void copy_rounds(struct registry_link *from, struct registry_link *to, in
         if (dump_fetch(&d, from))
             import_dump(to, &d, first, &warnings);
         dump_free(&d);
-        fiber_sleep((uint64_t)ms * 1000000);
+        fiber_sleep((uint64_t)ms * MS);
     }
     free(warnings.v);
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "engine/base/time_units.h"
 #include "engine/config/config_env.h"
 #include "engine/shard/health.h"
 #include "proto/gen/describe_cluster_request.h"
@@ -137,7 +138,7 @@ int status_ready(struct cli *c)
         return cli_wrong(c, "--wait %s: must be a duration such as 30s", text);
     if (!cli_option(c, "timeout"))
         c->timeout_ms = 3000;
-    uint64_t until = reactor_now(reactor_current()) + (uint64_t)ms * 1000000;
+    uint64_t until = reactor_now(reactor_current()) + (uint64_t)ms * MS;
     if (cli_option(c, "from-env") && registry_env_is_alone())
         return registry_ready(c, until);
     struct cfg_listener beside = {0};

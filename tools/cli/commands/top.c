@@ -2,6 +2,7 @@
 // end offsets, so they need neither a Sluice broker nor a right on the cluster.
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
+#include "engine/base/time_units.h"
 #include "engine/client/activity.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/commands/topic.h"
@@ -103,7 +104,7 @@ static int show_grouped(struct top *t)
         if (!--t->rounds || !report.from.reported || out_error())
             return report.from.reported == report.from.n ? CLI_OK : CLI_FAILED;
         arena_reset(&c->arena);
-        fiber_sleep((uint64_t)t->interval_ms * 1000000);
+        fiber_sleep((uint64_t)t->interval_ms * MS);
     }
     return CLI_FAILED;
 }
@@ -218,7 +219,7 @@ static int show_overview(struct top *t)
         return CLI_FAILED;
     while (t->rounds-- > 0 && !out_error()) {
         arena_reset(&t->c->arena);
-        fiber_sleep((uint64_t)t->interval_ms * 1000000);
+        fiber_sleep((uint64_t)t->interval_ms * MS);
         if (!sample_take(t, &now))
             break;
         print_overview(t, &now, &last);

@@ -6,6 +6,7 @@
 // An election may truncate the records above the high watermark. Those that get their offsets next are not meant (client/trim.h).
 #include "tools/cli/commands/topic.h"
 
+#include "engine/base/time_units.h"
 #include "engine/client/trim.h"
 #include "tools/cli/when.h"
 
@@ -68,8 +69,7 @@ static bool has_leader(const struct client_topic *known, int32_t partition)
 static void skip_offline(struct trim *t)
 {
     struct client *k = t->c->client;
-    uint64_t deadline =
-        SL_MIN(client_deadline(k), reactor_now(reactor_current()) + LEADER_WAIT_MS * UINT64_C(1000000));
+    uint64_t deadline = SL_MIN(client_deadline(k), reactor_now(reactor_current()) + LEADER_WAIT_MS * MS);
     uint32_t led = 0;
     for (uint32_t tries = 0; led < t->n && (!tries || client_pause(k, tries, deadline)); tries++) {
         if (client_learn_topics(k, &t->topic, 1))

@@ -4,11 +4,12 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "engine/base/time_units.h"
 #include "engine/client/parts.h"
 #include "tools/cli/compat/compat.h"
 #include "tools/cli/compat/subscription.h"
 
-enum { MS = 1000000, JOIN_MS = 300000 };
+enum { JOIN_MS = 300000 };
 
 static const struct cli_option OPTIONS[] = {
     {"bootstrap-server", 0, "servers", "REQUIRED: The brokers to connect to.", CLI_WORD},

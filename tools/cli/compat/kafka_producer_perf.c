@@ -8,12 +8,12 @@
 #include <unistd.h>
 
 #include "engine/base/rand.h"
+#include "engine/base/time_units.h"
 #include "tools/cli/compat/compat.h"
 #include "tools/cli/compat/producer.h"
 #include "tools/cli/lines.h"
 
 enum {
-    MS = 1000000,
     LATENCIES = 1 << 17, // percentiles are exact up to this many ms
     WRITERS_MAX = 64,
     BATCH_MAX = 500 << 10, // below the sizes at which a writer sends by itself

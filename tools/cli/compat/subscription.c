@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "engine/base/sort.h"
+#include "engine/base/time_units.h"
 #include "proto/gen/metadata_request.h"
 #include "tools/cli/commands/group.h"
 #include "tools/cli/commands/topic.h"
@@ -14,7 +15,6 @@
 #include "tools/cli/signals.h"
 
 enum {
-    MS = 1000000,
     TICK_MS = 20,
     RETRY_MS = 250,  // between requests for a topic that is missing
     LEAVE_MS = 30000 // for the last commit and for leaving the group

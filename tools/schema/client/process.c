@@ -14,10 +14,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "engine/base/time_units.h"
 #include "engine/config/config_env.h"
 #include "tools/schema/client/checker_pipe.h"
 
-#define SECOND UINT64_C(1000000000)
 // A checker's limit is on CPU time. Its wait only has to end where the process is stopped or starved.
 enum {
     CHECK_WAIT_SECONDS = 60,

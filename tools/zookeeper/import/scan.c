@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/file.h>
 
+#include "engine/base/path_sizes.h"
 #include "engine/log/format/epoch.h"
 #include "engine/log/format/textfiles.h"
 
@@ -17,7 +18,7 @@ enum { FILE_MAX = 1 << 20, TOPICS_GROW = 64 };
 /* Against both: Java locks with fcntl, we with flock. */
 bool import_lock(struct import *im)
 {
-    char path[1100];
+    char path[SL_PATH_BYTES];
     struct flock whole = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
     snprintf(path, sizeof(path), "%.1000s/.lock", im->dir);
     int f = im->lock = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0644);
@@ -44,7 +45,7 @@ static int take_identity(void *arg, char *key, char *value, unsigned line)
 
 bool import_identity(struct import *im, const char *file)
 {
-    char path[1100], err[512];
+    char path[SL_PATH_BYTES], err[512];
     snprintf(path, sizeof(path), "%.1000s/%.90s", im->dir, file);
     im->node = -1;
     if (config_each_pair(path, take_identity, im, err, sizeof(err)))
@@ -56,7 +57,7 @@ bool import_identity(struct import *im, const char *file)
 /* A small file of a partition, with a NUL behind it; NULL without one. */
 static char *read_small(const struct import *im, const char *partition, const char *name, size_t *n)
 {
-    char path[1400];
+    char path[SL_PATH_BYTES];
     snprintf(path, sizeof(path), "%.1000s/%s/%s", im->dir, partition, name);
     FILE *f = fopen(path, "re");
     char *text = f ? calloc(FILE_MAX + 1, 1) : NULL;

@@ -15,6 +15,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "engine/base/path_sizes.h"
 #include "engine/batch/record.h"
 #include "engine/log/format/textfiles.h"
 #include "proto/codec.h"
@@ -153,7 +154,7 @@ static bool sync_dir(struct import *im, const char *path)
 /* A whole file below the directory, durable but for its name. */
 static bool put_file(struct import *im, const char *name, const void *bytes, size_t n)
 {
-    char path[1400];
+    char path[SL_PATH_BYTES];
     snprintf(path, sizeof(path), "%.1000s/%s", im->dir, name);
     int f = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
     bool ok = f >= 0;
@@ -172,7 +173,7 @@ static bool put_file(struct import *im, const char *name, const void *bytes, siz
 
 static bool give_id(struct import *im, struct import_topic *t)
 {
-    char name[400], path[1500];
+    char name[400], path[SL_PATH_BYTES];
     struct sbuf text;
     bool ok = true;
     if (!sl_uuid_is_zero(&t->id))
@@ -193,7 +194,7 @@ static bool give_id(struct import *im, struct import_topic *t)
 static bool put_log(struct import *im, const struct sbuf *log)
 {
     static const char metadata[] = "version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAAAQ";
-    char path[1100];
+    char path[SL_PATH_BYTES];
     snprintf(path, sizeof(path), "%.1000s/__cluster_metadata-0", im->dir);
     if (mkdir(path, 0755) && errno != EEXIST)
         return import_refuse(im, "%s: %s", path, strerror(errno));
@@ -205,7 +206,7 @@ static bool put_log(struct import *im, const struct sbuf *log)
 static bool put_identity(struct import *im, const struct sl_uuid *dir_id)
 {
     struct meta_properties m = {.node_id = im->node, .has_directory_id = true, .directory_id = *dir_id};
-    char now[1100], old[1100], next[1100];
+    char now[SL_PATH_BYTES], old[SL_PATH_BYTES], next[SL_PATH_BYTES];
     struct sbuf text;
     snprintf(m.cluster_id, sizeof(m.cluster_id), "%s", im->cluster);
     snprintf(now, sizeof(now), "%.1000s/meta.properties", im->dir);
