@@ -82,7 +82,7 @@ static uint64_t start_at(struct iosched *s, enum io_class cls, uint64_t bytes)
     // As a reader does, a copy overlaps two pieces if the allowed rate has room: with one, the round trip would limit it.
     // Not on a disk that takes many round trips for one piece, where the second would only double the commits' wait.
     if (cls == IO_CATCH_UP && disk_depth(s->disk) >= IOSCHED_CALM_BYTES / 2)
-        most = 2ULL * iosched_write_max(s, cls);
+        most = (SL_CANARY(CATCH_UP_WITHOUT_FLOOR) ? 1ULL : 2ULL) * iosched_write_max(s, cls);
     if (q->transfers && (q->transfers >= IOSCHED_CALM_TRANSFERS || q->bytes + bytes > most))
         return UINT64_MAX;
     return iosched_when(s, cls);
