@@ -309,7 +309,7 @@ def linked(broker):
 
 
 def longest(broker):
-    """The longest log directory holds the longest topic through rolls, a kill, a clean shutdown and a deletion. A longer one is refused."""
+    """The longest log directory holds the longest topic through rolls, restarts and a deletion. A longer one is refused."""
     parent, topic = broker.dir, "t" * 249
     while len(bytes(parent)) < LOG_DIR_MAX - 250:
         parent /= "d" * 200
