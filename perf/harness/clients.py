@@ -28,11 +28,11 @@ def perf_test(run: steps.Runner, subject: Subject, topic: str, records: int, sec
 
 
 def record_count(run: steps.Runner, subject: Subject) -> int:
-    """On two cores the perf test's JIT compiler halves its rate for ten seconds, so a run lasts twice as long as that.
+    """On two cores the perf test's JIT compiler halves its rate for ten seconds, so a run must last longer than that.
 
     Kafka with an fsync for each request takes twenty times as long, and gets fewer records.
     """
-    return int((3000 if subject.name == "upstream-synced" else 160000) * run.scale)
+    return int((3000 if subject.name == "upstream-synced" else 120000) * run.scale)
 
 
 def consumer_perf_test(run: steps.Runner, subject: Subject, topic: str, records: int) -> float:

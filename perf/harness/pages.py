@@ -6,17 +6,18 @@ import pathlib
 import platform
 import re
 import shlex
+import statistics
 import subprocess
 import time
 from collections.abc import Sequence
 from typing import Any
 
 RESULTS = pathlib.Path(__file__).resolve().parent.parent / "results"
-TRIAL = "**A trial with shortened steps. Its figures are not results.**\n"
+TRIAL = "**A trial, with shortened steps or another build or setting. Its figures are not results.**\n"
 INDEX = """# Benchmark results
 
 These pages are generated, and each names its command, commit and machine. Compare figures within a page, not across pages.
-[METHOD](../METHOD.md) has the method, its limits, and the benchmarks that have no page here.
+[METHOD](../METHOD.md) has the method, its limits, and the commands of the benchmarks that have no page here.
 """
 
 
@@ -24,6 +25,14 @@ def show(value: float | None) -> str:
     if value is None:
         return "-"
     return f"{value:,.{0 if value >= 20 else 1 if value >= 2 else 2}f}"
+
+
+def spread(values: Sequence[float]) -> str:
+    """The median, and in brackets the lowest and the highest, unless they read the same."""
+    if not values:
+        return "-"
+    low, high = show(min(values)), show(max(values))
+    return show(statistics.median(values)) + (f" ({low}–{high})" if low != high else "")
 
 
 def table(head: Sequence[str], rows: Sequence[Sequence[str]]) -> str:

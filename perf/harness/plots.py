@@ -1,13 +1,12 @@
-"""Line charts as SVG, without libraries: a few series, linear or logarithmic axes, a legend."""
+"""Charts as SVG, without libraries. Each has its own white background, and labels in place of a legend, so it needs no colour."""
 
 import math
 
-COLOURS = {"upstream": "#c0392b", "upstream-synced": "#e69f00", "sluice": "#0b6e4f", "sluice-cached": "#2980b9",
-           "sluice-before": "#888", "sluice-2": "#56b48c", "sluice-16": "#7b4ea3"}
+COLOURS = {"sluice": "#0b5394", "upstream": "#b45309"}
 NAMES = {"sluice": "Sluice, synced", "upstream-synced": "Kafka, synced", "sluice-cached": "Sluice, not synced",
-         "upstream": "Kafka, not synced", "sluice-before": "Earlier Sluice, synced", "sluice-2": "Sluice, 2 reactors",
+         "upstream": "Kafka, not synced", "sluice-before": "The build of --before", "sluice-2": "Sluice, 2 reactors",
          "sluice-16": "Sluice, 16 reactors"}
-W, H, LEFT, RIGHT, TOP, BOTTOM = 780, 380, 70, 190, 40, 50
+WIDTH = 880
 
 
 def name_of(subject):
@@ -18,116 +17,72 @@ def escape(text):
     return str(text).replace("&", "&amp;").replace("<", "&lt;")
 
 
-def log_ticks(low, high):
-    exponents = range(math.floor(math.log10(low)) - 1, math.ceil(math.log10(high)) + 2)
-    ticks = [m * 10.0**e for e in exponents for m in (1, 2, 5)]
-    return [t for t in ticks if max(x for x in ticks if x <= low) <= t <= min(x for x in ticks if x >= high)]
+def label(x, y, text, anchor="start", more=""):
+    return f'<text x="{x:.1f}" y="{y:.1f}" text-anchor="{anchor}" {more}>{escape(text)}</text>'
 
 
-def linear_ticks(low, high):
-    span = (high - low) or 1
-    step = 10 ** math.floor(math.log10(span / 4))
-    step *= next(m for m in (1, 2, 5, 10) if span / (step * m) <= 6)
-    first = math.ceil(low / step)
-    return [k * step for k in range(first, int(high / step) + 1)]
+def line(x1, y1, x2, y2, colour, more=""):
+    return f'<line x1="{x1:.1f}" y1="{y1:.1f}" x2="{x2:.1f}" y2="{y2:.1f}" stroke="{colour}" {more}/>'
 
 
-class Axis:
-    def __init__(self, values, log, low_px, high_px):
-        self.transform = math.log10 if log else float
-        if log:
-            found = log_ticks(min(values), max(values))
-            low, high = found[0], found[-1]
-        else:
-            low, high = min(0, min(values)), max(values) * 1.05 or 1
-            found = linear_ticks(low, high)
-        self.ticks = found
-        self.a, self.b = self.transform(low), self.transform(high)
-        self.low_px, self.high_px = low_px, high_px
-
-    def at(self, value):
-        share = (self.transform(value) - self.a) / ((self.b - self.a) or 1)
-        return self.low_px + min(max(share, 0), 1) * (self.high_px - self.low_px)
+def picture(title, height, parts):
+    head = [f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} {height}" width="{WIDTH}" font-family="sans-serif" '
+            f'font-size="13" role="img"><title>{escape(title)}</title>',
+            f'<rect width="{WIDTH}" height="{height}" rx="6" fill="white"/>', label(14, 24, title, more='font-size="15"')]
+    return "\n".join([*head, *parts, "</svg>\n"])
 
 
-def nice(value):
-    return f"{value:g}"
+def timeline(title, phases, rows, before_s=3):
+    """phases: [(title, seconds)]. rows: {subject: [[[(seconds since the event, ms)] for each round] for each phase]}.
+
+    Every round is a line of its own: a median would hide a peak that comes a second later in each.
+    """
+    left, top, high, gap, heading = 62, 56, 150, 8, 24
+    points = [ms for row in rows.values() for rounds in row for series in rounds for _, ms in series] or [1]
+    decades = max(math.log10(max(points)) + 0.1, 4.2)
+    per_s = (WIDTH - left - 14 - gap * (len(phases) - 1)) / sum(before_s + seconds for _, seconds in phases)
+    out = []
+    for r, (subject, row) in enumerate(rows.items()):
+        y0, x = top + heading + r * (high + heading + 8), left
+        out.append(label(left, y0 - 8, name_of(subject), more=f'font-size="14" font-weight="bold" fill="{COLOURS[subject]}"'))
+        levels = {10**e: y0 + high * (1 - e / decades) for e in range(int(decades) + 1)}
+        out += [label(left - 6, y + 4, f"{ms} ms" if ms < 1000 else f"{ms // 1000} s", "end", 'font-size="12"') for ms, y in levels.items()]
+        for (name, seconds), rounds in zip(phases, row, strict=True):
+            wide, event = (before_s + seconds) * per_s, x + before_s * per_s
+            out.append(f'<rect x="{x:.1f}" y="{y0}" width="{wide:.1f}" height="{high}" fill="#f3f4f6"/>')
+            out += [line(x, y, x + wide, y, "#d1d5db") for y in levels.values()]
+            out.append(line(event, y0, event, y0 + high, "#444", 'stroke-dasharray="3 3"'))
+            for series in rounds:
+                places = " ".join(f"{event + min(max(t - 0.5, -before_s), seconds) * per_s:.1f},"
+                                  f"{y0 + high * (1 - math.log10(max(ms, 1)) / decades):.1f}" for t, ms in series)
+                out.append(f'<polyline points="{places}" fill="none" stroke="{COLOURS[subject]}" stroke-width="1.5" '
+                           'stroke-opacity="0.75" stroke-linejoin="round"/>')
+            if r == 0:
+                out.append(label(x + wide / 2, top - 4, name, "middle"))
+            if r == len(rows) - 1:
+                out += [label(event + s * per_s, y0 + high + 16, f"{s} s" if s else "0", "middle", 'font-size="12"')
+                        for s in range(0, int(seconds) - 1, 10 if seconds > 15 else 5)]
+            x += wide + gap
+    bottom = top + len(rows) * (high + heading + 8)
+    note = "Seconds since the phase began, at the dashed line. A record counts in the second in which it was due. The scale is logarithmic."
+    return picture(title, bottom + 40, [*out, label(left, bottom + 28, note, more='font-size="12" fill="#444"')])
 
 
-def chart(title, x_name, y_name, series):
-    """series: {name: [(x, p50, p99), ...]}. Returns SVG text, or None when there is nothing to draw."""
-    series = {k: v for k, v in series.items() if v}
-    if not series:
-        return None
-    right = W - RIGHT
-    xa = Axis([point[0] for v in series.values() for point in v], False, LEFT, right)
-    ya = Axis([y for v in series.values() for point in v for y in point[1:]], True, H - BOTTOM, TOP)
-    out = [
-        f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {W} {H}" font-family="sans-serif" font-size="12">',
-        f'<rect width="{W}" height="{H}" fill="white"/><text x="{LEFT}" y="22" font-size="15">{escape(title)}</text>',
-    ]
-    for t in xa.ticks:
-        x = xa.at(t)
-        out.append(f'<line x1="{x:.1f}" x2="{x:.1f}" y1="{TOP}" y2="{H - BOTTOM}" stroke="#ddd"/>')
-        out.append(f'<text x="{x:.1f}" y="{H - BOTTOM + 16}" text-anchor="middle">{nice(t)}</text>')
-    for t in ya.ticks:
-        y = ya.at(t)
-        out.append(f'<line x1="{LEFT}" x2="{right}" y1="{y:.1f}" y2="{y:.1f}" stroke="#ddd"/>')
-        out.append(f'<text x="{LEFT - 6}" y="{y + 4:.1f}" text-anchor="end">{nice(t)}</text>')
-    out.append(f'<text x="{(LEFT + right) / 2}" y="{H - 12}" text-anchor="middle">{escape(x_name)}</text>')
-    out.append(f'<text transform="translate(16 {H / 2}) rotate(-90)" text-anchor="middle">{escape(y_name)}</text>')
-    styles = {"p50": 'stroke-width="2"', "p99": 'stroke-width="2" stroke-dasharray="5 3"'}
-    for name, points in series.items():
-        for column, style in enumerate(styles.values(), 1):
-            places = [(xa.at(point[0]), ya.at(point[column])) for point in points]
-            line = " ".join(f"{x:.1f},{y:.1f}" for x, y in places)
-            out.append(f'<polyline points="{line}" fill="none" stroke="{COLOURS[name]}" {style}/>')
-            out += [f'<circle cx="{x:.1f}" cy="{y:.1f}" r="3" fill="{COLOURS[name]}"/>' for x, y in places]
-    legend = [(name_of(name), COLOURS[name], 'stroke-width="8"') for name in series] + [(p, "black", styles[p]) for p in ("p99", "p50")]
-    for i, (text, colour, style) in enumerate(legend):
-        y = TOP + 18 * i + 10
-        out.append(f'<line x1="{right + 10}" x2="{right + 31}" y1="{y - 4}" y2="{y - 4}" stroke="{colour}" {style}/>')
-        out.append(f'<text x="{right + 36}" y="{y}">{escape(text)}</text>')
-    out.append("</svg>\n")
-    return "\n".join(out)
-
-
-def bars(title, y_name, groups, log_y=False):
-    """groups: {group: {name: value}}. Grouped bars."""
-    groups = {g: {n: v for n, v in d.items() if v} for g, d in groups.items()}
-    groups = {g: d for g, d in groups.items() if d}
-    if not groups:
-        return None
-    values = [v for d in groups.values() for v in d.values()]
-    names = list(dict.fromkeys(n for d in groups.values() for n in d))
-    right = W - RIGHT
-    ya = Axis(values, log_y, H - BOTTOM, TOP)
-    width = (right - LEFT) / len(groups)
-    bar = width * 0.8 / max(len(names), 1)
-    out = [
-        f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {W} {H}" font-family="sans-serif" font-size="12">',
-        f'<rect width="{W}" height="{H}" fill="white"/><text x="{LEFT}" y="22" font-size="15">{escape(title)}</text>',
-        f'<text transform="translate(16 {H / 2}) rotate(-90)" text-anchor="middle">{escape(y_name)}</text>',
-    ]
-    for t in ya.ticks:
-        y = ya.at(t)
-        out.append(f'<line x1="{LEFT}" x2="{right}" y1="{y:.1f}" y2="{y:.1f}" stroke="#ddd"/>')
-        out.append(f'<text x="{LEFT - 6}" y="{y + 4:.1f}" text-anchor="end">{nice(t)}</text>')
-    for g, (group, d) in enumerate(groups.items()):
-        x0 = LEFT + g * width + width * 0.1
-        out.append(f'<text x="{LEFT + (g + 0.5) * width:.1f}" y="{H - BOTTOM + 16}" text-anchor="middle">{escape(group)}</text>')
-        for i, name in enumerate(names):
-            if name not in d:
-                continue
-            y = ya.at(d[name])
-            out.append(f'<rect x="{x0 + i * bar:.1f}" y="{y:.1f}" width="{bar * 0.9:.1f}" height="{H - BOTTOM - y:.1f}" '
-                       f'fill="{COLOURS.get(name, "#555")}"/>')
-    for i, name in enumerate(names):
-        y = TOP + 18 * i + 10
-        out.append(f'<rect x="{right + 10}" y="{y - 9}" width="12" height="10" fill="{COLOURS.get(name, "#555")}"/>')
-        out.append(f'<text x="{right + 28}" y="{y}">{escape(name_of(name))}</text>')
-    out.append("</svg>\n")
-    return "\n".join(out)
+def bars(title, groups):
+    """groups: {heading: {subject: (median, lowest, highest, text)}}. Sluice's bars are filled, and Kafka's hollow."""
+    left, y, out = 170, 36, []
+    scale = (WIDTH - left - 130) / max(highest for group in groups.values() for _, _, highest, _ in group.values())
+    for heading, group in groups.items():
+        y += 22
+        out.append(label(14, y, heading, more='font-weight="bold"'))
+        for subject, (median, lowest, highest, text) in group.items():
+            y += 20
+            colour = COLOURS[subject.partition("-")[0]]
+            out += [label(left - 8, y, name_of(subject), "end"), label(left + highest * scale + 8, y, text),
+                    f'<rect x="{left}" y="{y - 12}" width="{median * scale:.1f}" height="14" stroke="{colour}" fill="{colour}" '
+                    f'fill-opacity="{0.55 if subject.startswith("sluice") else 0.08}"/>',
+                    line(left + lowest * scale, y - 5, left + highest * scale, y - 5, "black", 'stroke-width="2"')]
+    return picture(title, y + 16, out)
 
 
 def heat_map(title, columns):

@@ -3,7 +3,7 @@
 from typing import NamedTuple
 
 from . import clients, reading, sustained
-from .sustained import Load, Topic, acknowledged, beside_busy, full, paced
+from .sustained import Load, Topic, acknowledged, beside_busy, configured, full, paced
 
 
 class Step(NamedTuple):
@@ -37,6 +37,8 @@ STEPS = {
     "steady-100": Step("paced", "50 MB/s, 100 partitions", shared(100), paced(50000, "linger.ms=5")),
     # Its journal still grows in the first 20 s, by files that are filled with zeros.
     "steady-1000": Step("paced", "10 MB/s, 1,000 partitions", shared(1000), paced(10000, "linger.ms=5", warm_share=1)),
+    "synced": Step("acknowledged", "12 partitions, both syncing (`flush.messages=1`)", Topic("synced", 12),
+                   configured({"flush.messages": 1}, acknowledged("", 0.5))),
     "catch-up": Step("reading", "catching up from disk while 40 MB/s arrive", shared(24), reading.catch_up(40000, LIKE_JAVA)),
     "cold-1": Step("reading", "one consumer reads from disk", shared(48), reading.cold(1)),
     "cold-4": Step("reading", "four consumers read the same from disk", shared(48), reading.cold(4)),
@@ -46,13 +48,15 @@ STEPS = {
     "java-group": Step("full", f"{PERF_TEST} and a group, 12 partitions", Topic("java-group", 12), clients.java_with_group),
     "librdkafka": Step("full", "`kcat`, 12 partitions", shared(12), clients.kcat),
     "recent": Step("reading", "`kafka-consumer-perf-test` on recent records", Topic("recent", 12), reading.recent),
+    "burst": Step("full", "a burst after a rest, 12 partitions", shared(12), sustained.burst),
+    "burst-1000": Step("full", "a burst after a rest, 1,000 partitions", shared(1000), sustained.burst),
     "full-12": Step("full", "12 partitions", shared(12), full()),
     "full-100": Step("full", "100 partitions", shared(100), full()),
     "full-group": Step("full", "100 partitions and a group", shared(100), full(groups=1)),
     "large": Step("full", "8 partitions, 256 KiB batches", shared(8), full("batch.bytes=256k", share=0.6)),
-    "burst-1000": Step("full", "a burst after a rest, 1,000 partitions", shared(1000), sustained.burst),
     "full-1000": Step("full", "1,000 partitions", shared(1000), full()),
-    "deferred-1000": Step("full", "1,000 partitions, `flush.ms=1000`", Topic("deferred", 1000), sustained.deferred),
+    "deferred-1000": Step("full", "1,000 partitions, `flush.ms=1000`", Topic("deferred", 1000),
+                          configured({"flush.ms": 1000}, full(share=4))),  # about the time between two checkpoints
     **{codec: Step("acknowledged", f"{codec}, 200 B records, 64 KiB batches", shared(24),
                    acknowledged(f"batch.bytes=64k record.bytes=200 compression={codec}"))
        for codec in CODECS},
@@ -71,23 +75,14 @@ def once(*names: str) -> dict[str, int]:
     return dict.fromkeys(names, 1)
 
 
-HEADLINE = {"load-10": 3, "recent": 3, "full-group": 3}
-DISK_RATES = ("full-12", "full-100", "full-1000", "java", "synchronous")
-MORE_RATES = ("java-1", "librdkafka", "large", "burst-1000")
 CPU_RATES = (*CODECS, "small", "batch-128k")
+PUBLISHED = dict.fromkeys(("synchronous", "load-10", "load-40", "synced", "catch-up", "java", "burst", "full-group", "full-1000"), 3)
 
-DISK_BOUND: Plan = {
-    "sluice": once(*LOADS, "catch-up", *DISK_RATES, *MORE_RATES) | HEADLINE | {"write": 3},
-    "sluice-before": once("load-90", *DISK_RATES, *MORE_RATES),
-    "upstream": once(*LOADS, "catch-up", *DISK_RATES) | HEADLINE,
-    "upstream-synced": once("full-12"),
-    "sluice-cached": once("full-12"),
-}
+DISK_BOUND: Plan = {"sluice": PUBLISHED | {"write": 3}, "upstream": PUBLISHED}
 CPU_BOUND: Plan = {
     "sluice-16": once("idle"),
     "sluice": once("write", *CPU_RATES),
     "sluice-2": once(*CPU_RATES),
     "upstream": once(*CPU_RATES),
 }
-QUICK = (*HEADLINE, *CPU_RATES)
-WITHOUT_GOAL = ("write", "load-10", "load-40", "full-group")
+QUICK = ("load-10", "full-group", *CPU_RATES)

@@ -15,7 +15,7 @@ from typing import NamedTuple
 from lib import wire
 
 from . import bench, proc, steps
-from .device import Result, Sample, costs, is_writing, rest, sample, sync
+from .device import Result, Sample, costs, rest, sample, sync
 from .subjects import Subject, is_upstream
 
 
@@ -29,7 +29,7 @@ Load = Callable[[steps.Runner, Subject, Topic], Result]
 # Java's batch.size is 16,384, and its batches stay just below it.
 BATCHES = ["record.bytes=1000", "batch.bytes=16000"]
 WARM_SHARE = 0.6  # of the measured time at full rate
-PACED_WARM_SHARE = 0.1
+PACED_WARM_SHARE = 0.15
 PROGRESS = re.compile(r" *\d+ s( warm-up)?  produce")
 
 
@@ -82,20 +82,21 @@ def steady_load(run: steps.Runner, subject: Subject, args: list[str], seconds: f
     if on_disk:
         stored = max(stored - (last.dirty - first.dirty), 0)
         result["mb_per_s"] = stored / 1e6 / raw["seconds"]
+        result["page_cache_share"] = abs(last.dirty - first.dirty) / max(stored, raw["produced"]["bytes"], 1)
     return result | costs(first, last, stored)
 
 
 def prepared(run: steps.Runner, subject: Subject, topic: str, partitions: int, extra: list[str]) -> list[str]:
-    """The arguments of a load on a topic whose partitions all have a segment, after a rest.
+    """The arguments of a load on a topic whose partitions all have a segment and, which takes Kafka several batches, its indexes.
 
-    A Kafka that does not sync keeps its dirty pages, as it would under a lasting load.
+    A broker that syncs gets a rest. A Kafka that does not keeps its dirty pages, as it would under a lasting load.
     """
     args = ["produce", *BATCHES, f"topic={topic}", f"partitions={partitions}", "timeout.ms=60000", "drain.s=60"]
     if topic not in subject.topics:
         with wire.Connection(subject.broker.host, subject.broker.port) as c:
             c.create_topic(topic, partitions)
             c.wait_for_leaders(topic, partitions)
-        run.bench(subject, [*args, f"records={16 * partitions}", "duration.s=0"], 10)
+        run.bench(subject, [*args, f"records={48 * partitions}", "duration.s=0"], 10)
         subject.topics.add(topic)
     if subject.durability != "not synced":
         rest(subject)
@@ -126,7 +127,7 @@ def full(keys: str = "", groups: int = 0, share: float = 1.0) -> Load:
         seconds, cached = run.scale * share, subject.durability == "not synced"
         warm_s = seconds * WARM_SHARE
         if cached:
-            start_write_back(run, subject, args)
+            fill_page_cache(run, subject, args)
         elif not is_upstream(subject.name):
             # Write-back is in its steady state once it has been round all partitions: after 2 MB of the disk's work for each.
             warm_s = max(warm_s, min(topic.partitions * 2e6 / (model_rate() or 400e6), 4 * run.scale))
@@ -135,13 +136,17 @@ def full(keys: str = "", groups: int = 0, share: float = 1.0) -> Load:
     return step
 
 
-def start_write_back(run: steps.Runner, subject: Subject, args: list[str]) -> None:
-    """Produces until the kernel writes dirty pages in the background. Before that, the disk's rate would count as 0."""
-    for _ in range(30):
+def fill_page_cache(run: steps.Runner, subject: Subject, args: list[str]) -> None:
+    """Produces until the kernel slows writers down, halfway between its two thresholds. Before that, memory takes what the disk cannot.
+
+    Large batches get there sooner. A fast disk keeps up, and never does.
+    """
+    end = time.monotonic() + 4 * run.scale
+    while time.monotonic() < end:
         pages = proc.fields("/proc/vmstat")
-        if int(pages["nr_dirty"]) + int(pages["nr_writeback"]) > 0.9 * int(pages["nr_dirty_background_threshold"]) and is_writing(subject):
+        if pages["nr_dirty"] + pages["nr_writeback"] > 0.48 * (pages["nr_dirty_background_threshold"] + pages["nr_dirty_threshold"]):
             return
-        run.bench(subject, [*args, "group=", "consumers=0", f"duration.s={run.scale * 0.4:.3f}"], run.scale)
+        run.bench(subject, [*args, "group=", "consumers=0", "batch.bytes=256k", "spread=sticky", "duration.s=2"], run.scale)
 
 
 def acknowledged(keys: str, share: float = 0.8) -> Load:
@@ -169,11 +174,17 @@ def beside_busy(load: Load, cpu: int) -> Load:
     return step
 
 
-def deferred(run: steps.Runner, subject: Subject, topic: Topic) -> Result:
-    with wire.Connection(subject.broker.host, subject.broker.port) as c:
-        if error := c.alter_config(topic.name, {"flush.ms": 1000}):
-            raise RuntimeError(f"flush.ms was refused with error {error}")
-    return full(share=4)(run, subject, topic)  # about the time between two checkpoints
+def configured(config: dict[str, int], load: Load) -> Load:
+    """On a topic with these settings."""
+
+    def step(run: steps.Runner, subject: Subject, topic: Topic) -> Result:
+        with wire.Connection(subject.broker.host, subject.broker.port) as c:
+            if error := c.alter_config(topic.name, config):
+                raise RuntimeError(f"{config} was refused with error {error}")
+        sync(subject)
+        return load(run, subject, topic)
+
+    return step
 
 
 def burst(run: steps.Runner, subject: Subject, topic: Topic) -> Result:
@@ -182,6 +193,7 @@ def burst(run: steps.Runner, subject: Subject, topic: Topic) -> Result:
     first = sample(subject)
     raw, _ = sampled_load(run, subject, [*args, f"records={int(100000 * run.scale)}", "duration.s=0"], 15)
     result = steps.summary(raw) | costs(first, sample(subject), raw["produced"]["bytes"])
+    result["acknowledged_mb_per_s"] = result["mb_per_s"]
     if subject.durability != "synced":
         ended = sample(subject).at
         sync(subject)

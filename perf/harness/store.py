@@ -1,0 +1,78 @@
+"""The results.json of perf/compare and perf/cluster: one entry for each round of each subject's steps, saved as soon as it is measured."""
+
+import json
+import os
+import pathlib
+import statistics
+import subprocess
+import time
+import traceback
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from . import pages
+
+Json = dict[str, Any]
+
+
+def say(text: str) -> None:
+    print(f"{time.strftime('%H:%M:%S')} {text}", flush=True)
+
+
+class Store:
+    """`render` makes the report and its charts from the data alone: {file name: text}."""
+
+    def __init__(self, out: pathlib.Path, keep: bool, render: Callable[[Json], dict[str, str]]) -> None:
+        out.mkdir(parents=True, exist_ok=True)
+        self.path, self.render, self.commit = out / "results.json", render, ""
+        self.data: Json = json.loads(self.path.read_text()) if keep and self.path.exists() else {"runs": [], "steps": [], "trial": False}
+
+    def begin(self, command: Sequence[str], build: pathlib.Path, deps: pathlib.Path, trial: bool) -> None:
+        self.commit = pages.commit(build)
+        facts = [pages.origin(command, build)]
+        for jar in deps.glob("jars/kafka-clients-*.jar"):
+            self.data["kafka"] = jar.stem.removeprefix("kafka-clients-")
+            java = " ".join(subprocess.check_output(["java", "--version"], text=True).split()[:2])
+            facts.append(f"Kafka {self.data['kafka']} on {java}")
+        self.data["runs"].append("; ".join(facts))
+        self.data |= {"machine": pages.machine(), "volume": os.environ.get("SLUICE_VOLUME_MODEL"), "trial": self.data["trial"] or trial}
+
+    def has(self, round_: int, subject: str, step: str) -> bool:
+        return any((s["round"], s["subject"], s["step"]) == (round_, subject, step) and "result" in s for s in self.data["steps"])
+
+    def add(self, round_: int, subject: str, step: str, **outcome: object) -> None:
+        """`outcome`: a result, an error or why it was skipped. An error stays on record when the step is repeated."""
+        others = [s for s in self.data["steps"] if (s["round"], s["subject"], s["step"]) != (round_, subject, step) or "error" in s]
+        self.data["steps"] = [*others, {"round": round_, "subject": subject, "step": step, "commit": self.commit, **outcome}]
+        pages.save(self.path, self.data)
+        try:
+            self.write_report()
+        except Exception:  # the measurements go on, and --report writes it later
+            traceback.print_exc()
+
+    def write_report(self) -> None:
+        for name, text in self.render(json.loads(self.path.read_text())).items():
+            pages.write(self.path.with_name(name), text)
+
+
+class Results:
+    """Values over rounds, by subject and step. A key such as "e2e.p50" is a percentile, in ms."""
+
+    def __init__(self, data: Json) -> None:
+        self.data = data
+        self.steps = [s for s in data["steps"] if "result" in s]
+
+    def rows(self, subject: str, step: str) -> list[Json]:
+        return [s["result"] for s in self.steps if s["subject"] == subject and s["step"] == step]
+
+    def values(self, subject: str, step: str, key: str) -> list[float]:
+        key, _, percentile = key.partition(".")
+        found = [row[key] for row in self.rows(subject, step) if row.get(key) not in (None, {})]
+        return [value[percentile] / 1e3 for value in found if value[percentile] is not None] if percentile else found
+
+    def median(self, subject: str, step: str, key: str) -> float | None:
+        values = self.values(subject, step, key)
+        return statistics.median(values) if values else None
+
+    def cell(self, subject: str, step: str, key: str) -> str:
+        return pages.spread(self.values(subject, step, key))
