@@ -515,8 +515,10 @@ static void apply_state(struct log *l, const uint8_t *batch, const struct batch_
         rc = producer_state_apply_batch(&l->producers, batch, b->size, &done);
     else
         rc = producer_state_apply(&l->producers, b);
-    if (!rc && b->leader_epoch >= 0 && b->leader_epoch != epoch_cache_latest(&l->epochs))
+    if (!rc && b->leader_epoch >= 0 && b->leader_epoch != epoch_cache_latest(&l->epochs)) {
         rc = SL_MIN(epoch_cache_assign(&l->epochs, b->leader_epoch, b->base_offset), 0);
+        log_limits_count(l);
+    }
     log_aborted_add(l, &done);
     if (rc)
         sl_panic("%s-%d: producer state: %s", l->topic, l->partition, strerror(-rc));

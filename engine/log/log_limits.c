@@ -12,6 +12,11 @@ static void set_part(struct log_limit *limit, uint32_t *part, uint32_t now)
     *part = now;
 }
 
+static uint32_t closed_segments(const struct log *l)
+{
+    return l->segments_n ? l->segments_n - 1 : 0;
+}
+
 void log_limits_count(struct log *l)
 {
     if (!l->counted.in) {
@@ -20,7 +25,8 @@ void log_limits_count(struct log *l)
         l->counted.in = l->env->limits;
         l->counted.in->logs++;
     }
-    set_part(&l->counted.in->segments, &l->counted.segments, l->segments_n ? l->segments_n - 1 : 0);
+    set_part(&l->counted.in->segments, &l->counted.segments,
+             closed_segments(l) + l->epochs.count / LOG_EPOCHS_PER_SEGMENT);
     set_part(&l->counted.in->aborted, &l->counted.aborted, l->aborted.n);
 }
 
@@ -34,16 +40,23 @@ void log_limits_forget(struct log *l)
     l->counted.in = NULL;
 }
 
-static bool is_held_back(const struct log_limits *all, const struct log_limit *limit, uint32_t part)
+// The part from which a log is held back, once `times` the limit is used. UINT64_MAX before that.
+static uint64_t equal_share(const struct log_limits *all, const struct log_limit *limit, uint32_t times)
 {
-    uint64_t max = limit->max;
-    return max && limit->used >= max && part >= SL_MAX(max / all->logs, UINT64_C(1));
+    uint64_t max = limit->max, logs = all->logs;
+    return max && logs && limit->used >= times * max ? SL_MAX(max / logs, UINT64_C(1)) : UINT64_MAX;
+}
+
+int32_t log_limits_excess_epoch(const struct log_limits *all)
+{
+    uint64_t share = equal_share(all, &all->segments, 1);
+    return share > INT32_MAX / LOG_EPOCHS_PER_SEGMENT ? 0 : (int32_t)share * LOG_EPOCHS_PER_SEGMENT;
 }
 
 bool log_limits_stretch(const struct log *l, struct segment *s, uint32_t bytes)
 {
     const struct log_limits *all = l->counted.in;
-    if (!all || !is_held_back(all, &all->segments, l->counted.segments))
+    if (!all || closed_segments(l) < equal_share(all, &all->segments, 1))
         return false;
     if (!s->stretched)
         SL_LOG_EVERY(
@@ -60,18 +73,34 @@ uint32_t log_limits_segment_bytes(const struct segment *s)
     return SL_MAX(s->log->cfg.segment_bytes, s->stretched ? (uint32_t)STRETCHED_BYTES : 0);
 }
 
-bool log_limits_refuse_transaction(struct log *l, int64_t producer_id)
+static bool opens_one_too_many(struct log *l, int64_t producer_id, uint32_t times)
 {
     const struct log_limits *all = l->counted.in;
-    if (!all || !is_held_back(all, &all->aborted, l->counted.aborted))
+    if (!all || l->counted.aborted < equal_share(all, &all->aborted, times))
         return false;
     const struct producer_entry *e = producer_state_find(&l->producers, producer_id);
-    if (e && e->txn_first_offset >= 0)
+    return !e || e->txn_first_offset < 0;
+}
+
+bool log_limits_refuse_transaction(struct log *l, int64_t producer_id)
+{
+    if (!opens_one_too_many(l, producer_id, 1))
         return false;
     SL_LOG_EVERY(
         WARN_MS, SL_WARN, "log",
         "too many aborted transactions, so new ones are refused partition=%s-%d aborted=%u: delete its "
         "old records, or raise sluice.aborted.transactions.max",
         l->topic, l->partition, l->aborted.n);
+    return true;
+}
+
+bool log_limits_delay_transaction(struct log *l, int64_t producer_id)
+{
+    if (!opens_one_too_many(l, producer_id, 2))
+        return false;
+    SL_LOG_EVERY(WARN_MS, SL_WARN, "log",
+                 "too many aborted transactions, so replication waits partition=%s-%d aborted=%u: delete its "
+                 "old records, or raise sluice.aborted.transactions.max",
+                 l->topic, l->partition, l->aborted.n);
     return true;
 }

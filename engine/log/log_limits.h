@@ -1,5 +1,5 @@
-// A log keeps its closed segments and its aborted transactions in memory, and clients decide how many there are. This header limits
-// both, for all logs of a broker together.
+// A log keeps its closed segments, its leader epochs and its aborted transactions in memory, and clients decide how many there are. This
+// header limits them, for all logs of a broker together. Leader epochs count in the limit of segments.
 //
 // At a limit, only the logs that have more than an equal share of it are held back. So a flood does not hold back the others, and the
 // total stays below about twice the limit. Nothing is dropped, and a start loads whatever there is.
@@ -12,6 +12,8 @@
 struct log;
 struct segment;
 
+enum { LOG_EPOCHS_PER_SEGMENT = 32 }; // so many take a segment's memory, with their copy in a checkpoint
+
 struct log_limit {
     _Atomic uint64_t used;
     _Atomic uint64_t max; // any thread may set it; 0: there is no limit
@@ -21,6 +23,10 @@ struct log_limits {
     struct log_limit segments, aborted;
     _Atomic uint64_t logs;
 };
+
+// Any thread. A log may have too many leader epochs from this epoch on, so nobody should ask for further elections of its partition.
+// 0: the broker is below its limit.
+int32_t log_limits_excess_epoch(const struct log_limits *all);
 
 // The rest runs on the log's reactor, and does not suspend.
 
@@ -36,5 +42,8 @@ uint32_t log_limits_segment_bytes(const struct segment *s);
 
 // Whether this producer must not write a transactional batch, because that would open a transaction in a log with too many aborted ones.
 bool log_limits_refuse_transaction(struct log *l, int64_t producer_id);
+// The same for a follower, which has to fetch the batch again later. That begins at twice the limit, which only a follower of several
+// leaders, or of one with a higher limit, reaches.
+bool log_limits_delay_transaction(struct log *l, int64_t producer_id);
 
 #endif

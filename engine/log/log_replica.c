@@ -2,6 +2,8 @@
 // across restarts.
 #include "engine/log/log_private.h"
 
+#include "engine/log/log_limits.h"
+
 int log_lead(struct log *l, int32_t epoch)
 {
     if (l->env->journal)
@@ -9,6 +11,7 @@ int log_lead(struct log *l, int32_t epoch)
     int rc = epoch_cache_assign(&l->epochs, epoch, l->appended.offset);
     if (rc >= 0)
         l->leader_epoch = epoch;
+    log_limits_count(l);
     return SL_MIN(rc, 0);
 }
 

@@ -2,6 +2,7 @@
 
 #include "engine/base/must.h"
 #include "engine/base/path_sizes.h"
+#include "engine/log/log_limits.h"
 #include "engine/log/log_private.h"
 
 #include <errno.h>
@@ -23,6 +24,7 @@ int64_t log_local_start(const struct log *l)
 void log_trim_epochs(struct log *l)
 {
     (void)epoch_cache_truncate_start(&l->epochs, log_start_offset(l));
+    log_limits_count(l);
 }
 
 static void path_of(const struct log *l, char out[SL_PATH_BYTES])

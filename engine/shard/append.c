@@ -91,11 +91,11 @@ static void append_reply_if_done(struct shard *s, struct shard_append *a)
     shard_reply(s, a->from, SHARD_APPEND, a);
 }
 
-// What the log says of a batch's producer: others are not concerned.
+// What the log says of a batch's producer or transaction: others are not concerned.
 static bool of_producer(int16_t error)
 {
     return error == KERR_INVALID_PRODUCER_EPOCH || error == KERR_INVALID_TXN_STATE ||
-           error == KERR_TRANSACTION_COORDINATOR_FENCED;
+           error == KERR_TRANSACTION_COORDINATOR_FENCED || error == KERR_COORDINATOR_NOT_AVAILABLE;
 }
 
 // Upstream's failedProduceRequests leaves out what it calls known exceptions.
@@ -691,10 +691,11 @@ static bool append_turned_away(struct part *p, struct shard_append_part *ap)
         append_finish(s, ap, refusal, NULL);
         return true;
     }
-    if (!ap->req->internal && ap->bytes >= BATCH_HEADER_SIZE && is_transactional(ap) &&
+    if (ap->bytes >= BATCH_HEADER_SIZE && is_transactional(ap) && !append_is_marker(ap) &&
         log_limits_refuse_transaction(p->log, batch_producer_id(ap->records))) {
+        // An offset commit gets the error of the groups' other limit, which clients retry.
         append_finish(
-            s, ap, KERR_POLICY_VIOLATION,
+            s, ap, ap->req->internal ? KERR_COORDINATOR_NOT_AVAILABLE : KERR_POLICY_VIOLATION,
             "too many aborted transactions: delete old records, or raise sluice.aborted.transactions.max");
         return true;
     }

@@ -4,6 +4,7 @@
 #include "engine/batch/legacy.h"
 #include "engine/shard/producer_limit.h"
 #include "engine/log/cut/cut.h"
+#include "engine/log/log_limits.h"
 #include "engine/shard/shard_private.h"
 
 #include <errno.h>
@@ -276,7 +277,8 @@ static int append_batch(struct part *p, const uint8_t *batch, const struct batch
             cut_spawn(p, roll_fiber, base);
         return -EINPROGRESS;
     }
-    if (!producer_limit_follows(p, b))
+    if (!producer_limit_follows(p, b) || (batch_info_is_transactional(b) && !batch_info_is_control(b) &&
+                                          log_limits_delay_transaction(p->log, b->producer_id)))
         return -ENOMEM;
     if (!catch_up_admit(p) || !append_room(p, b->size, b->max_timestamp))
         return -EINPROGRESS;

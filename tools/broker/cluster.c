@@ -30,6 +30,7 @@ int cluster_load(struct broker *b, const struct meta_identity *id)
 {
     const struct node_host host = {.arbiter = b->arbiter,
                                    .health = &b->health,
+                                   .limits = &b->limit_watch.logs,
                                    .arg = b,
                                    .serving = serving,
                                    .hand_over = hand_over,

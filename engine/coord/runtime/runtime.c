@@ -497,11 +497,11 @@ static void watch_fired(struct timer *t)
     }
 }
 
-// What the log says of a producer, not of its own state.
+// What the log says of a producer, not of its own state. COORDINATOR_NOT_AVAILABLE: it has too many aborted transactions for another.
 static bool is_refusal(const struct crt_batch *b, int16_t e)
 {
     return b->txn.kind && (e == KERR_INVALID_PRODUCER_EPOCH || e == KERR_INVALID_TXN_STATE ||
-                           e == KERR_TRANSACTION_COORDINATOR_FENCED);
+                           e == KERR_TRANSACTION_COORDINATOR_FENCED || e == KERR_COORDINATOR_NOT_AVAILABLE);
 }
 
 static void lent_free(struct crt_part *p)

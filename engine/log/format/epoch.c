@@ -97,6 +97,11 @@ bool epoch_cache_truncate_start(struct epoch_cache *c, int64_t start_offset)
     c->count -= covers;
     memmove(c->e, c->e + covers, (size_t)c->count * sizeof(*c->e));
     c->e[0].start_offset = start_offset;
+    struct epoch_entry *e = c->count < c->cap / 4 ? realloc(c->e, (size_t)2 * c->count * sizeof(*e)) : NULL;
+    if (e) { // the memory of a flood goes with its entries, because only those count against the limit
+        c->e = e;
+        c->cap = 2 * c->count;
+    }
     return true;
 }
 

@@ -209,6 +209,7 @@ int16_t rule_heartbeat(struct decision *d, struct meta_control *c)
     out->is_fenced = b->fenced;
     struct session *s = session_of(d->sessions, b->id);
     s->applied = in->current_metadata_offset;
+    s->excess_epoch = in->excess_leader_epoch;
     s->deadline = out->should_shut_down ? 0 : d->now + d->sessions->term; // its successor need not wait
     return KERR_NONE;
 }

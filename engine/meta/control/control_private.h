@@ -12,9 +12,10 @@
 // ---- sessions.c: what the active controller knows of brokers beyond the log ---------------------------------------------
 struct session {
     int32_t id;
-    uint64_t deadline; // ns; 0: it has no session
-    int64_t applied;   // the metadata offset of its last heartbeat
-    int64_t moved_at;  // in a controlled shutdown: an offset by which it led nothing; 0: not yet
+    uint64_t deadline;    // ns; 0: it has no session
+    int64_t applied;      // the metadata offset of its last heartbeat
+    int64_t moved_at;     // in a controlled shutdown: an offset by which it led nothing; 0: not yet
+    int32_t excess_epoch; // of its last heartbeat: log_limits_excess_epoch
     // It may be dead: no heartbeat since this controller took over or its connection ended, or for half a session.
     bool silent;
     uint64_t serving_since; // when it was unfenced, or this controller took over
@@ -200,6 +201,9 @@ int16_t rule_assign_dirs(struct decision *d, struct meta_control *c);
 int16_t rule_elect_leaders(struct decision *d, struct meta_control *c);
 bool rule_balance(struct decision *d);
 bool rule_leaderless(struct decision *d);
+// Whether one of `brokers` has no room for further leader epochs of the partition; `why` then names it and the cure. This refuses only
+// what a client asks for while the partition has a leader.
+bool epochs_exceed_limit(const struct change *c, struct ids brokers, char *why, size_t cap);
 // reassign.c
 int16_t rule_reassign(struct decision *d, struct meta_control *c);
 

@@ -5,6 +5,8 @@
 #include "proto/gen/elect_leaders_request.h"
 #include "proto/gen/elect_leaders_response.h"
 
+#include <stdio.h>
+
 typedef struct kp_elect_leaders_response_replica_election_result out_topic;
 typedef struct kp_elect_leaders_response_partition_result out_part;
 
@@ -52,11 +54,37 @@ bool rule_leaderless(struct decision *d)
 }
 
 // ---- ElectLeaders -------------------------------------------------------------------------------------------------------
+// A log has at most one entry for each epoch so far, so the epoch stands in for their number.
+bool epochs_exceed_limit(const struct change *c, struct ids brokers, char *why, size_t cap)
+{
+    const struct sessions *all = c->d->sessions;
+    for (uint32_t i = 0; all && c->was->leader != NO_LEADER && i < all->n; i++) {
+        const struct session *s = &all->v[i];
+        if (s->excess_epoch <= 0 || c->was->leader_epoch < s->excess_epoch || !ids_have(brokers, s->id))
+            continue;
+        (void)snprintf(
+            why, cap,
+            "Broker %d is at its limit of segments and leader epochs, and this partition has had %d "
+            "elections. Delete old records, or raise sluice.segments.max.",
+            s->id, c->was->leader_epoch);
+        return true;
+    }
+    return false;
+}
+
+static bool is_refused(struct decision *d, const struct meta_topic *t, int32_t index, char *why, size_t cap)
+{
+    struct change c;
+    change_begin(&c, d, t, index);
+    return epochs_exceed_limit(&c, c.replicas, why, cap) && c.was->leader != change_preferred(&c);
+}
+
 static out_part answer_one(struct decision *d, struct meta_control *c, struct kp_str name, int32_t index)
 {
     int8_t type = ((const struct kp_elect_leaders_request *)c->request)->election_type;
     const struct meta_topic *t = meta_find_topic(d->img, name.p, (size_t)name.n);
     out_part o = {.partition_id = index, .error_code = KERR_UNKNOWN_TOPIC_OR_PARTITION};
+    char why[META_MESSAGE_MAX];
     if (type != PREFERRED && type != UNCLEAN) {
         o.error_code = KERR_INVALID_REQUEST;
         o.error_message = control_text(c->arena, "Unknown election type %d", type);
@@ -65,6 +93,9 @@ static out_part answer_one(struct decision *d, struct meta_control *c, struct kp
             control_text(c->arena, "No such topic as %.*s", SL_MIN(name.n, META_MESSAGE_MAX), name.p);
     } else if (!decision_partition(d, t, index)) {
         o.error_message = control_text(c->arena, "No such partition as %s-%d", t->name, index);
+    } else if (type == PREFERRED && is_refused(d, t, index, why, sizeof(why))) {
+        o.error_code = KERR_POLICY_VIOLATION;
+        o.error_message = control_text(c->arena, "%s", why);
     } else {
         o.error_code = elect(d, t, index, (enum election)type, (struct ids){0});
         o.error_message = kp_str_of(!o.error_code ? NULL

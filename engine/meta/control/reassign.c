@@ -50,6 +50,8 @@ static int16_t begin(struct change *c, struct ids target, bool any_factor, char 
     // A partition that has too few replicas may still move, or get more.
     if (target.n < factor && guard_rails_check_replication(c->d->img->config, target.n, why, cap))
         return KERR_POLICY_VIOLATION;
+    if (!ids_equal(target, c->replicas) && epochs_exceed_limit(c, target, why, cap))
+        return KERR_POLICY_VIOLATION;
     struct ids fresh = ids_without(c->d, target, c->replicas);
     if (!replica_needs_met(c->d->img, replica_needs(c->topic->config), fresh.v, fresh.n, why, cap))
         return KERR_INVALID_REPLICA_ASSIGNMENT;

@@ -6,6 +6,7 @@
 #include "engine/meta/node/node_private.h"
 
 #include "engine/config/config_tier.h"
+#include "engine/log/log_limits.h"
 #include "engine/meta/capacity.h"
 #include "engine/meta/node_flags.h"
 #include "engine/meta/replica_needs.h"
@@ -78,6 +79,7 @@ static int beat(struct node *n, int64_t epoch, bool want_fence, struct kp_broker
     int32_t unreachable[REACH_HOSTS_MAX];
     r.unreachable_brokers = unreachable;
     r.unreachable_brokers_n = reach_unreachable(n, unreachable);
+    r.excess_leader_epoch = log_limits_excess_epoch(n->host.limits);
     n->beat_due = false;
     int rc = channel_ask(n, KEY_BROKER_HEARTBEAT, &r, out, node_leaving(n) ? LEAVE_MS : ASK_MS);
     return rc ? rc : out->error_code;

@@ -12,10 +12,12 @@
 
 // What the node needs of its program. Called on the controller's reactor.
 struct health;
+struct log_limits;
 struct raft_arbiter;
 struct node_host {
-    struct raft_arbiter *arbiter; // NULL: the quorum votes
-    struct health *health;        // outlives the node
+    struct raft_arbiter *arbiter;    // NULL: the quorum votes
+    struct health *health;           // outlives the node
+    const struct log_limits *limits; // likewise
     void *arg;
     void (*serving)(void *arg);   // clients may come: the broker is registered and not fenced. Once
     void (*hand_over)(void *arg); // Fiber. The broker is about to give its leaderships away

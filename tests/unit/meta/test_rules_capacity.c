@@ -1,4 +1,4 @@
-// The limit of metadata in a cluster whose nodes differ, and the sizes that the default limit must admit.
+// The limit of metadata in a cluster whose nodes differ, the sizes that the default limit must admit, and the limit of leader epochs.
 #include "engine/base/machine.h"
 #include "engine/config/memory_plan.h"
 #include "engine/meta/capacity.h"
@@ -121,12 +121,47 @@ static void tested_sizes_are_admitted(void **state)
     cluster_end();
 }
 
+static void report_excess(int32_t id, int32_t epoch)
+{
+    struct kp_broker_heartbeat_request q = heartbeat(id);
+    q.excess_leader_epoch = epoch;
+    send_beat(q);
+}
+
+static void only_requested_elections_are_refused(void **state)
+{
+    cluster_begin(MV_LATEST, true);
+    for (int32_t id = 1; id <= 4; id++)
+        join(id, NULL);
+    add_partition(LIST(1, 2, 3));
+    report_excess(3, 1);
+    assert_int_equal(reassign(0, LIST(2, 1, 3)), 0);
+    assert_int_equal(elect(0, false), 0);
+    assert_int_equal(elect(0, false), KERR_ELECTION_NOT_NEEDED);
+    assert_int_equal(reassign(0, LIST(1, 2, 3)), KERR_POLICY_VIOLATION);
+    assert_non_null(strstr(refusal.p, "Broker 3 "));
+
+    beat(2, FENCE);
+    assert_int_equal(part(0)->leader, 1);
+    beat(2, SERVE);
+    assert_int_equal(propose(0, LIST(1, 2, 3)), 0);
+    assert_int_equal(elect(0, false), KERR_POLICY_VIOLATION);
+    report_excess(3, 0);
+    assert_int_equal(elect(0, false), 0);
+
+    report_excess(3, 1);
+    assert_int_equal(reassign(0, LIST(2, 1, 4)), 0); // away from it
+    assert_int_equal(reassign(0, CANCEL), 0);
+    cluster_end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_smallest_node_decides),
         cmocka_unit_test(replicas_count_on_their_brokers),
         cmocka_unit_test(tested_sizes_are_admitted),
+        cmocka_unit_test(only_requested_elections_are_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,6 @@
 // At the limit of segments a log that floods stops rolling, whatever setting made it roll. Others roll on, and no record is refused.
-#include "tests/rig/shard.h"
+// A follower counts its leader epochs, and waits at twice the limit of aborted transactions.
+#include "tests/unit/shard/limits_rig.h"
 
 #include "engine/log/log_limits.h"
 
@@ -93,9 +94,83 @@ static void by_index(struct broker *b)
 }
 T_SIM(by_index, 3)
 
+// ---- followers -------------------------------------------------------------------------------------------------------------------
+enum { LAST_EPOCH = MAX * LOG_EPOCHS_PER_SEGMENT };
+
+static int replicate(struct broker *b, int topic, int64_t pid, bool marker, int32_t epoch)
+{
+    uint32_t n;
+    uint8_t *batch = t_txn_batch(pid, marker, &n);
+    return t_replicate(b, topic, batch, n, epoch, true);
+}
+
+static void follow_two(struct broker *b)
+{
+    config = t_log_config();
+    t_own_replicas(b);
+    for (int topic = FLOODED; topic <= QUIET; topic++) {
+        assert_int_equal(t_open(b, topic, topic == QUIET ? "quiet" : "flooded", 1, &config), 0);
+        replica_follow(shard_find(b->s, &b->topics[topic].id, 0), LAST_EPOCH);
+    }
+}
+
+static void follow_aborts(struct broker *b)
+{
+    enum { OPEN = 1000, LATE };
+    follow_two(b);
+    assert_int_equal(replicate(b, FLOODED, OPEN, false, 1), 0);
+    for (int64_t pid = 1; pid <= 2 * MAX; pid++)
+        assert_true(!replicate(b, FLOODED, pid, false, 1) && !replicate(b, FLOODED, pid, true, 1));
+    assert_int_equal(replicate(b, FLOODED, LATE, false, 1), -ENOMEM);
+    assert_int_equal(replicate(b, FLOODED, OPEN, true, 1), 0);
+    assert_int_equal(replicate(b, QUIET, LATE, false, 1), 0);
+    follower_follow_start(shard_find(b->s, &b->topics[FLOODED].id, 0), MAX);
+    fiber_sleep(T_SECOND);
+    assert_int_equal(replicate(b, FLOODED, LATE, false, 1), 0);
+}
+
+static void follow_elections(struct broker *b)
+{
+    follow_two(b);
+    for (int32_t epoch = 1; epoch <= LAST_EPOCH; epoch++) {
+        assert_int_equal(log_limits_excess_epoch(&limits), 0);
+        assert_int_equal(replicate(b, FLOODED, epoch, true, epoch), 0);
+    }
+    assert_int_equal(limits.segments.used, MAX);
+    assert_int_equal(log_limits_excess_epoch(&limits), LAST_EPOCH / 2);
+    follower_follow_start(shard_find(b->s, &b->topics[FLOODED].id, 0), LAST_EPOCH - 1);
+    fiber_sleep(T_SECOND);
+    assert_int_equal(replicate(b, FLOODED, 1, true, LAST_EPOCH), 0);
+    assert_int_equal(limits.segments.used, 0);
+}
+
+static void as_follower(struct broker *b, void (*fn)(struct broker *b))
+{
+    limits.segments.max = limits.aborted.max = MAX;
+    b->cfg.limits = &limits;
+    b->cfg.clustered = b->cfg.journal.clustered = true;
+    t_boot_ok(b);
+    t_run(b, fn);
+    assert_int_equal(t_stop(b), 0);
+}
+
+static void aborts_make_a_follower_wait(struct broker *b)
+{
+    as_follower(b, follow_aborts);
+}
+T_SIM(aborts_make_a_follower_wait, 4)
+
+static void epochs_count_as_segments(struct broker *b)
+{
+    as_follower(b, follow_elections);
+}
+T_SIM(epochs_count_as_segments, 5)
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {T_SIM_ENTRY(by_time), T_SIM_ENTRY(by_size), T_SIM_ENTRY(by_index)};
+    const struct CMUnitTest tests[] = {T_SIM_ENTRY(by_time), T_SIM_ENTRY(by_size), T_SIM_ENTRY(by_index),
+                                       T_SIM_ENTRY(aborts_make_a_follower_wait),
+                                       T_SIM_ENTRY(epochs_count_as_segments)};
     sl_log_set_sink(t_sink, NULL);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

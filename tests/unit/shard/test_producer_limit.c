@@ -1,7 +1,7 @@
 // A shard at the limit of producer entries, as a leader and as a follower, in simulated time.
 #include "engine/log/format/producer_budget.h"
 #include "engine/shard/producer_limit.h"
-#include "tests/rig/shard.h"
+#include "tests/unit/shard/limits_rig.h"
 
 enum { LIMIT = 64, FOLLOWED = 96, STEADY = 1000000 };
 
@@ -79,33 +79,92 @@ static void a_refused_batch_is_not_overtaken(struct broker *b)
 }
 T_SIM(a_refused_batch_is_not_overtaken, 2)
 
-static void ignore(struct replica_owner *o, struct part *p) {}
-static void ignore_proposal(struct replica_owner *o) {}
+static int16_t abort_as(struct broker *b, int64_t pid)
+{
+    struct t_append x;
+    uint32_t n;
+    uint8_t *marker = t_txn_batch(pid, true, &n);
+    t_append_start(b, &x, 0, 0, marker, n, 1, -1);
+    x.a.internal = true;
+    return t_append_end(b, &x);
+}
+
+// A marker gives an unknown producer an entry. Its coordinator sends it again.
+static void mark(struct broker *b)
+{
+    open_topic(b, 0, "flooded");
+    int64_t pid = 1;
+    while (!abort_as(b, pid))
+        assert_in_range(++pid, 1, FOLLOWED + 1);
+    assert_int_equal(pid, FOLLOWED + 1);
+    assert_int_equal(abort_as(b, pid), KERR_NOT_ENOUGH_REPLICAS);
+    assert_int_equal(abort_as(b, 1), 0);
+    fiber_sleep(310 * T_SECOND);
+    assert_int_equal(abort_as(b, pid), 0);
+}
+
+static void a_new_producers_marker_waits(struct broker *b)
+{
+    boot(b);
+    t_run(b, mark);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(a_new_producers_marker_waits, 4)
+
+static bool has_snapshot(struct broker *b, int64_t offset)
+{
+    char path[400];
+    struct io_stat st;
+    (void)snprintf(path, sizeof(path), "%s/flooded-0/%020lld.snapshot", b->dir, (long long)offset);
+    return !fio_stat(path, &st);
+}
+
+static void roll(struct broker *b)
+{
+    enum { WAITING = 1 << 20 }; // bytes of other logs' snapshots
+    struct log_config c = t_log_config();
+    c.segment_bytes = 100; // one batch
+    assert_int_equal(t_open(b, 0, "flooded", 1, &c), 0);
+    for (int64_t pid = 1; pid <= 4; pid++) {
+        budget.copies += pid == 3 ? WAITING : 0;
+        assert_int_equal(send_as(b, 0, pid, 0), 0);
+        fiber_sleep(T_SECOND);
+    }
+    assert_int_equal(budget.copies, WAITING);
+    assert_true(has_snapshot(b, 1) && !has_snapshot(b, 2) && !has_snapshot(b, 3));
+}
+
+static void know_all(struct broker *b)
+{
+    for (int64_t pid = 1; pid <= 4; pid++)
+        assert_int_equal(send_as(b, 0, pid, 5), KERR_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    t_verify_all(b, false);
+}
+
+static void a_roll_without_its_snapshot_forgets_no_producer(struct broker *b)
+{
+    boot(b);
+    t_run(b, roll);
+    t_crash(b, true);
+    boot(b);
+    t_run(b, know_all);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(a_roll_without_its_snapshot_forgets_no_producer, 5)
 
 // The batch of a new producer at the log's end. `behind`: the leader's high watermark is above it.
 static int replicate(struct broker *b, int topic, int64_t timestamp, bool behind)
 {
-    struct part *p = shard_find(b->s, &b->topics[topic].id, 0);
-    struct follower_position at;
     uint32_t n;
-    int rc = follower_position(p, &at);
-    assert_int_equal(rc, 0);
-    const struct t_spec s = {.records = 1, .value = 8, .timestamp = timestamp, .pid = at.offset + 1};
+    const struct t_spec s = {
+        .records = 1, .value = 8, .timestamp = timestamp, .pid = t_follower_end(b, topic) + 1};
     uint8_t *batch = t_batch(b, &s, &n);
-    batch_set_base_offset(batch, at.offset);
-    batch_set_leader_epoch(batch, 5);
-    follower_append(p, batch, n, at.offset + behind, 0);
-    while ((rc = follower_position(p, &at)) == -EBUSY)
-        fiber_sleep(T_SECOND / 1000);
-    free(batch);
-    return rc;
+    return t_replicate(b, topic, batch, n, 5, behind);
 }
 
 static void follow(struct broker *b)
 {
-    static struct replica_owner owner = {
-        .wants_role = ignore, .closing = ignore, .idle = ignore, .proposes = ignore_proposal};
-    (void)replica_own(b->r, &owner);
+    t_own_replicas(b);
     open_topic(b, 0, "flooded");
     open_topic(b, 1, "__consumer_offsets");
     for (int topic = 0; topic < 2; topic++)
@@ -139,6 +198,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T_SIM_ENTRY(refuses_until_entries_are_idle),
         T_SIM_ENTRY(a_refused_batch_is_not_overtaken),
+        T_SIM_ENTRY(a_new_producers_marker_waits),
+        T_SIM_ENTRY(a_roll_without_its_snapshot_forgets_no_producer),
         T_SIM_ENTRY(a_follower_waits_and_forgets_nothing_young),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
