@@ -296,6 +296,8 @@ static void report_limits(struct report rep)
     struct limit_gauge gauges[LIMIT_GAUGES_MAX];
     for (uint32_t i = 0, count = limit_gauges_read(n->cfg.metrics, n->cfg.metrics_n, gauges); i < count; i++)
         report_limit(rep, "", &gauges[i]);
+    const struct limit_gauge schemas = limit_gauge_of_schemas();
+    report_limit(rep, "", &schemas);
     report_limits_of_controllers(rep);
 }
 

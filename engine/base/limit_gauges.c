@@ -1,6 +1,9 @@
 // See limit_gauges.h.
 #include "engine/base/limit_gauges.h"
 
+#include "engine/base/log.h"
+#include "engine/base/time_units.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -17,8 +20,9 @@ static const struct advice ADVICE[] = {
      "or "
      "raise the node's memory limit or sluice.metadata.max.bytes"},
     {"segments", false,
-     "At the limit, the partitions with the most segments fill them to 1 GiB: raise their segment.ms and "
-     "segment.bytes, lower their retention, or raise sluice.segments.max"},
+     "At the limit, the partitions with the most segments fill them to 1 GiB, and those with the most leader "
+     "epochs refuse reassignments and requested elections: raise their segment.ms and segment.bytes, lower "
+     "their retention, or raise sluice.segments.max"},
     {"aborted_transactions", true,
      "At the limit, the partitions with the most refuse new transactions: delete their old records, or raise "
      "sluice.aborted.transactions.max"},
@@ -42,6 +46,9 @@ static const struct advice ADVICE[] = {
      "New share sessions are refused at the limit: delete unused share groups, or raise the memory limit"},
     {"share_session_partitions", true,
      "New share sessions are refused at the limit: stop unused consumers, or raise the memory limit"},
+    {LIMIT_SCHEMAS, true,
+     "New schemas are refused at the limit: delete unused ones permanently, or raise "
+     "sluice.registry.memory.bytes on all of the registry's nodes"},
     {NULL, false, "See Limits in SIZING.md"},
 };
 
@@ -103,4 +110,30 @@ void limit_gauge_print(const struct limit_gauge *g, char out[LIMIT_TEXT_MAX])
     (void)snprintf(out, LIMIT_TEXT_MAX, "%s is at %.0f %% of its limit (%" PRIu64 " of %" PRIu64 "). %s",
                    g->name, 100.0 * (double)g->used / (double)g->max, g->used, g->max,
                    advice_for(g->name)->text);
+}
+
+void limit_gauge_warn(const struct limit_gauge *g, const char *module, struct limit_warning *said,
+                      uint64_t now)
+{
+    char text[LIMIT_TEXT_MAX];
+    if (g->level < said->level && now >= said->quiet_until)
+        said->level = g->level;
+    if (g->level <= said->level)
+        return;
+    *said = (struct limit_warning){.level = g->level, .quiet_until = now + 10 * MINUTE};
+    limit_gauge_print(g, text);
+    sl_log(SL_WARN, module, "a limit is %s: %s", g->level == LIMIT_NEAR ? "near" : "reached", text);
+}
+
+static _Atomic uint64_t schemas_used, schemas_max;
+
+void limit_gauge_set_schemas(const struct limit_gauge *g)
+{
+    schemas_used = g->used;
+    schemas_max = g->max;
+}
+
+struct limit_gauge limit_gauge_of_schemas(void)
+{
+    return limit_gauge_make(LIMIT_SCHEMAS, schemas_used, schemas_max);
 }

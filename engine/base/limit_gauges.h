@@ -20,6 +20,12 @@ struct limit_gauge {
     bool refuses; // at the limit, requests fail until an operator acts
 };
 
+// What was logged of one limit. Zeroed is nothing.
+struct limit_warning {
+    enum limit_level level; // the highest that was logged
+    uint64_t quiet_until;   // monotonic ns: until then that level is not logged again
+};
+
 // Reads the limits from the metrics of `reactors` reactors, always in the same order. Returns how many there are.
 uint32_t limit_gauges_read(const struct metrics *each, uint32_t reactors,
                            struct limit_gauge out[LIMIT_GAUGES_MAX]);
@@ -27,5 +33,14 @@ uint32_t limit_gauges_read(const struct metrics *each, uint32_t reactors,
 struct limit_gauge limit_gauge_make(const char *name, uint64_t used, uint64_t max);
 // Says how much is used, what happens at the limit, and what cures it. Requires a `max`.
 void limit_gauge_print(const struct limit_gauge *g, char out[LIMIT_TEXT_MAX]);
+// Logs a warning of `module` when the level has risen: once for a limit that stays near, and every ten minutes at most for one that comes
+// and goes. `now`: monotonic ns. One thread for each `said`.
+void limit_gauge_warn(const struct limit_gauge *g, const char *module, struct limit_warning *said,
+                      uint64_t now);
+
+// The schema registry inside a broker has metrics of its own, so it leaves its figures here for that process's `sluice doctor`.
+void limit_gauge_set_schemas(const struct limit_gauge *g);
+struct limit_gauge limit_gauge_of_schemas(void);
+#define LIMIT_SCHEMAS "schemas_bytes"
 
 #endif

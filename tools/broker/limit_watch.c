@@ -5,8 +5,6 @@
 #include "engine/config/memory_plan.h"
 #include "engine/meta/capacity.h"
 
-static const uint64_t QUIET_NS = UINT64_C(600) * 1000 * 1000 * 1000;
-
 static void configure(struct log_limits *logs, const struct config *cfg)
 {
     const struct memory_plan plan = memory_plan_of(cfg);
@@ -27,19 +25,6 @@ static void count_metadata(struct limit_watch *w, const struct meta_image *img, 
     arena_free(&a);
 }
 
-// A limit that stays near is logged once, and one that comes and goes every ten minutes at most.
-static void warn(struct limit_warning *said, const struct limit_gauge *g, uint64_t now)
-{
-    char text[LIMIT_TEXT_MAX];
-    if (g->level < said->level && now >= said->quiet_until)
-        said->level = g->level;
-    if (g->level <= said->level)
-        return;
-    *said = (struct limit_warning){.level = g->level, .quiet_until = now + QUIET_NS};
-    limit_gauge_print(g, text);
-    sl_log(SL_WARN, "broker", "a limit is %s: %s", g->level == LIMIT_NEAR ? "near" : "reached", text);
-}
-
 void limit_watch_sample(struct broker *b, struct reactor *r)
 {
     struct limit_watch *w = &b->limit_watch;
@@ -57,5 +42,5 @@ void limit_watch_sample(struct broker *b, struct reactor *r)
     metric_set(m, METRIC_USED_ABORTED, w->logs.aborted.used);
     metric_set(m, METRIC_MAX_ABORTED, w->logs.aborted.max);
     for (uint32_t i = 0, n = limit_gauges_read(b->metrics, b->reactors, gauges); i < n; i++)
-        warn(&w->warnings[i], &gauges[i], reactor_now(r));
+        limit_gauge_warn(&gauges[i], "broker", &w->warnings[i], reactor_now(r));
 }

@@ -13,10 +13,7 @@ struct reactor;
 struct limit_watch {
     struct log_limits logs;
     uint64_t counted_version; // of the image that the gauge of metadata shows
-    struct limit_warning {
-        enum limit_level level; // the highest that was logged
-        uint64_t quiet_until;   // monotonic ns: until then that level is not logged again
-    } warnings[LIMIT_GAUGES_MAX];
+    struct limit_warning warnings[LIMIT_GAUGES_MAX];
 };
 
 // Once a second, always for the same reactor: on its thread, or before that runs.

@@ -143,9 +143,19 @@ static void serve(void *arg, struct httpd_request *q)
 }
 
 // ---- starting and stopping -------------------------------------------------------------------------------------------
+static void watch_limit(struct registry_server *s)
+{
+    const struct limit_gauge g = limit_gauge_make(LIMIT_SCHEMAS, registry_store(s->registry)->bytes,
+                                                  registry_memory_for_new(s->store_max));
+    limit_gauge_warn(&g, "registry", &s->warning, reactor_now(s->r));
+    if (s->cfg.report)
+        s->cfg.report(&g);
+}
+
 static void tick(struct timer *t)
 {
     struct registry_server *s = SL_CONTAINER_OF(t, struct registry_server, tick);
+    watch_limit(s);
     checker_tick(s->checker);
     checker_tick(s->formatter);
     registry_logins_expire(&s->logins, reactor_now(s->r));

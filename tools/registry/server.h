@@ -9,6 +9,7 @@
 #include "engine/httpd/server.h"
 #include "engine/registry/registry.h"
 
+struct limit_gauge;
 struct registry_server;
 
 // All that it points to outlives the server.
@@ -28,6 +29,7 @@ struct registry_server_config {
     bool guarded;          // the cluster authenticates or authorizes its clients: `auto` is none
     bool no_authorizer;    // it is known to have none; otherwise it is asked
     bool plaintext_passwords;
+    void (*report)(const struct limit_gauge *schemas); // called every second; may be NULL
 };
 
 // Fiber. Takes the port. NULL: `err` says why not.

@@ -6,6 +6,7 @@
 
 #include "engine/auth/acl.h"
 #include "engine/base/json_write.h"
+#include "engine/base/limit_gauges.h"
 #include "engine/base/time_units.h"
 #include "engine/httpd/target.h"
 #include "engine/io/fiber.h"
@@ -47,6 +48,7 @@ struct registry_server {
     struct registry_acls acls;
     bool stopping;
     struct timer tick;
+    struct limit_warning warning;
     // Bytes: the limits of the store, of a body and of each of the next two.
     size_t store_max, body_max, transfer_max;
     size_t working, sending; // for large requests and responses

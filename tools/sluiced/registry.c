@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "engine/base/limit_gauges.h"
 #include "engine/base/log.h"
 #include "engine/config/memory_plan.h"
 #include "net/tls/https.h"
@@ -105,6 +106,7 @@ bool daemon_registry_open(const struct config *cfg)
         .compatibility = cfg_str(cfg, CFG_SLUICE_REGISTRY_COMPATIBILITY),
         .memory = memory_plan_of(cfg).registry,
         .anonymous = cfg_str(cfg, CFG_SLUICE_REGISTRY_ANONYMOUS),
+        .report = limit_gauge_set_schemas,
         .guarded = authorizer || authenticates_clients(cfg),
         .no_authorizer = !authorizer && !*cfg_str(cfg, CFG_SLUICE_REGISTRY_CLIENT_CONFIG),
         .plaintext_passwords = cfg_bool(cfg, CFG_SLUICE_REGISTRY_PLAINTEXT_PASSWORDS)};
