@@ -270,6 +270,8 @@ uint64_t net_limits_max(const struct net_limits *l, const struct config *cfg)
     return (uint64_t)connections_max(l, cfg);
 }
 
+static const uint32_t PROTECTED_LEAST = 256; // connections of the protected listener beyond the limit
+
 static enum net_admit enter(struct net_limits *l, const struct config *cfg, const char *peer,
                             const struct cfg_listener *listener, uint64_t now, bool *counted, uint64_t *until)
 {
@@ -279,7 +281,10 @@ static enum net_admit enter(struct net_limits *l, const struct config *cfg, cons
     if (overrides_set(l, cfg_str(cfg, CFG_MAX_CONNECTIONS_PER_IP_OVERRIDES), AI_NUMERICHOST, err,
                       sizeof(err)))
         sl_log(SL_WARN, "net", "%s", err);
-    if ((!protect && l->total >= connections_max(l, cfg)) || d->n >= door_max(d, cfg, CFG_MAX_CONNECTIONS)) {
+    // Clients may use the listener between brokers too, so even that has an end.
+    int64_t most =
+        protect ? (int64_t)l->total_max + SL_MAX(l->waiting_max, PROTECTED_LEAST) : connections_max(l, cfg);
+    if (l->total >= most || d->n >= door_max(d, cfg, CFG_MAX_CONNECTIONS)) {
         *until = now + ASK_AGAIN;
         return NET_WAIT;
     }

@@ -1,8 +1,10 @@
 #include "net/quota.h"
 
+#include "engine/base/hash.h"
 #include "engine/base/rate.h"
 #include "engine/base/sbuf.h"
 #include "engine/base/time_units.h"
+#include "engine/config/memory_plan.h"
 #include "net/net_private.h"
 
 #include <math.h>
@@ -10,6 +12,9 @@
 #include <string.h>
 
 enum { KINDS = META_QUOTA_REQUEST + 1, BUDGETS_MAX = 20000, IDLE_S = 3600 };
+// Every net service has all budgets. Together they may take one in MEMORY_PART bytes of the process's memory.
+enum { MEMORY_PART = 32, BUDGET_BYTES = 1024, BUDGETS_LEAST = 256 };
+enum { CLIENT_ID_KEPT = 128 }; // bytes of a key; a hash stands for the rest of a client id, which may have 32 KiB
 #define SHARE_NS (100 * MS)
 #define TRIM_NS  (60000 * MS)
 
@@ -25,6 +30,7 @@ struct quota_budget {
 };
 struct quotas {
     struct quota_budget *budgets; // in the order of their making
+    uint32_t most;                // of them
     uint64_t trimmed_at;
     struct timer share;
     bool armed;
@@ -43,6 +49,13 @@ struct told_entry {
 };
 
 // ---- budgets ------------------------------------------------------------------------------------------------------------
+static uint32_t budgets_max(const struct net *n)
+{
+    uint64_t fit =
+        memory_plan_of(n->cfg.cfg).limit / MEMORY_PART / SL_MAX(n->cfg.placement->nets, 1u) / BUDGET_BYTES;
+    return (uint32_t)SL_MIN(SL_MAX(fit, (uint64_t)BUDGETS_LEAST), (uint64_t)BUDGETS_MAX);
+}
+
 static void budget_free(struct quotas *q, struct quota_budget *b)
 {
     HASH_DEL(q->budgets, b);
@@ -69,8 +82,8 @@ struct limit_use quota_entities(struct net *n)
 {
     struct quotas *q = n->quotas;
     if (q && reactor_now(n->r) - q->trimmed_at > TRIM_NS)
-        trim(q, reactor_now(n->r), BUDGETS_MAX);
-    return (struct limit_use){q ? HASH_COUNT(q->budgets) : 0, BUDGETS_MAX};
+        trim(q, reactor_now(n->r), q->most);
+    return (struct limit_use){q ? HASH_COUNT(q->budgets) : 0, q ? q->most : budgets_max(n)};
 }
 
 static struct quota_budget *budget_get(struct quotas *q, const char *key, uint32_t len)
@@ -79,8 +92,8 @@ static struct quota_budget *budget_get(struct quotas *q, const char *key, uint32
     uint64_t now = reactor_now(q->net->r);
     HASH_FIND(hh, q->budgets, key, len, b);
     if (!b) {
-        if (HASH_COUNT(q->budgets) >= BUDGETS_MAX)
-            trim(q, now, BUDGETS_MAX - BUDGETS_MAX / 8); // not a scan for each newcomer
+        if (HASH_COUNT(q->budgets) >= q->most)
+            trim(q, now, q->most - q->most / 8); // not a scan for each newcomer
         b = calloc(1, sizeof(*b) + len);
         if (!b)
             sl_panic("out of memory for a quota");
@@ -176,6 +189,7 @@ static struct quotas *quotas(struct net *n)
         if (!n->quotas)
             sl_panic("out of memory for quotas");
         n->quotas->net = n;
+        n->quotas->most = budgets_max(n);
         timer_init(&n->quotas->share, share_due);
     }
     return n->quotas;
@@ -248,8 +262,13 @@ static void key_make(struct req *r, const struct meta_quota *quota, struct sbuf 
     sbuf_init(key);
     const char *user = user_of(r);
     int rc = quota->has[META_QUOTA_USER] ? sbuf_printf(key, "u%zu:%s", strlen(user), user) : 0;
-    if (!rc && quota->has[META_QUOTA_CLIENT])
-        rc = sbuf_printf(key, "c%s", client_of(r));
+    if (!rc && quota->has[META_QUOTA_CLIENT]) {
+        const char *client = client_of(r);
+        size_t n = strlen(client);
+        rc = sbuf_printf(key, "c%.*s", CLIENT_ID_KEPT, client);
+        if (!rc && n > CLIENT_ID_KEPT)
+            rc = sbuf_printf(key, "%016llx", (unsigned long long)sl_hash64(client, n, 0));
+    }
     if (rc || sbuf_append(key, "", 1))
         sl_panic("out of memory for a quota");
 }

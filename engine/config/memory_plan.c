@@ -145,7 +145,8 @@ static void plan_limits(struct memory_plan *p)
 {
     static const uint64_t SEGMENT = KIB, ABORTED = 32;
     static const uint64_t METADATA_MOST = 4 * GIB; /* its snapshot stays below the quorum's limit of 1 GiB */
-    p->metadata_max = SL_MIN(SL_MAX(less(p->limit, PROGRAM + p->reactor_own) / 5 * 2, MIB), METADATA_MOST);
+    uint64_t left = less(p->limit, PROGRAM + p->reactor_own + p->registry);
+    p->metadata_max = SL_MIN(SL_MAX(left / 5 * 2, MIB), METADATA_MOST);
     p->segments_max = p->limit / 16 / SEGMENT;
     p->aborted_max = p->limit / 32 / ABORTED;
 }
@@ -172,8 +173,8 @@ struct memory_plan memory_plan_make(const struct machine *m, const struct config
     uint64_t rest = plan_fixed(&p, cfg, reactors);
     while (p.reactors > 1 && pool_of_roles(&p, cfg) > rest / 2)
         rest = plan_fixed(&p, cfg, p.reactors - 1);
-    plan_limits(&p);
     p.registry = plan_registry(cfg, rest);
+    plan_limits(&p);
     rest = less(rest, p.registry);
     uint64_t records = plan_records(&p, cfg, rest / 2);
     uint64_t map = bytes_of(cfg, CFG_LOG_CLEANER_DEDUPE_BUFFER_SIZE);

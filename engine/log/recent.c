@@ -100,7 +100,9 @@ uint64_t log_env_shed(struct log_env *env)
     buf_pool_get_stats(env->tail_pool, &pool);
     // The newest go too if they are scattered over slabs that are mostly empty.
     uint64_t occupied = (pool.slabs - pool.slabs_free) * BUF_POOL_SLAB;
-    bool scattered = occupied > 2 * (SL_MAX(pool.in_use, env->recent_bytes) + BUF_POOL_SLAB);
+    // Not by what is in use: the small extents of many logs take far more than their records, and are retained late.
+    uint64_t stay = env->recent_bytes ? env->recent_bytes + env->dirty_bytes : pool.in_use;
+    bool scattered = occupied > 2 * (stay + BUF_POOL_SLAB);
     uint64_t freed = scattered ? log_env_reclaim(env, 1) : retained_evict(env);
     report(env);
     return freed;

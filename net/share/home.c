@@ -11,8 +11,9 @@
 #include <ctype.h>
 #include <strings.h>
 
-// Share partitions may take one in MEMORY_PART bytes of the process's memory, PART_BYTES each with its links.
-enum { MEMORY_PART = 32, PART_BYTES = 2048, PARTS_LEAST = 50000, LINKS_A_PART = 4 };
+// Share partitions may take one in MEMORY_PART bytes of the process's memory, PART_BYTES each with its links. A group has all of its
+// partitions in one home, so a home may have up to twice its share to reach PARTS_WANTED.
+enum { MEMORY_PART = 32, PART_BYTES = 2048, PARTS_WANTED = 50000, LINKS_A_PART = 4 };
 
 bool share_served(const struct net *n)
 {
@@ -29,8 +30,8 @@ struct share_home *share_home(struct net *n)
         fiber_mutex_init(&n->share->decompressing);
         uint64_t parts =
             memory_plan_of(n->cfg.cfg).limit / MEMORY_PART / SL_MAX(n->cfg.placement->nets, 1u) / PART_BYTES;
-        n->share->parts_max =
-            (uint32_t)SL_MIN(SL_MAX(parts, (uint64_t)PARTS_LEAST), (uint64_t)UINT32_MAX / LINKS_A_PART);
+        parts = SL_MAX(parts, SL_MIN(2 * parts, (uint64_t)PARTS_WANTED));
+        n->share->parts_max = (uint32_t)SL_MIN(parts, (uint64_t)UINT32_MAX / LINKS_A_PART);
         n->share->links_max = n->share->parts_max * LINKS_A_PART;
     }
     return n->share;
@@ -93,6 +94,7 @@ struct share_group *share_group_get(struct net *n, struct kp_str id)
     list_init(&g->letter_parts);
     memcpy(g->id, id.p, (size_t)id.n);
     HASH_ADD_KEYPTR(hh, h->groups, g->id, (unsigned)id.n, g);
+    h->parts_n += (uint32_t)id.n / PART_BYTES; // an id may have 32 KiB
     return g;
 }
 
@@ -100,6 +102,7 @@ void share_group_collect(struct share_group *g)
 {
     if (g->sessions || g->parts)
         return;
+    g->net->share->parts_n -= g->hh.keylen / PART_BYTES;
     HASH_DEL(g->net->share->groups, g);
     free(g);
 }

@@ -67,7 +67,8 @@ static bool update_links(struct share_session *s, const struct share_job *j)
 static struct share_session *session_new(struct share_group *g, const struct share_job *j)
 {
     struct share_home *h = g->net->share;
-    if (h->sessions_n >= cfg_int(net_config(g->net), CFG_GROUP_SHARE_MAX_SHARE_SESSIONS))
+    if (h->sessions_n >= cfg_int(net_config(g->net), CFG_GROUP_SHARE_MAX_SHARE_SESSIONS) ||
+        (h->parts_n > h->parts_max && !g->sessions && !g->parts))
         return NULL;
     struct share_session *s = must_calloc(1, sizeof(*s));
     *s = (struct share_session){.group = g, .holder = ++h->serial, .from = j->from, .conn = j->conn};

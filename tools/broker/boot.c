@@ -96,10 +96,18 @@ static void cleaner_now(void *arg, struct reactor *r, struct shard_config *sc)
     cleaner_settings(b, img ? img->config : b->cfg, sc);
 }
 
+// The most that each of the two caches keeps when memory is short. What they give back makes room for what clients can make grow
+// beyond the plan.
+static uint64_t kept_most(const struct memory_plan *plan)
+{
+    return SL_MAX(plan->limit / 32, UINT64_C(8) << 20);
+}
+
 // Returns the read cache that each of `n` shards has for itself. About half, or more of a large one, is left for them to borrow.
 static uint64_t divide_read_cache(struct broker *b, const struct memory_plan *plan, uint32_t n)
 {
     uint64_t reserves = SL_MIN(n > 1 ? plan->read_cache / 2 : plan->read_cache, plan->pool / 4);
+    reserves = SL_MIN(reserves, kept_most(plan));
     uint64_t reserve = SL_MAX(SL_ALIGN_DOWN(reserves / n, BUF_POOL_SLAB), BUF_POOL_SLAB);
     b->read_lender.limit = plan->read_cache - SL_MIN(n * reserve, plan->read_cache);
     return reserve;
@@ -108,7 +116,7 @@ static uint64_t divide_read_cache(struct broker *b, const struct memory_plan *pl
 // Of all shards' recent records, those that stay when memory is short.
 static uint64_t newest_bytes(const struct memory_plan *plan)
 {
-    return SL_MIN(plan->pool / 2, UINT64_C(128) << 20);
+    return SL_MIN(SL_MIN(plan->pool / 2, kept_most(plan)), UINT64_C(128) << 20);
 }
 
 // Returns the memory for recent records that each of `n` shards has for itself. That covers all that appends need, so none waits
