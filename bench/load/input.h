@@ -1,4 +1,4 @@
-// These functions read the files that users give to the generator: payloads and results. They block.
+// These functions read the files that users give to the generator: workloads, payloads and results. They block.
 #ifndef SLUICE_BENCH_LOAD_INPUT_H
 #define SLUICE_BENCH_LOAD_INPUT_H
 

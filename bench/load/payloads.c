@@ -16,7 +16,9 @@ static int add(struct payloads *p, size_t at, size_t len, const char *path, char
     if (len > PAYLOAD_MAX)
         return sl_fail(err, cap, -EFBIG, "%s: payload %u has %zu bytes, and the limit is %d MiB", path,
                        p->n + 1, len, PAYLOAD_MAX >> 20);
-    MUST_ROOM(p->v, p->n, p->cap);
+    if (!VEC_ROOM(p->v, p->n, p->cap))
+        return sl_fail(err, cap, -ENOMEM,
+                       "%s: there is no memory for more than %u payloads: use a smaller file", path, p->n);
     p->v[p->n++] = (struct payload){(uint32_t)at, (uint32_t)len};
     p->bytes += (uint32_t)len;
     p->crc = crc32c(p->crc ^ (uint32_t)len, sbuf_cstr(&p->text) + at, len);

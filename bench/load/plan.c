@@ -9,6 +9,7 @@
 
 #include "bench/load/about.h"
 #include "bench/load/bounds.h"
+#include "bench/load/input.h"
 #include "engine/base/text.h"
 
 enum kind { TEXT, COUNT, SIZE, REAL, FLAG, CHOICE };
@@ -402,41 +403,53 @@ static int load_line(struct plan *p, char *line, char *err, size_t cap)
     line = trim(line);
     if (!*line || *line == '#')
         return 0;
-    if (!strncmp(line, "mode", 4) && strchr(" =", line[4]) && strchr(line, '='))
+    if (!strncmp(line, "mode", 4) && strchr(" \t=", line[4]) && strchr(line, '='))
         return plan_set_mode(p, trim(strchr(line, '=') + 1), err, cap);
     return plan_set_pair(p, line, err, cap);
 }
 
-static FILE *workload_open(const char *path)
+static int workload_read(const char *path, struct sbuf *text, char *err, size_t cap)
 {
     struct stat st;
-    bool found = stat(path, &st) == 0, directory = found && S_ISDIR(st.st_mode);
-    for (const struct plan_workload *w = plan_workloads; w->name && (!found || directory); w++)
+    char why[1024];
+    bool is_file = stat(path, &st) == 0 && !S_ISDIR(st.st_mode);
+    for (const struct plan_workload *w = plan_workloads; w->name && !is_file; w++)
         if (!strcmp(w->name, path))
-            return fmemopen((void *)(uintptr_t)w->text, strlen(w->text), "r");
-    errno = EISDIR;
-    return directory ? NULL : fopen(path, "r");
+            return sbuf_puts(text, w->text);
+    int rc = input_read(path, text, why, sizeof(why));
+    if (rc)
+        return sl_fail(err, cap, rc, "%s; --list-workloads lists the built-in workloads", why);
+    return input_decode(text)
+               ? 0
+               : sl_fail(err, cap, -EINVAL, "%s: is neither a text file nor a recording", path);
 }
 
 int plan_load(struct plan *p, const char *path, char *err, size_t cap)
 {
-    char line[4096], why[1024];
-    FILE *f = workload_open(path);
-    int rc = 0, number = 0;
-    if (!f) {
-        rc = -errno;
-        snprintf(err, cap, "%s: %s; --list-workloads lists the built-in workloads", path, strerror(-rc));
-        return rc;
-    }
-    p->from_workload = true;
-    while (rc == 0 && fgets(line, sizeof(line), f)) {
+    char why[1024];
+    struct sbuf text = {0};
+    int rc = workload_read(path, &text, err, cap), number = 0;
+    p->from_workload |= !rc;
+    for (char *rest = text.data, *line; !rc && (line = strsep(&rest, "\n"));) {
         number++;
         rc = load_line(p, line, why, sizeof(why));
+        if (rc)
+            snprintf(err, cap, "%s:%d: %s", path, number, why);
     }
-    if (rc)
-        snprintf(err, cap, "%s:%d: %s", path, number, why);
-    fclose(f);
+    sbuf_free(&text);
     return rc;
+}
+
+bool plan_is_argument(const char *word)
+{
+    size_t n = strcspn(word, "=");
+    for (size_t i = 0; i < SL_ARRAY_LEN(MODES); i++)
+        if (!strcmp(MODES[i].name, word))
+            return true;
+    for (size_t i = 0; i < SL_ARRAY_LEN(KEYS) && word[n]; i++)
+        if (strlen(KEYS[i].name) == n && !strncmp(KEYS[i].name, word, n))
+            return true;
+    return false;
 }
 
 bool plan_writes(const struct plan *p)

@@ -75,6 +75,9 @@ void plan_default(struct plan *p, const char *key, const char *value);
 // `key=value`, blanks around both allowed. As plan_set.
 int plan_set_pair(struct plan *p, const char *pair, char *err, size_t cap);
 
+// Whether a word is a mode, or begins with a key and =.
+bool plan_is_argument(const char *word);
+
 // A workload file, or else the built-in workload of that name. 0, -EINVAL, or -errno; `err` names file and line.
 int plan_load(struct plan *p, const char *path, char *err, size_t cap);
 

@@ -171,9 +171,13 @@ static void draw_dot(struct canvas *c, const struct plot_point *p)
 {
     double x = pixel(&c->x, p->x), y = pixel(&c->y, p->y);
     bool *dotted = &c->dotted[p->side][(int)x / DOT][(int)y / DOT];
-    if (!*dotted || p->hollow)
-        sbuf_printf(c->out, "<circle cx=\"%.1f\" cy=\"%.1f\" r=\"%d\"%s/>", x, y, DOT,
-                    p->hollow ? " class=\"hollow\"" : "");
+    const char *class = p->hollow ? "mark hollow" : "mark";
+    if (*dotted && !p->hollow)
+        return;
+    if (p->side)
+        sbuf_printf(c->out, "<path class=\"%s\" d=\"M%.1f %.1fl4 7h-8z\"/>", class, x, y - 4.5);
+    else
+        sbuf_printf(c->out, "<circle class=\"%s\" cx=\"%.1f\" cy=\"%.1f\" r=\"%d\"/>", class, x, y, DOT);
     *dotted = true;
 }
 
@@ -192,6 +196,25 @@ static void draw_values(struct canvas *c, const struct plot *p)
             draw_dot(c, &line[i]);
         sbuf_puts(c->out, "</g>\n");
     }
+}
+
+// Each side's letter stands beside its rightmost point. Two that would overlap move apart.
+static void draw_letters(const struct canvas *c, const struct plot *p)
+{
+    enum { LINE = 13 };
+    double x[2] = {0}, y[2] = {0};
+    for (const struct plot_point *at = p->points; at < p->points + p->points_n; at++) {
+        if (pixel(&c->x, at->x) < x[at->side])
+            continue;
+        x[at->side] = pixel(&c->x, at->x);
+        y[at->side] = pixel(&c->y, at->y);
+    }
+    double shift =
+        fabs(x[0] - x[1]) < LINE ? copysign(fmax(LINE - fabs(y[1] - y[0]), 0) / 2, y[1] - y[0]) : 0;
+    for (int side = 0; side < 2; side++)
+        if (x[side] > 0)
+            sbuf_printf(c->out, "<text class=\"letter %c\" x=\"%.1f\" y=\"%.1f\">%c</text>", 'a' + side,
+                        x[side] + 12, y[side] + 4 + (side ? shift : -shift), 'A' + side);
 }
 
 // Of events that are too close for a number each, the first has one.
@@ -239,6 +262,8 @@ void plot_finish(struct plot *p, struct sbuf *out)
             LEFT, pixel(&c.y, p->bound), RIGHT, LEFT + 5, pixel(&c.y, p->bound) - 4, p->bound);
     draw_events(&c, p);
     draw_values(&c, p);
+    if (p->lettered)
+        draw_letters(&c, p);
     sbuf_puts(out, "</svg>\n");
     free(p->points);
 }

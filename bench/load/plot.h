@@ -1,4 +1,5 @@
-// Draws the values of one or two sides as inline SVG, with axes that fit them. The page's style sheet has the colors. One thread; no I/O.
+// Draws the values of one or two sides as inline SVG, with axes that fit them. The page's style sheet has the colors and dashes.
+// So that color is not needed, side A has circles, B has triangles, and each can have its letter. One thread; no I/O.
 #ifndef SLUICE_BENCH_LOAD_PLOT_H
 #define SLUICE_BENCH_LOAD_PLOT_H
 
@@ -29,7 +30,8 @@ struct plot {
     const char *title, *x_title;
     enum plot_scale x_scale, y_scale;
     enum { PLOT_LINES, PLOT_DOTS, PLOT_BOTH } marks;
-    double bound;                    // a horizontal line, or 0
+    double bound; // a horizontal line, or 0
+    bool lettered;
     const struct plot_event *events; // by x
     uint32_t events_n;
     struct plot_point *points;

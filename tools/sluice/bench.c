@@ -2,6 +2,7 @@
 #include <argp.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "bench/load/about.h"
 #include "bench/load/compare/compare.h"
@@ -14,25 +15,25 @@
 #include "engine/base/must.h"
 #include "tools/cli/profile.h"
 #include "tools/cli/when.h"
+#include "tools/sluice/bench_files.h"
 #include "tools/sluice/bench_record.h"
 #include "tools/sluice/command.h"
-
-enum { FILES_MAX = 16 };
 
 enum action { RUN, COMPARE, SUITE, MERGE, RECORD, SHOW };
 
 struct options {
     enum action action;
     struct plan *plan;
-    char *profile, *files[FILES_MAX]; // of -X
-    uint32_t files_n;
+    const char *profile;
+    const char **settings, **workloads; // of -X and -w
+    uint32_t settings_n, workloads_n;
     const char *json, *clusters[2];
     uint32_t clusters_n;
     const char **words; // record's patterns, or the files of show and merge
     uint32_t words_n;
     const char *recording; // of -w
     struct schedule *schedule;
-    const char **scripts; // of --at and --between
+    const char **scripts; // of --at and --between, and properties of -X: reports show only their first word
     uint32_t scripts_n;
     bool quiet, estimate, compare_options, load_options;
     struct bench_record_options record;
@@ -41,7 +42,7 @@ struct options {
 };
 
 enum { OPT_KEYS = 0x100, OPT_LIST, OPT_ROUNDS, OPT_WARM, OPT_HTML, OPT_A_CONFIG, OPT_B_CONFIG };
-enum { OPT_LABEL = 0x180, OPT_A_LABEL, OPT_B_LABEL, OPT_BETWEEN, OPT_ESTIMATE, OPT_AT };
+enum { OPT_LABEL = 0x180, OPT_A_LABEL, OPT_B_LABEL, OPT_BETWEEN, OPT_ESTIMATE, OPT_AT, OPT_TIMEOUT };
 enum { OPT_SAME_CLUSTER = 0x200, OPT_KEEP_TOPICS, OPT_FOR, OPT_FROM, OPT_RATE, OPT_NAMES, OPT_REQUIRE };
 
 static const struct argp_option OPTIONS[] = {
@@ -49,9 +50,16 @@ static const struct argp_option OPTIONS[] = {
      "Bootstrap servers, as brokers= (default: those of -X, then SLUICE_BROKERS, the current profile, "
      "localhost:9092)",
      0},
+    {"bootstrap-server", 0, NULL, OPTION_ALIAS, NULL, 0},
+    {"broker-list", 0, NULL, OPTION_ALIAS | OPTION_HIDDEN, NULL, 0},
     {"profile", 'P', "NAME", 0, "Use this profile from the configuration file", 0},
-    {"command-config", 'X', "FILE", 0,
-     "Client properties file: bootstrap.servers, security.protocol, ssl.*, sasl.*", 0},
+    {"command-config", 'X', "FILE|KEY=VALUE", 0,
+     "Java or librdkafka client properties, as a file or one by one (repeatable): bootstrap.servers, "
+     "security.protocol, ssl.*, sasl.*",
+     0},
+    {"consumer.config", 0, NULL, OPTION_ALIAS | OPTION_HIDDEN, NULL, 0},
+    {"producer.config", 0, NULL, OPTION_ALIAS | OPTION_HIDDEN, NULL, 0},
+    {"timeout", OPT_TIMEOUT, "TIME", 0, "Request timeout, as timeout.ms= (default: 30s)", 0},
     {"workload", 'w', "NAME|FILE", 0,
      "Read keys from a built-in workload or a file; later arguments win. Or replay a recording", 0},
     {"same-cluster", OPT_SAME_CLUSTER, NULL, 0, "Allow a replay on the cluster that was recorded", 0},
@@ -179,12 +187,34 @@ static int take_compare_option(struct options *o, int key, const char *text)
 static int take_workload(struct options *o, const char *name)
 {
     o->load_options = true;
+    o->workloads[o->workloads_n++] = name;
     if (!recording_is_meant(name))
         return plan_load(o->plan, name, o->err, sizeof(o->err));
     if (o->recording)
         return snprintf(o->err, sizeof(o->err), "-w %.200s: only one recording can be replayed", name);
     o->recording = name;
     return 0;
+}
+
+static int take_connection_option(struct options *o, int key, const char *arg)
+{
+    char number[24];
+    int64_t ms;
+    if (key == 'b')
+        return plan_set(o->plan, "brokers", arg, o->err, sizeof(o->err));
+    if (key == 'P')
+        o->profile = arg;
+    if (key == 'X')
+        o->settings[o->settings_n++] = arg;
+    if (key == 'X' && arg[strcspn(arg, "/=")] == '=')
+        o->scripts[o->scripts_n++] = arg;
+    if (key != OPT_TIMEOUT)
+        return 0;
+    if (!when_duration(arg, &ms))
+        return snprintf(o->err, sizeof(o->err),
+                        "--timeout %.100s: must be a duration such as 500ms, 30s or 2m", arg);
+    snprintf(number, sizeof(number), "%lld", (long long)ms);
+    return plan_set(o->plan, "timeout.ms", number, o->err, sizeof(o->err));
 }
 
 static error_t parse_record_option(struct bench_record_options *o, int key, const char *arg)
@@ -205,18 +235,13 @@ static error_t parse(int key, char *arg, struct argp_state *state)
     int rc = 0;
     switch (key) {
     case 'b':
-        rc = plan_set(o->plan, "brokers", arg, o->err, sizeof(o->err));
+    case 'P':
+    case 'X':
+    case OPT_TIMEOUT:
+        rc = take_connection_option(o, key, arg);
         break;
     case OPT_REQUIRE:
         rc = plan_set(o->plan, "require", arg, o->err, sizeof(o->err));
-        break;
-    case 'P':
-        o->profile = arg;
-        break;
-    case 'X':
-        if (o->files_n == FILES_MAX)
-            argp_failure(state, CLI_WRONG, 0, "-X: at most %d files", FILES_MAX);
-        o->files[o->files_n++] = arg;
         break;
     case 'w':
         rc = take_workload(o, arg);
@@ -269,38 +294,58 @@ static error_t parse(int key, char *arg, struct argp_state *state)
     return 0;
 }
 
-// Adds all files of -X, in order. False after a message.
-static bool finish_security(struct options *o, struct link_security *security)
+// Sets c->brokers and a finished c->security, by the code of every other command. `address` may be NULL, and goes last, as the value
+// of `address_option`. False after a message.
+static bool connect_by(struct options *o, struct cli *c, const char *profile, const char *address_option,
+                       const char *address)
 {
-    int rc = 0;
-    for (uint32_t i = 0; i < o->files_n && !rc; i++)
-        rc = link_security_load(security, o->files[i], o->err, sizeof(o->err));
-    if (!rc)
-        rc = link_security_finish(security, o->err, sizeof(o->err));
+    static const struct cli_command BENCH = {.name = "bench"};
+    const char **words = must_array(&c->arena, 2 * (size_t)o->settings_n + 4, sizeof(*words));
+    int n = 0;
+    for (uint32_t i = 0; i < o->settings_n + 2; i++) {
+        const char *value = i < o->settings_n ? o->settings[i] : i == o->settings_n ? profile : address;
+        words[n] = i < o->settings_n ? "--command-config" : i == o->settings_n ? "--profile" : address_option;
+        words[n + 1] = value;
+        n += value ? 2 : 0;
+    }
+    c->command = &BENCH;
+    c->args->common = cli_common;
+    c->args->given_n = 0;
+    if (!args_read(c->args, n, (char **)words)) {
+        load_say("%s", c->args->err);
+        return false;
+    }
+    if (!profile_brokers(c))
+        return false;
+    int rc = link_security_finish(c->security, o->err, sizeof(o->err));
     if (rc)
         load_say("%s", o->err);
     return !rc;
 }
 
-// Sets c->brokers and c->security as for every other command. False after a message.
 static bool find_cluster(struct options *o, struct cli *c)
 {
-    char *values[] = {plan_given(o->plan, "brokers") ? o->plan->brokers : NULL, o->profile,
-                      o->files_n ? o->files[o->files_n - 1] : NULL};
-    char *names[] = {"--brokers", "--profile", "--command-config"}, *words[2 * SL_ARRAY_LEN(names)];
-    int n = 0;
-    for (size_t i = 0; i < SL_ARRAY_LEN(names); i++) {
-        if (values[i]) {
-            words[n++] = names[i];
-            words[n++] = values[i];
-        }
-    }
-    c->args->common = cli_common;
-    if (!args_read(c->args, n, words)) {
-        load_say("%s", c->args->err);
+    return connect_by(o, c, o->profile, "--brokers",
+                      plan_given(o->plan, "brokers") ? o->plan->brokers : NULL);
+}
+
+// A cluster of a comparison. As a property, its address wins over those of -X, and does not bring in the current profile.
+static bool find_side(struct options *o, struct cli *c, uint32_t side)
+{
+    const char *name = o->clusters[side];
+    struct link_security *unused = link_security_new();
+    const char *brokers = cli_brokers_of(c, name, unused);
+    link_security_free(unused);
+    if (!brokers)
         return false;
-    }
-    return profile_brokers(c) && finish_security(o, c->security);
+    size_t cap = strlen(brokers) + sizeof("bootstrap.servers=");
+    char *property = must_array(&c->arena, cap, 1);
+    snprintf(property, cap, "bootstrap.servers=%s", brokers);
+    bool ok = connect_by(o, c, brokers == name ? NULL : name, "--command-config", property);
+    o->compare.brokers[side] = c->brokers;
+    o->compare.security[side] = c->security;
+    c->security = NULL;
+    return ok;
 }
 
 static int print_result(const struct conduct *c, void *arg)
@@ -364,11 +409,8 @@ static int run_compare(struct options *o, struct cli *c)
                  o->action == SUITE ? "suite takes either -b or -P, or one or two" : "compare takes two");
         return CLI_WRONG;
     }
-    for (uint32_t side = 0; side < o->clusters_n && ok; side++) {
-        config->security[side] = link_security_new();
-        config->brokers[side] = cli_brokers_of(c, o->clusters[side], config->security[side]);
-        ok = config->brokers[side] && finish_security(o, config->security[side]);
-    }
+    for (uint32_t side = 0; side < o->clusters_n && ok; side++)
+        ok = find_side(o, c, side);
     int status = ok ? run_session(o) : CLI_WRONG;
     for (int side = 0; side < 2; side++)
         link_security_free(config->security[side]);
@@ -462,9 +504,32 @@ static const char *misplaced(const struct options *o)
                                                 : NULL;
 }
 
+// False after a message.
+static bool check_outputs(const struct options *o)
+{
+    const char *options[] = {"--json", "--html", "-o"}, *paths[] = {o->json, o->compare.html, o->record.path};
+    bool ok = true;
+    for (size_t i = 0; i < SL_ARRAY_LEN(paths) && ok; i++) {
+        ok = bench_file_is_meant(options[i], paths[i]) &&
+             bench_file_spares(options[i], paths[i], o->plan->payload_file);
+        for (size_t k = 0; k < i; k++)
+            ok = ok && bench_file_spares(options[i], paths[i], paths[k]);
+        for (uint32_t k = 0; k < o->settings_n; k++)
+            ok = ok && bench_file_spares(options[i], paths[i], o->settings[k]);
+        for (uint32_t k = 0; k < o->workloads_n; k++)
+            ok = ok &&
+                 (access(o->workloads[k], F_OK) || bench_file_spares(options[i], paths[i], o->workloads[k]));
+        for (uint32_t k = 0; k < o->words_n && o->action != RECORD; k++)
+            ok = ok && bench_file_spares(options[i], paths[i], o->words[k]);
+    }
+    return ok;
+}
+
 static int run_action(struct options *o, struct cli *c)
 {
     o->plan->recorded = o->recording != NULL;
+    if (!check_outputs(o))
+        return CLI_WRONG;
     if (misplaced(o)) {
         load_say("%s", misplaced(o));
         return CLI_WRONG;
@@ -477,6 +542,7 @@ static int run_action(struct options *o, struct cli *c)
         return run_load(o, c);
     o->record.json = o->json;
     o->record.quiet = o->quiet;
+    o->record.timeout_ms = (uint32_t)o->plan->timeout_ms;
     return find_cluster(o, c) ? bench_record(c, &o->record, o->words, o->words_n) : CLI_WRONG;
 }
 
@@ -491,24 +557,22 @@ const struct argp command_bench_argp = {
 int command_bench(int argc, char **argv)
 {
     struct sbuf command = {0};
-    struct options o = {.plan = plan_new(),
-                        .words = must_calloc((size_t)argc, sizeof(char *)),
-                        .schedule = must_calloc(1, sizeof(struct schedule)),
-                        .scripts = must_calloc((size_t)argc + 1, sizeof(char *)),
-                        .compare = {.warm_s = 10}};
+    struct cli c = {.args = must_calloc(1, sizeof(*c.args))};
+    struct options o = {
+        .plan = plan_new(), .schedule = must_calloc(1, sizeof(*o.schedule)), .compare = {.warm_s = 10}};
+    const char ***lists[] = {&o.words, &o.scripts, &o.settings, &o.workloads};
+    arena_init(&c.arena, 0);
+    for (size_t i = 0; i < SL_ARRAY_LEN(lists); i++)
+        *lists[i] = must_array(&c.arena, (size_t)argc + 1, sizeof(char *));
+    argp_err_exit_status = CLI_WRONG;
     argp_parse(&command_bench_argp, argc, argv, ARGP_IN_ORDER, NULL, &o);
     about_command(argc, argv, o.scripts, &command);
     o.compare.command = sbuf_cstr(&command);
-    struct cli c = {.args = calloc(1, sizeof(*c.args))};
-    SL_ASSERT(c.args);
-    arena_init(&c.arena, 0);
     int status = run_action(&o, &c);
     link_security_free(c.security);
     arena_free(&c.arena);
     free(c.args);
     sbuf_free(&command);
-    free(o.words);
-    free(o.scripts);
     free(o.schedule);
     plan_free(o.plan);
     return status;

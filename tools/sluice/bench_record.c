@@ -82,6 +82,7 @@ int bench_record(struct cli *c, const struct bench_record_options *options, cons
                                      .patterns_n = patterns_n,
                                      .path = options->path,
                                      .names = options->names,
+                                     .timeout_ms = options->timeout_ms,
                                      .quiet = options->quiet};
     if (!read_period(options, &config) || !read_rate(c, options->rate ? options->rate : "50MB", &config.rate))
         return CLI_WRONG;

@@ -7,6 +7,7 @@
 // As they were typed; NULL: not given.
 struct bench_record_options {
     const char *path, *length, *from, *rate, *json;
+    uint32_t timeout_ms;
     bool names, quiet;
     bool given; // any that only `record` takes
 };

@@ -6,28 +6,31 @@
 
 #include "engine/base/sort.h"
 
+enum quantity { HIGHEST_RATE, THROUGHPUT, MEDIAN, TAIL, E2E_MEDIAN, E2E_TAIL, CATCHUP, DRAIN, QUANTITIES };
+
 static const struct {
     const char *name;
     bool higher_is_better;
+    enum quantity quantity;
 } METRICS[COMPARE_METRICS] = {
-    [COMPARE_HIGHEST_RATE] = {"highest records/s within the bound", true},
-    [COMPARE_MB_PER_S] = {"produced MB/s", true},
-    [COMPARE_RECORDS_PER_S] = {"produced records/s", true},
-    [COMPARE_OFFSETS_PER_S] = {"committed offsets/s", true},
-    [COMPARE_TRANSACTIONS_PER_S] = {"transactions/s", true},
-    [COMPARE_P50_MS] = {"latency p50 ms", false},
-    [COMPARE_P99_MS] = {"latency p99 ms", false},
-    [COMPARE_P999_MS] = {"latency p99.9 ms", false},
-    [COMPARE_P9999_MS] = {"latency p99.99 ms", false},
-    [COMPARE_SERVICE_P99_MS] = {"service p99 ms", false},
-    [COMPARE_COMMIT_P99_MS] = {"commit p99 ms", false},
-    [COMPARE_E2E_P50_MS] = {"end-to-end p50 ms", false},
-    [COMPARE_E2E_P99_MS] = {"end-to-end p99 ms", false},
-    [COMPARE_E2E_P999_MS] = {"end-to-end p99.9 ms", false},
-    [COMPARE_E2E_P9999_MS] = {"end-to-end p99.99 ms", false},
-    [COMPARE_READ_MB_PER_S] = {"consumed MB/s", true},
-    [COMPARE_CATCHUP_MB_PER_S] = {"catch-up MB/s", true},
-    [COMPARE_DRAIN_MB_PER_S] = {"backlog drained MB/s", true},
+    [COMPARE_HIGHEST_RATE] = {"highest records/s within the bound", true, HIGHEST_RATE},
+    [COMPARE_MB_PER_S] = {"produced MB/s", true, THROUGHPUT},
+    [COMPARE_RECORDS_PER_S] = {"produced records/s", true, THROUGHPUT},
+    [COMPARE_OFFSETS_PER_S] = {"committed offsets/s", true, THROUGHPUT},
+    [COMPARE_TRANSACTIONS_PER_S] = {"transactions/s", true, THROUGHPUT},
+    [COMPARE_P50_MS] = {"latency p50 ms", false, MEDIAN},
+    [COMPARE_P99_MS] = {"latency p99 ms", false, TAIL},
+    [COMPARE_P999_MS] = {"latency p99.9 ms", false, TAIL},
+    [COMPARE_P9999_MS] = {"latency p99.99 ms", false, TAIL},
+    [COMPARE_SERVICE_P99_MS] = {"service p99 ms", false, TAIL},
+    [COMPARE_COMMIT_P99_MS] = {"commit p99 ms", false, TAIL},
+    [COMPARE_E2E_P50_MS] = {"end-to-end p50 ms", false, E2E_MEDIAN},
+    [COMPARE_E2E_P99_MS] = {"end-to-end p99 ms", false, E2E_TAIL},
+    [COMPARE_E2E_P999_MS] = {"end-to-end p99.9 ms", false, E2E_TAIL},
+    [COMPARE_E2E_P9999_MS] = {"end-to-end p99.99 ms", false, E2E_TAIL},
+    [COMPARE_READ_MB_PER_S] = {"consumed MB/s", true, THROUGHPUT},
+    [COMPARE_CATCHUP_MB_PER_S] = {"catch-up MB/s", true, CATCHUP},
+    [COMPARE_DRAIN_MB_PER_S] = {"backlog drained MB/s", true, DRAIN},
 };
 
 static const struct {
@@ -291,21 +294,60 @@ bool compare_figure(const struct comparison *c, const struct compare_load *load,
     return true;
 }
 
+static enum quantity quantity_of(const struct comparison *c, const struct compare_load *load,
+                                 enum compare_metric metric)
+{
+    // Consumers read what is produced, unless they drain a backlog.
+    return metric == COMPARE_READ_MB_PER_S && has_figure(c, load, COMPARE_DRAIN_MB_PER_S)
+               ? DRAIN
+               : METRICS[metric].quantity;
+}
+
+static bool is_weakened(const struct comparison *c, const struct compare_load *load,
+                        enum compare_metric metric)
+{
+    for (int flaw = 0; flaw < COMPARE_FLAWS; flaw++)
+        if (weakens(flaw, metric) && extent_of(c, load, 0, flaw).rounds + extent_of(c, load, 1, flaw).rounds)
+            return true;
+    return false;
+}
+
+static void tally_quantity(const struct comparison *c, const struct compare_load *load,
+                           enum quantity quantity, struct compare_tally *t)
+{
+    uint32_t figures = 0, kinds[VERDICT_B + 1] = {0}, sound_wins = 0, more_rounds = t->more_rounds;
+    struct compare_figure f;
+    for (enum compare_metric metric = 0; metric < COMPARE_METRICS; metric++) {
+        if (quantity_of(c, load, metric) != quantity || !compare_figure(c, load, metric, &f))
+            continue;
+        figures++;
+        kinds[f.verdict.kind]++;
+        sound_wins += f.verdict.kind >= VERDICT_A && !is_weakened(c, load, metric);
+        if (f.verdict.differs && f.verdict.more_rounds &&
+            (!more_rounds || f.verdict.more_rounds < more_rounds))
+            more_rounds = f.verdict.more_rounds;
+    }
+    if (!figures)
+        return;
+    t->quantities++;
+    if (kinds[VERDICT_A] && kinds[VERDICT_B]) {
+        t->kinds[VERDICT_OPEN]++;
+        t->split++;
+    } else if (kinds[VERDICT_A] || kinds[VERDICT_B]) {
+        t->kinds[kinds[VERDICT_A] ? VERDICT_A : VERDICT_B]++;
+        t->weakened += !sound_wins;
+    } else {
+        t->kinds[kinds[VERDICT_OPEN] ? VERDICT_OPEN : kinds[VERDICT_NONE] ? VERDICT_NONE : VERDICT_EQUAL]++;
+        t->more_rounds = more_rounds;
+    }
+}
+
 struct compare_tally compare_tally(const struct comparison *c, const struct compare_load *load)
 {
     struct compare_tally t = {0};
-    struct compare_figure f;
-    for (const struct compare_load *l = c->loads; l < c->loads + c->loads_n; l++) {
-        for (enum compare_metric metric = 0; metric < COMPARE_METRICS && (!load || l == load); metric++) {
-            if (!compare_figure(c, l, metric, &f))
-                continue;
-            t.figures++;
-            t.kinds[f.verdict.kind]++;
-            if (f.verdict.differs && f.verdict.more_rounds &&
-                (!t.more_rounds || f.verdict.more_rounds < t.more_rounds))
-                t.more_rounds = f.verdict.more_rounds;
-        }
-    }
+    for (const struct compare_load *l = c->loads; l < c->loads + c->loads_n; l++)
+        for (enum quantity quantity = 0; quantity < QUANTITIES && (!load || l == load); quantity++)
+            tally_quantity(c, l, quantity, &t);
     return t;
 }
 
@@ -313,21 +355,25 @@ void compare_summary(const struct comparison *c, struct sbuf *out)
 {
     struct compare_tally t = compare_tally(c, NULL);
     bool named = t.kinds[VERDICT_A] + t.kinds[VERDICT_B] > 0;
-    if (c->alone || !t.figures)
+    const char *noun = t.quantities == 1 ? "quantity" : "quantities";
+    if (c->alone || !t.quantities)
         return;
     if (named)
-        sbuf_printf(out,
-                    "Of %u figures, A wins %u and B wins %u, with %d %% confidence for all of them together.",
-                    t.figures, t.kinds[VERDICT_A], t.kinds[VERDICT_B], VERDICT_CONFIDENCE);
+        sbuf_printf(out, "Of %u %s, A wins %u and B wins %u, with %d %% confidence for all of them together.",
+                    t.quantities, noun, t.kinds[VERDICT_A], t.kinds[VERDICT_B], VERDICT_CONFIDENCE);
     else
-        sbuf_printf(out, "No winner in any of %u figures, at %d %% confidence for all of them together.",
-                    t.figures, VERDICT_CONFIDENCE);
+        sbuf_printf(out, "No winner in any of %u %s, at %d %% confidence for all of them together.",
+                    t.quantities, noun, VERDICT_CONFIDENCE);
+    if (t.weakened)
+        sbuf_printf(out, " A warning weakens %u of the wins.", t.weakened);
+    if (t.split)
+        sbuf_printf(out, " In %u, each side wins a figure.", t.split);
     if (t.kinds[VERDICT_NONE])
         sbuf_printf(out, " %u could not be judged; the table says why.", t.kinds[VERDICT_NONE]);
     if (t.more_rounds)
         sbuf_printf(out, " To name %s would take about %u more round%s (--rounds).",
                     named ? "another" : "one", t.more_rounds, t.more_rounds == 1 ? "" : "s");
-    else if (t.kinds[VERDICT_OPEN])
+    else if (t.kinds[VERDICT_OPEN] > t.split)
         sbuf_printf(out, " The undecided ones differ by less than 2 %%, or would take over %d rounds.",
                     COMPARE_ROUNDS_MAX);
 }

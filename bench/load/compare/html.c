@@ -13,31 +13,35 @@ static const char HEAD[] =
     "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\"/>\n<style>\n"
     ":root{color-scheme:light dark;--a:#0b63bd;--b:#b5430b;--dim:#59636e;--line:#8884;--warn:#fff3c9}\n"
     "@media(prefers-color-scheme:dark){:root{--a:#6cb2ff;--b:#ffa35c;--dim:#a4adb8;--warn:#40340d}}\n"
-    "body{font:15px/1.45 system-ui,sans-serif;max-width:1040px;margin:2em auto;padding:0 1em}\n"
+    "body{font:15px/1.45 system-ui,sans-serif;max-width:1200px;margin:1em auto;padding:0 1em}\n"
     "h1,h2,p,dd,pre,.facts td,td[colspan]{overflow-wrap:anywhere}\n"
-    "h1{font-size:1.7em;line-height:1.25;margin:.1em 0 .7em}h2{margin:1.8em 0 .3em}p{margin:.5em 0}\n"
+    "h1{font-size:1.45em;line-height:1.25;margin:0 0 .4em}h1 span{display:inline-block;margin-right:1em}\n"
+    "h2{margin:1.8em 0 .3em}p{margin:.4em 0}figcaption{font-size:.9em}\n"
     ".a{color:var(--a)}.b{color:var(--b)}.dim,dt,figcaption,summary{color:var(--dim)}a{color:inherit}\n"
     "dl{display:grid;grid-template-columns:auto 1fr;gap:.25em 1.2em}dd{margin:0}\n"
     "code,pre{font:.9em/1.5 ui-monospace,monospace;white-space:pre-wrap}\n"
-    ".result{font-size:1.15em;font-weight:600;padding:.7em .8em;background:#8882}\n"
+    ".result{font-weight:600;padding:.45em .9em;background:#8882}\n"
     ".warning{background:var(--warn);box-shadow:inset 4px 0 #d9a400;padding:.45em .9em}\n"
     "mark{background:var(--warn);color:CanvasText;padding:0 .3em;display:inline-block}\n"
     "table{border-collapse:collapse;width:100%;margin:.8em 0;font-variant-numeric:tabular-nums}\n"
     "tr{border-bottom:1px solid var(--line)}tbody th{font-weight:400}.facts{table-layout:fixed}\n"
     "td,th{text-align:left;vertical-align:top;padding:.3em .8em .3em 0}td.a,td.b{font-weight:700}\n"
     "td span{display:inline-block}td abbr{text-decoration:none;font-weight:700}\n"
-    ".plots{display:grid;grid-template-columns:1fr 1fr;gap:1.4em 2em;margin:1.4em 0}\n"
-    ".wide{overflow-x:auto}figure{margin:0;break-inside:avoid}\n"
+    ".plots{display:grid;grid-template-columns:repeat(3,1fr);gap:1.4em 1.6em;margin:1em 0}\n"
+    ".glance td,.glance th{padding:.15em .8em .15em 0;white-space:nowrap}.glance{margin:.4em 0}\n"
+    ".commands{font-size:.88em}.wide{overflow-x:auto}figure{margin:0;break-inside:avoid}\n"
     "h3{font-size:1em;margin:0 0 .2em;display:flex;justify-content:space-between;gap:1em}\n"
     "h3 span{white-space:nowrap}.key:before{content:'';display:inline-block;width:1.3em;margin:.3em}\n"
     ".key.a:before{border-top:2px solid}.key.b:before{border-top:2px dashed}\n"
-    "svg{display:block;overflow:visible;font-size:12px}text{fill:var(--dim);text-anchor:middle}\n"
+    "svg{display:block;overflow:visible;font-size:13px}text{fill:var(--dim);text-anchor:middle}\n"
     ".y{text-anchor:end}path{fill:none;stroke:var(--line)}\n"
     ".bound path{stroke:CanvasText}.bound text{text-anchor:start;fill:CanvasText}\n"
     ".event path{stroke:CanvasText;stroke-dasharray:2 3}.event text{fill:CanvasText;font-weight:700}\n"
     "polyline{fill:none;stroke:currentColor;stroke-width:1.8;stroke-linejoin:round}\n"
-    ".b polyline{stroke-dasharray:5 2}polygon{fill:currentColor;opacity:.13}\n"
-    "circle{fill:currentColor;stroke:currentColor}.hollow{fill:Canvas}.cloud circle{opacity:.5}\n"
+    ".b polyline,.b polygon{stroke-dasharray:6 4}.letter{fill:currentColor;font-weight:700}\n"
+    "polygon{fill:currentColor;fill-opacity:.1;stroke:currentColor;stroke-width:.4}\n"
+    ".mark{fill:currentColor;stroke:currentColor}.hollow{fill:Canvas}.cloud .mark{opacity:.5}\n"
+    ".b.cloud .mark{fill:none;opacity:1}@media(max-width:1000px){.plots{grid-template-columns:1fr 1fr}}\n"
     "@media screen and (max-width:720px){h1{font-size:1.35em}svg{font-size:14px}\n"
     ".plots,dl{grid-template-columns:1fr}dd{margin-bottom:.3em}\n"
     ".pair tr{display:grid;grid-template-columns:1fr 1fr;padding:.3em 0}\n"
@@ -182,38 +186,23 @@ static void heading(const struct comparison *c, struct sbuf *out)
     if (c->alone) {
         element(out, "<h1>", a, "</h1>\n");
     } else {
-        element(out, "<h1><span class=\"a\">A: ", a, "</span><br/>");
+        element(out, "<h1><span class=\"a\">A: ", a, "</span> ");
         element(out, "<span class=\"b\">B: ", b, "</span></h1>\n");
     }
-    element(out, "<dl><dt>Date</dt><dd>", c->date, "</dd>\n");
+}
+
+static void origin(const struct comparison *c, struct sbuf *out)
+{
+    element(out, "<h2>The run</h2>\n<dl><dt>Date</dt><dd>", c->date, "</dd>\n");
     block(out, "<dt>Command</dt><dd><code>", sbuf_cstr(&c->command), "</code></dd>\n");
     element(out, "<dt>Generator</dt><dd>sluice bench " SLUICE_VERSION " on ", sbuf_cstr(&c->machine),
             "</dd></dl>\n");
 }
 
-static void overview(const struct comparison *c, struct sbuf *out)
-{
-    sbuf_puts(
-        out,
-        "<table><thead><tr><th>Figures by load</th><th class=\"a\">A wins</th><th class=\"b\">B wins</th>"
-        "<th>Equal</th><th>Undecided</th></tr></thead><tbody>\n");
-    for (uint32_t i = 0; i < c->loads_n; i++) {
-        struct compare_tally t = compare_tally(c, &c->loads[i]);
-        if (!t.figures)
-            continue;
-        sbuf_printf(out, "<tr><th scope=\"row\"><a href=\"#load%u\">", i);
-        element(out, "", c->loads[i].name, "</a></th>");
-        sbuf_printf(out, "<td>%u</td><td>%u</td><td>%u</td><td>%u</td></tr>\n", t.kinds[VERDICT_A],
-                    t.kinds[VERDICT_B], t.kinds[VERDICT_EQUAL],
-                    t.kinds[VERDICT_OPEN] + t.kinds[VERDICT_NONE]);
-    }
-    sbuf_puts(out, "</tbody></table>\n");
-}
-
 static void commands(const struct effects *e, struct sbuf *out)
 {
     char cells[EFFECT_CELLS][EFFECT_CELL_MAX];
-    sbuf_puts(out, "<div class=\"wide\"><table><thead><tr><th></th>");
+    sbuf_puts(out, "<div class=\"wide\"><table class=\"commands\"><thead><tr><th></th>");
     for (int i = 0; i < EFFECT_CELLS; i++)
         element(out, "<th>", effect_titles[i], "</th>");
     sbuf_puts(out, "</tr></thead><tbody>\n");
@@ -227,7 +216,119 @@ static void commands(const struct effects *e, struct sbuf *out)
     sbuf_puts(out, "</tbody></table></div>\n");
 }
 
-static void load_section(struct page *p, uint32_t index)
+// ---- the first screen -----------------------------------------------------------------------------------------------
+enum { GLANCE_PLOTS = 3 };
+
+// A load's rate is the first of these that it has.
+static const struct {
+    enum compare_metric metric;
+    const char *unit;
+} RATES[] = {{COMPARE_HIGHEST_RATE, "records/s, highest"},
+             {COMPARE_DRAIN_MB_PER_S, "MB/s drained"},
+             {COMPARE_TRANSACTIONS_PER_S, "transactions/s"},
+             {COMPARE_OFFSETS_PER_S, "offsets/s"},
+             {COMPARE_MB_PER_S, "MB/s produced"},
+             {COMPARE_READ_MB_PER_S, "MB/s consumed"}};
+
+static const struct {
+    enum compare_metric metric;
+    const char *title;
+} TIMES[] = {{COMPARE_P50_MS, "Latency p50 ms"},
+             {COMPARE_P99_MS, "Latency p99 ms"},
+             {COMPARE_E2E_P99_MS, "End-to-end p99 ms"}};
+
+// A winner is bold.
+static void glance_cells(const struct page *p, const struct compare_load *load, enum compare_metric metric)
+{
+    struct compare_figure f;
+    struct sbuf flaws = {0};
+    bool measured = compare_figure(p->c, load, metric, &f);
+    for (uint32_t side = 0; side < compare_sides(p->c); side++) {
+        bool wins = measured && f.verdict.kind == (side ? VERDICT_B : VERDICT_A);
+        sbuf_printf(p->out, "<td%s>", !wins ? "" : side ? " class=\"b\"" : " class=\"a\"");
+        sbuf_reset(&flaws);
+        if (measured && f.sides[side].high > 0) {
+            sbuf_printf(p->out, "%.*f", compare_decimals(f.sides[side].median), f.sides[side].median);
+            compare_flaws(p->c, load, metric, side, &flaws);
+        }
+        block(p->out, " <mark><abbr title=\"", sbuf_cstr(&flaws), "\">!</abbr></mark>");
+        sbuf_puts(p->out, "</td>");
+    }
+    sbuf_free(&flaws);
+}
+
+static void glance_row(const struct page *p, uint32_t index)
+{
+    const struct compare_load *load = &p->c->loads[index];
+    struct compare_tally t = compare_tally(p->c, load);
+    struct compare_figure f;
+    size_t rate = 0;
+    if (!t.quantities)
+        return;
+    while (rate + 1 < SL_ARRAY_LEN(RATES) && !compare_figure(p->c, load, RATES[rate].metric, &f))
+        rate++;
+    sbuf_printf(p->out, "<tr><th scope=\"row\"><a href=\"#load%u\">", index);
+    element(p->out, "", load->name, "</a></th>");
+    glance_cells(p, load, RATES[rate].metric);
+    element(p->out, "<td class=\"dim\">", RATES[rate].unit, "</td>");
+    for (size_t i = 0; i < SL_ARRAY_LEN(TIMES); i++)
+        glance_cells(p, load, TIMES[i].metric);
+    if (!p->c->alone)
+        sbuf_printf(p->out, "<td>%u</td><td>%u</td>", t.kinds[VERDICT_A], t.kinds[VERDICT_B]);
+    sbuf_puts(p->out, "</tr>\n");
+}
+
+static void glance_table(const struct page *p)
+{
+    uint32_t sides = compare_sides(p->c);
+    if (!compare_tally(p->c, NULL).quantities)
+        return;
+    sbuf_printf(
+        p->out,
+        "<div class=\"wide\"><table class=\"glance\"><thead><tr><th>Load</th><th colspan=\"%u\">Rate</th>",
+        sides + 1);
+    for (size_t i = 0; i < SL_ARRAY_LEN(TIMES); i++)
+        sbuf_printf(p->out, "<th colspan=\"%u\">%s</th>", sides, TIMES[i].title);
+    if (!p->c->alone)
+        sbuf_puts(p->out, "<th colspan=\"2\">Wins</th></tr><tr><th></th>");
+    for (size_t i = 0; !p->c->alone && i < SL_ARRAY_LEN(TIMES) + 2; i++)
+        sbuf_printf(p->out, "<th class=\"a\">A</th><th class=\"b\">B</th>%s", i ? "" : "<th></th>");
+    sbuf_puts(p->out, "</tr></thead><tbody>\n");
+    for (uint32_t i = 0; i < p->c->loads_n; i++)
+        glance_row(p, i);
+    sbuf_puts(p->out, "</tbody></table></div>\n");
+}
+
+// Returns how many plots a load's section leaves out: of a single load, none is shown twice.
+static uint32_t glance(struct page *p)
+{
+    const struct compare_load *first = NULL, *last = NULL;
+    for (const struct compare_load *load = p->c->loads; load < p->c->loads + p->c->loads_n; load++) {
+        last = compare_is_measured(p->c, load) ? load : last;
+        first = first ? first : last;
+    }
+    if (!first)
+        return 0;
+    glance_table(p);
+    if (compare_is_ramp(p->c, first))
+        compare_ramp_rows(&(struct compare_rows){p->c, paragraph, p});
+    sbuf_puts(p->out, "<div class=\"plots\">\n");
+    if (first == last)
+        compare_plots(p->c, first, 0, GLANCE_PLOTS, p->out);
+    for (uint32_t i = 0; first != last && i < GLANCE_PLOTS; i++) {
+        const struct compare_load *load = i + 1 < GLANCE_PLOTS ? first : last;
+        element(p->out, "<div><div class=\"dim\">", load->name, "</div>");
+        compare_plots(p->c, load, load == first ? i : 0, load == first ? i + 1 : 1, p->out);
+        sbuf_puts(p->out, "</div>\n");
+    }
+    sbuf_puts(p->out, "</div>\n");
+    if (first->effects)
+        commands(first->effects, p->out);
+    return first == last ? GLANCE_PLOTS : 0;
+}
+
+// ---- the rest -------------------------------------------------------------------------------------------------------
+static void load_section(struct page *p, uint32_t index, uint32_t plots_shown)
 {
     const struct compare_load *load = &p->c->loads[index];
     struct sbuf *out = p->out;
@@ -238,12 +339,10 @@ static void load_section(struct page *p, uint32_t index)
     if (compare_only_synced(p->c))
         sbuf_printf(out, "<p class=\"warning\">Warning: only %c's figures include a sync to disk.</p>\n",
                     compare_only_synced(p->c));
-    if (load->effects)
-        commands(load->effects, out);
     table_begin(p, true);
     compare_load_rows(&(struct compare_rows){p->c, table_row, p}, load);
     sbuf_puts(out, "</tbody></table>\n<div class=\"plots\">\n");
-    compare_plots(p->c, load, out);
+    compare_plots(p->c, load, plots_shown, UINT32_MAX, out);
     sbuf_puts(out, "</div>\n");
     block(out, "<details><summary>All settings of this load</summary><pre>", sbuf_cstr(&load->keys),
           "</pre></details>\n");
@@ -263,7 +362,12 @@ static void terms(const struct comparison *c, struct sbuf *out)
             "reports. "
             "Further rounds are an estimate, which assumes that the difference seen so far is real.</dd>\n",
             100 - VERDICT_CONFIDENCE);
-    sbuf_puts(out, "</dl>\n");
+    if (!c->alone)
+        sbuf_puts(out, "<dt>Wins</dt><dd>Winners are bold. Each quantity of a load counts once: its "
+                       "throughput in any unit, and the median and the tail "
+                       "of each latency. A side wins it with one of its figures, unless the other side wins "
+                       "one too.</dd>\n");
+    sbuf_puts(out, "<dt>!</dt><dd>A warning in the load's table weakens this figure.</dd>\n</dl>\n");
 }
 
 void compare_html(const struct comparison *c, struct sbuf *out)
@@ -272,8 +376,8 @@ void compare_html(const struct comparison *c, struct sbuf *out)
     sbuf_puts(out, HEAD);
     heading(c, out);
     compare_result_rows(&(struct compare_rows){c, paragraph, &p});
-    if (!c->alone && c->loads_n > 2)
-        overview(c, out);
+    uint32_t plots_shown = glance(&p);
+    origin(c, out);
     sbuf_printf(out, "<h2>The cluster%s</h2>\n", c->alone ? "" : "s");
     table_begin(&p, false);
     compare_fact_rows(&(struct compare_rows){c, table_row, &p});
@@ -281,7 +385,7 @@ void compare_html(const struct comparison *c, struct sbuf *out)
     block(out, "<h2>The recording</h2>\n<pre>", sbuf_cstr(&c->recording), "</pre>\n");
     for (uint32_t i = 0; i < c->loads_n; i++)
         if (compare_is_measured(c, &c->loads[i]))
-            load_section(&p, i);
+            load_section(&p, i, plots_shown);
     terms(c, out);
     sbuf_puts(out, "</body></html>\n");
 }

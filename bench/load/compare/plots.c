@@ -2,6 +2,7 @@
 #include "bench/load/compare/result.h"
 
 #include <math.h>
+#include <stdlib.h>
 
 #include "bench/load/at/effects.h"
 #include "bench/load/plot.h"
@@ -11,6 +12,7 @@ struct gallery {
     const struct compare_load *load;
     uint32_t rounds;
     struct sbuf *out;
+    uint32_t from, to, *count; // only those in this range are drawn
 };
 
 // The plot shares the flaws of `metric`.
@@ -19,9 +21,17 @@ static void figure(const struct gallery *g, struct plot *p, enum compare_metric 
     struct sbuf flaws = {0};
     if (!p->points_n)
         return;
-    sbuf_printf(g->out, "<figure><h3>%s%s</h3>\n", p->title,
-                g->c->alone ? ""
-                            : " <span><span class=\"key a\">A</span> <span class=\"key b\">B</span></span>");
+    uint32_t number = (*g->count)++;
+    if (number < g->from || number >= g->to) {
+        free(p->points);
+        return;
+    }
+    p->lettered = !g->c->alone;
+    sbuf_printf(
+        g->out, "<figure><h3>%s%s</h3>\n", p->title,
+        g->c->alone
+            ? ""
+            : " <span><span class=\"key a\">&#9679; A</span> <span class=\"key b\">&#9650; B</span></span>");
     plot_finish(p, g->out);
     sbuf_printf(g->out, "<figcaption>%s", caption);
     for (uint32_t side = 0; side < compare_sides(g->c); side++) {
@@ -142,9 +152,18 @@ static void against_throughput(const struct gallery *g)
     figure(g, &p, COMPARE_P99_MS, "Each point is a second or less of this load.");
 }
 
-void compare_plots(const struct comparison *c, const struct compare_load *load, struct sbuf *out)
+static void latency_over_time(const struct gallery *g)
 {
-    const struct gallery g = {c, load, compare_rounds(c, load), out};
+    over_time(g, SERIES_MAX_MS, COMPARE_P99_MS, "Highest latency over time, ms");
+    over_time(g, SERIES_P99_MS, COMPARE_P99_MS, "Latency p99 over time, ms");
+    over_time(g, SERIES_E2E_P99_MS, COMPARE_E2E_P99_MS, "End-to-end p99 over time, ms");
+}
+
+void compare_plots(const struct comparison *c, const struct compare_load *load, uint32_t from, uint32_t to,
+                   struct sbuf *out)
+{
+    uint32_t count = 0;
+    const struct gallery g = {c, load, compare_rounds(c, load), out, from, to, &count};
     if (compare_is_ramp(c, load)) {
         against_scale(&g);
         return;
@@ -152,11 +171,12 @@ void compare_plots(const struct comparison *c, const struct compare_load *load, 
     bool produced = has_series(&g, SERIES_PRODUCED),
          consumed = has_series(&g, SERIES_CONSUMED) || has_series(&g, SERIES_BACKLOG);
     against_rate(&g);
+    if (load->effects)
+        latency_over_time(&g);
     percentiles(&g, false, produced ? "Produce latency by percentile, ms" : "Latency by percentile, ms");
     percentiles(&g, true, "End-to-end latency by percentile, ms");
-    over_time(&g, SERIES_MAX_MS, COMPARE_P99_MS, "Highest latency over time, ms");
-    over_time(&g, SERIES_P99_MS, COMPARE_P99_MS, "Latency p99 over time, ms");
-    over_time(&g, SERIES_E2E_P99_MS, COMPARE_E2E_P99_MS, "End-to-end p99 over time, ms");
+    if (!load->effects)
+        latency_over_time(&g);
     if (produced)
         over_time(&g, SERIES_PRODUCED, COMPARE_MB_PER_S, "Produced MB/s over time");
     else if (has_series(&g, SERIES_RECORDS))

@@ -165,8 +165,12 @@ struct compare_figure {
 bool compare_figure(const struct comparison *c, const struct compare_load *load, enum compare_metric metric,
                     struct compare_figure *out);
 
+// It counts quantities: a load's figures that measure the same thing, such as MB/s and records/s, count once. A side wins a quantity if it
+// wins one of its figures, and the other side none.
 struct compare_tally {
-    uint32_t figures, kinds[VERDICT_B + 1];
+    uint32_t quantities, kinds[VERDICT_B + 1];
+    uint32_t split;       // of the open ones: each side wins a figure
+    uint32_t weakened;    // of the wins: a warning applies to each figure that was won
     uint32_t more_rounds; // the fewest that would name another winner, or 0
 };
 // Of one load, or of all for NULL.
@@ -209,6 +213,10 @@ struct compare_rows {
 };
 void compare_fact_rows(const struct compare_rows *r);
 void compare_load_rows(const struct compare_rows *r, const struct compare_load *load);
+// The outcome of a search for the highest scale, which compare_load_rows has too.
+void compare_ramp_rows(const struct compare_rows *r);
+// The decimals with which a figure is shown.
+int compare_decimals(double value);
 // The outcome, and the notes on the whole.
 void compare_result_rows(const struct compare_rows *r);
 
@@ -216,7 +224,8 @@ void compare_result_rows(const struct compare_rows *r);
 void compare_text(const struct comparison *c, struct sbuf *out);
 void compare_json(const struct comparison *c, struct sbuf *out);
 void compare_html(const struct comparison *c, struct sbuf *out);
-// Appends a load's plots to the page.
-void compare_plots(const struct comparison *c, const struct compare_load *load, struct sbuf *out);
+// Appends a load's plots from number `from` to before `to`. The most telling come first.
+void compare_plots(const struct comparison *c, const struct compare_load *load, uint32_t from, uint32_t to,
+                   struct sbuf *out);
 
 #endif

@@ -73,9 +73,14 @@ void compare_fact_rows(const struct compare_rows *r)
 }
 
 // ---- a load ---------------------------------------------------------------------------------------------------------
+int compare_decimals(double value)
+{
+    return value >= 100 ? 0 : value >= 10 ? 1 : value >= 1 ? 2 : 3;
+}
+
 static void spread_text(struct compare_spread s, uint32_t rounds, struct sbuf *out)
 {
-    int digits = s.median >= 100 ? 0 : s.median >= 10 ? 1 : s.median >= 1 ? 2 : 3;
+    int digits = compare_decimals(s.median);
     if (s.high <= 0)
         sbuf_puts(out, "none");
     else if (rounds == 1)
@@ -170,6 +175,14 @@ static void ramp_notes(const struct comparison *c, struct sbuf *out)
     }
     sbuf_printf(out, "Warning: each step ran once, so the search gives an estimate%s.\n",
                 c->alone ? "" : " and names no winner");
+}
+
+void compare_ramp_rows(const struct compare_rows *r)
+{
+    struct sbuf notes = {0};
+    ramp_notes(r->c, &notes);
+    emit_lines(r, COMPARE_NOTE, &notes);
+    sbuf_free(&notes);
 }
 
 void compare_load_rows(const struct compare_rows *r, const struct compare_load *load)

@@ -44,6 +44,7 @@ static int read_fiber(void *arg)
     struct recorder *recorder = arg;
     struct client_config config = {.brokers = recorder->config->brokers,
                                    .id = "sluice-bench-record",
+                                   .timeout_ms = recorder->config->timeout_ms,
                                    .security = recorder->config->security,
                                    .resolve = client_resolve};
     char err[256];

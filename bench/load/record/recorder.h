@@ -11,11 +11,12 @@ struct recorder_config {
     struct link_security *security; // finished
     const char *const *patterns;    // of topics, as source_selects takes them
     uint32_t patterns_n;
-    const char *path;   // of the file; an earlier one is replaced only on success
-    uint32_t length_ms; // at most RECORDING_LENGTH_MAX
-    int64_t from_ms;    // since the epoch, in the past; -1: from now on
-    uint64_t rate;      // bytes a second that it may read
-    bool names;         // the file keeps the names of topics and groups
+    const char *path;    // of the file; an earlier one is replaced only on success
+    uint32_t length_ms;  // at most RECORDING_LENGTH_MAX
+    int64_t from_ms;     // since the epoch, in the past; -1: from now on
+    uint64_t rate;       // bytes a second that it may read
+    uint32_t timeout_ms; // of a request; 0: 30 s
+    bool names;          // the file keeps the names of topics and groups
     bool quiet;
 };
 

@@ -157,18 +157,25 @@ static void note_retention(const struct suite *s, uint32_t index, uint32_t side)
 
 static void note_sizing(const struct suite *s, uint32_t index, const struct plan *p, const double capacity[2])
 {
-    double percent =
-        100 * (plan_is_ramp(p) ? p->ramp_to : p->rate) / fmin(capacity[0], capacity[s->sides - 1]);
-    const char *verb = plan_is_ramp(p) ? "rises to" : "is";
+    double rate = plan_is_ramp(p) ? p->ramp_to : p->rate, cap = s->given->rate;
+    bool capped = cap > 0 && rate >= floor(cap);
+    char probe[96], share[96];
     if (s->config.alone)
-        compare_note(s->session, index,
-                     "In a short probe the cluster carried %.0f records/s. The rate %s %.0f %% of that.",
-                     capacity[0], verb, percent);
+        snprintf(probe, sizeof(probe), "the cluster carried %.0f records/s", capacity[0]);
     else
-        compare_note(
-            s->session, index,
-            "In a short probe A carried %.0f records/s and B %.0f. The rate %s %.0f %% of the lower.",
-            capacity[0], capacity[1], verb, percent);
+        snprintf(probe, sizeof(probe), "A carried %.0f records/s and B %.0f", capacity[0], capacity[1]);
+    if (capped)
+        snprintf(share, sizeof(share), "is capped by rate=%.12g", cap);
+    else
+        snprintf(share, sizeof(share), "%s %.0f %% of %s", plan_is_ramp(p) ? "rises to" : "is",
+                 100 * rate / fmin(capacity[0], capacity[s->sides - 1]),
+                 s->config.alone ? "that" : "the lower");
+    compare_note(s->session, index, "In a short probe %s. The rate %s.", probe, share);
+    for (int i = 0; i < 2 && capped && plan_is_ramp(p); i++)
+        compare_note(s->session, i ? COMPARE_WHOLE : index,
+                     "Warning: the rising rate ends at the cap rate=%.12g, so a cluster's highest rate may "
+                     "lie above it.",
+                     cap);
 }
 
 static int ignore_result(const struct conduct *c, void *arg)

@@ -28,6 +28,8 @@ def one_cluster(ctx, lazy):
     same([rising["plan"]["ramp.to"] / 2, rising["plan"]["ramp.to"]], [step["rate"] for step in rising["steps"]], "the steps' rates")
     warnings = " ".join(loads["retention"]["warnings"])
     check("deleted records in 0 of 1 rounds" in warnings and "log.retention.check.interval.ms" in warnings, warnings)
+    if rising["plan"]["ramp.to"] == 1000:  # else the machine is slower than that
+        check("capped by rate=1000" in out and "ends at the cap rate=1000" in out, f"no word of the cap: {out}")
     same([], topics(lazy), "topics afterwards")
 
 

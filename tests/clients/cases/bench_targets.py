@@ -63,17 +63,45 @@ def existing_topic(ctx, a):
 def which_cluster(ctx, a, b):
     client = ctx.tmp / "client.properties"
     client.write_text(f"bootstrap.servers={b.bootstrap}\n")
+    other = ctx.tmp / "other.properties"
+    other.write_text("security.protocol=PLAINTEXT\n")
     ways = {  # the current profile is a
         "profile": (a, [], {}),
         "named-profile": (b, ["-P", "second"], {"SLUICE_BROKERS": a.bootstrap}),
         "variable": (b, [], {"SLUICE_BROKERS": b.bootstrap}),
         "file": (b, ["-X", client], {"SLUICE_BROKERS": a.bootstrap}),
+        "first-file": (b, ["-X", client, "-X", other], {}),
+        "property": (b, ["-X", f"bootstrap.servers={b.bootstrap}", "-X", "sasl.password=hunter2"], {}),
+        "kafkas-name": (b, ["--bootstrap-server", b.bootstrap, "--timeout", "1m"], {}),
         "option": (a, ["-X", client, "-b", a.bootstrap], {"SLUICE_BROKERS": b.bootstrap}),
         "key": (a, ["-X", client, f"brokers={a.bootstrap}"], {"SLUICE_BROKERS": b.bootstrap}),
     }
     for topic, (broker, args, variables) in ways.items():
         result = json.loads(bench(ctx, "produce", "-q", "-j", "-", f"topic={topic}", *FEW, *args, **variables)[0])
         same((broker.bootstrap, 20), (result["target"]["address"], records(broker, topic)), f"target and records by {topic}")
+        check("hunter2" not in str(result), f"the result has the password: {result['command']}")
+    out, _ = bench(ctx, "compare", a.bootstrap, "second", "produce", "-X", client, "-X", "sasl.password=hunter2", "--rounds=1", "--warm=0", *FEW)
+    check(["address", a.bootstrap, b.bootstrap] in [line.split() for line in out.splitlines()], f"-X changed a side's address:\n{out}")
+
+
+def files_that_were_not_meant(ctx, a):
+    payloads, directory, workload = ctx.tmp / "payloads", ctx.tmp / "directory", ctx.tmp / "workload"
+    payloads.write_text("one\n")
+    directory.mkdir()
+    (directory / "one").write_text("one")
+    (ctx.tmp / "link").symlink_to(payloads.resolve())
+    workload.write_bytes(b"# a comment\rmode = produce\rtopic = by-workload\rrecords = 7\r")
+    for wrong, words in ((["--json", "rate=300"], "takes a file name"), (["--json", "--require=e2e.max<0.001"], "takes a file name"),
+                         (["--html", "mixed"], "takes a file name"), (["--no-such-option"], "unrecognized"),
+                         ([f"payload.file={payloads}", "--json", ctx.tmp / "link"], "would overwrite"),
+                         ([f"payload.file={directory}", "--html", directory / "new"], "among the payloads"),
+                         (["-w", workload, "--json", workload], "would overwrite"),
+                         (["--json", ctx.tmp / "both", "--html", ctx.tmp / "both"], "would overwrite")):
+        err = bench(ctx, "e2e", *FEW, *wrong, status=2)[1]
+        check(words in err, f"{wrong}: {err}")
+    same("one\n", payloads.read_text(), "the payloads")
+    bench(ctx, "-w", workload, "-q", "drain.s=60")
+    same(7, records(a, "by-workload"), "records of a workload with CR line ends")
 
 
 def built_in_workload(ctx, a):
@@ -97,7 +125,7 @@ def compare(ctx, a, b):
     for load, row in zip(loads, [row for row in rows if row[:2] == ["latency", "p99"]], strict=True):
         sums = [sum(r["latency_us"]["p99"] for r in load[side]) for side in "ab"]
         check(abs(float(row[7]) - sums[1] / sums[0]) < 0.006, f"{row} is not the ratio of {sums}")
-    same(8 + 4, len(plots(page.read_text())), "plots with consumers and without")
+    same(3 + 8 + 4, len(plots(page.read_text())), "plots on the first screen, with consumers and without")
     check("No winner" in out and "95 % confidence" in out and "undecided: " in out, f"after two rounds:\n{out}")
     same({None}, {figure["winner"] for load in loads for figure in load["figures"]}, "winners")
     same(before, (topics(a), topics(b)), "topics afterwards")
@@ -185,6 +213,7 @@ def run(ctx):
     (ctx.tmp / "sluice/config").write_text(profiles)
     ctx.results.run("bench_targets/existing-topic", lambda: existing_topic(ctx, a))
     ctx.results.run("bench_targets/which-cluster", lambda: which_cluster(ctx, a, b))
+    ctx.results.run("bench_targets/files-that-were-not-meant", lambda: files_that_were_not_meant(ctx, a))
     ctx.results.run("bench_targets/built-in-workload", lambda: built_in_workload(ctx, a))
     ctx.results.run("bench_targets/compare", lambda: compare(ctx, a, b))
     ctx.results.run("bench_targets/page-of-one-run", lambda: page_of_one_run(ctx, a))

@@ -91,9 +91,44 @@ static void ratios_and_verdicts(void **state)
     has(text, "latency p50 ms 2.00 (1.00-3.00) 5.00 (4.00-6.00) 2.50 A is better\n");
     has(text, "(40.0-60.0) 2.50 undecided: about 9 more rounds\n");
     has(text, "1.00 equal within 2 %\n");
-    has(text, "Of 4 figures, A wins 1 and B wins 1, with 95 % confidence for all of them together.");
+    has(text, "Of 3 quantities, A wins 1 and B wins 1, with 95 % confidence for all of them together.");
     assert_null(strstr(text, "end-to-end"));
     assert_null(strstr(text, "Warning"));
+}
+
+static void one_quantity_is_one_win(void **state)
+{
+    struct comparison *c = example();
+    const double low[] = {1, 1, 1}, high[] = {9, 9, 9};
+    (void)state;
+    set(c, COMPARE_RECORDS_PER_S, low, high);
+    set(c, COMPARE_TRANSACTIONS_PER_S, low, high);
+    set(c, COMPARE_READ_MB_PER_S, low, high);
+    has(rendered(compare_text, c), "Of 3 quantities, A wins 1 and B wins 1,");
+    set(c, COMPARE_P99_MS, high, low);
+    set(c, COMPARE_P999_MS, high, low);
+    c->loads[0].sides[0].flaws[COMPARE_LATE][0] = 2;
+    has(rendered(compare_text, c), "A wins 1 and B wins 2, with 95 % confidence for all of them together. A "
+                                   "warning weakens 2 of the wins.");
+    set(c, COMPARE_P9999_MS, low, high);
+    has(rendered(compare_text, c), "B wins 1, with 95 % confidence for all of them together. A warning "
+                                   "weakens 1 of the wins. In 1, each side");
+}
+
+static void the_page_begins_with_figures_and_a_plot_that_needs_no_color(void **state)
+{
+    struct comparison *c = example();
+    (void)state;
+    for (int side = 0; side < 2; side++)
+        for (int round = 0; round < 9; round++)
+            c->loads[0].sides[side].curves[0][0][round] = 1 + side;
+    char *page = (char *)rendered(compare_html, c);
+    *strstr(page, "<h2>") = 0;
+    has(page, "<td>100</td><td class=\"b\">250</td><td class=\"dim\">MB/s produced</td><td "
+              "class=\"a\">2.00</td><td>5.00</td>");
+    has(page, "<g class=\"a\"><circle class=\"mark\"");
+    has(page, "<g class=\"b\"><path class=\"mark\"");
+    has(strstr(page, "<text class=\"letter a\""), "<text class=\"letter b\"");
 }
 
 static void warnings(void **state)
@@ -227,7 +262,7 @@ static void foreign_text_is_escaped(void **state)
     struct sbuf *lines[] = {&c->command, &c->machine, &c->notes, &c->recording, &load->keys, &load->notes};
     c->title = c->targets[0].address = c->targets[1].label = c->targets[1].protocol = load->load_warning =
         foreign;
-    c->loads_n = 3; // with an overview
+    c->loads_n = 3;
     for (size_t i = 0; i < SL_ARRAY_LEN(texts); i++)
         memcpy(texts[i], foreign, sizeof(foreign));
     for (size_t i = 0; i < SL_ARRAY_LEN(lines); i++)
@@ -298,6 +333,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(medians),
         cmocka_unit_test(ratios_and_verdicts),
+        cmocka_unit_test(one_quantity_is_one_win),
+        cmocka_unit_test(the_page_begins_with_figures_and_a_plot_that_needs_no_color),
         cmocka_unit_test(warnings),
         cmocka_unit_test(a_backlog_stands_beside_the_times_that_it_flatters),
         cmocka_unit_test(the_plot_agrees_with_the_table),
