@@ -6,15 +6,11 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
-#include "engine/client/client.h"
+#include "engine/client/admin.h"
 #include "proto/checkup.h"
 #include "proto/gen/api_versions_request.h"
 #include "proto/gen/api_versions_response.h"
-#include "proto/gen/describe_configs_request.h"
-#include "proto/gen/describe_configs_response.h"
 #include "proto/gen/keys.h"
-
-enum { RESOURCE_BROKER = 4 };
 
 // ---- the command ----------------------------------------------------------------------------------------------------
 // Where the first secret value begins, or NULL. It may have commas, so its end is unknown.
@@ -120,25 +116,17 @@ void about_machine(char *out, size_t cap)
 static bool name_sluice(struct client *client, struct client_to broker, struct arena *arena, char *out,
                         size_t cap)
 {
-    char id[16];
-    snprintf(id, sizeof(id), "%d", broker.node);
-    struct kp_str keys[] = {KP_STR_LIT(KP_HEALTH),
-                            KP_STR_LIT("sluice.placement")}; // every release has the second
-    struct kp_describe_configs_request_describe_configs_resource resource = {RESOURCE_BROKER, kp_str_of(id),
-                                                                             keys, SL_ARRAY_LEN(keys)};
-    struct kp_describe_configs_request request = {.resources = &resource, .resources_n = 1};
-    struct kp_describe_configs_response response;
-    if (client_ask(client, broker, KEY_DESCRIBE_CONFIGS, &request, &response, arena) ||
-        response.results_n != 1)
+    // Every release has the second key.
+    struct config_query query = {
+        .to = broker, .type = RESOURCE_BROKER, .keys = CONFIG_KEYS(KP_HEALTH, "sluice.placement")};
+    config_list found;
+    if (client_describe_configs(client, query, &found, arena))
         return false;
-    for (int32_t i = 0; i < response.results[0].configs_n; i++) {
-        struct kp_str name = response.results[0].configs[i].name,
-                      value = response.results[0].configs[i].value;
-        if (value.n > 0 && kp_str_eq(name, KP_STR_LIT(KP_VERSION)))
-            snprintf(out, cap, "Sluice %.*s", value.n, value.p);
-        else if (value.n > 0 && kp_str_eq(name, keys[1]))
-            snprintf(out, cap, "Sluice 0.2.0 or older");
-    }
+    struct kp_str version = config_list_value(&found, KP_VERSION);
+    if (version.n > 0)
+        snprintf(out, cap, "Sluice %.*s", version.n, version.p);
+    else if (config_list_value(&found, query.keys[1]).n > 0)
+        snprintf(out, cap, "Sluice 0.2.0 or older");
     return out[0] != 0;
 }
 

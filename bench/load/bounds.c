@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "bench/load/run.h"
+#include "engine/base/json_write.h"
 
 // The times come first.
 enum figure {
@@ -173,12 +174,15 @@ static bool judge(const struct conduct *c, const struct bound *b, struct sbuf *t
     else if (text)
         sbuf_printf(text, "%s     %.*s: %.3f%s\n", met ? "passed" : "FAILED", b->text_n, b->text, value,
                     b->figure <= LATE ? " ms" : "");
-    if (json && why)
-        sbuf_printf(json, "{\"bound\": \"%.*s\", \"passed\": false, \"value\": null, \"reason\": \"%s\"}",
-                    b->text_n, b->text, why);
-    else if (json)
-        sbuf_printf(json, "{\"bound\": \"%.*s\", \"passed\": %s, \"value\": %.3f}", b->text_n, b->text,
-                    met ? "true" : "false", value);
+    if (!json)
+        return met;
+    json_open(json, NULL, '{');
+    json_put_bytes(json, "bound", b->text, b->text_n);
+    json_put_bool(json, "passed", met);
+    json_put_fixed(json, "value", why ? NAN : value, 3);
+    if (why)
+        json_put_text(json, "reason", why);
+    sbuf_putc(json, '}');
     return met;
 }
 
@@ -189,8 +193,6 @@ bool bounds_judge(const struct conduct *c, struct sbuf *text, struct sbuf *json)
         struct bound b;
         SL_ASSERT(take_bound(&at, &b));
         met &= judge(c, &b, text, json);
-        if (json && *at)
-            sbuf_puts(json, ", ");
     }
     return met;
 }

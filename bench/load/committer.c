@@ -9,13 +9,14 @@
 #include <stdlib.h>
 
 #include "engine/base/kerr.h"
+#include "engine/base/time_units.h"
 #include "proto/gen/find_coordinator_request.h"
 #include "proto/gen/find_coordinator_response.h"
 #include "proto/gen/keys.h"
 #include "proto/gen/offset_commit_request.h"
 #include "proto/gen/offset_commit_response.h"
 
-enum { VERSION = 9, PACE_SLICE_NS = 20000, HOLD_NS = 50000000 };
+enum { VERSION = 9, PACE_SLICE_NS = 20 * US, HOLD_NS = 50 * MS };
 
 struct glane {
     struct link link;

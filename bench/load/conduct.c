@@ -8,11 +8,12 @@
 #include <unistd.h>
 
 #include "bench/load/load.h"
-#include "bench/load/share.h"
+#include "bench/load/partial.h"
+#include "engine/base/time_units.h"
 #include "engine/io/fiber.h"
 
-enum { TICK_NS = 1000000000 };
-#define LEAVE_NS 5000000000ull
+enum { TICK_NS = SECOND };
+#define LEAVE_NS (5 * SECOND)
 
 // One round of messages to all workers; the fiber waits for the replies.
 static struct round {
@@ -140,7 +141,7 @@ static void row_add(struct conduct *c, const struct stats *s, double t, double s
     c->rows[i].late99 = hist_percentile(&s->late, 99);
     conduct_row_times(&c->rows[i], &s->ack, &s->e2e);
     if (c->run->plan->start_ms)
-        share_write_row(&c->rows[i], s, &c->share_rows);
+        partial_write_row(&c->rows[i], s, &c->partial_rows);
 }
 
 static void progress(const struct conduct *c, const struct stats *s, double t, double seconds, bool warm)
@@ -227,7 +228,7 @@ static void scrape(struct conduct *c, struct scrape *into)
 static void measure(struct conduct *c, struct stats *s)
 {
     struct run *run = c->run;
-    uint64_t last = run->t_begin, state = 0, until = run->t_begin, fine = 20000000;
+    uint64_t last = run->t_begin, state = 0, until = run->t_begin, fine = 20 * MS;
     double cpu = own_cpu();
     bool measuring = run->t_measure == run->t_begin;
     if (measuring)
@@ -267,7 +268,7 @@ static void drain(struct conduct *c, struct stats *s)
     if (!plan_writes(p))
         return;
     do {
-        fiber_sleep(20000000);
+        fiber_sleep(20 * MS);
         state = collect(c, s);
         stats_merge(&c->drained, s);
         if (state & WORKER_DEAD || load_interrupted())
@@ -291,7 +292,7 @@ static void groups_end(struct conduct *c, struct stats *s)
     }
     ask_all(c, OP_LEAVE, NULL);
     while (!(state & (WORKER_LEFT | WORKER_DEAD)) && now_ns() < limit) {
-        fiber_sleep(20000000);
+        fiber_sleep(20 * MS);
         state = collect(c, s);
         stats_merge(&c->drained, s);
     }
@@ -491,7 +492,7 @@ void conduct_fiber(void *arg)
     conduct_warn(c);
     ask_all(c, OP_END, NULL);
     while (run->replay && !(collect(c, s) & WORKER_ENDED)) // its fibers close their connections
-        fiber_sleep(1000000);
+        fiber_sleep(MS);
     if (!c->quiet)
         fputs(isatty(2) ? "\n" : "", stderr);
     if (run->effects)

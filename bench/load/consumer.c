@@ -17,7 +17,7 @@
 #include "proto/gen/fetch_response.h"
 #include "proto/gen/keys.h"
 
-enum { RETRY_NS = 100000000 };
+enum { RETRY_NS = 100 * MS };
 
 struct clane;
 

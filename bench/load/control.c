@@ -11,6 +11,7 @@
 #include "bench/load/replay/replay.h"
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
+#include "engine/base/time_units.h"
 #include "engine/io/fiber.h"
 #include "proto/gen/all.h"
 #include "proto/gen/keys.h"
@@ -22,7 +23,7 @@ struct control {
     const struct topic *newest; // the last one that was missing
 };
 
-enum { RESOURCE_TOPIC = 2, TXN_TIMEOUT_MS = 60000, TXN_TIMEOUT_MAX_MS = 900000 };
+enum { TXN_TIMEOUT_MS = 60000, TXN_TIMEOUT_MAX_MS = 900000 };
 
 static const struct client_to ANY = {.route = CLIENT_ANY};
 
@@ -40,7 +41,7 @@ static int ask(struct control *c, struct client_to to, int16_t api, const void *
 static bool pause_before(int tries)
 {
     if (tries)
-        fiber_sleep(100000000);
+        fiber_sleep(100 * MS);
     return tries < 300 && !load_interrupted();
 }
 
@@ -58,8 +59,7 @@ static void topics_name(struct run *run)
     }
 }
 
-static int32_t configs_parse(char *text, struct kp_create_topics_request_creatable_topic_config *out,
-                             int32_t cap)
+static int32_t configs_parse(char *text, new_topic_config *out, int32_t cap)
 {
     char *save = NULL;
     int32_t n = 0;
@@ -75,8 +75,7 @@ static int32_t configs_parse(char *text, struct kp_create_topics_request_creatab
 }
 
 // Returns the length of the topic's settings, as snprintf does.
-static size_t topic_specify(const struct run *run, uint32_t index,
-                            struct kp_create_topics_request_creatable_topic *topic, char *settings,
+static size_t topic_specify(const struct run *run, uint32_t index, new_topic *topic, char *settings,
                             size_t cap)
 {
     const struct plan *p = run->plan;
@@ -96,11 +95,9 @@ static size_t topic_specify(const struct run *run, uint32_t index,
 static int topic_create(struct control *c, struct topic *t, bool *created)
 {
     const struct plan *p = c->run->plan;
-    struct kp_create_topics_request_creatable_topic_config configs[32] = {0};
-    struct kp_create_topics_request_creatable_topic topic = {.name = kp_str_of(t->name), .configs = configs};
-    struct kp_create_topics_request req = {
-        .topics = &topic, .topics_n = 1, .timeout_ms = (int32_t)p->timeout_ms};
-    struct kp_create_topics_response resp;
+    new_topic_config configs[32] = {0};
+    new_topic topic = {.name = kp_str_of(t->name), .configs = configs};
+    created_topic result;
     char copy[2048];
     if (topic_specify(c->run, (uint32_t)(t - c->run->cluster.topics), &topic, copy, sizeof(copy)) >=
         sizeof(copy))
@@ -108,18 +105,18 @@ static int topic_create(struct control *c, struct topic *t, bool *created)
     topic.configs_n = configs_parse(copy, configs, SL_ARRAY_LEN(configs));
     if (topic.configs_n < 0)
         return fail(c, "topic.config=%s: must be key=value,...", p->topic_config);
-    int rc = ask(c, ANY, KEY_CREATE_TOPICS, &req, &resp);
+    arena_reset(&c->arena);
+    int rc = client_create_topic(c->client, topic, (int32_t)p->timeout_ms, false, &result, &c->arena);
     c->run->created |= rc != 0;
     if (rc)
-        return rc;
-    if (resp.topics_n != 1)
-        return fail(c, "topic %s: no result of CreateTopics", t->name);
-    int16_t e = resp.topics[0].error_code;
+        return fail(c, "CreateTopics: %s", client_error(c->client));
+    int16_t e = result.error_code;
     *created = !e;
     c->run->created |= !e || e == KERR_TOPIC_ALREADY_EXISTS || kerr_retriable(e);
     if (e && e != KERR_TOPIC_ALREADY_EXISTS)
         return fail(c, "topic %s cannot be made: %s %.*s", t->name, kerr_name(e),
-                    SL_MAX(resp.topics[0].error_message.n, 0), resp.topics[0].error_message.p);
+                    SL_MAX(result.error_message.n, 0),
+                    result.error_message.n > 0 ? result.error_message.p : "");
     return 0;
 }
 
@@ -196,24 +193,21 @@ static int topic_take(struct control *c, uint32_t index, const struct kp_metadat
     return 0;
 }
 
-// The topic's settings; NULL, with the reason in *why, if the cluster does not show them.
-static const existing_configs *configs_ask(struct control *c, const struct topic *t, const char **why)
+// False, with the reason in *why, if the cluster does not show the topic's settings.
+static bool configs_ask(struct control *c, const struct topic *t, config_list *found, const char **why)
 {
-    struct kp_describe_configs_request_describe_configs_resource topic = {
-        .resource_type = RESOURCE_TOPIC, .resource_name = kp_str_of(t->name), .configuration_keys_n = -1};
-    struct kp_describe_configs_request req = {.resources = &topic, .resources_n = 1};
-    struct kp_describe_configs_response resp;
-    int16_t e = KERR_UNKNOWN_TOPIC_OR_PARTITION;
-    for (int tries = 0; e == KERR_UNKNOWN_TOPIC_OR_PARTITION && pause_before(tries); tries++) {
+    struct config_query query = {.to = ANY, .type = RESOURCE_TOPIC, .name = t->name};
+    found->error_code = KERR_UNKNOWN_TOPIC_OR_PARTITION;
+    for (int tries = 0; found->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION && pause_before(tries);
+         tries++) {
         arena_reset(&c->arena);
-        if (client_ask(c->client, ANY, KEY_DESCRIBE_CONFIGS, &req, &resp, &c->arena)) {
+        if (client_describe_configs(c->client, query, found, &c->arena)) {
             *why = client_error(c->client);
-            return NULL;
+            return false;
         }
-        e = resp.results_n == 1 ? resp.results[0].error_code : KERR_UNKNOWN_SERVER_ERROR;
     }
-    *why = kerr_name(e);
-    return e ? NULL : &resp.results[0];
+    *why = kerr_name(found->error_code);
+    return !found->error_code;
 }
 
 static int topic_configs(struct control *c, uint32_t index, bool created)
@@ -222,8 +216,8 @@ static int topic_configs(struct control *c, uint32_t index, bool created)
     const struct topic *t = &run->cluster.topics[index];
     bool check = !created && run->plan->topic_config[0];
     const char *why = NULL;
-    const existing_configs *found = check || index == 0 ? configs_ask(c, t, &why) : NULL;
-    if (!found)
+    config_list found;
+    if (!(check || index == 0) || !configs_ask(c, t, &found, &why))
         return check ? fail(c,
                             "topic %s exists, and its settings cannot be read (%s): remove topic.config, or "
                             "choose another topic=NAME",
@@ -232,12 +226,12 @@ static int topic_configs(struct control *c, uint32_t index, bool created)
     if (index == 0) {
         struct sbuf text;
         sbuf_init(&text);
-        existing_settings(found, &text);
+        existing_settings(&found, &text);
         snprintf(run->cluster.settings, sizeof(run->cluster.settings), "%s", sbuf_cstr(&text));
         sbuf_free(&text);
-        run->cluster.sync = run->plan->acks == PLAN_ACKS_NONE ? SYNC_NO : existing_sync(found);
+        run->cluster.sync = run->plan->acks == PLAN_ACKS_NONE ? SYNC_NO : existing_sync(&found);
     }
-    return check ? existing_check_configs(run->plan, t->name, found, run->error, sizeof(run->error)) : 0;
+    return check ? existing_check_configs(run->plan, t->name, &found, run->error, sizeof(run->error)) : 0;
 }
 
 static int topic_check(struct control *c, uint32_t index, const struct kp_metadata_response *m, bool created)
@@ -392,7 +386,7 @@ static int producer_id(struct control *c, uint32_t index, bool transactional)
             break;
         if (tries == 100 || load_interrupted())
             return fail(c, "InitProducerId: %s", kerr_name(resp.error_code));
-        fiber_sleep(100000000);
+        fiber_sleep(100 * MS);
     }
     c->run->cluster.producers[index].id = resp.producer_id;
     c->run->cluster.producers[index].epoch = resp.producer_epoch;
@@ -466,7 +460,7 @@ static int coordinators(struct control *c)
         for (int tries = 0; rc == 1 && tries < 300; tries++) {
             rc = coordinators_ask(c, at, SL_MIN(n - at, (uint32_t)FIND_AT_ONCE));
             if (rc == 1)
-                fiber_sleep(100000000);
+                fiber_sleep(100 * MS);
         }
         if (rc)
             return rc == 1 ? fail(c, "groups have no coordinator after 30 s") : rc;
@@ -479,27 +473,17 @@ static int coordinators(struct control *c)
 static int group_ask(struct control *c, const char *group, struct cover *parts)
 {
     struct cluster *cl = &c->run->cluster;
-    struct kp_offset_fetch_request_offset_fetch_request_group g;
-    struct kp_offset_fetch_request req;
-    struct kp_offset_fetch_response resp;
-    struct client_to to = {.route = CLIENT_GROUP, .key = group, .below = 10};
-    kp_offset_fetch_request_init(&req);
-    kp_offset_fetch_request_offset_fetch_request_group_init(&g);
-    g.group_id = kp_str_of(group);
-    g.topics = NULL; // all of them
-    g.topics_n = -1;
-    req.groups = &g;
-    req.groups_n = 1;
-    if (cl->versions[KEY_OFFSET_FETCH] < 8)
+    struct client_to to = {.route = CLIENT_GROUP, .key = group};
+    fetched_group found;
+    if (cl->versions[KEY_OFFSET_FETCH] < 8) // its members need that
         return fail(c, "the brokers serve no OffsetFetch of version 8");
-    int rc = ask(c, to, KEY_OFFSET_FETCH, &req, &resp);
-    if (rc)
-        return rc;
-    int16_t e = resp.groups_n == 1 ? resp.groups[0].error_code : KERR_UNKNOWN_SERVER_ERROR;
-    if (e)
-        return fail(c, "OffsetFetch of %s: %s", group, kerr_name(e));
-    for (int32_t i = 0; i < resp.groups[0].topics_n; i++) {
-        const struct kp_offset_fetch_response_offset_fetch_response_topics *t = &resp.groups[0].topics[i];
+    arena_reset(&c->arena);
+    if (client_fetch_offsets(c->client, to, kp_str_of(group), &found, &c->arena))
+        return fail(c, "OffsetFetch: %s", client_error(c->client));
+    if (found.error_code)
+        return fail(c, "OffsetFetch of %s: %s", group, kerr_name(found.error_code));
+    for (int32_t i = 0; i < found.topics_n; i++) {
+        const fetched_topic *t = &found.topics[i];
         for (uint32_t k = 0; k < cl->topics_n; k++) {
             if (!kp_str_eq(t->name, kp_str_of(cl->topics[k].name)))
                 continue;

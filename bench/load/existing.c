@@ -5,8 +5,6 @@
 #include <string.h>
 #include <strings.h>
 
-enum { SOURCE_TOPIC = 1 }; // DescribeConfigs: set on the topic itself
-
 static int conflict(const char *topic, const char *key, const char *given, const char *found, char *err,
                     size_t cap)
 {
@@ -43,17 +41,17 @@ static bool same_value(const char *a, const char *b)
     return strcasecmp(a, b) == 0 || (*a && *b && !*a_end && !*b_end && x == y);
 }
 
-static int check_config(const char *topic, const char *key, const char *given, const existing_configs *found,
+static int check_config(const char *topic, const char *key, const char *given, const config_list *found,
                         char *err, size_t cap)
 {
     char value[2048] = "(none)";
-    for (int32_t i = 0; i < found->configs_n; i++)
-        if (kp_str_eq(found->configs[i].name, kp_str_of(key)) && found->configs[i].value.n >= 0)
-            snprintf(value, sizeof(value), "%.*s", found->configs[i].value.n, found->configs[i].value.p);
+    struct kp_str set = config_list_value(found, key);
+    if (set.n >= 0)
+        snprintf(value, sizeof(value), "%.*s", set.n, set.p);
     return same_value(given, value) ? 0 : conflict(topic, key, given, value, err, cap);
 }
 
-int existing_check_configs(const struct plan *p, const char *topic, const existing_configs *found, char *err,
+int existing_check_configs(const struct plan *p, const char *topic, const config_list *found, char *err,
                            size_t cap)
 {
     char *copy = strdup(p->topic_config), *rest = NULL;
@@ -73,7 +71,7 @@ int existing_check_configs(const struct plan *p, const char *topic, const existi
     return rc;
 }
 
-void existing_settings(const existing_configs *found, struct sbuf *out)
+void existing_settings(const config_list *found, struct sbuf *out)
 {
     const char *comma = "";
     for (int32_t i = 0; i < found->configs_n; i++) {
@@ -87,16 +85,14 @@ void existing_settings(const existing_configs *found, struct sbuf *out)
     }
 }
 
-static bool has_value(const existing_configs *found, const char *key, const char *value)
+static bool has_value(const config_list *found, const char *key, const char *value)
 {
-    for (int32_t i = 0; i < found->configs_n; i++)
-        if (kp_str_eq(found->configs[i].name, kp_str_of(key)) && found->configs[i].value.n >= 0)
-            return !value || kp_str_eq(found->configs[i].value, kp_str_of(value));
-    return false;
+    struct kp_str set = config_list_value(found, key);
+    return set.n >= 0 && (!value || kp_str_eq(set, kp_str_of(value)));
 }
 
 // Kafka has no write.caching. Its flush.ms=0 leaves the sync to a background task, which no acknowledgement waits for.
-enum existing_sync existing_sync(const existing_configs *found)
+enum existing_sync existing_sync(const config_list *found)
 {
     if (has_value(found, "flush.messages", "1") || has_value(found, "write.caching", "false"))
         return SYNC_YES;
@@ -107,12 +103,12 @@ enum existing_sync existing_sync(const existing_configs *found)
                : SYNC_UNKNOWN;
 }
 
-bool existing_may_expire(const existing_configs *found, int64_t age_ms)
+bool existing_may_expire(const config_list *found, int64_t age_ms)
 {
     char text[24] = "0";
-    for (int32_t i = 0; i < found->configs_n; i++)
-        if (kp_str_eq(found->configs[i].name, kp_str_of("retention.ms")) && found->configs[i].value.n > 0)
-            snprintf(text, sizeof(text), "%.*s", found->configs[i].value.n, found->configs[i].value.p);
+    struct kp_str set = config_list_value(found, "retention.ms");
+    if (set.n > 0)
+        snprintf(text, sizeof(text), "%.*s", set.n, set.p);
     int64_t retention_ms = strtoll(text, NULL, 10);
     return (retention_ms >= 0 && retention_ms <= age_ms) || !has_value(found, "retention.bytes", "-1") ||
            !has_value(found, "cleanup.policy", "delete");

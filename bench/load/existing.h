@@ -4,25 +4,23 @@
 #define SLUICE_BENCH_LOAD_EXISTING_H
 
 #include "bench/load/plan.h"
-#include "proto/gen/describe_configs_response.h"
-
-typedef struct kp_describe_configs_response_describe_configs_result existing_configs;
+#include "engine/client/admin.h"
 
 // Both return 0, or -EINVAL with `err` naming the key, what the topic has, and the remedy.
 int existing_check_size(const struct plan *p, const char *topic, uint32_t partitions, uint32_t replicas,
                         char *err, size_t cap);
-int existing_check_configs(const struct plan *p, const char *topic, const existing_configs *found, char *err,
+int existing_check_configs(const struct plan *p, const char *topic, const config_list *found, char *err,
                            size_t cap);
 
 // Appends "key=value,..." of the topic's own settings, and of those that decide what an acknowledgement means.
-void existing_settings(const existing_configs *found, struct sbuf *out);
+void existing_settings(const config_list *found, struct sbuf *out);
 
 // Whether a broker syncs a record to disk before it acknowledges it, as far as the topic's settings say.
 enum existing_sync { SYNC_UNKNOWN, SYNC_YES, SYNC_NO };
-enum existing_sync existing_sync(const existing_configs *found);
+enum existing_sync existing_sync(const config_list *found);
 
 // Whether retention or compaction can remove records that are up to so old.
-bool existing_may_expire(const existing_configs *found, int64_t age_ms);
+bool existing_may_expire(const config_list *found, int64_t age_ms);
 
 // Appends the settings of `common` whose keys `own` lacks, then those of `own`. Both are "key=value,...", or empty.
 void existing_merge(const char *common, const char *own, struct sbuf *out);

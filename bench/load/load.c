@@ -194,7 +194,7 @@ static int run_load(struct run *run, struct load *l)
         worker_destroy(run->workers[i]);
     effects_free(run->effects);
     free(c->rows);
-    sbuf_free(&c->share_rows);
+    sbuf_free(&c->partial_rows);
     free(c);
     return rc;
 }

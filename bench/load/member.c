@@ -17,11 +17,11 @@
 
 #include "engine/base/kerr.h"
 #include "engine/base/rand.h"
+#include "engine/base/time_units.h"
 #include "proto/gen/all.h"
 #include "proto/gen/keys.h"
 
-enum { RETRY_NS = 50000000, CLOSING_NS = 5000000, DIAL_MAX_NS = 500000000 };
-#define MS_NS 1000000ull
+enum { RETRY_NS = 50 * MS, CLOSING_NS = 5 * MS, DIAL_MAX_NS = 500 * MS };
 #define NEVER UINT64_MAX
 
 enum phase { AWAY, JOIN, SYNC, OFFSETS, STABLE, GIVE_UP, LEAVE };
@@ -111,7 +111,7 @@ static void look_again(struct member *m)
 static void fault(struct member *m, const char *what, int16_t error)
 {
     stats_error(&m->w->now, "group %s: %s: %s", m->group, what, kerr_name(error));
-    m->retry_at = now_of(m) + 1000 * MS_NS;
+    m->retry_at = now_of(m) + SECOND;
 }
 
 // Errors that any request may bring. True: it was one.
@@ -197,7 +197,7 @@ static void commit_done(struct link_call *call, int rc, const uint8_t *body, uin
 static void commit(struct member *m)
 {
     const struct cluster *cl = cluster_of(m);
-    m->commit_at = m->subscription->commit_ms ? now_of(m) + m->subscription->commit_ms * MS_NS : NEVER;
+    m->commit_at = m->subscription->commit_ms ? now_of(m) + m->subscription->commit_ms * MS : NEVER;
     if (!m->subscription->commit_ms || !has_any(m) || m->link.broken)
         return;
     arena_reset(&m->arena);
@@ -379,7 +379,7 @@ static void beaten_848(struct member *m, const struct kp_consumer_group_heartbea
     if (r->member_id.n > 0)
         membership_set_id(&m->self, r->member_id);
     m->self.epoch = r->member_epoch;
-    m->beat_ns = (uint64_t)SL_MAX(r->heartbeat_interval_ms, 1) * MS_NS;
+    m->beat_ns = (uint64_t)SL_MAX(r->heartbeat_interval_ms, 1) * MS;
     m->beat_at = now_of(m) + m->beat_ns;
     m->tell = false;
     if (m->phase == JOIN)
@@ -427,7 +427,7 @@ static void ask_done(struct link_call *call, int rc, const uint8_t *body, uint32
     arena_reset(&m->arena);
     if (kp_message_find(KP_KIND_RESPONSE, call->api)->decode(&r, body, n, call->version, &m->arena) < 0) {
         stats_error(&m->w->now, "group %s: an answer that cannot be read", m->group);
-        m->retry_at = now_of(m) + 1000 * MS_NS;
+        m->retry_at = now_of(m) + SECOND;
     } else if (call->api == KEY_FIND_COORDINATOR) {
         found(m, &r.found);
     } else if (call->api == KEY_JOIN_GROUP) {
@@ -625,7 +625,7 @@ static bool dialled(struct member *m, uint64_t now)
     const struct node *n = m->coordinator >= 0 ? view_node(m->w->view, m->coordinator) : NULL;
     if (m->link.r && !m->link.broken)
         return true;
-    if (!m->w->run->effects && m->down_since && now - m->down_since > (uint64_t)m->plan->timeout_ms * MS_NS) {
+    if (!m->w->run->effects && m->down_since && now - m->down_since > (uint64_t)m->plan->timeout_ms * MS) {
         consumer_fail(m->c, "a group's coordinator does not come back");
         return false;
     }
@@ -776,7 +776,7 @@ struct member *member_create(struct worker *w, struct consumer *c, const struct 
     m->kip848 = s->kip848;
     m->self.epoch = m->kip848 ? 0 : -1;
     m->coordinator = -1;
-    m->beat_ns = (uint64_t)m->plan->heartbeat_ms * MS_NS;
+    m->beat_ns = (uint64_t)m->plan->heartbeat_ms * MS;
     m->has = calloc(parts + 1, sizeof(*m->has));
     m->should = calloc(parts + 1, sizeof(*m->should));
     SL_ASSERT(m->has && m->should);
@@ -801,7 +801,7 @@ void member_begin(struct member *m)
     }
     m->leave_at =
         m->plan->churn_s > 0 ? run->t_begin + (uint64_t)(m->plan->churn_s * 1e9 * (m->index + 1)) : NEVER;
-    m->commit_at = m->subscription->commit_ms ? now + m->subscription->commit_ms * MS_NS : NEVER;
+    m->commit_at = m->subscription->commit_ms ? now + m->subscription->commit_ms * MS : NEVER;
     m->idle_since = now;
     step(m);
 }
@@ -817,8 +817,7 @@ void member_leave(struct member *m)
 void member_watch(struct member *m)
 {
     bool joining = m->ask.busy && (m->ask.call.api == KEY_JOIN_GROUP || m->ask.call.api == KEY_SYNC_GROUP);
-    redial_time_out(&m->link,
-                    (uint64_t)(m->plan->timeout_ms + (joining ? MEMBERSHIP_REBALANCE_MS : 0)) * MS_NS);
+    redial_time_out(&m->link, (uint64_t)(m->plan->timeout_ms + (joining ? MEMBERSHIP_REBALANCE_MS : 0)) * MS);
 }
 
 bool member_left(const struct member *m)

@@ -3,7 +3,7 @@
 #include <errno.h>
 
 #include "bench/load/input.h"
-#include "bench/load/share.h"
+#include "bench/load/partial.h"
 #include "engine/base/must.h"
 #include "engine/base/text.h"
 
@@ -18,7 +18,7 @@ struct result {
     struct conduct conduct;
 };
 
-// A row's histograms so far, as share.h writes them: that takes a thirtieth of the memory.
+// A row's histograms so far, as partial.h writes them: that takes a thirtieth of the memory.
 struct row_hists {
     struct sbuf latency, e2e;
 };
@@ -64,7 +64,7 @@ struct reading {
 static uint64_t read_count(struct reading *r, const struct json *object, const char *name, int64_t max)
 {
     int64_t value;
-    if (json_int(share_member(object, name), 0, max, &value))
+    if (json_int(partial_member(object, name), 0, max, &value))
         return (uint64_t)value;
     r->bad = name;
     return 0;
@@ -72,13 +72,13 @@ static uint64_t read_count(struct reading *r, const struct json *object, const c
 
 static void read_number(struct reading *r, const struct json *object, const char *name, double *out)
 {
-    if (!share_read_number(share_member(object, name), out))
+    if (!partial_read_number(partial_member(object, name), out))
         r->bad = name;
 }
 
 static void read_text(struct reading *r, const struct json *object, const char *name, char *out, size_t cap)
 {
-    const char *text = share_text(share_member(object, name));
+    const char *text = partial_text(partial_member(object, name));
     if (text)
         snprintf(out, cap, "%s", text);
     else
@@ -102,7 +102,7 @@ static bool read_plan(const struct json *j, struct plan *p)
 
 static void read_target(struct reading *r, const struct json *j, struct cluster *cl)
 {
-    const struct json *syncs = share_member(j, "syncs");
+    const struct json *syncs = partial_member(j, "syncs");
     read_text(r, j, "cluster_id", cl->id, sizeof(cl->id));
     read_text(r, j, "product", cl->product, sizeof(cl->product));
     read_text(r, j, "topic_config", cl->settings, sizeof(cl->settings));
@@ -115,31 +115,31 @@ static void read_target(struct reading *r, const struct json *j, struct cluster 
 // Reads all but the rows. Returns NULL, or a member that is missing or invalid.
 static const char *read_result(const struct json *j, struct result *out)
 {
-    const struct json *share = share_member(j, "share"), *totals = share_member(j, "totals");
+    const struct json *share = partial_member(j, "share"), *totals = partial_member(j, "totals");
     const struct json *payloads = json_member(j, "payloads");
     struct conduct *c = &out->conduct;
     struct reading r = {0};
     c->run = &out->run;
     out->run.plan = out->plan = plan_new();
-    if (read_count(&r, share, "format", INT32_MAX) != SHARE_FORMAT)
+    if (read_count(&r, share, "format", INT32_MAX) != PARTIAL_FORMAT)
         return "format";
-    if (!read_plan(share_member(j, "plan"), out->plan))
+    if (!read_plan(partial_member(j, "plan"), out->plan))
         return "plan";
-    if (!share_read_stats(share, &c->total, &c->drained))
+    if (!partial_read_stats(share, &c->total, &c->drained))
         return "share";
     out->run.t_end = (uint64_t)(out->plan->duration_s * 1e9);
     out->run.cluster.topics_n = (uint32_t)out->plan->topics;
-    read_target(&r, share_member(j, "target"), &out->run.cluster);
+    read_target(&r, partial_member(j, "target"), &out->run.cluster);
     read_text(&r, j, "host", c->host, sizeof(c->host));
     read_text(&r, j, "machine", c->machine, sizeof(c->machine));
     read_text(&r, j, "command", c->command, sizeof(c->command));
     read_number(&r, j, "seconds", &c->seconds);
     read_number(&r, j, "generator_cpu_s", &c->cpu_s);
-    c->started_ms = (int64_t)read_count(&r, j, "started_ms", SHARE_COUNT_MAX);
+    c->started_ms = (int64_t)read_count(&r, j, "started_ms", PARTIAL_COUNT_MAX);
     c->unacknowledged = read_count(&r, share, "unacknowledged", 1);
-    c->made_all = read_count(&r, totals, "made", SHARE_COUNT_MAX);
-    c->acked_all = read_count(&r, totals, "acked", SHARE_COUNT_MAX);
-    c->read_all = read_count(&r, totals, "read", SHARE_COUNT_MAX);
+    c->made_all = read_count(&r, totals, "made", PARTIAL_COUNT_MAX);
+    c->acked_all = read_count(&r, totals, "acked", PARTIAL_COUNT_MAX);
+    c->read_all = read_count(&r, totals, "read", PARTIAL_COUNT_MAX);
     if (payloads) {
         out->run.payloads.n = (uint32_t)read_count(&r, payloads, "count", UINT32_MAX);
         out->run.payloads.bytes = (uint32_t)read_count(&r, payloads, "bytes", UINT32_MAX);
@@ -199,11 +199,11 @@ static void add_totals(struct merge *m, const struct conduct *c)
 // Makes both `h` and `kept` the sum of the two.
 static bool pool(struct merge *m, struct hist *h, struct sbuf *kept)
 {
-    if (!share_read_hist(sbuf_cstr(kept), &m->earlier))
+    if (!partial_read_hist(sbuf_cstr(kept), &m->earlier))
         return false;
     hist_merge(h, &m->earlier);
     sbuf_reset(kept);
-    share_write_hist(h, kept);
+    partial_write_hist(h, kept);
     return true;
 }
 
@@ -211,7 +211,7 @@ static bool pool(struct merge *m, struct hist *h, struct sbuf *kept)
 static bool add_row(struct merge *m, const struct json *j, uint32_t i)
 {
     struct series_row row, *sum = &m->sum->conduct.rows[i];
-    if (!share_read_row(j, &row, &m->latency, &m->e2e) || !pool(m, &m->latency, &m->hists[i].latency) ||
+    if (!partial_read_row(j, &row, &m->latency, &m->e2e) || !pool(m, &m->latency, &m->hists[i].latency) ||
         !pool(m, &m->e2e, &m->hists[i].e2e))
         return false;
     sum->t = SL_MAX(sum->t, row.t);
@@ -277,7 +277,7 @@ static int add_result(struct merge *m, const char *name, const struct json *j, c
         m->first = name;
     }
     m->sum->conduct.generators++;
-    return add_rows(m, share_member(share, "rows")) ? 0 : invalid(name, "rows", err, cap);
+    return add_rows(m, partial_member(share, "rows")) ? 0 : invalid(name, "rows", err, cap);
 }
 
 int merge_add(struct merge *m, const char *name, struct sbuf *text, char *err, size_t cap)
@@ -308,7 +308,7 @@ static void count_backlog(struct conduct *c)
     }
     backlog = before + (double)c->acked_all * readers - (double)c->read_all +
               (double)(c->total.twice + c->drained.twice);
-    c->unread = (uint64_t)SL_MIN(SL_MAX(backlog, 0.0), (double)SHARE_COUNT_MAX);
+    c->unread = (uint64_t)SL_MIN(SL_MAX(backlog, 0.0), (double)PARTIAL_COUNT_MAX);
 }
 
 const struct conduct *merge_finish(struct merge *m, const char *require, char *err, size_t cap)

@@ -10,7 +10,7 @@
 #include "bench/load/about.h"
 #include "bench/load/bounds.h"
 #include "bench/load/input.h"
-#include "engine/base/text.h"
+#include "engine/base/json_write.h"
 
 enum kind { TEXT, COUNT, SIZE, REAL, FLAG, CHOICE };
 
@@ -664,34 +664,34 @@ static void choice_json(const struct key *k, int64_t i, struct sbuf *out)
     const char *p = k->choices;
     for (; i > 0; i--)
         p = strchr(p, '|') + 1;
-    sbuf_printf(out, "\"%.*s\"", (int)strcspn(p, "|"), p);
+    json_put_bytes(out, k->name, p, (int64_t)strcspn(p, "|"));
 }
 
-static void url_json(const char *url, struct sbuf *out)
+static void url_json(const char *name, const char *url, struct sbuf *out)
 {
     struct sbuf shown = {0};
     about_hide_secrets(url, &shown);
-    text_json(out, sbuf_cstr(&shown), shown.len);
+    json_put_text(out, name, sbuf_cstr(&shown));
     sbuf_free(&shown);
 }
 
 void plan_json(const struct plan *p, struct sbuf *out)
 {
-    sbuf_puts(out, "{");
-    for (size_t i = 0; i < SL_ARRAY_LEN(KEYS); i++) {
-        const struct key *k = &KEYS[i];
+    size_t start = out->len;
+    sbuf_putc(out, '{');
+    for (const struct key *k = KEYS; k < KEYS + SL_ARRAY_LEN(KEYS); k++) {
         const void *at = (const char *)p + k->at;
-        sbuf_printf(out, "%s\"%s\": ", i ? ", " : "", k->name);
         if (at == &p->metrics)
-            url_json(p->metrics, out);
+            url_json(k->name, p->metrics, out);
         else if (k->kind == TEXT)
-            text_json(out, *(char *const *)at, strlen(*(char *const *)at));
+            json_put_text(out, k->name, *(char *const *)at);
         else if (k->kind == CHOICE)
             choice_json(k, *(const int64_t *)at, out);
         else if (k->kind == REAL)
-            sbuf_printf(out, "%.15g", *(const double *)at);
+            json_put_real(out, k->name, *(const double *)at, 15);
         else
-            sbuf_printf(out, "%lld", (long long)*(const int64_t *)at);
+            json_put_int(out, k->name, *(const int64_t *)at);
     }
-    sbuf_puts(out, "}");
+    sbuf_putc(out, '}');
+    json_space(out, start);
 }

@@ -25,7 +25,7 @@
 #include "engine/base/time_units.h"
 #include "proto/gen/produce_response.h"
 
-enum { PACE_SLICE_NS = 20000, HOLD_NS = 50000000, INFLIGHT_UNORDERED = 1000 };
+enum { PACE_SLICE_NS = 20 * US, HOLD_NS = 50 * MS, INFLIGHT_UNORDERED = 1000 };
 
 static void pump(struct producer *p);
 

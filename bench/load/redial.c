@@ -5,7 +5,7 @@
 #include "bench/load/run.h"
 #include "engine/base/time_units.h"
 
-enum { PAUSE_NS = 20000000, PAUSE_MAX_NS = 500000000, CLOSING_NS = 5000000 };
+enum { PAUSE_NS = 20 * MS, PAUSE_MAX_NS = 500 * MS, CLOSING_NS = 5 * MS };
 // A TLS handshake or a SCRAM exchange takes milliseconds. With thousands in one turn the broker would give up waiting for each.
 enum { CONNECTS_PER_TURN = 8 };
 

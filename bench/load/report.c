@@ -5,7 +5,7 @@
 
 #include "bench/load/bounds.h"
 #include "bench/load/load.h"
-#include "bench/load/share.h"
+#include "bench/load/partial.h"
 #include "engine/base/json_write.h"
 #include "engine/base/text.h"
 
@@ -279,58 +279,65 @@ static void report_text(const struct conduct *c, FILE *out)
 static void hist_json(const char *name, const struct hist *h, struct sbuf *out)
 {
     uint64_t seen = 0;
-    sbuf_printf(out, ", \"%s_us\": {\"count\": %llu, \"mean\": %.3f, \"max\": %llu", name,
-                (unsigned long long)h->count, hist_mean(h), (unsigned long long)h->max);
-    for (size_t i = 0; i < SL_ARRAY_LEN(PERCENTS); i++)
-        sbuf_printf(out, ", \"p%g\": %llu", PERCENTS[i], (unsigned long long)hist_percentile(h, PERCENTS[i]));
-    sbuf_puts(out, ", \"curve\": [");
+    char percentile[16];
+    json_open(out, name, '{');
+    json_put_uint(out, "count", h->count);
+    json_put_fixed(out, "mean", hist_mean(h), 3);
+    json_put_uint(out, "max", h->max);
+    for (size_t i = 0; i < SL_ARRAY_LEN(PERCENTS); i++) {
+        snprintf(percentile, sizeof(percentile), "p%g", PERCENTS[i]);
+        json_put_uint(out, percentile, hist_percentile(h, PERCENTS[i]));
+    }
+    json_open(out, "curve", '[');
     for (uint32_t i = 0; i < HIST_BUCKETS; i++) {
         if (!h->buckets[i])
             continue;
-        sbuf_printf(out, "%s[%.6f, %llu]", seen ? ", " : "",
-                    100.0 * (double)(seen + h->buckets[i]) / (double)h->count,
-                    (unsigned long long)SL_MIN(hist_bucket_high(i), h->max));
         seen += h->buckets[i];
+        json_open(out, NULL, '[');
+        json_put_fixed(out, NULL, 100.0 * (double)seen / (double)h->count, 6);
+        json_put_uint(out, NULL, SL_MIN(hist_bucket_high(i), h->max));
+        sbuf_putc(out, ']');
     }
     sbuf_puts(out, "]}");
 }
 
-static void faults_json(const struct stats *s, struct sbuf *out)
+static void faults_json(const char *name, const struct stats *s, struct sbuf *out)
 {
-    sbuf_printf(out,
-                "{\"errors\": %llu, \"gaps\": %llu, \"lost\": %llu, \"bad_crc\": %llu, \"bad_order\": %llu, "
-                "\"malformed\": %llu}",
-                (unsigned long long)s->errors, (unsigned long long)s->gaps, (unsigned long long)s->lost,
-                (unsigned long long)s->bad_crc, (unsigned long long)s->bad_order,
-                (unsigned long long)s->malformed);
+    json_open(out, name, '{');
+    json_put_uint(out, "errors", s->errors);
+    json_put_uint(out, "gaps", s->gaps);
+    json_put_uint(out, "lost", s->lost);
+    json_put_uint(out, "bad_crc", s->bad_crc);
+    json_put_uint(out, "bad_order", s->bad_order);
+    json_put_uint(out, "malformed", s->malformed);
+    sbuf_putc(out, '}');
 }
 
 // Of the whole run: an outage, or a rebalance, may be anywhere in it.
 static void events_json(const struct conduct *c, struct sbuf *out)
 {
     const struct stats *s = &c->total, *d = &c->drained;
-    sbuf_printf(out,
-                ", \"outages\": {\"reconnects\": %llu, \"refused\": %llu, \"retried_batches\": %llu, "
-                "\"refreshes\": %llu, "
-                "\"ack_gap_s\": %.6f}",
-                (unsigned long long)(s->reconnects + d->reconnects),
-                (unsigned long long)(s->refused + d->refused), (unsigned long long)(s->retried + d->retried),
-                (unsigned long long)(s->refreshes + d->refreshes),
-                (double)SL_MAX(s->ack_gap, d->ack_gap) / 1e9);
-    sbuf_printf(out, ", \"fetch_request_bytes\": %llu, \"fetch_sessions_lost\": %llu",
-                (unsigned long long)(s->fetch_asked + d->fetch_asked),
-                (unsigned long long)(s->sessions_lost + d->sessions_lost));
+    json_open(out, "outages", '{');
+    json_put_uint(out, "reconnects", s->reconnects + d->reconnects);
+    json_put_uint(out, "refused", s->refused + d->refused);
+    json_put_uint(out, "retried_batches", s->retried + d->retried);
+    json_put_uint(out, "refreshes", s->refreshes + d->refreshes);
+    json_put_fixed(out, "ack_gap_s", (double)SL_MAX(s->ack_gap, d->ack_gap) / 1e9, 6);
+    sbuf_putc(out, '}');
+    json_put_uint(out, "fetch_request_bytes", s->fetch_asked + d->fetch_asked);
+    json_put_uint(out, "fetch_sessions_lost", s->sessions_lost + d->sessions_lost);
     if (!plan_has_groups(c->run->plan))
         return;
-    sbuf_printf(
-        out,
-        ", \"groups\": {\"rebalances\": %llu, \"assigned\": %llu, \"revoked\": %llu, \"commits\": %llu, "
-        "\"commits_refused\": %llu, \"read_twice\": %llu, \"idle_s\": %.6f, \"idle_max_s\": %.6f}",
-        (unsigned long long)(s->rebalances + d->rebalances), (unsigned long long)(s->assigned + d->assigned),
-        (unsigned long long)(s->revoked + d->revoked), (unsigned long long)(s->commits + d->commits),
-        (unsigned long long)(s->commits_refused + d->commits_refused),
-        (unsigned long long)(s->twice + d->twice), (double)(s->idle_ns + d->idle_ns) / 1e9,
-        (double)SL_MAX(s->idle_max_ns, d->idle_max_ns) / 1e9);
+    json_open(out, "groups", '{');
+    json_put_uint(out, "rebalances", s->rebalances + d->rebalances);
+    json_put_uint(out, "assigned", s->assigned + d->assigned);
+    json_put_uint(out, "revoked", s->revoked + d->revoked);
+    json_put_uint(out, "commits", s->commits + d->commits);
+    json_put_uint(out, "commits_refused", s->commits_refused + d->commits_refused);
+    json_put_uint(out, "read_twice", s->twice + d->twice);
+    json_put_fixed(out, "idle_s", (double)(s->idle_ns + d->idle_ns) / 1e9, 6);
+    json_put_fixed(out, "idle_max_s", (double)SL_MAX(s->idle_max_ns, d->idle_max_ns) / 1e9, 6);
+    sbuf_putc(out, '}');
 }
 
 static void due_json(const struct series_row *row, struct sbuf *out)
@@ -345,158 +352,193 @@ static void due_json(const struct series_row *row, struct sbuf *out)
 
 static void series_json(const struct conduct *c, struct sbuf *out)
 {
-    sbuf_puts(out, ", \"series\": [");
+    json_open(out, "series", '[');
     for (uint32_t i = 0; i < c->rows_n; i++) {
-        double s = c->rows[i].seconds > 0 ? c->rows[i].seconds : 1;
-        sbuf_printf(
-            out,
-            "%s\n  {\"t\": %.3f, \"made\": %.0f, \"acked\": %.0f, \"mb_per_s\": %.3f, \"read\": %.0f, "
-            "\"read_mb_per_s\": %.3f, \"catchup_mb_per_s\": %.3f, \"p50_us\": %llu, \"p99_us\": %llu, "
-            "\"max_us\": %llu, "
-            "\"e2e_p50_us\": %llu, \"e2e_p99_us\": %llu, \"late_p99_us\": %llu, \"backlog\": %.0f",
-            i ? "," : "", c->rows[i].t, c->rows[i].made / s, c->rows[i].acked / s,
-            c->rows[i].acked_bytes / 1e6 / s, c->rows[i].read / s, c->rows[i].read_bytes / 1e6 / s,
-            c->rows[i].catchup_bytes / 1e6 / s, (unsigned long long)c->rows[i].p50,
-            (unsigned long long)c->rows[i].p99, (unsigned long long)c->rows[i].max,
-            (unsigned long long)c->rows[i].e2e50, (unsigned long long)c->rows[i].e2e99,
-            (unsigned long long)c->rows[i].late99, c->rows[i].backlog);
+        const struct series_row *row = &c->rows[i];
+        double s = row->seconds > 0 ? row->seconds : 1;
+        json_break(out, "\n  ");
+        json_open(out, NULL, '{');
+        json_put_fixed(out, "t", row->t, 3);
+        json_put_fixed(out, "made", row->made / s, 0);
+        json_put_fixed(out, "acked", row->acked / s, 0);
+        json_put_fixed(out, "mb_per_s", row->acked_bytes / 1e6 / s, 3);
+        json_put_fixed(out, "read", row->read / s, 0);
+        json_put_fixed(out, "read_mb_per_s", row->read_bytes / 1e6 / s, 3);
+        json_put_fixed(out, "catchup_mb_per_s", row->catchup_bytes / 1e6 / s, 3);
+        json_put_uint(out, "p50_us", row->p50);
+        json_put_uint(out, "p99_us", row->p99);
+        json_put_uint(out, "max_us", row->max);
+        json_put_uint(out, "e2e_p50_us", row->e2e50);
+        json_put_uint(out, "e2e_p99_us", row->e2e99);
+        json_put_uint(out, "late_p99_us", row->late99);
+        json_put_fixed(out, "backlog", row->backlog, 0);
         if (c->run->effects)
-            due_json(&c->rows[i], out);
+            due_json(row, out);
         sbuf_putc(out, '}');
     }
-    sbuf_puts(out, "]");
+    sbuf_putc(out, ']');
 }
 
 static void steps_json(const struct conduct *c, struct sbuf *out)
 {
-    sbuf_printf(out, ", \"ramp_records_per_s\": %.1f, \"steps\": [", c->ramp_best);
-    for (uint32_t i = 0; i < c->steps_n; i++)
-        sbuf_printf(
-            out,
-            "%s{\"rate\": %.1f, \"achieved\": %.1f, \"p50_us\": %llu, \"p99_us\": %llu, \"p999_us\": %llu, "
-            "\"max_us\": %llu, \"good\": %s}",
-            i ? ", " : "", c->steps[i].rate, c->steps[i].achieved, (unsigned long long)c->steps[i].p50,
-            (unsigned long long)c->steps[i].p99, (unsigned long long)c->steps[i].p999,
-            (unsigned long long)c->steps[i].max, c->steps[i].good ? "true" : "false");
-    sbuf_puts(out, "]");
+    json_put_fixed(out, "ramp_records_per_s", c->ramp_best, 1);
+    json_open(out, "steps", '[');
+    for (uint32_t i = 0; i < c->steps_n; i++) {
+        json_open(out, NULL, '{');
+        json_put_fixed(out, "rate", c->steps[i].rate, 1);
+        json_put_fixed(out, "achieved", c->steps[i].achieved, 1);
+        json_put_uint(out, "p50_us", c->steps[i].p50);
+        json_put_uint(out, "p99_us", c->steps[i].p99);
+        json_put_uint(out, "p999_us", c->steps[i].p999);
+        json_put_uint(out, "max_us", c->steps[i].max);
+        json_put_bool(out, "good", c->steps[i].good);
+        sbuf_putc(out, '}');
+    }
+    sbuf_putc(out, ']');
 }
 
 static void origin_json(const struct conduct *c, struct sbuf *out)
 {
-    sbuf_puts(out, ", \"version\": \"" SLUICE_VERSION "\", \"command\": ");
-    text_json(out, c->command, strlen(c->command));
-    sbuf_puts(out, ", \"machine\": ");
-    text_json(out, c->machine, strlen(c->machine));
-    sbuf_printf(out, ", \"started_ms\": %lld, \"host\": ", (long long)c->started_ms);
-    text_json(out, c->host, strlen(c->host));
+    json_put_text(out, "version", SLUICE_VERSION);
+    json_put_text(out, "command", c->command);
+    json_put_text(out, "machine", c->machine);
+    json_put_int(out, "started_ms", c->started_ms);
+    json_put_text(out, "host", c->host);
     if (c->generators)
-        sbuf_printf(out, ", \"merged\": %u", c->generators);
-    if (c->run->payloads.n)
-        sbuf_printf(out, ", \"payloads\": {\"count\": %u, \"bytes\": %u, \"checksum\": %u}",
-                    c->run->payloads.n, c->run->payloads.bytes, c->run->payloads.crc);
+        json_put_uint(out, "merged", c->generators);
+    if (!c->run->payloads.n)
+        return;
+    json_open(out, "payloads", '{');
+    json_put_uint(out, "count", c->run->payloads.n);
+    json_put_uint(out, "bytes", c->run->payloads.bytes);
+    json_put_uint(out, "checksum", c->run->payloads.crc);
+    sbuf_putc(out, '}');
 }
 
 static void target_json(const struct conduct *c, struct sbuf *out)
 {
     const struct cluster *cl = &c->run->cluster;
-    sbuf_puts(out, ", \"target\": {\"address\": ");
-    text_json(out, c->run->plan->brokers, strlen(c->run->plan->brokers));
-    sbuf_puts(out, ", \"product\": ");
-    text_json(out, cl->product, strlen(cl->product));
-    sbuf_puts(out, ", \"cluster_id\": ");
-    text_json(out, cl->id, strlen(cl->id));
-    sbuf_printf(out,
-                ", \"brokers\": %u, \"partitions\": %u, \"replication\": %u, \"topic_config\": ", cl->nodes_n,
-                cl->parts_n, cl->replicas);
-    text_json(out, cl->settings, strlen(cl->settings));
-    sbuf_printf(out, ", \"syncs\": %s}",
-                cl->sync == SYNC_UNKNOWN ? "null"
-                : cl->sync == SYNC_YES   ? "true"
-                                         : "false");
+    json_open(out, "target", '{');
+    json_put_text(out, "address", c->run->plan->brokers);
+    json_put_text(out, "product", cl->product);
+    json_put_text(out, "cluster_id", cl->id);
+    json_put_uint(out, "brokers", cl->nodes_n);
+    json_put_uint(out, "partitions", cl->parts_n);
+    json_put_uint(out, "replication", cl->replicas);
+    json_put_text(out, "topic_config", cl->settings);
+    json_put_raw(out, "syncs", cl->sync == SYNC_UNKNOWN ? NULL : cl->sync == SYNC_YES ? "true" : "false");
+    sbuf_putc(out, '}');
+}
+
+static void rates_json(const struct conduct *c, struct sbuf *out)
+{
+    const struct stats *s = &c->total;
+    double tp = report_seconds(c, true), tc = report_seconds(c, false);
+    json_open(out, "produced", '{');
+    json_put_uint(out, "records", s->acked);
+    json_put_uint(out, "bytes", s->acked_bytes);
+    json_put_uint(out, "wire_bytes", s->acked_wire);
+    json_put_uint(out, "requests", s->requests);
+    json_put_uint(out, "batches", s->batches);
+    json_put_fixed(out, "seconds", tp, 6);
+    json_put_fixed(out, "mb_per_s", rate((double)s->acked_bytes / 1e6, tp), 3);
+    json_put_fixed(out, "records_per_s", rate((double)s->acked, tp), 1);
+    sbuf_putc(out, '}');
+    json_open(out, "consumed", '{');
+    json_put_uint(out, "records", s->read);
+    json_put_uint(out, "wire_bytes", s->read_wire);
+    json_put_uint(out, "fetches", s->fetches);
+    json_put_uint(out, "empty_fetches", s->fetches_empty);
+    json_put_fixed(out, "seconds", tc, 6);
+    json_put_fixed(out, "mb_per_s", rate((double)s->read_wire / 1e6, tc), 3);
+    json_put_fixed(out, "records_per_s", rate((double)s->read, tc), 1);
+    json_put_fixed(out, "catchup_mb_per_s", rate((double)s->catchup_bytes / 1e6, c->seconds), 3);
+    sbuf_putc(out, '}');
+    if (s->backlog_bytes)
+        json_put_fixed(out, "drain_mb_per_s", report_drain_mb_per_s(c), 3);
+}
+
+// What only some loads have.
+static void modes_json(const struct conduct *c, struct sbuf *out)
+{
+    const struct stats *s = &c->total;
+    if (c->run->plan->committers) {
+        json_open(out, "committed", '{');
+        json_put_uint(out, "offsets", s->acked);
+        json_put_uint(out, "requests", s->requests);
+        json_put_fixed(out, "offsets_per_s", rate((double)s->acked, report_seconds(c, true)), 1);
+        sbuf_putc(out, '}');
+    }
+    if (c->run->plan->transactors) {
+        json_open(out, "transactions", '{');
+        json_put_uint(out, "committed", s->requests);
+        json_put_fixed(out, "per_s", rate((double)s->requests, report_seconds(c, true)), 1);
+        sbuf_putc(out, '}');
+    }
+    if (c->run->plan->recorded) {
+        json_open(out, "replay", '{');
+        json_put_uint(out, "transactions", s->transactions + c->drained.transactions);
+        json_put_fixed(out, "share_in_time", report_replayed(c), 4);
+        json_put_fixed(out, "postponed_max_ms", postponed_ms(c), 3);
+        sbuf_putc(out, '}');
+    }
 }
 
 static void outcome_json(const struct conduct *c, struct sbuf *out)
 {
-    sbuf_puts(out, ", \"warnings\": [");
-    for (int i = 0, n = 0; i < WARN_KINDS; i++)
+    json_open(out, "warnings", '[');
+    for (int i = 0; i < WARN_KINDS; i++)
         if (c->warnings[i])
-            sbuf_printf(out, "%s\"%s\"", n++ ? ", " : "", c->warnings[i]);
+            json_put_text(out, NULL, c->warnings[i]);
     for (const char *line = c->run->effects ? sbuf_cstr(&c->run->effects->warnings) : ""; *line;
          line = strchr(line, '\n') + 1)
         json_put_bytes(out, NULL, line, (int64_t)strcspn(line, "\n"));
-    sbuf_puts(out, "], \"bounds\": [");
+    sbuf_putc(out, ']');
+    json_open(out, "bounds", '[');
     bounds_judge(c, NULL, out);
     sbuf_putc(out, ']');
-}
-
-void report_json(const struct conduct *c, struct sbuf *out)
-{
-    const struct stats *s = &c->total;
-    double tp = report_seconds(c, true), tc = report_seconds(c, false);
-    sbuf_puts(out, "{\"plan\": ");
-    plan_json(c->run->plan, out);
-    origin_json(c, out);
-    target_json(c, out);
-    sbuf_printf(out,
-                ", \"seconds\": %.6f, \"generator_cpu_s\": %.6f, \"generator_cpu_s_per_gb\": %.6f, "
-                "\"generator_late\": %s",
-                c->seconds, c->cpu_s, cpu_per_gb(c), report_was_late(c) ? "true" : "false");
-    sbuf_printf(out,
-                ", \"produced\": {\"records\": %llu, \"bytes\": %llu, \"wire_bytes\": %llu, \"requests\": "
-                "%llu, \"batches\": %llu, "
-                "\"seconds\": %.6f, \"mb_per_s\": %.3f, \"records_per_s\": %.1f}",
-                (unsigned long long)s->acked, (unsigned long long)s->acked_bytes,
-                (unsigned long long)s->acked_wire, (unsigned long long)s->requests,
-                (unsigned long long)s->batches, tp, rate((double)s->acked_bytes / 1e6, tp),
-                rate((double)s->acked, tp));
-    sbuf_printf(out,
-                ", \"consumed\": {\"records\": %llu, \"wire_bytes\": %llu, \"fetches\": %llu, "
-                "\"empty_fetches\": %llu, "
-                "\"seconds\": %.6f, \"mb_per_s\": %.3f, \"records_per_s\": %.1f, \"catchup_mb_per_s\": %.3f}",
-                (unsigned long long)s->read, (unsigned long long)s->read_wire, (unsigned long long)s->fetches,
-                (unsigned long long)s->fetches_empty, tc, rate((double)s->read_wire / 1e6, tc),
-                rate((double)s->read, tc), rate((double)s->catchup_bytes / 1e6, c->seconds));
-    if (s->backlog_bytes)
-        sbuf_printf(out, ", \"drain_mb_per_s\": %.3f", report_drain_mb_per_s(c));
-    if (c->run->plan->committers)
-        sbuf_printf(out, ", \"committed\": {\"offsets\": %llu, \"requests\": %llu, \"offsets_per_s\": %.1f}",
-                    (unsigned long long)s->acked, (unsigned long long)s->requests,
-                    rate((double)s->acked, tp));
-    if (c->run->plan->transactors)
-        sbuf_printf(out, ", \"transactions\": {\"committed\": %llu, \"per_s\": %.1f}",
-                    (unsigned long long)s->requests, rate((double)s->requests, tp));
-    if (c->run->plan->recorded)
-        sbuf_printf(
-            out,
-            ", \"replay\": {\"transactions\": %llu, \"share_in_time\": %.4f, \"postponed_max_ms\": %.3f}",
-            (unsigned long long)(s->transactions + c->drained.transactions), report_replayed(c),
-            postponed_ms(c));
-    hist_json("latency", &s->ack, out);
-    hist_json("service", &s->service, out);
-    hist_json("e2e", &s->e2e, out);
-    hist_json("late", &s->late, out);
-    sbuf_puts(out, ", \"faults\": ");
-    faults_json(s, out);
-    sbuf_puts(out, ", \"faults_after_end\": ");
-    faults_json(&c->drained, out);
-    sbuf_printf(out, ", \"totals\": {\"made\": %llu, \"acked\": %llu, \"read\": %llu}",
-                (unsigned long long)c->made_all, (unsigned long long)c->acked_all,
-                (unsigned long long)c->read_all);
-    sbuf_printf(out, ", \"unread\": %llu", (unsigned long long)c->unread);
-    events_json(c, out);
-    sbuf_puts(out, ", ");
-    scrape_json(&c->before, &c->after, out);
-    if (c->steps_n)
-        steps_json(c, out);
-    outcome_json(c, out);
     if (c->interrupted)
         json_put_bool(out, "interrupted", true);
     if (c->run->effects)
         effects_json(c->run->effects, out);
+}
+
+void report_json(const struct conduct *c, struct sbuf *out)
+{
+    size_t start = out->len;
+    sbuf_putc(out, '{');
+    json_put_name(out, "plan");
+    plan_json(c->run->plan, out);
+    origin_json(c, out);
+    target_json(c, out);
+    json_put_fixed(out, "seconds", c->seconds, 6);
+    json_put_fixed(out, "generator_cpu_s", c->cpu_s, 6);
+    json_put_fixed(out, "generator_cpu_s_per_gb", cpu_per_gb(c), 6);
+    json_put_bool(out, "generator_late", report_was_late(c));
+    rates_json(c, out);
+    modes_json(c, out);
+    hist_json("latency_us", &c->total.ack, out);
+    hist_json("service_us", &c->total.service, out);
+    hist_json("e2e_us", &c->total.e2e, out);
+    hist_json("late_us", &c->total.late, out);
+    faults_json("faults", &c->total, out);
+    faults_json("faults_after_end", &c->drained, out);
+    json_open(out, "totals", '{');
+    json_put_uint(out, "made", c->made_all);
+    json_put_uint(out, "acked", c->acked_all);
+    json_put_uint(out, "read", c->read_all);
+    sbuf_putc(out, '}');
+    json_put_uint(out, "unread", c->unread);
+    events_json(c, out);
+    scrape_json(&c->before, &c->after, out);
+    if (c->steps_n)
+        steps_json(c, out);
+    outcome_json(c, out);
     series_json(c, out);
     if (c->run->plan->start_ms)
-        share_write(c, out);
+        partial_write(c, out);
     sbuf_puts(out, "}\n");
+    json_space(out, start);
 }
 
 const char *report_fault(const struct conduct *c)

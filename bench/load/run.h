@@ -275,7 +275,7 @@ struct conduct {
     const char *warnings[WARN_KINDS]; // whole sentences, or NULL; WARN_LOAD is static
     struct series_row *rows;
     uint32_t rows_n;
-    struct sbuf share_rows; // with plan.start_ms: the rows as share.h writes them
+    struct sbuf partial_rows; // with plan.start_ms: the rows as partial.h writes them
     char clock_warning[192];
     struct {
         double rate, achieved;

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/json_write.h"
+
 // ---- parsing ------------------------------------------------------------------------------------------------------
 static struct scrape_stage *stage_of(struct scrape *s, const char *api, const char *stage)
 {
@@ -124,19 +126,20 @@ void scrape_text(const struct scrape *before, const struct scrape *after, FILE *
 
 void scrape_json(const struct scrape *before, const struct scrape *after, struct sbuf *out)
 {
-    bool any = false;
-    sbuf_puts(out, "\"stages_us\": {");
+    json_open(out, "stages_us", '{');
     for (uint32_t i = 0; i < after->n; i++) {
         const struct scrape_stage *t = &after->stages[i];
         uint64_t n = scrape_count(before, after, i);
+        char name[sizeof(t->api) + sizeof(t->stage)];
         if (!n)
             continue;
-        sbuf_printf(out, "%s\"%s.%s\": {\"count\": %llu, \"p50\": %.1f, \"p99\": %.1f, \"p99.9\": %.1f}",
-                    any ? ", " : "", t->api, t->stage, (unsigned long long)n,
-                    (double)scrape_percentile(before, after, i, 50) / 1e3,
-                    (double)scrape_percentile(before, after, i, 99) / 1e3,
-                    (double)scrape_percentile(before, after, i, 99.9) / 1e3);
-        any = true;
+        snprintf(name, sizeof(name), "%s.%s", t->api, t->stage);
+        json_open(out, name, '{');
+        json_put_uint(out, "count", n);
+        json_put_fixed(out, "p50", (double)scrape_percentile(before, after, i, 50) / 1e3, 1);
+        json_put_fixed(out, "p99", (double)scrape_percentile(before, after, i, 99) / 1e3, 1);
+        json_put_fixed(out, "p99.9", (double)scrape_percentile(before, after, i, 99.9) / 1e3, 1);
+        sbuf_putc(out, '}');
     }
-    sbuf_puts(out, "}");
+    sbuf_putc(out, '}');
 }

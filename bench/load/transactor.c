@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/time_units.h"
 #include "engine/client/client.h"
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
@@ -22,7 +23,7 @@
 #include "proto/gen/produce_request.h"
 #include "proto/gen/produce_response.h"
 
-enum { PAUSE_NS = 20000000, TIMEOUT_MS = 60000, TRANSACTIONAL = 0x10 };
+enum { PAUSE_NS = 20 * MS, TIMEOUT_MS = 60000, TRANSACTIONAL = 0x10 };
 enum { ADDS_SINCE = 12, ENDS_SINCE = 5, ADD_FOR_BROKERS = 4 };
 
 struct piece { // of a transaction: what one partition gets

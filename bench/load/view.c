@@ -11,7 +11,7 @@
 #include "proto/gen/metadata_request.h"
 #include "proto/gen/metadata_response.h"
 
-enum { PAUSE_NS = 100000000, SOON_NS = 20000000 };
+enum { PAUSE_NS = 100 * MS, SOON_NS = 20 * MS };
 
 struct view {
     struct worker *w;

@@ -7,12 +7,11 @@
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
 #include "engine/base/time_units.h"
+#include "engine/client/admin.h"
 #include "engine/client/parts.h"
 #include "engine/client/reader.h"
-#include "proto/gen/describe_configs_request.h"
-#include "proto/gen/keys.h"
 
-enum { RESOURCE_TOPIC = 2, WATCH_NS = 50 * MS };
+enum { WATCH_NS = 50 * MS };
 
 struct audit {
     const struct run *run;
@@ -32,18 +31,13 @@ static void learn_retention(struct audit *a)
     struct arena arena;
     arena_init(&arena, 0);
     for (uint32_t i = 0; i < cl->topics_n; i++) {
-        struct kp_describe_configs_request_describe_configs_resource topic = {
-            .resource_type = RESOURCE_TOPIC,
-            .resource_name = kp_str_of(cl->topics[i].name),
-            .configuration_keys_n = -1};
-        struct kp_describe_configs_request request = {.resources = &topic, .resources_n = 1};
-        struct kp_describe_configs_response response;
+        struct config_query query = {
+            .to = {.route = CLIENT_ANY}, .type = RESOURCE_TOPIC, .name = cl->topics[i].name};
+        config_list found;
         arena_reset(&arena);
         // Reading the log may take as long again as writing it.
-        a->may_expire[i] = client_ask(a->reader.client, (struct client_to){.route = CLIENT_ANY},
-                                      KEY_DESCRIBE_CONFIGS, &request, &response, &arena) ||
-                           response.results_n != 1 || response.results[0].error_code ||
-                           existing_may_expire(&response.results[0], 2 * age_ms);
+        a->may_expire[i] = client_describe_configs(a->reader.client, query, &found, &arena) ||
+                           found.error_code || existing_may_expire(&found, 2 * age_ms);
     }
     arena_free(&arena);
 }

@@ -330,6 +330,7 @@ static void tally_quantity(const struct comparison *c, const struct compare_load
     if (!figures)
         return;
     t->quantities++;
+    t->figures += figures;
     if (kinds[VERDICT_A] && kinds[VERDICT_B]) {
         t->kinds[VERDICT_OPEN]++;
         t->split++;

@@ -4,54 +4,50 @@
 #include <math.h>
 #include <string.h>
 
-#include "engine/base/text.h"
+#include "engine/base/json_write.h"
 
-// An empty text is null.
-static void text_after(const char *before, const char *text, struct sbuf *out)
+static void text_or_null(struct sbuf *out, const char *name, const char *text)
 {
-    sbuf_puts(out, before);
-    if (text && *text)
-        text_json(out, text, strlen(text));
-    else
-        sbuf_puts(out, "null");
+    json_put_text(out, name, text && *text ? text : NULL);
 }
 
-static void number_or_null(const char *name, double value, struct sbuf *out)
+static void positive_or_null(struct sbuf *out, const char *name, double value)
 {
-    if (value > 0 && isfinite(value))
-        sbuf_printf(out, ", \"%s\": %.6g", name, value);
-    else
-        sbuf_printf(out, ", \"%s\": null", name);
+    json_put_real(out, name, value > 0 ? value : NAN, 6);
 }
 
-static void lines_json(const char *name, const struct sbuf *lines, struct sbuf *out)
+static void lines_json(struct sbuf *out, const char *name, const struct sbuf *lines)
 {
-    sbuf_printf(out, ", \"%s\": [", name);
+    json_open(out, name, '[');
     for (const char *line = sbuf_cstr(lines); *line;) {
         size_t n = strcspn(line, "\n");
-        text_json(out, line, n);
+        json_put_bytes(out, NULL, line, (int64_t)n);
         line += n + (line[n] == '\n');
-        sbuf_puts(out, *line ? ", " : "");
     }
     sbuf_putc(out, ']');
 }
 
 static void figure_json(const struct comparison *c, const struct compare_figure *f, struct sbuf *out)
 {
-    text_after("\n{\"name\": ", f->name, out);
-    for (uint32_t side = 0; side < compare_sides(c); side++)
-        sbuf_printf(out, ", \"%c\": {\"median\": %.9g, \"low\": %.9g, \"high\": %.9g}", 'a' + side,
-                    f->sides[side].median, f->sides[side].low, f->sides[side].high);
-    number_or_null("ratio", f->ratio, out);
-    number_or_null("ratio_low", f->verdict.low, out);
-    number_or_null("ratio_high", f->verdict.high, out);
-    number_or_null("more_rounds", f->verdict.more_rounds, out);
-    text_after(", \"winner\": ",
-               f->verdict.kind == VERDICT_A   ? "a"
-               : f->verdict.kind == VERDICT_B ? "b"
-                                              : NULL,
-               out);
-    text_after(", \"verdict\": ", f->text, out);
+    json_break(out, "\n");
+    json_open(out, NULL, '{');
+    json_put_text(out, "name", f->name);
+    for (uint32_t side = 0; side < compare_sides(c); side++) {
+        json_open(out, side ? "b" : "a", '{');
+        json_put_real(out, "median", f->sides[side].median, 9);
+        json_put_real(out, "low", f->sides[side].low, 9);
+        json_put_real(out, "high", f->sides[side].high, 9);
+        sbuf_putc(out, '}');
+    }
+    positive_or_null(out, "ratio", f->ratio);
+    positive_or_null(out, "ratio_low", f->verdict.low);
+    positive_or_null(out, "ratio_high", f->verdict.high);
+    positive_or_null(out, "more_rounds", f->verdict.more_rounds);
+    json_put_text(out, "winner",
+                  f->verdict.kind == VERDICT_A   ? "a"
+                  : f->verdict.kind == VERDICT_B ? "b"
+                                                 : NULL);
+    text_or_null(out, "verdict", f->text);
     sbuf_putc(out, '}');
 }
 
@@ -59,63 +55,64 @@ static void load_json(const struct comparison *c, const struct compare_load *loa
 {
     struct sbuf warnings = {0};
     struct compare_figure f;
-    text_after("{\"name\": ", load->name, out);
-    text_after(", \"purpose\": ", load->purpose, out);
-    text_after(", \"description\": ", load->description, out);
-    sbuf_printf(out, ", \"rounds\": %u, \"figures\": [", compare_rounds(c, load));
-    size_t start = out->len;
+    json_open(out, NULL, '{');
+    text_or_null(out, "name", load->name);
+    text_or_null(out, "purpose", load->purpose);
+    text_or_null(out, "description", load->description);
+    json_put_uint(out, "rounds", compare_rounds(c, load));
+    json_open(out, "figures", '[');
     for (enum compare_metric metric = 0; metric < COMPARE_METRICS; metric++) {
         if (!compare_figure(c, load, metric, &f))
             continue;
-        sbuf_puts(out, out->len > start ? "," : "");
         figure_json(c, &f, out);
         compare_warnings(c, load, metric, &warnings);
     }
     sbuf_putc(out, ']');
     sbuf_puts(&warnings, sbuf_cstr(&load->notes));
-    lines_json("warnings", &warnings, out);
-    sbuf_printf(out, ", \"a\": [%s], \"b\": [%s]}", sbuf_cstr(&load->sides[0].runs),
-                sbuf_cstr(&load->sides[1].runs));
+    lines_json(out, "warnings", &warnings);
+    for (int side = 0; side < 2; side++) {
+        json_open(out, side ? "b" : "a", '[');
+        sbuf_printf(out, "%s]", sbuf_cstr(&load->sides[side].runs));
+    }
+    sbuf_putc(out, '}');
     sbuf_free(&warnings);
 }
 
 static void origin_json(const struct comparison *c, struct sbuf *out)
 {
-    text_after("\"version\": ", SLUICE_VERSION, out);
-    text_after(", \"date\": ", c->date, out);
-    text_after(", \"command\": ", sbuf_cstr(&c->command), out);
-    text_after(", \"machine\": ", sbuf_cstr(&c->machine), out);
+    json_put_text(out, "version", SLUICE_VERSION);
+    text_or_null(out, "date", c->date);
+    text_or_null(out, "command", sbuf_cstr(&c->command));
+    text_or_null(out, "machine", sbuf_cstr(&c->machine));
+    json_open(out, "products", '[');
     for (uint32_t side = 0; side < compare_sides(c); side++)
-        text_after(side ? ", " : ", \"products\": [",
-                   c->targets[side].label ? c->targets[side].label : c->targets[side].product, out);
+        text_or_null(out, NULL, c->targets[side].label ? c->targets[side].label : c->targets[side].product);
     sbuf_putc(out, ']');
 }
 
 void compare_json(const struct comparison *c, struct sbuf *out)
 {
     struct sbuf text = {0};
+    size_t start = out->len;
     sbuf_putc(out, '{');
     origin_json(c, out);
-    sbuf_printf(out, ", \"complete\": %s, \"confidence\": %g", c->failed ? "false" : "true",
-                VERDICT_CONFIDENCE / 100.0);
+    json_put_bool(out, "complete", !c->failed);
+    json_put_real(out, "confidence", VERDICT_CONFIDENCE / 100.0, 6);
     compare_summary(c, &text);
-    text_after(", \"summary\": ", sbuf_cstr(&text), out);
+    text_or_null(out, "summary", sbuf_cstr(&text));
     sbuf_reset(&text);
     compare_notes(c, &text);
-    lines_json("notes", &text, out);
+    lines_json(out, "notes", &text);
     sbuf_free(&text);
-    sbuf_puts(out, ", \"loads\": [");
-    size_t start = out->len;
-    for (const struct compare_load *load = c->loads; load < c->loads + c->loads_n; load++) {
-        if (!compare_is_measured(c, load))
-            continue;
-        sbuf_puts(out, out->len > start ? ", " : "");
-        load_json(c, load, out);
-    }
+    json_open(out, "loads", '[');
+    for (const struct compare_load *load = c->loads; load < c->loads + c->loads_n; load++)
+        if (compare_is_measured(c, load))
+            load_json(c, load, out);
     sbuf_putc(out, ']');
     for (uint32_t side = 0; c->ramps && side < compare_sides(c); side++) {
-        sbuf_printf(out, ", \"ramp_%c\": ", 'a' + side);
+        json_put_name(out, side ? "ramp_b" : "ramp_a");
         ramp_json(&c->ramps[side], out);
     }
     sbuf_puts(out, "}\n");
+    json_space(out, start);
 }

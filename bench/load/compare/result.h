@@ -169,6 +169,7 @@ bool compare_figure(const struct comparison *c, const struct compare_load *load,
 // wins one of its figures, and the other side none.
 struct compare_tally {
     uint32_t quantities, kinds[VERDICT_B + 1];
+    uint32_t figures;     // of all quantities
     uint32_t split;       // of the open ones: each side wins a figure
     uint32_t weakened;    // of the wins: a warning applies to each figure that was won
     uint32_t more_rounds; // the fewest that would name another winner, or 0

@@ -7,10 +7,10 @@
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
 #include "engine/base/rand.h"
+#include "engine/base/time_units.h"
 #include "engine/client/parts.h"
 #include "engine/client/reader.h"
 
-#define MS_NS UINT64_C(1000000)
 enum { TICK_MS = 50, CHECK_MS = 1000, CATCH_UP_MS = 30000, FETCH_MIN = 16 << 10, FETCH_MAX = 16 << 20 };
 enum { PLAIN_MAX = 256 << 20, READER_STACK = 256 << 10, PROBE_BYTES = 64 << 10 };
 
@@ -43,7 +43,7 @@ static uint64_t now_ns(void)
 
 static uint32_t ms_since(uint64_t then)
 {
-    return (uint32_t)((now_ns() - then) / MS_NS);
+    return (uint32_t)((now_ns() - then) / MS);
 }
 
 // ---- the reader -----------------------------------------------------------------------------------------------------
@@ -80,13 +80,13 @@ static bool take_record(void *arg, const struct reader_record *record)
 static void pause_reader(void *arg)
 {
     struct follow *f = arg;
-    uint64_t now = now_ns(), gap = f->r->past ? 0 : CAPTURE_FETCH_GAP_MS * MS_NS;
+    uint64_t now = now_ns(), gap = f->r->past ? 0 : CAPTURE_FETCH_GAP_MS * MS;
     double cost_ns = (double)(f->reader.fetched - f->paid) * 1e9 / (double)f->config.recorder->rate;
     f->paid = f->reader.fetched;
-    f->paid_until = SL_MAX(f->paid_until, now - SL_MIN(now, TICK_MS * MS_NS)) + (uint64_t)cost_ns;
+    f->paid_until = SL_MAX(f->paid_until, now - SL_MIN(now, TICK_MS * MS)) + (uint64_t)cost_ns;
     f->responded = false;
     for (uint64_t until = SL_MAX(f->paid_until, now + gap); now < until && !f->reader.stop; now = now_ns())
-        fiber_sleep(SL_MIN(until - now, TICK_MS * MS_NS));
+        fiber_sleep(SL_MIN(until - now, TICK_MS * MS));
 }
 
 static void reader_fiber(void *arg)
@@ -272,15 +272,15 @@ static bool goes_on(const struct follow *f, uint32_t signals)
 static void wait_for_reader(struct follow *f, uint64_t deadline, uint32_t signals)
 {
     while (goes_on(f, signals) && now_ns() < deadline)
-        groups_watch(f->config.groups, SL_MIN(now_ns() + TICK_MS * MS_NS, deadline));
+        groups_watch(f->config.groups, SL_MIN(now_ns() + TICK_MS * MS, deadline));
 }
 
 static int follow_live(struct follow *f)
 {
-    uint64_t end = f->began + f->r->length_ms * MS_NS;
+    uint64_t end = f->began + f->r->length_ms * MS;
     int rc = 0;
     for (bool over = false; !rc && !over;) {
-        wait_for_reader(f, SL_MIN(now_ns() + CHECK_MS * MS_NS, end), 0);
+        wait_for_reader(f, SL_MIN(now_ns() + CHECK_MS * MS, end), 0);
         over = !goes_on(f, 0) || now_ns() >= end;
         if (over && now_ns() < end)
             f->r->length_ms = SL_MAX(ms_since(f->began), 1u);
@@ -290,7 +290,7 @@ static int follow_live(struct follow *f)
         if (!f->r->partitions[i].skipped)
             f->reader.parts[i].until = f->positions[i].end;
     if (!rc)
-        wait_for_reader(f, now_ns() + CATCH_UP_MS * MS_NS,
+        wait_for_reader(f, now_ns() + CATCH_UP_MS * MS,
                         now_ns() < end ? SL_MIN(load_signals(), 1u) : load_signals());
     return rc;
 }
@@ -321,7 +321,7 @@ static int read_period(struct follow *f)
         rc = follow_live(f);
     f->reader.stop = true;
     while (f->reading)
-        fiber_sleep(MS_NS);
+        fiber_sleep(MS);
     return f->rc ? client_fail(f->config.control, f->rc, "%s", client_error(f->config.fetcher)) : rc;
 }
 

@@ -3,6 +3,7 @@
 #include "bench/load/record/source.h"
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
+#include "engine/base/time_units.h"
 #include "engine/client/assign.h"
 #include "engine/io/fiber.h"
 #include "proto/gen/consumer_group_describe_request.h"
@@ -16,7 +17,7 @@
 #include "proto/gen/offset_fetch_response.h"
 
 enum { WATCHED = 16, DESCRIBED_AT_ONCE = 100, OFFSET_FETCH_BATCHED = 8 };
-enum { POLL_MIN_NS = 10000000, POLL_FIRST_NS = 50000000, POLL_MAX_NS = 500000000 };
+enum { POLL_MIN_NS = 10 * MS, POLL_FIRST_NS = 50 * MS, POLL_MAX_NS = 500 * MS };
 
 // A partition whose committed offset is watched.
 struct watched {
@@ -286,7 +287,7 @@ static uint32_t commit_ms(const struct group *group)
             best = &group->watched[i];
     if (best->changes < 2)
         return 0;
-    uint64_t ms = (best->last_change - best->first_change) / (best->changes - 1) / 1000000;
+    uint64_t ms = (best->last_change - best->first_change) / (best->changes - 1) / MS;
     return (uint32_t)SL_MIN(ms, (uint64_t)RECORDING_LENGTH_MAX);
 }
 

@@ -7,13 +7,10 @@
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
 #include "engine/batch/batch.h"
-#include "proto/gen/describe_configs_request.h"
-#include "proto/gen/describe_configs_response.h"
+#include "engine/client/admin.h"
 #include "proto/gen/keys.h"
 #include "proto/gen/metadata_request.h"
 #include "proto/gen/metadata_response.h"
-
-enum { RESOURCE_TOPIC = 2, DESCRIBED_AT_ONCE = 500 };
 
 typedef struct kp_metadata_response_metadata_response_topic listed_topic;
 
@@ -137,26 +134,17 @@ static void take_setting(struct recording_topic *t, struct kp_str key, const cha
 }
 
 // Reading a topic does not include the right to see its settings, so a failure only leaves them unknown.
-static void describe_settings(struct client *client, struct recording *r, uint32_t from, uint32_t n,
-                              struct arena *a)
+static void describe_settings(struct client *client, struct recording *r, struct arena *a)
 {
-    struct kp_str keys[] = {kp_str_of("min.insync.replicas"), kp_str_of("cleanup.policy"),
-                            kp_str_of("compression.type")};
-    struct kp_describe_configs_request request = {.resources = must_array(a, n, sizeof(*request.resources)),
-                                                  .resources_n = (int32_t)n};
-    struct kp_describe_configs_response response;
-    for (uint32_t i = 0; i < n; i++)
-        request.resources[i] = (struct kp_describe_configs_request_describe_configs_resource){
-            .resource_type = RESOURCE_TOPIC,
-            .resource_name = kp_str_of(r->topics[from + i].name),
-            .configuration_keys = keys,
-            .configuration_keys_n = SL_ARRAY_LEN(keys)};
-    if (client_ask(client, ANY, KEY_DESCRIBE_CONFIGS, &request, &response, a))
-        return;
-    for (int32_t i = 0; i < response.results_n; i++) {
-        const struct kp_describe_configs_response_describe_configs_result *found = &response.results[i];
-        int topic = found->error_code ? -1 : source_find(r, found->resource_name);
-        for (int32_t k = 0; topic >= 0 && k < found->configs_n; k++) {
+    config_list *topics = must_array(a, r->topics_n, sizeof(*topics));
+    for (uint32_t i = 0; i < r->topics_n; i++)
+        topics[i].resource_name = kp_str_of(r->topics[i].name);
+    client_describe_topics(client, ANY,
+                           CONFIG_KEYS("min.insync.replicas", "cleanup.policy", "compression.type"), topics,
+                           r->topics_n, a);
+    for (uint32_t topic = 0; topic < r->topics_n; topic++) {
+        const config_list *found = &topics[topic];
+        for (int32_t k = 0; !found->error_code && k < found->configs_n; k++) {
             struct kp_str value = found->configs[k].value;
             if (value.n > 0)
                 take_setting(&r->topics[topic], found->configs[k].name,
@@ -179,10 +167,8 @@ int source_describe(struct client *client, const char *const *patterns, uint32_t
     }
     if (!rc)
         take_topics(&response, r);
-    for (uint32_t from = 0; !rc && from < r->topics_n; from += DESCRIBED_AT_ONCE) {
-        arena_reset(&a);
-        describe_settings(client, r, from, SL_MIN(r->topics_n - from, (uint32_t)DESCRIBED_AT_ONCE), &a);
-    }
+    if (!rc)
+        describe_settings(client, r, &a);
     arena_free(&a);
     return rc;
 }

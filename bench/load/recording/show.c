@@ -3,6 +3,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "engine/base/json_write.h"
 #include "engine/base/must.h"
 #include "engine/base/text.h"
 
@@ -190,82 +191,113 @@ void show_text(const struct summary *s, struct sbuf *out)
 // ---- JSON -----------------------------------------------------------------------------------------------------------
 static void counts_json(const struct summary_counts *c, struct sbuf *out)
 {
-    sbuf_printf(out, "\"batches\": %llu, \"records\": %llu, \"bytes\": %llu", (unsigned long long)c->batches,
-                (unsigned long long)c->records, (unsigned long long)c->bytes);
+    json_put_uint(out, "batches", c->batches);
+    json_put_uint(out, "records", c->records);
+    json_put_uint(out, "bytes", c->bytes);
 }
 
-static void name_json(const char *name, uint32_t place, struct sbuf *out)
+static void open_named(const char *name, struct sbuf *out)
 {
-    sbuf_printf(out, "%s\n  {\"name\": ", place ? "," : "");
-    if (name[0])
-        text_json(out, name, strlen(name));
-    else
-        sbuf_puts(out, "null");
+    json_break(out, "\n  ");
+    json_open(out, NULL, '{');
+    json_put_text(out, "name", name[0] ? name : NULL);
+}
+
+static void open_on_new_line(struct sbuf *out, const char *name, char bracket)
+{
+    json_break(out, "\n ");
+    json_open(out, name, bracket);
 }
 
 static void topic_json(const struct summary *s, uint32_t i, struct sbuf *out)
 {
     const struct recording_topic *t = &s->file->topics[i];
-    name_json(t->name, i, out);
-    sbuf_printf(out,
-                ", \"replication\": %u, \"min_insync_replicas\": %u, \"cleanup_policy\": \"%s\", "
-                "\"compression_type\": \"%s\", \"key_bytes\": %u, \"value_bytes\": %u, \"headers\": %u, "
-                "\"header_bytes\": %u, \"compression_ratio\": %g, \"repeated_keys\": %g, ",
-                t->replicas, t->min_isr, POLICIES[t->policy], recording_compression_name(t), t->key_bytes,
-                t->value_bytes, t->headers, t->header_bytes, t->ratio / 100.0, t->repeats / 1000.0);
+    open_named(t->name, out);
+    json_put_uint(out, "replication", t->replicas);
+    json_put_uint(out, "min_insync_replicas", t->min_isr);
+    json_put_text(out, "cleanup_policy", POLICIES[t->policy]);
+    json_put_text(out, "compression_type", recording_compression_name(t));
+    json_put_uint(out, "key_bytes", t->key_bytes);
+    json_put_uint(out, "value_bytes", t->value_bytes);
+    json_put_uint(out, "headers", t->headers);
+    json_put_uint(out, "header_bytes", t->header_bytes);
+    json_put_real(out, "compression_ratio", t->ratio / 100.0, 6);
+    json_put_real(out, "repeated_keys", t->repeats / 1000.0, 6);
     counts_json(&s->topics[i], out);
-    sbuf_puts(out, ", \"partitions\": [");
+    json_open(out, "partitions", '[');
     for (uint32_t k = t->first_partition; k < t->first_partition + t->partitions; k++) {
-        sbuf_printf(out, "%s{\"broker\": %u, \"recorded\": %s, ", k > t->first_partition ? ", " : "",
-                    s->file->partitions[k].broker, s->file->partitions[k].skipped ? "false" : "true");
+        json_open(out, NULL, '{');
+        json_put_uint(out, "broker", s->file->partitions[k].broker);
+        json_put_bool(out, "recorded", !s->file->partitions[k].skipped);
         counts_json(&s->partitions[k], out);
         sbuf_putc(out, '}');
     }
     sbuf_puts(out, "]}");
 }
 
-static void group_json(const struct recording_group *g, uint32_t i, struct sbuf *out)
+static void group_json(const struct recording_group *g, struct sbuf *out)
 {
-    name_json(g->name, i, out);
-    sbuf_printf(out, ", \"members\": %u, \"protocol\": \"%s\", \"commit_ms\": %u, \"topics\": [", g->members,
-                g->kip848 ? "consumer" : "classic", g->commit_ms);
+    open_named(g->name, out);
+    json_put_uint(out, "members", g->members);
+    json_put_text(out, "protocol", g->kip848 ? "consumer" : "classic");
+    json_put_uint(out, "commit_ms", g->commit_ms);
+    json_open(out, "topics", '[');
     for (uint32_t k = 0; k < g->topics_n; k++)
-        sbuf_printf(out, "%s%u", k ? ", " : "", g->topics[k]);
+        json_put_uint(out, NULL, g->topics[k]);
     sbuf_puts(out, "]}");
+}
+
+static void totals_json(const struct summary *s, struct sbuf *out)
+{
+    struct summary_cost cost = summary_cost(s);
+    counts_json(&s->all, out);
+    json_put_uint(out, "requests", s->requests);
+    json_put_uint(out, "commits", s->commits);
+    json_put_uint(out, "aborts", s->aborts);
+    json_put_uint(out, "peak_bytes_per_s", s->peak_bytes);
+    json_put_uint(out, "missed_offsets", s->file->missed);
+    json_put_uint(out, "retimed_batches", s->file->retimed);
+    open_on_new_line(out, "bytes_by_codec", '{');
+    for (unsigned codec = 0; codec < BATCH_CODEC_COUNT; codec++)
+        json_put_uint(out, batch_codec_name(codec), s->codec_bytes[codec]);
+    sbuf_putc(out, '}');
+    open_on_new_line(out, "producers", '{');
+    json_put_uint(out, "idempotent", s->with_id);
+    json_put_uint(out, "transactional", s->transactional);
+    json_put_uint(out, "topics_with_others", s->without_id);
+    json_put_uint(out, "one_batch_a_request", s->single);
+    sbuf_putc(out, '}');
+    open_on_new_line(out, "cost", '{');
+    json_put_fixed(out, "disk_bytes_per_s", cost.disk_bytes, 0);
+    json_put_fixed(out, "syncs_per_s", cost.syncs, 1);
+    json_put_fixed(out, "cores", cost.cores, 4);
+    sbuf_putc(out, '}');
 }
 
 void show_json(const struct summary *s, struct sbuf *out)
 {
     const struct recording *r = s->file;
-    struct summary_cost cost = summary_cost(s);
-    sbuf_printf(out, "{\"start_ms\": %llu, \"seconds\": %.3f, \"incomplete\": %s, ",
-                (unsigned long long)r->start_ms, s->seconds, recording_is_incomplete(r) ? "true" : "false");
-    counts_json(&s->all, out);
-    sbuf_printf(out,
-                ", \"requests\": %llu, \"commits\": %llu, \"aborts\": %llu, \"peak_bytes_per_s\": %llu, "
-                "\"missed_offsets\": %llu, \"retimed_batches\": %llu,\n \"bytes_by_codec\": {",
-                (unsigned long long)s->requests, (unsigned long long)s->commits,
-                (unsigned long long)s->aborts, (unsigned long long)s->peak_bytes,
-                (unsigned long long)r->missed, (unsigned long long)r->retimed);
-    for (unsigned codec = 0; codec < BATCH_CODEC_COUNT; codec++)
-        sbuf_printf(out, "%s\"%s\": %llu", codec ? ", " : "", batch_codec_name(codec),
-                    (unsigned long long)s->codec_bytes[codec]);
-    sbuf_printf(out,
-                "},\n \"producers\": {\"idempotent\": %u, \"transactional\": %u, \"topics_with_others\": %u, "
-                "\"one_batch_a_request\": %u},\n \"cost\": {\"disk_bytes_per_s\": %.0f, \"syncs_per_s\": "
-                "%.1f, \"cores\": %.4f},\n \"topics\": [",
-                s->with_id, s->transactional, s->without_id, s->single, cost.disk_bytes, cost.syncs,
-                cost.cores);
+    size_t start = out->len;
+    sbuf_putc(out, '{');
+    json_put_uint(out, "start_ms", r->start_ms);
+    json_put_fixed(out, "seconds", s->seconds, 3);
+    json_put_bool(out, "incomplete", recording_is_incomplete(r));
+    totals_json(s, out);
+    open_on_new_line(out, "topics", '[');
     for (uint32_t i = 0; i < r->topics_n; i++)
         topic_json(s, i, out);
-    sbuf_puts(out, "],\n \"groups\": [");
+    sbuf_putc(out, ']');
+    open_on_new_line(out, "groups", '[');
     for (uint32_t i = 0; i < r->groups_n; i++)
-        group_json(&r->groups[i], i, out);
-    sbuf_puts(out, "],\n \"brokers\": [");
+        group_json(&r->groups[i], out);
+    sbuf_putc(out, ']');
+    open_on_new_line(out, "brokers", '[');
     for (uint32_t i = 0; i < r->brokers; i++) {
-        sbuf_printf(out, "%s{\"requests\": %llu, ", i ? ", " : "", (unsigned long long)s->broker_requests[i]);
+        json_open(out, NULL, '{');
+        json_put_uint(out, "requests", s->broker_requests[i]);
         counts_json(&s->brokers[i], out);
         sbuf_putc(out, '}');
     }
     sbuf_puts(out, "]}\n");
+    json_space(out, start);
 }

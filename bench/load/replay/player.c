@@ -6,12 +6,13 @@
 #include "engine/base/hash.h"
 #include "engine/base/heap.h"
 #include "engine/base/must.h"
+#include "engine/base/time_units.h"
 
 enum {
     BACKLOG_MAX = 200000, // batches without a response; beyond it the file waits, and the due times stand
     SENDS_PER_TURN = 256,
-    SLICE_NS = 20000,
-    BLOCKED_NS = 1000000,
+    SLICE_NS = 20 * US,
+    BLOCKED_NS = MS,
 };
 
 // How one copy plays a recorded producer. Every worker follows all of them, so that all make the same choices.

@@ -2,6 +2,8 @@
 
 #include <math.h>
 
+#include "engine/base/json_write.h"
+
 static const double NARROW = 1.1, LOWEST = 0.1; // a ratio of scales; a scale
 
 static const char *const VERDICTS[] = {
@@ -97,13 +99,20 @@ void ramp_json(const struct ramp *r, struct sbuf *out)
 {
     bool exact;
     double scale = ramp_result(r, &exact);
-    sbuf_printf(out, "{\"bound_ms\": %g, \"scale\": %g, \"exact\": %s, \"steps\": [", r->bound_ms, scale,
-                exact ? "true" : "false");
-    for (const struct ramp_step *s = r->steps; s < r->steps + r->steps_n; s++)
-        sbuf_printf(out,
-                    "%s{\"scale\": %g, \"mb_per_s\": %.3f, \"p50_ms\": %.3f, \"p99_ms\": %.3f, "
-                    "\"generator_late\": %s, \"verdict\": \"%s\"}",
-                    s > r->steps ? ", " : "", s->scale, s->mb_per_s, s->p50_ms, s->p99_ms,
-                    s->late_ms > 0 ? "true" : "false", VERDICTS[ramp_judge(r, s)]);
+    json_open(out, NULL, '{');
+    json_put_real(out, "bound_ms", r->bound_ms, 6);
+    json_put_real(out, "scale", scale, 6);
+    json_put_bool(out, "exact", exact);
+    json_open(out, "steps", '[');
+    for (const struct ramp_step *s = r->steps; s < r->steps + r->steps_n; s++) {
+        json_open(out, NULL, '{');
+        json_put_real(out, "scale", s->scale, 6);
+        json_put_fixed(out, "mb_per_s", s->mb_per_s, 3);
+        json_put_fixed(out, "p50_ms", s->p50_ms, 3);
+        json_put_fixed(out, "p99_ms", s->p99_ms, 3);
+        json_put_bool(out, "generator_late", s->late_ms > 0);
+        json_put_text(out, "verdict", VERDICTS[ramp_judge(r, s)]);
+        sbuf_putc(out, '}');
+    }
     sbuf_puts(out, "]}");
 }

@@ -7,12 +7,11 @@
 #include "bench/load/recording/recording.h"
 #include "bench/load/run.h"
 #include "engine/base/kerr.h"
+#include "engine/client/admin.h"
 #include "engine/client/client.h"
 #include "engine/client/program.h"
 #include "proto/gen/delete_groups_request.h"
 #include "proto/gen/delete_groups_response.h"
-#include "proto/gen/describe_log_dirs_request.h"
-#include "proto/gen/describe_log_dirs_response.h"
 #include "proto/gen/keys.h"
 #include "proto/gen/metadata_request.h"
 #include "proto/gen/metadata_response.h"
@@ -54,11 +53,11 @@ static double least_known(double a, double b)
 }
 
 // Directories on one file system each report all of it. Two disks that look the same count once too, which errs on the safe side.
-static void take_free_bytes(struct target *t, const struct kp_describe_log_dirs_response *response)
+static void take_free_bytes(struct target *t, const log_dirs *response)
 {
     double sum = -1;
     for (int32_t i = 0; i < response->results_n && !response->error_code; i++) {
-        const struct kp_describe_log_dirs_response_describe_log_dirs_result *dir = &response->results[i];
+        const log_dir *dir = &response->results[i];
         bool counts = !dir->error_code && dir->usable_bytes >= 0;
         for (int32_t k = 0; k < i; k++)
             counts &= response->results[k].total_bytes != dir->total_bytes ||
@@ -75,7 +74,6 @@ static void take_free_bytes(struct target *t, const struct kp_describe_log_dirs_
 static int inspect(struct errand *e)
 {
     struct kp_metadata_request_metadata_request_topic no_topic = {0};
-    struct kp_describe_log_dirs_request_describable_log_dir_topic no_partitions = {0};
     struct kp_metadata_response cluster;
     int rc = client_ask(e->client, (struct client_to){.route = CLIENT_ANY}, KEY_METADATA,
                         &(struct kp_metadata_request){.topics = &no_topic}, &cluster, &e->arena);
@@ -89,9 +87,8 @@ static int inspect(struct errand *e)
         .dir_free_bytes = -1};
     for (int32_t i = 0; i < cluster.brokers_n; i++) {
         struct client_to broker = {.route = CLIENT_NODE, .node = cluster.brokers[i].node_id};
-        struct kp_describe_log_dirs_response dirs;
-        if (!client_ask(e->client, broker, KEY_DESCRIBE_LOG_DIRS,
-                        &(struct kp_describe_log_dirs_request){.topics = &no_partitions}, &dirs, &e->arena))
+        log_dirs dirs;
+        if (!client_describe_log_dirs(e->client, broker, false, &dirs, &e->arena))
             take_free_bytes(e->target, &dirs);
     }
     return 0;

@@ -4,6 +4,7 @@
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
+#include "engine/base/time_units.h"
 #include "engine/client/client.h"
 #include "engine/io/fiber.h"
 #include "proto/gen/add_partitions_to_txn_request.h"
@@ -15,7 +16,7 @@
 // From these versions on, Produce adds its partitions itself, EndTxn raises the epoch, and AddPartitionsToTxn is for brokers.
 enum { PRODUCE_ADDS = 12, END_BUMPS = 5, ADD_FOR_BROKERS = 4 };
 enum {
-    BACKOFF_NS = 20000000
+    BACKOFF_NS = 20 * MS
 }; // as Java's and librdkafka's, while the previous transaction's markers are written
 
 struct queued {

@@ -5,7 +5,7 @@
 #include "bench/load/input.h"
 #include "bench/load/merge.h"
 #include "bench/load/payloads.h"
-#include "bench/load/share.h"
+#include "bench/load/partial.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -48,7 +48,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     SL_ASSERT(freopen("/dev/null", "w", stdout));
     merge_files(data, size);
     sbuf_append(&p.text, data, size);
-    if (share_read_hist(sbuf_cstr(&p.text), &h))
+    if (partial_read_hist(sbuf_cstr(&p.text), &h))
         SL_ASSERT(hist_percentile(&h, 50) <= h.max);
     bounds_validate(sbuf_cstr(&p.text), err, sizeof(err));
     payloads_split(&p, "file", size % 2 ? "" : ",\\n", err, sizeof(err));

@@ -37,7 +37,7 @@ static void settings(void **state)
         {.name = kp_str_of("big"), .value = kp_str_of("9223372036854775807"), .config_source = 5},
         {.name = kp_str_of("secret"), .value = KP_STR_NULL, .config_source = 1},
         {.name = kp_str_of("write.caching"), .value = kp_str_of("true"), .config_source = 5}};
-    const existing_configs found = {.configs = configs, .configs_n = SL_ARRAY_LEN(configs)};
+    const config_list found = {.configs = configs, .configs_n = SL_ARRAY_LEN(configs)};
     static const struct {
         const char *given;
         int rc;
@@ -95,8 +95,7 @@ static void who_syncs(void **state)
             {.name = kp_str_of("write.caching"), .value = kp_str_of(cases[i].caching)},
             {.name = kp_str_of("flush.messages"), .value = kp_str_of(cases[i].messages)},
             {.name = kp_str_of("flush.ms"), .value = kp_str_of(cases[i].ms)}};
-        assert_int_equal(existing_sync(&(existing_configs){.configs = configs, .configs_n = 3}),
-                         cases[i].sync);
+        assert_int_equal(existing_sync(&(config_list){.configs = configs, .configs_n = 3}), cases[i].sync);
     }
 }
 

@@ -2,7 +2,7 @@
 #include "recorded.h"
 
 #include "bench/load/merge.h"
-#include "bench/load/share.h"
+#include "bench/load/partial.h"
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
 
@@ -40,7 +40,7 @@ static int end_share(struct merge *m)
     report_json(&t.c, &text);
     int rc = merge_add(m, "file", &text, t.err, sizeof(t.err));
     sbuf_free(&text);
-    sbuf_free(&t.c.share_rows);
+    sbuf_free(&t.c.partial_rows);
     plan_free(t.plan);
     return rc;
 }
@@ -89,7 +89,7 @@ static void merged_percentiles_are_those_of_the_pooled_samples(void **state)
                 stats_init(&t.row);
                 draw(&rand, &t.row.ack, &acks[i], &acks[ROWS]);
                 draw(&rand, &t.row.e2e, &e2e[i], &e2e[ROWS]);
-                share_write_row(&(struct series_row){.t = i + 1, .seconds = 1}, &t.row, &t.c.share_rows);
+                partial_write_row(&(struct series_row){.t = i + 1, .seconds = 1}, &t.row, &t.c.partial_rows);
                 stats_merge(&t.c.total, &t.row);
             }
             assert_int_equal(end_share(m), 0);
@@ -144,7 +144,7 @@ static void backlog_faults_and_warnings(void **state)
         t.c.acked_all = 100;
         t.c.read_all = g ? 0 : 290;
         hist_record(&t.c.total.e2e, 5);
-        share_write_row(&(struct series_row){.acked = 100, .read = g ? 0 : 250}, &t.row, &t.c.share_rows);
+        partial_write_row(&(struct series_row){.acked = 100, .read = g ? 0 : 250}, &t.row, &t.c.partial_rows);
         assert_int_equal(end_share(m), 0);
     }
     const struct conduct *c = merge_finish(m, "", t.err, sizeof(t.err));
@@ -160,9 +160,9 @@ static void histograms_that_contradict_themselves(void **state)
     static const char *const wrong[] = {
         "8 3 5",           "8 3 5 +3 1",     "8 3 5 +2 1 1 +1 1", "8 3 5 +3 1 +1 1 1",
         "8 5 3 +3 1 +1 1", "8 3 5 +99999 1", "3 3 3 +3 -1",       "3 3 3 +3 9007199254740993"};
-    assert_true(share_read_hist("8 3 5 +3 1 +1 1", &t.row.ack));
+    assert_true(partial_read_hist("8 3 5 +3 1 +1 1", &t.row.ack));
     for (size_t i = 0; i < SL_ARRAY_LEN(wrong); i++)
-        assert_false(share_read_hist(wrong[i], &t.row.ack));
+        assert_false(partial_read_hist(wrong[i], &t.row.ack));
 }
 
 int main(void)

@@ -46,7 +46,7 @@ static void nothing(void **state)
     assert_int_equal(after.n, 0);
     sbuf_init(&b);
     scrape_json(&before, &after, &b);
-    assert_string_equal(sbuf_cstr(&b), "\"stages_us\": {}");
+    assert_string_equal(sbuf_cstr(&b), "\"stages_us\":{}");
     sbuf_free(&b);
 }
 

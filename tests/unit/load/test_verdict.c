@@ -76,7 +76,7 @@ static double percent_with_a_winner(struct shape shape, const struct noise *nois
         draw(shape, noise, 1);
         struct compare_tally t = compare_tally(&c, NULL);
         assert_int_equal(t.figures, shape.loads * shape.figures);
-        named += t.kinds[VERDICT_A] + t.kinds[VERDICT_B] > 0;
+        named += t.kinds[VERDICT_A] + t.kinds[VERDICT_B] + t.split > 0;
     }
     print_message("%s, %u figures, %u rounds: %.1f %%\n", noise->name, shape.loads * shape.figures,
                   shape.rounds, 100.0 * named / trials);

@@ -1,9 +1,10 @@
-#include "bench/load/share.h"
+#include "bench/load/partial.h"
 
 #include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
 
+#include "engine/base/json_write.h"
 #include "engine/base/text.h"
 
 static const struct {
@@ -17,7 +18,7 @@ static const struct {
 };
 
 // ---- writing --------------------------------------------------------------------------------------------------------
-void share_write_hist(const struct hist *h, struct sbuf *out)
+void partial_write_hist(const struct hist *h, struct sbuf *out)
 {
     if (!h->count)
         return;
@@ -33,61 +34,72 @@ void share_write_hist(const struct hist *h, struct sbuf *out)
     }
 }
 
-void share_write_row(const struct series_row *row, const struct stats *s, struct sbuf *out)
+static void put_hist(const char *name, const struct hist *h, struct sbuf *out)
 {
-    sbuf_printf(out, "%s\n  [%.6f, %.6f, %.0f, %.0f, %.0f, %.0f, %.0f, %.0f, %llu, \"", out->len ? "," : "",
-                row->t, row->seconds, row->made, row->acked, row->acked_bytes, row->read, row->read_bytes,
-                row->catchup_bytes, (unsigned long long)row->late99);
-    share_write_hist(&s->ack, out);
-    sbuf_puts(out, "\", \"");
-    share_write_hist(&s->e2e, out);
-    sbuf_puts(out, "\"]");
+    json_put_raw(out, name, "\"");
+    partial_write_hist(h, out);
+    sbuf_putc(out, '"');
+}
+
+void partial_write_row(const struct series_row *row, const struct stats *s, struct sbuf *out)
+{
+    const double counts[] = {row->made, row->acked,      row->acked_bytes,
+                             row->read, row->read_bytes, row->catchup_bytes};
+    json_break(out, "\n  ");
+    json_open(out, NULL, '[');
+    json_put_fixed(out, NULL, row->t, 6);
+    json_put_fixed(out, NULL, row->seconds, 6);
+    for (size_t i = 0; i < SL_ARRAY_LEN(counts); i++)
+        json_put_fixed(out, NULL, counts[i], 0);
+    json_put_uint(out, NULL, row->late99);
+    put_hist(NULL, &s->ack, out);
+    put_hist(NULL, &s->e2e, out);
+    sbuf_putc(out, ']');
 }
 
 static void write_counters(const char *name, const struct stats *s, uint64_t zero, struct sbuf *out)
 {
-    sbuf_printf(out, ", \"%s\": {", name);
+    json_open(out, name, '{');
     for (const struct stats_counter *k = stats_counters; k->name; k++) {
         uint64_t value = stats_get(s, k);
         if (k->kind == STATS_TIME)
             value -= SL_MIN(value, zero);
-        sbuf_printf(out, "\"%s\": %llu, ", k->name, (unsigned long long)value);
+        json_put_uint(out, k->name, value);
     }
-    sbuf_puts(out, "\"error\": ");
-    text_json(out, s->error, strlen(s->error));
+    json_put_text(out, "error", s->error);
     sbuf_putc(out, '}');
 }
 
-void share_write(const struct conduct *c, struct sbuf *out)
+void partial_write(const struct conduct *c, struct sbuf *out)
 {
-    sbuf_printf(out, ", \"share\": {\"format\": %d, \"unacknowledged\": %d", SHARE_FORMAT, c->unacknowledged);
+    json_open(out, "share", '{');
+    json_put_int(out, "format", PARTIAL_FORMAT);
+    json_put_int(out, "unacknowledged", c->unacknowledged);
     write_counters("total", &c->total, c->run->t_measure, out);
     write_counters("drained", &c->drained, c->run->t_measure, out);
-    for (size_t i = 0; i < SL_ARRAY_LEN(HISTS); i++) {
-        sbuf_printf(out, ", \"%s\": \"", HISTS[i].name);
-        share_write_hist((const struct hist *)((const char *)&c->total + HISTS[i].at), out);
-        sbuf_putc(out, '"');
-    }
-    sbuf_printf(out, ", \"rows\": [%s]}", sbuf_cstr(&c->share_rows));
+    for (size_t i = 0; i < SL_ARRAY_LEN(HISTS); i++)
+        put_hist(HISTS[i].name, (const struct hist *)((const char *)&c->total + HISTS[i].at), out);
+    json_open(out, "rows", '[');
+    sbuf_printf(out, "%s]}", sbuf_cstr(&c->partial_rows));
 }
 
 // ---- reading --------------------------------------------------------------------------------------------------------
-const struct json *share_member(const struct json *object, const char *name)
+const struct json *partial_member(const struct json *object, const char *name)
 {
     static const struct json missing = {.type = JSON_NULL};
     const struct json *j = json_member(object, name);
     return j ? j : &missing;
 }
 
-const char *share_text(const struct json *j)
+const char *partial_text(const struct json *j)
 {
     return j->type == JSON_STRING ? j->text : NULL;
 }
 
-bool share_read_number(const struct json *j, double *out)
+bool partial_read_number(const struct json *j, double *out)
 {
     *out = j->type == JSON_NUMBER ? strtod(j->text, NULL) : -1;
-    return *out == 0 || (*out >= 1e-6 && *out <= (double)SHARE_COUNT_MAX);
+    return *out == 0 || (*out >= 1e-6 && *out <= (double)PARTIAL_COUNT_MAX);
 }
 
 static bool take_number(const char **at, uint64_t *out)
@@ -101,7 +113,7 @@ static bool take_number(const char **at, uint64_t *out)
     return !errno;
 }
 
-bool share_read_hist(const char *text, struct hist *h)
+bool partial_read_hist(const char *text, struct hist *h)
 {
     hist_init(h);
     if (!text || !*text)
@@ -112,7 +124,7 @@ bool share_read_hist(const char *text, struct hist *h)
     for (uint64_t i = 0, n; *text;) {
         bool skips = *text == '+';
         text += skips;
-        if (!take_number(&text, &n) || n > SHARE_COUNT_MAX - h->count || i > last || (!skips && i < first))
+        if (!take_number(&text, &n) || n > PARTIAL_COUNT_MAX - h->count || i > last || (!skips && i < first))
             return false;
         if (!skips) {
             h->buckets[i] = n;
@@ -123,7 +135,7 @@ bool share_read_hist(const char *text, struct hist *h)
     return h->min <= h->max && h->buckets[first] && h->buckets[last];
 }
 
-bool share_read_row(const struct json *j, struct series_row *row, struct hist *latency, struct hist *e2e)
+bool partial_read_row(const struct json *j, struct series_row *row, struct hist *latency, struct hist *e2e)
 {
     double late = 0;
     double *numbers[] = {&row->t,    &row->seconds,    &row->made,          &row->acked, &row->acked_bytes,
@@ -133,21 +145,21 @@ bool share_read_row(const struct json *j, struct series_row *row, struct hist *l
     if (j->type != JSON_ARRAY || j->items_n != n + 2)
         return false;
     for (size_t i = 0; i < n; i++)
-        if (!share_read_number(&j->items[i], numbers[i]))
+        if (!partial_read_number(&j->items[i], numbers[i]))
             return false;
     row->late99 = (uint64_t)late;
-    return share_read_hist(share_text(&j->items[n]), latency) &&
-           share_read_hist(share_text(&j->items[n + 1]), e2e);
+    return partial_read_hist(partial_text(&j->items[n]), latency) &&
+           partial_read_hist(partial_text(&j->items[n + 1]), e2e);
 }
 
 static bool read_counters(const struct json *j, struct stats *s)
 {
-    const char *error = share_text(share_member(j, "error"));
+    const char *error = partial_text(partial_member(j, "error"));
     struct sbuf shown = {0};
     stats_init(s);
     for (const struct stats_counter *k = stats_counters; k->name; k++) {
         int64_t value;
-        if (!json_int(share_member(j, k->name), 0, SHARE_COUNT_MAX, &value))
+        if (!json_int(partial_member(j, k->name), 0, PARTIAL_COUNT_MAX, &value))
             return false;
         stats_set(s, k, (uint64_t)value);
     }
@@ -159,12 +171,12 @@ static bool read_counters(const struct json *j, struct stats *s)
     return true;
 }
 
-bool share_read_stats(const struct json *share, struct stats *total, struct stats *drained)
+bool partial_read_stats(const struct json *share, struct stats *total, struct stats *drained)
 {
-    bool ok = read_counters(share_member(share, "total"), total) &&
-              read_counters(share_member(share, "drained"), drained);
+    bool ok = read_counters(partial_member(share, "total"), total) &&
+              read_counters(partial_member(share, "drained"), drained);
     for (size_t i = 0; ok && i < SL_ARRAY_LEN(HISTS); i++)
-        ok = share_read_hist(share_text(share_member(share, HISTS[i].name)),
-                             (struct hist *)((char *)total + HISTS[i].at));
+        ok = partial_read_hist(partial_text(partial_member(share, HISTS[i].name)),
+                               (struct hist *)((char *)total + HISTS[i].at));
     return ok;
 }
