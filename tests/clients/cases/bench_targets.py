@@ -80,7 +80,8 @@ def which_cluster(ctx, a, b):
         result = json.loads(bench(ctx, "produce", "-q", "-j", "-", f"topic={topic}", *FEW, *args, **variables)[0])
         same((broker.bootstrap, 20), (result["target"]["address"], records(broker, topic)), f"target and records by {topic}")
         check("hunter2" not in str(result), f"the result has the password: {result['command']}")
-    out, _ = bench(ctx, "compare", a.bootstrap, "second", "produce", "-X", client, "-X", "sasl.password=hunter2", "--rounds=1", "--warm=0", *FEW)
+    out, _ = bench(ctx, "compare", a.bootstrap, "second", "produce", "-X", client, "-X", "sasl.password=hunter2", "--rounds=1",
+                   "--warm=0", *FEW)
     check(["address", a.bootstrap, b.bootstrap] in [line.split() for line in out.splitlines()], f"-X changed a side's address:\n{out}")
 
 

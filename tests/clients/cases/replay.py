@@ -346,7 +346,8 @@ def ramp_on_both(ctx, source, target, file):
         differing = {key for key in a["plan"] if a["plan"][key] != b["plan"][key]}
         same({"brokers", "topic", "group", "topic.config"}, differing, "keys that differ")
         same(a["totals"]["acked"], b["totals"]["acked"], "records on A and B")
-    same(4, len(ET.fromstring(page.read_text()).findall(".//svg")[0].findall(".//circle")), "points of the ramp's plot")
+    marks = [e.tag for e in ET.fromstring(page.read_text()).findall(".//svg")[0].iter() if "mark" in e.get("class", "")]
+    same(["circle", "circle", "path", "path"], marks, "points of the ramp's plot: A's circles and B's triangles")
     check("confirmation: scale=2" in out and "of 1 rounds, and B in" in out and "is better" not in out, out)
     for part in ("in the busiest second", "MB/s on average", "service p99"):
         check(part in page.read_text(), f"the page lacks {part!r}")
