@@ -36,10 +36,21 @@ uint64_t slowness_time(const struct slowness *a, uint64_t now)
     return SL_MAX(SL_MAX(a->last, a->mean), a->since ? now - a->since : 0);
 }
 
+static uint64_t toward(uint64_t from, uint64_t to, double weight)
+{
+    return (uint64_t)((double)from + ((double)to - (double)from) * SL_MIN(weight, 1.0));
+}
+
+// It also fades without samples: there are none while all producers wait for a silent replica.
+static uint64_t strain_of(const struct slowness *a, uint64_t now)
+{
+    return toward(a->strain, 0, (double)(now - a->sampled_at) / (double)STRAIN_NS);
+}
+
 // Overloaded disks fall behind in turn. While producers wait for one of them the others are fast for a moment, which proves nothing.
 static uint64_t time_as_other(const struct slowness *a, uint64_t now)
 {
-    return SL_MAX(slowness_time(a, now), STRAIN_WEIGHT * a->strain);
+    return SL_MAX(slowness_time(a, now), STRAIN_WEIGHT * strain_of(a, now));
 }
 
 // The slowest of the fastest that would remain, so that two slow replicas of five do not hide each other. NULL: there are too few.
@@ -183,11 +194,6 @@ void slowness_check(struct slowness *a, uint64_t now)
     a->charged = excess;
 }
 
-static uint64_t toward(uint64_t from, uint64_t to, double weight)
-{
-    return (uint64_t)((double)from + ((double)to - (double)from) * SL_MIN(weight, 1.0));
-}
-
 static void learn_usual(struct slowness *a, uint64_t time)
 {
     uint64_t capped = has_history(a) ? SL_MIN(time, TIMES_USUAL * SL_MAX(a->usual, MS)) : time;
@@ -198,7 +204,7 @@ static void learn_usual(struct slowness *a, uint64_t time)
 static void learn_strain(struct slowness *a, uint64_t now)
 {
     uint64_t time = now - a->since;
-    a->strain = toward(a->strain, 0, (double)(now - a->sampled_at) / (double)STRAIN_NS);
+    a->strain = strain_of(a, now);
     if (slowness_on_probation(a, now)) // it was alone in that
         a->strain = 0;
     else if (has_history(a) && time > SL_MAX(SLOW.least, 2 * a->usual))

@@ -70,6 +70,23 @@ static void short_stalls_are_tolerated(void **state)
     assert_int_equal(run(10000, 19, 1, 1), 0);
 }
 
+// Producers that wait for a silent replica write nothing more, so the others get no further sample that would end their strain.
+static void strain_fades_without_writes(void **state)
+{
+    begin_healthy(3);
+    assert_int_equal(run(4000, 300, 300, 300) + run(1000, 1, 1, 1), 0);
+    slowness_cancel(&all[1]);
+    slowness_cancel(&all[2]);
+    for (uint64_t silent_since = now; !slowness_is_outlier(judged, now); now += 25 * MS) {
+        assert_in_range(now - silent_since, 0, 6500 * MS);
+        slowness_check(judged, now);
+        if (now - judged->since >= 3000 * MS) { // as slow_replicas.c does
+            slowness_end(judged, now);
+            slowness_begin(judged, now);
+        }
+    }
+}
+
 static void equals_and_the_always_slower_stay(void **state)
 {
     struct sl_rand r;
@@ -148,6 +165,7 @@ int main(void)
         cmocka_unit_test(outliers_are_found_in_time),
         cmocka_unit_test(short_stalls_are_tolerated),
         cmocka_unit_test(overloaded_disks_take_turns),
+        cmocka_unit_test(strain_fades_without_writes),
         cmocka_unit_test(equals_and_the_always_slower_stay),
         cmocka_unit_test(a_report_replaces_the_history),
         cmocka_unit_test(a_suspect_needs_less_evidence),
