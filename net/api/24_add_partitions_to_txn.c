@@ -2,8 +2,8 @@
 // to version 3 from clients, a transaction each; from version 4 from other brokers, several, which may ask
 // only whether the partitions are part of it.
 //
-// Deviations from Kafka 4.4: while an earlier transaction ends, the answer to a client is held for up to a second; upstream
-// answers CONCURRENT_TRANSACTIONS at once. A partition that is named twice is answered twice.
+// Deviations from Kafka 4.4: while an earlier transaction ends, the response to a client is held for up to a second; Kafka
+// returns CONCURRENT_TRANSACTIONS at once. A partition that is named twice gets two results.
 #include "net/api/groups.h"
 
 #include "net/auth/rules.h"

@@ -2,8 +2,8 @@
 // markers follow. From version 5 on (transaction.version 2) the response has the producer id and epoch of the
 // next transaction.
 //
-// Deviations from Kafka 4.4: while an earlier transaction ends, the answer is held for up to ten seconds; upstream answers
-// CONCURRENT_TRANSACTIONS at once. Version 5: the commit of a transaction that a timeout has aborted is answered with
+// Deviations from Kafka 4.4: while an earlier transaction ends, the response is held for up to ten seconds; Kafka returns
+// CONCURRENT_TRANSACTIONS at once. Version 5: the commit of a transaction that a timeout has aborted fails with
 // TRANSACTION_ABORTABLE, after which a producer can go on, and not with INVALID_TXN_STATE, after which it cannot.
 #include "net/api/groups.h"
 

@@ -1,6 +1,6 @@
 // CreateDelegationToken (key 38), versions 0-3, issues a token (KIP-48, KIP-373).
 //
-// Deviations from Kafka 4.4: an owner must be a User with a name that can log in; upstream lets the token of Group:x in as
+// Deviations from Kafka 4.4: an owner must be a User with a name that can log in; Kafka lets the token of Group:x in as
 // User:x. POLICY_VIOLATION beyond the limits of engine/meta/tokens.c.
 #include "net/api/tokens.h"
 
