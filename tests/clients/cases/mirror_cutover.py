@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import time
 
 from lib import cluster, wire
 from lib.mirror import BROKER, LIMIT, TARGET, Mirror, commit, committed, create, offsets, relayed, send
@@ -86,7 +87,15 @@ def open_transaction(m, _):
     begin(m, "held", ["held"])
     m.driver.call("leave_open", bootstrap=m.source.bootstrap, topic="held")
     send(m.source, "held", [b"behind"] * 5000)
-    status = m.until(lambda: "transactional id undecided" in ((s := m.status("held"))["message"] or "") and s, "the transaction's name")
+    sent = time.monotonic()
+
+    def named_since_sent():
+        """A report can name the transaction from a fetch that is older than the last batch."""
+        since = time.monotonic() - sent - 0.01  # the age is in whole milliseconds
+        s = m.status("held")
+        return "transactional id undecided" in (s["message"] or "") and s["age_seconds"] < since and s
+
+    status = m.until(named_since_sent, "the transaction's name")
     same((5001, "open_transaction"), (status["lag"], status["problem"]), "lag and problem")
     check(status["lag_seconds"] >= 0.6 and None not in (status["age_seconds"], status["groups_age_seconds"]), f"the times: {status}")
     same(5001, m.metrics()['sluice_mirror_lag_records{mirror="held",topic="held"}'], "the metric")
