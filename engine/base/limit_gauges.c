@@ -36,7 +36,9 @@ static const struct advice ADVICE[] = {
      "At the limit, idle ids are evicted, or new ones refused: raise sluice.transactional.ids.max.bytes"},
     {"group_record_bytes", false,
      "A larger write of a group fails: raise max.message.bytes of __consumer_offsets"},
-    {"connections", false, "New connections wait at the limit: raise max.connections or ulimit -n"},
+    {"connections", false,
+     "New connections wait at the limit: raise max.connections or ulimit -n. The memory limits them too, "
+     "unless the configuration file sets max.connections"},
     {"fetch_sessions", false,
      "At the limit, further clients send full fetch requests: raise "
      "max.incremental.fetch.session.cache.slots"},

@@ -3,6 +3,8 @@
 
 #include "engine/log/log_private.h"
 
+#include <string.h>
+
 enum { STRETCHED_BYTES = 1 << 30, WARN_MS = 60000 };
 
 static void set_part(struct log_limit *limit, uint32_t *part, uint32_t now)
@@ -94,9 +96,10 @@ bool log_limits_refuse_transaction(struct log *l, int64_t producer_id)
     return true;
 }
 
+// Ordinary offset commits must not wait for a flood. The leaders of that topic still refuse transactions.
 bool log_limits_delay_transaction(struct log *l, int64_t producer_id)
 {
-    if (!opens_one_too_many(l, producer_id, 2))
+    if (!opens_one_too_many(l, producer_id, 2) || !strcmp(l->topic, "__consumer_offsets"))
         return false;
     SL_LOG_EVERY(WARN_MS, SL_WARN, "log",
                  "too many aborted transactions, so replication waits partition=%s-%d aborted=%u: delete its "
