@@ -150,6 +150,8 @@ void effects_finish(struct conduct *c)
 {
     struct effects *e = c->run->effects;
     struct ledger_balance balance = {0};
+    while (schedule_has_pending(e->schedule) && !load_interrupted()) // all are due: see effects_close
+        fiber_sleep(WAIT_NS);
     schedule_close(e->schedule);
     for (uint64_t limit = now_ns() + (uint64_t)(c->run->plan->drain_s * 1e9);
          schedule_is_busy(e->schedule) && now_ns() < limit && !load_interrupted();)

@@ -184,6 +184,11 @@ void schedule_close(struct schedule *s)
     pthread_mutex_unlock(&s->lock);
 }
 
+bool schedule_has_pending(const struct schedule *s)
+{
+    return !s->closed && s->starts.n < s->n;
+}
+
 bool schedule_is_busy(const struct schedule *s)
 {
     return s->ended_n < s->starts.n;

@@ -43,6 +43,8 @@ int schedule_fit(const struct schedule *s, struct plan *plan, char *err, size_t 
 void schedule_begin(struct schedule *s, uint64_t zero);
 // No further command starts.
 void schedule_close(struct schedule *s);
+// Whether a command is still to start.
+bool schedule_has_pending(const struct schedule *s);
 // Whether a command that has started is still running.
 bool schedule_is_busy(const struct schedule *s);
 // Ends the thread and what is left in the commands' process groups: SIGTERM, and three seconds later SIGKILL. It blocks.

@@ -1,5 +1,6 @@
 """`sluice bench --at`: what it says of a command is what the command really did."""
 
+import functools
 import json
 import os
 import pathlib
@@ -9,7 +10,7 @@ import subprocess
 
 from lib import batch, bench_at, wire
 from lib.results import Failure, check, same
-from lib.wait import wait_until
+from lib.wait import ever_longer, wait_until
 
 
 def ends(broker, topic, partitions):
@@ -33,7 +34,7 @@ def pause_of_known_length(ctx, broker):
         same((0, 0), (calm["status"], hit["status"]), "exit statuses")
         check(hit["at_s"] >= 0.6 and hit["took_s"] >= end - begin, f"times of the command: {hit}")
         seen = [hit["longest_pause_ms"] / 1e3, hit["latency_us"]["max"] / 1e6, hit["e2e_us"]["max"] / 1e6,
-                max(row["due_max_us"] for row in r["series"] if row["t"] < 1.9) / 1e6]
+                max((row["due_max_us"] for row in r["series"] if row["t"] < 1.9), default=0) / 1e6]
         normal = hit["normal_after_s"] or 0
         if all(-0.05 < s - (end - begin) < 0.15 * (1 + attempt) for s in seen) and calm["longest_pause_ms"] < 400 and normal > 0.6:
             return
@@ -62,22 +63,29 @@ def retention_is_no_loss(ctx, broker):
 def truncated_log(ctx, broker):
     """The broker comes back with an older disk. The load goes on, and new records get the offsets of the lost ones."""
 
-    def restore():
-        wait_until(lambda: min(ends(broker, "cut", 2)) > 0, 60, "the first records")
+    def restore(topic, most):
+        wait_until(lambda: min(ends(broker, topic, 2)) > 0, 60, "the first records")
         os.kill(broker.pid, signal.SIGSTOP)
         subprocess.run(["cp", "-a", broker.data, ctx.tmp / "older"], check=True, timeout=60)
         os.kill(broker.pid, signal.SIGCONT)
-        wait_until(lambda: sum(ends(broker, "cut", 2)) > 800, 60, "most of the load")
+        wait_until(lambda: sum(ends(broker, topic, 2)) > most, 60, "most of the load")
         broker.kill()
         shutil.rmtree(broker.data)
         (ctx.tmp / "older").rename(broker.data)
         broker.start()
 
-    r = bench_at.run(ctx, broker.bootstrap, {"0": restore}, "topic=cut", "partitions=2", "duration.s=2.2", "consumers=0", status=1)
-    same(r["totals"]["made"], r["totals"]["acked"], "acknowledged in the end")
-    lost = r["totals"]["acked"] - sum(ends(broker, "cut", 2))
-    check(lost > 0, "nothing was lost")
-    same([(lost, 0)], counts(r), "lost and repeated records")
+    def missing(topic, result):
+        return result["totals"]["acked"] - sum(ends(broker, topic, 2))
+
+    for seconds in ever_longer(2.2, "a copy of the disk that lacks records"):
+        topic = f"cut{seconds}"
+        r = bench_at.run(ctx, broker.bootstrap, {"0": functools.partial(restore, topic, 364 * seconds)}, f"topic={topic}", "partitions=2",
+                         f"duration.s={seconds}", "consumers=0", status=lambda r, topic=topic: int(missing(topic, r) > 0))
+        same(r["totals"]["made"], r["totals"]["acked"], "acknowledged in the end")
+        lost = missing(topic, r)
+        same([(lost, 0)], counts(r), "lost and repeated records")
+        if lost:
+            return
 
 
 def stored_twice(ctx, broker):
@@ -114,9 +122,11 @@ def behind_is_not_lost(ctx, broker):
 def never_back(ctx, broker):
     with wire.Connection(broker.host, broker.port) as c:
         same(0, c.create_topic("gone", 1), "error of CreateTopics")
-    r = bench_at.run(ctx, broker.bootstrap, {"0.3": f"kill -STOP {broker.pid}"}, "topic=gone", "duration.s=1.3", "drain.s=0.2",
-                     "timeout.ms=500", status=1)
-    os.kill(broker.pid, signal.SIGCONT)
+    try:
+        r = bench_at.run(ctx, broker.bootstrap, {"0.3": f"kill -STOP {broker.pid}"}, "topic=gone", "duration.s=2.3", "drain.s=0.2",
+                         "timeout.ms=500", status=1)
+    finally:
+        os.kill(broker.pid, signal.SIGCONT)
     hit = r["commands"][0]
     same((None, None, None), (hit["lost"], hit["repeated"], hit["normal_after_s"]), "what was not verified")
     check(hit["longest_pause_ms"] > 0, f"no pause: {hit}")

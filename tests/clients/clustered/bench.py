@@ -4,7 +4,8 @@ import json
 import subprocess
 
 from lib import bench_at, cluster
-from lib.results import check, same
+from lib.results import same
+from lib.wait import ever_longer
 
 
 def new_topics(ctx):
@@ -30,15 +31,18 @@ def through_faults(ctx):
         c.prefer()
 
     for protocol in ("classic", "consumer") if ctx.long else ("classic",):
-        c.create(protocol, 6)
-        commands = {"1:kill": one.kill, "3.5:start": lambda: come_back(one), "5:stop": two.stop, "6:start": lambda: come_back(two)}
-        r = bench_at.run(ctx, c.bootstrap, commands, f"topic={protocol}", "partitions=6", "replication=3", "producers=2", "consumers=2",
-                         "subscriptions=2", f"group={protocol}", f"group.protocol={protocol}", "commit.ms=200", "heartbeat.ms=200",
-                         "timeout.ms=2000", "duration.s=8", "verify=records")
-        same([0] * 4, [command["lost"] for command in r["commands"]], "lost records")
-        same((r["totals"]["made"], 0), (r["totals"]["acked"], r["unread"]), "acknowledged, and unread")
-        same(r["groups"]["read_twice"], r["totals"]["read"] - 2 * r["totals"]["acked"], "records that were read again")
-        check(r["outages"]["reconnects"] > 0, f"the faults did not hit the load: {r['outages']}")
+        for seconds in ever_longer(8, "a reconnect to a node that has come back"):
+            name = f"{protocol}{seconds}"
+            c.create(name, 6)
+            commands = {"1:kill": one.kill, "3.5:start": lambda: come_back(one), "5:stop": two.stop, "6:start": lambda: come_back(two)}
+            r = bench_at.run(ctx, c.bootstrap, commands, f"topic={name}", "partitions=6", "replication=3", "producers=2", "consumers=2",
+                             "subscriptions=2", f"group={name}", f"group.protocol={protocol}", "commit.ms=200", "heartbeat.ms=200",
+                             "timeout.ms=2000", f"duration.s={seconds}", "verify=records")
+            same([0] * 4, [command["lost"] for command in r["commands"]], "lost records")
+            same((r["totals"]["made"], 0), (r["totals"]["acked"], r["unread"]), "acknowledged, and unread")
+            same(r["groups"]["read_twice"], r["totals"]["read"] - 2 * r["totals"]["acked"], "records that were read again")
+            if r["outages"]["reconnects"]:
+                break
     c.stop()
 
 

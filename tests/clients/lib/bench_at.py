@@ -4,7 +4,7 @@ import json
 import subprocess
 import tempfile
 
-from .results import same
+from .results import check, same
 from .wait import wait_until
 
 
@@ -14,7 +14,8 @@ def start(ctx, bootstrap, *args, **popen):
 
 
 def run(ctx, bootstrap, commands, *args, status=0):
-    """The JSON result. `commands` maps SECONDS[:LABEL] to a command. For a function, the command lasts until the test has called it."""
+    """The JSON result. `commands` maps SECONDS[:LABEL] to a command. For a function, the command lasts until the test has called it.
+    `status` is the exit status to expect, or a function that derives it from the result."""
     with tempfile.TemporaryDirectory(dir=ctx.tmp) as name:
         flags, options, calls = ctx.tmp / name, [], []
         for i, (when, command) in enumerate(commands.items()):
@@ -30,5 +31,8 @@ def run(ctx, bootstrap, commands, *args, status=0):
                 p.wait(240)
             finally:
                 p.terminate()
-        same(status, p.returncode, f"exit status: {(flags / 'err').read_text()}")
-        return json.loads((flags / "json").read_text())
+        said = (flags / "err").read_text()
+        check((flags / "json").exists(), f"no result, and exit status {p.returncode}: {said}")
+        result = json.loads((flags / "json").read_text())
+        same(status(result) if callable(status) else status, p.returncode, f"exit status: {said}")
+        return result
