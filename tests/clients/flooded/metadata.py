@@ -8,7 +8,7 @@ import subprocess
 from lib import batch, bulk, release, wire
 from lib import coordinators as co
 from lib.bulk import array, compact, compact_array
-from lib.flood import MIB, PATIENCE, Site
+from lib.flood import MIB, PATIENCE, RETRIABLE, Site
 from lib.results import check, same
 from lib.wait import wait_until
 
@@ -100,7 +100,12 @@ def fill_caches(site, limit_mib):
     """More records than the broker keeps in memory, written and then read from disk."""
     records = batch.encode([bytes(500_000)])
     with site.connect(site.leaders("bulk")[0]) as c:
-        offsets = [c.produce("bulk", 0, records) for _ in range(limit_mib)]
+
+        def write():
+            done = c.produce("bulk", 0, records)
+            return done.error not in RETRIABLE and done
+
+        offsets = [wait_until(write, PATIENCE, "a write") for _ in range(limit_mib)]
         same({0}, {done.error for done in offsets}, "errors of Produce")
         same({0}, {c.fetch("bulk", 0, done.base_offset, max_bytes=MIB).error for done in offsets[::2]}, "errors of Fetch")
 
@@ -175,23 +180,35 @@ def users(ctx):
     ends_in_refusals(ctx, create_users, MOST)
 
 
+def commit_offsets(node, names):
+    return co.commit_groups(node, names, "bulk", 20, 1)
+
+
+def init_ids(node, names):
+    return {error for error, *_ in co.init_ids(node, names)}
+
+
+def fill_coordinator(site, send):
+    names = (f"flood-{i:07}" for i in itertools.count())
+    while co.NOT_AVAILABLE not in send(site.nodes[0], list(itertools.islice(names, MOST))):
+        pass
+
+
 def coordinators_refuse(ctx, send, limit, result):
     with Site(ctx, 256, 1, CONFIG) as site, site.bystanders():
         site.create("bulk", 20)
         co.wait_for_coordinators(site.nodes[0])
-        names = (f"flood-{i:07}" for i in itertools.count())
-        while co.NOT_AVAILABLE not in send(site.nodes[0], list(itertools.islice(names, MOST))):
-            pass
+        fill_coordinator(site, send)
         is_reported(site, limit, result)
         site.kill_and_start()
 
 
 def groups(ctx):
-    coordinators_refuse(ctx, lambda node, names: co.commit_groups(node, names, "bulk", 20, 1), "groups_bytes", "problem")
+    coordinators_refuse(ctx, commit_offsets, "groups_bytes", "problem")
 
 
 def transactional_ids(ctx):
-    coordinators_refuse(ctx, lambda node, names: {error for error, *_ in co.init_ids(node, names)}, "transactional_ids_bytes", "warning")
+    coordinators_refuse(ctx, init_ids, "transactional_ids_bytes", "warning")
 
 
 def directory_of_the_last_release(ctx):

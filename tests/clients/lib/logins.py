@@ -25,15 +25,14 @@ def password_of(user):
     return f"{user}-{SECRET}"
 
 
-def secured(ctx, listeners, config=None, name="broker", start=True):
-    """A broker with these listeners, {NAME: protocol}, at broker.ports[NAME], beside its PLAINTEXT one. Those with SASL offer PLAIN,
-    to alice, bob and carol, and SCRAM. A key whose value is None is left out."""
-    b = ctx.broker(name=name, start=False)
+def listening(b, listeners, controller=False):
+    """The settings for these listeners, {NAME: protocol}, at b.ports[NAME], beside the broker's PLAINTEXT one. Those with SASL offer
+    PLAIN, to alice, bob and carol, and SCRAM."""
     b.ports = {"PLAINTEXT": b.port, **{n: free_port() for n in listeners}}
     addresses = ",".join(f"{n}://{b.host}:{port}" for n, port in b.ports.items())
     protocols = {"PLAINTEXT": "PLAINTEXT", "CONTROLLER": "PLAINTEXT", **listeners}
     conf = {
-        "listeners": addresses + (f",CONTROLLER://{b.host}:{b.controller_port}" if ctx.upstream else ""),
+        "listeners": addresses + (f",CONTROLLER://{b.host}:{b.controller_port}" if controller else ""),
         "advertised.listeners": addresses,
         "listener.security.protocol.map": ",".join(f"{n}:{p}" for n, p in protocols.items()),
         "sasl.enabled.mechanisms": f"PLAIN,{SHA256},{SHA512}",
@@ -44,7 +43,13 @@ def secured(ctx, listeners, config=None, name="broker", start=True):
     for n in (n for n, p in listeners.items() if p.startswith("SASL")):
         for mechanism, text in (("PLAIN", f"{PLAIN} {users};"), (SHA256, f"{SCRAM};"), (SHA512, f"{SCRAM};")):
             conf[f"listener.name.{n}.{mechanism}.sasl.jaas.config".lower()] = text
-    b.config = {k: v for k, v in {**conf, **(config or {})}.items() if v is not None}
+    return conf
+
+
+def secured(ctx, listeners, config=None, name="broker", start=True):
+    """A broker with the settings of `listening`. A key whose value is None is left out."""
+    b = ctx.broker(name=name, start=False)
+    b.config = {k: v for k, v in {**listening(b, listeners, ctx.upstream), **(config or {})}.items() if v is not None}
     if start:
         b.start()
     return b
