@@ -7,9 +7,10 @@ import time
 
 from cases.cli import Cli
 from clustered import health
-from lib import batch, wire
+from lib import batch, bulk, logins, wire
 from lib.cluster import BROKER, CONTROLLER, Cluster
 from lib.results import check, same
+from lib.wait import wait_until
 
 OFFSET_NOT_AVAILABLE = 78
 AT_ONCE = 45  # seconds: less than the delete delay, and far less than the retention check
@@ -142,5 +143,32 @@ def deletion(ctx):
     all_full(ctx, 6, "topic", "delete", "bulk", "--yes")
 
 
-CASES = [trim_without_end]
+def only_brokers_hurry_retention(ctx):
+    """A full follower asks for the log start, and its leader then applies the retention at once. Others may ask in the same way."""
+    c = Cluster(ctx, {**bulk.AUTHORIZER, "min.insync.replicas": 1, "log.retention.check.interval.ms": 3_600_000})
+    c.add(CONTROLLER)
+    node = c.add(BROKER)
+    node.config |= logins.listening(node, {"SASL": "SASL_PLAINTEXT"})
+    c.start()
+    c.create("alice", replicas=1, config={"segment.bytes": 1000, "retention.bytes": 1})
+    for _ in range(3):
+        c.write("alice", bytes(800))
+    with node.connect() as to:
+        bulk.allow_reading(to, ["alice"])
+    alice, superuser = logins.Session(node, "SASL"), logins.Session(node)
+    alice.plain("alice")
+
+    def start(session):
+        request = {"ReplicaId": 2, "Topics": [{"Name": "alice", "Partitions": [{"Timestamp": wire.EARLIEST}]}]}
+        return session.call("ListOffsets", 5, request)["Topics"][0]["Partitions"][0]["Offset"]
+
+    c.until(lambda: start(alice) >= 0, "the ACL")
+    for _ in range(3):
+        time.sleep(1)
+        same(0, start(alice), "the log start without ClusterAction")
+    wait_until(lambda: start(superuser) > 0, AT_ONCE, "the oldest segment to go")
+    c.stop()
+
+
+CASES = [trim_without_end, only_brokers_hurry_retention]
 LONG = [trim_across_election, trim, trim_one_partition, retention, retention_one_partition, deletion]
