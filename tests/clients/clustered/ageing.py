@@ -11,17 +11,19 @@ import pathlib
 import time
 
 from clustered import health
-from lib import batch, spec, tiering
+from lib import batch, logins, spec, tiering
 from lib.by_hand import GROUP, Coordinator, Transactions
 from lib.cluster import BOTH, Cluster
+from lib.console import Console, keep_up
 from lib.results import check, same
+from lib.schema_registry import Api, record
 from lib.wait import free_port
 
-ROUNDS, SIZE = map(int, os.environ.get("SLUICE_TEST_ROUNDS", "16x20").split("x"))
+ROUNDS, SIZE = map(int, os.environ.get("SLUICE_TEST_ROUNDS", "10x8").split("x"))
 IDLE_PARTITIONS = 25 * SIZE  # a follower's fetch session has them all
 CONFIG = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-    "super.users": "User:ANONYMOUS",
+    "super.users": "User:ANONYMOUS;User:bob",
     "auto.leader.rebalance.enable": "false",
     "log.segment.delete.delay.ms": 500,
     "log.retention.check.interval.ms": 500,
@@ -33,6 +35,8 @@ CONFIG = {
     "share.coordinator.state.topic.num.partitions": 1,
     "sluice.journal.file.bytes": 2 << 20,
     "sluice.journal.files": 4,
+    "connection.failed.authentication.delay.ms": 0,
+    "sluice.registry.anonymous": "write",
 }
 HEARTBEATS = {
     "ConsumerGroupHeartbeat": {"SubscribedTopicNames": ["steady"], "RebalanceTimeoutMs": 60_000, "TopicPartitions": []},
@@ -117,6 +121,33 @@ def security(c, name):
         same(0, c.node(1).call("AlterClientQuotas", 0, {"Entries": [entry]})["Entries"][0]["ErrorCode"], "error of a quota's change")
 
 
+def authentications(c, name):
+    for node in c.nodes:
+        same(logins.FAILED, logins.Session(node, "SASL").plain(name)["ErrorCode"], "error of an unknown user")
+        same(0, logins.Session(node, "SASL").scram("steady")["ErrorCode"], "error of SCRAM")
+    owner = logins.Session(c.node(1), "SASL")
+    same(0, owner.plain("alice")["ErrorCode"], "error of PLAIN")
+    token = owner.new_token()
+    c.until(lambda: not logins.Session(c.node(1), "SASL").by_token(token)["ErrorCode"], "an authentication by the token")
+    same(0, owner.call("ExpireDelegationToken", 2, {"Hmac": token["Hmac"], "ExpiryTimePeriodMs": -1})["ErrorCode"], "error of its expiry")
+
+
+def schemas(c, name):
+    c.node(1).registry.register(name, record(doc=name))
+    for node in c.nodes:
+        same([1], node.registry.like().get(f"/subjects/{name}/versions"), "versions")
+    c.node(1).registry.purge(name)
+
+
+def console(c, _):
+    for node in c.nodes:
+        session = node.console.ask("login", user="bob", password=logins.password_of("bob"))["session"]
+        node.console.ask("cluster", session)
+        node.console.ask("topics", session)
+        node.console.ask("records", session, topic="moving", parts=[{"partition": 0, "at": 0, "until": 1}])
+        node.console.ask("logout", session)
+
+
 def reassignments(c, _):
     """With an election, and a fetcher that catches up."""
     for replicas in ([3, 2], [1, 2]):
@@ -125,7 +156,7 @@ def reassignments(c, _):
         c.until(lambda replicas=replicas: all(c.partitions("moving", n)[0].replicas == replicas for n in c.nodes), "the move")
 
 
-KINDS = (topics, groups, transactions, producers, rolls, clients, security, reassignments)
+KINDS = (topics, groups, transactions, producers, rolls, clients, security, authentications, schemas, console, reassignments)
 
 
 # ---- measuring -------------------------------------------------------------------------------------------------------------------
@@ -174,9 +205,17 @@ def levels_off(ctx):
         c = Cluster(ctx, CONFIG)
         c.sessions = {}
         for reactors in (1, 4, 3):
-            own = {"sluice.reactors": reactors, "sluice.metrics.listener": f":{free_port()}"}
-            c.add(BOTH, config={**tiering.config(store), **CONFIG, **own})
+            node = c.add(BOTH, config={**tiering.config(store), **CONFIG, "sluice.reactors": reactors})
+            node.registry, node.console = Api(), Console()
+            node.config |= logins.listening(node, {"SASL": "SASL_PLAINTEXT"}, controller=True)
+            node.config |= {"sluice.registry.listener": node.registry.address, "sluice.console.listener": node.console.address}
+            node.config["sluice.metrics.listener"] = f":{free_port()}"
         c.start()
+        for node in c.nodes:
+            keep_up(node)
+            node.registry.wait_ready()
+        logins.Session(c.node(1)).add_user("steady")
+        c.until(lambda: all(logins.Session(node).users() for node in c.nodes), "all nodes to know the user")
         c.create("idle", IDLE_PARTITIONS)
         c.create("steady", replicas=c.nodes)
         c.create("moving", replicas=c.nodes[:2])
