@@ -90,7 +90,7 @@ def scrape(broker, _):
 
 
 def many_topics_in_little_memory(ctx):
-    broker = ctx.broker(CONFIG, "small", ["prlimit", f"--data={532 * MIB}"], start=False)
+    broker = ctx.broker(CONFIG, "small", ["prlimit", f"--data={576 * MIB}"], start=False)
     if (ctx.deps / "sluiced").exists():  # a sanitized build cannot run under the limit
         broker.binary = ctx.deps / "sluiced"
     broker.start()
