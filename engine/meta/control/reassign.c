@@ -50,7 +50,9 @@ static int16_t begin(struct change *c, struct ids target, bool any_factor, char 
     // A partition that has too few replicas may still move, or get more.
     if (target.n < factor && guard_rails_check_replication(c->d->img->config, target.n, why, cap))
         return KERR_POLICY_VIOLATION;
-    if (!ids_equal(target, c->replicas) && epochs_exceed_limit(c, target, why, cap))
+    // A replica that is out of sync may be dead, and must be replaceable.
+    bool whole = c->isr.n + c->adding.n >= c->replicas.n;
+    if (whole && !ids_equal(target, c->replicas) && epochs_exceed_limit(c, target, why, cap))
         return KERR_POLICY_VIOLATION;
     struct ids fresh = ids_without(c->d, target, c->replicas);
     if (!replica_needs_met(c->d->img, replica_needs(c->topic->config), fresh.v, fresh.n, why, cap))

@@ -152,6 +152,8 @@ static void only_requested_elections_are_refused(void **state)
     report_excess(3, 1);
     assert_int_equal(reassign(0, LIST(2, 1, 4)), 0); // away from it
     assert_int_equal(reassign(0, CANCEL), 0);
+    beat(1, FENCE);
+    assert_int_equal(reassign(0, LIST(2, 4, 3)), 0); // in place of a dead one
     cluster_end();
 }
 
