@@ -236,6 +236,7 @@
     X(COORDINATORS_CIRCLE, "slow: brokers that miss the same one pass coordinators around")                  \
     X(CONTROLLER_KEEPS_DEAD_LINK, "slow: the active controller stays at one end of a dead link")             \
     X(CONTROLLER_LEAVES_IN_VAIN, "slow: it leaves a dead link although no ISR could shrink")                 \
+    X(CONTROLLER_LEAVES_OFTEN, "slow: it leaves a dead link more than once a minute")                        \
     X(SLOW_VERDICT_UNSHARED, "slow: storage threads find an outlier one after the other")                    \
     X(QUORUM_SLOW_IN_OVERLOAD, "slow: a controller hands over although its followers are strained too")      \
     X(HAND_OVER_INSISTS, "slow: a controller that takes no resignation is asked repeatedly")                 \

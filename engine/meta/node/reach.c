@@ -325,7 +325,7 @@ static void leave_dead_link(struct node *n)
         sl_log(SL_WARN, "node",
                "resigning as the active controller, because only this node cannot reach a broker broker=%d",
                h->id);
-        n->reach.leads_until = node_in(n, HAND_OVER_INTERVAL_MS);
+        n->reach.leads_until = SL_CANARY(CONTROLLER_LEAVES_OFTEN) ? 0 : node_in(n, HAND_OVER_INTERVAL_MS);
         raft_resign(n->raft, false);
         return;
     }

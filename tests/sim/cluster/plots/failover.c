@@ -397,6 +397,24 @@ void plot_dead_link_needs_fencing(struct stage *s)
     WITHIN(s, now(s) + 10 * SEC, is_fenced(s, c.b, c.a), "writes wait for replica.lag.time.max.ms");
 }
 
+// Node `a` misses a record in each round, so it cannot be elected.
+void plot_dead_link_follows_controller(struct stage *s)
+{
+    struct cast c = begin(s);
+    create(s, IDS(c.a, c.b, c.active));
+    const int32_t controllers[] = {c.active, c.b, c.active, c.active};
+    for (int round = 0; round < 3; round++) {
+        stage_cut(s, c.a, IDS(controllers[round]), true);
+        decide(s, controllers[round]);
+        stage_pass(s, 4 * SEC);
+        if (image_of(s, c.b)->controller_id != controllers[round + 1])
+            run_fail(s->r, "node %d is the controller after %d dead links", image_of(s, c.b)->controller_id,
+                     round + 1);
+        stage_cut(s, c.a, IDS(controllers[round]), false);
+        stage_pass(s, 6 * SEC);
+    }
+}
+
 static void without_periodic_elections(struct cluster *c, struct machine *m, struct config *cfg)
 {
     machine_set(cfg, "auto.leader.rebalance.enable", "false");

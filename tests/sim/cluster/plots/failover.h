@@ -26,6 +26,7 @@ void plot_all_links_fail_briefly(struct stage *s);
 
 void plot_controller_leaves_dead_link(struct stage *s);
 void plot_dead_link_needs_fencing(struct stage *s);
+void plot_dead_link_follows_controller(struct stage *s);
 void plot_coordinators_elected_back(struct stage *s);
 void plot_coordinators_miss_same_broker(struct stage *s);
 

@@ -292,6 +292,7 @@ static const struct plot {
     {plot_dead_link_between_brokers, SL_CANARY_FENCE_ON_HEARSAY},
     {plot_controller_leaves_dead_link, SL_CANARY_CONTROLLER_KEEPS_DEAD_LINK},
     {plot_dead_link_needs_fencing, SL_CANARY_CONTROLLER_LEAVES_IN_VAIN},
+    {plot_dead_link_follows_controller, SL_CANARY_CONTROLLER_LEAVES_OFTEN},
     {plot_coordinators_elected_back, SL_CANARY_COORDINATOR_RETURNS_TO_DEAD_LINK},
     {plot_coordinators_miss_same_broker, SL_CANARY_COORDINATORS_CIRCLE},
     {plot_busy_host, SL_CANARY_FENCE_BUSY_HOST},
