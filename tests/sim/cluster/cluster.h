@@ -108,6 +108,7 @@ struct history {
         bool configured;   // it is on in the newest metadata
         int64_t off_since; // or has been off since this metadata offset
         bool possible;     // some replica may have acknowledged from memory, or may do so
+        uint64_t ended_at; // when that last ended
         int64_t synced;    // what was committed when that was last impossible
         uint32_t crashed;  // nodes that have crashed, and were not seen to be complete since
         bool forfeit;      // since the last leader began, there was a time when all of ISR and ELR had

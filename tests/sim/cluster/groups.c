@@ -25,6 +25,7 @@ struct consumer {
     int64_t metadata_offset; // at the last acknowledgement
     int64_t sent;            // offsets count up, over all partitions
     int64_t floor[OFFSETS];
+    uint64_t floor_sent_at[OFFSETS];
     bool unanswered[COMMITS_MAX]; // these may reach a coordinator at any later time
     uint64_t ending_since;
     int32_t member_epoch;
@@ -74,21 +75,25 @@ static bool commit(struct consumer *k)
     request.group_id = KP_STR_LIT("offsets");
     request.topics = &topic;
     request.topics_n = 1;
+    uint64_t sent_at = sim_now_ns(c->r->w);
     k->unanswered[k->sent] = !visitor_ask(&k->v, KEY_OFFSET_COMMIT, 8, &request, &m);
     if (k->unanswered[k->sent] || !went_well(k, m.topics[0].partitions[0].error_code))
         return false;
     k->floor[part.partition_index] = k->sent;
+    k->floor_sent_at[part.partition_index] = sent_at;
     k->metadata_offset = c->metadata_offset;
     c->r->sum->offsets++;
     return true;
 }
 
 // With write caching, an offset beyond the end of its leader epoch is lowered to that end, so that no new record is skipped.
-static bool ends_a_caching_epoch(struct cluster *c, int32_t partition, int64_t offset)
+// That holds for such a commit after caching has ended too.
+static bool ends_a_caching_epoch(const struct consumer *k, int32_t partition, int64_t offset)
 {
-    cluster_each_part(h, c)
+    cluster_each_part(h, k->v.c)
     {
-        if (strcmp(h->topic, "t0") != 0 || h->partition != partition || !h->cache.possible)
+        bool cached = h->cache.possible || h->cache.ended_at > k->floor_sent_at[partition];
+        if (strcmp(h->topic, "t0") != 0 || h->partition != partition || !cached)
             continue;
         for (int32_t epoch = 1; epoch <= h->cache.last_led; epoch++)
             if (h->cache.epochs[epoch].start == offset + 1)
@@ -115,7 +120,7 @@ static bool check_offsets(struct consumer *k)
     for (int32_t i = 0; i < OFFSETS; i++) {
         int64_t is = m.topics[0].partitions[i].committed_offset;
         if (is > k->sent ||
-            (is < k->floor[i] && (is < 0 || !(k->unanswered[is] || ends_a_caching_epoch(c, i, is)))))
+            (is < k->floor[i] && (is < 0 || !(k->unanswered[is] || ends_a_caching_epoch(k, i, is)))))
             run_fail(c->r, "node %d says that offset %" PRId64 " is committed, after %" PRId64 " was",
                      k->v.node, is, k->floor[i]);
         // What was read stays too, unless coordinators may serve below min.insync.replicas.

@@ -220,7 +220,10 @@ static bool has_stopped_caching(const struct look *k, const struct history *h)
 
 static void judge_caching(const struct look *k, struct history *h)
 {
-    h->cache.possible = h->cache.possible && !has_stopped_caching(k, h);
+    if (h->cache.possible && has_stopped_caching(k, h)) {
+        h->cache.possible = false;
+        h->cache.ended_at = sim_now_ns(h->c->r->w);
+    }
     bool all_crashed = h->cache.possible && !((h->isr | h->elr) & ~h->cache.crashed & ~h->offline);
     if (all_crashed) // the longest log is elected, which may be that of a replica that was out of sync
         h->cache.crashed |= h->replicas & ~(h->isr | h->elr);
