@@ -3,6 +3,7 @@
 #include "tests/unit/shard/limits_rig.h"
 
 #include "engine/log/log_limits.h"
+#include "tests/rig/shard.h"
 
 enum { MAX = 12, FLOODED = 0, QUIET = 1 };
 
