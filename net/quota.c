@@ -14,9 +14,8 @@
 enum { KINDS = META_QUOTA_REQUEST + 1, BUDGETS_MAX = 20000, IDLE_S = 3600 };
 // Every net service has all budgets. Together they may take one in MEMORY_PART bytes of the process's memory.
 enum { MEMORY_PART = 32, BUDGET_BYTES = 1024, BUDGETS_LEAST = 256 };
-enum {
-    CLIENT_ID_KEPT = 128
-}; // bytes of a key; a hash stands for the rest of a client id, which may have 32 KiB
+// Bytes of a key. A hash stands for the rest of a client id, which may have 32 KiB.
+enum { CLIENT_ID_KEPT = 128 };
 #define SHARE_NS (100 * MS)
 #define TRIM_NS  (60000 * MS)
 
