@@ -5,6 +5,7 @@
 #include "engine/base/hash.h"
 #include "engine/base/must.h"
 #include "engine/base/time_units.h"
+#include "engine/shard/isr_census.h"
 #include "engine/shard/shard_private.h"
 #include "engine/shard/slowness.h"
 
@@ -99,21 +100,7 @@ static bool own_verdict_stands(const struct slow_account *a, uint64_t now)
 // ---- who may go -------------------------------------------------------------------------------------------------------------
 static uint32_t floor_of(const struct leading *x)
 {
-    return SL_MAX(SL_MAX(2u, x->min_in_sync), (x->peers_n + 1) / 2 + 1);
-}
-
-struct census {
-    uint32_t replicas, syncing;
-    uint64_t rack;
-    bool two_racks;
-};
-
-static void census_add(struct census *c, uint64_t rack, bool syncs)
-{
-    c->replicas++;
-    c->syncing += syncs;
-    c->two_racks |= c->rack && rack && rack != c->rack;
-    c->rack = rack ? rack : c->rack;
+    return census_floor(x->peers_n + 1, x->min_in_sync);
 }
 
 // Whether the in-sync replicas that are no outliers suffice.
@@ -131,8 +118,7 @@ static bool enough_remain(const struct part *p)
         if (f->is.in_sync && !is_outlier(f->slow.account, now))
             census_add(&fast, f->is.rack, f->is.syncs);
     }
-    return fast.replicas >= floor_of(x) && fast.two_racks == all.two_racks &&
-           fast.syncing >= SL_MIN(all.syncing, 2u);
+    return census_suffices(&fast, &all, floor_of(x));
 }
 
 bool slow_must_leave(const struct part *p, const struct progress *f)
@@ -152,8 +138,7 @@ static bool is_needed(const struct leading *x, const struct progress *f)
             census_add(&in, o->is.rack, o->is.syncs);
     struct census with = in;
     census_add(&with, f->is.rack, f->is.syncs);
-    return in.replicas < floor_of(x) || in.two_racks != with.two_racks ||
-           in.syncing < SL_MIN(with.syncing, 2u);
+    return !census_suffices(&in, &with, floor_of(x));
 }
 
 bool slow_stays_out(const struct part *p, const struct progress *f)

@@ -5,6 +5,8 @@
 // Attempts are timed in steps, so that a pause of this process fails none.
 #include "engine/meta/node/node_private.h"
 #include "engine/meta/replica_needs.h"
+#include "engine/shard/isr_census.h"
+#include "engine/shard/shard.h"
 
 #include <stdlib.h>
 
@@ -243,26 +245,21 @@ int32_t reach_dead_broker(const struct meta *m)
     return -1;
 }
 
-// Whether a leader would remove that follower from the ISR, by the rules of engine/shard/slow_replicas.c.
+// Whether a leader would remove that follower from the ISR. Only brokers that find dead links count as syncing, and two must remain.
 static bool can_spare(const struct node *n, const struct meta_topic *t, const struct meta_partition *p,
                       int32_t follower)
 {
-    const char *rack = NULL, *lost_rack = NULL;
-    uint32_t syncing = 0;
-    bool two_racks = false;
+    struct census all = {0}, rest = {0};
     for (const int32_t *id = p->isr; id < p->isr + p->isr_n; id++) {
         const struct meta_broker *b = meta_find_broker(&n->m->image->pub, *id);
-        if (!b || *id == follower) {
-            lost_rack = b ? b->rack : lost_rack;
-            continue;
-        }
-        syncing += has_feature(n, *id);
-        two_racks |= rack && b->rack && strcmp(rack, b->rack) != 0;
-        rack = b->rack ? b->rack : rack;
+        uint64_t rack = b && b->rack ? shard_rack(b->rack, strlen(b->rack)) : 0;
+        census_add(&all, rack, has_feature(n, *id));
+        if (*id != follower)
+            census_add(&rest, rack, has_feature(n, *id));
     }
-    return node_removes_slow_replicas(n, t) && syncing >= 2 && p->isr_n - 1 > p->replicas_n / 2 &&
-           p->isr_n > (uint32_t)t->config->min_insync_replicas &&
-           (two_racks || !rack || !lost_rack || !strcmp(rack, lost_rack));
+    uint32_t least = census_floor(p->replicas_n, (uint32_t)t->config->min_insync_replicas);
+    return node_removes_slow_replicas(n, t) && rest.syncing >= CENSUS_COPIES &&
+           census_suffices(&rest, &all, least);
 }
 
 static bool fetches_metadata(const struct node *n, int32_t id)
