@@ -109,6 +109,8 @@ struct topic {
     struct {
         const struct part *part; // NULL: none was looked up
         int64_t offset;
+        int64_t asked_ms; // the partition's `seen_ms` at the last lookup
+        enum owner_ids known;
         char owner[256];
     } transaction; // the open one that the status names
     struct part **parts;

@@ -40,7 +40,7 @@ static void judge_transaction(struct comparison *c, const struct compared_part *
                                  .offset = p->source_stable};
     if (p->source_stable < 0 || p->source_stable >= p->source_end)
         return;
-    const char *owner = c->live && !*named ? mirror_transaction_owner(c->s->source, &stable, c->a) : "";
+    const char *owner = c->live && !*named ? mirror_transaction_owner(c->s->source, &stable, c->a).text : "";
     *named = true;
     mirror_find(c, MIRROR_FOUND_BEHIND, p->topic, mirror_transaction_text(&stable, owner, c->a));
 }

@@ -31,22 +31,43 @@ static bool knows_transaction(const struct part *p)
     return p->topic->transaction.part == p && p->topic->transaction.offset == p->source_stable;
 }
 
-// A topic's message is about its first such partition. One is looked up in each round, so that the report is hardly delayed.
+// A topic's message is about its first such partition. NULL: there is none, or no lookup is due. Ids that are missing are asked for
+// again, by the time of the partition's fetches: a source that has stopped responding would only delay the report.
+static const struct part *to_look_up(const struct mirror *m, const struct topic *t)
+{
+    int32_t i = 0;
+    while (i < t->parts_n && !is_held(m, t->parts[i]))
+        i++;
+    if (i == t->parts_n || t->parts[i]->step != PART_COPYING)
+        return NULL;
+    const struct part *p = t->parts[i];
+    bool again = t->transaction.known != OWNER_BOTH_IDS &&
+                 p->seen_ms - t->transaction.asked_ms >= (int64_t)HELD_REPORTS * m->s.cfg.report_ms;
+    return !knows_transaction(p) || again ? p : NULL;
+}
+
+// One is looked up in each round, so that the report is hardly delayed. Topics take turns, because some lookups may never succeed.
 static void name_transaction(struct mirror *m, struct arena *a)
 {
-    for (struct topic *t = m->topics; t; t = t->hh.next) {
-        int32_t i = 0;
-        while (i < t->parts_n && !is_held(m, t->parts[i]))
-            i++;
-        if (i == t->parts_n || t->parts[i]->step != PART_COPYING || knows_transaction(t->parts[i]))
-            continue;
-        struct client_part stable = stable_offset(t->parts[i]);
-        (void)snprintf(t->transaction.owner, sizeof(t->transaction.owner), "%s",
-                       mirror_transaction_owner(m->s.source, &stable, a));
-        t->transaction.part = t->parts[i];
-        t->transaction.offset = stable.offset;
-        return;
+    const struct part *p = NULL;
+    for (const struct topic *t = m->topics; t; t = t->hh.next) {
+        const struct part *due = to_look_up(m, t);
+        if (due && (!p || t->transaction.asked_ms < p->topic->transaction.asked_ms))
+            p = due;
     }
+    if (!p)
+        return;
+    struct topic *t = p->topic;
+    struct client_part stable = stable_offset(p);
+    bool is_same = knows_transaction(p);
+    struct mirror_owner owner = mirror_transaction_owner(m->s.source, &stable, a);
+    t->transaction.asked_ms = p->seen_ms;
+    if (is_same && owner.known <= t->transaction.known)
+        return;
+    (void)snprintf(t->transaction.owner, sizeof(t->transaction.owner), "%s", owner.text);
+    t->transaction.known = owner.known;
+    t->transaction.part = p;
+    t->transaction.offset = stable.offset;
 }
 
 // ---- the status ------------------------------------------------------------------------------------------------------

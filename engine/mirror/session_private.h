@@ -71,10 +71,14 @@ int mirror_check_addresses(struct session *s, const struct catalog *all);
 const char *mirror_name_taken(const struct session *s, struct arena *a);
 
 // ---- transaction.c ---------------------------------------------------------------------------------------------------
-// Fiber. `stable` has a partition's leader and last stable offset. The ids of the transaction that is open there, for the next
-// function; "" if the source does not tell.
-const char *mirror_transaction_owner(struct client *source, const struct client_part *stable,
-                                     struct arena *a);
+enum owner_ids { OWNER_UNKNOWN, OWNER_PRODUCER_ID, OWNER_BOTH_IDS };
+struct mirror_owner {
+    enum owner_ids known;
+    const char *text; // for mirror_transaction_text; "" if the source does not tell
+};
+// Fiber. `stable` has a partition's leader and last stable offset. The ids of the transaction that is open there. No request is repeated.
+struct mirror_owner mirror_transaction_owner(struct client *source, const struct client_part *stable,
+                                             struct arena *a);
 const char *mirror_transaction_text(const struct client_part *stable, const char *owner, struct arena *a);
 
 // ---- retention.c -----------------------------------------------------------------------------------------------------

@@ -31,13 +31,14 @@ static int64_t find_producer(struct client *source, const struct client_part *p,
     return producer;
 }
 
-const char *mirror_transaction_owner(struct client *source, const struct client_part *stable, struct arena *a)
+struct mirror_owner mirror_transaction_owner(struct client *source, const struct client_part *stable,
+                                             struct arena *a)
 {
     int64_t producer = find_producer(source, stable, a);
     struct kp_list_transactions_request req;
     struct kp_list_transactions_response resp;
     if (producer < 0)
-        return "";
+        return (struct mirror_owner){OWNER_UNKNOWN, ""};
     kp_list_transactions_request_init(&req);
     req.producer_id_filters = &producer;
     req.producer_id_filters_n = 1;
@@ -48,9 +49,11 @@ const char *mirror_transaction_owner(struct client *source, const struct client_
         if (resp.transaction_states_n < 1)
             continue;
         struct kp_str id = resp.transaction_states->transactional_id;
-        return mirror_text(a, " (producer id %" PRId64 ", transactional id %.*s)", producer, id.n, id.p);
+        const char *text =
+            mirror_text(a, " (producer id %" PRId64 ", transactional id %.*s)", producer, id.n, id.p);
+        return (struct mirror_owner){OWNER_BOTH_IDS, text};
     }
-    return mirror_text(a, " (producer id %" PRId64 ")", producer);
+    return (struct mirror_owner){OWNER_PRODUCER_ID, mirror_text(a, " (producer id %" PRId64 ")", producer)};
 }
 
 const char *mirror_transaction_text(const struct client_part *stable, const char *owner, struct arena *a)

@@ -15,7 +15,7 @@ from lib.results import check, same
 
 MIB = 1 << 20
 CENTURY = "3153600000000"
-NOT_COORDINATOR, OUT_OF_RANGE = 16, 1
+NOT_COORDINATOR, OUT_OF_RANGE, NOT_LEADER, LOADING = 16, 1, 6, 14
 
 
 @contextlib.contextmanager
@@ -312,9 +312,35 @@ def extensions(ctx):
             same([{key}], unapplied(m.sluice("mirror", "plan", m.file)[1]), "properties in a warning")
 
 
+def failed_lookup(ctx):
+    """The status names an open transaction, although the source did not tell its ids at first."""
+    with pair(ctx, "lookup") as (m, far, _):
+        m.driver.call("leave_open", bootstrap=far.bootstrap, topic="orders")
+
+        def not_leader(response):
+            response["Topics"][0]["Partitions"][0].update(ErrorCode=NOT_LEADER, ActiveProducers=[])
+
+        def names(text):
+            return text in m.until_problem("orders", "open_transaction")
+
+        far.changes["DescribeProducers"] = not_leader
+        far.changes["ListTransactions"] = lambda response: response.update(ErrorCode=LOADING, TransactionStates=[])
+        m.start()
+        check(not names("producer id"), "the first lookup has not failed")
+        del far.changes["DescribeProducers"]
+        m.until(lambda: names("producer id"), "the producer id")
+        far.changes["DescribeProducers"], asked = not_leader, len(far.sent("DescribeProducers"))
+        m.until(lambda: len(far.sent("DescribeProducers")) >= asked + 2, "another lookup to fail")
+        check(names("producer id"), "a failed lookup has removed the producer id")
+        del far.changes["DescribeProducers"], far.changes["ListTransactions"]
+        m.until(lambda: names("transactional id undecided"), "the transactional id")
+        m.driver.call("abort")
+
+
 def run(ctx):
     if ctx.upstream:
         return
-    tests = [batched, unlisted, coordinator_away, old_listing, distant, followers, spellings, no_acls, properties, extensions]
+    tests = [batched, unlisted, coordinator_away, old_listing, distant, followers, failed_lookup]
+    tests += [spellings, no_acls, properties, extensions]
     for test in tests + ([pipelined, slow, kept_tombstones, kafkas_followers] if ctx.long else []):
         ctx.results.run(f"mirror_far/{test.__name__}", lambda test=test: test(ctx), ctx.logs)
