@@ -2,7 +2,7 @@
 // coordinator confirms that the group's partition of __consumer_offsets is part of it, or from version 5 on
 // (transaction.version 2) adds it; then the group's coordinator checks the member, and writes. Version 6 names topics by id.
 //
-// Deviations from upstream 4.3: topics and partitions are answered in request order.
+// Deviations from Kafka 4.4: the response has topics and partitions in request order.
 #include "net/api/groups.h"
 
 #include "engine/coord/runtime/ctx.h"

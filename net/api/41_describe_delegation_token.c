@@ -1,6 +1,6 @@
 // DescribeDelegationToken (key 41), versions 0-3, lists tokens (KIP-48, KIP-373).
 //
-// Deviations from upstream 4.3: the HMAC is the token's password, so only its owner, its requester and its renewers get it. Who
+// Deviations from Kafka 4.4: the HMAC is the token's password, so only its owner, its requester and its renewers get it. Who
 // sees a token by a right to describe gets an empty one.
 #include "net/api/tokens.h"
 

@@ -1,7 +1,7 @@
 // ShareGroupHeartbeat (key 76), version 1, maintains membership in a share group (KIP-932).
 //
-// Deviation from upstream 4.3: a heartbeat that brings new partitions waits until their state is initialized, and has them in
-// its assignment. Upstream assigns them with a later heartbeat.
+// Deviation from Kafka 4.4: a heartbeat that brings new partitions waits until their state is initialized, and has them in
+// its assignment. Kafka assigns them with a later heartbeat.
 #include "net/api/groups.h"
 #include "net/share/share.h"
 #include "net/share/state_call.h"
