@@ -3,6 +3,7 @@
 import os
 import pathlib
 import socket
+import tempfile
 import time
 
 from lib import broker as brokers
@@ -38,6 +39,12 @@ SLUICE = {"sluice.reactors": None, "sluice.shards": None, "sluice.journal.file.b
 ALL_CPUS = ",".join(map(str, sorted(os.sched_getaffinity(0))))
 # Both sides, so that neither deletes or compacts while it is measured.
 COMMON = {"log.retention.hours": "24", "auto.create.topics.enable": "false"}
+
+
+def new_directory(work):
+    """For a broker, whose `destroy` removes its directory with all that is in it."""
+    pathlib.Path(work).mkdir(parents=True, exist_ok=True)
+    return pathlib.Path(tempfile.mkdtemp(prefix="broker-", dir=work)).resolve()
 
 
 def is_upstream(name):
