@@ -14,6 +14,7 @@
 #include <string.h>
 
 enum { MEMORY_WAIT_NS = 1000 * 1000, MEMORY_TRIES = 30 * 1000 };
+enum { UNFINISHED_MAX = 8 }; // full segments of a log that wait to be sealed
 
 struct room_run {
     struct files_job job;
@@ -191,11 +192,33 @@ static int prepare_active(struct room_run *run)
     return rc ? rc : try_memory(l, run->bytes);
 }
 
+static bool outruns_sealing(const struct room_run *run)
+{
+    const struct log *l = run->l;
+    return l->segments_n > l->finished_n + UNFINISHED_MAX && !gate_is_closed(&l->gate) && !l->env->failed &&
+           log_wants_roll(l, run->bytes, run->max_timestamp);
+}
+
+// A roll costs one sync at most, and finishing its segment several (S9). A checkpoint has to finish all that are left over, while the
+// journal fills. So a log that rolls faster than it is sealed waits for that itself. After a shortage the roll decides.
+static void finish_before_roll(const struct room_run *run)
+{
+    struct log *l = run->l;
+    if (!outruns_sealing(run))
+        return;
+    fiber_lock(&l->io_lock);
+    int rc = outruns_sealing(run) ? log_write_locked(l, false, true) : 0;
+    if (rc)
+        log_broken(l, rc);
+    fiber_unlock(&l->io_lock);
+}
+
 // Memory comes back when dirty bytes are written, the oldest first. This log's are among them.
 static int make_room(struct room_run *run)
 {
     struct log *l = run->l;
     int rc = -ENOMEM;
+    finish_before_roll(run);
     for (int i = 0; i < MEMORY_TRIES && rc == -ENOMEM; i++) {
         fiber_lock(&l->space_lock);
         rc = l->env->failed ? l->env->failed : prepare_active(run);

@@ -420,7 +420,8 @@ static enum backpressure backpressure_of(struct part *p, uint32_t bytes)
     }
     if (sl_unlikely(d->runs_n || d->writing || d->cached) && defer_holds_back(p->log))
         return log_is_cached_at_once(p->log) ? BACKPRESSURE_CACHED : BACKPRESSURE_DEFERRED;
-    return journal_room(s->journal, bytes) ? BACKPRESSURE_NONE : BACKPRESSURE_JOURNAL;
+    bool room = journal_room(s->journal, bytes); // first: it may go on to another file
+    return !checkpoint_pace_holds(s, bytes) && room ? BACKPRESSURE_NONE : BACKPRESSURE_JOURNAL;
 }
 
 // A deletion writes the log back first, and then fails the appends that have waited.

@@ -263,6 +263,7 @@ static void background_tick(struct timer *t)
 {
     struct shard *s = SL_CONTAINER_OF(t, struct shard, background);
     disk_watch_start(s);
+    checkpoint_pace_resume(s);
     journal_wait_check(s);
     room_wait_check(s);
     short_check(s);
@@ -358,6 +359,8 @@ static int checkpoint_one(struct sweep *w, struct part *p)
     struct producer_file *file = w->s->producer_file;
     int rc = p->settled ? log_describe_checkpoint(p->log, file, w->image)
                         : log_checkpoint(p->log, w->s->checkpoint_through, file, w->image);
+    if (!rc)
+        checkpoint_pace_advance(w->s);
     return rc || !file ? rc : producer_file_write(file);
 }
 
@@ -438,9 +441,13 @@ static void checkpoint_fiber(void *arg)
 {
     struct shard *s = arg;
     uint64_t generation;
+    int rc = 0;
     while ((generation = checkpoint_due(s))) {
         uint64_t begun = reactor_now(s->r);
-        int rc = checkpoint_once(s, generation);
+        if (!rc) // attempts that fail again and again are no progress for which appends should wait (S8)
+            checkpoint_pace_begin(s);
+        rc = checkpoint_once(s, generation);
+        checkpoint_pace_end(s);
         if (io_is_shortage(rc) && !s->env.failed) {
             SL_LOG_EVERY(10000, SL_ERROR, "shard",
                          "shard=%u dir=%s no checkpoint could be written (%s): produce may be "

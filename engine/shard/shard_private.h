@@ -9,6 +9,7 @@
 #include "engine/log/segment/trash.h"
 #include "engine/log/tier/tier.h"
 #include "engine/shard/catch_up.h"
+#include "engine/shard/checkpoint_pace.h"
 #include "engine/shard/health.h"
 #include "engine/shard/move.h"
 #include "engine/shard/producers.h"
@@ -248,6 +249,7 @@ struct shard {
     bool retaining, emptying, cleaning; // their fibers
     struct writeback writeback;
     struct catch_up catch_up;
+    struct checkpoint_pace pace;
     bool checkpointing, stopping;
     bool closing_in_bulk;
     struct move_host *move_host;

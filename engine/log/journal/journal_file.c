@@ -17,6 +17,7 @@
 #include "engine/base/log.h"
 #include "engine/base/path_sizes.h"
 #include "engine/io/space.h"
+#include "engine/log/journal/journal_left.h"
 
 enum {
     ZERO_PIECE =
@@ -110,6 +111,15 @@ struct jfile *jfile_find_free(struct journal *j, uint64_t len, bool reserve)
 bool journal_is_short(const struct journal *j)
 {
     return j->no_file || (list_empty(&j->free_files) && !j->filling);
+}
+
+uint64_t journal_bytes_left(const struct journal *j)
+{
+    const struct jgrp *g = j->open;
+    if (!journal_is_short(j))
+        return UINT64_MAX;
+    uint64_t taken = j->cursor + g->len + g->held + j->booked + jfile_reserve(j->cur);
+    return g->file && taken < j->cur->bytes ? j->cur->bytes - taken : 0;
 }
 
 // With those that are being made or grown.

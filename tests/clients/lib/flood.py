@@ -15,9 +15,8 @@ from .wait import free_port, wait_until
 
 MIB = 1 << 20
 PATIENCE = 120  # seconds
-# Errors after which clients try again: an unknown topic, another leader or coordinator, a timeout, too few replicas, and a journal that
-# has had no room for 10 s, as while a slow disk syncs the files of a flood.
-RETRIABLE = {3, 5, 6, 7, 14, 15, 16, 19, 20, 56, 78}
+# Errors after which clients try again: an unknown topic, another leader or coordinator, a timeout, too few replicas.
+RETRIABLE = {3, 5, 6, 7, 14, 15, 16, 19, 20, 78}
 GROUP = "ordinary"
 
 

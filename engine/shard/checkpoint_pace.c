@@ -1,0 +1,55 @@
+// See checkpoint_pace.h.
+#include "engine/shard/checkpoint_pace.h"
+
+#include "engine/log/journal/journal_left.h"
+#include "engine/shard/shard_private.h"
+
+// So many logs withhold half a file, and more logs share that half. A few logs withhold next to nothing.
+enum { MANY_LOGS = 4096 };
+
+void checkpoint_pace_begin(struct shard *s)
+{
+    uint32_t logs = HASH_COUNT(s->parts);
+    uint64_t share = s->cfg.journal.file_bytes / 2 / SL_MAX(logs, (uint32_t)MANY_LOGS);
+    s->pace = (struct checkpoint_pace){.logs = logs, .share = (uint32_t)share};
+}
+
+void checkpoint_pace_advance(struct shard *s)
+{
+    if (!s->pace.logs)
+        return;
+    s->pace.logs--;
+    s->pace.advanced = true;
+}
+
+// The journal does not know of the appends that were held here, and would not resume them.
+void checkpoint_pace_end(struct shard *s)
+{
+    bool held = s->pace.holds_appends;
+    s->pace = (struct checkpoint_pace){0};
+    if (held)
+        append_on_room(s);
+}
+
+bool checkpoint_pace_holds(struct shard *s, uint32_t bytes)
+{
+    uint64_t withheld = (uint64_t)s->pace.logs * s->pace.share;
+    if (!withheld || journal_bytes_left(s->journal) >= withheld + bytes)
+        return false;
+    s->pace.holds_appends = true;
+    return true;
+}
+
+void checkpoint_pace_resume(struct shard *s)
+{
+    struct list_node *held = &s->holds[HOLD_JOURNAL];
+    // A file can also become free without a checkpoint, when one is added or has grown.
+    if (!s->pace.holds_appends || (!s->pace.advanced && journal_is_short(s->journal)))
+        return;
+    s->pace.holds_appends = s->pace.advanced = s->journal_stays_full = false;
+    append_on_room(s);
+    // Otherwise a partition with an endless queue would take all that is released.
+    struct list_node *first = list_pop_front(held);
+    if (first)
+        list_push_back(held, first);
+}
