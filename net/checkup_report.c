@@ -8,6 +8,7 @@
 #include "engine/coord/share/state.h"
 #include "engine/io/descriptors.h"
 #include "engine/io/expiry_clock.h"
+#include "engine/config/memory_plan.h"
 #include "engine/meta/capacity.h"
 #include "engine/meta/guard_rails.h"
 #include "engine/meta/node_flags.h"
@@ -298,6 +299,8 @@ static void report_limits(struct report rep)
         report_limit(rep, "", &gauges[i]);
     const struct limit_gauge schemas = limit_gauge_of_schemas();
     report_limit(rep, "", &schemas);
+    const struct limit_gauge state = limit_gauge_of_state(memory_plan_state(n->cfg.cfg));
+    report_limit(rep, "", &state);
     report_limits_of_controllers(rep);
 }
 

@@ -2,6 +2,8 @@
 #include "net/gauges.h"
 
 #include "engine/base/metrics.h"
+#include "engine/base/state_budget.h"
+#include "engine/config/memory_plan.h"
 #include "net/fetch/fetch_session.h"
 #include "net/limits.h"
 #include "net/login/login.h"
@@ -18,10 +20,20 @@ static void set(struct metrics *m, enum metric_id used, enum metric_id max, stru
 void gauges_tick(struct net *n)
 {
     struct metrics *m = reactor_metrics(n->r);
+    struct state_budget *state = memory_plan_state(n->cfg.cfg);
+    struct pushed_store *pushed = http_series(n);
+    // These two also bring their parts of the state budget and their limits up to date.
+    struct share_use share = share_use(n);
+    struct limit_use entities = quota_entities(n);
+    if (n->cfg.limits)
+        state_budget_set(state, STATE_CONNECTIONS,
+                         (uint64_t)net_limits_total(n->cfg.limits) * STATE_CONNECTION_BYTES);
+    if (pushed) {
+        state_budget_set(state, STATE_CLIENT_METRICS, pushed->bytes);
+        pushed->limit = pushed_limit(n->cfg.cfg);
+    }
     if (!m)
         return;
-    const struct pushed_store *pushed = http_series(n);
-    struct share_use share = share_use(n);
     if (n->cfg.limits)
         set(m, METRIC_USED_CONNECTIONS, METRIC_MAX_CONNECTIONS,
             (struct limit_use){n->conns_n, net_limits_max(n->cfg.limits, net_config(n))});
@@ -32,7 +44,7 @@ void gauges_tick(struct net *n)
     set(m, METRIC_USED_SHARE_SESSIONS, METRIC_MAX_SHARE_SESSIONS, share.sessions);
     set(m, METRIC_USED_SHARE_PARTITIONS, METRIC_MAX_SHARE_PARTITIONS, share.parts);
     set(m, METRIC_USED_SHARE_LINKS, METRIC_MAX_SHARE_LINKS, share.links);
-    set(m, METRIC_USED_QUOTA_ENTITIES, METRIC_MAX_QUOTA_ENTITIES, quota_entities(n));
+    set(m, METRIC_USED_QUOTA_ENTITIES, METRIC_MAX_QUOTA_ENTITIES, entities);
     if (pushed)
         set(m, METRIC_USED_CLIENT_METRICS, METRIC_MAX_CLIENT_METRICS,
             (struct limit_use){pushed->bytes, pushed->limit});

@@ -5,6 +5,7 @@
 #include "engine/base/rate.h"
 #include "engine/base/table.h"
 #include "engine/base/time_units.h"
+#include "engine/config/memory_plan.h"
 #include "net/quota.h"
 
 #include <arpa/inet.h>
@@ -52,8 +53,8 @@ struct net_limits {
     struct comer *comers;
     struct door *doors;
     const struct config *cfg;      // for windows: these never change
-    uint32_t total, total_max;     // max: by descriptors
-    uint32_t waiting, waiting_max; // sockets that are not let in yet
+    uint32_t descriptors, fitting; // the sockets that each allows: ulimit -n, and with it the memory
+    uint32_t total, waiting;       // connections; sockets that are not let in yet
     char protect[64];              // listener name; "": none
 };
 
@@ -164,7 +165,7 @@ struct net_limits *net_limits_create(const struct config *cfg, char *err, size_t
     pthread_mutex_init(&l->lock, NULL);
     l->cfg = cfg;
     l->rate_wait_max = window;
-    l->total_max = l->waiting_max = UINT32_MAX;
+    l->descriptors = l->fitting = UINT32_MAX;
     l->rate = quota_rate_new(cfg);
     find_protected(l, cfg);
     if (l->rate && !overrides_set(l, cfg_str(cfg, CFG_MAX_CONNECTIONS_PER_IP_OVERRIDES), 0, err, cap))
@@ -175,8 +176,29 @@ struct net_limits *net_limits_create(const struct config *cfg, char *err, size_t
 
 void net_limits_set_sockets(struct net_limits *l, uint32_t n)
 {
-    l->waiting_max = SL_MAX(n / WAITING_PART, 1u);
-    l->total_max = SL_MAX(n - n / WAITING_PART, 1u);
+    const struct memory_plan plan = memory_plan_of(l->cfg);
+    l->descriptors = n;
+    l->fitting = (uint32_t)SL_MIN(memory_plan_sockets(&plan), (uint64_t)n);
+}
+
+// Even an idle connection takes some KiB here and in the kernel. As in the rest of the plan, a key that is set wins.
+static uint32_t sockets_max(const struct net_limits *l, const struct config *cfg)
+{
+    return cfg_value_from(cfg, CFG_MAX_CONNECTIONS) == CFG_FROM_DEFAULT ? l->fitting : l->descriptors;
+}
+
+static uint32_t waiting_max(const struct net_limits *l)
+{
+    return SL_MAX(sockets_max(l, l->cfg) / WAITING_PART, 1u);
+}
+
+// What the sockets leave for connections. A low max.connections does not lift the limit of memory for the protected listener.
+static int64_t total_max(const struct net_limits *l, const struct config *cfg)
+{
+    uint32_t n = cfg_int(cfg, CFG_MAX_CONNECTIONS) > l->fitting - l->fitting / WAITING_PART
+                     ? sockets_max(l, cfg)
+                     : sockets_max(l, l->cfg);
+    return SL_MAX(n - n / WAITING_PART, 1u);
 }
 
 void net_limits_destroy(struct net_limits *l)
@@ -262,7 +284,7 @@ static uint64_t rate_wait(const struct net_limits *l, struct sl_rate *rate, int6
 
 static int64_t connections_max(const struct net_limits *l, const struct config *cfg)
 {
-    return SL_MIN(cfg_int(cfg, CFG_MAX_CONNECTIONS), (int64_t)l->total_max);
+    return SL_MIN(cfg_int(cfg, CFG_MAX_CONNECTIONS), total_max(l, cfg));
 }
 
 uint64_t net_limits_max(const struct net_limits *l, const struct config *cfg)
@@ -283,7 +305,7 @@ static enum net_admit enter(struct net_limits *l, const struct config *cfg, cons
         sl_log(SL_WARN, "net", "%s", err);
     // Clients may use the listener between brokers too, so even that has an end.
     int64_t most =
-        protect ? (int64_t)l->total_max + SL_MAX(l->waiting_max, PROTECTED_LEAST) : connections_max(l, cfg);
+        protect ? total_max(l, cfg) + SL_MAX(waiting_max(l), PROTECTED_LEAST) : connections_max(l, cfg);
     if (l->total >= most || d->n >= door_max(d, cfg, CFG_MAX_CONNECTIONS)) {
         *until = now + ASK_AGAIN;
         return NET_WAIT;
@@ -332,7 +354,7 @@ void net_limits_leave(struct net_limits *l, const char *peer, const struct cfg_l
 bool net_limits_hold(struct net_limits *l)
 {
     pthread_mutex_lock(&l->lock);
-    bool may = l->waiting < l->waiting_max;
+    bool may = l->waiting < waiting_max(l);
     l->waiting += may;
     pthread_mutex_unlock(&l->lock);
     return may;

@@ -4,6 +4,7 @@
 #include "engine/base/rate.h"
 #include "engine/base/sbuf.h"
 #include "engine/base/time_units.h"
+#include "engine/base/state_budget.h"
 #include "engine/config/memory_plan.h"
 #include "net/net_private.h"
 
@@ -13,7 +14,7 @@
 
 enum { KINDS = META_QUOTA_REQUEST + 1, BUDGETS_MAX = 20000, IDLE_S = 3600 };
 // Every net service has all budgets. Together they may take one in MEMORY_PART bytes of the process's memory.
-enum { MEMORY_PART = 32, BUDGET_BYTES = 1024, BUDGETS_LEAST = 256 };
+enum { MEMORY_PART = 32, BUDGET_BYTES = STATE_QUOTA_ENTITY_BYTES, BUDGETS_LEAST = 256 };
 // Bytes of a key. A hash stands for the rest of a client id, which may have 32 KiB.
 enum { CLIENT_ID_KEPT = 128 };
 #define SHARE_NS (100 * MS)
@@ -32,6 +33,7 @@ struct quota_budget {
 struct quotas {
     struct quota_budget *budgets; // in the order of their making
     uint32_t most;                // of them
+    uint64_t counted;             // their bytes in the state budget
     uint64_t trimmed_at;
     struct timer share;
     bool armed;
@@ -52,8 +54,9 @@ struct told_entry {
 // ---- budgets ------------------------------------------------------------------------------------------------------------
 static uint32_t budgets_max(const struct net *n)
 {
-    uint64_t fit =
-        memory_plan_of(n->cfg.cfg).limit / MEMORY_PART / SL_MAX(n->cfg.placement->nets, 1u) / BUDGET_BYTES;
+    uint64_t unit = (uint64_t)SL_MAX(n->cfg.placement->nets, 1u) * BUDGET_BYTES;
+    uint64_t fit = state_budget_limit(memory_plan_state(n->cfg.cfg), STATE_QUOTA_ENTITIES,
+                                      memory_plan_of(n->cfg.cfg).limit / MEMORY_PART / unit, unit);
     return (uint32_t)SL_MIN(SL_MAX(fit, (uint64_t)BUDGETS_LEAST), (uint64_t)BUDGETS_MAX);
 }
 
@@ -82,9 +85,14 @@ static void trim(struct quotas *q, uint64_t now, uint32_t most)
 struct limit_use quota_entities(struct net *n)
 {
     struct quotas *q = n->quotas;
-    if (q && reactor_now(n->r) - q->trimmed_at > TRIM_NS)
+    if (!q)
+        return (struct limit_use){0, budgets_max(n)};
+    q->most = budgets_max(n);
+    if (reactor_now(n->r) - q->trimmed_at > TRIM_NS)
         trim(q, reactor_now(n->r), q->most);
-    return (struct limit_use){q ? HASH_COUNT(q->budgets) : 0, q ? q->most : budgets_max(n)};
+    state_budget_set_part(memory_plan_state(n->cfg.cfg), STATE_QUOTA_ENTITIES, &q->counted,
+                          (uint64_t)HASH_COUNT(q->budgets) * BUDGET_BYTES);
+    return (struct limit_use){HASH_COUNT(q->budgets), q->most};
 }
 
 static struct quota_budget *budget_get(struct quotas *q, const char *key, uint32_t len)

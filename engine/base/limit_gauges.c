@@ -2,6 +2,7 @@
 #include "engine/base/limit_gauges.h"
 
 #include "engine/base/log.h"
+#include "engine/base/state_budget.h"
 #include "engine/base/time_units.h"
 
 #include <inttypes.h>
@@ -38,7 +39,7 @@ static const struct advice ADVICE[] = {
      "A larger write of a group fails: raise max.message.bytes of __consumer_offsets"},
     {"connections", false,
      "New connections wait at the limit: raise max.connections or ulimit -n. The memory limits them too, "
-     "unless the configuration file sets max.connections"},
+     "unless max.connections is set"},
     {"fetch_sessions", false,
      "At the limit, further clients send full fetch requests: raise "
      "max.incremental.fetch.session.cache.slots"},
@@ -51,6 +52,9 @@ static const struct advice ADVICE[] = {
     {LIMIT_SCHEMAS, true,
      "New schemas are refused at the limit: delete unused ones permanently, or raise "
      "sluice.registry.memory.bytes on all of the registry's nodes"},
+    {"state_bytes", false,
+     "The other limits share this memory, so their defaults are lowered as it fills, and raising their keys "
+     "risks an OOM kill: delete what is unused, or raise the node's memory limit"},
     {NULL, false, "See Limits in SIZING.md"},
 };
 
@@ -68,6 +72,13 @@ struct limit_gauge limit_gauge_make(const char *name, uint64_t used, uint64_t ma
     (void)snprintf(g.name, sizeof(g.name), "%s", name);
     if (max && used >= max - max / 5)
         g.level = used >= max - max / 100 ? LIMIT_REACHED : LIMIT_NEAR;
+    return g;
+}
+
+struct limit_gauge limit_gauge_of_state(const struct state_budget *b)
+{
+    struct limit_gauge g = limit_gauge_make("state_bytes", b ? b->used : 0, b ? b->max : 0);
+    g.largest = b ? state_budget_largest(b) : NULL;
     return g;
 }
 
@@ -109,8 +120,9 @@ uint32_t limit_gauges_read(const struct metrics *each, uint32_t reactors,
 void limit_gauge_print(const struct limit_gauge *g, char out[LIMIT_TEXT_MAX])
 {
     SL_ASSERT(g->max);
-    (void)snprintf(out, LIMIT_TEXT_MAX, "%s is at %.0f %% of its limit (%" PRIu64 " of %" PRIu64 "). %s",
+    (void)snprintf(out, LIMIT_TEXT_MAX, "%s is at %.0f %% of its limit (%" PRIu64 " of %" PRIu64 ")%s%s. %s",
                    g->name, 100.0 * (double)g->used / (double)g->max, g->used, g->max,
+                   g->largest ? ", mostly for " : "", g->largest ? g->largest : "",
                    advice_for(g->name)->text);
 }
 

@@ -5,6 +5,8 @@
 
 #include "engine/base/metrics.h"
 
+struct state_budget;
+
 enum { LIMIT_GAUGES_MAX = 32, LIMIT_TEXT_MAX = 400 };
 
 enum limit_level {
@@ -17,7 +19,8 @@ struct limit_gauge {
     char name[40];      // the label's value
     uint64_t used, max; // max 0: the limit is not in use
     enum limit_level level;
-    bool refuses; // at the limit, requests fail until an operator acts
+    bool refuses;        // at the limit, requests fail until an operator acts
+    const char *largest; // of a limit that others share: the one that uses most of it; else NULL
 };
 
 // What was logged of one limit. Zeroed is nothing.
@@ -31,6 +34,8 @@ uint32_t limit_gauges_read(const struct metrics *each, uint32_t reactors,
                            struct limit_gauge out[LIMIT_GAUGES_MAX]);
 // The same for figures from elsewhere.
 struct limit_gauge limit_gauge_make(const char *name, uint64_t used, uint64_t max);
+// The same for the budget that the limits share. `b` may be NULL.
+struct limit_gauge limit_gauge_of_state(const struct state_budget *b);
 // Says how much is used, what happens at the limit, and what cures it. Requires a `max`.
 void limit_gauge_print(const struct limit_gauge *g, char out[LIMIT_TEXT_MAX]);
 // Logs a warning of `module` when the level has risen: once for a limit that stays near, and every ten minutes at most for one that comes

@@ -28,6 +28,7 @@ void config_free(struct config *c)
 {
     if (!c)
         return;
+    free(c->state);
     for (int i = 0; i < CFG_KEY_COUNT; i++) {
         config_value_clear(&c->values[i]);
         for (int layer = 0; layer < CFG_LAYERS; layer++)

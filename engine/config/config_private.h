@@ -170,6 +170,7 @@ struct config {
         char *refusal; /* why a variable could not be read; config_finish fails with it */
     } env;
     struct memory_plan memory_plan; /* memory_plan_adopt; zeros: none */
+    struct state_budget *state;     /* likewise; owned */
     bool finished;
 };
 

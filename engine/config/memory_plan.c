@@ -4,6 +4,8 @@
 #include "engine/config/config_tier.h"
 #include "engine/config/roles.h"
 #include "engine/base/machine.h"
+#include "engine/base/must.h"
+#include "engine/base/state_budget.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -24,8 +26,7 @@ static const uint64_t REQUESTS_WANTED = 32 * MIB, READ_CACHE_WANTED = 16 * MIB;
 static const uint64_t DIRTY_MOST = 512 * MIB, RESPONSES_MOST = 2 * GIB;
 /* A response's size over the round trip limits the rate of a distant reader. All shards together, and the least of one. */
 static const uint64_t FETCH_WINDOWS = 64 * MIB, FETCH_WINDOW_LEAST = 4 * MIB;
-/* Bytes of a producer entry with its hash slots and one copy. For each entry of the limit, followers may have about 1.6. */
-static const uint64_t PRODUCER_ENTRY = 232, PRODUCER_PLANNED = 376;
+static const uint64_t PRODUCER_ENTRY = 232; /* bytes, with its hash slots and one copy */
 /* Entries by which the leaders of a cluster may together overshoot a small limit, before they see each other's. */
 static const uint64_t PRODUCERS_IN_FLIGHT = 4096;
 enum { RECV_BUFFERS_LEAST = 32, RECV_BUFFERS_MOST = 256 };
@@ -143,12 +144,13 @@ static uint64_t plan_registry(const struct config *cfg, uint64_t rest)
 /* A start holds these beside the recovery, while the memory for records is still unused. */
 static void plan_limits(struct memory_plan *p)
 {
-    static const uint64_t SEGMENT = KIB, ABORTED = 32;
     static const uint64_t METADATA_MOST = 4 * GIB; /* its snapshot stays below the quorum's limit of 1 GiB */
     uint64_t left = less(p->limit, PROGRAM + p->reactor_own + p->registry);
     p->metadata_max = SL_MIN(SL_MAX(left / 5 * 2, MIB), METADATA_MOST);
-    p->segments_max = p->limit / 16 / SEGMENT;
-    p->aborted_max = p->limit / 32 / ABORTED;
+    p->segments_max = p->limit / 16 / STATE_SEGMENT_BYTES;
+    p->aborted_max = p->limit / 32 / STATE_ABORTED_BYTES;
+    /* A little over half, so that metadata reaches its limit beside the others' reserves. */
+    p->state = SL_MAX(left / 32 * 17, 2 * MIB);
 }
 
 /* Of `left` bytes. It has at least p->producers already. */
@@ -158,7 +160,7 @@ static void plan_producers(struct memory_plan *p, const struct config *cfg, uint
     if (!asked)
         p->producers = SL_MAX(p->producers, SL_MIN(left, p->limit / 8));
     p->producer_entries =
-        asked ? asked : SL_MIN(SL_MAX(p->producers / PRODUCER_PLANNED, UINT64_C(1)), (uint64_t)INT32_MAX);
+        asked ? asked : SL_MIN(SL_MAX(p->producers / STATE_PRODUCER_BYTES, UINT64_C(1)), (uint64_t)INT32_MAX);
     p->producer_followed = p->producer_entries + SL_MAX(p->producer_entries / 2, PRODUCERS_IN_FLIGHT);
     p->producer_loaded = p->producer_followed + p->producer_entries / 4 + p->recent / PRODUCER_ENTRY;
 }
@@ -184,7 +186,7 @@ struct memory_plan memory_plan_make(const struct machine *m, const struct config
     p.compaction =
         is_set(cfg, CFG_LOG_CLEANER_DEDUPE_BUFFER_SIZE) ? map : SL_MIN(map, SL_MAX(others / 8, floor));
     uint64_t entries = bytes_of(cfg, CFG_SLUICE_PRODUCER_ENTRIES_MAX);
-    p.producers = entries ? entries * PRODUCER_PLANNED : rest / 64;
+    p.producers = entries ? entries * STATE_PRODUCER_BYTES : rest / 64;
     p.coordinators = SL_MAX(SL_MIN(others / 4, less(rest, records + p.compaction + p.producers) / 3), floor);
     p.responses = SL_MIN(2 * p.coordinators, RESPONSES_MOST);
     plan_producers(&p, cfg, less(rest, records + p.compaction + p.coordinators + p.responses));
@@ -235,11 +237,42 @@ static void describe(const struct memory_plan *p, char *text, size_t cap)
         mib(p->total), p->total > p->limit ? " " MEMORY_PLAN_EXCEEDED : "");
 }
 
+uint64_t memory_plan_sockets(const struct memory_plan *plan)
+{
+    return plan->limit / (64 * KIB);
+}
+
+uint64_t memory_plan_client_metrics(const struct memory_plan *plan)
+{
+    return SL_MAX(plan->pool / 16, plan->limit / 64);
+}
+
+/* Keys can make a part of any size, so each counts only up to the most that it has by default. */
+static void init_state(struct state_budget *b, const struct memory_plan *p)
+{
+    const uint64_t defaults[STATE_KINDS] = {
+        [STATE_METADATA] = p->metadata_max,
+        [STATE_GROUPS] = p->coordinators,
+        [STATE_TRANSACTIONAL_IDS] = p->coordinators / 3,
+        [STATE_PRODUCERS] = SL_MIN(p->producers, p->limit / 8),
+        [STATE_ABORTED] = p->aborted_max * STATE_ABORTED_BYTES,
+        [STATE_SHARE_PARTITIONS] = p->limit / 16,
+        [STATE_QUOTA_ENTITIES] = p->limit / 32,
+        [STATE_CLIENT_METRICS] = SL_MIN(memory_plan_client_metrics(p), p->limit / 32),
+        [STATE_SEGMENTS] = 2 * p->segments_max * STATE_SEGMENT_BYTES,
+        [STATE_CONNECTIONS] = memory_plan_sockets(p) * STATE_CONNECTION_BYTES,
+    };
+    state_budget_init(b, p->state, defaults);
+}
+
 void memory_plan_adopt(struct config *cfg, const struct memory_plan *plan)
 {
     char text[512];
     SL_ASSERT(cfg->finished && !cfg->below);
     cfg->memory_plan = *plan;
+    if (!cfg->state)
+        cfg->state = must_calloc(1, sizeof(*cfg->state));
+    init_state(cfg->state, plan);
     snprintf(text, sizeof(text), "%" PRIu64, plan->pool);
     if (!is_set(cfg, CFG_SLUICE_POOL_BYTES))
         set_default(cfg, CFG_SLUICE_POOL_BYTES, text, plan->pool);
@@ -254,4 +287,9 @@ struct memory_plan memory_plan_of(const struct config *cfg)
         return base->memory_plan;
     return memory_plan_make(&(struct machine){0}, base,
                             (uint32_t)SL_MAX(cfg_int(base, CFG_SLUICE_REACTORS), 1));
+}
+
+struct state_budget *memory_plan_state(const struct config *cfg)
+{
+    return (cfg->below ? cfg->below : cfg)->state;
 }

@@ -14,6 +14,7 @@
 #include "engine/config/config.h"
 
 struct machine;
+struct state_budget;
 
 enum { MEMORY_RECV_BUFFER_BYTES = 16384 };
 
@@ -47,7 +48,8 @@ struct memory_plan {
     uint64_t recovery;     /* replay of the journals */
     uint64_t growth;       /* address space that the pools may reserve, to grow for large batches; 0: any */
 
-    /* Where growth ends. These are not in `total`: beyond `metadata` they use what other parts leave idle, and caches give back. */
+    /* Where growth ends. Beyond `metadata`, `coordinators` and `producers` it uses what the caches give back. */
+    uint64_t state;        /* all that clients can make grow, together (engine/base/state_budget.h) */
     uint64_t metadata_max; /* the cluster's metadata and this node's replicas (engine/meta/capacity.h) */
     uint64_t segments_max; /* a number of closed segments (engine/log/log_limits.h) */
     uint64_t aborted_max;  /* a number of aborted transactions; likewise */
@@ -77,6 +79,13 @@ uint32_t memory_plan_fetch_window(const struct memory_plan *plan, uint32_t shard
 /* The plan in force. Where none was adopted (the simulator, unit tests): that of a machine whose memory is not known.
  * Any thread. */
 struct memory_plan memory_plan_of(const struct config *cfg);
+
+/* The budget of plan->state, which lives as long as the configuration that adopted the plan. NULL: none was adopted. Any thread. */
+struct state_budget *memory_plan_state(const struct config *cfg);
+
+/* The default limit of sockets, and of the bytes of metrics that clients push. */
+uint64_t memory_plan_sockets(const struct memory_plan *plan);
+uint64_t memory_plan_client_metrics(const struct memory_plan *plan);
 
 SL_EXTERN_C_END
 

@@ -42,23 +42,23 @@ void log_limits_forget(struct log *l)
     l->counted.in = NULL;
 }
 
-// The part from which a log is held back, once `times` the limit is used. UINT64_MAX before that.
-static uint64_t equal_share(const struct log_limits *all, const struct log_limit *limit, uint32_t times)
+// The part from which a log is held back, once `times` `max` are used. UINT64_MAX before that.
+static uint64_t equal_share(const struct log_limits *all, uint64_t used, uint64_t max, uint32_t times)
 {
-    uint64_t max = limit->max, logs = all->logs;
-    return max && logs && limit->used >= times * max ? SL_MAX(max / logs, UINT64_C(1)) : UINT64_MAX;
+    uint64_t logs = all->logs;
+    return max && logs && used >= times * max ? SL_MAX(max / logs, UINT64_C(1)) : UINT64_MAX;
 }
 
 int32_t log_limits_excess_epoch(const struct log_limits *all)
 {
-    uint64_t share = equal_share(all, &all->segments, 1);
+    uint64_t share = equal_share(all, all->segments.used, all->segments.max, 1);
     return share > INT32_MAX / LOG_EPOCHS_PER_SEGMENT ? 0 : (int32_t)share * LOG_EPOCHS_PER_SEGMENT;
 }
 
 bool log_limits_stretch(const struct log *l, struct segment *s, uint32_t bytes)
 {
     const struct log_limits *all = l->counted.in;
-    if (!all || closed_segments(l) < equal_share(all, &all->segments, 1))
+    if (!all || closed_segments(l) < equal_share(all, all->segments.used, all->segments.max, 1))
         return false;
     if (!s->stretched)
         SL_LOG_EVERY(
@@ -75,10 +75,14 @@ uint32_t log_limits_segment_bytes(const struct segment *s)
     return SL_MAX(s->log->cfg.segment_bytes, s->stretched ? (uint32_t)STRETCHED_BYTES : 0);
 }
 
-static bool opens_one_too_many(struct log *l, int64_t producer_id, uint32_t times)
+static bool opens_one_too_many(struct log *l, int64_t producer_id, bool leads)
 {
     const struct log_limits *all = l->counted.in;
-    if (!all || l->counted.aborted < equal_share(all, &all->aborted, times))
+    if (!all)
+        return false;
+    uint64_t lowered = leads ? all->aborted_lowered : 0;
+    if (l->counted.aborted <
+        equal_share(all, all->aborted.used, lowered ? lowered : all->aborted.max, leads ? 1 : 2))
         return false;
     const struct producer_entry *e = producer_state_find(&l->producers, producer_id);
     return !e || e->txn_first_offset < 0;
@@ -86,7 +90,7 @@ static bool opens_one_too_many(struct log *l, int64_t producer_id, uint32_t time
 
 bool log_limits_refuse_transaction(struct log *l, int64_t producer_id)
 {
-    if (!opens_one_too_many(l, producer_id, 1))
+    if (!opens_one_too_many(l, producer_id, true))
         return false;
     SL_LOG_EVERY(
         WARN_MS, SL_WARN, "log",
@@ -99,7 +103,7 @@ bool log_limits_refuse_transaction(struct log *l, int64_t producer_id)
 // Ordinary offset commits must not wait for a flood. The leaders of that topic still refuse transactions.
 bool log_limits_delay_transaction(struct log *l, int64_t producer_id)
 {
-    if (!opens_one_too_many(l, producer_id, 2) || !strcmp(l->topic, "__consumer_offsets"))
+    if (!opens_one_too_many(l, producer_id, false) || !strcmp(l->topic, "__consumer_offsets"))
         return false;
     SL_LOG_EVERY(WARN_MS, SL_WARN, "log",
                  "too many aborted transactions, so replication waits partition=%s-%d aborted=%u: delete its "

@@ -21,6 +21,7 @@ struct log_limit {
 // Zeroed is empty. It outlives the logs.
 struct log_limits {
     struct log_limit segments, aborted;
+    _Atomic uint64_t aborted_lowered; // aborted.max for leaders, by engine/base/state_budget.h; 0: the same
     _Atomic uint64_t logs;
 };
 

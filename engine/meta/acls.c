@@ -218,7 +218,7 @@ static void create_all(struct meta *m, struct meta_acls *q, struct recs *rs)
     }
     if (rs->n > META_ACLS_MAX)
         refuse(q, KERR_POLICY_VIOLATION, "One request may create at most 10000 ACLs.");
-    else if (capacity_admit(&m->image->pub, rs, growth, why, sizeof(why)))
+    else if (capacity_admit(m, rs, growth, why, sizeof(why)))
         refuse(q, KERR_POLICY_VIOLATION, CAPACITY_EXCEEDED);
 }
 

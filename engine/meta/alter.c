@@ -418,7 +418,7 @@ static int16_t check_capacity(struct change *c, struct recs *rs)
             now += capacity_of_config(name_len, c->now[i].key, c->now[i].value);
     if (now <= was || (c->r->type == META_RES_BROKER && now <= BROKER_BYTES))
         return KERR_NONE;
-    return c->r->error = capacity_admit(&c->m->image->pub, rs, (struct capacity_growth){.shared = now - was},
+    return c->r->error = capacity_admit(c->m, rs, (struct capacity_growth){.shared = now - was},
                                         c->r->message, sizeof(c->r->message));
 }
 

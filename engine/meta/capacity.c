@@ -5,6 +5,7 @@
 #include "engine/auth/sasl/credentials.h"
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
+#include "engine/base/state_budget.h"
 #include "engine/config/memory_plan.h"
 #include "engine/meta/meta_private.h"
 #include "engine/meta/node_flags.h"
@@ -113,15 +114,27 @@ static uint64_t of_all_but_topics(const struct meta_image *img)
 }
 
 // ---- limits -------------------------------------------------------------------------------------------------------------
-uint64_t capacity_own_max(const struct config *cfg)
+static uint64_t configured_max(const struct config *cfg)
 {
     int64_t set = cfg_int(cfg, CFG_SLUICE_METADATA_MAX_BYTES);
     return set ? (uint64_t)set : memory_plan_of(cfg).metadata_max;
 }
 
+uint64_t capacity_own_max(const struct config *cfg)
+{
+    bool is_set = cfg_int(cfg, CFG_SLUICE_METADATA_MAX_BYTES);
+    return state_budget_limit(is_set ? NULL : memory_plan_state(cfg), STATE_METADATA, configured_max(cfg), 1);
+}
+
+uint64_t capacity_own_lowered(const struct config *cfg)
+{
+    uint64_t max = capacity_own_max(cfg);
+    return max < configured_max(cfg) ? max : 0;
+}
+
 const char *capacity_feature(const struct config *cfg, char out[CAPACITY_FEATURE_MAX])
 {
-    (void)snprintf(out, CAPACITY_FEATURE_MAX, META_FEATURE_CAPACITY "%" PRIu64, capacity_own_max(cfg));
+    (void)snprintf(out, CAPACITY_FEATURE_MAX, META_FEATURE_CAPACITY "%" PRIu64, configured_max(cfg));
     return out;
 }
 
@@ -141,16 +154,12 @@ uint64_t capacity_stated(const struct meta_broker *node)
     return 0;
 }
 
-static uint64_t max_of(const struct meta_image *img, const struct meta_broker *node)
+static uint64_t dynamic_max(const struct meta_image *img, int32_t node)
 {
     char id[16];
-    if (node->id == img->node_id)
-        return capacity_own_max(img->config);
-    (void)snprintf(id, sizeof(id), "%d", node->id);
+    (void)snprintf(id, sizeof(id), "%d", node);
     const char *own = meta_resource_config(meta_find_resource(img, META_RES_BROKER, id), MAX_KEY);
-    uint64_t set =
-        bytes_in(own ? own : meta_resource_config(meta_find_resource(img, META_RES_BROKER, ""), MAX_KEY));
-    return set ? set : capacity_stated(node);
+    return bytes_in(own ? own : meta_resource_config(meta_find_resource(img, META_RES_BROKER, ""), MAX_KEY));
 }
 
 // ---- what the nodes hold ------------------------------------------------------------------------------------------------
@@ -170,7 +179,8 @@ const struct capacity_node *capacity_find(const struct capacity *c, int32_t node
 
 static void add_node(struct capacity *c, const struct meta_image *img, const struct meta_broker *node)
 {
-    c->nodes[c->nodes_n++] = (struct capacity_node){.id = node->id, .max = max_of(img, node)};
+    uint64_t set = node->id == img->node_id ? configured_max(img->config) : dynamic_max(img, node->id);
+    c->nodes[c->nodes_n++] = (struct capacity_node){.id = node->id, .max = set ? set : capacity_stated(node)};
 }
 
 // A node that is down counts: it is to start again.
@@ -228,9 +238,20 @@ static void divide(struct capacity *c, const struct capacity_growth *g)
     }
 }
 
-int16_t capacity_admit(const struct meta_image *img, struct recs *rs, struct capacity_growth growth,
-                       char *msg, size_t cap)
+// A dynamic value wins at once, also over the last report of a broker that is down.
+static uint64_t lowered_max(const struct meta *m, const struct capacity_node *n)
 {
+    const struct meta_image *img = &m->image->pub;
+    if (n->id == img->node_id)
+        return capacity_own_max(img->config);
+    uint64_t reported = control_lowered_capacity(m, n->id);
+    return reported && !dynamic_max(img, n->id) ? reported : n->max;
+}
+
+int16_t capacity_admit(const struct meta *m, struct recs *rs, struct capacity_growth growth, char *msg,
+                       size_t cap)
+{
+    const struct meta_image *img = &m->image->pub;
     if (!growth.shared && !growth.replicas_n)
         return KERR_NONE;
     if (!rs->capacity)
@@ -238,17 +259,21 @@ int16_t capacity_admit(const struct meta_image *img, struct recs *rs, struct cap
     struct capacity *c = rs->capacity;
     divide(c, &growth);
     for (const struct capacity_node *n = c->nodes; n < c->nodes + c->nodes_n; n++) {
-        if (!n->asked || !n->max || n->used + n->asked <= n->max)
+        uint64_t max = growth.repairs || !n->asked ? n->max : lowered_max(m, n);
+        if (!n->asked || !max || n->used + n->asked <= max)
             continue;
-        (void)snprintf(msg, cap,
-                       "Node %d cannot hold more metadata: it has %" PRIu64 " of %" PRIu64
-                       " bytes, and this needs %" PRIu64 ". Delete unused topics, ACLs or configs, or raise "
-                       "that node's memory limit or " MAX_KEY ".",
-                       n->id, n->used, n->max, n->asked);
+        (void)snprintf(
+            msg, cap,
+            "Node %d cannot hold more metadata: it has %" PRIu64 " of %" PRIu64
+            " bytes, and this needs %" PRIu64 "%s. Delete unused topics, ACLs or configs, or raise "
+            "that node's memory limit or " MAX_KEY ".",
+            n->id, n->used, max, n->asked, max < n->max ? " (state_bytes has lowered the limit)" : "");
         SL_LOG_EVERY(10000, SL_WARN, "controller", "request refused: %s", msg);
         return KERR_POLICY_VIOLATION;
     }
     for (uint32_t i = 0; i < c->nodes_n; i++)
         c->nodes[i].used += c->nodes[i].asked;
+    // Sooner than the next count of the image, so that other state cannot take the same memory.
+    state_budget_set(memory_plan_state(img->config), STATE_METADATA, capacity_find(c, img->node_id)->used);
     return KERR_NONE;
 }

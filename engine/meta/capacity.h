@@ -2,7 +2,8 @@
 //
 // What a node holds is an estimate, and a pure function of the image: all of the cluster's metadata, and the node's own replicas. Each
 // cost is the peak of one thing, which a start or a snapshot causes. What a node may hold is sluice.metadata.max.bytes. It states its
-// own value in its registration, and a dynamic value wins. A node with neither, such as Kafka's, limits nothing.
+// own value in its registration, and a dynamic value wins. A node with neither, such as Kafka's, limits nothing. While other state needs
+// the memory (engine/base/state_budget.h), a broker's heartbeats report a lower default.
 //
 // All figures are bytes. Any thread.
 #ifndef SLUICE_ENGINE_META_CAPACITY_H
@@ -12,15 +13,20 @@
 
 struct acl;
 struct delegation_token;
+struct meta;
 struct recs;
 
 // The number of bytes follows, as in META_FEATURE_PROGRESS. A controller that registers it also enforces guard_rails.h.
 #define META_FEATURE_CAPACITY "sluice.capacity."
 enum { CAPACITY_FEATURE_MAX = sizeof(META_FEATURE_CAPACITY) + 20 };
 
-// The limit of the node that has this configuration.
+// The limit in force for the node that has this configuration.
 uint64_t capacity_own_max(const struct config *cfg);
-// Writes the name of the feature that states it, and returns `out`.
+// The same if it is lowered now; else 0.
+uint64_t capacity_own_lowered(const struct config *cfg);
+// What the active controller has last heard of that from `broker`; else 0. On its reactor.
+uint64_t control_lowered_capacity(const struct meta *m, int32_t broker);
+// Writes the name of the feature that states the limit before any lowering, and returns `out`.
 const char *capacity_feature(const struct config *cfg, char out[CAPACITY_FEATURE_MAX]);
 // The limit that a registration states; 0: none.
 uint64_t capacity_stated(const struct meta_broker *node);
@@ -38,7 +44,7 @@ uint64_t capacity_of_token(const struct delegation_token *t);
 // ---- what the nodes hold
 struct capacity_node {
     int32_t id;
-    uint64_t used, max; // max 0: it has no limit
+    uint64_t used, max; // before any lowering. max 0: it has no limit
     uint64_t asked;     // capacity_admit's
 };
 struct capacity {
@@ -58,11 +64,12 @@ struct capacity_growth {
     uint32_t partitions;     // new ones, which have all of `replicas`; 0: these join partitions that exist
     const int32_t *replicas; // the broker of each new replica
     size_t replicas_n;
+    bool repairs; // it may replace a dead replica, so lowered limits do not apply
 };
-// Whether every node that the growth concerns can hold it, on top of the image and of what was admitted for `rs` before. KERR_NONE, and
+// Whether every node that the growth concerns can hold it, on top of m's image and of what was admitted for `rs` before. KERR_NONE, and
 // it counts for `rs` from now on; or POLICY_VIOLATION, with a warning in the log and a message that names node and cure.
-int16_t capacity_admit(const struct meta_image *img, struct recs *rs, struct capacity_growth growth,
-                       char *msg, size_t cap);
+int16_t capacity_admit(const struct meta *m, struct recs *rs, struct capacity_growth growth, char *msg,
+                       size_t cap);
 // For responses whose message must be static.
 #define CAPACITY_EXCEEDED                                                                                    \
     "A node cannot hold more metadata; the controller's log names it. Delete what is unused, or raise that " \

@@ -114,7 +114,7 @@ static int16_t check_capacity(const struct meta *m, struct meta_quota_entry *e,
     for (uint32_t i = 0; i < e->ops_n; i++)
         if (!e->ops[i].remove)
             growth.shared = capacity_of_quota(entity);
-    return e->error = capacity_admit(&m->image->pub, rs, growth, e->message, sizeof(e->message));
+    return e->error = capacity_admit(m, rs, growth, e->message, sizeof(e->message));
 }
 
 static void alter_one(struct meta *m, const struct meta_alter_quotas *a, struct meta_quota_entry *e,

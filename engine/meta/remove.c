@@ -198,7 +198,7 @@ static void grow_one(struct meta *m, struct meta_grow *g, struct meta_grow_topic
                                      .partitions = more,
                                      .replicas = replicas,
                                      .replicas_n = (size_t)more * (size_t)factor};
-    t->error = capacity_admit(&m->image->pub, rs, growth, t->message, sizeof(t->message));
+    t->error = capacity_admit(m, rs, growth, t->message, sizeof(t->message));
     for (int32_t i = 0; i < t->count - have && !t->error && !g->validate_only; i++)
         recs_add_partition(m, rs, &s->id, have + i, replicas + (ptrdiff_t)i * factor, factor);
 }

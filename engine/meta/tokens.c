@@ -72,7 +72,7 @@ static int16_t create(struct meta *m, struct meta_alter_token *a, struct recs *r
         return KERR_POLICY_VIOLATION;
     t->requester = a->by;
     struct capacity_growth growth = {.shared = capacity_of_token(t)};
-    if (capacity_admit(&m->image->pub, rs, growth, why, sizeof(why)))
+    if (capacity_admit(m, rs, growth, why, sizeof(why)))
         return KERR_POLICY_VIOLATION;
     meta_random_id(m, &id);
     sl_uuid_to_text(&id, a->id);

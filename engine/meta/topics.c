@@ -216,7 +216,7 @@ static int16_t check_capacity(const struct meta *m, struct meta_create_topic *t,
                                 .replicas_n = (size_t)t->out_partitions * (size_t)t->out_replication};
     for (uint32_t i = 0; i < t->configs_n; i++)
         g.shared += capacity_of_config((size_t)t->name_len, t->configs[i].key, t->configs[i].value);
-    return t->error = capacity_admit(&m->image->pub, rs, g, t->message, sizeof(t->message));
+    return t->error = capacity_admit(m, rs, g, t->message, sizeof(t->message));
 }
 
 static void add_records(struct meta *m, struct meta_create_topic *t, const int32_t *replicas, struct recs *rs)

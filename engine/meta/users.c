@@ -72,7 +72,7 @@ static int16_t check_capacity(const struct meta *m, struct meta_user_change *c, 
         return KERR_NONE;
     struct capacity_growth growth = {.shared =
                                          capacity_of_user((size_t)c->name.n, (size_t)SL_MAX(c->salt.n, 0))};
-    if (capacity_admit(&m->image->pub, rs, growth, why, sizeof(why)))
+    if (capacity_admit(m, rs, growth, why, sizeof(why)))
         return refuse(c, KERR_POLICY_VIOLATION, CAPACITY_EXCEEDED);
     return KERR_NONE;
 }

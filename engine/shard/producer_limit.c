@@ -35,9 +35,9 @@ struct eviction {
     uint32_t n;
 };
 
-static bool goes_on(const struct shard *s)
+static bool goes_on(const struct shard *s, enum producer_eviction_rule rule)
 {
-    return !s->stopping && producer_budget_is_near(s->cfg.producers);
+    return !s->stopping && producer_budget_evicts(s->cfg.producers, rule);
 }
 
 // Returns how many entries went.
@@ -45,7 +45,7 @@ static uint64_t evict_by(const struct eviction *v, enum producer_eviction_rule r
 {
     struct shard *s = v->s;
     uint64_t evicted = 0;
-    for (uint32_t i = 0; i < v->n && goes_on(s); i++) {
+    for (uint32_t i = 0; i < v->n && goes_on(s, rule); i++) {
         struct part *p = shard_take_part(s, &v->keys[i]);
         if (!p)
             continue;
@@ -53,7 +53,7 @@ static uint64_t evict_by(const struct eviction *v, enum producer_eviction_rule r
                                       .now = producer_clock(reactor_now(s->r)),
                                       .idle_s = idle_s,
                                       .wall_ms = expiry_now_ms(s->r)};
-        while (producer_evict_slice(log_producers(p->log), &x) && goes_on(s))
+        while (producer_evict_slice(log_producers(p->log), &x) && goes_on(s, rule))
             fiber_yield();
         evicted += x.evicted;
         shard_part_unref(p);
@@ -78,7 +78,7 @@ static void evict_fiber(void *arg)
     while (evict_by(&v, EVICT_STAMPED_LARGE, 0) || evict_by(&v, EVICT_STAMPED, 0))
         continue;
     free(v.keys);
-    s->eviction.not_before = goes_on(s) ? reactor_now(s->r) + TICK_NS : 0;
+    s->eviction.not_before = goes_on(s, EVICT_IDLE) ? reactor_now(s->r) + TICK_NS : 0;
     s->eviction.running = false;
     shard_fiber_ends(s);
 }
@@ -89,7 +89,7 @@ static void publish(const struct shard *s, uint64_t used)
     if (!m)
         return;
     metric_set(m, METRIC_USED_PRODUCERS, used);
-    metric_set(m, METRIC_MAX_PRODUCERS, s->cfg.producers->limits.entries);
+    metric_set(m, METRIC_MAX_PRODUCERS, producer_budget_limit(s->cfg.producers));
 }
 
 static void look(struct shard *s)
@@ -100,7 +100,7 @@ static void look(struct shard *s)
         SL_LOG_EVERY(REMIND_MS, SL_WARN, "shard",
                      "producer entries are near their limit, at which idle ones are evicted: " REMEDY
                      " used=%llu limit=%llu",
-                     (unsigned long long)b->used, (unsigned long long)b->limits.entries);
+                     (unsigned long long)b->used, (unsigned long long)producer_budget_limit(b));
     if (!producer_budget_is_tight(b) || s->eviction.running || s->stopping ||
         reactor_now(s->r) < s->eviction.not_before)
         return;
@@ -157,13 +157,13 @@ bool producer_limit_admits(struct part *p, struct shard_append_part *ap, const s
     const struct producer_budget *budget = p->s->cfg.producers;
     bool marker = append_is_marker(ap);
     ap->crowds = (marker || !ap->req->internal) && crowds(p, b);
-    if (!ap->crowds || has_room(p, marker ? budget->limits.followed : budget->limits.entries))
+    if (!ap->crowds || has_room(p, marker ? budget->limits.followed : producer_budget_limit(budget)))
         return true;
     SL_LOG_EVERY(WARN_MS, SL_WARN, "shard",
                  "new producers are refused until entries have been idle for five minutes: " REMEDY
                  " partition=%s-%d entries=%u used=%llu limit=%llu",
                  log_topic(p->log), p->key.partition, log_producers(p->log)->count,
-                 (unsigned long long)budget->used, (unsigned long long)budget->limits.entries);
+                 (unsigned long long)budget->used, (unsigned long long)producer_budget_limit(budget));
     return false;
 }
 

@@ -3,6 +3,7 @@
 #include "net/share/share_private.h"
 
 #include "engine/base/duration.h"
+#include "engine/base/state_budget.h"
 #include "engine/config/config_groups.h"
 #include "engine/config/dead_letters.h"
 #include "engine/config/memory_plan.h"
@@ -13,12 +14,26 @@
 
 // Share partitions may take one in MEMORY_PART bytes of the process's memory, PART_BYTES each with its links. A group has all of its
 // partitions in one home, so a home may have up to twice its share to reach PARTS_WANTED.
-enum { MEMORY_PART = 32, PART_BYTES = 2048, PARTS_WANTED = 50000, LINKS_A_PART = 4 };
+enum { MEMORY_PART = 32, PART_BYTES = STATE_SHARE_PARTITION_BYTES, PARTS_WANTED = 50000, LINKS_A_PART = 4 };
 
 bool share_served(const struct net *n)
 {
     const struct meta_image *img = net_image(n);
     return img && meta_feature_level(img, "share.version") > 0;
+}
+
+static void apply_limits(const struct net *n)
+{
+    struct share_home *h = n->share;
+    struct state_budget *state = memory_plan_state(n->cfg.cfg);
+    uint64_t nets = SL_MAX(n->cfg.placement->nets, 1u);
+    uint64_t parts = memory_plan_of(n->cfg.cfg).limit / MEMORY_PART / nets / PART_BYTES;
+    parts = SL_MAX(parts, SL_MIN(2 * parts, (uint64_t)PARTS_WANTED));
+    parts = SL_MIN(parts, (uint64_t)UINT32_MAX / LINKS_A_PART);
+    state_budget_set_part(state, STATE_SHARE_PARTITIONS, &h->counted,
+                          (uint64_t)SL_MAX(h->parts_n, h->links_n / LINKS_A_PART) * PART_BYTES);
+    h->parts_max = (uint32_t)state_budget_limit(state, STATE_SHARE_PARTITIONS, parts, nets * PART_BYTES);
+    h->links_max = h->parts_max * LINKS_A_PART;
 }
 
 struct share_home *share_home(struct net *n)
@@ -28,11 +43,7 @@ struct share_home *share_home(struct net *n)
         list_init(&n->share->posts);
         list_init(&n->share->letter_groups);
         fiber_mutex_init(&n->share->decompressing);
-        uint64_t parts =
-            memory_plan_of(n->cfg.cfg).limit / MEMORY_PART / SL_MAX(n->cfg.placement->nets, 1u) / PART_BYTES;
-        parts = SL_MAX(parts, SL_MIN(2 * parts, (uint64_t)PARTS_WANTED));
-        n->share->parts_max = (uint32_t)SL_MIN(parts, (uint64_t)UINT32_MAX / LINKS_A_PART);
-        n->share->links_max = n->share->parts_max * LINKS_A_PART;
+        apply_limits(n);
     }
     return n->share;
 }
@@ -42,6 +53,7 @@ struct share_use share_use(const struct net *n)
     const struct share_home *h = n->share;
     if (!h)
         return (struct share_use){0};
+    apply_limits(n);
     return (struct share_use){
         .sessions = {h->sessions_n, (uint64_t)cfg_int(net_config(n), CFG_GROUP_SHARE_MAX_SHARE_SESSIONS)},
         .parts = {h->parts_n, h->parts_max},

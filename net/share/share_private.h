@@ -18,7 +18,8 @@ struct share_home {
     struct list_node posts;     // sent and not replied to
     uint32_t sessions_n, parts_n, links_n;
     uint32_t parts_max, links_max;
-    uint64_t serial; // numbers sessions
+    uint64_t counted; // bytes in the state budget
+    uint64_t serial;  // numbers sessions
     // dead letters
     struct list_node letter_groups; // share_group.turn: those that wait for a writer and may have one
     uint32_t writers_n;

@@ -1,6 +1,7 @@
 // See pushed.h.
 #include "net/telemetry/pushed.h"
 
+#include "engine/base/state_budget.h"
 #include "engine/config/memory_plan.h"
 #include "net/http_pages.h"
 
@@ -205,5 +206,6 @@ void pushed_print(struct pushed_store *s, struct sbuf *out, void (*breathe)(void
 size_t pushed_limit(const struct config *cfg)
 {
     struct memory_plan plan = memory_plan_of(cfg);
-    return (size_t)SL_MAX(plan.pool / 16, plan.limit / 64);
+    return (size_t)state_budget_limit(memory_plan_state(cfg), STATE_CLIENT_METRICS,
+                                      memory_plan_client_metrics(&plan), 1);
 }

@@ -36,7 +36,7 @@ struct pushed_store {
     bool printing; // nothing is removed meanwhile
 };
 
-// For pushed_store.limit: it follows the memory that the process may have.
+// For pushed_store.limit: it follows the memory that the process may have, and that other state leaves.
 size_t pushed_limit(const struct config *cfg);
 
 // Found or made; NULL: no room. client_id and software count when it is made.

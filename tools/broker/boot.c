@@ -128,6 +128,13 @@ static uint64_t divide_recent(struct broker *b, const struct memory_plan *plan, 
     return (plan->recent - b->tail_lender.limit) / n;
 }
 
+// A connection has one, or two in passing.
+static uint32_t watches_max(const struct broker *b, const struct memory_plan *plan)
+{
+    uint64_t fit = is_default(b->cfg, CFG_MAX_CONNECTIONS) ? memory_plan_sockets(plan) : UINT32_MAX;
+    return SL_MAX((uint32_t)SL_MIN(fit, (uint64_t)broker_sockets(b)), 50000u) * 2;
+}
+
 // What the shards of all directories have in common. Each directory has its share of the memory, so that one that fails keeps
 // no other's.
 static int shards_make(struct broker *b, void (*ready)(void *, int))
@@ -160,7 +167,7 @@ static int shards_make(struct broker *b, void (*ready)(void *, int))
         .scrub_interval_ms = broker_scrub_interval_ms,
         .coalesce_ns = (uint32_t)cfg_int(c, CFG_SLUICE_COALESCE_US) * 1000,
         .clustered = cfg_clustered(c),
-        .max_watches = SL_MAX(broker_sockets(b), 50000u) * 2, // a connection has one, or two in passing
+        .max_watches = watches_max(b, &plan),
         .fetch_window = memory_plan_fetch_window(&plan, b->placement.shards, n / b->placement.shards),
         .bulk_logs = BROKER_BULK_LOGS,
         .files_max = broker_segment_files(b, n),
@@ -174,6 +181,8 @@ static int shards_make(struct broker *b, void (*ready)(void *, int))
         &b->producers,
         (struct producer_limits){plan.producer_entries, plan.producer_followed, plan.producer_loaded},
         reactor_wall_ms(reactor_current()));
+    b->producers.state = memory_plan_state(c);
+    b->producers.is_default = !cfg_int(c, CFG_SLUICE_PRODUCER_ENTRIES_MAX);
     b->tier.memory_bytes = plan.tier / n;
     b->tier.reads_max = SL_MAX(TIER_READS / n, 2u);
     cleaner_budget_init(&b->cleaner_budget, n);

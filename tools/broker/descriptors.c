@@ -2,13 +2,11 @@
 // storage.
 #include "tools/broker/broker_private.h"
 
-#include "engine/config/memory_plan.h"
 #include "engine/io/descriptors.h"
 
 // For listeners, rings, journals (which add files under load), locks and connections to other nodes.
 enum { OWN = 64, OWN_PER_REACTOR = 28 };
 enum { STORAGE_MIN = 16, SHARD_MIN = 8 };
-enum { MEMORY_PER_SOCKET = 64 << 10 }; // bytes of the memory limit that allow one more
 
 static int64_t own_share(const struct broker *b)
 {
@@ -33,9 +31,5 @@ uint32_t broker_segment_files(const struct broker *b, uint32_t shards)
 uint32_t broker_sockets(const struct broker *b)
 {
     int64_t limit = descriptors_limit();
-    uint64_t sockets = (uint64_t)SL_MAX(limit - storage_share(b) - own_share(b), limit / 8);
-    // Even an idle connection takes some KiB here and in the kernel. As in the rest of the plan, a key that is set wins.
-    if (cfg_value_from(b->cfg, CFG_MAX_CONNECTIONS) == CFG_FROM_DEFAULT)
-        sockets = SL_MIN(sockets, memory_plan_of(b->cfg).limit / MEMORY_PER_SOCKET);
-    return (uint32_t)sockets;
+    return (uint32_t)SL_MAX(limit - storage_share(b) - own_share(b), limit / 8);
 }

@@ -12,8 +12,8 @@ struct reactor;
 // Zeroed is ready.
 struct limit_watch {
     struct log_limits logs;
-    uint64_t counted_version; // of the image that the gauge of metadata shows
-    struct limit_warning warnings[LIMIT_GAUGES_MAX];
+    uint64_t metadata, counted_version; // bytes, and the version of the image that has them
+    struct limit_warning warnings[LIMIT_GAUGES_MAX], state_warning;
 };
 
 // Once a second, always for the same reactor: on its thread, or before that runs.

@@ -65,6 +65,8 @@ void groups_account(struct groups *gs, int64_t n)
 bool groups_env_full(struct groups_env *env, bool known)
 {
     uint64_t used = env->memory + env->elsewhere, max = env->set.memory_max;
+    if (!known && env->memory_lowered)
+        max = env->memory_lowered;
     if (used < (known ? max + max / 4 : max))
         return false;
     env->refused++;

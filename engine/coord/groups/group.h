@@ -128,6 +128,7 @@ struct groups_env {
     struct reactor *r;       // handed on to `topics`
     uint64_t memory;         // bytes, about, of this reactor's groups and offsets
     uint64_t elsewhere;      // those of the other reactors
+    uint64_t memory_lowered; // set.memory_max for new groups, by engine/base/state_budget.h; 0: the same
     uint64_t count, refused; // groups; refusals for lack of memory
     bool told;               // that it is running short
 };

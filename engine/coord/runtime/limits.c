@@ -3,6 +3,7 @@
 
 #include "engine/config/memory_plan.h"
 #include "engine/base/metrics.h"
+#include "engine/base/state_budget.h"
 
 #include <string.h>
 
@@ -22,6 +23,15 @@ void coord_limits_configure(struct coord_limits *l, const struct config *cfg, ui
     l->txns->memory_max = ids ? ids : SL_MAX(planned / 3, least);
     l->groups_max = groups ? groups : SL_MAX(planned, least);
     l->groups_least = groups ? groups : SL_MAX(planned - planned / 3, least);
+    l->state = memory_plan_state(cfg);
+    l->groups_asked = groups ? groups : least;
+    l->ids_asked = ids ? ids : least;
+}
+
+// The limit in force, of which `asked` bytes are never taken away.
+static uint64_t lowered(const struct coord_limits *l, enum state_kind kind, uint64_t max, uint64_t asked)
+{
+    return SL_MAX(state_budget_limit(l->state, kind, max, 1), asked);
 }
 
 // Brings this reactor's part of a total up to date, and returns the part of the others.
@@ -47,11 +57,11 @@ static void publish(struct coord_limits *l, struct metrics *m)
     metric_set(m, METRIC_MAX_GROUP_RECORD, l->group_batch_limit);
     metric_set(m, METRIC_REFUSED_RECORD, w->refused);
     metric_set(m, METRIC_USED_GROUPS, l->groups->memory);
-    metric_set(m, METRIC_MAX_GROUPS, l->groups->set.memory_max);
+    metric_set(m, METRIC_MAX_GROUPS, l->groups->memory_lowered);
     metric_set(m, METRIC_GROUPS, l->groups->count);
     metric_set(m, METRIC_REFUSED_GROUPS, l->groups->refused);
     metric_set(m, METRIC_USED_TXN_IDS, l->txns->memory);
-    metric_set(m, METRIC_MAX_TXN_IDS, l->txns->memory_max);
+    metric_set(m, METRIC_MAX_TXN_IDS, l->txns->memory_lowered);
     metric_set(m, METRIC_TXN_IDS, l->txns->count);
     metric_set(m, METRIC_TXN_IDS_EVICTED, l->txns->evicted);
     metric_set(m, METRIC_REFUSED_TXN_IDS, l->txns->refused);
@@ -64,6 +74,10 @@ void coord_limits_sync(struct coord_limits *l)
     l->txns->elsewhere = exchange(&l->totals->ids, &l->own.ids, l->txns->memory);
     uint64_t ids = l->txns->elsewhere + l->txns->memory;
     l->groups->set.memory_max = l->groups_max - SL_MIN(ids, l->groups_max - l->groups_least);
+    state_budget_set(l->state, STATE_GROUPS, l->groups->elsewhere + l->groups->memory);
+    state_budget_set(l->state, STATE_TRANSACTIONAL_IDS, ids);
+    l->groups->memory_lowered = lowered(l, STATE_GROUPS, l->groups->set.memory_max, l->groups_asked);
+    l->txns->memory_lowered = lowered(l, STATE_TRANSACTIONAL_IDS, l->txns->memory_max, l->ids_asked);
     if (m)
         publish(l, m);
 }

@@ -24,6 +24,8 @@ struct coord_limits {
     uint64_t groups_least;   // after it
     size_t largest_before;   // coord_writes.largest of the last period
     uint64_t period_ends;    // ns
+    struct state_budget *state;
+    uint64_t groups_asked, ids_asked; // by a key
 };
 
 // Reads the limits from the configuration in force. `reactors`: all that the broker has.

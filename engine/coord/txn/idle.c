@@ -97,10 +97,16 @@ static struct txn_entry *victim_of(const struct txns *asker, enum txn_idle_kind 
     return oldest && oldest->idle_since_ms <= recent ? oldest : NULL;
 }
 
+static uint64_t limit_of(const struct txns_env *env)
+{
+    return env->memory_lowered ? env->memory_lowered : env->memory_max;
+}
+
+// A flood of something else, which lowers the limit, must not cost a producer its fencing.
 static struct txn_entry *victim(const struct txns *asker)
 {
     struct txn_entry *e = victim_of(asker, TXN_IDLE_USED_ONCE);
-    return e ? e : victim_of(asker, TXN_IDLE_REUSED);
+    return e || used(asker->env) < asker->env->memory_max ? e : victim_of(asker, TXN_IDLE_REUSED);
 }
 
 static void evict(struct txns *asker, struct txn_entry *e)
@@ -110,7 +116,7 @@ static void evict(struct txns *asker, struct txn_entry *e)
                  "a transactional id is evicted early to free memory: transactional.id=%s idle_ms=%" PRId64
                  " limit=%" PRIu64 "; raise sluice.transactional.ids.max.bytes or lower "
                  "transactional.id.expiration.ms, which needs no restart",
-                 e->id, now_ms(asker) - e->idle_since_ms, env->memory_max);
+                 e->id, now_ms(asker) - e->idle_since_ms, limit_of(env));
     env->evicted++;
     if (e->of == asker)
         drop(asker, e);
@@ -126,9 +132,9 @@ bool txns_make_room(struct txns *ts, struct kp_str id)
     if (!env->memory_max)
         return true;
     // Up to twice what is needed, so that a lowered limit is reached in time.
-    while (used(env) >= env->memory_max && before - env->memory < 2 * need && (e = victim(ts)))
+    while (used(env) >= limit_of(env) && before - env->memory < 2 * need && (e = victim(ts)))
         evict(ts, e);
-    if (used(env) < env->memory_max || before - env->memory >= need)
+    if (used(env) < limit_of(env) || before - env->memory >= need)
         return true;
     env->refused++;
     SL_LOG_EVERY(10000, SL_ERROR, "coord",
@@ -136,6 +142,6 @@ bool txns_make_room(struct txns *ts, struct kp_str id)
                  "sluice.transactional.id.min.idle.ms: "
                  "bytes=%" PRIu64 " limit=%" PRIu64
                  "; raise sluice.transactional.ids.max.bytes, which needs no restart",
-                 used(env), env->memory_max);
+                 used(env), limit_of(env));
     return false;
 }

@@ -2,22 +2,28 @@
 #include "engine/log/format/producer_budget.h"
 
 #include "engine/base/sort.h"
+#include "engine/base/state_budget.h"
 #include "engine/log/format/producer_state_private.h"
 
 enum { SAMPLES = 256 }; // entries from which a log's oldest quarter is estimated
 static const int64_t IDLE_MS = PRODUCER_IDLE_S * INT64_C(1000);
 
 // ---- counting -----------------------------------------------------------------------------------------------------------------
-static uint64_t tight_from(const struct producer_budget *b)
+static uint64_t near_from(uint64_t limit)
 {
-    return b->limits.entries - b->limits.entries / 16;
+    return limit - limit / 4;
+}
+
+static uint64_t tight_from(uint64_t limit)
+{
+    return limit - limit / 16;
 }
 
 void producer_budget_init(struct producer_budget *b, struct producer_limits limits, int64_t wall_ms)
 {
     SL_ASSERT(limits.entries && limits.entries <= limits.followed && limits.followed <= limits.loaded);
     *b = (struct producer_budget){.limits = limits, .loading = {.on = true, .wall_ms = wall_ms}};
-    b->loading.next = tight_from(b);
+    b->loading.next = tight_from(limits.entries);
     list_init(&b->loading.states);
 }
 
@@ -33,7 +39,8 @@ void producer_budget_count(struct producer_budget *b, uint64_t from, uint64_t to
 {
     if (!b || from == to)
         return;
-    b->used += to - from;
+    uint64_t used = atomic_fetch_add(&b->used, to - from) + to - from;
+    state_budget_set(b->state, STATE_PRODUCERS, used * STATE_PRODUCER_BYTES);
     b->squares += to * to - from * from;
 }
 
@@ -62,14 +69,25 @@ void producer_budget_leave(struct producer_state *s)
 }
 
 // ---- admission ----------------------------------------------------------------------------------------------------------------
+uint64_t producer_budget_limit(const struct producer_budget *b)
+{
+    return state_budget_limit(b->is_default ? b->state : NULL, STATE_PRODUCERS, b->limits.entries,
+                              STATE_PRODUCER_BYTES);
+}
+
 bool producer_budget_is_near(const struct producer_budget *b)
 {
-    return b->used >= b->limits.entries - b->limits.entries / 4;
+    return b->used >= near_from(producer_budget_limit(b));
+}
+
+bool producer_budget_evicts(const struct producer_budget *b, enum producer_eviction_rule rule)
+{
+    return rule == EVICT_IDLE ? producer_budget_is_near(b) : b->used >= near_from(b->limits.entries);
 }
 
 bool producer_budget_is_tight(const struct producer_budget *b)
 {
-    return b->used >= tight_from(b);
+    return b->used >= tight_from(producer_budget_limit(b));
 }
 
 static uint64_t reserve_of(const struct producer_budget *b)
@@ -228,11 +246,11 @@ void producer_budget_make_room(struct producer_budget *b)
 {
     if (!b || !b->loading.on || b->used < b->loading.next)
         return;
-    uint64_t goal = b->limits.entries - b->limits.entries / 4, most = b->limits.loaded;
+    uint64_t goal = near_from(b->limits.entries), most = b->limits.loaded;
     b->loading.idle += evict_loaded(b, EVICT_STAMPED_LARGE, goal);
     b->loading.idle += evict_loaded(b, EVICT_STAMPED, goal);
     if (b->used >= most)
         b->loading.young += evict_loaded(b, EVICT_OLDEST, most - most / 8);
-    uint64_t next = SL_MAX(b->used + b->used / 8 + 1, tight_from(b));
+    uint64_t next = SL_MAX(b->used + b->used / 8 + 1, tight_from(b->limits.entries));
     b->loading.next = b->used < most ? SL_MIN(next, most) : next;
 }

@@ -27,6 +27,9 @@ struct producer_limits {
 
 struct producer_budget {
     struct producer_limits limits;
+    // The owner may set these before other threads run. The entries count in `state`, which lowers their limit if that is the default.
+    struct state_budget *state;
+    bool is_default;
     _Atomic uint64_t used, states;
     _Atomic uint64_t squares; // the sum of each state's count, squared
     _Atomic uint64_t copies;  // bytes of snapshots that wait to be written
@@ -37,6 +40,13 @@ struct producer_budget {
         uint64_t next;        // the use at which it evicts again
         uint64_t idle, young; // evicted entries
     } loading;
+};
+
+enum producer_eviction_rule {
+    EVICT_IDLE, // all that the broker has not seen for more than `idle_s`
+    EVICT_STAMPED_LARGE, // of the oldest quarter, inherited ones that are idle by their timestamps; in the largest logs
+    EVICT_STAMPED, // the same in all logs above their small share
+    EVICT_OLDEST,  // the oldest quarter of the largest logs, idle or not
 };
 
 // The time of entries, in seconds; never 0.
@@ -52,12 +62,16 @@ void producer_budget_loaded(struct producer_budget *b, uint32_t now);
 // Counts the entries of `s` until it is destroyed; it must not move meanwhile. `b` may be NULL.
 void producer_budget_join(struct producer_budget *b, struct producer_state *s, uint32_t now);
 
-// Whether three quarters of the limit are used. That is worth a warning, and eviction goes on until it is over.
+// The limit in force for a client's new producer: b->limits.entries, or less.
+uint64_t producer_budget_limit(const struct producer_budget *b);
+// Whether three quarters of that are used. That is worth a warning, and eviction goes on until it is over.
 bool producer_budget_is_near(const struct producer_budget *b);
+// Whether it goes on by `rule`. Timestamps can be wrong, so they decide only near b->limits.entries.
+bool producer_budget_evicts(const struct producer_budget *b, enum producer_eviction_rule rule);
 // Whether eviction has to begin. That is shortly before the limit, so that nobody is refused while idle entries remain.
 bool producer_budget_is_tight(const struct producer_budget *b);
-// Whether `s` may get another entry. `limit` is b->limits.entries or .followed. The last eighth of b->limits.entries above it
-// goes to ever smaller logs, and beyond that a log keeps only a small equal share.
+// Whether `s` may get another entry. `limit` is producer_budget_limit or b->limits.followed. An eighth of b->limits.entries
+// above it goes to ever smaller logs, and beyond that a log keeps only a small equal share.
 bool producer_budget_admits(const struct producer_budget *b, const struct producer_state *s, uint64_t limit);
 // Whether another snapshot of so many bytes may wait beside b->copies.
 bool producer_budget_allows_copy(const struct producer_budget *b, size_t bytes);
@@ -65,13 +79,6 @@ bool producer_budget_allows_copy(const struct producer_budget *b, size_t bytes);
 // For a state that is being rebuilt from the batches of a log whose present state is `live`: once it has clearly more entries than
 // that, it loses those that were evicted there or have expired. A segment may name far more producers than memory holds.
 void producer_state_prune(struct producer_state *s, const struct producer_state *live);
-
-enum producer_eviction_rule {
-    EVICT_IDLE, // all that the broker has not seen for more than `idle_s`
-    EVICT_STAMPED_LARGE, // of the oldest quarter, inherited ones that are idle by their timestamps; in the largest logs
-    EVICT_STAMPED, // the same in all logs above their small share
-    EVICT_OLDEST,  // the oldest quarter of the largest logs, idle or not
-};
 
 // One pass over one state.
 struct producer_eviction {

@@ -210,6 +210,7 @@ int16_t rule_heartbeat(struct decision *d, struct meta_control *c)
     struct session *s = session_of(d->sessions, b->id);
     s->applied = in->current_metadata_offset;
     s->excess_epoch = in->excess_leader_epoch;
+    s->lowered_capacity = (uint64_t)SL_MAX(in->lowered_metadata_bytes, INT64_C(0));
     s->deadline = out->should_shut_down ? 0 : d->now + d->sessions->term; // its successor need not wait
     return KERR_NONE;
 }

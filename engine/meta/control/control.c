@@ -1,6 +1,7 @@
 // The metadata's worker runs the controller's rules, for requests and periodically.
 #include "engine/meta/control/control_private.h"
 
+#include "engine/meta/capacity.h"
 #include "engine/base/time_units.h"
 #include "engine/meta/control/log_survey.h"
 #include "engine/meta/control/probe.h"
@@ -121,6 +122,15 @@ int16_t control_unregister(struct meta *m, int32_t broker)
     begin(m, &d);
     rule_unregister(&d, broker);
     return commit(m, &d);
+}
+
+uint64_t control_lowered_capacity(const struct meta *m, int32_t broker)
+{
+    const struct sessions *all = m->control ? &m->control->sessions : NULL;
+    for (uint32_t i = 0; all && i < all->n; i++)
+        if (all->v[i].id == broker)
+            return all->v[i].lowered_capacity;
+    return 0;
 }
 
 // ---- time ---------------------------------------------------------------------------------------------------------------

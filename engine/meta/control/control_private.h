@@ -12,10 +12,11 @@
 // ---- sessions.c: what the active controller knows of brokers beyond the log ---------------------------------------------
 struct session {
     int32_t id;
-    uint64_t deadline;    // ns; 0: it has no session
-    int64_t applied;      // the metadata offset of its last heartbeat
-    int64_t moved_at;     // in a controlled shutdown: an offset by which it led nothing; 0: not yet
-    int32_t excess_epoch; // of its last heartbeat: log_limits_excess_epoch
+    uint64_t deadline;         // ns; 0: it has no session
+    int64_t applied;           // the metadata offset of its last heartbeat
+    int64_t moved_at;          // in a controlled shutdown: an offset by which it led nothing; 0: not yet
+    int32_t excess_epoch;      // of its last heartbeat: log_limits_excess_epoch
+    uint64_t lowered_capacity; // likewise: capacity_own_lowered
     // It may be dead: no heartbeat since this controller took over or its connection ended, or for half a session.
     bool silent;
     uint64_t serving_since; // when it was unfenced, or this controller took over

@@ -58,8 +58,8 @@ static int16_t begin(struct change *c, struct ids target, bool any_factor, char 
     if (!replica_needs_met(c->d->img, replica_needs(c->topic->config), fresh.v, fresh.n, why, cap))
         return KERR_INVALID_REPLICA_ASSIGNMENT;
     struct capacity_growth growth = {
-        .topic_name_len = c->topic->name_len, .replicas = fresh.v, .replicas_n = fresh.n};
-    error = capacity_admit(c->d->img, &c->d->rs, growth, why, cap);
+        .topic_name_len = c->topic->name_len, .replicas = fresh.v, .replicas_n = fresh.n, .repairs = !whole};
+    error = capacity_admit(c->d->state, &c->d->rs, growth, why, cap);
     if (error)
         return error;
     // Who was being added and still is wanted has yet to catch up.

@@ -80,6 +80,7 @@ static int beat(struct node *n, int64_t epoch, bool want_fence, struct kp_broker
     r.unreachable_brokers = unreachable;
     r.unreachable_brokers_n = reach_unreachable(n, unreachable);
     r.excess_leader_epoch = log_limits_excess_epoch(n->host.limits);
+    r.lowered_metadata_bytes = (int64_t)capacity_own_lowered(img->config);
     n->beat_due = false;
     int rc = channel_ask(n, KEY_BROKER_HEARTBEAT, &r, out, node_leaving(n) ? LEAVE_MS : ASK_MS);
     return rc ? rc : out->error_code;

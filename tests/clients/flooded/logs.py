@@ -31,10 +31,13 @@ def write_segments(site, rounds):
             same({0}, produce(c, ROLLED, range(50), batch.encode([b"x"], timestamp=next(TIMES))), "errors of Produce")
 
 
-def fill_segments(site):
-    """Returns the records in each partition."""
+def prepare_segments(site):
     site.create(ROLLED, 50)
     co.alter(site.nodes[0], {"segment.ms": 1, "retention.ms": -1}, ROLLED)
+
+
+def fill_segments(site):
+    """Returns the records in each partition."""
     rounds = int(1.3 * site.limit("segments")[0][1]) // 50
     write_segments(site, rounds)
     is_reported(site, "segments", "warning")
@@ -45,6 +48,7 @@ def segments(ctx):
     with Site(ctx, 256 if ctx.long else 64, 1, CONFIG) as site, site.bystanders():
         node = site.nodes[0]
         ((_, most),) = site.limit("segments")
+        prepare_segments(site)
         rounds = fill_segments(site)
         check(f"overridden partition={ROLLED}-" in site.said(), "the log does not name the partition")
         site.kill_and_start()
@@ -128,8 +132,11 @@ class Aborter:
         return errors
 
 
-def fill_aborted(site):
+def prepare_aborted(site):
     site.create(TOPIC, 500)
+
+
+def fill_aborted(site):
     ((_, most),) = site.limit("aborted_transactions")
     with site.connect() as c:
         rounds = (Aborter(c, "runaway").write_and_abort(TOPIC, range(500)) for _ in range(int(2 * most) // 500))
@@ -141,6 +148,7 @@ def aborted_transactions(ctx):
     with Site(ctx, 256 if ctx.long else 64, 1, {**CONFIG, "transaction.state.log.num.partitions": 1}) as site, site.bystanders():
         site.create("quiet", 1)
         co.wait_for_coordinators(site.nodes[0])
+        prepare_aborted(site)
         fill_aborted(site)
         with site.connect() as c:
             same({0}, Aborter(c, "other").write_and_abort("quiet", [0]), "errors in another partition")

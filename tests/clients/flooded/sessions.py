@@ -24,9 +24,9 @@ SHARE_SESSION_LIMIT_REACHED, REGISTRY_IS_FULL = 133, 42205
 LONGEST = 32_000  # bytes of a client id or group id
 
 
-def open_site(ctx, config=None):
+def open_site(ctx):
     """With a SASL listener and a schema registry."""
-    site = Site(ctx, 256, 1, {**CONFIG, **share.CONFIG, **(config or {})})
+    site = Site(ctx, 256, 1, {**CONFIG, **share.CONFIG})
     node, site.registry = site.nodes[0], Api()
     node.config |= logins.listening(node, {"SASL": "SASL_PLAINTEXT"})
     node.config |= {"sluice.registry.listener": site.registry.address, "sluice.registry.anonymous": "write"}
@@ -42,6 +42,10 @@ def is_near(site, limit):
     wait_until(lambda: f": {limit} is at " in site.said(), PATIENCE, f"a warning of {limit}")
     findings = doctor(site)[1]
     check(any(limit in text for _, text in findings), f"doctor's findings: {findings}")
+
+
+def is_state_near(site, _):
+    is_near(site, "state_bytes")
 
 
 def until_all_refuse(attempt):
@@ -77,9 +81,12 @@ def fill_fetch_sessions(site, stack, partitions=PARTITIONS):
     until_all_refuse(attempt)
 
 
-def fill_quota_entities(site, stack):
+def prepare_quota_entities(site, stack):
     entry = {"Entity": [{"EntityType": "client-id", "EntityName": None}], "Ops": [{"Key": "request_percentage", "Value": 1e6}]}
     same(0, caller(site, stack).call("AlterClientQuotas", 0, {"Entries": [entry]})["Entries"][0]["ErrorCode"], "error of the quota")
+
+
+def fill_quota_entities(site, _):
     with site.connect() as c:
         for i in range(10_000):
             c.client_id = f"{i:0{LONGEST}}"
@@ -87,9 +94,12 @@ def fill_quota_entities(site, stack):
     is_near(site, "quota_entities")
 
 
+def prepare_client_metrics(site, stack):
+    telemetry.subscribe(caller(site, stack), "all", metrics="*")
+
+
 def fill_client_metrics(site, stack):
     c = caller(site, stack)
-    telemetry.subscribe(c, "all", metrics="*")
     series = b"".join(telemetry.delta(b"%090d" % i, 1) for i in range(1000))
     while not (asked := telemetry.ask(c))["ErrorCode"]:
         same(0, telemetry.push(c, asked, series), "error of PushTelemetry")
@@ -144,9 +154,11 @@ def fill_tokens(site, _):
 
 
 # ---- the tests -------------------------------------------------------------------------------------------------------------------
-def survives(ctx, fill, limit=None):
+def survives(ctx, fill, limit=None, prepare=None):
     with open_site(ctx) as site, site.bystanders() as ordinary, contextlib.ExitStack() as stack:
         site.create(TOPIC, PARTITIONS)
+        if prepare:
+            prepare(site, stack)
         fill(site, stack)
         if limit:
             is_near(site, limit)
@@ -172,11 +184,11 @@ def fetch_sessions(ctx):
 
 
 def quota_entities(ctx):
-    survives(ctx, fill_quota_entities)
+    survives(ctx, fill_quota_entities, prepare=prepare_quota_entities)
 
 
 def client_metrics(ctx):
-    survives(ctx, fill_client_metrics)
+    survives(ctx, fill_client_metrics, prepare=prepare_client_metrics)
 
 
 def schemas(ctx):

@@ -1,14 +1,15 @@
-"""All floods at once: with the settings that SIZING names, the limits leave room for each other."""
+"""All floods against one broker with its default limits, which share one budget."""
 
+import concurrent.futures
 import contextlib
 
 from lib import coordinators as co
-from lib.flood import MIB
-from lib.results import check
+from lib.flood import MIB, PATIENCE, Site
+from lib.results import check, same
+from lib.schema_registry import record
+from lib.wait import wait_until
 
 from . import logs, metadata, producers, sessions
-
-CONFIG = {"sluice.metadata.max.bytes": 25_000_000, "sluice.segments.max": 4096, "sluice.aborted.transactions.max": 65536}
 
 
 def fill_producers(site, _):
@@ -19,8 +20,15 @@ def fill_partitions(site, _):
     metadata.write_to_all(site, metadata.until_refused(site, metadata.create_topic, 1024))
 
 
-# Later ones refuse what earlier ones need.
-FLOODS = [
+def fill_acls(site, _):
+    metadata.until_refused(site, metadata.create_acls, metadata.MOST)
+
+
+def fill_caches(site, _):
+    metadata.fill_caches(site, 256)
+
+
+OTHERS = [
     lambda site, _: logs.fill_aborted(site),
     fill_producers,
     sessions.fill_share,
@@ -31,22 +39,30 @@ FLOODS = [
     sessions.fill_quota_entities,
     sessions.fill_fetch_sessions,
     lambda site, _: logs.fill_segments(site),
-    fill_partitions,
-    lambda site, _: metadata.fill_caches(site, 256),
-    sessions.fill_connections,
 ]
 
 
-def everything(ctx):
-    with sessions.open_site(ctx, CONFIG) as site, site.bystanders() as ordinary, contextlib.ExitStack() as stack:
-        site.create("bulk", 20)
-        site.create(sessions.TOPIC, sessions.PARTITIONS)
-        site.producers = producers.Flood(site)
-        co.wait_for_coordinators(site.nodes[0])
-        metadata.fill_caches(site, 256)
+def prepare(site, stack):
+    """Creates what the floods need, while nothing is refused."""
+    site.create("bulk", 20)
+    site.create(sessions.TOPIC, sessions.PARTITIONS)
+    site.producers = producers.Flood(site)
+    co.wait_for_coordinators(site.nodes[0])
+    co.init_ids(site.nodes[0], ["runaway"])
+    site.registry.wait_ready().register("first", record())
+    logs.prepare_aborted(site)
+    logs.prepare_segments(site)
+    sessions.prepare_quota_entities(site, stack)
+    sessions.prepare_client_metrics(site, stack)
+
+
+def survives(ctx, floods):
+    """Connections come last, since they keep the others out."""
+    with sessions.open_site(ctx) as site, site.bystanders() as ordinary, contextlib.ExitStack() as stack:
+        prepare(site, stack)
         sizes = []
         try:
-            for fill in FLOODS:
+            for fill in (fill_caches, *floods, fill_caches, sessions.is_state_near, sessions.fill_connections):
                 fill(site, stack)
                 ordinary.advance()
                 sizes.append(site.nodes[0].rss_bytes() // MIB)
@@ -58,5 +74,42 @@ def everything(ctx):
         ctx.results.say(f"      peak RSS {metadata.peak_mib(site)} MiB after a restart")
 
 
-CASES = []
-LONG_CASES = [everything]
+def metadata_last(ctx):
+    survives(ctx, [*OTHERS, fill_partitions])
+
+
+def metadata_first(ctx):
+    survives(ctx, [fill_partitions, *OTHERS])
+
+
+def all_at_once(ctx):
+    def flood(site, stack):
+        with concurrent.futures.ThreadPoolExecutor(len(OTHERS) + 1) as pool:
+            list(pool.map(lambda fill: fill(site, stack), [fill_acls, *OTHERS]))
+
+    survives(ctx, [flood])
+
+
+def the_controller_learns_of_a_lowered_limit(ctx):
+    """Connections take the memory of one node, which then decides how much metadata the cluster may have."""
+    with Site(ctx, 64, 3, metadata.CONFIG) as site, site.bystanders(), contextlib.ExitStack() as stack:
+        node = next(n for n in site.nodes if n is not site.cluster.active())
+        usual = co.limit(node, "metadata_bytes")[1]
+        most = wait_until(lambda: co.limit(node, "connections")[1], PATIENCE, "the gauge of connections")
+        sessions.open_sockets(stack, (node.host, node.port), int(0.8 * most))
+        wait_until(lambda: co.limit(node, "metadata_bytes")[1] < 0.8 * usual, PATIENCE, "a lower limit")
+        partitions = int(0.9 * usual) // 5100  # of about 5 KB each
+
+        def validate():
+            topic = {"Name": "wide", "NumPartitions": partitions, "ReplicationFactor": 3}
+            return node.call("CreateTopics", 5, {"Topics": [topic], "validateOnly": True, "timeoutMs": 30000})["Topics"][0]
+
+        refusal = wait_until(lambda: (got := validate())["ErrorCode"] and got, PATIENCE, "a refusal", step=0.2)
+        same(metadata.POLICY_VIOLATION, refusal["ErrorCode"], "error of CreateTopics")
+        check(all(words in refusal["ErrorMessage"] for words in (f"Node {node.id} ", "state_bytes")), refusal)
+        stack.close()
+        wait_until(lambda: not validate()["ErrorCode"], PATIENCE, "the usual limit", step=0.2)
+
+
+CASES = [the_controller_learns_of_a_lowered_limit]
+LONG_CASES = [metadata_last, metadata_first, all_at_once]

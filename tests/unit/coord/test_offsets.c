@@ -161,6 +161,22 @@ static void memory_runs_short(void **s)
     t_free(t);
 }
 
+// However far below the use it is, as after a failover.
+static void a_lowered_limit_refuses_only_new_groups(void **s)
+{
+    struct t_group *t = t_new();
+    char *id;
+    struct t_pair p = t_pair_up(t, "live");
+    assert_int_equal(t_commit(t, "live", p.a, 1, 1), 0);
+    t->env.memory_lowered = 1;
+    assert_int_equal(t_commit(t, "new", NULL, -1, 1), KERR_COORDINATOR_NOT_AVAILABLE);
+    assert_int_equal(t_commit(t, "live", p.a, 1, 2), 0);
+    struct coord_req *j = t_enter(t, "live", (struct t_join){0}, &id);
+    t_pass(t, 61000);
+    assert_true(j->answered && !j->error);
+    t_free(t);
+}
+
 static struct coord_req *delete_offset(struct t_group *t, const char *group, const char *topic)
 {
     struct kp_offset_delete_request *m = t_own(t, sizeof(*m));
@@ -448,6 +464,7 @@ int main(void)
         cmocka_unit_test(broken_records),
         cmocka_unit_test(last_offset_deleted),
         cmocka_unit_test(memory_runs_short),
+        cmocka_unit_test(a_lowered_limit_refuses_only_new_groups),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -520,6 +520,21 @@ static void a_fenced_producer_stays_fenced_while_ids_are_evicted(void **s)
     }
 }
 
+static void a_lowered_limit_evicts_only_ids_that_were_used_once(void **s)
+{
+    struct rig *t = rig_up(0);
+    t->env.memory_max = 100 * txns_cost(KP_STR_LIT("a"));
+    t->env.memory_lowered = 2 * txns_cost(KP_STR_LIT("a"));
+    for (const char *const *id = (const char *const[]){"z", "z", "a", NULL}; *id; id++)
+        (void)inited(ask_new(t, *id));
+    pass(t, HOUR_MS);
+    (void)inited(ask_new(t, "b"));
+    answered(ask_new(t, "c"), KERR_COORDINATOR_NOT_AVAILABLE);
+    assert_int_equal(t->env.evicted, 1);
+    assert_int_equal(inited(ask_new(t, "z")).epoch, 2);
+    rig_down(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -530,6 +545,7 @@ int main(void)
         cmocka_unit_test(the_last_epoch),
         cmocka_unit_test(large_records),
         cmocka_unit_test(too_many_ids),
+        cmocka_unit_test(a_lowered_limit_evicts_only_ids_that_were_used_once),
         cmocka_unit_test(a_timeout_at_the_last_epoch),
         cmocka_unit_test(the_longest_idle_id_makes_room),
         cmocka_unit_test(a_fenced_producer_stays_fenced_while_ids_are_evicted),

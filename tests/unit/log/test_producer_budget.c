@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "engine/base/rand.h"
+#include "engine/base/state_budget.h"
 #include "engine/log/format/producer_budget.h"
 
 enum { LOGS = 40, SEEDS = 12 };
@@ -66,7 +67,7 @@ static uint32_t evict(struct producer_state *s, struct producer_eviction x)
 
 static bool admits(const struct node *n, uint32_t log)
 {
-    return producer_budget_admits(&n->b, &n->logs[log], n->b.limits.entries);
+    return producer_budget_admits(&n->b, &n->logs[log], producer_budget_limit(&n->b));
 }
 
 static void the_largest_logs_refuse(void **state)
@@ -229,10 +230,34 @@ static void a_rebuilt_state_stays_near_the_live_one(void **state)
     producer_state_destroy(&rebuilt);
 }
 
+static void a_lowered_limit_holds_back_only_clients(void **state)
+{
+    enum { LIMIT = 8000, BYTES = LIMIT * STATE_PRODUCER_BYTES };
+    static struct node n;
+    struct state_budget shared;
+    state_budget_init(&shared, BYTES,
+                      (uint64_t[STATE_KINDS]){[STATE_PRODUCERS] = BYTES, [STATE_METADATA] = BYTES});
+    state_budget_set(&shared, STATE_METADATA, BYTES / 2);
+    node_up(&n, 1, LIMIT);
+    producer_budget_loaded(&n.b, 1);
+    n.b.state = &shared;
+    assert_int_equal(producer_budget_limit(&n.b), LIMIT); // by a key
+    n.b.is_default = true;
+    while (admits(&n, 0))
+        fill(&n, 0, 1, 0);
+    assert_int_equal(n.b.used, LIMIT / 2 * 7 / 8);
+    assert_int_equal(shared.counted[STATE_PRODUCERS], n.b.used * STATE_PRODUCER_BYTES);
+    assert_true(admits(&n, 1) && producer_budget_admits(&n.b, &n.logs[0], n.b.limits.followed));
+    assert_true(producer_budget_is_tight(&n.b) && producer_budget_evicts(&n.b, EVICT_IDLE));
+    assert_false(producer_budget_evicts(&n.b, EVICT_STAMPED));
+    node_down(&n);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_largest_logs_refuse),
+        cmocka_unit_test(a_lowered_limit_holds_back_only_clients),
         cmocka_unit_test(open_transactions_never_stop_a_follower),
         cmocka_unit_test(only_the_broker_s_clock_makes_idle),
         cmocka_unit_test(loading_evicts_idle_entries_first),

@@ -1,5 +1,6 @@
 // The limit of metadata in a cluster whose nodes differ, the sizes that the default limit must admit, and the limit of leader epochs.
 #include "engine/base/machine.h"
+#include "engine/base/state_budget.h"
 #include "engine/config/memory_plan.h"
 #include "engine/meta/capacity.h"
 #include "tests/unit/meta/rules_rig.h"
@@ -31,7 +32,7 @@ static int16_t admit(struct capacity_growth growth)
 {
     struct recs rs;
     recs_init(&rs);
-    int16_t error = capacity_admit(image(), &rs, growth, why, sizeof(why));
+    int16_t error = capacity_admit(m, &rs, growth, why, sizeof(why));
     recs_free(&rs);
     return error;
 }
@@ -117,6 +118,16 @@ static void tested_sizes_are_admitted(void **state)
     assert_int_equal(admit(g), KERR_POLICY_VIOLATION);
     g.shared = TOPICS * capacity_of_topic(g.topic_name_len);
     g.replicas_n = g.partitions = TOPICS;
+    assert_int_equal(admit(g), KERR_NONE);
+
+    // Other state lowers the limit, but not for a repair or against the key.
+    state_budget_set(memory_plan_state(cfg), STATE_CONNECTIONS, UINT64_C(40) * MIB);
+    assert_int_equal(admit(g), KERR_POLICY_VIOLATION);
+    assert_non_null(strstr(why, "state_bytes"));
+    g.repairs = true;
+    assert_int_equal(admit(g), KERR_NONE);
+    g.repairs = false;
+    set_limit("", "200000000");
     assert_int_equal(admit(g), KERR_NONE);
     cluster_end();
 }

@@ -1,6 +1,8 @@
 // Limits of connections: the counting itself, then connections in the simulated world.
 #include "tests/rig/net.h"
 
+#include "engine/config/memory_plan.h"
+
 static struct net_limits *limits_of(struct config **cfg, const char *const *pairs)
 {
     char err[256] = "";
@@ -93,6 +95,20 @@ static void descriptors_are_for_files_too(void **state)
     assert_true(net_limits_hold(l));
     net_limits_leave(l, "10.0.0.9", cfg_listeners(cfg, &(size_t){0}));
     assert_int_equal(enter(l, cfg, "10.0.0.9", 0), NET_ADMIT);
+    net_limits_destroy(l);
+    config_free(cfg);
+}
+
+static void a_dynamic_key_lifts_the_limit_of_memory(void **state)
+{
+    struct config *cfg;
+    struct net_limits *l = limits_of(&cfg, NULL);
+    const struct memory_plan plan = memory_plan_of(cfg);
+    net_limits_set_sockets(l, 800000);
+    assert_int_equal(net_limits_max(l, cfg), memory_plan_sockets(&plan) / 8 * 7);
+    struct config *raised = rig_config((const char *const[]){"max.connections=500000", NULL});
+    assert_int_equal(net_limits_max(l, raised), 500000);
+    config_free(raised);
     net_limits_destroy(l);
     config_free(cfg);
 }
@@ -280,6 +296,7 @@ int main(void)
         cmocka_unit_test(a_host_that_is_none_is_named),
         cmocka_unit_test(the_rate_holds_back),
         cmocka_unit_test(descriptors_are_for_files_too),
+        cmocka_unit_test(a_dynamic_key_lifts_the_limit_of_memory),
         cmocka_unit_test(an_address_has_its_rate),
         cmocka_unit_test(connections_wait_for_room),
         cmocka_unit_test(an_address_beyond_its_share_is_closed),

@@ -148,6 +148,7 @@ static void follow_elections(struct broker *b)
 static void as_follower(struct broker *b, void (*fn)(struct broker *b))
 {
     limits.segments.max = limits.aborted.max = MAX;
+    limits.aborted_lowered = 1; // which is only for leaders
     b->cfg.limits = &limits;
     b->cfg.clustered = b->cfg.journal.clustered = true;
     t_boot_ok(b);

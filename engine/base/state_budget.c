@@ -1,0 +1,74 @@
+// See state_budget.h.
+#include "engine/base/state_budget.h"
+
+#include "engine/base/err.h"
+
+static const char *const NAMES[STATE_KINDS] = {
+    [STATE_METADATA] = "metadata_bytes",
+    [STATE_GROUPS] = "groups_bytes",
+    [STATE_TRANSACTIONAL_IDS] = "transactional_ids_bytes",
+    [STATE_PRODUCERS] = "producer_entries",
+    [STATE_ABORTED] = "aborted_transactions",
+    [STATE_SHARE_PARTITIONS] = "share_partitions",
+    [STATE_QUOTA_ENTITIES] = "quota_entities",
+    [STATE_CLIENT_METRICS] = "client_metrics_bytes",
+    [STATE_SEGMENTS] = "segments",
+    [STATE_CONNECTIONS] = "connections",
+};
+
+static uint64_t reserve_of(const struct state_budget *b, enum state_kind kind)
+{
+    return kind < STATE_SEGMENTS ? b->defaults[kind] / 8 : 0;
+}
+
+// Two threads may store in the wrong order; the next figure corrects that. A fall wraps around, and so subtracts.
+static void count(struct state_budget *b, enum state_kind kind, uint64_t bytes)
+{
+    uint64_t now = SL_MIN(SL_MAX(bytes, reserve_of(b, kind)), b->defaults[kind]);
+    if (now != b->counted[kind])
+        b->used += now - atomic_exchange(&b->counted[kind], now);
+}
+
+void state_budget_init(struct state_budget *b, uint64_t max, const uint64_t defaults[STATE_KINDS])
+{
+    *b = (struct state_budget){.max = max};
+    for (enum state_kind kind = 0; kind < STATE_KINDS; kind++) {
+        b->defaults[kind] = defaults[kind];
+        count(b, kind, 0);
+    }
+}
+
+void state_budget_set(struct state_budget *b, enum state_kind kind, uint64_t bytes)
+{
+    if (b)
+        count(b, kind, bytes);
+}
+
+void state_budget_set_part(struct state_budget *b, enum state_kind kind, uint64_t *part, uint64_t bytes)
+{
+    if (!b)
+        return;
+    uint64_t change = bytes - *part;
+    count(b, kind, atomic_fetch_add(&b->held[kind], change) + change);
+    *part = bytes;
+}
+
+uint64_t state_budget_limit(const struct state_budget *b, enum state_kind kind, uint64_t max, uint64_t unit)
+{
+    SL_ASSERT(kind < STATE_SEGMENTS && unit);
+    if (!b)
+        return max;
+    uint64_t used = b->used, own = b->counted[kind];
+    uint64_t others = used - SL_MIN(own, used), left = b->max - SL_MIN(others, b->max);
+    uint64_t bytes = SL_MAX(left - left / 8, reserve_of(b, kind));
+    return bytes >= b->defaults[kind] ? max : SL_MIN(SL_MAX(bytes / unit, UINT64_C(1)), max);
+}
+
+const char *state_budget_largest(const struct state_budget *b)
+{
+    enum state_kind largest = 0;
+    for (enum state_kind kind = 1; kind < STATE_KINDS; kind++)
+        if (b->counted[kind] > b->counted[largest])
+            largest = kind;
+    return NAMES[largest];
+}

@@ -1,0 +1,65 @@
+// The *state* that clients can make grow shares one budget for each broker (docs/internals/resources.md).
+//
+// Each kind has a default limit that it can reach alone, but not all of them fit at once. So a kind may grow only into seven eighths of
+// what the others leave. That stops the largest first, and leaves room for smaller ones. An eighth of each default is reserved.
+//
+// A lowered limit only refuses new things. It must never evict what is in use, close a connection or hold up a follower, because nodes
+// differ in what they hold.
+//
+// All figures are estimates in bytes. Any thread. `b` may be NULL, which limits nothing.
+#ifndef SLUICE_BASE_STATE_BUDGET_H
+#define SLUICE_BASE_STATE_BUDGET_H
+
+#include <stdatomic.h>
+#include <stdint.h>
+
+enum state_kind {
+    STATE_METADATA,
+    STATE_GROUPS,
+    STATE_TRANSACTIONAL_IDS,
+    STATE_PRODUCERS,
+    STATE_ABORTED,
+    STATE_SHARE_PARTITIONS,
+    STATE_QUOTA_ENTITIES,
+    STATE_CLIENT_METRICS,
+    // These count, but keep their limits: without them a cluster can neither heal nor delete old records.
+    STATE_SEGMENTS,
+    STATE_CONNECTIONS,
+    STATE_KINDS
+};
+
+// What one thing takes.
+enum {
+    STATE_PRODUCER_BYTES = 376, // an entry of the limit, for which followers may have about 1.6
+    STATE_ABORTED_BYTES = 32,
+    STATE_SHARE_PARTITION_BYTES = 2048, // with its links to sessions
+    STATE_QUOTA_ENTITY_BYTES = 1024,
+    STATE_SEGMENT_BYTES = 1024,
+    STATE_CONNECTION_BYTES = 12288, // with a fetch that waits, and the kernel's socket
+};
+
+struct state_budget {
+    uint64_t max;
+    uint64_t defaults[STATE_KINDS];
+    _Atomic uint64_t held[STATE_KINDS]; // the sum of the threads' parts
+    // What a kind holds, but at least its reserve and at most its default. So a key that is set, or a release's directory above a limit,
+    // leaves the other kinds their room.
+    _Atomic uint64_t counted[STATE_KINDS];
+    _Atomic uint64_t used; // the sum of those
+};
+
+// Before other threads see it.
+void state_budget_init(struct state_budget *b, uint64_t max, const uint64_t defaults[STATE_KINDS]);
+
+// The broker holds so much of a kind.
+void state_budget_set(struct state_budget *b, enum state_kind kind, uint64_t bytes);
+// The same for one of several threads. `part` is that thread's last figure, and 0 at first.
+void state_budget_set_part(struct state_budget *b, enum state_kind kind, uint64_t *part, uint64_t bytes);
+
+// The limit in force for a kind whose default is `max` things of `unit` bytes: from 1 to `max`.
+uint64_t state_budget_limit(const struct state_budget *b, enum state_kind kind, uint64_t max, uint64_t unit);
+
+// The name of the limit whose kind holds the most. Static storage.
+const char *state_budget_largest(const struct state_budget *b);
+
+#endif

@@ -1,0 +1,118 @@
+// Floods in drawn orders, under the plans of drawn machines: each kind reaches its default alone, and all stay within the budget.
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <string.h>
+
+#include "engine/base/limit_gauges.h"
+#include "engine/base/machine.h"
+#include "engine/base/rand.h"
+#include "engine/base/state_budget.h"
+#include "engine/config/memory_plan.h"
+
+enum { SEEDS = 300, LOWERED_KINDS = STATE_SEGMENTS };
+
+static struct config *draw_config(struct sl_rand *r)
+{
+    char err[512];
+    struct config *c = config_new();
+    assert_int_equal(config_finish(c, err, sizeof(err)), 0);
+    uint64_t memory = (UINT64_C(64) << 20) + sl_rand_below(r, UINT64_C(1) << (20 + sl_rand_below(r, 21)));
+    struct memory_plan p =
+        memory_plan_make(&(struct machine){.memory = memory}, c, 1 + (uint32_t)sl_rand_below(r, 64));
+    memory_plan_adopt(c, &p);
+    return c;
+}
+
+static uint64_t limit_of(const struct state_budget *b, enum state_kind kind)
+{
+    return state_budget_limit(b, kind, b->defaults[kind], 1);
+}
+
+static void each_kind_reaches_its_default_alone(void **state)
+{
+    struct sl_rand r;
+    sl_rand_seed(&r, 1);
+    for (int i = 0; i < SEEDS; i++) {
+        struct config *c = draw_config(&r);
+        const struct state_budget *b = memory_plan_state(c);
+        for (int kind = 0; kind < LOWERED_KINDS; kind++)
+            assert_int_equal(limit_of(b, kind), b->defaults[kind]);
+        assert_int_equal(limit_gauge_of_state(b).level, LIMIT_FAR);
+        config_free(c);
+    }
+}
+
+static void floods_together_stay_within_the_budget(void **state)
+{
+    struct sl_rand r;
+    int lowered = 0;
+    sl_rand_seed(&r, 2);
+    for (int i = 0; i < SEEDS; i++) {
+        struct config *c = draw_config(&r);
+        struct state_budget *b = memory_plan_state(c);
+        uint64_t held[LOWERED_KINDS] = {0}, sum = 0;
+        for (int step = 0; step < 200; step++) {
+            enum state_kind kind = sl_rand_below(&r, LOWERED_KINDS);
+            uint64_t was = held[kind], limit = limit_of(b, kind);
+            assert_in_range(limit, b->defaults[kind] / 8, b->defaults[kind]);
+            held[kind] = sl_rand_below(&r, 8) ? SL_MAX(was, limit) : sl_rand_below(&r, was + 1);
+            state_budget_set(b, kind, held[kind]);
+            sum += held[kind] - was;
+            assert_true(sum <= b->used && b->used <= b->max);
+            if (held[kind] >= limit && limit < b->defaults[kind]) { // a refusal that only the budget explains
+                assert_true(limit_gauge_of_state(b).level >= LIMIT_NEAR);
+                lowered++;
+            }
+        }
+        for (int kind = 0; kind < LOWERED_KINDS; kind++)
+            state_budget_set(b, kind, 0);
+        assert_int_equal(limit_of(b, STATE_METADATA), b->defaults[STATE_METADATA]);
+        config_free(c);
+    }
+    assert_true(lowered > SEEDS);
+}
+
+static const uint64_t DEFAULTS[STATE_KINDS] = {
+    [STATE_METADATA] = 8000, [STATE_GROUPS] = 8000, [STATE_CONNECTIONS] = 8000};
+
+static void a_kind_above_its_default_leaves_room(void **state)
+{
+    struct state_budget b;
+    char text[LIMIT_TEXT_MAX];
+    state_budget_init(&b, 10400, DEFAULTS);
+    state_budget_set(&b, STATE_METADATA, 50000);
+    assert_int_equal(limit_of(&b, STATE_GROUPS), 2100);
+    assert_int_equal(state_budget_limit(&b, STATE_GROUPS, 80, 100), 21);
+    assert_int_equal(state_budget_limit(NULL, STATE_GROUPS, 80, 100), 80);
+    struct limit_gauge g = limit_gauge_of_state(&b);
+    limit_gauge_print(&g, text);
+    assert_true(strstr(text, "mostly for metadata_bytes") && strstr(text, "raise the node's memory limit"));
+    state_budget_set(&b, STATE_CONNECTIONS, 8000);
+    assert_int_equal(limit_of(&b, STATE_GROUPS), 1000);
+}
+
+static void the_parts_of_threads_add_up(void **state)
+{
+    struct state_budget b;
+    uint64_t parts[2] = {0};
+    state_budget_init(&b, 10400, DEFAULTS);
+    state_budget_set_part(&b, STATE_GROUPS, &parts[0], 3000);
+    state_budget_set_part(&b, STATE_GROUPS, &parts[1], 4000);
+    state_budget_set_part(&b, STATE_GROUPS, &parts[0], 2000);
+    assert_int_equal(b.counted[STATE_GROUPS], 6000);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_kind_reaches_its_default_alone),
+        cmocka_unit_test(floods_together_stay_within_the_budget),
+        cmocka_unit_test(a_kind_above_its_default_leaves_room),
+        cmocka_unit_test(the_parts_of_threads_add_up),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
