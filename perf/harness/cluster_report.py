@@ -1,6 +1,6 @@
 """Turns the results.json of perf/cluster into its report and timeline."""
 
-from . import phases, plots
+from . import bare_writer, phases, plots
 from .pages import TRIAL, show, spread, table
 from .phases import PHASES
 from .store import Json, Results
@@ -50,7 +50,7 @@ def problems(data: Json) -> str:
                  r.get("unacknowledged") and f"{r['unacknowledged']} records were not acknowledged",
                  r.get("overran") and "the work went on after the measured time",
                  r.get("late_ms", 0) > 1 and f"the load generator was late (p99 {show(r['late_ms'])} ms)",
-                 r.get("stolen_percent", 0) > STOLEN and f"steal time was {r['stolen_percent']:.0f} %"]
+                 r.get("stolen_percent", 0) > STOLEN and f"steal time was {r['stolen_percent']:.0f} %", bare_writer.note(r)]
         if notes := "; ".join(note for note in found if note):
             lines.append(f"- {SIDES[step['subject']]}, {PHASES[step['step']].title}, round {step['round']}: {notes}\n")
     return "".join(lines)

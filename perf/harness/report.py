@@ -1,6 +1,6 @@
 """Turns the results.json of perf/compare into its report and chart."""
 
-from . import plots, suite
+from . import bare_writer, plots, suite
 from .pages import TRIAL, table
 from .store import Results
 
@@ -55,7 +55,7 @@ def problems(data):
                  r.get("catchup_mb_per_s") and r["read_amplification"] < 0.95 and "part of the backlog came from memory",
                  r.get("page_cache_share", 0) > UNSTEADY and "no steady state: stored and acknowledged bytes differ by over a fifth",
                  r.get("generator_late") and f"the load generator was late (p99 {r['late']['p99'] / 1e3:.1f} ms)",
-                 r.get("stolen_percent", 0) > STOLEN and f"steal time was {r['stolen_percent']:.0f} %"]
+                 r.get("stolen_percent", 0) > STOLEN and f"steal time was {r['stolen_percent']:.0f} %", bare_writer.note(r)]
         if any(found):
             lines.append(f"- {name_in(step['subject'], step['step'])}, `{step['step']}`, round {step['round']}: "
                          f"{'; '.join(filter(None, found))}\n")

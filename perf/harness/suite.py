@@ -20,6 +20,7 @@ def shared(partitions: int) -> Topic:
 LIKE_JAVA = "producers=4 spread=sticky linger.ms=5"
 LOADS = {f"load-{mb}": mb for mb in (10, 40, 70, 90)}
 CODECS = ("gzip", "zstd", "lz4")
+LASTING = 4  # times the usual window: that covers the swings of Kafka's dirty pages, and about one checkpoint of Sluice
 PERF_TEST = "`kafka-producer-perf-test`"
 
 # They run in this order. Light loads come first, so that they inherit neither a large journal nor Kafka's dirty pages.
@@ -52,9 +53,9 @@ STEPS = {
     "burst-1000": Step("full", "a burst after a rest, 1,000 partitions", shared(1000), sustained.burst),
     "full-12": Step("full", "12 partitions", shared(12), full()),
     "full-100": Step("full", "100 partitions", shared(100), full()),
-    "full-group": Step("full", "100 partitions and a group", shared(100), full(groups=1)),
+    "full-group": Step("full", "100 partitions and a group", shared(100), full(groups=1, share=LASTING)),
     "large": Step("full", "8 partitions, 256 KiB batches", shared(8), full("batch.bytes=256k", share=0.6)),
-    "full-1000": Step("full", "1,000 partitions", shared(1000), full()),
+    "full-1000": Step("full", "1,000 partitions", shared(1000), full(share=LASTING)),
     "deferred-1000": Step("full", "1,000 partitions, `flush.ms=1000`", Topic("deferred", 1000),
                           configured({"flush.ms": 1000}, full(share=4))),  # about the time between two checkpoints
     **{codec: Step("acknowledged", f"{codec}, 200 B records, 64 KiB batches", shared(24),

@@ -125,9 +125,10 @@ def full(keys: str = "", groups: int = 0, share: float = 1.0) -> Load:
     def step(run: steps.Runner, subject: Subject, topic: Topic) -> Result:
         args = prepared(run, subject, *topic, ["producers=4", *keys.split(), *in_groups(groups)])
         seconds, cached = run.scale * share, subject.durability == "not synced"
-        warm_s = seconds * WARM_SHARE
+        warm_s = min(seconds, run.scale) * WARM_SHARE
         if cached:
             fill_page_cache(run, subject, args)
+            warm_s = max(warm_s, seconds / 2)  # the kernel takes seconds to adapt to this load's rate
         elif not is_upstream(subject.name):
             # Write-back is in its steady state once it has been round all partitions: after 2 MB of the disk's work for each.
             warm_s = max(warm_s, min(topic.partitions * 2e6 / (model_rate() or 400e6), 4 * run.scale))
@@ -137,14 +138,15 @@ def full(keys: str = "", groups: int = 0, share: float = 1.0) -> Load:
 
 
 def fill_page_cache(run: steps.Runner, subject: Subject, args: list[str]) -> None:
-    """Produces until the kernel slows writers down, halfway between its two thresholds. Before that, memory takes what the disk cannot.
+    """Produces until the dirty pages are near the level at which the kernel holds them. Before that, memory takes what the disk cannot.
 
+    The kernel slows writers down from halfway between its two thresholds, and aims at three quarters (mm/page-writeback.c).
     Large batches get there sooner. A fast disk keeps up, and never does.
     """
-    end = time.monotonic() + 4 * run.scale
+    end = time.monotonic() + 8 * run.scale
     while time.monotonic() < end:
         pages = proc.fields("/proc/vmstat")
-        if pages["nr_dirty"] + pages["nr_writeback"] > 0.48 * (pages["nr_dirty_background_threshold"] + pages["nr_dirty_threshold"]):
+        if pages["nr_dirty"] + pages["nr_writeback"] > 0.35 * pages["nr_dirty_background_threshold"] + 0.65 * pages["nr_dirty_threshold"]:
             return
         run.bench(subject, [*args, "group=", "consumers=0", "batch.bytes=256k", "spread=sticky", "duration.s=2"], run.scale)
 
