@@ -54,9 +54,8 @@ struct told_entry {
 // ---- budgets ------------------------------------------------------------------------------------------------------------
 static uint32_t budgets_max(const struct net *n)
 {
-    uint64_t unit = (uint64_t)SL_MAX(n->cfg.placement->nets, 1u) * BUDGET_BYTES;
-    uint64_t fit = state_budget_limit(memory_plan_state(n->cfg.cfg), STATE_QUOTA_ENTITIES,
-                                      memory_plan_of(n->cfg.cfg).limit / MEMORY_PART / unit, unit);
+    uint64_t fit =
+        memory_plan_of(n->cfg.cfg).limit / MEMORY_PART / SL_MAX(n->cfg.placement->nets, 1u) / BUDGET_BYTES;
     return (uint32_t)SL_MIN(SL_MAX(fit, (uint64_t)BUDGETS_LEAST), (uint64_t)BUDGETS_MAX);
 }
 
@@ -85,14 +84,12 @@ static void trim(struct quotas *q, uint64_t now, uint32_t most)
 struct limit_use quota_entities(struct net *n)
 {
     struct quotas *q = n->quotas;
-    if (!q)
-        return (struct limit_use){0, budgets_max(n)};
-    q->most = budgets_max(n);
-    if (reactor_now(n->r) - q->trimmed_at > TRIM_NS)
+    if (q && reactor_now(n->r) - q->trimmed_at > TRIM_NS)
         trim(q, reactor_now(n->r), q->most);
-    state_budget_set_part(memory_plan_state(n->cfg.cfg), STATE_QUOTA_ENTITIES, &q->counted,
-                          (uint64_t)HASH_COUNT(q->budgets) * BUDGET_BYTES);
-    return (struct limit_use){HASH_COUNT(q->budgets), q->most};
+    if (q)
+        state_budget_set_part(memory_plan_state(n->cfg.cfg), STATE_QUOTA_ENTITIES, &q->counted,
+                              (uint64_t)HASH_COUNT(q->budgets) * BUDGET_BYTES);
+    return (struct limit_use){q ? HASH_COUNT(q->budgets) : 0, q ? q->most : budgets_max(n)};
 }
 
 static struct quota_budget *budget_get(struct quotas *q, const char *key, uint32_t len)

@@ -77,7 +77,7 @@ struct limit_gauge limit_gauge_make(const char *name, uint64_t used, uint64_t ma
 
 struct limit_gauge limit_gauge_of_state(const struct state_budget *b)
 {
-    struct limit_gauge g = limit_gauge_make("state_bytes", b ? b->used : 0, b ? b->max : 0);
+    struct limit_gauge g = limit_gauge_make("state_bytes", b ? state_budget_used(b) : 0, b ? b->max : 0);
     g.largest = b ? state_budget_largest(b) : NULL;
     return g;
 }

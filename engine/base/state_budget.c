@@ -21,12 +21,12 @@ static uint64_t reserve_of(const struct state_budget *b, enum state_kind kind)
     return kind < STATE_SEGMENTS ? b->defaults[kind] / 8 : 0;
 }
 
-// Two threads may store in the wrong order; the next figure corrects that. A fall wraps around, and so subtracts.
+// Two threads may store in the wrong order; the next figure corrects that.
 static void count(struct state_budget *b, enum state_kind kind, uint64_t bytes)
 {
     uint64_t now = SL_MIN(SL_MAX(bytes, reserve_of(b, kind)), b->defaults[kind]);
     if (now != b->counted[kind])
-        b->used += now - atomic_exchange(&b->counted[kind], now);
+        b->counted[kind] = now;
 }
 
 void state_budget_init(struct state_budget *b, uint64_t max, const uint64_t defaults[STATE_KINDS])
@@ -48,9 +48,22 @@ void state_budget_set_part(struct state_budget *b, enum state_kind kind, uint64_
 {
     if (!b)
         return;
-    uint64_t change = bytes - *part;
+    uint64_t change = bytes - *part; // a fall wraps around, and so subtracts
     count(b, kind, atomic_fetch_add(&b->held[kind], change) + change);
     *part = bytes;
+}
+
+static uint64_t used_but(const struct state_budget *b, enum state_kind left_out)
+{
+    uint64_t sum = 0;
+    for (enum state_kind kind = 0; kind < STATE_KINDS; kind++)
+        sum += kind == left_out ? 0 : b->counted[kind];
+    return sum;
+}
+
+uint64_t state_budget_used(const struct state_budget *b)
+{
+    return used_but(b, STATE_KINDS);
 }
 
 uint64_t state_budget_limit(const struct state_budget *b, enum state_kind kind, uint64_t max, uint64_t unit)
@@ -58,8 +71,7 @@ uint64_t state_budget_limit(const struct state_budget *b, enum state_kind kind, 
     SL_ASSERT(kind < STATE_SEGMENTS && unit);
     if (!b)
         return max;
-    uint64_t used = b->used, own = b->counted[kind];
-    uint64_t others = used - SL_MIN(own, used), left = b->max - SL_MIN(others, b->max);
+    uint64_t left = b->max - SL_MIN(used_but(b, kind), b->max);
     uint64_t bytes = SL_MAX(left - left / 8, reserve_of(b, kind));
     return bytes >= b->defaults[kind] ? max : SL_MIN(SL_MAX(bytes / unit, UINT64_C(1)), max);
 }

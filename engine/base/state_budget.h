@@ -3,8 +3,8 @@
 // Each kind has a default limit that it can reach alone, but not all of them fit at once. So a kind may grow only into seven eighths of
 // what the others leave. That stops the largest first, and leaves room for smaller ones. An eighth of each default is reserved.
 //
-// A lowered limit only refuses new things. It must never evict what is in use, close a connection or hold up a follower, because nodes
-// differ in what they hold.
+// A lowered limit refuses new things, and evicts idle ones. It must never evict what is in use, close a connection or hold up a follower,
+// because nodes differ in what they hold.
 //
 // All figures are estimates in bytes. Any thread. `b` may be NULL, which limits nothing.
 #ifndef SLUICE_BASE_STATE_BUDGET_H
@@ -20,11 +20,11 @@ enum state_kind {
     STATE_PRODUCERS,
     STATE_ABORTED,
     STATE_SHARE_PARTITIONS,
-    STATE_QUOTA_ENTITIES,
     STATE_CLIENT_METRICS,
-    // These count, but keep their limits: without them a cluster can neither heal nor delete old records.
+    // These count, but keep their limits: a cluster needs them to delete old records, to heal and to enforce quotas.
     STATE_SEGMENTS,
     STATE_CONNECTIONS,
+    STATE_QUOTA_ENTITIES,
     STATE_KINDS
 };
 
@@ -45,7 +45,6 @@ struct state_budget {
     // What a kind holds, but at least its reserve and at most its default. So a key that is set, or a release's directory above a limit,
     // leaves the other kinds their room.
     _Atomic uint64_t counted[STATE_KINDS];
-    _Atomic uint64_t used; // the sum of those
 };
 
 // Before other threads see it.
@@ -59,6 +58,8 @@ void state_budget_set_part(struct state_budget *b, enum state_kind kind, uint64_
 // The limit in force for a kind whose default is `max` things of `unit` bytes: from 1 to `max`.
 uint64_t state_budget_limit(const struct state_budget *b, enum state_kind kind, uint64_t max, uint64_t unit);
 
+// The sum of what the kinds count.
+uint64_t state_budget_used(const struct state_budget *b);
 // The name of the limit whose kind holds the most. Static storage.
 const char *state_budget_largest(const struct state_budget *b);
 

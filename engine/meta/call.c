@@ -1,6 +1,7 @@
 // Requests of the controller's fibers to shards: appends, opening and deleting partitions.
 #include "engine/meta/meta_private.h"
 
+#include "engine/meta/capacity.h"
 #include "proto/gen/abort_transaction_record.h"
 #include "proto/gen/begin_transaction_record.h"
 #include "proto/gen/end_transaction_record.h"
@@ -83,6 +84,7 @@ int meta_abort_open(struct meta *m)
 int meta_append(struct meta *m, struct recs *rs, bool atomic)
 {
     int rc = rs->rc;
+    capacity_take(m, rs);
     if (!rc && m->in_txn && rs->n)
         rc = meta_abort_open(m);
     if (!rc && atomic && rs->n && slice_end(m, rs, 0) < rs->n)

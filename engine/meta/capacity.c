@@ -273,7 +273,12 @@ int16_t capacity_admit(const struct meta *m, struct recs *rs, struct capacity_gr
     }
     for (uint32_t i = 0; i < c->nodes_n; i++)
         c->nodes[i].used += c->nodes[i].asked;
-    // Sooner than the next count of the image, so that other state cannot take the same memory.
-    state_budget_set(memory_plan_state(img->config), STATE_METADATA, capacity_find(c, img->node_id)->used);
     return KERR_NONE;
+}
+
+void capacity_take(const struct meta *m, const struct recs *rs)
+{
+    if (rs->capacity)
+        state_budget_set(memory_plan_state(m->cfg), STATE_METADATA,
+                         capacity_find(rs->capacity, m->image->pub.node_id)->used);
 }

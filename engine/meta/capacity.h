@@ -70,6 +70,9 @@ struct capacity_growth {
 // it counts for `rs` from now on; or POLICY_VIOLATION, with a warning in the log and a message that names node and cure.
 int16_t capacity_admit(const struct meta *m, struct recs *rs, struct capacity_growth growth, char *msg,
                        size_t cap);
+// The records are about to be appended. Counts what was admitted for them in the state budget, sooner than the next count of the image
+// would, so that other state cannot take the same memory.
+void capacity_take(const struct meta *m, const struct recs *rs);
 // For responses whose message must be static.
 #define CAPACITY_EXCEEDED                                                                                    \
     "A node cannot hold more metadata; the controller's log names it. Delete what is unused, or raise that " \

@@ -2,6 +2,7 @@
 #include "engine/shard/producer_limit.h"
 
 #include "engine/base/must.h"
+#include "engine/base/state_budget.h"
 #include "engine/io/expiry_clock.h"
 #include "engine/log/format/producer_budget.h"
 #include "engine/shard/shard_private.h"
@@ -95,6 +96,8 @@ static void publish(const struct shard *s, uint64_t used)
 static void look(struct shard *s)
 {
     const struct producer_budget *b = s->cfg.producers;
+    state_budget_set(b->state, STATE_PRODUCERS,
+                     b->used * STATE_PRODUCER_BYTES); // shards may have stored out of order
     publish(s, b->used);
     if (producer_budget_is_near(b))
         SL_LOG_EVERY(REMIND_MS, SL_WARN, "shard",

@@ -33,7 +33,7 @@ static void apply_limits(const struct net *n)
     state_budget_set_part(state, STATE_SHARE_PARTITIONS, &h->counted,
                           (uint64_t)SL_MAX(h->parts_n, h->links_n / LINKS_A_PART) * PART_BYTES);
     h->parts_max = (uint32_t)state_budget_limit(state, STATE_SHARE_PARTITIONS, parts, nets * PART_BYTES);
-    h->links_max = h->parts_max * LINKS_A_PART;
+    h->links_max = (uint32_t)parts * LINKS_A_PART; // never lowered, so that members can come back
 }
 
 struct share_home *share_home(struct net *n)

@@ -9,6 +9,8 @@
 
 // A large write of a group shows in its gauge for one to two periods.
 static const uint64_t PERIOD_NS = UINT64_C(3600) * 1000 * 1000 * 1000;
+// While nothing changes here, the state budget is read only so often.
+static const uint64_t LOWER_NS = UINT64_C(100) * 1000 * 1000;
 
 void coord_limits_configure(struct coord_limits *l, const struct config *cfg, uint32_t reactors)
 {
@@ -26,12 +28,19 @@ void coord_limits_configure(struct coord_limits *l, const struct config *cfg, ui
     l->state = memory_plan_state(cfg);
     l->groups_asked = groups ? groups : least;
     l->ids_asked = ids ? ids : least;
+    l->lower_at = 0;
 }
 
-// The limit in force, of which `asked` bytes are never taken away.
-static uint64_t lowered(const struct coord_limits *l, enum state_kind kind, uint64_t max, uint64_t asked)
+// What a key asks for is never taken away.
+static void lower(struct coord_limits *l, uint64_t ids)
 {
-    return SL_MAX(state_budget_limit(l->state, kind, max, 1), asked);
+    state_budget_set(l->state, STATE_GROUPS, l->groups->elsewhere + l->groups->memory);
+    state_budget_set(l->state, STATE_TRANSACTIONAL_IDS, ids);
+    l->groups->memory_lowered =
+        SL_MAX(state_budget_limit(l->state, STATE_GROUPS, l->groups->set.memory_max, 1), l->groups_asked);
+    l->txns->memory_lowered =
+        SL_MAX(state_budget_limit(l->state, STATE_TRANSACTIONAL_IDS, l->txns->memory_max, 1), l->ids_asked);
+    l->lower_at = reactor_now(l->rt->r) + LOWER_NS;
 }
 
 // Brings this reactor's part of a total up to date, and returns the part of the others.
@@ -70,14 +79,13 @@ static void publish(struct coord_limits *l, struct metrics *m)
 void coord_limits_sync(struct coord_limits *l)
 {
     struct metrics *m = reactor_metrics(l->rt->r);
+    bool changed = l->own.groups != l->groups->memory || l->own.ids != l->txns->memory;
     l->groups->elsewhere = exchange(&l->totals->groups, &l->own.groups, l->groups->memory);
     l->txns->elsewhere = exchange(&l->totals->ids, &l->own.ids, l->txns->memory);
     uint64_t ids = l->txns->elsewhere + l->txns->memory;
     l->groups->set.memory_max = l->groups_max - SL_MIN(ids, l->groups_max - l->groups_least);
-    state_budget_set(l->state, STATE_GROUPS, l->groups->elsewhere + l->groups->memory);
-    state_budget_set(l->state, STATE_TRANSACTIONAL_IDS, ids);
-    l->groups->memory_lowered = lowered(l, STATE_GROUPS, l->groups->set.memory_max, l->groups_asked);
-    l->txns->memory_lowered = lowered(l, STATE_TRANSACTIONAL_IDS, l->txns->memory_max, l->ids_asked);
+    if (changed || reactor_now(l->rt->r) >= l->lower_at)
+        lower(l, ids);
     if (m)
         publish(l, m);
 }

@@ -26,6 +26,7 @@ struct coord_limits {
     uint64_t period_ends;    // ns
     struct state_budget *state;
     uint64_t groups_asked, ids_asked; // by a key
+    uint64_t lower_at;                // ns
 };
 
 // Reads the limits from the configuration in force. `reactors`: all that the broker has.

@@ -77,7 +77,8 @@ uint64_t producer_budget_limit(const struct producer_budget *b)
 
 bool producer_budget_is_near(const struct producer_budget *b)
 {
-    return b->used >= near_from(producer_budget_limit(b));
+    uint64_t used = b->used; // every batch asks, and mostly it is far below even the lowest limit
+    return used >= b->limits.entries / 16 && used >= near_from(producer_budget_limit(b));
 }
 
 bool producer_budget_evicts(const struct producer_budget *b, enum producer_eviction_rule rule)

@@ -62,7 +62,7 @@ static void floods_together_stay_within_the_budget(void **state)
             held[kind] = sl_rand_below(&r, 8) ? SL_MAX(was, limit) : sl_rand_below(&r, was + 1);
             state_budget_set(b, kind, held[kind]);
             sum += held[kind] - was;
-            assert_true(sum <= b->used && b->used <= b->max);
+            assert_true(sum <= state_budget_used(b) && state_budget_used(b) <= b->max);
             if (held[kind] >= limit && limit < b->defaults[kind]) { // a refusal that only the budget explains
                 assert_true(limit_gauge_of_state(b).level >= LIMIT_NEAR);
                 lowered++;
