@@ -15,6 +15,7 @@
 
 enum { MEMORY_WAIT_NS = 1000 * 1000, MEMORY_TRIES = 30 * 1000 };
 enum { UNFINISHED_MAX = 8 }; // full segments of a log that wait to be sealed
+enum { SEALERS_MAX = 64 };   // fibers, while rolls wait for them
 
 struct room_run {
     struct files_job job;
@@ -23,6 +24,8 @@ struct room_run {
     int64_t max_timestamp;
     log_room_fn done;
     void *arg;
+    struct later_work finish; // while the roll waits for sealing
+    bool adds_sealer;
 };
 
 // A segment that was not to be leaves no file: appends go on in the one before it, and a file whose name lies within that
@@ -192,33 +195,11 @@ static int prepare_active(struct room_run *run)
     return rc ? rc : try_memory(l, run->bytes);
 }
 
-static bool outruns_sealing(const struct room_run *run)
-{
-    const struct log *l = run->l;
-    return l->segments_n > l->finished_n + UNFINISHED_MAX && !gate_is_closed(&l->gate) && !l->env->failed &&
-           log_wants_roll(l, run->bytes, run->max_timestamp);
-}
-
-// A roll costs one sync at most, and finishing its segment several (S9). A checkpoint has to finish all that are left over, while the
-// journal fills. So a log that rolls faster than it is sealed waits for that itself. After a shortage the roll decides.
-static void finish_before_roll(const struct room_run *run)
-{
-    struct log *l = run->l;
-    if (!outruns_sealing(run))
-        return;
-    fiber_lock(&l->io_lock);
-    int rc = outruns_sealing(run) ? log_write_locked(l, false, true) : 0;
-    if (rc)
-        log_broken(l, rc);
-    fiber_unlock(&l->io_lock);
-}
-
 // Memory comes back when dirty bytes are written, the oldest first. This log's are among them.
 static int make_room(struct room_run *run)
 {
     struct log *l = run->l;
     int rc = -ENOMEM;
-    finish_before_roll(run);
     for (int i = 0; i < MEMORY_TRIES && rc == -ENOMEM; i++) {
         fiber_lock(&l->space_lock);
         rc = l->env->failed ? l->env->failed : prepare_active(run);
@@ -291,6 +272,43 @@ static void room_job(struct files_job *job)
     free(run);
 }
 
+static bool outruns_sealing(const struct room_run *run)
+{
+    const struct log *l = run->l;
+    return l->segments_n > l->finished_n + UNFINISHED_MAX && !gate_is_closed(&l->gate) && !l->env->failed &&
+           !l->env->stopping && log_wants_roll(l, run->bytes, run->max_timestamp);
+}
+
+// After a shortage the roll decides.
+static void finish_then_roll(struct later_work *w, bool go)
+{
+    struct room_run *run = SL_CONTAINER_OF(w, struct room_run, finish);
+    struct log *l = run->l;
+    if (go && outruns_sealing(run)) {
+        fiber_lock(&l->io_lock);
+        int rc = outruns_sealing(run) ? log_write_locked(l, false, true) : 0;
+        if (rc)
+            log_broken(l, rc);
+        fiber_unlock(&l->io_lock);
+    }
+    l->env->seals.most -= run->adds_sealer;
+    l->env->short_of_memory--;
+    files_submit(l->env, FILES_APPENDS, &run->job, room_job);
+}
+
+// A roll costs one sync at most, and finishing its segment several (S9). A checkpoint has to finish all that are left over, while the
+// journal fills. So a log that rolls faster than it is sealed waits for that, outside of the lane that other logs' appends need.
+static void await_sealing(struct room_run *run)
+{
+    struct log_env *env = run->l->env;
+    env->short_of_memory++; // as for memory: write-back that appends wait for is not held to its floor
+    iosched_pump(&env->sched);
+    run->adds_sealer = env->seals.most < files_workers(&env->files, SEALERS_MAX);
+    env->seals.most += run->adds_sealer;
+    later_work_init(&run->finish, &run->l->home, finish_then_roll);
+    later_add(&env->seals, &run->finish, false);
+}
+
 void log_make_room(struct log *l, uint32_t bytes, int64_t max_timestamp, log_room_fn done, void *arg)
 {
     struct room_run *run = malloc(sizeof(*run));
@@ -299,5 +317,8 @@ void log_make_room(struct log *l, uint32_t bytes, int64_t max_timestamp, log_roo
     *run =
         (struct room_run){.l = l, .bytes = bytes, .max_timestamp = max_timestamp, .done = done, .arg = arg};
     gate_join(&l->gate);
-    files_submit(l->env, FILES_APPENDS, &run->job, room_job);
+    if (outruns_sealing(run))
+        await_sealing(run);
+    else
+        files_submit(l->env, FILES_APPENDS, &run->job, room_job);
 }

@@ -325,6 +325,7 @@ static int save_producers(struct sweep *w, struct part *p)
         rc = producer_file_add(file, &id, log_producers(p->log), at, at + slice);
         if (!rc)
             rc = producer_file_write(file);
+        checkpoint_pace_advance(w->s, 0);
         fiber_yield();
     }
     return rc;
@@ -357,10 +358,11 @@ static int checkpoint_producers(struct shard *s)
 static int checkpoint_one(struct sweep *w, struct part *p)
 {
     struct producer_file *file = w->s->producer_file;
+    uint32_t files = checkpoint_pace_files(p->log);
     int rc = p->settled ? log_describe_checkpoint(p->log, file, w->image)
                         : log_checkpoint(p->log, w->s->checkpoint_through, file, w->image);
     if (!rc)
-        checkpoint_pace_advance(w->s);
+        checkpoint_pace_advance(w->s, files);
     return rc || !file ? rc : producer_file_write(file);
 }
 

@@ -4,21 +4,31 @@
 #include "engine/log/journal/journal_left.h"
 #include "engine/shard/shard_private.h"
 
-// So many logs withhold half a file, and more logs share that half. A few logs withhold next to nothing.
-enum { MANY_LOGS = 4096 };
+// So many files withhold half a journal file, and more share that half. A few withhold next to nothing.
+enum { MANY_FILES = 4096 };
+
+uint32_t checkpoint_pace_files(const struct log *l)
+{
+    struct log_segments segments;
+    log_get_segments(l, &segments);
+    return segments.n - segments.finished;
+}
 
 void checkpoint_pace_begin(struct shard *s)
 {
-    uint32_t logs = HASH_COUNT(s->parts);
-    uint64_t share = s->cfg.journal.file_bytes / 2 / SL_MAX(logs, (uint32_t)MANY_LOGS);
-    s->pace = (struct checkpoint_pace){.logs = logs, .share = (uint32_t)share};
+    uint32_t files = 0;
+    for (struct part *p = s->parts; p; p = p->hh.next)
+        files += checkpoint_pace_files(p->log);
+    uint64_t share = s->cfg.journal.file_bytes / 2 / SL_MAX(files, (uint32_t)MANY_FILES);
+    s->pace = (struct checkpoint_pace){.steps = s->pace.steps, .files = files, .share = (uint32_t)share};
 }
 
-void checkpoint_pace_advance(struct shard *s)
+void checkpoint_pace_advance(struct shard *s, uint32_t files)
 {
-    if (!s->pace.logs)
+    if (!s->pace.files)
         return;
-    s->pace.logs--;
+    s->pace.files -= SL_MIN(files, s->pace.files);
+    s->pace.steps++;
     s->pace.advanced = true;
 }
 
@@ -26,17 +36,18 @@ void checkpoint_pace_advance(struct shard *s)
 void checkpoint_pace_end(struct shard *s)
 {
     bool held = s->pace.holds_appends;
-    s->pace = (struct checkpoint_pace){0};
+    s->pace = (struct checkpoint_pace){.steps = s->pace.steps};
     if (held)
         append_on_room(s);
 }
 
 bool checkpoint_pace_holds(struct shard *s, uint32_t bytes)
 {
-    uint64_t withheld = (uint64_t)s->pace.logs * s->pace.share;
+    uint64_t withheld = (uint64_t)s->pace.files * s->pace.share;
     if (!withheld || journal_bytes_left(s->journal) >= withheld + bytes)
         return false;
     s->pace.holds_appends = true;
+    background_start(s);
     return true;
 }
 

@@ -43,7 +43,7 @@ static void sample_appends(struct shard *s, struct resource_sample *memory, stru
     journal->used += journal_used_bytes(s->journal);
     if (!list_empty(&s->holds[HOLD_JOURNAL]))
         resource_note_waiter(journal, s->journal_waits_since);
-    memory->progress = journal->progress += journal_durable_sequence(s->journal);
+    memory->progress = journal->progress += journal_durable_sequence(s->journal) + s->pace.steps;
     // A broker with a full disk stays ready, so that consumers and deletions reach it (S8).
     memory->excused = journal->excused |=
         background_short_since(s) || s->disk.health->dirs[s->cfg.dir_no].state == DIR_FULL;

@@ -152,8 +152,19 @@ static void many_segments(struct broker *b)
 }
 T_SIM(many_segments, 2)
 
+// More logs wait for sealing than can make room at a time.
+static void many_rolling_logs(struct broker *b)
+{
+    b->cfg.files_max = 256;
+    play(b, 100, 12);
+    assert_in_range(seen.most_unfinished, 1, 8);
+    assert_in_range(seen.small_ns, 0, 1000 * MS);
+}
+T_SIM(many_rolling_logs, 3)
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {T_SIM_ENTRY(many_partitions), T_SIM_ENTRY(many_segments)};
+    const struct CMUnitTest tests[] = {T_SIM_ENTRY(many_partitions), T_SIM_ENTRY(many_segments),
+                                       T_SIM_ENTRY(many_rolling_logs)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
