@@ -18,12 +18,18 @@ MOST = 5000  # things in one request
 
 
 # ---- the floods: each sends one request for things of these names, and returns its errors ---------------------------------------
+def try_topic(c, name, partitions, replicas, validate_only=False):
+    """Returns the error and its message."""
+    body = array([wire.string(name) + struct.pack(">ihii", partitions, replicas, 0, 0)])
+    r = c.call(wire.CREATE_TOPICS, 4, body + struct.pack(">i?", PATIENCE * 1000, validate_only))
+    r.take(8)
+    r.string()
+    return r.num("h"), r.string()
+
+
 def create_topic(c, names, replicas=1):
     """One topic, with a partition for each name."""
-    body = array([wire.string(names[0]) + struct.pack(">ihii", len(names), replicas, 0, 0)])
-    r = c.call(wire.CREATE_TOPICS, 4, body + struct.pack(">i?", PATIENCE * 1000, False))
-    r.take(8)
-    _, error, message = r.string(), r.num("h"), r.string()
+    error, message = try_topic(c, names[0], len(names), replicas)
     check(not error or KEY in message, f"error {error}: {message}")
     return {error}
 

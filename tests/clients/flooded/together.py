@@ -93,7 +93,7 @@ def all_at_once(ctx):
 def the_controller_learns_of_a_lowered_limit(ctx):
     """Connections take the memory of one node, which then decides how much metadata the cluster may have."""
     with Site(ctx, 64, 3, metadata.CONFIG) as site, site.bystanders(), contextlib.ExitStack() as stack:
-        node = next(n for n in site.nodes if n is not site.cluster.active())
+        node = next(n for n in site.nodes if "this is the active controller" not in n.said())
         usual = co.limit(node, "metadata_bytes")[1]
         most = wait_until(lambda: co.limit(node, "connections")[1], PATIENCE, "the gauge of connections")
         sessions.open_sockets(stack, (node.host, node.port), int(0.8 * most))
@@ -101,14 +101,14 @@ def the_controller_learns_of_a_lowered_limit(ctx):
         partitions = int(0.9 * usual) // 5100  # of about 5 KB each
 
         def validate():
-            topic = {"Name": "wide", "NumPartitions": partitions, "ReplicationFactor": 3}
-            return node.call("CreateTopics", 5, {"Topics": [topic], "validateOnly": True, "timeoutMs": 30000})["Topics"][0]
+            with site.connect(node) as c:
+                return metadata.try_topic(c, "wide", partitions, 3, validate_only=True)
 
-        refusal = wait_until(lambda: (got := validate())["ErrorCode"] and got, PATIENCE, "a refusal", step=0.2)
-        same(metadata.POLICY_VIOLATION, refusal["ErrorCode"], "error of CreateTopics")
-        check(all(words in refusal["ErrorMessage"] for words in (f"Node {node.id} ", "state_bytes")), refusal)
+        error, message = wait_until(lambda: (got := validate())[0] and got, PATIENCE, "a refusal", step=0.2)
+        same(metadata.POLICY_VIOLATION, error, "error of CreateTopics")
+        check(f"Node {node.id} " in message and "state_bytes" in message, message)
         stack.close()
-        wait_until(lambda: not validate()["ErrorCode"], PATIENCE, "the usual limit", step=0.2)
+        wait_until(lambda: not validate()[0], PATIENCE, "the usual limit", step=0.2)
 
 
 CASES = [the_controller_learns_of_a_lowered_limit]
