@@ -13,7 +13,7 @@ from lib import coordinators, spec, wire
 from lib.results import Unavailable, same
 from lib.wait import wait_until
 
-BACKLOG, WAITING = 3000, 2900
+BACKLOG, WAITING = 4000, 3900  # more than the three reactors' sockets hold by default
 
 
 def replaced_sessions(ctx, broker):
