@@ -53,7 +53,7 @@ struct net_limits {
     struct comer *comers;
     struct door *doors;
     const struct config *cfg;      // for windows: these never change
-    uint32_t descriptors, fitting; // the sockets that each allows: ulimit -n, and with it the memory
+    uint32_t descriptors, sockets; // what ulimit -n allows, and what the memory allows of those
     uint32_t total, waiting;       // connections; sockets that are not let in yet
     char protect[64];              // listener name; "": none
 };
@@ -165,7 +165,7 @@ struct net_limits *net_limits_create(const struct config *cfg, char *err, size_t
     pthread_mutex_init(&l->lock, NULL);
     l->cfg = cfg;
     l->rate_wait_max = window;
-    l->descriptors = l->fitting = UINT32_MAX;
+    l->descriptors = l->sockets = UINT32_MAX;
     l->rate = quota_rate_new(cfg);
     find_protected(l, cfg);
     if (l->rate && !overrides_set(l, cfg_str(cfg, CFG_MAX_CONNECTIONS_PER_IP_OVERRIDES), 0, err, cap))
@@ -174,30 +174,27 @@ struct net_limits *net_limits_create(const struct config *cfg, char *err, size_t
     return NULL;
 }
 
+// Even an idle connection takes some KiB here and in the kernel. As in the rest of the plan, a key that is set wins.
 void net_limits_set_sockets(struct net_limits *l, uint32_t n)
 {
     const struct memory_plan plan = memory_plan_of(l->cfg);
+    bool is_set = cfg_value_from(l->cfg, CFG_MAX_CONNECTIONS) != CFG_FROM_DEFAULT;
     l->descriptors = n;
-    l->fitting = (uint32_t)SL_MIN(memory_plan_sockets(&plan), (uint64_t)n);
-}
-
-// Even an idle connection takes some KiB here and in the kernel. As in the rest of the plan, a key that is set wins.
-static uint32_t sockets_max(const struct net_limits *l, const struct config *cfg)
-{
-    return cfg_value_from(cfg, CFG_MAX_CONNECTIONS) == CFG_FROM_DEFAULT ? l->fitting : l->descriptors;
+    l->sockets = is_set ? n : (uint32_t)SL_MIN(memory_plan_sockets(&plan), (uint64_t)n);
 }
 
 static uint32_t waiting_max(const struct net_limits *l)
 {
-    return SL_MAX(sockets_max(l, l->cfg) / WAITING_PART, 1u);
+    return SL_MAX(l->sockets / WAITING_PART, 1u);
 }
 
-// What the sockets leave for connections. A low max.connections does not lift the limit of memory for the protected listener.
+// What the sockets leave for connections. A dynamic max.connections lifts the limit of memory only if it asks for more.
 static int64_t total_max(const struct net_limits *l, const struct config *cfg)
 {
-    uint32_t n = cfg_int(cfg, CFG_MAX_CONNECTIONS) > l->fitting - l->fitting / WAITING_PART
-                     ? sockets_max(l, cfg)
-                     : sockets_max(l, l->cfg);
+    uint32_t n = l->sockets;
+    if (cfg_value_from(cfg, CFG_MAX_CONNECTIONS) != CFG_FROM_DEFAULT &&
+        cfg_int(cfg, CFG_MAX_CONNECTIONS) > n - n / WAITING_PART)
+        n = l->descriptors;
     return SL_MAX(n - n / WAITING_PART, 1u);
 }
 
