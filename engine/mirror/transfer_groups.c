@@ -19,8 +19,8 @@ static int compare_pairs(const void *x, const void *y)
 
 static struct pair *find_pair(const struct transfer *x, const char *topic, int32_t index)
 {
-    return bsearch(&(struct pair){.topic = topic, .index = index}, x->pairs, x->pairs_n, sizeof(*x->pairs),
-                   compare_pairs);
+    const struct pair key = {.topic = topic, .index = index};
+    return bsearch(&key, x->pairs, x->pairs_n, sizeof(*x->pairs), compare_pairs);
 }
 
 // -1: there is none.
