@@ -7,38 +7,45 @@ import os
 import pathlib
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from multiprocessing.connection import Connection
 
 PAUSE_S, BLOCK = 0.02, 4096
 STALL_MS = 50  # from here on the reports name a round
 
 
-def write_until_asked(fd: int, pipe: Connection, parent_end: Connection) -> None:
+def slowest_write(path: pathlib.Path, pause_s: float, ends_within: Callable[[float], bool], sync: bool = False) -> float:
+    """Overwrites a block with O_DIRECT after each pause, which `ends_within` waits out. In ms, with the delay of the wake-up."""
+    fd = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_DIRECT | (os.O_DSYNC if sync else 0))
+    block, slowest = mmap.mmap(-1, BLOCK), 0.0
+    try:
+        os.pwrite(fd, block, 0)  # this one allocates
+        while True:
+            began = time.monotonic()
+            if ends_within(pause_s):
+                return slowest * 1e3
+            os.pwrite(fd, block, 0)
+            slowest = max(slowest, time.monotonic() - began - pause_s)
+    finally:
+        os.close(fd)
+
+
+def write_until_asked(path: pathlib.Path, pipe: Connection, parent_end: Connection) -> None:
     parent_end.close()  # so that the pipe ends with the parent
     with contextlib.suppress(PermissionError):
         os.nice(-10)  # as a modelled volume, so that busy brokers do not delay it
-    block, slowest = mmap.mmap(-1, BLOCK), 0.0
-    os.pwrite(fd, block, 0)  # this one allocates
-    while True:
-        began = time.monotonic()
-        if pipe.poll(PAUSE_S):
-            break
-        os.pwrite(fd, block, 0)
-        slowest = max(slowest, time.monotonic() - began - PAUSE_S)
-    pipe.send(slowest * 1e3)
+    pipe.send(slowest_write(path, PAUSE_S, pipe.poll))
 
 
 @contextlib.contextmanager
 def beside(directory: pathlib.Path) -> Iterator[dict[str, float]]:
-    """Overwrites a block with O_DIRECT every 20 ms. Afterwards the result has the slowest write, with the delay of its wake-up."""
+    """Writes every 20 ms, without a sync. Afterwards the result has the slowest write."""
     result: dict[str, float] = {}
     ours, theirs = multiprocessing.Pipe()
     with tempfile.NamedTemporaryFile(dir=directory) as file:
-        fd = os.open(file.name, os.O_WRONLY | os.O_DIRECT)
-        writer = multiprocessing.get_context("fork").Process(target=write_until_asked, args=(fd, theirs, ours), daemon=True)
+        path = pathlib.Path(file.name)
+        writer = multiprocessing.get_context("fork").Process(target=write_until_asked, args=(path, theirs, ours), daemon=True)
         writer.start()
-        os.close(fd)
         theirs.close()
         try:
             yield result
