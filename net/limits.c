@@ -183,6 +183,11 @@ void net_limits_set_sockets(struct net_limits *l, uint32_t n)
     l->sockets = is_set ? n : (uint32_t)SL_MIN(memory_plan_sockets(&plan), (uint64_t)n);
 }
 
+uint32_t net_limits_sockets(const struct net_limits *l)
+{
+    return l->sockets;
+}
+
 static uint32_t waiting_max(const struct net_limits *l)
 {
     return SL_MAX(l->sockets / WAITING_PART, 1u);

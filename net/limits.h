@@ -27,6 +27,8 @@ void net_limits_destroy(struct net_limits *l);
 // How many descriptors connections may take, those that wait among them; without a limit until it is called. Before the first
 // connection.
 void net_limits_set_sockets(struct net_limits *l, uint32_t n);
+// Those of them that the memory plan allows, or all if max.connections was set at startup. Any thread.
+uint32_t net_limits_sockets(const struct net_limits *l);
 
 // May a connection from `peer` (text) to `listener` be served now (ns), by the limits that `cfg` has? *counted belongs to
 // the connection and starts false: it counts for the rate once. NET_ADMIT: it counts until net_limits_leave. NET_WAIT:

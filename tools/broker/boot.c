@@ -129,10 +129,9 @@ static uint64_t divide_recent(struct broker *b, const struct memory_plan *plan, 
 }
 
 // A connection has one, or two in passing.
-static uint32_t watches_max(const struct broker *b, const struct memory_plan *plan)
+static uint32_t watches_max(const struct broker *b)
 {
-    uint64_t fit = is_default(b->cfg, CFG_MAX_CONNECTIONS) ? memory_plan_sockets(plan) : UINT32_MAX;
-    return SL_MAX((uint32_t)SL_MIN(fit, (uint64_t)broker_sockets(b)), 50000u) * 2;
+    return SL_MAX(net_limits_sockets(b->limits), 50000u) * 2;
 }
 
 // What the shards of all directories have in common. Each directory has its share of the memory, so that one that fails keeps
@@ -167,7 +166,7 @@ static int shards_make(struct broker *b, void (*ready)(void *, int))
         .scrub_interval_ms = broker_scrub_interval_ms,
         .coalesce_ns = (uint32_t)cfg_int(c, CFG_SLUICE_COALESCE_US) * 1000,
         .clustered = cfg_clustered(c),
-        .max_watches = watches_max(b, &plan),
+        .max_watches = watches_max(b),
         .fetch_window = memory_plan_fetch_window(&plan, b->placement.shards, n / b->placement.shards),
         .bulk_logs = BROKER_BULK_LOGS,
         .files_max = broker_segment_files(b, n),
