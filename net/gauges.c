@@ -22,9 +22,6 @@ void gauges_tick(struct net *n)
     struct metrics *m = reactor_metrics(n->r);
     struct state_budget *state = memory_plan_state(n->cfg.cfg);
     struct pushed_store *pushed = http_series(n);
-    // These two also bring their parts of the state budget and their limits up to date.
-    struct share_use share = share_use(n);
-    struct limit_use entities = quota_entities(n);
     if (n->cfg.limits)
         state_budget_set(state, STATE_CONNECTIONS,
                          (uint64_t)net_limits_total(n->cfg.limits) * STATE_CONNECTION_BYTES);
@@ -41,10 +38,11 @@ void gauges_tick(struct net *n)
     if (n->sessions)
         set(m, METRIC_USED_FETCH_SESSIONS, METRIC_MAX_FETCH_SESSIONS,
             fetch_sessions_use(n->sessions, reactor_now(n->r) / 1000000));
+    struct share_use share = share_use(n);
     set(m, METRIC_USED_SHARE_SESSIONS, METRIC_MAX_SHARE_SESSIONS, share.sessions);
     set(m, METRIC_USED_SHARE_PARTITIONS, METRIC_MAX_SHARE_PARTITIONS, share.parts);
     set(m, METRIC_USED_SHARE_LINKS, METRIC_MAX_SHARE_LINKS, share.links);
-    set(m, METRIC_USED_QUOTA_ENTITIES, METRIC_MAX_QUOTA_ENTITIES, entities);
+    set(m, METRIC_USED_QUOTA_ENTITIES, METRIC_MAX_QUOTA_ENTITIES, quota_entities(n));
     if (pushed)
         set(m, METRIC_USED_CLIENT_METRICS, METRIC_MAX_CLIENT_METRICS,
             (struct limit_use){pushed->bytes, pushed->limit});

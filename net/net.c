@@ -153,6 +153,8 @@ static void net_tick(struct timer *t)
     http_tick(n);
     renew_tick(n);
     fetch_sessions_tick(n);
+    share_tick(n);
+    quota_tick(n);
     gauges_tick(n);
     net_budget_tick(n);
     list_foreach_safe(node, &n->conns)

@@ -81,14 +81,20 @@ static void trim(struct quotas *q, uint64_t now, uint32_t most)
     q->trimmed_at = now;
 }
 
-struct limit_use quota_entities(struct net *n)
+void quota_tick(struct net *n)
 {
     struct quotas *q = n->quotas;
-    if (q && reactor_now(n->r) - q->trimmed_at > TRIM_NS)
+    if (!q)
+        return;
+    if (reactor_now(n->r) - q->trimmed_at > TRIM_NS)
         trim(q, reactor_now(n->r), q->most);
-    if (q)
-        state_budget_set_part(memory_plan_state(n->cfg.cfg), STATE_QUOTA_ENTITIES, &q->counted,
-                              (uint64_t)HASH_COUNT(q->budgets) * BUDGET_BYTES);
+    state_budget_set_part(memory_plan_state(n->cfg.cfg), STATE_QUOTA_ENTITIES, &q->counted,
+                          (uint64_t)HASH_COUNT(q->budgets) * BUDGET_BYTES);
+}
+
+struct limit_use quota_entities(const struct net *n)
+{
+    const struct quotas *q = n->quotas;
     return (struct limit_use){q ? HASH_COUNT(q->budgets) : 0, q ? q->most : budgets_max(n)};
 }
 

@@ -48,12 +48,17 @@ struct share_home *share_home(struct net *n)
     return n->share;
 }
 
+void share_tick(struct net *n)
+{
+    if (n->share)
+        apply_limits(n);
+}
+
 struct share_use share_use(const struct net *n)
 {
     const struct share_home *h = n->share;
     if (!h)
         return (struct share_use){0};
-    apply_limits(n);
     return (struct share_use){
         .sessions = {h->sessions_n, (uint64_t)cfg_int(net_config(n), CFG_GROUP_SHARE_MAX_SHARE_SESSIONS)},
         .parts = {h->parts_n, h->parts_max},

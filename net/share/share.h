@@ -30,6 +30,8 @@ void share_ask_group(struct req *r, uint32_t i, struct kp_str id, const void *in
 void share_on_msg(struct net *n, uint32_t from, const struct spsc_msg *m);
 // The connection has ended: so do the share sessions that it began. May be called again.
 void share_conn_gone(struct conn *c);
+// Counts the share partitions in the state budget, and takes their limit from it. From the service's tick.
+void share_tick(struct net *n);
 // The service stops: whatever waits here is answered.
 void share_stop(struct net *n);
 // Frees memory, also as a tear-down without I/O.
