@@ -100,10 +100,14 @@ bool log_limits_refuse_transaction(struct log *l, int64_t producer_id)
     return true;
 }
 
-// Ordinary offset commits must not wait for a flood. The leaders of that topic still refuse transactions.
+bool log_limits_exempt(const struct log *l)
+{
+    return !strcmp(l->topic, "__consumer_offsets");
+}
+
 bool log_limits_delay_transaction(struct log *l, int64_t producer_id)
 {
-    if (!opens_one_too_many(l, producer_id, false) || !strcmp(l->topic, "__consumer_offsets"))
+    if (!opens_one_too_many(l, producer_id, false) || log_limits_exempt(l))
         return false;
     SL_LOG_EVERY(WARN_MS, SL_WARN, "log",
                  "too many aborted transactions, so replication waits partition=%s-%d aborted=%u: delete its "

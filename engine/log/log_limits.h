@@ -41,6 +41,10 @@ bool log_limits_stretch(const struct log *l, struct segment *s, uint32_t bytes);
 // The size at which the segment is full: segment.bytes, unless it was stretched.
 uint32_t log_limits_segment_bytes(const struct segment *s);
 
+// Whether the log takes new producers, and replicates transactions, beyond the limits: groups must not wait for a flood. Of the
+// coordinators' logs only theirs has producers, which commit offsets in transactions. Its leader still refuses transactions.
+bool log_limits_exempt(const struct log *l);
+
 // Whether this producer must not write a transactional batch, because that would open a transaction in a log with too many aborted ones.
 bool log_limits_refuse_transaction(struct log *l, int64_t producer_id);
 // The same for a follower, which has to fetch the batch again later. That begins at twice the limit, which only a follower of several

@@ -5,10 +5,10 @@
 #include "engine/base/state_budget.h"
 #include "engine/io/expiry_clock.h"
 #include "engine/log/format/producer_budget.h"
+#include "engine/log/log_limits.h"
 #include "engine/shard/shard_private.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #define REMEDY "reuse producers, or raise sluice.producer.entries.max or the memory limit"
 
@@ -143,12 +143,11 @@ static bool crowds(const struct part *p, const struct batch_info *b)
            !producer_state_find(log_producers(p->log), b->producer_id);
 }
 
-// Groups must not wait for a flood. Of the coordinators' logs only theirs has producers: those that commit offsets in transactions.
 static bool has_room(struct part *p, uint64_t limit)
 {
     look(p->s);
     if (producer_budget_admits(p->s->cfg.producers, log_producers(p->log), limit) ||
-        !strcmp(log_topic(p->log), "__consumer_offsets"))
+        log_limits_exempt(p->log))
         return true;
     reactor_count(p->s->r, METRIC_PRODUCERS_REFUSED, 1);
     return false;
