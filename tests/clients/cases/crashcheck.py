@@ -4,6 +4,7 @@ import os
 import re
 import subprocess
 
+from lib.findings import asan_options
 from lib.results import check, same
 from lib.wait import ever_longer
 
@@ -25,7 +26,7 @@ def crash_check(ctx, name, *args, seconds=0.6):
     directory = ctx.tmp / f"{name}-{seconds}"
     directory.mkdir()
     args += () if ctx.long else ("--set", "sluice.journal.file.bytes=4194304")
-    env = dict(os.environ, ASAN_OPTIONS="abort_on_error=0:exitcode=99:detect_leaks=1")
+    env = dict(os.environ, ASAN_OPTIONS=asan_options())
     done = subprocess.run(
         [str(ctx.build / "sluice"), "crash-check", str(directory), "--seconds", str(seconds), "--partitions", "4", *args],
         capture_output=True, text=True, check=False, env=env, timeout=300)

@@ -1,12 +1,12 @@
 """Setups that people bring from Kafka's scripts and from Bitnami's image, started as they are. For Sluice only."""
 
 import contextlib
-import os
 import ssl
 import subprocess
 
 from lib import certs, wire
 from lib.logins import FAILED, PLAIN, SECRET, Session, password_of, secured
+from lib.findings import bare_environment
 from lib.results import check, require, same
 from lib.wait import free_port, wait_until
 
@@ -16,7 +16,7 @@ def serving(ctx, name, arguments, variables=None):
     """Runs sluiced with these arguments until the block ends, and gives a function that returns its log."""
     log = ctx.tmp / f"{name}.log"
     command = [ctx.build / "sluiced", *arguments, "--set", "sluice.reactors=1", "--set", "sluice.pin.cores=false"]
-    env = {"PATH": os.environ["PATH"], **(variables or {})}
+    env = {**bare_environment(), **(variables or {})}
     with log.open("wb") as out, subprocess.Popen(command, cwd=ctx.tmp, env=env, stdout=out, stderr=out) as proc:
         try:
             wait_until(lambda: proc.poll() is not None or " serving " in log.read_text(), 120, "the broker to serve")

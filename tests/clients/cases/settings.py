@@ -10,6 +10,7 @@ import subprocess
 import time
 
 from lib import batch, wire
+from lib.findings import bare_environment
 from lib.results import check, require, same
 from lib.wait import free_port, wait_until
 
@@ -135,7 +136,7 @@ def one_file(ctx, sample):
 
 def with_variables(ctx, variables, port, look):
     directory = ctx.tmp / "environment"
-    env = {"PATH": os.environ["PATH"], "KAFKA_LOG_DIRS": str(directory), **variables}
+    env = {**bare_environment(), "KAFKA_LOG_DIRS": str(directory), **variables}
     log = while_serving([str(ctx.build / "sluiced"), "--from-env"], ctx.tmp / "environment.log", port, env, look)
     return log, (directory / "meta.properties").read_text()
 

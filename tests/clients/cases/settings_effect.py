@@ -1,7 +1,6 @@
 """Settings do what they say, or the broker warns of what is lost; and those of Kafka 3 keep their meaning."""
 
 import json
-import os
 import pathlib
 import re
 import socket
@@ -11,6 +10,7 @@ import time
 from lib import batch, drivers, wire
 from lib.broker import LONG_SESSION, Upstream
 from lib.dynamic import BROKER, GROUP, HOUR, TOPIC, now_ms
+from lib.findings import bare_environment
 from lib.results import check, same
 from lib.spec import Apis, Caller
 from lib.wait import free_port, wait_until
@@ -141,7 +141,7 @@ def cordons(ctx, broker):
 def kafka_2_addresses(ctx):
     port = free_port()
     variables = {"KAFKA_HOST_NAME": "127.0.0.1", "KAFKA_PORT": str(port), "KAFKA_ADVERTISED_HOST_NAME": "localhost"}
-    env = {"PATH": os.environ["PATH"], "KAFKA_LOG_DIRS": str(ctx.tmp / "addresses"), **variables}
+    env = {**bare_environment(), "KAFKA_LOG_DIRS": str(ctx.tmp / "addresses"), **variables}
 
     def look():
         same(("localhost", port), told("127.0.0.1", port), "the advertised address")

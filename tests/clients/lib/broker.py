@@ -13,15 +13,11 @@ import signal
 import subprocess
 import time
 
-from . import threads, wire
+from . import findings, threads, wire
 from .jvm import SHORT_LIVED, java_command
 from .wait import Timeout, free_port, wait_until
 
 HERE = pathlib.Path(__file__).resolve().parent.parent
-
-
-ASAN_OPTIONS = "abort_on_error=0:exitcode=99:detect_leaks=1"
-FINDINGS = re.compile(r"ERROR: \w+Sanitizer|runtime error:|WARNING: ThreadSanitizer|assertion .*failed|panic:", re.I)
 
 
 class BrokerDied(Exception):
@@ -130,6 +126,7 @@ class Broker:
             if self.proc.wait() == -signal.SIGILL:
                 with open(self.log_path, "a", encoding="utf-8") as log:
                     log.write("runtime error: undefined behaviour in a thread that blocks signals; see SLUICE_UBSAN_MESSAGES\n")
+                findings.search_logs()
             self.proc = None
 
     def log_tail(self, lines=60):
@@ -141,9 +138,7 @@ class Broker:
 
     def findings(self):
         """What a sanitizer or an assertion wrote to the log, or None."""
-        log = self.log_path.read_text(errors="replace") if self.log_path.exists() else ""
-        found = FINDINGS.search(log)
-        return log[found.start() : found.start() + 4000] if found else None
+        return findings.first_in(self.log_path.read_text(errors="replace")) if self.log_path.exists() else None
 
     def rss_bytes(self, field="VmRSS"):
         for line in pathlib.Path(f"/proc/{self.proc.pid}/status").read_text().splitlines():
@@ -162,6 +157,7 @@ class Broker:
 
     def destroy(self):
         self.kill()
+        findings.search_logs()
         shutil.rmtree(self.dir, ignore_errors=True)
 
 
@@ -191,8 +187,7 @@ class Sluice(Broker):
 
     def environment(self):
         env = super().environment()
-        # A sanitizer's finding ends the process with a code that no clean stop has.
-        env.setdefault("ASAN_OPTIONS", ASAN_OPTIONS)
+        env["ASAN_OPTIONS"] = findings.asan_options("log_path=stderr")
         env.setdefault("UBSAN_OPTIONS", "halt_on_error=1:print_stacktrace=1:exitcode=99")
         return env
 
@@ -200,6 +195,8 @@ class Sluice(Broker):
         self.data.mkdir(parents=True, exist_ok=True)
         resource.setrlimit(resource.RLIMIT_CORE, (0, resource.getrlimit(resource.RLIMIT_CORE)[1]))
         super().spawn()
+        if self.kind == "sluice":  # a cluster's node may run Kafka
+            findings.watch(self)
 
 
 class Upstream(Broker):

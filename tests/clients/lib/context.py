@@ -1,5 +1,6 @@
 """What a test gets: directories, brokers that are cleaned up after it, and the results."""
 
+import contextlib
 import pathlib
 import shutil
 import tempfile
@@ -18,6 +19,7 @@ class Context:
         self.upstream = kind == "upstream"
         self.brokers = []
         self.tmp = None
+        self.afterwards = contextlib.ExitStack()  # closed once the brokers are killed, as their disks need
 
     def enter(self, name):
         """A fresh directory for one test."""
@@ -26,9 +28,13 @@ class Context:
         self.tmp = pathlib.Path(tempfile.mkdtemp(prefix=f"{name}-", dir=root))
         self.brokers = []
 
-    def leave(self):
+    def kill_brokers(self):
         for b in self.brokers:
             b.kill()
+
+    def leave(self):
+        self.kill_brokers()
+        self.afterwards.close()
         if not self.keep:
             shutil.rmtree(self.tmp, ignore_errors=True)
 

@@ -7,7 +7,7 @@ import subprocess
 import sys
 import time
 
-from .broker import ASAN_OPTIONS
+from .findings import asan_options
 from .wait import wait_until
 
 HERE = pathlib.Path(__file__).resolve().parent.parent
@@ -77,5 +77,5 @@ def prepare(build):
     """Returns the program for a Disk. Brokers that start from now on take its file system for a local one."""
     program = compiled(build, "faultfs", "-lfuse3")
     os.environ["LD_PRELOAD"] = str(compiled(build, "faultfs_local", "-shared", "-fPIC"))
-    os.environ["ASAN_OPTIONS"] = f"{ASAN_OPTIONS}:verify_asan_link_order=0"
+    os.environ["ASAN_OPTIONS"] = asan_options("verify_asan_link_order=0")
     return program

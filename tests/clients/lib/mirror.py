@@ -9,7 +9,7 @@ import time
 import urllib.request
 
 from . import batch, drivers, wire
-from .broker import FINDINGS
+from .findings import FINDINGS
 from .relay import Relay
 from .results import Failure, check, same
 from .wait import Timeout, free_port, wait_until

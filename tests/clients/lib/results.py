@@ -6,6 +6,8 @@ import threading
 import time
 import traceback
 
+from . import findings
+
 ALL_SKIPPED = 77  # the exit status of a run that has verified nothing, as tools/lib/counts.sh expects it
 
 
@@ -84,24 +86,30 @@ class Results:
             text = "".join(f"      | {line}\n" for line in str(detail).rstrip().splitlines())
             print(f"FAIL  {name}\n{text}", end="", file=self.out, flush=True)
 
+    def check_findings(self, name):
+        """For reports that came outside of run(), such as during a teardown."""
+        if reports := findings.take():
+            self.fail(f"{name}/no-findings", "\n".join(reports))
+
     def run(self, name, body, logs=None):
-        """Runs body(); any exception but Unavailable is a failure, shown with what logs() returns."""
+        """Runs body(); a sanitizer's report or any exception but Unavailable is a failure, shown with what logs() returns."""
         start = time.monotonic()
         try:
             body()
+            reports = findings.take()
+            check(not reports, "\n".join(reports))
         except Unavailable as e:
             self.skip(name, e)
             return False
         except Exception as e:  # pylint: disable=broad-except
             detail = str(e) if isinstance(e, Failure) else f"{e!r}\n{traceback.format_exc()}"
-            if logs is not None:
-                detail += "\n" + logs()
-            self.fail(name, detail)
+            self.fail(name, "\n".join([detail, *findings.take(), logs() if logs else ""]))
             return False
         self.ok(f"{name} ({time.monotonic() - start:.1f} s)")
         return True
 
     def finish(self):
+        self.check_findings("teardown")
         if self.failed:
             self.say("failed: " + " ".join(self.failed))
         self.say(f"{self.passed} passed, {len(self.failed)} failed")

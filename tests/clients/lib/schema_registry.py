@@ -10,7 +10,7 @@ import subprocess
 import urllib.parse
 
 from . import batch, wire
-from .broker import ASAN_OPTIONS, FINDINGS
+from .findings import FINDINGS, asan_options
 from .results import check, same
 from .wait import free_port, wait_until
 
@@ -131,7 +131,7 @@ def served(ctx, *args, api=None, env=None, ready=True):
     api = api or Api()
     log = ctx.tmp / f"registry-{api.port}.log"
     command = [ctx.build / "sluice", "registry", "serve", *([] if env else ["--listen", api.address]), *map(str, args)]
-    variables = {"ASAN_OPTIONS": ASAN_OPTIONS, **os.environ, "HOME": str(ctx.tmp), **(env or {})}
+    variables = {**os.environ, "ASAN_OPTIONS": asan_options("log_path=stderr"), "HOME": str(ctx.tmp), **(env or {})}
     with log.open("wb") as out, subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=out, stderr=out, env=variables) as process:
         api.process, api.log = process, log
         try:

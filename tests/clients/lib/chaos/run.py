@@ -5,7 +5,7 @@ import itertools
 import random
 
 from .. import faultdisk, release, slowdisk, slowness
-from ..results import check, same
+from ..results import same
 from . import verdict
 from .faults import FAULTS, MILD, NEED_FUSE, NEED_NETWORK, NEED_ROOT, Faults
 from .ledger import planted_violations
@@ -60,7 +60,6 @@ def upgrade(site, load, faults, seed):
 
 
 def play(ctx, seed, args):
-    check(set(args.only) <= set(FAULTS), f"--only takes one of {', '.join(FAULTS)}")
     for kind, reported in planted_violations().items():
         same([kind], reported, "what the ledger reports of a planted violation")
     old = None if seed % 4 else (args.old or release.build_of(release.LAST, ctx.deps)).resolve() / "sluiced"
@@ -93,5 +92,4 @@ def evidence(ctx, seed, args):
     last = steps.read_text().splitlines()[-25:] if steps.exists() else []
     again = f"tests/clients/chaos {args.build} --deps {args.deps} --seeds {seed} --faults {args.faults} --verbose"
     again += "".join(f" --only {name}" for name in args.only)
-    findings = [found for broker in ctx.brokers if (found := broker.findings())]
-    return "\n".join([*last, *findings, f"logs and disks: {ctx.tmp}", f"to repeat it: {again}"])
+    return "\n".join([*last, f"to repeat it: {again}"])
