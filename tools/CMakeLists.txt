@@ -67,8 +67,15 @@ sluice_room(schema ${CMAKE_CURRENT_SOURCE_DIR}/schema sluice_schema_client $<TAR
 target_compile_options(sluice_schema PRIVATE $<$<COMPILE_LANGUAGE:CXX>:-O0 -g0>) # optimising would triple the time to compile
 get_target_property(srcs sluice_schema SOURCES)
 list(FILTER srcs EXCLUDE REGEX "/client/[^/]+$")
-if(NOT DECODER_FOUND)
-  list(FILTER srcs EXCLUDE REGEX "\\.cc$")
+list(FILTER srcs EXCLUDE REGEX "\\.cc$")
+if(DECODER_FOUND)
+  # Protobuf's headers are most of each C++ file's cost, so they are read once. UNITY_BUILD would write absolute paths, with which
+  # clones share no entry of the compiler cache.
+  file(GLOB includes RELATIVE ${CMAKE_SOURCE_DIR} schema/protobuf/*.cc)
+  list(TRANSFORM includes REPLACE ".+" "#include \"\\0\"\n")
+  list(JOIN includes "" includes)
+  file(CONFIGURE OUTPUT schema_protobuf.cc CONTENT "${includes}")
+  list(APPEND srcs ${CMAKE_CURRENT_BINARY_DIR}/schema_protobuf.cc)
 endif()
 set_target_properties(sluice_schema PROPERTIES SOURCES "${srcs}")
 # The only program that links the schema parsers and libprotobuf. Sanitized builds have none: its memory limit would stop them.

@@ -57,6 +57,9 @@ build_locked() {
     if [ "${SLUICE_WERROR:-0}" != 0 ] && [ -f "$dir/warned" ]; then # see tools/cmake/compile
         (cd "$dir" && xargs -d '\n' -a warned rm -f warned)
     fi
+    export CCACHE_DEPEND=1 # a miss does not run the preprocessor twice
+    # Each of a thousand compilers would otherwise grow its heap page by page.
+    export GLIBC_TUNABLES=${GLIBC_TUNABLES-glibc.malloc.hugetlb=1:glibc.malloc.top_pad=8388608:glibc.malloc.tcache_count=1000}
     NINJA_STATUS='step %f %t ' ninja -C "$dir" -j "$JOBS" "$@" | tenths >&2
     return "${PIPESTATUS[0]}"
 }
