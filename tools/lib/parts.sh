@@ -181,7 +181,7 @@ part_sim() {
         seeds "$BUILD/sluice-sim" 24 408 "$base"
         checked "$BUILD/sluice-sim" --seeds "$((base + 5101))..$((base + 10000))" --jobs "$JOBS"
         checked "$BUILD/sluice-sim" --progress more-reactors --seeds 1..5 --jobs "$JOBS"
-        checked "$BUILD/sluice-sim" --latency --set latency-fault=0 --seeds "$((base + 1))..$((base + 10))" --jobs "$JOBS"
+        checked "$BUILD/sluice-sim" --latency --set latency-fault=0 --seeds "$((base + 1))..$((base + 20))" --jobs "$JOBS"
         seeds "$BUILD/asan/sluice-sim" 0 24
         checked "$BUILD/asan/sluice-sim" --seeds "$((base + 10001))..$((base + 11200))" --jobs "$JOBS"
     else
@@ -218,7 +218,7 @@ seeds() {
 12 --with shortages
 12 --broker --with shortages,keyed
 12 --follower --with shortages
-12 --cluster --with shortages
+16 --cluster --with shortages
 12 --saturated
 12 --shapes
 2 --shapes --set paced=1
@@ -226,12 +226,12 @@ seeds() {
 4 --shapes --set beside=1
 2 --shapes --set beside=2
 4 --shapes --set beside=3
-18 --cluster
+24 --cluster
 48 --latency
 16 --maintenance
 12 --tier
 12 --tier --txns
-12 --tier --cluster
+16 --tier --cluster
 12 --mirror
 12 --mirror --tier
 8 --registry

@@ -15,7 +15,10 @@
 enum {
     STEP_MS = 50,
     CALM_MS = 1500,
-    GAIN_MS = 15000, // within which the node must come closer than ever; its window takes some rounds to grow
+    // The node must come closer than ever within GAIN_MS plus the time of GAIN_WRITES, because its window grows by rounds of writes.
+    // The longest waits were 0.85 s in seeds 1 to 16, and 3.5 s in three seeds with writes of 80 ms.
+    GAIN_MS = 5000,
+    GAIN_WRITES = 125,
     PATIENCE_MS = 120000,
     OLD_PARTITIONS = 128,
     OLD_BATCHES = 4000,
@@ -239,7 +242,7 @@ static uint32_t await_sync(struct maintenance *x)
             closest = d.lacks;
             gained_at = ms;
         }
-        if (ms - gained_at > GAIN_MS)
+        if (ms - gained_at > GAIN_MS + GAIN_WRITES * x->t.world.disk_write.max_ns / MS)
             run_fail(x->t.r, "%s: node %d does not gain; it lacks %llu bytes after %u ms", x->t.name,
                      x->t.victim->id, (unsigned long long)d.lacks, ms);
         if (needed && distance_of(x, x->needed.name).in_sync) {
