@@ -43,7 +43,7 @@ void quota_mutated(struct req *r, const struct meta_mutations *q);
 
 // What another service used, or the reply to what this one told. From net_on_msg.
 void quota_on_msg(struct net *n, uint32_t from, const struct spsc_msg *m);
-bool quota_idle(const struct net *n);                 // nothing told is under way
+bool quota_idle(const struct net *n);                 // no report is under way
 struct limit_use quota_entities(const struct net *n); // that are tracked
 // Forgets idle entities, and counts the others in the state budget. From the service's tick.
 void quota_tick(struct net *n);
