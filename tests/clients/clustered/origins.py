@@ -184,4 +184,5 @@ def downgraded(ctx):
 
 CASES = [grown, upgraded, downgraded]
 LONG = [formed, formatted, with_zookeeper, with_zookeeper_slowly, taken_over]
-LONG += release.cases_for((release.LAST_WITHOUT_CACHING_FLAGS, release.LAST_AT_KAFKA_4_3, release.LAST), upgraded)
+LONG += release.cases_for((release.LAST_WITHOUT_CACHING_FLAGS, release.LAST_AT_KAFKA_4_3), upgraded)
+LONG += release.cases_for((release.LAST_WITHOUT_LIMITS, release.LAST), upgraded)

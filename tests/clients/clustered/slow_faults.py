@@ -124,7 +124,7 @@ def loses_nothing(ctx, make_foreign):
             for number, (kind, node) in enumerate(draw.sample(rounds, len(rounds))):
                 second, fate = draw.choice([n for n in c.brokers if n is not node]), ("loses its disk", "runs on", "dies")[number % 3]
                 with slowness.drawn(kind, draw, node, [disks[node]]) as what:
-                    time.sleep(draw.uniform(2, 5))
+                    time.sleep(draw.uniform(2, 7))  # a hand-over begins after about 3 s
                     short = sum(len(p.isr) < 3 for p in c.partitions("source", second))
                     ctx.results.say(f"      {what}; {short} partitions are under-replicated; node {second.id} {fate}")
                     if fate != "runs on":
@@ -141,9 +141,13 @@ def beside_kafka(ctx):
     loses_nothing(ctx, lambda node: setattr(node, "kind", "upstream"))
 
 
-def beside_last_release(ctx):
-    loses_nothing(ctx, lambda node: setattr(node, "binary", release.build_of(release.LAST, ctx.deps) / "sluiced"))
+def beside_last_release(ctx, commit=release.LAST):
+    loses_nothing(ctx, lambda node: setattr(node, "binary", release.build_of(commit, ctx.deps) / "sluiced"))
+
+
+def beside_release_without_removal(ctx):
+    beside_last_release(ctx, release.LAST_WITHOUT_LIMITS)
 
 
 CASES = [follower_disk, reactors_never_wait]
-LONG = [reactors_never_wait_on_xfs, beside_kafka, beside_last_release]
+LONG = [reactors_never_wait_on_xfs, beside_kafka, beside_last_release, beside_release_without_removal]

@@ -222,7 +222,7 @@ def directory_of_the_last_release(ctx):
     topics = [f"old-{i}" for i in range(7)]
     with Site(ctx, 64, 1, CONFIG) as site:
         node = site.nodes[0]
-        ours, node.binary = node.binary, release.build_of(release.LAST, ctx.deps) / "sluiced"
+        ours, node.binary = node.binary, release.build_of(release.LAST_WITHOUT_LIMITS, ctx.deps) / "sluiced"
         with site.bystanders():
             for topic in topics:
                 site.create(topic, 1000)

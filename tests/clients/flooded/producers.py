@@ -147,7 +147,7 @@ def young_entries_go_at_startup(ctx):
 
 def directory_of_the_last_release(ctx):
     """That release cannot start with so many entries in this memory."""
-    opens_above_the_limit(ctx, release.build_of(release.LAST, ctx.deps), 256, 20_000, 0, clean=False)
+    opens_above_the_limit(ctx, release.build_of(release.LAST_WITHOUT_LIMITS, ctx.deps), 256, 20_000, 0, clean=False)
 
 
 CASES = [refused, idle_entries_go_at_startup]
