@@ -11,6 +11,7 @@ import urllib.request
 
 from lib import loopdisk, network
 from lib.cluster import BOTH, BROKER, CONTROLLER, LIMIT, QUICK, Cluster
+from lib.hiccups import frozen
 from lib.results import check, same
 from lib.traffic import java_load, under_load
 from lib.wait import free_port
@@ -102,15 +103,6 @@ def disks(c, names):
         for n in c.nodes:
             stack.callback(n.kill)
         yield made
-
-
-@contextlib.contextmanager
-def frozen(disk):
-    loopdisk.command("fsfreeze", "--freeze", disk.dir)
-    try:
-        yield
-    finally:
-        loopdisk.command("fsfreeze", "--unfreeze", disk.dir)
 
 
 def get(node, path):

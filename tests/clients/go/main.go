@@ -53,6 +53,10 @@ func serve(line json.RawMessage) (reply, error) {
 }
 
 func main() {
+	if len(os.Args) > 1 {
+		write(os.Args[1])
+		return
+	}
 	in, out := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
 	var line json.RawMessage
 	for in.Decode(&line) == nil {

@@ -78,6 +78,10 @@ func consume(count int) {
 }
 
 func main() {
+	if os.Args[2] == "writer" {
+		write(os.Args[1])
+		return
+	}
 	admin := must(sarama.NewClusterAdmin(brokers, config()))
 	check(admin.CreateTopic(topic, &sarama.TopicDetail{NumPartitions: 1, ReplicationFactor: 1}, false))
 	if must(admin.ListTopics())[topic].NumPartitions != 1 {
