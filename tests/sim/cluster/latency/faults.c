@@ -1,7 +1,7 @@
 // The faults of the latency story, each with its bounds; see latency.h.
 #include "tests/sim/cluster/latency/latency.h"
 
-#include "tests/sim/cluster/latency/trial.h"
+#include "tests/sim/cluster/latency/days.h"
 #include "tests/sim/steer.h"
 
 enum {
@@ -9,6 +9,7 @@ enum {
     RETURN_MS = 15000,      // from the end of a fault until every replica is in sync
     RETURN_WRITE_MS = 1000, // the longest write meanwhile, when leadership moves back too
     SESSION_BOUND_MS = 20000,
+    FAULTS_IN_TURN = 12,
     FLAP_MS = 10000,
     FLAP_REMOVALS = 20,
 };
@@ -305,12 +306,16 @@ static const struct {
     {"a node that was always slower", always_slower},
     {"short stalls", short_stalls},
     {"an unreachable leader", unreachable_leader},
+    {"an ordinary day", ordinary_day}, // these take minutes, so only --set chooses them too
+    {"a disk that stays slow", lasting_slow_disk},
+    {"recurring pauses", recurring_pauses},
+    {"a fault after hiccups", fault_after_hiccups},
 };
 
 void story_latency(struct run *r)
 {
     static struct trial t;
-    uint64_t fault = CHOICE("latency-fault", 1 + (r->seed - 1) % (SL_ARRAY_LEN(FAULTS) - 1));
+    uint64_t fault = CHOICE("latency-fault", 1 + (r->seed - 1) % FAULTS_IN_TURN);
     SL_ASSERT(fault < SL_ARRAY_LEN(FAULTS));
     t.name = FAULTS[fault].name;
     trial_draw(&t, r);

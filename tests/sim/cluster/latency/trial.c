@@ -183,7 +183,7 @@ void trial_form(struct trial *t)
 
 static bool may_lead(const struct trial *t, const char *topic, uint32_t partition, int32_t id)
 {
-    if (t->txns_cross && topic == TOPICS[LOAD_TXNS])
+    if (t->load.clients || (t->txns_cross && topic == TOPICS[LOAD_TXNS]))
         return id == t->victim->id;
     if (t->txns_cross && topic == TOPICS[LOAD_PRODUCE] && !partition)
         return id != t->victim->id && (id == t->controller) == t->to_controller;
@@ -203,8 +203,7 @@ static void draw_replicas(struct trial *t, const char *topic, uint32_t partition
              (!partition && !meta_ids_have(ids, t->replicas, t->victim->id)));
 }
 
-// Returns the leader of partition 0.
-static int32_t create_topic(struct trial *t, struct visitor *v, const char *name, uint32_t partitions)
+int32_t trial_create_topic(struct trial *t, struct visitor *v, const char *name, uint32_t partitions)
 {
     static int32_t ids[LOAD_PARTITIONS][CLUSTER_NODES];
     static struct kp_create_topics_request_creatable_replica_assignment assignments[LOAD_PARTITIONS];
@@ -233,9 +232,9 @@ static void create_topics(void *trial)
     struct visitor v;
     visitor_init(&v, &t->c);
     v.timeout_ms = PATIENCE_MS;
-    t->txn_leader = create_topic(t, &v, TOPICS[LOAD_PRODUCE], t->load.partitions);
-    t->txn_coordinator = create_topic(t, &v, TOPICS[LOAD_TXNS], 1);
-    (void)create_topic(t, &v, TOPICS[LOAD_OFFSETS], 1);
+    t->txn_leader = trial_create_topic(t, &v, TOPICS[LOAD_PRODUCE], t->load.partitions);
+    t->txn_coordinator = trial_create_topic(t, &v, TOPICS[LOAD_TXNS], 1);
+    (void)trial_create_topic(t, &v, TOPICS[LOAD_OFFSETS], 1);
     visitor_end(&v);
     fiber_sleep(SEC);
     load_start(&t->load);

@@ -39,6 +39,8 @@ void trial_draw(struct trial *t, struct run *r);
 void trial_form(struct trial *t);
 // Creates the topics, starts the load and measures its healthy latency. Ends with trial_mark.
 void trial_warm_up(struct trial *t);
+// Fiber. Returns the leader of partition 0. After trial_warm_up that is the victim.
+int32_t trial_create_topic(struct trial *t, struct visitor *v, const char *name, uint32_t partitions);
 void trial_pass(struct trial *t, uint32_t ms);
 // Begins a new measurement.
 void trial_mark(struct trial *t);
