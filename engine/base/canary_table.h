@@ -222,7 +222,6 @@
     X(CATCH_UP_IN_ANY_ORDER, "a partition below min.insync.replicas catches up no faster than others")       \
     X(OWN_VERDICT_KEPT, "a former leader whose disk is slower for good cannot be accepted")                  \
     X(EARLY_FENCINGS_UNLIMITED, "more than one broker is fenced early within a session")                     \
-    X(PROBATION_NOT_DOUBLED, "a replica that is slow again and again returns as soon each time")             \
     X(FULL_DISK_LEADS, "health: a broker whose disk is full keeps its leaderships")                          \
     X(STALLED_DISK_LEADS, "health: a broker whose disk is stalled keeps its leaderships")                    \
     X(SLOW_DISK_LEADS, "slow: a broker whose disk is slow keeps its leaderships")                            \
@@ -230,7 +229,10 @@
     X(HAND_OVER_ACKS_ALONE, "slow: acks=1 ignores a resignation that has no response yet")                   \
     X(HAND_OVER_AWAITS_IMAGE, "slow: a leader that has resigned leads until its image says so")              \
     X(SUCCESSOR_UNNAMED, "slow: the response to a resignation does not name the new leader")                 \
-    X(COORDINATOR_MOVES_AT_ONCE, "slow: a short stall moves coordinators")                                   \
+    X(HICCUP_MOVES_LEADER, "slow: a short stall changes leaders")                                            \
+    X(FRAGILE_TOPIC_MOVES, "slow: a topic of kafkajs or of acks=0 is handed over")                           \
+    X(HAND_OVER_REPEATS, "slow: a hand-over fails requests whose records the successors have")               \
+    X(HAND_OVER_ACKS_ALL, "slow: a hand-over acknowledges records that a successor lacks")                   \
     X(COORDINATOR_KEEPS_DEAD_LINK, "slow: a transaction coordinator stays beside a dead link")               \
     X(COORDINATOR_RETURNS_TO_DEAD_LINK, "slow: an elected coordinator stays beside a dead link")             \
     X(COORDINATORS_CIRCLE, "slow: brokers that miss the same one pass coordinators around")                  \

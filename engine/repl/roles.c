@@ -2,6 +2,7 @@
 #include "engine/repl/repl_private.h"
 
 #include "engine/meta/replica_needs.h"
+#include "engine/shard/hand_over.h"
 #include "engine/shard/slow_replicas.h"
 
 #include <stdio.h>
@@ -86,6 +87,8 @@ static void follow(struct replicator *x, struct part *p, const struct meta_topic
     const struct meta_partition *mp = &t->partitions[partition];
     int32_t self = meta_image_get(x->r)->node_id;
     SL_ASSERT(mp->leader >= 0 && mp->leader != self);
+    if (hand_over_is_pending(p) && mp->isr_n >= (uint32_t)t->config->min_insync_replicas && !mp->elr_n)
+        hand_over_complete(p, mp->leader_epoch, mp->partition_epoch, mp->isr, mp->isr_n);
     replica_follow(p, mp->leader_epoch);
     // A fetch would bring it back into the ISR: an idle partition is caught up without a write.
     if (!replica_disk_is_healthy(p) && !SL_CANARY(SICK_DISK_REJOINS)) {

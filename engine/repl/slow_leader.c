@@ -10,7 +10,6 @@
 
 enum { POLL_MS = 10 };
 enum { REST_NS = 20000 }; // for each partition, between two looks at all of them while the disk is slow
-enum { COORDINATOR_EVIDENCE_MS = 2000 }; // its successor has to load the partition
 
 struct batch {
     struct node_hand_overs request;
@@ -51,7 +50,7 @@ static void hand_over_fiber(void *replicator)
         b->pending = false;
         if (!x->leaving)
             replica_each(x->shard, collect, b);
-        if (b->request.n)
+        if (!x->leaving) // an empty one only alerts the quorum
             ask(x, &b->request);
     } while (b->pending);
     free(b);
@@ -62,15 +61,12 @@ static void hand_over_fiber(void *replicator)
 static void consider(void *replicator, struct part *p)
 {
     struct replicator *x = replicator;
-    uint64_t evidence = leader_disk_slow_for(p);
+    enum remedy remedy = leader_disk_remedy(p);
+    const struct meta_topic *t = meta_find_topic_id(meta_image_get(x->r), log_topic_id(replica_log(p)));
     x->slow_leaders.look_at += REST_NS;
-    const struct meta_topic *t =
-        evidence ? meta_find_topic_id(meta_image_get(x->r), log_topic_id(replica_log(p))) : NULL;
-    if (!t || (t->internal && evidence < COORDINATOR_EVIDENCE_MS * REPL_MS &&
-               !SL_CANARY(COORDINATOR_MOVES_AT_ONCE)))
-        return;
-    // Coordinators append until they are unloaded, and always with acks=all.
-    if (hand_over_begin(p, !t->internal) && !x->slow_leaders.running) {
+    if (t && remedy == REMEDY_HAND_OVER) // coordinators append until they are unloaded, and with acks=all
+        hand_over_begin(p, !t->internal);
+    if (remedy != REMEDY_NONE && !x->slow_leaders.running) {
         x->slow_leaders.running = true;
         repl_spawn(x, hand_over_fiber, x);
     }

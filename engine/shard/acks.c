@@ -210,6 +210,20 @@ void acks_fail_all(struct part *p, int16_t error)
     list_remove(&p->lagging_node);
 }
 
+void acks_handed_over(struct part *p, int64_t end)
+{
+    list_splice_back(&p->waiting, &p->replicating); // the rest fails in a moment
+    list_foreach_safe(n, &p->waiting)
+    {
+        struct shard_append_part *ap = list_entry(n, struct shard_append_part, node);
+        if (ap->wait_offset > end ||
+            ap->req->internal) // coordinators are unloaded, and their successors retry
+            continue;
+        list_remove(n);
+        append_finish(p->s, ap, KERR_NONE, NULL);
+    }
+}
+
 void acks_change_shard(struct part *p)
 {
     if (!list_linked(&p->lagging_node))

@@ -26,8 +26,8 @@ struct hand_over {
     uint64_t since, not_before;
 };
 
-// Of a leader. `drains`: clients write to it. False: one is under way, or was cancelled a moment ago.
-bool hand_over_begin(struct part *p, bool drains);
+// Of a leader. `drains`: clients write to it. Nothing happens if one is under way, or was cancelled a moment ago.
+void hand_over_begin(struct part *p, bool drains);
 // While this holds, acks=1 waits for the followers too, because another broker may lead already. Any partition.
 bool hand_over_is_pending(const struct part *p);
 bool hand_over_refuses_appends(const struct part *p);
@@ -36,5 +36,9 @@ bool hand_over_poll(struct part *p, int32_t *partition_epoch);
 // No controller will carry out a resignation for that epoch.
 void hand_over_cancel(struct shard *front, const struct sl_uuid *topic_id, int32_t partition,
                       int32_t partition_epoch);
+// For a pending one, just before the role ends: the metadata names another leader, with these epochs and this ISR of at least
+// min.insync.replicas, and no ELR. If that is exactly this resignation, what all of them have reported is acknowledged.
+void hand_over_complete(struct part *p, int32_t leader_epoch, int32_t partition_epoch, const int32_t *isr,
+                        uint32_t isr_n);
 
 #endif

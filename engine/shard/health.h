@@ -23,6 +23,7 @@ struct dir_health {
     _Atomic uint64_t progress_at;                // when a write last completed, with or without an error
     _Atomic uint64_t no_space_at;                // when one last found no space; 0: never
     _Atomic uint64_t waiting_since[REACTOR_MAX]; // by shard: its oldest outstanding write; 0: none
+    _Atomic uint64_t slow_until;                 // the latest slowness.clear_at of its storage threads
     _Atomic bool probing;                        // one shard's fiber does, and owns the fields below
     uint64_t recovered_at;
     uint32_t relapses;
@@ -58,6 +59,8 @@ struct health {
     _Atomic uint64_t strained_at;     // when a follower that is no outlier last had unusually long rounds
     pthread_mutex_t slow_lock;
     struct slow_brokers slow[REACTOR_MAX]; // by reactor, which writes it (slow_report.c)
+    struct fragile_topic *fragile;         // fragile_topics.c, under the same lock
+    _Atomic uint64_t fragile_noted[1024];
 
     struct recent_failures recent; // any reactor writes it
 };

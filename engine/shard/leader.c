@@ -39,7 +39,7 @@ static bool awaited(const struct part *p, const struct progress *f)
     if (f->is.in_sync || SL_CANARY(PENDING_NOT_COUNTED))
         return f->is.in_sync;
     return proposed || (f->is.eligible && !f->catches_up && f->current_until > reactor_now(p->s->r) &&
-                        fetches(p, f) && slow_may_await(p, f, f->current_until - part_owner(p)->lag_ns));
+                        fetches(p, f) && !slow_is_excluded(p, f));
 }
 
 static void advance(struct part *p)
@@ -132,7 +132,8 @@ static void maybe_expand(struct part *p, struct progress *f)
 {
     struct leading *x = &p->replica->lead;
     struct log_ends e;
-    if (f->is.in_sync || !f->is.eligible || f->end < 0 || f->paced || !may_propose(p) || !slow_may_join(p, f))
+    if (f->is.in_sync || !f->is.eligible || f->end < 0 || f->paced || !may_propose(p) ||
+        slow_is_excluded(p, f))
         return;
     log_get_ends(p->log, &e);
     if ((f->end < e.high_watermark && !SL_CANARY(GROW_BEFORE_H)) ||
@@ -145,8 +146,16 @@ static void maybe_expand(struct part *p, struct progress *f)
         x->peers[i].proposed = x->peers[i].is.in_sync;
     f->proposed = true;
     f->proposed_epoch = f->is.broker_epoch;
-    slow_note_join(p, f);
     propose(p);
+}
+
+static void expand_and_advance(struct part *p)
+{
+    struct leading *x = &p->replica->lead;
+    for (struct progress *f = x->peers; f < x->peers + x->peers_n; f++)
+        if (f->current_until > reactor_now(p->s->r) && fetches(p, f))
+            maybe_expand(p, f);
+    advance(p);
 }
 
 static int64_t own_end(const struct part *p)
@@ -162,7 +171,7 @@ static bool drop_outliers(struct part *p)
     struct leading *x = &p->replica->lead;
     bool any = false;
     for (struct progress *f = x->peers; f < x->peers + x->peers_n; f++) {
-        if (!slow_must_leave(p, f))
+        if (!f->is.in_sync || !slow_is_excluded(p, f))
             continue;
         f->proposed = false;
         any = f->slow.removed = true;
@@ -189,7 +198,7 @@ void leader_check_lag(struct part *p)
     }
     if (shrinks || (may_propose(p) && drop_outliers(p)))
         propose(p);
-    advance(p);
+    expand_and_advance(p);
 }
 
 void leader_each_proposal(struct shard *front,
@@ -354,10 +363,7 @@ void leader_update(struct part *p, const struct replica_lead *lead, bool begins)
     x->throttled = lead->throttled;
     x->followers_throttle = lead->followers_throttle;
     x->rack = lead->rack;
-    for (uint32_t i = 0; i < x->peers_n; i++)
-        if (x->peers[i].current_until > reactor_now(p->s->r))
-            maybe_expand(p, &x->peers[i]);
-    advance(p);
+    expand_and_advance(p);
 }
 
 void leader_expect_resends(struct part *p)

@@ -19,7 +19,7 @@ struct replica_owner {
     void (*idle)(struct replica_owner *o, struct part *p); // a follower is through with what it was given
     void (*proposes)(struct replica_owner *o);             // leader_each_proposal has a new one
     void (*resigns)(struct replica_owner *o, struct part *p, const char *why); // replica_resign
-    // Every 25 ms while a log directory is an outlier; see leader_disk_slow_for (slow_replicas.h). May be NULL.
+    // Every 25 ms while a log directory is an outlier; see leader_disk_remedy (slow_replicas.h). May be NULL.
     void (*disk_is_slow)(struct replica_owner *o);
     // A replica of the partition that is not in sync, by the metadata: its broker id, or -1 if all are. NULL: all always are.
     int32_t (*out_of_sync)(struct replica_owner *o, const struct part *p);

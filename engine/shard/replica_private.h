@@ -110,6 +110,9 @@ void caching_on_append(struct part *p, const struct log_append *la);
 // How much this replica counts as having: a follower reports it, and a leader's high watermark stays at or below it.
 int64_t caching_safe_end(const struct part *p, const struct log_ends *e);
 
+// acks.c. Acknowledges the clients' appends below `end`, although this disk may lack them.
+void acks_handed_over(struct part *p, int64_t end);
+
 // leader.c
 void leader_update(struct part *p, const struct replica_lead *lead, bool begins);
 // Whether it refused all batches until a moment ago. A gap in a producer's sequences is then most likely one of those, which
@@ -139,12 +142,9 @@ void slow_on_append(struct part *p, int64_t end); // this and the next in any ro
 void slow_on_durable(struct part *p, int64_t end, uint64_t bytes);
 void slow_on_sent(struct part *p, struct progress *f, uint32_t bytes);
 void slow_on_fetch(struct part *p, struct progress *f, uint64_t rack);
-bool slow_must_leave(const struct part *p, const struct progress *f);
+bool slow_is_excluded(const struct part *p, const struct progress *f); // it has to leave the ISR, or stay out
 // Of a follower outside of the ISR.
 bool slow_stays_out(const struct part *p, const struct progress *f); // for seconds, whatever it fetches
-bool slow_may_await(const struct part *p, const struct progress *f, uint64_t caught_up_at);
-bool slow_may_join(const struct part *p, const struct progress *f);
-void slow_note_join(const struct part *p, const struct progress *f);
 void slow_stop(struct shard_row *row);
 void slow_destroy(struct shard_row *row);
 

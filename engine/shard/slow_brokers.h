@@ -53,4 +53,13 @@ bool slow_brokers_publish(struct shard *front);
 // Any thread. The sums over all reactors; none if `h` is NULL.
 void slow_brokers_read(struct health *h, struct slow_brokers *out);
 
+// The topics that stay on a slow disk because they are fragile (fragile_topics.h), and the first of them.
+struct slow_kept {
+    uint32_t topics; // 0: the rest is not set
+    bool no_acks;    // or else the client may be kafkajs
+    char topic[250], client[64];
+};
+// Any thread. Those of the ten seconds before `now`, which is ns of the reactors' clock. `h` is not NULL.
+void slow_kept_read(struct health *h, uint64_t now, struct slow_kept *out);
+
 #endif

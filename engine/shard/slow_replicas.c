@@ -5,6 +5,7 @@
 #include "engine/base/hash.h"
 #include "engine/base/must.h"
 #include "engine/base/time_units.h"
+#include "engine/shard/fragile_topics.h"
 #include "engine/shard/isr_census.h"
 #include "engine/shard/shard_private.h"
 #include "engine/shard/slowness.h"
@@ -13,12 +14,11 @@
 
 static const uint64_t CHECK_NS = 25 * MS, OWN_PAUSE_NS = 50 * MS;
 static const uint64_t SAMPLE_MAX_NS = 3 * SECOND; // its partition may have failed alone
-static const uint64_t NEW_ROLE_NS =
-    3 * SECOND;                               // for a follower to learn of its leader, and to create the log
-static const uint64_t RECENT_NS = 5 * SECOND; // partitions that were written since then shrink together
+static const uint64_t NEW_ROLE_NS = 3 * SECOND;   // for a follower to find its leader, and create the log
+static const uint64_t RECENT_NS = 5 * SECOND;     // partitions that were written since then shrink together
 static const uint64_t SILENT_NS = 3 * SECOND, SHARED_VERDICT_NS = 3 * SECOND;
-static const uint64_t OWN_VERDICT_NS =
-    30 * SECOND; // it outlasts the hand-over, during which nothing is written
+static const uint64_t PARKED_NS = 3 * SECOND; // at most, between two visits of a parked partition
+static const uint64_t UNCOMPARED_NS = 30 * SECOND;
 enum { SELF = -1 };
 
 // Of one broker's log directory. Topics with write caching have their own, because they do not wait for that disk.
@@ -29,11 +29,10 @@ struct slow_account {
     struct sl_uuid directory;
     bool cached;
     bool was_outlier;
-    int64_t broker_epoch;
+    int64_t broker_epoch; // -1 while it is fenced
     uint32_t behind;      // in-sync partitions that lack records
     uint64_t sample;      // the number of the running sample
     uint64_t sent_at;     // when its records were sent; 0: not yet
-    uint64_t heard_at;    // its last fetch
     uint64_t reported_at; // its last fetch with SLOW_DISK_RACK
     uint64_t compared_at; // the own disk's last sample as a leader
 };
@@ -72,6 +71,7 @@ static struct slow_account *account_of(struct slow_watch *w, int32_t broker, str
         a = must_calloc(1, sizeof(*a));
         *a = (struct slow_account){
             .next = w->accounts, .broker = broker, .directory = directory, .cached = cached};
+        a->s.heard_at = broker == SELF ? UINT64_MAX : 0;
         w->accounts = a;
     }
     return a;
@@ -92,9 +92,9 @@ static bool is_outlier(const struct slow_account *a, uint64_t now)
     return a && slowness_is_outlier(&a->s, now);
 }
 
-static bool own_verdict_stands(const struct slow_account *a, uint64_t now)
+static bool on_probation(const struct slow_account *a, uint64_t now)
 {
-    return a && a->s.slow_at && now - a->s.slow_at < OWN_VERDICT_NS;
+    return a && slowness_on_probation(&a->s, now);
 }
 
 // ---- who may go -------------------------------------------------------------------------------------------------------------
@@ -103,72 +103,50 @@ static uint32_t floor_of(const struct leading *x)
     return census_floor(x->peers_n + 1, x->min_in_sync);
 }
 
-// Whether the in-sync replicas that are no outliers suffice.
-static bool enough_remain(const struct part *p)
+// Of the ISR without its outliers or, if `outsider` is not NULL, of the whole ISR without that follower.
+static unsigned isr_facts(const struct part *p, const struct progress *outsider)
 {
     const struct leading *x = &p->replica->lead;
-    struct census all = {0}, fast = {0};
+    struct census all = {0}, rest = {0};
     uint64_t now = now_of(p->s);
+    bool slow = is_outlier(own_disk(p), now), fails = slow || part_owner(p)->handing_over;
     census_add(&all, x->rack, true);
-    if (!is_outlier(own_disk(p), now))
-        census_add(&fast, x->rack, true);
+    if (outsider || !slow)
+        census_add(&rest, x->rack, true);
     for (const struct progress *f = x->peers; f < x->peers + x->peers_n; f++) {
-        if (f->is.in_sync)
+        slow = is_outlier(f->slow.account, now);
+        fails |= f->is.in_sync && (slow || !f->is.eligible);
+        if (f->is.in_sync || f == outsider)
             census_add(&all, f->is.rack, f->is.syncs);
-        if (f->is.in_sync && !is_outlier(f->slow.account, now))
-            census_add(&fast, f->is.rack, f->is.syncs);
+        if (f->is.in_sync && (outsider || !slow))
+            census_add(&rest, f->is.rack, f->is.syncs);
     }
-    return census_suffices(&fast, &all, floor_of(x));
+    return (census_suffices(&rest, &all, floor_of(x)) ? FACT_OTHERS_SUFFICE : 0) |
+           (fails ? FACT_MEMBER_FAILS : 0);
 }
 
-bool slow_must_leave(const struct part *p, const struct progress *f)
+static enum remedy follower_remedy(const struct part *p, const struct progress *f)
 {
+    const struct slow_account *a = f->slow.account;
     uint64_t now = now_of(p->s), written = p->replica->lead.written_at;
-    bool busy = f->slow.behind || (written && now - written < RECENT_NS);
-    return f->is.in_sync && is_outlier(f->slow.account, now) && busy && enough_remain(p);
+    struct log_ends e;
+    if (!(f->is.in_sync ? is_outlier(a, now) : on_probation(a, now)))
+        return REMEDY_NONE;
+    log_get_ends(p->log, &e);
+    unsigned facts = isr_facts(p, f->is.in_sync ? NULL : f) |
+                     (f->slow.behind || (written && now - written < RECENT_NS) ? FACT_WRITTEN : 0) |
+                     (f->end >= e.high_watermark && slowness_is_fast(&a->s, now) ? FACT_RECOVERED : 0);
+    return remedy_for(f->is.in_sync ? SYMPTOM_SLOW_FOLLOWER : SYMPTOM_ON_PROBATION, 0, facts);
 }
 
-// Whether the ISR lacks what a removal has to leave, and this follower would bring it.
-static bool is_needed(const struct leading *x, const struct progress *f)
+bool slow_is_excluded(const struct part *p, const struct progress *f)
 {
-    struct census in = {0};
-    census_add(&in, x->rack, true);
-    for (const struct progress *o = x->peers; o < x->peers + x->peers_n; o++)
-        if (o->is.in_sync)
-            census_add(&in, o->is.rack, o->is.syncs);
-    struct census with = in;
-    census_add(&with, f->is.rack, f->is.syncs);
-    return !census_suffices(&in, &with, floor_of(x));
+    return follower_remedy(p, f) == REMEDY_EXCLUDE;
 }
 
 bool slow_stays_out(const struct part *p, const struct progress *f)
 {
-    const struct slow_account *a = f->slow.account;
-    return a && slowness_on_probation(&a->s, now_of(p->s)) && !is_needed(&p->replica->lead, f);
-}
-
-bool slow_may_join(const struct part *p, const struct progress *f)
-{
-    const struct slow_account *a = f->slow.account;
-    uint64_t now = now_of(p->s);
-    if (!a || is_needed(&p->replica->lead, f))
-        return true;
-    return slowness_may_return(&a->s, now);
-}
-
-void slow_note_join(const struct part *p, const struct progress *f)
-{
-    if (f->slow.account)
-        slowness_note_return(&f->slow.account->s, now_of(p->s));
-}
-
-bool slow_may_await(const struct part *p, const struct progress *f, uint64_t caught_up_at)
-{
-    uint64_t now = now_of(p->s);
-    if (!f->slow.account || is_needed(&p->replica->lead, f))
-        return true;
-    return slow_may_join(p, f) &&
-           now - SL_MIN(now, caught_up_at) <= slowness_allowance(&f->slow.account->s, now);
+    return on_probation(f->slow.account, now_of(p->s) + PARKED_NS) && slow_is_excluded(p, f);
 }
 
 // ---- samples ----------------------------------------------------------------------------------------------------------------
@@ -209,19 +187,22 @@ static void finish(struct slow_watch *w, struct slow_account *a)
         begin(w, a);
 }
 
-// The own disk is compared only with followers that sync. The leader always remains, so without its disk one less is needed.
+// With those that are in sync or keep up; the own disk only with followers that sync. The leader always remains, so without its disk
+// one less is needed. A partition that has too few does not spoil the sample of another.
 static void compare_within(struct slow_account *a, const struct part *p)
 {
     const struct leading *x = &p->replica->lead;
     const struct slow_account *own = own_disk(p);
-    struct slowness *s = &a->s;
-    s->others_n = 0;
+    struct slowness_peers peers = {0};
     if (own && own != a)
-        s->others[s->others_n++] = &own->s;
-    for (const struct progress *f = x->peers; f < x->peers + x->peers_n && s->others_n < SLOWNESS_OTHERS; f++)
-        if (f->is.in_sync && f->slow.account != a && (f->is.syncs || own != a))
-            s->others[s->others_n++] = &f->slow.account->s;
-    s->remaining = own == a ? SL_MIN(floor_of(x), SL_MAX(s->others_n, 2u)) : floor_of(x) - !own;
+        peers.v[peers.n++] = &own->s;
+    for (const struct progress *f = x->peers; f < x->peers + x->peers_n && peers.n < SLOWNESS_OTHERS; f++)
+        if ((f->is.in_sync || (!f->paced && f->current_until > now_of(p->s))) && f->slow.account != a &&
+            (f->is.syncs || own != a))
+            peers.v[peers.n++] = &f->slow.account->s;
+    peers.remaining = own == a ? SL_MIN(floor_of(x), SL_MAX(peers.n, 2u)) : floor_of(x) - !own;
+    if (peers.n >= peers.remaining || !a->s.since)
+        a->s.others = peers;
 }
 
 static bool is_sampled(const struct slow_track *t)
@@ -237,12 +218,12 @@ static void set_behind(const struct part *p, struct slow_track *t, bool behind)
         a->behind = behind ? a->behind + 1 : a->behind - 1;
         t->behind = behind;
     }
-    if (behind && !a->s.since) {
+    if (behind)
         compare_within(a, p);
+    if (behind && !a->s.since)
         begin(p->s->row->slow, a);
-    } else if (!a->behind && !a->sent_at) {
-        slowness_cancel(&a->s);
-    }
+    else if (!a->behind && !a->sent_at)
+        a->s.since = 0;
 }
 
 void slow_refresh(struct part *p)
@@ -256,9 +237,15 @@ void slow_refresh(struct part *p)
     for (struct progress *f = x->peers; f < x->peers + x->peers_n; f++) {
         bool lacks = x->written_at && f->end < end;
         bool is_new = f->end < 0 && now_of(p->s) - x->began_at < NEW_ROLE_NS;
+        enum remedy remedy = follower_remedy(p, f);
+        if (remedy == REMEDY_END_PROBATION)
+            slowness_forget(&f->slow.account->s, false);
         set_behind(p, &f->slow, lacks && f->is.in_sync && !is_new);
-        delayed |= slow_must_leave(p, f) ||
-                   (lacks && (f->is.in_sync ? is_new : f->end >= 0 && f->end == p->replicated));
+        if (f->is.in_sync)
+            delayed |=
+                remedy == REMEDY_EXCLUDE || (lacks && (is_new || is_outlier(f->slow.account, now_of(p->s))));
+        else
+            delayed |= lacks && f->end >= 0 && f->end == p->replicated;
     }
     if (delayed && !list_linked(&p->replica->delayed)) {
         list_push_back(&w->delayed, &p->replica->delayed);
@@ -273,19 +260,19 @@ void slow_on_append(struct part *p, int64_t end)
     struct slow_account *a = w && !x->catches_up ? own_disk(p) : NULL;
     uint64_t now = now_of(p->s);
     // A verdict that has stood without a comparison for so long may be due to a higher load, on all replicas.
-    if (a && x->lead.removes_slow && now - a->compared_at >= OWN_VERDICT_NS)
-        slowness_forget(&a->s, false);
+    if (a && x->lead.removes_slow) {
+        if (now - a->compared_at >= UNCOMPARED_NS)
+            slowness_forget(&a->s, false);
+        a->compared_at = now;
+        compare_within(a, p);
+    }
     // After the hand-over, its writes as a follower show when the disk has recovered.
-    if (a && !a->s.since && (x->lead.removes_slow || own_verdict_stands(a, now))) {
-        if (x->lead.removes_slow && x->lead.peers_in_sync > 1)
-            compare_within(a, p);
+    if (a && !a->s.since && (x->lead.removes_slow || on_probation(a, now))) {
         begin(w, a);
         x->own_disk = (struct slow_track){.account = a, .sample = a->sample, .offset = end};
     }
     if (!x->lead.removes_slow)
         return;
-    if (a)
-        a->compared_at = now;
     x->lead.written_at = now;
     slow_refresh(p);
 }
@@ -312,9 +299,9 @@ void slow_on_sent(struct part *p, struct progress *f, uint32_t bytes)
     bool paced =
         (throttled || (f->catches_up && !SL_CANARY(CATCH_UP_IS_SLOW))) && !SL_CANARY(THROTTLED_IS_SLOW);
     if (!paced && !(a->s.since && a->sent_at) && f->slow.offset != f->end) {
+        compare_within(a, p);
         if (!a->s.since)
             begin(p->s->row->slow, a);
-        compare_within(a, p);
         a->sent_at = now;
         f->slow.sample = a->sample;
         f->slow.offset = f->end;
@@ -327,14 +314,14 @@ void slow_on_fetch(struct part *p, struct progress *f, uint64_t rack)
     struct slow_account *a = f->slow.account;
     if (!a)
         return;
-    a->heard_at = now_of(p->s);
+    a->s.heard_at = now_of(p->s);
     if (rack && rack == shard_rack(SLOW_DISK_RACK, sizeof(SLOW_DISK_RACK) - 1))
-        a->reported_at = a->heard_at;
+        a->reported_at = a->s.heard_at;
     // Each of its storage threads reports for itself.
-    a->s.admits_slow = a->reported_at && a->heard_at - a->reported_at < SILENT_NS;
+    a->s.admits_slow = a->reported_at && a->s.heard_at - a->reported_at < SILENT_NS;
     // One that has just handed over has the whole log, and would rejoin before its first sample.
-    if (a->s.admits_slow && !f->is.in_sync && a->heard_at - p->replica->lead.began_at < NEW_ROLE_NS)
-        slowness_presume(&a->s, a->heard_at);
+    if (a->s.admits_slow && !f->is.in_sync && a->s.heard_at - p->replica->lead.began_at < NEW_ROLE_NS)
+        slowness_presume(&a->s, a->s.heard_at);
     f->slow.known_end = f->end;
     if (is_sampled(&f->slow) && f->end != f->slow.offset)
         finish(p->s->row->slow, a);
@@ -358,6 +345,9 @@ static void share_verdict(struct slow_watch *w, struct slow_account *a, uint64_t
         *at = a->s.slow_at;
     else if (*at > a->s.slow_at && now < *at + SHARED_VERDICT_NS)
         slowness_suspect(&a->s, now);
+    for (uint32_t i = 0; a->broker == SELF && is_outlier(a, now) && i < SHARD_DIRS_MAX; i++)
+        if (w->own[i] == a && h->dirs[i].slow_until < a->s.clear_at)
+            h->dirs[i].slow_until = a->s.clear_at;
 }
 
 // Returns whether it has become an outlier.
@@ -428,7 +418,7 @@ void slow_detach(const struct part *p, struct progress *f)
     if (a)
         set_behind(p, &f->slow, false);
     if (a && is_sampled(&f->slow)) {
-        slowness_cancel(&a->s);
+        a->s.since = 0;
         if (a->behind)
             begin(p->s->row->slow, a);
     }
@@ -443,8 +433,10 @@ void slow_attach(struct part *p, struct progress *f)
     if (a != f->slow.account)
         slow_detach(p, f);
     f->slow.account = a;
-    if (a && a->broker_epoch != f->is.broker_epoch) { // it was silent because it restarted
-        a->broker_epoch = f->is.broker_epoch;
+    // A new process may keep its broker epoch, but it always begins fenced.
+    int64_t epoch = f->is.alive ? f->is.broker_epoch : -1;
+    if (a && a->broker_epoch != epoch) {
+        a->broker_epoch = epoch;
         slowness_forget(&a->s, false);
     }
 }
@@ -484,7 +476,7 @@ bool replica_reports_slow_disk(const struct shard *front)
 {
     const struct shard_row *row = front->row;
     for (uint32_t i = 0; row->slow && i < row->n; i++)
-        if (own_verdict_stands(row->slow->own[row->shards[i]->cfg.dir_no], now_of(front)))
+        if (on_probation(row->slow->own[row->shards[i]->cfg.dir_no], now_of(front)))
             return true;
     return false;
 }
@@ -494,37 +486,45 @@ uint32_t replica_disk_group(const struct part *p)
     return p->s->cfg.dir_no % SLOW_DISK_GROUPS;
 }
 
-uint64_t leader_disk_slow_for(const struct part *p)
+enum remedy leader_disk_remedy(const struct part *p)
 {
     const struct slow_account *a = p->replica->lead.removes_slow ? own_disk(p) : NULL;
-    uint64_t now = now_of(p->s);
-    if (!is_outlier(a, now) || now - a->compared_at >= OWN_VERDICT_NS || !enough_remain(p))
-        return 0;
-    return a->s.slow_at - a->s.slow_since + 1;
+    struct health *h = p->s->disk.health;
+    uint64_t now = now_of(p->s), shared = h ? h->dirs[p->s->cfg.dir_no].slow_until : 0;
+    if (!is_outlier(a, now) || now - a->compared_at >= UNCOMPARED_NS)
+        return REMEDY_NONE;
+    uint64_t lasted = slowness_lasted(SL_MAX(a->s.clear_at, shared), now);
+    enum remedy remedy = remedy_for(SYMPTOM_SLOW_LEADER, lasted, isr_facts(p, NULL));
+    if (remedy == REMEDY_HAND_OVER && fragile_topics_keep(h, now, &p->key.topic_id)) // it takes a lock
+        return remedy_for(SYMPTOM_SLOW_LEADER, lasted, FACT_FRAGILE_TOPIC);
+    return remedy;
 }
 
-bool leader_slow_replica(const struct part *p, uint32_t *cursor, struct slow_replica *out)
+bool leader_add_slow_brokers(const struct part *p, struct slow_brokers *sum)
 {
     const struct leading *x = &p->replica->lead;
     uint64_t now = now_of(p->s);
-    while (x->removes_slow && *cursor < x->peers_n) {
-        const struct progress *f = &x->peers[(*cursor)++];
-        const struct slow_account *a = f->slow.account;
-        if (f->is.in_sync || !f->is.alive || !a->s.slow_at ||
-            !(f->slow.removed || slowness_on_probation(&a->s, now)))
+    bool any = false;
+    for (const struct progress *f = x->peers; x->removes_slow && f < x->peers + x->peers_n; f++) {
+        const struct slowness *s = &f->slow.account->s;
+        any |= !f->is.in_sync && f->is.alive;
+        if (f->is.in_sync || !f->is.alive || !s->slow_at ||
+            !(f->slow.removed || slowness_on_probation(s, now)))
             continue;
-        bool silent = now - a->heard_at >= SILENT_NS;
-        *out = (struct slow_replica){.broker = f->is.id,
-                                     .cause = silent             ? SLOW_SILENT
-                                              : a->s.admits_slow ? SLOW_DISK
-                                                                 : SLOW_ROUNDS,
-                                     .since = a->s.slow_since,
-                                     .behind = appended_end(p) -
-                                               (f->slow.known_end ? f->slow.known_end : x->epoch_start),
-                                     .time = slowness_time(&a->s, now),
-                                     .usual = a->s.usual,
-                                     .recovered = !silent && !is_outlier(a, now)};
-        return true;
+        int64_t age_ms = (int64_t)((now - s->slow_since) / MS);
+        int64_t behind = appended_end(p) - (f->slow.known_end ? f->slow.known_end : x->epoch_start);
+        struct slow_broker b = {.id = f->is.id,
+                                .cause = now - s->heard_at >= SILENT_NS ? SLOW_BROKER_NO_FETCH
+                                         : !slowness_is_outlier(s, now) ? SLOW_BROKER_RECOVERING
+                                         : s->admits_slow               ? SLOW_BROKER_DISK
+                                                                        : SLOW_BROKER_REPLICATION,
+                                .partitions = 1,
+                                .behind = SL_MAX(behind, (int64_t)0),
+                                .since_ms = SL_MAX(reactor_wall_ms(p->s->r) - age_ms, (int64_t)0),
+                                .age_ms = age_ms,
+                                .write_us = (int64_t)(slowness_time(s, now) / 1000),
+                                .usual_us = (int64_t)(s->usual / 1000)};
+        slow_brokers_add(sum, &b);
     }
-    return false;
+    return any;
 }

@@ -5,11 +5,10 @@
 #ifndef SLUICE_ENGINE_SHARD_SLOW_REPLICAS_H
 #define SLUICE_ENGINE_SHARD_SLOW_REPLICAS_H
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "engine/shard/remedy.h"
+#include "engine/shard/slow_brokers.h"
 
 struct part;
-struct shard;
 
 // The RackId in the Fetch requests of a follower whose disk is an outlier. Kafka's leaders ignore a follower's RackId.
 #define SLOW_DISK_RACK "sluice.slow.disk"
@@ -24,24 +23,9 @@ uint32_t replica_disk_group(const struct part *p);
 // operator accepts a replica that has become slower for good. A topic's setting must not do that: the other topics share the accounts.
 void replica_configure_removal(struct shard *front, bool on);
 
-// For how long there has been evidence that this leader's own disk is the outlier. 0: it is not, it does not lead, removal is off, or
-// too few fast replicas would remain.
-uint64_t leader_disk_slow_for(const struct part *p);
-
-enum slow_cause {
-    SLOW_DISK,   // it has reported that itself
-    SLOW_ROUNDS, // its disk, its link or its CPU
-    SLOW_SILENT, // it does not fetch
-};
-struct slow_replica {
-    int32_t broker;
-    enum slow_cause cause;
-    uint64_t since;
-    int64_t behind;       // records
-    uint64_t time, usual; // of a round; `usual` is 0 if that is not known
-    bool recovered;       // it is no outlier any more, and is on probation or catches up
-};
-// The next follower that is out of this partition's ISR for its slowness, and not fenced. *cursor begins at 0. False: there is none.
-bool leader_slow_replica(const struct part *p, uint32_t *cursor, struct slow_replica *out);
+// What a partition has to do because it leads on a slow disk, if it does.
+enum remedy leader_disk_remedy(const struct part *p);
+// Adds the followers that are out of the ISR for their slowness. Returns whether any unfenced one is out.
+bool leader_add_slow_brokers(const struct part *p, struct slow_brokers *sum);
 
 #endif

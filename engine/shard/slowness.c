@@ -8,22 +8,21 @@
 struct bound {
     uint64_t least, times_others;
 };
-static const struct bound STALLED = {100 * MS, 10}, SLOW = {20 * MS, 5};
+static const struct bound STALLED = {100 * MS, 10}, SLOW = {20 * MS, 5}, SILENT = {2 * SECOND, 2};
 enum { TIMES_USUAL = 5, HISTORY_SAMPLES = 8, STRAIN_WEIGHT = 8 };
 
 // The account fills with the time beyond STALLED, and with a part of each SLOW sample. The same part of other time drains it.
 static const uint64_t OUTLIER_LEVEL = 150 * MS;
 enum { PART = 10 };
 // So much of the rest between two SLOW samples counts with them, so that a light load finds an outlier as soon as a heavy one.
-static const uint64_t SLOW_REST_NS = 300 * MS;
+static const uint64_t SLOW_REST_NS = 300 * MS, REST_MAX_NS = 3 * SECOND;
 
 // A large round is slow on every disk: it gets the time for 10 MB/s.
 enum { SMALL_BYTES = 256 << 10, NS_PER_BYTE = 100 };
 
-static const uint64_t MEAN_NS = 500 * MS, STRAIN_NS = 4 * SECOND, USUAL_NS = 300 * SECOND;
-static const uint64_t PROBATION_NS = 5 * SECOND, PROBATION_MAX_NS = 300 * SECOND, RELAPSE_NS = 600 * SECOND;
-enum { RELAPSES_MAX = 6 };
-static const uint64_t FIRST_RETURN_NS = 500 * MS, NEXT_RETURN_NS = MS;
+static const uint64_t STRAIN_NS = 4 * SECOND, USUAL_NS = 300 * SECOND;
+static const uint64_t PROBATION_MIN_NS = 2 * SECOND, PROBATION_MAX_NS = 30 * SECOND;
+enum { PROBATION_TIMES = 2 };
 
 // ---- bounds -----------------------------------------------------------------------------------------------------------------
 static bool has_history(const struct slowness *a)
@@ -33,7 +32,7 @@ static bool has_history(const struct slowness *a)
 
 uint64_t slowness_time(const struct slowness *a, uint64_t now)
 {
-    return SL_MAX(SL_MAX(a->last, a->mean), a->since ? now - a->since : 0);
+    return SL_MAX(a->last, a->since ? now - a->since : 0);
 }
 
 static uint64_t toward(uint64_t from, uint64_t to, double weight)
@@ -57,14 +56,14 @@ static uint64_t time_as_other(const struct slowness *a, uint64_t now)
 static const struct slowness *slowest_remaining(const struct slowness *a, uint64_t now)
 {
     const struct slowness *found = NULL;
-    SL_ASSERT(a->others_n <= SLOWNESS_OTHERS);
-    for (uint32_t i = 0; i < a->others_n; i++) {
-        uint64_t time = time_as_other(a->others[i], now);
+    SL_ASSERT(a->others.n <= SLOWNESS_OTHERS);
+    for (uint32_t i = 0; i < a->others.n; i++) {
+        uint64_t time = time_as_other(a->others.v[i], now);
         uint32_t as_fast = 0;
-        for (uint32_t k = 0; k < a->others_n; k++)
-            as_fast += time_as_other(a->others[k], now) <= time;
-        if (as_fast >= a->remaining && (!found || time < time_as_other(found, now)))
-            found = a->others[i];
+        for (uint32_t k = 0; k < a->others.n; k++)
+            as_fast += time_as_other(a->others.v[k], now) <= time;
+        if (as_fast >= a->others.remaining && (!found || time < time_as_other(found, now)))
+            found = a->others.v[i];
     }
     return found;
 }
@@ -89,29 +88,24 @@ static uint64_t limit_of(const struct slowness *a, const struct bound *b, uint64
     return SL_MAX(SL_MAX(b->least, b->times_others * reference), TIMES_USUAL * usual);
 }
 
-uint64_t slowness_allowance(const struct slowness *a, uint64_t now)
-{
-    return limit_of(a, &STALLED, reference_of(a, now));
-}
-
-// On probation its rounds are large because it is slow, so their size is no excuse.
-static uint64_t excess_over(const struct slowness *a, const struct bound *b, uint64_t now)
+// On probation a follower's rounds are large because it is slow, so their size is no excuse.
+static uint64_t excess_over(const struct slowness *a, const struct bound *b, uint64_t reference, uint64_t now)
 {
     uint64_t time = now - a->since;
-    if (a->bytes > SMALL_BYTES && !slowness_on_probation(a, now))
+    if (a->bytes > SMALL_BYTES && (a->heard_at == UINT64_MAX || !slowness_on_probation(a, now)))
         time -= SL_MIN(time, (a->bytes - SMALL_BYTES) * NS_PER_BYTE);
-    return time - SL_MIN(time, limit_of(a, b, a->reference));
+    return time - SL_MIN(time, limit_of(a, b, reference));
 }
 
 // ---- the verdict ------------------------------------------------------------------------------------------------------------
 bool slowness_is_outlier(const struct slowness *a, uint64_t now)
 {
-    return a->slow_at && now - a->slow_at < PROBATION_NS;
+    return a->slow_at && now - a->slow_at < PROBATION_MIN_NS;
 }
 
 bool slowness_on_probation(const struct slowness *a, uint64_t now)
 {
-    return a->slow_at && now - a->slow_at < SL_MIN(PROBATION_NS << a->relapses, PROBATION_MAX_NS);
+    return now < a->probation_until;
 }
 
 bool slowness_is_strained(const struct slowness *a)
@@ -119,32 +113,24 @@ bool slowness_is_strained(const struct slowness *a)
     return STRAIN_WEIGHT * a->strain >= SLOW.least;
 }
 
-bool slowness_may_return(const struct slowness *a, uint64_t now)
+bool slowness_is_fast(const struct slowness *a, uint64_t now)
 {
-    if (slowness_on_probation(a, now))
-        return false;
-    return !a->returned || now - a->returned_at >= FIRST_RETURN_NS + a->returned * NEXT_RETURN_NS;
+    return a->counted_at < a->sampled_at || !slowness_is_outlier(a, now);
 }
 
-void slowness_note_return(struct slowness *a, uint64_t now)
+uint64_t slowness_lasted(uint64_t clear_at, uint64_t now)
 {
-    if (a->slow_at && !slowness_on_probation(a, now) && !a->returned++)
-        a->returned_at = now;
+    return (SL_MAX(clear_at, now) - now) / PROBATION_TIMES;
 }
 
 static void fill(struct slowness *a, uint64_t ns, uint64_t now)
 {
-    bool continues = slowness_on_probation(a, now);
     a->level = SL_MIN(a->level + ns, OUTLIER_LEVEL);
-    if (!ns || a->level < (continues ? OUTLIER_LEVEL / 2 : OUTLIER_LEVEL))
+    if (!ns || a->level < OUTLIER_LEVEL)
         return;
-    if (!continues) {
-        bool relapse = a->slow_at && now - a->slow_at < RELAPSE_NS && !SL_CANARY(PROBATION_NOT_DOUBLED);
-        a->relapses = relapse ? SL_MIN(a->relapses + 1, (uint32_t)RELAPSES_MAX) : 0;
-        a->slow_since = now;
-        a->returned = 0;
-    }
+    a->slow_since = slowness_on_probation(a, now) ? a->slow_since : now;
     a->slow_at = now;
+    a->probation_until = SL_MAX(a->clear_at, now + PROBATION_MIN_NS);
 }
 
 void slowness_presume(struct slowness *a, uint64_t now)
@@ -168,7 +154,7 @@ static void drain(struct slowness *a, uint64_t ns)
 
 void slowness_forget(struct slowness *a, bool usual)
 {
-    a->since = a->slow_since = a->slow_at = a->level = a->returned = a->relapses = 0;
+    a->since = a->slow_since = a->slow_at = a->level = a->clear_at = a->probation_until = 0;
     a->samples = usual ? 0 : a->samples;
 }
 
@@ -180,17 +166,43 @@ void slowness_begin(struct slowness *a, uint64_t now)
     SL_ASSERT(now && !a->since);
     drain(a, a->last_was_slow ? rest - SL_MIN(rest, SECOND) : rest);
     a->since = a->drained_at = now;
-    a->bytes = a->reference = a->charged = 0;
+    a->bytes = a->charged = 0;
     a->partial = false;
+}
+
+// This needs no history, and only the others' writes during the sample count. So no earlier event can hide a dead follower.
+static bool is_silent(const struct slowness *a, uint64_t now)
+{
+    uint32_t faster = 0;
+    for (uint32_t i = 0; i < a->others.n && now - SL_MIN(now, a->heard_at) >= SILENT.least; i++) {
+        const struct slowness *o = a->others.v[i];
+        uint64_t time = SL_MAX(o->since ? now - o->since : 0, o->sampled_at >= a->since ? o->last : 0);
+        faster += excess_over(a, &SILENT, time, now) > 0;
+    }
+    return faster && faster >= a->others.remaining;
+}
+
+// Nothing fades in a short rest between two slow samples.
+static void count_slow_time(struct slowness *a, uint64_t now)
+{
+    uint64_t from = SL_MAX(a->since, a->counted_at), rest = from - a->counted_at;
+    rest = a->last_was_slow && rest <= REST_MAX_NS ? rest : 0;
+    uint64_t lasted = slowness_lasted(a->clear_at, from - rest) + SL_MIN(rest, SLOW_REST_NS) + now - from;
+    a->clear_at = now + SL_MIN(PROBATION_TIMES * lasted, PROBATION_MAX_NS);
+    a->counted_at = now;
 }
 
 void slowness_check(struct slowness *a, uint64_t now)
 {
     if (!a->since || now - a->since <= SLOW.least)
         return;
-    a->reference = SL_MAX(a->reference, reference_of(a, now));
-    uint64_t excess = SL_MAX(excess_over(a, &STALLED, now), a->charged);
-    fill(a, excess - a->charged, now);
+    uint64_t reference = reference_of(a, now);
+    bool silent = is_silent(a, now);
+    if (!silent && !excess_over(a, &SLOW, reference, now))
+        return;
+    count_slow_time(a, now);
+    uint64_t excess = SL_MAX(excess_over(a, &STALLED, reference, now), a->charged);
+    fill(a, silent ? OUTLIER_LEVEL : excess - a->charged, now);
     a->charged = excess;
 }
 
@@ -201,41 +213,30 @@ static void learn_usual(struct slowness *a, uint64_t time)
     a->usual = toward(a->usual, capped, SL_MAX(1.0 / (double)a->samples, (double)time / (double)USUAL_NS));
 }
 
-static void learn_strain(struct slowness *a, uint64_t now)
-{
-    uint64_t time = now - a->since;
-    a->strain = strain_of(a, now);
-    if (slowness_on_probation(a, now)) // it was alone in that
-        a->strain = 0;
-    else if (has_history(a) && time > SL_MAX(SLOW.least, 2 * a->usual))
-        a->strain += toward(0, time, (double)time / (double)STRAIN_NS);
-}
-
 void slowness_end(struct slowness *a, uint64_t now)
 {
     SL_ASSERT(a->since && a->since <= now);
     uint64_t time = now - a->since;
     slowness_check(a, now);
     uint64_t rest = a->last_was_slow ? SL_MIN(a->since - a->sampled_at, SLOW_REST_NS) : 0;
-    a->last_was_slow = excess_over(a, &SLOW, now) > 0;
+    a->last_was_slow = a->counted_at == now;
     if (a->last_was_slow)
-        fill(a, (SL_MIN(time, limit_of(a, &STALLED, a->reference)) + rest) / PART, now);
+        fill(a, (SL_MIN(time, limit_of(a, &STALLED, reference_of(a, now))) + rest) / PART, now);
     else
         drain(a, time);
     if (!a->partial) {
-        a->mean = toward(a->mean, time, (double)(now - a->sampled_at) / (double)MEAN_NS);
-        learn_strain(a, now);
+        bool unusual = has_history(a) && time > SL_MAX(SLOW.least, 2 * a->usual);
+        if (slowness_on_probation(a, now)) // it was alone in that
+            a->strain = 0;
+        else
+            a->strain = strain_of(a, now) + (unusual ? toward(0, time, (double)time / (double)STRAIN_NS) : 0);
         a->last = time;
         a->sampled_at = now;
     }
-    if (!a->partial && !a->last_was_slow && !a->admits_slow && !slowness_on_probation(a, now))
+    if (!a->partial && now <= a->heard_at && !a->last_was_slow && !a->admits_slow &&
+        !slowness_on_probation(a, now))
         learn_usual(a, time);
     a->drained_at = now;
-    a->since = 0;
-}
-
-void slowness_cancel(struct slowness *a)
-{
     a->since = 0;
 }
 

@@ -14,39 +14,41 @@ enum { SLOWNESS_OTHERS = 8 };
 // It begins as zeros.
 struct slowness {
     // The caller sets these: the replicas to compare with, which outlive it, and how many of them would have to remain.
-    const struct slowness *others[SLOWNESS_OTHERS];
-    uint32_t others_n, remaining;
-    bool admits_slow; // the replica reports that its disk is slower than usual
+    struct slowness_peers {
+        const struct slowness *v[SLOWNESS_OTHERS];
+        uint32_t n, remaining;
+    } others;
+    bool admits_slow;  // the replica reports that its disk is slower than usual
+    uint64_t heard_at; // its last fetch; UINT64_MAX: it is no follower
 
-    uint64_t since;              // of the running sample; 0: none runs
-    uint64_t bytes;              // the caller adds what that sample has to move
-    uint64_t reference, charged; // the highest time of the others during it, and what it has added to `level`
-    bool partial;                // its beginning was discarded
+    uint64_t since;   // of the running sample; 0: none runs. The caller clears it to cancel one
+    uint64_t bytes;   // the caller adds what that sample has to move
+    uint64_t charged; // what it has added to `level`
+    bool partial;     // its beginning was discarded
 
-    uint64_t last, mean, usual; // of finished samples: the last, those of half a second, and those of minutes
+    uint64_t last, usual;         // of finished samples: the last, and the mean of some minutes
     uint64_t sampled_at, samples; // when the last ended, and how many `usual` has
     uint64_t strain; // the mean over some seconds, in which rests and ordinary samples count as 0
     bool last_was_slow;
     uint64_t level, drained_at; // of the account
 
-    uint64_t slow_since, slow_at; // the first and the last evidence of the latest episode; 0: there was none
-    uint32_t relapses;
-    uint64_t returned, returned_at; // partitions since that episode, and when the first did
+    // The time for which it has been slow fades at half the speed, and is gone at `clear_at`. `counted_at`: its end.
+    uint64_t clear_at, counted_at;
+    uint64_t slow_since, slow_at,
+        probation_until; // of the latest verdict: its first and last evidence; 0: none
 };
 
 void slowness_begin(struct slowness *a, uint64_t now);
 // Counts the running sample so far. Call it every few tens of milliseconds.
 void slowness_check(struct slowness *a, uint64_t now);
 void slowness_end(struct slowness *a, uint64_t now);
-// Ends the running sample without a result.
-void slowness_cancel(struct slowness *a);
 // The observer has paused, so the running sample counts only from now on.
 void slowness_discard(struct slowness *a, uint64_t now);
 // Makes it an outlier without a sample, unless it is on probation already.
 void slowness_presume(struct slowness *a, uint64_t now);
 // Another observer has found it an outlier, so the next evidence suffices.
 void slowness_suspect(struct slowness *a, uint64_t now);
-// Ends a probation, and forgets earlier ones. With `usual` it also forgets how fast the replica used to be.
+// Ends a probation. With `usual` it also forgets how fast the replica used to be.
 void slowness_forget(struct slowness *a, bool usual);
 
 // Whether it has been an outlier within the last seconds.
@@ -55,12 +57,11 @@ bool slowness_is_outlier(const struct slowness *a, uint64_t now);
 bool slowness_on_probation(const struct slowness *a, uint64_t now);
 // Whether its writes of the last seconds were unusually long, without making it an outlier.
 bool slowness_is_strained(const struct slowness *a);
-// Whether one more partition may take it back now; slowness_note_return counts one.
-bool slowness_may_return(const struct slowness *a, uint64_t now);
-void slowness_note_return(struct slowness *a, uint64_t now);
+// Whether it is no outlier, or a fast write has followed the slow ones.
+bool slowness_is_fast(const struct slowness *a, uint64_t now);
+// For how long an account with this `clear_at` has been slow, less what has faded.
+uint64_t slowness_lasted(uint64_t clear_at, uint64_t now);
 // How long its writes take now.
 uint64_t slowness_time(const struct slowness *a, uint64_t now);
-// How long a write may wait for it. UINT64_MAX: there is nothing to compare with.
-uint64_t slowness_allowance(const struct slowness *a, uint64_t now);
 
 #endif

@@ -15,6 +15,7 @@
 // - The error message is filled for more errors than upstream's. Of a batch, the first 32 records at fault are named.
 #include "net/api/groups.h"
 
+#include "engine/shard/fragile_topics.h"
 #include "engine/shard/health.h"
 #include "engine/base/canary.h"
 #include "engine/batch/batch.h"
@@ -309,6 +310,16 @@ static bool transaction_denied(struct req *r, const struct state *st)
     return false;
 }
 
+// kafkajs reports no software name, and its last Produce version is 7.
+static void note_fragile(const struct req *r, const struct meta_topic *t, int16_t acks)
+{
+    if (SL_CANARY(FRAGILE_TOPIC_MOVES))
+        return;
+    if ((!acks || (r->version <= 7 && !r->conn->seen.software[0])) && t->config->min_insync_replicas > 1)
+        fragile_topics_note(r->net->cfg.health, reactor_now(r->net->r), &t->id, t->name, r->conn->seen.client,
+                            !acks);
+}
+
 // What can be said without asking anybody; of the rest, the shards.
 static void check_parts(struct req *r, struct state *st)
 {
@@ -320,6 +331,8 @@ static void check_parts(struct req *r, struct state *st)
         if (p->topic != topic) {
             t = find_topic(r, st->topics[topic = p->topic]);
             denied = api_check_topic(r, ACL_WRITE, t, r->version >= 13, st->topics[topic]->name);
+            if (t && !denied)
+                note_fragile(r, t, st->m.acks);
         }
         p->out->error_code = denied ? denied : check_part(r, st, t, p);
         if (p->out->error_code)

@@ -200,7 +200,9 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_CATCH_UP_IN_ANY_ORDER] = MAINTENANCE SET("maintenance=3,old-partitions=8"),
     [SL_CANARY_CATCH_UP_WITHOUT_FLOOR] =
         MAINTENANCE SET("maintenance=1,old-batches=1,partitions=32,load-percent=33,latency-us=80000,away-ms=15000"),
-    [SL_CANARY_PROBATION_NOT_DOUBLED] = LATENCY SET("latency-fault=0,minutes=8,slow-ms=400,records-per-s=2"),
+    [SL_CANARY_HICCUP_MOVES_LEADER] = LATENCY SET("only-follows=0,latency-fault=13,trouble=0,spells=4"),
+    [SL_CANARY_FRAGILE_TOPIC_MOVES] = LATENCY SET("only-follows=0,latency-fault=14"),
+    [SL_CANARY_HAND_OVER_REPEATS] = LATENCY SET("only-follows=0,latency-fault=14,slow-ms=800"),
     [SL_CANARY_STALE_ROLE] = LEADER_RACES,
     [SL_CANARY_COMPACT_NEWEST_GOES] = MANY_KEYS,
     [SL_CANARY_COMPACT_TOMBSTONE_EARLY] = MANY_KEYS SET("tombstone-ms=86400000,lives=3"),

@@ -1,6 +1,7 @@
 #include "tools/broker/broker_private.h"
 
 #include "engine/config/roles.h"
+#include "engine/shard/fragile_topics.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -105,5 +106,6 @@ void broker_destroy(struct broker *b)
     tier_host_destroy(b);
     reactor_group_destroy(b->group);
     peer_security_free(&b->security);
+    fragile_topics_expire(&b->health, UINT64_MAX);
     free(b);
 }

@@ -228,6 +228,10 @@ seeds() {
 4 --shapes --set beside=3
 24 --cluster
 48 --latency
+12 --latency --set latency-fault=13
+12 --latency --set latency-fault=14
+4 --latency --set latency-fault=15
+12 --latency --set latency-fault=16
 16 --maintenance
 12 --tier
 12 --tier --txns

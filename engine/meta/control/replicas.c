@@ -113,10 +113,11 @@ static int16_t alter_one(struct decision *d, const struct meta_topic *t, int32_t
 }
 
 // Unlike Kafka's controller it names the successor too: a leader on a slow disk sends its clients there before it has the record.
-static bool reports_state(int16_t error)
+// It also acknowledges what its own disk lacks, so it must not be in the ELR, which the response cannot show.
+static bool reports_state(int16_t error, const struct meta_partition *p, int32_t sender)
 {
     bool deposed = error == KERR_NEW_LEADER_ELECTED || error == KERR_FENCED_LEADER_EPOCH;
-    return !error || (deposed && !SL_CANARY(SUCCESSOR_UNNAMED));
+    return !error || (deposed && !meta_ids_have(p->elr, p->elr_n, sender) && !SL_CANARY(SUCCESSOR_UNNAMED));
 }
 
 static void tell_state(struct arena *a, const struct meta_partition *p, verdict *out)
@@ -146,7 +147,7 @@ int16_t rule_alter_partition(struct decision *d, struct meta_control *c)
         for (int32_t k = 0; k < in->topics[i].partitions_n; k++) {
             v[k].partition_index = in->topics[i].partitions[k].partition_index;
             v[k].error_code = alter_one(d, t, in->broker_id, &in->topics[i].partitions[k]);
-            if (reports_state(v[k].error_code))
+            if (reports_state(v[k].error_code, decision_partition(d, t, v[k].partition_index), in->broker_id))
                 tell_state(c->arena, decision_partition(d, t, v[k].partition_index), &v[k]);
         }
     }

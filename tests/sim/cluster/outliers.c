@@ -47,7 +47,12 @@ void outlier_begin(struct cluster *c)
         clients_spawn(c, write_history, h);
     }
     cluster_pass(c, 300 * MS);
-    slow_down(c, cluster_victim(c));
+    struct machine *m = cluster_victim(c);
+    slow_down(c, m);
+    for (int i = m->slow_ns && run_chance(c->r, 3, 4) ? 9 : 0; i--;) { // until shortly before its hand-over
+        c->calms++;
+        cluster_pass(c, 300 * MS);
+    }
     c->calms++; // wakes the clients
     cluster_pass(c, (300 + run_below(c->r, run_chance(c->r, 1, 2) ? 500 : 2500)) * MS);
 }

@@ -623,23 +623,24 @@ static bool all_is_committed(struct broker *b)
 
 static void an_outlier_leaves_and_returns(struct broker *b)
 {
-    struct slow_replica slow;
+    struct slow_brokers slow = {0};
     lead_with_history(b);
     assert_int_equal(proposal_after_stall(b), 12);
     assert_false(all_is_committed(b));
-    assert_int_equal(leader_disk_slow_for(part_of(b)), 0);
+    assert_int_equal(leader_disk_remedy(part_of(b)), REMEDY_NONE);
     in_sync(b, true, false);
-    assert_true(all_is_committed(b) && leader_slow_replica(part_of(b), &(uint32_t){0}, &slow));
-    assert_true(slow.broker == 3 && slow.behind == 1);
+    assert_true(all_is_committed(b) && leader_add_slow_brokers(part_of(b), &slow));
+    assert_true(slow.n == 1 && slow.v->id == 3 && slow.v->behind == 1);
     assert_int_equal(metric_get(b->metrics, METRIC_SLOW_REMOVALS), 1);
     write_and_copy(b, true);
     write_and_copy(b, false);
     assert_true(all_is_committed(b) && !proposal(b));
-    fiber_sleep(5 * T_SECOND);
+    write_and_copy(b, true);
+    fiber_sleep(2 * T_SECOND);
     write_and_copy(b, true);
     assert_int_equal(proposal(b), 123);
     in_sync(b, true, true);
-    assert_false(leader_slow_replica(part_of(b), &(uint32_t){0}, &slow));
+    assert_false(leader_add_slow_brokers(part_of(b), &slow));
 }
 
 static void enough_replicas_remain(struct broker *b)
@@ -673,6 +674,71 @@ static void probation_ends_in_an_outage(struct broker *b)
     }
 }
 
+// A killed broker keeps its epoch.
+static void a_new_process_has_no_probation(struct broker *b)
+{
+    lead_with_history(b);
+    assert_int_equal(proposal_after_stall(b), 12);
+    for (int alive = 0; alive < 2; alive++) {
+        peers[1].alive = peers[1].eligible = alive;
+        in_sync(b, true, false);
+    }
+    report(b, 3, ends_of(b).appended_end);
+    assert_int_equal(proposal(b), 123);
+}
+
+static void probation_ends_when_a_member_fails(struct broker *b)
+{
+    struct t_append x;
+    for (int stops = 0; stops < 2; stops++) {
+        lead_with_history(b);
+        assert_int_equal(proposal_after_stall(b), 12);
+        fiber_sleep(8 * T_SECOND);
+        in_sync(b, true, false);
+        for (int i = 0; i < 60; i++, fiber_sleep(100ull * MS))
+            write_and_copy(b, true);
+        assert_int_equal(proposal(b), 0);
+        owner.handing_over = stops;
+        if (!stops) { // broker 2 does not fetch this one
+            start(b, &x, 1);
+            assert_int_equal(t_append_end(b, &x), 0);
+        }
+        report(b, 3, ends_of(b).appended_end);
+        fiber_sleep(350ull * MS);
+        assert_int_equal(proposal(b), 123);
+        in_sync(b, true, true);
+        fiber_sleep(100ull * MS);
+        assert_int_equal(proposal(b), stops ? 0 : 13);
+        report(b, 2, ends_of(b).appended_end);
+        fiber_sleep(10 * T_SECOND);
+    }
+}
+
+static void only_this_resignation_acknowledges(struct broker *b)
+{
+    enum { UNSENT, LEADER_EPOCH, PARTITION_EPOCH, SMALLER_ISR, OTHER_ISR, UNREPORTED, EXACT };
+    for (int how = UNSENT; how <= EXACT; how++) {
+        struct t_append x;
+        int32_t epoch = 0, isr[] = {2, how == OTHER_ISR ? 4 : 3};
+        role.leader_epoch += 3;
+        in_sync(b, true, true);
+        assert_int_equal(produce(b, 1), 0);
+        sim_world_faults(b->w)->writes_wait_until = sim_now_ns(b->w) + T_SECOND;
+        start(b, &x, -1);
+        report(b, 2, ends_of(b).appended_end);
+        report(b, 3, ends_of(b).appended_end - (how == UNREPORTED));
+        hand_over_begin(part_of(b), false);
+        assert_true(how == UNSENT || hand_over_poll(part_of(b), &epoch));
+        hand_over_complete(part_of(b), role.leader_epoch + 1 + (how == LEADER_EPOCH),
+                           role.partition_epoch + 1 + (how == PARTITION_EPOCH), isr,
+                           2 - (how == SMALLER_ISR));
+        replica_follow(part_of(b), role.leader_epoch + 2);
+        assert_int_equal(t_append_end(b, &x), how == EXACT ? 0 : KERR_NOT_LEADER_OR_FOLLOWER);
+        assert_true(ends_of(b).durable_end < ends_of(b).appended_end);
+        fiber_sleep(2 * T_SECOND);
+    }
+}
+
 static void own_disk_is_compared_with_disks(struct broker *b)
 {
     for (int syncs = 0; syncs < 2; syncs++) {
@@ -686,7 +752,7 @@ static void own_disk_is_compared_with_disks(struct broker *b)
         report(b, 3, ends_of(b).appended_end);
         assert_int_equal(t_append_end(b, &x), 0);
         assert_int_equal(replica_reports_slow_disk(b->s), syncs);
-        assert_int_equal(leader_disk_slow_for(part_of(b)) > 0, syncs);
+        assert_int_equal(leader_disk_remedy(part_of(b)), syncs ? REMEDY_ALERT_QUORUM : REMEDY_NONE);
     }
 }
 
@@ -740,7 +806,7 @@ static void an_outsider_is_awaited_briefly(struct broker *b)
     report(b, 3, end); // it keeps up, but is below the high watermark
     write_and_copy(b, false);
     assert_false(all_is_committed(b));
-    fiber_sleep(170ull * MS);
+    fiber_sleep(350ull * MS); // as long as a member
     assert_true(all_is_committed(b) && !proposal(b));
 }
 
@@ -756,6 +822,9 @@ int main(void)
         ONE_LIFE(an_outlier_leaves_and_returns),
         ONE_LIFE(enough_replicas_remain),
         ONE_LIFE(probation_ends_in_an_outage),
+        ONE_LIFE(a_new_process_has_no_probation),
+        ONE_LIFE(probation_ends_when_a_member_fails),
+        ONE_LIFE(only_this_resignation_acknowledges),
         ONE_LIFE(own_disk_is_compared_with_disks),
         ONE_LIFE(a_backlog_is_not_slowness),
         ONE_LIFE(own_pauses_do_not_count),

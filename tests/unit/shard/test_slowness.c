@@ -20,9 +20,11 @@ static void begin(uint32_t replicas)
     memset(all, 0, sizeof(all));
     now = MS;
     round_bytes = 0;
+    for (uint32_t i = 0; i < replicas; i++)
+        all[i].heard_at = UINT64_MAX;
     for (uint32_t i = 1; i < replicas; i++)
-        judged->others[judged->others_n++] = &all[i];
-    judged->remaining = replicas / 2 + 1;
+        judged->others.v[judged->others.n++] = &all[i];
+    judged->others.remaining = replicas / 2 + 1;
 }
 
 // Each replica writes without a rest, in rounds of so many ms. Returns after how many ms replica 0 was first an outlier; 0: never.
@@ -30,7 +32,7 @@ static uint64_t run(uint64_t ms, uint64_t first, uint64_t second, uint64_t other
 {
     uint64_t found = 0;
     for (uint64_t t = 1; t <= ms; t++, now += MS) {
-        for (uint32_t i = 0; i <= judged->others_n; i++) {
+        for (uint32_t i = 0; i <= judged->others.n; i++) {
             if (all[i].since && now - all[i].since >= (i == 0 ? first : i == 1 ? second : others) * MS)
                 slowness_end(&all[i], now);
             if (!all[i].since)
@@ -75,8 +77,7 @@ static void strain_fades_without_writes(void **state)
 {
     begin_healthy(3);
     assert_int_equal(run(4000, 300, 300, 300) + run(1000, 1, 1, 1), 0);
-    slowness_cancel(&all[1]);
-    slowness_cancel(&all[2]);
+    all[1].since = all[2].since = 0;
     for (uint64_t silent_since = now; !slowness_is_outlier(judged, now); now += 25 * MS) {
         assert_in_range(now - silent_since, 0, 6500 * MS);
         slowness_check(judged, now);
@@ -132,46 +133,57 @@ static void large_rounds_take_longer(void **state)
     assert_int_equal(run(20000, 300, 1, 1), 0);
 }
 
-static void probation_doubles_up_to_five_minutes(void **state)
+// Earlier probations make no difference.
+static void probation_is_twice_the_slow_time(void **state)
 {
+    struct sl_rand r;
+    sl_rand_seed(&r, 2);
     begin_healthy(3);
-    for (uint64_t seconds = 5; seconds < 1000; seconds *= 2) {
-        assert_int_not_equal(run(500, 500, 1, 1), 0);
-        run(SL_MIN(seconds, UINT64_C(300)) * 1000 - 100, 1, 1, 1);
-        assert_false(slowness_may_return(judged, now));
-        now += 200 * MS; // without traffic it expires too
-        for (int i = 0; i < 3; i++)
-            slowness_cancel(&all[i]);
-        assert_true(slowness_may_return(judged, now));
+    for (int i = 0; i < 40; i++) {
+        uint64_t ms = 400 * (1 + sl_rand_below(&r, i % 2 ? 5 : 60));
+        assert_int_not_equal(run(ms, 400, 1, 1), 0);
+        run(SL_MIN(SL_MAX(2 * ms, UINT64_C(2000)), UINT64_C(30000)) - 50, 1, 1, 1);
+        assert_true(slowness_on_probation(judged, now) && slowness_is_fast(judged, now));
+        run(100, 1, 1, 1);
+        assert_false(slowness_on_probation(judged, now));
     }
 }
 
-static void one_partition_returns_first(void **state)
+static void hiccups_do_not_add_up(void **state)
 {
-    uint32_t returned = 0;
     begin_healthy(3);
-    run(500, 500, 1, 1);
-    run(6000, 1, 1, 1);
-    for (int ms = 0; ms <= 1500; ms++, now += MS) {
-        for (; slowness_may_return(judged, now); returned++)
-            slowness_note_return(judged, now);
-        assert_int_equal(returned, 1 + SL_MAX(ms - 500, 0));
+    for (int i = 0; i < 20; i++) {
+        run(2000, 2000, 1, 1);
+        assert_in_range(slowness_lasted(judged->clear_at, now), 1950 * MS, 2050 * MS);
+        assert_false(slowness_is_fast(judged, now));
+        run(5000, 1, 1, 1);
+    }
+}
+
+// Without a history, or with one in which the others were slow. It is no outlier if they stand still too.
+static void a_silent_follower_is_always_found(void **state)
+{
+    for (int history = 0; history < 3; history++) {
+        begin(3);
+        run(history ? 5000 : 0, 1, 1, 1);
+        run(history == 1 ? 4001 : 0, 1, 2000, 1);
+        judged->heard_at = now;
+        if (history == 2)
+            assert_int_equal(run(2900, 9000, 9000, 1), 0);
+        else
+            assert_in_range(run(2900, 9000, 1, 1), 2000, 2050);
     }
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(outliers_are_found_in_time),
-        cmocka_unit_test(short_stalls_are_tolerated),
-        cmocka_unit_test(overloaded_disks_take_turns),
-        cmocka_unit_test(strain_fades_without_writes),
-        cmocka_unit_test(equals_and_the_always_slower_stay),
-        cmocka_unit_test(a_report_replaces_the_history),
-        cmocka_unit_test(a_suspect_needs_less_evidence),
-        cmocka_unit_test(large_rounds_take_longer),
-        cmocka_unit_test(probation_doubles_up_to_five_minutes),
-        cmocka_unit_test(one_partition_returns_first),
+        cmocka_unit_test(outliers_are_found_in_time),        cmocka_unit_test(short_stalls_are_tolerated),
+        cmocka_unit_test(overloaded_disks_take_turns),       cmocka_unit_test(strain_fades_without_writes),
+        cmocka_unit_test(equals_and_the_always_slower_stay), cmocka_unit_test(a_report_replaces_the_history),
+        cmocka_unit_test(a_suspect_needs_less_evidence),     cmocka_unit_test(large_rounds_take_longer),
+        cmocka_unit_test(probation_is_twice_the_slow_time),  cmocka_unit_test(hiccups_do_not_add_up),
+        cmocka_unit_test(a_silent_follower_is_always_found),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

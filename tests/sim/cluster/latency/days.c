@@ -33,6 +33,8 @@ static void disturb_links(struct trial *t, uint32_t id, bool all, uint64_t delay
 static void begin_trouble(struct trial *t, uint32_t ms)
 {
     struct machine *m = run_chance(t->r, 1, 2) ? t->victim : &t->c.nodes[run_below(t->r, t->c.n)];
+    if (t->only_follows && m == t->victim) // its turn comes later
+        m = &t->c.nodes[(uint32_t)m->id % t->c.n];
     uint64_t delay_ns = (20 + run_below(t->r, 280)) * MS;
     uint32_t what = CHOICE("trouble", run_below(t->r, 5));
     run_say(t->r, "trouble %u of node %d for %u ms", what, m->id, ms);

@@ -6,7 +6,8 @@
 
 enum {
     COORDINATORS_MS = 5000, // until offset commits and transactions recover
-    RETURN_MS = 15000,      // from the end of a fault until every replica is in sync
+    PROBATION_MAX_MS = 30000,
+    RETURN_MS = 3000,       // from the end of a probation until every replica is in sync
     RETURN_WRITE_MS = 1000, // the longest write meanwhile, when leadership moves back too
     SESSION_BOUND_MS = 20000,
     FAULTS_IN_TURN = 12,
@@ -50,7 +51,8 @@ static void expect_coordinators(struct trial *t, uint32_t recovery_ms)
 
 static void expect_return(struct trial *t)
 {
-    trial_heal(t, RETURN_MS);
+    uint32_t fault_ms = (uint32_t)((sim_now_ns(t->r->w) - t->since) / MS);
+    trial_heal(t, SL_MIN(2 * fault_ms, (uint32_t)PROBATION_MAX_MS) + RETURN_MS);
     t->removable = 0;
     trial_pass(t, 2500);
     trial_expect(t, LOAD_PRODUCE, RETURN_WRITE_MS, TRIAL_UNBOUNDED);
@@ -74,7 +76,8 @@ static void slightly_slow_disk(struct trial *t)
 
 static void very_slow_disk(struct trial *t)
 {
-    slow_disk(t, 500 - (uint32_t)run_skewed(t->r, 0, 250), 3000);
+    t->only_follows = CHOICE("only-follows", t->r->seed / FAULTS_IN_TURN % 2);
+    slow_disk(t, 500 - (uint32_t)run_skewed(t->r, 0, 250), t->only_follows ? 3000 : 5000);
 }
 
 static void paused_follower(struct trial *t)
@@ -166,7 +169,7 @@ static void second_node_dies(struct trial *t)
     trial_pass(t, SESSION_BOUND_MS + 1000);
     for (enum load_kind kind = 0; kind < LOAD_KINDS; kind++)
         trial_expect(t, kind, SESSION_BOUND_MS, TRIAL_UNBOUNDED);
-    trial_heal(t, 2 * RETURN_MS);
+    trial_heal(t, PROBATION_MAX_MS + RETURN_MS);
 }
 
 // It has removed one follower when the others lose it too, and still has to find that the fault is its own.
@@ -182,7 +185,7 @@ static void unreachable_leader(struct trial *t)
     trial_pass(t, SESSION_BOUND_MS + 1000);
     trial_expect(t, LOAD_PRODUCE, SESSION_BOUND_MS, TRIAL_UNBOUNDED);
     trial_expect(t, LOAD_OFFSETS, SESSION_BOUND_MS, TRIAL_UNBOUNDED);
-    trial_heal(t, 2 * RETURN_MS);
+    trial_heal(t, PROBATION_MAX_MS + RETURN_MS);
 }
 
 static void flapping_disk(struct trial *t)
@@ -207,7 +210,7 @@ static void flapping_disk(struct trial *t)
             t->most_removals);
     if (!spells)
         run_fail(t->r, "%s: it is never removed", t->name);
-    trial_heal(t, 300000 + RETURN_MS);
+    trial_heal(t, PROBATION_MAX_MS + RETURN_MS);
 }
 
 // ---- no node is an outlier ----------------------------------------------------------------------------------------------------

@@ -119,9 +119,10 @@ void plot_slow_controller_leads_partition(struct stage *s)
     create(s, IDS(c.active, c.a, c.b));
     for (int i = 0; i < 20; i++)
         (void)stage_try_write_at(s, c.active, "t", -1);
-    uint64_t deadline = now(s) + 3 * SLOW;
+    uint64_t lasting = now(s) + 3 * SEC, deadline = lasting + 3 * SLOW - 250 * MS;
     slow(s, c.active, SLOW);
-    (void)stage_try_write_at(s, c.active, "t", -1);
+    while (now(s) < lasting)
+        (void)stage_try_write_at(s, c.active, "t", -1);
     WITHIN(s, deadline, stage_try_write_at(s, c.a, "t", -1) && now(s) < deadline,
            "producers wait for the disk of the controller");
     if (!stage_serves_all(s, c.a, "t"))

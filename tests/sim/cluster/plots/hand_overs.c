@@ -50,6 +50,18 @@ static void slow(struct stage *s, int32_t id, uint64_t ns)
     disks_slow(&s->c, stage_node(s, id), DISK_ALL, ns);
 }
 
+// After this, 200 ms more make the slowness of node 1 a lasting one.
+static void stall(struct stage *s)
+{
+    disks_freeze(&s->c, stage_node(s, 1), DISK_ALL, true);
+    stage_begin_write(s, "t");
+    stage_pass(s, 2800 * MS);
+    disks_freeze(&s->c, stage_node(s, 1), DISK_ALL, false);
+    stage_pass(s, 20 * MS);
+    if (stage_partition(s, "t")->leader_epoch)
+        run_fail(s->r, "a stall of less than 3 s has changed the leader");
+}
+
 static void expect_successor_named(struct stage *s)
 {
     struct kp_metadata_request_metadata_request_topic topic = {.name = KP_STR_LIT("t")};
@@ -81,9 +93,11 @@ void plot_slow_leader(struct stage *s)
 {
     begin(s);
     stage_create(s, "pair", "12", "2");
+    stall(s);
     slow(s, 1, 2 * SEC);
     uint64_t since = now(s);
-    (void)stage_try_write(s, "t", -1);
+    if (!stage_try_write(s, "t", -1))
+        run_fail(s->r, "a request fails although the successors have its records");
     stage_pass(s, 10 * MS);
     expect_successor_named(s);
     stage_write(s, "t");
@@ -110,6 +124,7 @@ void plot_slow_leader_is_ahead(struct stage *s)
 {
     s->one_reactor = true;
     begin(s);
+    stall(s);
     stage_cut(s, STAGE_CONTROLLER, "23", true);
     if (!stage_create_at(s, "1", "new", "123", "2"))
         run_fail(s->r, "new is not created");
@@ -123,6 +138,7 @@ void plot_slow_leader_is_ahead(struct stage *s)
 
 static void hold_resignation(struct stage *s)
 {
+    stall(s);
     sim_hold_request(s->r->w, 1, STAGE_CONTROLLER, KEY_ALTER_PARTITION);
     slow(s, 1, SEC);
     stage_begin_write(s, "t");
@@ -144,6 +160,22 @@ void plot_late_resignation(struct stage *s)
     end += stage_try_write_at(s, 1, "t", 1);
     sim_release_requests(s->r->w);
     expect_kept(s, "t", end);
+}
+
+// It is carried out while a record waits that one of the successors lacks.
+void plot_resignation_overtakes_records(struct stage *s)
+{
+    begin(s);
+    hold_resignation(s);
+    stage_pass(s, 3100 * MS);
+    stage_cut(s, 1, run_chance(s->r, 1, 2) ? "2" : "3", true);
+    sim_link_delay(s->r->w, STAGE_CONTROLLER, 1, 50 * MS);
+    sim_release_requests(s->r->w);
+    int64_t end = stage_ends(s, 1, "t").appended_end;
+    if (stage_try_write_at(s, 1, "t", -1) || stage_ends(s, 1, "t").appended_end != end + 1)
+        run_fail(s->r, "a record that a successor lacks is acknowledged, or was not appended");
+    stage_power_cut(s, 1);
+    stage_verify(s, "t");
 }
 
 // The first request is carried out, and the leader gets only the response to its second one.
@@ -203,7 +235,7 @@ void plot_slow_coordinator(struct stage *s)
         run_fail(s->r, "the slow node does not send a group to its new coordinator");
     stage_verify_offset(s, 1);
     STAGE_AWAIT(s, stage_commit(s, 1, -1), "the new coordinator takes no commit");
-    speed_at_most(s->r, (double)(now(s) - since) / (double)MS, 4000,
+    speed_at_most(s->r, (double)(now(s) - since) / (double)MS, 5000,
                   "a slow coordinator: ms until commits recover");
 }
 
@@ -213,6 +245,7 @@ void plot_slow_leader_under_kafka(struct stage *s)
 {
     sl_canary_old_controller = true;
     begin(s);
+    stall(s);
     slow(s, 1, 500 * MS);
     for (int i = 0; i < 3; i++)
         (void)stage_try_write(s, "t", 1);
@@ -253,6 +286,7 @@ void plot_slow_leader_of_many(struct stage *s)
     begin(s);
     grow(s, NODE_HAND_OVERS_MAX + 50);
     stage_pass(s, SEC);
+    stall(s);
     slow(s, 1, 2 * SEC);
     stage_begin_write(s, "t");
     stage_pass(s, SEC);

@@ -8,6 +8,7 @@ void plot_slow_leader(struct stage *s);
 void plot_slow_leader_is_ahead(struct stage *s);
 void plot_late_resignation(struct stage *s);
 void plot_resignation_response_lost(struct stage *s);
+void plot_resignation_overtakes_records(struct stage *s);
 void plot_slow_coordinator(struct stage *s);
 void plot_slow_leader_under_kafka(struct stage *s);
 void plot_slow_leader_of_many(struct stage *s);
