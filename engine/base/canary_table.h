@@ -221,7 +221,7 @@
     X(CATCH_UP_IS_SLOW, "a node that catches up is taken for a slow one")                                    \
     X(CATCH_UP_IN_ANY_ORDER, "a partition below min.insync.replicas catches up no faster than others")       \
     X(OWN_VERDICT_KEPT, "a former leader whose disk is slower for good cannot be accepted")                  \
-    X(EARLY_FENCINGS_UNLIMITED, "more than one broker is fenced early within a session")                     \
+    X(EARLY_FENCINGS_UNLIMITED, "a second broker is fenced early while the first is still away")             \
     X(FULL_DISK_LEADS, "health: a broker whose disk is full keeps its leaderships")                          \
     X(STALLED_DISK_LEADS, "health: a broker whose disk is stalled keeps its leaderships")                    \
     X(SLOW_DISK_LEADS, "slow: a broker whose disk is slow keeps its leaderships")                            \
@@ -273,11 +273,9 @@
     X(DELETE_BY_ABSENCE, "node: a log is deleted because the metadata does not know it")                     \
     X(LATE_LIFE_UNKNOWN, "controller: the late registration of a dead life counts as a stranger's")          \
     X(PROPOSAL_NOT_JOURNALED, "controller: a proposal is taken that its leader's new life does not know")    \
-    X(DEAD_HOST_KEEPS_SESSION, "controller: a host that nobody reaches is fenced only after its session")    \
-    X(FENCE_WITHOUT_WITNESS, "controller: a host that only the controller misses is fenced early")           \
-    X(FENCE_ON_HEARSAY, "controller: a host that only another broker misses is fenced early")                \
-    X(FENCE_BUSY_HOST, "controller: a silent broker is fenced early although its host responds")             \
-    X(SUSPENDS_AFTER_SESSION, "health: a broker that is fenced early serves until its session ends")         \
+    X(DEAD_HOST_MOVES_CONTROLLER, "controller: it resigns although a witness misses that host too")          \
+    X(DEAD_HOST_MOVES_COORDINATORS, "health: a broker takes a dead host for a dead link")                    \
+    X(SECOND_CRASH_WAITS, "controller: a second crash takes a session although the first is over")           \
     X(FENCE_ALL_ON_FLAP, "controller: a broker is fenced 500 ms after its connection broke")                 \
     X(FENCE_AFTER_PAUSE, "controller: time in which it stood still counts against sessions")                 \
     X(ELR_KEEPS_REMOVED, "controller: a replica that was moved away stays eligible")                         \

@@ -9,6 +9,7 @@
 #include "engine/meta/meta.h"
 
 struct image;
+struct meta_control;
 struct meta_agent;
 struct meta_drop;
 struct meta_open;
@@ -42,9 +43,8 @@ struct meta_backend {
     // the active controller, or has ceased to be, and the batch may or may not be committed.
     int (*append)(struct meta *m, const struct raft_record *v, uint32_t count);
     uint32_t (*voters)(const struct meta *m, struct raft_node *out); // as raft_voters; NULL: no quorum
-    // The active controller has accepted a heartbeat of `broker`, which cannot reach `count` others. May be NULL, as may the next.
-    void (*heartbeat)(struct meta *m, int32_t broker, const int32_t *unreachable, int32_t count);
-    int32_t (*dead_broker)(const struct meta *m); // one that it may fence before its session ends, or -1
+    // The active controller has accepted a heartbeat, and this may add to the response. May be NULL.
+    void (*heartbeat)(struct meta *m, struct meta_control *c);
     // Completes a new image. 0 or -ENOMEM. May be NULL.
     int (*fill_image)(struct meta *m, struct image *img);
     void (*reconcile)(struct meta *m); // updates the logs to m->next_image before it is published

@@ -8,7 +8,9 @@
 // These are registered at levels 0 to 1. They are never finalized, so every controller, Kafka's too, accepts and records them.
 #define META_FEATURE_TIER   "sluice.tier"
 #define META_FEATURE_MIRROR "sluice.mirror"
-// A broker that suspends itself as early as a controller with this feature may fence it (node/reach.c).
+// A node that finds dead links (node/reach.c).
+#define META_FEATURE_LINKS "sluice.links"
+// The same in 0.4.0. It must not be registered any more: a controller of that release would fence the broker after 2 s of silence.
 #define META_FEATURE_REACH "sluice.reach"
 // A number follows: the broker's progress (node/progress.c), for which a feature's levels are too small. A controller that knows of it
 // registers with 1.

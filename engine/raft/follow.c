@@ -77,7 +77,7 @@ static void heard(struct raft *q)
     for (uint32_t i = 0; i < RAFT_VOTERS_MAX; i++)
         q->detours[i].server = 0;
     q->leader_gone = false;
-    q->led_at = q->contact_at = raft_now(q);
+    q->led_at = raft_now(q);
     q->deadline = q->led_at + q->fetch_ns + turn_to_stand(q);
 }
 

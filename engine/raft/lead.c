@@ -55,11 +55,6 @@ uint64_t raft_fetched_at(const struct raft *q, int32_t node)
     return r && q->role == ROLE_LEADER ? r->fetched_at : 0;
 }
 
-uint64_t raft_contact_at(const struct raft *q)
-{
-    return q->contact_at;
-}
-
 static int64_t end_of(const struct raft *q, const struct raft_key *voter)
 {
     const struct raft_replica *r = raft_replica_find(q, voter);

@@ -82,8 +82,6 @@ struct raft_node {
 uint32_t raft_voters(const struct raft *q, struct raft_node out[RAFT_VOTERS_MAX]);
 // The reactor_now at which that node last fetched from this one as the leader of its epoch; 0: it has not.
 uint64_t raft_fetched_at(const struct raft *q, int32_t node);
-// The same for the leader's last response or, on the leader, any node's last fetch.
-uint64_t raft_contact_at(const struct raft *q);
 
 // ---- reading --------------------------------------------------------------------------------------------------------------
 // The value of a data record.

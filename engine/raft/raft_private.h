@@ -194,7 +194,6 @@ struct raft {
     bool leader_gone;                      // it has said that it leads no more, or its port is closed
     int64_t leader_committed, catch_up_to; // -1: not known
     uint64_t led_at;                       // when there last was a leader, or a warning that there is none
-    uint64_t contact_at;                   // raft_contact_at
     struct rlog_point wanted;              // the snapshot that is being fetched; end 0: none
     struct sbuf download;
     int32_t matched_epoch; // the last in which the log was found to be a prefix of the leader's

@@ -194,7 +194,7 @@ void raft_on_fetch_arrival(struct raft *q, const struct raft_inbound *in)
     struct raft_replica *r = raft_replica_find(q, &who);
     if (!r)
         return;
-    r->fetched_at = q->contact_at = raft_now(q);
+    r->fetched_at = raft_now(q);
     raft_slow_fetched(q, &r->rounds, m->topics->partitions->fetch_offset);
 }
 

@@ -34,7 +34,8 @@ static void add(struct req *r, struct kp_api_versions_response *out, const struc
 // These are in a registration only to inform the controller. They have no level that a client could set.
 static bool is_for_controllers(const char *feature)
 {
-    return !strcmp(feature, META_FEATURE_MIRROR) || !strcmp(feature, META_FEATURE_REACH) ||
+    return !strcmp(feature, META_FEATURE_MIRROR) || !strcmp(feature, META_FEATURE_LINKS) ||
+           !strcmp(feature, META_FEATURE_REACH) ||
            !strncmp(feature, META_FEATURE_CAPACITY, strlen(META_FEATURE_CAPACITY)) ||
            meta_progress_parse(feature, strlen(feature)) >= 0;
 }

@@ -23,7 +23,8 @@ struct control {
     // while active
     struct sessions sessions;
     uint64_t balance_at, leaderless_at; // the next periodic elections
-    uint64_t hasty_at;                  // from when on a broker may be fenced before its session ends
+    int32_t crashed;                    // the last broker that was fenced before its session ended
+    uint64_t crash_hold_until;          // no other one is before then, unless that one is back
     int64_t restored_at;                // the metadata offset at which displaced partitions were last checked
 };
 
@@ -96,7 +97,7 @@ static void decide(struct meta *m, const struct meta_job *job, const struct log_
         const struct kp_broker_heartbeat_request *beat = c->request;
         probes_heard(m->control->probes, beat->broker_id);
         if (m->backend->heartbeat)
-            m->backend->heartbeat(m, beat->broker_id, beat->unreachable_brokers, beat->unreachable_brokers_n);
+            m->backend->heartbeat(m, c);
     }
     if (error)
         decision_end(&d);
@@ -209,6 +210,16 @@ static void elect_leaderless(struct meta *m)
     commit(m, &d);
 }
 
+// A fault on this side must not take all brokers out, so a further finding waits until the last such broker is back. -1: none.
+static int32_t take_crashed(struct control *c, uint64_t now)
+{
+    if (broker_serves(meta_find_broker(&c->m->image->pub, c->crashed)) && !SL_CANARY(SECOND_CRASH_WAITS))
+        c->crash_hold_until = 0;
+    if (now < c->crash_hold_until && !SL_CANARY(EARLY_FENCINGS_UNLIMITED))
+        return -1;
+    return probes_take_gone(c->probes);
+}
+
 // One decision a tick: heartbeats are heard in between.
 void control_work(struct meta *m)
 {
@@ -218,15 +229,12 @@ void control_work(struct meta *m)
         return;
     uint64_t now = reactor_now(m->r);
     int32_t silent = sessions_expired(&c->sessions, &m->image->pub, now);
-    int32_t gone = probes_take_gone(c->probes);
-    int32_t dead = m->backend->dead_broker ? m->backend->dead_broker(m) : -1;
-    if (gone >= 0 && now >= c->hasty_at) {
-        c->hasty_at = now + c->sessions.term; // a fault on this side must not take all brokers out
-        fence(m, gone, "refuses connections");
-    } else if (dead >= 0 && (now >= c->hasty_at || SL_CANARY(EARLY_FENCINGS_UNLIMITED))) {
-        c->hasty_at = now + c->sessions.term;
+    int32_t gone = take_crashed(c, now);
+    if (gone >= 0) {
+        c->crashed = gone;
+        c->crash_hold_until = now + c->sessions.term;
         reactor_count(m->r, METRIC_SILENT_FENCINGS, 1);
-        fence(m, dead, "is unreachable from this controller and from another broker");
+        fence(m, gone, "refuses connections");
     } else if (silent >= 0) {
         fence(m, silent, "sent no heartbeat within broker.session.timeout.ms");
     } else if (features_elr_is_due(m)) {

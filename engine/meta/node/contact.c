@@ -3,7 +3,7 @@
 //
 // The image of such a broker goes on naming it leader. Clients that believe it stall, and what it acknowledges with acks=1 is lost.
 // So after a session without a heartbeat response it asks other brokers. If they see it as before, no controller is at work,
-// and it goes on serving. It asks sooner if reach.c finds that the controller could fence it early.
+// and it goes on serving.
 #include "engine/meta/node/node_private.h"
 
 #include "proto/gen/describe_cluster_request.h"
@@ -15,7 +15,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { WITNESSES_MAX = 8, EARLY_PATIENCE_MS = 300 };
+enum { WITNESSES_MAX = 8 };
 
 static void set_membership(struct node *n, enum membership to, const char *evidence)
 {
@@ -57,14 +57,9 @@ void contact_heartbeat(struct node *n, bool responded, bool fenced)
         fiber_cond_broadcast(&n->changed);
 }
 
-static bool session_is_over(const struct node *n)
-{
-    return n->contact.heard_at && node_past(n, n->contact.heard_at + node_session_ns(n));
-}
-
 static bool is_lost(const struct node *n)
 {
-    return session_is_over(n) || n->reach.state != REACH_CONNECTED;
+    return n->contact.heard_at && node_past(n, n->contact.heard_at + node_session_ns(n));
 }
 
 bool contact_has_lasted(const struct node *n, uint64_t since)
@@ -88,8 +83,6 @@ struct witness {
 
 static uint32_t patience_ms(const struct node *n)
 {
-    if (is_lost(n) && !session_is_over(n))
-        return EARLY_PATIENCE_MS;
     return (uint32_t)(node_session_ns(n) / 4 / NODE_MS) + 1;
 }
 
@@ -187,7 +180,6 @@ static void ask_witnesses(struct node *n)
     struct fiber_wait all = {0};
     if (!v)
         return;
-    bool patient = session_is_over(n); // else a busy witness may time out
     uint32_t count = add_witnesses(n, v, add_witnesses(n, v, 0, true), false);
     fiber_wait_add(&all, count);
     for (uint32_t i = 0; i < count; i++) {
@@ -206,17 +198,9 @@ static void ask_witnesses(struct node *n)
     for (uint32_t i = 0; i < count; i++)
         dark &= v[i].dark || SL_CANARY(SUSPEND_WITHOUT_QUORUM);
     free(v);
-    if (patient && session_is_over(n) && !node_leaving(n) && n->host.health->membership != MEMBERSHIP_FENCED)
+    if (is_lost(n) && !node_leaving(n) && n->host.health->membership != MEMBERSHIP_FENCED)
         set_membership(n, dark ? MEMBERSHIP_ISOLATED : MEMBERSHIP_BY_IMAGE,
                        dark ? "no controller and no broker responds" : "another host responds");
-}
-
-void contact_reach_changed(struct node *n)
-{
-    if (n->reach.state == REACH_NOBODY && quorum_can_do_without(n) && !health_suspended(n->host.health) &&
-        !image_says_fenced(n) && !SL_CANARY(ISOLATED_LEADS))
-        set_membership(n, MEMBERSHIP_ISOLATED, "no controller and no broker responds");
-    fiber_cond_broadcast(&n->changed);
 }
 
 void contact_stop(struct node *n)

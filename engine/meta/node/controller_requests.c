@@ -118,7 +118,7 @@ static bool tell_controller(struct node *n)
     features[r.features_n++] = (struct kp_controller_registration_request_feature){
         .name = KP_STR_LIT(META_FEATURE_PROGRESS "1"), .max_supported_version = 1};
     features[r.features_n++] = (struct kp_controller_registration_request_feature){
-        .name = KP_STR_LIT(META_FEATURE_REACH), .max_supported_version = 1};
+        .name = KP_STR_LIT(META_FEATURE_LINKS), .max_supported_version = 1};
     features[r.features_n++] = (struct kp_controller_registration_request_feature){
         .name = kp_str_of(capacity_feature(m->cfg, capacity)), .max_supported_version = 1};
     (void)channel_ask(n, KEY_CONTROLLER_REGISTRATION, &r, &out, ASK_MS);

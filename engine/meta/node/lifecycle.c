@@ -82,7 +82,16 @@ static int beat(struct node *n, int64_t epoch, bool want_fence, struct kp_broker
     r.excess_leader_epoch = log_limits_excess_epoch(n->host.limits);
     r.lowered_metadata_bytes = (int64_t)capacity_own_lowered(img->config);
     n->beat_due = false;
-    int rc = channel_ask(n, KEY_BROKER_HEARTBEAT, &r, out, node_leaving(n) ? LEAVE_MS : ASK_MS);
+    struct arena arena;
+    arena_init(&arena, 0);
+    int rc = channel_call(n, &(struct meta_ask){.api = KEY_BROKER_HEARTBEAT,
+                                                .request = &r,
+                                                .response = out,
+                                                .arena = &arena,
+                                                .timeout_ms = node_leaving(n) ? LEAVE_MS : ASK_MS});
+    if (!rc && !out->error_code && !node_leaving(n))
+        reach_take_response(n, out);
+    arena_free(&arena);
     return rc ? rc : out->error_code;
 }
 
@@ -129,7 +138,7 @@ static int send_registration(struct node *n, int64_t timeout_ms)
         .name = KP_STR_LIT(META_FEATURE_MIRROR), .max_supported_version = 1};
     if (cfg_bool(m->cfg, CFG_SLUICE_SLOW_REPLICA_REMOVAL))
         features[r.features_n++] = (struct kp_broker_registration_request_feature){
-            .name = KP_STR_LIT(META_FEATURE_REACH), .max_supported_version = 1};
+            .name = KP_STR_LIT(META_FEATURE_LINKS), .max_supported_version = 1};
     if (cfg_tiers(m->cfg))
         features[r.features_n++] = (struct kp_broker_registration_request_feature){
             .name = KP_STR_LIT(META_FEATURE_TIER), .max_supported_version = 1};

@@ -207,7 +207,6 @@ static const struct meta_backend BACKEND = {
     .append = node_append,
     .voters = voters,
     .heartbeat = reach_heartbeat,
-    .dead_broker = reach_dead_broker,
     .fill_image = node_fill_image,
     .reconcile = node_reconcile,
     .topic_removed = node_topic_removed,

@@ -115,22 +115,14 @@ struct contact {
     uint32_t witnesses_n;
 };
 
-enum { REACH_HOSTS_MAX = 8 }; // that a heartbeat names, or that a broker without a controller tries
-enum reach_state {
-    REACH_CONNECTED,
-    REACH_SOME,   // it reaches neither the controller nor some other broker, so it may be fenced early
-    REACH_NOBODY, // nor any broker that it has tried
-};
+enum { REACH_HOSTS_MAX = 8 }; // that a heartbeat names
 struct reach {
     struct reach_host *hosts;
-    uint64_t image;     // the version that `hosts` and `enabled` follow
-    bool enabled;       // a controller may fence early
-    int32_t controller; // the last that was known to be active
-    enum reach_state state;
-    uint64_t controlled_since; // ns: that controller has been heard without a break
-    uint64_t led_since;        // ns: when this node last was not the active controller
-    uint64_t leads_until;      // ns: as the active controller it does not hand over again before
-    bool dead_link;            // reach_link_is_dead holds for some broker
+    uint64_t image;       // the version that `hosts` and the two flags follow
+    bool enabled;         // a controller knows of dead links
+    bool old_controller;  // one of 0.4.0 is registered
+    uint64_t led_since;   // ns: when this node last was not the active controller
+    uint64_t leads_until; // ns: as the active controller it does not hand over again before
 };
 
 struct progress {
@@ -234,8 +226,7 @@ void node_reconcile(struct meta *m);
 void node_topic_removed(struct meta *m, const struct sl_uuid *topic);
 int node_assign_dir(struct meta *m, const struct move_assignment *a);
 void node_dir_offline(struct meta *m, uint32_t dir);
-void reach_heartbeat(struct meta *m, int32_t broker, const int32_t *unreachable, int32_t count);
-int32_t reach_dead_broker(const struct meta *m);
+void reach_heartbeat(struct meta *m, struct meta_control *c);
 bool node_on_msg(struct meta_agent *a, uint32_t from, const struct spsc_msg *msg);
 
 // ---- loader.c
@@ -317,12 +308,14 @@ void contact_fiber(void *node);
 bool contact_has_lasted(const struct node *n, uint64_t since); // no heartbeat has failed from then on (ns)
 void contact_heartbeat(struct node *n, bool responded, bool fenced);
 void contact_stop(struct node *n); // ends its requests
-void contact_reach_changed(struct node *n);
 
 // ---- reach.c
 void reach_fiber(void *node);
 int32_t reach_unreachable(const struct node *n, int32_t out[REACH_HOSTS_MAX]); // returns how many brokers
-// Whether that broker cannot be reached from here, although the controller can.
+struct kp_broker_heartbeat_response;
+void reach_take_response(struct node *n, const struct kp_broker_heartbeat_response *m);
+enum { REACH_ANY = -1 };
+// Whether that broker, or any, cannot be reached from here, although the controller hears it.
 bool reach_link_is_dead(const struct node *n, int32_t broker);
 void reach_destroy(struct node *n);
 

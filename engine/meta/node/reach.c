@@ -1,12 +1,15 @@
-// This file finds hosts that have died or are cut off, long before their sessions end; see docs/internals/health.md.
+// This file finds dead links between nodes, and tells them from dead hosts, which keep their sessions; see docs/internals/health.md.
 //
 // Nodes hear from each other twice a second, by fetches of partitions and of the metadata. When one falls silent they connect to its
 // listener. Its kernel accepts or refuses however busy the process is, so only a dead host or link lets the attempt time out.
 // Attempts are timed in steps, so that a pause of this process fails none.
+#include "engine/meta/control/control.h"
 #include "engine/meta/node/node_private.h"
 #include "engine/meta/replica_needs.h"
 #include "engine/shard/isr_census.h"
 #include "engine/shard/shard.h"
+#include "proto/gen/broker_heartbeat_request.h"
+#include "proto/gen/broker_heartbeat_response.h"
 
 #include <stdlib.h>
 
@@ -17,6 +20,7 @@ enum {
     METADATA_WAIT_MS = 500,
     FAILURES = 2,      // in a row, for a verdict
     SILENCE_MS = 2000, // at least, for a verdict
+    COORDINATORS_MS = 3000,
     HAND_OVER_INTERVAL_MS = 60000,
 };
 
@@ -25,9 +29,10 @@ struct reach_host {
     int32_t id;
     struct link link;
     bool open;           // the link
-    bool asked;          // whether this broker is cut off is judged by it
     uint32_t steps;      // of the attempt under way; 0: there is none
     uint32_t failures;   // since it was last heard
+    uint32_t alive_from; // their number since when the controller has been hearing it; 0: it does not
+    bool link_is_dead;   // stays set until it is heard
     uint64_t reached_at; // when an attempt last succeeded
     uint64_t beat_at;    // on the active controller: its last heartbeat
     int32_t witness;     // and a broker that cannot reach it; -1: none
@@ -41,16 +46,16 @@ static struct reach_host *find(const struct node *n, int32_t id)
     return h;
 }
 
-// An operator who has raised the session wants to ride out longer outages.
-static uint64_t silence_ns(const struct node *n)
-{
-    return SL_MAX(SILENCE_MS * NODE_MS, node_session_ns(n) / 9 * 2);
-}
-
 // ---- attempts ---------------------------------------------------------------------------------------------------------------
 static void set_failures(struct node *n, struct reach_host *h, uint32_t failures)
 {
-    if (!failures != !h->failures) {
+    if (failures == h->failures)
+        return;
+    if (!failures) {
+        h->alive_from = 0;
+        h->link_is_dead = false;
+    }
+    if (!h->link_is_dead) {
         n->beat_due = true;
         fiber_cond_broadcast(&n->changed);
     }
@@ -71,8 +76,7 @@ static void end_attempt(struct reach_host *h)
 // An error of this host, such as a lack of file descriptors, says nothing against the other.
 static bool is_unanswered(const struct link *l)
 {
-    return !l->met || l->why == -ETIMEDOUT || l->why == -EHOSTUNREACH || l->why == -ENETUNREACH ||
-           SL_CANARY(FENCE_BUSY_HOST);
+    return !l->met || l->why == -ETIMEDOUT || l->why == -EHOSTUNREACH || l->why == -ENETUNREACH;
 }
 
 static void attempt(struct node *n, struct reach_host *h, const struct meta_endpoint *at)
@@ -107,18 +111,12 @@ static uint64_t heard_at(const struct node *n, const struct reach_host *h)
                   SL_MAX(h->beat_at, raft_fetched_at(n->raft, h->id)));
 }
 
-static uint64_t controller_heard_at(const struct node *n)
-{
-    uint64_t beat = n->reach.controller == n->m->id.node_id ? 0 : n->contact.heard_at;
-    return SL_MAX(raft_contact_at(n->raft), beat);
-}
-
 static bool is_quiet(const struct node *n, uint64_t since, uint64_t wait_ns)
 {
     return node_past(n, since + SL_MAX(wait_ns, METADATA_WAIT_MS * NODE_MS) + QUIET_MS * NODE_MS);
 }
 
-// After a session, fencing and suspension need no help from here.
+// One that was reached for a session without any fetch shares no partition with this broker any more.
 static bool is_missed(const struct node *n, uint64_t since, uint64_t wait_ns)
 {
     return since && is_quiet(n, since, wait_ns) && !node_past(n, since + node_session_ns(n));
@@ -135,11 +133,11 @@ static const struct meta_endpoint *address_of(const struct node *n, int32_t id)
     return at ? at : b->endpoints;
 }
 
-static void step_host(struct node *n, struct reach_host *h, const struct meta_endpoint *at)
+static void step_host(struct node *n, struct reach_host *h)
 {
+    const struct meta_endpoint *at = address_of(n, h->id);
     bool is_suspect = // a dead link may outlast the session, since neither end is fenced
-        h->asked || h->witness >= 0 || h->failures ||
-        (SL_CANARY(FENCE_WITHOUT_WITNESS) && meta_active(n->m)) ||
+        h->failures ||
         is_missed(n, replicated_at(n, h->id), node_setting_ns(n, CFG_REPLICA_FETCH_WAIT_MAX_MS));
     if (!at || !meta_active(n->m))
         h->witness = -1;
@@ -164,7 +162,7 @@ int32_t reach_unreachable(const struct node *n, int32_t out[REACH_HOSTS_MAX])
 static bool has_feature(const struct node *n, int32_t id)
 {
     const struct meta_broker *b = meta_find_broker(&n->m->image->pub, id);
-    return b && meta_broker_has_feature(b, META_FEATURE_REACH);
+    return meta_broker_has_feature(b, META_FEATURE_LINKS) || meta_broker_has_feature(b, META_FEATURE_REACH);
 }
 
 static bool is_unreachable(const struct node *n, const struct reach_host *h)
@@ -172,77 +170,69 @@ static bool is_unreachable(const struct node *n, const struct reach_host *h)
     return h->failures >= FAILURES && address_of(n, h->id) && has_feature(n, h->id);
 }
 
-// The controller would have fenced a dead host by now. A new one needs only its own two attempts for that.
-static bool link_is_dead(const struct node *n, const struct reach_host *h)
+// A controller of 0.4.0 does not say whom it hears. But in two sessions it would have fenced a dead host.
+static bool is_alive(const struct node *n, const struct reach_host *h,
+                     const struct kp_broker_heartbeat_response *m)
 {
-    return is_unreachable(n, h) && !meta_active(n->m) &&
-           node_past(n, heard_at(n, h) + silence_ns(n) / 2 * 3) &&
-           node_past(n, n->reach.controlled_since + silence_ns(n) / 4 * 3);
+    if (SL_CANARY(DEAD_HOST_MOVES_COORDINATORS))
+        return true;
+    return meta_ids_have(m->heard_brokers, (uint32_t)SL_MAX(m->heard_brokers_n, 0), h->id) ||
+           (n->contact.since &&
+            node_past(n, SL_MAX(heard_at(n, h), n->contact.since) + 2 * node_session_ns(n)));
+}
+
+// Attempts have to fail while the controller hears that broker: a host may just have died, or come back.
+void reach_take_response(struct node *n, const struct kp_broker_heartbeat_response *m)
+{
+    for (struct reach_host *h = n->reach.hosts; h; h = h->next) {
+        if (!is_alive(n, h, m))
+            h->alive_from = 0;
+        else if (!h->alive_from)
+            h->alive_from = h->failures;
+        else if (h->failures >= h->alive_from + FAILURES && is_unreachable(n, h))
+            h->link_is_dead |= node_past(n, heard_at(n, h) + COORDINATORS_MS * NODE_MS);
+    }
+    if (reach_link_is_dead(n, REACH_ANY))
+        resign_coordinators(n);
 }
 
 bool reach_link_is_dead(const struct node *n, int32_t broker)
 {
-    const struct reach_host *h = find(n, broker);
-    return h && link_is_dead(n, h);
-}
-
-static void watch_links(struct node *n)
-{
-    bool was = n->reach.dead_link;
-    if (n->status->leader_id != n->reach.controller || is_quiet(n, controller_heard_at(n), 0))
-        n->reach.controlled_since = reactor_now(n->m->r);
-    n->reach.dead_link = false;
     for (const struct reach_host *h = n->reach.hosts; h; h = h->next)
-        n->reach.dead_link |= link_is_dead(n, h);
-    if (n->reach.dead_link && !was)
-        resign_coordinators(n);
-}
-
-static enum reach_state own_state(const struct node *n)
-{
-    bool all = true, witnessed = false;
-    for (const struct reach_host *h = n->reach.hosts; h; h = h->next) {
-        all &= !h->asked || h->failures >= FAILURES;
-        witnessed |= h->failures >= FAILURES && h->id != n->reach.controller;
-    }
-    uint64_t heard = controller_heard_at(n);
-    if (!witnessed || !node_admitted(n) || !is_missed(n, heard, 0) ||
-        !node_past(n, heard + silence_ns(n) - QUIET_MS * NODE_MS) || SL_CANARY(SUSPENDS_AFTER_SESSION))
-        return REACH_CONNECTED;
-    return all ? REACH_NOBODY : REACH_SOME;
+        if (h->link_is_dead && (broker == REACH_ANY || broker == h->id))
+            return !meta_active(n->m);
+    return false;
 }
 
 // ---- on the active controller -----------------------------------------------------------------------------------------------
-void reach_heartbeat(struct meta *m, int32_t broker, const int32_t *unreachable, int32_t count)
+static bool fetches_metadata(const struct node *n, int32_t id)
 {
-    struct node *n = m->node;
-    if (broker == n->m->id.node_id) // it shares the controller's links
-        return;
-    for (struct reach_host *h = n->reach.hosts; h; h = h->next) {
-        bool named = meta_ids_have(unreachable, (uint32_t)SL_MIN(SL_MAX(count, 0), REACH_HOSTS_MAX), h->id);
-        if (h->id == broker) {
-            h->beat_at = reactor_now(n->m->r);
-            h->witness = -1;
-        } else if (named && h->witness < 0) {
-            h->witness = broker;
-            h->failures = 0; // the report may be from an outage that has just ended
-        } else if (!named && h->witness == broker) {
-            h->witness = -1;
-        }
-    }
+    return id != n->m->id.node_id && !is_quiet(n, raft_fetched_at(n->raft, id), 0);
 }
 
-int32_t reach_dead_broker(const struct meta *m)
+void reach_heartbeat(struct meta *m, struct meta_control *c)
 {
-    const struct node *n = m->node;
-    for (const struct reach_host *h = n->reach.hosts; h && !SL_CANARY(DEAD_HOST_KEEPS_SESSION); h = h->next) {
-        bool witnessed = h->witness >= 0 || SL_CANARY(FENCE_WITHOUT_WITNESS);
-        bool confirmed = h->failures >= FAILURES && node_past(n, heard_at(n, h) + silence_ns(n));
-        if (witnessed && (confirmed || SL_CANARY(FENCE_ON_HEARSAY)) && address_of(n, h->id) &&
-            has_feature(n, h->id))
-            return h->id;
+    const struct kp_broker_heartbeat_request *in = c->request;
+    struct kp_broker_heartbeat_response *out = c->response;
+    struct node *n = m->node;
+    uint32_t count = (uint32_t)SL_MIN(SL_MAX(in->unreachable_brokers_n, 0), REACH_HOSTS_MAX);
+    if (in->broker_id == m->id.node_id) // it shares the controller's links
+        return;
+    out->heard_brokers = count ? arena_zalloc(c->arena, count * sizeof(int32_t)) : NULL;
+    for (uint32_t i = 0; i < count && out->heard_brokers; i++)
+        if (in->unreachable_brokers[i] == m->id.node_id || fetches_metadata(n, in->unreachable_brokers[i]))
+            out->heard_brokers[out->heard_brokers_n++] = in->unreachable_brokers[i];
+    for (struct reach_host *h = n->reach.hosts; h; h = h->next) {
+        if (h->id == in->broker_id) {
+            h->beat_at = reactor_now(m->r);
+            h->witness = -1;
+        } else if (meta_ids_have(in->unreachable_brokers, count, h->id)) {
+            h->witness = in->broker_id;
+        } else if (h->witness == in->broker_id) {
+            h->witness = -1;
+            set_failures(n, h, 0); // the host may be back
+        }
     }
-    return -1;
 }
 
 // Whether a leader would remove that follower from the ISR. Only brokers that find dead links count as syncing, and two must remain.
@@ -262,19 +252,25 @@ static bool can_spare(const struct node *n, const struct meta_topic *t, const st
            census_suffices(&rest, &all, least);
 }
 
-static bool fetches_metadata(const struct node *n, int32_t id)
-{
-    return id != n->m->id.node_id && !is_quiet(n, raft_fetched_at(n->raft, id), 0);
-}
-
-// Whether another follower would have reported it if it missed their leader too.
+// Whether another follower would have reported it if it missed their leader too. One of 0.4.0 reports only while a controller of
+// that release is registered.
 static bool has_possible_witness(const struct node *n, const struct meta_partition *p)
 {
+    const struct meta_image *img = &n->m->image->pub;
     for (const struct reach_host *h = n->reach.hosts; h; h = h->next)
         if (meta_ids_have(p->isr, p->isr_n, h->id) && has_feature(n, h->id) &&
+            (n->reach.old_controller ||
+             meta_broker_has_feature(meta_find_broker(img, h->id), META_FEATURE_LINKS)) &&
             h->beat_at >= n->reach.led_since && fetches_metadata(n, h->id))
             return true;
     return false;
+}
+
+static bool is_witnessed(const struct reach_host *h)
+{
+    if (SL_CANARY(DEAD_HOST_MOVES_CONTROLLER))
+        return false;
+    return h->witness >= 0;
 }
 
 static bool has_successor(const struct node *n)
@@ -315,8 +311,8 @@ static void leave_dead_link(struct node *n)
         SL_CANARY(CONTROLLER_KEEPS_DEAD_LINK))
         return;
     for (const struct reach_host *h = n->reach.hosts; h; h = h->next) {
-        if (!is_unreachable(n, h) || h->witness >= 0 ||
-            !node_past(n, heard_at(n, h) + silence_ns(n) / 4 * 3 + fetch_ns) ||
+        if (!is_unreachable(n, h) || is_witnessed(h) ||
+            !node_past(n, heard_at(n, h) + (SILENCE_MS - METADATA_WAIT_MS) * NODE_MS + fetch_ns) ||
             !successor_would_help(n, h->id))
             continue;
         sl_log(SL_WARN, "node",
@@ -334,9 +330,12 @@ static void follow_image(struct node *n)
 {
     const struct meta_image *img = &n->m->image->pub;
     n->reach.image = img->version;
-    n->reach.enabled = false;
-    for (uint32_t i = 0; i < img->controllers_n && node_avoids_slow_nodes(n); i++)
-        n->reach.enabled |= meta_broker_has_feature(&img->controllers[i], META_FEATURE_REACH);
+    n->reach.enabled = n->reach.old_controller = false;
+    for (uint32_t i = 0; i < img->controllers_n && node_avoids_slow_nodes(n); i++) {
+        n->reach.old_controller |= meta_broker_has_feature(&img->controllers[i], META_FEATURE_REACH);
+        n->reach.enabled |=
+            n->reach.old_controller || meta_broker_has_feature(&img->controllers[i], META_FEATURE_LINKS);
+    }
     for (uint32_t i = 0; i < img->brokers_n; i++) {
         const struct meta_broker *b = &img->brokers[i];
         if (b->id == img->node_id || find(n, b->id))
@@ -353,30 +352,17 @@ static void step(struct node *n)
 {
     if (n->reach.image != n->m->image->pub.version)
         follow_image(n);
-    watch_links(n);
     if (!meta_active(n->m))
         n->reach.led_since = reactor_now(n->m->r);
-    if (n->status->leader_id >= 0)
-        n->reach.controller = n->status->leader_id;
-    uint32_t to_ask = node_admitted(n) && is_missed(n, controller_heard_at(n), 0) ? REACH_HOSTS_MAX : 0;
-    for (struct reach_host *h = n->reach.hosts; h; h = h->next) {
-        const struct meta_endpoint *at = address_of(n, h->id);
-        h->asked = at && to_ask;
-        to_ask -= h->asked;
-        step_host(n, h, at);
-    }
+    for (struct reach_host *h = n->reach.hosts; h; h = h->next)
+        step_host(n, h);
     leave_dead_link(n);
-    enum reach_state state = own_state(n);
-    if (state != n->reach.state) {
-        n->reach.state = state;
-        contact_reach_changed(n);
-    }
 }
 
 void reach_fiber(void *node)
 {
     struct node *n = node;
-    for (; !node_leaving(n) && node_session_ns(n) > silence_ns(n); node_pause(n, STEP_MS))
+    for (; !node_leaving(n) && node_session_ns(n) > SILENCE_MS * NODE_MS; node_pause(n, STEP_MS))
         step(n);
     n->reach.enabled = false;
     for (struct reach_host *h = n->reach.hosts; h; h = h->next)

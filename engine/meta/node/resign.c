@@ -383,7 +383,7 @@ static void coordinators_fiber(void *node)
 {
     struct node *n = node;
     struct turns turns[SL_ARRAY_LEN(COORDINATORS)] = {0};
-    while (!node_leaving(n) && n->reach.dead_link && move_coordinators(n, turns))
+    while (!node_leaving(n) && reach_link_is_dead(n, REACH_ANY) && move_coordinators(n, turns))
         node_pause(n, PAUSE_MIN_MS);
     for (size_t i = 0; i < SL_ARRAY_LEN(turns); i++)
         free(turns[i].v);

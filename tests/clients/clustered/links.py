@@ -5,7 +5,7 @@ import pathlib
 import subprocess
 import time
 
-from lib import batch, network, traffic
+from lib import batch, network, release, traffic
 from lib.cluster import SMALL_JVM
 from lib.results import check, same
 
@@ -87,18 +87,77 @@ def cut_leader_off(c, name, node):
         began = time.monotonic()
         c.until(lambda: c.partitions(name, rest[0])[0].leader != node.id, "another leader")
         c.ctx.results.say(f"      a cut-off {name} led for {time.monotonic() - began:.1f} s")
-        check(any(f"fencing broker {node.id}: it is unreachable" in n.said() for n in rest), "it is not fenced early")
+        check(any(f"fencing broker {node.id}: it sent no heartbeat" in n.said() for n in rest), "it does not keep its session")
         c.until(lambda: "this broker is isolated" in node.said(), "it to suspend itself")
     c.until(lambda: len(c.partitions(name, rest[0])[0].isr) == 3, "it to return")
 
 
-def fenced_early(ctx):
-    """A broker is cut off from the other nodes, and then the active controller. Neither keeps its session."""
+def fenced_after_session(ctx):
+    """A broker is cut off from the other nodes, and then the active controller."""
     c = cluster(ctx)
     with network.routed(c.nodes):
         c.start()
         cut_leader_off(c, "broker", other(c, c.active()))
         cut_leader_off(c, "controller", c.active())
+
+
+def cut_briefly(c, name, node):
+    """For 4 s, of a session of 15. Version 0.4.0 fenced after 2/9 of that."""
+    rest = [n for n in c.nodes if n is not node]
+    c.create(name, 1, [node, *rest])
+    c.write(name, b"first")
+    offsets = []
+    with node.connect() as conn, network.cut(node, rest):
+        until = time.monotonic() + 4
+        while time.monotonic() < until:
+            got = conn.produce(name, 0, batch.encode([b"alone"]), acks=1)
+            same(0, got.error, "error of a write during the cut")
+            offsets.append(got.base_offset)
+            time.sleep(0.2)
+    c.write(name, b"last")
+    same(node.id, c.partitions(name, rest[0])[0].leader, "the leader")
+    same({b"alone"}, {c.read(name, offset) for offset in offsets}, "the records with acks=1")
+    c.whole()
+
+
+def short_cut(ctx):
+    """A broker is cut off for a moment, and then the active controller."""
+    c = cluster(ctx)
+    c.config["broker.session.timeout.ms"] = 15000
+    with network.routed(c.nodes):
+        c.start()
+        cut_briefly(c, "broker", other(c, c.active()))
+        cut_briefly(c, "controller", c.active())
+
+
+def short_cut_under_old_controller(ctx):
+    """The upgrade of a broker ends its early fencing, also if it keeps its broker epoch."""
+    c = cluster(ctx)
+    c.config["broker.session.timeout.ms"] = 15000
+    new = c.node(1).binary
+    for n in c.nodes:
+        n.binary = release.build_of("b012ed3", ctx.deps) / "sluiced"
+    with network.routed(c.nodes):
+        c.start()
+        node = other(c, c.active())
+        node.stop()
+        node.binary = new
+        c.start()
+        cut_briefly(c, "t", node)
+
+
+def second_crash(ctx):
+    """The session is too long to be what fences them."""
+    c = cluster(ctx)
+    c.config["broker.session.timeout.ms"] = 600_000
+    c.start()
+    active = c.active()
+    for node in (n for n in c.nodes if n is not active):
+        c.until(lambda node=node: f"broker {node.id} accepts connections" in active.said(), "the controller to reach it")
+        node.kill()
+        c.until(lambda node=node: node.id not in c.metadata()[0], f"node {node.id} to be fenced")
+        c.start()
+    c.stop()
 
 
 def controller_link(ctx):
@@ -171,4 +230,16 @@ def slow(ctx):
 
 
 CASES = []
-LONG = [transaction, java_transactions, silent_host, fenced_early, controller_link, forgotten, all_cut, slow]
+LONG = [
+    transaction,
+    java_transactions,
+    silent_host,
+    fenced_after_session,
+    short_cut,
+    short_cut_under_old_controller,
+    second_crash,
+    controller_link,
+    forgotten,
+    all_cut,
+    slow,
+]

@@ -144,14 +144,14 @@ static void slow_link(struct trial *t)
 static void silent_host(struct trial *t)
 {
     begin(t);
-    uint32_t id = (uint32_t)t->victim->id, election_ms = t->victim->id == t->controller ? 2000 : 0;
+    uint32_t id = (uint32_t)t->victim->id, election_ms = t->victim->id == t->controller ? 3000 : 0;
     t->load.silent = t->victim->id;
     for (uint32_t other = 0; other <= t->c.n; other++)
         cluster_cut(&t->c, id, other, true);
     machine_crash(&t->c, t->victim, true, 0);
-    trial_pass(t, 6000 + election_ms);
-    trial_expect(t, LOAD_PRODUCE, 3000 + election_ms, TRIAL_UNBOUNDED);
-    expect_coordinators(t, COORDINATORS_MS + election_ms);
+    trial_pass(t, 13000 + election_ms);
+    trial_expect(t, LOAD_PRODUCE, 10000 + election_ms, TRIAL_UNBOUNDED);
+    expect_coordinators(t, 12000 + election_ms);
     sim_link_cut(t->r->w, id, 0, false);
     sim_link_cut(t->r->w, 0, id, false);
     expect_return(t);

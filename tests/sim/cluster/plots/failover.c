@@ -245,45 +245,47 @@ static void nobody_is_fenced(struct stage *s, int32_t seen_by, uint64_t ns, cons
                 run_fail(s->r, "node %d is fenced within its session %s", id, when);
 }
 
-// The topic is idle, and the host follows no partition. `grace`: for it to learn that it is fenced.
-static void cut_leader_off(struct stage *s, int32_t id, int32_t heir, int32_t third, uint64_t limit,
-                           uint64_t grace)
+static const char *const COORDINATORS[] = {"__transaction_state", "__share_group_state"};
+
+static const struct meta_partition *partition_of(struct stage *s, int32_t seen_by, const char *topic)
 {
+    return meta_find_topic(image_of(s, seen_by), topic, strlen(topic))->partitions;
+}
+
+// The host leads the idle topic "t". Its heir is a coordinator, and has to remain one.
+static void cut_leader_off(struct stage *s, int32_t id, int32_t heir, int32_t third, uint64_t limit)
+{
+    create_idle(s, COORDINATORS[0], IDS(heir, third, id), "2");
     create(s, IDS(id, heir, third));
+    int32_t epoch = partition_of(s, heir, COORDINATORS[0])->leader_epoch;
+    uint64_t deadline = now(s) + limit;
     stage_cut(s, id, IDS(heir, third), true);
-    WITHIN(s, now(s) + limit, is_fenced(s, heir, id), "a host that nobody reaches is not fenced in time");
-    stage_pass(s, grace);
+    nobody_is_fenced(s, heir, 6500 * MS, "when its host is silent");
+    WITHIN(s, deadline, is_fenced(s, heir, id), "a host that nobody reaches is not fenced in time");
+    stage_pass(s, 4 * SEC); // it may have to ask the other brokers twice
     if (stage_try_write_at(s, id, "t", 1))
-        run_fail(s->r, "a broker that was fenced early acknowledges a record");
+        run_fail(s->r, "a fenced broker acknowledges a record");
     WITHIN(s, now(s) + SEC, stage_try_write_at(s, heir, "t", -1), "the successor takes no writes");
     stage_cut(s, id, IDS(heir, third), false);
-    STAGE_AWAIT(s, meta_find_topic(image_of(s, heir), "t", 1)->partitions->isr_n == 3,
-                "node %d does not return", id);
+    STAGE_AWAIT(s, partition_of(s, heir, "t")->isr_n == 3, "node %d does not return", id);
     if (!stage_serves_all(s, heir, "t"))
         run_fail(s->r, "acknowledged records are lost");
+    if (partition_of(s, heir, COORDINATORS[0])->leader_epoch != epoch)
+        run_fail(s->r, "a dead host moves a healthy broker's coordinator");
 }
 
 void plot_dead_host(struct stage *s)
 {
     struct cast c = begin(s);
-    cut_leader_off(s, c.a, c.b, c.active, 2800 * MS, 0);
+    cut_leader_off(s, c.a, c.b, c.active, 9500 * MS);
     if (has_successor(s, c))
         run_fail(s->r, "the controller takes a dead host for a dead link");
-}
-
-void plot_second_dead_host(struct stage *s)
-{
-    struct cast c = begin(s);
-    uint64_t session_ends = now(s) + 9 * SEC;
-    cut_leader_off(s, c.a, c.b, c.active, 2800 * MS, 0);
-    stage_cut(s, c.b, IDS(c.a, c.active), true);
-    nobody_is_fenced(s, c.active, session_ends - SL_MIN(session_ends, now(s)), "right after another one");
 }
 
 void plot_dead_controller_host(struct stage *s)
 {
     struct cast c = begin(s);
-    cut_leader_off(s, c.active, c.a, c.b, 4800 * MS, 0);
+    cut_leader_off(s, c.active, c.a, c.b, 14 * SEC);
 }
 
 // It still reaches node 4, one of its followers, so it is not isolated.
@@ -292,7 +294,58 @@ void plot_host_reaches_one_broker(struct stage *s)
     struct cast c = begin(s);
     stage_up(s, "4");
     create_idle(s, "u", IDS(c.a, 4), "1");
-    cut_leader_off(s, c.a, c.b, c.active, 2800 * MS, 700 * MS);
+    cut_leader_off(s, c.a, c.b, c.active, 9500 * MS);
+}
+
+// The host may be the controller. All that it acknowledges with acks=1 meanwhile has to stay.
+void plot_host_is_cut_off_briefly(struct stage *s)
+{
+    begin(s);
+    int32_t id = 1 + (int32_t)run_below(s->r, 3), next = id % 3 + 1, third = next % 3 + 1;
+    create_idle(s, COORDINATORS[0], IDS(next, third, id), "2");
+    create(s, IDS(id, next, third));
+    stage_cut(s, id, IDS(next, third), true);
+    for (uint32_t left = 4 + run_below(s->r, 13); left; left--, stage_pass(s, 250 * MS))
+        if (!stage_try_write_at(s, id, "t", 1))
+            run_fail(s->r, "a broker suspends itself within its session");
+    int64_t end = stage_ends(s, id, "t").appended_end;
+    stage_cut(s, id, IDS(next, third), false);
+    nobody_is_fenced(s, next, 10 * SEC, "after a short cut");
+    if (partition_of(s, next, "t")->leader_epoch || partition_of(s, next, COORDINATORS[0])->leader_epoch)
+        run_fail(s->r, "a short cut changes a leader");
+    if (stage_ends(s, next, "t").appended_end != end)
+        run_fail(s->r, "a short cut loses records");
+}
+
+static void crash(struct stage *s, int32_t id, int32_t seen_by, uint64_t limit)
+{
+    stage_kill(s, id);
+    WITHIN(s, now(s) + limit, is_fenced(s, seen_by, id), "crashed node %d is not fenced at once", id);
+}
+
+void plot_second_crash(struct stage *s)
+{
+    struct cast c = begin(s);
+    create(s, "123");
+    for (int round = 0; round < 3; round++) {
+        crash(s, run_chance(s->r, 1, 2) ? c.a : c.b, c.active, SEC);
+        stage_up(s, "123");
+        stage_pass(s, SEC);
+    }
+    crash(s, c.active, c.a, 3 * SEC);
+}
+
+// To the controller this looks like a firewall on its own side, until one of the two is back.
+void plot_two_crashes_at_once(struct stage *s)
+{
+    struct cast c = begin(s);
+    stage_up(s, "4");
+    create(s, "123");
+    crash(s, 4, c.active, SEC);
+    stage_kill(s, c.a);
+    nobody_is_fenced(s, c.active, 2500 * MS, "right after another one");
+    stage_up(s, "4");
+    WITHIN(s, now(s) + SEC, is_fenced(s, c.active, c.a), "the second crash is forgotten");
 }
 
 static void cut_one_link(struct stage *s, struct cast c, int32_t to)
@@ -327,24 +380,6 @@ void plot_busy_host(struct stage *s)
         run_fail(s->r, "a broker suspends itself after a pause");
 }
 
-static void without_feature(struct cluster *c, struct machine *m, struct config *cfg)
-{
-    if (m->id == 4)
-        machine_set(cfg, "sluice.slow.replica.removal", "false");
-}
-
-// Node 4 registers as Kafka and earlier releases do.
-void plot_dead_host_without_feature(struct stage *s)
-{
-    begin_with(s, without_feature);
-    stage_up(s, "4");
-    create(s, "4123");
-    stage_cut(s, 4, "123", true);
-    stage_pass(s, 6 * SEC);
-    if (is_fenced(s, 1, 4))
-        run_fail(s->r, "a broker that would not suspend itself is fenced early");
-}
-
 // Each broker has reported the others, and those heartbeats arrive when the links heal.
 void plot_all_links_fail_briefly(struct stage *s)
 {
@@ -360,13 +395,6 @@ void plot_all_links_fail_briefly(struct stage *s)
 }
 
 // ---- a dead link ------------------------------------------------------------------------------------------------------------
-static const char *const COORDINATORS[] = {"__transaction_state", "__share_group_state"};
-
-static const struct meta_partition *partition_of(struct stage *s, int32_t seen_by, const char *topic)
-{
-    return meta_find_topic(image_of(s, seen_by), topic, strlen(topic))->partitions;
-}
-
 // Node `a` leads "t", and knows how fast its followers usually are.
 static void cut_from_controller(struct stage *s, struct cast c)
 {

@@ -15,13 +15,14 @@ void plot_slowness_follows_controller(struct stage *s);
 void plot_controller_disk_hiccup(struct stage *s);
 
 void plot_dead_host(struct stage *s);
-void plot_second_dead_host(struct stage *s);
+void plot_second_crash(struct stage *s);
+void plot_two_crashes_at_once(struct stage *s);
 void plot_dead_controller_host(struct stage *s);
 void plot_host_reaches_one_broker(struct stage *s);
 void plot_dead_link_to_controller(struct stage *s);
 void plot_dead_link_between_brokers(struct stage *s);
 void plot_busy_host(struct stage *s);
-void plot_dead_host_without_feature(struct stage *s);
+void plot_host_is_cut_off_briefly(struct stage *s);
 void plot_all_links_fail_briefly(struct stage *s);
 
 void plot_controller_leaves_dead_link(struct stage *s);
