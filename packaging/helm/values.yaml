@@ -134,6 +134,9 @@ podSecurityContext:
   # {type: Localhost, localhostProfile: FILE}
   seccompProfile: {type: RuntimeDefault}
 
+# A rolling restart waits this long after each pod is ready, so that DNS caches have its new address. They usually keep
+# the old one for 30 s.
+minReadySeconds: 35
 # A pod that is to stop first waits this long for `sluice may-stop`, and then stops anyway. 0: it does not ask.
 stopWaitSeconds: 300
 # For the shutdown that follows.
@@ -142,6 +145,7 @@ podAnnotations: {}
 podLabels: {}
 nodeSelector: {}
 tolerations: []
+# The chart adds a preferred anti-affinity between the nodes' hosts.
 affinity: {}
 priorityClassName: ""
 extraEnv: []

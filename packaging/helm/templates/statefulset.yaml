@@ -2,6 +2,14 @@
 {{- /* With --reuse-values, a release of an earlier chart has no such value. A single node has nothing to wait for. */}}
 {{- $stopWait := ternary (int .Values.stopWaitSeconds) 300 (hasKey .Values "stopWaitSeconds") }}
 {{- $stopWait = ternary $stopWait 0 (gt (int .Values.replicas) 1) }}
+{{- $minReady := ternary (int .Values.minReadySeconds) 35 (hasKey .Values "minReadySeconds") }}
+{{- /* The scheduler leaves a host without a zone label out of all soft spread constraints, but not out of an anti-affinity. */}}
+{{- $affinity := deepCopy (.Values.affinity | default dict) }}
+{{- $apart := $affinity.podAntiAffinity | default dict }}
+{{- $soft := "preferredDuringSchedulingIgnoredDuringExecution" }}
+{{- $hosts := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "sluice.selector" . | fromYaml)) }}
+{{- $terms := append (get $apart $soft | default list) (dict "weight" 100 "podAffinityTerm" $hosts) }}
+{{- $_ := set $affinity "podAntiAffinity" (set $apart $soft $terms) }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -17,6 +25,10 @@ spec:
   # but a second change does not wait for a pod that the first has left down: see "Rolling back" in docs/KUBERNETES.md.
   podManagementPolicy: Parallel
   updateStrategy: {type: RollingUpdate}
+  {{- if and $minReady (gt (int .Values.replicas) 1) }}
+  # may-stop sees only its own host's DNS cache, while others may still have the restarted pod's old address.
+  minReadySeconds: {{ $minReady }}
+  {{- end }}
   selector:
     matchLabels: {{- include "sluice.selector" . | nindent 6 }}
   template:
@@ -33,9 +45,7 @@ spec:
       {{- with .Values.priorityClassName }}
       priorityClassName: {{ quote . }}
       {{- end }}
-      {{- with .Values.affinity }}
-      affinity: {{ toJson . }}
-      {{- end }}
+      affinity: {{ toJson $affinity }}
       topologySpreadConstraints:
         {{- range $key, $when := dict "topology.kubernetes.io/zone" .Values.spread.zones "kubernetes.io/hostname" .Values.spread.hosts }}
         - topologyKey: {{ $key }}

@@ -21,7 +21,7 @@ from .console import fetch
 from .results import check
 from .wait import wait_until
 
-PROGRAMS = ("helm", "etcd", "kube-apiserver", "kube-controller-manager")
+PROGRAMS = ("helm", "etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
 LIMIT = 300  # seconds, for anything
 NAMESPACE, DOMAIN = "shop", "shop.svc.cluster.local"
 CORE, APPS = f"/api/v1/namespaces/{NAMESPACE}", f"/apis/apps/v1/namespaces/{NAMESPACE}"
