@@ -66,7 +66,9 @@ static int take_records(struct lane *l, struct reader_part *p, const uint8_t *ba
                         const struct batch_info *b)
 {
     struct reader *r = l->r;
-    struct reader_record out = {.part = p, .appended = b->attributes & BATCH_ATTR_LOG_APPEND_TIME};
+    struct reader_record out = {.part = p,
+                                .appended = b->attributes & BATCH_ATTR_LOG_APPEND_TIME,
+                                .codec = batch_attr_codec(b->attributes)};
     struct record_iter it;
     const uint8_t *plain;
     size_t n;

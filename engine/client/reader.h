@@ -19,6 +19,7 @@ struct reader_record {
     int64_t offset, timestamp; // ms of the epoch
     bool appended;             // it is the broker's time, not the producer's
     struct record r;
+    unsigned codec; // enum batch_codec, of its batch
 };
 
 enum { READER_NO_RESET = -100 }; // auto.offset.reset=none

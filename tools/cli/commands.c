@@ -59,10 +59,23 @@ static const struct cli_option TRIM[] = {
      "Delete the records before this offset or time, all but the last N (-N), or all (end)", CLI_WORD},
     YES,
     END};
+#define COPY_OPTIONS                                                                                         \
+    {"append", 0, NULL, "Add the missing records even if the target has other records", CLI_WORD},           \
+        {"duplicates", 0, NULL, "Add all records, even those that the target already has", CLI_WORD},        \
+        {"compress", 'z', "CODEC", "Compression: none, gzip, snappy, lz4 or zstd (default: the source's)",   \
+         CLI_WORD},                                                                                          \
+    {                                                                                                        \
+        "yes", 'y', NULL, "Copy even if the target would delete records or replace their timestamps",        \
+            CLI_WORD                                                                                         \
+    }
+#define COPY_CHECKS                                                                                          \
+    "The source is read twice: first to check the records against the target's retention, timestamp and "    \
+    "size settings. Records that the target already has are skipped, so after an interruption run the same " \
+    "command again.\n\n"
 static const struct cli_option RESTORE[] = {
     {"replicas", 'r', "N",
      "Replication factor of a new topic (default: the broker's default.replication.factor)", CLI_WORD},
-    {"append", 0, NULL, "Copy even into partitions that already have records", CLI_WORD},
+    COPY_OPTIONS,
     END};
 static const struct cli_option PRODUCE[] = {
     {"key", 'k', "KEY", "The key of every record", CLI_WORD},
@@ -194,7 +207,7 @@ static const struct cli_option DRAIN[] = {
 static const struct cli_option COPY[] = {
     {"to", 0, "PROFILE", "Target cluster: a profile or HOST:PORT", CLI_PROFILE},
     {"as", 0, "NAME", "Name of the target topic", CLI_WORD},
-    {"append", 0, NULL, "Copy even if the target topic already has records", CLI_WORD},
+    COPY_OPTIONS,
     END};
 
 #define PLACES                                                                                               \
@@ -213,8 +226,9 @@ const struct cli_command cli_commands[] = {
      "partition. It warns of the records that a shorter retention expires, and of what an internal topic "
      "loses, and on a terminal it then asks.",
      ALTER, topic_alter, 1, -1, CLI_TOPIC},
-    {"topic delete", "TOPIC...", "delete topics and their records", NULL, SURE, topic_delete, 1, -1,
-     CLI_TOPIC},
+    {"topic delete", "TOPIC...", "delete topics and their records",
+     "Says on standard error how long the files stay on the brokers' disks, and how to rescue them.", SURE,
+     topic_delete, 1, -1, CLI_TOPIC},
     {"topic trim", "TOPIC --before PLACE", "delete the oldest records",
      "sluice topic trim orders --before 7d\n\n" PLACES
      " -N keeps the last N records of each partition. An offset applies to every partition and empties those "
@@ -230,7 +244,7 @@ const struct cli_command cli_commands[] = {
      "Offsets are "
      "not preserved. A missing TOPIC is created with unlimited retention. The exit status is 1 if records "
      "are missing, "
-     "and each range is named. RECOVERY.md has the procedure.\n\n"
+     "and each range is named. RECOVERY.md has the procedure.\n\n" COPY_CHECKS
      "sluice topic restore orders /var/lib/rescue/*/orders-*-delete",
      RESTORE, topic_restore, 2, -1, CLI_TOPIC},
     {"topic size", "[TOPIC...]", "show disk usage by topic, largest first", NULL, NULL, topic_size, 0, -1,
@@ -281,8 +295,7 @@ const struct cli_command cli_commands[] = {
      "A missing target topic is created with the source's own settings. It also gets those for retention, "
      "compaction, record size and timestamps that the source inherits from its "
      "brokers, where the target's brokers differ. If an existing topic differs in these, there is a "
-     "warning.\n\n"
-     "sluice copy orders --to staging:9092\n"
+     "warning.\n\n" COPY_CHECKS "sluice copy orders --to staging:9092\n"
      "sluice copy orders --as orders-backup",
      COPY, copy, 1, 1, CLI_TOPIC},
     {"mirror plan", "FILE", "show what a mirror would copy, and what it lacks",

@@ -116,7 +116,7 @@ struct open_txn {
 };
 
 struct walk {
-    struct cli *c;
+    struct cli *c; // NULL: nothing is reported
     const struct deleted_log *l;
     deleted_take_fn take; // NULL in the first pass
     void *arg;
@@ -184,7 +184,7 @@ static enum outcome follow_txn(struct walk *w, const uint8_t *batch, const struc
 // ---- batches --------------------------------------------------------------------------------------------------------------
 static void missing(struct cli *c, const struct deleted_log *l, int64_t from, int64_t upto, const char *why)
 {
-    if (from >= upto)
+    if (!c || from >= upto)
         return;
     progress_end();
     if (upto == INT64_MAX)
@@ -232,7 +232,8 @@ static void take_records(struct walk *w, const uint8_t *batch, const struct batc
         w->records[outcome]++;
         if (outcome == OUTCOME_COMMITTED)
             w->stopped =
-                !w->take(w->arg, b->attributes & BATCH_ATTR_LOG_APPEND_TIME ? b->max_timestamp : created, &r);
+                !w->take(w->arg, batch_attr_codec(b->attributes),
+                         b->attributes & BATCH_ATTR_LOG_APPEND_TIME ? b->max_timestamp : created, &r);
     }
     if (rc < 0)
         missing(w->c, w->l, next, batch_info_last_offset(b) + 1, "their batch cannot be decoded");
@@ -318,7 +319,8 @@ static void walk_file(struct walk *w, int64_t base, int64_t limit)
         walk_batches(w, f, (size_t)st.st_size, limit);
     if (!opened || ferror(f)) {
         w->damaged = true;
-        cli_error(w->c, "%s: %s", path, strerror(errno));
+        if (w->c)
+            cli_error(w->c, "%s: %s", path, strerror(errno));
     }
     if (f)
         (void)fclose(f);
@@ -337,6 +339,16 @@ static void walk(struct walk *w)
     if (l->noted || w->damaged)
         reach(w, l->note.log_end, true);
     end_txns(w, OUTCOME_OPEN);
+}
+
+void deleted_log_preview(const struct deleted_log *l, deleted_take_fn take, void *arg)
+{
+    struct walk w = {.l = l, .arg = arg};
+    walk(&w);
+    w.take = take;
+    walk(&w);
+    free(w.outcomes);
+    decompress_ctx_destroy(&w.ctx);
 }
 
 static void say_bounds(struct cli *c, const struct deleted_log *l)

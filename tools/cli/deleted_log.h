@@ -24,11 +24,13 @@ bool deleted_log_open(struct cli *c, const char *dir, struct deleted_log *out);
 struct deleted_counts {
     uint64_t committed, aborted, open; // records
 };
-// False ends the reading. The record is lent.
-typedef bool (*deleted_take_fn)(void *arg, int64_t timestamp, const struct record *r);
+// False ends the reading. The record is lent; `codec` is the enum batch_codec of its batch.
+typedef bool (*deleted_take_fn)(void *arg, unsigned codec, int64_t timestamp, const struct record *r);
 // Passes the committed records between the log start and the high watermark to `take`, in order. Records that may have been committed
 // and are left out are reported with cli_error, and other omissions with cli_note.
 struct deleted_counts deleted_log_read(struct cli *c, const struct deleted_log *l, deleted_take_fn take,
                                        void *arg);
+// Passes the same records, and reports nothing.
+void deleted_log_preview(const struct deleted_log *l, deleted_take_fn take, void *arg);
 
 #endif

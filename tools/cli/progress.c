@@ -5,14 +5,15 @@
 #define EVERY_NS UINT64_C(500000000)
 
 // There is one terminal.
-static uint64_t began, last;
+static uint64_t began, last, counted;
 static bool shown;
 
 void progress_show(const struct cli *c, uint64_t records, uint64_t total)
 {
     uint64_t now = reactor_now(reactor_current());
-    if (!began)
+    if (!began || records < counted) // another pass
         began = last = now;
+    counted = records;
     if (now - last < EVERY_NS)
         return;
     last = now;

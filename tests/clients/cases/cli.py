@@ -180,7 +180,7 @@ def cluster(cli, broker):
     check(cli.rows("top", "-i", "200ms")[0].keys() >= {"topic", "records_per_second"}, "top")
     cli.run("copy", "r", "--as", "r3")
     same(1004, len(cli.rows("consume", "r3", "--to", "end")), "copied records")
-    check("--append" in cli.error("copy", "r", "--as", "r3"), "a second copy into the same topic")
+    same(0, cli.rows("copy", "r", "--as", "r3")[0]["records"], "records of a second copy into the same topic")
     same("topic\n", cli.text("__complete", "to").splitlines(True)[0].split("\t")[0] + "\n", "a completed command")
     offered = wait_until(lambda: cli.text("__complete", "consume", "r"), 60, "an offer")  # it does not wait for a slow broker
     same(["r", "r2", "r3"], [x.split("\t")[0] for x in offered.splitlines()], "completed topics")

@@ -71,7 +71,7 @@ def committed_records(ctx, broker, cli):
     same(["first", "second", "third", "last"], values(cli, "orders"), "values")
     same(before, cli.rows("consume", "orders", "-p", 1, "--from", "start", "--to", "end"), "keys, headers and timestamps")
     same("-1\n", cli.text("config", "get", "topic", "orders", "retention.ms", "-q"), "retention of the new topic")
-    check("use --append" in cli.error("topic", "restore", "orders", *dirs), "the records are copied twice")
+    same([(0, 2, 3), (0, 0, 0), (0, 0, 0)], restore(cli, "orders", dirs, 0)[0], "records of a second attempt")
     other = set(delete(broker, cli, "orders")) - set(dirs)
     check("different topics" in cli.error("topic", "restore", "mixed", *dirs, *other), "two topics of one name are mixed")
     check("partitions 1 to 2 are missing" in restore(cli, "part", dirs[:1], 1)[1], "partitions are left out silently")

@@ -7,37 +7,26 @@
 #include "engine/client/reader.h"
 #include "engine/config/mirror_setting.h"
 #include "engine/config/registry_setting.h"
+#include "tools/cli/commands/copy_target.h"
 #include "tools/cli/progress.h"
-#include "tools/cli/commands/topic.h"
-#include "engine/client/writer.h"
 
 struct copying {
     struct cli *c;
     struct client *to;
-    struct writer w;
-    struct fiber_mutex lock; // of the writer: several leaders may bring records
-    uint64_t total;
-    bool same_parts;
-    int rc;
+    struct copy_target target;
+    config_list settings; // the source's
+    new_topic made;
+    struct fiber_mutex lock; // of the target: several leaders may bring records
 };
 
 static bool take(void *arg, const struct reader_record *r)
 {
     struct copying *x = arg;
-    struct record_header *h = calloc((size_t)r->r.header_count + 1, sizeof(*h));
-    const uint8_t *at = r->r.headers;
-    size_t n = 0;
-    SL_ASSERT(h);
-    while (record_header_next(&r->r, &at, &h[n]))
-        n++;
     fiber_lock(&x->lock);
-    if (!x->rc)
-        x->rc = writer_add(&x->w, x->same_parts ? r->part->partition : -1, r->timestamp, r->r.key, r->r.value,
-                           h, n);
+    bool more =
+        copy_target_take(&x->target, (struct copy_record){r->part->partition, r->codec, r->timestamp, &r->r});
     fiber_unlock(&x->lock);
-    free(h);
-    progress_show(x->c, x->w.records, x->total);
-    return x->rc == 0;
+    return more;
 }
 
 // ---- settings -----------------------------------------------------------------------------------------------------------
@@ -71,12 +60,10 @@ static bool describe(struct cli *c, struct client *k, struct kp_str topic, confi
     return true;
 }
 
-// An existing topic is not changed. False: reported.
-static bool compare_settings(struct copying *x, struct kp_str source, const char *name)
+// An existing topic is not changed.
+static void compare_settings(struct copying *x, const char *name)
 {
-    config_list from, to;
-    if (!describe(x->c, x->c->client, source, &from) || !describe(x->c, x->to, kp_str_of(name), &to))
-        return false;
+    const config_list from = x->settings, to = x->target.settings;
     for (int32_t i = 0; i < from.configs_n; i++)
         for (int32_t k = 0; is_keeping(from.configs[i].name) && k < to.configs_n; k++)
             if (kp_str_eq(from.configs[i].name, to.configs[k].name) && from.configs[i].value.n >= 0 &&
@@ -84,7 +71,6 @@ static bool compare_settings(struct copying *x, struct kp_str source, const char
                 cli_warn("target topic %s has %s=%s, but the source has %s", name,
                          cli_text(x->c, to.configs[k].name), cli_text(x->c, to.configs[k].value),
                          cli_text(x->c, from.configs[i].value));
-    return true;
 }
 
 // Adds what the source inherits from its brokers, where the target's would give another value. A dry run of the creation reports theirs;
@@ -118,16 +104,13 @@ static bool drop_tiering(new_topic *t)
     return false;
 }
 
-// Creates the target topic with the source's settings. False: reported.
-static bool create(struct copying *x, const struct kp_metadata_response_metadata_response_topic *t,
-                   const char *name)
+// The target topic, with the source's settings.
+static new_topic plan(struct copying *x, const char *name, int32_t partitions)
 {
     struct cli *c = x->c;
-    config_list from;
-    new_topic made = {.name = kp_str_of(name), .num_partitions = t->partitions_n, .replication_factor = -1};
+    const config_list from = x->settings;
+    new_topic made = {.name = kp_str_of(name), .num_partitions = partitions, .replication_factor = -1};
     created_topic r;
-    if (!describe(c, c->client, t->name, &from))
-        return false;
     if (from.error_code)
         cli_warn("cannot read the configuration of the source topic (%s): the copy gets the default "
                  "retention and cleanup policy",
@@ -139,66 +122,75 @@ static bool create(struct copying *x, const struct kp_metadata_response_metadata
             !kp_str_eq(from.configs[i].name, KP_STR_LIT(MIRROR_TOPIC_KEY))) // the copy is written by Produce
             made.configs[made.configs_n++] = (new_topic_config){from.configs[i].name, from.configs[i].value};
     add_inherited(x, &from, &made);
-    int rc = client_create_topic(x->to, made, CLIENT_CREATE_TIMEOUT_MS, false, &r, &c->arena);
-    if (r.error_code == KERR_INVALID_CONFIG && drop_tiering(&made)) {
+    (void)client_create_topic(x->to, made, CLIENT_CREATE_TIMEOUT_MS, true, &r, &c->arena);
+    if (r.error_code == KERR_INVALID_CONFIG && drop_tiering(&made))
         cli_warn("the target cluster rejects the topic's configuration: retrying without tiered storage");
-        rc = client_create_topic(x->to, made, CLIENT_CREATE_TIMEOUT_MS, false, &r, &c->arena);
-    }
-    if (rc)
-        return !cli_error(c, "%s", client_error(x->to));
-    if (r.error_code)
-        return !cli_refused(c, "topic", name, r.error_code, r.error_message);
-    return true;
+    return made;
 }
 
-// Refuses to add to records that are there, unless it was asked for. False: told.
-static bool check_empty(struct copying *x, const char *name)
+// ---- copying ------------------------------------------------------------------------------------------------------------
+// The target's partitions; 0: it does not exist. -1: reported.
+static int32_t count_partitions(struct copying *x, const char *name)
 {
-    const struct client_topic *t = client_topic(x->to, name);
-    int64_t records = 0;
-    uint32_t n = (uint32_t)t->parts_n;
-    struct client_part *begin = arena_zalloc(&x->c->arena, n * sizeof(*begin)), *end;
-    for (uint32_t i = 0; i < n; i++)
-        begin[i] = (struct client_part){.topic = name, .partition = (int32_t)i};
-    end = arena_array(&x->c->arena, n, sizeof(*end));
-    memcpy(end, begin, n * sizeof(*end));
-    if (topic_ends(x->to, begin, end, n))
-        return !cli_error(x->c, "%s", client_error(x->to));
-    if (!topic_known(x->c, begin, n) || !topic_known(x->c, end, n))
-        return false;
-    for (uint32_t i = 0; i < n; i++)
-        records += end[i].offset - begin[i].offset;
-    if (records && !cli_flag(x->c, "append"))
-        return !cli_error(x->c,
-                          "target topic %s already has %lld records: use --append to add to them, or --as "
-                          "NAME for another topic; after a mirror's promotion, `sluice mirror failback` "
-                          "copies only what is new",
-                          name, (long long)records);
-    return true;
+    uint64_t deadline = client_deadline(x->to);
+    for (uint32_t tries = 0; !client_learn_topics(x->to, &name, 1); tries++) {
+        const struct client_topic *there = client_topic(x->to, name);
+        if (!there || there->error == KERR_UNKNOWN_TOPIC_OR_PARTITION)
+            return 0;
+        if (!there->error)
+            return there->parts_n;
+        int16_t error = there->error;
+        if (!kerr_retriable(error) || !client_pause(x->to, tries, deadline)) {
+            cli_refused(x->c, "topic", name, error, KP_STR_NULL);
+            return -1;
+        }
+    }
+    cli_error(x->c, "%s", client_error(x->to));
+    return -1;
 }
 
-// The other side's topic, ready to be written to. False: told.
-static bool open_target(struct copying *x, const struct kp_metadata_response_metadata_response_topic *t,
+// False: reported.
+static bool open_target(struct copying *x, const struct kp_metadata_response_metadata_response_topic *source,
                         const char *name)
 {
-    int rc = client_learn_topics(x->to, &name, 1);
-    const struct client_topic *there = rc ? NULL : client_topic(x->to, name);
-    if (rc)
-        return !cli_error(x->c, "%s", client_error(x->to));
-    bool missing = !there || there->error == KERR_UNKNOWN_TOPIC_OR_PARTITION;
-    if (missing && !create(x, t, name))
+    struct copy_target *t = &x->target;
+    int32_t partitions = count_partitions(x, name);
+    if (source->partitions_n <= 0)
+        return !cli_error(x->c, "the source topic has no partitions yet");
+    if (partitions < 0 || !describe(x->c, x->c->client, source->name, &x->settings))
         return false;
-    uint64_t deadline = client_deadline(x->to);
-    for (uint32_t tries = 0; !there || there->error || !there->parts_n; tries++) {
-        if (client_learn_topics(x->to, &name, 1) || !client_pause(x->to, tries, deadline))
-            return !cli_error(x->c, "target topic %s was created, but has no leader yet", name);
-        there = client_topic(x->to, name);
+    if (!partitions) {
+        x->made = plan(x, name, source->partitions_n);
+        t->missing = &x->made;
     }
-    x->same_parts = there->parts_n == t->partitions_n;
-    if (!check_empty(x, name) || (!missing && !compare_settings(x, t->name, name)))
+    t->client = x->to;
+    t->topic = name;
+    t->source = &x->settings;
+    t->source_partitions = source->partitions_n;
+    t->partitions = partitions ? partitions : source->partitions_n;
+    t->keeps_partitions = t->partitions == t->source_partitions;
+    t->advice = "--as NAME for another topic; after a mirror's promotion, `sluice mirror failback` copies "
+                "only what is new";
+    if (!copy_target_open(t))
         return false;
-    rc = writer_open(&x->w, x->to, name, BATCH_CODEC_ZSTD, -1);
-    return !rc || !cli_error(x->c, "%s", client_error(x->to));
+    if (partitions)
+        compare_settings(x, name);
+    return true;
+}
+
+static int read_source(struct copying *x, const struct client_part *begin, const struct client_part *end,
+                       uint32_t n)
+{
+    struct reader r = {.client = x->c->client, .parts_n = n, .committed = true, .take = take, .arg = x};
+    r.parts = arena_zalloc(&x->c->arena, n * sizeof(*r.parts));
+    for (uint32_t i = 0; i < n; i++)
+        r.parts[i] = (struct reader_part){.topic = begin[i].topic,
+                                          .partition = begin[i].partition,
+                                          .at = begin[i].offset,
+                                          .until = end[i].offset};
+    int rc = reader_run(&r);
+    progress_end();
+    return rc;
 }
 
 static int copy_all(struct copying *x, const char *name)
@@ -211,31 +203,19 @@ static int copy_all(struct copying *x, const char *name)
     struct client_part *begin = topic_parts(c, &m, &n), *end = topic_parts(c, &m, &n);
     int rc = topic_ends(c->client, begin, end, n);
     rc = rc ? rc : client_list_offsets(c->client, end, n, true);
-    if (!rc && (!topic_known(c, begin, n) || !topic_known(c, end, n)))
+    if (!topic_responded(c, rc) || !topic_known(c, begin, n) || !topic_known(c, end, n))
         return CLI_FAILED;
-    struct reader r = {.client = c->client, .parts_n = n, .committed = true, .take = take, .arg = x};
-    r.parts = arena_zalloc(&c->arena, n * sizeof(*r.parts));
-    for (uint32_t i = 0; i < n; i++)
-        r.parts[i] = (struct reader_part){.topic = begin[i].topic,
-                                          .partition = begin[i].partition,
-                                          .at = begin[i].offset,
-                                          .until = end[i].offset};
-    for (uint32_t i = 0; i < n; i++)
-        x->total += (uint64_t)(end[i].offset - begin[i].offset);
-    rc = rc ? rc : reader_run(&r);
-    progress_end();
-    if (rc)
-        cli_lost(c, rc);
-    if (!x->rc)
-        x->rc = writer_flush(&x->w);
-    if (x->rc)
-        cli_error(c, "%s", client_error(x->to));
+    // What precedes a corrupt batch is still copied, and the second pass reports the batch.
+    rc = read_source(x, begin, end, n);
+    if ((rc != -EBADMSG && !topic_responded(c, rc)) || !copy_target_begin(&x->target))
+        return CLI_FAILED;
+    copy_target_end(&x->target, topic_responded(c, read_source(x, begin, end, n)));
     if (c->failures)
-        return cli_error(c, "%llu records were copied before the error", (unsigned long long)x->w.records);
+        return CLI_FAILED;
     out_begin(&c->out, "topic copied_to #records");
     out_text(&c->out, c->args->rest[0]);
     out_text(&c->out, name);
-    out_int(&c->out, (int64_t)x->w.records);
+    out_int(&c->out, (int64_t)x->target.w.records);
     out_end(&c->out);
     return CLI_OK;
 }
@@ -244,10 +224,12 @@ static int copy_all(struct copying *x, const char *name)
 static int copy_with(struct cli *c, struct link_security *theirs)
 {
     const char *to = cli_option(c, "to"), *name = cli_option(c, "as");
-    struct copying x = {.c = c};
+    struct copying x = {.c = c, .target.c = c};
     char err[512];
     if (!to && !name)
         return cli_wrong(c, "specify a target: --to HOST:PORT or a profile, --as NAME, or both");
+    if (!copy_target_options(&x.target))
+        return CLI_WRONG;
     if (!cli_connect(c))
         return CLI_FAILED;
     const char *brokers = to ? cli_brokers_of(c, to, theirs) : c->brokers;
@@ -264,7 +246,7 @@ static int copy_with(struct cli *c, struct link_security *theirs)
     if (!x.to)
         return cli_error(c, "--to %s: %s", to, err);
     int status = copy_all(&x, name ? name : c->args->rest[0]);
-    writer_close(&x.w);
+    copy_target_close(&x.target);
     client_destroy(x.to);
     return status;
 }

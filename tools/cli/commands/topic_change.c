@@ -4,7 +4,9 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
+#include "engine/base/must.h"
 #include "proto/gen/create_partitions_request.h"
 #include "proto/gen/create_partitions_response.h"
 #include "proto/gen/delete_topics_request.h"
@@ -111,7 +113,7 @@ bool topic_configure(struct cli *c, int8_t type, const char *name, const struct 
     if (!cli_connect(c) || !topic_responded(c, client_alter_configs(c->client, change, &r, &c->arena)))
         return false;
     if (r.error_code)
-        cli_refused(c, "", name, r.error_code, r.error_message);
+        cli_refused(c, "", *name ? name : "default", r.error_code, r.error_message);
     return !r.error_code;
 }
 
@@ -172,6 +174,39 @@ static bool preview(struct cli *c, const struct kp_metadata_response *m)
     return rc == 0;
 }
 
+#define DELETE_DELAY "file.delete.delay.ms"
+
+// By topic. One that cannot be read is empty, which must not stop the deletion.
+static const config_list *read_delays(struct cli *c, const struct kp_metadata_response *m)
+{
+    config_list *delays = must_array(&c->arena, (size_t)m->topics_n, sizeof(*delays));
+    for (int32_t i = 0; i < m->topics_n; i++)
+        delays[i].resource_name = m->topics[i].name;
+    (void)client_describe_topics(c->client, (struct client_to){0}, CONFIG_KEYS(DELETE_DELAY), delays,
+                                 (uint32_t)m->topics_n, &c->arena);
+    return delays;
+}
+
+static void say_rescue(struct cli *c, const config_list *topic, time_t deleted)
+{
+    const char *name = cli_text(c, topic->resource_name),
+               *delay = cli_text(c, config_list_value(topic, DELETE_DELAY));
+    long long ms = delay ? strtoll(delay, NULL, 10) : -1;
+    char span[128] = DELETE_DELAY ", a minute by default", date[64];
+    struct tm tm;
+    if (ms > 0 && gmtime_r(&(time_t){deleted + ms / 1000}, &tm) &&
+        strftime(date, sizeof(date), "%F %T UTC", &tm))
+        snprintf(span, sizeof(span), "%.15g s, until %s (" DELETE_DELAY ")", (double)ms / 1000, date);
+    if (!ms)
+        cli_note(c, "the files of %s cannot be rescued: it had " DELETE_DELAY "=0", name);
+    else
+        cli_note(c,
+                 "the files of %s stay for %s, unless disk space is short. To rescue them, move "
+                 "%s-[0-9]*-delete out of every broker's log directories now, then run `sluice topic restore "
+                 "%s DIRECTORY...` (docs/RECOVERY.md)",
+                 name, span, name, name);
+}
+
 int topic_delete(struct cli *c)
 {
     struct kp_metadata_response m;
@@ -190,6 +225,8 @@ int topic_delete(struct cli *c)
     for (int32_t i = 0; i < m.topics_n; i++)
         req.topic_names[i] = m.topics[i].name;
     struct client_to to = {.route = CLIENT_CONTROLLER, .below = 6};
+    const config_list *delays = read_delays(c, &m);
+    time_t now = reactor_wall_ms(reactor_current()) / 1000;
     if (!cli_ask(c, to, KEY_DELETE_TOPICS, &req, &resp))
         return CLI_FAILED;
     for (int32_t i = 0; i < resp.responses_n; i++) {
@@ -198,6 +235,9 @@ int topic_delete(struct cli *c)
             cli_refused(c, "topic", name, resp.responses[i].error_code, resp.responses[i].error_message);
         else
             cli_done(c, "topic", name, "deleted");
+        for (int32_t k = 0; k < m.topics_n && !resp.responses[i].error_code; k++)
+            if (kp_str_eq(m.topics[k].name, resp.responses[i].name))
+                say_rescue(c, &delays[k], now);
     }
     return cli_status(c);
 }

@@ -1,12 +1,9 @@
 // `sluice topic restore` copies the committed records from the directories of a deleted topic into a topic.
 #include "tools/cli/commands/topic.h"
 
-#include <stdlib.h>
-
 #include "engine/base/must.h"
-#include "engine/client/writer.h"
+#include "tools/cli/commands/copy_target.h"
 #include "tools/cli/deleted_log.h"
-#include "tools/cli/progress.h"
 
 struct restore {
     struct cli *c;
@@ -14,9 +11,9 @@ struct restore {
     struct deleted_log *logs; // by partition; `dir` is NULL for one that was not given
     int32_t partitions;
     bool counted; // a directory says how many the topic had
-    struct writer w;
-    int32_t partition; // that is being copied
-    int rc;            // of the writer
+    struct copy_target target;
+    new_topic made;
+    int32_t partition; // that is being read
 };
 
 // ---- the source -----------------------------------------------------------------------------------------------------------
@@ -70,85 +67,60 @@ static bool open_logs(struct restore *x)
 }
 
 // ---- the target -----------------------------------------------------------------------------------------------------------
-// The records keep their timestamps, so the brokers' default retention might delete them again. False: reported.
-static bool create(struct restore *x, int16_t replicas)
-{
-    static const struct client_setting unlimited[] = {{"retention.ms", "-1"}, {"retention.bytes", "-1"}};
-    struct cli *c = x->c;
-    new_topic t =
-        client_new_topic(x->topic, x->partitions, replicas, unlimited, SL_ARRAY_LEN(unlimited), &c->arena);
-    created_topic r;
-    if (!cli_connect(c) || !topic_responded(c, client_create_topic(c->client, t, CLIENT_CREATE_TIMEOUT_MS,
-                                                                   false, &r, &c->arena)))
-        return false;
-    if (r.error_code)
-        return !cli_refused(c, "topic", x->topic, r.error_code, r.error_message);
-    cli_note(x->c, "created topic %s with %d partitions and unlimited retention: set its configuration again",
-             x->topic, x->partitions);
-    uint64_t deadline = client_deadline(x->c->client);
-    for (uint32_t tries = 0; !client_learn_topics(x->c->client, &x->topic, 1); tries++) {
-        const struct client_topic *known = client_topic(x->c->client, x->topic);
-        if ((known && !known->error) || !client_pause(x->c->client, tries, deadline))
-            break;
-    }
-    return true;
-}
-
-// Only the partitions that are copied to have to be empty, so each broker can restore its own. False: reported.
-static bool check_existing(struct restore *x, const struct kp_metadata_response *m)
-{
-    struct cli *c = x->c;
-    uint32_t n = 0;
-    struct client_part *begin = topic_parts(c, m, &n);
-    struct client_part *end = topic_parts(c, m, &n);
-    if (n < (uint32_t)x->partitions)
-        return !cli_error(c,
-                          "topic %s has %u partitions, and the deleted one had %d: add them with `sluice "
-                          "topic alter %s -p %d`",
-                          x->topic, n, x->partitions, x->topic, x->partitions);
-    if (cli_flag(c, "append"))
-        return true;
-    int rc = topic_ends(c->client, begin, end, n);
-    if (rc)
-        cli_lost(c, rc);
-    if (rc || !topic_known(c, begin, n) || !topic_known(c, end, n))
-        return false;
-    for (int32_t i = 0; i < x->partitions; i++)
-        if (x->logs[i].dir && end[i].offset > begin[i].offset)
-            return !cli_error(c,
-                              "%s-%d already has records: use --append to add to them, or name another topic",
-                              x->topic, i);
-    return true;
-}
-
 // False: reported.
 static bool open_target(struct restore *x, int16_t replicas)
 {
+    // The records keep their timestamps, so the brokers' default retention might delete them again.
+    static const struct client_setting unlimited[] = {{"retention.ms", "-1"}, {"retention.bytes", "-1"}};
+    struct cli *c = x->c;
+    struct copy_target *t = &x->target;
     struct kp_metadata_response m;
-    if (!topic_metadata(x->c, &x->topic, 1, &m))
+    if (!topic_metadata(c, &x->topic, 1, &m))
         return false;
     int16_t error = (int16_t)(m.topics_n == 1 ? m.topics[0].error_code : KERR_UNKNOWN_SERVER_ERROR);
     if (error && error != KERR_UNKNOWN_TOPIC_OR_PARTITION)
-        return !cli_refused(x->c, "topic", x->topic, error, KP_STR_NULL);
-    if (error ? !create(x, replicas) : !check_existing(x, &m))
-        return false;
-    return !writer_open(&x->w, x->c->client, x->topic, BATCH_CODEC_ZSTD, -1) ||
-           !cli_error(x->c, "%s", client_error(x->c->client));
+        return !cli_refused(c, "topic", x->topic, error, KP_STR_NULL);
+    if (!error && m.topics[0].partitions_n < x->partitions)
+        return !cli_error(c,
+                          "topic %s has %d partitions, and the deleted one had %d: add them with `sluice "
+                          "topic alter %s -p %d`",
+                          x->topic, m.topics[0].partitions_n, x->partitions, x->topic, x->partitions);
+    // The other partitions may have any records, so each broker can restore its own.
+    bool *wanted = must_array(&c->arena, (size_t)x->partitions, sizeof(*wanted));
+    for (int32_t i = 0; i < x->partitions; i++)
+        wanted[i] = x->logs[i].dir != NULL;
+    x->made =
+        client_new_topic(x->topic, x->partitions, replicas, unlimited, SL_ARRAY_LEN(unlimited), &c->arena);
+    t->client = c->client;
+    t->topic = x->topic;
+    t->partitions = t->source_partitions = x->partitions;
+    t->keeps_partitions = true;
+    t->wanted = wanted;
+    t->missing = error ? &x->made : NULL;
+    t->advice = "name another topic";
+    return copy_target_open(t);
 }
 
 // ---- copying --------------------------------------------------------------------------------------------------------------
-static bool take(void *arg, int64_t timestamp, const struct record *r)
+static bool take(void *arg, unsigned codec, int64_t timestamp, const struct record *r)
 {
     struct restore *x = arg;
-    struct record_header *headers = must_calloc((size_t)r->header_count + 1, sizeof(*headers));
-    const uint8_t *at = r->headers;
-    size_t n = 0;
-    while (record_header_next(r, &at, &headers[n]))
-        n++;
-    x->rc = writer_add(&x->w, x->partition, timestamp, r->key, r->value, headers, n);
-    free(headers);
-    progress_show(x->c, x->w.records, 0);
-    return !x->rc;
+    return copy_target_take(&x->target, (struct copy_record){x->partition, codec, timestamp, r});
+}
+
+// False: reported.
+static bool prepare(struct restore *x)
+{
+    for (x->partition = 0; x->partition < x->partitions; x->partition++)
+        if (x->logs[x->partition].dir)
+            deleted_log_preview(&x->logs[x->partition], take, x);
+    if (!copy_target_begin(&x->target))
+        return false;
+    if (x->target.missing)
+        cli_note(x->c,
+                 "created topic %s with %d partitions and unlimited retention: set its configuration again",
+                 x->topic, x->partitions);
+    return true;
 }
 
 static void say_absent(const struct restore *x)
@@ -178,11 +150,12 @@ static void copy_all(struct restore *x)
 {
     struct cli *c = x->c;
     struct deleted_counts *counts = must_array(&c->arena, (size_t)x->partitions, sizeof(*counts));
-    for (; x->partition < x->partitions; x->partition++) {
+    for (x->partition = 0; x->partition < x->partitions; x->partition++) {
+        uint64_t skipped = x->target.skipped;
         if (x->logs[x->partition].dir)
             counts[x->partition] = deleted_log_read(c, &x->logs[x->partition], take, x);
-        x->rc = x->rc ? x->rc : writer_flush(&x->w);
-        if (x->rc)
+        counts[x->partition].committed -= x->target.skipped - skipped;
+        if (!copy_target_flush(&x->target))
             break;
     }
     out_begin(&c->out, "topic #partition #records #aborted #open");
@@ -196,20 +169,19 @@ static void copy_all(struct restore *x)
         out_int(&c->out, (int64_t)counts[i].open);
     }
     out_end(&c->out);
-    if (x->rc)
-        cli_error(c, "%s; partition %d may be copied in part, and the later ones are not copied",
-                  client_error(c->client), x->partition);
+    copy_target_end(&x->target, true);
     say_absent(x);
 }
 
 int topic_restore(struct cli *c)
 {
-    struct restore x = {.c = c, .topic = c->args->rest[0]};
+    struct restore x = {.c = c, .topic = c->args->rest[0], .target.c = c};
     int64_t replicas = -1;
-    if (!cli_number(c, "replicas", 1, INT16_MAX, -1, &replicas))
+    if (!cli_number(c, "replicas", 1, INT16_MAX, -1, &replicas) || !copy_target_options(&x.target))
         return CLI_WRONG;
-    if (open_logs(&x) && open_target(&x, (int16_t)replicas))
+    bool ready = open_logs(&x) && open_target(&x, (int16_t)replicas) && prepare(&x);
+    if (ready)
         copy_all(&x);
-    writer_close(&x.w);
-    return cli_status(c);
+    copy_target_close(&x.target);
+    return ready ? cli_status(c) : CLI_FAILED;
 }

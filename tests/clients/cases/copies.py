@@ -1,0 +1,191 @@
+"""`sluice copy` and `sluice topic restore` write what every client can read, check the target first, and repeat nothing."""
+
+import calendar
+import json
+import random
+import re
+import subprocess
+import time
+
+from cases.cli import Cli
+from cases.deleted_topics import LONG_AGO, delete, values, write
+from lib import batch, wire
+from lib.results import check, same
+
+CONFIG = {"log.segment.delete.delay.ms": 3_600_000, "offsets.topic.num.partitions": 1, "group.initial.rebalance.delay.ms": 0}
+LARGE = random.Random(1).randbytes(20_000).hex().encode()
+CONFIG["message.max.bytes"] = len(LARGE) // 4
+# Not node/driver.js, which installs codecs that kafkajs lacks.
+KAFKAJS = """
+const { Kafka, logLevel } = require(process.argv[1] + '/node_modules/kafkajs');
+const [bootstrap, topic] = process.argv.slice(2);
+(async () => {
+    const c = new Kafka({ brokers: [bootstrap], connectionTimeout: 30000, logLevel: logLevel.NOTHING }).consumer({ groupId: topic });
+    c.on(c.events.CRASH, (e) => { console.log(e.payload.error.message); process.exit(1); });
+    await c.connect();
+    await c.subscribe({ topic, fromBeginning: true });
+    await c.run({ eachMessage: async ({ message }) => {
+        console.log(`${message.value}`);
+        if (`${message.value}` === 'last') process.exit(0);
+    } });
+})();
+"""
+
+
+class Source:
+    """A topic that one of the two commands copies. The targets' names begin with its own."""
+
+    def __init__(self, ctx, broker, command, name):
+        self.ctx, self.broker, self.cli = ctx, broker, Cli(ctx, broker.bootstrap)
+        self.restores, self.name, self.dirs = command == "restore", f"{command}.{name}", None
+        self.create("", "retention.ms=-1", "max.message.bytes=1000000", f"message.timestamp.after.max.ms={2**62}")
+
+    def create(self, target, *settings, partitions=1):
+        self.cli.run("topic", "create", self.name + target, "-p", partitions, *(f"--config={s}" for s in settings))
+
+    def write(self, records, target="", **more):
+        write(self.broker, self.name + target, 0, records, **more)
+
+    def to(self, target, *options, status=0):
+        """The records that were written, and standard error."""
+        if self.restores:
+            self.dirs = self.dirs or delete(self.broker, self.cli, self.name)
+        words = ("topic", "restore", self.name + target, *self.dirs) if self.restores else ("copy", self.name, "--as", self.name + target)
+        out, said = self.cli.run(*words, *options, "--json", status=status)
+        return sum(json.loads(row)["records"] for row in out.splitlines()), said
+
+    def values(self, target):
+        return " ".join(values(self.cli, self.name + target))
+
+    def rows(self, target):
+        return self.cli.rows("consume", self.name + target, "--from", "start", "--to", "end")
+
+    def codecs(self, target):
+        found = []
+        with wire.Connection(self.broker.host, self.broker.port) as c:
+            while more := list(batch.batches(c.fetch(self.name + target, 0, len(found), max_wait_ms=0).records)):
+                found += [batch.CODECS[b.attributes & 7] for b, _ in more for _ in range(b.count)]
+        return found
+
+
+def kafkajs_reads(s):
+    s.write([b"plain"])
+    s.write([b"packed"], codec="gzip")
+    s.write([b"last"])
+    s.to("1")
+    command = ["node", "-e", KAFKAJS, s.ctx.deps / "node", s.broker.bootstrap, s.name + "1"]
+    same("plain\npacked\nlast\n", subprocess.run(command, stdout=subprocess.PIPE, text=True, timeout=120, check=False).stdout, "kafkajs")
+    same(["none", "gzip", "none"], s.codecs("1"), "codecs")
+    for codec in ("none", "lz4"):
+        s.to(codec, "--compress", codec)
+        same([codec] * 3, s.codecs(codec), "codecs with the option")
+    s.to("2", "--compress", "rar", status=2)
+
+
+def settings_are_checked(s):
+    """Each refusal leaves the topic empty, and its advice works."""
+    s.write([b"now"])
+    s.write([b"old"], timestamp=LONG_AGO)
+    s.write([b"ahead"], timestamp=4 * LONG_AGO)
+    s.write([LARGE])
+    s.write([b"x" * 100_000], codec="gzip")
+    wide = {"retention.ms": -1, "max.message.bytes": 50_000, "message.timestamp.after.max.ms": 2**62}
+    keys = [f"message.timestamp.{side}.max.ms" for side in ("before", "after", "difference")]
+    keys += ["max.message.bytes", "segment.bytes", "max.decompressed.message.bytes"]
+    for key in keys + ["retention.ms", "retention.bytes"] * s.restores:
+        s.create(key, *(f"{k}={v}" for k, v in (wide | {key: 10_000}).items()))
+        said = s.to(key, status=1)[1]
+        check(f"has {key}=10000," in said and not s.rows(key), f"{key} is not checked first: {said}")
+        s.cli.run(*re.search("`sluice (.*?)`", said)[1].split())
+        same(5, s.to(key)[0], f"records after the advice on {key}")
+    s.create("compact", *(f"{k}={v}" for k, v in wide.items()), "cleanup.policy=compact")
+    check("5 records without a key" in s.to("compact", status=1)[1], "keys are not checked")
+
+
+def retention(s):
+    s.write([b"old"], timestamp=LONG_AGO)
+    s.create("1")
+    check("retention.ms=604800000" in s.to("1", status=1)[1] and not s.rows("1"), "expired records are written")
+    same(1, s.to("1", "--yes")[0], "records with --yes")
+    if not s.restores:
+        s.write([b"new"])
+        s.create("2")
+        check("retention may delete" in s.to("2")[1], "no warning")
+
+
+def append_time(s):
+    s.write([b"a", b"b"], timestamp=LONG_AGO)
+    s.create("1", "message.timestamp.type=LogAppendTime")
+    check("LogAppendTime, so every record loses its timestamp" in s.to("1")[1], "no warning")
+    same(0, s.to("1")[0], "records of a second attempt")
+    count, said = s.to("1", "--append")
+    check(count == 2 and "may store some twice" in said, f"equal values pass for copies: {said}")
+
+
+def new_topic_fits(s):
+    s.write([b"old", LARGE], timestamp=LONG_AGO)
+    s.write([b"ahead"], timestamp=4 * LONG_AGO)
+    strict = {"message.timestamp.type": "LogAppendTime", "message.timestamp.before.max.ms": "1", "message.timestamp.after.max.ms": "1"}
+    s.cli.run("topic", "alter", s.name, *(f"{k}={v}" for k, v in strict.items()))
+    before = [r["timestamp"] for r in s.rows("")]
+    s.to("1")
+    same(before, [r["timestamp"] for r in s.rows("1")], "timestamps")
+    own = {r["key"]: r["value"] for r in s.cli.rows("config", "diff", "topic", s.name + "1") if r["key"] in strict}
+    same({} if s.restores else strict, own, "settings afterwards")
+
+
+def second_attempt(s):
+    def target(name, records, *settings):
+        s.create(name, "retention.ms=-1", *settings)
+        s.write([(b"k", r.encode()) for r in records], name, timestamp=LONG_AGO)
+
+    s.write([(b"k", r.encode()) for r in "abbc"], timestamp=LONG_AGO)
+    target("live", "xayb")
+    check("--append" in s.to("live", status=1)[1], "other records are not noticed")
+    same((2, "x a y b b c"), (s.to("live", "--append")[0], s.values("live")), "a topic that others write to")
+    target("cut", "ab")
+    same([2, 0, 0, "a b b c"], [s.to("cut")[0], s.to("cut")[0], s.to("cut", "--append")[0], s.values("cut")], "an interrupted copy")
+    same(4, s.to("cut", "--duplicates")[0], "records with --duplicates")
+    target("cleaned", "c", "cleanup.policy=compact")
+    s.to("cleaned", status=1)
+    s.to("cleaned", "--append")
+    same("c", s.values("cleaned")[-1], "the key's last value")
+    s.create("alike", "retention.ms=-1")
+    s.write([(b"k", b"a")], "alike")
+    s.write([(b"j", b"a"), (b"ka", b""), (b"k", b"a", [("h", b"")])], "alike", timestamp=LONG_AGO)
+    same(4, s.to("alike", "--append")[0], "records beside similar ones")
+    s.create("wide", "retention.ms=-1", partitions=3)
+    same([4, 0], [s.to("wide")[0], s.to("wide")[0]], "records for more partitions")
+
+
+def alternating_codecs(s):
+    s.cli.run("topic", "alter", s.name, "write.caching=true")
+    with wire.Connection(s.broker.host, s.broker.port) as c:
+        for data in [batch.encode([b"v"], codec=codec) for codec in ("gzip", "none")] * 510:
+            same(0, c.produce(s.name, 0, data).error, "error of Produce")
+    check("--compress" in s.to("1")[1], "no note")
+    same(["none"] * 1020, s.codecs("1"), "codecs")
+
+
+def deletion_names_rescue(s):
+    s.write([b"saved"])
+    s.create("0", "file.delete.delay.ms=0")
+    began = int(time.time())
+    out, said = s.cli.run("topic", "delete", s.name, s.name + "0", "--yes", "--json")
+    same(["deleted"] * 2, [json.loads(row)["done"] for row in out.splitlines()], "standard output")
+    found = re.search(r"stay for 3600 s, until (.*) UTC.* move (\S+) out.*sluice topic restore", said)
+    check(found and f"{s.name}0 cannot be rescued" in said, f"the command says: {said}")
+    check(began <= calendar.timegm(time.strptime(found[1], "%Y-%m-%d %H:%M:%S")) - 3600 <= time.time(), f"the deadline in {said}")
+    s.dirs = list(s.broker.data.glob(found[2]))
+    same(1, s.to("")[0], "rescued records")
+
+
+def run(ctx):
+    if ctx.upstream:
+        return
+    broker = ctx.broker(CONFIG)
+    both = (kafkajs_reads, settings_are_checked, retention, append_time, new_topic_fits, second_attempt)
+    for command, tests in (("copy", (*both, alternating_codecs)), ("restore", (*both, deletion_names_rescue))):
+        for test in tests:
+            ctx.results.run(f"copies/{command}/{test.__name__}", lambda t=test, c=command: t(Source(ctx, broker, c, t.__name__)), ctx.logs)
+    broker.stop()

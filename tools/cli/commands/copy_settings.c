@@ -1,0 +1,217 @@
+// This file finds the settings by which the target of a copy would refuse, change or delete the records. See copy_target.h.
+#include "tools/cli/commands/copy_target.h"
+
+#include <inttypes.h>
+
+#include "engine/base/must.h"
+
+#define TIMESTAMP_TYPE "message.timestamp.type"
+
+// ---- reading --------------------------------------------------------------------------------------------------------------
+// INT64_MAX: there is no limit, or it is not known.
+static int64_t limit_of(struct cli *c, const config_list *settings, const char *key)
+{
+    struct kp_str value = config_list_value(settings, key);
+    int64_t n = value.n > 0 ? strtoll(cli_text(c, value), NULL, 10) : -1;
+    return n < 0 ? INT64_MAX : n;
+}
+
+static bool has_word(const config_list *settings, const char *key, const char *word)
+{
+    struct kp_str value = config_list_value(settings, key);
+    return value.n > 0 && memmem(value.p, (size_t)value.n, word, strlen(word));
+}
+
+static int64_t retention_of(struct cli *c, const config_list *settings, const char *key)
+{
+    return has_word(settings, "cleanup.policy", "delete") ? limit_of(c, settings, key) : INT64_MAX;
+}
+
+// A dry run of the creation reports the settings that the topic would have.
+static bool read_planned(struct copy_target *t)
+{
+    created_topic r;
+    if (client_create_topic(t->client, *t->missing, CLIENT_CREATE_TIMEOUT_MS, true, &r, &t->c->arena))
+        return !cli_error(t->c, "%s", client_error(t->client));
+    if (r.error_code)
+        return !cli_refused(t->c, "topic", t->topic, r.error_code, r.error_message);
+    t->settings.configs_n = SL_MAX(r.configs_n, 0);
+    t->settings.configs = must_array(&t->c->arena, (size_t)t->settings.configs_n, sizeof(config_entry));
+    for (int32_t i = 0; i < r.configs_n; i++)
+        t->settings.configs[i] = (config_entry){.name = r.configs[i].name,
+                                                .value = r.configs[i].value,
+                                                .config_source = r.configs[i].config_source};
+    return true;
+}
+
+bool copy_settings_read(struct copy_target *t)
+{
+    const struct config_query q = {.type = RESOURCE_TOPIC, .name = t->topic};
+    if (t->missing && !read_planned(t))
+        return false;
+    if (!t->missing && client_describe_configs(t->client, q, &t->settings, &t->c->arena))
+        return !cli_error(t->c, "%s", client_error(t->client));
+    if (t->settings.configs_n <= 0)
+        cli_warn(
+            "the retention and limits of topic %s are not checked: reading them needs DescribeConfigs on it",
+            t->topic);
+    struct kp_str codec = config_list_value(&t->settings, "compression.type");
+    t->stored_codec = codec.n > 0 ? batch_codec_from_name(codec.p, (size_t)codec.n) : -1;
+    if (kp_str_eq(codec, KP_STR_LIT("uncompressed")))
+        t->stored_codec = BATCH_CODEC_NONE;
+    t->batch_max = SL_MIN(limit_of(t->c, &t->settings, "max.message.bytes"),
+                          limit_of(t->c, &t->settings, "segment.bytes"));
+    t->compacts = t->settings.configs_n <= 0 || has_word(&t->settings, "cleanup.policy", "compact");
+    return true;
+}
+
+// ---- a new topic ----------------------------------------------------------------------------------------------------------
+// `temporary`: the planned value returns once the records are written.
+static void create_with(struct copy_target *t, const char *key, const char *value, bool temporary)
+{
+    new_topic *made = t->missing;
+    new_topic_config *configs = must_array(&t->c->arena, (size_t)made->configs_n + 1, sizeof(*configs));
+    struct client_setting planned = {key, NULL};
+    int32_t n = 0;
+    for (uint32_t i = 0; i < t->deferred_n; i++)
+        if (!strcmp(t->deferred[i].key, key))
+            return;
+    for (int32_t i = 0; i < made->configs_n; i++) {
+        if (kp_str_eq(made->configs[i].name, kp_str_of(key)))
+            planned.value = cli_text(t->c, made->configs[i].value);
+        else
+            configs[n++] = made->configs[i];
+    }
+    configs[n++] = (new_topic_config){kp_str_of(key), kp_str_of(cli_text(t->c, kp_str_of(value)))};
+    made->configs = configs;
+    made->configs_n = n;
+    SL_ASSERT(t->deferred_n < COPY_SETTINGS_MAX);
+    if (temporary)
+        t->deferred[t->deferred_n++] = planned;
+    cli_note(t->c, "topic %s gets %s=%s %s", t->topic, key, value,
+             temporary ? "until its records are written" : "for its largest record");
+}
+
+void copy_settings_apply_deferred(struct copy_target *t, bool complete)
+{
+    const struct config_change change = {
+        {.route = CLIENT_CONTROLLER}, RESOURCE_TOPIC, t->topic, t->deferred, t->deferred_n};
+    alter_result r;
+    if (!t->deferred_n ||
+        (complete && !client_alter_configs(t->client, change, &r, &t->c->arena) && !r.error_code))
+        return;
+    for (const struct client_setting *s = t->deferred; s < t->deferred + t->deferred_n; s++)
+        cli_warn("%s was not set back: when the copy is complete, run `sluice topic alter %s %s%s%s`", s->key,
+                 t->topic, s->value ? s->key : "--unset", s->value ? "=" : " ", s->value ? s->value : s->key);
+}
+
+// ---- checks ---------------------------------------------------------------------------------------------------------------
+// For a limit beyond which the broker refuses a record.
+static void check_limit(struct copy_target *t, const char *key, int64_t needed, bool of_time,
+                        const char *unit)
+{
+    int64_t limit = limit_of(t->c, &t->settings, key);
+    char cure[24];
+    if (needed <= limit)
+        return;
+    // Records age meanwhile. INT64_MAX itself would mean that message.timestamp.difference.max.ms applies.
+    (void)snprintf(cure, sizeof(cure), "%" PRId64, of_time ? INT64_MAX - 1 : needed);
+    if (t->missing)
+        create_with(t, key, cure, of_time);
+    else
+        cli_error(t->c,
+                  "topic %s has %s=%" PRId64 ", and would refuse a record that is %" PRId64
+                  " %s: first run `sluice topic alter %s %s=%s`",
+                  t->topic, key, limit, needed, unit, t->topic, key, cure);
+}
+
+// Kafka 3's key for both directions applies where `key` sets no limit.
+static void check_time_limit(struct copy_target *t, const char *key, int64_t needed, const char *unit)
+{
+    static const char BOTH[] = "message.timestamp.difference.max.ms";
+    const config_entry *own = config_list_find(&t->settings, key);
+    bool unset =
+        !own || own->config_source == SOURCE_DEFAULT || limit_of(t->c, &t->settings, key) == INT64_MAX;
+    check_limit(t, unset && config_list_value(&t->settings, BOTH).n > 0 ? BOTH : key, needed, true, unit);
+}
+
+// Returns whether to ask. `severe`: going on would lose the last copy of records, or copy nothing that lasts.
+static bool check_retention(struct copy_target *t, const char *key, int64_t needed, bool severe,
+                            const char *what)
+{
+    int64_t limit = retention_of(t->c, &t->settings, key);
+    char text[1024];
+    if (needed <= limit)
+        return false;
+    if (t->source && retention_of(t->c, t->source, key) <= limit) {
+        cli_note(t->c, "the oldest records may soon be deleted by %s, in the copy as in the source", key);
+        return false;
+    }
+    (void)snprintf(
+        text, sizeof(text),
+        "topic %s has %s=%" PRId64 ", and %s %" PRId64
+        ", so retention may delete records at once. To keep them, first run `sluice topic %s %s %s%s=-1`",
+        t->topic, key, limit, what, needed, t->missing ? "create" : "alter", t->topic,
+        t->missing ? "-c " : "", key);
+    if (severe && !cli_flag(t->c, "yes"))
+        cli_error(t->c, "%s; --yes accepts the loss", text);
+    else
+        cli_warn("%s", text);
+    return true;
+}
+
+// Returns whether to ask.
+static bool check_timestamps(struct copy_target *t)
+{
+    const struct copy_survey *s = &t->survey;
+    int64_t now = reactor_wall_ms(reactor_current());
+    bool replaces = has_word(&t->settings, TIMESTAMP_TYPE, "LogAppendTime");
+    if (s->oldest < 0)
+        return false;
+    if (replaces && !t->missing) {
+        cli_warn("topic %s has " TIMESTAMP_TYPE "=LogAppendTime, so every record loses its timestamp. To "
+                 "keep them, first run `sluice topic alter %s " TIMESTAMP_TYPE
+                 "=CreateTime`, and set it back afterwards",
+                 t->topic, t->topic);
+        return true;
+    }
+    if (replaces)
+        create_with(t, TIMESTAMP_TYPE, "CreateTime", true);
+    check_time_limit(t, "message.timestamp.before.max.ms", now - s->oldest, "ms old");
+    check_time_limit(t, "message.timestamp.after.max.ms", s->newest - now, "ms ahead");
+    bool all_expired = now - s->newest > retention_of(t->c, &t->settings, "retention.ms");
+    return check_retention(t, "retention.ms", now - s->oldest, !t->source || all_expired,
+                           "the oldest record's age in ms is");
+}
+
+// Returns whether to ask.
+static bool check_sizes(struct copy_target *t)
+{
+    const struct copy_survey *s = &t->survey;
+    struct copy_size largest = {0};
+    check_limit(t, "max.message.bytes", s->largest_batch, false, "bytes long");
+    check_limit(t, "segment.bytes", s->largest_batch, false, "bytes long");
+    check_limit(t, "max.decompressed.message.bytes", s->largest_compressed, false, "bytes long");
+    for (int32_t i = 0; i < t->partitions; i++) {
+        largest.least = SL_MAX(largest.least, s->sizes[i].least);
+        largest.most = SL_MAX(largest.most, s->sizes[i].most);
+    }
+    bool certain = largest.least > retention_of(t->c, &t->settings, "retention.bytes");
+    return check_retention(t, "retention.bytes", largest.most, !t->source && certain,
+                           "a partition's size without compression is");
+}
+
+bool copy_settings_check(struct copy_target *t)
+{
+    uint32_t failures = t->c->failures;
+    bool ask = check_timestamps(t);
+    ask |= check_sizes(t);
+    if (t->survey.keyless && has_word(&t->settings, "cleanup.policy", "compact"))
+        cli_error(t->c,
+                  "with cleanup.policy=compact, topic %s would refuse %" PRIu64
+                  " records without a key: copy into a topic with cleanup.policy=delete",
+                  t->topic, t->survey.keyless);
+    if (t->c->failures > failures)
+        return !cli_error(t->c, "nothing was written");
+    return !ask || cli_sure_on_terminal(t->c, "the records will be copied anyway");
+}

@@ -1,0 +1,88 @@
+// The topic that `sluice copy` and `sluice topic restore` write to. The command passes all its records to copy_target_take twice:
+//
+//   copy_target_open, the survey, copy_target_begin, the writing, copy_target_end
+//
+// So whatever the topic would refuse or lose is known before anything is created or written. Records that it has already are skipped.
+// One fiber at a time. A function that returns false has reported why.
+#ifndef SLUICE_TOOLS_CLI_COMMANDS_COPY_TARGET_H
+#define SLUICE_TOOLS_CLI_COMMANDS_COPY_TARGET_H
+
+#include "engine/client/writer.h"
+#include "tools/cli/commands/topic.h"
+#include "tools/cli/record_set.h"
+
+struct copy_record {
+    int32_t partition; // in the source
+    unsigned codec;    // of its batch there
+    int64_t timestamp;
+    const struct record *r;
+};
+
+// Of the records that are to be written. Sizes are bytes, and times ms of the epoch.
+struct copy_survey {
+    uint64_t records, bytes, keyless, codec_changes;
+    int64_t oldest, newest;     // -1: none has a timestamp
+    int64_t largest_batch;      // of one record, among those that may be above the limit
+    int64_t largest_compressed; // record, before its compression
+    struct copy_size {
+        int64_t least, most; // compressed records count as nothing, or with their plain size
+    } * sizes;               // by the target's partition
+};
+
+enum { COPY_SETTINGS_MAX = 8 };
+
+struct copy_target {
+    // Set by the command, with the rest zeroed.
+    struct cli *c;
+    struct client *client;
+    const char *topic;
+    int32_t source_partitions, partitions;
+    bool keeps_partitions;     // otherwise a record goes where its key says
+    const bool *wanted;        // by partition, those that are written to; NULL: all
+    new_topic *missing;        // how to create it; NULL: it exists
+    const config_list *source; // the source topic's settings; NULL: it is deleted
+    const char *advice;        // follows the refusal of a topic with other records
+
+    int codec; // of --compress; -1: the source's
+    config_list settings;
+    int64_t batch_max;                                 // bytes
+    int stored_codec;                                  // of compression.type; negative: the producer's
+    struct client_setting deferred[COPY_SETTINGS_MAX]; // what a new topic gets after its records
+    uint32_t deferred_n;
+    bool compacts; // or may, for all that is known
+    bool writing;
+    struct copy_survey survey;
+    struct batch_builder trial;
+
+    struct record_set present;
+    uint64_t existing, skipped; // records that the topic had, and those of the source among them
+    const char *uncompared;     // why `present` may lack some; NULL: it does not
+    bool untimed;               // some are in `present` without their timestamps
+    bool *begun;                // by pair of source and target partition: a record was missing
+    size_t begun_n;
+    bool reorders; // a missing record precedes one that is present
+
+    struct writer w;
+    int rc; // of the writer
+};
+
+// Reads --compress. False: the command ends with CLI_WRONG.
+bool copy_target_options(struct copy_target *t);
+bool copy_target_open(struct copy_target *t);
+// These two report nothing. False: the writer has failed, which copy_target_end reports.
+bool copy_target_take(struct copy_target *t, struct copy_record r);
+bool copy_target_flush(struct copy_target *t);
+bool copy_target_begin(struct copy_target *t);
+// Flushes. `complete`: the whole source was read.
+void copy_target_end(struct copy_target *t, bool complete);
+// In any state.
+void copy_target_close(struct copy_target *t);
+
+// ---- copy_settings.c, for copy_target.c
+// Sets `settings`, `batch_max`, `stored_codec` and `compacts`.
+bool copy_settings_read(struct copy_target *t);
+// Holds the survey against the settings. Those of a missing topic are changed to fit.
+bool copy_settings_check(struct copy_target *t);
+void copy_settings_apply_deferred(struct copy_target *t, bool complete);
+
+#endif

@@ -1,0 +1,23 @@
+// A multiset of records, each kept as a 127-bit hash of its partition, timestamp, key, value and headers. Zeroed is empty. One thread.
+#ifndef SLUICE_TOOLS_CLI_RECORD_SET_H
+#define SLUICE_TOOLS_CLI_RECORD_SET_H
+
+#include "engine/batch/record.h"
+
+struct record_set {
+    struct record_hash {
+        uint64_t high, low;
+    } * v;
+    uint32_t n, cap;
+    bool sorted;
+};
+
+// False: there is no memory for it.
+bool record_set_add(struct record_set *s, int32_t partition, int64_t timestamp, const struct record *r);
+// Takes one such record out. False: none is left.
+bool record_set_take(struct record_set *s, int32_t partition, int64_t timestamp, const struct record *r);
+// Puts back all that were taken.
+void record_set_refill(struct record_set *s);
+void record_set_free(struct record_set *s);
+
+#endif
