@@ -304,11 +304,17 @@ static void report_limits(struct report rep)
     report_limits_of_controllers(rep);
 }
 
+static void add_guard_rail_finding(void *rep, const char *text)
+{
+    add(*(struct report *)rep, KP_FINDING_SHARED, "guard rails", "%s", text);
+}
+
 static void warn_of_guard_rails(struct report rep)
 {
     char gap[META_MESSAGE_MAX];
     if (guard_rails_have_gap(net_image(rep.r->net), gap, sizeof(gap)))
         add(rep, KP_FINDING_WARNING, "guard rails", "%s", gap);
+    guard_rails_review(net_image(rep.r->net), add_guard_rail_finding, &rep);
 }
 
 void report_clock(struct req *r, struct kp_describe_configs_response_describe_configs_result *out)

@@ -1,5 +1,6 @@
 /* Checks of what keys say together. A key named here has no effect by that alone (a lint counts on it). */
 #include "engine/config/config_private.h"
+#include "engine/config/protected_topics.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -131,6 +132,9 @@ static int check_selector(const struct config *c, char *err, size_t err_len)
 
 int config_finish_checks(struct config *c, char *err, size_t err_len)
 {
+    char useless[PROTECTED_TOPICS_TEXT_MAX];
+    if (protected_topics_find_useless(c->values[CFG_SLUICE_PROTECTED_TOPICS].text, NULL, useless))
+        config_note(c, true, "%s", useless);
     warn_of_order(c, CFG_GROUP_STREAMS_MIN_TASK_OFFSET_INTERVAL_MS,
                   CFG_GROUP_STREAMS_TASK_OFFSET_INTERVAL_MS);
     warn_of_order(c, CFG_GROUP_STREAMS_NUM_WARMUP_REPLICAS, CFG_GROUP_STREAMS_MAX_WARMUP_REPLICAS);

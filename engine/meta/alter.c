@@ -1,6 +1,7 @@
 // Altering configurations, as upstream's ConfigAdminManager and ConfigurationControlManager do it: the same order of
 // checks, the same errors, the same words. A resource is altered whole or not at all; one that is refused does not keep
 // the others from it.
+#include "engine/config/protected_topics.h"
 #include "engine/meta/meta_private.h"
 
 #include "engine/config/config_tier.h"
@@ -353,6 +354,17 @@ static int16_t check_listener_defaults(struct change *c)
     return KERR_NONE;
 }
 
+// Likewise only new entries.
+static int16_t check_protected_topics(struct change *c)
+{
+    char text[PROTECTED_TOPICS_TEXT_MAX];
+    for (size_t i = 0; i < c->now_n; i++)
+        if (!strcmp(c->now[i].key, PROTECTED_TOPICS_KEY) &&
+            protected_topics_find_useless(c->now[i].value, current(c, PROTECTED_TOPICS_KEY), text))
+            return refuse(c->r, KERR_INVALID_CONFIG, "%s", text);
+    return KERR_NONE;
+}
+
 static int16_t check_broker(struct change *c)
 {
     struct meta_alter_resource *r = c->r;
@@ -363,6 +375,8 @@ static int16_t check_broker(struct change *c)
         config_dynamic_check(c->m->settings->config, c->now, c->now_n, !r->name[0], text, sizeof(text)))
         return refuse(r, KERR_INVALID_REQUEST, "%s", text);
     int16_t error = check_listener_defaults(c);
+    if (!error)
+        error = check_protected_topics(c);
     return error ? error : check_elr(c);
 }
 

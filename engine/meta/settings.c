@@ -1,6 +1,7 @@
 // What is set of things other than topics: configs of brokers, groups and metrics subscriptions, and quotas. The state
 // is the controller's; its frozen form (struct settings) is shared by all images until something changes, for it may be
 // large and changes seldom.
+#include "engine/config/protected_topics.h"
 #include "engine/meta/logins_private.h"
 #include "engine/meta/meta_private.h"
 #include "engine/meta/node_flags.h"
@@ -335,6 +336,9 @@ static void warn_unsupported(const struct settings *before, const struct setting
                    *old = meta_resource_config(was, e->key);
         if (lost && (!old || strcmp(old, e->value) != 0))
             sl_log(SL_WARN, "config", "%.*s: %s", (int)strcspn(e->key, "\r\n"), e->key, lost);
+        char useless[PROTECTED_TOPICS_TEXT_MAX];
+        if (!strcmp(e->key, PROTECTED_TOPICS_KEY) && protected_topics_find_useless(e->value, old, useless))
+            sl_log(SL_WARN, "config", "%s", useless);
     }
 }
 

@@ -4,6 +4,7 @@
 #include "engine/meta/node/node_private.h"
 
 #include "engine/meta/capacity.h"
+#include "engine/meta/guard_rails.h"
 #include "engine/meta/node_flags.h"
 #include "engine/meta/replica_needs.h"
 #include "proto/gen/allocate_producer_ids_request.h"
@@ -97,7 +98,7 @@ static bool tell_controller(struct node *n)
     const struct cfg_listener *l = cfg_controller(m->cfg);
     struct kp_controller_registration_request_feature features[NODE_FEATURES_MAX];
     struct kp_controller_registration_response out;
-    char capacity[CAPACITY_FEATURE_MAX];
+    char capacity[CAPACITY_FEATURE_MAX], rails[GUARD_RAILS_FEATURE_MAX];
     if (!cfg_is_controller(m->cfg) || !n->status->caught_up ||
         meta_feature_level(img, "metadata.version") < MV_REGISTRATION)
         return false;
@@ -121,6 +122,8 @@ static bool tell_controller(struct node *n)
         .name = KP_STR_LIT(META_FEATURE_LINKS), .max_supported_version = 1};
     features[r.features_n++] = (struct kp_controller_registration_request_feature){
         .name = kp_str_of(capacity_feature(m->cfg, capacity)), .max_supported_version = 1};
+    features[r.features_n++] = (struct kp_controller_registration_request_feature){
+        .name = kp_str_of(guard_rails_feature(m->cfg, rails)), .max_supported_version = 1};
     (void)channel_ask(n, KEY_CONTROLLER_REGISTRATION, &r, &out, ASK_MS);
     return true;
 }

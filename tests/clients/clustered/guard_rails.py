@@ -1,6 +1,6 @@
 """Guard rails hold for requests that a broker forwards to the controller (docs/OPERATIONS.md)."""
 
-from lib.cluster import BOTH, BROKER, Cluster
+from lib.cluster import BOTH, BROKER, CONTROLLER, Cluster
 from lib.results import check, same
 
 from .limits import POLICY_VIOLATION, create, findings, refused, set_default, sluice
@@ -34,4 +34,43 @@ def forwarded(ctx):
     c.stop()
 
 
-CASES = [forwarded]
+def mistyped(ctx):
+    c = Cluster(ctx)
+    node = c.add(BOTH, config={PROTECTED: "orders,a1 b1"})
+    c.start()
+    for value in ("a1 b1", "a1;b1", "^b.*", "[a1,b1]", '"a1,b1"'):
+        for scope in ("default", node.id):
+            done = sluice(c, "config", "set", "broker", scope, f"{PROTECTED}={value}")
+            check(done.returncode == 1 and "no topic name can match" in done.stderr, f"{value} is accepted: {done.stderr}")
+    check("can match 'a1 b1'" in node.log_path.read_text(), "the log does not name the file's entry")
+    check("can match 'a1 b1'" in findings(c, "guard rails"), "doctor does not name the file's entry")
+    set_default(c, {PROTECTED: "a1, b[0-9], prod-*"})
+    c.until(lambda: not findings(c, "guard rails"), "the warning to end")
+    c.stop()
+
+
+def cannot_be_met(ctx):
+    c = Cluster(ctx)
+    c.add(BOTH, config={REPLICATION: 2})
+    c.start()
+    check(f"{REPLICATION}=2 cannot be met with 1 broker," in findings(c, "guard rails"), "doctor is silent")
+    c.stop()
+
+
+def controllers_differ(ctx):
+    def reported(*words):
+        c.until(lambda: (text := findings(c, "guard rails")) and all(w in text for w in words), f"doctor to say {words}")
+
+    c = Cluster(ctx)
+    c.add(BOTH)
+    c.add(CONTROLLER, config={PROTECTED: "a;b", PARTITIONS: 9})
+    c.start()
+    reported(f"{PROTECTED} differs between controllers 1 and 2", f"{PARTITIONS} differs", f"on controller 2, {PROTECTED} has an entry")
+    set_default(c, {PROTECTED: "a,b", PARTITIONS: 9})
+    c.until(lambda: not findings(c, "guard rails"), "the warnings to end")
+    c.sluice("config", "set", "broker", "1", f"{PROTECTED}=a")
+    reported(f"{PROTECTED} differs")
+    c.stop()
+
+
+CASES = [forwarded, mistyped, cannot_be_met, controllers_differ]

@@ -69,9 +69,33 @@ static void gaps_are_reported(void **state)
     cluster_end();
 }
 
+static void keep_finding(void *kept, const char *text)
+{
+    assert_string_equal(kept, "");
+    (void)snprintf(kept, META_MESSAGE_MAX, "%s", text);
+}
+
+// As 0.4.0 leaves them: an entry that is now refused, and controllers that do not state their files.
+static void stored_mistake_is_reported(void **state)
+{
+    char found[META_MESSAGE_MAX] = "";
+    cluster_begin(MV_LATEST, true);
+    add_controller(8, true);
+    add_controller(9, true);
+    put_record(REC_CONFIG, 0,
+               &(struct kp_config_record){.resource_type = META_RES_BROKER,
+                                          .resource_name = KP_STR_LIT("9"),
+                                          .name = KP_STR_LIT("sluice.protected.topics"),
+                                          .value = KP_STR_LIT("a,b c")});
+    guard_rails_review(image(), keep_finding, found);
+    assert_true(strstr(found, "controller 9") && strstr(found, "'b c'"));
+    cluster_end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(only_lowering_is_refused),
-                                       cmocka_unit_test(gaps_are_reported)};
+                                       cmocka_unit_test(gaps_are_reported),
+                                       cmocka_unit_test(stored_mistake_is_reported)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
