@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "engine/base/cpu_throttle.h"
 #include "engine/base/limit_gauges.h"
 #include "engine/coord/share/state.h"
 #include "engine/io/descriptors.h"
@@ -221,6 +222,20 @@ static void report_slow_brokers(struct report rep)
     }
 }
 
+static void report_own_slowness(struct report rep)
+{
+    const struct net *n = rep.r->net;
+    struct slow_kept kept = {0};
+    uint32_t throttled = cpu_throttle_percent();
+    if (throttled)
+        add(rep, "", KP_CPU_THROTTLED, "%u", throttled);
+    if (n->cfg.health)
+        slow_kept_read(n->cfg.health, reactor_now(n->r), &kept);
+    if (kept.topics)
+        add(rep, "", KP_SLOW_KEPT, "%u %s %s %s", kept.topics,
+            kept.no_acks ? KP_KEPT_NO_ACKS : KP_KEPT_KAFKAJS, kept.topic, kept.client);
+}
+
 static void report_scrubber(struct report rep)
 {
     struct net *n = rep.r->net;
@@ -334,6 +349,7 @@ void report_health(struct req *r, struct kp_describe_configs_response_describe_c
     report_brokers(rep, KP_DEMOTED, is_demoted);
     report_brokers(rep, KP_CORDONED, is_cordoned);
     report_slow_brokers(rep);
+    report_own_slowness(rep);
     warn_of_cordoned_dirs(rep);
     warn_of_slow_follower(rep);
     judge_clock(rep);

@@ -10,7 +10,7 @@
 
 // As the first key of a resource in DescribeConfigs, these ask for a report instead of settings.
 // KP_HEALTH needs Describe on the cluster or on the topic. It returns a topic's min.insync.replicas, or a broker's KP_VERSION,
-// KP_METADATA_END, KP_SLOW_BROKER, KP_DEMOTED, KP_CORDONED and findings. KP_CHECKLIST needs DescribeConfigs on the cluster, and
+// KP_METADATA_END, the other entries below, and findings. KP_CHECKLIST needs DescribeConfigs on the cluster, and
 // returns a broker's findings.
 #define KP_HEALTH    "sluice:health"
 #define KP_CHECKLIST "sluice:checklist"
@@ -19,6 +19,13 @@
 #define KP_METADATA_END "metadata.end.offset"
 // Followed by the id of a broker that this leader has taken out of ISRs. The value is that of slow_broker_print.
 #define KP_SLOW_BROKER "slow.broker."
+// The share of recent periods in which the broker was stopped at its CPU quota. Absent: none.
+#define KP_CPU_THROTTLED "cpu.throttled.percent"
+// Topics that the broker does not hand over although its disk is slow. With a space between them: their number, and of the first the
+// reason, the name and the client's id, which may be any text. Absent: none.
+#define KP_SLOW_KEPT    "slow.kept"
+#define KP_KEPT_NO_ACKS "acks=0"
+#define KP_KEPT_KAFKAJS "kafkajs"
 // The ids of the registered brokers in that state, with commas between them. A cordoned broker gets no new partitions at all.
 #define KP_DEMOTED  "demoted.brokers"
 #define KP_CORDONED "cordoned.brokers"

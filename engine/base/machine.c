@@ -8,6 +8,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "engine/base/cpu_throttle.h"
+#include "engine/base/crc32c.h"
+
 enum { LINE = 4096, CPUS_MAX = 1 << 16 };
 #define MIB (UINT64_C(1) << 20)
 
@@ -116,18 +119,30 @@ static uint64_t take_memory(struct machine *m, enum machine_limit limit, uint64_
 
 /* ---- one group --------------------------------------------------------------------------------------------- */
 
+/* The group's quota and its period, in microseconds. False: it has none. */
+static bool read_quota(const char *root, const char *dir, uint64_t out[2])
+{
+    uint64_t period[2];
+    if (read_numbers(root, dir, "cpu.max", out) != 2) {
+        if (read_numbers(root, dir, "cpu.cfs_quota_us", out) < 1 ||
+            read_numbers(root, dir, "cpu.cfs_period_us", period) < 1)
+            return false;
+        out[1] = period[0];
+    }
+    return out[0] && out[0] != UINT64_MAX && out[1] && out[1] != UINT64_MAX;
+}
+
 static void take_quota(struct machine *m, uint64_t quota, uint64_t period)
 {
-    if (quota == UINT64_MAX || !quota || !period || period == UINT64_MAX)
-        return;
     uint64_t cores = SL_MIN(quota / period + (quota % period != 0), (uint64_t)CPUS_MAX);
     if (!m->quota || cores < m->quota)
         m->quota = (uint32_t)cores;
 }
 
-static void take_group(struct machine *m, const char *root, const char *dir, size_t top)
+static void take_group(void *machine, const char *root, const char *dir, size_t top)
 {
-    uint64_t a[2], b[2];
+    struct machine *m = machine;
+    uint64_t a[2];
     for (enum machine_limit i = MACHINE_MAX; i <= MACHINE_V1; i++) {
         if (read_numbers(root, dir, LIMITS[i].name, a) < 1)
             continue;
@@ -139,11 +154,19 @@ static void take_group(struct machine *m, const char *root, const char *dir, siz
     }
     take_memory(m, MACHINE_V1_INHERITED,
                 read_labelled(root, dir, "memory.stat", "hierarchical_memory_limit "));
-    if (read_numbers(root, dir, "cpu.max", a) == 2)
+    if (read_quota(root, dir, a))
         take_quota(m, a[0], a[1]);
-    else if (read_numbers(root, dir, "cpu.cfs_quota_us", a) >= 1 &&
-             read_numbers(root, dir, "cpu.cfs_period_us", b) >= 1)
-        take_quota(m, a[0], b[0]);
+}
+
+static void take_throttling(void *quotas, const char *root, const char *dir, size_t top)
+{
+    struct cpu_quotas *all = quotas;
+    uint64_t quota[2];
+    if (all->n == CPU_QUOTAS_MAX || !read_quota(root, dir, quota))
+        return;
+    uint64_t throttled = read_labelled(root, dir, "cpu.stat", "nr_throttled ");
+    if (throttled != UINT64_MAX)
+        all->v[all->n++] = (struct cpu_quota){crc32c(0, dir, strlen(dir)), quota[1], throttled};
 }
 
 /* ---- where they are ---------------------------------------------------------------------------------------- */
@@ -179,8 +202,13 @@ static bool group_of(const char *root, const char *controller, char out[LINE])
     return found;
 }
 
+struct visitor {
+    void (*take)(void *arg, const char *root, const char *dir, size_t top);
+    void *arg;
+};
+
 /* From the group up to where the hierarchy is mounted. `top`: the group that lies there. */
-static void take_way_up(struct machine *m, const char *root, const char *mount, const char *top,
+static void take_way_up(struct visitor v, const char *root, const char *mount, const char *top,
                         const char *group)
 {
     char dir[2 * LINE];
@@ -192,7 +220,7 @@ static void take_way_up(struct machine *m, const char *root, const char *mount, 
         if (dir[len] && dir[len] != '/')
             continue;
         dir[len] = 0;
-        take_group(m, root, dir, base);
+        v.take(v.arg, root, dir, base);
     }
 }
 
@@ -208,7 +236,7 @@ static void unescape(char *path)
 }
 
 /* One line of /proc/self/mountinfo (proc(5)): id parent device top mount options... - type source super-options */
-static void take_mount(struct machine *m, const char *root, char *line)
+static void take_mount(struct visitor v, const char *root, char *line)
 {
     static const char *const controllers[] = {"memory", "cpu"};
     char top[LINE], mount[LINE], type[32], options[LINE], group[LINE];
@@ -220,10 +248,20 @@ static void take_mount(struct machine *m, const char *root, char *line)
     unescape(top);
     unescape(mount);
     if (!strcmp(type, "cgroup2") && group_of(root, "", group))
-        take_way_up(m, root, mount, top, group);
+        take_way_up(v, root, mount, top, group);
     for (size_t i = 0; !strcmp(type, "cgroup") && i < SL_ARRAY_LEN(controllers); i++)
         if (listed(options, controllers[i]) && group_of(root, controllers[i], group))
-            take_way_up(m, root, mount, top, group);
+            take_way_up(v, root, mount, top, group);
+}
+
+static void take_groups(struct visitor v, const char *root)
+{
+    char line[4 * LINE];
+    FILE *f = open_below(root, "/proc/self/mountinfo");
+    while (f && fgets(line, sizeof(line), f))
+        take_mount(v, root, line);
+    if (f)
+        fclose(f);
 }
 
 /* ---- the machine -------------------------------------------------------------------------------------------- */
@@ -255,17 +293,18 @@ static uint32_t allowed_cores(void)
 
 void machine_read(struct machine *m, const char *root)
 {
-    char line[4 * LINE];
     *m = (struct machine){.allowed = allowed_cores()};
     take_memory(m, MACHINE_PHYSICAL, read_labelled(root, "/proc", "meminfo", "MemTotal:") << 10);
     m->addresses =
         take_memory(m, MACHINE_ADDRESSES, read_labelled(root, "/proc/self", "limits", "Max address space"));
     take_memory(m, MACHINE_DATA, read_labelled(root, "/proc/self", "limits", "Max data size"));
-    FILE *f = open_below(root, "/proc/self/mountinfo");
-    while (f && fgets(line, sizeof(line), f))
-        take_mount(m, root, line);
-    if (f)
-        fclose(f);
+    take_groups((struct visitor){take_group, m}, root);
+}
+
+void machine_read_cpu_quotas(struct cpu_quotas *out, const char *root)
+{
+    out->n = 0;
+    take_groups((struct visitor){take_throttling, out}, root);
 }
 
 static int64_t headroom_of(uint64_t limit, uint64_t used)

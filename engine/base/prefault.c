@@ -11,9 +11,11 @@
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "engine/base/cache_budget.h"
+#include "engine/base/cpu_throttle.h"
 #include "engine/base/machine.h"
 #include "engine/base/page.h"
 
@@ -136,6 +138,16 @@ struct sched_wish {
     uint64_t runtime, deadline, period;
 };
 
+/* Returns when there is work, or the next sample is due. */
+static void watch_cpu_and_wait(struct prefault *f)
+{
+    struct timespec t;
+    clock_gettime(CLOCK_MONOTONIC, &t);
+    cpu_throttle_watch("", (uint64_t)t.tv_sec * 1000000000 + (uint64_t)t.tv_nsec);
+    t.tv_sec += CPU_THROTTLE_EVERY_S;
+    (void)sem_clockwait(&f->wake, CLOCK_MONOTONIC, &t);
+}
+
 static void *prefault_thread(void *arg)
 {
     struct prefault *f = arg;
@@ -149,7 +161,7 @@ static void *prefault_thread(void *arg)
     (void)syscall(SYS_get_mempolicy, &policy, NULL, 0ul, NULL, 0ul);
     f->own_policy = policy != POLICY_DEFAULT;
     for (;;) {
-        prefault_wait(&f->wake);
+        watch_cpu_and_wait(f);
         if (__atomic_load_n(&f->stop, __ATOMIC_ACQUIRE))
             return NULL;
         prefault_step(f);

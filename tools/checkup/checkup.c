@@ -163,6 +163,7 @@ static void tally_partition(struct checkup *k, int32_t topic, const checkup_part
         SL_ASSERT(n);
         n->replicas++;
         n->leads += n->id == p->leader_id;
+        n->movable += n->id == p->leader_id && p->isr_nodes_n > 1;
         n->in_sync += among(p->isr_nodes, p->isr_nodes_n, n->id);
     }
 }
@@ -307,6 +308,7 @@ void checkup_judge(struct checkup *k)
                 k, CHECKUP_DEGRADED, n->id, n->sickness ? "readiness" : "node",
                 checkup_text(k, "node %d is %s: %s", n->id, checkup_state_name(n->state), why));
     }
+    checkup_report_slow_leaders(k);
     checkup_report_maintenance(k);
     k->verdict = k->findings && k->findings->level > CHECKUP_WARNING ? k->findings->level : CHECKUP_OK;
     k->writable = k->verdict != CHECKUP_UNAVAILABLE && k->complete && !k->doubtful.count;

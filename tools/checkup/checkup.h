@@ -36,6 +36,8 @@ struct checkup_node {
     const char *no_response; // the reason; NULL: it responds, or is no broker
     const char *sickness;    // NULL: it reports none
     bool unready;            // it fails /readyz
+    uint32_t throttled;      // KP_CPU_THROTTLED
+    const char *kept;        // KP_SLOW_KEPT; NULL: none
     // From the leaders of its partitions, through checkup_note_slow.
     struct slow_broker slow;
     const char *slow_leaders; // their ids, such as "1, 2"
@@ -43,6 +45,7 @@ struct checkup_node {
     enum checkup_state state;
     const char *slowness; // the cause, since when, and how far it is behind; NULL: it is not slow
     uint32_t leads, replicas, in_sync;
+    uint32_t movable;          // of `leads`, those with another in-sync replica
     uint32_t adding, removing; // of those replicas, by reassignments
     uint32_t copying;          // of `adding`, those that are not in sync
 };
@@ -110,6 +113,11 @@ void checkup_add_finding(struct checkup *k, enum checkup_level level, int32_t no
 void checkup_note_slow(struct checkup *k, int32_t leader, const struct slow_broker *report);
 // The node's `slowness`, once its replicas are counted.
 const char *checkup_describe_slow(const struct checkup *k, const struct checkup_node *n);
+// Takes an entry of the node's own report, if it is KP_CPU_THROTTLED or KP_SLOW_KEPT.
+void checkup_note_own_slowness(const struct checkup *k, struct checkup_node *n, struct kp_str name,
+                               struct kp_str value);
+// For checkup_judge, once all nodes have their `slowness`: adds the warnings of throttled CPUs, and of slow brokers that still lead.
+void checkup_report_slow_leaders(struct checkup *k);
 
 // maintenance.c. Whether the value of KP_DEMOTED or KP_CORDONED has this id.
 bool checkup_list_has(struct kp_str list, int32_t id);

@@ -65,6 +65,7 @@ static void take_visit(struct checkup *k, struct checkup_node *n, const struct v
         n->sickness = text_of(k, said);
     for (int32_t i = 0; i < v->report.configs_n; i++) {
         struct kp_str text = v->report.configs[i].value;
+        checkup_note_own_slowness(k, n, v->report.configs[i].name, text);
         if (text.n > 0 && prober_read_finding(v->report.configs[i].name, &level, &check))
             checkup_add_finding(k, level, n->id, text_of(k, check),
                                 checkup_text(k, "broker %d: %.*s", n->id, text.n, text.p));

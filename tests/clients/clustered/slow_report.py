@@ -3,12 +3,13 @@
 import calendar
 import contextlib
 import re
+import subprocess
 import threading
 import time
 
 from cases.console_pages import Tour
 from clustered.checkup import ask, ask_all, named
-from lib import batch
+from lib import batch, cgroup
 from lib.browser import Browser
 from lib.cluster import BOTH, Cluster
 from lib.console import fetch, served
@@ -132,4 +133,39 @@ def slow_link(ctx):
     c.same_replicas("orders")
 
 
-CASES = [slow_link]
+def slow_leader(ctx):
+    """Doctor names the command that relieves a slow node of its leaderships, and that command does so."""
+
+    def advice():
+        return [r["finding"] for r in ask(c, "doctor").rows if r["check"] == "slow leader" and "broker 3 " in r["finding"]]
+
+    c = Cluster(ctx)
+    with Proxy(c.apis) as link:
+        start(c, link)
+        c.create("led", 1, c.nodes[::-1], {"write.caching": "true"})
+        with writing(c):
+            slow_down(c, link)
+            (text,) = c.until(advice, "doctor's advice")
+            check("network link" in text and c.partitions("led")[0].leader == 3, text)
+            c.sluice(*re.search("`sluice (.*?)`", text)[1].split())
+            c.until(lambda: c.partitions("led")[0].leader in (1, 2) and not advice(), "the leadership to move")
+            link.delays.clear()
+        c.stop()
+
+
+def throttled_cpu(ctx):
+    """A busy loop in the broker's control group uses up the quota."""
+    c = Cluster(ctx)
+    node = c.add(BOTH)
+    with cgroup.cpu_quota(10) as node.wrapper, contextlib.ExitStack() as stack:
+        stack.callback(node.kill)
+        c.start()
+        busy = stack.enter_context(subprocess.Popen([*node.wrapper, "sh", "-c", "while [ -d /proc/$PPID ]; do :; done"]))
+        stack.callback(busy.kill)
+        (row,) = c.until(lambda: [r for r in ask(c, "doctor").rows if r["check"] == "CPU"], "doctor to name the CPU")
+        check(row["result"] == "warning" and "its CPU is throttled in" in row["finding"], f"the row is {row}")
+        busy.kill()
+        c.stop()
+
+
+CASES = [slow_link, slow_leader, throttled_cpu]

@@ -1,24 +1,26 @@
-"""A real, enforced memory control group of our own, of version 1 or 2 (cgroups(7))."""
+"""A real, enforced memory or CPU control group of our own, of version 1 or 2 (cgroups(7))."""
 
+import contextlib
 import os
 import pathlib
 
+from .results import Unavailable
 from .wait import wait_until
 
 
-def _parent():
+def _parent(controller="memory"):
     """The version, and the nearest group at or above this process's that can have limited groups below it."""
     lines = pathlib.Path("/proc/self/cgroup").read_text().splitlines()
     groups = {c: path for _, names, path in (line.split(":", 2) for line in lines) for c in names.split(",")}
-    if "memory" in groups:
-        return 1, pathlib.Path("/sys/fs/cgroup/memory" + groups["memory"])
+    if controller in groups:
+        return 1, pathlib.Path(f"/sys/fs/cgroup/{controller}{groups[controller]}")
     own = pathlib.Path("/sys/fs/cgroup" + groups.get("", "/"))
     # In version 2 a group that has processes hands no controller down, unless it is the root.
     for parent in (own, *own.parents):
         control = parent / "cgroup.subtree_control"
-        if control.exists() and "memory" in control.read_text().split():
+        if control.exists() and controller in control.read_text().split():
             return 2, parent
-    raise OSError(f"no group from {own} up hands memory limits down")
+    raise OSError(f"no group from {own} up hands {controller} limits down")
 
 
 class MemoryGroup:
@@ -71,6 +73,21 @@ class MemoryGroup:
             return True
 
         wait_until(gone, 60, "the control group to be empty")
+
+
+@contextlib.contextmanager
+def cpu_quota(percent):
+    """Yields the command in front of a program that starts it in a group with this share of a core. End such programs inside."""
+    with contextlib.ExitStack() as stack:
+        try:
+            version, parent = _parent("cpu")
+            group = parent / f"sluice-cpu-{os.getpid()}"
+            group.mkdir()
+            stack.callback(group.rmdir)
+            (group / ("cpu.cfs_quota_us" if version == 1 else "cpu.max")).write_text(str(percent * 1000))
+        except OSError as e:
+            raise Unavailable(f"no CPU control group can be made (needs root): {e}") from e
+        yield ["sh", "-c", f'echo $$ >"{group}/cgroup.procs" && exec "$@"', "sh"]
 
 
 def unavailable():

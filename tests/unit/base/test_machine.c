@@ -11,6 +11,8 @@
 
 #include <cmocka.h>
 
+#include "engine/base/cpu_throttle.h"
+
 #define MIB (UINT64_C(1) << 20)
 
 struct file {
@@ -33,6 +35,7 @@ static void put(const struct file *f)
     fclose(out);
 }
 
+static uint64_t now_ns;
 static int64_t headroom; /* in the last call of `with` */
 
 static struct machine with(const struct file *files)
@@ -47,6 +50,7 @@ static struct machine with(const struct file *files)
         put(files);
     machine_read(&m, root);
     headroom = machine_memory_headroom(&m, root);
+    cpu_throttle_watch(root, now_ns += UINT64_C(1000000000) * CPU_THROTTLE_EVERY_S);
     snprintf(cmd, sizeof(cmd), "rm -rf '%s'", root);
     assert_int_equal(system(cmd), 0);
     assert_true(m.allowed >= 1);
@@ -272,6 +276,37 @@ static void test_headroom_of_groups(void **state)
     assert_int_equal(group_headroom(max, current, "", ""), 6500 << 10);
 }
 
+/* The next sample, 50 periods later. The quota is that of the parent group. */
+static uint32_t throttled(bool v2, int periods)
+{
+    char stat[128];
+    snprintf(stat, sizeof(stat), "nr_periods %d\nnr_throttled %d\n", periods, periods);
+    with((const struct file[]){
+        {"/proc/self/cgroup", v2 ? "0::/pod/own\n" : "3:cpu,cpuacct:/pod/own\n"},
+        {"/proc/self/mountinfo", v2 ? "31 30 0:27 / /two rw - cgroup2 cgroup rw\n"
+                                    : "31 30 0:27 / /one rw - cgroup cgroup rw,cpu,cpuacct\n"},
+        {"/two/pod/own/cpu.max", "400000 100000\n"},
+        {"/two/pod/own/cpu.stat", "nr_throttled 0\n"},
+        {"/two/pod/cpu.max", "20000 100000\n"},
+        {"/two/pod/cpu.stat", stat},
+        {"/one/pod/cpu.cfs_quota_us", "20000\n"},
+        {"/one/pod/cpu.cfs_period_us", "100000\n"},
+        {"/one/pod/cpu.stat", stat},
+        {0}});
+    return cpu_throttle_percent();
+}
+
+static void test_throttling(void **state)
+{
+    static const int STEPS[][2] = {{7000, 0},  {7045, 90}, {7090, 90}, {7090, 60},
+                                   {7090, 30}, {7090, 0},  {7003, 0},  {9999, 100}};
+    for (int v2 = 0; v2 < 2; v2++)
+        for (size_t i = 0; i < SL_ARRAY_LEN(STEPS); i++)
+            assert_int_equal(throttled(v2, STEPS[i][0]), STEPS[i][1]);
+    with((const struct file[]){{0}});
+    assert_int_equal(cpu_throttle_percent(), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -280,7 +315,7 @@ int main(void)
         cmocka_unit_test(test_nonsense),           cmocka_unit_test(test_memory_high),
         cmocka_unit_test(test_inherited_limit),    cmocka_unit_test(test_resource_limits),
         cmocka_unit_test(test_unusual_mounts),     cmocka_unit_test(test_headroom_follows_mem_available),
-        cmocka_unit_test(test_headroom_of_groups),
+        cmocka_unit_test(test_headroom_of_groups), cmocka_unit_test(test_throttling),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -8,6 +8,7 @@
 
 #include "engine/base/must.h"
 #include "engine/base/rand.h"
+#include "proto/checkup.h"
 #include "tests/unit/base/sample.h"
 #include "tools/checkup/prober.h"
 
@@ -359,6 +360,74 @@ static void test_slow_node(void **state)
     arena_free(&a);
 }
 
+struct slow_leader {
+    enum slow_broker_cause cause; // by which broker 0 finds broker 2 slow
+    bool unreported, mutual, demoted;
+    const char *throttled, *kept; // broker 2's own report
+};
+
+// Broker 2 is out of one ISR, and leads one partition with another in-sync replica and one without.
+static bool says(struct slow_leader s, const char *check, const char *words)
+{
+    static const unsigned ISRS[PARTS] = {0x03, 0x06, 0x04, 0x07};
+    const int32_t leaders[PARTS] = {0, s.demoted ? 1 : 2, 2, 1};
+    struct world w = {.brokers = 0x07, .voters = 0x38};
+    struct arena a;
+    bool said = false;
+    arena_init(&a, 0);
+    for (int i = 0; i < PARTS; i++)
+        w.parts[i] = (struct part){.replicas = w.brokers, .isr = ISRS[i], .min_isr = 1};
+    struct checkup k = gather(&w, &a);
+    for (int i = 0; i < PARTS; i++)
+        k.metadata.topics[i].partitions->leader_id = leaders[i];
+    if (!s.unreported)
+        checkup_note_slow(&k, 0, &(struct slow_broker){.id = 2, .cause = s.cause, .partitions = 1});
+    if (s.mutual)
+        checkup_note_slow(&k, 2, &(struct slow_broker){.id = 0, .cause = s.cause, .partitions = 1});
+    checkup_note_own_slowness(&k, &k.nodes[2], KP_STR_LIT(KP_CPU_THROTTLED), kp_str_of(s.throttled));
+    checkup_note_own_slowness(&k, &k.nodes[2], KP_STR_LIT(KP_SLOW_KEPT), kp_str_of(s.kept));
+    checkup_judge(&k);
+    for (const struct checkup_finding *f = k.findings; f; f = f->next)
+        said |= !strcmp(f->check, check) && strstr(f->text, words);
+    arena_free(&a);
+    return said;
+}
+
+static void test_slow_leader(void **state)
+{
+    const struct slow_leader link = {SLOW_BROKER_REPLICATION}, cpu = {SLOW_BROKER_DISK, .throttled = "90"};
+    const struct slow_leader quiet[] = {{SLOW_BROKER_RECOVERING},
+                                        {SLOW_BROKER_DISK},
+                                        {SLOW_BROKER_REPLICATION, .mutual = true},
+                                        {SLOW_BROKER_REPLICATION, .demoted = true},
+                                        {.unreported = true, .throttled = "90"}};
+    assert_true(says(link, "slow leader", "still leads 1 partition,"));
+    assert_true(says(link, "slow leader", "network link, or else a busy host. `sluice broker demote 2`"));
+    assert_true(says(cpu, "slow leader", "throttled in 90 % of the periods. `sluice broker demote 2`"));
+    assert_true(says(cpu, "slow node", "is slow: its CPU is throttled"));
+    for (size_t i = 0; i < SL_ARRAY_LEN(quiet); i++)
+        assert_false(says(quiet[i], "slow leader", ""));
+    assert_true(says((struct slow_leader){.unreported = true, .throttled = "25"}, "CPU", "CPU limit"));
+    assert_false(says((struct slow_leader){.throttled = "24"}, "CPU", ""));
+}
+
+static void test_topics_not_handed_over(void **state)
+{
+    static const char *const SAID[][2] = {
+        {"3 acks=0 logs my app",
+         "topic logs is not handed over (such topics: 3): its client 'my app' writes with acks=0"},
+        {"1 kafkajs t \x1b[2J\n%s", "'\\x1b[2J\\n%s' may be kafkajs"},
+        {"1 kafkajs t ", "(docs/CLIENTS.md). `sluice broker demote 2`"},
+        {"1 later t c", "'c' could lose records"}};
+    static const char *const MALFORMED[] = {"", "1", "1 acks=0 t", "0 acks=0 t c", "x acks=0 t c"};
+    for (size_t i = 0; i < SL_ARRAY_LEN(SAID); i++)
+        assert_true(
+            says((struct slow_leader){.unreported = true, .kept = SAID[i][0]}, "slow leader", SAID[i][1]));
+    for (size_t i = 0; i < SL_ARRAY_LEN(MALFORMED); i++)
+        assert_false(says((struct slow_leader){.kept = MALFORMED[i]}, "slow leader", ""));
+    assert_false(says((struct slow_leader){.demoted = true, .kept = SAID[0][0]}, "slow leader", ""));
+}
+
 static void test_bounds_of_slow_reports(void **state)
 {
     static const char *const MALFORMED[] = {"",
@@ -420,6 +489,8 @@ int main(void)
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_drawn_clusters),
                                        cmocka_unit_test(test_replica_with_stale_metadata),
                                        cmocka_unit_test(test_slow_node),
+                                       cmocka_unit_test(test_slow_leader),
+                                       cmocka_unit_test(test_topics_not_handed_over),
                                        cmocka_unit_test(test_bounds_of_slow_reports),
                                        cmocka_unit_test(test_node_with_several_disks),
                                        cmocka_unit_test(test_demoted_and_cordoned)};
