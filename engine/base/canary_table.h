@@ -312,6 +312,8 @@
     X(QUORUM_LOSS_VOTES, "quorum: a voter that has lost records or its vote still votes")                    \
     X(QUORUM_LOSS_STANDS, "quorum: a voter that has lost records stands for election")                       \
     X(QUORUM_LOSS_NOT_STORED, "quorum: a restart ends a voter's wait to rejoin")                             \
+    X(QUORUM_EMPTIED_VOTES, "quorum: a voter that has only its meta.properties left votes")                  \
+    X(QUORUM_FIRST_PIECE_VOTES, "quorum: it votes when it has fetched a part of the log")                    \
     X(QUORUM_REMOVED_IS_NEW, "quorum: a removed metadata log counts as a new one")                           \
     X(QUORUM_LOST_EPOCH_COUNTS, "quorum: fetches of a voter that has lost its epoch count")                  \
     X(QUORUM_OLDER_SLOT_CUTS, "quorum: damage to sluice.tail drops the last append")                         \

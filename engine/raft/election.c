@@ -28,6 +28,8 @@ static const char *vote(struct raft *q, const struct kp_vote_request_partition_d
     // It may be meant for the disk that this node had before.
     if (sl_uuid_is_zero(&p->voter_directory_id) && !q->is_static)
         return "the request names no directory id";
+    if (raft_may_be_emptied(q, (struct rlog_point){p->last_offset, p->last_offset_epoch}))
+        return "this node has no metadata, and has not rejoined yet";
     if (p->last_offset_epoch != ours.epoch ? p->last_offset_epoch < ours.epoch : p->last_offset < ours.end)
         return "the candidate's log is behind";
     if (p->pre_vote)

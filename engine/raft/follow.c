@@ -138,7 +138,8 @@ static void install(struct raft *q)
     }
     if (!may_store(q, (const uint8_t *)q->download.data, q->download.len))
         return;
-    int rc = rlog_add_snapshot(&q->log, id, q->download.data, q->download.len, true);
+    int rc = raft_rejoin_before_store(q, id, INT64_MAX);
+    rc = rc ? rc : rlog_add_snapshot(&q->log, id, q->download.data, q->download.len, true);
     if (raft_check_disk(q, rc ? rc : rlog_reset(&q->log)))
         return;
     q->sets_n = 0;
@@ -215,6 +216,15 @@ static void diverge(struct raft *q, int32_t epoch, int64_t end)
     }
 }
 
+static int append(struct raft *q, const uint8_t *batches, size_t n, int64_t committed)
+{
+    struct rlog_point end = rlog_end(&q->log);
+    for (const uint8_t *p = batches; p < batches + n; p += batch_size(p))
+        end = (struct rlog_point){end.end + batch_last_offset_delta(p) + 1, batch_leader_epoch(p)};
+    int rc = raft_rejoin_before_store(q, end, committed);
+    return rc ? rc : raft_timed_append(q, batches, n);
+}
+
 static void take_records(struct raft *q, struct kp_records records, int64_t committed)
 {
     SL_ASSERT(raft_holds_lock(q) && q->role == ROLE_FOLLOWER);
@@ -224,7 +234,7 @@ static void take_records(struct raft *q, struct kp_records records, int64_t comm
         on_refusal(q, &q->fetcher, KERR_CORRUPT_MESSAGE);
     q->log.committed = SL_MAX(q->log.committed, SL_MIN(committed, q->log.end));
     int64_t from = q->log.end;
-    if (n && (!may_store(q, records.p, n) || raft_check_disk(q, raft_timed_append(q, records.p, n))))
+    if (n && (!may_store(q, records.p, n) || raft_check_disk(q, append(q, records.p, n, committed))))
         return;
     raft_window(q)->fetched += (uint64_t)(q->log.end - from);
     q->log.committed = SL_MAX(q->log.committed, SL_MIN(committed, q->log.end));

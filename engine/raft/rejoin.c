@@ -7,6 +7,9 @@
 // Lost records. A fetch under its id replaces what the leader remembers of its log. So the high watermark of the response covers all
 // that was committed with its help, and it has rejoined when it has that much.
 //
+// Lost everything. A directory with only meta.properties looks like a new one, but keeps the directory id of its voter. So no empty
+// node votes in a quorum that has committed anything, and one that fetches the log in pieces counts as having lost records.
+//
 // Two files of one line lie beside the log's directory, so that they outlast its removal:
 //   sluice.quorum  "sole voter" or "with others". It exists from before the node's first vote or acknowledgement.
 //   sluice.rejoin  what is lost: "votes", "records", or anything else for both. It is removed when nothing is.
@@ -115,6 +118,37 @@ void raft_rejoin_fetched(struct raft *q)
 {
     if (q->rejoin.fetch_counts && caught_up(q))
         (void)raft_check_disk(q, raft_rejoin_end(q, RAFT_LOST_RECORDS));
+}
+
+// ---- lost everything ------------------------------------------------------------------------------------------------------
+// A directory that was formatted as a voter has more than meta.properties, and its quorum may have begun without it.
+static bool is_blank(const struct raft *q)
+{
+    return !q->log.end && !q->sets_n && !q->is_static;
+}
+
+// Until the first commit a log has one record for each leader, and two that name the voters. So beyond those a majority has a log,
+// and can elect without the empty nodes.
+static bool shows_commit(struct rlog_point end)
+{
+    return end.end > end.epoch % RAFT_RECOVERY_LEAP + 2;
+}
+
+bool raft_may_be_emptied(const struct raft *q, struct rlog_point candidate)
+{
+    if (SL_CANARY(QUORUM_EMPTIED_VOTES))
+        return false;
+    return is_blank(q) && shows_commit(candidate);
+}
+
+int raft_rejoin_before_store(struct raft *q, struct rlog_point end, int64_t committed)
+{
+    if (SL_CANARY(QUORUM_FIRST_PIECE_VOTES))
+        return 0;
+    bool is_piece = committed > 0 ? end.end < committed : shows_commit(end);
+    return is_blank(q) && is_piece && !(q->rejoin.lost & RAFT_LOST_RECORDS)
+               ? raft_rejoin_begin(q, RAFT_LOST_RECORDS)
+               : 0;
 }
 
 // ---- lost votes -----------------------------------------------------------------------------------------------------------

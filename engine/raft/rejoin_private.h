@@ -4,6 +4,7 @@
 #ifndef SLUICE_ENGINE_RAFT_REJOIN_PRIVATE_H
 #define SLUICE_ENGINE_RAFT_REJOIN_PRIVATE_H
 
+#include "engine/raft/log_private.h"
 #include "engine/raft/raft.h"
 #include "engine/raft/survey.h"
 
@@ -29,6 +30,10 @@ int raft_rejoin_end(struct raft *q, uint32_t regained);
 void raft_rejoin_step(struct raft *q);
 // The leader has accepted a fetch offset, and the records of its response are stored.
 void raft_rejoin_fetched(struct raft *q);
+// Whether this node may have lost everything, and must not vote for a candidate whose log ends there.
+bool raft_may_be_emptied(const struct raft *q, struct rlog_point candidate);
+// Before a follower stores records or a snapshot up to `end`. `committed`: the leader's high watermark, if above 0. 0 or -errno.
+int raft_rejoin_before_store(struct raft *q, struct rlog_point end, int64_t committed);
 // The replica id for a fetch from the leader: -1 while it must not count towards a commit.
 int32_t raft_fetcher_id(const struct raft *q);
 // Nanoseconds after which no candidate wins with the votes that it has collected.

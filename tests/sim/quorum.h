@@ -53,6 +53,7 @@ struct qnode {
     bool recovers;    // its next run is `sluice recover-quorum`; false again when that has succeeded
     bool rejoins;     // its metadata was damaged while it was down, and it has not caught up since
     bool must_refuse; // its next start; false again when it has
+    bool emptied;     // it has lost all but meta.properties, and is not formatted again
     bool outdated;    // it has committed records that a recovery has dropped
     uint32_t writes;  // to the arbiter, under way
 };

@@ -10,8 +10,20 @@
 
 #define LOG_DIR "/d/__cluster_metadata-0"
 
-// NEWER_SLOT and COVERED_SEGMENT lose nothing. After DRAWN, only the oracles of every run apply.
-enum loss { DIRECTORY, TAIL, STATE, STATE_DIGIT, NEWER_SLOT, COVERED_SEGMENT, DRAWN, LOSSES };
+// NEWER_SLOT and COVERED_SEGMENT lose nothing. After DRAWN and REFETCHED, only the oracles of every run apply.
+// EVERYTHING leaves meta.properties. With REFETCHED the voter has then begun to fetch the log again.
+enum loss {
+    DIRECTORY,
+    TAIL,
+    STATE,
+    STATE_DIGIT,
+    NEWER_SLOT,
+    COVERED_SEGMENT,
+    DRAWN,
+    EVERYTHING,
+    REFETCHED,
+    LOSSES
+};
 
 static void flip(const struct qnode *n, const char *path, uint64_t pos)
 {
@@ -47,6 +59,12 @@ static void inflict(struct qnode *n, enum loss loss)
     struct head h = {0};
     if (loss <= STATE) {
         metadata_loss_remove(n->all->run, n->host, "/d", removed[loss]);
+    } else if (loss >= EVERYTHING) {
+        char away[40];
+        (void)snprintf(away, sizeof(away), "/emptied-%llu", (unsigned long long)sim_now_ns(n->all->run->w));
+        SL_ASSERT(!sim_disk_rename(n->host, "/d", away));
+        sim_disk_settle(n->host);
+        n->emptied = true;
     } else if (loss == STATE_DIGIT) { // the epoch's last
         SL_ASSERT(sim_disk_read(n->host, LOG_DIR "/quorum-state", 0, bytes, SLOT) > 0);
         flip(n, LOG_DIR "/quorum-state", (uint64_t)(strstr(bytes, ",\"votedId") - bytes) - 1);
@@ -86,6 +104,12 @@ static struct qnode *third_voter(const struct qnode *leader, const struct qnode 
     return leader->all->controllers == 3 && leader->all->kind != QUORUM_ARBITER ? third : NULL;
 }
 
+static bool has_records(void *node)
+{
+    const struct qlife *l = ((const struct qnode *)node)->life;
+    return l->raft && raft_status(l->raft)->end;
+}
+
 void quorum_lose_beside_stale_voter(struct qnode *leader, struct qnode *follower)
 {
     struct quorum *all = leader->all;
@@ -97,9 +121,14 @@ void quorum_lose_beside_stale_voter(struct qnode *leader, struct qnode *follower
     qnode_crash(stale, true);
     sim_run(r->w, 8 * SEC, NULL, NULL);
     sim_run(r->w, 8 * SEC, is_idle, follower);
-    qnode_crash(leader, true);
     qnode_crash(follower, true);
     inflict(follower, loss);
+    if (loss == REFETCHED) {
+        qnode_start(follower);
+        sim_run(r->w, 2 * SEC, has_records, follower);
+        qnode_crash(follower, true);
+    }
+    qnode_crash(leader, true);
     for (int i = 0; i < 6; i++) { // the power fails during its starts, and after the last
         qnode_start(follower);
         sim_run(r->w, i < 5 ? run_skewed(r, 1, 50) * MS : SEC, NULL, NULL);
@@ -107,9 +136,10 @@ void quorum_lose_beside_stale_voter(struct qnode *leader, struct qnode *follower
     }
     qnode_start(follower);
     qnode_start(stale);
-    if (sim_run(r->w, 30 * SEC, has_leader, all) != (loss >= NEWER_SLOT) && loss != DRAWN)
+    bool is_whole = loss == NEWER_SLOT || loss == COVERED_SEGMENT;
+    if (sim_run(r->w, 30 * SEC, has_leader, all) != is_whole && loss != DRAWN && loss != REFETCHED)
         run_fail(r, "node %d takes %spart in an election after loss %d", follower->key.id,
-                 loss >= NEWER_SLOT ? "no " : "", loss);
+                 is_whole ? "no " : "", loss);
     quorum_await_whole(all);
 }
 

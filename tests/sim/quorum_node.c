@@ -78,6 +78,10 @@ static void call_log(struct caller *c)
     SL_ASSERT(kp_vote_response_decode(&told, (const uint8_t *)k->answer.data, k->answer.len, k->version, &a) >
               0);
     const struct kp_vote_request_partition_data *p = asked.topics->partitions;
+    const struct qnode *n = c->life->node;
+    if (told.topics->partitions->vote_granted && !sl_uuid_is_zero(&p->voter_directory_id) &&
+        !sl_uuid_eq(&p->voter_directory_id, &n->key.dir))
+        run_fail(n->all->run, "node %d casts the vote of a disk that it has lost", n->key.id);
     if (!p->pre_vote && told.topics->partitions->vote_granted)
         quorum_check_vote(c->life->node, p->replica_epoch, p->replica_id);
     arena_free(&a);
@@ -170,7 +174,8 @@ void qnode_remove_voter(struct qlife *leader)
     fiber_spawn(leader->r, remove_voter, leader, 0);
 }
 
-// A second candidate of the epoch in which the last life voted, with the best log that there can be.
+// A second candidate of the epoch in which the last life voted, with the best log that there can be. A new disk is asked for
+// the vote of the one before.
 static void tempt(struct qlife *l)
 {
     const struct qnode *n = l->node;
@@ -179,6 +184,11 @@ static void tempt(struct qlife *l)
                                                   .voter_directory_id = n->key.dir,
                                                   .last_offset_epoch = n->voted_epoch - 1,
                                                   .last_offset = QUORUM_OFFSETS};
+    if (!n->voted_epoch)
+        part = (struct kp_vote_request_partition_data){
+            .replica_epoch = 1,
+            .replica_id = QUORUM_TEMPTER,
+            .voter_directory_id = sl_uuid_make((uint64_t)n->key.id, sl_uuid_lsb(&n->key.dir) - 1)};
     struct kp_vote_request_topic_data topic = {KP_STR_LIT("__cluster_metadata"), &part, 1};
     call_own_log(l, VOTE, &(struct kp_vote_request){KP_STR_NULL, n->key.id, &topic, 1});
 }
@@ -291,7 +301,7 @@ static void live(void *arg)
     (void)fio_mkdir("/d", 0700);
     (void)sim_disk_create(n->host, "/d/meta.properties");
     SL_ASSERT(!fio_sync_dir("/"));
-    if (sl_uuid_lsb(&n->key.dir) == 1 && !n->must_refuse)
+    if (sl_uuid_lsb(&n->key.dir) == 1 && !n->must_refuse && !n->emptied)
         format(n);
     struct raft_options o = {.cfg = n->cfg,
                              .dir = "/d",
@@ -317,7 +327,7 @@ static void live(void *arg)
         return;
     }
     raft_start(l->raft, l->r);
-    if (n->voted_epoch)
+    if (n->voted_epoch || sl_uuid_lsb(&n->key.dir) > 1)
         tempt(l);
     l->listener = io_listen(io, "", n->port, 128);
     l->accept.done = on_accept;

@@ -48,7 +48,7 @@ def write_without(c, stale):
     return c.write("late", b"kept")
 
 
-def removed_directory(ctx, c=None):
+def removed_directory(ctx, c=None, remove=lambda node: shutil.rmtree(metadata(node))):
     """With the emptied voter's vote, one that has missed a topic would be elected."""
     c = c or three(ctx)
     sound, emptied, stale = c.nodes
@@ -56,7 +56,7 @@ def removed_directory(ctx, c=None):
     offset = write_without(c, stale)
     sound.kill()
     emptied.kill()
-    shutil.rmtree(metadata(emptied))
+    remove(emptied)
     stale.spawn()
     for _ in range(2):
         emptied.spawn()
@@ -64,11 +64,23 @@ def removed_directory(ctx, c=None):
         check("vote granted" not in emptied.said(), "a voter without its log has voted")
         emptied.kill()
     rejoined(c)
+    c.whole()
     sound.kill()
     c.whole()
     c.create("with-its-vote", 1, 2)
     same(b"kept", c.read("late", offset), "the record")
     c.stop()
+
+
+def only_meta_properties(ctx):
+    """What is left looks like a newly formatted directory, but has the voter's directory id."""
+
+    def remove(node):
+        old = node.data.rename(node.dir / "removed")
+        node.data.mkdir()
+        shutil.copy(old / "meta.properties", node.data)
+
+    removed_directory(ctx, remove=remove)
 
 
 def removed_directory_static(ctx):
@@ -280,6 +292,7 @@ def changes_of_program(ctx):
 CASES = [check_agrees, removed_directory, sole_voter, grows_with_damage]
 LONG = [
     check_agrees_of_three,
+    only_meta_properties,
     removed_directory_static,
     removed_in_each_layout,
     drawn_damage,
