@@ -238,9 +238,8 @@
     X(COORDINATORS_CIRCLE, "slow: brokers that miss the same one pass coordinators around")                  \
     X(CONTROLLER_KEEPS_DEAD_LINK, "slow: the active controller stays at one end of a dead link")             \
     X(CONTROLLER_LEAVES_IN_VAIN, "slow: it leaves a dead link although no ISR could shrink")                 \
-    X(CONTROLLER_LEAVES_OFTEN, "slow: it leaves a dead link more than once a minute")                        \
+    X(CONTROLLER_LEAVES_OFTEN, "controller: it hands the quorum over more than once a minute")               \
     X(SLOW_VERDICT_UNSHARED, "slow: storage threads find an outlier one after the other")                    \
-    X(QUORUM_SLOW_IN_OVERLOAD, "slow: a controller hands over although its followers are strained too")      \
     X(HAND_OVER_INSISTS, "slow: a controller that takes no resignation is asked repeatedly")                 \
     X(SLOW_LEADER_IS_FENCED, "slow: a refused resignation falls back to fencing")                            \
     X(SLOW_IS_STALLED, "health: a disk that is always busy counts as stalled")                               \
@@ -325,11 +324,8 @@
     X(QUORUM_SLOW_LEADS, "quorum: the only voter with a slow disk keeps the lead")                           \
     X(QUORUM_SLOW_FINDS_LATE, "quorum: a slow node learns of a new leader only between its writes")          \
     X(QUORUM_SLOW_UNCOMPARED, "quorum: a leader hands over to disks that are as slow")                       \
-    X(QUORUM_SLOW_WITHOUT_HISTORY, "quorum: a leader that has always been slower hands over")                \
     X(QUORUM_SLOW_WITHOUT_MAJORITY, "quorum: a slow leader hands over although commits need it")             \
     X(QUORUM_SLOW_UNCONFIRMED, "quorum: a leader ignores that its broker has found the disk slow")           \
-    X(QUORUM_SLOW_CIRCLES, "quorum: a slow leader hands over however lately it did")                         \
-    X(QUORUM_HICCUP_IS_SLOW, "quorum: a leader hands over after one long write")                             \
     X(QUORUM_STALL_UNNOTICED, "quorum: a node whose disk hangs goes on as if it were only slow")             \
     X(QUORUM_SLOW_IS_SILENT, "quorum: a node that waits for a slow disk neither responds nor fetches")       \
     X(QUORUM_OLD_VOTERS_STAND, "quorum: voters from before a recovery stand in the epochs after it")         \

@@ -36,6 +36,9 @@ struct raft_options {
     int (*check)(const uint8_t *p, size_t n, char *err, size_t cap);
     // raft_status has changed, or raft_read has more. It must not wait or call back: wake a fiber.
     void (*changed)(void *arg);
+    // This leader's appends have been far slower than a majority's for that long. `compared`: on the same batch, and the next is slow
+    // too. True hands the quorum over, also in the middle of a write. It must not wait or call back. May be NULL.
+    bool (*slow)(void *arg, uint64_t lasted_ns, bool compared);
     void *arg;
 };
 
@@ -114,14 +117,6 @@ int raft_wait(struct raft *q, int32_t epoch, int64_t end);
 // Gives the lead to another voter, if this node has it. `for_good`: it is about to stop, and does not stand again; the only voter
 // keeps the lead then.
 void raft_resign(struct raft *q, bool for_good);
-
-// What a leader does whose disk has become far slower than those of the other voters.
-enum raft_slow_policy {
-    RAFT_SLOW_HANDS_OVER, // once they have written the same batch; the default
-    RAFT_SLOW_CONFIRMED,  // in the middle of an append: the caller has compared the disks by other writes
-    RAFT_SLOW_STAYS,
-};
-void raft_set_slow_policy(struct raft *q, enum raft_slow_policy policy);
 
 // Fiber. For other writes of `bytes` to `dir` that fail with `rc`. True: the disk is full, and some of the reserve was freed to try again.
 bool raft_free_space(struct raft *q, int rc, size_t bytes);

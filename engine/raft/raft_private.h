@@ -91,13 +91,8 @@ struct raft_rounds {
 
 // The times of this node's appends, in any role.
 struct raft_slow {
-    enum raft_slow_policy policy;
-    uint32_t samples; // in usual_ns, which leaves out slow ones
-    uint64_t usual_ns, last_ns;
-    uint64_t total_ns,
-        longest_ns; // of the slow appends since the last fast one: their sum, and the longest wait in them
-    uint64_t began, ticked_at; // of the append under way; began 0: there is none
-    uint64_t not_before;       // the next hand-over
+    uint64_t last_ns, total_ns; // of the slow ones since the last fast one; 0: there is none
+    uint64_t began;             // of the one under way; 0: there is none
 };
 
 // What a leader knows of a node that fetches.
@@ -272,7 +267,6 @@ bool raft_stall_knows_leader(const struct raft *q);
 
 // ---- slow.c. Only the first needs the lock.
 int raft_timed_append(struct raft *q, const uint8_t *batches, size_t n); // rlog_append
-void raft_slow_tick(struct raft *q, uint64_t waiting_since);             // that of fiber_io_since
 void raft_slow_fetched(struct raft *q, struct raft_rounds *r, int64_t offset);
 bool raft_slow_hands_over(struct raft *q); // true once: the caller must give up the lead
 // A slow voter lets the others elect, so that it stores only the result, and not the epoch and its vote before that.

@@ -118,7 +118,6 @@ static void on_tick(struct timer *t)
     if (!q->fiber || q->closed || q->status.failed || SL_CANARY(QUORUM_SLOW_IS_SILENT))
         return;
     set_timer(q);
-    raft_slow_tick(q, since);
     q->status.disk_wait_since = since;
     set_stalled(q, since && raft_now(q) >= since + q->fetch_ns * 3 / 2 && !SL_CANARY(QUORUM_STALL_UNNOTICED));
     if ((q->status.stalled && q->role == ROLE_LEADER && !voters_only_self(q)) || raft_slow_hands_over(q))

@@ -53,10 +53,9 @@ struct health {
     _Atomic uint32_t stuck[REACTOR_MAX];    // by reactor, which writes it: bits of enum bounded_resource
     struct dir_health dirs[SHARD_DIRS_MAX]; // by shard_config.dir_no
 
-    // Storage threads write these two (slow_replicas.c); 0: never.
+    // Storage threads write it (slow_replicas.c); 0: never.
     _Atomic uint64_t
         outlier_at[HEALTH_FOLLOWERS]; // by a hash of the replica: the last evidence against an outlier
-    _Atomic uint64_t strained_at;     // when a follower that is no outlier last had unusually long rounds
     pthread_mutex_t slow_lock;
     struct slow_brokers slow[REACTOR_MAX]; // by reactor, which writes it (slow_report.c)
     struct fragile_topic *fragile;         // fragile_topics.c, under the same lock

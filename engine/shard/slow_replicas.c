@@ -181,8 +181,6 @@ static void finish(struct slow_watch *w, struct slow_account *a)
 {
     discard_own_pause(w);
     slowness_end(&a->s, now_of(w->front));
-    if (a->broker != SELF && slowness_is_strained(&a->s) && w->front->disk.health)
-        w->front->disk.health->strained_at = now_of(w->front);
     if (a->behind)
         begin(w, a);
 }

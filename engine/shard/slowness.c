@@ -108,11 +108,6 @@ bool slowness_on_probation(const struct slowness *a, uint64_t now)
     return now < a->probation_until;
 }
 
-bool slowness_is_strained(const struct slowness *a)
-{
-    return STRAIN_WEIGHT * a->strain >= SLOW.least;
-}
-
 bool slowness_is_fast(const struct slowness *a, uint64_t now)
 {
     return a->counted_at < a->sampled_at || !slowness_is_outlier(a, now);

@@ -55,8 +55,6 @@ void slowness_forget(struct slowness *a, bool usual);
 bool slowness_is_outlier(const struct slowness *a, uint64_t now);
 // Whether it has not been fast for long enough since.
 bool slowness_on_probation(const struct slowness *a, uint64_t now);
-// Whether its writes of the last seconds were unusually long, without making it an outlier.
-bool slowness_is_strained(const struct slowness *a);
 // Whether it is no outlier, or a fast write has followed the slow ones.
 bool slowness_is_fast(const struct slowness *a, uint64_t now);
 // For how long an account with this `clear_at` has been slow, less what has faded.

@@ -28,7 +28,8 @@ struct qlife {
     struct service net;
     struct io_op accept;
     io_sock listener;
-    struct raft *raft; // NULL while it starts
+    uint64_t leads_until; // it does not hand over for a slow disk before
+    struct raft *raft;    // NULL while it starts
     struct fiber *worker;
     struct raft_arbiter arbiter;
     bool dead, stopping, restoring;

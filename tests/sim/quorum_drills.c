@@ -83,7 +83,7 @@ static void disks_are_slow(struct drill *d)
 {
     bool everywhere = d->all->kind != QUORUM_ARBITER && run_chance(d->all->run, 1, 2);
     if (!everywhere) // else it would hand over by itself
-        raft_set_slow_policy(d->leader->life->raft, RAFT_SLOW_STAYS);
+        d->leader->life->leads_until = UINT64_MAX;
     for (struct qnode *n = d->all->nodes; n < d->all->nodes + d->all->n; n++)
         sim_disk_slow_drive(n->host, 0, everywhere || n == d->leader ? 1200 * MS : 0);
     sim_run(d->all->run->w, 20 * SEC, NULL, NULL);

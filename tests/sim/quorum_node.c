@@ -270,6 +270,15 @@ static void on_changed(void *arg)
         fiber_wake(l->worker);
 }
 
+static bool on_slow(void *arg, uint64_t lasted_ns, bool compared)
+{
+    struct qlife *l = arg;
+    if (!compared || lasted_ns < 300 * MS || reactor_now(l->r) < l->leads_until)
+        return false;
+    l->leads_until = reactor_now(l->r) + 60 * SEC;
+    return true;
+}
+
 // What a format tool leaves on a node's first disk.
 static void format(const struct qnode *n)
 {
@@ -309,6 +318,7 @@ static void live(void *arg)
                              .node_id = n->key.id,
                              .directory_id = n->key.dir,
                              .changed = on_changed,
+                             .slow = on_slow,
                              .arg = l};
     if (n->all->kind == QUORUM_ARBITER) {
         quorum_arbiter_attach(l);

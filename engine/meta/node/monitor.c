@@ -2,19 +2,8 @@
 // in a timer, since the fibers that it watches may hang.
 #include "engine/meta/node/node_private.h"
 
-enum {
-    TICK_MS = 250,
-    STOOD_STILL_MS = 1000,
-    UNREACHABLE_SESSIONS = 4,
-    SLOW_DISK_MS = 2000,
-    STRAIN_MS = 2000
-};
-
-static uint64_t since(const struct node *n, uint64_t then)
-{
-    uint64_t now = reactor_now(n->m->r);
-    return now > then ? now - then : 0;
-}
+enum { TICK_MS = 250, STOOD_STILL_MS = 1000, UNREACHABLE_SESSIONS = 4 };
+enum { SLOW_DISK_MS = 2000, HAND_OVER_INTERVAL_MS = 60000 };
 
 // ---- the metadata log -------------------------------------------------------------------------------------------------------
 static uint64_t metadata_progress_at(const struct node *n)
@@ -34,8 +23,9 @@ static uint64_t metadata_stuck_ns(struct node *n, bool dir_stalled)
     if (!dir_stalled || !n->m->next_image || x->image != n->m->version)
         x->image_since = reactor_now(n->m->r);
     x->image = n->m->version;
-    uint64_t log = waiting ? since(n, SL_MAX(waiting, SL_MAX(x->awake_since, metadata_progress_at(n)))) : 0;
-    return SL_MAX(log, since(n, x->image_since));
+    uint64_t log =
+        waiting ? node_since(n, SL_MAX(waiting, SL_MAX(x->awake_since, metadata_progress_at(n)))) : 0;
+    return SL_MAX(log, node_since(n, x->image_since));
 }
 
 static void watch_metadata(struct node *n)
@@ -48,7 +38,7 @@ static void watch_metadata(struct node *n)
     if (stalled)
         n->monitor.stalled_at = reactor_now(n->m->r);
     else if (h->metadata_stalled)
-        stalled = since(n, n->monitor.stalled_at) < h->stall_ns / 3;
+        stalled = node_since(n, n->monitor.stalled_at) < h->stall_ns / 3;
     if (stalled == h->metadata_stalled || SL_CANARY(STALLED_METADATA_SERVES))
         return;
     if (stalled)
@@ -68,8 +58,8 @@ static void watch_controller(struct node *n)
     struct monitor *x = &n->monitor;
     struct raft_node voters[RAFT_VOTERS_MAX];
     uint64_t stall_ns = n->host.health->stall_ns;
-    if (n->status->leader_id != n->m->id.node_id || since(n, x->image_since) < stall_ns / 3 ||
-        (x->resigned_at && since(n, x->resigned_at) < stall_ns) || raft_voters(n->raft, voters) < 2 ||
+    if (n->status->leader_id != n->m->id.node_id || node_since(n, x->image_since) < stall_ns / 3 ||
+        (x->resigned_at && node_since(n, x->resigned_at) < stall_ns) || raft_voters(n->raft, voters) < 2 ||
         SL_CANARY(STALLED_CONTROLLER_LEADS))
         return;
     sl_log(SL_WARN, "node", "resigning as the active controller, because a log directory is stalled");
@@ -77,22 +67,33 @@ static void watch_controller(struct node *n)
     raft_resign(n->raft, false);
 }
 
-static enum raft_slow_policy slow_policy(const struct node *n)
+bool monitor_leaves_quorum(struct node *n, enum symptom symptom, uint64_t lasted_ns, unsigned facts)
 {
-    if (!node_avoids_slow_nodes(n))
-        return RAFT_SLOW_STAYS;
-    if (!node_past(n, n->monitor.slow_until))
-        return RAFT_SLOW_CONFIRMED;
-    // On overloaded disks the few small appends of the other voters may all be fast by chance. Their brokers' writes are not.
-    uint64_t strained_at = n->host.health->strained_at;
-    bool overloaded = strained_at && since(n, strained_at) < STRAIN_MS * NODE_MS;
-    return overloaded && !SL_CANARY(QUORUM_SLOW_IN_OVERLOAD) ? RAFT_SLOW_STAYS : RAFT_SLOW_HANDS_OVER;
+    if (node_past(n, n->monitor.leads_until))
+        facts |= FACT_NO_RECENT_HAND_OVER;
+    if (!node_avoids_slow_nodes(n) || remedy_for(symptom, lasted_ns, facts) != REMEDY_HAND_OVER)
+        return false;
+    if (SL_CANARY(CONTROLLER_LEAVES_OFTEN))
+        return true;
+    n->monitor.leads_until = node_in(n, HAND_OVER_INTERVAL_MS);
+    return true;
+}
+
+bool monitor_slow_metadata(void *node, uint64_t lasted_ns, bool compared)
+{
+    struct node *n = node;
+    if (SL_CANARY(QUORUM_SLOW_LEADS))
+        return false;
+    unsigned facts =
+        (compared ? FACT_SAME_BATCH : 0) | (node_past(n, n->monitor.slow_until) ? 0 : FACT_SLOW_LOG_DIR);
+    return n->m->image && monitor_leaves_quorum(n, SYMPTOM_SLOW_CONTROLLER, lasted_ns, facts);
 }
 
 void monitor_found_slow_disk(struct node *n)
 {
-    n->monitor.slow_until = SL_CANARY(QUORUM_SLOW_UNCONFIRMED) ? 0 : node_in(n, SLOW_DISK_MS);
-    raft_set_slow_policy(n->raft, slow_policy(n));
+    if (SL_CANARY(QUORUM_SLOW_UNCONFIRMED))
+        return;
+    n->monitor.slow_until = node_in(n, SLOW_DISK_MS);
 }
 
 // A controller whose own log hangs would carry the request out when that is over.
@@ -157,7 +158,7 @@ static bool is_silent(const struct node *n, uint32_t slot)
     uint64_t fetched_at = n->host.health->fetched_at[slot];
     uint64_t from =
         SL_MAX(SL_MAX(x->expected_since[slot], fetched_at), SL_MAX(n->contact.since, x->awake_since));
-    return since(n, from) >= silence_limit(n);
+    return node_since(n, from) >= silence_limit(n);
 }
 
 // One silent follower may be the one at fault, and is dropped from the ISR as ever.
@@ -200,12 +201,11 @@ static void tick(struct timer *t)
     struct monitor *x = &n->monitor;
     if (node_leaving(n))
         return;
-    if (since(n, x->ticked_at) >= STOOD_STILL_MS * NODE_MS)
+    if (node_since(n, x->ticked_at) >= STOOD_STILL_MS * NODE_MS)
         x->awake_since = reactor_now(n->m->r);
     x->ticked_at = reactor_now(n->m->r);
     watch_metadata(n);
     watch_controller(n);
-    raft_set_slow_policy(n->raft, slow_policy(n));
     watch_followers(n);
     if (resign_is_due(n) || progress_is_due(n))
         fiber_cond_broadcast(&n->changed);

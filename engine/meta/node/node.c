@@ -41,6 +41,11 @@ bool node_past(const struct node *n, uint64_t at)
     return reactor_now(n->m->r) >= at;
 }
 
+uint64_t node_since(const struct node *n, uint64_t then)
+{
+    return node_past(n, then) ? reactor_now(n->m->r) - then : 0;
+}
+
 uint64_t node_setting_ns(const struct node *n, enum cfg_key ms)
 {
     return node_in(n, cfg_int(n->m->cfg, ms)) - reactor_now(n->m->r);
@@ -128,6 +133,7 @@ static int open_log(struct node *n, char *err, size_t cap)
         .arbiter = n->host.arbiter,
         .check = features_check_record,
         .changed = loader_changed,
+        .slow = monitor_slow_metadata,
         .arg = n};
     if (store_find_log(m->store, &meta_topic_uuid, 0))
         return sl_fail(err, cap, -EINVAL,

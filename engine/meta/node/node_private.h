@@ -26,6 +26,7 @@
 #include "engine/meta/node/verdict.h"
 #include "engine/raft/raft.h"
 #include "engine/shard/health.h"
+#include "engine/shard/remedy.h"
 
 #define NODE_MS UINT64_C(1000000)
 
@@ -99,7 +100,8 @@ struct monitor {
     uint64_t expected_since[HEALTH_FOLLOWERS];
     uint64_t silent_since; // of several followers
     uint64_t unreachable_until;
-    uint64_t slow_until; // monitor_found_slow_disk holds
+    uint64_t leads_until; // monitor_leaves_quorum holds back
+    uint64_t slow_until;  // monitor_found_slow_disk holds
 };
 struct resigning {
     struct resign_wish *wishes; // for single partitions
@@ -118,11 +120,10 @@ struct contact {
 enum { REACH_HOSTS_MAX = 8 }; // that a heartbeat names
 struct reach {
     struct reach_host *hosts;
-    uint64_t image;       // the version that `hosts` and the two flags follow
-    bool enabled;         // a controller knows of dead links
-    bool old_controller;  // one of 0.4.0 is registered
-    uint64_t led_since;   // ns: when this node last was not the active controller
-    uint64_t leads_until; // ns: as the active controller it does not hand over again before
+    uint64_t image;      // the version that `hosts` and the two flags follow
+    bool enabled;        // a controller knows of dead links
+    bool old_controller; // one of 0.4.0 is registered
+    uint64_t led_since;  // ns: when this node last was not the active controller
 };
 
 struct progress {
@@ -210,6 +211,7 @@ void node_fail(struct node *n, int rc, const char *fmt, ...) __attribute__((form
 int node_store_incarnation(struct node *n);         // Fiber. 0 or -errno
 uint64_t node_in(const struct node *n, int64_t ms); // the clock so much later
 bool node_past(const struct node *n, uint64_t at);
+uint64_t node_since(const struct node *n, uint64_t then); // ns; 0 for a time to come
 uint64_t node_setting_ns(const struct node *n, enum cfg_key ms);
 uint64_t node_session_ns(const struct node *n);
 bool node_avoids_slow_nodes(const struct node *n); // sluice.slow.replica.removal is not turned off
@@ -290,6 +292,9 @@ bool monitor_wants_fence(const struct node *n);
 bool monitor_all_silent(const struct node *n, const struct meta_partition *p);
 void monitor_found_unreachable(struct node *n);
 void monitor_found_slow_disk(struct node *n); // a log directory is far slower than the followers' are
+bool monitor_slow_metadata(void *node, uint64_t lasted_ns, bool compared); // raft_options.slow
+// Of the active controller, with the arguments of remedy_for. True: the caller has to hand the quorum over.
+bool monitor_leaves_quorum(struct node *n, enum symptom symptom, uint64_t lasted_ns, unsigned facts);
 
 // ---- resign.c
 void resign_fiber(void *node);

@@ -18,10 +18,8 @@ enum {
     ATTEMPT_STEPS = 4,
     QUIET_MS = 250, // beyond the longest wait of a fetch, before the first attempt
     METADATA_WAIT_MS = 500,
-    FAILURES = 2,      // in a row, for a verdict
-    SILENCE_MS = 2000, // at least, for a verdict
-    COORDINATORS_MS = 3000,
-    HAND_OVER_INTERVAL_MS = 60000,
+    FAILURES = 2,          // in a row, for a verdict
+    SESSION_MIN_MS = 2000, // a shorter one ends before any verdict
 };
 
 struct reach_host {
@@ -190,7 +188,8 @@ void reach_take_response(struct node *n, const struct kp_broker_heartbeat_respon
         else if (!h->alive_from)
             h->alive_from = h->failures;
         else if (h->failures >= h->alive_from + FAILURES && is_unreachable(n, h))
-            h->link_is_dead |= node_past(n, heard_at(n, h) + COORDINATORS_MS * NODE_MS);
+            h->link_is_dead |=
+                remedy_for(SYMPTOM_DEAD_LINK, node_since(n, heard_at(n, h)), 0) == REMEDY_HAND_OVER;
     }
     if (reach_link_is_dead(n, REACH_ANY))
         resign_coordinators(n);
@@ -240,6 +239,8 @@ static bool can_spare(const struct node *n, const struct meta_topic *t, const st
                       int32_t follower)
 {
     struct census all = {0}, rest = {0};
+    if (SL_CANARY(CONTROLLER_LEAVES_IN_VAIN))
+        return true;
     for (const int32_t *id = p->isr; id < p->isr + p->isr_n; id++) {
         const struct meta_broker *b = meta_find_broker(&n->m->image->pub, *id);
         uint64_t rack = b && b->rack ? shard_rack(b->rack, strlen(b->rack)) : 0;
@@ -295,7 +296,7 @@ static bool successor_would_help(const struct node *n, int32_t broker)
             if ((p->leader != broker && p->leader != img->node_id) ||
                 !meta_ids_have(p->isr, p->isr_n, follower))
                 continue;
-            if (!can_spare(n, img->topics[i], p, follower) && !SL_CANARY(CONTROLLER_LEAVES_IN_VAIN))
+            if (!can_spare(n, img->topics[i], p, follower))
                 return false;
             helps = helps || (p->leader == broker && has_possible_witness(n, p));
         }
@@ -307,18 +308,17 @@ static bool successor_would_help(const struct node *n, int32_t broker)
 static void leave_dead_link(struct node *n)
 {
     uint64_t fetch_ns = SL_MAX(node_setting_ns(n, CFG_REPLICA_FETCH_WAIT_MAX_MS), METADATA_WAIT_MS * NODE_MS);
-    if (!meta_active(n->m) || n->host.arbiter || !node_past(n, n->reach.leads_until) ||
-        SL_CANARY(CONTROLLER_KEEPS_DEAD_LINK))
+    if (SL_CANARY(CONTROLLER_KEEPS_DEAD_LINK))
         return;
     for (const struct reach_host *h = n->reach.hosts; h; h = h->next) {
+        uint64_t lasted = node_since(n, heard_at(n, h) + fetch_ns);
         if (!is_unreachable(n, h) || is_witnessed(h) ||
-            !node_past(n, heard_at(n, h) + (SILENCE_MS - METADATA_WAIT_MS) * NODE_MS + fetch_ns) ||
-            !successor_would_help(n, h->id))
+            !monitor_leaves_quorum(n, SYMPTOM_CONTROLLER_LINK, lasted,
+                                   successor_would_help(n, h->id) ? FACT_OTHERS_SUFFICE : 0))
             continue;
         sl_log(SL_WARN, "node",
                "resigning as the active controller, because only this node cannot reach a broker broker=%d",
                h->id);
-        n->reach.leads_until = SL_CANARY(CONTROLLER_LEAVES_OFTEN) ? 0 : node_in(n, HAND_OVER_INTERVAL_MS);
         raft_resign(n->raft, false);
         return;
     }
@@ -352,17 +352,18 @@ static void step(struct node *n)
 {
     if (n->reach.image != n->m->image->pub.version)
         follow_image(n);
-    if (!meta_active(n->m))
-        n->reach.led_since = reactor_now(n->m->r);
     for (struct reach_host *h = n->reach.hosts; h; h = h->next)
         step_host(n, h);
-    leave_dead_link(n);
+    if (!meta_active(n->m))
+        n->reach.led_since = reactor_now(n->m->r);
+    else if (!n->host.arbiter)
+        leave_dead_link(n);
 }
 
 void reach_fiber(void *node)
 {
     struct node *n = node;
-    for (; !node_leaving(n) && node_session_ns(n) > SILENCE_MS * NODE_MS; node_pause(n, STEP_MS))
+    for (; !node_leaving(n) && node_session_ns(n) > SESSION_MIN_MS * NODE_MS; node_pause(n, STEP_MS))
         step(n);
     n->reach.enabled = false;
     for (struct reach_host *h = n->reach.hosts; h; h = h->next)

@@ -22,7 +22,6 @@ typedef struct kp_alter_partition_request_broker_state out_member;
 typedef struct kp_alter_partition_response_partition_data in_part;
 
 enum { PARTS_MAX = NODE_HAND_OVERS_MAX, LOGGED_MAX = 100 }; // of a request
-enum { DRAIN_MS = 200 }; // in which followers fetch what was acknowledged with acks=1
 enum { ASK_MS = 2000, SLOW_ASK_MS = 5000, PAUSE_MIN_MS = 100, PAUSE_MAX_MS = 1000, IDLE_MS = 60000 };
 enum { BOUNCES_MAX = 6 }; // doublings of the time between two
 
@@ -32,7 +31,7 @@ struct resign_wish {
     UT_hash_handle hh;
     struct node_replica key;
     const char *why;
-    uint64_t due;
+    uint64_t since;
 };
 
 // ---- which ------------------------------------------------------------------------------------------------------------------
@@ -56,7 +55,7 @@ void resign_wish(struct node *n, const struct node_resignation *r)
     struct resign_wish *w = malloc(sizeof(*w));
     if (!w)
         sl_panic("node: out of memory for a resignation");
-    *w = (struct resign_wish){.key = r->replica, .why = r->why, .due = node_in(n, DRAIN_MS)};
+    *w = (struct resign_wish){.key = r->replica, .why = r->why, .since = reactor_now(n->m->r)};
     HASH_ADD(hh, n->resign.wishes, key, sizeof(w->key), w);
     fiber_cond_broadcast(&n->changed);
 }
@@ -80,6 +79,11 @@ void resign_destroy(struct node *n)
     wishes_drop(n, true);
 }
 
+static bool must_leave(const struct node *n, uint64_t failed_at)
+{
+    return remedy_for(SYMPTOM_FAILED_REPLICA, node_since(n, failed_at), 0) == REMEDY_HAND_OVER;
+}
+
 // NULL: it stays.
 static const char *reason(const struct node *n, const struct meta_topic *t, uint32_t index)
 {
@@ -89,10 +93,10 @@ static const char *reason(const struct node *n, const struct meta_topic *t, uint
     const struct held_part *held = reconcile_find(n, &t->id, index);
     const struct dir_health *d = held ? &n->host.health->dirs[held->dir] : NULL;
     bool concerned = p->leader == n->m->id.node_id || !SL_CANARY(SICK_FOLLOWER_STAYS);
-    if (d && d->state != DIR_HEALTHY && concerned && node_past(n, d->since + DRAIN_MS * NODE_MS))
+    if (d && d->state != DIR_HEALTHY && concerned && must_leave(n, d->since))
         return d->state == DIR_FULL ? "the log directory is full" : "the log directory is stalled";
     const struct resign_wish *w = wish_find(n, &t->id, (int32_t)index);
-    if (w && node_past(n, w->due))
+    if (w && must_leave(n, w->since))
         return w->why;
     return monitor_all_silent(n, p) ? UNREACHABLE : NULL;
 }
@@ -339,8 +343,11 @@ static bool take_turn(const struct node *n, const struct meta_partition *p, int3
         return false;
     if (*first_epoch < 0)
         *first_epoch = p->leader_epoch;
-    bool preferred = p->replicas[0] == p->leader && !SL_CANARY(COORDINATOR_RETURNS_TO_DEAD_LINK);
-    return *first_epoch == p->leader_epoch || preferred || SL_CANARY(COORDINATORS_CIRCLE);
+    if (SL_CANARY(COORDINATORS_CIRCLE))
+        return true;
+    if (SL_CANARY(COORDINATOR_RETURNS_TO_DEAD_LINK))
+        return *first_epoch == p->leader_epoch;
+    return *first_epoch == p->leader_epoch || p->replicas[0] == p->leader;
 }
 
 static void collect_coordinators(struct node *n, struct resignations *r, const char *topic,

@@ -221,9 +221,11 @@ static void expect_no_removal(struct trial *t, uint32_t ms)
     trial_expect(t, LOAD_PRODUCE, TRIAL_UNBOUNDED, TRIAL_UNBOUNDED);
     if (!t->load.gauges[LOAD_PRODUCE].completed)
         run_fail(t->r, "%s: no write completes", t->name);
+    bool may_elect = t->always_slower_ns || t->world.disk_bytes_per_s; // other voters can be faster
     cluster_each_node(m, &t->c)
     {
-        if (machine_metric(m, METRIC_SLOW_HAND_OVERS) || machine_metric(m, METRIC_SLOW_CONTROLLER_HAND_OVERS))
+        if (machine_metric(m, METRIC_SLOW_HAND_OVERS) ||
+            (!may_elect && machine_metric(m, METRIC_SLOW_CONTROLLER_HAND_OVERS)))
             run_fail(t->r, "%s: node %d hands over", t->name, m->id);
     }
 }

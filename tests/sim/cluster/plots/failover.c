@@ -112,19 +112,25 @@ void plot_slow_controller(struct stage *s)
     WITHIN(s, now(s) + 5 * SLOW, has_successor(s, c), "a controller with a slow disk stays active");
 }
 
-// Writes are fast again before the controller could have completed one append.
+// Another leader's writes are fast again before the controller could have completed one append. Its own partition moves later.
 void plot_slow_controller_leads_partition(struct stage *s)
 {
     struct cast c = begin(s);
+    create_idle(s, "u", IDS(c.a, c.b, c.active), "2");
     create(s, IDS(c.active, c.a, c.b));
-    for (int i = 0; i < 20; i++)
+    for (int i = 0; i < 20; i++) {
         (void)stage_try_write_at(s, c.active, "t", -1);
-    uint64_t lasting = now(s) + 3 * SEC, deadline = lasting + 3 * SLOW - 250 * MS;
+        (void)stage_try_write_at(s, c.a, "u", -1);
+    }
+    uint64_t began = now(s);
     slow(s, c.active, SLOW);
-    while (now(s) < lasting)
-        (void)stage_try_write_at(s, c.active, "t", -1);
-    WITHIN(s, deadline, stage_try_write_at(s, c.a, "t", -1) && now(s) < deadline,
+    (void)stage_try_write_at(s, c.active, "t", -1);
+    (void)stage_try_write_at(s, c.a, "u", -1);
+    WITHIN(s, began + 3 * SLOW, meta_find_topic(image_of(s, c.a), "u", 1)->partitions->isr_n == 2,
            "producers wait for the disk of the controller");
+    WITHIN(s, began + 5 * SEC,
+           !stage_try_write_at(s, c.active, "t", -1) && stage_try_write_at(s, c.a, "t", -1),
+           "the slow controller keeps its partition");
     if (!stage_serves_all(s, c.a, "t"))
         run_fail(s->r, "acknowledged records are lost");
 }
@@ -157,37 +163,6 @@ void plot_all_voters_slow(struct stage *s)
     }
 }
 
-// Overload in which only the controller's appends meet a queue. The others' metadata drives stand for their good luck.
-void plot_all_brokers_strained(struct stage *s)
-{
-    for (int32_t id = 1; id <= 3; id++)
-        stage_node(s, id)->metadata_drive = true;
-    struct cast c = begin(s);
-    create(s, IDS(c.active, c.a, c.b));
-    for (int i = 0; i < 20; i++)
-        (void)stage_try_write_at(s, c.active, "t", -1);
-    for (int32_t id = 1; id <= 3; id++)
-        disks_slow(&s->c, stage_node(s, id), DISK_DATA, 150 * MS);
-    disks_slow(&s->c, stage_node(s, c.active), DISK_METADATA, 100 * MS);
-    for (int i = 0; i < 12; i++) {
-        decide(s, c.a);
-        (void)stage_try_write_at(s, c.active, "t", -1);
-    }
-    if (stage_metric(s, c.active, METRIC_SLOW_CONTROLLER_HAND_OVERS))
-        run_fail(s->r, "the controller has handed over although all brokers write slowly");
-}
-
-void plot_controller_always_slower(struct stage *s)
-{
-    for (int32_t id = 1; id <= 3; id++)
-        slow(s, id, 40 * MS);
-    struct cast c = begin(s);
-    slow(s, c.a, 0);
-    slow(s, c.b, 0);
-    create(s, "123");
-    keeps_lead(s, c, 8 * SEC, "its disk is as fast as ever");
-}
-
 void plot_slow_controller_is_needed(struct stage *s)
 {
     struct cast c = begin(s);
@@ -213,22 +188,6 @@ void plot_slowness_follows_controller(struct stage *s)
         if (stage_metric(s, c.active, METRIC_SLOW_CONTROLLER_HAND_OVERS) > 1)
             run_fail(s->r, "a controller hands over twice within a minute");
     }
-}
-
-void plot_controller_disk_hiccup(struct stage *s)
-{
-    struct cast c = begin(s);
-    create(s, "123");
-    disks_freeze(&s->c, stage_node(s, c.active), DISK_ALL, true);
-    decide(s, c.a);
-    stage_pass(s, 3 * SLOW);
-    disks_freeze(&s->c, stage_node(s, c.active), DISK_ALL, false);
-    slow(s, c.active, 20 * MS); // its queue takes a moment to drain
-    decide(s, c.b);
-    stage_pass(s, 150 * MS);
-    slow(s, c.active, 0);
-    stage_pass(s, SLOW);
-    keeps_lead(s, c, 2 * SEC, "only one write was slow");
 }
 
 // ---- a dead host ------------------------------------------------------------------------------------------------------------
@@ -415,6 +374,23 @@ void plot_controller_leaves_dead_link(struct stage *s)
     nobody_is_fenced(s, c.b, 12 * SEC, "for one dead link");
     if (image_of(s, c.b)->controller_id != c.b || !stage_serves_all(s, c.a, "t"))
         run_fail(s->r, "the third node is not the controller, or acknowledged records are lost");
+}
+
+// Neither end of the link knows how fast its followers usually are.
+void plot_dead_link_before_writes(struct stage *s)
+{
+    struct cast c = begin(s);
+    create_idle(s, "t", IDS(c.a, c.b, c.active), "2");
+    create_idle(s, "u", IDS(c.active, c.a, c.b), "2");
+    stage_pass(s, SEC + run_below(s->r, 3000) * MS);
+    stage_cut(s, c.a, IDS(c.active), true);
+    stage_pass(s, run_below(s->r, 4000) * MS);
+    for (int end = 0; end < 2; end++) {
+        uint64_t deadline = now(s) + 5 * SEC;
+        WITHIN(s, deadline,
+               stage_try_write_at(s, end ? c.active : c.a, end ? "u" : "t", -1) && now(s) < deadline,
+               "the first writes wait for a dead link to the controller");
+    }
 }
 
 // Only fencing helps a topic that removes no slow replica.

@@ -8,11 +8,8 @@ void plot_slow_controller(struct stage *s);
 void plot_slow_node_finds_controller(struct stage *s);
 void plot_slow_controller_leads_partition(struct stage *s);
 void plot_all_voters_slow(struct stage *s);
-void plot_all_brokers_strained(struct stage *s);
-void plot_controller_always_slower(struct stage *s);
 void plot_slow_controller_is_needed(struct stage *s);
 void plot_slowness_follows_controller(struct stage *s);
-void plot_controller_disk_hiccup(struct stage *s);
 
 void plot_dead_host(struct stage *s);
 void plot_second_crash(struct stage *s);
@@ -26,6 +23,7 @@ void plot_host_is_cut_off_briefly(struct stage *s);
 void plot_all_links_fail_briefly(struct stage *s);
 
 void plot_controller_leaves_dead_link(struct stage *s);
+void plot_dead_link_before_writes(struct stage *s);
 void plot_dead_link_needs_fencing(struct stage *s);
 void plot_dead_link_follows_controller(struct stage *s);
 void plot_coordinators_elected_back(struct stage *s);
