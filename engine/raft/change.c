@@ -110,6 +110,14 @@ void raft_on_add_voter(struct raft *q, struct raft_inbound *in)
             &(struct kp_add_raft_voter_response){.error_code = o.error, .error_message = kp_str_of(o.text)});
 }
 
+// One that has never caught up may not vote (rejoin.c), so the quorum must not come to depend on it.
+static bool can_vote(const struct raft *q, const struct raft_key *voter)
+{
+    const struct raft_replica *r = raft_replica_find(q, voter);
+    return voter->id == q->self.key.id ||
+           (r && r->end > 0 && r->caught_up_at && raft_now(q) < r->fetched_at + q->fetch_ns);
+}
+
 static struct outcome take_out(struct raft *q, struct raft_inbound *in,
                                const struct kp_remove_raft_voter_request *m)
 {
@@ -130,7 +138,7 @@ static struct outcome take_out(struct raft *q, struct raft_inbound *in,
                                 "No voter has this id and directory id, or it is the last one."};
     voters_remove(&s, key.id);
     for (uint32_t i = 0; i < s.n; i++)
-        fetching += raft_now(q) < raft_heard_at(q, &s.v[i].key) + q->fetch_ns;
+        fetching += can_vote(q, &s.v[i].key);
     if (fetching <= s.n / 2)
         return (struct outcome){KERR_REQUEST_TIMED_OUT,
                                 "Without this voter, the running voters would not be a majority."};

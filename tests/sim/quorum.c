@@ -372,6 +372,7 @@ void story_quorum(struct run *r)
         fault(&all);
     r->calm = true;
     heal(&all);
+    sim_run(r->w, 2 * SEC, NULL, NULL); // a request to remove a voter may still wait
     quorum_await_whole(&all);
     quorum_drill(&all);
     r->sum->events = sim_world_stats(r->w)->events;
