@@ -1,5 +1,5 @@
 # Counting: every program that tests ends its output with a line 'N passed, N failed'.
-# Sourced by tools/test and tools/lib/part.
+# Sourced by .ci/run, tools/test and tools/lib/part.
 # shellcheck shell=bash
 
 PASSED=0
@@ -44,3 +44,11 @@ checked() {
 }
 
 print_counts() { echo "$PASSED passed, $FAILED failed"; }
+
+# repeat_failures LOG...: once more what failed, because often the end of the output is all that is kept.
+repeat_failures() {
+    local log
+    for log; do
+        grep -aE -m 4 -A 3 '^(FAIL|not ok [0-9]+ -|SUMMARY: )' "$log" | cut -c 1-200 | sed "s/^/$(basename "$log" .log): /" >&2 || true
+    done
+}

@@ -36,7 +36,7 @@ scripts              git                          =                      =      
 scripts              mawk                         gawk                   gawk              have awk
 scripts              diffutils                    =                      =                 have cmp
 scripts              tar                          =                      =                 have tar
-test                 libcmocka-dev                libcmocka-devel        cmocka            module cmocka
+test,cmocka          libcmocka-dev                libcmocka-devel        cmocka            module cmocka
 test                 libasan8                     libasan                gcc               gcc_runtime asan
 test                 libubsan1                    libubsan               gcc               gcc_runtime ubsan
 tsan                 libtsan2                     libtsan                gcc               gcc_runtime tsan

@@ -5,10 +5,12 @@
 # shellcheck source=tools/lib/foreign.sh
 source "$ROOT/tools/lib/foreign.sh"
 
+# Those of tools/test without arguments. They use the build of tools/run, and need few packages and no root.
+BASIC=(basic-unit basic-sim basic-clients basic-kill9 basic-cluster)
 # In the order in which they run: the cheap ones first. This array is the list; a part that is not in it is not run.
 # shellcheck disable=SC2034
-PARTS=(lint unit micro proto tsan fuzz sim machine clients hostile kill9 cluster chaos crowd interop noring containers helm packages
-    systems toolchains arm64 coverage timed bare)
+PARTS=("${BASIC[@]}" lint unit micro proto tsan fuzz sim machine clients hostile kill9 cluster chaos crowd interop noring containers helm
+    packages systems toolchains arm64 coverage timed bare)
 # Those that run only with --long or when named: they take long, or install heavy tools.
 # shellcheck disable=SC2034
 LONG_ONLY=(helm toolchains arm64 coverage timed bare)
@@ -20,21 +22,23 @@ ALONE=(timed bare)
 QUICK=(lint unit)
 # Those that talk to brokers, and so wait much of the time, by lane.
 # shellcheck disable=SC2034
-TALKING=("clients" "hostile kill9 interop noring" "cluster chaos" "machine crowd containers helm packages")
+TALKING=("basic-clients basic-kill9 clients" "hostile kill9 interop noring" "basic-cluster cluster chaos"
+    "machine crowd containers helm packages")
 # The others compute, in two lanes, because the lint and the canaries mostly use one core. These have the second, and open no port.
 # shellcheck disable=SC2034
-PORTLESS="lint sim"
+PORTLESS="basic-sim lint sim"
 COMPUTING_NICENESS=10
 
 # The package groups (packages.sh) that each part needs besides `build` and `scripts`. All are installed before any part starts:
 # a build that is configured while another part installs would lack what comes later.
 declare -A NEEDS=(
+    [basic-unit]="cmocka" [basic-sim]="" [basic-clients]="kcat" [basic-kill9]="" [basic-cluster]="kcat"
     [lint]="lint clang-14 test faults" [unit]="test" [micro]="micro" [tsan]="test tsan clients" [fuzz]="test fuzz" [proto]="clients"
     [sim]="test" [coverage]="test" [machine]="clients kcat node" [clients]="test clients kcat protoc node addons browser zookeeper kerberos"
     [hostile]="test clients" [kill9]="test clients kcat" [cluster]="test clients kcat node addons browser zookeeper"
     [chaos]="test clients kcat" [crowd]="clients" [noring]="test clients kcat protoc node addons browser zookeeper kerberos"
-    [interop]="clients kcat node" [containers]="clients kcat node" [helm]="clients kcat node" [packages]="deb rpm" [systems]=""
-    [toolchains]="clients" [arm64]="deb rpm clients kcat" [timed]="clients kcat node" [bare]="kcat"
+    [interop]="clients kcat node" [containers]="clients kcat node" [helm]="clients kcat node" [packages]="deb rpm clients kcat node"
+    [systems]="" [toolchains]="clients" [arm64]="deb rpm clients kcat" [timed]="clients kcat node" [bare]="kcat"
 )
 # Those of tests that only root can run. Other users see these tests listed as skipped.
 declare -A NEEDS_AS_ROOT=(
@@ -119,8 +123,38 @@ programs() {
 # The sanitized programs, then the unit tests at the priority of their lane.
 sanitized_programs() {
     programs asan
-    renice -n "$COMPUTING_NICENESS" -p "$BASHPID" >/dev/null
+    renice -n "$COMPUTING_NICENESS" -p "$BASHPID" &>/dev/null || true
     build asan nouring unit-tests
+}
+
+# The modules that records pass through on their way to the disk, as they are optimised. The part `unit` has all, with sanitizers.
+part_basic-unit() {
+    local modules=(base io batch log shard raft proto) patterns
+    patterns=("${modules[@]/#/unit_}")
+    build release "${modules[@]/#/unit-}"
+    has liburing-dev 'unit_io_test_uring_*' || true
+    long || export SLUICE_SEEDS=1
+    counted tools/lib/units.py --jobs "$JOBS" "$BUILD/bin" "${patterns[@]/%/_*}"
+}
+
+part_basic-sim() {
+    build release sluice-sim
+    seeds "$BUILD/sluice-sim" 0 1
+}
+
+part_basic-clients() {
+    programs release
+    counted tests/clients/basic "$BUILD" --only clients
+}
+
+part_basic-kill9() {
+    programs release
+    counted tests/clients/kill9 "$BUILD" --rounds 5 --seed "$KILL9_SEED"
+}
+
+part_basic-cluster() {
+    programs release
+    counted tests/clients/basic "$BUILD" --only cluster
 }
 
 part_lint() {
@@ -185,7 +219,8 @@ part_sim() {
         seeds "$BUILD/asan/sluice-sim" 0 24
         checked "$BUILD/asan/sluice-sim" --seeds "$((base + 10001))..$((base + 11200))" --jobs "$JOBS"
     else
-        seeds "$BUILD/sluice-sim" 0 6 # each canary plays one more seed of its story, and every plot is played there
+        # With --rest, basic-sim has played the first 24th. Each canary plays one more seed of its story, and every plot is played there.
+        seeds "$BUILD/sluice-sim" "${SLUICE_REST:-0}" 6
         build asan sluice-sim
         for story in --follower --broker --cluster; do checked "$BUILD/asan/sluice-sim" "$story" --seeds 1..2; done
     fi
@@ -195,10 +230,11 @@ part_sim() {
 
 # seeds PROGRAM FROM TO [BASE]: of each kind of story the seeds between so many 24ths of its usual number, rounded up, above BASE.
 seeds() {
-    local kind count base=${4:-0}
+    local kind count first last base=${4:-0}
     while read -r count kind; do
+        first=$((base + (count * $2 + 23) / 24 + 1)) last=$((base + (count * $3 + 23) / 24))
         # shellcheck disable=SC2086
-        checked "$1" $kind --seeds "$((base + (count * $2 + 23) / 24 + 1))..$((base + (count * $3 + 23) / 24))" --jobs "$JOBS"
+        ((first > last)) || checked "$1" $kind --seeds "$first..$last" --jobs "$JOBS"
     done <<'END'
 300
 150 --with keyed
@@ -394,6 +430,7 @@ part_packages() {
     local all=() clone=()
     long && all=(--long) clone=(--clone)
     tools/package
+    tests/clients/setup "$BUILD" node
     counted tests/packages/run "$BUILD" "${all[@]}"
     counted tests/packages/release "$BUILD" "${all[@]}"
     counted tests/packages/portable "$BUILD"
@@ -438,7 +475,9 @@ part_interop() {
     counted tests/clients/compare/run "$BUILD" "${args[@]}"
 }
 
-# The README's two commands on a clone of HEAD in a newly installed Debian 12.
+# The README's two commands on a clone of HEAD in a newly installed Debian 12, 13 and unstable.
 part_bare() {
-    counted tests/packages/bare "$BUILD"
+    local all=()
+    long && all=(--ci)
+    counted tests/packages/bare "$BUILD" "${all[@]}"
 }

@@ -187,9 +187,9 @@ def together(ctx, name, body, kinds, case="groups"):
     return out
 
 
-def run(ctx):
+def run(ctx, sample=("java", "confluent", "kafkajs")):
     broker = ctx.broker(CONFIG)
-    kinds = kinds_here(ctx) if ctx.long else ("java", "confluent", "kafkajs")
+    kinds = kinds_here(ctx) if ctx.long else sample
     done = together(ctx, "share", lambda k: story(ctx, broker, k), kinds)
     hardy = [k for k in kinds if k not in ("kcat", "verifiable")] if ctx.long else ("confluent",)
     alive = together(ctx, "before-kill", lambda k: survivor(ctx, broker, k), hardy)

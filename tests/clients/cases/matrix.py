@@ -66,15 +66,15 @@ class DriverConsumer:
 
 
 class Matrix:
-    def __init__(self, ctx):
-        self.ctx = ctx
+    def __init__(self, ctx, basic):
+        self.ctx, self.basic = ctx, basic
         tmp = ctx.tmp
-        self.java = drivers.java(ctx.deps, tmp / "java.log")
+        self.java = None if basic else drivers.java(ctx.deps, tmp / "java.log")
         self.console = drivers.java(ctx.deps, tmp / "console.log", "console") if ctx.long else None
         self.confluent = drivers.python(ctx.deps, "confluent", tmp / "confluent.log")
         self.kafkapython = drivers.python(ctx.deps, "kafkapython", tmp / "kafkapython.log")
         self.aiokafka = drivers.python(ctx.deps, "aio", tmp / "aiokafka.log")
-        self.kafkajs = drivers.node(ctx.deps, tmp / "kafkajs.log")
+        self.kafkajs = None if basic else drivers.node(ctx.deps, tmp / "kafkajs.log")
         self.native = drivers.native(ctx.deps, tmp / "native.log") if drivers.have_native(ctx) else None
         full = records.Traits()
         self.producers = [
@@ -102,6 +102,9 @@ class Matrix:
             self.consumers.append(commandline.ConsoleConsumer(self.console))
         if self.native:
             self.consumers.append(GroupConsumer("kafka-javascript", self.native, "object without null"))
+        if basic:
+            self.producers = [p for p in self.producers if p.name not in ("java", "kafkajs")]
+            self.consumers = [c for c in self.consumers if c.name not in ("java", "kafkajs")]
         self.now_ms = int(time.time() * 1000)
         self.topics = {}  # topic -> (producer, codec, partitions, records, window)
         self.learned = {}
@@ -146,7 +149,7 @@ class Matrix:
         """Whether the short form has this consumer read it: one codec in five."""
         producer, codec, _, _, _ = self.topics[topic]
         at = self.producers.index(producer) + self.consumers.index(consumer)
-        return self.ctx.long or at % len(CODECS) == CODECS.index(codec)
+        return self.ctx.long or self.basic or at % len(CODECS) == CODECS.index(codec)
 
     def consume_all(self, broker, consumer):
         begin = time.monotonic()
@@ -177,7 +180,8 @@ class Matrix:
             try:
                 files = broker.segments(topic)
                 check(len(files) >= partitions, f"{len(files)} segments for {partitions} partitions")
-                check_dump(self.java, files, codec, self.ctx.tmp / "dump.txt", len(made), small)
+                if self.java:
+                    check_dump(self.java, files, codec, self.ctx.tmp / "dump.txt", len(made), small)
                 for f in files:
                     for b in batch.file_batches(f):
                         if b.length >= small:
@@ -207,9 +211,10 @@ def check_dump(java, files, codec, out, expected, small=0):
         raise Failure("dump-log complains:\n" + text[-2000:])
 
 
-def run(ctx):
+def run(ctx, basic=False):
+    """basic: without Java and Node.js; the other consumers read every topic."""
     broker = ctx.broker({"group.initial.rebalance.delay.ms": "0"})
-    m = Matrix(ctx)
+    m = Matrix(ctx, basic)
     begin = time.monotonic()
 
     def phase(what):

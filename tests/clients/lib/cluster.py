@@ -149,7 +149,8 @@ class Cluster:
 
     @functools.cached_property
     def apis(self):
-        return spec.Apis(self.ctx.deps / "jars")
+        jars = self.ctx.deps / "jars"
+        return spec.Apis(jars if (jars / ".sluice-stamp").exists() else None)  # tests/clients/basic installs none
 
     def add(self, roles, kind="sluice", config=None):
         self.nodes.append(Node(self, len(self.nodes) + 1, roles, kind, config))

@@ -15,7 +15,7 @@ import struct
 import uuid
 import zipfile
 
-from . import wire
+from . import own_specs, wire
 
 FIXED = {"int8": "b", "int16": "h", "uint16": "H", "int32": "i", "uint32": "I", "int64": "q", "float64": "d"}
 
@@ -235,19 +235,21 @@ class Api:
         self.versions = request.versions
 
 
+def specs_in(jars):
+    (jar, *_) = pathlib.Path(jars).glob("kafka-clients-*.jar")
+    with zipfile.ZipFile(jar) as z:
+        for name in z.namelist():
+            if re.match(r"common/message/\w+(Request|Response)\.json$", name):
+                text = re.sub(r"^\s*//.*$", "", z.read(name).decode(), flags=re.M)
+                yield json.loads(re.sub(r"\s//[^\"\n]*$", "", text, flags=re.M))
+
+
 class Apis(dict):
-    """Every API of the kafka-clients jar, by name and by key."""
+    """Every API of the kafka-clients jar, by name and by key. With None for the jars, those of proto/defs."""
 
     def __init__(self, jars):
         super().__init__()
-        specs = {}
-        jar = next(pathlib.Path(jars).glob("kafka-clients-*.jar"))
-        with zipfile.ZipFile(jar) as z:
-            for name in z.namelist():
-                if re.match(r"common/message/\w+(Request|Response)\.json$", name):
-                    text = re.sub(r"^\s*//.*$", "", z.read(name).decode(), flags=re.M)
-                    spec = json.loads(re.sub(r"\s//[^\"\n]*$", "", text, flags=re.M))
-                    specs[spec["name"]] = Message(spec)
+        specs = {spec["name"]: Message(spec) for spec in (specs_in(jars) if jars else own_specs.load())}
         for name, m in specs.items():
             if name.endswith("Request") and m.key is not None and m.versions[0] <= m.versions[1]:
                 api = Api(m, specs[name[:-7] + "Response"])
