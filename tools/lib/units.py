@@ -26,9 +26,10 @@ def run_one(program, timeout, emulator):
         output, status = done.stdout, done.returncode
     except subprocess.TimeoutExpired as e:
         output, status = (e.stdout or b"").decode("utf-8", "replace"), f"no end after {timeout} s"
-    passed = len(re.findall(r"^ok \d+", output, re.M))
-    failed = len(re.findall(r"^not ok \d+\b(?! # SKIP)", output, re.M))  # cmocka says "not ok" of a skipped test
-    skipped = re.findall(r"^not ok \d+ # SKIP (\S+)", output, re.M)
+    passed = len(re.findall(r"^ok \d+\b(?!.* # SKIP)", output, re.M))
+    failed = len(re.findall(r"^not ok \d+\b(?! # SKIP)", output, re.M))
+    # By cmocka's version: "not ok 1 # SKIP name", "ok 1 # SKIP name" or "ok 1 - name # SKIP".
+    skipped = [a or b for a, b in re.findall(r"^(?:not )?ok \d+ (?:# SKIP (\S+)|- (.+) # SKIP)", output, re.M)]
     if (status != 0 or passed == 0) and failed == 0:
         failed = 1
     text = f"{output}\n{program.name}: status {status}" if failed else "\n".join(f"skip  {program.name}: {t}" for t in skipped)

@@ -1,4 +1,4 @@
-"""Finds calls that compile with this system's C library, but not with a newer one."""
+"""Finds calls that compile with this system's C libraries, but not with newer ones."""
 
 import re
 
@@ -22,7 +22,7 @@ def splits_an_argument(arguments):
 
 
 def check(tree, selection):
-    """No argument of these macros has a comma outside parentheses, as a compound literal may."""
+    """No argument of these macros has a comma outside parentheses, as a compound literal may. No test has a function `stop`."""
     paths = tree.select(".c", ".h")
     found = selection(paths)
     for path in paths:
@@ -31,4 +31,6 @@ def check(tree, selection):
             if splits_an_argument(code[call.end():]):
                 line = code.count("\n", 0, call.start()) + 1
                 found.append((path, line, f"{call[1]} is a macro in glibc 2.43: put the argument with a comma into a variable"))
+        if path.startswith(("tests/unit/", "tests/rig/", "tests/fuzz/")) and (stop := re.search(r"\bstop\(", code)):
+            found.append((path, code.count("\n", 0, stop.start()) + 1, "stop is a macro in cmocka 2: choose another name"))
     return found

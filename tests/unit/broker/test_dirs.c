@@ -123,7 +123,7 @@ static void gone(void)
     config_free(cfg);
 }
 
-static void stop(void)
+static void shut_down(void)
 {
     reactor_group_stop(broker_group(b));
     if (!sim_run(w, 60 * SEC, stopped, NULL))
@@ -205,7 +205,7 @@ static void test_formatted_together(void **state)
 {
     char cluster[64], other[64], ids[DIRS][64];
     serves("/a,/b,/c", NULL);
-    stop();
+    shut_down();
     value_of(0, "cluster.id=", cluster);
     for (int i = 0; i < DIRS; i++) {
         value_of(i, "cluster.id=", other);
@@ -217,7 +217,7 @@ static void test_formatted_together(void **state)
         assert_int_equal(is_there(paths[i], "__cluster_metadata-0"), i == 0);
     }
     serves("/a,/b,/c", NULL);
-    stop();
+    shut_down();
     refuses_as("/a,/b,/c", NULL, "2", "node.id");
     refuses("/a,/b/,/b", NULL, "twice");
 }
@@ -226,7 +226,7 @@ static void test_strangers(void **state)
 {
     char id[64], was[64], cluster[64];
     serves("/a,/b,/c", NULL);
-    stop();
+    shut_down();
     value_of(1, "directory.id=", was);
     value_of(2, "directory.id=", id);
     poke(1, "directory.id=", id);
@@ -235,7 +235,7 @@ static void test_strangers(void **state)
     refuses("/a,/b,/c", NULL, "reserved");
     poke(1, "directory.id=", "AAAAAAAAAAAAAAAAAAAAZA"); // 100 is not
     serves("/a,/b,/c", NULL);
-    stop();
+    shut_down();
     poke(1, "directory.id=", was);
     value_of(1, "cluster.id=", cluster);
     poke(1, "cluster.id=", cluster[0] == 'x' ? "y" : "x");
@@ -245,20 +245,20 @@ static void test_strangers(void **state)
     refuses("/a,/b,/c", NULL, "node.id");
     poke(1, "node.id=", "1");
     serves("/a,/b,/c", NULL);
-    stop();
+    shut_down();
 }
 
 // The metadata log is where it is configured, and nowhere else.
 static void test_metadata_elsewhere(void **state)
 {
     serves("/a,/b", NULL);
-    stop();
+    shut_down();
     refuses("/a,/b", "/c", "where the metadata log belongs");
     refuses("/b,/a", NULL, "is not in metadata.log.dir, which is /b");
     serves("/b,/a", "/a");
-    stop();
+    shut_down();
     serves("/b", "/a"); // its own directory, without partitions
-    stop();
+    shut_down();
     assert_false(is_there("/a", ".kafka_cleanshutdown"));
     assert_true(is_there("/b", ".kafka_cleanshutdown"));
 }
@@ -271,11 +271,11 @@ static void test_broken_at_start(void **state)
     for (int i = 0; i < DIRS; i++)
         drives[i] = sim_disk_mount(host, paths[i]);
     serves("/a,/b,/c", NULL);
-    stop();
+    shut_down();
     sim_disk_break_drive(host, drives[1], true);
     serves("/a,/b,/c", NULL);
     assert_non_null(strstr(said, "dir=/b is offline"));
-    stop();
+    shut_down();
     assert_true(is_there("/a", ".kafka_cleanshutdown") && is_there("/c", ".kafka_cleanshutdown"));
     sim_disk_break_drive(host, drives[0], true); // the metadata log's
     assert_int_not_equal(start("/a,/b,/c", NULL, "1", &text), 0);
@@ -286,7 +286,7 @@ static void test_broken_at_start(void **state)
     sim_disk_break_drive(host, drives[1], false);
     serves("/a,/b,/c", NULL);
     assert_null(strstr(said, "offline"));
-    stop();
+    shut_down();
 }
 
 // One of several that breaks under the broker leaves it serving; the metadata log's ends it.
@@ -309,7 +309,7 @@ static void test_broken_under_it(void **state)
     gone();
     sim_disk_break_drive(host, drives[0], false);
     serves("/a,/b,/c", NULL);
-    stop();
+    shut_down();
 }
 
 static uint64_t full_after_ns;
@@ -337,7 +337,7 @@ static void registers_when_space_returns(void **state)
         after_boot = take_space_soon;
         serves("/a", NULL);
         sim_run(w, SEC, NULL, NULL);
-        stop();
+        shut_down();
     }
 }
 

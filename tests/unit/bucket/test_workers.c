@@ -219,7 +219,7 @@ static int start(void **state)
     return 0;
 }
 
-static int stop(void **state)
+static int shut_down(void **state)
 {
     store_close();
     reactor_remove();
@@ -228,7 +228,7 @@ static int stop(void **state)
 
 int main(void)
 {
-#define TEST(fn) cmocka_unit_test_setup_teardown(fn, start, stop)
+#define TEST(fn) cmocka_unit_test_setup_teardown(fn, start, shut_down)
     const struct CMUnitTest tests[] = {
         TEST(test_threads_come_on_demand_and_uploads_get_a_quarter),
         TEST(test_uploads_under_a_rate_limit_each_send_every_second),

@@ -42,7 +42,7 @@ static bool write_succeeds(const struct world *w, const struct part *p)
 }
 
 // The controller, if there is one, fences the nodes.
-static void stop(struct world *w, unsigned nodes)
+static void stop_nodes(struct world *w, unsigned nodes)
 {
     w->dead |= nodes;
     if (!has_quorum(w))
@@ -85,7 +85,7 @@ static struct world draw(uint64_t seed)
         p->replicas |= p->adding;
         p->isr |= p->isr && !(p->isr & w.full) ? some(&r, p->adding, 30) : 0;
     }
-    stop(&w, some(&r, w.brokers | w.voters, 10));
+    stop_nodes(&w, some(&r, w.brokers | w.voters, 10));
     w.dead |= some(&r, w.brokers | w.voters, 3); // nobody has noticed yet
     return w;
 }
@@ -234,7 +234,7 @@ static const char *check_stop(const struct world *w, const struct checkup *k, in
     struct world after = *w;
     unsigned named = 0;
     bool may = checkup_may_stop(k, id, &risks);
-    stop(&after, 1u << id);
+    stop_nodes(&after, 1u << id);
     for (; risks; risks = risks->next)
         named |= risks->partition < 0 ? 0 : 1u << risks->partition;
     if (!((w->brokers | w->voters) >> id & 1))

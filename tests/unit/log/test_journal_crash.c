@@ -331,7 +331,7 @@ static void serve(struct run *r)
     }
 }
 
-static void stop(struct run *r, bool clean)
+static void shut_down(struct run *r, bool clean)
 {
     int rc = 0;
     for (uint32_t i = 0; i < r->shards; i++) {
@@ -378,7 +378,7 @@ static void life_main(void *arg)
         serve(r);
     if (rc && !r->crashed)
         fail_msg("life %u: %s (%s)", r->lives, strerror(-rc), err);
-    stop(r, rc == 0 && !r->crashed && sl_rand_chance(&r->rng, 1, 4));
+    shut_down(r, rc == 0 && !r->crashed && sl_rand_chance(&r->rng, 1, 4));
 }
 
 static void crash(void *arg)

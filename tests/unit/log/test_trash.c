@@ -114,7 +114,7 @@ static void test_steps(void **state)
 }
 
 // A clean stop waits for no pause, and not for what has not begun: its own end takes that.
-static void stop(void *arg)
+static void clean_stop(void *arg)
 {
     struct rig *x = arg;
     begin(x);
@@ -155,7 +155,7 @@ static void test_failed(void **state)
 
 static void test_stop(void **state)
 {
-    run(stop, 62);
+    run(clean_stop, 62);
 }
 
 // ---- readers ----------------------------------------------------------------------------------------------------------------
