@@ -125,26 +125,25 @@ static void overrun(void *arg)
     (void)arena_alloc(&a, 16);
     p[16] = 1;
 }
-#endif
 
 static void test_poison(void **state)
 {
-#ifdef SL_ASAN
     char text[16384];
     assert_int_not_equal(death_run(touch_after_reset, NULL, text, sizeof(text)), 0);
     assert_non_null(strstr(text, "use-after-poison"));
     assert_int_not_equal(death_run(overrun, NULL, text, sizeof(text)), 0);
     assert_non_null(strstr(text, "use-after-poison"));
-#else
-    skip();
-#endif
 }
+#endif
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_alloc),  cmocka_unit_test(test_kinds),  cmocka_unit_test(test_limit),
-        cmocka_unit_test(test_growth), cmocka_unit_test(test_poison),
+        cmocka_unit_test(test_alloc),  cmocka_unit_test(test_kinds),
+        cmocka_unit_test(test_limit),  cmocka_unit_test(test_growth),
+#ifdef SL_ASAN
+        cmocka_unit_test(test_poison),
+#endif
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

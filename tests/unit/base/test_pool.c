@@ -440,21 +440,17 @@ static void touch_freed_object(void *arg)
     obj_pool_free(&p, (void *)a);
     a[50] = 1;
 }
-#endif
 
 static void test_poison(void **state)
 {
-#ifdef SL_ASAN
     void (*cases[])(void *) = {touch_freed_buffer, overrun_buffer, touch_freed_object};
     static char text[16384];
     for (size_t i = 0; i < SL_ARRAY_LEN(cases); i++) {
         assert_int_not_equal(death_run(cases[i], NULL, text, sizeof(text)), 0);
         assert_non_null(strstr(text, "use-after-poison"));
     }
-#else
-    skip();
-#endif
 }
+#endif
 
 /* The limit can be raised as far as there are addresses, and what was handed out stays where it is. */
 static void test_allow(void **state)
@@ -534,7 +530,10 @@ int main(void)
         cmocka_unit_test(test_allow),        cmocka_unit_test(test_large),
         cmocka_unit_test(test_registration), cmocka_unit_test(test_registration_fails),
         cmocka_unit_test(test_random),       cmocka_unit_test(test_misuse),
-        cmocka_unit_test(test_poison),       cmocka_unit_test(test_decay),
+        cmocka_unit_test(test_decay),
+#ifdef SL_ASAN
+        cmocka_unit_test(test_poison),
+#endif
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
