@@ -293,7 +293,7 @@ static void test_reports_of_an_earlier_run_do_not_count(void **state)
         report(0, log_queries_report(&queries, KP_STR_LIT("t"), 0, id));
     restart(1, false);
     beat(1, SERVE);
-    DECIDE(d.logs = &queries, rule_leaderless(&d), assert_non_null(d.wanted));
+    DECIDE(d.logs = &queries, rule_leaderless(&d), assert_true(d.wanted != NULL));
     assert_int_equal(part(0)->leader, NO_LEADER);
     log_queries_free(&queries);
 }
