@@ -15,7 +15,6 @@
 #include "engine/meta/node_flags.h"
 #include "engine/shard/recent_failures.h"
 #include "engine/shard/slow_brokers.h"
-#include "engine/shard/slow_follower.h"
 #include "net/api/common.h"
 #include "net/share/share.h"
 #include "proto/checkup.h"

@@ -104,7 +104,7 @@
     X(SLOW_CONTROLLER_HAND_OVERS, "sluice_slow_controller_handovers_total", "", COUNTER, "times", \
       "Times that this controller resigned because its metadata disk was far slower than the other voters'") \
     X(SILENT_FENCINGS, "sluice_broker_unreachable_fencings_total", "", COUNTER, "brokers", \
-      "Brokers that this controller fenced before their session ended, because no node reached them") \
+      "Brokers that this controller fenced before their session ended, because their listeners refused connections") \
     X(ISR_REFUSED, "sluice_isr_refused_total", "", COUNTER, "proposals", \
       "ISR changes (AlterPartition) that the controller rejected") \
     X(UNCLEAN_ELECTIONS, "sluice_unclean_elections_total", "", COUNTER, "partitions", \

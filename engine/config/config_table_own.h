@@ -108,8 +108,9 @@
       READ_ONLY, USED, 0, "IOPS limit of each data volume, in the same way. The default of sluice.shards follows it. " \
       "0: it is learned, and a broker with eight or more reactors probes each disk once.") \
     X(SLUICE_SLOW_REPLICA_REMOVAL, "sluice.slow.replica.removal", BOOLEAN, "true", ANY, MEDIUM, CLUSTER_WIDE, USED, 0, \
-      "Whether a replica that is far slower than the others leaves the ISR at once, and a leader with such a disk hands over. " \
-      "It applies only with eligible leader replicas (ELR) and min.insync.replicas of 2 or more. A topic can override it.") \
+      "Whether a replica that is far slower than the others leaves the ISR, a leader with such a disk hands over after 3 s, " \
+      "and the active controller and coordinators avoid slow disks and dead links. " \
+      "For partitions it needs eligible leader replicas (ELR) and min.insync.replicas of 2 or more. A topic can override it.") \
     X(SLUICE_SCRUB_INTERVAL_MS, "sluice.scrub.interval.ms", LONG, "1209600000", RANGE(0, INT64_C(1) << 40), MEDIUM, \
       CLUSTER_WIDE, USED, 0, \
       "The scrubber reads and checks all local data within this time, and has damaged files repaired. 0: it is off.") \

@@ -10,9 +10,7 @@ enum { VERSION_SHIFT = 40 }; // the versions of originals stay below
 struct successor {
     struct sl_uuid topic_id;
     int32_t partition;
-    int32_t leader, leader_epoch, partition_epoch; // with NO_LEADER: the epochs in which this broker led
-    int32_t *isr;
-    uint32_t isr_n;
+    struct meta_partition next; // it owns the ISR
 };
 
 struct successors {
@@ -34,29 +32,20 @@ static bool names_successor(const struct meta_partition *was, const struct meta_
 void successors_note(struct successors **s, const struct meta_topic *t, int32_t partition,
                      const struct meta_partition *next)
 {
-    const struct meta_partition *was = &t->partitions[partition],
-                                *p = names_successor(was, next) ? next : was;
+    if (!names_successor(&t->partitions[partition], next))
+        return;
     struct successors *all = *s ? *s : must_calloc(1, sizeof(*all));
     *s = all;
     MUST_ROOM(all->v, all->n, all->cap);
-    all->v[all->n++] = (struct successor){
-        .topic_id = t->id,
-        .partition = partition,
-        .leader = p == next ? p->leader : NO_LEADER,
-        .leader_epoch = p->leader_epoch,
-        .partition_epoch = p->partition_epoch,
-        .isr = memcpy(must_calloc(p->isr_n, sizeof(*p->isr)), p->isr, p->isr_n * sizeof(*p->isr)),
-        .isr_n = p->isr_n};
+    all->v[all->n] = (struct successor){t->id, partition, *next};
+    all->v[all->n++].next.isr =
+        memcpy(must_calloc(next->isr_n, sizeof(int32_t)), next->isr, next->isr_n * sizeof(int32_t));
 }
 
 static bool is_news(const struct successor *x, const struct meta_image *img)
 {
     const struct meta_topic *t = meta_find_topic_id(img, &x->topic_id);
-    if (!t)
-        return false;
-    const struct meta_partition *p = &t->partitions[x->partition];
-    return x->leader == NO_LEADER ? p->leader_epoch <= x->leader_epoch
-                                  : p->partition_epoch < x->partition_epoch;
+    return t && t->partitions[x->partition].partition_epoch < x->next.partition_epoch;
 }
 
 static void *copy_array(struct image *copy, const void *v, size_t n, size_t size)
@@ -93,7 +82,7 @@ static void forget_known(struct successors *s, const struct meta_image *img)
         if (is_news(&s->v[i], img))
             s->v[kept++] = s->v[i];
         else
-            free(s->v[i].isr);
+            free((void *)s->v[i].next.isr);
     }
     s->n = kept;
 }
@@ -116,12 +105,12 @@ struct image *successors_amend(struct successors *s, const struct image *img)
     for (const struct successor *x = s->v; x < s->v + s->n; x++) {
         struct meta_partition *p =
             &own_partitions(copy, topics, meta_find_topic_id(&img->pub, &x->topic_id))[x->partition];
-        SL_ASSERT(x->leader != img->pub.node_id);
-        p->leader = x->leader;
-        p->leader_epoch = x->leader_epoch;
-        p->partition_epoch = x->partition_epoch;
-        p->isr = copy_array(copy, x->isr, x->isr_n, sizeof(*x->isr));
-        p->isr_n = x->isr_n;
+        SL_ASSERT(x->next.leader != img->pub.node_id);
+        p->leader = x->next.leader;
+        p->leader_epoch = x->next.leader_epoch;
+        p->partition_epoch = x->next.partition_epoch;
+        p->isr = copy_array(copy, x->next.isr, x->next.isr_n, sizeof(*x->next.isr));
+        p->isr_n = x->next.isr_n;
     }
     return copy;
 }
@@ -131,7 +120,7 @@ void successors_free(struct successors *s)
     if (!s)
         return;
     for (uint32_t i = 0; i < s->n; i++)
-        free(s->v[i].isr);
+        free((void *)s->v[i].next.isr);
     free(s->v);
     free(s);
 }

@@ -12,7 +12,7 @@ struct image;
 struct successors;
 
 // This broker's leadership of a partition of `t` has ended. Of `next` the leader, the epochs and the ISR are copied, which have to be
-// committed. If they do not name another replica in a later epoch, the partition is shown without a leader. *s may be NULL.
+// committed. If they do not name another replica in a later epoch, nothing is amended. *s may be NULL.
 void successors_note(struct successors **s, const struct meta_topic *t, int32_t partition,
                      const struct meta_partition *next);
 // Forgets what `img` shows already. Returns NULL if nothing is left, or else a copy with a version of its own. That points into

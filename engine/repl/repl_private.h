@@ -37,11 +37,8 @@ struct replicator {
     uint64_t
         needed_until[SLOW_DISK_GROUPS]; // a partition below min.insync.replicas catches up on those disks
     struct timer lag, watermarks, hand_over, alter, starts, slow_report;
-    struct {
-        uint64_t look_at;              // at the partitions again
-        bool running;                  // the fiber of slow_leader.c
-        int64_t from_controller_epoch; // the controller before that one takes no resignation
-    } slow_leaders;
+    bool resigning;       // the fiber of slow_leader.c runs
+    int64_t resigns_from; // controllers before this epoch take no resignation
     struct node_doubt doubt;
     struct repair *repair; // NULL: none is under way
     bool doubting;         // a fiber asks the node about that

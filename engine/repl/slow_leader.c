@@ -4,7 +4,6 @@
 #include "engine/repl/repl_private.h"
 
 #include "engine/base/must.h"
-#include "engine/meta/node/hand_overs.h"
 #include "engine/shard/hand_over.h"
 #include "engine/shard/slow_replicas.h"
 
@@ -13,14 +12,25 @@ enum { REST_NS = 20000 }; // for each partition, between two looks at all of the
 
 struct batch {
     struct node_hand_overs request;
-    bool pending; // some partition's hand-over is
+    struct replicator *x;
+    uint64_t partitions;
+    bool alerts, pending; // some partition's hand-over is
 };
 
 static void collect(void *batch, struct part *p)
 {
     struct batch *b = batch;
     const struct log *l = replica_log(p);
+    const struct meta_image *img = meta_image_get(b->x->r);
+    const struct meta_topic *t = meta_find_topic_id(img, log_topic_id(l));
+    bool stays =
+        !t || b->x->owner.suspended || b->x->owner.handing_over || img->controller_epoch < b->x->resigns_from;
+    enum remedy remedy = stays ? REMEDY_NONE : leader_disk_remedy(p);
     int32_t epoch;
+    b->partitions++;
+    b->alerts |= remedy != REMEDY_NONE;
+    if (t && remedy == REMEDY_HAND_OVER) // coordinators append until they are unloaded, and with acks=all
+        hand_over_begin(p, !t->internal);
     if (!hand_over_is_pending(p))
         return;
     b->pending = true;
@@ -36,49 +46,31 @@ static void ask(struct replicator *x, struct node_hand_overs *q)
         if (h->refused)
             hand_over_cancel(x->shard, &h->replica.topic_id, h->replica.partition, h->partition_epoch);
     if (q->unsupported_in && !SL_CANARY(HAND_OVER_INSISTS))
-        x->slow_leaders.from_controller_epoch = (int64_t)q->unsupported_in + 1;
+        x->resigns_from = (int64_t)q->unsupported_in + 1;
 }
 
 static void hand_over_fiber(void *replicator)
 {
     struct replicator *x = replicator;
     struct batch *b = must_calloc(1, sizeof(*b));
-    do {
-        if (b->request.n < NODE_HAND_OVERS_MAX) // partitions that drain together share a request
-            fiber_sleep(POLL_MS * REPL_MS);
-        b->request.n = 0;
-        b->pending = false;
-        if (!x->leaving)
-            replica_each(x->shard, collect, b);
-        if (!x->leaving) // an empty one only alerts the quorum
+    for (b->pending = true; b->pending && !x->leaving;) {
+        *b = (struct batch){.x = x};
+        replica_each(x->shard, collect, b);
+        if (b->request.n || b->alerts) // an empty one only alerts the quorum
             ask(x, &b->request);
-    } while (b->pending);
-    free(b);
-    x->slow_leaders.running = false;
-    repl_fiber_ends(x);
-}
-
-static void consider(void *replicator, struct part *p)
-{
-    struct replicator *x = replicator;
-    enum remedy remedy = leader_disk_remedy(p);
-    const struct meta_topic *t = meta_find_topic_id(meta_image_get(x->r), log_topic_id(replica_log(p)));
-    x->slow_leaders.look_at += REST_NS;
-    if (t && remedy == REMEDY_HAND_OVER) // coordinators append until they are unloaded, and with acks=all
-        hand_over_begin(p, !t->internal);
-    if (remedy != REMEDY_NONE && !x->slow_leaders.running) {
-        x->slow_leaders.running = true;
-        repl_spawn(x, hand_over_fiber, x);
+        if (b->request.n < NODE_HAND_OVERS_MAX) // partitions that drain together share a request
+            fiber_sleep(b->pending ? POLL_MS * REPL_MS : b->partitions * REST_NS);
     }
+    free(b);
+    x->resigning = false;
+    repl_fiber_ends(x);
 }
 
 void slow_leader_hand_over(struct replica_owner *o)
 {
     struct replicator *x = SL_CONTAINER_OF(o, struct replicator, owner);
-    if (x->leaving || o->suspended || o->handing_over || reactor_now(x->r) < x->slow_leaders.look_at ||
-        meta_image_get(x->r)->controller_epoch < x->slow_leaders.from_controller_epoch ||
-        SL_CANARY(SLOW_DISK_LEADS))
+    if (x->leaving || x->resigning || SL_CANARY(SLOW_DISK_LEADS))
         return;
-    x->slow_leaders.look_at = reactor_now(x->r);
-    replica_each(x->shard, consider, x);
+    x->resigning = true;
+    repl_spawn(x, hand_over_fiber, x);
 }

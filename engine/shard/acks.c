@@ -15,7 +15,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/time_units.h"
-#include "engine/shard/slow_follower.h"
+#include "engine/shard/slow_brokers.h"
 
 #include <stdlib.h>
 

@@ -23,7 +23,6 @@ struct dir_health {
     _Atomic uint64_t progress_at;                // when a write last completed, with or without an error
     _Atomic uint64_t no_space_at;                // when one last found no space; 0: never
     _Atomic uint64_t waiting_since[REACTOR_MAX]; // by shard: its oldest outstanding write; 0: none
-    _Atomic uint64_t slow_until;                 // the latest slowness.clear_at of its storage threads
     _Atomic bool probing;                        // one shard's fiber does, and owns the fields below
     uint64_t recovered_at;
     uint32_t relapses;
@@ -53,9 +52,8 @@ struct health {
     _Atomic uint32_t stuck[REACTOR_MAX];    // by reactor, which writes it: bits of enum bounded_resource
     struct dir_health dirs[SHARD_DIRS_MAX]; // by shard_config.dir_no
 
-    // Storage threads write it (slow_replicas.c); 0: never.
-    _Atomic uint64_t
-        outlier_at[HEALTH_FOLLOWERS]; // by a hash of the replica: the last evidence against an outlier
+    // slowness.suspect_until, for all storage threads: of the own log directories, then of followers by a hash.
+    _Atomic uint64_t slow_until[SHARD_DIRS_MAX + HEALTH_FOLLOWERS];
     pthread_mutex_t slow_lock;
     struct slow_brokers slow[REACTOR_MAX]; // by reactor, which writes it (slow_report.c)
     struct fragile_topic *fragile;         // fragile_topics.c, under the same lock

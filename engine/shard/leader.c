@@ -71,10 +71,8 @@ int32_t leader_slowest_follower(const struct part *p)
 bool leader_is_ahead(const struct part *p)
 {
     const struct leading *x = &p->replica->lead;
-    struct log_ends e;
-    log_get_ends(p->log, &e);
     for (uint32_t i = 0; i < x->peers_n; i++)
-        if (x->peers[i].is.in_sync && x->peers[i].end < e.appended_end)
+        if (x->peers[i].is.in_sync && x->peers[i].end < leader_own_end(p))
             return true;
     return false;
 }
@@ -99,15 +97,13 @@ static bool may_propose(const struct part *p)
 static void log_proposal(const struct part *p)
 {
     const struct leading *x = &p->replica->lead;
-    struct log_ends e;
-    log_get_ends(p->log, &e);
     for (const struct progress *f = x->peers; f < x->peers + x->peers_n; f++)
         if (f->proposed != f->is.in_sync && replica_may_log(p))
             sl_log(SL_INFO, "repl",
                    "proposing to %s the ISR partition=%s-%d replica=%d replica_end=%lld leader_end=%lld "
                    "partition_epoch=%d reason=\"%s\"",
                    f->proposed ? "expand" : "shrink", log_topic(p->log), p->key.partition, f->is.id,
-                   (long long)f->end, (long long)e.appended_end, x->partition_epoch,
+                   (long long)f->end, (long long)leader_own_end(p), x->partition_epoch,
                    f->proposed       ? "caught up"
                    : f->slow.removed ? "far slower than the other replicas"
                                      : "not caught up within replica.lag.time.max.ms");
@@ -158,45 +154,37 @@ static void expand_and_advance(struct part *p)
     advance(p);
 }
 
-static int64_t own_end(const struct part *p)
+int64_t leader_own_end(const struct part *p)
 {
     struct log_ends e;
     log_get_ends(p->log, &e);
     return e.appended_end;
 }
 
-// Returns whether there are any. The proposal has all of the ISR so far.
-static bool drop_outliers(struct part *p)
-{
-    struct leading *x = &p->replica->lead;
-    bool any = false;
-    for (struct progress *f = x->peers; f < x->peers + x->peers_n; f++) {
-        if (!f->is.in_sync || !slow_is_excluded(p, f))
-            continue;
-        f->proposed = false;
-        any = f->slow.removed = true;
-    }
-    return any;
-}
-
 void leader_check_lag(struct part *p)
 {
     struct leading *x = &p->replica->lead;
-    bool shrinks = false;
+    bool lags = false, slow = false;
     if (!x->peers_n)
         return;
     for (uint32_t i = 0; i < x->peers_n && may_propose(p); i++) {
         struct progress *f = &x->peers[i];
-        f->proposed = f->is.in_sync && (f->end >= own_end(p) || f->current_until > reactor_now(p->s->r));
+        f->proposed =
+            f->is.in_sync && (f->end >= leader_own_end(p) || f->current_until > reactor_now(p->s->r));
         if (f->proposed == f->is.in_sync)
             continue;
-        shrinks = true;
+        lags = true;
         SL_LOG_EVERY(
             1000, SL_WARN, "repl",
             "%s-%d: broker %d has not caught up within replica.lag.time.max.ms (it is at %lld of %lld)",
-            log_topic(p->log), p->key.partition, f->is.id, (long long)f->end, (long long)own_end(p));
+            log_topic(p->log), p->key.partition, f->is.id, (long long)f->end, (long long)leader_own_end(p));
     }
-    if (shrinks || (may_propose(p) && drop_outliers(p)))
+    for (struct progress *f = x->peers; f < x->peers + x->peers_n && !lags && may_propose(p); f++)
+        if (f->is.in_sync && slow_is_excluded(p, f)) {
+            f->proposed = false;
+            slow = f->slow.removed = true;
+        }
+    if (lags || slow)
         propose(p);
     expand_and_advance(p);
 }
@@ -335,12 +323,10 @@ static void peer_update(struct part *p, struct progress *f, const struct replica
 void leader_update(struct part *p, const struct replica_lead *lead, bool begins)
 {
     struct leading *x = &p->replica->lead;
-    struct log_ends e;
     SL_ASSERT(p->replica->role == REPLICA_LEADS && p->replica->epoch == lead->leader_epoch);
     if (begins) {
         leader_end(p);
-        log_get_ends(p->log, &e);
-        x->epoch_start = e.appended_end;
+        x->epoch_start = leader_own_end(p);
         x->slowest = -1;
         x->began_at = reactor_now(p->s->r);
     }
@@ -402,7 +388,7 @@ void leader_on_fetch(struct part *p, const struct shard_reader *who, const struc
 {
     struct progress *f = find(&p->replica->lead, who->broker);
     uint64_t now = reactor_now(p->s->r), lag = part_owner(p)->lag_ns;
-    int64_t end = own_end(p);
+    int64_t end = leader_own_end(p);
     SL_ASSERT(f && p->replica->role == REPLICA_LEADS);
     // Under load the end is always ahead. A follower that has what there was at its last fetch was caught up then.
     if (fp->fetch_offset >= end)

@@ -119,6 +119,7 @@ void leader_update(struct part *p, const struct replica_lead *lead, bool begins)
 // comes again. librdkafka, told of the gap, takes a new epoch, and so doubles what the last leader stored and did not acknowledge.
 bool leader_awaits_resends(const struct part *p);
 void leader_expect_resends(struct part *p); // it has refused a batch, and may take the next in the same epoch
+int64_t leader_own_end(const struct part *p); // the appended end
 void leader_end(struct part *p);
 // 0, or the error for a fetch of this follower. `epoch`: the leader epoch in its request, or -1.
 int16_t leader_check_follower(const struct part *p, const struct shard_reader *who, int32_t epoch);

@@ -29,6 +29,7 @@ struct slow_broker {
 };
 
 enum { SLOW_BROKERS_MAX = 16, SLOW_BROKER_TEXT_MAX = 192 };
+enum { SLOW_FOLLOWER_MS = 500 }; // logs, metrics and health checks count a write that waits so long
 
 struct slow_brokers {
     uint32_t n;

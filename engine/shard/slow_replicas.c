@@ -16,7 +16,7 @@ static const uint64_t CHECK_NS = 25 * MS, OWN_PAUSE_NS = 50 * MS;
 static const uint64_t SAMPLE_MAX_NS = 3 * SECOND; // its partition may have failed alone
 static const uint64_t NEW_ROLE_NS = 3 * SECOND;   // for a follower to find its leader, and create the log
 static const uint64_t RECENT_NS = 5 * SECOND;     // partitions that were written since then shrink together
-static const uint64_t SILENT_NS = 3 * SECOND, SHARED_VERDICT_NS = 3 * SECOND;
+static const uint64_t SILENT_NS = 3 * SECOND;
 static const uint64_t PARKED_NS = 3 * SECOND; // at most, between two visits of a parked partition
 static const uint64_t UNCOMPARED_NS = 30 * SECOND;
 enum { SELF = -1 };
@@ -27,8 +27,8 @@ struct slow_account {
     struct slow_account *next;
     int32_t broker;
     struct sl_uuid directory;
-    bool cached;
-    bool was_outlier;
+    bool cached, was_outlier;
+    uint32_t slot;        // of health.slow_until
     int64_t broker_epoch; // -1 while it is fenced
     uint32_t behind;      // in-sync partitions that lack records
     uint64_t sample;      // the number of the running sample
@@ -53,13 +53,6 @@ static uint64_t now_of(const struct shard *s)
     return SL_MAX(reactor_now(s->r), UINT64_C(1));
 }
 
-static int64_t appended_end(const struct part *p)
-{
-    struct log_ends e;
-    log_get_ends(p->log, &e);
-    return e.appended_end;
-}
-
 // ---- accounts ---------------------------------------------------------------------------------------------------------------
 static struct slow_account *account_of(struct slow_watch *w, int32_t broker, struct sl_uuid directory,
                                        bool cached)
@@ -71,7 +64,8 @@ static struct slow_account *account_of(struct slow_watch *w, int32_t broker, str
         a = must_calloc(1, sizeof(*a));
         *a = (struct slow_account){
             .next = w->accounts, .broker = broker, .directory = directory, .cached = cached};
-        a->s.heard_at = broker == SELF ? UINT64_MAX : 0;
+        a->slot = SHARD_DIRS_MAX +
+                  sl_hash_u64(sl_uuid_hash(&directory) + 2ULL * broker + cached) % HEALTH_FOLLOWERS;
         w->accounts = a;
     }
     return a;
@@ -82,8 +76,11 @@ static struct slow_account *own_disk(const struct part *p)
 {
     struct slow_watch *w = p->s->row->slow;
     uint32_t dir = p->s->cfg.dir_no;
-    if (!w->own[dir])
+    if (!w->own[dir]) {
         w->own[dir] = account_of(w, SELF, sl_uuid_make(0, dir), false);
+        w->own[dir]->slot = dir;
+        w->own[dir]->s.heard_at = UINT64_MAX;
+    }
     return log_get_config(p->log)->write_caching ? NULL : w->own[dir];
 }
 
@@ -231,7 +228,7 @@ void slow_refresh(struct part *p)
     bool delayed = false;
     if (!x->removes_slow)
         return;
-    int64_t end = appended_end(p);
+    int64_t end = leader_own_end(p);
     for (struct progress *f = x->peers; f < x->peers + x->peers_n; f++) {
         bool lacks = x->written_at && f->end < end;
         bool is_new = f->end < 0 && now_of(p->s) - x->began_at < NEW_ROLE_NS;
@@ -318,8 +315,9 @@ void slow_on_fetch(struct part *p, struct progress *f, uint64_t rack)
     // Each of its storage threads reports for itself.
     a->s.admits_slow = a->reported_at && a->s.heard_at - a->reported_at < SILENT_NS;
     // One that has just handed over has the whole log, and would rejoin before its first sample.
-    if (a->s.admits_slow && !f->is.in_sync && a->s.heard_at - p->replica->lead.began_at < NEW_ROLE_NS)
-        slowness_presume(&a->s, a->s.heard_at);
+    if (a->s.admits_slow && !f->is.in_sync && a->s.heard_at - p->replica->lead.began_at < NEW_ROLE_NS &&
+        !on_probation(a, a->s.heard_at))
+        slowness_declare(&a->s, a->s.heard_at);
     f->slow.known_end = f->end;
     if (is_sampled(&f->slow) && f->end != f->slow.offset)
         finish(p->s->row->slow, a);
@@ -335,24 +333,18 @@ static void refresh(void *arg, struct part *p)
 static void share_verdict(struct slow_watch *w, struct slow_account *a, uint64_t now)
 {
     struct health *h = w->front->disk.health;
-    uint64_t key = sl_hash_u64(sl_uuid_hash(&a->directory) + 2 * (uint64_t)a->broker + a->cached);
     if (!h || SL_CANARY(SLOW_VERDICT_UNSHARED))
         return;
-    _Atomic uint64_t *at = &h->outlier_at[key % SL_ARRAY_LEN(h->outlier_at)];
-    if (a->s.slow_at > *at)
-        *at = a->s.slow_at;
-    else if (*at > a->s.slow_at && now < *at + SHARED_VERDICT_NS)
-        slowness_suspect(&a->s, now);
-    for (uint32_t i = 0; a->broker == SELF && is_outlier(a, now) && i < SHARD_DIRS_MAX; i++)
-        if (w->own[i] == a && h->dirs[i].slow_until < a->s.clear_at)
-            h->dirs[i].slow_until = a->s.clear_at;
+    if (is_outlier(a, now) && h->slow_until[a->slot] < a->s.clear_at)
+        h->slow_until[a->slot] = a->s.clear_at;
+    a->s.suspect_until = h->slow_until[a->slot];
 }
 
 // Returns whether it has become an outlier.
 static bool check_account(struct slow_watch *w, struct slow_account *a, uint64_t now)
 {
-    share_verdict(w, a, now);
     slowness_check(&a->s, now);
+    share_verdict(w, a, now);
     if (a->s.since && now - a->s.since >= SAMPLE_MAX_NS)
         finish(w, a);
     bool was = a->was_outlier;
@@ -472,9 +464,8 @@ void slow_destroy(struct shard_row *row)
 // ---- what others ask --------------------------------------------------------------------------------------------------------
 bool replica_reports_slow_disk(const struct shard *front)
 {
-    const struct shard_row *row = front->row;
-    for (uint32_t i = 0; row->slow && i < row->n; i++)
-        if (on_probation(row->slow->own[row->shards[i]->cfg.dir_no], now_of(front)))
+    for (const struct slow_account *a = front->row->slow ? front->row->slow->accounts : NULL; a; a = a->next)
+        if (a->broker == SELF && on_probation(a, now_of(front)))
             return true;
     return false;
 }
@@ -487,13 +478,12 @@ uint32_t replica_disk_group(const struct part *p)
 enum remedy leader_disk_remedy(const struct part *p)
 {
     const struct slow_account *a = p->replica->lead.removes_slow ? own_disk(p) : NULL;
-    struct health *h = p->s->disk.health;
-    uint64_t now = now_of(p->s), shared = h ? h->dirs[p->s->cfg.dir_no].slow_until : 0;
+    uint64_t now = now_of(p->s);
     if (!is_outlier(a, now) || now - a->compared_at >= UNCOMPARED_NS)
         return REMEDY_NONE;
-    uint64_t lasted = slowness_lasted(SL_MAX(a->s.clear_at, shared), now);
+    uint64_t lasted = slowness_lasted(SL_MAX(a->s.clear_at, a->s.suspect_until), now);
     enum remedy remedy = remedy_for(SYMPTOM_SLOW_LEADER, lasted, isr_facts(p, NULL));
-    if (remedy == REMEDY_HAND_OVER && fragile_topics_keep(h, now, &p->key.topic_id)) // it takes a lock
+    if (remedy == REMEDY_HAND_OVER && fragile_topics_keep(p->s->disk.health, now, &p->key.topic_id))
         return remedy_for(SYMPTOM_SLOW_LEADER, lasted, FACT_FRAGILE_TOPIC);
     return remedy;
 }
@@ -510,7 +500,7 @@ bool leader_add_slow_brokers(const struct part *p, struct slow_brokers *sum)
             !(f->slow.removed || slowness_on_probation(s, now)))
             continue;
         int64_t age_ms = (int64_t)((now - s->slow_since) / MS);
-        int64_t behind = appended_end(p) - (f->slow.known_end ? f->slow.known_end : x->epoch_start);
+        int64_t behind = leader_own_end(p) - (f->slow.known_end ? f->slow.known_end : x->epoch_start);
         struct slow_broker b = {.id = f->is.id,
                                 .cause = now - s->heard_at >= SILENT_NS ? SLOW_BROKER_NO_FETCH
                                          : !slowness_is_outlier(s, now) ? SLOW_BROKER_RECOVERING

@@ -11,16 +11,15 @@ struct bound {
 static const struct bound STALLED = {100 * MS, 10}, SLOW = {20 * MS, 5}, SILENT = {2 * SECOND, 2};
 enum { TIMES_USUAL = 5, HISTORY_SAMPLES = 8, STRAIN_WEIGHT = 8 };
 
-// The account fills with the time beyond STALLED, and with a part of each SLOW sample. The same part of other time drains it.
-static const uint64_t OUTLIER_LEVEL = 150 * MS;
-enum { PART = 10 };
+// An outlier has been SLOW for so long; or STALLED for so long beyond that bound, with a third of its earlier slow time.
+static const uint64_t OUTLIER_SLOW_NS = 1500 * MS, OUTLIER_STALLED_NS = 150 * MS;
 // So much of the rest between two SLOW samples counts with them, so that a light load finds an outlier as soon as a heavy one.
 static const uint64_t SLOW_REST_NS = 300 * MS, REST_MAX_NS = 3 * SECOND;
 
 // A large round is slow on every disk: it gets the time for 10 MB/s.
 enum { SMALL_BYTES = 256 << 10, NS_PER_BYTE = 100 };
 
-static const uint64_t STRAIN_NS = 4 * SECOND, USUAL_NS = 300 * SECOND;
+static const uint64_t STRAIN_NS = 5 * SECOND, USUAL_NS = 300 * SECOND;
 static const uint64_t PROBATION_MIN_NS = 2 * SECOND, PROBATION_MAX_NS = 30 * SECOND;
 enum { PROBATION_TIMES = 2 };
 
@@ -40,10 +39,9 @@ static uint64_t toward(uint64_t from, uint64_t to, double weight)
     return (uint64_t)((double)from + ((double)to - (double)from) * SL_MIN(weight, 1.0));
 }
 
-// It also fades without samples: there are none while all producers wait for a silent replica.
 static uint64_t strain_of(const struct slowness *a, uint64_t now)
 {
-    return toward(a->strain, 0, (double)(now - a->sampled_at) / (double)STRAIN_NS);
+    return toward(a->strain, 0, (double)(now - a->strained_at) / (double)STRAIN_NS);
 }
 
 // Overloaded disks fall behind in turn. While producers wait for one of them the others are fast for a moment, which proves nothing.
@@ -73,28 +71,20 @@ static uint64_t reference_of(const struct slowness *a, uint64_t now)
 {
     const struct slowness *other = slowest_remaining(a, now);
     if (!other || (!has_history(a) && !a->admits_slow))
-        return UINT64_MAX;
+        return USUAL_NS; // longer than any sample
     bool slower =
         has_history(a) && other->usual && a->usual > other->usual && !SL_CANARY(SLOW_WITHOUT_HISTORY);
     double time = SL_CANARY(SLOW_WITHOUT_COMPARISON) ? 0 : (double)time_as_other(other, now);
     return (uint64_t)SL_MIN(slower ? time * (double)a->usual / (double)other->usual : time, (double)USUAL_NS);
 }
 
-static uint64_t limit_of(const struct slowness *a, const struct bound *b, uint64_t reference)
-{
-    if (reference == UINT64_MAX)
-        return UINT64_MAX;
-    uint64_t usual = has_history(a) && !SL_CANARY(SLOW_WITHOUT_HISTORY) ? a->usual : 0;
-    return SL_MAX(SL_MAX(b->least, b->times_others * reference), TIMES_USUAL * usual);
-}
-
 // On probation a follower's rounds are large because it is slow, so their size is no excuse.
 static uint64_t excess_over(const struct slowness *a, const struct bound *b, uint64_t reference, uint64_t now)
 {
-    uint64_t time = now - a->since;
+    uint64_t time = now - a->since, usual = has_history(a) && !SL_CANARY(SLOW_WITHOUT_HISTORY) ? a->usual : 0;
     if (a->bytes > SMALL_BYTES && (a->heard_at == UINT64_MAX || !slowness_on_probation(a, now)))
         time -= SL_MIN(time, (a->bytes - SMALL_BYTES) * NS_PER_BYTE);
-    return time - SL_MIN(time, limit_of(a, b, reference));
+    return time - SL_MIN(time, SL_MAX(SL_MAX(b->least, b->times_others * reference), TIMES_USUAL * usual));
 }
 
 // ---- the verdict ------------------------------------------------------------------------------------------------------------
@@ -118,50 +108,25 @@ uint64_t slowness_lasted(uint64_t clear_at, uint64_t now)
     return (SL_MAX(clear_at, now) - now) / PROBATION_TIMES;
 }
 
-static void fill(struct slowness *a, uint64_t ns, uint64_t now)
+void slowness_declare(struct slowness *a, uint64_t now)
 {
-    a->level = SL_MIN(a->level + ns, OUTLIER_LEVEL);
-    if (!ns || a->level < OUTLIER_LEVEL)
-        return;
     a->slow_since = slowness_on_probation(a, now) ? a->slow_since : now;
     a->slow_at = now;
     a->probation_until = SL_MAX(a->clear_at, now + PROBATION_MIN_NS);
 }
 
-void slowness_presume(struct slowness *a, uint64_t now)
-{
-    if (slowness_on_probation(a, now))
-        return;
-    fill(a, OUTLIER_LEVEL, now);
-    a->drained_at = now;
-}
-
-void slowness_suspect(struct slowness *a, uint64_t now)
-{
-    if (!slowness_on_probation(a, now))
-        a->level = OUTLIER_LEVEL;
-}
-
-static void drain(struct slowness *a, uint64_t ns)
-{
-    a->level -= SL_MIN(a->level, ns / PART);
-}
-
 void slowness_forget(struct slowness *a, bool usual)
 {
-    a->since = a->slow_since = a->slow_at = a->level = a->clear_at = a->probation_until = 0;
+    a->since = a->slow_since = a->slow_at = a->suspect_until = a->clear_at = a->probation_until = 0;
     a->samples = usual ? 0 : a->samples;
 }
 
 // ---- samples ----------------------------------------------------------------------------------------------------------------
-// A short rest after a slow write proves nothing. Otherwise a light load would never fill the account.
 void slowness_begin(struct slowness *a, uint64_t now)
 {
-    uint64_t rest = now - a->drained_at;
     SL_ASSERT(now && !a->since);
-    drain(a, a->last_was_slow ? rest - SL_MIN(rest, SECOND) : rest);
-    a->since = a->drained_at = now;
-    a->bytes = a->charged = 0;
+    a->since = now;
+    a->bytes = 0;
     a->partial = false;
 }
 
@@ -177,16 +142,6 @@ static bool is_silent(const struct slowness *a, uint64_t now)
     return faster && faster >= a->others.remaining;
 }
 
-// Nothing fades in a short rest between two slow samples.
-static void count_slow_time(struct slowness *a, uint64_t now)
-{
-    uint64_t from = SL_MAX(a->since, a->counted_at), rest = from - a->counted_at;
-    rest = a->last_was_slow && rest <= REST_MAX_NS ? rest : 0;
-    uint64_t lasted = slowness_lasted(a->clear_at, from - rest) + SL_MIN(rest, SLOW_REST_NS) + now - from;
-    a->clear_at = now + SL_MIN(PROBATION_TIMES * lasted, PROBATION_MAX_NS);
-    a->counted_at = now;
-}
-
 void slowness_check(struct slowness *a, uint64_t now)
 {
     if (!a->since || now - a->since <= SLOW.least)
@@ -195,10 +150,16 @@ void slowness_check(struct slowness *a, uint64_t now)
     bool silent = is_silent(a, now);
     if (!silent && !excess_over(a, &SLOW, reference, now))
         return;
-    count_slow_time(a, now);
-    uint64_t excess = SL_MAX(excess_over(a, &STALLED, reference, now), a->charged);
-    fill(a, silent ? OUTLIER_LEVEL : excess - a->charged, now);
-    a->charged = excess;
+    uint64_t from = SL_MAX(a->since, a->counted_at), rest = from - a->counted_at;
+    rest = a->counted_at == a->sampled_at && rest <= REST_MAX_NS ? rest : 0; // nothing fades in it
+    uint64_t lasted = slowness_lasted(a->clear_at, from - rest) + SL_MIN(rest, SLOW_REST_NS) + now - from;
+    a->clear_at = now + SL_MIN(PROBATION_TIMES * lasted, PROBATION_MAX_NS);
+    a->counted_at = now;
+    uint64_t stalled = excess_over(a, &STALLED, reference, now),
+             earlier = lasted - SL_MIN(lasted, now - a->since);
+    if (silent || now < a->suspect_until || lasted >= OUTLIER_SLOW_NS ||
+        (stalled && stalled + earlier / 3 >= OUTLIER_STALLED_NS))
+        slowness_declare(a, now);
 }
 
 static void learn_usual(struct slowness *a, uint64_t time)
@@ -213,31 +174,25 @@ void slowness_end(struct slowness *a, uint64_t now)
     SL_ASSERT(a->since && a->since <= now);
     uint64_t time = now - a->since;
     slowness_check(a, now);
-    uint64_t rest = a->last_was_slow ? SL_MIN(a->since - a->sampled_at, SLOW_REST_NS) : 0;
-    a->last_was_slow = a->counted_at == now;
-    if (a->last_was_slow)
-        fill(a, (SL_MIN(time, limit_of(a, &STALLED, reference_of(a, now))) + rest) / PART, now);
-    else
-        drain(a, time);
-    if (!a->partial) {
-        bool unusual = has_history(a) && time > SL_MAX(SLOW.least, 2 * a->usual);
-        if (slowness_on_probation(a, now)) // it was alone in that
-            a->strain = 0;
-        else
-            a->strain = strain_of(a, now) + (unusual ? toward(0, time, (double)time / (double)STRAIN_NS) : 0);
-        a->last = time;
-        a->sampled_at = now;
-    }
-    if (!a->partial && now <= a->heard_at && !a->last_was_slow && !a->admits_slow &&
-        !slowness_on_probation(a, now))
-        learn_usual(a, time);
-    a->drained_at = now;
     a->since = 0;
+    if (a->partial)
+        return;
+    a->last = time;
+    a->sampled_at = now;
+    if (slowness_on_probation(a, now)) { // it was alone in that
+        a->strain = 0;
+        return;
+    }
+    if (has_history(a) && time > SL_MAX(SLOW.least, 2 * a->usual)) {
+        a->strain = strain_of(a, now) + toward(0, time, (double)time / (double)STRAIN_NS);
+        a->strained_at = now;
+    }
+    if (now <= a->heard_at && a->counted_at != now && !a->admits_slow)
+        learn_usual(a, time);
 }
 
 void slowness_discard(struct slowness *a, uint64_t now)
 {
     a->since = a->since ? now : 0;
-    a->charged = 0;
     a->partial = true;
 }

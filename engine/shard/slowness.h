@@ -18,24 +18,22 @@ struct slowness {
         const struct slowness *v[SLOWNESS_OTHERS];
         uint32_t n, remaining;
     } others;
-    bool admits_slow;  // the replica reports that its disk is slower than usual
-    uint64_t heard_at; // its last fetch; UINT64_MAX: it is no follower
+    bool admits_slow;       // the replica reports that its disk is slower than usual
+    uint64_t heard_at;      // its last fetch; UINT64_MAX: it is no follower
+    uint64_t suspect_until; // the `clear_at` of any observer's verdict: one slow sample suffices
 
-    uint64_t since;   // of the running sample; 0: none runs. The caller clears it to cancel one
-    uint64_t bytes;   // the caller adds what that sample has to move
-    uint64_t charged; // what it has added to `level`
-    bool partial;     // its beginning was discarded
+    uint64_t since; // of the running sample; 0: none runs. The caller clears it to cancel one
+    uint64_t bytes; // the caller adds what that sample has to move
+    bool partial;   // its beginning was discarded
 
     uint64_t last, usual;         // of finished samples: the last, and the mean of some minutes
     uint64_t sampled_at, samples; // when the last ended, and how many `usual` has
-    uint64_t strain; // the mean over some seconds, in which rests and ordinary samples count as 0
-    bool last_was_slow;
-    uint64_t level, drained_at; // of the account
+    uint64_t strain, strained_at; // of its unusually long samples, and when the last ended; it fades
 
     // The time for which it has been slow fades at half the speed, and is gone at `clear_at`. `counted_at`: its end.
     uint64_t clear_at, counted_at;
     uint64_t slow_since, slow_at,
-        probation_until; // of the latest verdict: its first and last evidence; 0: none
+        probation_until; // of the latest verdict; 0: none
 };
 
 void slowness_begin(struct slowness *a, uint64_t now);
@@ -44,10 +42,8 @@ void slowness_check(struct slowness *a, uint64_t now);
 void slowness_end(struct slowness *a, uint64_t now);
 // The observer has paused, so the running sample counts only from now on.
 void slowness_discard(struct slowness *a, uint64_t now);
-// Makes it an outlier without a sample, unless it is on probation already.
-void slowness_presume(struct slowness *a, uint64_t now);
-// Another observer has found it an outlier, so the next evidence suffices.
-void slowness_suspect(struct slowness *a, uint64_t now);
+// Makes it an outlier.
+void slowness_declare(struct slowness *a, uint64_t now);
 // Ends a probation. With `usual` it also forgets how fast the replica used to be.
 void slowness_forget(struct slowness *a, bool usual);
 

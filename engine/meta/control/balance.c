@@ -1,28 +1,11 @@
 // This file decides when preferred leaders are elected automatically (auto.leader.rebalance.enable).
 //
 // After an outage the first broker to return leads everything. Those partitions do not wait for the periodic election: each goes
-// back to its preferred leader when that is in sync, once. A broker that gives up leaderships or keeps falling out of sync while it
+// back to its preferred leader when that is in sync, once. A broker that gives up leaderships while it
 // serves is passed over for a while, so that leaders do not flap.
 #include "engine/meta/control/control_private.h"
 
 #include "engine/base/must.h"
-
-enum { DOUBLINGS_MAX = 4 };
-
-// All partitions that one incident hits count once. A follower is forgiven the first.
-static void strike(const struct decision *d, int32_t broker, bool led)
-{
-    struct session *s = session_of(d->sessions, broker);
-    uint64_t interval = d->sessions->balance_interval;
-    if (d->now > SL_MAX(s->trusted_at, s->struck_at) + 2 * interval)
-        s->strikes = 0;
-    if (!s->strikes || d->now >= s->struck_at + d->sessions->term) {
-        s->strikes++;
-        s->struck_at = d->now;
-    }
-    if (led || s->strikes > 1)
-        s->trusted_at = d->now + (interval << SL_MIN(s->strikes - 1, (uint32_t)DOUBLINGS_MAX));
-}
 
 void balance_note(const struct change *c)
 {
@@ -30,10 +13,13 @@ void balance_note(const struct change *c)
     const struct meta_partition *was = c->was;
     if (!s || !s->balance_interval || c->leader == NO_LEADER || c->d->trial)
         return;
-    for (uint32_t i = 0; i < was->isr_n; i++)
-        if (!ids_have(c->isr, was->isr[i]) && ids_have(c->replicas, was->isr[i]) &&
-            change_usable(c, was->isr[i]))
-            strike(c->d, was->isr[i], was->isr[i] == was->leader);
+    bool left = !ids_have(c->isr, was->leader) && ids_have(c->replicas, was->leader);
+    if (left && change_usable(c, was->leader) && balance_trusts(c->d, was->leader)) { // once for an incident
+        struct session *of = session_of(s, was->leader);
+        bool again = of->trusted_at && c->d->now <= of->trusted_at + 2 * s->balance_interval;
+        of->distrust = again ? SL_MIN(2 * of->distrust, 16 * s->balance_interval) : s->balance_interval;
+        of->trusted_at = c->d->now + of->distrust;
+    }
     if (was->leader != NO_LEADER || c->leader == c->replicas.v[0] || SL_CANARY(PREFERRED_WAITS))
         return;
     MUST_ROOM(s->displaced, s->displaced_n, s->displaced_cap);

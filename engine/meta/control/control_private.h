@@ -19,10 +19,8 @@ struct session {
     uint64_t lowered_capacity; // likewise: capacity_own_lowered
     // It may be dead: no heartbeat since this controller took over or its connection ended, or for half a session.
     bool silent;
-    uint64_t serving_since; // when it was unfenced, or this controller took over
-    // balance.c: how often it has left ISRs of late while it served, when last, and from when on it gets leaderships back
-    uint32_t strikes;
-    uint64_t struck_at, trusted_at;
+    uint64_t serving_since;        // when it was unfenced, or this controller took over
+    uint64_t distrust, trusted_at; // balance.c: for how long and until when it gets no leaderships back
 };
 // A partition that came back from having no leader, under a replica that is not its preferred one.
 struct displaced {

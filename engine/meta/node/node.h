@@ -74,4 +74,19 @@ struct node_resignation {
 // note, and tries from then on until the image shows it.
 void node_resign_wait(struct reactor *r, const struct node_resignation *what);
 
+// Leaders on a slow disk: docs/internals/slow-nodes.md.
+enum { NODE_HAND_OVERS_MAX = 1000 };
+struct node_hand_overs {
+    uint32_t n;
+    int32_t unsupported_in; // out: the epoch of the controller, if it takes no resignation; else 0
+    struct node_hand_over {
+        struct node_replica replica;
+        int32_t partition_epoch;
+        bool refused; // out: no copy of the request will be carried out
+    } v[NODE_HAND_OVERS_MAX];
+};
+// Fiber, on any reactor; waits for no disk of this node unless it is the active controller. Sends one request. On return every
+// reactor's image shows the leaderships that are known to have ended. The others, unless refused, may still end at any time.
+void node_hand_over_wait(struct reactor *r, struct node_hand_overs *q);
+
 #endif

@@ -20,7 +20,6 @@
 #include "engine/client/peer.h"
 #include "engine/base/canary.h"
 #include "engine/meta/meta_private.h"
-#include "engine/meta/node/hand_overs.h"
 #include "engine/meta/node/incarnation.h"
 #include "engine/meta/node/node.h"
 #include "engine/meta/node/verdict.h"

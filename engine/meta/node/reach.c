@@ -3,6 +3,7 @@
 // Nodes hear from each other twice a second, by fetches of partitions and of the metadata. When one falls silent they connect to its
 // listener. Its kernel accepts or refuses however busy the process is, so only a dead host or link lets the attempt time out.
 // Attempts are timed in steps, so that a pause of this process fails none.
+#include "engine/base/must.h"
 #include "engine/meta/control/control.h"
 #include "engine/meta/node/node_private.h"
 #include "engine/meta/replica_needs.h"
@@ -10,8 +11,6 @@
 #include "engine/shard/shard.h"
 #include "proto/gen/broker_heartbeat_request.h"
 #include "proto/gen/broker_heartbeat_response.h"
-
-#include <stdlib.h>
 
 enum {
     STEP_MS = 125,
@@ -331,18 +330,17 @@ static void follow_image(struct node *n)
     const struct meta_image *img = &n->m->image->pub;
     n->reach.image = img->version;
     n->reach.enabled = n->reach.old_controller = false;
-    for (uint32_t i = 0; i < img->controllers_n && node_avoids_slow_nodes(n); i++) {
+    for (uint32_t i = 0; i < img->controllers_n; i++) {
         n->reach.old_controller |= meta_broker_has_feature(&img->controllers[i], META_FEATURE_REACH);
-        n->reach.enabled |=
-            n->reach.old_controller || meta_broker_has_feature(&img->controllers[i], META_FEATURE_LINKS);
+        n->reach.enabled |= meta_broker_has_feature(&img->controllers[i], META_FEATURE_LINKS);
     }
+    n->reach.enabled = (n->reach.enabled || n->reach.old_controller) && node_avoids_slow_nodes(n) &&
+                       node_session_ns(n) > SESSION_MIN_MS * NODE_MS;
     for (uint32_t i = 0; i < img->brokers_n; i++) {
         const struct meta_broker *b = &img->brokers[i];
         if (b->id == img->node_id || find(n, b->id))
             continue;
-        struct reach_host *h = malloc(sizeof(*h));
-        if (!h)
-            sl_panic("node: out of memory for a probe");
+        struct reach_host *h = must_calloc(1, sizeof(*h));
         *h = (struct reach_host){.next = n->reach.hosts, .id = b->id, .witness = -1};
         n->reach.hosts = h;
     }
@@ -363,7 +361,7 @@ static void step(struct node *n)
 void reach_fiber(void *node)
 {
     struct node *n = node;
-    for (; !node_leaving(n) && node_session_ns(n) > SESSION_MIN_MS * NODE_MS; node_pause(n, STEP_MS))
+    for (; !node_leaving(n); node_pause(n, STEP_MS))
         step(n);
     n->reach.enabled = false;
     for (struct reach_host *h = n->reach.hosts; h; h = h->next)

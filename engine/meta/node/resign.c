@@ -52,9 +52,7 @@ void resign_wish(struct node *n, const struct node_resignation *r)
 {
     if (wish_find(n, &r->replica.topic_id, r->replica.partition))
         return;
-    struct resign_wish *w = malloc(sizeof(*w));
-    if (!w)
-        sl_panic("node: out of memory for a resignation");
+    struct resign_wish *w = must_calloc(1, sizeof(*w));
     *w = (struct resign_wish){.key = r->replica, .why = r->why, .since = reactor_now(n->m->r)};
     HASH_ADD(hh, n->resign.wishes, key, sizeof(w->key), w);
     fiber_cond_broadcast(&n->changed);
@@ -109,21 +107,13 @@ struct resignations {
     uint32_t n, unreachable; // partitions; those of them whose followers are silent
 };
 
-static void *array(struct resignations *r, size_t n, size_t size)
-{
-    void *p = arena_zalloc(&r->arena, n * size);
-    if (!p)
-        sl_panic("node: out of memory for a request");
-    return p;
-}
-
 static void begin(const struct node *n, struct resignations *r)
 {
     *r =
         (struct resignations){.request = {.broker_id = n->m->id.node_id, .broker_epoch = n->m->broker_epoch}};
     arena_init(&r->arena, 0);
-    r->parts = array(r, PARTS_MAX, sizeof(*r->parts));
-    r->request.topics = array(r, PARTS_MAX, sizeof(out_topic));
+    r->parts = must_array(&r->arena, PARTS_MAX, sizeof(*r->parts));
+    r->request.topics = must_array(&r->arena, PARTS_MAX, sizeof(out_topic));
 }
 
 static void add_without(struct resignations *r, const struct meta_topic *t, uint32_t index, int32_t leaves)
@@ -137,7 +127,7 @@ static void add_without(struct resignations *r, const struct meta_topic *t, uint
     *o = (out_part){.partition_index = (int32_t)index,
                     .leader_epoch = p->leader_epoch,
                     .partition_epoch = p->partition_epoch,
-                    .new_isr_with_epochs = array(r, p->isr_n, sizeof(out_member))};
+                    .new_isr_with_epochs = must_array(&r->arena, p->isr_n, sizeof(out_member))};
     for (uint32_t i = 0; i < p->isr_n; i++)
         if (p->isr[i] != leaves)
             o->new_isr_with_epochs[o->new_isr_with_epochs_n++] =
@@ -250,7 +240,7 @@ static struct node_hand_over *find_asked(struct node_hand_overs *q, uint32_t *at
     return NULL;
 }
 
-// Returns whether the leadership has ended. FENCED_LEADER_EPOCH is what a request gets whose first response was lost.
+// Returns whether this request has ended the leadership. FENCED_LEADER_EPOCH is what a request gets whose first response was lost.
 static bool take_result(struct node *n, struct node_hand_over *h, const in_part *in)
 {
     const struct meta_topic *t = still_led(n, h);
@@ -265,9 +255,10 @@ static bool take_result(struct node *n, struct node_hand_over *h, const in_part 
                                         .partition_epoch = in->partition_epoch,
                                         .isr = in->isr,
                                         .isr_n = (uint32_t)SL_MAX(in->isr_n, 0)};
-    if (t && !SL_CANARY(HAND_OVER_AWAITS_IMAGE))
+    // A controller of 0.4.0 names the successor also if this broker stays in the ELR.
+    if (t && !n->reach.old_controller && !SL_CANARY(HAND_OVER_AWAITS_IMAGE))
         successors_note(&n->m->successors, t, h->replica.partition, &next);
-    return true;
+    return !fenced;
 }
 
 static void take_results(struct node *n, struct node_hand_overs *q,
@@ -280,11 +271,12 @@ static void take_results(struct node *n, struct node_hand_overs *q,
             struct node_hand_over *h = find_asked(q, &at, &m->topics[t].topic_id, in->partition_index);
             ended += h && take_result(n, h, in);
         }
-    if (!ended)
-        return;
-    sl_log(SL_WARN, "node", "handed over leaderships count=%u reason=\"the log directory is slow\"", ended);
+    if (ended)
+        sl_log(SL_WARN, "node", "handed over leaderships count=%u reason=\"the log directory is slow\"",
+               ended);
     reactor_count(n->m->r, METRIC_SLOW_HAND_OVERS, ended);
-    meta_distribute(n->m);
+    if (ended || count_errors(m, KERR_FENCED_LEADER_EPOCH))
+        meta_distribute(n->m);
 }
 
 void resign_slow_leaders(struct node *n, struct node_hand_overs *q)

@@ -255,15 +255,15 @@ static void test_images_are_amended_until_they_have_the_successor(void **state)
         add_partition(LIST(1, 2, 3));
         successors_note(&m->successors, image()->topics[0], i, &responses[i]);
     }
-    for (int32_t known = 0; known < 3; known++) {
+    for (int32_t known = 2; known >= 0; known--) {
         struct image *copy = successors_amend(m->successors, m->image);
         const struct meta_topic *t = copy->pub.topics[0];
         assert_true(meta_find_topic(&copy->pub, "t", 1) == t && meta_find_topic_id(&copy->pub, &t->id) == t);
         assert_true(copy->pub.version != image()->version && part(known)->leader == 1);
         assert_ids(&t->partitions[0], isr, 2, 3);
         for (int32_t i = 0; i < 3; i++) {
-            bool named = !i || i < known;
-            assert_int_equal(t->partitions[i].leader, named ? 2 : NO_LEADER);
+            bool named = !i || i > known;
+            assert_int_equal(t->partitions[i].leader, named ? 2 : 1);
             assert_int_equal(t->partitions[i].leader_epoch, named);
         }
         assert_int_equal(t->partitions[3].leader, 1);

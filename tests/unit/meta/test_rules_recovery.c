@@ -374,7 +374,7 @@ static void test_a_broker_that_keeps_handing_over_waits_longer(void **state)
     assert_int_equal(seconds_until_preferred(), 300);
 }
 
-static void test_a_follower_is_forgiven_one_lapse(void **state)
+static void test_a_follower_is_forgiven_its_lapses(void **state)
 {
     cold_start(300 * SECOND);
     for (uint64_t lapses = 1; lapses <= 2; lapses++, now += 1000 * SECOND) {
@@ -384,7 +384,7 @@ static void test_a_follower_is_forgiven_one_lapse(void **state)
             now += 30 * SECOND;
             stumble(1);
         }
-        assert_int_equal(seconds_until_preferred(), lapses == 1 ? 0 : 600);
+        assert_int_equal(seconds_until_preferred(), 0);
     }
 }
 
@@ -465,7 +465,7 @@ int main(void)
         cmocka_unit_test_teardown(test_an_empty_replica_waits_one_session_for_the_others, end),
         cmocka_unit_test_teardown(test_preferred_leaders_return_once_after_an_outage, end),
         cmocka_unit_test_teardown(test_a_broker_that_keeps_handing_over_waits_longer, end),
-        cmocka_unit_test_teardown(test_a_follower_is_forgiven_one_lapse, end),
+        cmocka_unit_test_teardown(test_a_follower_is_forgiven_its_lapses, end),
         cmocka_unit_test_teardown(test_the_only_replica_returns_after_two_reassignments, end),
         cmocka_unit_test_teardown(test_elr_is_enabled_only_where_nobody_decided_against_it, end),
     };

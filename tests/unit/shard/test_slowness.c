@@ -88,6 +88,13 @@ static void strain_fades_without_writes(void **state)
     }
 }
 
+static void strain_ends_under_load(void **state)
+{
+    begin_healthy(3);
+    run(2001, 1, 2000, 1);
+    assert_in_range(run(20000, 200, 1, 1), 1, 6000);
+}
+
 static void equals_and_the_always_slower_stay(void **state)
 {
     struct sl_rand r;
@@ -120,10 +127,10 @@ static void a_report_replaces_the_history(void **state)
 static void a_suspect_needs_less_evidence(void **state)
 {
     begin_healthy(3);
-    slowness_suspect(judged, now);
+    judged->suspect_until = now + 3000 * MS;
     assert_int_equal(run(5000, 1, 1, 1), 0);
-    slowness_suspect(judged, now);
-    assert_in_range(run(1000, 500, 1, 1), 100, 125);
+    judged->suspect_until = now + 3000 * MS;
+    assert_in_range(run(1000, 500, 1, 1), 20, 50);
 }
 
 static void large_rounds_take_longer(void **state)
@@ -178,12 +185,12 @@ static void a_silent_follower_is_always_found(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(outliers_are_found_in_time),        cmocka_unit_test(short_stalls_are_tolerated),
-        cmocka_unit_test(overloaded_disks_take_turns),       cmocka_unit_test(strain_fades_without_writes),
-        cmocka_unit_test(equals_and_the_always_slower_stay), cmocka_unit_test(a_report_replaces_the_history),
-        cmocka_unit_test(a_suspect_needs_less_evidence),     cmocka_unit_test(large_rounds_take_longer),
-        cmocka_unit_test(probation_is_twice_the_slow_time),  cmocka_unit_test(hiccups_do_not_add_up),
-        cmocka_unit_test(a_silent_follower_is_always_found),
+        cmocka_unit_test(outliers_are_found_in_time),    cmocka_unit_test(short_stalls_are_tolerated),
+        cmocka_unit_test(overloaded_disks_take_turns),   cmocka_unit_test(strain_fades_without_writes),
+        cmocka_unit_test(strain_ends_under_load),        cmocka_unit_test(equals_and_the_always_slower_stay),
+        cmocka_unit_test(a_report_replaces_the_history), cmocka_unit_test(a_suspect_needs_less_evidence),
+        cmocka_unit_test(large_rounds_take_longer),      cmocka_unit_test(probation_is_twice_the_slow_time),
+        cmocka_unit_test(hiccups_do_not_add_up),         cmocka_unit_test(a_silent_follower_is_always_found),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -52,6 +52,7 @@ static void expect_coordinators(struct trial *t, uint32_t recovery_ms)
 static void expect_return(struct trial *t)
 {
     uint32_t fault_ms = (uint32_t)((sim_now_ns(t->r->w) - t->since) / MS);
+    fault_ms += 2 * (uint32_t)(t->victim->slow_ns / MS); // a write under way, and its sync, stay slow
     trial_heal(t, SL_MIN(2 * fault_ms, (uint32_t)PROBATION_MAX_MS) + RETURN_MS);
     t->removable = 0;
     trial_pass(t, 2500);

@@ -1,7 +1,7 @@
 // See hand_overs.h. The metadata log is on the slow disk too.
 #include "tests/sim/cluster/plots/hand_overs.h"
 
-#include "engine/meta/node/hand_overs.h"
+#include "engine/meta/node/node.h"
 #include "proto/gen/create_partitions_request.h"
 #include "proto/gen/create_partitions_response.h"
 #include "proto/gen/find_coordinator_request.h"
