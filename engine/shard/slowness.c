@@ -126,7 +126,7 @@ void slowness_begin(struct slowness *a, uint64_t now)
 {
     SL_ASSERT(now && !a->since);
     a->since = now;
-    a->bytes = 0;
+    a->bytes = a->reference = 0;
     a->partial = false;
 }
 
@@ -146,7 +146,8 @@ void slowness_check(struct slowness *a, uint64_t now)
 {
     if (!a->since || now - a->since <= SLOW.least)
         return;
-    uint64_t reference = reference_of(a, now);
+    uint64_t reference = SL_MAX(a->reference == USUAL_NS ? 0 : a->reference, reference_of(a, now));
+    a->reference = reference;
     bool silent = is_silent(a, now);
     if (!silent && !excess_over(a, &SLOW, reference, now))
         return;

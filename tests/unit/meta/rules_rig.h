@@ -271,8 +271,10 @@ static inline int16_t propose_as(int32_t sender, struct kp_alter_partition_reque
     struct kp_alter_partition_response out;
     assert_int_equal(ask(KEY_ALTER_PARTITION, &q, &out), 0);
     const struct kp_alter_partition_response_partition_data *o = &out.topics[0].partitions[n - 1];
-    if (!o->error_code || o->error_code == KERR_NEW_LEADER_ELECTED ||
-        o->error_code == KERR_FENCED_LEADER_EPOCH) {
+    bool deposed = o->error_code == KERR_NEW_LEADER_ELECTED || o->error_code == KERR_FENCED_LEADER_EPOCH;
+    if (deposed && ids_have(IDS(part(o->partition_index), elr), sender)) { // it must acknowledge nothing more
+        assert_true(!o->leader_epoch && !o->isr_n);
+    } else if (!o->error_code || deposed) {
         assert_int_equal(o->leader_id, part(o->partition_index)->leader);
         assert_int_equal(o->partition_epoch, part(o->partition_index)->partition_epoch);
         assert_int_equal(o->leader_epoch, part(o->partition_index)->leader_epoch);

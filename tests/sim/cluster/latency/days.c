@@ -5,7 +5,7 @@
 #include "tests/sim/speed.h"
 #include "tests/sim/steer.h"
 
-enum { TROUBLE_MS = 2000, CALM_MS = 5000, RETURN_MS = 35000, STEP_MS = 100 };
+enum { TROUBLE_MS = 2000, CALM_MS = 5000, RETURN_MS = 35000, STEP_MS = 100, FETCH_WAIT_MS = 500 };
 
 static void begin(struct trial *t)
 {
@@ -81,7 +81,7 @@ void ordinary_day(struct trial *t)
         pass_troubles(t);
         in_sync += pass_calmly(t, CALM_MS);
     }
-    speed_at_most(t->r, CALM_MS - (double)in_sync / spells, 2 * TROUBLE_MS,
+    speed_at_most(t->r, CALM_MS - (double)in_sync / spells, 2 * TROUBLE_MS + FETCH_WAIT_MS,
                   "%s: ms out of the ISR after a trouble", t->name);
     plain_end(t, false);
     const struct meta_topic *load = meta_find_topic(cluster_image(&t->c), LOAD_TOPIC, strlen(LOAD_TOPIC));
