@@ -174,7 +174,7 @@ void qnode_remove_voter(struct qlife *leader)
     fiber_spawn(leader->r, remove_voter, leader, 0);
 }
 
-// A second candidate of the epoch in which the last life voted, with the best log that there can be. A new disk is asked for
+// A second candidate of the epoch in which the last run voted, with the best log that there can be. A new disk is asked for
 // the vote of the one before.
 static void tempt(struct qlife *l)
 {

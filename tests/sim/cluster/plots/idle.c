@@ -12,13 +12,16 @@ enum { IDLE_PARTITIONS = 200, SAMPLES = 12, TRIM_MS = 200 };
 
 static const char *const QUIET[] = {"u", "v", "w"};
 // Partitions are parked within PARKED_NS. A fetch of all of them comes once a second: too late for what the plots wait for.
-static const char *const SETTINGS[] = {"replica.lag.time.max.ms",
-                                       "10000",
-                                       "replica.fetch.wait.max.ms",
-                                       "20",
-                                       "max.incremental.fetch.session.cache.slots",
-                                       "1000",
-                                       NULL};
+static const char *const SETTINGS[] = {
+    "replica.lag.time.max.ms",
+    "10000",
+    "replica.fetch.wait.max.ms",
+    "20",
+    "max.incremental.fetch.session.cache.slots",
+    "1000",
+    "sluice.slow.replica.removal", // it would remove a silent follower before the lag limit
+    "false",
+    NULL};
 static const uint64_t PARKED_NS = 300 * MS;
 
 static void create_idle(struct stage *s)
@@ -153,7 +156,7 @@ void plot_epoch_overtakes_watermark(struct stage *s)
     static const char *const SESSIONS[] = {"max.incremental.fetch.session.cache.slots", "1000", NULL};
     s->settings = SESSIONS;
     s->one_reactor = true; // "u" keeps the fetch session of "t" alive
-    s->c.racks = true;     // followers serve consumers, so the leader sends each high watermark at once
+    s->c.racks = true;     // followers serve consumers, so they ask for each high watermark soon
     stage_allow_hangs(s);
     stage_up(s, "4123");
     stage_create(s, "t", "123", "2");
