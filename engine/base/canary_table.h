@@ -36,7 +36,7 @@
     X(READS_NOT_COUNTED, "shapes: records are written twice although a consumer waits for the disk")         \
     X(READER_FORCES_DIRECT, "shapes: producers wait for direct writes although a consumer has enough")       \
     X(READER_NOT_OWED, "shapes: a consumer of old records gets less than producers write")                   \
-    X(BACKGROUND_IN_BURSTS, "shapes: commits queue behind compaction")                                       \
+    X(BACKGROUND_IN_BURSTS, "shapes: background work ignores its budget")                                    \
     X(SLOWER_DISK_QUEUES, "shapes: a disk that has become slower loses its overlapping commits")             \
     X(WAVES_DELAY_TRIAL, "shapes: direct writes are not tried while write-back comes in waves")              \
     X(FITTING_LOAD_DIRECT, "shapes: a load that the journal carries stays on the slower direct path")        \

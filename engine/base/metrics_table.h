@@ -69,6 +69,14 @@
       "Configured or learned throughput limit, summed over the disks; 0: never reached") \
     X(DISK_LIMIT_REQUESTS, "sluice_disk_limit_requests_per_second", "", GAUGE, "requests/s", \
       "Configured or learned IOPS limit, summed over the disks; 0: never reached") \
+    X(DISK_DEPTH, "sluice_disk_background_depth_bytes", "", GAUGE, "bytes", \
+      "Background I/O that may be in flight beside commits, summed over the disks") \
+    X(DISK_ROUND_TRIP, "sluice_disk_round_trip_microseconds", "", GAUGE, "microseconds", \
+      "Usual time of a small commit, summed over the disks") \
+    X(DISK_OVERLAP, "sluice_disk_commit_overlap", "", GAUGE, "commits", \
+      "Commits of one journal that may be in flight, summed over the disks") \
+    X(DISK_DIRECT, "sluice_disks_writing_direct", "", GAUGE, "disks", \
+      "Disks whose latest records went straight to their segments, to be written only once") \
     X(DIRTY_BYTES, "sluice_dirty_bytes", "", GAUGE, "bytes", \
       "Appended bytes that are not yet written to their segments") \
     X(DEFERRED_BYTES, "sluice_deferred_bytes", "", GAUGE, "bytes", \

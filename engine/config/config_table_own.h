@@ -100,10 +100,14 @@
     X(SLUICE_COALESCE_US, "sluice.coalesce.us", INT, "1000", RANGE(0, 100000), LOW, READ_ONLY, USED, 0, \
       "Longest time for which a busy broker delays small requests and fetch responses, to handle several together " \
       "with less CPU. Nothing is delayed under a light load. 0: never.") \
+    X(SLUICE_DISK_LATENCY_BUDGET_US, "sluice.disk.latency.budget.us", INT, "2000", RANGE(1, 10000000), MEDIUM, \
+      CLUSTER_WIDE, USED, 0, \
+      "How much reads of old records, replicas that catch up, compaction and other background I/O may add to the median " \
+      "produce latency, in microseconds. They take all of the disk that fits within it.") \
     X(SLUICE_DISK_BYTES_PER_SECOND, "sluice.disk.bytes.per.second", LONG, "0", RANGE(0, INT64_C(1) << 40), MEDIUM, \
       READ_ONLY, USED, 0, \
       "Throughput limit of each data volume, reads and writes together, as its provider states it. Background work " \
-      "stays below it. 0: it is learned from the disk's latency.") \
+      "stays below it. 0: only the latency budget holds.") \
     X(SLUICE_DISK_REQUESTS_PER_SECOND, "sluice.disk.requests.per.second", INT, "0", RANGE(0, INT32_MAX), MEDIUM, \
       READ_ONLY, USED, 0, "IOPS limit of each data volume, in the same way. The default of sluice.shards follows it. " \
       "0: it is learned, and a broker with eight or more reactors probes each disk once.") \

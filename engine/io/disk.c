@@ -10,21 +10,22 @@
 // A window ends after WINDOW_NS if it has enough commits for a mean, else after WINDOW_MAX_NS.
 static const uint64_t WINDOW_NS = 20 * MS, WINDOW_MAX_NS = 100 * MS;
 static const uint64_t COMMITS_NS = 50 * MS;
-static const uint64_t SAVED_NS = 2 * MS;  // of the allowed rate that was not used
+static const uint64_t SAVED_NS = 2 * MS;  // of a configured rate that was not used
 static const uint64_t SPENT_NS = 20 * MS; // that commits may run ahead of it
-static const uint64_t REST_NS = 5 * SECOND;
 static const uint64_t NOISE_NS = 200 * US;
 static const uint64_t INTERVAL_NS = 600 * US, INTERVAL_MAX_NS = 1 * MS;
 static const uint64_t STAGGER_NS = 400 * US; // overlapping commits start about so far apart, at least
 static const uint64_t BACKOFF_NS = 50 * MS, BACKOFF_MAX_NS = 10 * SECOND;
-static const uint64_t ALLOWED_MIN[DISK_UNITS] = {4 << 20, 100};
 enum {
     WINDOW_COMMITS = 8,
     FIRST_SAMPLES = 16, // windows in which the round trip is still being found
     SLOWER_WINDOWS = 3, // from which the disk counts as having become slower; a stall spoils two at most
     SMALL_COMMIT = 64 << 10,
     IDLE_BYTES_PER_MS = 20 << 10, // background work at its floors stays below this
-    OWED_MAX = 2 << 20,           // a class saves up no more, and is never further ahead
+    OWED_MAX = 2 << 20,           // readers save up no more, and are never further ahead
+    DEPTH_MIN = 32 << 10,
+    DEPTH_IDLE = 2 << 20,
+    DEPTH_MAX = 8 << 20, // IDLE: the least without commits
     // Volumes reach both limits at once with requests of 16 to 64 KiB.
     KNEE_BYTES = 32 << 10,
 };
@@ -32,10 +33,16 @@ enum {
 void disk_init(struct disk *d, uint64_t bytes, uint64_t requests)
 {
     *d = (struct disk){.configured = {bytes, requests},
-                       .allowed = {bytes - bytes / 10, requests - requests / 10},
+                       .depth = DISK_REQUEST_BYTES,
+                       .budget_ns = DISK_BUDGET_US * US,
                        .interval_ns = INTERVAL_NS,
                        .overlap = 1,
                        .learner.backoff_ns = BACKOFF_NS};
+}
+
+void disk_set_budget(struct disk *d, uint64_t ns)
+{
+    STORE(d->budget_ns, ns);
 }
 
 // ---- learning -----------------------------------------------------------------------------------------------------------
@@ -82,7 +89,7 @@ static bool is_slower(const struct period *p, uint64_t usual)
            !SL_CANARY(SLOWER_DISK_QUEUES);
 }
 
-// Else overlap would stay off just when it helps most. The rates that were allowed meanwhile came from a queue that did not exist.
+// Else overlap would stay off just when it helps most.
 static void follow_slower(struct disk *d, const struct period *p, uint64_t mean)
 {
     struct disk_learner *l = &d->learner;
@@ -97,9 +104,6 @@ static void follow_slower(struct disk *d, const struct period *p, uint64_t mean)
         return;
     l->slower_windows = 0;
     STORE(d->usual_ns, l->slower_ns);
-    for (enum disk_unit u = 0; u < DISK_UNITS; u++)
-        if (!d->configured[u])
-            STORE(d->allowed[u], 0);
 }
 
 // It follows a faster disk at once. A slightly slower one counts only when nothing but single, small commits was on it; at first any small
@@ -113,39 +117,34 @@ static uint64_t follow_usual(struct disk *d, const struct period *p, uint64_t me
     bool early = (small || unhindered) && d->learner.samples < FIRST_SAMPLES;
     bool alone = small && !p->did.background && p->did.commit_ns <= p->ns + p->ns / 8;
     d->learner.samples += early;
-    if (mean < usual)
+    if (p->did.commits >= WINDOW_COMMITS && mean + NOISE_NS < usual - usual / 8) {
+        usual = mean;
+        STORE(d->depth_at, d->learner.window_at +
+                               WINDOW_NS); // a queue would pass for the new round trip, unless it drains
+    } else if (mean < usual) {
         usual -= (usual - mean) / 4;
-    else if (early || alone)
+    } else if (early || alone) {
         usual += SL_MIN(mean - usual, usual) / (early ? 2 : 64);
+    }
     STORE(d->usual_ns, usual);
     return usual;
 }
 
-// Commits queue whenever the rate is probed, so after a queue it rests below the limit for a while. A queue during that rest had
-// another cause. No rest follows then, or the stalls of a noisy disk would lower the rate step by step.
-static void follow_allowed(struct disk *d, uint64_t now, const struct period *p, bool slow)
+// A queue's time is shared by the bytes in it, so large commits are not held against background work. A record waits for the commit
+// before its own too, so each gets half of the budget. A stall halves the depth once, which a dozen commits undo.
+// A quarter of a round trip cannot be told from its jitter.
+static void follow_budget(struct disk *d, uint64_t took_ns, float share)
 {
-    struct disk_learner *l = &d->learner;
-    bool held = atomic_exchange_explicit(&d->held, false, memory_order_relaxed);
-    if (p->ns > 2 * WINDOW_MAX_NS || p->did.commits < 2) // its rate says nothing of the moment of a commit
-        return;
-    bool begins = slow && !LOAD(d->slow);
-    if (begins)
-        l->rest_until = now < l->rest_until ? 0 : now + REST_NS;
-    for (enum disk_unit u = 0; u < DISK_UNITS; u++) {
-        uint64_t allowed = LOAD(d->allowed[u]);
-        if (d->configured[u])
-            continue;
-        bool falls = slow && u == p->binding && p->did.background;
-        bool rises = held && (now >= l->rest_until || allowed < l->rest[u]);
-        if (falls)
-            allowed = SL_MAX((allowed ? SL_MIN(allowed, p->rate[u]) : p->rate[u]) / 8 * 7, ALLOWED_MIN[u]);
-        else if (!slow && allowed)
-            allowed = SL_MAX(allowed + (rises ? allowed / 100 : 0), p->rate[u] / 8 * 7);
-        if (begins)
-            l->rest[u] = falls ? allowed : UINT64_MAX;
-        STORE(d->allowed[u], allowed);
-    }
+    double delay = share * (double)(took_ns - SL_MIN(took_ns, LOAD(d->usual_ns))),
+           most = (double)SL_MAX(LOAD(d->budget_ns), LOAD(d->usual_ns) / 2) / 2;
+    uint64_t depth = LOAD(d->depth);
+    SL_ASSERT(share >= 0 && share <= 1 && depth >= DEPTH_MIN && depth <= DEPTH_MAX);
+    if (delay > most && !SL_CANARY(BACKGROUND_IN_BURSTS))
+        depth -= (uint64_t)((double)depth * SL_MIN(delay / most / 16, 0.5));
+    else if (LOAD(d->held))
+        depth += depth / 16;
+    STORE(d->held, false);
+    STORE(d->depth, SL_MIN(SL_MAX(depth, (uint64_t)DEPTH_MIN), (uint64_t)DEPTH_MAX));
 }
 
 static bool near_configured(const struct disk *d, const struct period *p, enum disk_unit u)
@@ -204,56 +203,59 @@ static void look(struct disk *d, uint64_t now)
     uint64_t interval = LOAD(d->interval_ns);
     interval = slow || scarce ? interval + interval / 8 : interval - interval / 16;
     STORE(d->interval_ns, SL_MAX(SL_MIN(interval, INTERVAL_MAX_NS), INTERVAL_NS));
-    // On a disk that has become much faster a queue looks like the new round trip, until it has drained once.
-    follow_allowed(d, now, &p, slow || 2 * mean + NOISE_NS < usual);
     follow_overlap(d, now, usual, scarce || mean > usual + usual / 2);
     STORE(d->slow, slow);
+    STORE(d->mean_ns, mean);
     l->slow_ns += slow ? p.ns : 0;
     write_path_observe(&d->path, now, slow || waits_for_bytes(&p) ? SL_MIN(p.did.commit_ns, p.ns) : 0,
                        disk_at_limit(d, now, DISK_BYTES));
-    STORE(d->capacity, (uint64_t)SL_MAX(d->path.capacity, 0.0));
     if (now >= l->second_at + SECOND)
         look_at_second(d, now);
     STORE(d->look_at, now + WINDOW_NS);
 }
 
 // ---- counting -----------------------------------------------------------------------------------------------------------
-static void spend(struct disk *d, uint64_t now, enum disk_unit u, uint64_t amount)
+// Moves a clock on by `ns`, from `from` at the earliest.
+static void spend(_Atomic uint64_t *clock, uint64_t now, uint64_t from, uint64_t ns)
 {
-    uint64_t allowed = LOAD(d->allowed[u]), clock = LOAD(d->clock[u]), next;
-    if (!allowed)
-        return;
-    do
-        next = SL_MIN(SL_MAX(clock + SAVED_NS, now) - SAVED_NS + amount * SECOND / allowed, now + SPENT_NS);
-    while (!atomic_compare_exchange_weak_explicit(&d->clock[u], &clock, next, memory_order_relaxed,
-                                                  memory_order_relaxed));
+    uint64_t was = LOAD(*clock);
+    while (!atomic_compare_exchange_weak(clock, &was, SL_MIN(SL_MAX(was, from) + ns, now + SPENT_NS)))
+        continue;
+}
+
+// A small request costs the disk more than its bytes.
+static uint64_t weight_of(uint64_t bytes)
+{
+    return SL_MAX(bytes, (uint64_t)KNEE_BYTES);
 }
 
 // An update that races with another may be lost, which changes a floor by one transfer.
-static void owe(struct disk *d, enum io_class cls, int64_t bytes)
+static void owe(struct disk *d, int64_t bytes)
 {
-    int64_t was = LOAD(d->owed[cls]),
-            owed = SL_MAX(SL_MIN(was + bytes, (int64_t)OWED_MAX), -(int64_t)OWED_MAX);
+    int64_t was = LOAD(d->owed), owed = SL_MAX(SL_MIN(was + bytes, (int64_t)OWED_MAX), -(int64_t)OWED_MAX);
     if (owed != was)
-        STORE(d->owed[cls], owed);
+        STORE(d->owed, owed);
 }
 
 void disk_count_group(struct disk *d, uint64_t bytes, uint64_t records, uint64_t arrived)
 {
     write_path_count_group(&d->path, bytes, records);
     write_path_count(&d->path, FLOW_ARRIVED, arrived);
-    for (enum io_class cls = IO_READ; disk_class_chases(cls); cls++)
-        owe(d, cls, CHASE_FACTOR * (int64_t)records);
+    owe(d, CHASE_FACTOR * (int64_t)records);
 }
 
-void disk_begin(struct disk *d, uint64_t now, enum io_class cls, uint64_t bytes)
+float disk_begin(struct disk *d, uint64_t now, enum io_class cls, uint64_t bytes)
 {
-    if (disk_class_chases(cls))
-        owe(d, cls, -(int64_t)bytes);
-    if (cls == IO_COMMIT)
-        ADD(d->committing, 1);
-    spend(d, now, DISK_BYTES, bytes);
-    spend(d, now, DISK_REQUESTS, disk_requests_of(bytes));
+    const uint64_t amount[DISK_UNITS] = {bytes, disk_requests_of(bytes)};
+    for (enum disk_unit u = 0; u < DISK_UNITS; u++)
+        if (d->configured[u])
+            spend(&d->clock[u], now, now - SL_MIN(now, SAVED_NS),
+                  amount[u] * SECOND / (d->configured[u] - d->configured[u] / 10));
+    if (cls == IO_READ)
+        owe(d, -(int64_t)bytes);
+    ADD(*(cls == IO_COMMIT ? &d->commits_flying : &d->flying), weight_of(bytes));
+    uint64_t flying = LOAD(d->flying);
+    return (float)flying / (float)(flying + LOAD(d->commits_flying));
 }
 
 static void count_done(struct disk *d, uint64_t now, enum io_class cls, uint64_t bytes, uint64_t took_ns)
@@ -262,16 +264,19 @@ static void count_done(struct disk *d, uint64_t now, enum io_class cls, uint64_t
     ADD(d->done[DISK_REQUESTS], disk_requests_of(bytes));
     bool writes = cls == IO_COMMIT || cls == IO_WRITEBACK;
     write_path_count(&d->path,
-                     writes                   ? FLOW_WRITTEN
-                     : disk_class_chases(cls) ? FLOW_CHASING
-                                              : FLOW_SPARE,
+                     writes                                 ? FLOW_WRITTEN
+                     : cls == IO_READ || cls == IO_CATCH_UP ? FLOW_CHASING
+                                                            : FLOW_SPARE,
                      bytes);
+    uint64_t flew = ADD(*(cls == IO_COMMIT ? &d->commits_flying : &d->flying), -weight_of(bytes));
+    SL_ASSERT(flew >= weight_of(bytes));
     if (cls != IO_COMMIT) {
         ADD(d->background, 1);
+        spend(&d->depth_at, now, now - took_ns,
+              SL_MIN(took_ns, SECOND) * weight_of(bytes) / disk_depth(d, now));
         return;
     }
     STORE(d->commit_at, now);
-    ADD(d->committing, -1u);
     ADD(d->commit_bytes, bytes);
     write_path_count_commit(&d->path, took_ns);
 }
@@ -282,7 +287,7 @@ void disk_end_direct(struct disk *d, uint64_t now, uint64_t bytes, uint64_t took
     ADD(d->direct_ns, took_ns);
 }
 
-void disk_end(struct disk *d, uint64_t now, enum io_class cls, uint64_t bytes, uint64_t took_ns)
+void disk_end(struct disk *d, uint64_t now, enum io_class cls, uint64_t bytes, uint64_t took_ns, float share)
 {
     count_done(d, now, cls, bytes, took_ns);
     if (cls != IO_COMMIT)
@@ -290,6 +295,7 @@ void disk_end(struct disk *d, uint64_t now, enum io_class cls, uint64_t bytes, u
     ADD(d->commit_ns, took_ns);
     if (ADD(d->commits, 1) == 0) // it may be a large one, or have waited
         STORE(d->usual_ns, SL_MIN(took_ns, 1 * MS));
+    follow_budget(d, took_ns, share);
     if (now < LOAD(d->look_at) || atomic_exchange_explicit(&d->looking, true, memory_order_acquire))
         return;
     look(d, now);
@@ -299,7 +305,7 @@ void disk_end(struct disk *d, uint64_t now, enum io_class cls, uint64_t bytes, u
 bool disk_has_commits(const struct disk *d, uint64_t now)
 {
     uint64_t at = LOAD(d->commit_at);
-    return LOAD(d->committing) || (at && now < at + COMMITS_NS);
+    return LOAD(d->commits_flying) || (at && now < at + COMMITS_NS);
 }
 
 bool disk_is_slow(const struct disk *d, uint64_t now)
@@ -307,41 +313,28 @@ bool disk_is_slow(const struct disk *d, uint64_t now)
     return LOAD(d->slow) && disk_has_commits(d, now);
 }
 
-// A learned rate only protects commits. A configured one holds without them too: the next commit would pay for an overrun.
+uint64_t disk_depth(const struct disk *d, uint64_t now)
+{
+    return SL_MAX(LOAD(d->depth), disk_has_commits(d, now) ? 0 : (uint64_t)DEPTH_IDLE);
+}
+
+// A configured rate holds without commits too: the next one would pay for an overrun.
 uint64_t disk_room_at(struct disk *d, uint64_t now)
 {
-    uint64_t at = 0;
-    for (enum disk_unit u = 0; u < DISK_UNITS; u++)
-        if (d->configured[u] || disk_has_commits(d, now))
-            at = SL_MAX(at, LOAD(d->clock[u]));
+    uint64_t at = LOAD(d->flying) < disk_depth(d, now) ? LOAD(d->depth_at) : now + SPENT_NS;
     if (at > now)
         STORE(d->held, true);
-    return at;
+    return SL_MAX(at, SL_MAX(LOAD(d->clock[DISK_BYTES]), LOAD(d->clock[DISK_REQUESTS])));
 }
 
-bool disk_owes(const struct disk *d, enum io_class cls)
+bool disk_owes_readers(const struct disk *d)
 {
-    if (cls == IO_READ ? SL_CANARY(READER_NOT_OWED) : SL_CANARY(CATCH_UP_WITHOUT_FLOOR))
-        return false;
-    return LOAD(d->owed[cls]) > 0;
+    return LOAD(d->owed) > 0 && !SL_CANARY(READER_NOT_OWED);
 }
 
-bool disk_owes_much(const struct disk *d, enum io_class cls)
+bool disk_owes_much(const struct disk *d)
 {
-    return LOAD(d->owed[cls]) > OWED_MAX / 2 || (cls == IO_READ && SL_CANARY(READER_FORCES_DIRECT));
-}
-
-uint64_t disk_cost_ns(const struct disk *d, uint64_t bytes, uint64_t took_ns)
-{
-    uint64_t capacity = LOAD(d->capacity);
-    return capacity && !SL_CANARY(BACKGROUND_IN_BURSTS) ? SL_MAX(took_ns, bytes * SECOND / capacity)
-                                                        : took_ns;
-}
-
-// The capacity is only what the disk has been asked for so far, so there is room for it to grow.
-uint64_t disk_depth(const struct disk *d)
-{
-    return (uint64_t)(2.5 * (double)LOAD(d->capacity) * (double)LOAD(d->usual_ns) / (double)SECOND);
+    return LOAD(d->owed) > OWED_MAX / 2 || SL_CANARY(READER_FORCES_DIRECT);
 }
 
 uint64_t disk_limit(const struct disk *d, enum disk_unit unit)

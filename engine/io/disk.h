@@ -1,10 +1,11 @@
 // A disk holds what was measured of one data volume: its throughput, and whether commits queue on it. Shared
 // by all reactors that use it.
 //
-// Commits are never held back; they are the measure. While they take twice their usual time the disk is *slow*, and the rate that
-// is allowed for all I/O together falls; while they do not, it rises (as in congestion control). Background work gets what commits
-// leave of that rate (iosched.h). A configured limit takes the place of the learned one. Commits that are slow although the disk has
-// little to do show that its round trip has grown: that becomes their usual time.
+// Commits are never held back; they are the measure. Background work may have a *depth* of bytes in flight, on average over time, so
+// a depth below one transfer means pauses. It shrinks with each commit that background work has delayed beyond the *budget*, and
+// grows with each other one. That needs no estimate of the disk's rate. A configured limit holds besides.
+//
+// While commits take twice their usual time the disk is *slow*. If it has little to do then, that becomes their usual time.
 //
 // The same observations pace small commits: how far apart they start, and how many may overlap. They also choose
 // between the journal and direct writes (write_path.h).
@@ -24,6 +25,8 @@ enum disk_unit { DISK_BYTES, DISK_REQUESTS, DISK_UNITS };
 enum {
     DISK_REQUEST_BYTES = 256 << 10, // a larger transfer counts as several requests
     DISK_OVERLAP_MAX = 4,
+    DISK_GAUGES = 8,       // iosched_report
+    DISK_BUDGET_US = 2000, // until disk_set_budget
 };
 
 // Who asks for I/O, the most urgent first.
@@ -40,12 +43,6 @@ enum io_class {
     IO_SCRUB,       // reads that look for damage
     IO_CLASSES
 };
-
-// Whether the class chases the ends of logs, and so is owed a multiple of the records that arrive (iosched.h).
-static inline bool disk_class_chases(enum io_class cls)
-{
-    return cls == IO_READ || cls == IO_CATCH_UP;
-}
 
 // Totals of completed I/O; they only grow.
 struct disk_totals {
@@ -64,27 +61,26 @@ struct disk_learner {
     uint64_t slower_ns;              // their least mean
     uint64_t slow_ns;                // of this second
     uint64_t overlap_at, backoff_ns; // when commits may overlap again, and the next such pause
-    uint64_t rest[DISK_UNITS];       // the allowed rates do not rise beyond these
-    uint64_t rest_until;
 };
 
 struct disk {
     uint64_t configured[DISK_UNITS]; // 0: learned
     _Atomic uint64_t done[DISK_UNITS], commits, commit_ns, commit_bytes, direct_ns, background;
-    _Atomic uint32_t committing;          // commits in flight
-    _Atomic uint64_t commit_at;           // when one last ended
-    _Atomic uint64_t clock[DISK_UNITS];   // until when the allowed rate is spent
-    _Atomic uint64_t allowed[DISK_UNITS]; // 0: anything
-    _Atomic bool held;                    // that rate made background work wait in this window
-    _Atomic uint64_t usual_ns;            // a small commit on the idle disk; 0: not known
-    _Atomic bool slow;                    // in the last window
+    _Atomic uint64_t commit_at;         // when one last ended
+    _Atomic uint64_t clock[DISK_UNITS]; // until when the configured rate is spent
+    _Atomic uint64_t depth, depth_at;   // bytes, and until when they are spent
+    _Atomic bool held;                  // that has made background work wait since the last commit
+    _Atomic uint64_t usual_ns;          // a small commit on the idle disk; 0: not known
+    _Atomic uint64_t mean_ns;           // of the latest commits
+    _Atomic bool slow;                  // in the last window
     _Atomic uint64_t interval_ns;
     _Atomic uint32_t overlap;
-    _Atomic int64_t owed[IO_CLASSES];          // bytes, to the classes that chase; negative: they are ahead
-    _Atomic uint64_t capacity;                 // of `path`, for other threads
-    _Atomic uint64_t limit[DISK_UNITS];        // the rate at which it was last saturated; 0: it never was
-    _Atomic uint64_t reached[DISK_UNITS];      // until when it counts as being there
-    _Atomic uint64_t reported[2 * DISK_UNITS]; // what the gauges have of both
+    _Atomic int64_t owed;                    // bytes, to readers; negative: they are ahead
+    _Atomic uint64_t flying, commits_flying; // bytes of background work, and of commits
+    _Atomic uint64_t budget_ns;
+    _Atomic uint64_t limit[DISK_UNITS];     // the rate at which it was last saturated; 0: it never was
+    _Atomic uint64_t reached[DISK_UNITS];   // until when it counts as being there
+    _Atomic uint64_t reported[DISK_GAUGES]; // what the gauges have
     _Atomic uint64_t look_at;
     _Atomic bool looking;
     struct disk_learner learner;
@@ -99,29 +95,30 @@ static inline uint64_t disk_requests_of(uint64_t bytes)
     return bytes ? (bytes + DISK_REQUEST_BYTES - 1) / DISK_REQUEST_BYTES : 1;
 }
 
-// A transfer of `bytes` is submitted; it has completed, `took_ns` after that.
-void disk_begin(struct disk *d, uint64_t now, enum io_class cls, uint64_t bytes);
-void disk_end(struct disk *d, uint64_t now, enum io_class cls, uint64_t bytes, uint64_t took_ns);
+// By how much background work may lengthen the median wait for a commit.
+void disk_set_budget(struct disk *d, uint64_t ns);
+
+// A transfer of `bytes` is submitted. Returns the share of the bytes in flight that is background work.
+float disk_begin(struct disk *d, uint64_t now, enum io_class cls, uint64_t bytes);
+// It has completed, `took_ns` after that.
+void disk_end(struct disk *d, uint64_t now, enum io_class cls, uint64_t bytes, uint64_t took_ns, float share);
 // In place of disk_end for a direct write. It also waits for the file system, so its time must not count as a round trip.
 void disk_end_direct(struct disk *d, uint64_t now, uint64_t bytes, uint64_t took_ns);
 // Before disk_end for a group of the journal: it has `bytes`, and describes batches of `records` bytes. `arrived`: the bytes of
 // batches that have entered the journal's memory since the previous call.
 void disk_count_group(struct disk *d, uint64_t bytes, uint64_t records, uint64_t arrived);
 
-// Whether the class has had less than CHASE_FACTOR times the records of late, and whether it lacks much of that.
-bool disk_owes(const struct disk *d, enum io_class cls);
-bool disk_owes_much(const struct disk *d, enum io_class cls);
-// How long a transfer kept the disk from other work. A volume that has saved up its budget completes it sooner, and delays later ones.
-uint64_t disk_cost_ns(const struct disk *d, uint64_t bytes, uint64_t took_ns);
-// Bytes in flight that keep the disk busy, and delay a commit by about a round trip; 0: not known.
-uint64_t disk_depth(const struct disk *d);
+// Whether readers have had less than CHASE_FACTOR times the records of late, and whether they lack much of that.
+bool disk_owes_readers(const struct disk *d);
+bool disk_owes_much(const struct disk *d);
+// The bytes that background work may have in flight now.
+uint64_t disk_depth(const struct disk *d, uint64_t now);
 
 // Whether commits were under way in the last 50 ms.
 bool disk_has_commits(const struct disk *d, uint64_t now);
 // Whether they queue: they took more than twice their usual time.
 bool disk_is_slow(const struct disk *d, uint64_t now);
-// From when the allowed rate has room for background work; at most `now` if it has. A later time is noted as a reason to probe
-// for a higher rate.
+// At most `now` if background work may start. Otherwise when to ask again, unless a transfer ends before.
 uint64_t disk_room_at(struct disk *d, uint64_t now);
 
 // The least time between small commits that nobody urges: 0.6 ms, and up to 1 ms while the disk is slow.

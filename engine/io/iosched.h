@@ -1,16 +1,11 @@
 // The I/O scheduler decides when a reactor's background work may use a disk. What it knows of the disk is
 // shared (disk.h).
 //
-// One rule shares a disk: commits, which clients wait for, go first, and other work takes the rest, down to a floor at which it still
-// finishes.
+// One rule shares a disk: background work may delay commits by a budget, and takes all that fits within it (the depth of disk.h).
 //
-// - First. Commits are never held back, but they queue behind whatever the disk has already been given. So beside commits each class of
-//   background work has little in flight, in small pieces.
-// - The rest. It starts only while the disk's allowed rate has room, which is kept below the rate at which commits queue.
-// - The floor. A class with nothing in flight may start without room after a pause of a few times what its last transfer cost the disk.
-//   Readers of old records and replicas that catch up chase the ends of logs, and finish only if they outrun the producers. They
-//   need no pause while they get less than CHASE_FACTOR times the records that arrive. Only that much counts as demand for the choice of
-//   the write path (write_path.h), so only for that much do producers pay.
+// So that it finishes, it has a floor: a class with nothing in flight may start after a pause of a few times its last transfer's time.
+// Readers of old records finish only if they outrun the producers, so they need no pause while they get less than CHASE_FACTOR times the
+// records that arrive. Only that much counts as demand for the choice of the write path (write_path.h).
 //
 // Work takes the rank of its waiter: write-back that appends wait for, or soon will, is not held back (`urgency`).
 //
@@ -22,7 +17,7 @@
 #include "engine/io/reactor.h"
 
 enum {
-    IOSCHED_CALM_TRANSFERS = 2, // of a class, in flight
+    IOSCHED_CALM_TRANSFERS = 2, // of write-back, in flight
     IOSCHED_CALM_BYTES = DISK_REQUEST_BYTES,
     IOSCHED_URGENT_TRANSFERS = 32,
     IOSCHED_URGENT_BYTES = 8 << 20,
@@ -32,13 +27,13 @@ struct iosched_queue {
     struct list_node waiters;
     uint64_t bytes; // in flight
     uint32_t transfers;
-    uint64_t floor_at; // from when it may start regardless of the allowed rate
+    uint64_t floor_at; // from when it may start regardless of the depth
 };
 
 struct iosched {
     struct reactor *r;
     struct disk *disk;
-    // Bytes of the class that may be in flight regardless of the allowed rate, up to IOSCHED_URGENT_BYTES. NULL or 0: none.
+    // Bytes of the class that may be in flight regardless of the depth, up to IOSCHED_URGENT_BYTES. NULL or 0: none.
     uint64_t (*urgency)(const struct iosched *s, enum io_class cls);
     struct iosched_queue queues[IO_CLASSES];
     struct timer timer;
@@ -50,6 +45,7 @@ struct io_transfer {
     enum io_class cls;
     uint64_t bytes, began;
     bool direct; // a commit that goes to a segment: the caller sets it
+    float share; // disk_begin
 };
 
 // It has a disk of its own, with no configured limits, until `disk` is pointed at a shared one. Needs no destruction once nobody
@@ -71,7 +67,7 @@ uint32_t iosched_write_max(const struct iosched *s, enum io_class cls);
 uint32_t iosched_piece_max(const struct iosched *s);
 // The urgency has risen: starts what may start.
 void iosched_pump(struct iosched *s);
-// Brings the gauges of the disk's limits up to date. True while it is at one: call again then, or the gauge stays.
+// Brings the disk's gauges up to date. True while it is at a limit: call again then, or the gauge stays.
 bool iosched_report(struct iosched *s);
 
 #endif

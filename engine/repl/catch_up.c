@@ -10,7 +10,8 @@ enum {
     // its turn before much more has arrived than the ordinary fetcher takes at once.
     RESPONSE_BYTES = 4 << 20,
     SWITCH_BYTES = 128 << 10,
-    NEEDED_MS = 400, // longer than such a round
+    PATIENCE_ROUNDS = 4,
+    NEEDED_MS = 400, // longer than it takes to get a response, or to write a partition of it
 };
 
 static bool is_behind(const struct followed *t, int64_t offset)
@@ -34,6 +35,22 @@ uint64_t catch_up_due_at(struct followed *t)
     return *needed_until(t->f);
 }
 
+// A switch costs round trips, for a new or cold connection, and more than a response may arrive meanwhile. So a replica that has
+// come over stays while it gains. Otherwise a distant one would go back and forth for ever.
+static bool falls_behind(struct followed *t, int64_t offset, bool responded)
+{
+    if (!is_behind(t, offset)) {
+        t->patience = t->in_sync ? 0 : t->patience;
+        return false;
+    }
+    if (t->patience && responded) {
+        t->patience = t->committed - offset < t->lag ? SL_MIN(t->patience + 1, (uint32_t)PATIENCE_ROUNDS)
+                                                     : t->patience - 1;
+        t->lag = t->committed - offset;
+    }
+    return !t->patience;
+}
+
 // What has arrived since the last response becomes one commit of the ordinary fetcher. So that response must be recent, and in each
 // round only so many partitions go over as have just received a small commit's worth.
 bool catch_up_must_switch(struct followed *t, int64_t offset, uint32_t *switched_bytes)
@@ -43,12 +60,19 @@ bool catch_up_must_switch(struct followed *t, int64_t offset, uint32_t *switched
         t->f->offset_bytes = t->offset_bytes = received / (double)(offset - t->sent.offset);
     t->received = 0;
     if (!t->f->catches_up)
-        return is_behind(t, offset);
+        return falls_behind(t, offset, received);
     bool recent = t->in_session || t->throttled; // under a throttle it may never be asked twice in a row
     if (is_behind(t, offset) || !recent || (received && *switched_bytes >= SWITCH_BYTES))
         return false;
     *switched_bytes += received;
+    t->patience = PATIENCE_ROUNDS;
     return true;
+}
+
+void catch_up_on_progress(const struct followed *t)
+{
+    if (t->f->catches_up && t->needed && t->received)
+        *needed_until(t->f) = reactor_now(t->f->x->r) + NEEDED_MS * REPL_MS;
 }
 
 // An operator's throttle stays an upper bound, so nothing is owed under it, nor for the time that others went first.
@@ -67,8 +91,7 @@ bool catch_up_on_response(struct followed *t, uint32_t bytes, int64_t high_water
     double arrived = t->throttled || t->yielded ? 0 : SL_MIN(offsets * offset_bytes, (double)INT32_MAX);
     t->yielded = false;
     f->window = catch_up_account(t->part, (uint64_t)arrived, bytes);
-    if (t->needed && bytes)
-        *needed_until(f) = reactor_now(f->x->r) + NEEDED_MS * REPL_MS;
+    catch_up_on_progress(t);
     return true;
 }
 

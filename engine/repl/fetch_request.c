@@ -77,9 +77,12 @@ static void maybe_park(struct followed *t)
 static void name_part(struct question *q, struct followed *t, const struct follower_position *at)
 {
     struct kp_fetch_request *m = q->m;
+    bool awaits_commit = t->f->x->owner.followers_serve && at->offset > t->committed;
+    t->f->awaits_commit |= awaits_commit;
     if (t->in_session && t->sent_epoch == t->epoch && t->sent.offset == at->offset &&
         t->sent.last_epoch == at->last_epoch && t->sent.log_start == at->log_start) {
-        maybe_park(t);
+        if (!awaits_commit)
+            maybe_park(t);
         return;
     }
     if (t->sent.offset != at->offset)
@@ -143,6 +146,7 @@ bool round_ask(struct fetcher *f, struct kp_fetch_request *m, uint64_t *due)
     m->session_id = f->session_id; // with epoch 0 it ends, and a new one begins
     m->session_epoch = f->session_epoch;
     *due = UINT64_MAX;
+    f->awaits_commit = false;
     list_foreach_safe(n, &f->parts)
     {
         struct followed *t = list_entry(n, struct followed, node);

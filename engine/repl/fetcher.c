@@ -111,8 +111,9 @@ static void request_fill(const struct fetcher *f, struct kp_fetch_request *m, in
 {
     uint64_t now = reactor_now(f->x->r),
              wait = (uint64_t)SL_MAX(setting(f, CFG_REPLICA_FETCH_WAIT_MAX_MS), 0);
-    // After a partition came more may, and the leader may not know of it yet.
-    if (now < f->added_at + 2 * fetcher_backoff(f, UINT32_MAX))
+    // After a partition came more may, and the leader may not know of it yet. A new high watermark alone ends no
+    // wait, or the next write would find the fetch on its way.
+    if (f->awaits_commit || now < f->added_at + 2 * fetcher_backoff(f, UINT32_MAX))
         wait = SL_MIN(wait, (uint64_t)BRIEF_WAIT_MS);
     m->max_wait_ms = (int32_t)SL_MIN(wait, (due - now) / REPL_MS + 1);
     m->min_bytes = setting(f, CFG_REPLICA_FETCH_MIN_BYTES);
@@ -371,6 +372,7 @@ void fetcher_idle(struct part *p)
     if (!t)
         return;
     settle(t);
+    catch_up_on_progress(t);
     if (!SL_CANARY(FOLLOWER_STAYS_PARKED))
         followed_unpark(t);
     if (!t->f->awaited)

@@ -93,6 +93,8 @@ struct followed {
     bool needed;         // its partition is below min.insync.replicas
     bool yielded;        // it has waited for such a partition since its last response
     int64_t committed;   // the leader's high watermark, as last reported; INT64_MAX: it was not
+    int64_t lag;         // offsets below that, when it was last asked for
+    uint32_t patience;   // rounds in which it need not gain, before it leaves the ordinary fetcher
     uint32_t received;   // bytes of records in that response
     double offset_bytes; // for each offset, in the last response that it has appended
 };
@@ -112,8 +114,9 @@ struct fetcher {
     struct list_node parked; // the others
     uint64_t unparked_at;    // when a request last visited all
     uint32_t following, awaited;
-    bool out_of_range; // one of them is
-    bool proving;      // one of them may be
+    bool awaits_commit; // consumers wait here for the high watermark of one
+    bool out_of_range;  // one of them is
+    bool proving;       // one of them may be
     int32_t session_id, session_epoch;
     struct arena arena; // of one round
     struct peer peer;
@@ -178,6 +181,7 @@ bool catch_up_must_switch(struct followed *t, int64_t offset, uint32_t *switched
 // Before its records, of so many bytes, are appended. False: they are to be left for the other fetcher.
 bool catch_up_on_response(struct followed *t, uint32_t bytes, int64_t high_watermark);
 struct kp_fetch_request;
+void catch_up_on_progress(const struct followed *t); // it has received or written records
 void catch_up_fill(const struct fetcher *f, struct kp_fetch_request *m);
 
 // repair.c

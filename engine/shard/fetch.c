@@ -157,8 +157,7 @@ static void part_of_replica(const struct fetch_run *run, struct part *p, struct 
     log_get_ends(p->log, e);
     fp->high_watermark = e->high_watermark;
     fp->last_stable = e->last_stable;
-    fp->urgent = e->log_start > fp->told_start ||
-                 (part_owner(p)->followers_serve && e->high_watermark > fp->told_high_watermark);
+    fp->urgent = e->log_start > fp->told_start;
 }
 
 // The controller asks where an epoch ends, while the partition has no leader (meta/control/log_survey.h). That offset always diverges.

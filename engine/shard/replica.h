@@ -24,7 +24,7 @@ struct replica_owner {
     // A replica of the partition that is not in sync, by the metadata: its broker id, or -1 if all are. NULL: all always are.
     int32_t (*out_of_sync)(struct replica_owner *o, const struct part *p);
     uint64_t lag_ns; // replica.lag.time.max.ms
-    // consumers are sent to followers in their rack, which hear of the high watermark at once
+    // consumers are sent to followers in their rack
     bool followers_serve;
     bool handing_over; // leaders with followers in sync refuse clients' appends
     bool suspended; // the roles are out of date: only reads of sole replicas are served. See replica_suspend

@@ -17,7 +17,7 @@
 #include <string.h>
 
 // perf/BUDGET.md has the reasons for these sizes.
-enum { CACHE_EXTENT = 256 << 10, CACHE_READS = 8, CACHE_READS_LOW = 2 };
+enum { CACHE_EXTENT = 256 << 10, CACHE_READS = 8 };
 enum { BALLAST_RECOVERY = 1 << 20, BALLAST_TICKS = 60 };
 static const uint64_t BALLAST_TICK_NS = 500ull * 1000 * 1000;
 
@@ -277,8 +277,7 @@ static struct cache *cache_make(struct shard *s)
                              .lender = cfg->read_lender,
                              .limit = cfg->cache_bytes,
                              .extent_bytes = cfg->cache_extent ? cfg->cache_extent : CACHE_EXTENT,
-                             .in_flight = cfg->cold_reads ? cfg->cold_reads : CACHE_READS,
-                             .in_flight_low = cfg->cold_low ? cfg->cold_low : CACHE_READS_LOW};
+                             .in_flight = cfg->cold_reads ? cfg->cold_reads : CACHE_READS};
     s->env.read_ahead = cfg->read_ahead;
     return cache_create(&s->env, &c);
 }

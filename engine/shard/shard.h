@@ -152,7 +152,7 @@ struct shard_fetch_part {
     int32_t current_leader_epoch; // -1: not checked
     int32_t last_fetched_epoch;   // -1: none
     // Of a follower: where its log starts; and what it was told last, so that a change is worth an answer (INT64_MAX: not known).
-    int64_t follower_start, told_start, told_high_watermark;
+    int64_t follower_start, told_start;
     bool may_park; // the follower's session would leave it out of later fetches
     // out
     bool parked; // it may: the next change is reported in shard_fired.changed
@@ -424,13 +424,12 @@ struct shard_config {
     // The largest batch that may come. What the journal's files or the pools have too little for makes them grow when it
     // comes, and they stay so. 0: what they have is the limit.
     uint32_t largest_batch;
-    uint64_t growth_bytes;     // address space that each pool may reserve for that; 0: any
-    struct prefault *prefault; // gets memory of the pools ready; outlives the shard; NULL: nobody does
-    uint32_t read_ahead;       // bytes that a sequential reader is read ahead at most; 0: never
-    uint64_t cache_bytes;      // of the cold cache; 0: all of the read pool
-    uint32_t cache_extent;     // bytes of an extent of the cold cache; 0: CACHE_EXTENT
-    uint32_t cold_reads,
-        cold_low;               // reads of it in flight, and beside appends; 0: CACHE_READS, CACHE_READS_LOW
+    uint64_t growth_bytes;      // address space that each pool may reserve for that; 0: any
+    struct prefault *prefault;  // gets memory of the pools ready; outlives the shard; NULL: nobody does
+    uint32_t read_ahead;        // bytes that a sequential reader is read ahead at most; 0: never
+    uint64_t cache_bytes;       // of the cold cache; 0: all of the read pool
+    uint32_t cache_extent;      // bytes of an extent of the cold cache; 0: CACHE_EXTENT
+    uint32_t cold_reads;        // reads of it in flight; 0: CACHE_READS
     uint64_t dirty_bytes;       // write-back starts above it; as many again may be deferred (defer.h)
     uint32_t writeback_age_ms;  // and for bytes older than this,
     uint32_t writeback_gap_ms;  // but beside commits only when no log was written back for so long

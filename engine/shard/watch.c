@@ -138,7 +138,7 @@ static bool watch_missed(const struct watch *w, const struct part *p, const stru
     log_get_ends(p->log, &e);
     if (w->follower && e.appended_end > fp->log_end)
         return true;
-    if (w->follower && !part_owner(p)->followers_serve)
+    if (w->follower)
         return e.leader_epoch != fp->leader_epoch;
     return e.high_watermark > fp->high_watermark || e.last_stable > fp->last_stable ||
            e.leader_epoch != fp->leader_epoch;
@@ -230,7 +230,7 @@ static void tell(struct part *p, int64_t for_consumers, int64_t for_followers)
 
 void watch_arrived(struct part *p, int64_t bytes)
 {
-    tell(p, bytes, p->replica && part_owner(p)->followers_serve ? INT32_MAX : 0);
+    tell(p, bytes, 0);
 }
 
 void watch_appended(struct part *p, int64_t bytes)

@@ -175,7 +175,6 @@ static void follower_ask(const struct fetch_state *st, const struct fetch_part *
     p->in->may_park = p->known && st->begin.by_id && p->known->quiet == FETCH_PARK_AFTER;
     p->in->follower_start = p->want.log_start;
     p->in->told_start = p->known ? p->known->log_start : INT64_MAX;
-    p->in->told_high_watermark = p->known ? p->known->high_watermark : INT64_MAX;
 }
 
 // How many of the parts each shard has; how many they are in all.

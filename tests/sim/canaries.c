@@ -90,8 +90,8 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_READS_NOT_COUNTED] = "--shapes"
         SET("paced=1,load-percent=40,partitions=4,value-bytes=60000,latency-us=2000"),
     [SL_CANARY_READER_FORCES_DIRECT] = "--shapes" SET("beside=1,disk-scale=2,load-percent=19,latency-us=1000"),
-    [SL_CANARY_READER_NOT_OWED] = "--shapes" SET("beside=1,disk-scale=2,load-percent=42,latency-us=1000"),
-    [SL_CANARY_BACKGROUND_IN_BURSTS] = "--shapes" SET("beside=2,disk-scale=2,load-percent=19,latency-us=1000"),
+    [SL_CANARY_READER_NOT_OWED] = "--shapes" SET("beside=4,disk-kind=5,value-bytes=90000,records-per-s=90,slows-down=0"),
+    [SL_CANARY_BACKGROUND_IN_BURSTS] = "--shapes" SET("beside=4,disk-kind=3,value-bytes=20000,records-per-s=200,slows-down=0"),
     [SL_CANARY_SLOWER_DISK_QUEUES] = "--shapes" SET("beside=3"),
     [SL_CANARY_WAVES_DELAY_TRIAL] = "--shapes" SET("waves=1"),
     [SL_CANARY_FITTING_LOAD_DIRECT] = "--shapes"

@@ -125,7 +125,6 @@ static int make_shards(struct life *l)
                                  .cache_extent = k->cache_extent,
                                  .read_ahead = k->read_ahead,
                                  .cold_reads = k->cold_reads,
-                                 .cold_low = 1,
                                  .bulk_logs = k->bulk,
                                  .files_max = k->files_max,
                                  .journal = journal_settings(l->r),

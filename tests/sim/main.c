@@ -318,7 +318,11 @@ static int run_seeds(const struct options *o)
     speed_collect();
     uint64_t bad = play(o, &sum, &ran);
     summary(&sum, ran, seconds() - t0);
-    speed_report();
+    uint64_t missed = speed_report();
+    if (!bad && missed * 10 > ran) {
+        fprintf(stderr, "FAILED: %" PRIu64 " of %" PRIu64 " seeds miss a bound on speed\n", missed, ran);
+        return 1;
+    }
     if (o->cluster)
         summary_of_clusters(&sum);
     if (bad)

@@ -39,7 +39,24 @@ struct flight {
     bool busy;
 };
 
+// Typical figures.
+static const struct disk_kind {
+    const char *name;
+    uint32_t min_us, max_us, mb_per_s, requests, burst_ms;
+    double
+        share; // of what producers leave, that a reader gets. 0: a request outlasts the budget, so it has only its floor
+} DISK_KINDS[] = {
+    {"NVMe", 25, 40, 2000, 300000, 0, 0.75},
+    {"SSD", 200, 3000, 450, 20000, 0, 0.4}, // its jitter counts against the budget
+    {"large volume", 500, 750, 1000, 16000, 10, 0.75},
+    {"volume", 900, 1200, 131, 3000, 10, 0.75},
+    {"volume with a burst", 900, 1200, 131, 3000, 1000, 0.75},
+    {"hard disk", 4000, 12000, 180, 150},
+};
+
 struct load {
+    const struct disk_kind *kind; // NULL: latency_ns, scale and requests describe the disk
+    uint64_t gap_ns;              // between batches, on average; 0: by `percent`
     uint32_t partitions, window, value_bytes;
     uint32_t batches; // in all
     uint64_t latency_ns;
@@ -78,6 +95,9 @@ struct story {
 
 static uint64_t disk_rate(const struct load *load)
 {
+    if (load->kind) // the model merges no requests
+        return SL_MIN(load->kind->mb_per_s * UINT64_C(1000000),
+                      (uint64_t)load->kind->requests * DISK_REQUEST_BYTES);
     return (uint64_t)DISK_BYTES_PER_S * SL_MAX(load->scale, 1U);
 }
 
@@ -148,6 +168,8 @@ static void on_pace(struct timer *t)
              gap = SECOND * 100 * x->batch_bytes / (disk_rate(&x->load) * x->load.percent);
     for (struct flight *f; x->due <= now && !(f = &x->flights[x->sent % FLIGHTS_MAX])->busy; x->due += gap) {
         send_next(x, f);
+        if (x->load.gap_ns)
+            gap = 1 + sl_rand_below(x->r->rng, 2 * x->load.gap_ns);
         f->sent = x->due;
         f->busy = true;
     }
@@ -207,7 +229,7 @@ static void boot(void *arg)
         .tail_pool_bytes = 64 * mib,
         .recent_bytes = 2 << 20,
         .read_pool_bytes = 8 << 20,
-        .read_ahead = 1 << 20,
+        .read_ahead = x->load.kind ? 4 << 20 : 1 << 20,
         .fetch_window = 4 << 20,
         .dirty_bytes = 24 * mib,
         .writeback_age_ms = 1000,
@@ -278,6 +300,17 @@ static void judge(struct story *x)
     r->sum->hash = sim_trace_hash(r->w);
 }
 
+static void describe_disk(struct sim_config *c, const struct disk_kind *k, uint64_t times_slower)
+{
+    uint64_t us = 1000 * times_slower;
+    c->disk_write = (struct sim_latency){k->min_us * us, k->max_us * us, k->max_us * us + 30 * MS, 100};
+    c->disk_read = (struct sim_latency){k->min_us * us, SL_MIN(k->max_us, 3 * k->min_us) * us, 0, 0};
+    c->disk_sync = (struct sim_latency){k->min_us * us / 10, k->min_us * us / 5, 0, 0};
+    c->disk_bytes_per_s = k->mb_per_s * UINT64_C(1000000) / times_slower;
+    c->disk_requests_per_s = k->requests / times_slower;
+    c->disk_burst_ns = k->burst_ms * MS;
+}
+
 // One for each process, which ends with it.
 static struct story *story_begin(struct run *r, const struct load *load)
 {
@@ -292,6 +325,8 @@ static struct story *story_begin(struct run *r, const struct load *load)
     c.disk_requests_per_s = load->requests ? load->requests : 1000;
     c.first_writes_commit = load->as_volume;
     c.disk_burst_ns = load->as_volume ? 10 * MS : 0;
+    if (load->kind)
+        describe_disk(&c, load->kind, 1);
     r->w = sim_world_create(&c);
     SL_ASSERT(r->w);
     r->rng = sim_rand(r->w);
@@ -468,7 +503,8 @@ static void check_paced(struct run *r, struct sl_rand *g, struct load load)
 }
 
 // ---- producers go first -------------------------------------------------------------------------------------------------
-enum neighbor { NO_NEIGHBOR, READER, COMPACTION, SLOWER_DISK };
+enum { BUDGET_MS = 2 };
+enum neighbor { NO_NEIGHBOR, READER, COMPACTION, SLOWER_DISK, READER_ON_ANY_DISK };
 
 // The calm latency has no client and no network in it here. On a small disk the three pieces that the neighbor and write-back may have
 // in flight take longer than a few times that.
@@ -476,7 +512,7 @@ static void check_latency(struct run *r, const struct load *load, const struct s
                           const struct seen *beside, const char *name)
 {
     double pieces_ms = 3e3 * DISK_REQUEST_BYTES / (double)disk_rate(load);
-    speed_at_most(r, beside->p50_ms / calm->p50_ms, 2, "%s: p50 over the calm one", name);
+    speed_at_most(r, beside->p50_ms - calm->p50_ms, BUDGET_MS, "%s: p50 above the calm one, ms", name);
     speed_at_most(r, beside->p99_ms / calm->p99_ms, SL_MAX(1 + pieces_ms / calm->p99_ms, 4.0),
                   "%s: p99 over the calm one", name);
 }
@@ -555,6 +591,59 @@ static void check_beside(struct run *r, struct sl_rand *g, struct load load, enu
         (void)play_in_child(r, load, CHOSEN, play_slower);
 }
 
+// ---- a reader on any disk ------------------------------------------------------------------------------------------------
+static double share_of_load(const struct story *x)
+{
+    return (double)x->batch_bytes * (double)SECOND / (double)x->load.gap_ns / (double)disk_rate(&x->load);
+}
+
+// In a quarter of the seeds the disk then becomes fifteen times slower, and the load as much lighter.
+static void play_any_disk(struct story *x, struct seen *seen)
+{
+    enum { BACKLOG_BYTES = 40 << 20, WATCHED_BYTES = 200 << 20, TIMES_SLOWER = 15 };
+    struct run *r = x->r;
+    const struct disk_kind *k = x->load.kind;
+    uint64_t ns = SL_MAX(WATCHED_BYTES * SECOND / disk_rate(&x->load), SECOND / 4);
+    while ((uint64_t)x->acked * x->batch_bytes < BACKLOG_BYTES)
+        (void)sim_run(r->w, 10 * MS, NULL, NULL);
+    int64_t backlog = x->acked / x->load.partitions / 4 * 3;
+    uint64_t most = disk_rate(&x->load) / 2 / x->batch_bytes;
+    x->load.gap_ns = SECOND / 20;
+    (void)sim_run(r->w, 3 * SECOND, NULL, NULL); // the backlog leaves memory
+    x->load.gap_ns = SECOND / CHOICE("records-per-s", draw(r->rng, 20, (double)most));
+    struct seen calm = watch(x, ns / 2, ns / 2);
+    x->backlog = backlog;
+    struct seen beside = watch(x, ns / 2 + k->burst_ms * MS, ns);
+    double share = share_of_load(x), got = SL_MIN(beside.consumed, beside.read);
+    run_say(r, "%s, load %.3f in batches of %u: reader %.2f; p50 %.2f to %.2f, p99 %.1f to %.1f ms", k->name,
+            share, x->batch_bytes, got, calm.p50_ms, beside.p50_ms, calm.p99_ms, beside.p99_ms);
+    if (share <= 1. / 3 && beside.consumed <= beside.produced)
+        run_fail(r, "%s: a reader does not gain on the producers", k->name);
+    if (share <= 0.2 && k->share > 0) {
+        speed_at_least(r, got / (1 - 2 * share), k->share, "%s: a reader's share of what producers leave",
+                       k->name);
+        speed_at_most(r, beside.p50_ms - calm.p50_ms, BUDGET_MS, "%s: p50 above the calm one, ms", k->name);
+    }
+    if (!CHOICE("slows-down", run_chance(r, 1, 4)))
+        return;
+    describe_disk(sim_world_config(r->w), k, TIMES_SLOWER);
+    x->load.gap_ns *= TIMES_SLOWER;
+    beside = watch(x, 5 * SECOND, 10 * SECOND);
+    run_say(r, "slower: reader %.2f, p50 %.1f ms", beside.consumed * TIMES_SLOWER, beside.p50_ms);
+    if (share <= 1. / 3 && beside.consumed <= beside.produced)
+        run_fail(r, "%s: a reader does not gain once the disk is slower", k->name);
+}
+
+static void check_any_disk(struct run *r, struct sl_rand *g, struct load load)
+{
+    load.kind = &DISK_KINDS[CHOICE("disk-kind", r->seed) % SL_ARRAY_LEN(DISK_KINDS)];
+    load.scale = 4;
+    load.percent = 30; // for the backlog
+    load.partitions = CHOICE("partitions", draw(g, 1, 12));
+    load.value_bytes = CHOICE("value-bytes", draw(g, 2000, VALUE_MAX));
+    (void)play_in_child(r, load, CHOSEN, play_any_disk);
+}
+
 void story_shapes(struct run *r)
 {
     enum { WINDOW_BYTES_MAX = 4 << 20 };
@@ -567,6 +656,10 @@ void story_shapes(struct run *r)
     struct load load = {
         .as_volume = true, .scale = CHOICE("disk-scale", 1U), .requests = CHOICE("disk-requests", 1000U)};
     enum neighbor neighbor = CHOICE("beside", NO_NEIGHBOR);
+    if (neighbor == READER_ON_ANY_DISK) {
+        check_any_disk(r, &g, load);
+        return;
+    }
     if (neighbor != NO_NEIGHBOR) {
         check_beside(r, &g, load, neighbor);
         return;

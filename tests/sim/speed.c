@@ -90,9 +90,19 @@ static int in_order(const void *a, const void *b)
     return (x->seed > y->seed) - (x->seed < y->seed);
 }
 
-void speed_report(void)
+static int by_seed(const void *a, const void *b)
+{
+    const struct figure *x = a, *y = b;
+    return x->seed != y->seed ? (x->seed > y->seed) - (x->seed < y->seed) : misses(y) - misses(x);
+}
+
+uint64_t speed_report(void)
 {
     size_t total = SL_MIN(atomic_load(&figures->n), (size_t)FIGURES_MAX);
+    uint64_t seeds = 0;
+    qsort(figures->all, total, sizeof(figures->all[0]), by_seed);
+    for (const struct figure *f = figures->all; f < figures->all + total; f++)
+        seeds += misses(f) && (f == figures->all || f[-1].seed != f->seed);
     qsort(figures->all, total, sizeof(figures->all[0]), in_order);
     if (total)
         printf("speed: %6s %6s %8s %8s %8s %8s %14s\n", "count", "missed", "median", "90 %", "worst", "bound",
@@ -105,4 +115,5 @@ void speed_report(void)
         printf("speed: %6zu %6zu %8.5g %8.5g %8.5g %8.5g %14" PRIu64 "  %s\n", n, missed, f[n / 2].value,
                f[n * 9 / 10].value, f[n - 1].value, f[n - 1].bound, f[n - 1].seed, f->name);
     }
+    return seeds;
 }

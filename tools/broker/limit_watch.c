@@ -41,6 +41,8 @@ void limit_watch_sample(struct broker *b, struct reactor *r)
     count_metadata(w, img);
     state_budget_set(memory_plan_state(cfg), STATE_METADATA, w->metadata);
     configure(&w->logs, cfg);
+    for (uint32_t i = 0; i < b->dirs_n; i++)
+        disk_set_budget(&b->dirs[i].disk, (uint64_t)cfg_int(cfg, CFG_SLUICE_DISK_LATENCY_BUDGET_US) * 1000);
     if (!m || !b->metrics)
         return;
     metric_set(m, METRIC_USED_METADATA, w->metadata);

@@ -202,7 +202,7 @@ part_tsan() {
 # The storage engine in a simulated world: fixed seeds, the same seeds twice, and every rule broken once. The sample is the first
 # quarter of each kind's seeds. The long form runs all of them with sanitizers, which takes four times as long, and many more without.
 # Those are new on each day, or those of SLUICE_TEST_DATE=YYYYMMDD. The date also salts the canaries, which must not depend on any draw.
-# On the new seeds, bounds on speed are reported and not tested (tests/sim/speed.h).
+# On the new seeds, a tenth may miss a bound on speed (tests/sim/speed.h).
 part_sim() {
     local story
     build release sluice-sim
@@ -262,6 +262,7 @@ seeds() {
 4 --shapes --set beside=1
 2 --shapes --set beside=2
 4 --shapes --set beside=3
+24 --shapes --set beside=4
 24 --cluster
 48 --latency
 12 --latency --set latency-fault=13

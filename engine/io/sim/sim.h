@@ -97,6 +97,7 @@ struct sim_world *sim_world_create(const struct sim_config *cfg);
 // Frees everything in it, processes and ios included (their groups must be gone).
 void sim_world_destroy(struct sim_world *w);
 struct sim_faults *sim_world_faults(struct sim_world *w);
+struct sim_config *sim_world_config(struct sim_world *w); // its latencies and rates may be changed
 uint64_t sim_now_ns(const struct sim_world *w);
 struct sl_rand *sim_rand(struct sim_world *w); // the world's generator, for whoever drives it
 int64_t sim_wall_ms(const struct sim_world *w);

@@ -102,6 +102,11 @@ void sim_world_destroy(struct sim_world *w)
     free(w);
 }
 
+struct sim_config *sim_world_config(struct sim_world *w)
+{
+    return &w->cfg;
+}
+
 struct sim_faults *sim_world_faults(struct sim_world *w)
 {
     return &w->cfg.faults;

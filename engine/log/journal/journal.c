@@ -568,7 +568,6 @@ static void complete_in_sequence(struct journal *j)
     if (j->durable == before)
         return;
     j->last_done_ns = reactor_now(j->r);
-    j->usual_ns = (j->usual_ns * 7 + SL_MAX(j->last_done_ns, j->last_started_ns) - j->last_started_ns) / 8;
     idle_arm(j);
     if (next_full(j))
         ready_push(j->r, &j->notify);

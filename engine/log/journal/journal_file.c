@@ -219,7 +219,7 @@ static bool zeros_wanted(const struct journal *j)
     bool needed = j->no_file || (list_empty(&j->free_files) &&
                                  j->cursor + SL_MIN(j->cfg.file_bytes, j->cur->bytes) / 3 > j->cur->bytes);
     const struct disk *d = j->sched->disk;
-    bool saturated = j->usual_ns > SATURATED * disk_round_trip(d) && disk_has_commits(d, reactor_now(j->r));
+    bool saturated = d->mean_ns > SATURATED * disk_round_trip(d) && disk_has_commits(d, reactor_now(j->r));
     return !needed && !saturated;
 }
 

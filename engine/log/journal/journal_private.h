@@ -120,7 +120,6 @@ struct journal {
     uint64_t last_started_ns;            // when the write of the last durable group began
     uint64_t last_done_ns;               // when the last group became durable
     uint64_t newest_ns;                  // when the write of the newest group began
-    uint64_t usual_ns;                   // that a group takes: a moving average
     uint32_t last_crc;
     bool last_closing; // the last started group is a closing header
     bool stalled;      // journal_room said no since the last room callback

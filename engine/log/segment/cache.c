@@ -26,7 +26,7 @@ struct cache *cache_create(struct log_env *env, const struct cache_config *cfg)
     c->cfg = *cfg;
     c->env = env;
     cache_memory_init(c);
-    SL_ASSERT(cfg->in_flight && cfg->in_flight_low);
+    SL_ASSERT(cfg->in_flight);
     SL_ASSERT(c->cfg.extent_bytes >= IO_BLOCK && !(c->cfg.extent_bytes & (c->cfg.extent_bytes - 1)));
     for (int i = 0; i < CACHE_CLASSES; i++)
         list_init(&c->classes[i]);
@@ -279,7 +279,7 @@ static bool may_start(struct cache *c)
 {
     struct iosched *sched = &c->env->sched;
     uint64_t now = reactor_now(c->env->r);
-    if (c->flying >= (disk_has_commits(sched->disk, now) ? c->cfg.in_flight_low : c->cfg.in_flight))
+    if (c->flying >= c->cfg.in_flight)
         return false;
     uint64_t at = iosched_when(sched, IO_READ);
     if (at > now)

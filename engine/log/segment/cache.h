@@ -32,12 +32,11 @@ struct segment;
 struct log_env;
 
 struct cache_config {
-    struct buf_pool *pool;  // its memory
-    struct lender *lender;  // the pool's; may be NULL
-    uint64_t limit;         // bytes of its reserve; 0: the pool's limit
-    uint32_t extent_bytes;  // a power of two from 4 KiB to 2 MiB; lowered for a small pool
-    uint32_t in_flight;     // reads at a time, at least 1
-    uint32_t in_flight_low; // and while the journals are at work
+    struct buf_pool *pool; // its memory
+    struct lender *lender; // the pool's; may be NULL
+    uint64_t limit;        // bytes of its reserve; 0: the pool's limit
+    uint32_t extent_bytes; // a power of two from 4 KiB to 2 MiB; lowered for a small pool
+    uint32_t in_flight;    // reads at a time, at least 1
 };
 
 struct cache_key {

@@ -15,6 +15,7 @@ enum { STEP_NS = 20000, FLYING_MAX = 64 };
 struct transfer {
     uint64_t began, due, bytes; // due 0: free
     enum io_class cls;
+    float share;
 };
 
 struct world {
@@ -50,7 +51,7 @@ static void submit(struct world *w, enum io_class cls, uint64_t bytes)
         SL_MAX(w->requests_clock, saved) + disk_requests_of(bytes) * SECOND / w->requests_per_s;
     uint64_t due = SL_MAX(SL_MAX(w->bytes_clock, w->requests_clock), w->now + w->round_trip);
     *t = (struct transfer){.began = w->now, .due = due, .bytes = bytes, .cls = cls};
-    disk_begin(&w->d, w->now, cls, bytes);
+    t->share = disk_begin(&w->d, w->now, cls, bytes);
 }
 
 static void run(struct world *w, uint64_t ns)
@@ -60,7 +61,7 @@ static void run(struct world *w, uint64_t ns)
         uint32_t flying[IO_CLASSES] = {0};
         for (struct transfer *t = w->flying; t < w->flying + FLYING_MAX; t++) {
             if (t->due && t->due <= w->now) {
-                disk_end(&w->d, w->now, t->cls, t->bytes, w->now - t->began);
+                disk_end(&w->d, w->now, t->cls, t->bytes, w->now - t->began, t->share);
                 w->read += t->cls == IO_READ ? t->bytes : 0;
                 w->commit_count += t->cls == IO_COMMIT;
                 w->commit_ns += t->cls == IO_COMMIT ? w->now - t->began : 0;
@@ -224,28 +225,45 @@ static void a_queue_is_not_taken_for_a_slower_disk(void **state)
     }
 }
 
-static void only_classes_that_chase_are_owed_twice_the_records(void **state)
+static void only_readers_are_owed_twice_the_records(void **state)
 {
-    for (enum io_class cls = IO_WRITEBACK; cls < IO_CLASSES; cls++) {
-        struct disk d;
-        uint64_t records = 0, got = 0;
-        struct sl_rand rng;
-        sl_rand_seed(&rng, cls);
-        disk_init(&d, 0, 0);
-        for (uint64_t now = SECOND; now < 2 * SECOND; now += MS) {
-            uint64_t bytes = sl_rand_below(&rng, 200000);
-            disk_count_group(&d, bytes, bytes, bytes);
-            records += bytes;
-            for (; disk_owes(&d, cls); got += 65536)
-                disk_begin(&d, now, cls, 65536);
-            assert_false(disk_owes_much(&d, cls));
-        }
-        bool chases = disk_class_chases(cls);
-        assert_in_range(got, chases ? 2 * records : 0, chases ? 2 * records + 65536 : 0);
-        disk_count_group(&d, records, records, records); // a class that had nothing to do saves up little
-        assert_int_equal(disk_owes_much(&d, cls), chases);
-        disk_begin(&d, 2 * SECOND, cls, 4 << 20);
-        assert_false(disk_owes(&d, cls));
+    struct disk d;
+    uint64_t records = 0, got = 0;
+    struct sl_rand rng;
+    sl_rand_seed(&rng, 2);
+    disk_init(&d, 0, 0);
+    for (uint64_t now = SECOND; now < 2 * SECOND; now += MS) {
+        uint64_t bytes = sl_rand_below(&rng, 200000);
+        disk_count_group(&d, bytes, bytes, bytes);
+        records += bytes;
+        disk_begin(&d, now, IO_CATCH_UP, bytes);
+        for (; disk_owes_readers(&d); got += 65536)
+            disk_begin(&d, now, IO_READ, 65536);
+        assert_false(disk_owes_much(&d));
+    }
+    assert_in_range(got, 2 * records, 2 * records + 65536);
+    disk_count_group(&d, records, records, records); // readers that had nothing to do save up little
+    assert_true(disk_owes_much(&d));
+    disk_begin(&d, 2 * SECOND, IO_READ, 4 << 20);
+    assert_false(disk_owes_readers(&d));
+}
+
+// On a fast disk any read doubles a commit's time, which no producer feels. On a slow one a higher budget buys throughput.
+static void the_budget_decides(void **state)
+{
+    static const struct {
+        uint64_t bytes_per_s, budget, percent_least, percent_most;
+    } cases[] = {{800000000, 2 * MS, 90, 100}, {60000000, 2 * MS, 10, 80}, {60000000, 20 * MS, 90, 100}};
+    for (size_t i = 0; i < SL_ARRAY_LEN(cases); i++) {
+        struct world w;
+        world_init(&w, MS / 5, cases[i].bytes_per_s, 100000);
+        disk_set_budget(&w.d, cases[i].budget);
+        run(&w, SECOND);
+        w.read_bytes = 256 << 10;
+        run(&w, SECOND);
+        run(&w, SECOND);
+        assert_in_range(100 * w.read / w.bytes_per_s, cases[i].percent_least, cases[i].percent_most);
+        assert_in_range(w.commit_ns / w.commit_count, 0, w.round_trip + cases[i].budget / 2);
     }
 }
 
@@ -303,8 +321,8 @@ static bool tries_direct(uint64_t bytes, uint64_t took_ns, uint64_t every_ns)
         disk_begin(&d, now, IO_COMMIT, bytes);
         disk_begin(&d, now, IO_WRITEBACK, bytes);
         disk_count_group(&d, bytes, bytes, bytes);
-        disk_end(&d, now + took_ns, IO_WRITEBACK, bytes, took_ns);
-        disk_end(&d, now + took_ns, IO_COMMIT, bytes, took_ns);
+        disk_end(&d, now + took_ns, IO_WRITEBACK, bytes, took_ns, 0);
+        disk_end(&d, now + took_ns, IO_COMMIT, bytes, took_ns, 0);
     }
     return write_path_is_direct(&d.path);
 }
@@ -329,13 +347,14 @@ static void a_full_load_of_medium_commits_tries_direct_writes(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(background_gets_what_commits_leave),
+                                       cmocka_unit_test(the_budget_decides),
                                        cmocka_unit_test(a_configured_limit_is_never_overrun),
                                        cmocka_unit_test(the_limit_that_is_reached_is_named),
                                        cmocka_unit_test(commits_overlap_only_where_it_pays),
                                        cmocka_unit_test(write_back_does_not_end_the_overlap),
                                        cmocka_unit_test(a_disk_that_becomes_slower_keeps_its_overlap),
                                        cmocka_unit_test(a_queue_is_not_taken_for_a_slower_disk),
-                                       cmocka_unit_test(only_classes_that_chase_are_owed_twice_the_records),
+                                       cmocka_unit_test(only_readers_are_owed_twice_the_records),
                                        cmocka_unit_test(a_start_under_load_finds_the_round_trip),
                                        cmocka_unit_test(a_start_under_medium_commits_finds_the_round_trip),
                                        cmocka_unit_test(large_commits_without_a_pause_try_direct_writes),

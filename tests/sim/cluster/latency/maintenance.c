@@ -44,6 +44,7 @@ struct maintenance {
     struct trial t;
     enum task task;
     void (*configure)(struct cluster *c, struct machine *m, struct config *cfg); // the trial's
+    uint64_t distance_ns; // the round trip between the victim and the others
     uint32_t load_percent, partitions, batch_bytes, batches; // the last three of each old topic
     struct old_topic old, needed;
     struct old_topic *topic; // that the operator works on
@@ -76,7 +77,11 @@ static void draw(struct maintenance *x, struct run *r)
     t->world.recv_size = 64 << 10;
     t->world.sock_buffer = 1 << 20;
     x->load_percent = CHOICE("load-percent", 1 + run_below(r, 33));
+    x->distance_ns =
+        CHOICE("distance-ms", r->seed / TASKS % 3 == 2 ? (uint32_t)run_skewed(r, 1, 100) : 0) * MS;
     uint64_t load = disk * x->load_percent / 100;
+    if (x->distance_ns) // it could stay in sync: half of replica.fetch.max.bytes arrives in a round
+        load = SL_MIN(load, (512 << 10) * SEC / x->distance_ns);
     t->load.rate =
         (uint32_t)SL_MAX(load / LOAD_VALUE_MAX + 1, (uint64_t)(50 + run_below(r, LOAD_RATE_MAX - 50)));
     t->load.value_bytes = (uint32_t)(load / t->load.rate);
@@ -274,7 +279,7 @@ static void measure(struct maintenance *x)
         speed_at_most(t->r, 100.0 * (double)g->slow / (double)g->completed, SLOW_PERCENT,
                       "%s: %% of writes that take %d times the calm maximum", t->name, TIMES_CALM);
     // Otherwise the time is that of joining, or of round trips.
-    if (lacked >= t->world.disk_bytes_per_s && t->world.disk_write.max_ns <= MS)
+    if (lacked >= t->world.disk_bytes_per_s && t->world.disk_write.max_ns <= MS && !x->distance_ns)
         speed_at_least(t->r, 100 * copied / (ms / 1000.0) / left, 40,
                        "%s: %% of what the producers leave of the disk", t->name);
     cluster_each_node(m, &t->c)
@@ -339,6 +344,11 @@ void story_maintenance(struct run *r)
     t->name = TASK_NAMES[x.task];
     draw(&x, r);
     trial_form(t);
+    for (uint32_t id = (uint32_t)t->victim->id, other = id % t->c.n + 1; other != id;
+         other = other % t->c.n + 1) {
+        sim_link_delay(r->w, id, other, x.distance_ns / 2);
+        sim_link_delay(r->w, other, id, x.distance_ns / 2);
+    }
     add_topic(&x, &x.old, "old", 3);
     if (x.task == BELOW_MIN_ISR)
         add_topic(&x, &x.needed, "needed", 2);

@@ -1,6 +1,7 @@
 #include "tests/sim/cluster/plots/plots.h"
 
 #include "tests/sim/cluster/plots/hand_overs.h"
+#include "tests/sim/cluster/plots/distance.h"
 #include "tests/sim/cluster/plots/failover.h"
 #include "tests/sim/cluster/plots/full_disks.h"
 #include "tests/sim/cluster/plots/stage.h"
@@ -323,6 +324,8 @@ static const struct plot {
     {plot_retention_on_full_disk, SL_CANARY_FULL_DISK_AWAITS_CHECK},
     {plot_all_full_with_tails, SL_CANARY_FULL_FOLLOWERS_DEADLOCK},
     {plot_tier_follower_forgets, SL_CANARY_TIER_FOLLOWER_REMEMBERS},
+    {plot_distant_replica_rejoins, SL_CANARY_NONE},
+    {plot_distant_racks, SL_CANARY_NONE},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)
