@@ -223,6 +223,8 @@ static void register_fiber(void *arg)
         fiber_sleep(200 * 1000);
     if (!rc)
         rc = b->failed ? b->failed : meta_begin(b->meta, err, sizeof(err));
+    if (rc == -ECANCELED && reactor_group_stopping(b->group))
+        return;
     if (rc) {
         b->failed = rc;
         sl_log(SL_ERROR, "broker", "registration failed: %s", err);

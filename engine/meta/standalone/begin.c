@@ -297,6 +297,8 @@ static int begin(struct meta *m, char *err, size_t cap)
 int standalone_begin(struct meta *m, char *err, size_t cap)
 {
     uint64_t t0 = io_now_ns(reactor_io(m->r));
+    if (m->stopping) // the shards no longer wait for it, and close the metadata log
+        return -ECANCELED;
     m->beginning = true;
     int rc = begin(m, err, cap);
     m->beginning = false;
