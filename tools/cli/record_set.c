@@ -1,4 +1,4 @@
-// See record_set.h. A hash's lowest bit is cleared when it is taken. Of equal ones the first is taken first, so the array stays sorted.
+// See record_set.h. Equal records are sorted by their place, and taken in that order.
 #include "tools/cli/record_set.h"
 
 #include <stdlib.h>
@@ -21,7 +21,7 @@ static struct record_hash hash_of(int32_t partition, int64_t timestamp, const st
     h = chain(chain(h, r->key), r->value);
     for (const uint8_t *at = r->headers; record_header_next(r, &at, &header);)
         h = chain(chain(h, header.key), header.value);
-    return (struct record_hash){h.high64, h.low64 | 1};
+    return (struct record_hash){h.high64, h.low64};
 }
 
 static int compare(const void *a, const void *b)
@@ -29,37 +29,43 @@ static int compare(const void *a, const void *b)
     const struct record_hash *x = a, *y = b;
     if (x->high != y->high)
         return x->high < y->high ? -1 : 1;
-    return (x->low > y->low) - (x->low < y->low);
+    if (x->low != y->low)
+        return x->low < y->low ? -1 : 1;
+    return x->taken ? -1 : (x->place > y->place) - (x->place < y->place);
 }
 
 bool record_set_add(struct record_set *s, int32_t partition, int64_t timestamp, const struct record *r)
 {
     if (s->n == INT32_MAX || !VEC_ROOM(s->v, s->n, s->cap))
         return false;
-    s->v[s->n++] = hash_of(partition, timestamp, r);
+    s->v[s->n] = hash_of(partition, timestamp, r);
+    s->v[s->n].place = s->n + 1;
+    s->n++;
     s->sorted = false;
     return true;
 }
 
-bool record_set_take(struct record_set *s, int32_t partition, int64_t timestamp, const struct record *r)
+uint32_t record_set_take(struct record_set *s, uint32_t after, int32_t partition, int64_t timestamp,
+                         const struct record *r)
 {
     if (!s->n)
-        return false;
+        return 0;
     if (!s->sorted)
         qsort(s->v, s->n, sizeof(*s->v), compare);
     s->sorted = true;
-    const struct record_hash h = hash_of(partition, timestamp, r);
+    struct record_hash h = hash_of(partition, timestamp, r);
+    h.place = after + 1;
     uint32_t at = SL_LOWER_BOUND(uint32_t, i, s->n, compare(&s->v[i], &h) < 0);
-    if (at == s->n || compare(&s->v[at], &h) != 0)
-        return false;
-    s->v[at].low--;
-    return true;
+    if (at == s->n || s->v[at].high != h.high || s->v[at].low != h.low)
+        return 0;
+    s->v[at].taken = true;
+    return s->v[at].place;
 }
 
 void record_set_refill(struct record_set *s)
 {
     for (uint32_t i = 0; i < s->n; i++)
-        s->v[i].low |= 1;
+        s->v[i].taken = false;
 }
 
 void record_set_free(struct record_set *s)

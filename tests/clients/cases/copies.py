@@ -150,6 +150,8 @@ def second_attempt(s):
     s.to("cleaned", status=1)
     s.to("cleaned", "--append")
     same("c", s.values("cleaned")[-1], "the key's last value")
+    target("halfway", "cabb", "cleanup.policy=compact")  # the same, interrupted before its last record
+    same([1, 0, "c a b b c"], [s.to("halfway", "--append")[0], s.to("halfway", "--append")[0], s.values("halfway")], "a compacted topic")
     s.create("alike", "retention.ms=-1")
     s.write([(b"k", b"a")], "alike")
     s.write([(b"j", b"a"), (b"ka", b""), (b"k", b"a", [("h", b"")])], "alike", timestamp=LONG_AGO)

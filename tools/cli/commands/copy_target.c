@@ -90,16 +90,17 @@ static bool read_existing(struct copy_target *t)
 static bool is_present(struct copy_target *t, struct copy_record r, int32_t to)
 {
     int32_t partition = t->keeps_partitions ? to : -1;
-    bool found = record_set_take(&t->present, partition, r.timestamp, r.r) ||
-                 (t->untimed && record_set_take(&t->present, partition, BATCH_NO_TIMESTAMP, r.r));
-    if (to < 0)
-        return found;
-    size_t pair = (size_t)to + (t->keeps_partitions ? 0 : (size_t)r.partition * (size_t)t->partitions);
-    bool *begun = &t->begun[pair % t->begun_n];
-    t->reorders |= found && *begun;
-    *begun |= !found;
-    // In a compacted topic an older value, written last, would replace the newer one.
-    return found && !(t->compacts && *begun);
+    size_t at = (size_t)to + (t->keeps_partitions ? 0 : (size_t)r.partition * (size_t)t->partitions);
+    struct copy_pair unordered = {0}, *pair = to < 0 ? &unordered : &t->begun[at % t->begun_n];
+    // In a compacted topic an older value, stored last, would replace the newer one. So the order counts there.
+    uint32_t after = t->compacts ? pair->place : 0;
+    uint32_t place = record_set_take(&t->present, after, partition, r.timestamp, r.r);
+    if (!place && t->untimed)
+        place = record_set_take(&t->present, after, partition, BATCH_NO_TIMESTAMP, r.r);
+    t->reorders |= place && pair->missed;
+    pair->missed |= !place;
+    pair->place = place;
+    return place && !(t->compacts && pair->missed);
 }
 
 static bool check_existing(struct copy_target *t)

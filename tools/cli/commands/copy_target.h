@@ -58,7 +58,10 @@ struct copy_target {
     uint64_t existing, skipped; // records that the topic had, and those of the source among them
     const char *uncompared;     // why `present` may lack some; NULL: it does not
     bool untimed;               // some are in `present` without their timestamps
-    bool *begun;                // by pair of source and target partition: a record was missing
+    struct copy_pair {
+        bool missed;    // a record was missing
+        uint32_t place; // in `present`, of the last that was not
+    } * begun;          // by pair of source and target partition
     size_t begun_n;
     bool reorders; // a missing record precedes one that is present
 
