@@ -132,7 +132,7 @@ static uint64_t follow_usual(struct disk *d, const struct period *p, uint64_t me
 
 // A queue's time is shared by the bytes in it, so large commits are not held against background work. A record waits for the commit
 // before its own too, so each gets half of the budget. A stall halves the depth once, which a dozen commits undo.
-// A quarter of a round trip cannot be told from its jitter.
+// A quarter of a round trip is within its jitter.
 static void follow_budget(struct disk *d, uint64_t took_ns, float share)
 {
     double delay = share * (double)(took_ns - SL_MIN(took_ns, LOAD(d->usual_ns))),

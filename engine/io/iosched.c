@@ -66,7 +66,7 @@ uint64_t iosched_when(struct iosched *s, enum io_class cls)
         write_path_reader_waits(&s->disk->path);
         // On a long round trip one read at a time does not outrun the producers.
         if (q->transfers < IOSCHED_CALM_TRANSFERS && disk_owes_readers(s->disk) &&
-            !s->disk->configured[DISK_BYTES])
+            !s->disk->configured[DISK_BYTES] && !s->disk->configured[DISK_REQUESTS])
             return 0;
     }
     if (q->transfers)

@@ -58,15 +58,6 @@ int log_reread_memory(struct log *l, const struct log_span *span, uint8_t *to, u
     return 0;
 }
 
-// Not iosched_wait: the cache keeps more reads in flight than that allows, so its turn might never come.
-static struct io_transfer begin_read(struct iosched *sched, uint32_t n)
-{
-    uint64_t now = reactor_now(sched->r), at = iosched_when(sched, IO_READ);
-    if (at > now)
-        fiber_sleep(at - now);
-    return iosched_begin(sched, IO_READ, n);
-}
-
 // If the segment leaves the log meanwhile, the next attempt looks for it in the trash.
 static int read_segment(struct segment *s, uint32_t pos, uint8_t *to, uint32_t n)
 {
@@ -74,7 +65,7 @@ static int read_segment(struct segment *s, uint32_t pos, uint8_t *to, uint32_t n
     segment_hold(s);
     int rc = segment_open(s, false);
     if (!rc) {
-        struct io_transfer t = begin_read(sched, n);
+        struct io_transfer t = iosched_wait(sched, IO_READ, n);
         rc = s->retired ? 0 : segment_read_bytes(s, pos, to, n);
         iosched_end(sched, &t);
     }
@@ -85,7 +76,7 @@ static int read_segment(struct segment *s, uint32_t pos, uint8_t *to, uint32_t n
 
 static int read_removed(struct log *l, const struct log_span *span, uint8_t *to, uint32_t n)
 {
-    struct io_transfer t = begin_read(&l->env->sched, n);
+    struct io_transfer t = iosched_wait(&l->env->sched, IO_READ, n);
     int rc = trash_read(&l->home, span->file_id, span->pos, to, n);
     iosched_end(&l->env->sched, &t);
     return rc;

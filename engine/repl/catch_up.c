@@ -66,6 +66,7 @@ bool catch_up_must_switch(struct followed *t, int64_t offset, uint32_t *switched
         return false;
     *switched_bytes += received;
     t->patience = PATIENCE_ROUNDS;
+    t->lag = INT64_MAX;
     return true;
 }
 

@@ -197,8 +197,8 @@ static void jump_about(struct broker *b)
     uint32_t step = cache_extent_bytes(cache_of(b));
     uint64_t before = disk(b);
     int64_t end = end_of(b, 1);
-    for (int64_t i = 1; i <= 20; i++)
-        free(t_fetch(b, 1, 0, end * ((i * 7) % 20) / 20 + 1, 1000, 0, &fp));
+    for (int64_t i = 1; i <= 20; i++) // not to the start: step_through counts what it reads there
+        free(t_fetch(b, 1, 0, end * ((i * 7) % 20 + 1) / 21 + 1, 1000, 0, &fp));
     assert_true(disk(b) - before <= 20 * 4 * step);
     uint64_t wasted = metric(b, METRIC_COLD_WASTED);
     step_through(b);
