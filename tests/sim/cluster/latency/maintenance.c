@@ -9,6 +9,7 @@
 #include "proto/gen/produce_request.h"
 #include "proto/gen/produce_response.h"
 #include "tests/sim/cluster/latency/trial.h"
+#include "tests/sim/cluster/setting.h"
 #include "tests/sim/speed.h"
 #include "tests/sim/steer.h"
 
@@ -48,7 +49,7 @@ struct maintenance {
     uint32_t load_percent, partitions, batch_bytes, batches; // the last three of each old topic
     struct old_topic old, needed;
     struct old_topic *topic; // that the operator works on
-    bool working;
+    bool working, raises_budget;
 };
 
 static void configure(struct cluster *c, struct machine *m, struct config *cfg)
@@ -59,6 +60,8 @@ static void configure(struct cluster *c, struct machine *m, struct config *cfg)
     machine_set(cfg, "sluice.journal.file.bytes", "%d", 8 << 20);
     machine_set(cfg, "sluice.commit.max.bytes", "%d", 1 << 20);
     machine_set(cfg, "sluice.pool.bytes", "%d", 128 << 20);
+    if (x->raises_budget) // with a smaller one, every change of the brokers' settings is refused
+        machine_set(cfg, "log.cleaner.dedupe.buffer.size", "%d", 2 << 20);
 }
 
 static void draw(struct maintenance *x, struct run *r)
@@ -152,6 +155,16 @@ static void move(struct maintenance *x, struct visitor *v)
             .partition_index = (int32_t)i, .replicas = x->topic->ids[i], .replicas_n = x->topic->replicas_n};
     if (!visitor_ask(v, KEY_ALTER_PARTITION_REASSIGNMENTS, 1, &request, &m) || m.error_code)
         run_fail(x->t.r, "%s is not reassigned", x->topic->name);
+}
+
+static void raise_budget(struct maintenance *x, struct visitor *v)
+{
+    struct setting_change c;
+    setting_change_init(&c, "", "sluice.disk.latency.budget.us", "40000");
+    c.resource.resource_type = META_RES_BROKER;
+    if (!visitor_ask(v, KEY_INCREMENTAL_ALTER_CONFIGS, 1, &c.request, &c.response) ||
+        c.response.responses->error_code)
+        run_fail(x->t.r, "the budget is not raised");
 }
 
 struct step {
@@ -275,12 +288,12 @@ static void measure(struct maintenance *x)
     run_say(t->r, "trial: %llu bytes in %u ms; %llu of %llu writes over %llu us, the longest %llu us",
             (unsigned long long)lacked, ms, (unsigned long long)g->slow, (unsigned long long)g->completed,
             (unsigned long long)g->limit_ns / 1000, (unsigned long long)g->longest_ns / 1000);
-    if (x->load_percent <= BOUNDED_PERCENT && g->completed)
+    if (x->load_percent <= BOUNDED_PERCENT && g->completed && !x->raises_budget)
         speed_at_most(t->r, 100.0 * (double)g->slow / (double)g->completed, SLOW_PERCENT,
                       "%s: %% of writes that take %d times the calm maximum", t->name, TIMES_CALM);
     // Otherwise the time is that of joining, or of round trips.
     if (lacked >= t->world.disk_bytes_per_s && t->world.disk_write.max_ns <= MS && !x->distance_ns)
-        speed_at_least(t->r, 100 * copied / (ms / 1000.0) / left, 40,
+        speed_at_least(t->r, 100 * copied / (ms / 1000.0) / left, x->raises_budget ? 70 : 40,
                        "%s: %% of what the producers leave of the disk", t->name);
     cluster_each_node(m, &t->c)
     {
@@ -342,6 +355,7 @@ void story_maintenance(struct run *r)
     x.task = (enum task)CHOICE("maintenance", (r->seed - 1) % TASKS);
     SL_ASSERT(x.task < TASKS);
     t->name = TASK_NAMES[x.task];
+    x.raises_budget = CHOICE("raises-budget", false);
     draw(&x, r);
     trial_form(t);
     for (uint32_t id = (uint32_t)t->victim->id, other = id % t->c.n + 1; other != id;
@@ -357,6 +371,8 @@ void story_maintenance(struct run *r)
     run_say(r, "trial: disk=%llu load=%u%% old_partitions=%u batches=%ux%u",
             (unsigned long long)t->world.disk_bytes_per_s, x.load_percent, x.partitions, x.batches,
             x.batch_bytes);
+    if (x.raises_budget)
+        operate(&x, NULL, raise_budget);
     make_backlog(&x);
     trial_mark(t);
     if (x.task == REBUILD || x.task == BELOW_MIN_ISR)
