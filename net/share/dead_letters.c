@@ -183,11 +183,12 @@ void share_part_skipped_letters(struct share_part *p, uint64_t records)
                  (unsigned long long)records, topic, why);
 }
 
-// A lasting error concerns the records below offset `end`. Too few brokers for a new topic may be a passing state.
+// A lasting error concerns the records below offset `end`. Too few brokers for a new topic may pass, as may a wrong clock.
 // An outage has no time limit: the window bounds the letters that wait, and an operator can unset the group's topic.
 static void fail(struct share_writer *w, int16_t error, int64_t end)
 {
-    bool passes = kerr_retriable(error) || error == KERR_INVALID_REPLICATION_FACTOR;
+    bool passes =
+        kerr_retriable(error) || error == KERR_INVALID_REPLICATION_FACTOR || error == KERR_INVALID_TIMESTAMP;
     if (!passes || SL_CANARY(SHARE_LETTER_NOT_RETRIED)) {
         drop(w, end, kerr_name(error));
         return;
