@@ -7,7 +7,7 @@ enum { PIECE_MAX = 1 << 20 };
 static const uint64_t PAUSE_MAX_NS = 50ull * 1000 * 1000;
 // The floors: a class pauses for so many times its last transfer's time.
 static const uint8_t PAUSE[IO_CLASSES] = {
-    [IO_WRITEBACK] = 2,   [IO_READ] = 8,   [IO_CATCH_UP] = 2, [IO_COMPACTION] = 3, [IO_DELETION] = 3,
+    [IO_WRITEBACK] = 2,   [IO_READ] = 8,   [IO_CATCH_UP] = 1, [IO_COMPACTION] = 3, [IO_DELETION] = 3,
     [IO_PREPARATION] = 8, [IO_UPLOAD] = 2, [IO_MOVE] = 3,     [IO_SCRUB] = 3};
 
 SL_STATIC_ASSERT(METRIC_DISK_BYTES_SCRUB - METRIC_DISK_BYTES_COMMIT == IO_SCRUB &&
