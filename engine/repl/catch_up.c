@@ -6,10 +6,6 @@
 #include "proto/gen/fetch_request.h"
 
 enum {
-    // Unless the link is the limit. Long enough to hide the round trips between two responses, and short enough that a partition gets
-    // its turn before much more has arrived than the ordinary fetcher takes at once.
-    RESPONSE_BYTES = 4 << 20,
-    SWITCH_BYTES = 128 << 10,
     PATIENCE_ROUNDS = 4,
     NEEDED_MS = 400, // longer than it takes to get a response, or to write a partition of it
 };
@@ -51,9 +47,8 @@ static bool falls_behind(struct followed *t, int64_t offset, bool responded)
     return !t->patience;
 }
 
-// What has arrived since the last response becomes one commit of the ordinary fetcher. So that response must be recent, and in each
-// round only so many partitions go over as have just received a small commit's worth.
-bool catch_up_must_switch(struct followed *t, int64_t offset, uint32_t *switched_bytes)
+// What has arrived since the last response becomes one commit of the ordinary fetcher. So that response must be recent.
+bool catch_up_must_switch(struct followed *t, int64_t offset)
 {
     uint32_t received = t->received;
     if (received && offset > t->sent.offset)
@@ -62,9 +57,8 @@ bool catch_up_must_switch(struct followed *t, int64_t offset, uint32_t *switched
     if (!t->f->catches_up)
         return falls_behind(t, offset, received);
     bool recent = t->in_session || t->throttled; // under a throttle it may never be asked twice in a row
-    if (is_behind(t, offset) || !recent || (received && *switched_bytes >= SWITCH_BYTES))
+    if (is_behind(t, offset) || !recent)
         return false;
-    *switched_bytes += received;
     t->patience = PATIENCE_ROUNDS;
     t->lag = INT64_MAX;
     return true;
@@ -102,7 +96,7 @@ void catch_up_fill(const struct fetcher *f, struct kp_fetch_request *m)
     if (!f->catches_up)
         return;
     if (f->disk_bound)
-        m->max_bytes = (int32_t)SL_MIN((int64_t)m->max_bytes, RESPONSE_BYTES + (int64_t)f->window);
+        m->max_bytes = (int32_t)SL_MIN((int64_t)m->max_bytes, CATCH_UP_RESPONSE_BYTES + (int64_t)f->window);
     if (f->window < CATCH_UP_WINDOW_MAX)
         m->rack_id = kp_str_of(CATCH_UP_RACK);
 }

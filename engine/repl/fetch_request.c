@@ -134,7 +134,7 @@ static uint32_t select_parts(struct fetcher *f, uint64_t now)
 bool round_ask(struct fetcher *f, struct kp_fetch_request *m, uint64_t *due)
 {
     uint64_t now = reactor_now(f->x->r);
-    uint32_t count = select_parts(f, now), switched_bytes = 0;
+    uint32_t count = select_parts(f, now);
     bool asked = !list_empty(&f->parked);
     struct question q = {.m = m,
                          .parts = array(f, count, sizeof(out_part)),
@@ -152,7 +152,7 @@ bool round_ask(struct fetcher *f, struct kp_fetch_request *m, uint64_t *due)
         struct followed *t = list_entry(n, struct followed, node);
         struct follower_position at = {0};
         uint64_t when = due_at(t, now, &at);
-        if (when <= now && catch_up_must_switch(t, at.offset, &switched_bytes)) {
+        if (when <= now && catch_up_must_switch(t, at.offset)) {
             (void)fetcher_switch(t);
             when = UINT64_MAX;
         }

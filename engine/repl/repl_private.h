@@ -176,8 +176,8 @@ void fetcher_identify(const struct replicator *x, struct kp_fetch_request *m,
 // From when it may be asked for; 0: at any time.
 uint64_t catch_up_due_at(struct followed *t);
 // Once for each request that could ask for it from `offset`; `t->sent` is still the position before. True: it belongs to the other
-// fetcher now. *switched_bytes is 0 at the beginning of a request.
-bool catch_up_must_switch(struct followed *t, int64_t offset, uint32_t *switched_bytes);
+// fetcher now.
+bool catch_up_must_switch(struct followed *t, int64_t offset);
 // Before its records, of so many bytes, are appended. False: they are to be left for the other fetcher.
 bool catch_up_on_response(struct followed *t, uint32_t bytes, int64_t high_watermark);
 struct kp_fetch_request;

@@ -548,7 +548,6 @@ static void stop_one(struct shard *s)
     timer_cancel(s->r, &s->memory_check);
     cache_stop(s->env.cache);
     acks_stop(s);
-    catch_up_stop(s);
     slow_stop(s->row);
     upkeep_stop(s);
     if (!SL_CANARY(DEFER_OVER_STOP))

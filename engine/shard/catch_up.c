@@ -7,7 +7,6 @@ enum {
     SLICE_BYTES = 128 << 10, // lengthen a commit by about a round trip of a cloud volume
     DIRECT_COST_PART = 32,   // of their bytes, so that a slice of large batches is a short turn too
     WINDOW_SLICE_PART = 4,
-    AHEAD_MAX = 4 << 20, // a response: the order of its partitions must not matter
 };
 
 // Longer than a round on a very slow disk. An older debt was that of replicas which have caught up.
@@ -28,7 +27,9 @@ uint64_t catch_up_account(struct part *p, uint64_t arrived, uint64_t copied)
     uint64_t now = reactor_now(p->s->r);
     int64_t owed = (now - c->counted_at < DEBT_NS ? c->owed : 0) + (int64_t)due - (int64_t)copied;
     c->counted_at = now;
-    c->owed = SL_MIN(SL_MAX(owed, -(int64_t)AHEAD_MAX), (int64_t)CATCH_UP_WINDOW_MAX * CATCH_UP_WINDOW_PART);
+    // They may be ahead by a response: the order of its partitions must not matter.
+    c->owed = SL_MIN(SL_MAX(owed, -(int64_t)CATCH_UP_RESPONSE_BYTES),
+                     (int64_t)CATCH_UP_WINDOW_MAX * CATCH_UP_WINDOW_PART);
     return catch_up_window(c);
 }
 
@@ -42,7 +43,7 @@ void catch_up_begin(struct part *p, uint32_t bytes)
 
 static bool is_spent(const struct catch_up *c)
 {
-    return c->pause.armed || c->spent >= SLICE_BYTES + catch_up_window(c) / WINDOW_SLICE_PART;
+    return c->spent >= SLICE_BYTES + catch_up_window(c) / WINDOW_SLICE_PART;
 }
 
 bool catch_up_admit(struct part *p)
@@ -61,41 +62,22 @@ void catch_up_count(struct part *p, uint32_t bytes, uint64_t sequence, bool dire
     if (!p->replica->catches_up)
         return;
     SL_ASSERT(sequence); // such batches are never deferred, so that group will end the slice
-    c->began_at = c->spent ? c->began_at : reactor_now(p->s->r);
     c->spent += JOURNAL_ENTRY + (direct ? bytes / DIRECT_COST_PART : bytes);
-    c->inline_bytes += direct ? 0 : bytes;
     c->sequence = sequence;
 }
 
-static void next_slice(struct timer *t)
-{
-    struct catch_up *c = SL_CONTAINER_OF(t, struct catch_up, pause);
-    struct list_node *n;
-    c->spent = c->inline_bytes = 0;
-    while (!is_spent(c) && (n = list_pop_front(&c->waiting)))
-        append_resume(list_entry(n, struct replica, awaits_slice)->part);
-}
-
-// Slices in a row would leave write-back no room, until it is urgent and takes the whole disk.
 void catch_up_on_durable(struct shard *s, uint64_t sequence)
 {
     struct catch_up *c = &s->catch_up;
-    uint64_t now = reactor_now(s->r);
-    if (!c->spent || sequence < c->sequence || c->pause.armed)
+    struct list_node *n;
+    if (!c->spent || sequence < c->sequence)
         return;
-    if (is_spent(c) && c->inline_bytes >= c->spent / 2 && !catch_up_window(c) && !s->stopping)
-        timer_set(s->r, &c->pause, now + (now - c->began_at));
-    else
-        next_slice(&c->pause);
+    c->spent = 0;
+    while (!is_spent(c) && (n = list_pop_front(&c->waiting)))
+        append_resume(list_entry(n, struct replica, awaits_slice)->part);
 }
 
 void catch_up_init(struct shard *s)
 {
     list_init(&s->catch_up.waiting);
-    timer_init(&s->catch_up.pause, next_slice);
-}
-
-void catch_up_stop(struct shard *s)
-{
-    timer_cancel(s->r, &s->catch_up.pause);
 }
