@@ -96,7 +96,7 @@
       "a long round trip, as long as that does not slow them down.") \
     X(SLUICE_COMMIT_INTERVAL_US, "sluice.commit.interval.us", INT, "-1", RANGE(-1, 100000), MEDIUM, READ_ONLY, USED, \
       0, "Least time between the fsyncs of small commit groups whose producers send further requests meanwhile. " \
-      "A producer that waits for each response is never delayed. -1: 600, and up to 1000 while the disk is slow. 0: none.") \
+      "A producer that waits for each response is never delayed. -1: 600. 0: none.") \
     X(SLUICE_COALESCE_US, "sluice.coalesce.us", INT, "1000", RANGE(0, 100000), LOW, READ_ONLY, USED, 0, \
       "Longest time for which a busy broker delays small requests and fetch responses, to handle several together " \
       "with less CPU. Nothing is delayed under a light load. 0: never.") \
@@ -110,7 +110,7 @@
       "stays below it. 0: only the latency budget holds.") \
     X(SLUICE_DISK_REQUESTS_PER_SECOND, "sluice.disk.requests.per.second", INT, "0", RANGE(0, INT32_MAX), MEDIUM, \
       READ_ONLY, USED, 0, "IOPS limit of each data volume, in the same way. The default of sluice.shards follows it. " \
-      "0: it is learned, and a broker with eight or more reactors probes each disk once.") \
+      "0: none, and a broker with eight or more reactors probes each disk once.") \
     X(SLUICE_SLOW_REPLICA_REMOVAL, "sluice.slow.replica.removal", BOOLEAN, "true", ANY, MEDIUM, CLUSTER_WIDE, USED, 0, \
       "Whether a replica that is far slower than the others leaves the ISR, a leader with such a disk hands over after 3 s, " \
       "and the active controller and coordinators avoid slow disks and dead links. " \

@@ -13,7 +13,6 @@ static const uint64_t COMMITS_NS = 50 * MS;
 static const uint64_t SAVED_NS = 2 * MS;  // of a configured rate that was not used
 static const uint64_t SPENT_NS = 20 * MS; // that commits may run ahead of it
 static const uint64_t NOISE_NS = 200 * US;
-static const uint64_t INTERVAL_NS = 600 * US, INTERVAL_MAX_NS = 1 * MS;
 static const uint64_t STAGGER_NS = 400 * US; // overlapping commits start about so far apart, at least
 static const uint64_t BACKOFF_NS = 50 * MS, BACKOFF_MAX_NS = 10 * SECOND;
 enum {
@@ -23,10 +22,9 @@ enum {
     SMALL_COMMIT = 64 << 10,
     IDLE_BYTES_PER_MS = 20 << 10, // background work at its floors stays below this
     OWED_MAX = 2 << 20,           // readers save up no more, and are never further ahead
-    DEPTH_MIN = 32 << 10,
-    DEPTH_IDLE = 2 << 20,
-    DEPTH_MAX = 8 << 20, // IDLE: the least without commits
-    // Volumes reach both limits at once with requests of 16 to 64 KiB.
+    DEPTH_IDLE = 2 << 20,         // the least while there are no commits
+    DEPTH_MAX = 8 << 20,
+    // Volumes reach both limits at once with requests of 16 to 64 KiB. So a request weighs at least this, which is also the least depth.
     KNEE_BYTES = 32 << 10,
 };
 
@@ -35,7 +33,6 @@ void disk_init(struct disk *d, uint64_t bytes, uint64_t requests)
     *d = (struct disk){.configured = {bytes, requests},
                        .depth = DISK_REQUEST_BYTES,
                        .budget_ns = DISK_BUDGET_US * US,
-                       .interval_ns = INTERVAL_NS,
                        .overlap = 1,
                        .learner.backoff_ns = BACKOFF_NS};
 }
@@ -119,12 +116,12 @@ static uint64_t follow_usual(struct disk *d, const struct period *p, uint64_t me
     d->learner.samples += early;
     if (p->did.commits >= WINDOW_COMMITS && mean + NOISE_NS < usual - usual / 8) {
         usual = mean;
-        STORE(d->depth_at, d->learner.window_at +
-                               WINDOW_NS); // a queue would pass for the new round trip, unless it drains
+        // A queue would pass for the new round trip, unless it drains.
+        STORE(d->depth_at, d->learner.window_at + WINDOW_NS);
     } else if (mean < usual) {
-        usual -= (usual - mean) / 4;
+        usual -= (usual - mean) / (alone ? 16 : 4); // as it rises, or jitter would count as delay
     } else if (early || alone) {
-        usual += SL_MIN(mean - usual, usual) / (early ? 2 : 64);
+        usual += SL_MIN(mean - usual, usual) / (early ? 2 : 16);
     }
     STORE(d->usual_ns, usual);
     return usual;
@@ -138,13 +135,13 @@ static void follow_budget(struct disk *d, uint64_t took_ns, float share)
     double delay = share * (double)(took_ns - SL_MIN(took_ns, LOAD(d->usual_ns))),
            most = (double)SL_MAX(LOAD(d->budget_ns), LOAD(d->usual_ns) / 2) / 2;
     uint64_t depth = LOAD(d->depth);
-    SL_ASSERT(share >= 0 && share <= 1 && depth >= DEPTH_MIN && depth <= DEPTH_MAX);
+    SL_ASSERT(share >= 0 && share <= 1 && depth >= KNEE_BYTES && depth <= DEPTH_MAX);
     if (delay > most && !SL_CANARY(BACKGROUND_IN_BURSTS))
         depth -= (uint64_t)((double)depth * SL_MIN(delay / most / 16, 0.5));
     else if (LOAD(d->held))
         depth += depth / 16;
     STORE(d->held, false);
-    STORE(d->depth, SL_MIN(SL_MAX(depth, (uint64_t)DEPTH_MIN), (uint64_t)DEPTH_MAX));
+    STORE(d->depth, SL_MIN(SL_MAX(depth, (uint64_t)KNEE_BYTES), (uint64_t)DEPTH_MAX));
 }
 
 static bool near_configured(const struct disk *d, const struct period *p, enum disk_unit u)
@@ -200,9 +197,6 @@ static void look(struct disk *d, uint64_t now)
     follow_slower(d, &p, mean);
     uint64_t usual = follow_usual(d, &p, mean);
     bool slow = mean > 2 * usual + NOISE_NS, scarce = near_configured(d, &p, DISK_REQUESTS);
-    uint64_t interval = LOAD(d->interval_ns);
-    interval = slow || scarce ? interval + interval / 8 : interval - interval / 16;
-    STORE(d->interval_ns, SL_MAX(SL_MIN(interval, INTERVAL_MAX_NS), INTERVAL_NS));
     follow_overlap(d, now, usual, scarce || mean > usual + usual / 2);
     STORE(d->slow, slow);
     STORE(d->mean_ns, mean);
@@ -293,8 +287,9 @@ void disk_end(struct disk *d, uint64_t now, enum io_class cls, uint64_t bytes, u
     if (cls != IO_COMMIT)
         return;
     ADD(d->commit_ns, took_ns);
-    if (ADD(d->commits, 1) == 0) // it may be a large one, or have waited
-        STORE(d->usual_ns, SL_MIN(took_ns, 1 * MS));
+    // The first ones may be large, or wait behind the journal's zeros. A full load that follows has no small ones to correct that.
+    if (ADD(d->commits, 1) < FIRST_SAMPLES)
+        STORE(d->usual_ns, SL_MIN(took_ns, LOAD(d->usual_ns) ?: MS));
     follow_budget(d, took_ns, share);
     if (now < LOAD(d->look_at) || atomic_exchange_explicit(&d->looking, true, memory_order_acquire))
         return;
@@ -327,9 +322,12 @@ uint64_t disk_room_at(struct disk *d, uint64_t now)
     return SL_MAX(at, SL_MAX(LOAD(d->clock[DISK_BYTES]), LOAD(d->clock[DISK_REQUESTS])));
 }
 
-bool disk_owes_readers(const struct disk *d)
+// Behind long round trips or queues, one read at a time does not outrun the producers.
+bool disk_owes_readers(const struct disk *d, uint64_t flying)
 {
-    return LOAD(d->owed) > 0 && !SL_CANARY(READER_NOT_OWED);
+    if (SL_CANARY(READER_NOT_OWED) || (flying && (d->configured[DISK_BYTES] || d->configured[DISK_REQUESTS])))
+        return false;
+    return LOAD(d->owed) > (int64_t)flying;
 }
 
 bool disk_owes_much(const struct disk *d)

@@ -7,7 +7,7 @@
 //
 // While commits take twice their usual time the disk is *slow*. If it has little to do then, that becomes their usual time.
 //
-// The same observations pace small commits: how far apart they start, and how many may overlap. They also choose
+// The same observations decide how many small commits may overlap. They also choose
 // between the journal and direct writes (write_path.h).
 //
 // Plain arithmetic, without I/O or a clock of its own; times are monotonic ns. Any thread may call any function, and none waits.
@@ -64,7 +64,7 @@ struct disk_learner {
 };
 
 struct disk {
-    uint64_t configured[DISK_UNITS]; // 0: learned
+    uint64_t configured[DISK_UNITS]; // 0: none
     _Atomic uint64_t done[DISK_UNITS], commits, commit_ns, commit_bytes, direct_ns, background;
     _Atomic uint64_t commit_at;         // when one last ended
     _Atomic uint64_t clock[DISK_UNITS]; // until when the configured rate is spent
@@ -73,7 +73,6 @@ struct disk {
     _Atomic uint64_t usual_ns;          // a small commit on the idle disk; 0: not known
     _Atomic uint64_t mean_ns;           // of the latest commits
     _Atomic bool slow;                  // in the last window
-    _Atomic uint64_t interval_ns;
     _Atomic uint32_t overlap;
     _Atomic int64_t owed;                    // bytes, to readers; negative: they are ahead
     _Atomic uint64_t flying, commits_flying; // bytes of background work, and of commits
@@ -87,7 +86,7 @@ struct disk {
     struct write_path path;
 };
 
-// Limits per second as the provider states them; 0: to be learned. Before other threads know `d`.
+// Limits per second as the provider states them; 0: none. Before other threads know `d`.
 void disk_init(struct disk *d, uint64_t bytes, uint64_t requests);
 
 static inline uint64_t disk_requests_of(uint64_t bytes)
@@ -108,8 +107,8 @@ void disk_end_direct(struct disk *d, uint64_t now, uint64_t bytes, uint64_t took
 // batches that have entered the journal's memory since the previous call.
 void disk_count_group(struct disk *d, uint64_t bytes, uint64_t records, uint64_t arrived);
 
-// Whether readers have had less than CHASE_FACTOR times the records of late, and whether they lack much of that.
-bool disk_owes_readers(const struct disk *d);
+// Readers are owed CHASE_FACTOR times the records. Whether that allows a read beside `flying` bytes of others, and whether they lack much.
+bool disk_owes_readers(const struct disk *d, uint64_t flying);
 bool disk_owes_much(const struct disk *d);
 // The bytes that background work may have in flight now.
 uint64_t disk_depth(const struct disk *d, uint64_t now);
@@ -121,11 +120,6 @@ bool disk_is_slow(const struct disk *d, uint64_t now);
 // At most `now` if background work may start. Otherwise when to ask again, unless a transfer ends before.
 uint64_t disk_room_at(struct disk *d, uint64_t now);
 
-// The least time between small commits that nobody urges: 0.6 ms, and up to 1 ms while the disk is slow.
-static inline uint64_t disk_commit_interval(const struct disk *d)
-{
-    return atomic_load_explicit(&d->interval_ns, memory_order_relaxed);
-}
 // How many commits of one journal may be in flight: more than one if the round trip is long and overlap does not lengthen it.
 static inline uint32_t disk_commit_overlap(const struct disk *d)
 {
@@ -136,7 +130,7 @@ static inline uint64_t disk_round_trip(const struct disk *d)
     return atomic_load_explicit(&d->usual_ns, memory_order_relaxed);
 }
 
-// The configured or learned limit per second (0: not known), and whether the disk was at it for most of the last second.
+// The configured or observed limit per second (0: not known), and whether the disk was at it for most of the last second.
 uint64_t disk_limit(const struct disk *d, enum disk_unit unit);
 bool disk_at_limit(const struct disk *d, uint64_t now, enum disk_unit unit);
 

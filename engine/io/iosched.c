@@ -62,16 +62,11 @@ uint64_t iosched_when(struct iosched *s, enum io_class cls)
 {
     const struct iosched_queue *q = &s->queues[cls];
     uint64_t at = disk_room_at(s->disk, reactor_now(s->r));
-    if (at > reactor_now(s->r) && cls == IO_READ && disk_owes_much(s->disk)) {
+    if (at > reactor_now(s->r) && cls == IO_READ && disk_owes_much(s->disk))
         write_path_reader_waits(&s->disk->path);
-        // On a long round trip one read at a time does not outrun the producers.
-        if (q->transfers < IOSCHED_CALM_TRANSFERS && disk_owes_readers(s->disk) &&
-            !s->disk->configured[DISK_BYTES] && !s->disk->configured[DISK_REQUESTS])
-            return 0;
-    }
-    if (q->transfers)
-        return at;
-    return cls == IO_READ && disk_owes_readers(s->disk) ? 0 : SL_MIN(at, q->floor_at);
+    if (cls == IO_READ && disk_owes_readers(s->disk, q->bytes))
+        return 0;
+    return q->transfers ? at : SL_MIN(at, q->floor_at);
 }
 
 // UINT64_MAX: after a completion.

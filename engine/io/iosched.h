@@ -4,8 +4,8 @@
 // One rule shares a disk: background work may delay commits by a budget, and takes all that fits within it (the depth of disk.h).
 //
 // So that it finishes, it has a floor: a class with nothing in flight may start after a pause of a few times its last transfer's time.
-// Readers of old records finish only if they outrun the producers, so they need no pause while they get less than CHASE_FACTOR times the
-// records that arrive. Only that much counts as demand for the choice of the write path (write_path.h).
+// Readers of old records finish only if they outrun the producers, so they are owed CHASE_FACTOR times the records that arrive, and may
+// have that debt in flight. Only that much counts as demand for the choice of the write path (write_path.h).
 //
 // Work takes the rank of its waiter: write-back that appends wait for, or soon will, is not held back (`urgency`).
 //
@@ -17,7 +17,7 @@
 #include "engine/io/reactor.h"
 
 enum {
-    IOSCHED_CALM_TRANSFERS = 2, // of write-back, in flight
+    IOSCHED_CALM_TRANSFERS = 2, // in flight: of write-back, and of work without bytes
     IOSCHED_CALM_BYTES = DISK_REQUEST_BYTES,
     IOSCHED_URGENT_TRANSFERS = 32,
     IOSCHED_URGENT_BYTES = 8 << 20,

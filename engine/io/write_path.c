@@ -8,8 +8,7 @@ static const uint64_t STALE_NS = 16 * SECOND; // what direct writes have shown i
 // A check delays the records of a few tenths of a second, so the wait grows quickly once one has confirmed the overload.
 static const uint64_t CHECK_WAIT_MIN_NS = SECOND / 2, CHECK_WAIT_MAX_NS = 512 * SECOND;
 static const double MEAN_S = 0.3;    // means cover about so long
-static const double SETTLED = 0.5;   // the weight from which they count
-static const double JUDGED = 0.4;    // the same for direct writes: two long samples, as slow ones cost much
+static const double JUDGED = 0.4;    // the weight from which they count: two long samples
 static const double QUEUE_S = 0.02;  // of the disk's time: the excess demand that ends the journal's path
 static const double MARGIN = 1. / 8; // of the capacity: a smaller reserve or saving does not count
 // Over so long, the ups and downs of queues change a mean by a percent or two. Such a demand needs a smaller reserve.
@@ -273,7 +272,7 @@ void write_path_observe(struct write_path *p, uint64_t now, uint64_t queued_ns, 
         return;
     const struct sample s = sample_end(p, now);
     bool direct = write_path_is_direct(p);
-    if (p->weight >= SETTLED)
+    if (p->weight >= JUDGED)
         p->capacity = SL_MAX(p->capacity, transferred(p->mean));
     if (at_byte_limit && s.saturated) // the former outlasts the overload by seconds
         p->limited_at = now;

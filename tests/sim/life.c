@@ -59,7 +59,7 @@ static struct journal_config journal_settings(const struct run *r)
         .files = k->journal_files,
         .bytes_most = CHOICE("journal-bytes-most", r->seed % 3 ? 0 : 1u << 20),
         .slots = r->seed % 11 ? k->slots : 0,
-        .interval_us = r->seed % 2 ? JOURNAL_INTERVAL_BY_DISK : 0,
+        .interval_us = r->seed % 2 ? JOURNAL_INTERVAL_US : 0,
         .max_group = k->max_group,
         .late_us = k->late_us,
         .large_group = k->large_group,

@@ -245,7 +245,7 @@ static void boot(void *arg)
                     .bytes_most = 128 * mib,
                     .max_group = 1 << 20,
                     .large_group = 64 << 10,
-                    .interval_us = JOURNAL_INTERVAL_BY_DISK}};
+                    .interval_us = JOURNAL_INTERVAL_US}};
     const struct log_config config = {.segment_bytes = x->load.keys ? (int32_t)mib : 1 << 30,
                                       .compacted = x->load.keys,
                                       .max_compaction_lag_ms = INT64_MAX,

@@ -57,7 +57,7 @@ static struct journal_config journal_settings(const struct broker *b)
     int64_t interval = cfg_int(c, CFG_SLUICE_COMMIT_INTERVAL_US);
     struct journal_config j = {.files = (uint32_t)cfg_int(c, CFG_SLUICE_JOURNAL_FILES),
                                .slots = (uint32_t)cfg_int(c, CFG_SLUICE_JOURNAL_SLOTS),
-                               .interval_us = interval < 0 ? JOURNAL_INTERVAL_BY_DISK : (uint32_t)interval,
+                               .interval_us = interval < 0 ? JOURNAL_INTERVAL_US : (uint32_t)interval,
                                .max_group = (uint32_t)cfg_int(c, CFG_SLUICE_COMMIT_MAX_BYTES),
                                .clustered = cfg_clustered(c),
                                .large_group = 256 << 10};

@@ -263,6 +263,7 @@ seeds() {
 2 --shapes --set beside=2
 4 --shapes --set beside=3
 24 --shapes --set beside=4
+8 --shapes --set beside=4,disk-kind=5,value-bytes=60000,records-per-s=215
 24 --cluster
 48 --latency
 12 --latency --set latency-fault=13

@@ -432,12 +432,10 @@ static uint64_t overlap_gap(const struct journal *j)
 static uint64_t open_starts_at(const struct journal *j)
 {
     enum { WORTH_A_SYNC = 64 << 10 };
-    const struct disk *d = j->sched->disk;
     const struct jgrp *g = j->open;
     uint64_t gap = 0;
     if (!g->urgent && g->len < WORTH_A_SYNC)
-        gap = j->cfg.interval_us == JOURNAL_INTERVAL_BY_DISK ? disk_commit_interval(d)
-                                                             : j->cfg.interval_us * 1000ull;
+        gap = j->cfg.interval_us * 1000ull;
     if (j->in_flight_n && g->len < j->cfg.large_group)
         gap = SL_MAX(gap, overlap_gap(j));
     if (g->slack_ns != UINT32_MAX && g->len + g->held < j->cfg.max_group && !j->stalled)

@@ -130,7 +130,7 @@ struct jentry {
 
 struct journal;
 
-#define JOURNAL_INTERVAL_BY_DISK UINT32_MAX
+enum { JOURNAL_INTERVAL_US = 600 }; // the default of journal_config.interval_us
 
 struct journal_config {
     char dir[1024]; // the journal directory: <log.dir>/sluice.journal.d
@@ -142,7 +142,7 @@ struct journal_config {
     uint64_t bytes_most; // of all files, up to which more are added (journal_want)
     uint32_t
         slots; // groups in flight at most (1..4); 0: as many as the disk takes well (disk_commit_overlap)
-    // between the starts of small groups that have only patient batches; JOURNAL_INTERVAL_BY_DISK: disk_commit_interval
+    // between the starts of small groups that have only patient batches
     uint32_t interval_us;
     // bytes after which an open group takes no more entries (a single larger batch still fits)
     uint32_t max_group;

@@ -124,13 +124,11 @@ static void the_limit_that_is_reached_is_named(void **state)
         assert_true(disk_at_limit(&w.d, w.now, u));
         assert_false(disk_at_limit(&w.d, w.now, u == DISK_BYTES ? DISK_REQUESTS : DISK_BYTES));
         assert_in_range(disk_limit(&w.d, u), LIMITS[u] / 100 * 97, LIMITS[u] / 100 * 103);
-        assert_int_equal(disk_commit_interval(&w.d), MS);
         assert_false(disk_at_limit(&w.d, w.now + 2 * SECOND, u));
         w.commits = 1;
         w.commit_bytes = 4096;
         run(&w, 3 * SECOND);
         assert_false(disk_at_limit(&w.d, w.now, u));
-        assert_int_equal(disk_commit_interval(&w.d), 3 * MS / 5);
     }
 }
 
@@ -237,7 +235,7 @@ static void only_readers_are_owed_twice_the_records(void **state)
         disk_count_group(&d, bytes, bytes, bytes);
         records += bytes;
         disk_begin(&d, now, IO_CATCH_UP, bytes);
-        for (; disk_owes_readers(&d); got += 65536)
+        for (; disk_owes_readers(&d, 0); got += 65536)
             disk_begin(&d, now, IO_READ, 65536);
         assert_false(disk_owes_much(&d));
     }
@@ -245,7 +243,7 @@ static void only_readers_are_owed_twice_the_records(void **state)
     disk_count_group(&d, records, records, records); // readers that had nothing to do save up little
     assert_true(disk_owes_much(&d));
     disk_begin(&d, 2 * SECOND, IO_READ, 4 << 20);
-    assert_false(disk_owes_readers(&d));
+    assert_false(disk_owes_readers(&d, 0));
 }
 
 // On a fast disk any read doubles a commit's time, which no producer feels. On a slow one a higher budget buys throughput.
@@ -277,6 +275,25 @@ static void a_start_under_load_finds_the_round_trip(void **state)
         run(&w, SECOND);
         assert_in_range(disk_round_trip(&w.d), 39 * MS / 10, 41 * MS / 10);
         assert_false(disk_is_slow(&w.d, w.now));
+    }
+}
+
+// The commits of a start wait behind the journal's zeros. One creates a topic, and then only large ones follow.
+static void a_slow_start_does_not_pass_for_the_round_trip(void **state)
+{
+    for (uint64_t round_trip = MS / 10; round_trip <= MS / 2; round_trip += MS / 10) {
+        struct world w;
+        world_init(&w, round_trip, 400000000, 100000);
+        w.commit_bytes = 0;
+        for (int i = 0; i < 4; i++) {
+            if (i < 3)
+                submit(&w, IO_PREPARATION, 2 << 20);
+            submit(&w, IO_COMMIT, 4096);
+            run(&w, 200 * MS);
+        }
+        w.commit_bytes = 2 << 20;
+        run(&w, SECOND);
+        assert_in_range(disk_round_trip(&w.d), round_trip, round_trip + STEP_NS);
     }
 }
 
@@ -348,6 +365,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(background_gets_what_commits_leave),
                                        cmocka_unit_test(the_budget_decides),
+                                       cmocka_unit_test(a_slow_start_does_not_pass_for_the_round_trip),
                                        cmocka_unit_test(a_configured_limit_is_never_overrun),
                                        cmocka_unit_test(the_limit_that_is_reached_is_named),
                                        cmocka_unit_test(commits_overlap_only_where_it_pays),
