@@ -89,28 +89,12 @@ static const struct meta_topic *find(const struct req *r, const in_topic *w)
     return sl_uuid_is_zero(&w->topic_id) ? api_topic(r, w->name) : api_topic_by_id(r, &w->topic_id);
 }
 
-// What the controller said about a topic that it was asked to create; KERR_NONE if it was not asked.
-static int16_t create_error(const struct state *st, struct kp_str name)
-{
-    for (uint32_t i = 0; i < st->create.n; i++) {
-        const struct meta_create_topic *c = &st->create.topics[i];
-        if (c->name == name.p)
-            return c->error;
-    }
-    return KERR_NONE;
-}
-
-static int16_t missing_error(struct req *r, const struct state *st, const in_topic *w)
+// Also of a topic whose creation was refused. After any other error kafkajs keeps asking for the name, and fails for all topics.
+static int16_t missing_error(struct req *r, const in_topic *w)
 {
     if (!sl_uuid_is_zero(&w->topic_id))
         return KERR_UNKNOWN_TOPIC_ID;
-    if (api_topic_name_error(r, w->name))
-        return KERR_INVALID_TOPIC_EXCEPTION;
-    int16_t e = create_error(st, w->name);
-    return e == KERR_INVALID_TOPIC_EXCEPTION || e == KERR_INVALID_REPLICATION_FACTOR ||
-                   e == KERR_INVALID_PARTITIONS || e == KERR_POLICY_VIOLATION
-               ? e
-               : KERR_UNKNOWN_TOPIC_OR_PARTITION;
+    return api_topic_name_error(r, w->name) ? KERR_INVALID_TOPIC_EXCEPTION : KERR_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
 static bool may_create(const struct req *r, const struct state *st)
@@ -135,7 +119,7 @@ static void add_wanted(struct req *r, struct state *st, const in_topic *w, out_t
     else if (!by_id && may_create(r, st) && !auth_may_create(r, w->name))
         o->error_code = KERR_TOPIC_AUTHORIZATION_FAILED;
     else
-        o->error_code = missing_error(r, st, w);
+        o->error_code = missing_error(r, w);
 }
 
 static void add_topics(struct req *r, struct state *st, struct kp_metadata_response *out)
@@ -225,8 +209,15 @@ static void collect_wanted(struct req *r, struct state *st)
     }
 }
 
+// The response has no place for the reason of a refusal.
 static void created(struct call *c)
 {
+    const struct state *st = c->req->state;
+    for (const struct meta_create_topic *t = st->create.topics; t < st->create.topics + st->create.n; t++)
+        if (t->error && t->error != KERR_TOPIC_ALREADY_EXISTS)
+            SL_LOG_EVERY(10000, SL_WARN, "net", "automatic topic creation failed topic=%.*s error=%s: %s",
+                         t->name_len, t->name, kerr_name(t->error),
+                         t->message[0] ? t->message : kerr_text(t->error));
     req_attempt(c->req, answer, true);
 }
 

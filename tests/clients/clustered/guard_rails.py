@@ -2,8 +2,9 @@
 
 from lib.cluster import BOTH, BROKER, CONTROLLER, Cluster
 from lib.results import check, same
+from lib.wire import UNKNOWN_TOPIC_OR_PARTITION
 
-from .limits import POLICY_VIOLATION, create, findings, refused, set_default, sluice
+from .limits import create, findings, refused, set_default, sluice
 
 PROTECTED, REPLICATION, PARTITIONS = "sluice.protected.topics", "sluice.min.replication.factor", "sluice.max.partitions.per.topic"
 
@@ -23,7 +24,9 @@ def forwarded(ctx):
     refused(create(c, "orders", 4, nodes), PARTITIONS)
     c.create("orders", 3, nodes)
     with nodes[0].connect() as link:
-        same(POLICY_VIOLATION, link.metadata(["automatic"], create=True).topics["automatic"][0], "error of an automatic creation")
+        same(UNKNOWN_TOPIC_OR_PARTITION, link.metadata(["automatic"], create=True).topics["automatic"][0], "error of an automatic creation")
+    reason = f"topic=automatic error=POLICY_VIOLATION: Replication factor 1 is below {REPLICATION}"
+    c.until(lambda: reason in nodes[0].said(), "the reason in the broker's log")
     move = {"Topics": [{"Name": "orders", "Partitions": [{"PartitionIndex": 0, "Replicas": [1]}]}]}
     result = nodes[0].call("AlterPartitionReassignments", 0, move)["Responses"][0]["Partitions"][0]
     refused((result["ErrorCode"], result["ErrorMessage"]), REPLICATION)

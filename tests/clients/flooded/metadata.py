@@ -76,12 +76,13 @@ def create_users(c, names):
 def until_refused(site, send, size):
     """Halves the requests after each refusal, until one thing is refused. Returns the first name and size of those that were not."""
     names, admitted = (f"flood-{i:07}" for i in itertools.count()), []
+    refusal = wire.UNKNOWN_TOPIC_OR_PARTITION if send is ask_for_topics else POLICY_VIOLATION
     with site.connect(client_id="runaway") as c:
         while size:
             some = list(itertools.islice(names, size))
             errors = send(c, some)
-            check(errors <= {0, POLICY_VIOLATION}, f"errors {errors}")
-            if POLICY_VIOLATION in errors:
+            check(errors <= {0, refusal}, f"errors {errors}")
+            if refusal in errors:
                 size //= 2
             else:
                 admitted.append((some[0], size))

@@ -98,11 +98,13 @@ static void test_metadata_creates(void **state)
     assert_int_equal(m.topics[2].error_code, KERR_INVALID_TOPIC_EXCEPTION);
     metadata(t, 12, in, 1, true);
     assert_int_equal(t->creates, 1); // it is there
-    t->controller_error = KERR_INVALID_REPLICATION_FACTOR;
+    const int16_t refusals[] = {KERR_INVALID_REPLICATION_FACTOR, KERR_INVALID_PARTITIONS,
+                                KERR_POLICY_VIOLATION, KERR_NOT_CONTROLLER};
     in[0].name = KP_STR_LIT("made-b");
-    assert_int_equal(metadata(t, 12, in, 1, true).topics[0].error_code, KERR_INVALID_REPLICATION_FACTOR);
-    t->controller_error = KERR_NOT_CONTROLLER;
-    assert_int_equal(metadata(t, 12, in, 1, true).topics[0].error_code, KERR_UNKNOWN_TOPIC_OR_PARTITION);
+    for (size_t i = 0; i < SL_ARRAY_LEN(refusals); i++) {
+        t->controller_error = refusals[i];
+        assert_int_equal(metadata(t, 12, in, 1, true).topics[0].error_code, KERR_UNKNOWN_TOPIC_OR_PARTITION);
+    }
     rig_free(t);
     const char *const off[] = {"auto.create.topics.enable=false", NULL};
     t = rig_new_with(64, off);
