@@ -62,19 +62,37 @@ void groups_account(struct groups *gs, int64_t n)
     tell_memory(gs->env);
 }
 
-bool groups_env_full(struct groups_env *env, bool known)
+uint64_t groups_env_limit_for_new(const struct groups_env *env)
 {
-    uint64_t used = env->memory + env->elsewhere, max = env->set.memory_max;
-    if (!known && env->memory_lowered)
-        max = env->memory_lowered;
-    if (used < (known ? max + max / 4 : max))
+    uint64_t unreserved = env->set.memory_max - env->set.memory_max / 8;
+    return env->memory_lowered ? SL_MIN(env->memory_lowered, unreserved) : unreserved;
+}
+
+static bool refuses(struct groups_env *env, uint64_t limit, const char *what)
+{
+    uint64_t used = env->memory + env->elsewhere;
+    if (used < limit)
         return false;
     env->refused++;
     SL_LOG_EVERY(10000, SL_ERROR, "coord",
-                 "new groups and offsets of further partitions are refused: bytes=%" PRIu64 " limit=%" PRIu64
+                 "%s are refused: bytes=%" PRIu64 " limit=%" PRIu64
                  "; delete unused groups, or raise sluice.groups.max.bytes, which needs no restart",
-                 used, max);
+                 what, used, limit);
     return true;
+}
+
+bool groups_env_full(struct groups_env *env, bool known)
+{
+    uint64_t max = env->set.memory_max;
+    return known ? refuses(env, max + max / 4, "new members of groups")
+                 : refuses(env, groups_env_limit_for_new(env), "new groups");
+}
+
+// Other kinds of state can lower the limit to an eighth below the use, so the reserve above a lowered limit is a quarter.
+bool groups_env_offsets_full(struct groups_env *env)
+{
+    uint64_t for_new = groups_env_limit_for_new(env);
+    return refuses(env, SL_MIN(for_new + for_new / 4, env->set.memory_max), "offsets of further partitions");
 }
 
 // ---- the table --------------------------------------------------------------------------------------------------------

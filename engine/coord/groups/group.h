@@ -181,9 +181,14 @@ static inline const struct group_type *group_rules(const struct group *g)
 }
 // Memory of about n bytes came (n > 0) or went.
 void groups_account(struct groups *gs, int64_t n);
-// Whether no new group is let in, nor an offset of another partition; `known`: nor a new member of a group that is there, for whom
-// a quarter more is kept. What is there is always served and updated. True is logged and counted as a refusal: ask last.
+// The bytes from which new groups are refused. The rest of set.memory_max, an eighth or more, is for existing groups.
+uint64_t groups_env_limit_for_new(const struct groups_env *env);
+// Whether no new group is let in; `known`: nor a new member of a group that is there. Members may pass the limit by a quarter, so that
+// they can return to a broker that has loaded too much. What is there is always served and updated. True is logged and counted as a
+// refusal: ask last.
 bool groups_env_full(struct groups_env *env, bool known);
+// The same for an existing group's offset, or share state, of another partition. These stay within the limit.
+bool groups_env_offsets_full(struct groups_env *env);
 static inline bool groups_full(const struct groups *gs, bool known)
 {
     return groups_env_full(gs->env, known);

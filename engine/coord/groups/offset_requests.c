@@ -114,7 +114,7 @@ static int16_t part_error(const struct groups *gs, const struct group *g, struct
 {
     if (java_length(p->committed_metadata) > gs->env->set.metadata_max)
         return KERR_OFFSET_METADATA_TOO_LARGE;
-    if (!offsets_find(&g->offsets, topic, p->partition_index) && groups_full(gs, false))
+    if (!offsets_find(&g->offsets, topic, p->partition_index) && groups_env_offsets_full(gs->env))
         return KERR_COORDINATOR_NOT_AVAILABLE;
     return KERR_NONE;
 }

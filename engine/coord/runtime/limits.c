@@ -66,7 +66,7 @@ static void publish(struct coord_limits *l, struct metrics *m)
     metric_set(m, METRIC_MAX_GROUP_RECORD, l->group_batch_limit);
     metric_set(m, METRIC_REFUSED_RECORD, w->refused);
     metric_set(m, METRIC_USED_GROUPS, l->groups->memory);
-    metric_set(m, METRIC_MAX_GROUPS, l->groups->memory_lowered);
+    metric_set(m, METRIC_MAX_GROUPS, groups_env_limit_for_new(l->groups));
     metric_set(m, METRIC_GROUPS, l->groups->count);
     metric_set(m, METRIC_REFUSED_GROUPS, l->groups->refused);
     metric_set(m, METRIC_USED_TXN_IDS, l->txns->memory);

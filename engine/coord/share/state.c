@@ -240,7 +240,7 @@ static int16_t initialize(struct states *ss, struct coord_req *q, struct entry *
         return KERR_FENCED_STATE_EPOCH;
     if (e && s.start < 0 && s.state_epoch == e->s.state_epoch)
         return KERR_NONE; // sent twice: the state may be in use by now
-    if (fresh && groups_env_full(ss->env, false))
+    if (fresh && groups_env_offsets_full(ss->env))
         return KERR_COORDINATOR_NOT_AVAILABLE;
     s.complete = s.start < 0 ? -1 : 0;
     s.batches_n = 0;

@@ -161,6 +161,36 @@ static void memory_runs_short(void **s)
     t_free(t);
 }
 
+// Returns how many more topics the group "old" got offsets for.
+static int32_t fill_with_offsets(struct t_group *t)
+{
+    char name[16];
+    for (int32_t n = 0;; n++) {
+        uint64_t before = t->env.memory;
+        snprintf(name, sizeof(name), "t%d", n);
+        if (t_commit_with(t, "old", (struct t_commit){.generation = -1, .topic = name}))
+            return n;
+        assert_true(before < t->env.set.memory_max);
+    }
+}
+
+static void a_flood_of_groups_leaves_a_reserve_for_offsets(void **s)
+{
+    for (int lowered = 0; lowered < 2; lowered++) {
+        struct t_group *t = t_new();
+        char name[16] = "old";
+        t->env.set.memory_max = lowered ? 1000000 : 50000;
+        t->env.memory_lowered = 50000;
+        for (int32_t n = 0; !t_commit(t, name, NULL, -1, 1); n++)
+            snprintf(name, sizeof(name), "flood%d", n);
+        if (lowered) // another kind of state takes all that is left
+            t->env.memory_lowered = t->env.memory / 8 * 7;
+        assert_true(fill_with_offsets(t) > 1);
+        assert_in_range(t->env.memory, 50000, 60000);
+        t_free(t);
+    }
+}
+
 // However far below the use it is, as after a failover.
 static void a_lowered_limit_refuses_only_new_groups(void **s)
 {
@@ -464,6 +494,7 @@ int main(void)
         cmocka_unit_test(broken_records),
         cmocka_unit_test(last_offset_deleted),
         cmocka_unit_test(memory_runs_short),
+        cmocka_unit_test(a_flood_of_groups_leaves_a_reserve_for_offsets),
         cmocka_unit_test(a_lowered_limit_refuses_only_new_groups),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
