@@ -325,8 +325,9 @@ static void append_checked(struct part *p, struct shard_append_part *ap, const s
         }
         if (err == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && resends_take(p, ap, &res->info))
             return;
-        enum gap_verdict gap =
-            err == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER ? sequence_gaps_judge(p, &res->info) : GAP_NONE;
+        enum gap_verdict gap = err == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && !c.txn_v2
+                                   ? sequence_gaps_judge(p, &res->info)
+                                   : GAP_NONE;
         if (gap == GAP_ACCEPTED) // all checks but that of the sequence
             err = producer_state_check(log_producers(p->log), &res->info,
                                        &(struct producer_check){.origin = PRODUCER_FROM_COORDINATOR}, &dup);
@@ -694,6 +695,7 @@ static bool append_turned_away(struct part *p, struct shard_append_part *ap)
     }
     if (ap->bytes >= BATCH_HEADER_SIZE && is_transactional(ap) && !append_is_marker(ap) &&
         log_limits_refuse_transaction(p->log, batch_producer_id(ap->records))) {
+        sequence_gaps_transaction_refused(p);
         // An offset commit gets the error of the groups' other limit, which clients retry.
         append_finish(
             s, ap, ap->req->internal ? KERR_COORDINATOR_NOT_AVAILABLE : KERR_POLICY_VIOLATION,

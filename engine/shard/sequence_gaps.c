@@ -49,16 +49,40 @@ static bool may_follow_loss(const struct part *p, const struct batch_info *b)
            (b->producer_epoch > e->epoch || is_after(b->base_sequence, last->last_sequence));
 }
 
+static int64_t leader_epoch(const struct part *p)
+{
+    struct log_ends ends;
+    log_get_ends(p->log, &ends);
+    return SL_MAX(ends.leader_epoch, 0);
+}
+
+void sequence_gaps_transaction_refused(struct part *p)
+{
+    p->txn_gaps_until = leader_epoch(p) + 1;
+}
+
+// Only a transaction's first batches are refused, and its marker leaves an entry with their producer epoch.
+static bool may_follow_refusal(const struct part *p, const struct batch_info *b)
+{
+    const struct producer_entry *e = producer_state_find(log_producers(p->log), b->producer_id);
+    if (!e || !batch_info_is_transactional(b) || b->base_sequence < 0 || leader_epoch(p) >= p->txn_gaps_until)
+        return false;
+    return e->txn_first_offset < 0 && e->epoch == b->producer_epoch &&
+           (!e->batch_count || is_after(b->base_sequence, producer_entry_last_batch(e)->last_sequence));
+}
+
 enum gap_verdict sequence_gaps_judge(struct part *p, const struct batch_info *b)
 {
-    if (!may_follow_loss(p, b) || SL_CANARY(GAP_IS_FATAL))
+    bool lost = may_follow_loss(p, b);
+    if ((!lost && !may_follow_refusal(p, b)) || SL_CANARY(GAP_IS_FATAL))
         return GAP_NONE;
     struct sequence_gap *gap = find(p, b->producer_id);
     bool known = gap && gap->epoch == b->producer_epoch;
     if ((known && gap->sequence == b->base_sequence) || SL_CANARY(GAP_TAKEN_AT_ONCE)) {
         SL_LOG_EVERY(1000, SL_WARN, "shard",
-                     "producer continues after lost cached records partition=%s-%d producer=%lld sequence=%d",
-                     log_topic(p->log), p->key.partition, (long long)b->producer_id, b->base_sequence);
+                     "producer continues after %s partition=%s-%d producer=%lld sequence=%d",
+                     lost ? "lost cached records" : "a refused transaction", log_topic(p->log),
+                     p->key.partition, (long long)b->producer_id, b->base_sequence);
         forget(p, gap);
         return GAP_ACCEPTED;
     }

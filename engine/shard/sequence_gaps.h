@@ -2,6 +2,9 @@
 // accepts that gap. librdkafka survives neither OUT_OF_ORDER_SEQUENCE_NUMBER nor, for a resent batch, UNKNOWN_PRODUCER_ID; and a
 // producer that takes a new epoch may write its other partitions' batches twice.
 //
+// A transaction that the limit of aborted transactions refuses leaves a gap too: librdkafka, kafka-python and aiokafka abort it, but
+// neither reuse its sequences nor take a new epoch. So for the rest of that leader epoch a transaction may begin with a gap.
+//
 // A batch that has overtaken another one during a change of leader looks the same. So it is refused first, with an error that clients
 // retry. They retry from their oldest unacknowledged batch: when the lowest sequence comes again, nothing before it will.
 //
@@ -14,7 +17,7 @@
 struct part;
 
 enum gap_verdict {
-    GAP_NONE,      // no loss explains the sequence
+    GAP_NONE,      // nothing explains the sequence
     GAP_SUSPECTED, // the producer has to send the batch again
     GAP_ACCEPTED,
 };
@@ -23,6 +26,8 @@ enum gap_verdict {
 enum gap_verdict sequence_gaps_judge(struct part *p, const struct batch_info *b);
 // For every batch, before anything can refuse it: a lower sequence shows that the suspected one was not its producer's oldest.
 void sequence_gaps_observe(struct part *p, const uint8_t *batch, size_t bytes);
+// The partition has refused a transaction with an error that clients do not retry.
+void sequence_gaps_transaction_refused(struct part *p);
 // Before the topic's settings change. If that turns write caching off, gaps stay allowed after the batches so far, until a restart.
 void sequence_gaps_before_config(struct part *p);
 void sequence_gaps_free(struct part *p);

@@ -65,6 +65,7 @@ struct part {
     struct refusals *refusals;      // producers that have to come again
     struct sequence_gap *gaps;      // sequence_gaps.h
     int64_t caching_until;          // the log's end when write.caching was last known to be on
+    int64_t txn_gaps_until;         // the leader epoch after the last one that refused a transaction
     uint64_t first_batches_until;   // append_expect_first_batches
     struct damage *damage;          // NULL: none was suspected
     enum hold hold;                 // only part_hold and part_resume write it

@@ -4,16 +4,17 @@
 
 #include "tests/rig/shard.h"
 
-// The first record of a producer's transaction, or the marker that aborts it; malloc'd.
-static inline uint8_t *t_txn_batch(int64_t pid, bool marker, uint32_t *bytes)
+// A record of a producer's transaction, or with a sequence of -1 the marker that aborts it; malloc'd.
+static inline uint8_t *t_txn_batch_at(int64_t pid, int32_t sequence, uint32_t *bytes)
 {
+    bool marker = sequence < 0;
     struct batch_builder bb = {.limit = 0};
     struct batch_options o = BATCH_OPTIONS_DEFAULT;
     const uint8_t *out;
     size_t n;
     o.producer_id = pid;
     o.producer_epoch = 0;
-    o.base_sequence = marker ? -1 : 0;
+    o.base_sequence = sequence;
     o.transactional = true;
     o.control = marker;
     assert_int_equal(marker ? batch_builder_end_txn(&bb, 1, false, 1)
@@ -24,6 +25,12 @@ static inline uint8_t *t_txn_batch(int64_t pid, bool marker, uint32_t *bytes)
     batch_builder_destroy(&bb);
     *bytes = (uint32_t)n;
     return copy;
+}
+
+// Its first record, or the marker.
+static inline uint8_t *t_txn_batch(int64_t pid, bool marker, uint32_t *bytes)
+{
+    return t_txn_batch_at(pid, marker ? -1 : 0, bytes);
 }
 
 static inline void t_ignore_part(struct replica_owner *o, struct part *p) {}

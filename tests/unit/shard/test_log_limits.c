@@ -95,6 +95,55 @@ static void by_index(struct broker *b)
 }
 T_SIM(by_index, 3)
 
+// ---- refused transactions --------------------------------------------------------------------------------------------------------
+enum { ABORT = -1 }; // in place of a sequence
+
+static int16_t transact(struct broker *b, int64_t pid, int32_t sequence)
+{
+    struct t_append x;
+    uint32_t n;
+    uint8_t *batch = t_txn_batch_at(pid, sequence, &n);
+    t_append_start(b, &x, 0, 0, batch, n, 1, -1);
+    x.a.internal = sequence == ABORT;
+    x.call.f = fiber_current();
+    fiber_park_until(&x.call.done);
+    free(batch);
+    return x.part.error;
+}
+
+static void skip_refused_sequences(struct broker *b)
+{
+    enum { KNOWN = 1, NEW };
+    config = t_log_config();
+    assert_int_equal(t_open(b, 0, "flooded", 1, &config), 0);
+    assert_true(!transact(b, KNOWN, 0) && !transact(b, KNOWN, ABORT));
+    assert_int_equal(transact(b, KNOWN, 2), KERR_OUT_OF_ORDER_SEQUENCE_NUMBER); // nothing was refused yet
+    for (int64_t pid = KNOWN; pid <= NEW; pid++) {
+        int32_t refused = pid == KNOWN;
+        limits.aborted.max = 1;
+        assert_int_equal(transact(b, pid, refused), KERR_POLICY_VIOLATION);
+        assert_int_equal(transact(b, pid, ABORT), 0);
+        limits.aborted.max = MAX;
+        assert_int_equal(transact(b, pid, refused + 2),
+                         KERR_NOT_ENOUGH_REPLICAS); // it has overtaken the next one
+        assert_int_equal(transact(b, pid, refused + 1), KERR_NOT_ENOUGH_REPLICAS);
+        assert_int_equal(transact(b, pid, refused + 2), KERR_NOT_ENOUGH_REPLICAS);
+        assert_true(!transact(b, pid, refused + 1) && !transact(b, pid, refused + 2));
+        assert_int_equal(transact(b, pid, refused + 4),
+                         KERR_OUT_OF_ORDER_SEQUENCE_NUMBER); // within a transaction
+    }
+}
+
+static void a_refused_transaction_may_leave_a_gap(struct broker *b)
+{
+    limits = (struct log_limits){0};
+    b->cfg.limits = &limits;
+    t_boot_ok(b);
+    t_run(b, skip_refused_sequences);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(a_refused_transaction_may_leave_a_gap, 6)
+
 // ---- followers -------------------------------------------------------------------------------------------------------------------
 enum { LAST_EPOCH = MAX * LOG_EPOCHS_PER_SEGMENT };
 
@@ -170,7 +219,10 @@ T_SIM(epochs_count_as_segments, 5)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {T_SIM_ENTRY(by_time), T_SIM_ENTRY(by_size), T_SIM_ENTRY(by_index),
+    const struct CMUnitTest tests[] = {T_SIM_ENTRY(by_time),
+                                       T_SIM_ENTRY(by_size),
+                                       T_SIM_ENTRY(by_index),
+                                       T_SIM_ENTRY(a_refused_transaction_may_leave_a_gap),
                                        T_SIM_ENTRY(aborts_make_a_follower_wait),
                                        T_SIM_ENTRY(epochs_count_as_segments)};
     sl_log_set_sink(t_sink, NULL);
