@@ -421,7 +421,7 @@ void classic_join(struct groups *gs, struct group *g, struct coord_req *q)
         free(id);
         return;
     }
-    if (unknown && groups_full(gs, g && g->type)) {
+    if (unknown && groups_full(gs, g != NULL)) {
         coord_answer_error(gs->x, q, KERR_COORDINATOR_NOT_AVAILABLE);
         return;
     }

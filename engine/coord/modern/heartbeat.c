@@ -92,7 +92,7 @@ static void check_group(struct cg_op *op, bool join)
         no_group(op, g != NULL && g->type != NULL);
         return;
     }
-    if (groups_full(op->gs, g && g->type))
+    if (groups_full(op->gs, g != NULL))
         cg_op_fail(op, KERR_COORDINATOR_NOT_AVAILABLE, "The coordinator holds as many groups as it may.");
     if (g && g->type && group_rules(g)->is_empty(g))
         group_rules(g)->tombstones(op->gs, g);

@@ -148,7 +148,7 @@ static bool find_member(struct beat *b)
     if (b->s && HASH_COUNT(b->s->members) >= most)
         return REFUSE(b, KERR_GROUP_MAX_SIZE_REACHED,
                       "The streams group has reached its maximum capacity of %d members.", (int)most);
-    if (groups_full(b->gs, g && g->type))
+    if (groups_full(b->gs, g != NULL))
         return REFUSE(b, KERR_COORDINATOR_NOT_AVAILABLE, "The coordinator has reached its limit for groups.");
     return true;
 }

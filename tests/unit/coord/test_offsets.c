@@ -187,6 +187,10 @@ static void a_flood_of_groups_leaves_a_reserve_for_offsets(void **s)
             t->env.memory_lowered = t->env.memory / 8 * 7;
         assert_true(fill_with_offsets(t) > 1);
         assert_in_range(t->env.memory, 50000, 60000);
+        char *id;
+        struct coord_req *first_member = t_enter(t, "old", (struct t_join){0}, &id);
+        t_pass(t, 5000);
+        assert_true(first_member->answered && !first_member->error);
         t_free(t);
     }
 }
