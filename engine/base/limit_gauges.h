@@ -3,6 +3,7 @@
 #ifndef SLUICE_BASE_LIMIT_GAUGES_H
 #define SLUICE_BASE_LIMIT_GAUGES_H
 
+#include "engine/base/log.h"
 #include "engine/base/metrics.h"
 
 struct state_budget;
@@ -42,6 +43,17 @@ void limit_gauge_print(const struct limit_gauge *g, char out[LIMIT_TEXT_MAX]);
 // and goes. `now`: monotonic ns. One thread for each `said`.
 void limit_gauge_warn(const struct limit_gauge *g, const char *module, struct limit_warning *said,
                       uint64_t now);
+
+// The gauges are judged once a second, which a burst outruns. So the code that admits things warns too, before its first refusal.
+#define LIMIT_WARN_EARLY(module, name, used, max)                                                            \
+    do {                                                                                                     \
+        unsigned long long used_ = (used), max_ = (max);                                                     \
+        if (max_ && used_ >= max_ / 4 * 3)                                                                   \
+            SL_LOG_EVERY(                                                                                    \
+                600000, SL_WARN, module,                                                                     \
+                "three quarters of a limit are used: see Limits in SIZING.md limit=%s used=%llu max=%llu",   \
+                name, used_, max_);                                                                          \
+    } while (0)
 
 // The schema registry inside a broker has metrics of its own, so it leaves its figures here for that process's `sluice doctor`.
 void limit_gauge_set_schemas(const struct limit_gauge *g);

@@ -25,6 +25,7 @@ static uint64_t reserve_of(const struct state_budget *b, enum state_kind kind)
 static void count(struct state_budget *b, enum state_kind kind, uint64_t bytes)
 {
     uint64_t now = SL_MIN(SL_MAX(bytes, reserve_of(b, kind)), b->defaults[kind]);
+    now += (bytes - SL_MIN(bytes, b->defaults[kind])) * b->prices[kind] / STATE_AT_COST;
     if (now != b->counted[kind])
         b->counted[kind] = now;
 }
@@ -36,6 +37,13 @@ void state_budget_init(struct state_budget *b, uint64_t max, const uint64_t defa
         b->defaults[kind] = defaults[kind];
         count(b, kind, 0);
     }
+}
+
+void state_budget_lend(struct state_budget *b, enum state_kind kind, uint32_t price)
+{
+    SL_ASSERT(kind < STATE_SEGMENTS && (!price || price >= STATE_AT_COST));
+    if (b)
+        b->prices[kind] = price;
 }
 
 void state_budget_set(struct state_budget *b, enum state_kind kind, uint64_t bytes)
@@ -66,6 +74,20 @@ uint64_t state_budget_used(const struct state_budget *b)
     return used_but(b, STATE_KINDS);
 }
 
+// What a borrowing kind may hold, if it may count `room` bytes.
+static uint64_t with_loan(const struct state_budget *b, enum state_kind kind, uint64_t room, uint32_t price)
+{
+    uint64_t part = b->defaults[kind], most = SL_MIN(room, b->max / 3 * 2);
+    return part + (most - SL_MIN(most, part)) * STATE_AT_COST / price;
+}
+
+uint64_t state_budget_ceiling(const struct state_budget *b, enum state_kind kind, uint64_t max, uint64_t unit,
+                              uint32_t price)
+{
+    SL_ASSERT(unit && price >= STATE_AT_COST);
+    return b ? SL_MAX(max, with_loan(b, kind, b->max, price) / unit) : max;
+}
+
 uint64_t state_budget_limit(const struct state_budget *b, enum state_kind kind, uint64_t max, uint64_t unit)
 {
     SL_ASSERT(kind < STATE_SEGMENTS && unit);
@@ -73,7 +95,10 @@ uint64_t state_budget_limit(const struct state_budget *b, enum state_kind kind, 
         return max;
     uint64_t left = b->max - SL_MIN(used_but(b, kind), b->max);
     uint64_t bytes = SL_MAX(left - left / 8, reserve_of(b, kind));
-    return bytes >= b->defaults[kind] ? max : SL_MIN(SL_MAX(bytes / unit, UINT64_C(1)), max);
+    if (bytes < b->defaults[kind])
+        return SL_MIN(SL_MAX(bytes / unit, UINT64_C(1)), max);
+    uint32_t price = b->prices[kind];
+    return price ? SL_MAX(max, with_loan(b, kind, bytes, price) / unit) : max;
 }
 
 const char *state_budget_largest(const struct state_budget *b)

@@ -1,7 +1,10 @@
 // The *state* that clients can make grow shares one budget for each broker (docs/internals/resources.md).
 //
-// Each kind has a default limit that it can reach alone, but not all of them fit at once. So a kind may grow only into seven eighths of
-// what the others leave. That stops the largest first, and leaves room for smaller ones. An eighth of each default is reserved.
+// Each kind has a *part* of the memory plan, but not all of them fit at once. So a kind may grow only into seven eighths of what the
+// others leave. That stops the largest first, and leaves room for smaller ones. An eighth of each part is reserved.
+//
+// Some kinds may *borrow* beyond their parts, until they count two thirds of the budget. What they borrow is charged at a *price*, which
+// covers what this broker may have to hold for others: as their follower, or as the successor of their coordinators.
 //
 // A lowered limit refuses new things, and evicts idle ones. It must never evict what is in use, close a connection or hold up a follower,
 // because nodes differ in what they hold.
@@ -38,25 +41,34 @@ enum {
     STATE_CONNECTION_BYTES = 12288, // with a fetch that waits, and the kernel's socket
 };
 
+enum { STATE_AT_COST = 100 }; // prices are in percent
+
 struct state_budget {
     uint64_t max;
-    uint64_t defaults[STATE_KINDS];
-    _Atomic uint64_t held[STATE_KINDS]; // the sum of the threads' parts
-    // What a kind holds, but at least its reserve and at most its default. So a key that is set, or a release's directory above a limit,
-    // leaves the other kinds their room.
+    uint64_t defaults[STATE_KINDS];       // the parts
+    _Atomic uint32_t prices[STATE_KINDS]; // 0: the kind does not borrow
+    _Atomic uint64_t held[STATE_KINDS];   // the sum of the threads' parts
+    // What a kind holds, but at least its reserve. One that does not borrow counts at most its part, so a key that is set leaves the other
+    // kinds their room.
     _Atomic uint64_t counted[STATE_KINDS];
 };
 
 // Before other threads see it.
 void state_budget_init(struct state_budget *b, uint64_t max, const uint64_t defaults[STATE_KINDS]);
 
+// Lets a kind borrow at `price`, which is at least STATE_AT_COST, or ends that with 0. Its next figure is charged so.
+void state_budget_lend(struct state_budget *b, enum state_kind kind, uint32_t price);
+
 // The broker holds so much of a kind.
 void state_budget_set(struct state_budget *b, enum state_kind kind, uint64_t bytes);
 // The same for one of several threads. `part` is that thread's last figure, and 0 at first.
 void state_budget_set_part(struct state_budget *b, enum state_kind kind, uint64_t *part, uint64_t bytes);
 
-// The limit in force for a kind whose default is `max` things of `unit` bytes: from 1 to `max`.
+// The limit in force for a kind whose part is `max` things of `unit` bytes: at least 1, and above `max` only if it borrows.
 uint64_t state_budget_limit(const struct state_budget *b, enum state_kind kind, uint64_t max, uint64_t unit);
+// The highest that this limit can be at `price`, on any broker with the same plan.
+uint64_t state_budget_ceiling(const struct state_budget *b, enum state_kind kind, uint64_t max, uint64_t unit,
+                              uint32_t price);
 
 // The sum of what the kinds count.
 uint64_t state_budget_used(const struct state_budget *b);

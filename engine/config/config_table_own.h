@@ -45,7 +45,7 @@
       "Memory for the offset and time indexes of segments, across all reactors. Other entries are read from the " \
       "index files when needed. 0 means a 32nd of the memory limit.") \
     X(SLUICE_PRODUCER_ENTRIES_MAX, "sluice.producer.entries.max", LONG, "0", RANGE(0, INT32_MAX), MEDIUM, \
-      READ_ONLY, USED, 0, \
+      CLUSTER_WIDE, USED, 0, \
       "Pairs of producer id and partition that a broker remembers. At the limit, those that have been idle for five " \
       "minutes are evicted, and if there are none, the partitions with the most entries refuse new producers. " \
       "0: it follows the memory that the process may have.") \
@@ -59,7 +59,7 @@
     X(SLUICE_ABORTED_TRANSACTIONS_MAX, "sluice.aborted.transactions.max", LONG, "0", RANGE(0, INT64_C(1) << 40), LOW, \
       CLUSTER_WIDE, USED, 0, \
       "Number of aborted transactions in a broker's partitions. Beyond it, partitions with more than an equal share " \
-      "refuse new transactions. 0: one for each KiB of the memory limit.") \
+      "refuse new transactions. 0: it follows the memory that the process may have.") \
     X(SLUICE_PROTECTED_TOPICS, "sluice.protected.topics", LIST, "", ANY, MEDIUM, CLUSTER_WIDE, USED, 0, \
       "Topics that no client can delete. In a name, * stands for any text. The active controller's value applies.") \
     X(SLUICE_MIN_REPLICATION_FACTOR, "sluice.min.replication.factor", INT, "1", RANGE(1, 32767), MEDIUM, CLUSTER_WIDE, \

@@ -26,9 +26,6 @@ static const uint64_t REQUESTS_WANTED = 32 * MIB, READ_CACHE_WANTED = 16 * MIB;
 static const uint64_t DIRTY_MOST = 512 * MIB, RESPONSES_MOST = 2 * GIB;
 /* A response's size over the round trip limits the rate of a distant reader. All shards together, and the least of one. */
 static const uint64_t FETCH_WINDOWS = 64 * MIB, FETCH_WINDOW_LEAST = 4 * MIB;
-static const uint64_t PRODUCER_ENTRY = 232; /* bytes, with its hash slots and one copy */
-/* Entries by which the leaders of a cluster may together overshoot a small limit, before they see each other's. */
-static const uint64_t PRODUCERS_IN_FLIGHT = 4096;
 enum { RECV_BUFFERS_LEAST = 32, RECV_BUFFERS_MOST = 256 };
 
 static bool is_set(const struct config *cfg, enum cfg_key key)
@@ -161,8 +158,6 @@ static void plan_producers(struct memory_plan *p, const struct config *cfg, uint
         p->producers = SL_MAX(p->producers, SL_MIN(left, p->limit / 8));
     p->producer_entries =
         asked ? asked : SL_MIN(SL_MAX(p->producers / STATE_PRODUCER_BYTES, UINT64_C(1)), (uint64_t)INT32_MAX);
-    p->producer_followed = p->producer_entries + SL_MAX(p->producer_entries / 2, PRODUCERS_IN_FLIGHT);
-    p->producer_loaded = p->producer_followed + p->producer_entries / 4 + p->recent / PRODUCER_ENTRY;
 }
 
 struct memory_plan memory_plan_make(const struct machine *m, const struct config *cfg, uint32_t reactors)

@@ -55,9 +55,7 @@ struct memory_plan {
     uint64_t aborted_max;  /* a number of aborted transactions; likewise */
 
     /* Not bytes, but entries (engine/log/format/producer_budget.h). */
-    uint64_t producer_entries;  /* sluice.producer.entries.max, or what `producers` holds */
-    uint64_t producer_followed; /* a follower may have so many */
-    uint64_t producer_loaded;   /* and startup so many, in the memory of recent records */
+    uint64_t producer_entries; /* sluice.producer.entries.max, or what `producers` holds */
 };
 
 SL_EXTERN_C_BEGIN

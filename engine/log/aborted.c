@@ -30,7 +30,11 @@ void aborted_list_free(struct aborted_list *x)
 static void push(struct log *l, const struct aborted_txn *t)
 {
     struct aborted_list *x = &l->aborted;
-    if (!VEC_ROOM(x->v, x->n, x->cap)) // the marker is in the journal and cannot be taken back
+    if (x->n == x->cap) { // by a quarter, because the limit counts only entries
+        x->cap += x->cap / 4 + 4;
+        x->v = reallocarray(x->v, x->cap, sizeof(*x->v));
+    }
+    if (!x->v) // the marker is in the journal and cannot be taken back
         sl_panic("%s-%d: out of memory for aborted transactions", l->topic, l->partition);
     x->v[x->n++] = *t;
     log_limits_count(l);

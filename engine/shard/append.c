@@ -282,20 +282,6 @@ static bool overtakes_refused(struct part *p, const struct batch_info *b, int16_
            !SL_CANARY(FIRST_BATCH_SKIPPED) && !producer_state_find(log_producers(p->log), b->producer_id);
 }
 
-// The log would take any sequence from a producer that it does not know, so later batches must not get in before this one.
-// A flood displaces the notes of refusals, but it also keeps the first batches expected.
-static void refuse_new_producer(struct part *p, struct shard_append_part *ap, const struct batch_info *b)
-{
-    if (!batch_info_is_control(b)) {
-        p->crowded = true;
-        append_expect_first_batches(p);
-        refusals_note(&p->refusals, b->producer_id, b->producer_epoch, b->base_sequence);
-    }
-    append_finish(
-        p->s, ap, KERR_NOT_ENOUGH_REPLICAS,
-        "the partition has too many producers: reuse producers, or raise sluice.producer.entries.max");
-}
-
 static void append_checked(struct part *p, struct shard_append_part *ap, const struct validate_rules *r,
                            struct validate_result *res)
 {
@@ -331,11 +317,12 @@ static void append_checked(struct part *p, struct shard_append_part *ap, const s
         if (gap == GAP_ACCEPTED) // all checks but that of the sequence
             err = producer_state_check(log_producers(p->log), &res->info,
                                        &(struct producer_check){.origin = PRODUCER_FROM_COORDINATOR}, &dup);
-        if (!err && sl_unlikely(p->refusals) &&
+        bool held_back = !err && sl_unlikely(p->crowded) && producer_limit_holds_back(p, &res->info);
+        if (!err && !held_back && sl_unlikely(p->refusals) &&
             refusals_forbid(&p->refusals, res->info.producer_id, res->info.producer_epoch,
                             res->info.base_sequence))
             err = KERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
-        if (gap == GAP_SUSPECTED || overtakes_refused(p, &res->info, err)) {
+        if (held_back || gap == GAP_SUSPECTED || overtakes_refused(p, &res->info, err)) {
             if (p->crowded && !err &&
                 gap != GAP_SUSPECTED) // it may be the oldest batch of an evicted producer
                 refusals_note(&p->refusals, res->info.producer_id, res->info.producer_epoch,
@@ -357,7 +344,9 @@ static void append_checked(struct part *p, struct shard_append_part *ap, const s
     if (err)
         append_finish(s, ap, err, NULL);
     else if (!producer_limit_admits(p, ap, &res->info))
-        refuse_new_producer(p, ap, &res->info);
+        append_finish(
+            s, ap, KERR_NOT_ENOUGH_REPLICAS,
+            "the partition has too many producers: reuse producers, or raise sluice.producer.entries.max");
     else
         append_store(p, ap, res, r->now_ms);
 }

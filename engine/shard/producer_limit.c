@@ -2,10 +2,12 @@
 #include "engine/shard/producer_limit.h"
 
 #include "engine/base/must.h"
+#include "engine/base/hash.h"
 #include "engine/base/state_budget.h"
 #include "engine/io/expiry_clock.h"
 #include "engine/log/format/producer_budget.h"
 #include "engine/log/log_limits.h"
+#include "engine/shard/refused_ids.h"
 #include "engine/shard/shard_private.h"
 
 #include <stdlib.h>
@@ -14,6 +16,7 @@
 
 static const uint64_t TICK_NS = UINT64_C(1000000000);
 enum { WARN_MS = 10 * 1000, REMIND_MS = 10 * 60 * 1000 };
+enum { UNHURRIED_TICKS = 10 }; // between evictions that no new producer waits for
 
 void producer_limit_loaded(struct reactor *r, struct producer_budget *b)
 {
@@ -21,7 +24,7 @@ void producer_limit_loaded(struct reactor *r, struct producer_budget *b)
     reactor_count(r, METRIC_PRODUCERS_EVICTED, b->loading.idle + b->loading.young);
     if (b->loading.idle)
         sl_log(SL_INFO, "shard", "idle producer entries were not loaded entries=%llu limit=%llu",
-               (unsigned long long)b->loading.idle, (unsigned long long)b->limits.entries);
+               (unsigned long long)b->loading.idle, (unsigned long long)producer_budget_limit(b));
     if (b->loading.young)
         sl_log(SL_WARN, "shard",
                "producer entries that may be in use have been evicted to start within the memory limit "
@@ -70,16 +73,18 @@ static void evict_fiber(void *arg)
 {
     static const uint32_t IDLE_S[] = {16 * 3600, 4 * 3600, 3600, 900, PRODUCER_IDLE_S};
     struct shard *s = arg;
+    bool tight = producer_budget_is_tight(s->cfg.producers);
     struct eviction v = {.s = s, .keys = must_calloc(HASH_COUNT(s->parts) + 1, sizeof(*v.keys))};
     for (struct part *p = s->parts; p; p = p->hh.next)
         if (log_producers(p->log)->count)
             v.keys[v.n++] = p->key;
     for (size_t i = 0; i < SL_ARRAY_LEN(IDLE_S); i++)
         (void)evict_by(&v, EVICT_IDLE, IDLE_S[i]);
-    while (evict_by(&v, EVICT_STAMPED_LARGE, 0) || evict_by(&v, EVICT_STAMPED, 0))
+    while (tight && (evict_by(&v, EVICT_STAMPED_LARGE, 0) || evict_by(&v, EVICT_STAMPED, 0)))
         continue;
     free(v.keys);
-    s->eviction.not_before = goes_on(s, EVICT_IDLE) ? reactor_now(s->r) + TICK_NS : 0;
+    s->eviction.not_before =
+        tight && producer_budget_is_near(s->cfg.producers) ? reactor_now(s->r) + TICK_NS : 0;
     s->eviction.running = false;
     shard_fiber_ends(s);
 }
@@ -93,6 +98,14 @@ static void publish(const struct shard *s, uint64_t used)
     metric_set(m, METRIC_MAX_PRODUCERS, producer_budget_limit(s->cfg.producers));
 }
 
+static void evict(struct shard *s)
+{
+    if (s->eviction.running || s->stopping || reactor_now(s->r) < s->eviction.not_before)
+        return;
+    s->eviction.running = true;
+    shard_spawn(s, evict_fiber, s);
+}
+
 static void look(struct shard *s)
 {
     const struct producer_budget *b = s->cfg.producers;
@@ -101,14 +114,11 @@ static void look(struct shard *s)
     publish(s, b->used);
     if (producer_budget_is_near(b))
         SL_LOG_EVERY(REMIND_MS, SL_WARN, "shard",
-                     "producer entries are near their limit, at which idle ones are evicted: " REMEDY
+                     "producer entries are near their limit, at which new producers have to wait: " REMEDY
                      " used=%llu limit=%llu",
                      (unsigned long long)b->used, (unsigned long long)producer_budget_limit(b));
-    if (!producer_budget_is_tight(b) || s->eviction.running || s->stopping ||
-        reactor_now(s->r) < s->eviction.not_before)
-        return;
-    s->eviction.running = true;
-    shard_spawn(s, evict_fiber, s);
+    if (producer_budget_is_tight(b))
+        evict(s);
 }
 
 // Another shard's new producers may need what is idle here.
@@ -127,12 +137,50 @@ void producer_limit_start(struct shard *s)
     if (!s->cfg.producers || s->stopping)
         return;
     look(s);
+    if (++s->eviction.ticks % UNHURRIED_TICKS == 0 && producer_budget_borrows(s->cfg.producers))
+        evict(s);
+    refused_ids_trim(&s->refused_ids, reactor_now(s->r));
     timer_set(s->r, &s->eviction.tick, reactor_now(s->r) + TICK_NS);
 }
 
 void producer_limit_stop(struct shard *s)
 {
     timer_cancel(s->r, &s->eviction.tick);
+}
+
+// ---- refused batches ----------------------------------------------------------------------------------------------------------
+// The filter has the sequences that must wait in a partition: all but 0 behind a producer's first batch, and the next behind any other.
+// So no refusal bars the refused batch itself.
+enum { ALL_LATER = -1 };
+
+static uint64_t detail_of(const struct part *p, int32_t sequence)
+{
+    return sl_hash64(&p->key, sizeof(p->key), (uint64_t)sequence);
+}
+
+static bool must_wait(const struct part *p, const struct batch_info *b, int32_t sequence)
+{
+    return refused_ids_has(p->s->refused_ids, b->producer_id, detail_of(p, sequence), reactor_now(p->s->r));
+}
+
+// The exact note has no age, but a flood displaces it.
+static void remember_refusal(struct part *p, const struct batch_info *b)
+{
+    int32_t next = (int32_t)(((int64_t)b->base_sequence + b->last_offset_delta + 1) & INT32_MAX);
+    refused_ids_add(&p->s->refused_ids, b->producer_id, detail_of(p, b->base_sequence ? next : ALL_LATER),
+                    reactor_now(p->s->r));
+    refusals_note(&p->refusals, b->producer_id, b->producer_epoch, b->base_sequence);
+    p->crowded = true;
+}
+
+bool producer_limit_holds_back(struct part *p, const struct batch_info *b)
+{
+    if (!p->s->refused_ids || b->base_sequence <= 0 ||
+        producer_state_find(log_producers(p->log), b->producer_id) ||
+        !(must_wait(p, b, ALL_LATER) || must_wait(p, b, b->base_sequence)))
+        return false;
+    remember_refusal(p, b);
+    return true;
 }
 
 // ---- new producers ------------------------------------------------------------------------------------------------------------
@@ -143,10 +191,17 @@ static bool crowds(const struct part *p, const struct batch_info *b)
            !producer_state_find(log_producers(p->log), b->producer_id);
 }
 
-static bool has_room(struct part *p, uint64_t limit)
+// Each transaction of version 2 begins at sequence 0, with a higher epoch. So does a new producer that gave up on its refused batch.
+static enum producer_claim claim_of(const struct part *p, const struct batch_info *b)
+{
+    return b->base_sequence > 0 || (b->producer_epoch > 0 && !must_wait(p, b, ALL_LATER)) ? CLAIM_RETURNING
+                                                                                          : CLAIM_NEW;
+}
+
+static bool has_room(struct part *p, enum producer_claim claim)
 {
     look(p->s);
-    if (producer_budget_admits(p->s->cfg.producers, log_producers(p->log), limit) ||
+    if (producer_budget_admits(p->s->cfg.producers, log_producers(p->log), claim) ||
         log_limits_exempt(p->log))
         return true;
     reactor_count(p->s->r, METRIC_PRODUCERS_REFUSED, 1);
@@ -159,8 +214,10 @@ bool producer_limit_admits(struct part *p, struct shard_append_part *ap, const s
     const struct producer_budget *budget = p->s->cfg.producers;
     bool marker = append_is_marker(ap);
     ap->crowds = (marker || !ap->req->internal) && crowds(p, b);
-    if (!ap->crowds || has_room(p, marker ? budget->limits.followed : producer_budget_limit(budget)))
+    if (!ap->crowds || has_room(p, marker ? CLAIM_FOLLOWED : claim_of(p, b)))
         return true;
+    if (!marker)
+        remember_refusal(p, b);
     SL_LOG_EVERY(WARN_MS, SL_WARN, "shard",
                  "new producers are refused until entries have been idle for five minutes: " REMEDY
                  " partition=%s-%d entries=%u used=%llu limit=%llu",
@@ -173,12 +230,12 @@ bool producer_limit_admits(struct part *p, struct shard_append_part *ap, const s
 bool producer_limit_follows(struct part *p, const struct batch_info *b)
 {
     const struct producer_budget *budget = p->s->cfg.producers;
-    if (!crowds(p, b) || has_room(p, budget->limits.followed))
+    if (!crowds(p, b) || has_room(p, CLAIM_FOLLOWED))
         return true;
     SL_LOG_EVERY(WARN_MS, SL_WARN, "shard",
                  "replication waits until producer entries have been idle for five minutes: " REMEDY
                  " partition=%s-%d entries=%u used=%llu limit=%llu",
                  log_topic(p->log), p->key.partition, log_producers(p->log)->count,
-                 (unsigned long long)budget->used, (unsigned long long)budget->limits.entries);
+                 (unsigned long long)budget->used, (unsigned long long)budget->limits.followed);
     return false;
 }

@@ -14,6 +14,9 @@ void producer_limit_init(struct shard *s);
 void producer_limit_start(struct shard *s);
 void producer_limit_stop(struct shard *s);
 
+// Whether a client's valid batch would overtake one that was refused, and so has to be sent again too. A log takes any sequence from a
+// producer that it does not know, and would then reject the earlier batch for good.
+bool producer_limit_holds_back(struct part *p, const struct batch_info *b);
 // Whether a leader may append this valid batch or marker now. If not, its sender has to try again. Sets ap->crowds.
 bool producer_limit_admits(struct part *p, struct shard_append_part *ap, const struct batch_info *b);
 // The same for a follower, which then fetches the batch again later.

@@ -496,6 +496,7 @@ void shard_destroy(struct shard *s)
         row_destroy(s->row);
     direct_env_destroy(&s->env.direct);
     cache_destroy(s->env.cache);
+    free(s->refused_ids);
     HASH_ITER(hh, s->parts, p, tmp)
     {
         HASH_DEL(s->parts, p);

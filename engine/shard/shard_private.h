@@ -240,9 +240,11 @@ struct shard {
     struct { // producer_limit.c
         struct timer tick;
         uint64_t not_before; // monotonic ns
+        uint32_t ticks;
         bool running;
     } eviction;
-    struct scrubber *scrubber; // NULL: it has none
+    struct refused_ids *refused_ids; // producer_limit.c
+    struct scrubber *scrubber;       // NULL: it has none
     struct compactor *compactor;
     struct choice *cleaner_choice;      // while it looks
     uint32_t deletes_held;              // its share of METRIC_TOMBSTONES_HELD

@@ -3,6 +3,7 @@
 #include "net/share/share_private.h"
 
 #include "engine/base/duration.h"
+#include "engine/base/limit_gauges.h"
 #include "engine/base/state_budget.h"
 #include "engine/config/config_groups.h"
 #include "engine/config/dead_letters.h"
@@ -13,7 +14,8 @@
 #include <strings.h>
 
 // Share partitions may take one in MEMORY_PART bytes of the process's memory, PART_BYTES each with its links. A group has all of its
-// partitions in one home, so a home may have up to twice its share to reach PARTS_WANTED.
+// partitions in one home, so a home may have up to twice its share to reach PARTS_WANTED. What they borrow beyond that goes to
+// whichever home needs it.
 enum { MEMORY_PART = 32, PART_BYTES = STATE_SHARE_PARTITION_BYTES, PARTS_WANTED = 50000, LINKS_A_PART = 4 };
 
 bool share_served(const struct net *n)
@@ -29,11 +31,19 @@ static void apply_limits(const struct net *n)
     uint64_t nets = SL_MAX(n->cfg.placement->nets, 1u);
     uint64_t parts = memory_plan_of(n->cfg.cfg).limit / MEMORY_PART / nets / PART_BYTES;
     parts = SL_MAX(parts, SL_MIN(2 * parts, (uint64_t)PARTS_WANTED));
-    parts = SL_MIN(parts, (uint64_t)UINT32_MAX / LINKS_A_PART);
     state_budget_set_part(state, STATE_SHARE_PARTITIONS, &h->counted,
                           (uint64_t)SL_MAX(h->parts_n, h->links_n / LINKS_A_PART) * PART_BYTES);
-    h->parts_max = (uint32_t)state_budget_limit(state, STATE_SHARE_PARTITIONS, parts, nets * PART_BYTES);
-    h->links_max = (uint32_t)parts * LINKS_A_PART; // never lowered, so that members can come back
+    uint64_t most = state_budget_limit(state, STATE_SHARE_PARTITIONS, parts, nets * PART_BYTES);
+    if (most > parts) {
+        uint64_t elsewhere = (state->held[STATE_SHARE_PARTITIONS] - h->counted) / PART_BYTES;
+        most = SL_MAX(parts, most * nets - SL_MIN(elsewhere, most * nets));
+    }
+    h->parts_max = (uint32_t)SL_MIN(most, (uint64_t)UINT32_MAX / LINKS_A_PART);
+    // Never lowered for the partitions that exist, so that members can come back.
+    uint64_t linked = SL_MAX(SL_MAX(parts, most), (uint64_t)h->parts_n);
+    h->links_max = (uint32_t)SL_MIN(linked * LINKS_A_PART, (uint64_t)UINT32_MAX);
+    LIMIT_WARN_EARLY("share", "share_partitions", h->parts_n, h->parts_max);
+    LIMIT_WARN_EARLY("share", "share_session_partitions", h->links_n, h->links_max);
 }
 
 struct share_home *share_home(struct net *n)

@@ -31,7 +31,8 @@ static bool link_add(struct share_session *s, const struct api_part_key *key)
     l->part = p;
     HASH_ADD_KEYPTR(hh, s->links, &p->key, sizeof(p->key), l);
     list_push_back(&p->links, &l->at_part);
-    h->links_n++;
+    if (++h->links_n % 64 == 0) // the homes borrow the same memory
+        share_tick(s->group->net);
     share_part_refresh(p);
     return true;
 }
@@ -67,6 +68,7 @@ static bool update_links(struct share_session *s, const struct share_job *j)
 static struct share_session *session_new(struct share_group *g, const struct share_job *j)
 {
     struct share_home *h = g->net->share;
+    share_tick(g->net);
     if (h->sessions_n >= cfg_int(net_config(g->net), CFG_GROUP_SHARE_MAX_SHARE_SESSIONS) ||
         (h->parts_n > h->parts_max && !g->sessions && !g->parts))
         return NULL;

@@ -176,12 +176,7 @@ static int shards_make(struct broker *b, void (*ready)(void *, int))
         .direct = {.min = (uint32_t)cfg_int(c, CFG_SLUICE_DIRECT_MIN_BYTES),
                    .flying = DIRECT_FLYING,
                    .adaptive = is_default(c, CFG_SLUICE_DIRECT_MIN_BYTES)}};
-    producer_budget_init(
-        &b->producers,
-        (struct producer_limits){plan.producer_entries, plan.producer_followed, plan.producer_loaded},
-        reactor_wall_ms(reactor_current()));
-    b->producers.state = memory_plan_state(c);
-    b->producers.is_default = !cfg_int(c, CFG_SLUICE_PRODUCER_ENTRIES_MAX);
+    limit_watch_init(b);
     b->tier.memory_bytes = plan.tier / n;
     b->tier.reads_max = SL_MAX(TIER_READS / n, 2u);
     cleaner_budget_init(&b->cleaner_budget, n);
@@ -402,8 +397,10 @@ static int boot(struct broker *b)
         return rc;
     rc = cfg_clustered(b->cfg) ? cluster_load(b, &id) : load_alone(b, &id);
     struct journal_config jc = journal_settings(b);
-    if (!rc && cfg_is_broker(b->cfg))
+    if (!rc && cfg_is_broker(b->cfg)) {
+        limit_watch_configure(b, meta_boot_image(b->meta));
         rc = recover_partitions(b);
+    }
     if (!rc && cfg_is_broker(b->cfg))
         producer_limit_loaded(reactor_current(), &b->producers);
     rc = rc ? rc : tier_check_logs(b);

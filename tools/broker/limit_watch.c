@@ -5,8 +5,83 @@
 #include "engine/base/state_budget.h"
 #include "engine/config/memory_plan.h"
 #include "engine/meta/capacity.h"
+#include "engine/meta/replica_needs.h"
 
-static void configure(struct log_limits *logs, const struct config *cfg)
+#include <string.h>
+
+enum {
+    ABORTED_PRICE = 2 * STATE_AT_COST, // a follower may have twice the limit
+    LOADED_PRODUCER_BYTES = 232,       // an entry with its hash slots and one copy
+};
+// Entries by which the leaders of a cluster may together overshoot a small limit, before they see each other's.
+static const uint64_t PRODUCERS_IN_FLIGHT = 4096;
+
+// A fenced broker counts, because it has to catch up. One that states no capacity, such as Kafka's, has no limits.
+static bool all_hold_loans(const struct meta_image *img)
+{
+    for (uint32_t i = 0; i < img->brokers_n; i++)
+        if (capacity_stated(&img->brokers[i]) &&
+            !meta_broker_has_feature(&img->brokers[i], META_FEATURE_BORROWS))
+            return false;
+    return true;
+}
+
+// Only a coordinator has its state in memory, and this broker may come to lead every partition of which it has a replica.
+static uint32_t takeover_price(const struct meta_image *img, const char *topic)
+{
+    const struct meta_topic *t = meta_find_topic(img, topic, strlen(topic));
+    uint32_t held = 0, led = 0, factor = 1;
+    for (uint32_t i = 0; t && i < t->partitions_n; i++) {
+        const struct meta_partition *p = &t->partitions[i];
+        for (uint32_t k = 0; k < p->replicas_n; k++)
+            held += p->replicas[k] == img->node_id;
+        led += p->leader == img->node_id;
+        factor = SL_MAX(factor, (uint32_t)p->replicas_n);
+    }
+    return held >= led * factor ? factor * STATE_AT_COST : SL_MAX(held, led) * STATE_AT_COST / led;
+}
+
+static void lend(const struct meta_image *img)
+{
+    const struct config *cfg = img->config;
+    const struct {
+        enum state_kind kind;
+        uint32_t price;
+        int64_t key;
+    } loans[] = {
+        {STATE_PRODUCERS, STATE_AT_COST, cfg_int(cfg, CFG_SLUICE_PRODUCER_ENTRIES_MAX)},
+        {STATE_ABORTED, ABORTED_PRICE, cfg_int(cfg, CFG_SLUICE_ABORTED_TRANSACTIONS_MAX)},
+        {STATE_GROUPS, takeover_price(img, "__consumer_offsets"), cfg_int(cfg, CFG_SLUICE_GROUPS_MAX_BYTES)},
+        {STATE_TRANSACTIONAL_IDS, takeover_price(img, "__transaction_state"),
+         cfg_int(cfg, CFG_SLUICE_TRANSACTIONAL_IDS_MAX_BYTES)},
+        {STATE_SHARE_PARTITIONS, STATE_AT_COST, 0},
+    };
+    bool allowed = all_hold_loans(img);
+    for (size_t i = 0; i < SL_ARRAY_LEN(loans); i++)
+        state_budget_lend(memory_plan_state(cfg), loans[i].kind,
+                          allowed && !loans[i].key ? loans[i].price : 0);
+}
+
+static uint64_t followed_for(uint64_t entries)
+{
+    return entries + SL_MAX(entries / 2, PRODUCERS_IN_FLIGHT);
+}
+
+// Followers and starts go by the most that a leader can admit, whatever else this broker holds. A start may also use the memory of recent
+// records.
+static struct producer_limits producer_limits_of(const struct config *cfg)
+{
+    const struct memory_plan plan = memory_plan_of(cfg);
+    uint64_t key = (uint64_t)cfg_int(cfg, CFG_SLUICE_PRODUCER_ENTRIES_MAX),
+             entries = key ? key : plan.producer_entries;
+    uint64_t ceiling = state_budget_ceiling(memory_plan_state(cfg), STATE_PRODUCERS, entries,
+                                            STATE_PRODUCER_BYTES, STATE_AT_COST);
+    uint64_t loaded =
+        SL_MAX(followed_for(ceiling), followed_for(entries) + plan.recent / LOADED_PRODUCER_BYTES);
+    return (struct producer_limits){entries, followed_for(key ? key : ceiling), loaded + entries / 4};
+}
+
+static void configure_logs(struct log_limits *logs, const struct config *cfg)
 {
     const struct memory_plan plan = memory_plan_of(cfg);
     struct state_budget *state = memory_plan_state(cfg);
@@ -15,9 +90,26 @@ static void configure(struct log_limits *logs, const struct config *cfg)
     state_budget_set(state, STATE_SEGMENTS, logs->segments.used * STATE_SEGMENT_BYTES);
     state_budget_set(state, STATE_ABORTED, logs->aborted.used * STATE_ABORTED_BYTES);
     logs->segments.max = segments ? (uint64_t)segments : plan.segments_max;
-    logs->aborted.max = aborted ? (uint64_t)aborted : plan.aborted_max;
+    logs->aborted.max = aborted ? (uint64_t)aborted
+                                : state_budget_ceiling(state, STATE_ABORTED, plan.aborted_max,
+                                                       STATE_ABORTED_BYTES, ABORTED_PRICE);
     logs->aborted_lowered =
-        state_budget_limit(aborted ? NULL : state, STATE_ABORTED, logs->aborted.max, STATE_ABORTED_BYTES);
+        aborted ? (uint64_t)aborted
+                : state_budget_limit(state, STATE_ABORTED, plan.aborted_max, STATE_ABORTED_BYTES);
+}
+
+void limit_watch_init(struct broker *b)
+{
+    producer_budget_init(&b->producers, producer_limits_of(b->cfg), reactor_wall_ms(reactor_current()));
+    b->producers.state = memory_plan_state(b->cfg);
+}
+
+void limit_watch_configure(struct broker *b, const struct meta_image *img)
+{
+    lend(img);
+    configure_logs(&b->limit_watch.logs, img->config);
+    b->producers.is_default = !cfg_int(img->config, CFG_SLUICE_PRODUCER_ENTRIES_MAX);
+    producer_budget_set_limits(&b->producers, producer_limits_of(img->config));
 }
 
 static void count_metadata(struct limit_watch *w, const struct meta_image *img)
@@ -40,7 +132,8 @@ void limit_watch_sample(struct broker *b, struct reactor *r)
     struct limit_gauge gauges[LIMIT_GAUGES_MAX];
     count_metadata(w, img);
     state_budget_set(memory_plan_state(cfg), STATE_METADATA, w->metadata);
-    configure(&w->logs, cfg);
+    if (img)
+        limit_watch_configure(b, img);
     for (uint32_t i = 0; i < b->dirs_n; i++)
         disk_set_budget(&b->dirs[i].disk, (uint64_t)cfg_int(cfg, CFG_SLUICE_DISK_LATENCY_BUDGET_US) * 1000);
     if (!m || !b->metrics)

@@ -7,6 +7,7 @@
 #include "engine/log/log_limits.h"
 
 struct broker;
+struct meta_image;
 struct reactor;
 
 // Zeroed is ready.
@@ -16,6 +17,10 @@ struct limit_watch {
     struct limit_warning warnings[LIMIT_GAUGES_MAX], state_warning;
 };
 
+// At boot, before any log opens: sets up the budget of producer entries.
+void limit_watch_init(struct broker *b);
+// At boot, before the partitions are recovered: puts the limits of `img` in force, so that they load all that those have admitted.
+void limit_watch_configure(struct broker *b, const struct meta_image *img);
 // Once a second, always for the same reactor: on its thread, or before that runs.
 void limit_watch_sample(struct broker *b, struct reactor *r);
 

@@ -42,7 +42,8 @@ void group_settings_load(struct group_settings *s, const struct config *cfg)
 // While there is time to do something about it.
 static void tell_memory(struct groups_env *env)
 {
-    uint64_t used = env->memory + env->elsewhere, max = env->set.memory_max;
+    uint64_t used = env->memory + env->elsewhere,
+             max = env->memory_lowered ? env->memory_lowered : env->set.memory_max;
     if (used < max / 2)
         env->told = false;
     if (env->told || used < max / 4 * 3)

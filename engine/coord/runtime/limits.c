@@ -28,18 +28,34 @@ void coord_limits_configure(struct coord_limits *l, const struct config *cfg, ui
     l->state = memory_plan_state(cfg);
     l->groups_asked = groups ? groups : least;
     l->ids_asked = ids ? ids : least;
+    l->groups_fixed = groups;
+    l->ids_fixed = ids;
     l->lower_at = 0;
 }
 
-// What a key asks for is never taken away.
-static void lower(struct coord_limits *l, uint64_t ids)
+// Existing groups keep what they have borrowed, with room to grow, when other state lowers the limit for new ones.
+static void limit_groups(struct coord_limits *l, uint64_t used, uint64_t part)
 {
-    state_budget_set(l->state, STATE_GROUPS, l->groups->elsewhere + l->groups->memory);
+    struct groups_env *env = l->groups;
+    if (l->groups_fixed) {
+        env->set.memory_max = env->memory_lowered = l->groups_asked;
+        return;
+    }
+    env->memory_lowered = SL_MAX(state_budget_limit(l->state, STATE_GROUPS, part, 1), l->groups_asked);
+    uint64_t kept = SL_MIN(env->set.memory_max, used + used / 4);
+    env->set.memory_max = SL_MAX(SL_MAX(part, kept), env->memory_lowered);
+}
+
+// What a key asks for is never taken away.
+static void lower(struct coord_limits *l)
+{
+    uint64_t groups = l->groups->elsewhere + l->groups->memory, ids = l->txns->elsewhere + l->txns->memory;
+    state_budget_set(l->state, STATE_GROUPS, groups);
     state_budget_set(l->state, STATE_TRANSACTIONAL_IDS, ids);
-    l->groups->memory_lowered =
-        SL_MAX(state_budget_limit(l->state, STATE_GROUPS, l->groups->set.memory_max, 1), l->groups_asked);
-    l->txns->memory_lowered =
-        SL_MAX(state_budget_limit(l->state, STATE_TRANSACTIONAL_IDS, l->txns->memory_max, 1), l->ids_asked);
+    limit_groups(l, groups, l->groups_max - SL_MIN(ids, l->groups_max - l->groups_least));
+    l->txns->memory_lowered = SL_MAX(
+        state_budget_limit(l->ids_fixed ? NULL : l->state, STATE_TRANSACTIONAL_IDS, l->txns->memory_max, 1),
+        l->ids_asked);
     l->lower_at = reactor_now(l->rt->r) + LOWER_NS;
 }
 
@@ -82,10 +98,8 @@ void coord_limits_sync(struct coord_limits *l)
     bool changed = l->own.groups != l->groups->memory || l->own.ids != l->txns->memory;
     l->groups->elsewhere = exchange(&l->totals->groups, &l->own.groups, l->groups->memory);
     l->txns->elsewhere = exchange(&l->totals->ids, &l->own.ids, l->txns->memory);
-    uint64_t ids = l->txns->elsewhere + l->txns->memory;
-    l->groups->set.memory_max = l->groups_max - SL_MIN(ids, l->groups_max - l->groups_least);
     if (changed || reactor_now(l->rt->r) >= l->lower_at)
-        lower(l, ids);
+        lower(l);
     if (m)
         publish(l, m);
 }

@@ -5,7 +5,7 @@
 // what one turn adds.
 //
 // By default transactional ids may have a third of memory_plan.coordinators, and groups all that the ids do not use: ids can be
-// evicted, offsets cannot. The coordinator's reactor only.
+// evicted, offsets cannot. Beyond that both borrow from engine/base/state_budget.h. The coordinator's reactor only.
 #ifndef SLUICE_ENGINE_COORD_RUNTIME_LIMITS_H
 #define SLUICE_ENGINE_COORD_RUNTIME_LIMITS_H
 
@@ -26,6 +26,7 @@ struct coord_limits {
     uint64_t period_ends;    // ns
     struct state_budget *state;
     uint64_t groups_asked, ids_asked; // by a key
+    bool groups_fixed, ids_fixed;     // by their own keys
     uint64_t lower_at;                // ns
 };
 

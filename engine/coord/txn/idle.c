@@ -9,7 +9,7 @@
 // they have fenced nobody, and they are what Flink leaves behind. The others go only where a new id would be refused otherwise.
 #include "engine/coord/txn/txns.h"
 
-#include "engine/base/log.h"
+#include "engine/base/limit_gauges.h"
 
 #include <inttypes.h>
 
@@ -106,7 +106,9 @@ static uint64_t limit_of(const struct txns_env *env)
 static struct txn_entry *victim(const struct txns *asker)
 {
     struct txn_entry *e = victim_of(asker, TXN_IDLE_USED_ONCE);
-    return e || used(asker->env) < asker->env->memory_max ? e : victim_of(asker, TXN_IDLE_REUSED);
+    return e || used(asker->env) < SL_MAX(asker->env->memory_max, limit_of(asker->env))
+               ? e
+               : victim_of(asker, TXN_IDLE_REUSED);
 }
 
 static void evict(struct txns *asker, struct txn_entry *e)
@@ -131,8 +133,10 @@ bool txns_make_room(struct txns *ts, struct kp_str id)
     struct txn_entry *e;
     if (!env->memory_max)
         return true;
-    // Up to twice what is needed, so that a lowered limit is reached in time.
-    while (used(env) >= limit_of(env) && before - env->memory < 2 * need && (e = victim(ts)))
+    LIMIT_WARN_EARLY("coord", "transactional_ids_bytes", used(env), limit_of(env));
+    // Up to twice what is needed, so that a lowered limit is reached, and borrowed memory returned, in time.
+    while (used(env) >= SL_MIN(env->memory_max, limit_of(env)) && before - env->memory < 2 * need &&
+           (e = victim(ts)))
         evict(ts, e);
     if (used(env) < limit_of(env) || before - env->memory >= need)
         return true;

@@ -70,7 +70,7 @@ struct txns_env {
     struct txns *partitions;    // a list by ->next
     uint64_t memory, elsewhere; // bytes, about, of this reactor's ids, and of those of the other reactors
     uint64_t memory_max;        // of both together: runtime/limits.h keeps it up to date. 0: no limit
-    uint64_t memory_lowered;    // the same, or less by engine/base/state_budget.h; 0: the same
+    uint64_t memory_lowered;    // the limit in force, by engine/base/state_budget.h; 0: the same
     uint64_t count, evicted, refused; // ids
 };
 

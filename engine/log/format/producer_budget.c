@@ -16,14 +16,29 @@ static uint64_t near_from(uint64_t limit)
 
 static uint64_t tight_from(uint64_t limit)
 {
-    return limit - limit / 16;
+    return limit - limit * 3 / 32;
+}
+
+static uint64_t unlowered(const struct producer_budget *b)
+{
+    uint64_t entries = b->limits.entries;
+    return SL_MAX(entries, producer_budget_limit(b));
+}
+
+void producer_budget_set_limits(struct producer_budget *b, struct producer_limits limits)
+{
+    SL_ASSERT(limits.entries && limits.entries < limits.followed && limits.followed <= limits.loaded);
+    if (b->loading.on || limits.followed > b->limits.followed)
+        b->limits.followed = limits.followed;
+    b->limits.entries = limits.entries;
+    b->limits.loaded = limits.loaded;
+    b->loading.next = tight_from(unlowered(b));
 }
 
 void producer_budget_init(struct producer_budget *b, struct producer_limits limits, int64_t wall_ms)
 {
-    SL_ASSERT(limits.entries && limits.entries <= limits.followed && limits.followed <= limits.loaded);
-    *b = (struct producer_budget){.limits = limits, .loading = {.on = true, .wall_ms = wall_ms}};
-    b->loading.next = tight_from(limits.entries);
+    *b = (struct producer_budget){.loading = {.on = true, .wall_ms = wall_ms}};
+    producer_budget_set_limits(b, limits);
     list_init(&b->loading.states);
 }
 
@@ -83,7 +98,14 @@ bool producer_budget_is_near(const struct producer_budget *b)
 
 bool producer_budget_evicts(const struct producer_budget *b, enum producer_eviction_rule rule)
 {
-    return rule == EVICT_IDLE ? producer_budget_is_near(b) : b->used >= near_from(b->limits.entries);
+    uint64_t entries = b->limits.entries;
+    return b->used >=
+           near_from(rule == EVICT_IDLE ? SL_MIN(entries, producer_budget_limit(b)) : unlowered(b));
+}
+
+bool producer_budget_borrows(const struct producer_budget *b)
+{
+    return b->used > b->limits.entries;
 }
 
 bool producer_budget_is_tight(const struct producer_budget *b)
@@ -109,21 +131,40 @@ static uint64_t large_from(const struct producer_budget *b)
     return b->squares / SL_MAX(used, UINT64_C(1)) / 2;
 }
 
-bool producer_budget_admits(const struct producer_budget *b, const struct producer_state *s, uint64_t limit)
+// For a log with `count` entries.
+static bool fits(const struct producer_budget *b, uint64_t count, uint64_t limit)
 {
     uint64_t used = b->used, reserve = reserve_of(b);
-    // What would end the open transactions may be queued behind this batch.
-    uint64_t count = s->count - (limit > b->limits.entries ? s->ongoing.count : 0);
     if (used < limit || count < small_share(b))
         return true;
     return used < limit + reserve && count * reserve < large_from(b) * (limit + reserve - used);
 }
 
+// The reserve has its own count, because small logs, other leaders and a falling limit can each take the use beyond the limit. Threads
+// that race may miscount it by an entry each.
+bool producer_budget_admits(struct producer_budget *b, const struct producer_state *s,
+                            enum producer_claim claim)
+{
+    if (claim == CLAIM_FOLLOWED) // what would end the open transactions may be queued behind this batch
+        return fits(b, s->count - s->ongoing.count, b->limits.followed);
+    uint64_t used = b->used, limit = producer_budget_limit(b), for_new = limit - limit / 16;
+    uint64_t beyond = used - SL_MIN(used, for_new);
+    if (b->returned > beyond)
+        b->returned = beyond;
+    if (fits(b, s->count, for_new))
+        return true;
+    if (claim == CLAIM_NEW || b->returned >= limit - for_new || used >= b->limits.followed)
+        return false;
+    b->returned++;
+    return true;
+}
+
 bool producer_budget_allows_copy(const struct producer_budget *b, size_t bytes)
 {
-    uint64_t copies = b->copies, used = b->used;
-    uint64_t most = SL_MAX(used, b->limits.followed) * PRODUCER_SNAPSHOT_ENTRY_SIZE +
-                    b->states * PRODUCER_SNAPSHOT_HEADER;
+    uint64_t copies = b->copies, used = b->used, entries = b->limits.entries;
+    uint64_t most =
+        SL_MAX(used, entries + SL_MAX(entries / 2, (uint64_t)PRODUCER_SLICE)) * PRODUCER_SNAPSHOT_ENTRY_SIZE +
+        b->states * PRODUCER_SNAPSHOT_HEADER;
     return !copies || copies + bytes <= most;
 }
 
@@ -247,11 +288,11 @@ void producer_budget_make_room(struct producer_budget *b)
 {
     if (!b || !b->loading.on || b->used < b->loading.next)
         return;
-    uint64_t goal = near_from(b->limits.entries), most = b->limits.loaded;
+    uint64_t goal = near_from(unlowered(b)), most = b->limits.loaded;
     b->loading.idle += evict_loaded(b, EVICT_STAMPED_LARGE, goal);
     b->loading.idle += evict_loaded(b, EVICT_STAMPED, goal);
     if (b->used >= most)
         b->loading.young += evict_loaded(b, EVICT_OLDEST, most - most / 8);
-    uint64_t next = SL_MAX(b->used + b->used / 8 + 1, tight_from(b->limits.entries));
+    uint64_t next = SL_MAX(b->used + b->used / 8 + 1, tight_from(unlowered(b)));
     b->loading.next = b->used < most ? SL_MIN(next, most) : next;
 }

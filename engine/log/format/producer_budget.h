@@ -18,18 +18,20 @@ enum {
     PRODUCER_FEW = 4, // a log may always have so many entries
 };
 
-// In entries; 0 < entries <= followed <= loaded.
+// In entries; 0 < entries < followed <= loaded.
 struct producer_limits {
-    uint64_t entries;  // from here on the logs with the most entries refuse a client's new producer
-    uint64_t followed; // the same for what can only be delayed: markers and replication
+    uint64_t entries;  // the key, or the part of the plan. Only entries in use may borrow beyond that part
+    uint64_t followed; // the limit for what can only be delayed: markers and replication
     uint64_t loaded;   // at startup, entries go from here on although they are not idle
 };
 
 struct producer_budget {
-    struct producer_limits limits;
-    // The owner may set these before other threads run. The entries count in `state`, which lowers their limit if that is the default.
-    struct state_budget *state;
-    bool is_default;
+    struct {
+        _Atomic uint64_t entries, followed, loaded;
+    } limits;
+    struct state_budget *state; // counts the entries. The owner may set it before other threads run
+    _Atomic bool is_default;    // `state` decides the limit. The owner sets it
+    _Atomic uint64_t returned;  // entries that returning producers have taken of their reserve
     _Atomic uint64_t used, states;
     _Atomic uint64_t squares; // the sum of each state's count, squared
     _Atomic uint64_t copies;  // bytes of snapshots that wait to be written
@@ -57,22 +59,33 @@ static inline uint32_t producer_clock(uint64_t monotonic_ns)
 
 // A budget begins as loading: whenever one of its states grows, entries of any of them may be evicted.
 void producer_budget_init(struct producer_budget *b, struct producer_limits limits, int64_t wall_ms);
-// Ends that. What was loaded counts as inherited at `now`.
+// Changes the limits, always on the same thread. After loading `followed` only rises, since leaders may have admitted that much.
+void producer_budget_set_limits(struct producer_budget *b, struct producer_limits limits);
+// Ends the loading. What was loaded counts as inherited at `now`.
 void producer_budget_loaded(struct producer_budget *b, uint32_t now);
 // Counts the entries of `s` until it is destroyed; it must not move meanwhile. `b` may be NULL.
 void producer_budget_join(struct producer_budget *b, struct producer_state *s, uint32_t now);
 
-// The limit in force for a client's new producer: b->limits.entries, or less.
+// The limit in force for clients.
 uint64_t producer_budget_limit(const struct producer_budget *b);
-// Whether three quarters of that are used. That is worth a warning, and eviction goes on until it is over.
+// Whether three quarters of that are used. That is worth a warning.
 bool producer_budget_is_near(const struct producer_budget *b);
-// Whether it goes on by `rule`. Timestamps can be wrong, so they decide only near b->limits.entries.
+// Whether eviction goes on by `rule`. Timestamps can be wrong, so a limit that is lowered below b->limits.entries does not let them decide.
 bool producer_budget_evicts(const struct producer_budget *b, enum producer_eviction_rule rule);
 // Whether eviction has to begin. That is shortly before the limit, so that nobody is refused while idle entries remain.
 bool producer_budget_is_tight(const struct producer_budget *b);
-// Whether `s` may get another entry. `limit` is producer_budget_limit or b->limits.followed. An eighth of b->limits.entries
-// above it goes to ever smaller logs, and beyond that a log keeps only a small equal share.
-bool producer_budget_admits(const struct producer_budget *b, const struct producer_state *s, uint64_t limit);
+// Whether the entries take more than their part, so that the idle ones should leave the memory to other state.
+bool producer_budget_borrows(const struct producer_budget *b);
+
+enum producer_claim {
+    CLAIM_NEW,       // a client's new producer, which leaves the last sixteenth of the limit
+    CLAIM_RETURNING, // one that has written before, which may take that reserve
+    CLAIM_FOLLOWED,  // a marker, or a batch that a leader has admitted: up to b->limits.followed
+};
+// Whether `s` may get another entry, which the caller then adds. An eighth of b->limits.entries above the claim's limit goes to ever
+// smaller logs, and beyond that a log keeps only a small equal share.
+bool producer_budget_admits(struct producer_budget *b, const struct producer_state *s,
+                            enum producer_claim claim);
 // Whether another snapshot of so many bytes may wait beside b->copies.
 bool producer_budget_allows_copy(const struct producer_budget *b, size_t bytes);
 

@@ -755,7 +755,7 @@ def every_key_has_a_test(ctx, broker, apis):
     tested |= {(kind, "sluice.slow.replica.removal") for kind in (TOPIC, BROKER)}  # clustered/slow_report.py
     tested |= {(BROKER, f"sluice.clock.{key}.ms") for key in ("accepted", "leap.max.wait", "tolerance")}  # clustered/clocks.py
     tested.add((BROKER, "sluice.metadata.max.bytes"))  # clustered/limits.py
-    tested |= {(BROKER, f"sluice.{key}.max") for key in ("segments", "aborted.transactions")}  # flooded/logs.py
+    tested |= {(BROKER, f"sluice.{key}.max") for key in ("segments", "aborted.transactions", "producer.entries")}  # flooded/
     rails = ("protected.topics", "min.replication.factor", "max.partitions.per.topic")
     tested |= {(BROKER, f"sluice.{key}") for key in rails}  # clustered/guard_rails.py
     tested.add((BROKER, "sluice.scrub.interval.ms"))  # tests/clients/damages

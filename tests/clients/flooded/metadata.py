@@ -99,7 +99,7 @@ def doctor(site):
 def is_reported(site, limit, result):
     wait_until(lambda: f"a limit is reached: {limit}" in site.said(), PATIENCE, f"a warning of {limit}")
     status, findings = doctor(site)
-    check(any(r == result and limit in text for r, text in findings), f"doctor's findings: {findings}")
+    check(any(r == result and limit in text for r, text in findings), f"doctor's findings lack {limit}: {findings}")
     check(status == 1 or result != "problem", "doctor has exited with 0")
 
 

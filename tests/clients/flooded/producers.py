@@ -6,6 +6,7 @@ import struct
 import time
 
 from lib import batch, release, wire
+from lib import coordinators as co
 from lib.flood import PATIENCE, Site
 from lib.results import check, same
 from lib.wait import wait_until
@@ -13,6 +14,7 @@ from lib.wait import wait_until
 TOPIC, PARTITIONS = "flooded", 60
 NOT_ENOUGH_REPLICAS, ELSEWHERE = 19, {3, 6}
 LIMIT, EVICTED, REFUSED = "producer_entries", "sluice_producer_entries_evicted_total", "sluice_new_producer_refusals_total"
+KEY = "sluice.producer.entries.max"
 HOUR_MS = 3_600_000
 IN_FLIGHT = 10  # producers
 
@@ -76,6 +78,7 @@ class Flood:
                 got = self.at_leader(partition, operator.methodcaller("fetch", TOPIC, partition, len(found)))
                 found.update((header.base_offset, header.pid) for header, _ in batch.batches(got.records))
             check(found == stored, f"partition {partition} has {len(found)} records, and {len(stored)} were acknowledged")
+            last = max(stored, key=stored.get)
             again = self.at_leader(partition, operator.methodcaller("produce", TOPIC, partition, self.records(stored[last])))
             same(last, again.base_offset, f"offset of a duplicate in partition {partition}")
 
@@ -87,13 +90,23 @@ def admits_elsewhere(site):
         same({0}, {c.produce("quiet", 0, Flood.records(pid)).error for pid in range(10)}, "errors of new producers in another partition")
 
 
+def admits_returning(site):
+    """An idempotent producer goes on with its sequence, and a transactional one with its epoch."""
+    with site.connect(site.leaders(TOPIC)[0]) as c:
+        for pid, epoch, sequence in ((10**8, 0, 7), (10**8 + 1, 7, 0)):
+            done = c.produce(TOPIC, 0, batch.encode([b"x"], pid=pid, epoch=epoch, sequence=sequence))
+            same(0, done.error, "error of a producer that returns")
+            yield done.base_offset, pid
+
+
 def ends_in_refusals(ctx, limit_mib, nodes, skew_ms=0):
     with Site(ctx, limit_mib, nodes) as site, site.bystanders() as ordinary:
         flood = Flood(site)
         check(flood.run(limit_mib * 200, skew_ms), "the flood was never refused")
+        flood.stored[0].update(admits_returning(site))
         ordinary.advance()
         admits_elsewhere(site)
-        wait_until(lambda: all(most <= used < 1.5 * most for used, most in site.limit(LIMIT)), PATIENCE, "the gauges to show the limit")
+        wait_until(lambda: all(15 / 16 <= used / most < 1.5 for used, most in site.limit(LIMIT)), PATIENCE, "the gauges to show the limit")
         check(site.total(REFUSED), "no refusal was counted")
         same(0, site.total(EVICTED), "entries that were evicted, though none was idle")
         for words in ("producer entries are near their limit", "new producers are refused", "client_id=runaway-1"):
@@ -116,13 +129,29 @@ def refused_by_three_nodes(ctx):
     ends_in_refusals(ctx, 256, 3)
 
 
+def the_key_is_dynamic(ctx):
+    with Site(ctx, 48, 1, {KEY: 1600}) as site, site.bystanders():
+        flood = Flood(site)
+        check(flood.run(100), "the flood was never refused")
+        flood.stored[0].update(admits_returning(site))
+        check(sum(map(len, flood.stored)) <= 1600, "the reserve is outside the limit")
+        for most in (3200, 800):
+            co.alter(site.nodes[0], {KEY: most})
+            wait_until(lambda n=most: site.limit(LIMIT)[0][1] == n, PATIENCE, "the new limit")
+            check(flood.run(100), "the flood was never refused")
+            same(3200 * 15 // 16, 1 + sum(map(len, flood.stored)), "entries, with the ordinary producer's")
+        site.kill_and_start()
+        flood.verify()
+        same(([(3000, 800)], 0), (site.limit(LIMIT), site.total(EVICTED)), "the gauges and evictions after a restart")
+
+
 def opens_above_the_limit(ctx, writer, limit_mib, producers, skew_ms, clean):
     """`writer`: the build that makes the directory, without a limit."""
     with Site(ctx, limit_mib) as site:
         node = site.nodes[0]
         limited = node.binary, node.wrapper, node.config
         node.binary, node.wrapper = writer / "sluiced", []
-        node.config = {**node.config, **({"sluice.producer.entries.max": 10**7} if writer == ctx.build else {})}
+        node.config = {**node.config, **({KEY: 10**7} if writer == ctx.build else {})}
         with site.bystanders():
             flood = Flood(site)
             check(not flood.run(producers, skew_ms), "the flood was refused")
@@ -138,7 +167,7 @@ def opens_above_the_limit(ctx, writer, limit_mib, producers, skew_ms, clean):
 
 
 def idle_entries_go_at_startup(ctx):
-    opens_above_the_limit(ctx, ctx.build, 64, 300, -HOUR_MS, clean=True)
+    opens_above_the_limit(ctx, ctx.build, 64, 900, -HOUR_MS, clean=True)
 
 
 def young_entries_go_at_startup(ctx):
@@ -150,5 +179,5 @@ def directory_of_the_last_release(ctx):
     opens_above_the_limit(ctx, release.build_of(release.LAST_WITHOUT_LIMITS, ctx.deps), 256, 20_000, 0, clean=False)
 
 
-CASES = [refused, idle_entries_go_at_startup]
+CASES = [refused, the_key_is_dynamic, idle_entries_go_at_startup]
 LONG_CASES = [refused_with_old_timestamps, young_entries_go_at_startup, refused_by_three_nodes, directory_of_the_last_release]

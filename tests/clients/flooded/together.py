@@ -90,6 +90,27 @@ def all_at_once(ctx):
     survives(ctx, [flood])
 
 
+def coordinators_take_over(ctx):
+    """All three nodes are full of groups, and then of producers. One becomes the coordinator of all groups."""
+    with Site(ctx, 256, 3, metadata.CONFIG) as site, site.bystanders() as ordinary:
+        site.create("bulk", 20)
+        site.producers = producers.Flood(site)
+        for node in site.nodes:
+            metadata.fill_coordinator(site, lambda _, names, n=node: metadata.commit_offsets(n, names))
+        fill_producers(site, None)
+        groups = site.total("sluice_groups")
+        moves = [{"PartitionIndex": p, "Replicas": [1, 2, 3]} for p in range(3)]
+        request = {"TimeoutMs": 30000, "Topics": [{"Name": "__consumer_offsets", "Partitions": moves}]}
+        same(0, site.nodes[0].call("AlterPartitionReassignments", 0, request)["ErrorCode"], "error of the reassignment")
+        site.cluster.prefer()
+        wait_until(lambda: co.metric(site.nodes[0], "sluice_groups") >= groups, PATIENCE, "the groups to load")
+        fill_caches(site, None)
+        ordinary.advance()
+        ctx.results.say(f"      {groups:.0f} groups, peak RSS {metadata.peak_mib(site)} MiB")
+        site.kill_and_start()
+        site.producers.verify()
+
+
 def the_controller_learns_of_a_lowered_limit(ctx):
     """Connections take the memory of one node, which then decides how much metadata the cluster may have."""
     with Site(ctx, 64, 3, metadata.CONFIG) as site, site.bystanders(), contextlib.ExitStack() as stack:
@@ -112,4 +133,4 @@ def the_controller_learns_of_a_lowered_limit(ctx):
 
 
 CASES = [the_controller_learns_of_a_lowered_limit]
-LONG_CASES = [metadata_last, metadata_first, all_at_once]
+LONG_CASES = [metadata_last, metadata_first, all_at_once, coordinators_take_over]

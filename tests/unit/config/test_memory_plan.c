@@ -59,7 +59,6 @@ static void defaults_fit_any_limit(void **state)
             assert_in_range(p.compaction, MIB, 128 * MIB);
             assert_true(p.responses >= MIB && p.coordinators >= MIB && p.recovery >= MIB);
             assert_in_range(p.producer_entries, 500, p.limit / 8 / 256);
-            assert_true(p.producer_followed > p.producer_entries && p.producer_loaded > p.producer_followed);
             assert_int_equal(p.recv_buffers & (p.recv_buffers - 1), 0);
             /* A slab for each pool of each shard, and one for requests. */
             uint64_t slabs = 2 * MIB * p.shards * (d == 2 ? 6 : d + 1);

@@ -76,6 +76,46 @@ static void floods_together_stay_within_the_budget(void **state)
     assert_true(lowered > SEEDS);
 }
 
+static enum state_kind draw_borrower(struct sl_rand *r)
+{
+    return STATE_GROUPS + sl_rand_below(r, STATE_SHARE_PARTITIONS - STATE_GROUPS + 1);
+}
+
+static uint64_t charge_of(const struct state_budget *b, const uint64_t *held)
+{
+    uint64_t sum = 0;
+    for (int kind = 0; kind < LOWERED_KINDS; kind++) {
+        uint64_t own = SL_MIN(held[kind], b->defaults[kind]);
+        sum += own + (held[kind] - own) * b->prices[kind] / 100;
+    }
+    return sum;
+}
+
+// Groups and producers keep up to an eighth of their limits for those that exist.
+static void borrowers_are_refused_between_half_and_all_of_the_budget(void **state)
+{
+    struct sl_rand r;
+    sl_rand_seed(&r, 3);
+    for (int i = 0; i < SEEDS; i++) {
+        struct config *c = draw_config(&r);
+        struct state_budget *b = memory_plan_state(c);
+        uint64_t held[LOWERED_KINDS] = {0};
+        for (int kind = STATE_GROUPS; kind <= STATE_SHARE_PARTITIONS; kind++)
+            state_budget_lend(b, kind, STATE_AT_COST + (uint32_t)sl_rand_below(&r, 201));
+        for (int step = 0; step < 100; step++) {
+            enum state_kind kind = draw_borrower(&r);
+            uint64_t limit = limit_of(b, kind);
+            assert_true(limit <= state_budget_ceiling(b, kind, b->defaults[kind], 1, b->prices[kind]));
+            held[kind] = limit - limit / 8;
+            assert_true(charge_of(b, held) > b->max / 2);
+            held[kind] = sl_rand_below(&r, 2) ? limit : sl_rand_below(&r, limit);
+            state_budget_set(b, kind, held[kind]);
+            assert_in_range(state_budget_used(b), charge_of(b, held), b->max);
+        }
+        config_free(c);
+    }
+}
+
 static const uint64_t DEFAULTS[STATE_KINDS] = {
     [STATE_METADATA] = 8000, [STATE_GROUPS] = 8000, [STATE_CONNECTIONS] = 8000};
 
@@ -111,6 +151,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_kind_reaches_its_default_alone),
         cmocka_unit_test(floods_together_stay_within_the_budget),
+        cmocka_unit_test(borrowers_are_refused_between_half_and_all_of_the_budget),
         cmocka_unit_test(a_kind_above_its_default_leaves_room),
         cmocka_unit_test(the_parts_of_threads_add_up),
     };

@@ -65,9 +65,9 @@ static uint32_t evict(struct producer_state *s, struct producer_eviction x)
     return x.evicted;
 }
 
-static bool admits(const struct node *n, uint32_t log)
+static bool admits(struct node *n, uint32_t log)
 {
-    return producer_budget_admits(&n->b, &n->logs[log], producer_budget_limit(&n->b));
+    return producer_budget_admits(&n->b, &n->logs[log], CLAIM_NEW);
 }
 
 static void the_largest_logs_refuse(void **state)
@@ -83,17 +83,21 @@ static void the_largest_logs_refuse(void **state)
         for (uint32_t i = 0; i < 2 * limit; i++)
             if (admits(&n, i % flooded))
                 fill(&n, i % flooded, 1, 0);
-        assert_int_equal(n.b.used, limit);
+        assert_int_equal(n.b.used, limit - limit / 16);
         assert_true(admits(&n, middling) && admits(&n, quiet));
-        assert_true(producer_budget_admits(&n.b, &n.logs[0], n.b.limits.followed));
+        assert_true(producer_budget_admits(&n.b, &n.logs[0], CLAIM_FOLLOWED));
         for (uint32_t log = 0; log < quiet; log++) // the flood moves on
             while (admits(&n, log))
                 fill(&n, log, 1, 0);
-        assert_in_range(n.b.used, limit + 1, limit + limit / 4);
+        assert_in_range(n.b.used, limit - limit / 16 + 1, limit + limit / 4 - limit / 16);
         for (uint32_t i = 0; i < limit / 8 / LOGS; i++) {
             assert_true(admits(&n, quiet));
             fill(&n, quiet, 1, 0);
         }
+        uint64_t before = n.b.used; // none of that has taken the reserve
+        while (producer_budget_admits(&n.b, &n.logs[0], CLAIM_RETURNING))
+            fill(&n, 0, 1, 0);
+        assert_int_equal(n.b.used - before, limit / 16);
         node_down(&n);
     }
 }
@@ -107,7 +111,7 @@ static void open_transactions_never_stop_a_follower(void **state)
         put(&n.logs[0], id, 0, true);
     assert_int_equal(n.logs[0].count, 1000);
     assert_false(admits(&n, 0));
-    assert_true(producer_budget_admits(&n.b, &n.logs[0], n.b.limits.followed));
+    assert_true(producer_budget_admits(&n.b, &n.logs[0], CLAIM_FOLLOWED));
     node_down(&n);
 }
 
@@ -243,11 +247,11 @@ static void a_lowered_limit_holds_back_only_clients(void **state)
     n.b.state = &shared;
     assert_int_equal(producer_budget_limit(&n.b), LIMIT); // by a key
     n.b.is_default = true;
-    while (admits(&n, 0))
+    while (producer_budget_admits(&n.b, &n.logs[0], CLAIM_RETURNING))
         fill(&n, 0, 1, 0);
     assert_int_equal(n.b.used, LIMIT / 2 * 7 / 8);
     assert_int_equal(shared.counted[STATE_PRODUCERS], n.b.used * STATE_PRODUCER_BYTES);
-    assert_true(admits(&n, 1) && producer_budget_admits(&n.b, &n.logs[0], n.b.limits.followed));
+    assert_true(admits(&n, 1) && producer_budget_admits(&n.b, &n.logs[0], CLAIM_FOLLOWED));
     assert_true(producer_budget_is_tight(&n.b) && producer_budget_evicts(&n.b, EVICT_IDLE));
     assert_false(producer_budget_evicts(&n.b, EVICT_STAMPED));
     node_down(&n);

@@ -1,10 +1,11 @@
 // A shard at the limit of producer entries, as a leader and as a follower, in simulated time.
+#include "engine/base/state_budget.h"
 #include "engine/log/format/producer_budget.h"
 #include "engine/shard/producer_limit.h"
 #include "tests/rig/shard.h"
 #include "tests/unit/shard/limits_rig.h"
 
-enum { LIMIT = 64, FOLLOWED = 96, STEADY = 1000000 };
+enum { LIMIT = 64, FOR_NEW = 60, FOLLOWED = 96, STEADY = 1000000 };
 
 static struct producer_budget budget;
 
@@ -33,15 +34,15 @@ static void flood(struct broker *b)
     open_topic(b, 0, "flooded");
     assert_int_equal(send_as(b, 0, STEADY, 0), 0);
     for (int64_t pid = 1; pid < 3 * LIMIT; pid++)
-        assert_int_equal(send_as(b, 0, pid, 0), pid < LIMIT ? 0 : KERR_NOT_ENOUGH_REPLICAS);
+        assert_int_equal(send_as(b, 0, pid, 0), pid < FOR_NEW ? 0 : KERR_NOT_ENOUGH_REPLICAS);
     assert_int_equal(send_as(b, 1, 1, 0), 0);
     fiber_sleep(280 * T_SECOND);
     assert_int_equal(send_as(b, 0, STEADY, 1), 0);
     assert_int_equal(send_as(b, 0, LIMIT, 0), KERR_NOT_ENOUGH_REPLICAS);
     assert_int_equal(metric_get(b->metrics, METRIC_PRODUCERS_EVICTED), 0);
-    assert_int_equal(metric_get(b->metrics, METRIC_USED_PRODUCERS), LIMIT + 1);
+    assert_int_equal(metric_get(b->metrics, METRIC_USED_PRODUCERS), FOR_NEW + 1);
     fiber_sleep(30 * T_SECOND);
-    assert_in_range(metric_get(b->metrics, METRIC_PRODUCERS_EVICTED), LIMIT - 1, LIMIT);
+    assert_in_range(metric_get(b->metrics, METRIC_PRODUCERS_EVICTED), FOR_NEW - 1, FOR_NEW);
     assert_int_equal(send_as(b, 0, STEADY, 5), KERR_OUT_OF_ORDER_SEQUENCE_NUMBER); // it is still known
     assert_int_equal(send_as(b, 0, LIMIT, 0), 0);
     assert_int_equal(send_as(b, 0, 1, 1), 0); // an evicted producer goes on
@@ -61,12 +62,14 @@ T_SIM(refuses_until_entries_are_idle, 1)
 static void overtake(struct broker *b)
 {
     open_topic(b, 0, "flooded");
-    for (int64_t pid = 1; pid <= LIMIT; pid++)
+    for (int64_t pid = 1; pid <= FOR_NEW; pid++)
         assert_int_equal(send_as(b, 0, pid, 0), 0);
     assert_int_equal(send_as(b, 0, STEADY, 0), KERR_NOT_ENOUGH_REPLICAS);
     for (int64_t pid = 0; pid < 2 * REFUSALS_MAX; pid++)
         assert_int_equal(send_as(b, 0, 2 * LIMIT + pid, 0), KERR_NOT_ENOUGH_REPLICAS);
     producer_state_expire(log_producers(t_log(b, 0, 0)), 1, 0);
+    fiber_sleep(29 * T_SECOND);
+    assert_int_equal(send_as(b, 0, STEADY, 3), KERR_NOT_ENOUGH_REPLICAS);
     assert_int_equal(send_as(b, 0, STEADY, 1), KERR_NOT_ENOUGH_REPLICAS);
     assert_int_equal(send_as(b, 0, STEADY, 0), 0);
     assert_int_equal(send_as(b, 0, STEADY, 1), 0);
@@ -79,6 +82,62 @@ static void a_refused_batch_is_not_overtaken(struct broker *b)
     assert_int_equal(t_stop(b), 0);
 }
 T_SIM(a_refused_batch_is_not_overtaken, 2)
+
+static void displace_notes(struct broker *b)
+{
+    for (int64_t pid = 0; pid < 2 * REFUSALS_MAX; pid++)
+        assert_int_equal(send_as(b, 0, 2 * LIMIT + pid, 0), KERR_NOT_ENOUGH_REPLICAS);
+}
+
+static void come_back(struct broker *b)
+{
+    open_topic(b, 0, "flooded");
+    for (int64_t pid = 1; pid <= FOR_NEW; pid++)
+        assert_int_equal(send_as(b, 0, pid, 0), 0);
+    displace_notes(b);
+    for (int64_t pid = FOR_NEW + 1; pid <= LIMIT; pid++)
+        assert_int_equal(send_as(b, 0, pid, 7), 0);
+    assert_int_equal(send_as(b, 0, STEADY, 7), KERR_NOT_ENOUGH_REPLICAS); // the reserve is used up
+    displace_notes(b);
+    producer_state_expire(log_producers(t_log(b, 0, 0)), 1, 0);
+    for (int32_t sequence = 8; sequence < 12; sequence++)
+        assert_int_equal(send_as(b, 0, STEADY, sequence), KERR_NOT_ENOUGH_REPLICAS);
+    for (int32_t sequence = 7; sequence < 12; sequence++)
+        assert_int_equal(send_as(b, 0, STEADY, sequence), 0);
+}
+
+static void returning_producers_have_a_reserve_and_keep_their_order(struct broker *b)
+{
+    boot(b);
+    t_run(b, come_back);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(returning_producers_have_a_reserve_and_keep_their_order, 6)
+
+static void borrow(struct broker *b)
+{
+    open_topic(b, 0, "flooded");
+    for (int64_t pid = 1; pid <= 2 * LIMIT; pid++)
+        assert_int_equal(send_as(b, 0, pid, 0), 0);
+    fiber_sleep(280 * T_SECOND);
+    assert_int_equal(budget.used, 2 * LIMIT);
+    fiber_sleep(40 * T_SECOND);
+    assert_true(budget.used < LIMIT);
+}
+
+static void only_entries_in_use_borrow(struct broker *b)
+{
+    enum { PART = LIMIT * STATE_PRODUCER_BYTES };
+    static struct state_budget shared;
+    state_budget_init(&shared, UINT64_C(9) * PART, (uint64_t[STATE_KINDS]){[STATE_PRODUCERS] = PART});
+    state_budget_lend(&shared, STATE_PRODUCERS, STATE_AT_COST);
+    boot(b);
+    budget.state = &shared;
+    budget.is_default = true;
+    t_run(b, borrow);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(only_entries_in_use_borrow, 7)
 
 static int16_t abort_as(struct broker *b, int64_t pid)
 {
@@ -199,6 +258,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T_SIM_ENTRY(refuses_until_entries_are_idle),
         T_SIM_ENTRY(a_refused_batch_is_not_overtaken),
+        T_SIM_ENTRY(returning_producers_have_a_reserve_and_keep_their_order),
+        T_SIM_ENTRY(only_entries_in_use_borrow),
         T_SIM_ENTRY(a_new_producers_marker_waits),
         T_SIM_ENTRY(a_roll_without_its_snapshot_forgets_no_producer),
         T_SIM_ENTRY(a_follower_waits_and_forgets_nothing_young),

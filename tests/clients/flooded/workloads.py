@@ -1,0 +1,167 @@
+"""Ordinary work, which the default limits must not refuse. SLUICE_TEST_SEED draws other mixes."""
+
+import contextlib
+import itertools
+import os
+import random
+import re
+
+from lib import batch, release, share, wire
+from lib import coordinators as co
+from lib.bulk import array
+from lib.flood import MIB, PATIENCE, Site
+from lib.results import check, same
+from lib.wait import wait_until
+
+from . import logs, metadata, sessions
+
+TOPIC, PARTITIONS = "work", 200
+CONFIG = {**metadata.CONFIG, **share.CONFIG, "transaction.state.log.num.partitions": 3, "sluice.slow.replica.removal": "false"}
+REFUSALS = re.compile(r".*(?:ERROR.* are refused|are refused (?:until|partition=)|replication waits|have been evicted to start).*")
+
+
+class Work:
+    """Each of its steps adds a little of one kind of state."""
+
+    def __init__(self, site, stack):
+        self.site, self.stack, self.numbers = site, stack, itertools.count(10**9)
+        site.create(TOPIC, PARTITIONS)
+        co.wait_for_coordinators(site.nodes[0])
+        leaders = site.leaders(TOPIC)
+        self.links = [stack.enter_context(site.connect(node)) for node in site.nodes]
+        self.led = [(c, [p for p in leaders if leaders[p] is node]) for c, node in zip(self.links, site.nodes, strict=True)]
+        wait_until(lambda: self.write(batch.encode([b"x"])) == {0}, PATIENCE, "the partitions")
+
+    def write(self, records, transactional_id=None):
+        return {error for c, led in self.led for error in logs.produce(c, TOPIC, led, records, transactional_id)}
+
+    def names(self, count, length):
+        return [f"{n:x<{length}}" for n in itertools.islice(self.numbers, count)]
+
+    def producers(self, count=10):
+        for pid in itertools.islice(self.numbers, count):
+            same({0}, self.write(batch.encode([b"x"], pid=pid, epoch=0, sequence=0)), "errors of a new producer")
+
+    def aborts(self, count=20):
+        r = self.links[0].call(wire.FIND_COORDINATOR, 1, wire.string("job") + b"\1")
+        r.take(6)
+        r.string()
+        job = logs.Aborter(self.links[r.num("i") - 1], "job")
+        partitions = array([wire.string(TOPIC) + array([p.to_bytes(4, "big") for p in range(PARTITIONS)])])
+        for _ in range(count):
+            pid, epoch, me = job.begin()
+            job.call(24, me + partitions, lambda r: any(r.data[-2:]))
+            same({0}, self.write(batch.encode([b"x"], 0, pid, epoch, 0, attributes=logs.TRANSACTIONAL), "job"), "errors in a transaction")
+            job.call(26, me + b"\0", lambda r: any(r.data[-2:]))
+
+    def ids(self):
+        """As Flink makes them: a new one for each checkpoint."""
+        names = self.names(2000, 200)
+        for node in self.site.nodes:
+            co.init_ids(node, names)
+
+    def groups(self):
+        names = self.names(200, 40)
+        for node in self.site.nodes:
+            co.commit_groups(node, names, TOPIC, 50, 1)
+
+    def share_groups(self):
+        c = sessions.caller(self.site, self.stack)
+        topic = c.call("Metadata", 12, {"Topics": [{"Name": TOPIC}]})["Topics"][0]["TopicId"]
+        named = [{"TopicId": topic, "Partitions": [{"PartitionIndex": p} for p in range(PARTITIONS)]}]
+        got = c.call("ShareFetch", 1, {"GroupId": self.names(1, 20)[0], "MemberId": "m", "MaxRecords": 1, "Topics": named})
+        same(0, got["ErrorCode"], "error of ShareFetch")
+
+    def was_never_refused(self):
+        same([], REFUSALS.findall(self.site.said())[:1], "refusals in the log")
+
+    def grow(self, step, limit, goal):
+        while max(used for used, _ in self.site.limit(limit)) < goal:
+            step()
+            self.was_never_refused()
+
+
+@contextlib.contextmanager
+def working(ctx, limit_mib, nodes):
+    factors = {f"{topic}.replication.factor": nodes for topic in ("offsets.topic", "transaction.state.log")}
+    with Site(ctx, limit_mib, nodes, CONFIG | factors) as site, site.bystanders(), contextlib.ExitStack() as stack:
+        work = Work(site, stack)
+        yield work
+        site.kill_and_start()
+        work.was_never_refused()
+        same(0, site.total("sluice_producer_entries_evicted_total"), "evicted entries")
+
+
+def redeployments(ctx):
+    """50 producers are replaced three times. With --long a job then aborts 1,100 transactions, and three nodes do the same."""
+    for nodes in (1, 3) if ctx.long else (1,):
+        with working(ctx, 128, nodes) as work:
+            work.producers(200)
+            if ctx.long:
+                work.aborts(1100)
+
+
+def half_of_the_budget(ctx, limit_mib, nodes, weights):
+    """The charges are those of docs/internals/resources.md."""
+    with working(ctx, limit_mib, nodes) as work:
+        used, most = work.site.limit("metadata_bytes")[0]
+        half = most * 5 / 2 * 17 / 32 / 2 - used
+        coordinators = int(re.search(r"coordinators (\d+)", work.site.said())[1]) * MIB
+
+        def held(kind, part=0, price=1):
+            charge = half * weights.get(kind, 0) / sum(weights.values())
+            return min(charge, part + (charge - part) / price)
+
+        work.producers(int(held("producers") / 376 / PARTITIONS))
+        work.aborts(int(held("aborts", limit_mib * MIB / 32, 2) / 32 / PARTITIONS))
+        work.grow(work.ids, "transactional_ids_bytes", held("ids", coordinators / 3, nodes))
+        work.grow(work.groups, "groups_bytes", held("groups", coordinators, nodes))
+        for _ in range(int(held("share") / 2048 / PARTITIONS)):
+            work.share_groups()
+        work.site.create("another", 10)
+        ctx.results.say(f"      {nodes} of {limit_mib} MiB, {weights}: peak RSS {metadata.peak_mib(work.site)} MiB")
+
+
+KINDS = ("producers", "aborts", "ids", "groups", "share")
+
+
+def each_kind_alone(ctx):
+    for kind in KINDS:
+        half_of_the_budget(ctx, 128, 1, {kind: 1})
+
+
+def drawn(limit_mib, nodes):
+    def case(ctx):
+        rand = random.Random(f"{os.environ.get('SLUICE_TEST_SEED', 1)} {limit_mib} {nodes}")
+        weights = {kind: rand.randint(1, 10) ** 2 for kind in KINDS}
+        weights["aborts"] = weights["aborts"] * 128 // limit_mib  # they take by far the most time for a byte
+        half_of_the_budget(ctx, limit_mib, nodes, weights)
+
+    case.__name__ = f"drawn_on_{nodes}_of_{limit_mib}_mib"
+    return case
+
+
+def upgrade(ctx):
+    """The limits are those of 0.4.0 while such a broker is registered, also a stopped one."""
+    limits = ("producer_entries", "aborted_transactions", "transactional_ids_bytes")
+    with Site(ctx, 128, 3, CONFIG) as site:
+        new, _, old = site.nodes
+        old.binary = release.build_of(release.LAST_WITHOUT_BORROWING, ctx.deps) / "sluiced"
+        with site.bystanders():
+            before = [co.limit(old, name)[1] for name in limits]
+
+            def factors():
+                return [co.limit(new, name)[1] / was for name, was in zip(limits, before, strict=True)]
+
+            wait_until(lambda: max(factors()) < 1.1, PATIENCE, "the limits of 0.4.0")
+            old.stop()
+            new.kill()
+            new.start()
+            check(max(factors()) < 1.1, f"the limits have risen by {factors()}")
+            old.binary = new.binary
+            old.start()
+            wait_until(lambda: min(factors()) > 3, PATIENCE, "higher limits")
+
+
+CASES = [redeployments]
+LONG_CASES = [each_kind_alone, *(drawn(mib, nodes) for mib in (128, 1024) for nodes in (1, 3)), upgrade]
