@@ -53,6 +53,10 @@ func serve(line json.RawMessage) (reply, error) {
 }
 
 func main() {
+	if len(os.Args) > 2 {
+		application(os.Args[1])
+		return
+	}
 	if len(os.Args) > 1 {
 		write(os.Args[1])
 		return

@@ -78,6 +78,10 @@ func consume(count int) {
 }
 
 func main() {
+	if os.Args[2] == "application" {
+		application()
+		return
+	}
 	if os.Args[2] == "writer" {
 		write(os.Args[1])
 		return
