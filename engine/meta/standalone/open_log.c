@@ -23,7 +23,8 @@ struct survey {
 static int survey_dir(void *arg, const struct io_dirent *e)
 {
     struct survey *s = arg;
-    if (e->is_dir && strcmp(e->name, META_TOPIC_NAME "-0") != 0 && strcmp(e->name, JOURNAL_DIR) != 0)
+    if (e->is_dir && strcmp(e->name, META_TOPIC_NAME "-0") != 0 && strcmp(e->name, JOURNAL_DIR) != 0 &&
+        strcmp(e->name, "lost+found") != 0)
         snprintf(s->other, sizeof(s->other), "%s", e->name);
     return 0;
 }

@@ -184,10 +184,27 @@ def sandbox(ctx):
     logged(doomed, "PrivateTmp=")
 
 
+def new_volumes(ctx):
+    """mkfs leaves lost+found, which only root may read."""
+    broker = ctx.broker(SMALL, "volumes", start=False)
+    volumes = [broker.data, broker.dir / "second"]
+    broker.config["log.dirs"] = ",".join(map(str, volumes))
+    for volume in volumes:
+        (volume / "lost+found").mkdir(0, parents=True)
+    for _ in range(2):
+        broker.start()
+        broker.stop()
+    for volume in volumes:
+        done = subprocess.run([ctx.build / "sluice", "log", "check", volume], capture_output=True, text=True, timeout=60, check=False)
+        same(0, done.returncode, f"exit status of log check ({done.stdout}{done.stderr})")
+        (volume / "lost+found").rmdir()
+
+
 def run(ctx):
     if ctx.upstream:
         return
     ctx.results.run("starting/service-manager", lambda: service_manager(ctx), ctx.logs)
+    ctx.results.run("starting/new-volumes", lambda: new_volumes(ctx), ctx.logs)
     wrappers = {"": []}
     if subprocess.run([*AS_INIT, "true"], capture_output=True, check=False).returncode == 0:
         wrappers["-as-process-1"] = AS_INIT
