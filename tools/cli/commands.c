@@ -60,8 +60,8 @@ static const struct cli_option TRIM[] = {
     YES,
     END};
 #define COPY_OPTIONS                                                                                         \
-    {"append", 0, NULL, "Add the missing records even if the target has other records", CLI_WORD},           \
-        {"duplicates", 0, NULL, "Add all records, even those that the target already has", CLI_WORD},        \
+    {"append", 0, NULL, "Add all records, even if the target already has these or others", CLI_WORD},        \
+        {"skip-existing", 0, NULL, "Add the missing records, even if the target has others", CLI_WORD},      \
         {"compress", 'z', "CODEC", "Compression: none, gzip, snappy, lz4 or zstd (default: the source's)",   \
          CLI_WORD},                                                                                          \
     {                                                                                                        \

@@ -11,6 +11,7 @@ from cases.cli import Cli
 from cases.deleted_topics import LONG_AGO, delete, values, write
 from lib import batch, wire
 from lib.results import check, same
+from lib.wait import wait_until
 
 CONFIG = {"log.segment.delete.delay.ms": 3_600_000, "offsets.topic.num.partitions": 1, "group.initial.rebalance.delay.ms": 0}
 LARGE = random.Random(1).randbytes(20_000).hex().encode()
@@ -46,12 +47,18 @@ class Source:
     def write(self, records, target="", **more):
         write(self.broker, self.name + target, 0, records, **more)
 
+    def words(self, target):
+        if not self.restores:
+            return "copy", self.name, "--as", self.name + target
+        self.dirs = self.dirs or delete(self.broker, self.cli, self.name)
+        return "topic", "restore", self.name + target, *self.dirs
+
+    def settings(self, target):
+        return {r["key"]: r["value"] for r in self.cli.rows("config", "diff", "topic", self.name + target)}
+
     def to(self, target, *options, status=0):
         """The records that were written, and standard error."""
-        if self.restores:
-            self.dirs = self.dirs or delete(self.broker, self.cli, self.name)
-        words = ("topic", "restore", self.name + target, *self.dirs) if self.restores else ("copy", self.name, "--as", self.name + target)
-        out, said = self.cli.run(*words, *options, "--json", status=status)
+        out, said = self.cli.run(*self.words(target), *options, "--json", status=status)
         return sum(json.loads(row)["records"] for row in out.splitlines()), said
 
     def values(self, target):
@@ -118,7 +125,7 @@ def append_time(s):
     s.create("1", "message.timestamp.type=LogAppendTime")
     check("LogAppendTime, so every record loses its timestamp" in s.to("1")[1], "no warning")
     same(0, s.to("1")[0], "records of a second attempt")
-    count, said = s.to("1", "--append")
+    count, said = s.to("1", "--skip-existing")
     check(count == 2 and "may store some twice" in said, f"equal values pass for copies: {said}")
 
 
@@ -134,6 +141,30 @@ def new_topic_fits(s):
     same({} if s.restores else strict, own, "settings afterwards")
 
 
+def killed(s):
+    """The next run leaves the settings of a run that was not killed. A quota holds the first one up between two codecs."""
+    for codec in ("none", "gzip") * 2:
+        s.write([LARGE], timestamp=4 * LONG_AGO if s.restores else LONG_AGO, codec=codec)
+    s.cli.run("topic", "alter", s.name, "message.timestamp.type=LogAppendTime")
+    s.to("whole")
+    s.cli.run("quota", "set", "--default", "client-id", "producer_byte_rate=100")
+    with subprocess.Popen([s.cli.program, *s.words("1")], env=s.cli.env, stderr=subprocess.DEVNULL) as first:
+        try:
+            wait_until(lambda: s.name + "1" in s.cli.text("topic", "list", "-q").split() and s.rows("1"), 60, "the first record")
+        finally:
+            first.kill()
+            s.cli.run("quota", "delete", "--default", "client-id")
+    check(s.settings("whole") != s.settings("1"), "nothing is lifted")
+    said = s.to("1")[1]
+    same(s.settings("whole"), s.settings("1"), "settings after the second run")
+    check("warning" not in said, said)
+    s.create("own", "retention.ms=-1", "max.message.bytes=1000000", "message.timestamp.type=CreateTime",
+             f"message.timestamp.after.max.ms={2**63 - 2}")
+    before = s.settings("own")
+    s.to("own")
+    same(before, s.settings("own"), "settings that the operator has lifted")
+
+
 def second_attempt(s):
     def target(name, records, *settings):
         s.create(name, "retention.ms=-1", *settings)
@@ -142,20 +173,21 @@ def second_attempt(s):
     s.write([(b"k", r.encode()) for r in "abbc"], timestamp=LONG_AGO)
     target("live", "xayb")
     check("--append" in s.to("live", status=1)[1], "other records are not noticed")
-    same((2, "x a y b b c"), (s.to("live", "--append")[0], s.values("live")), "a topic that others write to")
+    same((2, "x a y b b c"), (s.to("live", "--skip-existing")[0], s.values("live")), "a topic that others write to")
     target("cut", "ab")
-    same([2, 0, 0, "a b b c"], [s.to("cut")[0], s.to("cut")[0], s.to("cut", "--append")[0], s.values("cut")], "an interrupted copy")
-    same(4, s.to("cut", "--duplicates")[0], "records with --duplicates")
+    same([2, 0, 0, "a b b c"], [s.to("cut")[0], s.to("cut")[0], s.to("cut", "--skip-existing")[0], s.values("cut")], "a resumed copy")
+    same((4, "a b b c a b b c"), (s.to("cut", "--append")[0], s.values("cut")), "--append, which adds all records")
+    same(0, s.to("cut", "--append", "--skip-existing")[0], "records with both options")
     target("cleaned", "c", "cleanup.policy=compact")
     s.to("cleaned", status=1)
-    s.to("cleaned", "--append")
+    s.to("cleaned", "--skip-existing")
     same("c", s.values("cleaned")[-1], "the key's last value")
     target("halfway", "cabb", "cleanup.policy=compact")  # the same, interrupted before its last record
-    same([1, 0, "c a b b c"], [s.to("halfway", "--append")[0], s.to("halfway", "--append")[0], s.values("halfway")], "a compacted topic")
+    same([1, 0, "c a b b c"], [*(s.to("halfway", "--skip-existing")[0] for _ in range(2)), s.values("halfway")], "a compacted topic")
     s.create("alike", "retention.ms=-1")
     s.write([(b"k", b"a")], "alike")
     s.write([(b"j", b"a"), (b"ka", b""), (b"k", b"a", [("h", b"")])], "alike", timestamp=LONG_AGO)
-    same(4, s.to("alike", "--append")[0], "records beside similar ones")
+    same(4, s.to("alike", "--skip-existing")[0], "records beside similar ones")
     s.create("wide", "retention.ms=-1", partitions=3)
     same([4, 0], [s.to("wide")[0], s.to("wide")[0]], "records for more partitions")
 
@@ -186,7 +218,7 @@ def run(ctx):
     if ctx.upstream:
         return
     broker = ctx.broker(CONFIG)
-    both = (kafkajs_reads, settings_are_checked, retention, append_time, new_topic_fits, second_attempt)
+    both = (kafkajs_reads, settings_are_checked, retention, append_time, new_topic_fits, killed, second_attempt)
     for command, tests in (("copy", (*both, alternating_codecs)), ("restore", (*both, deletion_names_rescue))):
         for test in tests:
             ctx.results.run(f"copies/{command}/{test.__name__}", lambda t=test, c=command: t(Source(ctx, broker, c, t.__name__)), ctx.logs)

@@ -67,7 +67,8 @@ static void compare_settings(struct copying *x, const char *name)
     for (int32_t i = 0; i < from.configs_n; i++)
         for (int32_t k = 0; is_keeping(from.configs[i].name) && k < to.configs_n; k++)
             if (kp_str_eq(from.configs[i].name, to.configs[k].name) && from.configs[i].value.n >= 0 &&
-                to.configs[k].value.n >= 0 && !kp_str_eq(from.configs[i].value, to.configs[k].value))
+                to.configs[k].value.n >= 0 && !kp_str_eq(from.configs[i].value, to.configs[k].value) &&
+                !copy_settings_is_deferred(&x->target, to.configs[k].name))
                 cli_warn("target topic %s has %s=%s, but the source has %s", name,
                          cli_text(x->c, to.configs[k].name), cli_text(x->c, to.configs[k].value),
                          cli_text(x->c, from.configs[i].value));

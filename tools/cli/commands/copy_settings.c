@@ -6,6 +6,11 @@
 #include "engine/base/must.h"
 
 #define TIMESTAMP_TYPE "message.timestamp.type"
+#define BEFORE_MAX     "message.timestamp.before.max.ms"
+#define AFTER_MAX      "message.timestamp.after.max.ms"
+#define DIFFERENCE_MAX "message.timestamp.difference.max.ms"
+// A time limit while it is lifted. Nobody is advised to set this value, so it tells a later attempt what to set back.
+#define LIFTED "9223372036854775001"
 
 // ---- reading --------------------------------------------------------------------------------------------------------------
 // INT64_MAX: there is no limit, or it is not known.
@@ -44,9 +49,44 @@ static bool read_planned(struct copy_target *t)
     return true;
 }
 
+// The topic gets the value that it would have been created with: the source's, unless both inherit the same.
+static void defer_again(struct copy_target *t, const char *key)
+{
+    const config_entry *own = config_list_find(&t->settings, key);
+    const config_entry *source = t->source ? config_list_find(t->source, key) : NULL;
+    if (!own || own->config_source != SOURCE_TOPIC)
+        return;
+    bool sets = source && (source->config_source == SOURCE_TOPIC ||
+                           (own->synonyms_n > 1 && !kp_str_eq(own->synonyms[1].value, source->value)));
+    t->deferred[t->deferred_n++] = (struct client_setting){key, sets ? cli_text(t->c, source->value) : NULL};
+}
+
+static void find_lifted(struct copy_target *t)
+{
+    static const char *const LIMITS[] = {BEFORE_MAX, AFTER_MAX, DIFFERENCE_MAX};
+    for (size_t i = 0; i < SL_ARRAY_LEN(LIMITS); i++)
+        if (kp_str_eq(config_list_value(&t->settings, LIMITS[i]), KP_STR_LIT(LIFTED)))
+            defer_again(t, LIMITS[i]);
+    if (!t->deferred_n)
+        return;
+    if (has_word(&t->settings, TIMESTAMP_TYPE, "CreateTime"))
+        defer_again(t, TIMESTAMP_TYPE);
+    cli_note(t->c,
+             "an earlier attempt has lifted timestamp settings of topic %s: they are set back at the end",
+             t->topic);
+}
+
+bool copy_settings_is_deferred(const struct copy_target *t, struct kp_str key)
+{
+    for (uint32_t i = 0; i < t->deferred_n; i++)
+        if (kp_str_eq(kp_str_of(t->deferred[i].key), key))
+            return true;
+    return false;
+}
+
 bool copy_settings_read(struct copy_target *t)
 {
-    const struct config_query q = {.type = RESOURCE_TOPIC, .name = t->topic};
+    const struct config_query q = {.type = RESOURCE_TOPIC, .name = t->topic, .synonyms = true};
     if (t->missing && !read_planned(t))
         return false;
     if (!t->missing && client_describe_configs(t->client, q, &t->settings, &t->c->arena))
@@ -62,6 +102,8 @@ bool copy_settings_read(struct copy_target *t)
     t->batch_max = SL_MIN(limit_of(t->c, &t->settings, "max.message.bytes"),
                           limit_of(t->c, &t->settings, "segment.bytes"));
     t->compacts = t->settings.configs_n <= 0 || has_word(&t->settings, "cleanup.policy", "compact");
+    if (!t->missing)
+        find_lifted(t);
     return true;
 }
 
@@ -73,9 +115,8 @@ static void create_with(struct copy_target *t, const char *key, const char *valu
     new_topic_config *configs = must_array(&t->c->arena, (size_t)made->configs_n + 1, sizeof(*configs));
     struct client_setting planned = {key, NULL};
     int32_t n = 0;
-    for (uint32_t i = 0; i < t->deferred_n; i++)
-        if (!strcmp(t->deferred[i].key, key))
-            return;
+    if (copy_settings_is_deferred(t, kp_str_of(key)))
+        return;
     for (int32_t i = 0; i < made->configs_n; i++) {
         if (kp_str_eq(made->configs[i].name, kp_str_of(key)))
             planned.value = cli_text(t->c, made->configs[i].value);
@@ -101,8 +142,9 @@ void copy_settings_apply_deferred(struct copy_target *t, bool complete)
         (complete && !client_alter_configs(t->client, change, &r, &t->c->arena) && !r.error_code))
         return;
     for (const struct client_setting *s = t->deferred; s < t->deferred + t->deferred_n; s++)
-        cli_warn("%s was not set back: when the copy is complete, run `sluice topic alter %s %s%s%s`", s->key,
-                 t->topic, s->value ? s->key : "--unset", s->value ? "=" : " ", s->value ? s->value : s->key);
+        cli_warn("%s was not set back: a run that completes does that, or `sluice topic alter %s %s%s%s`",
+                 s->key, t->topic, s->value ? s->key : "--unset", s->value ? "=" : " ",
+                 s->value ? s->value : s->key);
 }
 
 // ---- checks ---------------------------------------------------------------------------------------------------------------
@@ -117,7 +159,7 @@ static void check_limit(struct copy_target *t, const char *key, int64_t needed, 
     // Records age meanwhile. INT64_MAX itself would mean that message.timestamp.difference.max.ms applies.
     (void)snprintf(cure, sizeof(cure), "%" PRId64, of_time ? INT64_MAX - 1 : needed);
     if (t->missing)
-        create_with(t, key, cure, of_time);
+        create_with(t, key, of_time ? LIFTED : cure, of_time);
     else
         cli_error(t->c,
                   "topic %s has %s=%" PRId64 ", and would refuse a record that is %" PRId64
@@ -128,11 +170,11 @@ static void check_limit(struct copy_target *t, const char *key, int64_t needed, 
 // Kafka 3's key for both directions applies where `key` sets no limit.
 static void check_time_limit(struct copy_target *t, const char *key, int64_t needed, const char *unit)
 {
-    static const char BOTH[] = "message.timestamp.difference.max.ms";
     const config_entry *own = config_list_find(&t->settings, key);
     bool unset =
         !own || own->config_source == SOURCE_DEFAULT || limit_of(t->c, &t->settings, key) == INT64_MAX;
-    check_limit(t, unset && config_list_value(&t->settings, BOTH).n > 0 ? BOTH : key, needed, true, unit);
+    check_limit(t, unset && config_list_value(&t->settings, DIFFERENCE_MAX).n > 0 ? DIFFERENCE_MAX : key,
+                needed, true, unit);
 }
 
 // Returns whether to ask. `severe`: going on would lose the last copy of records, or copy nothing that lasts.
@@ -177,8 +219,11 @@ static bool check_timestamps(struct copy_target *t)
     }
     if (replaces)
         create_with(t, TIMESTAMP_TYPE, "CreateTime", true);
-    check_time_limit(t, "message.timestamp.before.max.ms", now - s->oldest, "ms old");
-    check_time_limit(t, "message.timestamp.after.max.ms", s->newest - now, "ms ahead");
+    check_time_limit(t, BEFORE_MAX, now - s->oldest, "ms old");
+    check_time_limit(t, AFTER_MAX, s->newest - now, "ms ahead");
+    // CreateTime alone could be the operator's choice, so a lifted limit goes with it.
+    if (replaces && t->deferred_n == 1)
+        create_with(t, config_list_find(&t->settings, AFTER_MAX) ? AFTER_MAX : DIFFERENCE_MAX, LIFTED, true);
     bool all_expired = now - s->newest > retention_of(t->c, &t->settings, "retention.ms");
     return check_retention(t, "retention.ms", now - s->oldest, !t->source || all_expired,
                            "the oldest record's age in ms is");

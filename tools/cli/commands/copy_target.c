@@ -1,4 +1,4 @@
-// See copy_target.h. An attempt leaves nothing but its records, so the next one finds its place by reading them.
+// See copy_target.h. An attempt leaves only its records and lifted settings, so the next one finds its place by reading them.
 #include "tools/cli/commands/copy_target.h"
 
 #include <inttypes.h>
@@ -21,10 +21,15 @@ bool copy_target_options(struct copy_target *t)
 }
 
 // ---- records that the topic has -------------------------------------------------------------------------------------------
+static bool appends_all(const struct copy_target *t)
+{
+    return cli_flag(t->c, "append") && !cli_flag(t->c, "skip-existing");
+}
+
 struct reading {
     struct copy_target *t;
     uint64_t most; // records
-    bool appends;
+    bool among_others;
 };
 
 static bool remember(void *arg, const struct reader_record *r)
@@ -34,7 +39,7 @@ static bool remember(void *arg, const struct reader_record *r)
     int64_t timestamp = r->appended ? BATCH_NO_TIMESTAMP : r->timestamp;
     progress_show(t->c, ++t->existing, 0);
     // Among other producers' records, equal contents alone do not show that one is a copy.
-    if (timestamp == BATCH_NO_TIMESTAMP && x->appends) {
+    if (timestamp == BATCH_NO_TIMESTAMP && x->among_others) {
         t->uncompared = "they lack their producers' timestamps";
         return true;
     }
@@ -69,7 +74,7 @@ static bool read_existing(struct copy_target *t)
         return !cli_error(c, "%s", client_error(t->client));
     if (!topic_known(c, begin, n) || !topic_known(c, end, n) || !topic_known(c, stable, n))
         return false;
-    struct reading x = {t, most_remembered(), cli_flag(c, "append")};
+    struct reading x = {t, most_remembered(), cli_flag(c, "skip-existing")};
     struct reader r = {.client = t->client, .parts_n = n, .committed = true, .take = remember, .arg = &x};
     r.parts = must_array(&c->arena, n, sizeof(*r.parts));
     for (uint32_t i = 0; i < n; i++) {
@@ -106,14 +111,15 @@ static bool is_present(struct copy_target *t, struct copy_record r, int32_t to)
 static bool check_existing(struct copy_target *t)
 {
     if (t->uncompared)
-        cli_warn(
-            "not all records of topic %s can be compared with the source (%s): --append may store some twice",
-            t->topic, t->uncompared);
-    if (cli_flag(t->c, "append") || (!t->uncompared && !t->reorders && t->skipped == t->existing))
+        cli_warn("not all records of topic %s can be compared with the source (%s): --skip-existing may "
+                 "store some twice",
+                 t->topic, t->uncompared);
+    if (cli_flag(t->c, "skip-existing") || (!t->uncompared && !t->reorders && t->skipped == t->existing))
         return true;
-    return !cli_error(
-        t->c, "topic %s already has records%s: use --append to add the missing ones after them, or %s",
-        t->topic, t->uncompared ? "" : " other than the source's first ones", t->advice);
+    return !cli_error(t->c,
+                      "topic %s already has records%s: use --append to add all of the source's after them, "
+                      "--skip-existing for only the missing ones, or %s",
+                      t->topic, t->uncompared ? "" : " other than the source's first ones", t->advice);
 }
 
 bool copy_target_open(struct copy_target *t)
@@ -124,7 +130,7 @@ bool copy_target_open(struct copy_target *t)
     t->begun_n = SL_MIN((size_t)t->partitions * (t->keeps_partitions ? 1 : (size_t)t->source_partitions),
                         (size_t)PAIRS_MAX);
     t->begun = must_array(&t->c->arena, t->begun_n, sizeof(*t->begun));
-    return copy_settings_read(t) && (t->missing || cli_flag(t->c, "duplicates") || read_existing(t));
+    return copy_settings_read(t) && (t->missing || appends_all(t) || read_existing(t));
 }
 
 // ---- the survey -----------------------------------------------------------------------------------------------------------
@@ -266,9 +272,10 @@ void copy_target_end(struct copy_target *t, bool complete)
     if (!copy_target_flush(t))
         cli_error(t->c, "%s", client_error(t->client));
     if (t->rc || !complete)
-        cli_error(
-            t->c, "%" PRIu64 " records were copied before the error%s", t->w.records,
-            t->uncompared || cli_flag(t->c, "duplicates") ? "" : "; run the same command again for the rest");
+        cli_error(t->c, "%" PRIu64 " records were copied before the error%s", t->w.records,
+                  t->uncompared    ? ""
+                  : appends_all(t) ? "; with --skip-existing the command adds only what the target lacks"
+                                   : "; run the same command again for the rest");
     copy_settings_apply_deferred(t, complete && !t->rc);
 }
 

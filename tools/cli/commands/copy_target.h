@@ -2,8 +2,8 @@
 //
 //   copy_target_open, the survey, copy_target_begin, the writing, copy_target_end
 //
-// So whatever the topic would refuse or lose is known before anything is created or written. Records that it has already are skipped.
-// One fiber at a time. A function that returns false has reported why.
+// So whatever the topic would refuse or lose is known before anything is created or written. Records that it has already are skipped,
+// except with --append. One fiber at a time. A function that returns false has reported why.
 #ifndef SLUICE_TOOLS_CLI_COMMANDS_COPY_TARGET_H
 #define SLUICE_TOOLS_CLI_COMMANDS_COPY_TARGET_H
 
@@ -81,9 +81,10 @@ void copy_target_end(struct copy_target *t, bool complete);
 // In any state.
 void copy_target_close(struct copy_target *t);
 
-// ---- copy_settings.c, for copy_target.c
-// Sets `settings`, `batch_max`, `stored_codec` and `compacts`.
+// ---- copy_settings.c
+// Sets `settings`, `batch_max`, `stored_codec` and `compacts`, and defers what an interrupted attempt has left lifted.
 bool copy_settings_read(struct copy_target *t);
+bool copy_settings_is_deferred(const struct copy_target *t, struct kp_str key);
 // Holds the survey against the settings. Those of a missing topic are changed to fit.
 bool copy_settings_check(struct copy_target *t);
 void copy_settings_apply_deferred(struct copy_target *t, bool complete);
