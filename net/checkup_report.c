@@ -253,7 +253,9 @@ static void report_scrubber(struct report rep)
         pass ? 100 * done / pass : 100, (double)age_s / 3600,
         report_metric(n, METRIC_SCRUB_FOUND_SEGMENT) + report_metric(n, METRIC_SCRUB_FOUND_AUXILIARY) +
             report_metric(n, METRIC_SCRUB_FOUND_METADATA),
-        overdue ? ". It is overdue: give the disk more throughput, or raise sluice.scrub.interval.ms" : "");
+        overdue ? ". It is overdue. After downtime or a leap of the clock it catches up by itself; otherwise "
+                  "give the disk more throughput, or raise sluice.scrub.interval.ms"
+                : "");
 }
 
 // Downtime looks like a leap, so after a start a clock that is ahead is no more than a warning.

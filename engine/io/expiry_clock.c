@@ -80,7 +80,7 @@ void clock_status_print(const struct clock_status *s, char out[CLOCK_TEXT_MAX])
         (void)snprintf(
             out, CLOCK_TEXT_MAX,
             "the clock has not been compared with most other nodes' or the last run's, so expiry by "
-            "time pauses for up to an hour. If the clock is right, run `sluice clock accept`");
+            "time is delayed for up to an hour. If the clock is right, run `sluice clock accept`");
     else if (s->state == CLOCK_DISAGREES)
         (void)snprintf(out, CLOCK_TEXT_MAX,
                        "the clock is %s %s the other nodes', and expiry uses the earlier time. Correct the "

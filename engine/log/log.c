@@ -4,6 +4,7 @@
 #include "engine/base/point.h"
 #include "engine/log/log_private.h"
 
+#include "engine/base/time_units.h"
 #include "engine/base/canary.h"
 #include "engine/log/format/producer_budget.h"
 #include "engine/log/log_limits.h"
@@ -44,6 +45,7 @@ struct log *log_alloc(struct log_env *env, const char *dir, const char *topic, c
     l->cfg = *cfg;
     l->leader_epoch = -1;
     l->torn_segment = -1;
+    l->arrivals.last_ms = (int64_t)(io_now_ns(reactor_io(env->r)) / MS); // its reactor may not run yet
     fiber_mutex_init(&l->life_lock);
     producer_state_init(&l->producers, 0);
     producer_budget_join(env->producers, &l->producers, 0);
@@ -91,6 +93,7 @@ void log_destroy(struct log *l)
     free(l->tier);
     free(l->segments);
     free(l->marks);
+    arrivals_clear(&l->arrivals);
     free(l->topic);
     free(l->dir);
     free(l);
@@ -582,6 +585,7 @@ int log_append(struct log *l, struct log_append *a)
     a->last_offset = b.base_offset + b.last_offset_delta;
     a->sequence = deferred ? 0 : log_journal_batch(l, &at, &b, a, wanted_path(l, &b));
     l->appended = (struct log_mark){.offset = a->last_offset + 1, .seg = s, .pos = s->size};
+    l->arrivals.last_ms = (int64_t)(reactor_now(l->env->r) / MS);
     log_index_batch(l, s, pos, &b);
     log_index_write_if_due(l, s);
     if (batch_info_has_producer(&b))

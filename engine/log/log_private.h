@@ -6,6 +6,7 @@
 #include "engine/base/log.h"
 #include "engine/log/aborted.h"
 #include "engine/log/ahead.h"
+#include "engine/log/arrivals.h"
 #include "engine/batch/legacy.h"
 #include "engine/log/log.h"
 #include "engine/log/segment/segment.h"
@@ -47,6 +48,7 @@ struct log {
     uint32_t marks_head, marks_n, marks_cap;
     uint64_t last_sequence; // journal group of the last append
     uint64_t touched;       // last journal generation with an entry of it
+    struct arrivals arrivals;
     struct segment **segments;
     uint32_t segments_n, segments_cap;
     struct producer_state producers;
@@ -232,6 +234,13 @@ void log_move_marks(struct log *l, const struct segment *gone, struct segment *n
 uint64_t log_add_fence(struct log *l, int64_t floor, int64_t settled);
 bool log_wants_roll(const struct log *l, uint32_t bytes, int64_t max_timestamp);
 void log_index_batch(struct log *l, struct segment *s, uint32_t pos, const struct batch_info *b);
+
+// log_age.c. Neither suspends.
+// At each roll and each retention check: later appends then do not make the present records younger.
+void log_note_arrivals(struct log *l);
+// The age of records below the offset `end` with that timestamp (0 or more). It is their age by the expiry clock, or by the wall clock
+// as far as this process has known them for so long. 0 or less: they may be new.
+int64_t log_age_ms(const struct log *l, int64_t timestamp, int64_t end);
 
 // log_index.c. None of these suspends.
 void log_index_init(struct log *l);

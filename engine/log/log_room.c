@@ -110,6 +110,7 @@ static int roll(struct log *l, int64_t base, uint32_t bytes)
         l->appended = l->durable = (struct log_mark){.offset = base, .seg = s, .pos = 0};
         l->producers.end_offset = base;
     }
+    log_note_arrivals(l);
     reactor_count(l->env->r, METRIC_SEGMENTS_ROLLED, 1);
     if (s->name != SEG_NAMED) {
         reactor_count(l->env->r, METRIC_SEGMENTS_AHEAD, 1);

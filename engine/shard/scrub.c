@@ -7,6 +7,7 @@
 #include "engine/base/path_sizes.h"
 #include "engine/base/sort.h"
 #include "engine/base/time_units.h"
+#include "engine/io/expiry_clock.h"
 #include "engine/log/scrub/scrub.h"
 #include "engine/shard/shard_private.h"
 
@@ -52,8 +53,15 @@ struct scrubber {
 // A wall clock that was set back must not postpone the pass.
 static int64_t ms_since(const struct scrubber *x, int64_t *wall_ms)
 {
-    *wall_ms = SL_MIN(*wall_ms, reactor_wall_ms(x->s->r));
-    return reactor_wall_ms(x->s->r) - *wall_ms;
+    *wall_ms = SL_MIN(*wall_ms, expiry_stamp_ms(x->s->r));
+    return expiry_stamp_ms(x->s->r) - *wall_ms;
+}
+
+// For how long data has surely gone unchecked: a leap of the clock does not count until it takes effect.
+static int64_t unchecked_ms(struct scrubber *x)
+{
+    int64_t earliest = expiry_now_ms(x->s->r), doubt = earliest ? expiry_stamp_ms(x->s->r) - earliest : 0;
+    return SL_MAX(ms_since(x, &x->mark.covered_ms) - doubt, INT64_C(0));
 }
 
 // The shards of a row share their reactor's metrics.
@@ -68,7 +76,7 @@ static void publish(const struct shard *s)
         struct scrubber *x = s->row->shards[i]->scrubber;
         if (!x || !x->interval_ms || x->s->env.failed)
             continue;
-        int64_t age = ms_since(x, &x->mark.covered_ms);
+        int64_t age = unchecked_ms(x);
         total += x->total;
         remaining += x->remaining;
         age_ms = SL_MAX(age_ms, (uint64_t)age);
@@ -165,7 +173,7 @@ static void plan_pass(struct scrubber *x)
     struct shard *s = x->s;
     if (x->mark.complete)
         x->mark = (struct scrub_mark){
-            .shards = s->cfg.shards, .began_ms = reactor_wall_ms(s->r), .covered_ms = x->mark.covered_ms};
+            .shards = s->cfg.shards, .began_ms = expiry_stamp_ms(s->r), .covered_ms = x->mark.covered_ms};
     x->plan = must_calloc(HASH_COUNT(s->parts), sizeof(*x->plan));
     x->plan_n = x->next = 0;
     x->total = x->remaining = 0;
@@ -340,7 +348,7 @@ void scrub_start(struct shard *s)
     if (!s->cfg.scrub_interval_ms || s->stopping)
         return;
     struct scrubber *x = s->scrubber = must_calloc(1, sizeof(*x));
-    int64_t now_ms = reactor_wall_ms(s->r);
+    int64_t now_ms = expiry_stamp_ms(s->r);
     x->s = s;
     x->mark = (struct scrub_mark){.shards = s->cfg.shards, .began_ms = now_ms, .covered_ms = now_ms};
     x->saved_at = reactor_now(s->r);

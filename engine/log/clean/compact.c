@@ -254,7 +254,6 @@ void log_set_first_dirty(struct log *l, int64_t offset)
 // The index of the first segment that must not be compacted: finished ones below the last stable offset, old enough.
 static int first_untouchable(struct log *l, int64_t first_dirty, uint32_t *out)
 {
-    int64_t young = expiry_now_ms(l->env->r) - l->cfg.min_compaction_lag_ms;
     int64_t stable = producer_state_last_stable(&l->producers, l->visible.offset, l->log_start);
     stable = SL_MIN(stable, log_aborted_first_unreplicated(l));
     uint32_t i = 0;
@@ -266,7 +265,8 @@ static int first_untouchable(struct log *l, int64_t first_dirty, uint32_t *out)
         int rc = segment_newest_ms(s, &newest);
         if (rc)
             return rc;
-        if (newest > young)
+        if (newest >= 0 &&
+            log_age_ms(l, newest, l->segments[i + 1]->base_offset) < l->cfg.min_compaction_lag_ms)
             break;
     }
     *out = i;
@@ -276,7 +276,7 @@ static int first_untouchable(struct log *l, int64_t first_dirty, uint32_t *out)
 // Holds life_lock, so that no segment goes meanwhile.
 static int look(struct log *l, struct compactable *out, uint32_t *segments)
 {
-    int64_t now = expiry_now_ms(l->env->r), time;
+    int64_t time;
     *out = (struct compactable){.first_dirty = SL_MAX(l->first_dirty, l->log_start)};
     int rc = first_untouchable(l, out->first_dirty, segments);
     if (rc || !*segments)
@@ -289,7 +289,8 @@ static int look(struct log *l, struct compactable *out, uint32_t *segments)
         if (!dirty || out->must)
             continue;
         rc = segment_first_ms(s, &time);
-        out->must = !rc && time >= 0 && now > time && now - time > l->cfg.max_compaction_lag_ms;
+        out->must =
+            !rc && time >= 0 && log_age_ms(l, time, s->base_offset + 1) > l->cfg.max_compaction_lag_ms;
     }
     return rc;
 }

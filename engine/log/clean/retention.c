@@ -10,7 +10,6 @@
 
 #include "engine/base/canary.h"
 #include "engine/log/log_limits.h"
-#include "engine/io/expiry_clock.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -107,14 +106,18 @@ static uint32_t count_too_many(const struct log *l, const struct retention_rule 
     return from;
 }
 
-// Whether the newest record of a segment is too old. Negative: -errno.
-static int too_old(const struct retention_rule *rule, struct segment *s, int64_t now)
+// Whether the newest record of segment `i` is too old. Negative: -errno.
+static int too_old(struct log *l, const struct retention_rule *rule, uint32_t i)
 {
-    int64_t newest;
+    struct segment *s = l->segments[i];
+    int64_t newest, now = reactor_wall_ms(l->env->r);
     int rc = segment_newest_ms(s, &newest);
     if (!rc && rule->local && newest > now)
         rc = segment_modified_ms(s, &newest);
-    return rc ? rc : s->size && newest >= 0 && newest < now && now - newest > rule->ms;
+    if (rc || !s->size || newest < 0 || newest >= now)
+        return rc;
+    // Local retention loses no record, and a small disk could not wait for the clock.
+    return (rule->local ? now - newest : log_age_ms(l, newest, end_of(l, i))) > rule->ms;
 }
 
 // The missing records after it are newer than its own.
@@ -127,8 +130,6 @@ static bool precedes_gap(const struct segment *s)
 // while the next record is there.
 static int count_too_old(struct log *l, const struct retention_rule *rule, uint32_t from, uint32_t *n)
 {
-    // Local retention loses no record, and a small disk could not wait for the clock.
-    int64_t now = rule->local ? reactor_wall_ms(l->env->r) : expiry_now_ms(l->env->r);
     int rc = 0;
     *n = from;
     while (rule->ms >= 0 && may_go(l, *n)) {
@@ -137,7 +138,7 @@ static int count_too_old(struct log *l, const struct retention_rule *rule, uint3
             i++;
         if (rule->follows && end_of(l, i) > l->log_start)
             break;
-        rc = precedes_gap(l->segments[i]) ? 0 : too_old(rule, l->segments[i], now);
+        rc = precedes_gap(l->segments[i]) ? 0 : too_old(l, rule, i);
         if (rc <= 0)
             return rc;
         *n = i + 1;
@@ -176,7 +177,7 @@ static int expire_committed(struct log *l)
     if (!l->cfg.deletes || l->tier || rule.ms < 0 || committed <= l->log_start ||
         committed >= l->durable.offset || s != l->segments[0] || precedes_gap(s))
         return 0;
-    int rc = too_old(&rule, s, expiry_now_ms(l->env->r));
+    int rc = too_old(l, &rule, 0);
     if (rc <= 0)
         return rc;
     sl_log(SL_INFO, "log", "%s-%d: the records below the high watermark expired, the log starts at %lld",
@@ -190,6 +191,7 @@ static int retain_locked(struct log *l, bool follows)
 {
     uint32_t n;
     log_settle_start(l);
+    log_note_arrivals(l);
     int rc = count_expired(l, follows, &n);
     if (!rc && n && n == l->segments_n) { // the active one goes too, if nothing new came until it is rolled
         int64_t end = l->appended.offset;

@@ -1,5 +1,6 @@
 // This file has the steps of a truncation; see cut.h.
 #include "engine/log/cut/cut_private.h"
+#include "engine/base/time_units.h"
 #include "engine/log/format/producer_budget.h"
 #include "engine/base/point.h"
 #include "engine/log/segment/trash_read.h"
@@ -143,6 +144,9 @@ static struct segment *switch_memory(struct cut *c)
     l->visible = (struct log_mark){.offset = high_watermark(c)};
     l->noted = l->visible.offset;
     l->appended = l->durable = (struct log_mark){.offset = c->end, .seg = s, .pos = s ? s->size : 0};
+    arrivals_truncate(&l->arrivals, s ? c->end : 0);
+    if (!s) // it may begin after remote records that it has never seen
+        l->arrivals.last_ms = (int64_t)(reactor_now(l->env->r) / MS);
     l->hint = (struct log_mark){0};
     l->log_start = l->floor = c->start;
     l->first_dirty = s ? SL_MIN(l->first_dirty, s->base_offset) : 0;

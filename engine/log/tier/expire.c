@@ -3,7 +3,6 @@
 #include "engine/log/tier/tier_private.h"
 
 #include "engine/base/time_units.h"
-#include "engine/io/expiry_clock.h"
 
 #include <errno.h>
 
@@ -78,7 +77,7 @@ static int64_t expire_remote(const struct tier *t, int64_t start)
     const struct log *l = t->log;
     const struct log_config *cfg = &l->cfg;
     struct chain c = tier_chain(t);
-    int64_t local = log_local_start(l), now = expiry_now_ms(t->env->r), counted = -1;
+    int64_t local = log_local_start(l), counted = -1;
     uint64_t behind = bytes_between(t, start, local) + local_bytes(l, local, l->segments_n);
     for (uint32_t i = chain_behind(&c, start); cfg->retention_bytes >= 0 && i < c.n; i++) {
         const struct tier_object *o = &c.objects[i];
@@ -92,7 +91,7 @@ static int64_t expire_remote(const struct tier *t, int64_t start)
     }
     while (cfg->retention_ms >= 0 && start < local) {
         const struct tier_object *o = chain_find(&c, start);
-        if (!o || o->newest_ms >= now || now - o->newest_ms <= cfg->retention_ms)
+        if (!o || log_age_ms(l, o->newest_ms, SL_MIN(o->end, local)) <= cfg->retention_ms)
             break;
         start = SL_MIN(o->end, local);
     }

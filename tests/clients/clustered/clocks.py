@@ -1,15 +1,19 @@
 """Wrong wall clocks, by libfaketime, destroy nothing (docs/OPERATIONS.md)."""
 
+import json
+import signal
+import struct
 import subprocess
 import time
 
-from lib.cluster import BOTH, BROKER, CONTROLLER, LIMIT, Cluster
+from lib import batch, tiering
+from lib.cluster import BOTH, BROKER, CONTROLLER, LIMIT, Cluster, three
 from lib.kdc import shifted
 from lib.results import check, same
 
 from .coordinators import GROUP, coordinator, key_at
 
-YEAR = 365 * 86400
+YEAR, WEEKEND = 365 * 86400, 2 * 86400
 TOPIC, PARTITIONS = "orders", 3
 OFTEN = {"log.retention.check.interval.ms": 200, "offsets.retention.check.interval.ms": 200}
 CHECKS = 3  # seconds, for libfaketime to read its file and for several checks of retention
@@ -101,6 +105,7 @@ def year_ahead(ctx):
     same(1, doctor.returncode, "exit status of doctor")
     for text in (doctor.stdout, wrong.said()):
         check("the clock is 365 days ahead" in text, f"the clock is not named: {text}")
+    check("overdue" not in doctor.stdout, f"the scrubber is blamed: {doctor.stdout}")
     if ctx.long:
         same(1, sluice(c, "clock", "accept", "--yes", clock=YEAR).returncode, "exit status of accepting one node's time")
     restart_without_history(c, wrong)
@@ -112,6 +117,67 @@ def year_ahead(ctx):
     accepted = sluice(c, "clock", "accept", "--yes", clock=YEAR)
     same(0, accepted.returncode, f"exit status of accepting a real leap ({accepted.stderr})")
     c.until(lambda: left(c, group) == (0, -1), "all to expire, also on followers")
+    c.stop()
+
+
+def pass_weekend(c):
+    """Restarts the cluster as if its last run had ended two days ago. engine/base/steady_clock.h has the file's format."""
+    c.stop()
+    body = struct.pack(">Iqqq", 1, int(time.time() - WEEKEND) * 1000, 0, 0)
+    for node in c.nodes:
+        (node.data / "sluice.clock").write_bytes(struct.pack(">I", batch.crc32c(body)) + body)
+    c.start()
+    await_states(c, *["resumed"] * len(c.brokers))
+
+
+def retention_goes_on(ctx):
+    """Records expire beside further writes, none early, and at last the active segments do."""
+    store, retention = tiering.Directory(ctx.tmp / "store"), 2
+    c = three(ctx, tiering.CONFIG | store.settings())
+    c.create(TOPIC)
+    old = batch.encode([b"old"], timestamp=int(time.time() - WEEKEND) * 1000)
+    c.at_leader(TOPIC, 0, lambda link: link.produce(TOPIC, 0, old))
+    pass_weekend(c)
+    tiered = {"remote.storage.enable": "true"}
+    topics = {"plain": {}, "tiered": tiered, "remote": tiered | {"local.retention.ms": 1}}
+    sent = {topic: [] for topic in topics}  # by offset
+    for topic, more in topics.items():
+        c.create(topic, config={"retention.ms": retention * 1000, "segment.bytes": 4096, **more})
+
+    def start_of(topic):
+        start = c.at_leader(topic, 0, lambda link: link.fetch(topic, 0, len(sent[topic]), max_wait_ms=0)).log_start
+        check(not start or time.monotonic() - sent[topic][start - 1] > retention - 0.01, f"{topic} expires early")
+        return start
+
+    def expires_beside_writes():
+        for topic in topics:
+            sent[topic].append(time.monotonic())
+            c.write(topic, bytes(1500))
+        return min(map(start_of, topics))
+
+    c.until(expires_beside_writes, "new records to expire")
+    c.until(lambda: all(start_of(t) == len(sent[t]) for t in topics), "the active segments to expire")
+    c.until(lambda: all(int(f.stem) == len(sent[t]) for t in topics for n in c.nodes for f in n.segments(t)), "all replicas to follow")
+
+    for command in (("topic", "alter", TOPIC, "retention.ms=1h"), ("clock", "show")):
+        said = sluice(c, *command, "--timeout", "60s").stderr
+        check("`sluice clock accept`" in said and "next retention check" not in said, f"{command} says: {said}")
+    time.sleep(0.5)
+    same(b"old", c.read(TOPIC, 0), "a record that only the wall clock calls too old")
+    c.stop()
+
+
+def paused_node(ctx):
+    """`clock show` asks the others at the same time, and does not wait until the paused one is fenced."""
+    c = three(ctx, {"broker.session.timeout.ms": LIMIT * 1000})
+    for node in (c.node(2), c.node(1)):  # the latter is the first bootstrap address
+        await_states(c, *["trusted"] * 3)
+        node.proc.send_signal(signal.SIGSTOP)
+        shown = sluice(c, "clock", "show", "--json")
+        node.proc.send_signal(signal.SIGCONT)
+        clocks = [row["clock"] for row in map(json.loads, shown.stdout.splitlines()) if row["node"] != node.id]
+        check(len(clocks) == 2 and abs(clocks[0] - clocks[1]) < 4000, f"equal clocks differ: {shown.stdout}{shown.stderr}")
+        check(shown.returncode == 1 and f"broker {node.id} is not known" in shown.stderr, shown.stderr)
     c.stop()
 
 
@@ -143,5 +209,5 @@ def under_kafka(ctx):
     c.stop()
 
 
-CASES = [year_ahead, dynamic_settings]
-LONG = [under_kafka]
+CASES = [year_ahead, retention_goes_on, dynamic_settings]
+LONG = [paused_node, under_kafka]

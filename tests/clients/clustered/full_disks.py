@@ -6,7 +6,7 @@ import subprocess
 import time
 
 from cases.cli import Cli
-from clustered import health
+from clustered import clocks, health
 from lib import batch, bulk, logins, wire
 from lib.cluster import BROKER, CONTROLLER, Cluster
 from lib.results import check, same
@@ -95,7 +95,7 @@ def trim_across_election(ctx):
     same(["new"] * 5, cli.text("consume", "t", "--from", "start", "--to", "end").split(), "values")
 
 
-def all_full(ctx, partitions, *command):
+def all_full(ctx, partitions, *command, weekend=False):
     """One segment for each partition, filled with acks=1, under the default retention check and delete delay."""
     c = health.cluster(ctx)
     with health.disks(c, [f"data-{n.id}" for n in c.nodes]) as disks:
@@ -103,6 +103,8 @@ def all_full(ctx, partitions, *command):
             n.data = disk.dir / "data"
             disk.fill(70 << 20)
         c.start()
+        if weekend:
+            clocks.pass_weekend(c)
         c.create("bulk", partitions)
         c.create("other")
         records = batch.encode([bytes(300_000)])
@@ -133,6 +135,10 @@ def trim_one_partition(ctx):
 
 def retention(ctx):
     all_full(ctx, 6, "topic", "alter", "bulk", "retention.ms=1")
+
+
+def retention_after_weekend(ctx):
+    all_full(ctx, 6, "topic", "alter", "bulk", "retention.ms=1", weekend=True)
 
 
 def retention_one_partition(ctx):
@@ -171,4 +177,4 @@ def only_brokers_hurry_retention(ctx):
 
 
 CASES = [trim_without_end, only_brokers_hurry_retention]
-LONG = [trim_across_election, trim, trim_one_partition, retention, retention_one_partition, deletion]
+LONG = [trim_across_election, trim, trim_one_partition, retention, retention_after_weekend, retention_one_partition, deletion]

@@ -1,6 +1,10 @@
 // The front of a log: retention by size and time, deletion of records, what a crash leaves of either, and who reads meanwhile.
 #include "tests/rig/shard.h"
 
+#include "engine/io/expiry_clock.h"
+#include "engine/log/clean/compact.h"
+#include "engine/log/cut/cut.h"
+
 static struct log_config config(void)
 {
     struct log_config c = t_log_config();
@@ -734,6 +738,93 @@ static void producers_go(struct broker *b)
 }
 T_SIM(producers_go, 28)
 
+// ---- a wall clock that is not trusted -----------------------------------------------------------------------------------------
+enum { KEPT_MS = 10000, HOUR_MS = 3600000 };
+
+// It is two days ahead of the expected time.
+static void distrust_clock(struct broker *b)
+{
+    struct clock_reading before = expiry_clock_read(b->r);
+    before.wall -= 48 * HOUR_MS;
+    steady_init(expiry_clock_rules(b->r), before, 60000, HOUR_MS);
+    expiry_clock_publish(b->r);
+}
+
+static int64_t start_after(struct broker *b, uint64_t ms)
+{
+    fiber_sleep(ms * 1000 * 1000);
+    assert_true(log_retain(t_log(b, 0, 0)) >= 0);
+    return ends(b).log_start;
+}
+
+// The records are too old by the wall clock from the start, so only their arrival keeps them.
+static void arrivals_part(struct broker *b)
+{
+    struct log_config c = config();
+    int64_t stamp = reactor_wall_ms(b->r) - HOUR_MS;
+    c.retention_ms = KEPT_MS;
+    distrust_clock(b);
+    assert_int_equal(t_open(b, 0, "arrivals", 1, &c), 0);
+    struct log *l = t_log(b, 0, 0);
+    fill(b, 0, 13, stamp); // five batches to a segment
+    assert_int_equal(start_after(b, KEPT_MS * 6 / 10), 0);
+    assert_int_equal(log_acquire(l, LOG_OP_TRUNCATE, UINT64_MAX), 0);
+    assert_int_equal(log_cut(l, 70), 0);
+    log_release(l, LOG_OP_TRUNCATE);
+    b->topics[0].parts[0].n = 7;
+    fill(b, 0, 6, stamp);
+    assert_int_equal(start_after(b, KEPT_MS * 6 / 10), 50);
+    assert_int_equal(start_after(b, KEPT_MS * 6 / 10), 130);
+    fill(b, 0, 5, stamp);
+    fill(b, 0, 5, reactor_wall_ms(b->r) + 3 * KEPT_MS);
+    fill(b, 0, 1, stamp);
+}
+
+static void arrivals_after_start(struct broker *b)
+{
+    distrust_clock(b);
+    assert_int_equal(start_after(b, KEPT_MS * 6 / 10), 130);
+    assert_int_equal(start_after(b, KEPT_MS), 180); // the next is young by the wall clock
+    assert_int_equal(start_after(b, 3 * KEPT_MS), 240);
+}
+
+static void untrusted_clock(struct broker *b)
+{
+    t_boot_ok(b);
+    t_run(b, arrivals_part);
+    t_crash(b, 0);
+    t_boot_ok(b);
+    t_run(b, arrivals_after_start);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(untrusted_clock, 29)
+
+static void lags_part(struct broker *b)
+{
+    struct log_config c = config();
+    struct compactable what;
+    c.min_compaction_lag_ms = KEPT_MS;
+    c.max_compaction_lag_ms = 2 * KEPT_MS;
+    distrust_clock(b);
+    assert_int_equal(t_open(b, 0, "lags", 1, &c), 0);
+    fill(b, 0, 6, reactor_wall_ms(b->r) - HOUR_MS);
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(start_after(b, KEPT_MS * 8 / 10), 0);
+        fill(b, 0, 1, reactor_wall_ms(b->r));
+        assert_int_equal(log_compactable(t_log(b, 0, 0), &what), 0);
+        assert_int_equal(what.end, i ? 50 : 0);
+        assert_int_equal(what.must, i == 2);
+    }
+}
+
+static void lags_with_untrusted_clock(struct broker *b)
+{
+    t_boot_ok(b);
+    t_run(b, lags_part);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(lags_with_untrusted_clock, 30)
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -753,6 +844,8 @@ int main(void)
         T_BOTH_ENTRIES(readers_go_on),
         T_SIM_ENTRY(shard_looks_by_itself),
         T_SIM_ENTRY(producers_go),
+        T_SIM_ENTRY(untrusted_clock),
+        T_SIM_ENTRY(lags_with_untrusted_clock),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,6 +7,7 @@
 #include "engine/coord/share/state.h"
 #include "engine/mirror/status.h"
 #include "proto/gen/metadata_request.h"
+#include "tools/cli/commands/clock.h"
 #include "tools/cli/commands/registry.h"
 
 enum { TOPICS_NAMED = 10 }; // those that get a line each
@@ -191,14 +192,21 @@ static bool loses_records(const struct shortened *t)
     return t->expired || t->uncounted || (t->lower.compacts && t->records);
 }
 
-static void warn_of_topic(struct cli *c, const struct shortened *t)
+static bool expiry_may_wait(const struct change *x)
+{
+    for (const struct shortened *t = x->topics; t < x->topics + x->topics_n; t++)
+        if (t->lower.ms >= 0 && (t->expired || t->uncounted))
+            return clock_count_untrusted(x->c) > 0;
+    return false;
+}
+
+static void warn_of_topic(struct cli *c, const struct shortened *t, bool waits)
 {
     const char *name = cli_text(c, t->topic->name);
     if (t->expired)
-        cli_warn(
-            "%s expires %s%lld of the %lld records of %s; the next retention check deletes their segments",
-            t->settings, t->lower.bytes >= 0 ? "about " : "", (long long)t->expired, (long long)t->records,
-            name);
+        cli_warn("%s expires %s%lld of the %lld records of %s; %s deletes their segments", t->settings,
+                 t->lower.bytes >= 0 ? "about " : "", (long long)t->expired, (long long)t->records, name,
+                 waits ? "retention" : "the next retention check");
     if (t->lower.compacts && t->records)
         cli_warn("cleanup.policy=compact keeps only the newest record of each key, of the %lld records of %s",
                  (long long)t->records, name);
@@ -212,6 +220,7 @@ static bool warn_of_topics(const struct change *x)
 {
     uint32_t internal = 0, losing = 0;
     int64_t expired = 0;
+    bool waits = expiry_may_wait(x);
     for (const struct shortened *t = x->topics; t < x->topics + x->topics_n; t++) {
         const struct internal *own = find_internal(t->topic->name);
         // Compaction is the remedy for all of them but this one.
@@ -221,11 +230,15 @@ static bool warn_of_topics(const struct change *x)
             internal++;
         }
         if (loses_records(t) && ++losing <= TOPICS_NAMED)
-            warn_of_topic(x->c, t);
+            warn_of_topic(x->c, t, waits);
         expired += t->expired;
     }
     if (losing > TOPICS_NAMED)
         cli_warn("in all, %u topics lose records, and %lld records expire", losing, (long long)expired);
+    if (waits)
+        cli_warn("expiry may wait, because a broker does not trust its clock: it may keep records until it "
+                 "has run with them for retention.ms. If `sluice clock show` has the right times, `sluice "
+                 "clock accept` ends the wait");
     if (x->unread)
         cli_warn("topics that may lose records, since their retention or the broker's could not be read: %u",
                  x->unread);
