@@ -13,7 +13,8 @@ enum { CLIENT_KEYS = 128, CLIENT_PORT = 9092 };
 struct client_node {
     struct client *c;
     struct client_address at;
-    struct link link; // link.r NULL: never opened
+    struct link link;              // link.r NULL: never opened
+    char reached[CLIENT_HOST_MAX]; // the address that last worked; empty: none has
     bool greeted;
     bool misrouted;          // its address led to another broker at the last attempt
     struct fiber_mutex lock; // of who opens it

@@ -259,6 +259,10 @@ static int dial(struct client_node *n, uint64_t deadline)
     int count = n->c->resolve ? n->c->resolve(n->at.host, hosts) : 1, rc = -EHOSTUNREACH;
     if (!n->c->resolve)
         snprintf(hosts[0], sizeof(hosts[0]), "%s", n->at.host);
+    if (count <= 0 && n->reached[0]) { // a mirror or a registry outlasts a failure of DNS
+        memcpy(hosts[0], n->reached, sizeof(hosts[0]));
+        count = 1;
+    }
     if (count <= 0)
         return client_fail(n->c, -EHOSTUNREACH, "%s:%u: this machine cannot resolve the name", n->at.host,
                            n->at.port);
@@ -271,6 +275,8 @@ static int dial(struct client_node *n, uint64_t deadline)
         if (i + 1 < count && !responds(n, deadline, count - i))
             continue;
         rc = greet(n, deadline);
+        if (!rc)
+            memcpy(n->reached, hosts[i], sizeof(n->reached));
         if (rc == -ETIMEDOUT || rc == -ENOLINK || rc == -ECONNRESET || n->link.said[0] || n->misrouted)
             break; // somebody is there
     }

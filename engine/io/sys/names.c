@@ -6,17 +6,18 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "engine/base/log.h"
 #include "engine/io/sys/sys.h"
 
-enum { NAMES_MAX = 1024, ADDRESSES_MAX = 8, FRESH_NS = 500000000 };
+enum { NAMES_MAX = 1024, ADDRESSES_MAX = 8, FRESH_NS = 500000000, RETRIES = 20 };
 
 struct name {
     char host[256], addresses[ADDRESSES_MAX][SYS_ADDRESS_MAX];
     int result; // how many addresses, or -errno
     char preferred[SYS_ADDRESS_MAX];
-    bool looking;
+    bool looking, failing;
     uint64_t looked_at;
 };
 
@@ -37,9 +38,9 @@ static int index_of(char addresses[][SYS_ADDRESS_MAX], int count, const char *ad
     return -1;
 }
 
-static void *look_up(void *arg)
+// A failure changes no address: a name server that is broken also says that names do not exist. True: the addresses are stale.
+static bool refresh(struct name *n)
 {
-    struct name *n = arg;
     struct addrinfo *list = NULL;
     char addresses[ADDRESSES_MAX][SYS_ADDRESS_MAX] = {0};
     int rc = getaddrinfo(n->host, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &list), count = 0;
@@ -50,12 +51,25 @@ static void *look_up(void *arg)
     if (!rc)
         freeaddrinfo(list);
     pthread_mutex_lock(&lock);
-    if (rc && n->result != -ENXIO && (rc != EAI_AGAIN || n->result < 0))
+    if (rc && !n->failing)
         sl_log(SL_WARN, "net", "host name does not resolve host=%s error=\"%s\"", n->host, gai_strerror(rc));
     if (count)
         memcpy(n->addresses, addresses, sizeof(addresses));
-    if (rc != EAI_AGAIN || n->result < 0) // a name server that is away changes no address
+    if (count || n->result < 0)
         n->result = count ? count : -ENXIO;
+    n->failing = !count;
+    bool stale = n->failing && n->result > 0;
+    pthread_mutex_unlock(&lock);
+    return stale;
+}
+
+// A connection to a stale address may take seconds to fail. The new address is to be known by then.
+static void *look_up(void *arg)
+{
+    struct name *n = arg;
+    for (int i = 0; refresh(n) && i < RETRIES; i++)
+        (void)nanosleep(&(struct timespec){.tv_nsec = FRESH_NS}, NULL);
+    pthread_mutex_lock(&lock);
     n->looking = false;
     n->looked_at = sys_now_ns(NULL);
     pthread_mutex_unlock(&lock);

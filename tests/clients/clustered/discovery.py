@@ -1,5 +1,8 @@
 """How nodes find each other: host names with several addresses or none, and controllers that have all moved."""
 
+import itertools
+import time
+
 from clustered.quorum import formats, without_named_voters
 from lib.cluster import BOTH, Cluster, run
 from lib.network import ip, new_namespace
@@ -30,6 +33,42 @@ def several_addresses(ctx):
         c.create("orders", 1, 2)
         c.write("orders", b"replicated")
         run([*with_hosts(hosts), ctx.build / "sluice", "cluster", "-b", f"twice:{nodes[0].port}"])
+        c.stop()
+
+
+def name_stops_resolving(ctx):
+    """A new topic makes idle followers connect again. They use the last good address until the name has a new one."""
+    hosts = ctx.tmp / "hosts"
+    hosts.write_text("127.0.0.1 named\n")
+    with new_namespace():
+        c = Cluster(ctx, {"controller.quorum.fetch.timeout.ms": 2000})
+        leader, follower = nodes = [c.add(BOTH), c.add(BOTH)]
+        leader.config["listeners"] = f"PLAINTEXT://:{leader.port},CONTROLLER://{leader.host}:{leader.controller_port}"
+        leader.config["advertised.listeners"] = f"PLAINTEXT://named:{leader.port}"
+        for n in nodes:
+            n.wrapper = with_hosts(hosts)
+        c.start()
+        c.create("orders", 1, nodes)
+        c.write("orders", b"before")
+        hosts.write_text("")
+        names = (f"new-{i}" for i in itertools.count())
+
+        def create_when_idle():
+            time.sleep(0.6)  # until the follower's fetch waits, and its address is due for a lookup
+            c.create(next(names), 1, nodes)
+            c.write("orders", b"replicated")
+            return "host name does not resolve host=named" in follower.said()
+
+        c.until(create_when_idle, "a failed lookup")
+        for _ in range(2):
+            create_when_idle()
+        hosts.write_text("127.0.0.3 named\n")
+
+        def at_new_address():
+            create_when_idle()
+            return run(["ss", "-Htn", "dst", f"127.0.0.3:{leader.port}"])
+
+        c.until(at_new_address, "a connection to the new address")
         c.stop()
 
 
@@ -78,5 +117,5 @@ def all_controllers_move(ctx):
     c.stop()
 
 
-CASES = [several_addresses]
+CASES = [several_addresses, name_stops_resolving]
 LONG = [silent_address, all_controllers_move]

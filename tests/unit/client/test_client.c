@@ -86,6 +86,25 @@ static void test_api_not_served(void **state)
     with_seeds(NULL, no_groups, 5000, -EPROTONOSUPPORT);
 }
 
+// ---- names --------------------------------------------------------------------------------------------------------
+static int resolve_nothing(const char *host, char out[CLIENT_ADDRESSES][CLIENT_HOST_MAX])
+{
+    return 0;
+}
+
+static int reconnect_without_dns(struct script *s)
+{
+    assert_int_equal(list_groups(s, false), 0);
+    s->client->resolve = resolve_nothing;
+    link_close(&s->client->nodes[s->client->last]->link);
+    return list_groups(s, false);
+}
+
+static void test_last_good_address(void **state)
+{
+    with_seeds(old_broker, reconnect_without_dns, 5000, 0);
+}
+
 // ---- routes -------------------------------------------------------------------------------------------------------
 // The coordinator is broker 2 first, loads then, and has moved to broker 3 when it is asked again.
 static int moving(struct script *s, struct script_call *c)
@@ -356,11 +375,12 @@ static void test_addresses(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_old_broker),         cmocka_unit_test(test_api_not_served),
-        cmocka_unit_test(test_coordinator_moves),  cmocka_unit_test(test_leaders),
-        cmocka_unit_test(test_broken_connections), cmocka_unit_test(test_deadline),
-        cmocka_unit_test(test_nobody_listens),     cmocka_unit_test(test_nonsense),
-        cmocka_unit_test(test_addresses),          cmocka_unit_test(test_misrouted),
+        cmocka_unit_test(test_old_broker),     cmocka_unit_test(test_last_good_address),
+        cmocka_unit_test(test_api_not_served), cmocka_unit_test(test_coordinator_moves),
+        cmocka_unit_test(test_leaders),        cmocka_unit_test(test_broken_connections),
+        cmocka_unit_test(test_deadline),       cmocka_unit_test(test_nobody_listens),
+        cmocka_unit_test(test_nonsense),       cmocka_unit_test(test_addresses),
+        cmocka_unit_test(test_misrouted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
