@@ -143,9 +143,8 @@ static void give_up(struct req *r)
 // While it waits it keeps its frame, and perhaps the grant (frame.c), for which others may be waiting. Smaller ones go first.
 static uint64_t patience(const struct req *r)
 {
-    const struct list_node *waiters = r->net->mem_waiters;
     if ((r->granted || r->frame.kind == FRAME_IS_LARGE) &&
-        !(list_empty(&waiters[FRAME_IS_SMALL]) && list_empty(&waiters[FRAME_IS_BIG])))
+        (frame_awaited(r->net, FRAME_IS_SMALL) || frame_awaited(r->net, FRAME_IS_BIG)))
         return 0;
     return frame_pressed(r->net) && r->frame.kind != FRAME_IS_SMALL && r->frame.kind != FRAME_IS_PRIVATE
                ? WAIT_PRESSED_NS

@@ -95,6 +95,7 @@ static void warn_of_recent_failures(struct report rep)
         uint64_t least;
     } KINDS[RECENT_KINDS] = {
         [RECENT_HANDSHAKES] = {"TLS handshakes", "failed TLS handshakes", LOCKED_OUT},
+        [RECENT_MEMORY_WAITS] = {"request memory", "requests that waited over 2 s for memory", 1},
         [RECENT_AUTHENTICATIONS] = {"authentication", "failed authentications", LOCKED_OUT},
         [RECENT_DROPPED_LETTERS] = {"dead letters", "records archived without a dead letter", 1},
         [RECENT_DELAYED_LETTERS] = {"dead letters", "failed attempts to write dead letters", 1},

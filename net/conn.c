@@ -86,7 +86,7 @@ static void conn_free(struct conn *c)
     free(c->held);
     free(c->sealed);
     free(c->own_user);
-    list_remove(&c->mem_wait);
+    frame_leave_line(c);
     list_remove(&c->node);
     if (c->flush_queued)
         list_remove(&c->flush_node);
@@ -168,7 +168,7 @@ static void drop_input(struct conn *c)
         held_pop(c);
     if (c->wire.tls)
         tls_drop(c->wire.tls);
-    list_remove(&c->mem_wait);
+    frame_leave_line(c);
     if (conn_fills_assembly(c))
         return;
     frame_drop(c);
@@ -208,7 +208,8 @@ void conn_close(struct conn *c, const char *why)
     c->closing = c->eof = c->muted = true;
     c->closed_at = reactor_now(c->net->r);
     if (why)
-        SL_LOG_EVERY(1000, SL_INFO, "net", "connection %llu closed: %s", (unsigned long long)c->id, why);
+        SL_LOG_EVERY(1000, SL_INFO, "net", "connection %llu closed: %s client_id=%s address=%s",
+                     (unsigned long long)c->id, why, c->seen.client, c->peer);
     wire_end(&c->wire, false);
     timer_cancel(c->net->r, &c->unthrottle);
     c->throttled = 0;
@@ -443,7 +444,7 @@ static void direct_done(struct io_op *op, int32_t res)
         else
             c->in_len += (uint32_t)res;
         conn_read_more(c);
-    } else if (res == -ECANCELED && ours) { // conn_relax
+    } else if (res == -ECANCELED && ours) { // conn_relax, conn_watch_sender
         c->mode = CONN_MULTI;
         c->last_frame = 0; // it need not send on as it did
         conn_read_more(c);
@@ -499,16 +500,19 @@ static void arm_direct(struct conn *c)
     c->receiving = true;
     // In bounded pieces, so that a slow sender is seen to send.
     uint32_t n = need ? SL_MIN(end - have, (uint32_t)DIRECT_PIECE) : end - have;
-    wire_recv(&c->wire, &c->recv_op, c->in + c->in_len, n, need);
+    wire_recv(&c->wire, &c->recv_op, c->in + c->in_len, n, need && !c->sender.late);
 }
 
 void conn_read_more(struct conn *c)
 {
     if (c->closing || frame_waits(c) || conn_fills_assembly(c))
         return;
+    if (c->sender.paused)
+        c->sender.resumed_at = reactor_now(c->net->r);
     // Whole frames go first: they must not wait for the memory of what follows them.
     bool drained = frame_take_all(c) && (c->wire.tls ? sealed_drain(c) : held_drain(c));
-    if (c->mode == CONN_MULTI && !conn_may_take(c))
+    c->sender.paused = !conn_may_take(c);
+    if (c->mode == CONN_MULTI && c->sender.paused)
         cancel_receive(c);
     if (!drained || !may_receive(c))
         return; // whatever it waits for wakes it
@@ -520,6 +524,17 @@ void conn_read_more(struct conn *c)
     c->recv_op = (struct io_op){.done = multi_done};
     c->receiving = true;
     wire_recv_multi(&c->wire, &c->recv_op);
+}
+
+void conn_watch_sender(struct conn *c)
+{
+    if (!c->receiving)
+        return;
+    // A receive that waits for a whole piece hides whether bytes arrive. The next one does not.
+    if (sender_check(c) && conn_fills_assembly(c))
+        cancel_receive(c);
+    if (c->sender.late)
+        frame_limit(c);
 }
 
 void conn_relax(struct conn *c)

@@ -19,6 +19,9 @@
 // limit of their own, which only a frame that is alone may exceed. Who stalls with a part of that is closed for the waiters
 // of any service.
 //
+// Senders that are not known to be fast (sender.h) assemble their frames in a part of this memory, and wait in lines of their own.
+// So neither their buffers nor their places in a line hold up the fast ones. Beyond that part they use the broker's spare memory.
+//
 // Those who hold the pool may be waiting for requests that have yet to be read: a follower's fetch, a vote, a heartbeat. So nobody
 // waits before the frame's API key is known, and a request without records that can start at once does not depend on the pool.
 // If it is small, it gets memory of its own. Larger ones of replication and the quorum have a reserve.
@@ -104,18 +107,73 @@ static void oversized_give(struct net *n, const struct frame_mem *m)
         __atomic_fetch_sub(&n->cfg.budget->oversized, m->cap, __ATOMIC_RELAXED);
 }
 
-// While others wait for such memory, whoever comes now waits behind them. `need`: the frame's length, 0 if it is not known.
-static bool frame_alloc(struct conn *c, uint32_t want, uint32_t need, struct frame_mem *m)
+static uint32_t line_of(enum sender_speed speed, enum frame_class kind)
+{
+    SL_ASSERT(kind < FRAME_CLASSES);
+    return kind == FRAME_IS_RESERVED ? kind : speed * FRAME_CLASSES + kind;
+}
+
+// A frame that is under way goes before those that have yet to begin, or the memory would fill up with halves of frames.
+static bool goes_first(const struct conn *c, enum sender_speed speed)
+{
+    return speed != SENDER_FAST && ((c->in_cap >= FRAME_TRUST && c->in_len > c->in_at) || sender_on_trial(c));
+}
+
+// While others wait for such memory, whoever comes now waits behind them.
+static bool has_turn(const struct conn *c, enum sender_speed speed, enum frame_class kind)
+{
+    const struct net *n = c->net;
+    if (!n->mem_waiting || c->granted || n->mem_serving)
+        return true;
+    return list_empty(&n->mem_waiters[line_of(SENDER_FAST, kind)]) &&
+           (list_empty(&n->mem_waiters[line_of(speed, kind)]) || goes_first(c, speed));
+}
+
+// Slow senders leave room for new ones to show their speed, and large frames for small ones. `m` would replace the assembly buffer.
+static bool within_part(const struct conn *c, enum sender_speed speed, const struct frame_mem *m)
+{
+    static const uint8_t EIGHTHS[SENDER_SPEEDS][2] = {[SENDER_UNKNOWN] = {5, 7}, [SENDER_SLOW] = {3, 6}};
+    if (speed == SENDER_FAST)
+        return true;
+    bool large = m->kind == FRAME_IS_LARGE;
+    uint32_t eighths =
+        EIGHTHS[speed][m->kind == FRAME_IS_SMALL] + (speed == SENDER_SLOW && sender_on_trial(c));
+    uint64_t own = c->mem.limited && (c->mem.kind == FRAME_IS_LARGE) == large ? c->mem.cap : 0;
+    return c->net->limited_bytes[large] - own + m->cap <= c->net->cfg.frame_pool_bytes / 8 * eighths;
+}
+
+// Only where slow senders cause the shortage. If the disks do, more memory would only make the queue before them longer.
+static void spare_alloc(struct net *n, enum sender_speed speed, struct frame_mem *m)
+{
+    struct lender *spare = n->cfg.budget ? &n->cfg.budget->spare : NULL;
+    bool crowded = n->limited_bytes[m->kind == FRAME_IS_LARGE] + m->cap > n->cfg.frame_pool_bytes / 4;
+    if (!spare || !senders_are_late(n) || (speed != SENDER_SLOW && !crowded) ||
+        (speed == SENDER_SLOW && lender_left(spare) < spare->limit / 4 + m->cap) ||
+        !lender_take(spare, m->cap))
+        return;
+    m->p = malloc(m->cap);
+    if (m->p)
+        m->kind = FRAME_IS_SPARE;
+    else
+        lender_give(spare, m->cap);
+}
+
+// `need`: the frame's length, 0 if it is not known. Bytes that have arrived already are asked for as SENDER_FAST.
+static bool frame_alloc(struct conn *c, enum sender_speed speed, uint32_t want, uint32_t need,
+                        struct frame_mem *m)
 {
     struct net *n = c->net;
     size_t size = buf_pool_size(SL_MAX(want, (uint32_t)FRAME_MIN));
     *m = (struct frame_mem){.cap = (uint32_t)size, .kind = class_of(want, need)};
-    if (!c->granted && !n->mem_serving && !list_empty(&n->mem_waiters[m->kind]))
+    if (!has_turn(c, speed, m->kind))
         return false;
-    if (m->kind != FRAME_IS_LARGE)
+    bool within = within_part(c, speed, m);
+    if (within && m->kind != FRAME_IS_LARGE)
         m->p = pool_alloc(n, size, m->kind);
-    else if (n->large_bytes + size <= n->large_limit)
+    else if (within && n->large_bytes + size <= n->large_limit)
         m->p = map(&n->large_bytes, size);
+    if (!m->p && need)
+        spare_alloc(n, speed, m);
     if (m->p || !c->granted)
         return m->p;
     m->cap = (uint32_t)SL_MAX(size, BUF_POOL_SLAB + FRAME_MIN);
@@ -160,10 +218,28 @@ static bool bypass_alloc(struct conn *c, struct frame_mem *m)
     return m->p;
 }
 
+static void join_line(struct conn *c, bool first)
+{
+    struct list_node *line = &c->net->mem_waiters[c->mem_line], *head = list_first(line);
+    SL_ASSERT(!list_linked(&c->mem_wait));
+    // Who has the grant stays first, for the others may be waiting for that.
+    if (c->granted || (first && !(head && list_entry(head, struct conn, mem_wait)->granted)))
+        list_push_front(line, &c->mem_wait);
+    else
+        list_push_back(line, &c->mem_wait);
+    c->net->mem_waiting++;
+}
+
+void frame_leave_line(struct conn *c)
+{
+    c->net->mem_waiting -= list_linked(&c->mem_wait);
+    list_remove(&c->mem_wait);
+}
+
 bool frame_waits(struct conn *c)
 {
     if (list_linked(&c->mem_wait) && c->mem_line != FRAME_IS_RESERVED && bypass_of(c) != FRAME_CLASSES)
-        list_remove(&c->mem_wait);
+        frame_leave_line(c);
     return list_linked(&c->mem_wait);
 }
 
@@ -174,8 +250,13 @@ bool frame_scarce(const struct net *n)
 
 bool frame_pressed(const struct net *n)
 {
-    for (uint32_t i = 0; i < FRAME_CLASSES; i++)
-        if (!list_empty(&n->mem_waiters[i]))
+    return n->mem_waiting;
+}
+
+bool frame_awaited(const struct net *n, enum frame_class kind)
+{
+    for (enum sender_speed speed = 0; speed < SENDER_SPEEDS && n->mem_waiting; speed++)
+        if (!list_empty(&n->mem_waiters[line_of(speed, kind)]))
             return true;
     return false;
 }
@@ -194,7 +275,10 @@ void frame_free(struct net *n, const struct frame_mem *m)
         free(m->p);
         return;
     }
-    if (m->kind == FRAME_IS_LARGE || m->kind == FRAME_IS_RESERVED) {
+    if (m->kind == FRAME_IS_SPARE) {
+        free(m->p);
+        lender_give(&n->cfg.budget->spare, m->cap);
+    } else if (m->kind == FRAME_IS_LARGE || m->kind == FRAME_IS_RESERVED) {
         munmap(m->p, m->cap);
         *(m->kind == FRAME_IS_LARGE ? &n->large_bytes : &n->reserved_bytes) -= m->cap;
         oversized_give(n, m);
@@ -205,9 +289,21 @@ void frame_free(struct net *n, const struct frame_mem *m)
     waiters_wake(n);
 }
 
+void frame_limit(struct conn *c)
+{
+    if (!c->in || c->mem.limited || c->mem.kind > FRAME_IS_LARGE)
+        return;
+    c->mem.limited = true;
+    c->net->limited_bytes[c->mem.kind == FRAME_IS_LARGE] += c->mem.cap;
+}
+
 // The assembly moves to `m`, with what of it is there already.
 static void assembly_set(struct conn *c, const struct frame_mem *m, uint32_t len)
 {
+    if (c->mem.limited) {
+        c->net->limited_bytes[c->mem.kind == FRAME_IS_LARGE] -= c->mem.cap;
+        waiters_wake(c->net);
+    }
     c->mem = *m;
     c->in = m->p;
     c->in_cap = m->cap;
@@ -242,12 +338,12 @@ void frame_grant_end(struct net *n, bool *granted)
     waiters_wake(n);
 }
 
-static int frame_wait(struct conn *c, enum frame_class kind)
+static int frame_wait(struct conn *c, enum sender_speed speed, enum frame_class kind)
 {
-    SL_ASSERT(!list_linked(&c->mem_wait) && kind < FRAME_CLASSES);
-    list_push_back(&c->net->mem_waiters[kind], &c->mem_wait);
     c->mem_since = reactor_now(c->net->r);
-    c->mem_line = kind;
+    c->mem_line = line_of(speed, kind);
+    c->sender.paused = true;
+    join_line(c, goes_first(c, speed));
     net_tick_soon(c->net);
     if (!c->net->mem_serving) // or it would be tried again in every turn
         waiters_wake(c->net); // the grant may be free
@@ -255,14 +351,16 @@ static int frame_wait(struct conn *c, enum frame_class kind)
 }
 
 // True if it need not wait any more.
-static bool serve_one(struct conn *c, struct list_node *waiters)
+static bool serve_one(struct conn *c)
 {
     uint64_t since = c->mem_since, now = reactor_now(c->net->r);
-    enum frame_class line = c->mem_line;
-    list_remove(&c->mem_wait);
+    uint32_t line = c->mem_line;
+    if (line / FRAME_CLASSES != SENDER_FAST && senders_are_late(c->net))
+        c->sender.queued_at = now;
+    frame_leave_line(c);
     conn_read_more(c);
     if (list_linked(&c->mem_wait) && c->mem_line == line && !c->net->granted) {
-        list_remove(&c->mem_wait);
+        frame_leave_line(c);
         c->granted = c->net->granted = true;
         c->frame_since = now; // from now on it has no excuse
         conn_read_more(c);
@@ -270,14 +368,15 @@ static bool serve_one(struct conn *c, struct list_node *waiters)
     conn_wake(c); // it may have been the last thing that an ended connection waited for
     if (!list_linked(&c->mem_wait)) {
         c->frame_since = SL_MIN(c->frame_since + (now - since), now); // the wait does not count against it
+        c->sender.progress_at = SL_MIN(c->sender.progress_at + (now - since), now);
         return true;
     }
     if (c->mem_line != line) { // it waits for other memory now, and must not hold up this queue
         waiters_wake(c->net);
         return true;
     }
-    list_remove(&c->mem_wait); // still short: it keeps its place
-    list_push_front(waiters, &c->mem_wait);
+    frame_leave_line(c); // still short: it keeps its place
+    join_line(c, true);
     c->mem_since = since;
     return false;
 }
@@ -286,10 +385,10 @@ void frame_serve_waiters(struct ready *w)
 {
     struct net *n = SL_CONTAINER_OF(w, struct net, mem_go);
     n->mem_serving = true;
-    n->mem_turn++; // the grant goes to each class in turn
-    for (uint32_t i = 0; i < FRAME_CLASSES; i++) {
-        struct list_node *node, *waiters = &n->mem_waiters[(i + n->mem_turn) % FRAME_CLASSES];
-        while ((node = list_first(waiters)) && serve_one(list_entry(node, struct conn, mem_wait), waiters))
+    n->mem_turn++; // the grant goes to each line in turn
+    for (uint32_t i = 0; i < FRAME_LINES; i++) {
+        struct list_node *node, *waiters = &n->mem_waiters[(i + n->mem_turn) % FRAME_LINES];
+        while ((node = list_first(waiters)) && serve_one(list_entry(node, struct conn, mem_wait)))
             ;
     }
     n->mem_serving = false;
@@ -310,16 +409,22 @@ int frame_reserve(struct conn *c, uint32_t want, uint32_t need)
     }
     if (have < need && c->in_cap - c->in_at >= need) // what follows this frame gets its memory later
         return 0;
-    if (!frame_alloc(c, want, need, &m)) {
+    (void)sender_check(c);
+    if (c->sender.late && have < need && c->in_len < c->in_cap) // it fills what it has first
+        return 0;
+    enum sender_speed speed = sender_speed(c, need ? need : want);
+    if (!frame_alloc(c, speed, want, need, &m)) {
         if (have < CONN_TYPE_BYTES)
             m = head_of(c);
         else if (have >= need || !bypass_alloc(c, &m))
-            return frame_wait(c, m.kind);
+            return frame_wait(c, speed, m.kind);
     }
     if (have)
         memmove(m.p, c->in + c->in_at, have);
     frame_drop(c);
     assembly_set(c, &m, have);
+    if (speed != SENDER_FAST)
+        frame_limit(c);
     return 0;
 }
 
@@ -438,10 +543,10 @@ static bool rest_alloc(struct conn *c, uint32_t size, struct frame_mem *m)
 {
     uint32_t rest = c->in_len - c->in_at - size;
     uint32_t need = rest < 4 ? 0 : frame_need_at(c, c->in + c->in_at + size);
-    uint32_t want = need > rest ? frame_want(c, need, rest) : rest;
+    uint32_t want = need > rest && sender_speed(c, need) == SENDER_FAST ? frame_want(c, need, rest) : rest;
     if (c->mem.oversized) // room for all of the next one would have to wait for this one
         want = SL_MAX(SL_MIN(want, (uint32_t)BUF_POOL_SLAB), rest);
-    return !rest || frame_alloc(c, want, need, m);
+    return !rest || frame_alloc(c, SENDER_FAST, want, need, m);
 }
 
 // The first `size` bytes of the assembly are a frame. False: it waits for memory, or the connection ends.
@@ -454,15 +559,17 @@ static bool frame_take(struct conn *c, uint32_t size)
     // The frame takes the buffer, and the rest moves; or the frame moves.
     bool move = size >= rest && buf_pool_size(size) * 2 > c->in_cap && c->mem.kind != FRAME_IN_HEAD;
     struct frame_mem other = {0};
-    if (leaves_pool || !(move ? rest_alloc(c, size, &other) : frame_alloc(c, size, size, &other))) {
+    if (leaves_pool ||
+        !(move ? rest_alloc(c, size, &other) : frame_alloc(c, SENDER_FAST, size, size, &other))) {
         move = !bypass_alloc(c, &other);
         if (move && (rest || c->mem.kind == FRAME_IN_HEAD)) {
-            frame_wait(c, other.kind);
+            frame_wait(c, SENDER_FAST, other.kind);
             return false;
         }
         if (move) // its buffer is too large for it, but waiting would keep that for longer
             other = (struct frame_mem){0};
     }
+    sender_completed(c, size);
     c->frame_since = reactor_now(n->r);
     if (c->mem_since)
         n->mem_moved_at[c->mem_line] = c->frame_since;
@@ -480,6 +587,8 @@ static bool frame_take(struct conn *c, uint32_t size)
     if (rest)
         memcpy(other.p, taken.p + at + size, rest);
     assembly_set(c, &other, rest);
+    if (rest && sender_speed(c, frame_need(c)) != SENDER_FAST)
+        frame_limit(c);
     return request_make(c, &taken, at, size);
 }
 

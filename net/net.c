@@ -23,6 +23,7 @@
 #define DETACH_NS        (200 * MS)  // a request that has waited so long then gives its frame back
 #define PRESSED_NS       (2000 * MS) // someone waits for so long: those who keep memory and do not move...
 #define HOLD_MAX_NS      (10 * 1000 * MS)  // ...for so long are closed
+#define REQUEST_MAX_NS   (30 * 1000 * MS)  // the default request.timeout.ms of clients
 #define GRANT_QUIET_NS   (2000 * MS)       // and who has the grant is closed when nothing comes for so long
 #define MEM_WAIT_MAX_NS  (20 * 1000 * MS)  // in a line that does not move
 #define WANTED_NS        (1500 * MS)       // longer than a tick, so that every net service sees it
@@ -52,14 +53,6 @@ static bool net_on_flush(struct service *svc)
     return any;
 }
 
-static bool first_waiter(const struct net *n, const struct list_node *wait)
-{
-    for (uint32_t i = 0; i < FRAME_CLASSES; i++)
-        if (wait->prev == &n->mem_waiters[i])
-            return true;
-    return false;
-}
-
 static bool holds_oversized(const struct conn *c)
 {
     list_foreach(node, &c->backlog)
@@ -71,13 +64,52 @@ static bool holds_oversized(const struct conn *c)
     return c->mem.oversized;
 }
 
-// Whether others have waited long for frame memory that it may have. That of oversized frames is the whole broker's.
-static bool in_demand(const struct conn *c, uint64_t now, uint64_t pressed_since)
+// The fastest senders that have waited long for frame memory; SENDER_SPEEDS: none has.
+static enum sender_speed starved_senders(const struct net *n, uint64_t now)
+{
+    for (uint32_t i = 0; i < FRAME_LINES; i++)
+        list_foreach(node, &n->mem_waiters[i])
+        {
+            if (now - list_entry(node, struct conn, mem_wait)->mem_since >= PRESSED_NS)
+                return i / FRAME_CLASSES;
+        }
+    return SENDER_SPEEDS;
+}
+
+// The memory of oversized frames is the whole broker's.
+static bool oversized_in_demand(const struct conn *c, uint64_t now)
 {
     const struct net_budget *b = c->net->cfg.budget;
     uint64_t wanted = b ? __atomic_load_n(&b->oversized_wanted_at, __ATOMIC_RELAXED) : 0;
-    return (pressed_since && now - pressed_since >= PRESSED_NS) ||
-           (wanted && wanted + WANTED_NS > now && holds_oversized(c));
+    return wanted && wanted + WANTED_NS > now && holds_oversized(c);
+}
+
+// Closing a sender wastes what its link has carried. So one that makes progress never gives way to other slow ones, and to new
+// ones only once its client has probably given up.
+static bool keeps_memory(const struct conn *c, uint64_t now, enum sender_speed starved)
+{
+    uint64_t age = now - c->frame_since, quiet = now - c->last_active;
+    if (oversized_in_demand(c, now))
+        starved = SL_MIN(starved, (enum sender_speed)SENDER_UNKNOWN);
+    if (starved == SENDER_SPEEDS || !list_empty(&c->requests))
+        return false;
+    if (c->granted && starved != SENDER_SLOW && SL_MIN(age, quiet) > GRANT_QUIET_NS)
+        return true;
+    if (age <= HOLD_MAX_NS) // one that was quiet because it waited for memory has a frame of just now
+        return false;
+    if (c->in_len == c->in_at)
+        return !list_empty(&c->backlog) && quiet > HOLD_MAX_NS;
+    return now - c->sender.progress_at > HOLD_MAX_NS || starved == SENDER_FAST ||
+           (starved == SENDER_UNKNOWN && age > REQUEST_MAX_NS);
+}
+
+// The first in its line only: what it kept may serve the next.
+static bool waits_in_vain(const struct conn *c, uint64_t now)
+{
+    const struct net *n = c->net;
+    uint64_t moved_at = SL_MAX(n->mem_moved_at[c->mem_line], n->late_progress_at);
+    return now - SL_MAX(c->mem_since, moved_at) > MEM_WAIT_MAX_NS &&
+           list_first(&n->mem_waiters[c->mem_line]) == &c->mem_wait;
 }
 
 // Who has the grant and still waits, waits for the oversized frames of other services.
@@ -89,7 +121,7 @@ static void note_wanted(const struct conn *c, uint64_t now)
 }
 
 // Why a connection is closed by the tick; false: it goes on.
-static bool overdue(const struct conn *c, uint64_t now, uint64_t pressed_since, const char **why)
+static bool overdue(const struct conn *c, uint64_t now, enum sender_speed starved, const char **why)
 {
     struct net *n = c->net;
     int64_t idle_ms = cfg_int(n->cfg.cfg, CFG_CONNECTIONS_MAX_IDLE_MS);
@@ -102,30 +134,28 @@ static bool overdue(const struct conn *c, uint64_t now, uint64_t pressed_since, 
     if (c->out_n && (idle || quiet > OUT_STALL_MAX_NS))
         return true;
     *why = "it waited too long for frame memory (sluice.pool.bytes)";
-    if (list_linked(&c->mem_wait)) // the first only: what it kept may serve the next
-        return now - SL_MAX(c->mem_since, n->mem_moved_at[c->mem_line]) > MEM_WAIT_MAX_NS &&
-               first_waiter(n, &c->mem_wait);
+    if (list_linked(&c->mem_wait))
+        return waits_in_vain(c, now);
     *why = "it kept frame memory that others need (sluice.pool.bytes)";
-    if (!list_empty(&c->requests) || !in_demand(c, now, pressed_since))
-        return false;
-    bool partial = c->in_len > c->in_at;
-    if (c->granted && now - SL_MAX(c->frame_since, c->last_active) > GRANT_QUIET_NS)
-        return true;
-    // One that was quiet because it waited for memory has a frame of just now.
-    return now - c->frame_since > HOLD_MAX_NS &&
-           (partial || (!list_empty(&c->backlog) && quiet > HOLD_MAX_NS));
+    return keeps_memory(c, now, starved);
 }
 
-// Since when the first waits for frame memory; 0: nobody does.
-static uint64_t pressed_since(const struct net *n)
+// Each wait counts once, when it has become long.
+static void report_waits(struct net *n, uint64_t now)
 {
-    uint64_t since = 0;
-    for (uint32_t i = 0; i < SL_ARRAY_LEN(n->mem_waiters); i++) {
-        const struct list_node *w = list_first(&n->mem_waiters[i]);
-        if (w && (!since || list_entry(w, struct conn, mem_wait)->mem_since < since))
-            since = list_entry(w, struct conn, mem_wait)->mem_since;
-    }
-    return since;
+    uint32_t count = 0;
+    if (now - n->waits_reported_at < TICK_NS)
+        return;
+    for (uint32_t i = 0; i < FRAME_LINES; i++)
+        list_foreach(node, &n->mem_waiters[i])
+        {
+            uint64_t long_at = list_entry(node, struct conn, mem_wait)->mem_since + PRESSED_NS;
+            count += long_at > n->waits_reported_at && long_at <= now;
+        }
+    if (!count)
+        return;
+    n->waits_reported_at = now;
+    senders_report(n, count);
 }
 
 // Requests keep their frames at first: that costs no copy, and slows producers down to the pace of the followers.
@@ -148,7 +178,10 @@ static void tick_in(struct net *n, uint64_t ns)
 static void net_tick(struct timer *t)
 {
     struct net *n = SL_CONTAINER_OF(t, struct net, tick);
-    uint64_t now = reactor_now(n->r), pressed = pressed_since(n);
+    uint64_t now = reactor_now(n->r);
+    bool pressed = frame_pressed(n);
+    enum sender_speed starved = starved_senders(n, now);
+    report_waits(n, now);
     listeners_tick(n);
     http_tick(n);
     renew_tick(n);
@@ -169,7 +202,8 @@ static void net_tick(struct timer *t)
         if (c->closing)
             continue;
         note_wanted(c, now);
-        if (overdue(c, now, pressed, &why))
+        conn_watch_sender(c);
+        if (overdue(c, now, starved, &why))
             conn_close(c, why);
         else if (now - c->last_active > (pressed ? RELAX_PRESSED_NS : RELAX_NS))
             conn_relax(c);
@@ -311,7 +345,7 @@ struct net *net_create(struct reactor *r, const struct net_config *cfg)
     list_init(&n->in_flight);
     list_init(&n->closes);
     list_init(&n->turned_away);
-    for (uint32_t i = 0; i < FRAME_CLASSES; i++)
+    for (uint32_t i = 0; i < FRAME_LINES; i++)
         list_init(&n->mem_waiters[i]);
     n->mem_go.run = frame_serve_waiters;
     list_init(&n->mem_go.node);
@@ -360,6 +394,7 @@ void net_destroy(struct net *n)
     auth_destroy(n);
     quota_destroy(n);
     traffic_destroy(n->traffic);
+    SL_ASSERT(!n->mem_waiting && !n->limited_bytes[0] && !n->limited_bytes[1]);
     buf_pool_destroy(n->frames);
     obj_pool_destroy(&n->reqs);
     obj_pool_destroy(&n->sends);

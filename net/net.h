@@ -4,6 +4,7 @@
 #define SLUICE_NET_NET_H
 
 #include "engine/base/budget.h"
+#include "engine/base/lender.h"
 #include "engine/config/config.h"
 #include "engine/meta/meta.h"
 #include "engine/shard/placement.h"
@@ -19,6 +20,7 @@ struct net_budget {
     // Frames beyond their service's limits (frame.c): bytes now, and at most. Also the default's cap on one frame.
     uint64_t oversized, oversized_max;
     uint64_t oversized_wanted_at; // when a frame had last waited long for that, monotonic ns; 0: never
+    struct lender spare; // for frames while slow senders crowd a pool; net_budget_init leaves it empty
 };
 // Divides `responses` bytes between requests and sessions. `memory`: the broker's limit, in bytes.
 void net_budget_init(struct net_budget *b, uint64_t responses, uint64_t memory);

@@ -28,6 +28,7 @@
 #include "net/net.h"
 #include "net/pace.h"
 #include "net/quota.h"
+#include "net/sender.h"
 #include "net/wire.h"
 #include "proto/codec.h"
 
@@ -87,13 +88,17 @@ enum frame_class {
     FRAME_IS_RESERVED, // mapped, from the reserve for replication and the quorum
     FRAME_CLASSES,
     FRAME_IN_HEAD = FRAME_CLASSES,
+    FRAME_IS_SPARE,  // malloc'd, from net_budget.spare
     FRAME_IS_PRIVATE // malloc'd: the one small request without records that every connection may have
 };
+// Each speed has a line for each class: speed * FRAME_CLASSES + class.
+enum { FRAME_LINES = SENDER_SPEEDS * FRAME_CLASSES };
 struct frame_mem {
     uint8_t *p;
     uint32_t cap;
     enum frame_class kind;
     bool oversized; // it counts in net_budget.oversized
+    bool limited;   // as an assembly buffer it counts in net->limited_bytes
 };
 
 enum req_budget_state {
@@ -361,8 +366,9 @@ struct conn {
     uint32_t held_at, held_n, held_cap;
     struct list_node mem_wait; // on net->mem_waiters
     uint64_t mem_since;        // when it began to wait; 0 once it has completed a frame since
-    enum frame_class mem_line; // in which of net->mem_waiters
+    uint32_t mem_line;         // in which of net->mem_waiters
     bool granted;
+    struct sender sender;
     // requests
     struct list_node backlog;  // struct req: read, not started
     struct list_node requests; // struct req: started, not answered; answers leave in this order
@@ -465,13 +471,18 @@ struct net {
     uint32_t handovers; // without a reply yet
     // prevalidate.c; NULL: the reactor has a shard
     struct prevalidator *prevalidator;
-    struct list_node mem_waiters[FRAME_CLASSES];
+    struct list_node mem_waiters[FRAME_LINES];
+    uint32_t mem_waiting; // connections in all of them
+    // The assembly buffers of senders that are not fast: in the pool, and large ones
+    uint64_t limited_bytes[2];
+    uint64_t late_at, late_progress_at; // when a late frame was last seen, and seen to grow (sender.c)
+    uint64_t waits_reported_at;
     uint64_t big_bytes, big_limit; // of the pool: the rest is for small frames
     bool mem_serving, granted;     // granted: some connection or request has the grant (frame.c)
     uint32_t mem_turn;
-    uint64_t mem_moved_at[FRAME_CLASSES]; // when one that had waited in that line last completed a frame
-    uint32_t frame_max;                   // socket.request.max.bytes
-    struct ready mem_go;                  // frame memory was given back: serves the waiters
+    uint64_t mem_moved_at[FRAME_LINES]; // when one that had waited in that line last completed a frame
+    uint32_t frame_max;                 // socket.request.max.bytes
+    struct ready mem_go;                // frame memory was given back: serves the waiters
     struct list_node flush;
     struct net_watch *watches;
     uint64_t kept_bytes,
@@ -533,8 +544,9 @@ void conn_read_more(struct conn *c);      // takes frames and receives, if it ma
 void conn_wake(
     struct conn *c); // something was answered or sent: starts, reads or closes in this turn or the next
 void conn_throttle(struct conn *c, uint32_t ms); // nothing is read or started for so long
-void conn_relax(struct conn *c);   // an idle connection gives back its buffer, or stops waiting for one
-void conn_destroy(struct conn *c); // tear-down without I/O
+void conn_relax(struct conn *c);        // an idle connection gives back its buffer, or stops waiting for one
+void conn_watch_sender(struct conn *c); // each tick: notices a frame that is late
+void conn_destroy(struct conn *c);      // tear-down without I/O
 void conn_discard(struct net *n, io_sock sock); // closes a socket
 void conn_discards_destroy(struct net *n);      // tear-down
 // frame.c
@@ -549,8 +561,11 @@ void frame_use_head(struct conn *c);     // assembles in the connection itself; 
 bool frame_pressed(const struct net *n); // someone waits for memory
 bool frame_scarce(const struct net *n);  // no buffer is taken for a frame that has not begun
 bool frame_waits(
-    struct conn *c);             // for memory; it leaves the queue here if its request need not wait any more
-void frame_drop(struct conn *c); // the assembly buffer
+    struct conn *c); // for memory; it leaves the queue here if its request need not wait any more
+void frame_leave_line(struct conn *c);                          // nothing if it does not wait
+bool frame_awaited(const struct net *n, enum frame_class kind); // someone waits for such memory
+void frame_limit(struct conn *c); // its assembly buffer counts as that of a sender that is not fast
+void frame_drop(struct conn *c);  // the assembly buffer
 void frame_free(struct net *n, const struct frame_mem *m);
 uint32_t frame_need_at(const struct conn *c, const uint8_t *p); // of a frame whose prefix lies at p
 void frame_grant_end(struct net *n, bool *granted);             // nothing if it has no grant

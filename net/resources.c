@@ -9,7 +9,10 @@ static void sample_frames(const struct net *n, struct resource_sample *s)
     struct buf_pool_stats pool;
     buf_pool_get_stats(n->frames, &pool);
     s->used = pool.in_use + n->large_bytes + n->reserved_bytes;
-    for (uint32_t i = 0; i < FRAME_CLASSES; i++) {
+    if (n->cfg.budget && reactor_id(n->r) == n->cfg.placement->net_reactor[0])
+        s->used += n->cfg.budget->spare.limit - lender_left(&n->cfg.budget->spare);
+    s->progress = n->late_progress_at;
+    for (uint32_t i = 0; i < FRAME_LINES; i++) {
         const struct list_node *first = list_first(&n->mem_waiters[i]);
         if (first)
             resource_note_waiter(s, list_entry(first, struct conn, mem_wait)->mem_since);

@@ -189,6 +189,9 @@ struct memory_plan memory_plan_make(const struct machine *m, const struct config
         SL_MAX(SL_MIN(3 * p.coordinators, less(rest, records + p.coordinators + p.producers)), p.responses);
     p.total = p.program + p.indexes + p.reactor_own + p.registry + records + p.responses + p.coordinators +
               p.producers + p.compaction;
+    if (!is_set(cfg, CFG_SLUICE_POOL_BYTES))
+        p.spare_requests = SL_ALIGN_DOWN(SL_MIN(less(p.limit, p.total), p.limit / 32), MIB);
+    p.total += p.spare_requests;
     return p;
 }
 
@@ -227,9 +230,9 @@ static void describe(const struct memory_plan *p, char *text, size_t cap)
         "%s%sresponses %llu, coordinators %llu, producers %llu, compaction %llu; recovery %llu at startup; "
         "total %llu%s",
         mib(p->limit), p->source, mib(p->program), mib(p->reactor_own), p->reactors, p->reactors_wanted,
-        mib(p->requests), mib(p->read_cache), mib(p->recent), mib(p->indexes), tier, registry,
-        mib(p->responses), mib(p->coordinators), mib(p->producers), mib(p->compaction), mib(p->recovery),
-        mib(p->total), p->total > p->limit ? " " MEMORY_PLAN_EXCEEDED : "");
+        mib(p->requests + p->spare_requests), mib(p->read_cache), mib(p->recent), mib(p->indexes), tier,
+        registry, mib(p->responses), mib(p->coordinators), mib(p->producers), mib(p->compaction),
+        mib(p->recovery), mib(p->total), p->total > p->limit ? " " MEMORY_PLAN_EXCEEDED : "");
 }
 
 uint64_t memory_plan_sockets(const struct memory_plan *plan)

@@ -39,14 +39,15 @@ struct memory_plan {
     uint64_t recent;     /* recent records: half */
     uint64_t dirty; /* the part of `recent` that may await write-back; as much again may await flush.ms */
     uint64_t tier;  /* records from the remote store; 0 without tiered storage */
-    uint64_t tier_buffers; /* of its connections; likewise */
-    uint64_t registry;     /* the schema registry's schemas and requests; 0 without its listener */
-    uint64_t responses;    /* what handlers build, and responses that are not sent yet */
-    uint64_t coordinators; /* groups, offsets and transactional ids together */
-    uint64_t producers;    /* producer entries, with their copies for snapshots and checkpoints */
-    uint64_t compaction;   /* the cleaner's maps */
-    uint64_t recovery;     /* replay of the journals */
-    uint64_t growth;       /* address space that the pools may reserve, to grow for large batches; 0: any */
+    uint64_t spare_requests; /* beside `requests`, while slow senders crowd those */
+    uint64_t tier_buffers;   /* of its connections; likewise */
+    uint64_t registry;       /* the schema registry's schemas and requests; 0 without its listener */
+    uint64_t responses;      /* what handlers build, and responses that are not sent yet */
+    uint64_t coordinators;   /* groups, offsets and transactional ids together */
+    uint64_t producers;      /* producer entries, with their copies for snapshots and checkpoints */
+    uint64_t compaction;     /* the cleaner's maps */
+    uint64_t recovery;       /* replay of the journals */
+    uint64_t growth;         /* address space that the pools may reserve, to grow for large batches; 0: any */
 
     /* Where growth ends. Beyond `metadata`, `coordinators` and `producers` it uses what the caches give back. */
     uint64_t state;        /* all that clients can make grow, together (engine/base/state_budget.h) */

@@ -502,8 +502,6 @@ struct rig *rig_new_with(uint32_t slots, const char *const *pairs)
     t->n.r = reactor_group_get(t->g, 0);
     t->n.cfg = (struct net_config){.cfg = t->cfg, .placement = &t->pl};
     list_init(&t->n.conns);
-    list_init(&t->n.mem_waiters[0]);
-    list_init(&t->n.mem_waiters[1]);
     obj_pool_init(&t->n.reqs, sizeof(struct req), 1000000);
     t->n.traffic = traffic_table_create(0, 1);
     list_init(&t->n.flush);

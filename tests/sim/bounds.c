@@ -82,8 +82,10 @@ void bounds_configure(const struct bounds *b, struct config *cfg)
 
 void bounds_plan(const struct bounds *b, struct memory_plan *plan)
 {
-    if (b->requests)
+    if (b->requests) {
         plan->requests = b->requests;
+        plan->spare_requests = SL_MIN(plan->spare_requests, b->requests / 4);
+    }
     if (b->read_cache)
         plan->read_cache = b->read_cache;
     if (b->recent)

@@ -328,6 +328,7 @@ static int place_services(struct broker *b)
     if (rc)
         return boot_fail(b, rc, "the controller could not start: %s", strerror(-rc));
     net_budget_init(&b->budget, memory_plan_of(b->cfg).responses, memory_plan_of(b->cfg).limit);
+    b->budget.spare.limit = memory_plan_of(b->cfg).spare_requests;
     for (uint32_t i = 0; i < b->placement.nets; i++) {
         struct reactor *r = reactor_group_get(b->group, b->placement.net_reactor[i]);
         struct net_config nc = {.cfg = b->cfg,

@@ -50,7 +50,7 @@ static void defaults_fit_any_limit(void **state)
             struct memory_plan p = memory_plan_make(&m, c, wanted);
             uint64_t records = p.requests + p.read_cache + p.recent;
             uint64_t serving = p.program + p.indexes + p.reactor_own + records + p.coordinators + p.producers;
-            assert_int_equal(p.total, serving + p.responses + p.compaction);
+            assert_int_equal(p.total, serving + p.responses + p.compaction + p.spare_requests);
             assert_true(p.total <= m.memory && serving + p.recovery <= m.memory);
             assert_in_range(p.reactors, 1, wanted);
             assert_in_range(p.pool, 8 * MIB, 256 * MIB);
@@ -109,6 +109,8 @@ static void a_large_machine(void **state)
     assert_int_equal(p.pool, 256 * MIB);
     assert_int_equal(p.recent, 23 * GIB / 4);
     assert_int_equal(p.requests, 15 * 32 * MIB);
+    assert_int_equal(p.spare_requests, 23 * GIB / 32);
+    assert_int_equal(plan_of(4 * GIB, 1, NULL).spare_requests, 4 * GIB / 32);
     assert_int_equal(p.read_cache, 23 * GIB / 16);
     assert_int_equal(p.indexes, 23 * GIB / 32);
     assert_int_equal(p.dirty, 512 * MIB);
