@@ -95,6 +95,7 @@ static void warn_of_recent_failures(struct report rep)
         uint64_t least;
     } KINDS[RECENT_KINDS] = {
         [RECENT_HANDSHAKES] = {"TLS handshakes", "failed TLS handshakes", LOCKED_OUT},
+        [RECENT_MEMORY_WAITS] = {"request memory", "requests that waited over 2 s for memory", 1},
         [RECENT_AUTHENTICATIONS] = {"authentication", "failed authentications", LOCKED_OUT},
         [RECENT_DROPPED_LETTERS] = {"dead letters", "records archived without a dead letter", 1},
         [RECENT_DELAYED_LETTERS] = {"dead letters", "failed attempts to write dead letters", 1},
@@ -253,7 +254,9 @@ static void report_scrubber(struct report rep)
         pass ? 100 * done / pass : 100, (double)age_s / 3600,
         report_metric(n, METRIC_SCRUB_FOUND_SEGMENT) + report_metric(n, METRIC_SCRUB_FOUND_AUXILIARY) +
             report_metric(n, METRIC_SCRUB_FOUND_METADATA),
-        overdue ? ". It is overdue: give the disk more throughput, or raise sluice.scrub.interval.ms" : "");
+        overdue ? ". It is overdue. After downtime or a leap of the clock it catches up by itself; otherwise "
+                  "give the disk more throughput, or raise sluice.scrub.interval.ms"
+                : "");
 }
 
 // Downtime looks like a leap, so after a start a clock that is ahead is no more than a warning.
