@@ -125,7 +125,7 @@ static const char *measure_time(const struct conduct *c, const struct bound *b, 
     if (!h->count)
         return b->figure == E2E ? "no record with a stamp was consumed; use the mode e2e"
                                 : "the run has no such times";
-    if (b->figure != LATE && (c->unacknowledged || c->made_all > c->acked_all))
+    if (b->figure != LATE && (c->unacknowledged || report_unacknowledged(c)))
         return "the slowest records were not acknowledged within drain.s";
     if (report_replayed(c) < REPLAYED_ENOUGH)
         return "the replay did not reach the recorded rate";

@@ -271,10 +271,11 @@ static void drain(struct conduct *c, struct stats *s)
         fiber_sleep(20 * MS);
         state = collect(c, s);
         stats_merge(&c->drained, s);
-        if (state & WORKER_DEAD || load_interrupted())
+        if (load_interrupted())
             return;
-    } while ((!(state & WORKER_PRODUCED) || backlog(c) || others_write) && now_ns() < limit);
-    c->unacknowledged = !(state & WORKER_PRODUCED);
+    } while (!(state & WORKER_DEAD) && (!(state & WORKER_PRODUCED) || backlog(c) || others_write) &&
+             now_ns() < limit);
+    c->unacknowledged = !(state & WORKER_PRODUCED) || (state & WORKER_DEAD && c->made_all > c->acked_all);
     c->unread = backlog(c);
 }
 
@@ -296,6 +297,8 @@ static void groups_end(struct conduct *c, struct stats *s)
         state = collect(c, s);
         stats_merge(&c->drained, s);
     }
+    if (c->unacknowledged) // what was acknowledged meanwhile has found no reader
+        c->unread = backlog(c);
 }
 
 // Records of the measured time that were answered after it count too: the slowest are among them.
@@ -304,6 +307,34 @@ static void latencies_complete(struct conduct *c)
     hist_merge(&c->total.ack, &c->drained.ack);
     hist_merge(&c->total.service, &c->drained.service);
     hist_merge(&c->total.e2e, &c->drained.e2e);
+}
+
+// Reads are followed where each record has a stamp, and this generator has all producers and consumers.
+static void outstanding_begin(struct run *run)
+{
+    const struct plan *p = run->plan;
+    bool followed = p->stamp && p->producers && p->consumers && !p->recorded && p->generators <= 1;
+    for (int64_t i = 0; i < p->threads; i++)
+        run->outstanding[i] = outstanding_new(run->t_begin / US, run->t_measure / US,
+                                              followed ? (uint32_t)p->subscriptions : 0);
+}
+
+// After OP_END. Consumers have read until `drained_at`.
+static void outstanding_end(struct conduct *c, uint64_t drained_at)
+{
+    struct run *run = c->run;
+    struct outstanding *all = run->outstanding[0];
+    uint64_t load_end = run->t_end ? SL_MIN(run->t_end, drained_at) : drained_at;
+    for (int64_t i = 1; i < run->plan->threads; i++) {
+        outstanding_merge(all, run->outstanding[i]);
+        outstanding_free(run->outstanding[i]);
+    }
+    c->unsent = all->unsent;
+    hist_merge(&c->total.ack, &all->unacknowledged);
+    if (report_unacknowledged(c) || backlog(c))
+        outstanding_count_unread(all, load_end / US, drained_at / US, &c->total.e2e,
+                                 run->effects ? run->effects->timelines[0] : NULL);
+    outstanding_free(all);
 }
 
 // ---- ramp ---------------------------------------------------------------------------------------------------------
@@ -477,6 +508,7 @@ void conduct_fiber(void *arg)
     gethostname(c->host, sizeof(c->host) - 1);
     if (c->schedule)
         run->effects = effects_begin(run, c->schedule);
+    outstanding_begin(run);
     ask_all(c, OP_BEGIN, NULL);
     if (plan_is_ramp(run->plan) && run->plan->ramp_steps)
         ramp_fixed(c, s);
@@ -487,12 +519,14 @@ void conduct_fiber(void *arg)
     if (run->effects)
         effects_close(run->effects);
     drain(c, s);
+    uint64_t drained_at = now_ns();
     groups_end(c, s);
     latencies_complete(c);
     conduct_warn(c);
     ask_all(c, OP_END, NULL);
     while (run->replay && !(collect(c, s) & WORKER_ENDED)) // its fibers close their connections
         fiber_sleep(MS);
+    outstanding_end(c, drained_at);
     if (!c->quiet)
         fputs(isatty(2) ? "\n" : "", stderr);
     if (run->effects)

@@ -447,9 +447,12 @@ static void verify_records(struct clane *l, struct cpart *p, const uint8_t *at, 
         if (l->c->catchup || l->c->plan->recorded || !prep_stamp_find(&r, &st))
             continue;
         verify_stamp(l, p, &st, now_us);
-        if (w->timeline && b->base_offset + i >= p->first_new)
-            timeline_record(w->timeline, TIMELINE_E2E, st.time_us - (uint64_t)w->run->wall_offset_us,
-                            now_us - (uint64_t)w->run->wall_offset_us);
+        if (!w->outstanding || b->base_offset + i < p->first_new)
+            continue;
+        uint64_t offset = (uint64_t)w->run->wall_offset_us;
+        outstanding_read(w->outstanding, st.time_us - offset, now_us - offset);
+        if (w->timeline)
+            timeline_record(w->timeline, TIMELINE_E2E, st.time_us - offset, now_us - offset);
     }
     s->malformed += rc < 0;
 }

@@ -138,6 +138,8 @@ static const char *read_result(const struct json *j, struct result *out)
     c->started_ms = (int64_t)read_count(&r, j, "started_ms", PARTIAL_COUNT_MAX);
     c->unacknowledged = read_count(&r, share, "unacknowledged", 1);
     c->made_all = read_count(&r, totals, "made", PARTIAL_COUNT_MAX);
+    if (json_member(j, "unsent")) // 0.4.0 has none
+        c->unsent = read_count(&r, j, "unsent", PARTIAL_COUNT_MAX);
     c->acked_all = read_count(&r, totals, "acked", PARTIAL_COUNT_MAX);
     c->read_all = read_count(&r, totals, "read", PARTIAL_COUNT_MAX);
     if (payloads) {
@@ -191,6 +193,7 @@ static void add_totals(struct merge *m, const struct conduct *c)
     sum->seconds = SL_MAX(sum->seconds, c->seconds);
     sum->cpu_s += c->cpu_s;
     sum->made_all += c->made_all;
+    sum->unsent += c->unsent;
     sum->acked_all += c->acked_all;
     sum->read_all += c->read_all;
     sum->unacknowledged |= c->unacknowledged;

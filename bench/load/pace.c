@@ -31,6 +31,13 @@ void pace_advance(struct pace *p)
     p->next = p->begin + load + p->paused_ns;
 }
 
+void pace_skip(struct pace *p, uint64_t n)
+{
+    p->count += n - 1;
+    p->at += (double)(n - 1) * p->gap_ns;
+    pace_advance(p);
+}
+
 void pace_set_rate(struct pace *p, double rate, uint64_t now)
 {
     SL_ASSERT(rate > 0);

@@ -24,6 +24,8 @@ void pace_init(struct pace *p, double rate, uint64_t begin, bool poisson, uint64
 void pace_pauses(struct pace *p, uint64_t every_ns, uint64_t pause_ns);
 // Moves on to the record after the next one.
 void pace_advance(struct pace *p);
+// Moves on by n >= 1 records in one step. All but the last get the mean gap.
+void pace_skip(struct pace *p, uint64_t n);
 // Another rate from the next record on, which is due at `now`.
 void pace_set_rate(struct pace *p, double rate, uint64_t now);
 

@@ -192,8 +192,9 @@ static void draw_values(struct canvas *c, const struct plot *p)
             draw_band(c, line, n);
             draw_line(c, line, n);
         }
-        for (uint32_t i = 0; i < n && (p->marks != PLOT_LINES || n == 1); i++)
-            draw_dot(c, &line[i]);
+        for (uint32_t i = 0; i < n; i++)
+            if (p->marks != PLOT_LINES || n == 1 || line[i].hollow)
+                draw_dot(c, &line[i]);
         sbuf_puts(c->out, "</g>\n");
     }
 }

@@ -38,38 +38,37 @@ static void end_acked(_Atomic int64_t *end, int64_t next)
         ;
 }
 
+static void batch_waited(const struct producer *p, const struct pbatch *b, uint64_t now, struct hist *into)
+{
+    uint64_t measure = p->w->run->t_measure;
+    if (!p->paced || !b->prep) {
+        if (!p->paced || b->made >= measure || now < measure)
+            hist_record_n(into, (now - b->made) / 1000, b->n);
+        return;
+    }
+    for (uint32_t i = 0; i < b->n; i++)
+        if (b->due[i] >= measure || now < measure)
+            hist_record(into, now > b->due[i] ? (now - b->due[i]) / 1000 : 0);
+}
+
 static void batch_acked(struct producer *p, const struct preq *q, const struct pbatch *b, uint64_t now)
 {
     struct stats *s = &p->w->now;
-    uint64_t measure = p->w->run->t_measure;
     s->acked += b->n;
     s->acked_bytes += b->prep ? b->prep->payload[b->n] : BATCH_HEADER_SIZE + b->len;
     s->acked_wire += BATCH_HEADER_SIZE + b->len;
     s->batches++;
     s->t_last_ack = now;
-    if (!p->paced || !b->prep) {
-        if (!p->paced || b->made >= measure || now < measure)
-            hist_record_n(&s->ack, (now - b->made) / 1000, b->n);
-        return;
-    }
-    for (uint32_t i = 0; i < b->n; i++)
-        if (b->due[i] >= measure || now < measure)
-            hist_record(&s->ack, now > b->due[i] ? (now - b->due[i]) / 1000 : 0);
-}
-
-// With --at: the batch has waited until now.
-static void batch_timed(struct producer *p, const struct pbatch *b, uint64_t now)
-{
-    for (uint32_t i = 0; i < b->n; i++)
-        timeline_record(p->w->timeline, TIMELINE_ACK, b->due[i] / US, now / US);
-    timeline_wait(p->w->timeline, SL_MAX(b->part->acked_at, b->due[0]) / US, now / US);
+    batch_waited(p, b, now, &s->ack);
 }
 
 static void batch_booked(struct producer *p, const struct pbatch *b, uint32_t part, int64_t offset,
                          uint64_t now)
 {
     struct effects *e = p->w->run->effects;
-    batch_timed(p, b, now);
+    for (uint32_t i = 0; i < b->n; i++)
+        timeline_record(p->w->timeline, TIMELINE_ACK, b->due[i] / US, now / US);
+    timeline_wait(p->w->timeline, SL_MAX(b->part->acked_at, b->due[0]) / US, now / US, false);
     b->part->acked_at = now;
     ledger_acknowledged(e->ledger, &(struct ledger_batch){p->index, part, b->n, b->first_stamp, offset},
                         now / US);
@@ -340,6 +339,7 @@ static struct preq *full_request(struct lane *l, uint64_t now)
         p->made += n;
         p->held += b->prep->ends[n];
         p->w->now.made += n;
+        outstanding_expect(p->w->outstanding, now / US, n);
         q->batches[q->n++] = b;
     }
     if (q->n)
@@ -451,6 +451,7 @@ static void record_add(struct producer *p, uint64_t due, uint64_t now)
     b->due[b->n++] = due;
     p->made++;
     p->w->now.made++;
+    outstanding_expect(p->w->outstanding, due / US, 1);
     if (due >= p->blocked_until)
         hist_record(&p->w->now.late, (now - due) / 1000);
     if (front_ready(p, part))
@@ -746,10 +747,14 @@ void producer_begin(struct producer *p)
 void producer_set_rate(struct producer *p, double rate)
 {
     SL_ASSERT(p->paced);
-    if (rate <= 0)
-        p->stopped = true;
-    else
-        pace_set_rate(&p->pace, rate, io_now_ns(reactor_io(p->w->r)));
+    uint64_t now = io_now_ns(reactor_io(p->w->r)), end = p->w->run->t_end;
+    if (rate > 0) {
+        pace_set_rate(&p->pace, rate, now);
+    } else {
+        p->load_end = end ? SL_MIN(end, now) : now;
+        // With --at, what an outage has held up is still sent, so that one which ends within drain.s is measured in full.
+        p->stopped |= !(p->blocked && p->w->timeline && now >= end);
+    }
     pump(p);
 }
 
@@ -765,8 +770,13 @@ bool producer_dead(const struct producer *p)
 
 static void batch_abandoned(struct producer *p, const struct pbatch *b)
 {
-    batch_timed(p, b, reactor_now(p->w->r));
-    timeline_miss(p->w->timeline, b->due[0] / US);
+    uint64_t now = io_now_ns(reactor_io(p->w->r));
+    batch_waited(p, b, now, &p->w->outstanding->unacknowledged);
+    if (!p->w->timeline)
+        return;
+    for (uint32_t i = 0; i < b->n; i++)
+        timeline_abandon(p->w->timeline, TIMELINE_ACK, b->due[i] / US, now / US, 1);
+    timeline_wait(p->w->timeline, SL_MAX(b->part->acked_at, b->due[0]) / US, now / US, true);
 }
 
 static void batches_abandoned(struct producer *p, struct list_node *batches)
@@ -787,7 +797,25 @@ static void calls_abandoned(struct producer *p, struct list_node *calls)
     }
 }
 
-// With --at, a pause that outlasts the run counts up to here.
+// They count a slice of time at once, because the rate may be far above what any generator can make.
+static void unsent_abandoned(struct producer *p)
+{
+    struct outstanding *o = p->w->outstanding;
+    uint64_t now = io_now_ns(reactor_io(p->w->r)) / US, left = p->limit ? p->limit - p->made : UINT64_MAX;
+    while (left && p->pace.next < p->load_end) {
+        uint64_t due = p->pace.next / US, n = SL_MIN(left, 1 + (uint64_t)(PACE_SLICE_NS / p->pace.gap_ns));
+        o->unsent += n;
+        outstanding_expect(o, due, n);
+        if (due >= o->measure)
+            hist_record_n(&o->unacknowledged, now - due, n);
+        if (p->w->timeline)
+            timeline_abandon(p->w->timeline, TIMELINE_ACK, due, now, n);
+        pace_skip(&p->pace, n);
+        left -= n;
+    }
+}
+
+// A wait that outlasts the run counts up to here.
 static void producer_abandon(struct producer *p)
 {
     for (uint32_t i = 0; i < p->parts_n; i++) {
@@ -795,17 +823,18 @@ static void producer_abandon(struct producer *p)
         batches_abandoned(p, &p->parts[i].retry);
     }
     for (uint32_t i = 0; i < p->lanes_n; i++) {
+        if (!p->lanes[i]->link.r)
+            continue;
         calls_abandoned(p, &p->lanes[i]->link.calls);
         calls_abandoned(p, &p->lanes[i]->link.parked);
     }
-    if (p->blocked)
-        timeline_miss(p->w->timeline, p->pace.next / US);
+    if (p->blocked && !plan_is_ramp(p->plan))
+        unsent_abandoned(p);
 }
 
 void producer_end(struct producer *p)
 {
-    if (p->w->timeline)
-        producer_abandon(p);
+    producer_abandon(p);
     p->stopped = p->ended = true;
     timer_cancel(p->w->r, &p->timer);
     for (uint32_t i = 0; i < p->lanes_n; i++) {

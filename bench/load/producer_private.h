@@ -93,6 +93,7 @@ struct producer {
     uint64_t linger_ns, held, made, limit; // limit: records to make in all
     uint64_t blocked_until;                // records due before it were held up by the broker, not by us
     uint64_t hold_until;                   // batches to be sent again wait for it
+    uint64_t load_end;                     // ns, once the conductor has ended a paced load
     uint32_t prep_turn;
     bool paced, stopped, blocked, dead, begun, ended;
 };

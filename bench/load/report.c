@@ -16,11 +16,45 @@ static double ms(uint64_t us)
     return (double)us / 1e3;
 }
 
-static void hist_text(const char *name, const struct hist *h, FILE *out)
+uint64_t report_unacknowledged(const struct conduct *c)
+{
+    return c->made_all - SL_MIN(c->made_all, c->acked_all) + c->unsent;
+}
+
+bool report_recovered(const struct conduct *c)
+{
+    bool waiting = c->unsent || c->unread || (c->unacknowledged && report_unacknowledged(c));
+    return !waiting || c->interrupted || plan_is_ramp(c->run->plan);
+}
+
+void report_outage(const struct conduct *c, struct sbuf *out)
+{
+    const struct plan *p = c->run->plan;
+    uint64_t missing = report_unacknowledged(c);
+    if (report_recovered(c))
+        return;
+    // Without a command, an outage cannot be told from an overload.
+    sbuf_printf(out, "The cluster did not recover%s: ", c->run->effects ? "" : " or keep up");
+    if (missing)
+        sbuf_printf(out, "%llu %s (%.1f %%) were not acknowledged%s", (unsigned long long)missing,
+                    p->committers ? "offsets" : "records",
+                    100 * (double)missing / (double)(c->made_all + c->unsent), c->unread ? ", and " : "");
+    if (c->unread)
+        sbuf_printf(out, "%llu acknowledged records were not read", (unsigned long long)c->unread);
+    sbuf_printf(out, " by the end of the run (drain.s=%g).\n", p->drain_s);
+}
+
+// Whether these times of the run would be higher, had it waited for all records.
+static bool is_lower_bound(const struct conduct *c, const struct hist *h)
+{
+    return h != &c->total.late && (report_unacknowledged(c) || (h == &c->total.e2e && c->unread));
+}
+
+static void hist_text(const struct conduct *c, const char *name, const struct hist *h, FILE *out)
 {
     if (!h->count)
         return;
-    fprintf(out, "%-10s mean %.3f", name, hist_mean(h) / 1e3);
+    fprintf(out, "%-10s %smean %.3f", name, is_lower_bound(c, h) ? "at least: " : "", hist_mean(h) / 1e3);
     for (size_t i = 0; i < SL_ARRAY_LEN(PERCENTS); i++)
         fprintf(out, "  p%g %.3f", PERCENTS[i], ms(hist_percentile(h, PERCENTS[i])));
     fprintf(out, "  max %.3f ms\n", ms(h->max));
@@ -114,9 +148,9 @@ static void produce_text(const struct conduct *c, FILE *out)
             rate((double)s->acked_bytes / 1e6, t), rate((double)s->acked, t),
             s->batches ? (double)s->acked_wire / 1e3 / (double)s->batches : 0,
             s->requests ? (double)s->batches / (double)s->requests : 0);
-    hist_text("latency", &s->ack, out);
-    hist_text("service", &s->service, out);
-    hist_text("late", &s->late, out);
+    hist_text(c, "latency", &s->ack, out);
+    hist_text(c, "service", &s->service, out);
+    hist_text(c, "late", &s->late, out);
 }
 
 static void commit_text(const struct conduct *c, FILE *out)
@@ -125,9 +159,9 @@ static void commit_text(const struct conduct *c, FILE *out)
     double t = report_seconds(c, true);
     fprintf(out, "committed  %llu offsets in %llu requests in %.3f s: %.0f offsets/s\n",
             (unsigned long long)s->acked, (unsigned long long)s->requests, t, rate((double)s->acked, t));
-    hist_text("latency", &s->ack, out);
-    hist_text("service", &s->service, out);
-    hist_text("late", &s->late, out);
+    hist_text(c, "latency", &s->ack, out);
+    hist_text(c, "service", &s->service, out);
+    hist_text(c, "late", &s->late, out);
 }
 
 static void txn_text(const struct conduct *c, FILE *out)
@@ -136,8 +170,8 @@ static void txn_text(const struct conduct *c, FILE *out)
     double t = report_seconds(c, true);
     fprintf(out, "committed  %llu transactions of %llu records in %.3f s: %.0f transactions/s\n",
             (unsigned long long)s->requests, (unsigned long long)s->acked, t, rate((double)s->requests, t));
-    hist_text("latency", &s->ack, out);
-    hist_text("commit", &s->service, out);
+    hist_text(c, "latency", &s->ack, out);
+    hist_text(c, "commit", &s->service, out);
 }
 
 static void outage_text(const struct conduct *c, FILE *out)
@@ -149,10 +183,14 @@ static void outage_text(const struct conduct *c, FILE *out)
     fprintf(out,
             "outages    %llu connections made again, %llu answers to try again, %llu batches sent again, "
             "metadata asked "
-            "for %llu times; %.3f s without an acknowledgement\n",
+            "for %llu times",
             (unsigned long long)(s->reconnects + d->reconnects),
             (unsigned long long)(s->refused + d->refused), (unsigned long long)(s->retried + d->retried),
-            (unsigned long long)(s->refreshes + d->refreshes), (double)gap / 1e9);
+            (unsigned long long)(s->refreshes + d->refreshes));
+    if (!c->run->effects) // the commands' table has the pauses of single partitions, which are longer
+        fprintf(out, "; %s%.3f s in which no partition acknowledged", c->unacknowledged ? "at least " : "",
+                (double)gap / 1e9);
+    fputc('\n', out);
 }
 
 static void groups_text(const struct conduct *c, FILE *out)
@@ -179,7 +217,7 @@ static void consume_text(const struct conduct *c, FILE *out)
         fprintf(out, "catch-up   %.1f MB/s\n", rate((double)s->catchup_bytes / 1e6, c->seconds));
     if (s->backlog_bytes)
         fprintf(out, "backlog    read at %.1f MB/s\n", report_drain_mb_per_s(c));
-    hist_text("end-to-end", &s->e2e, out);
+    hist_text(c, "end-to-end", &s->e2e, out);
     if (plan_has_groups(c->run->plan))
         groups_text(c, out);
 }
@@ -254,13 +292,11 @@ static void report_text(const struct conduct *c, FILE *out)
             out,
             "WARNING: the generator itself was late: its p99 is %.3f ms (late.ms=%g); latencies include it\n",
             ms(hist_percentile(&c->total.late, 99)), p->late_ms);
-    if (plan_writes(p) && c->made_all > c->acked_all && !c->interrupted)
+    if (report_unacknowledged(c) && !c->interrupted)
         fprintf(out, "WARNING: %llu records or offsets were not acknowledged within drain.s\n",
-                (unsigned long long)(c->made_all - c->acked_all));
+                (unsigned long long)report_unacknowledged(c));
     if (c->unread)
-        fprintf(out,
-                "WARNING: consumers left a backlog of %llu records after drain.s=%g; end-to-end times omit "
-                "them\n",
+        fprintf(out, "WARNING: consumers left a backlog of %llu records after drain.s=%g\n",
                 (unsigned long long)c->unread, p->drain_s);
     for (int i = 0; i < WARN_KINDS; i++)
         if (c->warnings[i])
@@ -276,7 +312,7 @@ static void report_text(const struct conduct *c, FILE *out)
 
 // ---- JSON ---------------------------------------------------------------------------------------------------------
 // Percentiles, and the curve as [percent, us] pairs, each bucket that has values once.
-static void hist_json(const char *name, const struct hist *h, struct sbuf *out)
+static void hist_json(const struct conduct *c, const char *name, const struct hist *h, struct sbuf *out)
 {
     uint64_t seen = 0;
     char percentile[16];
@@ -284,6 +320,7 @@ static void hist_json(const char *name, const struct hist *h, struct sbuf *out)
     json_put_uint(out, "count", h->count);
     json_put_fixed(out, "mean", hist_mean(h), 3);
     json_put_uint(out, "max", h->max);
+    json_put_bool(out, "at_least", is_lower_bound(c, h));
     for (size_t i = 0; i < SL_ARRAY_LEN(PERCENTS); i++) {
         snprintf(percentile, sizeof(percentile), "p%g", PERCENTS[i]);
         json_put_uint(out, percentile, hist_percentile(h, PERCENTS[i]));
@@ -517,10 +554,10 @@ void report_json(const struct conduct *c, struct sbuf *out)
     json_put_bool(out, "generator_late", report_was_late(c));
     rates_json(c, out);
     modes_json(c, out);
-    hist_json("latency_us", &c->total.ack, out);
-    hist_json("service_us", &c->total.service, out);
-    hist_json("e2e_us", &c->total.e2e, out);
-    hist_json("late_us", &c->total.late, out);
+    hist_json(c, "latency_us", &c->total.ack, out);
+    hist_json(c, "service_us", &c->total.service, out);
+    hist_json(c, "e2e_us", &c->total.e2e, out);
+    hist_json(c, "late_us", &c->total.late, out);
     faults_json("faults", &c->total, out);
     faults_json("faults_after_end", &c->drained, out);
     json_open(out, "totals", '{');
@@ -529,6 +566,8 @@ void report_json(const struct conduct *c, struct sbuf *out)
     json_put_uint(out, "read", c->read_all);
     sbuf_putc(out, '}');
     json_put_uint(out, "unread", c->unread);
+    json_put_uint(out, "unsent", c->unsent);
+    json_put_raw(out, "recovered", c->interrupted ? NULL : report_recovered(c) ? "true" : "false");
     events_json(c, out);
     scrape_json(&c->before, &c->after, out);
     if (c->steps_n)
@@ -559,6 +598,12 @@ int report_write(const struct conduct *c, const char *json, const char *notes, b
         status = load_write(json, &text);
         sbuf_free(&text);
     }
+    struct sbuf outage = {0};
+    bool stayed_down = c->run->effects && !report_recovered(c);
+    report_outage(c, &outage);
+    if (summary || stayed_down)
+        fputs(sbuf_cstr(&outage), summary ? stdout : stderr);
+    sbuf_free(&outage);
     if (summary) {
         report_text(c, stdout);
         fputs(notes ? notes : "", stdout);
@@ -568,5 +613,5 @@ int report_write(const struct conduct *c, const char *json, const char *notes, b
     if (summary || !met)
         fputs(sbuf_cstr(&bounds), summary ? stdout : stderr);
     sbuf_free(&bounds);
-    return status || report_fault(c) ? 1 : met ? 0 : BOUNDS_MISSED;
+    return status || stayed_down || report_fault(c) ? 1 : met ? 0 : BOUNDS_MISSED;
 }

@@ -11,6 +11,7 @@
 #include "bench/load/cover.h"
 #include "engine/client/link.h"
 #include "bench/load/existing.h"
+#include "bench/load/outstanding.h"
 #include "bench/load/pace.h"
 #include "bench/load/plan.h"
 #include "bench/load/prep.h"
@@ -100,6 +101,7 @@ struct run {
     uint64_t t_begin, t_measure, t_end; // ns; t_end 0: none
     int64_t wall_offset_us;             // wall clock minus monotonic
     struct worker *workers[RUN_THREADS_MAX];
+    struct outstanding *outstanding[RUN_THREADS_MAX]; // each is its worker's until OP_END
     // NULL without --at. With it, clients outlast any fault as Java's do, and the log is what says whether records were lost.
     struct effects *effects;
     char error[1024]; // what made it fail
@@ -129,7 +131,8 @@ struct worker {
     struct list_node to_connect; // see redial_connect_some
     struct view *view;
     uint32_t index;
-    struct timeline *timeline; // with --at, from OP_BEGIN to OP_END
+    struct timeline *timeline;       // with --at, from OP_BEGIN to OP_END
+    struct outstanding *outstanding; // from OP_BEGIN to OP_END
     struct timer watch;
     uint64_t acked_at; // ns: the last acknowledgement
     struct stats now;  // since the last report
@@ -286,8 +289,9 @@ struct conduct {
     double ramp_best;
     uint64_t acked_all, read_all, made_all; // of the whole run
     struct scrape before, after;            // the broker's stages around the measured time
-    uint64_t unread;                        // the backlog when drain.s was over
-    bool unacknowledged;                    // records were, by then
+    uint64_t unsent;     // records that were due, and found buffer.bytes used up until the end
+    uint64_t unread;     // the backlog when drain.s was over
+    bool unacknowledged; // records were, by then
     bool interrupted;
     bool allow_backlog; // as in struct load
     bool quiet;
@@ -306,6 +310,11 @@ void conduct_reply(struct service *s, const struct spsc_msg *m);
 double report_seconds(const struct conduct *c, bool producing); // that the throughput is divided by
 double report_drain_mb_per_s(const struct conduct *c); // while consumers were behind (plan.backlog); else 0
 bool report_was_late(const struct conduct *c);
+uint64_t report_unacknowledged(const struct conduct *c); // records or offsets that were due, sent or not
+// False if the run ended by itself while records still waited for the cluster. A ramp overloads it on purpose, and does not count.
+bool report_recovered(const struct conduct *c);
+// Unless it recovered, appends a line that says so and what was outstanding.
+void report_outage(const struct conduct *c, struct sbuf *out);
 // Of a replay's records, the share that was sent in time. Below REPLAYED_ENOUGH the cluster did not carry the recorded load.
 #define REPLAYED_ENOUGH 0.97
 double report_replayed(const struct conduct *c);

@@ -79,11 +79,14 @@ static void watch(struct timer *t)
     for (uint32_t i = 0; i < w->consumers_n; i++)
         consumer_watch(w->consumers[i]);
     view_watch(w->view);
+    if (w->index == 0)
+        effects_note_leaders(w->run, w->view);
     timer_set(w->r, t, reactor_now(w->r) + WATCH_NS);
 }
 
 static void begin(struct worker *w)
 {
+    w->outstanding = w->run->outstanding[w->index];
     if (w->run->effects) {
         w->timeline = w->run->effects->timelines[w->index];
         timer_set(w->r, &w->watch, reactor_now(w->r) + WATCH_NS);
@@ -113,6 +116,7 @@ static void end(struct worker *w)
     view_end(w->view);
     timer_cancel(w->r, &w->watch);
     w->timeline = NULL;
+    w->outstanding = NULL;
 }
 
 static void on_msg(struct service *svc, uint32_t from, const struct spsc_msg *m)

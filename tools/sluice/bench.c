@@ -31,8 +31,8 @@ struct options {
     uint32_t clusters_n;
     const char **words; // record's patterns, or the files of show and merge
     uint32_t words_n;
-    const char *recording; // of -w
-    struct schedule *schedule;
+    const char *recording;     // of -w
+    struct schedule *schedule; // two: A's or a single run's, and B's
     const char **scripts; // of --at and --between, and properties of -X: reports show only their first word
     uint32_t scripts_n;
     bool quiet, estimate, compare_options, load_options;
@@ -43,6 +43,7 @@ struct options {
 
 enum { OPT_KEYS = 0x100, OPT_LIST, OPT_ROUNDS, OPT_WARM, OPT_HTML, OPT_A_CONFIG, OPT_B_CONFIG };
 enum { OPT_LABEL = 0x180, OPT_A_LABEL, OPT_B_LABEL, OPT_BETWEEN, OPT_ESTIMATE, OPT_AT, OPT_TIMEOUT };
+enum { OPT_A_AT = 0x1c0, OPT_B_AT, OPT_SETTLE };
 enum { OPT_SAME_CLUSTER = 0x200, OPT_KEEP_TOPICS, OPT_FOR, OPT_FROM, OPT_RATE, OPT_NAMES, OPT_REQUIRE };
 
 static const struct argp_option OPTIONS[] = {
@@ -73,7 +74,8 @@ static const struct argp_option OPTIONS[] = {
      0},
     {"at", OPT_AT, "SECONDS[:LABEL]=COMMAND", 0,
      "Run a shell command so long after the warm-up, and report the pause, the time until latency is normal, "
-     "and lost or repeated records; repeatable",
+     "and lost or repeated records; repeatable. In a comparison it runs in each round, with "
+     "SLUICE_BENCH_SIDE set to a or b",
      0},
     {"quiet", 'q', NULL, 0, "No progress", 0},
     {"keys", OPT_KEYS, NULL, 0, "Print all keys and exit", 0},
@@ -85,6 +87,10 @@ static const struct argp_option OPTIONS[] = {
     {"b-label", OPT_B_LABEL, "TEXT", 0, "The same for B", 1},
     {"a-config", OPT_A_CONFIG, "KEY=VALUE,...", 0, "Settings of A's topics, on top of topic.config", 1},
     {"b-config", OPT_B_CONFIG, "KEY=VALUE,...", 0, "The same for B; flush.messages=1 makes Kafka sync", 1},
+    {"a-at", OPT_A_AT, "SECONDS[:LABEL]=COMMAND", 0, "As --at, in A's rounds only (not in the suite)", 1},
+    {"b-at", OPT_B_AT, "SECONDS[:LABEL]=COMMAND", 0, "The same for B, at the same times", 1},
+    {"settle", OPT_SETTLE, "SECONDS", 0,
+     "Longest wait for a healthy cluster before each round (default: 120)", 1},
     {"between", OPT_BETWEEN, "COMMAND", 0,
      "Shell command before each run, such as sync if A and B share a disk", 1},
     {"estimate", OPT_ESTIMATE, NULL, 0,
@@ -170,18 +176,29 @@ static int take_compare_option(struct options *o, int key, const char *text)
         o->compare.between = o->scripts[o->scripts_n++] = text;
     else if (key == OPT_A_CONFIG || key == OPT_B_CONFIG)
         return take_topic_config(o, key == OPT_B_CONFIG, text);
-    else if (key == OPT_WARM && number && value >= 0 && value <= 3600)
-        o->compare.warm_s = value;
+    else if ((key == OPT_WARM || key == OPT_SETTLE) && number && value >= 0 && value <= 3600)
+        *(key == OPT_WARM ? &o->compare.warm_s : &o->compare.settle_s) = value;
     else if (key == OPT_ROUNDS && number && value >= 1 && value <= COMPARE_ROUNDS_MAX &&
              value == (uint32_t)value)
         o->compare.rounds = (uint32_t)value;
-    else if (key == OPT_WARM)
-        return snprintf(o->err, sizeof(o->err), "--warm %s: must be a number of seconds from 0 to 3600",
-                        text);
+    else if (key != OPT_ROUNDS)
+        return snprintf(o->err, sizeof(o->err), "--%s %s: must be a number of seconds from 0 to 3600",
+                        key == OPT_WARM ? "warm" : "settle", text);
     else
         return snprintf(o->err, sizeof(o->err), "--rounds %s: must be a whole number from 1 to %d", text,
                         COMPARE_ROUNDS_MAX);
     return 0;
+}
+
+static int take_command(struct options *o, int key, const char *text)
+{
+    const char *script = schedule_add(&o->schedule[key == OPT_B_AT], text, o->err, sizeof(o->err));
+    if (script && key == OPT_AT)
+        script = schedule_add(&o->schedule[1], text, o->err, sizeof(o->err));
+    o->compare_options |= key != OPT_AT;
+    o->compare.schedules = o->schedule;
+    o->scripts[o->scripts_n++] = script;
+    return !script;
 }
 
 static int take_workload(struct options *o, const char *name)
@@ -262,7 +279,9 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         o->compare.labels[0] = arg;
         break;
     case OPT_AT:
-        rc = !(o->scripts[o->scripts_n++] = schedule_add(o->schedule, arg, o->err, sizeof(o->err)));
+    case OPT_A_AT:
+    case OPT_B_AT:
+        rc = take_command(o, key, arg);
         break;
     case 'q':
     case OPT_ESTIMATE:
@@ -277,6 +296,7 @@ static error_t parse(int key, char *arg, struct argp_state *state)
     case OPT_BETWEEN:
     case OPT_ROUNDS:
     case OPT_WARM:
+    case OPT_SETTLE:
     case OPT_A_LABEL:
     case OPT_B_LABEL:
     case OPT_A_CONFIG:
@@ -452,7 +472,8 @@ static int read_start(struct options *o)
 static int run_load(struct options *o, struct cli *c)
 {
     struct recording *file = NULL;
-    int status = read_start(o) || schedule_fit(o->schedule, o->plan, o->err, sizeof(o->err)) ||
+    int status = read_start(o) ||
+                         (o->action == RUN && schedule_fit(o->schedule, o->plan, o->err, sizeof(o->err))) ||
                          plan_check_given(o->plan, o->err, sizeof(o->err))
                      ? CLI_WRONG
                      : CLI_OK;
@@ -476,11 +497,13 @@ static int run_load(struct options *o, struct cli *c)
 static const char *misplaced(const struct options *o)
 {
     if (o->compare_options && o->action != COMPARE && o->action != SUITE)
-        return "--rounds, --warm, --between, --a-label, --b-label, --a-config and --b-config are options of "
+        return "--rounds, --warm, --settle, --between and all that begin with --a- or --b- are options of "
                "`sluice bench compare A B` and `sluice bench suite`";
-    if (o->schedule->n && o->action != RUN)
-        return "--at is an option of a single run, such as `sluice bench e2e`: run it on each cluster in "
-               "turn";
+    if (o->compare.schedules && o->action != RUN && o->action != COMPARE)
+        return "--at is an option of a single run, such as `sluice bench e2e`, and of `sluice bench compare`";
+    if (!schedule_matches(&o->schedule[0], &o->schedule[1]))
+        return "each --a-at needs a --b-at at the same time: give a side that has nothing to do the command "
+               "true";
     if (o->estimate && o->action != SUITE)
         return "--estimate is an option of `sluice bench suite`";
     if (o->action == SUITE && o->clusters_n < 2 && (o->compare.labels[1] || o->compare.topic_config[1]))
@@ -558,8 +581,9 @@ int command_bench(int argc, char **argv)
 {
     struct sbuf command = {0};
     struct cli c = {.args = must_calloc(1, sizeof(*c.args))};
-    struct options o = {
-        .plan = plan_new(), .schedule = must_calloc(1, sizeof(*o.schedule)), .compare = {.warm_s = 10}};
+    struct options o = {.plan = plan_new(),
+                        .schedule = must_calloc(2, sizeof(*o.schedule)),
+                        .compare = {.warm_s = 10, .settle_s = 120}};
     const char ***lists[] = {&o.words, &o.scripts, &o.settings, &o.workloads};
     arena_init(&c.arena, 0);
     for (size_t i = 0; i < SL_ARRAY_LEN(lists); i++)

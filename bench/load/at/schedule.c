@@ -51,6 +51,14 @@ const char *schedule_add(struct schedule *s, const char *text, char *err, size_t
     return c.script;
 }
 
+bool schedule_matches(const struct schedule *a, const struct schedule *b)
+{
+    for (uint32_t i = 0; i < SL_MIN(a->n, b->n); i++)
+        if (a->commands[i].at_s != b->commands[i].at_s)
+            return false;
+    return a->n == b->n;
+}
+
 static const char *unfit(const struct plan *p)
 {
     if (!p->producers || p->recorded || plan_is_ramp(p))

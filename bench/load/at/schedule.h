@@ -21,7 +21,7 @@ struct scheduled {
     int status;     // as a shell reports it
 };
 
-// It begins as zeros.
+// It begins as zeros, and runs once. Until then it may be copied.
 struct schedule {
     struct scheduled commands[TIMELINE_COMMANDS_MAX]; // by time
     uint32_t n;
@@ -36,6 +36,8 @@ struct schedule {
 
 // Adds SECONDS=COMMAND or SECONDS:LABEL=COMMAND, which must outlive the schedule. Its script, or NULL with `err`.
 const char *schedule_add(struct schedule *s, const char *text, char *err, size_t cap);
+// Whether both have their commands at the same times.
+bool schedule_matches(const struct schedule *a, const struct schedule *b);
 // Refuses a load in which the commands' effect cannot be measured, and otherwise sets its stamp=1. 0, or -EINVAL with `err`.
 int schedule_fit(const struct schedule *s, struct plan *plan, char *err, size_t cap);
 

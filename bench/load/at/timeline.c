@@ -20,11 +20,13 @@ struct slot {
     uint32_t *buckets;
     uint32_t first, n;
     uint64_t count, max;
+    bool abandoned;
 };
 
 struct window {
     struct hist *latency[TIMELINE_KINDS]; // NULL: no samples
     uint64_t longest_pause, repeated;
+    bool abandoned[TIMELINE_KINDS], pause_goes_on;
 };
 
 struct timeline {
@@ -99,7 +101,7 @@ static void slot_add(struct slot *s, uint64_t value, uint32_t count)
         if (s->n)
             memcpy(buckets + (s->first - first), s->buckets, s->n * sizeof(*buckets));
         free(s->buckets);
-        *s = (struct slot){buckets, first, end - first, s->count, s->max};
+        *s = (struct slot){buckets, first, end - first, s->count, s->max, s->abandoned};
     }
     s->buckets[bucket - s->first] += count;
     s->count += count;
@@ -130,7 +132,7 @@ void timeline_record(struct timeline *t, enum timeline_kind kind, uint64_t due, 
     hist_record(window_hist(&t->windows[timeline_window(t->config.starts, due)], kind), latency);
 }
 
-void timeline_wait(struct timeline *t, uint64_t from, uint64_t now)
+void timeline_wait(struct timeline *t, uint64_t from, uint64_t now, bool goes_on)
 {
     if (from >= now)
         return;
@@ -139,6 +141,7 @@ void timeline_wait(struct timeline *t, uint64_t from, uint64_t now)
     for (uint32_t k = cause, last = timeline_window(starts, now); k <= last; k++) {
         uint64_t pause = now - (k == cause ? from : starts->at[k - 1]);
         t->windows[k].longest_pause = SL_MAX(t->windows[k].longest_pause, pause);
+        t->windows[k].pause_goes_on |= goes_on;
     }
 }
 
@@ -147,18 +150,29 @@ void timeline_repeat(struct timeline *t, uint64_t now, uint64_t records)
     t->windows[timeline_window(t->config.starts, now)].repeated += records;
 }
 
-void timeline_miss(struct timeline *t, uint64_t due)
+void timeline_abandon(struct timeline *t, enum timeline_kind kind, uint64_t due, uint64_t now,
+                      uint64_t records)
 {
-    t->missed_from = SL_MIN(t->missed_from, due);
+    if (due < t->config.begin || due > t->config.end)
+        return;
+    struct slot *s = &t->slots[kind][slot_at(t, due)];
+    struct window *w = &t->windows[timeline_window(t->config.starts, due)];
+    uint64_t wait = now - SL_MIN(now, due);
+    slot_add(s, wait, (uint32_t)records);
+    hist_record_n(window_hist(w, kind), wait, records);
+    s->abandoned = w->abandoned[kind] = true;
+    if (kind == TIMELINE_ACK)
+        t->missed_from = SL_MIN(t->missed_from, due);
 }
 
 void timeline_merge(struct timeline *t, const struct timeline *other)
 {
     SL_ASSERT(t->slots_n == other->slots_n);
-    timeline_miss(t, other->missed_from);
+    t->missed_from = SL_MIN(t->missed_from, other->missed_from);
     for (int kind = 0; kind < TIMELINE_KINDS; kind++) {
         for (uint32_t k = 0; k < t->slots_n; k++) {
             const struct slot *s = &other->slots[kind][k];
+            t->slots[kind][k].abandoned |= s->abandoned;
             for (uint32_t i = 0; i < s->n; i++)
                 if (s->buckets[i])
                     slot_add(&t->slots[kind][k], slot_value(s, i), s->buckets[i]);
@@ -168,26 +182,32 @@ void timeline_merge(struct timeline *t, const struct timeline *other)
         const struct window *w = &other->windows[k];
         t->windows[k].longest_pause = SL_MAX(t->windows[k].longest_pause, w->longest_pause);
         t->windows[k].repeated += w->repeated;
-        for (int kind = 0; kind < TIMELINE_KINDS; kind++)
+        t->windows[k].pause_goes_on |= w->pause_goes_on;
+        for (int kind = 0; kind < TIMELINE_KINDS; kind++) {
+            t->windows[k].abandoned[kind] |= w->abandoned[kind];
             if (w->latency[kind])
                 hist_merge(window_hist(&t->windows[k], kind), w->latency[kind]);
+        }
     }
 }
 
 // ---- levels ---------------------------------------------------------------------------------------------------------
-static struct timeline_level level_of(const struct hist *h)
+static struct timeline_level level_of(const struct hist *h, bool at_least)
 {
-    return (struct timeline_level){hist_percentile(h, 50), hist_percentile(h, 99), h->max};
+    return (struct timeline_level){hist_percentile(h, 50), hist_percentile(h, 99), h->max, at_least};
 }
 
 static struct timeline_level level_of_slots(const struct timeline *t, int kind, uint32_t from, uint32_t to)
 {
     struct hist h;
+    bool abandoned = false;
     hist_init(&h);
-    for (const struct slot *s = t->slots[kind] + from; s < t->slots[kind] + to; s++)
+    for (const struct slot *s = t->slots[kind] + from; s < t->slots[kind] + to; s++) {
+        abandoned |= s->abandoned;
         for (uint32_t i = 0; i < s->n; i++)
             hist_record_n(&h, slot_value(s, i), s->buckets[i]);
-    return level_of(&h);
+    }
+    return level_of(&h, abandoned);
 }
 
 struct timeline_level timeline_between(const struct timeline *t, enum timeline_kind kind, uint64_t from,
@@ -248,7 +268,8 @@ static bool is_slow(const struct timeline *t, const struct timeline_level *limit
             return true;
     for (int kind = 0; kind < TIMELINE_KINDS; kind++) {
         const struct timeline_level *limit = &limits[kind], is = level_of_slots(t, kind, from, to);
-        if (limit->max && (is.p50 > limit->p50 || is.p99 > limit->p99 || is.max > limit->max))
+        if (is.at_least ||
+            (limit->max && (is.p50 > limit->p50 || is.p99 > limit->p99 || is.max > limit->max)))
             return true;
     }
     return false;
@@ -329,9 +350,10 @@ struct timeline_effect timeline_effect(const struct timeline *t, uint32_t window
     const struct window *w = &t->windows[window];
     struct timeline_effect e = {.longest_pause = w->longest_pause,
                                 .repeated = w->repeated,
+                                .pause_at_least = w->pause_goes_on,
                                 .normal_after = normal_after(t, window, end)};
     for (int kind = 0; kind < TIMELINE_KINDS; kind++)
         if (w->latency[kind])
-            e.latency[kind] = level_of(w->latency[kind]);
+            e.latency[kind] = level_of(w->latency[kind], w->abandoned[kind]);
     return e;
 }

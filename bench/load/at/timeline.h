@@ -29,6 +29,7 @@ enum timeline_kind { TIMELINE_ACK, TIMELINE_E2E, TIMELINE_KINDS };
 // Zeros if there are no samples.
 struct timeline_level {
     uint64_t p50, p99, max;
+    bool at_least; // some of the records were abandoned
 };
 
 struct timeline;
@@ -40,12 +41,14 @@ void timeline_merge(struct timeline *t, const struct timeline *other);
 // A record was acknowledged, or read for the first time. One that was not due in the run is ignored.
 void timeline_record(struct timeline *t, enum timeline_kind kind, uint64_t due, uint64_t now);
 // A partition had records waiting from `from` until now, and acknowledged none. That counts in full for the command that it followed, and
-// from their own start for later ones.
-void timeline_wait(struct timeline *t, uint64_t from, uint64_t now);
+// from their own start for later ones. `goes_on`: it is the run that ends now, and not the wait.
+void timeline_wait(struct timeline *t, uint64_t from, uint64_t now, bool goes_on);
 // Records were delivered a second time.
 void timeline_repeat(struct timeline *t, uint64_t now, uint64_t records);
-// The run ends without the record that was due then, so nothing is normal from there on.
-void timeline_miss(struct timeline *t, uint64_t due);
+// The run ends without the acknowledgement or the read of these records. They count with their wait until now. Their time is not normal,
+// and after a missing acknowledgement no later one is.
+void timeline_abandon(struct timeline *t, enum timeline_kind kind, uint64_t due, uint64_t now,
+                      uint64_t records);
 
 // Of the records that were due in an interval, whose ends are rounded to 100 ms (in runs over 1,000 s, to seconds).
 struct timeline_level timeline_between(const struct timeline *t, enum timeline_kind kind, uint64_t from,
@@ -57,6 +60,7 @@ bool timeline_has_baseline(const struct timeline *t);
 struct timeline_effect {
     struct timeline_level latency[TIMELINE_KINDS];
     uint64_t longest_pause, repeated;
+    bool pause_at_least;   // a pause outlasted the run
     uint64_t normal_after; // since the command's start, or TIMELINE_NEVER; docs/BENCH.md defines it
 };
 // Of a window from 1 on, in a load that ended at `end`.

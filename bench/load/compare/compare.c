@@ -1,5 +1,6 @@
 #include "bench/load/compare/compare_private.h"
 
+#include <math.h>
 #include <spawn.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -131,15 +132,57 @@ int compare_check_faults(const struct conduct *c, void *arg)
     return report_fault(c) ? compare_fail(arg, report_fault(c)) : 0;
 }
 
+// Adds a warning on the whole, unless an earlier round had the same.
+static void warn_once(const struct contender *k, const char *what, const char *line)
+{
+    struct sbuf text = {0};
+    int n = (int)strcspn(line, "\n");
+    sbuf_printf(&text, "Warning: %s%s: %.*s.\n",
+                k->result->alone ? "the cluster"
+                : k->side        ? "B"
+                                 : "A",
+                what, n - (n && line[n - 1] == '.'), line);
+    if (!strstr(sbuf_cstr(&k->result->notes), sbuf_cstr(&text)))
+        sbuf_puts(&k->result->notes, sbuf_cstr(&text));
+    sbuf_free(&text);
+}
+
+// What the commands did to the cluster is the result, however bad. Only a command that failed spoils the comparison.
+static int check_commands(const struct conduct *c, struct contender *k)
+{
+    const struct effects *e = c->run->effects;
+    char why[256];
+    if (load_interrupted())
+        return 1;
+    for (const struct effect *command = e->commands; command < e->commands + e->n; command++) {
+        if (isnan(command->at_s))
+            return compare_fail(k, report_fault(c) ? report_fault(c) : "a command did not run");
+        if (command->status > 0) {
+            snprintf(why, sizeof(why), "the command %s ended with status %d", command->label,
+                     (int)command->status);
+            return compare_fail(k, why);
+        }
+    }
+    for (const char *line = sbuf_cstr(&e->warnings); *line; line = strchr(line, '\n') + 1)
+        warn_once(k, "", line);
+    if (report_fault(c))
+        warn_once(k, " had errors", report_fault(c));
+    k->session->harmed |= report_fault(c) || !report_recovered(c);
+    return 0;
+}
+
 static int keep_round(const struct conduct *c, void *arg)
 {
     struct contender *k = arg;
-    if (compare_check_faults(c, arg))
+    struct compare_side *side = &k->result->loads[k->load].sides[k->side];
+    if (c->run->effects ? check_commands(c, k) : compare_check_faults(c, arg))
         return 1;
     // A cluster that stalls for a whole round has records under way at its end.
     if (!c->total.acked && !c->drained.acked && !c->unacknowledged)
         return compare_fail(k, "no record was due in the measured time: raise duration.s or records");
     compare_keep_round(k->result, k->load, k->side, c);
+    side->flaws[COMPARE_UNHEALTHY][side->rounds - 1] = k->session->problems[k->side][0] != 0;
+    side->flaws[COMPARE_FAULTY][side->rounds - 1] = report_fault(c) != NULL;
     if (k->session->config->on_round)
         k->session->config->on_round(k->session->config->arg, k->side, c);
     return 0;
@@ -155,19 +198,29 @@ static bool run_shell(const char *command)
            status == 0;
 }
 
-int compare_run_once(struct contender *k, struct plan *plan, int (*done)(const struct conduct *, void *))
+// It also names the side to the commands of --at, which inherit the environment too.
+static int run_between(const struct contender *k)
+{
+    const char *between = k->session->config->between;
+    SL_ASSERT(setenv("SLUICE_BENCH_SIDE", k->side ? "b" : "a", 1) == 0);
+    if (!between || run_shell(between))
+        return 0;
+    return load_interrupted() ? 1 : compare_fail(k, "the command of --between failed");
+}
+
+static int run_load(struct contender *k, struct plan *plan, struct schedule *schedule,
+                    int (*done)(const struct conduct *, void *))
 {
     const struct compare_config *config = k->session->config;
     struct load l = {.plan = plan,
                      .security = k->security,
                      .replay = config->replay,
                      .command = config->command,
+                     .schedule = schedule,
                      .allow_backlog = !config->alone || !config->replay || k->result->ramps,
                      .quiet = config->quiet || (!(config->alone && config->replay) && !isatty(STDERR_FILENO)),
                      .done = done,
                      .arg = k};
-    if (done && config->between && !run_shell(config->between))
-        return load_interrupted() ? 1 : compare_fail(k, "the command of --between failed");
     if (l.replay)
         replay_size_plan(l.replay, plan, ++k->session->runs);
     int status = load_run(&l);
@@ -179,6 +232,11 @@ int compare_run_once(struct contender *k, struct plan *plan, int (*done)(const s
     if (l.replay && done && !l.err[0]) // else the run did not begin, and no member has joined
         target_delete_groups(plan, k->security, l.replay->groups_n);
     return status;
+}
+
+int compare_run_once(struct contender *k, struct plan *plan, int (*done)(const struct conduct *, void *))
+{
+    return done && run_between(k) ? 1 : run_load(k, plan, NULL, done);
 }
 
 int compare_warm(struct contender *k)
@@ -220,15 +278,39 @@ int compare_probe(struct session *s, uint32_t load, uint32_t side, const struct 
     return status;
 }
 
+static void await_health(struct session *s, const struct contender *k)
+{
+    struct health_wait wait = {.plan = k->plan,
+                               .security = k->security,
+                               .label = s->config->quiet ? NULL : k->label,
+                               .seconds = s->config->settle_s,
+                               .preferred = s->config->schedules != NULL,
+                               .problem = s->problems[k->side]};
+    if (!health_await(&wait) && !load_interrupted())
+        warn_once(k, " was not healthy before a round", wait.problem);
+}
+
 static int run_round(struct session *s, struct contender *k)
 {
     const struct compare_load *load = &s->result.loads[k->load];
     const struct compare_side *side = &load->sides[k->side];
     uint32_t round = side->rounds;
-    int status = compare_run_once(k, k->plan, keep_round);
+    struct schedule *schedule = NULL;
+    if (run_between(k)) // first, because it may be what repairs the cluster
+        return 1;
+    await_health(s, k);
+    if (load_interrupted())
+        return 1;
+    if (s->config->schedules)
+        schedule =
+            memcpy(must_calloc(1, sizeof(*schedule)), &s->config->schedules[k->side], sizeof(*schedule));
+    int status = run_load(k, k->plan, schedule, keep_round);
+    free(schedule);
     if (!status && !s->config->quiet)
-        load_say("%s: round %u of %u, %c: %.1f MB/s, p99 %.2f ms", load->name, round + 1, s->rounds,
-                 'A' + k->side, side->values[COMPARE_MB_PER_S][round], side->values[COMPARE_P99_MS][round]);
+        load_say("%s: round %u of %u, %c: %.1f MB/s, p99 %s%.2f ms", load->name, round + 1, s->rounds,
+                 'A' + k->side, side->values[COMPARE_MB_PER_S][round],
+                 side->flaws[COMPARE_UNACKNOWLEDGED][round] > 0 ? COMPARE_AT_LEAST : "",
+                 side->values[COMPARE_P99_MS][round]);
     return status;
 }
 
@@ -334,6 +416,7 @@ int compare_close(struct session *s, int status)
         compare_note(s, COMPARE_WHOLE,
                      "Warning: the benchmark ended early. This report has the rounds that were finished.");
     int failed = measured ? compare_present(s->config, result) : 0;
+    failed |= s->harmed;
     if (load_interrupted() && !s->config->keep_topics)
         load_say("interrupted: deleting the topics");
     for (uint32_t load = 0; load < result->loads_n; load++) {
@@ -367,12 +450,16 @@ int compare_run(const struct compare_config *config, const struct plan *plan)
     if (!s)
         return 2;
     s->result.ramps = plan_is_scale_ramp(plan) ? s->ramps : NULL;
-    for (uint32_t load = 0; load < (names_a_load(plan) ? 1 : 2); load++) {
+    char err[256] = "";
+    // Commands need a rate, which the default load for throughput lacks.
+    for (uint32_t load = 0; load < (names_a_load(plan) || config->schedules ? 1 : 2); load++) {
         struct plan *p = plan_of_load(plan, load);
+        if (config->schedules)
+            schedule_fit(config->schedules, p, err, sizeof(err));
         compare_add(s, names_a_load(plan) ? NULL : load ? "throughput" : "latency", NULL, p);
         plan_free(p);
     }
-    const char *why = unsuitable(s, plan);
+    const char *why = err[0] ? err : unsuitable(s, plan);
     if (why)
         load_say("%s", why);
     return compare_close(s, why ? 2 : run_all(s, plan));

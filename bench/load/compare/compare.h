@@ -17,8 +17,10 @@ struct compare_config {
     const char *command;               // from about_command
     uint32_t rounds;                   // up to COMPARE_ROUNDS_MAX; 0: VERDICT_ROUNDS
     double warm_s;
-    const char *html, *json; // paths, or NULL; "-" is standard output, in place of the table
-    const char *between;     // NULL, or a shell command that runs before each run
+    double settle_s;                  // the longest wait for a healthy cluster before a round
+    const struct schedule *schedules; // NULL, or A's and B's commands for each round, at the same times
+    const char *html, *json;          // paths, or NULL; "-" is standard output, in place of the table
+    const char *between;              // NULL, or a shell command that runs before each run
     // NULL, or what gets each measured round.
     void (*on_round)(void *arg, uint32_t side, const struct conduct *run);
     void *arg;
@@ -55,7 +57,7 @@ enum { COMPARE_WHOLE = COMPARE_LOADS_MAX };
 __attribute__((format(printf, 3, 4))) void compare_note(struct session *s, uint32_t load, const char *fmt,
                                                         ...);
 // Reports what was measured, without winners unless `status` is 0. Deletes the topics and frees the session.
-// Returns `status`; or 1 if a file or a topic failed; or 128 + a signal's number.
+// Returns `status`; or 1 if a file or a topic failed, or commands did lasting harm; or 128 + a signal's number.
 int compare_close(struct session *s, int status);
 
 #endif

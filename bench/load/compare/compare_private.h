@@ -3,6 +3,7 @@
 #define SLUICE_BENCH_LOAD_COMPARE_PRIVATE_H
 
 #include "bench/load/compare/compare.h"
+#include "bench/load/compare/health.h"
 #include "bench/load/run.h"
 
 // One load on one cluster, with topics of its own.
@@ -22,7 +23,9 @@ struct session {
     struct contender contenders[COMPARE_LOADS_MAX][2];
     uint64_t tag; // makes the topics' names ours alone: they will be deleted
     uint32_t rounds;
-    uint32_t runs; // so far
+    uint32_t runs;                        // so far
+    char problems[2][HEALTH_PROBLEM_MAX]; // of each cluster before its latest round, or empty
+    bool harmed;                          // a round with commands had errors, or did not recover
     struct ramp ramps[2];
 };
 

@@ -6,7 +6,18 @@
 
 #include "engine/base/sort.h"
 
-enum quantity { HIGHEST_RATE, THROUGHPUT, MEDIAN, TAIL, E2E_MEDIAN, E2E_TAIL, CATCHUP, DRAIN, QUANTITIES };
+enum quantity {
+    HIGHEST_RATE,
+    THROUGHPUT,
+    MEDIAN,
+    TAIL,
+    PAUSE,
+    E2E_MEDIAN,
+    E2E_TAIL,
+    CATCHUP,
+    DRAIN,
+    QUANTITIES
+};
 
 static const struct {
     const char *name;
@@ -24,6 +35,7 @@ static const struct {
     [COMPARE_P9999_MS] = {"latency p99.99 ms", false, TAIL},
     [COMPARE_SERVICE_P99_MS] = {"service p99 ms", false, TAIL},
     [COMPARE_COMMIT_P99_MS] = {"commit p99 ms", false, TAIL},
+    [COMPARE_PAUSE_MS] = {"longest pause ms", false, PAUSE},
     [COMPARE_E2E_P50_MS] = {"end-to-end p50 ms", false, E2E_MEDIAN},
     [COMPARE_E2E_P99_MS] = {"end-to-end p99 ms", false, E2E_TAIL},
     [COMPARE_E2E_P999_MS] = {"end-to-end p99.9 ms", false, E2E_TAIL},
@@ -34,10 +46,10 @@ static const struct {
 };
 
 static const struct {
-    const char *tag, *before, *after; // the last two surround the largest amount
+    const char *tag, *before, *after; // the last two surround the largest amount, if there is an `after`
     enum compare_metric first, last;  // that it weakens
-    bool flatters;                    // the times look better than they are
-    bool drain;                       // a longer drain.s may help
+    const char *flatters;             // why the side's times cannot win, or NULL
+    bool outstanding;                 // times are lower bounds, and a longer drain.s may help
 } FLAWS[COMPARE_FLAWS] = {
     [COMPARE_LATE] = {"generator late", "the generator itself was late, with a p99 of up to",
                       "ms, and latencies include that. Give it more threads, or a machine of its own",
@@ -45,14 +57,18 @@ static const struct {
     [COMPARE_OUTAGE] = {"retries", "connections were lost or requests retried, up to", "times",
                         COMPARE_MB_PER_S, COMPARE_E2E_P9999_MS},
     [COMPARE_UNACKNOWLEDGED] = {"unacknowledged records", "up to",
-                                "records were never acknowledged, and latencies omit them", COMPARE_MB_PER_S,
-                                COMPARE_E2E_P9999_MS, true, true},
+                                "records were never acknowledged, so latencies are lower bounds",
+                                COMPARE_MB_PER_S, COMPARE_E2E_P9999_MS, "times are lower bounds", true},
     [COMPARE_UNREAD] = {"backlog", "consumers left a backlog of up to",
-                        "records, and end-to-end times omit them", COMPARE_E2E_P50_MS, COMPARE_DRAIN_MB_PER_S,
-                        true, true},
+                        "records, so end-to-end times are lower bounds", COMPARE_E2E_P50_MS,
+                        COMPARE_DRAIN_MB_PER_S, "times are lower bounds", true},
     [COMPARE_HELD_BACK] = {"lower rate", "transactions waited for the previous ones, so up to",
                            "% of the recorded load was not sent in time", COMPARE_MB_PER_S,
-                           COMPARE_E2E_P9999_MS, true},
+                           COMPARE_E2E_P9999_MS, "times omit records"},
+    [COMPARE_UNHEALTHY] = {"not healthy", "the cluster was not healthy when the round began", NULL,
+                           COMPARE_MB_PER_S, COMPARE_DRAIN_MB_PER_S},
+    [COMPARE_FAULTY] = {"errors", "the run had errors, or lost records", NULL, COMPARE_MB_PER_S,
+                        COMPARE_DRAIN_MB_PER_S, "runs had errors"},
     [COMPARE_FEW_SAMPLES] = {"few samples", "with", "samples, p99.99 is just the slowest one",
                              COMPARE_P9999_MS, COMPARE_P9999_MS},
     [COMPARE_FEW_E2E_SAMPLES] = {"few samples", "with", "samples, p99.99 is just the slowest one",
@@ -190,11 +206,14 @@ static void warn_of(const struct comparison *c, const struct compare_load *load,
         sbuf_printf(out, "of %u round%s: ", rounds, rounds == 1 ? "" : "s");
     else if (rounds > 1)
         sbuf_printf(out, "in %u of %u rounds: ", sides[0].rounds, rounds);
-    sbuf_printf(out, "%s %.*f %s.", FLAWS[flaw].before, flaw == COMPARE_LATE ? 2 : 0, most,
-                FLAWS[flaw].after);
+    if (!FLAWS[flaw].after)
+        sbuf_printf(out, "%s.", FLAWS[flaw].before);
+    else
+        sbuf_printf(out, "%s %.*f %s.", FLAWS[flaw].before, flaw == COMPARE_LATE ? 2 : 0, most,
+                    FLAWS[flaw].after);
     if (flaw == COMPARE_LATE && c->unit && judged_rounds(c, load))
         sbuf_printf(out, " The verdicts use the %u rounds in which it was on time.", judged_rounds(c, load));
-    if (FLAWS[flaw].drain)
+    if (FLAWS[flaw].outstanding)
         sbuf_printf(out, " Raise drain.s=%g to wait longer.", load->drain_s);
     sbuf_putc(out, '\n');
 }
@@ -250,7 +269,7 @@ static bool is_withheld(const struct comparison *c, const struct compare_load *l
     for (int flaw = 0; flaw < COMPARE_FLAWS && !f->text[0] && f->verdict.kind >= VERDICT_A; flaw++)
         if (FLAWS[flaw].flatters && !METRICS[metric].higher_is_better && weakens(flaw, metric) &&
             extent_of(c, load, winner, flaw).rounds)
-            snprintf(f->text, sizeof(f->text), "no winner: %c's times omit records", 'A' + winner);
+            snprintf(f->text, sizeof(f->text), "no winner: %c's %s", 'A' + winner, FLAWS[flaw].flatters);
     return f->text[0] != 0;
 }
 
@@ -271,6 +290,15 @@ static void put_in_words(struct compare_figure *f, enum compare_metric metric)
         snprintf(f->text, sizeof(f->text), "undecided: needs over %d rounds", COMPARE_ROUNDS_MAX);
 }
 
+static bool is_lower_bound(const struct comparison *c, const struct compare_load *load,
+                           enum compare_metric metric, uint32_t side)
+{
+    for (int flaw = 0; flaw < COMPARE_FLAWS && !METRICS[metric].higher_is_better; flaw++)
+        if (FLAWS[flaw].outstanding && weakens(flaw, metric) && extent_of(c, load, side, flaw).rounds)
+            return true;
+    return false;
+}
+
 bool compare_figure(const struct comparison *c, const struct compare_load *load, enum compare_metric metric,
                     struct compare_figure *out)
 {
@@ -279,7 +307,9 @@ bool compare_figure(const struct comparison *c, const struct compare_load *load,
     bool rate = METRICS[metric].higher_is_better;
     if (!has_figure(c, load, (int)metric))
         return false;
-    *out = (struct compare_figure){.name = METRICS[metric].name};
+    *out = (struct compare_figure){
+        .name = METRICS[metric].name,
+        .at_least = {is_lower_bound(c, load, metric, 0), is_lower_bound(c, load, metric, 1)}};
     for (int side = 0; side < 2; side++)
         out->sides[side] =
             rate ? compare_spread_of(values[side], rounds) : compare_spread_of_times(values[side], rounds);
@@ -380,6 +410,23 @@ void compare_summary(const struct comparison *c, struct sbuf *out)
 }
 
 // ---- notes on the whole ---------------------------------------------------------------------------------------------
+void compare_outages(const struct comparison *c, struct sbuf *out)
+{
+    sbuf_puts(out, sbuf_cstr(&c->outage));
+    for (const struct compare_load *load = c->loads; load < c->loads + c->loads_n && !c->outage.len; load++) {
+        for (uint32_t side = 0; side < compare_sides(c); side++) {
+            const struct compare_side *s = &load->sides[side];
+            const char *name = side ? "B" : "A";
+            if (s->unrecovered)
+                sbuf_printf(out,
+                            "%s did not recover%s in %u of %u round%s of the load %s: records were not "
+                            "acknowledged or not read within drain.s=%g.\n",
+                            c->alone ? "The cluster" : name, load->commands_n ? "" : " or keep up",
+                            s->unrecovered, s->rounds, s->rounds == 1 ? "" : "s", load->name, load->drain_s);
+        }
+    }
+}
+
 char compare_only_synced(const struct comparison *c)
 {
     enum existing_sync a = c->targets[0].sync, b = c->targets[1].sync;

@@ -1,6 +1,7 @@
 // This file prints a result as one HTML page, which is also well-formed XML. It has no scripts, and loads nothing.
 #include "bench/load/compare/result.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "bench/load/at/effects.h"
@@ -22,6 +23,8 @@ static const char HEAD[] =
     "code,pre{font:.9em/1.5 ui-monospace,monospace;white-space:pre-wrap}\n"
     ".result{font-weight:600;padding:.45em .9em;background:#8882}\n"
     ".warning{background:var(--warn);box-shadow:inset 4px 0 #d9a400;padding:.45em .9em}\n"
+    ".outage{font-weight:700;white-space:pre-line;box-shadow:inset 4px 0 #d1242f;background:#d1242f22}\n"
+    ".commands tbody th,.commands td:nth-child(n+3){white-space:nowrap}\n"
     "mark{background:var(--warn);color:CanvasText;padding:0 .3em;display:inline-block}\n"
     "table{border-collapse:collapse;width:100%;margin:.8em 0;font-variant-numeric:tabular-nums}\n"
     "tr{border-bottom:1px solid var(--line)}tbody th{font-weight:400}.facts{table-layout:fixed}\n"
@@ -57,6 +60,7 @@ static const char TERMS[] =
     "Without a set rate it counts from the request. Percentiles are at most 1.6 % too high.</dd>\n"
     "<dt>Service</dt><dd>From when the request was sent until its response.</dd>\n"
     "<dt>End-to-end</dt><dd>From when a record was due until a consumer had it.</dd>\n"
+    "<dt>At least</dt><dd>The run ended while records were still waiting, so the true time is unknown.</dd>\n"
     "<dt>Product</dt><dd>What one broker revealed. A Kafka release is inferred from its highest "
     "metadata.version. "
     "A label is the tester's own statement. The generator cannot see the brokers' hardware.</dd>\n";
@@ -119,7 +123,8 @@ static void paragraph(void *arg, const struct compare_row *row)
 static void value_cell(struct sbuf *out, const struct compare_row *row, uint32_t side)
 {
     const char *text = row->cells[1 + side];
-    size_t n = row->kind == COMPARE_FIGURE ? strcspn(text, " ") : strlen(text);
+    size_t prefix = strstr(text, COMPARE_AT_LEAST) == text ? strlen(COMPARE_AT_LEAST) : 0;
+    size_t n = row->kind == COMPARE_FIGURE ? prefix + strcspn(text + prefix, " ") : strlen(text);
     sbuf_puts(out, "<td>");
     escape(out, text, n);
     if (text[n])
@@ -199,21 +204,35 @@ static void origin(const struct comparison *c, struct sbuf *out)
             "</dd></dl>\n");
 }
 
-static void commands(const struct effects *e, struct sbuf *out)
+static void command_table(const struct comparison *c, const struct compare_load *load, bool every_round,
+                          struct sbuf *out)
 {
+    uint32_t n;
+    struct effect_row *rows = compare_command_rows(c, load, every_round, &n);
     char cells[EFFECT_CELLS][EFFECT_CELL_MAX];
     sbuf_puts(out, "<div class=\"wide\"><table class=\"commands\"><thead><tr><th></th>");
     for (int i = 0; i < EFFECT_CELLS; i++)
         element(out, "<th>", effect_titles[i], "</th>");
     sbuf_puts(out, "</tr></thead><tbody>\n");
-    for (uint32_t k = 0; k < e->n; k++) {
-        effect_cells(&e->commands[k], cells);
-        sbuf_printf(out, "<tr><th scope=\"row\"><b>%u</b></th>", k + 1);
+    for (uint32_t k = 0; k < n; k++) {
+        effect_cells(rows[k].effect, cells);
+        element(out, "<tr><th scope=\"row\"><b>", rows[k].head, "</b></th>");
         for (int i = 0; i < EFFECT_CELLS; i++)
             element(out, "<td>", cells[i], "</td>");
         sbuf_puts(out, "</tr>\n");
     }
     sbuf_puts(out, "</tbody></table></div>\n");
+    free(rows);
+}
+
+static void commands(const struct comparison *c, const struct compare_load *load, struct sbuf *out)
+{
+    command_table(c, load, false, out);
+    if (compare_rounds(c, load) == 1)
+        return;
+    sbuf_puts(out, "<details><summary>Each command is shown in its worst round. All rounds</summary>\n");
+    command_table(c, load, true, out);
+    sbuf_puts(out, "</details>\n");
 }
 
 // ---- the first screen -----------------------------------------------------------------------------------------------
@@ -248,6 +267,7 @@ static void glance_cells(const struct page *p, const struct compare_load *load, 
         sbuf_printf(p->out, "<td%s>", !wins ? "" : side ? " class=\"b\"" : " class=\"a\"");
         sbuf_reset(&flaws);
         if (measured && f.sides[side].high > 0) {
+            sbuf_puts(p->out, f.at_least[side] ? COMPARE_AT_LEAST : "");
             sbuf_printf(p->out, "%.*f", compare_decimals(f.sides[side].median), f.sides[side].median);
             compare_flaws(p->c, load, metric, side, &flaws);
         }
@@ -322,8 +342,8 @@ static uint32_t glance(struct page *p)
         sbuf_puts(p->out, "</div>\n");
     }
     sbuf_puts(p->out, "</div>\n");
-    if (first->effects)
-        commands(first->effects, p->out);
+    if (first->commands_n)
+        commands(p->c, first, p->out);
     return first == last ? GLANCE_PLOTS : 0;
 }
 
@@ -351,6 +371,9 @@ static void load_section(struct page *p, uint32_t index, uint32_t plots_shown)
 static void terms(const struct comparison *c, struct sbuf *out)
 {
     sbuf_puts(out, TERMS);
+    if (c->loads[0].commands_n)
+        sbuf_puts(out, "<dt>Leaders before</dt><dd>Each broker's id, and how many of the load's partitions "
+                       "it led when the command started.</dd>\n");
     if (!c->alone)
         sbuf_printf(
             out,
@@ -375,6 +398,10 @@ void compare_html(const struct comparison *c, struct sbuf *out)
     struct page p = {c, out};
     sbuf_puts(out, HEAD);
     heading(c, out);
+    struct sbuf outages = {0};
+    compare_outages(c, &outages);
+    block(out, "<p class=\"warning outage\">", sbuf_cstr(&outages), "</p>\n");
+    sbuf_free(&outages);
     compare_result_rows(&(struct compare_rows){c, paragraph, &p});
     uint32_t plots_shown = glance(&p);
     origin(c, out);

@@ -37,6 +37,7 @@ static void figure_json(const struct comparison *c, const struct compare_figure 
         json_put_real(out, "median", f->sides[side].median, 9);
         json_put_real(out, "low", f->sides[side].low, 9);
         json_put_real(out, "high", f->sides[side].high, 9);
+        json_put_bool(out, "at_least", f->at_least[side]);
         sbuf_putc(out, '}');
     }
     positive_or_null(out, "ratio", f->ratio);
@@ -101,6 +102,7 @@ void compare_json(const struct comparison *c, struct sbuf *out)
     compare_summary(c, &text);
     text_or_null(out, "summary", sbuf_cstr(&text));
     sbuf_reset(&text);
+    compare_outages(c, &text);
     compare_notes(c, &text);
     lines_json(out, "notes", &text);
     sbuf_free(&text);

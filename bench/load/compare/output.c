@@ -86,7 +86,7 @@ static int write_page(const struct compare_config *config, const struct conduct 
     struct compare_load *load = compare_new_load(result, NULL, run->run->plan);
     result->alone = true;
     load->e2e_warning = run->warnings[WARN_E2E];
-    load->effects = run->run->effects;
+    report_outage(run, &result->outage);
     compare_keep_round(result, 0, 0, run);
     complete(config, result);
     result->targets[0].address = run->run->plan->brokers;
@@ -94,7 +94,7 @@ static int write_page(const struct compare_config *config, const struct conduct 
         sbuf_printf(&result->notes, "Warning: this run failed: %s.\n", report_fault(run));
     if (run->interrupted)
         sbuf_puts(&result->notes, "Warning: this run was interrupted.\n");
-    for (const char *line = load->effects ? sbuf_cstr(&load->effects->warnings) : ""; *line;
+    for (const char *line = run->run->effects ? sbuf_cstr(&run->run->effects->warnings) : ""; *line;
          line = strchr(line, '\n') + 1)
         sbuf_printf(&result->notes, "Warning: %.*s\n", (int)strcspn(line, "\n"), line);
     if (run->generators)

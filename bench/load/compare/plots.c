@@ -79,29 +79,32 @@ static bool has_series(const struct gallery *g, enum compare_series series)
 static void over_time(const struct gallery *g, enum compare_series series, enum compare_metric metric,
                       const char *title)
 {
-    bool latency = series >= SERIES_P99_MS && series <= SERIES_MAX_MS, several = g->rounds > 1;
+    bool latency = series >= SERIES_P99_MS && series <= SERIES_MAX_MS;
+    uint32_t commands = g->load->commands_n;
+    bool several = g->rounds > 1 && !commands; // with commands, all rounds share one axis of seconds
+    enum timeline_kind kind = series == SERIES_E2E_P99_MS ? TIMELINE_E2E : TIMELINE_ACK;
     char rounds[64];
     snprintf(rounds, sizeof(rounds), "rounds of %.*f s", g->load->seconds < 10, g->load->seconds);
     struct plot p = {title, several ? rounds : "seconds", several ? PLOT_ROUNDS : PLOT_LINEAR,
                      latency ? PLOT_LOG : PLOT_LINEAR};
-    const struct effects *effects = g->load->effects;
+    const struct effect *first = g->load->sides[0].commands[0];
     struct plot_event events[TIMELINE_COMMANDS_MAX];
     p.events = events;
-    for (; effects && p.events_n < effects->n && !isnan(effects->commands[p.events_n].at_s); p.events_n++)
-        events[p.events_n] = (struct plot_event){effects->commands[p.events_n].at_s, p.events_n + 1};
+    for (; p.events_n < commands && !isnan(first[p.events_n].at_s); p.events_n++)
+        events[p.events_n] = (struct plot_event){first[p.events_n].at_s, p.events_n + 1};
     for (uint32_t side = 0; side < compare_sides(g->c); side++) {
         const struct compare_side *s = &g->load->sides[side];
         for (uint32_t i = 0; i < s->points_n && s->points[i].round < g->rounds; i++) {
             const struct compare_point *at = &s->points[i];
             plot_add(&p, (struct plot_point){side, at->round,
                                              several ? at->round + at->t / g->load->seconds : at->t,
-                                             at->values[series]});
+                                             at->values[series], .hollow = latency && at->at_least[kind]});
         }
     }
     figure(g, &p, metric,
-           latency && effects
-               ? "Of the records that were due in each second. Numbered lines are the commands."
-           : latency ? "The p99 of each second or less, which can exceed that of the whole run."
+           latency && commands ? "Of the records that were due in each second, with a line for each run. "
+                                 "Numbers mark the commands, and a hollow point means at least."
+           : latency           ? "The p99 of each second or less, which can exceed that of the whole run."
            : series == SERIES_BACKLOG ? "Acknowledged and not yet read, summed over all subscriptions."
                                       : "");
 }
@@ -171,11 +174,11 @@ void compare_plots(const struct comparison *c, const struct compare_load *load, 
     bool produced = has_series(&g, SERIES_PRODUCED),
          consumed = has_series(&g, SERIES_CONSUMED) || has_series(&g, SERIES_BACKLOG);
     against_rate(&g);
-    if (load->effects)
+    if (load->commands_n)
         latency_over_time(&g);
     percentiles(&g, false, produced ? "Produce latency by percentile, ms" : "Latency by percentile, ms");
     percentiles(&g, true, "End-to-end latency by percentile, ms");
-    if (!load->effects)
+    if (!load->commands_n)
         latency_over_time(&g);
     if (produced)
         over_time(&g, SERIES_PRODUCED, COMPARE_MB_PER_S, "Produced MB/s over time");

@@ -159,6 +159,9 @@ static void keep_values(struct compare_side *side, const struct conduct *run)
         values[COMPARE_P50_MS + i] = ms_at(&s->ack, PERCENTS[i]);
         values[COMPARE_E2E_P50_MS + i] = ms_at(&s->e2e, PERCENTS[i]);
     }
+    for (uint32_t i = 0; run->run->effects && i < run->run->effects->n; i++)
+        values[COMPARE_PAUSE_MS] =
+            fmax(values[COMPARE_PAUSE_MS], run->run->effects->commands[i].longest_pause_ms);
     for (int metric = 0; metric < COMPARE_METRICS; metric++)
         side->values[metric][side->rounds] = values[metric];
 }
@@ -185,7 +188,7 @@ static void keep_flaws(struct compare_side *side, const struct conduct *run)
     const double amounts[COMPARE_FLAWS] = {
         [COMPARE_LATE] = report_was_late(run) ? ms_at(&s->late, 99) : 0,
         [COMPARE_OUTAGE] = run->run->effects ? 0 : (double)(s->reconnects + s->refused),
-        [COMPARE_UNACKNOWLEDGED] = fmax((double)run->made_all - (double)run->acked_all, 0),
+        [COMPARE_UNACKNOWLEDGED] = (double)report_unacknowledged(run),
         [COMPARE_UNREAD] = (double)run->unread,
         [COMPARE_HELD_BACK] = replayed < REPLAYED_ENOUGH ? 100 * (1 - replayed) : 0,
         [COMPARE_FEW_SAMPLES] = s->ack.count < P9999_SAMPLES ? (double)s->ack.count : 0,
@@ -211,6 +214,7 @@ static void keep_points(struct compare_load *load, struct compare_side *side, co
         side->points[side->points_n++] = (struct compare_point){
             .round = side->rounds,
             .t = fmax(from + end, 0) / 2,
+            .at_least = {row->due[TIMELINE_ACK].at_least, row->due[TIMELINE_E2E].at_least},
             .values = {
                 [SERIES_PRODUCED] = row->acked_bytes / 1e6 / seconds,
                 [SERIES_CONSUMED] =
@@ -241,6 +245,14 @@ static void keep_step(struct compare_side *side, double rate, double p99_ms, boo
     step->held += held;
 }
 
+static void keep_commands(struct compare_load *load, struct compare_side *side, const struct effects *e)
+{
+    SL_ASSERT(!load->commands_n || load->commands_n == e->n);
+    load->commands_n = e->n;
+    side->commands[side->rounds] =
+        memcpy(must_calloc(e->n, sizeof(*e->commands)), e->commands, e->n * sizeof(*e->commands));
+}
+
 void compare_keep_round(struct comparison *c, uint32_t load, uint32_t side, const struct conduct *run)
 {
     struct compare_side *s = &c->loads[load].sides[side];
@@ -248,6 +260,9 @@ void compare_keep_round(struct comparison *c, uint32_t load, uint32_t side, cons
     keep_values(s, run);
     keep_curves(s, &run->total);
     keep_flaws(s, run);
+    s->unrecovered += !report_recovered(run);
+    if (run->run->effects)
+        keep_commands(&c->loads[load], s, run->run->effects);
     keep_points(&c->loads[load], s, run);
     for (uint32_t i = 0; i < run->steps_n; i++)
         keep_step(s, run->steps[i].rate, (double)run->steps[i].p99 / 1e3, run->steps[i].good);
@@ -259,6 +274,8 @@ void compare_free(struct comparison *c)
 {
     for (struct compare_load *load = c->loads; load < c->loads + c->loads_n; load++) {
         for (int side = 0; side < 2; side++) {
+            for (uint32_t round = 0; round < load->sides[side].rounds; round++)
+                free(load->sides[side].commands[round]);
             free(load->sides[side].points);
             free(load->sides[side].steps);
             sbuf_free(&load->sides[side].runs);
@@ -269,5 +286,6 @@ void compare_free(struct comparison *c)
     sbuf_free(&c->command);
     sbuf_free(&c->machine);
     sbuf_free(&c->notes);
+    sbuf_free(&c->outage);
     sbuf_free(&c->recording);
 }

@@ -3,12 +3,12 @@
 #ifndef SLUICE_BENCH_LOAD_COMPARE_RESULT_H
 #define SLUICE_BENCH_LOAD_COMPARE_RESULT_H
 
+#include "bench/load/at/effects.h"
 #include "bench/load/existing.h"
 #include "bench/load/replay/ramp.h"
 #include "bench/load/verdict.h"
 
 struct conduct;
-struct effects;
 
 enum { COMPARE_ROUNDS_MAX = VERDICT_ROUNDS_MAX, COMPARE_LOADS_MAX = 16 };
 
@@ -25,6 +25,7 @@ enum compare_metric {
     COMPARE_P9999_MS,
     COMPARE_SERVICE_P99_MS,
     COMPARE_COMMIT_P99_MS,
+    COMPARE_PAUSE_MS,
     COMPARE_E2E_P50_MS,
     COMPARE_E2E_P99_MS,
     COMPARE_E2E_P999_MS,
@@ -42,6 +43,8 @@ enum compare_flaw {
     COMPARE_UNACKNOWLEDGED, // records
     COMPARE_UNREAD,         // records
     COMPARE_HELD_BACK,      // percent of a recording's records
+    COMPARE_UNHEALTHY,      // 1
+    COMPARE_FAULTY,         // 1
     COMPARE_FEW_SAMPLES,    // records
     COMPARE_FEW_E2E_SAMPLES,
     COMPARE_FLAWS
@@ -60,9 +63,10 @@ enum compare_series {
 
 // An interval of a round's measured time, mostly a second.
 struct compare_point {
-    uint32_t round;              // from 0
-    double t;                    // s, of its middle
-    double values[SERIES_COUNT]; // the first two in MB/s, the last in records/s
+    uint32_t round;                // from 0
+    double t;                      // s, of its middle
+    double values[SERIES_COUNT];   // the first two in MB/s, the last in records/s
+    bool at_least[TIMELINE_KINDS]; // its latencies, with --at
 };
 
 // One rate of a rising load, in all rounds that reached it.
@@ -81,6 +85,8 @@ struct compare_side {
     double values[COMPARE_METRICS][COMPARE_ROUNDS_MAX];  // 0: none
     double curves[2][COMPARE_CURVE][COMPARE_ROUNDS_MAX]; // ms: to the acknowledgement, and end to end
     double flaws[COMPARE_FLAWS][COMPARE_ROUNDS_MAX];     // 0: the round is free of it
+    uint32_t unrecovered;                                // rounds: see report_recovered
+    struct effect *commands[COMPARE_ROUNDS_MAX];         // of --at; each round has the load's `commands_n`
     struct compare_point *points;
     struct compare_step *steps; // by rate
     uint32_t points_n, points_cap, steps_n, steps_cap;
@@ -94,7 +100,7 @@ struct compare_load {
     const char *load_warning, *e2e_warning; // as a run's `warnings`
     double seconds;                         // of the longest round
     double drain_s, bound_ms;
-    const struct effects *effects; // of a single run with --at, or NULL
+    uint32_t commands_n;
     struct compare_side sides[2];
 };
 
@@ -118,7 +124,8 @@ struct comparison {
     bool failed; // it ended early, or records were lost
     struct compare_load loads[COMPARE_LOADS_MAX];
     uint32_t loads_n;
-    struct sbuf notes; // as a load's
+    struct sbuf notes;  // as a load's
+    struct sbuf outage; // of a single run: see report_outage
     // Of a replay; else NULL or empty.
     const char *unit;      // what a scale of 1 is
     struct sbuf recording; // as `sluice bench show` prints it
@@ -157,7 +164,8 @@ struct compare_spread compare_spread_of_times(const double *values, uint32_t n);
 struct compare_figure {
     const char *name;
     struct compare_spread sides[2];
-    double ratio; // of the medians, B/A; 0: none
+    bool at_least[2]; // a round ended without some of the records
+    double ratio;     // of the medians, B/A; 0: none
     struct verdict verdict;
     char text[96]; // the verdict in words
 };
@@ -176,6 +184,8 @@ struct compare_tally {
 };
 // Of one load, or of all for NULL.
 struct compare_tally compare_tally(const struct comparison *c, const struct compare_load *load);
+// Appends a line for each load from which a side did not recover. A report begins with them.
+void compare_outages(const struct comparison *c, struct sbuf *out);
 // Appends the outcome of the whole comparison, with its confidence; nothing if no figure is compared.
 void compare_summary(const struct comparison *c, struct sbuf *out);
 
@@ -216,6 +226,11 @@ void compare_fact_rows(const struct compare_rows *r);
 void compare_load_rows(const struct compare_rows *r, const struct compare_load *load);
 // The outcome of a search for the highest scale, which compare_load_rows has too.
 void compare_ramp_rows(const struct compare_rows *r);
+// The commands of --at, by command and side: of every round, or only of the worst. The caller frees the `*n` rows.
+struct effect_row *compare_command_rows(const struct comparison *c, const struct compare_load *load,
+                                        bool every_round, uint32_t *n);
+// What goes before a figure that is a lower bound.
+#define COMPARE_AT_LEAST "at least "
 // The decimals with which a figure is shown.
 int compare_decimals(double value);
 // The outcome, and the notes on the whole.

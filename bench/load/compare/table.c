@@ -2,8 +2,10 @@
 #include "bench/load/compare/result.h"
 
 #include <math.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/must.h"
 #include "engine/base/text.h"
 
 static const char *const SYNC_TEXTS[] = {[SYNC_UNKNOWN] = "unknown", [SYNC_YES] = "yes", [SYNC_NO] = "no"};
@@ -98,6 +100,7 @@ static void emit_figure(const struct compare_rows *r, const struct compare_load 
     if (!compare_figure(r->c, load, metric, &f))
         return;
     for (uint32_t side = 0; side < compare_sides(r->c); side++) {
+        sbuf_puts(&text[side], f.at_least[side] && f.sides[side].high > 0 ? COMPARE_AT_LEAST : "");
         spread_text(f.sides[side], compare_rounds(r->c, load), &text[side]);
         compare_flaws(r->c, load, metric, side, &flaws[side]);
     }
@@ -213,6 +216,51 @@ void compare_result_rows(const struct compare_rows *r)
     sbuf_free(&text);
 }
 
+// ---- commands -------------------------------------------------------------------------------------------------------
+static bool is_unfinished(const struct effect *e)
+{
+    return e->pause_at_least || e->latency[TIMELINE_ACK].at_least || e->latency[TIMELINE_E2E].at_least;
+}
+
+// A loss is worse than any outage, and an outage without an end is worse than a longer one that ended.
+static bool is_worse(const struct effect *a, const struct effect *b)
+{
+    if (fmax(a->lost, 0) != fmax(b->lost, 0))
+        return fmax(a->lost, 0) > fmax(b->lost, 0);
+    if (is_unfinished(a) != is_unfinished(b))
+        return is_unfinished(a);
+    return a->longest_pause_ms > b->longest_pause_ms;
+}
+
+static struct effect_row command_row(const struct comparison *c, const struct compare_load *load,
+                                     uint32_t command, uint32_t side, uint32_t round)
+{
+    struct effect_row row = {.effect = &load->sides[side].commands[round][command]};
+    if (c->alone)
+        snprintf(row.head, sizeof(row.head), "%u", command + 1);
+    else
+        snprintf(row.head, sizeof(row.head), "%u %c, round %u", command + 1, 'A' + side, round + 1);
+    return row;
+}
+
+struct effect_row *compare_command_rows(const struct comparison *c, const struct compare_load *load,
+                                        bool every_round, uint32_t *n)
+{
+    uint32_t rounds = compare_rounds(c, load), sides = compare_sides(c);
+    struct effect_row *rows = must_calloc((size_t)load->commands_n * sides * rounds + 1, sizeof(*rows));
+    *n = 0;
+    for (uint32_t i = 0; i < load->commands_n * sides; i++) {
+        for (uint32_t round = 0; round < rounds; round++) {
+            struct effect_row row = command_row(c, load, i / sides, i % sides, round);
+            if (every_round || round == 0)
+                rows[(*n)++] = row;
+            else if (is_worse(row.effect, rows[*n - 1].effect))
+                rows[*n - 1] = row;
+        }
+    }
+    return rows;
+}
+
 // ---- for a terminal -------------------------------------------------------------------------------------------------
 struct layout {
     struct sbuf *out;
@@ -247,9 +295,23 @@ static void print_row(void *arg, const struct compare_row *row)
     sbuf_putc(l->out, '\n');
 }
 
+static void print_commands(const struct comparison *c, const struct compare_load *load, struct sbuf *out)
+{
+    uint32_t n;
+    struct effect_row *rows = compare_command_rows(c, load, false, &n);
+    sbuf_puts(out, "\nEach command in its worst round:\n");
+    effect_table(rows, n, out);
+    free(rows);
+}
+
 static void print_all(const struct comparison *c, struct layout *l)
 {
     const struct compare_rows r = {c, print_row, l};
+    struct sbuf outages = {0};
+    compare_outages(c, &outages);
+    emit_lines(&r, COMPARE_RESULT, &outages);
+    sbuf_puts(l->out, outages.len ? "\n" : "");
+    sbuf_free(&outages);
     if (!c->alone)
         print_row(l, &(struct compare_row){COMPARE_FACT, {"", "A", "B", "B/A", ""}});
     compare_fact_rows(&r);
@@ -259,6 +321,8 @@ static void print_all(const struct comparison *c, struct layout *l)
             continue;
         emit(&r, COMPARE_SECTION, load->name, load->description, "");
         compare_load_rows(&r, load);
+        if (load->commands_n)
+            print_commands(c, load, l->out);
         sbuf_putc(l->out, '\n');
     }
     compare_result_rows(&r);

@@ -7,6 +7,7 @@ import pathlib
 import shutil
 import signal
 import subprocess
+import xml.etree.ElementTree as ET
 
 from lib import batch, bench_at, wire
 from lib.results import Failure, check, same
@@ -115,8 +116,10 @@ def delivered_twice(ctx, broker):
 
 def behind_is_not_lost(ctx, broker):
     r = bench_at.run(ctx, broker.bootstrap, {"0.3": "true"}, "topic=behind", "fetch.min.bytes=1g", "fetch.wait.ms=50000", "duration.s=0.6",
-                     "drain.s=0.3")
+                     "drain.s=0.3", status=1)
     same((0, [(0, 0)], None), (r["totals"]["read"], counts(r), r["commands"][0]["normal_after_s"]), "read, counts, normal after")
+    same((False, True), (r["recovered"], r["e2e_us"]["at_least"]), "recovered, and whether end-to-end times are lower bounds")
+    same(r["totals"]["made"], r["e2e_us"]["count"], "records in the end-to-end times")
 
 
 def never_back(ctx, broker):
@@ -130,6 +133,72 @@ def never_back(ctx, broker):
     hit = r["commands"][0]
     same((None, None, None), (hit["lost"], hit["repeated"], hit["normal_after_s"]), "what was not verified")
     check(hit["longest_pause_ms"] > 0, f"no pause: {hit}")
+
+
+def endless_is_worse(ctx, broker):
+    """The broker stops until after the load, or for good. The producer's buffer fills, so most records cannot even be sent."""
+
+    def outage(name, then, *args):
+        result, stop = ctx.tmp / f"{name}.json", f"0.1=kill -STOP {broker.pid}; {then}"
+        try:
+            with bench_at.start(ctx, broker.bootstrap, "topic=outage", "duration.s=0.6", "record.bytes=1000", "buffer.bytes=64k",
+                                "-j", result, "--at", stop, *args, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as p:
+                out = p.communicate(timeout=240)[0]
+        finally:
+            os.kill(broker.pid, signal.SIGCONT)
+        return p.returncode, out, json.loads(result.read_text())
+
+    for _ in range(5):  # on a busy machine the command may come too late
+        status, said, ended = outage("ended", f"sleep 0.6; kill -CONT {broker.pid}")
+        check(status == 0 and "at least" not in said and "not recover" not in said, f"status {status}: {said}")
+        longest = max(ended["latency_us"]["max"], ended["e2e_us"]["max"]) / 1e6
+        status, said, endless = outage("endless", "true", f"drain.s={longest + 0.1:.3f}", "timeout.ms=500")
+        if max(r["series"][0]["made"] * r["series"][0]["t"] for r in (ended, endless)) < 200:
+            break
+    for times in ("latency_us", "e2e_us"):
+        for better, worse in ((ended[times], endless[times]), (ended["commands"][0][times], endless["commands"][0][times])):
+            for figure in ("p50", "p99", "max"):
+                check(worse[figure] > better[figure], f"{times} {figure}: {worse[figure]} without an end, {better[figure]} with one")
+            same((False, True), (better["at_least"], worse["at_least"]), f"whether {times} are lower bounds")
+        same((300, 300), (ended[times]["count"], endless[times]["count"]), f"records in {times}")
+    same((1, True, False), (status, ended["recovered"], endless["recovered"]), "exit status, and which run recovered")
+    check(said.startswith(f"The cluster did not recover: {300 - endless['totals']['acked']} records"), f"the first line: {said}")
+    check(endless["commands"][0]["pause_at_least"] and "end-to-end at least" in said, f"exact figures: {said}")
+
+
+def endless_without_a_command(ctx, broker):
+    for seconds in ever_longer(0.8, "a stop during the load"):
+        topic = f"unplanned{seconds}"
+        with bench_at.start(ctx, broker.bootstrap, f"topic={topic}", f"duration.s={seconds}", "drain.s=0.3", "threads=2", "producers=2",
+                            "-j", "-", stdout=subprocess.PIPE) as p:
+            try:
+                wait_until(lambda topic=topic: p.poll() is not None or ends(broker, topic, 1)[0], 60, "the load", max_step=0.02)
+                os.kill(broker.pid, signal.SIGSTOP)
+                r = json.loads(p.communicate(timeout=240)[0])
+            finally:
+                os.kill(broker.pid, signal.SIGCONT)
+        if r["totals"]["made"] > r["totals"]["acked"] + 100:
+            break
+    for times in (r["latency_us"], r["e2e_us"]):
+        check(times["p99"] > 300_000 and times["at_least"], f"a p99 of {times['p99']} us, with {r['totals']}")
+    same((0, False), (p.returncode, r["recovered"]), "exit status, and recovered")
+
+
+def compared(ctx, broker):
+    """Each side gets its own commands in each round, and none while it is warmed. An outage is a result, and a failed command is none."""
+    ran, page = ctx.tmp / "sides", ctx.tmp / "compared.html"
+    options = ["--at", f"0=printf $SLUICE_BENCH_SIDE >> {ran}", "--a-at", "0.1:ours=true hunter2", "--b-at", "0.1:theirs=true hunter2"]
+    r = bench_at.compare(ctx, broker.bootstrap, "--rounds=2", "--warm=0.1", "duration.s=0.2", "--html", page, *options)
+    same("abba", ran.read_text(), "the sides whose commands ran")
+    same(["ours"] * 2 + ["theirs"] * 2, [run["commands"][1]["label"] for side in "ab" for run in r["loads"][0][side]], "labels")
+    check("hunter2" not in str(r) + page.read_text(), "a report has a command's arguments")
+    plot = next(ET.parse(page).iter("svg"))
+    same(["event", "event", "a", "a", "b", "b"], [g.get("class") for g in plot.iter("g")], "what the first plot has")
+    check("seconds" in plot.itertext(), "the rounds do not share an axis of seconds")
+    once = [broker.bootstrap, "--rounds=1", "duration.s=0.2"]
+    same(None, bench_at.compare(ctx, *once, "--at", "0=false", status=1), "the result after a failed command")
+    r = bench_at.compare(ctx, *once, "--at", "0=true", "fetch.min.bytes=1g", "fetch.wait.ms=50000", "drain.s=0.1", status=1)
+    check(r["complete"] and r["notes"][0].startswith("A did not recover in 1 of 1 round"), f"notes: {r['notes']}")
 
 
 def is_gone(pid_file):
@@ -175,7 +244,8 @@ def refusals(ctx, broker):
         (["produce", *at], "add rate=N"), (["consume", *at], "with producers"), (["txn", *at], "with producers"),
         (["ramp", *at], "steady load"), (["e2e", "records=5", *at], "not records"), (["e2e", "duration.s=1", *at], "ends before"),
         (["e2e", "acks=0", *at], "acks=all"), (["suite", *at], "single run"), (["e2e", "--at", "soon=x hunter2"], "SECONDS=COMMAND"),
-        (["-w", workload], "at: no such key"),
+        (["-w", workload], "at: no such key"), (["e2e", "--a-at", "1=true"], "compare A B"),
+        (["compare", "--a-at", "1=true", "--b-at", "2=true"], "at the same time"), (["compare", "--settle=-1"], "number of seconds"),
     ):
         done = subprocess.run([ctx.build / "sluice", "bench", "-b", broker.bootstrap, *args], capture_output=True, text=True, check=False,
                               timeout=60)
@@ -186,6 +256,7 @@ def refusals(ctx, broker):
 def run(ctx):
     broker = ctx.broker({"group.initial.rebalance.delay.ms": 0, "offsets.topic.num.partitions": 1, "sluice.journal.file.bytes": 2 << 20})
     for test in (refusals, pause_of_known_length, removed_after_reading, retention_is_no_loss, stored_twice, delivered_twice,
-                 behind_is_not_lost, failures_and_secrets, interrupted, never_back, truncated_log):
+                 behind_is_not_lost, failures_and_secrets, interrupted, never_back, endless_is_worse, endless_without_a_command,
+                 compared, truncated_log):
         ctx.results.run(f"bench_at/{test.__name__.replace('_', '-')}", lambda t=test: t(ctx, broker))
     broker.stop()

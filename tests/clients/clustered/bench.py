@@ -1,11 +1,12 @@
 """`sluice bench` against a cluster."""
 
+import concurrent.futures
 import json
 import subprocess
 
 from lib import bench_at, cluster
-from lib.results import same
-from lib.wait import ever_longer
+from lib.results import check, same
+from lib.wait import ever_longer, wait_until
 
 
 def new_topics(ctx):
@@ -46,4 +47,29 @@ def through_faults(ctx):
     c.stop()
 
 
-CASES = [new_topics, through_faults]
+def healthy_rounds(ctx):
+    """A node stops in A's round. B's round waits until it is back and leads again. A node that stays away is reported."""
+    c = cluster.three(ctx)
+    node = next(n for n in c.brokers if n is not c.active())
+    due, stopped, next_round = (ctx.tmp / name for name in ("due", "stopped", "before-b"))
+    load = [c.bootstrap, "--rounds=1", "duration.s=0.3"]
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        result = pool.submit(bench_at.compare, ctx, *load, "replication=3", "--between", f": > {ctx.tmp}/before-$SLUICE_BENCH_SIDE",
+                             "--a-at", f"0=: > {due}; until [ -e {stopped} ]; do sleep 0.05; done", "--b-at", "0=true")
+        wait_until(lambda: result.done() or due.exists(), cluster.LIMIT, "A's command")
+        node.stop()
+        stopped.touch()
+        wait_until(lambda: result.done() or next_round.exists(), cluster.LIMIT, "the end of A's round")
+        node.start()
+        r = result.result()
+    same([{"1": 1, "2": 1, "3": 1}] * 2, [r["loads"][0][side][0]["commands"][0]["leaders"] for side in "ab"], "leaders before the commands")
+    check("not healthy" not in str(r), f"notes: {r['notes']}")
+    node.stop()
+    c.until(lambda: all(len(c.metadata(n)[0]) == 2 for n in c.running), "the node to be fenced")
+    r = bench_at.compare(ctx, *load, "e2e", "replication=2", "--settle=0.2")
+    check(f"Warning: B was not healthy before a round: broker {node.id} is down." in r["notes"], f"notes: {r['notes']}")
+    check(any("not healthy" in w for w in r["loads"][0]["warnings"]), "no warning beside the figures")
+    c.stop()
+
+
+CASES = [new_topics, through_faults, healthy_rounds]

@@ -13,6 +13,15 @@ def start(ctx, bootstrap, *args, **popen):
     return subprocess.Popen(command, stdin=subprocess.DEVNULL, text=True, **popen)
 
 
+def compare(ctx, bootstrap, *args, status=0):
+    """The JSON result of comparing a cluster with itself, or None."""
+    command = [ctx.build / "sluice", "bench", "compare", bootstrap, bootstrap, "-j", "-", "--warm=0", "warmup.s=0", "rate=500",
+               "record.bytes=100", "partitions=3", "drain.s=60", *args]
+    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False, timeout=480)
+    same(status, done.returncode, f"exit status: {done.stderr}")
+    return json.loads(done.stdout or "null")
+
+
 def run(ctx, bootstrap, commands, *args, status=0):
     """The JSON result. `commands` maps SECONDS[:LABEL] to a command. For a function, the command lasts until the test has called it.
     `status` is the exit status to expect, or a function that derives it from the result."""

@@ -8,6 +8,7 @@
 
 #include "bench/load/at/ledger.h"
 #include "bench/load/at/schedule.h"
+#include "bench/load/outstanding.h"
 #include "engine/base/must.h"
 #include "engine/base/rand.h"
 #include "tests/unit/base/sample.h"
@@ -52,7 +53,7 @@ static struct timeline *play(struct model *m)
         struct timeline *t = threads[part % 2];
         timeline_record(t, TIMELINE_ACK, ZERO + due, ZERO + acked);
         timeline_record(t, TIMELINE_E2E, ZERO + due, ZERO + SL_MAX(acked, done_at(m, part, due, true)));
-        timeline_wait(t, ZERO + SL_MAX(due, acked_at[part]), ZERO + acked);
+        timeline_wait(t, ZERO + SL_MAX(due, acked_at[part]), ZERO + acked, false);
         acked_at[part] = acked;
     }
     timeline_merge(threads[0], threads[1]);
@@ -139,7 +140,7 @@ static void what_is_not_seen_is_not_normal(void **state)
     struct timeline *t = play(&m);
     (void)state;
     assert_int_equal(timeline_effect(t, 1, ZERO + m.end).normal_after, 0);
-    timeline_miss(t, ZERO + 7 * SEC);
+    timeline_abandon(t, TIMELINE_ACK, ZERO + 7 * SEC, ZERO + m.end, 1);
     assert_int_equal(timeline_effect(t, 1, ZERO + m.end).normal_after, TIMELINE_NEVER);
     timeline_free(t);
     t = play(&unread);
@@ -161,6 +162,49 @@ static void a_stall_shows_in_the_seconds_that_it_lasted(void **state)
         assert_int_equal(l.max, LATENCY + (s >= 3 && s < 6 ? (6 - s) * SEC : 0));
     }
     timeline_free(t);
+}
+
+// One thread produces, and another reads twice, except for every third record from the command on.
+static void unread_records_count_until_the_end(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 20; seed++) {
+        struct sl_rand r;
+        struct hist counted, exact;
+        sl_rand_seed(&r, seed);
+        uint64_t begin = ZERO - sl_rand_below(&r, SEC), end = ZERO + sl_rand_range(&r, 2 * SEC, 4 * SEC);
+        uint64_t from = sl_rand_range(&r, begin, ZERO + SEC), now = end + sl_rand_below(&r, SEC);
+        struct timeline_starts starts = {{from}, 1};
+        const struct timeline_config config = {&starts, begin, ZERO, end, MARGIN, 2};
+        struct timeline *t = timeline_new(&config), *merged = timeline_new(&config);
+        struct outstanding *writer = outstanding_new(begin, ZERO, 2),
+                           *reader = outstanding_new(begin, ZERO, 2);
+        hist_init(&counted);
+        hist_init(&exact);
+        for (uint64_t due = begin, i = 0; due < end; due += GAP, i++) {
+            outstanding_expect(writer, due, 1);
+            outstanding_read(reader, due, due + LATENCY);
+            if (due < from || i % 3)
+                outstanding_read(reader, due, due + LATENCY);
+            else if (due >= ZERO)
+                hist_record(&exact, now - due);
+        }
+        outstanding_read(reader, begin - 1, now); // the stamps of other runs
+        outstanding_read(reader, UINT64_MAX, now);
+        outstanding_merge(writer, reader);
+        outstanding_count_unread(writer, end, now, &counted, t);
+        timeline_merge(merged, t);
+        assert_int_equal(counted.count, exact.count);
+        assert_in_range(counted.max, exact.max - 100 * MILLI, exact.max);
+        assert_in_range(counted.sum, exact.sum - exact.count * 100 * MILLI, exact.sum);
+        assert_true(timeline_effect(merged, 1, end).latency[TIMELINE_E2E].at_least);
+        assert_false(timeline_effect(merged, 1, end).latency[TIMELINE_ACK].at_least);
+        assert_true(timeline_between(merged, TIMELINE_E2E, end - SEC, end).at_least);
+        outstanding_free(writer);
+        outstanding_free(reader);
+        timeline_free(t);
+        timeline_free(merged);
+    }
 }
 
 // ---- the ledger -----------------------------------------------------------------------------------------------------
@@ -269,6 +313,7 @@ int main(void)
         cmocka_unit_test(what_stays_slow_is_not_normal),
         cmocka_unit_test(what_is_not_seen_is_not_normal),
         cmocka_unit_test(a_stall_shows_in_the_seconds_that_it_lasted),
+        cmocka_unit_test(unread_records_count_until_the_end),
         cmocka_unit_test(every_lost_and_doubled_record_is_counted),
         cmocka_unit_test(a_lost_tail_belongs_to_the_command_that_cut_it),
         cmocka_unit_test(retention_neither_loses_nor_hides_records),

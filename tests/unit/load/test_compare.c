@@ -13,6 +13,7 @@
 #include "bench/load/plot.h"
 #include "bench/load/run.h"
 #include "engine/base/json.h"
+#include "engine/base/must.h"
 
 // Nine rounds: these three, three times.
 static void set(struct comparison *c, enum compare_metric metric, const double a[3], const double b[3])
@@ -152,8 +153,9 @@ static void a_backlog_stands_beside_the_times_that_it_flatters(void **state)
     has(rendered(compare_text, c), "0.11 B is better");
     c->loads[0].sides[1].flaws[COMPARE_UNREAD][8] = 42;
     const char *text = rendered(compare_text, c);
-    has(text, "0.11 no winner: B's times omit records\nWarning: B in 1 of 9 rounds: consumers left a backlog "
-              "of up to 42 records");
+    has(text,
+        "0.11 no winner: B's times are lower bounds\nWarning: B in 1 of 9 rounds: consumers left a backlog "
+        "of up to 42 records");
     has(text, "drain.s=10");
     has(text, "2.50 B is better");
     has(rendered(compare_html, c), "(1.00-1.00)</span> <mark><abbr title=\"backlog\">");
@@ -167,6 +169,30 @@ static void a_lower_rate_wins_no_end_to_end_time(void **state)
     set(c, COMPARE_E2E_P99_MS, (double[]){9, 9, 9}, (double[]){1, 1, 1});
     c->loads[0].sides[1].flaws[COMPARE_HELD_BACK][0] = 50;
     has(rendered(compare_text, c), "0.11 no winner: B's times omit records");
+}
+
+// B has the shorter pauses, but one of them was cut short by the end of its round.
+static void an_outage_without_an_end_leads_the_report_and_cannot_win(void **state)
+{
+    struct comparison *c = example();
+    struct compare_side *sides = c->loads[0].sides;
+    set(c, COMPARE_PAUSE_MS, (double[]){900, 900, 900}, (double[]){100, 200, 300});
+    c->loads[0].commands_n = 1;
+    for (int i = 0; i < 2 * 9; i++) {
+        struct effect *e = sides[i % 2].commands[i / 2] = must_calloc(1, sizeof(*e));
+        *e = (struct effect){"kill", .longest_pause_ms = sides[i % 2].values[COMPARE_PAUSE_MS][i / 2]};
+    }
+    has(rendered(compare_text, c), "200 (100-300) 0.22 B is better");
+    has(rendered(compare_text, c), "1 B, round 3 kill 0.00 0.00 0 - 300.0 ");
+    sides[1].flaws[COMPARE_UNACKNOWLEDGED][6] = sides[1].unrecovered = 1;
+    sides[1].commands[6]->pause_at_least = true;
+    const char *text = rendered(compare_text, c);
+    assert_ptr_equal(strstr(text, "B did not recover in 1 of 9 rounds"), text);
+    has(text, "ms 900 (900-900) at least 200 (100-300) 0.22 no winner: B's times are lower bounds");
+    has(text, "1 B, round 7 kill 0.00 0.00 0 - at least 100.0 ");
+    has(rendered(compare_html, c), "</h1>\n<p class=\"warning outage\">B did not recover");
+    sides[1].commands[1]->lost = 1;
+    has(rendered(compare_text, c), "1 B, round 2 kill");
 }
 
 // One slow round of three makes the pooled p99 100 ms.
@@ -337,6 +363,7 @@ int main(void)
         cmocka_unit_test(the_page_begins_with_figures_and_a_plot_that_needs_no_color),
         cmocka_unit_test(warnings),
         cmocka_unit_test(a_backlog_stands_beside_the_times_that_it_flatters),
+        cmocka_unit_test(an_outage_without_an_end_leads_the_report_and_cannot_win),
         cmocka_unit_test(the_plot_agrees_with_the_table),
         cmocka_unit_test(a_long_line_is_thinned_and_keeps_its_spike),
         cmocka_unit_test(the_command_is_quoted_and_has_no_secrets),
