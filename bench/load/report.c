@@ -33,7 +33,7 @@ void report_outage(const struct conduct *c, struct sbuf *out)
     uint64_t missing = report_unacknowledged(c);
     if (report_recovered(c))
         return;
-    // Without a command, an outage cannot be told from an overload.
+    // Without a command, an outage looks the same as an overload.
     sbuf_printf(out, "The cluster did not recover%s: ", c->run->effects ? "" : " or keep up");
     if (missing)
         sbuf_printf(out, "%llu %s (%.1f %%) were not acknowledged%s", (unsigned long long)missing,

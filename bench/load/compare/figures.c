@@ -266,6 +266,8 @@ static bool is_withheld(const struct comparison *c, const struct compare_load *l
         snprintf(f->text, sizeof(f->text), "no winner: ended early");
     else if (!judged_rounds(c, load))
         snprintf(f->text, sizeof(f->text), "no winner: generator late by %.2f ms", late);
+    else if (f->verdict.kind == VERDICT_EQUAL && (f->at_least[0] || f->at_least[1]))
+        snprintf(f->text, sizeof(f->text), "no winner: times are lower bounds");
     for (int flaw = 0; flaw < COMPARE_FLAWS && !f->text[0] && f->verdict.kind >= VERDICT_A; flaw++)
         if (FLAWS[flaw].flatters && !METRICS[metric].higher_is_better && weakens(flaw, metric) &&
             extent_of(c, load, winner, flaw).rounds)

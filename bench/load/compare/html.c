@@ -33,7 +33,7 @@ static const char HEAD[] =
     ".plots{display:grid;grid-template-columns:repeat(3,1fr);gap:1.4em 1.6em;margin:1em 0}\n"
     ".glance td,.glance th{padding:.15em .8em .15em 0;white-space:nowrap}.glance{margin:.4em 0}\n"
     ".commands{font-size:.88em}.wide{overflow-x:auto}figure{margin:0;break-inside:avoid}\n"
-    "h3{font-size:1em;margin:0 0 .2em;display:flex;justify-content:space-between;gap:1em}\n"
+    "h3{font-size:.92em;margin:0 0 .2em;display:flex;justify-content:space-between;gap:.5em}\n"
     "h3 span{white-space:nowrap}.key:before{content:'';display:inline-block;width:1.3em;margin:.3em}\n"
     ".key.a:before{border-top:2px solid}.key.b:before{border-top:2px dashed}\n"
     "svg{display:block;overflow:visible;font-size:13px}text{fill:var(--dim);text-anchor:middle}\n"

@@ -189,6 +189,7 @@ static void an_outage_without_an_end_leads_the_report_and_cannot_win(void **stat
     const char *text = rendered(compare_text, c);
     assert_ptr_equal(strstr(text, "B did not recover in 1 of 9 rounds"), text);
     has(text, "ms 900 (900-900) at least 200 (100-300) 0.22 no winner: B's times are lower bounds");
+    assert_null(strstr(text, "equal within"));
     has(text, "1 B, round 7 kill 0.00 0.00 0 - at least 100.0 ");
     has(rendered(compare_html, c), "</h1>\n<p class=\"warning outage\">B did not recover");
     sides[1].commands[1]->lost = 1;
