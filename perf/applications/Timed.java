@@ -9,7 +9,7 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
-/** Java's producer with its default settings, for perf/slow. As timed.py, but a line of input is BOOTSTRAP TOPIC PARTITIONS RATE BURST. */
+/** Java's producer with its default settings. As timed.py, but a line of input is BOOTSTRAP TOPIC PARTITIONS RATE BURST. */
 public final class Timed {
     private static volatile boolean ending;
 

@@ -1,6 +1,6 @@
-"""librdkafka with its default settings, for perf/slow: a producer, transactions and offset commits.
+"""librdkafka with its default settings, for harness/timed.py: a producer and, if their ids are given, transactions and offset commits.
 
-A line of input, BOOTSTRAP TOPIC PARTITIONS RATE GROUP TRANSACTIONAL_ID, starts the load, which prints "ready". The next line ends it. Then
+A line of input, BOOTSTRAP TOPIC PARTITIONS RATE [GROUP TRANSACTIONAL_ID], starts the load, which prints "ready". The next one ends it. Then
 each operation is printed as NAME,BEGIN,END in monotonic nanoseconds, with an END of 0 unless it succeeded. An empty line follows.
 """
 
@@ -16,11 +16,12 @@ from collections.abc import Callable
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition  # type: ignore[import-not-found,unused-ignore]
 
 VALUE, PAUSE_S = bytes(100), 0.05
-bootstrap, topic, count, rate, group, transactional_id = input().split()
+bootstrap, topic, count, rate, *ids = input().split()
 partitions, common = int(count), {"bootstrap.servers": bootstrap}
 times: list[tuple[str, list[int]]] = []
-producer, transactional = Producer(common), Producer(common | {"transactional.id": transactional_id})
-consumer = Consumer(common | {"group.id": group})
+producer = Producer(common)
+if ids:
+    consumer, transactional = Consumer(common | {"group.id": ids[0]}), Producer(common | {"transactional.id": ids[1]})
 
 
 def begin(name: str) -> list[int]:
@@ -71,14 +72,17 @@ def repeat(name: str, operation: Callable[[int], None]) -> None:
         time.sleep(PAUSE_S)
 
 
-producer.produce(topic, VALUE)
-transactional.list_topics(topic)  # or its first record waits a second for the topic's metadata
-transactional.init_transactions()
-retry(transact, 0)
-retry(commit, 0)
+producer.list_topics(topic)  # or its first record waits a second for the topic's metadata
+for partition in range(partitions):
+    producer.produce(topic, VALUE, partition=partition)
+if ids:
+    transactional.list_topics(topic)
+    transactional.init_transactions()
+    for kind, work in (("Transactions", transact), ("Offset commits", commit)):
+        retry(work, 0)
+        threading.Thread(target=repeat, args=(kind, work), daemon=True).start()
 producer.flush()
-for work in (produce, lambda: repeat("Transactions", transact), lambda: repeat("Offset commits", commit)):
-    threading.Thread(target=work, daemon=True).start()
+threading.Thread(target=produce, daemon=True).start()
 print("ready", flush=True)
 sys.stdin.readline()
 print("".join(f"{name},{span[0]},{span[1]}\n" for name, span in list(times)), flush=True)

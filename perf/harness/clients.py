@@ -1,8 +1,8 @@
 """Steps with other people's load generators at their default settings: Kafka's own tools, and librdkafka through kcat."""
 
 import concurrent.futures
-import pathlib
-import tempfile
+import functools
+import os
 
 from . import steps
 from .device import Result, costs, rest, sample, sync
@@ -60,15 +60,22 @@ def java_with_group(run: steps.Runner, subject: Subject, topic: Topic) -> Result
         return java(run, subject, topic) | {"read_mb_per_s": reading.result()}
 
 
+@functools.cache
+def lines(count: int) -> str:
+    """The path of a file in memory. It stays, because freeing that much can make a virtual disk pause."""
+    with open(fd := os.memfd_create("lines"), "wb", closefd=False) as file:
+        file.writelines([b"k" * 1000 + b"\n"] * count)
+    return f"/proc/{os.getpid()}/fd/{fd}"
+
+
 def kcat(run: steps.Runner, subject: Subject, topic: Topic) -> Result:
-    records = int(60000 * run.scale)
-    with tempfile.TemporaryDirectory(dir="/dev/shm") as tmp:  # not on the disk that is measured
-        lines = pathlib.Path(tmp, "lines")
-        lines.write_text(("k" * 1000 + "\n") * records, encoding="ascii")
-        rest(subject)
-        first = sample(subject)
-        run.execute(["kcat", "-P", "-b", subject.address, "-t", topic.name, "-l", str(lines)], run.scale * 4)
+    path = lines(records := record_count(run, subject))
+    rest(subject)
+    first = sample(subject)
+    run.execute(["kcat", "-P", "-b", subject.address, "-t", topic.name, "-l", path], run.scale * 4)
+    acknowledged = sample(subject).at
     if subject.durability != "synced":
         sync(subject)
     last = sample(subject)
-    return {"mb_per_s": records / 1000 / (last.at - first.at), "latency": {}} | costs(first, last, records * 1000)
+    return {"mb_per_s": records / 1000 / (last.at - first.at), "acknowledged_mb_per_s": records / 1000 / (acknowledged - first.at),
+            "latency": {}} | costs(first, last, records * 1000)

@@ -1,12 +1,13 @@
 """Turns the results.json of perf/cluster into its report and timeline."""
 
-from . import bare_writer, phases, plots
+from typing import Any
+
+from . import phases, plots
 from .pages import TRIAL, show, spread, table
 from .phases import PHASES
 from .store import Json, Results
 
 SIDES = {"sluice": "Sluice", "upstream": "Kafka"}
-STOLEN = 3  # percent: above it, latencies say more about the host than about a broker
 SETUP = (f"three replicas, `min.insync.replicas=2`, `acks=all`, and {phases.RATE:,} records of 1 KB a second on {phases.PARTITIONS} "
          f"partitions. Latencies include the producer's linger of up to {phases.LINGER_MS} ms")
 EVENTS = {
@@ -17,12 +18,17 @@ EVENTS = {
     "rolling-restart": f"The nodes stop and start in turn, {phases.RESTARTS_APART_S} s apart, the active controller last",
 }
 SECTIONS = [
-    ("Latency in ms", "Latency counts from when a record was due. The longest pause is the longest time in which a partition had "
+    ("Java's and librdkafka's producers", f"Each has its default settings, and sends {phases.CLIENT_RATE} small records a second to the "
+     "partitions of a second topic in turn. A wait lasts from sending a record until it is acknowledged.",
+     {"Java: median, ms": "Java_p50_ms", "Java: longest wait, s": "Java_wait_s", "librdkafka: median, ms": "librdkafka_p50_ms",
+      "librdkafka: longest wait, s": "librdkafka_wait_s"}),
+    ("The main load, in ms", "It comes from `sluice bench`, which looks for a new leader sooner than those clients. Latency counts from "
+     "when a record was due. The longest pause is the longest time in which a partition had "
      "records waiting, and acknowledged none.",
      {"Produce p50": "latency.p50", "p99": "latency.p99", "Highest": "latency.max", "End to end p50": "e2e.p50",
       "End to end p99": "e2e.p99", "Longest pause": "longest_pause_ms"}),
-    ("Recovery and losses", "*Work* is the time to read the old records, or until the node is in sync again (in the rolling restart, "
-     "the slowest node). After each round the log is read back, and compared with what was acknowledged.",
+    ("Recovery and losses", "*Work* lasts until the node is in sync again, or the old records are read. "
+     "After each round the log is read back, and compared with what was acknowledged.",
      {"Latency normal after, s": "normal_after_s", "Work, s": "took_s", "Bytes from disk per byte read": "from_disk",
       "Records lost": "lost", "Records repeated": "repeated"}),
     ("CPU", "The cores are those of the three nodes together. The compilers of a JVM that stops in a phase count among them. "
@@ -39,28 +45,20 @@ def cell(r: Results, subject: str, step: str, key: str) -> str:
     if key == "normal_after_s":
         never = f"not within {PHASES[step].seconds:g} s" + (f" in {rounds - len(values)} of {rounds} rounds" if values else "")
         return "-" if step not in EVENTS else "; ".join([spread(values)] * bool(values) + [never] * (len(values) < rounds))
-    return spread(values)
+    return r.cell(subject, step, key)
 
 
-def problems(data: Json) -> str:
-    lines = []
-    for step in data["steps"]:
-        r = step.get("result", {})
-        found = ["error" in step and f"failed ({step['error']})", r.get("faults") and f"the load reported {r['faults']} faults",
-                 r.get("unacknowledged") and f"{r['unacknowledged']} records were not acknowledged",
-                 r.get("overran") and "the work went on after the measured time",
-                 r.get("late_ms", 0) > 1 and f"the load generator was late (p99 {show(r['late_ms'])} ms)",
-                 r.get("stolen_percent", 0) > STOLEN and f"steal time was {r['stolen_percent']:.0f} %", bare_writer.note(r)]
-        if notes := "; ".join(note for note in found if note):
-            lines.append(f"- {SIDES[step['subject']]}, {PHASES[step['step']].title}, round {step['round']}: {notes}\n")
-    return "".join(lines)
+def problems(r: Json) -> list[Any]:
+    return [r.get("faults") and f"the load reported {r['faults']} faults",
+            r.get("unacknowledged") and f"{r['unacknowledged']} records were not acknowledged",
+            r.get("overran") and "the work went on after the measured time",
+            r.get("late_ms", 0) > 1 and f"the main load sent late (p99 {show(r['late_ms'])} ms), which its latencies include"]
 
 
 def timeline(r: Results) -> str:
-    shown = [step for step in PHASES if step != "swapped"]
-    rows = {subject: [[[(t, us / 1e3) for t, us in row["timeline"] if us] for row in r.rows(subject, step)] for step in shown]
-            for subject in SIDES}
-    return plots.timeline("Produce latency of three nodes: the p99 of each second, one line for each round",
+    shown = [step for step in PHASES if step != "swapped" and any(r.rows(subject, step) for subject in SIDES)]
+    rows = {subject: [[row["timeline"] for row in r.rows(subject, step)] for step in shown] for subject in SIDES}
+    return plots.timeline("Three nodes: the longest wait of Java's producer, a line for each round",
                           [(PHASES[step].title, PHASES[step].seconds) for step in shown], rows)
 
 
@@ -73,11 +71,14 @@ def render(data: Json) -> dict[str, str]:
              "the highest in brackets; `perf/METHOD.md` has the method and its limits.\n",
              "".join(f"- {line}\n" for line in (*data["runs"], f"Each node has {data['volume']}")),
              "![Produce latency over time](timeline.svg)\n",
+             "Each point is the slowest record of half a second. A phase begins at the dashed line.\n",
              table(["Phase", "What happens", "Measured, s"],
-                   [[phase.title, EVENTS.get(step, "Nothing"), f"{phase.seconds:g}"] for step, phase in PHASES.items()])]
-    for heading, introduction, columns in SECTIONS:
+                   [[phase.title, EVENTS.get(step, "Nothing"), f"{phase.seconds:g}"] for step, phase in PHASES.items()
+                    if any(step == each for _, each in measured)])]
+    for heading, introduction, every in SECTIONS:
+        columns = {title: key for title, key in every.items() if any(cell(r, *m, key) != "-" for m in measured)}
         rows = [[PHASES[step].title, SIDES[subject], str(len(r.rows(subject, step))),
                  *(cell(r, subject, step, key) for key in columns.values())] for subject, step in measured]
         parts += [f"## {heading}\n", introduction + "\n", table(["Phase", "Cluster", "Rounds", *columns], rows)]
-    parts += ["## Failed or disturbed\n", problems(data)] * bool(problems(data))
+    parts.append(r.disturbed(lambda s: f"{SIDES[s['subject']]}, {PHASES[s['step']].title}", problems))
     return {"timeline.svg": timeline(r), "report.md": "\n".join(filter(None, parts))}

@@ -100,6 +100,8 @@ def drop_pages(paths: list[pathlib.Path]) -> None:
 def costs(first: Sample, last: Sample, produced: int) -> Result:
     seconds, written = last.at - first.at, last.written - first.written
     result = {"cores": (last.cpu_s - first.cpu_s) / seconds, "device_read_mb_per_s": (last.read - first.read) / 1e6 / seconds}
+    if produced:
+        result["cpu_s_per_gb"] = (last.cpu_s - first.cpu_s) * 1e9 / produced
     if last.prefault_s:
         result["prefault_cores"] = (last.prefault_s - first.prefault_s) / seconds
     if last.compiler_s:

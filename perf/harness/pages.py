@@ -14,6 +14,7 @@ from typing import Any
 
 RESULTS = pathlib.Path(__file__).resolve().parent.parent / "results"
 TRIAL = "**A trial, with shortened steps or another build or setting. Its figures are not results.**\n"
+MEDIANS = "Figures are medians of the rounds, with the lowest and the highest in brackets."
 INDEX = """# Benchmark results
 
 These pages are generated, and each names its command, commit and machine. Compare figures within a page, not across pages.
@@ -24,7 +25,7 @@ These pages are generated, and each names its command, commit and machine. Compa
 def show(value: float | None) -> str:
     if value is None:
         return "-"
-    return f"{value:,.{0 if value >= 20 else 1 if value >= 2 else 2}f}"
+    return f"{value:,.{0 if value >= 20 or isinstance(value, int) else 1 if value >= 2 else 2}f}"
 
 
 def spread(values: Sequence[float]) -> str:
@@ -51,6 +52,10 @@ def commit(build: pathlib.Path) -> str:
     return found[1] if found else version.splitlines()[0]
 
 
+def release(build: pathlib.Path) -> str:
+    return subprocess.check_output([build / "sluiced", "--version"], text=True).split()[1]
+
+
 def today() -> str:
     return time.strftime("%Y-%m-%d", time.gmtime())
 
@@ -64,7 +69,7 @@ def machine() -> str:
 
 
 def origin(words: Sequence[str], build: pathlib.Path) -> str:
-    return f"`{command(words)}`, commit {commit(build)}, {today()}, on {machine()}"
+    return f"`{command(words)}`, Sluice {release(build)}, commit {commit(build)}, {today()}, on {machine()}"
 
 
 def save(path: pathlib.Path, data: dict[str, Any]) -> None:

@@ -24,6 +24,7 @@ MANY_REQUESTS = ["record.bytes=100", "rate=3000", "linger.ms=1"]  # four times a
 # The topic's settings with which Kafka syncs, and Sluice does not.
 SWAPPED = {"upstream": {"flush.messages": "1"}, "sluice": {"write.caching": "true"}}
 RESTARTS_APART_S, REWARM_S = 12, 5
+CLIENT_RATE = 30  # records a second of each client library: one for every node in 0.1 s
 
 
 class Side:
@@ -73,8 +74,8 @@ class Side:
             self.hit = self.others()[0]
 
     def sync(self) -> None:
-        for volume in self.volumes:
-            device.sync_directory(volume)
+        for directory in (*self.volumes, self.c.ctx.tmp):  # the last is on the disk that holds their images
+            device.sync_directory(directory)
 
     def warm(self, topic: str, seconds: float, keys: list[str]) -> None:
         bench.run(self.build, self.c.bootstrap, *LOAD, *keys, f"topic={topic}", f"duration.s={seconds:.2f}", allow_faults=True)
@@ -91,7 +92,8 @@ class Side:
     @contextlib.contextmanager
     def topic(self, config: dict[str, str]) -> Iterator[str]:
         """Every order of the nodes has two partitions, so the partitions of a node that fails go evenly to the others."""
-        name, orders = f"load-{time.monotonic_ns()}", itertools.cycle(itertools.permutations(n.id for n in self.nodes))
+        every = list(itertools.permutations(n.id for n in self.nodes))
+        name, orders = f"load-{time.monotonic_ns()}", itertools.cycle(every[::2] + every[1::2])  # the leaders take turns
         topic = {"Name": name, "NumPartitions": -1, "ReplicationFactor": -1,
                  "Assignments": [{"PartitionIndex": p, "BrokerIds": list(next(orders))} for p in range(PARTITIONS)],
                  "Configs": [{"Name": key, "Value": value} for key, value in config.items()]}
@@ -219,13 +221,15 @@ class Phase(NamedTuple):
 
 
 PHASES = {
-    "calm": Phase("Calm", 8, calm),
-    "swapped": Phase("Calm, Kafka syncing and Sluice not", 8, calm),
-    "slow-disk": Phase("Slow disk", 8, slow_disk),
-    "old-reader": Phase("Old reader", 7, old_reader),
-    "kill": Phase("kill -9", 13, kill),
-    "rebuild": Phase("Rebuild", 22, rebuild),
+    "calm": Phase("Healthy", 8, calm),
+    "swapped": Phase("Healthy, Kafka syncing and Sluice not", 8, calm),
+    "slow-disk": Phase("One slow disk", 8, slow_disk),
+    "old-reader": Phase("Old records", 7, old_reader),
+    "kill": Phase("kill -9 of one node", 13, kill),
+    "rebuild": Phase("Rebuild of one node", 22, rebuild),
     "rolling-restart": Phase("Rolling restart", 3 * RESTARTS_APART_S, rolling_restart),
 }
+# perf/compare has a consumer of old records too, and on shared cores a rolling restart mostly measures the start of three JVMs.
+PUBLISHED = [name for name in PHASES if name not in ("old-reader", "rolling-restart")]
 # Each group has all its rounds before the next. A restarted JVM is cold, so one node is restarted only late, and all three only last.
 GROUPS = [("calm", "swapped", "slow-disk", "old-reader"), ("kill",), ("rebuild",), ("rolling-restart",)]

@@ -1,9 +1,9 @@
-"""Charts as SVG, without libraries. Each has its own white background, and labels in place of a legend, so it needs no colour."""
+"""Charts as SVG, without libraries. Each has its own white background."""
 
 import math
 
-COLOURS = {"sluice": "#0b5394", "upstream": "#b45309"}
-NAMES = {"sluice": "Sluice, synced", "upstream-synced": "Kafka, synced", "sluice-cached": "Sluice, not synced",
+COLOURS = {"sluice": "#0b5394", "sluice-cached": "#9cc3e6", "upstream": "#d97706"}
+NAMES = {"sluice": "Sluice, synced", "upstream-synced": "Kafka, synced", "sluice-cached": "Sluice, write caching",
          "upstream": "Kafka, not synced", "sluice-before": "The build of --before", "sluice-2": "Sluice, 2 reactors",
          "sluice-16": "Sluice, 16 reactors"}
 WIDTH = 880
@@ -32,40 +32,66 @@ def picture(title, height, parts):
     return "\n".join([*head, *parts, "</svg>\n"])
 
 
+def box(x, y, width, height, colour):
+    return f'<rect x="{x:.1f}" y="{y:.1f}" width="{width:.1f}" height="{height:.1f}" fill="{colour}"/>'
+
+
+def colour_of(subject):
+    return COLOURS.get(subject, "#9ca3af")
+
+
+def legend(subjects):
+    """At the right of the title."""
+    x, out = WIDTH, []
+    for subject in reversed(subjects):
+        x -= 32 + 7 * len(name_of(subject))
+        out += [box(x, 13, 12, 12, colour_of(subject)), label(x + 17, 24, name_of(subject))]
+    return out
+
+
 def timeline(title, phases, rows, before_s=3):
     """phases: [(title, seconds)]. rows: {subject: [[[(seconds since the event, ms)] for each round] for each phase]}.
 
     Every round is a line of its own: a median would hide a peak that comes a second later in each.
     """
-    left, top, high, gap, heading = 62, 56, 150, 8, 24
+    x, top, high, gap = 62, 54, 120, 8
     points = [ms for row in rows.values() for rounds in row for series in rounds for _, ms in series] or [1]
     decades = max(math.log10(max(points)) + 0.1, 4.2)
-    per_s = (WIDTH - left - 14 - gap * (len(phases) - 1)) / sum(before_s + seconds for _, seconds in phases)
-    out = []
-    for r, (subject, row) in enumerate(rows.items()):
-        y0, x = top + heading + r * (high + heading + 8), left
-        out.append(label(left, y0 - 8, name_of(subject), more=f'font-size="14" font-weight="bold" fill="{COLOURS[subject]}"'))
-        levels = {10**e: y0 + high * (1 - e / decades) for e in range(int(decades) + 1)}
-        out += [label(left - 6, y + 4, f"{ms} ms" if ms < 1000 else f"{ms // 1000} s", "end", 'font-size="12"') for ms, y in levels.items()]
-        for (name, seconds), rounds in zip(phases, row, strict=True):
-            wide, event = (before_s + seconds) * per_s, x + before_s * per_s
-            out.append(f'<rect x="{x:.1f}" y="{y0}" width="{wide:.1f}" height="{high}" fill="#f3f4f6"/>')
-            out += [line(x, y, x + wide, y, "#d1d5db") for y in levels.values()]
-            out.append(line(event, y0, event, y0 + high, "#444", 'stroke-dasharray="3 3"'))
-            for series in rounds:
-                places = " ".join(f"{event + min(max(t - 0.5, -before_s), seconds) * per_s:.1f},"
-                                  f"{y0 + high * (1 - math.log10(max(ms, 1)) / decades):.1f}" for t, ms in series)
-                out.append(f'<polyline points="{places}" fill="none" stroke="{COLOURS[subject]}" stroke-width="1.5" '
+    per_s = (WIDTH - x - 14 - gap * (len(phases) - 1)) / (sum(before_s + seconds for _, seconds in phases) or 1)
+    levels = {10**e: top + high * (1 - e / decades) for e in range(int(decades) + 1)}
+    out = [label(x - 6, y + 4, f"{ms} ms" if ms < 1000 else f"{ms // 1000} s", "end", 'font-size="12"') for ms, y in levels.items()]
+    for i, (name, seconds) in enumerate(phases):
+        wide, event = (before_s + seconds) * per_s, x + before_s * per_s
+        out += [box(x, top, wide, high, "#f3f4f6"), label(x + wide / 2, top - 6, name, "middle")]
+        out += [line(x, y, x + wide, y, "#d1d5db") for y in levels.values()]
+        out.append(line(event, top, event, top + high, "#444", 'stroke-dasharray="3 3"'))
+        for subject, row in reversed(rows.items()):
+            for series in row[i]:
+                places = " ".join(f"{event + t * per_s:.1f},{top + high * (1 - math.log10(max(ms, 1)) / decades):.1f}"
+                                  for t, ms in series if -before_s <= t <= seconds)
+                out.append(f'<polyline points="{places}" fill="none" stroke="{COLOURS[subject]}" stroke-width="1.4" '
                            'stroke-opacity="0.75" stroke-linejoin="round"/>')
-            if r == 0:
-                out.append(label(x + wide / 2, top - 4, name, "middle"))
-            if r == len(rows) - 1:
-                out += [label(event + s * per_s, y0 + high + 16, f"{s} s" if s else "0", "middle", 'font-size="12"')
-                        for s in range(0, int(seconds) - 1, 10 if seconds > 15 else 5)]
-            x += wide + gap
-    bottom = top + len(rows) * (high + heading + 8)
-    note = "Seconds since the phase began, at the dashed line. A record counts in the second in which it was due. The scale is logarithmic."
-    return picture(title, bottom + 40, [*out, label(left, bottom + 28, note, more='font-size="12" fill="#444"')])
+        out += [label(event + s * per_s, top + high + 16, f"{s} s" if s else "0", "middle", 'font-size="12"')
+                for s in range(0, int(seconds) - 1, 5)]
+        x += wide + gap
+    return picture(title, top + high + 24, [*legend(rows), *out])
+
+
+def columns(title, groups, reference, value):
+    """groups: {the lines of a label: {subject: value}}. A grey column before them has the label `reference` and `value`."""
+    out = legend(dict.fromkeys(subject for group in groups.values() for subject in group))
+    groups = {reference: {"": value}, **groups}
+    floor, each = 150, (WIDTH - 20) / len(groups)
+    scale = 98 / max(v for group in groups.values() for v in group.values())
+    wide = min(34, (each - 16) / max(map(len, groups.values())))
+    for i, (lines, group) in enumerate(groups.items()):
+        middle = 10 + each * (i + 0.5)
+        out += [label(middle, floor + 17, lines[0], "middle"), label(middle, floor + 32, lines[1], "middle", 'font-size="12" fill="#555"')]
+        for k, (subject, v) in enumerate(group.items()):
+            x = middle + wide * (k - len(group) / 2)
+            out += [box(x + 1, floor - v * scale, wide - 2, v * scale, colour_of(subject)),
+                    label(x + wide / 2, floor - v * scale - 4, f"{v:.0f}", "middle", 'font-size="12"')]
+    return picture(title, floor + 40, [*out, line(14, floor, WIDTH - 14, floor, "#444")])
 
 
 def bars(title, groups):

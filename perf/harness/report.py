@@ -1,12 +1,13 @@
 """Turns the results.json of perf/compare into its report and chart."""
 
-from . import bare_writer, plots, suite
+import statistics
+
+from . import plots, suite
 from .pages import TRIAL, table
 from .store import Results
 
 ORDER = ["sluice", "sluice-2", "sluice-16", "sluice-cached", "sluice-before", "upstream", "upstream-synced"]
 UNSTEADY = 0.2  # of the bytes of a window: what the page cache gained or lost
-STOLEN = 3  # percent: above it, latencies say more about the host than about a broker
 
 PRODUCE = {"Produce p50 ms": "latency.p50", "p99": "latency.p99"}
 CORES = {"Broker cores": "cores", "Of those, to grow the cache": "prefault_cores", "JVM compilers besides": "compiler_cores"}
@@ -15,16 +16,29 @@ SECTIONS = {
     "paced": ("Latency at a given load", "Latencies count from the time when a record was due.",
               {"MB/s": "mb_per_s", **PRODUCE, "End to end p50 ms": "e2e.p50", "End to end p99": "e2e.p99", **CORES}),
     "reading": ("Reading earlier records", "Records that come from memory need no bytes from disk.",
-                {"MB/s read": "read_mb_per_s", "Bytes from disk per byte": "read_amplification", "Produce p99 ms": "latency.p99", **CORES}),
+                {"MB/s read": "read_mb_per_s", "Bytes from disk per byte": "read_amplification", **PRODUCE, **CORES}),
     "full": ("Full rate", "*Stored* bytes have reached the disk, while Kafka *acknowledges* bytes that are only in\n"
-             "memory. Latency at full rate is mostly queueing.",
+             "memory. Latency at full rate is mostly queueing. Unless a client is named, the load is four producers of `sluice bench`.",
              {"MB/s stored": "mb_per_s", "MB/s acknowledged": "acknowledged_mb_per_s", **PRODUCE, "Device writes/s": "writes_per_s",
               "Bytes written per byte": "amplification", "CPU s/GB acknowledged": "cpu_s_per_gb", **CORES}),
     "acknowledged": ("Full rate, acknowledged bytes only", "Bytes count before compression, and also if they are only in memory.",
-                     {"MB/s": "mb_per_s", "In the best second": "best_mb_per_s", **PRODUCE, "CPU s/GB": "cpu_s_per_gb", **CORES}),
+                     {"MB/s": "mb_per_s", "In the best second": "best_mb_per_s", "Records/s": "records_per_s", **PRODUCE,
+                      "CPU s/GB": "cpu_s_per_gb", **CORES}),
+    "pipe": ("The disk without a broker", "The *bare pipe* only receives bytes from a socket, checksums them, and writes them synced to "
+             "one new file. It ran while the named broker was idle, so it also shows how the disk's speed changed between their turns.",
+             {"MB/s": "mb_per_s", "CPU s/GB": "cpu_s_per_gb"}),
     "other": ("Other steps", "",
               {"p50 ms": "latency.p50", "p99": "latency.p99", "Offsets/s": "offsets_per_s", "Creation s": "create_s",
                "Stop s": "stop_s", "Start s": "start_s", "Start after a kill, s": "restart_s", "Journal MB": "journal_mb", **CORES}),
+}
+# step: the two lines of its label in the README's chart, and its key
+OVERVIEW = {
+    "full-12": ("12 partitions", "stored", "mb_per_s"),
+    "full-100": ("100 partitions", "stored", "mb_per_s"),
+    "full-1000": ("1,000 partitions", "stored", "mb_per_s"),
+    "java": ("Java's perf test", "acknowledged", "acknowledged_mb_per_s"),
+    "librdkafka": ("librdkafka (kcat)", "acknowledged", "acknowledged_mb_per_s"),
+    "old": ("Old records", "read from disk", "read_mb_per_s"),
 }
 
 
@@ -45,21 +59,20 @@ def section(r, name):
     return [f"## {heading}\n", introduction and introduction + "\n", table(["Step", "Broker", "Rounds", *columns], rows)] if rows else []
 
 
-def problems(data):
-    lines = []
-    for step in data["steps"]:
-        r = step.get("result", {})
-        found = ["error" in step and f"failed ({step['error']})", "skipped" in step and f"skipped ({step['skipped']})",
-                 r.get("unanswered") and f"{r['unanswered']} records were not acknowledged",
-                 r.get("records_per_s", 0) < 0.95 * r.get("rate", 0) and "the broker did not keep up",
-                 r.get("catchup_mb_per_s") and r["read_amplification"] < 0.95 and "part of the backlog came from memory",
-                 r.get("page_cache_share", 0) > UNSTEADY and "no steady state: stored and acknowledged bytes differ by over a fifth",
-                 r.get("generator_late") and f"the load generator was late (p99 {r['late']['p99'] / 1e3:.1f} ms)",
-                 r.get("stolen_percent", 0) > STOLEN and f"steal time was {r['stolen_percent']:.0f} %", bare_writer.note(r)]
-        if any(found):
-            lines.append(f"- {name_in(step['subject'], step['step'])}, `{step['step']}`, round {step['round']}: "
-                         f"{'; '.join(filter(None, found))}\n")
-    return ["## Failed, skipped or disturbed\n", "".join(lines)] if lines else []
+def problems(r):
+    return [r.get("unanswered") and f"{r['unanswered']} records were not acknowledged",
+            r.get("records_per_s", 0) < 0.95 * r.get("rate", 0) and "the broker did not keep up",
+            (r.get("catchup_mb_per_s") or r.get("from_disk")) and r["read_amplification"] < 0.95 and "part of the backlog came from memory",
+            r.get("page_cache_share", 0) > UNSTEADY and "no steady state: stored and acknowledged bytes differ by over a fifth",
+            r.get("generator_late") and f"the load generator sent late (p99 {r['late']['p99'] / 1e3:.1f} ms), which latencies include"]
+
+
+def overview(r):
+    """The chart of --sustained, once the bare pipe has run."""
+    pipe = [rate for s in subjects(r) for rate in r.values(s, "pipe", "mb_per_s")]
+    groups = {(name, what): rates for step, (name, what, key) in OVERVIEW.items()
+              if (rates := {s: r.median(s, step, key) for s in subjects(r) if r.values(s, step, key)})}
+    return pipe and groups and plots.columns("One broker, MB/s", groups, ("Synced writes", "without a broker"), statistics.median(pipe))
 
 
 def chart(r):
@@ -76,7 +89,7 @@ def chart(r):
 def render(data):
     """{file name: text}"""
     r = Results(data)
-    svg = chart(r)
+    svg = overview(r) or chart(r)
     starts = [[plots.name_of(s), str(len(r.rows(s, "start"))), r.cell(s, "start", "start_s"), r.cell(s, "start", "rss_mib")]
               for s in subjects(r)]
     where = "a modelled cloud volume" if data["volume"] else "the machine's own disk"
@@ -85,7 +98,10 @@ def render(data):
              "sync acknowledges from memory. Records have 1 KB and batches 16 KB unless stated; `perf/METHOD.md` describes the steps.\n",
              "Sluice's cores include what it spends on new memory, which ends once its cache is full. Kafka's do not include the work of "
              "the JVM's compilers, which ends too.\n",
-             "".join(f"- {line}\n" for line in (*data["runs"], f"The disk is {data['volume'] or where}")),
+             data.get("memory") and f"Each broker had {data['memory'] / 2**30:.3g} GiB, page cache included, and filled its cache first. "
+             "It then ran the rounds of each step in a row.\n",
+             "".join(f"- {line}\n" for line in (*data["runs"], f"The disk is {data['volume'] or 'not limited by a model'}")),
              svg and "![Throughput by step](throughput.svg)\n", *(part for name in SECTIONS for part in section(r, name)),
-             "## An empty broker\n", table(["Broker", "Starts", "Startup s", "Idle memory MiB"], starts), *problems(data)]
+             "## An empty broker\n", table(["Broker", "Starts", "Startup s", "Idle memory MiB"], starts),
+             r.disturbed(lambda s: f"{name_in(s['subject'], s['step'])}, `{s['step']}`", problems)]
     return ({"throughput.svg": svg} if svg else {}) | {"report.md": "\n".join(filter(None, parts))}

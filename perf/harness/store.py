@@ -1,4 +1,4 @@
-"""The results.json of perf/compare and perf/cluster: one entry for each round of each subject's steps, saved as soon as it is measured."""
+"""The results behind a published page: one entry for each round of each subject's steps, saved as soon as it is measured."""
 
 import json
 import os
@@ -10,9 +10,10 @@ import traceback
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from . import pages
+from . import bare_writer, pages
 
 Json = dict[str, Any]
+STOLEN = 3  # percent: above it, latencies say more about the host than about a broker
 
 
 def say(text: str) -> None:
@@ -22,15 +23,17 @@ def say(text: str) -> None:
 class Store:
     """`render` makes the report and its charts from the data alone: {file name: text}."""
 
-    def __init__(self, out: pathlib.Path, keep: bool, render: Callable[[Json], dict[str, str]]) -> None:
+    def __init__(self, out: pathlib.Path, keep: bool, render: Callable[[Json], dict[str, str]], name: str = "results") -> None:
         out.mkdir(parents=True, exist_ok=True)
-        self.path, self.render, self.commit = out / "results.json", render, ""
+        self.path, self.render, self.commit = out / f"{name}.json", render, ""
         self.data: Json = json.loads(self.path.read_text()) if keep and self.path.exists() else {"runs": [], "steps": [], "trial": False}
 
-    def begin(self, command: Sequence[str], build: pathlib.Path, deps: pathlib.Path, trial: bool) -> None:
+    def begin(self, command: Sequence[str], build: pathlib.Path, deps: pathlib.Path | None, trial: bool) -> None:
+        """`deps` has the jars of Kafka, if that is measured too."""
         self.commit = pages.commit(build)
+        self.data["sluice"] = pages.release(build)
         facts = [pages.origin(command, build)]
-        for jar in deps.glob("jars/kafka-clients-*.jar"):
+        for jar in deps.glob("jars/kafka-clients-*.jar") if deps else ():
             self.data["kafka"] = jar.stem.removeprefix("kafka-clients-")
             java = " ".join(subprocess.check_output(["java", "--version"], text=True).split()[:2])
             facts.append(f"Kafka {self.data['kafka']} on {java}")
@@ -74,5 +77,24 @@ class Results:
         values = self.values(subject, step, key)
         return statistics.median(values) if values else None
 
+    def bound(self, subject: str, step: str, key: str) -> str:
+        """Words before a median that is only a lower bound. KEY_open marks a round that ended before the value was known."""
+        rows, median = self.rows(subject, step), self.median(subject, step, key)
+        return "more than " * any(row.get(f"{key}_open") and row[key] <= median for row in rows)
+
     def cell(self, subject: str, step: str, key: str) -> str:
-        return pages.spread(self.values(subject, step, key))
+        values, still_open = self.values(subject, step, key), sum(row.get(f"{key}_open", 0) for row in self.rows(subject, step))
+        if still_open and still_open == len(values):
+            return f"more than {pages.show(min(values))}"
+        return self.bound(subject, step, key) + pages.spread(values) + f", unfinished in {still_open} of {len(values)}" * bool(still_open)
+
+    def disturbed(self, name: Callable[[Json], str], own: Callable[[Json], list[Any]] = lambda _: []) -> str:
+        """A page's last section. `name` says what an entry measured, and `own` has further notes on its result."""
+        lines = []
+        for step in self.data["steps"]:
+            r = step.get("result", {})
+            found = ["error" in step and f"failed ({step['error']})", "skipped" in step and f"skipped ({step['skipped']})", *own(r),
+                     r.get("stolen_percent", 0) > STOLEN and f"steal time was {r['stolen_percent']:.0f} %", bare_writer.note(r)]
+            if notes := "; ".join(note for note in found if note):
+                lines.append(f"- {name(step)}, round {step['round']}: {notes}\n")
+        return "## Failed, skipped or disturbed\n\n" * bool(lines) + "".join(lines)

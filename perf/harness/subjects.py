@@ -1,7 +1,10 @@
 """The brokers that are compared, started with the same limits, and what is read off them from outside."""
 
+import concurrent.futures
 import os
 import pathlib
+import re
+import shutil
 import socket
 import tempfile
 import time
@@ -52,7 +55,7 @@ def is_upstream(name):
 
 
 class Cgroup:
-    """A memory limit for the broker, where the machine lets us set one (cgroup v2, or v1's memory controller)."""
+    """A memory limit for the broker (cgroup v2, or v1's memory controller)."""
 
     def __init__(self, name, limit):
         v2, v1 = pathlib.Path("/sys/fs/cgroup/cgroup.controllers"), pathlib.Path("/sys/fs/cgroup/memory/tasks")
@@ -65,11 +68,14 @@ class Cgroup:
                 self.path.mkdir(exist_ok=True)
                 (self.path / "memory.max").write_text(str(limit))
             elif v1.exists():
-                self.path = v1.parent / name
+                own = re.search(r":memory:/(.*)", pathlib.Path("/proc/self/cgroup").read_text())[1]
+                self.path = v1.parent / own / name  # the caller's own limit still applies
                 self.path.mkdir(exist_ok=True)
                 (self.path / "memory.limit_in_bytes").write_text(str(limit))
         except OSError:
             self.path = None
+        if not self.path:
+            raise RuntimeError("no memory limit can be set here: run as root, or pass --memory 0")
 
     def wrapper(self):
         """The broker joins before it starts, because Sluice plans its memory from the limit that it finds then."""
@@ -99,13 +105,23 @@ class Subject:
             config = {**SLUICE, **config, "sluice.metrics.listener": self.metrics}
         self.broker = cls(build, deps, work / name, {**COMMON, **config}, wrapper=[*self.cgroup.wrapper(), "taskset", "-c", cpus])
         self.topics = set()  # those that are ready for a load
+        self.unread = []  # topics with old records that no consumer has brought into memory
+        self.repeats = False  # the step is the one that has just run
+        self.steady = False  # the last load at full rate reached the disk
         self.start_s = None
 
     def __enter__(self):
-        self.start_s = self.broker.start()
+        try:
+            self.start_s = self.broker.start()
+        except BaseException:
+            self.__exit__()
+            raise
         return self
 
     def __exit__(self, *exc):
+        self.broker.kill()
+        with concurrent.futures.ThreadPoolExecutor(32) as pool:  # with `discard`, each freed extent waits for the disk
+            pool.map(shutil.rmtree, self.broker.data.glob("*/"))
         self.broker.destroy()
         self.cgroup.remove()
 

@@ -20,7 +20,8 @@ def shared(partitions: int) -> Topic:
 LIKE_JAVA = "producers=4 spread=sticky linger.ms=5"
 LOADS = {f"load-{mb}": mb for mb in (10, 40, 70, 90)}
 CODECS = ("gzip", "zstd", "lz4")
-LASTING = 4  # times the usual window: that covers the swings of Kafka's dirty pages, and about one checkpoint of Sluice
+# Times the usual window. That covers the swings of Kafka's dirty pages, and about one checkpoint of Sluice; both go by bytes.
+LASTING = 4 if sustained.model_rate() else 2.4
 PERF_TEST = "`kafka-producer-perf-test`"
 
 # They run in this order. Light loads come first, so that they inherit neither a large journal nor Kafka's dirty pages.
@@ -47,12 +48,14 @@ STEPS = {
     "java": Step("full", f"{PERF_TEST}, 12 partitions", shared(12), clients.java),
     "java-group-1": Step("full", f"{PERF_TEST} and a group, 1 partition", Topic("java-group-1", 1), clients.java_with_group),
     "java-group": Step("full", f"{PERF_TEST} and a group, 12 partitions", Topic("java-group", 12), clients.java_with_group),
-    "librdkafka": Step("full", "`kcat`, 12 partitions", shared(12), clients.kcat),
+    "librdkafka": Step("full", "librdkafka (`kcat`), 12 partitions", shared(12), clients.kcat),
+    "old": Step("reading", f"a consumer of old records, while {reading.BESIDE_RATE // 1000} MB/s arrive", shared(12), reading.old),
+    "pipe": Step("pipe", "the bare pipe", shared(12), sustained.bare_pipe),
     "recent": Step("reading", "`kafka-consumer-perf-test` on recent records", Topic("recent", 12), reading.recent),
     "burst": Step("full", "a burst after a rest, 12 partitions", shared(12), sustained.burst),
     "burst-1000": Step("full", "a burst after a rest, 1,000 partitions", shared(1000), sustained.burst),
-    "full-12": Step("full", "12 partitions", shared(12), full()),
-    "full-100": Step("full", "100 partitions", shared(100), full()),
+    "full-12": Step("full", "12 partitions", shared(12), full(share=1.6)),
+    "full-100": Step("full", "100 partitions", shared(100), full(share=1.6)),
     "full-group": Step("full", "100 partitions and a group", shared(100), full(groups=1, share=LASTING)),
     "large": Step("full", "8 partitions, 256 KiB batches", shared(8), full("batch.bytes=256k", share=0.6)),
     "full-1000": Step("full", "1,000 partitions", shared(1000), full(share=LASTING)),
@@ -77,13 +80,15 @@ def once(*names: str) -> dict[str, int]:
 
 
 CPU_RATES = (*CODECS, "small", "batch-128k")
-PUBLISHED = dict.fromkeys(("synchronous", "load-10", "load-40", "synced", "catch-up", "java", "burst", "full-group", "full-1000"), 3)
+ON_VOLUME = dict.fromkeys(("synchronous", "load-10", "load-40", "synced", "catch-up", "java", "burst", "full-group", "full-1000"), 3)
+ON_OWN_DISK = dict.fromkeys(("synchronous", "java", "librdkafka", "old", "pipe", "full-12", "full-100", "full-1000"), 3)
 
-DISK_BOUND: Plan = {"sluice": PUBLISHED | {"write": 3}, "upstream": PUBLISHED}
+VOLUME: Plan = {"sluice": ON_VOLUME | {"write": 3}, "upstream": ON_VOLUME}
+OWN_DISK: Plan = dict.fromkeys(("sluice", "upstream", "sluice-cached"), ON_OWN_DISK)
 CPU_BOUND: Plan = {
     "sluice-16": once("idle"),
     "sluice": once("write", *CPU_RATES),
     "sluice-2": once(*CPU_RATES),
     "upstream": once(*CPU_RATES),
 }
-QUICK = ("load-10", "full-group", *CPU_RATES)
+QUICK = ("load-10", "full-group", "full-100", *CPU_RATES)

@@ -3,6 +3,7 @@
 A load is measured in a window after its warm-up, without a pause between the two, in which the broker would catch up on write-back.
 """
 
+import json
 import mmap
 import os
 import re
@@ -83,10 +84,10 @@ def steady_load(run: steps.Runner, subject: Subject, args: list[str], seconds: f
         stored = max(stored - (last.dirty - first.dirty), 0)
         result["mb_per_s"] = stored / 1e6 / raw["seconds"]
         result["page_cache_share"] = abs(last.dirty - first.dirty) / max(stored, raw["produced"]["bytes"], 1)
-    return result | costs(first, last, stored)
+    return costs(first, last, stored) | result
 
 
-def prepared(run: steps.Runner, subject: Subject, topic: str, partitions: int, extra: list[str]) -> list[str]:
+def prepared(run: steps.Runner, subject: Subject, topic: str, partitions: int, extra: list[str], rested: bool = True) -> list[str]:
     """The arguments of a load on a topic whose partitions all have a segment and, which takes Kafka several batches, its indexes.
 
     A broker that syncs gets a rest. A Kafka that does not keeps its dirty pages, as it would under a lasting load.
@@ -98,14 +99,14 @@ def prepared(run: steps.Runner, subject: Subject, topic: str, partitions: int, e
             c.wait_for_leaders(topic, partitions)
         run.bench(subject, [*args, f"records={48 * partitions}", "duration.s=0"], 10)
         subject.topics.add(topic)
-    if subject.durability != "not synced":
+    if rested and subject.durability != "not synced":
         rest(subject)
     return [*args, *extra]
 
 
-def fill(run: steps.Runner, subject: Subject, topic: Topic, records: int) -> None:
+def fill(run: steps.Runner, subject: Subject, topic: Topic, records: int, *keys: str) -> None:
     """Produces until the topic has so many records."""
-    args = prepared(run, subject, *topic, ["producers=4", "duration.s=0"])
+    args = prepared(run, subject, *topic, ["producers=4", "duration.s=0", *keys])
     if (missing := records - stored_records(subject, topic)) > 0:
         run.bench(subject, [*args, f"records={missing}"], missing / 100000)
 
@@ -120,19 +121,23 @@ def paced(rate: int, keys: str = "", groups: int = 0, warm_share: float = PACED_
 
 
 def full(keys: str = "", groups: int = 0, share: float = 1.0) -> Load:
-    """At full rate, counting what reaches the disk."""
+    """At full rate, counting what reaches the disk. A round that follows another without a rest inherits its steady state."""
 
     def step(run: steps.Runner, subject: Subject, topic: Topic) -> Result:
-        args = prepared(run, subject, *topic, ["producers=4", *keys.split(), *in_groups(groups)])
+        args = prepared(run, subject, *topic, ["producers=4", *keys.split(), *in_groups(groups)], rested=not subject.repeats)
         seconds, cached = run.scale * share, subject.durability == "not synced"
         warm_s = min(seconds, run.scale) * WARM_SHARE
-        if cached:
+        if subject.repeats and subject.steady and not model_rate():
+            warm_s = 1
+        elif cached:
             fill_page_cache(run, subject, args)
             warm_s = max(warm_s, seconds / 2)  # the kernel takes seconds to adapt to this load's rate
         elif not is_upstream(subject.name):
             # Write-back is in its steady state once it has been round all partitions: after 2 MB of the disk's work for each.
             warm_s = max(warm_s, min(topic.partitions * 2e6 / (model_rate() or 400e6), 4 * run.scale))
-        return steady_load(run, subject, args, seconds, warm_s, on_disk=cached)
+        result = steady_load(run, subject, args, seconds, warm_s, on_disk=cached)
+        subject.steady = result["mb_per_s"] > result["acknowledged_mb_per_s"] / 2  # else the page cache is still filling
+        return result
 
     return step
 
@@ -141,14 +146,17 @@ def fill_page_cache(run: steps.Runner, subject: Subject, args: list[str]) -> Non
     """Produces until the dirty pages are near the level at which the kernel holds them. Before that, memory takes what the disk cannot.
 
     The kernel slows writers down from halfway between its two thresholds, and aims at three quarters (mm/page-writeback.c).
-    Large batches get there sooner. A fast disk keeps up, and never does.
+    Large batches get there sooner. A fast disk keeps up, so there the step's own load finds their level once write-back has begun.
     """
-    end = time.monotonic() + 8 * run.scale
+    end, before = time.monotonic() + 8 * run.scale, 0
     while time.monotonic() < end:
         pages = proc.fields("/proc/vmstat")
-        if pages["nr_dirty"] + pages["nr_writeback"] > 0.35 * pages["nr_dirty_background_threshold"] + 0.65 * pages["nr_dirty_threshold"]:
+        dirty, background = pages["nr_dirty"] + pages["nr_writeback"], pages["nr_dirty_background_threshold"]
+        if dirty > 0.35 * background + 0.65 * pages["nr_dirty_threshold"] or 0.8 * background < dirty < 1.03 * before:
             return
-        run.bench(subject, [*args, "group=", "consumers=0", "batch.bytes=256k", "spread=sticky", "duration.s=2"], run.scale)
+        before = dirty
+        large = ["batch.bytes=256k", "spread=sticky"] if model_rate() or dirty < 0.8 * background else []
+        run.bench(subject, [*args, "group=", "consumers=0", *large, "duration.s=2"], run.scale)
 
 
 def acknowledged(keys: str, share: float = 0.8) -> Load:
@@ -274,6 +282,15 @@ def bare_write(run: steps.Runner, subject: Subject, _topic: Topic) -> Result:
         os.close(fd)
     took.sort()
     return {"latency": {"p50": took[len(took) // 2], "p99": took[len(took) * 99 // 100]}}
+
+
+def bare_pipe(run: steps.Runner, subject: Subject, _topic: Topic) -> Result:
+    """Synced writes into new blocks, as a log's are, while the broker is idle: what the disk can do during this broker's turn."""
+    rest(subject)
+    size = str(int(200 * run.scale) << 20)
+    command = [run.build / "sluice-pipe", "--dsync", "--bytes", size, "--file-bytes", size, "--file", subject.broker.dir / "pipe"]
+    found = json.loads(run.execute(command, run.scale))
+    return {"mb_per_s": found["mb_per_s"], "cpu_s_per_gb": found["receiver_cpu_s_per_gb"]}
 
 
 def warm(run: steps.Runner, subject: Subject, seconds: float) -> None:

@@ -74,7 +74,7 @@ def two_clusters(ctx, lazy):
 
 
 def run(ctx):
-    if ctx.kind != "sluice":  # perf/suite runs it against Kafka
+    if ctx.kind != "sluice":
         return
     lazy = ctx.broker({"log.retention.check.interval.ms": 3600000, "log.initial.task.delay.ms": 3600000}, name="lazy")
     ctx.results.run("bench_suite/one-cluster", lambda: one_cluster(ctx, lazy))
