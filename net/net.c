@@ -64,16 +64,24 @@ static bool holds_oversized(const struct conn *c)
     return c->mem.oversized;
 }
 
-// The fastest senders that have waited long for frame memory; SENDER_SPEEDS: none has.
+static bool is_starved(const struct net *n, uint32_t line, uint64_t now)
+{
+    list_foreach(node, &n->mem_waiters[line])
+    {
+        if (now - list_entry(node, struct conn, mem_wait)->mem_since >= PRESSED_NS)
+            return true;
+    }
+    return false;
+}
+
+// The fastest senders that have waited long for memory of the pool; SENDER_SPEEDS: none has.
 static enum sender_speed starved_senders(const struct net *n, uint64_t now)
 {
     for (uint32_t i = 0; i < FRAME_LINES; i++)
-        list_foreach(node, &n->mem_waiters[i])
-        {
-            if (now - list_entry(node, struct conn, mem_wait)->mem_since >= PRESSED_NS)
-                return i / FRAME_CLASSES;
-        }
-    return SENDER_SPEEDS;
+        if (i != FRAME_IS_RESERVED && is_starved(n, i, now))
+            return i / FRAME_CLASSES;
+    // Replication's own reserve is no reason to close producers that make progress.
+    return is_starved(n, FRAME_IS_RESERVED, now) ? SENDER_SLOW : SENDER_SPEEDS;
 }
 
 // The memory of oversized frames is the whole broker's.
@@ -89,6 +97,8 @@ static bool oversized_in_demand(const struct conn *c, uint64_t now)
 static bool keeps_memory(const struct conn *c, uint64_t now, enum sender_speed starved)
 {
     uint64_t age = now - c->frame_since, quiet = now - c->last_active;
+    if (c->mem.kind == FRAME_IS_RESERVED && is_starved(c->net, FRAME_IS_RESERVED, now))
+        starved = SENDER_FAST;
     if (oversized_in_demand(c, now))
         starved = SL_MIN(starved, (enum sender_speed)SENDER_UNKNOWN);
     if (starved == SENDER_SPEEDS || !list_empty(&c->requests))

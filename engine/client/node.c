@@ -123,6 +123,7 @@ void client_nodes_take(struct client *c, const struct kp_metadata_response *m)
             continue;
         snprintf(n->at.host, sizeof(n->at.host), "%.*s", b->host.n, b->host.p);
         n->at.port = (uint16_t)b->port;
+        n->reached[0] = 0;
         if (n->link.r && !n->link.broken)
             link_close(&n->link);
     }

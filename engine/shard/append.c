@@ -684,7 +684,7 @@ static bool append_turned_away(struct part *p, struct shard_append_part *ap)
     }
     if (ap->bytes >= BATCH_HEADER_SIZE && is_transactional(ap) && !append_is_marker(ap) &&
         log_limits_refuse_transaction(p->log, batch_producer_id(ap->records))) {
-        sequence_gaps_transaction_refused(p);
+        sequence_gaps_transaction_refused(p, batch_producer_id(ap->records));
         // An offset commit gets the error of the groups' other limit, which clients retry.
         append_finish(
             s, ap, ap->req->internal ? KERR_COORDINATOR_NOT_AVAILABLE : KERR_POLICY_VIOLATION,

@@ -11,11 +11,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-// The clients' default request.timeout.ms: so long can a batch be on its way behind a refused one.
-#define REFUSED_IDS_PERIOD_NS (UINT64_C(30) * 1000 * 1000 * 1000)
+// Java's default delivery.timeout.ms: so long can a batch be on its way behind a refused one.
+#define REFUSED_IDS_PERIOD_NS (UINT64_C(120) * 1000 * 1000 * 1000)
 
-struct
-    refused_ids; // NULL: empty. Else 256 KiB, for 1 % of false positives at 100,000 keys in a period. The owner frees it
+// NULL: empty. Else 256 KiB, for 1 % of false positives at 100,000 keys in a period. The owner frees it.
+struct refused_ids;
 
 // A key is a producer id and any `detail`. Panics on lack of memory.
 void refused_ids_add(struct refused_ids **f, int64_t producer_id, uint64_t detail, uint64_t now);

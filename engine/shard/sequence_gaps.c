@@ -56,8 +56,9 @@ static int64_t leader_epoch(const struct part *p)
     return SL_MAX(ends.leader_epoch, 0);
 }
 
-void sequence_gaps_transaction_refused(struct part *p)
+void sequence_gaps_transaction_refused(struct part *p, int64_t producer_id)
 {
+    forget(p, find(p, producer_id)); // a suspected sequence will not come again
     p->txn_gaps_until = leader_epoch(p) + 1;
 }
 

@@ -27,7 +27,7 @@ enum gap_verdict sequence_gaps_judge(struct part *p, const struct batch_info *b)
 // For every batch, before anything can refuse it: a lower sequence shows that the suspected one was not its producer's oldest.
 void sequence_gaps_observe(struct part *p, const uint8_t *batch, size_t bytes);
 // The partition has refused a transaction with an error that clients do not retry.
-void sequence_gaps_transaction_refused(struct part *p);
+void sequence_gaps_transaction_refused(struct part *p, int64_t producer_id);
 // Before the topic's settings change. If that turns write caching off, gaps stay allowed after the batches so far, until a restart.
 void sequence_gaps_before_config(struct part *p);
 void sequence_gaps_free(struct part *p);

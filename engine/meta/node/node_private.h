@@ -272,7 +272,7 @@ void requests_fiber(void *node);
 // The same features, for the two kinds of registration.
 #define NODE_FILL_FEATURES(request, array)                                                                   \
     do {                                                                                                     \
-        SL_ASSERT(meta_supported_n + 5 <= SL_ARRAY_LEN(array));                                              \
+        SL_ASSERT(meta_supported_n + 6 <= SL_ARRAY_LEN(array));                                              \
         (request)->features = (array);                                                                       \
         (request)->features_n = (int32_t)meta_supported_n;                                                   \
         for (uint32_t i = 0; i < meta_supported_n; i++) {                                                    \

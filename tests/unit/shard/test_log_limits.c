@@ -124,6 +124,13 @@ static void skip_refused_sequences(struct broker *b)
         assert_int_equal(transact(b, pid, refused), KERR_POLICY_VIOLATION);
         assert_int_equal(transact(b, pid, ABORT), 0);
         limits.aborted.max = MAX;
+        // The limit is reached again before a suspected batch is retried.
+        refused++;
+        assert_int_equal(transact(b, pid, refused), KERR_NOT_ENOUGH_REPLICAS);
+        limits.aborted.max = 1;
+        assert_int_equal(transact(b, pid, refused), KERR_POLICY_VIOLATION);
+        assert_int_equal(transact(b, pid, ABORT), 0);
+        limits.aborted.max = MAX;
         assert_int_equal(transact(b, pid, refused + 2),
                          KERR_NOT_ENOUGH_REPLICAS); // it has overtaken the next one
         assert_int_equal(transact(b, pid, refused + 1), KERR_NOT_ENOUGH_REPLICAS);

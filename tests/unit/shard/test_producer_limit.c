@@ -68,7 +68,7 @@ static void overtake(struct broker *b)
     for (int64_t pid = 0; pid < 2 * REFUSALS_MAX; pid++)
         assert_int_equal(send_as(b, 0, 2 * LIMIT + pid, 0), KERR_NOT_ENOUGH_REPLICAS);
     producer_state_expire(log_producers(t_log(b, 0, 0)), 1, 0);
-    fiber_sleep(29 * T_SECOND);
+    fiber_sleep(119 * T_SECOND);
     assert_int_equal(send_as(b, 0, STEADY, 3), KERR_NOT_ENOUGH_REPLICAS);
     assert_int_equal(send_as(b, 0, STEADY, 1), KERR_NOT_ENOUGH_REPLICAS);
     assert_int_equal(send_as(b, 0, STEADY, 0), 0);
