@@ -152,7 +152,7 @@ def fill_page_cache(run: steps.Runner, subject: Subject, args: list[str]) -> Non
     while time.monotonic() < end:
         pages = proc.fields("/proc/vmstat")
         dirty, background = pages["nr_dirty"] + pages["nr_writeback"], pages["nr_dirty_background_threshold"]
-        if dirty > 0.35 * background + 0.65 * pages["nr_dirty_threshold"] or 0.8 * background < dirty < 1.03 * before:
+        if dirty > 0.35 * background + 0.65 * pages["nr_dirty_threshold"] or before > max(0.8 * background, dirty / 1.03):
             return
         before = dirty
         large = ["batch.bytes=256k", "spread=sticky"] if model_rate() or dirty < 0.8 * background else []
