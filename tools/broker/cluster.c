@@ -8,6 +8,9 @@
 static void serving(void *arg)
 {
     struct broker *b = arg;
+    const struct meta_image *img = meta_image_get(reactor_current());
+    if (img) // the image of the start may have lacked brokers and dynamic keys
+        limit_watch_configure(b, img);
     b->admitted = true;
 }
 

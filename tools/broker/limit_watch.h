@@ -19,7 +19,7 @@ struct limit_watch {
 
 // At boot, before any log opens: sets up the budget of producer entries.
 void limit_watch_init(struct broker *b);
-// At boot, before the partitions are recovered: puts the limits of `img` in force, so that they load all that those have admitted.
+// Puts the limits of `img` in force: before the partitions are recovered, so that they load what those admitted, and then on any reactor.
 void limit_watch_configure(struct broker *b, const struct meta_image *img);
 // Once a second, always for the same reactor: on its thread, or before that runs.
 void limit_watch_sample(struct broker *b, struct reactor *r);

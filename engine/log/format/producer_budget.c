@@ -32,7 +32,8 @@ void producer_budget_set_limits(struct producer_budget *b, struct producer_limit
         b->limits.followed = limits.followed;
     b->limits.entries = limits.entries;
     b->limits.loaded = limits.loaded;
-    b->loading.next = tight_from(unlowered(b));
+    if (b->loading.on)
+        b->loading.next = tight_from(unlowered(b));
 }
 
 void producer_budget_init(struct producer_budget *b, struct producer_limits limits, int64_t wall_ms)

@@ -59,7 +59,7 @@ static inline uint32_t producer_clock(uint64_t monotonic_ns)
 
 // A budget begins as loading: whenever one of its states grows, entries of any of them may be evicted.
 void producer_budget_init(struct producer_budget *b, struct producer_limits limits, int64_t wall_ms);
-// Changes the limits, always on the same thread. After loading `followed` only rises, since leaders may have admitted that much.
+// Changes the limits. After loading any thread may, and `followed` only rises, since leaders may have admitted that much.
 void producer_budget_set_limits(struct producer_budget *b, struct producer_limits limits);
 // Ends the loading. What was loaded counts as inherited at `now`.
 void producer_budget_loaded(struct producer_budget *b, uint32_t now);

@@ -10,14 +10,15 @@ from lib import batch, release, share, wire
 from lib import coordinators as co
 from lib.bulk import array
 from lib.flood import MIB, PATIENCE, Site
-from lib.results import check, same
+from lib.results import same
 from lib.wait import wait_until
 
 from . import logs, metadata, sessions
 
 TOPIC, PARTITIONS = "work", 200
+CONNECTIONS = 40  # too few to count in the budget
 CONFIG = {**metadata.CONFIG, **share.CONFIG, "transaction.state.log.num.partitions": 3, "sluice.slow.replica.removal": "false"}
-REFUSALS = re.compile(r".*(?:ERROR.* are refused|are refused (?:until|partition=)|replication waits|have been evicted to start).*")
+REFUSALS = re.compile(r"(?:ERROR.* are refused|are refused (?:until|partition=)|replication waits|have been evicted to start).*")
 
 
 class Work:
@@ -38,11 +39,11 @@ class Work:
     def names(self, count, length):
         return [f"{n:x<{length}}" for n in itertools.islice(self.numbers, count)]
 
-    def producers(self, count=10):
+    def producers(self, count):
         for pid in itertools.islice(self.numbers, count):
             same({0}, self.write(batch.encode([b"x"], pid=pid, epoch=0, sequence=0)), "errors of a new producer")
 
-    def aborts(self, count=20):
+    def aborts(self, count):
         r = self.links[0].call(wire.FIND_COORDINATOR, 1, wire.string("job") + b"\1")
         r.take(6)
         r.string()
@@ -58,19 +59,20 @@ class Work:
         """As Flink makes them: a new one for each checkpoint."""
         names = self.names(2000, 200)
         for node in self.site.nodes:
-            co.init_ids(node, names)
+            co.init_ids(node, names, connections=CONNECTIONS)
 
     def groups(self):
         names = self.names(200, 40)
         for node in self.site.nodes:
-            co.commit_groups(node, names, TOPIC, 50, 1)
+            co.commit_groups(node, names, TOPIC, 50, 1, CONNECTIONS)
 
-    def share_groups(self):
+    def share_groups(self, count):
         c = sessions.caller(self.site, self.stack)
         topic = c.call("Metadata", 12, {"Topics": [{"Name": TOPIC}]})["Topics"][0]["TopicId"]
         named = [{"TopicId": topic, "Partitions": [{"PartitionIndex": p} for p in range(PARTITIONS)]}]
-        got = c.call("ShareFetch", 1, {"GroupId": self.names(1, 20)[0], "MemberId": "m", "MaxRecords": 1, "Topics": named})
-        same(0, got["ErrorCode"], "error of ShareFetch")
+        for group in self.names(count, 20):
+            got = c.call("ShareFetch", 1, {"GroupId": group, "MemberId": "m", "MaxRecords": 1, "Topics": named})
+            same(0, got["ErrorCode"], "error of ShareFetch")
 
     def was_never_refused(self):
         same([], REFUSALS.findall(self.site.said())[:1], "refusals in the log")
@@ -116,8 +118,7 @@ def half_of_the_budget(ctx, limit_mib, nodes, weights):
         work.aborts(int(held("aborts", limit_mib * MIB / 32, 2) / 32 / PARTITIONS))
         work.grow(work.ids, "transactional_ids_bytes", held("ids", coordinators / 3, nodes))
         work.grow(work.groups, "groups_bytes", held("groups", coordinators, nodes))
-        for _ in range(int(held("share") / 2048 / PARTITIONS)):
-            work.share_groups()
+        work.share_groups(int(held("share") / 2048 / PARTITIONS))
         work.site.create("another", 10)
         ctx.results.say(f"      {nodes} of {limit_mib} MiB, {weights}: peak RSS {metadata.peak_mib(work.site)} MiB")
 
@@ -157,7 +158,7 @@ def upgrade(ctx):
             old.stop()
             new.kill()
             new.start()
-            check(max(factors()) < 1.1, f"the limits have risen by {factors()}")
+            wait_until(lambda: all(0 < factor < 1.1 for factor in factors()), PATIENCE, "the same limits after a restart")
             old.binary = new.binary
             old.start()
             wait_until(lambda: min(factors()) > 3, PATIENCE, "higher limits")

@@ -72,17 +72,17 @@ def wait_for_coordinators(broker):
         wait_until(lambda k=key: listing(broker, k)[0] == 0, 600, "the coordinators to load", max_step=0.5)
 
 
-def init_ids(broker, ids, timeout_ms=60000):
+def init_ids(broker, ids, timeout_ms=60000, connections=400):
     """(error, producer id, epoch) of each."""
     tail = struct.pack(">i", timeout_ms)
-    return [INITIALIZED.unpack(r) for r in pipelined(broker, wire.INIT_PRODUCER_ID, 1, [wire.string(i) + tail for i in ids])]
+    return [INITIALIZED.unpack(r) for r in pipelined(broker, wire.INIT_PRODUCER_ID, 1, [wire.string(i) + tail for i in ids], connections)]
 
 
-def commit_groups(broker, groups, topic, partitions, offset):
+def commit_groups(broker, groups, topic, partitions, offset, connections=400):
     """The distinct errors of all partitions of all groups."""
     tail = struct.pack(">ihqi", -1, 0, -1, 1) + wire.string(topic) + struct.pack(">i", partitions)
     tail += b"".join(struct.pack(">iqh", p, offset, 0) for p in range(partitions))
-    responses = set(pipelined(broker, wire.OFFSET_COMMIT, 2, [wire.string(g) + tail for g in groups]))
+    responses = set(pipelined(broker, wire.OFFSET_COMMIT, 2, [wire.string(g) + tail for g in groups], connections))
     return {error for r in responses for _, error in struct.iter_unpack(">ih", r[-6 * partitions :])}
 
 
