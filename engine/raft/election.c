@@ -161,6 +161,8 @@ static void canvass(struct raft *q)
     } else if (won) {
         raft_lead(q, NULL);
     } else if (!count[BALLOT_OPEN] || raft_due(q, q->deadline)) {
+        if (q->role == ROLE_CANDIDATE)
+            q->unanswered = count[BALLOT_NO] ? 0 : q->unanswered + 1;
         give_up(q);
     } else {
         for (uint32_t i = 0; i < s->n; i++)

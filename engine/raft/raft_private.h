@@ -167,7 +167,8 @@ struct raft {
     uint64_t role_generation; // counts changes of role or epoch
     uint32_t idle_changes;    // role changes since the leader was heard or the epoch changed
     uint64_t role_since, deadline;
-    uint64_t slack; // added to the timeouts of this role's election, for slow disks
+    uint64_t slack;      // added to the timeouts of this role's election, for slow disks
+    uint32_t unanswered; // candidacies in a row that no voter refused, and too few responded to
     int32_t epoch, leader_id;
     struct raft_key voted;
     struct raft_address leader_address;

@@ -159,9 +159,13 @@ static void log_change(struct raft *q, enum raft_role role, int32_t epoch, int32
 }
 
 // A voter stores twice before it responds, and the winner once more. Their disks are likely to be as slow as this one, unless it hung.
+// Only its silence shows that a voter is slower still.
 static uint64_t slack_for(const struct raft *q, uint64_t store_ns)
 {
-    return store_ns < 3 * q->fetch_ns && !SL_CANARY(QUORUM_HASTY_ELECTION) ? 3 * store_ns : 0;
+    if (SL_CANARY(QUORUM_HASTY_ELECTION))
+        return 0;
+    uint64_t learned = q->role == ROLE_CANDIDATE ? SL_MIN(q->unanswered, 3U) * q->fetch_ns : 0;
+    return 3 * SL_MAX(store_ns < 3 * q->fetch_ns ? store_ns : 0, learned);
 }
 
 void raft_become(struct raft *q, enum raft_role role, int32_t epoch, int32_t leader_id)
@@ -179,6 +183,7 @@ void raft_become(struct raft *q, enum raft_role role, int32_t epoch, int32_t lea
     q->epoch = epoch;
     q->leader_id = leader_id;
     q->role_generation++;
+    q->unanswered = leader_id < 0 ? q->unanswered : 0;
     q->heard = q->resign_asked = q->predecessor_silent = q->ruling.taking = false;
     q->leader_committed = -1;
     q->wanted.end = 0;

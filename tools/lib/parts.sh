@@ -266,6 +266,7 @@ seeds() {
 8 --shapes --set beside=4,disk-kind=5,value-bytes=60000,records-per-s=215
 24 --cluster
 48 --latency
+24 --latency --set latency-fault=7,slow-ms=200,extra-nodes=0,partitions=1
 12 --latency --set latency-fault=13
 12 --latency --set latency-fault=14
 4 --latency --set latency-fault=15

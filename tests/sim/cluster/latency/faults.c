@@ -162,7 +162,7 @@ static void silent_host(struct trial *t)
 static void second_node_dies(struct trial *t)
 {
     begin(t);
-    disks_slow(&t->c, t->victim, DISK_ALL, run_skewed(t->r, 30, 200) * MS);
+    disks_slow(&t->c, t->victim, DISK_ALL, CHOICE("slow-ms", run_skewed(t->r, 30, 200)) * MS);
     trial_pass(t, run_below(t->r, 5000));
     struct machine *second = &t->c.nodes[((uint32_t)t->victim->id + run_below(t->r, t->c.n - 1)) % t->c.n];
     t->removable |= bit_of(second);
