@@ -275,6 +275,9 @@ static void drain(struct conduct *c, struct stats *s)
             return;
     } while (!(state & WORKER_DEAD) && (!(state & WORKER_PRODUCED) || backlog(c) || others_write) &&
              now_ns() < limit);
+    // A response counts as read when it arrives, but its records are verified and timed a turn later.
+    state = collect(c, s);
+    stats_merge(&c->drained, s);
     c->unacknowledged = !(state & WORKER_PRODUCED) || (state & WORKER_DEAD && c->made_all > c->acked_all);
     c->unread = backlog(c);
 }
