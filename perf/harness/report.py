@@ -3,11 +3,14 @@
 import statistics
 
 from . import plots, suite
-from .pages import TRIAL, table
+from .pages import TRIAL, show, table
 from .store import Results
 
 ORDER = ["sluice", "sluice-2", "sluice-16", "sluice-cached", "sluice-before", "upstream", "upstream-synced"]
 UNSTEADY = 0.2  # of the bytes of a window: what the page cache gained or lost
+RATES = ("mb_per_s", "acknowledged_mb_per_s")
+POOLED = ("The kernel writes Kafka's pages back in waves that outlast a round, so a single round can store far more or less than it "
+          "acknowledges. The chart therefore has these means of the rounds. In a steady state the two columns agree.\n")
 
 PRODUCE = {"Produce p50 ms": "latency.p50", "p99": "latency.p99"}
 CORES = {"Broker cores": "cores", "Of those, to grow the cache": "prefault_cores", "JVM compilers besides": "compiler_cores"}
@@ -67,11 +70,23 @@ def problems(r):
             r.get("generator_late") and f"the load generator sent late (p99 {r['late']['p99'] / 1e3:.1f} ms), which latencies include"]
 
 
+def typical(r, subject, step, key):
+    """The median, but the mean for rates of the steps that POOLED explains."""
+    values = r.values(subject, step, key)
+    return statistics.mean(values) if values and step.startswith("full-") and key in RATES else r.median(subject, step, key)
+
+
+def pooled(r):
+    rows = [[name, plots.name_of(s), *(show(typical(r, s, step, key)) for key in RATES)]
+            for step, (name, *_) in OVERVIEW.items() for s in subjects(r) if step.startswith("full-") and r.rows(s, step)]
+    return ["## Full rate over all rounds\n", POOLED, table(["Load", "Broker", "MB/s stored", "MB/s acknowledged"], rows)]
+
+
 def overview(r):
     """The chart of --sustained, once the bare pipe has run."""
     pipe = [rate for s in subjects(r) for rate in r.values(s, "pipe", "mb_per_s")]
     groups = {(name, what): rates for step, (name, what, key) in OVERVIEW.items()
-              if (rates := {s: r.median(s, step, key) for s in subjects(r) if r.values(s, step, key)})}
+              if (rates := {s: typical(r, s, step, key) for s in subjects(r) if r.values(s, step, key)})}
     return pipe and groups and plots.columns("One broker, MB/s", groups, ("Synced writes", "without a broker"), statistics.median(pipe))
 
 
@@ -101,7 +116,8 @@ def render(data):
              data.get("memory") and f"Each broker had {data['memory'] / 2**30:.3g} GiB, page cache included, and filled its cache first. "
              "It then ran the rounds of each step in a row.\n",
              "".join(f"- {line}\n" for line in (*data["runs"], f"The disk is {data['volume'] or 'not limited by a model'}")),
-             svg and "![Throughput by step](throughput.svg)\n", *(part for name in SECTIONS for part in section(r, name)),
+             svg and "![Throughput by step](throughput.svg)\n", *(pooled(r) if overview(r) else ()),
+             *(part for name in SECTIONS for part in section(r, name)),
              "## An empty broker\n", table(["Broker", "Starts", "Startup s", "Idle memory MiB"], starts),
              r.disturbed(lambda s: f"{name_in(s['subject'], s['step'])}, `{s['step']}`", problems)]
     return ({"throughput.svg": svg} if svg else {}) | {"report.md": "\n".join(filter(None, parts))}
