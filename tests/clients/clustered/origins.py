@@ -185,4 +185,4 @@ def downgraded(ctx):
 CASES = [grown, upgraded, downgraded]
 LONG = [formed, formatted, with_zookeeper, with_zookeeper_slowly, taken_over]
 LONG += release.cases_for((release.LAST_WITHOUT_CACHING_FLAGS, release.LAST_AT_KAFKA_4_3), upgraded)
-LONG += release.cases_for((release.LAST_WITHOUT_LIMITS, release.LAST), upgraded)
+LONG += release.cases_for((release.LAST_WITHOUT_LIMITS, release.LAST_WITHOUT_BORROWING, release.LAST), upgraded)
