@@ -45,8 +45,11 @@ struct aborted_list {
     // Entries of markers below `loaded_end` may come from files without checksums. log_aborted_verify has confirmed those from
     // `verified_from` to `verified_end`, and no transaction that began below `verified_stable` was open there.
     int64_t loaded_end, verified_from, verified_end, verified_stable;
-    bool lost;       // files are damaged, or were removed: log_aborted_recovered
-    bool sums_stale; // ABORTED_SUMS_FILE does not describe the files
+    int64_t doubt_from,
+        doubt_upto;     // at a start: the entries of these markers have to be read from the batches
+    int64_t copied_end; // of the entries in the file that saves a start the reading of each index
+    bool lost;          // files are damaged, or were removed: log_aborted_recovered
+    bool sums_stale;    // ABORTED_SUMS_FILE does not describe the files
 };
 void aborted_list_free(struct aborted_list *x);
 

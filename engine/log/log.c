@@ -578,9 +578,9 @@ int log_append(struct log *l, struct log_append *a)
     bool deferred = sl_unlikely(l->cfg.flush_ns) && defer_take(l, a);
     const struct log_mark at = {.offset = l->appended.offset, .seg = s, .pos = pos};
     segment_publish(s, a->bytes);
-    // Another log's compaction has left this gap. A repair accepts it by first_dirty, also if the cleanup policy changes.
-    if (sl_unlikely(b.base_offset > at.offset) && l->cfg.compacted && !l->first_dirty)
-        l->first_dirty = 1;
+    // Another log's compaction has left this gap. A repair accepts it, also if the cleanup policy changes.
+    if (sl_unlikely(b.base_offset > at.offset) && l->cfg.compacted)
+        log_note_compaction(l);
     a->base_offset = b.base_offset;
     a->last_offset = b.base_offset + b.last_offset_delta;
     a->sequence = deferred ? 0 : log_journal_batch(l, &at, &b, a, wanted_path(l, &b));

@@ -11,6 +11,7 @@
 #include "engine/log/log.h"
 #include "engine/log/segment/segment.h"
 #include "engine/log/segment/trash.h"
+#include "engine/log/summary.h"
 #include "engine/log/tier_state.h"
 
 // Space ahead of the writer below which more is allocated, at most; a small segment's is half of what it has.
@@ -41,8 +42,14 @@ struct log {
     // of the last fence that was asked for: the log start once it is durable, and of checkpoints
     int64_t floor;
     uint64_t floor_sequence; // the group of that fence
-    int64_t first_dirty;     // what lies below was compacted
-    uint64_t swap_sequence;  // the group of a fence that compaction did not wait for to its end
+    int64_t first_dirty;     // what lies below was compacted; only summary.c changes it
+    bool was_compacted;      // gaps in its offsets may be compaction's; never cleared
+    // Changes whenever first_dirty is lowered, or anything but compaction and retention replaces records: a round's map is void then.
+    uint64_t rewrites;
+    struct log_swap swap;
+    // At a start: the closed segments below this offset have the size that the journal noted, or so many bytes less.
+    int64_t sized_end, bytes_missing;
+    uint64_t swap_sequence; // the group of a fence that compaction did not wait for to its end
     struct log_mark appended, durable, visible; // visible: the high watermark
     struct log_mark *marks;                     // ring: in the journal and not yet durable
     uint32_t marks_head, marks_n, marks_cap;

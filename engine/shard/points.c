@@ -2,6 +2,7 @@
 #include "engine/shard/shard.h"
 
 #include "engine/log/recover/points.h"
+#include "engine/log/summary.h"
 
 enum which { ENDS, HIGH_WATERMARKS, LOG_STARTS, FIRST_DIRTY };
 static const char *const FILES[] = {RECOVERY_POINTS_FILE, HIGH_WATERMARKS_FILE, LOG_STARTS_FILE,

@@ -241,16 +241,6 @@ int compact_records(struct compactor *c, const uint8_t *batch, const struct batc
 }
 
 // ---- what is dirty ------------------------------------------------------------------------------------------------------------
-int64_t log_first_dirty(const struct log *l)
-{
-    return l->first_dirty;
-}
-
-void log_set_first_dirty(struct log *l, int64_t offset)
-{
-    l->first_dirty = SL_MAX(offset, (int64_t)0);
-}
-
 // The index of the first segment that must not be compacted: finished ones below the last stable offset, old enough.
 static int first_untouchable(struct log *l, int64_t first_dirty, uint32_t *out)
 {
@@ -519,8 +509,10 @@ static int clean_group(struct round *r, uint32_t first, uint32_t n, const struct
     }
     if (!rc && changed)
         rc = compact_out_finish(&o);
-    if (!rc && changed)
+    if (!rc && changed) {
+        log_note_compaction(l);
         return compact_swap(&o);
+    }
     compact_out_drop(&o);
     return rc;
 }
@@ -558,6 +550,7 @@ static int round_locked(struct round *r)
     // No work that could not be put in place again.
     if (journal_durable_sequence(l->env->journal) < l->swap_sequence)
         return -ETIMEDOUT;
+    uint64_t rewrites = l->rewrites;
     int rc = look(l, &r->what, &r->segments_n);
     if (rc || !r->what.dirty_bytes)
         return rc;
@@ -579,8 +572,7 @@ static int round_locked(struct round *r)
         rc = clean_all(r);
     if (rc)
         return rc;
-    l->first_dirty = r->map.latest + 1;
-    return 1;
+    return log_raise_first_dirty(l, r->map.latest + 1, rewrites) ? 1 : -ECANCELED;
 }
 
 int log_compact(struct log *l, struct compactor *c)

@@ -18,6 +18,7 @@
 
 #include "engine/log/clean/budget.h"
 #include "engine/log/log.h"
+#include "engine/log/summary.h"
 
 struct compactor;
 
@@ -55,9 +56,6 @@ bool log_compaction_borrows(const struct log *l, const struct compactor *c, cons
 // the log stays as it is. -EINPROGRESS: nothing was done, and the compactor is in the queue for a larger map.
 // -E2BIG: a record exceeds the log's max_record_bytes.
 int log_compact(struct log *l, struct compactor *c);
-// The first dirty offset, kept in checkpoints and in upstream's cleaner-offset-checkpoint; 0: nothing was compacted.
-int64_t log_first_dirty(const struct log *l);
-void log_set_first_dirty(struct log *l, int64_t offset);
 // Of the name of a file: false if it is not `<base>.<next>.<end>`, which a compaction writes (end: "cleaned", "swap").
 bool compact_parse_name(const char *name, const char *end, int64_t *base, int64_t *next);
 

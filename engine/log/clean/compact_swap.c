@@ -289,6 +289,7 @@ static int swap_locked(struct compact_out *o)
 int compact_swap(struct compact_out *o)
 {
     struct log *l = o->l;
+    l->swap = (struct log_swap){.base = o->s->base_offset, .next = o->next, .size = o->s->size};
     int rc = fence(l, o->next);
     if (rc) {
         compact_out_drop(o);
@@ -305,6 +306,8 @@ int compact_swap(struct compact_out *o)
         compact_out_drop(o);
     else
         rc = swap_locked(o);
+    if (!rc) // after a failure a start may find either
+        l->swap = (struct log_swap){0};
     fiber_unlock(&l->io_lock);
     return rc;
 }

@@ -296,6 +296,7 @@ static int insert_segment(struct log *l, int64_t base)
                 (l->segments_n - at - 2) * sizeof(struct segment *));
         l->segments[at + 1] = s;
         l->finished_n++;
+        log_lower_first_dirty(l, base);
     }
     fiber_unlock(&l->io_lock);
     return rc;
@@ -409,6 +410,7 @@ static int repair_locked(struct log *l, int64_t base, struct compactor *c, struc
     x.out.s->damage.lacks_end = x.kept_gap;
     x.out.s->damage.suspect = x.diverged || x.kept;
     x.out.s->damage.cause = x.kept ? s->damage.cause : NULL;
+    log_lower_first_dirty(l, base); // the copies may be less compacted
     rc = compact_swap(&x.out);
     if (rc)
         return rc;

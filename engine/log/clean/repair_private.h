@@ -9,7 +9,7 @@
 
 static inline bool log_was_compacted(const struct log *l)
 {
-    return l->cfg.compacted || l->first_dirty > 0;
+    return l->cfg.compacted || l->was_compacted;
 }
 
 // The first entry whose marker is at or after `offset`.

@@ -16,6 +16,13 @@
 #include "engine/base/sbuf.h"
 #include "engine/base/uuid.h"
 
+// Of a log's closed segments (engine/log/summary.h). Zeroed: nothing is known.
+struct log_summary {
+    int64_t first_dirty; // as log_first_dirty
+    int64_t end, bytes;  // the segments from the log start up to that offset have so many bytes...
+    int32_t growth;      // ...or this many more, if the swap that was under way has happened
+};
+
 struct ckpt_log {
     struct sl_uuid topic_id;
     int32_t partition;
@@ -34,6 +41,7 @@ struct ckpt_log {
     uint32_t producers_len;
     const uint8_t *epochs; // pairs of 12 bytes
     uint32_t epochs_len;
+    struct log_summary summary;
 };
 
 struct ckpt_head {

@@ -75,6 +75,7 @@ enum {
     JOURNAL_DATA_FORMAT = 6,      // in the file `current` (store.h); each format can read those before it
     JOURNAL_CACHING_FORMAT = 7,   // instead, from a run's first caching flag on
     JOURNAL_PRODUCERS_FORMAT = 8, // instead, from a run's first producer file on
+    JOURNAL_SUMMARY_FORMAT = 9,   // checkpoints and fences have a log_summary
     JOURNAL_SLOTS_MAX =
         4, // groups in flight at most: a group's sequence is at most this much beyond its durable-through
     JOURNAL_FILES_MAX = 64,

@@ -106,10 +106,11 @@ struct store_log {
     int64_t start_segment; // of these batches' segments the last that begins at or below it; INT64_MIN: none
     // What the fences say.
     bool deleted;
-    int64_t floor;        // the log starts here at least; 0: nothing is said
-    int64_t settled;      // segments below are whole in their files, or gone
-    uint32_t incarnation; // the highest
-    bool used;            // set by whoever recovered it
+    int64_t floor;              // the log starts here at least; 0: nothing is said
+    int64_t settled;            // segments below are whole in their files, or gone
+    uint32_t incarnation;       // the highest
+    struct log_summary summary; // of the last fence, or of the checkpoint if that is later
+    bool used;                  // set by whoever recovered it
 };
 struct store_entry {
     struct jentry e;

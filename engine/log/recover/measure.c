@@ -75,10 +75,10 @@ struct log_found log_outline(const struct log *l)
                           .start = l->log_start,
                           .end = l->appended.offset,
                           .epoch = epoch_cache_latest(&l->epochs),
-                          .first_dirty = l->first_dirty,
+                          .first_dirty = log_first_dirty(l),
                           .epochs_start = l->epochs.count && !l->tier ? l->epochs.e[0].start_offset : 0,
                           .compaction = l->cfg.provisional ? LOG_POLICY_UNKNOWN : LOG_NOT_COMPACTED};
-    if (l->cfg.compacted || l->first_dirty)
+    if (l->cfg.compacted || l->was_compacted)
         f.compaction = LOG_COMPACTED;
     for (uint32_t i = 0; i < l->segments_n; i++) // a later start does not find those below the log start
         if (i + 1 == l->segments_n || l->segments[i + 1]->base_offset > l->log_start)

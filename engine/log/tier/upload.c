@@ -285,7 +285,7 @@ static int describe(struct upload *u)
                  ? -ECANCELED
                  : 0;
     // Compaction leaves such gaps, but so does a file that was cut short or deleted.
-    bool gap = u->next < u->o.end && !u->compacted && !l->first_dirty && !SL_CANARY(TIER_GAP_ARCHIVED);
+    bool gap = u->next < u->o.end && !u->compacted && !l->was_compacted && !SL_CANARY(TIER_GAP_ARCHIVED);
     if (!rc && gap && t->env->owner->lacks(l, u->next, u->o.end))
         rc = -ENODATA;
     rc = rc ? rc : take_producers(u, l);
