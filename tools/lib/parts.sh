@@ -328,13 +328,13 @@ part_machine() {
 
 # Real clients against the sanitized broker. What the clients need is installed once, in build/.
 part_clients() {
-    local args=(--jobs 3)
-    long && args=(--long --jobs 2)
+    local args=(--jobs 3) all=()
+    long && args=(--long --jobs 2) all=(--long)
     tests/clients/setup "$BUILD" # while other parts compile
     programs release # for sluice-decode, which sanitized builds lack
     programs asan
     counted tests/clients/run "$BUILD/asan" --deps "$BUILD" "${args[@]}"
-    counted tests/clients/manual "$BUILD/asan" "$BUILD"
+    counted tests/clients/manual "$BUILD/asan" "$BUILD" "${all[@]}"
 }
 
 # Clients that send what no client should.
