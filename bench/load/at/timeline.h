@@ -61,7 +61,7 @@ struct timeline_effect {
     struct timeline_level latency[TIMELINE_KINDS];
     uint64_t longest_pause, repeated;
     bool pause_at_least;   // a pause outlasted the run
-    uint64_t normal_after; // since the command's start, or TIMELINE_NEVER; docs/BENCH.md defines it
+    uint64_t normal_after; // since the command's start, or TIMELINE_NEVER; perf/METHOD.md defines it
 };
 // Of a window from 1 on, in a load that ended at `end`.
 struct timeline_effect timeline_effect(const struct timeline *t, uint32_t window, uint64_t end);
