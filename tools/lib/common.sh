@@ -43,6 +43,7 @@ source "$ROOT/tools/lib/packages.sh"
 # build PRESET TARGET...: configures the preset once, then builds; ninja reconfigures by itself. One at a time for a preset:
 # parts run side by side.
 build() {
+    [ -z "${STEPS:-}" ] || ! time_is_up || exit "$OUT_OF_TIME" # slices.sh
     (flock 9 && build_locked "$@" 9>&-) 9>"$BUILD/.lock-$1"
 }
 build_locked() {

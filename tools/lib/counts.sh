@@ -24,8 +24,9 @@ add_counts() {
     FAILED=$((FAILED + ${line%% *}))
 }
 
-# counted PROGRAM ARG...: runs a program, shows its output, adds its counts.
+# counted PROGRAM ARG...: runs a program, shows its output, adds its counts. In a slice this and `checked` are steps (slices.sh).
 counted() {
+    [ -z "${STEPS:-}" ] || { step counted "$@"; return; }
     local log status=0
     log=$(mktemp "$BUILD/counted.XXXXXX")
     "$@" 2>&1 | tee "$log" || status=$?
@@ -35,6 +36,7 @@ counted() {
 
 # checked PROGRAM ARG...: a program that checks one thing and says so by its exit status alone.
 checked() {
+    [ -z "${STEPS:-}" ] || { step checked "$@"; return; }
     if "$@"; then
         PASSED=$((PASSED + 1))
     else

@@ -49,8 +49,13 @@ def main():
     parser.add_argument("--seconds", type=int, required=True)
     parser.add_argument("--runs", type=int, default=0, help="at most so many inputs, from a fixed seed")
     parser.add_argument("--jobs", type=int, default=os.cpu_count())
+    parser.add_argument("--list", action="store_true", help="name the programs")
+    parser.add_argument("--only", metavar="NAME", help="one of them")
     args = parser.parse_args()
-    sources = sorted(args.sources.glob("*/fuzz_*.c"))
+    sources = [s for s in sorted(args.sources.glob("*/fuzz_*.c")) if args.only in (None, f"{s.parent.name}_{s.stem}")]
+    if args.list:
+        print("\n".join(f"case  {s.parent.name}_{s.stem}" for s in sources))
+        return 0
     passed = failed = 0
     with concurrent.futures.ThreadPoolExecutor(args.jobs) as pool:
         for name, good, text in pool.map(lambda s: run_one(s, args), sources):

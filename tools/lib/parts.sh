@@ -1,9 +1,11 @@
-# The parts of tools/test, each a function that runs programs through `counted`.
+# The parts of tools/test, each a function that runs programs through `counted`, or `by_case` if they have --list and --only.
 # SLUICE_LONG is 1 for the long form. Sourced by tools/test and tools/lib/part.
 # shellcheck shell=bash
 
 # shellcheck source=tools/lib/foreign.sh
 source "$ROOT/tools/lib/foreign.sh"
+# shellcheck source=tools/lib/slices.sh
+source "$ROOT/tools/lib/slices.sh"
 
 # Those of tools/test without arguments. They use the build of tools/run, and need few packages and no root.
 BASIC=(basic-unit basic-sim basic-clients basic-kill9 basic-cluster)
@@ -108,6 +110,7 @@ has() {
 }
 
 long() { [ "${SLUICE_LONG:-0}" = 1 ]; }
+seeds_date() { echo "${SLUICE_TEST_DATE:-$(date -u +%Y%m%d)}"; }
 
 # programs PRESET: builds sluiced and sluice, once in a run. Later calls must not wait for the build directory, which a part with a low
 # priority can hold for minutes.
@@ -174,7 +177,7 @@ part_unit() {
     has libprotoc-dev 'unit_schema_*' || true
     long || export SLUICE_SEEDS=1
     export ASAN_OPTIONS=detect_leaks=1:strict_string_checks=1 UBSAN_OPTIONS=print_stacktrace=1
-    counted tools/lib/units.py --jobs "$JOBS" "$BUILD/asan/bin" 'unit_*'
+    by_case tools/lib/units.py --jobs "$JOBS" "$BUILD/asan/bin" 'unit_*'
     checked tests/unit/proto/test_kpdef.py
 }
 
@@ -193,7 +196,7 @@ part_tsan() {
     long && programs=('unit_*') targets=(unit-base unit-io unit-bucket)
     build tsan "${targets[@]}"
     export TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1
-    counted tools/lib/units.py --jobs "$JOBS" "$BUILD/tsan/bin" "${programs[@]}"
+    by_case tools/lib/units.py --jobs "$JOBS" "$BUILD/tsan/bin" "${programs[@]}"
     long || return 0
     programs tsan
     counted tests/clients/crowd "$BUILD/tsan" --deps "$BUILD" --only 'threads*'
@@ -204,20 +207,19 @@ part_tsan() {
 # Those are new on each day, or those of SLUICE_TEST_DATE=YYYYMMDD. The date also salts the canaries, which must not depend on any draw.
 # On the new seeds, a tenth may miss a bound on speed (tests/sim/speed.h).
 part_sim() {
-    local story
+    local story quarter
     build release sluice-sim
     if long; then
-        local day=${SLUICE_TEST_DATE:-$(date -u +%Y%m%d)}
-        local base=$((day * 100000))
-        say "simulator seeds of SLUICE_TEST_DATE=$day"
-        build asan sluice-sim
-        checked "$BUILD/sluice-sim" --canaries --salt "$day"
+        local base=$(($(seeds_date) * 100000))
+        say "simulator seeds of SLUICE_TEST_DATE=$(seeds_date)"
         seeds "$BUILD/sluice-sim" 24 408 "$base"
-        checked "$BUILD/sluice-sim" --seeds "$((base + 5101))..$((base + 10000))" --jobs "$JOBS"
+        canaries --salt "$(seeds_date)"
+        for quarter in $(quarters); do seed_range "$quarter" $((base + 5101)) $((base + 10000)) "$BUILD/sluice-sim"; done
         checked "$BUILD/sluice-sim" --progress more-reactors --seeds 1..5 --jobs "$JOBS"
         checked "$BUILD/sluice-sim" --latency --set latency-fault=0 --seeds "$((base + 1))..$((base + 20))" --jobs "$JOBS"
+        build asan sluice-sim
         seeds "$BUILD/asan/sluice-sim" 0 24
-        checked "$BUILD/asan/sluice-sim" --seeds "$((base + 10001))..$((base + 11200))" --jobs "$JOBS"
+        for quarter in $(quarters); do seed_range "$quarter" $((base + 10001)) $((base + 11200)) "$BUILD/asan/sluice-sim"; done
     else
         # With --rest, basic-sim has played the first 24th. Each canary plays one more seed of its story, and every plot is played there.
         seeds "$BUILD/sluice-sim" "${SLUICE_REST:-0}" 6
@@ -225,17 +227,40 @@ part_sim() {
         for story in --follower --broker --cluster; do checked "$BUILD/asan/sluice-sim" "$story" --seeds 1..2; done
     fi
     checked "$BUILD/sluice-sim" --seeds 1..20 --replay-check --jobs "$JOBS"
-    checked "$BUILD/sluice-sim" --canaries
+    canaries
+}
+
+canaries() {
+    local tenth
+    sliced || { checked "$BUILD/sluice-sim" --canaries "$@"; return; }
+    for tenth in {1..10}; do checked "$BUILD/sluice-sim" --canaries "$@" --tenth "$tenth"; done
+}
+
+quarters() { if sliced; then echo 0 1 2 3; else echo all; fi; }
+
+# seed_range QUARTER FIRST LAST PROGRAM ARG...: a quarter has at least 48 seeds, since bounds on speed are judged within one step.
+seed_range() {
+    local first=$2 last=$3 size=$((($3 - $2) / 4 + 1))
+    ((size >= 48)) || size=48
+    [ "$1" = all ] || first=$(($2 + $1 * size)) last=$(($2 + ($1 + 1) * size - 1))
+    ((last <= $3)) || last=$3
+    ((first > last)) || checked "${@:4}" --seeds "$first..$last" --jobs "$JOBS"
 }
 
 # seeds PROGRAM FROM TO [BASE]: of each kind of story the seeds between so many 24ths of its usual number, rounded up, above BASE.
+# Slices play a quarter of every kind before the next.
 seeds() {
-    local kind count first last base=${4:-0}
-    while read -r count kind; do
-        first=$((base + (count * $2 + 23) / 24 + 1)) last=$((base + (count * $3 + 23) / 24))
-        # shellcheck disable=SC2086
-        ((first > last)) || checked "$1" $kind --seeds "$first..$last" --jobs "$JOBS"
-    done <<'END'
+    local kind count quarter base=${4:-0}
+    for quarter in $(quarters); do
+        while read -r count kind; do
+            # shellcheck disable=SC2086
+            seed_range "$quarter" $((base + (count * $2 + 23) / 24 + 1)) $((base + (count * $3 + 23) / 24)) "$1" $kind
+        done <<<"$(kinds_of_story)"
+    done
+}
+
+kinds_of_story() {
+    cat <<'END'
 300
 150 --with keyed
 45 --broker --with keyed
@@ -285,7 +310,7 @@ END
 # How many lines of the modules that keep records the simulator's default seeds reach.
 part_coverage() {
     build coverage sluice-sim
-    find "$BUILD/coverage" -name '*.gcda' -delete
+    { sliced && has_results; } || find "$BUILD/coverage" -name '*.gcda' -delete
     seeds "$BUILD/coverage/sluice-sim" 0 6
     counted tools/lib/line_coverage.py "$BUILD/coverage" engine/log=80 engine/shard=80 engine/raft=80 engine/repl=80
 }
@@ -296,7 +321,7 @@ part_fuzz() {
     long && seconds=100 runs=0 preset=fuzz
     long || programs asan
     build "$preset" fuzzers
-    counted tools/lib/fuzz.py --jobs "$JOBS" --seconds "$seconds" --runs "$runs" "$BUILD/$preset/bin" tests/fuzz "$BUILD/$preset/work"
+    by_case tools/lib/fuzz.py --jobs "$JOBS" --seconds "$seconds" --runs "$runs" "$BUILD/$preset/bin" tests/fuzz "$BUILD/$preset/work"
 }
 
 part_proto() {
@@ -318,10 +343,10 @@ part_machine() {
     counted tests/clients/machine "$BUILD"
     local all=()
     long && all=(--long)
-    counted tests/clients/memory "$BUILD" "${all[@]}"
-    counted tests/clients/floods "$BUILD" "${all[@]}"
+    by_case tests/clients/memory "$BUILD" "${all[@]}"
+    by_case tests/clients/floods "$BUILD" "${all[@]}"
     counted tests/clients/overload "$BUILD" "${all[@]}"
-    counted tests/clients/paused "$BUILD" "${all[@]}"
+    by_case tests/clients/paused "$BUILD" "${all[@]}"
     if long; then counted tests/clients/backlog "$BUILD"; fi
     counted tests/clients/open_files "$BUILD" "${all[@]}"
 }
@@ -333,7 +358,7 @@ part_clients() {
     tests/clients/setup "$BUILD" # while other parts compile
     programs release # for sluice-decode, which sanitized builds lack
     programs asan
-    counted tests/clients/run "$BUILD/asan" --deps "$BUILD" "${args[@]}"
+    by_case tests/clients/run "$BUILD/asan" --deps "$BUILD" "${args[@]}"
     counted tests/clients/manual "$BUILD/asan" "$BUILD" "${all[@]}"
 }
 
@@ -356,8 +381,8 @@ part_kill9() {
     long && rounds=(--rounds 60) all=(--long)
     programs asan
     counted tests/clients/kill9 "$BUILD/asan" --deps "$BUILD" "${rounds[@]}"
-    counted tests/clients/diskfull "$BUILD/asan" --deps "$BUILD" "${all[@]}"
-    counted tests/clients/diskfaults "$BUILD/asan" --deps "$BUILD" "${all[@]}"
+    by_case tests/clients/diskfull "$BUILD/asan" --deps "$BUILD" "${all[@]}"
+    by_case tests/clients/diskfaults "$BUILD/asan" --deps "$BUILD" "${all[@]}"
     long || return 0
     counted tests/clients/kill9 "$BUILD/asan" --deps "$BUILD" --rounds 20 --tls
     programs release
@@ -373,29 +398,32 @@ part_timed() {
 
 # Several nodes, ours and upstream's: killed, cut off and replaced under load.
 part_cluster() {
-    local args=()
+    local args=() round
     long && args+=(--long)
     programs release # for libfaketime, which does not work with sanitizers
     programs asan
-    counted tests/clients/cluster "$BUILD/asan" --deps "$BUILD" "${args[@]}"
-    long && args=(--count 250 --seed "$((5 * ${SLUICE_TEST_DATE:-$(date -u +%Y%m%d)}))")
-    counted tests/clients/damages "$BUILD/asan" --deps "$BUILD" "${args[@]}"
+    by_case tests/clients/cluster "$BUILD/asan" --deps "$BUILD" "${args[@]}"
+    long || { counted tests/clients/damages "$BUILD/asan" --deps "$BUILD"; return; }
+    for round in {0..4}; do
+        counted tests/clients/damages "$BUILD/asan" --deps "$BUILD" --count 50 --seed $((5 * $(seeds_date) + round))
+    done
 }
 
 # A cluster with all features in use, under faults and operator mistakes that are drawn from a seed.
 part_chaos() {
-    local args=()
-    long && args+=(--long --jobs 3)
+    local base=$(($(seeds_date) * 100))
     programs asan
-    counted tests/clients/chaos "$BUILD/asan" --deps "$BUILD" "${args[@]}"
+    long || { counted tests/clients/chaos "$BUILD/asan" --deps "$BUILD"; return; }
+    by_seed $((base + 1)) $((base + 24)) tests/clients/chaos "$BUILD/asan" --deps "$BUILD" --long --jobs 3
 }
 
 # Many ordinary clients, of which some pause. Sanitizers would hide whether memory stays within the plan.
 part_crowd() {
-    local args=()
-    long && args+=(--long)
+    local base=$(($(seeds_date) * 100))
     programs release
-    counted tests/clients/crowd "$BUILD" "${args[@]}"
+    long || { counted tests/clients/crowd "$BUILD"; return; }
+    by_case tests/clients/crowd "$BUILD" --long --fresh 0
+    by_seed $((base + 1)) $((base + 40)) tests/clients/crowd "$BUILD"
 }
 
 # Without io_uring, as in containers: a sample of other parts with its system calls forbidden. Each can be run so as a whole:
@@ -407,7 +435,7 @@ part_noring() {
     long && rounds=(--rounds 30) cases=() programs=('unit_io_*')
     build asan sluiced sluice nouring unit-io unit_log_test_journal_uring unit_shard_test_trash
     counted "${without[@]}" tools/lib/units.py --jobs "$JOBS" "$BUILD/asan/bin" "${programs[@]}" unit_log_test_journal_uring unit_shard_test_trash
-    counted "${without[@]}" tests/clients/run "$BUILD/asan" --deps "$BUILD" "${cases[@]}"
+    by_case "${without[@]}" tests/clients/run "$BUILD/asan" --deps "$BUILD" "${cases[@]}"
     counted "${without[@]}" tests/clients/kill9 "$BUILD/asan" --deps "$BUILD" "${rounds[@]}"
 }
 
@@ -448,7 +476,7 @@ part_systems() {
 
 # The oldest supported and the newest compilers, build tools and libraries, from conda-forge.
 part_toolchains() {
-    counted tests/packages/toolchains "$BUILD"
+    by_case tests/packages/toolchains "$BUILD"
 }
 
 # The cross build under emulation. The unit tests are those of code that depends on the processor, the page size or the sign of char.
@@ -465,17 +493,19 @@ part_arm64() {
     programs release
     tests/clients/setup "$BUILD" python
     ! have qemu-system-aarch64 || arm64_kernel
-    counted tests/arm64/run "$BUILD"
+    by_case tests/arm64/run "$BUILD"
     counted tests/arm64/image "$BUILD"
 }
 
 # One directory, ours and upstream's in turn; the metadata log and the controller's answers beside upstream's.
 part_interop() {
-    local args=()
+    local args=() name
     long && args+=(--long)
     programs release
     counted tests/clients/metacheck/run "$BUILD" "${args[@]}"
-    ! long || counted tests/clients/run "$BUILD" --only state_handover --only transactions --only dirs_handover
+    for name in state_handover transactions dirs_handover; do
+        ! long || counted tests/clients/run "$BUILD" --only "$name"
+    done
     counted tests/clients/compare/run "$BUILD" "${args[@]}"
 }
 
@@ -483,5 +513,5 @@ part_interop() {
 part_bare() {
     local all=()
     long && all=(--ci)
-    counted tests/packages/bare "$BUILD" "${all[@]}"
+    by_case tests/packages/bare "$BUILD" "${all[@]}"
 }

@@ -43,8 +43,14 @@ def main():
     parser.add_argument("--jobs", type=int, default=os.cpu_count())
     parser.add_argument("--timeout", type=float, default=3600)  # tools/test gives these only the CPU that is left
     parser.add_argument("--emulator", nargs=1, default=[])
+    parser.add_argument("--list", action="store_true", help="name the programs")
+    parser.add_argument("--only", metavar="NAME", help="one of them")
     args = parser.parse_args()
     programs = sorted(p for pattern in args.patterns for p in args.dir.glob(pattern) if os.access(p, os.X_OK) and p.is_file())
+    programs = [p for p in programs if args.only in (None, p.name)]
+    if args.list:
+        print("\n".join(f"case  {p.name}" for p in programs))
+        return 0
     total = [0, 0]
     with concurrent.futures.ThreadPoolExecutor(args.jobs) as pool:
         for program, seconds, passed, failed, text in pool.map(lambda p: run_one(p, args.timeout, args.emulator), programs):

@@ -40,6 +40,7 @@ def parser(doc, options="", **helps):
     """With the build directory, and the OPTIONS that are named in `options` or get a help text. The others keep their defaults."""
     made = argparse.ArgumentParser(description=doc, formatter_class=argparse.RawDescriptionHelpFormatter)
     made.add_argument("build", type=directory, help="directory with sluiced")
+    made.add_argument("--list", action="store_true", help=argparse.SUPPRESS)  # for by_case of tools/lib/slices.sh
     made.set_defaults(**{name: option["default"] for name, option in OPTIONS.items()})
     for name in [*options.split(), *helps]:
         made.add_argument(f"--{name}", **OPTIONS[name] | ({"help": helps[name]} if name in helps else {}))
@@ -78,12 +79,19 @@ def wants(args, name, is_long=False):
 
 
 def choose(args, names, long=()):
-    """The wanted ones of `names`, of which `long` are the long ones. Exits if an --only selects none."""
+    """The wanted ones of `names`, of which `long` are the long ones. Exits if an --only selects none, and after --list."""
     chosen = [name for name in names if wants(args, name, name in long)]
     for pattern in args.only:
         if not any(_selects(pattern, name, True) for name in chosen):
             sys.exit(f"--only {pattern} selects none of: {', '.join(name + ' (long)' * (name in long) for name in names)}")
+    if args.list:
+        exit_with_list(chosen)
     return chosen
+
+
+def exit_with_list(names):
+    print("".join(f"case  {name}\n" for name in names), end="")
+    sys.exit(0)
 
 
 @contextlib.contextmanager
