@@ -148,7 +148,7 @@ def taken_over(ctx):
     survives(c)
 
 
-def upgraded(ctx, version=release.FIRST_WITH_CLUSTERS):
+def upgraded(ctx, version=release.LAST):
     """The tutorial's three nodes, grown by an earlier release, are upgraded one by one under load, killed, and lose a disk."""
     c = readme.grow(ctx, lambda standalone: create(ctx, standalone), release.build_of(version, ctx.deps))
     with under_load(c) as librdkafka, java_load(c) as java:
@@ -167,7 +167,7 @@ def upgraded(ctx, version=release.FIRST_WITH_CLUSTERS):
 
 
 def downgraded(ctx):
-    """The last release refuses a journal of this build, whose entries it would take for a torn tail. After a clean stop it serves."""
+    """Release 0.1.0 refuses a journal of this build, whose entries it would take for a torn tail. After a clean stop it serves."""
     old = release.build_of(release.FIRST_WITH_CLUSTERS, ctx.deps) / "sluiced"
     broker = ctx.broker(golden_more.CONFIG)
     golden_more.fill(broker, ctx.deps / "venv/bin/python")
@@ -182,7 +182,7 @@ def downgraded(ctx):
     broker.stop()
 
 
-CASES = [grown, upgraded, downgraded]
-LONG = [formed, formatted, with_zookeeper, with_zookeeper_slowly, taken_over]
-LONG += release.cases_for((release.LAST_WITHOUT_CACHING_FLAGS, release.LAST_AT_KAFKA_4_3), upgraded)
-LONG += release.cases_for((release.LAST_WITHOUT_LIMITS, release.LAST_WITHOUT_BORROWING, release.LAST), upgraded)
+CASES = [grown, upgraded]
+LONG = [formed, formatted, with_zookeeper, with_zookeeper_slowly, taken_over, downgraded]
+LONG += release.cases_for((release.FIRST_WITH_CLUSTERS, release.LAST_WITHOUT_CACHING_FLAGS, release.LAST_AT_KAFKA_4_3), upgraded)
+LONG += release.cases_for((release.LAST_WITHOUT_LIMITS, release.LAST_WITHOUT_BORROWING), upgraded)
