@@ -16,12 +16,14 @@
 #define IOPS_FILE        "sluice.iops"
 #define SCRUB_FILE       "sluice.scrub"
 #define PROBE_FILE       "sluice.probe"
+#define RESCUE_DIR       "rescue"
 
 // In JOURNAL_DIR.
 #define BALLAST_FILE "ballast"
 
 // In the first log directory, or in the one with the metadata log.
 #define CONSOLE_TOKEN_FILE "sluice.token"
+#define CONSOLE_URL_FILE   "sluice.console.url"
 #define META_FIRST_USERS   "bootstrap-users.checkpoint"
 #define RESERVE_FILE       "sluice.reserve"
 #define MEMBERSHIP_FILE    "sluice.quorum"

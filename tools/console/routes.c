@@ -70,8 +70,8 @@ const struct route *route_find(struct exchange *x)
     if (!access_identify(x))
         return NULL;
     if (!httpd_host_fits(x->head.host, x->k->cfg.hosts))
-        x_refuse(x, 421,
-                 "This host name is not allowed. Use the console's IP address, or add the name to %s.",
+        x_refuse(x, 421, "This host name is not allowed. Use %s, or add the name to %s.",
+                 x->k->inside ? "the broker's advertised name or its IP address" : "the console's IP address",
                  x->k->inside ? "sluice.console.hosts" : "--hosts");
     else if (!httpd_origin_fits(&x->head))
         x_refuse(x, 403, "Cross-origin request rejected. A proxy must forward the Host header unchanged.");

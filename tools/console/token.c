@@ -82,6 +82,44 @@ bool console_token_load(const char *path, bool make, char out[CONSOLE_SECRET], c
     return ok;
 }
 
+#define DEFAULT_URL "http://localhost:8080"
+
+static void url_path(const char *token_path, char *out, size_t cap)
+{
+    const char *slash = strrchr(token_path, '/');
+    snprintf(out, cap, "%.*s" CONSOLE_URL_FILE, slash ? (int)(slash + 1 - token_path) : 0, token_path);
+}
+
+void console_url_save(const char *token_path, const char *url)
+{
+    char path[4200];
+    url_path(token_path, path, sizeof(path));
+    unlink(path);
+    int f = strcmp(url, DEFAULT_URL) != 0 ? open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644) : -1;
+    if (f < 0)
+        return;
+    if (dprintf(f, "%s\n", url) < 0)
+        unlink(path);
+    close(f);
+}
+
+void console_url_load(const char *token_path, char out[CONSOLE_URL_MAX])
+{
+    char path[4200];
+    url_path(token_path, path, sizeof(path));
+    FILE *f = fopen(path, "re");
+    size_t n = 0;
+    bool read = f && fgets(out, CONSOLE_URL_MAX, f);
+    if (f)
+        (void)fclose(f);
+    while (read && isgraph((uint8_t)out[n]))
+        n++;
+    if (n && out[n] == '\n')
+        out[n] = 0;
+    else
+        snprintf(out, CONSOLE_URL_MAX, DEFAULT_URL);
+}
+
 void console_link_code(const char *token, int64_t now_ms, char out[CONSOLE_SECRET])
 {
     uint8_t mac[BYTES];

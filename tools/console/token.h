@@ -8,7 +8,7 @@
 #include "engine/base/err.h"
 #include "engine/base/file_names.h"
 
-enum { CONSOLE_SECRET = 132, CONSOLE_LINK_MS = 600000 };
+enum { CONSOLE_SECRET = 132, CONSOLE_LINK_MS = 600000, CONSOLE_URL_MAX = 300 };
 
 // 256 random bits in hex.
 void console_secret_new(char out[CONSOLE_SECRET]);
@@ -17,6 +17,11 @@ bool console_secret_is(const char *secret, const char *given);
 
 // Reads the token; `make`: a missing file is made, for its owner alone. Blocks. False: `err` says why, and `out` is empty.
 bool console_token_load(const char *path, bool make, char out[CONSOLE_SECRET], char *err, size_t cap);
+
+// The console's URL is one line in CONSOLE_URL_FILE, beside the token's file at `token_path`. Without that file, which is also the
+// result of a failed write, it is http://localhost:8080. Both block.
+void console_url_save(const char *token_path, const char *url);
+void console_url_load(const char *token_path, char out[CONSOLE_URL_MAX]);
 
 void console_link_code(const char *token, int64_t now_ms, char out[CONSOLE_SECRET]);
 // Whether a code is the token's, at most CONSOLE_LINK_MS old, and made after *last_ms, which then becomes its time: it works once.

@@ -1,5 +1,6 @@
 #include "tools/sluiced/console.h"
 
+#include <arpa/inet.h>
 #include <sched.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -22,6 +23,7 @@ static struct {
     struct console *console;
     struct https *https;
     struct side *side;
+    struct sbuf hosts;
     char registry[300], err[1024];
 } the;
 
@@ -31,13 +33,32 @@ static void open_fiber(void *arg)
     the.console = console_open(reactor_current(), &the.config, the.err, sizeof(the.err));
 }
 
+// A certificate has the names of the broker, and rarely its addresses.
+static void browser_url(char *url, size_t cap)
+{
+    char host[256];
+    uint16_t port = 0;
+    struct in6_addr any;
+    bool tls = the.config.tls.context;
+    (void)httpd_address(the.config.listen, host, &port);
+    bool named = *host && inet_pton(AF_INET, host, &any) != 1 && inet_pton(AF_INET6, host, &any) != 1;
+    const char *first = the.config.hosts + strspn(the.config.hosts, ", ");
+    if (tls && !named && !httpd_is_loopback(host) && *first)
+        snprintf(host, sizeof(host), "%.*s", (int)strcspn(first, ", "), first);
+    const char *shown = !tls && !strcmp(host, "127.0.0.1") ? "localhost" : reach_own_host(host);
+    snprintf(url, cap, strchr(shown, ':') ? "%s://[%s]:%u" : "%s://%s:%u", tls ? "https" : "http", shown,
+             port);
+}
+
 // Without its token, as on a full disk, the console serves those who need none.
 static void start_fiber(void *arg)
 {
-    char path[4200], token[CONSOLE_SECRET], err[1024];
+    char path[4200], token[CONSOLE_SECRET], url[CONSOLE_URL_MAX], err[1024];
     snprintf(path, sizeof(path), "%.4096s/" CONSOLE_TOKEN_FILE, cfg_list(the.cfg, CFG_LOG_DIRS)->items[0]);
     if (!console_token_load(path, true, token, err, sizeof(err)))
         sl_log(SL_WARN, "console", "token sign-in is unavailable: %s", err);
+    browser_url(url, sizeof(url));
+    console_url_save(path, url);
     console_start(the.console, token);
     sl_log(SL_INFO, "console", "open; `sluice console link` signs in: address=%s anonymous=%s token_file=%s",
            the.config.listen, console_anonymous(the.console), path);
@@ -85,6 +106,23 @@ static bool find_registry(const struct config *cfg)
                            sizeof(the.err));
 }
 
+// The operator has given the broker all these names, so no foreign page can make a browser use one.
+static const char *allowed_hosts(const struct config *cfg)
+{
+    char host[256];
+    uint16_t port;
+    size_t n;
+    const struct cfg_listener *advertised = cfg_advertised(cfg, &n);
+    const char *given = cfg_str(cfg, CFG_SLUICE_CONSOLE_HOSTS),
+               *listen = cfg_str(cfg, CFG_SLUICE_CONSOLE_LISTENER);
+    sbuf_puts(&the.hosts, given ? given : "");
+    for (size_t i = 0; i < n; i++)
+        sbuf_printf(&the.hosts, ",%s", advertised[i].host);
+    if (listen && httpd_address(listen, host, &port))
+        sbuf_printf(&the.hosts, ",%s", strcmp(reach_own_host(host), host) ? "" : host);
+    return sbuf_cstr(&the.hosts);
+}
+
 static bool start_thread(void)
 {
     if (cfg_bool(the.cfg, CFG_SLUICE_CONSOLE_SSL_ENABLE) &&
@@ -102,7 +140,7 @@ bool daemon_console_open(const struct config *cfg, const struct metrics *metrics
     const char *authorizer = cfg_str(cfg, CFG_AUTHORIZER_CLASS_NAME);
     the.cfg = cfg;
     the.config = (struct console_config){.listen = cfg_str(cfg, CFG_SLUICE_CONSOLE_LISTENER),
-                                         .hosts = cfg_str(cfg, CFG_SLUICE_CONSOLE_HOSTS),
+                                         .hosts = allowed_hosts(cfg),
                                          .anonymous = cfg_str(cfg, CFG_SLUICE_CONSOLE_ANONYMOUS),
                                          .registry = cfg_str(cfg, CFG_SLUICE_CONSOLE_SCHEMA_REGISTRY_URL),
                                          .guarded = authorizer && *authorizer,
@@ -128,5 +166,6 @@ void daemon_console_close(void)
     if (the.side)
         side_stop(the.side);
     https_free(the.https);
+    sbuf_free(&the.hosts);
     link_security_free(the.config.security);
 }

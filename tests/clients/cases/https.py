@@ -52,6 +52,24 @@ def both_ports(ctx, ca):
         b.stop()
 
 
+def advertised_name(ctx, ca):
+    """The link leads to the name that the broker advertises, and the console accepts it."""
+    c = Console(tls=ca.client())
+    b = ctx.broker({"sluice.console.listener": f":{c.port}", "sluice.console.ssl.enable": "true", "ssl.keystore.location": ca.issue("named")},
+                   "named", start=False)
+    other = free_port()
+    b.config |= {"listeners": f"OTHER://127.0.0.1:{other},PLAINTEXT://{b.bootstrap}",
+                 "advertised.listeners": f"OTHER://kafka-1:{other},PLAINTEXT://{b.bootstrap}",
+                 "listener.security.protocol.map": "OTHER:PLAINTEXT,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT"}
+    b.start()
+    wait_until(lambda: "signs in" in b.log_path.read_text(), 60, "the console")
+    for host, status in (("kafka-1", 200), ("kafka-2", 421)):
+        same(status, c.request("GET", "/", headers={"Host": f"{host}:{c.port}"})[0], f"status for {host}")
+    link = subprocess.check_output([ctx.build / "sluice", "console", "link", b.data / "sluice.token"], text=True)
+    check(link.startswith(f"https://kafka-1:{c.port}/#/enter?code="), link)
+    b.stop()
+
+
 def bench_reads_metrics(ctx):
     """At the address as the broker has it, without a host."""
     address = f":{free_port()}"
@@ -139,7 +157,7 @@ def run(ctx):
     if ctx.upstream:
         return
     ca = Authority(ctx.tmp / "certificates")
-    for test in (both_ports, console_alone):
+    for test in (both_ports, advertised_name, console_alone):
         ctx.results.run(f"https/{test.__name__.replace('_', '-')}", lambda t=test: t(ctx, ca), ctx.logs)
     for test in (bench_reads_metrics, no_keystore, while_booting, without_quorum, deleted_user):
         ctx.results.run(f"https/{test.__name__.replace('_', '-')}", lambda t=test: t(ctx), ctx.logs)

@@ -87,12 +87,14 @@ static bool find_token(char *path, size_t cap)
 
 int console_link_command(struct cli *c)
 {
-    char err[1024], token[CONSOLE_SECRET], found[4096];
+    char err[1024], token[CONSOLE_SECRET], found[4096], url[CONSOLE_URL_MAX];
     if (!c->args->rest_n && !find_token(found, sizeof(found)))
         return cli_error(c, "cannot find or access " CONSOLE_TOKEN_FILE
                             ": specify the file, which is in the broker's first log directory");
-    if (!console_token_load(c->args->rest_n ? c->args->rest[0] : found, false, token, err, sizeof(err)))
+    const char *file = c->args->rest_n ? c->args->rest[0] : found;
+    if (!console_token_load(file, false, token, err, sizeof(err)))
         return cli_error(c, "%s", err);
-    print_link(option_or(c, "url", "http://localhost:8080"), token);
+    console_url_load(file, url);
+    print_link(option_or(c, "url", url), token);
     return CLI_OK;
 }
