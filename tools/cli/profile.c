@@ -170,23 +170,25 @@ static void given_properties(struct cli *c)
     }
 }
 
-// Files and single properties, under all the names that upstream's tools have for them. False: told.
+// Files and single properties, under all the names that Kafka's tools have for them.
+static const char *const FILE_OPTIONS[] = {"command-config", "producer.config", "consumer.config"};
+static const char *const PAIR_OPTIONS[] = {"command-property", "producer-property", "consumer-property",
+                                           "producer-props"};
+
+// False: reported.
 static bool given_settings(struct cli *c)
 {
-    static const char *const files[] = {"command-config", "producer.config", "consumer.config"};
-    static const char *const pairs[] = {"command-property", "producer-property", "consumer-property",
-                                        "producer-props"};
     char *jaas = config_jaas_file_of(getenv("KAFKA_OPTS"));
     struct kp_str key, value;
     const char *text;
     if (jaas)
         link_security_set(c->security, "sluice.jaas.file", jaas);
     free(jaas);
-    for (size_t i = 0; i < SL_ARRAY_LEN(files); i++)
-        if (!given_files(c, files[i], c->security))
+    for (size_t i = 0; i < SL_ARRAY_LEN(FILE_OPTIONS); i++)
+        if (!given_files(c, FILE_OPTIONS[i], c->security))
             return false;
-    for (size_t i = 0; i < SL_ARRAY_LEN(pairs); i++)
-        for (uint32_t at = 0; (text = args_next(c->args, pairs[i], &at));)
+    for (size_t i = 0; i < SL_ARRAY_LEN(PAIR_OPTIONS); i++)
+        for (uint32_t at = 0; (text = args_next(c->args, PAIR_OPTIONS[i], &at));)
             if (cli_pair(c, text, &key, &value))
                 link_security_set(c->security, cli_text(c, key), cli_text(c, value));
     given_properties(c);
@@ -207,8 +209,22 @@ static bool is_subset(const char *items, const char *list)
     return true;
 }
 
-// For -b without -P or -X. A file of profiles that cannot be read is no obstacle then. False: reported.
-static bool consider_current_profile(struct cli *c)
+// Whether the options of one of Kafka's tools say how to connect.
+static bool has_own_settings(struct cli *c)
+{
+    const char *text;
+    for (size_t i = 0; i < SL_ARRAY_LEN(FILE_OPTIONS); i++)
+        if (cli_option(c, FILE_OPTIONS[i]))
+            return true;
+    for (size_t i = 0; i < SL_ARRAY_LEN(PAIR_OPTIONS); i++)
+        for (uint32_t at = 0; (text = args_next(c->args, PAIR_OPTIONS[i], &at));)
+            if (profile_is_connection_key(text) && strncmp(text, &SERVERS[1], strlen(SERVERS) - 1) != 0)
+                return true;
+    return false;
+}
+
+// For an address without a profile's name or settings. `warns`: the command has -P. A file of profiles that cannot be read is no obstacle then. False: reported.
+static bool consider_current_profile(struct cli *c, bool warns)
 {
     char path[PATH_BYTES], err[1024];
     struct profiles p = {.c = c};
@@ -217,6 +233,8 @@ static bool consider_current_profile(struct cli *c)
         return true;
     if (is_subset(c->brokers, find(&p, p.in_use)))
         return settings_of(c, p.in_use, c->security);
+    if (!warns)
+        return true;
     struct link_security *unused = link_security_new();
     bool ok = settings_of(c, p.in_use, unused);
     const char *protocol = link_security_get(unused, "security.protocol");
@@ -251,9 +269,9 @@ static bool find_brokers(struct cli *c)
         c->brokers = brokers;
     if (!c->brokers && !name && set && *set)
         c->brokers = set;
-    bool typed = brokers && (c->command || cli_option(c, "brokers")); // and not for one of Kafka's scripts
+    bool script = !c->command && !cli_option(c, "brokers"); // one of Kafka's tools, or bench without -b
     if (c->brokers && !name)
-        return !typed || cli_option(c, "command-config") || consider_current_profile(c);
+        return !brokers || has_own_settings(c) || consider_current_profile(c, !script);
     if (!load(&p, c))
         return false;
     name = name ? name : p.in_use;

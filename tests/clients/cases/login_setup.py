@@ -265,8 +265,8 @@ def profiles(ctx, b):
     path.parent.mkdir()
     path.write_text("".join(f"safe.{k}={v}\n" for k, v in {"bootstrap.servers": address, **login_of("alice")}.items()))
 
-    def run(*args, cwd=None):
-        command, environment = [ctx.build / "sluice", *args], {**os.environ, "XDG_CONFIG_HOME": str(ctx.tmp)}
+    def run(*args, cwd=None, program=ctx.build / "sluice"):
+        command, environment = [program, *args], {**os.environ, "XDG_CONFIG_HOME": str(ctx.tmp)}
         return subprocess.run(command, cwd=cwd, env=environment, capture_output=True, text=True, timeout=60, check=False)
 
     works(run("profile", "use", "safe"))
@@ -279,6 +279,13 @@ def profiles(ctx, b):
     for words in ("requires authentication", "add -P safe"):
         says(run("topic", "list", "-b", other), words)
     works(run("topic", "list", "-b", other, "-P", "safe"))
+    (ctx.tmp / "kafka-leader-election.sh").symlink_to(ctx.build / "sluice")
+    elect = ("--election-type", "preferred", "--all-topic-partitions", "--bootstrap-server")
+    works(run(*elect, address, program=ctx.tmp / "kafka-leader-election.sh"))
+    (ctx.tmp / "kafka-cluster.sh").symlink_to(ctx.build / "sluice")
+    (ctx.tmp / "brief").write_text("default.api.timeout.ms=1000\n")
+    done = run("cluster-id", "--bootstrap-server", address, "--command-config", ctx.tmp / "brief", program=ctx.tmp / "kafka-cluster.sh")
+    check(done.returncode, "a tool with settings of its own gets the profile's too")
     (ctx.tmp / "secrets").write_text("".join(f"{k}={v}\n" for k, v in login_of("alice").items()))
     indirect = [f"-X{k}=${{file:secrets:{k}}}" for k in login_of("alice")]
     providers = ["-Xconfig.providers=file", "-Xconfig.providers.file.param.allowed.paths=/none, secrets"]
