@@ -175,6 +175,12 @@ static void report_progress(struct node *n, int64_t timeout_ms)
 }
 
 // ---- coming in --------------------------------------------------------------------------------------------
+static bool knows_one_voter(const struct config *cfg)
+{
+    size_t voters = cfg_list(cfg, CFG_CONTROLLER_QUORUM_VOTERS)->count;
+    return (voters ? voters : cfg_list(cfg, CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS)->count) == 1;
+}
+
 static void await_metadata(struct node *n)
 {
     int64_t end = -1;
@@ -186,10 +192,13 @@ static void await_metadata(struct node *n)
             return;
         if (!node_past(n, warn))
             continue;
-        sl_log(SL_WARN, "node", "waiting for the metadata: %s",
+        sl_log(SL_WARN, "node", "waiting for the metadata: %s%s",
                n->status->leader_id < 0 ? "no active controller is known; a majority of the voters must be "
                                           "running and reach each other"
-                                        : "it is being fetched");
+                                        : "it is being fetched",
+               n->status->leader_id < 0 && knows_one_voter(n->m->cfg)
+                   ? "; if the only voter is also a broker, it needs sluice.cluster.enable=true"
+                   : "");
         warn = node_in(n, WARN_MS);
     }
 }

@@ -254,6 +254,11 @@ static int append_start(struct meta *m)
 
 static void warn_of_others(const struct meta *m)
 {
+    if (cfg_list(m->cfg, CFG_CONTROLLER_QUORUM_VOTERS)->count ||
+        cfg_list(m->cfg, CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS)->count)
+        sl_log(SL_INFO, "meta",
+               "the only voter runs as a standalone broker, without its controller listener: other brokers "
+               "can join only with sluice.cluster.enable=true on this node");
     for (uint32_t i = 0; i < m->brokers_n; i++)
         if (m->brokers[i].b.id != m->id.node_id)
             sl_log(SL_WARN, "meta",

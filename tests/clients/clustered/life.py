@@ -264,6 +264,18 @@ def reboot_alone(ctx):
     c.stop()
 
 
+def one_voter_names_key(ctx):
+    """Kafka's settings for a small cluster form none here, and both logs say what is missing."""
+    c = Cluster(ctx)
+    voter, other = c.add(BOTH), c.add(BROKER)
+    voter.start()
+    other.spawn()
+    for node in (voter, other):
+        c.until(lambda n=node: "sluice.cluster.enable=true" in n.said(), f"node {node.id} to name the key")
+    other.kill()
+    voter.stop()
+
+
 def cordon(ctx, controller="sluice"):
     """A cordoned broker gets no partition unless it is named."""
     c, a, b = small(ctx, controller=controller)
@@ -281,5 +293,5 @@ def under_upstream(ctx):
 
 
 CASES = [bounce, strangers, lost_log, lost_journal, stale_journal_flag, truncated_by_failed_start, while_away, directories, cordon,
-         reboot_alone]
+         reboot_alone, one_voter_names_key]
 LONG = [two_copies, restored, under_upstream]
