@@ -295,6 +295,8 @@ struct topic_config {
     int64_t timestamp_before_max_ms; /* largest age of a record's timestamp */
     int64_t timestamp_after_max_ms;  /* largest lead of a record's timestamp */
     int64_t timestamp_difference_max_ms; /* Kafka 3's default for both; -1: not set */
+    int64_t
+        topic_delete_delay_ms; /* the broker's sluice.topic.delete.delay.ms, unless the topic refuses any delay */
     int64_t producer_expiration_ms; /* the broker's producer.id.expiration.ms; topics have no key for it */
     int64_t delete_retention_ms;    /* how long a tombstone stays in a compacted log */
     int64_t min_compaction_lag_ms;

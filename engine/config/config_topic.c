@@ -127,6 +127,7 @@ void topic_config_init(struct topic_config *t, const struct config *c)
     t->timestamp_difference_max_ms = -1;
     t->downconversion = true;
     t->timestamp_after_set = c->values[CFG_LOG_MESSAGE_TIMESTAMP_AFTER_MAX_MS].from != CFG_FROM_DEFAULT;
+    t->topic_delete_delay_ms = c->values[CFG_SLUICE_TOPIC_DELETE_DELAY_MS].number;
     t->producer_expiration_ms = c->values[CFG_PRODUCER_ID_EXPIRATION_MS].number;
     for (int i = 0; i < TOPIC_KEY_COUNT; i++) {
         const struct topic_row *row = &topic_rows[i];
@@ -173,6 +174,8 @@ int topic_config_set(struct topic_config *t, const char *key, const char *value,
     store_field(t, row, &v, 1);
     t->overridden |= UINT64_C(1) << i;
     t->timestamp_after_set |= i == TOPIC_MESSAGE_TIMESTAMP_AFTER_MAX_MS;
+    if (i == TOPIC_FILE_DELETE_DELAY_MS && !t->file_delete_delay_ms) /* how benchmarks get their space back */
+        t->topic_delete_delay_ms = 0;
     if (t->internal_segment_bytes > 0)
         t->segment_bytes = t->internal_segment_bytes;
     config_value_clear(&v);

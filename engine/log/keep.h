@@ -1,4 +1,4 @@
-// A deleted topic's files stay for file.delete.delay.ms, so that `sluice topic restore` can read them. Fibers of the log's shard.
+// A deleted topic's files stay for a delay, so that `sluice topic restore` can read them. Fibers of the log's shard.
 #ifndef SLUICE_ENGINE_LOG_KEEP_H
 #define SLUICE_ENGINE_LOG_KEEP_H
 
@@ -7,6 +7,8 @@
 
 struct log;
 
+// The delay: the longer of file.delete.delay.ms and sluice.topic.delete.delay.ms. 0: the files are not kept.
+int64_t log_keeping_ms(const struct log *l);
 // Writes and syncs all records, which the journal no longer restores after the fence of the deletion (S3). The caller has claimed
 // LOG_OP_DELETE, and appends nothing more. It acquires the log only afterwards, because checkpoints leave it out from then on.
 // A failure is logged, and does not stop the deletion.

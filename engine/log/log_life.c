@@ -272,6 +272,11 @@ static bool has_gaps(const struct log *l)
     return false;
 }
 
+int64_t log_keeping_ms(const struct log *l)
+{
+    return SL_MAX(l->cfg.file_delete_delay_ms, l->cfg.topic_delete_delay_ms);
+}
+
 // Kafka loads these directories too, and takes the zeros of allocated space for damage.
 static int put_in_keeping(struct log *l, uint32_t partitions, bool leader, char *gone, size_t cap)
 {
@@ -282,7 +287,7 @@ static int put_in_keeping(struct log *l, uint32_t partitions, bool leader, char 
         if (l->segments[i]->name == SEG_NAMED && l->segments[i]->allocated != l->segments[i]->size)
             rc = segment_cut(l->segments[i], true);
     log_get_ends(l, &e);
-    const struct removed_file f = {.delay_ms = l->cfg.file_delete_delay_ms,
+    const struct removed_file f = {.delay_ms = log_keeping_ms(l),
                                    .partitions = partitions,
                                    .log_start = e.log_start,
                                    .local_start = e.local_start,
@@ -290,7 +295,9 @@ static int put_in_keeping(struct log *l, uint32_t partitions, bool leader, char 
                                    .log_end = e.appended_end,
                                    .bytes = (int64_t)log_size_bytes(l),
                                    .gaps = has_gaps(l),
-                                   .leader = leader};
+                                   .leader = leader,
+                                   .cleanup = REMOVED_KNOWN | (l->cfg.deletes ? REMOVED_DELETES : 0) |
+                                              (l->cfg.compacted ? REMOVED_COMPACTS : 0)};
     snprintf(path, sizeof(path), "%s/" DELETED_FILE, l->dir);
     size_t n = removed_file_print(&f, text);
     if (!rc) // an empty log is not worth two syncs
@@ -326,7 +333,7 @@ static int delete_log(struct log *l, enum dir_fate fate, uint32_t partitions, bo
     if (!rc && fate == DIR_GOES)
         trash_add_dir(l->env, gone);
     if (!rc && fate == DIR_WAITS)
-        trash_keep_dir(l->env, gone, l->cfg.file_delete_delay_ms);
+        trash_keep_dir(l->env, gone, log_keeping_ms(l));
     log_mark_written(l, l->dirty.bytes);
     fiber_unlock(&l->io_lock);
     return rc;

@@ -142,6 +142,7 @@ void meta_log_config(const struct config *cfg, const struct meta_topic *t, int32
         .retention_ms = c->retention_ms,
         .retention_bytes = c->retention_bytes,
         .file_delete_delay_ms = c->file_delete_delay_ms,
+        .topic_delete_delay_ms = c->topic_delete_delay_ms,
         .min_cleanable_dirty_ratio = c->min_cleanable_dirty_ratio,
         .min_compaction_lag_ms = c->min_compaction_lag_ms,
         .max_compaction_lag_ms = c->max_compaction_lag_ms,

@@ -258,7 +258,9 @@ static uint64_t first_delay(const struct tombstones *t)
     uint64_t before = 0;
     for (uint32_t i = 0; i < img->brokers_n && img->brokers[i].id < img->node_id; i++)
         before += !img->brokers[i].fenced && meta_broker_tiers(&img->brokers[i]);
-    int64_t delay = SL_MIN(cfg_int(img->config, CFG_LOG_SEGMENT_DELETE_DELAY_MS), KEEP_MS);
+    int64_t delay = SL_MAX(cfg_int(img->config, CFG_LOG_SEGMENT_DELETE_DELAY_MS),
+                           cfg_int(img->config, CFG_SLUICE_TOPIC_DELETE_DELAY_MS));
+    delay = SL_MIN(delay, KEEP_MS);
     return (uint64_t)SL_MAX(delay, INT64_C(0)) * MS + SL_MIN(before, (uint64_t)ROUNDS_MAX) * interval(t);
 }
 

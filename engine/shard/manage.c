@@ -214,8 +214,7 @@ static void part_close(struct part *p)
 
 static bool keeps_files(const struct part *p, const struct shard_delete *d)
 {
-    if (!d->topic_deleted || d->stray || !p->s->journal || p->s->env.failed ||
-        log_get_config(p->log)->file_delete_delay_ms <= 0)
+    if (!d->topic_deleted || d->stray || !p->s->journal || p->s->env.failed || log_keeping_ms(p->log) <= 0)
         return false;
     if (disk_watch_space(p->s) == DISK_SPACE_AMPLE)
         return true;

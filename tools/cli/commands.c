@@ -168,7 +168,10 @@ static const struct cli_option SERVE[] = {
     {"token-file", 0, "FILE", "File with the sign-in token; created if it is missing", CLI_FILE},
     END};
 static const struct cli_option LINK[] = {
-    {"url", 0, "URL", "The console's URL as the browser sees it (default: http://localhost:8080)", CLI_WORD},
+    {"url", 0, "URL",
+     "The console's URL as the browser sees it (default: the address that the broker has noted beside FILE, "
+     "else http://localhost:8080)",
+     CLI_WORD},
     END};
 static const struct cli_option API[] = {
     {"node", 'n', "ID", "Send the request to this broker", CLI_WORD},
@@ -238,14 +241,17 @@ const struct cli_command cli_commands[] = {
      "A partition that fails does not stop the others, and the exit status is then 1.",
      TRIM, topic_trim, 1, 1, CLI_TOPIC},
     {"topic restore", "TOPIC DIRECTORY...", "copy the records of a deleted topic from its files into a topic",
-     "A deleted topic's directories stay on the brokers' disks for file.delete.delay.ms. This copies their "
+     "A deleted topic's directories stay on the brokers' disks for file.delete.delay.ms, and at least for "
+     "sluice.topic.delete.delay.ms. Move them into a subdirectory named rescue of their log directory first. "
+     "This copies their "
      "committed "
      "records with their keys, headers, timestamps and partitions, and skips aborted and open transactions. "
      "Offsets are "
-     "not preserved. A missing TOPIC is created with unlimited retention. The exit status is 1 if records "
+     "not preserved. A missing TOPIC is created with unlimited retention and the old cleanup.policy. The "
+     "exit status is 1 if records "
      "are missing, "
      "and each range is named. RECOVERY.md has the procedure.\n\n" COPY_CHECKS
-     "sluice topic restore orders /var/lib/rescue/*/orders-*-delete",
+     "sluice topic restore orders /var/lib/sluice/rescue/orders-[0-9]*-delete",
      RESTORE, topic_restore, 2, -1, CLI_TOPIC},
     {"topic size", "[TOPIC...]", "show disk usage by topic, largest first", NULL, NULL, topic_size, 0, -1,
      CLI_TOPIC},
@@ -634,7 +640,8 @@ const struct cli_command cli_commands[] = {
      "Profiles are stored in ~/.config/sluice/config, which only its owner can read, as "
      "NAME.bootstrap.servers=HOST:PORT,... and NAME.KEY=VALUE; profile=NAME "
      "selects the current one. Adding a profile again keeps the properties that are not given. "
-     "Relative paths are saved as absolute ones, also in ${file:PATH:KEY}. With -b, the current profile's "
+     "Relative paths are saved as absolute ones, also in ${file:PATH:KEY}. With -b, and with "
+     "--bootstrap-server of Kafka's tools, the current profile's "
      "properties apply only to its own addresses, and only without -X; -P applies them to any.",
      NULL, profile_add, 2, 2, CLI_PROFILE},
     {"profile use", "NAME", "select the current profile", NULL, NULL, profile_use, 1, 1, CLI_PROFILE},

@@ -341,6 +341,8 @@ static void check_entry(struct check *c, const char *name)
         check_partition(c, name, partition);
     else if (text_ends_with(name, "-delete") || text_ends_with(name, "-stray"))
         check_note(c, path, "put aside: not checked");
+    else if (strcmp(name, RESCUE_DIR) == 0)
+        check_note(c, path, "rescued topics: Sluice ignores it, but Kafka refuses to start beside it");
     else if (strcmp(name, "lost+found") == 0)
         check_note(c, path,
                    "belongs to the file system: Sluice ignores it, but Kafka refuses to start beside it");

@@ -1,5 +1,6 @@
 // The directory of a deleted topic's partition has the file sluice.removed for as long as it is kept (trash.h). It has one line
-// KEY=NUMBER for `version`, which is 0, and then for each member below, in their order. Pure; any thread.
+// KEY=NUMBER for `version`, which is 0, and then for each member below, in their order. Sluice 0.5.0 does not write `cleanup`,
+// and ignores what follows `leader`. Pure; any thread.
 #ifndef SLUICE_ENGINE_LOG_FORMAT_REMOVED_FILE_H
 #define SLUICE_ENGINE_LOG_FORMAT_REMOVED_FILE_H
 
@@ -7,6 +8,7 @@
 #include "engine/base/file_names.h"
 
 enum { REMOVED_FILE_MAX = 512 }; // bytes
+enum { REMOVED_KNOWN = 1, REMOVED_DELETES = 2, REMOVED_COMPACTS = 4 };
 
 // None is negative, and the offsets ascend.
 struct removed_file {
@@ -16,9 +18,10 @@ struct removed_file {
     int64_t local_start; // the records below were only in the remote store
     int64_t high_watermark;
     int64_t log_end;
-    int64_t bytes;  // of the segments
-    int64_t gaps;   // 1: offsets were known to be lost, so a gap need not be from compaction; else 0
-    int64_t leader; // 1: it was the leader or a standalone broker, so no replica had committed more; else 0
+    int64_t bytes;   // of the segments
+    int64_t gaps;    // 1: offsets were known to be lost, so a gap need not be from compaction; else 0
+    int64_t leader;  // 1: it was the leader or a standalone broker, so no replica had committed more; else 0
+    int64_t cleanup; // the topic's cleanup.policy, as REMOVED_ bits; 0: unknown
 };
 
 // Returns the length of the text.

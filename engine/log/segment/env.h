@@ -27,7 +27,8 @@ struct log_config {
     int64_t segment_ms, segment_jitter_ms;
     int64_t retention_ms, retention_bytes; // -1: without limit
     int64_t file_delete_delay_ms;
-    struct offset_range give_up; // sluice.damage.give.up
+    int64_t topic_delete_delay_ms; // see log_keeping_ms
+    struct offset_range give_up;   // sluice.damage.give.up
     // Compaction (compact.h).
     double min_cleanable_dirty_ratio;
     int64_t min_compaction_lag_ms, max_compaction_lag_ms, delete_retention_ms;

@@ -207,10 +207,11 @@ def deletion_names_rescue(s):
     began = int(time.time())
     out, said = s.cli.run("topic", "delete", s.name, s.name + "0", "--yes", "--json")
     same(["deleted"] * 2, [json.loads(row)["done"] for row in out.splitlines()], "standard output")
-    found = re.search(r"stay for 3600 s, until (.*) UTC.* move (\S+) out.*sluice topic restore", said)
+    found = re.search(r"stay for 3600 s, until (.*) UTC.* `(cd [^`]*)`.*sluice topic restore", said)
     check(found and f"{s.name}0 cannot be rescued" in said, f"the command says: {said}")
     check(began <= calendar.timegm(time.strptime(found[1], "%Y-%m-%d %H:%M:%S")) - 3600 <= time.time(), f"the deadline in {said}")
-    s.dirs = list(s.broker.data.glob(found[2]))
+    subprocess.run(["sh", "-c", found[2].replace("LOG_DIR", str(s.broker.data))], check=True)
+    s.dirs = list(s.broker.data.glob(f"rescue/{s.name}-*"))
     same(1, s.to("")[0], "rescued records")
 
 

@@ -129,6 +129,57 @@ def delay_ends(_, broker, cli):
     wait_until(lambda: not list(broker.data.glob("brief-*")), 60, "the files to go")
 
 
+def cleanup_policy(ctx, broker, cli):
+    def policy(topic):
+        return cli.text("config", "get", "topic", topic, "cleanup.policy", "-q").strip()
+
+    for i, old in enumerate(("compact", "compact,delete", "delete")):
+        cli.run("topic", "create", f"policy{i}", "-c", f"cleanup.policy={old}")
+        write(broker, f"policy{i}", 0, [(b"key", b"value")])
+        dirs = delete(broker, cli, f"policy{i}")
+        restore(cli, f"policy{i}", dirs, 0)
+        same(old, policy(f"policy{i}"), "the restored policy")
+    earlier = replica(ctx, dirs[0], "earlier")
+    (earlier / "sluice.removed").write_text((earlier / "sluice.removed").read_text().partition("cleanup=")[0])
+    check("do not name the topic's cleanup.policy" in restore(cli, "earlier", [earlier], 0)[1], "an unknown policy is not reported")
+    cli.run("topic", "create", "keyless")
+    write(broker, "keyless", 0, [b"value"])
+    cli.run("topic", "alter", "keyless", "cleanup.policy=compact", "--yes")
+    counts, said = restore(cli, "keyless", delete(broker, cli, "keyless"), 0)
+    check(counts == [(1, 0, 0)] and "compact is not restored" in said, said)
+
+
+def own_delay(ctx):
+    """A deleted topic outlasts the removed segments, and what was renamed into rescue/ outlasts the delay and a restart."""
+    key = "sluice.topic.delete.delay.ms"
+    broker = ctx.broker({key: 3_600_000, "log.segment.delete.delay.ms": 0, "log.retention.check.interval.ms": 100,
+                         "log.initial.task.delay.ms": 0}, "own-delay")
+    cli = Cli(ctx, broker.bootstrap)
+    for topic, *settings in (("kept",), ("expiring", "-c", "segment.bytes=100"), ("scratch", "-c", "file.delete.delay.ms=0")):
+        cli.run("topic", "create", topic, *settings)
+        for value in (b"a", b"b", b"c"):
+            write(broker, topic, 0, [value])
+    said = cli.run("topic", "delete", "kept", "scratch", "--yes")[1]
+    check("kept stay for 3600 s" in said and key in said and "scratch cannot be rescued" in said, said)
+    cli.run("topic", "trim", "expiring", "--before", 2, "--yes")
+    wait_until(lambda: not [*broker.data.glob("scratch-*"), *broker.data.glob(f"expiring-0/{0:020}*.log*")], 60, "files to go at once")
+    broker.stop()
+    broker.config[key] = 0
+    broker.start()
+    same(1, len(list(broker.data.glob("kept-*-delete"))), "directories after a restart")
+    cli.run("config", "set", "broker", "default", f"{key}=2000")
+    said = cli.run("topic", "delete", "expiring", "--yes")[1]
+    check("expiring stay for 2 s" in said, said)
+    (broker.data / "rescue").mkdir()
+    dirs = [d.rename(broker.data / "rescue" / d.name) for d in broker.data.glob("kept-*-delete")]
+    wait_until(lambda: not list(broker.data.glob("expiring-*")), 60, "the delay to end")
+    broker.stop()
+    cli.run("log", "check", broker.data)
+    broker.start()
+    same([(3, 0, 0)], restore(cli, "kept", dirs, 0)[0], "rescued records")
+    broker.stop()
+
+
 def handover(ctx):
     """Kafka loads the kept directories at its start, and removes them after its own delay."""
     ours = ctx.broker(CONFIG, "ours")
@@ -153,8 +204,9 @@ def run(ctx):
     with tiering.directory(ctx) as store:
         broker = ctx.broker({**tiering.config(store), **CONFIG})
         cli = Cli(ctx, broker.bootstrap)
-        for test in (committed_records, losses, remote_records, delay_ends):
+        for test in (committed_records, losses, remote_records, delay_ends, cleanup_policy):
             ctx.results.run(f"deleted_topics/{test.__name__}", lambda test=test: test(ctx, broker, cli), ctx.logs)
         broker.stop()
+    ctx.results.run("deleted_topics/own_delay", lambda: own_delay(ctx), ctx.logs)
     if ctx.long:
         ctx.results.run("deleted_topics/handover", lambda: handover(ctx), ctx.logs)

@@ -759,6 +759,7 @@ def every_key_has_a_test(ctx, broker, apis):
     rails = ("protected.topics", "min.replication.factor", "max.partitions.per.topic")
     tested |= {(BROKER, f"sluice.{key}") for key in rails}  # clustered/guard_rails.py
     tested.add((BROKER, "sluice.scrub.interval.ms"))  # tests/clients/damages
+    tested.add((BROKER, "sluice.topic.delete.delay.ms"))  # deleted_topics.py
     tested.add((BROKER, "sluice.disk.latency.budget.us"))  # sluice-sim --maintenance --set raises-budget=1
     tested.add((GROUP, "streams.assignor.name"))  # it has one valid value
     tested |= {(kind, key) for kind, key in dynamic if key.startswith("errors.deadletterqueue.")}  # dead_letters.py

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "engine/base/file_names.h"
 #include "engine/base/must.h"
 #include "proto/gen/create_partitions_request.h"
 #include "proto/gen/create_partitions_response.h"
@@ -175,6 +176,7 @@ static bool preview(struct cli *c, const struct kp_metadata_response *m)
 }
 
 #define DELETE_DELAY "file.delete.delay.ms"
+#define TOPIC_DELAY  "sluice.topic.delete.delay.ms"
 
 // By topic. One that cannot be read is empty, which must not stop the deletion.
 static const config_list *read_delays(struct cli *c, const struct kp_metadata_response *m)
@@ -187,24 +189,53 @@ static const config_list *read_delays(struct cli *c, const struct kp_metadata_re
     return delays;
 }
 
-static void say_rescue(struct cli *c, const config_list *topic, time_t deleted)
+#define SHELL_SAFE "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-/"
+
+struct keeping {
+    long long ms;    // of TOPIC_DELAY; -1: it cannot be read
+    const char *dir; // the log directory, or a word for it if there are several
+};
+
+// Asks the broker that gets the deletion. A failure must not stop that.
+static struct keeping read_keeping(struct cli *c, int32_t broker)
 {
-    const char *name = cli_text(c, topic->resource_name),
-               *delay = cli_text(c, config_list_value(topic, DELETE_DELAY));
-    long long ms = delay ? strtoll(delay, NULL, 10) : -1;
-    char span[128] = DELETE_DELAY ", a minute by default", date[64];
+    const struct config_query q = {.to = {.route = CLIENT_NODE, .node = broker},
+                                   .type = RESOURCE_BROKER,
+                                   .keys = CONFIG_KEYS(TOPIC_DELAY, "log.dirs")};
+    config_list list;
+    if (broker < 0 || client_describe_configs(c->client, q, &list, &c->arena) || list.error_code)
+        return (struct keeping){-1, "LOG_DIR"};
+    const char *delay = cli_text(c, config_list_value(&list, TOPIC_DELAY)),
+               *dirs = cli_text(c, config_list_value(&list, "log.dirs"));
+    bool plain = dirs && *dirs == '/' && !dirs[strspn(dirs, SHELL_SAFE)];
+    return (struct keeping){delay ? strtoll(delay, NULL, 10) : 0, plain ? dirs : "LOG_DIR"};
+}
+
+static void say_rescue(struct cli *c, const config_list *topic, struct keeping broker, time_t deleted)
+{
+    const config_entry *own = config_list_find(topic, DELETE_DELAY);
+    const char *name = cli_text(c, topic->resource_name);
+    long long ms = own && own->value.n > 0 ? strtoll(cli_text(c, own->value), NULL, 10) : -1;
+    bool refuses = own && !ms && own->config_source == SOURCE_TOPIC, longer = broker.ms > SL_MAX(ms, 0LL);
+    char span[160] = DELETE_DELAY ", a minute by default", date[64];
     struct tm tm;
-    if (ms > 0 && gmtime_r(&(time_t){deleted + ms / 1000}, &tm) &&
-        strftime(date, sizeof(date), "%F %T UTC", &tm))
-        snprintf(span, sizeof(span), "%.15g s, until %s (" DELETE_DELAY ")", (double)ms / 1000, date);
-    if (!ms)
+    if (refuses || (!ms && !broker.ms)) {
         cli_note(c, "the files of %s cannot be rescued: it had " DELETE_DELAY "=0", name);
-    else
-        cli_note(c,
-                 "the files of %s stay for %s, unless disk space is short. To rescue them, move "
-                 "%s-[0-9]*-delete out of every broker's log directories now, then run `sluice topic restore "
-                 "%s DIRECTORY...` (docs/RECOVERY.md)",
-                 name, span, name, name);
+        return;
+    }
+    ms = longer ? broker.ms : ms;
+    if (ms >= 0 && gmtime_r(&(time_t){deleted + ms / 1000}, &tm) &&
+        strftime(date, sizeof(date), "%F %T UTC", &tm))
+        snprintf(span, sizeof(span), "%.15g s, until %s (%s)%s", (double)ms / 1000, date,
+                 longer ? TOPIC_DELAY : DELETE_DELAY, broker.ms < 0 ? " or for a longer " TOPIC_DELAY : "");
+    // A move to another file system would copy, while the broker deletes.
+    cli_note(
+        c,
+        "the files of %s stay for %s, unless disk space is short. To rescue them, rename them now in every "
+        "log directory of every broker: `cd %s && mkdir -p " RESCUE_DIR
+        " && mv ./%s-[0-9]*-delete " RESCUE_DIR
+        "/`. Then run `sluice topic restore %s DIRECTORY...` (docs/RECOVERY.md)",
+        name, span, broker.dir, name, name);
 }
 
 int topic_delete(struct cli *c)
@@ -226,6 +257,8 @@ int topic_delete(struct cli *c)
         req.topic_names[i] = m.topics[i].name;
     struct client_to to = {.route = CLIENT_CONTROLLER, .below = 6};
     const config_list *delays = read_delays(c, &m);
+    struct keeping keeping =
+        cli_flag(c, "quiet") ? (struct keeping){-1, ""} : read_keeping(c, m.controller_id);
     time_t now = reactor_wall_ms(reactor_current()) / 1000;
     if (!cli_ask(c, to, KEY_DELETE_TOPICS, &req, &resp))
         return CLI_FAILED;
@@ -237,7 +270,7 @@ int topic_delete(struct cli *c)
             cli_done(c, "topic", name, "deleted");
         for (int32_t k = 0; k < m.topics_n && !resp.responses[i].error_code; k++)
             if (kp_str_eq(m.topics[k].name, resp.responses[i].name))
-                say_rescue(c, &delays[k], now);
+                say_rescue(c, &delays[k], keeping, now);
     }
     return cli_status(c);
 }

@@ -10,7 +10,8 @@ struct restore {
     const char *topic;
     struct deleted_log *logs; // by partition; `dir` is NULL for one that was not given
     int32_t partitions;
-    bool counted; // a directory says how many the topic had
+    bool counted;    // a directory says how many the topic had
+    int64_t cleanup; // as in removed_file.h
     struct copy_target target;
     new_topic made;
     int32_t partition; // that is being read
@@ -55,6 +56,7 @@ static bool open_logs(struct restore *x)
         }
         named = sl_uuid_is_zero(&l->topic_id) ? named : l;
         x->partitions = SL_MAX(x->partitions, SL_MAX(l->partition + 1, (int32_t)l->note.partitions));
+        x->cleanup = l->note.cleanup ? l->note.cleanup : x->cleanup;
         x->counted |= l->note.partitions > 0;
     }
     x->logs = must_array(&c->arena, (size_t)x->partitions, sizeof(*x->logs));
@@ -67,11 +69,28 @@ static bool open_logs(struct restore *x)
 }
 
 // ---- the target -----------------------------------------------------------------------------------------------------------
+// The records keep their timestamps, so the brokers' default retention might delete them again. `policy` NULL: the brokers' default.
+static new_topic planned(struct restore *x, int16_t replicas, const char *policy)
+{
+    const struct client_setting settings[] = {
+        {"retention.ms", "-1"}, {"retention.bytes", "-1"}, {"cleanup.policy", policy}};
+    return client_new_topic(x->topic, x->partitions, replicas, settings, SL_ARRAY_LEN(settings) - !policy,
+                            &x->c->arena);
+}
+
+// The deleted topic's; NULL: its directories do not say.
+static const char *old_policy(const struct restore *x)
+{
+    if (!(x->cleanup & REMOVED_KNOWN))
+        return NULL;
+    if (x->cleanup & REMOVED_COMPACTS)
+        return x->cleanup & REMOVED_DELETES ? "compact,delete" : "compact";
+    return x->cleanup & REMOVED_DELETES ? "delete" : "";
+}
+
 // False: reported.
 static bool open_target(struct restore *x, int16_t replicas)
 {
-    // The records keep their timestamps, so the brokers' default retention might delete them again.
-    static const struct client_setting unlimited[] = {{"retention.ms", "-1"}, {"retention.bytes", "-1"}};
     struct cli *c = x->c;
     struct copy_target *t = &x->target;
     struct kp_metadata_response m;
@@ -89,8 +108,8 @@ static bool open_target(struct restore *x, int16_t replicas)
     bool *wanted = must_array(&c->arena, (size_t)x->partitions, sizeof(*wanted));
     for (int32_t i = 0; i < x->partitions; i++)
         wanted[i] = x->logs[i].dir != NULL;
-    x->made =
-        client_new_topic(x->topic, x->partitions, replicas, unlimited, SL_ARRAY_LEN(unlimited), &c->arena);
+    // Whether the records allow compaction is known only after the survey: see restore_policy.
+    x->made = planned(x, replicas, old_policy(x) ? "delete" : NULL);
     t->client = c->client;
     t->topic = x->topic;
     t->partitions = t->source_partitions = x->partitions;
@@ -108,18 +127,40 @@ static bool take(void *arg, unsigned codec, int64_t timestamp, const struct reco
     return copy_target_take(&x->target, (struct copy_record){x->partition, codec, timestamp, r});
 }
 
+static void restore_policy(struct restore *x)
+{
+    const char *policy = old_policy(x);
+    bool compacted = x->cleanup & REMOVED_COMPACTS;
+    if (!x->target.missing) {
+        if (policy && x->target.settings.configs_n > 0 && compacted != x->target.compacts)
+            cli_warn("the deleted topic had cleanup.policy=%s, but topic %s is %scompacted", policy, x->topic,
+                     compacted ? "not " : "");
+    } else if (!policy) {
+        cli_note(x->c,
+                 "the directories do not name the topic's cleanup.policy: it gets the brokers' default");
+    } else if (compacted && x->target.survey.keyless) {
+        cli_warn("cleanup.policy=%s is not restored, because it would refuse records without a key", policy);
+    } else {
+        x->made = planned(x, x->made.replication_factor, policy);
+        if (compacted)
+            cli_note(x->c, "topic %s gets cleanup.policy=%s, as the deleted one had", x->topic, policy);
+    }
+}
+
 // False: reported.
 static bool prepare(struct restore *x)
 {
     for (x->partition = 0; x->partition < x->partitions; x->partition++)
         if (x->logs[x->partition].dir)
             deleted_log_preview(&x->logs[x->partition], take, x);
+    restore_policy(x);
     if (!copy_target_begin(&x->target))
         return false;
     if (x->target.missing)
-        cli_note(x->c,
-                 "created topic %s with %d partitions and unlimited retention: set its configuration again",
-                 x->topic, x->partitions);
+        cli_note(
+            x->c,
+            "created topic %s with %d partitions and unlimited retention: set its other configuration again",
+            x->topic, x->partitions);
     return true;
 }
 

@@ -36,10 +36,12 @@ export function dialog(title, body, verb = 'Close', act) {
 }
 
 /** Says what would be lost, and does it when the name is typed.
- * @param {string} verb @param {string} name @param {string} loss @param {() => Promise<unknown>} act */
-export function destroy(verb, name, loss, act) {
+ * @param {string} verb @param {string} name @param {string} loss @param {() => Promise<unknown>} act
+ * @param {Child} [undo] how it can be undone */
+export function destroy(verb, name, loss, act, undo) {
     const word = /^[\w.-]{1,60}$/.test(name) ? name : verb.toLowerCase(), typed = h('input', { autocomplete: 'off' });
-    dialog(`${verb} ${name}`, [h('p', '', `${loss} This cannot be undone.`), field(`Type ${word} to confirm`, typed)], verb, async () => {
+    const body = [h('p', '', undo ? loss : `${loss} This cannot be undone.`), undo, field(`Type ${word} to confirm`, typed)];
+    dialog(`${verb} ${name}`, body, verb, async () => {
         if (typed.value.trim() !== word) throw new Error(`Type ${word} first.`);
         await act();
     });

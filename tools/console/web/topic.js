@@ -1,12 +1,12 @@
 // One topic, and what can be done to it.
 import { api, call } from './api.js';
 import { address, badge, card, fill, h, link, tab, tiles } from './dom.js';
-import { bytes, count, many, short } from './format.js';
+import { bytes, count, many, millis, short } from './format.js';
 import { action, destroy, dialog, field } from './forms.js';
 import { groupTable, learnAges } from './groups.js';
 import { produce } from './produce.js';
 import { Browser } from './records.js';
-import { TOPIC, settings } from './settings.js';
+import { BROKER, TOPIC, settings } from './settings.js';
 import { Table, figure } from './table.js';
 import { timeoutMs } from './topics.js';
 import { traffic } from './traffic.js';
@@ -82,12 +82,34 @@ function empty({ topic, parts }, done) {
     });
 }
 
+/** Undefined if it cannot be read, which must not stop a deletion.
+ * @param {number} resourceType @param {string} resourceName @param {string} key @param {number} [node]
+ * @returns {Promise<{value: string, configSource: number} | undefined>} */
+const setting = (resourceType, resourceName, key, node) =>
+    call('DescribeConfigs', { resources: [{ resourceType, resourceName, configurationKeys: [key] }] }, node)
+        .then(answer => answer.results[0].configs[0], () => undefined);
+
+/** As `sluice topic delete` prints it. Undefined: the files are not kept.
+ * @param {string} name */
+async function rescue(name) {
+    const leader = (await placement(name).catch(() => [])).find(p => p.leaderId >= 0)?.leaderId;
+    const own = await setting(TOPIC, name, 'file.delete.delay.ms');
+    const least = leader === undefined ? undefined : await setting(BROKER, `${leader}`, 'sluice.topic.delete.delay.ms', leader);
+    const ms = Math.max(Number(own?.value ?? 0), Number(least?.value ?? 0)), ON_TOPIC = 1;
+    if (own?.value === '0' && (own.configSource === ON_TOPIC || !ms)) return undefined;
+    return [
+        h('p', '', `Its files stay for ${ms ? millis(ms) : 'file.delete.delay.ms'}, unless disk space is short. `
+            + 'To rescue them, rename them in every log directory of every broker within that time, and then restore the topic:'),
+        h('pre', '', `mkdir -p rescue\nmv ./${name}-[0-9]*-delete rescue/\nsluice topic restore ${name} DIRECTORY...`),
+    ];
+}
+
 /** @param {Answers['topic']} now */
-function remove({ topic }) {
+async function remove({ topic }) {
     destroy('Delete', topic.name, loss(topic), async () => {
         await call('DeleteTopics', { topicNames: [topic.name], timeoutMs });
         location.assign(address('topics'));
-    });
+    }, await rescue(topic.name));
 }
 
 /** @param {string} name @param {URLSearchParams} query @returns {Page} */
