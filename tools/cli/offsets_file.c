@@ -9,8 +9,10 @@
 #include "engine/client/reset.h"
 #include "tools/cli/lines.h"
 
-#define BLANKS " \t\r"
+#define BLANKS     " \t\r"
+#define SEPARATORS ",;\t"
 
+// ---- one row --------------------------------------------------------------------------------------------------------------
 static void trim_end(char *text, const char *these)
 {
     for (size_t n = strlen(text); n && strchr(these, text[n - 1]);)
@@ -25,7 +27,13 @@ static char *unquoted(char *text)
     if (n < 2 || text[0] != '"' || text[n - 1] != '"')
         return text;
     text[n - 1] = 0;
-    return text + 1;
+    char *to = text;
+    for (const char *p = text + 1; *p; p++) {
+        p += p[0] == '"' && p[1] == '"';
+        *to++ = *p;
+    }
+    *to = 0;
+    return text;
 }
 
 // Cuts the last field off `*line`, which becomes NULL with the first. A group's name may have any character, so fields count from the end.
@@ -43,102 +51,198 @@ static char *last_field(char **line, char separator)
     return unquoted(cut ? cut + 1 : start);
 }
 
+// The one before the offset, for the same reason.
+static char separator_of(const char *line)
+{
+    size_t n = strlen(line);
+    char found = ' ';
+    while (n && strchr("\" ", line[n - 1]))
+        n--;
+    while (n && !strchr(SEPARATORS " ", line[n - 1]))
+        n--;
+    for (; n && strchr(SEPARATORS "\" ", line[n - 1]) && !strchr(",;", found); n--)
+        if (strchr(SEPARATORS, line[n - 1]))
+            found = line[n - 1];
+    return found;
+}
+
 // Spreadsheets save 90 as 90.0. But 1.000 may be a thousand, and 1.2E+06 has lost digits.
 static bool whole_number(const char *text, int64_t most, int64_t *out)
 {
     char *end;
-    if (!text || !isdigit((unsigned char)*text))
+    if (!text)
+        return false;
+    text += strspn(text, BLANKS);
+    if (!isdigit((unsigned char)text[*text == '+']))
         return false;
     errno = 0;
     *out = strtoll(text, &end, 10);
-    return !errno && *out <= most && (!*end || !strcmp(end, ".0") || !strcmp(end, ".00"));
+    size_t zeros = *end == '.' ? strspn(++end, "0") : 0;
+    return !errno && *out <= most && zeros != 3 && !end[zeros + strspn(end + zeros, BLANKS)];
 }
 
-bool offsets_line_read(char *line, struct offsets_line *out)
+bool offsets_row_read(char *line, struct offsets_row *out)
 {
     int64_t partition;
     line += strspn(line, BLANKS);
     trim_end(line, BLANKS ",;");
-    char separator = strchr(line, ';') ? ';' : strchr(line, '\t') ? '\t' : strchr(line, ',') ? ',' : ' ';
-    *out = (struct offsets_line){0};
-    if (!whole_number(last_field(&line, separator), INT64_MAX, &out->at.offset) ||
+    char separator = separator_of(line);
+    *out = (struct offsets_row){.separator = separator};
+    if (!whole_number(last_field(&line, separator), INT64_MAX, &out->offset) ||
         !whole_number(last_field(&line, separator), INT32_MAX, &partition))
         return false;
-    out->at.partition = (int32_t)partition;
-    out->at.topic = last_field(&line, separator);
+    out->partition = (int32_t)partition;
+    out->topic = last_field(&line, separator);
+    out->loose = line && *line != '"' && strchr(line, separator);
     out->group = line ? unquoted(line) : NULL;
-    return out->at.topic && *out->at.topic;
+    return out->topic && *out->topic && !strpbrk(out->topic, ",\"");
 }
 
+// Quotes the same fields as Kafka's tool: long ones, and those with a character up to the comma.
+static void put_field(struct sbuf *out, const char *text)
+{
+    enum { UNQUOTED_MAX = 24 };
+    bool quoted = strlen(text) > UNQUOTED_MAX;
+    for (const char *p = text; *p; p++)
+        quoted |= (unsigned char)*p <= ',';
+    sbuf_puts(out, quoted ? "\"" : "");
+    for (const char *p = text; *p; p++) {
+        sbuf_puts(out, *p == '"' ? "\"" : "");
+        sbuf_putc(out, *p);
+    }
+    sbuf_puts(out, quoted ? "\"," : ",");
+}
+
+void offsets_row_write(struct sbuf *out, const struct offsets_row *row)
+{
+    if (row->group)
+        put_field(out, row->group);
+    put_field(out, row->topic);
+    sbuf_printf(out, "%d,%lld", row->partition, (long long)row->offset);
+}
+
+// ---- the file -------------------------------------------------------------------------------------------------------------
 struct reading {
     struct cli *c;
-    const char *path, *group;
-    struct client_part *parts;
-    uint32_t n, cap, rows;
-    bool grouped; // the first row names a group
+    const char *path;
+    unsigned flags;
+    struct offsets_row *rows;
+    uint32_t n, cap;
+    size_t doubtful; // the first title that would be a malformed row if blanks separated the columns; 0: none
 };
 
-// Columns in another order would be misread, so their heading is not taken for one.
-static bool is_heading(const char *line)
+// Whether a field after the first is a number.
+static bool has_number(const char *line, const char *separators)
 {
-    const char *at = strcasestr(line, "topic");
-    at = at ? strcasestr(at, "partition") : NULL;
-    return at && strcasestr(at, "offset") && !strpbrk(line, "0123456789");
+    for (const char *p = line; (p = strpbrk(p, separators));) {
+        char *end;
+        p += 1 + strspn(p + 1, "\" ");
+        (void)strtod(p, &end);
+        if (end > p && !isalpha((unsigned char)*p) && strchr(separators, end[strspn(end, "\"")]))
+            return true;
+    }
+    return false;
 }
 
-static bool take_line(struct reading *r, char *line, size_t number)
+// Columns in another order would be misread, so their heading is not taken for one.
+static bool is_malformed(const char *line, const char *separators)
 {
-    struct offsets_line row;
-    char first = line[strspn(line, BLANKS ",;\"")];
-    if (!first || first == '#' || (!r->rows && is_heading(line)))
-        return true;
-    if (!offsets_line_read(line, &row) || (r->rows && r->grouped != (row.group != NULL)))
-        return !cli_error(r->c, "%s: line %zu must be %sTOPIC,PARTITION,OFFSET, with whole numbers", r->path,
-                          number, r->grouped ? "GROUP," : "");
-    r->grouped = row.group;
-    r->rows++;
-    if (row.group && strcmp(row.group, r->group) != 0)
-        return true;
-    MUST_ROOM(r->parts, r->n, r->cap);
-    r->parts[r->n++] = row.at;
+    const char *offset = strcasestr(line, "offset"), *partition = strcasestr(line, "partition");
+    bool swapped = offset && partition && !strcasestr(partition, "offset") &&
+                   strcspn(offset, separators) < (size_t)(partition - offset);
+    return swapped || has_number(line, separators);
+}
+
+static bool refuse(struct reading *r, size_t number)
+{
+    return !cli_error(r->c, "%s: line %zu must be %stopic,partition,offset, with whole numbers from 0 on",
+                      r->path, number, r->flags & OFFSETS_GROUPED ? "group," : "");
+}
+
+static bool take_title(struct reading *r, const char *line, size_t number)
+{
+    if (r->n || is_malformed(line, SEPARATORS))
+        return refuse(r, number);
+    if (!r->doubtful && is_malformed(line, " "))
+        r->doubtful = number;
+    if (!strcasestr(line, "partition"))
+        cli_note(r->c, "%s: line %zu is skipped as a title", r->path, number);
     return true;
 }
 
-static struct client_part *distinct(struct reading *r, uint32_t *n)
+static bool take_line(struct reading *r, const char *line, size_t number)
 {
-    struct client_part *out = must_array(&r->c->arena, r->n, sizeof(*out));
-    sl_sort(r->parts, r->n, sizeof(*r->parts), reset_compare);
-    for (uint32_t i = 0; i < r->n; i++) {
-        const struct client_part *p = &r->parts[i];
-        if (!i || reset_compare(p - 1, p)) {
-            out[(*n)++] = *p;
-        } else if (p[-1].offset != p->offset) {
-            cli_error(r->c, "%s: has two offsets for partition %d of %s", r->path, p->partition, p->topic);
-            return NULL;
-        }
-    }
-    return out;
+    struct offsets_row row;
+    char first = line[strspn(line, BLANKS ",;\"")];
+    bool valid = offsets_row_read(must_have(arena_strndup(&r->c->arena, line, strlen(line))), &row);
+    if (!first || (first == '#' &&
+                   !(valid && *line == '"' && line[1] == '#'))) // a group such as #a is exported in quotes
+        return true;
+    if (!valid)
+        return take_title(r, line, number);
+    if (!r->n && row.separator == ' ' && r->doubtful)
+        return refuse(r, r->doubtful);
+    if (!r->n && row.group)
+        r->flags |= OFFSETS_GROUPED;
+    if (!row.group != !(r->flags & OFFSETS_GROUPED) || (row.loose && r->flags & OFFSETS_QUOTED))
+        return refuse(r, number);
+    MUST_ROOM(r->rows, r->n, r->cap);
+    r->rows[r->n++] = row;
+    return true;
 }
 
-struct client_part *offsets_file_read(struct cli *c, const char *path, const char *group, uint32_t *n)
+struct offsets_row *offsets_file_rows(struct cli *c, const char *path, unsigned flags, uint32_t *n)
 {
-    struct reading r = {.c = c, .path = path, .group = group};
+    struct reading r = {.c = c, .path = path, .flags = flags};
     struct lines in;
     const char *line;
     size_t length;
     int rc = lines_open(&in, path, false);
     bool ok = !rc;
-    *n = 0;
-    for (size_t number = 1; ok && lines_next(&in, &line, &length);)
-        for (char *rest = must_have(arena_strndup(&c->arena, line, length));
-             ok && rest;) // a carriage return ends a line too
+    for (size_t number = 1; ok && lines_next(&in, &line, &length);) {
+        if (memchr(line, 0, length))
+            ok = !cli_error(c, "%s: line %zu has a NUL byte: the file must be text in UTF-8", path, number);
+        for (char *rest = must_have(arena_strndup(&c->arena, line, length)); ok && rest;)
             ok = take_line(&r, strsep(&rest, "\r"), number++);
+    }
     if (rc || in.error)
         ok = !cli_error(c, "%s: %s", path, rc ? strerror(-rc) : in.error);
     else if (ok && !r.n)
-        ok = !cli_error(c, "%s: has no offsets%s%s", path, r.rows ? " for group " : "", r.rows ? group : "");
+        ok = r.doubtful ? refuse(&r, r.doubtful)
+                        : !cli_error(c, "%s: has no offsets: a line must be topic,partition,offset", path);
     lines_close(&in);
-    struct client_part *out = ok ? distinct(&r, n) : NULL;
-    free(r.parts);
+    struct offsets_row *out = ok && r.n ? must_array(&c->arena, r.n, sizeof(*out)) : NULL;
+    if (out)
+        memcpy(out, r.rows, r.n * sizeof(*out));
+    *n = r.n;
+    free(r.rows);
     return out;
+}
+
+struct client_part *offsets_file_read(struct cli *c, const char *path, const char *group, uint32_t *n)
+{
+    uint32_t rows_n, own = 0;
+    const struct offsets_row *rows = offsets_file_rows(c, path, 0, &rows_n);
+    *n = 0;
+    if (!rows)
+        return NULL;
+    struct client_part *parts = must_array(&c->arena, rows_n, sizeof(*parts));
+    for (const struct offsets_row *row = rows; row < rows + rows_n; row++)
+        if (!row->group || strcmp(row->group, group) == 0)
+            parts[own++] =
+                (struct client_part){.topic = row->topic, .partition = row->partition, .offset = row->offset};
+    if (!own) {
+        cli_error(c, "%s: has no offsets for group %s", path, group);
+        return NULL;
+    }
+    sl_sort(parts, own, sizeof(*parts), reset_compare);
+    for (const struct client_part *p = parts; p < parts + own; p++) {
+        if (!*n || reset_compare(&parts[*n - 1], p)) {
+            parts[(*n)++] = *p;
+        } else if (parts[*n - 1].offset != p->offset) {
+            cli_error(c, "%s: has two offsets for partition %d of %s", path, p->partition, p->topic);
+            return NULL;
+        }
+    }
+    return parts;
 }

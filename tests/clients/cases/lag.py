@@ -145,13 +145,14 @@ class Scene:
         same(["b"], [r["topic"] for r in self.cli.rows("group", "reset", "part", "b", "--to-group", "old", "-n")], "of one topic")
         file = self.ctx.tmp / "offsets.txt"
         for text in ("a 1 90\nb  0  7", "b,0,7\ra,1,90\r\r", '\ufeffTopic;Partition;Offset\r\n"a";1;90.0;\r\nb;0;7;\r\n;;;\r\n',
+                     "Offsets of 31 January 2026,,\n\ntopic,partition,offset\na,1,90\n,,\nb,0,7", "Saved offsets\na 1 90\nb 0 7",
                      "# saved\na\t1\t90\nb\t0\t7\nb\t0\t7\n", 'other,a,0,1\n"my, group",a,1,90\n"my, group",b,0,7\n'):  # fmt: skip
             file.write_text(text)
             rows = self.cli.rows("group", "reset", "my, group", "--to-file", file, "-y")
             same([("a", 1, 90), ("b", 0, 7)], [(r["topic"], r["partition"], r["after"]) for r in rows], repr(text))
         for text, reason in (("a,0,1.2E+01", "line 1"), ("a,0,1\na,1,1,000", "line 2"), ("a,0,1.000", "line 1"), ("a,0,-1", "line 1"),
                              ("a,0,1\na,0,2", "two offsets"), ("a,0,101", "beyond the end of partition 0 of a"), ("", "no offsets"),
-                             ("topic,offset,partition\na,1,0", "line 1"),
+                             ("topic,offset,partition\na,1,0", "line 1"), ("a 0 1x\na 1 1", "line 1"), ("a,0,1\nTotal", "line 2"),
                              ("a,0,1\na,2,1", "partition 2 of topic a"), ("other,a,0,1", "no offsets for group my, group")):  # fmt: skip
             file.write_text(text)
             check(reason in self.cli.error("group", "reset", "my, group", "--to-file", file, "-y"), f"no reason for {text!r}")

@@ -8,16 +8,16 @@
 #include "engine/client/reset.h"
 #include "tools/cli/commands/topic.h"
 #include "tools/cli/compat/kafka_groups.h"
-#include "tools/cli/compat/offsets_csv.h"
-#include "tools/cli/lines.h"
+#include "tools/cli/offsets_file.h"
 
 struct request {
     struct reset reset; // of one group
     struct cli *c;
     enum reset_kind kind;
-    int64_t n;        // the offset, shift or time
-    struct sbuf rows; // struct offsets_row, of --from-file
-    int status;       // to exit with after a failure
+    int64_t n;                      // the offset, shift or time
+    const struct offsets_row *rows; // of --from-file
+    uint32_t rows_n;
+    int status; // to exit with after a failure
 };
 
 // ---- which partitions ---------------------------------------------------------------------------------------------------
@@ -108,40 +108,16 @@ static bool is_single(const struct cli *c)
 
 static bool read_file(struct request *r)
 {
-    struct cli *c = r->c;
-    struct lines in;
-    const char *s, *path = cli_option(c, "from-file");
-    bool grouped = !is_single(c), ok = true;
-    int rc = lines_open(&in, path, false);
-    for (size_t len, number = 1; !rc && ok && lines_next(&in, &s, &len); number++) {
-        const char *line = arena_strndup(&c->arena, s, len);
-        struct offsets_row row;
-        if (!line[strspn(line, " \t")])
-            continue;
-        ok = offsets_row_read(&c->arena, line, &row);
-        grouped |= ok && !r->rows.len && row.group;
-        if (ok && grouped == (row.group != NULL))
-            SL_ASSERT(!sbuf_append(&r->rows, &row, sizeof(row)));
-        else
-            ok = !cli_error(c, "%s: line %zu must be %stopic,partition,offset, with whole numbers from 0 on",
-                            path, number, grouped ? "group," : "");
-    }
-    if (ok && (rc || in.error || !r->rows.len))
-        ok = !cli_error(c, "%s: %s", path,
-                        rc         ? strerror(-rc)
-                        : in.error ? in.error
-                                   : "has no lines of topic,partition,offset");
-    lines_close(&in);
-    return ok;
+    unsigned flags = OFFSETS_QUOTED | (is_single(r->c) ? 0 : OFFSETS_GROUPED);
+    r->rows = offsets_file_rows(r->c, cli_option(r->c, "from-file"), flags, &r->rows_n);
+    return r->rows;
 }
 
 static struct client_part *rows_of(const struct request *r, const char *group, uint32_t *n)
 {
-    const struct offsets_row *rows = (const void *)r->rows.data;
-    size_t rows_n = r->rows.len / sizeof(*rows);
-    struct client_part *p = compat_array(r->c, rows_n, sizeof(*p));
+    struct client_part *p = compat_array(r->c, r->rows_n, sizeof(*p));
     *n = 0;
-    for (const struct offsets_row *row = rows; row < rows + rows_n; row++)
+    for (const struct offsets_row *row = r->rows; row < r->rows + r->rows_n; row++)
         if (!row->group || strcmp(row->group, group) == 0)
             p[(*n)++] =
                 (struct client_part){.topic = row->topic, .partition = row->partition, .offset = row->offset};
@@ -325,7 +301,6 @@ int kafka_groups_reset(struct cli *c)
             stderr);
     bool ok = read_target(&r) && kafka_groups_chosen(c, &names, &n);
     int status = ok ? reset_groups(&r, names, n) : 1;
-    sbuf_free(&r.rows);
     return status;
 }
 
@@ -337,7 +312,6 @@ int kafka_groups_reset_share(struct cli *c, const char *group, const struct clie
     struct client_part *all = memcpy(compat_array(c, n, sizeof(*all)), starts, n * sizeof(*all));
     struct client_part *p =
         read_target(&r) ? place_chosen(&r, group, cli_flag(c, "topic") ? NULL : all, &n) : NULL;
-    sbuf_free(&r.rows);
     if (!p)
         return r.status;
     int rc = cli_flag(c, "execute") ? group_commit_share(c, group, p, n) : 0;
