@@ -229,6 +229,8 @@ static int out_of_range(struct reader *r, struct reader_part *p)
         rc = look_up(r, &to, 1, CLIENT_LATEST);
         to.offset = SL_MIN(to.offset, p->at);
     }
+    if (!rc && r->deleted && to.offset > p->at)
+        r->deleted(r->deleted_arg, p, SL_MIN(to.offset, p->until));
     if (!rc)
         p->at = to.offset;
     return rc;

@@ -44,6 +44,10 @@ struct reader {
                        const struct batch_info *b);
     void (*pause)(void *arg); // after each answer's records, may wait; NULL: none
     void *arg;
+    // The offsets from p->at to before `next` were deleted before they were read, and the reader continues behind them. It must not
+    // wait. NULL: none.
+    void (*deleted)(void *arg, const struct reader_part *p, int64_t next);
+    void *deleted_arg;
     bool stop;           // may be set at any time: the reader ends within half a second
     bool done;           // beside stop: a member of a group leaves it, too
     bool stale;          // the topics or their partitions have changed: a member of a group joins it again

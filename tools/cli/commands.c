@@ -71,7 +71,7 @@ static const struct cli_option TRIM[] = {
 #define COPY_CHECKS                                                                                          \
     "The source is read twice: first to check the records against the target's retention, timestamp and "    \
     "size settings. Records that the target already has are skipped, so after an interruption run the same " \
-    "command again.\n\n"
+    "command again. If the source has deleted or compacted copied records since, add --skip-existing.\n\n"
 static const struct cli_option RESTORE[] = {
     {"replicas", 'r', "N",
      "Replication factor of a new topic (default: the broker's default.replication.factor)", CLI_WORD},
@@ -280,6 +280,9 @@ const struct cli_command cli_commands[] = {
      "sluice consume orders --from -10 --to end\n\n" PLACES
      " -N is N records before the end of each partition. A --from offset beyond the end of all partitions is "
      "rejected.\n\n"
+     "Offsets that are deleted before they are read are named on standard error; with --to and without "
+     "--group the exit status is then 1. "
+     "--committed --to end stops at an open transaction, and warns if that hides committed records.\n\n"
      "With --group, offsets are committed only after the records were written to standard output. If a write "
      "fails or the pipe is closed, the consumer leaves the group without committing again, so the next run "
      "may repeat records.\n\n"
@@ -298,6 +301,9 @@ const struct cli_command cli_commands[] = {
     {"copy", "TOPIC", "copy a topic to another cluster or another name",
      "Copies the current records with their keys, headers, timestamps and partitions, skipping aborted "
      "transactions. Offsets are not preserved; `sluice mirror` preserves them.\n\n"
+     "It names the offsets that it leaves out, and then exits with 1: those that were deleted during the "
+     "copy, and those "
+     "behind a transaction that stays open for longer than --timeout.\n\n"
      "A missing target topic is created with the source's own settings. It also gets those for retention, "
      "compaction, record size and timestamps that the source inherits from its "
      "brokers, where the target's brokers differ. If an existing topic differs in these, there is a "

@@ -15,6 +15,7 @@
 #include "proto/gen/leave_group_response.h"
 #include "proto/gen/offset_commit_response.h"
 #include "proto/gen/sync_group_response.h"
+#include "tools/cli/omissions.h"
 #include "tools/cli/signals.h"
 
 enum { SESSION_MS = 45000, BEAT_MS = 3000, LOOK_MS = 100, COMMIT_MS = 5000 };
@@ -139,7 +140,8 @@ static int set_ends(struct member *m, struct reader *r)
     for (uint32_t k = 0; k < r->parts_n; k++)
         p[k] = (struct client_part){
             .topic = r->parts[k].topic, .partition = r->parts[k].partition, .time = CLIENT_LATEST};
-    int rc = client_list_offsets(m->c->client, p, r->parts_n, r->committed);
+    int rc = r->committed ? omissions_committed_ends(m->c, p, r->parts_n, false)
+                          : client_list_offsets(m->c->client, p, r->parts_n, false);
     for (uint32_t k = 0; k < r->parts_n && !rc; k++) {
         if (p[k].error)
             return refused(m, p[k].error);

@@ -9,6 +9,7 @@
 #include "engine/base/rand.h"
 #include "engine/base/time_units.h"
 #include "engine/client/parts.h"
+#include "bench/load/load.h"
 #include "engine/client/reader.h"
 
 enum { TICK_MS = 50, CHECK_MS = 1000, CATCH_UP_MS = 30000, FETCH_MIN = 16 << 10, FETCH_MAX = 16 << 20 };
@@ -74,6 +75,12 @@ static bool take_record(void *arg, const struct reader_record *record)
 {
     capture_record(((struct follow *)arg)->config.capture, &record->r);
     return true;
+}
+
+static void say_deleted(void *arg, const struct reader_part *p, int64_t next)
+{
+    load_say("warning: %s-%d: offsets %lld to %lld were deleted before they were read, and are not recorded",
+             p->topic, p->partition, (long long)p->at, (long long)next - 1);
 }
 
 // Without a gap the broker would serve one fetch for each Produce request.
@@ -341,6 +348,7 @@ int follow_run(const struct follow_config *config)
                                   .take_batch = take_batch,
                                   .take = take_record,
                                   .pause = pause_reader,
+                                  .deleted = say_deleted,
                                   .arg = &f},
                        .listed = must_calloc(r->partitions_n, sizeof(*f.listed)),
                        .positions = must_calloc(r->partitions_n, sizeof(*f.positions))};

@@ -4,16 +4,19 @@ import calendar
 import json
 import random
 import re
+import signal
 import subprocess
 import time
 
 from cases.cli import Cli
 from cases.deleted_topics import LONG_AGO, delete, values, write
-from lib import batch, wire
+from lib import batch, spec, wire
+from lib.by_hand import Transactions
 from lib.results import check, same
 from lib.wait import wait_until
 
 CONFIG = {"log.segment.delete.delay.ms": 3_600_000, "offsets.topic.num.partitions": 1, "group.initial.rebalance.delay.ms": 0}
+CONFIG |= {"transaction.state.log.num.partitions": 1}
 LARGE = random.Random(1).randbytes(20_000).hex().encode()
 CONFIG["message.max.bytes"] = len(LARGE) // 4
 # Not node/driver.js, which installs codecs that kafkajs lacks.
@@ -201,6 +204,63 @@ def alternating_codecs(s):
     same(["none"] * 1020, s.codecs("1"), "codecs")
 
 
+def open_transaction(s):
+    s.write([b"a"])
+    producer = Transactions(spec.Apis(s.ctx.deps / "jars"), s.broker, s.name, s.name)
+    producer.write([b"open"])
+    same(1, s.to("1")[0], "records before a transaction that hides nothing else")
+    s.write([b"b", b"c"])
+    hidden = "offsets 1 to 3 are left out: an open transaction"
+    count, said = s.to("2", "--timeout", "5s", status=1)
+    check(count == 1 and hidden in said, said)
+    for group in ((), ("--group", s.name)):
+        out, said = s.cli.run("consume", s.name, "--committed", "--to", "end", *group)
+        check(out == b"a\n" and hidden in said, said)
+    with subprocess.Popen([s.cli.program, *s.words("2"), "--timeout", "120s"], env=s.cli.env, stderr=subprocess.PIPE) as waiting:
+        check(b"waiting" in waiting.stderr.readline(), "the copy does not wait")
+        producer.end(True)
+        same(0, waiting.wait(120), "exit status once the transaction has ended")
+    same("a open b c", s.values("2"), "records")
+
+
+def trimmed_meanwhile(s):
+    """Each command is held in its first fetch, which has one batch: `consume` by its pipe, `copy` by a signal and a quota."""
+    for _ in range(4):
+        s.write([random.randbytes(600_000).replace(b"\n", b" ")])
+    pipes = {"env": s.cli.env, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
+    with subprocess.Popen([s.cli.program, "consume", s.name, "--to", "end"], **pipes) as consume:
+        consume.stdout.peek(1)
+        s.cli.run("topic", "trim", s.name, "--before", 2, "--yes")
+        said = consume.communicate(timeout=60)[1].decode()
+    check(consume.returncode == 1 and "offsets 1 to 1 are left out: retention or a trim" in said, said)
+    same("", s.cli.run("consume", s.name, "--from", -10, "--to", "end")[1], "standard error for records that were gone before")
+    for codec in ("gzip", "none") * 4:
+        s.write([random.randbytes(600_000)], codec=codec)
+    s.cli.run("quota", "set", "--default", "client-id", "producer_byte_rate=50000")
+    with subprocess.Popen([s.cli.program, *s.words("1"), "--timeout", "300s"], **pipes) as copy:
+        try:
+            wait_until(lambda: s.name + "1" in s.cli.text("topic", "list", "-q").split(), 60, "the target")
+            copy.send_signal(signal.SIGSTOP)
+            s.cli.run("topic", "trim", s.name, "--before", 11, "--yes")
+        finally:
+            s.cli.run("quota", "delete", "--default", "client-id")
+            copy.send_signal(signal.SIGCONT)
+        said = copy.communicate(timeout=300)[1].decode()
+    named = re.search(r"offsets (\d+) to 10 are left out: retention or a trim", said)
+    check(copy.returncode == 1 and named, said)
+    same(int(named[1]) - 2 + 1, len(s.rows("1")), "records before and after the named offsets")
+
+
+def live_source(s):
+    s.write([b"a", b"b"])
+    s.to("1")
+    s.cli.run("topic", "trim", s.name, "--before", 1, "--yes")
+    s.write([b"c"])
+    advised = re.search(r"--[a-z-]+", s.to("1", status=1)[1])[0]
+    s.to("1", advised)
+    same("a b c", s.values("1"), f"records after the first advice, {advised}")
+
+
 def deletion_names_rescue(s):
     s.write([b"saved"])
     s.create("0", "file.delete.delay.ms=0")
@@ -220,7 +280,8 @@ def run(ctx):
         return
     broker = ctx.broker(CONFIG)
     both = (kafkajs_reads, settings_are_checked, retention, append_time, new_topic_fits, killed, second_attempt)
-    for command, tests in (("copy", (*both, alternating_codecs)), ("restore", (*both, deletion_names_rescue))):
+    live = (open_transaction, trimmed_meanwhile, live_source)
+    for command, tests in (("copy", (*both, *live, alternating_codecs)), ("restore", (*both, deletion_names_rescue))):
         for test in tests:
             ctx.results.run(f"copies/{command}/{test.__name__}", lambda t=test, c=command: t(Source(ctx, broker, c, t.__name__)), ctx.logs)
     broker.stop()

@@ -9,6 +9,7 @@
 #include "tools/cli/decoding.h"
 #include "tools/cli/format.h"
 #include "tools/cli/member.h"
+#include "tools/cli/omissions.h"
 #include "tools/cli/commands/topic.h"
 #include "tools/cli/when.h"
 
@@ -61,7 +62,9 @@ static bool resolve(struct cli *c, const struct when *w, struct client_part *p, 
 {
     for (uint32_t i = 0; i < n; i++)
         p[i].time = w->kind == WHEN_TIME ? w->n : w->kind == WHEN_START ? CLIENT_EARLIEST : CLIENT_LATEST;
-    int rc = w->kind == WHEN_OFFSET ? 0 : client_list_offsets(c->client, p, n, committed);
+    int rc = w->kind == WHEN_OFFSET             ? 0
+             : committed && w->kind == WHEN_END ? omissions_committed_ends(c, p, n, false)
+                                                : client_list_offsets(c->client, p, n, committed);
     if (rc) {
         cli_lost(c, rc);
         return false;
@@ -90,6 +93,22 @@ static bool fill_late(struct cli *c, struct client_part *p, uint32_t n)
     for (uint32_t i = 0; i < n; i++)
         if (p[i].offset < 0)
             p[i].offset = last[i].offset;
+    return true;
+}
+
+// Records that were gone before the command began are no failure of it.
+static bool skip_deleted(struct cli *c, const struct when *from, struct client_part *p, uint32_t n)
+{
+    struct client_part *first = arena_array(&c->arena, n + 1, sizeof(*first));
+    memcpy(first, p, n * sizeof(*p));
+    if (!resolve(c, &(struct when){.kind = WHEN_START}, first, n, false))
+        return false;
+    for (uint32_t i = 0; i < n; i++) {
+        if (from->kind == WHEN_OFFSET && p[i].offset && p[i].offset < first[i].offset)
+            cli_warn("%s-%d begins at offset %lld: the records before it were deleted", p[i].topic,
+                     p[i].partition, (long long)first[i].offset);
+        p[i].offset = SL_MAX(p[i].offset, first[i].offset);
+    }
     return true;
 }
 
@@ -122,6 +141,8 @@ static bool plan(struct cli *c, struct reader *r)
                                      !topic_has_offset(c, "from", from.n, begin, n)))
         return false;
     if (!resolve(c, &from, begin, n, false) || !fill_late(c, begin, n))
+        return false;
+    if ((from.kind == WHEN_OFFSET || from.kind == WHEN_BACK) && !skip_deleted(c, &from, begin, n))
         return false;
     if (ends && (!resolve(c, &to, end, n, r->committed) || !fill_late(c, end, n)))
         return false;
@@ -181,6 +202,7 @@ static int run(struct cli *c, struct decoding *decoding)
     if (!cli_connect(c) || !topic_expand(c, 0))
         return CLI_FAILED;
     r.client = c->client;
+    omissions_watch(c, &r, cli_flag(c, "to") && !group); // a group may have been behind for long
     if (group) {
         struct when from, to;
         if (!option_place(c, "to", "end", &to) || to.kind != WHEN_END)

@@ -8,6 +8,7 @@
 #include "engine/config/mirror_setting.h"
 #include "engine/config/registry_setting.h"
 #include "tools/cli/commands/copy_target.h"
+#include "tools/cli/omissions.h"
 #include "tools/cli/progress.h"
 
 struct copying {
@@ -189,6 +190,8 @@ static int read_source(struct copying *x, const struct client_part *begin, const
                                           .partition = begin[i].partition,
                                           .at = begin[i].offset,
                                           .until = end[i].offset};
+    if (x->target.writing) // what the survey has missed, this pass misses too
+        omissions_watch(x->c, &r, true);
     int rc = reader_run(&r);
     progress_end();
     return rc;
@@ -203,22 +206,23 @@ static int copy_all(struct copying *x, const char *name)
         return CLI_FAILED;
     struct client_part *begin = topic_parts(c, &m, &n), *end = topic_parts(c, &m, &n);
     int rc = topic_ends(c->client, begin, end, n);
-    rc = rc ? rc : client_list_offsets(c->client, end, n, true);
+    rc = rc ? rc : omissions_committed_ends(c, end, n, true);
     if (!topic_responded(c, rc) || !topic_known(c, begin, n) || !topic_known(c, end, n))
         return CLI_FAILED;
     // What precedes a corrupt batch is still copied, and the second pass reports the batch.
     rc = read_source(x, begin, end, n);
     if ((rc != -EBADMSG && !topic_responded(c, rc)) || !copy_target_begin(&x->target))
         return CLI_FAILED;
-    copy_target_end(&x->target, topic_responded(c, read_source(x, begin, end, n)));
-    if (c->failures)
+    bool complete = topic_responded(c, read_source(x, begin, end, n));
+    copy_target_end(&x->target, complete);
+    if (!complete || x->target.rc)
         return CLI_FAILED;
     out_begin(&c->out, "topic copied_to #records");
     out_text(&c->out, c->args->rest[0]);
     out_text(&c->out, name);
     out_int(&c->out, (int64_t)x->target.w.records);
     out_end(&c->out);
-    return CLI_OK;
+    return cli_status(c);
 }
 
 // `theirs`: for the other cluster, which never gets this one's password.

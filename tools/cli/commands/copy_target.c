@@ -116,10 +116,12 @@ static bool check_existing(struct copy_target *t)
                  t->topic, t->uncompared);
     if (cli_flag(t->c, "skip-existing") || (!t->uncompared && !t->reorders && t->skipped == t->existing))
         return true;
-    return !cli_error(t->c,
-                      "topic %s already has records%s: use --append to add all of the source's after them, "
-                      "--skip-existing for only the missing ones, or %s",
-                      t->topic, t->uncompared ? "" : " other than the source's first ones", t->advice);
+    return !cli_error(
+        t->c,
+        "topic %s already has records%s: use --skip-existing to add only the missing ones, as when a "
+        "copy of a live topic is repeated; --append to add all of the source's, which repeats those that it "
+        "has; or %s",
+        t->topic, t->uncompared ? "" : " other than the source's first ones", t->advice);
 }
 
 bool copy_target_open(struct copy_target *t)
@@ -275,7 +277,8 @@ void copy_target_end(struct copy_target *t, bool complete)
         cli_error(t->c, "%" PRIu64 " records were copied before the error%s", t->w.records,
                   t->uncompared    ? ""
                   : appends_all(t) ? "; with --skip-existing the command adds only what the target lacks"
-                                   : "; run the same command again for the rest");
+                                   : "; run the same command again for the rest, with --skip-existing if the "
+                                     "source has deleted records since");
     copy_settings_apply_deferred(t, complete && !t->rc);
 }
 
