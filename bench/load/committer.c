@@ -153,6 +153,7 @@ static int16_t error_of(struct worker *w, const uint8_t *body, uint32_t n)
     arena_reset(&w->arena);
     if (kp_offset_commit_response_decode(&m, body, n, VERSION, &w->arena) < 0)
         return KERR_UNKNOWN_SERVER_ERROR;
+    stats_throttle(&w->now, m.throttle_time_ms);
     for (int32_t t = 0; t < m.topics_n; t++)
         for (int32_t i = 0; i < m.topics[t].partitions_n; i++)
             if (m.topics[t].partitions[i].error_code)

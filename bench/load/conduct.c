@@ -482,10 +482,38 @@ static void times_set(struct run *run)
     run->t_end = p->duration_s > 0 && !plan_is_ramp(p) ? run->t_measure + (uint64_t)(p->duration_s * 1e9) : 0;
 }
 
+static void warn_of_quota(struct conduct *c)
+{
+    if (!report_throttled(c))
+        return;
+    snprintf(c->quota_warning, sizeof(c->quota_warning),
+             "A quota throttled %llu requests, by up to %llu ms, " LOAD_QUOTA_ADVICE ".",
+             (unsigned long long)report_throttled(c),
+             (unsigned long long)SL_MAX(c->total.throttle_max_ms, c->drained.throttle_max_ms));
+    c->warnings[WARN_QUOTA] = c->quota_warning;
+}
+
+static void warn_of_replicas(struct conduct *c)
+{
+    const struct cluster *cl = &c->run->cluster;
+    if (cl->default_replicas <= cl->replicas)
+        return;
+    snprintf(
+        c->replicas_warning, sizeof(c->replicas_warning),
+        "The load ran with replication=%u, but the cluster's default.replication.factor is %u. Add "
+        "replication=%u to measure what applications get. First delete the topic, which a stopped broker "
+        "makes unavailable: `sluice topic delete %s%s%s`.",
+        cl->replicas, cl->default_replicas, cl->default_replicas, cl->topics_n > 1 ? "'^" : "",
+        c->run->plan->topic, cl->topics_n > 1 ? "-[0-9]+$'" : "");
+    c->warnings[WARN_REPLICAS] = c->replicas_warning;
+}
+
 void conduct_warn(struct conduct *c)
 {
     const struct run *run = c->run;
     uint64_t early = c->total.early + c->drained.early;
+    warn_of_quota(c);
+    warn_of_replicas(c);
     if (run->payloads.n && run->plan->compression && run->payloads.bytes < run->plan->batch_bytes)
         c->warnings[WARN_LOAD] = "The payloads are smaller than one batch, so they repeat within it and "
                                  "compress better than real data.";

@@ -561,6 +561,7 @@ static void answer_done(struct link_call *call, int rc, const uint8_t *body, uin
         retry_later(l);
         return;
     }
+    stats_throttle(&l->c->w->now, l->answer.throttle_time_ms);
     bool ok = answer_walk(l);
     view_announce(l->c->w->view);
     if (ok)

@@ -247,6 +247,21 @@ static int topic_check(struct control *c, uint32_t index, const struct kp_metada
     return rc ? rc : topic_configs(c, index, created);
 }
 
+// A dry run of a creation says it, and needs no rights on the cluster. An application's own topic is none of the benchmark's business.
+static void learn_default_replicas(struct control *c, bool created)
+{
+    const struct plan *p = c->run->plan;
+    char name[256];
+    created_topic r;
+    if (c->run->replay || plan_given(p, "replication") || c->run->cluster.nodes_n < 2 ||
+        (!created && (plan_given(p, "topic") || !plan_writes(p))))
+        return;
+    snprintf(name, sizeof(name), "%.200s-dry-run", p->topic);
+    new_topic t = {.name = kp_str_of(name), .num_partitions = 1, .replication_factor = -1};
+    if (!client_create_topic(c->client, t, (int32_t)p->timeout_ms, true, &r, &c->arena) && !r.error_code)
+        c->run->cluster.default_replicas = (uint32_t)SL_MAX(r.replication_factor, (int16_t)0);
+}
+
 static int topic_prepare(struct control *c, uint32_t index)
 {
     struct topic *t = &c->run->cluster.topics[index];
@@ -266,7 +281,10 @@ static int topic_prepare(struct control *c, uint32_t index)
         return rc;
     nodes_take(c->run, &resp);
     rc = topic_take(c, index, &resp);
-    return rc ? rc : topic_check(c, index, &resp, created);
+    rc = rc ? rc : topic_check(c, index, &resp, created);
+    if (!rc && !index)
+        learn_default_replicas(c, created);
+    return rc;
 }
 
 // Each broker learns of a new topic in its own time, and of topics in the order of their creation.

@@ -159,6 +159,8 @@ static bool read_counters(const struct json *j, struct stats *s)
     stats_init(s);
     for (const struct stats_counter *k = stats_counters; k->name; k++) {
         int64_t value;
+        if (k->optional && !json_member(j, k->name))
+            continue;
         if (!json_int(partial_member(j, k->name), 0, PARTIAL_COUNT_MAX, &value))
             return false;
         stats_set(s, k, (uint64_t)value);

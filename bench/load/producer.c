@@ -239,6 +239,7 @@ static void req_done(struct link_call *call, int rc, const uint8_t *body, uint32
         for (uint32_t i = 0; i < q->n; i++)
             records += q->batches[i]->n;
         hist_record_n(&p->w->now.service, (now - call->t_send) / 1000, records);
+        stats_throttle(&p->w->now, m.throttle_time_ms);
         answer_take(q, &m, now);
     }
     req_over(q);

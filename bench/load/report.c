@@ -21,6 +21,11 @@ uint64_t report_unacknowledged(const struct conduct *c)
     return c->made_all - SL_MIN(c->made_all, c->acked_all) + c->unsent;
 }
 
+uint64_t report_throttled(const struct conduct *c)
+{
+    return c->total.throttled + c->drained.throttled;
+}
+
 bool report_recovered(const struct conduct *c)
 {
     bool waiting = c->unsent || c->unread || (c->unacknowledged && report_unacknowledged(c));
@@ -34,7 +39,10 @@ void report_outage(const struct conduct *c, struct sbuf *out)
     if (report_recovered(c))
         return;
     // Without a command, an outage looks the same as an overload.
-    sbuf_printf(out, "The cluster did not recover%s: ", c->run->effects ? "" : " or keep up");
+    if (report_throttled(c))
+        sbuf_puts(out, "A quota throttled the load: ");
+    else
+        sbuf_printf(out, "The cluster did not recover%s: ", c->run->effects ? "" : " or keep up");
     if (missing)
         sbuf_printf(out, "%llu %s (%.1f %%) were not acknowledged%s", (unsigned long long)missing,
                     p->committers ? "offsets" : "records",
@@ -360,6 +368,10 @@ static void events_json(const struct conduct *c, struct sbuf *out)
     json_put_uint(out, "retried_batches", s->retried + d->retried);
     json_put_uint(out, "refreshes", s->refreshes + d->refreshes);
     json_put_fixed(out, "ack_gap_s", (double)SL_MAX(s->ack_gap, d->ack_gap) / 1e9, 6);
+    sbuf_putc(out, '}');
+    json_open(out, "throttled", '{');
+    json_put_uint(out, "requests", report_throttled(c));
+    json_put_uint(out, "max_ms", SL_MAX(s->throttle_max_ms, d->throttle_max_ms));
     sbuf_putc(out, '}');
     json_put_uint(out, "fetch_request_bytes", s->fetch_asked + d->fetch_asked);
     json_put_uint(out, "fetch_sessions_lost", s->sessions_lost + d->sessions_lost);

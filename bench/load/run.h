@@ -20,6 +20,9 @@
 #include "bench/load/stats.h"
 #include "engine/batch/compress.h"
 
+#define LOAD_QUOTA_ADVICE                                                                                    \
+    "so the figures measure that quota: `sluice quota list` shows it. Lift it for this user or for client "  \
+    "id " LOAD_CLIENT_ID
 #define LOAD_CLIENT_ID "sluice-bench" // in each request
 enum { RUN_THREADS_MAX = 16, RUN_PREPS_MAX = 64, RUN_KEYS = 128, RUN_DUE_SLOTS = 1 << 18 };
 
@@ -65,6 +68,8 @@ struct cluster {
     char settings[512];      // of the first topic (existing_settings); empty: unknown
     enum existing_sync sync; // of that topic
     uint32_t replicas;       // the fewest that a partition has
+    uint32_t
+        default_replicas; // of the cluster, if the topic is the benchmark's own and `replication` was not given; else 0
     struct topic *topics;
     uint32_t topics_n;
     struct part *parts; // by topic, then index
@@ -262,8 +267,8 @@ struct series_row {
     uint64_t p50, p99, max, e2e50, e2e99, late99;
     struct timeline_level due[TIMELINE_KINDS]; // with --at: of the records that were due in it
 };
-// The figures that a warning weakens: all of them, or the end-to-end times.
-enum conduct_warning { WARN_LOAD, WARN_E2E, WARN_KINDS };
+// The first two by the figures that they weaken: all of them, or the end-to-end times.
+enum conduct_warning { WARN_LOAD, WARN_E2E, WARN_QUOTA, WARN_REPLICAS, WARN_KINDS };
 struct conduct {
     struct run *run;
     struct schedule *schedule; // NULL: no commands
@@ -279,7 +284,7 @@ struct conduct {
     struct series_row *rows;
     uint32_t rows_n;
     struct sbuf partial_rows; // with plan.start_ms: the rows as partial.h writes them
-    char clock_warning[192];
+    char clock_warning[192], quota_warning[256], replicas_warning[640];
     struct {
         double rate, achieved;
         uint64_t p50, p99, p999, max;
@@ -309,6 +314,7 @@ void conduct_reply(struct service *s, const struct spsc_msg *m);
 // report.c
 double report_seconds(const struct conduct *c, bool producing); // that the throughput is divided by
 double report_drain_mb_per_s(const struct conduct *c); // while consumers were behind (plan.backlog); else 0
+uint64_t report_throttled(const struct conduct *c);    // responses, of the whole run
 bool report_was_late(const struct conduct *c);
 uint64_t report_unacknowledged(const struct conduct *c); // records or offsets that were due, sent or not
 // False if the run ended by itself while records still waited for the cluster. A ramp overloads it on purpose, and does not count.

@@ -62,6 +62,8 @@ const struct stats_counter stats_counters[] = {
     {AT(idle_max_ns), STATS_MAX, true},
     {AT(postponed_max_ns), STATS_MAX, true},
     {AT(early_max_us), STATS_MAX, true},
+    {AT(throttled), STATS_SUM, true, true},
+    {AT(throttle_max_ms), STATS_MAX, true, true},
     {0},
 };
 SL_STATIC_ASSERT((sizeof(stats_counters) / sizeof(stats_counters[0]) - 1) * sizeof(uint64_t) ==
@@ -112,6 +114,14 @@ void stats_error(struct stats *s, const char *fmt, ...)
     va_start(ap, fmt);
     vsnprintf(s->error, sizeof(s->error), fmt, ap);
     va_end(ap);
+}
+
+void stats_throttle(struct stats *s, int32_t ms)
+{
+    if (ms <= 0)
+        return;
+    s->throttled++;
+    s->throttle_max_ms = SL_MAX(s->throttle_max_ms, (uint64_t)ms);
 }
 
 void stats_idle(struct stats *s, uint64_t ns)

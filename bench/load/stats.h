@@ -21,6 +21,7 @@ struct stats {
     // what a broker's stop or a moved leader brings; none of it is a fault
     uint64_t refused, retried, reconnects, refreshes; // answers to try again, batches sent again
     uint64_t ack_gap; // ns: the longest time from one acknowledgement of a thread to its next
+    uint64_t throttled, throttle_max_ms; // responses with a throttle time, which only a quota causes
     // members of groups
     uint64_t rebalances, assigned, revoked, commits, commits_refused,
         twice;                     // twice: records that were read before
@@ -42,6 +43,7 @@ struct stats_counter {
     size_t at;
     enum { STATS_SUM, STATS_MAX, STATS_TIME } kind; // of two times, the later one counts
     bool event;                                     // see stats_merge_events
+    bool optional;                                  // the results of Sluice 0.5.0 lack it
 };
 
 SL_EXTERN_C_BEGIN
@@ -56,6 +58,8 @@ void stats_merge(struct stats *dst, const struct stats *src);
 void stats_merge_events(struct stats *dst, const struct stats *src);
 // Keeps the first text; counts it either way.
 __attribute__((format(printf, 2, 3))) void stats_error(struct stats *s, const char *fmt, ...);
+// Takes the throttle time of a response.
+void stats_throttle(struct stats *s, int32_t ms);
 // A member was without an assignment for so long.
 void stats_idle(struct stats *s, uint64_t ns);
 // Gaps, bad CRCs and so on: everything that makes the run worthless.

@@ -241,6 +241,8 @@ static bool produce_to(struct transactor *t, int32_t leader)
     int rc = ask(t, (struct client_to){.route = CLIENT_LEADER, .node = leader}, KEY_PRODUCE, &req, &resp);
     if (rc && (rc != -EAGAIN || t->stopped))
         return false;
+    if (!rc)
+        stats_throttle(&t->w->now, resp.throttle_time_ms);
     int16_t error = rc ? KERR_LEADER_NOT_AVAILABLE : answer_take(t, &resp);
     if (!error)
         return true;

@@ -4,6 +4,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "bench/load/run.h"
 #include "engine/base/sort.h"
 
 enum quantity {
@@ -69,6 +70,8 @@ static const struct {
                            COMPARE_MB_PER_S, COMPARE_DRAIN_MB_PER_S},
     [COMPARE_FAULTY] = {"errors", "the run had errors, or lost records", NULL, COMPARE_MB_PER_S,
                         COMPARE_DRAIN_MB_PER_S, "runs had errors"},
+    [COMPARE_THROTTLED] = {"throttled", "a quota throttled up to", "requests, " LOAD_QUOTA_ADVICE,
+                           COMPARE_MB_PER_S, COMPARE_DRAIN_MB_PER_S},
     [COMPARE_FEW_SAMPLES] = {"few samples", "with", "samples, p99.99 is just the slowest one",
                              COMPARE_P9999_MS, COMPARE_P9999_MS},
     [COMPARE_FEW_E2E_SAMPLES] = {"few samples", "with", "samples, p99.99 is just the slowest one",
@@ -264,6 +267,11 @@ static bool is_withheld(const struct comparison *c, const struct compare_load *l
     double late = fmax(extent_of(c, load, 0, COMPARE_LATE).most, extent_of(c, load, 1, COMPARE_LATE).most);
     if (c->failed)
         snprintf(f->text, sizeof(f->text), "no winner: ended early");
+    else if (load->sides[0].throttled || load->sides[1].throttled)
+        snprintf(f->text, sizeof(f->text), "no winner: a quota throttled %s",
+                 !load->sides[1].throttled  ? "A"
+                 : load->sides[0].throttled ? "both"
+                                            : "B");
     else if (!judged_rounds(c, load))
         snprintf(f->text, sizeof(f->text), "no winner: generator late by %.2f ms", late);
     else if (f->verdict.kind == VERDICT_EQUAL && (f->at_least[0] || f->at_least[1]))
@@ -419,12 +427,15 @@ void compare_outages(const struct comparison *c, struct sbuf *out)
         for (uint32_t side = 0; side < compare_sides(c); side++) {
             const struct compare_side *s = &load->sides[side];
             const char *name = side ? "B" : "A";
+            const char *what = s->throttled       ? "was throttled by a quota, and fell behind"
+                               : load->commands_n ? "did not recover"
+                                                  : "did not recover or keep up";
             if (s->unrecovered)
                 sbuf_printf(out,
-                            "%s did not recover%s in %u of %u round%s of the load %s: records were not "
+                            "%s %s in %u of %u round%s of the load %s: records were not "
                             "acknowledged or not read within drain.s=%g.\n",
-                            c->alone ? "The cluster" : name, load->commands_n ? "" : " or keep up",
-                            s->unrecovered, s->rounds, s->rounds == 1 ? "" : "s", load->name, load->drain_s);
+                            c->alone ? "The cluster" : name, what, s->unrecovered, s->rounds,
+                            s->rounds == 1 ? "" : "s", load->name, load->drain_s);
         }
     }
 }
@@ -437,6 +448,20 @@ char compare_only_synced(const struct comparison *c)
     return a == SYNC_YES ? 'A' : 'B';
 }
 
+static void side_notes(const struct comparison *c, uint32_t side, struct sbuf *out)
+{
+    const struct compare_target *t = &c->targets[side];
+    const char *name = c->alone ? "the cluster" : side ? "B" : "A";
+    if (c->ramps && c->loads[0].sides[side].throttled)
+        sbuf_printf(out, "Warning: a quota throttled %s during the search, " LOAD_QUOTA_ADVICE ".\n", name);
+    if (t->default_replicas > t->replicas)
+        sbuf_printf(
+            out,
+            "Warning: the load ran with replication=%u, but %s has default.replication.factor=%u. Add "
+            "replication=%u to measure what applications get.\n",
+            t->replicas, name, t->default_replicas, t->default_replicas);
+}
+
 void compare_notes(const struct comparison *c, struct sbuf *out)
 {
     const struct compare_target *a = &c->targets[0], *b = &c->targets[1];
@@ -447,6 +472,8 @@ void compare_notes(const struct comparison *c, struct sbuf *out)
                     "flush.messages=1, or, if "
                     "%c is Sluice, --%c-config write.caching=true.\n",
                     synced, synced == 'A' ? 'b' : 'a', synced, synced == 'A' ? 'a' : 'b');
+    for (uint32_t side = 0; side < compare_sides(c); side++)
+        side_notes(c, side, out);
     if (a->cluster_id[0] && strcmp(a->cluster_id, b->cluster_id) == 0)
         sbuf_puts(out, "Warning: A and B have the same cluster id, so they may be the same cluster.\n");
     if (!c->alone && (a->sync == SYNC_UNKNOWN || b->sync == SYNC_UNKNOWN))

@@ -90,6 +90,10 @@ static int write_page(const struct compare_config *config, const struct conduct 
     compare_keep_round(result, 0, 0, run);
     complete(config, result);
     result->targets[0].address = run->run->plan->brokers;
+    if (run->warnings[WARN_REPLICAS]) { // a single run leaves its topic, and this one says how to delete it
+        result->targets[0].default_replicas = 0;
+        sbuf_printf(&result->notes, "Warning: %s\n", run->warnings[WARN_REPLICAS]);
+    }
     if (report_fault(run))
         sbuf_printf(&result->notes, "Warning: this run failed: %s.\n", report_fault(run));
     if (run->interrupted)

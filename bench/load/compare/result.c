@@ -104,6 +104,7 @@ void compare_keep_run(struct comparison *c, uint32_t load, uint32_t side, const 
     sbuf_puts(runs, runs->len ? ", " : "");
     report_json(run, runs);
     c->loads[load].load_warning = run->warnings[WARN_LOAD];
+    c->loads[load].sides[side].throttled |= report_throttled(run) > 0;
     if (!c->acks)
         keep_origin(c, run);
     if (t->brokers)
@@ -114,6 +115,7 @@ void compare_keep_run(struct comparison *c, uint32_t load, uint32_t side, const 
     t->brokers = found->nodes_n;
     t->partitions = found->parts_n;
     t->replicas = found->replicas;
+    t->default_replicas = found->default_replicas;
     t->sync = found->sync;
 }
 
@@ -191,6 +193,7 @@ static void keep_flaws(struct compare_side *side, const struct conduct *run)
         [COMPARE_UNACKNOWLEDGED] = (double)report_unacknowledged(run),
         [COMPARE_UNREAD] = (double)run->unread,
         [COMPARE_HELD_BACK] = replayed < REPLAYED_ENOUGH ? 100 * (1 - replayed) : 0,
+        [COMPARE_THROTTLED] = (double)report_throttled(run),
         [COMPARE_FEW_SAMPLES] = s->ack.count < P9999_SAMPLES ? (double)s->ack.count : 0,
         [COMPARE_FEW_E2E_SAMPLES] = s->e2e.count < P9999_SAMPLES ? (double)s->e2e.count : 0,
     };

@@ -45,6 +45,7 @@ enum compare_flaw {
     COMPARE_HELD_BACK,      // percent of a recording's records
     COMPARE_UNHEALTHY,      // 1
     COMPARE_FAULTY,         // 1
+    COMPARE_THROTTLED,      // requests
     COMPARE_FEW_SAMPLES,    // records
     COMPARE_FEW_E2E_SAMPLES,
     COMPARE_FLAWS
@@ -85,6 +86,7 @@ struct compare_side {
     double values[COMPARE_METRICS][COMPARE_ROUNDS_MAX];  // 0: none
     double curves[2][COMPARE_CURVE][COMPARE_ROUNDS_MAX]; // ms: to the acknowledgement, and end to end
     double flaws[COMPARE_FLAWS][COMPARE_ROUNDS_MAX];     // 0: the round is free of it
+    bool throttled;                                      // in any run, also in a step of a ramp
     uint32_t unrecovered;                                // rounds: see report_recovered
     struct effect *commands[COMPARE_ROUNDS_MAX];         // of --at; each round has the load's `commands_n`
     struct compare_point *points;
@@ -109,6 +111,7 @@ struct compare_target {
     const char *address;
     char cluster_id[128], settings[512];
     uint32_t brokers, partitions, replicas;
+    uint32_t default_replicas; // as in struct cluster
     enum existing_sync sync;
     char product[192];
     const char *label, *protocol; // or NULL

@@ -205,6 +205,26 @@ def compare_ends_early(ctx, a, b):
     same(before, (topics(a), topics(b)), "topics after failures")
 
 
+def quota(ctx, a, b):
+    """A quota is named in every report, and the cluster without one does not win."""
+    def sluice(*args):
+        subprocess.run([ctx.build / "sluice", "-b", b.bootstrap, "quota", *args], check=True, capture_output=True)
+
+    load, page, file = ["records=40", "record.bytes=50k", "duration.s=0", "drain.s=120", "-q"], ctx.tmp / "quota.html", ctx.tmp / "quota.json"
+    same({"requests": 0, "max_ms": 0}, json.loads(bench(ctx, "produce", "-b", b.bootstrap, *load, "topic=free", "-j", "-")[0])["throttled"], "no quota")
+    sluice("set", "--default", "client-id", "producer_byte_rate=180000", "consumer_byte_rate=180000")
+    try:
+        for mode in (["produce", *load], ["consume", "-q"]):
+            out, _ = bench(ctx, *mode, "topic=limited", "-b", b.bootstrap, "--html", page, "-j", file)
+            check(json.loads(file.read_text())["throttled"]["requests"] > 0, f"{mode[0]}: {out}")
+            check("A quota throttled" in out and "a quota throttled" in page.read_text(), f"{mode[0]}: {out}")
+        bench(ctx, "compare", a.bootstrap, b.bootstrap, "produce", "--rounds=1", "--warm=0", *load, "-j", file)
+        figures = json.loads(file.read_text())["loads"][0]["figures"]
+        same({"no winner: a quota throttled B"}, {figure["verdict"] for figure in figures}, "verdicts")
+    finally:
+        sluice("delete", "--default", "client-id")
+
+
 def run(ctx):
     if ctx.kind != "sluice":  # the brokers need cluster ids that differ, and delete topics at once
         return
@@ -219,6 +239,7 @@ def run(ctx):
     ctx.results.run("bench_targets/compare", lambda: compare(ctx, a, b))
     ctx.results.run("bench_targets/page-of-one-run", lambda: page_of_one_run(ctx, a))
     ctx.results.run("bench_targets/compare-with-a-backlog", lambda: compare_with_a_backlog(ctx, a, b))
+    ctx.results.run("bench_targets/quota", lambda: quota(ctx, a, b))
     if ctx.long:
         ctx.results.run("bench_targets/compare-keeps-finished-rounds", lambda: compare_keeps_finished_rounds(ctx, a, b))
         ctx.results.run("bench_targets/compare-own-settings", lambda: compare_own_settings(ctx, a, b))

@@ -1,6 +1,8 @@
 """`sluice bench` against a cluster."""
 
 import concurrent.futures
+import re
+import shlex
 import json
 import subprocess
 
@@ -72,4 +74,23 @@ def healthy_rounds(ctx):
     c.stop()
 
 
-CASES = [new_topics, through_faults, healthy_rounds]
+def default_replicas(ctx):
+    """One replica stays the default. The report says that the cluster's is higher, and its advice removes the topics."""
+    c = cluster.Cluster(ctx, {"default.replication.factor": 2, "min.insync.replicas": 1})
+    c.add(cluster.BOTH, config={"sluice.cluster.enable": "true"})
+    c.add(cluster.BROKER)
+    c.start()
+
+    def report(*keys):
+        return cluster.run([ctx.build / "sluice", "bench", "produce", "-q", "-b", c.bootstrap, "records=5", "duration.s=0", "drain.s=60", *keys])
+
+    for keys in ((), (), ("topic=many", "topics=2")):  # the second run finds its topic
+        said = report(*keys)
+        check("replication 1" in said and "default.replication.factor is 2" in said, said)
+    c.sluice(*shlex.split(re.search("`sluice (topic delete .*)`", said)[1]), "--yes")
+    check("default.replication.factor" not in report("replication=1"), "a warning about what was asked for")
+    c.until(lambda: set(c.metadata(c.nodes[0])[1]) == {"bench"}, "the topics to go")
+    c.stop()
+
+
+CASES = [new_topics, default_replicas, through_faults, healthy_rounds]
