@@ -206,7 +206,8 @@ static void take_row(struct config *c, const struct env_variable *v, const char 
     c->env.keys += !(v->flags & ENV_NEUTRAL);
     switch (v->action) {
     case ENV_IGNORED:
-        config_note(c, false, "%s is not for this broker; it has no effect", variable);
+        config_note(c, false, "%s is not for this broker; %s", variable,
+                    v->text ? v->text : "it has no effect");
         break;
     case ENV_WARNED:
         config_note(c, true, "%s has no effect: %s", variable, v->text);

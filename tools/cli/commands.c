@@ -44,7 +44,10 @@ static const struct cli_option CREATE[] = {
     {"partitions", 'p', "N", "Number of partitions (default: the broker's num.partitions)", CLI_WORD},
     {"replicas", 'r', "N", "Replication factor (default: the broker's default.replication.factor)", CLI_WORD},
     {"config", 'c', "KEY=VALUE", "Set a topic configuration (repeatable)", CLI_WORD},
-    {"if-missing", 0, NULL, "Succeed if the topic already exists", CLI_WORD},
+    {"if-missing", 0, NULL, "Succeed if the topic already exists, and warn if it differs", CLI_WORD},
+    {"wait", 0, "TIME", "Wait up to this long for enough brokers for the replicas", CLI_WORD},
+    {"from-env", 0, NULL,
+     "Create the missing topics of KAFKA_CREATE_TOPICS, once the broker on this host listens", CLI_WORD},
     END};
 static const struct cli_option ALTER[] = {
     {"partitions", 'p', "N", "Increase the number of partitions to N", CLI_WORD},
@@ -222,8 +225,14 @@ const struct cli_command cli_commands[] = {
     {"topic describe", "TOPIC...",
      "show a topic's partitions, leaders, in-sync replicas, offsets and configuration", NULL, NULL,
      topic_describe, 1, -1, CLI_TOPIC},
-    {"topic create", "TOPIC...", "create topics", "sluice topic create orders -p 12 -c retention.ms=7d",
-     CREATE, topic_create, 1, -1, CLI_WORD},
+    {"topic create", "TOPIC...", "create topics",
+     "sluice topic create orders -p 12 -c retention.ms=7d\n\n"
+     "The container image runs it with --from-env. KAFKA_CREATE_TOPICS has entries "
+     "NAME:PARTITIONS:REPLICAS[:CLEANUP_POLICY], "
+     "separated by lines and by commas, or by KAFKA_CREATE_TOPICS_SEPARATOR. A bad entry does not stop the "
+     "others. In a cluster "
+     "--wait is then 10m by default.",
+     CREATE, topic_create, 0, -1, CLI_WORD},
     {"topic alter", "TOPIC [KEY=VALUE...]", "change a topic's configuration, or add partitions",
      "Adding partitions does not move existing records, but new records with the same key may go to another "
      "partition. It warns of the records that a shorter retention expires, and of what an internal topic "

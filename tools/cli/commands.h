@@ -3,6 +3,8 @@
 #ifndef SLUICE_TOOLS_CLI_COMMANDS_H
 #define SLUICE_TOOLS_CLI_COMMANDS_H
 
+#include <stdbool.h>
+
 struct cli;
 
 int config_get_command(struct cli *c);
@@ -20,6 +22,9 @@ int broker_demote(struct cli *c);
 int broker_promote(struct cli *c);
 int drain_run(struct cli *c);
 int status_ready(struct cli *c);
+// Waits without a limit until the broker that runs with --from-env on this host listens, and makes c->client: for its PLAINTEXT listener,
+// or for the profile if that has TLS or SASL. False: reported, or the node is only a controller.
+bool status_await_beside(struct cli *c, bool *clustered);
 int top_show(struct cli *c);
 int slow_show(struct cli *c);
 int bundle_write(struct cli *c);

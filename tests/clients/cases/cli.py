@@ -47,7 +47,8 @@ def topics(cli):
     same("orders\t3\t1\n", cli.text("topic", "list").splitlines(True)[-1], "a row in a pipe")
     same({"topic": "orders", "partitions": 3, "replicas": 1}, cli.rows("topic", "list")[-1], "a row in JSON")
     check("TOPIC_ALREADY_EXISTS" in cli.error("topic", "create", "orders"), "a topic is made twice")
-    cli.run("topic", "create", "orders", "--if-missing")
+    same("", cli.run("topic", "create", "orders", "--if-missing", "-p", 3, "-c", "retention.ms=1d")[1], "warnings for an equal topic")
+    check("partitions=3, not 4" in cli.run("topic", "create", "orders", "--if-missing", "-p", 4)[1], "a difference is not reported")
     cli.run("produce", "orders", "-p", 1, data=b"".join(b"%d\n" % i for i in range(100)))
     row = cli.rows("topic", "describe", "orders")[1]
     same((1, 0, 100, 100, [1]), tuple(row[k] for k in ("partition", "start", "end", "records", "in_sync")), "partition 1")

@@ -44,6 +44,9 @@ struct client_setting *topic_changes(struct cli *c, uint32_t first, uint32_t *n)
 bool topic_configure(struct cli *c, int8_t type, const char *name, const struct client_setting *changes,
                      uint32_t n);
 
+// Waits until a topic that was just made has a leader everywhere, so that the next command of a script finds it.
+void topic_await_leaders(struct cli *c, const char *name);
+
 int topic_list(struct cli *c);
 int topic_describe(struct cli *c);
 int topic_create(struct cli *c);

@@ -1,4 +1,4 @@
-// This file implements `sluice topic` create, alter and delete.
+// This file implements `sluice topic` alter and delete.
 #include "tools/cli/commands/topic.h"
 
 #include <errno.h>
@@ -15,74 +15,6 @@
 #include "tools/cli/commands/preview.h"
 
 static const struct client_to CONTROLLER = {.route = CLIENT_CONTROLLER};
-
-// ---- create -----------------------------------------------------------------------------------------------------------
-// Waits until a topic that was just made has a leader everywhere, so that the next command of a script finds it.
-static void await_leaders(struct cli *c, const char *name)
-{
-    uint64_t deadline = client_deadline(c->client);
-    for (uint32_t tries = 0;; tries++) {
-        if (client_learn_topics(c->client, &name, 1))
-            return;
-        const struct client_topic *t = client_topic(c->client, name);
-        bool all = t && !t->error;
-        for (int32_t i = 0; all && i < t->parts_n; i++)
-            all = t->leaders[i] >= 0;
-        if (all || !client_pause(c->client, tries, deadline))
-            return;
-    }
-}
-
-static bool create_settings(struct cli *c, new_topic *t)
-{
-    uint32_t at = 0;
-    const char *pair;
-    t->configs = arena_array(&c->arena, c->args->given_n, sizeof(*t->configs));
-    while ((pair = args_next(c->args, "config", &at))) {
-        new_topic_config *k = &t->configs[t->configs_n];
-        if (!cli_pair(c, pair, &k->name, &k->value)) {
-            cli_wrong(c, "--config %s: must be KEY=VALUE, for example retention.ms=86400000", pair);
-            return false;
-        }
-        k->value = kp_str_of(topic_plain_value(c, k->name.p, k->value.p));
-        t->configs_n++;
-    }
-    return true;
-}
-
-int topic_create(struct cli *c)
-{
-    int64_t partitions, replicas;
-    new_topic first = {0};
-    struct kp_create_topics_response resp;
-    if (!cli_number(c, "partitions", 1, 1000000, -1, &partitions) ||
-        !cli_number(c, "replicas", 1, INT16_MAX, -1, &replicas) || !create_settings(c, &first))
-        return CLI_WRONG;
-    uint32_t n = c->args->rest_n;
-    struct kp_create_topics_request req = {.topics_n = (int32_t)n, .timeout_ms = CLIENT_CREATE_TIMEOUT_MS};
-    req.topics = arena_array(&c->arena, n, sizeof(*req.topics));
-    for (uint32_t i = 0; i < n; i++) {
-        req.topics[i] = first;
-        req.topics[i].name = kp_str_of(c->args->rest[i]);
-        req.topics[i].num_partitions = (int32_t)partitions;
-        req.topics[i].replication_factor = (int16_t)replicas;
-    }
-    if (!cli_ask(c, CONTROLLER, KEY_CREATE_TOPICS, &req, &resp))
-        return CLI_FAILED;
-    for (int32_t i = 0; i < resp.topics_n; i++) {
-        const char *name = cli_text(c, resp.topics[i].name);
-        int16_t error = resp.topics[i].error_code;
-        if (error == KERR_TOPIC_ALREADY_EXISTS && cli_flag(c, "if-missing"))
-            continue;
-        if (error) {
-            cli_refused(c, "topic", name, error, resp.topics[i].error_message);
-            continue;
-        }
-        await_leaders(c, name);
-        cli_done(c, "topic", name, "created");
-    }
-    return cli_status(c);
-}
 
 // ---- alter ------------------------------------------------------------------------------------------------------------
 struct client_setting *topic_changes(struct cli *c, uint32_t first, uint32_t *n)
@@ -130,7 +62,7 @@ static bool add_partitions(struct cli *c, const char *name, int32_t count)
         cli_refused(c, "topic", name, resp.results[0].error_code, resp.results[0].error_message);
         return false;
     }
-    await_leaders(c, name);
+    topic_await_leaders(c, name);
     return true;
 }
 
