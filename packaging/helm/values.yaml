@@ -49,6 +49,15 @@ auth:
   admin: admin
   # Further keys of the Secret. These users need ACLs.
   users: []
+  # Added as `sluice acl allow` does, by the Job of `topics`. Removing an entry here removes no ACL. A name may end in *.
+  #   - {user: billing, operations: [consume], topics: [orders], groups: [billing]}
+  # Further fields: transactionalIds, cluster: true, hosts, and deny: true.
+  acls: []
+
+# After each installation and upgrade, a Job creates those that are missing. It changes and deletes none. Its log names
+# differences, and it fails for an entry that the cluster refuses. Only the name is required.
+#   - {name: orders, partitions: 12, replicas: 3, config: {retention.ms: 7d}}
+topics: []
 
 # Access from outside Kubernetes: a Service and an advertised address for each pod.
 external:

@@ -15,6 +15,9 @@
 {{- if and $v.auth.users (not $v.auth.secretName) }}
   {{- fail "auth.users needs auth.secretName: without it no client is asked for a password" }}
 {{- end }}
+{{- if and $v.auth.acls (not $v.auth.secretName) }}
+  {{- fail "auth.acls needs auth.secretName: without it ACLs are off" }}
+{{- end }}
 {{- if has $v.tls.commonName $v.auth.users }}
   {{- fail (printf "the user %s would be a super user, since that is tls.commonName: rename either" $v.tls.commonName) }}
 {{- end }}

@@ -67,7 +67,7 @@ class ControlPlane:
                    "--feature-gates=PodTopologyLabelsAdmission=true")  # fmt: skip
         wait_until(self.answers, LIMIT, "the API server", step=0.5, max_step=0.5)
         self.spawn("kube-controller-manager", "--kubeconfig=kubeconfig", "--leader-elect=false", "--secure-port=0",
-                   "--controllers=statefulset,disruption,serviceaccount,garbagecollector")  # fmt: skip
+                   "--controllers=statefulset,job,disruption,serviceaccount,garbagecollector")  # fmt: skip
         restricted = {"pod-security.kubernetes.io/enforce": "restricted"}
         self.call("POST", "/api/v1/namespaces", {"metadata": {"name": NAMESPACE, "labels": restricted}})
         for i in range(3):
@@ -170,10 +170,11 @@ class Pod(threading.Thread):
 
     def command(self):
         c, of_pod, own = self.container, self.pod["spec"]["securityContext"], self.container["securityContext"]
+        command = [word.replace("$$", "$") for word in c["command"]]  # as a kubelet does
         args = [f"--name={self.dir.name}", f"--hostname={self.name}", f"--ip={self.ip}", "--no-healthcheck", "--no-hosts", "--dns=none",
                 f"--volume={self.kubelet.hosts}:/etc/hosts:ro", f"--user={of_pod['runAsUser']}:{of_pod['runAsGroup']}",
                 f"--group-add={of_pod['fsGroup']}", f"--read-only={own['readOnlyRootFilesystem']}", "--read-only-tmpfs=false",
-                f"--memory={c['resources']['limits']['memory'].rstrip('i')}", f"--entrypoint={json.dumps(c['command'])}"]  # fmt: skip
+                f"--memory={c['resources']['limits']['memory'].rstrip('i')}", f"--entrypoint={json.dumps(command)}"]  # fmt: skip
         args += [f"--cap-drop={name}" for name in own["capabilities"]["drop"]]
         args += [] if own["allowPrivilegeEscalation"] else ["--security-opt=no-new-privileges"]
         args += [f"--env={e['name']}={self.variable(e)}" for e in c["env"]]
