@@ -230,7 +230,7 @@ const struct cli_command cli_commands[] = {
      "The container image runs it with --from-env. KAFKA_CREATE_TOPICS has entries "
      "NAME:PARTITIONS:REPLICAS[:CLEANUP_POLICY], "
      "separated by lines and by commas, or by KAFKA_CREATE_TOPICS_SEPARATOR. A bad entry does not stop the "
-     "others. In a cluster "
+     "others. "
      "--wait is then 10m by default.",
      CREATE, topic_create, 0, -1, CLI_WORD},
     {"topic alter", "TOPIC [KEY=VALUE...]", "change a topic's configuration, or add partitions",

@@ -24,7 +24,7 @@ int drain_run(struct cli *c);
 int status_ready(struct cli *c);
 // Waits without a limit until the broker that runs with --from-env on this host listens, and makes c->client: for its PLAINTEXT listener,
 // or for the profile if that has TLS or SASL. False: reported, or the node is only a controller.
-bool status_await_beside(struct cli *c, bool *clustered);
+bool status_await_beside(struct cli *c);
 int top_show(struct cli *c);
 int slow_show(struct cli *c);
 int bundle_write(struct cli *c);

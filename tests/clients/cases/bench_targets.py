@@ -210,8 +210,10 @@ def quota(ctx, a, b):
     def sluice(*args):
         subprocess.run([ctx.build / "sluice", "-b", b.bootstrap, "quota", *args], check=True, capture_output=True)
 
-    load, page, file = ["records=40", "record.bytes=50k", "duration.s=0", "drain.s=120", "-q"], ctx.tmp / "quota.html", ctx.tmp / "quota.json"
-    same({"requests": 0, "max_ms": 0}, json.loads(bench(ctx, "produce", "-b", b.bootstrap, *load, "topic=free", "-j", "-")[0])["throttled"], "no quota")
+    load = ["records=40", "record.bytes=50k", "duration.s=0", "drain.s=120", "-q"]
+    page, file = ctx.tmp / "quota.html", ctx.tmp / "quota.json"
+    free = json.loads(bench(ctx, "produce", "-b", b.bootstrap, *load, "topic=free", "-j", "-")[0])
+    same({"requests": 0, "max_ms": 0}, free["throttled"], "throttling without a quota")
     sluice("set", "--default", "client-id", "producer_byte_rate=180000", "consumer_byte_rate=180000")
     try:
         for mode in (["produce", *load], ["consume", "-q"]):

@@ -66,7 +66,8 @@ def kafka_reset(ctx, cli):
     (ctx.tmp / "offsets.csv").write_text('"t","0","12.0"\r\n \r\n')
     reset("--from-file", ctx.tmp / "offsets.csv")
     same(12, committed(cli, "k"), "offset from a spreadsheet's file")
-    for offset, text in enumerate(("Offsets of 2026-01-31,,\n,,\ntopic,partition,offset\nt,0,{}\n,,\n", "\rt;0;{}\r", '"k", t, 0, {},\r\r\n')):
+    texts = ("Offsets of 2026-01-31,,\n,,\ntopic,partition,offset\nt,0,{}\n,,\n", "\rt;0;{}\r", '"k", t, 0, {},\r\r\n')
+    for offset, text in enumerate(texts):
         (ctx.tmp / "offsets.csv").write_text(text.format(offset))
         status, _, err = reset("--from-file", ctx.tmp / "offsets.csv")
         same((0, offset), (status, committed(cli, "k")), f"status and offset from {text!r}: {err}")

@@ -55,8 +55,8 @@ def both_ports(ctx, ca):
 def advertised_name(ctx, ca):
     """The link leads to the name that the broker advertises, and the console accepts it."""
     c = Console(tls=ca.client())
-    b = ctx.broker({"sluice.console.listener": f":{c.port}", "sluice.console.ssl.enable": "true", "ssl.keystore.location": ca.issue("named")},
-                   "named", start=False)
+    config = {"sluice.console.listener": f":{c.port}", "sluice.console.ssl.enable": "true", "ssl.keystore.location": ca.issue("named")}
+    b = ctx.broker(config, "named", start=False)
     other = free_port()
     b.config |= {"listeners": f"OTHER://127.0.0.1:{other},PLAINTEXT://{b.bootstrap}",
                  "advertised.listeners": f"OTHER://kafka-1:{other},PLAINTEXT://{b.bootstrap}",

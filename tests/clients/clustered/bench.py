@@ -82,7 +82,7 @@ def default_replicas(ctx):
     c.start()
 
     def report(*keys):
-        return cluster.run([ctx.build / "sluice", "bench", "produce", "-q", "-b", c.bootstrap, "records=5", "duration.s=0", "drain.s=60", *keys])
+        return c.sluice("bench", "produce", "-q", "records=5", "duration.s=0", "drain.s=60", *keys)
 
     for keys in ((), (), ("topic=many", "topics=2")):  # the second run finds its topic
         said = report(*keys)

@@ -95,7 +95,7 @@ static int listener_rank(const struct cfg_listener *l)
 
 // The first listener that speaks PLAINTEXT with clients, else another one, as the broker beside this program reads them from the same
 // variables.
-static bool find_beside(struct cli *c, struct cfg_listener *out, bool *clustered)
+static bool find_beside(struct cli *c, struct cfg_listener *out)
 {
     struct config *cfg = config_new();
     char err[1024];
@@ -108,7 +108,6 @@ static bool find_beside(struct cli *c, struct cfg_listener *out, bool *clustered
         for (size_t i = 1; i < n; i++)
             if (listener_rank(&l[i]) > listener_rank(out))
                 *out = l[i];
-        *clustered = cfg_clustered(cfg) || cfg_uses_zookeeper(cfg);
         ok = go_to(c, out);
     } else {
         cli_error(c, "%s", err);
@@ -117,12 +116,12 @@ static bool find_beside(struct cli *c, struct cfg_listener *out, bool *clustered
     return ok;
 }
 
-bool status_await_beside(struct cli *c, bool *clustered)
+bool status_await_beside(struct cli *c)
 {
     const char *given = c->brokers;
     struct cfg_listener l;
     char err[512];
-    if (!find_beside(c, &l, clustered) || l.controller)
+    if (!find_beside(c, &l) || l.controller)
         return false;
     if (l.protocol == CFG_PLAINTEXT && link_security_protocol(c->security) == CFG_PLAINTEXT)
         given = c->brokers;
@@ -165,8 +164,7 @@ int status_ready(struct cli *c)
     if (cli_option(c, "from-env") && registry_env_is_alone())
         return registry_ready(c, until);
     struct cfg_listener beside = {0};
-    bool clustered;
-    if ((cli_option(c, "from-env") && !find_beside(c, &beside, &clustered)) || !cli_connect(c))
+    if ((cli_option(c, "from-env") && !find_beside(c, &beside)) || !cli_connect(c))
         return CLI_FAILED;
     bool closed = beside.controller || beside.protocol != CFG_PLAINTEXT, sync = cli_option(c, "in-sync");
     if (sync && closed)

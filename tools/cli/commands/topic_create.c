@@ -208,16 +208,15 @@ static int create_declared(struct creation *x)
 {
     struct cli *c = x->c;
     int32_t n;
-    bool clustered;
     if (c->args->rest_n || cli_flag(c, "partitions") || cli_flag(c, "replicas") || cli_flag(c, "config"))
         return cli_wrong(c, "--from-env takes the topics and their settings from " VARIABLE " alone");
     new_topic *topics = read_declared(c, &n);
-    if (!n || !status_await_beside(c, &clustered))
+    if (!n || !status_await_beside(c))
         return cli_status(c);
     // The addresses that brokers advertise may be reachable only outside of the container. This one forwards the request.
     x->to = (struct client_to){.route = CLIENT_ANY};
     x->if_missing = true;
-    if (!x->until && clustered)
+    if (!x->until)
         x->until = reactor_now(reactor_current()) + DECLARED_WAIT_MS * MS;
     return create_all(x, topics, n);
 }
