@@ -53,8 +53,8 @@
       READ_ONLY, USED, 0, "Maximum backoff of a follower after a failed fetch.") \
     X(REPLICA_FETCH_MAX_BYTES, "replica.fetch.max.bytes", INT, "1048576", AT_LEAST(0), MEDIUM, \
       READ_ONLY, USED, 0, "Maximum bytes that a follower fetches per partition.") \
-    X(REPLICA_FETCH_MIN_BYTES, "replica.fetch.min.bytes", INT, "1", ANY, HIGH, READ_ONLY, USED, \
-      0, "Minimum bytes that a follower's fetch waits for.") \
+    X(REPLICA_FETCH_MIN_BYTES, "replica.fetch.min.bytes", INT, "1", ANY, HIGH, READ_ONLY, ACCEPTED, \
+      0, "Kafka's minimum for a follower's fetch. Sluice's followers take any bytes, and batch them while they sync.") \
     X(REPLICA_FETCH_RESPONSE_MAX_BYTES, "replica.fetch.response.max.bytes", INT, "10485760", \
       AT_LEAST(0), MEDIUM, READ_ONLY, USED, 0, "Maximum bytes in the response to a follower's fetch.") \
     X(REPLICA_FETCH_WAIT_MAX_MS, "replica.fetch.wait.max.ms", INT, "500", ANY, HIGH, READ_ONLY, \

@@ -116,7 +116,8 @@ static void request_fill(const struct fetcher *f, struct kp_fetch_request *m, in
     if (f->awaits_commit || now < f->added_at + 2 * fetcher_backoff(f, UINT32_MAX))
         wait = SL_MIN(wait, (uint64_t)BRIEF_WAIT_MS);
     m->max_wait_ms = (int32_t)SL_MIN(wait, (due - now) / REPL_MS + 1);
-    m->min_bytes = setting(f, CFG_REPLICA_FETCH_MIN_BYTES);
+    // Not replica.fetch.min.bytes: each of a node's many fetchers would wait for all of it, and commit groups batch the writes anyway.
+    m->min_bytes = 1;
     m->max_bytes = setting(f, CFG_REPLICA_FETCH_RESPONSE_MAX_BYTES);
     if (replica_reports_slow_disk(f->x->shard))
         m->rack_id = kp_str_of(SLOW_DISK_RACK);

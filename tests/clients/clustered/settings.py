@@ -126,5 +126,19 @@ def from_the_file(ctx):
     c.stop()
 
 
-CASES = (from_the_file,)
+def follower_minimum(ctx):
+    """replica.fetch.min.bytes delays no acks=all write."""
+    patient = {"replica.fetch.min.bytes": 1 << 20, "replica.fetch.wait.max.ms": 300_000, "replica.lag.time.max.ms": 600_000}
+    c, a, b = two_brokers(ctx, patient)
+    c.start()
+    c.create("small", replicas=[a, b])
+    c.write("small", b"x")
+    with a.connect() as w:
+        for _ in range(8):  # beyond the brief waits of a follower that has a new partition
+            time.sleep(0.3)
+            same(0, w.produce("small", 0, batch.encode([b"x"]), timeout_ms=50_000).error, "error of Produce")
+    c.stop()
+
+
+CASES = (from_the_file, follower_minimum)
 LONG = (dynamic_keys,)
