@@ -561,7 +561,8 @@ static bool may_start(const struct conn *c, const struct req *r)
            may_pipeline(c->net);
 }
 
-// Its time counts for a quota on requests, if there is one.
+// Its time counts for a quota on requests, if there is one. Its records count now, not with its response: by then a whole pipeline
+// would have started, and the throttle time for all of it would outlast the client's timeout.
 static void start_one(struct net *n, struct req *r)
 {
     bool timed = quota_any(n);
@@ -571,8 +572,11 @@ static void start_one(struct net *n, struct req *r)
         n->busy_since = io_now_ns(reactor_io(n->r));
     }
     req_attempt(r, req_passes_through(r) ? forward_start : auth_start, true);
-    if (timed && n->busy == r) // it is still there
+    if (timed && n->busy == r) { // it is still there
         r->busy_ns += io_now_ns(reactor_io(n->r)) - n->busy_since;
+        if (r->api->pipelined && r->budget_state != REQ_STARVED)
+            req_charge_produce(r);
+    }
     n->busy = NULL;
 }
 
@@ -592,11 +596,21 @@ static void start_requests(struct conn *c)
     }
 }
 
+// A throttled connection has no receive that would report it, and its socket still delivers what came before.
+static bool was_reset(const struct conn *c)
+{
+    char host[sizeof(c->peer)];
+    uint16_t port;
+    return io_sock_name(c->wire.io, c->wire.sock, true, host, sizeof(host), &port) == -ENOTCONN;
+}
+
 static void unthrottle(struct timer *t)
 {
     struct conn *c = SL_CONTAINER_OF(t, struct conn, unthrottle);
     c->throttled = 0;
     c->last_active = reactor_now(c->net->r);
+    if (was_reset(c)) // its client has given up, and sends the waiting requests again
+        conn_close(c, NULL);
     conn_wake(c);
 }
 

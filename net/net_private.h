@@ -132,6 +132,7 @@ struct req {
     uint32_t pipelined_bytes; // its part of net->pipelined_bytes
     uint64_t busy_ns;         // spent on it, for quotas
     uint32_t throttle_ms;     // by the quota of what it moved
+    bool charged;             // its bytes were counted for the produce quota
     bool counted;             // its time was
     bool untimed;             // its time is nobody's: it has no answer that could tell (acks=0)
     char client[SLOW_CLIENT]; // census_copy_client
@@ -207,6 +208,8 @@ void req_respond(struct req *r, const void *m, kp_size_fn size, kp_encode_fn enc
 // Counts the request's time for its quota, once, and holds its connection up for as long as it is throttled: by that, or as
 // r->throttle_ms says. Returns the ms, 0 mostly.
 uint32_t req_throttle(struct req *r);
+// Counts a request with records for the produce quota, once. Beyond the quota, no later request of its connection starts for the throttle time.
+void req_charge_produce(struct req *r);
 // As req_respond in another version than the request's (ApiVersions).
 void req_respond_as(struct req *r, const void *m, int16_t version, kp_size_fn size, kp_encode_fn encode);
 // With a frame of these bytes, without a header (SASL behind SaslHandshake 0).

@@ -1,9 +1,9 @@
 // Client quotas (KIP-13, KIP-124, KIP-219, KIP-599): bytes produced and fetched, the time of requests, and changes of
 // partitions, by user and client id.
 //
-// What a request used is recorded when it is answered. Where a rate is above its quota the answer names a throttle time and
-// leaves at once; nothing more is read from the connection until that time has passed. A throttled Fetch is answered
-// empty, and its bytes are not counted.
+// Produced bytes are recorded when their request starts, all else with its response. Where a rate is above its quota the response
+// names a throttle time and leaves at once; nothing more is read from the connection until that time has passed. A throttled Fetch
+// gets an empty response, and its bytes are not counted.
 //
 // A quota holds for the broker, not for a net service: each keeps the rates of the whole, of what its own connections used
 // and what the others tell it by message, every SHARE_MS while anything was used. Rates are measured over

@@ -228,6 +228,16 @@ static uint64_t busy_ns(const struct req *r)
     return ns;
 }
 
+void req_charge_produce(struct req *r)
+{
+    if (r->charged || !quota_any(r->net))
+        return;
+    r->charged = true;
+    r->throttle_ms = quota_record(r, META_QUOTA_PRODUCE, r->frame_len);
+    if (r->throttle_ms && !api_between_nodes(r->conn, r->key))
+        conn_throttle(r->conn, r->throttle_ms);
+}
+
 uint32_t req_throttle(struct req *r)
 {
     // A controller's connections carry the requests of many clients, and are never held up.

@@ -59,7 +59,7 @@ static void pending_done(struct req *r)
         return;
     for (uint32_t i = 0; i < st->parts_n; i++)
         part_answer(r, &st->parts[i]);
-    r->throttle_ms = quota_record(r, META_QUOTA_PRODUCE, r->frame_len);
+    req_charge_produce(r);
     REQ_RESPOND(r, &st->out, append_at_response);
 }
 
