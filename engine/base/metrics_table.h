@@ -94,7 +94,7 @@
     X(REPLICATION_IN_BYTES, "sluice_replication_in_bytes_total", "", COUNTER, "bytes", \
       "Batch bytes that this broker appended as a follower") \
     X(REPLICATION_OUT_BYTES, "sluice_replication_out_bytes_total", "", COUNTER, "bytes", \
-      "Batch bytes read for followers") \
+      "Batch bytes sent to followers") \
     X(REPLICA_FETCHES, "sluice_replica_fetches_total", "", COUNTER, "requests", \
       "Replica fetch requests that this broker sent to leaders") \
     X(LOG_CUTS, "sluice_log_cuts_total", "", COUNTER, "cuts", \
@@ -206,7 +206,7 @@
     X(APPEND_BYTES, "sluice_append_bytes_total", "", COUNTER, "bytes", \
       "Bytes of record batches appended to logs") \
     X(FETCH_BYTES, "sluice_fetch_bytes_total", "", COUNTER, "bytes", \
-      "Bytes of record batches read for consumers") \
+      "Bytes of record batches sent to consumers") \
     X(LOGINS, "sluice_logins_total", "result=\"ok\"", COUNTER, "logins", \
       "SASL authentications, including re-authentications, by result") \
     X(LOGINS_FAILED, "sluice_logins_total", "result=\"failed\"", COUNTER, "logins", \

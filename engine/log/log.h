@@ -227,7 +227,6 @@ struct log_read {
     struct log_piece *pieces; // malloc'd by the log; log_pieces_free
     uint32_t pieces_n;
     uint32_t bytes;
-    bool shortened; // the read cache gave less than max_bytes allows
 };
 // 0: finished at once from memory; -EINPROGRESS: a cold read was started, done will run. Fewer bytes than allowed may
 // come back at a segment's or extent window's end; never 0 while there is data below the limit, unless err is set.

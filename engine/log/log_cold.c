@@ -290,7 +290,6 @@ static int collect(struct segment *s, uint32_t pos, uint32_t n, uint32_t first, 
     }
     if (!rc && rd->bytes < n)
         rc = log_add_pieces(s, pos + rd->bytes, n - rd->bytes, rd);
-    rd->shortened |= rc != 0;
     if (rd->bytes >= SL_MIN(first, n))
         return 0;
     for (uint32_t i = 0; i < rd->pieces_n;
@@ -308,7 +307,7 @@ static uint32_t within_window(const struct log_read *rd, uint32_t n, const struc
 
 // How much of [pos, end) to read. A client drops an incomplete last batch and fetches it again, so little of that is read: whole
 // batches end within one interval of the last index entry. A wrong entry only shortens the read.
-static uint32_t read_size(struct segment *s, struct log_read *rd, uint32_t pos, uint32_t end,
+static uint32_t read_size(struct segment *s, const struct log_read *rd, uint32_t pos, uint32_t end,
                           const struct batch_info *first)
 {
     uint32_t allowed = log_want_bytes(rd, pos, end, first);
@@ -318,7 +317,6 @@ static uint32_t read_size(struct segment *s, struct log_read *rd, uint32_t pos, 
         if (last >= first->size)
             n = SL_MIN(n, (uint64_t)last + s->log->cfg.index_interval_bytes);
     }
-    rd->shortened = n < allowed;
     return (uint32_t)n;
 }
 
@@ -334,7 +332,6 @@ static void pieces_keep(struct log_read *rd, uint32_t bytes)
         if (!p->len)
             extent_unref(rd->pieces[--rd->pieces_n].ext);
     }
-    rd->shortened = true;
 }
 
 int batch_check_overlap(struct segment *s, uint32_t pos, int64_t next, bool reads)

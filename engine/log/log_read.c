@@ -125,7 +125,6 @@ int log_read_start(struct log *l, struct log_read *rd)
 {
     uint32_t i = 0;
     rd->err = 0;
-    rd->shortened = false;
     rd->pieces = NULL;
     rd->pieces_n = rd->bytes = 0;
     if (rd->offset < l->log_start || rd->offset > l->appended.offset) {

@@ -23,10 +23,14 @@ struct pin {
     struct log_piece *pieces;
     uint32_t n;
     struct aborted_txn *aborted;
+    struct sl_uuid topic_id;
+    int32_t partition;
+    uint32_t bytes, sent; // that were read; shard_fetch_part.sent
 };
 // What a reply holds on to until SHARD_SETTLE.
 struct shard_pins {
     uint32_t n;
+    bool follower;
     struct pin pins[];
 };
 
@@ -54,9 +58,21 @@ struct fetch_run {
     struct ready again; // when the turn was spent
 };
 
+// What was read is not always sent: the fetch may go on waiting, exceed its limit, or be throttled.
+static void pin_account(struct shard *s, const struct pin *pin, bool follower)
+{
+    uint32_t bytes = follower ? pin->bytes - SL_MIN(pin->sent, pin->bytes) : pin->sent;
+    struct part *p = bytes && !s->stopping ? shard_find(s, &pin->topic_id, pin->partition) : NULL;
+    if (p && !follower)
+        p->use.bytes_out += bytes;
+    else if (p && p->replica)
+        leader_on_unsent(p, bytes);
+}
+
 void fetch_release(struct shard *s, struct shard_pins *pins)
 {
     for (uint32_t i = 0; i < pins->n; i++) {
+        pin_account(s, &pins->pins[i], pins->follower);
         pins_uncount(s, pins->pins[i].pieces, pins->pins[i].n);
         log_pieces_free(&s->env, pins->pins[i].pieces, pins->pins[i].n); // of whichever directory
         if (pins->pins[i].aborted) // free(NULL) takes jemalloc's slow path
@@ -65,7 +81,7 @@ void fetch_release(struct shard *s, struct shard_pins *pins)
     free(pins);
 }
 
-static void pins_add(struct fetch_run *run, const struct pin *pin)
+static void pins_add(struct fetch_run *run, struct shard_fetch_part *fp, const struct pin *pin)
 {
     struct shard_fetch *f = run->f;
     if (!f->pins) {
@@ -73,18 +89,29 @@ static void pins_add(struct fetch_run *run, const struct pin *pin)
         if (!f->pins)
             sl_panic("shard %u: out of memory for a fetch", run->s->cfg.shard);
         f->pins->n = 0;
+        f->pins->follower = f->who.follower;
     }
+    fp->sent = &f->pins->pins[f->pins->n].sent;
     f->pins->pins[f->pins->n++] = *pin;
     f->scarce |= pins_count(run->part->s, pin->pieces, pin->n);
 }
 
-// An error is worth a reply now.
-static bool is_urgent(const struct shard_fetch *f)
+// Walks over the batches that were read, so it is only for a fetch that might wait. A throttled follower's part has no bytes, and
+// is not skipped.
+static bool has_backlog(const struct shard_fetch *f)
 {
-    bool urgent = false;
-    for (uint32_t i = 0; i < f->n; i++)
-        urgent |= shard_fetch_urgent(&f->parts[i]);
-    return urgent;
+    for (const struct shard_fetch_part *fp = f->parts; fp < f->parts + f->n; fp++) {
+        int64_t end = f->who.follower     ? fp->log_end
+                      : f->read_committed ? fp->last_stable
+                                          : fp->high_watermark;
+        struct log_read rd = {.offset = fp->fetch_offset,
+                              .pieces = (struct log_piece *)fp->pieces,
+                              .pieces_n = fp->pieces_n,
+                              .bytes = fp->bytes};
+        if (fp->skipped || (fp->bytes && log_read_end(&rd) < end))
+            return true;
+    }
+    return false;
 }
 
 // Whether the fetch has been here before. It is counted and reported once.
@@ -98,14 +125,13 @@ static void fetch_reply(struct fetch_run *run)
     struct shard *s = run->s;
     struct shard_fetch *f = run->f;
     cache_ticket_end(&run->ticket);
-    if (run->cut_short && run->bytes) {
-        f->parts[run->served].urgent = true; // whatever min_bytes: waiting would bring no more
-        if (!run->w)
-            fetch_cursor_set(s, f, run->served, run->unserved);
-    } else if (!run->cut_short && !run->w) {
+    if (!run->w && run->cut_short && run->bytes)
+        fetch_cursor_set(s, f, run->served, run->unserved);
+    else if (!run->w && !run->cut_short)
         fetch_cursor_drop(s, f);
-    }
-    bool state = is_urgent(f);
+    if (!f->backlog && f->total < f->min_bytes)
+        f->backlog = has_backlog(f);
+    bool state = shard_fetch_is_due(f, f->total);
     if (!run->w && f->watch_key)
         watch_replace(s, f, state);
     if (run->w)
@@ -327,7 +353,6 @@ static void part_count(struct fetch_run *run, struct shard_fetch_part *fp)
     if (rd->bytes > rd->max_bytes && run->first) // KIP-74: no part before it in the request may have records
         run->left = 0;
     run->served = run->at;
-    fp->urgent |= rd->shortened;
     for (uint32_t i = 0; i < rd->pieces_n && rd->pieces[i].ext->cache; i++) // the tail's come last
         run->pinned += rd->pieces[i].ext->cap;
 }
@@ -358,12 +383,8 @@ static void fetch_part_done(struct fetch_run *run, struct shard_fetch_part *fp, 
         damage_on_failed_probe(run->part, rd->offset);
     else if (!remote && rd->err == -EBADMSG && run->f->who.broker != SHARD_REPAIR_READER)
         damage_on_failed_read(run->part, run->f->who.follower ? run->f->who.broker : -1, rd->offset);
-    if (run->f->who.follower) {
+    if (run->f->who.follower)
         leader_on_sent(run->part, &run->f->who, rd);
-    } else {
-        run->part->use.bytes_out += rd->bytes;
-        reactor_count(run->s->r, METRIC_FETCH_BYTES, rd->bytes);
-    }
     if (!rd->pieces_n)
         return;
     fp->pieces = rd->pieces;
@@ -372,14 +393,18 @@ static void fetch_part_done(struct fetch_run *run, struct shard_fetch_part *fp, 
     if ((run->w || (run->f->prompt && rd->bytes < WATCH_SMALL_BYTES)) && !run->f->who.follower)
         fp->next_offset = log_read_end(rd);
     part_count(run, fp);
-    struct pin pin = {.pieces = rd->pieces, .n = rd->pieces_n};
+    struct pin pin = {.pieces = rd->pieces,
+                      .n = rd->pieces_n,
+                      .topic_id = fp->topic_id,
+                      .partition = fp->partition,
+                      .bytes = rd->bytes};
     if (remote)
         pin.aborted = remote->aborted;
     else if (
         run->f->read_committed) // what was read is below the last stable offset: its transactions are decided
         fp->aborted_n = log_aborted_read(run->part->log, rd, &pin.aborted);
     fp->aborted = pin.aborted;
-    pins_add(run, &pin);
+    pins_add(run, fp, &pin);
 }
 
 static void fetch_go(struct fetch_run *run);
@@ -411,7 +436,7 @@ static bool read_remote(struct fetch_run *run, struct shard_fetch_part *fp)
     fp->downloading = got == TIER_READ_PENDING;
     if (got == TIER_READ_DONE)
         fetch_part_done(run, fp, &pin);
-    fp->urgent |= fp->bytes > 0; // as in Kafka, whatever min_bytes: they would not stay in memory for a wait
+    run->f->backlog |= fp->bytes > 0; // no arrival adds to a remote segment, even if it ends the log
     return got != TIER_READ_LOCAL;
 }
 
@@ -506,7 +531,7 @@ static bool awaits_memory(struct fetch_run *run)
 {
     if (!run->short_cache || run->w || run->pass == SHARD_READ_DISK || run->f->has_pins)
         return false;
-    if ((run->f->total || is_urgent(run->f)) && !SL_CANARY(FETCH_AWAITS_ITSELF))
+    if ((run->f->total || shard_fetch_is_due(run->f, 0)) && !SL_CANARY(FETCH_AWAITS_ITSELF))
         return false;
     return cache_enqueue(run->short_cache, &run->ticket);
 }
@@ -578,7 +603,7 @@ static void fetch_start(struct shard *s, struct shard_fetch *f, struct watch *w)
     } else {
         f->pins = NULL;
         f->total = f->disk_bytes = 0;
-        f->scarce = false;
+        f->scarce = f->backlog = false;
     }
     pass_begin(run);
 }

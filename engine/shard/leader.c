@@ -423,9 +423,14 @@ void leader_on_sent(struct part *p, const struct shard_reader *who, const struct
     }
     if (f)
         slow_on_sent(p, f, bytes);
-    reactor_count(p->s->r, METRIC_REPLICATION_OUT_BYTES, bytes);
     if (p->replica->lead.throttled)
         throttle_count(&part_owner(p)->leader_throttle, reactor_now(p->s->r), bytes);
+}
+
+void leader_on_unsent(struct part *p, uint32_t bytes)
+{
+    if (p->replica->role == REPLICA_LEADS && p->replica->lead.throttled)
+        throttle_take_back(&part_owner(p)->leader_throttle, bytes);
 }
 
 int32_t leader_prefer(const struct part *p, uint64_t rack, int64_t offset)

@@ -130,6 +130,8 @@ bool leader_park(struct part *p, const struct shard_fetch *f, const struct shard
 void leader_unpark(struct part *p); // reports the partition to all sessions that have parked it
 bool leader_holds_back(const struct part *p, const struct shard_reader *who);
 void leader_on_sent(struct part *p, const struct shard_reader *who, const struct log_read *rd);
+// So many of those bytes were discarded. The throttle counts at the read, so that it holds back the other partitions of that fetch.
+void leader_on_unsent(struct part *p, uint32_t bytes);
 // The follower that a consumer of this rack should read `offset` from; -1: the leader.
 int32_t leader_prefer(const struct part *p, uint64_t rack, int64_t offset);
 // The lowest log start of the replicas that are alive, and in sync or fetching.

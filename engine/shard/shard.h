@@ -138,7 +138,7 @@ static inline bool shard_appends_stored(const struct shard_append *all, uint32_t
 // ---- fetch -----------------------------------------------------------------------------------------------------------
 // A fetch is answered at once (after cold reads): there is no waiting request inside the shard. If `watch_key` is not 0 and
 // fewer than `watch_bytes` came of all parts, the shard keeps a one-shot watch on the parts under that key: when enough
-// arrived, or a part's state changed (deleted, epoch, error), the key is named in a SHARD_FIRED message and the sender
+// arrived, or a part has a backlog, or its state changed (deleted, epoch, error), the key is named in a SHARD_FIRED message and the sender
 // fetches again. With `push` it need not: the shard reads the parts when the watch fires, and the message brings what a fetch
 // would have been answered. If what arrived cannot be shown yet (an open transaction's), the watch goes on instead.
 // A new fetch with the same key replaces the watch, one without a key lets it be; SHARD_SETTLE drops it. Keys are chosen by
@@ -173,6 +173,8 @@ struct shard_fetch_part {
     const struct log_piece *pieces; // valid until released
     uint32_t pieces_n;
     uint32_t bytes;
+    uint32_t *
+        sent; // with bytes, until released: the sender notes here how many of them its response has, for the metrics
     const struct aborted_txn *aborted; // read_committed: those among the bytes; valid until released
     uint32_t aborted_n;
     // Of a pushed response, or with `again`: behind the bytes. With an error: behind the damage, if that is known to be the cause.
@@ -182,6 +184,13 @@ struct shard_fetch_part {
 static inline bool shard_fetch_urgent(const struct shard_fetch_part *p)
 {
     return p->error || p->diverging || p->urgent || p->on_disk;
+}
+// Fills `sent`, once.
+static inline void shard_fetch_note_sent(struct shard_fetch_part *p, uint32_t bytes)
+{
+    if (p->sent && bytes)
+        *p->sent = bytes;
+    p->sent = NULL;
 }
 // Who asks. Zeros: a consumer, whom only the leader serves.
 struct shard_reader {
@@ -226,16 +235,27 @@ struct shard_fetch {
     bool disk_min_one;
     uint64_t watch_key; // 0: none
     uint32_t watch_bytes;
+    uint32_t min_bytes; // with fewer its sender might wait, and so needs to know `backlog`
     bool push;
     bool
         prompt; // with `push`: its reader came back at once, so a watch may wait behind this reply's records too
     bool again;              // out: one does, as in shard_fired_key
     struct shard_pins *pins; // out: NULL if nothing is pinned; else to be sent back with SHARD_SETTLE
     uint32_t total;          // out: bytes of all parts
+    bool backlog;            // out: more is readable than was returned; certain only below min_bytes
     bool scarce;             // out: responses pin so much here that these pins are wanted back soon (pins.h)
     void *owner;
     struct asker from;
 };
+// Whether the response should leave whatever its minimum, when it has `total` bytes of all shards. A fetch with a backlog does not
+// wait: what arrives meanwhile lies behind the records that it left out, and cannot add to it.
+static inline bool shard_fetch_is_due(const struct shard_fetch *f, uint32_t total)
+{
+    bool due = total && f->backlog;
+    for (uint32_t i = 0; i < f->n; i++)
+        due |= shard_fetch_urgent(&f->parts[i]);
+    return due;
+}
 struct shard_pins; // what a fetch reply holds on to
 // Fills a SHARD_SETTLE, which gives `pins` back, drops the watch `unwatch`, and says that the last response of the watch `read` was
 // read. Each may be NULL or 0.

@@ -50,6 +50,7 @@ struct part {
     int64_t journal_end;     // the journal is durable up to this offset, if anything was appended
     int64_t replicated;      // the lowest end of the other replicas in sync; INT64_MAX: there are none
     uint64_t hidden;         // bytes that came while the high watermark stood still
+    uint64_t unstable;       // at least the visible bytes above the last stable offset; 0: not known
     uint64_t marker_skipped; // when it last acknowledged a marker without writing it, as a mirror; 0: never
     uint32_t refs;           // in-flight appends, reads, fibers
     bool closing;            // being deleted: new requests find nothing
@@ -105,7 +106,9 @@ struct watch_node {
     struct list_node node; // on the part, if it is there
     struct part *part;     // that one, while `node` is linked
     struct watch *w;
-    bool news; // something happened to it since it was last read
+    int64_t offset; // of the fetch
+    int64_t room;   // bytes that may still come before the partition's limit leaves some out
+    bool news;      // something happened to it since it was last read
 };
 struct watch_key {
     uint64_t key;
@@ -126,6 +129,7 @@ struct watch {
     int64_t need;          // bytes still to come
     struct shard_fetch *f; // push: the question, then the answer; NULL without
     bool follower;         // it waits for the appended end, not for the high watermark
+    bool read_committed;   // it waits for the last stable offset
     bool all;              // every part is to be read, not only those with news
     bool ahead;            // it waits for more, and nobody has said that its last answer was read
     uint32_t n;
@@ -372,7 +376,8 @@ void watch_replace(struct shard *s, struct shard_fetch *f,
                    bool state);                                     // before the reply to a fetch with a key
 void watch_read_done(struct shard *s, struct watch *w, bool state); // `state`: a part's is worth an answer
 void watch_drop(struct shard *s, uint32_t from, uint64_t key);
-void watch_arrived(struct part *p, int64_t bytes);  // high watermark moved
+// The high watermark moved. `released`: how many earlier bytes, at most, the last stable offset has passed with it.
+void watch_arrived(struct part *p, int64_t bytes, int64_t released);
 void watch_appended(struct part *p, int64_t bytes); // a leader's appended end moved
 // As shard_find, for the part `fp` of the watch's request that `n` stands for.
 static inline struct part *watch_part(struct shard *s, const struct watch_node *n,

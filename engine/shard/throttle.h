@@ -32,4 +32,15 @@ static inline void throttle_count(const struct throttle *t, uint64_t now, uint32
     } while (!__atomic_compare_exchange_n(t->paid_until, &was, is, true, __ATOMIC_RELAXED, __ATOMIC_RELAXED));
 }
 
+// Undoes a throttle_count.
+static inline void throttle_take_back(const struct throttle *t, uint32_t bytes)
+{
+    if (!t->rate)
+        return;
+    uint64_t was = throttle_until(t), cost = SL_MIN(bytes * 1000000000ull / t->rate, THROTTLE_OWED_NS), is;
+    do
+        is = was - SL_MIN(was, cost);
+    while (!__atomic_compare_exchange_n(t->paid_until, &was, is, true, __ATOMIC_RELAXED, __ATOMIC_RELAXED));
+}
+
 #endif

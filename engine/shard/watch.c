@@ -1,9 +1,9 @@
 // One-shot watches: a fetch that found too little leaves its key here and is told when there is more.
 //
-// A watch links to every part of the fetch. It fires when the bytes that became visible on them reach its need, or when a
-// part's state changes. Fired keys are gathered per reactor and sent in one message, two in flight per reactor. What fires
-// while both are waits for an acknowledgement, and only that of the second is sent so that it wakes us: there is nothing to
-// be sent while at most one is in flight.
+// A watch links to every part of the fetch. It fires when the bytes that became visible on them reach its need, when a part has
+// more than one read can return, or when a part's state changes. Fired keys are gathered per reactor and sent in one message,
+// two in flight per reactor. What fires while both are waits for an acknowledgement, and only that of the second is sent so that
+// it wakes us: there is nothing to be sent while at most one is in flight.
 //
 // A watch that pushes keeps the question as well. Once its notice can leave, what has news among its parts is read here, as
 // late as that, so that one answer carries all that came meanwhile; the notice brings it. What is not worth an answer after
@@ -17,6 +17,8 @@
 #include "engine/shard/shard_private.h"
 
 #include "engine/base/vec.h"
+#include "engine/log/clean/repair.h"
+#include "engine/log/segment/segment.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -156,6 +158,8 @@ static void watch_arm(struct shard *s, struct watch *w, const struct shard_fetch
             continue;
         struct part *p = n->part = watch_part(s, n, &f->parts[i]);
         missed |= watch_missed(w, p, &f->parts[i]);
+        n->offset = f->parts[i].fetch_offset;
+        n->room = (int64_t)f->parts[i].max_bytes - f->parts[i].bytes;
         n->news = false;
         list_remove(&n->node);
         if (p)
@@ -190,6 +194,7 @@ static struct watch *watch_create(struct shard *s, const struct shard_fetch *f)
     w->id = (struct watch_key){.key = f->watch_key, .from = f->from.reactor};
     w->n = f->n;
     w->follower = f->who.follower;
+    w->read_committed = f->read_committed && !w->follower;
     list_init(&w->fired_node);
     for (uint32_t i = 0; i < w->n; i++) {
         list_init(&w->nodes[i].node);
@@ -213,7 +218,19 @@ void watch_report_change(struct part *p, uint32_t reactor, int32_t session)
     c->at[c->n++] = (struct shard_change){p->key.topic_id, p->key.partition, session};
 }
 
-static void tell(struct part *p, int64_t for_consumers, int64_t for_followers)
+// Whether a read might leave records out now: it ends at the partition's limit, and with its segment.
+static bool may_have_backlog(const struct part *p, const struct watch_node *n)
+{
+    struct log_ends e;
+    if (n->room < 0)
+        return true;
+    log_get_ends(p->log, &e);
+    int64_t end = n->w->follower ? e.appended_end : n->w->read_committed ? e.last_stable : e.high_watermark;
+    const struct segment *last = log_segment_at(p->log, end - 1);
+    return last && last->base_offset > n->offset;
+}
+
+static void tell(struct part *p, int64_t for_consumers, int64_t released, int64_t for_followers)
 {
     if (p->replica)
         leader_unpark(p);
@@ -222,20 +239,25 @@ static void tell(struct part *p, int64_t for_consumers, int64_t for_followers)
         struct watch_node *n = list_entry(node, struct watch_node, node);
         struct watch *w = n->w;
         n->news |= w->follower || for_consumers;
-        w->need -= w->follower ? for_followers : for_consumers;
+        int64_t bytes = w->follower ? for_followers : for_consumers;
+        int64_t perhaps = w->read_committed ? released : 0;
+        w->need -= bytes;
+        n->room -= bytes + perhaps;
+        if (w->need > 0) // an estimate does not take it below 0, where it would end a delay
+            w->need = perhaps >= w->need || may_have_backlog(p, n) ? 0 : w->need - perhaps;
         if (w->need <= 0)
             watch_fire_paced(p->s, w);
     }
 }
 
-void watch_arrived(struct part *p, int64_t bytes)
+void watch_arrived(struct part *p, int64_t bytes, int64_t released)
 {
-    tell(p, bytes, 0);
+    tell(p, bytes, released, 0);
 }
 
 void watch_appended(struct part *p, int64_t bytes)
 {
-    tell(p, 0, bytes);
+    tell(p, 0, 0, bytes);
 }
 
 // The part may go: nothing stays linked to it.

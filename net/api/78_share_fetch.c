@@ -12,6 +12,7 @@ enum { MIN_BYTES_MAX = 1 << 20, FULL_PAUSE_MAX_MS = 5000 };
 static void fill(struct share_item *it, struct kp_share_fetch_response_partition_data *p)
 {
     census_records(it->job->r, &it->key.id, it->key.partition, 0, it->bytes);
+    reactor_count(it->job->r->net->r, METRIC_FETCH_BYTES, it->bytes);
     p->error_code = it->error;
     p->error_message = KP_STR_NULL;
     p->acknowledge_error_code = it->ack_error;

@@ -2,8 +2,10 @@
 // are down-converted (fetch_convert.c).
 //
 // A fetch runs in rounds: one SHARD_FETCH to every shard concerned, gathered in request order. When a round brings less
-// than min_bytes and no error, the shards keep one-shot watches under the connection's key, and the fetch waits. A shard never
-// waits. Where any shard's records suffice (min_bytes of 1, or one shard only), a watch that fires brings them with its notice
+// than min_bytes, no error and no backlog (shard_fetch_is_due), the shards keep one-shot watches under the connection's key, and the
+// fetch waits. A shard never waits.
+//
+// Where any shard's records suffice (min_bytes of 1, or one shard only), a watch that fires brings them with its notice
 // (shard.h), and that is the answer. Else a next round runs when one fires. At the deadline a last round answers whatever it
 // brings; a shard that had nothing, and whose watch is still alive, need not be asked again. Watches outlive their fetch: see
 // fetch_keep.c. Records are spliced into the response from the shards' memory, which is pinned until they are sent (net/pace.h).
@@ -15,6 +17,7 @@
 //
 // Deviations from upstream 4.3:
 // - One answer carries at most what the shards' fetch windows hold, so min_bytes counts up to MIN_BYTES_MAX only.
+// - A fetch whose partition limit leaves records out responds at once, where Kafka waits until such limits add up to min_bytes.
 // - A negative limit of bytes counts as 0, where upstream answers UNKNOWN_SERVER_ERROR.
 #include "net/api/quorum.h"
 #include "net/fetch/fetch.h"
@@ -37,7 +40,7 @@ static void group_settle(struct fetch_state *st, struct fetch_group *g)
     g->pusher = 0;
 }
 
-static void release_answer(struct req *r)
+void fetch_release_pins(struct req *r)
 {
     struct fetch_state *st = r->state;
     for (uint32_t i = 0; i < st->groups_n; i++)
@@ -56,7 +59,7 @@ static void fetch_finish(struct fetch_state *st)
         r->conn->on_close = NULL;
         r->conn->close_arg = NULL;
     }
-    r->on_free = release_answer;
+    r->on_free = fetch_release_pins;
     if (st->begin.session && st->begin.session->waiter == st)
         st->begin.session->waiter = NULL;
     fetch_keep_end(st);
@@ -91,11 +94,9 @@ static void replied(struct call *c)
     struct fetch_group *g = SL_CONTAINER_OF(c, struct fetch_group, call);
     struct fetch_state *st = c->req->state;
     struct fetch_kept *k = g->kept;
-    bool state = false, empty = true;
-    for (uint32_t i = 0; i < k->f.n; i++) {
-        state |= shard_fetch_urgent(&k->f.parts[i]);
+    bool state = shard_fetch_is_due(&k->f, k->f.total), empty = true;
+    for (uint32_t i = 0; i < k->f.n; i++)
         empty &= part_empty(st, &k->f.parts[i]);
-    }
     empty &= !state && !k->f.total; // short memory leaves a part without the bytes that it has
     bool current = k->known != FETCH_OLD;
     if (k->f.watch_key)
@@ -158,6 +159,7 @@ static void group_ask(struct fetch_state *st, struct fetch_group *g, uint32_t mi
     struct shard_fetch *f = &g->kept->f;
     if (!st->push)
         f->watch_bytes = f->total + (missing + st->groups_n - 1) / st->groups_n;
+    f->min_bytes = st->phase == FETCH_ANSWERS || st->min_bytes <= 1 ? 0 : st->min_bytes;
     f->watch_key = st->phase == FETCH_ANSWERS ? 0 : st->keep->watch.key;
     group_send(st, g);
 }
@@ -196,7 +198,7 @@ static bool lacks_parts(const struct fetch_state *st)
 static void last_round_start(struct fetch_state *st)
 {
     if (lacks_parts(st)) {
-        release_answer(st->r);
+        fetch_release_pins(st->r);
         fetch_keep_end(st);
         st->keep = NULL;
         st->groups_n = 0;
@@ -211,9 +213,8 @@ static bool worth_answering(const struct fetch_state *st)
     if (st->phase == FETCH_ANSWERS || st->groups_n == 0 || st->r->conn->eof || st->total >= st->min_bytes)
         return true;
     for (uint32_t i = 0; i < st->groups_n; i++)
-        for (uint32_t k = 0; k < st->groups[i].kept->f.n; k++)
-            if (shard_fetch_urgent(&st->groups[i].kept->f.parts[k]))
-                return true;
+        if (shard_fetch_is_due(&st->groups[i].kept->f, st->total))
+            return true;
     return false;
 }
 
@@ -245,7 +246,7 @@ static bool await_download(struct fetch_state *st)
         st->began + (uint64_t)cfg_int(net_config(r->net), CFG_REMOTE_FETCH_MAX_WAIT_MS) * 1000000;
     if (until <= SL_MAX(reactor_now(r->net->r), st->wait_until))
         return false;
-    release_answer(r);
+    fetch_release_pins(r);
     st->wait_until = until;
     rounds_begin(st, true);
     return true;
@@ -396,11 +397,15 @@ static inline void rounds_begin(struct fetch_state *st, bool may_wait)
 
 static void converted(struct fetch_state *st, enum fetch_next next)
 {
-    release_answer(st->r);
     if (next == FETCH_RESPOND) {
         fetch_answer(st);
         return;
     }
+    for (uint32_t i = 0; i < st->parts_n; i++)
+        if (st->parts[i].in) // those that have their records are not read again
+            shard_fetch_note_sent(st->parts[i].in,
+                                  st->parts[i].error == FETCH_PART_CONVERTED ? st->parts[i].in->bytes : 0);
+    fetch_release_pins(st->r);
     st->keep = NULL;
     st->groups_n = st->total = 0;
     fetch_groups_make(st, watch_fired);

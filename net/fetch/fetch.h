@@ -132,6 +132,8 @@ void fetch_replan(struct fetch_state *st);
 // With an authorizer (fetch_auth.c): takes the parts out that may not be read, before the first round, and again before the answer
 // if the ACLs have changed.
 void fetch_authorize(struct fetch_state *st);
+// Gives the shards' pins back.
+void fetch_release_pins(struct req *r);
 // Down-converts what the last round brought, and calls `done`, at once or later. The pins must last until then.
 void fetch_convert(struct fetch_state *st, void (*done)(struct fetch_state *st, enum fetch_next next));
 // Answers the request with what the last round brought; the session, if any, is let go.

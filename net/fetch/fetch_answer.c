@@ -423,6 +423,9 @@ static void part_fill(struct fetch_state *st, const struct fetch_part *p, const 
                                    .partition = p->want.partition};
         o->records = (struct kp_records){.n = (int32_t)n->bytes, .ext = b};
         census_records(st->r, &p->want.id, p->want.partition, 0, n->bytes);
+        shard_fetch_note_sent(p->in, n->bytes);
+        reactor_count(st->r->net->r, st->who.follower ? METRIC_REPLICATION_OUT_BYTES : METRIC_FETCH_BYTES,
+                      n->bytes);
     }
 }
 
@@ -554,6 +557,8 @@ void fetch_answer(struct fetch_state *st)
         if (r->version >= LEADERS_SINCE && !st->who.follower) // followers know where brokers are
             fill_endpoints(st, &out);
     }
+    if (st->conversion) // the response has copies
+        fetch_release_pins(r);
     REQ_RESPOND(r, &out, fetch_response); // encoded: the session's strings are not needed any more
     if (s)
         fetch_session_unref(s);

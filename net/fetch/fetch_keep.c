@@ -279,6 +279,7 @@ bool fetch_answer_keep(struct fetch_kept *k, struct shard_fired_key *f)
     for (uint32_t i = 0; i < answer->n; i++)
         k->f.parts[i] = answer->parts[i];
     k->f.total = answer->total;
+    k->f.backlog = answer->backlog;
     k->f.scarce = answer->scarce;
     return true;
 }

@@ -3,7 +3,7 @@
 // the member that has waited longest.
 //
 // Locks run from the moment of acquiring, so a fetch that wants more than one byte acquires nothing while it waits for them:
-// it looks every LOOK_MS how much there is.
+// it looks every LOOK_MS how much there is. A backlog ends that wait, as for any fetch (shard_fetch_is_due).
 #include "net/share/share_private.h"
 
 #include "engine/base/canary.h"
@@ -87,7 +87,7 @@ static void use_read(struct share_job *j, struct share_part *p, bool records)
         j->full = true;
         s->cursor = l; // the next fetch begins with it
     } else if (records && only_looks(j)) {
-        j->seen += p->fetch_part.bytes;
+        j->seen += shard_fetch_is_due(&p->fetch, p->fetch.total) ? j->min_bytes : p->fetch_part.bytes;
     } else if (records && share_read_acquire(p, j)) {
         list_remove(&l->at_part);
         list_push_back(&p->links, &l->at_part);
@@ -142,7 +142,8 @@ static void read_begin(struct share_part *p, struct share_job *j)
                                                !SL_CANARY(SHARE_SKIPS_LARGE), // `bytes` is only an estimate
                                     .has_pins = j->bytes > 0,
                                     .watch_key = p->watch.key,
-                                    .watch_bytes = 1};
+                                    .watch_bytes = 1,
+                                    .min_bytes = only_looks(j) ? j->min_bytes : 0};
     call_begin(&p->fetch_call, j->home, p->shard_reactor, SHARD_FETCH, &p->fetch, read_done);
 }
 

@@ -125,6 +125,7 @@ bool share_read_acquire(struct share_part *p, struct share_job *j)
     it->records.partition = p->key.partition;
     pace_note_pins(&j->pins, p->fetch.scarce);
     SHARE_BATCHES_COPY(&j->r->arena, it->acquired, g->got.v, g->got.n);
+    shard_fetch_note_sent(&p->fetch_part, kept.bytes);
     p->fetch.pins = NULL;
     j->found = it;
     j->bytes += kept.bytes;

@@ -71,6 +71,8 @@ static int16_t produce(struct broker *b, int16_t acks)
     return t_append_end(b, &x);
 }
 
+static bool discards; // what a fetch has read is not sent
+
 static struct shard_fetch_part fetch_as(struct broker *b, struct shard_reader who, int64_t offset,
                                         int32_t last_epoch)
 {
@@ -83,6 +85,7 @@ static struct shard_fetch_part fetch_as(struct broker *b, struct shard_reader wh
                                   .follower_start = ends_of(b).log_start};
     struct shard_fetch f = {.parts = &fp, .n = 1, .max_bytes = 1 << 20, .who = who, .owner = &call};
     t_ask(b, SHARD_FETCH, &f, &call);
+    shard_fetch_note_sent(&fp, discards ? 0 : fp.bytes);
     t_settle(b, f.pins, 0, 0);
     return fp;
 }
@@ -338,6 +341,10 @@ static void throttles_those_out_of_sync(struct broker *b)
     in_sync(b, true, false);
     assert_int_equal(produce(b, 1), 0);
     report(b, 2, 1);
+    discards = true;
+    for (int i = 0; i < 5; i++) // what is not sent does not count
+        assert_true(report(b, 3, 0) > 0);
+    discards = false;
     assert_true(report(b, 3, 0) > 0);
     assert_int_equal(report(b, 3, 0), 0);
     assert_true(report(b, 2, 0) > 0);
@@ -345,6 +352,41 @@ static void throttles_those_out_of_sync(struct broker *b)
     assert_int_equal(report(b, 3, 0), 0); // those bytes counted too
     fiber_sleep(2 * T_SECOND);
     assert_true(report(b, 3, 0) > 0);
+}
+
+// As a Kafka follower with replica.fetch.min.bytes, whose limit holds one batch and a part of the next.
+static bool is_due_with_minimum(struct broker *b, int64_t offset)
+{
+    struct t_call call;
+    struct shard_fetch_part fp = {.topic_id = b->topics[0].id,
+                                  .fetch_offset = offset,
+                                  .max_bytes = 1500,
+                                  .current_leader_epoch = role.leader_epoch,
+                                  .last_fetched_epoch = -1,
+                                  .told_start = INT64_MAX};
+    struct shard_fetch f = {
+        .parts = &fp, .n = 1, .max_bytes = 1 << 20, .min_bytes = 1 << 20, .who = follower(3), .owner = &call};
+    t_ask(b, SHARD_FETCH, &f, &call);
+    shard_fetch_note_sent(&fp, fp.bytes);
+    t_settle(b, f.pins, 0, 0);
+    return shard_fetch_is_due(&f, f.total);
+}
+
+static void backlog_ends_a_followers_wait(struct broker *b)
+{
+    paid_until = 0;
+    owner.leader_throttle.rate = 500;
+    role.throttled = true;
+    in_sync(b, true, false);
+    for (int i = 0; i < 3; i++)
+        assert_int_equal(produce(b, 1), 0);
+    report(b, 2, 3);
+    assert_true(is_due_with_minimum(b, 0));
+    assert_false(is_due_with_minimum(b, 1)); // throttled
+    fiber_sleep(4 * T_SECOND);
+    assert_true(is_due_with_minimum(b, 1));
+    fiber_sleep(4 * T_SECOND);
+    assert_false(is_due_with_minimum(b, 2)); // the last batch
 }
 
 static void sends_readers_to_their_rack(struct broker *b)
@@ -839,6 +881,7 @@ int main(void)
         ONE_LIFE(shrinks_by_the_metadata),
         ONE_LIFE(joins_with_all_that_was_acknowledged),
         ONE_LIFE(throttles_those_out_of_sync),
+        ONE_LIFE(backlog_ends_a_followers_wait),
         ONE_LIFE(sends_readers_to_their_rack),
         ONE_LIFE(deletes_on_all_that_live),
         ONE_LIFE(survives_any_bytes),
