@@ -10,7 +10,8 @@ from lib import records
 from member import Member
 
 
-def produce(bootstrap, topic, codec, file, props=None):
+def produce(bootstrap, topic, codec, file, props=None, transaction=0):
+    """With `transaction`, commits after so many records."""
     failed = []
     conf = {"bootstrap.servers": bootstrap, "compression.type": codec, "message.max.bytes": 1_048_588}
     p = Producer({**conf, "linger.ms": 5, "message.timeout.ms": 30_000, **(props or {})})
@@ -20,7 +21,13 @@ def produce(bootstrap, topic, codec, file, props=None):
             failed.append(str(err))
 
     count = 0
+    if transaction:
+        p.init_transactions(60)
+        p.begin_transaction()
     for r in records.read_input(file):
+        if transaction and count and count % transaction == 0:
+            p.commit_transaction(60)
+            p.begin_transaction()
         p.produce(
             topic,
             key=r["k"],
@@ -31,24 +38,28 @@ def produce(bootstrap, topic, codec, file, props=None):
             on_delivery=on_delivery,
         )
         count += 1
+    if transaction:
+        p.commit_transaction(60)
     left = p.flush(40)
     if left or failed:
         raise RuntimeError(f"{left} not delivered; errors: {failed[:3]}")
     return {"count": count}
 
 
-def consume(bootstrap, topic, partitions, out, timeout_s):
+def consume(bootstrap, topic, partitions, out, timeout_s, props=None, expected=None):
+    """Reads to the end of each partition, or until it has the `expected` number of records."""
     conf = {"bootstrap.servers": bootstrap, "group.id": "unused", "enable.auto.commit": False}
-    c = Consumer({**conf, "enable.partition.eof": True, "check.crcs": True, "auto.offset.reset": "error", "fetch.wait.max.ms": 20})
+    conf |= {"enable.partition.eof": expected is None, "check.crcs": True, "auto.offset.reset": "error", "fetch.wait.max.ms": 20}
+    c = Consumer(conf | (props or {}))
     end = time.monotonic() + timeout_s
     open_parts, count = set(range(partitions)), 0
     try:
         c.assign([TopicPartition(topic, p, OFFSET_BEGINNING) for p in range(partitions)])
         with open(out, "w", encoding="utf-8") as f:
-            while open_parts:
+            while open_parts and count != expected:
                 if time.monotonic() > end:
                     raise TimeoutError(f"no end of partitions {open_parts} after {count} records")
-                for m in c.consume(500, 0.2):
+                for m in c.consume(500, 0.02 if props else 0.2):
                     if m.error() is None:
                         key, value = m.key(), m.value()
                         line = records.line(

@@ -4,9 +4,10 @@ import client
 from confluent_kafka import AcknowledgeType, KafkaException, ShareConsumer
 
 
-def share(bootstrap, topic, group, deliveries):
+def share(bootstrap, topic, group, deliveries, props=None):
     seen = []
-    with ShareConsumer({"bootstrap.servers": bootstrap, "group.id": group, "share.acknowledgement.mode": "explicit"}) as c:
+    config = {"bootstrap.servers": bootstrap, "group.id": group, "share.acknowledgement.mode": "explicit"}
+    with ShareConsumer(config | (props or {})) as c:
         c.subscribe([topic])
         while len(seen) < deliveries:
             for m in c.poll(1):
