@@ -13,7 +13,7 @@ from cases.deleted_topics import LONG_AGO, delete, values, write
 from lib import batch, spec, wire
 from lib.by_hand import Transactions
 from lib.results import check, same
-from lib.wait import wait_until
+from lib.wait import ever_longer, wait_until
 
 CONFIG = {"log.segment.delete.delay.ms": 3_600_000, "offsets.topic.num.partitions": 1, "group.initial.rebalance.delay.ms": 0}
 CONFIG |= {"transaction.state.log.num.partitions": 1}
@@ -211,12 +211,16 @@ def open_transaction(s):
     same(1, s.to("1")[0], "records before a transaction that hides nothing else")
     s.write([b"b", b"c"])
     hidden = "offsets 1 to 3 are left out: an open transaction"
-    count, said = s.to("2", "--timeout", "5s", status=1)
-    check(count == 1 and hidden in said, said)
+    for seconds in ever_longer(1, "a copy"):  # the timeout also applies to each request
+        said = s.to("2", "--timeout", f"{seconds}s", status=1)[1]
+        if s.name + "2" in s.cli.text("topic", "list", "-q").split() and s.values("2") == "a":
+            break
+    check(hidden in said, said)
     for group in ((), ("--group", s.name)):
         out, said = s.cli.run("consume", s.name, "--committed", "--to", "end", *group)
         check(out == b"a\n" and hidden in said, said)
-    with subprocess.Popen([s.cli.program, *s.words("2"), "--timeout", "120s"], env=s.cli.env, stderr=subprocess.PIPE) as waiting:
+    command = [s.cli.program, *s.words("2"), "--timeout", "120s"]
+    with subprocess.Popen(command, env=s.cli.env, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE) as waiting:
         check(b"waiting" in waiting.stderr.readline(), "the copy does not wait")
         producer.end(True)
         same(0, waiting.wait(120), "exit status once the transaction has ended")
