@@ -74,6 +74,12 @@ static const struct {
      "The broker's log names them. Check the drive"},
     {METRIC_LOGS_INCOMPLETE, KP_FINDING_WARNING, "missing records",
      "partitions that lacked records at the start", "Search the broker's log for `records are missing`"},
+    {METRIC_COMPACTION_FAILED, KP_FINDING_WARNING, "compaction", "partitions whose compaction has failed",
+     "They grow meanwhile. Search the broker's log for `compact`, which names them and the cause"},
+    {METRIC_COMPACTION_BEHIND, KP_FINDING_WARNING, "compaction",
+     "partitions whose compaction is over an hour behind",
+     "Raise log.cleaner.io.max.bytes.per.second or log.cleaner.dedupe.buffer.size, or give the disk more "
+     "throughput"},
     {METRIC_TLS_REJECTED, KP_FINDING_WARNING, "certificates",
      "listeners whose new key store or trust store was rejected",
      "Correct the files before a restart, which would use them"},

@@ -96,6 +96,18 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} keeps tombstones for a replica that is out of sync: start that broker, or reassign its replicas"
+      - alert: SluiceCompactionFailed
+        expr: sluice_compaction_failed_partitions > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot compact some partitions, which grow meanwhile: its log names them and the cause"
+      - alert: SluiceCompactionBehind
+        expr: sluice_compaction_behind_partitions > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Compaction on {{ $labels.instance }} is over an hour behind: raise its throttle or its memory, or use a faster disk"
       - alert: SluiceStalls
         expr: rate(sluice_reactor_stalls_busy_total[10m]) > 0.1
         for: 10m

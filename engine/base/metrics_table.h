@@ -139,6 +139,12 @@
       "Log compaction passes that wait for their part of log.cleaner.dedupe.buffer.size") \
     X(COMPACTIONS, "sluice_compactions_total", "", COUNTER, "passes", \
       "Log compaction passes that completed") \
+    X(COMPACTION_DUE_BYTES, "sluice_compaction_due_bytes", "", GAUGE, "bytes", \
+      "Uncompacted bytes of the partitions that are due for compaction") \
+    X(COMPACTION_BEHIND, "sluice_compaction_behind_partitions", "", GAUGE, "partitions", \
+      "Partitions that have been due for compaction for an hour, and still wait or have doubled their uncompacted bytes") \
+    X(COMPACTION_FAILED, "sluice_compaction_failed_partitions", "", GAUGE, "partitions", \
+      "Partitions that compaction has given up, or whose last pass ended with an error") \
     X(TOMBSTONES_HELD, "sluice_tombstones_held_partitions", "", GAUGE, "partitions", \
       "Compacted partitions that keep tombstones past delete.retention.ms, because a replica has been out of sync for longer") \
     X(LOGS_INCOMPLETE, "sluice_logs_incomplete", "", GAUGE, "logs", \

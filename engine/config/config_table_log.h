@@ -144,7 +144,8 @@
     X(LOG_CLEANER_ENABLE, "log.cleaner.enable", BOOLEAN, "true", ANY, MEDIUM, READ_ONLY, USED, \
       0, "Whether log compaction runs.") \
     X(LOG_CLEANER_THREADS, "log.cleaner.threads", INT, "1", AT_LEAST(0), MEDIUM, CLUSTER_WIDE, \
-      ACCEPTED, 0, "Kafka's log cleaner threads. In Sluice each shard compacts its own partitions.") \
+      USED, 0, "Threads that decompress, filter and compress records for compaction; 0 counts as 1. Unless it is set, " \
+      "there is one for each storage thread.") \
     X(LOG_CLEANER_BACKOFF_MS, "log.cleaner.backoff.ms", LONG, "15000", AT_LEAST(0), MEDIUM, \
       CLUSTER_WIDE, USED, 0, "How long the log cleaner sleeps when there is nothing to compact.") \
     X(LOG_CLEANER_DEDUPE_BUFFER_SIZE, "log.cleaner.dedupe.buffer.size", LONG, "134217728", ANY, \

@@ -477,6 +477,7 @@ int log_aborted_replace(struct log *l, int64_t from, int64_t upto, const struct 
     uint32_t at = lower(x, from), had = lower(x, upto) - at;
     if (had == n && (!n || !memcmp(x->v + at, v, n * sizeof(*v))))
         return 0;
+    l->rewrites++; // a round of compaction has a copy of the wrong entries
     forget_sums(x, from, upto);
     erase(x, at, at + had);
     for (uint32_t i = 0; i < n; i++)

@@ -47,6 +47,7 @@ struct log *log_alloc(struct log_env *env, const char *dir, const char *topic, c
     l->torn_segment = -1;
     l->arrivals.last_ms = (int64_t)(io_now_ns(reactor_io(env->r)) / MS); // its reactor may not run yet
     fiber_mutex_init(&l->life_lock);
+    fiber_mutex_init(&l->rewrite_lock);
     producer_state_init(&l->producers, 0);
     producer_budget_join(env->producers, &l->producers, 0);
     dirty_init(&l->dirty);

@@ -85,8 +85,10 @@ struct log {
     // One roll, opening or growth of the active segment at a time, beside a write-back: appends wait for this one only.
     // Nobody waits for memory while holding either.
     struct fiber_mutex space_lock;
-    // one retention or compaction at a time: who removes segments, or puts others in their place
+    // one retention or swap at a time: who removes segments, or puts others in their place
     struct fiber_mutex life_lock;
+    // One compaction or repair at a time, before life_lock. Compaction ends when somebody waits for it.
+    struct fiber_mutex rewrite_lock;
     // one naming of segments at a time (ahead.c); beside the others, under none or io_lock
     struct fiber_mutex name_lock;
     struct ahead ahead;

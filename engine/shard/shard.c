@@ -207,6 +207,7 @@ static bool shard_on_flush(struct service *svc)
     for (uint32_t i = 0; i < row->n; i++) {
         struct shard *s = row->shards[i];
         did |= s->env.tier && tier_env_flush(&s->env);
+        did |= cleaner_flush(s);
         if (s->journal)
             did |= journal_flush(s->journal);
         did |= direct_flush(&s->env); // ranges may have waited for that group
@@ -517,7 +518,7 @@ void shard_destroy(struct shard *s)
     if (s->env.read_pool)
         buf_pool_destroy(s->env.read_pool);
     producer_file_destroy(s->producer_file);
-    compactor_destroy(s->compactor);
+    cleaner_destroy(s);
     scrub_destroy(s);
     log_env_destroy(&s->env);
     free(s->inflight);

@@ -457,6 +457,8 @@ struct shard_config {
     int64_t retention_check_ms; // how often segments are looked for that may go; 0: never
     int64_t cleaner_backoff_ms; // pause between two looks for logs to compact; 0: never
     struct compactor_config compactor;
+    // Runs compaction's jobs, and outlives the shard. NULL, as in the simulator: the reactor does, after drawn delays.
+    struct offload *cleaner_threads;
     uint64_t index_bytes;              // of the index cache (index_table.h); 0: without limit
     struct producer_budget *producers; // shared by all shards, and outlives them; NULL: there is no limit
     uint32_t max_watches;

@@ -39,6 +39,17 @@ enum backpressure {
     BACKPRESSURE_DEFERRED,  // the same with flush.ms
 };
 
+// cleaner.c. Times are monotonic ns.
+struct part_cleaning {
+    uint64_t due_since,
+        due_bytes; // when it was first found in need of a round, and its dirty bytes then; 0: it is not
+    uint64_t dirty_bytes;     // when it was last looked at
+    uint64_t tried_at;        // when a round last ended early; 0: the last one did not
+    uint32_t oversized_limit; // that round met a record above this max_record_bytes
+    bool failed;              // an error ended it
+    bool running;
+};
+
 // A partition of this shard. Freed at the end of a turn when closed and nothing refers to it.
 struct part {
     struct part_key key;
@@ -55,10 +66,9 @@ struct part {
     uint32_t refs;           // in-flight appends, reads, fibers
     bool closing;            // being deleted: new requests find nothing
     bool crowded;            // it has refused a new producer (producer_limit.h)
+    bool retaining;          // a sweep of retention is at it
     bool uncleanable;        // compaction gave it up
-    // Compaction met a record above this max_record_bytes. It waits for another limit, or until then (monotonic ns).
-    uint32_t oversized_limit;
-    uint64_t oversized_until;
+    struct part_cleaning cleaning;
     struct move *move; // to another log directory; NULL: it stays
     bool settled; // it is frozen, and its files are whole and synced, so a checkpoint only has to describe it
     bool marked;  // shard_note_marked
@@ -232,7 +242,7 @@ struct shard {
     uint64_t converted_bytes;                         // in memory
     struct slice slice;
     struct decompress_ctx ctx;
-    struct timer background, expiry, retention, trash, cleaner, decay, memory_check;
+    struct timer background, expiry, retention, trash, decay, memory_check;
     struct disk_watch disk;
     struct timer space;         // upkeep_watch_space
     bool follower_is_full;      // one has asked for a log start since retention last began
@@ -249,11 +259,9 @@ struct shard {
     } eviction;
     struct refused_ids *refused_ids; // producer_limit.c
     struct scrubber *scrubber;       // NULL: it has none
-    struct compactor *compactor;
-    struct choice *cleaner_choice;      // while it looks
-    uint32_t deletes_held;              // its share of METRIC_TOMBSTONES_HELD
-    uint64_t cleaner_looked;            // when it last had, ns
-    bool retaining, emptying, cleaning; // their fibers
+    struct cleaner *cleaner;
+    uint32_t retaining; // sweeps of retention under way
+    bool emptying;      // the fiber of the trash runs
     struct writeback writeback;
     struct catch_up catch_up;
     struct checkpoint_pace pace;
@@ -448,7 +456,9 @@ const char *upkeep_why(int rc); // in words, why what failed with `rc` is tried 
 // cleaner.c
 void cleaner_init(struct shard *s);
 void cleaner_start(struct shard *s);
+bool cleaner_flush(struct shard *s); // once a turn; true: a job has returned
 void cleaner_stop(struct shard *s);
+void cleaner_destroy(struct shard *s);
 // disk_watch.c
 void disk_watch_start(struct shard *s);          // a write may be outstanding
 void disk_watch_error(struct shard *s, int err); // the result of one that allocates; any may be passed

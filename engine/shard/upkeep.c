@@ -1,7 +1,8 @@
 // The life of the partitions' logs: retention, forgetting of old producers, deletion of records on request, and the files that
 // these leave behind.
 //
-// Retention looks at every log each retention_check_ms. Files of removed segments are unlinked when their delay is over, by
+// Retention looks at every log each retention_check_ms. A sweep that waits for one log does not delay the next, which passes that
+// log by. Files of removed segments are unlinked when their delay is over, by
 // one fiber, so that a file system that is slow at it holds up nothing else. On a full disk neither waits.
 #include "engine/shard/scrub.h"
 #include "engine/io/expiry_clock.h"
@@ -18,6 +19,7 @@
 static const uint64_t TRIM_WAIT_MS = 5000; // for the fence; clients ask again
 static const uint64_t TRIM_LOOK_MS = 10;   // for the followers
 static const uint64_t SPACE_LOOK_MS = 500;
+enum { SWEEPS_MAX = 16 }; // of retention, at a time
 
 // Why something is tried again later.
 const char *upkeep_why(int rc)
@@ -47,8 +49,11 @@ static void retain(struct part *p)
 
 static int retain_one(struct sweep *w, struct part *p)
 {
-    if (!w->s->stopping)
-        retain(p);
+    if (w->s->stopping || p->retaining)
+        return 0;
+    p->retaining = true;
+    retain(p);
+    p->retaining = false;
     return 0;
 }
 
@@ -64,17 +69,20 @@ static void retention_fiber(void *arg)
     s->env.short_of_space = s->follower_is_full || disk_watch_was_short(s);
     s->follower_is_full = false;
     (void)shard_sweep(s, retain_one, NULL);
-    s->retaining = false;
-    retention_again(s);
+    if (!--s->retaining)
+        retention_again(s);
     shard_fiber_ends(s);
 }
 
 static void retention_tick(struct timer *t)
 {
     struct shard *s = SL_CONTAINER_OF(t, struct shard, retention);
-    if (s->stopping || s->env.failed || s->retaining)
+    if (s->stopping || s->env.failed)
         return;
-    s->retaining = true;
+    retention_again(s);
+    if (s->retaining == SWEEPS_MAX)
+        return;
+    s->retaining++;
     shard_spawn(s, retention_fiber, s);
 }
 

@@ -8,6 +8,7 @@
 #include "engine/config/config_env.h"
 #include "engine/config/memory_plan.h"
 #include "engine/shard/producer_limit.h"
+#include "engine/io/offload.h"
 #include "engine/io/shortage.h"
 #include "engine/io/space.h"
 #include "engine/meta/tier/keeper.h"
@@ -93,7 +94,13 @@ static void cleaner_now(void *arg, struct reactor *r, struct shard_config *sc)
 {
     struct broker *b = arg;
     const struct meta_image *img = meta_image_get(r);
-    cleaner_settings(b, img ? img->config : b->cfg, sc);
+    const struct config *c = img ? img->config : b->cfg;
+    cleaner_settings(b, c, sc);
+    // Kafka's default of one would give a large node less than its storage threads could do themselves.
+    if (b->cleaner_threads)
+        offload_set_threads(b->cleaner_threads, is_default(c, CFG_LOG_CLEANER_THREADS)
+                                                    ? b->cleaner_budget.shards
+                                                    : (uint32_t)cfg_int(c, CFG_LOG_CLEANER_THREADS));
 }
 
 // The most that each of the two caches keeps when memory is short. What they give back makes room for what clients can make grow
@@ -163,6 +170,7 @@ static int shards_make(struct broker *b, void (*ready)(void *, int))
         .producer_check_ms = cfg_int(c, CFG_PRODUCER_ID_EXPIRATION_CHECK_INTERVAL_MS),
         .retention_check_ms = cfg_int(c, CFG_LOG_RETENTION_CHECK_INTERVAL_MS),
         .cleaner_now = cleaner_now,
+        .cleaner_threads = b->cleaner_threads,
         .scrub_interval_ms = broker_scrub_interval_ms,
         .coalesce_ns = (uint32_t)cfg_int(c, CFG_SLUICE_COALESCE_US) * 1000,
         .clustered = cfg_clustered(c),

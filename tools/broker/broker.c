@@ -1,6 +1,7 @@
 #include "tools/broker/broker_private.h"
 
 #include "engine/config/roles.h"
+#include "engine/io/offload.h"
 #include "engine/shard/fragile_topics.h"
 
 #include <errno.h>
@@ -43,6 +44,12 @@ void broker_set_endpoint(struct broker *b, struct endpoint *e)
 void broker_set_prefault(struct broker *b, struct prefault *f)
 {
     b->prefault = f;
+}
+
+int broker_start_cleaner_threads(struct broker *b)
+{
+    b->cleaner_threads = offload_create("sluice-cleaner", 1);
+    return b->cleaner_threads ? 0 : -errno;
 }
 
 struct reactor_group *broker_group(struct broker *b)
@@ -90,6 +97,7 @@ const bool *broker_finished(const struct broker *b)
 
 void broker_destroy(struct broker *b)
 {
+    offload_destroy(b->cleaner_threads); // a job uses its shard's memory
     for (uint32_t i = 0; i < REACTOR_MAX; i++)
         if (b->nets[i])
             net_destroy(b->nets[i]);

@@ -20,6 +20,9 @@ struct broker *broker_create_with_rings(const struct config *cfg, uint32_t n, st
 // Before broker_boot: the thread that gets memory of the broker's pools ready, which outlives the broker. Without one each
 // reactor does so itself, as in the simulator.
 void broker_set_prefault(struct broker *b, struct prefault *f);
+// Before broker_boot, on a thread that is not pinned: starts the first of compaction's threads. Without them the reactors run its
+// jobs, as in the simulator. 0 or -errno.
+int broker_start_cleaner_threads(struct broker *b);
 // Before the shutdown: `fn` is called, on any reactor, if stuck requests hold it up. It should end the process.
 void broker_on_stuck_shutdown(struct broker *b, void (*fn)(void));
 // Before broker_boot: the metrics endpoint (net/endpoint.h), which outlives the broker; NULL: none.

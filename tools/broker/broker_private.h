@@ -91,6 +91,7 @@ struct broker {
     struct lender tail_lender; // what the shards borrow for recent records
     struct lender read_lender; // what the shards' read caches borrow
     struct cleaner_budget cleaner_budget;
+    struct offload *cleaner_threads; // NULL: it has none
     struct sasl_realm *realms;
     struct login_failures *failures;
     struct peer_security security;

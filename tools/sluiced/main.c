@@ -226,6 +226,14 @@ static const char *thread_hint(int rc)
                                              : "";
 }
 
+static void start_cleaner_threads(struct broker *b)
+{
+    int rc = broker_start_cleaner_threads(b);
+    if (rc)
+        sl_log(SL_WARN, "broker", "compaction has no thread of its own, and will delay producers: %s%s",
+               strerror(-rc), thread_hint(rc));
+}
+
 // The owner of a directory or, if it does not exist, of its parent. 0: root, or unknown.
 static uid_t owner_of(const char *dir)
 {
@@ -281,6 +289,7 @@ static int run(const struct config *cfg, uint32_t n, bool pin, struct io **ios, 
     struct broker *b = broker_create(cfg, n, ios, metrics);
     if (b) {
         broker_set_prefault(b, prefault);
+        start_cleaner_threads(b);
         broker_check_levels_first(b);
         daemon_zookeeper_attach(b);
         broker_on_stuck_shutdown(b, abandon_shutdown);

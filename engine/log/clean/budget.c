@@ -10,14 +10,19 @@ void cleaner_budget_init(struct cleaner_budget *b, uint32_t shards)
     list_init(&b->queue);
 }
 
+uint64_t cleaner_budget_side(const struct cleaner_budget *b, uint64_t total)
+{
+    return total / 16 / CLEANER_SIDES / b->shards;
+}
+
 uint64_t cleaner_budget_reserve(const struct cleaner_budget *b, uint64_t total)
 {
-    return b->shards == 1 ? total : total / 8 / b->shards;
+    return b->shards == 1 ? total - total / 16 : total / 8 / b->shards;
 }
 
 static uint64_t lendable(const struct cleaner_budget *b, uint64_t total)
 {
-    return total - b->shards * cleaner_budget_reserve(b, total);
+    return total - total / 16 - b->shards * cleaner_budget_reserve(b, total);
 }
 
 uint64_t cleaner_budget_most(const struct cleaner_budget *b, uint64_t total)

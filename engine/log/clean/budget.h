@@ -1,7 +1,8 @@
 // The compactors of all shards share one budget: the memory for their maps (log.cleaner.dedupe.buffer.size), and their rate
 // (log.cleaner.io.max.bytes.per.second).
 //
-// An eighth of the memory is divided into reserves, so a log with few keys never waits. The rest is lent for one pass at a time,
+// A sixteenth of the memory is for the side compactors, which work on small logs beside a long pass.
+// Another eighth is divided into reserves, so a log with few keys never waits. The rest is lent for one pass at a time,
 // in the order of the requests. A compactor that waits holds nothing but its place in the queue, and one that has a loan
 // never asks for more. The rate is divided among the passes that are running.
 //
@@ -12,6 +13,8 @@
 #include "engine/base/list.h"
 
 #include <pthread.h>
+
+enum { CLEANER_SIDES = 2 }; // side compactors of a shard
 
 struct cleaner_budget {
     uint32_t shards;
@@ -42,6 +45,7 @@ void cleaner_budget_init(struct cleaner_budget *b, uint32_t shards);
 // `total` is the memory in bytes, which may change at any time. A map may have the reserve without a loan, and `most` with one.
 uint64_t cleaner_budget_reserve(const struct cleaner_budget *b, uint64_t total);
 uint64_t cleaner_budget_most(const struct cleaner_budget *b, uint64_t total);
+uint64_t cleaner_budget_side(const struct cleaner_budget *b, uint64_t total); // of one side compactor
 
 // Begins a pass with a map of `bytes`. False: it needs a loan, and the share has taken or kept its place in the queue.
 bool cleaner_budget_begin(struct cleaner_budget *b, struct cleaner_share *s, uint64_t total, uint64_t bytes,

@@ -2,14 +2,13 @@
 #include "engine/log/clean/compact_private.h"
 
 #include "engine/base/time_units.h"
-#include "engine/base/varint.h"
 #include "engine/io/expiry_clock.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { WINDOW = 512 << 10, UNPACKED_MAX = 256 << 20, SLICE = 64 << 10 };
+enum { WINDOW = 512 << 10, WINDOW_LEAST = 16 << 10 };
 enum { MAP_GROWTH = 8 };
 
 struct compactor *compactor_create(struct reactor *r, const struct compactor_config *cfg)
@@ -28,17 +27,22 @@ struct compactor *compactor_create(struct reactor *r, const struct compactor_con
 static void buffers_free(struct compactor *c)
 {
     free(c->in);
-    free(c->plain);
-    free(c->out);
-    free(c->keep);
-    free(c->legacy);
-    c->in = c->plain = c->out = c->keep = c->legacy = NULL;
+    c->in = NULL;
     c->in_cap = 0;
-    c->plain_cap = c->out_cap = c->keep_cap = c->legacy_cap = 0;
-    decompress_ctx_destroy(&c->unpack);
-    compress_ctx_destroy(&c->pack);
-    c->unpack = (struct decompress_ctx){0};
-    c->pack = (struct compress_ctx){0};
+    compact_job_free(&c->job);
+}
+
+void compactor_set_owner(struct compactor *c, const struct compactor_owner *owner)
+{
+    c->owner = *owner;
+}
+
+// A side compactor's buffers take a quarter of its memory, and its map the rest.
+uint32_t compactor_window(const struct compactor *c)
+{
+    uint64_t part = c->owner.side ? cleaner_budget_side(c->budget, c->cfg.map_bytes) / 16 : WINDOW;
+    return (uint32_t)SL_ALIGN_DOWN(SL_MIN(SL_MAX(part, (uint64_t)WINDOW_LEAST), (uint64_t)WINDOW),
+                                   (uint64_t)IO_BLOCK);
 }
 
 void compactor_set(struct compactor *c, const struct compactor_config *cfg)
@@ -120,126 +124,6 @@ void compactor_end_slice(struct compactor *c)
         fiber_yield();
 }
 
-// ---- reading ------------------------------------------------------------------------------------------------------------------
-static int load(struct compact_reader *rd, uint32_t pos, uint32_t need)
-{
-    struct compactor *c = rd->c;
-    struct segment *s = rd->s;
-    uint32_t from = SL_ALIGN_DOWN(pos, (uint32_t)IO_BLOCK);
-    uint32_t window = SL_MIN(iosched_piece_max(&s->log->env->sched), (uint32_t)WINDOW);
-    uint32_t want = SL_ALIGN_UP(SL_MAX(pos - from + need, window), (uint32_t)IO_BLOCK);
-    if (want > c->in_cap) {
-        free(c->in);
-        c->in = aligned_alloc(IO_BLOCK, want);
-        c->in_cap = c->in ? want : 0;
-        if (!c->in)
-            return -ENOMEM;
-    }
-    struct io_transfer t = iosched_wait(&s->log->env->sched, IO_COMPACTION, SL_MIN(want, s->size - from));
-    int rc = segment_open(s, false);
-    if (!rc)
-        rc = segment_read_result(s, from, fio_read(s->file, c->in, want, from));
-    iosched_end(&s->log->env->sched, &t);
-    if (rc < 0)
-        return rc;
-    rd->pos = from;
-    rd->len = SL_MIN((uint32_t)rc, s->size - from);
-    compactor_pace(c, rd->len);
-    return rd->len < pos - from + need ? segment_read_result(s, pos, -EBADMSG) : 0;
-}
-
-static int at_hand(struct compact_reader *rd, uint32_t pos, uint32_t need)
-{
-    if (pos >= rd->pos && pos + need <= rd->pos + rd->len)
-        return 0;
-    return load(rd, pos, need);
-}
-
-static void breathe(void *arg)
-{
-    compactor_end_slice(arg);
-}
-
-static int read_legacy(struct compactor *c, const uint8_t **p, struct batch_info *b)
-{
-    const struct legacy_unpack u = {.ctx = &c->unpack, .limit = UNPACKED_MAX, .pause = breathe, .arg = c};
-    int rc = legacy_to_batch(&u, *p, &c->legacy, &c->legacy_cap);
-    if (rc)
-        return rc == -EFBIG ? 0 : rc;
-    c->is_legacy = true;
-    c->legacy_codec = (uint16_t)batch_attr_codec(b->attributes);
-    *p = c->legacy;
-    return batch_parse(*p, batch_size(*p), b);
-}
-
-int compact_read(struct compact_reader *rd, uint32_t pos, const uint8_t **p, struct batch_info *b)
-{
-    if (pos >= rd->s->size)
-        return rd->s->damage.lacks_end ? -EBADMSG : 0;
-    if (!pos)
-        rd->check = batch_check_at(rd->s, 0, 0);
-    SL_ASSERT(pos == rd->check.pos);
-    uint32_t head = segment_header_bytes(rd->s, pos);
-    int rc = head ? at_hand(rd, pos, head) : -EBADMSG;
-    if (!rc)
-        rc = segment_header_check(rd->s, pos, rd->c->in + (pos - rd->pos), b);
-    if (!rc)
-        rc = at_hand(rd, pos, b->size);
-    if (rc)
-        return rc == -EBADMSG ? segment_suspect(rd->s) : rc;
-    *p = rd->c->in + (pos - rd->pos);
-    rd->next = pos + b->size;
-    rd->c->is_legacy = false;
-    rd->c->legacy_codec = 0;
-    if (!batch_check_feed(&rd->check, rd->s, *p, b->size))
-        return segment_suspect(rd->s);
-    rc = b->magic < BATCH_MAGIC_V2 ? read_legacy(rd->c, p, b) : 0;
-    return rc ? rc : 1;
-}
-
-// Checks the lengths of the records that begin in [*at, n), and moves *at past them. A malformed length is left to the parser.
-static int check_lengths(const struct compactor *c, const uint8_t *records, size_t n, size_t *at)
-{
-    while (c->max_record_bytes && *at < n) {
-        const uint8_t *p = records + *at;
-        int32_t len = 0;
-        if (sl_varint32_get(&p, records + n, &len) < 0 || len < 0)
-            break;
-        if ((uint32_t)len > c->max_record_bytes)
-            return -E2BIG;
-        *at = (size_t)(p - records) + (size_t)len;
-    }
-    return 0;
-}
-
-int compact_records(struct compactor *c, const uint8_t *batch, const struct batch_info *b, const uint8_t **p,
-                    size_t *n)
-{
-    struct decompressor d;
-    size_t checked = 0;
-    unsigned codec = batch_attr_codec(b->attributes);
-    if (b->magic < BATCH_MAGIC_V2)
-        return -EFBIG; // or it would have come as a record batch
-    *p = batch + BATCH_RECORDS;
-    *n = b->size - BATCH_RECORDS;
-    if (codec == BATCH_CODEC_NONE)
-        return c->legacy_codec ? check_lengths(c, *p, *n, &checked) : 0;
-    int rc = decompressor_init(&d, &c->unpack, codec, *p, *n, UNPACKED_MAX);
-    if (rc)
-        return rc;
-    ssize_t k = 1;
-    for (*n = 0; !rc && k > 0; *n += (size_t)SL_MAX(k, (ssize_t)0)) {
-        bool fits = !c->cfg.batch_bytes || *n <= c->cfg.batch_bytes;
-        rc = fits ? compactor_grow(&c->plain, &c->plain_cap, *n + SLICE) : -EMSGSIZE;
-        rc = rc ? rc : check_lengths(c, c->plain, *n, &checked);
-        k = rc ? 0 : decompressor_next(&d, c->plain + *n, SLICE);
-        compactor_end_slice(c);
-    }
-    decompressor_destroy(&d);
-    *p = c->plain;
-    return rc ? rc : k < 0 ? (int)k : 0;
-}
-
 // ---- what is dirty ------------------------------------------------------------------------------------------------------------
 // The index of the first segment that must not be compacted: finished ones below the last stable offset, old enough.
 static int first_untouchable(struct log *l, int64_t first_dirty, uint32_t *out)
@@ -276,7 +160,7 @@ static int look(struct log *l, struct compactable *out, uint32_t *segments)
         struct segment *s = l->segments[i];
         bool dirty = l->segments[i + 1]->base_offset > out->first_dirty;
         *(dirty ? &out->dirty_bytes : &out->clean_bytes) += s->size;
-        if (!dirty || out->must)
+        if (!dirty || out->must || l->cfg.max_compaction_lag_ms == INT64_MAX) // or it reads every segment
             continue;
         rc = segment_first_ms(s, &time);
         out->must =
@@ -289,6 +173,8 @@ int log_compactable(struct log *l, struct compactable *out)
 {
     uint32_t n = 0;
     *out = (struct compactable){0};
+    if (l->life_lock.held)
+        return -EBUSY;
     if (!gate_enter(&l->gate))
         return 0;
     fiber_lock(&l->life_lock);
@@ -303,8 +189,10 @@ struct round {
     struct log *l;
     struct compactor *c;
     struct compactable what;
-    uint32_t segments_n; // that may be compacted
+    uint64_t rewrites; // of the log, when the round began
     struct compact_map map;
+    struct compact_txns txns;
+    struct compact_rules rules;
     struct aborted_txn *aborted;
     uint32_t aborted_n;
     uint64_t map_bytes; // taken from the budget
@@ -314,70 +202,134 @@ struct round {
     bool has_transactions; // among the batches of the map
 };
 
-static bool stops(const struct round *r)
+// Whether retention has removed the segment with that base offset.
+static bool is_gone(const struct round *r, int64_t base)
 {
-    return gate_is_closed(&r->l->gate) || (gate_is_taken(&r->l->gate) && !SL_CANARY(SWAP_AFTER_CUT)) ||
-           r->l->env->stopping || r->l->env->failed;
+    return !r->l->segments_n || r->l->segments[0]->base_offset > base;
 }
 
-static int map_records(struct round *r, const uint8_t *batch, const struct batch_info *b)
+// Whether the work on the segments from `base` on may go on. -ECANCELED: the round ends. -ESTALE: the first of them is gone.
+static int check_round(const struct round *r, int64_t base)
 {
-    struct record_iter it;
-    struct record rec;
-    const uint8_t *p;
-    size_t n;
-    int rc = compact_records(r->c, batch, b, &p, &n);
-    if (rc)
-        return rc == -EFBIG ? 0 : rc;
-    record_iter_init(&it, p, n, b->record_count);
-    while ((rc = record_iter_next(&it, &rec)) > 0) {
-        int64_t offset = b->base_offset + rec.offset_delta;
-        if (rec.key.len >= 0 && offset >= r->what.first_dirty &&
-            !compact_map_put(&r->map, rec.key.p, (uint32_t)rec.key.len, offset)) {
-            r->full = true;
-            if (r->map.latest < r->what.first_dirty) // not even one batch fits: the round ends within it
-                r->map.latest = offset - 1;
-            return 0;
+    const struct log *l = r->l;
+    bool gives_way = gate_is_closed(&l->gate) || (gate_is_taken(&l->gate) && !SL_CANARY(SWAP_AFTER_CUT)) ||
+                     !list_empty(&l->rewrite_lock.waiters) || l->rewrites != r->rewrites;
+    if (gives_way || l->env->stopping || l->env->failed)
+        return -ECANCELED;
+    return is_gone(r, base) ? -ESTALE : 0;
+}
+
+// Transactions are followed anew from `offset`, or from the first segment if that is later. Returns where.
+static int64_t walk_from(struct round *r, int64_t offset)
+{
+    offset = r->l->segments_n ? SL_MAX(offset, r->l->segments[0]->base_offset) : INT64_MAX;
+    compact_txns_end(&r->txns);
+    compact_txns_begin(&r->txns, r->aborted, r->aborted_n, offset);
+    return offset;
+}
+
+// Writes what the last run of the job has left of the items from `first` on.
+static int put_results(struct round *r, uint32_t first, struct compact_out *o)
+{
+    const struct compact_job *j = &r->c->job;
+    const uint8_t *next = j->out;
+    int rc = 0;
+    for (const struct compact_item *x = j->items + first; x < j->items + j->done && !rc; x++) {
+        struct batch_info written;
+        o->changed |= !x->unchanged;
+        if (x->unchanged) {
+            rc = compact_out_put(o, x->batch, &x->info);
+        } else if (x->size) {
+            (void)stored_parse(next, x->size, &written);
+            rc = compact_out_put(o, next, &written);
+            next += x->size;
         }
         compactor_end_slice(r->c);
     }
     return rc;
 }
 
-static int map_segment(struct round *r, struct segment *s, struct compact_txns *txns)
+static void prepare_for_map(struct round *r, struct compact_item *x)
 {
-    struct compact_reader rd = {.c = r->c, .s = s};
-    struct batch_info b = {0};
-    const uint8_t *p;
-    int rc = 1;
-    for (uint32_t pos = 0; rc > 0 && !r->full && !stops(r); pos = rd.next) {
-        rc = compact_read(&rd, pos, &p, &b);
-        if (rc <= 0 || batch_info_last_offset(&b) < r->what.first_dirty)
-            continue;
-        int e = 0;
-        r->has_transactions |= batch_info_is_transactional(&b);
-        if (batch_info_is_control(&b))
-            (void)compact_txns_marker(txns, &b, record_control_of(p, &b));
-        else if (!compact_txns_batch(txns, &b))
-            e = map_records(r, p, &b);
-        if (e)
-            rc = e;
-        else if (!r->full)
-            r->map.latest = batch_info_last_offset(&b);
-    }
-    return SL_MIN(rc, 0);
+    x->skipped = true;
+    if (batch_info_last_offset(&x->info) < r->what.first_dirty)
+        return;
+    r->has_transactions |= batch_info_is_transactional(&x->info);
+    if (batch_info_is_control(&x->info))
+        (void)compact_txns_marker(&r->txns, &x->info, record_control_of(x->batch, &x->info));
+    else
+        x->skipped = compact_txns_batch(&r->txns, &x->info);
 }
 
-// Bytes for as many keys as the dirty part can hold, or the memory that is allowed.
-static uint64_t map_most(const struct compactor *c, const struct compactable *w)
+// The batches that were just read go into `o`, or without it into the map.
+static int run_job(struct round *r, int64_t base, struct compact_out *o)
 {
-    uint64_t slots = compact_map_slots(w->dirty_bytes, w->first_dirty, w->end, c->cfg.load_factor);
-    return SL_MIN(slots * sizeof(struct compact_slot), cleaner_budget_most(c->budget, c->cfg.map_bytes));
+    struct compactor *c = r->c;
+    struct compact_job *j = &c->job;
+    void (*work)(void *job) = o ? compact_job_filter : compact_job_map;
+    int rc = 0;
+    for (struct compact_item *x = j->items; x < j->items + j->n; x++)
+        if (o)
+            compact_item_prepare(&r->rules, x);
+        else
+            prepare_for_map(r, x);
+    j->rules = &r->rules;
+    j->scratch_kept = c->owner.side ? 0 : SL_MAX(c->cfg.map_bytes / 4, (uint64_t)4 * WINDOW);
+    for (j->done = 0; j->done < j->n && !rc && !(r->full && !o);) {
+        uint32_t first = j->done;
+        if (c->owner.run)
+            c->owner.run(c->owner.ctx, work, j);
+        else
+            work(j);
+        r->full |= j->full;
+        rc = j->rc ? j->rc : check_round(r, base);
+        if (!rc && o)
+            rc = put_results(r, first, o);
+    }
+    return rc;
+}
+
+// Reads the segment that holds *at, and moves *at to its end. 0 only if all of it went into `o`, or without it into the map, or that
+// is full. Errors are also those of check_round.
+static int read_segment(struct round *r, int64_t *at, struct compact_out *o)
+{
+    int rc = check_round(r, o ? o->s->base_offset : *at);
+    if (rc)
+        return rc;
+    struct compact_reader rd = {.c = r->c, .s = log_segment_for(r->l, *at, NULL)};
+    int64_t base = o ? o->s->base_offset : rd.s->base_offset, end = log_segment_end(r->l, rd.s);
+    SL_ASSERT(rd.s->finished && end > *at);
+    segment_hold(rd.s);
+    do {
+        rc = compact_read(&rd);
+        if (rc && is_gone(r, rd.s->base_offset)) // its file may have gone too
+            rc = -ESTALE;
+        rc = rc ? rc : run_job(r, base, o);
+    } while (!rc && r->c->job.n && !(r->full && !o));
+    segment_release(rd.s);
+    if (!rc)
+        *at = end;
+    return rc;
 }
 
 static uint64_t map_reserve(const struct compactor *c)
 {
-    return cleaner_budget_reserve(c->budget, c->cfg.map_bytes);
+    return c->owner.side ? cleaner_budget_side(c->budget, c->cfg.map_bytes) / 4 * 3
+                         : cleaner_budget_reserve(c->budget, c->cfg.map_bytes);
+}
+
+// For as many keys as the dirty part can hold.
+static uint64_t map_bytes_for(const struct compactor *c, const struct compactable *w)
+{
+    return compact_map_slots(w->dirty_bytes, w->first_dirty, w->end, c->cfg.load_factor) *
+           sizeof(struct compact_slot);
+}
+
+// The same, or the memory that is allowed.
+static uint64_t map_most(const struct compactor *c, const struct compactable *w)
+{
+    return SL_MIN(map_bytes_for(c, w),
+                  c->owner.side ? map_reserve(c) : cleaner_budget_most(c->budget, c->cfg.map_bytes));
 }
 
 // More than half of the most is not worth the risk of another attempt.
@@ -392,6 +344,13 @@ static uint64_t map_wanted(const struct log *l, const struct compactor *c, const
 bool log_compaction_borrows(const struct log *l, const struct compactor *c, const struct compactable *w)
 {
     return map_wanted(l, c, w) > map_reserve(c);
+}
+
+double log_compaction_cost(const struct log *l, const struct compactor *c, const struct compactable *w)
+{
+    double rounds =
+        (double)SL_MIN(l->map_bytes, map_bytes_for(c, w)) / (double)SL_MAX(map_most(c, w), UINT64_C(1));
+    return (double)(w->clean_bytes + w->dirty_bytes) * SL_MAX(rounds, 1.0);
 }
 
 static int map_begin(struct round *r)
@@ -434,145 +393,155 @@ static void map_learn(struct round *r)
 
 static int map_make(struct round *r)
 {
-    struct compact_txns txns;
     int rc = 0;
-    compact_txns_begin(&txns, r->aborted, r->aborted_n, r->what.first_dirty);
-    for (uint32_t i = 0; i < r->segments_n && !rc && !r->full; i++) {
-        struct segment *s = r->l->segments[i];
-        int64_t end = r->l->segments[i + 1]->base_offset;
-        if (end <= r->what.first_dirty)
-            continue;
-        segment_hold(s);
-        rc = map_segment(r, s, &txns);
-        segment_release(s);
-        if (!rc && !r->full && !stops(r))
-            r->map.latest = end - 1; // whatever gap there is behind its last batch
+    for (int64_t at = walk_from(r, r->what.first_dirty); at < r->what.end && !rc && !r->full;) {
+        rc = read_segment(r, &at, NULL);
+        if (!rc && !r->full)
+            r->map.latest = at - 1; // whatever gap there is behind its last batch
+        if (rc == -ESTALE && is_gone(r, at)) {
+            at = walk_from(r, at);
+            rc = 0;
+        }
     }
-    compact_txns_end(&txns);
     return rc;
 }
 
 // ---- the groups -----------------------------------------------------------------------------------------------------------------
-static int clean_segment(struct round *r, struct segment *s, const struct compact_rules *k,
-                         struct compact_out *o, bool *changed)
-{
-    struct compact_reader rd = {.c = r->c, .s = s};
-    struct batch_info b = {0};
-    const uint8_t *p, *out;
-    uint32_t n;
-    int rc = 1;
-    for (uint32_t pos = 0; rc > 0 && !stops(r); pos = rd.next) {
-        rc = compact_read(&rd, pos, &p, &b);
-        if (rc <= 0)
-            break;
-        int e = compact_batch(r->c, k, p, &b, &out, &n);
-        *changed |= out != p;
-        if (!e && n) {
-            struct batch_info w;
-            (void)stored_parse(out, n, &w);
-            e = compact_out_put(o, out, &w);
-        }
-        rc = e ? e : rc;
-    }
-    return rc < 0 ? rc : stops(r) ? -ECANCELED : 0;
-}
-
-// As many segments from `first` on as make one segment together.
-static uint32_t group_size(const struct round *r, uint32_t first)
+// Where as many segments from `base` on end as make one segment together. *several: they are more than one.
+static int64_t group_end(const struct round *r, int64_t base, bool *several)
 {
     const struct log *l = r->l;
-    uint64_t bytes = l->segments[first]->size;
-    uint32_t n = 1;
-    for (; first + n < r->segments_n; n++) {
-        const struct segment *s = l->segments[first + n];
-        if (s->base_offset > r->map.latest || bytes + s->size > l->cfg.segment_bytes ||
-            l->segments[first + n + 1]->base_offset - l->segments[first]->base_offset > INT32_MAX)
+    uint32_t first = 0;
+    uint64_t bytes = log_segment_for(l, base, &first)->size;
+    uint32_t i = first + 1;
+    SL_ASSERT(l->segments[first]->base_offset == base && i < l->segments_n);
+    for (; l->segments[i]->base_offset <= r->map.latest; i++) {
+        bytes += l->segments[i]->size;
+        if (bytes > l->cfg.segment_bytes || l->segments[i + 1]->base_offset - base > INT32_MAX)
             break;
-        bytes += s->size;
     }
-    return n;
+    *several = i > first + 1;
+    return l->segments[i]->base_offset;
 }
 
-// Writes the group anew and puts it in its place. A lone segment that keeps all it has stays.
-static int clean_group(struct round *r, uint32_t first, uint32_t n, const struct compact_rules *k)
+// Takes `o`.
+static int swap(struct round *r, struct compact_out *o)
 {
     struct log *l = r->l;
-    struct compact_out o;
-    bool changed = n > 1;
-    int rc =
-        compact_out_begin(&o, r->c, l, l->segments[first]->base_offset, l->segments[first + n]->base_offset);
-    for (uint32_t i = 0; i < n && !rc; i++) {
-        struct segment *s = l->segments[first + i];
-        segment_hold(s);
-        rc = clean_segment(r, s, k, &o, &changed);
-        segment_release(s);
-    }
-    if (!rc && changed)
-        rc = compact_out_finish(&o);
-    if (!rc && changed) {
+    fiber_lock(&l->life_lock);
+    int refused = check_round(r, o->s->base_offset), rc = refused;
+    if (!refused) {
         log_note_compaction(l);
-        return compact_swap(&o);
+        rc = compact_swap(o);
     }
-    compact_out_drop(&o);
+    fiber_unlock(&l->life_lock);
+    if (refused)
+        compact_out_drop(o);
+    else if (r->c->owner.swapped)
+        r->c->owner.swapped(r->c->owner.ctx);
     return rc;
+}
+
+// Writes the group at *at anew, puts it in its place, and moves *at to its end. A lone segment that keeps all it has stays.
+static int clean_group(struct round *r, int64_t *at)
+{
+    struct compact_out o;
+    bool several = false;
+    int64_t base = *at;
+    int rc = check_round(r, base);
+    if (rc)
+        return rc;
+    int64_t end = group_end(r, base, &several);
+    rc = compact_out_begin(&o, r->c, r->l, base, end);
+    o.changed = several;
+    for (int64_t next = base; next < end && !rc;)
+        rc = read_segment(r, &next, &o);
+    if (!rc && o.changed)
+        rc = compact_out_finish(&o);
+    if (!rc && o.changed)
+        rc = swap(r, &o);
+    else
+        compact_out_drop(&o);
+    if (rc)
+        return rc;
+    *at = end;
+    // The map has every dirty key below that offset, and no older record of such a key is left.
+    int64_t mark = SL_MIN(end, r->map.latest + 1);
+    return log_raise_first_dirty(r->l, mark, r->rewrites) ? 0 : -ECANCELED;
 }
 
 static int clean_all(struct round *r)
 {
     struct log *l = r->l;
-    struct compact_txns txns;
-    struct compact_rules k = {.map = &r->map,
-                              .txns = &txns,
-                              .producers = &l->producers,
-                              .now_ms = expiry_now_ms(l->env->r),
-                              // The horizon, and the records' distances from it, must not overflow.
-                              .delete_retention_ms = SL_MIN(l->cfg.delete_retention_ms, INT64_MAX / 2),
-                              .end = r->what.end,
-                              .keep_deletes = r->c->keep_deletes};
-    k.defers_horizons = k.now_ms != expiry_stamp_ms(l->env->r) && !SL_CANARY(CLOCK_SETS_HORIZON);
+    struct compact_rules *k = &r->rules;
+    k->now_ms = expiry_now_ms(l->env->r);
+    // The horizon, and the records' distances from it, must not overflow.
+    k->delete_retention_ms = SL_MIN(l->cfg.delete_retention_ms, INT64_MAX / 2);
+    k->defers_horizons = k->now_ms != expiry_stamp_ms(l->env->r) && !SL_CANARY(CLOCK_SETS_HORIZON);
     int rc = 0;
     // A producer whose id has expired may not go on: nothing is kept for it, as upstream forgets it when it loads a log.
-    log_expire_producers(l, k.now_ms);
-    compact_txns_begin(&txns, r->aborted, r->aborted_n, l->segments[0]->base_offset);
-    for (uint32_t i = 0; i < r->segments_n && !rc && l->segments[i]->base_offset <= r->map.latest; i++) {
-        uint32_t n = group_size(r, i);
-        rc = clean_group(r, i, n, &k); // n segments have become one
-        if (!rc)
-            r->segments_n -= n - 1;
+    log_expire_producers(l, k->now_ms);
+    for (int64_t at = walk_from(r, 0); at <= r->map.latest && !rc;) {
+        rc = clean_group(r, &at);
+        if (rc == -ESTALE && is_gone(r, at)) {
+            at = walk_from(r, at);
+            rc = 0;
+        }
     }
-    compact_txns_end(&txns);
     return rc;
 }
 
-static int round_locked(struct round *r)
+static int begin_round(struct round *r)
 {
     struct log *l = r->l;
+    uint32_t segments = 0;
     // No work that could not be put in place again.
     if (journal_durable_sequence(l->env->journal) < l->swap_sequence)
         return -ETIMEDOUT;
-    uint64_t rewrites = l->rewrites;
-    int rc = look(l, &r->what, &r->segments_n);
+    fiber_lock(&l->life_lock);
+    r->rewrites = l->rewrites;
+    int rc = l->env->failed ? l->env->failed : look(l, &r->what, &segments);
+    fiber_unlock(&l->life_lock);
+    r->rules = (struct compact_rules){.map = &r->map,
+                                      .txns = &r->txns,
+                                      .producers = &l->producers,
+                                      .first_dirty = r->what.first_dirty,
+                                      .end = r->what.end,
+                                      .keep_deletes = r->c->keep_deletes,
+                                      .batch_bytes = r->c->cfg.batch_bytes,
+                                      .max_record_bytes = l->cfg.max_record_bytes};
+    return rc;
+}
+
+// A wrong entry would remove committed records, or let an aborted one replace them. The next round has the right ones.
+static int verify_aborted(struct round *r)
+{
+    struct log *l = r->l;
+    fiber_lock(&l->life_lock);
+    int rc = l->segments_n ? log_aborted_verify_below(l, r->what.end) : 0;
+    fiber_unlock(&l->life_lock);
+    return rc > 0 ? -ECANCELED : rc;
+}
+
+static int run_round(struct round *r)
+{
+    int rc = begin_round(r);
     if (rc || !r->what.dirty_bytes)
         return rc;
     rc = map_begin(r);
     if (!rc)
-        rc = log_aborted_begun(l, r->what.end, &r->aborted, &r->aborted_n);
+        rc = log_aborted_begun(r->l, r->what.end, &r->aborted, &r->aborted_n);
     if (!rc)
         rc = map_make(r);
-    if (!rc && !stops(r))
+    if (!rc)
         map_learn(r);
     if (r->again)
         return 0;
-    // A wrong entry would remove committed records, or let an aborted one replace them. The next round has the right ones.
-    if (!rc && (r->has_transactions || r->aborted_n) && (rc = log_aborted_verify_below(l, r->what.end)) > 0)
-        rc = -ECANCELED;
-    if (!rc && stops(r))
-        rc = -ECANCELED;
+    if (!rc && (r->has_transactions || r->aborted_n))
+        rc = verify_aborted(r);
     if (!rc)
         rc = clean_all(r);
-    if (rc)
-        return rc;
-    return log_raise_first_dirty(l, r->map.latest + 1, rewrites) ? 1 : -ECANCELED;
+    return rc ? rc : 1;
 }
 
 int log_compact(struct log *l, struct compactor *c)
@@ -580,16 +549,16 @@ int log_compact(struct log *l, struct compactor *c)
     int rc = 0;
     if (!gate_enter(&l->gate))
         return 0;
-    c->max_record_bytes = l->cfg.max_record_bytes;
+    fiber_lock(&l->rewrite_lock);
     for (bool again = true; again;) {
         struct round r = {.l = l, .c = c};
-        fiber_lock(&l->life_lock);
-        rc = l->env->failed ? l->env->failed : round_locked(&r);
-        fiber_unlock(&l->life_lock);
+        rc = run_round(&r);
+        compact_txns_end(&r.txns);
         map_end(&r);
         free(r.aborted);
         again = r.again;
     }
+    fiber_unlock(&l->rewrite_lock);
     buffers_free(c);
     gate_leave(&l->gate);
     return rc;

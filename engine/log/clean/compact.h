@@ -9,10 +9,17 @@
 //      that loses all its records goes too, unless it holds its producer's last sequence or ends the part: then it stays empty.
 //      A batch with tombstones, or a marker whose transaction has no data left, gets its delete horizon (now +
 //      delete.retention.ms, in the batch's base timestamp) the first time it is seen so.
-//   3. The new file takes the old ones' place (compact_swap.c).
+//   3. The new file takes the old ones' place (compact_swap.c), and the first dirty offset rises to its end. So a round that is
+//      interrupted keeps what it has done.
 //
-// One compactor per shard works on one log at a time. Fibers of the shard's reactor. The number of keys is not known beforehand, so
-// step 1 begins with the map that the log's last round needed. If that fills, it begins again with a larger one (budget.h).
+// A compactor works on one log at a time, in a fiber of the shard's reactor. That fiber reads, checks and writes batches. Whatever
+// looks into their records is a job that only touches buffers, and may run on another thread (compact_batch.c).
+//
+// A round excludes retention only while it swaps. If retention removes a segment of the group that is being written, the round drops
+// that output and goes on with the first segment that is left. It ends for a repair, a truncation or a move.
+//
+// The number of keys is not known beforehand, so step 1 begins with the map that the log's last round needed. If that fills, it begins
+// again with a larger one (budget.h).
 #ifndef SLUICE_ENGINE_LOG_CLEAN_COMPACT_H
 #define SLUICE_ENGINE_LOG_CLEAN_COMPACT_H
 
@@ -33,6 +40,15 @@ struct compactor_config {
 struct compactor *compactor_create(struct reactor *r,
                                    const struct compactor_config *cfg);      // NULL: out of memory
 void compactor_set(struct compactor *c, const struct compactor_config *cfg); // from the next round on
+
+// Without an owner a compactor runs its jobs itself. Both functions are called in the fiber of the round.
+struct compactor_owner {
+    void *ctx;
+    void (*run)(void *ctx, void (*work)(void *job), void *job); // on any thread; returns when that is done
+    void (*swapped)(void *ctx);                                 // the trash has the replaced segments
+    bool side; // it works beside another compactor of its shard, with little memory and without loans
+};
+void compactor_set_owner(struct compactor *c, const struct compactor_owner *owner); // between rounds
 // From the next round on, tombstones and transaction markers at `offset` and above stay, however old: a replica may lack them.
 // INT64_MAX at first.
 void compactor_keep_deletes(struct compactor *c, int64_t offset);
@@ -48,13 +64,15 @@ struct compactable {
     uint64_t clean_bytes, dirty_bytes;
     bool must; // a record of the dirty part is older than max.compaction.lag.ms
 };
-// 0, or -errno. dirty_bytes is 0 when there is nothing.
+// 0, or -errno. dirty_bytes is 0 when there is nothing. -EBUSY: other work has the log's segments, perhaps for long.
 int log_compactable(struct log *l, struct compactable *out);
 // Whether the next round would need more than the reserve. No suspension.
 bool log_compaction_borrows(const struct log *l, const struct compactor *c, const struct compactable *w);
+// About how many bytes this compactor would rewrite: the log's, once for each time that its keys fill the map. No suspension.
+double log_compaction_cost(const struct log *l, const struct compactor *c, const struct compactable *w);
 // One round. 1: the first dirty offset moved, more may be left; 0: there was nothing; -errno. -EBADMSG: a batch does not hold;
 // the log stays as it is. -EINPROGRESS: nothing was done, and the compactor is in the queue for a larger map.
-// -E2BIG: a record exceeds the log's max_record_bytes.
+// -E2BIG: a record exceeds the log's max_record_bytes. -ECANCELED: it gave way.
 int log_compact(struct log *l, struct compactor *c);
 // Of the name of a file: false if it is not `<base>.<next>.<end>`, which a compaction writes (end: "cleaned", "swap").
 bool compact_parse_name(const char *name, const char *end, int64_t *base, int64_t *next);

@@ -1,5 +1,5 @@
 // What compaction leaves of one batch: all of it, some records, a header without records, or nothing. Upstream's
-// RecordFilter and MemoryRecords.filterTo, batch by batch.
+// RecordFilter and MemoryRecords.filterTo, batch by batch. All but compact_item_prepare runs in jobs, on any thread.
 #include "engine/log/clean/compact_private.h"
 
 #include "engine/base/canary.h"
@@ -7,13 +7,26 @@
 #include "engine/batch/filler.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
-// What was found out about a batch before it is written.
+enum { UNPACKED_MAX = 256 << 20, SLICE = 64 << 10 };
+enum {
+    RUN_BYTES = 2 << 20
+}; // a run ends when it has decompressed so many, since other jobs and a stop wait for it
+
+// A batch, as far as it was looked into.
+struct opened {
+    const uint8_t *batch; // of today's format
+    struct batch_info info;
+    bool is_legacy;         // it is written as a record batch,
+    uint16_t legacy_codec;  // with the codec that it had
+    const uint8_t *records; // decompressed
+    size_t bytes;
+};
+
+// What was found out about its records before it is written.
 struct verdict {
-    bool discard;      // none of its records stays
-    bool retain_empty; // but its header does
-    bool no_data;      // a marker whose transaction has no data left
     int32_t kept, tombstones;
     int64_t max_timestamp, first_timestamp; // of the records that stay
 };
@@ -43,20 +56,129 @@ static bool is_last_of_producer(const struct producer_state *s, const struct bat
     return last->last_offset == batch_info_last_offset(b);
 }
 
-static void judge_batch(const struct compact_rules *k, const uint8_t *batch, const struct batch_info *b,
-                        struct verdict *v)
+void compact_item_prepare(const struct compact_rules *k, struct compact_item *item)
 {
-    *v = (struct verdict){.max_timestamp = -1};
-    if (batch_info_is_control(b)) {
-        v->no_data = compact_txns_marker(k->txns, b, record_control_of(batch, b));
-        v->discard = v->no_data && deletes_expired(k, b);
-    } else {
-        v->discard = compact_txns_batch(k->txns, b);
+    const struct batch_info *b = &item->info;
+    bool ends = batch_info_last_offset(b) + 1 == k->end;
+    // Like any last batch of a round, a filler stays there, so that consumers reach the end. Some would stall at an emptied one.
+    if (batch_info_is_filler(b) && !SL_CANARY(FILLER_EMPTIED)) {
+        item->skipped = true;
+        item->unchanged = ends;
+        return;
     }
-    bool last = !SL_CANARY(COMPACT_FORGETS_SEQUENCE) && is_last_of_producer(k->producers, b);
-    v->retain_empty = last || batch_info_last_offset(b) + 1 == k->end;
+    if (batch_info_is_control(b)) {
+        item->no_data = compact_txns_marker(k->txns, b, record_control_of(item->batch, b));
+        item->skipped = item->no_data && deletes_expired(k, b);
+    } else {
+        item->skipped = compact_txns_batch(k->txns, b);
+    }
+    item->retain_empty =
+        ends || (!SL_CANARY(COMPACT_FORGETS_SEQUENCE) && is_last_of_producer(k->producers, b));
 }
 
+// ---- decompressing ----------------------------------------------------------------------------------------------------------
+// Checks the lengths of the records that begin in [*at, n), and moves *at past them. A malformed length is left to the parser.
+static int check_lengths(const struct compact_rules *k, const uint8_t *records, size_t n, size_t *at)
+{
+    while (k->max_record_bytes && *at < n) {
+        const uint8_t *p = records + *at;
+        int32_t len = 0;
+        if (sl_varint32_get(&p, records + n, &len) < 0 || len < 0)
+            break;
+        if ((uint32_t)len > k->max_record_bytes)
+            return -E2BIG;
+        *at = (size_t)(p - records) + (size_t)len;
+    }
+    return 0;
+}
+
+static int decompress(struct compact_job *j, unsigned codec, struct opened *x)
+{
+    struct compact_scratch *s = &j->scratch;
+    struct decompressor d;
+    size_t checked = 0, n = 0;
+    int rc = decompressor_init(&d, &s->unpack, codec, x->records, x->bytes, UNPACKED_MAX);
+    if (rc)
+        return rc;
+    ssize_t k = 1;
+    for (; !rc && k > 0; n += (size_t)SL_MAX(k, (ssize_t)0)) {
+        bool fits = !j->rules->batch_bytes || n <= j->rules->batch_bytes;
+        rc = fits ? compactor_grow(&s->plain, &s->plain_cap, n + SLICE) : -EMSGSIZE;
+        rc = rc ? rc : check_lengths(j->rules, s->plain, n, &checked);
+        k = rc ? 0 : decompressor_next(&d, s->plain + n, SLICE);
+    }
+    decompressor_destroy(&d);
+    x->records = s->plain;
+    x->bytes = n;
+    return rc ? rc : k < 0 ? (int)k : 0;
+}
+
+static int convert_legacy(struct compact_scratch *s, struct opened *x)
+{
+    const struct legacy_unpack u = {.ctx = &s->unpack, .limit = UNPACKED_MAX};
+    int rc = legacy_to_batch(&u, x->batch, &s->legacy, &s->legacy_cap);
+    if (rc)
+        return rc;
+    x->is_legacy = true;
+    x->legacy_codec = (uint16_t)batch_attr_codec(x->info.attributes);
+    x->batch = s->legacy;
+    return batch_parse(x->batch, batch_size(x->batch), &x->info);
+}
+
+// -EFBIG: it is too large to look into.
+static int open_batch(struct compact_job *j, const struct compact_item *item, struct opened *x)
+{
+    size_t checked = 0;
+    *x = (struct opened){.batch = item->batch, .info = item->info};
+    int rc = x->info.magic < BATCH_MAGIC_V2 ? convert_legacy(&j->scratch, x) : 0;
+    if (rc || item->skipped || !x->info.record_count)
+        return rc;
+    unsigned codec = batch_attr_codec(x->info.attributes);
+    x->records = x->batch + BATCH_RECORDS;
+    x->bytes = x->info.size - BATCH_RECORDS;
+    if (codec != BATCH_CODEC_NONE)
+        rc = decompress(j, codec, x);
+    else if (x->legacy_codec)
+        rc = check_lengths(j->rules, x->records, x->bytes, &checked);
+    j->unpacked += x->bytes;
+    return rc;
+}
+
+// ---- the map ----------------------------------------------------------------------------------------------------------------
+static int map_records(struct compact_job *j, const struct opened *x)
+{
+    const struct compact_rules *k = j->rules;
+    struct record_iter it;
+    struct record rec;
+    int rc;
+    record_iter_init(&it, x->records, x->bytes, x->info.record_count);
+    while ((rc = record_iter_next(&it, &rec)) > 0) {
+        int64_t offset = x->info.base_offset + rec.offset_delta;
+        if (rec.key.len >= 0 && offset >= k->first_dirty &&
+            !compact_map_put(k->map, rec.key.p, (uint32_t)rec.key.len, offset)) {
+            j->full = true;
+            if (k->map->latest < k->first_dirty) // not even one batch fits: the round ends within it
+                k->map->latest = offset - 1;
+            return 0;
+        }
+    }
+    return rc;
+}
+
+static int map_item(struct compact_job *j, struct compact_item *item)
+{
+    struct opened x = {0};
+    int64_t last = batch_info_last_offset(&item->info);
+    int rc = item->skipped ? 0 : open_batch(j, item, &x);
+    if (!rc && x.records)
+        rc = map_records(j, &x);
+    rc = rc == -EFBIG ? 0 : rc;
+    if (!rc && !j->full && last >= j->rules->first_dirty)
+        j->rules->map->latest = last;
+    return rc;
+}
+
+// ---- what stays -------------------------------------------------------------------------------------------------------------
 static bool keeps_record(const struct compact_rules *k, const struct batch_info *b, const struct record *r)
 {
     int64_t offset = b->base_offset + r->offset_delta;
@@ -76,28 +198,28 @@ static int64_t time_of(const struct batch_info *b, const struct record *r)
                                                       : b->base_timestamp + r->timestamp_delta;
 }
 
-static int judge_records(struct compactor *c, const struct compact_rules *k, const struct batch_info *b,
-                         const uint8_t *p, size_t n, struct verdict *v)
+static int judge_records(struct compact_job *j, const struct opened *x, struct verdict *v)
 {
+    const struct compact_rules *k = j->rules;
+    const struct batch_info *b = &x->info;
+    struct compact_scratch *s = &j->scratch;
     struct record_iter it;
     struct record r;
     size_t bytes = ((size_t)b->record_count + 7) / 8;
-    int rc = compactor_grow(&c->keep, &c->keep_cap, bytes + 1);
+    int rc = compactor_grow(&s->keep, &s->keep_cap, bytes + 1);
     if (rc)
         return rc;
-    memset(c->keep, 0, bytes + 1);
-    record_iter_init(&it, p, n, b->record_count);
+    memset(s->keep, 0, bytes + 1);
+    record_iter_init(&it, x->records, x->bytes, b->record_count);
     for (int32_t i = 0; (rc = record_iter_next(&it, &r)) > 0; i++) {
         if (!keeps_record(k, b, &r))
             continue;
-        c->keep[i / 8] |= (uint8_t)(1u << (i % 8));
+        s->keep[i / 8] |= (uint8_t)(1u << (i % 8));
         if (!v->kept++)
             v->first_timestamp = time_of(b, &r);
         v->max_timestamp = SL_MAX(v->max_timestamp, time_of(b, &r));
         // Their time begins when the older records of all their keys go.
         v->tombstones += r.value.len < 0 && batch_info_last_offset(b) <= k->map->latest;
-        if (i % 64 == 0)
-            compactor_end_slice(c);
     }
     return rc;
 }
@@ -131,61 +253,57 @@ static size_t put_record(uint8_t *out, const struct record *r, const uint8_t *st
     return at + n + tail_n;
 }
 
-// The records that stay, behind room for a header, in c->out. Returns their bytes, or -errno.
-static int64_t put_records(struct compactor *c, const struct batch_info *b, const uint8_t *p, size_t n,
-                           int64_t base_timestamp)
+// Writes the records that stay at `at` in a buffer that grows. Returns their bytes, or -errno.
+static int64_t put_records(const struct opened *x, const uint8_t *keep, int64_t base_timestamp, uint8_t **buf,
+                           size_t *cap, size_t at)
 {
     struct record_iter it;
     struct record r;
-    size_t at = BATCH_HEADER_SIZE;
-    // A timestamp delta and a length may become longer.
-    int rc = compactor_grow(&c->out, &c->out_cap,
-                            at + n + (size_t)b->record_count * (SL_VARINT64_MAX + SL_VARINT32_MAX));
-    if (rc)
-        return rc;
-    record_iter_init(&it, p, n, b->record_count);
+    size_t n = 0;
+    int rc;
+    record_iter_init(&it, x->records, x->bytes, x->info.record_count);
     for (int32_t i = 0; (rc = record_iter_next(&it, &r)) > 0; i++) {
-        if (c->keep[i / 8] & 1u << (i % 8))
-            at += put_record(c->out + at, &r, it.p - r.size, time_of(b, &r) - base_timestamp);
-        if (i % 64 == 0)
-            compactor_end_slice(c);
+        if (!(keep[i / 8] & 1u << (i % 8)))
+            continue;
+        // A timestamp delta and a length may become longer.
+        if (compactor_grow(buf, cap, at + n + r.size + SL_VARINT64_MAX + SL_VARINT32_MAX))
+            return -ENOMEM;
+        n += put_record(*buf + at + n, &r, it.p - r.size, time_of(&x->info, &r) - base_timestamp);
     }
-    return rc < 0 ? rc : (int64_t)at - BATCH_HEADER_SIZE;
+    return rc < 0 ? rc : (int64_t)n;
 }
 
-// Packs the records of c->out anew with the batch's codec, behind them in the same buffer, and moves them to their place.
-static int64_t pack_records(struct compactor *c, unsigned codec, size_t n)
+// The same in the job's output, behind room for a header, and with the codec.
+static int64_t pack_records(struct compact_job *j, const struct opened *x, unsigned codec,
+                            int64_t base_timestamp)
 {
+    struct compact_scratch *s = &j->scratch;
+    size_t at = j->out_n + BATCH_HEADER_SIZE;
     if (codec == BATCH_CODEC_NONE)
-        return (int64_t)n;
-    size_t bound = compress_bound(codec, n);
-    int rc = compactor_grow(&c->out, &c->out_cap, BATCH_HEADER_SIZE + n + bound);
-    if (rc)
-        return rc;
-    uint8_t *packed = c->out + BATCH_HEADER_SIZE + n;
-    ssize_t k =
-        compress_all(&c->pack, codec, COMPRESS_LEVEL_DEFAULT, c->out + BATCH_HEADER_SIZE, n, packed, bound);
-    if (k > 0)
-        memmove(c->out + BATCH_HEADER_SIZE, packed, (size_t)k);
-    return k;
+        return put_records(x, s->keep, base_timestamp, &j->out, &j->out_cap, at);
+    int64_t n = put_records(x, s->keep, base_timestamp, &s->kept, &s->kept_cap, 0);
+    if (n < 0)
+        return n;
+    size_t bound = compress_bound(codec, (size_t)n);
+    int rc = compactor_grow(&j->out, &j->out_cap, at + bound);
+    return rc ? rc
+              : compress_all(&s->pack, codec, COMPRESS_LEVEL_DEFAULT, s->kept, (size_t)n, j->out + at, bound);
 }
 
-static int write_some(struct compactor *c, const struct compact_rules *k, const uint8_t *batch,
-                      const struct batch_info *b, const uint8_t *p, size_t n, const struct verdict *v,
+// `mark`: it gets its delete horizon.
+static int write_some(struct compact_job *j, const struct opened *x, const struct verdict *v, bool mark,
                       uint32_t *size)
 {
-    bool mark = !has_horizon(b) && !k->defers_horizons && (v->tombstones || v->no_data);
-    int64_t base = mark             ? k->now_ms + k->delete_retention_ms
+    const struct batch_info *b = &x->info;
+    int64_t base = mark             ? j->rules->now_ms + j->rules->delete_retention_ms
                    : has_horizon(b) ? b->base_timestamp
                                     : v->first_timestamp;
-    uint16_t attributes = b->attributes | c->legacy_codec;
-    int64_t len = put_records(c, b, p, n, base);
-    if (len >= 0)
-        len = pack_records(c, batch_attr_codec(attributes), (size_t)len);
+    uint16_t attributes = b->attributes | x->legacy_codec;
+    int64_t len = pack_records(j, x, batch_attr_codec(attributes), base);
     if (len < 0 || len > INT32_MAX - BATCH_HEADER_SIZE)
         return len < 0 ? (int)len : -EFBIG;
-    uint8_t *out = c->out;
-    memcpy(out, batch, BATCH_HEADER_SIZE);
+    uint8_t *out = j->out + j->out_n;
+    memcpy(out, x->batch, BATCH_HEADER_SIZE);
     batch_set_length(out, (int32_t)(BATCH_HEADER_SIZE - BATCH_LOG_OVERHEAD + len));
     batch_set_attributes(out, (uint16_t)(attributes | (mark ? BATCH_ATTR_DELETE_HORIZON : 0)));
     batch_set_base_timestamp(out, base);
@@ -196,56 +314,86 @@ static int write_some(struct compactor *c, const struct compact_rules *k, const 
     return 0;
 }
 
-static int write_empty(struct compactor *c, const uint8_t *batch, const struct batch_info *b, uint32_t *size)
+static int write_empty(struct compact_job *j, const struct opened *x, uint32_t *size)
 {
-    int rc = compactor_grow(&c->out, &c->out_cap, BATCH_HEADER_SIZE);
+    int rc = compactor_grow(&j->out, &j->out_cap, j->out_n + BATCH_HEADER_SIZE);
     if (rc)
         return rc;
-    memcpy(c->out, batch, BATCH_HEADER_SIZE);
-    batch_set_length(c->out, BATCH_MIN_LENGTH);
-    batch_set_attributes(c->out,
-                         (uint16_t)(b->attributes & ~(BATCH_ATTR_CODEC_MASK | BATCH_ATTR_DELETE_HORIZON)));
-    batch_set_base_timestamp(c->out, BATCH_NO_TIMESTAMP);
-    batch_set_record_count(c->out, 0);
-    batch_seal(c->out);
+    uint8_t *out = j->out + j->out_n;
+    memcpy(out, x->batch, BATCH_HEADER_SIZE);
+    batch_set_length(out, BATCH_MIN_LENGTH);
+    batch_set_attributes(
+        out, (uint16_t)(x->info.attributes & ~(BATCH_ATTR_CODEC_MASK | BATCH_ATTR_DELETE_HORIZON)));
+    batch_set_base_timestamp(out, BATCH_NO_TIMESTAMP);
+    batch_set_record_count(out, 0);
+    batch_seal(out);
     *size = BATCH_HEADER_SIZE;
     return 0;
 }
 
-int compact_batch(struct compactor *c, const struct compact_rules *k, const uint8_t *batch,
-                  const struct batch_info *b, const uint8_t **out, uint32_t *size)
+static int filter_item(struct compact_job *j, struct compact_item *item)
 {
-    struct verdict v;
-    const uint8_t *p = NULL;
-    size_t n = 0;
-    *out = batch;
-    *size = b->size;
-    // Like any last batch of a round, a filler stays there, so that consumers reach the end. Some would stall at an emptied one.
-    if (batch_info_is_filler(b) && !SL_CANARY(FILLER_EMPTIED)) {
-        if (batch_info_last_offset(b) + 1 != k->end) {
-            *out = NULL;
-            *size = 0;
-        }
+    struct verdict v = {.max_timestamp = -1};
+    struct opened x;
+    int rc = open_batch(j, item, &x);
+    item->unchanged |= rc == -EFBIG; // too large to look into: it stays as it is
+    if (item->unchanged)
         return 0;
-    }
-    judge_batch(k, batch, b, &v);
-    int rc = v.discard || !b->record_count ? 0 : compact_records(c, batch, b, &p, &n);
-    if (rc == -EFBIG)
-        return 0; // too large to look into: it stays as it is
-    if (!rc && p)
-        rc = judge_records(c, k, b, p, n, &v);
+    if (!rc && x.records)
+        rc = judge_records(j, &x, &v);
     if (rc)
         return rc;
-    bool mark = !has_horizon(b) && !k->defers_horizons && v.kept && (v.tombstones || v.no_data);
-    if (v.kept && v.kept == b->record_count && !mark && !c->is_legacy)
-        return 0;
-    *out = c->out;
-    if (v.kept)
-        rc = write_some(c, k, batch, b, p, n, &v, size);
-    else if (v.retain_empty)
-        rc = write_empty(c, batch, b, size);
-    else
-        *size = 0;
-    *out = c->out; // it may have moved
+    bool mark =
+        !has_horizon(&x.info) && !j->rules->defers_horizons && v.kept && (v.tombstones || item->no_data);
+    if (v.kept && v.kept == x.info.record_count && !mark && !x.is_legacy)
+        item->unchanged = true;
+    else if (v.kept)
+        rc = write_some(j, &x, &v, mark, &item->size);
+    else if (item->retain_empty)
+        rc = write_empty(j, &x, &item->size);
+    j->out_n += item->size;
     return rc;
+}
+
+// ---- jobs -------------------------------------------------------------------------------------------------------------------
+static void scratch_free(struct compact_scratch *s)
+{
+    free(s->legacy);
+    free(s->plain);
+    free(s->keep);
+    free(s->kept);
+    decompress_ctx_destroy(&s->unpack);
+    compress_ctx_destroy(&s->pack);
+    *s = (struct compact_scratch){0};
+}
+
+// Large buffers exist only while a thread works with them, so the number of threads bounds their memory.
+static void run(struct compact_job *j, int (*each)(struct compact_job *j, struct compact_item *item))
+{
+    const struct compact_scratch *s = &j->scratch;
+    j->rc = 0;
+    j->full = false;
+    j->out_n = j->unpacked = 0;
+    while (j->done < j->n && !j->rc && !j->full && j->unpacked < RUN_BYTES)
+        j->rc = each(j, &j->items[j->done++]);
+    if (s->legacy_cap + s->plain_cap + s->kept_cap > j->scratch_kept)
+        scratch_free(&j->scratch);
+}
+
+void compact_job_map(void *job)
+{
+    run(job, map_item);
+}
+
+void compact_job_filter(void *job)
+{
+    run(job, filter_item);
+}
+
+void compact_job_free(struct compact_job *j)
+{
+    scratch_free(&j->scratch);
+    free(j->items);
+    free(j->out);
+    *j = (struct compact_job){0};
 }

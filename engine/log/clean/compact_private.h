@@ -54,69 +54,104 @@ bool compact_txns_batch(struct compact_txns *t, const struct batch_info *b);
 // A control batch; type -1: it is empty. True if no data of its transaction was seen: it may go.
 bool compact_txns_marker(struct compact_txns *t, const struct batch_info *b, int type);
 
+// ---- jobs (compact_batch.c) -------------------------------------------------------------------------------------------------
+// Of one round. A job reads neither `txns` nor `producers`.
+struct compact_rules {
+    struct compact_map *map;
+    struct compact_txns *txns;
+    const struct producer_state *producers;
+    int64_t now_ms, delete_retention_ms;
+    bool defers_horizons; // the clock is not trusted, so a later round sets them
+    int64_t first_dirty;
+    int64_t end;               // of the part that may be compacted
+    int64_t keep_deletes;      // compactor_keep_deletes
+    uint64_t batch_bytes;      // compactor_config
+    uint32_t max_record_bytes; // log_config
+};
+
+// A stored batch in a job.
+struct compact_item {
+    const uint8_t *batch; // in the read window
+    struct batch_info info;
+    // What the log knows of it.
+    bool skipped;      // its records are not looked at
+    bool retain_empty; // its header stays, if no record does
+    bool no_data;      // a marker whose transaction has no data left
+    // What is left of it: itself, or so many bytes of the job's output.
+    bool unchanged;
+    uint32_t size;
+};
+
+// What a job needs only while it runs.
+struct compact_scratch {
+    struct decompress_ctx unpack;
+    struct compress_ctx pack;
+    uint8_t *legacy; // the batch that a wrapper of old was made into
+    uint8_t *plain;  // decompressed records of a batch
+    uint8_t *keep;   // a bit for each of them
+    uint8_t *kept;   // those that stay, before they are compressed
+    size_t legacy_cap, plain_cap, keep_cap, kept_cap;
+};
+
+// Consecutive batches. While it runs, the job, its map and the read window belong to the thread that runs it.
+struct compact_job {
+    const struct compact_rules *rules;
+    struct compact_item *items;
+    uint32_t n, cap;
+    // A run goes on with the item `done`, and may end before the last, so that it is short.
+    uint32_t done;
+    int rc;
+    bool full;    // the map
+    uint8_t *out; // the batches that this run has written anew
+    size_t out_n, out_cap;
+    size_t unpacked; // bytes, in this run
+    struct compact_scratch scratch;
+    size_t scratch_kept; // more bytes than this do not stay between runs
+};
+// The reactor's thread. Fills in what the log knows of a batch, for compact_job_filter.
+void compact_item_prepare(const struct compact_rules *k, struct compact_item *item);
+// Any thread; `job` is a struct compact_job. The first puts the keys into the map, and the second decides what stays. rc -EMSGSIZE:
+// a batch exceeds batch_bytes; -E2BIG: a record exceeds max_record_bytes.
+void compact_job_map(void *job);
+void compact_job_filter(void *job);
+void compact_job_free(struct compact_job *j); // and zeroes it
+
 // ---- the compactor (compact.c) --------------------------------------------------------------------------------------------
 struct compactor {
     struct reactor *r;
     struct compactor_config cfg;
+    struct compactor_owner owner;
     struct cleaner_budget *budget, alone;
     struct cleaner_share share;
     bool counted_waiting; // in METRIC_COMPACTIONS_WAITING
-    struct decompress_ctx unpack;
-    struct compress_ctx pack;
     uint64_t paced_bytes, paced_since;
     uint64_t slice_turn,
-        slice_began;           // reactor_now of the turn in which it last worked, and when it began there
-    int64_t keep_deletes;      // compactor_keep_deletes
-    uint32_t max_record_bytes; // of the log that it works on
-    // buffers, grown as needed and given back after a log
+        slice_began;      // reactor_now of the turn in which it last worked, and when it began there
+    int64_t keep_deletes; // compactor_keep_deletes
+    // grown as needed, and given back after a log
     uint8_t *in; // read window, aligned
     uint32_t in_cap;
-    uint8_t *plain; // decompressed records of a batch
-    size_t plain_cap;
-    uint8_t *out; // a batch written anew
-    size_t out_cap;
-    uint8_t *keep; // a bit for each record of a batch
-    size_t keep_cap;
-    uint8_t *legacy; // the batch that a wrapper of old was made into
-    size_t legacy_cap;
-    bool is_legacy;        // the last batch that was read was one: it is written as a record batch,
-    uint16_t legacy_codec; // with the codec that it had
+    struct compact_job job;
 };
 // Fiber. Waits as long as the rate demands after n more bytes, and lets others have their turn.
 void compactor_pace(struct compactor *c, uint64_t n);
 // Fiber. Yields if the compactor has used up its slice of this turn.
 void compactor_end_slice(struct compactor *c);
+// Bytes that it reads at once, a multiple of IO_BLOCK. It writes twice as many.
+uint32_t compactor_window(const struct compactor *c);
 // Grows a buffer to `want` at least, keeping its content. -ENOMEM.
 int compactor_grow(uint8_t **buf, size_t *cap, size_t want);
 
-// Whole batches of a finished segment, from its file.
+// ---- reading (compact_read.c) ---------------------------------------------------------------------------------------------
+// Whole batches of a finished segment, from its file. It begins as zeros, but for the first two.
 struct compact_reader {
     struct compactor *c;
     struct segment *s;
-    struct batch_check check;
-    uint32_t pos, len; // of the file, in c->in
-    uint32_t next;     // the position behind the batch that was read
+    struct batch_check check; // its position is that of the next batch
+    uint32_t pos, len;        // of the file, in c->in
 };
-// The next batch, at `pos`, checked: 1; 0 at the end; -EBADMSG, -errno. One of an older format comes as a record batch of today's
-// (legacy.h), unless it is larger than a compactor unpacks.
-int compact_read(struct compact_reader *rd, uint32_t pos, const uint8_t **p, struct batch_info *b);
-// The record bytes of a batch, decompressed. -EFBIG: more than a compactor unpacks; -E2BIG: a record exceeds max_record_bytes.
-int compact_records(struct compactor *c, const uint8_t *batch, const struct batch_info *b, const uint8_t **p,
-                    size_t *n);
-
-// ---- one batch (compact_batch.c) ------------------------------------------------------------------------------------------
-struct compact_rules {
-    const struct compact_map *map;
-    struct compact_txns *txns;
-    const struct producer_state *producers;
-    int64_t now_ms, delete_retention_ms;
-    bool defers_horizons; // the clock is not trusted, so a later round sets them
-    int64_t end;          // of the part that may be compacted
-    int64_t keep_deletes; // compactor_keep_deletes
-};
-// What to write for a batch: *out of *n bytes (n 0: nothing), in the batch itself or in c->out. 0 or -errno.
-int compact_batch(struct compactor *c, const struct compact_rules *k, const uint8_t *batch,
-                  const struct batch_info *b, const uint8_t **out, uint32_t *n);
+// Fiber. Makes the next batches, checked, the items of the compactor's job; none at the end. 0, -EBADMSG or -errno.
+int compact_read(struct compact_reader *rd);
 
 // ---- files (compact_swap.c) ---------------------------------------------------------------------------------------------------
 // A segment that is being written: <base>.<next>.cleaned in the log's directory.
@@ -126,7 +161,8 @@ struct compact_out {
     int64_t next;      // where the segments end that it stands for
     struct segment *s; // indexes, size; its file is open
     uint8_t *buf;      // from the last whole block written on
-    uint32_t fill;
+    uint32_t fill, cap;
+    bool changed;     // it differs from what it stands for
     int64_t *markers; // offsets of the control batches with a record in it
     uint32_t markers_n, markers_cap;
 };

@@ -23,8 +23,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { OUT_BUF = 1 << 20 };
-
 static void out_path(const struct log *l, int64_t base, int64_t next, const char *end, char *out, size_t cap)
 {
     snprintf(out, cap, "%s/%020lld.%020lld.%s", l->dir, (long long)base, (long long)next, end);
@@ -44,9 +42,9 @@ bool compact_parse_name(const char *name, const char *end, int64_t *base, int64_
 int compact_out_begin(struct compact_out *o, struct compactor *c, struct log *l, int64_t base, int64_t next)
 {
     char path[SL_PATH_BYTES];
-    *o = (struct compact_out){.c = c, .l = l, .next = next};
+    *o = (struct compact_out){.c = c, .l = l, .next = next, .cap = 2 * compactor_window(c)};
     o->s = segment_new(&l->home, base);
-    o->buf = aligned_alloc(IO_BLOCK, OUT_BUF);
+    o->buf = aligned_alloc(IO_BLOCK, o->cap);
     if (!o->s || !o->buf)
         return -ENOMEM;
     out_path(l, base, next, "cleaned", path, sizeof(path));
@@ -63,7 +61,7 @@ static int out_flush(struct compact_out *o, uint32_t n)
 {
     struct segment *s = o->s;
     uint32_t at = s->flushed;
-    SL_ASSERT(n % IO_BLOCK == 0 && n <= OUT_BUF);
+    SL_ASSERT(n % IO_BLOCK == 0 && n <= o->cap);
     int rc = at + n > s->allocated ? fio_fallocate(s->file, s->allocated, at + n - s->allocated) : 0;
     if (rc)
         return rc;
@@ -106,13 +104,13 @@ int compact_out_put_bytes(struct compact_out *o, const uint8_t *p, uint32_t n)
         return -EFBIG;
     o->s->size += n;
     while (n && !rc) {
-        uint32_t k = SL_MIN(n, OUT_BUF - o->fill);
+        uint32_t k = SL_MIN(n, o->cap - o->fill);
         memcpy(o->buf + o->fill, p, k);
         o->fill += k;
         p += k;
         n -= k;
-        if (o->fill == OUT_BUF) {
-            rc = out_flush(o, OUT_BUF);
+        if (o->fill == o->cap) {
+            rc = out_flush(o, o->cap);
             o->fill = 0;
         }
     }

@@ -422,9 +422,11 @@ int log_repair(struct log *l, int64_t base, struct compactor *c, struct repair_s
 {
     if (!gate_enter(&l->gate))
         return -ECANCELED;
+    fiber_lock(&l->rewrite_lock);
     fiber_lock(&l->life_lock);
     int rc = l->env->failed ? l->env->failed : repair_locked(l, base, c, from);
     fiber_unlock(&l->life_lock);
+    fiber_unlock(&l->rewrite_lock);
     gate_leave(&l->gate);
     return rc;
 }

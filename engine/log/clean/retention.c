@@ -19,6 +19,8 @@
 // Retention comes again, and finds a fence that took longer: one log does not hold up the others.
 static const uint64_t RETAIN_WAIT_NS = 1000ull * 1000 * 1000;
 
+enum { REMOVED_AT_ONCE = 16 }; // under io_lock, for which a checkpoint, and so the whole journal, may wait
+
 // ---- the log start ------------------------------------------------------------------------------------------------------
 static int advance_start(struct log *l, int64_t offset)
 {
@@ -44,8 +46,7 @@ static void detach_first(struct log *l)
 static uint32_t count_below_start(const struct log *l)
 {
     uint32_t n = 0;
-    while (n + 1 < l->segments_n && l->segments[n + 1]->base_offset <= l->log_start)
-        n++;
+    (void)log_segment_for(l, l->log_start, &n);
     return n;
 }
 
@@ -60,11 +61,11 @@ static int remove_first(struct log *l)
 }
 
 // Nothing of one that goes may be under way to the disk. Where there is no space to write the last of them, those before go.
-int log_remove_below_start(struct log *l)
+static int remove_some(struct log *l)
 {
     int rc = 0, write_rc = 0, removed = 0;
     fiber_lock(&l->io_lock);
-    uint32_t n = count_below_start(l);
+    uint32_t n = SL_MIN(count_below_start(l), (uint32_t)REMOVED_AT_ONCE);
     if (n > l->finished_n)
         write_rc = log_write_locked(l, false, true);
     for (n = SL_MIN(n, l->finished_n); n && !rc && write_rc != -EIO && !l->env->failed; n--) {
@@ -77,6 +78,16 @@ int log_remove_below_start(struct log *l)
     fiber_unlock(&l->io_lock);
     rc = rc ? rc : write_rc == -EIO || !removed ? write_rc : 0;
     return rc ? rc : removed;
+}
+
+int log_remove_below_start(struct log *l)
+{
+    int rc, removed = 0;
+    do {
+        rc = remove_some(l);
+        removed += SL_MAX(rc, 0);
+    } while (rc == REMOVED_AT_ONCE && count_below_start(l) && !l->env->stopping);
+    return rc < 0 && (!removed || rc == -EIO) ? rc : removed;
 }
 
 // ---- retention ------------------------------------------------------------------------------------------------------------

@@ -7,6 +7,7 @@ tables at the end with the keys in `sluice docs config` and those of a group.
 import contextlib
 import hashlib
 import itertools
+import pathlib
 import random
 import re
 import ssl
@@ -266,6 +267,11 @@ def compacts(value, config=COMPACTED):
     return test
 
 
+def doctor(s):
+    command = [s.broker.binary.parent / "sluice", "doctor", "--bootstrap-server", f"{s.broker.host}:{s.broker.port}"]
+    return subprocess.run(command, capture_output=True, text=True, check=False).stdout
+
+
 def record_limit(s):
     """A record that exceeds the limit is refused. One that is stored stops compaction, until the limit is raised."""
     large = [(b"key", b"small"), (b"key", bytes(100_000))]
@@ -278,6 +284,7 @@ def record_limit(s):
     eventually(lambda: f"raise that limit partition={s.name}-0" in s.broker.log_path.read_text(), "the cleaner's message")
     never(lambda: is_compacted(s), "the topic was compacted")
     same(1, s.broker.log_path.read_text().count(f"raise that limit partition={s.name}-0"), "attempts to compact")
+    eventually(lambda: "partitions whose compaction has failed: " in doctor(s), "the finding of doctor")
     s.change(100_011)
     eventually(lambda: is_compacted(s), "the topic to be compacted")
 
@@ -338,6 +345,34 @@ def smaller_map(s):
     same(0, s.conn.alter_config(s.name, {"cleanup.policy": "compact"}), "error of cleanup.policy")
     eventually(lambda: s.batch_at(0).base_offset >= 3000 and passes() - before > 1, "compaction in several passes")
     same(0, s.conn.alter_config("", dict.fromkeys(limits), BROKER), "error of removing the limits")
+
+
+def cleaner_threads(s):
+    """The broker's two storage threads compact at the same time. The codec's work is not theirs."""
+    draw = random.Random(1)
+    records = [(b"%d" % (i // 2), b"%x" % draw.getrandbits(2000)) for i in range(3000)]
+    compressed = batch.encode(records, codec="gzip")
+
+    def ticks(prefix):
+        stats = [task.read_text() for task in pathlib.Path(f"/proc/{s.broker.pid}/task").glob("*/stat")]
+        return [int(stat.rpartition(")")[2].split()[11]) for stat in stats if f"({prefix}" in stat]
+
+    def compact(threads):
+        s.name = f"threads-{threads}"
+        s.change(threads)
+        s.create({"segment.bytes": 1_100_000}, partitions=4)
+        for partition in [*range(4)] * 3:
+            same(0, s.conn.produce(s.name, partition, compressed).error, "error of Produce")
+        before = sum(ticks("")), sum(ticks("sluice-cleaner"))
+        same(0, s.conn.alter_config(s.name, {"cleanup.policy": "compact"}), "error of cleanup.policy")
+        for partition in range(4):
+            eventually(lambda p=partition: next(batch.batches(s.conn.fetch(s.name, p, 0).records))[0].count < 3000, "compaction")
+        spent, by_cleaner = sum(ticks("")) - before[0], sum(ticks("sluice-cleaner")) - before[1]
+        check(by_cleaner > spent / 2, f"the cleaner's threads had {by_cleaner} of {spent} ticks")
+        return len(ticks("sluice-cleaner"))
+
+    same(1, compact(1), "threads with log.cleaner.threads=1")
+    same(2, compact(2), "threads with log.cleaner.threads=2")
 
 
 # ---- groups ------------------------------------------------------------------------------------------------------------------
@@ -734,6 +769,7 @@ BROKER_KEYS = {
 SLOW_BROKER_KEYS = {
     "log.cleaner.backoff.ms": cleaner_holds_back(HOUR),
     "log.cleaner.io.max.bytes.per.second": cleaner_holds_back(1),
+    "log.cleaner.threads": cleaner_threads,
     "log.cleaner.dedupe.buffer.size": smaller_map,
     "log.cleaner.io.buffer.load.factor": smaller_map,
 }

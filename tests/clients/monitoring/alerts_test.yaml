@@ -89,6 +89,10 @@ tests:
         values: "0x10 1x20"
       - series: 'sluice_segments_damaged_total{instance="a"}'
         values: "0x10 1x20"
+      - series: 'sluice_compaction_failed_partitions{instance="a"}'
+        values: "0x10 1x20"
+      - series: 'sluice_compaction_behind_partitions{instance="a"}'
+        values: "0x10 1x20"
       - series: 'sluice_tombstones_held_partitions{instance="a"}'
         values: "0x10 1x20"
       - series: 'sluice_log_dir_volume_bytes{dir="/data"}'
@@ -120,6 +124,22 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: "a keeps tombstones for a replica that is out of sync: start that broker, or reassign its replicas"
+      - eval_time: 12m
+        alertname: SluiceCompactionFailed
+      - eval_time: 20m
+        alertname: SluiceCompactionFailed
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "a cannot compact some partitions, which grow meanwhile: its log names them and the cause"
+      - eval_time: 12m
+        alertname: SluiceCompactionBehind
+      - eval_time: 20m
+        alertname: SluiceCompactionBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "Compaction on a is over an hour behind: raise its throttle or its memory, or use a faster disk"
       - eval_time: 5m
         alertname: SluiceLogDirectoryOffline
       - eval_time: 12m

@@ -35,7 +35,7 @@ static void produce(struct broker *b, int32_t partition, uint32_t records, uint3
 }
 
 // Leaves one closed segment.
-static void fill(struct broker *b, int32_t partition, uint32_t keys)
+static void fill_in_batches(struct broker *b, int32_t partition, uint32_t keys, uint32_t batches)
 {
     struct log_config c = t_log_config();
     c.compacted = true;
@@ -43,8 +43,14 @@ static void fill(struct broker *b, int32_t partition, uint32_t keys)
     c.max_compaction_lag_ms = INT64_MAX;
     if (!b->topics[0].parts_n)
         assert_int_equal(t_open(b, 0, "t", 2, &c), 0);
-    produce(b, partition, RECORDS, keys, 1000);
+    for (uint32_t i = 0; i < batches; i++)
+        produce(b, partition, RECORDS / batches, keys, 1000);
     produce(b, partition, 1, 1, 5000);
+}
+
+static void fill(struct broker *b, int32_t partition, uint32_t keys)
+{
+    fill_in_batches(b, partition, keys, 1);
 }
 
 static bool is_compacted(struct broker *b, int32_t partition)
@@ -142,7 +148,7 @@ static uint64_t working_clock(struct io *io)
 static uint32_t turns_of_pass(struct broker *b, int32_t partition, uint64_t busy_ns)
 {
     uint32_t turns = 0;
-    fill(b, partition, 10);
+    fill_in_batches(b, partition, 10, 500); // the reactor works for each batch, and a job for each record
     while (!counted(b, METRIC_COMPACTION_MAP_BYTES))
         fiber_sleep(10000);
     for (; !is_compacted(b, partition); turns++) {

@@ -1,0 +1,12 @@
+// What tests of a shard do to a log that its public interface does not offer. Fibers of its reactor.
+#ifndef SLUICE_TESTS_RIG_LOG_INSIDE_H
+#define SLUICE_TESTS_RIG_LOG_INSIDE_H
+
+#include "engine/log/log.h"
+
+// Begins a new active segment. 0 or -errno.
+int t_log_roll(struct log *l);
+// The mutex that retention, a swap and a repair hold.
+struct fiber_mutex *t_log_life_lock(struct log *l);
+
+#endif

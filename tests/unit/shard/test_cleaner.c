@@ -1,0 +1,372 @@
+// Long compaction holds up nothing else: neither retention, nor smaller tables, nor the removal of files. Sizes and moments are drawn.
+#include "tests/rig/log_inside.h"
+#include "tests/rig/shard.h"
+#include "tests/unit/base/sample.h"
+
+enum { TABLE, OTHER, THIRD };
+enum { RECORDS = 10, VALUE = 4000, BATCH = RECORDS * VALUE, CHECK_MS = 200 };
+enum { RATE = 512 << 10 }; // the least that a throttle can enforce
+
+// The key of a record is its offset modulo this.
+static uint32_t keys[T_TOPICS];
+
+static uint32_t drawn(struct broker *b, uint32_t least, uint32_t most)
+{
+    return least + (uint32_t)sl_rand_below(&b->rand, most - least + 1);
+}
+
+static struct log *log_at(struct broker *b, int topic)
+{
+    return t_log(b, topic, 0);
+}
+
+static struct log_ends ends_of(struct broker *b, int topic)
+{
+    struct log_ends e;
+    log_get_ends(log_at(b, topic), &e);
+    return e;
+}
+
+static uint64_t counted(struct broker *b, enum metric_id id)
+{
+    return metric_get(reactor_metrics(b->r), id);
+}
+
+static void produce(struct broker *b, int topic, uint32_t bytes)
+{
+    for (uint32_t written = 0; written < bytes; written += BATCH) {
+        struct batch_builder builder = {0};
+        struct batch_options options = BATCH_OPTIONS_DEFAULT;
+        struct t_append x;
+        const uint8_t *out = NULL;
+        size_t n = 0;
+        for (int64_t at = ends_of(b, topic).appended_end, i = 0; i < RECORDS; i++) {
+            char key[24], value[VALUE];
+            (void)snprintf(key, sizeof(key), "%lld", (long long)((at + i) % keys[topic]));
+            (void)snprintf(value, sizeof(value), "%0*d", VALUE - 20, 0);
+            assert_int_equal(batch_builder_append(&builder, reactor_wall_ms(b->r), record_bytes_text(key),
+                                                  record_bytes_text(value), NULL, 0),
+                             0);
+        }
+        assert_int_equal(batch_builder_finish(&builder, &options, NULL, &out, &n), 0);
+        uint8_t *copy = malloc(n);
+        assert_non_null(copy);
+        memcpy(copy, out, n);
+        batch_builder_destroy(&builder);
+        t_append_start(b, &x, topic, 0, copy, (uint32_t)n, RECORDS, -1);
+        assert_int_equal(t_append_end(b, &x), 0);
+    }
+}
+
+static void open_log(struct broker *b, int topic, const char *name, uint32_t segment_bytes)
+{
+    struct log_config c = t_log_config();
+    c.segment_bytes = segment_bytes;
+    c.retention_ms = c.retention_bytes = -1;
+    c.max_compaction_lag_ms = INT64_MAX;
+    c.min_cleanable_dirty_ratio = 0.01;
+    keys[topic] = drawn(b, 20, 400);
+    assert_int_equal(t_open(b, topic, name, 1, &c), 0);
+}
+
+#define CONFIGURE(b, topic, ...)                                                                             \
+    do {                                                                                                     \
+        struct log_config *c = &(b)->topics[topic].config;                                                   \
+        (void)(__VA_ARGS__);                                                                                 \
+        log_set_config(log_at(b, topic), c);                                                                 \
+    } while (0)
+
+// Returns where its closed segments end.
+static int64_t make_table(struct broker *b, int topic, const char *name, uint32_t bytes,
+                          uint32_t segment_bytes)
+{
+    open_log(b, topic, name, segment_bytes);
+    produce(b, topic, bytes);
+    assert_int_equal(t_log_roll(log_at(b, topic)), 0);
+    assert_int_equal(log_write_back(log_at(b, topic), true), 0);
+    fiber_sleep(T_SECOND / 10);
+    CONFIGURE(b, topic, c->compacted = true);
+    return ends_of(b, topic).appended_end;
+}
+
+// Its round takes 80 s. It has one segment in some seeds, and so no swap before the end.
+static int64_t begin_long_round(struct broker *b)
+{
+    int64_t end = make_table(b, TABLE, "table", 20 << 20, 327680U << drawn(b, 0, 7));
+    while (!counted(b, METRIC_COMPACTION_MAP_BYTES))
+        fiber_sleep(T_SECOND / 10);
+    return end;
+}
+
+static bool is_compacted(struct broker *b, int topic, int64_t end)
+{
+    return SL_MAX(log_first_dirty(log_at(b, topic)), ends_of(b, topic).log_start) >= end;
+}
+
+static void await_compacted(struct broker *b, int topic, int64_t end, uint32_t seconds)
+{
+    for (uint32_t i = 0; i < seconds * 10 && !is_compacted(b, topic, end); i++)
+        fiber_sleep(T_SECOND / 10);
+    assert_true(is_compacted(b, topic, end));
+}
+
+// Of the records below `end`, exactly the newest of each key are left, as far as retention has kept them.
+static void check_table(struct broker *b, int topic, int64_t end)
+{
+    int64_t start = ends_of(b, topic).log_start, expected = SL_MAX(end - keys[topic], start);
+    for (int64_t next = start; next < end;) {
+        struct shard_fetch_part fp;
+        struct batch_info info;
+        struct record_iter it;
+        struct record r;
+        uint8_t *p = t_fetch(b, topic, 0, next, 2 * BATCH, 0, &fp);
+        assert_int_equal(fp.error, 0);
+        assert_int_equal(batch_parse(p, fp.bytes, &info), 0);
+        record_iter_init(&it, p + BATCH_RECORDS, info.size - BATCH_RECORDS, info.record_count);
+        while (record_iter_next(&it, &r) > 0)
+            assert_int_equal(info.base_offset + r.offset_delta, expected++);
+        next = batch_info_last_offset(&info) + 1;
+        free(p);
+    }
+    assert_int_equal(expected, end);
+    assert_int_equal(counted(b, METRIC_SEGMENT_READ_ERRORS) + counted(b, METRIC_SEGMENTS_DAMAGED), 0);
+}
+
+// ---- retention ------------------------------------------------------------------------------------------------------------------
+static void stays_within_its_retention(struct broker *b, uint32_t seconds)
+{
+    enum { SEGMENT = 163840, KEPT = 4 * SEGMENT };
+    open_log(b, OTHER, "events", SEGMENT);
+    CONFIGURE(b, OTHER, c->deletes = true, c->retention_bytes = KEPT);
+    for (uint32_t i = 0; i < seconds; i++) {
+        produce(b, OTHER, 2 * SEGMENT);
+        fiber_sleep(T_SECOND);
+        assert_in_range(log_size_bytes(log_at(b, OTHER)), 0, KEPT + SEGMENT);
+    }
+}
+
+static void retention_beside_a_round(struct broker *b)
+{
+    int64_t end = begin_long_round(b);
+    stays_within_its_retention(b, 20);
+    assert_false(is_compacted(b, TABLE, end));
+}
+
+// As a repair does, while it waits for other replicas.
+static void retention_beside_a_locked_log(struct broker *b)
+{
+    open_log(b, TABLE, "locked", 163840);
+    produce(b, TABLE, 1000000);
+    fiber_lock(t_log_life_lock(log_at(b, TABLE)));
+    CONFIGURE(b, TABLE, c->deletes = true, c->retention_bytes = 0);
+    stays_within_its_retention(b, 10);
+    fiber_unlock(t_log_life_lock(log_at(b, TABLE)));
+    fiber_sleep(T_SECOND / 10); // less than the interval of the checks
+    assert_in_range(log_size_bytes(log_at(b, TABLE)), 0, 163840);
+}
+
+static void retention_of_the_table_itself(struct broker *b)
+{
+    int64_t end = begin_long_round(b);
+    uint32_t segment = b->topics[TABLE].config.segment_bytes;
+    for (uint32_t i = drawn(b, 1, 4); i > 0; i--) {
+        fiber_sleep(drawn(b, 0, 25000) * (T_SECOND / 1000));
+        uint32_t kept = drawn(b, 0, (uint32_t)log_size_bytes(log_at(b, TABLE)));
+        CONFIGURE(b, TABLE, c->deletes = true, c->retention_bytes = kept);
+        fiber_sleep(T_SECOND);
+        assert_in_range(log_size_bytes(log_at(b, TABLE)), 0, kept + segment);
+    }
+    CONFIGURE(b, TABLE, c->deletes = false);
+    await_compacted(b, TABLE, end, 200);
+    check_table(b, TABLE, end);
+}
+
+// A checkpoint or a write-back of the log needs the same lock, and the whole journal waits for those.
+static void many_segments_expire_at_once(struct broker *b)
+{
+    enum { SEGMENTS = 300 };
+    open_log(b, TABLE, "many", BATCH + BATCH / 2);
+    produce(b, TABLE, SEGMENTS * BATCH);
+    fiber_sleep(T_SECOND);
+    CONFIGURE(b, TABLE, c->deletes = true, c->retention_bytes = 0);
+    while (log_segment_count(log_at(b, TABLE)) >= SEGMENTS)
+        fiber_sleep(100000);
+    assert_int_equal(log_write_back(log_at(b, TABLE), true), 0);
+    assert_true(log_segment_count(log_at(b, TABLE)) > SEGMENTS - 50);
+    fiber_sleep(5 * T_SECOND);
+    assert_int_equal(log_segment_count(log_at(b, TABLE)), 1);
+}
+
+// ---- other tables ---------------------------------------------------------------------------------------------------------------
+static void small_beside_large(struct broker *b)
+{
+    int64_t large = begin_long_round(b);
+    fiber_sleep(drawn(b, 0, 20) * T_SECOND);
+    int64_t medium = make_table(b, OTHER, "medium", 2400000, 655360);
+    fiber_sleep(T_SECOND);
+    int64_t small = make_table(b, THIRD, "small", 200000, 655360);
+    await_compacted(b, THIRD, small, 5);
+    assert_false(is_compacted(b, OTHER, medium));
+    await_compacted(b, OTHER, medium, 40);
+    assert_false(is_compacted(b, TABLE, large));
+    check_table(b, THIRD, small);
+    check_table(b, OTHER, medium);
+    for (int i = 0; i < 200 && !is_compacted(b, TABLE, large); i++) { // the small one is always due
+        produce(b, THIRD, BATCH);
+        assert_int_equal(t_log_roll(log_at(b, THIRD)), 0);
+        fiber_sleep(T_SECOND);
+    }
+    check_table(b, TABLE, large);
+}
+
+// It need not be much smaller.
+static void offsets_beside_large(struct broker *b)
+{
+    int64_t large = begin_long_round(b);
+    int64_t offsets = make_table(b, OTHER, "__consumer_offsets", 6000000, 655360);
+    await_compacted(b, OTHER, offsets, 80);
+    assert_false(is_compacted(b, TABLE, large));
+    check_table(b, OTHER, offsets);
+}
+
+// ---- progress -------------------------------------------------------------------------------------------------------------------
+static int64_t table_end, table_mark;
+
+static void count_deleted(void *arg, const char *path, uint64_t size)
+{
+    *(uint64_t *)arg += strstr(path, ".log.") && strstr(path, ".deleted") ? size : 0;
+}
+
+static void half_a_round(struct broker *b)
+{
+    uint64_t deleted = 0;
+    table_end = make_table(b, TABLE, "table", 20 << 20, 655360);
+    while (log_size_bytes(log_at(b, TABLE)) > 10 << 20)
+        fiber_sleep(T_SECOND / 10);
+    sim_disk_walk(b->host, "/data", count_deleted, &deleted);
+    assert_in_range(deleted, 0, 2 * 655360); // replaced files do not wait for the round's end
+    table_mark = log_first_dirty(log_at(b, TABLE));
+    assert_in_range(table_mark, table_end / 3, table_end - 1);
+}
+
+static void the_other_half(struct broker *b)
+{
+    assert_in_range(log_first_dirty(log_at(b, TABLE)), table_mark, table_end - 1);
+    await_compacted(b, TABLE, table_end, 60);
+    check_table(b, TABLE, table_end);
+}
+
+// ---- what the operator sees -----------------------------------------------------------------------------------------------------
+static void expect_gauges(struct broker *b, uint64_t behind, uint64_t failed)
+{
+    assert_int_equal(counted(b, METRIC_COMPACTION_BEHIND), behind);
+    assert_int_equal(counted(b, METRIC_COMPACTION_FAILED), failed);
+}
+
+// A long round is not behind until the producers have doubled its work. One that has to wait for it is.
+static void two_tables(struct broker *b)
+{
+    table_end = make_table(b, TABLE, "table", 10 << 20, 40 << 20);
+    fiber_sleep(T_SECOND);
+    (void)make_table(b, OTHER, "waits", 10 << 20, 40 << 20);
+    fiber_sleep(T_SECOND);
+    assert_in_range(counted(b, METRIC_COMPACTION_DUE_BYTES), 20000000, 22000000);
+    expect_gauges(b, 0, 0);
+}
+
+static void an_hour_later(struct broker *b)
+{
+    fiber_sleep(T_SECOND);
+    assert_false(is_compacted(b, TABLE, table_end));
+    expect_gauges(b, 1, 0);
+    produce(b, TABLE, 11000000);
+    assert_int_equal(t_log_roll(log_at(b, TABLE)), 0);
+    fiber_sleep(2 * T_SECOND);
+    expect_gauges(b, 2, 0);
+    await_compacted(b, OTHER, ends_of(b, OTHER).appended_end, 200);
+    await_compacted(b, TABLE, ends_of(b, TABLE).appended_end, 200);
+    fiber_sleep(T_SECOND);
+    expect_gauges(b, 0, 0);
+    assert_int_equal(counted(b, METRIC_COMPACTION_DUE_BYTES), 0);
+}
+
+static void failing(struct broker *b)
+{
+    int64_t end = make_table(b, TABLE, "table", 400000, 655360);
+    sim_world_faults(b->w)->enospc = 1000 * 1000;
+    fiber_sleep(10 * T_SECOND);
+    expect_gauges(b, 0, 1);
+    sim_world_faults(b->w)->enospc = 0;
+    await_compacted(b, TABLE, end, 10);
+    fiber_sleep(T_SECOND);
+    expect_gauges(b, 0, 0);
+    check_table(b, TABLE, end);
+}
+
+static void restart(struct broker *b)
+{
+    assert_int_equal(t_stop(b), 0);
+    t_boot_ok(b);
+}
+
+static void let_an_hour_pass(struct broker *b)
+{
+    sim_advance(b->w, 3600 * T_SECOND);
+}
+
+typedef void (*step_fn)(struct broker *b);
+
+// `between` runs outside of the broker's fibers.
+static void play(uint64_t seeds, step_fn first, step_fn between, step_fn second)
+{
+    for (uint64_t seed = 1; seed <= seeds; seed++) {
+        struct broker *b = malloc(sizeof(*b));
+        assert_non_null(b);
+        t_sim(b, seed);
+        b->cfg.cleaner_backoff_ms = 500;
+        b->cfg.retention_check_ms = CHECK_MS;
+        b->cfg.compactor =
+            (struct compactor_config){.map_bytes = 64 << 20, .load_factor = 0.9, .bytes_per_second = RATE};
+        t_boot_ok(b);
+        t_run(b, first);
+        if (between) {
+            between(b);
+            t_run(b, second);
+        }
+        assert_int_equal(t_stop(b), 0);
+        t_down(b);
+        free(b);
+    }
+}
+
+#define SCRIPTS(seeds, first, between, second)                                                               \
+    static void test_##first(void **state)                                                                   \
+    {                                                                                                        \
+        play(seeds, first, between, second);                                                                 \
+    }
+#define SCRIPT(seeds, script) SCRIPTS(seeds, script, NULL, NULL)
+SCRIPT(sample_of(1, 8), retention_beside_a_round)
+SCRIPT(1, retention_beside_a_locked_log)
+SCRIPT(sample_of(4, 60), retention_of_the_table_itself)
+SCRIPT(1, many_segments_expire_at_once)
+SCRIPT(sample_of(1, 12), small_beside_large)
+SCRIPT(sample_of(1, 8), offsets_beside_large)
+SCRIPTS(sample_of(1, 8), half_a_round, restart, the_other_half)
+SCRIPTS(1, two_tables, let_an_hour_pass, an_hour_later)
+SCRIPT(1, failing)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_retention_beside_a_round),
+        cmocka_unit_test(test_retention_beside_a_locked_log),
+        cmocka_unit_test(test_retention_of_the_table_itself),
+        cmocka_unit_test(test_many_segments_expire_at_once),
+        cmocka_unit_test(test_small_beside_large),
+        cmocka_unit_test(test_offsets_beside_large),
+        cmocka_unit_test(test_half_a_round),
+        cmocka_unit_test(test_two_tables),
+        cmocka_unit_test(test_failing),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
