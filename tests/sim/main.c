@@ -23,6 +23,7 @@
 //   sluice-sim --keep-going ...                   does not stop at a failing seed
 //   sluice-sim --canary NAME ...                  with one rule broken: exit 0 if a seed notices, 1 if none does
 //   sluice-sim --canaries [--seeds A..B]          every canary in turn, in its own story (canaries.h), from seed 1 or with those seeds
+//   sluice-sim --canaries --tenth N               only the Nth tenth of them, from 1 to 10
 //   sluice-sim --canary NAME --rate N             goes on until N seeds have noticed; exit 1 if that takes more than 5 N seeds
 //   sluice-sim --set NAME=NUMBER,... ...          fixes choices of the story (steer.h)
 //   sluice-sim --script STEP,... ...              injects faults at named points in the code (script.h)
@@ -71,7 +72,7 @@ struct options {
     const struct progress_script *script;
     enum sl_canary canary;
     uint32_t without, with, origin;
-    uint64_t salt, rate;
+    uint64_t salt, rate, tenth;
     char set[LIST_BYTES], steps[LIST_BYTES];
     char form[1024]; // the arguments that decide what a seed plays, each after a space
 };
@@ -318,14 +319,10 @@ static int run_seeds(const struct options *o)
     speed_collect();
     uint64_t bad = play(o, &sum, &ran);
     summary(&sum, ran, seconds() - t0);
-    uint64_t missed = speed_report();
-    if (!bad && missed * 10 > ran) {
-        fprintf(stderr, "FAILED: %" PRIu64 " of %" PRIu64 " seeds miss a bound on speed\n", missed, ran);
-        return 1;
-    }
+    bool fast_enough = speed_report(ran);
     if (o->cluster)
         summary_of_clusters(&sum);
-    if (bad)
+    if (bad || !fast_enough)
         return 1;
     if (!o->replay_check)
         return 0;
@@ -490,15 +487,16 @@ static int run_other_scripts(struct options o)
 
 static int run_canaries(const struct options *o)
 {
-    int missed = names_story(o) ? 0 : run_other_plots(*o) + run_other_scripts(*o);
+    int missed = names_story(o) || o->tenth > 1 ? 0 : run_other_plots(*o) + run_other_scripts(*o);
     for (unsigned c = 1; c < SL_CANARY_COUNT; c++)
-        missed += !run_canary(o, (enum sl_canary)c);
+        if (!o->tenth || o->tenth == c * 10 / SL_CANARY_COUNT + 1)
+            missed += !run_canary(o, (enum sl_canary)c);
     for (int rule = 1; rule <= STORAGE_RULES; rule++)
         if (!rule_has_canary(rule)) {
             printf("rule S%d has NO canary\n", rule);
             missed++;
         }
-    if (!missed)
+    if (!missed && !o->tenth)
         printf("each of the rules S1 to S%d is broken by a canary, and each canary was noticed\n",
                STORAGE_RULES);
     return missed ? 1 : 0;
@@ -506,15 +504,16 @@ static int run_canaries(const struct options *o)
 
 static int usage(void)
 {
-    fprintf(stderr,
-            "usage: sluice-sim [--seed N | --seeds A..B] [--jobs N] [--verbose] [--trace] [--replay-check]\n"
-            "                  [--broker] [--groups] [--txns] [--shares] [--dirs] [--follower] [--quorum]\n"
-            "                  [--cluster [--origin NAME]] [--mirror] [--registry] [--tier] [--plots] "
-            "[--saturated] "
-            "[--shapes] [--latency] [--maintenance] [--progress NAME]\n"
-            "                  [--without LIST] [--with LIST] [--keep-going] [--canary NAME | --canaries]\n"
-            "                  [--set NAME=NUMBER,...] [--script STEP,...] [--salt N] [--rate N]\n"
-            "canaries:\n");
+    fprintf(
+        stderr,
+        "usage: sluice-sim [--seed N | --seeds A..B] [--jobs N] [--verbose] [--trace] [--replay-check]\n"
+        "                  [--broker] [--groups] [--txns] [--shares] [--dirs] [--follower] [--quorum]\n"
+        "                  [--cluster [--origin NAME]] [--mirror] [--registry] [--tier] [--plots] "
+        "[--saturated] "
+        "[--shapes] [--latency] [--maintenance] [--progress NAME]\n"
+        "                  [--without LIST] [--with LIST] [--keep-going] [--canary NAME | --canaries]\n"
+        "                  [--set NAME=NUMBER,...] [--script STEP,...] [--salt N] [--rate N] [--tenth N]\n"
+        "canaries:\n");
     for (unsigned c = 1; c < SL_CANARY_COUNT; c++)
         fprintf(stderr, "  %-24s %s\n", sl_canary_name((enum sl_canary)c), sl_canary_text((enum sl_canary)c));
     steer_print_names();
@@ -599,6 +598,8 @@ static bool parse_value(struct options *o, const char *a, const char *v)
         o->salt = number;
     else if (strcmp(a, "--rate") == 0)
         o->rate = number;
+    else if (strcmp(a, "--tenth") == 0 && number >= 1 && number <= 10)
+        o->tenth = number;
     else
         return false;
     return end != v && !*end;
@@ -665,7 +666,7 @@ static void note_form(struct options *o, int argc, char **argv)
         const char *a = argv[k];
         size_t n = strlen(o->form);
         if (!strcmp(a, "--seed") || !strcmp(a, "--seeds") || !strcmp(a, "--jobs") || !strcmp(a, "--rate") ||
-            !strcmp(a, "--canary"))
+            !strcmp(a, "--canary") || !strcmp(a, "--tenth"))
             k++;
         else if (strcmp(a, "--verbose") != 0 && strcmp(a, "--trace") != 0 && strcmp(a, "--keep-going") != 0 &&
                  strcmp(a, "--canaries") != 0)

@@ -96,24 +96,55 @@ static int by_seed(const void *a, const void *b)
     return x->seed != y->seed ? (x->seed > y->seed) - (x->seed < y->seed) : misses(y) - misses(x);
 }
 
-uint64_t speed_report(void)
+struct seed_counts {
+    uint64_t all, missing;
+};
+
+// Sorts the figures. A seed counts once, however many of them it has recorded.
+static struct seed_counts count_seeds(struct figure *f, size_t n)
+{
+    struct seed_counts seeds = {0};
+    qsort(f, n, sizeof(*f), by_seed);
+    for (size_t i = 0; i < n; i++) {
+        bool first = !i || f[i - 1].seed != f[i].seed;
+        seeds.all += first;
+        seeds.missing += first && misses(&f[i]);
+    }
+    return seeds;
+}
+
+// Of `n` figures of one name, in order. Few seeds may have this figure, so one unlucky seed is allowed beside the tenth.
+static bool report_figure(struct figure *f, size_t n)
+{
+    size_t missed = 0;
+    for (size_t i = 0; i < n; i++)
+        missed += misses(&f[i]);
+    printf("speed: %6zu %6zu %8.5g %8.5g %8.5g %8.5g %14" PRIu64 "  %s\n", n, missed, f[n / 2].value,
+           f[n * 9 / 10].value, f[n - 1].value, f[n - 1].bound, f[n - 1].seed, f->name);
+    struct seed_counts seeds = count_seeds(f, n);
+    if (seeds.missing <= seeds.all / 10 + 1)
+        return true;
+    printf("FAILED: %" PRIu64 " of %" PRIu64 " seeds miss the bound on %s\n", seeds.missing, seeds.all,
+           f->name);
+    return false;
+}
+
+bool speed_report(uint64_t ran)
 {
     size_t total = SL_MIN(atomic_load(&figures->n), (size_t)FIGURES_MAX);
-    uint64_t seeds = 0;
-    qsort(figures->all, total, sizeof(figures->all[0]), by_seed);
-    for (const struct figure *f = figures->all; f < figures->all + total; f++)
-        seeds += misses(f) && (f == figures->all || f[-1].seed != f->seed);
+    uint64_t missing = count_seeds(figures->all, total).missing;
+    bool holds = missing * 10 <= ran;
     qsort(figures->all, total, sizeof(figures->all[0]), in_order);
     if (total)
         printf("speed: %6s %6s %8s %8s %8s %8s %14s\n", "count", "missed", "median", "90 %", "worst", "bound",
                "worst seed");
     for (size_t first = 0, n; first < total; first += n) {
-        const struct figure *f = &figures->all[first];
-        size_t missed = 0;
-        for (n = 0; first + n < total && !strcmp(f[n].name, f->name); n++)
-            missed += misses(&f[n]);
-        printf("speed: %6zu %6zu %8.5g %8.5g %8.5g %8.5g %14" PRIu64 "  %s\n", n, missed, f[n / 2].value,
-               f[n * 9 / 10].value, f[n - 1].value, f[n - 1].bound, f[n - 1].seed, f->name);
+        struct figure *f = &figures->all[first];
+        for (n = 1; first + n < total && !strcmp(f[n].name, f->name);)
+            n++;
+        holds &= report_figure(f, n);
     }
-    return seeds;
+    if (missing * 10 > ran)
+        printf("FAILED: %" PRIu64 " of %" PRIu64 " seeds miss a bound on speed\n", missing, ran);
+    return holds;
 }

@@ -1,6 +1,7 @@
 // Bounds on speed: latencies, rates, and times to recover. Any change of timing gives a seed another history, and among thousands of
 // histories some are unlucky. So such a bound is a test only on the fixed seeds, and while a canary is searched. On all other seeds the
-// story goes on, and the run ends with the distribution of each figure. It fails if more than a tenth of its seeds miss a bound.
+// story goes on, and the run ends with the distribution of each figure. It fails if more than a tenth of its seeds miss some bound,
+// or if one figure's bound is missed by more than one seed plus a tenth of those that measured it.
 //
 // Checks of data and of progress are not for this file: they call run_fail, on every seed.
 #ifndef SLUICE_TESTS_SIM_SPEED_H
@@ -28,7 +29,7 @@ __attribute__((format(printf, 4, 5))) void speed_at_least(struct run *r, double 
 void speed_collect(void);
 // In a seed's process, before its story.
 void speed_begin_seed(bool bounds_are_tests);
-// Prints a line for each name to stdout, when all seeds have ended. Returns how many of them have missed a bound.
-uint64_t speed_report(void);
+// Prints a line for each name to stdout, when all `ran` seeds have ended. False, with a line that says why: too many have missed.
+bool speed_report(uint64_t ran);
 
 #endif
