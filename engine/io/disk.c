@@ -17,7 +17,8 @@ static const uint64_t STAGGER_NS = 400 * US; // overlapping commits start about 
 static const uint64_t BACKOFF_NS = 50 * MS, BACKOFF_MAX_NS = 10 * SECOND;
 enum {
     WINDOW_COMMITS = 8,
-    FIRST_SAMPLES = 16, // windows in which the round trip is still being found
+    FIRST_COMMITS = 16, // of which the fastest is the first estimate of the round trip
+    FIRST_WINDOWS = 16, // in which that estimate still rises quickly, and commits do not overlap
     SLOWER_WINDOWS = 3, // from which the disk counts as having become slower; a stall spoils two at most
     SMALL_COMMIT = 64 << 10,
     IDLE_BYTES_PER_MS = 20 << 10, // background work at its floors stays below this
@@ -111,7 +112,7 @@ static uint64_t follow_usual(struct disk *d, const struct period *p, uint64_t me
     bool small = !p->did.direct_ns && p->did.commit_bytes < p->did.commits * SMALL_COMMIT;
     bool unhindered = !p->did.direct_ns && p->did.commit_bytes < p->did.commits * 2 * SMALL_COMMIT &&
                       (double)p->rate[DISK_BYTES] < 0.8 * d->path.capacity;
-    bool early = (small || unhindered) && d->learner.samples < FIRST_SAMPLES;
+    bool early = (small || unhindered) && d->learner.samples < FIRST_WINDOWS;
     bool alone = small && !p->did.background && p->did.commit_ns <= p->ns + p->ns / 8;
     d->learner.samples += early;
     if (p->did.commits >= WINDOW_COMMITS && mean + NOISE_NS < usual - usual / 8) {
@@ -160,7 +161,7 @@ static void follow_overlap(struct disk *d, uint64_t now, uint64_t usual, bool qu
     } else if (LOAD(d->overlap) > 1) {
         l->backoff_ns = SL_MAX(l->backoff_ns / 2, BACKOFF_NS);
     }
-    bool off = queues || now < l->overlap_at || l->samples < FIRST_SAMPLES;
+    bool off = queues || now < l->overlap_at || l->samples < FIRST_WINDOWS;
     uint64_t n = off ? 1 : (usual + STAGGER_NS / 4) / STAGGER_NS;
     STORE(d->overlap, (uint32_t)SL_MAX(SL_MIN(n, (uint64_t)DISK_OVERLAP_MAX), 1u));
 }
@@ -288,7 +289,7 @@ void disk_end(struct disk *d, uint64_t now, enum io_class cls, uint64_t bytes, u
         return;
     ADD(d->commit_ns, took_ns);
     // The first ones may be large, or wait behind the journal's zeros. A full load that follows has no small ones to correct that.
-    if (ADD(d->commits, 1) < FIRST_SAMPLES)
+    if (ADD(d->commits, 1) < FIRST_COMMITS)
         STORE(d->usual_ns, SL_MIN(took_ns, LOAD(d->usual_ns) ?: MS));
     follow_budget(d, took_ns, share);
     if (now < LOAD(d->look_at) || atomic_exchange_explicit(&d->looking, true, memory_order_acquire))
@@ -322,12 +323,11 @@ uint64_t disk_room_at(struct disk *d, uint64_t now)
     return SL_MAX(at, SL_MAX(LOAD(d->clock[DISK_BYTES]), LOAD(d->clock[DISK_REQUESTS])));
 }
 
-// Behind long round trips or queues, one read at a time does not outrun the producers.
+// Behind long round trips or queues, one read at a time does not outrun the producers. That holds with configured limits too: the debt
+// bounds the readers' rate, and other background work waits for what they have spent.
 bool disk_owes_readers(const struct disk *d, uint64_t flying)
 {
-    if (SL_CANARY(READER_NOT_OWED) || (flying && (d->configured[DISK_BYTES] || d->configured[DISK_REQUESTS])))
-        return false;
-    return LOAD(d->owed) > (int64_t)flying;
+    return LOAD(d->owed) > (int64_t)flying && !SL_CANARY(READER_NOT_OWED);
 }
 
 bool disk_owes_much(const struct disk *d)

@@ -11,7 +11,7 @@
 
 #include "engine/base/canary_table.h"
 #include "engine/batch/record.h"
-#include "engine/io/write_path.h"
+#include "engine/io/disk.h"
 #include "engine/shard/start.h"
 #include "tests/sim/speed.h"
 #include "tests/sim/steer.h"
@@ -56,6 +56,7 @@ static const struct disk_kind {
 
 struct load {
     const struct disk_kind *kind; // NULL: latency_ns, scale and requests describe the disk
+    bool stated;                  // the shard is configured with that kind's limits
     uint64_t gap_ns;              // between batches, on average; 0: by `percent`
     uint32_t partitions, window, value_bytes;
     uint32_t batches; // in all
@@ -76,6 +77,7 @@ struct story {
     struct reactor *re;
     struct service net;
     struct shard *shard;
+    struct disk disk;
     struct sl_uuid topic;
     uint8_t batch[VALUE_MAX + 100];
     uint32_t batch_bytes;
@@ -237,6 +239,7 @@ static void boot(void *arg)
         .cleaner_backoff_ms = x->load.compacts ? 10 : 0,
         .compactor = {.map_bytes = 4 << 20, .load_factor = 0.9, .bytes_per_second = 1e12},
         .dir = "/data",
+        .disk = x->load.stated ? &x->disk : NULL,
         .direct = x->load.direct,
         .journal = {.dir = "/data/sluice.journal.d",
                     .file_bytes = 4 * mib,
@@ -256,6 +259,8 @@ static void boot(void *arg)
                                       .timestamp_before_max_ms = INT64_MAX,
                                       .timestamp_after_max_ms = INT64_MAX};
     const struct store_identity id = {.node_id = 1, .cluster_id = "AAAAAAAAAAAAAAAAAAAAAA"};
+    if (x->load.stated)
+        disk_init(&x->disk, x->load.kind->mb_per_s * UINT64_C(1000000), x->load.kind->requests);
     int rc = start_open(c.dir, &(struct start_options){0}, &store, err, sizeof(err));
     rc = rc ? rc : store_mark_dirty(store);
     rc = rc ? rc : store_write_identity(store, &id);
@@ -597,6 +602,14 @@ static double share_of_load(const struct story *x)
     return (double)x->batch_bytes * (double)SECOND / (double)x->load.gap_ns / (double)disk_rate(&x->load);
 }
 
+// The journal, write-back and a reader that just keeps up each transfer the load once, so a third of the disk is the most. Write-back
+// also takes a few requests a second for each partition, which counts on a disk that has only 150.
+static bool reader_must_gain(const struct story *x)
+{
+    bool few_requests = x->load.kind->requests < 25 * x->load.partitions;
+    return share_of_load(x) <= (few_requests ? 1. / 4 : 1. / 3);
+}
+
 // In a quarter of the seeds the disk then becomes fifteen times slower, and the load as much lighter.
 static void play_any_disk(struct story *x, struct seen *seen)
 {
@@ -617,7 +630,8 @@ static void play_any_disk(struct story *x, struct seen *seen)
     double share = share_of_load(x), got = SL_MIN(beside.consumed, beside.read);
     run_say(r, "%s, load %.3f in batches of %u: reader %.2f; p50 %.2f to %.2f, p99 %.1f to %.1f ms", k->name,
             share, x->batch_bytes, got, calm.p50_ms, beside.p50_ms, calm.p99_ms, beside.p99_ms);
-    if (share <= 1. / 3 && beside.consumed <= beside.produced)
+    bool must_gain = reader_must_gain(x);
+    if (must_gain && beside.consumed <= beside.produced)
         run_fail(r, "%s: a reader does not gain on the producers", k->name);
     if (share <= 0.2 && k->share > 0) {
         speed_at_least(r, got / (1 - 2 * share), k->share, "%s: a reader's share of what producers leave",
@@ -630,13 +644,14 @@ static void play_any_disk(struct story *x, struct seen *seen)
     x->load.gap_ns *= TIMES_SLOWER;
     beside = watch(x, 5 * SECOND, 10 * SECOND);
     run_say(r, "slower: reader %.2f, p50 %.1f ms", beside.consumed * TIMES_SLOWER, beside.p50_ms);
-    if (share <= 1. / 3 && beside.consumed <= beside.produced)
+    if (must_gain && beside.consumed <= beside.produced)
         run_fail(r, "%s: a reader does not gain once the disk is slower", k->name);
 }
 
 static void check_any_disk(struct run *r, struct sl_rand *g, struct load load)
 {
     load.kind = &DISK_KINDS[CHOICE("disk-kind", r->seed) % SL_ARRAY_LEN(DISK_KINDS)];
+    load.stated = CHOICE("stated-limits", false);
     load.scale = 4;
     load.percent = 30; // for the backlog
     load.partitions = CHOICE("partitions", draw(g, 1, 12));
