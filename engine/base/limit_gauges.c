@@ -9,6 +9,8 @@
 #include <stdio.h>
 #include <string.h>
 
+static const uint64_t QUIET_NS = 10 * MINUTE;
+
 struct advice {
     const char *name;
     bool refuses;
@@ -66,12 +68,18 @@ static const struct advice *advice_for(const char *name)
     return a;
 }
 
+static enum limit_level level_of(uint64_t used, uint64_t max)
+{
+    if (!max || used < max - max / 5)
+        return LIMIT_FAR;
+    return used >= max - max / 100 ? LIMIT_REACHED : LIMIT_NEAR;
+}
+
 struct limit_gauge limit_gauge_make(const char *name, uint64_t used, uint64_t max)
 {
-    struct limit_gauge g = {.used = used, .max = max, .refuses = advice_for(name)->refuses};
+    struct limit_gauge g = {
+        .used = used, .max = max, .level = level_of(used, max), .refuses = advice_for(name)->refuses};
     (void)snprintf(g.name, sizeof(g.name), "%s", name);
-    if (max && used >= max - max / 5)
-        g.level = used >= max - max / 100 ? LIMIT_REACHED : LIMIT_NEAR;
     return g;
 }
 
@@ -126,17 +134,37 @@ void limit_gauge_print(const struct limit_gauge *g, char out[LIMIT_TEXT_MAX])
                    advice_for(g->name)->text);
 }
 
+// The sampler and the code that admits things see the same event, and only the first logs it.
+static void log_once(const struct limit_gauge *g, const char *module)
+{
+    static struct sl_log_every logged[SL_ARRAY_LEN(ADVICE)][LIMIT_REACHED + 1];
+    const struct advice *a = advice_for(g->name);
+    char text[LIMIT_TEXT_MAX];
+    uint64_t suppressed;
+    if (a->name && !sl_log_every_due(&logged[a - ADVICE][g->level], QUIET_NS / MS, &suppressed))
+        return;
+    limit_gauge_print(g, text);
+    sl_log(SL_WARN, module, "a limit is %s: %s", g->level == LIMIT_NEAR ? "near" : "reached", text);
+}
+
+void limit_warn_early(const char *module, const char *name, uint64_t used, uint64_t max)
+{
+    if (level_of(used, max) == LIMIT_FAR)
+        return;
+    SL_ASSERT(advice_for(name)->name); // else every call would log
+    const struct limit_gauge g = limit_gauge_make(name, used, max);
+    log_once(&g, module);
+}
+
 void limit_gauge_warn(const struct limit_gauge *g, const char *module, struct limit_warning *said,
                       uint64_t now)
 {
-    char text[LIMIT_TEXT_MAX];
     if (g->level < said->level && now >= said->quiet_until)
         said->level = g->level;
     if (g->level <= said->level)
         return;
-    *said = (struct limit_warning){.level = g->level, .quiet_until = now + 10 * MINUTE};
-    limit_gauge_print(g, text);
-    sl_log(SL_WARN, module, "a limit is %s: %s", g->level == LIMIT_NEAR ? "near" : "reached", text);
+    *said = (struct limit_warning){.level = g->level, .quiet_until = now + QUIET_NS};
+    log_once(g, module);
 }
 
 static _Atomic uint64_t schemas_used, schemas_max;

@@ -45,15 +45,8 @@ void limit_gauge_warn(const struct limit_gauge *g, const char *module, struct li
                       uint64_t now);
 
 // The gauges are judged once a second, which a burst outruns. So the code that admits things warns too, before its first refusal.
-#define LIMIT_WARN_EARLY(module, name, used, max)                                                            \
-    do {                                                                                                     \
-        unsigned long long used_ = (used), max_ = (max);                                                     \
-        if (max_ && used_ >= max_ / 4 * 3)                                                                   \
-            SL_LOG_EVERY(                                                                                    \
-                600000, SL_WARN, module,                                                                     \
-                "three quarters of a limit are used: see Limits in SIZING.md limit=%s used=%llu max=%llu",   \
-                name, used_, max_);                                                                          \
-    } while (0)
+// It logs the same line at the same levels, each at most every ten minutes, and is cheap while the limit is far. `max` 0: no limit.
+void limit_warn_early(const char *module, const char *name, uint64_t used, uint64_t max);
 
 // The schema registry inside a broker has metrics of its own, so it leaves its figures here for that process's `sluice doctor`.
 void limit_gauge_set_schemas(const struct limit_gauge *g);

@@ -82,7 +82,7 @@ static bool opens_one_too_many(struct log *l, int64_t producer_id, bool leads)
     if (!all)
         return false;
     uint64_t lowered = leads ? all->aborted_lowered : 0;
-    LIMIT_WARN_EARLY("log", "aborted_transactions", all->aborted.used, lowered);
+    limit_warn_early("log", "aborted_transactions", all->aborted.used, lowered);
     if (l->counted.aborted <
         equal_share(all, all->aborted.used, lowered ? lowered : all->aborted.max, leads ? 1 : 2))
         return false;

@@ -42,8 +42,8 @@ static void apply_limits(const struct net *n)
     // Never lowered for the partitions that exist, so that members can come back.
     uint64_t linked = SL_MAX(SL_MAX(parts, most), (uint64_t)h->parts_n);
     h->links_max = (uint32_t)SL_MIN(linked * LINKS_A_PART, (uint64_t)UINT32_MAX);
-    LIMIT_WARN_EARLY("share", "share_partitions", h->parts_n, h->parts_max);
-    LIMIT_WARN_EARLY("share", "share_session_partitions", h->links_n, h->links_max);
+    limit_warn_early("share", "share_partitions", h->parts_n, h->parts_max);
+    limit_warn_early("share", "share_session_partitions", h->links_n, h->links_max);
 }
 
 struct share_home *share_home(struct net *n)

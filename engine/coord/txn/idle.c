@@ -133,7 +133,7 @@ bool txns_make_room(struct txns *ts, struct kp_str id)
     struct txn_entry *e;
     if (!env->memory_max)
         return true;
-    LIMIT_WARN_EARLY("coord", "transactional_ids_bytes", used(env), limit_of(env));
+    limit_warn_early("coord", "transactional_ids_bytes", used(env), limit_of(env));
     // Up to twice what is needed, so that a lowered limit is reached, and borrowed memory returned, in time.
     while (used(env) >= SL_MIN(env->memory_max, limit_of(env)) && before - env->memory < 2 * need &&
            (e = victim(ts)))

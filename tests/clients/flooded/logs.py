@@ -173,7 +173,8 @@ def aborted_offset_commits(ctx):
             errors = [Aborter(c, "runaway").commit_offset(group, 8) for _ in range(2 * most)]
             same([0] * most + [co.NOT_AVAILABLE] * most, errors, "errors of TxnOffsetCommit")
         is_reported(site, "aborted_transactions", "problem")
-        check("a limit are used" in site.said().partition("so new ones are refused")[0], "no warning came before the first refusal")
+        before = site.said().partition("so new ones are refused")[0]
+        check("a limit is near: aborted_transactions" in before, "no warning came before the first refusal")
         check("loading again" not in site.said(), "a refusal has unloaded the coordinator")
         site.kill_and_start()
         co.wait_for_coordinators(site.nodes[0])
