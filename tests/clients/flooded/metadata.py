@@ -98,9 +98,9 @@ def doctor(site):
 
 def is_reported(site, limit, result):
     wait_until(lambda: f"a limit is reached: {limit}" in site.said(), PATIENCE, f"a warning of {limit}")
-    status, findings = doctor(site)
-    check(any(r == result and limit in text for r, text in findings), f"doctor's findings lack {limit}: {findings}")
-    check(status == 1 or result != "problem", "doctor has exited with 0")
+    # The log may warn at once, and doctor reads gauges that are sampled once a second.
+    wait_until(lambda: any(r == result and limit in text for r, text in doctor(site)[1]), PATIENCE, f"doctor's finding of {limit}")
+    check(result != "problem" or doctor(site)[0] == 1, "doctor has exited with 0")
 
 
 def fill_caches(site, limit_mib):

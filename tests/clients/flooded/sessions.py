@@ -40,8 +40,7 @@ def caller(site, stack):
 
 def is_near(site, limit):
     wait_until(lambda: f": {limit} is at " in site.said(), PATIENCE, f"a warning of {limit}")
-    findings = doctor(site)[1]
-    check(any(limit in text for _, text in findings), f"doctor's findings lack {limit}: {findings}")
+    wait_until(lambda: any(limit in text for _, text in doctor(site)[1]), PATIENCE, f"doctor's finding of {limit}")
 
 
 def is_state_near(site, _):
