@@ -129,6 +129,22 @@ static uint32_t max_record_bytes(const struct meta_topic *t)
     return t->internal || limit == CFG_RECORD_BYTES_MAX ? 0 : clamp32(limit);
 }
 
+// A coordinator that starts or takes over reads its whole log, and the active segment is never compacted. The topics store Kafka's
+// default size whether or not anyone chose it, so that size counts only if the broker's key is set too.
+static uint32_t segment_bytes(const struct config *cfg, const struct meta_topic *t)
+{
+    enum { KAFKA_DEFAULT = 100 << 20, QUICK_TO_LOAD = 4 << 20 };
+    const struct topic_config *c = t->config;
+    if (!t->internal || !(c->cleanup_policy & CFG_CLEANUP_COMPACT) || c->segment_bytes != KAFKA_DEFAULT)
+        return clamp32(c->segment_bytes);
+    enum cfg_key key = strcmp(t->name, "__consumer_offsets") != 0 ? CFG_TRANSACTION_STATE_LOG_SEGMENT_BYTES
+                                                                  : CFG_OFFSETS_TOPIC_SEGMENT_BYTES;
+    if (cfg_value_from(cfg, key) != CFG_FROM_DEFAULT)
+        return KAFKA_DEFAULT;
+    // A batch must fit into a segment.
+    return clamp32(SL_MIN(SL_MAX(c->max_message_bytes, (int64_t)QUICK_TO_LOAD), c->segment_bytes));
+}
+
 void meta_log_config(const struct config *cfg, const struct meta_topic *t, int32_t partition,
                      struct log_config *out)
 {
@@ -136,7 +152,7 @@ void meta_log_config(const struct config *cfg, const struct meta_topic *t, int32
     // A broker default may add compaction to a tiered topic. It stays tiered, since the end of tiering deletes records.
     bool tiered = c->remote_storage_enable && cfg_tiers(cfg);
     *out = (struct log_config){
-        .segment_bytes = clamp32(c->segment_bytes),
+        .segment_bytes = segment_bytes(cfg, t),
         .segment_ms = c->segment_ms,
         .segment_jitter_ms = c->segment_jitter_ms,
         .retention_ms = c->retention_ms,
