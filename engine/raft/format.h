@@ -10,6 +10,9 @@
 #define RAFT_FIRST_SNAPSHOT "__cluster_metadata-0/00000000000000000000-0000000000.checkpoint"
 #define RAFT_BOOTSTRAP_FILE "bootstrap.checkpoint"
 
+// The size at which the metadata log rolls.
+int64_t raft_segment_bytes(const struct config *c);
+
 // Reads id@host:port, or host:port, whose id is -1.
 bool raft_parse_node(const char *text, struct raft_node *out);
 

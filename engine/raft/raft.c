@@ -7,6 +7,7 @@
 
 #include "engine/base/path_sizes.h"
 #include "engine/base/time_units.h"
+#include "engine/raft/format.h"
 
 uint64_t raft_now(const struct raft *q)
 {
@@ -224,10 +225,20 @@ static uint64_t duration(const struct config *c, enum cfg_key key)
     return (uint64_t)SL_MAX(cfg_int(c, key), 1) * MS;
 }
 
+// A start reads the whole log, and retention removes only whole segments. Kafka's default size is ten times its default retention.
+int64_t raft_segment_bytes(const struct config *c)
+{
+    enum { LEAST_ALLOWED = 8 << 20 };
+    if (!cfg_is_null(c, CFG_INTERNAL_METADATA_LOG_SEGMENT_BYTES))
+        return cfg_int(c, CFG_INTERNAL_METADATA_LOG_SEGMENT_BYTES);
+    return cfg_value_from(c, CFG_METADATA_LOG_SEGMENT_BYTES) == CFG_FROM_DEFAULT
+               ? LEAST_ALLOWED
+               : cfg_int(c, CFG_METADATA_LOG_SEGMENT_BYTES);
+}
+
 static void configure(struct raft *q, const struct raft_options *o)
 {
     const struct config *c = o->cfg;
-    bool small = !cfg_is_null(c, CFG_INTERNAL_METADATA_LOG_SEGMENT_BYTES);
     q->o = *o;
     snprintf(q->dir, sizeof(q->dir), "%s", o->dir);
     snprintf(q->cluster_id, sizeof(q->cluster_id), "%s", o->cluster_id);
@@ -236,8 +247,7 @@ static void configure(struct raft *q, const struct raft_options *o)
     q->request_ns = duration(c, CFG_CONTROLLER_QUORUM_REQUEST_TIMEOUT_MS);
     q->backoff_ns = duration(c, CFG_CONTROLLER_QUORUM_RETRY_BACKOFF_MS);
     snprintf(q->log.dir, sizeof(q->log.dir), "%s/" RAFT_TOPIC "-0", o->dir);
-    q->log.segment_bytes = (uint64_t)cfg_int(c, small ? CFG_INTERNAL_METADATA_LOG_SEGMENT_BYTES
-                                                      : CFG_METADATA_LOG_SEGMENT_BYTES);
+    q->log.segment_bytes = (uint64_t)raft_segment_bytes(c);
     q->log.segment_ms = cfg_int(c, CFG_METADATA_LOG_SEGMENT_MS);
     snprintf(q->log.reserve.path, sizeof(q->log.reserve.path), "%s/" RESERVE_FILE, o->dir);
     q->log.reserve.wanted = SL_ALIGN_UP(o->reserve_bytes, (uint64_t)IO_BLOCK);

@@ -10,6 +10,7 @@
 #include "engine/log/clean/repair.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/meta/standalone/survey.h"
+#include "engine/raft/format.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -31,9 +32,7 @@ static int survey_dir(void *arg, const struct io_dirent *e)
 
 static void log_settings(const struct config *cfg, struct log_config *out)
 {
-    bool own = !cfg_is_null(cfg, CFG_INTERNAL_METADATA_LOG_SEGMENT_BYTES);
-    int64_t bytes =
-        cfg_int(cfg, own ? CFG_INTERNAL_METADATA_LOG_SEGMENT_BYTES : CFG_METADATA_LOG_SEGMENT_BYTES);
+    int64_t bytes = raft_segment_bytes(cfg);
     *out =
         (struct log_config){.segment_bytes = (uint32_t)SL_MIN(bytes, (int64_t)INT32_MAX),
                             .segment_ms = cfg_int(cfg, CFG_METADATA_LOG_SEGMENT_MS),

@@ -275,7 +275,8 @@ static uint64_t start_and_find(struct rig *r)
 // A start skips the part of a segment that the snapshot holds, and is not misled by an index that is wrong.
 static void test_long_log(void **state)
 {
-    const char *const settings[] = {"metadata.log.max.record.bytes.between.snapshots", "1048576", NULL};
+    const char *const settings[] = {"metadata.log.max.record.bytes.between.snapshots", "1048576",
+                                    "metadata.log.segment.bytes", "1073741824", NULL};
     struct rig r;
     rig_new_with(&r, 47, settings);
     assert_int_equal(rig_start(&r), 0);

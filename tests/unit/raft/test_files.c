@@ -133,6 +133,29 @@ static void retention_keeps_the_newest_snapshot(struct rig *g)
     assert_int_equal(rig_open(g), -EUCLEAN); // "x" is no snapshot
 }
 
+// A start reads all segments, and only whole ones expire.
+static void default_segments_let_retention_work(struct rig *g)
+{
+    enum { MIB = 1 << 20, KEPT = 4 * MIB };
+    config_free(g->cfg);
+    g->cfg = config_new();
+    static const char TEXT[] = "process.roles=controller\ncontroller.listener.names=C\nlisteners=C://h:1\n"
+                               "controller.quorum.voters=1@h:1\n";
+    assert_int_equal(config_load_text(g->cfg, "test", TEXT, strlen(TEXT), g->err, sizeof(g->err)), 0);
+    assert_int_equal(config_finish(g->cfg, g->err, sizeof(g->err)), 0);
+    assert_int_equal(rig_open(g), 0);
+    struct rlog *l = &g->q->log;
+    for (int i = 0; i < 20; i++) {
+        uint64_t bytes = 0;
+        append(g, MIB);
+        assert_int_equal(rlog_add_snapshot(l, rlog_end(l), "x", 1, false), 0);
+        assert_int_equal(rlog_trim(l, KEPT, INT64_MIN), 0);
+        for (uint32_t k = 0; k < l->segments_n; k++)
+            bytes += l->segments[k].size;
+        assert_in_range(bytes, 1, KEPT + 8 * MIB);
+    }
+}
+
 // Offsets, lengths and epochs are outside of the CRC.
 static void no_flipped_header_bit_is_read(struct rig *g)
 {
@@ -202,6 +225,7 @@ int main(void)
                                        CASE(what_kafka_appended_stays),
                                        CASE(no_flipped_header_bit_is_read),
                                        CASE(unread_batches_outlive_their_files),
+                                       CASE(default_segments_let_retention_work),
                                        CASE(retention_keeps_the_newest_snapshot)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
