@@ -214,20 +214,103 @@ static int find_in_segment(struct segment *s, int64_t ts, int64_t limit, struct 
     return rc;
 }
 
+// ---- passing over segments ----------------------------------------------------------------------------------------------------
+// After a start the closed segments' times are on the disk only. A walk reads them ahead, several at a time, and twice as far each time:
+// one that ends early wastes little.
+enum { AHEAD_MOST = 256, READERS_MOST = 16 }; // segments; fibers, which a shard's lookups share
+
+struct time_walk {
+    struct log *l;
+    uint32_t ahead; // segments that it read ahead last
+    uint32_t left;  // of those
+    int64_t after;  // the base offset of the one that was begun last
+    struct fiber_wait helpers;
+};
+
+static bool time_is_unread(const struct segment *s)
+{
+    return s && s->finished && !s->index.loaded && s->index.newest_hint < 0;
+}
+
+// These wait for a lookup, which may have thousands of files to go.
+static bool must_give_way(const struct log *l)
+{
+    return log_is_claimed(l, LOG_OP_TRUNCATE) || log_is_claimed(l, LOG_OP_DELETE) ||
+           reactor_group_stopping(reactor_get_group(l->env->r));
+}
+
+static void read_times(struct time_walk *w)
+{
+    for (struct segment *s; w->left && !must_give_way(w->l) && (s = log_segment_behind(w->l, w->after));) {
+        w->left--;
+        w->after = s->base_offset;
+        segment_hold(s);
+        if (time_is_unread(s))
+            segment_index_read_newest(s, log_segment_end(w->l, s));
+        segment_release(s);
+    }
+}
+
+static void help_read_times(void *walk)
+{
+    struct time_walk *w = walk;
+    read_times(w);
+    fiber_wait_done(&w->helpers);
+}
+
+static void read_ahead(struct time_walk *w, const struct segment *from)
+{
+    struct log_env *env = w->l->env;
+    w->left = w->ahead = SL_MIN(SL_MAX(2 * w->ahead, 2u), (uint32_t)AHEAD_MOST);
+    w->after = from->base_offset - 1;
+    uint32_t share = files_workers(&env->files, READERS_MOST) / SL_MAX(env->files.running[FILES_READS], 1u);
+    for (uint32_t i = 1; i < SL_MIN(w->ahead, share) && fiber_spawn(env->r, help_read_times, w, 0); i++)
+        fiber_wait_add(&w->helpers, 1);
+    read_times(w);
+    fiber_wait(&w->helpers);
+}
+
+// Returns 1 if the held segment has nothing newer than `ts`, and neither has the next one; 0 if it needs a closer look; or -ECANCELED.
+// A hint is not verified (S10), so it counts only where the next segment's time confirms that time still rises.
+static int is_passed(struct time_walk *w, struct segment *s, int64_t ts)
+{
+    breathe(NULL);
+    if (s->index.loaded)
+        return 0;
+    if (time_is_unread(s) || time_is_unread(log_segment_behind(w->l, s->base_offset))) {
+        read_ahead(w, s);
+        if (must_give_way(w->l))
+            return -ECANCELED;
+    }
+    const struct segment *next = log_segment_behind(w->l, s->base_offset);
+    int64_t newer = !next ? -1 : next->index.loaded ? next->max_timestamp : next->index.newest_hint;
+    return !s->index.loaded && s->index.newest_hint >= 0 && s->index.newest_hint <= newer && newer <= ts;
+}
+
+// ---- lookups ------------------------------------------------------------------------------------------------------------------
+static int search_segment(struct time_walk *w, struct segment *s, int64_t ts, int64_t limit, struct found *f)
+{
+    int rc = is_passed(w, s, SL_MAX(ts, INT64_C(0)) - 1);
+    if (!rc)
+        rc = segment_load_index(s);
+    if (rc)
+        return rc > 0 ? -ENOENT : rc;
+    return s->size == 0 || (s->sealed && s->max_timestamp < ts && !s->damage.unindexed)
+               ? -ENOENT
+               : find_in_segment(s, ts, limit, f);
+}
+
 int log_offset_for_time(struct log *l, int64_t ts, int64_t limit, int64_t *offset, int64_t *timestamp,
                         int32_t *epoch)
 {
+    struct time_walk w = {.l = l};
     struct found f = {0};
     int rc = -ENOENT;
     struct segment *s = l->segments_n ? l->segments[0] : NULL, *next;
     for (; s && rc == -ENOENT; s = next) {
         int64_t end = log_segment_end(l, s);
         segment_hold(s);
-        rc = segment_load_index(s);
-        if (!rc)
-            rc = s->size == 0 || (s->sealed && s->max_timestamp < ts && !s->damage.unindexed)
-                     ? -ENOENT
-                     : find_in_segment(s, ts, limit, &f);
+        rc = search_segment(&w, s, ts, limit, &f);
         if (rc == -ENOENT && s->damage.lacks_end)
             rc = -EBADMSG;
         next = log_segment_next(l, s, end);
@@ -243,15 +326,18 @@ int log_offset_for_time(struct log *l, int64_t ts, int64_t limit, int64_t *offse
 int log_offset_of_max_time(struct log *l, int64_t *offset, int64_t *timestamp, int32_t *epoch)
 {
     struct segment *s = l->segments_n ? l->segments[0] : NULL, *next;
+    struct time_walk w = {.l = l};
     int64_t best = -1;
     for (; s; s = next) {
         int64_t end = log_segment_end(l, s);
         segment_hold(s);
-        int rc = segment_load_index(s);
+        int rc = is_passed(&w, s, INT64_MAX);
+        if (!rc)
+            rc = segment_load_index(s);
         if (!rc && s->size)
             best = SL_MAX(best, s->max_timestamp);
         next = log_segment_next(l, s, end);
-        if (rc)
+        if (rc < 0)
             return rc;
     }
     return best < 0 ? -ENOENT : log_offset_for_time(l, best, l->visible.offset, offset, timestamp, epoch);
@@ -277,17 +363,20 @@ int log_time_of(struct log *l, int64_t offset, int64_t *timestamp)
 
 int log_segment_before(struct log *l, int64_t ts, int64_t *offset)
 {
+    struct time_walk w = {.l = l};
     int found = -ENOENT;
     for (struct segment *s = l->segments_n ? l->segments[0] : NULL, *next; s; s = next) {
         int64_t end = log_segment_end(l, s), newest = s->created_ms;
         segment_hold(s);
-        int rc = s->size ? segment_newest_ms(s, &newest) : 0;
-        if (!rc && newest <= ts) {
+        int rc = is_passed(&w, s, ts);
+        if (!rc && s->size)
+            rc = segment_newest_ms(s, &newest);
+        if (rc > 0 || (!rc && newest <= ts)) {
             *offset = s->base_offset;
             found = 0;
         }
         next = log_segment_next(l, s, end);
-        if (rc && rc != -ENOENT) // it may have been deleted meanwhile
+        if (rc < 0 && rc != -ENOENT) // it may have been deleted meanwhile
             return rc;
     }
     return found;

@@ -15,6 +15,45 @@ enum {
     TS_EARLIEST_PENDING_UPLOAD = -6,
 };
 
+// ---- the partitions of a request, a few at a time ---------------------------------------------------------------------------
+enum { SEARCHERS_MAX = 8, LANE_SHARE = 4 };
+
+struct search {
+    struct shard *s;
+    uint32_t n;                                // partitions
+    void (*one)(struct search *x, uint32_t i); // fiber
+    void (*done)(struct search *x);            // may free it
+    uint32_t next, working;
+    struct searcher {
+        struct files_job job;
+        struct search *of;
+    } searchers[SEARCHERS_MAX];
+};
+
+static void search_job(struct files_job *job)
+{
+    struct search *x = SL_CONTAINER_OF(job, struct searcher, job)->of;
+    struct shard *s = x->s;
+    while (x->next < x->n)
+        x->one(x, x->next++);
+    if (!--x->working)
+        x->done(x);
+    shard_fiber_ends(s);
+}
+
+// One request takes only a share of the lane, so that short ones pass a long one.
+static void search_begin(struct search *x)
+{
+    uint32_t share = files_workers(&x->s->env.files, SEARCHERS_MAX * LANE_SHARE) / LANE_SHARE;
+    x->working = SL_MAX(SL_MIN(x->n, share), 1u);
+    x->s->fibers += x->working;
+    for (struct searcher *y = x->searchers; y < x->searchers + x->working; y++) {
+        y->of = x;
+        files_submit(&x->s->env, FILES_READS, &y->job, search_job);
+    }
+}
+
+// ---- offsets ------------------------------------------------------------------------------------------------------------------
 // What the remote store has for one part.
 struct remote_offset {
     struct tier_lookup *lookup; // while it is under way
@@ -23,7 +62,7 @@ struct remote_offset {
 };
 
 struct offsets_run {
-    struct files_job job;
+    struct search search;
     struct shard *s;
     struct shard_offsets *q;
     bool again; // records left the disk between the two searches
@@ -83,6 +122,20 @@ static bool bounds_at_once(struct part *p, struct shard_offset_part *o, const st
     return true;
 }
 
+static int16_t search_error(int rc)
+{
+    switch (rc) {
+    case -E2BIG:
+        return KERR_INVALID_RECORD;
+    case -ETIMEDOUT:
+        return KERR_REQUEST_TIMED_OUT;
+    case -ECANCELED:
+        return KERR_NOT_LEADER_OR_FOLLOWER;
+    default:
+        return KERR_KAFKA_STORAGE_ERROR;
+    }
+}
+
 static void bounds_from_log(struct part *p, struct shard_offset_part *o, const struct shard_offsets *q)
 {
     int64_t from = 0;
@@ -90,7 +143,7 @@ static void bounds_from_log(struct part *p, struct shard_offset_part *o, const s
     if (!rc)
         bounds_from(p, o, q, from);
     else if (rc != -ENOENT)
-        o->error = KERR_KAFKA_STORAGE_ERROR;
+        o->error = search_error(rc);
 }
 
 // As Kafka: none at or above the end that the asker may see, none where the leader has not listed the store yet, and none once
@@ -187,50 +240,49 @@ static void offset_from_log(struct offsets_run *run, struct part *p, struct shar
     o->offset = -1;
     o->found_timestamp = -1;
     o->leader_epoch = -1;
-    if (rc == -E2BIG)
-        o->error = KERR_INVALID_RECORD;
-    else if (rc && rc != -ENOENT)
-        o->error = rc == -ETIMEDOUT ? KERR_REQUEST_TIMED_OUT : KERR_KAFKA_STORAGE_ERROR;
+    if (rc && rc != -ENOENT)
+        o->error = search_error(rc);
     else if (end_unknown(p, run->q, &e))
         o->error = KERR_OFFSET_NOT_AVAILABLE;
 }
 
 static void offsets_begin(struct offsets_run *run);
 
-static void offsets_job(struct files_job *job)
+static void offsets_search(struct search *x, uint32_t i)
 {
-    struct offsets_run *run = SL_CONTAINER_OF(job, struct offsets_run, job);
-    struct shard *s = run->s;
-    for (uint32_t i = 0; i < run->q->n; i++) {
-        struct shard_offset_part *o = &run->q->parts[i];
-        struct part *p = shard_find_thawed(s, &o->topic_id, o->partition);
-        if (!o->error)
-            o->error = check_offsets(s, p, o, run->q);
-        if (!p || o->error || offset_at_once(p, o, run->q))
-            continue;
-        p->refs++;
-        p->readers++;
-        if (o->bounds)
-            bounds_from_log(p, o, run->q);
-        else
-            offset_from_log(run, p, o);
-        part_read_ends(p);
-    }
+    struct offsets_run *run = SL_CONTAINER_OF(x, struct offsets_run, search);
+    struct shard_offset_part *o = &run->q->parts[i];
+    struct part *p = shard_find_thawed(run->s, &o->topic_id, o->partition);
+    if (!o->error)
+        o->error = check_offsets(run->s, p, o, run->q);
+    if (!p || o->error || offset_at_once(p, o, run->q))
+        return;
+    p->refs++;
+    p->readers++;
+    if (o->bounds)
+        bounds_from_log(p, o, run->q);
+    else
+        offset_from_log(run, p, o);
+    part_read_ends(p);
+}
+
+static void offsets_done(struct search *x)
+{
+    struct offsets_run *run = SL_CONTAINER_OF(x, struct offsets_run, search);
     if (run->again) {
         struct offsets_run *next = must_calloc(1, sizeof(*next) + run->q->n * sizeof(next->remote[0]));
-        *next = (struct offsets_run){.s = s, .q = run->q};
+        *next = (struct offsets_run){.s = run->s, .q = run->q};
         offsets_begin(next);
     } else {
-        shard_reply(s, run->q->from, SHARD_LIST_OFFSETS, run->q);
+        shard_reply(run->s, run->q->from, SHARD_LIST_OFFSETS, run->q);
     }
-    shard_fiber_ends(s);
     free(run);
 }
 
 static void search_locally(struct offsets_run *run)
 {
-    files_submit(&run->s->env, FILES_READS, &run->job, offsets_job);
-    run->s->fibers++;
+    run->search = (struct search){.s = run->s, .n = run->q->n, .one = offsets_search, .done = offsets_done};
+    search_begin(&run->search);
 }
 
 static void await_lookups(void *arg)
@@ -290,45 +342,42 @@ void query_offsets(struct shard *s, struct asker from, struct shard_offsets *q)
     offsets_begin(run);
 }
 
+// ---- times, epochs and descriptions -------------------------------------------------------------------------------------------
 struct times_run {
-    struct files_job job;
-    struct shard *s;
+    struct search search;
     struct shard_times *q;
 };
 
-static void times_job(struct files_job *job)
+static void times_search(struct search *x, uint32_t i)
 {
-    struct times_run *run = SL_CONTAINER_OF(job, struct times_run, job);
-    struct shard *s = run->s;
-    for (uint32_t i = 0; i < run->q->n; i++) {
-        struct shard_time_part *o = &run->q->parts[i];
-        struct part *p = shard_find_thawed(s, &o->topic_id, o->partition);
+    struct shard_time_part *o = &SL_CONTAINER_OF(x, struct times_run, search)->q->parts[i];
+    struct part *p = shard_find_thawed(x->s, &o->topic_id, o->partition);
+    o->timestamp = -1;
+    if (shard_check_serves(x->s, p, -1, true))
+        return;
+    p->refs++;
+    p->readers++;
+    struct log_ends e;
+    log_get_ends(p->log, &e);
+    bool remote = SL_MAX(o->offset, e.log_start) < e.local_start;
+    if ((remote ? tier_time_of : log_time_of)(p->log, o->offset, &o->timestamp))
         o->timestamp = -1;
-        if (shard_check_serves(s, p, -1, true))
-            continue;
-        p->refs++;
-        p->readers++;
-        struct log_ends e;
-        log_get_ends(p->log, &e);
-        bool remote = SL_MAX(o->offset, e.log_start) < e.local_start;
-        if ((remote ? tier_time_of : log_time_of)(p->log, o->offset, &o->timestamp))
-            o->timestamp = -1;
-        part_read_ends(p);
-    }
-    shard_reply(s, run->q->from, SHARD_TIMES, run->q);
-    shard_fiber_ends(s);
+    part_read_ends(p);
+}
+
+static void times_done(struct search *x)
+{
+    struct times_run *run = SL_CONTAINER_OF(x, struct times_run, search);
+    shard_reply(x->s, run->q->from, SHARD_TIMES, run->q);
     free(run);
 }
 
 void query_times(struct shard *s, struct asker from, struct shard_times *q)
 {
-    struct times_run *run = malloc(sizeof(*run));
+    struct times_run *run = must_calloc(1, sizeof(*run));
     q->from = from;
-    if (!run)
-        sl_panic("shard %u: out of memory for a query", s->cfg.shard);
-    *run = (struct times_run){.s = s, .q = q};
-    files_submit(&s->env, FILES_READS, &run->job, times_job);
-    s->fibers++;
+    *run = (struct times_run){.search = {.s = s, .n = q->n, .one = times_search, .done = times_done}, .q = q};
+    search_begin(&run->search);
 }
 
 void query_epochs(struct shard *s, struct asker from, struct shard_epochs *q)

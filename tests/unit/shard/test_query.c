@@ -126,6 +126,93 @@ static void offsets_by_time(struct broker *b)
 }
 T_BOTH(offsets_by_time, 21)
 
+// Many closed segments, whose times are on the disk only after a start.
+enum { SHORT_BATCHES = 3, SHORT_SEGMENTS = 60 };
+static uint32_t disorder; // one batch in so many has any time; 0: none
+
+static void fill_short_segments(struct broker *b)
+{
+    struct log_config c = t_log_config();
+    struct t_spec s = {.records = 1, .value = 100};
+    free(t_batch(b, &s, &c.segment_bytes));
+    c.segment_bytes *= SHORT_BATCHES;
+    assert_int_equal(t_open(b, 0, "times", 1, &c), 0);
+    for (times_n = 0; times_n < (int64_t)SHORT_BATCHES * SHORT_SEGMENTS; times_n++) {
+        bool any = disorder && sl_rand_chance(&b->rand, 1, disorder);
+        s.timestamp = 1000 + (any ? (int64_t)sl_rand_below(&b->rand, (uint64_t)times_n + 30) : times_n);
+        times[times_n] = batch_times[times_n] = s.timestamp;
+        assert_int_equal(t_produce(b, 0, 0, &s, NULL), 0);
+    }
+}
+
+static void times_in_any_order(struct broker *b)
+{
+    disorder = 5;
+    t_boot_ok(b);
+    t_run(b, fill_short_segments);
+    for (int i = 0; i < 4; i++) {
+        if (i % 2)
+            t_crash(b, false);
+        else
+            assert_int_equal(t_stop(b), 0);
+        t_boot_ok(b);
+        t_run(b, check_times);
+    }
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(times_in_any_order, 48)
+
+static int64_t understated; // the base offset of a segment
+
+static void find_understated(struct broker *b)
+{
+    assert_int_equal(list(b, times[understated + 1]).offset, understated + 1);
+}
+
+static void time_index_that_understates(struct broker *b)
+{
+    char path[100];
+    disorder = 0;
+    t_boot_ok(b);
+    t_run(b, fill_short_segments);
+    for (understated = 0; understated < times_n; understated += SHORT_BATCHES * INT64_C(13)) {
+        assert_int_equal(t_stop(b), 0);
+        snprintf(path, sizeof(path), "/data/times-0/%020lld.timeindex", (long long)understated);
+        assert_int_equal(sim_disk_poke(b->host, path, 6, "\0", 1), 0);
+        t_boot_ok(b);
+        t_run(b, find_understated);
+    }
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(time_index_that_understates, 49)
+
+static void delete_during_lookup(struct broker *b)
+{
+    struct t_call call = {0};
+    struct shard_offset_part o = {.topic_id = b->topics[0].id, .timestamp = -3, .current_leader_epoch = -1};
+    struct shard_offsets q = {.parts = &o, .n = 1, .owner = &call};
+    sim_world_config(b->w)->disk_read = (struct sim_latency){.min_ns = T_SECOND, .max_ns = T_SECOND};
+    t_send(b, SHARD_LIST_OFFSETS, &q, &call);
+    fiber_sleep(T_SECOND / 2);
+    uint64_t began = reactor_now(b->r);
+    assert_int_equal(t_delete(b, 0), 0);
+    assert_in_range(reactor_now(b->r) - began, 0, 2 * T_SECOND);
+    assert_true(call.done);
+    assert_int_equal(o.error, KERR_NOT_LEADER_OR_FOLLOWER);
+}
+
+static void long_lookup_gives_way(struct broker *b)
+{
+    disorder = 0;
+    t_boot_ok(b);
+    t_run(b, fill_short_segments);
+    assert_int_equal(t_stop(b), 0);
+    t_boot_ok(b);
+    t_run(b, delete_during_lookup);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(long_lookup_gives_way, 50)
+
 // ---- epochs ---------------------------------------------------------------------------------------------------------------
 static struct shard_epoch_part epoch_end(struct broker *b, int32_t epoch)
 {
@@ -728,6 +815,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         T_BOTH_ENTRIES(offsets_by_time),
+        T_SIM_ENTRY(times_in_any_order),
+        T_SIM_ENTRY(time_index_that_understates),
+        T_SIM_ENTRY(long_lookup_gives_way),
         T_BOTH_ENTRIES(epochs),
         T_BOTH_ENTRIES(fetch_rules),
         T_BOTH_ENTRIES(push_rules),
