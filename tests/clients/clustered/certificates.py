@@ -14,6 +14,7 @@ from lib import batch
 from lib.certs import NAMES, Authority, renewals
 from lib.cluster import BASE, BOTH, LIMIT, Cluster
 from lib.logins import SHA512, Session
+from lib.pages import certificate_recipe
 from lib.readme import ROOT
 from lib.results import check, same
 from lib.wait import free_port
@@ -68,14 +69,14 @@ class Example(Cluster):
     def __init__(self, ctx):
         super().__init__(ctx)
         self.nodes += [ExampleNode(self, i + 1) for i in range(3)]
-        section = (ROOT / "docs/SECURITY.md").read_text().partition("\n## Securing a cluster\n")[2].partition("\n#")[0]
+        section = (ROOT / "docs/SECURITY.md").read_text().partition("\n### Trying it on one machine\n")[2].partition("\n#")[0]
         self.prepare, starts, self.use = re.findall(r"```sh\n(.*?)```", section, re.S)
         ports = {f"9{i}9{k + 2}": p for i, n in enumerate(self.nodes) for k, p in enumerate((n.port, n.controller_port, n.internal_port))}
         (ctx.tmp / EXAMPLE).mkdir(parents=True)
         for file in (ROOT / EXAMPLE).iterdir():
             (ctx.tmp / EXAMPLE / file.name).write_text(re.sub(r"\b9\d9[234]\b", lambda m: str(ports[m[0]]), file.read_text()))
-        self.home = ctx.tmp
-        self.home = ctx.tmp / self.do(f"{self.prepare}\npwd").strip()
+        self.home = ctx.tmp / EXAMPLE
+        self.do(certificate_recipe() + self.prepare)
         self.password = (self.home / "secrets").read_text().strip().partition("=")[2]
         self.ca = Trust(self.home / "ca.pem")
         self.issuer = Authority(ctx.tmp / "issued")

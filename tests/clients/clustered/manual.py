@@ -88,7 +88,7 @@ def elections(ctx):
     def elect(page, before, after):
         c.until(lambda: c.partitions("orders")[0].leader == before, f"leader {before}")
         words = re.search(r"kafka-leader-election\.sh ([^`\n]+)", (readme.ROOT / "docs" / page).read_text())[1].split()
-        values = {"HOST:PORT": after.bootstrap, "localhost:9092": after.bootstrap, "TOPIC": "orders", "N": "0"}
+        values = {"kafka-1:9092": after.bootstrap}
         run([script, *(values.get(word, word) for word in words)])
         c.until(lambda: c.partitions("orders")[0].leader == after.id, f"the election of {page}")
 
