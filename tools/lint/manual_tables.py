@@ -1,0 +1,123 @@
+"""The manual's tables of alerts, limits and JSON fields, from their sources. `tools/lint/lint --write-tables` writes them.
+
+Each of these pages has an introduction that is written by hand, and ends with its table.
+"""
+
+import re
+from collections.abc import Callable, Iterator
+
+Read = Callable[[str], str]
+STRING = r'"(?:[^"\\]|\\.)*"'
+
+# The first pattern that is found in an alert's name decides.
+RUNBOOKS = {
+    "Registry": "[Schema registry](REGISTRY.md#monitoring)",
+    "Mirror": "[Mirroring](MIRROR.md#monitoring)",
+    "Tier": "[Tiered storage](RUNBOOKS.md#tiered-storage)",
+    "Unclean": "[Offsets beyond the end](RUNBOOKS.md#a-committed-offset-is-beyond-the-end)",
+    "Down|KafkaPartitions|Controller|Voter|Tombstones": "[A node is down](RUNBOOKS.md#a-node-is-down)",
+    "DirectoryOffline": "[Replacing a disk](DISKS.md#replacing-a-disk)",
+    "DiskStalled|Suspended": "[Unhealthy brokers](CLUSTER.md#unhealthy-brokers)",
+    "Stuck": "[Stuck requests](internals/resources.md#stuck-requests)",
+    "Clock": "[Clocks](OPERATIONS.md#clocks-and-expiry)",
+    "Full": "[Full disk](DISKS.md#full-disk)",
+    "SlowFollower": "[High produce latency](RUNBOOKS.md#high-produce-latency-a-slow-follower)",
+    "SlowReplica": "[A slow node](RUNBOOKS.md#a-slow-node)",
+    "SlowCommits|DiskAtLimit": "[Disk limits](SIZING.md#disk-limits-iops-and-throughput)",
+    "Scrub": "[Scrubbing](DISKS.md#progress-and-findings)",
+    "Damaged": "[Damaged records](RECOVERY.md#damaged-records)",
+    "Stalls": "[Logging](MONITORING.md#logging)",
+    "Limit|Refusing": "[Limits](SIZING.md#limits)",
+    "Descriptors|Shortage": "[Open files](SIZING.md#open-files)",
+    "ResponseMemory": "[Memory for responses](SIZING.md#memory-for-responses)",
+    "DeadLetters|Handshakes|Authentications": "[Warnings](HEALTH.md#warnings)",
+    "Keystore|Certificate": "[Rotating certificates](SECURITY.md#rotating-certificates)",
+    "OAuth": "[OAuth](SECURITY.md#oauth-and-oidc)",
+    "Uring": "[Without io_uring](INSTALL.md#without-io_uring)",
+    "Transaction": "[Transactions](CLIENTS.md#transactions)",
+    "ConsumerGroup": "[Consumer lag](RUNBOOKS.md#consumer-lag)",
+    "": "[Troubleshooting](RUNBOOKS.md#troubleshooting)",
+}
+
+# The file in tools/cli/commands, and the function there, that prints each command's rows.
+COMMANDS = {
+    "status": "health print_summary_row",
+    "cluster": "health cluster_nodes",
+    "may-stop": "health print_risks",
+    "doctor": "doctor doctor",
+    "slow": "slow slow_show",
+    "clock show": "clock survey",
+    "config get": "config show",
+    "topic list": "topic topic_list",
+    "topic describe": "topic describe_rows",
+    "topic size": "topic topic_size",
+    "topic trim": "topic_trim report",
+    "topic restore": "topic_restore copy_all",
+    "copy": "copy copy_all",
+    "group list": "group_command group_list",
+    "group describe": "group_command print_parts",
+    "group lag": "group_command print_lag",
+    "group reset": "group_reset print",
+    "transaction list": "transaction_command transaction_list",
+    "transaction describe": "transaction_command transaction_describe",
+    "transaction hanging": "transaction_command transaction_hanging",
+    "user list": "user user_list",
+    "acl list": "acl_command print",
+    "acl check": "acl_command acl_check",
+    "quota list": "quota quota_list",
+    "spread": "rebalance_plan rebalance_print",
+    "drain": "drain print_plan",
+    "registry status": "registry show_status",
+}
+
+
+def joined(code: str) -> str:
+    """The text of the C string literals in a piece of code."""
+    return "".join(literal[1:-1] for literal in re.findall(STRING, code))
+
+
+def alerts(read: Read) -> Iterator[list[str]]:
+    yield ["Alert", "Severity", "After", "Message", "Runbook"]
+    for rule in read("docs/monitoring/alerts.yaml").split("- alert: ")[1:]:
+        name, fields = rule.split()[0], dict(re.findall(r"^ +(\w+): (.*)", rule, re.M))
+        message = re.sub(r"\{\{ \$labels\.(\w+) \}\}", lambda m: m[1].upper(), fields["summary"].strip('"'))
+        message = re.sub(r"\{\{.*?\}\}B?", "N", re.sub(r": see .* in \w+\.md$", "", message))
+        runbook = next(link for pattern, link in RUNBOOKS.items() if re.search(pattern, name))
+        yield [f"`{name}`", re.findall(r"severity: (\w+)", rule)[0], fields.get("for", ""), message, runbook]
+
+
+def limits(read: Read) -> Iterator[list[str]]:
+    yield ["`limit`", "Counts", "At the limit"]
+    source = read("engine/base/limit_gauges.c")
+    advice = {name: joined(text) for name, text in re.findall(rf'\{{"(\w+)", \w+,((?:\s*{STRING})+)\}}', source)}
+    gauges = r'"sluice_limit_used", "limit=\\"(\w+)\\"".*\n *"Use of a limit: (.*)"'
+    for name, counts in re.findall(gauges, read("engine/base/metrics_table.h")):
+        text = advice.get(name, "[It has no key](internals/memory.md#limits-without-a-key)")
+        text = re.sub(r"(?<= )(\w+(\.\w+)+|__\w+|ulimit -n)", r"`\1`", text)
+        yield [f"`{name}`", counts[0].upper() + counts[1:].replace("reactor", "thread"), text]
+
+
+def json_fields(read: Read) -> Iterator[list[str]]:
+    yield ["Command", "Numbers", "Other fields"]
+    for command, place in COMMANDS.items():
+        file, function = place.split()
+        source = read(f"tools/cli/commands/{file}.c").replace("\\\n", "")
+        call = re.search(rf"^\w.*\b{function}\([^;{{]*\)\n\{{(?:(?!^\}})[\s\S])*?out_begin\(([^;]*)\);", source, re.M)
+        if not call:
+            raise LookupError(f"{function} in {file}.c prints no rows: correct COMMANDS in tools/lint/manual_tables.py")
+        columns = call[1]
+        for macro, text in re.findall(r"^#define (\w+_COLUMNS) (.*)", source, re.M):
+            columns = columns.replace(macro, text)
+        names = max((joined(choice).split() for choice in re.split(r"[?:]", columns)), key=len)  # the others are for --quiet or a terminal
+        numbers = [f"`{name[1:]}`" for name in names if name[0] == "#"]
+        yield [f"`sluice {command}`", ", ".join(numbers), ", ".join(f"`{name}`" for name in names if name[0] != "#")]
+
+
+PAGES = {"docs/ALERTS.md": alerts, "docs/LIMITS.md": limits, "docs/JSON.md": json_fields}
+
+
+def page(path: str, read: Read) -> str:
+    """The page's introduction, with the table as its sources have it now."""
+    heading, *rows = PAGES[path](read)
+    lines = [f"| {' | '.join(cells)} |\n" for cells in (heading, *rows)]
+    return read(path).partition("\n|")[0] + "\n" + lines[0] + "|---" * len(heading) + "|\n" + "".join(lines[1:])
