@@ -103,6 +103,15 @@
     X(CUT_KEEPS_PRODUCERS, "S14: producers keep the sequences of batches that were cut off")                 \
     X(CUT_KEEPS_EPOCHS, "S14: leader epochs that were cut off stay")                                         \
     X(CUT_KEEPS_OLD_FILES, "S14: a response is finished from a removed segment after a truncation")          \
+    X(SUMMARY_BELIEVED, "S17: a start after a crash does not compare the closed segments with their size")   \
+    X(SWAP_NOT_SUMMARIZED, "S17: the size of the closed segments is noted without the swap that follows")    \
+    X(DIRTY_BEFORE_SWAP, "S18: the first dirty offset rises with the fence of a swap")                       \
+    X(CUT_KEEPS_DIRTY, "S18: a truncation does not lower the first dirty offset")                            \
+    X(CUT_ENTRY_KEEPS_DIRTY, "S18: a truncation's journal entry has the earlier first dirty offset")         \
+    X(REPAIR_KEEPS_DIRTY, "S18: records from a less compacted replica count as compacted")                   \
+    X(OLD_CLEANER_FILE_STAYS, "S18: cleaner-offset-checkpoint keeps its offsets while the broker runs")      \
+    X(CHANGED_LOG_KEEPS_DIRTY,                                                                               \
+      "S18: a log that was changed after the shutdown keeps its first dirty offset")                         \
     X(REPORT_APPENDED, "replication: a follower of a synced topic reports what it has in memory")            \
     X(SERVE_DURABLE_ONLY, "replication: followers wait for the leader's disk")                               \
     X(HW_ABOVE_OWN_DISK, "replication: the high watermark passes the leader's own disk")                     \

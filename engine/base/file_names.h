@@ -43,6 +43,7 @@
 #define RLOG_TAIL         "sluice.tail"
 #define TIER_FILE_NAME    "sluice.tier"
 #define ABORTED_SUMS_FILE "sluice.aborted"
+#define ABORTED_COPY_FILE "sluice.aborted.copy"
 #define DELETED_FILE      "sluice.removed"
 #define SPARE_SUFFIX      ".spare.deleted"
 #define GIVEN_UP_SUFFIX   ".given-up"

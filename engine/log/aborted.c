@@ -24,6 +24,7 @@ void aborted_list_free(struct aborted_list *x)
 {
     free(x->v);
     free(x->known.v);
+    free(x->doubts);
     *x = (struct aborted_list){0};
 }
 
@@ -240,26 +241,60 @@ static int read_sums(struct log *l, int64_t first, struct aborted_sums *out)
     return rc;
 }
 
-// 0, or -EBADMSG if one of the known rows does not match.
-static int compare_sums(struct log *l, bool reports)
+int log_aborted_doubt(struct log *l, int64_t from, int64_t upto, const char *why)
 {
     struct aborted_list *x = &l->aborted;
-    uint64_t covered = 0;
-    for (uint32_t i = 0; i < x->known.n; i++) {
-        const struct aborted_sum *row = &x->known.v[i];
-        uint32_t from = lower(x, row->lowest), last = lower(x, row->highest);
-        if (last == x->n || from > last || sum_of(x, 0, from, last + 1) != row->crc) {
-            if (reports)
-                sl_log(SL_WARN, "log",
-                       "the transaction index does not match its checksums, and is rebuilt from the batches "
-                       "partition=%s-%d",
-                       l->topic, l->partition);
-            return -EBADMSG;
-        }
-        covered += last + 1 - from;
-    }
-    x->sums_stale |= covered != x->n;
+    if (!VEC_ROOM(x->doubts, x->doubts_n, x->doubts_cap))
+        return -ENOMEM;
+    x->doubts[x->doubts_n++] = (struct aborted_doubt){from, upto, why};
     return 0;
+}
+
+static bool row_matches(const struct aborted_list *x, const struct aborted_sum *row)
+{
+    uint32_t from = lower(x, row->lowest), last = lower(x, row->highest);
+    return last < x->n && from <= last && x->v[last].last_offset == row->highest &&
+           sum_of(x, 0, from, last + 1) == row->crc;
+}
+
+// The rows [i, end) do not match. Either they are wrong or the entries, so the doubt covers both: all entries at the places [from, to).
+static int doubt_rows(struct log *l, uint32_t i, uint32_t end, uint32_t from, uint32_t to)
+{
+    struct aborted_list *x = &l->aborted;
+    int64_t lowest = from < to ? x->v[from].last_offset : INT64_MAX,
+            highest = from < to ? x->v[to - 1].last_offset : 0;
+    if (i == end)
+        return 0;
+    for (const struct aborted_sum *row = x->known.v + i; row < x->known.v + end; row++) {
+        lowest = SL_MIN(lowest, SL_MIN(row->lowest, row->highest));
+        highest = SL_MAX(highest, SL_MAX(row->lowest, row->highest));
+    }
+    x->damaged = x->sums_stale = true;
+    return log_aborted_doubt(l, lowest, SL_MIN(highest, INT64_MAX - 1) + 1,
+                             "it does not match its checksums");
+}
+
+// Only the rows that match stay known.
+static int compare_sums(struct log *l)
+{
+    struct aborted_list *x = &l->aborted;
+    uint32_t kept = 0, wrong = 0, passed = 0,
+             covered = 0; // the first row and the first entry after the last match
+    int rc = 0;
+    for (uint32_t i = 0; i < x->known.n && !rc; i++) {
+        const struct aborted_sum row = x->known.v[i];
+        if (!row_matches(x, &row))
+            continue;
+        rc = doubt_rows(l, wrong, i, passed, lower(x, row.lowest));
+        wrong = i + 1;
+        passed = lower(x, row.highest) + 1;
+        covered += passed - lower(x, row.lowest);
+        x->known.v[kept++] = row;
+    }
+    rc = rc ? rc : doubt_rows(l, wrong, x->known.n, passed, x->n);
+    x->known.n = kept;
+    x->sums_stale |= covered != x->n;
+    return rc;
 }
 
 // Adds the row of the markers in [base, next), if there are any. It continues a known one where it can.
@@ -315,6 +350,10 @@ static int write_sums(struct log *l)
     int rc = encode_sums(l, &rows);
     if (!rc)
         rc = rows.len ? fio_write_file(path, rows.data, rows.len) : fio_unlink(path, false);
+    if (!rc && !rows.len) {
+        snprintf(path, sizeof(path), "%s/" ABORTED_COPY_FILE, l->dir);
+        rc = fio_unlink(path, false);
+    }
     sbuf_free(&rows);
     if (!rc || rc == -ENOENT)
         return 0;
@@ -325,6 +364,7 @@ static int write_sums(struct log *l)
 int log_aborted_write_sums(struct log *l)
 {
     int rc = l->aborted.sums_stale ? write_sums(l) : 0;
+    rc = rc ? rc : log_aborted_refresh_copy(l);
     return io_is_shortage(rc) ? 0 : rc;
 }
 
@@ -370,55 +410,74 @@ static int undo_append(struct aborted_list *x, const char *path, const uint8_t *
     return rc;
 }
 
-static int load_file(struct log *l, const struct aborted_files *files, uint32_t i)
+// 0, or -EBADMSG, and then the list is as it was.
+static int load_entries(struct log *l, const uint8_t *p, size_t len, int64_t base, int64_t next)
+{
+    struct aborted_list *x = &l->aborted;
+    struct aborted_txn t;
+    uint32_t had = x->n;
+    int rc = txn_index_check(p, len, base) < 0 ? -EBADMSG : 0;
+    for (size_t at = 0; at < len && !rc; at += TXN_INDEX_ENTRY_SIZE) {
+        rc = aborted_txn_decode(p + at, &t);
+        if (!rc && (t.last_offset >= next || (x->n && x->v[x->n - 1].last_offset >= t.last_offset)))
+            rc = -EBADMSG; // of another segment
+        if (!rc)
+            push(l, &t);
+    }
+    x->n = rc ? had : x->n;
+    return rc;
+}
+
+static int load_file(struct log *l, const struct aborted_files *files, uint32_t i,
+                     const struct aborted_copy *copy)
 {
     char path[SL_PATH_BYTES];
     uint8_t *p = NULL;
     size_t len = 0;
-    struct aborted_txn t;
     const struct aborted_sums *rows = &l->aborted.known;
-    int64_t base = files->bases[i];
+    int64_t base = files->bases[i], next = i + 1 < files->n ? files->bases[i + 1] : INT64_MAX;
     bool appended = i + 1 == files->n && rows->n >= 2 && rows->v[rows->n - 2].lowest >= base;
     path_of(l, base, path, sizeof(path));
+    // What the journal replays may have been truncated since the copy was written.
+    const uint8_t *copied =
+        appended ? NULL : log_aborted_find_copy(l, copy, path, base, SL_MIN(next, files->replayed), &len);
+    if (copied && !load_entries(l, copied, len, base, next))
+        return 0;
     int rc = fio_read_file(path, FILE_MAX, &p, &len);
-    if (appended && rc == -EIO) // a power cut may leave the block that was being written unreadable
+    // A power cut may leave the block that was being written unreadable. And a cluster node does not lose a directory for what the
+    // batches can replace.
+    if (rc == -EIO && (appended || l->cfg.provisional))
         rc = -EBADMSG;
     if (appended && !rc)
         rc = undo_append(&l->aborted, path, p, &len, files->replayed);
-    if (!rc && txn_index_check(p, len, base) < 0)
-        rc = -EBADMSG;
-    for (size_t at = 0; at < len && !rc; at += TXN_INDEX_ENTRY_SIZE) {
-        rc = aborted_txn_decode(p + at, &t);
-        if (!rc && l->aborted.n && l->aborted.v[l->aborted.n - 1].last_offset >= t.last_offset)
-            rc = -EBADMSG; // of the segment before it
-        if (!rc)
-            push(l, &t);
-    }
+    if (!rc)
+        rc = load_entries(l, p, len, base, next);
     free(p);
-    if (rc == -EBADMSG)
-        sl_log(SL_WARN, "log", "%s is damaged: it is made anew from the batches", path);
-    return rc == -ENOENT ? 0 : rc;
+    log_aborted_note_uncopied(l, base, len);
+    if (rc != -EBADMSG)
+        return rc == -ENOENT ? 0 : rc;
+    l->aborted.damaged = true;
+    return log_aborted_doubt(l, base, base + 1, "it is damaged");
 }
 
 int log_aborted_load(struct log *l, const struct aborted_files *files)
 {
     struct aborted_list *x = &l->aborted;
-    aborted_list_free(x);
+    struct aborted_copy copy = {0};
     int rc = files->has_sums ? read_sums(l, files->first, &x->known) : 0;
+    if (rc == -EIO && l->cfg.provisional) {
+        x->lost = x->damaged = true;
+        return 0;
+    }
+    if (files->has_copy)
+        log_aborted_read_copy(l, &copy);
     for (uint32_t i = 0; i < files->n && !rc; i++)
-        rc = load_file(l, files, i);
-    if (SL_CANARY(TXNINDEX_BELIEVED) || (files->lost && compare_sums(l, false)))
+        rc = load_file(l, files, i, &copy);
+    free(copy.p);
+    if (SL_CANARY(TXNINDEX_BELIEVED))
         x->known.n = 0;
-    else if (!rc && !files->lost)
-        rc = compare_sums(l, true);
-    // A cluster node does not lose a directory for what the batches can replace.
-    if (rc == -EIO && l->cfg.provisional)
-        rc = -EBADMSG;
-    if (rc == -EBADMSG)
-        aborted_list_free(x);
-    x->lost = files->lost || rc == -EBADMSG;
     x->written = x->n ? x->v[x->n - 1].last_offset + 1 : 0;
-    return rc == -EBADMSG ? 0 : rc;
+    return rc ? rc : compare_sums(l);
 }
 
 // The list's places [from, to), malloc'd. NULL: out of memory.
@@ -441,6 +500,7 @@ static int write_file(struct log *l, int64_t base, uint32_t from, uint32_t to)
         return -ENOMEM;
     path_of(l, base, path, sizeof(path));
     l->aborted.sums_stale = true;
+    log_aborted_note_uncopied(l, base, n);
     int rc = fio_write_file(path, p, n);
     free(p);
     return rc;
@@ -468,15 +528,16 @@ int log_aborted_rewrite_active(struct log *l)
     return rewrite_segment(l, log_active(l)->base_offset, INT64_MAX);
 }
 
-// Files that cannot be written now stay wrong, and are verified again after the next start.
-int log_aborted_replace(struct log *l, int64_t from, int64_t upto, const struct aborted_txn *v, uint32_t n)
+// Makes `v` the entries of the markers in [from, upto). False: they were that already.
+static bool replace_entries(struct log *l, int64_t from, int64_t upto, const struct aborted_txn *v,
+                            uint32_t n)
 {
     struct aborted_list *x = &l->aborted;
     for (; n && v->last_offset < l->log_start; n--)
         v++;
     uint32_t at = lower(x, from), had = lower(x, upto) - at;
     if (had == n && (!n || !memcmp(x->v + at, v, n * sizeof(*v))))
-        return 0;
+        return false;
     l->rewrites++; // a round of compaction has a copy of the wrong entries
     forget_sums(x, from, upto);
     erase(x, at, at + had);
@@ -486,6 +547,14 @@ int log_aborted_replace(struct log *l, int64_t from, int64_t upto, const struct 
         memmove(x->v + at + n, x->v + at, (x->n - n - at) * sizeof(*v));
         memcpy(x->v + at, v, n * sizeof(*v));
     }
+    return true;
+}
+
+// Files that cannot be written now stay wrong, and are verified again after the next start.
+int log_aborted_replace(struct log *l, int64_t from, int64_t upto, const struct aborted_txn *v, uint32_t n)
+{
+    if (!replace_entries(l, from, upto, v, n))
+        return 0;
     int rc = 0;
     fiber_lock(&l->io_lock);
     for (struct segment *s = log_segment_for(l, from, NULL); s && s->base_offset < upto && !rc;
@@ -500,30 +569,80 @@ int log_aborted_replace(struct log *l, int64_t from, int64_t upto, const struct 
     return rc == -EIO ? rc : 1;
 }
 
-// Damage does not fail the start: the list stays as the files have it. Unless their checksums matched, it awaits log_restore_aborts.
-static int scan_at_start(struct log *l)
+static int64_t base_at(const struct log *l, uint32_t i)
 {
-    struct aborted_list loaded = l->aborted;
-    l->aborted = (struct aborted_list){0};
-    int rc = log_aborted_scan(l);
-    bool damaged = rc == -EBADMSG || (rc == -EIO && l->aborts_unread);
-    l->aborts_unread = damaged && (l->aborts_unread || !loaded.known.n);
-    if (!damaged) {
-        aborted_list_free(&loaded);
-        return rc;
+    return i < l->segments_n ? l->segments[i]->base_offset : INT64_MAX;
+}
+
+// Replaces the entries of the segments at the places [first, end) by what the batches say.
+static int rebuild(struct log *l, uint32_t first, uint32_t end, const char *why)
+{
+    struct aborted_list found = {0};
+    int64_t base = l->segments[first]->base_offset, upto = base_at(l, end);
+    sl_log(SL_WARN, "log",
+           "the transaction index is rebuilt from the batches partition=%s-%d segment=%lld segments=%u: %s",
+           l->topic, l->partition, (long long)base, end - first, why);
+    int rc = log_aborted_scan_segments(l, first, end, &found);
+    if (!rc)
+        (void)replace_entries(l, base, upto, found.v, found.n);
+    aborted_list_free(&found);
+    l->aborted.sums_stale = true;
+    return rc;
+}
+
+// The same for their files.
+static int rewrite_segments(struct log *l, uint32_t first, uint32_t end)
+{
+    char path[SL_PATH_BYTES];
+    struct io_stat st;
+    int rc = 0;
+    for (uint32_t i = first; i < end && !rc; i++) {
+        int64_t base = l->segments[i]->base_offset, next = base_at(l, i + 1);
+        path_of(l, base, path, sizeof(path));
+        if (lower(&l->aborted, base) < lower(&l->aborted, next) || fio_stat(path, &st) != -ENOENT)
+            rc = rewrite_segment(l, base, next);
     }
-    aborted_list_free(&l->aborted);
-    l->aborted = loaded;
-    l->aborted.lost = false;
+    return rc;
+}
+
+// Why the entries of the segment at place `i` are in doubt; NULL: they are not. The last one also stands for all that claims to lie beyond it.
+static const char *doubt_of(const struct log *l, uint32_t i)
+{
+    const struct aborted_list *x = &l->aborted;
+    if (x->lost || l->aborts_unread)
+        return "it is not known to be complete";
+    for (const struct aborted_doubt *d = x->doubts; d && d < x->doubts + x->doubts_n; d++)
+        if (d->from < base_at(l, i + 1) && d->upto > l->segments[i]->base_offset)
+            return d->why;
+    return NULL;
+}
+
+// Damaged batches do not fail the start: the list stays as the files have it. Unless those were sound, it awaits log_restore_aborts.
+static int resolve_doubts(struct log *l)
+{
+    struct aborted_list *x = &l->aborted;
+    bool unresolved = false;
+    x->sums_stale |= l->aborts_unread;
+    for (uint32_t i = 0, end; i < l->segments_n; i = SL_MAX(end, i + 1)) {
+        for (end = i; end < l->segments_n && doubt_of(l, end);)
+            end++;
+        int rc = end > i ? rebuild(l, i, end, doubt_of(l, i)) : 0;
+        bool is_damaged = rc == -EBADMSG || (rc == -EIO && l->aborts_unread);
+        rc = rc ? rc : rewrite_segments(l, i, end);
+        if (rc && !is_damaged)
+            return rc;
+        unresolved |= is_damaged;
+    }
+    l->aborts_unread = unresolved && (l->aborts_unread || x->damaged || !x->known.n);
+    x->doubts_n = 0;
+    x->lost = x->damaged = false;
     return 0;
 }
 
 int log_aborted_recovered(struct log *l)
 {
-    l->aborted.lost |= l->aborts_unread;
-    bool too_many = l->aborted.lost ||
-                    lower(&l->aborted, l->appended.offset) < l->aborted.n; // a cut did not get to the file
-    int rc = l->aborted.lost ? scan_at_start(l) : 0;
+    int rc = resolve_doubts(l);
+    bool too_many = lower(&l->aborted, l->appended.offset) < l->aborted.n; // a cut did not get to the file
     l->aborted.sums_stale |= too_many;
     log_aborted_cut_start(l, l->log_start);
     log_aborted_cut_end(l, l->appended.offset);
@@ -562,6 +681,7 @@ static int extend_segment(struct log *l, int64_t base, int64_t next)
     size_t n;
     uint8_t *p = encode_entries(x, lower(x, x->written), lower(x, next), &n);
     x->appending = next;
+    log_aborted_note_uncopied(l, base, st.size + n);
     int rc = p ? write_sums(l) : -ENOMEM;
     if (!rc)
         rc = set_tail(path, st.size, p, n);

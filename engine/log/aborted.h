@@ -10,12 +10,14 @@
 //
 // Kafka's entries have no checksum, and a missing file looks like a segment without aborted transactions. So ABORTED_SUMS_FILE has a row
 // of 20 bytes for each segment with entries, big-endian: the offsets of the first and the last marker (8 each), and the CRC32C of the
-// entries from the one to the other (4). It is written after the indexes. If a row does not match at a start, the list is read from the
-// batches. A row that is outdated or damaged only costs that time. Entries without a row, such as Kafka's, are taken as they are.
+// entries from the one to the other (4). It is written after the indexes. If a row does not match at a start, its segment is read.
+// A row that is outdated or damaged only costs that time. Entries without a row, such as Kafka's, are taken as they are.
 //
 // A small index is replaced as a whole, and a large one is appended to. The appended entries get a second row for their segment, which
 // is durable before the append begins, so a torn append is noticed. If the journal still has their markers, a start truncates the index
 // to its first row and takes them from there, without reading any batches.
+//
+// A start would read one file for each segment, so ABORTED_COPY_FILE has the entries of the closed segments once more (aborted_copy.c).
 #ifndef SLUICE_ENGINE_LOG_ABORTED_H
 #define SLUICE_ENGINE_LOG_ABORTED_H
 
@@ -35,6 +37,12 @@ struct aborted_sums {
     uint32_t n, cap;
 };
 
+// The entries of the markers in [from, upto) have to be read from the batches.
+struct aborted_doubt {
+    int64_t from, upto;
+    const char *why; // static
+};
+
 // Zeroed is empty.
 struct aborted_list {
     struct aborted_txn *v; // last offsets rise
@@ -45,11 +53,13 @@ struct aborted_list {
     // Entries of markers below `loaded_end` may come from files without checksums. log_aborted_verify has confirmed those from
     // `verified_from` to `verified_end`, and no transaction that began below `verified_stable` was open there.
     int64_t loaded_end, verified_from, verified_end, verified_stable;
-    int64_t doubt_from,
-        doubt_upto;     // at a start: the entries of these markers have to be read from the batches
-    int64_t copied_end; // of the entries in the file that saves a start the reading of each index
-    bool lost;          // files are damaged, or were removed: log_aborted_recovered
-    bool sums_stale;    // ABORTED_SUMS_FILE does not describe the files
+    struct aborted_doubt *doubts; // until log_aborted_recovered
+    uint32_t doubts_n, doubts_cap;
+    uint32_t uncopied;    // files that were written since ABORTED_COPY_FILE, about
+    int64_t last_written; // the base offset of the last of them
+    bool damaged;         // a file or a row was, so read_committed waits if a doubt remains
+    bool lost;            // log_aborted_recovered reads all batches
+    bool sums_stale;      // ABORTED_SUMS_FILE does not describe the files
 };
 void aborted_list_free(struct aborted_list *x);
 
@@ -74,16 +84,18 @@ struct aborted_files {
     int64_t first;    // the base offset of the first segment
     int64_t replayed; // the journal will add the markers from this offset on; INT64_MAX: none
     bool has_sums;    // the directory has ABORTED_SUMS_FILE
-    bool lost;        // files may have been removed
+    bool has_copy;    // and ABORTED_COPY_FILE
 };
 
 // Fibers. 0 or -errno.
-// Reads the files and compares them with their checksums. One that is damaged empties the list, and log_aborted_recovered makes it anew.
+// Before log_aborted_recovered, which reads the segments of these offsets, and logs `why`. No suspension.
+int log_aborted_doubt(struct log *l, int64_t from, int64_t upto, const char *why);
+// Reads the files, once, and compares them with their checksums. Those that are damaged become doubts.
 int log_aborted_load(struct log *l, const struct aborted_files *files);
 // Holds io_lock, or is the recovery. Brings ABORTED_SUMS_FILE up to date. A shortage is no error: the next call tries again.
 int log_aborted_write_sums(struct log *l);
-// Makes the list anew from the batches (aborted_scan.c).
-int log_aborted_scan(struct log *l);
+// At a start. Reads the entries of the segments at the places [first, end) from their batches. The caller frees `out` (aborted_scan.c).
+int log_aborted_scan_segments(struct log *l, uint32_t first, uint32_t end, struct aborted_list *out);
 // Holds life_lock. As log_aborted_between for [from, upto), which lies in one finished segment and below the last stable offset, but
 // checked against the markers: wrong entries are reported, and corrected in the list and its files. `at_upto`: the producers there.
 // -EBADMSG: a batch is damaged; -ECANCELED: the log is closed or truncated.
@@ -105,6 +117,24 @@ int log_aborted_write(struct log *l);
 int log_aborted_rewrite_active(struct log *l);
 // Writes the file of the segment [base, next) as the list has it, durably, whatever was there.
 int log_aborted_write_segment(struct log *l, int64_t base, int64_t next);
+
+// aborted_copy.c; fibers. ABORTED_COPY_FILE as a start has read it. Zeroed: there is none.
+struct aborted_copy {
+    uint8_t *p;
+    size_t n;
+    int64_t modified_ms;
+};
+// The caller frees out->p. One that cannot be read counts as missing.
+void log_aborted_read_copy(const struct log *l, struct aborted_copy *out);
+// What the index `path` of the segment [base, next) holds, *n bytes of the copy. NULL: the file has to be read.
+const uint8_t *log_aborted_find_copy(const struct log *l, const struct aborted_copy *copy, const char *path,
+                                     int64_t base, int64_t next, size_t *n);
+// Counts an index of that size which the copy lacks. No suspension.
+void log_aborted_note_uncopied(struct log *l, int64_t base, size_t bytes);
+// Holds io_lock, or is the recovery. Writes the copy if enough indexes are missing in it. 0 or -errno; a shortage is no error.
+int log_aborted_refresh_copy(struct log *l);
+// The same in any case, into the directory `dir`, which has all the log's indexes.
+int log_aborted_write_copy(struct log *l, const char *dir);
 
 // For the scrubber. Whether the `n` bytes at `p` are right for the file of the segment [base, next), or for ABORTED_SUMS_FILE. A
 // missing file has 0 bytes. No suspension. Without io_lock a file that is being replaced may seem wrong.

@@ -100,14 +100,28 @@ static void scan_end(struct scan *sc)
     free(sc->batch);
 }
 
-int log_aborted_scan(struct log *l)
+// Only a producer snapshot says which transactions are open at a segment's base, so the walk begins at the nearest one.
+static uint32_t nearest_snapshot(const struct log *l, uint32_t i)
+{
+    struct producer_state state;
+    producer_state_init(&state, 0);
+    while (i && log_read_snapshot(l, l->segments[i]->base_offset, &state))
+        i--;
+    producer_state_destroy(&state);
+    return i;
+}
+
+int log_aborted_scan_segments(struct log *l, uint32_t first, uint32_t end, struct aborted_list *out)
 {
     struct scan sc = {.l = l, .limit = l->visible.offset};
-    int rc = l->segments_n ? scan_begin(&sc, l->segments[0]->base_offset) : 0;
-    aborted_list_free(&l->aborted);
-    for (uint32_t i = 0; i < l->segments_n && !rc && !sc.over; i++)
+    uint32_t i = nearest_snapshot(l, first);
+    int rc = scan_begin(&sc, l->segments[i]->base_offset);
+    for (; i < end && !rc && !sc.over; i++) {
+        if (i == first)
+            sc.found.n = 0;
         rc = scan_segment(&sc, l->segments[i]);
-    l->aborted = sc.found;
+    }
+    *out = sc.found;
     sc.found = (struct aborted_list){0};
     scan_end(&sc);
     return rc;

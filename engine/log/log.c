@@ -555,6 +555,16 @@ static enum direct_want wanted_path(const struct log *l, const struct batch_info
     return log_writes_in_background(l) ? DIRECT_ALWAYS : DIRECT_NEVER;
 }
 
+// Another log's compaction has left it. A repair accepts it, also if the cleanup policy changes.
+static void note_gap(struct log *l, bool deferred)
+{
+    if (!l->cfg.compacted || l->was_compacted)
+        return;
+    log_note_compaction(l);
+    if (!deferred) // a fence would flush the batch
+        log_journal_summary(l);
+}
+
 int log_append(struct log *l, struct log_append *a)
 {
     struct segment *s = log_active(l);
@@ -579,9 +589,6 @@ int log_append(struct log *l, struct log_append *a)
     bool deferred = sl_unlikely(l->cfg.flush_ns) && defer_take(l, a);
     const struct log_mark at = {.offset = l->appended.offset, .seg = s, .pos = pos};
     segment_publish(s, a->bytes);
-    // Another log's compaction has left this gap. A repair accepts it, also if the cleanup policy changes.
-    if (sl_unlikely(b.base_offset > at.offset) && l->cfg.compacted)
-        log_note_compaction(l);
     a->base_offset = b.base_offset;
     a->last_offset = b.base_offset + b.last_offset_delta;
     a->sequence = deferred ? 0 : log_journal_batch(l, &at, &b, a, wanted_path(l, &b));
@@ -602,6 +609,8 @@ int log_append(struct log *l, struct log_append *a)
         log_allocate_ahead(l);
     if (s->size >= l->ahead.at && s->base_offset != l->ahead.asked_for)
         ahead_later(l);
+    if (sl_unlikely(b.base_offset > at.offset))
+        note_gap(l, deferred);
     return 0;
 }
 

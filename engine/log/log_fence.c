@@ -28,7 +28,8 @@ uint64_t log_add_fence(struct log *l, int64_t floor, int64_t settled)
     e.segment_base = settled;
     e.base_offset = floor;
     e.last_offset = INT64_MAX; // nothing is cut off at the end
-    e.producer_id = l->incarnation;
+    const struct log_summary summary = log_summarize(l, floor, log_active(l));
+    jentry_set_summary(&e, &summary);
     return journal_add(l->env->journal, &e, NULL, 0);
 }
 

@@ -353,7 +353,8 @@ int log_encode_state(const struct log *l, const struct log_state *st,
                              .producers = snapshot,
                              .producers_len = (uint32_t)n,
                              .epochs = epochs,
-                             .epochs_len = st->epochs->count * EPOCH_PAIR_SIZE};
+                             .epochs_len = st->epochs->count * EPOCH_PAIR_SIZE,
+                             .summary = log_summarize(l, st->start, s)};
         rc = put(out, &c);
     }
     free(snapshot);

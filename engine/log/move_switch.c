@@ -198,7 +198,8 @@ int log_move_offer(struct log_move *m)
 {
     char path[SL_PATH_BYTES];
     new_path(m, path);
-    int rc = move_wrote_target(m, mark(m->future));
+    int rc = move_wrote_target(m, log_aborted_write_copy(m->l, m->future));
+    rc = rc ? rc : move_wrote_target(m, mark(m->future));
     rc = rc ? rc : journal_state(m);
     rc = rc ? rc : move_wrote(m->from, mark(m->l->dir));
     rc = rc ? rc : move_wrote_target(m, 0);

@@ -13,6 +13,7 @@ bool log_raise_first_dirty(struct log *l, int64_t offset, uint64_t rewrites)
         return false;
     l->first_dirty = SL_MAX(l->first_dirty, offset);
     l->was_compacted = true;
+    log_journal_summary(l);
     return true;
 }
 
@@ -32,4 +33,71 @@ void log_set_first_dirty(struct log *l, int64_t offset)
     l->rewrites += offset < l->first_dirty;
     l->first_dirty = SL_MAX(offset, (int64_t)0);
     l->was_compacted = offset > 0;
+}
+
+void log_restore_first_dirty(struct log *l, int64_t offset)
+{
+    const struct segment *s = log_active(l);
+    log_set_first_dirty(l, offset <= (s ? s->base_offset : l->appended.offset) ? offset : 1);
+}
+
+// Of the segments that begin in [from, upto) and reach beyond the log start `start`.
+static int64_t bytes_of(const struct log *l, int64_t start, int64_t from, int64_t upto)
+{
+    int64_t bytes = 0;
+    uint32_t i = 0;
+    (void)log_segment_for(l, SL_MAX(start, from), &i);
+    for (; i < l->segments_n && l->segments[i]->base_offset < upto; i++)
+        if (l->segments[i]->base_offset >= from)
+            bytes += l->segments[i]->size;
+    return bytes;
+}
+
+bool log_awaits_missing_records(const struct log *l)
+{
+    for (uint32_t i = 0; i < l->segments_n; i++)
+        if (l->segments[i]->lacks_end || l->segments[i]->damage.lacks_end)
+            return true;
+    return false;
+}
+
+struct log_summary log_summarize(const struct log *l, int64_t start, const struct segment *active)
+{
+    const struct log_swap *w = &l->swap;
+    int64_t closed_end = active ? active->base_offset : 0;
+    int64_t first_dirty = SL_CANARY(DIRTY_BEFORE_SWAP) ? SL_MAX(l->first_dirty, w->next) : l->first_dirty;
+    if (!SL_CANARY(CUT_ENTRY_KEEPS_DIRTY))
+        first_dirty = SL_MIN(first_dirty, closed_end);
+    struct log_summary s = {.first_dirty = SL_MAX(first_dirty, (int64_t)l->was_compacted)};
+    if (!active || log_awaits_missing_records(l)) // the next start has to look for the gap again
+        return s;
+    s.end = SL_MIN(closed_end, l->segments[SL_MIN(l->finished_n, l->segments_n - 1)]->base_offset);
+    s.bytes = bytes_of(l, start, 0, s.end);
+    if (start < w->next && w->next <= s.end && !SL_CANARY(SWAP_NOT_SUMMARIZED))
+        s.growth = (int32_t)(w->size - bytes_of(l, start, w->base, w->next));
+    return s;
+}
+
+// A fence after that of a deletion could outlive it in the journal.
+void log_journal_summary(struct log *l)
+{
+    if (!l->env->failed && !gate_is_closed(&l->gate) && !gate_is_taken(&l->gate) &&
+        journal_room(l->env->journal, 0))
+        (void)log_add_fence(l, SL_MAX(l->log_start, l->floor), 0);
+}
+
+void log_apply_summary(struct log *l, const struct log_summary *s, int64_t start)
+{
+    int64_t found = bytes_of(l, start, 0, s->end), excess = found - s->bytes;
+    if (!excess || excess == s->growth || SL_CANARY(SUMMARY_BELIEVED)) {
+        l->sized_end = s->end;
+        log_restore_first_dirty(l, s->first_dirty);
+        return;
+    }
+    sl_log(SL_WARN, "log",
+           "closed segments do not have the size that the journal noted partition=%s-%d bytes=%lld "
+           "expected=%lld",
+           l->topic, l->partition, (long long)found, (long long)s->bytes);
+    l->bytes_missing = SL_MAX(SL_MAX(s->growth, 0) - excess, 0);
+    log_set_first_dirty(l, s->first_dirty > 0); // they may be older copies
 }

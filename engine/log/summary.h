@@ -6,6 +6,7 @@
 #include "engine/log/journal/checkpoint.h"
 
 struct log;
+struct segment;
 
 // A segment of `size` bytes that is about to replace those in [base, next). Zeroed: there is none.
 struct log_swap {
@@ -25,5 +26,16 @@ void log_lower_first_dirty(struct log *l, int64_t offset);
 int64_t log_first_dirty(const struct log *l);
 // Gives a log that was just recovered that stored value.
 void log_set_first_dirty(struct log *l, int64_t offset);
+// The same for a value that may be of an earlier state of the log: it is used only if it lies in the closed segments.
+void log_restore_first_dirty(struct log *l, int64_t offset);
+
+// Whether a gap in it waits for the repair, or for the metadata to say whether it is a loss.
+bool log_awaits_missing_records(const struct log *l);
+// Of the log as it is, or as it will be when it starts at `start` and ends in `active` (NULL: it has no segment).
+struct log_summary log_summarize(const struct log *l, int64_t start, const struct segment *active);
+// Adds a fence that only carries the summary, unless a checkpoint is due or the log is about to be truncated, moved or closed.
+void log_journal_summary(struct log *l);
+// At a start after a crash. Compares the recovered segments with the last summary, and takes the first dirty offset if they agree.
+void log_apply_summary(struct log *l, const struct log_summary *s, int64_t start);
 
 #endif

@@ -1,5 +1,6 @@
 // The storage service: message dispatch, the partition table, life cycle. See shard.h.
 #include "engine/base/canary.h"
+#include "engine/log/recover/points.h"
 #include "engine/log/log_limits.h"
 #include "engine/base/prefault.h"
 #include "engine/log/journal/producer_file.h"
@@ -466,6 +467,8 @@ int shards_begin_life(struct store *store, struct shard *const *shards, uint32_t
         if (!rc && (rc = shard_each_log(shards[i], drop_torn, NULL)))
             snprintf(err, cap, "removing a torn segment: %s", strerror(-rc));
     }
+    if (!rc && !SL_CANARY(OLD_CLEANER_FILE_STAYS) && (rc = points_lower_first_dirty(store_dir(store))))
+        snprintf(err, cap, "cannot replace " FIRST_DIRTY_FILE ": %s", strerror(-rc));
     return rc;
 }
 

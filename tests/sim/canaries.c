@@ -169,6 +169,11 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_CUT_NO_PREFIX] = "--follower" QUIET TORN EAGER_WRITEBACK SET("lives=24")
         SCRIPT("synced-bytes-truncated,within=10,power-cut"),
     [SL_CANARY_SWAP_AFTER_CUT] = "--follower" QUIET SET("compacted=1,segment-bytes=8192,max-batch=3000"),
+    [SL_CANARY_CUT_KEEPS_DIRTY] = "--follower" QUIET SET("compacted=1,segment-bytes=8192,max-batch=3000"),
+    [SL_CANARY_CUT_ENTRY_KEEPS_DIRTY] = "--follower" QUIET SET("compacted=1,segment-bytes=8192,max-batch=3000,lives=30"),
+    [SL_CANARY_DIRTY_BEFORE_SWAP] = COMPACTED SET("lives=6")
+        SCRIPT("fence-added,hold=50,wait=30,power-cut"),
+    [SL_CANARY_SWAP_NOT_SUMMARIZED] = COMPACTED SET("lives=6") SCRIPT("compaction-swapping,power-cut"),
     [SL_CANARY_CUT_KEEPS_FLUSHED] = "--follower",
     [SL_CANARY_CUT_KEEPS_SYNCED] = "--follower" QUIET TORN
         SET("lives=30,direct=0,shards=1,segment-bytes=65536,max-batch=600,pause-us=1000,slow-disk=0")

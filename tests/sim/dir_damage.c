@@ -39,6 +39,7 @@ static const struct kind {
     {".timeindex", REMOVED},
     {".txnindex", ANYHOW | SUMMED | UNTIERED},
     {"/sluice.aborted", ANYHOW},
+    {"/sluice.aborted.copy", ANYHOW},
     {".snapshot", ANYHOW | COMPLETE | UNTIERED},
     {"/leader-epoch-checkpoint", ANYHOW | UNCHECKED | UNTIERED},
     {"-offset-checkpoint", ANYHOW | UNCHECKED | UNTIERED},
@@ -144,6 +145,8 @@ static bool overwrite(struct dir_mistakes *m, const char *path, uint32_t flags)
     d->file = sim_disk_id(r->host, path);
     sl_rand_bytes(r->rng, d->wrong, DAMAGE_BYTES);
     run_say(r, "  %s is damaged at %" PRId64, path, at);
+    if (flags & SUMMED) // a write changes the file's time; without that only the scrubber notices
+        (void)sim_disk_truncate(r->host, path, (uint64_t)sim_disk_size(r->host, path));
     return !sim_disk_poke(r->host, path, d->position, d->wrong, DAMAGE_BYTES);
 }
 

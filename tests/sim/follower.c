@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "engine/batch/record.h"
+#include "engine/log/summary.h"
 #include "engine/shard/catch_up.h"
 #include "tests/sim/payload.h"
 #include "tests/sim/script.h"
@@ -267,6 +268,9 @@ static void one_life(struct run *r, struct copy *copies, fiber_fn voice)
         c->stops = r->calm;
         c->stopped = c->verified = false;
         replica_each(replica_own(at, &owner), find_part, c);
+        if (log_first_dirty(replica_log(c->part)) > SL_MAX(c->first_dirty, 1))
+            run_fail(r, "%s counts as compacted further than before the crash", c->of->topic->name);
+        c->first_dirty = INT64_MAX;
         SL_ASSERT(fiber_spawn(at, voice, c, 256 << 10));
     }
     bool serves = l->serving;
@@ -280,10 +284,13 @@ static void one_life(struct run *r, struct copy *copies, fiber_fn voice)
         if (shortages_on(r) && !r->calm && shortages_while_serving(r) && run_chance(r, 1, 4))
             shortages_outlast(r);
     }
-    if (serves && (r->calm || run_chance(r, 1, 6)))
+    if (serves && (r->calm || run_chance(r, 1, 6))) {
         stop(r, l, copies);
-    else
-        (run_chance(r, 1, 4) ? life_kill : life_power_cut)(l);
+        return;
+    }
+    for (struct copy *c = copies; c->of && serves; c++)
+        c->first_dirty = log_first_dirty(replica_log(c->part));
+    (run_chance(r, 1, 4) ? life_kill : life_power_cut)(l);
 }
 
 void story_follower(struct run *r)

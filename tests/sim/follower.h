@@ -21,11 +21,12 @@ struct copy {
     struct mpart *of;
     struct part *part;
     struct copy_batch v[COPY_BATCHES];
-    uint32_t n, sure; // batches; those that it has reported and, with write caching, had durable
-    int64_t origin;   // its end without any
-    int64_t cut;      // one that may have been done or not; -1: none
-    int64_t anew;     // the same of a new beginning
-    bool inside;      // it was empty one offset behind the origin, and may still be
+    uint32_t n, sure;    // batches; those that it has reported and, with write caching, had durable
+    int64_t origin;      // its end without any
+    int64_t cut;         // one that may have been done or not; -1: none
+    int64_t anew;        // the same of a new beginning
+    bool inside;         // it was empty one offset behind the origin, and may still be
+    int64_t first_dirty; // as the last run had it when it ended
     int64_t told_start, told_watermark;
     int32_t epoch, batch_epoch;
     bool stops, stopped, verified;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "engine/log/reread.h"
+#include "engine/log/summary.h"
 
 #define FAIL(c, fmt, ...) run_fail((c)->r, "%s-%d: " fmt, (c)->of->topic->name, (c)->of->n, __VA_ARGS__)
 
@@ -49,6 +50,11 @@ void copy_settle(struct copy *c, bool done)
              ", was cut to %" PRId64,
              e.appended_end, copy_end(c, c->n), copy_end(c, c->sure), c->cut);
     }
+    struct log_segments segments;
+    log_get_segments(replica_log(c->part), &segments);
+    if (log_first_dirty(replica_log(c->part)) > SL_MAX(segments.n ? segments.base : e.appended_end, 1))
+        FAIL(c, "it counts as compacted up to %" PRId64 ", beyond its closed segments",
+             log_first_dirty(replica_log(c->part)));
     c->told_watermark = SL_MIN(c->told_watermark, e.appended_end);
     if (e.log_start > c->told_start || e.high_watermark > c->told_watermark || e.high_watermark < e.log_start)
         FAIL(c, "start %" PRId64 " and high watermark %" PRId64 " were never told", e.log_start,

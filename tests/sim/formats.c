@@ -13,8 +13,8 @@ enum { CURRENT_FORMAT_AT = 10, CURRENT_LIFE_AT = 16 }; // store.h
 static const struct {
     uint8_t last_type, flags;
     bool small_direct; // a direct batch need not hold a whole block
-} KNOWN[] = {[1] = {5, 0x3},       [2] = {7, 0x3},       [3] = {7, 0x7},      [4] = {7, 0xf},
-             [6] = {7, 0xf, true}, [7] = {7, 0xf, true}, [8] = {7, 0xf, true}};
+} KNOWN[] = {[1] = {5, 0x3},       [2] = {7, 0x3},       [3] = {7, 0x7},       [4] = {7, 0xf},
+             [6] = {7, 0xf, true}, [7] = {7, 0xf, true}, [8] = {7, 0xf, true}, [9] = {7, 0xf, true}};
 
 struct check {
     struct run *r;
@@ -28,6 +28,8 @@ static int check_entry(void *arg, const struct jgroup *g, const struct jentry *e
     if (e->type > KNOWN[c->format].last_type || e->flags & ~KNOWN[c->format].flags)
         run_fail(c->r, "an entry of type %u with flags %u is unknown to data format %u", e->type, e->flags,
                  c->format);
+    if (e->type == JE_FENCE && e->attributes && c->format < 9)
+        run_fail(c->r, "a fence with a summary is unknown to data format %u", c->format);
     uint32_t head, tail;
     if (e->flags & JE_EDGES && !KNOWN[c->format].small_direct &&
         jentry_edges(e->position, e->bytes, &head, &tail) && head + tail == e->bytes)

@@ -13,6 +13,7 @@
 #include "tests/sim/keyed.h"
 #include "tests/sim/shortages.h"
 #include "tests/sim/steer.h"
+#include "tests/sim/summaries.h"
 #include "tests/sim/traffic.h"
 #include "tests/sim/index_cache.h"
 #include "tests/sim/alarms.h"
@@ -229,8 +230,17 @@ static int recover_topics(struct life *l)
     return ended ? fail(l, ended, "bulk_end") : rc;
 }
 
+static int check_summary(void *run, struct log *log)
+{
+    struct run *r = run;
+    summaries_check_recovered(r, r->host, LIFE_DIR, log);
+    return 0;
+}
+
 static int begin_life(struct life *l)
 {
+    for (uint32_t i = 0; i < l->shards_n; i++)
+        (void)shard_each_log(l->shards[i], check_summary, l->r);
     struct journal_config jc = journal_settings(l->r);
     int rc = shards_begin_life(l->store, l->shards, l->shards_n, &jc, l->err, sizeof(l->err));
     return rc ? fail(l, rc, "store_begin_life") : 0;

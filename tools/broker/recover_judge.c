@@ -79,6 +79,8 @@ int judge_recovered(struct recovery *run, const struct job *j, uint32_t dir, str
     struct log_expected e = judge_expected(run, j, (int)dir);
     struct log_found f = log_measure(l, &e);
     struct log_loss loss = log_compare(&e, &f);
+    if (!e.by_journal)
+        log_sizes_check_first_dirty(&run->sizes, l);
     enum log_verdict verdict = report(run, j, run->mode, &e, loss);
     SL_ASSERT(verdict != LOG_REFUSE && verdict != LOG_OFFLINE); // such a log is not opened
     bool is_lost =

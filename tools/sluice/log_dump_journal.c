@@ -28,8 +28,8 @@ static int print_entry(void *arg, const struct jgroup *g, const struct jentry *e
     printf("  %s %s-%d incarnation %u", e->type < SL_ARRAY_LEN(names) ? names[e->type] : "?", id,
            e->partition, e->incarnation);
     if (e->type == JE_FENCE)
-        printf(" floor %" PRId64 " end %" PRId64 " new incarnation %" PRId64, e->base_offset, e->last_offset,
-               e->producer_id);
+        printf(" floor %" PRId64 " end %" PRId64 " new incarnation %u", e->base_offset, e->last_offset,
+               e->incarnation);
     else if (e->type == JE_CUT)
         printf(" start %" PRId64 " end %" PRId64, e->base_offset, e->last_offset);
     else if (e->type == JE_WATERMARK)

@@ -410,7 +410,8 @@ static int repair_locked(struct log *l, int64_t base, struct compactor *c, struc
     x.out.s->damage.lacks_end = x.kept_gap;
     x.out.s->damage.suspect = x.diverged || x.kept;
     x.out.s->damage.cause = x.kept ? s->damage.cause : NULL;
-    log_lower_first_dirty(l, base); // the copies may be less compacted
+    // The copies may be less compacted.
+    log_lower_first_dirty(l, SL_CANARY(REPAIR_KEEPS_DIRTY) ? INT64_MAX : base);
     rc = compact_swap(&x.out);
     if (rc)
         return rc;

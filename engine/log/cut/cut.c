@@ -149,7 +149,7 @@ static struct segment *switch_memory(struct cut *c)
         l->arrivals.last_ms = (int64_t)(reactor_now(l->env->r) / MS);
     l->hint = (struct log_mark){0};
     l->log_start = l->floor = c->start;
-    log_lower_first_dirty(l, s ? s->base_offset : 0);
+    log_lower_first_dirty(l, SL_CANARY(CUT_KEEPS_DIRTY) ? INT64_MAX : s ? s->base_offset : 0);
     l->confirmed = l->direct_end = 0;
     l->ahead.asked_for = -1;
     if (!SL_CANARY(CUT_NO_PREFIX))

@@ -9,8 +9,9 @@
 #define CKPT_MAGIC 0x5043454349554c53ull // "SLUICECP", little-endian
 
 enum {
-    CKPT_VERSION = 1,
-    CKPT_VERSION_CLUSTERED = 2,
+    CKPT_VERSION = 3,
+    CKPT_VERSION_CLUSTERED = 4,
+    CKPT_VERSION_OLD_CLUSTERED = 2,
     CKPT_HAS_PRODUCER_FILE = 1,
     H_MAGIC = 0,
     H_VERSION = 8,
@@ -43,6 +44,7 @@ enum {
     CKPT_EPOCH = 12,
     CKPT_WATERMARK = 8,
 };
+enum { S_FIRST_DIRTY = 0, S_END = 8, S_BYTES = 16, S_GROWTH = 24, CKPT_SUMMARY = 28 };
 SL_STATIC_ASSERT(H_PRODUCER_BLOCKS + 4 == CKPT_HEADER && L_EPOCHS_LEN + 4 == CKPT_LOG,
                  "the parts have no holes");
 
@@ -64,9 +66,32 @@ void ckpt_set_clustered(struct sbuf *out)
     le16_store(out->data + H_VERSION, CKPT_VERSION_CLUSTERED);
 }
 
-static bool is_clustered(const void *image)
+static uint16_t version_of(const void *image)
 {
-    return le16_load((const uint8_t *)image + H_VERSION) == CKPT_VERSION_CLUSTERED;
+    return le16_load((const uint8_t *)image + H_VERSION);
+}
+
+static bool is_clustered(uint16_t version)
+{
+    return version == CKPT_VERSION_CLUSTERED || version == CKPT_VERSION_OLD_CLUSTERED;
+}
+
+static int summary_encode(struct sbuf *out, const struct log_summary *s)
+{
+    uint8_t b[CKPT_SUMMARY];
+    le64_store(b + S_FIRST_DIRTY, (uint64_t)s->first_dirty);
+    le64_store(b + S_END, (uint64_t)s->end);
+    le64_store(b + S_BYTES, (uint64_t)s->bytes);
+    le32_store(b + S_GROWTH, (uint32_t)s->growth);
+    return sbuf_append(out, b, sizeof(b));
+}
+
+static struct log_summary summary_decode(const uint8_t *p)
+{
+    return (struct log_summary){.first_dirty = (int64_t)le64_load(p + S_FIRST_DIRTY),
+                                .end = (int64_t)le64_load(p + S_END),
+                                .bytes = (int64_t)le64_load(p + S_BYTES),
+                                .growth = (int32_t)le32_load(p + S_GROWTH)};
 }
 
 static int log_encode(struct sbuf *out, const struct ckpt_log *l, bool clustered)
@@ -96,7 +121,9 @@ static int log_encode(struct sbuf *out, const struct ckpt_log *l, bool clustered
     if (!rc && l->epochs_len)
         rc = sbuf_append(out, l->epochs, l->epochs_len);
     le64_store(b, (uint64_t)l->high_watermark);
-    return rc || !clustered ? rc : sbuf_append(out, b, CKPT_WATERMARK);
+    if (!rc && clustered)
+        rc = sbuf_append(out, b, CKPT_WATERMARK);
+    return rc ? rc : summary_encode(out, &l->summary);
 }
 
 int ckpt_part_encode(struct sbuf *out, const struct ckpt_log *l)
@@ -107,7 +134,7 @@ int ckpt_part_encode(struct sbuf *out, const struct ckpt_log *l)
 int ckpt_add(struct sbuf *out, const struct ckpt_log *l)
 {
     SL_ASSERT(out->len >= CKPT_HEADER || out->failed);
-    int rc = out->failed ? -ENOMEM : log_encode(out, l, is_clustered(out->data));
+    int rc = out->failed ? -ENOMEM : log_encode(out, l, is_clustered(version_of(out->data)));
     if (!rc)
         le32_store(out->data + H_LOGS, le32_load(out->data + H_LOGS) + 1);
     return rc;
@@ -144,8 +171,10 @@ int ckpt_rebrand(uint8_t *p, size_t n, const struct sl_uuid *life, uint32_t shar
 }
 
 // Decodes the log's part at p, of which n bytes are left. Returns its length, or 0 when it does not fit.
-static size_t log_decode(struct ckpt_log *l, const uint8_t *p, size_t n, bool clustered)
+static size_t log_decode(struct ckpt_log *l, const uint8_t *p, size_t n, uint16_t version)
 {
+    bool clustered = is_clustered(version);
+    size_t summary = version >= CKPT_VERSION ? CKPT_SUMMARY : 0;
     if (n < CKPT_LOG)
         return 0;
     memcpy(l->topic_id.b, p + L_TOPIC, 16);
@@ -163,23 +192,26 @@ static size_t log_decode(struct ckpt_log *l, const uint8_t *p, size_t n, bool cl
     l->producers_len = le32_load(p + L_PRODUCERS_LEN);
     l->epochs_len = le32_load(p + L_EPOCHS_LEN);
     uint64_t more = (uint64_t)l->producers_len + l->epochs_len + (clustered ? CKPT_WATERMARK : 0);
-    if (more > n - CKPT_LOG || l->epochs_len % CKPT_EPOCH != 0)
+    if (more + summary > n - CKPT_LOG || l->epochs_len % CKPT_EPOCH != 0)
         return 0;
     l->producers = l->producers_len ? p + CKPT_LOG : NULL;
     l->epochs = l->epochs_len ? p + CKPT_LOG + l->producers_len : NULL;
     l->high_watermark = clustered ? (int64_t)le64_load(p + CKPT_LOG + more - CKPT_WATERMARK) : l->end_offset;
-    return CKPT_LOG + (size_t)more;
+    l->summary = summary ? summary_decode(p + CKPT_LOG + more) : (struct log_summary){0};
+    return CKPT_LOG + (size_t)more + summary;
 }
 
 int ckpt_part_decode(struct ckpt_log *l, const uint8_t *p, size_t n)
 {
-    return n && log_decode(l, p, n, true) == n ? 0 : -EBADMSG;
+    bool fits = log_decode(l, p, n, CKPT_VERSION_CLUSTERED) == n ||
+                log_decode(l, p, n, CKPT_VERSION_OLD_CLUSTERED) == n;
+    return n && fits ? 0 : -EBADMSG;
 }
 
 static int head_decode(struct ckpt_head *head, const uint8_t *p, size_t n)
 {
-    if (n < CKPT_HEADER || le64_load(p + H_MAGIC) != CKPT_MAGIC ||
-        (le16_load(p + H_VERSION) != CKPT_VERSION && !is_clustered(p)))
+    if (n < CKPT_HEADER || le64_load(p + H_MAGIC) != CKPT_MAGIC || !version_of(p) ||
+        version_of(p) > CKPT_VERSION_CLUSTERED)
         return -EBADMSG;
     if (crc32c(0, p + H_LIFE, n - H_LIFE) != le32_load(p + H_CRC))
         return -EBADMSG;
@@ -200,7 +232,7 @@ int ckpt_walk(const uint8_t *p, size_t n, struct ckpt_head *head, ckpt_fn fn, vo
     size_t at = CKPT_HEADER;
     for (uint32_t i = 0; rc == 0 && i < head->logs; i++) {
         struct ckpt_log l;
-        size_t len = log_decode(&l, p + at, n - at, is_clustered(p));
+        size_t len = log_decode(&l, p + at, n - at, version_of(p));
         if (len == 0 || (head->producer_file && l.producers_len != sizeof(uint32_t)))
             return -EBADMSG;
         at += len;

@@ -46,7 +46,7 @@
 //   48 i64  base offset          (FENCE: floor: the log starts here; INT64_MAX: the log is deleted. Its segment base: the
 //           segments below it are settled, see replay.h)
 //   56 i64  last offset          (FENCE: end; CONFIRMED: offset confirmed up to, exclusive)
-//   64 i64  producer id          (FENCE: new incarnation)
+//   64 i64  producer id          (FENCE before data format 9: new incarnation)
 //   72 i32  base sequence
 //   76 i16  producer epoch
 //   78 u16  reserved, zero
@@ -55,6 +55,8 @@
 //   92 i32  record count (last offset delta + 1 of the batch as stored)
 //   96 u32  crc32c of the payload of flag 2, else 0
 //   100 28B zero
+// A FENCE with attributes 1 (data format 9) has a log_summary: the first dirty offset in the producer id, the end in the position (low
+// half) and the record count (high half), the bytes in the max timestamp, and the growth in the base sequence.
 //
 // Rule S5 is kept by one invariant: *every journal file begins each log that it touches at a block boundary or with a
 // PREFIX entry*: at a log's first batch in a file generation, a PREFIX entry logs the bytes from the start of its 4 KiB
@@ -72,10 +74,7 @@ enum {
     JOURNAL_HEADER = 128,
     JOURNAL_ENTRY = 128,
     JOURNAL_VERSION = 1,
-    JOURNAL_DATA_FORMAT = 6,      // in the file `current` (store.h); each format can read those before it
-    JOURNAL_CACHING_FORMAT = 7,   // instead, from a run's first caching flag on
-    JOURNAL_PRODUCERS_FORMAT = 8, // instead, from a run's first producer file on
-    JOURNAL_SUMMARY_FORMAT = 9,   // checkpoints and fences have a log_summary
+    JOURNAL_DATA_FORMAT = 9, // in the file `current` (store.h); each format can read those before it
     JOURNAL_SLOTS_MAX =
         4, // groups in flight at most: a group's sequence is at most this much beyond its durable-through
     JOURNAL_FILES_MAX = 64,
@@ -303,6 +302,9 @@ bool jentry_held_edges(const struct jentry *e, uint32_t *head, uint32_t *tail);
 bool jentry_batch_ok(const struct jentry *e, const uint8_t *p);
 // As far as its header goes, of which there are BATCH_HEADER_SIZE bytes at p.
 bool jentry_header_ok(const struct jentry *e, const uint8_t *p);
+struct log_summary;
+void jentry_set_summary(struct jentry *fence, const struct log_summary *s);
+struct log_summary jentry_summary(const struct jentry *fence); // zeroed if it has none
 void jentry_decode(struct jentry *e, const uint8_t in[JOURNAL_ENTRY]);
 void jgroup_encode(const struct jgroup *g, uint8_t out[JOURNAL_HEADER]); // crc as given
 // Checks magic, version, life (unless NULL), position, lengths against `avail`; not the crc. 0 or -EBADMSG.

@@ -8,6 +8,7 @@
 #include "engine/base/canary.h"
 #include "engine/base/crc32c.h"
 #include "engine/batch/batch.h"
+#include "engine/log/journal/checkpoint.h"
 
 // Where each field lies, as the head of journal.h tabulates them.
 enum group_field {
@@ -102,6 +103,29 @@ void jentry_decode(struct jentry *e, const uint8_t in[JOURNAL_ENTRY])
     e->leader_epoch = (int32_t)le32_load(in + E_LEADER_EPOCH);
     e->record_count = (int32_t)le32_load(in + E_RECORD_COUNT);
     e->edges_crc = le32_load(in + E_EDGES_CRC);
+}
+
+enum { FENCE_HAS_SUMMARY = 1 };
+
+void jentry_set_summary(struct jentry *fence, const struct log_summary *s)
+{
+    fence->attributes = FENCE_HAS_SUMMARY;
+    fence->producer_id = s->first_dirty;
+    fence->position = (uint32_t)s->end;
+    fence->record_count = (int32_t)(s->end >> 32);
+    fence->max_timestamp = s->bytes;
+    fence->base_sequence = s->growth;
+}
+
+struct log_summary jentry_summary(const struct jentry *fence)
+{
+    if (fence->attributes != FENCE_HAS_SUMMARY)
+        return (struct log_summary){0};
+    return (struct log_summary){
+        .first_dirty = fence->producer_id,
+        .end = (int64_t)((uint64_t)(uint32_t)fence->record_count << 32 | fence->position),
+        .bytes = fence->max_timestamp,
+        .growth = fence->base_sequence};
 }
 
 void jgroup_encode(const struct jgroup *g, uint8_t out[JOURNAL_HEADER])

@@ -228,9 +228,7 @@ int producer_file_begin(struct producer_file *f, uint32_t logs, uint64_t entries
             (void)producer_file_commit(f);
         SL_POINT("producer-file-replacing");
     }
-    int rc = store_raise_format(f->store, JOURNAL_PRODUCERS_FORMAT);
-    return rc ? rc
-              : producer_file_write(f); // first, or the queue would grow with each attempt on a full disk
+    return producer_file_write(f); // first, or the queue would grow with each attempt on a full disk
 }
 
 int producer_file_sync(struct producer_file *f, struct sbuf *image)

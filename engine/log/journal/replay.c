@@ -302,6 +302,7 @@ static int fence_add(struct replay_log *l, const struct jentry *e)
     l->gone |= f.floor == INT64_MAX;
     l->log.floor = SL_MAX(l->log.floor, f.floor);
     l->log.settled = SL_MAX(l->log.settled, f.settled);
+    l->log.summary = jentry_summary(e);
     l->log.incarnation = SL_MAX(l->log.incarnation, e->incarnation);
     l->log.confirmed = SL_MIN(l->log.confirmed, f.end);
     if (l->log.confirmed <= f.floor)
@@ -362,6 +363,8 @@ static void log_apply_fences(struct replay_log *l)
             l->entries[n++] = l->entries[i];
     l->log.entries_n = n;
     l->log.deleted = l->log.floor == INT64_MAX;
+    if (l->log.has_checkpoint && l->log.ckpt.incarnation >= l->log.incarnation) // each fence raises it
+        l->log.summary = l->log.ckpt.summary;
     int64_t start = store_log_start(&l->log);
     l->log.start_segment = INT64_MIN;
     for (const struct span *s = l->spans; s && s < l->spans + l->spans_n; s++) {

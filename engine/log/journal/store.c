@@ -81,7 +81,7 @@ static int read_identity(struct store *s, char *err, size_t cap)
     if (rc)
         return sl_fail(err, cap, rc, "%s is malformed", path);
     s->has_identity = true;
-    s->tiered.value = m.tiered;
+    s->tiered = m.tiered;
     s->identity.node_id = m.node_id;
     snprintf(s->identity.cluster_id, sizeof(s->identity.cluster_id), "%s", m.cluster_id);
     if (m.has_directory_id)
@@ -318,7 +318,7 @@ static int write_properties(const struct store *s, const struct store_identity *
 
 int store_write_identity(struct store *s, const struct store_identity *id)
 {
-    int rc = write_properties(s, id, s->tiered.value);
+    int rc = write_properties(s, id, s->tiered);
     if (rc == 0) {
         s->identity = *id;
         s->has_identity = true;
@@ -328,33 +328,22 @@ int store_write_identity(struct store *s, const struct store_identity *id)
 
 bool store_is_tiered(const struct store *s)
 {
-    return s->tiered.value;
-}
-
-int store_raise(struct store *s, struct store_level *level, uint16_t value,
-                int (*write)(struct store *, uint16_t value))
-{
-    int rc = 0;
-    while (level->value < value && !rc) {
-        if (atomic_exchange(&level->busy, true)) { // on another thread, which cannot signal this fiber
-            fiber_sleep(UINT64_C(1000) * 1000);
-            continue;
-        }
-        if (level->value < value && !(rc = write(s, value)))
-            level->value = value;
-        level->busy = false;
-    }
-    return rc;
-}
-
-static int write_tiered(struct store *s, uint16_t tiered)
-{
-    return write_properties(s, &s->identity, tiered);
+    return s->tiered;
 }
 
 int store_mark_tiered(struct store *s)
 {
-    return store_raise(s, &s->tiered, true, write_tiered);
+    int rc = 0;
+    while (!s->tiered && !rc) {
+        if (atomic_exchange(&s->marking, true)) { // on another thread, which cannot signal this fiber
+            fiber_sleep(UINT64_C(1000) * 1000);
+            continue;
+        }
+        if (!s->tiered && !(rc = write_properties(s, &s->identity, true)))
+            s->tiered = true;
+        s->marking = false;
+    }
+    return rc;
 }
 
 int store_remove_file(struct store *s, const char *name, bool *present)

@@ -14,7 +14,7 @@
 //
 // The life in force is the one that <dir>/sluice.journal.d/current names; without that file there is none, whatever else
 // lies in the journal directory. `current` (little-endian):
-//   0  u64 magic "SLUICECU"; 8 u16 version (1); 10 u16 data format (6 to 8; the earlier ones are read too); 12 u32 crc32c of all after byte
+//   0  u64 magic "SLUICECU"; 8 u16 version (1); 10 u16 data format (9; the earlier ones are read too); 12 u32 crc32c of all after byte
 //   16; 16 16B life id; 32 u32 shard count; 36 u32 zero; then per shard: u32 number of its first journal file (0).
 // A crash between any two steps leaves either the old life in force, with all its files, or the new one, whose
 // checkpoints say what recovery from the old one found; nothing of a new life is acknowledged before the rename is durable.
@@ -144,8 +144,7 @@ struct store_log_id {
     int32_t partition;
 };
 typedef void (*store_log_id_fn)(void *arg, const struct store_log_id *id);
-// Fiber, after step 4; one call at a time for a shard, on any thread. Durably replaces that shard's flags. The first call
-// gives the directory at least data format 7 for the rest of the run. 0 or -errno.
+// Fiber, after step 4; one call at a time for a shard, on any thread. Durably replaces that shard's flags. 0 or -errno.
 int store_write_caching(struct store *s, uint32_t shard, const struct store_log_id *logs, uint32_t n);
 // Fiber, before step 4, which removes them. Calls `each` with the last run's flags. 0; -EBADMSG or another -errno: some are unknown.
 int store_read_caching(struct store *s, store_log_id_fn each, void *arg);

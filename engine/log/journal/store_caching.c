@@ -21,10 +21,9 @@ int store_write_caching(struct store *s, uint32_t shard, const struct store_log_
 {
     char path[SL_PATH_BYTES];
     size_t size = HEADER + (size_t)n * ENTRY;
-    int rc = store_raise_format(s, JOURNAL_CACHING_FORMAT);
-    uint8_t *image = rc ? NULL : malloc(size);
+    uint8_t *image = malloc(size);
     if (!image)
-        return rc ? rc : -ENOMEM;
+        return -ENOMEM;
     le64_store(image, CACHING_MAGIC);
     le32_store(image + AT_COUNT, n);
     for (uint32_t i = 0; i < n; i++) {
@@ -34,7 +33,7 @@ int store_write_caching(struct store *s, uint32_t shard, const struct store_log_
     }
     le32_store(image + AT_CRC, crc32c(0, image + AT_COUNT, size - AT_COUNT));
     store_shard_path(s, &s->life, shard, "caching", path, sizeof(path));
-    rc = fio_write_file(path, image, size);
+    int rc = fio_write_file(path, image, size);
     free(image);
     return rc;
 }
@@ -58,8 +57,7 @@ int store_parse_caching(const uint8_t *image, size_t size, store_log_id_fn each,
 int store_read_caching(struct store *s, store_log_id_fn each, void *arg)
 {
     int rc = 0;
-    bool has_flags = s->has_life && s->format.value >= JOURNAL_CACHING_FORMAT;
-    for (uint32_t shard = 0; has_flags && shard < s->shards && !rc; shard++) {
+    for (uint32_t shard = 0; s->has_life && shard < s->shards && !rc; shard++) {
         char path[SL_PATH_BYTES];
         uint8_t *image = NULL;
         size_t size = 0;

@@ -31,14 +31,13 @@ enum {
 };
 
 // ---- the file `current` ---------------------------------------------------------------------------------------------
-static size_t current_encode(uint8_t out[CURRENT_MAX], const struct sl_uuid *life, uint32_t shards,
-                             uint16_t format)
+static size_t current_encode(uint8_t out[CURRENT_MAX], const struct sl_uuid *life, uint32_t shards)
 {
     size_t n = CURRENT_HEADER + (size_t)shards * CURRENT_SHARD;
     memset(out, 0, n);
     le64_store(out + C_MAGIC, CURRENT_MAGIC);
     le16_store(out + C_VERSION, CURRENT_VERSION);
-    le16_store(out + C_JOURNAL_VERSION, SL_CANARY(FORMAT_NOT_RAISED) ? 4 : format);
+    le16_store(out + C_JOURNAL_VERSION, SL_CANARY(FORMAT_NOT_RAISED) ? 4 : JOURNAL_DATA_FORMAT);
     memcpy(out + C_LIFE, life->b, 16);
     le32_store(out + C_SHARDS, shards);
     le32_store(out + C_CRC, crc32c(0, out + C_LIFE, n - C_LIFE));
@@ -51,7 +50,7 @@ static int current_decode(const uint8_t *p, size_t n, struct sl_uuid *life, uint
         le32_load(p + C_CRC) != crc32c(0, p + C_LIFE, n - C_LIFE))
         return -EBADMSG;
     uint16_t format = le16_load(p + C_JOURNAL_VERSION);
-    if (le16_load(p + C_VERSION) != CURRENT_VERSION || format < 1 || format > JOURNAL_PRODUCERS_FORMAT)
+    if (le16_load(p + C_VERSION) != CURRENT_VERSION || format < 1 || format > JOURNAL_DATA_FORMAT)
         return -EPROTONOSUPPORT;
     memcpy(life->b, p + C_LIFE, 16);
     *shards = le32_load(p + C_SHARDS);
@@ -72,7 +71,6 @@ int store_read_current(struct store *s, char *err, size_t cap)
     if (rc)
         return sl_fail(err, cap, rc, "cannot read %s: %s", path, strerror(-rc));
     rc = current_decode(image, n, &s->life, &s->shards);
-    s->format.value = rc ? 0 : le16_load(image + C_JOURNAL_VERSION);
     free(image);
     if (rc == -EPROTONOSUPPORT)
         return sl_fail(err, cap, rc, "%s was written by a newer version", path);
@@ -217,11 +215,11 @@ static int make_life(struct store *s, const struct journal_config *base, uint32_
     return rc ? rc : fio_sync_dir(s->journal_dir);
 }
 
-static int write_current(struct store *s, uint32_t shards, const struct sl_uuid *life, uint16_t format)
+static int write_current(struct store *s, uint32_t shards, const struct sl_uuid *life)
 {
     uint8_t image[CURRENT_MAX];
     char path[SL_PATH_BYTES];
-    size_t n = current_encode(image, life, shards, format);
+    size_t n = current_encode(image, life, shards);
     store_journal_path(s, "current", path);
     return fio_write_file(path, image, n);
 }
@@ -242,31 +240,19 @@ int store_begin_life(struct store *s, const struct journal_config *cfg, uint32_t
         (void)remove_inactive_runs(s); // or the next start does
     if (rc)
         return sl_fail(err, cap, rc, "cannot make the journals in %s: %s", s->journal_dir, strerror(-rc));
-    rc = write_current(s, shards, &life, JOURNAL_DATA_FORMAT);
+    rc = write_current(s, shards, &life);
     if (rc)
         return sl_fail(err, cap, rc, "cannot write %s/current: %s", s->journal_dir, strerror(-rc));
     s->life = life;
     s->shards = shards;
     s->has_life = true;
     s->has_next = false;
-    s->format.value = JOURNAL_DATA_FORMAT;
     replay_destroy(s->replay);
     s->replay = NULL;
     *out = (struct store_life){.life = life, .shards = shards};
     // Only now is the old life not needed any more.
     rc = remove_files(s, &life);
     return rc ? sl_fail(err, cap, rc, "cannot clear %s: %s", s->journal_dir, strerror(-rc)) : 0;
-}
-
-static int write_format(struct store *s, uint16_t format)
-{
-    return write_current(s, s->shards, &s->life, format);
-}
-
-int store_raise_format(struct store *s, uint16_t format)
-{
-    SL_ASSERT(s->has_life);
-    return store_raise(s, &s->format, format, write_format);
 }
 
 // ---- space for a start ----------------------------------------------------------------------------------------------

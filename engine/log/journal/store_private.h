@@ -9,12 +9,6 @@
 
 #include <stdatomic.h>
 
-// A number on disk that only rises, and that any shard may be the first to raise.
-struct store_level {
-    _Atomic uint16_t value;
-    _Atomic bool busy;
-};
-
 struct store {
     struct reactor *r;
     char *dir;
@@ -35,8 +29,7 @@ struct store {
     struct store_memory memory;
     struct sl_uuid first; // store_limit_memory
     uint64_t first_generations[REACTOR_MAX];
-    struct store_level tiered;                      // store_mark_tiered
-    struct store_level format;                      // store_raise_format
+    _Atomic bool tiered, marking;                   // store_mark_tiered
     _Atomic bool resizing, borrowing;               // the ballast, by one fiber at a time
     _Atomic uint64_t borrowed, ballast;             // bytes of the ballast: missing, and in all
     _Atomic uint64_t checkpoint_bytes[REACTOR_MAX]; // of each shard's first checkpoint, if a start came now
@@ -55,11 +48,6 @@ int store_remove_file(struct store *s, const char *name, bool *present);
 // <journal dir>/<life8>-s<shard>.<suffix>
 void store_shard_path(const struct store *s, const struct sl_uuid *life, uint32_t shard, const char *suffix,
                       char *out, size_t cap);
-// Fiber, any thread. Calls `write`, one caller at a time, unless the level is at least `value`. 0 or its -errno.
-int store_raise(struct store *s, struct store_level *level, uint16_t value,
-                int (*write)(struct store *, uint16_t value));
-// Fiber, any thread. Durably gives the present run at least that data format. 0 or -errno.
-int store_raise_format(struct store *s, uint16_t format);
 // Fiber. Reads `current`, if there is one. 0, -EUCLEAN, -errno.
 int store_read_current(struct store *s, char *err, size_t cap);
 

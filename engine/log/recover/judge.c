@@ -25,8 +25,8 @@ struct log_loss log_compare(const struct log_expected *e, const struct log_found
         return (struct log_loss){LOG_END_MISSING, SL_MAX(f->end, start), end};
     if (start >= 0 && start < f->start)
         return (struct log_loss){f->start == f->end ? LOG_END_EMPTY : LOG_FRONT_MISSING, start, f->start};
-    if ((current && f->bytes < e->bytes) || (f->has_lone_index && f->lone_index >= f->start) ||
-        (has_gap && f->compaction == LOG_NOT_COMPACTED))
+    if ((current && f->bytes < e->bytes) || f->lacks_bytes ||
+        (f->has_lone_index && f->lone_index >= f->start) || (has_gap && f->compaction == LOG_NOT_COMPACTED))
         return (struct log_loss){has_gap && f->gap_upto == f->end ? LOG_END_EMPTY : LOG_GAP, f->gap_from,
                                  f->gap_upto};
     if (has_gap && f->compaction == LOG_POLICY_UNKNOWN)

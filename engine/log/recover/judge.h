@@ -28,6 +28,7 @@ struct log_found {
     int64_t epochs_start;                          // of leader-epoch-checkpoint, which retention trims
     int64_t snapshot_end;                          // a clean shutdown leaves a producer snapshot at the end
     int64_t gap_from, gap_upto; // the first offsets between segments; equal: there are none
+    bool lacks_bytes;           // the closed segments are smaller than the journal noted
     bool has_lone_index;        // an index has no segment
     int64_t lone_index;         // its base offset
     enum log_compaction compaction;
@@ -81,7 +82,7 @@ struct log_damage;
 int log_read_id(const char *dir, struct sl_uuid *id);
 // Without I/O, so it finds no gap.
 struct log_found log_outline(const struct log *l);
-// Of a recovered log. Unless it has the expected bytes, this reads the end of each segment, and sets `lacks_end`.
+// Of a recovered log. This reads the end of each segment whose size neither `e` nor the journal confirms, and sets `lacks_end`.
 struct log_found log_measure(struct log *l, const struct log_expected *e);
 // Of a partition's directory, which is not changed. One that cannot be listed has no log.
 struct log_found log_measure_files(const char *dir, bool compacted);

@@ -72,6 +72,7 @@ static bool note_gap(struct log_found *f, int64_t end, int64_t next)
 struct log_found log_outline(const struct log *l)
 {
     struct log_found f = {.exists = true,
+                          .lacks_bytes = l->bytes_missing > 0,
                           .start = l->log_start,
                           .end = l->appended.offset,
                           .epoch = epoch_cache_latest(&l->epochs),
@@ -86,7 +87,8 @@ struct log_found log_outline(const struct log *l)
     return f;
 }
 
-// A crash forgets that a log was once compacted, but offsets are then missing among a segment's first batches too.
+// A log may not know that it was once compacted, as after a crash of an earlier release. But offsets are then
+// missing among a segment's first batches too.
 static bool is_sparse(struct segment *s)
 {
     struct segment_scan scan = {.seg = s};
@@ -127,6 +129,25 @@ static void note_certain_gap(const struct log *l, struct log_found *f)
     }
 }
 
+// The journal has accounted for every byte of a segment that it touched, and for the sum of those that its summary covers. In that sum,
+// one that begins below the log start could stand in for its missing successor.
+static bool is_accounted_for(const struct log *l, const struct segment *s)
+{
+    return s->touched || (!s->lacks_end && s->base_offset >= l->log_start && s->base_offset < l->sized_end);
+}
+
+static void report_reads(const struct log *l)
+{
+    uint32_t n = 0;
+    for (uint32_t i = 0; i + 1 < l->segments_n; i++)
+        n += !is_accounted_for(l, l->segments[i]);
+    if (n > 1)
+        sl_log(SL_INFO, "log",
+               "the size of closed segments is not known or has changed, so their ends are read "
+               "partition=%s-%d segments=%u",
+               l->topic, l->partition, n);
+}
+
 struct log_found log_measure(struct log *l, const struct log_expected *e)
 {
     struct log_found f = log_outline(l);
@@ -137,11 +158,15 @@ struct log_found log_measure(struct log *l, const struct log_expected *e)
         f.has_lone_index = recover_find_lone_index(&d, &f.lone_index);
     recover_dir_free(&d);
     note_certain_gap(l, &f);
+    if (!l->cfg.compacted)
+        report_reads(l);
+    // The run may have ended while a gap waited for its repair, and nothing else would show that again.
+    if (e->by_journal && !l->sized_end && l->cfg.provisional)
+        f.compaction = LOG_POLICY_UNKNOWN;
     for (uint32_t i = 0; i < l->segments_n && !l->cfg.compacted; i++) {
         struct segment *s = l->segments[i];
         int64_t next = i + 1 < l->segments_n ? l->segments[i + 1]->base_offset : f.end;
-        // The journal has accounted for every byte of a segment that it touched.
-        s->lacks_end = !s->touched && note_gap(&f, end_of(l->dir, s->base_offset, s->size), next);
+        s->lacks_end = !is_accounted_for(l, s) && note_gap(&f, end_of(l->dir, s->base_offset, s->size), next);
         if ((s->lacks_end || (i && l->segments[i - 1]->lacks_end)) && f.compaction != LOG_COMPACTED &&
             is_sparse(s))
             f.compaction = LOG_COMPACTED;

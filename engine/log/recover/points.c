@@ -9,7 +9,7 @@
 #include "engine/base/path_sizes.h"
 #include "engine/base/point.h"
 #include "engine/base/must.h"
-#include "engine/log/clean/compact.h"
+#include "engine/io/file_error.h"
 #include "engine/log/recover/recover.h"
 
 enum { ROWS_PER_TURN = 256 };
@@ -151,11 +151,34 @@ int start_points_check(const struct start_points *p, const char *dir, char *err,
 int start_points_apply(const struct start_points *p, struct log *l)
 {
     int rc = log_start_at(l, points_find(&p->starts, log_topic(l), log_partition(l)));
-    if (!rc)
-        log_set_first_dirty(l, points_find(&p->cleaned, log_topic(l), log_partition(l)));
+    int64_t first_dirty = points_find(&p->cleaned, log_topic(l), log_partition(l));
+    if (store_lost_journal(l->env->store)) // an earlier release has left the file as it was before that run
+        first_dirty = SL_MIN(first_dirty, 1);
+    if (!rc && first_dirty > 0)
+        log_restore_first_dirty(l, first_dirty);
     if (!rc && p->loaded)
         log_restore_high_watermark(l, points_find(&p->replicated, log_topic(l), log_partition(l)));
     return rc;
+}
+
+int points_lower_first_dirty(const char *dir)
+{
+    char path[SL_PATH_BYTES];
+    struct points p;
+    bool changed = false;
+    int rc = points_load(&p, dir, FIRST_DIRTY_FILE);
+    for (struct point_row *row = p.rows; row; row = row->hh.next) {
+        changed |= row->offset > 1;
+        row->offset = SL_MIN(row->offset, 1);
+    }
+    if (changed)
+        rc = points_write(&p, dir, FIRST_DIRTY_FILE);
+    points_free(&p);
+    if (!rc || (changed && !io_is_shortage(rc)))
+        return rc;
+    snprintf(path, sizeof(path), "%s/" FIRST_DIRTY_FILE, dir); // it is unreadable, or the disk is full
+    rc = fio_unlink(path, false);
+    return rc && rc != -ENOENT ? rc : fio_sync_dir(dir);
 }
 
 void start_points_free(struct start_points *p)

@@ -35,6 +35,10 @@ void points_set(struct points *p, const char *topic, int32_t partition, int64_t 
 // Fiber. Replaces the file durably by the rows whose offset is not negative, and frees `p`. 0 or -errno.
 int points_write(struct points *p, const char *dir, const char *name);
 
+// Fiber, once the new journals have the first dirty offsets. They may fall from now on, so FIRST_DIRTY_FILE only goes on saying which logs
+// were compacted (S18). 0 or -errno.
+int points_lower_first_dirty(const char *dir);
+
 // Those that a start needs. Zeroed is a valid empty set.
 struct start_points {
     struct points recovery;   // where an unclean stop of upstream makes checking begin

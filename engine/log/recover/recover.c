@@ -41,6 +41,7 @@ static int list_entry_of_dir(void *arg, const struct io_dirent *e)
     int64_t base = file_name_offset(e->name);
     d->tiered |= !strcmp(e->name, TIER_FILE_NAME);
     d->aborted_sums |= !strcmp(e->name, ABORTED_SUMS_FILE);
+    d->aborted_copy |= !strcmp(e->name, ABORTED_COPY_FILE);
     if (base < 0 || e->is_dir)
         return 0;
     const char *end = e->name + FILE_OFFSET_DIGITS;
@@ -428,13 +429,15 @@ static int survey(struct log *l, struct recover_dir *d, bool keeps_mark, int64_t
         rc = check_identity(l, d);
     if (!rc)
         rc = drop_spares(l, d);
-    bool lost = d->leftovers && d->transactions;
+    bool transactions = d->transactions || d->aborted_sums;
     if (!rc && d->leftovers) {
         recover_dir_free(d);
         *d = (struct recover_dir){0};
         rc = recover_leftovers(l, keeps_mark);
         rc = rc ? rc : recover_list(l->dir, d);
     }
+    if (!transactions)
+        l->aborted.doubts_n = 0;
     if (!rc && d->tiered)
         rc = tier_state_load(l);
     const struct aborted_files files = {.bases = d->txnindexes.v,
@@ -442,7 +445,7 @@ static int survey(struct log *l, struct recover_dir *d, bool keeps_mark, int64_t
                                         .first = d->logs.n ? d->logs.v[0] : INT64_MAX,
                                         .replayed = replayed,
                                         .has_sums = d->aborted_sums,
-                                        .lost = lost};
+                                        .has_copy = d->aborted_copy};
     return rc ? rc : log_aborted_load(l, &files);
 }
 
@@ -610,6 +613,8 @@ int log_recover_end(struct log_recovery *x, struct log **out, char *err, size_t 
             rc = recover_journal_entries(&x->journal, x->sl);
         rc = journal_failed(l, rc ? rc : recover_journal_end(&x->journal), err, cap);
     }
+    if (!rc && x->sl)
+        log_apply_summary(l, &x->sl->summary, store_log_start(x->sl));
     rc = rc ? rc : log_aborted_recovered(l);
     if (!rc && l->tier)
         tier_state_recovered(l);

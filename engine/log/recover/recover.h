@@ -20,6 +20,7 @@ struct recover_dir {
     bool transactions;     // there is, or was, a .txnindex file
     bool tiered;           // there is a TIER_FILE_NAME
     bool aborted_sums;     // there is an ABORTED_SUMS_FILE
+    bool aborted_copy;     // and an ABORTED_COPY_FILE
     bool leftovers;        // there are names for recover_leftovers
 };
 int recover_list(const char *dir, struct recover_dir *d);

@@ -90,13 +90,17 @@ static int finish_swap(struct log *l, const char *path, int64_t base, int64_t ne
 {
     struct recover_dir d = {0};
     char to[SL_PATH_BYTES];
-    int rc = recover_list(l->dir, &d);
+    int rc = log_aborted_doubt(l, base, next, "its compaction was interrupted");
+    rc = rc ? rc : recover_list(l->dir, &d);
     for (uint32_t i = 0; i < d.logs.n && !rc; i++)
         if (d.logs.v[i] >= base && d.logs.v[i] < next)
             rc = recover_unlink_segment(l, d.logs.v[i]);
     for (uint32_t i = 0; i < d.indexes.n && !rc; i++) // one without its segment would look like a loss
         if (d.indexes.v[i] > base && d.indexes.v[i] < next)
             rc = recover_unlink(l, d.indexes.v[i], "index");
+    for (uint32_t i = 0; i < d.txnindexes.n && !rc; i++)
+        if (d.txnindexes.v[i] >= base && d.txnindexes.v[i] < next)
+            rc = recover_unlink(l, d.txnindexes.v[i], "txnindex");
     rc = rc ? rc : recover_unlink_snapshots(l, &d, base + 1, next);
     recover_dir_free(&d);
     rc = rc ? rc : recover_unlink(l, base, "index"); // its own may be there in part only

@@ -7,6 +7,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/point.h"
+#include "engine/base/sort.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -34,10 +35,8 @@ static struct segment *find_segment(struct log *l, int64_t base)
 
 static uint64_t file_size(const struct recover_dir *d, int64_t base)
 {
-    for (uint32_t i = 0; i < d->logs.n; i++)
-        if (d->logs.v[i] == base)
-            return d->sizes[i];
-    return 0;
+    uint32_t at = SL_LOWER_BOUND(uint32_t, i, d->logs.n, d->logs.v[i] < base);
+    return at < d->logs.n && d->logs.v[at] == base ? d->sizes[at] : 0;
 }
 
 // The segments that the checkpoint or a fence knows: those below the checkpoint's active one, or settled, were finished. The
@@ -321,6 +320,8 @@ static int restore_indexes(struct journal_recovery *r)
         struct segment *s = l->segments[i];
         if (s->touched || recover_has_indexes(r->dir, s->base_offset))
             continue;
+        sl_log(SL_INFO, "log", "a closed segment lacks an index, and is read partition=%s-%d segment=%lld",
+               l->topic, l->partition, (long long)s->base_offset);
         rc = segment_put_indexes(s, r->sync);
         if (!rc)
             rc = segment_close(s);

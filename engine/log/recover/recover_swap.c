@@ -143,6 +143,8 @@ int recover_upstream_swaps(struct log *l, const struct sbuf *names)
         rc = each(&x, "cleaned", drop_incomplete);
     if (!rc)
         rc = each(&x, "log.swap", on_swap);
+    if (!rc && x.n)
+        rc = log_aborted_doubt(l, x.from, SL_MAX(x.to, x.from + 1), "Kafka's compaction was interrupted");
     if (!rc)
         rc = drop_replaced(&x);
     if (!rc)

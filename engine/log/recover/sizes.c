@@ -78,13 +78,22 @@ void log_sizes_note(struct points *sizes, struct log *l, const struct sl_uuid *d
         f.start = ends.local_start;
         f.bytes = -1;
     }
-    for (uint32_t i = 0; i < l->segments_n; i++) {
-        const struct segment *s = l->segments[i];
-        if (s->lacks_end || s->damage.lacks_end) // the next start has to look for the gap again
-            f.bytes = -1;
-    }
+    if (log_awaits_missing_records(l)) // the next start has to look for the gap again
+        f.bytes = -1;
     int64_t hash = crc32c(0, l->topic, strlen(l->topic)), crc = recover_epochs_crc(l, f.end);
     const int64_t rows[] = {f.bytes, dir_hash(dir), f.epoch, f.end, f.start, f.first_dirty, hash, crc};
     for (enum size_row row = 0; row < SIZE_ROWS; row++)
         points_set(sizes, name_row(name, &l->topic_id, row), l->partition, rows[row]);
+}
+
+void log_sizes_check_first_dirty(const struct points *sizes, struct log *l)
+{
+    struct log_expected e = LOG_NOTHING_EXPECTED;
+    const struct log_found f = log_outline(l);
+    log_sizes_expect(sizes, &l->topic_id, l->partition, &e);
+    if (e.first_dirty) // also after a move by hand, which leaves cleaner-offset-checkpoint behind
+        log_note_compaction(l);
+    bool is_changed = f.end != e.end || f.epoch > e.epoch || (e.bytes >= 0 && f.bytes != e.bytes);
+    if (is_changed && f.first_dirty == e.first_dirty && !SL_CANARY(CHANGED_LOG_KEEPS_DIRTY))
+        log_lower_first_dirty(l, 0);
 }

@@ -22,5 +22,8 @@ struct sl_uuid log_sizes_id_of(const struct points *sizes, const char *topic, in
 // Completes `e` from the rows. They are ignored if it has another end: then a different broker has written the log since.
 void log_sizes_expect(const struct points *sizes, const struct sl_uuid *topic, int32_t partition,
                       struct log_expected *e);
+// After the log was judged. If it is not what the shutdown left, its first dirty offset counts only if whoever changed the log has moved
+// that too: Kafka does not while its cleaner is disabled, nor does an operator who restores a partition (S18).
+void log_sizes_check_first_dirty(const struct points *sizes, struct log *l);
 
 #endif

@@ -4,7 +4,7 @@ import pathlib
 
 from lib import golden_caching, release
 from lib.cluster import BROKER, CONTROLLER, QUICK, Cluster, three
-from lib.golden_caching import data_format, flags
+from lib.golden_caching import flags
 from lib.results import check, same
 
 GOLDEN = pathlib.Path(__file__).resolve().parents[2] / "golden/dirs/v7-cluster-caching-killed.tar.xz"
@@ -45,9 +45,8 @@ def crashes(ctx):
     c.create("cached")
     written = Written(c, ["synced", "cached"])
     written.more()
-    same([6] * 3, [data_format(n) for n in c.nodes], "data formats without a caching topic")
     c.sluice("topic", "alter", "cached", "write.caching=true")
-    c.until(lambda: all(flags(n) == 1 and data_format(n) == 7 for n in c.nodes), "the caching flags")
+    c.until(lambda: all(flags(n) == 1 for n in c.nodes), "the caching flags")
     written.more()
     leader = c.node(c.partitions("cached")[0].leader)
     leader.kill()

@@ -60,7 +60,7 @@ def opens(ctx, archive, shards=3, disk=None):
         run([ctx.build / "sluice", "log", "check", n.data])
     for n in c.brokers:
         disguise_copy(n)
-    same([7, 7], [data_format(n) for n in c.brokers], "data formats")
+    same([True, True], [data_format(n) >= 7 for n in c.brokers], "whether the data formats have caching flags")
     with golden.full(disk, c.brokers[0]):
         c.start()
     for n in c.brokers:

@@ -49,6 +49,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     memcpy(p, data + 1, n);
     if ((data[0] & 1) && n >= 56) {
         memcpy(p, "SLUICECP\1\0\0", 12);
+        p[8] += data[0] >> 1 & 3; // each version
         p[10] = le32_load(p + 48) != 0;
         le32_store(p + 12, crc32c(0, p + 16, n - 16));
     }

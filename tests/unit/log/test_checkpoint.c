@@ -29,7 +29,8 @@ static struct ckpt_log sample(int32_t partition)
                          .max_timestamp = -1,
                          .max_timestamp_offset = 139,
                          .index_entries = 3,
-                         .timeindex_entries = 4};
+                         .timeindex_entries = 4,
+                         .summary = {.first_dirty = 50, .end = 100, .bytes = 0x1234, .growth = -2}};
     if (partition % 2) {
         l.producers = producers;
         l.producers_len = sizeof(producers);
@@ -55,7 +56,7 @@ static void vector(void **state)
     struct sbuf b;
     build(&b, 1);
     static const uint8_t head[56] = {
-        'S', 'L', 'U', 'I', 'C', 'E', 'C', 'P', 1,  0,  0,  0,  0,  0,  0,  0,  // crc at 12
+        'S', 'L', 'U', 'I', 'C', 'E', 'C', 'P', 3,  0,  0,  0,  0,  0,  0,  0,  // crc at 12
         1,   2,   3,   4,   5,   6,   7,   8,   9,  10, 11, 12, 13, 14, 15, 16, // life
         5,   0,   0,   0,   1,   0,   0,   0,   77, 0,  0,  0,  0,  0,  0,  0,  // shard, logs, generation
     };
@@ -67,13 +68,22 @@ static void vector(void **state)
         0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 139, 0, 0, 0, 0, 0, 0, 0, // timestamp, its offset
         3,    0,    0,    0,    4,    0,    0,    0,    0,   0, 0, 0, 0, 0, 0, 0, // indexes, lengths
     };
-    uint8_t want[56 + 88];
+    static const uint8_t summary[28] = {
+        50,   0,    0, 0, 0, 0, 0, 0, 100,  0,    0,    0,    0, 0, 0, 0, // first dirty offset, end
+        0x34, 0x12, 0, 0, 0, 0, 0, 0, 0xfe, 0xff, 0xff, 0xff,             // bytes, growth
+    };
+    uint8_t want[56 + 88 + 28];
+    memcpy(want + 56 + 88, summary, 28);
     memcpy(want, head, 56);
     memcpy(want + 56, log, 88);
     le32_store(want + 12, crc32c_portable(0, want + 16, sizeof(want) - 16));
     assert_int_equal(b.len, sizeof(want));
     assert_memory_equal(b.data, want, sizeof(want));
     sbuf_free(&b);
+    struct ckpt_head h;
+    want[8] = 1; // which has no summary
+    le32_store(want + 12, crc32c_portable(0, want + 16, 56 + 88 - 16));
+    assert_int_equal(ckpt_walk(want, 56 + 88, &h, NULL, NULL), 0);
 }
 
 struct seen {
@@ -92,6 +102,10 @@ static int see(void *arg, const struct ckpt_head *h, const struct ckpt_log *l)
     assert_int_equal(l->end_position, 4321);
     assert_int_equal(l->max_timestamp, -1);
     assert_int_equal(l->timeindex_entries, 4);
+    assert_int_equal(l->summary.first_dirty, 50);
+    assert_int_equal(l->summary.end, 100);
+    assert_int_equal(l->summary.bytes, 0x1234);
+    assert_int_equal(l->summary.growth, -2);
     assert_int_equal(l->producers_len, want.producers_len);
     assert_int_equal(l->epochs_len, want.epochs_len);
     if (want.producers_len) {

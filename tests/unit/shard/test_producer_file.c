@@ -87,13 +87,6 @@ static struct found producer_files(struct broker *b)
     return f;
 }
 
-static uint8_t data_format(struct broker *b)
-{
-    uint8_t format = 0;
-    assert_int_equal(sim_disk_read(b->host, "/data/sluice.journal.d/current", 10, &format, 1), 1);
-    return format;
-}
-
 static void fill(struct broker *b)
 {
     struct log_config c = t_log_config();
@@ -103,11 +96,8 @@ static void fill(struct broker *b)
         assert_int_equal(t_produce(b, 0, i, &(struct t_spec){.records = 1}, NULL), 0);
     change(b, 0, 0);
     checkpoint(b);
-    assert_int_equal(data_format(b), 6);
     change_all(b);
     checkpoint(b);
-    assert_int_equal(store_write_caching(b->store, 0, NULL, 0), 0); // which needs only format 7
-    assert_int_equal(data_format(b), 8);
 }
 
 static void begin(struct broker *b)

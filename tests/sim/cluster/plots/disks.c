@@ -237,6 +237,35 @@ void plot_short_leader_follows(struct stage *s)
         run_fail(s->r, "node 1 registers again, though its disk did not go back");
 }
 
+// After a crash a closed segment is gone or has lost its batch, also where that looks like the work of compaction.
+void plot_segment_lost_in_crash(struct stage *s)
+{
+    struct machine *m = stop_with_segments(s);
+    stage_up(s, "12");
+    stage_await_sets(s, "t", "12", "");
+    if (run_chance(s->r, 1, 2)) {
+        stage_set_config(s, "t", "min.compaction.lag.ms", "100000000000000"); // the records have no keys
+        stage_set_config(s, "t", "cleanup.policy", "compact");
+    }
+    stage_stop(s, 2);
+    stage_power_cut(s, 1);
+    stage_await_sets(s, "t", "", "12");
+    uint32_t how = run_below(s->r, 3);
+    if (how)
+        SL_ASSERT(!sim_disk_truncate(m->host, "/data/t-0/00000000000000000001.log", how == 1 ? 0 : 30));
+    else
+        remove_segment(s, "/data", 1);
+    stage_up(s, "1");
+    for (int i = 0; i < 50; i++) {
+        stage_pass(s, 40 * MS);
+        if (stage_partition(s, "t")->leader == 1)
+            run_fail(s->r, "a replica that lacks a segment is elected");
+    }
+    stage_up(s, "2");
+    stage_await_sets(s, "t", "12", "");
+    STAGE_AWAIT(s, stage_serves_all(s, 1, "t"), "node 1 is in sync with a hole");
+}
+
 // Kafka has compacted the log since Sluice noted its size.
 void plot_compacted_by_kafka(struct stage *s)
 {

@@ -326,6 +326,11 @@ static const struct plot {
     {plot_tier_follower_forgets, SL_CANARY_TIER_FOLLOWER_REMEMBERS},
     {plot_distant_replica_rejoins, SL_CANARY_NONE},
     {plot_distant_racks, SL_CANARY_NONE},
+    {plot_segment_lost_in_crash, SL_CANARY_SUMMARY_BELIEVED},
+    {plot_repair_from_less_compacted, SL_CANARY_REPAIR_KEEPS_DIRTY},
+    {plot_repair_from_less_compacted, SL_CANARY_OLD_CLEANER_FILE_STAYS},
+    {plot_log_changed_behind_cleaner_file, SL_CANARY_CHANGED_LOG_KEEPS_DIRTY},
+    {plot_first_dirty_is_moved, SL_CANARY_NONE},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)

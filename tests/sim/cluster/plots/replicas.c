@@ -63,7 +63,7 @@ static int64_t put(struct stage *s, const char *key, const char *value, const st
     return responded ? p.response.responses[0].partition_responses[0].base_offset : -1;
 }
 
-static void put_surely(struct stage *s, const char *key, const char *value)
+void stage_put(struct stage *s, const char *key, const char *value)
 {
     STAGE_AWAIT(s, put(s, key, value, &BATCH_OPTIONS_DEFAULT, -1) >= 0, "t takes no writes");
 }
@@ -123,7 +123,7 @@ static enum newest newest_of_key(struct stage *s, int32_t node)
 static void churn(struct stage *s)
 {
     for (int i = 0; i < 6; i++) {
-        put_surely(s, "other", "value");
+        stage_put(s, "other", "value");
         stage_pass(s, 300 * MS);
     }
 }
@@ -156,9 +156,9 @@ static void begin_compacted(struct stage *s)
 void plot_missed_tombstone(struct stage *s)
 {
     begin_compacted(s);
-    put_surely(s, "gone", "value");
+    stage_put(s, "gone", "value");
     stage_stop(s, 3);
-    put_surely(s, "gone", NULL);
+    stage_put(s, "gone", NULL);
     churn(s);
     if (!SL_CANARY(TOMBSTONE_NOT_HELD))
         expect_held(s, 2, 1);
@@ -181,9 +181,9 @@ void plot_tombstone_and_wrong_clock(struct stage *s)
     const int64_t month_ms = INT64_C(30) * 86400000;
     begin_compacted(s);
     stage_set_config(s, "t", "delete.retention.ms", "86400000");
-    put_surely(s, "gone", "value");
+    stage_put(s, "gone", "value");
     wrong_clocks_set(s->r, stage_node(s, 1)->host, 1, -month_ms);
-    put_surely(s, "gone", NULL);
+    stage_put(s, "gone", NULL);
     for (int months = -1; months <= 1; months++) {
         wrong_clocks_set(s->r, stage_node(s, 1)->host, 1, months * month_ms);
         churn(s);
@@ -196,14 +196,14 @@ void plot_tombstone_and_wrong_clock(struct stage *s)
 void plot_reassigned_back(struct stage *s)
 {
     begin_compacted(s);
-    put_surely(s, "gone", "value");
+    stage_put(s, "gone", "value");
     bool runs = run_chance(s->r, 1, 2);
     if (runs)
         stage_cut(s, 3, "124", true);
     else
         stage_stop(s, 3);
     stage_move(s, "t", "12");
-    put_surely(s, "gone", NULL);
+    stage_put(s, "gone", NULL);
     STAGE_AWAIT(s, (churn(s), newest_of_key(s, 1) == NO_RECORD), "node 1 keeps the tombstone");
     stage_move(s, "t", "123");
     stage_cut(s, 3, "124", false);
@@ -248,8 +248,8 @@ void plot_cached_compaction(struct stage *s)
     stage_up(s, "412");
     stage_create(s, "t", "12", "2");
     stage_set_config(s, "t", "cleanup.policy", "compact");
-    put_surely(s, "gone", "older");
-    put_surely(s, "kept", "so that the truncation ends behind the older value");
+    stage_put(s, "gone", "older");
+    stage_put(s, "kept", "so that the truncation ends behind the older value");
     stage_set_config(s, "t", "write.caching", "true");
     stage_pass(s, 500 * MS);
     disks_freeze(&s->c, stage_node(s, 2), DISK_DATA, true);
@@ -265,7 +265,7 @@ void plot_cached_compaction(struct stage *s)
     stage_kill(s, 2);
     disks_repair(&s->c, stage_node(s, 2));
     stage_up(s, "12");
-    put_surely(s, "other", "value");
+    stage_put(s, "other", "value");
     for (int32_t node = 1; node <= 2; node++)
         STAGE_AWAIT(s, newest_of_key(s, node) == VALUE, "node %d has no value for a key that was synced",
                     node);
@@ -312,7 +312,7 @@ void plot_cached_transaction(struct stage *s)
     STAGE_AWAIT(s, put(s, "key", "first", &o, -1) >= 0, "t takes no transaction");
     struct machine *m = stage_node(s, 1 + (int32_t)run_below(s->r, 3));
     disks_freeze(&s->c, m, DISK_DATA, true);
-    put_surely(s, "key", "outside of the transaction");
+    stage_put(s, "key", "outside of the transaction");
     int64_t committed = stage_ends(s, 1, "t").high_watermark;
     o.base_sequence++;
     (void)put(s, "key", "second", &o, -1);

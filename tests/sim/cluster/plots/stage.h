@@ -160,6 +160,7 @@ void plot_unnamed_replica(struct stage *s);
 void plot_partial_copy_on_node(struct stage *s);
 void plot_removed_journal_after_compaction(struct stage *s);
 void plot_short_leader_follows(struct stage *s);
+void plot_segment_lost_in_crash(struct stage *s);
 void plot_compacted_by_kafka(struct stage *s);
 void plot_removed_journal_hides_hole(struct stage *s);
 void plot_last_leader_lacks_front(struct stage *s);
@@ -190,6 +191,7 @@ void plot_retention_change_given_up(struct stage *s);
 void plot_metadata_log_given_up(struct stage *s);
 // standalone.c
 void stage_expect_refusal(struct stage *s, const char *words); // of node 1's start
+void stage_begin_move(struct stage *s);                        // of "t", to node 1's second directory
 void plot_unnamed_metadata_log(struct stage *s);
 void plot_unnamed_in_journal(struct stage *s);
 void plot_unnamed_after_retention(struct stage *s);
@@ -274,7 +276,13 @@ void plot_give_up_header(struct stage *s);
 void plot_give_up_waits(struct stage *s);
 void plot_leader_gives_up_first(struct stage *s);
 void plot_drawn_overlaps(struct stage *s);
+// first_dirty.c
+void plot_repair_from_less_compacted(struct stage *s);
+void plot_log_changed_behind_cleaner_file(struct stage *s);
+void plot_first_dirty_is_moved(struct stage *s);
 // replicas.c
+void stage_put(struct stage *s, const char *key,
+               const char *value); // into "t", until acknowledged; NULL: a tombstone
 void plot_missed_tombstone(struct stage *s);
 void plot_tombstone_and_wrong_clock(struct stage *s);
 void plot_reassigned_back(struct stage *s);

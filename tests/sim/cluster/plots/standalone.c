@@ -70,7 +70,7 @@ static void refuses_without(struct stage *s, const char *path, const char *words
 }
 
 // Of "t", to the second directory.
-static void begin_move(struct stage *s)
+void stage_begin_move(struct stage *s)
 {
     int32_t partition = 0;
     struct kp_alter_replica_log_dirs_request_alter_replica_log_dir_topic topic = {KP_STR_LIT("t"), &partition,
@@ -248,7 +248,7 @@ void plot_compacted_copy_lacks_middle(struct stage *s)
 void plot_moved_back_by_hand(struct stage *s)
 {
     struct machine *m = begin(s);
-    begin_move(s);
+    stage_begin_move(s);
     STAGE_AWAIT(s, sim_disk_size(m->host, "/data/t-0") == -ENOENT, "the move does not end");
     stage_pass(s, SEC);
     stage_kill(s, 1);
@@ -322,7 +322,7 @@ void plot_stray_on_failing_disk(struct stage *s)
 static void move_until_assignment(struct stage *s, struct machine *m)
 {
     disks_freeze(&s->c, m, DISK_METADATA, true);
-    begin_move(s);
+    stage_begin_move(s);
     STAGE_AWAIT(s, sim_disk_size(m->host, "/data2/t-0") >= 0, "the copy never gets the partition's name");
 }
 
@@ -363,7 +363,7 @@ void plot_move_of_deferred_records(struct stage *s)
     stage_set_config(s, "t", "flush.ms", "600000");
     stage_pass(s, SEC);
     stage_write(s, "t");
-    begin_move(s);
+    stage_begin_move(s);
     STAGE_AWAIT(s, sim_disk_size(m->host, "/data/t-0") == -ENOENT, "the move does not end");
     stage_verify(s, "t");
 }
@@ -384,7 +384,7 @@ void plot_move_of_unreadable_files(struct stage *s)
     stage_up(s, "1");
     for (size_t i = 0; i < SL_ARRAY_LEN(FILES); i++)
         SL_ASSERT(!sim_disk_break(m->host, FILES[i], 0));
-    begin_move(s);
+    stage_begin_move(s);
     stage_pass(s, 15 * SEC); // each failed read is retried for some seconds
     STAGE_AWAIT(s, sim_disk_size(m->host, "/data/t-0") == -ENOENT, "the move does not end");
     if (!stage_metric(s, 1, METRIC_SCRUB_FOUND_AUXILIARY))
