@@ -26,6 +26,7 @@ RUNBOOKS = {
     "SlowCommits|DiskAtLimit": "[Disk limits](SIZING.md#disk-limits-iops-and-throughput)",
     "Scrub": "[Scrubbing](DISKS.md#progress-and-findings)",
     "Damaged": "[Damaged records](RECOVERY.md#damaged-records)",
+    "Compaction": "[Compaction](RUNBOOKS.md#compaction-falls-behind)",
     "Stalls": "[Logging](MONITORING.md#logging)",
     "Limit|Refusing": "[Limits](SIZING.md#limits)",
     "Descriptors|Shortage": "[Open files](SIZING.md#open-files)",
