@@ -11,7 +11,9 @@ bool log_raise_first_dirty(struct log *l, int64_t offset, uint64_t rewrites)
 {
     if (rewrites != l->rewrites)
         return false;
-    l->first_dirty = SL_MAX(l->first_dirty, offset);
+    if (offset <= l->first_dirty)
+        return true;
+    l->first_dirty = offset;
     l->was_compacted = true;
     log_journal_summary(l);
     return true;
