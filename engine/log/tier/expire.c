@@ -3,6 +3,7 @@
 #include "engine/log/tier/tier_private.h"
 
 #include "engine/base/time_units.h"
+#include "engine/log/clean/repair.h"
 
 #include <errno.h>
 
@@ -196,13 +197,19 @@ static int roll_if_due(struct tier *t, uint32_t n)
     return rc == -ENOSPC || rc == -EAGAIN ? 0 : rc;
 }
 
+// A repair may hold the lock for hours, and a round takes the shard's logs in turn. Other holders are not worth the loss of a round.
+static bool is_held_for_long(const struct log *l)
+{
+    return l->life_lock.held && (l->cfg.compacted || log_doubted_segment(l, -1));
+}
+
 int tier_decide(struct tier *t)
 {
     struct log *l = t->log;
     uint32_t n = 0, changes = t->changes;
     int64_t start = 0;
     t->expire_to = 0;
-    if (l->cfg.provisional || !tier_is_ready(l) || !tier_lock(t, tier_cuts(t)))
+    if (l->cfg.provisional || !tier_is_ready(l) || is_held_for_long(l) || !tier_lock(t, tier_cuts(t)))
         return 0;
     log_settle_start(l);
     remind_of_recall(t);
