@@ -69,6 +69,7 @@ void rig_spawn(struct rig *r)
         r->ios[i] = sim_io_create(r->p);
     r->metrics = metrics_create(RIG_REACTORS);
     r->broker = broker_create(r->cfg, RIG_REACTORS, r->ios, r->metrics);
+    broker_set_bucket(r->broker, r->bucket);
     r->g = broker_group(r->broker);
     placement_make(&r->pl, RIG_REACTORS, RIG_REACTORS, RIG_REACTORS);
     // A kind of service that a lone broker does not have.

@@ -27,6 +27,7 @@ struct rig {
     struct sim_process *p;
     struct config *cfg;
     const char *const *settings; // keys and values by turns, NULL at the end; or NULL
+    struct bucket *bucket;       // the remote store of the next run; or NULL
     struct io *ios[RIG_REACTORS];
     struct reactor_group *g;
     struct metrics *metrics;

@@ -46,7 +46,7 @@ declare -A NEEDS=(
 declare -A NEEDS_AS_ROOT=(
     [kill9]="disks btrfs faults" [cluster]="disks network faults" [chaos]="disks network faults"
     [containers]="containers" [packages]="packages containers" [bare]="packages"
-    [helm]="containers" [arm64]="cross guest containers"
+    [helm]="containers" [arm64]="cross guest containers" [timed]="disks"
 )
 # A part runs without these groups. Its tests that need one skip themselves (`require` in tests/clients/lib/results.py).
 DISPENSABLE="addons browser btrfs kerberos protoc zookeeper"
@@ -390,10 +390,11 @@ part_kill9() {
     counted tests/clients/crashdisks "$BUILD"
 }
 
-# The checks with a bound in seconds: a restart over 2 GB, and 100 members of a group that come and go.
+# The checks with a bound in seconds: a restart over 2 GB, and 100 members of a group that come and go. Also an aged node.
 part_timed() {
     programs release
     counted tests/clients/restart2g "$BUILD"
+    counted tests/clients/aged "$BUILD"
     counted tests/clients/groupchurn "$BUILD" --minutes 3
 }
 

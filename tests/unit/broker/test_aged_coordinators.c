@@ -159,6 +159,7 @@ static void chosen_sizes_hold(void **state)
     }
 }
 
+// NOLINTNEXTLINE(clang-diagnostic-reserved-identifier): the sanitizer looks for this name
 const char *__asan_default_options(void);
 const char *__asan_default_options(void)
 {
