@@ -243,7 +243,8 @@ static void tell(struct part *p, int64_t for_consumers, int64_t released, int64_
         int64_t perhaps = w->read_committed ? released : 0;
         w->need -= bytes;
         n->room -= bytes + perhaps;
-        if (w->need > 0) // an estimate does not take it below 0, where it would end a delay
+        if (w->need > 0 &&
+            bytes + perhaps) // an estimate does not take it below 0, where it would end a delay
             w->need = perhaps >= w->need || may_have_backlog(p, n) ? 0 : w->need - perhaps;
         if (w->need <= 0)
             watch_fire_paced(p->s, w);
