@@ -609,7 +609,7 @@ static void unthrottle(struct timer *t)
     struct conn *c = SL_CONTAINER_OF(t, struct conn, unthrottle);
     c->throttled = 0;
     c->last_active = reactor_now(c->net->r);
-    if (was_reset(c)) // its client has given up, and sends the waiting requests again
+    if (!c->without_acks && was_reset(c)) // its client has given up, and sends the waiting requests again
         conn_close(c, NULL);
     conn_wake(c);
 }

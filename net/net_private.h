@@ -383,6 +383,7 @@ struct conn {
     // The most that there were at a Produce of late, and how many Produces ago
     uint8_t window, window_age;
     bool converting;      // a Produce of it is being converted, and no other may overtake that one
+    bool without_acks;    // its last Produce had acks=0
     uint64_t frame_bytes; // frame memory of its requests
     struct ready go;      // starts requests, reads on, closes
     uint64_t throttled;   // until then (ns) nothing is read or started: quotas

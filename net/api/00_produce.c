@@ -413,6 +413,7 @@ static void send_to_shards(struct req *r)
 {
     struct state *st = r->state;
     bool patient = !st->m.acks || is_patient(r->conn);
+    r->conn->without_acks = !st->m.acks;
     st->pending = 1;
     req_stamp(r, REQ_PARSED);
     r->t[REQ_REPLICATED] = r->t[REQ_PARSED]; // no wait counts as 0, as in Kafka's RemoteTimeMs

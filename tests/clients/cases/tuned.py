@@ -218,6 +218,18 @@ def quota_after_a_timeout(broker):
     check(stored == 1 or not in_time, f"{stored} requests were stored")
 
 
+def quota_without_acks(broker):
+    """Nobody sends such a request again, so it is stored although its connection was reset."""
+    raw = batch.encode([bytes(1000)])
+    create(broker, "forgotten")
+    tuning.set_quota(broker, "forgetful", {"producer_byte_rate": 100})
+    with wire.Connection(broker.host, broker.port, client_id="forgetful") as c:
+        c.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        c.sock.sendall(b"".join(c.frame(wire.PRODUCE, 7, c.produce_body("forgotten", 0, raw, acks=0)) for _ in range(2)))
+        wait_until(lambda: tuning.end_offsets(broker, "forgotten", 1)[0], 30, "the first record")
+    wait_until(lambda: tuning.end_offsets(broker, "forgotten", 1)[0] == 2, 30, "the second record")
+
+
 def bytes_out(broker):
     """Reads are discarded by a fetch that goes on waiting, by a quota, and by a share group that looks how much there is."""
     name, raw = "kafka_server_brokertopicmetrics_bytesout_total", batch.encode([bytes(1000)])
@@ -290,6 +302,7 @@ def scripted(ctx, shards):
         "quota-burst": quota_burst,
         **({} if ctx.upstream else {"limit-during-a-wait": limit_during_a_wait, "bytes-out": bytes_out}),
         **({} if ctx.upstream or shards > 1 else {"quota-after-a-timeout": quota_after_a_timeout}),
+        **({} if ctx.upstream or shards > 1 else {"quota-without-acks": quota_without_acks}),
         "closed-segments-on-disk": closed_segments_on_disk,
         "stop": lambda b: b.stop(),
     }
