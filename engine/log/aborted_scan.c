@@ -60,6 +60,14 @@ static int scan_batch(struct scan *sc, const struct segment_scan *headers, uint3
     return 0;
 }
 
+// Compaction's check of a whole log also ends for that log's retention, when space is short.
+static bool must_give_way(const struct log *l)
+{
+    return gate_is_taken(&l->gate) || l->env->stopping ||
+           (l->rewrite_lock.held && l->cfg.deletes && l->env->short_of_space &&
+            !list_empty(&l->life_lock.waiters));
+}
+
 static int scan_segment(struct scan *sc, struct segment *s)
 {
     const struct log *l = sc->l;
@@ -68,8 +76,7 @@ static int scan_segment(struct scan *sc, struct segment *s)
     int rc = 0;
     segment_hold(s);
     for (uint32_t pos = 0; pos < s->size && !rc && !sc->over; pos += b.size) {
-        bool gives_way = sc->verifies && (gate_is_taken(&l->gate) || l->env->stopping);
-        rc = gives_way ? -ECANCELED : segment_scan_header(&headers, pos, &b);
+        rc = sc->verifies && must_give_way(l) ? -ECANCELED : segment_scan_header(&headers, pos, &b);
         sc->over = !rc && b.base_offset >= sc->limit;
         if (!rc && !sc->over)
             rc = scan_batch(sc, &headers, pos, &b);

@@ -383,8 +383,9 @@ static void map_end(struct round *r)
 static void map_learn(struct round *r)
 {
     double bytes = (double)(r->map.n * sizeof(struct compact_slot));
-    if (r->full)
-        r->l->map_bytes = SL_MAX(r->l->map_bytes, (uint64_t)bytes * MAP_GROWTH);
+    if (r->full) // it goes on growing while a side compactor, whose map cannot, fills that
+        r->l->map_bytes =
+            SL_MIN(SL_MAX(r->l->map_bytes, (uint64_t)bytes) * MAP_GROWTH, map_bytes_for(r->c, &r->what));
     else // for twice as many keys
         r->l->map_bytes =
             SL_MIN(r->map_bytes, (uint64_t)(bytes * 2 * (double)r->map.used / (double)r->map.most));

@@ -15,8 +15,9 @@
 // A compactor works on one log at a time, in a fiber of the shard's reactor. That fiber reads, checks and writes batches. Whatever
 // looks into their records is a job that only touches buffers, and may run on another thread (compact_batch.c).
 //
-// A round excludes retention only while it swaps. If retention removes a segment of the group that is being written, the round drops
-// that output and goes on with the first segment that is left. It ends for a repair, a truncation or a move.
+// A round excludes retention only while it swaps, and once in a run while it verifies the transaction index. If retention removes a
+// segment of the group that is being written, the round drops that output and goes on with the first segment that is left. It ends
+// for a repair, a truncation or a move.
 //
 // The number of keys is not known beforehand, so step 1 begins with the map that the log's last round needed. If that fills, it begins
 // again with a larger one (budget.h).
