@@ -177,7 +177,8 @@
     X(METADATA_LOG_MAX_SNAPSHOT_INTERVAL_MS, "metadata.log.max.snapshot.interval.ms", LONG, \
       "3600000", AT_LEAST(0), HIGH, READ_ONLY, USED, 0, "Time after which a snapshot is written.") \
     X(METADATA_LOG_SEGMENT_BYTES, "metadata.log.segment.bytes", INT, "1073741824", \
-      AT_LEAST(8388608), HIGH, READ_ONLY, USED, 0, "Segment size of the metadata log.") \
+      AT_LEAST(8388608), HIGH, READ_ONLY, USED, 0, \
+      "Segment size of the metadata log. Unless this is set, it rolls at 8 MiB, so that retention can remove it.") \
     X(METADATA_LOG_SEGMENT_MS, "metadata.log.segment.ms", LONG, "604800000", ANY, HIGH, READ_ONLY, \
       USED, 0, "Age at which a segment of the metadata log is rolled.") \
     X(METADATA_MAX_IDLE_INTERVAL_MS, "metadata.max.idle.interval.ms", INT, "500", AT_LEAST(0), LOW, \

@@ -247,6 +247,7 @@ int log_time_of(struct log *l, int64_t offset, int64_t *timestamp);
 
 // The first offset whose batch has a record with timestamp >= ts, as upstream's fetchOffsetByTimestamp; fiber.
 // -ENOENT: none; -E2BIG: a record on the way exceeds max_record_bytes. Sets offset, timestamp, epoch.
+// This and the next two end with -ECANCELED if they have index files to read while a truncation, a deletion or a shutdown waits.
 int log_offset_for_time(struct log *l, int64_t ts, int64_t limit, int64_t *offset, int64_t *timestamp,
                         int32_t *epoch);
 int log_offset_of_max_time(struct log *l, int64_t *offset, int64_t *timestamp,
