@@ -149,7 +149,7 @@ static void say_rescue(struct cli *c, const config_list *topic, struct keeping b
     const char *name = cli_text(c, topic->resource_name);
     long long ms = own && own->value.n > 0 ? strtoll(cli_text(c, own->value), NULL, 10) : -1;
     bool refuses = own && !ms && own->config_source == SOURCE_TOPIC, longer = broker.ms > SL_MAX(ms, 0LL);
-    char span[160] = DELETE_DELAY ", a minute by default", date[64];
+    char span[192] = DELETE_DELAY ", a minute by default", date[64];
     struct tm tm;
     if (refuses || (!ms && !broker.ms)) {
         cli_note(c, "the files of %s cannot be rescued: it had " DELETE_DELAY "=0", name);
