@@ -145,8 +145,6 @@ static bool overwrite(struct dir_mistakes *m, const char *path, uint32_t flags)
     d->file = sim_disk_id(r->host, path);
     sl_rand_bytes(r->rng, d->wrong, DAMAGE_BYTES);
     run_say(r, "  %s is damaged at %" PRId64, path, at);
-    if (flags & SUMMED) // a write changes the file's time; without that only the scrubber notices
-        (void)sim_disk_truncate(r->host, path, (uint64_t)sim_disk_size(r->host, path));
     return !sim_disk_poke(r->host, path, d->position, d->wrong, DAMAGE_BYTES);
 }
 
