@@ -229,7 +229,7 @@ struct time_walk {
 
 static bool time_is_unread(const struct segment *s)
 {
-    return s && s->finished && !s->index.loaded && s->index.newest_hint < 0;
+    return s->finished && !s->index.loaded;
 }
 
 // These wait for a lookup, which may have thousands of files to go.
@@ -246,7 +246,7 @@ static void read_times(struct time_walk *w)
         w->after = s->base_offset;
         segment_hold(s);
         if (time_is_unread(s))
-            segment_index_read_newest(s, log_segment_end(w->l, s));
+            (void)segment_load_index(s); // the walk meets an error again, if it comes so far
         segment_release(s);
     }
 }
@@ -270,31 +270,24 @@ static void read_ahead(struct time_walk *w, const struct segment *from)
     fiber_wait(&w->helpers);
 }
 
-// Returns 1 if the held segment has nothing newer than `ts`, and neither has the next one; 0 if it needs a closer look; or -ECANCELED.
-// A hint is not verified (S10), so it counts only where the next segment's time confirms that time still rises.
-static int is_passed(struct time_walk *w, struct segment *s, int64_t ts)
+// The walk has come to the held segment. 0 or -ECANCELED.
+static int reach(struct time_walk *w, const struct segment *s)
 {
     breathe(NULL);
-    if (s->index.loaded)
+    if (!time_is_unread(s))
         return 0;
-    if (time_is_unread(s) || time_is_unread(log_segment_behind(w->l, s->base_offset))) {
-        read_ahead(w, s);
-        if (must_give_way(w->l))
-            return -ECANCELED;
-    }
-    const struct segment *next = log_segment_behind(w->l, s->base_offset);
-    int64_t newer = !next ? -1 : next->index.loaded ? next->max_timestamp : next->index.newest_hint;
-    return !s->index.loaded && s->index.newest_hint >= 0 && s->index.newest_hint <= newer && newer <= ts;
+    read_ahead(w, s);
+    return must_give_way(w->l) ? -ECANCELED : 0;
 }
 
 // ---- lookups ------------------------------------------------------------------------------------------------------------------
 static int search_segment(struct time_walk *w, struct segment *s, int64_t ts, int64_t limit, struct found *f)
 {
-    int rc = is_passed(w, s, SL_MAX(ts, INT64_C(0)) - 1);
+    int rc = reach(w, s);
     if (!rc)
         rc = segment_load_index(s);
     if (rc)
-        return rc > 0 ? -ENOENT : rc;
+        return rc;
     return s->size == 0 || (s->sealed && s->max_timestamp < ts && !s->damage.unindexed)
                ? -ENOENT
                : find_in_segment(s, ts, limit, f);
@@ -331,7 +324,7 @@ int log_offset_of_max_time(struct log *l, int64_t *offset, int64_t *timestamp, i
     for (; s; s = next) {
         int64_t end = log_segment_end(l, s);
         segment_hold(s);
-        int rc = is_passed(&w, s, INT64_MAX);
+        int rc = reach(&w, s);
         if (!rc)
             rc = segment_load_index(s);
         if (!rc && s->size)
@@ -368,10 +361,10 @@ int log_segment_before(struct log *l, int64_t ts, int64_t *offset)
     for (struct segment *s = l->segments_n ? l->segments[0] : NULL, *next; s; s = next) {
         int64_t end = log_segment_end(l, s), newest = s->created_ms;
         segment_hold(s);
-        int rc = is_passed(&w, s, ts);
+        int rc = reach(&w, s);
         if (!rc && s->size)
             rc = segment_newest_ms(s, &newest);
-        if (rc > 0 || (!rc && newest <= ts)) {
+        if (!rc && newest <= ts) {
             *offset = s->base_offset;
             found = 0;
         }

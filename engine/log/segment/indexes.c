@@ -74,7 +74,7 @@ static struct index_entry newest_of(const struct segment *s)
 
 void segment_index_init(struct segment *s)
 {
-    s->index = (struct segment_index){.loaded = true, .usable = {UINT32_MAX, UINT32_MAX}, .newest_hint = -1};
+    s->index = (struct segment_index){.loaded = true, .usable = {UINT32_MAX, UINT32_MAX}};
     pair_init(&s->index.tables, s);
     fiber_mutex_init(&s->index.lock);
 }
@@ -325,26 +325,6 @@ static int unlock(struct segment *s, int rc)
 int segment_load_index(struct segment *s)
 {
     return s->index.loaded ? 0 : unlock(s, lock_and_load(s));
-}
-
-static int64_t read_newest_hint(struct segment *s, int64_t end)
-{
-    struct build b = {.s = s};
-    const struct index_entry *last = &b.tables.of[INDEX_OF_TIMES].last;
-    pair_init(&b.tables, s);
-    bool whole = open_table(&b, INDEX_OF_TIMES) == 1 && last->offset == end - 1 - s->base_offset;
-    int64_t newest = whole ? last->value : -1;
-    pair_clear(&b.tables);
-    return newest;
-}
-
-void segment_index_read_newest(struct segment *s, int64_t end)
-{
-    struct segment_index *x = &s->index;
-    fiber_lock(&x->lock);
-    if (!x->loaded && x->newest_hint < 0 && (x->newest_hint = read_newest_hint(s, end)) < 0)
-        (void)build(s, BUILD_FROM_FILES);
-    fiber_unlock(&x->lock);
 }
 
 // One rebuild serves all readers that met the same wrong entry.

@@ -38,7 +38,6 @@ struct segment_index {
     enum index_trust trust;       // in the files, at the next load
     uint32_t usable[INDEX_KINDS]; // the next load takes at most so many of their entries
     uint32_t rebuilds;
-    int64_t newest_hint; // segment_index_read_newest; -1: there is none
 };
 
 // The indexes begin loaded and empty.
@@ -50,9 +49,6 @@ void segment_index_move(struct segment *s, struct index_cache *to);
 // Fiber. Reads the last entries of the files and walks the batches after them, which also sets the segment's max_timestamp.
 // If one of those is damaged, recovery gets -EBADMSG. Later the indexes end there (segment_damage.unindexed).
 int segment_load_index(struct segment *s);
-// Fiber. Finds the newest timestamp of a finished segment that ends at offset `end`. If the time index ends with the last batch, and so
-// lacks nothing, that takes one read and gives an unverified hint. Otherwise the indexes are loaded. The next load reports an error.
-void segment_index_read_newest(struct segment *s, int64_t end);
 // Fiber. Makes the indexes from the batches alone. On failure they stay as they were.
 int segment_rebuild_index(struct segment *s);
 // Fiber. The same as background work: -ECANCELED as soon as an operation takes the log, or the shard stops.

@@ -429,8 +429,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(takes_all_steps),
         BOUND(clean_start, CLEAN_START, .reads = 0.5, .ms = 0.5, .bytes = 0.05, .most_ms = 2000),
-        // Four segments in seven are searched, and each costs one read. Several are in flight.
-        BOUND(first_lookup, LOOKUP, .reads = 0.7, .ms = 0.25, .bytes = 0.05, .most_ms = 500),
+        // Four segments in seven are searched, and each costs a few reads, since its time entry is verified (S10). Several are in flight.
+        BOUND(first_lookup, LOOKUP, .reads = 3, .ms = 0.7, .bytes = 0.5, .most_ms = 1000),
         BOUND(next_lookup, NEXT_LOOKUP, .reads = 0.1, .ms = 0.05, .bytes = 0.02, .most_ms = 50),
         BOUND(produce, PRODUCE, .reads = 0.05, .ms = 0.05, .bytes = 0.01, .most_ms = 200),
         BOUND(tiered_expiry, TIERED_EXPIRY, .reads = 0.25, .ms = 2, .bytes = 0.25, .most_ms = 3 * CHECK_MS),
