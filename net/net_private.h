@@ -208,7 +208,8 @@ void req_respond(struct req *r, const void *m, kp_size_fn size, kp_encode_fn enc
 // Counts the request's time for its quota, once, and holds its connection up for as long as it is throttled: by that, or as
 // r->throttle_ms says. Returns the ms, 0 mostly.
 uint32_t req_throttle(struct req *r);
-// Counts a request with records for the produce quota, once. Beyond the quota, no later request of its connection starts for the throttle time.
+// Counts a request with records for the produce quota, once.
+// Beyond the quota, no later request of its connection starts for the throttle time.
 void req_charge_produce(struct req *r);
 // As req_respond in another version than the request's (ApiVersions).
 void req_respond_as(struct req *r, const void *m, int16_t version, kp_size_fn size, kp_encode_fn encode);

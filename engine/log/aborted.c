@@ -605,7 +605,8 @@ static int rewrite_segments(struct log *l, uint32_t first, uint32_t end)
     return rc;
 }
 
-// Why the entries of the segment at place `i` are in doubt; NULL: they are not. The last one also stands for all that claims to lie beyond it.
+// Why the entries of the segment at place `i` are in doubt; NULL: they are not.
+// The last one also stands for all that claims to lie beyond it.
 static const char *doubt_of(const struct log *l, uint32_t i)
 {
     const struct aborted_list *x = &l->aborted;

@@ -223,7 +223,8 @@ static bool has_own_settings(struct cli *c)
     return false;
 }
 
-// For an address without a profile's name or settings. `warns`: the command has -P. A file of profiles that cannot be read is no obstacle then. False: reported.
+// For an address without a profile's name or settings. `warns`: the command has -P.
+// A file of profiles that cannot be read is no obstacle then. False: reported.
 static bool consider_current_profile(struct cli *c, bool warns)
 {
     char path[PATH_BYTES], err[1024];

@@ -1,4 +1,5 @@
-// A standalone broker in the simulator, with one shard on a disk like a cloud volume, and what a test asks of it. Each batch has one record.
+// A standalone broker in the simulator, with one shard on a disk like a cloud volume, and what a test asks of it.
+// Each batch has one record.
 #ifndef SLUICE_TESTS_UNIT_BROKER_AGED_NODE_H
 #define SLUICE_TESTS_UNIT_BROKER_AGED_NODE_H
 
