@@ -120,7 +120,8 @@ static uint64_t follow_usual(struct disk *d, const struct period *p, uint64_t me
         // A queue would pass for the new round trip, unless it drains.
         STORE(d->depth_at, d->learner.window_at + WINDOW_NS);
     } else if (mean < usual) {
-        usual -= (usual - mean) / (alone ? 16 : 4); // as it rises, or jitter would count as delay
+        // As slowly as it rises, where the mean may be mere jitter: that would count as delay from then on.
+        usual -= (usual - mean) / (alone || p->did.commits < WINDOW_COMMITS ? 16 : 4);
     } else if (early || alone) {
         usual += SL_MIN(mean - usual, usual) / (early ? 2 : 16);
     }
