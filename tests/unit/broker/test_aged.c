@@ -418,10 +418,10 @@ static void check_bound(void **bound)
     }
 
 // NOLINTNEXTLINE(clang-diagnostic-reserved-identifier): the sanitizer looks for this name
-const char *__asan_default_options(void);
-const char *__asan_default_options(void)
+int __lsan_is_turned_off(void);
+int __lsan_is_turned_off(void)
 {
-    return "detect_leaks=0:handle_sigill=2"; // what a killed run's fibers held is lost with them
+    return 1; // what a killed run's fibers held is lost with them
 }
 
 int main(void)
