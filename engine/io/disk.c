@@ -121,7 +121,8 @@ static uint64_t follow_usual(struct disk *d, const struct period *p, uint64_t me
         STORE(d->depth_at, d->learner.window_at + WINDOW_NS);
     } else if (mean < usual) {
         // As slowly as it rises, where the mean may be mere jitter: that would count as delay from then on.
-        usual -= (usual - mean) / (alone || p->did.commits < WINDOW_COMMITS ? 16 : 4);
+        bool light = p->did.commits < WINDOW_COMMITS && p->did.commit_ns < p->ns / 4;
+        usual -= (usual - mean) / (alone || light ? 16 : 4);
     } else if (early || alone) {
         usual += SL_MIN(mean - usual, usual) / (early ? 2 : 16);
     }
