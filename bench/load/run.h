@@ -20,9 +20,10 @@
 #include "bench/load/stats.h"
 #include "engine/batch/compress.h"
 
+// Only that pair precedes every other quota. One for the client id alone loses to any user's, even the default.
 #define LOAD_QUOTA_ADVICE                                                                                    \
-    "so the figures measure that quota: `sluice quota list` shows it. Lift it for this user or for client "  \
-    "id " LOAD_CLIENT_ID
+    "so the figures measure that quota: `sluice quota list` shows it. To lift it, give `sluice quota set` "  \
+    "both --user (ANONYMOUS without authentication) and --client-id " LOAD_CLIENT_ID
 #define LOAD_CLIENT_ID "sluice-bench" // in each request
 enum { RUN_THREADS_MAX = 16, RUN_PREPS_MAX = 64, RUN_KEYS = 128, RUN_DUE_SLOTS = 1 << 18 };
 
@@ -284,7 +285,7 @@ struct conduct {
     struct series_row *rows;
     uint32_t rows_n;
     struct sbuf partial_rows; // with plan.start_ms: the rows as partial.h writes them
-    char clock_warning[192], quota_warning[256], replicas_warning[640];
+    char clock_warning[192], quota_warning[320], replicas_warning[640];
     struct {
         double rate, achieved;
         uint64_t p50, p99, p999, max;

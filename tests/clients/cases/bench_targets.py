@@ -225,6 +225,15 @@ def quota(ctx, a, b):
         same({"no winner: a quota throttled B"}, {figure["verdict"] for figure in figures}, "verdicts")
     finally:
         sluice("delete", "--default", "client-id")
+    sluice("set", "--default", "user", "producer_byte_rate=180000")
+    out, _ = bench(ctx, "produce", *load, "topic=limited", "-b", b.bootstrap)
+    advice = re.search(r"both (--user) \((\w+) without authentication\) and (--client-id) ([\w-]+)", " ".join(out.split()))
+    check(advice, f"no advice that overrides a default user quota: {out}")
+    sluice("set", *advice.groups(), "producer_byte_rate=100GiB")
+    lifted = json.loads(bench(ctx, "produce", *load, "topic=limited", "-b", b.bootstrap, "-j", "-")[0])
+    same(0, lifted["throttled"]["requests"], "throttled requests after following the advice")
+    sluice("delete", *advice.groups())
+    sluice("delete", "--default", "user")
 
 
 def run(ctx):
