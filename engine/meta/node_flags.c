@@ -3,14 +3,34 @@
 
 #include "engine/meta/meta.h"
 
+#include <ctype.h>
 #include <stdio.h>
+#include <string.h>
+
+#define PREFIX "sluice.node."
+
+static const char *const names[] = {
+    [NODE_FLAG_LEAVING] = "leaving", [NODE_FLAG_REMOVED] = "removed", [NODE_FLAG_DEMOTED] = "demoted"};
 
 const char *node_flag_key(int32_t node, enum node_flag flag, char out[NODE_FLAG_KEY_MAX])
 {
-    static const char *const names[] = {
-        [NODE_FLAG_LEAVING] = "leaving", [NODE_FLAG_REMOVED] = "removed", [NODE_FLAG_DEMOTED] = "demoted"};
-    snprintf(out, NODE_FLAG_KEY_MAX, "sluice.node.%d.%s", node, names[flag]);
+    snprintf(out, NODE_FLAG_KEY_MAX, PREFIX "%d.%s", node, names[flag]);
     return out;
+}
+
+bool node_flag_is_key(const char *key, size_t n)
+{
+    size_t id = strlen(PREFIX), dot = id;
+    if (n < id || memcmp(key, PREFIX, id) != 0)
+        return false;
+    while (dot < n && isdigit((unsigned char)key[dot]))
+        dot++;
+    if (dot == id || dot == n || key[dot] != '.')
+        return false;
+    for (size_t i = 0; i < SL_ARRAY_LEN(names); i++)
+        if (strlen(names[i]) == n - dot - 1 && !memcmp(key + dot + 1, names[i], n - dot - 1))
+            return true;
+    return false;
 }
 
 bool node_flag_is_set(const struct meta_image *img, int32_t node, enum node_flag flag)

@@ -5,6 +5,7 @@
 #define SLUICE_ENGINE_META_NODE_FLAGS_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 struct meta_image;
@@ -18,6 +19,8 @@ enum { NODE_FLAG_KEY_MAX = 40 };
 
 // Writes the config's key, and returns `out`.
 const char *node_flag_key(int32_t node, enum node_flag flag, char out[NODE_FLAG_KEY_MAX]);
+// Whether these `n` bytes are the key of a flag.
+bool node_flag_is_key(const char *key, size_t n);
 bool node_flag_is_set(const struct meta_image *img, int32_t node, enum node_flag flag);
 
 #endif

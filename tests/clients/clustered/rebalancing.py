@@ -213,6 +213,8 @@ def demoted(c, cli):
     c.create("next", 1, [c.node(4), c.node(2), c.node(1)])
     before = leaders("led")
     check("alone-0 keeps its leader" in cli.run("broker", "demote", 2)[1], "the partition with one replica is not named")
+    shown = on_terminal(cli, "config", "get", "broker", "default", "sluice.node.2.demoted")
+    check("(set)" in shown, f"the flag is shown as {shown}")
     c.create("new", 4, 3)
     c.node(1).call("ElectLeaders", 2, {"TopicPartitions": None})
     c.node(4).stop()

@@ -5,6 +5,7 @@
 #include "tools/cli/commands.h"
 #include "tools/cli/commands/preview.h"
 #include "engine/base/sort.h"
+#include "engine/meta/node_flags.h"
 
 static const struct {
     const char *name;
@@ -93,7 +94,7 @@ static int show(struct cli *c, bool changed_only)
         if (!c->quiet)
             out_bytes(&c->out, s->name.p, s->name.n);
         if (s->is_sensitive && s->value.n < 0 && c->out.form == OUT_TABLE)
-            out_text(&c->out, "(secret)");
+            out_text(&c->out, node_flag_is_key(s->name.p, (size_t)s->name.n) ? "(set)" : "(secret)");
         else
             out_bytes(&c->out, s->value.p, s->value.n);
         if (!c->quiet)
