@@ -13,7 +13,8 @@ enum census_kind { CENSUS_PRODUCE, CENSUS_FETCH, CENSUS_LOOKUP, CENSUS_GREETING,
 struct census_seen {
     uint64_t requests[CENSUS_KINDS];
     char client[SLOW_CLIENT], software[56];
-    bool follower; // its last Fetch was a follower's
+    bool follower;        // its last Fetch was a follower's
+    bool api_versions_v0; // it has sent that version
 };
 struct census_row {
     struct census_seen seen;

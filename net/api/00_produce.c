@@ -310,12 +310,19 @@ static bool transaction_denied(struct req *r, const struct state *st)
     return false;
 }
 
-// kafkajs reports no software name, and its last Produce version is 7.
+// kafkajs reports no software name, and its last Produce version is 7. So it is with aiokafka, but that begins each connection with
+// ApiVersions 0. A kafkajs that knows Produce 7 sends ApiVersions 2 on its first connection, and none on the others.
+static bool may_be_kafkajs(const struct req *r)
+{
+    const struct census_seen *seen = &r->conn->seen;
+    return !seen->software[0] && (r->version < 7 || (r->version == 7 && !seen->api_versions_v0));
+}
+
 static void note_fragile(const struct req *r, const struct meta_topic *t, int16_t acks)
 {
     if (SL_CANARY(FRAGILE_TOPIC_MOVES))
         return;
-    if ((!acks || (r->version <= 7 && !r->conn->seen.software[0])) && t->config->min_insync_replicas > 1)
+    if ((!acks || may_be_kafkajs(r)) && t->config->min_insync_replicas > 1)
         fragile_topics_note(r->net->cfg.health, reactor_now(r->net->r), &t->id, t->name, r->conn->seen.client,
                             !acks);
 }

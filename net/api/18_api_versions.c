@@ -163,6 +163,7 @@ static void start(struct req *r)
         if (r->version >= 3)
             features(r, &out);
     }
+    r->conn->seen.api_versions_v0 |= r->version == 0;
     if (r->version >= 3 && !out.error_code)
         snprintf(r->conn->seen.software, sizeof(r->conn->seen.software), "%.*s %.*s",
                  m.client_software_name.n, m.client_software_name.p, m.client_software_version.n,

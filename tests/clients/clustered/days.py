@@ -85,7 +85,7 @@ def lasting_slow_disk(ctx):
     with three_nodes(ctx, NO_PREFERRED_ELECTIONS) as (c, disks), writers.writing(c, clients) as load:
         slow, ms = draw.choice(c.nodes), draw.choice([200, 400, 800])
         ctx.results.say(f"      node {slow.id}'s disk takes {ms} ms; node {c.active().id} is the active controller")
-        staying = {topic for topic in load.topics if topic.endswith(".acks0") or topic.startswith(("kafkajs.", "aiokafka."))}
+        staying = {topic for topic in load.topics if topic.endswith(".acks0") or topic.startswith("kafkajs.")}
         check(led_by(c, slow) > staying, "the node has nothing to hand over")
         with disks[slow].slowed(ms):
             began = time.monotonic()
