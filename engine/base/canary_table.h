@@ -154,6 +154,7 @@
     X(DAMAGED_MARKER_BELIEVED, "replication: a transaction index is rebuilt from a damaged marker")          \
     X(REPAIR_DROPS, "replication: a repair leaves out the batches that the leader cannot supply")            \
     X(DIVERGED_AT_START, "replication: a follower that ends at the leader's log start keeps its state")      \
+    X(FOLLOWER_POLLS_SLOWLY, "replication: consumers of a follower wait for its next poll")                  \
     X(STALE_FOLLOWER_SERVES, "replication: a follower that cannot fetch keeps its consumers")                \
     X(CACHING_UNFLAGGED, "caching: a replica acknowledges from memory before its flag is durable")           \
     X(CACHING_BY_SETTINGS, "caching: a start goes by the topic's settings, and not by the flag")             \

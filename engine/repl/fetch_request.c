@@ -3,6 +3,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/log/tier/tier.h"
+#include "engine/shard/watch.h"
 #include "proto/gen/fetch_request.h"
 #include "proto/gen/fetch_response.h"
 #include "proto/gen/keys.h"
@@ -18,6 +19,10 @@ enum { BUSY_LOOK_MS = 5, REPAIR_LOOK_MS = 100, RANGES_MAX = 16 };
 enum { OFFSET_LATEST = -1, OFFSET_EARLIEST = -2, OFFSET_LATEST_TIERED = -5 };
 // How often a request visits the parked partitions too: for a log start that local retention has moved, and a repair that is due again.
 enum { REFRESH_MS = 1000 };
+enum { COMMIT_WAIT_MS = 20 }; // at most, of a request while a high watermark is missing
+enum {
+    READER_MS = 10000
+}; // for which a consumer is expected back, since it does not always have a fetch waiting
 
 static void set_back(struct followed *t, const char *why)
 {
@@ -74,11 +79,29 @@ static void maybe_park(struct followed *t)
     list_push_back(&t->f->parked, &t->node);
 }
 
+// A new high watermark alone ends no wait at a leader, or the next write would find the fetch on its way and lose a round trip.
+// Where consumers wait for it, it is worth that: each request waits as long as all since the last records, so 1, 1, 2, 4 ms and so on.
+// False: the high watermark is not missing.
+static bool await_commit(struct followed *t, const struct follower_position *at)
+{
+    struct fetcher *f = t->f;
+    if (!f->x->owner.followers_serve || at->offset <= t->committed)
+        return false;
+    uint64_t now = reactor_now(f->x->r), wait = COMMIT_WAIT_MS * REPL_MS;
+    if (at->offset != t->sent.offset)
+        t->reported_at = now;
+    if (watch_has_reader(t->part))
+        t->read_until = now + READER_MS * REPL_MS;
+    if (now < t->read_until && !SL_CANARY(FOLLOWER_POLLS_SLOWLY))
+        wait = SL_MIN(wait, SL_MAX(now - t->reported_at, (uint64_t)REPL_MS));
+    f->commit_wait = SL_MIN(f->commit_wait, wait);
+    return true;
+}
+
 static void name_part(struct question *q, struct followed *t, const struct follower_position *at)
 {
     struct kp_fetch_request *m = q->m;
-    bool awaits_commit = t->f->x->owner.followers_serve && at->offset > t->committed;
-    t->f->awaits_commit |= awaits_commit;
+    bool awaits_commit = await_commit(t, at);
     if (t->in_session && t->sent_epoch == t->epoch && t->sent.offset == at->offset &&
         t->sent.last_epoch == at->last_epoch && t->sent.log_start == at->log_start) {
         if (!awaits_commit)
@@ -146,7 +169,7 @@ bool round_ask(struct fetcher *f, struct kp_fetch_request *m, uint64_t *due)
     m->session_id = f->session_id; // with epoch 0 it ends, and a new one begins
     m->session_epoch = f->session_epoch;
     *due = UINT64_MAX;
-    f->awaits_commit = false;
+    f->commit_wait = UINT64_MAX;
     list_foreach_safe(n, &f->parts)
     {
         struct followed *t = list_entry(n, struct followed, node);

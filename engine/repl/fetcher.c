@@ -111,10 +111,10 @@ static void request_fill(const struct fetcher *f, struct kp_fetch_request *m, in
 {
     uint64_t now = reactor_now(f->x->r),
              wait = (uint64_t)SL_MAX(setting(f, CFG_REPLICA_FETCH_WAIT_MAX_MS), 0);
-    // After a partition came more may, and the leader may not know of it yet. A new high watermark alone ends no
-    // wait, or the next write would find the fetch on its way.
-    if (f->awaits_commit || now < f->added_at + 2 * fetcher_backoff(f, UINT32_MAX))
+    // After a partition came more may, and the leader may not know of it yet.
+    if (now < f->added_at + 2 * fetcher_backoff(f, UINT32_MAX))
         wait = SL_MIN(wait, (uint64_t)BRIEF_WAIT_MS);
+    wait = SL_MIN(wait, f->commit_wait / REPL_MS);
     m->max_wait_ms = (int32_t)SL_MIN(wait, (due - now) / REPL_MS + 1);
     // Not replica.fetch.min.bytes: each of a node's many fetchers would wait for all of it, and commit groups batch the writes anyway.
     m->min_bytes = 1;

@@ -89,6 +89,8 @@ struct followed {
     uint32_t failures;      // in a row
     uint64_t failing_since; // the first of them
     uint64_t not_before;
+    uint64_t reported_at; // when a request first had `sent.offset`
+    uint64_t read_until;  // a consumer has waited here lately
     // catch_up.c
     bool needed;         // its partition is below min.insync.replicas
     bool yielded;        // it has waited for such a partition since its last response
@@ -114,9 +116,10 @@ struct fetcher {
     struct list_node parked; // the others
     uint64_t unparked_at;    // when a request last visited all
     uint32_t following, awaited;
-    bool awaits_commit; // consumers wait here for the high watermark of one
-    bool out_of_range;  // one of them is
-    bool proving;       // one of them may be
+    uint64_t
+        commit_wait; // ns after which the request is to bring a missing high watermark; UINT64_MAX: none is missing
+    bool out_of_range; // one of them is
+    bool proving;      // one of them may be
     int32_t session_id, session_epoch;
     struct arena arena; // of one round
     struct peer peer;

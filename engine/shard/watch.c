@@ -14,11 +14,12 @@
 // responses, a watch that has just brought one is *delayed*, for sluice.coalesce.us at most, and brings more records at once.
 //
 // The same messages report changes of partitions that followers' sessions have parked (leader_park).
-#include "engine/shard/shard_private.h"
+#include "engine/shard/watch.h"
 
 #include "engine/base/vec.h"
 #include "engine/log/clean/repair.h"
 #include "engine/log/segment/segment.h"
+#include "engine/shard/shard_private.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -259,6 +260,11 @@ void watch_arrived(struct part *p, int64_t bytes, int64_t released)
 void watch_appended(struct part *p, int64_t bytes)
 {
     tell(p, 0, 0, bytes);
+}
+
+bool watch_has_reader(const struct part *p)
+{
+    return !list_empty(&p->watches);
 }
 
 // The part may go: nothing stays linked to it.

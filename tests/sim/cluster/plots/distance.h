@@ -6,5 +6,6 @@
 
 void plot_distant_replica_rejoins(struct stage *s);
 void plot_distant_racks(struct stage *s);
+void plot_consumer_at_follower(struct stage *s);
 
 #endif

@@ -326,6 +326,7 @@ static const struct plot {
     {plot_tier_follower_forgets, SL_CANARY_TIER_FOLLOWER_REMEMBERS},
     {plot_distant_replica_rejoins, SL_CANARY_NONE},
     {plot_distant_racks, SL_CANARY_NONE},
+    {plot_consumer_at_follower, SL_CANARY_FOLLOWER_POLLS_SLOWLY},
     {plot_segment_lost_in_crash, SL_CANARY_SUMMARY_BELIEVED},
     {plot_repair_from_less_compacted, SL_CANARY_REPAIR_KEEPS_DIRTY},
     {plot_repair_from_less_compacted, SL_CANARY_OLD_CLEANER_FILE_STAYS},
