@@ -475,6 +475,8 @@ void link_resume(struct link *l)
 // ---- connecting ---------------------------------------------------------------------------------------------------
 const char *link_strerror(int rc)
 {
+    if (rc == -EREMCHG)
+        return "its address leads to another node";
     return rc == -ENXIO ? "the host name does not resolve" : strerror(-rc);
 }
 

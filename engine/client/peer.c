@@ -88,7 +88,7 @@ static void connect_overdue(struct timer *t)
         link_fail(l, -ETIMEDOUT);
 }
 
-static int dial(struct peer *p, const char *host, uint16_t port, uint32_t timeout_ms)
+static int dial(struct peer *p, int32_t node, const char *host, uint16_t port, uint32_t timeout_ms)
 {
     p->greeted = false;
     if (p->link.r)
@@ -97,6 +97,7 @@ static int dial(struct peer *p, const char *host, uint16_t port, uint32_t timeou
         return -ECANCELED;
     link_open(&p->link, p->r, p->client_id, host, port);
     peer_secure(&p->link, p->kind);
+    identity_check_send(&p->identity, &p->link, node);
     struct connect_limit limit = {.link = &p->link};
     timer_init(&limit.timer, connect_overdue);
     if (p->link.keep_alive_ms)
@@ -109,13 +110,14 @@ static int dial(struct peer *p, const char *host, uint16_t port, uint32_t timeou
     return rc;
 }
 
-int peer_open(struct peer *p, const char *host, uint16_t port, uint32_t timeout_ms)
+int peer_open(struct peer *p, int32_t node, const char *host, uint16_t port, uint32_t timeout_ms)
 {
     char name[sizeof(p->link.host)];
     snprintf(name, sizeof(name), "%s", host);
     fiber_lock(&p->lock);
-    bool there = peer_up(p) && p->link.port == port && !strcmp(p->link.host, name);
-    int rc = there ? 0 : dial(p, name, port, timeout_ms);
+    bool there =
+        peer_up(p) && p->identity.node == node && p->link.port == port && !strcmp(p->link.host, name);
+    int rc = there ? 0 : dial(p, node, name, port, timeout_ms);
     fiber_unlock(&p->lock);
     return rc;
 }

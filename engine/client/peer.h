@@ -4,6 +4,7 @@
 #define SLUICE_ENGINE_CLIENT_PEER_H
 
 #include "engine/client/ask.h"
+#include "engine/client/identity.h"
 #include "engine/config/config.h"
 #include "engine/io/fiber.h"
 
@@ -18,6 +19,7 @@ enum { PEER_KEYS = 128 };
 struct peer_security {
     struct link_security *towards[PEER_CONTROLLER + 1];
     uint32_t keep_alive_ms; // a connection is given up when the other host has been silent for so long
+    char cluster_id[64];    // for identity.h; set before the reactors start
 };
 // At a start; blocks. A lone broker needs none. 0, or -EINVAL with `err`; peer_security_free in any case, after the links.
 int peer_security_load(struct peer_security *s, const struct config *cfg, char *err, size_t cap);
@@ -32,6 +34,7 @@ struct peer {
     enum peer_kind kind;
     char client_id[LINK_ID_MAX + 1];
     bool greeted, shut;
+    struct identity_check identity;
     struct fiber_mutex lock;                // of who opens it
     int16_t min[PEER_KEYS], max[PEER_KEYS]; // by API, what the other side serves; max -1: nothing
 };
@@ -41,9 +44,9 @@ void peer_init(struct peer *p, struct reactor *r, const struct config *cfg, enum
                const char *purpose);
 // Connected and greeted, and not broken since.
 bool peer_up(const struct peer *p);
-// Fiber; several at once may. Returns at once if it is up and leads to this address; else connects anew, which ends the calls
-// that are under way. `host` is read before the first wait. 0 or -errno; -ECANCELED after peer_shut.
-int peer_open(struct peer *p, const char *host, uint16_t port, uint32_t timeout_ms);
+// Fiber; several at once may. Returns at once if it is up and leads to this node and address; else connects anew, which ends the
+// calls that are under way. `host` is read before the first wait. 0 or -errno; -ECANCELED after peer_shut; -EREMCHG: another node is there.
+int peer_open(struct peer *p, int32_t node, const char *host, uint16_t port, uint32_t timeout_ms);
 // The highest version of an API that both sides know, or -EPROTONOSUPPORT.
 int peer_version(const struct peer *p, int16_t api);
 // Fiber. One try, in that version: `req` and `resp` are the structs of the API's messages, and the answer lives in `a`. 0 or

@@ -86,7 +86,7 @@ static int carry(struct line *l, struct peer_call *c)
     if (!p->locate(p->r, c->node, &at))
         return -EHOSTUNREACH;
     timer_set(p->r, &l->timer, reactor_now(p->r) + WATCH_MS * MS);
-    int rc = ms_left(p, c) ? peer_open(&l->peer, at.host, at.port, ms_left(p, c)) : -ETIMEDOUT;
+    int rc = ms_left(p, c) ? peer_open(&l->peer, c->node, at.host, at.port, ms_left(p, c)) : -ETIMEDOUT;
     if (rc || c->err)
         return rc ? rc : c->err;
     c->sent = true;

@@ -169,10 +169,10 @@ void raft_announce_step(struct raft *q)
         const struct raft_replica *r = raft_replica_find(q, voter);
         struct raft_address to = voters_route(q, i);
         if (q->role == ROLE_RESIGNED) {
-            if (q->ballots[i] == BALLOT_OPEN && raft_peer_ready(q, &q->peers[i], &to, on_ended))
+            if (q->ballots[i] == BALLOT_OPEN && raft_peer_ready(q, &q->peers[i], voter->id, &to, on_ended))
                 send_end(q, &q->peers[i]);
         } else if (raft_due(q, SL_MAX(q->announce_at[i], r ? r->fetched_at + q->fetch_ns / 2 : 0)) &&
-                   raft_peer_ready(q, &q->peers[i], &to, on_begun)) {
+                   raft_peer_ready(q, &q->peers[i], voter->id, &to, on_begun)) {
             send_begin(q, &q->peers[i], voter);
         }
     }

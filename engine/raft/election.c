@@ -95,7 +95,7 @@ static void on_ballot(struct raft *q, struct raft_peer *p, const void *response)
     uint32_t voter = (uint32_t)(p - q->peers);
     enum ballot *ballot = &q->ballots[voter];
     if (!m || m->error_code || (RAFT_OURS(m) && m->topics->partitions->error_code == KERR_INVALID_VOTER_KEY))
-        voters_reroute(q, voter, m != NULL);
+        voters_reroute(q, voter, m || p->rc == -EREMCHG);
     if (!m) { // one that knows no pre-vote is asked for its vote
         *ballot = p->rc == -EPROTONOSUPPORT && q->role == ROLE_PROSPECTIVE && p->versions[KEY_VOTE] >= 0
                       ? BALLOT_YES
@@ -119,7 +119,7 @@ static void on_ballot(struct raft *q, struct raft_peer *p, const void *response)
 static void ask(struct raft *q, struct raft_peer *p, const struct raft_key *voter)
 {
     struct raft_address to = voters_route(q, (uint32_t)(p - q->peers));
-    if (!raft_peer_ready(q, p, &to, on_ballot))
+    if (!raft_peer_ready(q, p, voter->id, &to, on_ballot))
         return;
     struct kp_vote_request_partition_data part = {.replica_epoch = q->epoch,
                                                   .replica_id = q->self.key.id,

@@ -347,7 +347,7 @@ void raft_follow_step(struct raft *q)
     if (q->stopping || (q->role != ROLE_FOLLOWER && q->role != ROLE_UNATTACHED))
         return;
     struct raft_address to = q->role == ROLE_FOLLOWER ? q->leader_address : raft_seed(q);
-    if (!raft_peer_ready(q, &q->fetcher, &to, on_silence))
+    if (!raft_peer_ready(q, &q->fetcher, q->role == ROLE_FOLLOWER ? q->leader_id : -1, &to, on_silence))
         return;
     if (q->wanted.end)
         fetch_piece(q);

@@ -167,7 +167,8 @@ void raft_join_step(struct raft *q)
     q->joined |= is_voter;
     if (is_voter ? raft_address_eq(&v->address, &q->self.address) : !wants_to_join(q))
         return;
-    if (!raft_due(q, q->join_at) || !raft_peer_ready(q, &q->joiner, &q->leader_address, on_asked))
+    if (!raft_due(q, q->join_at) ||
+        !raft_peer_ready(q, &q->joiner, q->leader_id, &q->leader_address, on_asked))
         return;
     if (is_voter)
         ask_to_update(q);

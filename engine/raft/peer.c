@@ -48,7 +48,7 @@ void raft_peer_send(struct raft_peer *p, int16_t api, const void *request, raft_
     link_send(&p->link, &p->call);
 }
 
-static void dial(struct raft *q, struct raft_peer *p, raft_answer_fn *failed)
+static void dial(struct raft *q, struct raft_peer *p, int32_t node, raft_answer_fn *failed)
 {
     struct kp_api_versions_request m;
     kp_api_versions_request_init(&m);
@@ -57,10 +57,11 @@ static void dial(struct raft *q, struct raft_peer *p, raft_answer_fn *failed)
     p->greeted = false;
     link_open(&p->link, q->r, "sluice-quorum", p->address.host, p->address.port);
     peer_secure(&p->link, PEER_CONTROLLER);
+    identity_check_send(&p->identity, &p->link, node);
     raft_peer_send(p, KEY_API_VERSIONS, &m, failed);
 }
 
-bool raft_peer_ready(struct raft *q, struct raft_peer *p, const struct raft_address *to,
+bool raft_peer_ready(struct raft *q, struct raft_peer *p, int32_t node, const struct raft_address *to,
                      raft_answer_fn *failed)
 {
     if (q->status.failed || !to->port)
@@ -73,10 +74,13 @@ bool raft_peer_ready(struct raft *q, struct raft_peer *p, const struct raft_addr
     }
     if (p->busy || !raft_due(q, p->rest_until))
         return false;
-    if (p->open && !p->link.broken)
+    if (p->open && !p->link.broken) {
+        if (node >= 0 && node != p->identity.node) // a bootstrap server has become the leader
+            identity_check_send(&p->identity, &p->link, node);
         return true;
+    }
     if (!p->open || link_closed(&p->link))
-        dial(q, p, failed);
+        dial(q, p, node, failed);
     else
         (void)raft_due(q, raft_now(q) + MS);
     return false;

@@ -5,7 +5,7 @@
 #ifndef SLUICE_ENGINE_RAFT_RAFT_PRIVATE_H
 #define SLUICE_ENGINE_RAFT_RAFT_PRIVATE_H
 
-#include "engine/client/link.h"
+#include "engine/client/identity.h"
 #include "engine/base/canary.h"
 #include "engine/base/kerr.h"
 #include "engine/base/log.h"
@@ -53,6 +53,7 @@ struct raft_peer {
     struct link link;
     struct link_call call;
     struct link_request request;
+    struct identity_check identity;
     struct raft_address address;
     bool open, greeted, busy, answered;
     int rc; // of the last request
@@ -284,7 +285,8 @@ int16_t raft_refusal(const struct raft *q, struct kp_str cluster_id, bool sound)
 
 // ---- peer.c
 // Whether a request can be sent now; else it sees to the connection. `failed` is called without a response if that fails.
-bool raft_peer_ready(struct raft *q, struct raft_peer *p, const struct raft_address *to,
+// `node`: the one that is expected at `to`; -1: any.
+bool raft_peer_ready(struct raft *q, struct raft_peer *p, int32_t node, const struct raft_address *to,
                      raft_answer_fn *failed);
 // The response is NULL if there is none: p->rc says why. Nothing is called when the role has changed meanwhile.
 void raft_peer_send(struct raft_peer *p, int16_t api, const void *request, raft_answer_fn *fn);

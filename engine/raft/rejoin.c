@@ -183,7 +183,7 @@ static void ask_epoch(struct raft *q, uint32_t voter)
     struct raft_witness *w = &q->rejoin.witnesses[voter];
     struct raft_address to = voters_address(q, w->id, NULL);
     if ((w->asked_at && !raft_due(q, w->asked_at + q->fetch_ns / 4)) ||
-        !raft_peer_ready(q, &q->peers[voter], &to, on_epoch))
+        !raft_peer_ready(q, &q->peers[voter], w->id, &to, on_epoch))
         return;
     struct kp_fetch_request_fetch_partition part;
     struct kp_fetch_request m;

@@ -97,7 +97,7 @@ static void probe(struct raft *q)
     bool searches = stalled || q->stall.leader_lost || q->status.leader_id < 0;
     bool counts = !stalled && q->role == ROLE_FOLLOWER && q->status.voter && !q->o.arbiter;
     struct raft_address to = searches ? raft_seed(q) : q->status.leader;
-    if (!raft_peer_ready(q, p, &to, on_probed))
+    if (!raft_peer_ready(q, p, searches ? -1 : q->status.leader_id, &to, on_probed))
         return;
     struct kp_fetch_snapshot_request_partition_snapshot part = {.current_leader_epoch = q->epoch,
                                                                 .replica_directory_id = q->self.key.dir};

@@ -129,7 +129,7 @@ int fetcher_reach(struct replicator *x, struct peer *peer, int32_t broker)
 {
     const struct meta_broker *b = meta_find_broker(meta_image_get(x->r), broker);
     const struct meta_endpoint *at = meta_find_endpoint(b, cfg_inter_broker(x->cfg)->name);
-    int rc = at ? peer_open(peer, at->host, at->port, CONNECT_MS) : -EDESTADDRREQ;
+    int rc = at ? peer_open(peer, broker, at->host, at->port, CONNECT_MS) : -EDESTADDRREQ;
     if (!rc)
         rc = peer_version(peer, KEY_FETCH);
     return rc >= 0 && rc < IDS_SINCE ? -EPROTONOSUPPORT : rc;

@@ -125,7 +125,7 @@ static void ask(struct replicator *x, const struct meta_broker *leader)
         struct kp_list_offsets_response m;
         struct peer peer;
         peer_init(&peer, x->r, x->cfg, PEER_BROKER, "replica");
-        if (!peer_open(&peer, at->host, at->port, ASK_MS) &&
+        if (!peer_open(&peer, leader->id, at->host, at->port, ASK_MS) &&
             !peer_ask(&peer, KEY_LIST_OFFSETS, &request, &m, &s.arena, ASK_MS))
             take(x, &s, &m);
         peer_end(&peer);

@@ -100,12 +100,17 @@ static bool software_ok(struct kp_str s)
     return true;
 }
 
-// KIP-1242: the address that the client has for one broker leads to another. As in Kafka, controller listeners do not check, and
-// neither does a connection that has yet to authenticate.
+static bool is_sluice(const struct kp_api_versions_request *m)
+{
+    return kp_str_eq(m->client_software_name, KP_STR_LIT("sluice"));
+}
+
+// KIP-1242: the address that the client has for one broker leads to another. As in Kafka, a connection that has yet to
+// authenticate is not checked. Nor is one to a controller listener, unless it is Sluice's own (engine/client/identity.h).
 static bool is_misrouted(const struct req *r, const struct kp_api_versions_request *m)
 {
     const struct meta_image *img = net_image(r->net);
-    if (m->cluster_id.n < 0 || !img || r->conn->listener->controller || r->conn->logs_in)
+    if (m->cluster_id.n < 0 || !img || (r->conn->listener->controller && !is_sluice(m)) || r->conn->logs_in)
         return false;
     bool same_cluster = kp_str_eq(m->cluster_id, kp_str_of(img->cluster_id));
     if (same_cluster && m->node_id == img->node_id)
@@ -129,7 +134,7 @@ static bool is_valid(const struct req *r, const struct kp_api_versions_request *
 // is as new as the keys of Kafka 4.4.
 static int32_t first_hidden_key(const struct req *r, const struct kp_api_versions_request *m)
 {
-    if (kp_str_eq(m->client_software_name, KP_STR_LIT("sluice")))
+    if (is_sluice(m))
         return INT32_MAX;
     if (kp_str_eq(m->client_software_name, KP_STR_LIT("kafka-python")) && r->version < 5)
         return KEY_STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE;

@@ -395,6 +395,7 @@ static int boot(struct broker *b)
     if (!rc) {
         net_limits_set_sockets(b->limits, broker_sockets(b));
         rc = dirs_open(b, &id);
+        memcpy(b->security.cluster_id, id.cluster_id, sizeof(b->security.cluster_id));
     }
     if (!rc && cfg_is_broker(b->cfg))
         shard_count_choose(b, journal_settings(b).first_file_bytes);

@@ -239,7 +239,7 @@ static int open_connection(struct visit *v)
     v->peer.kind = ep && !among ? PEER_CONTROLLER : PEER_BROKER;
     if (!ep && !among)
         ep = endpoint_with(b, CFG_PLAINTEXT);
-    return ep ? peer_open(&v->peer, ep->host, ep->port, ms_left(v->of) + 1) : -ENOPROTOOPT;
+    return ep ? peer_open(&v->peer, v->broker, ep->host, ep->port, ms_left(v->of) + 1) : -ENOPROTOOPT;
 }
 
 static int attempt(struct visit *v)
@@ -277,7 +277,7 @@ static void visit_run(void *arg)
                      "querying replica logs for an election failed broker=%d error=%s", v->broker,
                      rc == -ENOENT        ? "it is fenced"
                      : rc == -ENOPROTOOPT ? "it has no listener that this controller can use"
-                                          : strerror(-rc));
+                                          : link_strerror(rc));
     peer_end(&v->peer);
     if (!--s->running)
         s->done(all->m, s->owner);

@@ -97,7 +97,8 @@ static int try_once(struct node *n, struct meta_ask *a, uint64_t deadline)
     enum lane lane = route ? route->lane : LANE_CLIENTS;
     struct peer *p = &n->lanes[lane == LANE_CLIENTS && a->timeout_ms <= HASTY_MS ? LANE_HASTY : lane];
     int16_t error = KERR_NONE;
-    if (!to || peer_open(p, to->host, to->port, SL_MIN(left_ms(n, deadline), (uint32_t)CONNECT_MS)))
+    if (!to || peer_open(p, n->status->leader_id, to->host, to->port,
+                         SL_MIN(left_ms(n, deadline), (uint32_t)CONNECT_MS)))
         return -EAGAIN;
     publish_versions(n, p);
     int rc = peer_ask(p, a->api, a->request, a->response, a->arena, left_ms(n, deadline));

@@ -65,7 +65,7 @@ static void question_fiber(void *arg)
     struct arena a;
     arena_init(&a, 1 << 20);
     node_clock_query_init(&query, q->to.at.id);
-    int rc = peer_open(&q->peer, q->to.at.address.host, q->to.at.address.port, TIMEOUT_MS);
+    int rc = peer_open(&q->peer, q->to.at.id, q->to.at.address.host, q->to.at.address.port, TIMEOUT_MS);
     int64_t sent = expiry_clock_read(m->r).monotonic;
     if (!rc)
         rc = peer_ask(&q->peer, KEY_DESCRIBE_CONFIGS, &query.request, &query.response, &a, TIMEOUT_MS);

@@ -73,6 +73,7 @@ struct witness {
     struct fiber_wait *all;
     struct peer peer;
     struct arena arena;
+    int32_t id;
     struct raft_address address;
     // A partition that this broker leads and the witness has in sync; topic "": there is none.
     char topic[256];
@@ -90,7 +91,7 @@ static bool lists_us(struct witness *w)
 {
     const struct kp_describe_cluster_request q = {.endpoint_type = 1};
     struct kp_describe_cluster_response m;
-    int rc = peer_open(&w->peer, w->address.host, w->address.port, patience_ms(w->n));
+    int rc = peer_open(&w->peer, w->id, w->address.host, w->address.port, patience_ms(w->n));
     if (!rc)
         rc = peer_ask(&w->peer, KEY_DESCRIBE_CLUSTER, &q, &m, &w->arena, patience_ms(w->n));
     w->dark = rc == -ETIMEDOUT || rc == -EHOSTUNREACH || rc == -ENETUNREACH;
@@ -157,6 +158,7 @@ static uint32_t add_witnesses(struct node *n, struct witness *v, uint32_t count,
             continue;
         snprintf(w->address.host, sizeof(w->address.host), "%s", at->host);
         w->address.port = at->port;
+        w->id = b->id;
         w->decides = decides;
         count++;
     }

@@ -4,7 +4,7 @@ import itertools
 import time
 
 from clustered.quorum import formats, without_named_voters
-from lib.cluster import BOTH, Cluster, run
+from lib.cluster import BOTH, BROKER, Cluster, run
 from lib.network import ip, new_namespace
 from lib.results import same
 from lib.wait import free_port
@@ -72,6 +72,51 @@ def name_stops_resolving(ctx):
         c.stop()
 
 
+def swapped_addresses(ctx):
+    """Node 1 resolves the names of nodes 2 and 3 to each other's addresses: first for replication, with SASL, and then for the quorum."""
+    right, stale = ctx.tmp / "hosts", ctx.tmp / "stale-hosts"
+
+    def resolve(path, swapped=None):
+        names = itertools.product(("broker", "controller"), (1, 2, 3))
+        path.write_text("".join(f"127.0.0.{5 - i if kind == swapped and i > 1 else i} {kind}{i}\n" for kind, i in names))
+
+    resolve(right)
+    resolve(stale, "broker")
+    with new_namespace():
+        internal, quorum = free_port(), free_port()
+        jaas = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="node" password="pw" user_node="pw";'
+        config = {
+            "controller.quorum.voters": f"2@controller2:{quorum},3@controller3:{quorum}",
+            "controller.quorum.fetch.timeout.ms": 2000,
+            "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,INTERNAL:SASL_PLAINTEXT",
+            "inter.broker.listener.name": "INTERNAL",
+            **dict.fromkeys(["sasl.enabled.mechanisms", "sasl.mechanism.inter.broker.protocol"], "PLAIN"),
+            "listener.name.internal.plain.sasl.jaas.config": jaas,
+        }
+        c = Cluster(ctx, config)
+        one, two, _ = c.add(BROKER), c.add(BOTH), c.add(BOTH)
+        for n in c.nodes:
+            n.wrapper = with_hosts(stale if n is one else right)
+            n.config["listeners"] = f"PLAINTEXT://{n.bootstrap},INTERNAL://127.0.0.{n.id}:{internal}"
+            n.config["advertised.listeners"] = f"PLAINTEXT://{n.bootstrap},INTERNAL://broker{n.id}:{internal}"
+            if n is not one:
+                n.config["listeners"] += f",CONTROLLER://127.0.0.{n.id}:{quorum}"
+                n.config["advertised.listeners"] += f",CONTROLLER://controller{n.id}:{quorum}"
+        c.start()
+        c.create("orders", 1, [two, one])
+        c.until(lambda: "cannot be fetched from: its address leads to another node" in one.said(), "the follower's warning")
+        resolve(stale)
+        c.write("orders", b"replicated")
+        c.whole()
+        one.stop()
+        resolve(stale, "controller")
+        one.spawn()
+        c.until(lambda: "leads to another node; if this repeats" in one.said(), "the warning about a controller")
+        resolve(stale)
+        c.start()
+        c.stop()
+
+
 def silent_address(ctx):
     """Packets to the name's first address vanish."""
     hosts = ctx.tmp / "hosts"
@@ -117,5 +162,5 @@ def all_controllers_move(ctx):
     c.stop()
 
 
-CASES = [several_addresses, name_stops_resolving]
+CASES = [several_addresses, name_stops_resolving, swapped_addresses]
 LONG = [silent_address, all_controllers_move]
