@@ -15,7 +15,6 @@
 #include "engine/base/crc32c.h"
 #include "engine/io/expiry_clock.h"
 #include "engine/io/shortage.h"
-#include "engine/log/log_limits.h"
 #include "engine/shard/expired_private.h"
 #include "engine/shard/prevalidated.h"
 #include "engine/shard/producer_limit.h"
@@ -242,8 +241,10 @@ static void append_store(struct part *p, struct shard_append_part *ap, struct va
     p->use.records_in += (uint64_t)la.info.record_count;
     p->use.bytes_in += la.bytes;
     expired_check(p, &la.info, now_ms);
-    if (append_is_marker(ap))
+    if (append_is_marker(ap)) {
         producer_state_txn_ended(log_producers(p->log), la.info.producer_id, ap->txn_ticket);
+        sequence_gaps_transaction_ended(p, batch_of(ap), la.bytes);
+    }
     if (sl_unlikely(ap->at))
         append_at_reached(p, ap);
     acks_push(s, p, &la);
@@ -683,8 +684,7 @@ static bool append_turned_away(struct part *p, struct shard_append_part *ap)
         return true;
     }
     if (ap->bytes >= BATCH_HEADER_SIZE && is_transactional(ap) && !append_is_marker(ap) &&
-        log_limits_refuse_transaction(p->log, batch_producer_id(ap->records))) {
-        sequence_gaps_transaction_refused(p, batch_producer_id(ap->records));
+        sequence_gaps_refuse_transaction(p, ap)) {
         // An offset commit gets the error of the groups' other limit, which clients retry.
         append_finish(
             s, ap, ap->req->internal ? KERR_COORDINATOR_NOT_AVAILABLE : KERR_POLICY_VIOLATION,

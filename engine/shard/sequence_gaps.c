@@ -3,6 +3,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/must.h"
+#include "engine/log/log_limits.h"
 #include "engine/shard/shard_private.h"
 
 struct sequence_gap {
@@ -10,6 +11,7 @@ struct sequence_gap {
     int64_t producer_id;
     int32_t sequence; // the lowest that was refused in this producer epoch
     int16_t epoch;
+    bool refused; // its open transaction is; `sequence` means nothing
 };
 
 static struct sequence_gap *find(const struct part *p, int64_t producer_id)
@@ -29,6 +31,17 @@ static void forget(struct part *p, struct sequence_gap *gap)
     if (gap)
         HASH_DEL(p->gaps, gap);
     free(gap);
+}
+
+static struct sequence_gap *find_or_add(struct part *p, int64_t producer_id)
+{
+    struct sequence_gap *gap = find(p, producer_id);
+    if (gap)
+        return gap;
+    gap = must_calloc(1, sizeof(*gap));
+    gap->producer_id = producer_id;
+    HASH_ADD(hh, p->gaps, producer_id, sizeof(gap->producer_id), gap);
+    return gap;
 }
 
 static bool caches(const struct part *p)
@@ -56,10 +69,35 @@ static int64_t leader_epoch(const struct part *p)
     return SL_MAX(ends.leader_epoch, 0);
 }
 
-void sequence_gaps_transaction_refused(struct part *p, int64_t producer_id)
+bool sequence_gaps_refuse_transaction(struct part *p, const struct shard_append_part *ap)
 {
-    forget(p, find(p, producer_id)); // a suspected sequence will not come again
-    p->txn_gaps_until = leader_epoch(p) + 1;
+    int64_t id = batch_producer_id(ap->records);
+    int16_t epoch = batch_producer_epoch(ap->records);
+    struct sequence_gap *gap = find(p, id);
+    if (gap && gap->refused && gap->epoch == epoch)
+        return true;
+    if (!log_limits_refuse_transaction(p->log, id))
+        return false;
+    if (ap->req->internal || ap->at) // coordinators and mirrors send the batch again
+        return true;
+    const struct producer_entry *e = producer_state_find(log_producers(p->log), id);
+    if (e && ap->txn_ticket && ap->txn_ticket <= e->txn_ended)
+        return false; // its marker has overtaken it, so the producer state refuses it; the next transaction is not to blame
+    gap = find_or_add(p, id);
+    gap->epoch = epoch;
+    gap->refused = true;
+    return true;
+}
+
+void sequence_gaps_transaction_ended(struct part *p, const uint8_t *marker, size_t bytes)
+{
+    struct producer_marker m;
+    struct sequence_gap *gap = find(p, batch_producer_id(marker));
+    if (!gap || !gap->refused || producer_marker_parse(marker, bytes, &m) <= 0)
+        return;
+    forget(p, gap);
+    if (!m.commit)
+        p->txn_gaps_until = leader_epoch(p) + 1;
 }
 
 // Only a transaction's first batches are refused, and its marker leaves an entry with their producer epoch.
@@ -78,7 +116,7 @@ enum gap_verdict sequence_gaps_judge(struct part *p, const struct batch_info *b)
     if ((!lost && !may_follow_refusal(p, b)) || SL_CANARY(GAP_IS_FATAL))
         return GAP_NONE;
     struct sequence_gap *gap = find(p, b->producer_id);
-    bool known = gap && gap->epoch == b->producer_epoch;
+    bool known = gap && !gap->refused && gap->epoch == b->producer_epoch;
     if ((known && gap->sequence == b->base_sequence) || SL_CANARY(GAP_TAKEN_AT_ONCE)) {
         SL_LOG_EVERY(1000, SL_WARN, "shard",
                      "producer continues after %s partition=%s-%d producer=%lld sequence=%d",
@@ -87,11 +125,8 @@ enum gap_verdict sequence_gaps_judge(struct part *p, const struct batch_info *b)
         forget(p, gap);
         return GAP_ACCEPTED;
     }
-    if (!gap) {
-        gap = must_calloc(1, sizeof(*gap));
-        gap->producer_id = b->producer_id;
-        HASH_ADD(hh, p->gaps, producer_id, sizeof(gap->producer_id), gap);
-    }
+    gap = find_or_add(p, b->producer_id);
+    gap->refused = false;
     if (!known)
         gap->sequence = b->base_sequence;
     gap->epoch = b->producer_epoch;
@@ -104,7 +139,7 @@ void sequence_gaps_observe(struct part *p, const uint8_t *batch, size_t bytes)
     if (!p->gaps || batch_parse(batch, bytes, &b) || b.base_sequence < 0)
         return;
     struct sequence_gap *gap = find(p, b.producer_id);
-    if (gap && is_after(gap->sequence, b.base_sequence))
+    if (gap && !gap->refused && is_after(gap->sequence, b.base_sequence))
         forget(p, gap);
 }
 

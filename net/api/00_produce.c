@@ -7,6 +7,9 @@
 // from version 12 on to make them so (transaction.version 2). A connection's requests of that kind go to the shards in the order
 // in which they came, however long each had to wait.
 //
+// Some clients commit a transaction although one of its batches has failed. So a transactional batch gets POLICY_VIOLATION only once
+// the coordinator has stored that the transaction must abort (engine/coord/txn/entry.h), and a retriable error if that fails.
+//
 // Versions 0-2 may bring message sets of formats 0 and 1, which become record batches before the shards see them (conversion.h).
 // A set without one whole message is CORRUPT_MESSAGE, where Kafka 3.9 stores nothing and reports success.
 //
@@ -20,6 +23,7 @@
 #include "engine/base/canary.h"
 #include "engine/batch/batch.h"
 #include "engine/batch/validate.h"
+#include "engine/coord/txn/entry.h"
 #include "net/conversion.h"
 #include "net/prevalidate.h"
 #include "net/producer_flood.h"
@@ -62,6 +66,7 @@ struct state {
     bool answered;         // its coordinator did
 };
 
+enum { ASK_ADD, ASK_REFUSAL, ASKS }; // requests to the coordinator
 enum { BATCHES_SINCE = 3, ABORTABLE_SINCE = 11, ADDS_SINCE = 12 };
 
 // ---- the answer --------------------------------------------------------------------------------------------------
@@ -373,7 +378,7 @@ static void plan(struct req *r, struct state *st)
         p->ask->records = (uint8_t *)(uintptr_t)p->in->records.p; // the frame is ours to change
         p->ask->bytes = p->in->records.n;
         if (st->txn_parts && is_transactional(&p->in->records))
-            p->ask->txn_ticket = groups_answer(r, 0)->ticket;
+            p->ask->txn_ticket = groups_answer(r, ASK_ADD)->ticket;
         p->ask->txn_version = r->version >= ADDS_SINCE ? 2 : 0;
         p->ask->withheld = p->withheld;
     }
@@ -395,12 +400,56 @@ static void stamps_take(struct req *r, const struct shard_append *a)
     r->moved.follower = a->follower;
 }
 
+static bool breaks_transaction(const struct part *p)
+{
+    return p->ask && p->ask->txn_ticket && p->ask->error == KERR_POLICY_VIOLATION;
+}
+
+// Any other error is final: the transaction is over, or its coordinator is Kafka's or an older one.
+static void refusal_reported(struct req *r)
+{
+    struct state *st = r->state;
+    const struct coord_req *q = groups_answer(r, ASK_REFUSAL);
+    const int16_t *errors = q->out;
+    int16_t e = txns_record_error(!q->error && errors ? errors[0] : q->error, r->version, ABORTABLE_SINCE);
+    for (uint32_t k = 0; k < st->parts_n && e == KERR_NOT_ENOUGH_REPLICAS; k++)
+        if (breaks_transaction(&st->parts[k]))
+            st->parts[k].ask->error = e;
+    finish(r);
+}
+
+static void report_refusal(struct req *r, struct state *st)
+{
+    struct txn_group_part *p = req_alloc(r, sizeof(*p));
+    p->partition = TXN_REFUSAL_PARTITION;
+    p->topic.name = KP_STR_LIT(TXN_REFUSAL_TOPIC);
+    p->topic.partitions = &p->partition;
+    p->topic.partitions_n = 1;
+    p->txn = st->txn;
+    p->txn.verify_only = true;
+    p->txn.topics = &p->topic;
+    p->txn.topics_n = 1;
+    txns_ask(r, ASK_REFUSAL, p->txn.transactional_id, TXNS_ADD, &p->txn);
+    groups_send(r, refusal_reported);
+}
+
+static void shards_done(struct req *r, struct state *st)
+{
+    bool broken = false;
+    for (uint32_t k = 0; k < st->parts_n && st->txn_parts; k++)
+        broken |= breaks_transaction(&st->parts[k]);
+    if (broken)
+        report_refusal(r, st);
+    else
+        finish(r);
+}
+
 static void appended(struct call *c)
 {
     struct state *st = c->req->state;
     stamps_take(c->req, c->ptr);
     if (--st->pending == 0)
-        finish(c->req);
+        shards_done(c->req, st);
 }
 
 // Whether the client will send more before it has this response: it lately had more requests in flight than it has now. An
@@ -486,7 +535,7 @@ static int16_t txn_make(struct req *r, struct state *st)
 // The coordinator's word for each partition.
 static void txn_apply(struct req *r, struct state *st)
 {
-    const struct coord_req *q = groups_answer(r, 0);
+    const struct coord_req *q = groups_answer(r, ASK_ADD);
     const int16_t *errors = q->out;
     for (uint32_t k = 0, at = 0; k < st->parts_n; k++) {
         if (!concerned(&st->parts[k]))
@@ -540,11 +589,11 @@ static void txn_ask(struct req *r, struct state *st)
     req_expect(r, st->parts_n * sizeof(struct shard_append_part));
     req_commit(r);
     list_push_back(&r->conn->in_txns, &st->node);
-    groups_init(r, 1);
-    txns_ask(r, 0, st->m.transactional_id, TXNS_ADD, &st->txn);
-    groups_answer(r, 0)->txn_version = 2;
+    groups_init(r, ASKS);
+    txns_ask(r, ASK_ADD, st->m.transactional_id, TXNS_ADD, &st->txn);
+    groups_answer(r, ASK_ADD)->txn_version = 2;
     if (!txns_partitions(r))
-        groups_answer(r, 0)->error = KERR_COORDINATOR_NOT_AVAILABLE;
+        groups_answer(r, ASK_ADD)->error = KERR_COORDINATOR_NOT_AVAILABLE;
     groups_send(r, txn_answered);
 }
 
@@ -670,6 +719,8 @@ static bool detach(struct req *r)
         in_topic *t = &st->m.topic_data[st->topics[i] - st->m.topic_data];
         st->out.responses[i].name = t->name = req_keep_str(r, t->name);
     }
+    if (st->txn_parts)
+        st->txn.transactional_id = req_keep_str(r, st->txn.transactional_id);
     return true;
 }
 

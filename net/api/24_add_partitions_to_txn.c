@@ -3,9 +3,11 @@
 // only whether the partitions are part of it.
 //
 // Deviations from Kafka 4.4: while an earlier transaction ends, the response to a client is held for up to a second; Kafka
-// returns CONCURRENT_TRANSACTIONS at once. A partition that is named twice gets two results.
+// returns CONCURRENT_TRANSACTIONS at once. A partition that is named twice gets two results. Brokers also report refused batches
+// with this request (engine/coord/txn/entry.h).
 #include "net/api/groups.h"
 
+#include "engine/coord/txn/entry.h"
 #include "net/auth/rules.h"
 #include "proto/gen/add_partitions_to_txn_request.h"
 #include "proto/gen/add_partitions_to_txn_response.h"
@@ -52,7 +54,7 @@ static int16_t check_rights(struct req *r, struct kp_str topic)
 }
 
 // If one partition is not allowed or does not exist none is added, and the others say so. True if all can be.
-static bool check_parts(struct req *r, out_txn *o)
+static bool check_parts(struct req *r, bool verify_only, out_txn *o)
 {
     bool ok = true;
     int16_t of_id = auth_txn(r, o->transactional_id);
@@ -61,7 +63,8 @@ static bool check_parts(struct req *r, out_txn *o)
         const struct meta_topic *t = denied ? NULL : api_topic(r, o->topic_results[i].name);
         for (int32_t k = 0; k < o->topic_results[i].results_by_partition_n; k++) {
             int32_t p = o->topic_results[i].results_by_partition[k].partition_index;
-            bool there = t && p >= 0 && (uint32_t)p < t->partitions_n;
+            bool there = t && ((uint32_t)p < t->partitions_n ||
+                               (verify_only && txn_is_refusal(o->topic_results[i].name, p)));
             o->topic_results[i].results_by_partition[k].partition_error_code =
                 there    ? KERR_OPERATION_NOT_ATTEMPTED
                 : denied ? denied
@@ -123,7 +126,7 @@ static void start(struct req *r)
         return;
     for (uint32_t i = 0; i < st->n; i++) {
         out_make(r, &st->txns[i], &st->out[i]);
-        if (!check_parts(r, &st->out[i]))
+        if (!check_parts(r, st->txns[i].verify_only, &st->out[i]))
             continue;
         txns_ask(r, i, st->txns[i].transactional_id, r->key, &st->txns[i]);
         groups_answer(r, i)->txn_version = several ? 2 : 0;

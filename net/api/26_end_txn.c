@@ -5,12 +5,13 @@
 // Deviations from Kafka 4.4: while an earlier transaction ends, the response is held for up to ten seconds; Kafka returns
 // CONCURRENT_TRANSACTIONS at once. Version 5: the commit of a transaction that a timeout has aborted fails with
 // TRANSACTION_ABORTABLE, after which a producer can go on, and not with INVALID_TXN_STATE, after which it cannot.
+// The commit of a transaction with a refused batch aborts it, and fails in the same way (engine/coord/txn/entry.h).
 #include "net/api/groups.h"
 
 #include "proto/gen/end_txn_request.h"
 #include "proto/gen/end_txn_response.h"
 
-enum { FENCED_SINCE = 2, EPOCHS_RISE_SINCE = 5, LAST_EPOCH = INT16_MAX - 1 };
+enum { FENCED_SINCE = 2, ABORTABLE_SINCE = 4, EPOCHS_RISE_SINCE = 5, LAST_EPOCH = INT16_MAX - 1 };
 
 struct state {
     struct group_asks asks;
@@ -28,6 +29,8 @@ static void answered(struct req *r)
     out.error_code = r->version < FENCED_SINCE && q->error == KERR_PRODUCER_FENCED
                          ? KERR_INVALID_PRODUCER_EPOCH
                          : q->error;
+    if (r->version < ABORTABLE_SINCE && q->error == KERR_TRANSACTION_ABORTABLE)
+        out.error_code = KERR_INVALID_TXN_STATE;
     REQ_RESPOND(r, &out, end_txn_response);
 }
 

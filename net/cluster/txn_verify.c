@@ -9,6 +9,7 @@
 
 #include "engine/base/hash.h"
 #include "engine/base/time_units.h"
+#include "engine/coord/txn/entry.h"
 #include "engine/shard/health.h"
 #include "net/api/groups.h"
 #include "proto/gen/add_partitions_to_txn_response.h"
@@ -79,7 +80,8 @@ static int64_t sum_of_epochs(const struct enlist *e)
     int64_t sum = 0;
     for (uint32_t i = 0; i < e->n; i++) {
         const struct meta_topic *t = api_topic_by_id(e->r, &e->keys[i].topic);
-        sum += t ? t->partitions[e->keys[i].partition].leader_epoch : 0;
+        if (t && e->keys[i].partition != TXN_REFUSAL_PARTITION)
+            sum += t->partitions[e->keys[i].partition].leader_epoch;
     }
     return sum;
 }
@@ -124,7 +126,8 @@ static int16_t *take_errors(struct enlist *e)
             key.topic = t->id;
             key.partition = got->topic_results[i].results_by_partition[k].partition_index;
             uint32_t at = api_set_get(&asked, &key, sizeof(key));
-            bool lags = error == KERR_UNKNOWN_TOPIC_OR_PARTITION || error == KERR_OPERATION_NOT_ATTEMPTED;
+            bool lags = (error == KERR_UNKNOWN_TOPIC_OR_PARTITION || error == KERR_OPERATION_NOT_ATTEMPTED) &&
+                        key.partition != TXN_REFUSAL_PARTITION;
             if (at != UINT32_MAX && !lags) // a coordinator that has not heard of a new topic is asked again
                 errors[at] = error;
         }

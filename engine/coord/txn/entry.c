@@ -230,6 +230,12 @@ int16_t txn_verify(const struct txn_meta *m, const struct txn_claim *c, struct k
     return m->state == TXN_ONGOING && txn_has(m, topic, partition) ? KERR_NONE : KERR_TRANSACTION_ABORTABLE;
 }
 
+bool txn_note_refusal(struct txn_meta *m, const struct txn_claim *c, int64_t now)
+{
+    return m->state == TXN_ONGOING && !txn_may_add(m, c) &&
+           txn_add(m, KP_STR_LIT(TXN_REFUSAL_TOPIC), TXN_REFUSAL_PARTITION, m->version, now);
+}
+
 // ---- the end ------------------------------------------------------------------------------------------------------------------
 // The decision. With version 2 it raises the epoch: markers carry the new one.
 static struct txn_step prepare(struct txn_meta *m, bool commit, int8_t version, int64_t fresh, int64_t now)
@@ -246,6 +252,15 @@ static struct txn_step prepare(struct txn_meta *m, bool commit, int8_t version, 
     return (struct txn_step){.write = true};
 }
 
+// A client may not abort after its commit has failed, and read_committed consumers would wait for the timeout.
+static struct txn_step end_open(struct txn_meta *m, bool commit, int8_t version, int64_t fresh, int64_t now)
+{
+    bool denied = commit && txn_has(m, KP_STR_LIT(TXN_REFUSAL_TOPIC), TXN_REFUSAL_PARTITION);
+    struct txn_step s = prepare(m, commit && !denied, version, fresh, now);
+    s.error = denied ? KERR_TRANSACTION_ABORTABLE : KERR_NONE;
+    return s;
+}
+
 static struct txn_step end_v1(struct txn_meta *m, const struct txn_claim *c, bool commit, int8_t version,
                               int64_t now)
 {
@@ -253,7 +268,7 @@ static struct txn_step end_v1(struct txn_meta *m, const struct txn_claim *c, boo
     if (e)
         return refused(e);
     if (m->state == TXN_ONGOING)
-        return prepare(m, commit, version, -1, now);
+        return end_open(m, commit, version, -1, now);
     bool again = m->state == (commit ? TXN_COMPLETE_COMMIT : TXN_COMPLETE_ABORT);
     return refused(again ? KERR_NONE : KERR_INVALID_TXN_STATE);
 }
@@ -286,7 +301,7 @@ static struct txn_step end_v2(struct txn_meta *m, const struct txn_claim *c, boo
     if (retry)
         return refused(commit == (m->state == TXN_COMPLETE_COMMIT) ? KERR_NONE : KERR_INVALID_TXN_STATE);
     if (m->state == TXN_ONGOING)
-        return prepare(m, commit, 2, fresh, now);
+        return end_open(m, commit, 2, fresh, now);
     if (commit)
         return refused(KERR_INVALID_TXN_STATE);
     m->start_ms = -1; // no partition was added: the transaction begins and ends now

@@ -14,6 +14,10 @@
 // before it writes to them. With version 2 (KIP-890) every end raises the epoch: the markers of a transaction whose records
 // have epoch e carry e + 1, which is the next one's. At the last epoch that a client may have, 32766, the answer names a new
 // producer id with epoch 0 instead, and the entry changes over to it at COMPLETE.
+//
+// Refusals. A leader that refuses a batch with POLICY_VIOLATION asks to verify the refusal partition, which no cluster has. That adds it
+// to the open transaction, and a commit then aborts instead. As a partition it needs no new record or request: Kafka's coordinators and
+// older ones do not add it, and skip it like a deleted one if they inherit it.
 #ifndef SLUICE_ENGINE_COORD_TXN_ENTRY_H
 #define SLUICE_ENGINE_COORD_TXN_ENTRY_H
 
@@ -34,6 +38,9 @@ enum {
     TXN_LAST_EPOCH = INT16_MAX - 1, // of clients; one more is left to fence them
     TXN_NO_TIMEOUT = INT32_MAX,
 };
+
+#define TXN_REFUSAL_TOPIC "__transaction_state"
+enum { TXN_REFUSAL_PARTITION = -1 };
 
 struct txn_topic {
     char *name; // terminated
@@ -95,7 +102,10 @@ int16_t txn_verify(const struct txn_meta *m, const struct txn_claim *c, struct k
 int16_t txn_may_add(const struct txn_meta *m, const struct txn_claim *c);
 // Adds one, after txn_may_add; true if it was not there. The first one begins the transaction.
 bool txn_add(struct txn_meta *m, struct kp_str topic, int32_t partition, int8_t version, int64_t now);
+// A batch of the producer was refused for good. True if that changes the entry: its transaction is open, and had no refusal yet.
+bool txn_note_refusal(struct txn_meta *m, const struct txn_claim *c, int64_t now);
 // EndTxn by a client of that transaction version. `fresh` as for txn_init, -1: none at hand. Never while txn_undecided.
+// The commit of a transaction with a refusal is an abort, with both `write` and an error.
 struct txn_step txn_end(struct txn_meta *m, const struct txn_claim *c, bool commit, int8_t version,
                         int64_t fresh, int64_t now);
 // The open transaction is aborted by the coordinator, and its producer fenced: a timeout, another instance.
@@ -105,6 +115,10 @@ void txn_fence(struct txn_meta *m, int8_t version, int64_t now);
 void txn_complete(struct txn_meta *m, int64_t now);
 
 // ---- partitions ---------------------------------------------------------------------------------------------------------
+static inline bool txn_is_refusal(struct kp_str topic, int32_t partition)
+{
+    return partition == TXN_REFUSAL_PARTITION && kp_str_eq(topic, KP_STR_LIT(TXN_REFUSAL_TOPIC));
+}
 bool txn_has(const struct txn_meta *m, struct kp_str topic, int32_t partition);
 void txn_clear_parts(struct txn_meta *m);
 const char *txn_state_name(enum txn_state s); // "Ongoing"

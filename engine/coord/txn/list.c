@@ -27,15 +27,18 @@ void txns_describe(struct txns *ts, struct coord_req *q)
     out->transaction_start_time_ms = m->start_ms;
     out->producer_id = m->pid;
     out->producer_epoch = m->epoch;
-    out->topics_n = m->topics_n;
     out->topics = req_zalloc(q, (size_t)m->topics_n * sizeof(*out->topics));
     for (int32_t i = 0; i < m->topics_n; i++) {
         const struct txn_topic *t = &m->topics[i];
+        struct kp_str name = {t->name, t->name_len};
+        if (t->n == 1 && txn_is_refusal(name, t->parts[0]))
+            continue;
         struct kp_bytes parts =
             req_bytes(q, (struct kp_bytes){(const uint8_t *)t->parts, t->n * (int32_t)sizeof(*t->parts)});
-        out->topics[i].topic = req_str(q, (struct kp_str){t->name, t->name_len});
-        out->topics[i].partitions = (int32_t *)(uintptr_t)parts.p;
-        out->topics[i].partitions_n = t->n;
+        int32_t k = out->topics_n++;
+        out->topics[k].topic = req_str(q, name);
+        out->topics[k].partitions = (int32_t *)(uintptr_t)parts.p;
+        out->topics[k].partitions_n = t->n;
     }
     coord_answer(ts->x, q);
 }

@@ -204,6 +204,12 @@ static int16_t add_all(struct txn_entry *e, struct coord_req *q, const add_reque
     return KERR_NONE;
 }
 
+static bool reports_refusal(const add_request *in)
+{
+    return in->verify_only && in->topics_n == 1 && in->topics->partitions_n == 1 &&
+           txn_is_refusal(in->topics->name, in->topics->partitions[0]);
+}
+
 static void request_add(struct txns *ts, struct coord_req *q)
 {
     const add_request *in = q->in;
@@ -211,6 +217,10 @@ static void request_add(struct txns *ts, struct coord_req *q)
     struct txn_entry *e = txns_find(ts, q->group);
     if (!e) {
         coord_answer_error(ts->x, q, KERR_INVALID_PRODUCER_ID_MAPPING);
+    } else if (reports_refusal(in)) {
+        if (txn_note_refusal(&e->m, &c, txns_now(ts)))
+            txns_changed(e);
+        coord_answer(ts->x, q);
     } else if (in->verify_only) {
         // Never held: by then it could belong to the next transaction, whose epoch may be the same.
         coord_answer_error(ts->x, q, verify_all(e, q, in, &c));
@@ -243,6 +253,10 @@ static void request_end(struct txns *ts, struct coord_req *q)
         out->producer_id = e->m.next_pid >= 0 ? e->m.next_pid : e->m.pid;
         out->producer_epoch = e->m.next_pid >= 0 ? 0 : e->m.epoch;
     }
+    if (s.write && s.error)
+        SL_LOG_EVERY(10000, SL_WARN, "coord",
+                     "a commit became an abort, since a batch was refused transactional.id=%s producer=%lld",
+                     e->id, (long long)e->m.pid);
     if (s.write)
         txns_changed(e);
     q->error = s.error;

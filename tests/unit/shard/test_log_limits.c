@@ -122,8 +122,10 @@ static void skip_refused_sequences(struct broker *b)
         int32_t refused = pid == KNOWN;
         limits.aborted.max = 1;
         assert_int_equal(transact(b, pid, refused), KERR_POLICY_VIOLATION);
-        assert_int_equal(transact(b, pid, ABORT), 0);
         limits.aborted.max = MAX;
+        for (int i = 0; i < 2; i++) // not without the first batch
+            assert_int_equal(transact(b, pid, refused + 1), KERR_POLICY_VIOLATION);
+        assert_int_equal(transact(b, pid, ABORT), 0);
         // The limit is reached again before a suspected batch is retried.
         refused++;
         assert_int_equal(transact(b, pid, refused), KERR_NOT_ENOUGH_REPLICAS);
