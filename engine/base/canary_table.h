@@ -237,6 +237,9 @@
     X(SLOW_DISK_LEADS, "slow: a broker whose disk is slow keeps its leaderships")                            \
     X(HAND_OVER_UNDRAINED, "slow: a leader resigns while its followers lack records")                        \
     X(HAND_OVER_ACKS_ALONE, "slow: acks=1 ignores a resignation that has no response yet")                   \
+    X(ELECTION_UNDRAINED, "hand-over: the controller deposes a leader without asking it")                    \
+    X(FAILURE_UNDRAINED, "hand-over: a leader on a full disk resigns before it has drained")                 \
+    X(HAND_OVER_TAKES_APPENDS, "hand-over: appends are not held back")                                       \
     X(HAND_OVER_AWAITS_IMAGE, "slow: a leader that has resigned leads until its image says so")              \
     X(SUCCESSOR_UNNAMED, "slow: the response to a resignation does not name the new leader")                 \
     X(HICCUP_MOVES_LEADER, "slow: a short stall changes leaders")                                            \

@@ -94,6 +94,12 @@ void meta_publish(struct meta *m)
 }
 
 // ---- the controller's queue -------------------------------------------------------------------------------
+void meta_job_finish(struct meta *m, struct meta_job *j)
+{
+    reactor_reply(m->r, j->from, j->op, j->kind)->u[0] = (uint64_t)(uintptr_t)j->req;
+    free(j);
+}
+
 static void run_job(struct meta *m, struct meta_job *j)
 {
     switch (j->op) {
@@ -131,9 +137,8 @@ static void run_job(struct meta *m, struct meta_job *j)
         op_unregister(m, j->req);
         break;
     case META_CONTROL:
-        if (control_defers(m, j))
+        if (control_defers(m, j) || !op_control(m, j))
             return;
-        op_control(m, j);
         break;
     case META_ASSIGN_DIR:
         op_assign_dir(m, j->req);
@@ -147,8 +152,7 @@ static void run_job(struct meta *m, struct meta_job *j)
     default:
         SL_ASSERT(!"an operation of the controller");
     }
-    reactor_reply(m->r, j->from, j->op, j->kind)->u[0] = (uint64_t)(uintptr_t)j->req;
-    free(j);
+    meta_job_finish(m, j);
 }
 
 static void worker(void *arg)

@@ -140,6 +140,7 @@ static int on_partition_change(struct apply *x, const void *msg)
         p->leader_epoch++;
     }
     p->partition_epoch++;
+    p->hand_over = r->hand_over;
     if (r->leader_recovery_state >= 0)
         p->recovering = r->leader_recovery_state > 0;
     return COPY_LISTS(x->m, r, p, &was) ? 0 : -ENOMEM;

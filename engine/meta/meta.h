@@ -20,11 +20,14 @@
 enum { META_MESSAGE_MAX = 512 };             // error texts, cut at this length
 extern const struct sl_uuid meta_topic_uuid; // AAAAAAAAAAAAAAAAAAAAAQ
 
+// Why the controller asks a leader to hand over (docs/internals/hand-over.md). These numbers are stored.
+enum meta_hand_over { META_HAND_OVER_NONE, META_HAND_OVER_ELECTION, META_HAND_OVER_MOVE };
 struct meta_partition {
     int32_t leader, leader_epoch, partition_epoch;
     bool recovering; // LeaderRecoveryState: elected uncleanly, and the leader has not reported yet
     // The topic's leader. and follower.replication.throttled.replicas name this node. Only in images.
     bool leader_throttled, follower_throttled;
+    int8_t hand_over; // enum meta_hand_over, in this partition epoch. Snapshots leave it out
     const int32_t *replicas, *isr;
     uint32_t replicas_n, isr_n;
     struct sl_uuid directory;            // of our own replica; zero: unassigned

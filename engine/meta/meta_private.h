@@ -520,8 +520,9 @@ void meta_log_changes(const struct meta *m);
 // ---- control/: the duties of a cluster's controller ---------------------------------------------------------
 // True: the job, a META_CONTROL, has to wait for brokers' responses, and is queued again then.
 bool control_defers(struct meta *m, struct meta_job *job);
-void op_control(struct meta *m, struct meta_job *job);
-void control_start(struct meta *m);    // on a node with that role, once it has an image
+bool op_control(struct meta *m, struct meta_job *job);      // false: the controller finishes the job later
+void meta_job_finish(struct meta *m, struct meta_job *job); // replies, and frees it
+void control_start(struct meta *m);                         // on a node with that role, once it has an image
 void control_activate(struct meta *m); // it may decide from now on, and the image is current
 void control_work(struct meta *m);     // the worker's, when control_due
 void control_stop(struct meta *m);     // fiber

@@ -8,6 +8,8 @@
 // These are registered at levels 0 to 1. They are never finalized, so every controller, Kafka's too, accepts and records them.
 #define META_FEATURE_TIER   "sluice.tier"
 #define META_FEATURE_MIRROR "sluice.mirror"
+// A broker that hands a leadership over when the controller asks for that.
+#define META_FEATURE_HAND_OVER "sluice.handover"
 // A node that finds dead links (node/reach.c).
 #define META_FEATURE_LINKS "sluice.links"
 // The same in 0.4.0. It must not be registered any more: a controller of that release would fence the broker after 2 s of silence.

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-enum { HAND_OVER_MS = 200, LOOK_MIN_MS = 10, WATERMARKS_AGAIN_MS = 50 };
+enum { LOOK_MIN_MS = 10, WATERMARKS_AGAIN_MS = 50 };
 static const int64_t LONGEST_MS = INT32_MAX;
 
 static uint64_t interval(const struct replicator *x, enum cfg_key key)
@@ -73,33 +73,6 @@ static void watermarks_due(struct timer *t)
     uint64_t pause =
         all ? interval(x, CFG_REPLICA_HIGH_WATERMARK_CHECKPOINT_INTERVAL_MS) : WATERMARKS_AGAIN_MS * REPL_MS;
     timer_set(x->r, t, reactor_now(x->r) + pause);
-}
-
-static void note_ahead(void *arg, struct part *p)
-{
-    *(bool *)arg |= leader_is_ahead(p);
-}
-
-static void hand_over_due(struct timer *t)
-{
-    struct replicator *x = SL_CONTAINER_OF(t, struct replicator, hand_over);
-    bool ahead = false;
-    replica_each(x->shard, note_ahead, &ahead);
-    if (ahead)
-        timer_set(x->r, t, reactor_now(x->r) + REPL_MS);
-    else
-        __atomic_add_fetch(&x->all->handed_over, 1, __ATOMIC_RELEASE);
-}
-
-void repl_hand_over(struct repl *x)
-{
-    struct reactor *r = reactor_current();
-    uint64_t until = reactor_now(r) + HAND_OVER_MS * REPL_MS;
-    __atomic_store_n(&x->handing_over, true, __ATOMIC_RELEASE);
-    for (uint32_t i = 0; i < x->n; i++)
-        io_doorbell(NULL, reactor_io(x->at[i].r));
-    while (__atomic_load_n(&x->handed_over, __ATOMIC_ACQUIRE) < x->n && reactor_now(r) < until)
-        fiber_sleep(REPL_MS);
 }
 
 // ---- what the shard says ------------------------------------------------------------------------------------------------------
@@ -177,7 +150,7 @@ static void leave(struct replicator *x)
     timer_cancel(x->r, &x->lag);
     timer_cancel(x->r, &x->slow_report);
     timer_cancel(x->r, &x->watermarks);
-    timer_cancel(x->r, &x->hand_over);
+    timer_cancel(x->r, &x->hand_overs.timer);
     timer_cancel(x->r, &x->alter);
     timer_cancel(x->r, &x->starts);
     roles_assign_all(x);
@@ -211,9 +184,10 @@ static bool on_flush(struct service *svc)
         leave(x);
         return true;
     }
-    if (!x->owner.handing_over && __atomic_load_n(&x->all->handing_over, __ATOMIC_ACQUIRE)) {
+    if (!x->owner.handing_over && reactor_group_stopping(reactor_get_group(x->r))) {
         x->owner.handing_over = true;
-        hand_over_due(&x->hand_over);
+        roles_assign_all(x);
+        hand_overs_due(&x->hand_overs.timer);
     }
     const struct meta_image *img = meta_image_get(x->r);
     if (!img || (!follow_health(x) && img->version + 1 == x->version))
@@ -252,7 +226,8 @@ static void replicator_init(struct replicator *x, struct repl *all, struct react
                                       .idle = on_idle,
                                       .proposes = on_proposes,
                                       .resigns = on_resigns,
-                                      .disk_is_slow = slow_leader_hand_over,
+                                      .hands_over = hand_overs_soon,
+                                      .disk_is_slow = hand_overs_for_slow_disk,
                                       .out_of_sync = on_out_of_sync,
                                       .lag_ns = interval(x, CFG_REPLICA_LAG_TIME_MAX_MS),
                                       .followers_serve = selector && *selector,
@@ -262,7 +237,7 @@ static void replicator_init(struct replicator *x, struct repl *all, struct react
     timer_init(&x->lag, lag_due);
     timer_init(&x->slow_report, slow_report_due);
     timer_init(&x->watermarks, watermarks_due);
-    timer_init(&x->hand_over, hand_over_due);
+    timer_init(&x->hand_overs.timer, hand_overs_due);
     timer_init(&x->alter, alter_due);
     timer_init(&x->starts, log_starts_due);
     reactor_add_service(r, &x->svc);

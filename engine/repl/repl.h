@@ -19,8 +19,8 @@ struct repl;
 // NULL on lack of memory. It stops with the coordinators.
 struct repl *repl_start(struct reactor_group *g, const struct placement *pl, const struct config *cfg,
                         struct health *health);
-// Fiber, on any reactor, before a broker that stops gives its leaderships away: clients' appends to replicated partitions are
-// refused from now on, and it returns when the followers in sync have all that was taken, or after 200 ms.
+// Fiber, on any reactor, before a broker that stops gives its leaderships away. Returns when all of them have drained, or have
+// tried for 3 s (engine/shard/hand_over.h).
 void repl_hand_over(struct repl *x);
 // After the reactors have ended, before the shards are destroyed. NULL is allowed.
 void repl_destroy(struct repl *x);

@@ -36,9 +36,17 @@ struct replicator {
     struct list_node fetchers;
     uint64_t
         needed_until[SLOW_DISK_GROUPS]; // a partition below min.insync.replicas catches up on those disks
-    struct timer lag, watermarks, hand_over, alter, starts, slow_report;
-    bool resigning;       // the fiber of slow_leader.c runs
-    int64_t resigns_from; // controllers before this epoch take no resignation
+    struct timer lag, watermarks, alter, starts, slow_report;
+    struct hand_overs {
+        struct timer timer;
+        uint64_t due;           // of the timer, while it is armed
+        uint64_t gathers_until; // the next request waits for those that have just begun; 0: it does not
+        uint64_t rests_until;   // no pass looks at a slow disk before
+        int64_t resigns_from;   // controllers before this epoch take no resignation
+        bool disk_is_slow;      // the next pass looks at that
+        bool asking;            // a request is under way
+        bool drains, drained_for_stop; // it counts in health.draining; in repl.handed_over
+    } hand_overs;
     struct node_doubt doubt;
     struct repair *repair; // NULL: none is under way
     bool doubting;         // a fiber asks the node about that
@@ -53,8 +61,7 @@ struct replicator {
 struct repl {
     struct health *health;
     uint64_t leader_paid, follower_paid; // throttle.h
-    bool handing_over;
-    uint32_t handed_over; // replicators
+    uint32_t handed_over;                // replicators
     uint32_t n;
     struct replicator at[];
 };
@@ -147,8 +154,10 @@ void roles_log_rest(struct replicator *x); // sums up the changes that were too 
 void log_starts_watch(struct replicator *x); // a directory may have become full
 void log_starts_due(struct timer *t);
 
-// slow_leader.c
-void slow_leader_hand_over(struct replica_owner *o); // replica_owner.disk_is_slow
+// hand_overs.c
+void hand_overs_due(struct timer *t);
+void hand_overs_soon(struct replica_owner *o);          // replica_owner.hands_over
+void hand_overs_for_slow_disk(struct replica_owner *o); // replica_owner.disk_is_slow
 
 // alter.c
 void alter_due(struct timer *t);

@@ -68,6 +68,7 @@ static void lead(struct replicator *x, struct part *p, const struct meta_topic *
         sl_panic("repl: out of memory for a partition's replicas");
     struct replica_lead role = {.leader_epoch = mp->leader_epoch,
                                 .partition_epoch = mp->partition_epoch,
+                                .hand_over_asked = mp->hand_over != META_HAND_OVER_NONE,
                                 .min_in_sync = (uint32_t)t->config->min_insync_replicas,
                                 .rack = rack_of(meta_find_broker(img, img->node_id)),
                                 .peers = peers};

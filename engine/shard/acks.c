@@ -91,8 +91,7 @@ void acks_on_flushed(void *ctx, struct log *l, int64_t end_offset, uint64_t sequ
 
 static bool wants_all(const struct part *p, const struct shard_append_part *ap)
 {
-    return ap->req->acks == -1 ||
-           (ap->req->acks == 1 && hand_over_is_pending(p) && !SL_CANARY(HAND_OVER_ACKS_ALONE));
+    return ap->req->acks == -1 || (ap->req->acks == 1 && hand_over_awaits_followers(p));
 }
 
 // ---- waiting for the other replicas -----------------------------------------------------------------------------------
@@ -222,6 +221,20 @@ void acks_handed_over(struct part *p, int64_t end)
         list_remove(n);
         append_finish(p->s, ap, KERR_NONE, NULL);
     }
+}
+
+void acks_release_durable(struct part *p)
+{
+    list_foreach_safe(n, &p->replicating)
+    {
+        struct shard_append_part *ap = list_entry(n, struct shard_append_part, node);
+        if (wants_all(p, ap))
+            continue;
+        replicating_remove(p, ap);
+        append_finish(p->s, ap, KERR_NONE, NULL);
+    }
+    if (list_empty(&p->replicating))
+        list_remove(&p->lagging_node);
 }
 
 void acks_change_shard(struct part *p)

@@ -662,7 +662,7 @@ static bool append_turned_away(struct part *p, struct shard_append_part *ap)
         append_finish(s, ap, ap->req->broken, "a batch in front of it was not appended");
         return true;
     }
-    if (!ap->req->internal && reactor_group_stopping(reactor_get_group(s->r))) {
+    if (!ap->req->internal && reactor_group_stopping(reactor_get_group(s->r)) && !hand_over_is_pending(p)) {
         // Its connection closes: what has not begun is not worth a stop's time. Retries find the next leader.
         append_finish(s, ap, KERR_NOT_LEADER_OR_FOLLOWER, NULL);
         return true;
@@ -819,6 +819,8 @@ static void append_one(struct shard *s, struct shard_append_part *ap)
         append_finish(s, ap, KERR_NOT_LEADER_OR_FOLLOWER, NULL);
         return;
     }
+    if (sl_unlikely(hand_over_holds_back(p, ap)))
+        return;
     list_push_back(&p->held, &ap->node);
     struct shard *owner = p->s;
     if (p->held.next == &ap->node)

@@ -296,7 +296,7 @@ static struct segment *next_to_repair(const struct part *p)
 {
     if (is_only_replica(p))
         return NULL;
-    bool still_leads = p->replica->resigning_until && now_of(p) >= p->replica->resigning_until;
+    bool still_leads = p->replica->resigned_at && now_of(p) >= p->replica->resigned_at + HAND_OVER_WAIT_NS;
     bool any = !leads(p) || is_on_its_own(p) || still_leads || p->damage->tolerated_until;
     EACH_DOUBTED(s, p)
     {

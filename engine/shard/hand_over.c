@@ -4,67 +4,192 @@
 #include "engine/base/time_units.h"
 #include "engine/shard/shard_private.h"
 
-static const uint64_t REFUSAL_NS = 3000 * MS, AFTER_CANCEL_NS = 10000 * MS, RESEND_NS = 100 * MS;
+static const uint64_t AFTER_CANCEL_NS = 10000 * MS, RESEND_NS = 100 * MS;
 
-static enum hand_over_phase phase_of(const struct part *p)
+const struct hand_over *hand_over_of(const struct part *p)
 {
-    const struct leading *x = &p->replica->lead;
-    return x->hand_over.partition_epoch == x->partition_epoch ? x->hand_over.phase : HAND_OVER_NONE;
+    return &p->replica->hand_over;
+}
+
+bool hand_over_is_asked(const struct part *p)
+{
+    return p->replica->lead.hand_over_asked && p->replica->lead.peers_in_sync;
 }
 
 bool hand_over_is_pending(const struct part *p)
 {
-    return p->replica && (phase_of(p) == HAND_OVER_DRAINING || phase_of(p) == HAND_OVER_REQUESTED);
+    return p->replica && p->replica->hand_over.phase != HAND_OVER_IDLE;
 }
 
-bool hand_over_refuses_appends(const struct part *p)
+// Below min.insync.replicas the high watermark stands still.
+bool hand_over_awaits_followers(const struct part *p)
 {
-    return hand_over_is_pending(p) && reactor_now(p->s->r) < p->replica->lead.hand_over.since + REFUSAL_NS;
+    return hand_over_is_pending(p) && !p->replica->lead.too_few && !SL_CANARY(HAND_OVER_ACKS_ALONE);
 }
 
-void hand_over_begin(struct part *p, bool drains)
+// A producer with acks=0 would not send a held batch again. Coordinators append until they are unloaded.
+static bool is_holdable(const struct shard_append_part *ap)
 {
-    struct leading *x = &p->replica->lead;
-    uint64_t now = reactor_now(p->s->r);
-    SL_ASSERT(replica_leads(p) && x->peers_in_sync);
-    if (hand_over_is_pending(p) || (phase_of(p) == HAND_OVER_CANCELLED && now < x->hand_over.not_before))
-        return;
-    x->hand_over = (struct hand_over){
-        .phase = HAND_OVER_DRAINING, .partition_epoch = x->partition_epoch, .drains = drains, .since = now};
+    return ap->req->acks && !ap->req->internal;
 }
 
-static void cancel(struct part *p)
+bool hand_over_holds_back(struct part *p, struct shard_append_part *ap)
 {
-    struct hand_over *h = &p->replica->lead.hand_over;
-    h->phase = HAND_OVER_CANCELLED;
-    h->not_before = reactor_now(p->s->r) + AFTER_CANCEL_NS;
-}
-
-bool hand_over_poll(struct part *p, int32_t *partition_epoch)
-{
-    struct hand_over *h = &p->replica->lead.hand_over;
-    uint64_t now = reactor_now(p->s->r);
-    SL_ASSERT(hand_over_is_pending(p));
-    if (h->phase == HAND_OVER_DRAINING && h->drains && leader_is_ahead(p) &&
-        !SL_CANARY(HAND_OVER_UNDRAINED)) {
-        if (!hand_over_refuses_appends(p))
-            cancel(p);
+    if (!p->replica || !p->replica->hand_over.holds || !is_holdable(ap) || part_owner(p)->suspended)
         return false;
-    }
-    if (now < h->not_before)
-        return false;
-    h->phase = HAND_OVER_REQUESTED;
-    h->not_before = now + RESEND_NS;
-    *partition_epoch = h->partition_epoch;
+    list_push_back(&p->replica->held_back, &ap->node);
     return true;
+}
+
+static void end_hold(struct part *p)
+{
+    p->replica->hand_over.holds = false;
+    list_splice_back(&p->held, &p->replica->held_back);
+    append_resume(p);
+    background_start(p->s);
+}
+
+// ---- beginning and ending ---------------------------------------------------------------------------------------------------
+// A leader that leaves because of its disk does not wait for that.
+static bool awaits_own_disk(enum hand_over_cause cause)
+{
+    return cause == HAND_OVER_ELECTION || cause == HAND_OVER_STOP;
+}
+
+bool hand_over_may_begin(const struct part *p, enum hand_over_cause cause)
+{
+    const struct hand_over *h = hand_over_of(p);
+    return cause > h->cause && h->phase != HAND_OVER_READY &&
+           (cause > h->postponed || reactor_now(p->s->r) >= h->not_before);
+}
+
+void hand_over_begin(struct part *p, enum hand_over_cause cause)
+{
+    struct replica *x = p->replica;
+    SL_ASSERT(replica_leads(p) && x->lead.peers_in_sync && cause);
+    x->hand_over = (struct hand_over){.phase = HAND_OVER_DRAINING,
+                                      .cause = cause,
+                                      .holds = !SL_CANARY(HAND_OVER_TAKES_APPENDS),
+                                      .settles = awaits_own_disk(cause),
+                                      .partition_epoch = x->lead.partition_epoch,
+                                      .end = leader_own_end(p),
+                                      .since = reactor_now(p->s->r)};
+}
+
+static void serve_on(struct part *p, uint64_t pause_ns)
+{
+    struct hand_over *h = &p->replica->hand_over;
+    *h = (struct hand_over){.postponed = h->cause, .not_before = reactor_now(p->s->r) + pause_ns};
+    acks_release_durable(p);
+    end_hold(p);
+}
+
+static enum hand_over_cause own_cause(const struct part *p)
+{
+    if (!p->replica->lead.peers_in_sync)
+        return HAND_OVER_NO_CAUSE;
+    if (part_owner(p)->handing_over)
+        return HAND_OVER_STOP;
+    return p->replica->resigned_at || !replica_disk_is_healthy(p) ? HAND_OVER_FAILURE : HAND_OVER_NO_CAUSE;
+}
+
+void hand_over_review(struct part *p)
+{
+    const struct hand_over *h = hand_over_of(p);
+    struct replica_owner *o = part_owner(p);
+    enum hand_over_cause cause = own_cause(p);
+    bool is_over =
+        hand_over_goes_ahead(h->cause) ? !cause : h->partition_epoch != p->replica->lead.partition_epoch;
+    if (cause > h->cause)
+        hand_over_begin(p, cause);
+    else if (is_over && hand_over_goes_ahead(h->cause) && p->replica->lead.peers_in_sync)
+        hand_over_begin(p, HAND_OVER_ELECTION); // its request voids a resignation that is still on its way
+    else if (h->cause && is_over)
+        serve_on(p, 0);
+    if (h->cause && p->replica->lead.too_few)
+        acks_release_durable(p);
+    if ((h->cause || hand_over_is_asked(p)) && o->hands_over)
+        o->hands_over(o);
 }
 
 void hand_over_cancel(struct shard *front, const struct sl_uuid *topic_id, int32_t partition,
                       int32_t partition_epoch)
 {
     struct part *p = shard_find(front, topic_id, partition);
-    if (p && hand_over_is_pending(p) && p->replica->lead.partition_epoch == partition_epoch)
-        cancel(p);
+    if (!p || !hand_over_is_pending(p) || hand_over_goes_ahead(hand_over_of(p)->cause) ||
+        hand_over_of(p)->partition_epoch != partition_epoch)
+        return;
+    p->replica->lead.hand_over_asked &= hand_over_of(p)->cause != HAND_OVER_ELECTION;
+    serve_on(p, AFTER_CANCEL_NS);
+}
+
+// ---- draining ---------------------------------------------------------------------------------------------------------------
+static bool has_queued_append(const struct part *p)
+{
+    list_foreach(n, &p->held)
+    {
+        if (is_holdable(list_entry(n, struct shard_append_part, node)))
+            return true;
+    }
+    return false;
+}
+
+static bool is_drained(const struct part *p)
+{
+    const struct hand_over *h = hand_over_of(p);
+    bool without_disk = !awaits_own_disk(h->cause) || p->replica->lead.too_few;
+    struct log_ends e;
+    log_get_ends(p->log, &e);
+    return e.high_watermark >= h->end || (without_disk && leader_follower_below(p, h->end) < 0) ||
+           SL_CANARY(HAND_OVER_UNDRAINED);
+}
+
+static void end_drain(struct part *p)
+{
+    struct hand_over *h = &p->replica->hand_over;
+    bool goes_ahead = hand_over_goes_ahead(h->cause);
+    int32_t follower = leader_follower_below(p, h->end);
+    SL_LOG_EVERY(1000, SL_WARN, "repl", "hand-over %s: %s partition=%s-%d follower=%d waited_ms=%llu",
+                 goes_ahead ? "goes ahead and may lose records written with acks=1" : "postponed",
+                 follower < 0 ? "the leader's disk is slow" : "a follower has not caught up",
+                 log_topic(p->log), p->key.partition, follower, (unsigned long long)(HAND_OVER_WAIT_NS / MS));
+    if (goes_ahead)
+        h->phase = HAND_OVER_READY;
+    else
+        serve_on(p, AFTER_CANCEL_NS);
+}
+
+uint64_t hand_over_step(struct part *p)
+{
+    struct hand_over *h = &p->replica->hand_over;
+    uint64_t now = reactor_now(p->s->r), until = h->since + HAND_OVER_WAIT_NS;
+    if (h->phase == HAND_OVER_DRAINING && h->settles) {
+        h->end = leader_own_end(p);
+        h->settles = has_queued_append(p);
+    }
+    if (h->phase == HAND_OVER_DRAINING && !h->settles && is_drained(p))
+        h->phase = HAND_OVER_READY;
+    if (h->phase == HAND_OVER_DRAINING && now < until)
+        return now;
+    if (h->phase == HAND_OVER_DRAINING)
+        end_drain(p);
+    if (h->holds && h->cause != HAND_OVER_STOP && now >= until) // no controller acts
+        end_hold(p);
+    return SL_MIN(h->holds && now < until ? until : UINT64_MAX,
+                  now < h->not_before ? h->not_before : UINT64_MAX);
+}
+
+bool hand_over_request_is_due(const struct part *p)
+{
+    const struct hand_over *h = hand_over_of(p);
+    return h->phase == HAND_OVER_READY && !hand_over_goes_ahead(h->cause) &&
+           reactor_now(p->s->r) >= h->not_before;
+}
+
+void hand_over_request_sent(struct part *p)
+{
+    SL_ASSERT(hand_over_request_is_due(p));
+    p->replica->hand_over.not_before = reactor_now(p->s->r) + RESEND_NS;
 }
 
 // Every replica that can be elected from now on has these records, so failing them would only make their producers repeat them.
@@ -81,7 +206,7 @@ void hand_over_complete(struct part *p, int32_t leader_epoch, int32_t partition_
             members += isr[i] == f->is.id;
             end = SL_MIN(end, f->end);
         }
-    if (phase_of(p) == HAND_OVER_REQUESTED && leader_epoch == p->replica->epoch + 1 &&
+    if (hand_over_of(p)->phase == HAND_OVER_READY && leader_epoch == p->replica->epoch + 1 &&
         partition_epoch == x->partition_epoch + 1 && members == isr_n && members == x->peers_in_sync)
         acks_handed_over(p, SL_CANARY(HAND_OVER_ACKS_ALL) ? INT64_MAX : end);
 }

@@ -43,10 +43,11 @@ struct health {
     _Atomic uint32_t version; // +1 when the state of a directory or the membership changes
     _Atomic enum membership membership;
     _Atomic bool metadata_stalled;
-    _Atomic bool unreachable;                // its followers' fetches do not arrive
-    _Atomic bool joining;                    // raft_status.joining
-    _Atomic bool was_in_sync;                // since this start; net services write it (http_not_in_sync)
-    _Atomic uint64_t metadata_waiting_since; // as dir_health.waiting_since
+    _Atomic bool unreachable; // its followers' fetches do not arrive
+    _Atomic bool joining;     // raft_status.joining
+    _Atomic int32_t draining; // reactors with a leader that drains because of a failure (hand_over.h)
+    _Atomic bool was_in_sync; // since this start; net services write it (http_not_in_sync)
+    _Atomic uint64_t metadata_waiting_since;         // as dir_health.waiting_since
     _Atomic uint64_t fetched_at[HEALTH_FOLLOWERS];   // by health_follower: a broker's last replica fetch
     _Atomic uint64_t responded_at[HEALTH_FOLLOWERS]; // and its last response to one of this broker's
     _Atomic uint32_t stuck[REACTOR_MAX];    // by reactor, which writes it: bits of enum bounded_resource

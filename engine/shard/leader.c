@@ -68,13 +68,13 @@ int32_t leader_slowest_follower(const struct part *p)
     return p->replica && p->replica->lead.peers_n ? p->replica->lead.slowest : -1;
 }
 
-bool leader_is_ahead(const struct part *p)
+int32_t leader_follower_below(const struct part *p, int64_t end)
 {
     const struct leading *x = &p->replica->lead;
-    for (uint32_t i = 0; i < x->peers_n; i++)
-        if (x->peers[i].is.in_sync && x->peers[i].end < leader_own_end(p))
-            return true;
-    return false;
+    for (const struct progress *f = x->peers; f < x->peers + x->peers_n; f++)
+        if ((f->is.in_sync || (proposing(p) && f->proposed)) && f->end < end)
+            return f->is.id;
+    return -1;
 }
 
 int64_t leader_low_watermark(const struct part *p)
@@ -303,6 +303,7 @@ static void peers_renew(struct part *p, const struct replica_lead *lead)
     x->peers = peers;
     x->peers_n = lead->peers_n;
     x->partition_epoch = lead->partition_epoch;
+    x->hand_over_asked = lead->hand_over_asked;
     list_remove(&p->replica->proposing); // carried out, or out of date
 }
 

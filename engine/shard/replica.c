@@ -5,9 +5,7 @@
 
 #include <stdlib.h>
 
-// How long a leader that resigns refuses appends, so that its successor has what was acknowledged with acks=1. If no controller
-// has responded by then, it serves on.
-static const uint64_t RESIGNING_NS = 3ull * 1000 * 1000 * 1000;
+static const uint64_t RESIGN_AGAIN_NS = 30ull * 1000 * 1000 * 1000;
 
 struct shard *shard_on(struct reactor *r)
 {
@@ -59,6 +57,7 @@ void replica_open(struct part *p)
         sl_panic("shard %u: out of memory for a partition", p->s->cfg.shard);
     p->replica->part = p;
     list_init(&p->replica->proposing);
+    list_init(&p->replica->held_back);
     list_init(&p->replica->delayed);
     list_init(&p->replica->awaits_slice);
     p->replicated = -1;
@@ -92,6 +91,7 @@ void replica_free(struct part *p)
 static void answer_all(struct part *p)
 {
     struct list_node *n;
+    list_splice_back(&p->held, &p->replica->held_back);
     append_fail_all(p, KERR_NOT_LEADER_OR_FOLLOWER);
     if (SL_CANARY(STALE_ROLE))
         return;
@@ -135,7 +135,8 @@ static void end_role(struct part *p)
     struct replica *x = p->replica;
     if (x->role == REPLICA_RESTS)
         return;
-    x->resigning_until = 0;
+    x->resigned_at = 0;
+    x->hand_over = (struct hand_over){0};
     x->role = REPLICA_RESTS;
     x->joining = 0;
     p->replicated = -1;
@@ -207,6 +208,9 @@ void replica_lead(struct part *p, const struct replica_lead *lead)
     x->epoch = lead->leader_epoch;
     tier_lead(p->log, true);
     leader_update(p, lead, begins);
+    if (!x->lead.peers_in_sync) // the node has dropped the resignation
+        x->resigned_at = 0;
+    hand_over_review(p);
     report_findings(p);
     if (begins)
         watch_fire_part(p);
@@ -218,11 +222,11 @@ void replica_resign(struct part *p, const char *why)
     struct replica *x = p->replica;
     uint64_t now = reactor_now(p->s->r);
     bool alone = x->role == REPLICA_LEADS && !x->lead.peers_in_sync;
-    // Appends are taken for most of the time, if it is called again and again without a controller.
-    if (x->role == REPLICA_RESTS || alone ||
-        (x->resigning_until && now < x->resigning_until + 10 * RESIGNING_NS))
+    if (x->role == REPLICA_RESTS || alone || (x->resigned_at && now < x->resigned_at + RESIGN_AGAIN_NS))
         return;
-    x->resigning_until = now + RESIGNING_NS;
+    x->resigned_at = SL_MAX(now, UINT64_C(1));
+    if (x->role == REPLICA_LEADS)
+        hand_over_review(p);
     part_owner(p)->resigns(part_owner(p), p, why);
 }
 
@@ -241,22 +245,11 @@ void replica_learn_start(struct shard *front, const struct sl_uuid *topic_id, in
         follower_learn_start(p, start);
 }
 
-static bool is_handing_over(const struct part *p)
-{
-    uint64_t now = reactor_now(p->s->r);
-    if (part_owner(p)->handing_over || now < p->replica->resigning_until || hand_over_refuses_appends(p))
-        return true;
-    return !replica_disk_is_healthy(p) &&
-           now < p->s->disk.health->dirs[p->s->cfg.dir_no].since + RESIGNING_NS;
-}
-
 // ---- appends ----------------------------------------------------------------------------------------------------------------
 int16_t replica_check_append(const struct part *p, const struct shard_append *a)
 {
     const struct replica *x = p->replica;
     if (x->role != REPLICA_LEADS || part_owner(p)->suspended || (a->fenced && a->leader_epoch != x->epoch))
-        return KERR_NOT_LEADER_OR_FOLLOWER;
-    if (x->lead.peers_in_sync && !a->internal && is_handing_over(p))
         return KERR_NOT_LEADER_OR_FOLLOWER;
     return a->acks == -1 && x->lead.too_few ? KERR_NOT_ENOUGH_REPLICAS : KERR_NONE;
 }

@@ -19,6 +19,7 @@ struct replica_owner {
     void (*idle)(struct replica_owner *o, struct part *p); // a follower is through with what it was given
     void (*proposes)(struct replica_owner *o);             // leader_each_proposal has a new one
     void (*resigns)(struct replica_owner *o, struct part *p, const char *why); // replica_resign
+    void (*hands_over)(struct replica_owner *o); // hand_over_review has found work. May be NULL
     // Every 25 ms while a log directory is an outlier; see leader_disk_remedy (slow_replicas.h). May be NULL.
     void (*disk_is_slow)(struct replica_owner *o);
     // A replica of the partition that is not in sync, by the metadata: its broker id, or -1 if all are. NULL: all always are.
@@ -26,7 +27,7 @@ struct replica_owner {
     uint64_t lag_ns; // replica.lag.time.max.ms
     // consumers are sent to followers in their rack
     bool followers_serve;
-    bool handing_over; // leaders with followers in sync refuse clients' appends
+    bool handing_over; // the broker stops
     bool suspended; // the roles are out of date: only reads of sole replicas are served. See replica_suspend
     uint32_t
         changes; // of roles and ISRs since the owner last cleared it; the first REPLICA_LOGGED_MAX are logged
@@ -60,6 +61,7 @@ struct replica_lead {
     uint32_t min_in_sync; // min.insync.replicas
     uint64_t rack;
     bool throttled;
+    bool hand_over_asked;             // by the controller
     bool followers_throttle;          // those outside of the ISR may pause between their fetches
     bool removes_slow;                // sluice.slow.replica.removal is on, and the cluster has the ELR
     const struct replica_peer *peers; // copied
@@ -98,8 +100,6 @@ void replica_learn_start(struct shard *front, const struct sl_uuid *topic_id, in
 // ---- the leader; nothing happens to a partition that does not lead ---------------------------------------------------------------
 // Proposes to go on without followers that have lagged for too long, or are outliers (slow_replicas.h).
 void leader_check_lag(struct part *p);
-// Whether a follower in sync lacks something that was appended.
-bool leader_is_ahead(const struct part *p);
 // The broker that the appends which end now have waited for longest; -1: unknown.
 int32_t leader_slowest_follower(const struct part *p);
 

@@ -47,7 +47,7 @@ struct leading {
     uint32_t peers_n, peers_in_sync;
     int32_t slowest; // the follower that last limited the high watermark, or -1
     struct leader_proposal proposal;
-    struct hand_over hand_over;
+    bool hand_over_asked;   // in this partition epoch, and the controller has not refused it
     uint64_t quiet_until;   // no proposal before: the last one was refused
     uint64_t resends_until; // leader_awaits_resends
     bool removes_slow, followers_throttle;
@@ -78,6 +78,8 @@ struct replica {
     bool had_role;
     int32_t epoch; // in which it leads or follows
     struct leading lead;
+    struct hand_over hand_over; // it outlasts an epoch
+    struct list_node held_back; // struct shard_append_part, by that
     struct list_node proposing; // on the row's `proposals`, while it has one
     struct list_node delayed;   // slow_replicas.c
     struct slow_track own_disk;
@@ -91,7 +93,7 @@ struct replica {
     int64_t cut_at;
     struct log_history *cut_after; // not NULL: it begins anew behind these remote records
     uint64_t joining;              // follower_join is under way, with this number
-    uint64_t resigning_until;      // replica_resign
+    uint64_t resigned_at;          // replica_resign, in this role; 0: never
     uint64_t incomplete_since;     // the cleaner has seen a replica out of sync since then; 0: it has not
 };
 
@@ -112,6 +114,7 @@ int64_t caching_safe_end(const struct part *p, const struct log_ends *e);
 
 // acks.c. Acknowledges the clients' appends below `end`, although this disk may lack them.
 void acks_handed_over(struct part *p, int64_t end);
+void acks_release_durable(struct part *p); // those with acks=1 that need not wait for the followers any more
 
 // leader.c
 void leader_update(struct part *p, const struct replica_lead *lead, bool begins);
@@ -120,6 +123,8 @@ void leader_update(struct part *p, const struct replica_lead *lead, bool begins)
 bool leader_awaits_resends(const struct part *p);
 void leader_expect_resends(struct part *p); // it has refused a batch, and may take the next in the same epoch
 int64_t leader_own_end(const struct part *p); // the appended end
+// A follower that may be elected and lacks something below `end`; -1: none.
+int32_t leader_follower_below(const struct part *p, int64_t end);
 void leader_end(struct part *p);
 // 0, or the error for a fetch of this follower. `epoch`: the leader epoch in its request, or -1.
 int16_t leader_check_follower(const struct part *p, const struct shard_reader *who, int32_t epoch);

@@ -227,11 +227,38 @@ static struct ids last_isr(const struct change *c, struct ids asked)
     return SL_CANARY(LOST_STAYS_IN_ISR) ? asked : ids_without(c->d, asked, (struct ids){&c->lost, 1});
 }
 
+// Coordinators write with acks=all, and their clients retry.
+bool change_can_hand_over(const struct change *c)
+{
+    uint32_t needed = SL_MIN((uint32_t)c->topic->config->min_insync_replicas, c->replicas.n);
+    return ids_have(c->isr, c->was->leader) && c->isr.n >= needed && !c->topic->internal &&
+           meta_broker_has_feature(decision_broker(c->d, c->was->leader), META_FEATURE_HAND_OVER) &&
+           !SL_CANARY_OLD_CONTROLLER && !SL_CANARY(ELECTION_UNDRAINED);
+}
+
+// Completes a reassignment. If that or an election would depose a leader that can hand over, it is asked to do so first.
+static void plan(struct change *c)
+{
+    bool can_hand_over = change_can_hand_over(c), is_old = c->was->hand_over == HAND_OVER_OLD_ELECTION;
+    int8_t election =
+        !c->preferred && (is_old || c->repeats) ? HAND_OVER_OLD_ELECTION : META_HAND_OVER_ELECTION;
+    c->preferred |=
+        can_hand_over && (c->was->hand_over == META_HAND_OVER_ELECTION || (is_old && !c->repeats));
+    const struct change before = *c;
+    complete_reassignment(c);
+    if (!can_hand_over || c->drained || elect_clean(c) == c->was->leader)
+        return;
+    if (!ids_have(c->isr, c->was->leader))
+        *c = before;
+    c->hand_over = (int8_t)(c->preferred ? election : META_HAND_OVER_MOVE);
+    c->preferred = false;
+}
+
 void change_settle(struct change *c)
 {
     struct ids asked = c->isr;
     drop_unusable(c);
-    complete_reassignment(c);
+    plan(c);
     asked = ids_without(c->d, asked, ids_without(c->d, asked, c->replicas));
     c->leader = elect_clean(c);
     // Only these replicas are known to have every committed record.
@@ -311,6 +338,7 @@ static void assert_sound(const struct change *c, const struct meta_partition *p)
         SL_ASSERT(!ids_have(IDS(p, isr), p->elr[i]) && p->elr[i] != c->lost);
     SL_ASSERT(p->leader_epoch >= was->leader_epoch + (p->leader != was->leader));
     SL_ASSERT(p->partition_epoch > was->partition_epoch);
+    SL_ASSERT(!p->hand_over || (p->leader == was->leader && p->isr_n > 1));
 }
 
 bool change_record(struct change *c)
@@ -338,6 +366,8 @@ bool change_record(struct change *c)
     any |= SET_LIST(c->elr, elr, eligible_leader_replicas);
     any |= SET_LIST(last_leader(c), last_known_elr, last_known_elr);
     any |= set_directories(c, &p, &r);
+    any |= c->hand_over != p.hand_over;
+    r.hand_over = p.hand_over = c->hand_over;
     if (!any && !c->touch)
         return false;
     p.partition_epoch++;

@@ -11,7 +11,7 @@
 
 #include <stdlib.h>
 
-enum { TICK_MS = 125, RECHECK_MS = 1000, UNCLEAN_ELECTION = 1 };
+enum { TICK_MS = 125, RECHECK_MS = 1000, REPEAT_MS = 30000, UNCLEAN_ELECTION = 1 };
 
 struct control {
     struct meta *m;
@@ -19,10 +19,12 @@ struct control {
     struct probes *probes;
     struct log_surveys *surveys; // each for an ElectLeaders request, or for `periodic`
     struct log_survey *periodic; // of the partitions without a leader; NULL: none
+    struct list_node awaited;    // awaited.c
     bool stopped;
     // while active
     struct sessions sessions;
     uint64_t balance_at, leaderless_at; // the next periodic elections
+    uint64_t repeat_at;                 // and the next rule_repeat_hand_overs
     int32_t crashed;                    // the last broker that was fenced before its session ended
     uint64_t crash_hold_until;          // no other one is before then, unless that one is back
     int64_t restored_at;                // the metadata offset at which displaced partitions were last checked
@@ -52,6 +54,8 @@ static int16_t commit(struct meta *m, struct decision *d)
     decision_end(d);
     if (any && !rc && shows)
         meta_publish(m);
+    if (any && m->control)
+        awaited_review(m, &m->control->awaited, !rc);
     return meta_error_of(rc);
 }
 
@@ -107,7 +111,7 @@ static void decide(struct meta *m, const struct meta_job *job, const struct log_
         decision_refuse(c, error);
 }
 
-void op_control(struct meta *m, struct meta_job *job)
+bool op_control(struct meta *m, struct meta_job *job)
 {
     struct log_survey *s = m->control ? log_surveys_find(m->control->surveys, job) : NULL;
     if (s && m->control->stopped) // the survey was cut short
@@ -115,6 +119,8 @@ void op_control(struct meta *m, struct meta_job *job)
     else
         decide(m, job, log_survey_results(s));
     log_survey_free(s);
+    return ((const struct meta_control *)job->req)->api != KEY_ELECT_LEADERS || !m->control ||
+           m->control->stopped || !awaited_add(m, &m->control->awaited, job);
 }
 
 int16_t control_unregister(struct meta *m, int32_t broker)
@@ -184,6 +190,15 @@ static void restore_preferred(struct meta *m)
     commit(m, &d);
 }
 
+static void repeat_hand_overs(struct meta *m)
+{
+    struct decision d;
+    begin(m, &d);
+    m->control->repeat_at = d.now + REPEAT_MS * MS;
+    rule_repeat_hand_overs(&d);
+    commit(m, &d);
+}
+
 static void resume_periodic(struct meta *m, void *control)
 {
     ((struct control *)control)->leaderless_at = 0;
@@ -245,6 +260,8 @@ void control_work(struct meta *m)
         restore_preferred(m);
     } else if (now >= c->balance_at && cfg_bool(m->cfg, CFG_AUTO_LEADER_REBALANCE_ENABLE)) {
         balance(m);
+    } else if (now >= c->repeat_at) {
+        repeat_hand_overs(m);
     }
 }
 
@@ -254,6 +271,7 @@ static void on_tick(struct timer *t)
     struct meta *m = c->m;
     timer_set(m->r, t, reactor_now(m->r) + TICK_MS * MS);
     probes_step(c->probes, &m->image->pub);
+    awaited_review(m, &c->awaited, meta_active(m));
     if (!meta_active(m))
         return;
     m->control_due = true;
@@ -286,6 +304,7 @@ void control_start(struct meta *m)
     if (!c)
         sl_panic("controller: out of memory");
     c->m = m;
+    list_init(&c->awaited);
     c->probes = probes_create(m->r);
     c->surveys = log_surveys_create(m);
     timer_init(&c->tick, on_tick);
@@ -303,6 +322,7 @@ void control_activate(struct meta *m)
     c->sessions.balance_interval =
         cfg_bool(m->cfg, CFG_AUTO_LEADER_REBALANCE_ENABLE) ? balance_interval(m) : 0;
     c->leaderless_at = now;
+    c->repeat_at = now + REPEAT_MS * MS;
     features_check_elr(m);
     c->balance_at = now + balance_interval(m);
     for (uint32_t i = 0; i < img->brokers_n; i++) // the last controller may have been a broker, too
@@ -315,6 +335,7 @@ void control_stop(struct meta *m)
         return;
     timer_cancel(m->r, &m->control->tick);
     m->control->stopped = true;
+    awaited_review(m, &m->control->awaited, false);
     log_surveys_end(m->control->surveys);
     probes_end(m->control->probes);
 }

@@ -111,6 +111,9 @@ bool ids_within(struct ids a, struct ids b);
 struct ids ids_without(struct decision *d, struct ids a, struct ids b);
 struct ids ids_join(struct decision *d, struct ids a, struct ids b);
 
+// An election that has outlasted one rule_repeat_hand_overs, and ends at the next. It is stored like those of enum meta_hand_over.
+enum { HAND_OVER_OLD_ELECTION = META_HAND_OVER_MOVE + 1 };
+
 // What is wanted of a partition: change_begin fills in what is, and the caller edits that.
 struct change {
     struct decision *d;
@@ -120,6 +123,8 @@ struct change {
     struct ids replicas, isr, adding, removing;
     bool recovering;
     bool preferred; // the first replica takes over from a sound leader
+    bool repeats;   // rule_repeat_hand_overs
+    bool drained;   // the leader has handed over, so a planned change need not wait for it
     bool unclean;   // a replica that may lack records may lead; from the topic's configuration
     bool forced;    // an operator asks for that: it waits for no replica that is down
     int32_t lost;   // a broker that may have lost records; -1: none
@@ -129,6 +134,7 @@ struct change {
     // change_settle's
     int32_t leader;
     struct ids elr;
+    int8_t hand_over; // the leader stays until it has
     bool went_unclean;
     bool recovery_due; // no leader now, but an unclean election follows
 };
@@ -139,6 +145,8 @@ bool change_usable(const struct change *c, int32_t broker);
 int32_t change_preferred(const struct change *c);
 // Whether only its unsynced directory id (meta.h) keeps it from that. If recovery_elect chooses it, it gets the real id back.
 bool change_usable_but_unsynced(const struct change *c, int32_t broker);
+// Whether a planned change of leader would wait for the leader to hand over.
+bool change_can_hand_over(const struct change *c);
 // Takes unusable replicas out of the ISR, completes a reassignment, elects.
 void change_settle(struct change *c);
 // Adds the record of a settled change. False: nothing changes.
@@ -180,6 +188,12 @@ struct ids balance_slow_brokers(struct decision *d);
 // Elects the preferred leaders of displaced partitions that are in sync by now.
 void rule_restore_preferred(struct decision *d);
 
+// ---- awaited.c: ElectLeaders requests that wait for hand-overs, on the list `all` ---------------------------------------
+#define NO_PREFERRED_REPLICA "The preferred replica is not alive and in sync."
+// For one whose decision is committed. True: the job waits, and awaited_review finishes it.
+bool awaited_add(struct meta *m, struct list_node *all, struct meta_job *job);
+void awaited_review(struct meta *m, struct list_node *all, bool active); // after each image, and periodically
+
 // ---- the rules ----------------------------------------------------------------------------------------------------------
 // brokers.c
 int16_t rule_heartbeat(struct decision *d, struct meta_control *c);
@@ -200,6 +214,7 @@ int16_t rule_assign_dirs(struct decision *d, struct meta_control *c);
 int16_t rule_elect_leaders(struct decision *d, struct meta_control *c);
 bool rule_balance(struct decision *d);
 bool rule_leaderless(struct decision *d);
+void rule_repeat_hand_overs(struct decision *d); // a leader that has loaded a snapshot does not know of them
 // Whether one of `brokers` has no room for further leader epochs of the partition; `why` then names it and the cure. This refuses only
 // what a client asks for while the partition has a leader.
 bool epochs_exceed_limit(const struct change *c, struct ids brokers, char *why, size_t cap);

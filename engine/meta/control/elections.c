@@ -27,6 +27,10 @@ static int16_t elect(struct decision *d, const struct meta_topic *t, int32_t ind
     if (type != AS_CONFIGURED)
         c.unclean = c.forced = type == UNCLEAN;
     change_settle(&c);
+    if (c.hand_over) { // awaited.c has the result
+        change_record(&c);
+        return KERR_REQUEST_TIMED_OUT;
+    }
     if (d->img->clustered && c.leader != c.was->leader && change_record(&c))
         return KERR_NONE;
     return type == PREFERRED ? KERR_PREFERRED_LEADER_NOT_AVAILABLE : KERR_ELIGIBLE_LEADERS_NOT_AVAILABLE;
@@ -51,6 +55,22 @@ bool rule_balance(struct decision *d)
 bool rule_leaderless(struct decision *d)
 {
     return elect_some(d, AS_CONFIGURED, (struct ids){0});
+}
+
+void rule_repeat_hand_overs(struct decision *d)
+{
+    struct change c;
+    for (uint32_t i = 0; i < d->img->topics_n; i++)
+        for (uint32_t k = 0; k < d->img->topics[i]->partitions_n; k++) {
+            const struct meta_partition *p = &d->img->topics[i]->partitions[k];
+            if (!p->hand_over && !ids_have(IDS(p, removing), p->leader))
+                continue;
+            change_begin(&c, d, d->img->topics[i], (int32_t)k);
+            c.repeats = true;
+            c.touch = p->hand_over != META_HAND_OVER_NONE;
+            change_settle(&c);
+            change_record(&c);
+        }
 }
 
 // ---- ElectLeaders -------------------------------------------------------------------------------------------------------
@@ -79,6 +99,19 @@ static bool is_refused(struct decision *d, const struct meta_topic *t, int32_t i
     return epochs_exceed_limit(&c, c.replicas, why, cap) && c.was->leader != change_preferred(&c);
 }
 
+static const char *message_of(int16_t error, enum election type)
+{
+    if (error == KERR_REQUEST_TIMED_OUT)
+        return "The leader has not handed over yet, because an in-sync replica lacks its records or it does "
+               "not "
+               "respond. It keeps trying for up to a minute, and its log names the replica.";
+    if (error == KERR_ELECTION_NOT_NEEDED)
+        return "Leader election not needed for topic partition.";
+    return !error              ? NULL
+           : type == PREFERRED ? NO_PREFERRED_REPLICA
+                               : "The partition has no replica that can lead.";
+}
+
 static out_part answer_one(struct decision *d, struct meta_control *c, struct kp_str name, int32_t index)
 {
     int8_t type = ((const struct kp_elect_leaders_request *)c->request)->election_type;
@@ -98,11 +131,7 @@ static out_part answer_one(struct decision *d, struct meta_control *c, struct kp
         o.error_message = control_text(c->arena, "%s", why);
     } else {
         o.error_code = elect(d, t, index, (enum election)type, (struct ids){0});
-        o.error_message = kp_str_of(!o.error_code ? NULL
-                                    : o.error_code == KERR_ELECTION_NOT_NEEDED
-                                        ? "Leader election not needed for topic partition."
-                                    : type == PREFERRED ? "The preferred replica is not alive and in sync."
-                                                        : "The partition has no replica that can lead.");
+        o.error_message = kp_str_of(message_of(o.error_code, (enum election)type));
     }
     return o;
 }

@@ -18,9 +18,17 @@ static int16_t cancel(struct change *c, char *why, size_t cap)
 {
     if (!c->adding.n && !c->removing.n)
         return KERR_NO_REASSIGNMENT_IN_PROGRESS;
-    c->replicas = ids_without(c->d, c->replicas, c->adding);
-    c->isr = ids_without(c->d, c->isr, c->adding);
-    c->adding.n = c->removing.n = 0;
+    struct ids original = ids_without(c->d, c->replicas, c->adding);
+    if (ids_have(c->adding, c->was->leader) && original.n && ids_within(original, c->isr) &&
+        change_can_hand_over(
+            c)) { // it becomes the opposite move, which ends as soon as the leader has handed over
+        c->replicas = ids_join(c->d, original, c->adding);
+        c->removing = c->adding;
+    } else {
+        c->replicas = original;
+        c->isr = ids_without(c->d, c->isr, c->adding);
+        c->adding.n = c->removing.n = 0;
+    }
     change_settle(c);
     if (!c->isr.n && !c->recovery_due && (!c->elr.n || c->was->leader != NO_LEADER)) {
         snprintf(why, cap,

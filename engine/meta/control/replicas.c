@@ -107,6 +107,8 @@ static int16_t alter_one(struct decision *d, const struct meta_topic *t, int32_t
         void_copies(d, t, in->partition_index);
     if (error)
         return error;
+    // The leader waits for a new partition epoch, also if the election is not wanted any more.
+    c.drained = c.touch = in->hand_over && !SL_CANARY_OLD_CONTROLLER;
     change_settle(&c);
     change_record(&c);
     return c.leader == sender ? KERR_NONE : KERR_NEW_LEADER_ELECTED;

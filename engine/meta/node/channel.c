@@ -171,7 +171,7 @@ static void errand_fiber(void *arg)
     else if (e.op == META_PRESENT)
         ((struct meta_ask *)e.req)->rc = node_await_present(e.n) ? 0 : -ETIMEDOUT;
     else if (e.op == META_HAND_OVER)
-        resign_slow_leaders(e.n, ((struct meta_ask *)e.req)->response);
+        resign_hand_over(e.n, ((struct meta_ask *)e.req)->response);
     else if (e.op == META_RESIGN)
         resign_wish(e.n, ((struct meta_ask *)e.req)->request);
     else

@@ -74,10 +74,12 @@ struct node_resignation {
 // note, and tries from then on until the image shows it.
 void node_resign_wait(struct reactor *r, const struct node_resignation *what);
 
-// Leaders on a slow disk: docs/internals/slow-nodes.md.
+// Leaders that have drained: docs/internals/hand-over.md.
 enum { NODE_HAND_OVERS_MAX = 1000 };
 struct node_hand_overs {
     uint32_t n;
+    bool elects; // the controller has asked for them, and this broker stays in the ISR. Otherwise it resigns
+    bool disk_is_slow;      // alerts the quorum, also if n is 0
     int32_t unsupported_in; // out: the epoch of the controller, if it takes no resignation; else 0
     struct node_hand_over {
         struct node_replica replica;

@@ -272,7 +272,7 @@ void requests_fiber(void *node);
 // The same features, for the two kinds of registration.
 #define NODE_FILL_FEATURES(request, array)                                                                   \
     do {                                                                                                     \
-        SL_ASSERT(meta_supported_n + 6 <= SL_ARRAY_LEN(array));                                              \
+        SL_ASSERT(meta_supported_n + 7 <= SL_ARRAY_LEN(array));                                              \
         (request)->features = (array);                                                                       \
         (request)->features_n = (int32_t)meta_supported_n;                                                   \
         for (uint32_t i = 0; i < meta_supported_n; i++) {                                                    \
@@ -299,8 +299,8 @@ bool monitor_leaves_quorum(struct node *n, enum symptom symptom, uint64_t lasted
 void resign_fiber(void *node);
 bool resign_is_due(const struct node *n); // there may be something to resign from
 void resign_wish(struct node *n, const struct node_resignation *r);
-void resign_slow_leaders(struct node *n, struct node_hand_overs *q); // Fiber. node_hand_over_wait
-void resign_coordinators(struct node *n);                            // a link has been found dead
+void resign_hand_over(struct node *n, struct node_hand_overs *q); // Fiber. node_hand_over_wait
+void resign_coordinators(struct node *n);                         // a link has been found dead
 void resign_destroy(struct node *n);
 
 // ---- clock_poll.c

@@ -24,6 +24,7 @@ typedef struct kp_alter_partition_response_partition_data in_part;
 enum { PARTS_MAX = NODE_HAND_OVERS_MAX, LOGGED_MAX = 100 }; // of a request
 enum { ASK_MS = 2000, SLOW_ASK_MS = 5000, PAUSE_MIN_MS = 100, PAUSE_MAX_MS = 1000, IDLE_MS = 60000 };
 enum { BOUNCES_MAX = 6 }; // doublings of the time between two
+enum { IMAGE_MS = 50 };   // after an election, for this broker's own metadata log
 
 static const char UNREACHABLE[] = "followers cannot reach this broker";
 
@@ -77,8 +78,11 @@ void resign_destroy(struct node *n)
     wishes_drop(n, true);
 }
 
-static bool must_leave(const struct node *n, uint64_t failed_at)
+// Shards have noticed the failure by then, and bound the time for which their leaders drain.
+static bool must_leave(const struct node *n, const struct meta_partition *p, uint64_t failed_at)
 {
+    if (p->leader == n->m->id.node_id && n->host.health->draining && !SL_CANARY(FAILURE_UNDRAINED))
+        return false;
     return remedy_for(SYMPTOM_FAILED_REPLICA, node_since(n, failed_at), 0) == REMEDY_HAND_OVER;
 }
 
@@ -91,10 +95,10 @@ static const char *reason(const struct node *n, const struct meta_topic *t, uint
     const struct held_part *held = reconcile_find(n, &t->id, index);
     const struct dir_health *d = held ? &n->host.health->dirs[held->dir] : NULL;
     bool concerned = p->leader == n->m->id.node_id || !SL_CANARY(SICK_FOLLOWER_STAYS);
-    if (d && d->state != DIR_HEALTHY && concerned && must_leave(n, d->since))
+    if (d && d->state != DIR_HEALTHY && concerned && must_leave(n, p, d->since))
         return d->state == DIR_FULL ? "the log directory is full" : "the log directory is stalled";
     const struct resign_wish *w = wish_find(n, &t->id, (int32_t)index);
-    if (w && must_leave(n, w->since))
+    if (w && must_leave(n, p, w->since))
         return w->why;
     return monitor_all_silent(n, p) ? UNREACHABLE : NULL;
 }
@@ -181,8 +185,9 @@ static bool call(struct node *n, struct resignations *r, uint32_t timeout_ms,
                          .timeout_ms = timeout_ms};
     if (channel_call(n, &a) || m->error_code)
         return false;
-    reactor_count(n->m->r, METRIC_RESIGNATIONS,
-                  count_errors(m, KERR_NONE) + count_errors(m, KERR_NEW_LEADER_ELECTED));
+    if (!r->parts->hand_over)
+        reactor_count(n->m->r, METRIC_RESIGNATIONS,
+                      count_errors(m, KERR_NONE) + count_errors(m, KERR_NEW_LEADER_ELECTED));
     return true;
 }
 
@@ -222,12 +227,20 @@ static void bounce(struct node *n, const struct resignations *r)
     fiber_cond_broadcast(&n->changed);
 }
 
-// ---- leaders on a slow disk ---------------------------------------------------------------------------------------------------
+// ---- leaders that have drained ------------------------------------------------------------------------------------------------
 // NULL: the image has moved on.
 static const struct meta_topic *still_led(const struct node *n, const struct node_hand_over *h)
 {
     const struct meta_topic *t = meta_find_topic_id(&n->m->image->pub, &h->replica.topic_id);
     return t && t->partitions[h->replica.partition].partition_epoch == h->partition_epoch ? t : NULL;
+}
+
+static bool leads_any(const struct node *n, const struct node_hand_overs *q)
+{
+    for (const struct node_hand_over *h = q->v; h < q->v + q->n; h++)
+        if (still_led(n, h))
+            return true;
+    return false;
 }
 
 // Responses have the order of their requests, so the search begins at the last match. NULL: it was not asked for.
@@ -247,7 +260,7 @@ static bool take_result(struct node *n, struct node_hand_over *h, const in_part 
     bool fenced = in->error_code == KERR_FENCED_LEADER_EPOCH;
     bool leads_on = in->leader_epoch > 0 && in->leader_id == n->m->id.node_id;
     h->refused = in->error_code == KERR_INVALID_REQUEST || in->error_code == KERR_INVALID_UPDATE_VERSION ||
-                 (fenced && leads_on);
+                 in->error_code == KERR_NONE || (fenced && leads_on);
     if (leads_on || (!fenced && in->error_code != KERR_NEW_LEADER_ELECTED))
         return false;
     const struct meta_partition next = {.leader = in->leader_id,
@@ -272,27 +285,33 @@ static void take_results(struct node *n, struct node_hand_overs *q,
             ended += h && take_result(n, h, in);
         }
     if (ended)
-        sl_log(SL_WARN, "node", "handed over leaderships count=%u reason=\"the log directory is slow\"",
-               ended);
-    reactor_count(n->m->r, METRIC_SLOW_HAND_OVERS, ended);
-    if (ended || count_errors(m, KERR_FENCED_LEADER_EPOCH))
+        sl_log(q->elects ? SL_INFO : SL_WARN, "node", "handed over leaderships count=%u reason=\"%s\"", ended,
+               q->elects ? "election or reassignment" : "the log directory is slow");
+    reactor_count(n->m->r, METRIC_SLOW_HAND_OVERS, q->elects ? 0 : ended);
+    if ((ended || count_errors(m, KERR_FENCED_LEADER_EPOCH)) && leads_any(n, q))
         meta_distribute(n->m);
 }
 
-void resign_slow_leaders(struct node *n, struct node_hand_overs *q)
+void resign_hand_over(struct node *n, struct node_hand_overs *q)
 {
     struct kp_alter_partition_response m;
     struct resignations r;
     begin(n, &r);
     q->unsupported_in = 0;
-    monitor_found_slow_disk(n);
+    if (q->disk_is_slow)
+        monitor_found_slow_disk(n);
     for (const struct node_hand_over *h = q->v; h < q->v + q->n; h++) {
         const struct meta_topic *t = still_led(n, h);
-        if (t)
-            add(&r, t, (uint32_t)h->replica.partition);
+        if (!t)
+            continue;
+        add_without(&r, t, (uint32_t)h->replica.partition, q->elects ? NO_LEADER : r.request.broker_id);
+        r.parts[r.n - 1].hand_over = q->elects;
     }
     if (r.n && call(n, &r, SLOW_ASK_MS, &m)) {
-        q->unsupported_in = count_errors(&m, KERR_INVALID_REQUEST) ? n->status->epoch : 0;
+        q->unsupported_in = !q->elects && count_errors(&m, KERR_INVALID_REQUEST) ? n->status->epoch : 0;
+        // Clients that are sent on too early are refused by the successor too, and back off.
+        for (uint64_t until = node_in(n, IMAGE_MS); q->elects && leads_any(n, q) && !node_past(n, until);)
+            fiber_cond_wait(&n->changed, until);
         take_results(n, q, &m);
     }
     if (q->unsupported_in)

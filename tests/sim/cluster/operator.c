@@ -150,6 +150,21 @@ static void move_between_directories(struct visitor *v, const struct history *h)
                       &response);
 }
 
+enum election { PREFERRED, UNCLEAN };
+
+static void elect(struct visitor *v, const char *name, int32_t partition, enum election type)
+{
+    struct kp_elect_leaders_request_topic_partitions topic = {kp_str_of(name), &partition, 1};
+    struct kp_elect_leaders_request request = {.election_type = (int8_t)type,
+                                               .topic_partitions = &topic,
+                                               .topic_partitions_n = 1,
+                                               .timeout_ms = CLUSTER_TIMEOUT_MS};
+    struct kp_elect_leaders_response m;
+    run_say(v->c->r, "%s-%d is to have %s election", name, partition,
+            type == UNCLEAN ? "an unclean" : "a preferred");
+    (void)visitor_ask(v, KEY_ELECT_LEADERS, 2, &request, &m);
+}
+
 static void act(struct visitor *v, bool moves)
 {
     struct cluster *c = v->c;
@@ -165,6 +180,8 @@ static void act(struct visitor *v, bool moves)
         change_setting(v, h->topic, "min.insync.replicas", run_chance(c->r, 1, 2) ? "1" : "2");
     else if ((what == 7 || (what < 2 && !moves)) && h->cache.toggled && !c->standalone)
         change_setting(v, h->topic, "write.caching", h->cache.configured ? "false" : "true");
+    else if (what == 8 && !c->standalone && run_chance(c->r, 2, 3))
+        elect(v, h->topic, h->partition, PREFERRED);
     else if (what > 8 && c->remakes)
         make_anew(v);
     else if (h >= c->parts + CLUSTER_PARTS && !h->unclean && h->leader > 0 && !c->r->tiering)
@@ -172,18 +189,6 @@ static void act(struct visitor *v, bool moves)
 }
 
 // ---- what the story waits for -----------------------------------------------------------------------------------------------
-static void elect_unclean(struct visitor *v, const char *name, int32_t partition)
-{
-    struct kp_elect_leaders_request_topic_partitions topic = {kp_str_of(name), &partition, 1};
-    struct kp_elect_leaders_request request = {.election_type = 1,
-                                               .topic_partitions = &topic,
-                                               .topic_partitions_n = 1,
-                                               .timeout_ms = CLUSTER_TIMEOUT_MS};
-    struct kp_elect_leaders_response m;
-    run_say(v->c->r, "%s-%d is to have an unclean election", name, partition);
-    (void)visitor_ask(v, KEY_ELECT_LEADERS, 2, &request, &m);
-}
-
 // An election would pass over its replicas, although it is about to return.
 static bool has_fenced_broker(struct cluster *c, const struct meta_image *img)
 {
@@ -271,7 +276,7 @@ static void choose_leader(struct visitor *v, const char *name, int32_t index)
             return;
         }
     }
-    elect_unclean(v, name, index);
+    elect(v, name, index, UNCLEAN);
 }
 
 // The runbook's step for a partition whose only eligible replica has lost its disk. It must not lose what another replica has. With ELR
@@ -300,7 +305,7 @@ static void end_outage(struct visitor *v, const char *name, uint32_t index, cons
     }
     if (all_lost && longest)
         snprintf(longest->gives_up, sizeof(longest->gives_up), "name:%s %u", name, index);
-    elect_unclean(v, name, (int32_t)index);
+    elect(v, name, (int32_t)index, UNCLEAN);
 }
 
 // Sends one request, if a partition needs any. One of a standalone broker gets more replicas, as by `sluice spread`.

@@ -231,6 +231,7 @@ static void count_resignation(struct replica_owner *o, struct part *p, const cha
 // No controller acts on it.
 static void serves_on_after_a_resignation(struct broker *b)
 {
+    struct t_append x;
     resignations = 0;
     owner.resigns = count_resignation;
     in_sync(b, false, false);
@@ -241,11 +242,15 @@ static void serves_on_after_a_resignation(struct broker *b)
     replica_resign(part_of(b), "damage");
     replica_resign(part_of(b), "damage");
     assert_int_equal(resignations, 1);
-    assert_int_equal(produce_sequence(b, 1), KERR_NOT_LEADER_OR_FOLLOWER);
+    start(b, &x, 1);
+    assert_int_equal(ends_of(b).appended_end, 1);
     fiber_sleep(3000ull * MS);
     replica_resign(part_of(b), "damage");
-    assert_int_equal(produce(b, 1), 0);
-    second_comes_again(b, 1);
+    (void)hand_over_step(part_of(b));
+    fiber_sleep(100ull * MS);
+    assert_true(ends_of(b).durable_end == 2 && x.a.pending); // the resignation may still be carried out
+    report(b, 2, 2);
+    assert_int_equal(t_append_end(b, &x), 0);
 }
 
 static void serves_nothing_while_suspended(struct broker *b)
@@ -729,6 +734,36 @@ static void a_new_process_has_no_probation(struct broker *b)
     assert_int_equal(proposal(b), 123);
 }
 
+// It is sent records after it was fenced, and never reports them. Another storage thread has called it slow by then.
+static void a_clean_stop_is_not_slowness(struct broker *b)
+{
+    static struct health health;
+    health_init(&health, reactor_get_group(b->r), 9000);
+    shard_watch_disk(b->s, &health);
+    lead_with_history(b);
+    peers[1].alive = peers[1].eligible = false;
+    in_sync(b, true, false);
+    int64_t end = ends_of(b).appended_end;
+    write_and_copy(b, false);
+    assert_true(report(b, 3, end) > 0);
+    for (int i = 0; i < 50; i++, fiber_sleep(100ull * MS))
+        write_and_copy(b, false);
+    for (size_t i = 0; i < SL_ARRAY_LEN(health.slow_until); i++)
+        assert_int_equal(health.slow_until[i], 0);
+    for (size_t i = 0; i < SL_ARRAY_LEN(health.slow_until); i++)
+        health.slow_until[i] = reactor_now(b->r) + 20 * T_SECOND;
+    peers[1].alive = peers[1].eligible = true;
+    in_sync(b, true, false);
+    report(b, 3, ends_of(b).appended_end);
+    in_sync(b, true, true);
+    write_and_copy(b, false);
+    fiber_sleep(60ull * MS);
+    report(b, 3, ends_of(b).appended_end);
+    write_and_copy(b, true);
+    fiber_sleep(100ull * MS);
+    assert_int_equal(proposal(b), 0);
+}
+
 static void probation_ends_when_a_member_fails(struct broker *b)
 {
     struct t_append x;
@@ -761,23 +796,30 @@ static void only_this_resignation_acknowledges(struct broker *b)
     enum { UNSENT, LEADER_EPOCH, PARTITION_EPOCH, SMALLER_ISR, OTHER_ISR, UNREPORTED, EXACT };
     for (int how = UNSENT; how <= EXACT; how++) {
         struct t_append x;
-        int32_t epoch = 0, isr[] = {2, how == OTHER_ISR ? 4 : 3};
+        int32_t isr[] = {2, how == OTHER_ISR ? 4 : 3};
         role.leader_epoch += 3;
         in_sync(b, true, true);
         assert_int_equal(produce(b, 1), 0);
-        sim_world_faults(b->w)->writes_wait_until = sim_now_ns(b->w) + T_SECOND;
+        sim_world_faults(b->w)->writes_wait_until = sim_now_ns(b->w) + 4 * T_SECOND;
         start(b, &x, -1);
         report(b, 2, ends_of(b).appended_end);
         report(b, 3, ends_of(b).appended_end - (how == UNREPORTED));
-        hand_over_begin(part_of(b), false);
-        assert_true(how == UNSENT || hand_over_poll(part_of(b), &epoch));
+        hand_over_begin(part_of(b), HAND_OVER_SLOW_DISK);
+        if (how == UNREPORTED) { // a failing disk goes ahead
+            hand_over_begin(part_of(b), HAND_OVER_FAILURE);
+            fiber_sleep(3 * T_SECOND);
+        }
+        if (how != UNSENT)
+            (void)hand_over_step(part_of(b));
+        assert_int_equal(hand_over_of(part_of(b))->phase,
+                         how == UNSENT ? HAND_OVER_DRAINING : HAND_OVER_READY);
         hand_over_complete(part_of(b), role.leader_epoch + 1 + (how == LEADER_EPOCH),
                            role.partition_epoch + 1 + (how == PARTITION_EPOCH), isr,
                            2 - (how == SMALLER_ISR));
         replica_follow(part_of(b), role.leader_epoch + 2);
         assert_int_equal(t_append_end(b, &x), how == EXACT ? 0 : KERR_NOT_LEADER_OR_FOLLOWER);
         assert_true(ends_of(b).durable_end < ends_of(b).appended_end);
-        fiber_sleep(2 * T_SECOND);
+        fiber_sleep(5 * T_SECOND);
     }
 }
 
@@ -865,6 +907,7 @@ int main(void)
         ONE_LIFE(enough_replicas_remain),
         ONE_LIFE(probation_ends_in_an_outage),
         ONE_LIFE(a_new_process_has_no_probation),
+        ONE_LIFE(a_clean_stop_is_not_slowness),
         ONE_LIFE(probation_ends_when_a_member_fails),
         ONE_LIFE(only_this_resignation_acknowledges),
         ONE_LIFE(own_disk_is_compared_with_disks),

@@ -54,7 +54,8 @@ static bool move_leaders(struct layout *l, bool demoted)
             return false;
         if (!client_pause(l->c->client, tries, deadline))
             return !cli_error(l->c, "leaderships that the controller has not moved: %u%s", t.movable,
-                              demoted ? "; it must run Sluice 0.3.0 or later. `sluice broker "
+                              demoted ? "; their followers must catch up, and it must run Sluice 0.3.0 or "
+                                        "later. `sluice broker "
                                         "promote` withdraws the request"
                                       : "");
     }

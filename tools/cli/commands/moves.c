@@ -78,6 +78,21 @@ bool moves_cancel(struct layout *l)
     return moves_start(l, NULL);
 }
 
+static void warn_of_postponed(const struct kp_elect_leaders_response *m)
+{
+    for (int32_t i = 0; i < m->replica_election_results_n; i++) {
+        const struct kp_elect_leaders_response_replica_election_result *t = &m->replica_election_results[i];
+        for (int32_t k = 0; k < t->partition_result_n; k++) {
+            struct kp_str why = t->partition_result[k].error_message;
+            if (t->partition_result[k].error_code != KERR_REQUEST_TIMED_OUT || why.n <= 0)
+                continue;
+            cli_warn("%.*s-%d: %.*s", t->topic.n, t->topic.p, t->partition_result[k].partition_id, why.n,
+                     why.p);
+            return;
+        }
+    }
+}
+
 bool moves_elect(struct layout *l)
 {
     struct kp_elect_leaders_request req = {.timeout_ms = REQUEST_TIMEOUT_MS};
@@ -97,6 +112,7 @@ bool moves_elect(struct layout *l)
             return false;
         if (resp.error_code)
             return !cli_refused(l->c, "cluster", l->c->brokers, resp.error_code, KP_STR_NULL);
+        warn_of_postponed(&resp);
     }
     return true;
 }

@@ -151,9 +151,12 @@ void plot_late_resignation(struct stage *s)
     begin(s);
     hold_resignation(s);
     slow(s, 1, 0);
-    if (stage_try_write(s, "t", 1))
+    int64_t before = stage_ends(s, 1, "t").appended_end;
+    stage_begin_write(s, "t");
+    stage_pass(s, 2 * SEC);
+    if (stage_ends(s, 1, "t").appended_end != before)
         run_fail(s->r, "a leader takes appends while it resigns");
-    stage_pass(s, 3 * SEC);
+    stage_pass(s, SEC);
     STAGE_AWAIT(s, stage_try_write_at(s, 1, "t", 1), "t takes no writes while the controller is silent");
     stage_cut(s, 1, "23", true);
     int64_t end = stage_ends(s, 1, "t").appended_end;

@@ -27,7 +27,7 @@ static void fill(struct stage *s, int32_t id, bool full)
 }
 
 // Logs have space allocated ahead, so a new one is what finds a disk full.
-static void find_full(struct stage *s, const char *replicas)
+void stage_find_full(struct stage *s, const char *replicas)
 {
     if (!stage_create_at(s, "1", "new", replicas, "1"))
         run_fail(s->r, "new is not created");
@@ -86,7 +86,7 @@ static void full_leader(struct stage *s)
     begin(s);
     stage_create(s, "alone", "1", "1");
     fill(s, 1, true);
-    find_full(s, "123");
+    stage_find_full(s, "123");
     await_deposed(s);
     stage_write(s, "new"); // of which its first leader has no log
     stays(s, "t", 3 * SESSION);
@@ -118,7 +118,7 @@ void plot_full_follower(struct stage *s)
     stage_node(s, 3)->metadata_drive = true;
     begin(s);
     fill(s, 3, true);
-    find_full(s, "123");
+    stage_find_full(s, "123");
     stage_write(s, "new");
     stage_await_sets(s, "t", "12", "");
     fill(s, 3, false);
@@ -152,7 +152,7 @@ void plot_trim_full_follower(struct stage *s)
     begin(s);
     stage_pass(s, SESSION); // until the followers know the high watermark
     fill(s, 3, true);
-    find_full(s, "123");
+    stage_find_full(s, "123");
     stage_await_sets(s, "t", "12", "");
     if (!stage_ask(s, 1, KEY_DELETE_RECORDS, 2, &request, &m) || m.topics[0].partitions[0].error_code)
         run_fail(s->r, "DeleteRecords fails while the disk of a follower is full");
@@ -168,7 +168,7 @@ void plot_all_full(struct stage *s)
     stage_pass(s, SESSION); // until the followers know the high watermark
     for (int32_t id = 1; id <= 3; id++)
         fill(s, id, true);
-    find_full(s, "123");
+    stage_find_full(s, "123");
     STAGE_AWAIT(s, stage_partition(s, "t")->isr_n == 1, "replicas on full disks stay in sync");
     stage_pass(s, SESSION);
     stays(s, "t", 4 * SESSION);
@@ -184,7 +184,7 @@ void plot_full_metadata(struct stage *s)
     begin(s);
     stage_pass(s, SESSION);
     fill(s, 1, true);
-    find_full(s, "123");
+    stage_find_full(s, "123");
     await_deposed(s);
     for (int i = 0; i < 100; i++) {
         stage_set_min_isr(s, "new", i % 2 ? "1" : "2");

@@ -4,6 +4,7 @@
 #include "tests/sim/cluster/plots/distance.h"
 #include "tests/sim/cluster/plots/failover.h"
 #include "tests/sim/cluster/plots/full_disks.h"
+#include "tests/sim/cluster/plots/planned_work.h"
 #include "tests/sim/cluster/plots/stage.h"
 
 static const struct plot {
@@ -332,6 +333,16 @@ static const struct plot {
     {plot_repair_from_less_compacted, SL_CANARY_OLD_CLEANER_FILE_STAYS},
     {plot_log_changed_behind_cleaner_file, SL_CANARY_CHANGED_LOG_KEEPS_DIRTY},
     {plot_first_dirty_is_moved, SL_CANARY_NONE},
+    {plot_election_under_load, SL_CANARY_ELECTION_UNDRAINED},
+    {plot_election_under_load, SL_CANARY_HAND_OVER_TAKES_APPENDS},
+    {plot_day_of_planned_work, SL_CANARY_NONE},
+    {plot_election_is_postponed, SL_CANARY_NONE},
+    {plot_election_expires, SL_CANARY_NONE},
+    {plot_move_is_cancelled, SL_CANARY_NONE},
+    {plot_failover_during_hand_over, SL_CANARY_NONE},
+    {plot_hand_over_outlasts_controller, SL_CANARY_NONE},
+    {plot_election_below_min_isr, SL_CANARY_NONE},
+    {plot_full_leader_drains, SL_CANARY_FAILURE_UNDRAINED},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)

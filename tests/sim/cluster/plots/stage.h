@@ -233,6 +233,7 @@ void plot_older_epoch_committed(struct stage *s);
 void plot_later_epoch_committed(struct stage *s);
 void plot_drawn_divergence(struct stage *s);
 // health.c
+void stage_find_full(struct stage *s, const char *replicas); // these nodes notice if their disk is
 void plot_full_leader(struct stage *s);
 void plot_full_follower(struct stage *s);
 void plot_all_full(struct stage *s);

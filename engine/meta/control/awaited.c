@@ -1,0 +1,98 @@
+// ElectLeaders gets its response when the leaders have handed over (docs/internals/hand-over.md). The worker does not wait meanwhile.
+//
+// Until then a partition's result is REQUEST_TIMED_OUT, which stays if its leader takes too long.
+#include "engine/meta/control/control_private.h"
+
+#include "engine/base/must.h"
+#include "engine/base/time_units.h"
+#include "proto/gen/elect_leaders_request.h"
+#include "proto/gen/elect_leaders_response.h"
+
+// Without progress. It covers one attempt of a leader that gets its metadata late.
+static const uint64_t PATIENCE_NS = 8 * SECOND;
+enum { LONGEST_MS = 30000 }; // other requests of the broker that has forwarded it wait too
+
+struct awaited {
+    struct list_node node;
+    struct meta_job *job;
+    uint32_t left; // partitions
+    uint64_t deadline, progress_at;
+};
+
+// Returns whether it still waits.
+static bool settle_partition(struct decision *d, const struct meta_topic *t,
+                             struct kp_elect_leaders_response_partition_result *o)
+{
+    struct change c;
+    if (!decision_partition(d, t, o->partition_id)) {
+        o->error_code = KERR_UNKNOWN_TOPIC_OR_PARTITION;
+        o->error_message = KP_STR_LIT("The topic was deleted.");
+        return false;
+    }
+    change_begin(&c, d, t, o->partition_id);
+    if (c.was->leader == change_preferred(&c)) {
+        o->error_code = KERR_NONE;
+        o->error_message = KP_STR_NULL;
+    } else if (!c.was->hand_over) {
+        o->error_code = KERR_PREFERRED_LEADER_NOT_AVAILABLE;
+        o->error_message = KP_STR_LIT(NO_PREFERRED_REPLICA);
+    }
+    return o->error_code == KERR_REQUEST_TIMED_OUT;
+}
+
+// Returns how many partitions still wait.
+static uint32_t settle(struct meta *m, const struct meta_control *c)
+{
+    const struct kp_elect_leaders_response *out = c->response;
+    struct decision d;
+    uint32_t left = 0;
+    decision_begin(&d, m, NULL, reactor_now(m->r));
+    for (int32_t i = 0; i < out->replica_election_results_n; i++) {
+        const struct kp_elect_leaders_response_replica_election_result *r = &out->replica_election_results[i];
+        const struct meta_topic *t = meta_find_topic(d.img, r->topic.p, (size_t)r->topic.n);
+        for (int32_t k = 0; k < r->partition_result_n; k++)
+            if (r->partition_result[k].error_code == KERR_REQUEST_TIMED_OUT)
+                left += settle_partition(&d, t, &r->partition_result[k]);
+    }
+    decision_end(&d);
+    return left;
+}
+
+bool awaited_add(struct meta *m, struct list_node *all, struct meta_job *job)
+{
+    const struct meta_control *c = job->req;
+    int32_t timeout_ms = ((const struct kp_elect_leaders_request *)c->request)->timeout_ms;
+    uint32_t left = settle(m, c);
+    if (!left)
+        return false;
+    struct awaited *a = must_calloc(1, sizeof(*a));
+    *a = (struct awaited){
+        .job = job,
+        .left = left,
+        .deadline = job->queued_at +
+                    (uint64_t)(timeout_ms > 0 && timeout_ms < LONGEST_MS ? timeout_ms : LONGEST_MS) * MS,
+        .progress_at = reactor_now(m->r)};
+    list_init(&a->node);
+    list_push_back(all, &a->node);
+    return true;
+}
+
+void awaited_review(struct meta *m, struct list_node *all, bool active)
+{
+    uint64_t now = reactor_now(m->r);
+    list_foreach_safe(n, all)
+    {
+        struct awaited *a = list_entry(n, struct awaited, node);
+        uint32_t left = settle(m, a->job->req);
+        if (left < a->left)
+            a->progress_at = now;
+        a->left = left;
+        if (left && active && now < SL_MIN(a->deadline, a->progress_at + PATIENCE_NS))
+            continue;
+        if (left && !active)
+            decision_refuse(a->job->req, KERR_NOT_CONTROLLER);
+        list_remove(n);
+        meta_job_finish(m, a->job);
+        free(a);
+    }
+}

@@ -1,0 +1,393 @@
+// See planned_work.h. Producers write to "t" with acks=1 and without idempotence, and send a batch again after any error.
+#include "tests/sim/cluster/plots/planned_work.h"
+
+#include "engine/meta/node_flags.h"
+#include "proto/gen/alter_partition_reassignments_request.h"
+#include "proto/gen/alter_partition_reassignments_response.h"
+#include "proto/gen/elect_leaders_request.h"
+#include "proto/gen/elect_leaders_response.h"
+#include "proto/gen/fetch_request.h"
+#include "proto/gen/fetch_response.h"
+#include "tests/sim/cluster/setting.h"
+
+enum { WRITERS = 4, BATCHES_MAX = 4096, ELECTION_MS = 2500 };
+
+// A seed's plots run one after the other.
+static struct load {
+    struct stage *s;
+    int32_t leader, leader_epoch; // as the plot has seen them last
+    uint32_t pause_ms, acked[WRITERS];
+    uint64_t longest_wait;
+    bool may_refuse, may_repeat;
+} load;
+
+static uint64_t now(const struct stage *s)
+{
+    return sim_now_ns(s->r->w);
+}
+
+// ---- producers --------------------------------------------------------------------------------------------------------------
+static void see_leader(void)
+{
+    const struct meta_image *img = cluster_image(&load.s->c);
+    const struct meta_topic *t = img ? meta_find_topic(img, "t", 1) : NULL;
+    if (t && t->partitions->leader > 0 && t->partitions->leader_epoch >= load.leader_epoch) {
+        load.leader = t->partitions->leader;
+        load.leader_epoch = t->partitions->leader_epoch;
+    }
+}
+
+static void write_batch(struct visitor *v, int32_t *acked_in)
+{
+    struct stage *s = load.s;
+    uint64_t since = now(s);
+    for (see_leader(); true; see_leader()) {
+        int32_t epoch = load.leader_epoch;
+        if (v->node != load.leader)
+            visitor_move_to(v, load.leader);
+        int16_t error = visitor_produce(v, s->c.parts, 1, NULL);
+        if (!error) {
+            *acked_in = epoch;
+            break;
+        }
+        see_leader();
+        if (load.leader_epoch == *acked_in && !load.may_refuse)
+            run_fail(s->r, "a leader responds with %s before it has a successor", kerr_name(error));
+    }
+    load.longest_wait = SL_MAX(load.longest_wait, now(s) - since);
+}
+
+static void writer(void *acked)
+{
+    struct cluster *c = &load.s->c;
+    struct stamp stamp = {.writer = (uint32_t)((uint32_t *)acked - load.acked)};
+    struct visitor v;
+    int32_t acked_in = -1;
+    visitor_init(&v, c);
+    v.timeout_ms = 30000;
+    for (; !c->ending && stamp.number < BATCHES_MAX; load.acked[stamp.writer] = ++stamp.number) {
+        (void)visitor_fill(&v, stamp, &BATCH_OPTIONS_DEFAULT);
+        write_batch(&v, &acked_in);
+        fiber_sleep(run_below(c->r, load.pause_ms) * MS);
+    }
+    visitor_end(&v);
+    c->clients--;
+}
+
+// Node 1 leads, and node 2 is the preferred leader.
+static void begin(struct stage *s, const char *min_isr, uint32_t pause_ms)
+{
+    // With the simulator's smaller sizes, every change of the brokers' settings is refused, and a distant follower falls behind.
+    static const char *const SETTINGS[] = {"log.cleaner.dedupe.buffer.size", "2097152",
+                                           "replica.fetch.max.bytes", "65536", NULL};
+    s->settings = SETTINGS;
+    s->c.lag_ms = 120000;
+    s->c.session_ms = 9000;
+    s->c.rush = true; // small records
+    s->c.parts[0] = (struct history){.c = &s->c, .topic = "t"};
+    stage_up(s, "4123");
+    stage_create(s, "t", "123", min_isr);
+    stage_move(s, "t", "213");
+    load = (struct load){.s = s, .leader = 1, .pause_ms = pause_ms};
+    for (uint32_t i = 0; i < WRITERS; i++)
+        clients_spawn(&s->c, writer, &load.acked[i]);
+    io_doorbell(NULL, reactor_io(s->c.people));
+    stage_pass(s, 200 * MS);
+}
+
+// Each writer's batches follow each other. Returns the offset after the last one.
+static int64_t read_once(struct stage *s, int64_t offset, uint32_t next[WRITERS])
+{
+    struct kp_fetch_request_fetch_partition part;
+    struct kp_fetch_request_fetch_topic t = {
+        .topic = KP_STR_LIT("t"), .partitions = &part, .partitions_n = 1};
+    struct kp_fetch_request request;
+    struct kp_fetch_response m;
+    struct batch_info b;
+    kp_fetch_request_init(&request);
+    kp_fetch_request_fetch_partition_init(&part);
+    part.fetch_offset = offset;
+    part.partition_max_bytes = 20000;
+    request.topics = &t;
+    request.topics_n = 1;
+    if (!stage_ask(s, stage_leader(s, "t"), KEY_FETCH, 12, &request, &m))
+        return offset;
+    const struct kp_records *in = &m.responses[0].partitions->records;
+    for (int32_t at = 0; at < in->n && !batch_parse(in->p + at, (size_t)(in->n - at), &b);
+         at += (int32_t)b.size) {
+        struct record_iter it;
+        struct record record;
+        struct stamp stamp;
+        record_iter_init(&it, in->p + at + BATCH_RECORDS, b.size - BATCH_RECORDS, b.record_count);
+        SL_ASSERT(record_iter_next(&it, &record) == 1);
+        offset = batch_info_last_offset(&b) + 1;
+        if (record.key.len != sizeof(stamp))
+            continue;
+        memcpy(&stamp, record.key.p, sizeof(stamp));
+        if (load.may_repeat && stamp.number + 1 == next[stamp.writer])
+            continue;
+        if (stamp.number != next[stamp.writer]++)
+            run_fail(s->r, "a batch of writer %u is %s, at offset %lld", stamp.writer,
+                     stamp.number < next[stamp.writer] ? "stored twice" : "lost", (long long)b.base_offset);
+    }
+    return offset;
+}
+
+static void verify(struct stage *s)
+{
+    uint32_t next[WRITERS] = {0};
+    stage_pass(s, 200 * MS);
+    s->c.ending = true;
+    STAGE_AWAIT(s, !s->c.clients, "a producer gets no acknowledgement");
+    stage_verify(s, "t");
+    int64_t offset = 0, end = stage_ends(s, stage_leader(s, "t"), "t").high_watermark;
+    STAGE_AWAIT(s, (offset = read_once(s, offset, next)) >= end, "t cannot be read");
+    if (memcmp(next, load.acked, sizeof(next)) != 0)
+        run_fail(s->r, "a writer's last batches are lost");
+}
+
+// ---- the operator -----------------------------------------------------------------------------------------------------------
+struct election {
+    int32_t partition;
+    struct kp_elect_leaders_request_topic_partitions topic;
+    struct kp_elect_leaders_request request;
+    struct kp_elect_leaders_response response;
+};
+
+// It lives in the stage's arena.
+static struct election *election_make(struct stage *s)
+{
+    struct election *e = arena_zalloc(&s->arena, sizeof(*e));
+    e->topic = (struct kp_elect_leaders_request_topic_partitions){KP_STR_LIT("t"), &e->partition, 1};
+    e->request = (struct kp_elect_leaders_request){
+        .topic_partitions = &e->topic, .topic_partitions_n = 1, .timeout_ms = ELECTION_MS};
+    return e;
+}
+
+static int16_t elect(struct stage *s)
+{
+    struct election *e = election_make(s);
+    int32_t epoch = stage_partition(s, "t")->leader_epoch;
+    if (!stage_ask(s, STAGE_CONTROLLER, KEY_ELECT_LEADERS, 2, &e->request, &e->response) ||
+        e->response.error_code)
+        run_fail(s->r, "an election gets no result");
+    int16_t error = e->response.replica_election_results->partition_result->error_code;
+    if (!error && stage_partition(s, "t")->leader_epoch == epoch)
+        run_fail(s->r, "an election succeeds before the leader has changed");
+    return error;
+}
+
+static void begin_election(struct stage *s)
+{
+    struct election *e = election_make(s);
+    (void)stage_begin_ask(s, STAGE_CONTROLLER, KEY_ELECT_LEADERS, 2, &e->request, &e->response);
+}
+
+static void elect_until_done(struct stage *s)
+{
+    STAGE_AWAIT(s, elect(s) == KERR_ELECTION_NOT_NEEDED, "t does not get its preferred leader");
+}
+
+static void set_demoted(struct stage *s, int32_t id, bool demoted)
+{
+    char key[NODE_FLAG_KEY_MAX];
+    struct setting_change c;
+    setting_change_init(&c, "", node_flag_key(id, NODE_FLAG_DEMOTED, key), demoted ? "true" : NULL);
+    c.resource.resource_type = META_RES_BROKER;
+    if (!stage_ask(s, STAGE_CONTROLLER, KEY_INCREMENTAL_ALTER_CONFIGS, 1, &c.request, &c.response) ||
+        c.response.responses[0].error_code)
+        run_fail(s->r, "node %d is neither demoted nor promoted", id);
+}
+
+static void move_and_wait(struct stage *s, const char *replicas)
+{
+    stage_move(s, "t", replicas);
+    STAGE_AWAIT(s, !stage_partition(s, "t")->adding_n && !stage_partition(s, "t")->removing_n,
+                "t does not move to {%s}", replicas);
+}
+
+static void delay_links(struct stage *s, int32_t id, uint64_t ns)
+{
+    for (uint32_t other = 1; other <= 3; other++)
+        sim_link_delay(s->r->w, (uint32_t)id, other, other == (uint32_t)id ? 0 : ns);
+}
+
+// ---- the plots --------------------------------------------------------------------------------------------------------------
+void plot_election_under_load(struct stage *s)
+{
+    begin(s, "1", 4);
+    delay_links(s, 1, 20 * MS);
+    delay_links(s, 3, 20 * MS); // its reports come late
+    stage_pass(s, 200 * MS);
+    if (elect(s) || stage_leader(s, "t") != 2 || stage_partition(s, "t")->isr_n != 3)
+        run_fail(s->r, "the election fails, or costs the old leader its place in the ISR");
+    verify(s);
+    if (load.longest_wait > 500 * MS)
+        run_fail(s->r, "a producer has waited for more than a few round trips");
+}
+
+static void work(struct stage *s, uint32_t kind)
+{
+    static const char *const ORDERS[] = {"123", "231", "312"}, *const WITHOUT[] = {"23", "31", "12"};
+    int32_t leader = stage_leader(s, "t");
+    if (kind == 0) {
+        run_say(s->r, "node %d restarts", leader);
+        stage_stop(s, leader);
+        stage_up(s, (char[]){(char)('0' + leader), 0});
+    } else if (kind == 1) {
+        move_and_wait(s, ORDERS[leader % 3]);
+        elect_until_done(s);
+    } else if (kind == 2) {
+        run_say(s->r, "node %d is demoted and promoted", leader);
+        set_demoted(s, leader, true);
+        elect_until_done(s);
+        set_demoted(s, leader, false);
+        elect_until_done(s);
+    } else {
+        move_and_wait(s, WITHOUT[leader - 1]);
+        move_and_wait(s, ORDERS[run_below(s->r, 3)]);
+    }
+}
+
+// Every kind of work, each beside a drawn trouble of any broker.
+void plot_day_of_planned_work(struct stage *s)
+{
+    begin(s, run_chance(s->r, 1, 2) ? "1" : "2", 60);
+    for (uint32_t i = 0, first = run_below(s->r, 4); i < 6; i++) {
+        int32_t id = run_chance(s->r, 1, 2) ? stage_leader(s, "t") : 1 + (int32_t)run_below(s->r, 3);
+        uint64_t ns = run_skewed(s->r, 1, 300) * MS;
+        if (run_chance(s->r, 1, 2))
+            delay_links(s, id, ns);
+        else
+            disks_slow(&s->c, stage_node(s, id), DISK_ALL, ns / 10);
+        if (run_chance(s->r, 1, 3))
+            sim_process_pause(stage_node(s, 1 + (int32_t)run_below(s->r, 3))->p, run_below(s->r, 1000) * MS);
+        stage_pass(s, 100 * MS);
+        work(s, (first + i) % 4);
+        delay_links(s, id, 0);
+        disks_slow(&s->c, stage_node(s, id), DISK_ALL, 0);
+        stage_await_sets(s, "t", "123", "");
+    }
+    verify(s);
+}
+
+// Node 3 stays in the ISR, and lacks records.
+static void begin_behind(struct stage *s)
+{
+    begin(s, "1", 100);
+    stage_cut(s, 1, "3", true);
+    stage_pass(s, 200 * MS);
+}
+
+void plot_election_is_postponed(struct stage *s)
+{
+    begin_behind(s);
+    if (elect(s) != KERR_REQUEST_TIMED_OUT || stage_leader(s, "t") != 1)
+        run_fail(s->r, "an election does not wait for a follower");
+    stage_pass(s, SEC);
+    uint32_t acked = load.acked[0];
+    stage_pass(s, SEC);
+    if (load.acked[0] == acked || stage_leader(s, "t") != 1)
+        run_fail(s->r, "the leader does not serve on");
+    stage_cut(s, 1, "3", false);
+    STAGE_AWAIT(s, stage_leader(s, "t") == 2, "the leader does not try again");
+    verify(s);
+    if (load.longest_wait > 3100 * MS)
+        run_fail(s->r, "a producer has waited for more than 3 s");
+}
+
+void plot_election_expires(struct stage *s)
+{
+    begin_behind(s);
+    begin_election(s);
+    stage_pass(s, 62 * SEC);
+    load.longest_wait = 0;
+    stage_pass(s, 14 * SEC);
+    if (load.longest_wait > SEC || stage_leader(s, "t") != 1)
+        run_fail(s->r, "an election that cannot succeed keeps delaying producers");
+}
+
+// Node 3 has been added and leads, and node 2 is down. The operator sends the request twice.
+void plot_move_is_cancelled(struct stage *s)
+{
+    struct kp_alter_partition_reassignments_request_reassignable_partition part = {.replicas_n = -1};
+    struct kp_alter_partition_reassignments_request_reassignable_topic t = {
+        .name = KP_STR_LIT("t"), .partitions = &part, .partitions_n = 1};
+    struct kp_alter_partition_reassignments_request request = {.topics = &t, .topics_n = 1};
+    struct kp_alter_partition_reassignments_response m;
+    begin(s, "1", 20);
+    move_and_wait(s, "1");
+    stage_stop(s, 2);
+    stage_move(s, "t", "32");
+    stage_await_sets(s, "t", "13", "");
+    elect_until_done(s);
+    delay_links(s, 3, 100 * MS);
+    stage_pass(s, 300 * MS);
+    for (int i = 0; i < 2; i++)
+        if (!stage_ask(s, STAGE_CONTROLLER, KEY_ALTER_PARTITION_REASSIGNMENTS, 1, &request, &m))
+            run_fail(s->r, "a cancellation gets no response");
+    STAGE_AWAIT(s, stage_partition(s, "t")->replicas_n == 1 && stage_leader(s, "t") == 1,
+                "t does not return");
+    verify(s);
+}
+
+void plot_failover_during_hand_over(struct stage *s)
+{
+    begin_behind(s);
+    begin_election(s);
+    stage_pass(s, 200 * MS);
+    load.may_refuse = load.may_repeat = true;
+    uint64_t since = now(s);
+    stage_kill(s, 1);
+    STAGE_AWAIT(s, stage_leader(s, "t") != 1, "a dead node goes on leading");
+    if (now(s) - since > SEC || stage_partition(s, "t")->hand_over)
+        run_fail(s->r, "a failover waits for a hand-over");
+    verify(s); // node 2 had everything
+}
+
+// The leader's request never arrives, and the next controller has only the metadata.
+void plot_hand_over_outlasts_controller(struct stage *s)
+{
+    begin(s, "2", 100);
+    sim_hold_request(s->r->w, 1, STAGE_CONTROLLER, KEY_ALTER_PARTITION);
+    if (run_chance(s->r, 1, 2))
+        begin_election(s);
+    else
+        stage_move(s, "t", "23");
+    STAGE_AWAIT(s, !sim_hold_pending(s->r->w), "the leader does not hand over");
+    stage_kill(s, STAGE_CONTROLLER);
+    stage_pass(s, 3500 * MS);
+    uint32_t acked = load.acked[0];
+    stage_pass(s, 500 * MS);
+    if (load.acked[0] == acked)
+        run_fail(s->r, "a partition waits for a controller");
+    s->c.ending = true; // a batch that waits for the followers at the change may be repeated
+    STAGE_AWAIT(s, !s->c.clients, "a producer gets no acknowledgement");
+    stage_up(s, "4");
+    STAGE_AWAIT(s, stage_leader(s, "t") == 2 && !stage_partition(s, "t")->removing_n,
+                "the hand-over is lost");
+    verify(s);
+}
+
+void plot_election_below_min_isr(struct stage *s)
+{
+    stage_up(s, "4123");
+    stage_create(s, "t", "123", "3");
+    stage_move(s, "t", "213");
+    stage_stop(s, 3);
+    if (!stage_try_write(s, "t", 1) || elect(s) || stage_leader(s, "t") != 2)
+        run_fail(s->r, "an election waits for a high watermark that stands still");
+}
+
+void plot_full_leader_drains(struct stage *s)
+{
+    stage_node(s, 1)->metadata_drive = true;
+    begin(s, "1", 20);
+    load.may_refuse = true;
+    delay_links(s, 1, 600 * MS);
+    stage_pass(s, SEC);
+    disks_fill(&s->c, stage_node(s, 1), DISK_DATA, true);
+    stage_find_full(s, "123");
+    STAGE_AWAIT(s, stage_leader(s, "t") != 1, "node 1 goes on leading");
+    verify(s);
+}
