@@ -29,7 +29,7 @@ struct slow_account {
     struct sl_uuid directory;
     bool cached, was_outlier;
     uint32_t slot;        // of health.slow_until
-    int64_t broker_epoch; // -1 while it is fenced
+    int64_t broker_epoch; // of its last attachment
     uint32_t behind;      // in-sync partitions that lack records
     uint64_t sample;      // the number of the running sample
     uint64_t sent_at;     // when its records were sent; 0: not yet
@@ -62,8 +62,11 @@ static struct slow_account *account_of(struct slow_watch *w, int32_t broker, str
         a = a->next;
     if (!a) {
         a = must_calloc(1, sizeof(*a));
-        *a = (struct slow_account){
-            .next = w->accounts, .broker = broker, .directory = directory, .cached = cached};
+        *a = (struct slow_account){.next = w->accounts,
+                                   .broker = broker,
+                                   .directory = directory,
+                                   .cached = cached,
+                                   .broker_epoch = -1};
         a->slot = SHARD_DIRS_MAX +
                   sl_hash_u64(sl_uuid_hash(&directory) + 2ULL * broker + cached) % HEALTH_FOLLOWERS;
         w->accounts = a;
@@ -92,6 +95,11 @@ static bool is_outlier(const struct slow_account *a, uint64_t now)
 static bool on_probation(const struct slow_account *a, uint64_t now)
 {
     return a && slowness_on_probation(&a->s, now);
+}
+
+static bool is_absent(const struct slow_account *a)
+{
+    return a->s.entered == SLOWNESS_ABSENT;
 }
 
 // ---- who may go -------------------------------------------------------------------------------------------------------------
@@ -157,6 +165,8 @@ static void arm(struct slow_watch *w)
 
 static void begin(struct slow_watch *w, struct slow_account *a)
 {
+    if (is_absent(a))
+        return;
     a->sample++;
     a->sent_at = 0;
     slowness_begin(&a->s, now_of(w->front));
@@ -307,7 +317,7 @@ void slow_on_sent(struct part *p, struct progress *f, uint32_t bytes)
 void slow_on_fetch(struct part *p, struct progress *f, uint64_t rack)
 {
     struct slow_account *a = f->slow.account;
-    if (!a)
+    if (!a || is_absent(a))
         return;
     a->s.heard_at = now_of(p->s);
     if (rack && rack == shard_rack(SLOW_DISK_RACK, sizeof(SLOW_DISK_RACK) - 1))
@@ -333,7 +343,7 @@ static void refresh(void *arg, struct part *p)
 static void share_verdict(struct slow_watch *w, struct slow_account *a, uint64_t now)
 {
     struct health *h = w->front->disk.health;
-    if (!h || SL_CANARY(SLOW_VERDICT_UNSHARED))
+    if (!h || is_absent(a) || SL_CANARY(SLOW_VERDICT_UNSHARED))
         return;
     if (is_outlier(a, now) && h->slow_until[a->slot] < a->s.clear_at)
         h->slow_until[a->slot] = a->s.clear_at;
@@ -415,6 +425,20 @@ void slow_detach(const struct part *p, struct progress *f)
     f->slow = (struct slow_track){.offset = -1};
 }
 
+// A new process may keep its broker epoch, but it always begins fenced. Each storage thread clears the shared verdict, since
+// another one may have had the older image for longer.
+static void follow_broker(const struct shard *s, struct slow_account *a, const struct replica_peer *is)
+{
+    bool was_absent = is_absent(a), replaced = a->broker_epoch >= 0 && a->broker_epoch != is->broker_epoch;
+    if (!was_absent && (!is->eligible || replaced))
+        slowness_leave(&a->s);
+    if (s->disk.health && (replaced || was_absent == is->eligible))
+        s->disk.health->slow_until[a->slot] = 0;
+    if (is_absent(a) && is->eligible)
+        slowness_return(&a->s);
+    a->broker_epoch = is->broker_epoch;
+}
+
 void slow_attach(struct part *p, struct progress *f)
 {
     struct slow_account *a = NULL;
@@ -423,12 +447,8 @@ void slow_attach(struct part *p, struct progress *f)
     if (a != f->slow.account)
         slow_detach(p, f);
     f->slow.account = a;
-    // A new process may keep its broker epoch, but it always begins fenced.
-    int64_t epoch = f->is.alive ? f->is.broker_epoch : -1;
-    if (a && a->broker_epoch != epoch) {
-        a->broker_epoch = epoch;
-        slowness_forget(&a->s, false);
-    }
+    if (a)
+        follow_broker(p->s, a, &f->is);
 }
 
 void replica_configure_removal(struct shard *front, bool on)

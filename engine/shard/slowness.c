@@ -88,14 +88,31 @@ static uint64_t excess_over(const struct slowness *a, const struct bound *b, uin
 }
 
 // ---- the verdict ------------------------------------------------------------------------------------------------------------
+enum slowness_state slowness_state(const struct slowness *a, uint64_t now)
+{
+    if (a->entered != SLOWNESS_OUTLIER || now - a->slow_at < PROBATION_MIN_NS)
+        return a->entered;
+    return now < a->probation_until ? SLOWNESS_PROBATION : SLOWNESS_NORMAL;
+}
+
+// Only time leads to a probation, and only a return ends an absence.
+static void enter(struct slowness *a, enum slowness_state state)
+{
+    SL_ASSERT(state != SLOWNESS_PROBATION);
+    SL_ASSERT(a->entered != SLOWNESS_ABSENT || state == SLOWNESS_NORMAL);
+    a->entered = state;
+    if (state != SLOWNESS_OUTLIER)
+        a->since = a->slow_since = a->slow_at = a->suspect_until = a->clear_at = a->probation_until = 0;
+}
+
 bool slowness_is_outlier(const struct slowness *a, uint64_t now)
 {
-    return a->slow_at && now - a->slow_at < PROBATION_MIN_NS;
+    return slowness_state(a, now) == SLOWNESS_OUTLIER;
 }
 
 bool slowness_on_probation(const struct slowness *a, uint64_t now)
 {
-    return now < a->probation_until;
+    return slowness_is_outlier(a, now) || slowness_state(a, now) == SLOWNESS_PROBATION;
 }
 
 bool slowness_is_fast(const struct slowness *a, uint64_t now)
@@ -111,20 +128,33 @@ uint64_t slowness_lasted(uint64_t clear_at, uint64_t now)
 void slowness_declare(struct slowness *a, uint64_t now)
 {
     a->slow_since = slowness_on_probation(a, now) ? a->slow_since : now;
+    enter(a, SLOWNESS_OUTLIER);
     a->slow_at = now;
     a->probation_until = SL_MAX(a->clear_at, now + PROBATION_MIN_NS);
 }
 
 void slowness_forget(struct slowness *a, bool usual)
 {
-    a->since = a->slow_since = a->slow_at = a->suspect_until = a->clear_at = a->probation_until = 0;
+    if (a->entered != SLOWNESS_ABSENT)
+        enter(a, SLOWNESS_NORMAL);
     a->samples = usual ? 0 : a->samples;
+}
+
+void slowness_leave(struct slowness *a)
+{
+    enter(a, SLOWNESS_ABSENT);
+}
+
+void slowness_return(struct slowness *a)
+{
+    SL_ASSERT(a->entered == SLOWNESS_ABSENT);
+    enter(a, SLOWNESS_NORMAL);
 }
 
 // ---- samples ----------------------------------------------------------------------------------------------------------------
 void slowness_begin(struct slowness *a, uint64_t now)
 {
-    SL_ASSERT(now && !a->since);
+    SL_ASSERT(now && !a->since && a->entered != SLOWNESS_ABSENT);
     a->since = now;
     a->bytes = a->reference = 0;
     a->partial = false;

@@ -11,6 +11,16 @@
 
 enum { SLOWNESS_OTHERS = 8 };
 
+//   normal ──declare──► outlier ──2 s without a slow sample──► on probation ──its slow time has faded──► normal
+//                          ▲──────────────── declare ───────────────┘
+//   any ──leave──► absent ──return──► normal          any but absent ──forget──► normal
+enum slowness_state {
+    SLOWNESS_NORMAL,
+    SLOWNESS_OUTLIER,
+    SLOWNESS_PROBATION,
+    SLOWNESS_ABSENT, // its broker is fenced or stops, so it is neither sampled nor judged
+};
+
 // It begins as zeros.
 struct slowness {
     // The caller sets these: the replicas to compare with, which outlive it, and how many of them would have to remain.
@@ -33,10 +43,17 @@ struct slowness {
 
     // The time for which it has been slow fades at half the speed, and is gone at `clear_at`. `counted_at`: its end.
     uint64_t clear_at, counted_at;
+    enum slowness_state entered; // by the last event; slowness_state adds what time has done since
     uint64_t slow_since, slow_at,
         probation_until; // of the latest verdict; 0: none
 };
 
+enum slowness_state slowness_state(const struct slowness *a, uint64_t now); // `now` may lie ahead
+// Both forget the verdict, and keep the usual time.
+void slowness_leave(struct slowness *a);
+void slowness_return(struct slowness *a);
+
+// Not while it is absent, like slowness_declare.
 void slowness_begin(struct slowness *a, uint64_t now);
 // Counts the running sample so far. Call it every few tens of milliseconds.
 void slowness_check(struct slowness *a, uint64_t now);
