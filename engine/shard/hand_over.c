@@ -33,8 +33,15 @@ static bool is_holdable(const struct shard_append_part *ap)
     return ap->req->acks && !ap->req->internal;
 }
 
+static bool stops(const struct part *p)
+{
+    return reactor_group_stopping(reactor_get_group(p->s->r));
+}
+
 bool hand_over_holds_back(struct part *p, struct shard_append_part *ap)
 {
+    if (p->replica && sl_unlikely(stops(p)) && replica_leads(p) && hand_over_of(p)->cause != HAND_OVER_STOP)
+        hand_over_review(p); // the owner notices it only at the end of the turn
     if (!p->replica || !p->replica->hand_over.holds || !is_holdable(ap) || part_owner(p)->suspended)
         return false;
     list_push_back(&p->replica->held_back, &ap->node);
@@ -88,7 +95,7 @@ static enum hand_over_cause own_cause(const struct part *p)
 {
     if (!p->replica->lead.peers_in_sync)
         return HAND_OVER_NO_CAUSE;
-    if (part_owner(p)->handing_over)
+    if (stops(p))
         return HAND_OVER_STOP;
     return p->replica->resigned_at || !replica_disk_is_healthy(p) ? HAND_OVER_FAILURE : HAND_OVER_NO_CAUSE;
 }
