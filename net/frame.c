@@ -19,8 +19,8 @@
 // limit of their own, which only a frame that is alone may exceed. Who stalls with a part of that is closed for the waiters
 // of any service.
 //
-// Senders that are not known to be fast (sender.h) assemble their frames in a part of this memory, and wait in lines of their own.
-// So neither their buffers nor their places in a line hold up the fast ones. Beyond that part they use the broker's spare memory.
+// Senders that are not known to be fast (sender.h) leave some of this memory free, and wait in lines of their own.
+// So neither their buffers nor their places in a line hold up the fast ones. Beyond their part they use the broker's spare memory.
 //
 // Those who hold the pool may be waiting for requests that have yet to be read: a follower's fetch, a vote, a heartbeat. So nobody
 // waits before the frame's API key is known, and a request without records that can start at once does not depend on the pool.
@@ -33,6 +33,7 @@
 #include "engine/base/canary.h"
 #include "engine/base/must.h"
 #include "engine/base/lender.h"
+#include "engine/base/pool_gaps.h"
 #include "proto/gen/keys.h"
 #include "proto/gen/request_header.h"
 
@@ -66,21 +67,21 @@ static enum frame_class class_of(uint32_t want, uint32_t need)
     return SL_MAX(want, need) > FRAME_SMALL ? FRAME_IS_BIG : FRAME_IS_SMALL;
 }
 
-// What the pool has borrowed, and could still borrow.
-static uint64_t loans(const struct net *n)
+// What the pool has borrowed, and could still borrow while it leaves `kept` bytes to others.
+static uint64_t loans(const struct net *n, uint64_t kept)
 {
     struct buf_pool_stats st;
     if (!n->cfg.frame_lender)
         return 0;
     buf_pool_get_stats(n->frames, &st);
-    return SL_MIN(st.borrowed + SL_ALIGN_DOWN(lender_left(n->cfg.frame_lender), BUF_POOL_SLAB),
-                  st.most - st.limit);
+    uint64_t left = lender_left(n->cfg.frame_lender);
+    return SL_MIN(st.borrowed + SL_ALIGN_DOWN(left - SL_MIN(left, kept), BUF_POOL_SLAB), st.most - st.limit);
 }
 
 static uint8_t *pool_alloc(struct net *n, size_t size, enum frame_class k)
 {
     if (k == FRAME_IS_BIG && n->big_bytes + size > n->big_limit &&
-        n->big_bytes + size > n->big_limit + loans(n))
+        n->big_bytes + size > n->big_limit + loans(n, 0))
         return NULL;
     uint8_t *p = buf_pool_alloc(n->frames, size, NULL);
     if (p && k == FRAME_IS_BIG)
@@ -142,6 +143,21 @@ static bool within_part(const struct conn *c, enum sender_speed speed, const str
     return c->net->limited_bytes[large] - own + m->cap <= c->net->cfg.frame_pool_bytes / 8 * eighths;
 }
 
+// Beyond their part they use what is free, loans included, but leave a few batches for faster senders, whose frames are soon free
+// again. Only whole slabs count for that: the gaps between long-lived buffers may all be too small.
+static bool leaves_room(const struct net *n, enum sender_speed speed, const struct frame_mem *m)
+{
+    struct buf_pool_stats st;
+    if (m->kind == FRAME_IS_LARGE)
+        return false;
+    uint64_t room = (speed == SENDER_SLOW ? 2 : 1) * BUF_POOL_SLAB;
+    uint64_t loan = loans(n, room * (n->cfg.placement->nets - 1)); // the other services need theirs too
+    buf_pool_get_stats(n->frames, &st);
+    uint64_t whole = st.limit + loan - st.reserved + (st.slabs_free + st.slabs_pending) * BUF_POOL_SLAB;
+    return whole >= room + (buf_pool_has_gap(n->frames, m->cap) ? 0 : BUF_POOL_SLAB) &&
+           n->big_bytes + m->cap + room <= n->big_limit + loan;
+}
+
 // Only where slow senders cause the shortage. If the disks do, more memory would only make the queue before them longer.
 static void spare_alloc(struct net *n, enum sender_speed speed, struct frame_mem *m)
 {
@@ -167,7 +183,7 @@ static bool frame_alloc(struct conn *c, enum sender_speed speed, uint32_t want, 
     *m = (struct frame_mem){.cap = (uint32_t)size, .kind = class_of(want, need)};
     if (!has_turn(c, speed, m->kind))
         return false;
-    bool within = within_part(c, speed, m);
+    bool within = within_part(c, speed, m) || leaves_room(n, speed, m);
     if (within && m->kind != FRAME_IS_LARGE)
         m->p = pool_alloc(n, size, m->kind);
     else if (within && n->large_bytes + size <= n->large_limit)

@@ -17,6 +17,7 @@
 #include "engine/base/asan.h"
 #include "engine/base/cache_budget.h"
 #include "engine/base/lender.h"
+#include "engine/base/pool_gaps.h"
 
 #define BLOCKS_PER_SLAB (1u << (BUF_POOL_ORDERS - 1))
 #define NO_BLOCK        UINT32_MAX
@@ -505,6 +506,12 @@ static uint32_t buf_first_free(const uint32_t *heads, int order)
     while (order < TOP_ORDER && heads[order] == NO_BLOCK)
         order++;
     return heads[order];
+}
+
+bool buf_pool_has_gap(const struct buf_pool *p, size_t n)
+{
+    uint32_t block = buf_first_free(p->free_head, buf_order(n));
+    return block != NO_BLOCK && p->blocks[block].order != TOP_ORDER;
 }
 
 static void *buf_alloc_small(struct buf_pool *p, int order, uint32_t *slab_index)

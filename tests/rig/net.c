@@ -241,6 +241,7 @@ void rig_up(struct rig *g, const struct rig_opts *o)
     if (!g->limits || sasl_realms_load(g->cfg, &g->realms, err, sizeof(err)))
         fail_msg("%s", err);
     net_budget_init(&g->budget, o->budget ? o->budget : 256u << 20, o->memory ? o->memory : 8ull << 30);
+    g->shared.limit = o->shared;
     struct net_config nc = {.cfg = g->cfg,
                             .budget = &g->budget,
                             .placement = &g->pl,
@@ -248,6 +249,7 @@ void rig_up(struct rig *g, const struct rig_opts *o)
                             .realms = g->realms,
                             .failures = g->failures,
                             .frame_pool_bytes = o->pool ? o->pool : 64u << 20,
+                            .frame_lender = o->shared ? &g->shared : NULL,
                             .metrics = g->metrics,
                             .metrics_n = REACTORS};
     for (uint32_t i = 0; i < REACTORS; i++) {

@@ -68,6 +68,7 @@ struct rig {
     struct net *nets[REACTORS];
     struct net_limits *limits;
     struct net_budget budget;
+    struct lender shared; // request memory beyond each service's own
     struct sasl_realm *realms;
     struct login_failures *failures;
     struct fake_shard shards[REACTORS];
@@ -94,7 +95,7 @@ struct rig {
 extern uint8_t fetch_data[FETCH_DATA];
 
 struct rig_opts {
-    uint64_t seed, pool, budget, memory;
+    uint64_t seed, pool, shared, budget, memory;
     uint32_t slots, recv_buffers, recv_size, sock_buffer;
     struct sim_faults faults;
     const char *const *cfg; // key=value, NULL at the end

@@ -13,6 +13,8 @@ struct site {
     struct rig g;
     struct remote remotes[REMOTE_MAX];
     uint32_t count, batch, bytes_per_s;
+    uint32_t spread; // a batch is smaller by up to so many bytes
+    bool own_links;  // each has its share of the rate, and cannot use another's
 };
 
 static void connect_remotes(struct site *s)
@@ -26,13 +28,14 @@ static void step(struct site *s)
 {
     uint32_t open = 0;
     for (uint32_t i = 0; i < s->count; i++)
-        open += list_empty(&s->remotes[i].client->sends);
+        open += s->own_links || list_empty(&s->remotes[i].client->sends);
     for (struct remote *r = s->remotes; open && r < s->remotes + s->count; r++) {
         if (!list_empty(&r->client->sends))
             continue;
         if (r->sent == r->size) {
             free(r->frame);
-            r->frame = client_batch(r->client, -1, 0, s->batch, &r->size);
+            uint32_t less = s->spread ? (uint32_t)sl_rand_below(sim_rand(s->g.w), s->spread) : 0;
+            r->frame = client_batch(r->client, -1, 0, s->batch - less, &r->size);
             r->sent = 0;
         }
         size_t n = SL_MIN(r->size - r->sent, (size_t)s->bytes_per_s / STEPS_PER_S / open);
@@ -48,10 +51,21 @@ static void pass(struct site *s, uint32_t seconds)
         step(s);
 }
 
+static void is_served(struct client *c, uint32_t batch)
+{
+    client_produce(c, -1, 1, batch);
+    assert_true(client_wait(c, c->sent, 50 * MSEC));
+}
+
 static void is_served_at_once(struct client *c)
 {
-    client_produce(c, -1, 1, LOCAL_BATCH);
-    assert_true(client_wait(c, c->sent, 50 * MSEC));
+    is_served(c, LOCAL_BATCH);
+}
+
+static uint64_t seeds(uint64_t usual)
+{
+    const char *asked = getenv("SLUICE_SEEDS");
+    return asked ? strtoull(asked, NULL, 10) : usual;
 }
 
 static uint32_t closed(const struct site *s)
@@ -80,8 +94,7 @@ static void site_down(struct site *s)
 // The link carries one batch of every producer in 8 s. Small socket buffers hold a part of one, large ones several.
 static void local_producers_do_not_wait(void **state)
 {
-    const char *asked = getenv("SLUICE_SEEDS");
-    for (uint64_t seed = 1; seed <= (asked ? strtoull(asked, NULL, 10) : 2); seed++) {
+    for (uint64_t seed = 1; seed <= seeds(2); seed++) {
         struct site s = {0};
         rig_up(&s.g,
                &(struct rig_opts){.seed = seed, .pool = 4U << 20, .sock_buffer = seed % 2 ? 65536 : 2 << 20});
@@ -100,6 +113,52 @@ static void local_producers_do_not_wait(void **state)
         }
         assert_int_equal(closed(&s), 0);
         assert_in_range(fewest_responses(&s), 1, 4);
+        site_down(&s);
+    }
+}
+
+// A request takes 20 s, so one that waits for another's memory misses a client's timeout. The first plan is that of 1 GiB.
+static void slow_senders_do_not_wait_beside_free_memory(void **state)
+{
+    static const struct {
+        uint64_t own, shared;
+        uint32_t count;
+    } PLANS[] = {{16U << 20, 32U << 20, 52}, {32U << 20, 0, 44}};
+    for (size_t i = 0; i < SL_ARRAY_LEN(PLANS); i++) {
+        struct site s = {.count = PLANS[i].count, .batch = 900000, .own_links = true};
+        s.bytes_per_s = s.count * s.batch / 20;
+        rig_up(&s.g, &(struct rig_opts){
+                         .seed = 1, .pool = PLANS[i].own, .shared = PLANS[i].shared, .sock_buffer = 65536});
+        connect_remotes(&s);
+        pass(&s, 18);
+        for (uint32_t k = 0; k < REACTORS; k++)
+            is_served(client_up(&s.g), s.batch);
+        pass(&s, 3);
+        assert_int_equal(fewest_responses(&s), 1);
+        site_down(&s);
+    }
+}
+
+// The slow ones ask for far more than there is, in buffers of several sizes. Each thread has a local producer.
+static void slow_senders_leave_shared_memory_for_every_thread(void **state)
+{
+    for (uint64_t seed = 1; seed <= seeds(1); seed++) {
+        struct site s = {.count = REMOTE_MAX, .batch = 1000000, .spread = 700000, .bytes_per_s = 4000000};
+        struct client *locals[REACTORS];
+        rig_up(&s.g,
+               &(struct rig_opts){.seed = seed, .pool = 8U << 20, .shared = 16U << 20, .sock_buffer = 65536});
+        for (uint32_t k = 0; k < REACTORS; k++)
+            locals[k] = client_up(&s.g);
+        connect_remotes(&s);
+        for (uint32_t i = 0; i < 30 * STEPS_PER_S; i++) {
+            for (uint32_t k = 0; k < REACTORS && i % 15 == 0; k++)
+                is_served(locals[k], 600000);
+            step(&s);
+        }
+        for (uint32_t k = 0; k < REACTORS; k++) // by now the slow ones are known
+            is_served(client_up(&s.g), 600000);
+        assert_true(s.g.shared.lent >= s.g.shared.limit / 4);
+        assert_int_equal(closed(&s), 0);
         site_down(&s);
     }
 }
@@ -193,6 +252,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(local_producers_do_not_wait),
+        cmocka_unit_test(slow_senders_do_not_wait_beside_free_memory),
+        cmocka_unit_test(slow_senders_leave_shared_memory_for_every_thread),
         cmocka_unit_test(a_local_producer_recovers_from_a_pause),
         cmocka_unit_test(progress_keeps_a_connection_open),
         cmocka_unit_test(a_trickle_is_no_progress),
