@@ -16,7 +16,7 @@ static uint64_t near_from(uint64_t limit)
 
 static uint64_t tight_from(uint64_t limit)
 {
-    return limit - limit * 3 / 32;
+    return limit - limit / 16;
 }
 
 static uint64_t unlowered(const struct producer_budget *b)
@@ -148,13 +148,13 @@ bool producer_budget_admits(struct producer_budget *b, const struct producer_sta
 {
     if (claim == CLAIM_FOLLOWED) // what would end the open transactions may be queued behind this batch
         return fits(b, s->count - s->ongoing.count, b->limits.followed);
-    uint64_t used = b->used, limit = producer_budget_limit(b), for_new = limit - limit / 16;
-    uint64_t beyond = used - SL_MIN(used, for_new);
+    uint64_t used = b->used, limit = producer_budget_limit(b);
+    uint64_t beyond = used - SL_MIN(used, limit);
     if (b->returned > beyond)
         b->returned = beyond;
-    if (fits(b, s->count, for_new))
+    if (fits(b, s->count, limit))
         return true;
-    if (claim == CLAIM_NEW || b->returned >= limit - for_new || used >= b->limits.followed)
+    if (claim == CLAIM_NEW || b->returned >= limit / 16 || used >= b->limits.followed)
         return false;
     b->returned++;
     return true;

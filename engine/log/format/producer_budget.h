@@ -78,8 +78,8 @@ bool producer_budget_is_tight(const struct producer_budget *b);
 bool producer_budget_borrows(const struct producer_budget *b);
 
 enum producer_claim {
-    CLAIM_NEW,       // a client's new producer, which leaves the last sixteenth of the limit
-    CLAIM_RETURNING, // one that has written before, which may take that reserve
+    CLAIM_NEW,       // a client's new producer: up to the limit
+    CLAIM_RETURNING, // one that has written before, which has a reserve of a sixteenth above the limit
     CLAIM_FOLLOWED,  // a marker, or a batch that a leader has admitted: up to b->limits.followed
 };
 // Whether `s` may get another entry, which the caller then adds. An eighth of b->limits.entries above the claim's limit goes to ever

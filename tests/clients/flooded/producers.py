@@ -106,7 +106,7 @@ def ends_in_refusals(ctx, limit_mib, nodes, skew_ms=0):
         flood.stored[0].update(admits_returning(site))
         ordinary.advance()
         admits_elsewhere(site)
-        wait_until(lambda: all(15 / 16 <= used / most < 1.5 for used, most in site.limit(LIMIT)), PATIENCE, "the gauges to show the limit")
+        wait_until(lambda: all(1 <= used / most < 1.5 for used, most in site.limit(LIMIT)), PATIENCE, "the gauges to show the limit")
         check(site.total(REFUSED), "no refusal was counted")
         same(0, site.total(EVICTED), "entries that were evicted, though none was idle")
         for words in ("producer entries are near their limit", "new producers are refused", "client_id=runaway-1"):
@@ -133,16 +133,16 @@ def the_key_is_dynamic(ctx):
     with Site(ctx, 48, 1, {KEY: 1600}) as site, site.bystanders():
         flood = Flood(site)
         check(flood.run(100), "the flood was never refused")
+        same(1600, 1 + sum(map(len, flood.stored)), "entries, with the ordinary producer's")
         flood.stored[0].update(admits_returning(site))
-        check(sum(map(len, flood.stored)) <= 1600, "the reserve is outside the limit")
         for most in (3200, 800):
             co.alter(site.nodes[0], {KEY: most})
             wait_until(lambda n=most: site.limit(LIMIT)[0][1] == n, PATIENCE, "the new limit")
             check(flood.run(100), "the flood was never refused")
-            same(3200 * 15 // 16, 1 + sum(map(len, flood.stored)), "entries, with the ordinary producer's")
+            same(3200, 1 + sum(map(len, flood.stored)), "entries, with the ordinary producer's")
         site.kill_and_start()
         flood.verify()
-        same(([(3000, 800)], 0), (site.limit(LIMIT), site.total(EVICTED)), "the gauges and evictions after a restart")
+        same(([(3200, 800)], 0), (site.limit(LIMIT), site.total(EVICTED)), "the gauges and evictions after a restart")
 
 
 def opens_above_the_limit(ctx, writer, limit_mib, producers, skew_ms, clean):

@@ -83,13 +83,13 @@ static void the_largest_logs_refuse(void **state)
         for (uint32_t i = 0; i < 2 * limit; i++)
             if (admits(&n, i % flooded))
                 fill(&n, i % flooded, 1, 0);
-        assert_int_equal(n.b.used, limit - limit / 16);
+        assert_int_equal(n.b.used, limit);
         assert_true(admits(&n, middling) && admits(&n, quiet));
         assert_true(producer_budget_admits(&n.b, &n.logs[0], CLAIM_FOLLOWED));
         for (uint32_t log = 0; log < quiet; log++) // the flood moves on
             while (admits(&n, log))
                 fill(&n, log, 1, 0);
-        assert_in_range(n.b.used, limit - limit / 16 + 1, limit + limit / 4 - limit / 16);
+        assert_in_range(n.b.used, limit + 1, limit + limit / 4);
         for (uint32_t i = 0; i < limit / 8 / LOGS; i++) {
             assert_true(admits(&n, quiet));
             fill(&n, quiet, 1, 0);
@@ -247,7 +247,7 @@ static void a_lowered_limit_holds_back_only_clients(void **state)
     n.b.state = &shared;
     assert_int_equal(producer_budget_limit(&n.b), LIMIT); // by a key
     n.b.is_default = true;
-    while (producer_budget_admits(&n.b, &n.logs[0], CLAIM_RETURNING))
+    while (producer_budget_admits(&n.b, &n.logs[0], CLAIM_NEW))
         fill(&n, 0, 1, 0);
     assert_int_equal(n.b.used, LIMIT / 2 * 7 / 8);
     assert_int_equal(shared.counted[STATE_PRODUCERS], n.b.used * STATE_PRODUCER_BYTES);

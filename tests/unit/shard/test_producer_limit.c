@@ -5,7 +5,7 @@
 #include "tests/rig/shard.h"
 #include "tests/unit/shard/limits_rig.h"
 
-enum { LIMIT = 64, FOR_NEW = 60, FOLLOWED = 96, STEADY = 1000000 };
+enum { LIMIT = 64, RESERVE = LIMIT / 16, FOLLOWED = 96, STEADY = 1000000 };
 
 static struct producer_budget budget;
 
@@ -34,15 +34,15 @@ static void flood(struct broker *b)
     open_topic(b, 0, "flooded");
     assert_int_equal(send_as(b, 0, STEADY, 0), 0);
     for (int64_t pid = 1; pid < 3 * LIMIT; pid++)
-        assert_int_equal(send_as(b, 0, pid, 0), pid < FOR_NEW ? 0 : KERR_NOT_ENOUGH_REPLICAS);
+        assert_int_equal(send_as(b, 0, pid, 0), pid < LIMIT ? 0 : KERR_NOT_ENOUGH_REPLICAS);
     assert_int_equal(send_as(b, 1, 1, 0), 0);
     fiber_sleep(280 * T_SECOND);
     assert_int_equal(send_as(b, 0, STEADY, 1), 0);
     assert_int_equal(send_as(b, 0, LIMIT, 0), KERR_NOT_ENOUGH_REPLICAS);
     assert_int_equal(metric_get(b->metrics, METRIC_PRODUCERS_EVICTED), 0);
-    assert_int_equal(metric_get(b->metrics, METRIC_USED_PRODUCERS), FOR_NEW + 1);
+    assert_int_equal(metric_get(b->metrics, METRIC_USED_PRODUCERS), LIMIT + 1);
     fiber_sleep(30 * T_SECOND);
-    assert_in_range(metric_get(b->metrics, METRIC_PRODUCERS_EVICTED), FOR_NEW - 1, FOR_NEW);
+    assert_in_range(metric_get(b->metrics, METRIC_PRODUCERS_EVICTED), LIMIT - 1, LIMIT);
     assert_int_equal(send_as(b, 0, STEADY, 5), KERR_OUT_OF_ORDER_SEQUENCE_NUMBER); // it is still known
     assert_int_equal(send_as(b, 0, LIMIT, 0), 0);
     assert_int_equal(send_as(b, 0, 1, 1), 0); // an evicted producer goes on
@@ -62,7 +62,7 @@ T_SIM(refuses_until_entries_are_idle, 1)
 static void overtake(struct broker *b)
 {
     open_topic(b, 0, "flooded");
-    for (int64_t pid = 1; pid <= FOR_NEW; pid++)
+    for (int64_t pid = 1; pid <= LIMIT; pid++)
         assert_int_equal(send_as(b, 0, pid, 0), 0);
     assert_int_equal(send_as(b, 0, STEADY, 0), KERR_NOT_ENOUGH_REPLICAS);
     for (int64_t pid = 0; pid < 2 * REFUSALS_MAX; pid++)
@@ -92,10 +92,10 @@ static void displace_notes(struct broker *b)
 static void come_back(struct broker *b)
 {
     open_topic(b, 0, "flooded");
-    for (int64_t pid = 1; pid <= FOR_NEW; pid++)
+    for (int64_t pid = 1; pid <= LIMIT; pid++)
         assert_int_equal(send_as(b, 0, pid, 0), 0);
     displace_notes(b);
-    for (int64_t pid = FOR_NEW + 1; pid <= LIMIT; pid++)
+    for (int64_t pid = LIMIT + 1; pid <= LIMIT + RESERVE; pid++)
         assert_int_equal(send_as(b, 0, pid, 7), 0);
     assert_int_equal(send_as(b, 0, STEADY, 7), KERR_NOT_ENOUGH_REPLICAS); // the reserve is used up
     displace_notes(b);
