@@ -21,9 +21,19 @@ static uint64_t reserve_of(const struct state_budget *b, enum state_kind kind)
     return kind < STATE_SEGMENTS ? b->defaults[kind] / 8 : 0;
 }
 
+// How many equal shares of a coordinator's partitions the broker leads; at least 1.
+static double shares_led(const struct state_budget *b, enum state_kind kind)
+{
+    uint32_t replicas = b->replicas[kind], led = b->led[kind], price = b->prices[kind];
+    double shares = replicas ? (double)SL_MIN(led, replicas) * price / STATE_AT_COST / replicas : 1;
+    return SL_MAX(shares, 1.0);
+}
+
 // Two threads may store in the wrong order; the next figure corrects that.
 static void count(struct state_budget *b, enum state_kind kind, uint64_t bytes)
 {
+    if (b->replicas[kind])
+        bytes = (uint64_t)((double)bytes / shares_led(b, kind));
     uint64_t now = SL_MIN(SL_MAX(bytes, reserve_of(b, kind)), b->defaults[kind]);
     now += (bytes - SL_MIN(bytes, b->defaults[kind])) * b->prices[kind] / STATE_AT_COST;
     if (now != b->counted[kind])
@@ -44,6 +54,19 @@ void state_budget_lend(struct state_budget *b, enum state_kind kind, uint32_t pr
     SL_ASSERT(kind < STATE_SEGMENTS && (!price || price >= STATE_AT_COST));
     if (b)
         b->prices[kind] = price;
+}
+
+void state_budget_set_replicas(struct state_budget *b, enum state_kind kind, uint32_t replicas)
+{
+    if (b)
+        b->replicas[kind] = replicas;
+}
+
+void state_budget_set_led(struct state_budget *b, enum state_kind kind, uint32_t *part, uint32_t led)
+{
+    if (b && led != *part)
+        b->led[kind] += led - *part; // a fall wraps around, and so subtracts
+    *part = led;
 }
 
 void state_budget_set(struct state_budget *b, enum state_kind kind, uint64_t bytes)
@@ -95,10 +118,12 @@ uint64_t state_budget_limit(const struct state_budget *b, enum state_kind kind, 
         return max;
     uint64_t left = b->max - SL_MIN(used_but(b, kind), b->max);
     uint64_t bytes = SL_MAX(left - left / 8, reserve_of(b, kind));
+    double shares = shares_led(b, kind);
+    uint64_t lowered = SL_MIN(SL_MAX(bytes / unit, UINT64_C(1)), max);
     if (bytes < b->defaults[kind])
-        return SL_MIN(SL_MAX(bytes / unit, UINT64_C(1)), max);
+        return (uint64_t)(shares * (double)lowered);
     uint32_t price = b->prices[kind];
-    return price ? SL_MAX(max, with_loan(b, kind, bytes, price) / unit) : max;
+    return price ? SL_MAX(max, (uint64_t)(shares * (double)with_loan(b, kind, bytes, price)) / unit) : max;
 }
 
 const char *state_budget_largest(const struct state_budget *b)

@@ -27,23 +27,26 @@ static bool all_hold_loans(const struct meta_image *img)
 }
 
 // Only a coordinator has its state in memory, and this broker may come to lead every partition of which it has a replica.
-static uint32_t takeover_price(const struct meta_image *img, const char *topic)
+// Returns the price of `kind`.
+static uint32_t prepare_takeover(const struct meta_image *img, enum state_kind kind, const char *topic)
 {
     const struct meta_topic *t = meta_find_topic(img, topic, strlen(topic));
-    uint32_t held = 0, led = 0, factor = 1;
+    uint32_t held = 0, factor = 1;
     for (uint32_t i = 0; t && i < t->partitions_n; i++) {
         const struct meta_partition *p = &t->partitions[i];
         for (uint32_t k = 0; k < p->replicas_n; k++)
             held += p->replicas[k] == img->node_id;
-        led += p->leader == img->node_id;
         factor = SL_MAX(factor, (uint32_t)p->replicas_n);
     }
-    return held >= led * factor ? factor * STATE_AT_COST : SL_MAX(held, led) * STATE_AT_COST / led;
+    state_budget_set_replicas(memory_plan_state(img->config), kind, held);
+    return factor * STATE_AT_COST;
 }
 
 static void lend(const struct meta_image *img)
 {
     const struct config *cfg = img->config;
+    uint32_t groups_price = prepare_takeover(img, STATE_GROUPS, "__consumer_offsets");
+    uint32_t ids_price = prepare_takeover(img, STATE_TRANSACTIONAL_IDS, "__transaction_state");
     const struct {
         enum state_kind kind;
         uint32_t price;
@@ -51,9 +54,8 @@ static void lend(const struct meta_image *img)
     } loans[] = {
         {STATE_PRODUCERS, STATE_AT_COST, cfg_int(cfg, CFG_SLUICE_PRODUCER_ENTRIES_MAX)},
         {STATE_ABORTED, ABORTED_PRICE, cfg_int(cfg, CFG_SLUICE_ABORTED_TRANSACTIONS_MAX)},
-        {STATE_GROUPS, takeover_price(img, "__consumer_offsets"), cfg_int(cfg, CFG_SLUICE_GROUPS_MAX_BYTES)},
-        {STATE_TRANSACTIONAL_IDS, takeover_price(img, "__transaction_state"),
-         cfg_int(cfg, CFG_SLUICE_TRANSACTIONAL_IDS_MAX_BYTES)},
+        {STATE_GROUPS, groups_price, cfg_int(cfg, CFG_SLUICE_GROUPS_MAX_BYTES)},
+        {STATE_TRANSACTIONAL_IDS, ids_price, cfg_int(cfg, CFG_SLUICE_TRANSACTIONAL_IDS_MAX_BYTES)},
         {STATE_SHARE_PARTITIONS, STATE_AT_COST, 0},
     };
     bool allowed = all_hold_loans(img);

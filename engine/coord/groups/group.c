@@ -390,6 +390,7 @@ static void *on_create(struct crt_part *p, struct coord_ctx *x, void *arg)
         sl_panic("coordinator: out of memory for partition %d", p ? p->key.partition : -1);
     gs->x = x;
     gs->env = arg;
+    gs->env->partitions_n++;
     gs->loading = true;
     groups_sweep_init(gs);
     return gs;
@@ -433,6 +434,7 @@ static void on_destroy(void *co)
     offset_txns_free(gs);
     groups_sweep_stop(gs);
     SL_ASSERT(!gs->table && gs->memory == 0);
+    gs->env->partitions_n--;
     free(gs);
 }
 

@@ -130,6 +130,7 @@ struct groups_env {
     uint64_t elsewhere;      // those of the other reactors
     uint64_t memory_lowered; // set.memory_max for new groups, by engine/base/state_budget.h; 0: the same
     uint64_t count, refused; // groups; refusals for lack of memory
+    uint32_t partitions_n;   // of __consumer_offsets, whose groups are in `memory`
     bool told;               // that it is running short
 };
 // A topic that was deleted while groups had offsets of it.

@@ -33,23 +33,28 @@ void coord_limits_configure(struct coord_limits *l, const struct config *cfg, ui
     l->lower_at = 0;
 }
 
-// Existing groups keep what they have borrowed, with room to grow, when other state lowers the limit for new ones.
+// The reserve of existing groups lies above the part or the key. They also keep what they have borrowed, with room to grow, when other
+// state lowers the limit for new ones.
 static void limit_groups(struct coord_limits *l, uint64_t used, uint64_t part)
 {
     struct groups_env *env = l->groups;
+    uint64_t with_reserve = part + part / 7; // new groups get seven eighths of it
     if (l->groups_fixed) {
-        env->set.memory_max = env->memory_lowered = l->groups_asked;
+        env->memory_lowered = part;
+        env->set.memory_max = with_reserve;
         return;
     }
     env->memory_lowered = SL_MAX(state_budget_limit(l->state, STATE_GROUPS, part, 1), l->groups_asked);
     uint64_t kept = SL_MIN(env->set.memory_max, used + used / 4);
-    env->set.memory_max = SL_MAX(SL_MAX(part, kept), env->memory_lowered);
+    env->set.memory_max = SL_MAX(SL_MAX(with_reserve, kept), env->memory_lowered);
 }
 
 // What a key asks for is never taken away.
 static void lower(struct coord_limits *l)
 {
     uint64_t groups = l->groups->elsewhere + l->groups->memory, ids = l->txns->elsewhere + l->txns->memory;
+    state_budget_set_led(l->state, STATE_GROUPS, &l->groups_led, l->groups->partitions_n);
+    state_budget_set_led(l->state, STATE_TRANSACTIONAL_IDS, &l->ids_led, l->txns->partitions_n);
     state_budget_set(l->state, STATE_GROUPS, groups);
     state_budget_set(l->state, STATE_TRANSACTIONAL_IDS, ids);
     limit_groups(l, groups, l->groups_max - SL_MIN(ids, l->groups_max - l->groups_least));
@@ -95,7 +100,8 @@ static void publish(struct coord_limits *l, struct metrics *m)
 void coord_limits_sync(struct coord_limits *l)
 {
     struct metrics *m = reactor_metrics(l->rt->r);
-    bool changed = l->own.groups != l->groups->memory || l->own.ids != l->txns->memory;
+    bool changed = l->own.groups != l->groups->memory || l->own.ids != l->txns->memory ||
+                   l->groups_led != l->groups->partitions_n || l->ids_led != l->txns->partitions_n;
     l->groups->elsewhere = exchange(&l->totals->groups, &l->own.groups, l->groups->memory);
     l->txns->elsewhere = exchange(&l->totals->ids, &l->own.ids, l->txns->memory);
     if (changed || reactor_now(l->rt->r) >= l->lower_at)

@@ -27,6 +27,7 @@ struct coord_limits {
     struct state_budget *state;
     uint64_t groups_asked, ids_asked; // by a key
     bool groups_fixed, ids_fixed;     // by their own keys
+    uint32_t groups_led, ids_led;     // partitions, as `state` knows them
     uint64_t lower_at;                // ns
 };
 

@@ -173,6 +173,7 @@ static void *on_create(struct crt_part *p, struct coord_ctx *x, void *arg)
     ts->part = p;
     ts->next = ts->env->partitions;
     ts->env->partitions = ts;
+    ts->env->partitions_n++;
     ts->expiry.fire = txns_expire;
     for (int k = 0; k < TXN_IDLE_KINDS; k++)
         list_init(&ts->idle[k]);
@@ -226,6 +227,7 @@ static void on_destroy(void *co)
     while (*at != ts)
         at = &(*at)->next;
     *at = ts->next;
+    ts->env->partitions_n--;
     free(ts);
 }
 

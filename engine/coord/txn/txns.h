@@ -67,7 +67,8 @@ struct txns_env {
     // operation. finish_drop: the entry goes away, and nobody wants to hear of it.
     void (*finish)(struct txns_env *env, struct txn_entry *e);
     void (*finish_drop)(struct txn_finish *f);
-    struct txns *partitions;    // a list by ->next
+    struct txns *partitions; // a list by ->next
+    uint32_t partitions_n;
     uint64_t memory, elsewhere; // bytes, about, of this reactor's ids, and of those of the other reactors
     uint64_t memory_max;        // of both together: runtime/limits.h keeps it up to date. 0: no limit
     uint64_t memory_lowered;    // the limit in force, by engine/base/state_budget.h; 0: the same

@@ -138,7 +138,7 @@ def full_of_groups(ctx):
         with wire.Connection(b.host, b.port) as c:
             next(i for i in range(1000) if co.NOT_AVAILABLE in c.commit(f"app-{i}", TOPIC, 1, 4))
             used, most = co.limit(b, "groups_bytes")
-            check(most == 50000 * 7 // 8 and most - 1000 <= used < 50000, f"{used} of {most} bytes are used at the first refusal")
+            check(most == 50000 and most - 1000 <= used < most * 8 / 7, f"{used} of {most} bytes are used at the first refusal")
             same([0] * 4, c.commit("app-0", TOPIC, 2, 4), "errors of a group that is there")
             logins.logged(b, "raise sluice.groups.max.bytes")
         co.alter(b, {"sluice.groups.max.bytes": 10 << 20})

@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import itertools
 
 from lib import coordinators as co
 from lib.flood import MIB, PATIENCE, Site
@@ -9,7 +10,7 @@ from lib.results import check, same
 from lib.schema_registry import record
 from lib.wait import wait_until
 
-from . import logs, metadata, producers, sessions
+from . import logs, metadata, producers, sessions, workloads
 
 
 def fill_producers(site, _):
@@ -111,6 +112,41 @@ def coordinators_take_over(ctx):
         site.producers.verify()
 
 
+def a_node_is_killed(ctx):
+    """The floods of what moves or is replicated go on after that. Groups and ids come first, so the most of them is inherited."""
+    with Site(ctx, 256, 3, workloads.CONFIG) as site, site.bystanders() as ordinary, contextlib.ExitStack() as stack:
+        site.create("bulk", 20)
+        site.create(sessions.TOPIC, sessions.PARTITIONS)
+        site.producers, work = producers.Flood(site), workloads.Work(site, stack)
+        next(work.aborted())
+
+        def flood():
+            for node in site.running():
+                while co.NOT_AVAILABLE not in co.commit_groups(node, work.names(3000, 1000), "bulk", 20, 1):
+                    pass
+            for node in site.running():
+                while co.NOT_AVAILABLE not in metadata.init_ids(node, work.names(3000, 1000)):
+                    pass
+            fill_producers(site, stack)
+            sessions.fill_share(site, stack)
+            fill_acls(site, stack)
+            check(any(metadata.POLICY_VIOLATION in errors for errors in itertools.islice(work.aborted(), 20_000)), "no abort was refused")
+            fill_caches(site, stack)
+            ordinary.advance()
+            ctx.results.say(f"      peak RSS in MiB: {[node.rss_bytes('VmHWM') // MIB for node in site.running()]}")
+
+        flood()
+        groups = site.total("sluice_groups")
+        site.nodes[2].kill()
+        site.cluster.whole()
+        wait_until(lambda: sum(co.metric(node, "sluice_groups") for node in site.running()) >= groups, PATIENCE, "the groups to load")
+        work.find_leaders()
+        flood()
+        site.start()
+        site.kill_and_start()
+        site.producers.verify()
+
+
 def the_controller_learns_of_a_lowered_limit(ctx):
     """Connections take the memory of one node, which then decides how much metadata the cluster may have."""
     with Site(ctx, 64, 3, metadata.CONFIG) as site, site.bystanders(), contextlib.ExitStack() as stack:
@@ -133,4 +169,4 @@ def the_controller_learns_of_a_lowered_limit(ctx):
 
 
 CASES = [the_controller_learns_of_a_lowered_limit]
-LONG_CASES = [metadata_last, metadata_first, all_at_once, coordinators_take_over]
+LONG_CASES = [metadata_last, metadata_first, all_at_once, coordinators_take_over, a_node_is_killed]

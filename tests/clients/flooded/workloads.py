@@ -17,7 +17,8 @@ from . import logs, metadata, sessions
 
 TOPIC, PARTITIONS = "work", 200
 CONNECTIONS = 40  # too few to count in the budget
-CONFIG = {**metadata.CONFIG, **share.CONFIG, "transaction.state.log.num.partitions": 3, "sluice.slow.replica.removal": "false"}
+CONFIG = {**metadata.CONFIG, **share.CONFIG, "transaction.state.log.num.partitions": 3}
+CONFIG |= {"sluice.slow.replica.removal": "false", "auto.leader.rebalance.enable": "false"}
 REFUSALS = re.compile(r"(?:ERROR.* are refused|are refused (?:until|partition=)|replication waits|have been evicted to start).*")
 
 
@@ -28,9 +29,12 @@ class Work:
         self.site, self.stack, self.numbers = site, stack, itertools.count(10**9)
         site.create(TOPIC, PARTITIONS)
         co.wait_for_coordinators(site.nodes[0])
-        leaders = site.leaders(TOPIC)
-        self.links = [stack.enter_context(site.connect(node)) for node in site.nodes]
-        self.led = [(c, [p for p in leaders if leaders[p] is node]) for c, node in zip(self.links, site.nodes, strict=True)]
+        self.find_leaders()
+
+    def find_leaders(self):
+        leaders = self.site.leaders(TOPIC)
+        self.links = {node: self.stack.enter_context(self.site.connect(node)) for node in self.site.running()}
+        self.led = [(self.links[node], [p for p in leaders if leaders[p] is node]) for node in set(leaders.values())]
         wait_until(lambda: self.write(batch.encode([b"x"])) == {0}, PATIENCE, "the partitions")
 
     def write(self, records, transactional_id=None):
@@ -43,27 +47,33 @@ class Work:
         for pid in itertools.islice(self.numbers, count):
             same({0}, self.write(batch.encode([b"x"], pid=pid, epoch=0, sequence=0)), "errors of a new producer")
 
-    def aborts(self, count):
-        r = self.links[0].call(wire.FIND_COORDINATOR, 1, wire.string("job") + b"\1")
+    def aborted(self):
+        """Aborts one transaction after another, and yields the errors of its records."""
+        r = next(iter(self.links.values())).call(wire.FIND_COORDINATOR, 1, wire.string("job") + b"\1")
         r.take(6)
         r.string()
-        job = logs.Aborter(self.links[r.num("i") - 1], "job")
+        job = logs.Aborter(self.links[self.site.nodes[r.num("i") - 1]], "job")
         partitions = array([wire.string(TOPIC) + array([p.to_bytes(4, "big") for p in range(PARTITIONS)])])
-        for _ in range(count):
+        while True:
             pid, epoch, me = job.begin()
             job.call(24, me + partitions, lambda r: any(r.data[-2:]))
-            same({0}, self.write(batch.encode([b"x"], 0, pid, epoch, 0, attributes=logs.TRANSACTIONAL), "job"), "errors in a transaction")
+            errors = self.write(batch.encode([b"x"], 0, pid, epoch, 0, attributes=logs.TRANSACTIONAL), "job")
             job.call(26, me + b"\0", lambda r: any(r.data[-2:]))
+            yield errors
+
+    def aborts(self, count):
+        for errors in itertools.islice(self.aborted(), count):
+            same({0}, errors, "errors in a transaction")
 
     def ids(self):
         """As Flink makes them: a new one for each checkpoint."""
         names = self.names(2000, 200)
-        for node in self.site.nodes:
+        for node in self.links:
             co.init_ids(node, names, connections=CONNECTIONS)
 
     def groups(self):
         names = self.names(200, 40)
-        for node in self.site.nodes:
+        for node in self.links:
             co.commit_groups(node, names, TOPIC, 50, 1, CONNECTIONS)
 
     def share_groups(self, count):
@@ -81,6 +91,31 @@ class Work:
         while max(used for used, _ in self.site.limit(limit)) < goal:
             step()
             self.was_never_refused()
+
+    def more_of_each(self):
+        self.producers(1)
+        self.aborts(1)
+        self.ids()
+        self.groups()
+        self.was_never_refused()
+
+    def rolling_restart(self, step):
+        """Takes `step` while each node is away, when all are back, and when the leaderships have returned."""
+
+        def go_on():
+            self.site.cluster.whole()
+            self.find_leaders()
+            for node, key in itertools.product(self.links, (16, 66)):
+                wait_until(lambda n=node, k=key: co.listing(n, k)[0] == 0, PATIENCE, "the coordinators to load")
+            step()
+
+        for node in self.site.nodes:
+            node.stop()
+            go_on()
+            self.site.start()
+        go_on()
+        self.site.cluster.prefer()
+        go_on()
 
 
 @contextlib.contextmanager
@@ -119,6 +154,8 @@ def half_of_the_budget(ctx, limit_mib, nodes, weights):
         work.grow(work.ids, "transactional_ids_bytes", held("ids", coordinators / 3, nodes))
         work.grow(work.groups, "groups_bytes", held("groups", coordinators, nodes))
         work.share_groups(int(held("share") / 2048 / PARTITIONS))
+        if nodes > 1:
+            work.rolling_restart(work.more_of_each)
         work.site.create("another", 10)
         ctx.results.say(f"      {nodes} of {limit_mib} MiB, {weights}: peak RSS {metadata.peak_mib(work.site)} MiB")
 
@@ -129,6 +166,24 @@ KINDS = ("producers", "aborts", "ids", "groups", "share")
 def each_kind_alone(ctx):
     for kind in KINDS:
         half_of_the_budget(ctx, 128, 1, {kind: 1})
+
+
+def mostly_coordinators(ctx):
+    """Their state moves in a rolling restart."""
+    for kind in ("groups", "ids"):
+        half_of_the_budget(ctx, 128, 3, {kind: 8, "producers": 1})
+
+
+def leaked_groups(ctx):
+    """Unused groups have reached their limit on all nodes. Whoever inherits them still admits producers and transactions."""
+    with Site(ctx, 128 if ctx.long else 64, 3, CONFIG) as site, site.bystanders(), contextlib.ExitStack() as stack:
+        work = Work(site, stack)
+        work.producers(48 if ctx.long else 10)
+        for node in site.nodes:
+            while co.NOT_AVAILABLE not in co.commit_groups(node, work.names(1000, 40), TOPIC, 50, 1, CONNECTIONS):
+                pass
+        work.rolling_restart(lambda: (work.producers(1), work.aborts(1)))
+        same(None, re.search("new producers are refused.*", site.said()), "a refusal in the log")
 
 
 def drawn(limit_mib, nodes):
@@ -164,5 +219,5 @@ def upgrade(ctx):
             wait_until(lambda: min(factors()) > 3, PATIENCE, "higher limits")
 
 
-CASES = [redeployments]
-LONG_CASES = [each_kind_alone, *(drawn(mib, nodes) for mib in (128, 1024) for nodes in (1, 3)), upgrade]
+CASES = [redeployments, leaked_groups]
+LONG_CASES = [each_kind_alone, mostly_coordinators, *(drawn(mib, nodes) for mib in (128, 1024) for nodes in (1, 3)), upgrade]

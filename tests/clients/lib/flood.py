@@ -57,8 +57,11 @@ class Site:
             node.kill()
         self.start()
 
+    def running(self):
+        return [node for node in self.nodes if node.proc]
+
     def connect(self, node=None, client_id="sluice-test"):
-        node = node or self.nodes[0]
+        node = node or (self.running() or self.nodes)[0]
         return wire.Connection(node.host, node.port, PATIENCE, client_id)
 
     def create(self, topic, partitions):

@@ -91,7 +91,7 @@ static uint64_t charge_of(const struct state_budget *b, const uint64_t *held)
     return sum;
 }
 
-// Groups and producers keep up to an eighth of their limits for those that exist.
+// Groups keep up to an eighth of their limit for those that exist.
 static void borrowers_are_refused_between_half_and_all_of_the_budget(void **state)
 {
     struct sl_rand r;
@@ -112,6 +112,43 @@ static void borrowers_are_refused_between_half_and_all_of_the_budget(void **stat
             state_budget_set(b, kind, held[kind]);
             assert_in_range(state_budget_used(b), charge_of(b, held), b->max);
         }
+        config_free(c);
+    }
+}
+
+static void assert_about(uint64_t got, uint64_t expected)
+{
+    assert_in_range(got, expected - expected / 1000, expected + expected / 1000);
+}
+
+// Each partition has as many groups. The broker leads its share of them, and then any number up to all of which it has a replica.
+static void inherited_groups_change_no_other_limit(void **state)
+{
+    struct sl_rand r;
+    sl_rand_seed(&r, 4);
+    for (int i = 0; i < SEEDS; i++) {
+        struct config *c = draw_config(&r);
+        struct state_budget *b = memory_plan_state(c);
+        uint32_t factor = (uint32_t)sl_rand_range(&r, 1, 5), share = (uint32_t)sl_rand_range(&r, 1, 50),
+                 part = 0;
+        state_budget_lend(b, STATE_GROUPS, factor * STATE_AT_COST);
+        state_budget_lend(b, STATE_PRODUCERS, STATE_AT_COST);
+        state_budget_set_replicas(b, STATE_GROUPS, share * factor);
+        state_budget_set_led(b, STATE_GROUPS, &part, share);
+        state_budget_set(b, STATE_PRODUCERS, sl_rand_below(&r, limit_of(b, STATE_PRODUCERS)));
+        uint64_t most = limit_of(b, STATE_GROUPS), each = sl_rand_below(&r, most / share);
+        state_budget_set(b, STATE_GROUPS, each * share);
+        uint64_t producers = limit_of(b, STATE_PRODUCERS), metadata = limit_of(b, STATE_METADATA);
+        for (uint32_t led = share * factor; led >= share; led--) {
+            state_budget_set_led(b, STATE_GROUPS, &part, led);
+            state_budget_set(b, STATE_GROUPS, each * led);
+            assert_about(limit_of(b, STATE_PRODUCERS), producers);
+            assert_about(limit_of(b, STATE_METADATA), metadata);
+            assert_about(limit_of(b, STATE_GROUPS), most * led / share);
+        }
+        state_budget_set_led(b, STATE_GROUPS, &part, share * factor);
+        state_budget_lend(b, STATE_GROUPS, 0); // as beside a broker of 0.4.0
+        assert_true(limit_of(b, STATE_GROUPS) <= b->defaults[STATE_GROUPS]);
         config_free(c);
     }
 }
@@ -152,6 +189,7 @@ int main(void)
         cmocka_unit_test(each_kind_reaches_its_default_alone),
         cmocka_unit_test(floods_together_stay_within_the_budget),
         cmocka_unit_test(borrowers_are_refused_between_half_and_all_of_the_budget),
+        cmocka_unit_test(inherited_groups_change_no_other_limit),
         cmocka_unit_test(a_kind_above_its_default_leaves_room),
         cmocka_unit_test(the_parts_of_threads_add_up),
     };
