@@ -1,6 +1,7 @@
 // Requests of the controller's fibers to shards: appends, opening and deleting partitions.
 #include "engine/meta/meta_private.h"
 
+#include "engine/base/must.h"
 #include "engine/meta/capacity.h"
 #include "proto/gen/abort_transaction_record.h"
 #include "proto/gen/begin_transaction_record.h"
@@ -97,6 +98,26 @@ int meta_append(struct meta *m, struct recs *rs, bool atomic)
 }
 
 // ---- partitions -------------------------------------------------------------------------------------------
+// Partitions of one topic: those of shard s are from ids[begin[s]] to before ids[begin[s + 1]].
+struct by_shard {
+    int32_t *ids; // the caller frees them
+    uint32_t begin[REACTOR_MAX + 1];
+};
+
+static struct by_shard sort_by_shard(const struct meta *m, const struct sl_uuid *topic, const int32_t *ids,
+                                     uint32_t n)
+{
+    uint32_t shards = m->placement.shards;
+    struct by_shard by = {.ids = must_calloc(n + 1, sizeof(*ids))};
+    for (uint32_t i = 0; i < n; i++)
+        by.begin[shard_of(topic, ids[i], shards)]++;
+    for (uint32_t s = 0; s < shards; s++)
+        by.begin[s + 1] += by.begin[s];
+    while (n--)
+        by.ids[--by.begin[shard_of(topic, ids[n], shards)]] = ids[n];
+    return by;
+}
+
 // One topic's partitions in one shard, with one leader epoch.
 struct open_req {
     struct shard_open o;
@@ -117,8 +138,8 @@ void meta_open_wait(struct meta_open *run)
     }
 }
 
-void meta_open_parts(struct meta_open *run, const struct meta_topic *t, const int32_t *ids, uint32_t n,
-                     int dir, int16_t *error)
+static void open_in_shard(struct meta_open *run, uint32_t shard, const struct meta_topic *t,
+                          const int32_t *ids, uint32_t n, int dir, int16_t *error)
 {
     struct open_req *q = malloc(sizeof(*q) + n * sizeof(int32_t));
     if (!q)
@@ -137,8 +158,17 @@ void meta_open_parts(struct meta_open *run, const struct meta_topic *t, const in
     q->error = error;
     q->next = run->all;
     run->all = q;
-    uint32_t shard = shard_of(&t->id, ids[0], run->m->placement.shards);
     call_shard(run->m, shard, run->configure ? SHARD_CONFIG : SHARD_OPEN, &q->o, &run->w);
+}
+
+void meta_open_parts(struct meta_open *run, const struct meta_topic *t, const int32_t *ids, uint32_t n,
+                     int dir, int16_t *error)
+{
+    struct by_shard by = sort_by_shard(run->m, &t->id, ids, n);
+    for (uint32_t s = 0; s < run->m->placement.shards; s++)
+        if (by.begin[s] < by.begin[s + 1])
+            open_in_shard(run, s, t, by.ids + by.begin[s], by.begin[s + 1] - by.begin[s], dir, error);
+    free(by.ids);
 }
 
 // One topic's partitions in one shard.
@@ -149,8 +179,8 @@ struct drop_req {
     int32_t ids[];
 };
 
-void meta_drop_parts(struct meta_drop *run, const struct sl_uuid *id, const int32_t *ids, uint32_t n,
-                     bool stray, int16_t *error)
+static void drop_in_shard(struct meta_drop *run, uint32_t shard, const struct sl_uuid *id, const int32_t *ids,
+                          uint32_t n, bool stray, int16_t *error)
 {
     struct drop_req *q = malloc(sizeof(*q) + n * sizeof(*ids));
     if (!q)
@@ -167,7 +197,17 @@ void meta_drop_parts(struct meta_drop *run, const struct sl_uuid *id, const int3
     q->error = error;
     q->next = run->all;
     run->all = q;
-    call_shard(run->m, shard_of(id, ids[0], run->m->placement.shards), SHARD_DELETE, &q->d, &run->w);
+    call_shard(run->m, shard, SHARD_DELETE, &q->d, &run->w);
+}
+
+void meta_drop_parts(struct meta_drop *run, const struct sl_uuid *id, const int32_t *ids, uint32_t n,
+                     bool stray, int16_t *error)
+{
+    struct by_shard by = sort_by_shard(run->m, id, ids, n);
+    for (uint32_t s = 0; s < run->m->placement.shards; s++)
+        if (by.begin[s] < by.begin[s + 1])
+            drop_in_shard(run, s, id, by.ids + by.begin[s], by.begin[s + 1] - by.begin[s], stray, error);
+    free(by.ids);
     call_wait(&run->w, OPEN_WINDOW);
 }
 

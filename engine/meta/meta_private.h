@@ -370,7 +370,7 @@ struct meta_open {
     bool is_late;   // an earlier attempt has failed
     bool configure; // tells their config to partitions that are open, nothing else
 };
-// One request: for partitions of one shard, directory and number of replicas.
+// For partitions of one directory and number of replicas. Sends one request to each shard that owns some.
 void meta_open_parts(struct meta_open *run, const struct meta_topic *t, const int32_t *ids, uint32_t n,
                      int dir, int16_t *error);
 void meta_open_wait(struct meta_open *run);
@@ -385,7 +385,7 @@ struct meta_drop {
     bool topic_deleted;
     uint32_t topic_partitions;
 };
-// One request: for partitions of one shard. `stray`: as in struct shard_delete.
+// Sends one request to each shard that owns some of the partitions. `stray`: as in struct shard_delete.
 void meta_drop_parts(struct meta_drop *run, const struct sl_uuid *id, const int32_t *ids, uint32_t n,
                      bool stray, int16_t *error);
 void meta_drop_wait(struct meta_drop *run);

@@ -166,8 +166,18 @@ struct shard *shard_of_dir(const struct shard_row *row, uint32_t dir)
     return NULL;
 }
 
+// Another shard would open a second log on the partition's files, or report a deletion that did not happen.
+static void assert_owner(const struct shard_row *row, const struct sl_uuid *topic_id,
+                         const int32_t *partitions, uint32_t n)
+{
+    for (struct shard *const *s = row->shards; s < row->shards + row->n; s++)
+        for (uint32_t i = 0; i < n; i++)
+            SL_ASSERT(shard_of(topic_id, partitions[i], (*s)->cfg.shards) == (*s)->cfg.shard);
+}
+
 void manage_open(struct shard *front, struct asker from, struct shard_open *o)
 {
+    assert_owner(front->row, &o->topic_id, o->partitions, o->n);
     struct shard *s = shard_of_dir(front->row, o->dir);
     struct open_run *run = malloc(sizeof(*run));
     o->from = from;
@@ -186,6 +196,7 @@ void manage_open(struct shard *front, struct asker from, struct shard_open *o)
 
 void manage_config(struct shard *s, struct asker from, struct shard_open *o)
 {
+    assert_owner(s->row, &o->topic_id, o->partitions, o->n);
     o->from = from;
     o->error = 0;
     for (uint32_t i = 0; i < o->n; i++) {
@@ -326,6 +337,7 @@ static void delete_fiber(void *arg)
 
 void manage_delete(struct shard *s, struct asker from, struct shard_delete *d)
 {
+    assert_owner(s->row, &d->topic_id, d->partitions, d->n);
     struct delete_run *run = malloc(sizeof(*run));
     d->from = from;
     if (!run)

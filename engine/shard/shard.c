@@ -39,6 +39,7 @@ struct part *shard_find(struct shard *s, const struct sl_uuid *topic_id, int32_t
 
 struct part *shard_add_part(struct shard *s, struct log *l)
 {
+    SL_ASSERT(shard_of(log_topic_id(l), log_partition(l), s->cfg.shards) == s->cfg.shard);
     struct part *p = calloc(1, sizeof(*p));
     if (!p)
         sl_panic("shard %u: out of memory for a partition", s->cfg.shard);

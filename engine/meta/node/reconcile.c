@@ -98,25 +98,22 @@ static void count_logs(const struct node *n, struct placing *pl)
 // ---- logs that go -----------------------------------------------------------------------------------------
 static void remove_of_topic(struct node *n, struct meta_drop *run, struct held *h, const struct meta_topic *t)
 {
-    uint32_t shards = n->m->placement.shards;
+    uint32_t count = 0;
     bool stray = t ? h->parts_n > t->partitions_n : !h->removed;
     int32_t *ids = must(calloc(h->parts_n + 1, sizeof(*ids)));
-    for (uint32_t first = 0; first < shards; first++) {
-        uint32_t count = 0;
-        for (uint32_t i = first; i < h->parts_n; i += shards) {
-            if (reconcile_is_ours(n, t, i))
-                continue;
-            bool found = h->parts[i].copies != 0;
-            identity_forget(n, &h->parts[i]);
-            if (!found)
-                continue;
-            ids[count++] = (int32_t)i;
-            if (SL_CANARY(TIER_MOVE_DELETES) && t)
-                tombstones_note(n->m, state_find_id(n->m, &t->id));
-        }
-        if (count)
-            meta_drop_parts(run, &h->id, ids, count, stray && !SL_CANARY(DELETE_BY_ABSENCE), &h->error);
+    for (uint32_t i = 0; i < h->parts_n; i++) {
+        if (reconcile_is_ours(n, t, i))
+            continue;
+        bool found = h->parts[i].copies != 0;
+        identity_forget(n, &h->parts[i]);
+        if (!found)
+            continue;
+        ids[count++] = (int32_t)i;
+        if (SL_CANARY(TIER_MOVE_DELETES) && t)
+            tombstones_note(n->m, state_find_id(n->m, &t->id));
     }
+    if (count)
+        meta_drop_parts(run, &h->id, ids, count, stray && !SL_CANARY(DELETE_BY_ABSENCE), &h->error);
     free(ids);
 }
 
@@ -164,12 +161,12 @@ static bool needs_settings(const struct meta_topic *was, const struct meta_topic
     return !was || i >= was->partitions_n || was->partitions[i].replicas_n != is->partitions[i].replicas_n;
 }
 
-// Takes those off `wanted` that go into one request with partition `first`. Returns how many.
-static uint32_t gather(const struct node *n, const struct held *h, const struct meta_topic *t, uint32_t first,
-                       bool *wanted, int32_t *ids)
+// Takes those off `wanted` that are opened together with partition `first`. Returns how many.
+static uint32_t gather(const struct held *h, const struct meta_topic *t, uint32_t first, bool *wanted,
+                       int32_t *ids)
 {
     uint32_t count = 0;
-    for (uint32_t i = first; i < t->partitions_n; i += n->m->placement.shards) {
+    for (uint32_t i = first; i < t->partitions_n; i++) {
         if (!wanted[i] || h->parts[i].state != h->parts[first].state ||
             h->parts[i].dir != h->parts[first].dir ||
             t->partitions[i].replicas_n != t->partitions[first].replicas_n)
@@ -236,7 +233,7 @@ static void open_of_topic(struct node *n, struct meta_open *run, struct held *h,
         if (!wanted[i])
             continue;
         run->configure = h->parts[i].state != HELD_MAKING;
-        meta_open_parts(run, t, ids, gather(n, h, t, i, wanted, ids), h->parts[i].dir, &h->error);
+        meta_open_parts(run, t, ids, gather(h, t, i, wanted, ids), h->parts[i].dir, &h->error);
         call_wait(&run->w, OPENING_MAX);
     }
     free(ids);

@@ -10,15 +10,14 @@
 
 static const uint64_t RETRY_MIN_NS = 500ull * 1000 * 1000, RETRY_MAX_NS = 5000ull * 1000 * 1000;
 
-// Those that go with partition i: of the same shard, directory, epoch and number of replicas. Marks them, and returns how
+// Those that go with partition i: of the same directory, epoch and number of replicas. Marks them, and returns how
 // many they are.
 static uint32_t open_group(const struct meta *m, const struct meta_topic *t, uint32_t i, int dir, bool *done,
                            int32_t *ids)
 {
     const struct meta_partition *first = &t->partitions[i];
     uint32_t k = 0;
-    for (uint32_t p = i; p < t->partitions_n;
-         p += m->placement.shards) { // shard_of is (hash + partition) mod shards
+    for (uint32_t p = i; p < t->partitions_n; p++) {
         const struct meta_partition *mp = &t->partitions[p];
         if (done[p] || mp->leader_epoch != first->leader_epoch || mp->replicas_n != first->replicas_n ||
             meta_role_of(mp, m->id.node_id) == META_ABSENT || dirs_of(m, mp) != dir)
@@ -29,7 +28,7 @@ static uint32_t open_group(const struct meta *m, const struct meta_topic *t, uin
     return k;
 }
 
-// Groups a topic's partitions by shard, directory and epoch; usually one request a shard. What is in no directory that is
+// Groups a topic's partitions by directory and epoch; usually one request a shard. What is in no directory that is
 // here stays closed.
 void meta_open_topic(struct meta_open *run, const struct meta_topic *t, uint32_t from, int16_t *error)
 {
@@ -88,18 +87,14 @@ void meta_configure_topics(struct meta *m)
 
 void meta_drop_topic(struct meta_drop *run, const struct sl_uuid *id, uint32_t n, int16_t *error)
 {
-    uint32_t shards = run->m->placement.shards;
-    int32_t *ids = malloc((n / shards + 1) * sizeof(*ids));
+    int32_t *ids = malloc(((size_t)n + 1) * sizeof(*ids));
     if (!ids)
         sl_panic("meta: out of memory for deleting partitions");
     run->topic_deleted = true;
     run->topic_partitions = n;
-    for (uint32_t i = 0; i < SL_MIN(shards, n); i++) {
-        uint32_t count = 0;
-        for (uint32_t p = i; p < n; p += shards)
-            ids[count++] = (int32_t)p;
-        meta_drop_parts(run, id, ids, count, false, error);
-    }
+    for (uint32_t p = 0; p < n; p++)
+        ids[p] = (int32_t)p;
+    meta_drop_parts(run, id, ids, n, false, error);
     free(ids);
 }
 
