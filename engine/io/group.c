@@ -97,7 +97,7 @@ void reactor_group_set_stall(struct reactor_group *g, uint32_t warn_ms)
 struct cpus {
     cpu_set_t *set; // NULL: nobody is pinned
     size_t size;
-    uint32_t first; // among them, that of reactor 0
+    const uint32_t *chosen; // by reactor; NULL: they take the set in turn
 };
 
 static void cpus_get(struct cpus *c, bool pin)
@@ -108,9 +108,11 @@ static void cpus_get(struct cpus *c, bool pin)
                strerror(errno));
 }
 
-// The nth of them, wrapping.
+// That of reactor `n`.
 static size_t nth_cpu(const struct cpus *c, uint32_t n)
 {
+    if (c->chosen)
+        return c->chosen[n];
     size_t cpu = 0;
     n %= (uint32_t)CPU_COUNT_S(c->size, c->set);
     while (!CPU_ISSET_S(cpu, c->size, c->set) || n--)
@@ -123,7 +125,7 @@ static void pin_to(pthread_t t, const struct cpus *c, uint32_t n)
     cpu_set_t *one = c->set ? calloc(1, c->size) : NULL;
     if (!one)
         return;
-    size_t cpu = nth_cpu(c, c->first + n);
+    size_t cpu = nth_cpu(c, n);
     CPU_SET_S(cpu, c->size, one);
     int rc = pthread_setaffinity_np(t, c->size, one);
     if (rc != 0)
@@ -154,20 +156,15 @@ static void *reactor_thread(void *arg)
     return NULL;
 }
 
-int reactor_group_run(struct reactor_group *g, bool pin)
-{
-    return reactor_group_run_from(g, pin, 0);
-}
-
-int reactor_group_run_from(struct reactor_group *g, bool pin, uint32_t first_core)
+static int run(struct reactor_group *g, bool pin, const uint32_t *chosen)
 {
     pthread_t threads[REACTOR_MAX];
-    struct cpus cpus = {.first = first_core};
+    struct cpus cpus = {.chosen = chosen};
     uint32_t made = 1;
     int rc = 0;
     cpus_get(&cpus, pin);
     for (uint32_t i = 0; cpus.set && i < g->n; i++)
-        uring_keep_workers_off(g->ios[i], nth_cpu(&cpus, cpus.first + i));
+        uring_keep_workers_off(g->ios[i], nth_cpu(&cpus, i));
     for (; made < g->n && rc == 0; made++) {
         char name[32];
         rc = -pthread_create(&threads[made], NULL, reactor_thread, g->reactors[made]);
@@ -191,6 +188,16 @@ int reactor_group_run_from(struct reactor_group *g, bool pin, uint32_t first_cor
         pthread_join(threads[i], NULL);
     CPU_FREE(cpus.set);
     return rc;
+}
+
+int reactor_group_run(struct reactor_group *g, bool pin)
+{
+    return run(g, pin, NULL);
+}
+
+int reactor_group_run_on(struct reactor_group *g, const uint32_t *cpus)
+{
+    return run(g, cpus != NULL, cpus);
 }
 
 const struct peer_security *reactor_group_security(const struct reactor_group *g)

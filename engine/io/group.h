@@ -4,7 +4,7 @@
 
 #include "engine/io/reactor.h"
 
-// As reactor_group_run. Counting the process's cores from 0, reactor i is pinned to number `first_core` + i, which wraps around.
-int reactor_group_run_from(struct reactor_group *g, bool pin, uint32_t first_core);
+// As reactor_group_run, with reactor i pinned to CPU number `cpus[i]`, which the process may use. NULL: none is pinned.
+int reactor_group_run_on(struct reactor_group *g, const uint32_t *cpus);
 
 #endif

@@ -327,7 +327,7 @@ static int run(const struct config *cfg, uint32_t n, bool pin, struct io **ios, 
     if (no_port)
         reactor_group_stop(broker_group(b));
     struct cores cores = pin ? cores_choose(b) : (struct cores){0};
-    int rc = reactor_group_run_from(broker_group(b), pin, cores.first);
+    int rc = reactor_group_run_on(broker_group(b), cores.chosen ? cores.cpus : NULL);
     cores_release(&cores);
     if (rc)
         sl_log_plain("sluiced: the %u reactors cannot run: %s%s", n, strerror(-rc), thread_hint(rc));
