@@ -114,7 +114,7 @@
       "stays below it. 0: only the latency budget holds.") \
     X(SLUICE_DISK_REQUESTS_PER_SECOND, "sluice.disk.requests.per.second", INT, "0", RANGE(0, INT32_MAX), MEDIUM, \
       READ_ONLY, USED, 0, "IOPS limit of each data volume, in the same way. The default of sluice.shards follows it. " \
-      "0: none, and a broker with eight or more reactors probes each disk once.") \
+      "0: none, and a broker with eight or more reactors probes each disk at startup.") \
     X(SLUICE_SLOW_REPLICA_REMOVAL, "sluice.slow.replica.removal", BOOLEAN, "true", ANY, MEDIUM, CLUSTER_WIDE, USED, 0, \
       "Whether a replica that is far slower than the others leaves the ISR, a leader with such a disk hands over after 3 s, " \
       "and the active controller and coordinators avoid slow disks and dead links. " \

@@ -31,7 +31,7 @@ uint32_t roles_shards(const struct config *cfg, uint32_t reactors, uint64_t iops
 uint32_t roles_shards_max(const struct config *cfg, uint32_t reactors)
 {
     uint64_t stated = (uint64_t)cfg_int(cfg, CFG_SLUICE_DISK_REQUESTS_PER_SECOND);
-    return roles_shards(cfg, reactors, stated ? stated : ROLES_PROBED_IOPS);
+    return roles_shards(cfg, reactors, stated ? stated : UINT64_MAX);
 }
 
 uint32_t roles_nets(const struct config *cfg, uint32_t reactors, uint32_t shards)

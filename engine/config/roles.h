@@ -7,10 +7,7 @@
 
 #include "engine/config/config.h"
 
-enum {
-    ROLES_IOPS_PER_SHARD = 4000,
-    ROLES_PROBED_IOPS = 16000, // the rate that the disk probe tests for
-};
+enum { ROLES_IOPS_PER_SHARD = 4000 };
 
 SL_EXTERN_C_BEGIN
 

@@ -39,16 +39,19 @@ static uint64_t shards_that_fit(const struct broker *b, const struct bdir *d, ui
 }
 
 // Returns 0 for a disk that is slow or cannot be probed now. The probe must not take the space that the ballast has just freed (S8).
-static uint64_t disk_iops(const struct broker *b, const struct bdir *d, uint64_t first_file_bytes)
+static uint64_t disk_iops(const struct broker *b, const struct bdir *d, uint32_t shards,
+                          uint64_t first_file_bytes)
 {
     enum { SPARE_BYTES = 16 << 20 };
     int64_t stated = cfg_int(b->cfg, CFG_SLUICE_DISK_REQUESTS_PER_SECOND);
     if (stated)
         return (uint64_t)stated;
-    int rc = disk_probe_load(d->path);
-    uint64_t needed = b->placement.shards * first_file_bytes + SPARE_BYTES;
-    if (rc < 0)
-        rc = usable_bytes(d) / dirs_sharing(b, d, false) < needed ? -ENOSPC : disk_probe_run(d->path);
+    int stored = disk_probe_load(d->path), rc = -ENOSPC;
+    uint32_t each = ROLES_IOPS_PER_SHARD * dirs_sharing(b, d, true);
+    if (usable_bytes(d) / dirs_sharing(b, d, false) >= shards * first_file_bytes + SPARE_BYTES)
+        rc = disk_probe_run(d->path, stored, (struct disk_probe_goal){2 * each, shards * each});
+    if (rc < 0 && stored >= 0)
+        return (uint64_t)stored;
     if (rc < 0)
         sl_log(SL_WARN, "broker",
                "the disk cannot be probed, so the broker runs with one shard until the next start dir=%s "
@@ -71,7 +74,7 @@ static uint32_t limit_by_iops(const struct broker *b, uint32_t shards, uint64_t 
     for (const struct bdir *d = b->dirs; d < b->dirs + b->dirs_n && shards > 1; d++) {
         if (!dir_up(d) || !d->data || !is_first_on_disk(b, d))
             continue;
-        uint64_t iops = disk_iops(b, d, first_file_bytes) / dirs_sharing(b, d, true);
+        uint64_t iops = disk_iops(b, d, shards, first_file_bytes) / dirs_sharing(b, d, true);
         shards = SL_MIN(shards, roles_shards(b->cfg, b->reactors, iops));
     }
     return shards;

@@ -19,6 +19,10 @@ def shards_of(directory):
     return len(list(directory.glob("sluice.journal.d/*.checkpoint")))
 
 
+def stored_iops(path):
+    return int(re.match(r"iops=(\d+)", path.read_text())[1])
+
+
 def defaults(ctx):
     broker = ctx.broker(SMALL | {"sluice.reactors": 7}, "defaults", start=False)
     result = broker.data / "sluice.iops"
@@ -33,12 +37,17 @@ def defaults(ctx):
     same((1, 0), restart({}), "shards and probes with seven reactors")
     same((2, 0), restart({"sluice.reactors": 16, "sluice.disk.requests.per.second": 12_000}), "with stated IOPS")
     got = restart({"sluice.disk.requests.per.second": None})
-    same((1 if result.read_text().startswith("iops=0") else 4, 1), got, "after the probe")
+    same((max(1, min(4, stored_iops(result) // 8000 * 2)), 1), got, "after the probe")
+    result.write_text(re.sub(r"iops=\d+", "iops=0", result.read_text()))
+    same(2, restart({})[1], "probes after one that found a slow disk")
     result.write_text(re.sub(r"iops=\d+", "iops=16000", result.read_text()))
-    same((4, 1), restart({}), "with a stored result")
-    same((2, 1), restart({"log.dirs": f"{broker.data},{broker.dir / 'second'}"}), "with two directories on the disk")
+    same((4, 2), restart({}), "with a stored result that is enough")
+    result.write_text(re.sub(r"iops=\d+", "iops=32000", result.read_text()))
+    same((8, 2), restart({"sluice.reactors": 32}), "with 32 reactors")
+    same((4, 2), restart({"log.dirs": f"{broker.data},{broker.dir / 'second'}", "sluice.reactors": 16}), "with two directories on the disk")
     result.write_text(result.read_text().replace("device=", "device=1"))
-    same(2, restart({})[1], "probes after a copy to another device")
+    same((2, 2), restart({"sluice.disk.requests.per.second": 16_000}), "with two directories, and stated IOPS")
+    same(3, restart({"sluice.disk.requests.per.second": None})[1], "probes after a copy to another device")
     broker.stop()
 
 
@@ -96,6 +105,12 @@ def value(partition, offset):
     return b"%d/%d" % (partition // WIDTH, offset) + bytes(3000)
 
 
+def verify_everywhere(c, partitions, end):
+    for p in range(partitions):
+        got = [r.value for head, raw in batch.batches(c.fetch("wide", p, 0).records) for r in batch.decode_records(head, raw)]
+        check(got == [value(p, offset) for offset in range(end)], f"partition {p} has other records")
+
+
 def changed_after_a_crash(ctx):
     """The run with one shard writes more than its journal holds at first, and has a single checkpoint for all partitions."""
     partitions, rounds, most = (10_000, 5, 64) if ctx.long else (200, 6, 8)
@@ -112,9 +127,7 @@ def changed_after_a_crash(ctx):
             if not end:
                 same(0, c.create_topic("wide", partitions, timeout_ms=120_000), "error of CreateTopics")
             wait_until(lambda: c.list_offset("wide", partitions - 1, wire.LATEST)[0] == 0, 60, "a leader")
-            for p in range(partitions if end else 0):
-                got = [r.value for head, raw in batch.batches(c.fetch("wide", p, 0).records) for r in batch.decode_records(head, raw)]
-                check(got == [value(p, offset) for offset in range(end)], f"partition {p} has other records with {shards} shards")
+            verify_everywhere(c, partitions if end else 0, end)
             for _ in range(rounds if shards == 1 else 1):
                 produce_everywhere(c, partitions, end)
                 end += 1

@@ -9,7 +9,6 @@
 #include <cmocka.h>
 
 #include "engine/base/file_names.h"
-#include "engine/config/roles.h"
 #include "engine/io/fiber.h"
 #include "engine/io/sim/sim.h"
 
@@ -46,25 +45,31 @@ static void on_disk(uint64_t write_us, uint64_t iops, void (*fn)(void))
     sim_attach(process, group);
     script = fn;
     assert_non_null(fiber_spawn(reactor_group_get(group, 0), run_script, NULL, 0));
-    assert_true(sim_run(world, 10000 * MS, script_ended, NULL));
+    assert_true(sim_run(world, 30000 * MS, script_ended, NULL));
     assert_int_equal(sim_disk_size(host, "/a/" PROBE_FILE), -ENOENT);
     sim_detach(process);
     reactor_group_destroy(group);
     sim_world_destroy(world);
 }
 
+// As a start does, with cores for `shards`.
+static int probe(uint32_t shards)
+{
+    return disk_probe_run("/a", disk_probe_load("/a"), (struct disk_probe_goal){8000, shards * 4000});
+}
+
 static void passes(void)
 {
-    assert_int_equal(disk_probe_run("/a"), ROLES_PROBED_IOPS);
-    assert_true(sim_world_stats(world)->writes >= ROLES_PROBED_IOPS);
-    assert_int_equal(disk_probe_load("/a"), ROLES_PROBED_IOPS);
+    assert_int_equal(probe(4), 16000);
+    assert_true(sim_world_stats(world)->writes >= 16000);
+    assert_int_equal(disk_probe_load("/a"), 16000);
 }
 
 static void fails_quickly(void)
 {
     uint64_t began = sim_now_ns(world);
     assert_int_equal(disk_probe_load("/a"), -ENOENT);
-    assert_int_equal(disk_probe_run("/a"), 0);
+    assert_int_equal(probe(4), 0);
     assert_in_range(sim_now_ns(world) - began, 500 * MS, 2000 * MS);
     assert_int_equal(disk_probe_load("/a"), 0);
 }
@@ -79,6 +84,56 @@ static void measures_requests_and_not_latency(void **state)
     on_disk(4000, 250, fails_quickly);
 }
 
+static int expected;
+
+static void finds_expected(void)
+{
+    assert_int_equal(probe(16), expected);
+    assert_int_equal(disk_probe_load("/a"), expected);
+}
+
+static void only_a_local_disk_counts_as_measured(void **state)
+{
+    static const struct {
+        uint32_t write_us, iops, counts;
+    } disks[] = {{50, 7000, 0},       {50, 8000, 8000},     {150, 15000, 15000}, {50, 32000, 32000},
+                 {50, 500000, 64000}, {300, 256000, 16000}, {300, 15000, 0},     {1000, 3000, 0}};
+    for (size_t i = 0; i < SL_ARRAY_LEN(disks); i++) {
+        expected = (int)disks[i].counts;
+        on_disk(disks[i].write_us, disks[i].iops, finds_expected);
+    }
+}
+
+static void is_busy_at_every_other_start(void)
+{
+    for (int start = 0; start < 3; start++) {
+        sim_disk_slow_drive(host, 0, start % 2 ? 0 : 10 * MS);
+        assert_int_equal(probe(start < 2 ? 8 : 16), start ? 32000 : 0);
+    }
+    uint64_t writes = sim_world_stats(world)->writes;
+    assert_int_equal(probe(8), 32000);
+    assert_int_equal(sim_world_stats(world)->writes, writes);
+}
+
+static void a_busy_disk_neither_binds_nor_lowers(void **state)
+{
+    on_disk(50, 200000, is_busy_at_every_other_start);
+}
+
+static void starts_twice(void)
+{
+    int first = probe(16);
+    uint64_t began = sim_now_ns(world), writes = sim_world_stats(world)->writes;
+    assert_int_equal(probe(16), first);
+    assert_true(sim_now_ns(world) - began < 250 * MS && sim_world_stats(world)->writes - writes < 500);
+}
+
+static void later_starts_cost_a_volume_little(void **state)
+{
+    on_disk(1000, 3000, starts_twice);
+    on_disk(1000, 64000, starts_twice);
+}
+
 static void end_burst(void *arg)
 {
     sim_disk_slow_drive(host, 0, 20 * MS); // about 3,000 writes a second
@@ -87,7 +142,7 @@ static void end_burst(void *arg)
 static void bursts(void)
 {
     sim_at(world, 50 * MS, end_burst, NULL);
-    assert_int_equal(disk_probe_run("/a"), 0);
+    assert_int_equal(probe(4), 0);
 }
 
 static void a_short_burst_does_not_pass(void **state)
@@ -133,7 +188,7 @@ static void competing_writes_do_not_decide(void **state)
     on_disk(50, 200000, passes_despite_competition);
 }
 
-// As release 0.3.0 wrote them.
+// As releases 0.3.0 to 0.5.0 wrote them.
 static void loads_stored_results(void)
 {
     char text[256];
@@ -144,10 +199,11 @@ static void loads_stored_results(void)
                          (unsigned long long)st.device, (unsigned long long)st.inode);
         assert_int_equal(fio_write_file("/a/" IOPS_FILE, text, (size_t)n), 0);
         assert_int_equal(disk_probe_load("/a"), iops);
+        assert_int_equal(probe(8), 32000);
     }
 }
 
-static void earlier_results_still_count(void **state)
+static void earlier_results_are_lower_bounds(void **state)
 {
     on_disk(50, 0, loads_stored_results);
 }
@@ -180,10 +236,10 @@ static void fail_writes(void *arg)
 static void meets_errors(void)
 {
     sim_disk_set_capacity(host, 512 << 10);
-    assert_int_equal(disk_probe_run("/a"), -ENOSPC);
+    assert_int_equal(probe(4), -ENOSPC);
     sim_disk_set_capacity(host, 0);
     sim_at(world, 5 * MS, fail_writes, NULL);
-    assert_int_equal(disk_probe_run("/a"), -EIO);
+    assert_int_equal(probe(4), -EIO);
     assert_int_equal(disk_probe_load("/a"), -ENOENT);
 }
 
@@ -199,7 +255,10 @@ int main(void)
         cmocka_unit_test(a_short_burst_does_not_pass),
         cmocka_unit_test(one_pause_does_not_decide),
         cmocka_unit_test(competing_writes_do_not_decide),
-        cmocka_unit_test(earlier_results_still_count),
+        cmocka_unit_test(earlier_results_are_lower_bounds),
+        cmocka_unit_test(only_a_local_disk_counts_as_measured),
+        cmocka_unit_test(a_busy_disk_neither_binds_nor_lowers),
+        cmocka_unit_test(later_starts_cost_a_volume_little),
         cmocka_unit_test(a_damaged_or_foreign_result_is_ignored),
         cmocka_unit_test(an_error_leaves_nothing),
     };

@@ -131,7 +131,8 @@ static void roles_follow_the_keys(void **state)
         {NULL, 4, 1, 3},
         {NULL, 7, 1, 6},
         {NULL, 15, 2, 14}, /* two shards on a fast disk, and 14 network threads on a slow one */
-        {NULL, 64, 4, 63},
+        {NULL, 32, 8, 31},
+        {NULL, 64, 16, 63},
         {"sluice.disk.requests.per.second=7999", 64, 1, 63},
         {"sluice.disk.requests.per.second=8000", 64, 2, 63},
         {"sluice.disk.requests.per.second=500000", 64, 16, 63},
