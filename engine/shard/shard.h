@@ -6,7 +6,7 @@
 // durable_end, acks=all on the high watermark, a duplicate on its original's last offset; with write caching or
 // acks=0 on nothing.
 //
-// A partition belongs to shard (hash(topic id) + partition) mod shards for the life of the process; shard i runs on
+// A partition belongs to the shard that shard_of names, while the process runs; shard i runs on
 // the reactor that placement.h names.
 //
 // With several log directories there is a whole shard, journal and checkpoints and all, for each directory and each place:
@@ -504,10 +504,15 @@ void shard_destroy(struct shard *s);
 int shards_begin_life(struct store *store, struct shard *const *shards, uint32_t n,
                       const struct journal_config *jc, char *err, size_t cap);
 
-// Which shard, and which reactor, a partition lives on.
+// Which shard, and which reactor, a partition lives on. A topic's partitions take the shards in turn, and skip one after each block
+// of at least 32. Without that, a broker that leads every fourth partition would have them all on one of four shards.
+//
+// Among powers of two up to 32, the result for fewer shards is the remainder of that for more. So a follower's shard fetches from
+// as few shards of a leader as possible. That is only for speed: nodes need not agree on this function.
 static inline uint32_t shard_of(const struct sl_uuid *topic_id, int32_t partition, uint32_t shards)
 {
-    return (uint32_t)((sl_uuid_hash(topic_id) + (uint64_t)(uint32_t)partition) % shards);
+    uint32_t p = (uint32_t)partition, skipped = p < 32 ? 0 : p / ((31 + shards) / shards * shards);
+    return (uint32_t)((sl_uuid_hash(topic_id) + p + skipped) % shards);
 }
 
 #endif

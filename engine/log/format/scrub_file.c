@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-enum { VERSION = 1, AT_VERSION = 4, AT_TOPIC = 8, AT_FIELDS = 24, FIELDS = 14, END = AT_FIELDS + 8 * FIELDS };
+enum { VERSION = 2, AT_VERSION = 4, AT_TOPIC = 8, AT_FIELDS = 24, FIELDS = 14, END = AT_FIELDS + 8 * FIELDS };
 enum { FIRST_FIELD = offsetof(struct scrub_mark, partition) };
 SL_STATIC_ASSERT(sizeof(struct scrub_mark) == FIRST_FIELD + sizeof(int64_t[FIELDS]), "all fields are stored");
 
@@ -28,14 +28,14 @@ void scrub_file_encode(const struct scrub_mark *m, uint8_t slot[SCRUB_SLOT])
     be32_store(slot, crc32c(0, slot + AT_VERSION, END - AT_VERSION));
 }
 
-static bool decode(const uint8_t *p, size_t n, size_t number, struct scrub_mark *m)
+static bool decode(const uint8_t *p, size_t n, size_t number, uint32_t version, struct scrub_mark *m)
 {
     uint64_t fields[FIELDS];
     if (number >= n / SCRUB_SLOT)
         return false;
     const uint8_t *slot = p + number * SCRUB_SLOT;
     if (be32_load(slot) != crc32c(0, slot + AT_VERSION, END - AT_VERSION) ||
-        be32_load(slot + AT_VERSION) != VERSION)
+        be32_load(slot + AT_VERSION) != version)
         return false;
     memcpy(m->topic_id.b, slot + AT_TOPIC, sizeof(m->topic_id.b));
     for (size_t i = 0; i < FIELDS; i++)
@@ -53,14 +53,15 @@ static bool is_behind(const struct scrub_mark *a, const struct scrub_mark *b)
 
 bool scrub_file_resume(const uint8_t *p, size_t n, uint32_t shard, uint32_t shards, struct scrub_mark *out)
 {
-    if (!decode(p, n, 0, out))
+    uint32_t version = decode(p, n, 0, 1, out) ? 1 : VERSION;
+    if (!decode(p, n, 0, version, out))
         return false;
     const int64_t had = out->shards;
-    if (had == shards)
-        return decode(p, n, shard, out) && out->shards == had;
+    if (had == shards && version == VERSION)
+        return decode(p, n, shard, version, out) && out->shards == had;
     for (int64_t i = 1; i < had; i++) {
         struct scrub_mark other;
-        if (!decode(p, n, (size_t)i, &other) || other.shards != had)
+        if (!decode(p, n, (size_t)i, version, &other) || other.shards != had)
             return false;
         out->began_ms = other.began_ms = SL_MIN(out->began_ms, other.began_ms);
         out->covered_ms = other.covered_ms = SL_MIN(out->covered_ms, other.covered_ms);

@@ -2,7 +2,7 @@
 // Shard i overwrites slot i, of SCRUB_SLOT bytes. A slot, big-endian, with zeros after it:
 //
 //    0   4  CRC-32C of bytes 4 to 135
-//    4   4  version, 1
+//    4   4  version, 2. Version 1 has the same layout, but its shards had other partitions
 //    8  16  topic id
 //   24 112  the other fields of struct scrub_mark in their order, 8 bytes each
 //
@@ -42,7 +42,7 @@ SL_EXTERN_C_BEGIN
 // Negative if a pass takes partition `a` before partition `b`; 0 if they are the same.
 int scrub_order(const struct sl_uuid *a, int64_t a_partition, const struct sl_uuid *b, int64_t b_partition);
 void scrub_file_encode(const struct scrub_mark *m, uint8_t slot[SCRUB_SLOT]);
-// Where a shard goes on, by the `n` bytes of the file. If the number of shards has changed, that is the earliest place and time
+// Where a shard goes on, by the `n` bytes of the file. If the shards have other partitions now, that is the earliest place and time
 // of them all, so no partition is left out. False: a slot that is needed is missing or damaged.
 bool scrub_file_resume(const uint8_t *p, size_t n, uint32_t shard, uint32_t shards, struct scrub_mark *out);
 

@@ -1,12 +1,18 @@
 // This file places the replicas of new partitions on brokers. Each goes to the best broker that has none of
 // its partition yet, judged by, in this order: how many of them its rack has; whether it is fenced; how many
-// of this topic it has; how many in all. Leaders are unfenced, and counted apart. So a topic is spread
-// evenly, and a new broker gets what is left over until it has caught up.
+// of this topic it has; how many of those share a storage thread with this one; how many it has in all. Leaders are unfenced, and
+// counted apart. So a topic is spread evenly over brokers and their threads, and a new broker gets what is left over until it has
+// caught up.
+//
+// The controller does not know a broker's number of storage threads, which may change. It counts for all that a broker can choose.
 #include "engine/meta/control/control_private.h"
 
 #include "engine/base/rand.h"
 #include "engine/meta/node_flags.h"
 #include "engine/meta/replica_needs.h"
+#include "engine/shard/shard.h"
+
+enum { THREADS_MAX = 16 };
 
 struct candidate {
     const struct meta_broker *b;
@@ -14,7 +20,15 @@ struct candidate {
     uint32_t in_rack;      // of that one: the replicas of this partition in its rack
     uint32_t leads, holds; // of this topic
     uint32_t all_leads, all_holds;
+    // Of this topic, as follower and as leader: [n + i] counts those on thread i of n, for each power of two.
+    uint32_t on_thread[2][2 * THREADS_MAX];
     bool demoted;
+};
+// The replica that is being placed.
+struct slot {
+    bool leader;
+    bool left_over;  // not every broker gets another one
+    uint32_t thread; // of THREADS_MAX
 };
 struct placer {
     struct candidate *v;
@@ -57,6 +71,36 @@ static void count_topic(struct placer *pl, const struct meta_topic *t)
     }
 }
 
+// The topic's id would only renumber the threads.
+static uint32_t thread_of(uint32_t partition)
+{
+    return shard_of(&(struct sl_uuid){0}, (int32_t)partition, THREADS_MAX);
+}
+
+static void add_to_thread(struct candidate *c, bool leader, uint32_t thread)
+{
+    for (uint32_t n = 2; n <= THREADS_MAX; n *= 2)
+        c->on_thread[leader][n + thread % n]++;
+}
+
+static uint32_t sharing_thread(const struct candidate *c, const struct slot *s)
+{
+    uint32_t sum = 0;
+    for (uint32_t n = 2; n <= THREADS_MAX && !s->left_over; n *= 2)
+        sum += c->on_thread[s->leader][n + s->thread % n];
+    return sum;
+}
+
+static void count_threads(struct placer *pl, const struct meta_topic *t)
+{
+    for (struct candidate *c = pl->v; c < pl->v + pl->n; c++) {
+        memset(c->on_thread, 0, sizeof(c->on_thread));
+        for (uint32_t k = 0; t && k < t->partitions_n; k++)
+            if (ids_have(IDS(&t->partitions[k], replicas), c->b->id))
+                add_to_thread(c, t->partitions[k].replicas[0] == c->b->id, thread_of(k));
+    }
+}
+
 struct placer *placer_make(const struct meta_image *img, struct arena *a, uint64_t seed)
 {
     struct placer *pl = control_array(a, 1, sizeof(*pl));
@@ -86,12 +130,15 @@ void placer_restrict(struct placer *pl, unsigned needs)
     pl->needs = needs;
 }
 
-static bool better(const struct placer *pl, const struct candidate *a, const struct candidate *b, bool leader)
+static bool better(const struct placer *pl, const struct candidate *a, const struct candidate *b,
+                   const struct slot *s)
 {
+    bool leader = s->leader;
     const uint32_t keys[][2] = {{pl->v[a->rack].in_rack, pl->v[b->rack].in_rack},
                                 {a->b->fenced, b->b->fenced},
                                 {leader && a->demoted, leader && b->demoted},
                                 {leader ? a->leads : a->holds, leader ? b->leads : b->holds},
+                                {sharing_thread(a, s), sharing_thread(b, s)},
                                 {leader ? a->all_leads : a->all_holds, leader ? b->all_leads : b->all_holds}};
     for (size_t i = 0; i < SL_ARRAY_LEN(keys); i++)
         if (keys[i][0] != keys[i][1])
@@ -100,7 +147,7 @@ static bool better(const struct placer *pl, const struct candidate *a, const str
 }
 
 // The i-th replica of a partition. The search begins anywhere, so that the same brokers do not always meet.
-static void place_one(struct placer *pl, int32_t *replicas, uint32_t i)
+static void place_one(struct placer *pl, int32_t *replicas, uint32_t i, const struct slot *s)
 {
     struct candidate *best = NULL;
     uint32_t from = (uint32_t)sl_rand_below(&pl->rand, pl->n);
@@ -112,7 +159,7 @@ static void place_one(struct placer *pl, int32_t *replicas, uint32_t i)
         struct candidate *c = &pl->v[(from + k) % pl->n];
         if (meta_broker_lacks(c->b, pl->needs))
             continue;
-        if (!meta_ids_have(replicas, i, c->b->id) && (!best || better(pl, c, best, i == 0)))
+        if (!meta_ids_have(replicas, i, c->b->id) && (!best || better(pl, c, best, s)))
             best = c;
     }
     SL_ASSERT(best);
@@ -121,6 +168,7 @@ static void place_one(struct placer *pl, int32_t *replicas, uint32_t i)
     best->all_leads += i == 0;
     best->holds++;
     best->all_holds++;
+    add_to_thread(best, s->leader, s->thread);
 }
 
 // All leaders first, then all their first successors, and so on: each rank is spread by itself.
@@ -128,9 +176,15 @@ const int32_t *placer_place(struct placer *pl, struct arena *a, const struct met
                             uint32_t factor)
 {
     int32_t *all = control_array(a, (int64_t)n * factor, sizeof(*all));
+    uint32_t had = t ? t->partitions_n : 0;
     count_topic(pl, t);
-    for (uint32_t i = 0; i < factor; i++)
-        for (size_t p = 0; p < n; p++)
-            place_one(pl, all + p * factor, i);
+    count_threads(pl, t);
+    for (uint32_t i = 0; i < factor; i++) {
+        uint64_t ranks = i ? factor : 1, left_over = ((uint64_t)had + n) * ranks % pl->n;
+        for (uint32_t p = 0; p < n; p++) {
+            struct slot s = {i == 0, (ranks - i) * n - p <= left_over, thread_of(had + p)};
+            place_one(pl, all + (size_t)p * factor, i, &s);
+        }
+    }
     return all;
 }

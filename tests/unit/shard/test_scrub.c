@@ -1,4 +1,6 @@
 // The scrubber: what it finds and replaces, its pace, and that it stays out of the way.
+#include "engine/base/bytes.h"
+#include "engine/base/crc32c.h"
 #include "engine/base/file_names.h"
 #include "engine/log/clean/repair.h"
 #include "engine/log/scrub/scrub.h"
@@ -339,6 +341,23 @@ static void other_shard_counts_skip_nothing(void **state)
     assert_false(scrub_file_resume(p, sizeof(file), 1, 2, &m));
 }
 
+// Release 0.5.0 had partitions on other shards, also with the same number of them.
+static void marks_of_version_1_skip_nothing(void **state)
+{
+    static uint8_t file[2][SCRUB_SLOT];
+    const struct scrub_mark marks[] = {{.shards = 2, .partition = 41}, {.shards = 2, .partition = 90}};
+    struct scrub_mark m;
+    for (size_t i = 0; i < 2; i++) {
+        scrub_file_encode(&marks[i], file[i]);
+        be32_store(file[i] + 4, 1);
+        be32_store(file[i], crc32c(0, file[i] + 4, 132));
+    }
+    assert_true(scrub_file_resume((const uint8_t *)file, sizeof(file), 1, 2, &m));
+    assert_memory_equal(&m, &marks[0], sizeof(m));
+    scrub_file_encode(&marks[0], file[0]); // only one shard has stored a new mark
+    assert_false(scrub_file_resume((const uint8_t *)file, sizeof(file), 1, 2, &m));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -352,6 +371,7 @@ int main(void)
         cmocka_unit_test(deletion_waits_for_one_read),
         cmocka_unit_test(is_overdue_until_it_has_caught_up),
         cmocka_unit_test(other_shard_counts_skip_nothing),
+        cmocka_unit_test(marks_of_version_1_skip_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
