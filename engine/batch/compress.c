@@ -12,6 +12,9 @@
 
 /* A context is kept from batch to batch up to about this size. */
 #define KEEP_MAX (4u << 20)
+/* A zstd window takes memory only as far as a stream fills it, and kafka-go declares 8 MiB for batches of any size. So a context
+ * up to this size is kept too, as long as no stream has filled more than KEEP_MAX of it. */
+#define KEEP_ZSTD_MAX (16u << 20)
 
 /* LZ4 frame header bytes that matter: magic, FLG, BD. */
 #define LZ4_MAGIC      0x184d2204u
@@ -263,7 +266,8 @@ void decompressor_destroy(struct decompressor *d)
         ctx->lz4 = NULL;
         ctx->trim_lz4 = false;
     }
-    if (d->codec == BATCH_CODEC_ZSTD && ZSTD_sizeof_DCtx(ctx->zstd) > KEEP_MAX) {
+    if (d->codec == BATCH_CODEC_ZSTD &&
+        ZSTD_sizeof_DCtx(ctx->zstd) > (d->produced > KEEP_MAX ? KEEP_MAX : KEEP_ZSTD_MAX)) {
         ZSTD_freeDCtx(ctx->zstd);
         ctx->zstd = NULL;
     }

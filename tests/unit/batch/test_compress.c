@@ -271,6 +271,29 @@ static void test_memory_max(void **state)
     decompress_ctx_destroy(&d);
 }
 
+/* kafka-go declares a window of 8 MiB for any batch. The context outlives those that fill little of it. */
+static void test_zstd_context_is_kept(void **state)
+{
+    static const struct {
+        unsigned window_log;
+        size_t mib;
+        bool kept;
+    } cases[] = {{23, 1, true}, {23, 4, true}, {23, 5, false}, {21, 5, true}, {24, 1, false}, {23, 1, true}};
+    struct decompress_ctx d = {0};
+    uint8_t packed[256], *out = malloc(6u << 20);
+    for (size_t k = 0; k < SL_ARRAY_LEN(cases); k++) {
+        size_t blocks = 8 * cases[k].mib; /* as in test_memory_max */
+        memcpy(packed, (uint8_t[]){0x28, 0xb5, 0x2f, 0xfd, 0, (uint8_t)((cases[k].window_log - 10) << 3)}, 6);
+        for (size_t i = 0; i < blocks; i++)
+            le32_store(packed + 6 + 4 * i, (128u << 10) << 3 | 1 << 1 | (i == blocks - 1));
+        assert_int_equal(read_all(&d, BATCH_CODEC_ZSTD, packed, 6 + 4 * blocks, 4096, 0, out, 6u << 20),
+                         cases[k].mib << 20);
+        assert_int_equal(d.zstd != NULL, cases[k].kept);
+    }
+    free(out);
+    decompress_ctx_destroy(&d);
+}
+
 /* Cuts at every length, and every byte flipped: an error or other bytes, never a read outside (ASan), never
  * a hang. */
 static void test_damage(void **state)
@@ -475,6 +498,7 @@ int main(void)
         cmocka_unit_test(test_snappy_lies),
         cmocka_unit_test(test_limit),
         cmocka_unit_test(test_memory_max),
+        cmocka_unit_test(test_zstd_context_is_kept),
         cmocka_unit_test(test_damage),
         cmocka_unit_test(test_lz4_frames),
         cmocka_unit_test(test_concatenated),
