@@ -2,12 +2,11 @@
 #include "engine/client/link_private.h"
 #include "engine/client/security_private.h"
 
-#include <openssl/err.h>
-
 enum { BUFFER = 256 << 10, RECORD = 16 << 10, RECORD_ROOM = RECORD + 2048 };
 
 struct link_tls {
     SSL *ssl;
+    struct tls_key_use key;
     BIO *wire;              // the other end of OpenSSL's
     uint8_t record[RECORD]; // small pieces are put together here
 };
@@ -24,6 +23,7 @@ struct link_tls *link_tls_new(struct link_security *s, const char *name)
     if (!t || !BIO_new_bio_pair(&inner, BUFFER, &t->wire, BUFFER))
         sl_panic("out of memory for TLS");
     t->ssl = ssl;
+    t->key = (struct tls_key_use){.limit = s->key_update_bytes};
     SSL_set_bio(ssl, inner, inner);
     return t;
 }
@@ -69,12 +69,12 @@ static struct iovec next_record(struct link_tls *t, struct pieces *p)
 size_t link_tls_seal(struct link_tls *t, const struct iovec *iov, uint32_t n)
 {
     struct pieces p = {iov, iov + n, 0};
-    size_t total = 0, written;
+    size_t total = 0;
     while (p.iov < p.end && BIO_ctrl_get_write_guarantee(SSL_get_wbio(t->ssl)) >= RECORD_ROOM) {
         struct iovec record = next_record(t, &p);
-        if (SSL_write_ex(t->ssl, record.iov_base, record.iov_len, &written) != 1)
+        if (!tls_keys_write(t->ssl, &t->key, record.iov_base, record.iov_len))
             break;
-        total += written;
+        total += record.iov_len;
     }
     return total;
 }
@@ -109,7 +109,7 @@ void link_tls_received(struct link_tls *t, size_t n)
 int32_t link_tls_open(struct link_tls *t, uint8_t *out, uint32_t cap, char *why, size_t why_cap)
 {
     size_t total = 0, got;
-    ERR_clear_error();
+    tls_clear_errors();
     while (total < cap && SSL_read_ex(t->ssl, out + total, cap - total, &got) == 1)
         total += got;
     if (total) // an end or an error behind them shows again at the next call

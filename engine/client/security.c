@@ -15,7 +15,7 @@ struct link_security *link_security_new(void)
 {
     struct link_security *s = malloc(sizeof(*s));
     SL_ASSERT(s);
-    *s = (struct link_security){.lock = PTHREAD_MUTEX_INITIALIZER};
+    *s = (struct link_security){.key_update_bytes = TLS_KEY_UPDATE_BYTES, .lock = PTHREAD_MUTEX_INITIALIZER};
     arena_init(&s->arena, 0);
     return s;
 }
@@ -343,6 +343,7 @@ static int read_node(struct link_security *s, const struct config *cfg, const st
     enum cfg_key key =
         l->controller ? CFG_SASL_MECHANISM_CONTROLLER_PROTOCOL : CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL;
     s->listener = l->name;
+    s->key_update_bytes = (uint64_t)cfg_int(cfg, CFG_SLUICE_TLS_KEY_UPDATE_BYTES);
     if (cfg_protocol_sasl(l->protocol) &&
         (find_mechanism(cfg_key_name(key), cfg_str(cfg, key), &s->who.mechanism, err, cap) ||
          sasl_listener_options(cfg, l->name, s->who.mechanism, &s->arena, &s->who.options, err, cap)))

@@ -7,6 +7,7 @@
 #include "engine/auth/sasl/client.h"
 #include "engine/auth/sasl/kerberos.h"
 #include "engine/auth/tls_client.h"
+#include "engine/auth/tls_keys.h"
 
 #include <pthread.h>
 
@@ -16,6 +17,7 @@ struct link_security {
     bool resolved, finished, tls, sasl;
     bool bad_extension;   // an item of sasl.oauthbearer.extensions is not NAME=VALUE, and was left out
     const char *listener; // of a node; NULL: a program's
+    uint64_t key_update_bytes;
     struct sasl_identity who;
     struct bearer *bearer;
     struct kerberos *kerberos;

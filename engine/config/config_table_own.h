@@ -157,8 +157,8 @@
       "without this key. With zookeeper.connect, the first startup waits for ZooKeeper indefinitely.") \
     X(SLUICE_AUDIT, "sluice.audit", STRING, "denied", ONE_OF("denied|all|off"), LOW, READ_ONLY, USED, 0, \
       "Which authorization decisions are logged. Changes of ACLs, users and configs are always logged.") \
-    X(SLUICE_TLS_THREADS, "sluice.tls.threads", INT, "1", RANGE(1, 64), LOW, READ_ONLY, USED, 0, \
-      "Threads for TLS handshakes, which keep that work off the reactors.") \
+    X(SLUICE_TLS_THREADS, "sluice.tls.threads", INT, "0", RANGE(0, 64), LOW, READ_ONLY, USED, 0, \
+      "The most threads for the TLS handshakes of each listener. 0: half of the reactors, rounded up, and at most 16.") \
     X(SLUICE_TLS_RELOAD_MS, "sluice.tls.reload.ms", INT, "10000", RANGE(0, INT32_MAX), LOW, READ_ONLY, USED, 0, \
       "How often keystore and truststore files are checked for changes, at most once a second; 0: never.") \
     X(SLUICE_CLUSTER_ID, "sluice.cluster.id", STRING, "", ANY, LOW, READ_ONLY, USED, 0, \
@@ -240,7 +240,9 @@
     X(SLUICE_METRICS_PARTITIONS_MAX, "sluice.metrics.partitions.max", INT, "10000", RANGE(0, INT32_MAX), LOW, \
       READ_ONLY, USED, 0, "Above this number of partitions, /metrics/kafka reports only sums by topic and group.") \
     X(SLUICE_STALL_WARN_MS, "sluice.stall.warn.ms", INT, "100", RANGE(1, 60000), LOW, READ_ONLY, \
-      USED, 0, "An event loop iteration that takes longer is logged, with the phase that took the time.")
+      USED, 0, "An event loop iteration that takes longer is logged, with the phase that took the time.") \
+    X(SLUICE_TLS_KEY_UPDATE_BYTES, "sluice.tls.key.update.bytes", LONG, "137438953472", RANGE(1024, 274877906944), \
+      LOW, READ_ONLY, USED, 0, "A TLS 1.3 connection updates its key after the node has sent this much with it.")
 
 /* clang-format on */
 

@@ -4,6 +4,7 @@
 #include "engine/base/log.h"
 #include "engine/client/peer.h"
 #include "engine/client/security.h"
+#include "engine/config/memory_plan.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -12,9 +13,10 @@
 enum {
     RETRY_S = 60
 }; // rejected stores may become good unchanged: a CA becomes valid, or a read failed by chance
+enum { DEFAULT_THREADS_MAX = 16 };
 
 struct tls_listeners {
-    struct offload *handshakes, *stores; // apart, so that a file system that hangs holds up no client
+    struct offload *stores; // apart from handshakes, so that a file system that hangs holds up no client
     pthread_mutex_t renewing;
     uint32_t n;
     struct tls_listener at[];
@@ -206,14 +208,19 @@ static bool speaks_tls(const struct cfg_listener *l)
     return l->protocol == CFG_SSL || l->protocol == CFG_SASL_SSL;
 }
 
-static int start_threads(struct tls_listeners *all, const struct config *cfg, char *err, size_t cap)
+static int start_thread(struct offload **pool, const char *name, char *err, size_t cap)
 {
-    tls_prepare();
-    all->handshakes = offload_create("sluice-tls", (uint32_t)cfg_int(cfg, CFG_SLUICE_TLS_THREADS));
-    all->stores = all->handshakes ? offload_create("sluice-stores", 1) : NULL;
-    if (!all->stores)
-        snprintf(err, cap, "no threads for TLS (sluice.tls.threads): %s", strerror(errno));
-    return all->stores ? 0 : -EINVAL;
+    *pool = offload_create(name, 1);
+    if (!*pool)
+        snprintf(err, cap, "no threads for TLS: %s", strerror(errno));
+    return *pool ? 0 : -EINVAL;
+}
+
+// Half of the cores stay for the connections that are open.
+static uint32_t handshake_threads(const struct config *cfg)
+{
+    uint32_t set = (uint32_t)cfg_int(cfg, CFG_SLUICE_TLS_THREADS);
+    return set ? set : SL_MIN((memory_plan_of(cfg).reactors + 1) / 2, (uint32_t)DEFAULT_THREADS_MAX);
 }
 
 // Finds the links that go to this listener of other nodes.
@@ -250,17 +257,19 @@ static int read_first(struct tls_listener *l, char *err, size_t cap)
 static int add(struct tls_listeners *all, struct tls_listener first, const struct peer_security *peers,
                char *err, size_t cap)
 {
-    if (!all->stores && start_threads(all, first.cfg, err, cap))
+    tls_prepare();
+    if (!all->stores && start_thread(&all->stores, "sluice-stores", err, cap))
         return -EINVAL;
     find_links(&first, peers);
     if (!first.listens && !first.towards[0])
         return 0;
     struct tls_listener *l = &all->at[all->n++];
     *l = first;
-    l->handshakes = all->handshakes;
     pthread_mutex_init(&l->lock, NULL);
-    if (read_first(l, err, cap))
+    if (read_first(l, err, cap) || (l->listens && start_thread(&l->handshakes, "sluice-tls", err, cap)))
         return -EINVAL;
+    if (l->listens)
+        offload_set_threads(l->handshakes, handshake_threads(l->cfg));
     if (l->listens && l->l->protocol == CFG_SSL &&
         SSL_CTX_get_verify_mode(l->stores.server) != SSL_VERIFY_NONE) {
         const char *rules = cfg_listener_str(l->cfg, l->l->name, CFG_SSL_PRINCIPAL_MAPPING_RULES);
@@ -322,9 +331,9 @@ void tls_listeners_free(struct tls_listeners *all)
 {
     if (!all)
         return;
-    offload_destroy(all->handshakes);
     offload_destroy(all->stores);
     for (uint32_t i = 0; i < all->n; i++) {
+        offload_destroy(all->at[i].handshakes);
         tls_stores_free(&all->at[i].stores);
         principal_rules_free(all->at[i].rules);
     }

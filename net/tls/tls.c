@@ -107,6 +107,7 @@ struct tls *tls_new(struct tls_listener *l, struct offload_inbox *inbox, uint64_
     SSL_set_bio(t->ssl, b, b);
     SSL_set_accept_state(t->ssl);
     t->listener = l;
+    t->key.limit = (uint64_t)cfg_int(l->cfg, CFG_SLUICE_TLS_KEY_UPDATE_BYTES);
     t->shake->inbox = inbox;
     t->shake->since = now;
     return t;
@@ -142,6 +143,7 @@ void tls_push(struct wire *w)
         return;
     t->going = t->out;
     t->left = (struct iovec){.iov_base = t->going, .iov_len = t->out_n};
+    t->going_cap = t->out_cap;
     t->out = NULL;
     t->out_n = t->out_cap = 0;
     t->sending = true;
@@ -153,7 +155,12 @@ static void ended(struct wire *w, int32_t error)
 {
     struct tls *t = w->tls;
     struct io_op *op = t->asked;
-    free(t->going);
+    if (op && t->more && !t->out) { // the next send needs as much
+        t->out = t->going;
+        t->out_cap = t->going_cap;
+    } else {
+        free(t->going);
+    }
     t->going = NULL;
     t->sending = false;
     if (!error)
@@ -188,8 +195,7 @@ static void sent(struct io_op *op, int32_t res)
 
 static bool seal(struct tls *t, const void *p, size_t n)
 {
-    size_t k = 0;
-    return !n || (SSL_write_ex(t->ssl, p, n, &k) == 1 && k == n);
+    return !n || tls_keys_write(t->ssl, &t->key, p, n);
 }
 
 // In full records: small pieces are put together first. How many bytes; -EPIPE: there is no session any more.
@@ -227,11 +233,13 @@ void tls_send(struct wire *w, struct io_op *op, const struct iovec *iov, uint32_
 {
     struct tls *t = w->tls;
     SL_ASSERT(!t->asked);
-    ERR_clear_error();
+    tls_clear_errors();
     t->asked = op;
     size_t bytes = 0;
     for (uint32_t i = 0; i < n; i++)
-        bytes = SL_MIN(bytes + iov[i].iov_len, (size_t)SEAL_MAX);
+        bytes += iov[i].iov_len;
+    t->more = bytes > SEAL_MAX;
+    bytes = SL_MIN(bytes, (size_t)SEAL_MAX);
     out_reserve(
         t, (uint32_t)(bytes + (bytes / RECORD + 1) * RECORD_MORE)); // growing would copy all of it once more
     t->asked_n = seal_all(t, iov, n);
@@ -250,7 +258,7 @@ void tls_bye(struct wire *w)
             tls_drop(w->tls);
         return;
     }
-    ERR_clear_error();
+    tls_clear_errors();
     if (SSL_is_init_finished(w->tls->ssl) && !(SSL_get_shutdown(w->tls->ssl) & SSL_SENT_SHUTDOWN))
         (void)SSL_shutdown(w->tls->ssl);
     tls_push(w);
@@ -273,7 +281,7 @@ int32_t tls_open(struct wire *w, struct tls_in *in, uint8_t *out, uint32_t cap)
     size_t got = 0;
     if (sl_unlikely(!t->ready))
         return tls_shake(w, in);
-    ERR_clear_error();
+    tls_clear_errors();
     t->in = in;
     int rc = SSL_read_ex(t->ssl, out, cap, &got);
     int what = rc == 1 ? SSL_ERROR_NONE : SSL_get_error(t->ssl, rc);

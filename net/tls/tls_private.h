@@ -3,6 +3,7 @@
 #define SLUICE_NET_TLS_TLS_PRIVATE_H
 
 #include "engine/auth/principal.h"
+#include "engine/auth/tls_keys.h"
 #include "engine/io/offload.h"
 #include "net/tls/tls.h"
 
@@ -20,8 +21,8 @@ struct tls_listener {
     const struct config *cfg;
     const struct cfg_listener *l;
     struct principal_rules *rules; // NULL: a certificate names no user here
-    struct offload *handshakes;
-    bool listens; // else it is the controllers', and this node is only a broker
+    struct offload *handshakes; // its own, so that nodes do not queue behind the clients of another listener
+    bool listens;               // else it is the controllers', and this node is only a broker
     struct link_security
         *towards[2];  // who connects to this listener of other nodes; the second with ZooKeeper
     const char *host; // by which they connect to ours
@@ -87,6 +88,7 @@ struct tls {
     // While `working`, the job's thread owns ssl, out, user, and of the shake `taken`, `result`, `why` and `cause`.
     bool working, ready, dropped;
     SSL *ssl;
+    struct tls_key_use key;
     const struct tls_listener *listener;
     struct tls_shake *shake; // NULL once it is over and its bytes are used up
     char *user;
@@ -94,12 +96,14 @@ struct tls {
     uint8_t *out;      // sealed, and not on its way yet
     uint32_t out_n, out_cap;
     uint8_t *going; // what the kernel has
+    uint32_t going_cap;
     struct iovec left;
     struct io_op op;
     struct wire *owner;
     bool sending;
     struct io_op *asked; // whose bytes these are; it is done when all have left
     int32_t asked_n;
+    bool more; // it had more bytes than one send takes
 };
 
 // tls.c

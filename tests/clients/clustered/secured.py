@@ -108,6 +108,7 @@ def scram(ctx):
     mechanisms = {"sasl.mechanism.inter.broker.protocol": SHA512, "sasl.mechanism.controller.protocol": SHA512}
     c = cluster(ctx, [(BOTH, "sluice")] * 3, {**mechanisms, "listener.name.controller.connections.max.reauth.ms": 3000})
     c.config["listener.name.plaintext.scram-sha-512.connections.max.reauth.ms"] = 3000
+    c.config["sluice.tls.key.update.bytes"] = 1024  # in both directions of every link
     user = f"{SHA512}=[name=node,password={password_of('node')}]"
     for n in c.nodes:
         n.prepare()

@@ -115,24 +115,28 @@ static int32_t arrive(struct play *p, uint8_t *out, uint32_t cap)
     return got ? (int32_t)got : -EAGAIN;
 }
 
-static struct tls_listeners *listeners_new(struct config **cfg)
+static struct tls_listeners *listeners_with(struct config **cfg, const char *setting)
 {
-    static const char *const pairs[] = {"listeners=SSL://127.0.0.1:9093", "log.dirs=/tmp/none",
-                                        "security.inter.broker.protocol=SSL"};
+    const char *const pairs[] = {"listeners=SSL://127.0.0.1:9093,OTHER://127.0.0.1:9094",
+                                 "log.dirs=/tmp/none", "listener.security.protocol.map=SSL:SSL,OTHER:SSL",
+                                 "security.inter.broker.protocol=SSL", setting};
     struct keystore ks = made_keystore();
     struct tls_listeners *all;
     char err[600], path[MADE_PATH];
     *cfg = config_new();
     made_pem(&ks, NULL, path);
     keystore_free(&ks);
-    assert_int_equal(
-        config_set(*cfg, "listener.name.ssl.ssl.keystore.location", path, CFG_FROM_FILE, err, sizeof(err)),
-        0);
+    assert_int_equal(config_set(*cfg, "ssl.keystore.location", path, CFG_FROM_FILE, err, sizeof(err)), 0);
     for (size_t i = 0; i < SL_ARRAY_LEN(pairs); i++)
         assert_int_equal(config_set_pair(*cfg, pairs[i], CFG_FROM_COMMAND_LINE, err, sizeof(err)), 0);
     if (config_finish(*cfg, err, sizeof(err)) || tls_listeners_load(*cfg, NULL, &all, err, sizeof(err)))
         fail_msg("%s", err);
     return all;
+}
+
+static struct tls_listeners *listeners_new(struct config **cfg)
+{
+    return listeners_with(cfg, "sluice.tls.threads=1");
 }
 
 static struct play *play_new(struct tls_listener *server, SSL_CTX *client, uint64_t seed)
@@ -340,10 +344,98 @@ static void test_waiting_for_the_thread(void **state)
     config_free(cfg);
 }
 
+static sem_t begun;
+
+static void begin_and_hold_up(struct offload_job *j)
+{
+    sem_post(&begun);
+    hold_up(j);
+}
+
+static bool begins(void)
+{
+    struct timespec limit = {.tv_sec = time(NULL) + 20};
+    return sem_timedwait(&begun, &limit) == 0;
+}
+
+// Each listener has threads of its own, by default half as many as there are reactors.
+static void test_threads_of_listeners(void **state)
+{
+    enum { THREADS = 3 };
+    struct config *cfg;
+    struct tls_listeners *all = listeners_with(&cfg, "sluice.reactors=5");
+    struct offload_job jobs[2 * THREADS];
+    struct offload_inbox inbox;
+    struct io io = {.vt = &vt};
+    bool at_once = true;
+    sem_init(&bell, 0, 0);
+    sem_init(&go_on, 0, 0);
+    sem_init(&begun, 0, 0);
+    offload_inbox_init(&inbox, &io);
+    for (size_t i = 0; i < SL_ARRAY_LEN(jobs) && at_once; i++) {
+        jobs[i] = (struct offload_job){.work = begin_and_hold_up, .done = held_up};
+        offload_submit(tls_listener(all, i < THREADS ? "SSL" : "OTHER")->handshakes, &inbox, &jobs[i]);
+        at_once = begins();
+    }
+    for (size_t i = 0; i < SL_ARRAY_LEN(jobs); i++)
+        sem_post(&go_on);
+    while (inbox.expected && sem_wait(&bell) == 0)
+        offload_drain(&inbox);
+    tls_listeners_free(all);
+    config_free(cfg);
+    assert_true(at_once);
+}
+
+// NOLINTNEXTLINE(bugprone-easily-swappable-parameters): OpenSSL's signature
+static void count_updates(int sent, int version, int type, const void *message, size_t n, SSL *ssl,
+                          void *count)
+{
+    const uint8_t *m = message;
+    if (sent || type != SSL3_RT_HANDSHAKE || m[0] != SSL3_MT_KEY_UPDATE)
+        return;
+    assert_int_equal(m[n - 1], SSL_KEY_UPDATE_NOT_REQUESTED);
+    ++*(uint32_t *)count;
+}
+
+// One send may exceed the limit, and no more. TLS 1.2 goes on without updates.
+static void test_key_updates(void **state)
+{
+    enum { LIMIT = 100000, SEND_MAX = 128 << 10, ROUNDS = 5 };
+    struct config *cfg;
+    struct tls_listeners *all = listeners_with(&cfg, "sluice.tls.key.update.bytes=100000");
+    uint8_t *data = malloc(STREAM);
+    for (uint64_t seed = 1; seed <= sample_of(2, 12); seed++) {
+        SSL_CTX *client = SSL_CTX_new(TLS_client_method());
+        uint32_t updates = 0;
+        SSL_CTX_set_max_proto_version(client, seed % 2 ? TLS1_2_VERSION : TLS1_3_VERSION);
+        SSL_CTX_set_msg_callback(client, count_updates);
+        SSL_CTX_set_msg_callback_arg(client, &updates);
+        struct play *p = play_new(tls_listener(all, "SSL"), client, seed);
+        sl_rand_bytes(&p->r, data, STREAM);
+        shake(p);
+        for (int i = 0; i < ROUNDS; i++) {
+            to_client(p, data);
+            to_server(p, data);
+        }
+        if (seed % 2)
+            assert_int_equal(updates, 0);
+        else
+            assert_in_range(updates, ROUNDS * STREAM / (LIMIT + SEND_MAX), ROUNDS * STREAM / LIMIT);
+        play_free(p);
+        SSL_CTX_free(client);
+    }
+    free(data);
+    tls_listeners_free(all);
+    config_free(cfg);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_pieces), cmocka_unit_test(test_strangers),
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_pieces),
+                                       cmocka_unit_test(test_strangers),
                                        cmocka_unit_test(test_waiting_for_the_thread),
-                                       cmocka_unit_test(test_asks_and_never_reads)};
+                                       cmocka_unit_test(test_asks_and_never_reads),
+                                       cmocka_unit_test(test_threads_of_listeners),
+                                       cmocka_unit_test(test_key_updates)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
