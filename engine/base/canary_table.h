@@ -132,6 +132,8 @@
     X(SHRINK_BY_ANSWER, "replication: a replica counts as out of sync when the controller answers so")       \
     X(ONE_STOPS_ALL, "replication: a partition that cannot be stored holds up all of its fetcher")           \
     X(CHANGE_NOT_REPORTED, "replication: a parked partition that changes stays out of its session")          \
+    X(CONNECTION_DROPPED_FIRST,                                                                              \
+      "replication: a follower closes its connection before the next one is ready")                          \
     X(FOLLOWER_STAYS_PARKED, "replication: a follower leaves a changed partition out of its fetch")          \
     X(HW_NOT_RESENT, "replication: a fetch session does not repeat the high watermark in a new epoch")       \
     X(TOMBSTONE_NOT_HELD, "replication: tombstones and markers go while a replica is out of sync")           \

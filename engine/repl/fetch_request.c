@@ -361,7 +361,7 @@ static int list_offset(struct followed *t, int64_t which, int64_t *offset, int32
     struct kp_list_offsets_request request = {
         .replica_id = meta_image_get(f->x->r)->node_id, .topics = &topic, .topics_n = 1};
     struct kp_list_offsets_response m;
-    int rc = peer_ask(&f->peer, KEY_LIST_OFFSETS, &request, &m, &f->arena,
+    int rc = peer_ask(f->peer, KEY_LIST_OFFSETS, &request, &m, &f->arena,
                       (uint32_t)cfg_int(f->x->cfg, CFG_REPLICA_SOCKET_TIMEOUT_MS));
     if (rc || m.topics_n != 1 || m.topics[0].partitions_n != 1)
         return rc ? rc : -EBADMSG;

@@ -42,15 +42,56 @@ static void answered(struct link_call *c, int rc, const uint8_t *body, uint32_t 
     f->body = body;
     f->body_n = n;
     if (!rc)
-        link_hold(&f->peer.link);
+        link_hold(&f->peer->link);
     fiber_cond_broadcast(&f->changed);
 }
 
-// A request cannot be called back. Where one would keep a new partition's producers waiting, its connection is given up.
+static void spare_fiber(void *arg)
+{
+    struct fetcher *f = arg;
+    struct replicator *x = f->x;
+    if (fetcher_reach(x, f->spare, f->leader) < 0 || !f->spare_wanted)
+        peer_drop(f->spare);
+    f->spare_opening = false;
+    fiber_cond_broadcast(&f->changed);
+    repl_fiber_ends(x);
+}
+
+// A request cannot be cancelled, so one that would keep a new partition's producers waiting ends with its connection. That waits
+// until another is ready, whose handshake may queue behind those of many clients. There is one attempt for each request.
+// True: the request has ended.
+static bool replace_connection(struct fetcher *f)
+{
+    if ((f->spare_wanted && !f->spare_opening && peer_up(f->spare)) || SL_CANARY(CONNECTION_DROPPED_FIRST)) {
+        link_fail(&f->peer->link, -ECANCELED);
+        return true;
+    }
+    if (!f->spare_wanted && !f->spare_opening) {
+        f->spare_opening = true;
+        repl_spawn(f->x, spare_fiber, f);
+    }
+    f->spare_wanted = true;
+    return false;
+}
+
+// After each request. A spare that is still being opened goes on, for the next one.
+static void settle_spare(struct fetcher *f)
+{
+    struct peer *old = f->peer;
+    bool opened = f->spare_wanted && !f->spare_opening;
+    f->spare_wanted = false;
+    if (opened && f->result == -ECANCELED) {
+        f->peer = f->spare;
+        f->spare = old;
+    }
+    if (opened)
+        peer_drop(f->spare);
+}
+
 // The kernel reports a dead link (peer.h). The timeout here is for a leader that sends nothing, however slow the link is.
 static int exchange(struct fetcher *f, const struct kp_fetch_request *m, int16_t version)
 {
-    struct link *l = &f->peer.link;
+    struct link *l = &f->peer->link;
     uint64_t sent = reactor_now(f->x->r), added = f->added_at, got = l->bytes_in;
     uint64_t expected = sent + (uint64_t)m->max_wait_ms * REPL_MS;
     uint64_t timeout = (uint64_t)SL_MAX(setting(f, CFG_REPLICA_SOCKET_TIMEOUT_MS), 1) * REPL_MS;
@@ -61,19 +102,21 @@ static int exchange(struct fetcher *f, const struct kp_fetch_request *m, int16_t
     link_send(l, &f->call);
     reactor_count(f->x->r, METRIC_REPLICA_FETCHES, 1);
     while (f->result == 1) {
-        uint64_t now = reactor_now(f->x->r);
+        uint64_t now = reactor_now(f->x->r), quiet_at = f->added_at + BACKOFF_FIRST_MS * REPL_MS;
         if (l->bytes_in != seen && !SL_CANARY(SLOW_FETCH_DROPPED))
             deadline = now + timeout;
         seen = l->bytes_in;
         bool in_the_way =
             f->added_at != added && l->bytes_in == got && expected > now + BRIEF_WAIT_MS * REPL_MS;
-        uint64_t until = in_the_way ? f->added_at + BACKOFF_FIRST_MS * REPL_MS : deadline;
-        if (now >= until && !l->broken)
-            link_fail(l, in_the_way ? -ECANCELED : -ETIMEDOUT);
-        else
-            fiber_cond_wait(&f->changed,
-                            l->broken ? now + BRIEF_WAIT_MS * REPL_MS : SL_MIN(until, now + timeout / 8));
+        uint64_t until = in_the_way && now < quiet_at ? quiet_at : deadline;
+        if (l->broken)
+            fiber_cond_wait(&f->changed, now + BRIEF_WAIT_MS * REPL_MS);
+        else if (now >= deadline)
+            link_fail(l, -ETIMEDOUT);
+        else if (!in_the_way || now < quiet_at || !replace_connection(f))
+            fiber_cond_wait(&f->changed, SL_MIN(until, now + timeout / 8));
     }
+    settle_spare(f);
     return f->result;
 }
 
@@ -125,11 +168,20 @@ static void request_fill(const struct fetcher *f, struct kp_fetch_request *m, in
     fetcher_identify(f->x, m, version);
 }
 
+// A handshake may queue behind those of clients, and a new attempt would go to the end of that queue.
+static uint32_t connect_timeout_ms(const struct config *cfg)
+{
+    enum cfg_protocol protocol = cfg_inter_broker(cfg)->protocol;
+    int64_t ms =
+        protocol == CFG_SSL || protocol == CFG_SASL_SSL ? cfg_int(cfg, CFG_REPLICA_SOCKET_TIMEOUT_MS) : 0;
+    return (uint32_t)SL_MAX(ms, (int64_t)CONNECT_MS);
+}
+
 int fetcher_reach(struct replicator *x, struct peer *peer, int32_t broker)
 {
     const struct meta_broker *b = meta_find_broker(meta_image_get(x->r), broker);
     const struct meta_endpoint *at = meta_find_endpoint(b, cfg_inter_broker(x->cfg)->name);
-    int rc = at ? peer_open(peer, broker, at->host, at->port, CONNECT_MS) : -EDESTADDRREQ;
+    int rc = at ? peer_open(peer, broker, at->host, at->port, connect_timeout_ms(x->cfg)) : -EDESTADDRREQ;
     if (!rc)
         rc = peer_version(peer, KEY_FETCH);
     return rc >= 0 && rc < IDS_SINCE ? -EPROTONOSUPPORT : rc;
@@ -140,7 +192,7 @@ static int fetch_once(struct fetcher *f)
     struct kp_fetch_request request;
     struct kp_fetch_response response;
     uint64_t due;
-    int rc = fetcher_reach(f->x, &f->peer, f->leader);
+    int rc = fetcher_reach(f->x, f->peer, f->leader);
     if (rc < 0 || !f->following)
         return SL_MIN(rc, 0);
     int16_t version = (int16_t)rc;
@@ -163,7 +215,7 @@ static int fetch_once(struct fetcher *f)
         rc = -EPROTO;
     wait_for_disk(f);
     f->disk_bound = reactor_now(f->x->r) - received_at > received_at - sent_at;
-    link_resume(&f->peer.link);
+    link_resume(&f->peer->link);
     rc = rc ? rc : round_find_ranges(f);
     return rc ? rc : round_prove(f);
 }
@@ -194,7 +246,10 @@ static void fetcher_fiber(void *arg)
             f->failures = 0;
     }
     SL_ASSERT(!f->awaited); // no partition still uses the receive buffer
-    peer_end(&f->peer);
+    while (f->spare_opening)
+        fiber_cond_wait(&f->changed, UINT64_MAX);
+    peer_end(f->peer);
+    peer_end(f->spare);
     list_remove(&f->node);
     fetcher_free(f);
     repl_fiber_ends(x);
@@ -263,7 +318,10 @@ static struct fetcher *fetcher_for(struct replicator *x, int32_t leader, uint32_
     list_init(&f->parked);
     arena_init(&f->arena, REPL_ARENA_MAX);
     fiber_cond_init(&f->changed);
-    peer_init(&f->peer, x->r, x->cfg, PEER_BROKER, "replica");
+    f->peer = &f->peers[0];
+    f->spare = &f->peers[1];
+    peer_init(f->peer, x->r, x->cfg, PEER_BROKER, "replica");
+    peer_init(f->spare, x->r, x->cfg, PEER_BROKER, "replica");
     list_push_back(&x->fetchers, &f->node);
     repl_spawn(x, fetcher_fiber, f);
     return f;
@@ -297,8 +355,10 @@ static void leave(struct followed *t)
     followed_unpark(t);
     t->part = NULL;
     t->asked = false;
-    if (--t->f->following == 0)
-        peer_shut(&t->f->peer);
+    if (--t->f->following == 0) {
+        peer_shut(t->f->peer);
+        peer_shut(t->f->spare);
+    }
     fiber_cond_broadcast(&t->f->changed);
 }
 

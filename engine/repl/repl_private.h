@@ -129,7 +129,10 @@ struct fetcher {
     bool proving;      // one of them may be
     int32_t session_id, session_epoch;
     struct arena arena; // of one round
-    struct peer peer;
+    struct peer peers[2];
+    struct peer *peer, *spare; // of those: the one that it fetches over, and the one that may replace it
+    bool spare_opening;        // a fiber does that
+    bool spare_wanted;         // by the request under way
     struct link_call call;
     struct link_request request;
     int result; // of the call; 1: under way

@@ -174,3 +174,45 @@ void plot_epoch_overtakes_watermark(struct stage *s)
     sim_link_cut(s->r->w, 1, 2, false);
     STAGE_AWAIT(s, !sum_over_replicas(s, 2, add_uncommitted), "the high watermark does not reach node 2");
 }
+
+// Afterwards both followers have a new fetch waiting at the leader, for as long as replica.fetch.wait.max.ms allows.
+static void settle_fetches(struct stage *s)
+{
+    stage_pass(s, 3 * SEC);
+    stage_write(s, "t");
+    stage_pass(s, 100 * MS);
+}
+
+// A follower that gains a partition replaces the connection on which its fetch waits. While the leader does not get to the new
+// one, as behind the TLS handshakes of many clients, replication goes on over the old one.
+void plot_new_connection_queues(struct stage *s)
+{
+    static const char *const LONG_WAITS[] = {"replica.lag.time.max.ms",
+                                             "30000",
+                                             "replica.fetch.wait.max.ms",
+                                             "10000",
+                                             "sluice.slow.replica.removal",
+                                             "false",
+                                             NULL};
+    s->settings = LONG_WAITS;
+    s->one_reactor = true;
+    stage_up(s, "4123");
+    stage_create(s, "t", "123", "2");
+    settle_fetches(s);
+    uint64_t connections = stage_metric(s, 1, METRIC_NET_CONNECTIONS), began = sim_now_ns(s->r->w);
+    stage_create(s, "u", "123", "2");
+    if (sim_now_ns(s->r->w) - began > 3 * SEC)
+        run_fail(s->r, "the first write to a new topic waits for the end of a fetch");
+    settle_fetches(s);
+    sim_hold_request(s->r->w, 2, 1, KEY_API_VERSIONS);
+    if (!stage_create_at(s, "1", "v", "123", "2"))
+        run_fail(s->r, "v is not created");
+    STAGE_AWAIT(s, !sim_hold_pending(s->r->w), "node 2 opens no new connection");
+    if (!stage_try_write(s, "t", -1) || !stage_try_write(s, "v", -1))
+        run_fail(s->r, "a write waits for a follower's new connection");
+    sim_release_requests(s->r->w);
+    settle_fetches(s);
+    if (stage_metric(s, 1, METRIC_NET_CONNECTIONS) > connections)
+        run_fail(s->r, "a follower keeps a connection that it does not use");
+    stage_verify(s, "v");
+}

@@ -343,6 +343,7 @@ static const struct plot {
     {plot_hand_over_outlasts_controller, SL_CANARY_NONE},
     {plot_election_below_min_isr, SL_CANARY_NONE},
     {plot_full_leader_drains, SL_CANARY_FAILURE_UNDRAINED},
+    {plot_new_connection_queues, SL_CANARY_CONNECTION_DROPPED_FIRST},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)

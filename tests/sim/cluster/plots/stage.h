@@ -341,6 +341,7 @@ void plot_mirror_on_old_broker(struct stage *s);
 void plot_idle_partitions(struct stage *s);
 void plot_parked_changes(struct stage *s);
 void plot_epoch_overtakes_watermark(struct stage *s);
+void plot_new_connection_queues(struct stage *s);
 // leaders.c
 bool stage_commit(struct stage *s, int64_t offset, int32_t leader_epoch); // for group "g" and topic "t"
 void stage_verify_offset(struct stage *s, int64_t offset);
