@@ -76,6 +76,9 @@ static void draw(struct maintenance *x, struct run *r)
     t->world.disk_bytes_per_s = disk;
     t->world.disk_requests_per_s = 3000;
     t->world.first_writes_commit = true;
+    // Writes that are late whatever the disk's load, as on a machine whose cores are busy.
+    t->world.disk_write.slow_ns = CHOICE("late-write-ms", t->world.disk_write.slow_ns / MS) * MS;
+    STEER("late-write-ppm", t->world.disk_write.slow_ppm);
     t->world.recv_buffers = 64;
     t->world.recv_size = 64 << 10;
     t->world.sock_buffer = 1 << 20;
