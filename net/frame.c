@@ -83,7 +83,7 @@ static uint8_t *pool_alloc(struct net *n, size_t size, enum frame_class k)
     if (k == FRAME_IS_BIG && n->big_bytes + size > n->big_limit &&
         n->big_bytes + size > n->big_limit + loans(n, 0))
         return NULL;
-    uint8_t *p = buf_pool_alloc(n->frames, size, NULL);
+    uint8_t *p = buf_pool_alloc(n->frames, size);
     if (p && k == FRAME_IS_BIG)
         n->big_bytes += size;
     return p;

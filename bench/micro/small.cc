@@ -84,9 +84,9 @@ void BufPool(benchmark::State &state)
     buf_pool *p = buf_pool_create(&cfg);
     std::vector<void *> others(100);
     for (auto &b : others)
-        b = buf_pool_alloc(p, 4096, nullptr);
+        b = buf_pool_alloc(p, 4096);
     for (auto _ : state) {
-        void *b = buf_pool_alloc(p, n, nullptr);
+        void *b = buf_pool_alloc(p, n);
         benchmark::DoNotOptimize(b);
         buf_pool_free(p, b, n);
     }

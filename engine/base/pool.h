@@ -5,18 +5,13 @@
  *
  * struct buf_pool: buffers of a power of two of bytes, 4 KiB to 2 MiB, cut from slabs of 2 MiB by halving (a
  * buddy allocator), each aligned to its own size. Slabs lie side by side in one range of addresses that is
- * reserved at the start and backed with memory on demand, so an address gives its slab by division. A
- * callback tells when a slab gets memory, so that io can register it as a fixed buffer. Larger buffers are
- * mapped one by one. All memory held, free slabs included, counts against one limit.
+ * reserved at the start and backed with memory on demand, so an address gives its slab by division.
+ * Larger buffers are mapped one by one. All memory held, free slabs included, counts against one limit.
  *
  * The first touch of a slab costs milliseconds. A pool with a thread for it (prefault.h) has a few slabs got ready
  * before they are needed: as many as are in use, at most `ahead`, and up to twice as many while it grows faster than
  * that. They count as free slabs, and while they are worked on as reserved. When none is ready in time, a
  * slab is used as it is.
- *
- * Giving a slab's memory back (RSS falls): pages of a registered buffer stay pinned by the kernel while our
- * mapping would get new ones, so a registered slab must be unregistered first. With on_slab set, slabs are
- * given back only when off_slab is set too.
  *
  * A pool with a lender (lender.h) borrows what it holds beyond its limit, which is then its own reserve. Free slabs
  * are not kept on loan: they count as a surplus whatever keep_free says, unless keeps_loan is set.
@@ -71,13 +66,11 @@ void obj_pool_free(struct obj_pool *p, void *obj);
 
 /* ---- buffers ---- */
 
-#define BUF_POOL_MIN_SHIFT 12
-#define BUF_POOL_MAX_SHIFT 21
-#define BUF_POOL_MIN       ((size_t)1 << BUF_POOL_MIN_SHIFT)
-#define BUF_POOL_SLAB      ((size_t)1 << BUF_POOL_MAX_SHIFT)
-#define BUF_POOL_ORDERS    (BUF_POOL_MAX_SHIFT - BUF_POOL_MIN_SHIFT + 1)
-/* Buffers that lie in no registered slab. */
-#define BUF_POOL_NO_SLAB     UINT32_MAX
+#define BUF_POOL_MIN_SHIFT   12
+#define BUF_POOL_MAX_SHIFT   21
+#define BUF_POOL_MIN         ((size_t)1 << BUF_POOL_MIN_SHIFT)
+#define BUF_POOL_SLAB        ((size_t)1 << BUF_POOL_MAX_SHIFT)
+#define BUF_POOL_ORDERS      (BUF_POOL_MAX_SHIFT - BUF_POOL_MIN_SHIFT + 1)
 #define BUF_POOL_DECAY_NS    (UINT64_C(1000) * 1000 * 1000)
 #define BUF_POOL_DECAY_SLABS 8u
 
@@ -96,11 +89,6 @@ struct buf_pool_config {
     struct cache_budget *budget; /* outlives the pool. NULL: only the limit applies */
     size_t floor;                /* bytes that the budget does not count */
     void *ctx;
-    /* A slab got memory: register it. Returns 0, or <0: the slab is used, but counts as not registered. May
-     * be NULL. */
-    int (*on_slab)(void *ctx, void *base, size_t len, uint32_t slab_index);
-    /* A slab is about to lose its memory: unregister it. Returns 0, or <0 to keep it. May be NULL. */
-    int (*off_slab)(void *ctx, void *base, size_t len, uint32_t slab_index);
     /* More than keep_free is free: call buf_pool_decay from now on, until it returns false. NULL: the surplus
      * is given back at once. */
     void (*on_surplus)(void *ctx);
@@ -127,24 +115,18 @@ struct buf_pool;
 /* Reserves addresses, not memory. NULL when even that fails. */
 struct buf_pool *buf_pool_create(const struct buf_pool_config *cfg);
 
-/* Gives everything back; no buffer may be out. Waits until no slab is being got ready. off_slab is not called: the
- * ring goes away with its registrations. */
+/* Gives everything back; no buffer may be out. Waits until no slab is being got ready. */
 void buf_pool_destroy(struct buf_pool *p);
 
 /* A buffer of buf_pool_size(n) bytes (n >= 1), content undefined, aligned to its size (above 2 MiB: to 4
- * KiB). *slab_index, if wanted, becomes the index of its registered slab, or BUF_POOL_NO_SLAB. NULL at the
- * limit, above max_large, or when memory is short. */
-void *buf_pool_alloc(struct buf_pool *p, size_t n, uint32_t *slab_index);
+ * KiB). NULL at the limit, above max_large, or when memory is short. */
+void *buf_pool_alloc(struct buf_pool *p, size_t n);
 
 /* Gives a buffer back; n as it was allocated (or any n of the same class). */
 void buf_pool_free(struct buf_pool *p, void *ptr, size_t n);
 
 /* Raises the limit to `bytes`, as far as `most` allows. True: it is that now, or was more. */
 bool buf_pool_allow(struct buf_pool *p, size_t bytes);
-
-/* The registered slab that ptr, a buffer or an address inside one, lies in, with *base its start;
- * BUF_POOL_NO_SLAB if none. */
-uint32_t buf_pool_slab_of(const struct buf_pool *p, const void *ptr, void **base);
 
 /* Gives wholly free slabs beyond `keep` bytes back to the system; returns bytes given back. */
 size_t buf_pool_trim(struct buf_pool *p, size_t keep);

@@ -34,7 +34,6 @@ struct buf_block {
 struct buf_slab {
     uint32_t used;      /* blocks handed out */
     uint32_t next_idle; /* list of slabs that gave their memory back */
-    bool registered;
 };
 
 enum { AHEAD_MAX = 32, AHEAD_SHARE = 8 }; /* at most so many, and one in so many of the limit's */
@@ -318,10 +317,6 @@ static int buf_slab_reserve(struct buf_pool *p, uint32_t *slab)
 static void buf_slab_enter(struct buf_pool *p, uint32_t i)
 {
     uint8_t *base = p->base + (size_t)i * BUF_POOL_SLAB;
-    /* Registering reads the pages' addresses only, but other users of the callback may touch them. */
-    SL_ASAN_UNPOISON(base, BUF_POOL_SLAB);
-    if (p->cfg.on_slab)
-        p->slabs[i].registered = p->cfg.on_slab(p->cfg.ctx, base, BUF_POOL_SLAB, i) >= 0;
     SL_ASAN_POISON(base, BUF_POOL_SLAB);
     p->active++;
     buf_list_push(p, i * BLOCKS_PER_SLAB, TOP_ORDER);
@@ -399,39 +394,30 @@ static int buf_slab_open(struct buf_pool *p)
 }
 
 /* Gives a wholly free slab's memory back. */
-static int buf_slab_close(struct buf_pool *p, uint32_t i)
+static void buf_slab_close(struct buf_pool *p, uint32_t i)
 {
     uint8_t *base = p->base + (size_t)i * BUF_POOL_SLAB;
     struct buf_slab *s = &p->slabs[i];
     SL_ASSERT(s->used == 0);
-    if (s->registered) {
-        if (!p->cfg.off_slab || p->cfg.off_slab(p->cfg.ctx, base, BUF_POOL_SLAB, i) < 0)
-            return -1;
-    }
     SL_ASSERT(madvise(base, BUF_POOL_SLAB, MADV_DONTNEED) == 0);
     buf_list_remove(p, i * BLOCKS_PER_SLAB);
-    s->registered = false;
     s->next_idle = p->idle;
     p->idle = i;
     p->active--;
     buf_unreserve(p, BUF_POOL_SLAB);
     p->ahead_want = SL_MIN(p->cfg.ahead, p->ahead_most);
-    return 0;
 }
 
 size_t buf_pool_trim(struct buf_pool *p, size_t keep)
 {
     size_t given = 0;
-    /* Registered for good: nothing to walk for. */
-    if (p->cfg.on_slab && !p->cfg.off_slab)
-        return 0;
     if (p->pending && (size_t)(p->free_slabs + p->pending) * BUF_POOL_SLAB > keep)
         buf_ahead_collect(p, true);
     uint32_t block = p->free_head[TOP_ORDER];
     while (block != NO_BLOCK && (size_t)p->free_slabs * BUF_POOL_SLAB > keep) {
         uint32_t next = p->blocks[block].next;
-        if (buf_slab_close(p, block / BLOCKS_PER_SLAB) == 0)
-            given += BUF_POOL_SLAB;
+        buf_slab_close(p, block / BLOCKS_PER_SLAB);
+        given += BUF_POOL_SLAB;
         block = next;
     }
     return given;
@@ -454,7 +440,10 @@ bool buf_pool_shed(struct buf_pool *p)
 {
     if (p->pending)
         buf_ahead_collect(p, false);
-    return buf_has_surplus(p) && buf_slab_close(p, p->free_head[TOP_ORDER] / BLOCKS_PER_SLAB) == 0;
+    if (!buf_has_surplus(p))
+        return false;
+    buf_slab_close(p, p->free_head[TOP_ORDER] / BLOCKS_PER_SLAB);
+    return true;
 }
 
 bool buf_pool_decay(struct buf_pool *p)
@@ -514,7 +503,7 @@ bool buf_pool_has_gap(const struct buf_pool *p, size_t n)
     return block != NO_BLOCK && p->blocks[block].order != TOP_ORDER;
 }
 
-static void *buf_alloc_small(struct buf_pool *p, int order, uint32_t *slab_index)
+static void *buf_alloc_small(struct buf_pool *p, int order)
 {
     uint32_t block = buf_first_free(p->free_head, order);
     bool whole = block == NO_BLOCK || p->blocks[block].order == TOP_ORDER;
@@ -534,24 +523,20 @@ static void *buf_alloc_small(struct buf_pool *p, int order, uint32_t *slab_index
     struct buf_slab *s = &p->slabs[block / BLOCKS_PER_SLAB];
     s->used += 1u << order;
     buf_count_out(p, BUF_POOL_MIN << order);
-    *slab_index = s->registered ? block / BLOCKS_PER_SLAB : BUF_POOL_NO_SLAB;
     SL_ASAN_UNPOISON(buf_addr(p, block), BUF_POOL_MIN << order);
     return buf_addr(p, block);
 }
 
-void *buf_pool_alloc(struct buf_pool *p, size_t n, uint32_t *slab_index)
+void *buf_pool_alloc(struct buf_pool *p, size_t n)
 {
     SL_ASSERT(n > 0);
-    uint32_t index = BUF_POOL_NO_SLAB;
     void *ptr = NULL;
     if (n <= BUF_POOL_SLAB)
-        ptr = buf_alloc_small(p, buf_order(n), &index);
+        ptr = buf_alloc_small(p, buf_order(n));
     else if (n <= p->cfg.max_large)
         ptr = buf_alloc_large(p, buf_pool_size(n));
     if (!ptr)
         p->refused++;
-    if (slab_index)
-        *slab_index = index;
     return ptr;
 }
 
@@ -586,18 +571,6 @@ void buf_pool_free(struct buf_pool *p, void *ptr, size_t n)
         buf_pool_trim(p, buf_keep(p));
     else if (order == TOP_ORDER && buf_has_surplus(p))
         p->cfg.on_surplus(p->cfg.ctx);
-}
-
-uint32_t buf_pool_slab_of(const struct buf_pool *p, const void *ptr, void **base)
-{
-    if (!buf_in_slabs(p, ptr))
-        return BUF_POOL_NO_SLAB;
-    uint32_t i = (uint32_t)(((uintptr_t)ptr - (uintptr_t)p->base) / BUF_POOL_SLAB);
-    if (!p->slabs[i].registered)
-        return BUF_POOL_NO_SLAB;
-    if (base)
-        *base = p->base + (size_t)i * BUF_POOL_SLAB;
-    return i;
 }
 
 void buf_pool_get_stats(const struct buf_pool *p, struct buf_pool_stats *out)

@@ -125,7 +125,6 @@ struct io_vtable {
     int (*sock_name)(struct io *, io_sock s, bool peer, char *host, size_t host_cap, uint16_t *port);
     void (*cancel)(struct io *, struct io_op *);
     // memory, clock, randomness
-    int (*register_slab)(struct io *, void *base, size_t len, uint32_t slab_index);
     uint64_t (*now_ns)(struct io *);
     int64_t (*wall_ms)(struct io *);
     uint64_t (*cpu_ns)(struct io *);
@@ -332,13 +331,7 @@ static inline void io_cancel(struct io *io, struct io_op *op)
     io->vt->cancel(io, op);
 }
 
-// ---- memory, clock, randomness -----------------------------------------------------------------------------------
-// Registers a pool slab as a fixed buffer; a refusal (-ENOMEM: RLIMIT_MEMLOCK) is not fatal: plain buffers are used.
-// Reads and writes that lie wholly in a registered slab use it by themselves. base NULL: unregisters the index.
-static inline int io_register_slab(struct io *io, void *base, size_t len, uint32_t slab_index)
-{
-    return io->vt->register_slab(io, base, len, slab_index);
-}
+// ---- clock, randomness -------------------------------------------------------------------------------------------
 // Monotonic nanoseconds. Any thread may call it on its own io.
 static inline uint64_t io_now_ns(struct io *io)
 {

@@ -147,15 +147,6 @@ static void sim_cancel(struct io *base, struct io_op *op)
         sim_sock_cancel(o); // disk operations run to their end, as the kernel's do
 }
 
-static int sim_register_slab(struct io *base, void *mem, size_t len, uint32_t slab_index)
-{
-    struct sim_io *io = sim_io_of(base);
-    (void)mem;
-    (void)len;
-    (void)slab_index;
-    return sl_rand_chance(&io->w->rng[STREAM_PROCESS], 1, 4) ? -ENOMEM : 0;
-}
-
 static uint64_t sim_now(struct io *base)
 {
     const struct sim_io *io = sim_io_of(base);
@@ -290,7 +281,6 @@ const struct io_vtable sim_vtable = {
     .send_window = sim_sock_send_window,
     .sock_name = sim_sock_name,
     .cancel = sim_cancel,
-    .register_slab = sim_register_slab,
     .now_ns = sim_now,
     .wall_ms = sim_wall,
     .cpu_ns = sim_now,

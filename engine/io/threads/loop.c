@@ -208,11 +208,6 @@ static int th_lock_register(struct io *io, int lock)
     return 0; // see threads.h
 }
 
-static int th_register_slab(struct io *io, void *base, size_t len, uint32_t slab_index)
-{
-    return -EOPNOTSUPP;
-}
-
 static uint64_t th_counter(struct io *io, uint32_t which)
 {
     SL_ASSERT(which < IO_CTR_COUNT);
@@ -270,7 +265,6 @@ static const struct io_vtable th_vtable = {
     .close_sock = th_close_sock,
     .sock_name = sys_sock_name,
     .cancel = th_cancel,
-    .register_slab = th_register_slab,
     .now_ns = sys_now_ns,
     .wall_ms = sys_wall_ms,
     .cpu_ns = sys_cpu_ns,

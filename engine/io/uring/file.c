@@ -70,10 +70,7 @@ void up_close(struct io *io, struct io_op *op, io_file f)
 void up_read(struct io *io, struct io_op *op, io_file f, void *buf, uint32_t len, uint64_t pos)
 {
     struct uring *u = up_ring(io);
-    int slab = up_slab_find(u, buf, len);
-    struct up_op *o =
-        up_prep(op, UK_FILE, slab >= 0 ? IORING_OP_READ_FIXED : IORING_OP_READ, f, buf, len, pos, 0);
-    o->buf_index = slab >= 0 ? (uint16_t)slab : 0;
+    up_prep(op, UK_FILE, IORING_OP_READ, f, buf, len, pos, 0);
     leave_to_worker(op);
     up_issue(u, op);
 }
@@ -95,10 +92,7 @@ void up_write(struct io *io, struct io_op *op, io_file f, const void *buf, uint3
               uint32_t fl)
 {
     struct uring *u = up_ring(io);
-    int slab = up_slab_find(u, buf, len);
-    struct up_op *o =
-        up_prep(op, UK_FILE, slab >= 0 ? IORING_OP_WRITE_FIXED : IORING_OP_WRITE, f, buf, len, pos, 0);
-    o->buf_index = slab >= 0 ? (uint16_t)slab : 0;
+    up_prep(op, UK_FILE, IORING_OP_WRITE, f, buf, len, pos, 0);
     write_issue(u, op, fl);
 }
 

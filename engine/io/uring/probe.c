@@ -147,14 +147,14 @@ uint32_t up_features_of(struct io_uring *ring)
         uint8_t op;
         uint32_t feature;
     } ops[] = {{IORING_OP_MSG_RING, UP_MSG_RING},
-               {IORING_OP_SEND_ZC, UP_SEND_ZC | UP_RECV_MULTI | UP_PBUF_RING | UP_SPARSE_BUFS},
+               {IORING_OP_SEND_ZC, UP_SEND_ZC | UP_RECV_MULTI | UP_PBUF_RING},
                {IORING_OP_SENDMSG_ZC, UP_SENDMSG_ZC},
                {UC_OP_FTRUNCATE, UP_FTRUNCATE}};
     struct io_uring_probe *p = io_uring_get_probe_ring(ring);
     uint32_t f = 0;
     if (!p)
         return 0;
-    // SEND_ZC came with 6.0, as multishot receive did; buffer rings and sparse tables are from 5.19.
+    // SEND_ZC came with 6.0, as multishot receive did; buffer rings are from 5.19.
     for (size_t i = 0; i < SL_ARRAY_LEN(ops); i++)
         f |= io_uring_opcode_supported(p, ops[i].op) ? ops[i].feature : 0;
     io_uring_free_probe(p);
@@ -177,15 +177,14 @@ static const struct {
     {UP_SEND_ZC, "send_zc", false},
     {UP_SENDMSG_ZC, "sendmsg_zc", false},
     {UP_ZC_REPORT, "zc_report", false},
-    {UP_SPARSE_BUFS, "sparse_buffers", false},
     {UP_FTRUNCATE, "ftruncate", false},
 };
 
 static const uint8_t ops_required[] = {
-    IORING_OP_READ,    IORING_OP_WRITE,    IORING_OP_WRITEV,   IORING_OP_READ_FIXED,   IORING_OP_WRITE_FIXED,
-    IORING_OP_FSYNC,   IORING_OP_OPENAT,   IORING_OP_CLOSE,    IORING_OP_STATX,        IORING_OP_FALLOCATE,
-    IORING_OP_MKDIRAT, IORING_OP_RENAMEAT, IORING_OP_UNLINKAT, IORING_OP_ACCEPT,       IORING_OP_CONNECT,
-    IORING_OP_RECV,    IORING_OP_SEND,     IORING_OP_SENDMSG,  IORING_OP_ASYNC_CANCEL,
+    IORING_OP_READ,     IORING_OP_WRITE,        IORING_OP_WRITEV,    IORING_OP_FSYNC,   IORING_OP_OPENAT,
+    IORING_OP_CLOSE,    IORING_OP_STATX,        IORING_OP_FALLOCATE, IORING_OP_MKDIRAT, IORING_OP_RENAMEAT,
+    IORING_OP_UNLINKAT, IORING_OP_ACCEPT,       IORING_OP_CONNECT,   IORING_OP_RECV,    IORING_OP_SEND,
+    IORING_OP_SENDMSG,  IORING_OP_ASYNC_CANCEL,
 };
 
 // A required opcode that is missing, or -1.

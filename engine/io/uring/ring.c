@@ -31,7 +31,6 @@ enum up_tag {
 enum { UP_CQ_SLACK = 2048 };
 enum { UP_WORKERS = 64, UP_PLUG_ENTRIES = 3 };
 enum { UP_CQ_PER_ENTRY = 2, UP_LOCKED_BACK_US = 1000 * 1000 };
-enum { UP_SLAB_SLOTS = 8192 };
 
 // ---- queues ------------------------------------------------------------------------------------------------------
 
@@ -117,10 +116,8 @@ static void op_fly(struct uring *u, struct io_op *op, struct io_uring_sqe *sqe)
     sqe->rw_flags = (int)op->buf_id;
     sqe->flags = o->sqe_flags;
     sqe->ioprio = o->ioprio;
-    sqe->buf_index = o->buf_index;
     sqe->user_data = (uint64_t)(uintptr_t)op;
-    u->writes_staged |=
-        o->opcode == IORING_OP_WRITE || o->opcode == IORING_OP_WRITEV || o->opcode == IORING_OP_WRITE_FIXED;
+    u->writes_staged |= o->opcode == IORING_OP_WRITE || o->opcode == IORING_OP_WRITEV;
     o->state = US_FLYING;
     u->ops++;
     u->file_ops += is_file_op(o);
@@ -477,7 +474,6 @@ static void up_destroy(struct io *io)
         u->aux_free = a->next;
         free(a);
     }
-    free(u->slabs);
     CPU_FREE(u->cpus);
     free(u);
 }
@@ -517,7 +513,6 @@ static const struct io_vtable up_vtable = {
     .send_window = sys_send_window,
     .sock_name = sys_sock_name,
     .cancel = up_cancel,
-    .register_slab = up_register_slab,
     .now_ns = sys_now_ns,
     .wall_ms = sys_wall_ms,
     .cpu_ns = sys_cpu_ns,
@@ -608,8 +603,6 @@ static int uring_init(struct uring *u, const struct io_config *cfg, char *err, s
     }
     memset(u->locks, -1, sizeof(u->locks));
     u->files_ok = io_uring_register_files_sparse(&u->ring, UP_LOCK_SLOTS) == 0;
-    u->slots_ok =
-        (u->features & UP_SPARSE_BUFS) && io_uring_register_buffers_sparse(&u->ring, UP_SLAB_SLOTS) == 0;
     rc = cfg->recv_buffers ? up_buffers_create(u, cfg->recv_buffers, cfg->recv_size) : 0;
     if (rc < 0)
         snprintf(err, cap, "provided buffers for receiving (%u of %u bytes): %s", cfg->recv_buffers,

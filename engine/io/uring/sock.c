@@ -84,17 +84,11 @@ static bool set_reset_on_close(io_sock s, bool reset)
     return setsockopt(s, SOL_SOCKET, SO_LINGER, &linger, sizeof(linger)) == 0;
 }
 
-// One piece needs no msghdr; from a registered slab the kernel need not pin its pages.
-static void send_one(struct uring *u, struct io_op *op, io_sock s, const struct iovec *iov, bool zc)
+// One piece needs no msghdr.
+static void send_one(struct io_op *op, io_sock s, const struct iovec *iov, bool zc)
 {
-    struct up_op *o =
-        up_prep(op, zc ? UK_SEND_ZC : UK_SOCK, zc ? IORING_OP_SEND_ZC : IORING_OP_SEND, s, iov->iov_base,
-                (uint32_t)SL_MIN(iov->iov_len, (size_t)INT32_MAX), 0, send_flags(zc));
-    int slab = zc ? up_slab_find(u, iov->iov_base, o->len) : -1;
-    if (slab >= 0) {
-        o->ioprio |= IORING_RECVSEND_FIXED_BUF;
-        o->buf_index = (uint16_t)slab;
-    }
+    up_prep(op, zc ? UK_SEND_ZC : UK_SOCK, zc ? IORING_OP_SEND_ZC : IORING_OP_SEND, s, iov->iov_base,
+            (uint32_t)SL_MIN(iov->iov_len, (size_t)INT32_MAX), 0, send_flags(zc));
 }
 
 void up_send(struct io *io, struct io_op *op, io_sock s, const struct iovec *iov, uint32_t n, uint32_t fl)
@@ -104,7 +98,7 @@ void up_send(struct io *io, struct io_op *op, io_sock s, const struct iovec *iov
               set_reset_on_close(s, true);
     SL_ASSERT(n > 0);
     if (n == 1) {
-        send_one(u, op, s, iov, zc);
+        send_one(op, s, iov, zc);
     } else {
         struct up_aux *aux = up_aux_get(u);
         struct up_op *o =

@@ -47,8 +47,7 @@ struct up_op {
     uint8_t kind;
     uint8_t state;
     uint8_t sqe_flags;
-    uint16_t ioprio;    // files have none: UP_CANCELLED once somebody asked for the end
-    uint16_t buf_index; // or the buffer group
+    uint16_t ioprio; // files have none: UP_CANCELLED once somebody asked for the end
     int32_t fd;
     uint32_t len;
     uint64_t off;
@@ -88,11 +87,6 @@ struct up_call {
     int in; // of the pipe where the thread says the result of its call
     int32_t result;
 };
-struct up_slab {
-    uintptr_t base;
-    size_t len;
-    uint32_t index;
-};
 
 struct uring {
     struct io io;
@@ -121,13 +115,8 @@ struct uring {
     size_t bufs_bytes;
     uint32_t buf_n;
     uint32_t buf_size;
-    uint32_t buf_out; // with the caller
-    bool buf_dry;     // a receive of this poll found none
-    // fixed buffers: sorted by address
-    bool slots_ok;
-    struct up_slab *slabs;
-    uint32_t slab_n;
-    uint32_t slab_cap;
+    uint32_t buf_out;         // with the caller
+    bool buf_dry;             // a receive of this poll found none
     bool files_ok;            // the table for lock descriptors is registered
     int locks[UP_LOCK_SLOTS]; // what is in it; -1: nothing
     uint64_t ctr[IO_CTR_COUNT];
@@ -173,9 +162,6 @@ void up_aux_put(struct uring *u, struct up_aux *a);
 int up_buffers_create(struct uring *u, uint32_t n, uint32_t size);
 void up_buffers_destroy(struct uring *u);
 void up_buf_return(struct io *io, uint32_t buf_id);
-int up_register_slab(struct io *io, void *base, size_t len, uint32_t slab_index);
-// Index of the registered slab that holds [buf, buf + len), or -1.
-int up_slab_find(const struct uring *u, const void *buf, size_t len);
 
 // file.c
 void up_open(struct io *, struct io_op *, const char *path, uint32_t flags, uint32_t mode);

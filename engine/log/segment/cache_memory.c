@@ -115,7 +115,7 @@ uint8_t *cache_memory_take(struct cache *c, uint32_t bytes, enum cache_class las
            c->limit > c->reserve && cache_evict_used(c))
         continue;
     do {
-        uint8_t *mem = c->held + bytes <= c->limit ? buf_pool_alloc(c->cfg.pool, bytes, NULL) : NULL;
+        uint8_t *mem = c->held + bytes <= c->limit ? buf_pool_alloc(c->cfg.pool, bytes) : NULL;
         if (mem)
             return mem;
     } while (cache_evict(c, last));

@@ -9,7 +9,7 @@ struct extent *extent_new(struct buf_pool *pool, uint64_t file_id, uint32_t pos,
     struct extent *e = calloc(1, sizeof(*e));
     if (!e)
         return NULL;
-    e->mem = buf_pool_alloc(pool, cap, NULL);
+    e->mem = buf_pool_alloc(pool, cap);
     if (!e->mem) {
         free(e);
         return NULL;

@@ -29,11 +29,11 @@ static void a_reserve_is_never_lent(void **state)
     struct buf_pool *a = pool_of(&l, ignore_surplus), *b = pool_of(&l, NULL);
     void *of_a[4];
     for (int i = 0; i < 4; i++)
-        assert_non_null(of_a[i] = buf_pool_alloc(a, SLAB, NULL));
-    assert_null(buf_pool_alloc(a, 1, NULL));
-    void *of_b = buf_pool_alloc(b, SLAB, NULL);
+        assert_non_null(of_a[i] = buf_pool_alloc(a, SLAB));
+    assert_null(buf_pool_alloc(a, 1));
+    void *of_b = buf_pool_alloc(b, SLAB);
     assert_non_null(of_b);
-    assert_null(buf_pool_alloc(b, 1, NULL));
+    assert_null(buf_pool_alloc(b, 1));
     for (int i = 0; i < 4; i++)
         buf_pool_free(a, of_a[i], SLAB);
     assert_true(buf_pool_decay(a));
@@ -58,7 +58,7 @@ static void loans_add_up(void **state)
         if (out[i])
             buf_pool_free(pools[i % POOLS], out[i], sizes[i]);
         sizes[i] = 1 + sl_rand_below(&r, 2 * SLAB);
-        out[i] = out[i] ? NULL : buf_pool_alloc(pools[i % POOLS], sizes[i], NULL);
+        out[i] = out[i] ? NULL : buf_pool_alloc(pools[i % POOLS], sizes[i]);
         if (step == 2000)
             assert_true(buf_pool_allow(pools[0], 3 * SLAB));
         for (int k = 0; k < POOLS; k++) {

@@ -96,13 +96,9 @@ static void test_classes(void **state)
     struct buf_pool *p = make(8 * MIB, 0, 8 * MIB);
     assert_int_equal(stats(p).reserved, 0);
     for (size_t n = 1; n <= 2 * MIB; n = n * 2 + 1) {
-        uint32_t index = 0;
-        uint8_t *b = buf_pool_alloc(p, n, &index);
+        uint8_t *b = buf_pool_alloc(p, n);
         assert_non_null(b);
         assert_int_equal((uintptr_t)b % buf_pool_size(n), 0);
-        /* No callback: never registered. */
-        assert_int_equal(index, BUF_POOL_NO_SLAB);
-        assert_int_equal(buf_pool_slab_of(p, b, NULL), BUF_POOL_NO_SLAB);
         assert_int_equal(stats(p).in_use, buf_pool_size(n));
         b[0] = b[buf_pool_size(n) - 1] = 1;
         buf_pool_free(p, b, n);
@@ -121,27 +117,27 @@ static void test_limit(void **state)
     struct buf_pool *p = make(8 * MIB + 5000, 0, 0);
     assert_int_equal(stats(p).limit, 8 * MIB);
     for (int i = 0; i < N; i++) {
-        bufs[i] = buf_pool_alloc(p, 4096, NULL);
+        bufs[i] = buf_pool_alloc(p, 4096);
         assert_non_null(bufs[i]);
     }
-    assert_null(buf_pool_alloc(p, 1, NULL));
-    assert_null(buf_pool_alloc(p, 2 * MIB, NULL));
+    assert_null(buf_pool_alloc(p, 1));
+    assert_null(buf_pool_alloc(p, 2 * MIB));
     assert_int_equal(stats(p).refused, 2);
     assert_int_equal(stats(p).reserved, 8 * MIB);
     /* Every second one back: half is free, but no 8 KiB in one piece. */
     for (int i = 0; i < N; i += 2)
         buf_pool_free(p, bufs[i], 4096);
-    assert_null(buf_pool_alloc(p, 8192, NULL));
+    assert_null(buf_pool_alloc(p, 8192));
     assert_int_equal(stats(p).in_use, 4 * MIB);
     for (int i = 1; i < N; i += 2)
         buf_pool_free(p, bufs[i], 4096);
     /* All merged, and, as nothing is to be kept, all given back. */
     assert_int_equal(stats(p).reserved, 0);
     for (int i = 0; i < 4; i++) {
-        bufs[i] = buf_pool_alloc(p, 2 * MIB, NULL);
+        bufs[i] = buf_pool_alloc(p, 2 * MIB);
         assert_non_null(bufs[i]);
     }
-    assert_null(buf_pool_alloc(p, 1, NULL));
+    assert_null(buf_pool_alloc(p, 1));
     for (int i = 0; i < 4; i++)
         buf_pool_free(p, bufs[i], 2 * MIB);
     buf_pool_destroy(p);
@@ -150,42 +146,40 @@ static void test_limit(void **state)
 static void test_large(void **state)
 {
     struct buf_pool *p = make(16 * MIB, 10 * MIB, 16 * MIB);
-    uint32_t index = 1;
-    assert_null(buf_pool_alloc(p, 10 * MIB + 1, NULL));
-    uint8_t *a = buf_pool_alloc(p, 9 * MIB + 1, &index);
+    assert_null(buf_pool_alloc(p, 10 * MIB + 1));
+    uint8_t *a = buf_pool_alloc(p, 9 * MIB + 1);
     assert_non_null(a);
-    assert_int_equal(index, BUF_POOL_NO_SLAB);
     assert_int_equal((uintptr_t)a % 4096, 0);
     a[9 * MIB] = 1;
     assert_int_equal(stats(p).reserved, 9 * MIB + 4096);
     /* The same limit: 6 MiB and a bit are left, so 3 slabs fit and no fourth. */
     void *s[3];
     for (int i = 0; i < 3; i++) {
-        s[i] = buf_pool_alloc(p, 2 * MIB, NULL);
+        s[i] = buf_pool_alloc(p, 2 * MIB);
         assert_non_null(s[i]);
     }
-    assert_null(buf_pool_alloc(p, 4096, NULL));
-    assert_null(buf_pool_alloc(p, 3 * MIB, NULL));
+    assert_null(buf_pool_alloc(p, 4096));
+    assert_null(buf_pool_alloc(p, 3 * MIB));
     buf_pool_free(p, a, 9 * MIB + 1);
     /* Free slabs make way for a large buffer, used ones do not. */
     buf_pool_free(p, s[0], 2 * MIB);
     buf_pool_free(p, s[1], 2 * MIB);
     assert_int_equal(stats(p).reserved, 6 * MIB);
-    a = buf_pool_alloc(p, 10 * MIB, NULL);
+    a = buf_pool_alloc(p, 10 * MIB);
     assert_non_null(a);
     assert_int_equal(stats(p).slabs, 3);
-    void *b = buf_pool_alloc(p, 3 * MIB, NULL);
+    void *b = buf_pool_alloc(p, 3 * MIB);
     assert_non_null(b);
     assert_int_equal(stats(p).slabs, 1);
     assert_int_equal(stats(p).reserved, 15 * MIB);
-    assert_null(buf_pool_alloc(p, 2 * MIB + 1, NULL));
+    assert_null(buf_pool_alloc(p, 2 * MIB + 1));
     buf_pool_free(p, a, 10 * MIB);
     buf_pool_free(p, b, 3 * MIB);
     buf_pool_free(p, s[2], 2 * MIB);
     assert_int_equal(stats(p).in_use, 0);
     buf_pool_destroy(p);
     p = make(4 * MIB, 0, 0);
-    assert_null(buf_pool_alloc(p, 2 * MIB + 1, NULL));
+    assert_null(buf_pool_alloc(p, 2 * MIB + 1));
     buf_pool_destroy(p);
 }
 
@@ -201,56 +195,17 @@ static size_t resident(void *base, size_t len)
     return n;
 }
 
-struct registry {
-    void *base[64];
-    uint32_t calls, gone, refuse_on, refuse_off;
-};
-
-static int on_slab(void *ctx, void *base, size_t len, uint32_t i)
+static void test_free_slabs_lose_their_pages(void **state)
 {
-    struct registry *r = ctx;
-    assert_int_equal(len, 2 * MIB);
-    assert_int_equal((uintptr_t)base % (2 * MIB), 0);
-    assert_null(r->base[i]);
-    r->calls++;
-    if (r->refuse_on)
-        return -1;
-    r->base[i] = base;
-    return 0;
-}
-
-static int off_slab(void *ctx, void *base, size_t len, uint32_t i)
-{
-    struct registry *r = ctx;
-    assert_ptr_equal(r->base[i], base);
-    if (r->refuse_off)
-        return -1;
-    r->gone++;
-    r->base[i] = NULL;
-    return 0;
-}
-
-static void test_registration(void **state)
-{
-    struct registry r = {0};
-    struct buf_pool_config cfg = {
-        .limit = 16 * MIB, .keep_free = 2 * MIB, .ctx = &r, .on_slab = on_slab, .off_slab = off_slab};
-    struct buf_pool *p = buf_pool_create(&cfg);
-    void *b[8], *base;
-    uint32_t index;
+    struct buf_pool *p = make(16 * MIB, 0, 2 * MIB);
+    void *b[8];
     for (int i = 0; i < 8; i++) {
-        b[i] = buf_pool_alloc(p, 2 * MIB, &index);
-        assert_ptr_equal(r.base[index], b[i]);
+        b[i] = buf_pool_alloc(p, 2 * MIB);
         memset(b[i], 1, 2 * MIB);
     }
-    assert_int_equal(r.calls, 8);
-    assert_int_equal(buf_pool_slab_of(p, (char *)b[3] + 77777, &base), 3);
-    assert_ptr_equal(base, b[3]);
-    assert_int_equal(buf_pool_slab_of(p, &r, NULL), BUF_POOL_NO_SLAB);
-    /* One free slab is kept, the others are unregistered and lose their pages. */
+    /* One free slab is kept. */
     for (int i = 0; i < 8; i++)
         buf_pool_free(p, b[i], 2 * MIB);
-    assert_int_equal(r.gone, 7);
     assert_int_equal(stats(p).slabs, 1);
     assert_int_equal(stats(p).reserved, 2 * MIB);
     size_t pages = 0;
@@ -259,45 +214,13 @@ static void test_registration(void **state)
     assert_int_equal(pages, 2 * MIB / page_size());
     assert_int_equal(buf_pool_trim(p, 0), 2 * MIB);
     assert_int_equal(stats(p).slabs, 0);
-    /* They come back registered anew, and empty. */
+    /* They come back empty. */
     for (int i = 0; i < 8; i++) {
-        b[i] = buf_pool_alloc(p, 2 * MIB, &index);
-        assert_ptr_equal(r.base[index], b[i]);
+        b[i] = buf_pool_alloc(p, 2 * MIB);
         assert_int_equal(*(char *)b[i], 0);
     }
-    assert_int_equal(r.calls, 16);
-    r.refuse_off = 1;
     for (int i = 0; i < 8; i++)
         buf_pool_free(p, b[i], 2 * MIB);
-    /* Nobody unregisters: nothing may be given back. */
-    assert_int_equal(stats(p).slabs, 8);
-    buf_pool_destroy(p);
-}
-
-static void test_registration_fails(void **state)
-{
-    struct registry r = {.refuse_on = 1};
-    struct buf_pool_config cfg = {.limit = 4 * MIB, .ctx = &r, .on_slab = on_slab, .off_slab = off_slab};
-    struct buf_pool *p = buf_pool_create(&cfg);
-    uint32_t index = 0;
-    void *b = buf_pool_alloc(p, 4096, &index);
-    assert_non_null(b);
-    assert_int_equal(index, BUF_POOL_NO_SLAB);
-    assert_int_equal(buf_pool_slab_of(p, b, NULL), BUF_POOL_NO_SLAB);
-    buf_pool_free(p, b, 4096);
-    /* Never registered, so it goes without asking. */
-    assert_int_equal(stats(p).slabs, 0);
-    assert_int_equal(r.gone, 0);
-    buf_pool_destroy(p);
-    /* Without off_slab a registered slab stays. */
-    r = (struct registry){0};
-    cfg.off_slab = NULL;
-    p = buf_pool_create(&cfg);
-    b = buf_pool_alloc(p, 4096, &index);
-    assert_int_equal(index, 0);
-    buf_pool_free(p, b, 4096);
-    assert_int_equal(stats(p).slabs, 1);
-    assert_int_equal(buf_pool_trim(p, 0), 0);
     buf_pool_destroy(p);
 }
 
@@ -323,13 +246,7 @@ static void test_random(void **state)
 {
     enum { N = 400 };
     static struct live live[N];
-    struct registry r = {0};
-    struct buf_pool_config cfg = {.limit = 24 * MIB,
-                                  .max_large = 5 * MIB,
-                                  .keep_free = 4 * MIB,
-                                  .ctx = &r,
-                                  .on_slab = on_slab,
-                                  .off_slab = off_slab};
+    struct buf_pool_config cfg = {.limit = 24 * MIB, .max_large = 5 * MIB, .keep_free = 4 * MIB};
     struct buf_pool *p = buf_pool_create(&cfg);
     struct sl_rand rnd;
     size_t out = 0, refused = 0;
@@ -342,13 +259,11 @@ static void test_random(void **state)
             out -= buf_pool_size(l->n);
             l->p = NULL;
         } else {
-            uint32_t index;
             l->n = 1 + sl_rand_below(&rnd, 5 * MIB) / (1u << sl_rand_below(&rnd, 13));
-            l->p = buf_pool_alloc(p, l->n, &index);
+            l->p = buf_pool_alloc(p, l->n);
             if (l->p) {
                 mark(l, (uint8_t)step);
                 out += buf_pool_size(l->n);
-                assert_int_equal(index == BUF_POOL_NO_SLAB, l->n > 2 * MIB);
             }
             refused += l->p == NULL;
         }
@@ -366,14 +281,13 @@ static void test_random(void **state)
     /* Back at the baseline: everything merged, only the kept slabs are held. */
     assert_int_equal(stats(p).in_use, 0);
     assert_true(stats(p).reserved <= cfg.keep_free && stats(p).slabs == stats(p).slabs_free);
-    assert_int_equal(r.calls - r.gone, stats(p).slabs);
     buf_pool_destroy(p);
 }
 
 static void free_twice(void *arg)
 {
     struct buf_pool *p = make(4 * MIB, 0, 4 * MIB);
-    void *a = buf_pool_alloc(p, 4096, NULL), *b = buf_pool_alloc(p, 4096, NULL);
+    void *a = buf_pool_alloc(p, 4096), *b = buf_pool_alloc(p, 4096);
     buf_pool_free(p, a, 4096);
     (void)b;
     buf_pool_free(p, a, 4096);
@@ -382,28 +296,28 @@ static void free_twice(void *arg)
 static void free_wrong_size(void *arg)
 {
     struct buf_pool *p = make(4 * MIB, 0, 4 * MIB);
-    (void)buf_pool_alloc(p, 65536, NULL);
-    buf_pool_free(p, buf_pool_alloc(p, 8192, NULL), 4096);
+    (void)buf_pool_alloc(p, 65536);
+    buf_pool_free(p, buf_pool_alloc(p, 8192), 4096);
 }
 
 static void free_inside(void *arg)
 {
     struct buf_pool *p = make(4 * MIB, 0, 4 * MIB);
-    char *a = buf_pool_alloc(p, 8192, NULL);
+    char *a = buf_pool_alloc(p, 8192);
     buf_pool_free(p, a + 4096, 4096);
 }
 
 static void free_foreign(void *arg)
 {
     struct buf_pool *p = make(4 * MIB, 0, 4 * MIB);
-    (void)buf_pool_alloc(p, 8192, NULL);
+    (void)buf_pool_alloc(p, 8192);
     buf_pool_free(p, malloc(4096), 4096);
 }
 
 static void destroy_with_buffer_out(void *arg)
 {
     struct buf_pool *p = make(4 * MIB, 0, 4 * MIB);
-    (void)buf_pool_alloc(p, 8192, NULL);
+    (void)buf_pool_alloc(p, 8192);
     buf_pool_destroy(p);
 }
 
@@ -420,7 +334,7 @@ static void test_misuse(void **state)
 static void touch_freed_buffer(void *arg)
 {
     struct buf_pool *p = make(4 * MIB, 0, 4 * MIB);
-    volatile char *a = buf_pool_alloc(p, 4096, NULL);
+    volatile char *a = buf_pool_alloc(p, 4096);
     buf_pool_free(p, (void *)a, 4096);
     a[100] = 1;
 }
@@ -428,7 +342,7 @@ static void touch_freed_buffer(void *arg)
 static void overrun_buffer(void *arg)
 {
     struct buf_pool *p = make(4 * MIB, 0, 4 * MIB);
-    volatile char *a = buf_pool_alloc(p, 4096, NULL);
+    volatile char *a = buf_pool_alloc(p, 4096);
     a[4096] = 1;
 }
 
@@ -457,20 +371,20 @@ static void test_allow(void **state)
 {
     struct buf_pool_config cfg = {.limit = BUF_POOL_SLAB, .most = 4 * BUF_POOL_SLAB};
     struct buf_pool *p = buf_pool_create(&cfg);
-    void *b[4] = {buf_pool_alloc(p, BUF_POOL_SLAB, NULL)};
+    void *b[4] = {buf_pool_alloc(p, BUF_POOL_SLAB)};
     assert_non_null(b[0]);
     memset(b[0], 1, BUF_POOL_SLAB);
-    assert_null(buf_pool_alloc(p, BUF_POOL_MIN, NULL));
+    assert_null(buf_pool_alloc(p, BUF_POOL_MIN));
     assert_true(buf_pool_allow(p, 3 * BUF_POOL_SLAB - 1));
     assert_true(buf_pool_allow(p, 1)); /* never lowered */
     assert_int_equal(stats(p).limit, 3 * BUF_POOL_SLAB);
     for (int i = 1; i < 3; i++) {
-        assert_non_null(b[i] = buf_pool_alloc(p, BUF_POOL_SLAB, NULL));
+        assert_non_null(b[i] = buf_pool_alloc(p, BUF_POOL_SLAB));
         memset(b[i], 1, BUF_POOL_SLAB);
     }
-    assert_null(buf_pool_alloc(p, BUF_POOL_MIN, NULL));
+    assert_null(buf_pool_alloc(p, BUF_POOL_MIN));
     assert_false(buf_pool_allow(p, 5 * BUF_POOL_SLAB));
-    assert_non_null(b[3] = buf_pool_alloc(p, BUF_POOL_SLAB, NULL));
+    assert_non_null(b[3] = buf_pool_alloc(p, BUF_POOL_SLAB));
     for (int i = 0; i < 4; i++)
         buf_pool_free(p, b[i], BUF_POOL_SLAB);
     buf_pool_destroy(p);
@@ -492,7 +406,7 @@ static void use_slabs(struct buf_pool *p, uint32_t n)
 {
     void *b[64];
     for (uint32_t i = 0; i < n; i++)
-        assert_non_null(b[i] = buf_pool_alloc(p, BUF_POOL_SLAB, NULL));
+        assert_non_null(b[i] = buf_pool_alloc(p, BUF_POOL_SLAB));
     for (uint32_t i = 0; i < n; i++)
         buf_pool_free(p, b[i], BUF_POOL_SLAB);
 }
@@ -525,11 +439,15 @@ static void test_decay(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_objects),      cmocka_unit_test(test_object_leak),
-        cmocka_unit_test(test_classes),      cmocka_unit_test(test_limit),
-        cmocka_unit_test(test_allow),        cmocka_unit_test(test_large),
-        cmocka_unit_test(test_registration), cmocka_unit_test(test_registration_fails),
-        cmocka_unit_test(test_random),       cmocka_unit_test(test_misuse),
+        cmocka_unit_test(test_objects),
+        cmocka_unit_test(test_object_leak),
+        cmocka_unit_test(test_classes),
+        cmocka_unit_test(test_limit),
+        cmocka_unit_test(test_allow),
+        cmocka_unit_test(test_large),
+        cmocka_unit_test(test_free_slabs_lose_their_pages),
+        cmocka_unit_test(test_random),
+        cmocka_unit_test(test_misuse),
         cmocka_unit_test(test_decay),
 #ifdef SL_ASAN
         cmocka_unit_test(test_poison),

@@ -42,7 +42,7 @@ static struct buf_pool_stats stats(const struct buf_pool *p)
 
 static bool take(struct ahead *x)
 {
-    void *b = buf_pool_alloc(x->p, 2 * MIB, NULL);
+    void *b = buf_pool_alloc(x->p, 2 * MIB);
     if (b)
         x->out[x->n++] = b;
     return b != NULL;
@@ -77,7 +77,7 @@ static void test_as_many_as_used(void **state)
     struct ahead x;
     setup(&x, 128 * MIB, 8 * MIB);
     assert_int_equal(stats(x.p).reserved, 0);
-    void *b = buf_pool_alloc(x.p, 4096, NULL);
+    void *b = buf_pool_alloc(x.p, 4096);
     assert_int_equal(stats(x.p).slabs_pending, 1);
     assert_int_equal(stats(x.p).reserved, 4 * MIB);
     prefault_step(x.f);
@@ -134,7 +134,7 @@ static void test_limit(void **state)
         assert_int_equal(stats(x.p).slabs_pending, 0);
         give(&x, 29);
         assert_int_equal(stats(x.p).slabs_free, 3);
-        void *b = buf_pool_alloc(x.p, 6 * MIB, NULL);
+        void *b = buf_pool_alloc(x.p, 6 * MIB);
         assert_non_null(b);
         assert_false(take(&x));
         buf_pool_free(x.p, b, 6 * MIB);
@@ -147,7 +147,7 @@ static void test_limit(void **state)
         assert_true(take(&x));
         assert_true(stats(x.p).slabs_pending > 0);
         size_t room = 64 * MIB - stats(x.p).in_use;
-        b = buf_pool_alloc(x.p, room, NULL);
+        b = buf_pool_alloc(x.p, room);
         assert_non_null(b);
         assert_int_equal(stats(x.p).reserved, 64 * MIB);
         assert_int_equal(stats(x.p).slabs_pending, 0);
@@ -197,39 +197,6 @@ static void test_bounds(void **state)
     }
 }
 
-static int on_slab(void *ctx, void *base, size_t len, uint32_t slab_index)
-{
-    (*(int *)ctx)++;
-    assert_true(slab_index < SLABS && len == 2 * MIB);
-    return 0;
-}
-
-/* Registered by the pool's thread, when it comes into use. */
-static void test_registered(void **state)
-{
-    int calls = 0;
-    uint32_t index;
-    struct prefault *f = prefault_create();
-    struct buf_pool_config cfg = {.limit = 128 * MIB,
-                                  .keep_free = 8 * MIB,
-                                  .prefault = f,
-                                  .ahead = 2,
-                                  .ctx = &calls,
-                                  .on_slab = on_slab};
-    struct buf_pool *p = buf_pool_create(&cfg);
-    void *a = buf_pool_alloc(p, 2 * MIB, &index);
-    assert_int_equal(calls, 1);
-    prefault_step(f);
-    assert_int_equal(calls, 1);
-    void *b = buf_pool_alloc(p, 2 * MIB, &index);
-    assert_int_equal(calls, 2);
-    assert_int_equal(buf_pool_slab_of(p, b, NULL), index);
-    buf_pool_free(p, a, 2 * MIB);
-    buf_pool_free(p, b, 2 * MIB);
-    buf_pool_destroy(p);
-    prefault_destroy(f);
-}
-
 struct live {
     uint8_t *p;
     size_t n;
@@ -273,7 +240,7 @@ static void random_work(struct prefault *f, uint64_t seed)
             l->p = NULL;
         } else if (!l->p && fill) {
             l->n = 1 + sl_rand_below(&rnd, 5 * MIB) / (1u << sl_rand_below(&rnd, 6));
-            l->p = buf_pool_alloc(p, l->n, NULL);
+            l->p = buf_pool_alloc(p, l->n);
             if (l->p)
                 mark(l, (uint8_t)(1 + step % 255));
         }
@@ -316,8 +283,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_as_many_as_used), cmocka_unit_test(test_late),
         cmocka_unit_test(test_limit),           cmocka_unit_test(test_trim),
-        cmocka_unit_test(test_bounds),          cmocka_unit_test(test_registered),
-        cmocka_unit_test(test_beside_a_thread), cmocka_unit_test(test_destroy_at_once),
+        cmocka_unit_test(test_bounds),          cmocka_unit_test(test_beside_a_thread),
+        cmocka_unit_test(test_destroy_at_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

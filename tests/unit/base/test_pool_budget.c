@@ -27,7 +27,7 @@ static void untouched_memory_is_not_spare(void **state)
 {
     struct prefault *f = prefault_create();
     struct buf_pool *p = pool_of(f, NULL);
-    void *b = buf_pool_alloc(p, SLAB, NULL);
+    void *b = buf_pool_alloc(p, SLAB);
     assert_false(buf_pool_has_spare(p, SLAB));
     prefault_step(f);
     assert_true(buf_pool_has_spare(p, SLAB));
@@ -44,7 +44,7 @@ static void the_budget_limits_only_spare_memory(void **state)
     cache_budget_set(&budget, 0, 2 * SLAB);
     for (int i = 0; i < 5; i++) {
         assert_int_equal(buf_pool_has_spare(p, SLAB), i < 3);
-        assert_non_null(b[i] = buf_pool_alloc(p, SLAB, NULL));
+        assert_non_null(b[i] = buf_pool_alloc(p, SLAB));
         assert_int_equal(budget.held, i * SLAB);
     }
     assert_int_equal(cache_budget_due(&budget, budget.held), 0);

@@ -1,4 +1,4 @@
-// Files through io_uring, beyond the contract (test_contract_file.c): budgets, fixed buffers, what a thread does.
+// Files through io_uring, beyond the contract (test_contract_file.c): budgets, what a thread does.
 #include "io_test.h"
 
 #include <sys/mman.h>
@@ -14,14 +14,6 @@ static const char *in_dir(const char *name)
 {
     snprintf(path, sizeof(path), "%s/%s", dir, name);
     return path;
-}
-
-static int32_t op_read(struct io *io, io_file f, void *buf, uint32_t len, uint64_t pos)
-{
-    struct test_op t;
-    test_op_init(&t);
-    io_read(io, &t.op, f, buf, len, pos);
-    return test_wait(io, &t);
 }
 
 static int32_t op_write(struct io *io, io_file f, const void *buf, uint32_t len, uint64_t pos, uint32_t fl)
@@ -162,39 +154,6 @@ static void test_cancel_queued(void **state)
     test_io_end(io);
 }
 
-static void test_slabs(void **state)
-{
-    enum { SLAB = 2 << 20 };
-    struct io *io = test_io_with(&(struct io_config){.entries = 64, .recv_buffers = 64, .recv_size = 4096});
-    struct uring *u = up_ring(io);
-    uint8_t *p = mmap(NULL, 3 * SLAB, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    assert_true(p != MAP_FAILED);
-    int rc = io_register_slab(io, p + SLAB, SLAB, 1);
-    if (rc < 0) { // RLIMIT_MEMLOCK: refused, and said so
-        assert_true(rc == -ENOMEM || rc == -EOPNOTSUPP);
-        skip();
-    }
-    assert_int_equal(io_register_slab(io, p, SLAB, 7), 0);
-    assert_int_equal(up_slab_find(u, p, 4096), 7);
-    assert_int_equal(up_slab_find(u, p + SLAB - 1, 1), 7);
-    assert_int_equal(up_slab_find(u, p + SLAB, SLAB), 1);
-    assert_int_equal(up_slab_find(u, p + SLAB - 1, 2), -1); // across two
-    assert_int_equal(up_slab_find(u, p + 2 * SLAB, 1), -1);
-    assert_int_equal(up_slab_find(u, p - 1, 1), -1);
-    io_file f = test_open(io, in_dir("fixed"), IO_RDWR | IO_CREATE | IO_DIRECT);
-    memset(p, 0xab, 8192);
-    assert_int_equal(op_write(io, f, p, 8192, 0, IO_WRITE_DSYNC), 8192);
-    assert_int_equal(op_read(io, f, p + SLAB + 4096, 8192, 0), 8192);
-    assert_memory_equal(p, p + SLAB + 4096, 8192);
-    assert_int_equal(io_register_slab(io, NULL, 0, 7), 0); // unregistered: a plain buffer again
-    assert_int_equal(up_slab_find(u, p, 4096), -1);
-    assert_int_equal(op_write(io, f, p, 4096, 0, 0), 4096);
-    assert_true(io_register_slab(io, p, SLAB, 1u << 20) < 0); // beyond the table
-    test_close(io, f);
-    test_io_end(io);
-    munmap(p, 3 * SLAB);
-}
-
 static int setup(void **state)
 {
     test_dir(dir);
@@ -210,9 +169,10 @@ static int teardown(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_ftruncate), cmocka_unit_test(test_dsync_never_waits),
-        cmocka_unit_test(test_budget),    cmocka_unit_test(test_cancel_queued),
-        cmocka_unit_test(test_slabs),
+        cmocka_unit_test(test_ftruncate),
+        cmocka_unit_test(test_dsync_never_waits),
+        cmocka_unit_test(test_budget),
+        cmocka_unit_test(test_cancel_queued),
     };
     return TEST_RUN_RING(tests, setup, teardown);
 }

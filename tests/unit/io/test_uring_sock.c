@@ -69,10 +69,6 @@ static void test_zero_copy(void **state)
     zc_case(io, s, one, 1, N);
     struct iovec two[3] = {{p + 4096, 100000}, {p, 10}, {p + 150000, 50000}};
     zc_case(io, s, two, 3, 150010);
-    if (io_register_slab(io, p, N, 0) == 0) {
-        struct iovec fixed[1] = {{p + 4096, 65536}};
-        zc_case(io, s, fixed, 1, 65536);
-    }
     assert_int_equal(up_ring(io)->ops, 0);
     sock_close(io, s[0]);
     sock_close(io, s[1]);

@@ -334,7 +334,7 @@ static void fill_recent(struct rig *x, bool gaps)
     for (int i = 0; i < BATCHES; i++) {
         assert_true(append(x, BATCH));
         for (int k = 0; gaps && k < FILLERS; k++)
-            assert_non_null(fillers[n++] = buf_pool_alloc(x->env.tail_pool, BATCH, NULL));
+            assert_non_null(fillers[n++] = buf_pool_alloc(x->env.tail_pool, BATCH));
     }
     while (n)
         buf_pool_free(x->env.tail_pool, fillers[--n], BATCH);
