@@ -33,7 +33,6 @@
 #include "engine/base/canary.h"
 #include "engine/base/must.h"
 #include "engine/base/lender.h"
-#include "engine/base/pool_gaps.h"
 #include "proto/gen/keys.h"
 #include "proto/gen/request_header.h"
 

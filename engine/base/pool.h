@@ -125,6 +125,9 @@ void *buf_pool_alloc(struct buf_pool *p, size_t n);
 /* Gives a buffer back; n as it was allocated (or any n of the same class). */
 void buf_pool_free(struct buf_pool *p, void *ptr, size_t n);
 
+/* Whether a buffer of `n` bytes, from 1 to BUF_POOL_SLAB, fits into a slab that is partly in use. */
+bool buf_pool_has_gap(const struct buf_pool *p, size_t n);
+
 /* Raises the limit to `bytes`, as far as `most` allows. True: it is that now, or was more. */
 bool buf_pool_allow(struct buf_pool *p, size_t bytes);
 

@@ -17,7 +17,6 @@
 #include "engine/base/asan.h"
 #include "engine/base/cache_budget.h"
 #include "engine/base/lender.h"
-#include "engine/base/pool_gaps.h"
 
 #define BLOCKS_PER_SLAB (1u << (BUF_POOL_ORDERS - 1))
 #define NO_BLOCK        UINT32_MAX

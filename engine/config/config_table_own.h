@@ -75,8 +75,8 @@
       "Most partitions that a topic can be created with or increased to. 0: no limit. The active controller's value applies.") \
     X(SLUICE_GROUPS_MAX_BYTES, "sluice.groups.max.bytes", LONG, "0", RANGE(0, INT64_C(1) << 42), MEDIUM, \
       CLUSTER_WIDE, USED, 0, \
-      "Memory of a broker for groups, their offsets and share state. Beyond it new groups and offsets of further " \
-      "partitions are refused. 0: it follows the memory that the process may have.") \
+      "Memory of a broker for groups, their offsets and share state. Beyond it new groups are refused, and a " \
+      "seventh later offsets of further partitions. 0: it follows the memory that the process may have.") \
     X(SLUICE_TRANSACTIONAL_IDS_MAX_BYTES, "sluice.transactional.ids.max.bytes", LONG, "0", \
       RANGE(0, INT64_C(1) << 42), MEDIUM, CLUSTER_WIDE, USED, 0, \
       "Memory of a broker for transactional ids. Beyond it a new id replaces the one that has been idle longest. " \
