@@ -65,14 +65,14 @@ class Work:
         for errors in itertools.islice(self.aborted(), count):
             same({0}, errors, "errors in a transaction")
 
-    def ids(self):
+    def ids(self, count=2000):
         """As Flink makes them: a new one for each checkpoint."""
-        names = self.names(2000, 200)
+        names = self.names(count, 200)
         for node in self.links:
             co.init_ids(node, names, connections=CONNECTIONS)
 
-    def groups(self):
-        names = self.names(200, 40)
+    def groups(self, count=200):
+        names = self.names(count, 40)
         for node in self.links:
             co.commit_groups(node, names, TOPIC, 50, 1, CONNECTIONS)
 
@@ -93,10 +93,11 @@ class Work:
             self.was_never_refused()
 
     def more_of_each(self):
+        """Enough to reach every coordinator, and too little to fill the budget by itself."""
         self.producers(1)
         self.aborts(1)
-        self.ids()
-        self.groups()
+        self.ids(100)
+        self.groups(20)
         self.was_never_refused()
 
     def rolling_restart(self, step):
@@ -155,6 +156,7 @@ def half_of_the_budget(ctx, limit_mib, nodes, weights):
         work.grow(work.groups, "groups_bytes", held("groups", coordinators, nodes))
         work.share_groups(int(held("share") / 2048 / PARTITIONS))
         if nodes > 1:
+            ctx.results.say(f"      groups before the restart, as (used, limit): {work.site.limit('groups_bytes')}")
             work.rolling_restart(work.more_of_each)
         work.site.create("another", 10)
         ctx.results.say(f"      {nodes} of {limit_mib} MiB, {weights}: peak RSS {metadata.peak_mib(work.site)} MiB")
