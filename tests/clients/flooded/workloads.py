@@ -107,7 +107,7 @@ class Work:
             self.site.cluster.whole()
             self.find_leaders()
             for node, key in itertools.product(self.links, (16, 66)):
-                wait_until(lambda n=node, k=key: co.listing(n, k)[0] == 0, PATIENCE, "the coordinators to load")
+                wait_until(lambda n=node, k=key: co.listing(n, k, ongoing=True)[0] == 0, PATIENCE, "the coordinators to load")
             step()
 
         for node in self.site.nodes:

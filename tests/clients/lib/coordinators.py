@@ -45,13 +45,14 @@ def alter(broker, values, topic=None):
         raise ValueError(f"{values} is refused with error {error}")
 
 
-def listing(broker, key):
+def listing(broker, key, ongoing=False):
     """The error and the count in a response of ListGroups (16) or ListTransactions (66), which may be too long to decode."""
     with wire.Connection(broker.host, broker.port, 300) as c:
         if key == 16:
             r = c.call(16, 0, b"")
             return r.num("h"), r.num("i")
-        r = c.call(66, 0, b"\0\1\1\0")  # the header's tags, two empty filters, tags
+        states = b"\2\x08Ongoing" if ongoing else b"\1"
+        r = c.call(66, 0, b"\0" + states + b"\1\0")  # the header's tags, two filters, tags
     r.take(5)
     error, _ = r.num("h"), r.take(1)
     n = shift = 0
