@@ -77,6 +77,7 @@ CRC_TARGET static inline uint64_t crc_clmul(uint64_t a, uint64_t b)
 #define LANE_L 2048u
 #define LANE_M 256u
 #define LANE_S 64u
+#define LINE   64u /* of the cache */
 
 /* Copies of so many bytes at once are beyond what a core's own cache keeps for their next reader. */
 #define AROUND_MIN (256u << 10)
@@ -131,7 +132,17 @@ crc_block(uint32_t reg, const uint8_t *p, uint32_t lane, const struct crc_fold *
     return crc_join(c0, c1, c2, f);
 }
 
-/* The same, and copies: each 16 bytes are loaded and stored once as a vector, and fed to crc32 from the cache
+/* A log's tail is in no cache, and a batch is often in another core's. Without a prefetch the three lanes wait for each line in turn. */
+static inline __attribute__((always_inline)) void copy_prefetch(const uint8_t *d, const uint8_t *p, size_t at,
+                                                                bool around)
+{
+    uintptr_t from = (uintptr_t)p + at, to = (uintptr_t)d + at; /* they may lie beyond the buffers */
+    __builtin_prefetch((const void *)from); // NOLINT(performance-no-int-to-ptr): see above
+    if (!around)
+        __builtin_prefetch((const void *)to, 1); // NOLINT(performance-no-int-to-ptr): see above
+}
+
+/* The same as crc_block, and copies: each 16 bytes are loaded and stored once as a vector, and fed to crc32 from the cache
  * line that is then at hand. */
 CRC_TARGET static inline __attribute__((always_inline)) uint32_t
 crc_block_copy(uint32_t reg, uint8_t *d, const uint8_t *p, uint32_t lane, const struct crc_fold *f,
@@ -139,8 +150,11 @@ crc_block_copy(uint32_t reg, uint8_t *d, const uint8_t *p, uint32_t lane, const 
 {
     uint64_t c0 = reg, c1 = 0, c2 = 0;
     const uint8_t *end = p + lane;
+    size_t ahead = 3 * (size_t)lane; /* the next block, of which each step covers 48 bytes */
 #pragma GCC unroll 4
-    for (; p != end; p += 16, d += 16) {
+    for (; p != end; p += 16, d += 16, ahead += 2 * 16) {
+        if (lane == LANE_L)
+            copy_prefetch(d, p, ahead, around);
         crc_vector v0 = copy_get(p);
         crc_vector v1 = copy_get(p + lane);
         crc_vector v2 = copy_get(p + 2 * lane);
@@ -203,6 +217,8 @@ CRC_TARGET uint32_t crc32c_hardware_copy(uint32_t reg, uint8_t *dst, const uint8
 {
     if (n >= AROUND_MIN)
         reg = copy_around(reg, &dst, &src, &n);
+    for (size_t at = 0; at < n && at < 3 * LANE_L; at += LINE)
+        copy_prefetch(dst, src, at, false);
     for (; n >= 3 * LANE_L; dst += 3 * LANE_L, src += 3 * LANE_L, n -= 3 * LANE_L)
         reg = crc_block_copy(reg, dst, src, LANE_L, &fold_l, false);
     for (; n >= 3 * LANE_M; dst += 3 * LANE_M, src += 3 * LANE_M, n -= 3 * LANE_M)
