@@ -9,6 +9,7 @@ struct link_tls {
     struct tls_key_use key;
     BIO *wire;              // the other end of OpenSSL's
     uint8_t record[RECORD]; // small pieces are put together here
+    bool drained;           // OpenSSL has nothing to read, and a read that finds nothing is not free
 };
 
 struct link_tls *link_tls_new(struct link_security *s, const char *name)
@@ -25,6 +26,7 @@ struct link_tls *link_tls_new(struct link_security *s, const char *name)
     t->ssl = ssl;
     t->key = (struct tls_key_use){.limit = s->key_update_bytes};
     SSL_set_bio(ssl, inner, inner);
+    t->drained = false;
     return t;
 }
 
@@ -104,14 +106,19 @@ void link_tls_received(struct link_tls *t, size_t n)
 {
     char *p;
     (void)BIO_nwrite(t->wire, &p, (int)n);
+    t->drained = false;
 }
 
 int32_t link_tls_open(struct link_tls *t, uint8_t *out, uint32_t cap, char *why, size_t why_cap)
 {
+    if (t->drained)
+        return 0;
     size_t total = 0, got;
     tls_clear_errors();
-    while (total < cap && SSL_read_ex(t->ssl, out + total, cap - total, &got) == 1)
+    while (total < cap && !t->drained && SSL_read_ex(t->ssl, out + total, cap - total, &got) == 1) {
         total += got;
+        t->drained = !SSL_has_pending(t->ssl) && !BIO_ctrl_pending(SSL_get_rbio(t->ssl));
+    }
     if (total) // an end or an error behind them shows again at the next call
         return (int32_t)total;
     int what = SSL_get_error(t->ssl, 0);
