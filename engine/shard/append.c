@@ -828,14 +828,16 @@ static void append_one(struct shard *s, struct shard_append_part *ap)
     background_start(owner);
 }
 
-// A network thread has written the request, so each line of it is a cache miss here. Those of the next parts overlap with part `i`.
+// Another thread has written the request, so each line of it is a cache miss here. Those of the next parts overlap with part `i`.
 static void prefetch_behind(const struct shard_append *a, uint32_t i)
 {
     enum { LINE = 64, BATCH_BYTES = 2048 };
-    for (size_t at = 0; i + 2 < a->n && at < sizeof(a->parts[0]); at += LINE)
-        __builtin_prefetch((const uint8_t *)&a->parts[i + 2] + at, 1);
-    for (int32_t at = 0; i + 1 < a->n && at < SL_MIN(a->parts[i + 1].bytes, (int32_t)BATCH_BYTES); at += LINE)
-        __builtin_prefetch(a->parts[i + 1].records + at);
+    const struct shard_append_part *next = &a->parts[i + 1];
+    if (i + 2 < a->n)
+        for (size_t at = 0; at < sizeof(*next); at += LINE)
+            __builtin_prefetch((const uint8_t *)(next + 1) + at, 1);
+    for (int32_t at = 0, end = SL_MIN(next->bytes, (int32_t)BATCH_BYTES); at < end; at += LINE)
+        __builtin_prefetch(next->records + at);
 }
 
 void append_handle(struct shard *s, struct asker from, struct shard_append *a)
@@ -846,7 +848,8 @@ void append_handle(struct shard *s, struct asker from, struct shard_append *a)
     a->broken = KERR_NONE;
     a->pending = a->n + 1; // one more, so that the answer cannot leave before all parts were looked at
     for (uint32_t i = 0; i < a->n; i++) {
-        prefetch_behind(a, i);
+        if (i + 1 < a->n && from.reactor != reactor_id(s->r))
+            prefetch_behind(a, i);
         a->parts[i].req = a;
         append_one(s, &a->parts[i]);
     }
