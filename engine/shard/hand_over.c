@@ -73,7 +73,7 @@ bool hand_over_may_begin(const struct part *p, enum hand_over_cause cause)
 void hand_over_begin(struct part *p, enum hand_over_cause cause)
 {
     struct replica *x = p->replica;
-    SL_ASSERT(replica_leads(p) && x->lead.peers_in_sync && cause);
+    SL_ASSERT(replica_leads(p) && cause > x->hand_over.cause);
     x->hand_over = (struct hand_over){.phase = HAND_OVER_DRAINING,
                                       .cause = cause,
                                       .holds = !SL_CANARY(HAND_OVER_TAKES_APPENDS),
@@ -93,11 +93,18 @@ static void serve_on(struct part *p, uint64_t pause_ns)
 
 static enum hand_over_cause own_cause(const struct part *p)
 {
+    if (stops(p) && (p->replica->lead.peers_in_sync || list_linked(&p->replica->proposing)))
+        return HAND_OVER_STOP;
     if (!p->replica->lead.peers_in_sync)
         return HAND_OVER_NO_CAUSE;
-    if (stops(p))
-        return HAND_OVER_STOP;
     return p->replica->resigned_at || !replica_disk_is_healthy(p) ? HAND_OVER_FAILURE : HAND_OVER_NO_CAUSE;
+}
+
+// The failure is over, and the node's resignation may still be on its way. An election's request ends the partition epoch.
+static void void_resignation(struct part *p)
+{
+    p->replica->hand_over.cause = HAND_OVER_ELECTION;
+    p->replica->hand_over.partition_epoch = p->replica->lead.partition_epoch;
 }
 
 void hand_over_review(struct part *p)
@@ -110,7 +117,7 @@ void hand_over_review(struct part *p)
     if (cause > h->cause)
         hand_over_begin(p, cause);
     else if (is_over && hand_over_goes_ahead(h->cause) && p->replica->lead.peers_in_sync)
-        hand_over_begin(p, HAND_OVER_ELECTION); // its request voids a resignation that is still on its way
+        void_resignation(p);
     else if (h->cause && is_over)
         serve_on(p, 0);
     if (h->cause && p->replica->lead.too_few)
@@ -126,8 +133,9 @@ void hand_over_cancel(struct shard *front, const struct sl_uuid *topic_id, int32
     if (!p || !hand_over_is_pending(p) || hand_over_goes_ahead(hand_over_of(p)->cause) ||
         hand_over_of(p)->partition_epoch != partition_epoch)
         return;
-    p->replica->lead.hand_over_asked &= hand_over_of(p)->cause != HAND_OVER_ELECTION;
-    serve_on(p, AFTER_CANCEL_NS);
+    bool elects = hand_over_of(p)->cause == HAND_OVER_ELECTION; // then it waits for the next epoch instead
+    p->replica->lead.hand_over_asked &= !elects;
+    serve_on(p, elects ? 0 : AFTER_CANCEL_NS);
 }
 
 // ---- draining ---------------------------------------------------------------------------------------------------------------

@@ -59,7 +59,7 @@ void hand_over_review(struct part *p);
 const struct hand_over *hand_over_of(const struct part *p);
 bool hand_over_is_asked(const struct part *p);                              // by the controller
 bool hand_over_may_begin(const struct part *p, enum hand_over_cause cause); // for an election or a slow disk
-// Of a leader with followers in sync.
+// Of a leader, for a cause beyond its present one.
 void hand_over_begin(struct part *p, enum hand_over_cause cause);
 // Advances it. Returns when time alone makes that due again, or UINT64_MAX.
 uint64_t hand_over_step(struct part *p);

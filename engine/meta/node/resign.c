@@ -23,6 +23,7 @@ typedef struct kp_alter_partition_response_partition_data in_part;
 
 enum { PARTS_MAX = NODE_HAND_OVERS_MAX, LOGGED_MAX = 100 }; // of a request
 enum { ASK_MS = 2000, SLOW_ASK_MS = 5000, PAUSE_MIN_MS = 100, PAUSE_MAX_MS = 1000, IDLE_MS = 60000 };
+enum { DRAIN_MS = 3500 };
 enum { BOUNCES_MAX = 6 }; // doublings of the time between two
 enum { IMAGE_MS = 50 };   // after an election, for this broker's own metadata log
 
@@ -78,10 +79,11 @@ void resign_destroy(struct node *n)
     wishes_drop(n, true);
 }
 
-// Shards have noticed the failure by then, and bound the time for which their leaders drain.
+// Shards have noticed the failure by then. They bound the time for which their leaders drain, unless they are blocked.
 static bool must_leave(const struct node *n, const struct meta_partition *p, uint64_t failed_at)
 {
-    if (p->leader == n->m->id.node_id && n->host.health->draining && !SL_CANARY(FAILURE_UNDRAINED))
+    if (p->leader == n->m->id.node_id && n->host.health->draining &&
+        node_since(n, failed_at) < DRAIN_MS * NODE_MS && !SL_CANARY(FAILURE_UNDRAINED))
         return false;
     return remedy_for(SYMPTOM_FAILED_REPLICA, node_since(n, failed_at), 0) == REMEDY_HAND_OVER;
 }
