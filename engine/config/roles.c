@@ -3,6 +3,7 @@
 #include <string.h>
 
 enum { REACTORS_PER_SHARD = 4, SEPARATE_FROM_REACTORS = 4 };
+enum { POOL_PER_SHARD = 16 << 20, SHARDS_OF_ANY_POOL = 4 };
 
 static bool placement_is(const struct config *cfg, const char *value)
 {
@@ -28,10 +29,20 @@ uint32_t roles_shards(const struct config *cfg, uint32_t reactors, uint64_t iops
     return shards;
 }
 
+// A pool that the operator has sized does not grow with the shards, so it bounds their number.
+static uint64_t probed_iops_max(const struct config *cfg)
+{
+    if (cfg_value_from(cfg, CFG_SLUICE_POOL_BYTES) == CFG_FROM_DEFAULT)
+        return UINT64_MAX;
+    uint64_t dirs = SL_MAX(cfg_list(cfg, CFG_LOG_DIRS)->count, (size_t)1);
+    uint64_t shards = (uint64_t)cfg_int(cfg, CFG_SLUICE_POOL_BYTES) / dirs / POOL_PER_SHARD;
+    return SL_MAX(shards, (uint64_t)SHARDS_OF_ANY_POOL) * ROLES_IOPS_PER_SHARD;
+}
+
 uint32_t roles_shards_max(const struct config *cfg, uint32_t reactors)
 {
     uint64_t stated = (uint64_t)cfg_int(cfg, CFG_SLUICE_DISK_REQUESTS_PER_SECOND);
-    return roles_shards(cfg, reactors, stated ? stated : UINT64_MAX);
+    return roles_shards(cfg, reactors, stated ? stated : probed_iops_max(cfg));
 }
 
 uint32_t roles_nets(const struct config *cfg, uint32_t reactors, uint32_t shards)

@@ -105,6 +105,9 @@ static void memory_bounds_the_reactors(void **state)
 
 static void a_large_machine(void **state)
 {
+    assert_int_equal(plan_of(23 * GIB, 64, NULL).shards, 16);
+    assert_int_equal(plan_of(23 * GIB, 64, "sluice.pool.bytes=134217728").shards, 8);
+    assert_int_equal(plan_of(23 * GIB, 64, "sluice.pool.bytes=33554432").shards, 4);
     struct memory_plan p = plan_of(23 * GIB, 16, NULL);
     assert_int_equal(p.pool, 256 * MIB);
     assert_int_equal(p.recent, 23 * GIB / 4);
