@@ -39,11 +39,6 @@ static struct inflight inflight_pop(struct shard *s)
 
 static void inflight_add(struct shard *s, struct part *p, uint64_t sequence, int64_t end_offset)
 {
-    struct inflight *last = s->inflight_n ? inflight_at(s, s->inflight_n - 1) : NULL;
-    if (last && last->part == p && last->sequence == sequence) { // as in a follower's response
-        last->end_offset = end_offset;
-        return;
-    }
     if (s->inflight_n == s->inflight_cap) {
         uint32_t cap = s->inflight_cap ? s->inflight_cap * 2 : 1024;
         struct inflight *ring = malloc(cap * sizeof(*ring));
@@ -352,13 +347,10 @@ void acks_on_durable(void *ctx, uint64_t sequence)
     struct shard *s = ctx;
     s->written_ns = journal_started_ns(s->journal);
     s->durable_ns = io_now_ns(reactor_io(s->r));
-    // Each partition advances once, with its last batch, and so wakes its readers once.
-    for (uint32_t i = 0; i < s->inflight_n && inflight_at(s, i)->sequence <= sequence; i++)
-        inflight_at(s, i)->part->journal_end = inflight_at(s, i)->end_offset;
     while (s->inflight_n && s->inflight[s->inflight_head].sequence <= sequence) {
         struct inflight f = inflight_pop(s);
-        if (f.part->journal_end == f.end_offset)
-            part_advance_durable(f.part);
+        f.part->journal_end = f.end_offset;
+        part_advance_durable(f.part);
         shard_part_unref(f.part);
     }
     fiber_cond_broadcast(&s->env.changed);
