@@ -801,8 +801,10 @@ static void verify_fiber(void *arg)
 {
     struct counters *c = arg;
     struct instance me = {.cs = c, .c = c->ids};
+    // A coordinator loads only after the reads of its log's unreadable files have been repeated: six in 3.1 s, or 207 tries.
+    const uint64_t *unreadable = &sim_world_stats(c->r->w)->unreadable_reads, before = *unreadable;
     for (uint32_t tries = 0; !verify_all(c, &me); tries++) {
-        if (tries > 400)
+        if (tries > 400 + SL_MIN(*unreadable - before, UINT64_C(60)) * 207 / 6)
             run_fail(c->r, "a transaction stays open, or its offsets unstable");
         nap(c, 10 * 1000, 20 * 1000);
     }
