@@ -81,7 +81,7 @@ struct pauser {
 static void pause_follower(void *arg, uint8_t *bytes, uint32_t n)
 {
     struct pauser *x = arg;
-    if (n < 8 * BATCH || x->done)
+    if (n < 4 * BATCH || x->done)
         return;
     sim_process_pause(x->p->nodes[2].process, PAUSE_MS * MS);
     x->done = true;
