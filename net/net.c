@@ -9,6 +9,7 @@
 #include "net/share/share.h"
 #include "net/renew.h"
 #include "net/traffic.h"
+#include "net/unacked.h"
 
 #include "engine/base/lender.h"
 #include "engine/base/time_units.h"
@@ -43,6 +44,8 @@ static bool net_on_flush(struct service *svc)
         net_maybe_stopped(n);
     any |= n->prevalidator && prevalidator_run(n->prevalidator);
     net_budget_flush(n);
+    if (n->unacked_image)
+        unacked_close_misdirected(n);
     any |= n->http && http_flush(n);
     while ((node = list_pop_front(&n->flush))) {
         struct conn *c = list_entry(node, struct conn, flush_node);

@@ -383,8 +383,10 @@ struct conn {
     uint32_t requests_n; // on both
     // The most that there were at a Produce of late, and how many Produces ago
     uint8_t window, window_age;
-    bool converting;      // a Produce of it is being converted, and no other may overtake that one
-    bool without_acks;    // its last Produce had acks=0
+    bool converting;              // a Produce of it is being converted, and no other may overtake that one
+    bool without_acks;            // its last Produce had acks=0
+    struct sl_uuid unacked_topic; // and named this partition (unacked.h)
+    int32_t unacked_partition;
     uint64_t frame_bytes; // frame memory of its requests
     struct ready go;      // starts requests, reads on, closes
     uint64_t throttled;   // until then (ns) nothing is read or started: quotas
@@ -469,6 +471,7 @@ struct net {
     struct obj_pool reqs, sends;
     struct list_node conns, in_flight, closes; // in_flight: sends; closes: sockets whose close is under way
     uint32_t conns_n;
+    uint64_t unacked_image; // unacked.c has seen this version, plus one; 0: no connection writes with acks=0
     uint64_t next_conn, next_watch;
     struct listener *listeners;
     uint32_t listeners_n;

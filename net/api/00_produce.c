@@ -27,6 +27,7 @@
 #include "net/conversion.h"
 #include "net/prevalidate.h"
 #include "net/producer_flood.h"
+#include "net/unacked.h"
 #include "proto/gen/produce_request.h"
 #include "proto/gen/produce_response.h"
 
@@ -477,6 +478,8 @@ static void send_to_shards(struct req *r)
         struct shard_append *a = &st->appends[s];
         if (!a->n)
             continue;
+        if (!st->m.acks)
+            unacked_note(r->conn, &a->parts->topic_id, a->parts->partition);
         a->acks = st->m.acks;
         a->patient = patient;
         a->api_version = r->version;

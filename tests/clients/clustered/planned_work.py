@@ -5,10 +5,11 @@ SLUICE_TEST_DAY is the seed. With SLUICE_TEST_DAY_RELEASE=1 the last release has
 
 import concurrent.futures
 import os
+import select
 
-from lib import hiccups, release, writers
+from lib import batch, hiccups, release, writers
 from lib.cluster import three
-from lib.results import same
+from lib.results import check, same
 
 from .days import NO_PREFERRED_ELECTIONS, seeded, three_nodes
 
@@ -53,6 +54,24 @@ def elections(ctx):
     c.stop()
 
 
+def without_acks(ctx):
+    """The old leader closes the connection before the producer sends another batch. One to a partition that stays is left open."""
+    c = three(ctx, NO_PREFERRED_ELECTIONS)
+    old = c.nodes[0]
+    with old.connect() as moves, old.connect() as stays:
+        for topic, link in (("moves", moves), ("stays", stays)):
+            c.create(topic, 1, c.nodes)
+            c.write(topic, b"first")
+            link.produce(topic, 0, batch.encode([b"x"]), acks=0)
+            same(b"x", c.read(topic, 1), "the record without an acknowledgement")
+        reassign(c, ["moves"], rotated)
+        c.prefer()
+        c.until(lambda: select.select([moves.sock], [], [], 0)[0], "the connection to be closed")
+        same(b"", moves.sock.recv(1), "what the old leader sends")
+        check(stays.metadata().brokers, "the other connection gets no response")
+    c.stop()
+
+
 def day(ctx):
     """An ordinary day with a rolling restart, a demotion and a move. Half of the steps have a hiccup."""
     draw, clients, say = seeded(ctx), writers.available(ctx), ctx.results.say
@@ -89,5 +108,5 @@ def day(ctx):
         writers.check_none({t: n for t, n in counts.items() if not t.endswith(".acks0") and not t.startswith("kafkajs.")}, "lost")
 
 
-CASES = [elections]
+CASES = [elections, without_acks]
 LONG = [day]
