@@ -9,6 +9,8 @@
 #include "engine/shard/health.h"
 #include "engine/shard/slow_replicas.h"
 
+// Elections are in no hurry, and each request keeps all brokers busy for a time that grows with it (perf/elections).
+static const uint32_t ELECTION_WEIGHT = NODE_HAND_OVERS_MAX / 250;
 enum { GATHER_MS = 10 };   // partitions that drain within that time share a request
 enum { BLOCKED_MS = 500 }; // for which a stop waits for a reactor beyond that one's own limit
 enum {
@@ -105,7 +107,7 @@ static void visit(void *pass, struct part *p)
     if (hand_over_may_begin(p, cause)) {
         s->lacks_room |= !s->room;
         if (s->room) {
-            s->room--;
+            s->room -= SL_MIN(s->room, cause == HAND_OVER_ELECTION ? ELECTION_WEIGHT : 1u);
             hand_over_begin(p, cause);
         }
     }
