@@ -1,11 +1,9 @@
 """Turns the results.json of perf/cluster into its report and timeline."""
 
-from typing import Any
-
 from . import phases, plots
-from .pages import TRIAL, show, spread, table
+from .pages import TRIAL, spread, table
 from .phases import PHASES
-from .store import Json, Results
+from .store import Disturbance, Json, Results, above
 
 SIDES = {"sluice": "Sluice", "upstream": "Kafka"}
 SETUP = (f"three replicas, `min.insync.replicas=2`, `acks=all`, and {phases.RATE:,} records of 1 KB a second on {phases.PARTITIONS} "
@@ -36,6 +34,12 @@ SECTIONS = [
      {"Broker cores": "cores", "JVM compilers besides": "compiler_cores", "The other cluster": "resting_cores",
       "Machine idle, %": "idle_percent", "Steal time, %": "stolen_percent"}),
 ]
+DISTURBANCES = [
+    Disturbance("The load reported faults", lambda r: r.get("faults"), "faults"),
+    Disturbance("Records were not acknowledged", lambda r: r.get("unacknowledged"), "records"),
+    Disturbance("The work went on after the measured time", lambda r: r.get("overran")),
+    Disturbance("The main load sent late, which its latencies include", above("late_ms", 1), "ms at p99"),
+]
 
 
 def cell(r: Results, subject: str, step: str, key: str) -> str:
@@ -46,13 +50,6 @@ def cell(r: Results, subject: str, step: str, key: str) -> str:
         never = f"not within {PHASES[step].seconds:g} s" + (f" in {rounds - len(values)} of {rounds} rounds" if values else "")
         return "-" if step not in EVENTS else "; ".join([spread(values)] * bool(values) + [never] * (len(values) < rounds))
     return r.cell(subject, step, key)
-
-
-def problems(r: Json) -> list[Any]:
-    return [r.get("faults") and f"the load reported {r['faults']} faults",
-            r.get("unacknowledged") and f"{r['unacknowledged']} records were not acknowledged",
-            r.get("overran") and "the work went on after the measured time",
-            r.get("late_ms", 0) > 1 and f"the main load sent late (p99 {show(r['late_ms'])} ms), which its latencies include"]
 
 
 def timeline(r: Results) -> str:
@@ -80,5 +77,5 @@ def render(data: Json) -> dict[str, str]:
         rows = [[PHASES[step].title, SIDES[subject], str(len(r.rows(subject, step))),
                  *(cell(r, subject, step, key) for key in columns.values())] for subject, step in measured]
         parts += [f"## {heading}\n", introduction + "\n", table(["Phase", "Cluster", "Rounds", *columns], rows)]
-    parts.append(r.disturbed(lambda s: f"{SIDES[s['subject']]}, {PHASES[s['step']].title}", problems))
+    parts.append(r.summary(lambda s: SIDES[s["subject"]], lambda s: PHASES[s["step"]].title, DISTURBANCES))
     return {"timeline.svg": timeline(r), "report.md": "\n".join(filter(None, parts))}

@@ -46,10 +46,15 @@ COUNTERS = {"synced": "sluice_commit_groups_total", "fetches": "sluice_replica_f
 PARTITIONS, PARTITIONS_MANY_THREADS = 24, 96
 CONNECT_S, KAFKA_CONNECT_S = 2, 4
 RESTING_CORES, REST_LIMIT_S = 0.15, 20
+RATE_TOLERANCE = 10  # percent
 PROGRESS = re.compile(r" *\d+ s ")
 POOL_BYTES, POOL_BYTES_A_SHARD = 128 << 20, 32 << 20
 SETTINGS = {"min.insync.replicas": 2, "group.initial.rebalance.delay.ms": 0, "auto.create.topics.enable": "false",
             "offsets.topic.num.partitions": 12, "transaction.state.log.num.partitions": 12}
+
+
+def off_pace(result: Json) -> bool:
+    return bool(abs(result.get("rate_percent", 100) - 100) > RATE_TOLERANCE)
 
 
 def write_orders(path: pathlib.Path) -> None:

@@ -4,7 +4,7 @@ import statistics
 
 from . import plots, suite
 from .pages import TRIAL, show, table
-from .store import Results
+from .store import Disturbance, Results, above
 
 ORDER = ["sluice", "sluice-2", "sluice-16", "sluice-cached", "sluice-before", "upstream", "upstream-synced"]
 UNSTEADY = 0.2  # of the bytes of a window: what the page cache gained or lost
@@ -21,9 +21,10 @@ SECTIONS = {
     "reading": ("Reading earlier records", "Records that come from memory need no bytes from disk.",
                 {"MB/s read": "read_mb_per_s", "Bytes from disk per byte": "read_amplification", **PRODUCE, **CORES}),
     "full": ("Full rate", "*Stored* bytes have reached the disk, while Kafka *acknowledges* bytes that are only in\n"
-             "memory. Latency at full rate is mostly queueing. Unless a client is named, the load is four producers of `sluice bench`.",
+             "memory. Latency at full rate is mostly queueing. Unless a client is named, the load is four producers of `sluice bench`.\n"
+             "RSS includes Sluice's cache, but not Kafka's page cache.",
              {"MB/s stored": "mb_per_s", "MB/s acknowledged": "acknowledged_mb_per_s", **PRODUCE, "Device writes/s": "writes_per_s",
-              "Bytes written per byte": "amplification", "CPU s/GB acknowledged": "cpu_s_per_gb", **CORES}),
+              "Bytes written per byte": "amplification", "CPU s/GB acknowledged": "cpu_s_per_gb", **CORES, "RSS MiB": "rss_mib"}),
     "acknowledged": ("Full rate, acknowledged bytes only", "Bytes count before compression, and also if they are only in memory.",
                      {"MB/s": "mb_per_s", "In the best second": "best_mb_per_s", "Records/s": "records_per_s", **PRODUCE,
                       "CPU s/GB": "cpu_s_per_gb", **CORES}),
@@ -34,7 +35,7 @@ SECTIONS = {
               {"p50 ms": "latency.p50", "p99": "latency.p99", "Offsets/s": "offsets_per_s", "Creation s": "create_s",
                "Stop s": "stop_s", "Start s": "start_s", "Start after a kill, s": "restart_s", "Journal MB": "journal_mb", **CORES}),
 }
-# step: the two lines of its label in the README's chart, and its key
+# step: the two lines of its label in the chart of --sustained, and its key
 OVERVIEW = {
     "full-12": ("12 partitions", "stored", "mb_per_s"),
     "full-100": ("100 partitions", "stored", "mb_per_s"),
@@ -62,12 +63,17 @@ def section(r, name):
     return [f"## {heading}\n", introduction and introduction + "\n", table(["Step", "Broker", "Rounds", *columns], rows)] if rows else []
 
 
-def problems(r):
-    return [r.get("unanswered") and f"{r['unanswered']} records were not acknowledged",
-            r.get("records_per_s", 0) < 0.95 * r.get("rate", 0) and "the broker did not keep up",
-            (r.get("catchup_mb_per_s") or r.get("from_disk")) and r["read_amplification"] < 0.95 and "part of the backlog came from memory",
-            r.get("page_cache_share", 0) > UNSTEADY and "no steady state: stored and acknowledged bytes differ by over a fifth",
-            r.get("generator_late") and f"the load generator sent late (p99 {r['late']['p99'] / 1e3:.1f} ms), which latencies include"]
+NO_STEADY_STATE = Disturbance("No steady state, as stored and acknowledged bytes differ by over a fifth",
+                              above("page_cache_share", UNSTEADY))
+DISTURBANCES = [
+    Disturbance("Records were not acknowledged", lambda r: r.get("unanswered"), "records"),
+    Disturbance("The broker did not keep up", lambda r: r.get("records_per_s", 0) < 0.95 * r.get("rate", 0)),
+    Disturbance("Part of the backlog came from memory",
+                lambda r: (r.get("catchup_mb_per_s") or r.get("from_disk")) and r["read_amplification"] < 0.95),
+    NO_STEADY_STATE,
+    Disturbance("The load generator sent late, which latencies include", lambda r: r.get("generator_late") and r["late"]["p99"] / 1e3,
+                "ms at p99"),
+]
 
 
 def typical(r, subject, step, key):
@@ -119,5 +125,5 @@ def render(data):
              svg and "![Throughput by step](throughput.svg)\n", *(pooled(r) if overview(r) else ()),
              *(part for name in SECTIONS for part in section(r, name)),
              "## An empty broker\n", table(["Broker", "Starts", "Startup s", "Idle memory MiB"], starts),
-             r.disturbed(lambda s: f"{name_in(s['subject'], s['step'])}, `{s['step']}`", problems)]
+             r.summary(lambda s: name_in(s["subject"], s["step"]), lambda s: f"`{s['step']}`", DISTURBANCES)]
     return ({"throughput.svg": svg} if svg else {}) | {"report.md": "\n".join(filter(None, parts))}

@@ -8,12 +8,29 @@ import subprocess
 import time
 import traceback
 from collections.abc import Callable, Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 from . import bare_writer, pages
 
 Json = dict[str, Any]
 STOLEN = 3  # percent: above it, latencies say more about the host than about a broker
+
+
+class Disturbance(NamedTuple):
+    """`size` is false for a result that it did not touch. With a unit, a page counts the rounds; without one, it names each."""
+
+    title: str
+    size: Callable[[Json], Any]
+    unit: str = ""
+
+
+def above(key: str, limit: float) -> Callable[[Json], Any]:
+    return lambda result: result.get(key, 0) > limit and result[key]
+
+
+OF_THE_MACHINE = [Disturbance(f"Steal time above {STOLEN} %", above("stolen_percent", STOLEN), "%"),
+                  Disturbance(f"A bare write to the machine's own disk took over {bare_writer.STALL_MS} ms",
+                              above("bare_write_ms", bare_writer.STALL_MS), "ms")]
 
 
 def say(text: str) -> None:
@@ -87,6 +104,30 @@ class Results:
         if still_open and still_open == len(values):
             return f"more than {pages.show(min(values))}"
         return self.bound(subject, step, key) + pages.spread(values) + f", unfinished in {still_open} of {len(values)}" * bool(still_open)
+
+    def summary(self, subject: Callable[[Json], str], step: Callable[[Json], str], own: Sequence[Disturbance]) -> str:
+        """The last section of a page with many rounds: a line for each kind of disturbance. `subject` and `step` name an entry's."""
+
+        def named(entries: list[Json], why: str = "") -> list[str]:
+            rounds: dict[str, list[str]] = {}
+            for s in entries:
+                rounds.setdefault(f"{subject(s)}, {step(s)}" + (f" ({s[why]})" if why else ""), []).append(str(s["round"]))
+            return [f"{name}, round{'s' * (len(each) > 1)} {', '.join(each)}" for name, each in rounds.items()]
+
+        def counted(kind: Disturbance) -> list[str]:
+            sizes: dict[str, list[float]] = {}
+            for s in self.steps:
+                if s["step"] != "start":  # nothing watches the machine then
+                    sizes.setdefault(subject(s), []).append(kind.size(s["result"]) or 0)
+            return [f"{name}, {sum(map(bool, each))} of {len(each)} rounds, up to {pages.show(max(each))} {kind.unit}"
+                    for name, each in sizes.items() if any(each)]
+
+        found = {title: named([s for s in self.data["steps"] if why in s], why)
+                 for title, why in (("Failed", "error"), ("Skipped", "skipped"))}
+        for kind in (*own, *OF_THE_MACHINE):
+            found[kind.title] = counted(kind) if kind.unit else named([s for s in self.steps if kind.size(s["result"])])
+        lines = "".join(f"- **{title}:** {'; '.join(each)}.\n" for title, each in found.items() if each)
+        return lines and f"## Failed, skipped or disturbed\n\n{lines}\n[results.json](results.json) has every round.\n"
 
     def disturbed(self, name: Callable[[Json], str], own: Callable[[Json], list[Any]] = lambda _: []) -> str:
         """A page's last section. `name` says what an entry measured, and `own` has further notes on its result."""

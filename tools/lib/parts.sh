@@ -167,6 +167,7 @@ part_lint() {
     counted tools/lint/lint --sluice "$BUILD/sluice" "${changed[@]}"
     counted tests/lint/run
     checked tests/lint/protocol_md
+    checked tests/lint/perf_table
     checked tests/clients/compatibility --check
     ! long || counted tests/lint/optional_libraries
 }
