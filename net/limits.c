@@ -3,6 +3,7 @@
 
 #include "engine/base/log.h"
 #include "engine/base/rate.h"
+#include "engine/base/state_budget.h"
 #include "engine/base/table.h"
 #include "engine/base/time_units.h"
 #include "engine/config/memory_plan.h"
@@ -188,15 +189,21 @@ uint32_t net_limits_sockets(const struct net_limits *l)
     return l->sockets;
 }
 
-static uint32_t waiting_max(const struct net_limits *l)
+// The same beside what else the broker holds now.
+static uint32_t lowered_sockets(const struct net_limits *l, const struct config *cfg)
 {
-    return SL_MAX(l->sockets / WAITING_PART, 1u);
+    bool is_set = cfg_value_from(cfg, CFG_MAX_CONNECTIONS) != CFG_FROM_DEFAULT;
+    return is_set ? l->sockets : SL_MIN(l->sockets, state_budget_sockets(memory_plan_state(l->cfg)));
 }
 
-// What the sockets leave for connections. A dynamic max.connections lifts the limit of memory only if it asks for more.
-static int64_t total_max(const struct net_limits *l, const struct config *cfg)
+static uint32_t waiting_max(uint32_t sockets)
 {
-    uint32_t n = l->sockets;
+    return SL_MAX(sockets / WAITING_PART, 1u);
+}
+
+// What `n` sockets leave for connections. A dynamic max.connections lifts the limit of memory only if it asks for more.
+static int64_t total_max(const struct net_limits *l, const struct config *cfg, uint32_t n)
+{
     if (cfg_value_from(cfg, CFG_MAX_CONNECTIONS) != CFG_FROM_DEFAULT &&
         cfg_int(cfg, CFG_MAX_CONNECTIONS) > n - n / WAITING_PART)
         n = l->descriptors;
@@ -284,14 +291,14 @@ static uint64_t rate_wait(const struct net_limits *l, struct sl_rate *rate, int6
     return SL_MIN(wait, l->rate_wait_max);
 }
 
-static int64_t connections_max(const struct net_limits *l, const struct config *cfg)
+static int64_t connections_max(const struct net_limits *l, const struct config *cfg, uint32_t sockets)
 {
-    return SL_MIN(cfg_int(cfg, CFG_MAX_CONNECTIONS), total_max(l, cfg));
+    return SL_MIN(cfg_int(cfg, CFG_MAX_CONNECTIONS), total_max(l, cfg, sockets));
 }
 
 uint64_t net_limits_max(const struct net_limits *l, const struct config *cfg)
 {
-    return (uint64_t)connections_max(l, cfg);
+    return (uint64_t)connections_max(l, cfg, lowered_sockets(l, cfg));
 }
 
 static const uint32_t PROTECTED_LEAST = 256; // connections of the protected listener beyond the limit
@@ -305,9 +312,11 @@ static enum net_admit enter(struct net_limits *l, const struct config *cfg, cons
     if (overrides_set(l, cfg_str(cfg, CFG_MAX_CONNECTIONS_PER_IP_OVERRIDES), AI_NUMERICHOST, err,
                       sizeof(err)))
         sl_log(SL_WARN, "net", "%s", err);
+    // A limit may be lowered below what is open. That must not keep the other nodes from their listeners.
+    uint32_t sockets = d->n < PROTECTED_LEAST ? l->sockets : lowered_sockets(l, cfg);
     // Clients may use the listener between brokers too, so even that has an end.
-    int64_t most =
-        protect ? total_max(l, cfg) + SL_MAX(waiting_max(l), PROTECTED_LEAST) : connections_max(l, cfg);
+    int64_t most = protect ? total_max(l, cfg, sockets) + SL_MAX(waiting_max(sockets), PROTECTED_LEAST)
+                           : connections_max(l, cfg, sockets);
     if (l->total >= most || d->n >= door_max(d, cfg, CFG_MAX_CONNECTIONS)) {
         *until = now + ASK_AGAIN;
         return NET_WAIT;
@@ -356,7 +365,7 @@ void net_limits_leave(struct net_limits *l, const char *peer, const struct cfg_l
 bool net_limits_hold(struct net_limits *l)
 {
     pthread_mutex_lock(&l->lock);
-    bool may = l->waiting < waiting_max(l);
+    bool may = l->waiting < waiting_max(l->sockets);
     l->waiting += may;
     pthread_mutex_unlock(&l->lock);
     return may;
@@ -430,5 +439,5 @@ uint32_t net_limits_count(struct net_limits *l, const struct cfg_listener *liste
 
 bool net_limits_over(struct net_limits *l, const struct config *cfg)
 {
-    return net_limits_total(l) > connections_max(l, cfg);
+    return net_limits_total(l) > connections_max(l, cfg, l->sockets);
 }

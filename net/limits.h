@@ -4,7 +4,8 @@
 // Beyond max.connections, and beyond the rate, a connection waits and nothing is accepted behind it; an address that has
 // its share is refused, which closes the socket. The inter-broker listener, if it is not the only one, is let in all the
 // same, and the connection of another listener that was quiet for longest makes room. Descriptors are a limit like
-// max.connections: the log needs its own.
+// max.connections: the log needs its own. So is memory. An overfull state budget lowers that limit for listeners with 256 connections or
+// more, and closes none.
 //
 // An address with a quota of its own (connection_creation_rate) that exceeds it is turned away without holding up others: the
 // socket is closed after the time that the rate needs to come down, a window at most, as upstream does. A client that
@@ -50,7 +51,7 @@ bool net_limits_protected(const struct net_limits *l, const struct cfg_listener 
 uint32_t net_limits_total(struct net_limits *l);
 // The open connections of one listener. Any thread.
 uint32_t net_limits_count(struct net_limits *l, const struct cfg_listener *listener);
-// max.connections, or what the descriptors allow.
+// max.connections, or what the descriptors and the memory allow now.
 uint64_t net_limits_max(const struct net_limits *l, const struct config *cfg);
 
 #endif

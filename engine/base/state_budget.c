@@ -126,6 +126,19 @@ uint64_t state_budget_limit(const struct state_budget *b, enum state_kind kind, 
     return price ? SL_MAX(max, (uint64_t)(shares * (double)with_loan(b, kind, bytes, price)) / unit) : max;
 }
 
+uint32_t state_budget_sockets(const struct state_budget *b)
+{
+    enum { STEPS = 16 }; // so that the limit does not follow every small change of the others
+    if (!b)
+        return UINT32_MAX;
+    uint64_t part = b->defaults[STATE_CONNECTIONS], most = b->max + b->max / 3;
+    uint64_t room = most - SL_MIN(used_but(b, STATE_CONNECTIONS), most);
+    if (room >= part)
+        return UINT32_MAX;
+    uint64_t steps = SL_MAX(room * STEPS / part, (uint64_t)STEPS / 4);
+    return (uint32_t)SL_MIN(part / STEPS * steps / STATE_CONNECTION_BYTES, (uint64_t)UINT32_MAX);
+}
+
 const char *state_budget_largest(const struct state_budget *b)
 {
     enum state_kind largest = 0;

@@ -27,7 +27,7 @@ enum state_kind {
     STATE_ABORTED,
     STATE_SHARE_PARTITIONS,
     STATE_CLIENT_METRICS,
-    // These count, but keep their limits: a cluster needs them to delete old records, to heal and to enforce quotas.
+    // These count, but keep their limits in a full budget: a cluster needs them to delete old records, to heal and to enforce quotas.
     STATE_SEGMENTS,
     STATE_CONNECTIONS,
     STATE_QUOTA_ENTITIES,
@@ -78,6 +78,10 @@ uint64_t state_budget_limit(const struct state_budget *b, enum state_kind kind, 
 // The highest that this limit can be at `price`, on any broker with the same plan that has inherited nothing.
 uint64_t state_budget_ceiling(const struct state_budget *b, enum state_kind kind, uint64_t max, uint64_t unit,
                               uint32_t price);
+
+// The sockets that fit, or UINT32_MAX while their whole part does. They may overdraw the budget by a third, which is the memory that
+// requests, responses and the caches leave when they are idle. A quarter of their part always fits.
+uint32_t state_budget_sockets(const struct state_budget *b);
 
 // The sum of what the kinds count.
 uint64_t state_budget_used(const struct state_budget *b);

@@ -1,6 +1,8 @@
 // Limits of connections: the counting itself, then connections in the simulated world.
 #include "tests/rig/net.h"
 
+#include "engine/base/machine.h"
+#include "engine/base/state_budget.h"
 #include "engine/config/memory_plan.h"
 
 static struct net_limits *limits_of(struct config **cfg, const char *const *pairs)
@@ -109,6 +111,43 @@ static void a_dynamic_key_lifts_the_limit_of_memory(void **state)
     struct config *raised = rig_config((const char *const[]){"max.connections=500000", NULL});
     assert_int_equal(net_limits_max(l, raised), 500000);
     config_free(raised);
+    net_limits_destroy(l);
+    config_free(cfg);
+}
+
+static void a_full_budget_makes_connections_wait(void **state)
+{
+    struct config *cfg;
+    struct net_limits *l = limits_of(
+        &cfg, (const char *const[]){"listeners=PLAINTEXT://:9092,OTHER://:9094",
+                                    "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,OTHER:PLAINTEXT",
+                                    "inter.broker.listener.name=OTHER", NULL});
+    const struct memory_plan plan = memory_plan_make(&(struct machine){.memory = 256 << 20}, cfg, 2);
+    memory_plan_adopt(cfg, &plan);
+    struct state_budget *b = memory_plan_state(cfg);
+    net_limits_set_sockets(l, 800000);
+    uint64_t usual = net_limits_max(l, cfg);
+    state_budget_set(b, STATE_METADATA, plan.metadata_max);
+    assert_int_equal(net_limits_max(l, cfg), usual);
+
+    state_budget_set(b, STATE_GROUPS, plan.coordinators);
+    state_budget_set(b, STATE_SEGMENTS, plan.segments_max * STATE_SEGMENT_BYTES);
+    uint64_t lowered = net_limits_max(l, cfg);
+    assert_in_range(lowered, usual / 4 + 1, usual - 1);
+    assert_true(state_budget_used(b) + lowered * STATE_CONNECTION_BYTES <= b->max / 3 * 4);
+    for (uint64_t i = 0; i < lowered; i++)
+        assert_int_equal(enter(l, cfg, "10.0.0.9", 0), NET_ADMIT);
+    assert_int_equal(enter(l, cfg, "10.0.0.9", 0), NET_WAIT);
+
+    for (enum state_kind kind = 0; kind < STATE_KINDS; kind++)
+        state_budget_set(b, kind, b->defaults[kind]);
+    assert_int_equal(net_limits_max(l, cfg), usual / 4);
+    assert_false(net_limits_over(l, cfg));
+    const struct cfg_listener *brokers = &cfg_listeners(cfg, &(size_t){0})[1];
+    assert_int_equal(net_limits_enter(l, cfg, "10.0.0.2", brokers, 0, &(bool){0}, &(uint64_t){0}), NET_ADMIT);
+    struct config *set = rig_config((const char *const[]){"max.connections=3000", NULL});
+    assert_int_equal(enter(l, set, "10.0.0.9", 0), NET_ADMIT);
+    config_free(set);
     net_limits_destroy(l);
     config_free(cfg);
 }
@@ -297,6 +336,7 @@ int main(void)
         cmocka_unit_test(the_rate_holds_back),
         cmocka_unit_test(descriptors_are_for_files_too),
         cmocka_unit_test(a_dynamic_key_lifts_the_limit_of_memory),
+        cmocka_unit_test(a_full_budget_makes_connections_wait),
         cmocka_unit_test(an_address_has_its_rate),
         cmocka_unit_test(connections_wait_for_room),
         cmocka_unit_test(an_address_beyond_its_share_is_closed),
