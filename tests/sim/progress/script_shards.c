@@ -6,6 +6,7 @@
 #include "tests/sim/progress/client.h"
 #include "tests/sim/progress/progress.h"
 #include "tests/sim/speed.h"
+#include "tools/broker/disk_probe.h"
 
 static const uint64_t MICROSECOND = 1000;
 
@@ -26,6 +27,7 @@ static void expect(struct progress *p, const char *what, uint64_t got, uint64_t 
 
 // ---- latency on five disks --------------------------------------------------------------------------------------------------
 enum { PRODUCERS = 48, ROUNDS = 20, REQUESTS = PRODUCERS * ROUNDS, WIDTH = 16, RECORD_BYTES = 500 };
+enum { WARM_ROUNDS = 40 }; // commits overlap only once the broker has learnt the disk's round trip
 
 // The seed selects one.
 static const struct modelled_disk {
@@ -42,14 +44,14 @@ static void model_disk(struct sim_config *c)
     c->disk_requests_per_s = disk->iops;
 }
 
-// Latency counts from when the request was due, so a backlog shows.
+// Latency counts from when the request was due, so a backlog shows. The last rounds overwrite those of the warm-up.
 static void paced_round(struct crowd_client *c)
 {
     uint32_t request = c->round * PRODUCERS + c->index;
     uint64_t due = load_began + request * MICROSECOND * WIDTH * RECORD_BYTES / disk->load_mb_per_s;
     fiber_sleep(due - SL_MIN(due, sim_now_ns(c->crowd->r->w)));
     crowd_producer.round(c);
-    latencies[request] = sim_now_ns(c->crowd->r->w) - due;
+    latencies[request % REQUESTS] = sim_now_ns(c->crowd->r->w) - due;
 }
 
 static int ascending(const void *a, const void *b)
@@ -68,8 +70,9 @@ static uint64_t median_us(struct progress *p, uint32_t reactors, uint32_t shards
     crowd_fill(p->crowd, "t", 1, RECORD_BYTES);
     crowd_pass(p->crowd, 5 * SEC); // the journals are filled with zeros
     load_began = sim_now_ns(p->r->w);
-    crowd_add(p->crowd, (struct crowd_clients){&paced, "t", .count = PRODUCERS, .rounds = ROUNDS,
-                                               .bytes = RECORD_BYTES, .width = WIDTH});
+    crowd_add(p->crowd,
+              (struct crowd_clients){&paced, "t", .count = PRODUCERS, .rounds = WARM_ROUNDS + ROUNDS,
+                                     .bytes = RECORD_BYTES, .width = WIDTH});
     crowd_wait(p->crowd);
     qsort(latencies, REQUESTS, sizeof(*latencies), ascending);
     return latencies[REQUESTS / 2] / MICROSECOND;
@@ -87,7 +90,9 @@ void script_more_reactors(struct progress *p)
     speed_at_least(p->r, one / (double)disk->latency_us, 1, "one reactor: p50 in round trips");
     speed_at_most(p->r, one, 4 * (double)disk->latency_us + 1000, "one reactor: p50, us");
     speed_at_most(p->r, (double)median_us(p, 4, 0), most, "4 reactors: p50, us");
-    speed_at_most(p->r, (double)median_us(p, 16, 0), most, "16 reactors: p50, us");
+    // Such a disk gets four shards, and a request waits for the last of four commits to start and to end.
+    double slowest = disk->iops >= DISK_PROBE_VOLUME_IOPS ? (double)disk->latency_us / 4 : 0;
+    speed_at_most(p->r, (double)median_us(p, 16, 0), SL_MAX(most, one + slowest), "16 reactors: p50, us");
     // A probe that errs leads to four shards at most. A request then waits for two writes of each, or about that.
     speed_at_most(p->r, (double)median_us(p, 16, 4), most + 12e6 / (double)disk->iops, "4 shards: p50, us");
 }
