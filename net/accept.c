@@ -165,7 +165,7 @@ static void hold(struct listener *l, const struct arrival *a, uint64_t until)
     SL_LOG_EVERY(
         1000, SL_WARN, "net",
         "connections wait: max.connections, max.connection.creation.rate or their part of the open files "
-        "(ulimit -n) is reached, or too many are logging in");
+        "(ulimit -n) or of the memory is reached, or too many are logging in");
     if (!h) {
         if (may)
             net_limits_unhold(l->net->cfg.limits);

@@ -301,7 +301,11 @@ uint64_t net_limits_max(const struct net_limits *l, const struct config *cfg)
     return (uint64_t)connections_max(l, cfg, lowered_sockets(l, cfg));
 }
 
-static const uint32_t PROTECTED_LEAST = 256; // connections of the protected listener beyond the limit
+// Connections of the protected listener beyond the limit.
+static uint32_t reserve_of(uint32_t sockets)
+{
+    return SL_MAX(waiting_max(sockets), 256u);
+}
 
 static enum net_admit enter(struct net_limits *l, const struct config *cfg, const char *peer,
                             const struct cfg_listener *listener, uint64_t now, bool *counted, uint64_t *until)
@@ -312,11 +316,11 @@ static enum net_admit enter(struct net_limits *l, const struct config *cfg, cons
     if (overrides_set(l, cfg_str(cfg, CFG_MAX_CONNECTIONS_PER_IP_OVERRIDES), AI_NUMERICHOST, err,
                       sizeof(err)))
         sl_log(SL_WARN, "net", "%s", err);
-    // A limit may be lowered below what is open. That must not keep the other nodes from their listeners.
-    uint32_t sockets = d->n < PROTECTED_LEAST ? l->sockets : lowered_sockets(l, cfg);
+    // A limit may be lowered below what is open. The other nodes' listeners then keep as many as their reserve.
+    uint32_t sockets = d->n < reserve_of(l->sockets) ? l->sockets : lowered_sockets(l, cfg);
     // Clients may use the listener between brokers too, so even that has an end.
-    int64_t most = protect ? total_max(l, cfg, sockets) + SL_MAX(waiting_max(sockets), PROTECTED_LEAST)
-                           : connections_max(l, cfg, sockets);
+    int64_t most =
+        protect ? total_max(l, cfg, sockets) + reserve_of(sockets) : connections_max(l, cfg, sockets);
     if (l->total >= most || d->n >= door_max(d, cfg, CFG_MAX_CONNECTIONS)) {
         *until = now + ASK_AGAIN;
         return NET_WAIT;

@@ -4,8 +4,8 @@
 // Beyond max.connections, and beyond the rate, a connection waits and nothing is accepted behind it; an address that has
 // its share is refused, which closes the socket. The inter-broker listener, if it is not the only one, is let in all the
 // same, and the connection of another listener that was quiet for longest makes room. Descriptors are a limit like
-// max.connections: the log needs its own. So is memory. An overfull state budget lowers that limit for listeners with 256 connections or
-// more, and closes none.
+// max.connections: the log needs its own. So is memory. An overfull state budget lowers that limit, except for listeners with under an
+// eighth of the sockets, and closes no connection.
 //
 // An address with a quota of its own (connection_creation_rate) that exceeds it is turned away without holding up others: the
 // socket is closed after the time that the rate needs to come down, a window at most, as upstream does. A client that

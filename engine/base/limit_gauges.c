@@ -41,7 +41,7 @@ static const struct advice ADVICE[] = {
      "A larger write of a group fails: raise max.message.bytes of __consumer_offsets"},
     {"connections", false,
      "New connections wait at the limit: raise max.connections or ulimit -n. The memory limits them too, "
-     "unless max.connections is set"},
+     "unless max.connections is set. If state_bytes is at its limit, raise the memory limit instead"},
     {"fetch_sessions", false,
      "At the limit, further clients send full fetch requests: raise "
      "max.incremental.fetch.session.cache.slots"},

@@ -27,7 +27,7 @@ enum state_kind {
     STATE_ABORTED,
     STATE_SHARE_PARTITIONS,
     STATE_CLIENT_METRICS,
-    // These count, but keep their limits in a full budget: a cluster needs them to delete old records, to heal and to enforce quotas.
+    // These may overdraw the budget: a cluster needs them to delete old records, to heal and to enforce quotas.
     STATE_SEGMENTS,
     STATE_CONNECTIONS,
     STATE_QUOTA_ENTITIES,

@@ -122,17 +122,21 @@ def fill_connections(site, stack):
     """Each has a fetch that waits. They use the listener between brokers, which may exceed the limit by a seventh, or by 256."""
     node = site.nodes[0]
     ((_, most),) = site.limit("connections")
-    end = int(most + max(most // 7, 256))
+
+    def ends():
+        """By the limit at first and now, since other state can change it."""
+        return [int(limit + max(limit // 7, 256)) for limit in (most, site.limit("connections")[0][1])]
+
     with site.connect() as c:
         request = c.frame(wire.FETCH, 11, c.fetch_body(TOPIC, 0, 0, 600_000, 1 << 20, 1000))
     for s in open_sockets(stack, (node.host, node.port), int(most * 0.9)):
         s.sendall(request)
     is_near(site, "connections")
-    for s in open_sockets(stack, (node.host, node.port), end - int(most * 0.9) + 200):
+    for s in open_sockets(stack, (node.host, node.port), max(ends()) - int(most * 0.9) + 200):
         s.sendall(request)
-    wait_until(lambda: site.limit("connections")[0][0] >= end, PATIENCE, "the gauge to show the limit")
+    wait_until(lambda: site.limit("connections")[0][0] >= min(ends()), PATIENCE, "the gauge to show the limit")
     wait_until(lambda: site.limit("waiting_fetches")[0][0] > most, PATIENCE, "the fetches to wait")
-    check(site.limit("waiting_fetches")[0][0] <= end, "connections beyond the limit were served")
+    check(site.limit("waiting_fetches")[0][0] <= max(ends()), "connections beyond the limit were served")
 
 
 def fill_unauthenticated(site, stack):

@@ -144,8 +144,10 @@ static void a_full_budget_makes_connections_wait(void **state)
     assert_int_equal(net_limits_max(l, cfg), usual / 4);
     assert_false(net_limits_over(l, cfg));
     const struct cfg_listener *brokers = &cfg_listeners(cfg, &(size_t){0})[1];
-    assert_int_equal(net_limits_enter(l, cfg, "10.0.0.2", brokers, 0, &(bool){0}, &(uint64_t){0}), NET_ADMIT);
-    struct config *set = rig_config((const char *const[]){"max.connections=3000", NULL});
+    for (uint64_t i = 0; i < usual / 7; i++)
+        assert_int_equal(net_limits_enter(l, cfg, "10.0.0.2", brokers, 0, &(bool){0}, &(uint64_t){0}),
+                         NET_ADMIT);
+    struct config *set = rig_config((const char *const[]){"max.connections=3584", NULL});
     assert_int_equal(enter(l, set, "10.0.0.9", 0), NET_ADMIT);
     config_free(set);
     net_limits_destroy(l);
