@@ -253,6 +253,13 @@ static void follow_script(struct run *r, struct life *l, struct copy *copies)
     script_heal();
 }
 
+// A shard may begin with that while the others are still starting.
+static bool has_compacted(struct reactor *r)
+{
+    const struct metrics *m = reactor_metrics(r);
+    return metric_get(m, METRIC_COMPACTIONS) || metric_get(m, METRIC_COMPACTION_MAP_BYTES);
+}
+
 static void one_life(struct run *r, struct copy *copies, fiber_fn voice)
 {
     static struct replica_owner owner = {
@@ -268,7 +275,7 @@ static void one_life(struct run *r, struct copy *copies, fiber_fn voice)
         c->stops = r->calm;
         c->stopped = c->verified = false;
         replica_each(replica_own(at, &owner), find_part, c);
-        if (log_first_dirty(replica_log(c->part)) > SL_MAX(c->first_dirty, 1))
+        if (log_first_dirty(replica_log(c->part)) > SL_MAX(c->first_dirty, 1) && !has_compacted(at))
             run_fail(r, "%s counts as compacted further than before the crash", c->of->topic->name);
         c->first_dirty = INT64_MAX;
         SL_ASSERT(fiber_spawn(at, voice, c, 256 << 10));
