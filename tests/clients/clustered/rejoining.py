@@ -283,6 +283,9 @@ def changes_of_program(ctx):
             shutil.rmtree(metadata(node).rename(node.dir / "removed"))
             c.until(lambda: "written again from memory" in node.said(), "the repair")
             end()
+            if end == node.kill:  # older releases refuse the journal that a crash has left
+                serve(new)
+                node.stop()
             serve(other)
             end()
             status, report = sluice(ctx, "check", node.data)
