@@ -228,6 +228,7 @@
     X(SLOW_WITHOUT_HISTORY, "a replica is removed although it has always been slower")                       \
     X(THROTTLED_IS_SLOW, "the target of a throttled reassignment leaves its other ISRs")                     \
     X(CATCH_UP_UNPACED, "producers wait behind the writes of a replica that catches up")                     \
+    X(CATCH_UP_RUSHES, "a replica that catches up takes the whole disk during a late checkpoint")            \
     X(CATCH_UP_SHARES_FETCH, "replicas that are in sync fetch together with those that catch up")            \
     X(CATCH_UP_WITHOUT_FLOOR, "a replica that catches up gets only what commits leave")                      \
     X(CATCH_UP_IS_SLOW, "a node that catches up is taken for a slow one")                                    \

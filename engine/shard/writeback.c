@@ -103,10 +103,14 @@ static uint64_t urgency(const struct iosched *sched, enum io_class cls)
     const struct shard *s = SL_CONTAINER_OF(sched, struct shard, env.sched);
     if (cls != IO_WRITEBACK && cls != IO_CATCH_UP)
         return 0;
-    if (s->env.stopping || s->env.short_of_memory || !s->journal || journal_is_short(s->journal))
+    if (s->env.stopping || s->env.short_of_memory || !s->journal)
         return IOSCHED_URGENT_BYTES;
+    bool is_short = journal_is_short(s->journal);
+    if (is_short && (cls == IO_WRITEBACK || SL_CANARY(CATCH_UP_RUSHES)))
+        return IOSCHED_URGENT_BYTES;
+    // The faster these are written, the sooner more come, and the checkpoint would queue behind those.
     if (cls == IO_CATCH_UP)
-        return catch_up_window(&s->catch_up);
+        return SL_MAX(catch_up_window(&s->catch_up), is_short ? (uint64_t)IOSCHED_CALM_BYTES : 0);
     uint64_t bytes = SL_MAX(backlog(&s->writeback.oldest), backlog(&s->writeback.ripe)) / 2;
     return bytes > IOSCHED_CALM_BYTES || writeback_is_behind(s) ? SL_MAX(bytes, 1u) : 0;
 }

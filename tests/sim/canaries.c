@@ -200,6 +200,7 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_SLOW_WITHOUT_COMPARISON] = LATENCY SET("latency-fault=8,slow-ms=50"),
     [SL_CANARY_SLOW_WITHOUT_HISTORY] = LATENCY SET("latency-fault=10"),
     [SL_CANARY_CATCH_UP_UNPACED] = MAINTENANCE SET("maintenance=2,old-partitions=8"),
+    [SL_CANARY_CATCH_UP_RUSHES] = MAINTENANCE SET("maintenance=2,old-partitions=8,disk-mb=28,load-percent=24,old-batch-bytes=30656"),
     [SL_CANARY_CATCH_UP_SHARES_FETCH] = MAINTENANCE SET("maintenance=2,old-partitions=8"),
     [SL_CANARY_CATCH_UP_IS_SLOW] = MAINTENANCE SET("maintenance=2,old-partitions=8,disk-mb=6,load-percent=25,old-batches=400"),
     [SL_CANARY_CATCH_UP_IN_ANY_ORDER] = MAINTENANCE SET("maintenance=3,old-partitions=8"),
