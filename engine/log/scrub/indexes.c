@@ -177,11 +177,19 @@ int scrub_indexes_replace(struct segment *s, int64_t damaged)
     return 0;
 }
 
+// On a full disk such a segment is finished without its indexes. Nothing reads it any more.
+static bool is_below_start(struct segment *s)
+{
+    const struct log *l = log_of(s->log);
+    int64_t end = log_segment_end(l, s);
+    return end >= 0 && end <= l->log_start;
+}
+
 int scrub_indexes_end(struct log_scrub *x, struct segment *s)
 {
     bool whole = s->finished && s->size && x->at.pos == s->size;
     int rc = whole ? check_ends(x, s) : 0;
-    if (rc || !(x->at.index_damaged || (whole && ends_early(x, s))))
+    if (rc || is_below_start(s) || !(x->at.index_damaged || (whole && ends_early(x, s))))
         return rc;
     // The age may come from a damaged entry. A rebuild checks no CRC, so it never lowers it.
     if (whole && !x->resumed)

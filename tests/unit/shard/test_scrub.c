@@ -217,6 +217,27 @@ static void indexes_of_an_abandoned_truncation_are_no_finding(void **state)
     end(b);
 }
 
+static void delete_records_then_scrub(struct broker *b)
+{
+    struct log *l = t_log(b, 0, 0);
+    uint64_t sequence;
+    await_pass(b);
+    assert_int_equal(log_fence_start(l, SEGMENT_BATCHES, &sequence), 0);
+    assert_int_equal(log_start_fenced(l, SEGMENT_BATCHES, sequence, UINT64_MAX), 0);
+    assert_int_equal(segment_remove_indexes(log_segment_at(l, 0)), 0);
+    await_pass(b);
+    assert_int_equal(log_segment_at(l, 0)->base_offset, 0);
+}
+
+// On a full disk it is finished without them, so that it can be removed.
+static void indexes_of_a_segment_below_the_log_start_are_no_finding(void **state)
+{
+    struct broker *b = begin(1, 500);
+    t_run(b, delete_records_then_scrub);
+    assert_int_equal(metric(b, METRIC_SCRUB_FOUND_AUXILIARY), 0);
+    end(b);
+}
+
 // ---- pace ---------------------------------------------------------------------------------------------------------------------
 static void expect_read_once(struct broker *b)
 {
@@ -366,6 +387,7 @@ int main(void)
         cmocka_unit_test(an_entry_for_several_batches_is_no_finding),
         cmocka_unit_test(corrects_a_loaded_timestamp),
         cmocka_unit_test(indexes_of_an_abandoned_truncation_are_no_finding),
+        cmocka_unit_test(indexes_of_a_segment_below_the_log_start_are_no_finding),
         cmocka_unit_test(prefers_idle_time_and_keeps_its_deadline),
         cmocka_unit_test(goes_on_after_a_restart),
         cmocka_unit_test(deletion_waits_for_one_read),
