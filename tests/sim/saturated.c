@@ -603,11 +603,11 @@ static double share_of_load(const struct story *x)
 }
 
 // The journal, write-back and a reader that just keeps up each transfer the load once, so a third of the disk is the most. Write-back
-// also takes a few requests a second for each partition, which counts on a disk that has only 150.
-static bool reader_must_gain(const struct story *x)
+// also takes a few requests a second for each partition, which counts on a disk that has only 150. With 10, one partition's count.
+static bool reader_must_gain(const struct story *x, uint32_t times_slower)
 {
-    bool few_requests = x->load.kind->requests < 25 * x->load.partitions;
-    return share_of_load(x) <= (few_requests ? 1. / 4 : 1. / 3);
+    bool few_requests = x->load.kind->requests < 25 * SL_MAX(x->load.partitions, times_slower);
+    return share_of_load(x) * times_slower <= (few_requests ? 1. / 4 : 1. / 3);
 }
 
 // In a quarter of the seeds the disk then becomes fifteen times slower, and the load as much lighter.
@@ -630,7 +630,7 @@ static void play_any_disk(struct story *x, struct seen *seen)
     double share = share_of_load(x), got = SL_MIN(beside.consumed, beside.read);
     run_say(r, "%s, load %.3f in batches of %u: reader %.2f; p50 %.2f to %.2f, p99 %.1f to %.1f ms", k->name,
             share, x->batch_bytes, got, calm.p50_ms, beside.p50_ms, calm.p99_ms, beside.p99_ms);
-    bool must_gain = reader_must_gain(x);
+    bool must_gain = reader_must_gain(x, 1);
     if (must_gain && beside.consumed <= beside.produced)
         run_fail(r, "%s: a reader does not gain on the producers", k->name);
     if (share <= 0.2 && k->share > 0) {
@@ -643,6 +643,7 @@ static void play_any_disk(struct story *x, struct seen *seen)
     describe_disk(sim_world_config(r->w), k, TIMES_SLOWER);
     x->load.gap_ns *= TIMES_SLOWER;
     beside = watch(x, 5 * SECOND, 10 * SECOND);
+    must_gain = reader_must_gain(x, TIMES_SLOWER);
     run_say(r, "slower: reader %.2f, p50 %.1f ms", beside.consumed * TIMES_SLOWER, beside.p50_ms);
     if (must_gain && beside.consumed <= beside.produced)
         run_fail(r, "%s: a reader does not gain once the disk is slower", k->name);

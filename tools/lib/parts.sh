@@ -291,6 +291,7 @@ kinds_of_story() {
 24 --shapes --set beside=4
 8 --shapes --set beside=4,disk-kind=5,value-bytes=60000,records-per-s=215
 4 --shapes --set beside=4,disk-kind=5,value-bytes=60000,records-per-s=163,stated-limits=1
+4 --shapes --set beside=4,disk-kind=5,value-bytes=60000,records-per-s=163,slows-down=1
 24 --cluster
 48 --latency
 24 --latency --set latency-fault=7,slow-ms=200,extra-nodes=0,partitions=1
