@@ -15,6 +15,7 @@ from lib import batch, logins, spec, tiering
 from lib.by_hand import GROUP, Coordinator, Transactions
 from lib.cluster import BOTH, Cluster
 from lib.console import Console, keep_up
+from lib.registry import have_decoder
 from lib.results import check, same
 from lib.schema_registry import Api, record
 from lib.wait import free_port
@@ -201,6 +202,8 @@ def restart(c):
 
 
 def levels_off(ctx):
+    if not have_decoder(ctx, "cluster/ageing/levels_off"):
+        return
     with tiering.directory(ctx) as store:
         c = Cluster(ctx, CONFIG)
         c.sessions = {}
