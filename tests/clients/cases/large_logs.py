@@ -81,6 +81,8 @@ def sparse_segments(ctx):
     real, end = plant(broker, partitions, segments), segments * BATCHES
     sanitized = b"__asan_init" in broker.binary.read_bytes()  # its shadow memory counts as data, and it keeps what is freed
     broker.wrapper = [] if sanitized else ["prlimit", f"--data={2048 * MIB}"]  # the plan takes half of it
+    if sanitized and ctx.long:
+        broker.config["sluice.index.cache.bytes"] = 32 * MIB
     for appended, after in enumerate(("a clean shutdown", "kill -9")):
         broker.start()
         with wire.Connection(broker.host, broker.port) as c:
@@ -97,9 +99,9 @@ def sparse_segments(ctx):
                     f = c.fetch(TOPIC, p, offset, max_wait_ms=10000, max_bytes=BATCH_BYTES)
                     check(not f.error and f.records == real[offset], f"partition {p}, offset {offset}: error {f.error}, or other bytes")
                 held = metric(broker, "sluice_index_cache_bytes")
-                check(held <= cache or sanitized and ctx.long, f"the index cache holds {held} bytes")
+                check(held <= cache, f"the index cache holds {held} bytes")
             same((0, end + appended), c.produce(TOPIC, 0, batch.encode([b"new"]))[:2], "error and offset of an append")
-        check(sanitized or metric(broker, "sluice_index_cache_evicted_bytes_total") > 0, "the cache never filled")
+        check(metric(broker, "sluice_index_cache_evicted_bytes_total") > 0, "the cache never filled")
         check(peak_rss(broker) < 1024 * MIB, f"{peak_rss(broker) // MIB} MiB were resident")
         ctx.results.say(f"      {partitions * segments} segments after {after}: at most {peak_rss(broker) // MIB} MiB resident")
         broker.kill()
