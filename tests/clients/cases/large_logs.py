@@ -79,10 +79,10 @@ def sparse_segments(ctx):
         c.wait_for_leaders(TOPIC, partitions)
     broker.stop()
     real, end = plant(broker, partitions, segments), segments * BATCHES
+    if ctx.long:  # without the limit below, the caches would be planned from the machine's memory
+        broker.binary = ctx.unsanitized("sluiced")
     sanitized = b"__asan_init" in broker.binary.read_bytes()  # its shadow memory counts as data, and it keeps what is freed
     broker.wrapper = [] if sanitized else ["prlimit", f"--data={2048 * MIB}"]  # the plan takes half of it
-    if sanitized and ctx.long:
-        broker.config["sluice.index.cache.bytes"] = 32 * MIB
     for appended, after in enumerate(("a clean shutdown", "kill -9")):
         broker.start()
         with wire.Connection(broker.host, broker.port) as c:

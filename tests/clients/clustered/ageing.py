@@ -10,7 +10,7 @@ import os
 import pathlib
 import time
 
-from clustered import clocks, health
+from clustered import health
 from lib import batch, logins, spec, tiering
 from lib.by_hand import GROUP, Coordinator, Transactions
 from lib.cluster import BOTH, Cluster
@@ -209,7 +209,7 @@ def levels_off(ctx):
         c.sessions = {}
         for reactors in (1, 4, 3):
             node = c.add(BOTH, config={**tiering.config(store), **CONFIG, "sluice.reactors": reactors})
-            node.binary = clocks.unsanitized(ctx, "sluiced")  # a sanitizer keeps what is freed
+            node.binary = ctx.unsanitized("sluiced")  # a sanitizer keeps what is freed
             node.registry, node.console = Api(), Console()
             node.config |= logins.listening(node, {"SASL": "SASL_PLAINTEXT"}, controller=True)
             node.config |= {"sluice.registry.listener": node.registry.address, "sluice.console.listener": node.console.address}

@@ -19,11 +19,6 @@ OFTEN = {"log.retention.check.interval.ms": 200, "offsets.retention.check.interv
 CHECKS = 3  # seconds, for libfaketime to read its file and for several checks of retention
 
 
-def unsanitized(ctx, name):
-    program = ctx.build / name
-    return ctx.deps / name if b"__asan_init" in program.read_bytes() else program
-
-
 def faketime(*variables):
     """jemalloc reads the clock while libfaketime initializes, which hangs. So libc's allocator comes first."""
     library = shifted(0)["LD_PRELOAD"].replace("libfaketime.", "libfaketimeMT.")
@@ -37,14 +32,14 @@ def set_clock(node, seconds):
 
 def add_with_clock(c, roles):
     node = c.add(roles)
-    node.binary = unsanitized(c.ctx, "sluiced")
+    node.binary = c.ctx.unsanitized("sluiced")
     node.wrapper = faketime(f"FAKETIME_TIMESTAMP_FILE={node.dir / 'clock'}", "FAKETIME_CACHE_DURATION=1")
     set_clock(node, 0)
     return node
 
 
 def sluice(c, *args, clock=0):
-    command = [unsanitized(c.ctx, "sluice"), *args, "-b", c.bootstrap]
+    command = [c.ctx.unsanitized("sluice"), *args, "-b", c.bootstrap]
     wrapper = faketime(f"FAKETIME={clock:+d}") if clock else []
     return subprocess.run([*wrapper, *command], capture_output=True, text=True, timeout=LIMIT, check=False)
 

@@ -45,5 +45,10 @@ class Context:
             b.start()
         return b
 
+    def unsanitized(self, name):
+        """The build's program, or the release build's if that one has AddressSanitizer."""
+        program = self.build / name
+        return self.deps / name if b"__asan_init" in program.read_bytes() else program
+
     def logs(self):
         return "\n".join((b.findings() or "") + "\n" + b.log_tail(25) for b in self.brokers)
