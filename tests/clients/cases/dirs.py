@@ -12,6 +12,7 @@ import struct
 
 from lib import batch, wire
 from lib.broker import BrokerDied
+from lib.golden_more import delete_records
 from lib.results import Failure, check, same
 from lib.wait import wait_until
 
@@ -308,6 +309,29 @@ def linked(broker):
     broker.stop()
 
 
+def moved_by_hand(broker):
+    """Deleted records stay deleted, although the log start offset is stored in the directory that the partition has left."""
+    dirs = use(broker, broker.dir, ("one", "two"))
+    broker.start()
+    with connect(broker) as c:
+        make(c, TOPIC, 1)
+        fill(c, [0], "one", 5)
+    for start, ends in ((2, [broker.kill, broker.stop]), (4, [broker.stop])):
+        with connect(broker) as c:
+            delete_records(c, TOPIC, start)
+        broker.stop()
+        at = places(dirs)[0]
+        (dirs[at] / f"{TOPIC}-0").rename(dirs[1 - at] / f"{TOPIC}-0")
+        broker.start()
+        for end in ends:
+            end()
+            broker.start()
+            with connect(broker) as c:
+                c.wait_for_leaders(TOPIC, 1)
+                same([start, 5], [c.list_offset(TOPIC, 0, which)[2] for which in (-2, -1)], "the first and the next offset")
+    broker.stop()
+
+
 def longest(broker):
     """The longest log directory holds the longest topic through rolls, restarts and a deletion. A longer one is refused."""
     parent, topic = broker.dir, "t" * 249
@@ -349,7 +373,7 @@ def run(ctx):
         broker = ctx.broker(config, name="displaced", start=False)
         ctx.results.run("dirs/displaced", lambda: displaced(ctx, broker), ctx.logs)
         broker.kill()
-    tests = [spread, apart] if ctx.upstream else [spread, unreadable, refused, linked, longest, *[removed, apart] * ctx.long]
+    tests = [spread, apart] if ctx.upstream else [spread, unreadable, refused, linked, moved_by_hand, longest, *[removed, apart] * ctx.long]
     for test in tests:
         broker = ctx.broker(config, name=test.__name__, start=False)
         ctx.results.run(f"dirs/{test.__name__}", lambda t=test, b=broker: t(b), ctx.logs)
