@@ -7,7 +7,8 @@
 
 enum { PAUSE_NS = 20 * MS, PAUSE_MAX_NS = 500 * MS, CLOSING_NS = 5 * MS };
 // A TLS handshake or a SCRAM exchange takes milliseconds. With thousands in one turn the broker would give up waiting for each.
-enum { CONNECTS_PER_TURN = 8 };
+// So it would if their responses came back in one burst. A node that does not respond holds a place only for a short time.
+enum { CONNECTS_PER_TURN = 8, CONNECTING_MAX = 64, CONNECTING_NS = 1000 * MS };
 
 static uint64_t now_of(const struct redial *rd)
 {
@@ -22,17 +23,39 @@ static void again_in(struct redial *rd, uint64_t ns)
 
 static void connect_soon(struct redial *rd)
 {
-    if (!rd->link->security)
-        link_connect(rd->link);
-    else if (!list_linked(&rd->queued))
+    list_remove(&rd->queued);
+    if (rd->link->security)
         list_push_back(&rd->w->to_connect, &rd->queued);
+    else
+        link_connect(rd->link);
+}
+
+// Drops those that have authenticated or failed, or take long.
+static uint32_t count_connecting(struct worker *w)
+{
+    uint32_t n = 0;
+    list_foreach_safe(node, &w->connecting)
+    {
+        const struct redial *rd = list_entry(node, struct redial, queued);
+        if (rd->link->met || reactor_now(w->r) > rd->connected + CONNECTING_NS)
+            list_remove(node);
+        else
+            n++;
+    }
+    return n;
 }
 
 bool redial_connect_some(struct worker *w)
 {
-    uint32_t n = 0;
-    for (struct list_node *node; n < CONNECTS_PER_TURN && (node = list_pop_front(&w->to_connect)); n++)
-        link_connect(list_entry(node, struct redial, queued)->link);
+    if (list_empty(&w->to_connect))
+        return false;
+    uint32_t n = 0, most = SL_MIN(CONNECTING_MAX - count_connecting(w), (uint32_t)CONNECTS_PER_TURN);
+    for (struct list_node *node; n < most && (node = list_pop_front(&w->to_connect)); n++) {
+        struct redial *rd = list_entry(node, struct redial, queued);
+        rd->connected = reactor_now(w->r);
+        list_push_back(&w->connecting, node);
+        link_connect(rd->link);
+    }
     return n > 0;
 }
 

@@ -11,7 +11,8 @@ struct redial {
     struct worker *w;
     struct link *link; // its node_id says where to
     struct timer timer;
-    struct list_node queued; // in the worker's `to_connect`
+    struct list_node queued; // in the worker's `to_connect`, then in `connecting`
+    uint64_t connected;      // ns: when it began to connect
     uint64_t since;          // ns: when it broke; 0: it works
     uint32_t tries;
     bool waiting;
@@ -38,7 +39,7 @@ bool redial_time_out(struct link *link, uint64_t limit_ns);
 // The same after timeout.ms and `extra_ns`. While a link that is `needed` is down, the view keeps looking for other leaders.
 void redial_watch(struct redial *rd, bool needed, uint64_t extra_ns);
 
-// Once in each turn: lets a few of the opened links connect. False: none was waiting.
+// Once in each turn: lets a few of the opened links connect. False: none has begun to.
 bool redial_connect_some(struct worker *w);
 
 // Behind redial_works: the end of an outage.

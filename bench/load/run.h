@@ -132,9 +132,9 @@ struct worker {
     uint32_t committers_n;
     struct transactor **transactors;
     uint32_t transactors_n;
-    struct player *player;       // of a replay
-    uint32_t backlog;            // its batches that were due and have no response yet
-    struct list_node to_connect; // see redial_connect_some
+    struct player *player;                   // of a replay
+    uint32_t backlog;                        // its batches that were due and have no response yet
+    struct list_node to_connect, connecting; // see redial_connect_some
     struct view *view;
     uint32_t index;
     struct timeline *timeline;       // with --at, from OP_BEGIN to OP_END

@@ -199,6 +199,7 @@ struct worker *worker_create(struct run *run, uint32_t reactor)
     w->index = reactor;
     timer_init(&w->watch, watch);
     list_init(&w->to_connect);
+    list_init(&w->connecting);
     stats_init(&w->now);
     arena_init(&w->arena, 0);
     w->view = view_create(w);
