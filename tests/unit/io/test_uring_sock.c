@@ -1,13 +1,16 @@
 // Sockets through io_uring, beyond the contract (test_contract_sock.c): zero copy, budgets.
 #include "sock_test.h"
 
+#include <linux/sockios.h>
 #include <signal.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
 
 #include "engine/io/uring/uring_private.h"
 
-enum { UNREAD_BYTES = 300 << 10 };
+// Above a peer's default receive buffer, and below net.core.wmem_max, which is 208 KiB on many systems.
+enum { UNREAD_BYTES = 192 << 10 };
 
 struct zc {
     struct io_op op;
@@ -181,8 +184,11 @@ static void send_unread(struct io *io, io_sock s, struct zc *z, uint32_t flags)
     assert_int_equal(setsockopt(s, SOL_SOCKET, SO_SNDBUF, &room, sizeof(room)), 0);
     *z = (struct zc){.op = {.done = zc_done}};
     io_send(io, &z->op, s, &iov, 1, flags);
-    while (!z->firsts)
-        io_poll(io, TEST_SECOND);
+    for (uint64_t deadline = io_now_ns(io) + TEST_PATIENCE; !z->firsts; io_poll(io, TEST_SECOND))
+        assert_true(io_now_ns(io) < deadline);
+    int unsent = 0;
+    assert_int_equal(ioctl(s, SIOCOUTQNSD, &unsent), 0);
+    assert_true(unsent > 0);
 }
 
 static void die_with_unread_send(const char *lock_path, uint16_t port, bool shut_down)
