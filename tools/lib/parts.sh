@@ -200,7 +200,8 @@ part_tsan() {
     by_case tools/lib/units.py --jobs "$JOBS" "$BUILD/tsan/bin" "${programs[@]}"
     long || return 0
     programs tsan
-    counted tests/clients/crowd "$BUILD/tsan" --deps "$BUILD" --only 'threads*'
+    # A system that asks for P-384 makes each handshake take a fifth of a second under this sanitizer.
+    OPENSSL_CONF=/dev/null counted tests/clients/crowd "$BUILD/tsan" --deps "$BUILD" --only 'threads*'
 }
 
 # The storage engine in a simulated world: fixed seeds, the same seeds twice, and every rule broken once. The sample is the first
