@@ -306,6 +306,11 @@ static void take_start_along(struct recovery *run, const struct job *j, int from
                     points_find(&run->ends[to], topic, j->partition) >= 0 ||
                     points_find(&own->starts, topic, j->partition) >= 0;
     int64_t start = points_find(&run->dirs[from].points.starts, topic, j->partition);
+    // A recall lowers it only where the partition lay at that time.
+    for (uint32_t i = 0; i < run->b->dirs_n; i++) {
+        int64_t other = points_find(&run->dirs[i].points.starts, topic, j->partition);
+        start = other < 0 ? start : SL_MIN(start, other);
+    }
     if (!was_here && start > 0 && j->own >> to & 1)
         points_set(&own->starts, topic, j->partition, start);
 }

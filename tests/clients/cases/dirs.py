@@ -311,17 +311,19 @@ def linked(broker):
 
 def moved_by_hand(broker):
     """Deleted records stay deleted, although the log start offset is stored in the directory that the partition has left."""
-    dirs = use(broker, broker.dir, ("one", "two"))
+    dirs = use(broker, broker.dir, ("one", "two", "three"))
     broker.start()
     with connect(broker) as c:
         make(c, TOPIC, 1)
         fill(c, [0], "one", 5)
-    for start, ends in ((2, [broker.kill, broker.stop]), (4, [broker.stop])):
+    for deleted, start, ends in ((2, 2, [broker.kill, broker.stop]), (4, 3, [broker.stop])):
         with connect(broker) as c:
-            delete_records(c, TOPIC, start)
+            delete_records(c, TOPIC, deleted)
         broker.stop()
         at = places(dirs)[0]
-        (dirs[at] / f"{TOPIC}-0").rename(dirs[1 - at] / f"{TOPIC}-0")
+        (dirs[at] / f"{TOPIC}-0").rename(dirs[at - 1] / f"{TOPIC}-0")
+        if start < deleted:  # as a recall leaves it in a directory where the partition lay in between
+            (dirs[at - 2] / "log-start-offset-checkpoint").write_text(f"0\n1\n{TOPIC} 0 {start}\n")
         broker.start()
         for end in ends:
             end()
