@@ -95,14 +95,13 @@ static int translate(struct transfer *x, const char *name, struct pair *p, struc
 }
 
 // ---- one group -------------------------------------------------------------------------------------------------------
+// `v` is NULL without such a record.
 static struct mirror_topic_offsets saved_offsets(struct transfer *x, const char *kind, const struct pair *p,
                                                  const char *group)
 {
     struct mirror_topic_offsets t = {0};
-    if (!mirror_offsets_read(
-            &x->arena, mirror_state_get(&x->s.state, mirror_key(&x->arena, kind, &p->id, group)), &t.v, &t.n))
-        t.n = 0;
-    return t;
+    const char *value = mirror_state_get(&x->s.state, mirror_key(&x->arena, kind, &p->id, group));
+    return mirror_offsets_read(&x->arena, value, &t.v, &t.n) ? t : (struct mirror_topic_offsets){0};
 }
 
 // An offset that has not changed on the target since the promotion or the last failback is left out: the group may run at the source.
@@ -110,9 +109,11 @@ static int translate_topic(struct transfer *x, const char *name, const struct mi
                            const struct mirror_topic_offsets *source, struct mirror_topic_offsets *out)
 {
     const struct pair *first = find_pair(x, target->name, 0);
-    struct mirror_topic_offsets promoted = saved_offsets(x, "offsets", first, name),
+    struct mirror_topic_offsets promoted = saved_offsets(x, "placed", first, name),
                                 returned = saved_offsets(x, "failback", first, name);
     int rc = 0;
+    if (!promoted.v) // older builds committed the saved offsets, which may have changed since
+        promoted = saved_offsets(x, "offsets", first, name);
     *out = (struct mirror_topic_offsets){.name = target->name,
                                          .v = must_array(&x->arena, target->n, sizeof(*out->v))};
     for (uint32_t i = 0; i < target->n && !rc; i++) {

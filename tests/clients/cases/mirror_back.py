@@ -114,6 +114,10 @@ def under_load(m):
 def late_writes(m):
     mirrored(m, "orders")
     commit(m.source, "stayed", "orders", 1)
+    commit(m.source, "went-on", "orders", 1)
+    m.sluice("mirror", "move", m.file, "went-on")
+    commit(m.source, "went-on", "orders", 2)  # the copier saves this, as it does for `stayed` if it sees the promotion late
+    m.until(lambda: "outdated" in m.sluice("mirror", "status", "--groups", status=None)[0], "the saved offset")
     check("is not promoted" in refusal(m, "failback"), "no word about a topic that is not promoted")
     m.promote("orders")
     commit(m.source, "stayed", "orders", 2)
@@ -131,6 +135,7 @@ def late_writes(m):
     copied, said = transfer(m, "failback", "orders")
     same((3, "a b late1 late2 c d e".split()), (copied, values(m, m.source, "orders")), "the source's records")
     same([0, 1, 2, 2, 3, 5, 6, 7], [committed(m.source, f"at{at}", "orders")[0] for at in range(8)], "the groups' offsets")
+    same([2, 2], [committed(m.source, g, "orders")[0] for g in ("stayed", "went-on")], "offsets of groups that run at the source")
     same([3, 4], [at for at in range(8) if f"at{at} may read" in said], "groups that are said to read records again")
     commit(m.source, "at1", "orders", 6)
     commit(m.target, "at6", "orders", 1)
