@@ -114,6 +114,20 @@ static void signs_in_the_files_alone(void **state)
     assert_int_equal(finding(LOG_NOTHING_EXPECTED, f), LOG_END_EMPTY);
 }
 
+// The copy of an empty log has lost its segment, but no record.
+static void a_lone_index_of_a_whole_log(void **state)
+{
+    struct log_found f = {.exists = true, .epoch = EPOCH, .has_lone_index = true};
+    struct log_expected e = expected(false);
+    e.start = e.end = e.bytes = 0;
+    assert_int_equal(finding(e, f), LOG_WHOLE);
+    e.bytes = -1; // Kafka's recovery point is only the least end
+    assert_int_equal(finding(e, f), LOG_GAP);
+    e.bytes = 0;
+    f.epoch++; // another broker has run since
+    assert_int_equal(finding(e, f), LOG_GAP);
+}
+
 // The rules that the table has to keep, the most important first.
 static enum log_verdict by_the_rules(enum log_finding f, enum log_mode mode, bool by_journal)
 {
@@ -163,6 +177,7 @@ int main(void)
         cmocka_unit_test(compaction_explains_gaps_but_not_sizes),
         cmocka_unit_test(another_broker_has_changed_the_log),
         cmocka_unit_test(signs_in_the_files_alone),
+        cmocka_unit_test(a_lone_index_of_a_whole_log),
         cmocka_unit_test(every_verdict),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
