@@ -258,7 +258,7 @@ int recover_partitions(struct broker *b)
         found_all &= dir_up(&b->dirs[i]);
         points_free(&run.ends[i]);
     }
-    if (found_all && run.sizes.n)
+    if (found_all && run.sizes.n && !run.needs_sizes)
         dirs_remove_sizes(b);
     points_free(&run.sizes);
     doubts_free(&run.stored);

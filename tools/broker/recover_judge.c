@@ -77,6 +77,8 @@ int judge_recovered(struct recovery *run, const struct job *j, uint32_t dir, str
 {
     const struct bdir *dirs = run->b->dirs;
     struct log_expected e = judge_expected(run, j, (int)dir);
+    if (points_find(&run->dirs[dir].points.starts, j->topic->name, j->partition) < 0)
+        run->needs_sizes |= log_sizes_restore_start(&e, l);
     struct log_found f = log_measure(l, &e);
     struct log_loss loss = log_compare(&e, &f);
     if (!e.by_journal)

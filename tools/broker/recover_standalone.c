@@ -297,24 +297,6 @@ static int recover_absent(struct recovery *run, struct job *j, const struct log_
     return recover_create_in(run, j, (uint32_t)dir, lc);
 }
 
-// A clean shutdown stores the log start offset beside the partition's directory, so a move by hand leaves it behind.
-static void take_start_along(struct recovery *run, const struct job *j, int from, int to)
-{
-    const char *topic = j->topic->name;
-    struct start_points *own = &run->dirs[to].points;
-    bool was_here = !own->loaded || run->ends_unread >> to & 1 ||
-                    points_find(&run->ends[to], topic, j->partition) >= 0 ||
-                    points_find(&own->starts, topic, j->partition) >= 0;
-    int64_t start = points_find(&run->dirs[from].points.starts, topic, j->partition);
-    // A recall lowers it only where the partition lay at that time.
-    for (uint32_t i = 0; i < run->b->dirs_n; i++) {
-        int64_t other = points_find(&run->dirs[i].points.starts, topic, j->partition);
-        start = other < 0 ? start : SL_MIN(start, other);
-    }
-    if (!was_here && start > 0 && j->own >> to & 1)
-        points_set(&own->starts, topic, j->partition, start);
-}
-
 static int recover_one(struct recovery *run, struct job *j)
 {
     struct broker *b = run->b;
@@ -331,8 +313,6 @@ static int recover_one(struct recovery *run, struct job *j)
     rc = rc ? rc : refuse_unnamed(run, j, dir);
     if (rc)
         return SL_MIN(rc, 0);
-    if (dir >= 0 && named >= 0 && dir != named)
-        take_start_along(run, j, named, dir);
     meta_log_config(meta_boot_image(b->meta)->config, j->topic, j->partition, &lc);
     rc = dir >= 0 ? recover_in(run, j, (uint32_t)dir, &lc) : -ENOENT;
     return rc == -ENOENT ? recover_absent(run, j, &lc) : rc;

@@ -47,6 +47,15 @@ void points_set(struct points *p, const char *topic, int32_t partition, int64_t 
     row->offset = offset;
 }
 
+bool points_lower(struct points *p, const char *topic, int32_t partition, int64_t offset)
+{
+    struct point_row *row = find(p, topic, partition);
+    if (!row || row->offset <= offset)
+        return false;
+    row->offset = offset;
+    return true;
+}
+
 static int add(void *points, const struct offset_checkpoint *c)
 {
     if (c->partition >= 0 && topic_name_ok(c->topic, strlen(c->topic)))

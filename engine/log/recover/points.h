@@ -32,6 +32,8 @@ int points_load(struct points *p, const char *dir, const char *name);
 int64_t points_find(const struct points *p, const char *topic, int32_t partition);
 void points_free(struct points *p);
 void points_set(struct points *p, const char *topic, int32_t partition, int64_t offset); // fiber
+// Returns whether the partition has a row, and its offset was higher.
+bool points_lower(struct points *p, const char *topic, int32_t partition, int64_t offset);
 // Fiber. Replaces the file durably by the rows whose offset is not negative, and frees `p`. 0 or -errno.
 int points_write(struct points *p, const char *dir, const char *name);
 

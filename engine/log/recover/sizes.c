@@ -86,6 +86,25 @@ void log_sizes_note(struct points *sizes, struct log *l, const struct sl_uuid *d
         points_set(sizes, name_row(name, &l->topic_id, row), l->partition, rows[row]);
 }
 
+bool log_sizes_restore_start(const struct log_expected *e, struct log *l)
+{
+    if (e->by_journal || e->start <= l->log_start || e->end != l->appended.offset || e->start > e->end ||
+        epoch_cache_latest(&l->epochs) > e->epoch ||
+        (l->segments_n > 1 && l->segments[1]->base_offset <= e->start))
+        return false;
+    if (l->visible.offset < e->start) // the move has left the high watermark behind too
+        l->visible = (struct log_mark){.offset = l->noted = e->start};
+    log_move_start(l, e->start);
+    return true;
+}
+
+bool log_sizes_lower_start(struct points *sizes, const struct sl_uuid *topic, int32_t partition,
+                           int64_t start)
+{
+    char name[NAME_BYTES];
+    return points_lower(sizes, name_row(name, topic, ROW_START), partition, start);
+}
+
 void log_sizes_check_first_dirty(const struct points *sizes, struct log *l)
 {
     struct log_expected e = LOG_NOTHING_EXPECTED;

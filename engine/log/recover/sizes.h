@@ -22,6 +22,12 @@ struct sl_uuid log_sizes_id_of(const struct points *sizes, const char *topic, in
 // Completes `e` from the rows. They are ignored if it has another end: then a different broker has written the log since.
 void log_sizes_expect(const struct points *sizes, const struct sl_uuid *topic, int32_t partition,
                       struct log_expected *e);
+// For a recovered log that has no row in log-start-offset-checkpoint, as after a move by hand. If it is what the shutdown left, it gets its
+// start back. That must lie in its first segment, since earlier segments were put back on purpose. Returns whether the start has moved.
+bool log_sizes_restore_start(const struct log_expected *e, struct log *l);
+// For a tool that has given a closed log its earlier records. Returns whether a row has changed.
+bool log_sizes_lower_start(struct points *sizes, const struct sl_uuid *topic, int32_t partition,
+                           int64_t start);
 // After the log was judged. If it is not what the shutdown left, its first dirty offset counts only if whoever changed the log has moved
 // that too: Kafka does not while its cleaner is disabled, nor does an operator who restores a partition (S18).
 void log_sizes_check_first_dirty(const struct points *sizes, struct log *l);

@@ -311,19 +311,22 @@ def linked(broker):
 
 def moved_by_hand(broker):
     """Deleted records stay deleted, although the log start offset is stored in the directory that the partition has left."""
-    dirs = use(broker, broker.dir, ("one", "two", "three"))
+    dirs = use(broker, broker.dir, ("one", "two", "three"), **{"metadata.log.dir": str(broker.dir / "meta")})
     broker.start()
     with connect(broker) as c:
         make(c, TOPIC, 1)
         fill(c, [0], "one", 5)
-    for deleted, start, ends in ((2, 2, [broker.kill, broker.stop]), (4, 3, [broker.stop])):
+    for start, missed, ends in ((2, False, [broker.kill, broker.stop]), (4, True, [broker.stop])):
         with connect(broker) as c:
-            delete_records(c, TOPIC, deleted)
+            delete_records(c, TOPIC, start)
         broker.stop()
         at = places(dirs)[0]
         (dirs[at] / f"{TOPIC}-0").rename(dirs[at - 1] / f"{TOPIC}-0")
-        if start < deleted:  # as a recall leaves it in a directory where the partition lay in between
-            (dirs[at - 2] / "log-start-offset-checkpoint").write_text(f"0\n1\n{TOPIC} 0 {start}\n")
+        if missed:  # this run rewrites the old directory's file
+            use(broker, broker.dir, [d.name for d in dirs if d != dirs[at - 1]])
+            broker.start()
+            broker.stop()
+            use(broker, broker.dir, [d.name for d in dirs])
         broker.start()
         for end in ends:
             end()

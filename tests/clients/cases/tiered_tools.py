@@ -252,6 +252,34 @@ def recall(ctx):
     check_whole(ctx, broker, expected)
 
 
+def recall_and_moves(ctx):
+    """The partition is moved by hand before or after the recall, or both, without a start in between."""
+    broker, _, expected = recalled(ctx, "moves", False)
+    second = broker.dir / "second"
+    broker.config["log.dirs"] = f"{broker.data},{second}"
+    broker.start()
+    broker.stop()
+    for place in (broker.data, second):
+        shutil.copytree(place, ctx.tmp / f"moves-{place.name}")
+    for steps in ("move recall move", "recall move", "move recall"):
+        places = [broker.data, second]
+        for place in places:
+            shutil.rmtree(place)
+            shutil.copytree(ctx.tmp / f"moves-{place.name}", place)
+        broker.config["remote.log.storage.system.enable"] = "true"
+        for step in steps.split():
+            if step == "recall":
+                tier(ctx, broker, "recall")
+            else:
+                (places[0] / "t-0").rename(places[1] / "t-0")
+                places.reverse()
+        broker.config["remote.log.storage.system.enable"] = "false"
+        broker.start()
+        same(expected[0], values(ctx, broker), f"records after {steps}")
+        broker.stop()
+    check("records are missing" not in broker.log_path.read_text(), "a loss is reported")
+
+
 def recall_into_a_segment(ctx):
     """A follower rolls at other offsets, so its local start lies inside a segment. The store is the embedded one."""
     broker, _, expected = recalled(ctx, "inside", True)
@@ -305,5 +333,5 @@ def back_to_kafka(ctx):
 
 def run(ctx):
     if not ctx.upstream:
-        short = [settings_and_sizes, deletion, check_and_purge, restore, recall]
+        short = [settings_and_sizes, deletion, check_and_purge, restore, recall, recall_and_moves]
         tiering.run_all(ctx, "tiered_tools", short, [back_to_kafka, recall_is_killed])

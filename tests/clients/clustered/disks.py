@@ -256,6 +256,12 @@ def moved_by_hand(ctx):
             a.stop()
     c.start()
     same([b"kept"], values(c, "only"), "records")
+    c.write("only", b"later")
+    Cli(ctx, a.bootstrap).run("topic", "trim", "only", "--before", 1, "-y")
+    a.stop()
+    (first / "only-0").rename(second / "only-0")
+    c.start()
+    same([b"later"], Cli(ctx, a.bootstrap).text("consume", "only", "--to", "end", "-f", "%v\\n").encode().split(), "records after a trim")
     c.stop()
 
 
