@@ -77,8 +77,11 @@ int judge_recovered(struct recovery *run, const struct job *j, uint32_t dir, str
 {
     const struct bdir *dirs = run->b->dirs;
     struct log_expected e = judge_expected(run, j, (int)dir);
-    if (points_find(&run->dirs[dir].points.starts, j->topic->name, j->partition) < 0)
-        run->needs_sizes |= log_sizes_restore_start(&e, l);
+    bool is_unwritten = !e.by_journal && !store_lost_journal(dirs[dir].store);
+    int restored = is_unwritten ? log_sizes_restore_start(&run->sizes, l, &dirs[dir].id) : 0;
+    if (restored < 0)
+        return restored;
+    run->needs_sizes |= restored;
     struct log_found f = log_measure(l, &e);
     struct log_loss loss = log_compare(&e, &f);
     if (!e.by_journal)

@@ -15,7 +15,7 @@ struct log_loss log_compare(const struct log_expected *e, const struct log_found
     SL_ASSERT(f->gap_from <= f->gap_upto);
     bool current = !is_outdated(e, f) && !SL_CANARY(COPY_SIZE_UNNOTICED), has_gap = f->gap_from < f->gap_upto;
     int64_t start = current ? e->start : -1, end = SL_MAX(e->end, f->snapshot_end);
-    bool has_all_bytes = current && f->bytes == e->bytes && f->end == e->end;
+    bool was_empty = current && !e->bytes;
     if (start < 0 && f->has_lone_index)
         start = f->lone_index;
     if (!f->exists)
@@ -27,7 +27,7 @@ struct log_loss log_compare(const struct log_expected *e, const struct log_found
     if (start >= 0 && start < f->start)
         return (struct log_loss){f->start == f->end ? LOG_END_EMPTY : LOG_FRONT_MISSING, start, f->start};
     if ((current && f->bytes < e->bytes) || f->lacks_bytes ||
-        (f->has_lone_index && f->lone_index >= f->start && !has_all_bytes) ||
+        (f->has_lone_index && f->lone_index >= f->start && !was_empty) ||
         (has_gap && f->compaction == LOG_NOT_COMPACTED))
         return (struct log_loss){has_gap && f->gap_upto == f->end ? LOG_END_EMPTY : LOG_GAP, f->gap_from,
                                  f->gap_upto};

@@ -6,12 +6,24 @@
 
 #include <stdio.h>
 
-enum { NAME_BYTES = SL_UUID_TEXT_LEN + 8 };
-enum size_row { ROW_BYTES, ROW_DIR, ROW_EPOCH, ROW_END, ROW_START, ROW_DIRTY, ROW_NAME, ROW_CRC, SIZE_ROWS };
+enum { NAME_BYTES = SL_UUID_TEXT_LEN + sizeof(".deleted") };
+enum size_row {
+    ROW_BYTES,
+    ROW_DIR,
+    ROW_EPOCH,
+    ROW_END,
+    ROW_START,
+    ROW_DIRTY,
+    ROW_NAME,
+    ROW_CRC,
+    ROW_DELETED,
+    SIZE_ROWS
+};
 
 static const char *name_row(char out[NAME_BYTES], const struct sl_uuid *topic, enum size_row row)
 {
-    static const char *const SUFFIXES[] = {"bytes", "dir", "epoch", "end", "start", "dirty", "name", "crc"};
+    static const char *const SUFFIXES[] = {"bytes", "dir",  "epoch", "end",    "start",
+                                           "dirty", "name", "crc",   "deleted"};
     sl_uuid_to_text(topic, out);
     snprintf(out + SL_UUID_TEXT_LEN, NAME_BYTES - SL_UUID_TEXT_LEN, ".%s", SUFFIXES[row]);
     return out;
@@ -81,28 +93,24 @@ void log_sizes_note(struct points *sizes, struct log *l, const struct sl_uuid *d
     if (log_awaits_missing_records(l)) // the next start has to look for the gap again
         f.bytes = -1;
     int64_t hash = crc32c(0, l->topic, strlen(l->topic)), crc = recover_epochs_crc(l, f.end);
-    const int64_t rows[] = {f.bytes, dir_hash(dir), f.epoch, f.end, f.start, f.first_dirty, hash, crc};
+    const int64_t rows[] = {f.bytes, dir_hash(dir),       f.epoch, f.end, f.start, f.first_dirty, hash,
+                            crc,     ends.log_start ?: -1};
     for (enum size_row row = 0; row < SIZE_ROWS; row++)
         points_set(sizes, name_row(name, &l->topic_id, row), l->partition, rows[row]);
 }
 
-bool log_sizes_restore_start(const struct log_expected *e, struct log *l)
+int log_sizes_restore_start(const struct points *sizes, struct log *l, const struct sl_uuid *dir)
 {
-    if (e->by_journal || e->start <= l->log_start || e->end != l->appended.offset || e->start > e->end ||
-        epoch_cache_latest(&l->epochs) > e->epoch ||
-        (l->segments_n > 1 && l->segments[1]->base_offset <= e->start))
-        return false;
-    if (l->visible.offset < e->start) // the move has left the high watermark behind too
-        l->visible = (struct log_mark){.offset = l->noted = e->start};
-    log_move_start(l, e->start);
-    return true;
-}
-
-bool log_sizes_lower_start(struct points *sizes, const struct sl_uuid *topic, int32_t partition,
-                           int64_t start)
-{
-    char name[NAME_BYTES];
-    return points_lower(sizes, name_row(name, topic, ROW_START), partition, start);
+    int64_t start = get_row(sizes, &l->topic_id, l->partition, ROW_DELETED);
+    if (start <= l->log_start || log_sizes_was_in(sizes, &l->topic_id, l->partition, dir))
+        return 0;
+    if (log_sizes_end(sizes, &l->topic_id, l->partition) != l->appended.offset ||
+        start > l->appended.offset ||
+        epoch_cache_latest(&l->epochs) > get_row(sizes, &l->topic_id, l->partition, ROW_EPOCH))
+        return 0;
+    if (l->visible.offset < start) // the move has left the high watermark behind too
+        l->visible = (struct log_mark){.offset = l->noted = start};
+    return log_start_at(l, start) ?: 1;
 }
 
 void log_sizes_check_first_dirty(const struct points *sizes, struct log *l)

@@ -2,8 +2,8 @@
 // shutdown describes each log in the metadata log's directory, where a copy of the partition cannot leave that behind.
 //
 // The file has the format of Kafka's offset checkpoints. A partition's rows have the topics TOPIC_ID.bytes, .dir (a hash of the
-// directory.id), .epoch, .end, .start, .dirty, .name (a hash of the topic's name) and .crc (of the leader epochs).
-// A file or row that is missing proves nothing. No function here does I/O.
+// directory.id), .epoch, .end, .start, .dirty, .name (a hash of the topic's name), .crc (of the leader epochs) and .deleted (the log
+// start, which is below .start if records are remote). A file or row that is missing proves nothing. The callers read and write the file.
 #ifndef SLUICE_ENGINE_LOG_RECOVER_SIZES_H
 #define SLUICE_ENGINE_LOG_RECOVER_SIZES_H
 
@@ -22,12 +22,9 @@ struct sl_uuid log_sizes_id_of(const struct points *sizes, const char *topic, in
 // Completes `e` from the rows. They are ignored if it has another end: then a different broker has written the log since.
 void log_sizes_expect(const struct points *sizes, const struct sl_uuid *topic, int32_t partition,
                       struct log_expected *e);
-// For a recovered log that has no row in log-start-offset-checkpoint, as after a move by hand. If it is what the shutdown left, it gets its
-// start back. That must lie in its first segment, since earlier segments were put back on purpose. Returns whether the start has moved.
-bool log_sizes_restore_start(const struct log_expected *e, struct log *l);
-// For a tool that has given a closed log its earlier records. Returns whether a row has changed.
-bool log_sizes_lower_start(struct points *sizes, const struct sl_uuid *topic, int32_t partition,
-                           int64_t start);
+// Fiber. A move by hand leaves log-start-offset-checkpoint behind. So a recovered log gets its start back if it lies in another directory
+// than at the shutdown, and nobody has written it since. 1: the start has moved; 0: it has not; -errno.
+int log_sizes_restore_start(const struct points *sizes, struct log *l, const struct sl_uuid *dir);
 // After the log was judged. If it is not what the shutdown left, its first dirty offset counts only if whoever changed the log has moved
 // that too: Kafka does not while its cleaner is disabled, nor does an operator who restores a partition (S18).
 void log_sizes_check_first_dirty(const struct points *sizes, struct log *l);

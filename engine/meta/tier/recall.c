@@ -7,7 +7,7 @@
 #include "engine/base/path_sizes.h"
 #include "engine/batch/legacy.h"
 #include "engine/log/format/tier_file.h"
-#include "engine/log/recover/sizes.h"
+#include "engine/log/recover/points.h"
 #include "engine/meta/tier/binding.h"
 #include "engine/meta/tier/staging.h"
 
@@ -531,19 +531,34 @@ static int commit_part(struct part *p)
     return rc ? rc : fio_sync_dir(p->path);
 }
 
+// The rows are gone afterwards.
+static int write_starts(struct recall *r, struct dir *d)
+{
+    char path[SL_PATH_BYTES];
+    snprintf(path, sizeof(path), "%s/" LOG_STARTS_FILE, store_dir(d->store));
+    return file_failed(r, points_write(&d->starts, store_dir(d->store), LOG_STARTS_FILE), path);
+}
+
+// Segments must not count while some of their files are missing. A partition that was moved by hand has no row to say so.
+static int keep_local_starts(struct recall *r, struct dir *d)
+{
+    const char *dir = store_dir(d->store);
+    bool changed = false;
+    for (const struct part *p = d->parts; p < d->parts + d->parts_n; p++)
+        if (p->pieces_n && points_find(&d->starts, p->name.topic, p->name.partition) < p->local_start) {
+            points_set(&d->starts, p->name.topic, p->name.partition, p->local_start);
+            changed = true;
+        }
+    int rc = changed ? write_starts(r, d) : 0;
+    return rc || !changed ? rc : file_failed(r, points_load(&d->starts, dir, LOG_STARTS_FILE), dir);
+}
+
 static int commit_dir(struct recall *r, struct dir *d)
 {
-    int rc = 0;
+    int rc = keep_local_starts(r, d);
     for (struct part *p = d->parts; p < d->parts + d->parts_n && !rc; p++)
         rc = p->pieces_n ? file_failed(r, commit_part(p), p->path) : 0;
     return rc;
-}
-
-static int put_points(struct recall *r, struct points *rows, const char *dir, const char *name)
-{
-    char path[SL_PATH_BYTES];
-    snprintf(path, sizeof(path), "%s/%s", dir, name);
-    return file_failed(r, points_write(rows, dir, name), path);
 }
 
 // A directory that a partition has left by hand still has its local start. If it returns there, that would delete the recalled records.
@@ -556,22 +571,7 @@ static int put_starts(struct recall *r, struct dir *d)
                 p->file.remote && points_lower(&d->starts, p->name.topic, p->name.partition, p->name.offset);
     for (const struct part *p = d->parts; p < d->parts + d->parts_n; p++)
         points_set(&d->starts, p->name.topic, p->name.partition, p->name.offset);
-    return changed ? put_points(r, &d->starts, store_dir(d->store), LOG_STARTS_FILE) : 0;
-}
-
-// A partition that is moved by hand later gets its start from there. A broker ignores the file too if it cannot read it.
-static int put_sizes(struct recall *r, const char *dir)
-{
-    struct points sizes;
-    bool changed = false;
-    (void)points_load(&sizes, dir, LOG_SIZES_FILE);
-    for (const struct dir *d = r->dirs; d < r->dirs + r->t->dirs_n; d++)
-        for (const struct part *p = d->parts; p < d->parts + d->parts_n; p++)
-            changed |=
-                p->file.remote && log_sizes_lower_start(&sizes, &p->id, p->name.partition, p->name.offset);
-    int rc = changed ? put_points(r, &sizes, dir, LOG_SIZES_FILE) : 0;
-    points_free(&sizes);
-    return rc;
+    return changed ? write_starts(r, d) : 0;
 }
 
 static int put_plain_format(struct recall *r, const char *dir)
@@ -628,7 +628,6 @@ int tier_recall(struct tier_recall *x)
 {
     struct recall r = {.t = x, .dirs = must_calloc(x->dirs_n, sizeof(*r.dirs))};
     struct dir *end = r.dirs + x->dirs_n;
-    const char *metadata_dir = cfg_str(x->cfg, CFG_METADATA_LOG_DIR);
     int rc = 0;
     for (uint32_t i = 0; i < x->dirs_n && !rc; i++) {
         r.dirs[i].store = x->dirs[i];
@@ -640,10 +639,9 @@ int tier_recall(struct tier_recall *x)
         rc = commit_dir(&r, d);
     for (struct dir *d = r.dirs; d < end && !rc; d++)
         rc = put_starts(&r, d);
-    rc = rc ? rc : put_sizes(&r, metadata_dir);
     for (struct dir *d = r.dirs; d < end && !rc; d++)
         rc = finish_dir(&r, d);
-    rc = rc ? rc : put_plain_format(&r, metadata_dir);
+    rc = rc ? rc : put_plain_format(&r, cfg_str(x->cfg, CFG_METADATA_LOG_DIR));
     for (struct dir *d = r.dirs; d < end; d++) {
         for (uint32_t i = 0; i < d->parts_n; i++)
             free(d->parts[i].pieces);

@@ -314,9 +314,10 @@ def moved_by_hand(broker):
     dirs = use(broker, broker.dir, ("one", "two", "three"), **{"metadata.log.dir": str(broker.dir / "meta")})
     broker.start()
     with connect(broker) as c:
-        make(c, TOPIC, 1)
-        fill(c, [0], "one", 5)
-    for start, missed, ends in ((2, False, [broker.kill, broker.stop]), (4, True, [broker.stop])):
+        same(0, c.create_topic(TOPIC, 1, {"internal.segment.bytes": 1024}), "error of CreateTopics")
+        c.wait_for_leaders(TOPIC, 1)
+        fill(c, [0], "one", 15)  # the second start lies in a later segment, and the earlier ones await their deletion
+    for start, missed, ends in ((2, False, [broker.kill, broker.stop]), (13, True, [broker.stop])):
         with connect(broker) as c:
             delete_records(c, TOPIC, start)
         broker.stop()
@@ -333,7 +334,7 @@ def moved_by_hand(broker):
             broker.start()
             with connect(broker) as c:
                 c.wait_for_leaders(TOPIC, 1)
-                same([start, 5], [c.list_offset(TOPIC, 0, which)[2] for which in (-2, -1)], "the first and the next offset")
+                same([start, 15], [c.list_offset(TOPIC, 0, which)[2] for which in (-2, -1)], "the first and the next offset")
     broker.stop()
 
 

@@ -295,7 +295,7 @@ def recall_into_a_segment(ctx):
 
 
 def recall_is_killed(ctx):
-    """Before every fourth of its renames and removals in turn. A broker starts on some of these states."""
+    """Before its renames and removals in turn. A broker starts on some of these states."""
     if not shutil.which("strace"):
         raise Unavailable("strace is not installed")
     broker, _, expected = recalled(ctx, "killed", False)
@@ -303,10 +303,13 @@ def recall_is_killed(ctx):
     shutil.copytree(broker.data, saved := ctx.tmp / "saved")
     strace = ["strace", "-f", "-o", "/dev/null", "-e", "inject=io_uring_setup:error=ENOSYS"]  # files by system calls
     command = [ctx.build / "sluice", "tier", "recall", "-c", broker.dir / "tier.properties"]
-    for call in ("rename,renameat,renameat2", "unlink,unlinkat"):
-        for nth in range(1, 1000, 4):
+    renames = "rename,renameat,renameat2"
+    for call, step, moved in ((renames, 4, False), ("unlink,unlinkat", 4, False), (renames, 1, True)):
+        for nth in range(1, 1000, step):
             shutil.rmtree(broker.data)
             shutil.copytree(saved, broker.data)
+            if moved:  # by hand, which leaves this file behind
+                (broker.data / "log-start-offset-checkpoint").unlink()
             done = subprocess.run([*strace, "-e", f"inject={call}:signal=KILL:when={nth}", *command], capture_output=True, check=False,
                                   timeout=LIMIT, env=os.environ | {"ASAN_OPTIONS": "detect_leaks=0"})  # which cannot run under strace
             if done.returncode == 0:

@@ -115,7 +115,7 @@ static void signs_in_the_files_alone(void **state)
 }
 
 // The copy of an empty log has lost its segment, but no record.
-static void a_lone_index_of_a_whole_log(void **state)
+static void a_lone_index_of_an_empty_log(void **state)
 {
     struct log_found f = {.exists = true, .epoch = EPOCH, .has_lone_index = true};
     struct log_expected e = expected(false);
@@ -123,7 +123,9 @@ static void a_lone_index_of_a_whole_log(void **state)
     assert_int_equal(finding(e, f), LOG_WHOLE);
     e.bytes = -1; // Kafka's recovery point is only the least end
     assert_int_equal(finding(e, f), LOG_GAP);
-    e.bytes = 0;
+    e.bytes = f.bytes = BYTES; // a segment below the log start may make up for the missing one
+    assert_int_equal(finding(e, f), LOG_GAP);
+    e.bytes = f.bytes = 0;
     f.epoch++; // another broker has run since
     assert_int_equal(finding(e, f), LOG_GAP);
 }
@@ -177,7 +179,7 @@ int main(void)
         cmocka_unit_test(compaction_explains_gaps_but_not_sizes),
         cmocka_unit_test(another_broker_has_changed_the_log),
         cmocka_unit_test(signs_in_the_files_alone),
-        cmocka_unit_test(a_lone_index_of_a_whole_log),
+        cmocka_unit_test(a_lone_index_of_an_empty_log),
         cmocka_unit_test(every_verdict),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
