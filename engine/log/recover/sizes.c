@@ -92,9 +92,11 @@ void log_sizes_note(struct points *sizes, struct log *l, const struct sl_uuid *d
     }
     if (log_awaits_missing_records(l)) // the next start has to look for the gap again
         f.bytes = -1;
+    // A log that starts with its first segment needs no row. It may also have lost earlier ones, which another copy still has.
+    int64_t deleted = l->segments_n && l->segments[0]->base_offset != ends.log_start ? ends.log_start : -1;
     int64_t hash = crc32c(0, l->topic, strlen(l->topic)), crc = recover_epochs_crc(l, f.end);
-    const int64_t rows[] = {f.bytes, dir_hash(dir),       f.epoch, f.end, f.start, f.first_dirty, hash,
-                            crc,     ends.log_start ?: -1};
+    const int64_t rows[] = {f.bytes,       dir_hash(dir), f.epoch, f.end,  f.start,
+                            f.first_dirty, hash,          crc,     deleted};
     for (enum size_row row = 0; row < SIZE_ROWS; row++)
         points_set(sizes, name_row(name, &l->topic_id, row), l->partition, rows[row]);
 }
@@ -110,6 +112,8 @@ int log_sizes_restore_start(const struct points *sizes, struct log *l, const str
         return 0;
     if (l->visible.offset < start) // the move has left the high watermark behind too
         l->visible = (struct log_mark){.offset = l->noted = start};
+    sl_log(SL_INFO, "log", "partition was moved by hand, and keeps its log start partition=%s-%d offset=%lld",
+           l->topic, l->partition, (long long)start);
     return log_start_at(l, start) ?: 1;
 }
 

@@ -3,7 +3,7 @@
 //
 // The file has the format of Kafka's offset checkpoints. A partition's rows have the topics TOPIC_ID.bytes, .dir (a hash of the
 // directory.id), .epoch, .end, .start, .dirty, .name (a hash of the topic's name), .crc (of the leader epochs) and .deleted (the log
-// start, which is below .start if records are remote). A file or row that is missing proves nothing. The callers read and write the file.
+// start, remote records included, if no segment shows it). A file or row that is missing proves nothing. Callers read and write the file.
 #ifndef SLUICE_ENGINE_LOG_RECOVER_SIZES_H
 #define SLUICE_ENGINE_LOG_RECOVER_SIZES_H
 

@@ -4,7 +4,8 @@
 //   1. Plan each partition: fitting objects from its local start down to its log start. Nothing is written unless all have them.
 //   2. Stage them as segments, and read these back. A local segment that begins below the local start gets its tail staged.
 //   3. For each partition: the tail takes its name, all files below the local start go, and the staged segments take their names.
-//   4. For each directory: log-start-offset-checkpoint gets the log starts. Only now do the new segments count.
+//      Before that, log-start-offset-checkpoint gets the local start if it lacks it.
+//   4. In each directory that has a row for the partition, that file gets the log start. Only now do the new segments count.
 //   5. The files sluice.tier say that no record is remote. Then data format 5 goes, and then these files.
 // A broker can start after a crash at any point. The next run keeps what was staged, and repeats step 3 if step 4 did not follow.
 #ifndef SLUICE_ENGINE_META_TIER_RECALL_H

@@ -338,6 +338,30 @@ def moved_by_hand(broker):
     broker.stop()
 
 
+def original_put_back(broker):
+    """A copy that lacked its first segment has served for a while. Its start offset must not cost the original any record."""
+    dirs = use(broker, broker.dir, ("one", "two"))
+    broker.start()
+    with connect(broker) as c:
+        same(0, c.create_topic(TOPIC, 1, {"internal.segment.bytes": 1024}), "error of CreateTopics")
+        c.wait_for_leaders(TOPIC, 1)
+        fill(c, [0], "one", 15)
+    broker.stop()
+    at = places(dirs)[0]
+    home, copy, kept = dirs[at] / f"{TOPIC}-0", dirs[at - 1] / f"{TOPIC}-0", broker.dir / "kept"
+    shutil.copytree(home, copy, ignore=shutil.ignore_patterns(f"{0:020}.*"))
+    home.rename(kept)
+    broker.start()
+    broker.stop()
+    shutil.rmtree(copy)
+    kept.rename(home)
+    broker.start()
+    with connect(broker) as c:
+        c.wait_for_leaders(TOPIC, 1)
+        same(0, c.list_offset(TOPIC, 0, -2)[2], "the first offset")
+    broker.stop()
+
+
 def longest(broker):
     """The longest log directory holds the longest topic through rolls, restarts and a deletion. A longer one is refused."""
     parent, topic = broker.dir, "t" * 249
@@ -379,8 +403,8 @@ def run(ctx):
         broker = ctx.broker(config, name="displaced", start=False)
         ctx.results.run("dirs/displaced", lambda: displaced(ctx, broker), ctx.logs)
         broker.kill()
-    tests = [spread, apart] if ctx.upstream else [spread, unreadable, refused, linked, moved_by_hand, longest, *[removed, apart] * ctx.long]
-    for test in tests:
+    ours = [spread, unreadable, refused, linked, moved_by_hand, original_put_back, longest, *[removed, apart] * ctx.long]
+    for test in [spread, apart] if ctx.upstream else ours:
         broker = ctx.broker(config, name=test.__name__, start=False)
         ctx.results.run(f"dirs/{test.__name__}", lambda t=test, b=broker: t(b), ctx.logs)
         broker.kill()
