@@ -222,7 +222,8 @@ static void draw_letters(const struct canvas *c, const struct plot *p)
 static void draw_events(const struct canvas *c, const struct plot *p)
 {
     double free_from = 0;
-    for (const struct plot_event *e = p->events; e < p->events + p->events_n; e++) {
+    for (uint32_t i = 0; i < p->events_n; i++) {
+        const struct plot_event *e = &p->events[i];
         double x = pixel(&c->x, e->x);
         sbuf_printf(c->out, "<g class=\"event\"><path d=\"M%.1f %dV%d\"/>", x, TOP, BOTTOM);
         if (x >= free_from) {
