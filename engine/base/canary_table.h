@@ -232,6 +232,7 @@
     X(CATCH_UP_SHARES_FETCH, "replicas that are in sync fetch together with those that catch up")            \
     X(CATCH_UP_WITHOUT_FLOOR, "a replica that catches up gets only what commits leave")                      \
     X(CATCH_UP_IS_SLOW, "a node that catches up is taken for a slow one")                                    \
+    X(BUDGET_IS_SLOW, "a delay within the disk's latency budget is taken for slowness")                      \
     X(CATCH_UP_IN_ANY_ORDER, "a partition below min.insync.replicas catches up no faster than others")       \
     X(OWN_VERDICT_KEPT, "a former leader whose disk is slower for good cannot be accepted")                  \
     X(EARLY_FENCINGS_UNLIMITED, "a second broker is fenced early while the first is still away")             \

@@ -43,6 +43,11 @@ void disk_set_budget(struct disk *d, uint64_t ns)
     STORE(d->budget_ns, ns);
 }
 
+uint64_t disk_budget(const struct disk *d)
+{
+    return LOAD(d->budget_ns);
+}
+
 // ---- learning -----------------------------------------------------------------------------------------------------------
 // What was completed in some time.
 struct period {

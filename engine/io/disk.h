@@ -96,6 +96,7 @@ static inline uint64_t disk_requests_of(uint64_t bytes)
 
 // By how much background work may lengthen the median wait for a commit.
 void disk_set_budget(struct disk *d, uint64_t ns);
+uint64_t disk_budget(const struct disk *d);
 
 // A transfer of `bytes` is submitted. Returns the share of the bytes in flight that is background work.
 float disk_begin(struct disk *d, uint64_t now, enum io_class cls, uint64_t bytes);

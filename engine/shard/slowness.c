@@ -19,6 +19,9 @@ static const uint64_t SLOW_REST_NS = 300 * MS, REST_MAX_NS = 3 * SECOND;
 // A large round is slow on every disk: it gets the time for 10 MB/s.
 enum { SMALL_BYTES = 256 << 10, NS_PER_BYTE = 100 };
 
+// However high the budget is, only so much background work fits into a disk's queue. So no budget hides a SILENT follower.
+static const uint64_t BUDGET_MAX_NS = 400 * MS;
+
 static const uint64_t STRAIN_NS = 5 * SECOND, USUAL_NS = 300 * SECOND;
 static const uint64_t PROBATION_MIN_NS = 2 * SECOND, PROBATION_MAX_NS = 30 * SECOND;
 enum { PROBATION_TIMES = 2 };
@@ -82,6 +85,7 @@ static uint64_t reference_of(const struct slowness *a, uint64_t now)
 static uint64_t excess_over(const struct slowness *a, const struct bound *b, uint64_t reference, uint64_t now)
 {
     uint64_t time = now - a->since, usual = has_history(a) && !SL_CANARY(SLOW_WITHOUT_HISTORY) ? a->usual : 0;
+    usual = SL_MAX(usual, SL_CANARY(BUDGET_IS_SLOW) ? 0 : SL_MIN(a->budget, BUDGET_MAX_NS));
     if (a->bytes > SMALL_BYTES && (a->heard_at == UINT64_MAX || !slowness_on_probation(a, now)))
         time -= SL_MIN(time, (a->bytes - SMALL_BYTES) * NS_PER_BYTE);
     return time - SL_MIN(time, SL_MAX(SL_MAX(b->least, b->times_others * reference), TIMES_USUAL * usual));

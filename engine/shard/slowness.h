@@ -31,6 +31,7 @@ struct slowness {
     bool admits_slow;       // the replica reports that its disk is slower than usual
     uint64_t heard_at;      // its last fetch; UINT64_MAX: it is no follower
     uint64_t suspect_until; // the `clear_at` of any observer's verdict: one slow sample suffices
+    uint64_t budget;        // by which the operator lets background work delay a write
 
     uint64_t since;     // of the running sample; 0: none runs. The caller clears it to cancel one
     uint64_t bytes;     // the caller adds what that sample has to move

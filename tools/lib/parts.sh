@@ -301,7 +301,8 @@ kinds_of_story() {
 4 --latency --set latency-fault=15
 12 --latency --set latency-fault=16
 16 --maintenance
-1 --maintenance --set raises-budget=1,maintenance=2,reactors=1,disk-mb=20,load-percent=5,old-partitions=8,old-batch-bytes=50000
+2 --maintenance --set raises-budget=1
+1 --maintenance --set raises-budget=1,budget-ms=40,maintenance=2,reactors=1,disk-mb=20,load-percent=5,old-partitions=8,old-batch-bytes=50000
 12 --tier
 12 --tier --txns
 16 --tier --cluster

@@ -140,6 +140,22 @@ static void large_rounds_take_longer(void **state)
     assert_int_equal(run(20000, 300, 1, 1), 0);
 }
 
+// A disk that fails beyond it is still found, and a silent follower as soon as with any budget.
+static void the_latency_budget_is_no_slowness(void **state)
+{
+    for (uint64_t ms = 5; ms <= 10000; ms *= 2) {
+        uint64_t allowed = SL_MIN(5 * ms, UINT64_C(2000));
+        begin_healthy(3);
+        judged->budget = ms * MS;
+        assert_int_equal(run(20000, allowed, 1, 1) + run(10, 1, 1, 1), 0);
+        assert_in_range(run(10000, 2 * allowed, 1, 1), 1, 2200);
+        begin_healthy(3);
+        judged->budget = ms * MS;
+        judged->heard_at = now;
+        assert_in_range(run(2900, 9000, 1, 1), 1, 2050);
+    }
+}
+
 // Earlier probations make no difference.
 static void probation_is_twice_the_slow_time(void **state)
 {
@@ -185,12 +201,19 @@ static void a_silent_follower_is_always_found(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(outliers_are_found_in_time),    cmocka_unit_test(short_stalls_are_tolerated),
-        cmocka_unit_test(overloaded_disks_take_turns),   cmocka_unit_test(strain_fades_without_writes),
-        cmocka_unit_test(strain_ends_under_load),        cmocka_unit_test(equals_and_the_always_slower_stay),
-        cmocka_unit_test(a_report_replaces_the_history), cmocka_unit_test(a_suspect_needs_less_evidence),
-        cmocka_unit_test(large_rounds_take_longer),      cmocka_unit_test(probation_is_twice_the_slow_time),
-        cmocka_unit_test(hiccups_do_not_add_up),         cmocka_unit_test(a_silent_follower_is_always_found),
+        cmocka_unit_test(outliers_are_found_in_time),
+        cmocka_unit_test(short_stalls_are_tolerated),
+        cmocka_unit_test(overloaded_disks_take_turns),
+        cmocka_unit_test(strain_fades_without_writes),
+        cmocka_unit_test(strain_ends_under_load),
+        cmocka_unit_test(equals_and_the_always_slower_stay),
+        cmocka_unit_test(a_report_replaces_the_history),
+        cmocka_unit_test(a_suspect_needs_less_evidence),
+        cmocka_unit_test(large_rounds_take_longer),
+        cmocka_unit_test(probation_is_twice_the_slow_time),
+        cmocka_unit_test(the_latency_budget_is_no_slowness),
+        cmocka_unit_test(hiccups_do_not_add_up),
+        cmocka_unit_test(a_silent_follower_is_always_found),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

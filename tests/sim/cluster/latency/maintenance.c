@@ -13,6 +13,8 @@
 #include "tests/sim/speed.h"
 #include "tests/sim/steer.h"
 
+#include <stdio.h>
+
 enum {
     STEP_MS = 50,
     CALM_MS = 1500,
@@ -27,6 +29,7 @@ enum {
     LOAD_RATE_MAX = 400,
     BOUNDED_PERCENT = 20, // of the disk: the load up to which latency has a bound
     TIMES_CALM = 4,
+    AMPLE_BUDGET_MS = 40,
     SLOW_PERCENT = 3, // of a few hundred writes; each partition that joins the ISR delays some
 };
 
@@ -49,7 +52,8 @@ struct maintenance {
     uint32_t load_percent, partitions, batch_bytes, batches; // the last three of each old topic
     struct old_topic old, needed;
     struct old_topic *topic; // that the operator works on
-    bool working, raises_budget;
+    bool working;
+    uint32_t budget_ms; // to which the operator raises the latency budget; 0: it stays
 };
 
 static void configure(struct cluster *c, struct machine *m, struct config *cfg)
@@ -60,7 +64,7 @@ static void configure(struct cluster *c, struct machine *m, struct config *cfg)
     machine_set(cfg, "sluice.journal.file.bytes", "%d", 8 << 20);
     machine_set(cfg, "sluice.commit.max.bytes", "%d", 1 << 20);
     machine_set(cfg, "sluice.pool.bytes", "%d", 128 << 20);
-    if (x->raises_budget) // with a smaller one, every change of the brokers' settings is refused
+    if (x->budget_ms) // with a smaller one, every change of the brokers' settings is refused
         machine_set(cfg, "log.cleaner.dedupe.buffer.size", "%d", 2 << 20);
 }
 
@@ -163,7 +167,9 @@ static void move(struct maintenance *x, struct visitor *v)
 static void raise_budget(struct maintenance *x, struct visitor *v)
 {
     struct setting_change c;
-    setting_change_init(&c, "", "sluice.disk.latency.budget.us", "40000");
+    char us[16];
+    snprintf(us, sizeof(us), "%u", x->budget_ms * 1000);
+    setting_change_init(&c, "", "sluice.disk.latency.budget.us", us);
     c.resource.resource_type = META_RES_BROKER;
     if (!visitor_ask(v, KEY_INCREMENTAL_ALTER_CONFIGS, 1, &c.request, &c.response) ||
         c.response.responses->error_code)
@@ -291,12 +297,12 @@ static void measure(struct maintenance *x)
     run_say(t->r, "trial: %llu bytes in %u ms; %llu of %llu writes over %llu us, the longest %llu us",
             (unsigned long long)lacked, ms, (unsigned long long)g->slow, (unsigned long long)g->completed,
             (unsigned long long)g->limit_ns / 1000, (unsigned long long)g->longest_ns / 1000);
-    if (x->load_percent <= BOUNDED_PERCENT && g->completed && !x->raises_budget)
+    if (x->load_percent <= BOUNDED_PERCENT && g->completed && !x->budget_ms)
         speed_at_most(t->r, 100.0 * (double)g->slow / (double)g->completed, SLOW_PERCENT,
                       "%s: %% of writes that take %d times the calm maximum", t->name, TIMES_CALM);
     // Otherwise the time is that of joining, or of round trips.
     if (lacked >= t->world.disk_bytes_per_s && t->world.disk_write.max_ns <= MS && !x->distance_ns)
-        speed_at_least(t->r, 100 * copied / (ms / 1000.0) / left, x->raises_budget ? 70 : 40,
+        speed_at_least(t->r, 100 * copied / (ms / 1000.0) / left, x->budget_ms >= AMPLE_BUDGET_MS ? 70 : 40,
                        "%s: %% of what the producers leave of the disk", t->name);
     cluster_each_node(m, &t->c)
     {
@@ -358,7 +364,8 @@ void story_maintenance(struct run *r)
     x.task = (enum task)CHOICE("maintenance", (r->seed - 1) % TASKS);
     SL_ASSERT(x.task < TASKS);
     t->name = TASK_NAMES[x.task];
-    x.raises_budget = CHOICE("raises-budget", false);
+    if (CHOICE("raises-budget", false)) // from 3 ms to 6 s, with each task in turn
+        x.budget_ms = CHOICE("budget-ms", 3U << (r->seed - 1) / TASKS % 12);
     draw(&x, r);
     trial_form(t);
     for (uint32_t id = (uint32_t)t->victim->id, other = id % t->c.n + 1; other != id;
@@ -374,7 +381,7 @@ void story_maintenance(struct run *r)
     run_say(r, "trial: disk=%llu load=%u%% old_partitions=%u batches=%ux%u",
             (unsigned long long)t->world.disk_bytes_per_s, x.load_percent, x.partitions, x.batches,
             x.batch_bytes);
-    if (x.raises_budget)
+    if (x.budget_ms)
         operate(&x, NULL, raise_budget);
     make_backlog(&x);
     trial_mark(t);
