@@ -107,7 +107,8 @@
     X(SLUICE_DISK_LATENCY_BUDGET_US, "sluice.disk.latency.budget.us", INT, "2000", RANGE(1, 10000000), MEDIUM, \
       CLUSTER_WIDE, USED, 0, \
       "How much reads of old records, replicas that catch up, compaction and other background I/O may add to the median " \
-      "produce latency, in microseconds. They take all of the disk that fits within it.") \
+      "produce latency, in microseconds. They take all of the disk that fits within it. A replica is not " \
+      "removed from the ISR as slow while its writes take less than five times this, or 2 s if that is less.") \
     X(SLUICE_DISK_BYTES_PER_SECOND, "sluice.disk.bytes.per.second", LONG, "0", RANGE(0, INT64_C(1) << 40), MEDIUM, \
       READ_ONLY, USED, 0, \
       "Throughput limit of each data volume, reads and writes together, as its provider states it. Background work " \

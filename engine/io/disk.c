@@ -15,7 +15,10 @@ static const uint64_t SPENT_NS = 20 * MS; // that commits may run ahead of it
 static const uint64_t NOISE_NS = 200 * US;
 static const uint64_t STAGGER_NS = 400 * US; // overlapping commits start about so far apart, at least
 static const uint64_t BACKOFF_NS = 50 * MS, BACKOFF_MAX_NS = 10 * SECOND;
+static const uint64_t TOLERATED_MAX_NS =
+    2 * SECOND; // whatever the budget, only DEPTH_MAX is ahead of a commit
 enum {
+    TIMES_BUDGET = 5,
     WINDOW_COMMITS = 8,
     FIRST_COMMITS = 16, // of which the fastest is the first estimate of the round trip
     FIRST_WINDOWS = 16, // in which that estimate still rises quickly, and commits do not overlap
@@ -43,9 +46,9 @@ void disk_set_budget(struct disk *d, uint64_t ns)
     STORE(d->budget_ns, ns);
 }
 
-uint64_t disk_budget(const struct disk *d)
+uint64_t disk_tolerated_ns(const struct disk *d)
 {
-    return LOAD(d->budget_ns);
+    return SL_MIN(TIMES_BUDGET * LOAD(d->budget_ns), TOLERATED_MAX_NS);
 }
 
 // ---- learning -----------------------------------------------------------------------------------------------------------

@@ -96,7 +96,8 @@ static inline uint64_t disk_requests_of(uint64_t bytes)
 
 // By how much background work may lengthen the median wait for a commit.
 void disk_set_budget(struct disk *d, uint64_t ns);
-uint64_t disk_budget(const struct disk *d);
+// How long a single write may take because of that: the budget bounds only the median. At most 2 s.
+uint64_t disk_tolerated_ns(const struct disk *d);
 
 // A transfer of `bytes` is submitted. Returns the share of the bytes in flight that is background work.
 float disk_begin(struct disk *d, uint64_t now, enum io_class cls, uint64_t bytes);

@@ -169,7 +169,7 @@ static void begin(struct slow_watch *w, struct slow_account *a)
         return;
     a->sample++;
     a->sent_at = 0;
-    a->s.budget = disk_budget(w->front->env.sched.disk);
+    a->s.tolerated = disk_tolerated_ns(w->front->env.sched.disk);
     slowness_begin(&a->s, now_of(w->front));
     arm(w);
 }

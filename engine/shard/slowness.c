@@ -19,9 +19,6 @@ static const uint64_t SLOW_REST_NS = 300 * MS, REST_MAX_NS = 3 * SECOND;
 // A large round is slow on every disk: it gets the time for 10 MB/s.
 enum { SMALL_BYTES = 256 << 10, NS_PER_BYTE = 100 };
 
-// However high the budget is, only so much background work fits into a disk's queue. So no budget hides a SILENT follower.
-static const uint64_t BUDGET_MAX_NS = 400 * MS;
-
 static const uint64_t STRAIN_NS = 5 * SECOND, USUAL_NS = 300 * SECOND;
 static const uint64_t PROBATION_MIN_NS = 2 * SECOND, PROBATION_MAX_NS = 30 * SECOND;
 enum { PROBATION_TIMES = 2 };
@@ -85,7 +82,6 @@ static uint64_t reference_of(const struct slowness *a, uint64_t now)
 static uint64_t excess_over(const struct slowness *a, const struct bound *b, uint64_t reference, uint64_t now)
 {
     uint64_t time = now - a->since, usual = has_history(a) && !SL_CANARY(SLOW_WITHOUT_HISTORY) ? a->usual : 0;
-    usual = SL_MAX(usual, SL_CANARY(BUDGET_IS_SLOW) ? 0 : SL_MIN(a->budget, BUDGET_MAX_NS));
     if (a->bytes > SMALL_BYTES && (a->heard_at == UINT64_MAX || !slowness_on_probation(a, now)))
         time -= SL_MIN(time, (a->bytes - SMALL_BYTES) * NS_PER_BYTE);
     return time - SL_MIN(time, SL_MAX(SL_MAX(b->least, b->times_others * reference), TIMES_USUAL * usual));
@@ -185,12 +181,16 @@ void slowness_check(struct slowness *a, uint64_t now)
     bool silent = is_silent(a, now);
     if (!silent && !excess_over(a, &SLOW, reference, now))
         return;
+    a->exceeded_at = now;
+    uint64_t beyond = now - a->since - SL_MIN(now - a->since, SL_CANARY(BUDGET_IS_SLOW) ? 0 : a->tolerated);
+    if (!silent && !beyond)
+        return;
     uint64_t from = SL_MAX(a->since, a->counted_at), rest = from - a->counted_at;
     rest = a->counted_at == a->sampled_at && rest <= REST_MAX_NS ? rest : 0; // nothing fades in it
     uint64_t lasted = slowness_lasted(a->clear_at, from - rest) + SL_MIN(rest, SLOW_REST_NS) + now - from;
     a->clear_at = now + SL_MIN(PROBATION_TIMES * lasted, PROBATION_MAX_NS);
     a->counted_at = now;
-    uint64_t stalled = excess_over(a, &STALLED, reference, now),
+    uint64_t stalled = SL_MIN(excess_over(a, &STALLED, reference, now), beyond),
              earlier = lasted - SL_MIN(lasted, now - a->since);
     if (silent || now < a->suspect_until || lasted >= OUTLIER_SLOW_NS ||
         (stalled && stalled + earlier / 3 >= OUTLIER_STALLED_NS))
@@ -222,7 +222,7 @@ void slowness_end(struct slowness *a, uint64_t now)
         a->strain = strain_of(a, now) + toward(0, time, (double)time / (double)STRAIN_NS);
         a->strained_at = now;
     }
-    if (now <= a->heard_at && a->counted_at != now && !a->admits_slow)
+    if (now <= a->heard_at && a->exceeded_at != now && !a->admits_slow)
         learn_usual(a, time);
 }
 

@@ -31,12 +31,13 @@ struct slowness {
     bool admits_slow;       // the replica reports that its disk is slower than usual
     uint64_t heard_at;      // its last fetch; UINT64_MAX: it is no follower
     uint64_t suspect_until; // the `clear_at` of any observer's verdict: one slow sample suffices
-    uint64_t budget;        // by which the operator lets background work delay a write
+    uint64_t tolerated;     // a sample that is no longer than this is not slow: background work may cause it
 
-    uint64_t since;     // of the running sample; 0: none runs. The caller clears it to cancel one
-    uint64_t bytes;     // the caller adds what that sample has to move
-    uint64_t reference; // the highest time of the others during it: they may recover first
-    bool partial;       // its beginning was discarded
+    uint64_t since;       // of the running sample; 0: none runs. The caller clears it to cancel one
+    uint64_t bytes;       // the caller adds what that sample has to move
+    uint64_t reference;   // the highest time of the others during it: they may recover first
+    bool partial;         // its beginning was discarded
+    uint64_t exceeded_at; // when a sample was last found slow, or would have been without `tolerated`
 
     uint64_t last, usual;         // of finished samples: the last, and the mean of some minutes
     uint64_t sampled_at, samples; // when the last ended, and how many `usual` has

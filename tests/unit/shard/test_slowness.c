@@ -140,19 +140,24 @@ static void large_rounds_take_longer(void **state)
     assert_int_equal(run(20000, 300, 1, 1), 0);
 }
 
-// A disk that fails beyond it is still found, and a silent follower as soon as with any budget.
-static void the_latency_budget_is_no_slowness(void **state)
+// Such a delay never becomes usual, so a disk that fails afterwards is still found, and a silent follower as soon as ever.
+static void a_tolerated_delay_is_not_slowness(void **state)
 {
-    for (uint64_t ms = 5; ms <= 10000; ms *= 2) {
-        uint64_t allowed = SL_MIN(5 * ms, UINT64_C(2000));
-        begin_healthy(3);
-        judged->budget = ms * MS;
-        assert_int_equal(run(20000, allowed, 1, 1) + run(10, 1, 1, 1), 0);
-        assert_in_range(run(10000, 2 * allowed, 1, 1), 1, 2200);
-        begin_healthy(3);
-        judged->budget = ms * MS;
-        judged->heard_at = now;
-        assert_in_range(run(2900, 9000, 1, 1), 1, 2050);
+    for (uint64_t ms = 25; ms <= 2000; ms += ms / 2) {
+        for (int ending = 0; ending < 3; ending++) {
+            begin_healthy(3);
+            judged->tolerated = ms * MS;
+            assert_int_equal(run(600000, ms, 1, 1) + run(10, 1, 1, 1), 0);
+            if (ending == 0) {
+                assert_in_range(run(10000, 2 * ms, 1, 1), 1, 2200);
+            } else if (ending == 1) {
+                judged->heard_at = now;
+                assert_in_range(run(2900, 9000, 1, 1), 1, 2050);
+            } else {
+                judged->tolerated = 0;
+                assert_in_range(run(5000, 30, 1, 1), 1000, 2000);
+            }
+        }
     }
 }
 
@@ -211,7 +216,7 @@ int main(void)
         cmocka_unit_test(a_suspect_needs_less_evidence),
         cmocka_unit_test(large_rounds_take_longer),
         cmocka_unit_test(probation_is_twice_the_slow_time),
-        cmocka_unit_test(the_latency_budget_is_no_slowness),
+        cmocka_unit_test(a_tolerated_delay_is_not_slowness),
         cmocka_unit_test(hiccups_do_not_add_up),
         cmocka_unit_test(a_silent_follower_is_always_found),
     };
