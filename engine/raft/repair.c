@@ -6,7 +6,11 @@
 #include "engine/base/time_units.h"
 #include "engine/log/format/textfiles.h"
 
-enum { RETRY_MS = 1000, REST_MS = 500, FAILED_READ_MS = 3500 };
+enum {
+    RETRY_MS = 1000,
+    REST_MS = RETRY_MS + 500, // a reader that is busy at first gets a second turn
+    FAILED_READ_MS = 3500,
+};
 
 bool raft_repair_due(const struct raft *q)
 {
@@ -42,7 +46,7 @@ void raft_cannot_serve(struct raft *q)
     uint64_t now = raft_now(q);
     // A follower that is refused gives its leader up for a while.
     if (q->repair.unable_since < q->role_since ||
-        now > q->repair.unable_at + q->fetch_ns + 2 * q->election_ns + FAILED_READ_MS * MS)
+        now > q->repair.unable_at + q->fetch_ns + 2 * q->election_ns + (REST_MS + FAILED_READ_MS) * MS)
         q->repair.unable_since = now;
     q->repair.unable_at = now;
 }

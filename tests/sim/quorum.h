@@ -34,6 +34,7 @@ struct qlife {
     struct raft_arbiter arbiter;
     bool dead, stopping, restoring;
     bool scrubbing, only_repairs, no_snapshots; // the last two: which snapshots its reader writes
+    uint32_t busy_ms; // for which that reader goes on with other work after the next damage is found
     int64_t read_end;
     uint64_t digest; // of everything before read_end
     int32_t led_epoch;

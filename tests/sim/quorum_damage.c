@@ -167,6 +167,7 @@ void quorum_drill_damaged_source(struct qnode *leader, struct qnode *follower, b
     scrub(leader);
     sim_run(all->run->w, 2 * SEC, NULL, NULL);
     leader->life->no_snapshots = !can_repair;
+    leader->life->busy_ms = CHOICE("reader-busy-ms", run_below(all->run, 800));
     damage(leader, CHOICE("damages-log", run_chance(all->run, 1, 3)) ? ".log" : ".checkpoint");
     qnode_crash(empty, true);
     qnode_new_disk(empty);

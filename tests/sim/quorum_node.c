@@ -247,6 +247,11 @@ static void work(struct qlife *l)
         if (s->read_end < goal)
             run_fail(all->run, "node %d has a high watermark within a batch", l->node->key.id);
         quorum_check_read(l, s->read_end, 0);
+        if (s->damaged && l->busy_ms) {
+            fiber_sleep(l->busy_ms * MS);
+            l->busy_ms = 0;
+            continue;
+        }
         be64_store(state, l->digest);
         if (raft_snapshot_due(l->raft) && !l->no_snapshots && (s->damaged || !l->only_repairs))
             (void)raft_snapshot(l->raft, &(struct raft_record){state, sizeof(state)}, 1);
