@@ -99,15 +99,6 @@ static struct mirror_topic_offsets fetched_in(const struct mirror_group_offsets 
     return found ? *found : (struct mirror_topic_offsets){0};
 }
 
-// `v` is NULL without such a record.
-static struct mirror_topic_offsets saved_in(struct comparison *c, const char *kind, const char *group,
-                                            const struct compared_topic *t)
-{
-    struct mirror_topic_offsets out = {0};
-    const char *value = t->id ? mirror_state_get(&c->s->state, mirror_key(c->a, kind, t->id, group)) : NULL;
-    return mirror_offsets_read(c->a, value, &out.v, &out.n) ? out : (struct mirror_topic_offsets){0};
-}
-
 static const struct mirror_offset *entry_at(const struct mirror_topic_offsets *of, int32_t partition)
 {
     return of->n ? bsearch(&partition, of->v, of->n, sizeof(*of->v), sl_compare_i32) : NULL;
@@ -140,8 +131,10 @@ static void compare_in(struct gathering *g, uint32_t at, const struct compared_t
 {
     struct comparison *c = g->c;
     struct compared_group *group = &c->groups[at];
-    struct mirror_topic_offsets saved = saved_in(c, "offsets", group->name, t),
-                                placed = saved_in(c, "placed", group->name, t);
+    struct mirror_topic_offsets saved =
+                                    mirror_state_offsets(&c->s->state, c->a, "offsets", t->id, group->name),
+                                placed =
+                                    mirror_state_offsets(&c->s->state, c->a, "placed", t->id, group->name);
     struct mirror_topic_offsets ours = fetched_in(g->ours ? &g->ours[at] : NULL, t), theirs = {0};
     bool moved = t->id && mirror_state_get(&c->s->state, mirror_key(c->a, "moved", t->id, group->name)),
          own = false;

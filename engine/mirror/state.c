@@ -84,6 +84,14 @@ const char *mirror_state_get(const struct state *s, const char *key)
     return e ? e->value : NULL;
 }
 
+struct mirror_topic_offsets mirror_state_offsets(const struct state *s, struct arena *a, const char *kind,
+                                                 const struct sl_uuid *id, const char *group)
+{
+    struct mirror_topic_offsets t = {0};
+    const char *value = id ? mirror_state_get(s, mirror_key(a, kind, id, group)) : NULL;
+    return mirror_offsets_read(a, value, &t.v, &t.n) ? t : (struct mirror_topic_offsets){0};
+}
+
 const struct state_entry *mirror_state_next(const struct state *s, const struct state_entry *e,
                                             const char *prefix)
 {

@@ -5,7 +5,7 @@
 #include "engine/base/table.h"
 #include "engine/client/writer.h"
 #include "engine/io/fiber.h"
-#include "engine/mirror/records.h"
+#include "engine/mirror/offsets.h"
 
 struct state_entry {
     char *key, *value;
@@ -53,6 +53,9 @@ int mirror_state_write_guarded(struct state *s, struct state_changes *changes, s
 // NULL: no such key.
 const struct state_entry *mirror_state_find(const struct state *s, const char *key);
 const char *mirror_state_get(const struct state *s, const char *key);
+// A group's offsets in one topic, from the record of that `kind`. `v` is NULL without one, or without an `id`.
+struct mirror_topic_offsets mirror_state_offsets(const struct state *s, struct arena *a, const char *kind,
+                                                 const struct sl_uuid *id, const char *group);
 // Adds a change unless the state has that value already. `value` NULL deletes the key.
 void mirror_state_set(const struct state *s, struct state_changes *changes, const char *key,
                       const char *value);

@@ -95,25 +95,18 @@ static int translate(struct transfer *x, const char *name, struct pair *p, struc
 }
 
 // ---- one group -------------------------------------------------------------------------------------------------------
-// `v` is NULL without such a record.
-static struct mirror_topic_offsets saved_offsets(struct transfer *x, const char *kind, const struct pair *p,
-                                                 const char *group)
-{
-    struct mirror_topic_offsets t = {0};
-    const char *value = mirror_state_get(&x->s.state, mirror_key(&x->arena, kind, &p->id, group));
-    return mirror_offsets_read(&x->arena, value, &t.v, &t.n) ? t : (struct mirror_topic_offsets){0};
-}
-
 // An offset that has not changed on the target since the promotion or the last failback is left out: the group may run at the source.
 static int translate_topic(struct transfer *x, const char *name, const struct mirror_topic_offsets *target,
                            const struct mirror_topic_offsets *source, struct mirror_topic_offsets *out)
 {
     const struct pair *first = find_pair(x, target->name, 0);
-    struct mirror_topic_offsets promoted = saved_offsets(x, "placed", first, name),
-                                returned = saved_offsets(x, "failback", first, name);
+    struct mirror_topic_offsets promoted =
+                                    mirror_state_offsets(&x->s.state, &x->arena, "placed", &first->id, name),
+                                returned = mirror_state_offsets(&x->s.state, &x->arena, "failback",
+                                                                &first->id, name);
     int rc = 0;
     if (!promoted.v) // older builds committed the saved offsets, which may have changed since
-        promoted = saved_offsets(x, "offsets", first, name);
+        promoted = mirror_state_offsets(&x->s.state, &x->arena, "offsets", &first->id, name);
     *out = (struct mirror_topic_offsets){.name = target->name,
                                          .v = must_array(&x->arena, target->n, sizeof(*out->v))};
     for (uint32_t i = 0; i < target->n && !rc; i++) {
