@@ -407,9 +407,10 @@ static int boot(struct broker *b)
         return rc;
     rc = cfg_clustered(b->cfg) ? cluster_load(b, &id) : load_alone(b, &id);
     struct journal_config jc = journal_settings(b);
+    bool used_sizes = false;
     if (!rc && cfg_is_broker(b->cfg)) {
         limit_watch_configure(b, meta_boot_image(b->meta));
-        rc = recover_partitions(b);
+        rc = recover_partitions(b, &used_sizes);
     }
     if (!rc && cfg_is_broker(b->cfg))
         producer_limit_loaded(reactor_current(), &b->producers);
@@ -421,7 +422,7 @@ static int boot(struct broker *b)
         cluster_make_room(b, &jc);
     }
     if (!rc)
-        rc = dirs_begin_life(b, &jc);
+        rc = dirs_begin_life(b, &jc, used_sizes);
     return rc ? rc : place_services(b);
 }
 

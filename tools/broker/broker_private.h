@@ -126,11 +126,10 @@ int dirs_place_shards(struct broker *b);
 struct shard *dir_shard(const struct broker *b, uint32_t dir, const struct sl_uuid *topic, int32_t partition);
 // An error of this directory's at a start: 0 if the broker goes on without it, else rc.
 int dir_give_up(struct broker *b, uint32_t dir, int rc, const char *why);
-// Every directory's new life.
-int dirs_begin_life(struct broker *b, const struct journal_config *jc);
+// Begins the new journal of every directory. `used_sizes`: as recover_partitions has set it.
+int dirs_begin_life(struct broker *b, const struct journal_config *jc, bool used_sizes);
 // Clean ends, of those that were stopped cleanly. The first error of one that had not failed before.
 int dirs_end(struct broker *b);
-void dirs_remove_sizes(const struct broker *b); // sluice.sizes, once a start has judged all logs by it. Fiber
 void dirs_destroy(struct broker *b);
 // shard_count.c. Fiber, after dirs_open. Finds the directories' devices, and makes the placement final.
 void shard_count_choose(struct broker *b, uint64_t first_file_bytes);
@@ -139,8 +138,8 @@ int cluster_load(struct broker *b, const struct meta_identity *id);
 void cluster_make_room(struct broker *b, const struct journal_config *jc); // Fiber. Before dirs_begin_life
 // coordinators.c
 extern const struct coord_topics broker_coord_topics;
-// recover.c: every partition of the image that lives here. Fiber.
-int recover_partitions(struct broker *b);
+// recover.c: every partition of the image that lives here. Fiber. `used_sizes`: all were judged by sluice.sizes.
+int recover_partitions(struct broker *b, bool *used_sizes);
 // tier.c. Fibers, but for the last.
 int tier_host_make(struct broker *b, const char *cluster_id); // after dirs_open
 int tier_check_logs(struct broker *b); // after recovery: refuses remote records without a store

@@ -554,7 +554,14 @@ static int raise_generations(struct broker *b)
     return rc;
 }
 
-int dirs_begin_life(struct broker *b, const struct journal_config *jc)
+static void remove_sizes(const struct broker *b)
+{
+    char path[SL_PATH_BYTES];
+    snprintf(path, sizeof(path), "%s/" LOG_SIZES_FILE, b->dirs[b->meta_dir].path);
+    (void)fio_unlink(path, false);
+}
+
+int dirs_begin_life(struct broker *b, const struct journal_config *jc, bool used_sizes)
 {
     char err[900];
     int rc = 0;
@@ -568,7 +575,13 @@ int dirs_begin_life(struct broker *b, const struct journal_config *jc)
         if (rc)
             rc = dir_give_up(b, i, rc, err);
     }
-    return rc ? rc : raise_generations(b);
+    rc = rc ? rc : raise_generations(b);
+    // Until every directory has its new journal, only that file may know where a moved log starts.
+    for (uint32_t i = 0; i < b->dirs_n; i++)
+        used_sizes &= dir_up(&b->dirs[i]);
+    if (!rc && used_sizes)
+        remove_sizes(b);
+    return rc;
 }
 
 static int end_one(struct broker *b, struct bdir *d)
@@ -578,13 +591,6 @@ static int end_one(struct broker *b, struct bdir *d)
                                meta_broker_epoch(b->meta));
     int rc = shard_stop_error(d->shards[0]); // the metadata log alone, which has no checkpoint files
     return rc ? rc : store_end_clean(d->store, -1);
-}
-
-void dirs_remove_sizes(const struct broker *b)
-{
-    char path[SL_PATH_BYTES];
-    snprintf(path, sizeof(path), "%s/" LOG_SIZES_FILE, b->dirs[b->meta_dir].path);
-    (void)fio_unlink(path, false);
 }
 
 struct listing {
@@ -611,7 +617,7 @@ static void store_sizes(const struct broker *b)
             if (!shard_stop_error(x.d->shards[i]))
                 (void)shard_each_log(x.d->shards[i], list_log, &x);
     if (!x.sizes.n || points_write(&x.sizes, b->dirs[b->meta_dir].path, LOG_SIZES_FILE))
-        dirs_remove_sizes(b);
+        remove_sizes(b);
 }
 
 int dirs_end(struct broker *b)

@@ -242,7 +242,7 @@ int recover_all(struct recovery *run)
     return dirs_finish(run);
 }
 
-int recover_partitions(struct broker *b)
+int recover_partitions(struct broker *b, bool *used_sizes)
 {
     struct recovery run = {.b = b, .mode = cfg_clustered(b->cfg) ? LOG_REPLICA : LOG_STANDALONE};
     uint64_t t0 = run.said_ns = reactor_now(reactor_current());
@@ -253,13 +253,9 @@ int recover_partitions(struct broker *b)
             points_load(&run.ends[i], b->dirs[i].path, RECOVERY_POINTS_FILE))
             run.ends_unread |= 1u << i;
     int rc = run.mode == LOG_REPLICA ? recover_node(&run) : recover_standalone(&run);
-    bool found_all = !rc && !run.offline; // otherwise a copy may turn up later
-    for (uint32_t i = 0; i < b->dirs_n; i++) {
-        found_all &= dir_up(&b->dirs[i]);
+    *used_sizes = run.sizes.n && !run.offline; // otherwise a copy may turn up later
+    for (uint32_t i = 0; i < b->dirs_n; i++)
         points_free(&run.ends[i]);
-    }
-    if (found_all && run.sizes.n && !run.needs_sizes)
-        dirs_remove_sizes(b);
     points_free(&run.sizes);
     doubts_free(&run.stored);
     doubts_free(&run.noted);

@@ -78,10 +78,9 @@ int judge_recovered(struct recovery *run, const struct job *j, uint32_t dir, str
     const struct bdir *dirs = run->b->dirs;
     struct log_expected e = judge_expected(run, j, (int)dir);
     bool is_unwritten = !e.by_journal && !store_lost_journal(dirs[dir].store);
-    int restored = is_unwritten ? log_sizes_restore_start(&run->sizes, l, &dirs[dir].id) : 0;
-    if (restored < 0)
-        return restored;
-    run->needs_sizes |= restored;
+    int rc = is_unwritten ? log_sizes_restore_start(&run->sizes, l, &dirs[dir].id) : 0;
+    if (rc)
+        return rc;
     struct log_found f = log_measure(l, &e);
     struct log_loss loss = log_compare(&e, &f);
     if (!e.by_journal)

@@ -32,7 +32,6 @@ struct recovery {
     enum log_mode mode;
     bool last_pass; // all logs that exist are recovered
     struct points sizes;
-    bool needs_sizes; // until the new journals are durable, nothing else has the start of some log
     // The logs of each directory's last clean shutdown. They are listed by name, so the list ends with the next journal.
     struct points ends[SHARD_DIRS_MAX];
     uint32_t ends_unread;        // bits: that list is damaged

@@ -114,7 +114,7 @@ int log_sizes_restore_start(const struct points *sizes, struct log *l, const str
         l->visible = (struct log_mark){.offset = l->noted = start};
     sl_log(SL_INFO, "log", "partition was moved by hand, and keeps its log start partition=%s-%d offset=%lld",
            l->topic, l->partition, (long long)start);
-    return log_start_at(l, start) ?: 1;
+    return log_start_at(l, start);
 }
 
 void log_sizes_check_first_dirty(const struct points *sizes, struct log *l)

@@ -23,7 +23,7 @@ struct sl_uuid log_sizes_id_of(const struct points *sizes, const char *topic, in
 void log_sizes_expect(const struct points *sizes, const struct sl_uuid *topic, int32_t partition,
                       struct log_expected *e);
 // Fiber. A move by hand leaves log-start-offset-checkpoint behind. So a recovered log gets its start back if it lies in another directory
-// than at the shutdown, and nobody has written it since. 1: the start has moved; 0: it has not; -errno.
+// than at the shutdown, and nobody has written it since. 0 or -errno.
 int log_sizes_restore_start(const struct points *sizes, struct log *l, const struct sl_uuid *dir);
 // After the log was judged. If it is not what the shutdown left, its first dirty offset counts only if whoever changed the log has moved
 // that too: Kafka does not while its cleaner is disabled, nor does an operator who restores a partition (S18).

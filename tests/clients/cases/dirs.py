@@ -321,6 +321,10 @@ def moved_by_hand(broker):
         with connect(broker) as c:
             delete_records(c, TOPIC, start)
         broker.stop()
+        if not missed:  # a start that fails after recovery, as on a full disk, is a reason for such a move
+            wrapper, broker.wrapper = broker.wrapper, ["prlimit", "--fsize=100000", "env", "--ignore-signal=XFSZ", *broker.wrapper]
+            refuses(broker, "File too large")
+            broker.wrapper = wrapper
         at = places(dirs)[0]
         (dirs[at] / f"{TOPIC}-0").rename(dirs[at - 1] / f"{TOPIC}-0")
         if missed:  # this run rewrites the old directory's file
