@@ -516,6 +516,9 @@
     X(METADATA_END_NOT_NOTED, "mistakes: the metadata log may end before what sluice.sizes says")            \
     X(SHORT_SNAPSHOT_LOADED, "mistakes: a metadata snapshot without its footer is loaded")                   \
     X(COVERED_DAMAGE_REFUSED, "mistakes: damage to metadata files that are not needed stops a start")        \
+    X(UNNAMED_MOVE_IGNORED, "mistakes: an empty log that lost partition.metadata during a move is a stray")  \
+    X(REPAIRED_GAP_REFUSED,                                                                                  \
+      "mistakes: a gap that a repair has left in the metadata log hides later batches")                      \
     X(COVERED_DAMAGE_CUTS, "mistakes: the metadata log is truncated before a snapshot replaces it")          \
     X(GIVEN_UP_METADATA_EXPIRES, "mistakes: retention runs by settings whose change may be lost")            \
     X(GIVEN_UP_TOPICS_VANISH, "mistakes: topics that the metadata has lost are not recovered")               \

@@ -90,7 +90,10 @@ static int refuse_unnamed(struct recovery *run, const struct job *j, int dir)
     struct log_found f = log_measure_files(job_path(run, j, dir, "", path), true);
     bool in_journal =
         f.exists && judge_expected(run, j, dir).by_journal && !SL_CANARY(UNNAMED_JOURNAL_IGNORED);
-    if (!in_journal && !f.bytes && (!f.end || SL_CANARY(UNNAMED_EXPIRED_IS_NEW)))
+    // Of an interrupted move's two copies, the other one would pass for a log that was moved by hand.
+    bool moves = !SL_CANARY(UNNAMED_MOVE_IGNORED) &&
+                 log_is_marked(run->b->dirs[dir].path, j->topic->name, j->partition) > 0;
+    if (!in_journal && !moves && !f.bytes && (!f.end || SL_CANARY(UNNAMED_EXPIRED_IS_NEW)))
         return 0;
     sl_uuid_to_text(&j->topic->id, id);
     return boot_fail(

@@ -249,7 +249,20 @@ static uint64_t journalled_size(const struct walk *w, int64_t base)
     return size;
 }
 
-static int walk_segment(struct walk *w, int64_t base)
+// Whether the batch just found is followed by its successor, or by the segment that begins at `upto`. 1, 0 or -errno; finds it again.
+static int is_continued(struct batch_search *x, int64_t upto, const uint8_t **p, struct batch_info *b)
+{
+    uint64_t pos = x->pos - b->size;
+    int64_t end = batch_info_last_offset(b) + 1;
+    int rc = batch_search_next(x, p, b);
+    bool agrees = end == (rc == 1 ? b->base_offset : upto);
+    x->pos = pos;
+    rc = rc < 0 ? rc : batch_search_next(x, p, b);
+    return rc == 1 ? agrees : rc < 0 ? rc : -EIO;
+}
+
+// `upto`: where the next segment begins; -1: there is none.
+static int walk_segment(struct walk *w, int64_t base, int64_t upto)
 {
     struct batch_search x = {.base = base, .entries = w->entries, .entries_n = w->entries_n};
     struct batch_info b;
@@ -262,8 +275,13 @@ static int walk_segment(struct walk *w, int64_t base)
     int64_t next = rc ? base : seek(w, &x);
     uint64_t pos = x.pos;
     for (; !rc && (rc = batch_search_next(&x, &p, &b)) == 1; pos = x.pos) {
-        // No CRC covers the base offset, so it is believed only where damage has interrupted the count.
-        if (x.pos != pos + b.size)
+        // No CRC covers the base offset, so it is believed only where damage has interrupted the count, or where the next batch
+        // confirms a gap in what the snapshot holds: a repair drops damaged batches below the log start.
+        bool skips = b.base_offset > next && b.base_offset <= w->from && !SL_CANARY(REPAIRED_GAP_REFUSED);
+        rc = x.pos != pos + b.size ? 1 : skips ? is_continued(&x, upto, &p, &b) : 0;
+        if (rc < 0)
+            break;
+        if (rc)
             next = SL_MAX(next, b.base_offset);
         rc = b.base_offset == next ? take_batch(w, &x, p, &b) : 0;
         next += b.last_offset_delta + INT64_C(1);
@@ -292,7 +310,7 @@ static int walk_log(struct walk *w)
             first = i;
     }
     for (uint32_t i = first; i < logs->n && !rc && !(w->sl && w->s->end >= w->journal_end); i++)
-        rc = walk_segment(w, logs->v[i]);
+        rc = walk_segment(w, logs->v[i], i + 1 < logs->n ? logs->v[i + 1] : -1);
     return SL_MIN(rc, 0);
 }
 

@@ -344,6 +344,8 @@ static const struct plot {
     {plot_election_below_min_isr, SL_CANARY_NONE},
     {plot_full_leader_drains, SL_CANARY_FAILURE_UNDRAINED},
     {plot_new_connection_queues, SL_CANARY_CONNECTION_DROPPED_FIRST},
+    {plot_metadata_repaired_below_start, SL_CANARY_REPAIRED_GAP_REFUSED},
+    {plot_unnamed_in_move, SL_CANARY_UNNAMED_MOVE_IGNORED},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)

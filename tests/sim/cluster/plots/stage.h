@@ -185,6 +185,7 @@ void plot_metadata_tail_lost(struct stage *s);
 void plot_metadata_log_older(struct stage *s);
 void plot_short_metadata_snapshot(struct stage *s);
 void plot_covered_metadata_hole(struct stage *s);
+void plot_metadata_repaired_below_start(struct stage *s);
 void plot_metadata_repair_interrupted(struct stage *s);
 void plot_metadata_directory_removed(struct stage *s);
 void plot_retention_change_given_up(struct stage *s);
@@ -207,6 +208,7 @@ void plot_outdated_copy(struct stage *s);
 void plot_stray_on_failing_disk(struct stage *s);
 void plot_checkpoint_beside_move(struct stage *s);
 void plot_crash_in_move(struct stage *s);
+void plot_unnamed_in_move(struct stage *s);
 void plot_move_of_unreadable_files(struct stage *s);
 void plot_move_of_deferred_records(struct stage *s);
 // members.c

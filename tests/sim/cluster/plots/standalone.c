@@ -355,6 +355,29 @@ void plot_crash_in_move(struct stage *s)
     stage_verify(s, "t");
 }
 
+static bool has_second_copy(void *host)
+{
+    return sim_disk_size(host, "/data2/t-0") >= 0;
+}
+
+// The partition is empty. A run without its directory leaves doubt whether it was moved by hand.
+void plot_unnamed_in_move(struct stage *s)
+{
+    struct machine *m = begin(s);
+    scene_delete_topic(s);
+    s->acks_n = 0;
+    SL_ASSERT(stage_create_at(s, "1", "t", "1", "1"));
+    stage_pass(s, SEC);
+    stage_begin_move(s);
+    SL_ASSERT(sim_run(s->r->w, 10 * SEC, has_second_copy, m->host));
+    stage_kill(s, 1);
+    m->unmounted = FIRST;
+    stage_up(s, "1");
+    stage_stop(s, 1);
+    m->unmounted = 0;
+    refuses_without(s, "/data/t-0/partition.metadata", "partition.metadata is missing or damaged");
+}
+
 // Records that wait in memory for flush.ms must not hold the move up.
 void plot_move_of_deferred_records(struct stage *s)
 {

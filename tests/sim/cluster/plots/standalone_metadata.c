@@ -20,6 +20,8 @@
     }
 static const char *const NO_SNAPSHOTS[] = SETTINGS("1000000", NULL);
 static const char *const SNAPSHOTS[] = SETTINGS("1", NULL);
+static const char *const TRIMMED[] =
+    SETTINGS("1000", "metadata.max.retention.bytes", "0", "sluice.scrub.interval.ms", "2000", NULL);
 static const char *const SCRUBBED[] = SETTINGS("1000000", "sluice.scrub.interval.ms", "2000", NULL);
 
 static struct sim_host *begin(struct stage *s, const char *const *settings)
@@ -247,6 +249,37 @@ void plot_metadata_repair_interrupted(struct stage *s)
         stage_kill(s, 1);
         stage_restore(s, 1, sound);
     }
+}
+
+static void change_until_snapshot(struct stage *s, struct sim_host *host)
+{
+    struct newest was = has_file(host, ".checkpoint") ? newest(host, ".checkpoint") : (struct newest){0};
+    for (int i = 0; !has_file(host, ".checkpoint") || !strcmp(was.path, newest(host, ".checkpoint").path);
+         i++) {
+        stage_set_config(s, "t", "segment.ms", i % 2 ? "600000" : "700000");
+        stage_pass(s, SEC / 10);
+    }
+}
+
+// The repair drops a batch below the log start. It is so large that it was not in memory, and that no index entry follows without it.
+// The second topic is only in the same segment.
+void plot_metadata_repaired_below_start(struct stage *s)
+{
+    struct sim_host *host = begin(s, TRIMMED);
+    char replicas[IO_BLOCK + 16] = "0:1";
+    for (size_t n = strlen(replicas); n < IO_BLOCK;)
+        n += (size_t)snprintf(replicas + n, sizeof(replicas) - n, ",0:%zu", n);
+    stage_set_config(s, "t", "leader.replication.throttled.replicas", replicas);
+    stage_stop(s, 1);
+    stage_up(s, "1");
+    change_until_snapshot(s, host);
+    stage_create(s, "u", "1", "1");
+    flip(s, IO_BLOCK - 1 - run_below(s->r, 1000));
+    STAGE_AWAIT(s, stage_metric(s, 1, METRIC_SEGMENTS_REPAIRED), "the segment is not repaired");
+    (run_chance(s->r, 1, 2) ? stage_power_cut : stage_stop)(s, 1);
+    stage_up(s, "1");
+    stage_verify(s, "t");
+    stage_verify(s, "u");
 }
 
 // The scrubber notices, or else the shutdown. A second removal meets the empty segment that a repair leaves.
