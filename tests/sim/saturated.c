@@ -642,9 +642,10 @@ static void play_any_disk(struct story *x, struct seen *seen)
         return;
     describe_disk(sim_world_config(r->w), k, TIMES_SLOWER);
     x->load.gap_ns *= TIMES_SLOWER;
-    beside = watch(x, 5 * SECOND, 10 * SECOND);
+    beside = watch(x, 5 * SECOND, 30 * SECOND); // a hard disk then serves one fetch a second
     must_gain = reader_must_gain(x, TIMES_SLOWER);
-    run_say(r, "slower: reader %.2f, p50 %.1f ms", beside.consumed * TIMES_SLOWER, beside.p50_ms);
+    run_say(r, "slower: reader %.3f, producers %.3f, p50 %.1f ms", beside.consumed * TIMES_SLOWER,
+            beside.produced * TIMES_SLOWER, beside.p50_ms);
     if (must_gain && beside.consumed <= beside.produced)
         run_fail(r, "%s: a reader does not gain once the disk is slower", k->name);
 }
