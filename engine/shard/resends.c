@@ -100,15 +100,14 @@ bool resends_take(struct part *p, struct shard_append_part *ap, const struct bat
     const struct producer_entry *e = producer_state_find(log_producers(p->log), b->producer_id);
     struct producer_duplicate oldest;
     int32_t first = 0;
-    uint32_t listed = e ? producer_entry_oldest(e, &oldest, &first) : 0;
-    if (!listed || e->epoch != b->producer_epoch || b->base_sequence < 0)
+    if (!e || !producer_entry_oldest(e, &oldest, &first) || e->epoch != b->producer_epoch ||
+        b->base_sequence < 0)
         return false;
     // Each sequence takes an offset: what is further behind than the log is long is a sequence ahead, wrapped.
     int32_t behind = batch_sequence_sub(first, b->base_sequence);
     if (behind <= b->last_offset_delta || behind > INT32_MAX / 2 || behind > oldest.base_offset)
         return false;
-    // After a change of leader a producer has batches in flight to two brokers, so more than five may come again.
-    if ((listed == PRODUCER_BATCHES_KEPT && !p->replica) || SL_CANARY(RESEND_NOT_SEARCHED))
+    if (SL_CANARY(RESEND_NOT_SEARCHED))
         append_finish(p->s, ap, KERR_OUT_OF_ORDER_SEQUENCE_NUMBER, NULL);
     else
         enqueue(&(struct resend){.part = p, .ap = ap, .batch = *b, .before = oldest.base_offset});

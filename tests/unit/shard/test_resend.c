@@ -89,6 +89,12 @@ static void last_five(struct broker *b)
     assert_int_equal(send_batch(b, BATCHES + 1).error, KERR_OUT_OF_ORDER_SEQUENCE_NUMBER);
 }
 
+// A full disk can refuse a resent batch again and again, while later ones are acknowledged.
+static void more_than_five(struct broker *b)
+{
+    expect_originals(b, BATCHES - 7, BATCHES);
+}
+
 static void restart(struct broker *b)
 {
     assert_int_equal(t_stop(b), 0);
@@ -105,6 +111,7 @@ static void five_after_any_restart(void **state)
         t_sim(&b, 1 + i);
         t_boot_ok(&b);
         t_run(&b, write_all);
+        t_run(&b, more_than_five);
         for (int crashes = 0; crashes < 2; crashes++) { // from the journal, then from a checkpoint
             t_crash(&b, crashes);
             t_boot_ok(&b);
@@ -132,7 +139,7 @@ static void truncate_and_lead(struct broker *b)
     create(b);
     lead(b, 5);
     write_from(b, 0);
-    expect_originals(b, 0, BATCHES); // in a cluster, more than five
+    expect_originals(b, 0, BATCHES);
     struct part *p = shard_find(b->s, &b->topics[0].id, 0);
     replica_follow(p, 6);
     follower_diverged(p, 5, offsets[BATCHES - 3]);
