@@ -517,6 +517,7 @@
     X(SHORT_SNAPSHOT_LOADED, "mistakes: a metadata snapshot without its footer is loaded")                   \
     X(COVERED_DAMAGE_REFUSED, "mistakes: damage to metadata files that are not needed stops a start")        \
     X(UNNAMED_MOVE_IGNORED, "mistakes: an empty log that lost partition.metadata during a move is a stray")  \
+    X(METADATA_REPAIRED_IN_PLACE, "mistakes: a crash in a repair of the metadata log hides a segment")       \
     X(REPAIRED_GAP_REFUSED,                                                                                  \
       "mistakes: a gap that a repair has left in the metadata log hides later batches")                      \
     X(COVERED_DAMAGE_CUTS, "mistakes: the metadata log is truncated before a snapshot replaces it")          \

@@ -55,6 +55,12 @@ static uint64_t no_copy_ns(const struct part *p)
     return NO_COPY_LAGS * part_owner(p)->lag_ns;
 }
 
+// Of a standalone broker, which acts on no_copy.
+static bool is_metadata(const struct part *p)
+{
+    return !strcmp(log_topic(p->log), METADATA_TOPIC);
+}
+
 static bool leads(const struct part *p)
 {
     return p->replica && p->replica->role == REPLICA_LEADS;
@@ -122,7 +128,7 @@ static void note_no_copy(struct part *p, struct segment *s, const char *why)
     struct damaged_range r = extent_of(s);
     long long first = r.from, last = r.upto - 1;
     segment_path(s, SEG_LOG, path, sizeof(path));
-    bool metadata = !strcmp(topic, METADATA_TOPIC);         // of a standalone broker, which acts on no_copy
+    bool metadata = is_metadata(p);
     s->damage.no_copy = metadata || !s->damage.epochs_only; // other damage gets its turn after the next check
     if (!s->damage.no_copy) {
         sl_log(SL_WARN, "shard",
@@ -403,7 +409,9 @@ static void visit_segment(struct part *p, struct segment *s)
     accept_if_all_lack(p, s);
     if ((s->damage.suspect && !check(p, s)) || d->repairing || !is_available(p))
         return;
-    if (log_can_repair_alone(s, is_only_replica(p))) {
+    // Startup reads the metadata log before it finishes an interrupted repair. A snapshot replaces the damage instead.
+    bool is_replaced = is_metadata(p) && !SL_CANARY(METADATA_REPAIRED_IN_PLACE);
+    if (!is_replaced && log_can_repair_alone(s, is_only_replica(p))) {
         int rc = now_of(p) < d->alone_after ? 1 : repair(p, s, &(struct repair_source){0});
         if (rc <= 0)
             d->recheck_at = d->alone_after = now_of(p) + RECHECK_NS;

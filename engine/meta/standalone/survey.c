@@ -252,10 +252,11 @@ static uint64_t journalled_size(const struct walk *w, int64_t base)
 // Whether the batch just found is followed by its successor, or by the segment that begins at `upto`. 1, 0 or -errno; finds it again.
 static int is_continued(struct batch_search *x, int64_t upto, const uint8_t **p, struct batch_info *b)
 {
-    uint64_t pos = x->pos - b->size;
+    uint64_t after = x->pos, pos = after - b->size;
     int64_t end = batch_info_last_offset(b) + 1;
     int rc = batch_search_next(x, p, b);
-    bool agrees = end == (rc == 1 ? b->base_offset : upto);
+    bool agrees =
+        rc == 1 ? b->base_offset == end && x->pos - b->size == after : upto == end && after == x->size;
     x->pos = pos;
     rc = rc < 0 ? rc : batch_search_next(x, p, b);
     return rc == 1 ? agrees : rc < 0 ? rc : -EIO;
@@ -276,7 +277,7 @@ static int walk_segment(struct walk *w, int64_t base, int64_t upto)
     uint64_t pos = x.pos;
     for (; !rc && (rc = batch_search_next(&x, &p, &b)) == 1; pos = x.pos) {
         // No CRC covers the base offset, so it is believed only where damage has interrupted the count, or where the next batch
-        // confirms a gap in what the snapshot holds: a repair drops damaged batches below the log start.
+        // confirms a gap in what the snapshot holds: earlier releases dropped damaged batches below the log start.
         bool skips = b.base_offset > next && b.base_offset <= w->from && !SL_CANARY(REPAIRED_GAP_REFUSED);
         rc = x.pos != pos + b.size ? 1 : skips ? is_continued(&x, upto, &p, &b) : 0;
         if (rc < 0)

@@ -344,7 +344,8 @@ static const struct plot {
     {plot_election_below_min_isr, SL_CANARY_NONE},
     {plot_full_leader_drains, SL_CANARY_FAILURE_UNDRAINED},
     {plot_new_connection_queues, SL_CANARY_CONNECTION_DROPPED_FIRST},
-    {plot_metadata_repaired_below_start, SL_CANARY_REPAIRED_GAP_REFUSED},
+    {plot_gap_below_metadata_snapshot, SL_CANARY_REPAIRED_GAP_REFUSED},
+    {plot_metadata_segment_replaced, SL_CANARY_METADATA_REPAIRED_IN_PLACE},
     {plot_unnamed_in_move, SL_CANARY_UNNAMED_MOVE_IGNORED},
 };
 

@@ -20,8 +20,6 @@
     }
 static const char *const NO_SNAPSHOTS[] = SETTINGS("1000000", NULL);
 static const char *const SNAPSHOTS[] = SETTINGS("1", NULL);
-static const char *const TRIMMED[] =
-    SETTINGS("1000", "metadata.max.retention.bytes", "0", "sluice.scrub.interval.ms", "2000", NULL);
 static const char *const SCRUBBED[] = SETTINGS("1000000", "sluice.scrub.interval.ms", "2000", NULL);
 
 static struct sim_host *begin(struct stage *s, const char *const *settings)
@@ -251,32 +249,44 @@ void plot_metadata_repair_interrupted(struct stage *s)
     }
 }
 
-static void change_until_snapshot(struct stage *s, struct sim_host *host)
+static bool is_gone(void *host)
 {
-    struct newest was = has_file(host, ".checkpoint") ? newest(host, ".checkpoint") : (struct newest){0};
-    for (int i = 0; !has_file(host, ".checkpoint") || !strcmp(was.path, newest(host, ".checkpoint").path);
-         i++) {
-        stage_set_config(s, "t", "segment.ms", i % 2 ? "600000" : "700000");
-        stage_pass(s, SEC / 10);
-    }
+    return sim_disk_size(host, SEGMENT) < 0;
 }
 
-// The repair drops a batch below the log start. It is so large that it was not in memory, and that no index entry follows without it.
-// The second topic is only in the same segment.
-void plot_metadata_repaired_below_start(struct stage *s)
+// The damaged batch is still in memory. The broker is killed as soon as the segment has lost its name.
+void plot_metadata_segment_replaced(struct stage *s)
 {
-    struct sim_host *host = begin(s, TRIMMED);
-    char replicas[IO_BLOCK + 16] = "0:1";
-    for (size_t n = strlen(replicas); n < IO_BLOCK;)
-        n += (size_t)snprintf(replicas + n, sizeof(replicas) - n, ",0:%zu", n);
-    stage_set_config(s, "t", "leader.replication.throttled.replicas", replicas);
-    stage_stop(s, 1);
+    struct sim_host *host = begin(s, SCRUBBED);
+    stage_pass(s, 6 * SEC); // for the write-back
+    flip(s, BATCH_RECORDS);
+    if (!sim_run(s->r->w, 20 * SEC, is_gone, host))
+        run_fail(s->r, "the damaged segment stays");
+    stage_kill(s, 1);
     stage_up(s, "1");
-    change_until_snapshot(s, host);
+    stage_verify(s, "t");
+}
+
+// As an earlier release repaired it: one batch that the snapshot holds is dropped. The second topic is only in the same segment.
+void plot_gap_below_metadata_snapshot(struct stage *s)
+{
+    struct sim_host *host = begin(s, SNAPSHOTS);
+    uint8_t bytes[IO_BLOCK];
+    uint64_t dropped = 0;
+    stage_stop(s, 1);
+    int64_t snapshot = file_name_offset(strrchr(newest(host, ".checkpoint").path, '/') + 1);
+    s->settings = NO_SNAPSHOTS;
+    stage_up(s, "1");
     stage_create(s, "u", "1", "1");
-    flip(s, IO_BLOCK - 1 - run_below(s->r, 1000));
-    STAGE_AWAIT(s, stage_metric(s, 1, METRIC_SEGMENTS_REPAIRED), "the segment is not repaired");
-    (run_chance(s->r, 1, 2) ? stage_power_cut : stage_stop)(s, 1);
+    stage_stop(s, 1);
+    uint64_t size = (uint64_t)sim_disk_read(host, SEGMENT, 0, bytes, sizeof(bytes));
+    SL_ASSERT(size < sizeof(bytes));
+    for (uint32_t at = 0, n = 1; batch_base_offset(bytes + at) < snapshot; at += batch_size(bytes + at), n++)
+        dropped = run_below(s->r, n) ? dropped : at;
+    uint64_t rest = dropped + batch_size(bytes + dropped);
+    SL_ASSERT(!sim_disk_truncate(host, SEGMENT, dropped) &&
+              !sim_disk_poke(host, SEGMENT, dropped, bytes + rest, size - rest));
+    stage_remove(s, 1, SIZES);
     stage_up(s, "1");
     stage_verify(s, "t");
     stage_verify(s, "u");
