@@ -602,12 +602,13 @@ static double share_of_load(const struct story *x)
     return (double)x->batch_bytes * (double)SECOND / (double)x->load.gap_ns / (double)disk_rate(&x->load);
 }
 
-// The journal, write-back and a reader that just keeps up each transfer the load once, so a third of the disk is the most. Write-back
-// also takes a few requests a second for each partition, which counts on a disk that has only 150. With 10, one partition's count.
+// The journal, write-back and a reader that just keeps up each transfer the load once, so at a third of the disk nothing is left to
+// gain with, or for padding. The bounds are those of docs/SIZING.md. Write-back also takes a few requests a second for each partition,
+// which counts on a disk that has only 150. With 10, one partition's count.
 static bool reader_must_gain(const struct story *x, uint32_t times_slower)
 {
     bool few_requests = x->load.kind->requests < 25 * SL_MAX(x->load.partitions, times_slower);
-    return share_of_load(x) * times_slower <= (few_requests ? 1. / 4 : 1. / 3);
+    return share_of_load(x) * times_slower <= (few_requests ? 0.25 : 0.3);
 }
 
 // In a quarter of the seeds the disk then becomes fifteen times slower, and the load as much lighter.
