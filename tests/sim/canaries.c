@@ -203,7 +203,8 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_CATCH_UP_RUSHES] = MAINTENANCE SET("maintenance=2,old-partitions=8,disk-mb=28,load-percent=24,old-batch-bytes=30656"),
     [SL_CANARY_CATCH_UP_SHARES_FETCH] = MAINTENANCE SET("maintenance=2,old-partitions=8"),
     [SL_CANARY_CATCH_UP_IS_SLOW] = MAINTENANCE SET("maintenance=2,old-partitions=8,disk-mb=6,load-percent=25,old-batches=400"),
-    [SL_CANARY_BUDGET_IS_SLOW] = MAINTENANCE SET("maintenance=2,extra-nodes=2,old-partitions=8,old-batches=1200,raises-budget=1,budget-ms=200"),
+    [SL_CANARY_BUDGET_IS_SLOW] = MAINTENANCE SET("maintenance=2,extra-nodes=2,old-partitions=8,old-batches=1200")
+        SET("raises-budget=1,budget-ms=200"),
     [SL_CANARY_CATCH_UP_IN_ANY_ORDER] = MAINTENANCE SET("maintenance=3,old-partitions=8"),
     [SL_CANARY_CATCH_UP_WITHOUT_FLOOR] =
         MAINTENANCE SET("maintenance=1,old-batches=1,partitions=32,load-percent=33,latency-us=80000,away-ms=15000"),
