@@ -82,10 +82,15 @@ static void begin_cold(struct stage *s, const char *replicas, int records)
     STAGE_AWAIT(s, stage_leader(s, "t") == 1, "node 1 does not lead");
 }
 
+// Flips bits, because a fixed value may be the one that is there.
 static void poke(struct stage *s, int32_t node, int64_t offset, uint32_t byte)
 {
-    SL_ASSERT(
-        !sim_disk_poke(stage_node(s, node)->host, SEGMENT, (uint64_t)offset * BATCH_BYTES + byte, "!", 1));
+    struct sim_host *host = stage_node(s, node)->host;
+    uint64_t position = (uint64_t)offset * BATCH_BYTES + byte;
+    uint8_t value = 0;
+    SL_ASSERT(sim_disk_read(host, SEGMENT, position, &value, 1) == 1);
+    value ^= 0x21;
+    SL_ASSERT(!sim_disk_poke(host, SEGMENT, position, &value, 1));
 }
 
 // A single fetch is enough.
