@@ -2,6 +2,7 @@
 //
 //   sluice-sim --seed N [--verbose] [--trace]     one seed, replayed exactly
 //   sluice-sim --seeds A..B [--jobs J]            many; exit 1 at the first that fails, with its number
+//   sluice-sim --seeds A..B --seconds S           those, and the following ones until all have used S seconds of CPU
 //   sluice-sim --broker ...                       the whole broker over sockets, not the storage rooms alone
 //   sluice-sim --groups ...                       the whole broker, with members of groups
 //   sluice-sim --txns ...                         the whole broker, with producers of transactions
@@ -41,6 +42,7 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -72,7 +74,7 @@ struct options {
     const struct progress_script *script;
     enum sl_canary canary;
     uint32_t without, with, origin;
-    uint64_t salt, rate, tenth;
+    uint64_t salt, rate, tenth, seconds;
     char set[LIST_BYTES], steps[LIST_BYTES];
     char form[1024]; // the arguments that decide what a seed plays, each after a space
 };
@@ -195,6 +197,14 @@ static struct job *slot(struct job *jobs, uint32_t n, pid_t pid)
 static uint64_t failing; // seeds of the last play
 static bool too_slow;    // the one that it returned failed by a bound on speed
 
+static bool is_due(const struct options *o, uint64_t seed)
+{
+    struct rusage used;
+    SL_ASSERT(!getrusage(RUSAGE_CHILDREN, &used));
+    timeradd(&used.ru_utime, &used.ru_stime, &used.ru_utime);
+    return seed <= o->to || (uint64_t)used.ru_utime.tv_sec < o->seconds;
+}
+
 // Returns a failing seed, 0 if there was none: the first to end, or the last when it keeps going. Seeds run, in *ran.
 static uint64_t play(const struct options *o, struct totals *sum, uint64_t *ran)
 {
@@ -211,9 +221,9 @@ static uint64_t play(const struct options *o, struct totals *sum, uint64_t *ran)
     too_slow = false;
     if (!steer_load(o->set) || !script_load(o->steps))
         exit(2);
-    while (running || (next <= o->to && (!bad || o->keep_going))) {
+    while (running || (is_due(o, next) && (!bad || o->keep_going))) {
         struct job *j;
-        while (running < o->jobs && next <= o->to && (!bad || o->keep_going) &&
+        while (running < o->jobs && is_due(o, next) && (!bad || o->keep_going) &&
                (j = slot(jobs, o->jobs, 0))) {
             start(j, o, next++);
             running++;
@@ -318,6 +328,12 @@ static int run_seeds(const struct options *o)
     double t0 = seconds();
     speed_collect();
     uint64_t bad = play(o, &sum, &ran);
+    for (uint64_t more; o->seconds && !bad && ran < speed_seeds_needed(); ran += more) {
+        struct options further = *o;
+        further.from = o->from + ran;
+        further.to = o->from + speed_seeds_needed() - 1;
+        bad = play(&further, &sum, &more);
+    }
     summary(&sum, ran, seconds() - t0);
     bool fast_enough = speed_report(ran);
     if (o->cluster)
@@ -513,6 +529,7 @@ static int usage(void)
         "[--shapes] [--latency] [--maintenance] [--progress NAME]\n"
         "                  [--without LIST] [--with LIST] [--keep-going] [--canary NAME | --canaries]\n"
         "                  [--set NAME=NUMBER,...] [--script STEP,...] [--salt N] [--rate N] [--tenth N]\n"
+        "                  [--seconds N]\n"
         "canaries:\n");
     for (unsigned c = 1; c < SL_CANARY_COUNT; c++)
         fprintf(stderr, "  %-24s %s\n", sl_canary_name((enum sl_canary)c), sl_canary_text((enum sl_canary)c));
@@ -596,6 +613,8 @@ static bool parse_value(struct options *o, const char *a, const char *v)
         o->jobs = (uint32_t)number;
     else if (strcmp(a, "--salt") == 0)
         o->salt = number;
+    else if (strcmp(a, "--seconds") == 0)
+        o->seconds = number;
     else if (strcmp(a, "--rate") == 0)
         o->rate = number;
     else if (strcmp(a, "--tenth") == 0 && number >= 1 && number <= 10)
@@ -656,6 +675,8 @@ static bool parse(struct options *o, int argc, char **argv)
         else
             return false;
     }
+    if (o->seconds && (o->replay_check || o->canaries || o->canary != SL_CANARY_NONE))
+        return false; // these play a seed more than once
     return o->jobs >= 1 && o->jobs <= MAX_JOBS;
 }
 
@@ -666,7 +687,7 @@ static void note_form(struct options *o, int argc, char **argv)
         const char *a = argv[k];
         size_t n = strlen(o->form);
         if (!strcmp(a, "--seed") || !strcmp(a, "--seeds") || !strcmp(a, "--jobs") || !strcmp(a, "--rate") ||
-            !strcmp(a, "--canary") || !strcmp(a, "--tenth"))
+            !strcmp(a, "--canary") || !strcmp(a, "--tenth") || !strcmp(a, "--seconds"))
             k++;
         else if (strcmp(a, "--verbose") != 0 && strcmp(a, "--trace") != 0 && strcmp(a, "--keep-going") != 0 &&
                  strcmp(a, "--canaries") != 0)

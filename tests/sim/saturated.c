@@ -632,6 +632,8 @@ static void play_any_disk(struct story *x, struct seen *seen)
     run_say(r, "%s, load %.3f in batches of %u: reader %.2f; p50 %.2f to %.2f, p99 %.1f to %.1f ms", k->name,
             share, x->batch_bytes, got, calm.p50_ms, beside.p50_ms, calm.p99_ms, beside.p99_ms);
     bool must_gain = reader_must_gain(x, 1);
+    if (CHOICE("must-gain", false) && !must_gain)
+        run_fail(r, "%s: a reader's gain is not checked at a load of %.3f", k->name, share);
     if (must_gain && beside.consumed <= beside.produced)
         run_fail(r, "%s: a reader does not gain on the producers", k->name);
     if (share <= 0.2 && k->share > 0) {
@@ -657,7 +659,8 @@ static void check_any_disk(struct run *r, struct sl_rand *g, struct load load)
     load.stated = CHOICE("stated-limits", false);
     load.scale = 4;
     load.percent = 30; // for the backlog
-    load.partitions = CHOICE("partitions", draw(g, 1, 12));
+    uint32_t most_partitions = CHOICE("most-partitions", 12U);
+    load.partitions = CHOICE("partitions", draw(g, 1, most_partitions));
     load.value_bytes = CHOICE("value-bytes", draw(g, 2000, VALUE_MAX));
     (void)play_in_child(r, load, CHOSEN, play_any_disk);
 }

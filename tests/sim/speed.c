@@ -129,9 +129,20 @@ static bool report_figure(struct figure *f, size_t n)
     return false;
 }
 
+static size_t recorded(void)
+{
+    return SL_MIN(atomic_load(&figures->n), (size_t)FIGURES_MAX);
+}
+
+uint64_t speed_seeds_needed(void)
+{
+    uint64_t missing = count_seeds(figures->all, recorded()).missing;
+    return SL_MIN(missing * 10, UINT64_C(50));
+}
+
 bool speed_report(uint64_t ran)
 {
-    size_t total = SL_MIN(atomic_load(&figures->n), (size_t)FIGURES_MAX);
+    size_t total = recorded();
     uint64_t missing = count_seeds(figures->all, total).missing;
     bool holds = missing * 10 <= ran;
     qsort(figures->all, total, sizeof(figures->all[0]), in_order);

@@ -29,6 +29,8 @@ __attribute__((format(printf, 4, 5))) void speed_at_least(struct run *r, double 
 void speed_collect(void);
 // In a seed's process, before its story.
 void speed_begin_seed(bool bounds_are_tests);
+// While no seed runs: how many must have run before the misses so far can be judged, 50 at most. Four seeds say nothing of a tenth.
+uint64_t speed_seeds_needed(void);
 // Prints a line for each name to stdout, when all `ran` seeds have ended. False, with a line that says why: too many have missed.
 bool speed_report(uint64_t ran);
 

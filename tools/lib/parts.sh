@@ -205,23 +205,21 @@ part_tsan() {
 }
 
 # The storage engine in a simulated world: fixed seeds, the same seeds twice, and every rule broken once. The sample is the first
-# quarter of each kind's seeds. The long form runs all of them with sanitizers, which takes four times as long, and many more without.
+# quarter of each kind's fixed seeds. The long form runs all of them, and then fresh ones, also with sanitizers.
 # Those are new on each day, or those of SLUICE_TEST_DATE=YYYYMMDD. The date also salts the canaries, which must not depend on any draw.
 # On the new seeds, a tenth may miss a bound on speed (tests/sim/speed.h).
 part_sim() {
-    local story quarter
+    local story
     build release sluice-sim
     if long; then
         local base=$(($(seeds_date) * 100000))
         say "simulator seeds of SLUICE_TEST_DATE=$(seeds_date)"
-        seeds "$BUILD/sluice-sim" 24 408 "$base"
+        fresh_seeds "$BUILD/sluice-sim" $((base + 1)) 1
+        seeds "$BUILD/sluice-sim" 0 24
         canaries --salt "$(seeds_date)"
-        for quarter in $(quarters); do seed_range "$quarter" $((base + 5101)) $((base + 10000)) "$BUILD/sluice-sim"; done
         checked "$BUILD/sluice-sim" --progress more-reactors --seeds 1..5 --jobs "$JOBS"
-        checked "$BUILD/sluice-sim" --latency --set latency-fault=0 --seeds "$((base + 1))..$((base + 20))" --jobs "$JOBS"
         build asan sluice-sim
-        seeds "$BUILD/asan/sluice-sim" 0 24
-        for quarter in $(quarters); do seed_range "$quarter" $((base + 10001)) $((base + 11200)) "$BUILD/asan/sluice-sim"; done
+        fresh_seeds "$BUILD/asan/sluice-sim" $((base + 50001)) 6
     else
         # With --rest, basic-sim has played the first 24th. Each canary plays one more seed of its story, and every plot is played there.
         seeds "$BUILD/sluice-sim" "${SLUICE_REST:-0}" 6
@@ -238,77 +236,87 @@ canaries() {
     for tenth in {1..10}; do checked "$BUILD/sluice-sim" --canaries "$@" --tenth "$tenth"; done
 }
 
-quarters() { if sliced; then echo 0 1 2 3; else echo all; fi; }
-
-# seed_range QUARTER FIRST LAST PROGRAM ARG...: a quarter has at least 48 seeds, since bounds on speed are judged within one step.
-seed_range() {
-    local first=$2 last=$3 size=$((($3 - $2) / 4 + 1))
-    ((size >= 48)) || size=48
-    [ "$1" = all ] || first=$(($2 + $1 * size)) last=$(($2 + ($1 + 1) * size - 1))
-    ((last <= $3)) || last=$3
-    ((first > last)) || checked "${@:4}" --seeds "$first..$last" --jobs "$JOBS"
-}
-
-# seeds PROGRAM FROM TO [BASE]: of each kind of story the seeds between so many 24ths of its usual number, rounded up, above BASE.
-# Slices play a quarter of every kind before the next.
+# seeds PROGRAM FROM TO: of each kind of story the fixed seeds between so many 24ths of their number, rounded up.
 seeds() {
-    local kind count quarter base=${4:-0}
-    for quarter in $(quarters); do
-        while read -r count kind; do
-            # shellcheck disable=SC2086
-            seed_range "$quarter" $((base + (count * $2 + 23) / 24 + 1)) $((base + (count * $3 + 23) / 24)) "$1" $kind
-        done <<<"$(kinds_of_story)"
-    done
+    local count kind first last
+    while read -r count _ kind; do
+        first=$(((count * $2 + 23) / 24 + 1)) last=$(((count * $3 + 23) / 24))
+        # shellcheck disable=SC2086
+        ((first > last)) || checked "$1" $kind --seeds "$first..$last" --jobs "$JOBS"
+    done <<<"$(kinds_of_story)"
 }
 
+# fresh_seeds PROGRAM FIRST DIVISOR: each kind of story from the seed FIRST on, for its seconds divided by DIVISOR.
+fresh_seeds() {
+    local seconds kind
+    while read -r _ seconds kind; do
+        # shellcheck disable=SC2086
+        checked seeds_from "$2" "$1" $kind --seconds $((seconds / $3))
+    done <<<"$(kinds_of_story)"
+}
+
+# seeds_from FIRST PROGRAM ARG...: after a failure it plays at least as many seeds again. A slower run could end before the failed one.
+seeds_from() {
+    local log count=''
+    mkdir -p "$SLICES/$(seeds_date)/seeds"
+    log=$SLICES/$(seeds_date)/seeds/$(sha1sum <<<"$*" | cut -c 1-16)
+    [ ! -e "$log.failed" ] || count=$(sed -n 's/^seeds \([0-9]*\),.*/\1/p' "$log.failed")
+    "${@:2}" --seeds "$1..$(($1 + ${count:-1} - 1))" --keep-going --jobs "$JOBS" | tee "$log" && return
+    mv "$log" "$log.failed"
+    return 1
+}
+
+# The number of fixed seeds, the seconds of CPU for fresh ones, and the options. The kinds that have found most faults get most time.
 kinds_of_story() {
-    cat <<'END'
-300
-150 --with keyed
-45 --broker --with keyed
-60 --with direct
-24 --with faults
-12 --follower --with direct
-45 --broker
-60 --groups
-60 --quorum
-60 --dirs
-40 --txns
-24 --shares
-8 --shares --cluster
-36 --plots
-60 --follower
-12 --with shortages
-12 --broker --with shortages,keyed
-12 --follower --with shortages
-16 --cluster --with shortages
-12 --saturated
-12 --shapes
-2 --shapes --set paced=1
-1 --shapes --set paced=1,load-percent=48
-4 --shapes --set beside=1
-2 --shapes --set beside=2
-4 --shapes --set beside=3
-24 --shapes --set beside=4
-8 --shapes --set beside=4,disk-kind=5,value-bytes=60000,records-per-s=215
-4 --shapes --set beside=4,disk-kind=5,value-bytes=60000,records-per-s=163,stated-limits=1
-4 --shapes --set beside=4,disk-kind=5,value-bytes=60000,records-per-s=163,slows-down=1
-24 --cluster
-48 --latency
-24 --latency --set latency-fault=7,slow-ms=200,extra-nodes=0,partitions=1
-12 --latency --set latency-fault=13
-12 --latency --set latency-fault=14
-4 --latency --set latency-fault=15
-12 --latency --set latency-fault=16
-16 --maintenance
-2 --maintenance --set raises-budget=1
-1 --maintenance --set raises-budget=1,budget-ms=40,maintenance=2,reactors=1,disk-mb=20,load-percent=5,old-partitions=8,old-batch-bytes=50000
-12 --tier
-12 --tier --txns
-16 --tier --cluster
-12 --mirror
-12 --mirror --tier
-8 --registry
+    cat <<END
+300 60
+150 60 --with keyed
+45 48 --broker --with keyed
+60 18 --with direct
+24 18 --with faults
+12 18 --follower --with direct
+45 30 --broker
+60 18 --groups
+60 18 --quorum
+60 360 --dirs
+40 36 --txns
+24 18 --shares
+8 18 --shares --cluster
+36 300 --plots
+60 30 --follower
+12 18 --with shortages
+12 18 --broker --with shortages,keyed
+12 18 --follower --with shortages
+16 30 --cluster --with shortages
+12 12 --saturated
+12 12 --shapes
+2 6 --shapes --set paced=1
+1 6 --shapes --set paced=1,load-percent=48
+4 6 --shapes --set beside=1
+2 6 --shapes --set beside=2
+4 6 --shapes --set beside=3
+24 6 --shapes --set beside=4
+8 6 --shapes --set beside=4,disk-kind=5,must-gain=1,value-bytes=60000,records-per-s=195,most-partitions=6
+4 6 --shapes --set beside=4,disk-kind=5,must-gain=1,value-bytes=60000,records-per-s=163,stated-limits=1
+4 6 --shapes --set beside=4,disk-kind=5,must-gain=1,value-bytes=60000,records-per-s=163,slows-down=1
+24 150 --cluster
+48 30 --latency
+0 12 --latency --set latency-fault=0
+24 12 --latency --set latency-fault=7,slow-ms=200,extra-nodes=0,partitions=1
+12 12 --latency --set latency-fault=13
+12 12 --latency --set latency-fault=14
+4 12 --latency --set latency-fault=15
+12 12 --latency --set latency-fault=16
+16 30 --maintenance
+2 6 --maintenance --set raises-budget=1
+1 6 --maintenance --set raises-budget=1,budget-ms=40,maintenance=2,reactors=1,disk-mb=20,load-percent=5 \
+    --set old-partitions=8,old-batch-bytes=50000
+12 120 --tier
+12 180 --tier --txns
+16 180 --tier --cluster
+12 30 --mirror
+12 36 --mirror --tier
+8 18 --registry
 END
 }
 
