@@ -243,6 +243,18 @@
     X(HAND_OVER_ACKS_ALONE, "slow: acks=1 ignores a resignation that has no response yet")                   \
     X(ELECTION_UNDRAINED, "hand-over: the controller deposes a leader without asking it")                    \
     X(FAILURE_UNDRAINED, "hand-over: a leader on a full disk resigns before it has drained")                 \
+    X(SILENT_LEADER_STAYS, "hand-over: the controller waits for a silent leader for ever")                   \
+    X(POSTPONEMENT_UNREPORTED, "hand-over: a leader that waits for a follower seems silent")                 \
+    X(MOVE_AWAITS_REMOVED, "hand-over: a move waits for a replica that it removes")                          \
+    X(MOVE_FAILS_APPENDS, "hand-over: a moved log is removed before its appends are acknowledged")           \
+    X(ELECTION_AWAITS_DISK, "hand-over: an election waits for the leader's own disk")                        \
+    X(HOLD_IN_VAIN, "hand-over: appends are held for a follower that is far behind")                         \
+    X(HOLD_INCLUDES_DRAIN, "hand-over: a long drain shortens the wait for the controller")                   \
+    X(STOP_HOLDS_ALL, "hand-over: a stop holds all partitions until the last has drained")                   \
+    X(ISR_NEEDS_CONNECTION, "hand-over: AlterPartition needs a new connection")                              \
+    X(ELECTION_BLOCKS_ADMIN, "hand-over: other forwarded requests wait behind ElectLeaders")                 \
+    X(HAND_OVER_STAYS_QUEUED, "hand-over: a leader reports elections, and begins none")                      \
+    X(REPLACED_LEADER_ACKS, "hand-over: a leader with stuck metadata ignores that it has a successor")       \
     X(HAND_OVER_TAKES_APPENDS, "hand-over: appends are not held back")                                       \
     X(HAND_OVER_AWAITS_IMAGE, "slow: a leader that has resigned leads until its image says so")              \
     X(SUCCESSOR_UNNAMED, "slow: the response to a resignation does not name the new leader")                 \
@@ -313,7 +325,10 @@
     X(COMPACT_NEWEST_GOES, "compaction: the newest record of a key goes when an older one does")             \
     X(COMPACT_TOMBSTONE_EARLY, "compaction: a tombstone goes before its time is over")                       \
     X(COMPACT_FORGETS_SEQUENCE, "compaction: the batch with a producer's last sequence goes")                \
+    X(COMPACT_UNCHANGED_DIRTY, "compaction: a segment that needs no rewrite stays dirty")                    \
+    X(COMPACT_ALWAYS_CANCELLED, "compaction: the check of the transaction index ends every round")           \
     X(COMPACT_SWAP_UNSYNCED, "compaction: old files go before the new one is durable")                       \
+    X(RESEND_NOT_COMPARED, "producers: an old batch counts as a duplicate by its sequence alone")            \
     X(RESEND_NOT_SEARCHED, "producers: a resent batch that a snapshot left out counts as out of sequence")   \
     X(CONVERT_IGNORED, "compression.type: batches are stored as they were sent")                             \
     X(PREVALIDATION_OVERTAKEN, "I5: a small batch overtakes one that a network thread is validating")        \
@@ -481,6 +496,7 @@
     X(TIER_IDLE_NOT_ROLLED, "T1: the records of an idle partition are never uploaded")                       \
     X(TIER_DELAY_IGNORED, "T1: a segment is uploaded before its copy lag is reached")                        \
     X(TIER_NO_BALLAST, "T3: on a full disk no space is borrowed for the first removal")                      \
+    X(TIER_START_GUESSED, "T5: outside of data format 5 the first segment counts as the log start")          \
     X(TIER_RECALLS_BLIND, "T18: a recall goes on without the partition's sluice.tier")                       \
     X(TIER_MIXED_DROPS, "T14: local segments go although a replica cannot tier")                             \
     X(TIER_COPIES_TAIL, "T18: a new replica copies only local records although uploads are disabled")        \
@@ -501,6 +517,10 @@
     X(PARTIAL_COPY_LEADS, "mistakes: a copy that lacks segments is served while the original is missing")    \
     X(DISPLACED_IS_NEW, "mistakes: a log that was moved to a missing directory is created empty")            \
     X(JOURNAL_NOT_MISSED, "mistakes: a standalone broker starts without its journal")                        \
+    X(TOPIC_ID_NOT_RESTORED, "node: the journal of a log with a damaged partition.metadata is dropped")      \
+    X(ONLY_COPY_SET_ASIDE, "node: an empty log replaces an only copy that was set aside")                    \
+    X(LOSS_FORGOTTEN, "node: at the second start a lost segment passes for compaction")                      \
+    X(ANY_SNAPSHOT_DELETES, "node: the snapshot of a restored quorum deletes the topics that it lacks")      \
     X(UNNAMED_IS_STRAY, "mistakes: a log with a damaged partition.metadata is replaced by an empty one")     \
     X(UNNAMED_JOURNAL_IGNORED, "mistakes: the same, if all its records are in the journal")                  \
     X(UNNAMED_EXPIRED_IS_NEW, "mistakes: the same, if retention has removed all its records")                \

@@ -1,13 +1,17 @@
 // See resend.h.
 #include "engine/log/resend.h"
 
+#include "engine/base/crc32c.h"
+#include "engine/batch/compare.h"
 #include "engine/log/log_private.h"
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 // Offsets that the first step backwards covers; each further step covers four times as many.
 enum { FIRST_SPAN = 256 };
+enum { PIECE_BYTES = 256 << 10 }; // of a batch that are read or summed between two pauses
 
 struct search {
     struct log *l;
@@ -25,6 +29,16 @@ struct step {
     bool later;   // it ended at a batch of the producer with a later sequence
 };
 
+static int pause_search(void *log)
+{
+    struct log *l = log;
+    if (reactor_turn_spent(l->env->r))
+        fiber_yield();
+    return l->env->stopping || gate_is_closed(&l->gate) || log_is_claimed(l, LOG_OP_TRUNCATE) ? -ECANCELED
+                                                                                              : 0;
+}
+
+// ---- the batch with the same sequences ----------------------------------------------------------------------------------------
 // Negative: the batch precedes the resent one. Sequences wrap.
 static int compare(const struct search *x, int16_t epoch, int32_t base_sequence)
 {
@@ -74,12 +88,11 @@ static int step_back(struct search *x, struct segment *s, int64_t from)
     uint32_t pos = 0;
     int rc = from > s->base_offset ? log_find_batch(s, from, &pos, &b) : 0;
     for (; !rc && pos < s->size; pos += b.size) {
-        rc = x->l->env->stopping || gate_is_closed(&x->l->gate) ? -ECANCELED
-                                                                : segment_scan_header(&scan, pos, &b);
+        rc = pause_search(x->l);
+        if (!rc)
+            rc = segment_scan_header(&scan, pos, &b);
         if (rc || visit(x, &st, &b))
             break;
-        if (reactor_turn_spent(x->l->env->r))
-            fiber_yield();
     }
     free(scan.buf);
     if (rc == -ENOENT || pos >= s->size)
@@ -124,24 +137,128 @@ static int search_segment(struct search *x, struct segment *s)
     return rc || x->over || !x->before ? rc : follow_snapshot(x);
 }
 
-int log_find_resent(struct log *l, const struct batch_info *resent, int64_t before,
-                    struct producer_duplicate *original)
+// RESEND_FOUND says only that *original has the same sequences.
+static int locate(struct log *l, const struct resent_batch *resent, struct producer_duplicate *original)
 {
-    struct search x = {.l = l, .resent = resent, .original = original, .before = before};
+    struct search x = {.l = l, .resent = &resent->info, .original = original, .before = resent->before};
     int rc = 0;
-    if (!gate_enter(&l->gate))
-        return -ECANCELED;
-    for (uint32_t n = 0; !rc && !x.over && x.before > 0 && n < RESEND_SEGMENTS_MAX; n++) {
+    for (uint32_t n = 0; !rc && !x.over && x.before > 0; n++) {
         struct segment *s = log_segment_for(l, x.before - 1, NULL);
         if (!s) { // deleted, but the snapshot of the log's first segment may tell of it
             rc = follow_snapshot(&x);
             break;
         }
+        if (n == RESEND_SEGMENTS_MAX) {
+            rc = x.gap ? 0 : RESEND_TOO_FAR;
+            break;
+        }
         rc = search_segment(&x, s);
     }
-    gate_leave(&l->gate);
     if (rc || x.found)
         return rc ? rc : RESEND_FOUND;
-    *original = (struct producer_duplicate){.base_offset = -1, .last_offset = before - 1, .timestamp = -1};
+    *original =
+        (struct producer_duplicate){.base_offset = -1, .last_offset = resent->before - 1, .timestamp = -1};
     return x.gap || (!x.over && x.before > 0) ? RESEND_UNPLACED : RESEND_NOT_STORED;
+}
+
+// ---- its contents -------------------------------------------------------------------------------------------------------------
+struct stored {
+    struct segment *segment;
+    uint32_t pos;
+    struct batch_info info;
+};
+
+// The CRC that the resent batch has with the stored one's times. So LogAppendTime costs no read, whatever the batch's size.
+static int crc_as_stored(struct log *l, const struct resent_batch *resent, const struct batch_info *stored,
+                         uint32_t *crc)
+{
+    uint8_t header[BATCH_HEADER_SIZE];
+    uint32_t size = resent->info.size;
+    int rc = 0;
+    memcpy(header, resent->bytes, sizeof(header));
+    batch_set_attributes(
+        header, (uint16_t)(resent->info.attributes | (stored->attributes & BATCH_ATTR_LOG_APPEND_TIME)));
+    batch_set_base_timestamp(header, stored->base_timestamp);
+    batch_set_max_timestamp(header, stored->max_timestamp);
+    *crc = crc32c(0, header + BATCH_ATTRIBUTES, sizeof(header) - BATCH_ATTRIBUTES);
+    for (uint32_t at = sizeof(header); !rc && at < size; at += PIECE_BYTES) {
+        *crc = crc32c(*crc, resent->bytes + at, SL_MIN(size - at, (uint32_t)PIECE_BYTES));
+        rc = pause_search(l);
+    }
+    return rc;
+}
+
+// A damaged batch must not pass for another producer's.
+static int read_stored(struct log *l, const struct stored *b, uint8_t *out)
+{
+    uint32_t crc = 0;
+    for (uint32_t at = 0; at < b->info.size; at += PIECE_BYTES) {
+        uint32_t n = SL_MIN(b->info.size - at, (uint32_t)PIECE_BYTES), skip = at ? 0 : BATCH_ATTRIBUTES;
+        int rc = pause_search(l);
+        if (!rc)
+            rc = segment_read_bytes(b->segment, b->pos + at, out + at, n);
+        if (rc)
+            return rc;
+        crc = crc32c(crc, out + at + skip, n - skip);
+    }
+    return crc == b->info.crc && batch_size(out) == b->info.size ? 0 : segment_suspect(b->segment);
+}
+
+static int compare_records(struct log *l, const struct resent_batch *resent, const struct stored *b)
+{
+    static const int RESULTS[] = {
+        [BATCH_DIFFERS] = RESEND_DIFFERS, [BATCH_SUBSET] = RESEND_REMOVED, [BATCH_EQUAL] = RESEND_FOUND};
+    if (resent->memory_max && b->info.size > resent->memory_max / 2)
+        return RESEND_TOO_LARGE;
+    uint8_t *bytes = malloc(b->info.size);
+    int rc = bytes ? read_stored(l, b, bytes) : -ENOMEM;
+    if (!rc)
+        rc = batch_compare(&(struct batch_comparison){.stored = bytes,
+                                                      .sent = resent->bytes,
+                                                      .memory_max = resent->memory_max / 4,
+                                                      .pause = pause_search,
+                                                      .arg = l});
+    free(bytes);
+    if (rc == -EFBIG)
+        return RESEND_TOO_LARGE;
+    return rc < 0 ? rc : RESULTS[rc];
+}
+
+static int compare_stored(struct log *l, const struct resent_batch *resent, const struct stored *b)
+{
+    uint32_t crc;
+    if (batch_info_is_transactional(&b->info) != batch_info_is_transactional(&resent->info))
+        return RESEND_DIFFERS;
+    int rc = crc_as_stored(l, resent, &b->info, &crc);
+    if (rc)
+        return rc;
+    return crc == b->info.crc && resent->info.size == b->info.size ? RESEND_FOUND
+                                                                   : compare_records(l, resent, b);
+}
+
+// A snapshot may have named a batch that is gone.
+static int verify(struct log *l, const struct resent_batch *resent, int64_t base_offset)
+{
+    struct stored b = {.segment = log_segment_for(l, base_offset, NULL)};
+    if (!b.segment)
+        return RESEND_REMOVED;
+    segment_hold(b.segment);
+    int rc = log_find_batch(b.segment, base_offset, &b.pos, &b.info);
+    if (!rc && b.info.base_offset == base_offset && b.info.producer_id == resent->info.producer_id)
+        rc = compare_stored(l, resent, &b);
+    else if (!rc || rc == -ENOENT)
+        rc = RESEND_REMOVED;
+    segment_release(b.segment);
+    return rc;
+}
+
+int log_find_resent(struct log *l, const struct resent_batch *resent, struct producer_duplicate *original)
+{
+    if (!gate_enter(&l->gate))
+        return -ECANCELED;
+    int rc = locate(l, resent, original);
+    if (rc == RESEND_FOUND && !SL_CANARY(RESEND_NOT_COMPARED))
+        rc = verify(l, resent, original->base_offset);
+    gate_leave(&l->gate);
+    return rc;
 }

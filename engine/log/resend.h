@@ -4,6 +4,9 @@
 //
 // The search reads batch headers backwards from the oldest batch that the state lists. At the start of a segment the producer
 // snapshot names the producer's previous batch, so segments without one of its batches are not read.
+//
+// Equal sequences prove nothing: after a restore from a backup two producers can have one id. So the stored batch is compared, by its
+// CRC or else by its records.
 #ifndef SLUICE_ENGINE_LOG_RESEND_H
 #define SLUICE_ENGINE_LOG_RESEND_H
 
@@ -13,15 +16,25 @@ enum { RESEND_SEGMENTS_MAX = 8 }; // that one search reads
 
 enum resend_result {
     RESEND_FOUND,      // *original is the batch
-    RESEND_NOT_STORED, // the log never had it
-    // Later sequences were accepted, and where it would lie records were compacted or deleted, or the search ended.
+    RESEND_NOT_STORED, // the log has no batch with its sequences
+    RESEND_DIFFERS,    // it has one, with other records
+    RESEND_TOO_FAR,    // the search ended after RESEND_SEGMENTS_MAX
+    RESEND_TOO_LARGE,  // the CRCs differ, and comparing the records would exceed memory_max
+    RESEND_REMOVED, // *original had its sequences, but some of its records or all were compacted or deleted
+    // Later sequences were accepted, and where it would lie records were compacted or deleted.
     // original->last_offset is an upper bound of its offsets.
     RESEND_UNPLACED,
 };
 
-// Fiber of the log's shard; the caller keeps truncations away meanwhile. `before`: the base offset of a later batch of the same
-// producer and epoch. Returns an enum resend_result; -ECANCELED when the log closes or the shard stops; another -errno.
-int log_find_resent(struct log *l, const struct batch_info *resent, int64_t before,
-                    struct producer_duplicate *original);
+struct resent_batch {
+    const uint8_t *bytes; // borrowed; its CRC has been checked
+    struct batch_info info;
+    int64_t before;      // the base offset of a later batch of the same producer and epoch
+    uint64_t memory_max; // bytes for the comparison; 0: any
+};
+
+// Fiber of the log's shard; the caller keeps truncations away meanwhile. Returns an enum resend_result; -ECANCELED when the log closes,
+// a truncation waits or the shard stops; another -errno.
+int log_find_resent(struct log *l, const struct resent_batch *resent, struct producer_duplicate *original);
 
 #endif

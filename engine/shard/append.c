@@ -310,7 +310,7 @@ static void append_checked(struct part *p, struct shard_append_part *ap, const s
             append_finish(s, ap, KERR_CORRUPT_MESSAGE, "the batch's CRC does not match its contents");
             return;
         }
-        if (err == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && resends_take(p, ap, &res->info))
+        if (err == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && resends_take(p, ap, batch_of(ap), &res->info))
             return;
         enum gap_verdict gap = err == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && !c.txn_v2
                                    ? sequence_gaps_judge(p, &res->info)

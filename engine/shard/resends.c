@@ -1,6 +1,6 @@
 // If a batch's sequence is below the expected one and the producer state does not list it, the log is
 // searched for the original (engine/log/resend.h). OUT_OF_ORDER_SEQUENCE_NUMBER would make the producer take
-// a new epoch and store it again.
+// a new epoch and store it again. But success without proof could lose the records of another producer with the same id.
 //
 // Such a batch is never appended, so the partition's other appends do not wait for the search.
 #include "engine/log/resend.h"
@@ -16,8 +16,8 @@ struct resend {
     struct list_node node; // on shard->resends
     struct part *part;
     struct shard_append_part *ap;
-    struct batch_info batch;
-    int64_t before;
+    struct resent_batch batch;
+    bool may_be_recent; // it can be one of its producer's last five, which need no proof
 };
 
 static int16_t refusal(const struct resend *x)
@@ -30,19 +30,55 @@ static int16_t refusal(const struct resend *x)
     return p->replica ? replica_check_append(p, x->ap->req) : (int16_t)KERR_NONE;
 }
 
-// Java and librdkafka take DUPLICATE_SEQUENCE_NUMBER for a success without an offset: so only below the high watermark.
-static int16_t error_of(struct part *p, int result, const struct producer_duplicate *original)
+// Kafka's error for any batch that it does not list. Java's producer then sends it under a new epoch, and librdkafka reports a failure.
+static int16_t reject(const struct resend *x, const char *reason)
 {
+    const struct batch_info *b = &x->batch.info;
+    SL_LOG_EVERY(1000, SL_WARN, "shard",
+                 "a batch with an old sequence is rejected, because %s. Two producers may have one id, as "
+                 "after a restore: restart them; "
+                 "partition=%s-%d producer=%lld epoch=%d sequence=%d error=OUT_OF_ORDER_SEQUENCE_NUMBER",
+                 reason, log_topic(x->part->log), x->part->key.partition, (long long)b->producer_id,
+                 b->producer_epoch, b->base_sequence);
+    return KERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
+}
+
+// Java and librdkafka take DUPLICATE_SEQUENCE_NUMBER for a success without an offset: so only below the high watermark.
+static int16_t assume_duplicate(const struct resend *x, const struct producer_duplicate *original)
+{
+    const struct part *p = x->part;
     struct log_ends e;
     log_get_ends(p->log, &e);
+    SL_LOG_EVERY(
+        1000, SL_INFO, "shard",
+        "a batch counts as a duplicate by its sequence alone, because the original was compacted or deleted "
+        "partition=%s-%d producer=%lld sequence=%d",
+        log_topic(p->log), p->key.partition, (long long)x->batch.info.producer_id,
+        x->batch.info.base_sequence);
+    if (original->base_offset >= 0)
+        return KERR_NONE;
+    return original->last_offset < e.high_watermark ? KERR_DUPLICATE_SEQUENCE_NUMBER : KERR_REQUEST_TIMED_OUT;
+}
+
+static int16_t error_of(const struct resend *x, int result, const struct producer_duplicate *original)
+{
+    const struct part *p = x->part;
     switch (result) {
     case RESEND_FOUND:
         return KERR_NONE;
     case RESEND_NOT_STORED:
-        return KERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
+        return reject(x, "the log has no such batch");
+    case RESEND_DIFFERS:
+        return reject(x, "the stored batch has other records");
+    case RESEND_TOO_FAR:
+        return reject(x, "the stored batch is too far back to compare");
+    case RESEND_TOO_LARGE:
+        return reject(x, "the stored batch is too large to compare");
+    case RESEND_REMOVED:
     case RESEND_UNPLACED:
-        return original->last_offset < e.high_watermark ? KERR_DUPLICATE_SEQUENCE_NUMBER
-                                                        : KERR_REQUEST_TIMED_OUT;
+        if (x->may_be_recent)
+            return assume_duplicate(x, original);
+        return reject(x, "the stored batch was compacted or deleted");
     default:
         SL_LOG_EVERY(10000, SL_WARN, "shard", "search for a resent batch failed partition=%s-%d error=%s",
                      log_topic(p->log), p->key.partition, strerror(-result));
@@ -54,10 +90,10 @@ static void search(const struct resend *x)
 {
     struct part *p = x->part;
     struct producer_duplicate original = {0};
-    int result = refusal(x) ? -ECANCELED : log_find_resent(p->log, &x->batch, x->before, &original);
+    int result = refusal(x) ? -ECANCELED : log_find_resent(p->log, &x->batch, &original);
     int16_t error = refusal(x);
     if (!error)
-        error = error_of(p, result, &original);
+        error = error_of(x, result, &original);
     if (!error)
         append_duplicate(p, x->ap, &original);
     else if (error == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER)
@@ -95,7 +131,15 @@ static void enqueue(const struct resend *resend)
     }
 }
 
-bool resends_take(struct part *p, struct shard_append_part *ap, const struct batch_info *b)
+// Whether the state lists fewer than five batches after this one. One that was rebuilt from a compacted log may list earlier ones too.
+static bool may_be_recent(const struct producer_entry *e, const struct batch_info *b)
+{
+    int32_t after_first = batch_sequence_sub(b->base_sequence, e->batches[e->batch_first].last_sequence);
+    return e->batch_count < PRODUCER_BATCHES_KEPT || (after_first > 0 && after_first <= INT32_MAX / 2);
+}
+
+bool resends_take(struct part *p, struct shard_append_part *ap, const uint8_t *batch,
+                  const struct batch_info *b)
 {
     const struct producer_entry *e = producer_state_find(log_producers(p->log), b->producer_id);
     struct producer_duplicate oldest;
@@ -107,9 +151,13 @@ bool resends_take(struct part *p, struct shard_append_part *ap, const struct bat
     int32_t behind = batch_sequence_sub(first, b->base_sequence);
     if (behind <= b->last_offset_delta || behind > INT32_MAX / 2 || behind > oldest.base_offset)
         return false;
+    struct resent_batch resent = {.bytes = batch,
+                                  .info = *b,
+                                  .before = oldest.base_offset,
+                                  .memory_max = p->s->cfg.compactor.batch_bytes / SEARCHERS_MAX};
     if (SL_CANARY(RESEND_NOT_SEARCHED))
         append_finish(p->s, ap, KERR_OUT_OF_ORDER_SEQUENCE_NUMBER, NULL);
     else
-        enqueue(&(struct resend){.part = p, .ap = ap, .batch = *b, .before = oldest.base_offset});
+        enqueue(&(struct resend){.part = p, .ap = ap, .batch = resent, .may_be_recent = may_be_recent(e, b)});
     return true;
 }

@@ -46,7 +46,8 @@ struct part_cleaning {
     uint64_t dirty_bytes;     // when it was last looked at
     uint64_t tried_at;        // when a round last ended early; 0: the last one did not
     uint32_t oversized_limit; // that round met a record above this max_record_bytes
-    bool failed;              // an error ended it
+    uint32_t cancelled;       // rounds that gave way since the last progress
+    bool failed;              // an error ended it, or too many gave way
     bool running;
 };
 
@@ -355,7 +356,8 @@ enum append_step append_at_skip(struct part *p, struct shard_append_part *ap);
 void append_at_reached(struct part *p, struct shard_append_part *ap); // it has moved the log's end
 // resends.c
 // Of a batch that is out of sequence. True: it lies behind the batches that the producer state lists, and gets its response there.
-bool resends_take(struct part *p, struct shard_append_part *ap, const struct batch_info *b);
+bool resends_take(struct part *p, struct shard_append_part *ap, const uint8_t *batch,
+                  const struct batch_info *b);
 // acks.c
 // For how long appends need not wake the reactor (reactor_nap): they would only join a group that cannot start yet.
 uint64_t acks_nap_ns(const struct shard *s);

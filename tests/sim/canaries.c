@@ -186,6 +186,7 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_HW_ABOVE_OWN_DISK] = "--cluster",
     [SL_CANARY_PENDING_NOT_COUNTED] = LEADER_RACES,
     [SL_CANARY_EXPAND_BELOW_EPOCH_START] = LEADER_RACES,
+    [SL_CANARY_HAND_OVER_STAYS_QUEUED] = "--cluster --origin formed --without wipes,mistakes,caching,bounds,crowds" SET("relief=0"),
     [SL_CANARY_GROW_BEFORE_H] = "--cluster",
     [SL_CANARY_MOVE_BELOW_MIN_ISR] = "--cluster" SET("min-isr=2"),
     [SL_CANARY_SHRINK_UNCOMMITTED] = LEADER_RACES,
@@ -216,8 +217,12 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_COMPACT_TOMBSTONE_EARLY] = MANY_KEYS SET("tombstone-ms=86400000,lives=3"),
     [SL_CANARY_COMPACT_FORGETS_SEQUENCE] = COMPACTED SET("idempotent=1,keys=2")
         SCRIPT("serving,wait=200,kill"),
+    [SL_CANARY_COMPACT_UNCHANGED_DIRTY] = MANY_KEYS,
+    [SL_CANARY_COMPACT_ALWAYS_CANCELLED] = MANY_KEYS,
     [SL_CANARY_COMPACT_SWAP_UNSYNCED] = COMPACTED SET("lives=6")
         SCRIPT("compaction-swapping,within=5,power-cut"),
+    [SL_CANARY_RESEND_NOT_COMPARED] = QUIET ONE_LOG SET("idempotent=1,repeated-ids=1,pause-us=1000")
+        SCRIPT("serving,wait=200,kill"),
     [SL_CANARY_RESEND_NOT_SEARCHED] = QUIET ONE_LOG SET("idempotent=1,pause-us=100")
         SCRIPT("serving,within=30,kill,serving,kill"),
     [SL_CANARY_CONVERT_IGNORED] = "--with keyed",

@@ -25,6 +25,7 @@
 #include "tests/sim/dir_mistakes.h"
 #include "tests/sim/keyed.h"
 #include "tests/sim/payload.h"
+#include "tests/sim/repeated_ids.h"
 #include "tests/sim/tier/tiering.h"
 
 enum { MAX_IN_FLIGHT = 5, MAX_WRITERS = 16 };
@@ -149,7 +150,8 @@ static void refused(struct shot *s, int16_t error, struct kp_str why)
         return;
     }
     a->state = ATTEMPT_UNKNOWN;
-    if (idem && error == KERR_DUPLICATE_SEQUENCE_NUMBER && a->resent) {
+    if (idem && a->resent &&
+        (error == KERR_DUPLICATE_SEQUENCE_NUMBER || repeated_ids_explain(r->model, a, error))) {
         model_acked_unplaced(r->model, a);
         q_remove(l, a);
         return;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "tests/sim/keyed.h"
+#include "tests/sim/repeated_ids.h"
 #include "tests/sim/script.h"
 #include "tests/sim/steer.h"
 
@@ -113,7 +114,8 @@ static void append_answered(struct traffic *t, struct flight *f)
         pp->resend = true;
         return;
     }
-    if (again && error == KERR_DUPLICATE_SEQUENCE_NUMBER && a->resent) {
+    if (again && a->resent &&
+        (error == KERR_DUPLICATE_SEQUENCE_NUMBER || repeated_ids_explain(r->model, a, error))) {
         model_acked_unplaced(r->model, a);
         q_remove(pp, a);
         return;
@@ -373,6 +375,8 @@ static void producer_fiber(void *arg)
              burst && going(t); burst--)
             if (t->opened && !t->hush)
                 produce_once(t, fa->pr);
+        if (going(t) && !traffic_hushed(t))
+            repeated_ids_step(t, &fa->pr->m);
         fiber_sleep(t->hush ? HUSH_NS : 1000 * run_skewed(run_of(t), 1, run_of(t)->k.pause_us));
     }
     t->fibers--;

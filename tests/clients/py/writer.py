@@ -1,6 +1,7 @@
 """The Python clients as writers of lib/writers.py, which describes the input and output: writer.py CLIENT BOOTSTRAP."""
 
 import asyncio
+import contextlib
 import functools
 import os
 import sys
@@ -11,13 +12,14 @@ MODES = {"defaults": {}, "acks0": {"acks": 0}, "acks1": {"acks": 1}, "idempotent
 
 
 def librdkafka(settings):
-    from confluent_kafka import Producer
+    from confluent_kafka import KafkaException, Producer
 
     producer = Producer({key.replace("_", "."): value for key, value in settings.items()})
 
     def poll():
         while True:
-            producer.poll(1)
+            with contextlib.suppress(KafkaException):  # a fatal error, which the records' callbacks report too
+                producer.poll(1)
 
     threading.Thread(target=poll, daemon=True).start()
     return lambda topic, key, done: producer.produce(topic, key, key, on_delivery=lambda error, _: done(error))

@@ -4,6 +4,15 @@
 // OUT_OF_ORDER_SEQUENCE_NUMBER for the oldest one would make Java's take a new epoch and write records twice: here it fails the seed.
 #include "tests/sim/cluster/cluster.h"
 
+#include "tests/sim/repeated_ids.h"
+
+enum { REMEMBERED = 32 };
+
+struct acknowledged {
+    int64_t offset;
+    int32_t sequence, records;
+};
+
 struct producer {
     struct visitor v;
     struct history *h;
@@ -12,6 +21,8 @@ struct producer {
     uint32_t losses; // caching_renews
     struct batch_builder batches[CLUSTER_IN_FLIGHT];
     struct produced queue[CLUSTER_IN_FLIGHT]; // oldest first
+    struct acknowledged past[REMEMBERED];     // a ring
+    uint32_t past_n;
 };
 
 static void fill(struct producer *p, struct produced *b)
@@ -47,6 +58,9 @@ static void write_burst(struct producer *p)
         }
         if (!b->error && p->losses == p->h->cache.losses)
             p->h->retained = b->offset;
+        if (!b->error)
+            p->past[p->past_n++ % REMEMBERED] =
+                (struct acknowledged){b->offset, batch_base_sequence(b->batch->buf), b->batch->count};
     }
     for (; n; n--) {
         struct produced done = p->queue[0];
@@ -54,6 +68,29 @@ static void write_burst(struct producer *p)
         p->queue[CLUSTER_IN_FLIGHT - 1] = done;
         fill(p, &done);
     }
+}
+
+// See repeated_ids.h. The batch may be among the last five of a deposed leader, and a deleted one cannot be compared.
+static void repeat_id(struct producer *p)
+{
+    struct history *h = p->h;
+    struct run *r = h->c->r;
+    struct batch_options options = p->options;
+    if (p->past_n <= CLUSTER_IN_FLIGHT || h->cache.toggled || r->tiering || h->c->ending ||
+        !repeated_ids_due(r))
+        return;
+    uint32_t back =
+        CLUSTER_IN_FLIGHT + run_below(r, SL_MIN(p->past_n, (uint32_t)REMEMBERED) - CLUSTER_IN_FLIGHT);
+    const struct acknowledged *original = &p->past[(p->past_n - 1 - back) % REMEMBERED];
+    int32_t node = p->v.node, epoch = h->leader_epoch;
+    options.base_sequence = original->sequence;
+    while (visitor_fill(&p->v, (struct stamp){.writer = p->stamp.writer}, &options) != original->records)
+        continue;
+    int16_t error = visitor_produce(&p->v, h, 1, NULL);
+    if ((!error || error == KERR_DUPLICATE_SEQUENCE_NUMBER) && node == h->leader &&
+        epoch == h->leader_epoch && original->offset >= h->deleted)
+        HISTORY_FAIL(h, "new records with the producer id and sequence of offset %lld were acknowledged",
+                     (long long)original->offset);
 }
 
 void producer_work(void *history)
@@ -74,6 +111,7 @@ void producer_work(void *history)
         for (uint32_t i = 0; renews && i < CLUSTER_IN_FLIGHT; i++)
             fill(&p, &p.queue[i]);
         write_burst(&p);
+        repeat_id(&p);
         if (h->acks >= CLUSTER_CALM_ACKS)
             visitor_pause(&p.v);
     }

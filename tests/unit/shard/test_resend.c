@@ -7,7 +7,14 @@ enum { PID = 77, RECORDS = 3, BATCHES = 9, MS = 1000000 };
 static int64_t offsets[BATCHES]; // of the producer's batches
 static uint32_t filler;          // batches of others behind each
 
-// All records have the same key, so compaction leaves the newest only.
+// How the producer's batches deviate from the usual ones.
+static struct variant {
+    uint32_t other_values; // a bit for each record
+    int64_t step_ms;       // between the records' times
+    bool own_key;          // of each batch's last record, which compaction then keeps
+} variant;
+
+// Usually all records have the same key, so compaction leaves the newest only.
 static struct shard_append_part send_as(struct broker *b, int64_t pid, int32_t sequence, uint32_t records)
 {
     struct batch_builder bb = {.limit = 0};
@@ -15,10 +22,14 @@ static struct shard_append_part send_as(struct broker *b, int64_t pid, int32_t s
     struct t_append x;
     const uint8_t *out;
     size_t n;
-    for (uint32_t i = 0; i < records; i++)
-        assert_int_equal(
-            batch_builder_append(&bb, 1000, record_bytes_text("key"), record_bytes_text("value"), NULL, 0),
-            0);
+    for (uint32_t i = 0; i < records; i++) {
+        bool own = pid && variant.own_key && i == records - 1, other = pid && variant.other_values >> i & 1;
+        struct record_bytes key =
+            own ? record_bytes_make(&sequence, sizeof(sequence)) : record_bytes_text("key");
+        assert_int_equal(batch_builder_append(&bb, 1000 + i * variant.step_ms, key,
+                                              record_bytes_text(other ? "other" : "value"), NULL, 0),
+                         0);
+    }
     if (pid)
         o = (struct batch_options){.producer_id = pid, .base_sequence = sequence, .leader_epoch = -1};
     assert_int_equal(batch_builder_finish(&bb, &o, NULL, &out, &n), 0);
@@ -41,7 +52,7 @@ static int64_t end_of(struct broker *b)
     return e.appended_end;
 }
 
-static void create(struct broker *b)
+static struct log_config usual_config(void)
 {
     struct log_config c = t_log_config();
     c.segment_bytes = 16384;
@@ -49,6 +60,12 @@ static void create(struct broker *b)
     c.retention_ms = c.retention_bytes = -1;
     c.compacted = c.deletes = true;
     c.max_compaction_lag_ms = INT64_MAX;
+    return c;
+}
+
+static void create(struct broker *b)
+{
+    struct log_config c = usual_config();
     assert_int_equal(t_open(b, 0, "resent", 1, &c), 0);
 }
 
@@ -80,8 +97,17 @@ static void expect_originals(struct broker *b, int32_t from, int32_t to)
     assert_int_equal(end_of(b), end);
 }
 
+static void expect_rejected(struct broker *b, int32_t to, uint32_t other_values)
+{
+    variant.other_values = other_values;
+    for (int32_t i = 0; i < to; i++)
+        assert_int_equal(send_batch(b, i).error, KERR_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    variant.other_values = 0;
+}
+
 static void last_five(struct broker *b)
 {
+    expect_rejected(b, BATCHES - 5, 2);
     expect_originals(b, BATCHES - 5, BATCHES);
     // Other bounds than any stored batch has.
     assert_int_equal(send_as(b, PID, 5 * RECORDS, RECORDS - 1).error, KERR_OUT_OF_ORDER_SEQUENCE_NUMBER);
@@ -184,14 +210,12 @@ static void compact(struct broker *b)
         &(struct compactor_config){.map_bytes = 1 << 20, .load_factor = 0.9, .bytes_per_second = 1e300});
     assert_int_equal(log_compact(t_log(b, 0, 0), c), 1);
     compactor_destroy(c);
-    expect_stored(b);
 }
 
 static void delete_all(struct broker *b)
 {
     assert_int_equal(t_delete_records(b, -1, NULL), 0);
     assert_true(log_retain(t_log(b, 0, 0)) >= 0);
-    expect_stored(b);
 }
 
 static void compacted_or_deleted(struct broker *b)
@@ -201,10 +225,110 @@ static void compacted_or_deleted(struct broker *b)
     t_run(b, write_all);
     restart(b);
     t_run(b, compact);
+    t_run(b, expect_stored);
     t_run(b, delete_all);
+    t_run(b, expect_stored);
     assert_int_equal(t_stop(b), 0);
 }
 T_SIM(compacted_or_deleted, 5)
+
+static void only_listed_ones_succeed(struct broker *b)
+{
+    expect_rejected(b, BATCHES - 5, 0);
+    expect_originals(b, BATCHES - 5, BATCHES);
+}
+
+static void no_proof_beyond_five(struct broker *b)
+{
+    filler = 8;
+    t_boot_ok(b);
+    t_run(b, write_all);
+    t_run(b, compact);
+    t_run(b, only_listed_ones_succeed);
+    t_run(b, delete_all);
+    t_run(b, only_listed_ones_succeed);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(no_proof_beyond_five, 9)
+
+static void last_record_decides(struct broker *b)
+{
+    expect_rejected(b, BATCHES - 1, 1 << (RECORDS - 1));
+    expect_originals(b, BATCHES - 5, BATCHES);
+}
+
+// The records that are left can disprove a batch, but not prove it.
+static void partly_compacted(struct broker *b)
+{
+    filler = 20;
+    variant = (struct variant){.own_key = true, .step_ms = 100};
+    t_boot_ok(b);
+    t_run(b, write_all);
+    t_run(b, compact);
+    t_run(b, only_listed_ones_succeed);
+    restart(b);
+    t_run(b, last_record_decides);
+    variant = (struct variant){0};
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(partly_compacted, 10)
+
+static struct log_config drawn_config;
+
+static void resend_with_other_times(struct broker *b)
+{
+    assert_int_equal(t_open(b, 0, "resent", 1, &drawn_config), 0);
+    write_from(b, 0);
+    variant.step_ms = 5000;
+    expect_originals(b, 0, BATCHES);
+    expect_rejected(b, BATCHES - 5, 1);
+    b->s->cfg.compactor.batch_bytes = 64; // too little to compare records, which equal CRCs do not need
+    expect_rejected(b, BATCHES - 5, 0);
+    variant.step_ms = 0;
+    expect_originals(b, 0, BATCHES);
+}
+
+static void times_and_codecs_may_differ(void **state)
+{
+    static struct broker b;
+    filler = 3;
+    for (uint8_t i = 0; i < 2 * (BATCH_CODEC_ZSTD + 1); i++) {
+        drawn_config = usual_config();
+        drawn_config.log_append_time = i % 2;
+        drawn_config.converts = true;
+        drawn_config.codec = i / 2;
+        drawn_config.codec_level = COMPRESS_LEVEL_DEFAULT;
+        t_sim(&b, 20 + i);
+        t_boot_ok(&b);
+        t_run(&b, resend_with_other_times);
+        assert_int_equal(t_stop(&b), 0);
+        t_down(&b);
+    }
+}
+
+static void write_many_segments(struct broker *b)
+{
+    create(b);
+    for (int32_t i = 0; i < 400; i++)
+        assert_int_equal(send_as(b, PID, i * 30, 30).error, 0);
+}
+
+static void second_is_too_far(struct broker *b)
+{
+    assert_int_equal(send_as(b, PID, 30, 30).error, KERR_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    assert_int_equal(send_as(b, PID, 9000, 30).base_offset, 9000);
+}
+
+static void beyond_eight_segments(struct broker *b)
+{
+    t_boot_ok(b);
+    t_run(b, write_many_segments);
+    t_run(b, second_is_too_far);
+    restart(b);
+    t_run(b, second_is_too_far);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(beyond_eight_segments, 11)
 
 // A leader whose log lacks some batches lists those around them, as one does that has rebuilt its state from a compacted log.
 static void follow_with_a_gap(struct broker *b)
@@ -213,7 +337,7 @@ static void follow_with_a_gap(struct broker *b)
     struct part *p = shard_find(b->s, &b->topics[0].id, 0);
     lead(b, 5);
     replica_follow(p, 6);
-    for (int32_t i = 0; i < 5; i += 4) {
+    for (int32_t i = 0; i < 8; i += i ? 1 : 4) {
         uint32_t n;
         uint8_t *batch =
             t_batch(b,
@@ -228,7 +352,7 @@ static void follow_with_a_gap(struct broker *b)
         free(batch);
     }
     lead(b, 7);
-    assert_int_equal(send_batch(b, 2).error, KERR_DUPLICATE_SEQUENCE_NUMBER);
+    assert_int_equal(send_batch(b, 3).error, KERR_DUPLICATE_SEQUENCE_NUMBER);
 }
 
 static void between_listed_batches(struct broker *b)
@@ -277,6 +401,10 @@ int main(void)
         T_SIM_ENTRY(compacted_or_deleted),
         T_SIM_ENTRY(between_listed_batches),
         T_SIM_ENTRY(never_stored),
+        T_SIM_ENTRY(no_proof_beyond_five),
+        T_SIM_ENTRY(partly_compacted),
+        cmocka_unit_test(times_and_codecs_may_differ),
+        T_SIM_ENTRY(beyond_eight_segments),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
