@@ -20,6 +20,7 @@
 #include "engine/base/vec.h"
 #include "net/net_private.h"
 #include "net/share/share.h"
+#include "net/unacked.h"
 
 #include "net/cluster/cluster.h"
 #include "net/auth/auth.h"
@@ -252,12 +253,16 @@ void conn_end(struct conn *c, const char *why, bool mute)
 // answered, a waiting request at once.
 static void recv_ended(struct conn *c, int32_t res)
 {
+    c->eof = true;
     // A client that rejects our certificate often resets the connection right behind its alert, which is still read.
     if (res < 0 && (!c->wire.tls || tls_ready(c->wire.tls))) {
-        conn_close(c, NULL);
-        return;
+        // A client's close is a reset if it left anything unread, such as a TLS session ticket. With acks=0 it sends nothing again.
+        conn_read_more(c);
+        if (!unacked_is_writer(c)) {
+            conn_close(c, NULL);
+            return;
+        }
     }
-    c->eof = true;
     if (c->on_close)
         c->on_close(c);
     conn_wake(c);
@@ -609,7 +614,8 @@ static void unthrottle(struct timer *t)
     struct conn *c = SL_CONTAINER_OF(t, struct conn, unthrottle);
     c->throttled = 0;
     c->last_active = reactor_now(c->net->r);
-    if (!c->without_acks && was_reset(c)) // its client has given up, and sends the waiting requests again
+    if (!unacked_is_writer(c) &&
+        was_reset(c)) // its client has given up, and sends the waiting requests again
         conn_close(c, NULL);
     conn_wake(c);
 }
@@ -647,7 +653,8 @@ static void conn_go(struct ready *w)
     c->ops++;
     start_requests(c);
     conn_read_more(c);
-    bool nothing = !c->requests_n && !list_linked(&c->mem_wait);
+    bool held_back = c->in_len > c->in_at && !conn_may_take(c); // whole frames may wait, as for a quota
+    bool nothing = !c->requests_n && !list_linked(&c->mem_wait) && !held_back;
     if (c->eof && !c->closing && list_empty(&c->out) && (c->muted || nothing) && !says_bye(c))
         conn_close(c, c->why);
     c->ops--;

@@ -2,6 +2,9 @@
 #include "net/unacked.h"
 
 #include "net/net_private.h"
+#include "proto/gen/keys.h"
+
+#include <string.h>
 
 void unacked_note(struct conn *c, const struct sl_uuid *topic_id, int32_t partition)
 {
@@ -20,6 +23,22 @@ static bool has_other_leader(const struct meta_image *img, const struct conn *c)
     return leader >= 0 && leader != img->node_id;
 }
 
+// By the software name in ApiVersions. Confluent's clients wrap librdkafka.
+static bool notices_close(const struct conn *c)
+{
+    static const char *const PREFIXES[] = {"apache-kafka-java ", "librdkafka ", "confluent-kafka-"};
+    for (size_t i = 0; i < SL_ARRAY_LEN(PREFIXES); i++)
+        if (!strncmp(c->seen.software, PREFIXES[i], strlen(PREFIXES[i])))
+            return true;
+    return false;
+}
+
+// Otherwise records for partitions that stay may be waiting, also in the socket.
+static bool is_idle(const struct conn *c)
+{
+    return c->receiving && !c->throttled && !c->requests_n && !c->held_n && c->in_len == c->in_at;
+}
+
 void unacked_close_misdirected(struct net *n)
 {
     const struct meta_image *img = net_image(n);
@@ -29,9 +48,30 @@ void unacked_close_misdirected(struct net *n)
     list_foreach_safe(node, &n->conns)
     {
         struct conn *c = list_entry(node, struct conn, node);
-        if (c->without_acks && has_other_leader(img, c))
+        if (!c->without_acks || !notices_close(c))
+            continue;
+        if (is_idle(c) && has_other_leader(img, c))
             conn_end(c, "a partition that it writes to with acks=0 has a new leader", false);
-        else if (c->without_acks)
+        else
             n->unacked_image = img->version + 1;
     }
+}
+
+// A Produce begins with its acks, which from version 3 on follow a transactional id. That is null with acks=0.
+static bool has_no_acks(const struct req *r)
+{
+    enum { ID_SINCE = 3, FLEXIBLE_SINCE = 9 };
+    const char *start = r->version >= ID_SINCE && r->version < FLEXIBLE_SINCE ? "\xff\xff\0\0" : "\0\0\0";
+    size_t n = r->version < ID_SINCE ? 2 : r->version < FLEXIBLE_SINCE ? 4 : 3;
+    return r->key == KEY_PRODUCE && r->body_len >= n && !memcmp(r->body, start, n);
+}
+
+bool unacked_is_writer(const struct conn *c)
+{
+    list_foreach(node, &c->backlog)
+    {
+        if (has_no_acks(list_entry(node, struct req, node)))
+            return true;
+    }
+    return c->without_acks;
 }

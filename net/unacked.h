@@ -1,8 +1,12 @@
-// A producer with acks=0 learns of a new leader only when the old one closes the connection. Kafka does that at the next batch, which is
-// lost. Closing it at the change saves that batch, because most clients then fetch new metadata. The net service's thread.
+// Connections that write with acks=0, whose clients never send a batch again. The net service's thread.
+//
+// Such a producer learns of a new leader only when the old one closes the connection. Kafka does that at the next batch, which is lost.
+// Closing it at the change saves that batch, but only if the client watches its idle sockets. Any other, such as kafka-go, would write
+// its next batch into the closed connection, whatever the topic. So only idle connections of known clients are closed early.
 #ifndef SLUICE_NET_UNACKED_H
 #define SLUICE_NET_UNACKED_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct conn;
@@ -11,7 +15,9 @@ struct sl_uuid;
 
 // The connection's last Produce has acks=0, and this broker leads that partition of it.
 void unacked_note(struct conn *c, const struct sl_uuid *topic_id, int32_t partition);
-// Once in a turn, while net.unacked_image is not 0. Requests that were read are still served.
+// Once in a turn, while net.unacked_image is not 0.
 void unacked_close_misdirected(struct net *n);
+// Whether its last Produce had acks=0, or a request that waits to start is such a one.
+bool unacked_is_writer(const struct conn *c);
 
 #endif

@@ -470,7 +470,6 @@ static void send_to_shards(struct req *r)
 {
     struct state *st = r->state;
     bool patient = !st->m.acks || is_patient(r->conn);
-    r->conn->without_acks = !st->m.acks;
     st->pending = 1;
     req_stamp(r, REQ_PARSED);
     r->t[REQ_REPLICATED] = r->t[REQ_PARSED]; // no wait counts as 0, as in Kafka's RemoteTimeMs
@@ -692,6 +691,7 @@ static void start(struct req *r)
     reactor_count(r->net->r, METRIC_PRODUCE_REQUESTS, 1);
     if (!REQ_DECODE(r, &st->m, produce_request))
         return;
+    r->conn->without_acks = !st->m.acks;
     parts_make(r, st);
     if (transaction_denied(r, st)) {
         refuse_all(st, KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED);

@@ -7,7 +7,7 @@ import concurrent.futures
 import os
 import select
 
-from lib import batch, hiccups, release, writers
+from lib import batch, hiccups, release, wire, writers
 from lib.cluster import three
 from lib.results import check, same
 
@@ -55,20 +55,26 @@ def elections(ctx):
 
 
 def without_acks(ctx):
-    """The old leader closes the connection before the producer sends another batch. One to a partition that stays is left open."""
+    """The old leader closes librdkafka's connection before it sends another batch, unless its partition stays. A client that does not
+    read idle connections, such as kafka-go, can go on writing to its other topics."""
     c = three(ctx, NO_PREFERRED_ELECTIONS)
     old = c.nodes[0]
-    with old.connect() as moves, old.connect() as stays:
-        for topic, link in (("moves", moves), ("stays", stays)):
+    with old.connect() as moves, old.connect() as stays, old.connect() as unknown:
+        for topic, link in (("stays", stays), ("moves", moves)):
             c.create(topic, 1, c.nodes)
             c.write(topic, b"first")
-            link.produce(topic, 0, batch.encode([b"x"]), acks=0)
-            same(b"x", c.read(topic, 1), "the record without an acknowledgement")
+            link.call(wire.API_VERSIONS, 3, b"\0\x0blibrdkafka\x022\0")
+            for offset, writer in enumerate((link, unknown), 1):
+                writer.produce(topic, 0, batch.encode([b"x"]), acks=0)
+                same(b"x", c.read(topic, offset), "the record without an acknowledgement")
         reassign(c, ["moves"], rotated)
         c.prefer()
         c.until(lambda: select.select([moves.sock], [], [], 0)[0], "the connection to be closed")
         same(b"", moves.sock.recv(1), "what the old leader sends")
-        check(stays.metadata().brokers, "the other connection gets no response")
+        for offset, writer in enumerate((stays, unknown), 3):
+            writer.produce("stays", 0, batch.encode([b"y"]), acks=0)
+            check(writer.metadata().brokers, "a connection gets no response")
+            same(b"y", c.read("stays", offset), "the record of the topic that has not moved")
     c.stop()
 
 
@@ -105,7 +111,8 @@ def day(ctx):
         counts = load.finish()
     # A client that gets no error cannot send again, and kafkajs skips records in its retries.
     if not old:
-        writers.check_none({t: n for t, n in counts.items() if not t.endswith(".acks0") and not t.startswith("kafkajs.")}, "lost")
+        judged = {t: n for t, n in counts.items() if not t.endswith(".acks0") and not t.startswith("kafkajs.")}
+        writers.check_none(judged, "lost", "repeated")
 
 
 CASES = [elections, without_acks]
