@@ -74,8 +74,9 @@ static const struct {
      "The broker's log names them. Check the drive"},
     {METRIC_LOGS_INCOMPLETE, KP_FINDING_WARNING, "missing records",
      "partitions that lacked records at the start", "Search the broker's log for `records are missing`"},
-    {METRIC_COMPACTION_FAILED, KP_FINDING_WARNING, "compaction", "partitions whose compaction has failed",
-     "They grow meanwhile. Search the broker's log for `compact`, which names them and the cause"},
+    {METRIC_STRAY_LOGS, KP_FINDING_WARNING, "stray partitions", "directories named *-stray in log.dirs",
+     "They take disk space, but one may be the only copy of its records: see \"Stray partitions\" in "
+     "RECOVERY.md"},
     {METRIC_COMPACTION_BEHIND, KP_FINDING_WARNING, "compaction",
      "partitions whose compaction is over an hour behind",
      "Raise log.cleaner.io.max.bytes.per.second or log.cleaner.dedupe.buffer.size, or give the disk more "
@@ -111,11 +112,24 @@ static void warn_of_recent_failures(struct report rep)
     char cause[RECENT_CAUSE_MAX];
     for (enum recent_kind i = 0; i < RECENT_KINDS; i++) {
         uint64_t count = recent_failures_read(n->cfg.health, i, reactor_now(n->r), cause);
-        if (count >= KINDS[i].least)
+        if (KINDS[i].check && count >= KINDS[i].least)
             add(rep, KP_FINDING_WARNING, KINDS[i].check,
                 "%s in the last %d minutes: %" PRIu64 ". The latest %s", KINDS[i].counted, RECENT_MINUTES,
                 count, cause);
     }
+}
+
+static void warn_of_failed_compaction(struct report rep)
+{
+    const struct net *n = rep.r->net;
+    char cause[RECENT_CAUSE_MAX];
+    uint64_t count = report_metric(n, METRIC_COMPACTION_FAILED);
+    (void)recent_failures_read(n->cfg.health, RECENT_COMPACTIONS, reactor_now(n->r), cause);
+    if (count)
+        add(rep, KP_FINDING_WARNING, "compaction",
+            "partitions whose compaction has failed: %" PRIu64 ". They grow meanwhile. The latest cause: %s. "
+            "Search the broker's log for `compact`, which names them",
+            count, cause);
 }
 
 // One finding for each reason.
@@ -372,6 +386,7 @@ void report_health(struct req *r, struct kp_describe_configs_response_describe_c
             add(rep, FINDINGS[i].level, FINDINGS[i].check, "%s: %" PRIu64 ". %s", FINDINGS[i].counted, n,
                 FINDINGS[i].remedy);
     }
+    warn_of_failed_compaction(rep);
     report_scrubber(rep);
 }
 

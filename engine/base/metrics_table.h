@@ -231,6 +231,8 @@
       "Log directories that could not be opened, or failed since") \
     X(UNSYNCED_DIRS, "sluice_log_dirs_without_sync", "", GAUGE, "directories", \
       "Log directories whose file system or drive was found at startup to ignore syncs") \
+    X(STRAY_LOGS, "sluice_log_dir_stray_partitions", "", GAUGE, "directories", \
+      "Directories named *-stray on a cluster node, which stay until they are removed by hand") \
     X(WAITING_REPLICAS, "sluice_replicas_waiting_for_log_dir", "", GAUGE, "replicas", \
       "Replicas on a cluster's broker that are offline until a log directory returns, or `sluice log give-up` is run") \
     X(FULL_DIRS, "sluice_full_log_dirs", "", GAUGE, "directories", \

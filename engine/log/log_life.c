@@ -101,7 +101,7 @@ static int reuse_dir(struct log *l)
     if (!rc)
         rc = partition_metadata_parse((const char *)text, n, &id);
     free(text);
-    if (rc && rc != -ENOENT && rc != -EBADMSG)
+    if (rc && rc != -ENOENT && rc != -EBADMSG && rc != -EFBIG)
         return rc;
     if (!rc && sl_uuid_eq(&id, &l->topic_id))
         return segments ? -EEXIST : 0;

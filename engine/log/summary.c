@@ -63,6 +63,20 @@ bool log_awaits_missing_records(const struct log *l)
     return false;
 }
 
+int64_t log_missing_bytes(const struct log *l)
+{
+    return l->bytes_missing && log_awaits_missing_records(l) && !SL_CANARY(LOSS_FORGOTTEN) ? l->bytes_missing
+                                                                                           : 0;
+}
+
+void log_note_repaired(struct log *l)
+{
+    if (!l->bytes_missing || log_awaits_missing_records(l))
+        return;
+    l->bytes_missing = 0;
+    log_journal_summary(l);
+}
+
 struct log_summary log_summarize(const struct log *l, int64_t start, const struct segment *active)
 {
     const struct log_swap *w = &l->swap;
@@ -71,10 +85,12 @@ struct log_summary log_summarize(const struct log *l, int64_t start, const struc
     if (!SL_CANARY(CUT_ENTRY_KEEPS_DIRTY))
         first_dirty = SL_MIN(first_dirty, closed_end);
     struct log_summary s = {.first_dirty = SL_MAX(first_dirty, (int64_t)l->was_compacted)};
-    if (!active || log_awaits_missing_records(l)) // the next start has to look for the gap again
+    int64_t missing = log_missing_bytes(l);
+    if (!active ||
+        (!missing && log_awaits_missing_records(l))) // the next start has to look for the gap again
         return s;
     s.end = SL_MIN(closed_end, l->segments[SL_MIN(l->finished_n, l->segments_n - 1)]->base_offset);
-    s.bytes = bytes_of(l, start, 0, s.end);
+    s.bytes = bytes_of(l, start, 0, s.end) + missing;
     if (start < w->next && w->next <= s.end && !SL_CANARY(SWAP_NOT_SUMMARIZED))
         s.growth = (int32_t)(w->size - bytes_of(l, start, w->base, w->next));
     return s;

@@ -31,6 +31,11 @@ void log_restore_first_dirty(struct log *l, int64_t offset);
 
 // Whether a gap in it waits for the repair, or for the metadata to say whether it is a loss.
 bool log_awaits_missing_records(const struct log *l);
+// The bytes that a start found missing in a log that was compacted, while they await the repair; else 0. Only its size tells such a
+// loss from compaction, so they are added to the size that is stored.
+int64_t log_missing_bytes(const struct log *l);
+// The repair has no more work in this log.
+void log_note_repaired(struct log *l);
 // Of the log as it is, or as it will be when it starts at `start` and ends in `active` (NULL: it has no segment).
 struct log_summary log_summarize(const struct log *l, int64_t start, const struct segment *active);
 // Adds a fence that only carries the summary, unless a checkpoint is due or the log is about to be truncated, moved or closed.

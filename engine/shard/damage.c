@@ -5,6 +5,7 @@
 #include "engine/base/path_sizes.h"
 #include "engine/base/time_units.h"
 #include "engine/log/recover/judge.h"
+#include "engine/log/summary.h"
 #include "engine/shard/damage_probe.h"
 
 #include <errno.h>
@@ -444,6 +445,8 @@ static void visit(struct part *p)
     if (log_lacks_aborts(p->log) && is_available(p) && !d->repairing && !first_untried(p) &&
         now_of(p) >= d->aborts_after && log_restore_aborts(p->log))
         d->aborts_after = now_of(p) + d->recheck_ns;
+    if (!d->repairing && is_available(p) && !has_work(p))
+        log_note_repaired(p->log);
     if (!d->repairing && (p->closing || p->s->env.failed || !has_work(p)))
         damage_forget(p);
     else if (p->replica && is_available(p))

@@ -2,6 +2,7 @@
 #include "engine/shard/shard_private.h"
 
 #include "engine/base/path_sizes.h"
+#include "engine/log/segment/aside.h"
 #include "engine/log/journal/bulk.h"
 #include "engine/log/keep.h"
 #include "engine/log/move.h"
@@ -235,6 +236,15 @@ static bool keeps_files(const struct part *p, const struct shard_delete *d)
     return false;
 }
 
+// A full disk does not keep the log from being set aside.
+static void mark_stray(struct part *p)
+{
+    char path[SL_PATH_BYTES];
+    snprintf(path, sizeof(path), "%s/%s-%d", p->s->cfg.dir, log_topic(p->log), p->key.partition);
+    if (p->s->journal && !p->s->env.failed && aside_mark_kept(path) == -EIO && !p->s->env.failed)
+        background_fail(p->s, "setting a partition aside", -EIO);
+}
+
 static int delete_one(struct part *p, const struct shard_delete *d, bool stray)
 {
     if (log_is_claimed(p->log, LOG_OP_DELETE)) // it was named twice
@@ -244,6 +254,8 @@ static int delete_one(struct part *p, const struct shard_delete *d, bool stray)
     bool leader = !p->replica || (replica_leads(p) && !part_owner(p)->suspended);
     if (keeps)
         log_write_for_keeping(p->log);
+    if (stray)
+        mark_stray(p);
     if (log_acquire(p->log, LOG_OP_DELETE, UINT64_MAX))
         return 0;
     if (p->replica)

@@ -47,8 +47,9 @@ int start_set_aside(const char *dir, const char *topic, int32_t partition)
     int n = snprintf(tail, sizeof(tail), "-%d.%s-stray", partition, unique);
     snprintf(from, sizeof(from), "%s/%s-%d", dir, topic, partition);
     snprintf(to, sizeof(to), "%s/%.*s%s", dir, SL_NAME_MAX - n, topic, tail);
-    sl_log(SL_WARN, "broker", "%s has no partition.metadata, or one with another topic id: kept as %s", from,
-           to);
+    sl_log(SL_WARN, "broker",
+           "%s has no valid partition.metadata, has another topic id, or was being set aside: kept as %s",
+           from, to);
     int rc = aside_move(from, to);
     return rc ? rc : fio_sync_dir(dir);
 }

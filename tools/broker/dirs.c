@@ -128,8 +128,8 @@ static void open_fiber(void *arg)
     o->rc = start_open(o->d->path, &how, &o->d->store, o->err, sizeof(o->err));
     if (o->d->store && (o->rc == -EUCLEAN || o->rc == -EIO) && cfg_clustered(o->b->cfg))
         sl_log(SL_ERROR, "broker",
-               "a journal cannot be read: to rebuild its replicas from the others, run `mv %s/" JOURNAL_DIR
-               " /var/tmp/journal-%lld`",
+               "a journal cannot be read: to rebuild its replicas from the others, and give up the records "
+               "that no other replica has, run `mv %s/" JOURNAL_DIR " /var/tmp/journal-%lld`",
                o->d->path, (long long)reactor_wall_ms(reactor_current()));
     fiber_wait_done(o->wait);
 }

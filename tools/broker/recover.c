@@ -82,7 +82,8 @@ static int refuse_one(struct recovery *run, const struct job *j, uint32_t dir, i
         (void)judge_files(run, j, run->mode, &e, (int)dir, true);
     if (rc == -EUCLEAN || rc == -EIO || rc == -EBADMSG)
         sl_log(SL_ERROR, "broker", "a log cannot be recovered: to %s, run `mv %s %s.%lld-stray`",
-               run->mode == LOG_REPLICA ? "rebuild it from the other replicas" : "give up all its records",
+               run->mode == LOG_REPLICA ? "rebuild it from other replicas, if any is in sync"
+                                        : "give up all its records",
                job_path(run, j, (int)dir, "", path), path, (long long)reactor_wall_ms(reactor_current()));
     return fail_one(run, j, dir, rc, err);
 }
@@ -227,8 +228,11 @@ int recover_all(struct recovery *run)
     struct broker *b = run->b;
     uint32_t workers = SL_MIN(store_memory_divide(memory_plan_of(b->cfg).recovery).workers, run->n);
     for (uint32_t i = 0; i < b->dirs_n; i++)
-        if (b->dirs[i].data && dir_up(&b->dirs[i]))
+        if (b->dirs[i].data && dir_up(&b->dirs[i])) {
             start_begin(&run->dirs[i], b->dirs[i].store, run->here, BROKER_BULK_LOGS);
+            run->dirs[i].points.sizes = &run->sizes;
+            run->dirs[i].points.dir = b->dirs[i].id;
+        }
     run_fibers(run, recover_fiber, workers);
     if (!run->rc && run->done < run->here) {
         run_fibers(run, stream_fiber, b->dirs_n);

@@ -16,6 +16,7 @@ struct log_expected judge_expected(const struct recovery *run, const struct job 
         e.existed =
             !sl->deleted && (store_log_has_entries(sl) || (sl->has_checkpoint && sl->ckpt.end_offset > 0));
         e.by_journal = e.existed;
+        e.first_dirty = e.existed ? sl->summary.first_dirty : 0;
         e.start = e.existed ? store_log_start(sl) : -1;
         e.end = e.existed && sl->has_checkpoint ? sl->ckpt.end_offset : -1;
         return e;
@@ -77,10 +78,6 @@ int judge_recovered(struct recovery *run, const struct job *j, uint32_t dir, str
 {
     const struct bdir *dirs = run->b->dirs;
     struct log_expected e = judge_expected(run, j, (int)dir);
-    bool is_unwritten = !e.by_journal && !store_lost_journal(dirs[dir].store);
-    int rc = is_unwritten ? log_sizes_restore_start(&run->sizes, l, &dirs[dir].id) : 0;
-    if (rc)
-        return rc;
     struct log_found f = log_measure(l, &e);
     struct log_loss loss = log_compare(&e, &f);
     if (!e.by_journal)

@@ -5,6 +5,8 @@
 #include "engine/base/must.h"
 #include "engine/log/move.h"
 #include "engine/meta/node/node.h"
+#include "engine/meta/node/stored_topics.h"
+#include "engine/meta/node/strays.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -44,15 +46,64 @@ static void remove_unfinished(const struct recovery *run, const struct job *j, i
     (void)fio_unlink(job_path(run, j, dir, "", path), true);
 }
 
+static int write_id(const struct recovery *run, const struct job *j, int dir, const struct sl_uuid *id,
+                    const char *was)
+{
+    char path[SL_PATH_BYTES];
+    struct sbuf text = {0};
+    *(struct sl_uuid *)&j->topic->id = *id;
+    sl_log(SL_WARN, "broker", "partition.metadata is %s, and is written again dir=%s", was,
+           job_path(run, j, dir, "", path));
+    int rc = partition_metadata_print(&text, id);
+    rc = rc ? rc : fio_write_file(job_path(run, j, dir, "/partition.metadata", path), text.data, text.len);
+    sbuf_free(&text);
+    return rc;
+}
+
+// Whether the last run had that topic's log under this name, and the files can be that log.
+static bool was_log_of(const struct recovery *run, const struct job *j, int dir, const struct sl_uuid *id,
+                       const struct log_found *f)
+{
+    const struct bdir *d = &run->b->dirs[dir];
+    const struct store_log *sl = store_find_log(d->store, id, j->partition);
+    struct log_expected e = LOG_NOTHING_EXPECTED;
+    if (sl) // a directory that was emptied is a missing log, unless the journal has all of it
+        return !sl->deleted && (f->bytes || (!j->linked && !sl->ckpt.end_position && sl->confirmed <= 0));
+    log_sizes_expect(&run->sizes, id, j->partition, &e);
+    return store_kind(d->store) == STORE_CLEAN && log_sizes_was_in(&run->sizes, id, j->partition, &d->id) &&
+           f->bytes == e.bytes && f->end == e.end && f->epoch == e.epoch;
+}
+
+// For a log whose id the last run did not know. The journal goes with this start, so its records would not wait for the operator.
+// Without a proof the log is set aside, and strays.h keeps its partition from starting empty.
+static int restore_id(struct recovery *run, const struct job *j, int dir, struct stored_topics *topics)
+{
+    char path[SL_PATH_BYTES];
+    struct sl_uuid id;
+    int rc = stored_topics_find(topics, run->b->meta, j->topic->name, &id);
+    if (!sl_uuid_is_zero(&j->topic->id))
+        return !sl_uuid_is_zero(&id) && log_id_is_garbled(&j->topic->id, &id)
+                   ? write_id(run, j, dir, &id, "damaged")
+                   : 0;
+    struct log_found f = log_measure_files(job_path(run, j, dir, "", path), true);
+    if (f.exists && was_log_of(run, j, dir, &id, &f) && !SL_CANARY(TOPIC_ID_NOT_RESTORED))
+        return write_id(run, j, dir, &id, "missing or damaged");
+    if (f.bytes || f.end)
+        judge_note(run, j, DOUBT_SHORT, &run->b->dirs[dir].id);
+    return rc;
+}
+
 // The last clean shutdown has noted the topic id. It replaces an unreadable one, and a different one may be damage.
-static int identify(struct recovery *run, const struct job *j, int dir)
+static int identify(struct recovery *run, const struct job *j, int dir, struct stored_topics *topics)
 {
     const struct bdir *d = &run->b->dirs[dir];
     struct sl_uuid *id = (struct sl_uuid *)&j->topic->id;
     char path[SL_PATH_BYTES];
-    struct sbuf text = {0};
     int rc = log_read_id(job_path(run, j, dir, "", path), id);
     int64_t end = points_find(&run->ends[dir], j->topic->name, j->partition);
+    if (!rc && !store_find_log(d->store, id, j->partition) &&
+        log_sizes_end(&run->sizes, id, j->partition) < 0)
+        rc = restore_id(run, j, dir, topics);
     if (!rc && sl_uuid_is_zero(id) && !j->linked && !SL_CANARY(UNFINISHED_DIR_STAYS))
         remove_unfinished(run, j, dir);
     if (end < 0 || log_sizes_end(&run->sizes, id, j->partition) >= 0)
@@ -62,22 +113,17 @@ static int identify(struct recovery *run, const struct job *j, int dir)
         doubts_add(&run->noted, &(struct doubt){DOUBT_SHORT, d->id, noted, NULL, j->partition});
     if (rc != -EIO || log_sizes_end(&run->sizes, &noted, j->partition) != end)
         return rc;
-    *id = noted;
-    sl_log(SL_WARN, "broker", "partition.metadata is unreadable, and is written again dir=%s", path);
-    rc = partition_metadata_print(&text, id);
-    rc = rc ? rc : fio_write_file(job_path(run, j, dir, "/partition.metadata", path), text.data, text.len);
-    sbuf_free(&text);
-    return rc;
+    return write_id(run, j, dir, &noted, "unreadable");
 }
 
-static int list_dir(struct recovery *run, uint32_t dir)
+static int list_dir(struct recovery *run, uint32_t dir, struct stored_topics *topics)
 {
     int rc = fio_listdir(run->b->dirs[dir].path, on_dirent, run);
     for (; run->here < run->n; run->here++) {
         struct job *j = &run->jobs[run->here];
         j->found = 1u << dir;
         j->linked <<= dir;
-        rc = rc ? rc : identify(run, j, (int)dir);
+        rc = rc ? rc : identify(run, j, (int)dir, topics);
     }
     return rc ? dir_give_up(run->b, dir, rc, strerror(-rc)) : 0;
 }
@@ -232,30 +278,47 @@ static void note_absent(struct in_dir *x)
             judge_absent(x, (struct meta_topic){.name = row->topic}, row->partition);
 }
 
+static int store_notes(struct recovery *run)
+{
+    struct broker *b = run->b;
+    int rc = node_note_doubts(b->meta, &run->noted, b->text, sizeof(b->text));
+    doubts_free(&run->noted);
+    return rc;
+}
+
 static int note_each_dir(struct recovery *run, void (*note)(struct in_dir *x))
 {
     struct broker *b = run->b;
     for (uint32_t i = 0; i < b->dirs_n; i++)
         if (b->dirs[i].data && dir_up(&b->dirs[i]))
             note(&(struct in_dir){run, i});
-    int rc = node_note_doubts(b->meta, &run->noted, b->text, sizeof(b->text));
-    doubts_free(&run->noted);
-    return rc;
+    return store_notes(run);
+}
+
+static int find_strays(struct broker *b, uint32_t dir)
+{
+    int rc = b->dirs[dir].data && dir_up(&b->dirs[dir]) ? strays_find(b->meta, dir) : 0;
+    return rc ? dir_give_up(b, dir, rc, strerror(-rc)) : 0;
 }
 
 int recover_node(struct recovery *run)
 {
     struct broker *b = run->b;
+    struct stored_topics topics = {0};
     run->recover = recover_one;
     MUST_ROOM(run->jobs, run->n, run->cap);
     int rc = note_each_dir(run, note_dir);
     for (uint32_t i = 0; i < b->dirs_n && !rc; i++)
-        rc = b->dirs[i].data && dir_up(&b->dirs[i]) ? list_dir(run, i) : 0;
+        rc = b->dirs[i].data && dir_up(&b->dirs[i]) ? list_dir(run, i, &topics) : 0;
+    stored_topics_free(&topics);
+    rc = rc ? rc : store_notes(run); // before a log is set aside
     rc = rc ? rc : find_twins(run);
     rc = rc ? rc : recover_all(run);
     if (!rc)
         name_longest(run);
     rc = rc ? rc : note_each_dir(run, note_absent);
+    for (uint32_t i = 0; i < b->dirs_n && !rc; i++)
+        rc = find_strays(b, i);
     for (uint32_t i = 0; i < run->n; i++)
         free((void *)run->jobs[i].topic);
     return rc ? rc : node_recovered(b->meta, b->clean_epoch, b->text, sizeof(b->text));

@@ -73,7 +73,7 @@ static int identify(struct recovery *run, struct job *j)
             continue;
         rc = log_read_id(job_path(run, j, (int)i, "", path), &id);
         j->own |= (uint32_t)sl_uuid_eq(&id, &j->topic->id) << i;
-        j->unnamed |= (uint32_t)sl_uuid_is_zero(&id) << i;
+        j->unnamed |= (uint32_t)(sl_uuid_is_zero(&id) || log_id_is_garbled(&id, &j->topic->id)) << i;
         snprintf(why, sizeof(why), "%s/partition.metadata: %s", path, strerror(-rc));
         rc = rc ? dir_give_up(run->b, i, rc, why) : 0;
     }

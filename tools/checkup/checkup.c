@@ -231,7 +231,8 @@ static void judge_partitions(struct checkup *k)
             k, CHECKUP_UNAVAILABLE, -1, "log directories",
             checkup_text(k,
                          "partition %s waits for a log directory on broker %d (partitions that wait: %u). "
-                         "Bring that disk back, or start the other replicas. To give the copy up, stop that "
+                         "Bring that disk back, restore the stray directory if the broker's log names one, "
+                         "or start the other replicas. To give the copy up, stop that "
                          "broker and run `sluice log give-up METADATA_LOG_DIR %s`",
                          first_of(k, &waiting), awaited, waiting.count, first_of(k, &waiting)));
     if (stuck.n)

@@ -239,7 +239,7 @@ static bool load_identity(struct check_log *l, int32_t partition)
         rc = partition_metadata_parse((const char *)f.data, f.len, &id);
     logfile_close(&f);
     if (rc) {
-        check_problem(l->c, path, "%s: the partition would be taken for a stray one",
+        check_problem(l->c, path, "%s: the log has no topic id, and may not be served",
                       rc == -EBADMSG ? "cannot be parsed" : strerror(-rc));
         return false;
     }

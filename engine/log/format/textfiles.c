@@ -175,6 +175,8 @@ int partition_metadata_parse(const char *p, size_t n, struct sl_uuid *topic_id)
     struct text_token line, t[TEXT_TOKENS_MAX];
     int64_t version;
     struct sl_uuid id;
+    if (n >= 3 && !memcmp(p, "\xef\xbb\xbf", 3)) // an editor's byte order mark, which Kafka accepts too
+        p += 3;
     if (!text_line(&p, end, &line) || text_split(line, t) != 2 || !token_is(t[0], "version:") ||
         text_int(t[1], 0, INT32_MAX, &version) < 0)
         return -EBADMSG;

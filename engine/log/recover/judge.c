@@ -30,7 +30,7 @@ struct log_loss log_compare(const struct log_expected *e, const struct log_found
         (f->has_lone_index && f->lone_index >= f->start && !was_empty) ||
         (has_gap && f->compaction == LOG_NOT_COMPACTED))
         return (struct log_loss){has_gap && f->gap_upto == f->end ? LOG_END_EMPTY : LOG_GAP, f->gap_from,
-                                 f->gap_upto};
+                                 f->gap_is_unsure ? f->gap_from : f->gap_upto};
     if (has_gap && f->compaction == LOG_POLICY_UNKNOWN)
         return (struct log_loss){LOG_GAP_UNLESS_COMPACTED, f->gap_from, f->gap_upto};
     return (struct log_loss){e->end < 0 ? LOG_UNKNOWN : LOG_WHOLE, 0, 0};
@@ -72,4 +72,13 @@ enum log_verdict log_verdict_of(enum log_finding finding, enum log_mode mode, bo
 const char *log_finding_name(enum log_finding finding)
 {
     return TABLE[finding].name;
+}
+
+bool log_id_is_garbled(const struct sl_uuid *found, const struct sl_uuid *id)
+{
+    enum { CHANGED_MAX = 4 };
+    int changed = 0;
+    for (size_t i = 0; i < sizeof(id->b); i++)
+        changed += found->b[i] != id->b[i];
+    return changed && changed <= CHANGED_MAX;
 }

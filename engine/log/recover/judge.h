@@ -28,6 +28,7 @@ struct log_found {
     int64_t epochs_start;                          // of leader-epoch-checkpoint, which retention trims
     int64_t snapshot_end;                          // a clean shutdown leaves a producer snapshot at the end
     int64_t gap_from, gap_upto; // the first offsets between segments; equal: there are none
+    bool gap_is_unsure;         // compaction may have left that gap, and the loss be in another
     bool lacks_bytes;           // the closed segments are smaller than the journal noted
     bool has_lone_index;        // an index has no segment
     int64_t lone_index;         // its base offset
@@ -74,6 +75,8 @@ enum older_dir { OLDER_NONE, OLDER_DATA_DIR, OLDER_METADATA_DIR };
 enum older_dir log_compare_generations(int64_t stored, int64_t expected);
 enum log_verdict log_verdict_of(enum log_finding finding, enum log_mode mode, bool by_journal);
 const char *log_finding_name(enum log_finding finding);
+// Whether `found` is `id` with a few bytes changed. partition.metadata has no checksum, and two random ids are never that close.
+bool log_id_is_garbled(const struct sl_uuid *found, const struct sl_uuid *id);
 
 // ---- fibers, during recovery
 struct log;

@@ -148,6 +148,26 @@ static void report_reads(const struct log *l)
                l->topic, l->partition, n);
 }
 
+// Compaction leaves its gaps below the first dirty offset. So the loss is the only gap beyond that, or the only one of all.
+static void choose_gap(const struct log *l, int64_t first_dirty, struct log_found *f)
+{
+    const struct segment *last = NULL;
+    uint32_t gaps = 0, dirty = 0;
+    for (uint32_t i = 0; i < l->segments_n; i++) {
+        if (!l->segments[i]->lacks_end)
+            continue;
+        last = l->segments[i];
+        gaps++;
+        dirty += log_segment_end(l, last) > first_dirty;
+    }
+    int64_t from = gaps > 1 && dirty == 1 ? end_of(l->dir, last->base_offset, last->size) : -1;
+    f->gap_is_unsure = gaps > 1 && from < 0;
+    if (from < 0)
+        return;
+    f->gap_upto = log_segment_end(l, last);
+    f->gap_from = SL_MIN(from, f->gap_upto - 1);
+}
+
 struct log_found log_measure(struct log *l, const struct log_expected *e)
 {
     struct log_found f = log_outline(l);
@@ -158,6 +178,7 @@ struct log_found log_measure(struct log *l, const struct log_expected *e)
         f.has_lone_index = recover_find_lone_index(&d, &f.lone_index);
     recover_dir_free(&d);
     note_certain_gap(l, &f);
+    bool is_located = f.gap_upto > 0;
     if (!l->cfg.compacted)
         report_reads(l);
     // The run may have ended while a gap waited for its repair, and nothing else would show that again.
@@ -171,8 +192,13 @@ struct log_found log_measure(struct log *l, const struct log_expected *e)
             is_sparse(s))
             f.compaction = LOG_COMPACTED;
     }
-    bool repairs = l->cfg.provisional &&
-                   log_verdict_of(log_compare(e, &f).finding, LOG_REPLICA, e->by_journal) != LOG_SERVE;
+    bool was_compacted = l->was_compacted || f.compaction == LOG_COMPACTED;
+    if (was_compacted && !is_located)
+        choose_gap(l, e->first_dirty, &f);
+    enum log_verdict verdict = log_verdict_of(log_compare(e, &f).finding, LOG_REPLICA, e->by_journal);
+    bool repairs = l->cfg.provisional && verdict != LOG_SERVE;
+    int64_t missing = SL_MAX(l->bytes_missing, e->bytes - f.bytes);
+    l->bytes_missing = repairs && verdict == LOG_REPAIR && was_compacted ? SL_MAX(missing, 1) : 0;
     for (uint32_t i = 0; i < l->segments_n; i++)
         l->segments[i]->lacks_end &= repairs;
     return f;

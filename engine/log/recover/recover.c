@@ -7,6 +7,7 @@
 #include "engine/base/sort.h"
 #include "engine/base/vec.h"
 #include "engine/log/format/textfiles.h"
+#include "engine/log/segment/aside.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -381,7 +382,7 @@ int log_read_id(const char *dir, struct sl_uuid *id)
     int rc = fio_read_file(path, 4096, &text, &n);
     rc = rc ? rc : partition_metadata_parse((const char *)text, n, id);
     free(text);
-    return rc == -ENOENT || rc == -EBADMSG ? 0 : rc;
+    return rc == -ENOENT || rc == -EBADMSG || rc == -EFBIG ? 0 : rc;
 }
 
 static int check_identity(struct log *l, const struct recover_dir *d)
@@ -389,11 +390,11 @@ static int check_identity(struct log *l, const struct recover_dir *d)
     struct sl_uuid id;
     bool data = false;
     for (uint32_t i = 0; i < d->logs.n; i++)
-        data |= d->sizes[i] > 0;
+        data |= d->sizes[i] > 0 || d->logs.v[i] > 0;
     int rc = log_read_id(l->dir, &id);
     if (rc)
         return rc;
-    // Without its identity a directory that holds data is not ours to touch; an empty one is made anew.
+    // Without its identity a directory that has or once had records is not ours to touch; an empty one is made anew.
     if (sl_uuid_is_zero(&id))
         return data ? -ESTALE : -ENOENT;
     return sl_uuid_eq(&id, &l->topic_id) ? 0 : -ESTALE;
@@ -529,8 +530,10 @@ int log_recover_begin(struct log_env *env, const char *dir, const char *topic, c
     if (left->sl)
         left->sl->used = true;
     int rc = fio_stat(path, &st);
+    if (!rc && left->sl && left->sl->deleted)
+        rc = aside_is_kept(path);
     if (rc)
-        return rc;
+        return rc > 0 ? -ESTALE : rc;
     struct log_recovery *x = calloc(1, sizeof(*x));
     if (!x || !(x->l = log_alloc(env, dir, topic, topic_id, partition, cfg))) {
         free(x);

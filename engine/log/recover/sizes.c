@@ -91,7 +91,7 @@ void log_sizes_note(struct points *sizes, struct log *l, const struct sl_uuid *d
         f.bytes = -1;
     }
     if (log_awaits_missing_records(l)) // the next start has to look for the gap again
-        f.bytes = -1;
+        f.bytes = f.bytes >= 0 && log_missing_bytes(l) ? f.bytes + log_missing_bytes(l) : -1;
     // A log that starts with its first segment needs no row. It may also have lost earlier ones, which another copy still has.
     int64_t deleted = l->segments_n && l->segments[0]->base_offset != ends.log_start ? ends.log_start : -1;
     int64_t hash = crc32c(0, l->topic, strlen(l->topic)), crc = recover_epochs_crc(l, f.end);
@@ -101,20 +101,14 @@ void log_sizes_note(struct points *sizes, struct log *l, const struct sl_uuid *d
         points_set(sizes, name_row(name, &l->topic_id, row), l->partition, rows[row]);
 }
 
-int log_sizes_restore_start(const struct points *sizes, struct log *l, const struct sl_uuid *dir)
+int64_t log_sizes_moved_start(const struct points *sizes, const struct log *l, const struct sl_uuid *dir)
 {
     int64_t start = get_row(sizes, &l->topic_id, l->partition, ROW_DELETED);
-    if (start <= l->log_start || log_sizes_was_in(sizes, &l->topic_id, l->partition, dir))
-        return 0;
-    if (log_sizes_end(sizes, &l->topic_id, l->partition) != l->appended.offset ||
-        start > l->appended.offset ||
-        epoch_cache_latest(&l->epochs) > get_row(sizes, &l->topic_id, l->partition, ROW_EPOCH))
-        return 0;
-    if (l->visible.offset < start) // the move has left the high watermark behind too
-        l->visible = (struct log_mark){.offset = l->noted = start};
-    sl_log(SL_INFO, "log", "partition was moved by hand, and keeps its log start partition=%s-%d offset=%lld",
-           l->topic, l->partition, (long long)start);
-    return log_start_at(l, start);
+    if (start < 0 || start > l->appended.offset || log_sizes_was_in(sizes, &l->topic_id, l->partition, dir))
+        return -1;
+    bool is_written = log_sizes_end(sizes, &l->topic_id, l->partition) != l->appended.offset ||
+                      epoch_cache_latest(&l->epochs) > get_row(sizes, &l->topic_id, l->partition, ROW_EPOCH);
+    return is_written ? -1 : start;
 }
 
 void log_sizes_check_first_dirty(const struct points *sizes, struct log *l)

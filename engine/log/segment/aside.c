@@ -10,6 +10,7 @@
 #include <string.h>
 
 #define LAST "partition.metadata"
+#define KEPT "00000000000000000000.stray.deleted"
 enum { TRIES = 100 };
 
 static bool is_not_last(void *arg, const struct io_dirent *e)
@@ -69,4 +70,24 @@ int aside_delete(const char *from, const char *to)
 {
     int rc = fio_rename(from, to);
     return rc == -EXDEV ? all_go(from, NULL) : rc;
+}
+
+int aside_mark_kept(const char *dir)
+{
+    char path[SL_PATH_BYTES];
+    snprintf(path, sizeof(path), "%s/" KEPT, dir);
+    io_file f = fio_open(path, IO_RDWR | IO_CREATE, 0644);
+    if (f < 0)
+        return f;
+    (void)fio_close(f);
+    return fio_sync_dir(dir);
+}
+
+int aside_is_kept(const char *dir)
+{
+    char path[SL_PATH_BYTES];
+    struct io_stat st;
+    snprintf(path, sizeof(path), "%s/" KEPT, dir);
+    int rc = fio_stat(path, &st);
+    return rc == -ENOENT ? 0 : rc ? rc : 1;
 }

@@ -13,4 +13,10 @@ int aside_move(const char *from, const char *to);
 // The same for one that is to be removed. One that cannot be renamed is gone then.
 int aside_delete(const char *from, const char *to);
 
+// A log that is set aside gets the fence of a deletion (S3), for which recovery would empty its directory: after a crash before the
+// rename, or when the operator has renamed it back. So an empty file, durable before that fence, says that it is to be kept.
+// Like Kafka, recovery removes that file from a log that it opens.
+int aside_mark_kept(const char *dir);
+int aside_is_kept(const char *dir); // 1: it has that file
+
 #endif

@@ -8,6 +8,11 @@
 
 enum { LOGGED_MAX = 100 }; // replicas, for one image
 
+// The place of a replica that waits for a stray. To controllers and older releases it is a missing directory, so the replica stays
+// eligible and is not elected. As text it is straystraystraystray0A.
+static const struct sl_uuid STRAY_DIR = {
+    {0xb2, 0xda, 0xda, 0xca, 0xcb, 0x6b, 0x6b, 0x2b, 0x2d, 0xad, 0xac, 0xac, 0xb6, 0xb6, 0xb2, 0xd0}};
+
 // ---- places -----------------------------------------------------------------------------------------------
 void identity_init(struct node *n)
 {
@@ -48,6 +53,8 @@ static const struct sl_uuid *assigned_id(const struct node *n, const struct meta
 static const struct sl_uuid *named_id(const struct node *n, const struct meta_partition *p,
                                       const struct held_part *x)
 {
+    if (x && x->copies && !x->pin && sl_uuid_eq(&p->directory, &STRAY_DIR)) // the operator has put it back
+        return &n->m->id.dirs[x->dir].id;
     return x && x->pin && !dir_is(&p->directory, DIR_LOST) ? &n->identity.places[x->pin] : assigned_id(n, p);
 }
 
@@ -248,6 +255,29 @@ void identity_apply_notes(struct node *n, const struct meta_image *img)
     doubts_free(&k->noted);
 }
 
+// A stray without an id may be an earlier topic's, unless this one's log is missing. One with the id counts unless a later log has
+// gone missing, as after a replacement, and other replicas may have more.
+bool identity_await_stray(struct node *n, const struct meta_topic *t, uint32_t index, bool has_id)
+{
+    if (!reconcile_is_ours(n, t, index) || SL_CANARY(ONLY_COPY_SET_ASIDE))
+        return false;
+    const struct meta_partition *p = &t->partitions[index];
+    struct held_part *x = &reconcile_topic(n, t)->parts[index];
+    int named = named_dir(n->m, named_id(n, p, x));
+    bool waits = sl_uuid_eq(named_id(n, p, x), &STRAY_DIR);
+    bool may_be_only = is_needed(n, p) && (has_id || x->is_short);
+    if ((has_id && x->is_short) || version_partition(n->m) < 1) // there no log counts as short
+        may_be_only = is_only_original(n, p);
+    if (x->copies || x->given_up || p->leader != NO_LEADER ||
+        (!waits && (!may_be_only || named == NAMED_MISSING || named == NAMED_LOST)))
+        return false;
+    x->pin = place_of(n, &STRAY_DIR);
+    x->lost_its_id |= !has_id;
+    x->unsynced = n->identity.changed =
+        true; // if it is put back, eligible replicas that may be whole come first
+    return true;
+}
+
 // ---- before the registration ------------------------------------------------------------------------------
 // A directory of the last registration that is not online now; NULL: there is none.
 static const struct sl_uuid *missing_dir(const struct node *n, const struct meta_broker *registered)
@@ -289,7 +319,7 @@ static bool review(struct node *n, const struct meta_topic *t, uint32_t index, c
         x->pin_stored = n->identity.changed = true;
         return true;
     }
-    if (meta_dir_is_unsynced(&p->directory) || gap_is_loss(t, x))
+    if (meta_dir_is_unsynced(&p->directory) || sl_uuid_eq(&p->directory, &STRAY_DIR) || gap_is_loss(t, x))
         return true;
     if (named == NAMED_MISSING)
         return !dirs_missing(n->m) || x->pin;
@@ -337,7 +367,8 @@ static struct replica_facts facts_of(const struct node *n, const struct meta_par
     int32_t self = n->m->id.node_id;
     struct replica_facts f = {.named = named_dir(n->m, named_id(n, p, x)),
                               .copies = x->copies & online_dirs(n->m),
-                              .dir_offline = dirs_missing(n->m) > 0,
+                              .dir_offline =
+                                  dirs_missing(n->m) > 0 && !sl_uuid_eq(named_id(n, p, x), &STRAY_DIR),
                               .is_short = x->is_short,
                               .unsynced = x->unsynced,
                               .marked = stands_for(&p->directory, named_id(n, p, x)),
@@ -478,6 +509,11 @@ static void wait_for_directory(struct node *n, const struct meta_partition *p, s
 {
     if (!x->pin && !dir_is(&p->directory, DIR_LOST))
         x->pin = place_of(n, &p->directory);
+    // The metadata now shows that the log is missing. A short one could not lead when it is put back.
+    if (x->lost_its_id && x->is_short && sl_uuid_eq(&p->directory, &STRAY_DIR)) {
+        x->is_short = false;
+        n->identity.changed = true;
+    }
     if (x->pin_stored && sl_uuid_eq(&p->directory, &n->identity.places[x->pin])) {
         x->pin_stored = false;
         n->identity.changed = true;

@@ -35,7 +35,7 @@ meta_task *node_next_task(const struct meta *m, bool idle)
 static int on_reset(void *arg, int64_t end)
 {
     struct node *n = arg;
-    (void)end;
+    history_begin_snapshot(n, end);
     state_clear(n->m);
     n->stale = true;
     return 0;
@@ -45,7 +45,11 @@ static int on_record(void *arg, int64_t offset, const uint8_t *p, size_t len)
 {
     struct node *n = arg;
     n->m->only_progress = false;
+    if (offset >= n->history.snapshot_end)
+        history_end_snapshot(n);
     int rc = meta_apply(n->m, offset, p, len, n->err, sizeof(n->err));
+    if (!rc)
+        history_note_record(n, p[1]);
     // Both come about twice a second, and an image costs every reactor a pass over its partitions.
     n->stale |= len < 2 || (p[1] != REC_NO_OP && !(p[1] == REC_REGISTER_BROKER && n->m->only_progress));
     return rc;
@@ -62,6 +66,8 @@ static int read_committed(struct node *n)
     else if (rc < 0)
         node_fail(n, rc, "the metadata cannot be read: %s", n->err[0] ? n->err : strerror(-rc));
     m->broken = rc < 0;
+    if (!m->broken)
+        history_end_snapshot(n);
     m->next_offset = n->status->read_end;
     n->stale |= m->kraft_version != n->status->kraft_version;
     m->kraft_version = n->status->kraft_version;

@@ -112,6 +112,7 @@ static void destroy(struct meta *m)
     struct node *n = m->node;
     raft_destroy(n->raft);
     reconcile_destroy(n);
+    strays_forget(n);
     doubts_free(&n->identity.noted);
     resign_destroy(n);
     reach_destroy(n);
@@ -189,6 +190,7 @@ static int begin(struct meta *m, char *err, size_t cap)
     node_spawn(n, resign_fiber, n);
     node_spawn(n, contact_fiber, n);
     node_spawn(n, progress_fiber, n);
+    node_spawn(n, strays_fiber, n);
     return 0;
 }
 

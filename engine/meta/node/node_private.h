@@ -4,6 +4,8 @@
 //   loader.c    committed records into the state, and this node's own into the quorum
 //   reconcile.c makes and removes logs as a new image says
 //   identity.c  which copy is the replica, by the rule of verdict.h
+//   history.c   whether a topic that a snapshot lacks was deleted
+//   strays.c    logs that were set aside
 //   lifecycle.c a broker's registration and heartbeats
 //   monitor.c   whether metadata is still applied, and followers still fetch
 //   resign.c    leaves ISRs and hands leaderships over
@@ -31,8 +33,8 @@
 
 // Connections to the active controller. It answers each in order, and a heartbeat must not wait behind a client's request.
 // A timeout breaks the connection, and all that was under way is sent again: requests with little patience go apart, or a slow
-// CreateTopics would be told that its own topic exists.
-enum lane { LANE_LIFE, LANE_ISR, LANE_OWN, LANE_CLIENTS, LANE_HASTY, LANES };
+// CreateTopics would be told that its own topic exists. ElectLeaders may wait for hand-overs for seconds.
+enum lane { LANE_LIFE, LANE_ISR, LANE_OWN, LANE_CLIENTS, LANE_HASTY, LANE_ELECTIONS, LANES };
 
 enum held_state {
     HELD_NONE,
@@ -60,6 +62,7 @@ struct held_part {
     bool pin_stored : 1;                            // sluice.doubt has the pin
     bool moved_back : 1;                            // and keeps it for this run
     bool fresh : 1;       // the log was created for the reassignment that is under way
+    bool lost_its_id : 1; // it waits for a stray that has no topic id
     bool own_history : 1; // the log is known not to be a stale copy
 };
 // The logs of a topic on this broker's disks.
@@ -68,7 +71,8 @@ struct held {
     struct sl_uuid id;
     struct held_part *parts; // by partition
     uint32_t parts_n;
-    bool removed;   // a record has said so
+    bool removed;   // a record has said so, or history.c
+    bool witnessed; // see history.c
     bool unsettled; // to be looked at with the next image, changed or not
     int16_t error;  // of the shards
     bool caught_up; // a replica has, since the last image
@@ -86,6 +90,28 @@ struct identity {
     uint32_t logged; // verdicts, for this image
     struct sl_uuid places[PLACES_MAX];
     uint32_t places_n;
+};
+
+struct history {
+    struct history_mark {
+        struct sl_uuid incarnation;
+        int64_t epoch, progress;
+    } before;             // this broker's registration, before the snapshot that is being read
+    int64_t snapshot_end; // of that snapshot; 0: there is none
+    int64_t progress;     // the highest that was read
+    bool has_new_topics;  // since the last report
+};
+
+struct strays {
+    struct stray {
+        char *name;
+        size_t topic_len;        // of its beginning
+        struct sl_uuid topic_id; // zero: not known
+        int32_t partition;
+        uint32_t dir;
+    } * v; // from the start until the first image after the registration
+    uint32_t n, cap;
+    bool changed; // they are to be counted
 };
 
 // Times in these three are ns of the reactor's clock; 0: never, or not now.
@@ -170,6 +196,8 @@ struct node {
     struct timer retry;
     bool misplaced; // the metadata may name other directories than those where logs lie
     struct identity identity;
+    struct history history;
+    struct strays strays;
     // lifecycle.c
     struct incarnation self;
     struct incarnation_place here;
@@ -244,11 +272,23 @@ struct held *reconcile_topic(struct node *n, const struct meta_topic *t); // wit
 bool reconcile_is_ours(const struct node *n, const struct meta_topic *t,
                        uint32_t partition); // `t` may be NULL
 
+// ---- history.c
+void history_begin_snapshot(struct node *n, int64_t end); // before the state is cleared
+void history_end_snapshot(struct node *n);                // the state has all of it, if one was begun
+void history_note_record(struct node *n, uint8_t type);   // after it was applied
+
+// ---- strays.c
+void strays_apply(struct node *n, const struct meta_image *img); // after identity_apply_notes
+void strays_forget(struct node *n);
+void strays_fiber(void *node);
+
 // ---- identity.c
 void identity_init(struct node *n);
 // Fiber. True: a replica may be reported as lost, so nothing that the last run has sent may count any more. May clear self.whole.
 bool identity_before_registration(struct node *n, const struct meta_broker *registered);
 void identity_apply_notes(struct node *n, const struct meta_image *img); // with the first image after it
+// A stray has this partition's name, and its topic id (`has_id`) or none. True: the replica waits for it.
+bool identity_await_stray(struct node *n, const struct meta_topic *t, uint32_t index, bool has_id);
 struct identity_plan {
     bool discard;   // delete all copies, and ask again
     bool set_aside; // rename all copies to -stray
@@ -301,6 +341,11 @@ bool resign_is_due(const struct node *n); // there may be something to resign fr
 void resign_wish(struct node *n, const struct node_resignation *r);
 void resign_hand_over(struct node *n, struct node_hand_overs *q); // Fiber. node_hand_over_wait
 void resign_coordinators(struct node *n);                         // a link has been found dead
+// Fiber, before logs are removed for the image `is`. Leaders that it moves away learn their successors, and respond to their appends.
+void resign_complete_moves(struct node *n, const struct meta_image *was, const struct meta_image *is);
+struct kp_alter_partition_response;
+void resign_if_replaced(struct node *n,
+                        const struct kp_alter_partition_response *m); // Fiber. After an ISR proposal
 void resign_destroy(struct node *n);
 
 // ---- clock_poll.c

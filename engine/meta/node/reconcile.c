@@ -1,8 +1,8 @@
 // Before an image is published, the logs on this broker's disks are made to match it. Who leads and follows is engine/repl's.
 //
 // Nothing is touched before the broker is admitted: an image from before its registration may lack topics that the last life has
-// acknowledged records of. A log is deleted only for a record that says so. One of a topic that the image merely lacks is renamed to
-// NAME.ID-stray and kept.
+// acknowledged records of. A log is deleted only for a record that says so, or a snapshot that proves it (history.c). One of a topic
+// that the image merely lacks is renamed to NAME.ID-stray and kept.
 #include "engine/meta/node/node_private.h"
 
 #include "engine/base/must.h"
@@ -96,7 +96,8 @@ static void count_logs(const struct node *n, struct placing *pl)
 }
 
 // ---- logs that go -----------------------------------------------------------------------------------------
-static void remove_of_topic(struct node *n, struct meta_drop *run, struct held *h, const struct meta_topic *t)
+// Returns whether it sets a log aside.
+static bool remove_of_topic(struct node *n, struct meta_drop *run, struct held *h, const struct meta_topic *t)
 {
     uint32_t count = 0;
     bool stray = t ? h->parts_n > t->partitions_n : !h->removed;
@@ -115,6 +116,7 @@ static void remove_of_topic(struct node *n, struct meta_drop *run, struct held *
     if (count)
         meta_drop_parts(run, &h->id, ids, count, stray && !SL_CANARY(DELETE_BY_ABSENCE), &h->error);
     free(ids);
+    return count && stray;
 }
 
 // Removes the copies of a partition, except those in the directories `spared`.
@@ -129,11 +131,13 @@ static void remove_copies(struct node *n, struct held *h, int32_t index, uint32_
         x->state = HELD_NONE;
     meta_drop_parts(&run, &h->id, &index, 1, stray, &h->error);
     meta_drop_wait(&run);
+    n->strays.changed |= stray;
 }
 
 static void remove_logs(struct node *n, const struct meta_image *was, const struct meta_image *is)
 {
     struct meta_drop run = {.m = n->m};
+    bool sets_aside = false;
     for (struct held *h = n->held; h; h = h->hh.next) {
         const struct meta_topic *t = meta_find_topic_id(is, &h->id);
         h->unsettled |= t != meta_find_topic_id(was, &h->id) || h->caught_up;
@@ -143,9 +147,10 @@ static void remove_logs(struct node *n, const struct meta_image *was, const stru
         const struct meta_topic *last = meta_find_topic_id(was, &h->id);
         run.topic_deleted = !t;
         run.topic_partitions = last ? last->partitions_n : 0;
-        remove_of_topic(n, &run, h, t);
+        sets_aside |= remove_of_topic(n, &run, h, t);
     }
     meta_drop_wait(&run);
+    n->strays.changed |= sets_aside;
     for (struct held *h = n->held, *next; h; h = next) {
         next = h->hh.next;
         h->error =
@@ -327,8 +332,11 @@ void node_reconcile(struct meta *m)
     if (was->broker_epoch < 0)
         unsettle(n);
     n->identity.logged = 0;
-    if (is->broker_epoch >= 0)
+    if (is->broker_epoch >= 0) {
         identity_apply_notes(n, is);
+        strays_apply(n, is);
+    }
+    resign_complete_moves(n, was, is);
     remove_logs(n, was, is);
     count_logs(n, &pl);
     for (uint32_t i = 0; i < is->topics_n; i++) {

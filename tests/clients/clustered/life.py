@@ -160,7 +160,7 @@ def restored(ctx, controller="sluice"):
 
 
 def while_away(ctx):
-    """Topics are deleted and made again. A record of that removes the log; a snapshot that lacks the topic only sets it aside."""
+    """Topics are deleted and made again. A record of that removes the log; a snapshot that proves nothing only sets it aside."""
     c, a, b = small(ctx)
     controller = c.node(1)
 
@@ -179,6 +179,7 @@ def while_away(ctx):
     c.start()
     same([], list(a.data.glob("*-stray")), "what was set aside")
     a.stop()
+    shutil.rmtree(a.data / "__cluster_metadata-0")  # its history
     controller.stop()
     controller.config = {"metadata.log.max.record.bytes.between.snapshots": 1, "internal.metadata.log.segment.bytes": 2048}
     controller.config["metadata.max.retention.bytes"] = 1

@@ -12,7 +12,7 @@ from lib.broker import BrokerDied
 from lib.cluster import BOTH, BROKER, CONTROLLER, LIMIT, Cluster, Node
 from lib.results import check, same
 
-from .disks import values
+from .disks import give_up, values
 
 CONTROL = 0x20  # in the attributes of a batch
 SMALL = {"retention.ms": -1, "internal.segment.bytes": 1024}
@@ -40,6 +40,8 @@ def cluster(ctx, mode, dirs=1):
         c.nodes.append(Standalone(c, 1, BROKER, "sluice", None))
     for roles in {"standalone": [], "alone": [BOTH], "replicated": [CONTROLLER, BROKER, BROKER]}[mode]:
         c.add(roles)
+    if mode == "alone":  # or it would run standalone
+        c.config["sluice.cluster.enable"] = "true"
     a = c.brokers[0]
     a.home = a.data if dirs == 1 else a.dir / "second"
     if dirs > 1:
@@ -113,6 +115,11 @@ def column(ctx, mode, dirs, killed):
         remove(a.home, topic, bases)
     refused = start_as_told(a)
     same({"last", "all"} if killed else set(), refused, f"refusals {what}")
+    if refused and mode == "alone":
+        same({-1}, {c.partitions(topic)[0].leader for topic in refused}, "leaders while the only copies are set aside")
+        a.stop()
+        give_up(ctx, a.data, *(f"{topic}-0" for topic in refused))
+        a.start()
     c.prefer()
     for topic, (bases, finding) in REMOVALS.items():
         expected = WRITTEN if mode == "replicated" else left(None if topic in refused else bases)

@@ -495,8 +495,67 @@ void plot_unnamed_replica(struct stage *s)
         (round ? stage_stop : stage_power_cut)(s, 1);
         stage_await_sets(s, "t", "", "12");
         stage_remove(s, 1, "/data/t-0/partition.metadata");
+        if (round) // or the file would be written again
+            stage_remove(s, 1, DISKS_METADATA_PATH "/sluice.sizes");
         return_in_turn(s);
     }
+}
+
+static void end_somehow(struct stage *s)
+{
+    (run_chance(s->r, 1, 2) ? stage_stop : stage_power_cut)(s, 1);
+}
+
+void plot_unnamed_only_replica(struct stage *s)
+{
+    (void)begin(s, "41", "1");
+    for (int round = 0; round < 3; round++) {
+        end_somehow(s);
+        stage_remove(s, 1, "/data/t-0/partition.metadata");
+        stage_up(s, "1");
+        stage_verify(s, "t");
+    }
+}
+
+// The operator does what a refused start suggests, although there is no other replica. Later starts are cut short.
+void plot_only_copy_set_aside(struct stage *s)
+{
+    struct machine *m = begin(s, "41", "1");
+    stage_stop(s, 1);
+    SL_ASSERT(!sim_disk_rename(m->host, "/data/t-0", "/data/t-0.1-stray"));
+    for (int round = 0; round < 3; round++) {
+        stage_start(s, 1);
+        stage_pass(s, run_below(s->r, 300) * MS);
+        stage_power_cut(s, 1);
+    }
+    stage_up(s, "1");
+    stage_pass(s, SEC);
+    if (stage_partition(s, "t")->leader == 1 || stage_metric(s, 1, METRIC_STRAY_LOGS) != 1)
+        run_fail(s->r, "the only copy is set aside, but the partition has a leader or the metric is wrong");
+    end_somehow(s);
+    SL_ASSERT(!sim_disk_rename(m->host, "/data/t-0.1-stray", "/data/t-0"));
+    stage_up(s, "1");
+    stage_verify(s, "t");
+}
+
+// The log counts as once compacted, and node 1 restarts while no other replica can supply its lost segment.
+void plot_loss_outlives_restarts(struct stage *s)
+{
+    static const char PATH[] = "/data/cleaner-offset-checkpoint", TEXT[] = "0\n1\nt 0 1\n";
+    struct machine *m = stop_with_segments(s);
+    (void)sim_disk_create(m->host, PATH);
+    SL_ASSERT(!sim_disk_poke(m->host, PATH, 0, TEXT, sizeof(TEXT) - 1));
+    stage_up(s, "12");
+    stage_await_sets(s, "t", "12", "");
+    stage_stop(s, 2);
+    end_somehow(s);
+    remove_segment(s, "/data", 1);
+    for (int round = 0; round < 3; round++) {
+        stage_up(s, "1");
+        end_somehow(s);
+    }
+    return_in_turn(s);
+    STAGE_AWAIT(s, stage_serves_all(s, 1, "t"), "node 1 has forgotten its loss");
 }
 
 static void partial_copy_returns_first(struct stage *s, struct machine *m)

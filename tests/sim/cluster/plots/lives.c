@@ -121,6 +121,38 @@ void plot_lost_metadata(struct stage *s)
         run_fail(s->r, "the files of a topic that nobody has deleted are gone");
 }
 
+// The controller goes back to before a topic was created, and its snapshot passes the end of node 1's log.
+void plot_restored_quorum(struct stage *s)
+{
+    static const char *const SETTINGS[] = {"metadata.log.max.record.bytes.between.snapshots",
+                                           "1",
+                                           "internal.metadata.log.segment.bytes",
+                                           "1024",
+                                           "metadata.max.retention.bytes",
+                                           "1",
+                                           NULL};
+    bool found = false;
+    stage_up(s, "412");
+    stage_create(s, "other", "2", "1");
+    stage_stop(s, 2);
+    struct sim_host *backup = stage_snapshot(s, STAGE_CONTROLLER);
+    stage_create(s, "t", "1", "1");
+    stage_pass(s, SEC);
+    stage_stop(s, 1);
+    stage_power_cut(s, STAGE_CONTROLLER);
+    stage_restore(s, STAGE_CONTROLLER, backup);
+    s->settings = SETTINGS;
+    stage_up(s, "42");
+    for (int i = 0; i < 100; i++)
+        stage_set_config(s, "other", "retention.bytes", i % 2 ? "-1" : "1000000000");
+    s->settings = NULL;
+    stage_up(s, "1");
+    stage_pass(s, SEC);
+    sim_disk_walk(stage_node(s, 1)->host, "/data", note_records, &found);
+    if (!found || stage_metric(s, 1, METRIC_STRAY_LOGS) != 1)
+        run_fail(s->r, "the log of a topic that nobody has deleted is not set aside");
+}
+
 // ---- a registration that outlives its sender --------------------------------------------------------------------------------
 struct birth {
     struct sim_host *host;

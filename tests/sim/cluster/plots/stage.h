@@ -123,6 +123,7 @@ void plot_old_disk(struct stage *s);
 void plot_old_image(struct stage *s);
 void plot_young_topic(struct stage *s);
 void plot_lost_metadata(struct stage *s);
+void plot_restored_quorum(struct stage *s);
 void plot_late_registration(struct stage *s);
 // clocks.c
 void plot_clocks_leap(struct stage *s);
@@ -157,6 +158,9 @@ void plot_undone_move(struct stage *s);
 void plot_undo_is_slow(struct stage *s);
 void plot_snapshot_of_earlier_run(struct stage *s);
 void plot_unnamed_replica(struct stage *s);
+void plot_unnamed_only_replica(struct stage *s);
+void plot_only_copy_set_aside(struct stage *s);
+void plot_loss_outlives_restarts(struct stage *s);
 void plot_partial_copy_on_node(struct stage *s);
 void plot_removed_journal_after_compaction(struct stage *s);
 void plot_short_leader_follows(struct stage *s);
@@ -410,6 +414,7 @@ void plot_tier_delay_on_full_disk(struct stage *s);
 void plot_tier_idle_partition(struct stage *s);
 void plot_tier_follower_forgets(struct stage *s);
 void plot_tier_full_disk(struct stage *s);
+void plot_tier_front_removed(struct stage *s);
 void plot_tier_recall_without_file(struct stage *s);
 
 #endif
