@@ -12,6 +12,7 @@
 // Elections are in no hurry, and each request keeps all brokers busy for a time that grows with it (perf/elections).
 static const uint32_t ELECTION_WEIGHT = NODE_HAND_OVERS_MAX / 250;
 enum { GATHER_MS = 10 };   // partitions that drain within that time share a request
+enum { REPORT_MS = 1000 }; // the controller takes ten times that without a request for silence
 enum { BLOCKED_MS = 500 }; // for which a stop waits for a reactor beyond that one's own limit
 enum {
     POLL_NS = 500,
@@ -22,7 +23,7 @@ struct pass {
     struct replicator *x;
     uint32_t room; // so many more may begin
     uint64_t partitions, due;
-    bool draining, failing, ready, alerts, lacks_room;
+    bool draining, failing, ready, alerts, lacks_room, asked;
 };
 
 static void look_at(struct replicator *x, uint64_t when)
@@ -46,12 +47,25 @@ static void collect(void *request, struct part *p)
     const struct hand_over *h = hand_over_of(p);
     const struct log *l = replica_log(p);
     bool elects = h->cause == HAND_OVER_ELECTION;
-    if (q->n == NODE_HAND_OVERS_MAX || !hand_over_request_is_due(p) || (q->n && q->elects != elects))
+    bool stops = h->cause == HAND_OVER_STOP;
+    if (q->n == NODE_HAND_OVERS_MAX || !hand_over_request_is_due(p) ||
+        (q->n && (q->elects != elects || q->stops != stops)))
         return;
     hand_over_request_sent(p);
     q->elects = elects;
+    q->stops = stops;
     q->v[q->n++] = (struct node_hand_over){.replica = {*log_topic_id(l), log_partition(l)},
                                            .partition_epoch = h->partition_epoch};
+}
+
+static void collect_postponed(void *request, struct part *p)
+{
+    struct node_hand_overs *q = request;
+    const struct log *l = replica_log(p);
+    int32_t follower = -1;
+    if (q->postponed_n < NODE_HAND_OVERS_MAX && hand_over_take_postponement(p, &follower))
+        q->postponed[q->postponed_n++] =
+            (struct node_postponement){{*log_topic_id(l), log_partition(l)}, follower};
 }
 
 static void ask_fiber(void *request)
@@ -64,17 +78,22 @@ static void ask_fiber(void *request)
             hand_over_cancel(x->shard, &h->replica.topic_id, h->replica.partition, h->partition_epoch);
     if (q->unsupported_in && !SL_CANARY(HAND_OVER_INSISTS))
         x->hand_overs.resigns_from = (int64_t)q->unsupported_in + 1;
+    if (q->reports)
+        x->hand_overs.report_at = 0;
     x->hand_overs.asking = false;
     look_at(x, reactor_now(x->r));
     free(request);
     repl_fiber_ends(x);
 }
 
-static void ask(struct replicator *x, bool alerts, bool sends)
+static void ask(struct replicator *x, bool alerts, bool sends, bool reports)
 {
     struct request *r = must_calloc(1, sizeof(*r));
     r->x = x;
     r->q.disk_is_slow = alerts;
+    r->q.reports = reports;
+    if (reports)
+        replica_each(x->shard, collect_postponed, &r->q);
     if (sends)
         replica_each(x->shard, collect, &r->q);
     x->hand_overs.asking = true;
@@ -104,7 +123,7 @@ static void visit(void *pass, struct part *p)
     s->partitions++;
     if (!cause && !h->cause)
         return;
-    if (hand_over_may_begin(p, cause)) {
+    if (hand_over_may_begin(p, cause) && !SL_CANARY(HAND_OVER_STAYS_QUEUED)) {
         s->lacks_room |= !s->room;
         if (s->room) {
             s->room -= SL_MIN(s->room, cause == HAND_OVER_ELECTION ? ELECTION_WEIGHT : 1u);
@@ -115,6 +134,7 @@ static void visit(void *pass, struct part *p)
     s->due = SL_MIN(s->due, due);
     s->draining |= h->phase == HAND_OVER_DRAINING;
     s->failing |= h->phase == HAND_OVER_DRAINING && hand_over_goes_ahead(h->cause);
+    s->asked |= hand_over_is_asked(p) && !hand_over_goes_ahead(h->cause);
     s->ready |= hand_over_request_is_due(p);
 }
 
@@ -131,6 +151,20 @@ static void publish(struct replicator *x, bool drains)
     }
 }
 
+// Without reports the controller would take a leader whose partitions are queued or postponed for a silent one.
+static bool report_is_due(struct hand_overs *h, struct pass *s, uint64_t now)
+{
+    if (!s->asked || SL_CANARY(POSTPONEMENT_UNREPORTED)) {
+        h->report_at = 0;
+        return false;
+    }
+    if (!h->report_at)
+        h->report_at = now + REPORT_MS * REPL_MS;
+    if (now < h->report_at)
+        s->due = SL_MIN(s->due, h->report_at);
+    return now >= h->report_at;
+}
+
 void hand_overs_due(struct timer *t)
 {
     struct replicator *x = SL_CONTAINER_OF(t, struct replicator, hand_overs.timer);
@@ -145,8 +179,9 @@ void hand_overs_due(struct timer *t)
     if (!s.draining || now >= h->gathers_until)
         h->gathers_until = 0;
     bool sends = s.ready && !h->gathers_until;
-    if (!h->asking && (sends || s.alerts))
-        ask(x, s.alerts, sends);
+    bool reports = report_is_due(h, &s, now);
+    if (!h->asking && (sends || s.alerts || reports))
+        ask(x, s.alerts, sends, reports);
     if (h->disk_is_slow)
         h->rests_until = now + s.partitions * REST_NS;
     h->disk_is_slow &= s.lacks_room;

@@ -43,6 +43,7 @@ struct replicator {
         uint64_t gathers_until; // the next request waits for those that have just begun; 0: it does not
         uint64_t rests_until;   // no pass looks at a slow disk before
         int64_t resigns_from;   // controllers before this epoch take no resignation
+        uint64_t report_at;     // the controller next hears of those that wait; 0: not planned
         bool disk_is_slow;      // the next pass looks at that
         bool asking;            // a request is under way
         bool drains, drained_for_stop; // it counts in health.draining; in repl.handed_over

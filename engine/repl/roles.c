@@ -45,6 +45,7 @@ static struct replica_peer peer_of(const struct meta_image *img, const struct me
                                  .directory = mp->directories[index],
                                  .syncs = !meta_broker_lacks(b, NEEDS_APPEND_AT),
                                  .in_sync = meta_ids_have(mp->isr, mp->isr_n, id),
+                                 .leaves = meta_ids_have(mp->removing, mp->removing_n, id),
                                  .alive = b && !b->fenced,
                                  .eligible = b && !b->fenced && !b->shutting_down &&
                                              meta_dir_online(b, &mp->directories[index])};
@@ -56,6 +57,27 @@ static bool has_elr(struct replicator *x, const struct meta_image *img)
         x->has_elr = meta_feature_level(img, "eligible.leader.replicas.version") > 0;
     x->elr_version = img->version + 1;
     return x->has_elr;
+}
+
+// Whether the hand-over completes a reassignment that removes the leader and leaves enough replicas in sync. The controller decides
+// that by the same lists (complete_reassignment), since the request is void in any other partition epoch.
+static bool hand_over_moves(const struct meta_partition *mp, uint32_t min_in_sync)
+{
+    uint32_t added = 0, in_sync = 0;
+    if (!mp->hand_over || !meta_ids_have(mp->removing, mp->removing_n, mp->leader) ||
+        SL_CANARY(MOVE_AWAITS_REMOVED))
+        return false;
+    for (const int32_t *id = mp->replicas; id < mp->replicas + mp->replicas_n; id++) {
+        if (meta_ids_have(mp->removing, mp->removing_n, *id))
+            continue;
+        bool is_new = meta_ids_have(mp->adding, mp->adding_n, *id),
+             is_in_sync = meta_ids_have(mp->isr, mp->isr_n, *id);
+        if (is_new && !is_in_sync)
+            return false;
+        added += is_new;
+        in_sync += is_in_sync;
+    }
+    return in_sync >= min_in_sync && (added >= mp->removing_n || in_sync + mp->removing_n == mp->replicas_n);
 }
 
 static void lead(struct replicator *x, struct part *p, const struct meta_topic *t, int32_t partition)
@@ -72,6 +94,7 @@ static void lead(struct replicator *x, struct part *p, const struct meta_topic *
                                 .min_in_sync = (uint32_t)t->config->min_insync_replicas,
                                 .rack = rack_of(meta_find_broker(img, img->node_id)),
                                 .peers = peers};
+    role.hand_over_moves = hand_over_moves(mp, role.min_in_sync);
     role.removes_slow = t->config->slow_replica_removal && has_elr(x, img);
     role.followers_throttle = mp->isr_n < mp->replicas_n && throttles_followers(t);
     role.throttled = x->owner.leader_throttle.rate && mp->leader_throttled;

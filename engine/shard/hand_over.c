@@ -2,9 +2,13 @@
 #include "engine/shard/hand_over.h"
 
 #include "engine/base/time_units.h"
+#include "engine/shard/health.h"
 #include "engine/shard/shard_private.h"
 
-static const uint64_t AFTER_CANCEL_NS = 10000 * MS, RESEND_NS = 100 * MS;
+static const uint64_t AFTER_CANCEL_NS = 10000 * MS, RESEND_NS = 100 * MS, POLL_NS = 50 * MS;
+// A healthy hand-over has ended by then. A move then stops waiting for the replicas that it removes, and a stop for other partitions.
+static const uint64_t USUAL_NS = 250 * MS;
+static const uint64_t OWN_DISK_NS = 2000 * MS; // for which an election waits for the leader's disk alone
 
 const struct hand_over *hand_over_of(const struct part *p)
 {
@@ -56,6 +60,52 @@ static void end_hold(struct part *p)
     background_start(p->s);
 }
 
+// Those that wait for room have not been stored either. Only the first may be under way.
+static void hold_queued(struct part *p)
+{
+    list_foreach_safe(n, &p->held)
+    {
+        if (n == list_first(&p->held) || !is_holdable(list_entry(n, struct shard_append_part, node)))
+            continue;
+        list_remove(n);
+        list_push_back(&p->replica->held_back, n);
+    }
+}
+
+// ---- the followers ----------------------------------------------------------------------------------------------------------
+// Whether it can be elected after the hand-over.
+static bool stays(const struct part *p, const struct progress *f)
+{
+    if (f->is.leaves && p->replica->lead.hand_over_moves && hand_over_of(p)->cause <= HAND_OVER_ELECTION)
+        return false;
+    return f->is.in_sync || (list_linked(&p->replica->proposing) && f->proposed);
+}
+
+// One that stays and lacks something below `end`; -1: none.
+static int32_t follower_below(const struct part *p, int64_t end)
+{
+    const struct leading *x = &p->replica->lead;
+    for (const struct progress *f = x->peers; f < x->peers + x->peers_n; f++)
+        if (stays(p, f) && f->end < end)
+            return f->is.id;
+    return -1;
+}
+
+// A follower that has been behind for longer than a hold lasts must first show, without a hold, that it can catch up within one.
+static bool awaits_trial(const struct part *p)
+{
+    const struct hand_over *h = hand_over_of(p);
+    const struct leading *x = &p->replica->lead;
+    uint64_t now = reactor_now(p->s->r);
+    if ((now < h->trial_until && follower_below(p, h->end) < 0) || SL_CANARY(HOLD_IN_VAIN))
+        return false;
+    for (const struct progress *f = x->peers; f < x->peers + x->peers_n; f++)
+        if (stays(p, f) && f->end < leader_own_end(p) &&
+            f->current_until + HAND_OVER_WAIT_NS < now + part_owner(p)->lag_ns)
+            return true;
+    return false;
+}
+
 // ---- beginning and ending ---------------------------------------------------------------------------------------------------
 // A leader that leaves because of its disk does not wait for that.
 static bool awaits_own_disk(enum hand_over_cause cause)
@@ -67,7 +117,8 @@ bool hand_over_may_begin(const struct part *p, enum hand_over_cause cause)
 {
     const struct hand_over *h = hand_over_of(p);
     return cause > h->cause && h->phase != HAND_OVER_READY &&
-           (cause > h->postponed || reactor_now(p->s->r) >= h->not_before);
+           (cause > h->postponed || reactor_now(p->s->r) >= h->not_before) &&
+           (cause != HAND_OVER_ELECTION || !awaits_trial(p));
 }
 
 void hand_over_begin(struct part *p, enum hand_over_cause cause)
@@ -81,6 +132,8 @@ void hand_over_begin(struct part *p, enum hand_over_cause cause)
                                       .partition_epoch = x->lead.partition_epoch,
                                       .end = leader_own_end(p),
                                       .since = reactor_now(p->s->r)};
+    if (cause == HAND_OVER_ELECTION && x->hand_over.holds)
+        hold_queued(p);
 }
 
 static void serve_on(struct part *p, uint64_t pause_ns)
@@ -149,62 +202,151 @@ static bool has_queued_append(const struct part *p)
     return false;
 }
 
+static bool has_lasted(const struct part *p, uint64_t ns)
+{
+    return reactor_now(p->s->r) >= hand_over_of(p)->since + ns;
+}
+
+// Below the high watermark all appends have their response. Those above it depend on hand_over_complete.
 static bool is_drained(const struct part *p)
 {
     const struct hand_over *h = hand_over_of(p);
-    bool without_disk = !awaits_own_disk(h->cause) || p->replica->lead.too_few;
+    const struct leading *x = &p->replica->lead;
+    bool moves = h->cause == HAND_OVER_ELECTION && x->hand_over_moves &&
+                 has_lasted(p, h->settles ? OWN_DISK_NS : USUAL_NS);
+    bool without_disk = moves || !awaits_own_disk(h->cause) || x->too_few;
+    struct log_ends e;
+    if (h->settles && !moves)
+        return false;
+    log_get_ends(p->log, &e);
+    return e.high_watermark >= h->end || (without_disk && follower_below(p, h->end) < 0) ||
+           SL_CANARY(HAND_OVER_UNDRAINED);
+}
+
+static bool own_disk_lags(const struct part *p)
+{
     struct log_ends e;
     log_get_ends(p->log, &e);
-    return e.high_watermark >= h->end || (without_disk && leader_follower_below(p, h->end) < 0) ||
-           SL_CANARY(HAND_OVER_UNDRAINED);
+    return hand_over_of(p)->settles || caching_safe_end(p, &e) < hand_over_of(p)->end;
+}
+
+// Only this disk holds an election up, and the partition can do without it. It leaves the ISR, since it lacks what it acknowledges.
+static bool resigns_instead(const struct part *p)
+{
+    const struct hand_over *h = hand_over_of(p);
+    const struct leading *x = &p->replica->lead;
+    return h->cause == HAND_OVER_ELECTION && has_lasted(p, OWN_DISK_NS) && hand_over_is_asked(p) &&
+           !x->hand_over_moves && x->peers_in_sync >= x->min_in_sync && follower_below(p, h->end) < 0 &&
+           own_disk_lags(p) && !SL_CANARY(ELECTION_AWAITS_DISK);
+}
+
+static void note_obstacle(struct part *p, int32_t follower)
+{
+    struct hand_over *h = &p->replica->hand_over;
+    bool goes_ahead = hand_over_goes_ahead(h->cause);
+    SL_LOG_EVERY(1000, SL_WARN, "repl", "hand-over %s: %s partition=%s-%d follower=%d waited_ms=%llu",
+                 goes_ahead ? "goes ahead and may lose records written with acks=1" : "postponed",
+                 follower < 0 ? "the leader's disk is slow" : "a follower has not caught up",
+                 log_topic(p->log), p->key.partition, follower, (unsigned long long)(HAND_OVER_WAIT_NS / MS));
+    h->unreported = !goes_ahead;
+    h->obstacle = follower;
 }
 
 static void end_drain(struct part *p)
 {
     struct hand_over *h = &p->replica->hand_over;
-    bool goes_ahead = hand_over_goes_ahead(h->cause);
-    int32_t follower = leader_follower_below(p, h->end);
-    SL_LOG_EVERY(1000, SL_WARN, "repl", "hand-over %s: %s partition=%s-%d follower=%d waited_ms=%llu",
-                 goes_ahead ? "goes ahead and may lose records written with acks=1" : "postponed",
-                 follower < 0 ? "the leader's disk is slow" : "a follower has not caught up",
-                 log_topic(p->log), p->key.partition, follower, (unsigned long long)(HAND_OVER_WAIT_NS / MS));
-    if (goes_ahead)
+    int32_t follower = follower_below(p, h->end);
+    if (follower < 0 && !own_disk_lags(p)) // the high watermark waits for one that is about to join
+        follower = leader_slowest_follower(p);
+    if (hand_over_goes_ahead(h->cause))
         h->phase = HAND_OVER_READY;
     else
         serve_on(p, AFTER_CANCEL_NS);
+    note_obstacle(p, follower);
+}
+
+static void drain(struct part *p)
+{
+    struct hand_over *h = &p->replica->hand_over;
+    if (h->settles) {
+        h->end = leader_own_end(p);
+        h->settles = has_queued_append(p);
+    }
+    if (!is_drained(p) && resigns_instead(p)) {
+        h->cause = HAND_OVER_SLOW_DISK;
+        h->settles = false;
+    }
+    if (is_drained(p)) {
+        h->phase = HAND_OVER_READY;
+        if (!SL_CANARY(HOLD_INCLUDES_DRAIN))
+            h->since = reactor_now(p->s->r);
+    } else if (has_lasted(p, HAND_OVER_WAIT_NS)) {
+        end_drain(p);
+    }
+}
+
+static void renew_trial(struct part *p)
+{
+    struct hand_over *h = &p->replica->hand_over;
+    int32_t follower = h->trial_until ? follower_below(p, h->end) : -1;
+    if (follower >= 0)
+        note_obstacle(p, follower);
+    h->end = leader_own_end(p);
+    h->trial_until = reactor_now(p->s->r) + HAND_OVER_WAIT_NS;
 }
 
 uint64_t hand_over_step(struct part *p)
 {
     struct hand_over *h = &p->replica->hand_over;
-    uint64_t now = reactor_now(p->s->r), until = h->since + HAND_OVER_WAIT_NS;
-    if (h->phase == HAND_OVER_DRAINING && h->settles) {
-        h->end = leader_own_end(p);
-        h->settles = has_queued_append(p);
-    }
-    if (h->phase == HAND_OVER_DRAINING && !h->settles && is_drained(p))
-        h->phase = HAND_OVER_READY;
-    if (h->phase == HAND_OVER_DRAINING && now < until)
-        return now;
+    uint64_t now = reactor_now(p->s->r);
     if (h->phase == HAND_OVER_DRAINING)
-        end_drain(p);
-    if (h->holds && h->cause != HAND_OVER_STOP && now >= until) // no controller acts
+        drain(p);
+    if (h->phase == HAND_OVER_DRAINING)
+        return now;
+    if (h->phase == HAND_OVER_IDLE && hand_over_is_asked(p) && awaits_trial(p)) {
+        if (now >= h->trial_until)
+            renew_trial(p);
+        return now + POLL_NS;
+    }
+    uint64_t until = h->since + HAND_OVER_WAIT_NS;
+    if (h->cause == HAND_OVER_STOP)
+        return now < until ? now + POLL_NS : UINT64_MAX;
+    if (h->holds && now >= until) // no controller acts
         end_hold(p);
-    return SL_MIN(h->holds && now < until ? until : UINT64_MAX,
-                  now < h->not_before ? h->not_before : UINT64_MAX);
+    return SL_MIN(h->holds ? until : UINT64_MAX, now < h->not_before ? h->not_before : UINT64_MAX);
+}
+
+bool hand_over_take_postponement(struct part *p, int32_t *follower)
+{
+    struct hand_over *h = &p->replica->hand_over;
+    bool unreported = h->unreported;
+    h->unreported = false;
+    *follower = h->obstacle;
+    return unreported;
+}
+
+// A stopping broker is fenced when its last partition has drained. One whose producers wait for that resigns earlier.
+static bool leaves_before_stop(const struct part *p)
+{
+    const struct health *health = p->s->disk.health;
+    return hand_over_of(p)->cause == HAND_OVER_STOP && has_lasted(p, USUAL_NS) &&
+           !has_lasted(p, HAND_OVER_WAIT_NS) && health && health->draining &&
+           !list_empty(&p->replica->held_back) && p->replica->lead.peers_in_sync &&
+           !SL_CANARY(STOP_HOLDS_ALL);
 }
 
 bool hand_over_request_is_due(const struct part *p)
 {
     const struct hand_over *h = hand_over_of(p);
-    return h->phase == HAND_OVER_READY && !hand_over_goes_ahead(h->cause) &&
+    return h->phase == HAND_OVER_READY && (!hand_over_goes_ahead(h->cause) || leaves_before_stop(p)) &&
            reactor_now(p->s->r) >= h->not_before;
 }
 
 void hand_over_request_sent(struct part *p)
 {
-    SL_ASSERT(hand_over_request_is_due(p));
-    p->replica->hand_over.not_before = reactor_now(p->s->r) + RESEND_NS;
+    struct hand_over *h = &p->replica->hand_over;
+    SL_ASSERT(h->phase == HAND_OVER_READY);
+    h->not_before = h->cause == HAND_OVER_STOP ? UINT64_MAX : reactor_now(p->s->r) + RESEND_NS;
 }
 
 // Every replica that can be elected from now on has these records, so failing them would only make their producers repeat them.
@@ -213,15 +355,18 @@ void hand_over_complete(struct part *p, int32_t leader_epoch, int32_t partition_
 {
     const struct leading *x = &p->replica->lead;
     int64_t end = INT64_MAX;
-    uint32_t members = 0;
+    uint32_t members = 0, expected = 0;
     if (SL_CANARY(HAND_OVER_REPEATS))
         return;
-    for (const struct progress *f = x->peers; f < x->peers + x->peers_n; f++)
-        for (uint32_t i = 0; f->is.in_sync && i < isr_n; i++) {
+    for (const struct progress *f = x->peers; f < x->peers + x->peers_n; f++) {
+        if (!f->is.in_sync || (f->is.leaves && x->hand_over_moves))
+            continue;
+        expected++;
+        end = SL_MIN(end, f->end);
+        for (uint32_t i = 0; i < isr_n; i++)
             members += isr[i] == f->is.id;
-            end = SL_MIN(end, f->end);
-        }
+    }
     if (hand_over_of(p)->phase == HAND_OVER_READY && leader_epoch == p->replica->epoch + 1 &&
-        partition_epoch == x->partition_epoch + 1 && members == isr_n && members == x->peers_in_sync)
+        partition_epoch == x->partition_epoch + 1 && members == isr_n && members == expected)
         acks_handed_over(p, SL_CANARY(HAND_OVER_ACKS_ALL) ? INT64_MAX : end);
 }

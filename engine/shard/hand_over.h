@@ -36,10 +36,13 @@ struct hand_over {
     enum hand_over_cause postponed; // the pause until `not_before` applies up to this cause
     bool holds;                     // clients' appends wait on replica.held_back
     bool settles;                   // earlier ones still wait for room, so `end` moves
+    bool unreported;                // a postponement, to the controller
+    int32_t obstacle;               // of that: a follower, or -1 for this disk
     int32_t partition_epoch;
-    int64_t end;         // that has to be replicated
-    uint64_t since;      // when it began
-    uint64_t not_before; // of the next attempt, or of the next request
+    int64_t end;          // that has to be replicated
+    uint64_t since;       // when it began, or had drained
+    uint64_t trial_until; // while idle: lagging followers have until then to reach `end`; 0: no trial
+    uint64_t not_before;  // of the next attempt, or of the next request
 };
 
 static inline bool hand_over_goes_ahead(enum hand_over_cause cause)
@@ -63,6 +66,8 @@ bool hand_over_may_begin(const struct part *p, enum hand_over_cause cause); // f
 void hand_over_begin(struct part *p, enum hand_over_cause cause);
 // Advances it. Returns when time alone makes that due again, or UINT64_MAX.
 uint64_t hand_over_step(struct part *p);
+// True once for each postponement. `follower` gets the one that has not caught up, or -1 if it is this disk.
+bool hand_over_take_postponement(struct part *p, int32_t *follower);
 // Whether its request has to be sent, or sent again.
 bool hand_over_request_is_due(const struct part *p);
 void hand_over_request_sent(struct part *p);
@@ -70,7 +75,7 @@ void hand_over_request_sent(struct part *p);
 void hand_over_cancel(struct shard *front, const struct sl_uuid *topic_id, int32_t partition,
                       int32_t partition_epoch);
 // For a pending one, just before the role ends: the metadata names another leader, with these epochs and this ISR of at least
-// min.insync.replicas, and no ELR. If this replica has only left the ISR, what all the others have reported is acknowledged.
+// min.insync.replicas, and no ELR. If that is the next state and lacks this replica, what all its members have is acknowledged.
 void hand_over_complete(struct part *p, int32_t leader_epoch, int32_t partition_epoch, const int32_t *isr,
                         uint32_t isr_n);
 

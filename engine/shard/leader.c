@@ -68,15 +68,6 @@ int32_t leader_slowest_follower(const struct part *p)
     return p->replica && p->replica->lead.peers_n ? p->replica->lead.slowest : -1;
 }
 
-int32_t leader_follower_below(const struct part *p, int64_t end)
-{
-    const struct leading *x = &p->replica->lead;
-    for (const struct progress *f = x->peers; f < x->peers + x->peers_n; f++)
-        if ((f->is.in_sync || (proposing(p) && f->proposed)) && f->end < end)
-            return f->is.id;
-    return -1;
-}
-
 int64_t leader_low_watermark(const struct part *p)
 {
     const struct leading *x = &p->replica->lead;
@@ -334,6 +325,7 @@ void leader_update(struct part *p, const struct replica_lead *lead, bool begins)
     if (begins || lead->partition_epoch != x->partition_epoch || lead->peers_n != x->peers_n)
         peers_renew(p, lead);
     x->min_in_sync = lead->min_in_sync;
+    x->hand_over_moves = lead->hand_over_moves;
     // With min.insync.replicas=1 another failure would leave one disk that acknowledges, where two did.
     x->removes_slow =
         lead->removes_slow && lead->min_in_sync >= 2 && x->peers_n >= 2 && !SL_CANARY(SLOW_REPLICA_STAYS);

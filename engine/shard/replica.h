@@ -54,6 +54,7 @@ struct replica_peer {
     bool in_sync;
     bool alive;    // registered and not fenced
     bool eligible; // and not shutting down: it may join those in sync
+    bool leaves;   // a reassignment removes it
 };
 // All of one image.
 struct replica_lead {
@@ -62,6 +63,7 @@ struct replica_lead {
     uint64_t rack;
     bool throttled;
     bool hand_over_asked;             // by the controller
+    bool hand_over_moves;             // it removes this replica, and min.insync.replicas stay in sync
     bool followers_throttle;          // those outside of the ISR may pause between their fetches
     bool removes_slow;                // sluice.slow.replica.removal is on, and the cluster has the ELR
     const struct replica_peer *peers; // copied

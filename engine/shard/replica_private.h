@@ -48,6 +48,7 @@ struct leading {
     int32_t slowest; // the follower that last limited the high watermark, or -1
     struct leader_proposal proposal;
     bool hand_over_asked;   // in this partition epoch, and the controller has not refused it
+    bool hand_over_moves;   // as in replica_lead
     uint64_t quiet_until;   // no proposal before: the last one was refused
     uint64_t resends_until; // leader_awaits_resends
     bool removes_slow, followers_throttle;
@@ -123,8 +124,6 @@ void leader_update(struct part *p, const struct replica_lead *lead, bool begins)
 bool leader_awaits_resends(const struct part *p);
 void leader_expect_resends(struct part *p); // it has refused a batch, and may take the next in the same epoch
 int64_t leader_own_end(const struct part *p); // the appended end
-// A follower that may be elected and lacks something below `end`; -1: none.
-int32_t leader_follower_below(const struct part *p, int64_t end);
 void leader_end(struct part *p);
 // 0, or the error for a fetch of this follower. `epoch`: the leader epoch in its request, or -1.
 int16_t leader_check_follower(const struct part *p, const struct shard_reader *who, int32_t epoch);

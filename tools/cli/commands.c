@@ -188,6 +188,12 @@ static const struct cli_option API[] = {
         "throttle", 0, "BYTES",                                                                              \
             "Bytes per second that each broker sends and fetches for new replicas, as in 50MiB", CLI_WORD    \
     }
+#define FORCE_LEADERS                                                                                        \
+    {                                                                                                        \
+        "force", 0, NULL, "Replace leaders that do not hand over within 5 s; may lose records of acks=1",    \
+            CLI_WORD                                                                                         \
+    }
+static const struct cli_option LEADERS[] = {FORCE_LEADERS, END};
 static const struct cli_option SPREAD[] = {
     {"by", 0, "WHAT", "What to balance: count (default) or bytes", CLI_WORD},
     {"replicas", 0, "N", "Change the replication factor to N (default: unchanged)", CLI_WORD},
@@ -196,11 +202,13 @@ static const struct cli_option SPREAD[] = {
     THROTTLE,
     {"dry-run", 0, NULL, "Only print the planned reassignment", CLI_WORD},
     {"cancel", 0, NULL, "Cancel the running reassignments, and restore the throttles", CLI_WORD},
+    FORCE_LEADERS,
     YES,
     END};
 static const struct cli_option DECOMMISSION[] = {
     THROTTLE,
     {"dry-run", 0, NULL, "Only run the checks, and print the planned reassignment", CLI_WORD},
+    FORCE_LEADERS,
     YES,
     END};
 static const struct cli_option DRAIN[] = {
@@ -586,9 +594,9 @@ const struct cli_command cli_commands[] = {
     {"broker demote", "ID...", "move all leaderships off brokers, which keep their replicas",
      "Until it is promoted, such a broker is elected only where no other replica can lead. No data is "
      "copied.",
-     NULL, broker_demote, 1, -1, CLI_WORD},
-    {"broker promote", "ID...", "give demoted brokers their leaderships back", NULL, NULL, broker_promote, 1,
-     -1, CLI_WORD},
+     LEADERS, broker_demote, 1, -1, CLI_WORD},
+    {"broker promote", "ID...", "give demoted brokers their leaderships back", NULL, LEADERS, broker_promote,
+     1, -1, CLI_WORD},
     {"drain", "BROKER DIR", "move all partitions out of a log directory, while the broker serves them",
      "Cordons DIR, moves its partitions to the broker's other log directories, and shows the progress on "
      "standard error. The moves continue if the command is interrupted; run it again to wait for them. "

@@ -10,7 +10,7 @@
 
 // Without progress. It covers one attempt of a leader that gets its metadata late.
 static const uint64_t PATIENCE_NS = 8 * SECOND;
-enum { LONGEST_MS = 30000 }; // other requests of the broker that has forwarded it wait too
+enum { LONGEST_MS = 30000 }; // other elections of the broker that has forwarded it wait too
 
 struct awaited {
     struct list_node node;
@@ -19,15 +19,20 @@ struct awaited {
     uint64_t deadline, progress_at;
 };
 
-// Returns whether it still waits.
-static bool settle_partition(struct decision *d, const struct meta_topic *t,
+struct review {
+    struct arena *explains; // not NULL: partitions that still wait get their obstacle as the message
+    uint32_t left;
+    bool silent; // one of their leaders is, so its election will go ahead
+};
+
+static void settle_partition(struct decision *d, struct review *v, const struct meta_topic *t,
                              struct kp_elect_leaders_response_partition_result *o)
 {
     struct change c;
     if (!decision_partition(d, t, o->partition_id)) {
         o->error_code = KERR_UNKNOWN_TOPIC_OR_PARTITION;
         o->error_message = KP_STR_LIT("The topic was deleted.");
-        return false;
+        return;
     }
     change_begin(&c, d, t, o->partition_id);
     if (c.was->leader == change_preferred(&c)) {
@@ -36,33 +41,37 @@ static bool settle_partition(struct decision *d, const struct meta_topic *t,
     } else if (!c.was->hand_over) {
         o->error_code = KERR_PREFERRED_LEADER_NOT_AVAILABLE;
         o->error_message = KP_STR_LIT(NO_PREFERRED_REPLICA);
+    } else {
+        v->left++;
+        v->silent |= asked_is_silent(&c);
+        if (v->explains)
+            o->error_message = asked_obstacle(&c, v->explains);
     }
-    return o->error_code == KERR_REQUEST_TIMED_OUT;
 }
 
-// Returns how many partitions still wait.
-static uint32_t settle(struct meta *m, const struct meta_control *c)
+static struct review settle(struct meta *m, struct sessions *s, const struct meta_control *c, bool explains)
 {
     const struct kp_elect_leaders_response *out = c->response;
     struct decision d;
-    uint32_t left = 0;
+    struct review v = {.explains = explains ? c->arena : NULL};
     decision_begin(&d, m, NULL, reactor_now(m->r));
+    d.sessions = s; // only to be read
     for (int32_t i = 0; i < out->replica_election_results_n; i++) {
         const struct kp_elect_leaders_response_replica_election_result *r = &out->replica_election_results[i];
         const struct meta_topic *t = meta_find_topic(d.img, r->topic.p, (size_t)r->topic.n);
         for (int32_t k = 0; k < r->partition_result_n; k++)
             if (r->partition_result[k].error_code == KERR_REQUEST_TIMED_OUT)
-                left += settle_partition(&d, t, &r->partition_result[k]);
+                settle_partition(&d, &v, t, &r->partition_result[k]);
     }
     decision_end(&d);
-    return left;
+    return v;
 }
 
-bool awaited_add(struct meta *m, struct list_node *all, struct meta_job *job)
+bool awaited_add(struct meta *m, struct sessions *s, struct list_node *all, struct meta_job *job)
 {
     const struct meta_control *c = job->req;
     int32_t timeout_ms = ((const struct kp_elect_leaders_request *)c->request)->timeout_ms;
-    uint32_t left = settle(m, c);
+    uint32_t left = settle(m, s, c, false).left;
     if (!left)
         return false;
     struct awaited *a = must_calloc(1, sizeof(*a));
@@ -77,20 +86,23 @@ bool awaited_add(struct meta *m, struct list_node *all, struct meta_job *job)
     return true;
 }
 
-void awaited_review(struct meta *m, struct list_node *all, bool active)
+void awaited_review(struct meta *m, struct sessions *s, struct list_node *all, bool active)
 {
     uint64_t now = reactor_now(m->r);
     list_foreach_safe(n, all)
     {
         struct awaited *a = list_entry(n, struct awaited, node);
-        uint32_t left = settle(m, a->job->req);
-        if (left < a->left)
+        struct review v = settle(m, s, a->job->req, false);
+        uint32_t left = v.left;
+        if (left < a->left || v.silent)
             a->progress_at = now;
         a->left = left;
         if (left && active && now < SL_MIN(a->deadline, a->progress_at + PATIENCE_NS))
             continue;
         if (left && !active)
             decision_refuse(a->job->req, KERR_NOT_CONTROLLER);
+        else if (left)
+            (void)settle(m, s, a->job->req, true);
         list_remove(n);
         meta_job_finish(m, a->job);
         free(a);

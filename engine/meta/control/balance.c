@@ -13,7 +13,7 @@ void balance_note(const struct change *c)
     const struct meta_partition *was = c->was;
     if (!s || !s->balance_interval || c->leader == NO_LEADER || c->d->trial)
         return;
-    bool left = !ids_have(c->isr, was->leader) && ids_have(c->replicas, was->leader);
+    bool left = !c->drained && !ids_have(c->isr, was->leader) && ids_have(c->replicas, was->leader);
     if (left && change_usable(c, was->leader) && balance_trusts(c->d, was->leader)) { // once for an incident
         struct session *of = session_of(s, was->leader);
         bool again = of->trusted_at && c->d->now <= of->trusted_at + 2 * s->balance_interval;

@@ -125,7 +125,8 @@ static void drop_unusable(struct change *c)
             c->isr = ids_without(c->d, c->isr, (struct ids){&all.v[i], 1});
 }
 
-// Done when the new replicas are in sync; when the partition gets fewer, all that stay have to be.
+// Done when the new replicas are in sync; when the partition gets fewer, all that stay have to be. Leaders foresee that
+// (hand_over_moves in engine/repl/roles.c).
 static void complete_reassignment(struct change *c)
 {
     if (!c->adding.n && !c->removing.n)
@@ -374,6 +375,7 @@ bool change_record(struct change *c)
     assert_sound(c, &p);
     balance_note(c);
     losses_note(c);
+    asked_note(c);
     d->unclean_elections += c->went_unclean && c->replicas.n > 1;
     recs_add(&d->rs, REC_PARTITION_CHANGE, version_partition_at(d->level), &r);
     decision_note(d, c->topic, c->index, &p);

@@ -11,7 +11,7 @@
 
 #include <stdlib.h>
 
-enum { TICK_MS = 125, RECHECK_MS = 1000, REPEAT_MS = 30000, UNCLEAN_ELECTION = 1 };
+enum { TICK_MS = 125, RECHECK_MS = 1000, WATCH_MS = 1000, REPEAT_MS = 30000, UNCLEAN_ELECTION = 1 };
 
 struct control {
     struct meta *m;
@@ -25,6 +25,7 @@ struct control {
     struct sessions sessions;
     uint64_t balance_at, leaderless_at; // the next periodic elections
     uint64_t repeat_at;                 // and the next rule_repeat_hand_overs
+    uint64_t watch_at;                  // and rule_watch_hand_overs
     int32_t crashed;                    // the last broker that was fenced before its session ended
     uint64_t crash_hold_until;          // no other one is before then, unless that one is back
     int64_t restored_at;                // the metadata offset at which displaced partitions were last checked
@@ -55,7 +56,7 @@ static int16_t commit(struct meta *m, struct decision *d)
     if (any && !rc && shows)
         meta_publish(m);
     if (any && m->control)
-        awaited_review(m, &m->control->awaited, !rc);
+        awaited_review(m, &m->control->sessions, &m->control->awaited, !rc);
     return meta_error_of(rc);
 }
 
@@ -120,7 +121,7 @@ bool op_control(struct meta *m, struct meta_job *job)
         decide(m, job, log_survey_results(s));
     log_survey_free(s);
     return ((const struct meta_control *)job->req)->api != KEY_ELECT_LEADERS || !m->control ||
-           m->control->stopped || !awaited_add(m, &m->control->awaited, job);
+           m->control->stopped || !awaited_add(m, &m->control->sessions, &m->control->awaited, job);
 }
 
 int16_t control_unregister(struct meta *m, int32_t broker)
@@ -199,6 +200,15 @@ static void repeat_hand_overs(struct meta *m)
     commit(m, &d);
 }
 
+static void watch_hand_overs(struct meta *m)
+{
+    struct decision d;
+    begin(m, &d);
+    rule_watch_hand_overs(&d);
+    commit(m, &d);
+    m->control->watch_at = reactor_now(m->r) + WATCH_MS * MS;
+}
+
 static void resume_periodic(struct meta *m, void *control)
 {
     ((struct control *)control)->leaderless_at = 0;
@@ -256,6 +266,8 @@ void control_work(struct meta *m)
         features_enable_elr(m);
     } else if (now >= c->leaderless_at && (!c->periodic || log_survey_results(c->periodic))) {
         elect_leaderless(m);
+    } else if (c->sessions.asked && now >= c->watch_at) {
+        watch_hand_overs(m);
     } else if (c->sessions.displaced_n && c->restored_at != m->next_offset) {
         restore_preferred(m);
     } else if (now >= c->balance_at && cfg_bool(m->cfg, CFG_AUTO_LEADER_REBALANCE_ENABLE)) {
@@ -271,7 +283,7 @@ static void on_tick(struct timer *t)
     struct meta *m = c->m;
     timer_set(m->r, t, reactor_now(m->r) + TICK_MS * MS);
     probes_step(c->probes, &m->image->pub);
-    awaited_review(m, &c->awaited, meta_active(m));
+    awaited_review(m, &c->sessions, &c->awaited, meta_active(m));
     if (!meta_active(m))
         return;
     m->control_due = true;
@@ -335,7 +347,7 @@ void control_stop(struct meta *m)
         return;
     timer_cancel(m->r, &m->control->tick);
     m->control->stopped = true;
-    awaited_review(m, &m->control->awaited, false);
+    awaited_review(m, &m->control->sessions, &m->control->awaited, false);
     log_surveys_end(m->control->surveys);
     probes_end(m->control->probes);
 }

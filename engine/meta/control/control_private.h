@@ -19,6 +19,7 @@ struct session {
     uint64_t lowered_capacity; // likewise: capacity_own_lowered
     // It may be dead: no heartbeat since this controller took over or its connection ended, or for half a session.
     bool silent;
+    bool hands_over;               // it has reported so since the last rule_watch_hand_overs
     uint64_t serving_since;        // when it was unfenced, or this controller took over
     uint64_t distrust, trusted_at; // balance.c: for how long and until when it gets no leaderships back
 };
@@ -38,6 +39,7 @@ struct sessions {
     struct displaced *displaced;
     uint32_t displaced_n, displaced_cap;
     struct loss *losses; // losses.c
+    struct asked *asked; // asked.c
 };
 // Forgets all, and gives each unfenced broker a whole term.
 void sessions_begin(struct sessions *s, const struct meta_image *img, uint64_t term, uint64_t now);
@@ -124,7 +126,7 @@ struct change {
     bool recovering;
     bool preferred; // the first replica takes over from a sound leader
     bool repeats;   // rule_repeat_hand_overs
-    bool drained;   // the leader has handed over, so a planned change need not wait for it
+    bool drained;   // a planned change does not wait: the leader has handed over, or is passed over
     bool unclean;   // a replica that may lack records may lead; from the topic's configuration
     bool forced;    // an operator asks for that: it waits for no replica that is down
     int32_t lost;   // a broker that may have lost records; -1: none
@@ -188,11 +190,25 @@ struct ids balance_slow_brokers(struct decision *d);
 // Elects the preferred leaders of displaced partitions that are in sync by now.
 void rule_restore_preferred(struct decision *d);
 
+// ---- asked.c: hand-overs that leaders were asked for --------------------------------------------------------------------
+struct kp_alter_partition_request;
+void asked_begin(struct sessions *s, const struct meta_image *img); // those of an earlier controller
+void asked_clear(struct sessions *s);
+void asked_note(const struct change *c); // a change that is recorded
+void asked_note_request(
+    const struct change *c); // an operator wants this election, which waits for the leader
+void asked_take_report(struct decision *d, const struct kp_alter_partition_request *in);
+// Whether the leader has been silent for a while, so that the change is about to go ahead.
+bool asked_is_silent(const struct change *c);
+struct kp_str asked_obstacle(const struct change *c, struct arena *a); // sentences for the operator
+void rule_watch_hand_overs(struct decision *d);                        // once a second
+
 // ---- awaited.c: ElectLeaders requests that wait for hand-overs, on the list `all` ---------------------------------------
 #define NO_PREFERRED_REPLICA "The preferred replica is not alive and in sync."
 // For one whose decision is committed. True: the job waits, and awaited_review finishes it.
-bool awaited_add(struct meta *m, struct list_node *all, struct meta_job *job);
-void awaited_review(struct meta *m, struct list_node *all, bool active); // after each image, and periodically
+bool awaited_add(struct meta *m, struct sessions *s, struct list_node *all, struct meta_job *job);
+void awaited_review(struct meta *m, struct sessions *s, struct list_node *all,
+                    bool active); // after each image, and periodically
 
 // ---- the rules ----------------------------------------------------------------------------------------------------------
 // brokers.c
@@ -208,6 +224,7 @@ bool dirs_have(const struct sl_uuid *dirs, int64_t n, const struct sl_uuid *dir)
 int16_t rule_register_broker(struct decision *d, struct meta_control *c);
 int16_t rule_register_controller(struct decision *d, struct meta_control *c);
 // replicas.c
+bool broker_heard_lately(struct decision *d, int32_t broker);
 int16_t rule_alter_partition(struct decision *d, struct meta_control *c);
 int16_t rule_assign_dirs(struct decision *d, struct meta_control *c);
 // elections.c. The periodic ones return true when more is to be done.

@@ -10,7 +10,7 @@
 typedef struct kp_elect_leaders_response_replica_election_result out_topic;
 typedef struct kp_elect_leaders_response_partition_result out_part;
 
-enum election { PREFERRED = 0, UNCLEAN = 1, AS_CONFIGURED, PREFERRED_IF_TRUSTED };
+enum election { PREFERRED = 0, UNCLEAN = 1, AS_CONFIGURED, PREFERRED_IF_TRUSTED, PREFERRED_BY_FORCE };
 enum { ELECTIONS_AT_ONCE = 1000 };
 
 static int16_t elect(struct decision *d, const struct meta_topic *t, int32_t index, enum election type,
@@ -18,8 +18,11 @@ static int16_t elect(struct decision *d, const struct meta_topic *t, int32_t ind
 {
     struct change c;
     change_begin(&c, d, t, index);
-    c.preferred = (type == PREFERRED || type == PREFERRED_IF_TRUSTED) && d->img->clustered && c.replicas.n;
-    if (c.preferred ? c.was->leader == change_preferred(&c) : c.was->leader != NO_LEADER)
+    bool requested = type == PREFERRED || type == PREFERRED_BY_FORCE;
+    c.drained = type == PREFERRED_BY_FORCE;
+    c.preferred = (requested || type == PREFERRED_IF_TRUSTED) && d->img->clustered && c.replicas.n;
+    bool ends_move = c.drained && c.was->hand_over == META_HAND_OVER_MOVE;
+    if (c.preferred ? c.was->leader == change_preferred(&c) && !ends_move : c.was->leader != NO_LEADER)
         return KERR_ELECTION_NOT_NEEDED;
     if (type == PREFERRED_IF_TRUSTED && c.preferred &&
         (!balance_trusts(d, change_preferred(&c)) || ids_have(slow, change_preferred(&c))))
@@ -29,11 +32,17 @@ static int16_t elect(struct decision *d, const struct meta_topic *t, int32_t ind
     change_settle(&c);
     if (c.hand_over) { // awaited.c has the result
         change_record(&c);
+        if (requested)
+            asked_note_request(&c);
         return KERR_REQUEST_TIMED_OUT;
     }
+    if (c.drained && c.leader != c.was->leader)
+        SL_LOG_EVERY(1000, SL_WARN, "controller",
+                     "forced election, which may lose records written with acks=1 partition=%s-%d leader=%d",
+                     t->name, index, c.was->leader);
     if (d->img->clustered && c.leader != c.was->leader && change_record(&c))
         return KERR_NONE;
-    return type == PREFERRED ? KERR_PREFERRED_LEADER_NOT_AVAILABLE : KERR_ELIGIBLE_LEADERS_NOT_AVAILABLE;
+    return requested ? KERR_PREFERRED_LEADER_NOT_AVAILABLE : KERR_ELIGIBLE_LEADERS_NOT_AVAILABLE;
 }
 
 static bool elect_some(struct decision *d, enum election type, struct ids slow)
@@ -96,15 +105,14 @@ static bool is_refused(struct decision *d, const struct meta_topic *t, int32_t i
 {
     struct change c;
     change_begin(&c, d, t, index);
-    return epochs_exceed_limit(&c, c.replicas, why, cap) && c.was->leader != change_preferred(&c);
+    return !c.was->hand_over && epochs_exceed_limit(&c, c.replicas, why, cap) &&
+           c.was->leader != change_preferred(&c);
 }
 
 static const char *message_of(int16_t error, enum election type)
 {
     if (error == KERR_REQUEST_TIMED_OUT)
-        return "The leader has not handed over yet, because an in-sync replica lacks its records or it does "
-               "not "
-               "respond. It keeps trying for up to a minute, and its log names the replica.";
+        return "The leader has not handed over yet.";
     if (error == KERR_ELECTION_NOT_NEEDED)
         return "Leader election not needed for topic partition.";
     return !error              ? NULL
@@ -130,7 +138,8 @@ static out_part answer_one(struct decision *d, struct meta_control *c, struct kp
         o.error_code = KERR_POLICY_VIOLATION;
         o.error_message = control_text(c->arena, "%s", why);
     } else {
-        o.error_code = elect(d, t, index, (enum election)type, (struct ids){0});
+        bool forced = type == PREFERRED && ((const struct kp_elect_leaders_request *)c->request)->force;
+        o.error_code = elect(d, t, index, forced ? PREFERRED_BY_FORCE : (enum election)type, (struct ids){0});
         o.error_message = kp_str_of(message_of(o.error_code, (enum election)type));
     }
     return o;

@@ -54,7 +54,7 @@ static int16_t check_members(const struct change *c, const proposal *in)
 }
 
 // A new controller has heard nobody yet.
-static bool heard_lately(struct decision *d, int32_t broker)
+bool broker_heard_lately(struct decision *d, int32_t broker)
 {
     const struct session *s = d->sessions ? session_of(d->sessions, broker) : NULL;
     return s && s->applied >= 0 &&
@@ -71,7 +71,7 @@ static int16_t resign(struct change *c, int32_t sender)
     change_settle(c);
     bool stays = c->leader == c->was->leader;
     if (c->leader == NO_LEADER || c->leader == sender || c->went_unclean ||
-        (!stays && !heard_lately(c->d, c->leader) && !SL_CANARY(RESIGN_TO_THE_DEAD)))
+        (!stays && !broker_heard_lately(c->d, c->leader) && !SL_CANARY(RESIGN_TO_THE_DEAD)))
         return KERR_ELIGIBLE_LEADERS_NOT_AVAILABLE;
     change_record(c);
     return stays ? KERR_NONE : KERR_NEW_LEADER_ELECTED;
@@ -100,6 +100,8 @@ static int16_t alter_one(struct decision *d, const struct meta_topic *t, int32_t
     int16_t error = check_epochs(c.was, sender, in, resigns);
     if (error)
         return error;
+    c.drained =
+        in->hand_over && !SL_CANARY_OLD_CONTROLLER; // in a resignation: the broker stops, and is not sick
     if (resigns)
         return resign(&c, sender);
     error = check_members(&c, in);
@@ -108,7 +110,7 @@ static int16_t alter_one(struct decision *d, const struct meta_topic *t, int32_t
     if (error)
         return error;
     // The leader waits for a new partition epoch, also if the election is not wanted any more.
-    c.drained = c.touch = in->hand_over && !SL_CANARY_OLD_CONTROLLER;
+    c.touch = c.drained;
     change_settle(&c);
     change_record(&c);
     return c.leader == sender ? KERR_NONE : KERR_NEW_LEADER_ELECTED;
@@ -138,6 +140,7 @@ int16_t rule_alter_partition(struct decision *d, struct meta_control *c)
     struct kp_alter_partition_response *out = c->response;
     if (!decision_knows(d, in->broker_id, in->broker_epoch))
         return KERR_STALE_BROKER_EPOCH;
+    asked_take_report(d, in);
     out->topics_n = in->topics_n;
     out->topics = control_array(c->arena, in->topics_n, sizeof(*out->topics));
     for (int32_t i = 0; i < in->topics_n; i++) {

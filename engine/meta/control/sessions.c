@@ -22,6 +22,7 @@ void sessions_begin(struct sessions *s, const struct meta_image *img, uint64_t t
 {
     s->n = s->displaced_n = 0;
     losses_clear(s);
+    asked_begin(s, img);
     s->term = term;
     s->looked = now;
     for (uint32_t i = 0; i < img->brokers_n; i++) {
@@ -38,6 +39,7 @@ void sessions_free(struct sessions *s)
 {
     free(s->v);
     free(s->displaced);
+    asked_clear(s);
     losses_clear(s);
     *s = (struct sessions){0};
 }

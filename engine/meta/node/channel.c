@@ -8,6 +8,7 @@
 #include "proto/gen/broker_heartbeat_response.h"
 #include "proto/gen/broker_registration_response.h"
 #include "proto/gen/controller_registration_response.h"
+#include "proto/gen/envelope_request.h"
 #include "proto/gen/envelope_response.h"
 #include "proto/gen/keys.h"
 
@@ -40,9 +41,10 @@ static const struct route *route_of(int16_t api)
 
 void channel_init(struct node *n)
 {
-    // net/cluster/scope.c knows the last two by their name.
-    static const char *const purposes[LANES] = {"heartbeat", "alter-partition", "node", "sluice-forwarding",
-                                                "sluice-forwarding"};
+    // net/cluster/scope.c knows the last three by their name.
+    static const char *const purposes[LANES] = {
+        "heartbeat",         "alter-partition",   "node",
+        "sluice-forwarding", "sluice-forwarding", "sluice-forwarding"};
     for (int i = 0; i < LANES; i++)
         peer_init(&n->lanes[i], n->m->r, n->m->cfg, PEER_CONTROLLER, purposes[i]);
     for (int api = 0; api < PEER_KEYS; api++)
@@ -89,17 +91,43 @@ static uint32_t left_ms(const struct node *n, uint64_t deadline)
     return node_past(n, deadline) ? 1 : (uint32_t)((deadline - reactor_now(n->m->r) - 1) / 1000000) + 1;
 }
 
+static enum lane lane_of(const struct meta_ask *a, const struct route *route)
+{
+    if (route && route->lane != LANE_CLIENTS)
+        return route->lane;
+    if (a->api == KEY_ENVELOPE && !SL_CANARY(ELECTION_BLOCKS_ADMIN)) {
+        struct kp_bytes inner = ((const struct kp_envelope_request *)a->request)->request_data;
+        if (inner.n >= 2 && (inner.p[0] << 8 | inner.p[1]) == KEY_ELECT_LEADERS)
+            return LANE_ELECTIONS;
+    }
+    return a->timeout_ms <= HASTY_MS ? LANE_HASTY : LANE_CLIENTS;
+}
+
+// NULL: there is no connection. A broker without file descriptors, or with an expired certificate, can open none. Its heartbeats keep
+// it a leader, so what relieves it of that takes their connection.
+static struct peer *open_lane(struct node *n, enum lane lane, uint64_t deadline)
+{
+    const struct raft_address *to = leader(n);
+    struct peer *p = &n->lanes[lane], *life = &n->lanes[LANE_LIFE];
+    if (!to)
+        return NULL;
+    if (!peer_open(p, n->status->leader_id, to->host, to->port,
+                   SL_MIN(left_ms(n, deadline), (uint32_t)CONNECT_MS)))
+        return p;
+    return lane == LANE_ISR && peer_up(life) && !SL_CANARY(ISR_NEEDS_CONNECTION) ? life : NULL;
+}
+
 // -EAGAIN: another try may do better.
 static int try_once(struct node *n, struct meta_ask *a, uint64_t deadline)
 {
     const struct route *route = route_of(a->api);
-    const struct raft_address *to = leader(n);
-    enum lane lane = route ? route->lane : LANE_CLIENTS;
-    struct peer *p = &n->lanes[lane == LANE_CLIENTS && a->timeout_ms <= HASTY_MS ? LANE_HASTY : lane];
+    enum lane lane = lane_of(a, route);
+    struct peer *p = open_lane(n, lane, deadline);
     int16_t error = KERR_NONE;
-    if (!to || peer_open(p, n->status->leader_id, to->host, to->port,
-                         SL_MIN(left_ms(n, deadline), (uint32_t)CONNECT_MS)))
+    if (!p)
         return -EAGAIN;
+    if (p != &n->lanes[lane]) // a timeout breaks the connection, and must not do so sooner than a heartbeat's
+        deadline = node_in(n, CONNECT_MS);
     publish_versions(n, p);
     int rc = peer_ask(p, a->api, a->request, a->response, a->arena, left_ms(n, deadline));
     if (rc)
@@ -158,12 +186,19 @@ struct errand {
     void *req;
 };
 
+static void ask_for_service(struct node *n, struct meta_ask *a)
+{
+    a->rc = channel_call(n, a);
+    if (!a->rc && a->api == KEY_ALTER_PARTITION)
+        resign_if_replaced(n, a->response);
+}
+
 static void errand_fiber(void *arg)
 {
     struct errand e = *(struct errand *)arg;
     free(arg);
     if (e.op == META_ASK)
-        ((struct meta_ask *)e.req)->rc = channel_call(e.n, e.req);
+        ask_for_service(e.n, e.req);
     else if (e.op == META_DOUBT)
         rollback_settle(e.n, ((struct meta_ask *)e.req)->request);
     else if (e.op == META_CAUGHT_UP)

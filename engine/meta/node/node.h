@@ -78,7 +78,9 @@ void node_resign_wait(struct reactor *r, const struct node_resignation *what);
 enum { NODE_HAND_OVERS_MAX = 1000 };
 struct node_hand_overs {
     uint32_t n;
-    bool elects; // the controller has asked for them, and this broker stays in the ISR. Otherwise it resigns
+    bool elects;  // the controller has asked for them, and this broker stays in the ISR. Otherwise it resigns
+    bool stops;   // it resigns because the broker stops
+    bool reports; // the controller hears that requested hand-overs are in progress, also if n is 0
     bool disk_is_slow;      // alerts the quorum, also if n is 0
     int32_t unsupported_in; // out: the epoch of the controller, if it takes no resignation; else 0
     struct node_hand_over {
@@ -86,6 +88,11 @@ struct node_hand_overs {
         int32_t partition_epoch;
         bool refused; // out: no copy of the request will be carried out
     } v[NODE_HAND_OVERS_MAX];
+    uint32_t postponed_n; // with `reports`
+    struct node_postponement {
+        struct node_replica replica;
+        int32_t follower; // that has not caught up; -1: the leader's disk has not
+    } postponed[NODE_HAND_OVERS_MAX];
 };
 // Fiber, on any reactor; waits for no disk of this node unless it is the active controller. Sends one request. On return every
 // reactor's image shows the leaderships that are known to have ended. The others, unless refused, may still end at any time.

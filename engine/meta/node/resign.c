@@ -255,6 +255,18 @@ static struct node_hand_over *find_asked(struct node_hand_overs *q, uint32_t *at
     return NULL;
 }
 
+static void note_successor(struct node *n, const struct meta_topic *t, const in_part *in)
+{
+    const struct meta_partition next = {.leader = in->leader_id,
+                                        .leader_epoch = in->leader_epoch,
+                                        .partition_epoch = in->partition_epoch,
+                                        .isr = in->isr,
+                                        .isr_n = (uint32_t)SL_MAX(in->isr_n, 0)};
+    // A controller of 0.4.0 names the successor also if this broker stays in the ELR.
+    if (!n->reach.old_controller)
+        successors_note(&n->m->successors, t, in->partition_index, &next);
+}
+
 // Returns whether this request has ended the leadership. FENCED_LEADER_EPOCH is what a request gets whose first response was lost.
 static bool take_result(struct node *n, struct node_hand_over *h, const in_part *in)
 {
@@ -265,14 +277,8 @@ static bool take_result(struct node *n, struct node_hand_over *h, const in_part 
                  in->error_code == KERR_NONE || (fenced && leads_on);
     if (leads_on || (!fenced && in->error_code != KERR_NEW_LEADER_ELECTED))
         return false;
-    const struct meta_partition next = {.leader = in->leader_id,
-                                        .leader_epoch = in->leader_epoch,
-                                        .partition_epoch = in->partition_epoch,
-                                        .isr = in->isr,
-                                        .isr_n = (uint32_t)SL_MAX(in->isr_n, 0)};
-    // A controller of 0.4.0 names the successor also if this broker stays in the ELR.
-    if (t && !n->reach.old_controller && !SL_CANARY(HAND_OVER_AWAITS_IMAGE))
-        successors_note(&n->m->successors, t, h->replica.partition, &next);
+    if (t && !SL_CANARY(HAND_OVER_AWAITS_IMAGE))
+        note_successor(n, t, in);
     return !fenced;
 }
 
@@ -280,6 +286,7 @@ static void take_results(struct node *n, struct node_hand_overs *q,
                          const struct kp_alter_partition_response *m)
 {
     uint32_t at = 0, ended = 0;
+    bool slow = !q->elects && !q->stops;
     for (int32_t t = 0; t < m->topics_n; t++)
         for (int32_t i = 0; i < m->topics[t].partitions_n; i++) {
             const in_part *in = &m->topics[t].partitions[i];
@@ -287,11 +294,26 @@ static void take_results(struct node *n, struct node_hand_overs *q,
             ended += h && take_result(n, h, in);
         }
     if (ended)
-        sl_log(q->elects ? SL_INFO : SL_WARN, "node", "handed over leaderships count=%u reason=\"%s\"", ended,
-               q->elects ? "election or reassignment" : "the log directory is slow");
-    reactor_count(n->m->r, METRIC_SLOW_HAND_OVERS, q->elects ? 0 : ended);
+        sl_log(slow ? SL_WARN : SL_INFO, "node", "handed over leaderships count=%u reason=\"%s\"", ended,
+               slow       ? "the log directory is slow"
+               : q->stops ? "the broker stops"
+                          : "election or reassignment");
+    reactor_count(n->m->r, METRIC_SLOW_HAND_OVERS, slow ? ended : 0);
     if ((ended || count_errors(m, KERR_FENCED_LEADER_EPOCH)) && leads_any(n, q))
         meta_distribute(n->m);
+}
+
+// Other controllers skip these tagged fields.
+static void add_report(struct resignations *r, const struct node_hand_overs *q)
+{
+    struct kp_alter_partition_request *m = &r->request;
+    m->hands_over = q->reports || q->elects;
+    m->postponed = must_array(&r->arena, q->postponed_n, sizeof(*m->postponed));
+    for (const struct node_postponement *x = q->postponed; x < q->postponed + q->postponed_n; x++)
+        m->postponed[m->postponed_n++] =
+            (struct kp_alter_partition_request_postponement){.topic_id = x->replica.topic_id,
+                                                             .partition_index = x->replica.partition,
+                                                             .follower = x->follower};
 }
 
 void resign_hand_over(struct node *n, struct node_hand_overs *q)
@@ -307,10 +329,12 @@ void resign_hand_over(struct node *n, struct node_hand_overs *q)
         if (!t)
             continue;
         add_without(&r, t, (uint32_t)h->replica.partition, q->elects ? NO_LEADER : r.request.broker_id);
-        r.parts[r.n - 1].hand_over = q->elects;
+        r.parts[r.n - 1].hand_over = q->elects || q->stops;
     }
-    if (r.n && call(n, &r, SLOW_ASK_MS, &m)) {
-        q->unsupported_in = !q->elects && count_errors(&m, KERR_INVALID_REQUEST) ? n->status->epoch : 0;
+    add_report(&r, q);
+    if ((r.n || q->reports) && call(n, &r, SLOW_ASK_MS, &m)) {
+        q->unsupported_in =
+            !q->elects && !q->stops && count_errors(&m, KERR_INVALID_REQUEST) ? n->status->epoch : 0;
         // Clients that are sent on too early are refused by the successor too, and back off.
         for (uint64_t until = node_in(n, IMAGE_MS); q->elects && leads_any(n, q) && !node_past(n, until);)
             fiber_cond_wait(&n->changed, until);
@@ -322,6 +346,46 @@ void resign_hand_over(struct node *n, struct node_hand_overs *q)
     if (q->unsupported_in && SL_CANARY(SLOW_LEADER_IS_FENCED))
         bounce(n, &r);
     arena_free(&r.arena);
+}
+
+// A leader that was replaced while its metadata is stuck would acknowledge acks=1 for ever. Its followers have gone, so it proposes to
+// shrink the ISR, and the refusal names its successor.
+void resign_if_replaced(struct node *n, const struct kp_alter_partition_response *m)
+{
+    bool any = false;
+    for (int32_t i = 0; i < m->topics_n && node_admitted(n) && !node_leaving(n); i++) {
+        const struct meta_topic *t = meta_find_topic_id(&n->m->image->pub, &m->topics[i].topic_id);
+        for (int32_t k = 0; t && k < m->topics[i].partitions_n; k++) {
+            const in_part *in = &m->topics[i].partitions[k];
+            if (in->error_code != KERR_FENCED_LEADER_EPOCH || in->isr_n <= 0 ||
+                (uint32_t)in->partition_index >= t->partitions_n ||
+                t->partitions[in->partition_index].leader != n->m->id.node_id ||
+                SL_CANARY(REPLACED_LEADER_ACKS))
+                continue;
+            note_successor(n, t, in);
+            any = true;
+        }
+    }
+    if (any)
+        meta_distribute(n->m);
+}
+
+void resign_complete_moves(struct node *n, const struct meta_image *was, const struct meta_image *is)
+{
+    bool any = false;
+    for (uint32_t i = 0; i < was->topics_n && was->broker_epoch >= 0; i++) {
+        const struct meta_topic *t = was->topics[i], *now = meta_find_topic_id(is, &t->id);
+        for (uint32_t k = 0; now && now != t && k < SL_MIN(t->partitions_n, now->partitions_n); k++) {
+            const struct meta_partition *p = &t->partitions[k], *next = &now->partitions[k];
+            if (p->leader != was->node_id || !p->hand_over || meta_role_of(next, p->leader) != META_ABSENT ||
+                next->elr_n || SL_CANARY(MOVE_FAILS_APPENDS))
+                continue;
+            successors_note(&n->m->successors, t, (int32_t)k, next);
+            any = true;
+        }
+    }
+    if (any)
+        meta_distribute(n->m);
 }
 
 // ---- coordinators beside a dead link ------------------------------------------------------------------------------------------

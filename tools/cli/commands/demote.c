@@ -36,7 +36,9 @@ static struct tally choose(struct layout *l, const config_list *flags, bool demo
 
 static bool move_leaders(struct layout *l, bool demoted)
 {
-    uint64_t deadline = client_deadline(l->c->client);
+    uint64_t deadline = 0;
+    uint32_t fewest = UINT32_MAX;
+    char obstacle[MOVES_CAUSE_MAX] = "";
     for (uint32_t tries = 0; layout_read(l); tries++) {
         const config_list *flags = overrides_read(l, RESOURCE_BROKER, "");
         if (!flags)
@@ -50,20 +52,25 @@ static bool move_leaders(struct layout *l, bool demoted)
                      demoted ? "no other replica can lead" : "its preferred replica is not in sync", t.stuck);
         if (!t.movable)
             return true;
-        if (!moves_elect(l))
+        if (t.movable < fewest) {
+            fewest = t.movable;
+            deadline = client_deadline(l->c->client);
+        } else if (!client_pause(l->c->client, tries, deadline)) {
+            return !cli_error(l->c, "leaderships that the controller has not moved: %u%s%s%s", t.movable,
+                              obstacle[0] ? "; "
+                              : demoted   ? "; it must run Sluice 0.3.0 or later."
+                                          : "",
+                              obstacle, demoted ? " `sluice broker promote` withdraws the request" : "");
+        }
+        if (!moves_elect(l, obstacle))
             return false;
-        if (!client_pause(l->c->client, tries, deadline))
-            return !cli_error(l->c, "leaderships that the controller has not moved: %u%s", t.movable,
-                              demoted ? "; their followers must catch up, and it must run Sluice 0.3.0 or "
-                                        "later. `sluice broker "
-                                        "promote` withdraws the request"
-                                      : "");
     }
     return false;
 }
 
 static void set_demoted(struct layout *l, bool demoted)
 {
+    l->spares_named = demoted;
     if (!layout_read(l) || !layout_require_all_topics(l))
         return;
     for (int32_t i = 0; i < l->named.n; i++)

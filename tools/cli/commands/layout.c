@@ -210,17 +210,28 @@ static bool read_partitions(struct layout *l, bool *filtered)
     return true;
 }
 
+// The broker that the metadata names as the controller only forwards, and may be the one that the command is to relieve.
+bool layout_ask_controller(struct layout *l, int16_t api, const void *req, void *resp, const int16_t *error)
+{
+    if (l->named.n && l->via.route == CLIENT_NODE &&
+        !client_ask(l->c->client, l->via, api, req, resp, &l->arena) && !*error)
+        return true;
+    int rc =
+        client_ask(l->c->client, (struct client_to){.route = CLIENT_CONTROLLER}, api, req, resp, &l->arena);
+    if (rc)
+        cli_lost(l->c, rc);
+    return !rc;
+}
+
 static bool list_reassignments(struct layout *l, struct kp_list_partition_reassignments_response *resp)
 {
     const struct kp_list_partition_reassignments_request req = {.timeout_ms = LIST_TIMEOUT_MS,
                                                                 .topics_n = -1};
-    int rc = client_ask(l->c->client, (struct client_to){.route = CLIENT_CONTROLLER},
-                        KEY_LIST_PARTITION_REASSIGNMENTS, &req, resp, &l->arena);
-    if (rc)
-        cli_lost(l->c, rc);
-    else if (resp->error_code)
+    if (!layout_ask_controller(l, KEY_LIST_PARTITION_REASSIGNMENTS, &req, resp, &resp->error_code))
+        return false;
+    if (resp->error_code)
         cli_refused(l->c, "cluster", l->c->brokers, resp->error_code, resp->error_message);
-    return !rc && !resp->error_code;
+    return !resp->error_code;
 }
 
 static void add_reassignments(struct layout *l, const struct kp_list_partition_reassignments_response *all)
@@ -307,22 +318,26 @@ static void read_sizes(struct layout *l, struct layout_broker *b, bool filtered)
 
 // ---- the whole ------------------------------------------------------------------------------------------------------------
 // Reassignments are listed first: if one ended in between, its old and new replicas together would look like the assignment.
-static bool read_once(struct layout *l, bool *all_respond)
+static bool read_once(struct layout *l, bool lists, bool *all_respond)
 {
-    struct kp_list_partition_reassignments_response reassignments;
+    struct kp_list_partition_reassignments_response reassignments = {0};
     bool filtered = false;
     arena_reset(&l->arena);
     l->brokers_n = l->parts_n = l->moving = 0;
     l->hidden = false;
-    if (!list_reassignments(l, &reassignments) || !read_registrations(l) || !read_partitions(l, &filtered))
+    if ((lists && !list_reassignments(l, &reassignments)) || !read_registrations(l) ||
+        !read_partitions(l, &filtered))
         return false;
     l->ordered = l->via.route == CLIENT_NODE;
     add_reassignments(l, &reassignments);
-    for (uint32_t i = 0; i < l->brokers_n; i++) {
-        if (!l->brokers[i].up)
+    bool asks_all = lists && (!l->spares_named || filtered), has_via = l->via.route == CLIENT_NODE;
+    for (uint32_t i = 0; i < l->brokers_n && (asks_all || !has_via); i++) {
+        bool named = id_list_has(l->named, l->brokers[i].id);
+        if (!l->brokers[i].up || (named && (l->spares_named || !lists)))
             continue;
         read_sizes(l, &l->brokers[i], filtered);
-        *all_respond &= l->brokers[i].up;
+        has_via |= l->brokers[i].up;
+        *all_respond &= l->brokers[i].up || (named && l->has_waited);
     }
     choose_via(l);
     return true;
@@ -333,13 +348,18 @@ bool layout_read(struct layout *l)
     if (!cli_connect(l->c))
         return false;
     uint64_t deadline = client_deadline(l->c->client);
+    bool all_respond = true;
+    if (l->named.n && !l->brokers_n && !read_once(l, false, &all_respond)) // to choose l->via
+        return false;
     for (uint32_t tries = 0;; tries++) {
-        bool all_respond = true;
-        if (!read_once(l, &all_respond))
+        all_respond = true;
+        if (!read_once(l, true, &all_respond))
             return false;
-        if (all_respond || !client_pause(l->c->client, tries, deadline))
-            return true;
+        if (all_respond || l->spares_named || !client_pause(l->c->client, tries, deadline))
+            break;
     }
+    l->has_waited |= !all_respond;
+    return true;
 }
 
 void layout_init(struct layout *l, struct cli *c, struct id_list named)

@@ -39,9 +39,11 @@ struct layout {
     struct layout_broker *brokers; // by id
     struct layout_part *parts;     // by topic and index
     uint32_t brokers_n, parts_n;
-    uint32_t moving; // partitions that are being reassigned
-    bool hidden;     // ACLs may hide topics
-    bool ordered;    // one broker has reported the registrations, and then the partitions
+    uint32_t moving;   // partitions that are being reassigned
+    bool hidden;       // ACLs may hide topics
+    bool spares_named; // the caller's: readings may lack sizes, and do not wait for those nodes
+    bool has_waited;   // in vain, for a named node to respond or be fenced
+    bool ordered;      // one broker has reported the registrations, and then the partitions
 };
 
 bool id_list_has(struct id_list list, int32_t id);
@@ -62,6 +64,9 @@ bool layout_ask(struct layout *l, int16_t api, const void *req, void *resp);
 // The same for a caller that sends to l->via itself, and passes the result. True: it failed, and l->via now leads to any broker.
 // A final failure is reported.
 bool layout_ask_again(struct layout *l, int rc);
+// Sends a request for the controller, by way of l->via if nodes are named. `error` points to the top-level error code in `resp`, which
+// lives until the next reading. False: reported.
+bool layout_ask_controller(struct layout *l, int16_t api, const void *req, void *resp, const int16_t *error);
 // NULL: it is neither registered nor a replica.
 struct layout_broker *layout_broker(const struct layout *l, int32_t id);
 // NULL: it does not exist, or is hidden.

@@ -12,7 +12,13 @@ typedef struct kp_alter_partition_reassignments_request_reassignable_topic move_
 typedef struct kp_alter_partition_reassignments_request_reassignable_partition move;
 
 static const struct client_to CONTROLLER = {.route = CLIENT_CONTROLLER};
-enum { REQUEST_TIMEOUT_MS = 60000, PARTS_PER_REQUEST = 1000, IDLE_TIMEOUTS = 10, CAUSE_MAX = 512 };
+enum {
+    REQUEST_TIMEOUT_MS = 60000,
+    PARTS_PER_REQUEST = 1000,
+    IDLE_TIMEOUTS = 10,
+    CAUSE_MAX = MOVES_CAUSE_MAX
+};
+enum { HAND_OVER_MS = 5000, ELECTION_TRIES = 3 }; // a leader reports an obstacle within the former
 
 // ---- requests -------------------------------------------------------------------------------------------------------------
 // Groups the next chosen partitions from *at on by topic, as many as one request takes. Returns the number of topics.
@@ -63,9 +69,10 @@ bool moves_start(struct layout *l, bool *outdated)
     struct kp_alter_partition_reassignments_request req = {
         .timeout_ms = REQUEST_TIMEOUT_MS,
         .allow_replication_factor_change =
-            !outdated || client_version(l->c->client, CONTROLLER, KEY_ALTER_PARTITION_REASSIGNMENTS) == 0};
+            !outdated || client_version(l->c->client, l->named.n ? l->via : CONTROLLER,
+                                        KEY_ALTER_PARTITION_REASSIGNMENTS) == 0};
     for (uint32_t at = 0; (req.topics_n = next_batch(l, &at, &req.topics)) > 0;)
-        if (!cli_ask(l->c, CONTROLLER, KEY_ALTER_PARTITION_REASSIGNMENTS, &req, &resp) ||
+        if (!layout_ask_controller(l, KEY_ALTER_PARTITION_REASSIGNMENTS, &req, &resp, &resp.error_code) ||
             !check_results(l, &resp, outdated))
             return false;
     return true;
@@ -78,24 +85,32 @@ bool moves_cancel(struct layout *l)
     return moves_start(l, NULL);
 }
 
-static void warn_of_postponed(const struct kp_elect_leaders_response *m)
+static void take_results(struct layout *l, const struct kp_elect_leaders_response *m,
+                         char obstacle[CAUSE_MAX])
 {
     for (int32_t i = 0; i < m->replica_election_results_n; i++) {
         const struct kp_elect_leaders_response_replica_election_result *t = &m->replica_election_results[i];
         for (int32_t k = 0; k < t->partition_result_n; k++) {
+            struct layout_part *p = layout_part(l, t->topic, t->partition_result[k].partition_id);
             struct kp_str why = t->partition_result[k].error_message;
-            if (t->partition_result[k].error_code != KERR_REQUEST_TIMED_OUT || why.n <= 0)
+            int16_t error = t->partition_result[k].error_code;
+            if (!p)
                 continue;
-            cli_warn("%.*s-%d: %.*s", t->topic.n, t->topic.p, t->partition_result[k].partition_id, why.n,
-                     why.p);
-            return;
+            p->chosen = error == KERR_REQUEST_TIMED_OUT;
+            if (why.n <= 0)
+                why = kp_str_of(kerr_name(error));
+            if (p->chosen || (error == KERR_POLICY_VIOLATION && !obstacle[0]))
+                snprintf(obstacle, CAUSE_MAX, "%s-%d: %.*s", p->topic, p->index, why.n, why.p);
         }
     }
 }
 
-bool moves_elect(struct layout *l)
+static bool elect(struct layout *l, bool force, char obstacle[CAUSE_MAX])
 {
-    struct kp_elect_leaders_request req = {.timeout_ms = REQUEST_TIMEOUT_MS};
+    uint64_t timeout_ms = (client_deadline(l->c->client) - reactor_now(reactor_current())) / MS;
+    struct kp_elect_leaders_request req = {
+        .timeout_ms = (int32_t)SL_MIN(timeout_ms / 2 + 1, (uint64_t)HAND_OVER_MS), .force = force};
+    obstacle[0] = 0;
     struct kp_elect_leaders_response resp;
     move_topic *topics = NULL;
     for (uint32_t at = 0; (req.topic_partitions_n = next_batch(l, &at, &topics)) > 0;) {
@@ -108,11 +123,52 @@ bool moves_elect(struct layout *l)
             req.topic_partitions[t] =
                 (struct kp_elect_leaders_request_topic_partitions){topics[t].name, indexes, n};
         }
-        if (!cli_ask(l->c, CONTROLLER, KEY_ELECT_LEADERS, &req, &resp))
+        if (!layout_ask_controller(l, KEY_ELECT_LEADERS, &req, &resp, &resp.error_code))
             return false;
         if (resp.error_code)
             return !cli_refused(l->c, "cluster", l->c->brokers, resp.error_code, KP_STR_NULL);
-        warn_of_postponed(&resp);
+        take_results(l, &resp, obstacle);
+    }
+    return true;
+}
+
+static uint32_t count_chosen(const struct layout *l)
+{
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < l->parts_n; i++)
+        n += l->parts[i].chosen;
+    return n;
+}
+
+// A controller that knows the force lets no such election wait.
+bool moves_elect(struct layout *l, char obstacle[MOVES_CAUSE_MAX])
+{
+    char known[CAUSE_MAX];
+    snprintf(known, sizeof(known), "%s", obstacle);
+    if (!elect(l, false, obstacle))
+        return false;
+    if (!count_chosen(l))
+        return true;
+    if (!cli_flag(l->c, "force")) {
+        if (strcmp(known, obstacle) != 0)
+            cli_warn("%s --force replaces the leader, but may lose records written with acks=1", obstacle);
+        return true;
+    }
+    cli_warn("%s Forced elections, which may lose records written with acks=1: %u", obstacle,
+             count_chosen(l));
+    if (!elect(l, true, obstacle))
+        return false;
+    return !count_chosen(l) || !cli_error(l->c, "the controller has ignored --force, which needs Sluice "
+                                                "0.7.0 or later: upgrade it, or stop the leader's broker");
+}
+
+bool moves_elect_all(struct layout *l)
+{
+    char obstacle[CAUSE_MAX] = "";
+    for (uint32_t left = count_chosen(l), tries = 0; left && tries < ELECTION_TRIES; left = count_chosen(l)) {
+        if (!moves_elect(l, obstacle))
+            return false;
+        tries = count_chosen(l) < left ? 1 : tries + 1;
     }
     return true;
 }
@@ -126,9 +182,23 @@ struct sample {
 };
 
 // A reassignment needs its new replicas in sync, and all that stay if it lowers the replication factor.
+static struct id_list needed_replicas(const struct layout_part *p)
+{
+    return p->adding.n < p->removing.n ? p->replicas : p->adding;
+}
+
+static bool awaits_hand_over(const struct layout_part *p)
+{
+    struct id_list needed = needed_replicas(p);
+    for (int32_t i = 0; i < needed.n; i++)
+        if (!id_list_has(p->removing, needed.v[i]) && !id_list_has(p->isr, needed.v[i]))
+            return false;
+    return id_list_has(p->removing, p->leader);
+}
+
 static bool is_blocked(const struct layout *l, const struct layout_part *p, char cause[CAUSE_MAX])
 {
-    struct id_list needed = p->adding.n < p->removing.n ? p->replicas : p->adding;
+    struct id_list needed = needed_replicas(p);
     for (int32_t i = 0; i < needed.n; i++) {
         const struct layout_broker *b = layout_broker(l, needed.v[i]);
         bool up = b && b->up;
@@ -136,6 +206,14 @@ static bool is_blocked(const struct layout *l, const struct layout_part *p, char
             continue;
         snprintf(cause, CAUSE_MAX, "%s-%d waits for broker %d, %s", p->topic, p->index, needed.v[i],
                  up ? "where its log directory is offline" : "which is down");
+        return true;
+    }
+    const struct layout_broker *leader = layout_broker(l, p->leader);
+    if (leader && !leader->up && p->adding.n && !p->copied && !awaits_hand_over(p)) {
+        snprintf(
+            cause, CAUSE_MAX,
+            "%s-%d copies from broker %d, which does not respond (`sluice broker demote %d` replaces it)",
+            p->topic, p->index, p->leader, p->leader);
         return true;
     }
     if (p->leader < 0)
@@ -172,12 +250,21 @@ static void show_progress(const struct cli *c, const struct sample *first, const
              out_size_text(now->left, size), estimate, now->blocked ? "; " : "", now->cause);
 }
 
+// Such a move ends with the election of its preferred leader. So a request for that names its obstacle, and can force it.
+static bool hasten_hand_overs(struct layout *l, char obstacle[CAUSE_MAX])
+{
+    for (struct layout_part *p = l->parts; p < l->parts + l->parts_n; p++)
+        p->chosen = awaits_hand_over(p);
+    return moves_elect(l, obstacle);
+}
+
 static bool follow_copies(struct layout *l)
 {
     if (!layout_read(l))
         return false;
     struct sample first = take_sample(l), changed = first;
     uint64_t timeout = client_deadline(l->c->client) - first.at, unblocked_at = first.at, show_at = 0;
+    char obstacle[CAUSE_MAX] = "";
     while (l->moving) {
         struct sample now = take_sample(l);
         uint64_t elapsed = now.at - first.at;
@@ -193,6 +280,10 @@ static bool follow_copies(struct layout *l)
             return !cli_error(l->c,
                               "%s: repair that and run this command again, or run `sluice spread --cancel`",
                               now.cause);
+        if (elapsed > SECOND && !hasten_hand_overs(l, obstacle))
+            return false;
+        if (now.at - changed.at > IDLE_TIMEOUTS * timeout && obstacle[0])
+            return !cli_error(l->c, "a reassignment does not end: %s", obstacle);
         if (now.at - changed.at > IDLE_TIMEOUTS * timeout)
             return !cli_error(l->c,
                               "nothing was copied for %.0f s: check the throttles and `sluice status`, and "

@@ -9,8 +9,13 @@
 // that the layout was out of date; that partition stays as it is, and is no longer chosen.
 bool moves_start(struct layout *l, bool *outdated);
 bool moves_cancel(struct layout *l);
-// A partition whose preferred replica cannot lead yet keeps its leader.
-bool moves_elect(struct layout *l);
+// A partition whose preferred replica cannot lead yet keeps its leader. Each request waits up to 5 s for hand-overs, and then the
+// command's --force replaces the leaders. Afterwards only those that still wait are chosen, and `obstacle` explains one, or is empty.
+// It must be a string at the call; another one than that is printed as a warning.
+enum { MOVES_CAUSE_MAX = 512 };
+bool moves_elect(struct layout *l, char obstacle[MOVES_CAUSE_MAX]);
+// Repeats that until none waits, or for 15 s without progress.
+bool moves_elect_all(struct layout *l);
 // Reads the layout until no partition is moving, and shows the progress. It fails if all that remain have waited for a broker or a
 // leader for the timeout, if nothing was copied for ten times as long, or if a partition does not end on its target.
 bool moves_await(struct layout *l);

@@ -17,7 +17,7 @@ static bool read_options(struct cli *c, struct rebalance *r, struct id_list *wit
         r->goal = REBALANCE_BYTES;
     else if (by && strcmp(by, "count") != 0)
         return !cli_wrong(c, "--by %s: must be count or bytes", by);
-    if (cli_flag(c, "cancel") && (by || without->n || r->rate || r->factor))
+    if (cli_flag(c, "cancel") && (by || without->n || r->rate || r->factor || cli_flag(c, "force")))
         return !cli_wrong(c, "--cancel takes only topics and --dry-run");
     return true;
 }
@@ -106,7 +106,7 @@ static void spread(struct rebalance *r)
                rebalance_finish(r)) {
         for (struct layout_part *p = l->parts; p < l->parts + l->parts_n; p++)
             p->chosen = rebalance_covers(r, p);
-        moves_elect(l);
+        moves_elect_all(l);
     }
 }
 

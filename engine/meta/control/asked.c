@@ -1,0 +1,203 @@
+// The active controller keeps track of the hand-overs that it has asked for (docs/internals/hand-over.md). It knows what holds each
+// up, and lets an operator's change go ahead if the leader is silent.
+//
+// This state is only in memory. Without it a change waits longer, and never goes ahead sooner.
+#include "engine/meta/control/control_private.h"
+
+#include "engine/base/must.h"
+#include "engine/meta/replica_needs.h"
+#include "proto/gen/alter_partition_request.h"
+
+// Counts of rule_watch_hand_overs, not of seconds: a controller that stands still does not listen.
+enum { SUSPECT_AFTER = 3, REPEAT_AFTER = 5, GO_AHEAD_AFTER = 10 };
+
+struct asked {
+    UT_hash_handle hh;
+    struct meta_replica_id key;
+    int64_t offset;           // in the metadata log, of the last request
+    uint32_t silence, behind; // the latter: heartbeats show that the leader has not applied that offset
+    int32_t follower;         // if postponed; -1: the leader's disk
+    bool requested, repeated, postponed;
+};
+
+static struct asked *find(const struct sessions *s, const struct sl_uuid *topic, int32_t index)
+{
+    const struct meta_replica_id key = {*topic, index};
+    struct asked *a = NULL;
+    _Static_assert(sizeof(key) == sizeof(*topic) + sizeof(index), "a key has no padding");
+    HASH_FIND(hh, s->asked, &key, sizeof(key), a);
+    return a;
+}
+
+static struct asked *get(struct sessions *s, const struct sl_uuid *topic, int32_t index)
+{
+    struct asked *a = find(s, topic, index);
+    if (a)
+        return a;
+    a = must_calloc(1, sizeof(*a));
+    a->key = (struct meta_replica_id){*topic, index};
+    HASH_ADD(hh, s->asked, key, sizeof(a->key), a);
+    return a;
+}
+
+static void drop(struct sessions *s, struct asked *a)
+{
+    HASH_DEL(s->asked,
+             a); // NOLINT(clang-analyzer-unix.Malloc,clang-analyzer-core.NullDereference): it is in the table
+    free(a);
+}
+
+void asked_clear(struct sessions *s)
+{
+    while (s->asked)
+        drop(s, s->asked); // NOLINT(clang-analyzer-unix.Malloc): the head of the table moves on
+}
+
+void asked_begin(struct sessions *s, const struct meta_image *img)
+{
+    asked_clear(s);
+    for (uint32_t i = 0; i < img->topics_n; i++)
+        for (uint32_t k = 0; k < img->topics[i]->partitions_n; k++)
+            if (img->topics[i]->partitions[k].hand_over)
+                get(s, &img->topics[i]->id, (int32_t)k)->offset = img->offset;
+}
+
+void asked_note(const struct change *c)
+{
+    struct sessions *s = c->d->sessions;
+    if (!s || c->d->trial)
+        return;
+    struct asked *a = c->hand_over ? get(s, &c->topic->id, c->index) : find(s, &c->topic->id, c->index);
+    if (a && !c->hand_over)
+        drop(s, a);
+    else if (a)
+        a->offset = c->d->offset;
+}
+
+void asked_note_request(const struct change *c)
+{
+    SL_ASSERT(c->hand_over);
+    if (c->d->sessions)
+        get(c->d->sessions, &c->topic->id, c->index)->requested = true;
+}
+
+void asked_take_report(struct decision *d, const struct kp_alter_partition_request *in)
+{
+    if (!in->hands_over || !d->sessions)
+        return;
+    session_of(d->sessions, in->broker_id)->hands_over = true;
+    for (int32_t i = 0; i < in->postponed_n; i++) {
+        const struct kp_alter_partition_request_postponement *x = &in->postponed[i];
+        const struct meta_partition *p =
+            decision_partition(d, meta_find_topic_id(d->img, &x->topic_id), x->partition_index);
+        struct asked *a =
+            p && p->leader == in->broker_id ? find(d->sessions, &x->topic_id, x->partition_index) : NULL;
+        if (!a)
+            continue;
+        a->postponed = true;
+        a->follower = x->follower;
+    }
+}
+
+static bool leader_reports(const struct change *c)
+{
+    const struct meta_broker *b = decision_broker(c->d, c->was->leader);
+    for (uint32_t i = 0; b && i < b->features_n; i++)
+        if (!strcmp(b->features[i].name, META_FEATURE_HAND_OVER))
+            return b->features[i].max >= META_HAND_OVER_REPORTS;
+    return false;
+}
+
+bool asked_is_silent(const struct change *c)
+{
+    const struct asked *a = find(c->d->sessions, &c->topic->id, c->index);
+    return a && a->silence >= SUSPECT_AFTER && a->behind < SUSPECT_AFTER;
+}
+
+struct kp_str asked_obstacle(const struct change *c, struct arena *a)
+{
+    const struct asked *x = find(c->d->sessions, &c->topic->id, c->index);
+    int32_t leader = c->was->leader;
+    if (x && x->behind >= SUSPECT_AFTER)
+        return control_text(
+            a, "The leader, broker %d, has not applied the latest metadata. Its log may say why.", leader);
+    if (!leader_reports(c))
+        return control_text(
+            a, "The leader, broker %d, has not handed over. It runs Sluice 0.6.0, so only its log says why.",
+            leader);
+    if (x && x->silence > GO_AHEAD_AFTER)
+        return control_text(
+            a, "The leader, broker %d, does not respond, and its successor sends no heartbeats.", leader);
+    if (asked_is_silent(c))
+        return control_text(a,
+                            "The leader, broker %d, does not respond to the controller. It is replaced after "
+                            "%d s of silence.",
+                            leader, GO_AHEAD_AFTER);
+    if (x && x->postponed && x->follower >= 0)
+        return control_text(a, "Broker %d, a follower, has not caught up with the leader, broker %d.",
+                            x->follower, leader);
+    if (x && x->postponed)
+        return control_text(
+            a, "The disk of the leader, broker %d, is slow, and min.insync.replicas needs it.", leader);
+    return control_text(a, "The leader, broker %d, has not handed over yet, and has reported no obstacle.",
+                        leader);
+}
+
+// A leader that is busy with earlier metadata, such as many new logs, has the request queued. It still acknowledges acks=1 alone.
+static void count_silence(const struct change *c, struct asked *a)
+{
+    bool is_alive = broker_heard_lately(c->d, c->was->leader);
+    const struct session *s = session_of(c->d->sessions, c->was->leader);
+    a->behind = is_alive && s->applied < a->offset ? a->behind + 1 : 0;
+    a->silence = s->hands_over || !leader_reports(c) ? 0 : a->silence + 1;
+    if (a->behind) // it will need time to respond
+        a->silence = SL_MIN(a->silence, (uint32_t)(GO_AHEAD_AFTER - SUSPECT_AFTER - 1));
+}
+
+// Returns whether the change has gone ahead. It may free `a`.
+static bool watch(struct change *c, struct asked *a)
+{
+    int32_t leader = c->was->leader;
+    count_silence(c, a);
+    if (a->silence < REPEAT_AFTER || SL_CANARY(SILENT_LEADER_STAYS))
+        return false;
+    struct change ahead = *c;
+    ahead.drained = true;
+    change_settle(&ahead);
+    if (!a->requested && ids_have(ahead.replicas, leader)) // an automatic election
+        return false;
+    if (!a->repeated) { // a leader that has loaded a snapshot has not seen the request
+        a->repeated = c->touch = true;
+        a->silence = REPEAT_AFTER;
+        change_settle(c);
+        change_record(c);
+        return false;
+    }
+    if (a->silence < GO_AHEAD_AFTER || !ids_have(IDS(c->was, isr), ahead.leader) ||
+        !broker_heard_lately(c->d, ahead.leader))
+        return false;
+    return change_record(&ahead) && ahead.leader != leader;
+}
+
+void rule_watch_hand_overs(struct decision *d)
+{
+    struct sessions *s = d->sessions;
+    struct change c;
+    for (struct asked *a = s->asked, *next = NULL; a; a = next) {
+        const struct meta_topic *t = meta_find_topic_id(d->img, &a->key.topic_id);
+        const struct meta_partition *p = decision_partition(d, t, a->key.partition);
+        next = a->hh.next;
+        if (!p || !p->hand_over) {
+            drop(s, a);
+            continue;
+        }
+        change_begin(&c, d, t, a->key.partition);
+        if (watch(&c, a))
+            SL_LOG_EVERY(1000, SL_WARN, "controller",
+                         "replacing a silent leader, which may lose records written with acks=1 "
+                         "partition=%s-%d leader=%d",
+                         t->name, c.index, p->leader);
+    }
+    for (uint32_t i = 0; i < s->n; i++)
+        s->v[i].hands_over = false;
+}
