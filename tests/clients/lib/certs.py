@@ -30,9 +30,9 @@ class Authority:
     def run(self, *command, data=None):
         return subprocess.run(command, cwd=self.dir, input=data, check=True, capture_output=True, text=True, timeout=120).stdout
 
-    def issue(self, name, subject=None, days=90, extension=NAMES, key=KEY, start_s=0, digest="sha256"):
+    def issue(self, name, subject=None, days=90, extension=NAMES, key=KEY, start_s=0, digest="sha256", end_s=0):
         """Returns the path of NAME.pem, which appears whole. `extension`: one on each line, or None for a certificate of version 1.
-        It becomes valid in `start_s` seconds."""
+        It becomes valid in `start_s` seconds. With that, `end_s` replaces `days`."""
         key_file, pem, fresh = (self.dir / f"{name}.{end}" for end in ("key", "pem", "new"))
         request = self.run("openssl", "req", *key, "-keyout", key_file, "-utf8", "-subj", subject or f"/CN={name}")
         (self.dir / "extensions").write_text(extension or "")
@@ -41,6 +41,7 @@ class Authority:
             for file, text in (("later", LATER), ("index", ""), ("request", request)):
                 (self.dir / file).write_text(text)
             how += ["-startdate", time.strftime("%y%m%d%H%M%SZ", time.gmtime(time.time() + start_s)), "-rand_serial", "-in", "request"]
+            how += ["-enddate", time.strftime("%y%m%d%H%M%SZ", time.gmtime(time.time() + end_s))] if end_s else []
             how += ["-config", "later", "-batch", "-notext"]
             chain = self.run("openssl", "ca", "-cert", self.crt, "-keyfile", f"{self.name}.key", *how)
         else:

@@ -161,6 +161,8 @@ struct cluster {
     struct reactor *people; // all clients run there
     uint32_t calms;         // so far; each wakes the clients
     uint32_t holds;         // requests that are held, or are to be
+    int32_t muted; // a node whose AlterPartition requests are all held, while its heartbeats pass; 0: none
+    bool relieves; // the operator takes the first partition away from it
     uint32_t clients, writers;
     bool created, hushed, ending; // the topics are there; the operator does nothing; clients go home
     bool closing;                 // no node starts any more

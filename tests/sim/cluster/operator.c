@@ -358,8 +358,34 @@ static bool all_controllers_vote(struct visitor *v)
     return (uint32_t)quorum->current_voters_n == (cluster_has_zookeeper(v->c) ? v->c->n : CLUSTER_VOTERS);
 }
 
+// By a move if two replicas remain, else by an election.
+static void relieve(struct visitor *v, const struct history *h)
+{
+    int32_t to[CLUSTER_NODES], n = 0;
+    cluster_each_node(m, v->c)
+    {
+        if (h->replicas >> m->id & 1 && m->id != h->leader)
+            to[n++] = m->id;
+    }
+    bool elects = n < 2;
+    if (elects)
+        to[n++] = h->leader;
+    struct kp_alter_partition_reassignments_request_reassignable_partition part = {h->partition, to, n};
+    struct kp_alter_partition_reassignments_request_reassignable_topic topic = {kp_str_of(h->topic), &part,
+                                                                                1};
+    struct kp_alter_partition_reassignments_request request = {.timeout_ms = CLUSTER_TIMEOUT_MS,
+                                                               .allow_replication_factor_change = true,
+                                                               .topics = &topic,
+                                                               .topics_n = 1};
+    struct kp_alter_partition_reassignments_response m;
+    if (visitor_ask(v, KEY_ALTER_PARTITION_REASSIGNMENTS, 1, &request, &m) && elects)
+        elect(v, h->topic, h->partition, PREFERRED);
+}
+
 static void tend(struct visitor *v)
 {
+    if (v->c->relieves && v->c->parts->leader == v->c->muted)
+        relieve(v, v->c->parts);
     while (!v->c->ending && tend_partitions(v))
         fiber_sleep(run_below(v->c->r, 100) * MS);
     if (v->c->awaits_voters && all_controllers_vote(v))

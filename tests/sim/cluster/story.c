@@ -9,6 +9,7 @@
 
 #include "engine/base/canary.h"
 #include "proto/gen/keys.h"
+#include "tests/sim/compactions.h"
 #include "tests/sim/mirror/mirroring.h"
 #include "tests/sim/progress/drawn.h"
 #include "tests/sim/registry/registries.h"
@@ -38,7 +39,12 @@ static bool sometimes(struct cluster *c, uint32_t part, uint32_t one_in)
 
 static bool checked(void *arg)
 {
-    inside_check(arg);
+    struct cluster *c = arg;
+    if (c->muted && !sim_hold_pending(c->r->w)) {
+        c->holds++;
+        sim_hold_request(c->r->w, (uint32_t)c->muted, SIM_PLACES, KEY_ALTER_PARTITION);
+    }
+    inside_check(c);
     return false;
 }
 
@@ -161,7 +167,14 @@ static void release_requests(struct cluster *c)
         run_say(c->r, "held requests arrive");
     c->r->sum->requests_held += c->holds - sim_hold_pending(c->r->w);
     c->holds = 0;
+    c->muted = 0;
     sim_release_requests(c->r->w);
+}
+
+static void mute(struct cluster *c, int32_t id)
+{
+    run_say(c->r, "no AlterPartition of node %d reaches the controller", id);
+    c->muted = id;
 }
 
 // A request stays held over several troubles, and over the healing of links.
@@ -174,6 +187,10 @@ static void hold_request(struct cluster *c)
         key = KEY_APPEND_AT;
     if (c->holds && run_chance(c->r, 1, 2)) {
         release_requests(c);
+        return;
+    }
+    if (run_chance(c->r, 1, 4)) {
+        mute(c, cluster_victim(c)->id);
         return;
     }
     run_say(c->r, "the next request of API %d is held", key);
@@ -371,6 +388,33 @@ static void troubles_beside_outlier(struct cluster *c)
     cluster_calm(c);
 }
 
+static bool planned_work_is_done(struct cluster *c)
+{
+    const struct meta_image *img = cluster_image(c);
+    for (uint32_t t = 0; img && t < img->topics_n; t++)
+        for (uint32_t i = 0; i < img->topics[t]->partitions_n; i++) {
+            const struct meta_partition *p = &img->topics[t]->partitions[i];
+            if (p->hand_over || p->adding_n || p->removing_n)
+                return false;
+        }
+    return img != NULL;
+}
+
+// A follower that has just left the ISR cannot return without its leader.
+static bool is_relieved(struct cluster *c)
+{
+    return c->parts->leader != c->muted || c->parts->isr != c->parts->replicas;
+}
+
+static void relieve_muted_leader(struct cluster *c)
+{
+    mute(c, c->parts->leader);
+    c->relieves = true;
+    cluster_await(c, is_relieved, "a leader that does not reach the controller is replaced");
+    c->relieves = false;
+    cluster_calm(c);
+}
+
 static bool deserted(struct cluster *c)
 {
     return !c->clients;
@@ -399,6 +443,16 @@ static bool is_expendable(const char *topic)
 static bool is_probed(struct cluster *c)
 {
     return tiering_probed(c->r->tiering);
+}
+
+static bool is_compacted(struct cluster *c)
+{
+    cluster_each_node(m, c)
+    {
+        if (m->state == MACHINE_UP && !compactions_are_finished(m->metrics, m->reactors))
+            return false;
+    }
+    return true;
 }
 
 static bool store_rests(struct cluster *c)
@@ -435,8 +489,12 @@ static void end(struct cluster *c)
     cluster_calm(c);
     c->robbed = NULL;
     c->elects_unclean = c->two_disks = false;
+    cluster_await(c, planned_work_is_done, "every move and election has finished");
     if (c->fault)
         progress_check(c);
+    else if (CHOICE("relief", run_chance(c->r, 1, 16)) && cluster_has(c, WITHOUT_HELD_REQUESTS) &&
+             c->parts->leader > 0 && !cluster_is_backdrop(c->r) && !c->r->tiering)
+        relieve_muted_leader(c);
     if (sometimes(c, c->r->with & WITHOUT_WIPES, 3) && !c->default_timeouts)
         outage_lose_disk(c);
     else if (c->has_outlier)
@@ -460,6 +518,7 @@ static void end(struct cluster *c)
     c->ending = true;
     drawn_idlers_stop(c->r);
     cluster_await(c, deserted, "the clients are through");
+    cluster_await(c, is_compacted, "every compaction has finished");
     cluster_await(c, level, "the replicas are level and no transaction is open");
     if (c->r->tiering) {
         tiering_finish(c->r->tiering);

@@ -242,6 +242,7 @@ static void serves_on_after_a_resignation(struct broker *b)
     replica_resign(part_of(b), "damage");
     replica_resign(part_of(b), "damage");
     assert_int_equal(resignations, 1);
+    (void)hand_over_step(part_of(b)); // it has drained
     start(b, &x, 1);
     assert_int_equal(ends_of(b).appended_end, 1);
     fiber_sleep(3000ull * MS);
@@ -823,6 +824,40 @@ static void only_this_resignation_acknowledges(struct broker *b)
     }
 }
 
+// A new drain could time out, and acks=1 would stop waiting while the resignation is still valid.
+static void an_ended_failure_does_not_drain_anew(struct broker *b)
+{
+    in_sync(b, true, false);
+    hand_over_begin(part_of(b), HAND_OVER_FAILURE);
+    (void)hand_over_step(part_of(b));
+    hand_over_review(part_of(b));
+    assert_true(hand_over_request_is_due(part_of(b)));
+}
+
+static void an_overtaken_election_begins_again(struct broker *b)
+{
+    role.hand_over_asked = true;
+    in_sync(b, true, false);
+    hand_over_begin(part_of(b), HAND_OVER_ELECTION);
+    hand_over_cancel(b->s, &b->topics[0].id, 0, role.partition_epoch);
+    assert_false(hand_over_is_asked(part_of(b)));
+    in_sync(b, true, true);
+    assert_true(hand_over_is_asked(part_of(b)) && hand_over_may_begin(part_of(b), HAND_OVER_ELECTION));
+}
+
+// In its first turn, and although the only follower is just joining.
+static void a_stop_holds_appends_at_once(struct broker *b)
+{
+    struct shard_append_part ap = {.req = &(struct shard_append){.acks = 1}};
+    list_init(&ap.node);
+    in_sync(b, false, false);
+    report(b, 2, 0);
+    assert_int_equal(proposal(b), 12);
+    reactor_group_stop(reactor_get_group(b->r));
+    assert_true(hand_over_holds_back(part_of(b), &ap));
+    list_remove(&ap.node);
+}
+
 static void own_disk_is_compared_with_disks(struct broker *b)
 {
     for (int syncs = 0; syncs < 2; syncs++) {
@@ -910,6 +945,9 @@ int main(void)
         ONE_LIFE(a_clean_stop_is_not_slowness),
         ONE_LIFE(probation_ends_when_a_member_fails),
         ONE_LIFE(only_this_resignation_acknowledges),
+        ONE_LIFE(an_ended_failure_does_not_drain_anew),
+        ONE_LIFE(an_overtaken_election_begins_again),
+        ONE_LIFE(a_stop_holds_appends_at_once),
         ONE_LIFE(own_disk_is_compared_with_disks),
         ONE_LIFE(a_backlog_is_not_slowness),
         ONE_LIFE(own_pauses_do_not_count),

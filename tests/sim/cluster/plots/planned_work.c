@@ -17,7 +17,8 @@ static struct load {
     struct stage *s;
     int32_t leader, leader_epoch; // as the plot has seen them last
     uint32_t pause_ms, acked[WRITERS];
-    uint64_t longest_wait;
+    int32_t slowed; // a node; 0: none
+    uint64_t slowed_at, longest_wait;
     bool may_refuse, may_repeat;
 } load;
 
@@ -183,9 +184,32 @@ static void begin_election(struct stage *s)
     (void)stage_begin_ask(s, STAGE_CONTROLLER, KEY_ELECT_LEADERS, 2, &e->request, &e->response);
 }
 
+static void delay_links(struct stage *s, int32_t id, uint64_t ns)
+{
+    for (uint32_t other = 1; other <= 3; other++)
+        sim_link_delay(s->r->w, (uint32_t)id, other, other == (uint32_t)id ? 0 : ns);
+}
+
+static void end_slowness(struct stage *s)
+{
+    delay_links(s, load.slowed, 0);
+    disks_slow(&s->c, stage_node(s, load.slowed), DISK_ALL, 0);
+}
+
+// A replica that is slow enough leaves the ISR, and stays out. Work that needs it can go on only when its trouble has ended.
+static const struct meta_partition *heal_outsiders(struct stage *s)
+{
+    const struct meta_partition *p = stage_partition(s, "t");
+    if (load.slowed && meta_ids_have(p->replicas, p->replicas_n, load.slowed) &&
+        !meta_ids_have(p->isr, p->isr_n, load.slowed) && now(s) > load.slowed_at + 5 * SEC)
+        end_slowness(s);
+    return p;
+}
+
 static void elect_until_done(struct stage *s)
 {
-    STAGE_AWAIT(s, elect(s) == KERR_ELECTION_NOT_NEEDED, "t does not get its preferred leader");
+    STAGE_AWAIT(s, heal_outsiders(s) && elect(s) == KERR_ELECTION_NOT_NEEDED,
+                "t does not get its preferred leader");
 }
 
 static void set_demoted(struct stage *s, int32_t id, bool demoted)
@@ -202,14 +226,8 @@ static void set_demoted(struct stage *s, int32_t id, bool demoted)
 static void move_and_wait(struct stage *s, const char *replicas)
 {
     stage_move(s, "t", replicas);
-    STAGE_AWAIT(s, !stage_partition(s, "t")->adding_n && !stage_partition(s, "t")->removing_n,
+    STAGE_AWAIT(s, !heal_outsiders(s)->adding_n && !stage_partition(s, "t")->removing_n,
                 "t does not move to {%s}", replicas);
-}
-
-static void delay_links(struct stage *s, int32_t id, uint64_t ns)
-{
-    for (uint32_t other = 1; other <= 3; other++)
-        sim_link_delay(s->r->w, (uint32_t)id, other, other == (uint32_t)id ? 0 : ns);
 }
 
 // ---- the plots --------------------------------------------------------------------------------------------------------------
@@ -263,9 +281,10 @@ void plot_day_of_planned_work(struct stage *s)
         if (run_chance(s->r, 1, 3))
             sim_process_pause(stage_node(s, 1 + (int32_t)run_below(s->r, 3))->p, run_below(s->r, 1000) * MS);
         stage_pass(s, 100 * MS);
+        load.slowed = id;
+        load.slowed_at = now(s);
         work(s, (first + i) % 4);
-        delay_links(s, id, 0);
-        disks_slow(&s->c, stage_node(s, id), DISK_ALL, 0);
+        end_slowness(s);
         stage_await_sets(s, "t", "123", "");
     }
     verify(s);
@@ -390,4 +409,168 @@ void plot_full_leader_drains(struct stage *s)
     stage_find_full(s, "123");
     STAGE_AWAIT(s, stage_leader(s, "t") != 1, "node 1 goes on leading");
     verify(s);
+}
+
+// ---- a sick leader, or a follower that lags ---------------------------------------------------------------------------------
+static void await_successor(struct stage *s, uint64_t within_ns)
+{
+    uint64_t since = now(s);
+    for (; stage_leader(s, "t") != 2; stage_pass(s, 20 * MS))
+        if (now(s) - since > within_ns)
+            run_fail(s->r, "node 2 does not lead within %llu ms", (unsigned long long)(within_ns / MS));
+}
+
+static void begin_election_or_move(struct stage *s)
+{
+    if (run_chance(s->r, 1, 2))
+        begin_election(s);
+    else
+        stage_move(s, "t", "23");
+}
+
+static void expect_obstacle(struct stage *s, const char *words)
+{
+    struct election *e = election_make(s);
+    SL_ASSERT(stage_ask(s, STAGE_CONTROLLER, KEY_ELECT_LEADERS, 2, &e->request, &e->response));
+    struct kp_str text = e->response.replica_election_results->partition_result->error_message;
+    if (text.n <= 0 || !memmem(text.p, (size_t)text.n, words, strlen(words)))
+        run_fail(s->r, "an election does not say \"%s\", but \"%.*s\"", words, SL_MAX(text.n, 0),
+                 text.n > 0 ? text.p : "");
+}
+
+static bool is_replaced_while_muted(void *stage)
+{
+    struct stage *s = stage;
+    sim_hold_request(s->r->w, 1, STAGE_CONTROLLER, KEY_ALTER_PARTITION);
+    return stage_leader(s, "t") == 2;
+}
+
+// Its heartbeats pass. It has drained, so nothing is lost.
+void plot_leader_is_silent(struct stage *s)
+{
+    begin(s, "1", 100);
+    load.may_repeat = true;
+    (void)is_replaced_while_muted(s);
+    begin_election_or_move(s);
+    if (sim_run(s->r->w, 8 * SEC, is_replaced_while_muted, s) ||
+        !sim_run(s->r->w, 7 * SEC, is_replaced_while_muted, s))
+        run_fail(s->r, "a silent leader is not replaced after 8 to 15 s");
+    sim_release_requests(s->r->w);
+    verify(s);
+}
+
+void plot_leader_cannot_connect(struct stage *s)
+{
+    begin(s, "1", 100);
+    sim_host_shortage(stage_node(s, 1)->host, &(struct sim_shortage){.no_descriptors_until = UINT64_MAX});
+    begin_election_or_move(s);
+    await_successor(s, 4 * SEC);
+    sim_host_shortage(stage_node(s, 1)->host, &(struct sim_shortage){0});
+    verify(s);
+}
+
+void plot_leader_disk_lags(struct stage *s)
+{
+    stage_node(s, 1)->metadata_drive = true;
+    begin(s, "1", 20);
+    disks_slow(&s->c, stage_node(s, 1), DISK_DATA, 4 * SEC);
+    stage_pass(s, 100 * MS);
+    begin_election(s);
+    await_successor(s, 2500 * MS);
+    stage_pass(s, 200 * MS);
+    disks_slow(&s->c, stage_node(s, 1), DISK_DATA, 0);
+    verify(s);
+}
+
+// The leader's disk is slow, so that appends are waiting for it when the move begins.
+void plot_move_drops_laggard(struct stage *s)
+{
+    stage_node(s, 1)->metadata_drive = true;
+    begin_behind(s);
+    disks_slow(&s->c, stage_node(s, 1), DISK_DATA, (100 + run_below(s->r, 400)) * MS);
+    stage_pass(s, 200 * MS);
+    stage_move(s, "t", "2");
+    await_successor(s, 2500 * MS);
+    stage_pass(s, 200 * MS);
+    disks_slow(&s->c, stage_node(s, 1), DISK_DATA, 0);
+    verify(s);
+}
+
+void plot_follower_is_far_behind(struct stage *s)
+{
+    begin_behind(s);
+    stage_pass(s, 4 * SEC);
+    begin_election_or_move(s);
+    stage_pass(s, 13 * SEC);
+    expect_obstacle(s, "Broker 3, a follower");
+    if (load.longest_wait > SEC)
+        run_fail(s->r, "producers wait for a follower that cannot catch up");
+    stage_cut(s, 1, "3", false);
+    await_successor(s, 6 * SEC);
+    verify(s);
+}
+
+// The drain and the controller take 2 s each.
+void plot_late_drain_and_late_controller(struct stage *s)
+{
+    begin_behind(s);
+    sim_hold_request(s->r->w, 1, STAGE_CONTROLLER, KEY_ALTER_PARTITION);
+    begin_election(s);
+    stage_pass(s, 2 * SEC);
+    stage_cut(s, 1, "3", false);
+    stage_pass(s, 500 * MS);
+    stage_cut(s, 1, "3", true);
+    stage_pass(s, 1500 * MS);
+    sim_release_requests(s->r->w);
+    await_successor(s, SEC);
+    verify(s);
+}
+
+// Only the other topic has node 3 as a follower.
+void plot_stop_beside_laggard(struct stage *s)
+{
+    begin(s, "1", 20);
+    move_and_wait(s, "12");
+    stage_create(s, "u", "13", "1");
+    stage_cut(s, 1, "3", true);
+    stage_begin_write(s, "u");
+    stage_pass(s, 100 * MS);
+    stage_stop(s, 1);
+    verify(s);
+    if (load.longest_wait > SEC)
+        run_fail(s->r, "a producer waits for another topic's follower");
+}
+
+void plot_request_beside_election(struct stage *s)
+{
+    begin_behind(s);
+    struct election *e = election_make(s);
+    (void)stage_begin_ask(s, 2, KEY_ELECT_LEADERS, 2, &e->request, &e->response);
+    stage_pass(s, 100 * MS);
+    uint64_t since = now(s);
+    if (!stage_create_at(s, "2", "u", "2", "1") || now(s) - since > SEC)
+        run_fail(s->r, "a forwarded request waits for an election");
+}
+
+void plot_replaced_with_stuck_metadata(struct stage *s)
+{
+    struct election *e = election_make(s);
+    s->c.session_ms = 9000;
+    stage_node(s, 1)->metadata_drive = true;
+    stage_up(s, "4123");
+    stage_create(s, "t", "123", "1");
+    stage_move(s, "t", "213");
+    disks_freeze(&s->c, stage_node(s, 1), DISK_METADATA, true);
+    e->request.force = true;
+    if (!stage_ask(s, STAGE_CONTROLLER, KEY_ELECT_LEADERS, 2, &e->request, &e->response) ||
+        stage_leader(s, "t") != 2)
+        run_fail(s->r, "a forced election waits for the leader");
+    uint32_t safe = s->acks_n;
+    for (uint64_t since = now(s); stage_try_write_at(s, 1, "t", 1); stage_pass(s, 100 * MS))
+        if (now(s) - since > 5 * MS * STAGE_LAG_MS)
+            run_fail(s->r, "a leader that was replaced goes on acknowledging");
+    s->acks_n = safe;
+    disks_freeze(&s->c, stage_node(s, 1), DISK_METADATA, false);
+    stage_await_sets(s, "t", "123", "");
+    stage_verify(s, "t");
 }

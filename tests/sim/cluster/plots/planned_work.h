@@ -13,5 +13,14 @@ void plot_failover_during_hand_over(struct stage *s);
 void plot_hand_over_outlasts_controller(struct stage *s);
 void plot_election_below_min_isr(struct stage *s);
 void plot_full_leader_drains(struct stage *s);
+void plot_leader_is_silent(struct stage *s);
+void plot_leader_cannot_connect(struct stage *s);
+void plot_leader_disk_lags(struct stage *s);
+void plot_move_drops_laggard(struct stage *s);
+void plot_follower_is_far_behind(struct stage *s);
+void plot_late_drain_and_late_controller(struct stage *s);
+void plot_stop_beside_laggard(struct stage *s);
+void plot_request_beside_election(struct stage *s);
+void plot_replaced_with_stuck_metadata(struct stage *s);
 
 #endif
