@@ -23,14 +23,15 @@ static bool has_other_leader(const struct meta_image *img, const struct conn *c)
     return leader >= 0 && leader != img->node_id;
 }
 
-// By the software name in ApiVersions. Confluent's clients wrap librdkafka.
+// By the software name in ApiVersions. Confluent's clients wrap librdkafka. aiokafka sends none, but has a default client id.
 static bool notices_close(const struct conn *c)
 {
-    static const char *const PREFIXES[] = {"apache-kafka-java ", "librdkafka ", "confluent-kafka-"};
+    static const char *const PREFIXES[] = {"apache-kafka-java ", "librdkafka ", "confluent-kafka-",
+                                           "kafka-python "};
     for (size_t i = 0; i < SL_ARRAY_LEN(PREFIXES); i++)
         if (!strncmp(c->seen.software, PREFIXES[i], strlen(PREFIXES[i])))
             return true;
-    return false;
+    return !strncmp(c->seen.client, "aiokafka-", strlen("aiokafka-"));
 }
 
 // Otherwise records for partitions that stay may be waiting, also in the socket.

@@ -292,11 +292,11 @@ static void times_and_codecs_may_differ(void **state)
 {
     static struct broker b;
     filler = 3;
-    for (uint8_t i = 0; i < 2 * (BATCH_CODEC_ZSTD + 1); i++) {
+    for (uint32_t i = 0; i < 2 * (BATCH_CODEC_ZSTD + 1); i++) {
         drawn_config = usual_config();
         drawn_config.log_append_time = i % 2;
         drawn_config.converts = true;
-        drawn_config.codec = i / 2;
+        drawn_config.codec = (uint8_t)(i / 2);
         drawn_config.codec_level = COMPRESS_LEVEL_DEFAULT;
         t_sim(&b, 20 + i);
         t_boot_ok(&b);
