@@ -104,7 +104,8 @@ void log_aborted_cut_end(struct log *l, int64_t end)
     l->aborted.appending = SL_MIN(l->aborted.appending, end);
     forget_sums(&l->aborted, end, INT64_MAX);
     l->aborted.loaded_end = SL_MIN(l->aborted.loaded_end, end);
-    l->aborted.verified_stable = 0;
+    if (end < l->aborted.verified_end)
+        l->aborted.verified_end = l->aborted.verified_stable = 0;
 }
 
 const struct aborted_txn *log_aborted_at(const struct log *l, int64_t offset)

@@ -101,7 +101,8 @@ int log_aborted_scan_segments(struct log *l, uint32_t first, uint32_t end, struc
 // -EBADMSG: a batch is damaged; -ECANCELED: the log is closed or truncated.
 int log_aborted_verify(struct log *l, int64_t from, int64_t upto, const struct producer_state *at_upto,
                        struct aborted_txn **out, uint32_t *n);
-// Holds life_lock. The same for all entries of transactions that began below `end`, once in a run. 1: the list has changed.
+// Holds rewrite_lock, but not life_lock, so retention goes on. The same for all entries of transactions that began below `end`, once
+// in a run. 1: the list has changed.
 int log_aborted_verify_below(struct log *l, int64_t end);
 // Holds life_lock. The same for all entries, whatever was verified before.
 int log_aborted_verify_all(struct log *l);

@@ -60,14 +60,12 @@ static int scan_batch(struct scan *sc, const struct segment_scan *headers, uint3
     return 0;
 }
 
-// Compaction's check of a whole log also ends for that log's retention, when space is short.
-static bool must_give_way(const struct log *l)
+static bool has_expired(const struct log *l, int64_t base)
 {
-    return gate_is_taken(&l->gate) || l->env->stopping ||
-           (l->rewrite_lock.held && l->cfg.deletes && l->env->short_of_space &&
-            !list_empty(&l->life_lock.waiters));
+    return base < l->segments[0]->base_offset;
 }
 
+// -ESTALE: retention has removed the segment, which needs life_lock.
 static int scan_segment(struct scan *sc, struct segment *s)
 {
     const struct log *l = sc->l;
@@ -76,12 +74,15 @@ static int scan_segment(struct scan *sc, struct segment *s)
     int rc = 0;
     segment_hold(s);
     for (uint32_t pos = 0; pos < s->size && !rc && !sc->over; pos += b.size) {
-        rc = sc->verifies && must_give_way(l) ? -ECANCELED : segment_scan_header(&headers, pos, &b);
+        bool gives_way = sc->verifies && (gate_is_taken(&l->gate) || l->env->stopping);
+        rc = gives_way ? -ECANCELED : segment_scan_header(&headers, pos, &b);
         sc->over = !rc && b.base_offset >= sc->limit;
         if (!rc && !sc->over)
             rc = scan_batch(sc, &headers, pos, &b);
         if (reactor_turn_spent(l->env->r))
             fiber_yield();
+        if (has_expired(l, s->base_offset))
+            rc = -ESTALE;
     }
     segment_release(s);
     free(headers.buf);
@@ -89,11 +90,16 @@ static int scan_segment(struct scan *sc, struct segment *s)
 }
 
 // Transactions that began earlier may have their records in the remote store, and the next footers have to list them (T1).
+// Without a store, a compacted log's index is not judged by them: their markers may be gone, and they would seem open for ever.
+// A rebuild does take them, which can only make its entries begin too early, among offsets that have no records of that producer.
 static int scan_begin(struct scan *sc, int64_t base)
 {
     struct producer_state state;
     producer_state_init(&state, 0);
     int rc = base && !SL_CANARY(TIER_SCAN_FORGETS) ? log_read_snapshot(sc->l, base, &state) : -ENOENT;
+    if (!rc && state.ongoing.count && sc->verifies && !sc->l->tier &&
+        (sc->l->cfg.compacted || sc->l->was_compacted))
+        rc = -ENOENT;
     if (!rc || rc == -ENOENT || rc == -EBADMSG)
         rc = txn_walk_begin(&sc->walk, base, rc ? NULL : &state);
     producer_state_destroy(&state);
@@ -134,34 +140,57 @@ int log_aborted_scan_segments(struct log *l, uint32_t first, uint32_t end, struc
     return rc;
 }
 
-// From the segment with `from` on, to the end of the one in which all that began below `upto` is decided. `at_upto`: the
-// producers at the end of that first segment, if it ends at `upto`; else NULL. 1: entries were wrong.
-static int verify(struct log *l, int64_t from, int64_t upto, const struct producer_state *at_upto)
+// From the segment at `base` on, to the end of the one in which all that began below `upto` is decided. `at_upto`: the
+// producers at the end of that first segment, if it ends at `upto`; else NULL. scan_end follows in any case.
+static int scan_to_verify(struct scan *sc, struct log *l, int64_t base, int64_t upto,
+                          const struct producer_state *at_upto)
 {
-    struct scan sc = {
+    *sc = (struct scan){
         .l = l, .verifies = true, .limit = l->aborts_unread ? l->durable.offset : l->visible.offset};
-    struct segment *s = log_segment_for(l, from, NULL);
-    int64_t base = s->base_offset;
-    int rc = scan_begin(&sc, base);
-    rc = rc ? rc : scan_segment(&sc, s);
-    if (!rc && at_upto) {
-        rc = SL_CANARY(TIER_SCAN_FORGETS) ? 0 : txn_walk_learn(&sc.walk, at_upto);
-        sc.walk.next = SL_MAX(sc.walk.next, upto);
+    int rc = scan_begin(sc, base);
+    while (!rc) {
+        rc = has_expired(l, base) ? -ESTALE : scan_segment(sc, log_segment_for(l, base, NULL));
+        if (!rc && has_expired(l, base)) // and perhaps the next one too
+            rc = -ESTALE;
+        if (!rc && at_upto) {
+            rc = SL_CANARY(TIER_SCAN_FORGETS) ? 0 : txn_walk_learn(&sc->walk, at_upto);
+            sc->walk.next = SL_MAX(sc->walk.next, upto);
+            at_upto = NULL;
+        }
+        const struct segment *next = log_segment_behind(l, base);
+        if (sc->over || !next || txn_walk_stable(&sc->walk) >= upto)
+            break;
+        base = next->base_offset;
     }
-    while (!rc && !sc.over && txn_walk_stable(&sc.walk) < upto && (s = log_segment_behind(l, s->base_offset)))
-        rc = scan_segment(&sc, s);
-    rc = rc ? rc : log_aborted_replace(l, base, sc.walk.next, sc.found.v, sc.found.n);
+    return rc;
+}
+
+// Holds life_lock. Makes what the scan has found the entries from `base` on. 1: they were wrong.
+static int apply_scan(const struct scan *sc, int64_t base)
+{
+    struct log *l = sc->l;
+    int64_t end = SL_MAX(sc->walk.next, base);
+    int rc = log_aborted_replace(l, base, end, sc->found.v, sc->found.n);
     if (rc > 0)
         sl_log(SL_WARN, "log",
                "the transaction index did not match the abort markers, and is corrected partition=%s-%d "
                "from=%lld to=%lld",
-               l->topic, l->partition, (long long)base, (long long)sc.walk.next - 1);
+               l->topic, l->partition, (long long)base, (long long)end - 1);
     reactor_count(l->env->r, METRIC_INDEXES_REBUILT, rc > 0);
     if (rc >= 0) {
         l->aborted.verified_from = base;
-        l->aborted.verified_end = sc.walk.next;
-        l->aborted.verified_stable = txn_walk_stable(&sc.walk);
+        l->aborted.verified_end = end;
+        l->aborted.verified_stable = txn_walk_stable(&sc->walk);
     }
+    return rc;
+}
+
+static int verify(struct log *l, int64_t from, int64_t upto, const struct producer_state *at_upto)
+{
+    struct scan sc;
+    int64_t base = log_segment_for(l, from, NULL)->base_offset;
+    int rc = scan_to_verify(&sc, l, base, upto, at_upto);
+    rc = rc ? rc : apply_scan(&sc, base);
     scan_end(&sc);
     return rc;
 }
@@ -171,14 +200,33 @@ int log_aborted_verify_all(struct log *l)
     return verify(l, l->segments[0]->base_offset, l->durable.offset, NULL);
 }
 
-int log_aborted_verify_below(struct log *l, int64_t end)
+// Once the scan has passed loaded_end it is not repeated, even if a transaction seemed open there.
+static bool is_verified_below(const struct log *l, int64_t end)
 {
     const struct aborted_list *x = &l->aborted;
     int64_t from = l->segments[0]->base_offset;
     end = SL_MIN(end, x->loaded_end);
-    if (end <= from || (from >= x->verified_from && end <= x->verified_stable))
-        return 0;
-    return verify(l, from, x->loaded_end, NULL);
+    return end <= from ||
+           (from >= x->verified_from && (end <= x->verified_stable || x->loaded_end <= x->verified_end));
+}
+
+// Retention that overtakes the scan has removed all that was read, so beginning again loses nothing.
+int log_aborted_verify_below(struct log *l, int64_t end)
+{
+    while (!is_verified_below(l, end)) {
+        struct scan sc;
+        int64_t base = l->segments[0]->base_offset;
+        int rc = scan_to_verify(&sc, l, base, l->aborted.loaded_end, NULL);
+        if (!rc) {
+            fiber_lock(&l->life_lock);
+            rc = apply_scan(&sc, l->segments[0]->base_offset);
+            fiber_unlock(&l->life_lock);
+        }
+        scan_end(&sc);
+        if (rc != -ESTALE || !has_expired(l, base))
+            return rc;
+    }
+    return 0;
 }
 
 int log_aborted_verify(struct log *l, int64_t from, int64_t upto, const struct producer_state *at_upto,

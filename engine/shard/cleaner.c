@@ -3,6 +3,8 @@
 //
 // A round runs in a lane. The first lane takes any log. The side lanes take only those whose round is far shorter than every one
 // that is running, so a small table waits for no large one, and the large one keeps a share of the disk and the rate.
+// A log whose keys do not fit a side lane's map is rewritten several times there. Such rounds together may take an eighth of the bytes
+// of the first lane's log; after that it waits for the first lane, unless it is a coordinator's.
 // While a log with many keys waits for a large map (engine/log/clean/budget.h), the others are compacted; when the map is there, such a
 // log goes first.
 //
@@ -17,9 +19,11 @@
 #include "engine/base/time_units.h"
 #include "engine/base/vec.h"
 #include "engine/io/offload.h"
+#include "engine/shard/recent_failures.h"
 
 enum { SETTINGS_MS = 5000, TURN_POLL_MS = 10 };
 enum { LANES = 1 + CLEANER_SIDES, SHORTER = 8 };
+enum { CANCELLED_MAX = 3 }; // rounds without progress that make a failure
 enum { HEAD_START_MS = 600000, OVERSIZED_MS = 600000, BEHIND_MS = 3600000 };
 
 enum gauge { HELD, FAILED, BEHIND, DUE_BYTES, GAUGES };
@@ -36,8 +40,9 @@ struct due {
 struct lane {
     struct shard *s;
     struct compactor *compactor;
-    struct part *part; // NULL: it is free
-    double cost;       // log_compaction_cost
+    struct part *part;    // NULL: it is free
+    double cost;          // log_compaction_cost
+    uint64_t split_bytes; // what its round takes of split_allowance, if the keys do not fit the map
 };
 
 struct cleaner {
@@ -49,8 +54,9 @@ struct cleaner {
     struct fiber_cond changed; // a round has ended, or the shard stops
     struct due *due;
     uint32_t due_n, due_cap;
-    uint64_t looked_at; // when the list was made, ns
-    bool outdated;      // a round has ended since
+    uint64_t split_allowance; // bytes
+    uint64_t looked_at;       // when the list was made, ns
+    bool outdated;            // a round has ended since
     uint64_t counted[GAUGES], reported[GAUGES];
 };
 
@@ -201,19 +207,59 @@ static void list_due(struct cleaner *c)
 // ---- a round --------------------------------------------------------------------------------------------------------------------
 static void run_job(void *ctx, void (*work)(void *job), void *job)
 {
-    struct shard *s = ctx;
+    struct shard *s = ((struct lane *)ctx)->s;
     offload_run(s->cfg.cleaner_threads, &s->cleaner->inbox, work, job);
 }
 
 static void swapped(void *ctx)
 {
-    upkeep_trash_later(ctx);
+    upkeep_trash_later(((struct lane *)ctx)->s);
+}
+
+static bool may_split(void *ctx)
+{
+    struct lane *lane = ctx;
+    struct cleaner *c = lane->s->cleaner;
+    if (lane->split_bytes > c->split_allowance)
+        return false;
+    c->split_allowance -= lane->split_bytes;
+    return true;
+}
+
+// For `sluice doctor`.
+static void note_cause(struct shard *s, const char *cause)
+{
+    recent_failures_add(s->disk.health, RECENT_COMPACTIONS, reactor_now(s->r), 1, cause);
+}
+
+static const char *cause_of(int rc)
+{
+    return rc == -E2BIG      ? "a record is larger than max.decompressed.message.bytes"
+           : rc == -EBADMSG  ? "a batch is damaged"
+           : rc == -EMSGSIZE ? "a batch decompresses to more than a quarter of the memory limit"
+                             : upkeep_why(rc);
+}
+
+// Giving way is ordinary, unless nothing else ever happens.
+static void count_cancelled(struct shard *s, struct part *p, const char *cause, bool advanced)
+{
+    struct part_cleaning *x = &p->cleaning;
+    x->cancelled = advanced ? 0 : x->cancelled + 1;
+    x->failed &= !advanced;
+    if (!cause || x->cancelled < CANCELLED_MAX)
+        return;
+    x->failed = true;
+    note_cause(s, cause);
+    SL_LOG_EVERY(10000, SL_WARN, "shard",
+                 "compaction does not finish, because its passes are cancelled partition=%s-%d passes=%u: %s",
+                 log_topic(p->log), p->key.partition, x->cancelled, cause);
 }
 
 static void report_error(struct shard *s, struct part *p, int rc)
 {
     const char *topic = log_topic(p->log);
     int32_t n = log_partition(p->log);
+    note_cause(s, cause_of(rc));
     if (rc == -EIO && !s->env.failed) {
         background_fail(s, "compaction", rc);
     } else if (rc == -E2BIG) {
@@ -248,6 +294,7 @@ static void round_fiber(void *arg)
     struct part *p = lane->part;
     struct part_cleaning *x = &p->cleaning;
     uint32_t limit = log_get_config(p->log)->max_record_bytes;
+    int64_t first_dirty = log_first_dirty(p->log);
     compactor_keep_deletes(lane->compactor, on_all_replicas(p));
     int rc = p->s == s && !ends(s) ? log_compact(p->log, lane->compactor) : 0;
     reactor_count(s->r, METRIC_COMPACTIONS, rc > 0);
@@ -257,9 +304,14 @@ static void round_fiber(void *arg)
     } else if (rc != -EINPROGRESS) {
         x->tried_at = reactor_now(s->r);
         x->oversized_limit = rc == -E2BIG ? limit : 0;
-        x->failed = rc && rc != -ECANCELED;
-        if (x->failed)
-            report_error(s, p, rc);
+        if (rc == -ECANCELED) {
+            count_cancelled(s, p, compactor_interruption(lane->compactor),
+                            log_first_dirty(p->log) > first_dirty);
+        } else {
+            x->failed = rc != 0;
+            if (rc)
+                report_error(s, p, rc);
+        }
     }
     lane->part = NULL;
     shard_part_unref(p);
@@ -287,18 +339,24 @@ static void start_round(struct cleaner *c, struct lane *lane, enum cleaner_turn 
     for (struct due *d = c->due; d < c->due + c->due_n && !lane->part; d++) {
         double most = d->of_coordinator ? running : running / SHORTER;
         bool side = lane != c->lanes;
-        if (d->taken || (side && (double)(d->what.clean_bytes + d->what.dirty_bytes) > most))
+        uint64_t bytes = d->what.clean_bytes + d->what.dirty_bytes;
+        if (d->taken || (side && (double)bytes > most))
             continue;
         struct part *p = shard_take_part(c->s, &d->key);
         if (!p)
             continue;
         lane->cost = log_compaction_cost(p->log, lane->compactor, &d->what);
         bool borrows = log_compaction_borrows(p->log, lane->compactor, &d->what);
+        lane->split_bytes = d->of_coordinator ? 0 : bytes;
+        if (lane->split_bytes > c->split_allowance) // only if one round may do
+            most = (double)bytes;
         bool fits = side ? lane->cost <= most : turn != (borrows ? CLEANER_WAITS : CLEANER_READY);
         if (!fits || !may_compact(p) || p->damage || p->cleaning.running) {
             shard_part_unref(p);
             continue;
         }
+        if (!side)
+            c->split_allowance = bytes / SHORTER;
         d->taken = p->cleaning.running = true;
         lane->part = p;
         shard_spawn(c->s, round_fiber, lane);
@@ -402,8 +460,11 @@ void cleaner_init(struct shard *s)
     if (!s->cfg.compactor.budget)
         s->cfg.compactor.budget = &c->alone;
     for (struct lane *lane = c->lanes; lane < c->lanes + LANES; lane++) {
-        const struct compactor_owner owner = {
-            .ctx = s, .run = run_job, .swapped = swapped, .side = lane != c->lanes};
+        const struct compactor_owner owner = {.ctx = lane,
+                                              .run = run_job,
+                                              .swapped = swapped,
+                                              .may_split = may_split,
+                                              .side = lane != c->lanes};
         *lane = (struct lane){.s = s, .compactor = compactor_create(s->r, &s->cfg.compactor)};
         if (!lane->compactor)
             sl_panic("shard %u: out of memory for compaction", s->cfg.shard);

@@ -2,10 +2,12 @@
 // it is no hint: readers with read_committed see whatever it does not list. --repair writes it anew.
 #include "tools/sluice/log_check.h"
 
+#include "engine/base/file_names.h"
 #include "engine/batch/legacy.h"
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -18,7 +20,10 @@ void check_txns_begin(struct check_log *l, int64_t first_base)
     text_segment_path(path, sizeof(path), l->path, first_base, "snapshot");
     int rc = logfile_open(&f, path);
     rc = rc ? rc : producer_state_snapshot_load(&state, f.data, f.len, first_base, 0, INT64_MAX);
-    if (txn_walk_begin(&l->txns, first_base, rc ? NULL : &state))
+    // Compaction may have removed the markers of these transactions. Only a remote store can still have their earlier records.
+    (void)snprintf(path, sizeof(path), "%s/" TIER_FILE_NAME, l->path);
+    bool outdated = state.ongoing.count && access(path, F_OK) != 0;
+    if (txn_walk_begin(&l->txns, first_base, rc || outdated ? NULL : &state))
         sl_panic("out of memory");
     producer_state_destroy(&state);
     logfile_close(&f);

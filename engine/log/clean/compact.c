@@ -9,7 +9,7 @@
 #include <string.h>
 
 enum { WINDOW = 512 << 10, WINDOW_LEAST = 16 << 10 };
-enum { MAP_GROWTH = 8 };
+enum { MAP_GROWTH = 8, GROUP_SHRINK = 4 };
 
 struct compactor *compactor_create(struct reactor *r, const struct compactor_config *cfg)
 {
@@ -195,9 +195,10 @@ struct round {
     struct compact_rules rules;
     struct aborted_txn *aborted;
     uint32_t aborted_n;
-    uint64_t map_bytes; // taken from the budget
-    bool may_grow;      // a larger map could be had, and filled
-    bool again;         // the round ended for the sake of such a map
+    uint64_t map_bytes;   // taken from the budget
+    uint64_t group_bytes; // of a group of several segments, at most
+    bool may_grow;        // a larger map could be had, and filled
+    bool again;           // the round ended for the sake of such a map
     bool full;
     bool has_transactions; // among the batches of the map
 };
@@ -228,6 +229,18 @@ static int64_t walk_from(struct round *r, int64_t offset)
     return offset;
 }
 
+// From here on the output is written, beginning with the unchanged batches that it has had.
+static int start_writing(struct round *r, struct compact_out *o)
+{
+    int rc = 0;
+    while (o->same && !rc) {
+        rc = compact_out_copy_some(o);
+        if (!rc || is_gone(r, o->s->base_offset))
+            rc = check_round(r, o->s->base_offset);
+    }
+    return rc;
+}
+
 // Writes what the last run of the job has left of the items from `first` on.
 static int put_results(struct round *r, uint32_t first, struct compact_out *o)
 {
@@ -236,10 +249,10 @@ static int put_results(struct round *r, uint32_t first, struct compact_out *o)
     int rc = 0;
     for (const struct compact_item *x = j->items + first; x < j->items + j->done && !rc; x++) {
         struct batch_info written;
-        o->changed |= !x->unchanged;
+        rc = x->unchanged ? 0 : start_writing(r, o);
         if (x->unchanged) {
             rc = compact_out_put(o, x->batch, &x->info);
-        } else if (x->size) {
+        } else if (!rc && x->size) {
             (void)stored_parse(next, x->size, &written);
             rc = compact_out_put(o, next, &written);
             next += x->size;
@@ -408,21 +421,58 @@ static int map_make(struct round *r)
 }
 
 // ---- the groups -----------------------------------------------------------------------------------------------------------------
-// Where as many segments from `base` on end as make one segment together. *several: they are more than one.
-static int64_t group_end(const struct round *r, int64_t base, bool *several)
+// Segments that make one together.
+struct group {
+    int64_t base, end;
+    uint64_t bytes;
+    uint64_t clean_bytes; // of those after the first
+    bool several;
+};
+
+static struct group group_at(const struct round *r, int64_t base)
 {
     const struct log *l = r->l;
     uint32_t first = 0;
-    uint64_t bytes = log_segment_for(l, base, &first)->size;
+    struct group g = {.base = base, .bytes = log_segment_for(l, base, &first)->size};
     uint32_t i = first + 1;
     SL_ASSERT(l->segments[first]->base_offset == base && i < l->segments_n);
-    for (; l->segments[i]->base_offset <= r->map.latest; i++) {
-        bytes += l->segments[i]->size;
-        if (bytes > l->cfg.segment_bytes || l->segments[i + 1]->base_offset - base > INT32_MAX)
+    for (; r->group_bytes && l->segments[i]->base_offset <= r->map.latest; i++) {
+        uint32_t size = l->segments[i]->size;
+        int64_t end = l->segments[i + 1]->base_offset;
+        if (g.bytes + size > SL_MIN(r->group_bytes, (uint64_t)l->cfg.segment_bytes) || end - base > INT32_MAX)
             break;
+        g.bytes += size;
+        g.clean_bytes += end <= r->what.first_dirty ? size : 0;
+        g.several = true;
     }
-    *several = i > first + 1;
-    return l->segments[i]->base_offset;
+    g.end = l->segments[i]->base_offset;
+    return g;
+}
+
+// Whether an unchanged first segment is copied to merge the others into it: if it is small, or would about double.
+// Dirty bytes may all go, so they do not count.
+static bool is_worth_merging(const struct round *r, const struct group *g, uint32_t first_bytes)
+{
+    uint64_t small = SL_MIN(r->l->cfg.segment_bytes / 16, 1U << 20);
+    return g->several && first_bytes <= g->clean_bytes + small;
+}
+
+// *end: where the segments end that were read. If o->same is still set, that is only the first one, which stays.
+static int write_group(struct round *r, const struct group *g, struct compact_out *o, int64_t *end)
+{
+    struct segment *first = log_segment_for(r->l, g->base, NULL);
+    *end = g->base;
+    segment_hold(first);
+    int rc = compact_out_begin_same(o, r->c, first, g->end);
+    rc = rc ? rc : read_segment(r, end, o);
+    if (!rc && is_worth_merging(r, g, first->size))
+        rc = start_writing(r, o);
+    segment_release(first);
+    if (o->same)
+        return rc;
+    while (*end < g->end && !rc)
+        rc = read_segment(r, end, o);
+    return rc ? rc : compact_out_finish(o);
 }
 
 // Takes `o`.
@@ -443,29 +493,33 @@ static int swap(struct round *r, struct compact_out *o)
     return rc;
 }
 
-// Writes the group at *at anew, puts it in its place, and moves *at to its end. A lone segment that keeps all it has stays.
+// Writes the group at *at anew, puts it in its place, and moves *at to where the round goes on.
 static int clean_group(struct round *r, int64_t *at)
 {
     struct compact_out o;
-    bool several = false;
-    int64_t base = *at;
-    int rc = check_round(r, base);
+    int64_t end = 0;
+    int rc = check_round(r, *at);
     if (rc)
         return rc;
-    int64_t end = group_end(r, base, &several);
-    rc = compact_out_begin(&o, r->c, r->l, base, end);
-    o.changed = several;
-    for (int64_t next = base; next < end && !rc;)
-        rc = read_segment(r, &next, &o);
-    if (!rc && o.changed)
-        rc = compact_out_finish(&o);
-    if (!rc && o.changed)
-        rc = swap(r, &o);
-    else
+    const struct group g = group_at(r, *at);
+    rc = write_group(r, &g, &o, &end);
+    bool stays = o.same, too_large = g.several && (rc == -ENOSPC || rc == -EDQUOT);
+    if (rc || stays)
         compact_out_drop(&o);
+    else
+        rc = swap(r, &o);
+    if (rc == -ESTALE && g.several)
+        r->group_bytes = g.bytes / GROUP_SHRINK;
+    if (too_large) {
+        r->group_bytes = 0;
+        *at = walk_from(r, 0); // a marker stays only if the walk has seen its records
+        return 0;
+    }
     if (rc)
         return rc;
     *at = end;
+    if (stays && SL_CANARY(COMPACT_UNCHANGED_DIRTY))
+        return 0;
     // The map has every dirty key below that offset, and no older record of such a key is left.
     int64_t mark = SL_MIN(end, r->map.latest + 1);
     return log_raise_first_dirty(r->l, mark, r->rewrites) ? 0 : -ECANCELED;
@@ -518,10 +572,16 @@ static int begin_round(struct round *r)
 static int verify_aborted(struct round *r)
 {
     struct log *l = r->l;
-    fiber_lock(&l->life_lock);
     int rc = l->segments_n ? log_aborted_verify_below(l, r->what.end) : 0;
-    fiber_unlock(&l->life_lock);
-    return rc > 0 ? -ECANCELED : rc;
+    return rc > 0 || SL_CANARY(COMPACT_ALWAYS_CANCELLED) ? -ECANCELED : rc;
+}
+
+// Each round rewrites the log, so one with a small map does so many times.
+static bool waits_for_larger_map(const struct round *r)
+{
+    const struct compactor *c = r->c;
+    return r->full && c->owner.side && r->map_bytes < map_bytes_for(c, &r->what) &&
+           !c->owner.may_split(c->owner.ctx);
 }
 
 static int run_round(struct round *r)
@@ -538,11 +598,31 @@ static int run_round(struct round *r)
         map_learn(r);
     if (r->again)
         return 0;
+    if (!rc && waits_for_larger_map(r))
+        return -EINPROGRESS;
     if (!rc && (r->has_transactions || r->aborted_n))
         rc = verify_aborted(r);
     if (!rc)
         rc = clean_all(r);
     return rc ? rc : 1;
+}
+
+static const char *interruption_of(const struct round *r)
+{
+    const struct log *l = r->l;
+    if (gate_is_closed(&l->gate) || l->env->stopping || l->env->failed)
+        return NULL;
+    if (l->gate.op == LOG_OP_TRUNCATE)
+        return "the log is truncated, or skips offsets, to follow its leader";
+    if (!list_empty(&l->rewrite_lock.waiters))
+        return "a damaged segment is being repaired";
+    return l->rewrites != r->rewrites ? "the transaction index had to be corrected"
+                                      : "a move to another log directory or a truncation needed the log";
+}
+
+const char *compactor_interruption(const struct compactor *c)
+{
+    return c->interruption;
 }
 
 int log_compact(struct log *l, struct compactor *c)
@@ -552,8 +632,9 @@ int log_compact(struct log *l, struct compactor *c)
         return 0;
     fiber_lock(&l->rewrite_lock);
     for (bool again = true; again;) {
-        struct round r = {.l = l, .c = c};
+        struct round r = {.l = l, .c = c, .group_bytes = UINT64_MAX};
         rc = run_round(&r);
+        c->interruption = rc == -ECANCELED ? interruption_of(&r) : NULL;
         compact_txns_end(&r.txns);
         map_end(&r);
         free(r.aborted);

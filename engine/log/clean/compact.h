@@ -9,15 +9,16 @@
 //      that loses all its records goes too, unless it holds its producer's last sequence or ends the part: then it stays empty.
 //      A batch with tombstones, or a marker whose transaction has no data left, gets its delete horizon (now +
 //      delete.retention.ms, in the batch's base timestamp) the first time it is seen so.
+//      Nothing is written before the first change, so an unchanged segment stays, unless it is merged with others.
 //   3. The new file takes the old ones' place (compact_swap.c), and the first dirty offset rises to its end. So a round that is
 //      interrupted keeps what it has done.
 //
 // A compactor works on one log at a time, in a fiber of the shard's reactor. That fiber reads, checks and writes batches. Whatever
 // looks into their records is a job that only touches buffers, and may run on another thread (compact_batch.c).
 //
-// A round excludes retention only while it swaps, and once in a run while it verifies the transaction index. If retention removes a
-// segment of the group that is being written, the round drops that output and goes on with the first segment that is left. It ends
-// for a repair, a truncation or a move.
+// A round excludes retention only while it swaps. If retention removes a segment of the group that is being written, the round drops
+// that output and goes on with smaller groups, so that it gets ahead. Without space for a group it goes on with single segments.
+// It ends for a repair, a truncation or a move.
 //
 // The number of keys is not known beforehand, so step 1 begins with the map that the log's last round needed. If that fills, it begins
 // again with a larger one (budget.h).
@@ -42,11 +43,13 @@ struct compactor *compactor_create(struct reactor *r,
                                    const struct compactor_config *cfg);      // NULL: out of memory
 void compactor_set(struct compactor *c, const struct compactor_config *cfg); // from the next round on
 
-// Without an owner a compactor runs its jobs itself. Both functions are called in the fiber of the round.
+// Without an owner a compactor runs its jobs itself. The functions are called in the fiber of the round.
 struct compactor_owner {
     void *ctx;
     void (*run)(void *ctx, void (*work)(void *job), void *job); // on any thread; returns when that is done
     void (*swapped)(void *ctx);                                 // the trash has the replaced segments
+    // The keys do not fit a side compactor's map. Whether to rewrite the log for some of them; if not, the round ends with -EINPROGRESS.
+    bool (*may_split)(void *ctx);
     bool side; // it works beside another compactor of its shard, with little memory and without loans
 };
 void compactor_set_owner(struct compactor *c, const struct compactor_owner *owner); // between rounds
@@ -72,9 +75,11 @@ bool log_compaction_borrows(const struct log *l, const struct compactor *c, cons
 // About how many bytes this compactor would rewrite: the log's, once for each time that its keys fill the map. No suspension.
 double log_compaction_cost(const struct log *l, const struct compactor *c, const struct compactable *w);
 // One round. 1: the first dirty offset moved, more may be left; 0: there was nothing; -errno. -EBADMSG: a batch does not hold;
-// the log stays as it is. -EINPROGRESS: nothing was done, and the compactor is in the queue for a larger map.
+// the log stays as it is. -EINPROGRESS: nothing was done, and the log waits for a larger map.
 // -E2BIG: a record exceeds the log's max_record_bytes. -ECANCELED: it gave way.
 int log_compact(struct log *l, struct compactor *c);
+// After -ECANCELED: what the round gave way to, as static text for an operator. NULL: the log closes, or the shard stops.
+const char *compactor_interruption(const struct compactor *c);
 // Of the name of a file: false if it is not `<base>.<next>.<end>`, which a compaction writes (end: "cleaned", "swap").
 bool compact_parse_name(const char *name, const char *end, int64_t *base, int64_t *next);
 

@@ -126,8 +126,9 @@ struct compactor {
     bool counted_waiting; // in METRIC_COMPACTIONS_WAITING
     uint64_t paced_bytes, paced_since;
     uint64_t slice_turn,
-        slice_began;      // reactor_now of the turn in which it last worked, and when it began there
-    int64_t keep_deletes; // compactor_keep_deletes
+        slice_began;          // reactor_now of the turn in which it last worked, and when it began there
+    int64_t keep_deletes;     // compactor_keep_deletes
+    const char *interruption; // compactor_interruption
     // grown as needed, and given back after a log
     uint8_t *in; // read window, aligned
     uint32_t in_cap;
@@ -162,11 +163,17 @@ struct compact_out {
     struct segment *s; // indexes, size; its file is open
     uint8_t *buf;      // from the last whole block written on
     uint32_t fill, cap;
-    bool changed;     // it differs from what it stands for
+    // While this is set, all bytes so far are the beginning of that segment, and were only counted. The caller holds it.
+    struct segment *same;
+    uint32_t same_crc, copied_crc;
     int64_t *markers; // offsets of the control batches with a record in it
     uint32_t markers_n, markers_cap;
 };
 int compact_out_begin(struct compact_out *o, struct compactor *c, struct log *l, int64_t base, int64_t next);
+// The same without a file, for as long as it gets the batches of `first` unchanged.
+int compact_out_begin_same(struct compact_out *o, struct compactor *c, struct segment *first, int64_t next);
+// Copies a piece of those into the file. The last call clears o->same. -EBADMSG: they now read differently.
+int compact_out_copy_some(struct compact_out *o);
 int compact_out_put(struct compact_out *o, const uint8_t *batch, const struct batch_info *b);
 // Bytes that are no batch; and an offset among them whose entry in the transaction index stays.
 int compact_out_put_bytes(struct compact_out *o, const uint8_t *p, uint32_t n);

@@ -13,6 +13,7 @@
 #include "engine/log/clean/compact_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/base/crc32c.h"
 #include "engine/base/file_names.h"
 #include "engine/base/path_sizes.h"
 #include "engine/base/point.h"
@@ -39,21 +40,40 @@ bool compact_parse_name(const char *name, const char *end, int64_t *base, int64_
 }
 
 // ---- writing ------------------------------------------------------------------------------------------------------------------
-int compact_out_begin(struct compact_out *o, struct compactor *c, struct log *l, int64_t base, int64_t next)
+static int out_init(struct compact_out *o, struct compactor *c, struct log *l, int64_t base, int64_t next)
 {
-    char path[SL_PATH_BYTES];
     *o = (struct compact_out){.c = c, .l = l, .next = next, .cap = 2 * compactor_window(c)};
     o->s = segment_new(&l->home, base);
+    return o->s ? 0 : -ENOMEM;
+}
+
+// Until then it has no buffer.
+static int out_create(struct compact_out *o)
+{
+    char path[SL_PATH_BYTES];
     o->buf = aligned_alloc(IO_BLOCK, o->cap);
-    if (!o->s || !o->buf)
+    if (!o->buf)
         return -ENOMEM;
-    out_path(l, base, next, "cleaned", path, sizeof(path));
+    out_path(o->l, o->s->base_offset, o->next, "cleaned", path, sizeof(path));
     (void)fio_unlink(path, false); // of an attempt that failed
     io_file f = fio_open(path, IO_RDWR | IO_DIRECT | IO_CREATE, 0644);
     if (f < 0)
         return f;
     o->s->file = f;
     return 0;
+}
+
+int compact_out_begin(struct compact_out *o, struct compactor *c, struct log *l, int64_t base, int64_t next)
+{
+    int rc = out_init(o, c, l, base, next);
+    return rc ? rc : out_create(o);
+}
+
+int compact_out_begin_same(struct compact_out *o, struct compactor *c, struct segment *first, int64_t next)
+{
+    int rc = out_init(o, c, log_of(first->log), first->base_offset, next);
+    o->same = first;
+    return rc;
 }
 
 // Writes what fills whole blocks. Space comes first: no write makes the file longer.
@@ -76,6 +96,46 @@ static int out_flush(struct compact_out *o, uint32_t n)
     s->flushed += n;
     compactor_pace(o->c, n);
     return rc;
+}
+
+// Appends `n` bytes of o->same to the buffer, from the block at `at`.
+static int read_same(struct compact_out *o, uint32_t at, uint32_t n)
+{
+    struct iosched *sched = &o->l->env->sched;
+    uint8_t *to = o->buf + o->fill;
+    struct io_transfer t = iosched_wait(sched, IO_COMPACTION, n);
+    int rc = segment_open(o->same, false);
+    if (!rc) {
+        rc = fio_read(o->same->file, to, SL_ALIGN_UP(n, (uint32_t)IO_BLOCK), at);
+        rc = segment_read_result(o->same, at, rc >= 0 && (uint32_t)rc < n ? -EBADMSG : rc);
+    }
+    iosched_end(sched, &t);
+    if (rc < 0)
+        return rc;
+    o->copied_crc = crc32c(o->copied_crc, to, n);
+    o->fill += n;
+    compactor_pace(o->c, n);
+    return 0;
+}
+
+int compact_out_copy_some(struct compact_out *o)
+{
+    uint32_t at = o->s->flushed + o->fill;
+    uint32_t piece = SL_ALIGN_UP(iosched_piece_max(&o->l->env->sched), (uint32_t)IO_BLOCK);
+    uint32_t n = SL_MIN(SL_MIN(piece, o->cap / 2), SL_MIN(o->cap - o->fill, o->s->size - at));
+    int rc = o->buf ? 0 : out_create(o);
+    if (!rc && n)
+        rc = read_same(o, at, n);
+    if (!rc && o->fill == o->cap) {
+        rc = out_flush(o, o->cap);
+        o->fill = 0;
+    }
+    if (rc || at + n < o->s->size)
+        return rc;
+    if (o->copied_crc != o->same_crc) // only the first reading was checked batch by batch
+        return segment_suspect(o->same);
+    o->same = NULL;
+    return 0;
 }
 
 int compact_out_note_marker(struct compact_out *o, int64_t offset)
@@ -103,6 +163,10 @@ int compact_out_put_bytes(struct compact_out *o, const uint8_t *p, uint32_t n)
     if ((uint64_t)o->s->size + n > INT32_MAX)
         return -EFBIG;
     o->s->size += n;
+    if (o->same) {
+        o->same_crc = crc32c(o->same_crc, p, n);
+        return 0;
+    }
     while (n && !rc) {
         uint32_t k = SL_MIN(n, o->cap - o->fill);
         memcpy(o->buf + o->fill, p, k);
@@ -159,7 +223,7 @@ void compact_out_drop(struct compact_out *o)
     char path[SL_PATH_BYTES];
     if (o->s) {
         out_path(o->l, o->s->base_offset, o->next, "cleaned", path, sizeof(path));
-        if (segment_close(o->s) == 0)
+        if (o->buf && segment_close(o->s) == 0)
             (void)trash_remove_file(o->l->env, o->l->dir, path);
         segment_free(o->s);
     }

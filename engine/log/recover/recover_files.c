@@ -391,10 +391,33 @@ static bool lacks_its_end(const struct scan *sc, uint32_t i)
            recover_last_snapshot(sc->dir) < l->segments[i + 1]->base_offset;
 }
 
+// The snapshot at *loaded is older than compaction, which may have removed the marker of a transaction that was open there. That one
+// would stay open for ever, so the snapshot at `base`, where the scan is now, takes over if it knows that it has ended.
+static int end_compacted_txns(struct log *l, int64_t base, int64_t *loaded)
+{
+    const struct producer_txns *open = &l->producers.ongoing;
+    struct producer_state later;
+    bool ended = false;
+    if (base <= *loaded || !open->count || open->t[0].first_offset >= *loaded)
+        return 0;
+    producer_state_init(&later, 0);
+    bool is_sound = !log_read_snapshot(l, base, &later);
+    for (uint32_t i = 0; is_sound && i < open->count && open->t[i].first_offset < *loaded; i++) {
+        const struct producer_entry *e = producer_state_find(&later, open->t[i].producer_id);
+        ended |= !e || e->txn_first_offset != open->t[i].first_offset;
+    }
+    producer_state_destroy(&later);
+    if (!ended)
+        return 0;
+    *loaded = base;
+    return log_read_snapshot(l, base, &l->producers);
+}
+
 static int check_from(struct scan *sc, uint32_t first)
 {
     struct log *l = sc->l;
     int64_t base = l->segments[first]->base_offset;
+    int64_t loaded = base;
     int rc = restore_producers(sc, base);
     sc->end = base;
     log_aborted_cut_end(l, base); // what follows is read
@@ -402,7 +425,8 @@ static int check_from(struct scan *sc, uint32_t first)
         struct segment *s = l->segments[i];
         bool overlaps = s->base_offset < sc->end;
         uint32_t pos = 0;
-        rc = overlaps ? 0 : scan_segment(sc, s, &pos, base);
+        rc = belongs(sc, i, first, overlaps) ? end_compacted_txns(l, s->base_offset, &loaded) : 0;
+        rc = rc || overlaps ? rc : scan_segment(sc, s, &pos, base);
         if (!rc && (!belongs(sc, i, first, overlaps) || lacks_its_end(sc, i)))
             rc = check_hole(sc, s, pos);
         bool whole = rc || overlaps || pos >= s->size;

@@ -285,6 +285,7 @@ def record_limit(s):
     never(lambda: is_compacted(s), "the topic was compacted")
     same(1, s.broker.log_path.read_text().count(f"raise that limit partition={s.name}-0"), "attempts to compact")
     eventually(lambda: "partitions whose compaction has failed: " in doctor(s), "the finding of doctor")
+    check("cause: a record is larger than" in doctor(s), "doctor does not say why")
     s.change(100_011)
     eventually(lambda: is_compacted(s), "the topic to be compacted")
 

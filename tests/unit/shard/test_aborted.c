@@ -2,6 +2,7 @@
 // whatever offset, after any end of the broker, and when parts of the log have gone.
 #include "engine/log/aborted.h"
 #include "engine/log/clean/compact.h"
+#include "tests/rig/log_inside.h"
 #include "tests/rig/shard.h"
 #include "tests/unit/base/sample.h"
 
@@ -519,14 +520,20 @@ static void start_compares_sums(struct broker *b)
 }
 T_SIM(start_compares_sums, 55)
 
-static void compact_falsified(struct broker *b)
+static int compact_once(struct broker *b)
 {
     struct compactor_config cc = {.map_bytes = 1 << 20, .load_factor = 0.9, .bytes_per_second = 1e300};
     struct compactor *c = compactor_create(b->r, &cc);
     int rc = log_compact(t_log(b, 0, 0), c);
-    assert_int_equal(rc == -ECANCELED ? log_compact(t_log(b, 0, 0), c) : rc, 1);
-    read_everywhere(b, true);
     compactor_destroy(c);
+    return rc;
+}
+
+static void compact_falsified(struct broker *b)
+{
+    int rc = compact_once(b);
+    assert_int_equal(rc == -ECANCELED ? compact_once(b) : rc, 1);
+    read_everywhere(b, true);
 }
 
 static void compaction_verifies(struct broker *b)
@@ -542,6 +549,125 @@ static void compaction_verifies(struct broker *b)
     assert_int_equal(t_stop(b), 0);
 }
 T_SIM(compaction_verifies, 54)
+
+static void close_segment(struct broker *b)
+{
+    assert_int_equal(t_log_roll(t_log(b, 0, 0)), 0);
+    fiber_sleep(T_SECOND / 10);
+}
+
+// Producer 0 is in the snapshot of the first segment with an open transaction, whose marker compaction removes.
+static void begin_inside_a_transaction(struct broker *b)
+{
+    struct log_config lc = config();
+    lc.compacted = lc.deletes = true;
+    lc.max_compaction_lag_ms = INT64_MAX;
+    lc.delete_retention_ms = 0;
+    assert_int_equal(t_open(b, 0, "txn", 1, &lc), 0);
+    data(b, 0);
+    close_segment(b);
+    marker(b, 0, sl_rand_below(&b->rand, 2));
+    assert_int_equal(t_delete_records(b, end - 1, NULL), 0);
+    assert_true(log_retain(t_log(b, 0, 0)) >= 0);
+    for (int round = 0; round < 3; round++) {
+        data(b, 1);
+        marker(b, 1, false);
+        close_segment(b);
+        assert_int_equal(compact_once(b), 1);
+    }
+}
+
+static void abort_between_rounds(struct broker *b)
+{
+    for (int round = 0; round < 4; round++) {
+        uint32_t p = (uint32_t)sl_rand_below(&b->rand, 3);
+        data(b, p);
+        marker(b, p, false);
+        close_segment(b);
+        assert_int_equal(compact_once(b), 1);
+        read_everywhere(b, true);
+    }
+}
+
+// With `damage` every other seed has that between its two runs.
+static void over_a_restart(void (*first)(struct broker *b), void (*damage)(struct broker *b),
+                           void (*second)(struct broker *b))
+{
+    for (uint64_t seed = 1; seed <= sample_of(12, 200); seed++) {
+        static struct broker b;
+        reset();
+        t_sim(&b, seed);
+        t_boot_ok(&b);
+        t_run(&b, first);
+        assert_int_equal(t_stop(&b), 0);
+        if (seed % 2 == 0)
+            t_between_lives(&b, damage);
+        t_boot_ok(&b);
+        t_run(&b, second);
+        assert_int_equal(t_stop(&b), 0);
+        t_down(&b);
+    }
+}
+
+// The start rebuilds them, beginning with a snapshot.
+static void remove_indexes(struct broker *b)
+{
+    char path[1500];
+    uint32_t removed = 0;
+    for (int64_t base = 0; base < end; base++) {
+        snprintf(path, sizeof(path), "%s/txn-0/%020lld.txnindex", b->dir, (long long)base);
+        removed += !fio_unlink(path, false);
+    }
+    assert_true(removed > 0);
+}
+
+static void snapshot_older_than_compaction(void **state)
+{
+    over_a_restart(begin_inside_a_transaction, remove_indexes, abort_between_rounds);
+}
+
+static bool retention_ends, retention_has_ended;
+
+// As on a disk that is short of space. Now and then a segment expires.
+static void retain_all_the_time(void *arg)
+{
+    struct broker *b = arg;
+    struct log_config *lc = &b->topics[0].config;
+    lc->deletes = true;
+    while (!retention_ends) {
+        if (sl_rand_chance(&b->rand, 1, 60))
+            lc->retention_bytes = SL_MAX((int64_t)log_size_bytes(t_log(b, 0, 0)) - 4096, (int64_t)12000);
+        log_set_config(t_log(b, 0, 0), lc);
+        b->s->env.short_of_space = true;
+        assert_true(log_retain(t_log(b, 0, 0)) >= 0);
+        fiber_sleep(50000);
+    }
+    retention_has_ended = true;
+}
+
+static void compact_beside_retention(struct broker *b)
+{
+    retention_ends = retention_has_ended = false;
+    assert_non_null(fiber_spawn(b->r, retain_all_the_time, b, 0));
+    int rc = compact_once(b);
+    if (rc == -ECANCELED && metric_get(reactor_metrics(b->r), METRIC_INDEXES_REBUILT))
+        rc = compact_once(b);
+    assert_int_equal(rc, 1);
+    for (retention_ends = true; !retention_has_ended;)
+        fiber_sleep(50000);
+    read_everywhere(b, true);
+}
+
+static void falsify_without_sums(struct broker *b)
+{
+    falsify_files(b);
+    remove_sums(b);
+}
+
+static void verification_beside_retention(void **state)
+{
+    over_a_restart(uncompacted_part, falsify_without_sums, compact_beside_retention);
+}
 
 // ---- a large index ------------------------------------------------------------------------------------------------------
 #define INDEX_FILE "/data/t-0/00000000000000000000.txnindex"
@@ -729,6 +855,8 @@ int main(void)
         T_BOTH_ENTRIES(front_goes),
         T_BOTH_ENTRIES(compacted),
         T_SIM_ENTRY(compaction_verifies),
+        cmocka_unit_test(snapshot_older_than_compaction),
+        cmocka_unit_test(verification_beside_retention),
         T_SIM_ENTRY(start_compares_sums),
         cmocka_unit_test(outcomes_outlast_their_markers),
         T_SIM_ENTRY(large_index_is_appended_to),

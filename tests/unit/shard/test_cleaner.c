@@ -1,4 +1,5 @@
 // Long compaction holds up nothing else: neither retention, nor smaller tables, nor the removal of files. Sizes and moments are drawn.
+#include "engine/log/exclusive.h"
 #include "tests/rig/log_inside.h"
 #include "tests/rig/shard.h"
 #include "tests/unit/base/sample.h"
@@ -256,6 +257,135 @@ static void the_other_half(struct broker *b)
     check_table(b, TABLE, table_end);
 }
 
+static void add_segment(struct broker *b, int topic, uint32_t bytes)
+{
+    produce(b, topic, bytes);
+    assert_int_equal(t_log_roll(log_at(b, topic)), 0);
+    assert_int_equal(log_write_back(log_at(b, topic), true), 0);
+}
+
+// All segments would make one group, and each second the oldest expires.
+static void retention_follows_the_round(struct broker *b)
+{
+    enum { KEPT = 40 };
+    uint32_t segment = drawn(b, 1, 3) * BATCH;
+    open_log(b, TABLE, "table", 1 << 30);
+    keys[TABLE] = RECORDS;
+    CONFIGURE(b, TABLE, c->deletes = true, c->retention_ms = KEPT * 1000);
+    for (int i = 0; i < 2 * KEPT; i++) {
+        add_segment(b, TABLE, segment);
+        CONFIGURE(b, TABLE, c->compacted = i >= KEPT);
+        fiber_sleep(T_SECOND);
+    }
+    assert_in_range(log_size_bytes(log_at(b, TABLE)), 0, KEPT * segment / 4);
+}
+
+// ---- what is written ------------------------------------------------------------------------------------------------------------
+static uint64_t bytes_to_compact(struct broker *b, int topic)
+{
+    fiber_sleep(T_SECOND);
+    uint64_t before = sim_world_stats(b->w)->bytes_written;
+    CONFIGURE(b, topic, c->compacted = true);
+    await_compacted(b, topic, ends_of(b, topic).appended_end, 200);
+    CONFIGURE(b, topic, c->compacted = false);
+    return sim_world_stats(b->w)->bytes_written - before;
+}
+
+// It starts after the first batch, whose keys the tests repeat later.
+static void open_with_unique_keys(struct broker *b)
+{
+    open_log(b, TABLE, "table", 4 << 20);
+    keys[TABLE] = UINT32_MAX;
+    add_segment(b, TABLE, BATCH);
+    assert_int_equal(t_delete_records(b, RECORDS, NULL), 0);
+    t_forget(b, TABLE, 0, RECORDS);
+}
+
+// The second segment has room for what is left of the later ones.
+static void unchanged_is_not_written(struct broker *b)
+{
+    open_with_unique_keys(b);
+    add_segment(b, TABLE, 104 * BATCH);
+    add_segment(b, TABLE, drawn(b, 30, 80) * BATCH);
+    keys[TABLE] = RECORDS;
+    for (int round = 0; round < 4; round++) {
+        add_segment(b, TABLE, drawn(b, 3, 10) * BATCH);
+        uint64_t written = bytes_to_compact(b, TABLE);
+        assert_in_range(written, BATCH, 4 * BATCH);
+    }
+    assert_in_range(log_segment_count(log_at(b, TABLE)), 1, 5);
+}
+
+// One batch in the middle of a segment is replaced, so those before it have to be copied after all.
+static void change_after_unchanged_batches(struct broker *b)
+{
+    uint32_t before = drawn(b, 1, 60), after = drawn(b, 0, 10);
+    open_with_unique_keys(b);
+    for (uint32_t i = 0; i < before + 2 + after; i++) {
+        keys[TABLE] = i == before || i == before + 1 ? RECORDS : UINT32_MAX;
+        produce(b, TABLE, BATCH);
+        b->topics[TABLE].parts[0].n -= i == before;
+    }
+    add_segment(b, TABLE, 0);
+    (void)bytes_to_compact(b, TABLE);
+    const struct t_part *part = &b->topics[TABLE].parts[0];
+    uint64_t bytes = 0;
+    for (const struct t_claim *x = part->claims; x < part->claims + part->n; x++) {
+        struct shard_fetch_part fp;
+        uint8_t *p = t_fetch(b, TABLE, 0, x->offset, 2 * BATCH, 0, &fp);
+        assert_int_equal(t_hash(p, x->bytes), x->hash);
+        bytes += x->bytes;
+        free(p);
+    }
+    assert_int_equal(log_size_bytes(log_at(b, TABLE)), bytes);
+}
+
+// The disk has room for any segment, but not for their group.
+static void no_space_to_merge(struct broker *b)
+{
+    open_log(b, TABLE, "table", 1 << 30);
+    keys[TABLE] = drawn(b, 600, 900);
+    for (int i = 0; i < 12; i++)
+        add_segment(b, TABLE, 10 * BATCH);
+    fiber_sleep(T_SECOND);
+    sim_disk_set_capacity(b->host, sim_disk_used(b->host) + 1500000);
+    (void)bytes_to_compact(b, TABLE);
+    check_table(b, TABLE, ends_of(b, TABLE).appended_end);
+    sim_disk_set_capacity(b->host, 0);
+}
+
+static void use_a_small_map(struct broker *b)
+{
+    assert_int_equal(t_stop(b), 0);
+    b->cfg.compactor.map_bytes = 64 << 10; // 57 keys in a side pass
+    t_boot_ok(b);
+}
+
+static void many_keys_beside_large(struct broker *b)
+{
+    open_log(b, OTHER, "many", 1 << 30);
+    keys[OTHER] = drawn(b, 70, 100);
+    add_segment(b, OTHER, 3 * keys[OTHER] * VALUE / 2);
+}
+
+// Its keys exceed the side map. It is compacted beside the long round, but not again and again.
+static void side_passes_are_bounded(struct broker *b)
+{
+    int64_t large = begin_long_round(b);
+    CONFIGURE(b, OTHER, c->compacted = true);
+    await_compacted(b, OTHER, ends_of(b, OTHER).appended_end, 30);
+    assert_false(is_compacted(b, TABLE, large));
+    uint64_t rounds = 0;
+    for (; !is_compacted(b, TABLE, large); fiber_sleep(T_SECOND)) {
+        rounds = counted(b, METRIC_COMPACTIONS);
+        if (is_compacted(b, OTHER, ends_of(b, OTHER).appended_end))
+            add_segment(b, OTHER, 6 * BATCH);
+    }
+    assert_in_range(rounds, 2, 12);
+    await_compacted(b, OTHER, ends_of(b, OTHER).appended_end, 30);
+    check_table(b, OTHER, ends_of(b, OTHER).appended_end);
+}
+
 // ---- what the operator sees -----------------------------------------------------------------------------------------------------
 static void expect_gauges(struct broker *b, uint64_t behind, uint64_t failed)
 {
@@ -292,7 +422,12 @@ static void an_hour_later(struct broker *b)
 
 static void failing(struct broker *b)
 {
-    int64_t end = make_table(b, TABLE, "table", 400000, 655360);
+    open_log(b, TABLE, "table", 655360);
+    keys[TABLE] = RECORDS; // so there is something to write
+    add_segment(b, TABLE, 400000);
+    fiber_sleep(T_SECOND / 10);
+    CONFIGURE(b, TABLE, c->compacted = true);
+    int64_t end = ends_of(b, TABLE).appended_end;
     sim_world_faults(b->w)->enospc = 1000 * 1000;
     fiber_sleep(10 * T_SECOND);
     expect_gauges(b, 0, 1);
@@ -301,6 +436,33 @@ static void failing(struct broker *b)
     fiber_sleep(T_SECOND);
     expect_gauges(b, 0, 0);
     check_table(b, TABLE, end);
+}
+
+static void count_reports(void *ctx, enum sl_log_level level, const char *line, size_t len)
+{
+    *(uint32_t *)ctx += memmem(line, len, "table-0", 7) && memmem(line, len, "truncat", 7);
+}
+
+static void only_cancelled(struct broker *b)
+{
+    static uint32_t reports;
+    int64_t end = make_table(b, TABLE, "table", 4 << 20, 40 << 20);
+    sl_log_set_sink(count_reports, &reports);
+    for (int i = 0; i < 5; i++) {
+        fiber_sleep(2 * T_SECOND);
+        if (i == 1) // once is ordinary
+            expect_gauges(b, 0, 0);
+        assert_int_equal(log_acquire(log_at(b, TABLE), LOG_OP_TRUNCATE, UINT64_MAX), 0);
+        while (counted(b, METRIC_COMPACTION_MAP_BYTES))
+            fiber_sleep(T_SECOND / 100);
+        log_release(log_at(b, TABLE), LOG_OP_TRUNCATE);
+    }
+    sl_log_set_sink(t_sink, NULL);
+    expect_gauges(b, 0, 1);
+    assert_true(reports > 0);
+    await_compacted(b, TABLE, end, 40);
+    fiber_sleep(T_SECOND);
+    expect_gauges(b, 0, 0);
 }
 
 static void restart(struct broker *b)
@@ -354,6 +516,12 @@ SCRIPT(sample_of(1, 8), offsets_beside_large)
 SCRIPTS(sample_of(1, 8), half_a_round, restart, the_other_half)
 SCRIPTS(1, two_tables, let_an_hour_pass, an_hour_later)
 SCRIPT(1, failing)
+SCRIPT(sample_of(2, 20), retention_follows_the_round)
+SCRIPT(sample_of(2, 20), unchanged_is_not_written)
+SCRIPT(sample_of(2, 20), change_after_unchanged_batches)
+SCRIPT(sample_of(2, 20), no_space_to_merge)
+SCRIPTS(sample_of(1, 8), many_keys_beside_large, use_a_small_map, side_passes_are_bounded)
+SCRIPT(1, only_cancelled)
 
 int main(void)
 {
@@ -367,6 +535,12 @@ int main(void)
         cmocka_unit_test(test_half_a_round),
         cmocka_unit_test(test_two_tables),
         cmocka_unit_test(test_failing),
+        cmocka_unit_test(test_retention_follows_the_round),
+        cmocka_unit_test(test_unchanged_is_not_written),
+        cmocka_unit_test(test_change_after_unchanged_batches),
+        cmocka_unit_test(test_no_space_to_merge),
+        cmocka_unit_test(test_many_keys_beside_large),
+        cmocka_unit_test(test_only_cancelled),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
