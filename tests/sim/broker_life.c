@@ -47,7 +47,7 @@ static void config_metadata(struct run *r, struct config *c)
 // Nothing changes any more once it is calm.
 static void config_keyed(struct run *r, struct config *c)
 {
-    set(c, "log.cleaner.enable", r->calm ? "false" : "true", 0);
+    set(c, "log.cleaner.enable", r->calm && !r->compacts_in_calm ? "false" : "true", 0);
     set(c, "log.cleaner.backoff.ms", "%lld", r->k.cleaner_ms);
     set(c, "log.cleaner.dedupe.buffer.size", "%lld", r->k.map_bytes);
     set(c, "log.segment.delete.delay.ms", "%lld", r->k.retention_ms / 2);

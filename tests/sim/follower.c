@@ -9,6 +9,7 @@
 #include "engine/batch/record.h"
 #include "engine/log/summary.h"
 #include "engine/shard/catch_up.h"
+#include "tests/sim/compactions.h"
 #include "tests/sim/payload.h"
 #include "tests/sim/script.h"
 #include "tests/sim/shortages.h"
@@ -291,6 +292,8 @@ static void one_life(struct run *r, struct copy *copies, fiber_fn voice)
         if (shortages_on(r) && !r->calm && shortages_while_serving(r) && run_chance(r, 1, 4))
             shortages_outlast(r);
     }
+    if (r->compacts_in_calm)
+        compactions_await(r, reactor_metrics(reactor_group_get(l->g, 0)), l->reactors);
     if (serves && (r->calm || run_chance(r, 1, 6))) {
         stop(r, l, copies);
         return;
@@ -319,7 +322,9 @@ void story_follower(struct run *r)
         one_life(r, copies, leader);
     }
     story_faults_off(r);
+    r->compacts_in_calm = true;
     one_life(r, copies, leader);
+    r->compacts_in_calm = false;
     one_life(r, copies, leader); // from the files alone
     if (CHOICE("leader-races", r->seed % 16 == 1)) {
         copies[0] = (struct copy){.r = r, .of = model_topic_add(r->model, "led", 1)->parts};

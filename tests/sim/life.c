@@ -116,7 +116,8 @@ static int make_shards(struct life *l)
                                  .recent_bytes = l->r->seed % 5 < 3 ? 32 << 10 : 0,
                                  .retain_bytes = l->r->seed % 5 * (48 << 10),
                                  .retention_check_ms = l->r->calm ? 0 : k->retention_ms,
-                                 .cleaner_backoff_ms = l->r->calm ? 0 : k->cleaner_ms,
+                                 .cleaner_backoff_ms =
+                                     l->r->calm && !l->r->compacts_in_calm ? 0 : k->cleaner_ms,
                                  .scrub_interval_ms = scrub_interval_ms,
                                  .compactor = {k->map_bytes, 0.9, 1e9, .budget = &l->cleaner_budget},
                                  .index_bytes = index_knobs_of(l->r->seed, 0).cache_bytes,

@@ -17,6 +17,7 @@
 #include "engine/batch/batch.h"
 #include "tests/sim/bounds.h"
 #include "tests/sim/cluster/cluster.h"
+#include "tests/sim/compactions.h"
 #include "tests/sim/follower.h"
 #include "tests/sim/laid.h"
 #include "tests/sim/progress/drawn.h"
@@ -752,6 +753,18 @@ static void rot(struct run *r, uint64_t content)
     r->host = sound; // the copy stays with the world
 }
 
+static void finish_compactions(struct run *r)
+{
+    uint64_t content;
+    r->compacts_in_calm = true;
+    struct life *l = life_start(r);
+    boot_life(r, l);
+    compactions_await(r, reactor_metrics(reactor_group_get(l->g, 0)), l->reactors);
+    life_kill(l);
+    r->compacts_in_calm = false;
+    stop_life(r, look(r, &content));
+}
+
 static void calm_end(struct run *r)
 {
     uint64_t first, again, third, clean;
@@ -849,6 +862,8 @@ void scenario_run(struct run *r)
             stray_keep(r);
         }
         calm_end(r);
+        if (r->k.keyed)
+            finish_compactions(r);
         laid_check(r);
     }
     const struct sim_stats *s = sim_world_stats(r->w);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "tests/sim/broker_life.h"
+#include "tests/sim/compactions.h"
 #include "tests/sim/counters.h"
 #include "tests/sim/dir_mistakes.h"
 #include "tests/sim/members.h"
@@ -374,6 +375,16 @@ static struct blife *freeze_store(struct run *r, struct people *p, struct blife 
     return l;
 }
 
+static void finish_compactions(struct run *r, struct people *p)
+{
+    r->compacts_in_calm = true;
+    struct blife *l = start_for_good(r, p);
+    compactions_await(r, l->metrics, l->n);
+    (void)verify(r, p);
+    stop(r, p, l);
+    r->compacts_in_calm = false;
+}
+
 static void calm_end(struct run *r, struct people *p)
 {
     wrong_clocks_set(r, r->host, 1, 0);
@@ -433,6 +444,8 @@ static void calm_end(struct run *r, struct people *p)
         stop(r, p, l);
         story_check_files(r);
     }
+    if (r->k.keyed)
+        finish_compactions(r, p);
     check_metadata(r);
     if (r->movers)
         movers_check_files(r->movers);
