@@ -33,7 +33,7 @@
 
 // Connections to the active controller. It answers each in order, and a heartbeat must not wait behind a client's request.
 // A timeout breaks the connection, and all that was under way is sent again: requests with little patience go apart, or a slow
-// CreateTopics would be told that its own topic exists. ElectLeaders may wait for hand-overs for seconds.
+// CreateTopics would find that its own topic exists. ElectLeaders may wait for hand-overs for seconds.
 enum lane { LANE_LIFE, LANE_ISR, LANE_OWN, LANE_CLIENTS, LANE_HASTY, LANE_ELECTIONS, LANES };
 
 enum held_state {
