@@ -217,7 +217,7 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_COMPACT_TOMBSTONE_EARLY] = MANY_KEYS SET("tombstone-ms=86400000,lives=3"),
     [SL_CANARY_COMPACT_FORGETS_SEQUENCE] = COMPACTED SET("idempotent=1,keys=2")
         SCRIPT("serving,wait=200,kill"),
-    [SL_CANARY_COMPACT_UNCHANGED_DIRTY] = MANY_KEYS,
+    [SL_CANARY_COMPACT_UNCHANGED_DIRTY] = MANY_KEYS SET("topics=2,partitions=2,map-bytes=96"),
     [SL_CANARY_COMPACT_ALWAYS_CANCELLED] = MANY_KEYS,
     [SL_CANARY_COMPACT_SWAP_UNSYNCED] = COMPACTED SET("lives=6")
         SCRIPT("compaction-swapping,within=5,power-cut"),
