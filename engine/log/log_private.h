@@ -43,6 +43,7 @@ struct log {
     int64_t floor;
     uint64_t floor_sequence; // the group of that fence
     int64_t first_dirty;     // what lies below was compacted; only summary.c changes it
+    bool start_inferred;     // until the settings say whether to ask the store (recover/log_start.h)
     bool was_compacted;      // gaps in its offsets may be compaction's; never cleared
     // Changes whenever first_dirty is lowered, or anything but compaction and retention replaces records: a round's map is void then.
     uint64_t rewrites;

@@ -31,6 +31,7 @@ struct tier_host {
     struct bucket *bucket; // NULL: this broker tiers nothing
     char cluster_id[64];
     bool clustered;
+    bool embedded;         // the store lies in a log directory
     bool read_only;        // towards the store
     bool restored;         // from the store, and not taken over: producers are refused
     uint64_t memory_bytes; // for remote reads, of each shard

@@ -91,7 +91,6 @@ void tier_state_recovered(struct log *l)
 {
     struct tier_file *f = &l->tier->file;
     f->log_start = SL_MIN(f->log_start, l->appended.offset); // the segments were removed by hand
-    log_trim_epochs(l);
 }
 
 static int overwrite_slot(const char *path, const uint8_t *image, size_t at)

@@ -11,7 +11,7 @@ struct log;
 struct tier_state {
     struct tier_file file;
     bool has_file;
-    bool unknown;      // the file is lost, and the log start counts as 0 until the store says more
+    bool unknown;      // the start is inferred: file.log_start is a lower bound until the store says more
     uint32_t cuts;     // truncations so far: what was learned across one is void
     struct tier *work; // tier/tier.h
 };

@@ -5,6 +5,7 @@
 #include "engine/config/config_tier.h"
 #include "engine/bucket/bucket.h"
 #include "engine/log/format/tier_footer.h"
+#include "engine/log/recover/log_start.h"
 #include "engine/meta/node/node.h"
 #include "engine/meta/tier/binding.h"
 #include "engine/meta/replica_needs.h"
@@ -102,6 +103,7 @@ int tier_host_make(struct broker *b, const char *cluster_id)
     struct tier_host *h = &b->tier;
     snprintf(h->cluster_id, sizeof(h->cluster_id), "%s", cluster_id);
     h->clustered = cfg_clustered(b->cfg);
+    h->embedded = !*cfg_str(b->cfg, CFG_SLUICE_TIER_URL);
     h->block_bytes = h->block_bytes ? h->block_bytes : TIER_BLOCK_BYTES;
     h->interval_ns =
         (uint64_t)SL_MIN(cfg_int(b->cfg, CFG_REMOTE_LOG_MANAGER_TASK_INTERVAL_MS), (int64_t)INT32_MAX) *
@@ -112,17 +114,23 @@ int tier_host_make(struct broker *b, const char *cluster_id)
     return cfg_tiers(b->cfg) ? open_store(b) : 0;
 }
 
+static bool has_tiered_dir(struct broker *b)
+{
+    for (uint32_t i = 0; i < b->dirs_n; i++)
+        if (dir_up(&b->dirs[i]) && store_is_tiered(b->dirs[i].store))
+            return true;
+    return false;
+}
+
 static int check_log(void *arg, struct log *l)
 {
     struct broker *b = arg;
     struct log_ends e;
     log_get_ends(l, &e);
-    if (e.log_start == e.local_start)
+    if (b->tier.bucket && (e.log_start != e.local_start || log_start_is_inferred(l)))
+        tier_keeper_expect(b->meta, l, has_tiered_dir(b));
+    if (b->tier.bucket || e.log_start == e.local_start)
         return 0;
-    if (b->tier.bucket) {
-        tier_keeper_expect(b->meta, l);
-        return 0;
-    }
     return boot_fail(
         b, -EINVAL,
         "offsets %lld to %lld of %s-%d exist only in the remote store, and tiered storage is off: set "

@@ -160,6 +160,8 @@ static struct segment *switch_memory(struct cut *c)
     *c->epochs = before;
     if (l->tier) {
         l->tier->cuts++;
+        if (l->tier->unknown && !store_is_tiered(l->env->store)) // it was only assumed
+            l->tier->file.remote = has_remote(c);
         l->tier->unknown &= has_remote(c) && c->epochs == &l->epochs;
         if (!SL_CANARY(TIER_CUT_KEEPS_START))
             l->tier->file.log_start = c->log_start;

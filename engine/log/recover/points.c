@@ -10,6 +10,7 @@
 #include "engine/base/point.h"
 #include "engine/base/must.h"
 #include "engine/io/file_error.h"
+#include "engine/log/recover/log_start.h"
 #include "engine/log/recover/recover.h"
 
 enum { ROWS_PER_TURN = 256 };
@@ -159,7 +160,7 @@ int start_points_check(const struct start_points *p, const char *dir, char *err,
 
 int start_points_apply(const struct start_points *p, struct log *l)
 {
-    int rc = log_start_at(l, points_find(&p->starts, log_topic(l), log_partition(l)));
+    int rc = log_choose_start(l, p);
     int64_t first_dirty = points_find(&p->cleaned, log_topic(l), log_partition(l));
     if (store_lost_journal(l->env->store)) // an earlier release has left the file as it was before that run
         first_dirty = SL_MIN(first_dirty, 1);

@@ -49,6 +49,9 @@ struct start_points {
     struct points replicated; // high watermarks
     int starts_error;         // -errno: reading `starts` failed
     bool loaded;
+    // Optional, and set by the caller: sluice.sizes, which it owns, and this directory's id.
+    const struct points *sizes;
+    struct sl_uuid dir;
 };
 
 // Fiber. Reads those of `dir` that count for a directory found as `kind`: none where our journals are there, which know

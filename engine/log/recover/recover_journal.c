@@ -8,6 +8,7 @@
 #include "engine/base/canary.h"
 #include "engine/base/point.h"
 #include "engine/base/sort.h"
+#include "engine/log/tier/tier.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -75,6 +76,8 @@ static int load_checkpoint(struct journal_recovery *r, const struct ckpt_log *c)
                        "%s/%020lld.log is missing, %u bytes of it were checkpointed", l->dir,
                        (long long)c->segment_base, c->end_position);
     l->incarnation = SL_MAX(l->incarnation, c->incarnation);
+    // No fence vouches for the checkpoint's start, so log_choose_start needs the epochs as they are.
+    l->start_inferred = l->log_start < c->log_start && tier_env_has_store(l->env);
     l->log_start = SL_MAX(l->log_start, c->log_start);
     l->leader_epoch = c->leader_epoch;
     r->end = r->ckpt_end = c->end_offset;
@@ -369,7 +372,8 @@ static void begin_at(struct journal_recovery *r)
     struct log *l = r->l;
     // With write caching, and on a follower, the fence may have outlived the records that it deletes: the log goes on behind them.
     r->end = SL_MAX(r->end, l->log_start);
-    log_trim_epochs(l);
+    if (!l->start_inferred)
+        log_trim_epochs(l);
     producer_state_on_log_start(&l->producers, l->log_start);
     recover_drop_below_start(l);
     // Nothing of the last segment counts, and it need not be whole: entries of settled segments lay no bytes, or it is torn.

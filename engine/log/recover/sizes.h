@@ -22,9 +22,8 @@ struct sl_uuid log_sizes_id_of(const struct points *sizes, const char *topic, in
 // Completes `e` from the rows. They are ignored if it has another end: then a different broker has written the log since.
 void log_sizes_expect(const struct points *sizes, const struct sl_uuid *topic, int32_t partition,
                       struct log_expected *e);
-// Fiber. A move by hand leaves log-start-offset-checkpoint behind. So a recovered log gets its start back if it lies in another directory
-// than at the shutdown, and nobody has written it since. 0 or -errno.
-int log_sizes_restore_start(const struct points *sizes, struct log *l, const struct sl_uuid *dir);
+// The noted log start of a recovered log that lies in another directory than at the shutdown, if nobody has written it since. Else -1.
+int64_t log_sizes_moved_start(const struct points *sizes, const struct log *l, const struct sl_uuid *dir);
 // After the log was judged. If it is not what the shutdown left, its first dirty offset counts only if whoever changed the log has moved
 // that too: Kafka does not while its cleaner is disabled, nor does an operator who restores a partition (S18).
 void log_sizes_check_first_dirty(const struct points *sizes, struct log *l);

@@ -6,6 +6,7 @@
 
 #include "engine/base/point.h"
 #include "engine/base/time_units.h"
+#include "engine/log/recover/log_start.h"
 
 int tier_remove_local(struct log *l, int64_t offset, uint64_t until)
 {
@@ -18,6 +19,17 @@ int tier_remove_local(struct log *l, int64_t offset, uint64_t until)
     if (rc == -EIO)
         log_broken(l, rc);
     return rc == -EIO ? rc : 0; // retention removes what is left
+}
+
+// Ends an inferred start. Without remote records the directory keeps Kafka's format.
+static int record_start(struct log *l, int64_t offset)
+{
+    struct tier_file next = l->tier->file;
+    next.log_start = offset;
+    next.remote = offset < l->log_start || store_is_tiered(l->env->store);
+    int rc = tier_write_state(l, next);
+    l->tier->unknown = rc != 0;
+    return rc;
 }
 
 // Without remote records the fence says it all, and needs no space. With write caching the records may not be durable yet.
@@ -33,12 +45,22 @@ static int advance_locked(struct log *l, int64_t offset, uint64_t until)
             return l->env->failed ? l->env->failed : -ETIMEDOUT;
         if (SL_CANARY(TIER_FILE_LATE))
             l->tier->file.log_start = offset;
+        else if (l->tier->unknown && offset >= l->log_start) // whatever the store has is deleted
+            rc = record_start(l, offset);
         else
             rc = tier_state_write(l, next);
         SL_POINT("remote-start-moved");
         log_trim_epochs(l);
     }
     return rc || offset <= l->log_start ? rc : tier_remove_local(l, offset, until);
+}
+
+// Without remote records the file only repeats the journal. It spares a log that is moved, or loses its journal, an inferred start.
+static bool file_lags(const struct log *l)
+{
+    const struct tier_file *f = &l->tier->file;
+    return !f->remote && !l->start_inferred && f->log_start < l->log_start &&
+           l->log_start <= l->durable.offset;
 }
 
 int tier_advance(struct tier *t, uint32_t cuts, int64_t offset, uint64_t until)
@@ -51,6 +73,8 @@ int tier_advance(struct tier *t, uint32_t cuts, int64_t offset, uint64_t until)
     tier_changed(t);
     if (tier_alive(t) && t->env->port && tier_sweep_is_due(t))
         tier_queue(t, TIER_SWEEP);
+    if (!rc && tier_alive(t) && file_lags(l))
+        tier_queue(t, TIER_LOCAL);
     return rc;
 }
 
@@ -71,18 +95,20 @@ void tier_follow_start(struct log *l, int64_t offset)
 }
 
 // A file is what tells a new partition from one whose disk was replaced (T11).
-static int create_file(struct tier *t)
+static int update_file(struct tier *t)
 {
     struct log *l = t->log;
-    bool has_role = t->env->host->clustered || t->leads;
-    if (l->tier->has_file || l->tier->unknown || !has_role || tier_join_is_due(t) ||
+    bool has_role = t->env->host->clustered || t->leads, had_file = l->tier->has_file;
+    if ((had_file && !file_lags(l)) || l->tier->unknown || !has_role || tier_join_is_due(t) ||
         (!l->appended.offset && !t->confirmed))
         return 0;
     if (!tier_lock(t, tier_cuts(t)))
         return -ECANCELED;
-    int rc = l->tier->has_file ? 0 : tier_state_write(l, l->tier->file);
+    struct tier_file next = l->tier->file;
+    next.log_start = file_lags(l) ? l->log_start : next.log_start;
+    int rc = l->tier->has_file && !file_lags(l) ? 0 : tier_state_write(l, next);
     tier_unlock(l);
-    return tier_failed(t, rc, "writing " TIER_FILE_NAME, NULL);
+    return rc == -ENOSPC && had_file ? 0 : tier_failed(t, rc, "writing " TIER_FILE_NAME, NULL);
 }
 
 // A crash may have come between the file and the fence, and the partition's directory may have been moved here by hand.
@@ -96,11 +122,11 @@ int tier_settle(struct tier *t)
         return 0;
     if (start > log_start_offset(l) || start > l->log_start)
         rc = tier_advance(t, cuts, start, reactor_now(t->env->r) + 1000 * MS);
-    if (!rc && tier_alive(t) && l->tier->file.remote && l->tier->has_file)
+    if (!rc && tier_alive(t) && l->tier->file.remote && l->tier->has_file && !l->tier->unknown)
         rc = store_mark_tiered(l->env->store);
     if (rc || !tier_alive(t))
         return tier_failed(t, rc, "moving the log start offset", NULL);
-    rc = create_file(t);
+    rc = update_file(t);
     return rc || !tier_alive(t) ? rc : tier_check_marks(t);
 }
 
@@ -129,6 +155,10 @@ static const struct tier_object *find_anchor(const struct tier *t)
             return &c.objects[i];
     for (uint32_t i = chain_behind(&c, l->log_start - 1); i < c.n && c.objects[i].end == l->log_start; i++)
         if (c.objects[i].epoch <= highest && (!best || c.objects[i].epoch > best->epoch))
+            best = &c.objects[i];
+    // A hole before the local start is reported (T9). It is no reason to expire the objects before it.
+    for (uint32_t i = chain_behind(&c, l->log_start - 1); l->tier->unknown && !best && i-- > 0;)
+        if (c.objects[i].epoch <= highest && c.objects[i].end > log_start_offset(l))
             best = &c.objects[i];
     return best;
 }
@@ -159,6 +189,19 @@ static bool only_lacks(const struct log *l, const struct epoch_cache *footer)
     return true;
 }
 
+// INT64_MAX: no object has records from there up to the local start.
+static int64_t remote_start(const struct tier *t, const struct tier_footer *f)
+{
+    const struct log *l = t->log;
+    int64_t start = f ? SL_MAX(f->log_start, log_start_offset(l)) : INT64_MAX;
+    for (uint32_t i = 0; i < t->marks_n; i++)
+        start = SL_MAX(start, chain_expired(&l->epochs, &t->marks[i].is));
+    for (uint32_t i = 0; i < t->objects_n; i++)
+        if (t->objects[i].end > start && t->objects[i].base < l->log_start)
+            return start;
+    return INT64_MAX;
+}
+
 static int adopt(struct tier *t, const struct tier_footer *f)
 {
     struct log *l = t->log;
@@ -167,17 +210,11 @@ static int adopt(struct tier *t, const struct tier_footer *f)
                     (f->end > l->log_start || only_lacks(l, &f->epochs));
     int rc = replaces ? tier_replace_epochs(t, &f->epochs) : f ? prepend_epochs(l, &f->epochs) : 0;
     if (!rc && l->tier->unknown) {
-        struct tier_file next = l->tier->file;
-        next.log_start = SL_MAX(next.log_start, f ? SL_MIN(f->log_start, l->log_start) : l->log_start);
-        for (uint32_t i = 0; i < t->marks_n; i++)
-            next.log_start =
-                SL_MAX(next.log_start, SL_MIN(chain_expired(&l->epochs, &t->marks[i].is), l->log_start));
-        rc = tier_state_write(l, next);
-        l->tier->unknown = rc != 0;
+        bool had_file = l->tier->has_file;
+        rc = record_start(l, log_choose_remote_start(l, remote_start(t, f)));
         if (!rc)
-            sl_log(SL_WARN, "tier",
-                   TIER_FILE_NAME " was missing, and is restored partition=%s log_start=%lld", t->name,
-                   (long long)next.log_start);
+            sl_log(SL_WARN, "tier", TIER_FILE_NAME " was %s, and is restored partition=%s log_start=%lld",
+                   had_file ? "out of date" : "missing", t->name, (long long)log_start_offset(l));
     }
     log_trim_epochs(l);
     return rc;
@@ -189,7 +226,7 @@ static int on_any_name(void *arg, const char *name, uint64_t bytes)
     return 1;
 }
 
-// The directory has had remote records, so a store without any name of the cluster is another one, and says nothing of the log start.
+// A store without any name of the cluster may be another one, and says nothing of the log start. A new one soon gets a claim (T16).
 // Never 0: only a listing from after this counts.
 static int probe_store(struct tier *t)
 {
@@ -217,7 +254,8 @@ int tier_recover(struct tier *t)
     if (checked && checked != -EBADMSG)
         return checked;
     const struct tier_object *found = find_anchor(t);
-    if (l->tier->unknown && !found && !t->marks_n && !t->store_in_use)
+    bool may_be_empty = t->env->host->embedded && !store_is_tiered(l->env->store); // it gets no claim
+    if (l->tier->unknown && !found && !t->marks_n && !t->store_in_use && !may_be_empty)
         return probe_store(t);
     struct tier_object anchor = found ? *found : (struct tier_object){0};
     int rc = found ? tier_get_footer(t, &anchor, &f) : 0;

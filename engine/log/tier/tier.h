@@ -26,8 +26,9 @@ struct tier_owner {
 // ---- a shard ----------------------------------------------------------------------------------------------------------------
 // Sets env->tier. `owner` is static. 0 or -ENOMEM.
 int tier_env_create(struct log_env *env, struct tier_host *host, const struct tier_owner *owner);
-void tier_env_start(struct log_env *env); // on its reactor, once the journal is open
-bool tier_env_flush(struct log_env *env); // once a turn; true: it did something
+bool tier_env_has_store(const struct log_env *env); // of any environment
+void tier_env_start(struct log_env *env);           // on its reactor, once the journal is open
+bool tier_env_flush(struct log_env *env);           // once a turn; true: it did something
 // Work ends within a second; tier_env_is_busy until then.
 void tier_env_stop(struct log_env *env);
 bool tier_env_is_busy(const struct log_env *env);
@@ -35,7 +36,7 @@ void tier_env_destroy(struct log_env *env); // after its logs, and after all pie
 
 // ---- a log ------------------------------------------------------------------------------------------------------------------
 // The shard has taken the log, or its settings have changed: work on it begins if it is or was tiered. `known_local`: it was not tiered
-// until now, so that a missing sluice.tier is not a lost one.
+// until now, so that an empty one has no records in the store.
 void tier_open(struct log *l, bool known_local);
 void tier_close(struct log *l); // before log_destroy
 // It is or was tiered: its log start moves only by the functions here.

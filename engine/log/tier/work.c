@@ -311,6 +311,11 @@ int tier_env_create(struct log_env *logs, struct tier_host *host, const struct t
     return host->bucket && !(env->port = bucket_port_create(host->bucket, logs->r)) ? -ENOMEM : 0;
 }
 
+bool tier_env_has_store(const struct log_env *logs)
+{
+    return logs->tier && logs->tier->port;
+}
+
 void tier_env_start(struct log_env *logs)
 {
     struct tier_env *env = logs->tier;
@@ -399,16 +404,24 @@ static void confirm_untiered_leader(struct tier *t)
         tier_confirm(t->log);
 }
 
+// Only a topic that keeps remote records asks the store. Switching tiering off deletes them, unless uploads are disabled (T18).
+static void settle_inferred_start(struct log *l)
+{
+    l->start_inferred = false;
+    if (l->tier && (l->cfg.tiered || l->cfg.copy_disabled))
+        l->tier->unknown = l->tier->file.remote = true;
+}
+
 void tier_open(struct log *l, bool known_local)
 {
     struct tier_env *env = l->env->tier;
     if (gate_is_closed(&l->gate))
         return;
-    if (!l->tier && l->cfg.tiered && env->port)
-        tier_state_create(l, !known_local && l->log_start > 0 && store_is_tiered(l->env->store));
     // A replica that is newer than the end of tiering has no file, and may be the leader that has to sweep.
-    if (!l->tier && l->cfg.was_tiered && env->port)
+    if (!l->tier && (l->cfg.tiered || l->cfg.was_tiered) && env->port)
         tier_state_create(l, false);
+    if (l->start_inferred && !l->cfg.provisional && env->port)
+        settle_inferred_start(l);
     if (!l->tier)
         return;
     if (!l->tier->work) {

@@ -6,6 +6,7 @@
 #include "engine/base/must.h"
 #include "engine/base/time_units.h"
 #include "engine/log/format/tier_name.h"
+#include "engine/log/recover/log_start.h"
 #include "engine/meta/meta_private.h"
 #include "engine/meta/tier/binding.h"
 
@@ -22,6 +23,7 @@ struct expected {
     struct sl_uuid topic;
     int32_t partition;
     int64_t local_start;
+    bool if_tiered; // its start is inferred
 };
 
 // A topic as the store should describe it. Its content is at `at` in tier_keeper.contents. It has a sequence once it is written.
@@ -158,7 +160,7 @@ static int has_expected_records(struct tier_keeper *k)
         const struct meta_topic *t = find_topic(k, &x->topic);
         struct search s = {.below = x->local_start};
         char prefix[TIER_PREFIX_MAX];
-        if (!t)
+        if (!t || (x->if_tiered && !t->config->remote_storage_enable && !t->config->remote_log_copy_disable))
             continue;
         any = true;
         tier_prefix_print(prefix, cluster_id(k), t->name, &t->id, x->partition);
@@ -470,7 +472,7 @@ void tier_keeper_create(struct meta *m, struct tier_host *h)
     k->m = m;
     k->host = h;
     k->version = UINT64_MAX;
-    k->embedded = !*cfg_str(m->cfg, CFG_SLUICE_TIER_URL);
+    k->embedded = h->embedded;
     tier_store_name(m->cfg, h->bucket, k->store);
     tier_binding_load(m->cfg, &k->known);
     k->owner = k->known.owner;
@@ -483,13 +485,19 @@ void tier_keeper_create(struct meta *m, struct tier_host *h)
                k->known.store, k->store);
 }
 
-void tier_keeper_expect(struct meta *m, const struct log *l)
+void tier_keeper_expect(struct meta *m, const struct log *l, bool had_remote)
 {
     struct tier_keeper *k = m->keeper;
     struct log_ends ends;
     log_get_ends(l, &ends);
+    // An inferred start is no sign of remote records. It counts only against a store that is not the one that this broker has used.
+    bool if_tiered = log_start_is_inferred(l);
+    if (if_tiered && sl_uuid_is_zero(&k->known.owner) &&
+        (!*k->known.store || !strcmp(k->known.store, k->store)) && !had_remote)
+        return;
     MUST_ROOM(k->expected, k->expected_n, k->expected_cap);
-    k->expected[k->expected_n++] = (struct expected){*log_topic_id(l), log_partition(l), ends.local_start};
+    k->expected[k->expected_n++] =
+        (struct expected){*log_topic_id(l), log_partition(l), ends.local_start, if_tiered};
     k->host->standing = TIER_STORE_UNCHECKED;
 }
 

@@ -15,8 +15,9 @@ struct meta;
 
 // Boot, in a fiber, for a broker with a store. `h` outlives `m`. Warns if the store is not the one of the last run.
 void tier_keeper_create(struct meta *m, struct tier_host *h);
-// Boot, after that: the log has records that are only in the store.
-void tier_keeper_expect(struct meta *m, const struct log *l);
+// Boot, after that: the log has records that are only in the store, or an inferred start. `had_remote`: some log directory has
+// data format 5.
+void tier_keeper_expect(struct meta *m, const struct log *l, bool had_remote);
 // Boot, after meta_start. Starts the work on tombstones too, unless the broker is read-only. 0 or -ENOMEM.
 int tier_keeper_start(struct meta *m);
 

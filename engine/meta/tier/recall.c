@@ -267,7 +267,8 @@ static int check_untiered(struct recall *r, const struct part *p)
         else if (has_records_before(&x, rc ? &head : NULL, p->local_start) && !SL_CANARY(TIER_RECALLS_BLIND))
             rc = fail(
                 r->t, -ENODATA,
-                "%s/" TIER_FILE_NAME " is missing, and the store has earlier records of the partition: "
+                "%s/" TIER_FILE_NAME
+                " is missing or out of date, and the store has earlier records of the partition: "
                 "start the broker, which repairs the file from the store. If the topic is no longer tiered, "
                 "run this with remote.log.storage.system.enable=false",
                 p->path);
@@ -301,8 +302,12 @@ static int plan_part(struct recall *r, const struct dir *d, struct part *p, cons
         return rc == -ENOENT || rc == -ENOTDIR || rc == -EBADMSG ? 0 : file_failed(r, rc, path);
     rc = rc ? file_failed(r, rc, path) : file_failed(r, fio_listdir(p->path, on_segment, &b), p->path);
     p->local_start = SL_MAX(b.start, b.first);
+    bool is_inferred =
+        file ? !file->remote && b.first > b.start : b.first > b.start || store_is_tiered(d->store);
+    if (!rc && is_inferred && p->local_start && cfg_bool(r->t->cfg, CFG_REMOTE_LOG_STORAGE_SYSTEM_ENABLE))
+        rc = check_untiered(r, p);
     if (rc || !file)
-        return rc || !p->local_start ? rc : check_untiered(r, p);
+        return rc;
     p->name.offset = file->remote ? file->log_start : p->local_start;
     if (p->name.offset < p->local_start && b.below >= 0 && b.below < p->local_start) {
         text_segment_path(path, sizeof(path), p->path, b.below, "log");
@@ -333,8 +338,7 @@ static int plan_entry(struct recall *r, struct dir *d, const char *name)
     free(f.data);
     if (rc == -EBADMSG)
         return fail(r->t, rc, "%s is damaged: start the broker, which repairs it from the store", path);
-    if (rc == -ENOENT && store_is_tiered(d->store) &&
-        cfg_bool(r->t->cfg, CFG_REMOTE_LOG_STORAGE_SYSTEM_ENABLE))
+    if (rc == -ENOENT && cfg_bool(r->t->cfg, CFG_REMOTE_LOG_STORAGE_SYSTEM_ENABLE))
         return plan_part(r, d, &p, NULL);
     if (rc)
         return rc == -ENOENT || rc == -ENOTDIR ? 0 : file_failed(r, rc, path);

@@ -126,6 +126,40 @@ void plot_tier_recall_without_file(struct stage *s)
     scene_audit(s, 1);
 }
 
+// The first segments are uploaded, and then removed by hand, in a directory of Kafka's format. The store is away or another one for
+// some runs, which record the local start.
+void plot_tier_front_removed(struct stage *s)
+{
+    static struct objects other;
+    s->c.standalone = run_chance(s->r, 1, 2);
+    struct ledger *l = scene_begin(s, "1");
+    struct access *access = &l->t->nodes[0].access;
+    stage_set_config(s, "t", "local.retention.bytes", "-2");
+    scene_rounds(s);
+    scene_fill(s, 10);
+    STAGE_AWAIT(s, scene_object(s, OBJECT_RECORDS, 2), "closed segments are not uploaded");
+    stage_stop(s, 1);
+    struct sim_host *host = stage_node(s, 1)->host;
+    SL_ASSERT(!sim_disk_rename(host, "/data/t-0/00000000000000000000.log", "/first"));
+    SL_ASSERT(!sim_disk_rename(host, "/data/t-0/00000000000000000003.log", "/second"));
+    l->lost_file = run_chance(s->r, 1, 2) && !sim_disk_rename(host, "/data/t-0/sluice.tier", "/tier");
+    if (run_chance(s->r, 1, 2))
+        access->reach = REACH_FAILS;
+    else
+        access->store = &other;
+    for (int run = 0; run < 3 && run_chance(s->r, 3, 4); run++) {
+        stage_up(s, "1");
+        scene_rounds(s);
+        (run_chance(s->r, 1, 2) ? stage_stop : stage_power_cut)(s, 1);
+    }
+    access->reach = REACH_WELL;
+    access->store = &l->t->store;
+    stage_up(s, "1");
+    scene_fill(s, 3);
+    scene_rounds(s);
+    scene_audit(s, 1);
+}
+
 // Each round uploads two segments, and deletes those of the round before.
 void plot_tier_follower_forgets(struct stage *s)
 {

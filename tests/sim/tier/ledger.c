@@ -346,7 +346,8 @@ static void grant_permits(const struct look *k)
         permit(s->l, &s->l->cfg, tail, k->wall_ms);
         const struct log_config *own = log_get_config(s->log); // a moment ahead of its node's image
         if ((!s->l->cfg.tiered && !s->l->cfg.copy_disabled) ||
-            (s->l->lost_file && !own->tiered && own->was_tiered)) // switching off expires what is remote only
+            (s->l->lost_file && !own->tiered && own->was_tiered &&
+             !own->copy_disabled)) // switching off expires what is remote only
             s->l->permits.asked = SL_MAX(s->l->permits.asked, s->l->local_start);
         if (!own->tiered && e->log_start == e->local_start)
             permit(s->l, own, tail, k->wall_ms);

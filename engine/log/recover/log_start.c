@@ -1,0 +1,59 @@
+// See log_start.h.
+#include "engine/log/recover/log_start.h"
+
+#include "engine/log/recover/recover.h"
+#include "engine/log/recover/sizes.h"
+
+// -1 unless the log was moved by hand, and nobody has written it since.
+static int64_t start_before_move(struct log *l, const struct start_points *p, const struct store_log *sl)
+{
+    bool is_journalled =
+        sl && !sl->deleted && (store_log_has_entries(sl) || (sl->has_checkpoint && sl->ckpt.end_offset > 0));
+    if (!p->sizes || is_journalled || store_lost_journal(l->env->store))
+        return -1;
+    return log_sizes_moved_start(p->sizes, l, &p->dir);
+}
+
+// A run that ends before the store responds leaves its inferred start in the journal or the checkpoint file. The leader epochs
+// show that: they are cut only at a recorded log start.
+static bool is_inferred(const struct log *l, int64_t recorded)
+{
+    const struct tier_file file = l->tier ? l->tier->file : (struct tier_file){0};
+    if (file.remote || file.log_start >= l->log_start)
+        return false;
+    if (!l->tier && store_is_tiered(l->env->store)) // what this directory records may be a local start
+        return true;
+    bool epochs_agree = l->epochs.count && l->epochs.e[0].start_offset == l->log_start;
+    return (recorded < l->log_start || !epochs_agree) && !SL_CANARY(TIER_START_GUESSED);
+}
+
+int log_choose_start(struct log *l, const struct start_points *p)
+{
+    const struct store_log *sl = store_find_log(l->env->store, &l->topic_id, l->partition);
+    int64_t journal = sl && !sl->deleted ? store_log_start(sl) : -1; // the replay has applied it
+    int64_t checkpoint = points_find(&p->starts, l->topic, l->partition), moved = start_before_move(l, p, sl);
+    if (moved > SL_MAX(l->log_start, checkpoint)) {
+        if (l->visible.offset < moved) // the move has left the high watermark behind too
+            l->visible = (struct log_mark){.offset = l->noted = moved};
+        sl_log(SL_INFO, "log",
+               "partition was moved by hand, and keeps its log start partition=%s-%d offset=%lld", l->topic,
+               l->partition, (long long)moved);
+    }
+    int64_t by_files = SL_MAX(checkpoint, moved);
+    int rc = log_start_at(l, by_files);
+    l->start_inferred = is_inferred(l, SL_MAX(journal, by_files));
+    if (l->tier && !l->start_inferred)
+        log_trim_epochs(l);
+    return rc;
+}
+
+bool log_start_is_inferred(const struct log *l)
+{
+    return l->start_inferred || (l->tier && l->tier->unknown);
+}
+
+int64_t log_choose_remote_start(const struct log *l, int64_t remote)
+{
+    SL_ASSERT(l->tier->unknown);
+    return SL_MAX(l->tier->file.log_start, SL_MIN(remote, l->log_start));
+}
