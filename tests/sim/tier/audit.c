@@ -157,12 +157,14 @@ static void check_newest(const struct reading *x, const struct log_ends *was, co
     check_older(x, was->high_watermark, in->timestamp + 1, in);
 }
 
-static void check_listed(const struct reading *x, int64_t which, const struct log_ends *was, const listed *in)
+// `was` and `deleted`, the offset that DeleteRecords had acknowledged, are from before the request.
+static void check_listed(const struct reading *x, int64_t which, const struct log_ends *was, int64_t deleted,
+                         const listed *in)
 {
     const struct ledger *l = x->l;
     const struct entry *e = ledger_at(l, in->offset);
     if (which == EARLIEST &&
-        (in->offset > l->log_start || (in->offset < l->acknowledged && (in->offset || !l->lost_file))))
+        (in->offset > l->log_start || (in->offset < deleted && (in->offset || !l->lost_file))))
         LEDGER_FAIL(l, "node %d says that the log starts at %" PRId64, x->node, in->offset);
     if (which == EARLIEST_LOCAL && !l->unstable && in->offset < was->local_start)
         LEDGER_FAIL(l, "node %d says that its disk has offset %" PRId64, x->node, in->offset);
@@ -189,13 +191,14 @@ static bool list_offset(struct reading *x, int64_t which)
     struct kp_list_offsets_request request = {
         .replica_id = -1, .topics = &topic, .topics_n = 1, .timeout_ms = 5 * WAIT_MS};
     struct kp_list_offsets_response m;
+    int64_t deleted = x->l->acknowledged;
     struct replica_view was, is;
     x->error = KERR_NETWORK_EXCEPTION;
     if (!look_at(x, &was) || !caller_ask(x->c, x->node, KEY_LIST_OFFSETS, 10, &request, &m))
         return false;
     x->error = m.topics[0].partitions[0].error_code;
     if (!x->error && look_at(x, &is))
-        check_listed(x, which, &was.ends, m.topics[0].partitions);
+        check_listed(x, which, &was.ends, deleted, m.topics[0].partitions);
     return !x->error;
 }
 
