@@ -5,7 +5,7 @@
 enum { READ_BYTES = 256 << 10 };
 
 // Frees the batches, and returns the offset behind them.
-static int64_t give(struct sbuf *batches, raft_peek_fn each, void *arg)
+static int64_t give(struct sbuf *batches, bool is_snapshot, raft_peek_fn each, void *arg)
 {
     struct record_iter it;
     struct record r;
@@ -19,7 +19,7 @@ static int64_t give(struct sbuf *batches, raft_peek_fn each, void *arg)
             continue;
         record_iter_init(&it, p + BATCH_RECORDS, batch_size(p) - BATCH_RECORDS, batch_record_count(p));
         while (record_iter_next(&it, &r) > 0)
-            each(arg, r.value.p, (size_t)SL_MAX(r.value.len, 0));
+            each(arg, r.value.p, (size_t)SL_MAX(r.value.len, 0), is_snapshot);
     }
     sbuf_free(batches);
     return end;
@@ -32,10 +32,10 @@ int raft_peek(struct raft *q, raft_peek_fn each, void *arg)
     struct rlog_point snapshot = rlog_newest_snapshot(&q->log);
     int rc = snapshot.end > 0 ? raft_snapshot_load(q, snapshot, &batches, &voters) : 0;
     if (rc >= 0)
-        (void)give(&batches, each, arg);
+        (void)give(&batches, true, each, arg);
     for (int64_t at = snapshot.end; rc >= 0 && at < q->log.end;) {
         rc = rlog_read(&q->log, at, READ_BYTES, &batches);
-        at = rc ? at : give(&batches, each, arg);
+        at = rc ? at : give(&batches, false, each, arg);
     }
     sbuf_free(&batches);
     return SL_MIN(rc, 0);

@@ -2,12 +2,64 @@
 // because a quorum that was restored or recovered reaches them again.
 //
 // This broker's registration does. It has a random incarnation id and the progress, which takes a random step with each report of
-// appends (progress.c). A snapshot that has the very registration which this node last saw committed descends from the log up to that
-// report. A topic that existed at such a report is *witnessed*. The node's own snapshot does not tell which came first.
+// appends (progress.c). A snapshot that has the last registration of this node's log descends from that log up to the last report.
+// A topic that existed at a report is *witnessed*. The node's own snapshot does not tell which came first.
 #include "engine/meta/node/node_private.h"
 
 #include "engine/meta/replica_needs.h"
+#include "engine/raft/peek.h"
+#include "proto/gen/register_broker_record.h"
+#include "proto/gen/topic_record.h"
 
+// Returns whether it is a new report. A start's value is odd, and not random. One that is repeated was there before the topics in between.
+static bool note_registration(struct node *n, struct history_mark mark)
+{
+    if (mark.progress <= n->history.last.progress)
+        return false;
+    n->history.last = mark;
+    return mark.progress % 2 == 0;
+}
+
+// ---- the stored log ---------------------------------------------------------------------------------------
+static void note_stored_registration(struct node *n, const struct kp_register_broker_record *r,
+                                     bool in_snapshot)
+{
+    struct history_mark mark = {r->incarnation_id, r->broker_epoch, 0};
+    for (int32_t i = 0; i < r->features_n; i++)
+        mark.progress =
+            SL_MAX(mark.progress, meta_progress_parse(r->features[i].name.p, (size_t)r->features[i].name.n));
+    if (!note_registration(n, mark) || in_snapshot || !n->history.has_new_topics)
+        return;
+    n->history.has_new_topics = false;
+    for (struct held *h = n->held; h; h = h->hh.next)
+        h->witnessed = h->created;
+}
+
+static void on_stored(void *node, const uint8_t *p, size_t len, bool in_snapshot)
+{
+    struct node *n = node;
+    struct kp_topic_record topic;
+    struct kp_register_broker_record broker;
+    arena_reset(&n->m->decode);
+    struct held *h =
+        stored_record_decode(p, len, REC_TOPIC, &topic, &n->m->decode) ? held_find(n, &topic.topic_id) : NULL;
+    if (h)
+        h->created = n->history.has_new_topics = true;
+    if (stored_record_decode(p, len, REC_REGISTER_BROKER, &broker, &n->m->decode) &&
+        broker.broker_id == n->m->id.node_id)
+        note_stored_registration(n, &broker, in_snapshot);
+}
+
+// The loader would not do: a fetched snapshot may replace the log before that has read it, and after a crash the last registration is
+// not known to be committed. An error only leaves less to be proven.
+void history_load(struct node *n)
+{
+    n->history.stored_end = n->status->high_watermark;
+    if (n->held)
+        (void)raft_peek(n->raft, on_stored, n);
+}
+
+// ---- what the loader reads --------------------------------------------------------------------------------
 static struct history_mark current_mark(const struct node *n)
 {
     const struct broker_state *s = state_broker(n->m, n->m->id.node_id);
@@ -15,24 +67,14 @@ static struct history_mark current_mark(const struct node *n)
              : (struct history_mark){0};
 }
 
-void history_begin_snapshot(struct node *n, int64_t end)
+static void judge_fetched_snapshot(struct node *n)
 {
-    history_end_snapshot(n);
-    n->history.before = current_mark(n);
-    n->history.snapshot_end = end;
-    n->history.has_new_topics = true;
-}
-
-void history_end_snapshot(struct node *n)
-{
-    if (!n->history.snapshot_end)
-        return;
-    const struct history_mark was = n->history.before, is = current_mark(n);
-    bool continues = was.progress && was.progress == is.progress && was.epoch == is.epoch &&
-                     sl_uuid_eq(&was.incarnation, &is.incarnation);
-    n->history.snapshot_end = 0;
-    n->history.progress = is.progress;
+    const struct history_mark was = n->history.last, is = current_mark(n);
+    bool continues =
+        was.progress == is.progress && was.epoch == is.epoch && sl_uuid_eq(&was.incarnation, &is.incarnation);
+    n->history.last = is;
     for (struct held *h = n->held; h; h = h->hh.next) {
+        h->unproven |= !continues || !was.progress;
         h->witnessed &= continues || SL_CANARY(ANY_SNAPSHOT_DELETES);
         if (!h->witnessed || h->removed || state_find_id(n->m, &h->id))
             continue;
@@ -43,19 +85,25 @@ void history_end_snapshot(struct node *n)
     }
 }
 
+void history_begin_snapshot(struct node *n, int64_t end)
+{
+    history_end_snapshot(n);
+    n->history.snapshot_end = end;
+}
+
+void history_end_snapshot(struct node *n)
+{
+    if (n->history.snapshot_end > n->history.stored_end)
+        judge_fetched_snapshot(n);
+    else if (n->history.snapshot_end)
+        (void)note_registration(n, current_mark(n));
+    n->history.snapshot_end = 0;
+}
+
 void history_note_record(struct node *n, uint8_t type)
 {
-    n->history.has_new_topics |= type == REC_TOPIC;
-    if (type != REC_REGISTER_BROKER || n->history.snapshot_end)
+    if (type != REC_REGISTER_BROKER || n->history.snapshot_end || !note_registration(n, current_mark(n)))
         return;
-    // A start's value is odd, and not random. A value that is registered a second time was there before the topics in between.
-    int64_t progress = current_mark(n).progress;
-    bool is_report = progress > n->history.progress && progress % 2 == 0;
-    n->history.progress = SL_MAX(n->history.progress, progress);
-    // A start replays thousands of reports, and gets no new logs meanwhile.
-    if (!is_report || (!n->history.has_new_topics && !node_admitted(n)))
-        return;
-    n->history.has_new_topics = false;
     for (struct held *h = n->held; h; h = h->hh.next)
         h->witnessed = h->witnessed || state_find_id(n->m, &h->id);
 }

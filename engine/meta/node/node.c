@@ -284,6 +284,7 @@ int node_recovered(struct meta *m, int64_t clean_epoch, char *err, size_t cap)
     struct node *n = m->node;
     int rc = incarnation_load(m->dir, &n->self, &n->here);
     progress_load(n);
+    history_load(n);
     m->broker_epoch = n->clean_epoch = n->self.whole ? clean_epoch : -1;
     return rc ? sl_fail(err, cap, rc, "%s/sluice.incarnation: %s", m->dir, strerror(-rc)) : 0;
 }

@@ -71,13 +71,14 @@ struct held {
     struct sl_uuid id;
     struct held_part *parts; // by partition
     uint32_t parts_n;
-    bool removed;   // a record has said so, or history.c
-    bool witnessed; // see history.c
-    bool unsettled; // to be looked at with the next image, changed or not
-    int16_t error;  // of the shards
-    bool caught_up; // a replica has, since the last image
-    bool in_line;   // a replica waits for its turn to resume
-    bool unusual;   // a replica is withheld, or the metadata does not have its place yet
+    bool removed;            // a record has said so, or history.c
+    bool created, witnessed; // history.c has met its TopicRecord, and a later report
+    bool unproven;           // since the last image a snapshot was read that may be of another history
+    bool unsettled;          // to be looked at with the next image, changed or not
+    int16_t error;           // of the shards
+    bool caught_up;          // a replica has, since the last image
+    bool in_line;            // a replica waits for its turn to resume
+    bool unusual;            // a replica is withheld, or the metadata does not have its place yet
 };
 
 struct identity {
@@ -96,10 +97,10 @@ struct history {
     struct history_mark {
         struct sl_uuid incarnation;
         int64_t epoch, progress;
-    } before;             // this broker's registration, before the snapshot that is being read
-    int64_t snapshot_end; // of that snapshot; 0: there is none
-    int64_t progress;     // the highest that was read
-    bool has_new_topics;  // since the last report
+    } last;               // this broker's last registration in the node's log
+    int64_t stored_end;   // of what was committed at the start
+    int64_t snapshot_end; // of the snapshot that is being read; 0: there is none
+    bool has_new_topics;  // history_load has met one since the last report
 };
 
 struct strays {
@@ -266,6 +267,7 @@ void loader_republish(struct node *n); // soon, though no record came
 // ---- reconcile.c
 void reconcile_init(struct node *n);
 void reconcile_destroy(struct node *n);
+struct held *held_find(const struct node *n, const struct sl_uuid *id); // NULL: there is none
 struct held_part *reconcile_find(const struct node *n, const struct sl_uuid *topic,
                                  uint32_t partition);                     // NULL: no log
 struct held *reconcile_topic(struct node *n, const struct meta_topic *t); // with all its partitions
@@ -273,9 +275,13 @@ bool reconcile_is_ours(const struct node *n, const struct meta_topic *t,
                        uint32_t partition); // `t` may be NULL
 
 // ---- history.c
+void history_load(struct node *n);                        // Fiber, at boot, when all logs are found
 void history_begin_snapshot(struct node *n, int64_t end); // before the state is cleared
 void history_end_snapshot(struct node *n);                // the state has all of it, if one was begun
 void history_note_record(struct node *n, uint8_t type);   // after it was applied
+
+// ---- stored_topics.c. Whether it is a sound record of that type. *out then points into it, and into the arena.
+bool stored_record_decode(const uint8_t *p, size_t n, uint8_t type, void *out, struct arena *arena);
 
 // ---- strays.c
 void strays_apply(struct node *n, const struct meta_image *img); // after identity_apply_notes

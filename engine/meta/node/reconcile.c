@@ -19,7 +19,7 @@ static void *must(void *p)
 }
 
 // ---- what is here -----------------------------------------------------------------------------------------
-static struct held *held_find(const struct node *n, const struct sl_uuid *id)
+struct held *held_find(const struct node *n, const struct sl_uuid *id)
 {
     struct held *h = NULL;
     HASH_FIND(hh, n->held, id, sizeof(*id), h);
@@ -100,7 +100,7 @@ static void count_logs(const struct node *n, struct placing *pl)
 static bool remove_of_topic(struct node *n, struct meta_drop *run, struct held *h, const struct meta_topic *t)
 {
     uint32_t count = 0;
-    bool stray = t ? h->parts_n > t->partitions_n : !h->removed;
+    bool stray = t ? h->parts_n > t->partitions_n || h->unproven : !h->removed;
     int32_t *ids = must(calloc(h->parts_n + 1, sizeof(*ids)));
     for (uint32_t i = 0; i < h->parts_n; i++) {
         if (reconcile_is_ours(n, t, i))
@@ -153,6 +153,7 @@ static void remove_logs(struct node *n, const struct meta_image *was, const stru
     n->strays.changed |= sets_aside;
     for (struct held *h = n->held, *next; h; h = next) {
         next = h->hh.next;
+        h->unproven = false;
         h->error =
             KERR_NONE; // the shard has said what it could not remove, and the next start finds it again
         if (h->unsettled && !meta_find_topic_id(is, &h->id))

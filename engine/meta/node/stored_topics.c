@@ -1,28 +1,37 @@
 #include "engine/meta/node/stored_topics.h"
 
 #include "engine/base/must.h"
-#include "engine/base/varint.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/meta/node/node_private.h"
 #include "engine/raft/peek.h"
+#include "proto/gen/topic_record.h"
 
-// A TopicRecord has its header, the name as a compact string, and the id.
-static void on_record(void *arg, const uint8_t *p, size_t n)
+#include <stdio.h>
+
+bool stored_record_decode(const uint8_t *p, size_t n, uint8_t type, void *out, struct arena *arena)
 {
-    static const uint8_t HEADER[] = {1, REC_TOPIC, 0};
+    enum { HEADER_BYTES = 3 }; // frame version, type and version
+    if (n < HEADER_BYTES || p[0] != 1 || p[1] != type)
+        return false;
+    const struct kp_message *k = kp_message_find(KP_KIND_METADATA, type);
+    return p[2] >= k->min && p[2] <= k->max &&
+           k->decode(out, p + HEADER_BYTES, n - HEADER_BYTES, p[2], arena) >= 0;
+}
+
+static void on_record(void *arg, const uint8_t *p, size_t n, bool in_snapshot)
+{
     struct stored_topics *all = arg;
-    char name[TEXT_TOPIC_MAX + 1] = "";
-    uint32_t size = 0; // of the name, plus one
-    if (n < sizeof(HEADER) || memcmp(p, HEADER, sizeof(HEADER)) != 0)
-        return;
-    const uint8_t *at = p + sizeof(HEADER), *end = p + n;
-    if (sl_uvarint32_get(&at, end, &size) || !size || size > sizeof(name) ||
-        (size_t)(end - at) < size - 1 + sizeof(struct sl_uuid))
-        return;
-    memcpy(name, at, size - 1);
-    MUST_ROOM(all->ids, all->n, all->cap);
-    memcpy(&all->ids[all->n], at + size - 1, sizeof(struct sl_uuid));
-    points_set(&all->places, name, 0, all->n++);
+    struct kp_topic_record r;
+    struct arena arena;
+    char name[TEXT_TOPIC_MAX + 1];
+    arena_init(&arena, 0);
+    if (stored_record_decode(p, n, REC_TOPIC, &r, &arena)) {
+        (void)snprintf(name, sizeof(name), "%.*s", r.name.n, r.name.p);
+        MUST_ROOM(all->ids, all->n, all->cap);
+        all->ids[all->n] = r.topic_id;
+        points_set(&all->places, name, 0, all->n++);
+    }
+    arena_free(&arena);
 }
 
 int stored_topics_find(struct stored_topics *all, struct meta *m, const char *name, struct sl_uuid *id)

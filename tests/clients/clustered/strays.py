@@ -3,6 +3,7 @@
 import re
 import shutil
 import subprocess
+import time
 
 from lib import batch
 from lib.results import check, same
@@ -32,7 +33,8 @@ DAMAGES = {
 
 
 def doctor(c):
-    return subprocess.run([c.ctx.build / "sluice", "doctor", "-b", c.bootstrap, "--json"], capture_output=True, text=True, check=False).stdout
+    command = [c.ctx.build / "sluice", "doctor", "-b", c.bootstrap, "--json"]
+    return subprocess.run(command, capture_output=True, text=True, check=False).stdout
 
 
 def strays(node):
@@ -175,7 +177,15 @@ def deleted_while_away(ctx):
     c, a, b = small(ctx, {"log.segment.delete.delay.ms": 0, "sluice.topic.delete.delay.ms": 0})
     c.start()
     fill(c, ["kept", "gone"])
-    a.stop()
+
+    def reported():
+        progress = (a.data / "sluice.progress").read_bytes().split()[-1]
+        time.sleep(0.5)  # for a report of the last appends
+        stored = next(a.data.glob("__cluster_metadata-0/*.log")).read_bytes().partition(b"gone")[2]
+        return progress in (a.data / "sluice.progress").read_bytes() and b"sluice.progress." + progress in stored
+
+    c.until(reported, "the node's log to have its last registration")
+    a.kill()
     c.sluice("topic", "delete", "gone", "-y")
     c.node(1).stop()
     outgrow(c, a)
@@ -189,17 +199,21 @@ def deleted_while_away(ctx):
 
 
 def restored_quorum(ctx):
-    """The others are restored from before a topic's creation. Its log is kept, also if it is put back after kill -9."""
+    """The others are restored from before a creation and a reassignment. Both logs are kept, also if one is put back after kill -9."""
     c, a, b = small(ctx)
     controller = c.node(1)
     c.start()
     fill(c, ["kept"])
+    c.create("moved", replicas=[b])
     c.stop()
     for node in (controller, b):
         shutil.copytree(node.data, node.dir / "backup")
     c.start()
     c.create("young", replicas=[a])
     c.write("young", b"first")
+    a.call("AlterPartitionReassignments", 0, {"Topics": [{"Name": "moved", "Partitions": [{"PartitionIndex": 0, "Replicas": [a.id]}]}]})
+    c.until(lambda: list(c.partitions("moved")[0].replicas) == [a.id], "the reassignment")
+    c.write("moved", b"first")
     c.stop()
     for node in (controller, b):
         node.data.rename(node.dir / "newest")
@@ -209,7 +223,7 @@ def restored_quorum(ctx):
     outgrow(c, a)
     a.start()
     check("fetched a snapshot" in a.said(), "the node has got no snapshot")
-    same(["young"], strays(a), "strays")
+    same(["moved", "young"], strays(a), "strays")
     shown = doctor(c)
     a.kill()
     c.stop()
@@ -218,14 +232,15 @@ def restored_quorum(ctx):
         (node.dir / "newest").rename(node.data)
         node.start()
     shutil.rmtree(a.data / "__cluster_metadata-0")
-    next(a.data.glob("*-stray")).rename(a.data / "young-0")
+    next(a.data.glob("young-*-stray")).rename(a.data / "young-0")
     a.start()
     a.stop()
     check(any(b"first" in f.read_bytes() for f in a.data.glob("young-*/*.log")), "the only copy was emptied")
     put_back(a, "young")
+    put_back(a, "moved")
     a.start()
-    same([b"first"], values(c, "young"), "records")
-    check("*-stray in log.dirs: 1" in shown, f"doctor does not show the stray: {shown}")
+    same([b"first"] * 2, values(c, "young") + values(c, "moved"), "records")
+    check("*-stray in log.dirs: 2" in shown, f"doctor does not show the stray: {shown}")
     c.stop()
 
 
