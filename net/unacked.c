@@ -6,8 +6,24 @@
 
 #include <string.h>
 
-void unacked_note(struct conn *c, const struct sl_uuid *topic_id, int32_t partition)
+// By the software name in ApiVersions. Confluent's clients wrap librdkafka. aiokafka and kafka-go send ApiVersions 0, which has no
+// name. With acks=0 aiokafka then sends Produce 7, and kafka-go Produce 8.
+static bool notices_close(const struct req *r)
 {
+    static const char *const PREFIXES[] = {"apache-kafka-java ", "librdkafka ", "confluent-kafka-",
+                                           "kafka-python "};
+    const struct census_seen *seen = &r->conn->seen;
+    for (size_t i = 0; i < SL_ARRAY_LEN(PREFIXES); i++)
+        if (!strncmp(seen->software, PREFIXES[i], strlen(PREFIXES[i])))
+            return true;
+    return !seen->software[0] && seen->api_versions_v0 && r->version == 7;
+}
+
+void unacked_note(const struct req *r, const struct sl_uuid *topic_id, int32_t partition)
+{
+    struct conn *c = r->conn;
+    if (!notices_close(r))
+        return;
     c->unacked_topic = *topic_id;
     c->unacked_partition = partition;
     if (!c->net->unacked_image)
@@ -21,17 +37,6 @@ static bool has_other_leader(const struct meta_image *img, const struct conn *c)
         return false;
     int32_t leader = t->partitions[c->unacked_partition].leader;
     return leader >= 0 && leader != img->node_id;
-}
-
-// By the software name in ApiVersions. Confluent's clients wrap librdkafka. aiokafka sends none, but has a default client id.
-static bool notices_close(const struct conn *c)
-{
-    static const char *const PREFIXES[] = {"apache-kafka-java ", "librdkafka ", "confluent-kafka-",
-                                           "kafka-python "};
-    for (size_t i = 0; i < SL_ARRAY_LEN(PREFIXES); i++)
-        if (!strncmp(c->seen.software, PREFIXES[i], strlen(PREFIXES[i])))
-            return true;
-    return !strncmp(c->seen.client, "aiokafka-", strlen("aiokafka-"));
 }
 
 // Otherwise records for partitions that stay may be waiting, also in the socket.
@@ -49,7 +54,7 @@ void unacked_close_misdirected(struct net *n)
     list_foreach_safe(node, &n->conns)
     {
         struct conn *c = list_entry(node, struct conn, node);
-        if (!c->without_acks || !notices_close(c))
+        if (!c->without_acks)
             continue;
         if (is_idle(c) && has_other_leader(img, c))
             conn_end(c, "a partition that it writes to with acks=0 has a new leader", false);

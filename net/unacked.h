@@ -11,10 +11,11 @@
 
 struct conn;
 struct net;
+struct req;
 struct sl_uuid;
 
-// The connection's last Produce has acks=0, and this broker leads that partition of it.
-void unacked_note(struct conn *c, const struct sl_uuid *topic_id, int32_t partition);
+// This Produce has acks=0, and this broker leads that partition of it. It is noted only for a known client.
+void unacked_note(const struct req *r, const struct sl_uuid *topic_id, int32_t partition);
 // Once in a turn, while net.unacked_image is not 0.
 void unacked_close_misdirected(struct net *n);
 // Whether its last Produce had acks=0, or a request that waits to start is such a one.

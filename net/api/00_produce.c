@@ -478,7 +478,7 @@ static void send_to_shards(struct req *r)
         if (!a->n)
             continue;
         if (!st->m.acks)
-            unacked_note(r->conn, &a->parts->topic_id, a->parts->partition);
+            unacked_note(r, &a->parts->topic_id, a->parts->partition);
         a->acks = st->m.acks;
         a->patient = patient;
         a->api_version = r->version;

@@ -55,24 +55,31 @@ def elections(ctx):
 
 
 def without_acks(ctx):
-    """The old leader closes librdkafka's connection before it sends another batch, unless its partition stays. A client that does not
-    read idle connections, such as kafka-go, can go on writing to its other topics."""
+    """The old leader closes the connections of librdkafka and aiokafka before they send another batch, unless their partition stays.
+    kafka-go does not read idle connections, and can go on writing to its other topics."""
     c = three(ctx, NO_PREFERRED_ELECTIONS)
     old = c.nodes[0]
-    with old.connect() as moves, old.connect() as stays, old.connect() as unknown:
+    with old.connect() as moves, old.connect() as stays, old.connect() as aiokafka, old.connect() as kafka_go:
+
+        def write(link, topic, value):
+            link.send(wire.PRODUCE, 8 if link is kafka_go else 7, link.produce_body(topic, 0, batch.encode([value]), acks=0))
+
+        for link in (aiokafka, kafka_go):
+            link.call(wire.API_VERSIONS, 0, b"")
         for topic, link in (("stays", stays), ("moves", moves)):
             c.create(topic, 1, c.nodes)
             c.write(topic, b"first")
             link.call(wire.API_VERSIONS, 3, b"\0\x0blibrdkafka\x022\0")
-            for offset, writer in enumerate((link, unknown), 1):
-                writer.produce(topic, 0, batch.encode([b"x"]), acks=0)
+            for offset, writer in enumerate((link, aiokafka, kafka_go), 1):
+                write(writer, topic, b"x")
                 same(b"x", c.read(topic, offset), "the record without an acknowledgement")
         reassign(c, ["moves"], rotated)
         c.prefer()
-        c.until(lambda: select.select([moves.sock], [], [], 0)[0], "the connection to be closed")
-        same(b"", moves.sock.recv(1), "what the old leader sends")
-        for offset, writer in enumerate((stays, unknown), 3):
-            writer.produce("stays", 0, batch.encode([b"y"]), acks=0)
+        for link in (moves, aiokafka):
+            c.until(lambda link=link: select.select([link.sock], [], [], 0)[0], "the connection to be closed")
+            same(b"", link.sock.recv(1), "what the old leader sends")
+        for offset, writer in enumerate((stays, kafka_go), 4):
+            write(writer, "stays", b"y")
             check(writer.metadata().brokers, "a connection gets no response")
             same(b"y", c.read("stays", offset), "the record of the topic that has not moved")
     c.stop()
