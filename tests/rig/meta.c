@@ -3,6 +3,10 @@
 
 #include "tools/broker/broker.h"
 
+#ifdef __SANITIZE_ADDRESS__
+#include <sanitizer/lsan_interface.h>
+#endif
+
 static void rig_set(struct rig *r, const char *key, const char *value)
 {
     char err[256];
@@ -114,6 +118,16 @@ void rig_free_life(struct rig *r)
     sim_process_free(r->p);
     r->meta = NULL;
     r->broker = NULL;
+}
+
+void rig_ignore_leaks(bool ignore)
+{
+#ifdef __SANITIZE_ADDRESS__
+    if (ignore)
+        __lsan_disable();
+    else
+        __lsan_enable();
+#endif
 }
 
 void rig_kill(struct rig *r, bool power)

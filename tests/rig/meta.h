@@ -63,6 +63,9 @@ int rig_start(struct rig *r);
 
 // ---- the end of a life ------------------------------------------------------------------------------------
 void rig_free_life(struct rig *r);
+// What a killed run's fibers held is lost with them. So switch this on before such a run starts, and off after rig_kill:
+// LeakSanitizer then ignores what this thread has allocated meanwhile, and still checks the other runs.
+void rig_ignore_leaks(bool ignore);
 void rig_kill(struct rig *r, bool power);
 bool rig_stopped(void *arg);
 void rig_stop(struct rig *r);

@@ -291,7 +291,7 @@ struct measured {
     struct cost of[WORKS][STEPS];
 };
 
-static void take_steps(struct node *n, struct cost *of)
+static void start_and_work(struct node *n, struct cost *of)
 {
     struct rig *r = &n->r;
     of[CLEAN_START] = node_start(r);
@@ -302,9 +302,23 @@ static void take_steps(struct node *n, struct cost *of)
     of[QUIET] = node_run(r, rest, n); // periodic work has met the long work by then
     of[TIERED_EXPIRY] = node_run(r, expire_tiered, n);
     of[EXPIRY] = node_run(r, expire_ledger, n);
+}
+
+static void work_and_stop(struct node *n, struct cost *of)
+{
+    start_and_work(n, of);
+    rig_stop(&n->r);
+}
+
+static void take_steps(struct node *n, struct cost *of)
+{
+    struct rig *r = &n->r;
+    rig_ignore_leaks(true);
+    start_and_work(n, of);
     rig_launch(r, keep_producing, n);
     (void)sim_run(r->w, sl_rand_below(&n->rand, 2 * CHECK_MS * MS), NULL, NULL);
     rig_kill(r, sl_rand_chance(&n->rand, 1, 2));
+    rig_ignore_leaks(false);
     of[CRASH_START] = node_start(r);
     of[AFTER_CRASH] = node_run(r, rest, n);
     (void)node_run(r, check_ends, n);
@@ -313,7 +327,8 @@ static void take_steps(struct node *n, struct cost *of)
     of[STOP] = cost_since(r, before);
 }
 
-static void measure(uint64_t seed, uint32_t times, struct measured *out)
+static void measure(uint64_t seed, uint32_t times, void (*steps)(struct node *, struct cost *),
+                    struct measured *out)
 {
     struct node aged = {0};
     sl_rand_seed(&aged.rand, seed);
@@ -334,7 +349,7 @@ static void measure(uint64_t seed, uint32_t times, struct measured *out)
         n.r.cfg = NULL;
         n.r.bucket = w == UPLOAD || w == REPAIR ? memory_store_open() : NULL;
         node_configure(&n.r, SETTINGS, WORK[w].settings);
-        take_steps(&n, out->of[w]);
+        steps(&n, out->of[w]);
         if (n.r.bucket)
             bucket_close(n.r.bucket);
         config_free(n.r.cfg);
@@ -362,12 +377,19 @@ static void print_costs(unsigned i)
 static void takes_all_steps(void **state)
 {
     for (unsigned i = 0; i < sample_of(1, SEEDS_MAX); i++) {
-        measure(i + 1, 1, &young[i]);
-        measure(i + 1, 10, &old[i]);
+        measure(i + 1, 1, take_steps, &young[i]);
+        measure(i + 1, 10, take_steps, &old[i]);
         if (getenv("SLUICE_TEST_VERBOSE"))
             print_costs(i);
     }
     seeds = sample_of(1, SEEDS_MAX);
+}
+
+// Only a run that is not killed shows what its long work leaks.
+static void stops_during_long_work(void **state)
+{
+    struct measured unused = {0};
+    measure(1, 1, work_and_stop, &unused);
 }
 
 // ---- bounds -------------------------------------------------------------------------------------------------------------------
@@ -417,17 +439,11 @@ static void check_bound(void **bound)
         }                                                                                                    \
     }
 
-// NOLINTNEXTLINE(clang-diagnostic-reserved-identifier): the sanitizer looks for this name
-int __lsan_is_turned_off(void);
-int __lsan_is_turned_off(void)
-{
-    return 1; // what a killed run's fibers held is lost with them
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(takes_all_steps),
+        cmocka_unit_test(stops_during_long_work),
         BOUND(clean_start, CLEAN_START, .reads = 0.5, .ms = 0.5, .bytes = 0.05, .most_ms = 2000),
         // Four segments in seven are searched, and each costs a few reads, since its time entry is verified (S10). Several are in flight.
         BOUND(first_lookup, LOOKUP, .reads = 3, .ms = 0.7, .bytes = 0.5, .most_ms = 1000),

@@ -101,6 +101,7 @@ static void check_load(int64_t bytes)
             rig_kill(&r, false);
         else
             rig_stop(&r);
+        rig_ignore_leaks(!crash); // in the run that is killed next
         struct cost before = cost_now(&r);
         (void)node_start(&r);
         (void)node_run(&r, await_load, &h);
@@ -157,13 +158,6 @@ static void chosen_sizes_hold(void **state)
         rig_stop(&r);
         rig_end(&r);
     }
-}
-
-// NOLINTNEXTLINE(clang-diagnostic-reserved-identifier): the sanitizer looks for this name
-const char *__asan_default_options(void);
-const char *__asan_default_options(void)
-{
-    return "detect_leaks=0:handle_sigill=2"; // what a killed run's fibers held is lost with them
 }
 
 int main(void)
