@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "engine/base/file_names.h"
 #include "engine/base/path_sizes.h"
 #include "engine/bucket/backend.h"
 #include "engine/io/fiber.h"
@@ -105,23 +106,43 @@ static int remove_entry(const char *path, const struct stat *st, int type, struc
     return remove(path);
 }
 
-static bool has_partition(const struct recall *r, const struct survey_topic *topic, int32_t partition)
+static int on_segment(void *arg, const struct io_dirent *e)
 {
-    char path[SL_PATH_BYTES];
+    int64_t *first = arg, base = file_name_offset(e->name);
+    if (base >= 0 && !strcmp(e->name + FILE_OFFSET_DIGITS, ".log"))
+        *first = SL_MIN(*first, base);
+    return 0;
+}
+
+// Whether the segments in `dir` reach back to every object that has not expired.
+static bool has_records(const char *dir, const struct survey_partition *x)
+{
+    int64_t first = INT64_MAX;
+    bool has = !fio_listdir(dir, on_segment, &first);
+    for (uint32_t i = 0; i < x->objects_n; i++)
+        has &= x->objects[i].end > first || survey_expired(x, &x->objects[i]);
+    return has;
+}
+
+static bool has_partition(const struct recall *r, const struct survey_topic *topic,
+                          const struct survey_partition *x)
+{
+    char dir[SL_DIR_BYTES], path[SL_PATH_BYTES];
     struct sl_uuid id;
     struct logfile f;
     bool has = false;
     for (uint32_t i = 0; i < r->dirs_n && !has; i++) {
-        snprintf(path, sizeof(path), "%.1000s/%s-%d/partition.metadata", store_dir(r->dirs[i]), topic->name,
-                 partition);
+        snprintf(dir, sizeof(dir), "%.1000s/%s-%d", store_dir(r->dirs[i]), topic->name, x->partition);
+        snprintf(path, sizeof(path), "%s/partition.metadata", dir);
         has = !logfile_open(&f, path) && !partition_metadata_parse((const char *)f.data, f.len, &id) &&
-              sl_uuid_eq(&id, &topic->id);
+              sl_uuid_eq(&id, &topic->id) && has_records(dir, x);
         logfile_close(&f);
     }
     return has;
 }
 
-// Whether the embedded store holds only copies now. It may not, if it is not in use or log.dirs lacks a directory.
+// Whether the embedded store holds only copies now. It may not, if it is not in use, log.dirs lacks a directory, or a partition has
+// lost its sluice.tier.
 static bool holds_only_copies(struct recall *r)
 {
     struct tier_tool *t = r->t;
@@ -131,7 +152,7 @@ static bool holds_only_copies(struct recall *r)
                 (t->port || !tier_connect(t)) && !tier_survey_list(t->port, t->cluster_id, NULL, &s, &t->why);
     for (const struct survey_topic *x = s.topics; x < s.topics + s.topics_n; x++)
         for (uint32_t i = 0; i < x->parts_n && !x->deleted; i++)
-            only &= has_partition(r, x, x->parts[i].partition);
+            only &= has_partition(r, x, &x->parts[i]);
     tier_survey_free(&s);
     return only;
 }
@@ -144,8 +165,8 @@ static int remove_own_dir(struct recall *r, const char *dir)
     snprintf(path, sizeof(path), "%s/" TIER_EMBEDDED, dir);
     if (!fio_stat(path, &st) && !holds_only_copies(r))
         return tier_fail(r->t, -EEXIST,
-                         "all records are local now, but Kafka refuses %s, which may hold "
-                         "other records: move it out of the log directory, and run this again",
+                         "Kafka refuses %s, which may hold records that are not local: "
+                         "move it out of the log directory, and run this again",
                          path);
     snprintf(path, sizeof(path), "%s/" TIER_OWN_DIR, dir);
     if (nftw(path, remove_entry, 16, FTW_DEPTH | FTW_PHYS | FTW_MOUNT) && errno != ENOENT)
