@@ -4,6 +4,8 @@
 #include "engine/base/canary.h"
 #include "engine/base/file_names.h"
 #include "engine/base/path_sizes.h"
+#include "engine/log/recover/log_start.h"
+#include "engine/meta/tier/binding.h"
 #include "engine/config/memory_plan.h"
 #include "engine/log/move.h"
 
@@ -231,6 +233,7 @@ int recover_all(struct recovery *run)
         if (b->dirs[i].data && dir_up(&b->dirs[i])) {
             start_begin(&run->dirs[i], b->dirs[i].store, run->here, BROKER_BULK_LOGS);
             run->dirs[i].points.sizes = &run->sizes;
+            run->dirs[i].points.inferred = &run->inferred;
             run->dirs[i].points.dir = b->dirs[i].id;
         }
     run_fibers(run, recover_fiber, workers);
@@ -246,11 +249,41 @@ int recover_all(struct recovery *run)
     return dirs_finish(run);
 }
 
+static int note_inferred_start(void *inferred, struct log *l)
+{
+    log_note_inferred_start(inferred, l);
+    return 0;
+}
+
+// Also while tiered storage is off, if the node has ever had a store. A full disk must not prevent the startup.
+static void store_inferred_starts(struct recovery *run)
+{
+    const struct broker *b = run->b;
+    const char *dir = b->dirs[b->meta_dir].path;
+    bool had_rows = run->inferred.n, has_all_logs = !run->offline;
+    struct tier_binding known;
+    for (uint32_t k = 0; k < b->dirs_n; k++)
+        has_all_logs &= dir_up(&b->dirs[k]);
+    if (has_all_logs)
+        points_free(&run->inferred);
+    for (uint32_t k = 0; k < b->dirs_n; k++)
+        for (uint32_t i = 0; dir_up(&b->dirs[k]) && i < b->dirs[k].shards_n; i++)
+            (void)shard_each_log(b->dirs[k].shards[i], note_inferred_start, &run->inferred);
+    if (!had_rows && !run->inferred.n)
+        return;
+    tier_binding_load(b->cfg, &known);
+    bool may_tier = had_rows || b->tier.bucket || *known.store;
+    int rc = may_tier ? points_write(&run->inferred, dir, INFERRED_STARTS_FILE) : 0;
+    if (rc)
+        sl_log(SL_WARN, "tier", "%s/" INFERRED_STARTS_FILE " cannot be written: %s", dir, strerror(-rc));
+}
+
 int recover_partitions(struct broker *b, bool *used_sizes)
 {
     struct recovery run = {.b = b, .mode = cfg_clustered(b->cfg) ? LOG_REPLICA : LOG_STANDALONE};
     uint64_t t0 = run.said_ns = reactor_now(reactor_current());
     (void)points_load(&run.sizes, b->dirs[b->meta_dir].path, LOG_SIZES_FILE);
+    (void)points_load(&run.inferred, b->dirs[b->meta_dir].path, INFERRED_STARTS_FILE);
     for (uint32_t i = 0; i < b->dirs_n; i++)
         if (b->dirs[i].data && dir_up(&b->dirs[i]) &&
             (store_kind(b->dirs[i].store) != STORE_OURS || SL_CANARY(OLD_POINTS_COUNT)) &&
@@ -261,6 +294,9 @@ int recover_partitions(struct broker *b, bool *used_sizes)
     for (uint32_t i = 0; i < b->dirs_n; i++)
         points_free(&run.ends[i]);
     points_free(&run.sizes);
+    if (!rc)
+        store_inferred_starts(&run);
+    points_free(&run.inferred);
     doubts_free(&run.stored);
     doubts_free(&run.noted);
     sl_log(SL_INFO, "broker", "recovered partitions=%u ms=%llu", run.here - run.offline,

@@ -31,7 +31,7 @@ struct recovery {
     struct start dirs[SHARD_DIRS_MAX];
     enum log_mode mode;
     bool last_pass; // all logs that exist are recovered
-    struct points sizes;
+    struct points sizes, inferred;
     // The logs of each directory's last clean shutdown. They are listed by name, so the list ends with the next journal.
     struct points ends[SHARD_DIRS_MAX];
     uint32_t ends_unread;        // bits: that list is damaged

@@ -14,17 +14,17 @@ static int64_t start_before_move(struct log *l, const struct start_points *p, co
     return log_sizes_moved_start(p->sizes, l, &p->dir);
 }
 
-// A run that ends before the store responds leaves its inferred start in the journal or the checkpoint file. The leader epochs
-// show that: they are cut only at a recorded log start.
-static bool is_inferred(const struct log *l, int64_t recorded)
+static bool is_inferred(const struct log *l, const struct start_points *p, bool is_recorded)
 {
     const struct tier_file file = l->tier ? l->tier->file : (struct tier_file){0};
     if (file.remote || file.log_start >= l->log_start)
         return false;
     if (!l->tier && store_is_tiered(l->env->store)) // what this directory records may be a local start
         return true;
-    bool epochs_agree = l->epochs.count && l->epochs.e[0].start_offset == l->log_start;
-    return (recorded < l->log_start || !epochs_agree) && !SL_CANARY(TIER_START_GUESSED);
+    bool is_listed = p->inferred && points_find(p->inferred, l->topic, l->partition) == l->log_start;
+    // On a full disk the list was not written. Epochs are cut at a recorded log start.
+    bool has_earlier_epochs = l->epochs.count && l->epochs.e[0].start_offset < l->log_start;
+    return (!is_recorded || is_listed || has_earlier_epochs) && !SL_CANARY(TIER_START_GUESSED);
 }
 
 int log_choose_start(struct log *l, const struct start_points *p)
@@ -41,7 +41,7 @@ int log_choose_start(struct log *l, const struct start_points *p)
     }
     int64_t by_files = SL_MAX(checkpoint, moved);
     int rc = log_start_at(l, by_files);
-    l->start_inferred = is_inferred(l, SL_MAX(journal, by_files));
+    l->start_inferred = is_inferred(l, p, SL_MAX(journal, by_files) >= l->log_start);
     if (l->tier && !l->start_inferred)
         log_trim_epochs(l);
     return rc;
@@ -50,6 +50,14 @@ int log_choose_start(struct log *l, const struct start_points *p)
 bool log_start_is_inferred(const struct log *l)
 {
     return l->start_inferred || (l->tier && l->tier->unknown);
+}
+
+void log_note_inferred_start(struct points *inferred, const struct log *l)
+{
+    if (log_start_is_inferred(l))
+        points_set(inferred, l->topic, l->partition, l->log_start);
+    else
+        (void)points_lower(inferred, l->topic, l->partition, -1);
 }
 
 int64_t log_choose_remote_start(const struct log *l, int64_t remote)

@@ -49,8 +49,8 @@ struct start_points {
     struct points replicated; // high watermarks
     int starts_error;         // -errno: reading `starts` failed
     bool loaded;
-    // Optional, and set by the caller: sluice.sizes, which it owns, and this directory's id.
-    const struct points *sizes;
+    // Optional, and set by the caller: sluice.sizes and sluice.tier.starts, which it owns, and this directory's id.
+    const struct points *sizes, *inferred;
     struct sl_uuid dir;
 };
 

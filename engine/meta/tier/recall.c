@@ -7,7 +7,7 @@
 #include "engine/base/path_sizes.h"
 #include "engine/batch/legacy.h"
 #include "engine/log/format/tier_file.h"
-#include "engine/log/recover/points.h"
+#include "engine/log/recover/log_start.h"
 #include "engine/meta/tier/binding.h"
 #include "engine/meta/tier/staging.h"
 
@@ -49,6 +49,7 @@ struct recall {
     struct bucket_why why;
     uint64_t done, total;
     struct sbuf buffer;
+    struct points inferred;
     bool is_own_store;
 };
 
@@ -302,8 +303,10 @@ static int plan_part(struct recall *r, const struct dir *d, struct part *p, cons
         return rc == -ENOENT || rc == -ENOTDIR || rc == -EBADMSG ? 0 : file_failed(r, rc, path);
     rc = rc ? file_failed(r, rc, path) : file_failed(r, fio_listdir(p->path, on_segment, &b), p->path);
     p->local_start = SL_MAX(b.start, b.first);
-    bool is_inferred =
-        file ? !file->remote && b.first > b.start : b.first > b.start || store_is_tiered(d->store);
+    bool is_unrecorded =
+        b.first > b.start || points_find(&r->inferred, p->name.topic, p->name.partition) == p->local_start;
+    bool is_inferred = file ? !file->remote && file->log_start < p->local_start && is_unrecorded
+                            : is_unrecorded || store_is_tiered(d->store);
     if (!rc && is_inferred && p->local_start && cfg_bool(r->t->cfg, CFG_REMOTE_LOG_STORAGE_SYSTEM_ENABLE))
         rc = check_untiered(r, p);
     if (rc || !file)
@@ -633,6 +636,7 @@ int tier_recall(struct tier_recall *x)
     struct recall r = {.t = x, .dirs = must_calloc(x->dirs_n, sizeof(*r.dirs))};
     struct dir *end = r.dirs + x->dirs_n;
     int rc = 0;
+    (void)points_load(&r.inferred, cfg_str(x->cfg, CFG_METADATA_LOG_DIR), INFERRED_STARTS_FILE);
     for (uint32_t i = 0; i < x->dirs_n && !rc; i++) {
         r.dirs[i].store = x->dirs[i];
         rc = plan_dir(&r, &r.dirs[i]);
@@ -653,6 +657,7 @@ int tier_recall(struct tier_recall *x)
         points_free(&d->starts);
     }
     free(r.dirs);
+    points_free(&r.inferred);
     sbuf_free(&r.buffer);
     return rc;
 }
