@@ -14,13 +14,24 @@ static int64_t start_before_move(struct log *l, const struct start_points *p, co
     return log_sizes_moved_start(p->sizes, l, &p->dir);
 }
 
-static bool is_inferred(const struct log *l, const struct start_points *p, bool is_recorded)
+// Kafka records a start at a segment's base only by cutting leader-epoch-checkpoint. Epochs that recovery has rebuilt look the same.
+static bool epochs_record_start(const struct log *l)
+{
+    struct epoch_cache stored = {0};
+    bool records =
+        !recover_read_epochs(l->dir, &stored) && stored.count && stored.e[0].start_offset == l->log_start;
+    epoch_cache_destroy(&stored);
+    return records;
+}
+
+static bool is_inferred(const struct log *l, const struct start_points *p, int64_t recorded, int64_t moved)
 {
     const struct tier_file file = l->tier ? l->tier->file : (struct tier_file){0};
     if (file.remote || file.log_start >= l->log_start)
         return false;
     if (!l->tier && store_is_tiered(l->env->store)) // what this directory records may be a local start
         return true;
+    bool is_recorded = recorded >= l->log_start || (moved < 0 && epochs_record_start(l));
     bool is_listed = p->inferred && points_find(p->inferred, l->topic, l->partition) == l->log_start;
     // On a full disk the list was not written. Epochs are cut at a recorded log start.
     bool has_earlier_epochs = l->epochs.count && l->epochs.e[0].start_offset < l->log_start;
@@ -41,7 +52,7 @@ int log_choose_start(struct log *l, const struct start_points *p)
     }
     int64_t by_files = SL_MAX(checkpoint, moved);
     int rc = log_start_at(l, by_files);
-    l->start_inferred = is_inferred(l, p, SL_MAX(journal, by_files) >= l->log_start);
+    l->start_inferred = is_inferred(l, p, SL_MAX(journal, by_files), moved);
     if (l->tier && !l->start_inferred)
         log_trim_epochs(l);
     return rc;

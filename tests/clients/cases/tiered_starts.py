@@ -10,6 +10,7 @@ from cases.cli import Cli
 from cases.tiered_tools import LIMIT, begin, tier, values
 
 KEEP_LOCAL = "local.retention.bytes=-2"
+SYSTEM = "remote.log.storage.system.enable"
 
 
 def start_of(broker):
@@ -60,10 +61,38 @@ def moved(ctx):
     check_kept(ctx, broker, store, *before)
 
 
+def moved_without_epochs(ctx):
+    """The rebuilt leader epochs begin at the local start, as if retention had cut them."""
+    broker, store, _ = begin(ctx, "epochs")
+    before = values(ctx, broker), tiering.objects(store, "t")
+    move_without_file(broker)
+    (broker.dir / "second/t-0/leader-epoch-checkpoint").unlink()
+    (broker.dir / "second/.kafka_cleanshutdown").unlink()
+    restart_in_outage(broker, store)
+    check_kept(ctx, broker, store, *before)
+
+
 def moved_and_recalled(ctx):
-    broker, _, _ = begin(ctx, "recalled")
+    broker, store, _ = begin(ctx, "recalled")
     move_without_file(broker)
     check("sluice.tier is missing" in tier(ctx, broker, "recall", status=1)[1], "a recall without the remote records")
+    with outage(store):
+        broker.start()
+        broker.stop()
+    check("sluice.tier is missing" in tier(ctx, broker, "recall", status=1)[1], "a recall after a run without the store")
+
+
+def recall_keeps_embedded_store(ctx):
+    """With tiered storage off a recall does not ask the store about a partition without sluice.tier."""
+    broker, _, _ = begin(ctx, "embedded", embedded=True)
+    before = values(ctx, broker)
+    broker.stop()
+    (broker.data / "t-0/sluice.tier").unlink()
+    broker.config[SYSTEM] = "false"
+    check("move it out" in tier(ctx, broker, "recall", status=1)[1], "the advice")
+    broker.config[SYSTEM] = "true"
+    broker.start()
+    same(before, values(ctx, broker), "records")
 
 
 def missed_by_recall(ctx):
@@ -87,6 +116,12 @@ def uploaded_and_local(ctx, name):
     return broker, store
 
 
+def remove_front(broker):
+    for base in tiering.segments(broker, "t")[:3]:
+        for file in (broker.data / "t-0").glob(f"{base:020}.*"):
+            file.unlink()
+
+
 def uploaded_segments_removed(ctx):
     """An operator frees a disk by hand, before local retention has ever removed a segment."""
     broker, store = uploaded_and_local(ctx, "removed")
@@ -94,11 +129,43 @@ def uploaded_segments_removed(ctx):
     before = values(ctx, broker), tiering.objects(store, "t")
     wait_until((broker.data / "t-0/sluice.tier").exists, LIMIT, "sluice.tier")
     broker.stop()
-    for base in tiering.segments(broker, "t")[:3]:
-        for file in (broker.data / "t-0").glob(f"{base:020}.*"):
-            file.unlink()
+    remove_front(broker)
     restart_in_outage(broker, store)
     check_kept(ctx, broker, store, *before)
+
+
+def crashes_with_tiering_off(ctx):
+    broker, store = uploaded_and_local(ctx, "off")
+    broker.start()
+    before = values(ctx, broker), tiering.objects(store, "t")
+    broker.stop()
+    remove_front(broker)
+    broker.config[SYSTEM] = "false"
+    for end in (broker.kill, broker.kill, broker.stop):
+        broker.start()
+        end()
+    broker.config[SYSTEM] = "true"
+    broker.start()
+    check_kept(ctx, broker, store, *before)
+
+
+def expired_by_kafka(ctx):
+    """After the way back to Kafka. That cuts the leader epochs, but writes no checkpoint row for a start at a segment's base."""
+    broker, store = uploaded_and_local(ctx, "kafka")
+    broker.start()
+    cli = Cli(ctx, broker.bootstrap)
+    cli.run("topic", "alter", "t", "remote.log.copy.disable=true")
+    cli.run("topic", "alter", "t", "remote.storage.enable=false", "remote.log.delete.on.disable=true")
+    broker.stop()
+    for key in store.list():
+        store.delete(key)
+    remove_front(broker)
+    start, later, *_ = tiering.segments(broker, "t")
+    (broker.data / "t-0/leader-epoch-checkpoint").write_text(f"0\n1\n0 {start}\n")
+    broker.start()
+    same(start, start_of(broker), "the log start")
+    cli.run("topic", "alter", "t", "retention.bytes=1", "-y")
+    wait_until(lambda: start_of(broker) >= later, LIMIT, "retention")
 
 
 def hole_before_local_start(ctx):
@@ -134,4 +201,5 @@ def recorded_start_needs_no_store(ctx):
 def run(ctx):
     if not ctx.upstream:
         more = [moved_and_recalled, missed_by_recall, hole_before_local_start, recorded_start_needs_no_store]
-        tiering.run_all(ctx, "tiered_starts", [moved, uploaded_segments_removed], more)
+        more += [crashes_with_tiering_off, expired_by_kafka, recall_keeps_embedded_store]
+        tiering.run_all(ctx, "tiered_starts", [moved, moved_without_epochs, uploaded_segments_removed], more)
