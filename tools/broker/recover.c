@@ -273,9 +273,9 @@ static void store_inferred_starts(struct recovery *run)
         return;
     tier_binding_load(b->cfg, &known);
     bool may_tier = had_rows || b->tier.bucket || *known.store;
-    int rc = may_tier ? points_write(&run->inferred, dir, INFERRED_STARTS_FILE) : 0;
+    int rc = may_tier ? points_write(&run->inferred, dir, TIER_STARTS_FILE) : 0;
     if (rc)
-        sl_log(SL_WARN, "tier", "%s/" INFERRED_STARTS_FILE " cannot be written: %s", dir, strerror(-rc));
+        sl_log(SL_WARN, "tier", "%s/" TIER_STARTS_FILE " cannot be written: %s", dir, strerror(-rc));
 }
 
 int recover_partitions(struct broker *b, bool *used_sizes)
@@ -283,7 +283,7 @@ int recover_partitions(struct broker *b, bool *used_sizes)
     struct recovery run = {.b = b, .mode = cfg_clustered(b->cfg) ? LOG_REPLICA : LOG_STANDALONE};
     uint64_t t0 = run.said_ns = reactor_now(reactor_current());
     (void)points_load(&run.sizes, b->dirs[b->meta_dir].path, LOG_SIZES_FILE);
-    (void)points_load(&run.inferred, b->dirs[b->meta_dir].path, INFERRED_STARTS_FILE);
+    (void)points_load(&run.inferred, b->dirs[b->meta_dir].path, TIER_STARTS_FILE);
     for (uint32_t i = 0; i < b->dirs_n; i++)
         if (b->dirs[i].data && dir_up(&b->dirs[i]) &&
             (store_kind(b->dirs[i].store) != STORE_OURS || SL_CANARY(OLD_POINTS_COUNT)) &&

@@ -7,7 +7,7 @@
 #include "engine/base/path_sizes.h"
 #include "engine/batch/legacy.h"
 #include "engine/log/format/tier_file.h"
-#include "engine/log/recover/log_start.h"
+#include "engine/log/recover/points.h"
 #include "engine/meta/tier/binding.h"
 #include "engine/meta/tier/staging.h"
 
@@ -636,7 +636,7 @@ int tier_recall(struct tier_recall *x)
     struct recall r = {.t = x, .dirs = must_calloc(x->dirs_n, sizeof(*r.dirs))};
     struct dir *end = r.dirs + x->dirs_n;
     int rc = 0;
-    (void)points_load(&r.inferred, cfg_str(x->cfg, CFG_METADATA_LOG_DIR), INFERRED_STARTS_FILE);
+    (void)points_load(&r.inferred, cfg_str(x->cfg, CFG_METADATA_LOG_DIR), TIER_STARTS_FILE);
     for (uint32_t i = 0; i < x->dirs_n && !rc; i++) {
         r.dirs[i].store = x->dirs[i];
         rc = plan_dir(&r, &r.dirs[i]);
