@@ -20,10 +20,17 @@ static bool may_lose_records(const struct run *r, const struct mtopic *t)
     return t->keyed || r->k.front || r->tiered;
 }
 
+static bool may_have_lost_records(const struct run *r, const struct mpart *p)
+{
+    const struct mtopic *t = p->topic;
+    bool expires = r->k.retention_bytes && (!t->keyed || t->policy.deletes);
+    return may_lose_records(r, t) && (t->policy.compacted || expires || p->start_asked > 0 || r->tiered);
+}
+
 bool repeated_ids_explain(const struct model *m, const struct attempt *a, int16_t error)
 {
     uint32_t later = 0;
-    if (error != KERR_OUT_OF_ORDER_SEQUENCE_NUMBER || !may_lose_records(m->r, a->part->topic))
+    if (error != KERR_OUT_OF_ORDER_SEQUENCE_NUMBER || !may_have_lost_records(m->r, a->part))
         return false;
     for (uint32_t k = a->id + 1; k <= m->attempts_n; k++)
         later += m->attempts[k]->part == a->part && m->attempts[k]->producer == a->producer;
