@@ -200,6 +200,7 @@ static void repeat_hand_overs(struct meta *m)
     commit(m, &d);
 }
 
+// Only while no request is queued: a leader's report may be among them.
 static void watch_hand_overs(struct meta *m)
 {
     struct decision d;
@@ -266,7 +267,7 @@ void control_work(struct meta *m)
         features_enable_elr(m);
     } else if (now >= c->leaderless_at && (!c->periodic || log_survey_results(c->periodic))) {
         elect_leaderless(m);
-    } else if (c->sessions.asked && now >= c->watch_at) {
+    } else if (c->sessions.asked && now >= c->watch_at && list_empty(&m->jobs)) {
         watch_hand_overs(m);
     } else if (c->sessions.displaced_n && c->restored_at != m->next_offset) {
         restore_preferred(m);

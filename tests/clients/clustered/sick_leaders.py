@@ -1,5 +1,6 @@
 """A demotion or a move finishes, or names its obstacle, whatever ails the leader or a follower (docs/internals/hand-over.md)."""
 
+import concurrent.futures
 import contextlib
 import resource
 import subprocess
@@ -173,6 +174,26 @@ def lagging_follower(ctx):
     c.stop()
 
 
+def busy_controller(ctx):
+    """The leader's reports wait behind other requests for longer than a silence may last, while its heartbeats pass them."""
+    c, clients = four(ctx), 200
+
+    def create(number):
+        topic = {"Name": f"new-{number}", "NumPartitions": 1, "ReplicationFactor": 1}
+        c.node(4).call("CreateTopics", 7, {"Topics": [topic]}, controller=True)
+
+    with on_slow_disks(ctx, [c.node(4)]) as disks:
+        start(c)
+        with lagging(c):
+            move(c, [2, 3])
+            with concurrent.futures.ThreadPoolExecutor(clients) as pool, disks[c.node(4)].slowed(50):
+                _, waiting = concurrent.futures.wait([pool.submit(create, i) for i in range(clients)], timeout=20)
+            check(waiting, "the controller was not busy")
+            same(1, c.partitions("moved", c.node(2))[0].leader, "the leader that has reported its obstacle")
+        await_successor(c, "moved")
+        c.stop()
+
+
 def with_old_nodes(ctx, *ids):
     c = four(ctx)
     for node_id in ids:
@@ -239,4 +260,4 @@ def kafka_controls(ctx):
 
 CASES = [no_descriptors]
 LONG = [no_descriptors_at_roll, stuck_metadata, silent_leader, expired_certificate, slow_disk, lagging_follower]
-LONG += [forced_move, old_brokers, old_controller, kafka_forwards, kafka_controls]
+LONG += [busy_controller, forced_move, old_brokers, old_controller, kafka_forwards, kafka_controls]
