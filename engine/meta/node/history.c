@@ -4,20 +4,49 @@
 // This broker's registration does. It has a random incarnation id and the progress, which takes a random step with each report of
 // appends (progress.c). A snapshot that has the last registration of this node's log descends from that log up to the last report.
 // A topic that existed at a report is *witnessed*. The node's own snapshot does not tell which came first.
+//
+// The node's log may itself join two histories, if a restored quorum had reached its epoch and offset when it started. So a report counts
+// only if the quorum has named each topic on the node's disks since the start, as it does when a replica rejoins its ISR.
 #include "engine/meta/node/node_private.h"
 
 #include "engine/meta/replica_needs.h"
 #include "engine/raft/peek.h"
+#include "proto/gen/partition_change_record.h"
 #include "proto/gen/register_broker_record.h"
 #include "proto/gen/topic_record.h"
 
-// Returns whether it is a new report. A start's value is odd, and not random. One that is repeated was there before the topics in between.
+enum { WITNESS_UNIT = 64 }; // the progress of a report that counts is a multiple of this
+enum { STEP = 1 << 20 };
+
+static bool has_inherited_log(const struct node *n)
+{
+    for (const struct held *h = n->held; h; h = h->hh.next)
+        for (uint32_t i = 0; h->inherited && i < h->parts_n; i++)
+            if (h->parts[i].copies)
+                return true;
+    return false;
+}
+
+// The random part is less than a step. So the first report after a start passes one that another copy of the disk has left unsent.
+int64_t history_next_report(const struct node *n, int64_t last)
+{
+    uint32_t random;
+    io_random(reactor_io(n->m->r), &random, sizeof(random));
+    int64_t next = (last / STEP + 1 + last % 2) * STEP + random % STEP;
+    return next - next % WITNESS_UNIT + (has_inherited_log(n) ? 2 : 0);
+}
+
+// Returns whether it is a new report that counts. One that is repeated was there before the topics in between.
 static bool note_registration(struct node *n, struct history_mark mark)
 {
     if (mark.progress <= n->history.last.progress)
         return false;
+    bool counted = n->history.last.progress % WITNESS_UNIT == 0, counts = mark.progress % WITNESS_UNIT == 0;
     n->history.last = mark;
-    return mark.progress % 2 == 0;
+    n->history.has_new_topics |= !counts;
+    for (struct held *h = n->held; h && counted && !counts; h = h->hh.next)
+        h->witnessed = false;
+    return counts;
 }
 
 // ---- the stored log ---------------------------------------------------------------------------------------
@@ -55,6 +84,9 @@ static void on_stored(void *node, const uint8_t *p, size_t len, bool in_snapshot
 void history_load(struct node *n)
 {
     n->history.stored_end = n->status->high_watermark;
+    n->history.fetched_from = n->status->end;
+    for (struct held *h = n->held; h; h = h->hh.next)
+        h->inherited = true;
     if (n->held)
         (void)raft_peek(n->raft, on_stored, n);
 }
@@ -74,6 +106,7 @@ static void judge_fetched_snapshot(struct node *n)
         was.progress == is.progress && was.epoch == is.epoch && sl_uuid_eq(&was.incarnation, &is.incarnation);
     n->history.last = is;
     for (struct held *h = n->held; h; h = h->hh.next) {
+        h->inherited &= !state_find_id(n->m, &h->id);
         h->unproven |= !continues || !was.progress;
         h->witnessed &= continues || SL_CANARY(ANY_SNAPSHOT_DELETES);
         if (!h->witnessed || h->removed || state_find_id(n->m, &h->id))
@@ -100,9 +133,22 @@ void history_end_snapshot(struct node *n)
     n->history.snapshot_end = 0;
 }
 
-void history_note_record(struct node *n, uint8_t type)
+static void note_partition_change(struct node *n, const uint8_t *p, size_t len)
 {
-    if (type != REC_REGISTER_BROKER || n->history.snapshot_end || !note_registration(n, current_mark(n)))
+    struct kp_partition_change_record r;
+    arena_reset(&n->m->decode);
+    struct held *h = stored_record_decode(p, len, REC_PARTITION_CHANGE, &r, &n->m->decode)
+                         ? held_find(n, &r.topic_id)
+                         : NULL;
+    if (h)
+        h->inherited = false;
+}
+
+void history_note_record(struct node *n, int64_t offset, const uint8_t *p, size_t len)
+{
+    if (p[1] == REC_PARTITION_CHANGE && offset >= n->history.fetched_from)
+        note_partition_change(n, p, len);
+    if (p[1] != REC_REGISTER_BROKER || n->history.snapshot_end || !note_registration(n, current_mark(n)))
         return;
     for (struct held *h = n->held; h; h = h->hh.next)
         h->witnessed = h->witnessed || state_find_id(n->m, &h->id);

@@ -49,7 +49,7 @@ static int on_record(void *arg, int64_t offset, const uint8_t *p, size_t len)
         history_end_snapshot(n);
     int rc = meta_apply(n->m, offset, p, len, n->err, sizeof(n->err));
     if (!rc)
-        history_note_record(n, p[1]);
+        history_note_record(n, offset, p, len);
     // Both come about twice a second, and an image costs every reactor a pass over its partitions.
     n->stale |= len < 2 || (p[1] != REC_NO_OP && !(p[1] == REC_REGISTER_BROKER && n->m->only_progress));
     return rc;

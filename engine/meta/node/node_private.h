@@ -73,6 +73,7 @@ struct held {
     uint32_t parts_n;
     bool removed;            // a record has said so, or history.c
     bool created, witnessed; // history.c has met its TopicRecord, and a later report
+    bool inherited;          // found at the start, and no record that was fetched since has named it
     bool unproven;           // since the last image a snapshot was read that may be of another history
     bool unsettled;          // to be looked at with the next image, changed or not
     int16_t error;           // of the shards
@@ -99,6 +100,7 @@ struct history {
         int64_t epoch, progress;
     } last;               // this broker's last registration in the node's log
     int64_t stored_end;   // of what was committed at the start
+    int64_t fetched_from; // the end of the log then
     int64_t snapshot_end; // of the snapshot that is being read; 0: there is none
     bool has_new_topics;  // history_load has met one since the last report
 };
@@ -278,7 +280,10 @@ bool reconcile_is_ours(const struct node *n, const struct meta_topic *t,
 void history_load(struct node *n);                        // Fiber, at boot, when all logs are found
 void history_begin_snapshot(struct node *n, int64_t end); // before the state is cleared
 void history_end_snapshot(struct node *n);                // the state has all of it, if one was begun
-void history_note_record(struct node *n, uint8_t type);   // after it was applied
+// After it was applied.
+void history_note_record(struct node *n, int64_t offset, const uint8_t *p, size_t len);
+int64_t history_next_report(const struct node *n,
+                            int64_t last); // the progress after `last`: even, and at least 2 more
 
 // ---- stored_topics.c. Whether it is a sound record of that type. *out then points into it, and into the arena.
 bool stored_record_decode(const uint8_t *p, size_t n, uint8_t type, void *out, struct arena *arena);

@@ -65,11 +65,8 @@ static void raise_counter(struct node *n, bool starts)
     struct progress *x = &n->progress;
     fiber_lock(&x->lock);
     int64_t own = SL_MIN(SL_MAX(x->found, x->stored), PROGRESS_MAX), registered = registered_progress(n);
-    int64_t next = starts ? SL_MAX(own, registered + 1) | 1 : (SL_MAX(own, registered) + 3) & ~INT64_C(1);
-    uint16_t step = 0; // so that a restored copy of this node does not report the same values (history.c)
-    if (!starts)
-        io_random(reactor_io(n->m->r), &step, sizeof(step));
-    next += 2 * (int64_t)step;
+    int64_t last = SL_MAX(own, registered);
+    int64_t next = starts ? SL_MAX(own, registered + 1) | 1 : history_next_report(n, last);
     int rc = store(n, next);
     if (rc)
         SL_LOG_EVERY(60000, SL_WARN, "node", "writing %s/" PROGRESS_FILE " failed: %s", n->m->dir,
