@@ -64,6 +64,8 @@ static int named_dir(const struct meta *m, const struct sl_uuid *id)
         return NAMED_LOST;
     if (dir_is(id, DIR_UNASSIGNED) || dir_is(id, DIR_MIGRATING))
         return NAMED_NOTHING;
+    if (sl_uuid_eq(id, &STRAY_DIR)) // before 3.7-IV2 dirs_of finds a directory for any id
+        return NAMED_MISSING;
     int dir = dirs_of(m, &(struct meta_partition){.directory = *id});
     return dir < 0 ? NAMED_MISSING : dir;
 }
@@ -249,8 +251,9 @@ void identity_apply_notes(struct node *n, const struct meta_image *img)
 {
     struct identity *k = &n->identity;
     k->changed |= k->noted.n > 0;
-    for (uint32_t i = 0; i < k->noted.n && version_partition(n->m) >= 1; i++)
-        if (k->noted.v[i].kind != DOUBT_AT)
+    for (uint32_t i = 0; i < k->noted.n; i++)
+        if (version_partition(n->m) >= 1 ? k->noted.v[i].kind != DOUBT_AT
+                                         : k->noted.v[i].kind == DOUBT_GIVE_UP)
             apply(n, img, &k->noted.v[i]);
     doubts_free(&k->noted);
 }
