@@ -55,12 +55,18 @@ static int64_t bytes_of(const struct log *l, int64_t start, int64_t from, int64_
     return bytes;
 }
 
+// Compaction replaces segments, so there the loss is not tied to one. The operator can give up a loss that no repair is working on.
 bool log_awaits_missing_records(const struct log *l)
 {
-    for (uint32_t i = 0; i < l->segments_n; i++)
-        if (l->segments[i]->lacks_end || l->segments[i]->damage.lacks_end)
+    const struct offset_range *g = &l->cfg.give_up;
+    bool is_lost = l->cfg.compacted && l->bytes_missing;
+    for (uint32_t i = 0; i < l->segments_n; i++) {
+        const struct segment *s = l->segments[i];
+        if (s->damage.lacks_end)
             return true;
-    return false;
+        is_lost |= s->lacks_end && (i + 1 == l->segments_n || l->segments[i + 1]->base_offset > l->log_start);
+    }
+    return is_lost && !(g->partition == l->partition && g->from < g->upto);
 }
 
 int64_t log_missing_bytes(const struct log *l)

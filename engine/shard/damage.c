@@ -511,6 +511,7 @@ void damage_report(struct part *p, const struct log_damage *at)
     struct segment *s = log_segment_at(p->log, at->segment);
     if (!s)
         return;
+    s->lacks_end |= at->gap && is_only_replica(p); // readers skip it, and each start reports it
     if (at->gap && !s->damage.lacks_end && !s->damage.gap_accepted && !is_only_replica(p)) {
         s->damage.lacks_end = s->damage.suspect = true;
         s->damage.lacking = 0;

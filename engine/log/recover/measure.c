@@ -195,12 +195,15 @@ struct log_found log_measure(struct log *l, const struct log_expected *e)
     bool was_compacted = l->was_compacted || f.compaction == LOG_COMPACTED;
     if (was_compacted && !is_located)
         choose_gap(l, e->first_dirty, &f);
-    enum log_verdict verdict = log_verdict_of(log_compare(e, &f).finding, LOG_REPLICA, e->by_journal);
-    bool repairs = l->cfg.provisional && verdict != LOG_SERVE;
+    enum log_finding finding = log_compare(e, &f).finding;
+    enum log_verdict verdict = log_verdict_of(finding, LOG_REPLICA, e->by_journal);
+    bool stays_known = l->cfg.provisional ? verdict != LOG_SERVE : finding == LOG_GAP;
     int64_t missing = SL_MAX(l->bytes_missing, e->bytes - f.bytes);
-    l->bytes_missing = repairs && verdict == LOG_REPAIR && was_compacted ? SL_MAX(missing, 1) : 0;
+    l->bytes_missing = stays_known && verdict == LOG_REPAIR && (was_compacted || finding == LOG_GAP)
+                           ? SL_MAX(missing, 1)
+                           : 0;
     for (uint32_t i = 0; i < l->segments_n; i++)
-        l->segments[i]->lacks_end &= repairs;
+        l->segments[i]->lacks_end &= stays_known;
     return f;
 }
 
