@@ -128,6 +128,27 @@ static int list_dir(struct recovery *run, uint32_t dir, struct stored_topics *to
     return rc ? dir_give_up(run->b, dir, rc, strerror(-rc)) : 0;
 }
 
+// As on a standalone broker. The journal can be put back only until a start begins a new one.
+static int check_journal(struct recovery *run, const struct bdir *d, struct stored_topics *topics)
+{
+    int rc = 0;
+    if (!d->data || !dir_up(d) || !store_lost_journal(d->store) || store_journal_is_given_up(d->store))
+        return 0;
+    SL_ASSERT(!run->n);
+    (void)fio_listdir(d->path, on_dirent, run); // list_dir reports a failure
+    while (run->n) {
+        const struct job *j = &run->jobs[--run->n];
+        if (!rc && stored_topics_is_sole(topics, run->b->meta, j->topic->name, j->partition))
+            rc = boot_fail(run->b, -EUCLEAN,
+                           "%s/sluice.journal.d is missing after an unclean shutdown, and %s-%d has no other "
+                           "replica: put it back or, to start without its records, run `sluice log give-up "
+                           "%s --journal`",
+                           d->path, j->topic->name, j->partition, d->path);
+        free((void *)j->topic);
+    }
+    return rc;
+}
+
 static int by_id(const void *a, const void *b)
 {
     const struct job *x = a, *y = b;
@@ -307,7 +328,10 @@ int recover_node(struct recovery *run)
     struct stored_topics topics = {0};
     run->recover = recover_one;
     MUST_ROOM(run->jobs, run->n, run->cap);
-    int rc = note_each_dir(run, note_dir);
+    int rc = 0;
+    for (uint32_t i = 0; i < b->dirs_n && !rc; i++)
+        rc = check_journal(run, &b->dirs[i], &topics);
+    rc = rc ? rc : note_each_dir(run, note_dir);
     for (uint32_t i = 0; i < b->dirs_n && !rc; i++)
         rc = b->dirs[i].data && dir_up(&b->dirs[i]) ? list_dir(run, i, &topics) : 0;
     stored_topics_free(&topics);

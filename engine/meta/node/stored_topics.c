@@ -4,6 +4,8 @@
 #include "engine/log/format/textfiles.h"
 #include "engine/meta/node/node_private.h"
 #include "engine/raft/peek.h"
+#include "proto/gen/partition_change_record.h"
+#include "proto/gen/partition_record.h"
 #include "proto/gen/topic_record.h"
 
 #include <stdio.h>
@@ -18,10 +20,21 @@ bool stored_record_decode(const uint8_t *p, size_t n, uint8_t type, void *out, s
            k->decode(out, p + HEADER_BYTES, n - HEADER_BYTES, p[2], arena) >= 0;
 }
 
+static void note_replicas(struct stored_topics *all, const struct sl_uuid *topic, int32_t partition,
+                          const int32_t *replicas, int32_t n)
+{
+    char id[SL_UUID_TEXT_LEN + 1];
+    sl_uuid_to_text(topic, id);
+    if (n == 1 || (n > 1 && points_find(&all->sole, id, partition) >= 0))
+        points_set(&all->sole, id, partition, n == 1 ? replicas[0] : -1);
+}
+
 static void on_record(void *arg, const uint8_t *p, size_t n, bool in_snapshot)
 {
     struct stored_topics *all = arg;
     struct kp_topic_record r;
+    struct kp_partition_record part;
+    struct kp_partition_change_record change;
     struct arena arena;
     char name[TEXT_TOPIC_MAX + 1];
     arena_init(&arena, 0);
@@ -31,6 +44,10 @@ static void on_record(void *arg, const uint8_t *p, size_t n, bool in_snapshot)
         all->ids[all->n] = r.topic_id;
         points_set(&all->places, name, 0, all->n++);
     }
+    if (stored_record_decode(p, n, REC_PARTITION, &part, &arena))
+        note_replicas(all, &part.topic_id, part.partition_id, part.replicas, part.replicas_n);
+    if (stored_record_decode(p, n, REC_PARTITION_CHANGE, &change, &arena))
+        note_replicas(all, &change.topic_id, change.partition_id, change.replicas, change.replicas_n);
     arena_free(&arena);
 }
 
@@ -44,9 +61,19 @@ int stored_topics_find(struct stored_topics *all, struct meta *m, const char *na
     return all->error;
 }
 
+bool stored_topics_is_sole(struct stored_topics *all, struct meta *m, const char *name, int32_t partition)
+{
+    char text[SL_UUID_TEXT_LEN + 1];
+    struct sl_uuid id;
+    (void)stored_topics_find(all, m, name, &id);
+    sl_uuid_to_text(&id, text);
+    return points_find(&all->sole, text, partition) == m->id.node_id;
+}
+
 void stored_topics_free(struct stored_topics *all)
 {
     points_free(&all->places);
+    points_free(&all->sole);
     free(all->ids);
     *all = (struct stored_topics){0};
 }

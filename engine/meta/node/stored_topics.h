@@ -10,6 +10,7 @@ struct stored_topics {
     bool loaded;
     int error;            // of that
     struct points places; // by name: the index in `ids`
+    struct points sole;   // by topic id as text, and partition: the broker of its only replica, or -1
     struct sl_uuid *ids;
     uint32_t n, cap;
 };
@@ -17,6 +18,8 @@ struct stored_topics {
 // Fiber, at boot, one at a time. The first call reads the log. *id: of the last topic that was created with this name, or zero.
 // That topic may have been deleted, or never committed. 0 or -errno.
 int stored_topics_find(struct stored_topics *all, struct meta *m, const char *name, struct sl_uuid *id);
+// As above. Whether that log last had this node as the partition's only replica. False after an error.
+bool stored_topics_is_sole(struct stored_topics *all, struct meta *m, const char *name, int32_t partition);
 void stored_topics_free(struct stored_topics *all);
 
 #endif
