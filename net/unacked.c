@@ -7,11 +7,12 @@
 #include <string.h>
 
 // By the software name in ApiVersions. Confluent's clients wrap librdkafka. aiokafka and kafka-go send ApiVersions 0, which has no
-// name. With acks=0 aiokafka then sends Produce 7, and kafka-go Produce 8.
-static bool notices_close(const struct req *r)
+// name. With acks=0 aiokafka then sends Produce 7, and kafka-go Produce 8. Sarama does not watch idle sockets, but it keeps its
+// metadata for ten minutes: with a late close it loses the refused batch as well as its next write.
+static bool gains_by_early_close(const struct req *r)
 {
     static const char *const PREFIXES[] = {"apache-kafka-java ", "librdkafka ", "confluent-kafka-",
-                                           "kafka-python "};
+                                           "kafka-python ", "sarama "};
     const struct census_seen *seen = &r->conn->seen;
     for (size_t i = 0; i < SL_ARRAY_LEN(PREFIXES); i++)
         if (!strncmp(seen->software, PREFIXES[i], strlen(PREFIXES[i])))
@@ -22,7 +23,7 @@ static bool notices_close(const struct req *r)
 void unacked_note(const struct req *r, const struct sl_uuid *topic_id, int32_t partition)
 {
     struct conn *c = r->conn;
-    if (!notices_close(r))
+    if (!gains_by_early_close(r))
         return;
     c->unacked_topic = *topic_id;
     c->unacked_partition = partition;

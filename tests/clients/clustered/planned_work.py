@@ -55,30 +55,31 @@ def elections(ctx):
 
 
 def without_acks(ctx):
-    """The old leader closes the connections of librdkafka and aiokafka before they send another batch, unless their partition stays.
+    """The old leader closes the connections of librdkafka, aiokafka and Sarama before their next batch, unless their partition stays.
     kafka-go does not read idle connections, and can go on writing to its other topics."""
     c = three(ctx, NO_PREFERRED_ELECTIONS)
     old = c.nodes[0]
-    with old.connect() as moves, old.connect() as stays, old.connect() as aiokafka, old.connect() as kafka_go:
+    with old.connect() as moves, old.connect() as stays, old.connect() as aiokafka, old.connect() as kafka_go, old.connect() as sarama:
 
         def write(link, topic, value):
             link.send(wire.PRODUCE, 8 if link is kafka_go else 7, link.produce_body(topic, 0, batch.encode([value]), acks=0))
 
         for link in (aiokafka, kafka_go):
             link.call(wire.API_VERSIONS, 0, b"")
+        sarama.call(wire.API_VERSIONS, 3, b"\0\x07sarama\x021\0")
         for topic, link in (("stays", stays), ("moves", moves)):
             c.create(topic, 1, c.nodes)
             c.write(topic, b"first")
             link.call(wire.API_VERSIONS, 3, b"\0\x0blibrdkafka\x022\0")
-            for offset, writer in enumerate((link, aiokafka, kafka_go), 1):
+            for offset, writer in enumerate((link, aiokafka, kafka_go, sarama), 1):
                 write(writer, topic, b"x")
                 same(b"x", c.read(topic, offset), "the record without an acknowledgement")
         reassign(c, ["moves"], rotated)
         c.prefer()
-        for link in (moves, aiokafka):
+        for link in (moves, aiokafka, sarama):
             c.until(lambda link=link: select.select([link.sock], [], [], 0)[0], "the connection to be closed")
             same(b"", link.sock.recv(1), "what the old leader sends")
-        for offset, writer in enumerate((stays, kafka_go), 4):
+        for offset, writer in enumerate((stays, kafka_go), 5):
             write(writer, "stays", b"y")
             check(writer.metadata().brokers, "a connection gets no response")
             same(b"y", c.read("stays", offset), "the record of the topic that has not moved")
