@@ -1,6 +1,7 @@
 // This file derives the roles of this reactor's partitions from a metadata image.
 #include "engine/repl/repl_private.h"
 
+#include "engine/meta/node_flags.h"
 #include "engine/meta/replica_needs.h"
 #include "engine/shard/hand_over.h"
 #include "engine/shard/slow_replicas.h"
@@ -95,6 +96,7 @@ static void lead(struct replicator *x, struct part *p, const struct meta_topic *
                                 .rack = rack_of(meta_find_broker(img, img->node_id)),
                                 .peers = peers};
     role.hand_over_moves = hand_over_moves(mp, role.min_in_sync);
+    role.hand_over_demotes = mp->hand_over && node_flag_is_set(img, img->node_id, NODE_FLAG_DEMOTED);
     role.removes_slow = t->config->slow_replica_removal && has_elr(x, img);
     role.followers_throttle = mp->isr_n < mp->replicas_n && throttles_followers(t);
     role.throttled = x->owner.leader_throttle.rate && mp->leader_throttled;

@@ -8,7 +8,8 @@
 static const uint64_t AFTER_CANCEL_NS = 10000 * MS, RESEND_NS = 100 * MS, POLL_NS = 50 * MS;
 // A healthy hand-over has ended by then. A move then stops waiting for the replicas that it removes, and a stop for other partitions.
 static const uint64_t USUAL_NS = 250 * MS;
-static const uint64_t OWN_DISK_NS = 2000 * MS; // for which an election waits for the leader's disk alone
+static const uint64_t OWN_DISK_NS =
+    2000 * MS; // for which a demotion or a move waits for the leader's disk alone
 
 const struct hand_over *hand_over_of(const struct part *p)
 {
@@ -230,14 +231,15 @@ static bool own_disk_lags(const struct part *p)
     return hand_over_of(p)->settles || caching_safe_end(p, &e) < hand_over_of(p)->end;
 }
 
-// Only this disk holds an election up, and the partition can do without it. It leaves the ISR, since it lacks what it acknowledges.
+// Only this disk holds a demotion up, and the partition can do without it. It leaves the ISR, since it lacks what it acknowledges.
+// No other election is worth an in-sync replica.
 static bool resigns_instead(const struct part *p)
 {
     const struct hand_over *h = hand_over_of(p);
     const struct leading *x = &p->replica->lead;
     return h->cause == HAND_OVER_ELECTION && has_lasted(p, OWN_DISK_NS) && hand_over_is_asked(p) &&
-           !x->hand_over_moves && x->peers_in_sync >= x->min_in_sync && follower_below(p, h->end) < 0 &&
-           own_disk_lags(p) && !SL_CANARY(ELECTION_AWAITS_DISK);
+           x->hand_over_demotes && !x->hand_over_moves && x->peers_in_sync >= x->min_in_sync &&
+           follower_below(p, h->end) < 0 && own_disk_lags(p) && !SL_CANARY(ELECTION_AWAITS_DISK);
 }
 
 static void note_obstacle(struct part *p, int32_t follower)

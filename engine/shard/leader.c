@@ -326,6 +326,7 @@ void leader_update(struct part *p, const struct replica_lead *lead, bool begins)
         peers_renew(p, lead);
     x->min_in_sync = lead->min_in_sync;
     x->hand_over_moves = lead->hand_over_moves;
+    x->hand_over_demotes = lead->hand_over_demotes;
     // With min.insync.replicas=1 another failure would leave one disk that acknowledges, where two did.
     x->removes_slow =
         lead->removes_slow && lead->min_in_sync >= 2 && x->peers_n >= 2 && !SL_CANARY(SLOW_REPLICA_STAYS);

@@ -64,6 +64,7 @@ struct replica_lead {
     bool throttled;
     bool hand_over_asked;             // by the controller
     bool hand_over_moves;             // it removes this replica, and min.insync.replicas stay in sync
+    bool hand_over_demotes;           // the operator has demoted this broker
     bool followers_throttle;          // those outside of the ISR may pause between their fetches
     bool removes_slow;                // sluice.slow.replica.removal is on, and the cluster has the ELR
     const struct replica_peer *peers; // copied

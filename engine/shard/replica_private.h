@@ -49,6 +49,7 @@ struct leading {
     struct leader_proposal proposal;
     bool hand_over_asked;   // in this partition epoch, and the controller has not refused it
     bool hand_over_moves;   // as in replica_lead
+    bool hand_over_demotes; // likewise
     uint64_t quiet_until;   // no proposal before: the last one was refused
     uint64_t resends_until; // leader_awaits_resends
     bool removes_slow, followers_throttle;

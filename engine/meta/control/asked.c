@@ -136,6 +136,10 @@ struct kp_str asked_obstacle(const struct change *c, struct arena *a)
     if (x && x->postponed && x->follower >= 0)
         return control_text(a, "Broker %d, a follower, has not caught up with the leader, broker %d.",
                             x->follower, leader);
+    if (x && x->postponed && c->was->isr_n > (uint32_t)c->topic->config->min_insync_replicas)
+        return control_text(
+            a, "The disk of the leader, broker %d, is slow. `sluice broker demote %d` does not wait for it.",
+            leader, leader);
     if (x && x->postponed)
         return control_text(
             a, "The disk of the leader, broker %d, is slow, and min.insync.replicas needs it.", leader);

@@ -160,6 +160,25 @@ def slow_disk(ctx):
         c.stop()
 
 
+def disk_hiccup(ctx):
+    """An ordinary election leaves no partition with a single in-sync replica."""
+    c = four(ctx)
+    c.node(1).config["metadata.log.dir"] = ctx.tmp / "metadata"
+    with on_slow_disks(ctx, [c.node(1)]) as disks:
+        c.start()
+        c.create("moved", 1, c.brokers[:2])
+        c.write("moved", b"first")
+        move(c, [2, 1])
+        with c.node(1).connect() as link, disks[c.node(1)].slowed(10_000):
+            link.produce("moved", 0, batch.encode([b"second"]), acks=0)
+            link.metadata()
+            results = c.node(2).call("ElectLeaders", 2, {"TopicPartitions": None, "TimeoutMs": 6000})["ReplicaElectionResults"]
+            same([1, 2], sorted(c.partitions("moved", c.node(2))[0].isr), "the ISR")
+            check("sluice broker demote 1" in str(results), str(results))
+        await_successor(c, "moved")
+        c.stop()
+
+
 def lagging_follower(ctx):
     c = four(ctx)
     start(c)
@@ -260,4 +279,4 @@ def kafka_controls(ctx):
 
 CASES = [no_descriptors]
 LONG = [no_descriptors_at_roll, stuck_metadata, silent_leader, expired_certificate, slow_disk, lagging_follower]
-LONG += [busy_controller, forced_move, old_brokers, old_controller, kafka_forwards, kafka_controls]
+LONG += [disk_hiccup, busy_controller, forced_move, old_brokers, old_controller, kafka_forwards, kafka_controls]

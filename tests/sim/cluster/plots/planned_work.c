@@ -473,6 +473,7 @@ void plot_leader_disk_lags(struct stage *s)
 {
     stage_node(s, 1)->metadata_drive = true;
     begin(s, "1", 20);
+    set_demoted(s, 1, true);
     disks_slow(&s->c, stage_node(s, 1), DISK_DATA, 4 * SEC);
     stage_pass(s, 100 * MS);
     begin_election(s);
