@@ -60,21 +60,16 @@ static int write_id(const struct recovery *run, const struct job *j, int dir, co
     return rc;
 }
 
-// Whether the last run had that topic's log under this name, and the files can be that log.
-static bool was_log_of(const struct recovery *run, const struct job *j, int dir, const struct sl_uuid *id,
-                       const struct log_found *f)
+// Whether the files have no records, and the journal has all of that log. Records in files could be an earlier topic's.
+static bool is_all_in_journal(const struct recovery *run, const struct job *j, int dir,
+                              const struct sl_uuid *id, const struct log_found *f)
 {
-    const struct bdir *d = &run->b->dirs[dir];
-    const struct store_log *sl = store_find_log(d->store, id, j->partition);
-    struct log_expected e = LOG_NOTHING_EXPECTED;
-    if (sl) // a directory that was emptied is a missing log, unless the journal has all of it
-        return !sl->deleted && (f->bytes || (!j->linked && !sl->ckpt.end_position && sl->confirmed <= 0));
-    log_sizes_expect(&run->sizes, id, j->partition, &e);
-    return store_kind(d->store) == STORE_CLEAN && log_sizes_was_in(&run->sizes, id, j->partition, &d->id) &&
-           f->bytes == e.bytes && f->end == e.end && f->epoch == e.epoch;
+    const struct store_log *sl = store_find_log(run->b->dirs[dir].store, id, j->partition);
+    return f->exists && !f->bytes && !j->linked && sl && !sl->deleted && !sl->ckpt.end_position &&
+           sl->confirmed <= 0;
 }
 
-// For a log whose id the last run did not know. The journal goes with this start, so its records would not wait for the operator.
+// For a log whose id the last run did not know.
 // Without a proof the log is set aside, and strays.h keeps its partition from starting empty.
 static int restore_id(struct recovery *run, const struct job *j, int dir, struct stored_topics *topics)
 {
@@ -82,14 +77,18 @@ static int restore_id(struct recovery *run, const struct job *j, int dir, struct
     struct sl_uuid id;
     int rc = stored_topics_find(topics, run->b->meta, j->topic->name, &id);
     if (!sl_uuid_is_zero(&j->topic->id))
-        return !sl_uuid_is_zero(&id) && log_id_is_garbled(&j->topic->id, &id)
+        return !sl_uuid_is_zero(&id) && log_id_is_garbled(&j->topic->id, &id) &&
+                       !SL_CANARY(TOPIC_ID_NOT_RESTORED)
                    ? write_id(run, j, dir, &id, "damaged")
                    : 0;
     struct log_found f = log_measure_files(job_path(run, j, dir, "", path), true);
-    if (f.exists && was_log_of(run, j, dir, &id, &f) && !SL_CANARY(TOPIC_ID_NOT_RESTORED))
+    if (is_all_in_journal(run, j, dir, &id, &f))
         return write_id(run, j, dir, &id, "missing or damaged");
+    const struct meta_topic last = {.name = j->topic->name,
+                                    .id = id}; // a later one of that name lacks nothing
     if (f.bytes || f.end)
-        judge_note(run, j, DOUBT_SHORT, &run->b->dirs[dir].id);
+        judge_note(run, &(struct job){.topic = &last, .partition = j->partition}, DOUBT_SHORT,
+                   &run->b->dirs[dir].id);
     return rc;
 }
 
@@ -147,6 +146,28 @@ static int check_journal(struct recovery *run, const struct bdir *d, struct stor
         free((void *)j->topic);
     }
     return rc;
+}
+
+// The journal goes with this start, so its records would not wait for the operator as a stray directory does.
+static int check_unnamed(struct recovery *run, const struct job *j, struct stored_topics *topics)
+{
+    char path[SL_PATH_BYTES], text[SL_UUID_TEXT_LEN + 1];
+    struct sl_uuid id;
+    struct broker *b = run->b;
+    int dir = __builtin_ctz(j->found);
+    if (!sl_uuid_is_zero(&j->topic->id) || !dir_up(&b->dirs[dir]) ||
+        stored_topics_find(topics, b->meta, j->topic->name, &id))
+        return 0;
+    const struct store_log *sl = store_find_log(b->dirs[dir].store, &id, j->partition);
+    if (!sl || sl->deleted || !stored_topics_is_last(topics, b->meta, j->topic->name, j->partition) ||
+        !log_measure_files(job_path(run, j, dir, "", path), true).bytes)
+        return 0;
+    sl_uuid_to_text(&id, text);
+    return boot_fail(b, -EUCLEAN,
+                     "%s/partition.metadata is missing or damaged, and this may be the only copy: write the "
+                     "lines `version: 0` and "
+                     "`topic_id: %s` to it or, if that log is an earlier topic's, move it out of log.dirs",
+                     path, text);
 }
 
 static int by_id(const void *a, const void *b)
@@ -334,6 +355,8 @@ int recover_node(struct recovery *run)
     rc = rc ? rc : note_each_dir(run, note_dir);
     for (uint32_t i = 0; i < b->dirs_n && !rc; i++)
         rc = b->dirs[i].data && dir_up(&b->dirs[i]) ? list_dir(run, i, &topics) : 0;
+    for (uint32_t i = 0; i < run->n && !rc; i++)
+        rc = check_unnamed(run, &run->jobs[i], &topics);
     stored_topics_free(&topics);
     rc = rc ? rc : store_notes(run); // before a log is set aside
     rc = rc ? rc : find_twins(run);

@@ -20,14 +20,21 @@ bool stored_record_decode(const uint8_t *p, size_t n, uint8_t type, void *out, s
            k->decode(out, p + HEADER_BYTES, n - HEADER_BYTES, p[2], arena) >= 0;
 }
 
-static void note_replicas(struct stored_topics *all, const struct sl_uuid *topic, int32_t partition,
-                          const int32_t *replicas, int32_t n)
+// A set that is null has not changed.
+static void note_set(const struct stored_topics *all, struct points *set, const struct sl_uuid *topic,
+                     int32_t partition, const int32_t *ids, int32_t n)
 {
-    char id[SL_UUID_TEXT_LEN + 1];
-    sl_uuid_to_text(topic, id);
-    if (n == 1 || (n > 1 && points_find(&all->sole, id, partition) >= 0))
-        points_set(&all->sole, id, partition, n == 1 ? replicas[0] : -1);
+    char text[SL_UUID_TEXT_LEN + 1];
+    sl_uuid_to_text(topic, text);
+    if (n >= 0)
+        points_set(set, text, partition, n - meta_ids_have(ids, (uint32_t)n, all->node_id));
 }
+
+#define NOTE_SETS(all, r)                                                                                    \
+    (note_set(all, &(all)->replicas, &(r).topic_id, (r).partition_id, (r).replicas, (r).replicas_n),         \
+     note_set(all, &(all)->isr, &(r).topic_id, (r).partition_id, (r).isr, (r).isr_n),                        \
+     note_set(all, &(all)->elr, &(r).topic_id, (r).partition_id, (r).eligible_leader_replicas,               \
+              (r).eligible_leader_replicas_n))
 
 static void on_record(void *arg, const uint8_t *p, size_t n, bool in_snapshot)
 {
@@ -45,14 +52,15 @@ static void on_record(void *arg, const uint8_t *p, size_t n, bool in_snapshot)
         points_set(&all->places, name, 0, all->n++);
     }
     if (stored_record_decode(p, n, REC_PARTITION, &part, &arena))
-        note_replicas(all, &part.topic_id, part.partition_id, part.replicas, part.replicas_n);
+        NOTE_SETS(all, part);
     if (stored_record_decode(p, n, REC_PARTITION_CHANGE, &change, &arena))
-        note_replicas(all, &change.topic_id, change.partition_id, change.replicas, change.replicas_n);
+        NOTE_SETS(all, change);
     arena_free(&arena);
 }
 
 int stored_topics_find(struct stored_topics *all, struct meta *m, const char *name, struct sl_uuid *id)
 {
+    all->node_id = m->id.node_id;
     if (!all->loaded)
         all->error = raft_peek(m->node->raft, on_record, all);
     all->loaded = true;
@@ -61,19 +69,34 @@ int stored_topics_find(struct stored_topics *all, struct meta *m, const char *na
     return all->error;
 }
 
-bool stored_topics_is_sole(struct stored_topics *all, struct meta *m, const char *name, int32_t partition)
+// -1: not known.
+static int64_t others_in(const struct points *set, struct stored_topics *all, struct meta *m,
+                         const char *name, int32_t partition)
 {
     char text[SL_UUID_TEXT_LEN + 1];
     struct sl_uuid id;
     (void)stored_topics_find(all, m, name, &id);
     sl_uuid_to_text(&id, text);
-    return points_find(&all->sole, text, partition) == m->id.node_id;
+    return points_find(set, text, partition);
+}
+
+bool stored_topics_is_sole(struct stored_topics *all, struct meta *m, const char *name, int32_t partition)
+{
+    return !others_in(&all->replicas, all, m, name, partition);
+}
+
+bool stored_topics_is_last(struct stored_topics *all, struct meta *m, const char *name, int32_t partition)
+{
+    return !others_in(&all->isr, all, m, name, partition) &&
+           others_in(&all->elr, all, m, name, partition) <= 0;
 }
 
 void stored_topics_free(struct stored_topics *all)
 {
     points_free(&all->places);
-    points_free(&all->sole);
+    points_free(&all->replicas);
+    points_free(&all->isr);
+    points_free(&all->elr);
     free(all->ids);
     *all = (struct stored_topics){0};
 }

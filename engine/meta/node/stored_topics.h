@@ -10,7 +10,9 @@ struct stored_topics {
     bool loaded;
     int error;            // of that
     struct points places; // by name: the index in `ids`
-    struct points sole;   // by topic id as text, and partition: the broker of its only replica, or -1
+    int32_t node_id;
+    struct points replicas, isr,
+        elr; // by topic id as text, and partition: how many other brokers that set has
     struct sl_uuid *ids;
     uint32_t n, cap;
 };
@@ -20,6 +22,8 @@ struct stored_topics {
 int stored_topics_find(struct stored_topics *all, struct meta *m, const char *name, struct sl_uuid *id);
 // As above. Whether that log last had this node as the partition's only replica. False after an error.
 bool stored_topics_is_sole(struct stored_topics *all, struct meta *m, const char *name, int32_t partition);
+// The same for: no other replica is in the ISR or the ELR.
+bool stored_topics_is_last(struct stored_topics *all, struct meta *m, const char *name, int32_t partition);
 void stored_topics_free(struct stored_topics *all);
 
 #endif

@@ -1,17 +1,23 @@
 """Logs that a node cannot match with a topic, and losses that it has found: nothing starts empty, or is deleted, on a guess."""
 
+import pathlib
 import re
 import shutil
 import subprocess
 import time
 
-from lib import batch
+from lib import batch, tiering
+from lib.cluster import CLUSTER_ID, SHORT_SESSION
 from lib.results import check, same
 
 from .disks import give_up, values
+from .levels import feature_record
 from .life import small
-from .missing import SMALL, WRITTEN, cluster, fill, remove
+from .missing import SMALL, WRITTEN, cluster, fill, left, remove
+from .recovery import recover
 
+COMPACT = (f"min.compaction.lag.ms={10**14}", "cleanup.policy=compact")
+NO_DELAY = {"log.segment.delete.delay.ms": 0, "sluice.topic.delete.delay.ms": 0}
 SNAPSHOTS = {
     "metadata.log.max.record.bytes.between.snapshots": 1,
     "internal.metadata.log.segment.bytes": 2048,
@@ -26,7 +32,7 @@ def garbled(text):
 DAMAGES = {
     "removed": lambda f: f.unlink(),
     "emptied": lambda f: f.write_text(""),
-    "appended": lambda f: f.write_text(f.read_text() + "line\n"),
+    "appended": lambda f: f.write_text(f.read_text().rstrip() + "line\n"),
     "garbled": lambda f: f.write_text(garbled(f.read_text())),
     "long": lambda f: f.write_bytes(bytes(5000)),
 }
@@ -41,6 +47,10 @@ def strays(node):
     return sorted(d.name.partition("-0.")[0] for d in node.data.glob("*-stray"))
 
 
+def incomplete(node):
+    return sorted(re.findall(r"records are missing partition=(\S+)-0", node.said()))
+
+
 def put_back(node, topic):
     """Follows the remedy in its log, with an editor of Windows."""
     told = re.search(rf"only copy partition={topic}-0;.* run `(mv \S+ (\S+))`, and write the lines `(.*?)` and `(.*?)`", node.said())
@@ -51,19 +61,66 @@ def put_back(node, topic):
 
 
 def damaged_topic_id(ctx):
-    """The journal or the last shutdown proves whose log it is, so the only replica keeps all its records."""
+    """The only replica keeps all its records, also those in the journal. Only a garbled id proves itself."""
     c, a = cluster(ctx, "alone")
     fill(c, DAMAGES)
-    for offset, end in enumerate((a.kill, a.stop, a.kill), len(WRITTEN)):
+    for offset, end in enumerate((a.stop, a.kill), len(WRITTEN)):
         end()
         for topic, damage in DAMAGES.items():
-            if topic != "long" or offset > len(WRITTEN):
-                damage(a.data / f"{topic}-0/partition.metadata")
+            damage(a.data / f"{topic}-0/partition.metadata")
+        if end == a.stop:
+            a.start()
+            a.stop()
+        for topic in sorted(DAMAGES.keys() - {"garbled"}):
+            if end == a.stop:
+                put_back(a, topic)
+                continue
+            a.refused("may be the only copy")
+            told = re.search(r"(/\S+) is missing or damaged.* the lines `(.*?)` and `(.*?)`", a.said())
+            pathlib.Path(told[1]).write_text(f"{told[2]}\n{told[3]}\n")
         c.start()
         same(dict.fromkeys(DAMAGES, offset), {topic: c.write(topic, b"new") for topic in DAMAGES}, "next offsets")
     for topic in DAMAGES:
-        same(WRITTEN + [b"new"] * 3, values(c, topic), f"records of {topic}")
+        same(WRITTEN + [b"new"] * 2, values(c, topic), f"records of {topic}")
     same([], strays(a), "strays")
+    c.stop()
+
+
+def log_of_earlier_topic(ctx):
+    """It is copied over its successor's without partition.metadata, and has the same size."""
+    c, a = cluster(ctx, "replicated")
+    for topic, end in (("stopped", a.stop), ("killed", a.kill)):
+        log, copy = a.data / f"{topic}-0", a.dir / "copy"
+        for value in (b"old", b"new"):
+            c.create(topic, replicas=c.brokers)
+            c.write(topic, value)
+            a.stop()
+            if value == b"old":
+                shutil.copytree(log, copy, ignore=shutil.ignore_patterns("partition.metadata"))
+            c.start()
+            if value == b"old":
+                c.sluice("topic", "delete", topic, "-y")
+        end()
+        shutil.rmtree(log)
+        copy.rename(log)
+        c.start()
+        c.prefer()
+        same([b"new"], values(c, topic), f"records of {topic}")
+    same(["killed", "stopped"], strays(a), "strays")
+    c.stop()
+
+
+def stray_of_earlier_topic(ctx):
+    """It does not keep a topic offline that was created again while the node was down."""
+    c, a, _ = small(ctx)
+    c.start()
+    fill(c, ["t"])
+    a.kill()
+    (a.data / "t-0/partition.metadata").write_text("")
+    c.sluice("topic", "delete", "t", "-y")
+    c.create("t", replicas=[a])
+    c.start()
+    same((0, ["t"]), (c.write("t", b"new"), strays(a)), "first offset, and strays")
     c.stop()
 
 
@@ -92,7 +149,6 @@ def only_copy_waits(ctx, controller="sluice"):
     b.stop()
     c.write("last", b"second")
     a.stop()
-    (a.data / "sluice.sizes").unlink()  # as after Kafka
     for topic in topics:
         (a.data / f"{topic}-0/partition.metadata").write_text("")
     for end in (a.kill, a.stop):
@@ -157,6 +213,110 @@ def loss_outlives_restarts(ctx):
     c.stop()
 
 
+def gap_stays_known(ctx):
+    """No replica can fill it. Each start reports it, until the segment is back, or its offsets are deleted or given up."""
+    topics = ["compacted", "given-up", "restored", "trimmed"]
+    for mode in ("standalone", "alone"):
+        c, a = cluster(ctx, mode)
+        fill(c, topics)
+        c.sluice("topic", "alter", "compacted", *COMPACT)
+        a.stop()
+        segment = a.segments("restored")[1]
+        content = segment.read_bytes()
+        for topic in topics:
+            remove(a.data, topic, [1])
+        for end in (a.stop, a.kill, a.stop, None):
+            c.start()
+            same(topics, incomplete(a), f"reported losses ({mode})")
+            same([left([1])] * len(topics), [values(c, topic) for topic in topics], f"records ({mode})")
+            if end:
+                end()
+        a.call("DeleteRecords", 1, {"Topics": [{"Name": "trimmed", "Partitions": [{"PartitionIndex": 0, "Offset": 2}]}], "TimeoutMs": 9000})
+        for topic in topics[:2]:
+            c.sluice("topic", "alter", topic, "sluice.damage.give.up=0:1-1")
+        a.stop()
+        segment.write_bytes(content)
+        for end in (a.kill, c.stop):
+            c.start()
+            same([], incomplete(a), f"reported losses at the end ({mode})")
+            same(WRITTEN, values(c, "restored"), f"restored records ({mode})")
+            end()
+
+
+def log_with_gap_leads(ctx):
+    """A compacted one is replaced after a later start. A sole replica gets a follower."""
+    c, a = cluster(ctx, "replicated")
+    b = c.brokers[1]
+    fill(c, ["t"])
+    c.sluice("topic", "alter", "t", *COMPACT)
+    c.create("sole", replicas=[a], config=SMALL)
+    for value in WRITTEN:
+        c.write("sole", value)
+    b.stop()
+    a.stop()
+    for topic in ("t", "sole"):
+        remove(a.data, topic, [1])
+    a.start()
+    same(left([1]), values(c, "t"), "records of the last in-sync replica")
+    c.start()
+    a.call("AlterPartitionReassignments", 0, {"Topics": [{"Name": "sole", "Partitions": [{"PartitionIndex": 0, "Replicas": [a.id, b.id]}]}]})
+    c.until(lambda: len(c.partitions("sole")[0].isr) == 2, "the reassignment")
+    for _ in range(2):
+        a.stop()
+        c.start()
+        c.prefer()
+        same([WRITTEN, left([1])], [values(c, "t"), values(c, "sole")], "records")
+    same([], incomplete(a), "reported losses at the end")
+    c.stop()
+
+
+def journal_of_only_replica(ctx):
+    """The node refuses to start without it, so that it can still be put back."""
+    c, a, _ = small(ctx, {"sluice.writeback.age.ms": 600_000})
+    journal = a.data / "sluice.journal.d"
+    c.start()
+    c.create("t", replicas=[a])
+    c.write("t", b"first")
+    a.kill()
+    journal.rename(a.dir / "away")
+    a.refused(f"sluice log give-up {a.data} --journal")
+    (a.dir / "away").rename(journal)
+    c.start()
+    same([b"first"], values(c, "t"), "records")
+    a.kill()
+    shutil.rmtree(journal)
+    give_up(ctx, a.data, "--journal")
+    c.start()
+    c.write("t", b"second")
+    c.stop()
+
+
+def only_copy_at_old_level(ctx):
+    """At metadata.version 3.6-IV2 partitions have no directories. Both remedies work all the same."""
+    c, a, _ = small(ctx, session=SHORT_SESSION)
+    controller = c.node(1)
+    controller.data.mkdir(parents=True, exist_ok=True)
+    (controller.data / "meta.properties").write_text(f"version=1\nnode.id=1\ncluster.id={CLUSTER_ID}\n")
+    (controller.data / "bootstrap.checkpoint").write_bytes(batch.encode([feature_record("metadata.version", 14)]))
+    c.start()
+    for topic in ("only", "unwanted"):
+        c.create(topic, replicas=[a])
+        c.write(topic, b"first")
+    a.stop()
+    for topic in ("only", "unwanted"):
+        (a.data / f"{topic}-0/partition.metadata").write_text("")
+    for end in (a.kill, a.stop):
+        a.start()
+        with a.connect() as wire:
+            check(wire.produce("only", 0, batch.encode([b"early"])).error, "an empty log takes records")
+        end()
+    put_back(a, "only")
+    give_up(ctx, a.data, "unwanted-0")
+    c.start()
+    same([1, 0], [c.write(topic, b"new") for topic in ("only", "unwanted")], "next offsets")
+    c.stop()
+
+
 def outgrow(c, away):
     """Restarts the controller, whose log then begins after the end of that broker's."""
     controller, b = c.node(1), c.running[0]
@@ -173,28 +333,105 @@ def outgrow(c, away):
     c.until(grown, "the metadata log to be trimmed")
 
 
-def deleted_while_away(ctx):
-    c, a, b = small(ctx, {"log.segment.delete.delay.ms": 0, "sluice.topic.delete.delay.ms": 0})
-    c.start()
-    fill(c, ["kept", "gone"])
+def await_report(c, node, topic):
+    """Until its log has its last registration, from after an append."""
+
+    def progress():
+        return (node.data / "sluice.progress").read_bytes().split()[-1]
 
     def reported():
-        progress = (a.data / "sluice.progress").read_bytes().split()[-1]
+        last = progress()
         time.sleep(0.5)  # for a report of the last appends
-        stored = next(a.data.glob("__cluster_metadata-0/*.log")).read_bytes().partition(b"gone")[2]
-        return progress in (a.data / "sluice.progress").read_bytes() and b"sluice.progress." + progress in stored
+        stored = b"".join(f.read_bytes() for f in node.data.glob("__cluster_metadata-0/*.log"))
+        return before != last == progress() and b"sluice.progress." + last in stored
 
+    before = progress()
+    c.write(topic, b"new")
     c.until(reported, "the node's log to have its last registration")
+
+
+def miss_deletion(ctx, store):
+    """Returns with the controller and the first broker down. Only that one has used `store`."""
+    c, a, b = small(ctx, {**NO_DELAY, **tiering.CONFIG, **tiering.Directory(ctx.tmp / "other").settings()})
+    a.config = store.settings()
+    c.start()
+    fill(c, ["kept"])
+    c.create("gone", replicas=[a], config={**tiering.TOPIC, **SMALL})
+    for value in WRITTEN:
+        c.write("gone", value)
+    a.stop()
+    c.start()
+    tiering.wait_remote(a, "gone")
+    await_report(c, a, "kept")
     a.kill()
     c.sluice("topic", "delete", "gone", "-y")
     c.node(1).stop()
+    return c, a, b
+
+
+def deleted_while_away(ctx):
+    """The local log is removed, and nothing is written to the remote store or deleted there."""
+    store = tiering.Directory(ctx.tmp / "store")
+    c, a, b = miss_deletion(ctx, store)
+    objects = store.list()
     outgrow(c, a)
     c.start()
     check("fetched a snapshot" in a.said(), "the node has read the deletion from the log")
     same([], strays(a), "strays")
     c.until(lambda: not list(a.data.glob("gone-*")), "the removal of the files")
     b.stop()
-    same(WRITTEN, values(c, "kept"), "records")
+    same([*WRITTEN, b"new"], values(c, "kept"), "records")
+    time.sleep(1)  # ten rounds of the remote tasks
+    c.stop()
+    check(tiering.objects(store, "gone"), "the topic has no remote segment")
+    same(objects, store.list(), "objects")
+
+
+def deleted_across_recovery(ctx):
+    c, a, b = miss_deletion(ctx, tiering.Directory(ctx.tmp / "store"))
+    b.kill()
+    (c.node(1).data / "__cluster_metadata-0/sluice.tail").write_bytes(b"damaged")  # or there is nothing to recover
+    recover(c.node(1), 0, "is now the only voter", "--yes")
+    shutil.rmtree(b.data / "__cluster_metadata-0")
+    c.node(1).start()
+    b.start()
+    c.node(1).stop()
+    outgrow(c, a)
+    a.refused("from before the quorum was recovered")
+    shutil.rmtree(a.data / "__cluster_metadata-0")
+    a.start()
+    same(["gone"], strays(a), "strays")
+    c.stop()
+
+
+def restore_goes_unnoticed(ctx):
+    """The restored quorum reaches the epoch and offset of a broker's log, which follows it. A later snapshot lacks one of its topics."""
+    c, a, b = small(ctx, NO_DELAY)
+    controller = c.node(1)
+    c.start()
+    fill(c, ["kept"])
+    c.stop()
+    for node in (controller, b):
+        shutil.copytree(node.data, node.dir / "backup")
+    c.start()
+    c.create("young", replicas=[a])
+    c.write("young", b"first")
+    c.stop()
+    for node in (controller, b):
+        shutil.rmtree(node.data)
+        (node.dir / "backup").rename(node.data)
+        node.start()
+    with b.connect() as wire:
+        for i in range(100):
+            wire.alter_config("kept", {"retention.bytes": str(10**9 + i)})
+    a.start()
+    c.create("later", replicas=[a])
+    await_report(c, a, "later")
+    a.kill()
+    controller.stop()
+    outgrow(c, a)
+    a.start()
+    same(["young"], strays(a), "strays")
     c.stop()
 
 
@@ -245,4 +482,5 @@ def restored_quorum(ctx):
 
 
 CASES = [damaged_topic_id, garbled_standalone, only_copy_waits, loss_outlives_restarts, deleted_while_away, restored_quorum]
-LONG = [only_copy_under_kafka]
+CASES += [restore_goes_unnoticed, gap_stays_known, journal_of_only_replica, only_copy_at_old_level]
+LONG = [stray_of_earlier_topic, log_of_earlier_topic, only_copy_under_kafka, deleted_across_recovery, log_with_gap_leads]

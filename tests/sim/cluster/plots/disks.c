@@ -495,8 +495,6 @@ void plot_unnamed_replica(struct stage *s)
         (round ? stage_stop : stage_power_cut)(s, 1);
         stage_await_sets(s, "t", "", "12");
         stage_remove(s, 1, "/data/t-0/partition.metadata");
-        if (round) // or the file would be written again
-            stage_remove(s, 1, DISKS_METADATA_PATH "/sluice.sizes");
         return_in_turn(s);
     }
 }
@@ -508,10 +506,12 @@ static void end_somehow(struct stage *s)
 
 void plot_unnamed_only_replica(struct stage *s)
 {
-    (void)begin(s, "41", "1");
+    static const char PATH[] = "/data/t-0/partition.metadata";
+    struct machine *m = begin(s, "41", "1");
     for (int round = 0; round < 3; round++) {
         end_somehow(s);
-        stage_remove(s, 1, "/data/t-0/partition.metadata");
+        SL_ASSERT(
+            !sim_disk_poke(m->host, PATH, strlen("version: 0\ntopic_id: ") + run_below(s->r, 16), "bad", 3));
         stage_up(s, "1");
         stage_verify(s, "t");
     }
