@@ -193,6 +193,21 @@ def lagging_follower(ctx):
     c.stop()
 
 
+def slow_new_replica(ctx):
+    """The leader keeps it out of the ISR, although it has copied everything."""
+    c = four(ctx, {"min.insync.replicas": 2})
+    with on_slow_disks(ctx, [c.node(3)]) as disks:
+        c.start()
+        c.create("moved", 1, c.brokers[:2])
+        with writers.writing(c, ["librdkafka"], ["defaults"], period=0.05, replicas=c.brokers) as load:
+            load.flows(60)
+            with disks[c.node(3)].slowed(200):
+                c.until(lambda: all(3 not in p.isr for p in c.partitions(load.topics[0])), "broker 3 to leave the ISR")
+                said = sluice(c, "spread", "moved", "--without", "2", "--timeout", "2s", status=1)
+                check("moved-0 waits for broker 3 to join the ISR" in said, said)
+        c.stop()
+
+
 def busy_controller(ctx):
     """The leader's reports wait behind other requests for longer than a silence may last, while its heartbeats pass them."""
     c, clients = four(ctx), 200
@@ -279,4 +294,4 @@ def kafka_controls(ctx):
 
 CASES = [no_descriptors]
 LONG = [no_descriptors_at_roll, stuck_metadata, silent_leader, expired_certificate, slow_disk, lagging_follower]
-LONG += [disk_hiccup, busy_controller, forced_move, old_brokers, old_controller, kafka_forwards, kafka_controls]
+LONG += [disk_hiccup, slow_new_replica, busy_controller, forced_move, old_brokers, old_controller, kafka_forwards, kafka_controls]

@@ -19,6 +19,10 @@ enum {
     CAUSE_MAX = MOVES_CAUSE_MAX
 };
 enum { HAND_OVER_MS = 5000, ELECTION_TRIES = 3 }; // a leader reports an obstacle within the former
+enum {
+    NEARLY_COPIED_BYTES = 1 << 20,
+    JOIN_MS = 10000
+}; // a replica that lacks less usually joins the ISR in that time
 
 // ---- requests -------------------------------------------------------------------------------------------------------------
 // Groups the next chosen partitions from *at on by topic, as many as one request takes. Returns the number of topics.
@@ -258,6 +262,23 @@ static bool hasten_hand_overs(struct layout *l, char obstacle[CAUSE_MAX])
     return moves_elect(l, obstacle);
 }
 
+// A leader keeps a slow replica out of the ISR, also when that has caught up. Returns whether a move waits for one that may be such.
+static bool warn_of_outsider(const struct layout *l)
+{
+    for (const struct layout_part *p = l->parts; p < l->parts + l->parts_n; p++) {
+        struct id_list needed = needed_replicas(p);
+        for (int32_t i = 0; i < needed.n; i++) {
+            if (id_list_has(p->removing, needed.v[i]) || id_list_has(p->isr, needed.v[i]))
+                continue;
+            cli_warn("%s-%d waits for broker %d to join the ISR; `sluice doctor` shows whether it is kept "
+                     "out as slow",
+                     p->topic, p->index, needed.v[i]);
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool follow_copies(struct layout *l)
 {
     if (!layout_read(l))
@@ -265,6 +286,7 @@ static bool follow_copies(struct layout *l)
     struct sample first = take_sample(l), changed = first;
     uint64_t timeout = client_deadline(l->c->client) - first.at, unblocked_at = first.at, show_at = 0;
     char obstacle[CAUSE_MAX] = "";
+    uint64_t warn_at = first.at + JOIN_MS * MS;
     while (l->moving) {
         struct sample now = take_sample(l);
         uint64_t elapsed = now.at - first.at;
@@ -272,6 +294,11 @@ static bool follow_copies(struct layout *l)
             show_progress(l->c, &first, &now);
             show_at = now.at + SL_MIN(SECOND + elapsed / 2, 30 * SECOND);
         }
+        if (now.moving != changed.moving || now.blocked ||
+            now.left > (int64_t)now.moving * NEARLY_COPIED_BYTES)
+            warn_at = now.at + JOIN_MS * MS;
+        if (now.at >= warn_at && warn_of_outsider(l))
+            warn_at = UINT64_MAX;
         if (now.copied != changed.copied || now.moving != changed.moving)
             changed = now;
         if (now.blocked < now.moving)
