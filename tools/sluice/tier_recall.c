@@ -15,6 +15,7 @@
 #include "engine/io/fiber.h"
 #include "engine/io/space.h"
 #include "engine/log/journal/store.h"
+#include "engine/log/recover/points.h"
 #include "engine/meta/tier/recall.h"
 #include "engine/meta/tier/restore.h"
 #include "tools/cli/logfile.h"
@@ -25,6 +26,7 @@ struct recall {
     struct tier_tool *t;
     struct store *dirs[DIRS_MAX];
     uint32_t dirs_n;
+    struct points inferred;
 };
 
 static int file_failed(struct recall *r, int rc, const char *path)
@@ -114,13 +116,28 @@ static int on_segment(void *arg, const struct io_dirent *e)
     return 0;
 }
 
-// Whether the segments in `dir` reach back to every object that has not expired.
-static bool has_records(const char *dir, const struct survey_partition *x)
+// Leader epochs are cut at the log start, also if the broker stopped before it could mark that in the store.
+static int64_t first_with_epoch(const char *dir)
+{
+    char path[SL_PATH_BYTES];
+    struct epoch_cache epochs = {0};
+    struct logfile f;
+    snprintf(path, sizeof(path), "%s/leader-epoch-checkpoint", dir);
+    bool is_read = !logfile_open(&f, path) && !epoch_cache_parse(&epochs, (const char *)f.data, f.len);
+    int64_t first = is_read && epochs.count ? epochs.e[0].start_offset : 0;
+    logfile_close(&f);
+    epoch_cache_destroy(&epochs);
+    return first;
+}
+
+// Whether the segments in `dir` reach back to every object that has not expired. `inferred`: its row in TIER_STARTS_FILE.
+static bool has_records(const char *dir, const struct survey_partition *x, int64_t inferred)
 {
     int64_t first = INT64_MAX;
     bool has = !fio_listdir(dir, on_segment, &first);
+    int64_t start = inferred == first ? 0 : first_with_epoch(dir);
     for (uint32_t i = 0; i < x->objects_n; i++)
-        has &= x->objects[i].end > first || survey_expired(x, &x->objects[i]);
+        has &= x->objects[i].end > first || x->objects[i].end <= start || survey_expired(x, &x->objects[i]);
     return has;
 }
 
@@ -135,7 +152,8 @@ static bool has_partition(const struct recall *r, const struct survey_topic *top
         snprintf(dir, sizeof(dir), "%.1000s/%s-%d", store_dir(r->dirs[i]), topic->name, x->partition);
         snprintf(path, sizeof(path), "%s/partition.metadata", dir);
         has = !logfile_open(&f, path) && !partition_metadata_parse((const char *)f.data, f.len, &id) &&
-              sl_uuid_eq(&id, &topic->id) && has_records(dir, x);
+              sl_uuid_eq(&id, &topic->id) &&
+              has_records(dir, x, points_find(&r->inferred, topic->name, x->partition));
         logfile_close(&f);
     }
     return has;
@@ -150,10 +168,12 @@ static bool holds_only_copies(struct recall *r)
     char path[SL_PATH_BYTES];
     bool only = !*cfg_str(t->cfg, CFG_SLUICE_TIER_URL) && tier_own_find(t->cfg, TIER_EMBEDDED, path) == 1 &&
                 (t->port || !tier_connect(t)) && !tier_survey_list(t->port, t->cluster_id, NULL, &s, &t->why);
+    only &= !points_load(&r->inferred, cfg_str(t->cfg, CFG_METADATA_LOG_DIR), TIER_STARTS_FILE);
     for (const struct survey_topic *x = s.topics; x < s.topics + s.topics_n; x++)
         for (uint32_t i = 0; i < x->parts_n && !x->deleted; i++)
             only &= has_partition(r, x, &x->parts[i]);
     tier_survey_free(&s);
+    points_free(&r->inferred);
     return only;
 }
 

@@ -91,8 +91,13 @@ def recall_keeps_embedded_store(ctx):
     broker.config[SYSTEM] = "false"
     check("move it out" in tier(ctx, broker, "recall", status=1)[1], "the advice")
     broker.config[SYSTEM] = "true"
+    broker.config["sluice.tier.read.only"] = "true"  # so the store does not learn of the deletion
     broker.start()
     same(before, values(ctx, broker), "records")
+    Cli(ctx, broker.bootstrap).run("topic", "trim", "t", "--before", 37, "-y")
+    broker.stop()
+    tier(ctx, broker, "recall")
+    check(not (broker.data / "sluice.tier.d").exists(), "deleted records keep the embedded store")
 
 
 def missed_by_recall(ctx):
