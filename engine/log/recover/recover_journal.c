@@ -8,7 +8,6 @@
 #include "engine/base/canary.h"
 #include "engine/base/point.h"
 #include "engine/base/sort.h"
-#include "engine/log/tier/tier.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -77,7 +76,7 @@ static int load_checkpoint(struct journal_recovery *r, const struct ckpt_log *c)
                        (long long)c->segment_base, c->end_position);
     l->incarnation = SL_MAX(l->incarnation, c->incarnation);
     // No fence vouches for the checkpoint's start, so log_choose_start needs the epochs as they are.
-    l->start_inferred = l->log_start < c->log_start && tier_env_has_store(l->env);
+    l->start_inferred = l->log_start < c->log_start && (l->tier || l->cfg.tiered || l->cfg.copy_disabled);
     l->log_start = SL_MAX(l->log_start, c->log_start);
     l->leader_epoch = c->leader_epoch;
     r->end = r->ckpt_end = c->end_offset;

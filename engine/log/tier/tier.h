@@ -26,9 +26,8 @@ struct tier_owner {
 // ---- a shard ----------------------------------------------------------------------------------------------------------------
 // Sets env->tier. `owner` is static. 0 or -ENOMEM.
 int tier_env_create(struct log_env *env, struct tier_host *host, const struct tier_owner *owner);
-bool tier_env_has_store(const struct log_env *env); // of any environment
-void tier_env_start(struct log_env *env);           // on its reactor, once the journal is open
-bool tier_env_flush(struct log_env *env);           // once a turn; true: it did something
+void tier_env_start(struct log_env *env); // on its reactor, once the journal is open
+bool tier_env_flush(struct log_env *env); // once a turn; true: it did something
 // Work ends within a second; tier_env_is_busy until then.
 void tier_env_stop(struct log_env *env);
 bool tier_env_is_busy(const struct log_env *env);

@@ -311,11 +311,6 @@ int tier_env_create(struct log_env *logs, struct tier_host *host, const struct t
     return host->bucket && !(env->port = bucket_port_create(host->bucket, logs->r)) ? -ENOMEM : 0;
 }
 
-bool tier_env_has_store(const struct log_env *logs)
-{
-    return logs->tier && logs->tier->port;
-}
-
 void tier_env_start(struct log_env *logs)
 {
     struct tier_env *env = logs->tier;
