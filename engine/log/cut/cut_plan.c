@@ -1,4 +1,5 @@
 // The plan says where a log will end after truncation, and what its producer state is there.
+#include "engine/log/compacted_txns.h"
 #include "engine/log/cut/cut_private.h"
 #include "engine/log/format/producer_budget.h"
 
@@ -133,6 +134,13 @@ static int load_snapshot(struct cut *c, int64_t *at)
     return 0;
 }
 
+static int end_compacted_txns(struct cut *c, int64_t snapshot)
+{
+    return c->l->cfg.compacted || c->l->was_compacted
+               ? log_end_compacted_txns(c->l, &c->producers, snapshot, c->end)
+               : 0;
+}
+
 // As a rule a cut takes a few batches that their producers' entries still list. Else up to a segment has to be read.
 static int find_producers(struct cut *c)
 {
@@ -147,7 +155,7 @@ static int find_producers(struct cut *c)
     rc = load_snapshot(c, &from);
     if (!rc && from < c->end)
         rc = walk(c, from, apply_up_to_end);
-    return SL_MIN(rc, 0);
+    return rc < 0 ? rc : end_compacted_txns(c, from);
 }
 
 // No local record is left.
@@ -199,6 +207,7 @@ int log_ensure_snapshot(struct log *l, int64_t base)
     rc = recover_list(l->dir, &c.dir);
     rc = rc ? rc : load_snapshot(&c, &from);
     rc = rc ? rc : walk(&c, from, apply_batch);
+    rc = rc < 0 ? rc : end_compacted_txns(&c, from);
     size_t n = producer_state_snapshot_size(&c.producers);
     uint8_t *image = rc < 0 ? NULL : malloc(n);
     if (image)

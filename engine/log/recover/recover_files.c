@@ -8,6 +8,7 @@
 #include "engine/base/crc32c.h"
 #include "engine/base/path_sizes.h"
 #include "engine/batch/legacy.h"
+#include "engine/log/compacted_txns.h"
 #include "engine/log/format/textfiles.h"
 
 #include <errno.h>
@@ -20,8 +21,10 @@ struct scan {
     const struct log_left *left;
     struct recover_dir *dir;
     int64_t end;
-    bool unclean;  // leader-epoch-checkpoint may be older than the batches
-    int32_t epoch; // the highest of the batches so far
+    int64_t snapshot; // the offset of the one that the producers come from
+    bool has_gaps;    // in the batches since, where a marker may have been
+    bool unclean;     // leader-epoch-checkpoint may be older than the batches
+    int32_t epoch;    // the highest of the batches so far
     uint8_t *buf;
     size_t cap;
     struct segment_scan
@@ -181,6 +184,8 @@ static int apply(struct scan *sc, const struct batch_info *b, int64_t from)
 {
     struct producer_completed done = {.first_offset = -1};
     int rc = 0;
+    sc->has_gaps |=
+        b->base_offset > sc->l->producers.end_offset || (batch_info_is_control(b) && !b->record_count);
     if (b->base_offset >= from)
         rc = b->magic < BATCH_MAGIC_V2
                  ? producer_state_apply(&sc->l->producers, b) // it has no producer
@@ -278,11 +283,21 @@ static int pass_damaged(struct scan *sc, struct segment *s, uint32_t *pos, int64
                : 0;
 }
 
+// The batches below `end` have been applied.
+static int end_compacted_txns(struct scan *sc, int64_t end)
+{
+    struct producer_state *producers = &sc->l->producers;
+    return sc->has_gaps || producers->end_offset < end
+               ? log_end_compacted_txns(sc->l, producers, sc->snapshot, end)
+               : 0;
+}
+
 // Loads the newest snapshot, and applies the later batches of segments that begin below `end`. After a clean shutdown there are
 // none.
 static int restore_producers(struct scan *sc, int64_t end)
 {
-    int64_t from = load_snapshot(sc, end);
+    int64_t from = sc->snapshot = load_snapshot(sc, end);
+    sc->has_gaps = false;
     if (from < 0 || from >= end)
         return (int)SL_MIN(from, 0);
     uint32_t i = 0, pos;
@@ -299,7 +314,7 @@ static int restore_producers(struct scan *sc, int64_t end)
         if (rc)
             return rc;
     }
-    return 0;
+    return end_compacted_txns(sc, end);
 }
 
 // An empty last segment continues the one before it, as a roll leaves it; one whose name lies within that was a roll that
@@ -391,33 +406,10 @@ static bool lacks_its_end(const struct scan *sc, uint32_t i)
            recover_last_snapshot(sc->dir) < l->segments[i + 1]->base_offset;
 }
 
-// The snapshot at *loaded is older than compaction, which may have removed the marker of a transaction that was open there. That one
-// would stay open for ever, so the snapshot at `base`, where the scan is now, takes over if it knows that it has ended.
-static int end_compacted_txns(struct log *l, int64_t base, int64_t *loaded)
-{
-    const struct producer_txns *open = &l->producers.ongoing;
-    struct producer_state later;
-    bool ended = false;
-    if (base <= *loaded || !open->count || open->t[0].first_offset >= *loaded)
-        return 0;
-    producer_state_init(&later, 0);
-    bool is_sound = !log_read_snapshot(l, base, &later);
-    for (uint32_t i = 0; is_sound && i < open->count && open->t[i].first_offset < *loaded; i++) {
-        const struct producer_entry *e = producer_state_find(&later, open->t[i].producer_id);
-        ended |= !e || e->txn_first_offset != open->t[i].first_offset;
-    }
-    producer_state_destroy(&later);
-    if (!ended)
-        return 0;
-    *loaded = base;
-    return log_read_snapshot(l, base, &l->producers);
-}
-
 static int check_from(struct scan *sc, uint32_t first)
 {
     struct log *l = sc->l;
     int64_t base = l->segments[first]->base_offset;
-    int64_t loaded = base;
     int rc = restore_producers(sc, base);
     sc->end = base;
     log_aborted_cut_end(l, base); // what follows is read
@@ -425,7 +417,7 @@ static int check_from(struct scan *sc, uint32_t first)
         struct segment *s = l->segments[i];
         bool overlaps = s->base_offset < sc->end;
         uint32_t pos = 0;
-        rc = belongs(sc, i, first, overlaps) ? end_compacted_txns(l, s->base_offset, &loaded) : 0;
+        rc = belongs(sc, i, first, overlaps) ? end_compacted_txns(sc, s->base_offset) : 0;
         rc = rc || overlaps ? rc : scan_segment(sc, s, &pos, base);
         if (!rc && (!belongs(sc, i, first, overlaps) || lacks_its_end(sc, i)))
             rc = check_hole(sc, s, pos);
@@ -448,6 +440,7 @@ static int check_from(struct scan *sc, uint32_t first)
         if (!rc)
             rc = sync_segment(s);
     }
+    rc = rc ? rc : end_compacted_txns(sc, sc->end);
     rc = rc ? rc : drop_state_behind(sc);
     return rc ? rc : fio_sync_dir(l->dir);
 }

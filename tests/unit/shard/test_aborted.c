@@ -2,6 +2,8 @@
 // whatever offset, after any end of the broker, and when parts of the log have gone.
 #include "engine/log/aborted.h"
 #include "engine/log/clean/compact.h"
+#include "engine/log/cut/cut.h"
+#include "engine/log/exclusive.h"
 #include "tests/rig/log_inside.h"
 #include "tests/rig/shard.h"
 #include "tests/unit/base/sample.h"
@@ -626,6 +628,60 @@ static void snapshot_older_than_compaction(void **state)
     over_a_restart(begin_inside_a_transaction, remove_indexes, abort_between_rounds);
 }
 
+// The transaction of producer 2 has records and loses its marker, so it is open again. That of producer 0 has ended for good.
+static void truncate_compacted(struct broker *b)
+{
+    reset();
+    begin_inside_a_transaction(b);
+    struct log *l = t_log(b, 0, 0);
+    int64_t first = end;
+    data(b, 2);
+    marker(b, 2, true);
+    close_segment(b);
+    assert_int_equal(compact_once(b), 1);
+    assert_int_equal(log_acquire(l, LOG_OP_TRUNCATE, UINT64_MAX), 0);
+    assert_int_equal(log_cut(l, --end), 0);
+    log_release(l, LOG_OP_TRUNCATE);
+    memset(fate + first, OPEN, (size_t)(end - first));
+    read_everywhere(b, true);
+    marker(b, 2, false);
+    abort_between_rounds(b);
+}
+
+static void truncation_into_compacted(struct broker *b)
+{
+    t_boot_ok(b);
+    t_run(b, truncate_compacted);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(truncation_into_compacted, 56)
+
+static void rebuild_snapshot(struct broker *b)
+{
+    char path[1500];
+    uint8_t *image = NULL;
+    size_t n = 0;
+    struct producer_state rebuilt = {0};
+    reset();
+    begin_inside_a_transaction(b);
+    snprintf(path, sizeof(path), "%s/txn-0/%020lld.snapshot", b->dir, (long long)end);
+    assert_int_equal(fio_unlink(path, false), 0);
+    assert_int_equal(log_ensure_snapshot(t_log(b, 0, 0), end), 0);
+    assert_int_equal(fio_read_file(path, 4096, &image, &n), 0);
+    assert_int_equal(producer_state_snapshot_load(&rebuilt, image, n, end, 0, INT64_MAX), 0);
+    assert_int_equal(rebuilt.ongoing.count, 0);
+    producer_state_destroy(&rebuilt);
+    free(image);
+}
+
+static void snapshot_rebuilt_across_compacted(struct broker *b)
+{
+    t_boot_ok(b);
+    t_run(b, rebuild_snapshot);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(snapshot_rebuilt_across_compacted, 57)
+
 static bool retention_ends, retention_has_ended;
 
 // As on a disk that is short of space. Now and then a segment expires.
@@ -668,6 +724,44 @@ static void verification_beside_retention(void **state)
 {
     over_a_restart(uncompacted_part, falsify_without_sums, compact_beside_retention);
 }
+
+// Retention needs life_lock.
+static void watch_reads_under_lock(void *arg)
+{
+    struct broker *b = arg;
+    uint64_t read = 0;
+    for (; !retention_ends; fiber_sleep(50000)) {
+        if (!read || !t_log_life_lock(t_log(b, 0, 0))->held)
+            read = sim_world_stats(b->w)->bytes_read;
+        assert_in_range(sim_world_stats(b->w)->bytes_read - read, 0, 3 * 4096);
+    }
+    retention_has_ended = true;
+}
+
+static void compact_watched(struct broker *b)
+{
+    b->topics[0].config.max_compaction_lag_ms =
+        INT64_MAX; // or each segment's first batch is read under the lock
+    log_set_config(t_log(b, 0, 0), &b->topics[0].config);
+    fiber_sleep(T_SECOND);
+    retention_ends = retention_has_ended = false;
+    assert_non_null(fiber_spawn(b->r, watch_reads_under_lock, b, 0));
+    assert_int_equal(compact_once(b), 1);
+    for (retention_ends = true; !retention_has_ended;)
+        fiber_sleep(50000);
+}
+
+static void retention_passes_verification(struct broker *b)
+{
+    reset();
+    t_boot_ok(b);
+    t_run(b, uncompacted_part);
+    assert_int_equal(t_stop(b), 0);
+    t_boot_ok(b);
+    t_run(b, compact_watched);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(retention_passes_verification, 58)
 
 // ---- a large index ------------------------------------------------------------------------------------------------------
 #define INDEX_FILE "/data/t-0/00000000000000000000.txnindex"
@@ -856,7 +950,10 @@ int main(void)
         T_BOTH_ENTRIES(compacted),
         T_SIM_ENTRY(compaction_verifies),
         cmocka_unit_test(snapshot_older_than_compaction),
+        T_SIM_ENTRY(truncation_into_compacted),
+        T_SIM_ENTRY(snapshot_rebuilt_across_compacted),
         cmocka_unit_test(verification_beside_retention),
+        T_SIM_ENTRY(retention_passes_verification),
         T_SIM_ENTRY(start_compares_sums),
         cmocka_unit_test(outcomes_outlast_their_markers),
         T_SIM_ENTRY(large_index_is_appended_to),
