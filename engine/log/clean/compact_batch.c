@@ -345,7 +345,7 @@ static int filter_item(struct compact_job *j, struct compact_item *item)
         return rc;
     bool mark =
         !has_horizon(&x.info) && !j->rules->defers_horizons && v.kept && (v.tombstones || item->no_data);
-    if (v.kept && v.kept == x.info.record_count && !mark && !x.is_legacy)
+    if ((v.kept || item->retain_empty) && v.kept == x.info.record_count && !mark && !x.is_legacy)
         item->unchanged = true;
     else if (v.kept)
         rc = write_some(j, &x, &v, mark, &item->size);

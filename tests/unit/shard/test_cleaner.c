@@ -33,7 +33,8 @@ static uint64_t counted(struct broker *b, enum metric_id id)
     return metric_get(reactor_metrics(b->r), id);
 }
 
-static void produce(struct broker *b, int topic, uint32_t bytes)
+// With a producer id only one batch can be written.
+static void produce_as(struct broker *b, int topic, uint32_t bytes, int64_t producer_id)
 {
     for (uint32_t written = 0; written < bytes; written += BATCH) {
         struct batch_builder builder = {0};
@@ -41,6 +42,9 @@ static void produce(struct broker *b, int topic, uint32_t bytes)
         struct t_append x;
         const uint8_t *out = NULL;
         size_t n = 0;
+        options.producer_id = producer_id;
+        if (producer_id >= 0)
+            options.base_sequence = options.producer_epoch = 0;
         for (int64_t at = ends_of(b, topic).appended_end, i = 0; i < RECORDS; i++) {
             char key[24], value[VALUE];
             (void)snprintf(key, sizeof(key), "%lld", (long long)((at + i) % keys[topic]));
@@ -57,6 +61,11 @@ static void produce(struct broker *b, int topic, uint32_t bytes)
         t_append_start(b, &x, topic, 0, copy, (uint32_t)n, RECORDS, -1);
         assert_int_equal(t_append_end(b, &x), 0);
     }
+}
+
+static void produce(struct broker *b, int topic, uint32_t bytes)
+{
+    produce_as(b, topic, bytes, -1);
 }
 
 static void open_log(struct broker *b, int topic, const char *name, uint32_t segment_bytes)
@@ -316,6 +325,22 @@ static void unchanged_is_not_written(struct broker *b)
     assert_in_range(log_segment_count(log_at(b, TABLE)), 1, 5);
 }
 
+// An idle producer's last batch stays without its records.
+static void emptied_batch_is_unchanged(struct broker *b)
+{
+    open_with_unique_keys(b);
+    keys[TABLE] = RECORDS;
+    produce_as(b, TABLE, BATCH, 7);
+    keys[TABLE] = UINT32_MAX;
+    add_segment(b, TABLE, drawn(b, 30, 80) * BATCH);
+    keys[TABLE] = RECORDS;
+    add_segment(b, TABLE, 100 * BATCH);
+    (void)bytes_to_compact(b, TABLE);
+    add_segment(b, TABLE, drawn(b, 3, 10) * BATCH);
+    uint64_t written = bytes_to_compact(b, TABLE);
+    assert_in_range(written, BATCH, 4 * BATCH);
+}
+
 // One batch in the middle of a segment is replaced, so those before it have to be copied after all.
 static void change_after_unchanged_batches(struct broker *b)
 {
@@ -384,6 +409,29 @@ static void side_passes_are_bounded(struct broker *b)
     assert_in_range(rounds, 2, 12);
     await_compacted(b, OTHER, ends_of(b, OTHER).appended_end, 30);
     check_table(b, OTHER, ends_of(b, OTHER).appended_end);
+}
+
+static bool always(void *ctx)
+{
+    return true;
+}
+
+// A coordinator's log needs no allowance, so only its cost keeps it from being rewritten in side passes again and again.
+static void side_passes_learn_of_many_keys(struct broker *b)
+{
+    const struct compactor_config config = {
+        .map_bytes = 16 << 10, .load_factor = 0.9, .bytes_per_second = 1e300};
+    struct compactor *side = compactor_create(b->r, &config);
+    struct compactable what;
+    compactor_set_owner(side, &(struct compactor_owner){.may_split = always, .side = true});
+    open_with_unique_keys(b);
+    add_segment(b, TABLE, drawn(b, 60, 100) * BATCH);
+    fiber_sleep(T_SECOND);
+    for (int round = 0; round < 2; round++)
+        assert_int_equal(log_compact(log_at(b, TABLE), side), 1);
+    assert_int_equal(log_compactable(log_at(b, TABLE), &what), 0);
+    assert_true(log_compaction_cost(log_at(b, TABLE), side, &what) > 20.0 * (double)what.dirty_bytes);
+    compactor_destroy(side);
 }
 
 // ---- what the operator sees -----------------------------------------------------------------------------------------------------
@@ -519,8 +567,10 @@ SCRIPT(1, failing)
 SCRIPT(sample_of(2, 20), retention_follows_the_round)
 SCRIPT(sample_of(2, 20), unchanged_is_not_written)
 SCRIPT(sample_of(2, 20), change_after_unchanged_batches)
+SCRIPT(sample_of(1, 20), emptied_batch_is_unchanged)
 SCRIPT(sample_of(2, 20), no_space_to_merge)
 SCRIPTS(sample_of(1, 8), many_keys_beside_large, use_a_small_map, side_passes_are_bounded)
+SCRIPT(sample_of(1, 8), side_passes_learn_of_many_keys)
 SCRIPT(1, only_cancelled)
 
 int main(void)
@@ -538,8 +588,10 @@ int main(void)
         cmocka_unit_test(test_retention_follows_the_round),
         cmocka_unit_test(test_unchanged_is_not_written),
         cmocka_unit_test(test_change_after_unchanged_batches),
+        cmocka_unit_test(test_emptied_batch_is_unchanged),
         cmocka_unit_test(test_no_space_to_merge),
         cmocka_unit_test(test_many_keys_beside_large),
+        cmocka_unit_test(test_side_passes_learn_of_many_keys),
         cmocka_unit_test(test_only_cancelled),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
