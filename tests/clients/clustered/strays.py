@@ -259,7 +259,8 @@ def log_with_gap_leads(ctx):
     a.start()
     same(left([1]), values(c, "t"), "records of the last in-sync replica")
     c.start()
-    a.call("AlterPartitionReassignments", 0, {"Topics": [{"Name": "sole", "Partitions": [{"PartitionIndex": 0, "Replicas": [a.id, b.id]}]}]})
+    both = [{"PartitionIndex": 0, "Replicas": [a.id, b.id]}]
+    a.call("AlterPartitionReassignments", 0, {"Topics": [{"Name": "sole", "Partitions": both}]})
     c.until(lambda: len(c.partitions("sole")[0].isr) == 2, "the reassignment")
     for _ in range(2):
         a.stop()
