@@ -517,7 +517,7 @@
     X(PARTIAL_COPY_LEADS, "mistakes: a copy that lacks segments is served while the original is missing")    \
     X(DISPLACED_IS_NEW, "mistakes: a log that was moved to a missing directory is created empty")            \
     X(JOURNAL_NOT_MISSED, "mistakes: a standalone broker starts without its journal")                        \
-    X(TOPIC_ID_NOT_RESTORED, "node: the journal of a log with a damaged partition.metadata is dropped")      \
+    X(TOPIC_ID_NOT_RESTORED, "node: a log with a garbled topic id is set aside")                             \
     X(ONLY_COPY_SET_ASIDE, "node: an empty log replaces an only copy that was set aside")                    \
     X(LOSS_FORGOTTEN, "node: at the second start a lost segment passes for compaction")                      \
     X(ANY_SNAPSHOT_DELETES, "node: the snapshot of a restored quorum deletes the topics that it lacks")      \
