@@ -4,7 +4,8 @@
 // A round runs in a lane. The first lane takes any log. The side lanes take only those whose round is far shorter than every one
 // that is running, so a small table waits for no large one, and the large one keeps a share of the disk and the rate.
 // A log whose keys do not fit a side lane's map is rewritten several times there. Such rounds together may take an eighth of the bytes
-// of the first lane's log; after that it waits for the first lane, unless it is a coordinator's.
+// of the first lane's log; after that it waits for the first lane, unless it is a coordinator's. If it grows meanwhile, that allowance is
+// renewed.
 // While a log with many keys waits for a large map (engine/log/clean/budget.h), the others are compacted; when the map is there, such a
 // log goes first.
 //
@@ -332,6 +333,11 @@ static double least_running_cost(const struct cleaner *c)
     return least;
 }
 
+static bool grows_while_waiting(const struct part_cleaning *x)
+{
+    return x->dirty_bytes > x->due_bytes + x->due_bytes / 4;
+}
+
 // `turn` is that of the first lane.
 static void start_round(struct cleaner *c, struct lane *lane, enum cleaner_turn turn)
 {
@@ -348,6 +354,9 @@ static void start_round(struct cleaner *c, struct lane *lane, enum cleaner_turn 
         lane->cost = log_compaction_cost(p->log, lane->compactor, &d->what);
         bool borrows = log_compaction_borrows(p->log, lane->compactor, &d->what);
         lane->split_bytes = d->of_coordinator ? 0 : bytes;
+        if (side && lane->split_bytes > c->split_allowance && lane->cost > (double)bytes &&
+            lane->cost <= most && grows_while_waiting(&p->cleaning))
+            c->split_allowance = (uint64_t)most;
         if (lane->split_bytes > c->split_allowance) // only if one round may do
             most = (double)bytes;
         bool fits = side ? lane->cost <= most : turn != (borrows ? CLEANER_WAITS : CLEANER_READY);

@@ -411,6 +411,29 @@ static void side_passes_are_bounded(struct broker *b)
     check_table(b, OTHER, ends_of(b, OTHER).appended_end);
 }
 
+static void growing_beside_large(struct broker *b)
+{
+    many_keys_beside_large(b);
+}
+
+// Its producers do not wait for compaction, so it must not wait for the long round.
+static void growing_log_keeps_side_passes(struct broker *b)
+{
+    int64_t large = begin_long_round(b);
+    CONFIGURE(b, OTHER, c->compacted = true);
+    for (int waited = 0; waited < 25; waited++) { // until the allowance is spent
+        fiber_sleep(T_SECOND);
+        if (is_compacted(b, OTHER, ends_of(b, OTHER).appended_end)) {
+            add_segment(b, OTHER, 6 * BATCH);
+            waited = 0;
+        }
+    }
+    int64_t end = ends_of(b, OTHER).appended_end;
+    add_segment(b, OTHER, 4 * BATCH);
+    await_compacted(b, OTHER, end, 20);
+    assert_false(is_compacted(b, TABLE, large));
+}
+
 static bool always(void *ctx)
 {
     return true;
@@ -570,6 +593,7 @@ SCRIPT(sample_of(2, 20), change_after_unchanged_batches)
 SCRIPT(sample_of(1, 20), emptied_batch_is_unchanged)
 SCRIPT(sample_of(2, 20), no_space_to_merge)
 SCRIPTS(sample_of(1, 8), many_keys_beside_large, use_a_small_map, side_passes_are_bounded)
+SCRIPTS(sample_of(1, 8), growing_beside_large, use_a_small_map, growing_log_keeps_side_passes)
 SCRIPT(sample_of(1, 8), side_passes_learn_of_many_keys)
 SCRIPT(1, only_cancelled)
 
@@ -591,6 +615,7 @@ int main(void)
         cmocka_unit_test(test_emptied_batch_is_unchanged),
         cmocka_unit_test(test_no_space_to_merge),
         cmocka_unit_test(test_many_keys_beside_large),
+        cmocka_unit_test(test_growing_beside_large),
         cmocka_unit_test(test_side_passes_learn_of_many_keys),
         cmocka_unit_test(test_only_cancelled),
     };
