@@ -581,6 +581,18 @@ static int put_starts(struct recall *r, struct dir *d)
     return changed ? write_starts(r, d) : 0;
 }
 
+// A row that sluice.tier overrules would count again when that file has gone.
+static int drop_confirmed_starts(struct recall *r)
+{
+    const char *dir = cfg_str(r->t->cfg, CFG_METADATA_LOG_DIR);
+    bool changed = false;
+    for (const struct dir *d = r->dirs; d < r->dirs + r->t->dirs_n; d++)
+        for (const struct part *p = d->parts; p < d->parts + d->parts_n; p++)
+            if (p->file.remote || p->file.log_start >= p->local_start)
+                changed |= points_lower(&r->inferred, p->name.topic, p->name.partition, -1);
+    return changed ? file_failed(r, points_write(&r->inferred, dir, TIER_STARTS_FILE), dir) : 0;
+}
+
 static int put_plain_format(struct recall *r, const char *dir)
 {
     char path[SL_PATH_BYTES];
@@ -647,6 +659,7 @@ int tier_recall(struct tier_recall *x)
         rc = commit_dir(&r, d);
     for (struct dir *d = r.dirs; d < end && !rc; d++)
         rc = put_starts(&r, d);
+    rc = rc ? rc : drop_confirmed_starts(&r);
     for (struct dir *d = r.dirs; d < end && !rc; d++)
         rc = finish_dir(&r, d);
     rc = rc ? rc : put_plain_format(&r, cfg_str(x->cfg, CFG_METADATA_LOG_DIR));

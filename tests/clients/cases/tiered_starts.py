@@ -139,6 +139,25 @@ def uploaded_segments_removed(ctx):
     check_kept(ctx, broker, store, *before)
 
 
+def recall_ends_doubt(ctx):
+    """The start that was once inferred has become the true one, and the store is given up after the recall."""
+    broker, store = uploaded_and_local(ctx, "doubt")
+    broker.start()
+    wait_until((broker.data / "t-0/sluice.tier").exists, LIMIT, "sluice.tier")
+    broker.stop()
+    remove_front(broker)
+    start = tiering.segments(broker, "t")[0]
+    broker.start()
+    Cli(ctx, broker.bootstrap).run("topic", "trim", "t", "--before", start, "-y")
+    before = values(ctx, broker)
+    broker.stop()
+    tier(ctx, broker, "recall")
+    with outage(store):
+        broker.start()
+        same(start, start_of(broker), "the log start")
+        same(before, values(ctx, broker), "records")
+
+
 def crashes_with_tiering_off(ctx):
     broker, store = uploaded_and_local(ctx, "off")
     broker.start()
@@ -206,5 +225,5 @@ def recorded_start_needs_no_store(ctx):
 def run(ctx):
     if not ctx.upstream:
         more = [moved_and_recalled, missed_by_recall, hole_before_local_start, recorded_start_needs_no_store]
-        more += [crashes_with_tiering_off, expired_by_kafka, recall_keeps_embedded_store]
+        more += [crashes_with_tiering_off, expired_by_kafka, recall_keeps_embedded_store, recall_ends_doubt]
         tiering.run_all(ctx, "tiered_starts", [moved, moved_without_epochs, uploaded_segments_removed], more)
