@@ -226,6 +226,9 @@ static void apply_to(struct node *n, const struct doubt *d, const struct meta_to
     if (d->kind == DOUBT_AT) {
         x->pin = place_of(n, &d->dir);
         x->pin_stored = true;
+    } else if (version_partition(n->m) < 1 && d->kind != DOUBT_GIVE_UP) {
+        // These records cannot express a doubt. A replica that waits for a stray is stored as unsynced.
+        x->lost_its_id |= d->kind == DOUBT_SHORT || d->kind == DOUBT_UNSYNCED;
     } else if (d->kind == DOUBT_PARTIAL) {
         apply_partial(n, d, t, index, x);
     } else if (concerns(n, d, &t->partitions[index], x)) {
@@ -252,8 +255,7 @@ void identity_apply_notes(struct node *n, const struct meta_image *img)
     struct identity *k = &n->identity;
     k->changed |= k->noted.n > 0;
     for (uint32_t i = 0; i < k->noted.n; i++)
-        if (version_partition(n->m) >= 1 ? k->noted.v[i].kind != DOUBT_AT
-                                         : k->noted.v[i].kind == DOUBT_GIVE_UP)
+        if (k->noted.v[i].kind != DOUBT_AT)
             apply(n, img, &k->noted.v[i]);
     doubts_free(&k->noted);
 }
@@ -270,7 +272,7 @@ bool identity_await_stray(struct node *n, const struct meta_topic *t, uint32_t i
     bool waits = sl_uuid_eq(named_id(n, p, x), &STRAY_DIR);
     bool may_be_only = is_needed(n, p) && (has_id || x->is_short);
     if ((has_id && x->is_short) || version_partition(n->m) < 1) // there no log counts as short
-        may_be_only = is_only_original(n, p);
+        may_be_only = is_only_original(n, p) && (has_id || x->lost_its_id);
     if (x->copies || x->given_up || p->leader != NO_LEADER ||
         (!waits && (!may_be_only || named == NAMED_MISSING || named == NAMED_LOST)))
         return false;
