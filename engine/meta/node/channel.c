@@ -122,10 +122,13 @@ static int try_once(struct node *n, struct meta_ask *a, uint64_t deadline)
 {
     const struct route *route = route_of(a->api);
     enum lane lane = lane_of(a, route);
+    bool connects = !peer_up(&n->lanes[lane]);
     struct peer *p = open_lane(n, lane, deadline);
     int16_t error = KERR_NONE;
     if (!p)
         return -EAGAIN;
+    if (connects && lane == LANE_LIFE)
+        history_note_connection(n);
     if (p != &n->lanes[lane]) // a timeout breaks the connection, and must not do so sooner than a heartbeat's
         deadline = node_in(n, CONNECT_MS);
     publish_versions(n, p);

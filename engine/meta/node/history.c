@@ -5,8 +5,8 @@
 // appends (progress.c). A snapshot that has the last registration of this node's log descends from that log up to the last report.
 // A topic that existed at a report is *witnessed*. The node's own snapshot does not tell which came first.
 //
-// The node's log may itself join two histories, if a restored quorum had reached its epoch and offset when it started. So a report counts
-// only if the quorum has named each topic on the node's disks since the start, as it does when a replica rejoins its ISR.
+// The node's log may itself join two histories, if a restored quorum had reached its epoch and offset when it connected. So a report counts
+// only if the quorum has named each topic on the node's disks since then, as it does when a replica rejoins its ISR.
 #include "engine/meta/node/node_private.h"
 
 #include "engine/meta/replica_needs.h"
@@ -32,16 +32,34 @@ int64_t history_next_report(const struct node *n, int64_t last)
 {
     uint32_t random;
     io_random(reactor_io(n->m->r), &random, sizeof(random));
-    int64_t next = (last / STEP + 1 + last % 2) * STEP + random % STEP;
-    return next - next % WITNESS_UNIT + (has_inherited_log(n) ? 2 : 0);
+    int64_t next = (last / STEP + 1 + last % 2) * STEP + random % (STEP / 2);
+    return next - next % WITNESS_UNIT + 2;
+}
+
+// Only the first attempt can count, since a controller refuses a value that goes back.
+int64_t history_report_to_send(const struct node *n)
+{
+    const struct progress *x = &n->progress;
+    bool counts = x->stored % WITNESS_UNIT == 2 && x->sent < x->stored && !has_inherited_log(n);
+    return counts ? x->stored - 2 : x->stored;
+}
+
+void history_note_connection(struct node *n)
+{
+    n->history.fetched_from = n->status->end;
+    for (struct held *h = n->held; h; h = h->hh.next)
+        h->inherited = true;
 }
 
 // Returns whether it is a new report that counts. One that is repeated was there before the topics in between.
+// Releases up to 0.6.0 count in twos, and prove nothing.
 static bool note_registration(struct node *n, struct history_mark mark)
 {
     if (mark.progress <= n->history.last.progress)
         return false;
-    bool counted = n->history.last.progress % WITNESS_UNIT == 0, counts = mark.progress % WITNESS_UNIT == 0;
+    int64_t last = n->history.last.progress;
+    bool counted = last % WITNESS_UNIT == 0;
+    bool counts = mark.progress % WITNESS_UNIT == 0 && last && mark.progress - last >= STEP / 2;
     n->history.last = mark;
     n->history.has_new_topics |= !counts;
     for (struct held *h = n->held; h && counted && !counts; h = h->hh.next)
@@ -84,9 +102,7 @@ static void on_stored(void *node, const uint8_t *p, size_t len, bool in_snapshot
 void history_load(struct node *n)
 {
     n->history.stored_end = n->status->high_watermark;
-    n->history.fetched_from = n->status->end;
-    for (struct held *h = n->held; h; h = h->hh.next)
-        h->inherited = true;
+    history_note_connection(n);
     if (n->held)
         (void)raft_peek(n->raft, on_stored, n);
 }

@@ -148,8 +148,8 @@ static int send_registration(struct node *n, int64_t timeout_ms)
         .name = kp_str_of(capacity_feature(m->cfg, capacity)), .max_supported_version = 1};
     features[r.features_n++] = (struct kp_broker_registration_request_feature){
         .name = KP_STR_LIT(META_FEATURE_BORROWS), .max_supported_version = 1};
+    snprintf(progress, sizeof(progress), META_FEATURE_PROGRESS "%lld", (long long)history_report_to_send(n));
     n->progress.sent = n->progress.stored;
-    snprintf(progress, sizeof(progress), META_FEATURE_PROGRESS "%lld", (long long)n->progress.sent);
     features[r.features_n++] = (struct kp_broker_registration_request_feature){.name = kp_str_of(progress),
                                                                                .max_supported_version = 1};
     int rc = channel_ask(n, KEY_BROKER_REGISTRATION, &r, &out, timeout_ms);

@@ -62,7 +62,7 @@ struct held_part {
     bool pin_stored : 1;                            // sluice.doubt has the pin
     bool moved_back : 1;                            // and keeps it for this run
     bool fresh : 1;       // the log was created for the reassignment that is under way
-    bool lost_its_id : 1; // it waits for a stray that has no topic id
+    bool lost_its_id : 1; // a stray that has no topic id may be its log
     bool own_history : 1; // the log is known not to be a stale copy
 };
 // The logs of a topic on this broker's disks.
@@ -73,7 +73,7 @@ struct held {
     uint32_t parts_n;
     bool removed;            // a record has said so, or history.c
     bool created, witnessed; // history.c has met its TopicRecord, and a later report
-    bool inherited;          // found at the start, and no record that was fetched since has named it
+    bool inherited;          // no record has named it since the last connection to a controller
     bool unproven;           // since the last image a snapshot was read that may be of another history
     bool unsettled;          // to be looked at with the next image, changed or not
     int16_t error;           // of the shards
@@ -100,7 +100,7 @@ struct history {
         int64_t epoch, progress;
     } last;               // this broker's last registration in the node's log
     int64_t stored_end;   // of what was committed at the start
-    int64_t fetched_from; // the end of the log then
+    int64_t fetched_from; // the end of the log at the last connection
     int64_t snapshot_end; // of the snapshot that is being read; 0: there is none
     bool has_new_topics;  // history_load has met one since the last report
 };
@@ -283,7 +283,9 @@ void history_end_snapshot(struct node *n);                // the state has all o
 // After it was applied.
 void history_note_record(struct node *n, int64_t offset, const uint8_t *p, size_t len);
 int64_t history_next_report(const struct node *n,
-                            int64_t last); // the progress after `last`: even, and at least 2 more
+                            int64_t last);            // the progress after `last`: even, and at least 2 more
+int64_t history_report_to_send(const struct node *n); // progress.stored, or 2 less if the report counts
+void history_note_connection(struct node *n); // heartbeats have a new one, perhaps to a restored quorum
 
 // ---- stored_topics.c. Whether it is a sound record of that type. *out then points into it, and into the arena.
 bool stored_record_decode(const uint8_t *p, size_t n, uint8_t type, void *out, struct arena *arena);

@@ -3,6 +3,7 @@
 import pathlib
 import re
 import shutil
+import signal
 import subprocess
 import time
 
@@ -294,7 +295,7 @@ def journal_of_only_replica(ctx):
 
 def only_copy_at_old_level(ctx):
     """At metadata.version 3.6-IV2 partitions have no directories. Both remedies work all the same."""
-    c, a, _ = small(ctx, session=SHORT_SESSION)
+    c, a, b = small(ctx, session=SHORT_SESSION)
     controller = c.node(1)
     controller.data.mkdir(parents=True, exist_ok=True)
     (controller.data / "meta.properties").write_text(f"version=1\nnode.id=1\ncluster.id={CLUSTER_ID}\n")
@@ -315,6 +316,18 @@ def only_copy_at_old_level(ctx):
     give_up(ctx, a.data, "unwanted-0")
     c.start()
     same([1, 0], [c.write(topic, b"new") for topic in ("only", "unwanted")], "next offsets")
+    c.sluice("topic", "delete", "unwanted", "-y")
+    c.until(lambda: not (a.data / "unwanted-0").exists(), "the deletion")
+    c.stop()
+    controller.config = {"broker.session.timeout.ms": 600_000}  # a fenced broker gets no sole replica
+    c.start()
+    a.proc.send_signal(signal.SIGSTOP)
+    again = {"Name": "unwanted", "NumPartitions": -1, "ReplicationFactor": -1, "Assignments": [{"PartitionIndex": 0, "BrokerIds": [a.id]}]}
+    same(0, b.call("CreateTopics", 7, {"Topics": [again], "timeoutMs": 30000})["Topics"][0]["ErrorCode"], "error of CreateTopics")
+    a.kill()
+    a.start()
+    check("may be the only copy" not in a.said(), "a new topic waits for an old stray")
+    same((0, ["unwanted"]), (c.write("unwanted", b"new"), strays(a)), "first offset, and strays")
     c.stop()
 
 
@@ -338,13 +351,13 @@ def await_report(c, node, topic):
     """Until its log has its last registration, from after an append."""
 
     def progress():
-        return (node.data / "sluice.progress").read_bytes().split()[-1]
+        return int((node.data / "sluice.progress").read_bytes().split()[-1])
 
     def reported():
         last = progress()
         time.sleep(0.5)  # for a report of the last appends
         stored = b"".join(f.read_bytes() for f in node.data.glob("__cluster_metadata-0/*.log"))
-        return before != last == progress() and b"sluice.progress." + last in stored
+        return before != last == progress() and any(b"sluice.progress.%d" % sent in stored for sent in (last - 2, last))
 
     before = progress()
     c.write(topic, b"new")
@@ -436,6 +449,39 @@ def restore_goes_unnoticed(ctx):
     c.stop()
 
 
+def restore_beside_running_broker(ctx):
+    """As above, but the broker is only paused, and the backup has its registration."""
+    c, a, b = small(ctx, {**NO_DELAY, "broker.session.timeout.ms": 600_000})
+    controller = c.node(1)
+    c.start()
+    c.create("kept", replicas=[a])
+    b.stop()
+    controller.stop()
+    shutil.copytree(controller.data, controller.dir / "backup")
+    controller.start()
+    c.create("young", replicas=[a])
+    await_report(c, a, "young")
+    controller.kill()
+    c.write("young", b"unreported")
+    a.proc.send_signal(signal.SIGSTOP)
+    shutil.rmtree(controller.data)
+    (controller.dir / "backup").rename(controller.data)
+    controller.start()
+    b.start()
+    with b.connect() as wire:
+        for i in range(100):
+            wire.alter_config("kept", {"retention.bytes": str(10**9 + i)})
+    a.proc.send_signal(signal.SIGCONT)
+    c.create("later", replicas=[a])
+    await_report(c, a, "later")
+    a.kill()
+    controller.stop()
+    outgrow(c, a)
+    a.start()
+    same(["young"], strays(a), "strays")
+    c.stop()
+
+
 def restored_quorum(ctx):
     """The others are restored from before a creation and a reassignment. Both logs are kept, also if one is put back after kill -9."""
     c, a, b = small(ctx)
@@ -485,3 +531,4 @@ def restored_quorum(ctx):
 CASES = [damaged_topic_id, garbled_standalone, only_copy_waits, loss_outlives_restarts, deleted_while_away, restored_quorum]
 CASES += [restore_goes_unnoticed, gap_stays_known, journal_of_only_replica, only_copy_at_old_level]
 LONG = [stray_of_earlier_topic, log_of_earlier_topic, only_copy_under_kafka, deleted_across_recovery, log_with_gap_leads]
+LONG += [restore_beside_running_broker]
