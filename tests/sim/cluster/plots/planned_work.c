@@ -196,20 +196,39 @@ static void end_slowness(struct stage *s)
     disks_slow(&s->c, stage_node(s, load.slowed), DISK_ALL, 0);
 }
 
-// A replica that is slow enough leaves the ISR, and stays out. Work that needs it can go on only when its trouble has ended.
-static const struct meta_partition *heal_outsiders(struct stage *s)
+static bool slowed_is_kept_out(struct stage *s)
 {
     const struct meta_partition *p = stage_partition(s, "t");
-    if (load.slowed && meta_ids_have(p->replicas, p->replicas_n, load.slowed) &&
-        !meta_ids_have(p->isr, p->isr_n, load.slowed) && now(s) > load.slowed_at + 5 * SEC)
-        end_slowness(s);
-    return p;
+    return load.slowed && meta_ids_have(p->replicas, p->replicas_n, load.slowed) &&
+           !meta_ids_have(p->isr, p->isr_n, load.slowed) && now(s) > load.slowed_at + 5 * SEC;
+}
+
+// A replica that is slow enough leaves the ISR, and stays out. Work that needs it can go on only when its trouble has ended.
+// Its probation begins then, and so does the time limit.
+static void await_work(struct stage *s, bool (*is_done)(struct stage *s), const char *failure)
+{
+    bool done = false;
+    STAGE_AWAIT(s, slowed_is_kept_out(s) || (done = is_done(s)), "%s", failure);
+    if (done)
+        return;
+    end_slowness(s);
+    STAGE_AWAIT(s, is_done(s), "%s", failure);
+}
+
+static bool needs_no_election(struct stage *s)
+{
+    return elect(s) == KERR_ELECTION_NOT_NEEDED;
+}
+
+static bool move_has_ended(struct stage *s)
+{
+    const struct meta_partition *p = stage_partition(s, "t");
+    return !p->adding_n && !p->removing_n;
 }
 
 static void elect_until_done(struct stage *s)
 {
-    STAGE_AWAIT(s, heal_outsiders(s) && elect(s) == KERR_ELECTION_NOT_NEEDED,
-                "t does not get its preferred leader");
+    await_work(s, needs_no_election, "t does not get its preferred leader");
 }
 
 static void set_demoted(struct stage *s, int32_t id, bool demoted)
@@ -226,8 +245,7 @@ static void set_demoted(struct stage *s, int32_t id, bool demoted)
 static void move_and_wait(struct stage *s, const char *replicas)
 {
     stage_move(s, "t", replicas);
-    STAGE_AWAIT(s, !heal_outsiders(s)->adding_n && !stage_partition(s, "t")->removing_n,
-                "t does not move to {%s}", replicas);
+    await_work(s, move_has_ended, "the move of t does not end");
 }
 
 // ---- the plots --------------------------------------------------------------------------------------------------------------
