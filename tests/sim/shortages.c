@@ -60,6 +60,7 @@ static void strike_start(void *arg)
 void shortages_at_start(struct run *r)
 {
     r->shortage_lasted = false;
+    r->shortage_ends = 0;
     shortages_scatter(r, r->host);
     if (run_chance(r, 1, 6))
         sim_at(r->w, run_skewed(r, 1000, 100 * MS), strike_start, r);

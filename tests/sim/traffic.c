@@ -464,11 +464,12 @@ static bool read_part(struct traffic *t, struct mpart *p, struct verify *v)
         model_saw_hw(run->model, p, known, hw);
         model_verify_bytes(run->model, v, asked, b, (uint64_t)n);
         free(b);
-        empty = n ? 0 : empty + 1;
+        // A read that finds no descriptor or memory waits until there is some (S8).
+        empty = n ? 0 : empty + (sim_now_ns(run->w) >= run->shortage_ends);
         if (v->next < hw && empty > 2000)
             run_fail(run, "%s-%d: nothing comes at offset %lld below the high watermark %lld", p->topic->name,
                      p->n, (long long)v->next, (long long)hw);
-        if (empty)
+        if (!n)
             fiber_sleep(200000);
     }
     model_verify_end(run->model, v, hw);
