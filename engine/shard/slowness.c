@@ -22,6 +22,9 @@ enum { SMALL_BYTES = 256 << 10, NS_PER_BYTE = 100 };
 static const uint64_t STRAIN_NS = 5 * SECOND, USUAL_NS = 300 * SECOND;
 static const uint64_t PROBATION_MIN_NS = 2 * SECOND, PROBATION_MAX_NS = 30 * SECOND;
 enum { PROBATION_TIMES = 2 };
+// A light load shows little of the slow time, so a follower would leave and rejoin the ISR every few writes. It flaps after so many
+// probations, until it has so many fast samples in a row.
+enum { FLAPPING_PROBATIONS = 5, RECOVERY_SAMPLES = 32 };
 
 // ---- bounds -----------------------------------------------------------------------------------------------------------------
 static bool has_history(const struct slowness *a)
@@ -101,8 +104,10 @@ static void enter(struct slowness *a, enum slowness_state state)
     SL_ASSERT(state != SLOWNESS_PROBATION);
     SL_ASSERT(a->entered != SLOWNESS_ABSENT || state == SLOWNESS_NORMAL);
     a->entered = state;
-    if (state != SLOWNESS_OUTLIER)
-        a->since = a->slow_since = a->slow_at = a->suspect_until = a->clear_at = a->probation_until = 0;
+    if (state == SLOWNESS_OUTLIER)
+        return;
+    a->since = a->slow_since = a->slow_at = a->suspect_until = a->clear_at = a->probation_until = 0;
+    a->probations = 0;
 }
 
 bool slowness_is_outlier(const struct slowness *a, uint64_t now)
@@ -125,12 +130,18 @@ uint64_t slowness_lasted(uint64_t clear_at, uint64_t now)
     return (SL_MAX(clear_at, now) - now) / PROBATION_TIMES;
 }
 
+static bool flaps(const struct slowness *a)
+{
+    return a->probations >= FLAPPING_PROBATIONS;
+}
+
 void slowness_declare(struct slowness *a, uint64_t now)
 {
+    a->probations += a->heard_at != UINT64_MAX && !slowness_on_probation(a, now);
     a->slow_since = slowness_on_probation(a, now) ? a->slow_since : now;
     enter(a, SLOWNESS_OUTLIER);
     a->slow_at = now;
-    a->probation_until = SL_MAX(a->clear_at, now + PROBATION_MIN_NS);
+    a->probation_until = SL_MAX(a->clear_at, now + (flaps(a) ? PROBATION_MAX_NS : PROBATION_MIN_NS));
 }
 
 void slowness_forget(struct slowness *a, bool usual)
@@ -190,9 +201,11 @@ void slowness_check(struct slowness *a, uint64_t now)
     uint64_t lasted = slowness_lasted(a->clear_at, from - rest) + SL_MIN(rest, SLOW_REST_NS) + now - from;
     a->clear_at = now + SL_MIN(PROBATION_TIMES * lasted, PROBATION_MAX_NS);
     a->counted_at = now;
+    a->fast_samples = 0;
     uint64_t stalled = SL_MIN(excess_over(a, &STALLED, reference, now), beyond),
              earlier = lasted - SL_MIN(lasted, now - a->since);
     if (silent || now < a->suspect_until || lasted >= OUTLIER_SLOW_NS ||
+        (flaps(a) && slowness_on_probation(a, now)) ||
         (stalled && stalled + earlier / 3 >= OUTLIER_STALLED_NS))
         slowness_declare(a, now);
 }
@@ -214,6 +227,8 @@ void slowness_end(struct slowness *a, uint64_t now)
         return;
     a->last = time;
     a->sampled_at = now;
+    if (a->counted_at != now && ++a->fast_samples >= RECOVERY_SAMPLES)
+        a->probations = 0;
     if (slowness_on_probation(a, now)) { // it was alone in that
         a->strain = 0;
         return;

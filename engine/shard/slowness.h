@@ -47,7 +47,9 @@ struct slowness {
     uint64_t clear_at, counted_at;
     enum slowness_state entered; // by the last event; slowness_state adds what time has done since
     uint64_t slow_since, slow_at,
-        probation_until; // of the latest verdict; 0: none
+        probation_until;   // of the latest verdict; 0: none
+    uint64_t fast_samples; // since the last slow one
+    uint64_t probations; // of a follower, which began with too few fast samples in between to show a recovery
 };
 
 enum slowness_state slowness_state(const struct slowness *a, uint64_t now); // `now` may lie ahead

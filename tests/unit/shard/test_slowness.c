@@ -188,6 +188,31 @@ static void hiccups_do_not_add_up(void **state)
     }
 }
 
+// One write of a follower, and a rest.
+static void write_once(uint64_t ms, uint64_t rest_ms)
+{
+    slowness_begin(judged, now);
+    judged->heard_at = now += ms * MS;
+    slowness_end(judged, now);
+    now += rest_ms * MS;
+}
+
+static void a_flapping_follower_stays_out(void **state)
+{
+    for (int fast = 0; fast <= 40; fast++) {
+        begin_healthy(3);
+        for (int i = 0; i < 3; i++)
+            slowness_end(&all[i], now);
+        for (int stall = 1; stall <= 10; stall++) {
+            write_once(400, 4000);
+            assert_int_equal(slowness_on_probation(judged, now), stall >= 5 && fast < 32);
+            for (int i = 0; i < fast; i++)
+                write_once(1, 100);
+        }
+        assert_false(slowness_on_probation(judged, now + 26000 * MS));
+    }
+}
+
 // Without a history, or with one in which the others were slow. It is no outlier if they stand still too.
 static void a_silent_follower_is_always_found(void **state)
 {
@@ -218,6 +243,7 @@ int main(void)
         cmocka_unit_test(probation_is_twice_the_slow_time),
         cmocka_unit_test(a_tolerated_delay_is_not_slowness),
         cmocka_unit_test(hiccups_do_not_add_up),
+        cmocka_unit_test(a_flapping_follower_stays_out),
         cmocka_unit_test(a_silent_follower_is_always_found),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
