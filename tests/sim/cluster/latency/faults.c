@@ -200,7 +200,7 @@ static void flapping_disk(struct trial *t)
     for (uint32_t ms = 0; ms < minutes * 60000; ms += 2 * FLAP_MS) {
         uint32_t before = t->removals;
         disks_slow(&t->c, t->victim, DISK_ALL, ns);
-        trial_pass(t, FLAP_MS);
+        trial_pass_noting_idle(t, FLAP_MS);
         disks_slow(&t->c, t->victim, DISK_ALL, 0);
         trial_pass(t, FLAP_MS);
         spells += t->removals != before;
