@@ -432,7 +432,9 @@ static void check_error(struct people *p, struct mpart *part, int64_t offset, in
         fine = offset > known || model_weak(r->model, part->topic) || may_start_anywhere(r, part);
     else if ((unknown && part->topic->state != TOPIC_SERVING) ||
              (g->error == KERR_CORRUPT_MESSAGE && r->sum->damages && not_now(p, KERR_KAFKA_STORAGE_ERROR)) ||
-             (g->error == KERR_KAFKA_STORAGE_ERROR && tiering_may_fail(r->tiering)))
+             (g->error == KERR_KAFKA_STORAGE_ERROR &&
+              (tiering_may_fail(r->tiering) ||
+               tiering_has_wrong_epochs(r->tiering, part->topic->name, part->n))))
         fine = true;
     if (fine)
         return;

@@ -144,8 +144,10 @@ static void spoil_epochs(const struct victim *v)
     if (n <= 0 || epoch_cache_parse(&epochs, text, (size_t)n))
         return;
     uint32_t kept = run_below(v->t->r, epochs.count + 1);
-    if (kept && kept < epochs.count) // later batches then seem to have a wrong epoch
+    if (kept && kept < epochs.count) { // later batches then seem to have a wrong epoch
         alarms_allow(v->host, path, ALARM_SEGMENT);
+        v->l->has_wrong_epochs = true;
+    }
     epochs.count = kept;
     SL_ASSERT(!epoch_cache_print(&epochs, &older));
     replace_text(v->t, v->host, path, older.data, older.len);

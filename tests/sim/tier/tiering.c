@@ -176,6 +176,12 @@ void tiering_detach(struct tiering *t, int32_t node)
     t->nodes[node - 1].b = NULL;
 }
 
+bool tiering_has_wrong_epochs(struct tiering *t, const char *topic, int32_t partition)
+{
+    const struct ledger *l = t ? ledger_find(t, topic, partition) : NULL;
+    return l && l->has_wrong_epochs;
+}
+
 bool tiering_lost_file(struct tiering *t, const char *topic, int32_t partition)
 {
     const struct ledger *l = t ? ledger_find(t, topic, partition) : NULL;

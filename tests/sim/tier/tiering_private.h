@@ -109,7 +109,7 @@ struct ledger {
     bool deleted;
     bool
         unstable; // write caching or unclean elections: an offset may get another record, so there are no entries
-    bool lost_file, lost_epochs;
+    bool lost_file, lost_epochs, has_wrong_epochs;
     uint32_t misleads; // nodes, by bit, on which a transaction index was damaged
     struct rot {
         struct sim_host *host; // NULL: no record was damaged
