@@ -234,6 +234,7 @@ int recover_all(struct recovery *run)
             start_begin(&run->dirs[i], b->dirs[i].store, run->here, BROKER_BULK_LOGS);
             run->dirs[i].points.sizes = &run->sizes;
             run->dirs[i].points.inferred = &run->inferred;
+            run->dirs[i].points.inferred_unreadable = run->inferred_error != 0;
             run->dirs[i].points.dir = b->dirs[i].id;
         }
     run_fibers(run, recover_fiber, workers);
@@ -260,12 +261,14 @@ static void store_inferred_starts(struct recovery *run)
 {
     const struct broker *b = run->b;
     const char *dir = b->dirs[b->meta_dir].path;
-    bool had_rows = run->inferred.n, has_all_logs = !run->offline;
+    bool had_rows = run->inferred.n || run->inferred_error, has_all_logs = !run->offline;
     struct tier_binding known;
     for (uint32_t k = 0; k < b->dirs_n; k++)
         has_all_logs &= dir_up(&b->dirs[k]);
     if (has_all_logs)
         points_free(&run->inferred);
+    else if (run->inferred_error) // it goes on covering the logs that are offline
+        return;
     for (uint32_t k = 0; k < b->dirs_n; k++)
         for (uint32_t i = 0; dir_up(&b->dirs[k]) && i < b->dirs[k].shards_n; i++)
             (void)shard_each_log(b->dirs[k].shards[i], note_inferred_start, &run->inferred);
@@ -283,7 +286,12 @@ int recover_partitions(struct broker *b, bool *used_sizes)
     struct recovery run = {.b = b, .mode = cfg_clustered(b->cfg) ? LOG_REPLICA : LOG_STANDALONE};
     uint64_t t0 = run.said_ns = reactor_now(reactor_current());
     (void)points_load(&run.sizes, b->dirs[b->meta_dir].path, LOG_SIZES_FILE);
-    (void)points_load(&run.inferred, b->dirs[b->meta_dir].path, TIER_STARTS_FILE);
+    run.inferred_error = points_load(&run.inferred, b->dirs[b->meta_dir].path, TIER_STARTS_FILE);
+    if (run.inferred_error)
+        sl_log(SL_WARN, "tier",
+               "%s/" TIER_STARTS_FILE
+               " cannot be read, so the remote store has to confirm the log starts: %s",
+               b->dirs[b->meta_dir].path, strerror(-run.inferred_error));
     for (uint32_t i = 0; i < b->dirs_n; i++)
         if (b->dirs[i].data && dir_up(&b->dirs[i]) &&
             (store_kind(b->dirs[i].store) != STORE_OURS || SL_CANARY(OLD_POINTS_COUNT)) &&

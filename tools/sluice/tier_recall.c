@@ -168,12 +168,10 @@ static bool holds_only_copies(struct recall *r)
     char path[SL_PATH_BYTES];
     bool only = !*cfg_str(t->cfg, CFG_SLUICE_TIER_URL) && tier_own_find(t->cfg, TIER_EMBEDDED, path) == 1 &&
                 (t->port || !tier_connect(t)) && !tier_survey_list(t->port, t->cluster_id, NULL, &s, &t->why);
-    only &= !points_load(&r->inferred, cfg_str(t->cfg, CFG_METADATA_LOG_DIR), TIER_STARTS_FILE);
     for (const struct survey_topic *x = s.topics; x < s.topics + s.topics_n; x++)
         for (uint32_t i = 0; i < x->parts_n && !x->deleted; i++)
             only &= has_partition(r, x, &x->parts[i]);
     tier_survey_free(&s);
-    points_free(&r->inferred);
     return only;
 }
 
@@ -214,11 +212,21 @@ static int recall(struct recall *r)
         rc = tier_fail(r->t, -EINVAL, "recall takes the cluster id from the log directories");
     for (size_t i = 0; i < dirs->count && !rc; i++)
         rc = open_dir(r, dirs->items[i]);
+    const char *meta_dir = cfg_str(r->t->cfg, CFG_METADATA_LOG_DIR);
+    if (!rc && points_load(&r->inferred, meta_dir, TIER_STARTS_FILE))
+        rc = tier_fail(r->t, -EBADMSG,
+                       "%s/" TIER_STARTS_FILE
+                       " cannot be read: start and stop the broker, which writes it again",
+                       meta_dir);
     out_begin(&r->t->out, "topic #partition #log_start #records #segments #bytes");
     rc = rc ? rc : recall_records(r);
     out_end(&r->t->out);
+    points_free(&r->inferred); // the recall has dropped the rows that it settled
+    if (!rc)
+        rc = file_failed(r, points_load(&r->inferred, meta_dir, TIER_STARTS_FILE), meta_dir);
     for (size_t i = 0; i < dirs->count && !rc; i++)
         rc = remove_own_dir(r, dirs->items[i]);
+    points_free(&r->inferred);
     return rc;
 }
 

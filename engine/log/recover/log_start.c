@@ -32,7 +32,8 @@ static bool is_inferred(const struct log *l, const struct start_points *p, int64
     if (!l->tier && store_is_tiered(l->env->store)) // what this directory records may be a local start
         return true;
     bool is_recorded = recorded >= l->log_start || (moved < 0 && epochs_record_start(l));
-    bool is_listed = p->inferred && points_find(p->inferred, l->topic, l->partition) == l->log_start;
+    bool is_listed = p->inferred_unreadable ||
+                     (p->inferred && points_find(p->inferred, l->topic, l->partition) == l->log_start);
     // On a full disk the list was not written. Epochs are cut at a recorded log start.
     bool has_earlier_epochs = l->epochs.count && l->epochs.e[0].start_offset < l->log_start;
     return (!is_recorded || is_listed || has_earlier_epochs) && !SL_CANARY(TIER_START_GUESSED);

@@ -51,6 +51,7 @@ struct start_points {
     bool loaded;
     // Optional, and set by the caller: sluice.sizes and sluice.tier.starts, which it owns, and this directory's id.
     const struct points *sizes, *inferred;
+    bool inferred_unreadable; // so it may have listed any log
     struct sl_uuid dir;
 };
 

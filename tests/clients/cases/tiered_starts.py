@@ -72,6 +72,24 @@ def moved_without_epochs(ctx):
     check_kept(ctx, broker, store, *before)
 
 
+def damaged_list_of_starts(ctx):
+    """As above, and then the only other evidence is damaged too."""
+    broker, store, _ = begin(ctx, "list")
+    before = values(ctx, broker), tiering.objects(store, "t")
+    move_without_file(broker)
+    (broker.dir / "second/t-0/leader-epoch-checkpoint").unlink()
+    (broker.dir / "second/.kafka_cleanshutdown").unlink()
+    with outage(store):
+        broker.start()
+        broker.stop()
+    (broker.data / "sluice.tier.starts").write_text("x")
+    check("sluice.tier.starts cannot be read" in tier(ctx, broker, "recall", status=1)[1], "the cause of the refusal")
+    restart_in_outage(broker, store)
+    check_kept(ctx, broker, store, *before)
+    broker.stop()
+    tier(ctx, broker, "recall")
+
+
 def moved_and_recalled(ctx):
     broker, store, _ = begin(ctx, "recalled")
     move_without_file(broker)
@@ -225,5 +243,5 @@ def recorded_start_needs_no_store(ctx):
 def run(ctx):
     if not ctx.upstream:
         more = [moved_and_recalled, missed_by_recall, hole_before_local_start, recorded_start_needs_no_store]
-        more += [crashes_with_tiering_off, expired_by_kafka, recall_keeps_embedded_store, recall_ends_doubt]
+        more += [crashes_with_tiering_off, expired_by_kafka, recall_keeps_embedded_store, recall_ends_doubt, damaged_list_of_starts]
         tiering.run_all(ctx, "tiered_starts", [moved, moved_without_epochs, uploaded_segments_removed], more)
