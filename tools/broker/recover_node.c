@@ -71,7 +71,7 @@ static bool is_all_in_journal(const struct recovery *run, const struct job *j, i
 
 // For a log whose id the last run did not know.
 // Without a proof the log is set aside, and strays.h keeps its partition from starting empty.
-static int restore_id(struct recovery *run, const struct job *j, int dir, struct stored_topics *topics)
+static int restore_id(struct recovery *run, struct job *j, int dir, struct stored_topics *topics)
 {
     char path[SL_PATH_BYTES];
     struct sl_uuid id;
@@ -86,14 +86,15 @@ static int restore_id(struct recovery *run, const struct job *j, int dir, struct
         return write_id(run, j, dir, &id, "missing or damaged");
     const struct meta_topic last = {.name = j->topic->name,
                                     .id = id}; // a later one of that name lacks nothing
-    if (f.bytes || f.end)
+    j->noted = f.bytes || f.end;
+    if (j->noted)
         judge_note(run, &(struct job){.topic = &last, .partition = j->partition}, DOUBT_SHORT,
                    &run->b->dirs[dir].id);
     return rc;
 }
 
 // The last clean shutdown has noted the topic id. It replaces an unreadable one, and a different one may be damage.
-static int identify(struct recovery *run, const struct job *j, int dir, struct stored_topics *topics)
+static int identify(struct recovery *run, struct job *j, int dir, struct stored_topics *topics)
 {
     const struct bdir *d = &run->b->dirs[dir];
     struct sl_uuid *id = (struct sl_uuid *)&j->topic->id;
@@ -313,7 +314,7 @@ static void note_absent(struct in_dir *x)
     struct points *ends = &run->ends[x->dir];
     (void)store_logs_unused(run->b->dirs[x->dir].store, judge_unused, x);
     for (uint32_t i = 0; i < run->n && ends->n; i++)
-        if (run->jobs[i].log)
+        if (run->jobs[i].log || run->jobs[i].noted)
             points_set(ends, run->jobs[i].topic->name, run->jobs[i].partition, -1);
     for (const struct point_row *row = ends->rows; row; row = row->hh.next)
         if (row->offset > 0)

@@ -20,6 +20,7 @@ struct job {
     uint32_t origins;      // bits: those that it may have been moved from by hand
     struct log *log;       // once it is recovered
     bool marked;           // by a move, in a cluster
+    bool noted;            // it has no id, and its loss is noted under that of the last topic with its name
     int waits_in;          // 1 + the directory for whose journal it waits; 0: it does not
 };
 _Static_assert(SHARD_DIRS_MAX <= 32, "a bit for each directory");
@@ -32,6 +33,7 @@ struct recovery {
     enum log_mode mode;
     bool last_pass; // all logs that exist are recovered
     struct points sizes, inferred;
+    int inferred_error; // of reading that
     // The logs of each directory's last clean shutdown. They are listed by name, so the list ends with the next journal.
     struct points ends[SHARD_DIRS_MAX];
     uint32_t ends_unread;        // bits: that list is damaged
