@@ -127,8 +127,11 @@ static int try_once(struct node *n, struct meta_ask *a, uint64_t deadline)
     int16_t error = KERR_NONE;
     if (!p)
         return -EAGAIN;
-    if (connects && lane == LANE_LIFE)
+    if (connects && lane == LANE_LIFE) {
         history_note_connection(n);
+        if (a->api == KEY_BROKER_REGISTRATION && node_admitted(n))
+            return -ESTALE; // its progress may vouch for the history of the last connection's quorum (history.c)
+    }
     if (p != &n->lanes[lane]) // a timeout breaks the connection, and must not do so sooner than a heartbeat's
         deadline = node_in(n, CONNECT_MS);
     publish_versions(n, p);

@@ -168,7 +168,10 @@ static void report_progress(struct node *n, int64_t timeout_ms)
     if (!in_image(n) || n->dir_failed_at || !progress_is_unreported(n))
         return;
     uint64_t began = reactor_now(n->m->r);
-    int rc = send_registration(n, SL_MIN((int64_t)(node_session_ns(n) / 4 / NODE_MS) + 1, timeout_ms));
+    uint64_t deadline = node_in(n, SL_MIN((int64_t)(node_session_ns(n) / 4 / NODE_MS) + 1, timeout_ms));
+    int rc = -ESTALE; // the connection is new, so the request has to be made anew
+    for (uint64_t at = began; rc == -ESTALE && at < deadline; at = reactor_now(n->m->r))
+        rc = send_registration(n, (int64_t)((deadline - at + NODE_MS - 1) / NODE_MS));
     // The controller commits one request at a time, also those that have timed out. All brokers together must leave it time.
     uint64_t now = reactor_now(n->m->r);
     if (!SL_CANARY(PROGRESS_UNPACED))

@@ -1,5 +1,6 @@
 """Logs that a node cannot match with a topic, and losses that it has found: nothing starts empty, or is deleted, on a guess."""
 
+import contextlib
 import pathlib
 import re
 import shutil
@@ -9,7 +10,9 @@ import time
 
 from lib import batch, tiering
 from lib.cluster import CLUSTER_ID, SHORT_SESSION
+from lib.relay import FailingRelay
 from lib.results import check, same
+from lib.wait import free_port
 
 from .disks import give_up, values
 from .levels import feature_record
@@ -17,6 +20,7 @@ from .life import small
 from .missing import SMALL, WRITTEN, cluster, fill, left, remove
 from .recovery import recover
 
+BROKER_REGISTRATION, BROKER_HEARTBEAT = 62, 63
 COMPACT = (f"min.compaction.lag.ms={10**14}", "cleanup.policy=compact")
 NO_DELAY = {"log.segment.delete.delay.ms": 0, "sluice.topic.delete.delay.ms": 0}
 SNAPSHOTS = {
@@ -123,6 +127,29 @@ def stray_of_earlier_topic(ctx):
     c.start()
     same((0, ["t"]), (c.write("t", b"new"), strays(a)), "first offset, and strays")
     c.stop()
+
+
+def stray_of_earlier_topic_after_stop(ctx):
+    """Kafka's checkpoint files then list the partition by its name."""
+    c, a, b = small(ctx)
+    c.start()
+    fill(c, ["t"])
+    c.node(1).stop()  # so the broker is not fenced, and can get a new replica
+    a.stop()
+    c.node(1).start()
+    (a.data / "t-0/partition.metadata").write_text("")
+    c.sluice("topic", "delete", "t", "-y")
+    create_on(b, "t", a)
+    c.start()
+    same((0, ["t"]), (c.write("t", b"new"), strays(a)), "first offset, and strays")
+    c.stop()
+
+
+def create_on(node, topic, replica):
+    """Asks only `node`, and does not wait for the leader."""
+    place = {"NumPartitions": -1, "ReplicationFactor": -1, "Assignments": [{"PartitionIndex": 0, "BrokerIds": [replica.id]}]}
+    response = node.call("CreateTopics", 7, {"Topics": [{"Name": topic, **place}], "timeoutMs": 30_000})
+    same(0, response["Topics"][0]["ErrorCode"], "error of CreateTopics")
 
 
 def garbled_standalone(ctx):
@@ -528,7 +555,46 @@ def restored_quorum(ctx):
     c.stop()
 
 
+def report_reaches_restored_quorum(ctx):
+    """The link fails while a report of progress is under way, and its retry reaches the restored controller."""
+    c, a, b = small(ctx, {**NO_DELAY, "broker.session.timeout.ms": 600_000})
+    controller = c.node(1)
+    link = ctx.afterwards.enter_context(contextlib.closing(FailingRelay(free_port(), controller.controller_port)))
+    a.config = {"controller.quorum.voters": f"1@{link.address}"}
+    controller.config = {"advertised.listeners": f"CONTROLLER://{link.address}"}
+    c.start()
+    b.stop()
+    controller.stop()
+    shutil.copytree(controller.data, controller.dir / "backup")
+    controller.start()
+    link.apis.clear()
+    c.until(lambda: BROKER_HEARTBEAT in link.apis, "a heartbeat")
+    c.create("young", replicas=[a])
+    await_report(c, a, "young")
+    link.fails_at = BROKER_REGISTRATION
+    c.write("young", b"unreported")
+    c.until(lambda: link.down, "the report")
+    controller.kill()
+    shutil.rmtree(controller.data)
+    (controller.dir / "backup").rename(controller.data)
+    controller.config = {}
+    controller.start()
+    b.start()
+    create_on(b, "kept", b)
+    with b.connect() as wire:
+        for i in range(30):
+            wire.alter_config("kept", {"retention.bytes": str(10**9 + i)})
+    link.fails_at, link.down = None, False
+    time.sleep(3)  # for the retry, and for the broker to fetch its record
+    a.kill()
+    controller.stop()
+    outgrow(c, a)
+    a.start()
+    same(["young"], strays(a), "strays")
+    c.stop()
+
+
 CASES = [damaged_topic_id, garbled_standalone, only_copy_waits, loss_outlives_restarts, deleted_while_away, restored_quorum]
 CASES += [restore_goes_unnoticed, gap_stays_known, journal_of_only_replica, only_copy_at_old_level]
 LONG = [stray_of_earlier_topic, log_of_earlier_topic, only_copy_under_kafka, deleted_across_recovery, log_with_gap_leads]
-LONG += [restore_beside_running_broker]
+LONG += [restore_beside_running_broker, stray_of_earlier_topic_after_stop, report_reaches_restored_quorum]

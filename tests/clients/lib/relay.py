@@ -1,5 +1,6 @@
 """A relay in front of a broker, which sees each request."""
 
+import contextlib
 import socket
 import struct
 import threading
@@ -21,7 +22,11 @@ class Relay:
                 near = self.listener.accept()[0]
             except OSError:
                 return
-            far = socket.create_connection(("127.0.0.1", self.to))
+            try:
+                far = socket.create_connection(("127.0.0.1", self.to))
+            except OSError:
+                near.close()
+                continue
             for ends in ((near, far, True), (far, near, False)):
                 ends[0].setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 threading.Thread(target=self.copy, args=ends, daemon=True).start()
@@ -42,3 +47,22 @@ class Relay:
     def close(self):
         self.listener.shutdown(socket.SHUT_RDWR)
         self.listener.close()
+
+
+class FailingRelay(Relay):
+    """It goes `down` at a request of the API `fails_at`. While it is, each request breaks its connection."""
+
+    def __init__(self, port, to):
+        super().__init__(port, to)
+        self.fails_at, self.down, self.before = None, False, self.judge
+
+    def judge(self, api):
+        if self.down or api == self.fails_at:
+            self.down = True
+            raise OSError
+
+    def copy(self, source, target, requests):
+        super().copy(source, target, requests)
+        for end in (source, target):
+            with contextlib.suppress(OSError):
+                end.shutdown(socket.SHUT_RDWR)
