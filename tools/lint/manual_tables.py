@@ -71,6 +71,28 @@ COMMANDS = {
     "registry status": "registry show_status",
 }
 
+# docs/internals/resources.md derives them.
+LIMIT_DEFAULTS = {
+    "groups_bytes": "Up to a third of memory; a sixth with three replicas",
+    "transactional_ids_bytes": "Up to a third of memory; an eighth with three replicas",
+    "producer_entries": "Up to about 900,000 per GiB",
+    "metadata_bytes": "About two fifths of memory, and at most 4 GiB",
+    "segments": "65,536 per GiB",
+    "aborted_transactions": "Up to about six million per GiB",
+    "group_record_bytes": "1 MiB",
+    "connections": "By `ulimit -n`, and at most 14,336 per GiB",
+    "unauthenticated_connections": "1,024 per listener",
+    "waiting_fetches": "At least 100,000",
+    "fetch_sessions": "1,000 for all threads",
+    "share_sessions": "2,000",
+    "share_partitions": "Up to about 170,000 per GiB for all threads",
+    "share_session_partitions": "Four times `share_partitions`",
+    "quota_entities": "256 to 20,000, by memory",
+    "client_metrics_bytes": "At least a 64th of memory",
+    "state_bytes": "About half of memory",
+}
+WITHOUT_GAUGE = [("state_bytes", "the memory that the other kinds share. It has no metric; the log and `sluice doctor` warn of it")]
+
 
 def joined(code: str) -> str:
     """The text of the C string literals in a piece of code."""
@@ -88,14 +110,14 @@ def alerts(read: Read) -> Iterator[list[str]]:
 
 
 def limits(read: Read) -> Iterator[list[str]]:
-    yield ["`limit`", "Counts", "At the limit"]
+    yield ["`limit`", "Counts", "Default", "At the limit"]
     source = read("engine/base/limit_gauges.c")
     advice = {name: joined(text) for name, text in re.findall(rf'\{{"(\w+)", \w+,((?:\s*{STRING})+)\}}', source)}
     gauges = r'"sluice_limit_used", "limit=\\"(\w+)\\"".*\n *"Use of a limit: (.*)"'
-    for name, counts in re.findall(gauges, read("engine/base/metrics_table.h")):
+    for name, counts in re.findall(gauges, read("engine/base/metrics_table.h")) + WITHOUT_GAUGE:
         text = advice.get(name, "[It has no key](internals/memory.md#limits-without-a-key)")
         text = re.sub(r"(?<= )(\w+(\.\w+)+|__\w+|ulimit -n)", r"`\1`", text)
-        yield [f"`{name}`", counts[0].upper() + counts[1:].replace("reactor", "thread"), text]
+        yield [f"`{name}`", counts[0].upper() + counts[1:].replace("reactor", "thread"), LIMIT_DEFAULTS[name], text]
 
 
 def json_fields(read: Read) -> Iterator[list[str]]:
