@@ -13,6 +13,7 @@
 //   largest go first without any message between reactors.
 #include "net/net_private.h"
 
+#include "engine/base/canary.h"
 #include "engine/base/time_units.h"
 #include "engine/io/fiber.h"
 
@@ -65,9 +66,13 @@ static void wait_for_room(struct req *r, uint64_t bytes)
 {
     struct net *n = r->net;
     struct list_node *before = n->starved.prev;
+    SL_ASSERT(list_last(&r->conn->requests) == &r->node); // I5: no later request has started
     req_release(r);
     list_remove(&r->node);
-    list_push_front(&r->conn->backlog, &r->node);
+    if (SL_CANARY(RESTART_OVERTAKEN))
+        list_push_back(&r->conn->backlog, &r->node);
+    else
+        list_push_front(&r->conn->backlog, &r->node);
     // It stopped before its end. With a quarter more each time, the attempts cost a few times the last one.
     r->wants = SL_MIN(SL_MAX(bytes + bytes / 4, r->wants), budget_holder_max(r->arena.budget));
     if (!r->starved_since)

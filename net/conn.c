@@ -35,6 +35,7 @@ enum {
     DIRECT_ROOM = 64 << 10,
     DIRECT_PIECE = 512 << 10,
     SMALL_FRAMES = 16,
+    OVERLAP_PART = 4, // of the frame pool: the limit of each sum in struct overlap_bytes
     SEALED_ROOM = 4096,
     SEALED_PIECE = 32 << 10
 };
@@ -194,12 +195,27 @@ static bool may_pipeline(const struct net *n)
     return n->pipelined_bytes < n->pipelined_limit;
 }
 
+static bool may_overlap(const struct net *n, uint64_t used)
+{
+    return used < n->cfg.frame_pool_bytes / OVERLAP_PART || SL_CANARY(COMMITS_UNBOUNDED);
+}
+
+// Behind the requests that it has. Producers and groups have separate limits, so that neither makes the other send one at a time.
+static bool may_take_more(const struct conn *c)
+{
+    const struct net *n = c->net;
+    const struct list_node *oldest = list_first(list_empty(&c->requests) ? &c->backlog : &c->requests);
+    SL_ASSERT(oldest);
+    bool overlaps = list_entry(oldest, struct req, node)->api->overlaps;
+    return c->frame_bytes < n->frame_share &&
+           (overlaps ? may_overlap(n, n->overlapped.frames) : may_pipeline(n));
+}
+
 bool conn_may_take(const struct conn *c)
 {
     return !c->closing && !c->throttled && !list_linked(&c->mem_wait) &&
            !(c->wire.tls && tls_full(c->wire.tls)) && c->requests_n + c->out_n < CONN_REQUESTS_MAX &&
-           !(c->logs_in && c->requests_n) &&
-           ((c->frame_bytes < c->net->frame_share && may_pipeline(c->net)) || !c->requests_n);
+           !(c->logs_in && c->requests_n) && (!c->requests_n || may_take_more(c));
 }
 
 void conn_close(struct conn *c, const char *why)
@@ -560,10 +576,13 @@ static bool may_start(const struct conn *c, const struct req *r)
         return false;
     if (list_empty(&c->requests))
         return true;
-    // Behind others: only a pipelined API behind the same API, and not behind one that was dropped, whose records it would overtake.
     const struct req *last = list_entry(c->requests.prev, struct req, node);
-    return r->api->pipelined && last->api == r->api && !last->close_why && !c->converting &&
-           may_pipeline(c->net);
+    if (last->close_why) // it was dropped, and this one would overtake its records or offsets
+        return false;
+    if (r->api->overlaps)
+        return last->api->overlaps && may_overlap(c->net, c->net->overlapped.started) &&
+               !SL_CANARY(COMMITS_SERIAL);
+    return r->api->pipelined && last->api == r->api && !c->converting && may_pipeline(c->net);
 }
 
 // Its time counts for a quota on requests, if there is one. Its records count now, not with its response: by then a whole pipeline
@@ -585,6 +604,14 @@ static void start_one(struct net *n, struct req *r)
     n->busy = NULL;
 }
 
+// The coordinator fills an arena of its own, which is taken to be as large.
+static void count_overlap(struct req *r)
+{
+    SL_ASSERT(!r->overlapped.started);
+    r->overlapped.started = sizeof(*r) + 2 * r->arena.reserved + r->arena.beside;
+    r->net->overlapped.started += r->overlapped.started;
+}
+
 static void start_requests(struct conn *c)
 {
     struct list_node *n;
@@ -594,10 +621,13 @@ static void start_requests(struct conn *c)
             conn_throttle(c, 100);
         if (!may_start(c, r))
             break;
+        bool overlaps = r->api->overlaps && !list_empty(&c->requests); // then its start cannot free it
         list_remove(n);
         list_push_back(&c->requests, n);
         if (!c->login || login_admits(r))
             start_one(c->net, r);
+        if (overlaps && r->budget_state != REQ_STARVED)
+            count_overlap(r);
     }
 }
 

@@ -547,6 +547,10 @@ static bool request_make(struct conn *c, const struct frame_mem *m, uint32_t at,
                  false);
         return false;
     }
+    if (r->api->overlaps && c->requests_n) {
+        r->overlapped.frames = m->cap;
+        n->overlapped.frames += m->cap;
+    }
     list_push_back(&c->backlog, &r->node);
     c->requests_n++;
     conn_wake(c);

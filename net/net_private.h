@@ -3,7 +3,7 @@
 // A connection reads frames into one assembly buffer, makes a `struct req` of each, and starts requests in
 // order. A request starts only when every earlier one of its connection is answered, as upstream does; but a
 // Produce behind Produces starts at once (I5: sequences cannot overtake, shards take messages of a connection
-// in order). Answers leave in request order.
+// in order). So do offset commits and group heartbeats behind each other. Answers leave in request order.
 //
 // An API's handler decodes req->body with the request's arena, may send messages to shards or the controller,
 // and ends with exactly one of req_respond, req_respond_none, req_close. The frame lives until
@@ -107,6 +107,13 @@ enum req_budget_state {
     REQ_SHRINKS, // on net->shrinking: it is done, and gives up its arena at the end of the turn
 };
 
+// What offset commits and group heartbeats hold while they are behind another request of their connection. Each sum has its own limit,
+// because under a common one the requests that wait to start would keep each other from starting.
+struct overlap_bytes {
+    uint64_t frames;  // from when they are received
+    uint64_t started; // decoded requests and their responses
+};
+
 struct req {
     struct list_node node; // on conn->backlog, then conn->requests, in arrival order
     struct conn *conn;
@@ -129,13 +136,14 @@ struct req {
     uint64_t t_received;
     uint64_t t[REQ_STAGES]; // stage stamps, see below
     uint32_t frame_len;
-    uint32_t pipelined_bytes; // its part of net->pipelined_bytes
-    uint64_t busy_ns;         // spent on it, for quotas
-    uint32_t throttle_ms;     // by the quota of what it moved
-    bool charged;             // its bytes were counted for the produce quota
-    bool counted;             // its time was
-    bool untimed;             // its time is nobody's: it has no answer that could tell (acks=0)
-    char client[SLOW_CLIENT]; // census_copy_client
+    uint32_t pipelined_bytes;        // its part of net->pipelined_bytes
+    struct overlap_bytes overlapped; // its part of net->overlapped
+    uint64_t busy_ns;                // spent on it, for quotas
+    uint32_t throttle_ms;            // by the quota of what it moved
+    bool charged;                    // its bytes were counted for the produce quota
+    bool counted;                    // its time was
+    bool untimed;                    // its time is nobody's: it has no answer that could tell (acks=0)
+    char client[SLOW_CLIENT];        // census_copy_client
     struct census_moved moved;
     bool done;
     bool from_node;                // auth_is_node has said so
@@ -155,6 +163,9 @@ struct api_handler {
     int16_t min, max; // versions served
     void (*start)(struct req *r);
     bool pipelined; // may start behind unanswered requests of the same API
+    // May start behind unanswered requests that have this too, so that offset commits share a write. Its start must send all that it
+    // changes to the group's coordinator, which takes messages in order, and nothing may start it again after that.
+    bool overlaps;
     // Copies what a started request still needs of its body into its arena. False: it needs the frame itself. May be NULL.
     bool (*detach)(struct req *r);
 };
@@ -459,6 +470,7 @@ struct net {
     uint64_t reserved_bytes; // of FRAME_IS_RESERVED
     // What started requests with records use beside their frames, and from how much on a connection has only one
     uint64_t pipelined_bytes, pipelined_limit;
+    struct overlap_bytes overlapped;
     uint64_t decayed_at;  // when `frames` last gave back its surplus
     uint64_t frame_share; // frame memory that the requests of one connection may hold before it is read on
     uint64_t zc_min;      // sluice.zero.copy.min.bytes

@@ -38,6 +38,7 @@ static void drop_frame(struct req *r)
         return;
     SL_ASSERT(r->conn->frame_bytes >= r->frame.cap);
     r->conn->frame_bytes -= r->frame.cap;
+    r->net->overlapped.frames -= r->overlapped.frames;
     frame_free(r->net, &r->frame);
     frame_grant_end(r->net, &r->granted);
     r->frame.p = NULL;
@@ -138,6 +139,7 @@ static void leave(struct conn *c, struct req *r)
     list_remove(&r->node);
     c->requests_n--;
     c->net->pipelined_bytes -= r->pipelined_bytes;
+    c->net->overlapped.started -= r->overlapped.started;
     if (r->close_why)
         conn_end(c, r->close_why, true);
     req_stamp(r, REQ_ANSWERED);

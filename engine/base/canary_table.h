@@ -84,6 +84,9 @@
     X(DEFER_UNBOOKED, "S8: the journal gives away the space that deferred records need")                     \
     X(PUBLISHED_CHANGES, "S13: write-back pads the last block in the extent, over what was published")       \
     X(FETCH_AWAITS_ITSELF, "S13: a fetch pins the whole read cache, and then waits for its memory")          \
+    X(FETCH_CHANGE_UNMARKED, "S13: a change between two fetches is not noted for the next one")              \
+    X(FETCH_PUSH_FORGOTTEN, "S13: records that were read ahead and discarded are not read again")            \
+    X(FETCH_STAYS_PARKED, "S13: a consumer's parked partition that changes stays out of its session")        \
     X(FETCH_NO_CURSOR, "S13: a fetch that was cut short begins at the same partition again")                 \
     X(FETCH_UNDIVIDED, "S13: every shard reads its share from disk, and the excess is dropped")              \
     X(CACHE_KEEPS_LOAN, "S13: an idle shard keeps the read cache that it has borrowed")                      \
@@ -331,6 +334,9 @@
     X(RESEND_NOT_COMPARED, "producers: an old batch counts as a duplicate by its sequence alone")            \
     X(RESEND_NOT_SEARCHED, "producers: a resent batch that a snapshot left out counts as out of sequence")   \
     X(CONVERT_IGNORED, "compression.type: batches are stored as they were sent")                             \
+    X(COMMITS_SERIAL, "I5: each offset commit of a connection waits for the previous one's write")           \
+    X(COMMITS_UNBOUNDED, "waiting offset commits take all request memory")                                   \
+    X(RESTART_OVERTAKEN, "I5: a request that waits for memory is overtaken by later ones")                   \
     X(PREVALIDATION_OVERTAKEN, "I5: a small batch overtakes one that a network thread is validating")        \
     X(PREVALIDATION_STALE, "a shard trusts a validation by rules that have changed since")                   \
     X(PREVALIDATION_REFUSES, "a network thread gives a damaged batch an error that is not retried")          \

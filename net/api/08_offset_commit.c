@@ -109,4 +109,5 @@ static void start(struct req *r)
         REQ_RESPOND(r, &st->out, offset_commit_response);
 }
 
-const struct api_handler api_offset_commit = {.key = 8, .min = 0, .max = 10, .start = start};
+const struct api_handler api_offset_commit = {
+    .key = 8, .min = 0, .max = 10, .start = start, .overlaps = true};

@@ -32,4 +32,4 @@ static void start(struct req *r)
     groups_send(r, answered);
 }
 
-const struct api_handler api_heartbeat = {.key = 12, .min = 0, .max = 4, .start = start};
+const struct api_handler api_heartbeat = {.key = 12, .min = 0, .max = 4, .start = start, .overlaps = true};

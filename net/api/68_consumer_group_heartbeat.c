@@ -62,4 +62,5 @@ static void start(struct req *r)
     groups_send(r, answered);
 }
 
-const struct api_handler api_consumer_group_heartbeat = {.key = 68, .min = 0, .max = 1, .start = start};
+const struct api_handler api_consumer_group_heartbeat = {
+    .key = 68, .min = 0, .max = 1, .start = start, .overlaps = true};

@@ -116,4 +116,5 @@ static void start(struct req *r)
     groups_send(r, answered);
 }
 
-const struct api_handler api_streams_group_heartbeat = {.key = 88, .min = 0, .max = 1, .start = start};
+const struct api_handler api_streams_group_heartbeat = {
+    .key = 88, .min = 0, .max = 1, .start = start, .overlaps = true};

@@ -43,6 +43,11 @@ static const struct progress_script SCRIPTS[] = {
     {"validation-rules", script_validation_rules, {SL_CANARY_PREVALIDATION_STALE}},
     {"validation-damage", script_validation_damage, {SL_CANARY_PREVALIDATION_REFUSES}},
 
+    // Offset commits that are sent without waiting
+    {"commits-share-writes", script_commits_share_writes, {SL_CANARY_COMMITS_SERIAL}},
+    {"commits-restarted", script_commits_restarted, {SL_CANARY_RESTART_OVERTAKEN}},
+    {"commits-beside-producers", script_commits_beside_producers, {SL_CANARY_COMMITS_UNBOUNDED}},
+
     // Every role at once
     {"mixed-broker", script_mixed_broker, {SL_CANARY_NONE}},
     {"mixed-cluster", script_mixed_cluster, {SL_CANARY_NONE}},

@@ -55,6 +55,11 @@ void script_validation_order(struct progress *p);
 void script_validation_rules(struct progress *p);
 void script_validation_damage(struct progress *p);
 
+// Offset commits that are sent without waiting
+void script_commits_share_writes(struct progress *p);
+void script_commits_restarted(struct progress *p);
+void script_commits_beside_producers(struct progress *p);
+
 // Every role at once
 void script_mixed_broker(struct progress *p);
 void script_mixed_cluster(struct progress *p);
