@@ -65,6 +65,8 @@ def removed_directory(ctx, c=None, remove=lambda node: shutil.rmtree(metadata(no
         emptied.kill()
     rejoined(c)
     c.whole()
+    with emptied.connect() as wire:  # alone it is below min.insync.replicas, where the high watermark does not advance
+        c.until(lambda: wire.fetch("late", 0, offset).high_watermark > offset, "the high watermark on the replica that stays")
     sound.kill()
     c.whole()
     c.create("with-its-vote", 1, 2)
