@@ -75,7 +75,7 @@ COMMANDS = {
 LIMIT_DEFAULTS = {
     "groups_bytes": "Up to a third of memory; a sixth with three replicas",
     "transactional_ids_bytes": "Up to a third of memory; an eighth with three replicas",
-    "producer_entries": "Up to about 900,000 per GiB",
+    "producer_entries": "Up to about a million per GiB",
     "metadata_bytes": "About two fifths of memory, and at most 4 GiB",
     "segments": "65,536 per GiB",
     "aborted_transactions": "Up to about six million per GiB",
