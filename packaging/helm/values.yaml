@@ -47,7 +47,7 @@ auth:
   secretName: ""
   # A super user. `helm test` and the `sluice` command in the pods use it.
   admin: admin
-  # Further keys of the Secret. These users need ACLs.
+  # Further keys of the Secret. These users need ACLs. A change restarts the nodes; `sluice user set` adds a user without that.
   users: []
   # Added as `sluice acl allow` does, by the Job of `topics`. Removing an entry here removes no ACL. A name may end in *.
   #   - {user: billing, operations: [consume], topics: [orders], groups: [billing]}

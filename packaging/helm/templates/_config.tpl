@@ -27,6 +27,7 @@
     "min.insync.replicas" $inSync
     "transaction.state.log.min.isr" $inSync
     "share.coordinator.state.topic.min.isr" $inSync
+    "sluice.topic.delete.delay.ms" 21600000
     "config.providers" "env,dir,file"
     "sluice.metrics.listener" ":9308"
     "sluice.reactors" "${env:CPU_REQUEST}"
