@@ -282,6 +282,18 @@ static void drain(struct conduct *c, struct stats *s)
     c->unread = backlog(c);
 }
 
+// A broker delays a new group's first rebalance, and records that waited for it would count as slow.
+static void groups_await(struct conduct *c)
+{
+    const struct plan *p = c->run->plan;
+    uint64_t limit = now_ns() + (uint64_t)p->timeout_ms * MS;
+    if (!plan_has_own_groups(p) || p->start_ms || p->from) // these begin by the clock, or would read at once
+        return;
+    while (!(ask_all(c, OP_JOIN, NULL) & (WORKER_JOINED | WORKER_DEAD)) && now_ns() < limit &&
+           !load_interrupted())
+        fiber_sleep(20 * MS);
+}
+
 // Members leave their groups, so that nobody waits for them; what a group has not read by now is missing.
 static void groups_end(struct conduct *c, struct stats *s)
 {
@@ -290,7 +302,7 @@ static void groups_end(struct conduct *c, struct stats *s)
     if (!plan_has_groups(c->run->plan))
         return;
     uint64_t lack = groups_lack(c, where, sizeof(where));
-    if (lack && !c->allow_backlog && !load_interrupted()) {
+    if (lack && !c->allow_backlog && !plan_has_own_groups(c->run->plan) && !load_interrupted()) {
         stats_error(&c->drained, "%s within drain.s=%g", where, c->run->plan->drain_s);
         c->drained.lost += lack;
     }
@@ -534,6 +546,7 @@ void conduct_fiber(void *arg)
     SL_ASSERT(s);
     stats_init(&c->total);
     stats_init(&c->drained);
+    groups_await(c);
     times_set(run);
     c->started_ms = ((int64_t)(run->t_begin / 1000) + run->wall_offset_us) / 1000;
     gethostname(c->host, sizeof(c->host) - 1);

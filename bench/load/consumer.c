@@ -38,7 +38,7 @@ struct cpart {
 struct clane {
     struct link link;
     struct consumer *c;
-    struct cpart **parts;
+    struct cpart **parts, **named; // named: by the last fetch
     uint32_t parts_n, parts_cap;
     struct session session;
     struct redial redial;
@@ -105,14 +105,12 @@ static uint32_t fetch_named(struct clane *l, struct cpart **out)
 static void fetch_fill(struct clane *l, struct kp_fetch_request *m, struct arena *a)
 {
     struct cluster *cl = &l->c->w->run->cluster;
-    struct cpart **named = arena_array(a, l->parts_n + 1, sizeof(struct cpart *));
-    SL_ASSERT(named);
-    uint32_t n = fetch_named(l, named), last = UINT32_MAX;
+    uint32_t n = fetch_named(l, l->named), last = UINT32_MAX;
     m->topics = arena_array(a, SL_MIN(n, cl->topics_n), sizeof(*m->topics));
     struct kp_fetch_request_fetch_partition *parts = arena_array(a, n, sizeof(*parts));
     SL_ASSERT(m->topics && parts);
     for (uint32_t i = 0; i < n; i++) {
-        struct cpart *p = named[i];
+        struct cpart *p = l->named[i];
         if (p->part->topic != last) {
             struct kp_fetch_request_fetch_topic *t = &m->topics[m->topics_n++];
             last = p->part->topic;
@@ -193,20 +191,19 @@ static void fetch(struct clane *l)
 }
 
 // ---- offsets ------------------------------------------------------------------------------------------------------
-static bool is_topic(const struct topic *topic, const struct kp_fetch_response_fetchable_topic_response *t,
-                     int16_t version)
-{
-    return version >= 13 ? sl_uuid_eq(&topic->id, &t->topic_id) : kp_str_eq(kp_str_of(topic->name), t->topic);
-}
-
 // Answers go through the topics in the order of the requests: the next one is most often the last one or its neighbour.
 static const struct topic *topic_of(struct clane *l,
                                     const struct kp_fetch_response_fetchable_topic_response *t)
 {
     struct cluster *cl = &l->c->w->run->cluster;
     uint32_t at = l->c->topic_hint;
+    if (l->call.version >= 13) {
+        at = SL_LOWER_BOUND(uint32_t, i, cl->topics_n - 1,
+                            memcmp(&cl->by_id[i]->id, &t->topic_id, sizeof(t->topic_id)) < 0);
+        return sl_uuid_eq(&cl->by_id[at]->id, &t->topic_id) ? cl->by_id[at] : NULL;
+    }
     for (uint32_t i = 0; i < cl->topics_n; i++, at = at + 1 == cl->topics_n ? 0 : at + 1) {
-        if (!is_topic(&cl->topics[at], t, l->call.version))
+        if (!kp_str_eq(kp_str_of(cl->topics[at].name), t->topic))
             continue;
         l->c->topic_hint = at;
         return &cl->topics[at];
@@ -348,7 +345,10 @@ static bool part_take(struct clane *l, const struct kp_fetch_response_fetchable_
     }
     if (d->records.n > 0) {
         p->first_new = p->cover ? SL_MAX(p->at, (int64_t)p->cover->upto) : p->at;
+        int64_t from = p->at;
         walk_headers(l, p, d->records.p, (uint32_t)d->records.n);
+        if (l->c->member && l->c->plan->commit_records)
+            member_polled(l->c->member, number_of(l, p), from, p->at);
         session_moved(&l->session, &p->session);
     }
     if (p->behind) {
@@ -536,6 +536,8 @@ static bool answer_walk(struct clane *l)
             any |= m->responses[t].partitions[i].records.n > 0;
         }
     }
+    if (l->c->member)
+        member_poll_end(l->c->member);
     s->fetches++;
     s->fetches_empty += !any;
     if (any && !l->c->catchup)
@@ -631,7 +633,8 @@ static void lane_add(struct clane *l, struct cpart *p)
     if (l->parts_n == l->parts_cap) {
         l->parts_cap = l->parts_cap * 2 + 4;
         l->parts = realloc(l->parts, l->parts_cap * sizeof(struct cpart *));
-        SL_ASSERT(l->parts);
+        l->named = realloc(l->named, l->parts_cap * sizeof(struct cpart *));
+        SL_ASSERT(l->parts && l->named);
     }
     if (!l->parts_n)
         redial_renew(&l->redial);
@@ -795,6 +798,13 @@ struct consumer *consumer_create(struct worker *w, uint32_t index, bool catchup)
     return c;
 }
 
+bool consumer_join(struct consumer *c)
+{
+    if (c->member)
+        member_begin(c->member);
+    return !c->member || member_joined(c->member);
+}
+
 void consumer_begin(struct consumer *c)
 {
     for (uint32_t i = 0; i < c->lanes_n; i++)
@@ -837,6 +847,7 @@ void consumer_destroy(struct consumer *c)
         session_free(&c->lanes[i]->session);
         link_request_free(&c->lanes[i]->request);
         free(c->lanes[i]->parts);
+        free(c->lanes[i]->named);
         free(c->lanes[i]);
     }
     for (uint32_t i = 0; i < c->w->run->cluster.parts_n; i++) {

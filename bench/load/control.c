@@ -11,6 +11,7 @@
 #include "bench/load/replay/replay.h"
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
+#include "engine/base/sort.h"
 #include "engine/base/time_units.h"
 #include "engine/io/fiber.h"
 #include "proto/gen/all.h"
@@ -515,6 +516,11 @@ static int group_ask(struct control *c, const char *group, struct cover *parts)
     return 0;
 }
 
+static uint32_t groups_per_subscription(const struct plan *p)
+{
+    return plan_has_own_groups(p) ? (uint32_t)SL_MIN(p->topics, p->consumers) : 1;
+}
+
 static struct subscription subscription_of(const struct run *run, uint32_t index)
 {
     const struct plan *p = run->plan;
@@ -525,10 +531,12 @@ static struct subscription subscription_of(const struct run *run, uint32_t index
                                      .commit_ms = g->commit_ms,
                                      .topics = g->topics,
                                      .topics_n = g->topics_n};
-    return (struct subscription){.members = (uint32_t)p->consumers,
+    uint32_t n = groups_per_subscription(p), k = index % n, topics = run->cluster.topics_n;
+    return (struct subscription){.members = (uint32_t)p->consumers / n + (k < p->consumers % n),
                                  .kip848 = p->group_protocol == PLAN_CONSUMER,
                                  .commit_ms = (uint32_t)p->commit_ms,
-                                 .topics_n = run->cluster.topics_n};
+                                 .topics = run->cluster.topic_numbers + k * topics / n,
+                                 .topics_n = (k + 1) * topics / n - k * topics / n};
 }
 
 // What the group does not subscribe to counts as read.
@@ -541,7 +549,7 @@ static int group_begin(struct control *c, struct subscription *s)
     for (uint32_t i = 0; i < cl->parts_n; i++)
         s->covers[i].start = INT64_MAX;
     for (uint32_t k = 0; k < s->topics_n; k++) {
-        const struct topic *t = &cl->topics[s->topics ? s->topics[k] : k];
+        const struct topic *t = &cl->topics[s->topics[k]];
         for (uint32_t i = t->first_part; i < t->first_part + t->parts_n; i++)
             s->covers[i].start = c->run->plan->from == 1 ? cl->parts[i].begin : cl->parts[i].end;
     }
@@ -558,7 +566,8 @@ static int groups_begin(struct control *c)
     int rc = 0;
     if (!plan_has_groups(p))
         return 0;
-    cl->subscriptions_n = c->run->replay ? c->run->replay->groups_n : (uint32_t)p->subscriptions;
+    cl->subscriptions_n =
+        c->run->replay ? c->run->replay->groups_n : (uint32_t)p->subscriptions * groups_per_subscription(p);
     cl->subscriptions = must_calloc(cl->subscriptions_n, sizeof(*cl->subscriptions));
     cl->acked_end = must_calloc(cl->parts_n, sizeof(*cl->acked_end));
     for (uint32_t i = 0; i < cl->subscriptions_n && !rc; i++) {
@@ -571,6 +580,23 @@ static int groups_begin(struct control *c)
     return rc;
 }
 
+static int by_topic_id(const void *a, const void *b)
+{
+    return memcmp(&(*(const struct topic *const *)a)->id, &(*(const struct topic *const *)b)->id,
+                  sizeof(struct kp_uuid));
+}
+
+static void topics_index(struct cluster *cl)
+{
+    cl->by_id = must_calloc(cl->topics_n, sizeof(struct topic *));
+    cl->topic_numbers = must_calloc(cl->topics_n, sizeof(*cl->topic_numbers));
+    for (uint32_t i = 0; i < cl->topics_n; i++) {
+        cl->by_id[i] = &cl->topics[i];
+        cl->topic_numbers[i] = i;
+    }
+    sl_sort(cl->by_id, cl->topics_n, sizeof(struct topic *), by_topic_id);
+}
+
 static int control_run(struct control *c)
 {
     struct cluster *cl = &c->run->cluster;
@@ -578,6 +604,7 @@ static int control_run(struct control *c)
     topics_name(c->run);
     for (uint32_t i = 0; i < c->run->cluster.topics_n && !rc; i++)
         rc = topic_prepare(c, i);
+    topics_index(cl);
     rc = rc ? rc : brokers_await(c);
     rc = rc ? rc : learn_versions(c);
     if (!rc)
@@ -611,6 +638,8 @@ void control_fiber(void *arg)
 void cluster_free(struct cluster *c)
 {
     free(c->topics);
+    free(c->by_id);
+    free(c->topic_numbers);
     free(c->parts);
     free(c->nodes);
     free(c->producers);

@@ -9,9 +9,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/random.h>
 #include <sys/resource.h>
 
 #include "bench/load/about.h"
+#include "bench/load/replay/target.h"
 #include "engine/base/must.h"
 #include "engine/base/text.h"
 #include "engine/io/fiber.h"
@@ -91,36 +93,55 @@ static bool pack_all(struct run *run, char *err, size_t cap)
     return ok;
 }
 
+static int spec_make(struct run *run, char *err, size_t cap)
+{
+    const struct plan *p = run->plan;
+    struct prep_spec *spec = &run->spec;
+    *spec = (struct prep_spec){.batch_bytes = (uint32_t)p->batch_bytes,
+                               .compressible = (uint32_t)p->compressible,
+                               .seed = (uint64_t)p->seed * 1000,
+                               .repeat = p->record_repeat};
+    if (prep_parse_sizes(p->record_bytes, &spec->values) || prep_parse_sizes(p->key_bytes, &spec->keys))
+        return sl_fail(err, cap, -EINVAL,
+                       "record.bytes=%s key.bytes=%s: must be N, N-M, or N:weight,N-M:weight,... up to 16m",
+                       p->record_bytes, p->key_bytes);
+    if (plan_given(p, "keys") && spec->keys.largest &&
+        (uint64_t)p->keys > prep_keys_that_fit(spec->keys.smallest))
+        return sl_fail(err, cap, -EINVAL,
+                       "keys=%lld do not fit into %u bytes: raise key.bytes, or lower keys",
+                       (long long)p->keys, spec->keys.smallest);
+    spec->key_space = SL_MIN((uint64_t)p->keys, prep_keys_that_fit(spec->keys.largest));
+    if (p->transactors && prep_partitions_used(spec, (uint32_t)p->txn_partitions) < p->txn_partitions)
+        return sl_fail(err, cap, -EINVAL,
+                       "each partition of a transaction needs a key: raise keys, or lower txn.partitions");
+    // Batches that are not full would have only the first few of the prepared sizes.
+    spec->growing = p->payload_file[0] || spec->keys.largest ||
+                    (spec->values.smallest < spec->values.largest && (p->rate > 0 || p->transactors));
+    if (p->payload_file[0]) {
+        spec->payloads = &run->payloads;
+        spec->stamp_header = p->stamp;
+        return payloads_read(&run->payloads, p->payload_file, p->payload_delimiter, err, cap);
+    }
+    if (p->stamp && spec->values.smallest < PREP_STAMP_SIZE)
+        return sl_fail(err, cap, -EINVAL, "stamp=1 needs record.bytes of at least %d", PREP_STAMP_SIZE);
+    return 0;
+}
+
 static bool preps_make(struct run *run, char *err, size_t cap)
 {
     const struct plan *p = run->plan;
-    struct prep_spec spec = {.key_space = (uint64_t)p->keys,
-                             .batch_bytes = (uint32_t)p->batch_bytes,
-                             .compressible = (uint32_t)p->compressible};
-    if (prep_parse_sizes(p->record_bytes, &spec.values) || prep_parse_sizes(p->key_bytes, &spec.keys)) {
-        snprintf(err, cap,
-                 "record.bytes=%s key.bytes=%s: must be N, N-M, or N:weight,N-M:weight,... up to 16m",
-                 p->record_bytes, p->key_bytes);
+    struct prep_feed feed;
+    if (spec_make(run, err, cap))
         return false;
+    if (run->spec.growing || p->producers + p->transactors == 0)
+        return true;
+    run->preps_n = (uint32_t)SL_MIN(SL_MAX((int64_t)PREP_MEMORY / p->batch_bytes, 2), (int64_t)RUN_PREPS_MAX);
+    prep_feed_init(&feed, &run->spec, 0, 1);
+    for (uint32_t i = 0; i < run->preps_n; i++) {
+        run->preps[i] = prep_reset(NULL, 0, 1);
+        prep_fill(run->preps[i], &feed, UINT64_MAX);
     }
-    if (p->payload_file[0]) {
-        spec.payloads = &run->payloads;
-        spec.stamp_header = p->stamp;
-        spec.seed = (uint64_t)p->seed * 1000;
-        run->spec = spec;
-        return payloads_read(&run->payloads, p->payload_file, p->payload_delimiter, err, cap) == 0;
-    }
-    for (uint32_t i = 0; i < spec.values.n; i++) {
-        if (p->stamp && spec.values.lo[i] < PREP_STAMP_SIZE) {
-            snprintf(err, cap, "stamp=1 needs record.bytes of at least %d", PREP_STAMP_SIZE);
-            return false;
-        }
-    }
-    uint32_t n = (uint32_t)SL_MIN(SL_MAX((int64_t)PREP_MEMORY / p->batch_bytes, 2), (int64_t)RUN_PREPS_MAX);
-    for (run->preps_n = 0; p->producers + p->transactors > 0 && run->preps_n < n; run->preps_n++) {
-        spec.seed = (uint64_t)p->seed * 1000 + run->preps_n;
-        run->preps[run->preps_n] = prep_make(&spec);
-    }
+    prep_feed_destroy(&feed);
     return pack_all(run, err, cap);
 }
 
@@ -173,6 +194,9 @@ static int run_load(struct run *run, struct load *l)
     }
     if (!l->done)
         return 0;
+    uint32_t used = prep_partitions_used(&run->spec, run->cluster.topics[0].parts_n);
+    if (used < run->cluster.topics[0].parts_n && !l->quiet)
+        load_say("there are %u keys, so only as many partitions of a topic get records", used);
     struct conduct *c = calloc(1, sizeof(*c));
     SL_ASSERT(c);
     c->run = run;
@@ -189,6 +213,8 @@ static int run_load(struct run *run, struct load *l)
     int rc = reactor_group_run(run->group, false);
     if (rc)
         snprintf(l->err, sizeof(l->err), "the generator's threads failed");
+    if (!rc && plan_has_own_groups(run->plan) && !c->unacknowledged) // else the cluster may be gone
+        run->groups_to_delete = run->cluster.subscriptions_n;
     rc = rc ? 1 : l->done(c, l->arg);
     for (uint32_t i = 0; i < threads; i++)
         worker_destroy(run->workers[i]);
@@ -207,7 +233,10 @@ int load_run(struct load *l)
     int rc = 0;
     if (plan_is_ramp(l->plan) && l->plan->rate == 0)
         l->plan->rate = l->plan->ramp_from;
+    if (plan_given(l->plan, "keys"))
+        plan_default(l->plan, "key.bytes", "16");
     raise_limits();
+    SL_ASSERT(getrandom(&l->plan->run_id, sizeof(l->plan->run_id), 0) == sizeof(l->plan->run_id));
     if (plan_check(l->plan, l->err, sizeof(l->err)) ||
         (!run.replay && !preps_make(&run, l->err, sizeof(l->err))))
         rc = 2;
@@ -224,6 +253,7 @@ int load_run(struct load *l)
     for (uint32_t i = 0; i < n; i++)
         if (ios[i])
             io_destroy(ios[i]);
+    target_delete_groups(l->plan, l->security, run.groups_to_delete);
     for (uint32_t i = 0; i < run.preps_n; i++)
         prep_free(run.preps[i]);
     payloads_free(&run.payloads);

@@ -16,12 +16,15 @@
 #include <stdlib.h>
 
 #include "engine/base/kerr.h"
+#include "engine/base/must.h"
 #include "engine/base/rand.h"
+#include "engine/base/sort.h"
 #include "engine/base/time_units.h"
 #include "proto/gen/all.h"
 #include "proto/gen/keys.h"
 
 enum { RETRY_NS = 50 * MS, CLOSING_NS = 5 * MS, DIAL_MAX_NS = 500 * MS };
+enum { COMMITS_WAITING_MAX = 100000 }; // of polls; it bounds the memory while a coordinator hangs
 #define NEVER UINT64_MAX
 
 enum phase { AWAY, JOIN, SYNC, OFFSETS, STABLE, GIVE_UP, LEAVE };
@@ -31,6 +34,13 @@ struct mcall {
     struct link_request request;
     struct member *m;
     bool busy;
+    uint64_t sent_at;
+    struct list_node node; // on member->poll_commits
+};
+
+struct position {
+    uint32_t part;
+    int64_t offset;
 };
 
 struct member {
@@ -49,6 +59,11 @@ struct member {
     struct link link;
     int32_t coordinator; // -1: not known
     struct mcall ask, commit;
+    struct list_node poll_commits; // in the order of their sending, and so of their responses
+    struct position *polled;       // where the current poll ends
+    uint32_t poll_commits_n, polled_n, polled_cap;
+    int64_t polled_records;
+    bool begun;
     struct timer timer;
     uint64_t dial_at, down_since, retry_at, beat_at, commit_at, leave_at, back_at, idle_since, beat_ns;
     uint32_t dials;
@@ -77,7 +92,9 @@ static int16_t version_of(const struct member *m, int16_t api)
 
 void member_group(const struct plan *p, uint32_t subscription, char *out, size_t cap)
 {
-    if (p->subscriptions == 1 && !p->recorded)
+    if (plan_has_own_groups(p))
+        snprintf(out, cap, "%.230s-%08x-%u", p->topic, p->run_id, subscription);
+    else if (p->subscriptions == 1 && !p->recorded)
         snprintf(out, cap, "%s", p->group);
     else
         snprintf(out, cap, "%s-%u", p->group, subscription);
@@ -92,6 +109,7 @@ static void send(struct member *m, struct mcall *q, int16_t api, const void *req
     q->call.done = done;
     q->m = m;
     q->busy = true;
+    q->sent_at = now_of(m);
     link_send(&m->link, &q->call);
 }
 
@@ -167,6 +185,11 @@ static void thrown_out(struct member *m)
 }
 
 // ---- commits --------------------------------------------------------------------------------------------------------
+static void commit_waited(struct member *m, const struct mcall *q)
+{
+    m->w->now.commit_max_ns = SL_MAX(m->w->now.commit_max_ns, now_of(m) - q->sent_at);
+}
+
 static void commit_done(struct link_call *call, int rc, const uint8_t *body, uint32_t n)
 {
     struct mcall *q = SL_CONTAINER_OF(call, struct mcall, call);
@@ -174,7 +197,10 @@ static void commit_done(struct link_call *call, int rc, const uint8_t *body, uin
     struct kp_offset_commit_response r;
     int16_t error = 0;
     q->busy = false;
-    if (m->ended || rc)
+    if (m->ended)
+        return;
+    commit_waited(m, q);
+    if (rc)
         return;
     arena_reset(&m->arena);
     if (kp_offset_commit_response_decode(&r, body, n, call->version, &m->arena) < 0) {
@@ -209,6 +235,54 @@ static void commit(struct member *m)
     }
     if (r.topics_n)
         send(m, &m->commit, KEY_OFFSET_COMMIT, &r, commit_done);
+}
+
+// NULL: too many wait.
+static struct mcall *poll_commit_get(struct member *m)
+{
+    struct list_node *oldest = list_first(&m->poll_commits);
+    struct mcall *q = oldest ? list_entry(oldest, struct mcall, node) : NULL;
+    if (!q || q->busy) {
+        if (m->poll_commits_n == COMMITS_WAITING_MAX)
+            return NULL;
+        q = must_calloc(1, sizeof(*q));
+        list_init(&q->node);
+        m->poll_commits_n++;
+    }
+    list_remove(&q->node);
+    list_push_back(&m->poll_commits, &q->node);
+    return q;
+}
+
+// As commitAsync of Java's consumer: it waits for no earlier commit, and is not retried.
+void member_poll_end(struct member *m)
+{
+    const struct cluster *cl = cluster_of(m);
+    struct mcall *q = m->polled_n && m->found && !m->link.broken ? poll_commit_get(m) : NULL;
+    if (q) {
+        arena_reset(&m->arena);
+        sl_sort(m->polled, m->polled_n, sizeof(*m->polled), sl_compare_u32);
+        struct kp_offset_commit_request r = membership_commit(&m->self, m->polled_n, &m->arena);
+        for (uint32_t i = 0; i < m->polled_n; i++) {
+            const struct part *p = &cl->parts[m->polled[i].part];
+            membership_commit_add(&r, cl->topics[p->topic].name, p->index, m->polled[i].offset);
+        }
+        send(m, q, KEY_OFFSET_COMMIT, &r, commit_done);
+    }
+    m->polled_records = m->polled_n = 0;
+}
+
+void member_polled(struct member *m, uint32_t part, int64_t from, int64_t to)
+{
+    while (from < to) {
+        int64_t n = SL_MIN(to - from, m->plan->commit_records - m->polled_records);
+        from += n;
+        MUST_ROOM(m->polled, m->polled_n, m->polled_cap);
+        m->polled[m->polled_n++] = (struct position){part, from};
+        m->polled_records += n;
+        if (m->polled_records == m->plan->commit_records)
+            member_poll_end(m);
+    }
 }
 
 // ---- answers --------------------------------------------------------------------------------------------------------
@@ -464,7 +538,7 @@ static struct kp_str *topic_names(struct member *m)
     struct kp_str *names = arena_array(&m->arena, s->topics_n, sizeof(*names));
     SL_ASSERT(names);
     for (uint32_t i = 0; i < s->topics_n; i++)
-        names[i] = kp_str_of(cl->topics[s->topics ? s->topics[i] : i].name);
+        names[i] = kp_str_of(cl->topics[s->topics[i]].name);
     return names;
 }
 
@@ -782,6 +856,7 @@ struct member *member_create(struct worker *w, struct consumer *c, const struct 
     SL_ASSERT(m->has && m->should);
     m->self.group = m->group = s->group;
     arena_init(&m->arena, 0);
+    list_init(&m->poll_commits);
     timer_init(&m->timer, fire);
     return m;
 }
@@ -790,6 +865,9 @@ void member_begin(struct member *m)
 {
     const struct run *run = m->w->run;
     uint64_t now = now_of(m);
+    if (m->begun)
+        return;
+    m->begun = true;
     if (m->kip848) { // the member names itself
         struct sl_uuid id;
         char text[SL_UUID_TEXT_LEN + 1];
@@ -806,8 +884,18 @@ void member_begin(struct member *m)
     step(m);
 }
 
+bool member_joined(const struct member *m)
+{
+    return m->phase == STABLE;
+}
+
 void member_leave(struct member *m)
 {
+    list_foreach(n, &m->poll_commits) // their responses may never come
+    {
+        if (list_entry(n, struct mcall, node)->busy)
+            commit_waited(m, list_entry(n, struct mcall, node));
+    }
     m->leaving = true;
     if (m->phase == STABLE)
         m->beat_at = NEVER;
@@ -838,6 +926,11 @@ void member_destroy(struct member *m)
 {
     link_request_free(&m->ask.request);
     link_request_free(&m->commit.request);
+    for (struct list_node *n; (n = list_pop_front(&m->poll_commits));) {
+        link_request_free(&list_entry(n, struct mcall, node)->request);
+        free(list_entry(n, struct mcall, node));
+    }
+    free(m->polled);
     free(m->has);
     free(m->should);
     arena_free(&m->arena);

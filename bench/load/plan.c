@@ -47,10 +47,15 @@ static const struct key KEYS[] = {
      "consumers are members of this group (of NAME-0, NAME-1, ... with several subscriptions); none: each "
      "has its "
      "share of the partitions from the start"},
+    {"own.groups", FLAG, AT(own_groups), 0, 1, "0", NULL,
+     "without group or backlog: each topic's consumers join new groups before the load, which are deleted "
+     "after it"},
     {"group.protocol", CHOICE, AT(group_protocol), 0, 0, "classic", "classic|consumer",
      "classic: a member assigns, by range; consumer: the broker assigns (KIP-848)"},
     {"commit.ms", COUNT, AT(commit_ms), 0, 3600000, "5000", NULL,
      "members commit their offsets so often, and when they give partitions up; 0: never"},
+    {"commit.records", COUNT, AT(commit_records), 0, 1e9, "0", NULL,
+     "members also commit after each poll of up to so many records, without waiting; 0: they do not"},
     {"session.ms", COUNT, AT(session_ms), 100, 3600000, "45000", NULL,
      "classic: a member is out when the broker has not heard from it for so long"},
     {"heartbeat.ms", COUNT, AT(heartbeat_ms), 10, 3600000, "3000", NULL,
@@ -92,14 +97,21 @@ static const struct key KEYS[] = {
      "share of a value, in per cent, that repeats and so compresses well"},
     {"record.bytes", TEXT, AT(record_bytes), 0, 0, "1000", NULL,
      "value size: N, N-M (uniform), or N:weight,M:weight,..."},
+    {"record.repeat", FLAG, AT(record_repeat), 0, 1, "0", NULL,
+     "all generated values of one size are the same"},
     {"payload.file", TEXT, AT(payload_file), 0, 0, "", NULL,
      "values to send in turn: the lines of a text file, or the files of a directory; up to 256 MiB"},
     {"payload.delimiter", TEXT, AT(payload_delimiter), 0, 0, "", NULL,
      "what separates the values in that file, if not a line end; it may contain \\n and \\t"},
-    {"key.bytes", TEXT, AT(key_bytes), 0, 0, "0", NULL, "key size, in the same forms; 0: no key"},
-    {"keys", COUNT, AT(keys), 1, 1 << 30, "1000000", NULL, "number of distinct keys"},
-    {"spread", CHOICE, AT(spread), 0, 0, "round-robin", "round-robin|sticky|random|zipf",
-     "which partition a record goes to; sticky: a batch each, zipf: partition k with weight 1/(k+1)"},
+    {"key.bytes", TEXT, AT(key_bytes), 0, 0, "0", NULL,
+     "key size, in the same forms; 0: no key; 16 if only keys is given"},
+    {"keys", COUNT, AT(keys), 1, 1 << 30, "1000000", NULL,
+     "distinct keys of each topic; a record gets one of its partition's share, at random"},
+    {"spread", CHOICE, AT(spread), 0, 0, "round-robin", "round-robin|sticky|random|zipf|uniform-sticky",
+     "which partition a record goes to, or without rate a full batch; sticky: a batch each, and the default "
+     "without rate; "
+     "zipf: partition k with weight 1/(k+1); uniform-sticky: batch.bytes each, at random, as Java's "
+     "producer"},
     {"stamp", FLAG, AT(stamp), 0, 1, "0", NULL,
      "time and sequence inside each record, for end-to-end latency"},
     {"metrics", TEXT, AT(metrics), 0, 0, "", NULL,
@@ -429,6 +441,11 @@ int plan_load(struct plan *p, const char *path, char *err, size_t cap)
     char why[1024];
     struct sbuf text = {0};
     int rc = workload_read(path, &text, err, cap), number = 0;
+    if (!rc && strstr(sbuf_cstr(&text), "\npartitionsPerTopic:"))
+        rc = sl_fail(err, cap, -EINVAL,
+                     "%s: is a file of the OpenMessaging Benchmark: use one of the omb-* workloads of "
+                     "--list-workloads, and add your key=value",
+                     path);
     p->from_workload |= !rc;
     for (char *rest = text.data, *line; !rc && (line = strsep(&rest, "\n"));) {
         number++;
@@ -459,7 +476,12 @@ bool plan_writes(const struct plan *p)
 
 bool plan_has_groups(const struct plan *p)
 {
-    return p->group[0] && p->consumers;
+    return (p->group[0] && p->consumers) || plan_has_own_groups(p);
+}
+
+bool plan_has_own_groups(const struct plan *p)
+{
+    return p->own_groups && p->consumers && !p->group[0] && !p->backlog;
 }
 
 static bool has_mode(const struct plan *p, const char *mode)
@@ -576,6 +598,8 @@ static const char *transactors_check(const struct plan *p)
         return "transactors go without producers, committers, a rate and a ramp";
     if (p->topics > 1 || p->txn_partitions > p->partitions)
         return "transactors write to one topic, and txn.partitions is at most partitions";
+    if (p->acks != PLAN_ACKS_ALL || p->pause_s > 0)
+        return "transactors always use acks=all, and do not pause: remove acks and pause.s";
     if (p->stamp || p->compression)
         return "transactors neither stamp nor compress";
     return p->duration_s == 0 ? "transactors need duration.s" : NULL;
@@ -612,6 +636,8 @@ int plan_check(const struct plan *p, char *err, size_t cap)
         why = "backlog needs consumers, and cannot be combined with group, stamp or from=earliest";
     else if (p->churn_s > 0 && !p->group[0])
         why = "churn.s needs a group";
+    else if (p->commit_records && !p->group[0] && !p->own_groups && !p->from_workload)
+        why = "commit.records needs group=NAME or own.groups=1";
     else if (p->ramp_from > p->ramp_to && !p->recorded)
         why = "ramp.from is above ramp.to";
     if (!why)

@@ -12,7 +12,7 @@
 #include <stdio.h>
 
 enum plan_acks { PLAN_ACKS_ALL, PLAN_ACKS_ONE, PLAN_ACKS_NONE };
-enum plan_spread { PLAN_ROUND_ROBIN, PLAN_STICKY, PLAN_RANDOM, PLAN_ZIPF };
+enum plan_spread { PLAN_ROUND_ROBIN, PLAN_STICKY, PLAN_RANDOM, PLAN_ZIPF, PLAN_UNIFORM_STICKY };
 enum plan_protocol { PLAN_CLASSIC, PLAN_CONSUMER };
 enum plan_verify { PLAN_VERIFY_NONE, PLAN_VERIFY_CRC, PLAN_VERIFY_RECORDS };
 enum plan_requests { PLAN_REQUESTS_RECORDED, PLAN_REQUESTS_SINGLE };
@@ -27,12 +27,13 @@ struct plan {
     int64_t committers, groups, commit_offsets;
     int64_t transactors, txn_partitions, txn_records;
     int64_t group_protocol, commit_ms, session_ms, heartbeat_ms, fetch_session, reconnect;
+    int64_t own_groups, commit_records;
     double churn_s;
     double rate;
     int64_t arrival, inflight, batch_bytes, request_bytes, buffer_bytes, acks, idempotence, compression,
         spread;
     double linger_ms;
-    int64_t keys, stamp, compressible;
+    int64_t keys, stamp, compressible, record_repeat;
     int64_t fetch_min, fetch_wait_ms, fetch_bytes, fetch_partition_bytes, from, verify;
     double warmup_s, duration_s, drain_s, pause_every_s, pause_s;
     int64_t records, timeout_ms, seed;
@@ -44,6 +45,7 @@ struct plan {
     int64_t generators, generator;
     int64_t start_ms;  // `start` in ms of the epoch, set by the command; 0: at once
     char *set_by_mode; // the mode's name, for the summary
+    uint32_t run_id;   // random, set for each run: in the names of its own groups
     bool from_workload;
     bool recorded;             // it replays a recording
     bool given[PLAN_KEYS_MAX]; // by the key's place in the table
@@ -101,6 +103,9 @@ bool plan_writes(const struct plan *p);
 
 // Whether consumers are members of groups.
 bool plan_has_groups(const struct plan *p);
+
+// Whether these groups are new for each run, and for each topic.
+bool plan_has_own_groups(const struct plan *p);
 
 // Whether the run looks for the highest rate.
 bool plan_is_ramp(const struct plan *p);

@@ -1,16 +1,23 @@
 #include "bench/load/prep.h"
 
 #include <errno.h>
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "bench/load/plan.h"
+#include "bench/load/spread.h"
 #include "engine/base/crc32c.h"
 #include "engine/base/must.h"
 #include "engine/batch/compress.h"
 
 enum { SIZE_MAX_BYTES = 16 << 20, CRC_HEADER = BATCH_RECORDS - BATCH_ATTRIBUTES };
-enum { RECORDS_MAX = 1 << 20, RECORD_OVERHEAD_MAX = 64 }; // the latter with a stamp header
+enum {
+    RECORDS_MAX = 1 << 20,
+    RECORD_OVERHEAD_MIN = 7,
+    RECORD_OVERHEAD_MAX = 64
+}; // the last with a stamp header
+static const char PHRASE[] = "the same words over and over; ";
 
 // ---- sizes --------------------------------------------------------------------------------------------------------
 // "N" or "N-M".
@@ -67,58 +74,83 @@ int prep_parse_sizes(const char *text, struct prep_sizes *out)
         total += weights[i];
     for (uint32_t i = 0; i < out->n; i++) {
         sum += weights[i];
+        out->smallest = i ? SL_MIN(out->smallest, out->lo[i]) : out->lo[i];
+        out->largest = SL_MAX(out->largest, out->hi[i]);
         out->upto[i] = i + 1 == out->n ? 1.0 : sum / total;
         out->mean += weights[i] / total * ((double)out->lo[i] + (double)out->hi[i]) / 2;
     }
     return 0;
 }
 
-static uint32_t size_draw(const struct prep_sizes *s, struct sl_rand *r)
+// The size at the quantile x, in [0, 1).
+static uint32_t size_at(const struct prep_sizes *s, double x)
 {
-    double x = sl_rand_double(r);
+    if (s->smallest == s->largest)
+        return s->smallest;
     uint32_t i = 0;
     while (i + 1 < s->n && x >= s->upto[i])
         i++;
-    return (uint32_t)sl_rand_range(r, s->lo[i], s->hi[i]);
-}
-
-static size_t size_largest(const struct prep_sizes *s)
-{
-    uint32_t largest = s->hi[0];
-    for (uint32_t i = 1; i < s->n; i++)
-        largest = SL_MAX(largest, s->hi[i]);
-    return largest;
+    double from = i ? s->upto[i - 1] : 0, span = s->hi[i] - s->lo[i];
+    return s->lo[i] + (uint32_t)fmin((x - from) / (s->upto[i] - from) * (span + 1), span);
 }
 
 // ---- making -------------------------------------------------------------------------------------------------------
-// Letters and digits at random, then, for the compressible share, one phrase again and again.
-static void fill_value(uint8_t *p, uint32_t n, uint32_t compressible, struct sl_rand *r)
+// Turns the low six bits of each byte into a letter, a digit, a dot or a slash.
+static uint64_t letters_of(uint64_t bits)
 {
-    static const char letters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_";
-    static const char phrase[] = "the same words over and over; ";
-    uint32_t noise = n - (uint32_t)((uint64_t)n * compressible / 100);
-    for (uint32_t i = 0; i < n; i++) {
-        if (i < noise || i < PREP_STAMP_SIZE)
-            p[i] = (uint8_t)letters[sl_rand_u32(r) & 63];
-        else
-            p[i] = (uint8_t)phrase[i % (sizeof(phrase) - 1)];
-    }
+    const uint64_t ones = 0x0101010101010101, x = bits & 63 * ones;
+    const uint64_t from_12 = (x + (128 - 12) * ones) >> 7 & ones,
+                   from_38 = (x + (128 - 38) * ones) >> 7 & ones;
+    return x + '.' * ones + from_12 * ('A' - '9' - 1) + from_38 * ('a' - 'Z' - 1);
 }
 
-static void fill_key(uint8_t *p, uint32_t n, uint64_t key)
+// Letters and digits at random, then, for the compressible share, one phrase again and again. It writes up to a phrase beyond n.
+static void fill_value(uint8_t *p, uint32_t n, uint32_t compressible, uint64_t seed)
 {
-    for (uint32_t i = 0; i < n; i++, key /= 10)
-        p[n - 1 - i] = (uint8_t)('0' + key % 10);
+    uint32_t noise =
+        SL_MAX(n - (uint32_t)((uint64_t)n * compressible / 100), SL_MIN(n, (uint32_t)PREP_STAMP_SIZE));
+    for (uint32_t i = 0; i < noise; i += 8)
+        le64_store(p + i, letters_of(sl_splitmix64(&seed)));
+    for (uint32_t i = noise; i < n; i += sizeof(PHRASE) - 1)
+        memcpy(p + i, PHRASE, sizeof(PHRASE) - 1);
+}
+
+static void fill_key(uint8_t *p, uint32_t n, uint64_t key, uint32_t bits)
+{
+    memset(p, '0', n);
+    for (; n && key; key = bits ? key >> bits : key / 10)
+        p[--n] = (uint8_t)(bits == 6 ? letters_of(key + '0' - '.') : '0' + (bits ? key : key % 10));
+}
+
+uint64_t prep_keys_that_fit(uint32_t bytes)
+{
+    return UINT64_C(1) << 8 * SL_MIN(bytes, 4u);
+}
+
+uint32_t prep_partitions_used(const struct prep_spec *spec, uint32_t partitions)
+{
+    return spec->keys.largest ? (uint32_t)SL_MIN(spec->key_space, (uint64_t)partitions) : partitions;
+}
+
+// Prepared batches are a small sample, which has to have the right proportions.
+static void value_size_draw(struct prep_feed *f)
+{
+    f->value_bytes =
+        size_at(&f->spec->values, f->spec->growing ? sl_rand_double(&f->rand) : spread_evenly(&f->phase));
 }
 
 void prep_feed_init(struct prep_feed *f, const struct prep_spec *spec, uint32_t index, uint32_t n)
 {
+    double keys = (double)spec->key_space;
     SL_ASSERT(spec->key_space > 0);
     f->spec = spec;
     f->next = spec->payloads ? (uint32_t)((uint64_t)spec->payloads->n * index / n) : 0;
+    f->key_bits = keys <= pow(10, spec->keys.smallest) ? 0 : keys <= pow(64, spec->keys.smallest) ? 6 : 8;
     f->scratch =
-        must_calloc(size_largest(&spec->keys) + (spec->payloads ? 0 : size_largest(&spec->values)), 1);
+        must_calloc(spec->keys.largest + (spec->payloads ? 0 : spec->values.largest + sizeof(PHRASE)), 1);
     sl_rand_seed(&f->rand, spec->seed + index);
+    f->phase = sl_rand_u64(&f->rand);
+    value_size_draw(f);
 }
 
 void prep_feed_destroy(struct prep_feed *f)
@@ -126,30 +158,41 @@ void prep_feed_destroy(struct prep_feed *f)
     free(f->scratch);
 }
 
-static void feed_draw(struct prep_feed *f, struct record_bytes *key, struct record_bytes *value)
+static struct record_bytes key_draw(struct prep_feed *f, const struct prep *p)
+{
+    SL_ASSERT(p->partition < f->spec->key_space);
+    uint64_t share = (f->spec->key_space - p->partition - 1) / p->partitions + 1;
+    uint64_t number = p->partition + sl_rand_below(&f->rand, share) * p->partitions, hashed = number;
+    uint32_t n = size_at(&f->spec->keys, (double)(sl_splitmix64(&hashed) >> 11) * 0x1.0p-53);
+    fill_key(f->scratch, n, number, f->key_bits);
+    return record_bytes_make(f->scratch, n);
+}
+
+static void feed_draw(struct prep_feed *f, const struct prep *p, struct record_bytes *key,
+                      struct record_bytes *value)
 {
     const struct prep_spec *spec = f->spec;
     const struct payloads *from = spec->payloads;
-    uint32_t k = size_draw(&spec->keys, &f->rand),
-             v = from ? from->v[f->next].len : size_draw(&spec->values, &f->rand);
-    fill_key(f->scratch, k, sl_rand_below(&f->rand, spec->key_space));
-    *key = spec->keys.mean > 0 ? record_bytes_make(f->scratch, k) : RECORD_NULL;
+    *key = spec->keys.largest ? key_draw(f, p) : RECORD_NULL;
     if (from) {
-        *value = record_bytes_make(sbuf_cstr(&from->text) + from->v[f->next].at, v);
+        *value = record_bytes_make(sbuf_cstr(&from->text) + from->v[f->next].at, from->v[f->next].len);
         return;
     }
-    fill_value(f->scratch + k, v, spec->compressible, &f->rand);
-    *value = record_bytes_make(f->scratch + k, v);
+    uint8_t *text = f->scratch + spec->keys.largest;
+    fill_value(text, f->value_bytes, spec->compressible, spec->repeat ? spec->seed : sl_rand_u64(&f->rand));
+    *value = record_bytes_make(text, f->value_bytes);
 }
 
-// Moves on to the next payload, and returns the most bytes that its record takes; 0 without payloads.
+// Moves on to the next value. A batch with less room than the result is full.
 static size_t feed_advance(struct prep_feed *f)
 {
     const struct payloads *from = f->spec->payloads;
-    if (!from)
-        return 0;
+    if (!from) {
+        value_size_draw(f);
+        return (size_t)f->spec->values.smallest + f->spec->keys.smallest + RECORD_OVERHEAD_MIN;
+    }
     f->next = f->next + 1 == from->n ? 0 : f->next + 1;
-    return from->v[f->next].len + size_largest(&f->spec->keys) + RECORD_OVERHEAD_MAX;
+    return (size_t)from->v[f->next].len + f->spec->keys.largest + RECORD_OVERHEAD_MAX;
 }
 
 static void arrays_grow(struct prep *p)
@@ -170,7 +213,7 @@ static void add_record(struct prep *p, struct prep_feed *f)
                                   record_bytes_make(blank, sizeof(blank))};
     struct record_bytes key, value;
     uint32_t i = (uint32_t)p->builder.count;
-    feed_draw(f, &key, &value);
+    feed_draw(f, p, &key, &value);
     p->builder.limit = i ? spec->batch_bytes : 0;
     int rc = batch_builder_append(&p->builder, 0, key, value, &stamp, spec->stamp_header);
     SL_ASSERT(!rc || rc == -EFBIG);
@@ -183,14 +226,15 @@ static void add_record(struct prep *p, struct prep_feed *f)
     uint32_t end = (uint32_t)(size - BATCH_HEADER_SIZE);
     p->records = p->builder.buf + BATCH_HEADER_SIZE;
     p->ends[i + 1] = end;
-    p->crcs[i + 1] = crc32c(p->crcs[i], p->records + p->ends[i], end - p->ends[i]);
+    if (!spec->growing)
+        p->crcs[i + 1] = crc32c(p->crcs[i], p->records + p->ends[i], end - p->ends[i]);
     p->payload[i + 1] = p->payload[i] + (uint64_t)SL_MAX(key.len, 0) + (uint64_t)value.len;
     p->value[i] =
         end - (spec->stamp_header ? PREP_STAMP_SIZE : (uint32_t)value.len + 1); // 1: the count of headers
     p->max_n += size + feed_advance(f) <= spec->batch_bytes && p->max_n < RECORDS_MAX;
 }
 
-struct prep *prep_reset(struct prep *p)
+struct prep *prep_reset(struct prep *p, uint32_t partition, uint32_t partitions)
 {
     if (!p) {
         p = must_calloc(1, sizeof(*p));
@@ -199,6 +243,8 @@ struct prep *prep_reset(struct prep *p)
     }
     batch_builder_reset(&p->builder);
     p->max_n = 1;
+    p->partition = partition;
+    p->partitions = partitions;
     return p;
 }
 
@@ -211,7 +257,7 @@ bool prep_fill(struct prep *p, struct prep_feed *f, uint64_t n)
 
 struct prep *prep_make(const struct prep_spec *spec)
 {
-    struct prep *p = prep_reset(NULL);
+    struct prep *p = prep_reset(NULL, 0, 1);
     struct prep_feed feed;
     prep_feed_init(&feed, spec, 0, 1);
     prep_fill(p, &feed, UINT64_MAX);

@@ -12,8 +12,11 @@
 //  16  8  intended time: microseconds since the epoch, by the generator's clock
 // These differ per record, so stamped (and compressed) batches are copied and their CRC computed in full.
 //
-// With payloads from a file, each batch has a prep of its own that grows record by record, so that all payloads are sent equally often.
-// Their stamp is the value of the header PREP_STAMP_HEADER, and the payload stays intact.
+// Where a few prepared batches cannot hold what was asked for, as with keys or payloads from a file, each batch has a prep of its own
+// that grows record by record. A payload's stamp is the value of the header PREP_STAMP_HEADER, and the payload stays intact.
+//
+// A key is a number, in decimal digits if the shortest key has enough of them. The number decides its size, and its partition: the
+// remainder of its division by the topic's partitions.
 #ifndef SLUICE_BENCH_LOAD_PREP_H
 #define SLUICE_BENCH_LOAD_PREP_H
 
@@ -31,6 +34,7 @@ struct prep_sizes {
     uint32_t lo[PREP_SIZES_MAX], hi[PREP_SIZES_MAX];
     double upto[PREP_SIZES_MAX]; // cumulative share, the last is 1
     double mean;
+    uint32_t smallest, largest;
 };
 
 // The full batch's records, compressed once.
@@ -40,15 +44,16 @@ struct prep_packed {
 };
 
 struct prep {
-    uint32_t max_n;               // records of a full batch, >= 1; while it grows, one more than it has
-    uint8_t *records;             // their encoded bytes
-    uint32_t *ends;               // ends[n]: bytes of the first n; ends[0] = 0
-    uint32_t *crcs;               // crcs[n]: CRC-32C of those bytes
-    uint64_t *payload;            // payload[n]: key and value bytes of the first n
-    uint32_t *value;              // value[i]: where record i's value begins, or its stamp header's
-    struct prep_packed *packed;   // NULL: not asked for
-    struct batch_builder builder; // owns `records`
-    uint32_t cap;                 // of the arrays
+    uint32_t max_n;                 // records of a full batch, >= 1; while it grows, one more than it has
+    uint8_t *records;               // their encoded bytes
+    uint32_t *ends;                 // ends[n]: bytes of the first n; ends[0] = 0
+    uint32_t *crcs;                 // crcs[n]: CRC-32C of those bytes, unless it grows
+    uint64_t *payload;              // payload[n]: key and value bytes of the first n
+    uint32_t *value;                // value[i]: where record i's value begins, or its stamp header's
+    struct prep_packed *packed;     // NULL: not asked for
+    struct batch_builder builder;   // owns `records`
+    uint32_t cap;                   // of the arrays
+    uint32_t partition, partitions; // whose keys it gets, of how many in the topic
 };
 
 struct prep_spec {
@@ -59,13 +64,18 @@ struct prep_spec {
     uint64_t seed;
     const struct payloads *payloads; // NULL: values are generated
     bool stamp_header;
+    bool repeat;  // all generated values of one size are the same
+    bool growing; // each batch has a prep of its own
 };
 
 // Where a producer's next record comes from.
 struct prep_feed {
     const struct prep_spec *spec;
     struct sl_rand rand;
-    uint32_t next; // among the payloads
+    uint32_t next;        // among the payloads
+    uint32_t value_bytes; // of the next generated value; it stays until a batch has room for it
+    uint32_t key_bits;    // of each byte of a key; 0: decimal digits
+    uint64_t phase;
     uint8_t *scratch;
 };
 
@@ -89,6 +99,11 @@ SL_EXTERN_C_BEGIN
 // "N", "N-M", or "N:w,N-M:w,...". Sizes from 0 to 16 MiB. 0 or -EINVAL.
 int prep_parse_sizes(const char *text, struct prep_sizes *out);
 
+// How many different keys of that size there are, up to 2^32.
+uint64_t prep_keys_that_fit(uint32_t bytes);
+// How many partitions of a topic can get records: with keys, only the first ones, whose share is not empty.
+uint32_t prep_partitions_used(const struct prep_spec *spec, uint32_t partitions);
+
 // A full batch.
 struct prep *prep_make(const struct prep_spec *spec);
 void prep_free(struct prep *p);
@@ -96,12 +111,12 @@ void prep_free(struct prep *p);
 // The feed of producer `index` of `n`, which begin at evenly spaced payloads. `spec` must outlive it.
 void prep_feed_init(struct prep_feed *f, const struct prep_spec *spec, uint32_t index, uint32_t n);
 void prep_feed_destroy(struct prep_feed *f);
-// Empties a prep and returns it; for NULL, a new one.
-struct prep *prep_reset(struct prep *p);
+// Empties a prep and returns it; for NULL, a new one. `partition` is below prep_partitions_used.
+struct prep *prep_reset(struct prep *p, uint32_t partition, uint32_t partitions);
 // Appends records until it has `n` or is full, and returns whether it has `n`. The first one always fits.
 bool prep_fill(struct prep *p, struct prep_feed *f, uint64_t n);
 
-// The header, CRC included, of a batch of the first n records (1..max_n), which follow it unchanged.
+// The header, CRC included, of a batch of the first n records (1..max_n), which follow it unchanged. Not for a prep that grows.
 void prep_header_plain(const struct prep *p, uint32_t n, const struct prep_header *h, uint8_t *out);
 
 // Compresses the full batch's records with a codec other than none. 0, -ENOMEM or -EIO.

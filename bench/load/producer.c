@@ -21,11 +21,10 @@
 #include "bench/load/replay/replay.h"
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
-#include "engine/base/sort.h"
 #include "engine/base/time_units.h"
 #include "proto/gen/produce_response.h"
 
-enum { PACE_SLICE_NS = 20 * US, HOLD_NS = 50 * MS, INFLIGHT_UNORDERED = 1000 };
+enum { PACE_SLICE_NS = 20 * US, HOLD_NS = 50 * MS, INFLIGHT_UNORDERED = 1000, DRAWN_REQUESTS = 4 };
 
 static void pump(struct producer *p);
 
@@ -279,7 +278,7 @@ static bool front_ready(const struct producer *p, const struct ppart *part)
 {
     struct list_node *first = list_first(&part->batches);
     if (!first)
-        return false;
+        return part->owed > 0;
     const struct pbatch *b = list_entry(first, struct pbatch, node);
     return first != list_last(&part->batches) || !list_linked(&part->lingering) || b->n == b->prep->max_n ||
            p->stopped;
@@ -311,42 +310,72 @@ static struct preq *paced_request(struct lane *l)
     return q;
 }
 
+// Draws far enough ahead to fill requests, as a buffer would, but not beyond the last record.
+static void draw_ahead(struct producer *p)
+{
+    uint64_t ahead = DRAWN_REQUESTS * (uint64_t)SL_MIN(p->parts_n, REQ_BATCHES * p->lanes_n);
+    if (p->limit)
+        ahead = SL_MIN(ahead, 1 + (p->batch_records ? (p->limit - p->made) / p->batch_records : 0));
+    for (; p->owed < ahead; p->owed++) {
+        struct ppart *part = &p->parts[spread_next(&p->spread)];
+        part->owed++;
+        part_ready(part);
+    }
+}
+
+// NULL if it would exceed `room` bytes; the next batch then gets its records.
+static struct pbatch *full_batch(struct producer *p, struct ppart *part, int64_t room, uint64_t now)
+{
+    const struct prep_feed before = p->feed;
+    struct pbatch *b = batch_get(p, part);
+    uint64_t left = p->limit ? p->limit - p->made : UINT64_MAX;
+    if (b->growing)
+        prep_fill(b->growing, &p->feed, left);
+    uint32_t n = (uint32_t)SL_MIN((uint64_t)b->prep->max_n, left);
+    if (n == 0 || b->prep->ends[n] + BATCH_HEADER_SIZE > room) {
+        p->feed = before;
+        p->prep_turn--;
+        batch_put(p, b);
+        return NULL;
+    }
+    b->n = n;
+    b->made = now;
+    p->made += n;
+    p->held += b->prep->ends[n];
+    p->w->now.made += n;
+    outstanding_expect(p->w->outstanding, now / US, n);
+    if (p->drawn) {
+        part->owed--;
+        p->owed--;
+        p->batch_records = SL_MAX(p->batch_records, n);
+        draw_ahead(p);
+    }
+    return b;
+}
+
 static struct preq *full_request(struct lane *l, uint64_t now)
 {
-    struct producer *p = l->p;
-    struct preq *q = req_get(l);
-    uint32_t bytes = 0;
-    for (uint32_t i = 0; i < SL_MIN(l->parts_n, (uint32_t)REQ_BATCHES); i++) {
-        if (__builtin_expect(l->parts[l->next]->muted, 0)) {
-            l->next = l->next + 1 == l->parts_n ? 0 : l->next + 1;
-            continue;
-        }
-        struct pbatch *b = batch_get(p, l->parts[l->next]);
-        uint64_t left = p->limit ? p->limit - p->made : UINT64_MAX;
-        uint32_t payload = p->feed.next;
-        if (b->growing)
-            prep_fill(b->growing, &p->feed, left);
-        uint32_t n = (uint32_t)SL_MIN((uint64_t)b->prep->max_n, left);
-        uint32_t size = b->prep->ends[n] + BATCH_HEADER_SIZE;
-        if (n == 0 || (q->n && bytes + size > p->plan->request_bytes)) {
-            p->feed.next = payload;
-            batch_put(p, b);
+    struct preq *q = NULL;
+    int64_t room = l->p->plan->request_bytes;
+    struct list_node taken, *n; // while they are linked here, a draw cannot put them into this request again
+    list_init(&taken);
+    while ((n = list_first(&l->ready)) && (!q || q->n < REQ_BATCHES)) {
+        struct pbatch *b = full_batch(l->p, list_entry(n, struct ppart, ready), q ? room : INT64_MAX, now);
+        if (!b)
             break;
-        }
-        l->next = l->next + 1 == l->parts_n ? 0 : l->next + 1;
-        b->n = n;
-        b->made = now;
-        bytes += size;
-        p->made += n;
-        p->held += b->prep->ends[n];
-        p->w->now.made += n;
-        outstanding_expect(p->w->outstanding, now / US, n);
+        uint32_t size = batch_held(b) + BATCH_HEADER_SIZE;
+        q = q ? q : req_get(l);
         q->batches[q->n++] = b;
+        list_remove(n);
+        list_push_back(&taken, n);
+        room -= size;
+        if (b->growing && room < size) // the next one would probably be encoded in vain
+            break;
     }
-    if (q->n)
-        return q;
-    list_push_front(&p->reqs_free, &q->node);
-    return NULL;
+    while ((n = list_pop_front(&taken)))
+        if (list_entry(n, struct ppart, ready)->owed)
+            list_push_back(&l->ready, n);
+    return q;
 }
 
 // One batch of each partition that sends again.
@@ -385,7 +414,7 @@ static void lane_fill(struct lane *l, uint64_t now)
         }
         if (p->paced)
             q = list_empty(&l->ready) ? NULL : paced_request(l);
-        else if (!p->stopped && l->parts_n)
+        else if (!p->stopped)
             q = full_request(l, now);
         if (!q)
             return;
@@ -394,37 +423,35 @@ static void lane_fill(struct lane *l, uint64_t now)
 }
 
 // ---- paced records ------------------------------------------------------------------------------------------------
-static uint32_t zipf_draw(struct producer *p)
-{
-    double x = sl_rand_double(&p->rand) * p->zipf[p->parts_n - 1];
-    return SL_LOWER_BOUND(uint32_t, i, p->parts_n - 1, p->zipf[i] < x);
-}
-
-static struct ppart *part_choose(struct producer *p)
-{
-    switch ((enum plan_spread)p->plan->spread) {
-    case PLAN_RANDOM:
-        return &p->parts[sl_rand_below(&p->rand, p->parts_n)];
-    case PLAN_ZIPF:
-        return &p->parts[zipf_draw(p)];
-    case PLAN_STICKY: { // the next one when the batch is gone or full
-        struct ppart *part = &p->parts[p->turn];
-        struct list_node *last = list_last(&part->batches);
-        if (!last ||
-            list_entry(last, struct pbatch, node)->n == list_entry(last, struct pbatch, node)->prep->max_n)
-            p->turn = p->turn + 1 == p->parts_n ? 0 : p->turn + 1;
-        return &p->parts[p->turn];
-    }
-    default:
-        p->turn = p->turn + 1 == p->parts_n ? 0 : p->turn + 1;
-        return &p->parts[p->turn];
-    }
-}
-
 // Prepares one more record, if the batch has room for it.
 static bool batch_extend(struct producer *p, struct pbatch *b)
 {
     return b->growing ? prep_fill(b->growing, &p->feed, b->n + 1) : b->n < b->prep->max_n;
+}
+
+// Whether the partition's last batch takes the next record.
+static bool still_fills(struct producer *p, struct ppart *part)
+{
+    struct list_node *last = list_last(&part->batches);
+    if (last && batch_extend(p, list_entry(last, struct pbatch, node)))
+        return true;
+    if (last)
+        part_ready(part);
+    return false;
+}
+
+// Java's producer moves on after batch.size bytes, but lets an open batch fill up to twice that (KIP-794).
+static struct ppart *part_choose(struct producer *p)
+{
+    struct ppart *part = &p->parts[p->spread.last];
+    uint64_t full = (uint64_t)p->plan->batch_bytes;
+    if (p->spread.kind == PLAN_STICKY && still_fills(p, part))
+        return part;
+    if (p->spread.kind == PLAN_UNIFORM_STICKY &&
+        (p->sticky_bytes < full || (p->sticky_bytes < 2 * full && still_fills(p, part))))
+        return part;
+    p->sticky_bytes = 0;
+    return &p->parts[spread_next(&p->spread)];
 }
 
 static struct pbatch *open_batch(struct producer *p, struct ppart *part, uint64_t now)
@@ -447,7 +474,9 @@ static void record_add(struct producer *p, uint64_t due, uint64_t now)
 {
     struct ppart *part = part_choose(p);
     struct pbatch *b = open_batch(p, part, now);
-    p->held += b->prep->ends[b->n + 1] - b->prep->ends[b->n];
+    uint32_t size = b->prep->ends[b->n + 1] - b->prep->ends[b->n];
+    p->held += size;
+    p->sticky_bytes += size;
     MUST_ROOM(b->due, b->n, b->n_cap);
     b->due[b->n++] = due;
     p->made++;
@@ -522,8 +551,12 @@ static void pump(struct producer *p)
     } else if ((run->t_end && now >= run->t_end) || (p->limit && p->made >= p->limit)) {
         p->stopped = true;
     }
-    for (uint32_t i = 0; i < p->lanes_n; i++)
-        lane_fill(p->lanes[i], now);
+    uint64_t made;
+    do { // what one lane draws can be for an earlier one
+        made = p->made;
+        for (uint32_t i = 0; i < p->lanes_n; i++)
+            lane_fill(p->lanes[i], now);
+    } while (p->drawn && p->made != made);
     set_timer(p, now);
 }
 
@@ -589,8 +622,6 @@ static struct lane *lane_of(struct producer *p, int32_t leader)
     list_init(&l->ready);
     list_init(&l->again);
     redial_init(&l->redial, p->w, &l->link, lane_up, lane_lost);
-    l->parts = calloc(p->parts_cap, sizeof(struct ppart *));
-    SL_ASSERT(l->parts);
     return l;
 }
 
@@ -598,22 +629,17 @@ static struct lane *lane_of(struct producer *p, int32_t leader)
 static void part_move(struct producer *p, struct ppart *part, struct lane *to)
 {
     struct lane *from = part->lane;
-    uint32_t i = 0;
-    while (from->parts[i] != part)
-        i++;
-    memmove(&from->parts[i], &from->parts[i + 1], (from->parts_n - i - 1) * sizeof(struct ppart *));
     from->parts_n--;
-    from->next = from->next < from->parts_n ? from->next : 0;
     list_remove(&part->ready);
     list_remove(&part->again);
     part->lane = to;
     if (!to->parts_n)
         redial_renew(&to->redial);
-    to->parts[to->parts_n++] = part;
+    to->parts_n++;
     part->muted |= part->inflight > 0;
     if (part->muted)
         part_advance_durable(p, part);
-    else if (!list_empty(&part->batches))
+    else if (!list_empty(&part->batches) || part->owed)
         part_ready(part);
     if (!to->link.r)
         redial_open(&to->redial, to, on_broken);
@@ -654,13 +680,12 @@ static bool is_mine(const struct producer *p, uint32_t topic)
 static void parts_take(struct producer *p, const struct replay_producer *recorded)
 {
     struct cluster *cl = &p->w->run->cluster;
-    p->parts_cap = recorded ? recorded->places_n : cl->parts_n;
-    p->parts = calloc(p->parts_cap, sizeof(*p->parts));
-    p->zipf = calloc(p->parts_cap, sizeof(*p->zipf));
-    SL_ASSERT(p->parts && p->zipf);
-    for (uint32_t n = 0; n < p->parts_cap; n++) {
+    uint32_t candidates = recorded ? recorded->places_n : cl->parts_n;
+    p->parts = must_calloc(candidates, sizeof(*p->parts));
+    for (uint32_t n = 0; n < candidates; n++) {
         uint32_t i = recorded ? recorded->places[n] : n;
-        if (!recorded && !is_mine(p, cl->parts[i].topic))
+        uint32_t used = prep_partitions_used(&p->w->run->spec, cl->topics[cl->parts[i].topic].parts_n);
+        if (!recorded && (!is_mine(p, cl->parts[i].topic) || (uint32_t)cl->parts[i].index >= used))
             continue;
         uint32_t k = p->parts_n++;
         p->parts[k].part = &cl->parts[i];
@@ -670,14 +695,23 @@ static void parts_take(struct producer *p, const struct replay_producer *recorde
         list_init(&p->parts[k].lingering);
         list_init(&p->parts[k].retry);
         list_init(&p->parts[k].again);
-        p->zipf[k] = (k ? p->zipf[k - 1] : 0) + 1.0 / (k + 1);
+        p->parts[k].lane->parts_n++;
     }
-    for (uint32_t i = 0; i < p->lanes_n; i++) {
-        struct lane *l = p->lanes[i];
-        for (uint32_t k = 0; k < p->parts_n; k++)
-            if (p->parts[k].lane == l)
-                l->parts[l->parts_n++] = &p->parts[k];
-        l->next = l->parts_n ? p->index % l->parts_n : 0; // producers begin at different places
+}
+
+// Unless a spread is asked for, each leader gets as much as it takes.
+static void full_rate_begin(struct producer *p)
+{
+    p->drawn =
+        p->spread.kind == PLAN_ROUND_ROBIN ? plan_given(p->plan, "spread") : p->spread.kind != PLAN_STICKY;
+    if (p->drawn) {
+        draw_ahead(p);
+        return;
+    }
+    for (uint32_t i = 0; i < p->parts_n; i++) { // producers begin at different places
+        struct ppart *part = &p->parts[(p->index + i) % p->parts_n];
+        part->owed = 1;
+        part_ready(part);
     }
 }
 
@@ -712,8 +746,7 @@ struct producer *producer_create(struct worker *w, uint32_t index)
     p->paced = plan->rate > 0;
     p->limit = (uint64_t)(plan->records / plan->producers) + (index < plan->records % plan->producers);
     p->stopped = plan->records && !p->limit;
-    sl_rand_seed(&p->rand, (uint64_t)plan->seed + index);
-    if (w->run->spec.payloads)
+    if (w->run->spec.growing)
         prep_feed_init(&p->feed, &w->run->spec, index, (uint32_t)plan->producers);
     list_init(&p->lingering);
     list_init(&p->batches_free);
@@ -722,8 +755,9 @@ struct producer *producer_create(struct worker *w, uint32_t index)
     if (recorded)
         follow_recorded(p, recorded);
     parts_take(p, recorded);
-    if (p->parts_n)
-        p->turn = index % p->parts_n;
+    spread_init(&p->spread, plan, index, p->parts_n);
+    if (!p->paced)
+        full_rate_begin(p);
     return p;
 }
 
@@ -870,13 +904,11 @@ void producer_destroy(struct producer *p)
         free(q->buf);
         free(q);
     }
-    for (uint32_t i = 0; i < p->lanes_n; i++) {
-        free(p->lanes[i]->parts);
+    for (uint32_t i = 0; i < p->lanes_n; i++)
         free(p->lanes[i]);
-    }
     free(p->lanes);
     free(p->parts);
-    free(p->zipf);
+    spread_destroy(&p->spread);
     prep_feed_destroy(&p->feed);
     free(p);
 }

@@ -19,8 +19,9 @@ struct pbatch *batch_get(struct producer *p, struct ppart *part)
     b->part = part;
     b->n = 0;
     b->finished = false;
-    if (run->spec.payloads)
-        b->prep = b->growing = prep_reset(b->growing);
+    if (run->spec.growing)
+        b->prep = b->growing = prep_reset(b->growing, (uint32_t)part->part->index,
+                                          run->cluster.topics[part->part->topic].parts_n);
     else
         b->prep = run->preps[p->prep_turn++ % run->preps_n];
     list_init(&b->node);
@@ -63,27 +64,27 @@ static void batch_stamp(struct producer *p, struct pbatch *b, uint8_t *records)
     }
 }
 
-// The records as they are sent, when they are not those of the prep.
+// The records as they are sent, when they are not those of a prepared batch.
 static void batch_body(struct producer *p, struct pbatch *b)
 {
     const struct plan *plan = p->plan;
     uint32_t n = b->prep->ends[b->n];
     uint8_t *records = b->prep->records;
     size_t bound = plan->compression ? compress_bound((unsigned)plan->compression, n) : 0;
-    batch_own(b, n + bound);
-    b->body = b->own;
-    b->len = n;
-    if (plan->stamp) {
-        memcpy(b->own, records, n);
-        records = b->own;
+    uint32_t copied = plan->stamp && !b->growing ? n : 0;
+    batch_own(b, copied + bound);
+    if (copied)
+        records = memcpy(b->own, records, n);
+    if (plan->stamp)
         batch_stamp(p, b, records);
-    }
+    b->body = records;
+    b->len = n;
     if (!plan->compression)
         return;
     ssize_t packed = compress_all(&p->w->pack, (unsigned)plan->compression, COMPRESS_LEVEL_DEFAULT, records,
-                                  n, b->own + n, bound);
+                                  n, b->own + copied, bound);
     SL_ASSERT(packed > 0);
-    b->body = b->own + n;
+    b->body = b->own + copied;
     b->len = (uint32_t)packed;
 }
 
@@ -131,7 +132,7 @@ static void batch_finish(struct producer *p, struct pbatch *b, int64_t wall_ms)
         b->body = packed->p;
         b->len = packed->len;
         prep_header_packed(b->prep, &h, b->head);
-    } else if (plan->stamp || plan->compression) {
+    } else if (plan->stamp || plan->compression || b->growing) {
         batch_body(p, b);
         prep_header_over(b->n, &h, b->body, b->len, b->head);
     } else {

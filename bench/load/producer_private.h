@@ -3,6 +3,7 @@
 #define SLUICE_BENCH_LOAD_PRODUCER_PRIVATE_H
 
 #include "bench/load/run.h"
+#include "bench/load/spread.h"
 
 enum { REQ_BATCHES = 128 };
 
@@ -12,7 +13,7 @@ struct pbatch {
     struct list_node node; // on ppart->batches, or free
     struct ppart *part;
     const struct prep *prep; // NULL in a replay
-    struct prep *growing;    // with payloads from a file: `prep`, which is its own
+    struct prep *growing;    // if batches grow: `prep`, which is its own
     struct due_batch replayed;
     uint32_t n, n_cap;
     uint64_t *due; // paced: of each record
@@ -43,6 +44,7 @@ struct ppart {
     uint64_t linger_at;
     uint64_t next_order;
     uint32_t inflight;      // batches
+    uint32_t owed;          // at full rate: batches that it is to get
     bool muted;             // see above
     struct list_node retry; // batches to be sent again, by order
     struct list_node again; // on lane->again: muted, nothing in flight
@@ -63,9 +65,8 @@ struct preq {
 struct lane {
     struct link link;
     struct producer *p;
-    struct ppart **parts; // as fast as possible: in turn
-    uint32_t parts_n, next;
-    struct list_node ready; // paced: partitions with a batch to send
+    uint32_t parts_n;
+    struct list_node ready; // partitions with a batch to send
     struct list_node again; // partitions with a batch to send again
     uint32_t inflight;
     struct redial redial;
@@ -81,13 +82,15 @@ struct producer {
     struct fiber_cond *idle;      // is broadcast when it holds no batch any more; NULL: none
     uint32_t inflight_max, request_batches;
     struct ppart *parts;
-    uint32_t parts_n, parts_cap, turn;
-    double *zipf; // cumulative weights
+    uint32_t parts_n;
+    struct spread spread;
+    uint64_t sticky_bytes; // that spread.last has got
+    bool drawn; // at full rate: the spread chooses each batch's partition; else all are always owed one
+    uint32_t owed, batch_records; // if so: of all partitions; the most that a batch has had
     struct lane **lanes;
     uint32_t lanes_n;
-    struct prep_feed feed; // with payloads from a file
+    struct prep_feed feed; // if batches grow
     struct pace pace;
-    struct sl_rand rand;
     struct timer timer;
     struct list_node lingering, batches_free, reqs_free;
     uint64_t linger_ns, held, made, limit; // limit: records to make in all

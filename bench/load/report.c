@@ -207,10 +207,11 @@ static void groups_text(const struct conduct *c, FILE *out)
     fprintf(out,
             "groups     %llu rebalances, %llu partitions given up, %.3f s without an assignment (at most "
             "%.3f s a member), "
-            "%llu commits, %llu refused, %llu records read again\n",
+            "%llu commits, %llu refused, %llu records read again; the longest commit took %.3f s\n",
             (unsigned long long)s->rebalances, (unsigned long long)s->revoked, (double)s->idle_ns / 1e9,
             (double)s->idle_max_ns / 1e9, (unsigned long long)s->commits,
-            (unsigned long long)s->commits_refused, (unsigned long long)s->twice);
+            (unsigned long long)s->commits_refused, (unsigned long long)s->twice,
+            (double)SL_MAX(s->commit_max_ns, c->drained.commit_max_ns) / 1e9);
 }
 
 static void consume_text(const struct conduct *c, FILE *out)
@@ -386,6 +387,7 @@ static void events_json(const struct conduct *c, struct sbuf *out)
     json_put_uint(out, "read_twice", s->twice + d->twice);
     json_put_fixed(out, "idle_s", (double)(s->idle_ns + d->idle_ns) / 1e9, 6);
     json_put_fixed(out, "idle_max_s", (double)SL_MAX(s->idle_max_ns, d->idle_max_ns) / 1e9, 6);
+    json_put_fixed(out, "commit_max_s", (double)SL_MAX(s->commit_max_ns, d->commit_max_ns) / 1e9, 6);
     sbuf_putc(out, '}');
 }
 

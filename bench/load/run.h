@@ -58,7 +58,7 @@ struct subscription {
     uint32_t first, members;
     bool kip848;
     uint32_t commit_ms;
-    const uint32_t *topics; // NULL: all
+    const uint32_t *topics;
     uint32_t topics_n;
     struct cover *covers; // by partition
 };
@@ -73,7 +73,9 @@ struct cluster {
         default_replicas; // of the cluster, if the topic is the benchmark's own and `replication` was not given; else 0
     struct topic *topics;
     uint32_t topics_n;
-    struct part *parts; // by topic, then index
+    const struct topic **by_id; // the topics, sorted
+    uint32_t *topic_numbers;    // 0, 1, 2 and so on: a group subscribes to a slice of them
+    struct part *parts;         // by topic, then index
     uint32_t parts_n;
     struct node *nodes;
     uint32_t nodes_n;
@@ -101,7 +103,7 @@ struct run {
     struct cluster cluster;
     struct reactor_group *group;
     struct prep *preps[RUN_PREPS_MAX];
-    uint32_t preps_n; // 0 with payloads
+    uint32_t preps_n; // 0 if batches grow
     struct prep_spec spec;
     struct payloads payloads;
     uint64_t t_begin, t_measure, t_end; // ns; t_end 0: none
@@ -110,9 +112,10 @@ struct run {
     struct outstanding *outstanding[RUN_THREADS_MAX]; // each is its worker's until OP_END
     // NULL without --at. With it, clients outlast any fault as Java's do, and the log is what says whether records were lost.
     struct effects *effects;
-    char error[1024]; // what made it fail
-    bool created;     // a topic was created, or may have been
-    bool ready;       // control.c is through
+    uint32_t groups_to_delete; // its own, once their members have left
+    char error[1024];          // what made it fail
+    bool created;              // a topic was created, or may have been
+    bool ready;                // control.c is through
 };
 
 struct producer;
@@ -162,9 +165,18 @@ enum {
     OP_RATE = MSG_OP(SVC_LOAD, 3),   // u[0]: bits of a double, records/s of one producer; 0: stop -> reply
     OP_END = MSG_OP(SVC_LOAD, 4),    // closes all connections -> reply
     OP_LEAVE = MSG_OP(SVC_LOAD, 5),  // members commit and leave their groups -> reply
+    OP_JOIN = MSG_OP(SVC_LOAD,
+                     6), // before OP_BEGIN, and repeatable: members begin -> u[1]: WORKER_JOINED, WORKER_DEAD
 };
 // u[1] of a report: nothing more comes of it.
-enum { WORKER_PRODUCED = 1, WORKER_CONSUMED = 2, WORKER_DEAD = 4, WORKER_LEFT = 8, WORKER_ENDED = 16 };
+enum {
+    WORKER_PRODUCED = 1,
+    WORKER_CONSUMED = 2,
+    WORKER_DEAD = 4,
+    WORKER_LEFT = 8,
+    WORKER_ENDED = 16,
+    WORKER_JOINED = 32
+};
 
 // control.c: a fiber's function; arg: struct run. Sets `ready` at its end, `error` if it failed.
 void control_fiber(void *arg);
@@ -212,6 +224,8 @@ void producer_destroy(struct producer *p);
 
 // consumer.c. catchup: begins anew whenever it is through.
 struct consumer *consumer_create(struct worker *w, uint32_t index, bool catchup);
+bool consumer_join(
+    struct consumer *c); // begins its member early; true: it has an assignment, or is in no group
 void consumer_begin(struct consumer *c);
 bool consumer_done(const struct consumer *c); // all offsets that were there at the beginning are read
 bool consumer_dead(const struct consumer *c);
@@ -231,7 +245,11 @@ void consumer_destroy(struct consumer *c);
 // member.c: a consumer's membership in the group of its subscription.
 struct member *member_create(struct worker *w, struct consumer *c, const struct subscription *s,
                              uint32_t index);
-void member_begin(struct member *m);
+void member_begin(struct member *m); // unless it has begun
+bool member_joined(const struct member *m);
+// With plan.commit_records: a response has brought the offsets [from, to) of a partition; and that was all of the response.
+void member_polled(struct member *m, uint32_t part, int64_t from, int64_t to);
+void member_poll_end(struct member *m);
 void member_leave(struct member *m); // for good: commits, leaves
 void member_watch(struct member *m); // as view_watch
 bool member_left(const struct member *m);

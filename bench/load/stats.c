@@ -62,6 +62,7 @@ const struct stats_counter stats_counters[] = {
     {AT(idle_max_ns), STATS_MAX, true},
     {AT(postponed_max_ns), STATS_MAX, true},
     {AT(early_max_us), STATS_MAX, true},
+    {AT(commit_max_ns), STATS_MAX, true, true},
     {AT(throttled), STATS_SUM, true, true},
     {AT(throttle_max_ms), STATS_MAX, true, true},
     {0},

@@ -26,6 +26,7 @@ struct stats {
     uint64_t rebalances, assigned, revoked, commits, commits_refused,
         twice;                     // twice: records that were read before
     uint64_t idle_ns, idle_max_ns; // without an assignment: of all members together, and the longest
+    uint64_t commit_max_ns;        // the longest wait for the response to a commit
     uint64_t early, early_max_us;  // records that were read before their stamp's time: the clocks differ
     // what must be 0
     uint64_t gaps, lost, bad_crc, bad_order, malformed;
@@ -43,7 +44,7 @@ struct stats_counter {
     size_t at;
     enum { STATS_SUM, STATS_MAX, STATS_TIME } kind; // of two times, the later one counts
     bool event;                                     // see stats_merge_events
-    bool optional;                                  // the results of Sluice 0.5.0 lack it
+    bool optional;                                  // the results of older releases lack it
 };
 
 SL_EXTERN_C_BEGIN

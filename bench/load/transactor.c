@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "bench/load/spread.h"
 #include "engine/base/time_units.h"
 #include "engine/client/client.h"
 #include "engine/base/kerr.h"
@@ -40,10 +41,12 @@ struct transactor {
     char id[40];
     int64_t pid;
     int16_t epoch;
-    uint32_t next; // partition
+    uint32_t next, prep_turn; // next: partition
+    struct spread spread;
+    int64_t records_left; // its last transaction is a whole one all the same
     int32_t *sequences;
     struct piece *pieces;
-    struct prep *growing; // with payloads from a file
+    struct prep *growing; // if batches grow
     struct prep_feed feed;
     bool version_2; // a produce adds its partitions, and a commit raises the epoch
     bool stopped, done, dead;
@@ -150,29 +153,42 @@ static bool commit(struct transactor *t)
         return !resp.error_code;
     t->pid = resp.producer_id;
     t->epoch = resp.producer_epoch;
-    for (uint32_t i = 0; i < t->w->run->cluster.parts_n; i++)
-        t->sequences[i] = 0;
+    for (uint32_t i = 0; i < (uint32_t)t->plan->txn_partitions; i++)
+        t->sequences[t->pieces[i].part] = 0;
     return !resp.error_code;
 }
 
-static const struct prep *next_records(struct transactor *t)
+static const struct prep *next_records(struct transactor *t, uint32_t part)
 {
     const struct run *run = t->w->run;
-    if (!run->spec.payloads)
-        return run->preps[t->next % run->preps_n];
-    t->growing = prep_reset(t->growing);
+    if (!run->spec.growing)
+        return run->preps[t->prep_turn++ % run->preps_n];
+    t->growing = prep_reset(t->growing, part, run->cluster.parts_n);
     prep_fill(t->growing, &t->feed, (uint64_t)t->plan->txn_records);
     return t->growing;
 }
 
+// The partition of a transaction's piece number `n`, which none of its earlier pieces has.
+static uint32_t part_choose(struct transactor *t, uint32_t n)
+{
+    if (t->spread.kind == PLAN_ROUND_ROBIN || t->spread.kind == PLAN_STICKY)
+        return (t->next + n) % t->spread.n;
+    for (;;) {
+        uint32_t part = spread_next(&t->spread), i = 0;
+        while (i < n && t->pieces[i].part != part)
+            i++;
+        if (i == n)
+            return part;
+    }
+}
+
 static void pieces_make(struct transactor *t)
 {
-    const struct run *run = t->w->run;
     for (uint32_t i = 0; i < (uint32_t)t->plan->txn_partitions; i++) {
         struct piece *p = &t->pieces[i];
-        const struct prep *prep = next_records(t);
+        p->part = part_choose(t, i);
+        const struct prep *prep = next_records(t, p->part);
         uint32_t n = SL_MIN((uint32_t)t->plan->txn_records, prep->max_n);
-        p->part = (t->next + i) % run->cluster.parts_n;
         struct prep_header h = {.time_ms = reactor_wall_ms(t->w->r),
                                 .producer_id = t->pid,
                                 .epoch = t->epoch,
@@ -186,12 +202,16 @@ static void pieces_make(struct transactor *t)
             p->cap = p->bytes;
             p->batch = must_have(realloc(p->batch, p->cap));
         }
-        prep_header_plain(prep, n, &h, p->batch);
+        if (t->growing)
+            prep_header_over(n, &h, prep->records, prep->ends[n], p->batch);
+        else
+            prep_header_plain(prep, n, &h, p->batch);
         memcpy(p->batch + BATCH_HEADER_SIZE, prep->records, prep->ends[n]);
         t->sequences[p->part] += (int32_t)n;
         t->w->now.made += n;
+        t->records_left -= n;
     }
-    t->next = (t->next + 1) % run->cluster.parts_n;
+    t->next = (t->next + 1) % t->spread.n;
 }
 
 static struct piece *piece_of(struct transactor *t, int32_t index)
@@ -297,7 +317,7 @@ static void transactor_fiber(void *arg)
         run->cluster.versions[KEY_PRODUCE] >= ADDS_SINCE && run->cluster.versions[KEY_END_TXN] >= ENDS_SINCE;
     bool ok = init(t);
     fiber_sleep(run->t_begin - SL_MIN(run->t_begin, now_ns(t)));
-    while (ok && !t->stopped && now_ns(t) < run->t_end) {
+    while (ok && !t->stopped && t->records_left > 0 && now_ns(t) < run->t_end) {
         uint64_t begun = now_ns(t), produced;
         ok = produce(t);
         produced = now_ns(t);
@@ -319,13 +339,15 @@ struct transactor *transactor_create(struct worker *w, uint32_t index)
     SL_ASSERT(t);
     t->w = w;
     t->plan = run->plan;
-    t->next = index % run->cluster.parts_n;
+    spread_init(&t->spread, t->plan, index, prep_partitions_used(&run->spec, run->cluster.parts_n));
+    t->next = t->prep_turn = t->spread.last;
+    t->records_left = t->plan->records ? (t->plan->records + index) / t->plan->transactors : INT64_MAX;
     snprintf(t->id, sizeof(t->id), "bench-%u", index);
     arena_init(&t->arena, 0);
     t->sequences = calloc(run->cluster.parts_n, sizeof(*t->sequences));
     t->pieces = calloc((size_t)t->plan->txn_partitions, sizeof(*t->pieces));
     SL_ASSERT(t->sequences && t->pieces);
-    if (run->spec.payloads)
+    if (run->spec.growing)
         prep_feed_init(&t->feed, &run->spec, index, (uint32_t)t->plan->transactors);
     return t;
 }
@@ -364,6 +386,7 @@ void transactor_destroy(struct transactor *t)
     arena_free(&t->arena);
     free(t->sequences);
     free(t->pieces);
+    spread_destroy(&t->spread);
     prep_free(t->growing);
     prep_feed_destroy(&t->feed);
     free(t);

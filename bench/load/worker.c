@@ -84,6 +84,15 @@ static void watch(struct timer *t)
     timer_set(w->r, t, reactor_now(w->r) + WATCH_NS);
 }
 
+static uint64_t join(struct worker *w)
+{
+    uint64_t state = WORKER_JOINED;
+    for (uint32_t i = 0; i < w->consumers_n; i++)
+        if (!consumer_join(w->consumers[i]))
+            state = 0;
+    return w->now.errors ? WORKER_DEAD : state;
+}
+
 static void begin(struct worker *w)
 {
     w->outstanding = w->run->outstanding[w->index];
@@ -129,6 +138,9 @@ static void on_msg(struct service *svc, uint32_t from, const struct spsc_msg *m)
         return;
     }
     switch (m->op) {
+    case OP_JOIN:
+        state = join(w);
+        break;
     case OP_BEGIN:
         begin(w);
         break;
@@ -171,6 +183,7 @@ static void create_clients(struct worker *w, uint32_t reactor)
     const struct plan *p = w->run->plan;
     uint32_t first = (uint32_t)(p->generator + reactor * p->generators),
              step = (uint32_t)(p->threads * p->generators);
+    const struct cluster *cl = &w->run->cluster;
     uint32_t readers = 0;
     for (uint32_t i = first; !w->run->replay && i < p->producers; i += step)
         w->producers[w->producers_n++] = producer_create(w, i);
@@ -178,10 +191,11 @@ static void create_clients(struct worker *w, uint32_t reactor)
         w->committers[w->committers_n++] = committer_create(w, i);
     for (uint32_t i = first; i < p->transactors; i += step)
         w->transactors[w->transactors_n++] = transactor_create(w, i);
-    for (uint32_t i = 0; i < p->consumers * p->subscriptions; i++)
-        if (plan_runs(p, plan_has_groups(p) ? i / (uint32_t)p->consumers : i) &&
-            readers++ % p->threads == reactor)
+    for (uint32_t i = 0, group = 0; i < p->consumers * p->subscriptions; i++) {
+        group += group + 1 < cl->subscriptions_n && i >= cl->subscriptions[group + 1].first;
+        if (plan_runs(p, plan_has_groups(p) ? group : i) && readers++ % p->threads == reactor)
             w->consumers[w->consumers_n++] = consumer_create(w, i, false);
+    }
     for (uint32_t i = 0; i < p->catchup; i++)
         if (plan_runs(p, i) && readers++ % p->threads == reactor)
             w->consumers[w->consumers_n++] = consumer_create(w, i, true);

@@ -36,7 +36,7 @@ LOADS = {
     "transaction": Load("Transactions of three partitions, one producer", "txn transactors=1 txn.partitions=3", "transaction"),
     "transactions": Load("The same, 16 producers", "txn transactors=16 txn.partitions=3", "transaction"),
     "small": Load("Full rate, keyed batches of one record, eight in a request",
-                  f"produce producers=16 batch.bytes=1100 request.bytes=9000 {KEYED}"),
+                  f"produce producers=16 batch.bytes=1100 request.bytes=9000 {KEYED} spread=sticky"),
     "bytes": Load("Full rate, batches of 128 KB", "produce producers=16 batch.bytes=128k request.bytes=256k inflight=2 spread=sticky"),
 }
 # Only a saturated thread batches as it does at its ceiling.
@@ -55,6 +55,10 @@ SETTINGS = {"min.insync.replicas": 2, "group.initial.rebalance.delay.ms": 0, "au
 
 def off_pace(result: Json) -> bool:
     return bool(abs(result.get("rate_percent", 100) - 100) > RATE_TOLERANCE)
+
+
+def notes(result: Json) -> list[Any]:
+    return [off_pace(result) and f"it did not keep the pace, and acknowledged {result['rate_percent']:.0f} % of the rate"]
 
 
 def write_orders(path: pathlib.Path) -> None:
@@ -99,15 +103,18 @@ class Sample(NamedTuple):
     reactors: list[list[float]]
     memory_mib: float
     counts: collections.Counter[str]
+    at: float
+    machine: proc.Machine
 
 
 class Side:
-    """Three nodes of one subject. `ctx.build` has the load generator."""
+    """The nodes of one subject. `ctx.build` has the load generator."""
 
-    def __init__(self, ctx: Any, subject: Subject, settings: dict[str, str]) -> None:
+    def __init__(self, ctx: Any, subject: Subject, settings: Json, nodes: int = 3) -> None:
         self.subject, self.ctx, self.kafka = subject, ctx, is_upstream(subject.name)
         self.client: list[str] = []
-        config: Json = dict(SETTINGS)
+        self.connect_s = KAFKA_CONNECT_S if self.kafka else CONNECT_S
+        config: Json = SETTINGS | ({"min.insync.replicas": 1, "offsets.topic.replication.factor": 1} if nodes == 1 else {})
         ca = certs.Authority(ctx.tmp / f"certs-{len(ctx.brokers)}")
         if subject.tls:
             ca.issue("node")
@@ -119,7 +126,7 @@ class Side:
             config |= {"sluice.pin.cores": "false", "sluice.reactors": subject.reactors, "sluice.shards": subject.shards,
                        "sluice.pool.bytes": max(POOL_BYTES, subject.shards * POOL_BYTES_A_SHARD), **settings}
         self.c = cluster.Cluster(ctx, config, base={}, jvm=[*HEAP, *GC])
-        for number in (1, 2, 3):
+        for number in range(1, nodes + 1):
             own = {} if self.kafka else {"sluice.metrics.listener": f"127.0.0.1:{free_port()}"}
             node = Node(self.c, number, cluster.BOTH, "upstream" if self.kafka else "sluice", own)
             node.binary, node.tls = subject.build / "sluiced", ca.client() if subject.tls else None
@@ -174,11 +181,12 @@ class Side:
         return [[node[f"reactor-{number}"] for number in range(self.subject.reactors)] for node in named]
 
     def sample(self) -> Sample:
-        return Sample(self.cpu_seconds(), self.reactor_seconds(), max(proc.memory_mib(n.pid) for n in self.c.nodes), self.counts())
+        return Sample(self.cpu_seconds(), self.reactor_seconds(), max(proc.memory_mib(n.pid) for n in self.c.nodes), self.counts(),
+                      time.monotonic(), proc.Machine())
 
     def window(self, name: str, seconds: int) -> tuple[Json, Sample, Sample]:
         """The clients connect in a warm-up, since their handshakes would outweigh a short load. A progress line ends each second."""
-        samples, lines, connect_s = [], 0, KAFKA_CONNECT_S if self.kafka else CONNECT_S
+        samples, lines, connect_s = [], 0, self.connect_s
         with self.load(name, connect_s, seconds) as load:
             for line in load.process.stderr or ():
                 if not PROGRESS.match(line):

@@ -39,7 +39,7 @@ class Shape:
         if self.groups and (self.rate or self.codec == "none"):
             args.append("stamp=1")
         if self.keys:
-            return [*args, "key.bytes=16", f"keys={self.keys}", "spread=random"]
+            return [*args, "key.bytes=16", f"keys={self.keys}", "spread=random" if self.rate else "spread=sticky"]
         return [*args, "spread=sticky"] if self.rate else args
 
 

@@ -137,6 +137,6 @@ void target_delete_groups(const struct plan *plan, struct link_security *securit
 {
     struct errand e = {.plan = plan, .security = security, .work = delete_groups, .groups = groups};
     if (groups && client_program(errand_fiber, &e, e.err, sizeof(e.err)))
-        load_say("groups %s* are left on %s (%s): they expire when their topics are gone", plan->group,
-                 plan->brokers, e.err);
+        load_say("groups %s* are left on %s (%s): they expire when their topics are gone",
+                 plan->group[0] ? plan->group : plan->topic, plan->brokers, e.err);
 }
