@@ -25,7 +25,7 @@ sluice_optimise(g tools/broker/ tools/checkup/ tools/cli/ tools/console/ tools/r
 sluice_optimise(1 "engine/meta/(control|node|standalone|tier)/" "engine/meta/(alter|bootstrap|capacity|features|topics|tokens|users)"
   engine/coord/streams/ "tools/(schema|sluice-decode)/" "tools/cli/(format|lines|out|commands/(consume|copy|produce))\\.c" tests/sim/)
 # Kafka's load generators.
-sluice_optimise(2 "tools/cli/compat/(producer|.*_perf)\\.c")
+sluice_optimise(2 "tools/cli/compat/(producer|perf_buffer|.*_perf)\\.c")
 
 # All messages but those of Produce and Fetch.
 get_target_property(codecs sluice_proto SOURCES)

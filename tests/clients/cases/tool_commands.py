@@ -178,7 +178,8 @@ def dead_letter_topic(cli, _):
     tool(cli, "share-groups", "--reset-offsets --group mail --topic mail --to-earliest --execute")
     check("dead-letter" not in shown(), "a group without a dead-letter topic shows one")
     cli.run("config", "set", "group", "mail", "errors.deadletterqueue.topic.name=dlq.mail")
-    advice = wait_until(lambda: shown().partition("dlq.mail (not used until you run `kafka-features.sh ")[2], 60, "the advice")
+    before = "dlq.mail (not used until you run `kafka-features.sh --bootstrap-server HOST:PORT "
+    advice = wait_until(lambda: shown().partition(before)[2], 60, "the advice")
     same(0, tool(cli, "features", advice.partition("`")[0])[0], f"exit status of {advice}")
     wait_until(lambda: shown() == "dead-letter topic: dlq.mail\n", 60, "the dead-letter topic in use")
 
@@ -220,8 +221,8 @@ def perf_tests(cli, _):
         return out, err
 
     cli.run("topic", "create", "perf", "-p", 3)
-    out, err = produce("perf", "--num-records 2000 --record-size 100 --throughput -1 --command-property acks=1 buffer.memory=1")
-    check(out.splitlines()[-1].startswith("2000 records sent") and "buffer.memory has no effect" in err, out + err)
+    out, err = produce("perf", "--num-records 2000 --record-size 100 --throughput -1 --command-property acks=1 buffer.memory=1 retries=1")
+    check(out.splitlines()[-1].startswith("2000 records sent") and "retries has no effect" in err, out + err)
     rows = cli.rows("consume", "perf", "--to", "end")
     same((2000, {0, 1, 2}), (len({r["value"] for r in rows}), {r["partition"] for r in rows}), "distinct values, and partitions")
     same(("ABCDEFGHIJKLMNOPQRSTUVWXYZ", {100}), ("".join(sorted({c for r in rows for c in r["value"]})), {len(r["value"]) for r in rows}),

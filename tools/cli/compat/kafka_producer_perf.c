@@ -1,6 +1,6 @@
-// This file implements kafka-producer-perf-test. Java's producer keeps several requests in flight; here as
-// many writers take turns to fill a request with one batch for each partition, and each waits for its own
-// response.
+// This file implements kafka-producer-perf-test. As in Kafka's, a record's latency counts from when it is offered to the buffer,
+// which keeps filling while the brokers are slow. Java's producer has several requests in flight to each leader; here each of
+// them has a lane, which is a writer that waits for its own response.
 #include <errno.h>
 #include <math.h>
 #include <stdlib.h>
@@ -10,15 +10,18 @@
 #include "engine/base/rand.h"
 #include "engine/base/time_units.h"
 #include "tools/cli/compat/compat.h"
+#include "tools/cli/compat/perf_buffer.h"
 #include "tools/cli/compat/producer.h"
 #include "tools/cli/lines.h"
 
 enum {
     LATENCIES = 1 << 17, // percentiles are exact up to this many ms
-    WRITERS_MAX = 64,
+    IN_FLIGHT_MAX = 64,
     BATCH_MAX = 500 << 10, // below the sizes at which a writer sends by itself
     REQUEST_MAX = 1 << 20,
-    RECORD_OVERHEAD = 9,
+    SLICE_BYTES = 32 << 10, // are offered between two looks at the connections
+    SLICE_RECORDS = 512,
+    SLEEP_MIN_NS = 2 * MS, // as Kafka's throttle
 };
 
 static const struct cli_option OPTIONS[] = {
@@ -35,7 +38,7 @@ static const struct cli_option OPTIONS[] = {
     {"record-key-range", 0, "count", "The keys are the numbers from 0 to below this one.", CLI_WORD},
     {"random-seed", 0, "number", "For random keys and values (default: 0).", CLI_WORD},
     {"command-property", 0, "key=value ...",
-     "acks, batch.size, linger.ms, compression.type, max.in.flight.requests.per.connection, "
+     "acks, batch.size, buffer.memory, linger.ms, compression.type, max.in.flight.requests.per.connection, "
      "partitioner.class, partitioner.ignore.keys, transactional.id.",
      CLI_WORD},
     {"command-config", 0, "file", "A file with such properties.", CLI_FILE},
@@ -57,16 +60,20 @@ struct stats {
     uint64_t *counts; // by latency in ms
 };
 
-struct sent {
-    uint64_t at;
-    int64_t number;
-    int32_t bytes;
+// The record that is offered to the buffer.
+struct offer {
+    struct perf_record record;
+    struct record_bytes key, value;
+    int64_t timestamp;
+    int32_t partition; // below 0: any
+    bool blocked;      // the buffer has no memory for it yet
 };
 
 struct test {
     struct cli *c;
     const char *topic, *transactional_id;
-    int64_t records, warmup, size, interval_ms, transaction_ms, batch_bytes, linger_ms, writers;
+    int64_t records, warmup, size, interval_ms, transaction_ms, batch_bytes, buffer_bytes, linger_ms,
+        in_flight;
     double rate; // records a second; 0: no limit
     struct producer settings;
     struct record_bytes *payloads;
@@ -77,9 +84,15 @@ struct test {
     char key[16];
     uint64_t random;
     int64_t next; // the number of the next record
-    int32_t partition;
+    struct offer offer;
+    uint64_t throttled_until, transaction_began; // ns; the latter is 0 without an open transaction
+    bool flushing;                               // no record is offered until all are acknowledged
+    bool serial;                                 // one lane serves all leaders
+    struct perf_buffer buffer;
+    struct lane *lanes;
+    int64_t lanes_n;
     struct stats whole, steady;
-    struct fiber_mutex filling;
+    struct fiber_cond responded;
     struct fiber_wait running;
     int rc;
 };
@@ -87,8 +100,8 @@ struct test {
 struct lane {
     struct test *t;
     struct writer w;
-    struct sbuf sent;  // struct sent, of the records that are not acknowledged
-    int64_t *in_batch; // bytes by partition, in the request that is being filled
+    struct list_node batches; // of its request; empty: the lane is free
+    int32_t leader;
 };
 
 static uint64_t now_ns(void)
@@ -102,7 +115,7 @@ static double per_second(uint64_t n, const struct totals *t)
     return (double)n * 1e9 / (double)SL_MAX(now_ns() - t->began, 1u);
 }
 
-static void count(struct stats *s, const struct sent *r, uint64_t now)
+static void count(struct stats *s, const struct perf_record *r, uint64_t now)
 {
     uint64_t ms = now / MS - r->at / MS; // as the difference of two clocks in ms, which is unbiased
     struct totals *both[] = {&s->all, &s->window};
@@ -177,129 +190,229 @@ static struct record_bytes next_key(struct test *t)
     return record_bytes_make(t->key, (size_t)snprintf(t->key, sizeof(t->key), "%d", (int32_t)n));
 }
 
-// Waits until the next record is due. False: a request that was begun at `opened` has lingered, and goes without it.
-static bool await_turn(const struct test *t, uint64_t opened)
+static void offer_next(struct test *t, uint64_t now)
 {
-    uint64_t due =
-        t->rate > 0 ? t->whole.all.began + (uint64_t)SL_MIN((double)t->next * 1e9 / t->rate, 1e18) : 0;
-    uint64_t leaves = opened ? opened + (uint64_t)t->linger_ms * MS : UINT64_MAX, now = due ? now_ns() : 0;
-    if (due <= now)
-        return true;
-    if (leaves > now)
-        fiber_sleep(SL_MIN(due, leaves) - now);
-    return due <= leaves;
+    struct offer *o = &t->offer;
+    o->value = next_value(t);
+    o->key = next_key(t);
+    o->record = (struct perf_record){now, t->next, o->value.len};
+    o->timestamp = reactor_wall_ms(reactor_current());
+    o->partition = -1;
+    if (t->settings.round_robin)
+        o->partition = (int32_t)(t->next % t->buffer.parts_n);
+    else if (t->keys && !t->settings.ignore_keys)
+        o->partition = writer_partition(o->key.p, (size_t)o->key.len, t->buffer.parts_n);
+    if (t->warmup && t->next == t->warmup)
+        t->steady.all.began = t->steady.window.began = now;
+    if (t->transactional_id && !t->transaction_began)
+        t->transaction_began = now;
 }
 
-// Records without a partition of their own fill one batch after the other. With any others, the first full batch ends the request.
-static int fill(struct lane *l)
+static bool is_throttled(struct test *t, uint64_t now)
 {
-    struct test *t = l->t;
-    const int32_t parts = l->w.parts_n;
-    bool by_key = t->keys && !t->settings.ignore_keys && !t->settings.round_robin;
-    int32_t batches = by_key || t->settings.round_robin ? 1 : parts;
-    int64_t in_request = 0;
-    uint64_t opened = 0;
-    int rc = 0;
-    bool full = true;
-    memset(l->in_batch, 0, (size_t)parts * sizeof(*l->in_batch));
-    while (!rc && !t->rc && t->next < t->records && await_turn(t, opened)) {
-        const struct record_bytes value = next_value(t), key = next_key(t);
-        const struct sent one = {now_ns(), t->next++, value.len};
-        opened = opened ? opened : one.at;
-        if (t->warmup && one.number == t->warmup)
-            t->steady.all.began = t->steady.window.began = one.at;
-        SL_ASSERT(!sbuf_append(&l->sent, &one, sizeof(one)));
-        int64_t turn = t->settings.round_robin ? one.number : t->partition;
-        int32_t p = by_key ? writer_partition(key.p, (size_t)key.len, parts) : (int32_t)(turn % parts);
-        rc = writer_add(&l->w, p, reactor_wall_ms(reactor_current()), key, value, NULL, 0);
-        int64_t bytes = (int64_t)SL_MAX(key.len, 0) + value.len + RECORD_OVERHEAD;
-        l->in_batch[p] += bytes;
-        in_request += bytes;
-        full = BATCH_HEADER_SIZE + l->in_batch[p] + bytes > t->batch_bytes;
-        t->partition = (t->partition + full) % parts;
-        if (full ? !--batches || in_request + t->batch_bytes > REQUEST_MAX : in_request + bytes > REQUEST_MAX)
+    if (t->rate <= 0)
+        return false;
+    uint64_t due = t->whole.all.began + (uint64_t)SL_MIN((double)t->next * 1e9 / t->rate, 1e18);
+    if (now >= t->throttled_until && now < due)
+        t->throttled_until = SL_MAX(due, now + SLEEP_MIN_NS);
+    return now < t->throttled_until;
+}
+
+// Offers the records that are due. Returns when to go on, in ns; UINT64_MAX: after a response.
+static uint64_t fill(struct test *t)
+{
+    struct offer *o = &t->offer;
+    for (int64_t bytes = 0; !t->flushing; bytes += SL_MAX(o->value.len, SLICE_BYTES / SLICE_RECORDS)) {
+        uint64_t now = now_ns();
+        if (bytes >= SLICE_BYTES)
+            return 0;
+        if (is_throttled(t, now))
+            return t->throttled_until;
+        if (!o->blocked)
+            offer_next(t, now);
+        int rc = perf_buffer_add(&t->buffer, o->partition, o->record, o->timestamp, o->key, o->value);
+        o->blocked = rc == -EAGAIN;
+        if (o->blocked)
             break;
+        if (rc) {
+            t->rc = client_fail(t->c->client, rc, "a record of %d bytes is too large", o->value.len);
+            cli_lost(t->c, rc);
+            return 0;
+        }
+        t->flushing = ++t->next == t->records ||
+                      (t->transactional_id &&
+                       (o->record.at - t->transaction_began) / MS >= (uint64_t)t->transaction_ms);
     }
-    t->partition += !full;
+    return UINT64_MAX;
+}
+
+static int write_batch(struct writer *w, const struct perf_batch *batch)
+{
+    const struct batch_builder *b = &batch->encoded;
+    struct record_iter it;
+    struct record r;
+    int rc = 0;
+    record_iter_init(&it, b->buf + BATCH_HEADER_SIZE, b->len - BATCH_HEADER_SIZE, b->count);
+    while (!rc && record_iter_next(&it, &r) == 1)
+        rc = writer_add(w, batch->partition, b->base_timestamp + r.timestamp_delta, r.key, r.value, NULL, 0);
     return rc;
 }
 
-static void acknowledge(struct lane *l)
+static void acknowledge(struct test *t, const struct perf_batch *batch)
 {
-    struct test *t = l->t;
     uint64_t now = now_ns();
-    struct sent r;
-    for (size_t at = 0; at < l->sent.len; at += sizeof(r)) {
-        memcpy(&r, l->sent.data + at, sizeof(r));
-        count(&t->whole, &r, now);
-        if (t->warmup && r.number >= t->warmup)
-            count(&t->steady, &r, now);
+    for (const struct perf_record *r = batch->records; r < batch->records + batch->encoded.count; r++) {
+        count(&t->whole, r, now);
+        if (t->warmup && r->number >= t->warmup)
+            count(&t->steady, r, now);
     }
-    sbuf_reset(&l->sent);
     print_window(t, now);
 }
 
-static void lane_fiber(void *arg)
+static void request_fiber(void *arg)
 {
     struct lane *l = arg;
     struct test *t = l->t;
-    uint64_t transaction_began = now_ns();
     int rc = 0;
-    while (!rc && !t->rc && t->next < t->records) {
-        fiber_lock(&t->filling);
-        rc = fill(l);
-        fiber_unlock(&t->filling);
-        rc = rc ? rc : writer_flush(&l->w);
+    list_foreach(n, &l->batches)
+    {
+        rc = rc ? rc : write_batch(&l->w, list_entry(n, struct perf_batch, node));
+    }
+    rc = rc ? rc : writer_flush(&l->w);
+    for (struct list_node *n; (n = list_pop_front(&l->batches));) {
         if (!rc)
-            acknowledge(l);
-        if (!rc && t->transactional_id &&
-            (t->next == t->records || (now_ns() - transaction_began) / MS >= (uint64_t)t->transaction_ms)) {
-            rc = writer_commit(&l->w);
-            transaction_began = now_ns();
-        }
+            acknowledge(t, list_entry(n, struct perf_batch, node));
+        perf_buffer_release(&t->buffer, list_entry(n, struct perf_batch, node));
     }
     if (rc && !t->rc)
         cli_lost(t->c, t->rc = rc);
+    fiber_cond_broadcast(&t->responded);
     fiber_wait_done(&t->running);
 }
 
-static int open_writer(struct test *t, struct writer *w)
+static int32_t leader_of(const struct test *t, const struct client_topic *topic, const struct perf_queue *q)
 {
-    int rc = producer_open(t->c, &t->settings, w, t->topic);
-    return rc || !t->transactional_id ? rc : writer_init_transactions(w, t->transactional_id);
+    int32_t partition = perf_queue_first(q)->partition;
+    return !t->serial && topic && partition < topic->parts_n ? topic->leaders[partition] : -1;
+}
+
+// NULL if no further request to this leader may be in flight.
+static struct lane *free_lane(const struct test *t, int32_t leader)
+{
+    struct lane *found = NULL;
+    int64_t in_flight = 0;
+    for (struct lane *l = t->lanes; l < t->lanes + t->lanes_n; l++) {
+        if (!list_empty(&l->batches))
+            in_flight += l->leader == leader;
+        else if (!found)
+            found = l;
+    }
+    return in_flight < t->in_flight ? found : NULL;
+}
+
+// A request takes the first batch of each of the leader's partitions, also those that could still linger.
+static void send_request(struct test *t, const struct client_topic *topic, struct lane *l, int32_t leader)
+{
+    const struct list_node *last = list_last(&t->buffer.waiting);
+    size_t bytes = 0;
+    list_foreach_safe(n, &t->buffer.waiting)
+    {
+        struct perf_queue *q = list_entry(n, struct perf_queue, node);
+        if (leader_of(t, topic, q) == leader) {
+            bytes += perf_queue_first(q)->encoded.len;
+            if (bytes > REQUEST_MAX && !list_empty(&l->batches))
+                break;
+            list_push_back(&l->batches, &perf_buffer_take(&t->buffer, q)->node);
+        }
+        if (n == last)
+            break;
+    }
+    l->leader = leader;
+    fiber_wait_add(&t->running, 1);
+    SL_ASSERT(fiber_spawn(reactor_current(), request_fiber, l, 0));
+}
+
+// Sends what is ready. Returns when the next batch has lingered, in ns.
+static uint64_t dispatch(struct test *t)
+{
+    const struct client_topic *topic = client_topic(t->c->client, t->topic);
+    const uint64_t now = now_ns(), linger = t->flushing || t->offer.blocked ? 0 : (uint64_t)t->linger_ms * MS;
+    struct list_node *waiting = &t->buffer.waiting;
+    uint64_t next = UINT64_MAX;
+    for (struct list_node *n = waiting->next; n != waiting && t->running.n < t->lanes_n && !t->rc;
+         n = n->next) {
+        const struct perf_queue *q = list_entry(n, struct perf_queue, node);
+        uint64_t due = perf_buffer_due(&t->buffer, q, linger);
+        struct lane *l = due <= now ? free_lane(t, leader_of(t, topic, q)) : NULL;
+        if (l) {
+            send_request(t, topic, l, leader_of(t, topic, q));
+            n = waiting; // the list has changed
+        } else if (due > now) {
+            next = SL_MIN(next, due);
+        }
+    }
+    return next;
+}
+
+static void produce(struct test *t)
+{
+    while (!t->rc && (t->next < t->records || t->flushing)) {
+        uint64_t filling = fill(t), sending = dispatch(t);
+        if (t->flushing && !t->buffer.used) {
+            t->rc = t->transactional_id ? writer_commit(&t->lanes->w) : 0;
+            if (t->rc)
+                cli_lost(t->c, t->rc);
+            t->flushing = false;
+            t->transaction_began = 0;
+        } else if (filling) {
+            fiber_cond_wait(&t->responded, SL_MIN(filling, sending));
+        } else {
+            fiber_yield();
+        }
+    }
+    fiber_wait(&t->running);
+}
+
+static int open_lanes(struct test *t)
+{
+    struct writer first = {0};
+    int rc = producer_open(t->c, &t->settings, &first, t->topic);
+    int64_t leaders = SL_MIN((int64_t)client_nodes_n(t->c->client), (int64_t)first.parts_n);
+    t->lanes_n = t->serial ? 1 : t->in_flight * SL_MAX(leaders, 1);
+    t->lanes = compat_array(t->c, (size_t)t->lanes_n, sizeof(*t->lanes));
+    t->lanes->w = first;
+    for (int64_t i = 0; !rc && i < t->lanes_n; i++) {
+        t->lanes[i].t = t;
+        list_init(&t->lanes[i].batches);
+        rc = i ? producer_open(t->c, &t->settings, &t->lanes[i].w, t->topic) : 0;
+    }
+    return rc || !t->transactional_id ? rc : writer_init_transactions(&t->lanes->w, t->transactional_id);
 }
 
 static int run(struct test *t)
 {
-    struct lane *lanes = compat_array(t->c, (size_t)t->writers, sizeof(*lanes));
     t->value = compat_array(t->c, (size_t)t->size + 32, 1);
     t->whole.counts = compat_array(t->c, LATENCIES, sizeof(uint64_t));
     t->steady.counts = compat_array(t->c, LATENCIES, sizeof(uint64_t));
-    for (int64_t i = 0; !t->rc && i < t->writers; i++)
-        t->rc = open_writer(t, &lanes[i].w);
+    t->rc = open_lanes(t);
     if (t->rc)
         cli_lost(t->c, t->rc);
     else if (t->warmup)
         printf(
             "Warmup first %lld records. Steady state results will print after the complete test summary.\n",
             (long long)t->warmup);
+    perf_buffer_init(&t->buffer, t->lanes->w.parts_n, t->batch_bytes, t->buffer_bytes);
+    fiber_cond_init(&t->responded);
     t->whole.all.began = t->whole.window.began = now_ns();
-    fiber_mutex_init(&t->filling);
-    for (int64_t i = 0; !t->rc && i < t->writers; i++) {
-        lanes[i].t = t;
-        lanes[i].in_batch = compat_array(t->c, (size_t)lanes[i].w.parts_n, sizeof(int64_t));
-        fiber_wait_add(&t->running, 1);
-        SL_ASSERT(fiber_spawn(reactor_current(), lane_fiber, &lanes[i], 0));
-    }
-    fiber_wait(&t->running);
+    produce(t);
     if (!t->rc)
         print_total(&t->whole, "");
     if (!t->rc && t->warmup)
         print_total(&t->steady, " steady state");
-    for (int64_t i = 0; i < t->writers; i++) {
-        writer_close(&lanes[i].w);
-        sbuf_free(&lanes[i].sent);
-    }
+    for (int64_t i = 0; i < t->lanes_n; i++)
+        writer_close(&t->lanes[i].w);
+    fiber_cond_destroy(&t->responded);
+    perf_buffer_destroy(&t->buffer);
     return t->rc != 0;
 }
 
@@ -364,8 +477,9 @@ static bool read_properties(struct test *t)
     struct properties p = {.c = c};
     if (!properties_load(&p, "command-config", "command-property") || !producer_configure(&t->settings, &p) ||
         !properties_number(&p, "batch.size", 0, INT32_MAX, 16384, &t->batch_bytes) ||
+        !properties_number(&p, "buffer.memory", 0, INT64_MAX, 32 << 20, &t->buffer_bytes) ||
         !properties_number(&p, "linger.ms", 0, INT32_MAX, 5, &t->linger_ms) ||
-        !properties_number(&p, in_flight, 1, WRITERS_MAX, 5, &t->writers))
+        !properties_number(&p, in_flight, 1, IN_FLIGHT_MAX, 5, &t->in_flight))
         return false;
     if (!t->settings.acks)
         return !compat_fail(c, stderr, "acks=0 is not supported: use all or 1");
@@ -437,7 +551,7 @@ static int measure(struct cli *c)
     if (t.transactional_id && t.settings.acks == 1)
         return compat_fail(c, stderr, "Transactions need acks=all.");
     if (t.transactional_id || cli_flag(c, "payload-monotonic")) // one id is one producer; and order is kept
-        t.writers = 1;
+        t.serial = true;
     return compat_connect(c) ? run(&t) : 1;
 }
 
