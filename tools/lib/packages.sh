@@ -53,14 +53,14 @@ llvm-libraries       libedit2                     -                      -      
 llvm-libraries       libffi8                      -                      -                 installed libffi8
 llvm-libraries       libxml2                      -                      -                 installed libxml2
 llvm-libraries       libz3-4                      -                      -                 installed libz3-4
-clients              openjdk-17-jdk-headless|default-jdk-headless java-17-amazon-corretto-devel|java-17-openjdk-devel|java-devel - jdk17
-clients              maven                        =                      =                 have mvn
+clients,kafka        openjdk-17-jdk-headless|default-jdk-headless java-17-amazon-corretto-devel|java-17-openjdk-devel|java-devel - jdk17
+clients,kafka        maven                        =                      =                 have mvn
 clients              make                         =                      =                 have make
 clients              npm                          =                      =                 have npm
 clients              strace                       =                      =                 have strace
 clients              openssl                      =                      =                 have openssl
 clients              xz-utils                     xz                     xz                have xz
-clients,network      iproute2                     iproute                =                 have ip
+clients,network,kafka iproute2                    iproute                =                 have ip
 clients              zsh                          =                      =                 have zsh
 kcat                 kcat                         =                      -                 have kcat
 protoc               protobuf-compiler            =                      protobuf          have protoc

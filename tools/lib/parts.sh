@@ -12,7 +12,7 @@ BASIC=(basic-unit basic-sim basic-clients basic-kill9 basic-cluster)
 # In the order in which they run: the cheap ones first. This array is the list; a part that is not in it is not run.
 # shellcheck disable=SC2034
 PARTS=("${BASIC[@]}" lint unit micro proto tsan fuzz sim machine clients hostile kill9 cluster chaos crowd interop noring containers helm
-    packages systems toolchains arm64 coverage timed bare)
+    kafka-tests packages systems toolchains arm64 coverage timed bare)
 # Those that run only with --long or when named: they take long, or install heavy tools.
 # shellcheck disable=SC2034
 LONG_ONLY=(helm toolchains arm64 coverage timed bare)
@@ -24,7 +24,7 @@ ALONE=(timed bare)
 QUICK=(lint unit)
 # Those that talk to brokers, and so wait much of the time, by lane.
 # shellcheck disable=SC2034
-TALKING=("basic-clients basic-kill9 clients" "hostile kill9 interop noring" "basic-cluster cluster chaos"
+TALKING=("basic-clients basic-kill9 clients" "hostile kill9 interop noring kafka-tests" "basic-cluster cluster chaos"
     "machine crowd containers helm packages")
 # The others compute, in two lanes, because the lint and the canaries mostly use one core. These have the second, and open no port.
 # shellcheck disable=SC2034
@@ -41,12 +41,13 @@ declare -A NEEDS=(
     [chaos]="test clients kcat" [crowd]="clients" [noring]="test clients kcat protoc node addons browser zookeeper kerberos"
     [interop]="clients kcat node" [containers]="clients kcat node" [helm]="clients kcat node" [packages]="deb rpm clients kcat node"
     [systems]="" [toolchains]="clients" [arm64]="deb rpm clients kcat" [timed]="clients kcat node" [bare]="kcat"
+    [kafka-tests]=""
 )
 # Those of tests that only root can run. Other users see these tests listed as skipped.
 declare -A NEEDS_AS_ROOT=(
     [kill9]="disks btrfs faults" [cluster]="disks network faults" [chaos]="disks network faults"
     [containers]="containers" [packages]="packages containers" [bare]="packages"
-    [helm]="containers" [arm64]="cross guest containers" [timed]="disks"
+    [helm]="containers" [arm64]="cross guest containers" [timed]="disks" [kafka-tests]="kafka"
 )
 # A part runs without these groups. Its tests that need one skip themselves (`require` in tests/clients/lib/results.py).
 DISPENSABLE="addons browser btrfs kerberos protoc zookeeper"
@@ -521,6 +522,15 @@ part_interop() {
         ! long || counted tests/clients/run "$BUILD" --only "$name"
     done
     counted tests/clients/compare/run "$BUILD" "${args[@]}"
+}
+
+# Apache Kafka's own integration tests, with sluiced as their brokers.
+part_kafka-tests() {
+    counted tests/kafka/rules
+    programs release
+    long || { counted tests/kafka/run "$BUILD"; return; }
+    by_case tests/kafka/run "$BUILD" --long --jobs 2
+    tests/kafka/run "$BUILD" --totals
 }
 
 # The README's two commands on a clone of HEAD in a newly installed Debian 12, 13 and unstable.

@@ -1,0 +1,123 @@
+// Translates the configuration that a test gives Kafka's broker into the one for sluiced. This and Relay make all the changes.
+package adapter;
+
+import java.io.*;
+import java.net.*;
+import java.nio.file.*;
+import java.util.*;
+import java.util.stream.Collectors;
+import org.apache.kafka.common.config.ConfigDef;
+import org.apache.kafka.common.config.types.Password;
+
+class NodeSettings {
+    /** A whole run starts thousands of nodes, dozens at a time. */
+    private static final Map<String, String> SMALL = Map.of("sluice.reactors", "1", "sluice.pin.cores", "false",
+        "sluice.pool.bytes", "67108864", "sluice.journal.file.bytes", "2097152");
+    private static final String VOTERS = "controller.quorum.voters", TIER_PLUGINS = "remote.log.*class.name";
+
+    private final Node node;
+    private final Properties settings = new Properties();
+
+    NodeSettings(Node node) {
+        this.node = node;
+    }
+
+    /** Also sets the node's ports, and whether it is standalone. */
+    Properties translate() throws Exception {
+        node.config.originals().forEach((key, value) -> {
+            if (value != null && !key.startsWith("unstable.")) settings.put(key, text(value));
+        });
+        takePorts();
+        if (get("log.dirs").isEmpty() && get("log.dir").isEmpty()) settings.put("log.dirs", node.config.metadataLogDir());
+        replaceIdlePlugins();
+        Relay.replacePrincipalBuilder(node, settings);
+        for (String key : settings.stringPropertyNames())
+            if (namesPlugin(key)) throw node.lane.lacks("a Java plugin: " + key);
+        String jaas = System.getProperty("java.security.auth.login.config");
+        if (jaas != null && node.lane.ownsJaas() && new File(jaas).exists()) settings.put("sluice.jaas.file", jaas);
+        settings.put("sluice.metrics.listener", "127.0.0.1:" + node.metricsPort);
+        settings.putAll(SMALL);
+        if (node.isCombined() && needsCluster()) settings.put("sluice.cluster.enable", "true");
+        settings.putAll(Main.pairs("settings"));
+        node.standalone = node.isCombined() && !get("sluice.cluster.enable").equals("true");
+        return settings;
+    }
+
+    private String get(String key) {
+        return settings.getProperty(key, "");
+    }
+
+    private static String text(Object value) {
+        if (value instanceof Password password) return password.value();
+        if (value instanceof Class<?> type) return type.getName();
+        return value instanceof List ? ConfigDef.convertToString(value, ConfigDef.Type.LIST) : value.toString();
+    }
+
+    private record Listener(String name, String beforePort, int port) {
+        static Listener parse(String text) {
+            int at = text.lastIndexOf(':') + 1;
+            return new Listener(text.split(":")[0].toUpperCase(Locale.ROOT), text.substring(0, at), Integer.parseInt(text.substring(at)));
+        }
+    }
+
+    private List<Listener> listeners(String key) {
+        return Arrays.stream(get(key).split(",")).map(String::trim).map(Listener::parse).toList();
+    }
+
+    /** From the test's socket factory, which may have bound them already. */
+    private void takePorts() throws Exception {
+        for (Listener listener : listeners("listeners")) {
+            var address = new InetSocketAddress("localhost", listener.port);
+            synchronized (Node.SOCKETS) {
+                try (var channel = node.shared.socketFactory().openServerSocket(listener.name, address, -1, -1)) {
+                    node.ports.put(listener.name, channel.socket().getLocalPort());
+                }
+            }
+        }
+        for (String key : List.of("listeners", "advertised.listeners")) {
+            if (!settings.containsKey(key)) continue;
+            settings.put(key, listeners(key).stream()
+                .map(l -> l.beforePort + (l.port == 0 || key.equals("listeners") ? node.ports.getOrDefault(l.name, 0) : l.port))
+                .collect(Collectors.joining(",")));
+        }
+        if (get(VOTERS).endsWith(":0")) settings.put(VOTERS, voters()); // the Scala harness learns its controller's port later
+    }
+
+    private String voters() throws Exception {
+        if (get("process.roles").equals("controller")) return node.id + "@localhost:" + node.ports.get(node.controllerListener());
+        return node.shared.controllerQuorumVotersFuture().get().entrySet().stream()
+            .map(voter -> voter.getKey() + "@localhost:" + voter.getValue().getPort()).collect(Collectors.joining(","));
+    }
+
+    /** Some tests name plugins that do nothing. */
+    private void replaceIdlePlugins() throws IOException {
+        if ("".equals(settings.get("group.share.persister.class.name"))) // Kafka then stores no share state; Sluice always does
+            for (String key : List.of("replication.factor", "min.isr", "num.partitions"))
+                settings.putIfAbsent("share.coordinator.state.topic." + key, "1");
+        if (get("remote.log.storage.manager.class.name").contains("NoOp")) { // these tests only need tiering to be on
+            settings.keySet().removeIf(key -> key.toString().matches(TIER_PLUGINS));
+            Path store = Path.of("store-" + node.shared.clusterId()).toAbsolutePath();
+            settings.put("sluice.tier.url", "file://" + Files.createDirectories(store));
+        }
+        if (get("principal.builder.class").endsWith("ReturningAuthorized")) // with their authorizer, it allows everything
+            settings.keySet().removeAll(List.of("principal.builder.class", "authorizer.class.name"));
+    }
+
+    private boolean namesPlugin(String key) {
+        for (String value : get(key).split(",")) {
+            if (value.indexOf('.') < 0 || !value.matches("[\\w.]+\\.[A-Z][\\w$]*")) continue;
+            URL file = ClassLoader.getSystemResource(value.replace('.', '/') + ".class");
+            if (file == null) continue;
+            if (file.getPath().matches(".*-test(-fixtures)?\\.jar!.*") || key.matches(TIER_PLUGINS + "|.*plugin.class")) return true;
+        }
+        return false;
+    }
+
+    /** A standalone broker has no controller listener, which one test is left to show, and NodeMetadata cannot log in to it. */
+    private boolean needsCluster() {
+        String test = node.lane.attempt.name;
+        boolean usesController = test.matches(".*(Controller|Quorum).*") && !test.contains("testClusterIdWithBootstrapController");
+        boolean isSecured = settings.containsKey("authorizer.class.name") || get("listener.security.protocol.map").contains(":S");
+        return !node.isAlone() || usesController || isSecured;
+    }
+}

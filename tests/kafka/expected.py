@@ -1,0 +1,75 @@
+"""Compares the outcomes of a step with expected.txt, and decides what fails a run."""
+
+import collections
+import re
+import typing
+
+import lists
+
+WHOLE_CLASS = "(class)"  # as in adapter/Plan.java
+WORDS = {"pass": "passed", "fail": "failed", "skip": "was skipped", "omit": "was omitted"}
+
+
+class Entry(typing.NamedTuple):
+    outcome: str
+    reason: str
+    pattern: str
+    regex: re.Pattern
+
+
+def parse(text):
+    parsed = []
+    for heading, pattern in lists.entries(text):
+        outcome, _, reason = heading.partition(": ")
+        if outcome not in ("fail", "skip", "omit") or not reason:
+            raise ValueError(f"expected.txt: '{heading}' must be 'fail', 'skip' or 'omit', a colon and the reason")
+        parsed.append(Entry(outcome, reason, pattern, re.compile(lists.regex(pattern))))
+    return parsed
+
+
+def load():
+    return parse((lists.HERE / "expected.txt").read_text())
+
+
+class Comparison:
+    """Takes the adapter's lines, and reports to a Results. Only a test that passed counts as passed there."""
+
+    def __init__(self, step, entries, results, is_control=False):
+        self.step, self.results, self.is_control = step, results, is_control
+        self.entries = [entry for entry in entries if not is_control or entry.outcome == "omit"]
+        self.planned, self.seen = set(), set()
+        self.counts = collections.Counter()  # by outcome, and "unexpected"
+
+    def fail(self, name, why):
+        self.counts["unexpected"] += 1
+        self.results.fail(name, why)
+
+    def add(self, outcome, name, seconds, detail):
+        if outcome == "plan":
+            self.planned.add(name)
+            return
+        self.seen.add(name)
+        self.counts[outcome] += 1
+        found = [entry for entry in self.entries if entry.regex.search(name)]
+        listed = max(found, key=lambda entry: (entry.outcome == "omit", len(entry.pattern)), default=None)
+        if outcome == "crash":
+            self.fail(name, detail)
+        elif listed and listed.outcome != outcome:
+            self.fail(name, f"it {WORDS[outcome]}, but expected.txt has '{listed.outcome}: {listed.reason}'\n{detail}")
+        elif outcome == "pass":
+            self.results.ok(f"{name} ({seconds} s)")
+        elif listed or (self.is_control and outcome == "skip"):
+            self.results.say(f"known {name} {WORDS[outcome]}: {listed.reason if listed else detail}")
+        else:
+            self.fail(name, f"it {WORDS[outcome]} after {seconds} s, which is not expected\n{detail}")
+
+    def finish(self):
+        """A test must not vanish, and a pattern must not outlive its test."""
+        for name in sorted(self.planned - {name.partition("[")[0] for name in self.seen}):
+            if f"{lists.class_of(name)}.{WHOLE_CLASS}" not in self.seen:
+                self.fail(name, "it has no result")
+        ran_all = self.step.patterns == ("*.*",)
+        for pattern in [*self.step.patterns, *(entry.pattern for entry in self.entries if ran_all)]:
+            is_due = any(lists.is_about(pattern, name) for name in self.step.classes)
+            if is_due and not any(lists.matches(pattern, name) for name in self.seen):
+                self.fail(pattern, "no test with a result has this name")
