@@ -131,7 +131,7 @@ def stray_of_earlier_topic(ctx):
 
 def stray_of_earlier_topic_after_stop(ctx):
     """Kafka's checkpoint files then list the partition by its name."""
-    c, a, b = small(ctx)
+    c, a, b = small(ctx, {"broker.session.timeout.ms": 600_000})
     c.start()
     fill(c, ["t"])
     c.node(1).stop()  # so the broker is not fenced, and can get a new replica
@@ -142,6 +142,24 @@ def stray_of_earlier_topic_after_stop(ctx):
     create_on(b, "t", a)
     c.start()
     same((0, ["t"]), (c.write("t", b"new"), strays(a)), "first offset, and strays")
+    c.stop()
+
+
+def moved_without_id(ctx):
+    """A stray in one log directory does not hide that the log is missing from another."""
+    c, a = cluster(ctx, "replicated", dirs=2)
+    fill(c, ["t"])
+    for node in reversed(c.brokers):  # so only the first can be elected
+        node.stop()
+    (a.home / "t-0").rename(a.data / "t-0")
+    (a.data / "t-0/partition.metadata").unlink()
+    a.start()
+    c.until(lambda: "only copy partition=t-0" in a.said() or c.partitions("t")[0].leader > 0, "a verdict")
+    same(-1, c.partitions("t")[0].leader, "the leader")
+    a.stop()
+    put_back(a, "t")
+    c.start()
+    same(WRITTEN, values(c, "t"), "records")
     c.stop()
 
 
@@ -597,4 +615,4 @@ def report_reaches_restored_quorum(ctx):
 CASES = [damaged_topic_id, garbled_standalone, only_copy_waits, loss_outlives_restarts, deleted_while_away, restored_quorum]
 CASES += [restore_goes_unnoticed, gap_stays_known, journal_of_only_replica, only_copy_at_old_level]
 LONG = [stray_of_earlier_topic, log_of_earlier_topic, only_copy_under_kafka, deleted_across_recovery, log_with_gap_leads]
-LONG += [restore_beside_running_broker, stray_of_earlier_topic_after_stop, report_reaches_restored_quorum]
+LONG += [restore_beside_running_broker, stray_of_earlier_topic_after_stop, report_reaches_restored_quorum, moved_without_id]
