@@ -27,7 +27,7 @@ static bool protocol_holds(const struct config *c, const char *key, const char *
     return holds;
 }
 
-/* Some listener for clients must have what is switched on; a controller has only its own. */
+/* If the key turns SASL or TLS on, some client listener must use that. On a pure controller, its controller listeners count. */
 static bool switch_holds(const struct config *c, const char *key, const char *word)
 {
     bool sasl = config_word_in(SASL_SWITCHES, key, false, NULL);
@@ -40,7 +40,7 @@ static bool switch_holds(const struct config *c, const char *key, const char *wo
     return holds;
 }
 
-/* Whether the list has this listener with its port, and with a host that keeps nobody out who can get in now. */
+/* Whether the list has this listener with its port. Its host there must be the same or a wildcard, unless the listener requires SASL. */
 static bool is_listed(const struct cfg_listener *l, const char *list)
 {
     char name[sizeof(l->name) + sizeof("://")], port[sizeof(":65535")];
@@ -59,7 +59,7 @@ static bool is_listed(const struct cfg_listener *l, const char *list)
     return false;
 }
 
-/* `listeners` without its s. The images then listen as advertised.listeners says, on every address. */
+/* `listener` is a misspelled `listeners`. The images then listen as advertised.listeners says, on every address. */
 static bool listeners_hold(const struct config *c, const char *key, const char *word)
 {
     bool holds = true;
@@ -69,7 +69,7 @@ static bool listeners_hold(const struct config *c, const char *key, const char *
     return holds;
 }
 
-/* No token lacks the scope where none is accepted. */
+/* The broker never checks a token's scope. So the key is harmless only if it is empty, or if no listener accepts OAuth tokens. */
 static bool scope_holds(const struct config *c, const char *key, const char *word)
 {
     const char *url = c->values[CFG_SASL_OAUTHBEARER_JWKS_ENDPOINT_URL].text;

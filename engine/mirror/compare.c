@@ -148,7 +148,7 @@ static int take_offset(struct comparison *c, struct compared_part *p, enum compa
     int rc = mirror_refused(source ? c->s->source : c->s->target, "reading the offsets of partition",
                             mirror_text(c->a, "%s-%d", got->topic, got->partition), got->error, KP_STR_NULL);
     rc = source ? mirror_of_source(c->s, rc) : mirror_of_target(c->s, rc);
-    MIRROR_FIND(c, mirror_kind_of_error(rc), p->topic, "%s", c->s->error);
+    MIRROR_ADD_FINDING(c, mirror_kind_of_error(rc), p->topic, "%s", c->s->error);
     return !source && p->topic->state == TOPIC_COPYING ? rc : 0;
 }
 

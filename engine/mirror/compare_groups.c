@@ -143,9 +143,9 @@ static void compare_in(struct gathering *g, uint32_t at, const struct compared_t
     if (mirror_selects_group(&c->s->cfg, group->name))
         theirs = g->theirs && t->both->source && !t->replaced ? fetched_in(&g->theirs[at], t) : saved;
     if (theirs.error)
-        MIRROR_FIND(c, MIRROR_FOUND_UNSEEN, NULL,
-                    "source: reading the offsets of group %s in topic %s: %s: %s", group->name, t->name,
-                    kerr_name(theirs.error), kerr_text(theirs.error));
+        MIRROR_ADD_FINDING(c, MIRROR_FOUND_UNSEEN, NULL,
+                           "source: reading the offsets of group %s in topic %s: %s: %s", group->name,
+                           t->name, kerr_name(theirs.error), kerr_text(theirs.error));
     for (const struct compared_part *p = t->parts; p < t->parts + t->parts_n; p++) {
         struct compared_offset o = {
             .at = {group->name, t->name, p->index, offset_at(&theirs, p->index), offset_at(&ours, p->index)},
@@ -180,8 +180,8 @@ static size_t involve(struct gathering *g, const struct compared_topic *t)
 static void find_failure(struct comparison *c, const char *cluster, const struct mirror_group_offsets *g)
 {
     if (g->rc)
-        MIRROR_FIND(c, mirror_kind_of_error(g->rc), NULL, "%s: %s%s", cluster, g->message,
-                    mirror_error_passes(g->rc) ? "" : "; groups.exclude leaves a group behind");
+        MIRROR_ADD_FINDING(c, mirror_kind_of_error(g->rc), NULL, "%s: %s%s", cluster, g->message,
+                           mirror_error_is_transient(g->rc) ? "" : "; groups.exclude leaves a group behind");
 }
 
 static void compare_group(struct gathering *g, uint32_t at)

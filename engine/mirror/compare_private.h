@@ -104,11 +104,11 @@ int mirror_compare_groups(struct comparison *c, bool ask_target);
 
 // ---- findings.c ------------------------------------------------------------------------------------------------------
 // `t` may be NULL.
-#define MIRROR_FIND(c, kind, t, ...) mirror_find(c, kind, t, mirror_text((c)->a, __VA_ARGS__))
-void mirror_find(struct comparison *c, enum mirror_finding_kind kind, const struct compared_topic *t,
-                 const char *text);
+#define MIRROR_ADD_FINDING(c, kind, t, ...) mirror_add_finding(c, kind, t, mirror_text((c)->a, __VA_ARGS__))
+void mirror_add_finding(struct comparison *c, enum mirror_finding_kind kind, const struct compared_topic *t,
+                        const char *text);
 // Whether a request that failed so may succeed when it is repeated.
-bool mirror_error_passes(int rc);
+bool mirror_error_is_transient(int rc);
 // The finding for such a failure.
 enum mirror_finding_kind mirror_kind_of_error(int rc);
 // Fiber. These add the findings about what was compared.

@@ -169,7 +169,7 @@ int mirror_cutover_run(struct cutover *c, struct reactor *r, const struct mirror
         rc = mirror_cutover_compare(c);
         if (!rc)
             rc = attempt(c);
-        again = mirror_error_passes(rc) && (c->how->force ? !c->overdue : reactor_now(r) < deadline);
+        again = mirror_error_is_transient(rc) && (c->how->force ? !c->overdue : reactor_now(r) < deadline);
         add_advice(c, rc, !again);
         arena_free(&c->arena);
         if (again && c->how->note && strcmp(noted, c->s.error) != 0)

@@ -11,8 +11,8 @@
 #define METADATA_KEY "offset.metadata.max.bytes"
 enum { METADATA_DEFAULT = 4096 };
 
-void mirror_find(struct comparison *c, enum mirror_finding_kind kind, const struct compared_topic *t,
-                 const char *text)
+void mirror_add_finding(struct comparison *c, enum mirror_finding_kind kind, const struct compared_topic *t,
+                        const char *text)
 {
     struct mirror_finding *f = must_array(c->a, 1, sizeof(*f));
     *f = (struct mirror_finding){.kind = kind, .topic = t ? t->name : NULL, .text = text};
@@ -20,14 +20,14 @@ void mirror_find(struct comparison *c, enum mirror_finding_kind kind, const stru
     c->last = f;
 }
 
-bool mirror_error_passes(int rc)
+bool mirror_error_is_transient(int rc)
 {
     return rc == -EBUSY || rc == -EAGAIN || rc == -ETIMEDOUT || rc == -ECONNRESET || rc == -ENOENT;
 }
 
 enum mirror_finding_kind mirror_kind_of_error(int rc)
 {
-    return mirror_error_passes(rc) ? MIRROR_FOUND_UNSEEN : MIRROR_FOUND_BLOCKED;
+    return mirror_error_is_transient(rc) ? MIRROR_FOUND_UNSEEN : MIRROR_FOUND_BLOCKED;
 }
 
 // ---- partitions ------------------------------------------------------------------------------------------------------
@@ -42,7 +42,7 @@ static void judge_transaction(struct comparison *c, const struct compared_part *
         return;
     const char *owner = c->live && !*named ? mirror_transaction_owner(c->s->source, &stable, c->a).text : "";
     *named = true;
-    mirror_find(c, MIRROR_FOUND_BEHIND, p->topic, mirror_transaction_text(&stable, owner, c->a));
+    mirror_add_finding(c, MIRROR_FOUND_BEHIND, p->topic, mirror_transaction_text(&stable, owner, c->a));
 }
 
 static void judge_ends(struct comparison *c, const struct compared_part *p)
@@ -51,19 +51,20 @@ static void judge_ends(struct comparison *c, const struct compared_part *p)
     int64_t copied = SL_MAX(p->copied_end, INT64_C(0));
     if (p->source_end < 0) {
         if (!c->live)
-            MIRROR_FIND(c, MIRROR_FOUND_UNSEEN, t,
-                        "no copier has reported where partition %s-%d ends at the source", t->name, p->index);
+            MIRROR_ADD_FINDING(c, MIRROR_FOUND_UNSEEN, t,
+                               "no copier has reported where partition %s-%d ends at the source", t->name,
+                               p->index);
     } else if (copied < p->source_end) {
-        MIRROR_FIND(c, MIRROR_FOUND_BEHIND, t,
-                    "partition %s-%d lacks %" PRId64 " offsets: it ends at %" PRId64
-                    " at the source, and its copy at %" PRId64,
-                    t->name, p->index, p->source_end - copied, p->source_end, copied);
+        MIRROR_ADD_FINDING(c, MIRROR_FOUND_BEHIND, t,
+                           "partition %s-%d lacks %" PRId64 " offsets: it ends at %" PRId64
+                           " at the source, and its copy at %" PRId64,
+                           t->name, p->index, p->source_end - copied, p->source_end, copied);
     } else if (copied > p->source_end && c->live) {
         bool begun = mirror_state_get(&c->s->state, mirror_key(c->a, "cut", t->id, NULL));
-        MIRROR_FIND(c, MIRROR_FOUND_PENDING, t,
-                    "partition %s-%d ends at offset %" PRId64 " at the source, and its copy beyond that%s",
-                    t->name, p->index, p->source_end,
-                    begun ? ": if `promote --force` was interrupted, repeat it" : "");
+        MIRROR_ADD_FINDING(
+            c, MIRROR_FOUND_PENDING, t,
+            "partition %s-%d ends at offset %" PRId64 " at the source, and its copy beyond that%s", t->name,
+            p->index, p->source_end, begun ? ": if `promote --force` was interrupted, repeat it" : "");
     }
 }
 
@@ -80,10 +81,11 @@ void mirror_judge_replicas(struct comparison *c, const struct compared_topic *t,
 {
     int16_t theirs = mirror_replicas_of(t->both->source);
     if (replicas > 0 && replicas < theirs)
-        MIRROR_FIND(c, MIRROR_FOUND_NOTE, t,
-                    "topic %s has replication factor %d at the source, and only %d on the target: %s",
-                    t->name, theirs, replicas,
-                    t->id ? "a reassignment adds replicas" : "set replication.factor in the mirror's file");
+        MIRROR_ADD_FINDING(c, MIRROR_FOUND_NOTE, t,
+                           "topic %s has replication factor %d at the source, and only %d on the target: %s",
+                           t->name, theirs, replicas,
+                           t->id ? "a reassignment adds replicas"
+                                 : "set replication.factor in the mirror's file");
 }
 
 // Why the copy will never equal the source, or NULL.
@@ -107,16 +109,16 @@ static void judge_copier(struct comparison *c, const struct compared_topic *t)
     while (followed < t->report.partitions_n && t->report.partitions[followed].following)
         followed++;
     if (stopped)
-        MIRROR_FIND(c, MIRROR_FOUND_BLOCKED, t, "topic %s: %s", t->name, stopped);
+        MIRROR_ADD_FINDING(c, MIRROR_FOUND_BLOCKED, t, "topic %s: %s", t->name, stopped);
     else if (t->both->source && t->both->source->partitions_n != t->both->target->partitions_n)
-        MIRROR_FIND(c, MIRROR_FOUND_PENDING, t,
-                    "topic %s has %d partitions at the source, and %d on the target", t->name,
-                    t->both->source->partitions_n, t->both->target->partitions_n);
+        MIRROR_ADD_FINDING(c, MIRROR_FOUND_PENDING, t,
+                           "topic %s has %d partitions at the source, and %d on the target", t->name,
+                           t->both->source->partitions_n, t->both->target->partitions_n);
     else if (t->report.problem >= MIRROR_FAILING)
-        MIRROR_FIND(c, MIRROR_FOUND_PENDING, t, "topic %s: %s", t->name, t->report.message);
+        MIRROR_ADD_FINDING(c, MIRROR_FOUND_PENDING, t, "topic %s: %s", t->name, t->report.message);
     else if (followed < t->parts_n)
-        MIRROR_FIND(c, MIRROR_FOUND_PENDING, t, "the copier is not following partition %s-%d yet", t->name,
-                    followed);
+        MIRROR_ADD_FINDING(c, MIRROR_FOUND_PENDING, t, "the copier is not following partition %s-%d yet",
+                           t->name, followed);
 }
 
 static void judge_copy(struct comparison *c, const struct compared_topic *t, bool *named)
@@ -127,10 +129,10 @@ static void judge_copy(struct comparison *c, const struct compared_topic *t, boo
         judge_ends(c, &t->parts[i]);
     }
     if (t->report.missed)
-        MIRROR_FIND(c, MIRROR_FOUND_NOTE, t,
-                    "topic %s has missed %" PRId64
-                    " offsets, which were gone at the source before they were copied",
-                    t->name, t->report.missed);
+        MIRROR_ADD_FINDING(c, MIRROR_FOUND_NOTE, t,
+                           "topic %s has missed %" PRId64
+                           " offsets, which were gone at the source before they were copied",
+                           t->name, t->report.missed);
     mirror_judge_replicas(c, t, mirror_replicas_of(t->both->target));
 }
 
@@ -142,13 +144,14 @@ static void judge_promoted(struct comparison *c, const struct compared_topic *t)
             late = SL_MIN(late + mirror_late_offsets(c->s, &t->promotion, p->index, p->source_end, c->a),
                           MIRROR_OFFSET_MAX);
     if (t->replaced || (c->live && !t->both->source))
-        MIRROR_FIND(c, MIRROR_FOUND_NOTE, NULL,
-                    "topic %s is unverified: the source does not show the one that was promoted", t->name);
+        MIRROR_ADD_FINDING(c, MIRROR_FOUND_NOTE, NULL,
+                           "topic %s is unverified: the source does not show the one that was promoted",
+                           t->name);
     if (late)
-        MIRROR_FIND(c, MIRROR_FOUND_LATE, t,
-                    "topic %s is promoted, but the source has %" PRId64
-                    " later offsets: move its producers, and run `sluice mirror fetch-late`",
-                    t->name, late);
+        MIRROR_ADD_FINDING(c, MIRROR_FOUND_LATE, t,
+                           "topic %s is promoted, but the source has %" PRId64
+                           " later offsets: move its producers, and run `sluice mirror fetch-late`",
+                           t->name, late);
 }
 
 static void judge_topic_patterns(struct comparison *c)
@@ -163,10 +166,10 @@ static void judge_topic_patterns(struct comparison *c)
         if (any)
             continue;
         if (c->only_topics || !c->live)
-            MIRROR_FIND(c, c->only_topics ? MIRROR_FOUND_BLOCKED : MIRROR_FOUND_NOTE, NULL,
-                        "no topic of mirror %s matches %s", c->s->cfg.name, pattern);
+            MIRROR_ADD_FINDING(c, c->only_topics ? MIRROR_FOUND_BLOCKED : MIRROR_FOUND_NOTE, NULL,
+                               "no topic of mirror %s matches %s", c->s->cfg.name, pattern);
         else
-            MIRROR_FIND(
+            MIRROR_ADD_FINDING(
                 c, named || !c->topics_n ? MIRROR_FOUND_BLOCKED : MIRROR_FOUND_NOTE, NULL,
                 "source: %s selects no topic that this client may describe: check `topics` and the ACLs",
                 pattern);
@@ -178,17 +181,18 @@ void mirror_judge_topics(struct comparison *c)
     bool named = false;
     for (const struct compared_topic *t = c->topics; t < c->topics + c->topics_n; t++) {
         if (t->state == TOPIC_ABSENT) {
-            MIRROR_FIND(c, MIRROR_FOUND_PENDING, t,
-                        "topic %s is not on the target yet; `sluice mirror run` creates it", t->name);
+            MIRROR_ADD_FINDING(c, MIRROR_FOUND_PENDING, t,
+                               "topic %s is not on the target yet; `sluice mirror run` creates it", t->name);
         } else if (t->state == TOPIC_TAKEN) {
-            MIRROR_FIND(c, MIRROR_FOUND_BLOCKED, t, "topic %s: %s", t->name, mirror_name_taken(c->s, c->a));
+            MIRROR_ADD_FINDING(c, MIRROR_FOUND_BLOCKED, t, "topic %s: %s", t->name,
+                               mirror_name_taken(c->s, c->a));
         } else if (t->state == TOPIC_COPYING) {
             judge_copy(c, t, &named);
         } else if (t->state == TOPIC_PROMOTED) {
             judge_promoted(c, t);
         } else if (t->state == TOPIC_UNREADABLE && t->both->source) {
             int rc = mirror_compare_refusal(c, t);
-            MIRROR_FIND(c, mirror_kind_of_error(rc), t, "%s", c->s->error);
+            MIRROR_ADD_FINDING(c, mirror_kind_of_error(rc), t, "%s", c->s->error);
         }
     }
     judge_topic_patterns(c);
@@ -218,10 +222,10 @@ static void judge_metadata(struct comparison *c, const struct compared_group *g,
     if (longest && *limit < 0)
         *limit = metadata_limit(c);
     if (longest && longest > *limit)
-        MIRROR_FIND(c, MIRROR_FOUND_NOTE, NULL,
-                    "group %s has %d bytes of offset metadata, which is left out unless " METADATA_KEY
-                    " on the target is raised from %" PRId64,
-                    g->name, longest, *limit);
+        MIRROR_ADD_FINDING(c, MIRROR_FOUND_NOTE, NULL,
+                           "group %s has %d bytes of offset metadata, which is left out unless " METADATA_KEY
+                           " on the target is raised from %" PRId64,
+                           g->name, longest, *limit);
 }
 
 // A move is the remedy for an offset that is outdated, and cannot do its work where there is a conflict.
@@ -229,16 +233,16 @@ static void judge_offset(struct comparison *c, const struct compared_offset *o)
 {
     const struct mirror_group_position *at = &o->at;
     if (at->state == MIRROR_POSITION_CONFLICT)
-        MIRROR_FIND(c, c->only_group ? MIRROR_FOUND_BLOCKED : MIRROR_FOUND_NOTE, o->part->topic,
-                    "group %s has committed on both sides, and stays at offset %" PRId64
-                    " of partition %s-%d on the target, while the source has %" PRId64
-                    ": `sluice group reset` changes that",
-                    at->group, at->target, at->topic, at->partition, at->source);
+        MIRROR_ADD_FINDING(c, c->only_group ? MIRROR_FOUND_BLOCKED : MIRROR_FOUND_NOTE, o->part->topic,
+                           "group %s has committed on both sides, and stays at offset %" PRId64
+                           " of partition %s-%d on the target, while the source has %" PRId64
+                           ": `sluice group reset` changes that",
+                           at->group, at->target, at->topic, at->partition, at->source);
     if (at->state == MIRROR_POSITION_OUTDATED && !c->only_group)
-        MIRROR_FIND(c, MIRROR_FOUND_NOTE, o->part->topic,
-                    "group %s has moved, but the target lacks its offset %" PRId64
-                    " of partition %s-%d: run `sluice mirror move`",
-                    at->group, at->source, at->topic, at->partition);
+        MIRROR_ADD_FINDING(c, MIRROR_FOUND_NOTE, o->part->topic,
+                           "group %s has moved, but the target lacks its offset %" PRId64
+                           " of partition %s-%d: run `sluice mirror move`",
+                           at->group, at->source, at->topic, at->partition);
 }
 
 // A group that was asked for by name and has no offsets loses none. One of MirrorMaker's expressions was meant to match others.
@@ -251,9 +255,10 @@ static void judge_group_patterns(struct comparison *c)
         for (uint32_t i = 0; i < c->groups_n && !any; i++)
             any = c->groups[i].has_offsets && mirror_list_has(pattern, c->groups[i].name);
         if (!any)
-            MIRROR_FIND(c, expression ? MIRROR_FOUND_BLOCKED : MIRROR_FOUND_NOTE, NULL,
-                        "groups=%s: no offsets of such a group were found in the mirror's topics%s", pattern,
-                        expression ? "; patterns are not regular expressions, and commas separate them" : "");
+            MIRROR_ADD_FINDING(
+                c, expression ? MIRROR_FOUND_BLOCKED : MIRROR_FOUND_NOTE, NULL,
+                "groups=%s: no offsets of such a group were found in the mirror's topics%s", pattern,
+                expression ? "; patterns are not regular expressions, and commas separate them" : "");
     }
 }
 
@@ -269,9 +274,10 @@ static void judge_listing(struct comparison *c)
         return;
     if (resp.cluster_authorized_operations != INT32_MIN &&
         !(resp.cluster_authorized_operations & 1 << ACL_DESCRIBE))
-        mirror_find(c, MIRROR_FOUND_NOTE, NULL,
-                    "source: without DESCRIBE on the cluster, a pattern in `groups` finds only the groups "
-                    "that this client may describe: name those that must move");
+        mirror_add_finding(
+            c, MIRROR_FOUND_NOTE, NULL,
+            "source: without DESCRIBE on the cluster, a pattern in `groups` finds only the groups "
+            "that this client may describe: name those that must move");
 }
 
 // False: they are too old to judge.
@@ -285,10 +291,11 @@ static bool judge_saved_offsets(struct comparison *c)
         age_ms < (int64_t)c->copier.groups_interval_ms + c->copier.interval_ms + MIRROR_SILENCE_MS)
         return true;
     if (c->copier.groups_ms)
-        MIRROR_FIND(c, MIRROR_FOUND_UNSEEN, NULL,
-                    "the offsets of all groups were last saved %" PRId64 " s ago", age_ms / 1000);
+        MIRROR_ADD_FINDING(c, MIRROR_FOUND_UNSEEN, NULL,
+                           "the offsets of all groups were last saved %" PRId64 " s ago", age_ms / 1000);
     else
-        mirror_find(c, MIRROR_FOUND_UNSEEN, NULL, "the copier has not saved the offsets of all groups yet");
+        mirror_add_finding(c, MIRROR_FOUND_UNSEEN, NULL,
+                           "the copier has not saved the offsets of all groups yet");
     return false;
 }
 

@@ -100,7 +100,7 @@ static int take_failure(struct cutover *c, const struct compared_group *g,
                            g->name);
     if (members)
         MIRROR_WARN(c, "group %s has members on the target, and keeps its offsets there", g->name);
-    else if (c->group || !c->how->force || (mirror_error_passes(result->rc) && !c->overdue))
+    else if (c->group || !c->how->force || (mirror_error_is_transient(result->rc) && !c->overdue))
         return MIRROR_FAIL(&c->s, result->rc, "target: %s", result->message);
     else
         MIRROR_WARN(c, "group %s is left behind, until `sluice mirror move --force` succeeds: %s", g->name,
@@ -170,7 +170,8 @@ int mirror_cutover_commit(struct cutover *c)
     struct mirror_group_offsets *v = must_array(&c->arena, n, sizeof(*v));
     struct state_changes changes = {.arena = &c->arena};
     for (uint32_t i = 0; i < n; i++)
-        if (groups[i].target_rc && (c->group || (mirror_error_passes(groups[i].target_rc) && !c->overdue)))
+        if (groups[i].target_rc &&
+            (c->group || (mirror_error_is_transient(groups[i].target_rc) && !c->overdue)))
             return MIRROR_FAIL(&c->s, groups[i].target_rc, "target: the offsets of group %s cannot be read",
                                groups[i].name);
     for (uint32_t i = 0; i < n; i++)

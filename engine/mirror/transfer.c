@@ -320,7 +320,7 @@ static int repeat(struct transfer *x)
         int rc = attempt(x);
         if (!deadline || (x->advanced && rc != -EBUSY))
             deadline = reactor_now(x->s.r) + ((uint64_t)x->how->wait_ms + x->how->quiet_ms) * MS;
-        if (!(mirror_error_passes(rc) || rc == -ERANGE) || began >= deadline)
+        if (!(mirror_error_is_transient(rc) || rc == -ERANGE) || began >= deadline)
             return rc;
         if (x->how->note && strcmp(noted, x->s.error) != 0)
             x->how->note(x->how->arg, false, x->s.error);

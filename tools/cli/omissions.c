@@ -40,10 +40,12 @@ void omissions_watch(struct cli *c, struct reader *r, bool fails)
 // ---- open transactions ----------------------------------------------------------------------------------------------------
 struct search {
     struct reader reader;
-    bool *hides; // by part: it has more than the records of open transactions
+    bool *hides;   // by part: the last search met more than the records of open transactions
+    bool *settled; // by part: an earlier search met nothing else, so it is not read again
 };
 
-static void found(void *arg, const struct reader_part *p, int64_t next)
+// One record that may be committed is enough, so the partition's search ends.
+static void stop_at_hidden(void *arg, const struct reader_part *p, int64_t next)
 {
     struct search *s = arg;
     struct reader_part *part = &s->reader.parts[p - s->reader.parts];
@@ -57,11 +59,11 @@ static bool note_batch(void *arg, const struct reader_part *p, const uint8_t *ba
 {
     (void)batch;
     if (b->base_offset < p->until && (!batch_info_is_transactional(b) || batch_info_is_control(b)))
-        found(arg, p, 0);
+        stop_at_hidden(arg, p, 0);
     return false;
 }
 
-// Lowers `ends` to the last stable offsets, and searches what lies above them where `hides` is still set. Returns how many partitions
+// Lowers `ends` to the last stable offsets, and searches what lies above them in the unsettled partitions. Returns how many partitions
 // hide records, or -errno.
 static int find_hidden(struct cli *c, struct search *s, struct client_part *ends, const int64_t *written)
 {
@@ -76,12 +78,13 @@ static int find_hidden(struct cli *c, struct search *s, struct client_part *ends
             (struct reader_part){.topic = ends[i].topic,
                                  .partition = ends[i].partition,
                                  .at = ends[i].offset,
-                                 .until = s->hides[i] && !ends[i].error ? written[i] : ends[i].offset};
+                                 .until = s->settled[i] || ends[i].error ? ends[i].offset : written[i]};
         s->hides[i] = false;
     }
     rc = reader_run(&s->reader);
     for (uint32_t i = 0; i < n; i++) {
         s->hides[i] |= s->reader.parts[i].at < s->reader.parts[i].until; // it could not be read
+        s->settled[i] = !s->hides[i];
         hiding += s->hides[i];
     }
     return rc && rc != -EBADMSG ? rc : hiding;
@@ -90,13 +93,14 @@ static int find_hidden(struct cli *c, struct search *s, struct client_part *ends
 int omissions_committed_ends(struct cli *c, struct client_part *ends, uint32_t n, bool fails)
 {
     int64_t *written = must_array(&c->arena, n, sizeof(*written));
-    struct search s = {.hides = must_array(&c->arena, n, sizeof(*s.hides))};
+    struct search s = {.hides = must_array(&c->arena, n, sizeof(*s.hides)),
+                       .settled = must_array(&c->arena, n, sizeof(*s.settled))};
     s.reader = (struct reader){.client = c->client,
                                .parts = must_array(&c->arena, n, sizeof(*s.reader.parts)),
                                .parts_n = n,
                                .take_batch = note_batch,
                                .arg = &s,
-                               .deleted = found,
+                               .deleted = stop_at_hidden,
                                .deleted_arg = &s};
     for (uint32_t i = 0; i < n; i++)
         ends[i].time = CLIENT_LATEST;
@@ -106,7 +110,6 @@ int omissions_committed_ends(struct cli *c, struct client_part *ends, uint32_t n
         if (ends[i].error)
             return 0;
         written[i] = ends[i].offset;
-        s.hides[i] = true;
     }
     uint64_t deadline = client_deadline(c->client);
     for (uint32_t tries = 0; !rc && (rc = find_hidden(c, &s, ends, written)) > 0; tries++) {

@@ -11,16 +11,16 @@ enum { ITERATIONS_DIGITS = 6, TOLD_MAX = 400 };
 static void scram_first(struct sasl_client *c)
 {
     const char *by_token = jaas_find(c->who->options, "", "tokenauth");
-    sbuf_puts(&c->said, "n=");
+    sbuf_puts(&c->auth_message, "n=");
     for (const char *p = c->who->user; *p; p++)
         if (*p == ',' || *p == '=')
-            sbuf_printf(&c->said, "=%02X", (unsigned)*p);
+            sbuf_printf(&c->auth_message, "=%02X", (unsigned)*p);
         else
-            sbuf_putc(&c->said, *p);
+            sbuf_putc(&c->auth_message, *p);
     scram_word(NULL, c->nonce);
-    sbuf_printf(&c->said, ",r=%s%s", c->nonce,
+    sbuf_printf(&c->auth_message, ",r=%s%s", c->nonce,
                 by_token && !strcasecmp(by_token, "true") ? ",tokenauth=true" : "");
-    sbuf_printf(&c->out, "n,,%s", sbuf_cstr(&c->said));
+    sbuf_printf(&c->out, "n,,%s", sbuf_cstr(&c->auth_message));
 }
 
 static void bearer_first(struct sasl_client *c, const char *token)
@@ -47,7 +47,7 @@ void sasl_client_begin(struct sasl_client *c, const struct sasl_identity *who, c
 void sasl_client_free(struct sasl_client *c)
 {
     sbuf_free(&c->out);
-    sbuf_free(&c->said);
+    sbuf_free(&c->auth_message);
     scram_salting_end(&c->salting);
 }
 
@@ -73,7 +73,7 @@ static enum sasl_step scram_challenged(struct sasl_client *c, struct span messag
     if (iterations < SCRAM_ITERATIONS_MIN) // few would make the password cheap to guess from the proof
         return fail(c, "the broker asks for fewer than 4096 SCRAM iterations, or a million and more");
     sbuf_printf(&c->out, "c=biws,%.*s", (int)nonce.n, nonce.p);
-    sbuf_printf(&c->said, ",%.*s,%s", (int)message.n, message.p, sbuf_cstr(&c->out));
+    sbuf_printf(&c->auth_message, ",%.*s,%s", (int)message.n, message.p, sbuf_cstr(&c->out));
     scram_salting_begin(&c->salting, c->who->mechanism, c->who->password, bytes, (size_t)n, iterations);
     return SASL_SALT;
 }
@@ -83,11 +83,11 @@ void sasl_client_salted(struct sasl_client *c)
     enum sasl_mechanism m = c->who->mechanism;
     uint8_t proof[SCRAM_KEY_MAX];
     struct scram_keys keys;
-    scram_prove(m, c->salting.salted, &c->said, proof);
+    scram_prove(m, c->salting.salted, &c->auth_message, proof);
     sbuf_puts(&c->out, ",p=");
     base64_put(&c->out, proof, scram_size(m));
     scram_keys_of(m, c->salting.salted, scram_size(m), &keys);
-    scram_hmac(m, keys.server, scram_size(m), c->said.data, c->said.len, c->signature);
+    scram_hmac(m, keys.server, scram_size(m), c->auth_message.data, c->auth_message.len, c->signature);
 }
 
 static enum sasl_step scram_signed(struct sasl_client *c, struct span rest)

@@ -18,7 +18,7 @@ struct sasl_client {
     struct scram_salting salting; // with SASL_SALT
     // client.c's
     uint32_t steps;
-    struct sbuf said;
+    struct sbuf auth_message;
     char nonce[SCRAM_WORD_MAX];
     uint8_t signature[SCRAM_KEY_MAX];
 };

@@ -50,23 +50,24 @@ void scram_keys_of(enum sasl_mechanism m, const uint8_t *salted, size_t n, struc
     scram_hmac(m, salted, n, "Server Key", strlen("Server Key"), out->server);
 }
 
-void scram_prove(enum sasl_mechanism m, const uint8_t *salted, const struct sbuf *said, uint8_t *proof)
+void scram_prove(enum sasl_mechanism m, const uint8_t *salted, const struct sbuf *auth_message,
+                 uint8_t *proof)
 {
     uint8_t key[SCRAM_KEY_MAX], stored[SCRAM_KEY_MAX];
     client_key(m, salted, scram_size(m), key, stored);
-    scram_hmac(m, stored, scram_size(m), said->data, said->len, proof);
+    scram_hmac(m, stored, scram_size(m), auth_message->data, auth_message->len, proof);
     xor_into(proof, key, scram_size(m));
 }
 
-bool scram_proven(enum sasl_mechanism m, const struct scram_keys *keys, const struct sbuf *said,
+bool scram_proven(enum sasl_mechanism m, const struct scram_keys *keys, const struct sbuf *auth_message,
                   const uint8_t *proof)
 {
     uint8_t key[SCRAM_KEY_MAX], stored[SCRAM_KEY_MAX];
     size_t n = scram_size(m);
-    scram_hmac(m, keys->stored, n, said->data, said->len, key);
+    scram_hmac(m, keys->stored, n, auth_message->data, auth_message->len, key);
     xor_into(key, proof, n);
     must(EVP_Digest(key, n, stored, NULL, hash_of(m), NULL));
-    return !said->failed && !CRYPTO_memcmp(stored, keys->stored, n);
+    return !auth_message->failed && !CRYPTO_memcmp(stored, keys->stored, n);
 }
 
 size_t scram_word(const uint8_t *seed, char out[SCRAM_WORD_MAX])

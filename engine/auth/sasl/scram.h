@@ -24,9 +24,10 @@ struct scram_keys {
 size_t scram_size(enum sasl_mechanism m);
 void scram_hmac(enum sasl_mechanism m, const void *key, size_t key_n, const void *p, size_t n, uint8_t *out);
 void scram_keys_of(enum sasl_mechanism m, const uint8_t *salted, size_t n, struct scram_keys *out);
-// `said`: the RFC's AuthMessage.
-void scram_prove(enum sasl_mechanism m, const uint8_t *salted, const struct sbuf *said, uint8_t *proof);
-bool scram_proven(enum sasl_mechanism m, const struct scram_keys *keys, const struct sbuf *said,
+// `auth_message`: the messages of the exchange up to the proof, joined by commas (RFC 5802, section 3).
+void scram_prove(enum sasl_mechanism m, const uint8_t *salted, const struct sbuf *auth_message,
+                 uint8_t *proof);
+bool scram_proven(enum sasl_mechanism m, const struct scram_keys *keys, const struct sbuf *auth_message,
                   const uint8_t *proof);
 
 // A number in base 36, as the salts and nonces of Kafka's tools are. `seed` NULL: a random one. Returns its length.

@@ -19,7 +19,7 @@ void sasl_server_init(struct sasl_server *s, const struct sasl_realm *realm, enu
 
 void sasl_server_free(struct sasl_server *s)
 {
-    struct sbuf *all[] = {&s->out, &s->user, &s->token, &s->said, &s->nonce, &s->binding, &s->salt};
+    struct sbuf *all[] = {&s->out, &s->user, &s->token, &s->auth_message, &s->nonce, &s->binding, &s->salt};
     for (size_t i = 0; i < SL_ARRAY_LEN(all); i++)
         sbuf_free(all[i]);
     scram_salting_end(&s->salting);
@@ -155,19 +155,20 @@ static enum sasl_step gssapi(struct sasl_server *s, struct span message)
 
 enum sasl_step sasl_server_poll(struct sasl_server *s)
 {
-    enum sasl_step step = kerberos_result(s->kerberos, &s->said);
-    const char *said = sbuf_cstr(&s->said);
+    struct sbuf *result = &s->auth_message; // only SCRAM needs that buffer
+    enum sasl_step step = kerberos_result(s->kerberos, result);
+    const char *text = sbuf_cstr(result);
     if (step == SASL_MORE)
-        sbuf_append(&s->out, said, s->said.len);
+        sbuf_append(&s->out, text, result->len);
     if (step != SASL_DONE)
-        return step == SASL_FAILED ? sasl_server_fail(s, said, NULL) : step;
+        return step == SASL_FAILED ? sasl_server_fail(s, text, NULL) : step;
     s->known = true;
-    if (strlen(said) == s->said.len &&
-        !kerberos_rules_apply(s->realm->kerberos_rules, kerberos_default_realm(s->realm->kerberos), said,
+    if (strlen(text) == result->len &&
+        !kerberos_rules_apply(s->realm->kerberos_rules, kerberos_default_realm(s->realm->kerberos), text,
                               &s->user))
         return sasl_server_done(s);
     sbuf_reset(&s->user);
-    s->known = principal_name_ok(said, s->said.len) && !sbuf_puts(&s->user, said);
+    s->known = principal_name_ok(text, result->len) && !sbuf_puts(&s->user, text);
     return sasl_server_fail(
         s, "no rule in sasl.kerberos.principal.to.local.rules makes a name without / and @ of the principal",
         NULL);

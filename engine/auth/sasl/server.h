@@ -30,7 +30,7 @@ struct sasl_server {
     // the mechanisms' own
     uint32_t steps;
     const uint8_t *nonce_seed; // for known answers; NULL: random
-    struct sbuf said, nonce, binding, salt;
+    struct sbuf auth_message, nonce, binding, salt;
     size_t client_nonce_n;
     int32_t iterations;
     uint8_t proof[SCRAM_KEY_MAX];

@@ -47,7 +47,7 @@ static bool read_first(struct sasl_server *s, struct span rest, struct sbuf *act
     if (!span_gs2_header(&rest, acts_for))
         return false;
     base64_put(&s->binding, begin, (size_t)(rest.p - begin));
-    sbuf_append(&s->said, rest.p, rest.n);
+    sbuf_append(&s->auth_message, rest.p, rest.n);
     struct span name = span_field(&rest, ','), nonce = span_field(&rest, ',');
     if (!span_skip(&name, "n=") || !span_name(name, &s->user) || !span_skip(&nonce, "r=") ||
         !span_within(nonce, '!', '~'))
@@ -85,7 +85,7 @@ static enum sasl_step first(struct sasl_server *s, const struct sasl_world *w, s
     sbuf_printf(&s->out, "r=%s,s=", sbuf_cstr(&s->nonce));
     base64_put(&s->out, s->salt.data, s->salt.len);
     sbuf_printf(&s->out, ",i=%d", s->iterations);
-    sbuf_printf(&s->said, ",%s,", sbuf_cstr(&s->out));
+    sbuf_printf(&s->auth_message, ",%s,", sbuf_cstr(&s->out));
     return s->nonce.failed || s->out.failed ? sasl_server_fail(s, "out of memory", NULL) : SASL_MORE;
 }
 
@@ -108,7 +108,7 @@ static bool read_final(struct sasl_server *s, struct span rest)
         return false;
     if (rest.p || !span_skip(&nonce, "r=") || !nonce_fits(s, nonce) || !span_skip(&proof, "p="))
         return false;
-    sbuf_append(&s->said, begin, (size_t)(proof.p - begin) - strlen(",p="));
+    sbuf_append(&s->auth_message, begin, (size_t)(proof.p - begin) - strlen(",p="));
     return base64_get(BASE64_PADDED, proof.p, proof.n, s->proof, sizeof(s->proof)) ==
            (ssize_t)scram_size(s->mechanism);
 }
@@ -118,13 +118,13 @@ static enum sasl_step verify(struct sasl_server *s, const struct scram_keys *key
     uint8_t signature[SCRAM_KEY_MAX];
     size_t size = scram_size(s->mechanism);
     s->known = true;
-    if (!scram_proven(s->mechanism, keys, &s->said, s->proof))
+    if (!scram_proven(s->mechanism, keys, &s->auth_message, s->proof))
         return sasl_server_fail(
             s,
             s->token.len ? "wrong HMAC of a token, or delegation.token.secret.key differs between nodes"
                          : "wrong password",
             NULL);
-    scram_hmac(s->mechanism, keys->server, size, s->said.data, s->said.len, signature);
+    scram_hmac(s->mechanism, keys->server, size, s->auth_message.data, s->auth_message.len, signature);
     sbuf_puts(&s->out, "v=");
     base64_put(&s->out, signature, size);
     return sasl_server_done(s);

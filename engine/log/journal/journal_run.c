@@ -2,6 +2,9 @@
 // what they have of the run's last, partial block goes to the journal. Whether a block is the last is not
 // known when a batch ends in it, so the batch's entry is *held* outside the group's stream, with its space
 // reserved, until the run grows or ends, or the group is sealed.
+//
+// An entry with JE_EDGES carries only the batch's bytes in its first and last partial block of the segment. JE_HEADLESS
+// omits the first of these two pieces, and JE_TAILLESS the last, because the range writes that block to the segment.
 #include "engine/log/journal/journal_private.h"
 
 #include <errno.h>
@@ -15,20 +18,21 @@ struct jheld {
     struct jheld *next; // of the same run
     struct jentry e;
     uint64_t reserved; // in the open group
-    uint8_t edges[];
+    uint8_t payload[]; // the partial blocks, or all of an inline batch
 };
 
-// `covered`: the range includes the block in which the batch ends.
-static void release(struct journal *j, struct jheld *h, bool covered)
+// Puts a held entry into the group. `end_in_range`: the range includes the block in which the batch ends, so the entry omits
+// the bytes in that block. For an inline batch those are all.
+static void release(struct journal *j, struct jheld *h, bool end_in_range)
 {
-    if (covered)
+    if (end_in_range)
         h->e.flags = (h->e.flags & JE_INLINE ? JE_EDGES | JE_HEADLESS : h->e.flags) | JE_TAILLESS;
-    const struct iovec edges = {.iov_base = h->edges, .iov_len = jentry_payload_len(&h->e)};
+    const struct iovec payload = {.iov_base = h->payload, .iov_len = jentry_payload_len(&h->e)};
     list_remove(&h->node);
     j->open->held -= h->reserved;
     j->open->count--;
     if (!j->failed)
-        journal_put(j, &h->e, &edges, 1);
+        journal_put(j, &h->e, &payload, 1);
     free(h);
 }
 
@@ -50,7 +54,7 @@ static struct jheld *hold(struct journal *j, const struct jentry *e, const struc
         return NULL;
     *h = (struct jheld){.e = *e, .reserved = journal_entry_need(bytes)};
     for (uint32_t i = 0; i < n; at += payload[i++].iov_len)
-        memcpy(h->edges + at, payload[i].iov_base, payload[i].iov_len);
+        memcpy(h->payload + at, payload[i].iov_base, payload[i].iov_len);
     SL_ASSERT(at == bytes && j->open->file);
     list_push_back(&j->held, &h->node);
     j->open->held += h->reserved;
@@ -60,12 +64,12 @@ static struct jheld *hold(struct journal *j, const struct jentry *e, const struc
     return h;
 }
 
-static void run_release(struct journal *j, struct journal_run *run, bool covered)
+static void run_release(struct journal *j, struct journal_run *run, bool end_in_range)
 {
     while (run->first) {
         struct jheld *h = run->first;
         run->first = h->next;
-        release(j, h, covered);
+        release(j, h, end_in_range);
     }
 }
 
