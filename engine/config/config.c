@@ -15,6 +15,7 @@ static const int64_t CENTURY_MS = INT64_C(36525) * 24 * 3600 * 1000;
 struct config *config_new(void)
 {
     struct config *c = config_calloc(1, sizeof(*c));
+    arena_init(&c->env.arena, 0);
     for (int i = 0; i < CFG_KEY_COUNT; i++) {
         const struct cfg_spec *s = &cfg_rows[i].spec;
         char err[256];
@@ -43,6 +44,7 @@ void config_free(struct config *c)
     for (size_t i = 0; i < ENV_SLOTS; i++)
         free(c->env.held[i]);
     free(c->env.refusal);
+    arena_free(&c->env.arena);
     config_settings_free(c);
     free(c);
 }

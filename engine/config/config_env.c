@@ -2,6 +2,7 @@
 
 #include "engine/base/text.h"
 #include "engine/config/config_env_private.h"
+#include "engine/config/declared_topics.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -196,8 +197,9 @@ static char *without_quotes(const char *value)
 static void hold(struct config *c, enum env_slot slot, const char *value, const char *bare)
 {
     bool secret = slot <= ENV_OLD_CLIENT_PASSWORDS || slot == ENV_TLS_PASSWORD; /* and names of users */
+    const char *kept = secret || slot == ENV_TOPICS_SEPARATOR ? value : bare; /* a separator may be a blank */
     free(c->env.held[slot]);
-    c->env.held[slot] = config_strndup(secret ? value : bare, strlen(secret ? value : bare));
+    c->env.held[slot] = config_strndup(kept, strlen(kept));
 }
 
 static void take_row(struct config *c, const struct env_variable *v, const char *variable, const char *value)
@@ -342,12 +344,27 @@ static void take_pass(struct config *c, const char *const *env, enum pass pass)
         }
 }
 
+static void declare_topics(struct config *c)
+{
+    size_t n = 0;
+    c->env.topics =
+        declared_topics_read(c->env.held[ENV_TOPICS], c->env.held[ENV_TOPICS_SEPARATOR], &c->env.arena);
+    for (const struct declared_topic *t = c->env.topics; t; t = t->next)
+        n += !t->problem;
+    if (c->env.topics)
+        config_note(c, false,
+                    "topics in " DECLARED_TOPICS_VARIABLE ": %zu; the image's start script creates them with "
+                    "`sluice topic create --from-env`",
+                    n);
+}
+
 /* The rows come before the mounted files, since one of them says where those are. */
 static int load(struct config *c, const char *const *env, char *err, size_t err_len)
 {
     c->env.read = true;
     recognize_bitnami(c, env);
     take_pass(c, env, PASS_ROWS);
+    declare_topics(c);
     int rc = c->env.root ? config_env_load_mounted(c, err, err_len) : 0;
     for (enum pass pass = PASS_ROWS + 1; pass < PASSES; pass++)
         take_pass(c, env, pass);

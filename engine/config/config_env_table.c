@@ -52,8 +52,8 @@ const struct env_variable env_variables[] = {
     ROW("KAFKA_DATA_DIRS", ENV_WARNED, 0, "the data directory is KAFKA_LOG_DIRS"),
     ROW("KAFKA_ADVERTISED_HOST", ENV_WARNED, 0, NO_HOST),
     ROW("KAFKA_HOST", ENV_WARNED, 0, NO_HOST),
-    ROW("KAFKA_CREATE_TOPICS", ENV_IGNORED, 0, "the image's start script runs `sluice topic create --from-env` for it"),
-    ROW("KAFKA_CREATE_TOPICS_SEPARATOR", ENV_IGNORED, 0, "`sluice topic create --from-env` reads it"),
+    HELD("KAFKA_CREATE_TOPICS", 0, ENV_TOPICS),
+    HELD("KAFKA_CREATE_TOPICS_SEPARATOR", 0, ENV_TOPICS_SEPARATOR),
     ROW("KAFKA_REST_*", ENV_WARNED, 0, "there is no REST proxy; run it in a container of its own"),
 
     /* Bitnami's image writes these into producer.properties and consumer.properties. */

@@ -2,6 +2,7 @@
 #ifndef SLUICE_ENGINE_CONFIG_CONFIG_PRIVATE_H
 #define SLUICE_ENGINE_CONFIG_CONFIG_PRIVATE_H
 
+#include "engine/base/arena.h"
 #include "engine/config/config.h"
 #include "engine/config/config_text.h"
 #include "engine/config/memory_plan.h"
@@ -122,7 +123,7 @@ struct cfg_scoped {
 
 #define CFG_LISTENERS_MAX 32
 
-/* Variables of Bitnami's image that are applied when the other settings are known. Each name of a user is followed by its password. */
+/* Variables of the images that are applied when the other settings are known. Each name of a user is followed by its password. */
 enum env_slot {
     ENV_CLIENT_USERS,
     ENV_CLIENT_PASSWORDS,
@@ -139,6 +140,8 @@ enum env_slot {
     ENV_INITIAL_CONTROLLERS,
     ENV_MOUNTED_CONFIG,
     ENV_LOG_DIRS,
+    ENV_TOPICS,
+    ENV_TOPICS_SEPARATOR,
     ENV_SLOTS
 };
 
@@ -168,6 +171,8 @@ struct config {
         char *held[ENV_SLOTS];                  /* NULL: not set, or empty */
         const struct env_variable *commands[2]; /* that compute the node's id, and the voters */
         char *refusal; /* why a variable could not be read; config_finish fails with it */
+        const struct declared_topic *topics; /* in `arena` */
+        struct arena arena;
     } env;
     struct memory_plan memory_plan; /* memory_plan_adopt; zeros: none */
     struct state_budget *state;     /* likewise; owned */

@@ -6,6 +6,7 @@
 // KP_ALL_TOPICS asks for all topics or none (proto/checkup.h).
 #include "net/api/common.h"
 
+#include "engine/config/declared_topics.h"
 #include "net/cluster/cluster.h"
 #include "proto/checkup.h"
 #include "proto/gen/metadata_request.h"
@@ -18,6 +19,8 @@ typedef struct kp_metadata_response_metadata_response_topic out_topic;
 typedef struct kp_metadata_response_metadata_response_partition out_part;
 
 enum { AUTO_CREATE_MAX = 1000 }; // topics created by one request
+// The controller refuses a whole request with too many partitions, which would cost all its topics their declarations.
+enum { DECLARED_PARTITIONS_AT_ONCE = 5000 };
 
 struct state {
     struct kp_metadata_request m;
@@ -209,16 +212,79 @@ static void collect_wanted(struct req *r, struct state *st)
     }
 }
 
-// The response has no place for the reason of a refusal.
+// ---- automatic creation ------------------------------------------------------------------------------------------------
+static const struct declared_topic *declaration_of(const struct req *r, const struct meta_create_topic *t)
+{
+    return declared_topics_find(declared_topics_of(r->net->cfg.cfg), t->name, (size_t)t->name_len);
+}
+
+static void use_declaration(struct req *r, struct meta_create_topic *t)
+{
+    const struct declared_topic *d = declaration_of(r, t);
+    if (!d)
+        return;
+    struct meta_config_entry *configs = req_alloc_array(r, d->settings_n, sizeof(*configs));
+    for (uint32_t i = 0; i < d->settings_n; i++)
+        configs[i] = (struct meta_config_entry){d->settings[i].key, d->settings[i].value};
+    t->partitions = d->partitions;
+    t->replication_factor = d->replicas;
+    t->configs = configs;
+    t->configs_n = d->settings_n;
+}
+
+// A bad declaration must not keep a client from a topic that it would get without one. So this gives up one part that the error
+// may be about. False: there is none, as after a timeout.
+static bool fall_back(const struct req *r, struct meta_create_topic *t)
+{
+    bool any = t->error == KERR_POLICY_VIOLATION;
+    if (t->replication_factor != -1 && (any || t->error == KERR_INVALID_REPLICATION_FACTOR)) {
+        t->replication_factor = -1;
+    } else if (t->partitions != -1 && any) {
+        t->partitions = -1;
+        t->replication_factor = declaration_of(r, t)->replicas; // they may not have been the cause
+    } else if (t->configs_n && (any || t->error == KERR_INVALID_CONFIG)) {
+        t->configs_n = 0;
+    } else {
+        return false;
+    }
+    return true;
+}
+
+// A standalone broker lowers the replicas by itself, and reports that in out_replication.
+static void warn_of_fallback(const struct req *r, const struct meta_create_topic *t)
+{
+    const struct declared_topic *d = declaration_of(r, t);
+    if (!d)
+        return;
+    bool partitions = t->partitions != d->partitions, settings = t->configs_n != d->settings_n;
+    bool replicas = d->replicas != -1 && d->replicas != (t->out_replication ?: t->replication_factor);
+    if (partitions || replicas || settings)
+        sl_log(SL_WARN, "net",
+               "automatic topic creation uses defaults, because the entry in " DECLARED_TOPICS_VARIABLE
+               " was refused topic=%s%s%s%s",
+               d->name, partitions ? " partitions=default" : "", replicas ? " replicas=default" : "",
+               settings ? " settings=default" : "");
+}
+
+// The response has no place for the reason of a refusal. In another attempt, the topics that were just created merely exist.
 static void created(struct call *c)
 {
-    const struct state *st = c->req->state;
-    for (const struct meta_create_topic *t = st->create.topics; t < st->create.topics + st->create.n; t++)
+    struct req *r = c->req;
+    struct state *st = r->state;
+    bool again = false;
+    for (struct meta_create_topic *t = st->create.topics; t < st->create.topics + st->create.n; t++) {
+        if (!t->error || t->error == KERR_REQUEST_TIMED_OUT) // then it may still be created
+            warn_of_fallback(r, t);
         if (t->error && t->error != KERR_TOPIC_ALREADY_EXISTS)
             SL_LOG_EVERY(10000, SL_WARN, "net", "automatic topic creation failed topic=%.*s error=%s: %s",
                          t->name_len, t->name, kerr_name(t->error),
                          t->message[0] ? t->message : kerr_text(t->error));
-    req_attempt(c->req, answer, true);
+        again |= fall_back(r, t);
+    }
+    if (again && !r->conn->closing)
+        net_create_topics(c, r->net, r, &st->create, created);
+    else
+        req_attempt(r, answer, true);
 }
 
 // Topics to be created: named, missing, valid, allowed. The rest of a longer list is created when the client asks again.
@@ -227,6 +293,7 @@ static void collect_missing(struct req *r, struct state *st)
     st->create.topics =
         req_alloc_array(r, SL_MIN(st->wanted_n, (uint32_t)AUTO_CREATE_MAX), sizeof(*st->create.topics));
     st->create.auto_create = true;
+    int64_t declared = 0;
     for (uint32_t i = 0; i < st->wanted_n && st->create.n < AUTO_CREATE_MAX; i++) {
         const in_topic *w = st->wanted[i];
         if (!sl_uuid_is_zero(&w->topic_id) || find(r, w) || api_is_internal(w->name) ||
@@ -234,11 +301,17 @@ static void collect_missing(struct req *r, struct state *st)
             continue;
         if (!auth_sees(r, ACL_DESCRIBE, ACL_TOPIC, w->name) || !auth_may_create(r, w->name))
             continue;
-        st->create.topics[st->create.n++] = (struct meta_create_topic){
+        struct meta_create_topic t = {
             .name = w->name.p, .name_len = w->name.n, .partitions = -1, .replication_factor = -1};
+        use_declaration(r, &t);
+        if (declared && declared + SL_MAX(t.partitions, 0) > DECLARED_PARTITIONS_AT_ONCE)
+            break;
+        declared += SL_MAX(t.partitions, 0);
+        st->create.topics[st->create.n++] = t;
     }
 }
 
+// ---- the request -------------------------------------------------------------------------------------------------------
 static bool may_see_all(struct req *r)
 {
     const struct meta_image *img = net_image(r->net);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "engine/config/config_env.h"
+#include "engine/config/declared_topics.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -25,6 +26,20 @@ static void outcome(const char *const *env, char *out, size_t cap)
     config_free(c);
 }
 
+/* Any two texts, as KAFKA_CREATE_TOPICS and its separators. */
+static void declare(const char *text, const char *separators)
+{
+    struct arena a;
+    arena_init(&a, 0);
+    const struct declared_topic *list = declared_topics_read(text, separators, &a);
+    for (const struct declared_topic *t = list; t; t = t->next) {
+        SL_ASSERT(*t->entry && strstr(text, t->entry));
+        SL_ASSERT(t->problem || (t->partitions && t->replicas &&
+                                 declared_topics_find(list, t->name, strlen(t->name)) == t));
+    }
+    arena_free(&a);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const char *env[VARIABLES + 1] = {0}, *noise[VARIABLES + 2] = {"KAFKA_HEAP_OPTS=x"};
@@ -39,6 +54,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     outcome(env, first, sizeof(first));
     outcome(noise, second, sizeof(second)); /* what is for Java changes nothing */
     SL_ASSERT(strcmp(first, second) == 0);
+    declare(text, env[1]);
     free(text);
     return 0;
 }

@@ -7,11 +7,11 @@
 
 #include "engine/base/must.h"
 #include "engine/base/time_units.h"
+#include "engine/config/declared_topics.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/when.h"
 
-#define VARIABLE "KAFKA_CREATE_TOPICS"
-#define BLANKS   " \t\r\n\"'"
+#define VARIABLE DECLARED_TOPICS_VARIABLE
 
 enum { PARTITIONS_MAX = 1000000, DECLARED_WAIT_MS = 600000 };
 
@@ -138,68 +138,26 @@ static int create_all(struct creation *x, new_topic *topics, int32_t n)
 }
 
 // ---- the topics of the variable ---------------------------------------------------------------------------------------------
-static char *trimmed(char *text)
-{
-    text += strspn(text, BLANKS);
-    for (size_t n = strlen(text); n && strchr(BLANKS, text[n - 1]);)
-        text[--n] = 0;
-    return text;
-}
-
-// An empty or missing field is the broker's default, -1.
-static bool read_count(char **rest, long most, long *out)
-{
-    char *end, *field = *rest ? trimmed(strsep(rest, ":")) : NULL;
-    *out = -1;
-    if (!field || !*field)
-        return true;
-    *out = strtol(field, &end, 10);
-    return !*end && (*out == -1 || (*out >= 1 && *out <= most));
-}
-
-// False: reported.
-static bool read_entry(struct cli *c, const char *entry, new_topic *out)
-{
-    char *rest = must_have(arena_strndup(&c->arena, entry, strlen(entry)));
-    const char *name = trimmed(strsep(&rest, ":"));
-    long partitions, replicas;
-    if (!*name || !read_count(&rest, PARTITIONS_MAX, &partitions) || !read_count(&rest, INT16_MAX, &replicas))
-        return !cli_error(
-            c, VARIABLE ": %s: must be NAME:PARTITIONS:REPLICAS, and may end in :CLEANUP_POLICY", entry);
-    const struct client_setting policy = {"cleanup.policy", rest ? trimmed(rest) : ""};
-    *out = client_new_topic(name, (int32_t)partitions, (int16_t)replicas, &policy, *policy.value != 0,
-                            &c->arena);
-    return true;
-}
-
-// Lines always separate entries. Compose files write that separator as $'\n'.
-static const char *separators(struct cli *c)
-{
-    const char *given = getenv(VARIABLE "_SEPARATOR");
-    given = !given || !*given ? "," : strstr(given, "\\n") ? "" : given;
-    size_t cap = strlen(given) + sizeof("\r\n");
-    char *all = must_array(&c->arena, cap, 1);
-    snprintf(all, cap, "%s\r\n", given);
-    return all;
-}
-
 // Bad entries are reported and left out.
 static new_topic *read_declared(struct cli *c, int32_t *n)
 {
-    const char *text = getenv(VARIABLE), *between = separators(c);
-    char *rest = text ? must_have(arena_strndup(&c->arena, text, strlen(text))) : NULL;
-    new_topic *topics = must_array(&c->arena, text ? strlen(text) / 2 + 1 : 1, sizeof(*topics));
-    for (*n = 0; rest;) {
-        const char *entry = trimmed(strsep(&rest, between));
-        if (!*entry || !read_entry(c, entry, &topics[*n]))
+    const struct declared_topic *list =
+        declared_topics_read(getenv(VARIABLE), getenv(VARIABLE "_SEPARATOR"), &c->arena);
+    size_t entries = 0;
+    for (const struct declared_topic *t = list; t; t = t->next)
+        entries++;
+    new_topic *topics = must_array(&c->arena, entries, sizeof(*topics));
+    *n = 0;
+    for (const struct declared_topic *t = list; t; t = t->next) {
+        if (t->problem) {
+            cli_error(c, VARIABLE ": %s: %s", t->entry, t->problem);
             continue;
-        int32_t first = 0;
-        while (!kp_str_eq(topics[first].name, topics[*n].name))
-            first++;
-        if (first < *n) // a request with a name twice would create neither
-            cli_error(c, VARIABLE ": %s: an earlier entry has this name", entry);
-        else
-            ++*n;
+        }
+        struct client_setting *settings = must_array(&c->arena, t->settings_n, sizeof(*settings));
+        for (uint32_t i = 0; i < t->settings_n; i++)
+            settings[i] = (struct client_setting){t->settings[i].key, t->settings[i].value};
+        topics[(*n)++] =
+            client_new_topic(t->name, t->partitions, t->replicas, settings, t->settings_n, &c->arena);
     }
     return topics;
 }
