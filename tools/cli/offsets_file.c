@@ -10,6 +10,7 @@
 #include "tools/cli/lines.h"
 
 #define BLANKS     " \t\r"
+#define DIGITS     "0123456789"
 #define SEPARATORS ",;\t"
 
 // ---- one row --------------------------------------------------------------------------------------------------------------
@@ -129,6 +130,7 @@ struct reading {
     struct offsets_row *rows;
     uint32_t n, cap;
     size_t doubtful; // the first title that would be a malformed row if blanks separated the columns; 0: none
+    const char *doubtful_column; // its wrong_column
 };
 
 // Whether a field after the first is a number.
@@ -153,18 +155,84 @@ static bool is_malformed(const char *line, const char *separators)
     return swapped || has_number(line, separators);
 }
 
-static bool refuse(struct reading *r, size_t number)
+// The length of the first n characters without `these` at their end.
+static size_t without_last(const char *text, size_t n, const char *these)
 {
+    while (n && strchr(these, text[n - 1]))
+        n--;
+    return n;
+}
+
+// Such as t:0:5, t-0=5 or t | 0 | 5. A title that ends in a date or a time has blanks, or begins with a digit.
+static bool is_mistyped_row(const char *line)
+{
+    line += strspn(line, BLANKS "\"|");
+    size_t end = without_last(line, strlen(line), BLANKS ",;\"|");
+    size_t offset = without_last(line, end, DIGITS);
+    size_t gap = without_last(line, offset, ":|/=@ ");
+    size_t partition = without_last(line, gap, DIGITS);
+    if (offset == end || partition == gap || isdigit((unsigned char)*line) ||
+        isalpha((unsigned char)line[partition - 1]))
+        return false;
+    return !memchr(line, ' ', offset) || memchr(line + gap, '|', offset - gap);
+}
+
+static bool names_offset(const char *column)
+{
+    static const char *const amounts[] = {"lag", "behind", "delta", "diff", "count"};
+    static const char *const synonyms[] = {"committed", "pos",    "current", "target", "new",
+                                           "next",      "before", "after",   "start",  "end"};
+    for (size_t i = 0; i < SL_ARRAY_LEN(amounts); i++)
+        if (strcasestr(column, amounts[i]))
+            return false;
+    for (size_t i = 0; i < SL_ARRAY_LEN(synonyms); i++)
+        if (!strncasecmp(column, synonyms[i], strlen(synonyms[i])) && !strcasestr(column, "time"))
+            return true;
+    return strcasestr(column, "offset");
+}
+
+// If the line is a heading, what it has after the partition's column, unless that is an offset. Else NULL.
+static const char *wrong_column(struct reading *r, const char *line, const char *separators)
+{
+    char *rest = must_have(arena_strndup(&r->c->arena, line, strlen(line)));
+    trim_end(rest, BLANKS ",;");
+    for (const char *before = "", *field; rest; before = *field ? field : before) {
+        field = unquoted(strsep(&rest, separators));
+        bool is_partition = strcasestr(before, "topic")
+                                ? strcasestr(field, "part") != NULL
+                                : *separators != ' ' && !strcasecmp(field, "partition");
+        if (is_partition && rest) {
+            rest = unquoted(rest);
+            return names_offset(rest) ? NULL : rest;
+        }
+    }
+    return NULL;
+}
+
+// `column`: NULL, or the line's wrong_column.
+static bool refuse(struct reading *r, size_t number, const char *column)
+{
+    if (column)
+        return !cli_error(
+            r->c,
+            "%s: line %zu has the heading '%.60s' after the partition, where the offset must be. "
+            "If that column holds offsets, name it offset",
+            r->path, number, column);
     return !cli_error(r->c, "%s: line %zu must be %stopic,partition,offset, with whole numbers from 0 on",
                       r->path, number, r->flags & OFFSETS_GROUPED ? "group," : "");
 }
 
 static bool take_title(struct reading *r, const char *line, size_t number)
 {
-    if (r->n || is_malformed(line, SEPARATORS))
-        return refuse(r, number);
-    if (!r->doubtful && is_malformed(line, " "))
-        r->doubtful = number;
+    if (r->n || is_malformed(line, SEPARATORS) || is_mistyped_row(line))
+        return refuse(r, number, NULL);
+    const char *column = wrong_column(r, line, SEPARATORS);
+    if (column)
+        return refuse(r, number, column);
+    if (!r->doubtful) {
+        r->doubtful_column = wrong_column(r, line, " ");
+        r->doubtful = r->doubtful_column || is_malformed(line, " ") ? number : 0;
+    }
     if (!strcasestr(line, "partition"))
         cli_note(r->c, "%s: line %zu is skipped as a title", r->path, number);
     return true;
@@ -181,11 +249,11 @@ static bool take_line(struct reading *r, const char *line, size_t number)
     if (!valid)
         return take_title(r, line, number);
     if (!r->n && row.separator == ' ' && r->doubtful)
-        return refuse(r, r->doubtful);
+        return refuse(r, r->doubtful, r->doubtful_column);
     if (!r->n && row.group)
         r->flags |= OFFSETS_GROUPED;
     if (!row.group != !(r->flags & OFFSETS_GROUPED) || (row.loose && r->flags & OFFSETS_QUOTED))
-        return refuse(r, number);
+        return refuse(r, number, NULL);
     MUST_ROOM(r->rows, r->n, r->cap);
     r->rows[r->n++] = row;
     return true;
@@ -208,7 +276,7 @@ struct offsets_row *offsets_file_rows(struct cli *c, const char *path, unsigned 
     if (rc || in.error)
         ok = !cli_error(c, "%s: %s", path, rc ? strerror(-rc) : in.error);
     else if (ok && !r.n)
-        ok = r.doubtful ? refuse(&r, r.doubtful)
+        ok = r.doubtful ? refuse(&r, r.doubtful, r.doubtful_column)
                         : !cli_error(c, "%s: has no offsets: a line must be topic,partition,offset", path);
     lines_close(&in);
     struct offsets_row *out = ok && r.n ? must_array(&c->arena, r.n, sizeof(*out)) : NULL;

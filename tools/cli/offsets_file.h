@@ -1,7 +1,7 @@
 // A file of offsets, for `sluice group reset --to-file` and for --export and --from-file of Kafka's group tools. A row is TOPIC
 // PARTITION OFFSET, separated by blanks, tabs, commas or semicolons. All rows may have a GROUP in front. A field may stand in double
 // quotes, within which a quote is doubled. Empty rows, # comments, and titles and a heading above the first row are skipped. Lines end
-// in LF, CRLF or CR.
+// in LF, CRLF or CR. A heading must name an offset after the partition, because a lag would look the same.
 #ifndef SLUICE_TOOLS_CLI_OFFSETS_FILE_H
 #define SLUICE_TOOLS_CLI_OFFSETS_FILE_H
 
