@@ -174,6 +174,8 @@ int quota_set(struct cli *c)
                              c->args->rest[i]);
     }
     int rc = quota_alter(c, &who, changes, c->args->rest_n, &message);
+    if (!rc)
+        quota_warn_of_overrides(c, &who, changes, c->args->rest_n);
     return finish(c, &who, rc, message, "set");
 }
 

@@ -37,7 +37,7 @@ export function editQuota(known) {
     showFields();
     dialog(known ? `Quota of ${entityText(known)}` : 'New quota', [
         !known && [field('Applies to', kind), names.map(name => name.node)], limits.map(limit => limit.node),
-        h('p', 'dim', 'Each broker applies the limits separately.'),
+        h('p', 'dim', 'Each broker applies the limits separately. Those of a user, even the default, override those of a client id.'),
     ], 'Save', async () => {
         const ops = limits.filter(limit => !limit.node.hidden && limit.input.value !== limit.before)
             .map(({ key, input }) => ({ key, value: Number(input.value), remove: !input.value }));
