@@ -102,18 +102,35 @@ static void add_described(struct cli *c, const struct kp_describe_acls_response_
     }
 }
 
+static struct kp_describe_acls_request request_for(const struct acl *a)
+{
+    return (struct kp_describe_acls_request){.resource_type_filter = a->resource,
+                                             .resource_name_filter = str(a->name),
+                                             .pattern_type_filter = a->pattern,
+                                             .principal_filter = str(a->principal),
+                                             .host_filter = str(a->host),
+                                             .operation = a->operation,
+                                             .permission_type = a->permission};
+}
+
+bool acl_describe_quietly(struct cli *c, int32_t node, const struct acl *filter, struct acl_list *out)
+{
+    const struct client_to to = {.route = CLIENT_NODE, .node = node, .no_retry = true};
+    const struct kp_describe_acls_request req = request_for(filter);
+    struct kp_describe_acls_response resp;
+    if (client_ask(c->client, to, DESCRIBE_ACLS, &req, &resp, &c->arena) || resp.error_code)
+        return false;
+    for (int32_t k = 0; k < resp.resources_n; k++)
+        add_described(c, &resp.resources[k], out);
+    acl_list_sort(out);
+    return true;
+}
+
 bool acl_describe(struct cli *c, const struct acl *filters, uint32_t n, struct acl_list *out,
                   struct acl_fault *f)
 {
     for (uint32_t i = 0; i < n; i++) {
-        const struct acl *a = &filters[i];
-        struct kp_describe_acls_request req = {.resource_type_filter = a->resource,
-                                               .resource_name_filter = str(a->name),
-                                               .pattern_type_filter = a->pattern,
-                                               .principal_filter = str(a->principal),
-                                               .host_filter = str(a->host),
-                                               .operation = a->operation,
-                                               .permission_type = a->permission};
+        const struct kp_describe_acls_request req = request_for(&filters[i]);
         struct kp_describe_acls_response resp;
         if (!ask(c, DESCRIBE_ACLS, &req, &resp, f) || !sound(f, resp.error_code, resp.error_message))
             return false;

@@ -30,6 +30,15 @@ bool acl_delete(struct cli *c, const struct acl *filters, uint32_t n, struct acl
                 struct acl_fault *f);
 bool acl_create(struct cli *c, const struct acl *acls, uint32_t n, struct acl_fault *f);
 
+// As acl_describe for one filter and one broker, after cli_connect, but a failure is not reported.
+bool acl_describe_quietly(struct cli *c, int32_t node, const struct acl *filter, struct acl_list *out);
+
+// ---- acl_names.c: brokers accept any name, as Kafka's do ---------------------------------------------------------------
+// Warns once of each name that matches less than it seems to. ACLs of one resource must be adjacent.
+void acl_warn_of_names(struct cli *c, const struct acl_list *l);
+// Takes the denials for names that no topic can have out of such a list, and reports each name with cli_error.
+void acl_drop_useless_denials(struct cli *c, struct acl_list *l);
+
 // The commands.
 extern const struct cli_option acl_options[], acl_remove_options[];
 int acl_show(struct cli *c);

@@ -173,11 +173,13 @@ static int create(struct cli *c, int8_t permission)
     struct acl_fault f;
     if (read_all(c, permission, &acls))
         return CLI_WRONG;
-    if (!acl_create(c, acls.v, acls.n, &f))
+    acl_drop_useless_denials(c, &acls); // the other denials must hold, even if a script ignores the status
+    acl_warn_of_names(c, &acls);
+    if (acls.n && !acl_create(c, acls.v, acls.n, &f))
         return failed(c, &f);
     if (!c->quiet)
         print(c, &acls);
-    return CLI_OK;
+    return cli_status(c);
 }
 
 int acl_allow(struct cli *c)
@@ -251,6 +253,7 @@ int acl_check(struct cli *c)
     for (uint32_t i = 0; i < questions.n; i++)
         if (questions.v[i].pattern == ACL_PREFIXED || questions.v[i].operation == ACL_ALL)
             return cli_wrong(c, "acl check takes literal names and single operations, not a prefix or all");
+    acl_warn_of_names(c, &questions);
     if (!acl_describe(c, &acl_filter_all, 1, &all, &f))
         return failed(c, &f);
     for (uint32_t i = 0; i < all.n; i++)

@@ -235,17 +235,23 @@ static void check_health(struct cli *c, const struct checkup *k)
     c->failures += k->verdict != CHECKUP_OK;
 }
 
-static void check_cluster(struct cli *c, const struct client_address *first)
+// Returns whether a broker is known to be Sluice.
+static bool check_cluster(struct cli *c, const struct client_address *first)
 {
     struct checkup k;
     if (!health_check(c, true, &k))
-        return;
+        return false;
     client_nodes_take(c->client, &k.metadata); // or it would ask a bootstrap broker, which may hang
     for (int32_t i = 0; i < k.metadata.brokers_n; i++)
         check_broker(c, &k.metadata, i, first);
     check_health(c, &k);
     doctor_offsets(c, &k);
+    doctor_acls(c, &k);
     doctor_checklist(c, &k);
+    for (const struct checkup_node *n = k.nodes; n < k.nodes + k.nodes_n; n++)
+        if (n->version && strcmp(n->version, "Kafka") != 0)
+            return true;
+    return false;
 }
 
 int doctor(struct cli *c)
@@ -275,12 +281,12 @@ int doctor(struct cli *c)
         if (l.answers && !at)
             at = a;
     }
-    if (at)
-        check_cluster(c, at);
+    bool sluice = at && check_cluster(c, at);
     out_end(&c->out);
     if (at)
         out_say(&c->out,
-                "\nCheck the rest of the production checklist yourself: `sluice crash-check`, capacity, a "
-                "private metrics port,\nalerts, acks=all in producers, and a rehearsed recovery.\n");
+                "\nCheck the rest of the production checklist yourself: %scapacity, a "
+                "private metrics port,\nalerts, acks=all in producers, and a rehearsed recovery.\n",
+                sluice ? "`sluice crash-check`, " : "");
     return cli_status(c);
 }

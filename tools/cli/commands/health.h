@@ -16,6 +16,8 @@ void doctor_row(struct cli *c, const char *check, const char *where, enum checku
 const config_list *doctor_describe(struct cli *c, int32_t node, const char *key);
 // Prints a problem for each group and topic with a committed offset beyond the end.
 void doctor_offsets(struct cli *c, const struct checkup *k);
+// Prints a warning for stored ACLs that no topic can match; nothing if the ACLs cannot be read.
+void doctor_acls(struct cli *c, const struct checkup *k);
 // Prints the rows of the production checklist, from a thorough checkup.
 void doctor_checklist(struct cli *c, const struct checkup *k);
 

@@ -211,6 +211,7 @@ static int add_acls(struct cli *c, const struct acl *resource, const struct acl_
         print_resource(c, "Acl (pattern=", resource, ", ");
         print_entry(c, "entry=", &entries->v[i], ") already exists.\n");
     }
+    acl_warn_of_names(c, entries);
     if (!fresh.n)
         return 0;
     print_resource(c, "Adding ACLs for resource `", resource, "`: \n ");

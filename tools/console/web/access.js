@@ -25,6 +25,13 @@ const EVERY_ACL = {
 const change = (label, open, className = '') =>
     Object.assign(action(label, open, className), !session.user && { disabled: true, title: 'Sign in to change ACLs and users' });
 
+/** The schema registry applies topic ACLs to changes of subjects such as shop/money.proto; acl_names.c has the same rule.
+ * @param {string} name @param {string} operation */
+function canMatchTopic(name, operation) {
+    const forSubjects = ['All', 'Write', 'Delete', 'AlterConfigs'].includes(operation) && !/[*?^|[\]\\,;"']|\$$/.test(name);
+    return forSubjects || /^(\*|[\w.-]{1,249})$/.test(name);
+}
+
 function addAcl() {
     const principal = h('input', { required: true, placeholder: 'User:alice' }), host = h('input', { required: true, value: '*' });
     const permission = select('Permission', ['Allow', 'Deny']), operation = select('Operation', OPERATIONS.filter(Boolean));
@@ -41,6 +48,9 @@ function addAcl() {
     ], 'Add', async () => {
         const who = principal.value.trim(), prefixed = !name.disabled && pattern.value === 'Prefixed';
         if (prefixed && name.value.trim().endsWith('*')) throw new Error('A prefix has no wildcard: leave out the *.');
+        if (resource.value === 'Topic' && !canMatchTopic(name.value.trim(), operation.value)) {
+            throw new Error('No topic can match this name: enter one whole name, or one prefix with the pattern Prefixed.');
+        }
         await call('CreateAcls', { creations: [{
             principal: who.includes(':') ? who : `User:${who}`, host: host.value.trim(), operation: OPERATIONS.indexOf(operation.value),
             permissionType: permission.value === 'Allow' ? ALLOW : DENY, resourceType: RESOURCES.indexOf(resource.value),
