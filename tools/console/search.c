@@ -5,6 +5,7 @@
 #include <strings.h>
 #include <wctype.h>
 
+#include "engine/base/bytes.h"
 #include "engine/base/json.h"
 #include "engine/base/must.h"
 #include "engine/base/text.h"
@@ -31,6 +32,7 @@ struct search {
     locale_t unicode; // 0: only ASCII is folded
     struct arena names, trees;
     struct sbuf folded, tightened;
+    char digits[sizeof("-9223372036854775808")];
 };
 
 // ---- text ---------------------------------------------------------------------------------------------------------------
@@ -114,10 +116,24 @@ static bool holds_text(struct search *s, struct record_bytes b)
     return contains(&s->folded, &s->tight);
 }
 
+// The number that the page shows for a binary key of four or eight bytes (record.js), in s->digits. Empty for any other key.
+static struct record_bytes key_as_number(struct search *s, struct record_bytes key)
+{
+    if (key.len != 4 && key.len != 8)
+        return record_bytes_make("", 0);
+    bool binary = !text_is_utf8(key.p, (size_t)key.len);
+    for (int32_t i = 0; i < key.len; i++)
+        binary |= key.p[i] < '\t';
+    long long number = key.len == 4 ? (int32_t)be32_load(key.p) : (int64_t)be64_load(key.p);
+    return record_bytes_make(s->digits,
+                             binary ? (size_t)snprintf(s->digits, sizeof(s->digits), "%lld", number) : 0);
+}
+
 static bool finds_text(struct search *s, const struct record *r)
 {
     struct record_header h;
-    if (!s->text.len || holds_text(s, r->key) || holds_text(s, r->value))
+    if (!s->text.len || holds_text(s, r->key) || holds_text(s, key_as_number(s, r->key)) ||
+        holds_text(s, r->value))
         return true;
     for (const uint8_t *at = r->headers; record_header_next(r, &at, &h);)
         if (holds_text(s, h.key) || holds_text(s, h.value))
@@ -363,6 +379,12 @@ static bool holds_in_headers(struct search *s, const struct condition *c, const 
     return false;
 }
 
+static bool holds_for_number(struct search *s, const struct condition *c, struct record_bytes key)
+{
+    const struct record_bytes number = key_as_number(s, key);
+    return number.len && compares(s, c, number.p, (size_t)number.len);
+}
+
 enum search_verdict search_judge(struct search *s, const struct record *r)
 {
     static const struct json null = {.type = JSON_NULL};
@@ -386,6 +408,8 @@ enum search_verdict search_judge(struct search *s, const struct record *r)
             holds = trees[c->root] ? holds_at(s, c, 0, trees[c->root])
                                    : !c->steps_n && compares(s, c, b.p, (size_t)b.len);
         }
+        if (!holds && c->root == ROOT_KEY && !c->steps_n)
+            holds = holds_for_number(s, c, r->key);
         if (holds == (c->op == OP_NE))
             return SEARCH_NO;
     }

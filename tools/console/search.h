@@ -8,6 +8,7 @@
 //   literal    "a JSON string" | a word or number
 //
 // A condition on an array holds if it holds for any element. A number is compared as one, also with a string of digits.
+// A binary key of four or eight bytes also counts as its big-endian integer.
 #ifndef SLUICE_TOOLS_CONSOLE_SEARCH_H
 #define SLUICE_TOOLS_CONSOLE_SEARCH_H
 

@@ -56,6 +56,33 @@ static void test_search(void **state)
     all(SEARCH_NO, false, "fa iled|paid|muller|\"status\": \"paid\"|order-7{");
 }
 
+static void test_binary_keys(void **state)
+{
+    static const struct {
+        const char *key, *text, *filter;
+        size_t n;
+        enum search_verdict verdict;
+    } cases[] = {
+        {"\0\0\0\0\0\0\x30\x39", "12345", "key = 12345 and key > 99", 8, SEARCH_YES},
+        {"\0\0\0\0\0\0\x30\x39", NULL, "key != 12345", 8, SEARCH_NO},
+        {"\0\0\0\0\0\0\x30\x39", NULL, "key.id = 12345", 8, SEARCH_NO},
+        {"\x80\0\0\0\0\0\0\0", "-9223372036854775808", "key < -9223372036854775807", 8, SEARCH_YES},
+        {"\xff\xff\xff\xfe", "-2", "key = -2", 4, SEARCH_YES},
+        {"\0abc", "abc", "key ~ abc", 4, SEARCH_YES},
+        {"abcd", "1633837924", NULL, 4, SEARCH_NO}, // text is not shown as a number
+        {"1234", NULL, "key > 2000", 4, SEARCH_NO},
+        {"\0\0\7", "7", NULL, 3, SEARCH_NO},
+    };
+    for (size_t i = 0; i < SL_ARRAY_LEN(cases); i++) {
+        char err[256];
+        const struct record r = {.key = record_bytes_make(cases[i].key, cases[i].n)};
+        struct search *s = search_new(kp_str_of(cases[i].text), kp_str_of(cases[i].filter), err, sizeof(err));
+        if (search_judge(s, &r) != cases[i].verdict)
+            fail_msg("case %zu", i);
+        search_free(s);
+    }
+}
+
 static void test_filters(void **state)
 {
     all(SEARCH_YES, true,
@@ -120,8 +147,9 @@ static void test_internal_topics(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_search), cmocka_unit_test(test_filters),
-                                       cmocka_unit_test(test_filter_limit), cmocka_unit_test(test_frames),
-                                       cmocka_unit_test(test_internal_topics)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_search),  cmocka_unit_test(test_binary_keys),
+        cmocka_unit_test(test_filters), cmocka_unit_test(test_filter_limit),
+        cmocka_unit_test(test_frames),  cmocka_unit_test(test_internal_topics)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
