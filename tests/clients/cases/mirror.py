@@ -7,6 +7,8 @@ import subprocess
 import threading
 import time
 
+from cases.cli import Cli
+from cases.incident import on_terminal
 from lib import batch, logins, mirror, wire
 from lib.mirror import BROKER, DAY, TARGET, TOPICS, Mirror, commit, committed, connect, create, offsets, send
 from lib.results import check, same
@@ -43,6 +45,12 @@ def plan(m):
     same(dict.fromkeys(TOPICS, "create") | {"taken": "none"}, {t: r["action"] for t, r in topics.items()}, "actions")
     same((70, 3), (topics["inside"]["offsets"], topics["txn"]["partitions"]), "offsets and partitions")
     check("retention.ms=604800000" in topics["txn"]["settings"], "an inherited setting is not planned")
+    shown = on_terminal(Cli(m.ctx, m.target.bootstrap), "mirror", "plan", m.file)
+    same([], [line for line in shown.splitlines() if len(line) > 100 and not line.startswith("sluice")], "wide rows on a terminal")
+    pairs = [line.split() for line in shown.splitlines() if line]
+    for topic in TOPICS:
+        own = [row[1] for row in pairs if row[0] in ("(all)", topic) and len(row) == 2]
+        same(sorted(topics[topic]["settings"].split()), sorted(own), f"the settings of {topic} on a terminal")
     check(0 < rows[-1]["disk_needed"] < rows[-1]["disk_free"], f"disks: {rows[-1]}")
     same("taken\n", m.sluice("topic", "list", "-q")[0], "the target's topics after a plan")
 

@@ -9,6 +9,7 @@
 #include "engine/base/time_units.h"
 #include "engine/client/properties.h"
 #include "engine/mirror/plan.h"
+#include "proto/gen/keys.h"
 #include "tools/cli/when.h"
 
 enum { WAIT_MS = 60000, QUIET_MS = 10000, NOTES_APART_MS = 2000 };
@@ -93,23 +94,77 @@ int mirror_with_file(struct cli *c, bool source, int (*body)(struct cli *c, stru
 }
 
 // ---- plan ------------------------------------------------------------------------------------------------------------
+// `settings` has blanks between its KEY=VALUE pairs.
+static bool has_setting(const char *settings, const char *pair, size_t n)
+{
+    for (const char *p = settings; *(p += strspn(p, " ")); p += strcspn(p, " "))
+        if (strcspn(p, " ") == n && !memcmp(p, pair, n))
+            return true;
+    return false;
+}
+
+// A topic that is not copied has no settings.
+static bool all_have_setting(const struct mirror_plan *plan, const char *pair, size_t n)
+{
+    for (uint32_t i = 0; i < plan->topics_n; i++)
+        if (*plan->topics[i].settings && !has_setting(plan->topics[i].settings, pair, n))
+            return false;
+    return true;
+}
+
+static void print_pairs(struct out *o, const char *topic, const char *settings, const char *except)
+{
+    for (const char *p = settings; *(p += strspn(p, " ")); p += strcspn(p, " ")) {
+        if (has_setting(except, p, strcspn(p, " ")))
+            continue;
+        out_text(o, topic);
+        out_bytes(o, p, (int32_t)strcspn(p, " "));
+    }
+}
+
+// A topic's settings do not fit into one line of a terminal. Most are inherited from the source's brokers, and are shown once.
+static void print_settings(struct out *o, const struct mirror_plan *plan)
+{
+    struct sbuf shared = {0};
+    const char *first = "";
+    for (uint32_t i = 0; i < plan->topics_n && !*first; i++)
+        first = plan->topics[i].settings;
+    for (const char *p = first; *(p += strspn(p, " ")); p += strcspn(p, " "))
+        if (all_have_setting(plan, p, strcspn(p, " ")))
+            sbuf_printf(&shared, "%.*s ", (int)strcspn(p, " "), p);
+    out_say(o, "\n");
+    out_begin(o, "topic setting");
+    print_pairs(o, "(all)", sbuf_cstr(&shared), "");
+    for (uint32_t i = 0; i < plan->topics_n; i++)
+        print_pairs(o, plan->topics[i].name, plan->topics[i].settings, sbuf_cstr(&shared));
+    out_end(o);
+    sbuf_free(&shared);
+}
+
 static void print_plan(struct cli *c, const struct mirror_plan *p)
 {
     struct out *o = &c->out;
-    out_begin(o,
-              "topic action #partitions #offsets #size settings #missing #source_replicas #target_replicas");
+    bool table = o->form == OUT_TABLE;
+    out_begin(
+        o,
+        table
+            ? "topic action #partitions #offsets #size #missing #source_replicas #target_replicas"
+            : "topic action #partitions #offsets #size settings #missing #source_replicas #target_replicas");
     for (const struct mirror_plan_topic *t = p->topics; t < p->topics + p->topics_n; t++) {
         out_text(o, t->name);
         out_text(o, t->action);
         out_int(o, t->partitions);
         out_known(o, t->offsets, out_int);
         out_known(o, t->bytes, out_size);
-        out_text(o, t->settings);
+        if (!table)
+            out_text(o, t->settings);
         out_known(o, t->missing, out_int);
         out_known(o, t->source_replicas ? t->source_replicas : -1, out_int);
         out_known(o, t->target_replicas ? t->target_replicas : -1, out_int);
     }
     out_end(o);
+    if (table)
+        print_settings(o, p);
     out_say(o, "\n");
     out_begin(o, "group");
     for (uint32_t i = 0; i < p->groups_n; i++)
@@ -294,7 +349,10 @@ int mirror_status_command(struct cli *c)
         if (s->running && *s->error)
             cli_error(c, "mirror %s: %s", s->name, s->error);
     }
-    if (!shown)
+    if (!shown && client_version(c->client, (struct client_to){0}, KEY_APPEND_AT) == -EPROTONOSUPPORT)
+        cli_error(c, "no mirror can write to this cluster: name the mirror's target, which runs Sluice, with "
+                     "-b or a profile");
+    else if (!shown)
         cli_error(c, c->args->rest_n ? "no mirror has reported such a topic"
                                      : "no mirror has reported a topic; `sluice mirror run` starts one");
     return healthy ? cli_status(c) : CLI_FAILED;
