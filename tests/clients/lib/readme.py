@@ -41,7 +41,7 @@ def grow(ctx, use, build=None):
     def command(node, start):
         """The first node's command names no cluster id, which it needs once it has lost its disk."""
         more = "" if node.data.joinpath("meta.properties").exists() or "$ID" in start else "--set sluice.cluster.id=$ID"
-        return ["bash", "-ec", f"cd '{ctx.tmp}'; {variables}; exec {start.removesuffix('&')} {more}"]
+        return ["bash", "-ec", f"cd '{ctx.tmp}'; {variables}; exec {start.removesuffix('&')} {more} 2>&1"]  # into the node's log
 
     for n, start, data in zip(nodes, starts, ("data", "data-2", "data-3"), strict=True):
         n.command = functools.partial(command, n, start)
