@@ -64,7 +64,9 @@ static const struct cli_option TRIM[] = {
     END};
 #define COPY_OPTIONS                                                                                         \
     {"append", 0, NULL, "Add all records, even if the target already has these or others", CLI_WORD},        \
-        {"skip-existing", 0, NULL, "Add the missing records, even if the target has others", CLI_WORD},      \
+        {"skip-existing", 0, NULL,                                                                           \
+         "Add the missing records, even if the target has others; a compacted one keeps its own values",     \
+         CLI_WORD},                                                                                          \
         {"compress", 'z', "CODEC", "Compression: none, gzip, snappy, lz4 or zstd (default: the source's)",   \
          CLI_WORD},                                                                                          \
     {                                                                                                        \
@@ -236,7 +238,7 @@ const struct cli_command cli_commands[] = {
     {"topic create", "TOPIC...", "create topics",
      "sluice topic create orders -p 12 -c retention.ms=7d\n\n"
      "The container image runs it with --from-env. KAFKA_CREATE_TOPICS has entries "
-     "NAME:PARTITIONS:REPLICAS[:CLEANUP_POLICY], "
+     "NAME:PARTITIONS:REPLICAS[:CLEANUP_POLICY [--config KEY=VALUE]...], "
      "separated by lines and by commas, or by KAFKA_CREATE_TOPICS_SEPARATOR. A bad entry does not stop the "
      "others. "
      "--wait is then 10m by default.",
@@ -264,7 +266,8 @@ const struct cli_command cli_commands[] = {
      "committed "
      "records with their keys, headers, timestamps and partitions, and skips aborted and open transactions. "
      "Offsets are "
-     "not preserved. A missing TOPIC is created with unlimited retention and the old cleanup.policy. The "
+     "not preserved. A missing TOPIC is created with unlimited retention and the old settings of compaction. "
+     "The "
      "exit status is 1 if records "
      "are missing, "
      "and each range is named. RECOVERY.md has the procedure.\n\n" COPY_CHECKS
@@ -504,7 +507,8 @@ const struct cli_command cli_commands[] = {
     {"quota set", "KEY=VALUE...", "set quotas of a user, a client id or an IP address",
      "The keys are producer_byte_rate, consumer_byte_rate, request_percentage and controller_mutation_rate; "
      "for an "
-     "address, connection_creation_rate. Each broker applies them by itself.\n\n"
+     "address, connection_creation_rate. Each broker applies them by itself. "
+     "A user's quota, even the default, overrides that of a client id alone; the command warns of that.\n\n"
      "sluice quota set --user alice producer_byte_rate=10MiB\n"
      "sluice quota set --default client-id consumer_byte_rate=50MiB",
      quota_options, quota_set, 1, -1, CLI_WORD},
@@ -521,8 +525,9 @@ const struct cli_command cli_commands[] = {
      "all. produce is write and describe on topics and transactional ids; consume is read and describe on "
      "topics, and read on groups.",
      acl_options, acl_allow, 2, -1, CLI_WORD},
-    {"acl deny", "USER OPERATION...", "add ACLs that deny a user operations; deny overrides allow", NULL,
-     acl_options, acl_deny, 2, -1, CLI_WORD},
+    {"acl deny", "USER OPERATION...", "add ACLs that deny a user operations; deny overrides allow",
+     "It fails for a name that no topic can have, such as *.pii, but adds the other denials.", acl_options,
+     acl_deny, 2, -1, CLI_WORD},
     {"acl remove", "USER [OPERATION...]", "remove a user's allow and deny ACLs",
      "An omitted operation, resource or host matches any.", acl_remove_options, acl_remove, 1, -1, CLI_WORD},
     {"acl check", "USER OPERATION...", "check whether the ACLs authorize an operation, and which ACL decides",
@@ -648,7 +653,8 @@ const struct cli_command cli_commands[] = {
      "sluice api DescribeCluster\n"
      "sluice api Metadata '{\"topics\":[{\"name\":\"orders\"}]}'",
      API, api_call, 0, 2, CLI_WORD},
-    {"user list", "", "list SCRAM users", NULL, NULL, user_list, 0, 0, CLI_WORD},
+    {"user list", "", "list SCRAM users", "Users in the brokers' sluice.users are not listed.", NULL,
+     user_list, 0, 0, CLI_WORD},
     {"user set", "NAME", "create a SCRAM user, or change the password",
      "Prompts for the password, or reads it from the first line of standard input.", user_set_options,
      user_set, 1, 1, CLI_WORD},

@@ -96,6 +96,8 @@ int user_list(struct cli *c)
             out_int(&c->out, m.results[i].credential_infos[k].iterations);
         }
     out_end(&c->out);
+    if (m.results_n <= 0)
+        out_say(&c->out, "no SCRAM users are stored; those in the brokers' configuration are not listed\n");
     return CLI_OK;
 }
 
