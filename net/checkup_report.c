@@ -279,6 +279,17 @@ static void report_scrubber(struct report rep)
                 : "");
 }
 
+// No warning: they go by themselves.
+static void report_deleted_topics(struct report rep)
+{
+    uint64_t bytes = report_metric(rep.r->net, METRIC_KEPT_BYTES);
+    if (bytes)
+        add(rep, KP_FINDING_OK, "deleted topics",
+            "their files take %.1f MiB until the delete delay ends, or space is short. To free it now, "
+            "remove the directories *-delete from log.dirs",
+            (double)bytes / (1 << 20));
+}
+
 // Downtime looks like a leap, so after a start a clock that is ahead is no more than a warning.
 static void judge_clock(struct report rep)
 {
@@ -388,6 +399,7 @@ void report_health(struct req *r, struct kp_describe_configs_response_describe_c
     }
     warn_of_failed_compaction(rep);
     report_scrubber(rep);
+    report_deleted_topics(rep);
 }
 
 // ---- the checklist of docs/DEPLOY.md ------------------------------------------------------------------------------
@@ -454,8 +466,8 @@ static void check_settings(struct report rep, const char *check)
         count += warning;
     if (count)
         add(rep, KP_FINDING_WARNING, check,
-            "settings that may not do what was meant: %u. `sluiced --print-config` and the broker's log name "
-            "them",
+            "settings that may not do what was meant: %u. `sluiced --config FILE --print-config` and the "
+            "broker's log name them",
             count);
 }
 

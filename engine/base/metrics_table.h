@@ -201,6 +201,10 @@
       "Batches that a network thread validated: the shard validated again, since the topic's configuration had changed") \
     X(FETCH_REQUESTS, "sluice_fetch_requests_total", "", COUNTER, "requests", \
       "Fetch requests handled") \
+    X(FETCH_NETWORK_VISITS, "sluice_fetch_partition_visits_total", "thread=\"network\"", COUNTER, "partitions", \
+      "Partitions that fetches looked at: to make a response") \
+    X(FETCH_STORAGE_VISITS, "sluice_fetch_partition_visits_total", "thread=\"storage\"", COUNTER, "partitions", \
+      "Partitions that fetches looked at: to find records") \
     X(FETCHES_COALESCED, "sluice_fetches_coalesced_total", "", COUNTER, "responses", \
       "Small fetch responses that waited for further records, to save CPU (sluice.coalesce.us)") \
     X(APPEND_BATCHES, "sluice_append_batches_total", "", COUNTER, "batches", \
@@ -233,6 +237,8 @@
       "Log directories whose file system or drive was found at startup to ignore syncs") \
     X(STRAY_LOGS, "sluice_log_dir_stray_partitions", "", GAUGE, "directories", \
       "Directories named *-stray on a cluster node, which stay until they are removed by hand") \
+    X(KEPT_BYTES, "sluice_deleted_topic_bytes", "", GAUGE, "bytes", \
+      "Segments of deleted topics that stay on disk until their delete delay ends") \
     X(WAITING_REPLICAS, "sluice_replicas_waiting_for_log_dir", "", GAUGE, "replicas", \
       "Replicas on a cluster's broker that are offline until a log directory returns, or `sluice log give-up` is run") \
     X(FULL_DIRS, "sluice_full_log_dirs", "", GAUGE, "directories", \

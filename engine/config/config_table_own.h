@@ -54,9 +54,9 @@
       "Memory of a node for the cluster's metadata and its own replicas. The controller refuses new topics, partitions, " \
       "ACLs, configs, quotas, users and tokens that would exceed it on any node. 0: it follows the node's memory limit.") \
     X(SLUICE_TOPIC_DELETE_DELAY_MS, "sluice.topic.delete.delay.ms", LONG, "0", AT_LEAST(0), MEDIUM, CLUSTER_WIDE, USED, 0, \
-      "Least time for which a deleted topic's files and remote objects stay, so that `sluice topic restore` can copy its " \
-      "records. Expired segments do not wait for it. A restart begins it again. The files go at once if disk space is " \
-      "short, or if the topic itself had file.delete.delay.ms=0.") \
+      "Least time for which a deleted topic's files and remote objects stay, for `sluice topic restore` and `sluice tier " \
+      "restore`. Expired segments do not wait for it. A restart begins it again. The files go early if disk space is " \
+      "short, and at once if the topic itself had file.delete.delay.ms=0.") \
     X(SLUICE_SEGMENTS_MAX, "sluice.segments.max", LONG, "0", RANGE(0, INT64_C(1) << 40), LOW, CLUSTER_WIDE, USED, 0, \
       "Number of closed segments on a broker. Beyond it, partitions with more than an equal share fill their segments " \
       "to 1 GiB, whatever segment.ms and segment.bytes say. 0: one for each 16 KiB of the memory limit.") \

@@ -278,7 +278,8 @@ int64_t log_keeping_ms(const struct log *l)
 }
 
 // Kafka loads these directories too, and takes the zeros of allocated space for damage.
-static int put_in_keeping(struct log *l, uint32_t partitions, bool leader, char *gone, size_t cap)
+static int put_in_keeping(struct log *l, uint32_t partitions, bool leader, struct removed_file *f, char *gone,
+                          size_t cap)
 {
     char text[REMOVED_FILE_MAX], path[SL_PATH_BYTES];
     struct log_ends e;
@@ -287,21 +288,25 @@ static int put_in_keeping(struct log *l, uint32_t partitions, bool leader, char 
         if (l->segments[i]->name == SEG_NAMED && l->segments[i]->allocated != l->segments[i]->size)
             rc = segment_cut(l->segments[i], true);
     log_get_ends(l, &e);
-    const struct removed_file f = {.delay_ms = log_keeping_ms(l),
-                                   .partitions = partitions,
-                                   .log_start = e.log_start,
-                                   .local_start = e.local_start,
-                                   .high_watermark = e.high_watermark,
-                                   .log_end = e.appended_end,
-                                   .bytes = (int64_t)log_size_bytes(l),
-                                   .gaps = has_gaps(l),
-                                   .leader = leader,
-                                   .cleanup = REMOVED_KNOWN | (l->cfg.deletes ? REMOVED_DELETES : 0) |
-                                              (l->cfg.compacted ? REMOVED_COMPACTS : 0)};
+    *f = (struct removed_file){.delay_ms = log_keeping_ms(l),
+                               .partitions = partitions,
+                               .log_start = e.log_start,
+                               .local_start = e.local_start,
+                               .high_watermark = e.high_watermark,
+                               .log_end = e.appended_end,
+                               .bytes = (int64_t)log_size_bytes(l),
+                               .gaps = has_gaps(l),
+                               .leader = leader,
+                               .cleanup = REMOVED_KNOWN | (l->cfg.deletes ? REMOVED_DELETES : 0) |
+                                          (l->cfg.compacted ? REMOVED_COMPACTS : 0),
+                               .deleted_ms = SL_MAX(reactor_wall_ms(l->env->r), INT64_C(0)),
+                               .min_lag_ms = l->cfg.min_compaction_lag_ms,
+                               .max_lag_ms = l->cfg.max_compaction_lag_ms,
+                               .tombstone_ms = l->cfg.delete_retention_ms};
     snprintf(path, sizeof(path), "%s/" DELETED_FILE, l->dir);
-    size_t n = removed_file_print(&f, text);
+    size_t n = removed_file_print(f, text);
     if (!rc) // an empty log is not worth two syncs
-        rc = f.bytes ? fio_write_file(path, text, n) : fio_put_file(path, text, n, false);
+        rc = f->bytes ? fio_write_file(path, text, n) : fio_put_file(path, text, n, false);
     free_aside_path(l, &l->topic_id, "delete", gone, cap);
     return rc ? rc : aside_move(l->dir, gone);
 }
@@ -311,10 +316,11 @@ enum dir_fate { DIR_GOES, DIR_WAITS, DIR_STAYS };
 static int delete_log(struct log *l, enum dir_fate fate, uint32_t partitions, bool leader)
 {
     char gone[SL_PATH_BYTES];
+    struct removed_file note;
     drain(l, LOG_OP_DELETE);
     fiber_lock(&l->io_lock);
     int rc = log_fence_all(l);
-    if (!rc && fate == DIR_WAITS && (rc = put_in_keeping(l, partitions, leader, gone, sizeof(gone))) &&
+    if (!rc && fate == DIR_WAITS && (rc = put_in_keeping(l, partitions, leader, &note, gone, sizeof(gone))) &&
         rc != -EIO) {
         sl_log(SL_WARN, "log", "the files of a deleted topic are not kept partition=%s-%d error=%s", l->topic,
                l->partition, strerror(-rc));
@@ -333,7 +339,7 @@ static int delete_log(struct log *l, enum dir_fate fate, uint32_t partitions, bo
     if (!rc && fate == DIR_GOES)
         trash_add_dir(l->env, gone);
     if (!rc && fate == DIR_WAITS)
-        trash_keep_dir(l->env, gone, log_keeping_ms(l));
+        trash_keep_dir(l->env, gone, &note);
     log_mark_written(l, l->dirty.bytes);
     fiber_unlock(&l->io_lock);
     return rc;

@@ -3,10 +3,17 @@
 #define SLUICE_ENGINE_SHARD_DISK_SPACE_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 struct shard;
 
 // Whether space is short, or was so at the last measurement, however old that is. Only for what deletes nothing early.
 bool disk_watch_was_short(const struct shard *s);
+// The free bytes below which a volume of `total` bytes is DISK_SPACE_LOW.
+uint64_t disk_watch_low_mark(uint64_t total);
+
+// kept_files.c. Twice a second while the shard has trash: updates the metric of deleted topics' files, and releases those that have to
+// give way. Returns whether the trash has new work. No suspension.
+bool kept_files_tick(struct shard *s);
 
 #endif

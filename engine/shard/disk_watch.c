@@ -74,11 +74,15 @@ void disk_watch_error(struct shard *s, int err)
     disk_watch_start(s);
 }
 
+uint64_t disk_watch_low_mark(uint64_t total)
+{
+    return SL_MIN(total / 10, LOW_SPACE_MAX);
+}
+
 static enum disk_space measure_space(const struct shard *s, uint64_t max_age_ns)
 {
     uint64_t total, usable;
-    if (io_space_recent(s->cfg.dir, max_age_ns, &total, &usable) ||
-        usable >= SL_MIN(total / 10, LOW_SPACE_MAX))
+    if (io_space_recent(s->cfg.dir, max_age_ns, &total, &usable) || usable >= disk_watch_low_mark(total))
         return DISK_SPACE_AMPLE;
     return usable < SL_MIN(total / 20, HEADROOM_MAX) ? DISK_SPACE_NONE : DISK_SPACE_LOW;
 }

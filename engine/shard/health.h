@@ -23,6 +23,7 @@ struct dir_health {
     _Atomic uint64_t progress_at;                // when a write last completed, with or without an error
     _Atomic uint64_t no_space_at;                // when one last found no space; 0: never
     _Atomic uint64_t waiting_since[REACTOR_MAX]; // by shard: its oldest outstanding write; 0: none
+    _Atomic int64_t kept_since_ms[REACTOR_MAX];  // by shard: its oldest deletion (kept_files.c); 0: none
     _Atomic bool probing;                        // one shard's fiber does, and owns the fields below
     uint64_t recovered_at;
     uint32_t relapses;

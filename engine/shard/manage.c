@@ -228,7 +228,7 @@ static bool keeps_files(const struct part *p, const struct shard_delete *d)
 {
     if (!d->topic_deleted || d->stray || !p->s->journal || p->s->env.failed || log_keeping_ms(p->log) <= 0)
         return false;
-    if (disk_watch_space(p->s) == DISK_SPACE_AMPLE)
+    if (disk_watch_space(p->s) != DISK_SPACE_NONE)
         return true;
     SL_LOG_EVERY(1000, SL_WARN, "shard",
                  "space is short: the files of a deleted topic go at once topic=%s dir=%s", log_topic(p->log),

@@ -57,18 +57,18 @@ struct part {
     UT_hash_handle hh;
     struct shard *s;
     struct log *log;
-    struct replica *replica; // NULL on a standalone broker
-    uint32_t readers;        // reads and moves of the log start that are suspended: a cut waits for them
-    int64_t journal_end;     // the journal is durable up to this offset, if anything was appended
-    int64_t replicated;      // the lowest end of the other replicas in sync; INT64_MAX: there are none
-    uint64_t hidden;         // bytes that came while the high watermark stood still
-    uint64_t unstable;       // at least the visible bytes above the last stable offset; 0: not known
-    uint64_t marker_skipped; // when it last acknowledged a marker without writing it, as a mirror; 0: never
-    uint32_t refs;           // in-flight appends, reads, fibers
-    bool closing;            // being deleted: new requests find nothing
-    bool crowded;            // it has refused a new producer (producer_limit.h)
-    bool retaining;          // a sweep of retention is at it
-    bool uncleanable;        // compaction gave it up
+    struct replica *replica;   // NULL on a standalone broker
+    uint32_t readers;          // reads and moves of the log start that are suspended: a cut waits for them
+    int64_t journal_end;       // the journal is durable up to this offset, if anything was appended
+    int64_t replicated;        // the lowest end of the other replicas in sync; INT64_MAX: there are none
+    uint64_t hidden;           // bytes that came while the high watermark stood still
+    struct unstable *unstable; // unstable.h
+    uint64_t marker_skipped;   // when it last acknowledged a marker without writing it, as a mirror; 0: never
+    uint32_t refs;             // in-flight appends, reads, fibers
+    bool closing;              // being deleted: new requests find nothing
+    bool crowded;              // it has refused a new producer (producer_limit.h)
+    bool retaining;            // a sweep of retention is at it
+    bool uncleanable;          // compaction gave it up
     struct part_cleaning cleaning;
     struct move *move; // to another log directory; NULL: it stays
     bool settled; // it is frozen, and its files are whole and synced, so a checkpoint only has to describe it
@@ -126,6 +126,7 @@ struct watch_key {
     uint64_t from;
 };
 enum watch_state {
+    WATCH_IDLE,    // it only tracks changes, and does not count as a waiting fetch
     WATCH_WAITS,   // for enough bytes
     WATCH_DELAYED, // it has them, and is on the row's `delayed` list
     WATCH_FIRED,   // on the fired list
@@ -144,7 +145,8 @@ struct watch {
     bool all;              // every part is to be read, not only those with news
     bool ahead;            // it waits for more, and nobody has said that its last answer was read
     uint32_t n;
-    uint64_t answered_at; // when it last went on behind a response
+    struct watch_track *track; // watch_track.c; NULL: it ends with its last notice. Else `f` is never NULL
+    uint64_t answered_at;      // when it last went on behind a response
     struct list_node fired_node;
     struct watch_node nodes[]; // one for each part of the fetch
 };
@@ -252,6 +254,12 @@ struct shard {
         bool stale, writing;
         uint32_t written; // how many the file has; UINT32_MAX: unknown
     } flags;
+    struct {                 // kept_files.c
+        uint64_t reported;   // bytes, in the metric
+        uint64_t counted_at; // ns
+        uint32_t settling;   // ticks until the free space shows the last removal
+        bool recount;
+    } kept;
     struct { // producer_limit.c
         struct timer tick;
         uint64_t not_before; // monotonic ns
@@ -386,8 +394,10 @@ void watch_replace(struct shard *s, struct shard_fetch *f,
                    bool state);                                     // before the reply to a fetch with a key
 void watch_read_done(struct shard *s, struct watch *w, bool state); // `state`: a part's is worth an answer
 void watch_drop(struct shard *s, uint32_t from, uint64_t key);
-// The high watermark moved. `released`: how many earlier bytes, at most, the last stable offset has passed with it.
-void watch_arrived(struct part *p, int64_t bytes, int64_t released);
+// The high watermark has passed at most `bytes`, and the last stable offset at most `stable_bytes`.
+void watch_arrived(struct part *p, int64_t bytes, int64_t stable_bytes);
+// Before a fetch with a track_key is read: adds the changed parts to those that it visits.
+void watch_begin_request(struct shard *s, struct shard_fetch *f);
 void watch_appended(struct part *p, int64_t bytes); // a leader's appended end moved
 // As shard_find, for the part `fp` of the watch's request that `n` stands for.
 static inline struct part *watch_part(struct shard *s, const struct watch_node *n,

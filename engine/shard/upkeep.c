@@ -122,7 +122,9 @@ static bool has_trash(const struct shard *s)
 
 void upkeep_trash_later(struct shard *s)
 {
-    uint64_t due = s->emptying || s->stopping ? UINT64_MAX : trash_due(&s->env);
+    uint64_t due = s->emptying || s->stopping ? UINT64_MAX
+                   : s->kept.recount          ? reactor_now(s->r)
+                                              : trash_due(&s->env);
     if (due != UINT64_MAX)
         timer_set(s->r, &s->trash, due);
     if (has_trash(s))
@@ -138,7 +140,9 @@ static void trash_fiber(void *arg)
     else if (rc && !s->env.failed)
         sl_log(SL_WARN, "shard", "shard=%u files of removed segments could not be removed: %s", s->cfg.shard,
                strerror(-rc));
-    s->emptying = false;
+    if (s->kept.recount)
+        trash_recount(&s->env);
+    s->emptying = s->kept.recount = false;
     upkeep_trash_later(s);
     shard_fiber_ends(s);
 }
@@ -168,18 +172,13 @@ static void space_tick(struct timer *t)
     if (s->stopping || s->env.failed || SL_CANARY(FULL_DISK_AWAITS_CHECK))
         return;
     enum disk_space space = disk_watch_space(s);
-    if (space != DISK_SPACE_AMPLE) {
-        uint32_t kept = trash_hurry(&s->env);
-        if (kept)
-            sl_log(SL_WARN, "shard",
-                   "space is short: the files of deleted topics go before their delay is over dir=%s "
-                   "partitions=%u",
-                   s->cfg.dir, kept);
+    if (space != DISK_SPACE_AMPLE)
+        trash_begin(&s->env);
+    if (kept_files_tick(s) || space != DISK_SPACE_AMPLE)
         upkeep_trash_later(s);
-    }
     if ((space == DISK_SPACE_NONE || s->follower_is_full) && s->cfg.retention_check_ms > 0)
         retention_tick(&s->retention);
-    if (space == DISK_SPACE_NONE || has_trash(s))
+    if (space == DISK_SPACE_NONE || has_trash(s) || s->kept.settling)
         upkeep_watch_space(s);
 }
 

@@ -9,10 +9,13 @@ size_t removed_file_print(const struct removed_file *f, char out[REMOVED_FILE_MA
 {
     int n = snprintf(out, REMOVED_FILE_MAX,
                      "version=0\ndelay_ms=%lld\npartitions=%lld\nlog_start=%lld\nlocal_start=%lld\n"
-                     "high_watermark=%lld\nlog_end=%lld\nbytes=%lld\ngaps=%lld\nleader=%lld\ncleanup=%lld\n",
+                     "high_watermark=%lld\nlog_end=%lld\nbytes=%lld\ngaps=%lld\nleader=%lld\ncleanup=%lld\n"
+                     "deleted_ms=%lld\nmin_lag_ms=%lld\nmax_lag_ms=%lld\ntombstone_ms=%lld\n",
                      (long long)f->delay_ms, (long long)f->partitions, (long long)f->log_start,
                      (long long)f->local_start, (long long)f->high_watermark, (long long)f->log_end,
-                     (long long)f->bytes, (long long)f->gaps, (long long)f->leader, (long long)f->cleanup);
+                     (long long)f->bytes, (long long)f->gaps, (long long)f->leader, (long long)f->cleanup,
+                     (long long)f->deleted_ms, (long long)f->min_lag_ms, (long long)f->max_lag_ms,
+                     (long long)f->tombstone_ms);
     SL_ASSERT(n > 0 && n < REMOVED_FILE_MAX);
     return (size_t)n;
 }
@@ -39,6 +42,7 @@ int removed_file_parse(const char *text, size_t n, struct removed_file *out)
     if (!n)
         return -EBADMSG;
     const char *end = text + n;
+    *out = (struct removed_file){0};
     bool whole =
         take_line(&text, end, "version=", &version) && take_line(&text, end, "delay_ms=", &out->delay_ms) &&
         take_line(&text, end, "partitions=", &out->partitions) &&
@@ -47,8 +51,12 @@ int removed_file_parse(const char *text, size_t n, struct removed_file *out)
         take_line(&text, end, "high_watermark=", &out->high_watermark) &&
         take_line(&text, end, "log_end=", &out->log_end) && take_line(&text, end, "bytes=", &out->bytes) &&
         take_line(&text, end, "gaps=", &out->gaps) && take_line(&text, end, "leader=", &out->leader);
-    out->cleanup = 0;
     whole = whole && (text == end || take_line(&text, end, "cleanup=", &out->cleanup));
+    if (whole && text != end)
+        whole = take_line(&text, end, "deleted_ms=", &out->deleted_ms) &&
+                take_line(&text, end, "min_lag_ms=", &out->min_lag_ms) &&
+                take_line(&text, end, "max_lag_ms=", &out->max_lag_ms) &&
+                take_line(&text, end, "tombstone_ms=", &out->tombstone_ms);
     bool sound = whole && !version && out->partitions <= INT32_MAX && out->log_start <= out->local_start &&
                  out->local_start <= out->high_watermark && out->high_watermark <= out->log_end;
     return sound ? 0 : -EBADMSG;

@@ -94,6 +94,8 @@ struct log_env {
     uint32_t trash_step;    // bytes that are freed at once
     struct list_node kept;  // directories of deleted topics that wait for their delay, oldest first
     uint32_t kept_n;
+    uint32_t giving_way; // directories that trash_give_way has released, and that are not removed yet
+    uint64_t kept_bytes; // of the segments in `kept`
     bool short_of_space; // on this disk or a follower's: retention frees all that it can (retention.c)
     bool stopping;       // a clean stop is under way: fibers that wait for a fence give up
     int failed;          // -errno once the directory is offline

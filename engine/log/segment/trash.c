@@ -33,6 +33,9 @@ struct trash {
     uint64_t file_id;  // of the segment
     uint32_t readable; // bytes that trash_read may take from its file
     bool was_kept;     // it has a DELETED_FILE
+    bool is_kept, gives_way;
+    int64_t deleted_ms;
+    uint64_t bytes, counted; // of a kept directory's segments, and its share of env->kept_bytes
     char dir[];
 };
 
@@ -102,6 +105,12 @@ void trash_add_dir(struct log_env *env, const char *path)
     (void)add(env, path, -1, reactor_now(env->r));
 }
 
+static void count_as(struct log_env *env, struct trash *t, uint64_t bytes)
+{
+    env->kept_bytes += bytes - t->counted;
+    t->counted = bytes;
+}
+
 static void stop_keeping(struct log_env *env, struct list_node *n)
 {
     struct trash *t = list_entry(n, struct trash, node);
@@ -109,16 +118,24 @@ static void stop_keeping(struct log_env *env, struct list_node *n)
     list_remove(n);
     list_push_back(&env->trash, n);
     env->kept_n--;
+    t->is_kept = false;
+    count_as(env, t, 0);
 }
 
-void trash_keep_dir(struct log_env *env, const char *path, int64_t delay_ms)
+void trash_keep_dir(struct log_env *env, const char *path, const struct removed_file *note)
 {
-    struct trash *t = add(env, path, -1, due_after(env, delay_ms));
+    struct trash *t = add(env, path, -1, due_after(env, note->delay_ms));
     if (!t)
         return;
-    t->was_kept = true;
+    t->was_kept = t->is_kept = true;
+    t->deleted_ms = SL_MAX(note->deleted_ms, INT64_C(1));
+    t->bytes = (uint64_t)note->bytes;
+    count_as(env, t, t->bytes);
+    struct list_node *next = &env->kept; // a start finds them in any order
+    while (next->prev != &env->kept && list_entry(next->prev, struct trash, node)->deleted_ms > t->deleted_ms)
+        next = next->prev;
     list_remove(&t->node);
-    list_push_back(&env->kept, &t->node);
+    list_insert_before(next, &t->node);
     if (++env->kept_n <= TRASH_KEPT_MAX)
         return;
     SL_LOG_EVERY(10000, SL_WARN, "log",
@@ -144,7 +161,7 @@ void trash_forget(struct log_env *env)
     struct list_node *n;
     while ((n = list_pop_front(&env->trash)) || (n = list_pop_front(&env->kept)))
         trash_free(list_entry(n, struct trash, node));
-    env->kept_n = 0;
+    env->kept_bytes = env->kept_n = env->giving_way = 0;
 }
 
 uint64_t trash_due(const struct log_env *env)
@@ -356,7 +373,7 @@ static void add_left_dir(struct log_env *env, const char *dir)
     struct removed_file f;
     snprintf(path, sizeof(path), "%s/" DELETED_FILE, dir);
     if (!fio_read_file(path, REMOVED_FILE_MAX, &text, &n) && !removed_file_parse((const char *)text, n, &f))
-        trash_keep_dir(env, dir, f.delay_ms);
+        trash_keep_dir(env, dir, &f);
     else
         trash_add_dir(env, dir);
     free(text);
@@ -414,13 +431,36 @@ void trash_begin(struct log_env *env)
     }
 }
 
-uint32_t trash_hurry(struct log_env *env)
+int64_t trash_kept_since_ms(const struct log_env *env)
 {
-    uint32_t kept = env->kept_n;
-    while (env->kept_n)
-        stop_keeping(env, list_first(&env->kept));
-    trash_begin(env);
-    return kept;
+    return env->kept_n ? list_entry(env->kept.next, struct trash, node)->deleted_ms : 0;
+}
+
+uint32_t trash_give_way(struct log_env *env, uint64_t bytes, int64_t until_ms)
+{
+    uint32_t n = 0;
+    for (; bytes && env->kept_n && trash_kept_since_ms(env) <= until_ms; n++) {
+        struct trash *t = list_entry(env->kept.next, struct trash, node);
+        bytes -= SL_MIN(bytes, t->counted);
+        t->gives_way = true;
+        stop_keeping(env, &t->node);
+    }
+    env->giving_way += n;
+    return n;
+}
+
+void trash_recount(struct log_env *env)
+{
+    for (struct list_node *n = env->kept.next; n != &env->kept; n = n->next) {
+        struct trash *t = list_entry(n, struct trash, node);
+        struct io_stat st;
+        if (interrupted(env, false) || env->giving_way)
+            return;
+        bool absent = fio_stat(t->dir, &st) == -ENOENT;
+        if (!t->is_kept) // it has left the list meanwhile
+            return;
+        count_as(env, t, absent ? 0 : t->bytes);
+    }
 }
 
 static struct trash *next_due(struct log_env *env, bool all)
@@ -469,6 +509,7 @@ int trash_empty(struct log_env *env, bool all)
         if (!e && t->base < 0 && ++dirs % DIRS_PER_SYNC == 0)
             e = sync_beside_commits(env, t);
         rc = rc == -EIO || !e ? rc : e;
+        env->giving_way -= t->gives_way;
         trash_free(t);
     }
     if (*last_dir && !env->failed) {

@@ -15,6 +15,7 @@
 #include <stdint.h>
 
 struct log_env;
+struct removed_file;
 struct segment;
 struct trash;
 
@@ -25,17 +26,22 @@ enum { TRASH_KEPT_MAX = 16384 }; // directories of a shard
 void trash_path(const char *dir, int64_t base, uint64_t number, size_t k, char *out, size_t cap);
 // No suspension. A directory that is called *-delete by now goes at once. On lack of memory the next start removes it.
 void trash_add_dir(struct log_env *env, const char *path);
-// The same for that of a deleted topic, which stays for `delay_ms`, also across a clean stop. Beyond TRASH_KEPT_MAX the oldest go.
-void trash_keep_dir(struct log_env *env, const char *path, int64_t delay_ms);
-// No suspension. Everything is due now, because space is short. Returns how many kept directories that concerns.
-uint32_t trash_hurry(struct log_env *env);
+// The same for that of a deleted topic, which stays for its delay, also across a clean stop. Beyond TRASH_KEPT_MAX the oldest go.
+void trash_keep_dir(struct log_env *env, const char *path, const struct removed_file *note);
+// When the oldest kept directory was deleted, in ms of the epoch and at least 1. 0: none is kept.
+int64_t trash_kept_since_ms(const struct log_env *env);
+// No suspension. The oldest kept directories are due now, until they make up `bytes`, but none that was deleted after `until_ms`.
+// Returns their number.
+uint32_t trash_give_way(struct log_env *env, uint64_t bytes, int64_t until_ms);
+// Fiber, never beside trash_empty. Kept directories that are not in their place no longer count in env->kept_bytes.
+void trash_recount(struct log_env *env);
 // Fiber. Adds the directories in `dir` that deletions of an earlier run left behind. The delay of those that were kept begins
 // again, as in Kafka. 0 or -errno.
 int trash_add_left(struct log_env *env, const char *dir);
 // Fiber. Whether `name` in `dir` is a long file of a segment that an earlier life removed, and did not get to: it goes when its
 // shard runs, so that a start does not wait for it. False: it is the caller's, as it is where less than a GiB is left.
 bool trash_add_left_file(struct log_env *env, const char *dir, const char *name);
-// The shard runs: what was left is due from now on. No suspension.
+// The shard runs, or space is short: all but the kept directories is due from now on. No suspension.
 void trash_begin(struct log_env *env);
 // `s` is being freed: from here on nobody reads it.
 void trash_unread(struct trash *t);
