@@ -14,7 +14,7 @@ static XXH128_hash_t chain(XXH128_hash_t before, struct record_bytes b)
     return XXH3_128bits(words, sizeof(words));
 }
 
-static struct record_hash hash_of(int32_t partition, int64_t timestamp, const struct record *r)
+struct record_hash record_hash_of(int32_t partition, int64_t timestamp, const struct record *r)
 {
     XXH128_hash_t h = {(uint64_t)partition, (uint64_t)timestamp};
     struct record_header header;
@@ -38,7 +38,7 @@ bool record_set_add(struct record_set *s, int32_t partition, int64_t timestamp, 
 {
     if (s->n == INT32_MAX || !VEC_ROOM(s->v, s->n, s->cap))
         return false;
-    s->v[s->n] = hash_of(partition, timestamp, r);
+    s->v[s->n] = record_hash_of(partition, timestamp, r);
     s->v[s->n].place = s->n + 1;
     s->n++;
     s->sorted = false;
@@ -53,7 +53,7 @@ uint32_t record_set_take(struct record_set *s, uint32_t after, int32_t partition
     if (!s->sorted)
         qsort(s->v, s->n, sizeof(*s->v), compare);
     s->sorted = true;
-    struct record_hash h = hash_of(partition, timestamp, r);
+    struct record_hash h = record_hash_of(partition, timestamp, r);
     h.place = after + 1;
     uint32_t at = SL_LOWER_BOUND(uint32_t, i, s->n, compare(&s->v[i], &h) < 0);
     if (at == s->n || s->v[at].high != h.high || s->v[at].low != h.low)

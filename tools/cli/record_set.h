@@ -14,6 +14,9 @@ struct record_set {
     bool sorted;
 };
 
+// Without a place.
+struct record_hash record_hash_of(int32_t partition, int64_t timestamp, const struct record *r);
+
 // False: there is no memory for it.
 bool record_set_add(struct record_set *s, int32_t partition, int64_t timestamp, const struct record *r);
 // Takes the first such record out whose place is above `after`, and returns that place. 0: none is left.

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "tools/cli/commands.h"
+#include "engine/base/must.h"
 #include "engine/client/reader.h"
 #include "engine/config/mirror_setting.h"
 #include "engine/config/registry_setting.h"
@@ -17,15 +18,33 @@ struct copying {
     struct copy_target target;
     config_list settings; // the source's
     new_topic made;
-    struct fiber_mutex lock; // of the target: several leaders may bring records
+    struct fiber_mutex lock;   // of the target: several leaders may bring records
+    struct reader_part *parts; // of the source
+    bool *removed;             // for each of them: an offset so far has lost its record
 };
+
+static bool note_removals(void *arg, const struct reader_part *p, const uint8_t *batch,
+                          const struct batch_info *b)
+{
+    struct copying *x = arg;
+    (void)batch;
+    x->removed[p - x->parts] |= b->base_offset > p->at || b->record_count <= b->last_offset_delta;
+    return true;
+}
+
+static void note_deleted(void *arg, const struct reader_part *p, int64_t next)
+{
+    struct copying *x = arg;
+    x->removed[p - x->parts] |= next > p->at;
+}
 
 static bool take(void *arg, const struct reader_record *r)
 {
     struct copying *x = arg;
     fiber_lock(&x->lock);
     bool more =
-        copy_target_take(&x->target, (struct copy_record){r->part->partition, r->codec, r->timestamp, &r->r});
+        copy_target_take(&x->target, (struct copy_record){r->part->partition, r->codec, r->timestamp, &r->r,
+                                                          r->offset, x->removed[r->part - x->parts]});
     fiber_unlock(&x->lock);
     return more;
 }
@@ -183,13 +202,23 @@ static bool open_target(struct copying *x, const struct kp_metadata_response_met
 static int read_source(struct copying *x, const struct client_part *begin, const struct client_part *end,
                        uint32_t n)
 {
-    struct reader r = {.client = x->c->client, .parts_n = n, .committed = true, .take = take, .arg = x};
-    r.parts = arena_zalloc(&x->c->arena, n * sizeof(*r.parts));
-    for (uint32_t i = 0; i < n; i++)
+    struct reader r = {.client = x->c->client,
+                       .parts_n = n,
+                       .committed = true,
+                       .take = take,
+                       .take_batch = note_removals,
+                       .arg = x,
+                       .deleted = note_deleted,
+                       .deleted_arg = x};
+    r.parts = x->parts = must_array(&x->c->arena, n, sizeof(*r.parts));
+    x->removed = must_array(&x->c->arena, n, sizeof(*x->removed));
+    for (uint32_t i = 0; i < n; i++) {
+        x->removed[i] = begin[i].offset > 0;
         r.parts[i] = (struct reader_part){.topic = begin[i].topic,
                                           .partition = begin[i].partition,
                                           .at = begin[i].offset,
                                           .until = end[i].offset};
+    }
     if (x->target.writing) // what the survey has missed, this pass misses too
         omissions_watch(x->c, &r, true);
     int rc = reader_run(&r);
@@ -211,7 +240,7 @@ static int copy_all(struct copying *x, const char *name)
         return CLI_FAILED;
     // What precedes a corrupt batch is still copied, and the second pass reports the batch.
     rc = read_source(x, begin, end, n);
-    if ((rc != -EBADMSG && !topic_responded(c, rc)) || !copy_target_begin(&x->target))
+    if ((rc != -EBADMSG && !topic_responded(c, rc)) || !copy_target_begin(&x->target, false))
         return CLI_FAILED;
     bool complete = topic_responded(c, read_source(x, begin, end, n));
     copy_target_end(&x->target, complete);

@@ -21,6 +21,11 @@ static int64_t limit_of(struct cli *c, const config_list *settings, const char *
     return n < 0 ? INT64_MAX : n;
 }
 
+int64_t copy_settings_limit(const struct copy_target *t, const char *key)
+{
+    return limit_of(t->c, &t->settings, key);
+}
+
 static bool has_word(const config_list *settings, const char *key, const char *word)
 {
     struct kp_str value = config_list_value(settings, key);
@@ -246,11 +251,16 @@ static bool check_sizes(struct copy_target *t)
                            "a partition's size without compression is");
 }
 
-bool copy_settings_check(struct copy_target *t)
+bool copy_settings_check(struct copy_target *t, bool ask)
 {
     uint32_t failures = t->c->failures;
-    bool ask = check_timestamps(t);
+    ask |= check_timestamps(t);
     ask |= check_sizes(t);
+    if (!t->compacts && t->source && has_word(t->source, "cleanup.policy", "compact") &&
+        t->existing > t->skipped && t->survey.records)
+        cli_warn("topic %s is not compacted, so keys are not compared: the source's values follow its own, "
+                 "even if they are older",
+                 t->topic);
     if (t->survey.keyless && has_word(&t->settings, "cleanup.policy", "compact"))
         cli_error(t->c,
                   "with cleanup.policy=compact, topic %s would refuse %" PRIu64

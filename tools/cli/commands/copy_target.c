@@ -5,7 +5,6 @@
 
 #include "engine/base/machine.h"
 #include "engine/base/must.h"
-#include "engine/client/reader.h"
 #include "tools/cli/progress.h"
 
 enum { PAIRS_MAX = 1 << 24 };
@@ -38,6 +37,9 @@ static bool remember(void *arg, const struct reader_record *r)
     struct copy_target *t = x->t;
     int64_t timestamp = r->appended ? BATCH_NO_TIMESTAMP : r->timestamp;
     progress_show(t->c, ++t->existing, 0);
+    bool for_keys = t->by_key && x->among_others;
+    if (for_keys)
+        copy_keys_remember(&t->keys, r);
     // Among other producers' records, equal contents alone do not show that one is a copy.
     if (timestamp == BATCH_NO_TIMESTAMP && x->among_others) {
         t->uncompared = "they lack their producers' timestamps";
@@ -48,47 +50,141 @@ static bool remember(void *arg, const struct reader_record *r)
         record_set_add(&t->present, t->keeps_partitions ? r->part->partition : -1, timestamp, &r->r))
         return true;
     t->uncompared = "they are too many for this machine's memory";
-    return false;
+    return for_keys;
 }
 
-// A quarter of the memory, because sorting takes as much again.
-static uint64_t most_remembered(void)
+static bool remember_key(void *keys, const struct reader_record *r)
+{
+    copy_keys_remember(keys, r);
+    return true;
+}
+
+// For the records, for sorting them, and for the keys.
+static uint64_t quarter_of_memory(void)
 {
     struct machine m;
     machine_read(&m, "");
-    return m.memory ? m.memory / 4 / sizeof(struct record_hash) : UINT64_MAX;
+    return m.memory ? m.memory / 4 : UINT64_MAX;
+}
+
+struct client_part *copy_target_parts(struct copy_target *t)
+{
+    struct client_part *parts = must_array(&t->c->arena, (size_t)t->partitions, sizeof(*parts));
+    for (int32_t i = 0; i < t->partitions; i++)
+        parts[i] = (struct client_part){.topic = t->topic, .partition = i, .time = CLIENT_LATEST};
+    return parts;
+}
+
+// Reads each of the `n` partitions from one offset to the other. Returns why that failed, or NULL.
+static const char *read_between(struct copy_target *t, struct reader r, const struct client_part *from,
+                                const struct client_part *until, uint32_t n)
+{
+    r.client = t->client;
+    r.parts = must_array(&t->c->arena, n, sizeof(*r.parts));
+    for (uint32_t i = 0; i < n; i++)
+        if (!from[i].error && !until[i].error && from[i].offset < until[i].offset)
+            r.parts[r.parts_n++] = (struct reader_part){.topic = t->topic,
+                                                        .partition = from[i].partition,
+                                                        .at = from[i].offset,
+                                                        .until = until[i].offset};
+    return r.parts_n && reader_run(&r) ? cli_text(t->c, kp_str_of(client_error(t->client))) : NULL;
+}
+
+// Of the partitions that are written to, or of the others.
+struct offsets {
+    struct client_part *begin, *stable, *end;
+    uint32_t n;
+    bool open; // a transaction is
+};
+
+// 0, with each partition's own error inside, or -errno with client_error.
+static int list_offsets(struct copy_target *t, bool wanted, struct offsets *o)
+{
+    *o = (struct offsets){copy_target_parts(t), copy_target_parts(t), copy_target_parts(t)};
+    for (int32_t i = 0; i < t->partitions; i++) {
+        o->begin[o->n].partition = o->stable[o->n].partition = o->end[o->n].partition = i;
+        o->n += wanted == (!t->wanted || t->wanted[i]);
+    }
+    int rc = o->n ? topic_ends(t->client, o->begin, o->end, o->n) : 0;
+    if (o->n && !rc)
+        rc = client_list_offsets(t->client, o->stable, o->n, true);
+    for (uint32_t i = 0; i < o->n; i++) {
+        struct client_part *end = &t->ends[o->end[i].partition];
+        *end = o->end[i];
+        if (rc || o->begin[i].error || o->stable[i].error)
+            end->error = KERR_UNKNOWN_SERVER_ERROR;
+        o->open |= !end->error && o->stable[i].offset < end->offset;
+    }
+    return rc;
+}
+
+static void read_keys(struct copy_target *t, bool committed, const struct offsets *o)
+{
+    const struct reader r = {.committed = committed, .take = remember_key, .arg = &t->keys};
+    const char *failure =
+        read_between(t, r, committed ? o->begin : o->stable, committed ? o->stable : o->end, o->n);
+    t->keys.unknown = failure ? failure : t->keys.unknown;
+    if (!committed && o->open)
+        cli_warn("a transaction is open in topic %s: the records from its start on count as committed. If "
+                 "they are aborted, run the command again",
+                 t->topic);
+}
+
+// A key has another partition if the topic was created again with more or fewer.
+static void read_other_partitions(struct copy_target *t)
+{
+    struct offsets o;
+    if (!list_offsets(t, false, &o)) {
+        read_keys(t, true, &o);
+        read_keys(t, false, &o);
+    }
+    for (int32_t i = 0; i < t->partitions; i++)
+        if (t->ends[i].error)
+            t->keys.unknown = "a partition is unavailable";
 }
 
 static bool read_existing(struct copy_target *t)
 {
     struct cli *c = t->c;
-    uint32_t n = 0, all = (uint32_t)t->partitions;
-    struct client_part *begin = must_array(&c->arena, all, 3 * sizeof(*begin)), *end = begin + all,
-                       *stable = end + all;
-    for (int32_t i = 0; i < t->partitions; i++) {
-        begin[n] = end[n] = stable[n] =
-            (struct client_part){.topic = t->topic, .partition = i, .time = CLIENT_LATEST};
-        n += !t->wanted || t->wanted[i];
-    }
-    if (topic_ends(t->client, begin, end, n) || client_list_offsets(t->client, stable, n, true))
+    struct offsets o;
+    if (list_offsets(t, true, &o))
         return !cli_error(c, "%s", client_error(t->client));
-    if (!topic_known(c, begin, n) || !topic_known(c, end, n) || !topic_known(c, stable, n))
+    if (!topic_known(c, o.begin, o.n) || !topic_known(c, o.end, o.n) || !topic_known(c, o.stable, o.n))
         return false;
-    struct reading x = {t, most_remembered(), cli_flag(c, "skip-existing")};
-    struct reader r = {.client = t->client, .parts_n = n, .committed = true, .take = remember, .arg = &x};
-    r.parts = must_array(&c->arena, n, sizeof(*r.parts));
-    for (uint32_t i = 0; i < n; i++) {
-        r.parts[i] = (struct reader_part){.topic = t->topic,
-                                          .partition = begin[i].partition,
-                                          .at = begin[i].offset,
-                                          .until = stable[i].offset};
-        if (stable[i].offset < end[i].offset)
-            t->uncompared = "a transaction is open";
-    }
-    if (reader_run(&r))
-        t->uncompared = cli_text(c, kp_str_of(client_error(t->client)));
+    struct reading x = {t, quarter_of_memory() / sizeof(struct record_hash), cli_flag(c, "skip-existing")};
+    if (o.open)
+        t->uncompared = "a transaction is open";
+    const char *failure = read_between(t, (struct reader){.committed = true, .take = remember, .arg = &x},
+                                       o.begin, o.stable, o.n);
+    t->uncompared = failure ? failure : t->uncompared;
     progress_end();
+    if (t->by_key && failure)
+        t->keys.unknown = failure;
+    else if (t->by_key && x.among_others)
+        read_keys(t, false, &o);
+    else if (t->compacts && x.among_others && t->existing)
+        t->keys.unknown = "its cleanup.policy cannot be read";
+    if (t->by_key)
+        read_other_partitions(t);
     return true;
+}
+
+// It reads no record, and so needs no Read on the topic.
+static void warn_of_appending(struct copy_target *t)
+{
+    struct client_part *begin = copy_target_parts(t);
+    bool failed = topic_ends(t->client, begin, t->ends, (uint32_t)t->partitions) != 0;
+    bool has_records = false;
+    for (int32_t i = 0; i < t->partitions; i++) {
+        if (failed || begin[i].error)
+            t->ends[i].error = KERR_UNKNOWN_SERVER_ERROR;
+        has_records |= t->ends[i].error || begin[i].offset < t->ends[i].offset;
+    }
+    if (has_records)
+        cli_warn("--append puts the source's values after those in topic %s, so compaction keeps them even "
+                 "if they are older: "
+                 "--skip-existing keeps the topic's own",
+                 t->topic);
 }
 
 // `to`: the partition in the target; -1: any, so that the record has no order to keep.
@@ -106,6 +202,22 @@ static bool is_present(struct copy_target *t, struct copy_record r, int32_t to)
     pair->missed |= !place;
     pair->place = place;
     return place && !(t->compacts && pair->missed);
+}
+
+// In the survey it is not known yet which keys stay, so there only what the topic has is left out.
+static bool is_left_out(struct copy_target *t, struct copy_record r, int32_t to)
+{
+    bool key_decides = copy_keys_has(&t->keys, r.r) && cli_flag(t->c, "skip-existing");
+    bool present = key_decides
+                       ? record_set_take(&t->present, 0, t->keeps_partitions ? to : -1, r.timestamp, r.r) != 0
+                       : is_present(t, r, to);
+    if (t->by_key && !t->writing)
+        copy_keys_survey(t, r, to, present);
+    if (!key_decides || !t->writing)
+        return present;
+    bool admitted = copy_keys_admits(&t->keys, r, to, present);
+    t->superseded += !admitted && !present;
+    return !admitted;
 }
 
 static bool check_existing(struct copy_target *t)
@@ -132,7 +244,15 @@ bool copy_target_open(struct copy_target *t)
     t->begun_n = SL_MIN((size_t)t->partitions * (t->keeps_partitions ? 1 : (size_t)t->source_partitions),
                         (size_t)PAIRS_MAX);
     t->begun = must_array(&t->c->arena, t->begun_n, sizeof(*t->begun));
-    return copy_settings_read(t) && (t->missing || appends_all(t) || read_existing(t));
+    t->ends = copy_target_parts(t);
+    t->keys.bytes_max = quarter_of_memory();
+    if (!copy_settings_read(t))
+        return false;
+    t->by_key |= t->compacts && t->settings.configs_n > 0;
+    t->compacts |= t->by_key;
+    if (!t->missing && appends_all(t) && t->compacts)
+        warn_of_appending(t);
+    return t->missing || appends_all(t) || read_existing(t);
 }
 
 // ---- the survey -----------------------------------------------------------------------------------------------------------
@@ -214,10 +334,11 @@ static bool create(struct copy_target *t)
     return !cli_error(t->c, "topic %s was created, but has no leader yet", t->topic);
 }
 
-bool copy_target_begin(struct copy_target *t)
+bool copy_target_begin(struct copy_target *t, bool ask)
 {
     progress_end();
-    if (!check_existing(t) || !copy_settings_check(t) || (t->missing && !create(t)))
+    if (!check_existing(t) || !copy_settings_check(t, copy_keys_judge(t) || ask) ||
+        (t->missing && !create(t)))
         return false;
     if (t->skipped)
         cli_note(t->c, "skipping %" PRIu64 " records that topic %s already has", t->skipped, t->topic);
@@ -258,7 +379,7 @@ bool copy_target_take(struct copy_target *t, struct copy_record r)
         to = writer_partition(r.r->key.p, (size_t)r.r->key.len, t->partitions);
     if (t->codec >= 0)
         r.codec = (unsigned)t->codec;
-    if (is_present(t, r, to))
+    if (is_left_out(t, r, to))
         t->skipped++;
     else if (t->writing)
         write_record(t, r, to);
@@ -279,6 +400,11 @@ void copy_target_end(struct copy_target *t, bool complete)
                   : appends_all(t) ? "; with --skip-existing the command adds only what the target lacks"
                                    : "; run the same command again for the rest, with --skip-existing if the "
                                      "source has deleted records since");
+    if (t->superseded)
+        cli_note(t->c, "%" PRIu64 " records were left out, because topic %s has later ones of their keys",
+                 t->superseded, t->topic);
+    if (t->compacts && t->w.records && !t->rc)
+        copy_keys_report_others(t, t->by_key && !appends_all(t));
     copy_settings_apply_deferred(t, complete && !t->rc);
 }
 
@@ -287,4 +413,5 @@ void copy_target_close(struct copy_target *t)
     writer_close(&t->w);
     batch_builder_destroy(&t->trial);
     record_set_free(&t->present);
+    copy_keys_free(&t->keys);
 }

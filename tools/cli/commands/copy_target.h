@@ -7,6 +7,7 @@
 #ifndef SLUICE_TOOLS_CLI_COMMANDS_COPY_TARGET_H
 #define SLUICE_TOOLS_CLI_COMMANDS_COPY_TARGET_H
 
+#include "engine/client/reader.h"
 #include "engine/client/writer.h"
 #include "tools/cli/commands/topic.h"
 #include "tools/cli/record_set.h"
@@ -16,6 +17,8 @@ struct copy_record {
     unsigned codec;    // of its batch there
     int64_t timestamp;
     const struct record *r;
+    int64_t position;   // not negative; it rises within a partition, and is the same in both passes
+    bool after_removal; // records before it may have been copied earlier, and removed from the source since
 };
 
 // Of the records that are to be written. Sizes are bytes, and times ms of the epoch.
@@ -27,6 +30,13 @@ struct copy_survey {
     struct copy_size {
         int64_t least, most; // compressed records count as nothing, or with their plain size
     } * sizes;               // by the target's partition
+};
+
+// The keys of a compacted target.
+struct copy_keys {
+    struct copy_key *table;
+    uint64_t n, bytes_max;
+    const char *unknown; // why some may be missing; NULL: none is
 };
 
 enum { COPY_SETTINGS_MAX = 8 };
@@ -42,6 +52,7 @@ struct copy_target {
     new_topic *missing;        // how to create it; NULL: it exists
     const config_list *source; // the source topic's settings; NULL: it is deleted
     const char *advice;        // follows the refusal of a topic with other records
+    bool by_key; // a key's last record is its value; copy_target_open also sets it if the topic is compacted
 
     int codec; // of --compress; -1: the source's
     config_list settings;
@@ -65,6 +76,10 @@ struct copy_target {
     size_t begun_n;
     bool reorders; // a missing record precedes one that is present
 
+    struct copy_keys keys;
+    uint64_t superseded;      // skipped records that the topic lacks
+    struct client_part *ends; // by partition, before the copy
+
     struct writer w;
     int rc; // of the writer
 };
@@ -75,18 +90,37 @@ bool copy_target_open(struct copy_target *t);
 // These two report nothing. False: the writer has failed, which copy_target_end reports.
 bool copy_target_take(struct copy_target *t, struct copy_record r);
 bool copy_target_flush(struct copy_target *t);
-bool copy_target_begin(struct copy_target *t);
+// `ask`: the command has warned of something that a person should confirm.
+bool copy_target_begin(struct copy_target *t, bool ask);
 // Flushes. `complete`: the whole source was read.
 void copy_target_end(struct copy_target *t, bool complete);
+// All its partitions, to ask for their ends. In the command's arena.
+struct client_part *copy_target_parts(struct copy_target *t);
 // In any state.
 void copy_target_close(struct copy_target *t);
+
+// ---- copy_keys.c, in the order of their use. `to`: the record's partition in the target. `present`: the target has that record.
+// For the target's records, in order within each partition.
+void copy_keys_remember(struct copy_keys *keys, const struct reader_record *r);
+// Whether one of those had this record's key.
+bool copy_keys_has(const struct copy_keys *keys, const struct record *r);
+void copy_keys_survey(struct copy_target *t, struct copy_record r, int32_t to, bool present);
+// Decides which keys keep their values, and warns. Returns whether to ask before writing.
+bool copy_keys_judge(struct copy_target *t);
+// Whether --skip-existing writes the record.
+bool copy_keys_admits(const struct copy_keys *keys, struct copy_record r, int32_t to, bool present);
+// Warns if others have written since `ends`. `fails`: it is an error if the copy has replaced one of their values.
+void copy_keys_report_others(struct copy_target *t, bool fails);
+void copy_keys_free(struct copy_keys *keys);
 
 // ---- copy_settings.c
 // Sets `settings`, `batch_max`, `stored_codec` and `compacts`, and defers what an interrupted attempt has left lifted.
 bool copy_settings_read(struct copy_target *t);
 bool copy_settings_is_deferred(const struct copy_target *t, struct kp_str key);
-// Holds the survey against the settings. Those of a missing topic are changed to fit.
-bool copy_settings_check(struct copy_target *t);
+// Holds the survey against the settings. Those of a missing topic are changed to fit. `ask`: a warning already calls for a question.
+bool copy_settings_check(struct copy_target *t, bool ask);
+// The topic's value of a numeric key. INT64_MAX: there is no limit, or it is not known.
+int64_t copy_settings_limit(const struct copy_target *t, const char *key);
 void copy_settings_apply_deferred(struct copy_target *t, bool complete);
 
 #endif

@@ -1,20 +1,27 @@
 // `sluice topic restore` copies the committed records from the directories of a deleted topic into a topic.
 #include "tools/cli/commands/topic.h"
 
+#include <inttypes.h>
+
 #include "engine/base/must.h"
 #include "tools/cli/commands/copy_target.h"
 #include "tools/cli/deleted_log.h"
+
+#define MIN_LAG "min.compaction.lag.ms"
+static const int64_t CENTURY_MS = INT64_C(36525) * 24 * 3600 * 1000;
 
 struct restore {
     struct cli *c;
     const char *topic;
     struct deleted_log *logs; // by partition; `dir` is NULL for one that was not given
     int32_t partitions;
-    bool counted;    // a directory says how many the topic had
-    int64_t cleanup; // as in removed_file.h
+    bool counted;                    // a directory says how many the topic had
+    int64_t cleanup;                 // as in removed_file.h
+    const struct removed_file *lags; // a note that has the settings of compaction; NULL: none
     struct copy_target target;
     new_topic made;
     int32_t partition; // that is being read
+    int64_t position;  // records so far in this pass
 };
 
 // ---- the source -----------------------------------------------------------------------------------------------------------
@@ -57,6 +64,7 @@ static bool open_logs(struct restore *x)
         named = sl_uuid_is_zero(&l->topic_id) ? named : l;
         x->partitions = SL_MAX(x->partitions, SL_MAX(l->partition + 1, (int32_t)l->note.partitions));
         x->cleanup = l->note.cleanup ? l->note.cleanup : x->cleanup;
+        x->lags = l->note.max_lag_ms ? &l->note : x->lags;
         x->counted |= l->note.partitions > 0;
     }
     x->logs = must_array(&c->arena, (size_t)x->partitions, sizeof(*x->logs));
@@ -69,13 +77,38 @@ static bool open_logs(struct restore *x)
 }
 
 // ---- the target -----------------------------------------------------------------------------------------------------------
+// Adds the setting, unless the brokers' default is the same. Returns how many it has added.
+static uint32_t unless_default(struct restore *x, struct client_setting *out, const char *key, int64_t value)
+{
+    char text[24];
+    if (x->target.settings.configs_n > 0 &&
+        SL_MIN(copy_settings_limit(&x->target, key), CENTURY_MS) == SL_MIN(value, CENTURY_MS))
+        return 0;
+    (void)snprintf(text, sizeof(text), "%" PRId64, value);
+    *out = (struct client_setting){key, cli_text(x->c, kp_str_of(text))};
+    cli_note(x->c, "topic %s gets %s=%s", x->topic, key, text);
+    return 1;
+}
+
 // The records keep their timestamps, so the brokers' default retention might delete them again. `policy` NULL: the brokers' default.
 static new_topic planned(struct restore *x, int16_t replicas, const char *policy)
 {
-    const struct client_setting settings[] = {
+    struct client_setting settings[6] = {
         {"retention.ms", "-1"}, {"retention.bytes", "-1"}, {"cleanup.policy", policy}};
-    return client_new_topic(x->topic, x->partitions, replicas, settings, SL_ARRAY_LEN(settings) - !policy,
-                            &x->c->arena);
+    uint32_t n = policy ? 3 : 2;
+    if (policy ? strstr(policy, "compact") != NULL : x->target.by_key) {
+        n += unless_default(x, &settings[n], MIN_LAG, x->lags ? x->lags->min_lag_ms : CENTURY_MS);
+        n += unless_default(x, &settings[n], "max.compaction.lag.ms",
+                            x->lags ? x->lags->max_lag_ms : INT64_MAX);
+        if (x->lags)
+            n += unless_default(x, &settings[n], "delete.retention.ms", x->lags->tombstone_ms);
+        else
+            cli_warn("the directories do not name the topic's " MIN_LAG
+                     ", so compaction is suspended: resume it with `sluice topic alter %s --unset " MIN_LAG
+                     "`, or set the old value",
+                     x->topic);
+    }
+    return client_new_topic(x->topic, x->partitions, replicas, settings, n, &x->c->arena);
 }
 
 // The deleted topic's; NULL: its directories do not say.
@@ -99,20 +132,28 @@ static bool open_target(struct restore *x, int16_t replicas)
     int16_t error = (int16_t)(m.topics_n == 1 ? m.topics[0].error_code : KERR_UNKNOWN_SERVER_ERROR);
     if (error && error != KERR_UNKNOWN_TOPIC_OR_PARTITION)
         return !cli_refused(c, "topic", x->topic, error, KP_STR_NULL);
-    if (!error && m.topics[0].partitions_n < x->partitions)
+    t->partitions = error ? x->partitions : m.topics[0].partitions_n;
+    if (t->partitions != x->partitions && x->counted && x->cleanup & REMOVED_COMPACTS)
+        cli_warn("with %d partitions instead of %d, producers put a key in another partition than its old "
+                 "records, and compaction keeps both. "
+                 "To place the records by key, give the topic its old settings, restore into a new topic "
+                 "NEW, and run `sluice copy NEW --as %s --skip-existing`",
+                 t->partitions, x->partitions, x->topic);
+    if (t->partitions < x->partitions)
         return !cli_error(c,
                           "topic %s has %d partitions, and the deleted one had %d: add them with `sluice "
                           "topic alter %s -p %d`",
-                          x->topic, m.topics[0].partitions_n, x->partitions, x->topic, x->partitions);
+                          x->topic, t->partitions, x->partitions, x->topic, x->partitions);
     // The other partitions may have any records, so each broker can restore its own.
-    bool *wanted = must_array(&c->arena, (size_t)x->partitions, sizeof(*wanted));
+    bool *wanted = must_array(&c->arena, (size_t)t->partitions, sizeof(*wanted));
     for (int32_t i = 0; i < x->partitions; i++)
         wanted[i] = x->logs[i].dir != NULL;
     // Whether the records allow compaction is known only after the survey: see restore_policy.
     x->made = planned(x, replicas, old_policy(x) ? "delete" : NULL);
     t->client = c->client;
     t->topic = x->topic;
-    t->partitions = t->source_partitions = x->partitions;
+    t->source_partitions = x->partitions;
+    t->by_key = x->cleanup & REMOVED_COMPACTS; // a topic that a client has created again lacks the policy
     t->keeps_partitions = true;
     t->wanted = wanted;
     t->missing = error ? &x->made : NULL;
@@ -124,7 +165,14 @@ static bool open_target(struct restore *x, int16_t replicas)
 static bool take(void *arg, unsigned codec, int64_t timestamp, const struct record *r)
 {
     struct restore *x = arg;
-    return copy_target_take(&x->target, (struct copy_record){x->partition, codec, timestamp, r});
+    return copy_target_take(&x->target,
+                            (struct copy_record){x->partition, codec, timestamp, r, x->position++});
+}
+
+static bool target_compacts(struct restore *x)
+{
+    const char *policy = cli_text(x->c, config_list_value(&x->target.settings, "cleanup.policy"));
+    return policy && strstr(policy, "compact");
 }
 
 static void restore_policy(struct restore *x)
@@ -132,12 +180,13 @@ static void restore_policy(struct restore *x)
     const char *policy = old_policy(x);
     bool compacted = x->cleanup & REMOVED_COMPACTS;
     if (!x->target.missing) {
-        if (policy && x->target.settings.configs_n > 0 && compacted != x->target.compacts)
+        if (policy && x->target.settings.configs_n > 0 && compacted != target_compacts(x))
             cli_warn("the deleted topic had cleanup.policy=%s, but topic %s is %scompacted", policy, x->topic,
                      compacted ? "not " : "");
     } else if (!policy) {
         cli_note(x->c,
                  "the directories do not name the topic's cleanup.policy: it gets the brokers' default");
+        x->made = planned(x, x->made.replication_factor, NULL);
     } else if (compacted && x->target.survey.keyless) {
         cli_warn("cleanup.policy=%s is not restored, because it would refuse records without a key", policy);
     } else {
@@ -147,14 +196,63 @@ static void restore_policy(struct restore *x)
     }
 }
 
+// Whether an existing topic would compact records that the deleted one still kept. False: reported.
+static bool check_lag(struct restore *x, bool *ask)
+{
+    const struct copy_survey *s = &x->target.survey;
+    int64_t now = reactor_wall_ms(reactor_current());
+    int64_t lag = copy_settings_limit(&x->target, MIN_LAG);
+    char text[1024];
+    if (x->target.missing || !(x->cleanup & REMOVED_COMPACTS) || !target_compacts(x) || s->oldest < 0)
+        return true;
+    bool at_once = now - s->oldest >= lag;
+    if (!x->lags && at_once)
+        cli_warn("topic %s has " MIN_LAG "=%" PRId64
+                 ": if the deleted one had more, compaction removes history that it kept",
+                 x->topic, lag);
+    if (!x->lags || lag >= x->lags->min_lag_ms || now - s->newest >= x->lags->min_lag_ms)
+        return true;
+    bool above_max = x->lags->min_lag_ms > copy_settings_limit(&x->target, "max.compaction.lag.ms");
+    (void)snprintf(text, sizeof(text),
+                   "topic %s has " MIN_LAG "=%" PRId64
+                   ", so compaction may remove history that the deleted one kept. "
+                   "To keep it, first run `sluice topic alter %s " MIN_LAG "=%" PRId64 "%s`",
+                   x->topic, lag, x->topic, x->lags->min_lag_ms,
+                   above_max ? " max.compaction.lag.ms=9223372036854775807" : "");
+    if (at_once && !cli_flag(x->c, "yes"))
+        return !cli_error(x->c, "%s; --yes accepts the loss", text);
+    cli_warn("%s", text);
+    *ask = true;
+    return true;
+}
+
+// They cannot be put before the local ones afterwards. Returns whether to ask.
+static bool warn_of_remote_records(const struct restore *x)
+{
+    char id[SL_UUID_TEXT_LEN + 1];
+    for (const struct deleted_log *l = x->logs; l < x->logs + x->partitions; l++) {
+        if (!l->dir || l->note.log_start == l->note.local_start || x->target.existing)
+            continue;
+        sl_uuid_to_text(&l->topic_id, id);
+        cli_warn("older records are only in the remote store. To keep the order, copy them first, from a "
+                 "broker that "
+                 "`sluice tier restore -c FILE -- %s` makes (docs/TIERED.md)",
+                 id);
+        return true;
+    }
+    return false;
+}
+
 // False: reported.
 static bool prepare(struct restore *x)
 {
     for (x->partition = 0; x->partition < x->partitions; x->partition++)
         if (x->logs[x->partition].dir)
             deleted_log_preview(&x->logs[x->partition], take, x);
+    x->position = 0;
     restore_policy(x);
-    if (!copy_target_begin(&x->target))
+    bool ask = warn_of_remote_records(x);
+    if (!check_lag(x, &ask) || !copy_target_begin(&x->target, ask))
         return false;
     if (x->target.missing)
         cli_note(

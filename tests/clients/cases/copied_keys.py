@@ -1,0 +1,228 @@
+"""What a consumer of a compacted topic sees after `sluice copy` or `topic restore`, and the next compaction.
+SLUICE_TEST_SEED draws other topics."""
+
+import itertools
+import json
+import os
+import random
+import re
+import signal
+import subprocess
+import time
+
+from cases.copies import LARGE, Source
+from cases.deleted_topics import delete, replica, write
+from lib import spec
+from lib.by_hand import Transactions
+from lib.results import check, same
+from lib.wait import wait_until
+
+HOUR, DAY = 3_600_000, 86_400_000
+CONFIG = {"log.segment.delete.delay.ms": HOUR, "transaction.state.log.num.partitions": 1, "log.retention.ms": -1, "log.roll.ms": HOUR}
+CONFIG |= {"log.cleaner.backoff.ms": 50, "log.cleaner.min.cleanable.ratio": 0, "log.initial.task.delay.ms": 0}
+CONFIG |= {"log.message.timestamp.after.max.ms": 2**62}
+COMPACT, LAG = "cleanup.policy=compact", "min.compaction.lag.ms"
+NOW = int(time.time() * 1000)
+LATER = itertools.count(NOW + DAY, DAY)
+
+
+def records(s, target):
+    return [(r["key"], r["value"]) for r in s.rows(target) if r["key"] != "roll"]
+
+
+def produce(s, target, rows):
+    s.cli.run("produce", s.name + target, "--jsonl", data="\n".join(map(json.dumps, rows)).encode())
+
+
+def compact(s, target, partitions=1):
+    """Returns what is left of each key. A record of a later day closes the active segment."""
+    s.cli.run("topic", "alter", s.name + target, COMPACT, f"{LAG}=0", "--yes")
+    for p in range(partitions):
+        write(s.broker, s.name + target, p, [(b"roll", b"")], timestamp=next(LATER))
+
+    def is_compacted():
+        found = [(r["partition"], r["key"]) for r in s.rows(target) if r["key"] != "roll"]
+        return len(found) == len(set(found))
+
+    wait_until(is_compacted, 120, f"the compaction of {s.name}{target}")
+    return sorted(records(s, target), key=lambda r: r[0])
+
+
+def follow(s, said):
+    s.cli.run(*re.findall("`sluice (topic alter .*?)`", said)[-1].split(), "--yes")
+
+
+def draw_records(rng, count, name, since):
+    """Some are tombstones, and some values recur."""
+    return [{"key": f"k{rng.randrange(30)}", "value": rng.choice([None, "on", f"{name}{i}", f"{name}{i}"]), "timestamp": since + i // 3}
+            for i in range(count)]
+
+
+def transact(s, rng, target, table):
+    producer = Transactions(spec.Apis(s.ctx.deps / "jars"), s.broker, s.name + target, s.name + target)
+    for i in range(4):
+        key, commits = f"t{rng.randrange(3)}", rng.random() < 0.5
+        producer.write([(key.encode(), f"{target}{i}".encode())])
+        producer.end(commits)
+        if commits:
+            table[key] = f"{target}{i}"
+
+
+def drawn(s, rng):
+    """Applications have written to the target already. Each key ends up once, with their value if they wrote one."""
+    partitions, others, lag = rng.randint(1, 3), rng.randint(1, 4), rng.choice([0, 90 * DAY])
+    s.cli.run("topic", "alter", s.name, COMPACT, f"{LAG}={lag}", "--yes", *["-p", partitions] * (partitions > 1))
+    s.create("1", *[COMPACT] * (not s.restores or rng.random() < 0.6), partitions=others)
+    # Only a restore knows that the target's records are the newer ones, whatever their timestamps.
+    tables = {}
+    for target, count, age in (("", 200, 30), ("1", 20, rng.choice([1, 40]) if s.restores else 1)):
+        rows = draw_records(rng, rng.randint(1, count), f"v{target}.", NOW - age * DAY)
+        produce(s, target, rows)
+        tables[target] = {r["key"]: r["value"] for r in rows}
+        if rng.random() < 0.5:
+            transact(s, rng, target, tables[target])
+    if not lag and rng.random() < 0.5:
+        compact(s, "", partitions)
+    if s.restores and others < partitions:
+        follow(s, s.to("1", status=1)[1])
+        others = partitions
+    if s.restores and lag and "cleanup.policy" in s.settings("1"):
+        follow(s, s.to("1", "--skip-existing", status=1)[1])
+    said = s.to("1", "--skip-existing")[1]
+    same(0, s.to("1", "--skip-existing")[0], "records of a second run")
+    same(sorted((tables[""] | tables["1"]).items()), compact(s, "1", others), "the table")
+    counted = re.search(r"skipping (\d+) keys", said)
+    same(len(tables[""].keys() & tables["1"].keys()), int(counted[1]) if counted else 0, f"the skipped keys in {said}")
+
+
+def drawn_repeats(s, rng):
+    """Both sides are compacted at times, and one key of the target is an application's."""
+    partitions, table = rng.randint(1, 3), {"own": "new"}
+    s.cli.run("topic", "alter", s.name, COMPACT, "--yes")
+    s.create("1", COMPACT, partitions=partitions)
+    s.write([(b"own", b"old")], timestamp=NOW - 20 * DAY)
+    produce(s, "1", [{"key": "own", "value": "new"}])
+    for turn in range(4):
+        rows = draw_records(rng, rng.randint(1, 60), f"v{turn}.", NOW - 10 * DAY + turn * DAY)
+        produce(s, "", rows)
+        table |= {r["key"]: r["value"] for r in rows}
+        if rng.random() < 0.5:
+            compact(s, "")
+        s.to("1", "--skip-existing")
+        if turn == 3 or rng.random() < 0.5:
+            same(sorted(table.items()), compact(s, "1", partitions), f"the table after copy {turn}")
+
+
+def history(s):
+    """Of one record a day, those within the lag outlast the compaction of the others."""
+    s.cli.run("topic", "alter", s.name, COMPACT, f"{LAG}={10 * DAY + 12 * HOUR}", f"delete.retention.ms={9 * DAY}",
+              "min.cleanable.dirty.ratio=1", "--yes")
+    for age, codec in zip((13, 12, 11, 3, 2, 1), ("none", "gzip") * 3, strict=True):  # so that each stays a batch
+        s.write([(b"k", b"%d" % age)], timestamp=NOW - age * DAY, codec=codec)
+    s.to("1")
+    s.create("2", COMPACT, f"max.compaction.lag.ms={DAY}")
+    same(str(9 * DAY), s.settings("1").get("delete.retention.ms"), "the time for which tombstones stay")
+    follow(s, s.to("2", status=1)[1])
+    s.to("2")
+    for target in "12":
+        wait_until(lambda t=target: s.values(t).split()[0] not in ("13", "12"), 120, "the compaction")
+        same("11 3 2 1", s.values(target), "values")
+    s.dirs = [replica(s.ctx, s.dirs[0], "released")]
+    note = s.dirs[0] / "sluice.removed"
+    note.write_text(note.read_text().partition("deleted_ms=")[0])
+    said = s.to("3")[1]
+    check(int(s.settings("3")[LAG]) > NOW and s.values("3").endswith("11 3 2 1"), "a topic of an unknown lag is compacted")
+    follow(s, said)
+    wait_until(lambda: s.values("3") == "2 1", 120, "compaction to resume")
+
+
+def warnings(s):
+    s.cli.run("topic", "alter", s.name, COMPACT, "--yes")
+    s.write([(b"k", b"on"), (b"k", b"off")], timestamp=NOW - DAY)
+    for target, *settings in (("append",), ("open",), ("untimed", "message.timestamp.type=LogAppendTime")):
+        s.create(target, COMPACT, *settings)
+    check("warning: --append" not in s.to("append", "--append")[1], "a warning for an empty topic")
+    count, said = s.to("append", "--append")
+    check(count == 2 and "even if they are older" in said, said)
+    producer = Transactions(spec.Apis(s.ctx.deps / "jars"), s.broker, s.name, s.name + "open")
+    producer.write([(b"k", b"new")])
+    count, said = s.to("open", "--skip-existing")
+    check(count == 0 and "If they are aborted, run the command again" in said, said)
+    producer.end(False)
+    same(2, s.to("open", "--skip-existing")[0], "records after the abort")
+    s.write([(b"k", b"on")], "untimed")
+    count, said = s.to("untimed", "--skip-existing")
+    check(count == (0 if s.restores else 1) and "for 1 keys it is unknown" in said, said)
+
+
+def origins(s):
+    """Timestamps decide only once the source has lost records."""
+    s.cli.run("topic", "alter", s.name, COMPACT, "--yes")
+    s.write([(b"k", b"a"), (b"k", b"b")], timestamp=NOW - DAY)
+    s.create("1", COMPACT)
+    s.write([(b"k", b"other")], "1", timestamp=NOW - 2 * DAY)
+    said = s.to("1", "--skip-existing")[1]
+    check(s.values("1") == "other" and "1 of them have a later timestamp" in said and "unknown" not in said, said)
+    s.create("plain")
+    s.write([(b"k", b"other")], "plain")
+    check("keys are not compared" in s.to("plain", "--skip-existing")[1], "no warning for a target that has lost its policy")
+    compact(s, "")
+    check("for 1 keys it is unknown" in s.to("1", "--skip-existing")[1], "a guess is not reported")
+    same([("k", "b")], compact(s, "1"), "the table")
+    s.cli.run("topic", "alter", s.name, "-p", 2, "--yes")
+    wait_until(lambda: len(s.cli.rows("topic", "describe", s.name)) == 2, 60, "the new partition")
+    produce(s, "", [{"partition": 1, "key": "k", "value": "c"}])
+    s.create("2", COMPACT)
+    check("1 keys lie in several partitions" in s.to("2")[1], "partitions are merged silently")
+
+
+def placed_by_key(s):
+    """The advice for a topic that was created again with other partitions."""
+    s.cli.run("topic", "alter", s.name, COMPACT, "-p", 3, "--yes")
+    produce(s, "", [{"key": f"k{i}", "value": "old"} for i in range(10)])
+    s.dirs = delete(s.broker, s.cli, s.name)
+    s.create("", COMPACT, partitions=2)
+    produce(s, "", [{"key": f"k{i}", "value": "new"} for i in range(3)])
+    advice = re.search("`sluice (copy .*?)`", s.to("", status=1)[1])
+    check(advice, "no advice")
+    s.to("1")
+    s.cli.run(*advice[1].replace("NEW", s.name + "1").split())
+    produce(s, "", [{"key": f"k{i}", "value": "new"} for i in range(3, 8)])
+    same([(f"k{i}", "new" if i < 8 else "old") for i in range(10)], compact(s, "", 2), "the table")
+
+
+def concurrent_writes(s):
+    """A quota holds the command up between two codecs, until a signal has stopped it."""
+    for i, codec in enumerate(("none", "gzip") * 4):
+        s.write([(b"k%d" % i, LARGE)], codec=codec)
+    s.create("1", COMPACT)
+    quota = ("--client-id", "sluice")
+    s.cli.run("quota", "set", *quota, "producer_byte_rate=3000")
+    command = [s.cli.program, *s.words("1"), "--timeout", "300s"]
+    with subprocess.Popen(command, env=s.cli.env, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as copy:
+        try:
+            wait_until(lambda: s.rows("1"), 60, "the first record")
+            copy.send_signal(signal.SIGSTOP)
+            s.write([(b"k0", b"stays"), (b"k7", b"lost"), (b"other", b"stays")], "1")
+        finally:
+            s.cli.run("quota", "delete", *quota)
+            copy.send_signal(signal.SIGCONT)
+        said = copy.communicate(timeout=300)[1]
+    check(copy.returncode == 1 and "others wrote 3 records" in said and "1 keys that others wrote" in said, said)
+
+
+def run(ctx):
+    if ctx.upstream:
+        return
+    broker, first = ctx.broker(CONFIG), int(os.environ.get("SLUICE_TEST_SEED", "1"))
+
+    def play(command, test, name, *args):
+        ctx.results.run(f"copied_keys/{command}/{name}", lambda: test(Source(ctx, broker, command, name), *args), ctx.logs)
+
+    for command, tests in (("copy", (warnings, origins)), ("restore", (warnings, history, placed_by_key, concurrent_writes))):
+        for test in tests:
+            play(command, test, test.__name__)
+    for seed in range(first, first + (30 if ctx.long else 3)):
+        for command, test in (("restore", drawn), ("copy", drawn), ("copy", drawn_repeats)):
+            play(command, test, f"{test.__name__}.{seed:04}", random.Random(f"{command} {seed}"))
+    broker.stop()

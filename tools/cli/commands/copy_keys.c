@@ -1,0 +1,328 @@
+// In a compacted topic the last record of a key replaces the others, so this file decides a copy key by key. See copy_target.h.
+//
+//   the target's last record of the key      what --skip-existing writes
+//   is in the source                         the source's records after that one
+//   was never in the source                  nothing
+//   may have left the source since a copy    all, unless the target's has a later timestamp; with a warning
+#include "tools/cli/commands/copy_target.h"
+
+#include <inttypes.h>
+#include <xxhash.h>
+
+#include "engine/base/must.h"
+#include "engine/base/table.h"
+
+// Only so many keys that the target lacks are checked for lying in several partitions of the source.
+enum { SOURCE_KEYS_MAX = 1 << 18 };
+
+// A key in one partition of the target.
+struct copy_key {
+    UT_hash_handle hh;
+    XXH128_hash_t key;
+    struct copy_key *next; // the same key in another partition
+    int32_t partition;
+    bool stays; // the source's records must not replace the target's
+    struct {
+        XXH128_hash_t hash;
+        int64_t timestamp;
+        bool exists;
+        bool appended; // the timestamp is the broker's, and not in the hash
+        bool copied;   // the source has an equal record
+    } last;            // the target's last record
+    struct {
+        int64_t newest;       // timestamp
+        int64_t resume_after; // the position of `last` in `partition`; -1: it is not there
+        int32_t partition;
+        bool exists;
+        bool incomplete; // older records of the key may have been removed
+        bool shared;     // the target has one of them
+        bool merged;     // they lie in several partitions
+    } source;
+};
+
+// ---- the table ------------------------------------------------------------------------------------------------------------
+static struct copy_key *first_of(const struct copy_keys *keys, const struct record *r)
+{
+    struct copy_key *k = NULL;
+    if (!keys->table || r->key.len < 0)
+        return NULL;
+    XXH128_hash_t key = XXH3_128bits(r->key.p, (size_t)r->key.len);
+    HASH_FIND(hh, keys->table, &key, sizeof(key), k);
+    return k;
+}
+
+static struct copy_key *in_partition(struct copy_key *k, int32_t partition)
+{
+    while (k && k->partition != partition)
+        k = k->next;
+    return k;
+}
+
+// NULL: the record has no key, or there is no room for a new one.
+static struct copy_key *find_or_add(struct copy_keys *keys, const struct record *r, int32_t partition)
+{
+    struct copy_key *first = first_of(keys, r);
+    struct copy_key *k = in_partition(first, partition);
+    if (k || r->key.len < 0)
+        return k;
+    if (!first && keys->n >= keys->bytes_max / sizeof(*k)) {
+        keys->unknown = "they are too many for this machine's memory";
+        return NULL;
+    }
+    k = must_calloc(1, sizeof(*k));
+    k->partition = partition;
+    k->source.resume_after = -1;
+    keys->n++;
+    if (first) {
+        k->next = first->next;
+        first->next = k;
+    } else {
+        k->key = XXH3_128bits(r->key.p, (size_t)r->key.len);
+        HASH_ADD(hh, keys->table, key, sizeof(k->key), k);
+    }
+    return k;
+}
+
+void copy_keys_free(struct copy_keys *keys)
+{
+    struct copy_key *first = keys->table;
+    HASH_CLEAR(hh, keys->table);
+    while (first) {
+        struct copy_key *k = first;
+        first = first->hh.next;
+        while (k) {
+            struct copy_key *next = k->next;
+            free(k);
+            k = next;
+        }
+    }
+    keys->n = 0;
+}
+
+static XXH128_hash_t hash_for(const struct copy_key *k, int64_t timestamp, const struct record *r)
+{
+    struct record_hash h = record_hash_of(-1, k->last.appended ? BATCH_NO_TIMESTAMP : timestamp, r);
+    return (XXH128_hash_t){h.low, h.high};
+}
+
+void copy_keys_remember(struct copy_keys *keys, const struct reader_record *r)
+{
+    struct copy_key *k = find_or_add(keys, &r->r, r->part->partition);
+    if (!k)
+        return;
+    k->last.exists = true;
+    k->last.appended = r->appended;
+    k->last.timestamp = r->timestamp;
+    k->last.hash = hash_for(k, r->timestamp, &r->r);
+}
+
+bool copy_keys_has(const struct copy_keys *keys, const struct record *r)
+{
+    const struct copy_key *first = first_of(keys, r);
+    return first && first->last.exists; // the target is read first
+}
+
+// ---- before writing -------------------------------------------------------------------------------------------------------
+void copy_keys_survey(struct copy_target *t, struct copy_record r, int32_t to, bool present)
+{
+    struct copy_key *first = first_of(&t->keys, r.r);
+    bool may_merge = !t->keeps_partitions && t->source_partitions > 1 && t->keys.n < SOURCE_KEYS_MAX;
+    struct copy_key *own = first || may_merge ? find_or_add(&t->keys, r.r, to) : NULL;
+    if (!own)
+        return;
+    if (!own->source.exists) {
+        own->source.exists = true;
+        own->source.partition = r.partition;
+        own->source.incomplete = r.after_removal;
+        own->source.newest = r.timestamp;
+    }
+    own->source.merged |= own->source.partition != r.partition;
+    own->source.incomplete |= own->source.merged && r.after_removal;
+    own->source.newest = SL_MAX(own->source.newest, r.timestamp);
+    own->source.shared |= present;
+    for (struct copy_key *k = first; k; k = k->next) {
+        if (!k->last.exists || (k != own && k->source.exists) ||
+            !XXH128_isEqual(k->last.hash, hash_for(k, r.timestamp, r.r)))
+            continue;
+        k->last.copied = true;
+        // Of several equal records, the target may have only the first ones.
+        if (k == own && (present || k->last.appended || k->source.resume_after < 0)) {
+            k->source.partition = r.partition;
+            k->source.resume_after = r.position;
+        }
+    }
+}
+
+// Whether the last record of `k` has to prevail over the source's records for `own`, which is the same key. Sets *guessed if unproven.
+static bool prevails(const struct copy_target *t, const struct copy_key *own, const struct copy_key *k,
+                     bool *guessed)
+{
+    if (!k->last.exists || (k != own && k->source.exists))
+        return false;
+    bool restores = !t->source;
+    if (k->last.copied) {
+        // An application may have written an old value again. What it wrote after a deletion is the newer.
+        *guessed |= k->last.appended;
+        return k->last.appended && restores;
+    }
+    bool later = k->last.timestamp > own->source.newest;
+    // Compaction and retention remove a key's oldest records first.
+    bool may_be_copy = own->source.incomplete && (k != own || !own->source.shared || own->source.merged);
+    if (k != own && t->keeps_partitions)
+        may_be_copy = !restores || (k->partition < t->source_partitions && !t->wanted[k->partition]);
+    *guessed |= may_be_copy;
+    return later || !may_be_copy;
+}
+
+struct key_counts {
+    uint64_t staying, older, moved, guessed, merged;
+};
+
+static void judge_key(const struct copy_target *t, const struct copy_key *first, struct copy_key *own,
+                      struct key_counts *n)
+{
+    const struct copy_key *winner = NULL;
+    bool guessed = false;
+    for (const struct copy_key *k = first; k; k = k->next)
+        if (prevails(t, own, k, &guessed) && (!winner || k->last.timestamp > winner->last.timestamp))
+            winner = k;
+    own->stays = winner != NULL;
+    n->staying += own->stays;
+    n->older += winner && winner->last.timestamp < own->source.newest;
+    n->moved += winner && winner != own;
+    n->guessed += guessed;
+    n->merged += own->source.merged;
+}
+
+static void say_skipped(const struct copy_target *t, struct key_counts n)
+{
+    if (n.staying)
+        cli_warn("skipping %" PRIu64
+                 " keys whose last record in topic %s did not come from the source: they keep their values",
+                 n.staying, t->topic);
+    if (n.older)
+        cli_warn("%" PRIu64 " of them have a later timestamp in the source: --append alone would give every "
+                 "key the source's value",
+                 n.older);
+    if (n.moved)
+        cli_warn("%" PRIu64 " of them lie in another partition than the copy would use", n.moved);
+    if (n.guessed)
+        cli_warn("for %" PRIu64
+                 " keys it is unknown whether their last record in topic %s came from the source: %s",
+                 n.guessed, t->topic,
+                 "they are judged by their values and timestamps, so check them if others write to it");
+}
+
+bool copy_keys_judge(struct copy_target *t)
+{
+    struct key_counts n = {0};
+    bool skips = cli_flag(t->c, "skip-existing");
+    for (struct copy_key *first = t->keys.table; first; first = first->hh.next)
+        for (struct copy_key *k = first; k; k = k->next)
+            if (k->source.exists)
+                judge_key(t, first, k, &n);
+    if (skips)
+        say_skipped(t, n);
+    else if (n.staying)
+        cli_warn("%" PRIu64 " keys have newer records in other partitions of topic %s: --skip-existing "
+                 "leaves their old values out",
+                 n.staying, t->topic);
+    if (n.merged)
+        cli_warn("at least %" PRIu64 " keys lie in several partitions of the source, so an older value may "
+                 "end up last: a target with %d "
+                 "partitions keeps them apart",
+                 n.merged, t->source_partitions);
+    if (t->keys.unknown)
+        cli_warn("not all keys of topic %s are checked (%s): old values may replace newer ones", t->topic,
+                 t->keys.unknown);
+    return (!skips && n.staying) || n.merged || t->keys.unknown;
+}
+
+bool copy_keys_admits(const struct copy_keys *keys, struct copy_record r, int32_t to, bool present)
+{
+    const struct copy_key *k = in_partition(first_of(keys, r.r), to);
+    if (k && k->stays)
+        return false;
+    if (k && k->source.resume_after >= 0 && k->source.partition == r.partition)
+        return r.position > k->source.resume_after;
+    return !present;
+}
+
+// ---- after writing --------------------------------------------------------------------------------------------------------
+struct rereading {
+    struct copy_target *t;
+    bool own; // the current batch is the copy's
+};
+
+static bool note_producer(void *arg, const struct reader_part *p, const uint8_t *batch,
+                          const struct batch_info *b)
+{
+    struct rereading *x = arg;
+    (void)p, (void)batch;
+    x->own = b->producer_id == x->t->w.producer_id;
+    return true;
+}
+
+// The table now has the keys that others wrote, and `copied` says who wrote last.
+static bool note_writer(void *arg, const struct reader_record *r)
+{
+    const struct rereading *x = arg;
+    struct copy_keys *keys = &x->t->keys;
+    struct copy_key *k = x->own ? in_partition(first_of(keys, &r->r), r->part->partition)
+                                : find_or_add(keys, &r->r, r->part->partition);
+    if (k)
+        k->last.copied = x->own;
+    return true;
+}
+
+// At least so many: compaction may have removed the others' records already.
+static uint64_t count_overwritten(struct copy_target *t, struct reader_part *parts, uint32_t n)
+{
+    struct rereading x = {.t = t};
+    struct reader r = {.client = t->client,
+                       .parts = parts,
+                       .parts_n = n,
+                       .take = note_writer,
+                       .take_batch = note_producer,
+                       .arg = &x};
+    uint64_t count = 0;
+    copy_keys_free(&t->keys);
+    if (t->w.producer_id < 0 || reader_run(&r))
+        return 0;
+    for (const struct copy_key *first = t->keys.table; first; first = first->hh.next)
+        for (const struct copy_key *k = first; k; k = k->next)
+            count += k->last.copied;
+    return count;
+}
+
+void copy_keys_report_others(struct copy_target *t, bool fails)
+{
+    struct client_part *now = copy_target_parts(t);
+    struct reader_part *grown = must_array(&t->c->arena, (size_t)t->partitions, sizeof(*grown));
+    bool known = !client_list_offsets(t->client, now, (uint32_t)t->partitions, false);
+    uint64_t added = 0;
+    uint32_t n = 0;
+    for (int32_t i = 0; i < t->partitions && known; i++) {
+        if (now[i].error || t->ends[i].error) {
+            known = t->wanted && !t->wanted[i];
+        } else if (now[i].offset > t->ends[i].offset) {
+            grown[n++] = (struct reader_part){
+                .topic = t->topic, .partition = i, .at = t->ends[i].offset, .until = now[i].offset};
+            added += (uint64_t)(now[i].offset - t->ends[i].offset);
+        }
+    }
+    if (!known)
+        cli_warn("whether others wrote to topic %s during the copy is unknown: its offsets cannot be listed",
+                 t->topic);
+    if (!known || added <= t->w.records)
+        return;
+    cli_warn("others wrote %" PRIu64
+             " records to topic %s during the copy: old values may have replaced theirs",
+             added - t->w.records, t->topic);
+    uint64_t lost = fails ? count_overwritten(t, grown, n) : 0;
+    if (lost)
+        cli_error(t->c,
+                  "%" PRIu64 " keys that others wrote during the copy now have the source's value: have "
+                  "their producers write them again",
+                  lost);
+}
