@@ -301,7 +301,8 @@ const struct argp command_tier_argp = {
            "         remove its objects\n"
            "recall   copies all remote records back into a stopped broker's directories,\n"
            "         which Kafka and older releases can open afterwards\n"
-           "restore  makes a standalone broker's directories from the store alone"};
+           "restore  makes a standalone broker's directories from the store alone;\n"
+           "         a deleted topic is included only if it is named by its id"};
 
 int command_tier(int argc, char **argv)
 {

@@ -28,6 +28,7 @@ struct topic {
     struct tier_footer settings;         // the footer of the partition with the newest object
     struct tier_description description; // without partitions: there is none
     struct sbuf content;                 // of the description
+    bool lacks_start;                    // no object has the first records of a partition
 };
 
 struct run {
@@ -45,6 +46,7 @@ struct run {
     struct bucket_why why;
 };
 
+#define BY_ID            ". Name a deleted topic by its id, which `sluice tier check --quick` lists"
 #define FAIL(x, rc, ...) sl_fail((x)->err, sizeof((x)->err), rc, __VA_ARGS__)
 
 // ---- what the store says ------------------------------------------------------------------------------------------------
@@ -66,10 +68,12 @@ static int read_partition(struct run *run, struct topic *t, const struct survey_
     char prefix[TIER_PREFIX_MAX];
     struct tier_footer head;
     int64_t newest = -1;
+    int64_t first = INT64_MAX;
     for (uint32_t i = 0; i < p->marks_n; i++)
         t->epoch = SL_MAX(t->epoch, p->marks[i].epoch);
     for (uint32_t i = 0; i < p->objects_n; i++) {
         t->epoch = SL_MAX(t->epoch, p->objects[i].epoch);
+        first = SL_MIN(first, p->objects[i].base);
         newest = SL_MAX(newest, p->objects[i].newest_ms);
         t->pub.bytes += survey_expired(p, &p->objects[i]) ? 0 : p->objects[i].bytes;
     }
@@ -78,7 +82,9 @@ static int read_partition(struct run *run, struct topic *t, const struct survey_
     if (rc < 0)
         return FAIL(run->x, rc, "%s", run->why.text);
     t->pub.partitions = SL_MAX(t->pub.partitions, SL_MAX(head.partitions, p->partition + 1));
-    t->pub.records += SL_MAX(head.end - survey_log_start(p, &head), INT64_C(0));
+    int64_t start = survey_log_start(p, &head);
+    t->pub.records += SL_MAX(head.end - start, INT64_C(0));
+    t->lacks_start |= rc && first > start;
     note_producers(run, &head);
     if (rc && newest >= t->newest_ms) {
         tier_footer_free(&t->settings);
@@ -116,6 +122,11 @@ static int read_description(struct run *run, struct topic *t)
                             ? "tiering had been switched off: it is on again, with the settings of the last "
                               "upload, for records that had yet to be deleted"
                             : "tiering had been switched off: the topic is empty, and its offsets begin at 0";
+    if (t->pub.topic->deleted && t->lacks_start)
+        t->pub.caveat =
+            "it was deleted, and its cluster has begun to remove the objects: records are missing";
+    else if (t->pub.topic->deleted && !t->pub.caveat)
+        t->pub.caveat = "it was deleted: copy its records before its cluster removes the objects";
     if (rc || (!d->tiered && t->pub.bytes))
         *d = (struct tier_description){0};
     return 0;
@@ -163,6 +174,12 @@ static bool is_named_by_id(const struct run *run, const struct survey_topic *t)
     return false;
 }
 
+// Its name may be another topic's by now, so only its id brings a deleted topic back.
+static bool stays_deleted(const struct run *run, const struct survey_topic *t)
+{
+    return t->deleted && !is_named_by_id(run, t);
+}
+
 // Appends each owner with the number of its topics and the first of them. Returns how many owners there are.
 static uint32_t list_owners(const struct tier_survey *s, struct sbuf *out)
 {
@@ -204,7 +221,7 @@ static int check_owner(struct run *run)
     for (uint32_t i = 0; i < s->topics_n; i++) {
         const struct survey_topic *t = &s->topics[i];
         by_name |= !t->deleted && survey_topic_named(t, x->topics, x->topics_n) && !is_named_by_id(run, t);
-        found |= !t->deleted && has_chosen_owner(run, t);
+        found |= !stays_deleted(run, t) && has_chosen_owner(run, t);
     }
     if (n && !found)
         rc = FAIL(x, -ENOENT, "--owner %s: the store has topics only of %s", x->owner, sbuf_cstr(&owners));
@@ -227,7 +244,7 @@ static int choose_topics(struct run *run)
     for (const struct survey_topic *t = s->topics; t < s->topics + s->topics_n; t++) {
         if (!survey_topic_named(t, x->topics, x->topics_n))
             continue;
-        const char *left_out = t->deleted                  ? "it was deleted"
+        const char *left_out = stays_deleted(run, t)       ? "it was deleted"
                                : !has_chosen_owner(run, t) ? "it has another owner"
                                                            : NULL;
         run->topics[run->topics_n++] =
@@ -240,10 +257,12 @@ static int choose_topics(struct run *run)
         for (const struct topic *t = run->topics; t < run->topics + run->topics_n; t++)
             found |= !t->pub.left_out && survey_topic_named(t->pub.topic, &x->topics[i], 1);
         if (!found)
-            return FAIL(x, -ENOENT, "the store has no topic %s of cluster %s%s, or it was deleted",
+            return FAIL(x, -ENOENT, "the store has no topic %s of cluster %s%s, or it was deleted" BY_ID,
                         x->topics[i], x->cluster_id, x->owner ? " and this owner" : "");
     }
-    return any ? 0 : FAIL(x, -ENOENT, "the store has no topics of cluster %s", x->cluster_id);
+    return any ? 0
+               : FAIL(x, -ENOENT, "the store has no topics of cluster %s%s", x->cluster_id,
+                      run->topics_n ? BY_ID : "");
 }
 
 static int read_store(struct run *run)

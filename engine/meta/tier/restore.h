@@ -34,7 +34,7 @@ struct tier_restore {
     const char *cluster_id;
     // Whose topics, if several clusters have that id (T16): an OWNER, "unknown" or "all". NULL: it is an error if there is a choice.
     const char *owner;
-    const char *const *topics; // names or ids; none: all
+    const char *const *topics; // names or ids; none: all. A deleted topic needs its id
     size_t topics_n;
     bool take_over; // else the broker is read-only towards the store, and refuses producers
     // These may be NULL. `report` is called for each topic, once all is written.

@@ -1,14 +1,21 @@
 """A deleted topic's files stay for the delete delay, and `sluice topic restore` copies their committed records."""
 
+import contextlib
 import json
+import os
+import re
 import shutil
 
 from cases.cli import Cli
+from cases.tiered_tools import tier
 from lib import batch, spec, tiering, wire
 from lib.broker import Upstream
+from lib.browser import Browser
 from lib.by_hand import Transactions
-from lib.results import check, same
-from lib.wait import wait_until
+from lib.console import served
+from lib.loopdisk import Disk
+from lib.results import Unavailable, check, same
+from lib.wait import free_port, wait_until
 
 CONFIG = {
     "log.segment.delete.delay.ms": 3_600_000,
@@ -122,11 +129,113 @@ def remote_records(_, broker, cli):
     check(f"offsets 0 to {end - counts[0][0] - 1} are missing: they were only in the remote store" in said, said)
 
 
+def remote_rescue(ctx):
+    """The steps of docs/TIERED.md."""
+    with tiering.directory(ctx) as store:
+        broker = ctx.broker(tiering.config(store) | CONFIG, "archiving")
+        reader, late = (ctx.broker(tiering.config(store), name, start=False) for name in ("reader", "late"))
+        cli = Cli(ctx, broker.bootstrap)
+        tiering.create(broker, "t", 1, tiering.SMALL | {"file.delete.delay.ms": 3_600_000, "local.retention.bytes": 30_000})
+        tiering.fill(broker, "t", 8)
+        wait_until(lambda: len(tiering.segments(broker, "t")) <= 4, 120, "segments to leave the disk")
+        before = cli.rows("consume", "t", "--to", "end")
+        topic_id = (broker.data / "t-0/partition.metadata").read_text().split()[-1]
+        said = cli.run("topic", "delete", "t", "--yes")[1]
+        wait_until(lambda: any("/deleted/" in key and "~" not in key for key in store.list()), 120, "the tombstone")
+        refusals = [tier(ctx, b, "restore", "t", status=1)[1] for b in (reader, late)]
+        cli.run("tier", "restore", "-c", reader.dir / "tier.properties", "--", topic_id)
+        check(f"tier restore -c FILE -- {topic_id}`" in said and "by its id" in refusals[0], said + refusals[0])
+        same([topic_id], [r["topic_id"] for r in tier(ctx, broker, "check", "--quick")[0]], "the listed id")
+        reader.start()
+        Cli(ctx, reader.bootstrap).run("copy", "t", "--to", broker.bootstrap)
+        cli.run("topic", "restore", "t", *broker.data.glob("t-*-delete"), "--skip-existing", status=1)
+        same(before, cli.rows("consume", "t", "--to", "end"), "records")
+        (store.root / next(key for key in tiering.objects(store, "t") if topic_id in key)).unlink()
+        said = cli.text("tier", "restore", "-c", late.dir / "tier.properties", "--", topic_id)
+        check("records are missing" in said, said)
+        reader.stop()
+        broker.stop()
+
+
+def give_way(ctx, broker, disk):
+    cli, size = Cli(ctx, broker.bootstrap), 4_000_000
+
+    def kept():
+        return "".join(sorted({d.name[0] for d in broker.data.glob("*-delete")}))
+
+    def expect(names):
+        wait_until(lambda: len(kept()) <= len(names), 60, f"no more than the topics {names} to be kept")
+        wait_until(lambda: tiering.metric(broker, "sluice_deleted_topic_bytes") // size == len(kept()), 60, "the metric")
+        same(names, kept(), "topics that are kept")
+
+    def journal_bytes():
+        with contextlib.suppress(FileNotFoundError):
+            return sum(f.stat().st_blocks * 512 for f in broker.data.glob("sluice.journal.d/*"))
+        return 0
+
+    def restart():
+        """After it nothing but the test changes the free space."""
+        broker.stop()
+        disk.filler.unlink(missing_ok=True)
+        broker.start()
+        wait_until(lambda: journal_bytes() >= 21 << 20, 60, "eight journal files and the ballast")
+
+    def leave_short():
+        space = os.statvfs(disk.dir)
+        disk.fill(space.f_blocks * space.f_frsize * 6 // 100 - size // 2)
+
+    for topic in "abcde":
+        cli.run("topic", "create", topic)
+        for _ in range(size // 10**6):
+            write(broker, topic, 0, [bytes(10**6)])
+    restart()
+    for topic in "cebad":
+        delete(broker, cli, topic)
+    leave_short()
+    expect("abde")
+    restart()  # it has to find their order again
+    leave_short()
+    expect("abd")
+    check(re.search(r"deleted topics.*11\.4 MiB", cli.text("doctor")), "doctor does not show them")
+    shutil.rmtree(*broker.data.glob("d-*-delete"))
+    expect("ab")
+
+
+def short_space(ctx):
+    """On this disk 4 GiB are less than the 5 % of the alert. Its image is sparse."""
+    disk = Disk(ctx.tmp, size=100 << 30)
+    try:
+        try:
+            disk.up()
+        except OSError as e:
+            raise Unavailable(f"it cannot mount a loop device: {e}") from e
+        own = {"sluice.reactors": 2, "sluice.shards": 2, "sluice.journal.files": 4, "sluice.journal.file.bytes": 1 << 21}
+        broker = ctx.broker(CONFIG | own | {"sluice.metrics.listener": f"127.0.0.1:{free_port()}"}, "short", start=False)
+        broker.data = disk.dir / "data"
+        broker.start()
+        give_way(ctx, broker, disk)
+        broker.stop()
+    finally:
+        disk.down()
+        disk.image.unlink(missing_ok=True)
+
+
 def delay_ends(_, broker, cli):
     cli.run("topic", "create", "brief", "-c", "file.delete.delay.ms=300")
     write(broker, "brief", 0, [b"gone"])
     delete(broker, cli, "brief")
     wait_until(lambda: not list(broker.data.glob("brief-*")), 60, "the files to go")
+
+
+def kept_bytes(_, broker, cli):
+    def is_counted():
+        return tiering.metric(broker, "sluice_deleted_topic_bytes") == sum(f.stat().st_size for f in broker.data.glob("*-delete/*.log"))
+
+    cli.run("topic", "create", "counted")
+    write(broker, "counted", 0, [bytes(500_000)])
+    delete(broker, cli, "counted")
+    wait_until(is_counted, 60, "the metric to match the files")
+    check("deleted topics" in cli.text("doctor"), "doctor does not show them")
 
 
 def cleanup_policy(ctx, broker, cli):
@@ -180,6 +289,19 @@ def own_delay(ctx):
     broker.stop()
 
 
+def no_advice(ctx, kafka):
+    """Kafka would not start beside rescue/."""
+    cli = Cli(ctx, kafka.bootstrap)
+    cli.run("topic", "create", "theirs")
+    with served(cli.program, kafka.bootstrap, "--anonymous", "write") as console, Browser(ctx.tmp / "chromium") as browser:
+        browser.goto(f"{console.url}#/topic?name=theirs")
+        browser.click("Delete")
+        browser.sees("Type theirs")
+        said = browser.run("document.querySelector('dialog').innerText")
+    said += cli.run("topic", "delete", "theirs", "--yes")[1]
+    check("rescue" not in said, said)
+
+
 def handover(ctx):
     """Kafka loads the kept directories at its start, and removes them after its own delay."""
     ours = ctx.broker(CONFIG, "ours")
@@ -195,6 +317,7 @@ def handover(ctx):
     kafka.start()
     wait_until(lambda: not list(ours.data.glob("gone-*")), 60, "Kafka to remove the directories")
     check(kafka.alive() and "Corrupt" not in kafka.log_path.read_text(), "Kafka finds damage")
+    no_advice(ctx, kafka)
     kafka.kill()
 
 
@@ -204,9 +327,10 @@ def run(ctx):
     with tiering.directory(ctx) as store:
         broker = ctx.broker({**tiering.config(store), **CONFIG})
         cli = Cli(ctx, broker.bootstrap)
-        for test in (committed_records, losses, remote_records, delay_ends, cleanup_policy):
+        for test in (kept_bytes, committed_records, losses, remote_records, delay_ends, cleanup_policy):
             ctx.results.run(f"deleted_topics/{test.__name__}", lambda test=test: test(ctx, broker, cli), ctx.logs)
         broker.stop()
-    ctx.results.run("deleted_topics/own_delay", lambda: own_delay(ctx), ctx.logs)
+    for alone in (own_delay, remote_rescue, *[short_space] * ctx.long):
+        ctx.results.run(f"deleted_topics/{alone.__name__}", lambda alone=alone: alone(ctx), ctx.logs)
     if ctx.long:
         ctx.results.run("deleted_topics/handover", lambda: handover(ctx), ctx.logs)

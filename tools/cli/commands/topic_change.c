@@ -108,6 +108,7 @@ static bool preview(struct cli *c, const struct kp_metadata_response *m)
 }
 
 #define DELETE_DELAY "file.delete.delay.ms"
+#define TIERED       "remote.storage.enable"
 #define TOPIC_DELAY  "sluice.topic.delete.delay.ms"
 
 // By topic. One that cannot be read is empty, which must not stop the deletion.
@@ -116,7 +117,7 @@ static const config_list *read_delays(struct cli *c, const struct kp_metadata_re
     config_list *delays = must_array(&c->arena, (size_t)m->topics_n, sizeof(*delays));
     for (int32_t i = 0; i < m->topics_n; i++)
         delays[i].resource_name = m->topics[i].name;
-    (void)client_describe_topics(c->client, (struct client_to){0}, CONFIG_KEYS(DELETE_DELAY), delays,
+    (void)client_describe_topics(c->client, (struct client_to){0}, CONFIG_KEYS(DELETE_DELAY, TIERED), delays,
                                  (uint32_t)m->topics_n, &c->arena);
     return delays;
 }
@@ -164,10 +165,23 @@ static void say_rescue(struct cli *c, const config_list *topic, struct keeping b
     cli_note(
         c,
         "the files of %s stay for %s, unless disk space is short. To rescue them, rename them now in every "
-        "log directory of every broker: `cd %s && mkdir -p " RESCUE_DIR
+        "log directory of every Sluice broker: `cd %s && mkdir -p " RESCUE_DIR
         " && mv ./%s-[0-9]*-delete " RESCUE_DIR
-        "/`. Then run `sluice topic restore %s DIRECTORY...` (docs/RECOVERY.md)",
+        "/`. Then run `sluice topic restore %s DIRECTORY...`, and remove " RESCUE_DIR
+        "/, beside which Kafka does not start (docs/RECOVERY.md)",
         name, span, broker.dir, name, name);
+}
+
+static void say_remote_rescue(struct cli *c, const config_list *topic, const struct sl_uuid *id)
+{
+    char text[SL_UUID_TEXT_LEN + 1];
+    sl_uuid_to_text(id, text);
+    if (kp_str_eq(config_list_value(topic, TIERED), KP_STR_LIT("true")))
+        cli_note(c,
+                 "the remote records of %s stay for the brokers' " TOPIC_DELAY
+                 ", up to 7 days. Their rescue begins with "
+                 "`sluice tier restore -c FILE -- %s` (docs/TIERED.md)",
+                 cli_text(c, topic->resource_name), text);
 }
 
 int topic_delete(struct cli *c)
@@ -189,8 +203,11 @@ int topic_delete(struct cli *c)
         req.topic_names[i] = m.topics[i].name;
     struct client_to to = {.route = CLIENT_CONTROLLER, .below = 6};
     const config_list *delays = read_delays(c, &m);
-    struct keeping keeping =
-        cli_flag(c, "quiet") ? (struct keeping){-1, ""} : read_keeping(c, m.controller_id);
+    // Only Sluice has that request. Kafka does not start beside the directory that the advice makes.
+    bool advises =
+        !cli_flag(c, "quiet") &&
+        client_version(c->client, (struct client_to){.route = CLIENT_CONTROLLER}, KEY_APPEND_AT) >= 0;
+    struct keeping keeping = advises ? read_keeping(c, m.controller_id) : (struct keeping){-1, ""};
     time_t now = reactor_wall_ms(reactor_current()) / 1000;
     if (!cli_ask(c, to, KEY_DELETE_TOPICS, &req, &resp))
         return CLI_FAILED;
@@ -200,9 +217,12 @@ int topic_delete(struct cli *c)
             cli_refused(c, "topic", name, resp.responses[i].error_code, resp.responses[i].error_message);
         else
             cli_done(c, "topic", name, "deleted");
-        for (int32_t k = 0; k < m.topics_n && !resp.responses[i].error_code; k++)
-            if (kp_str_eq(m.topics[k].name, resp.responses[i].name))
-                say_rescue(c, &delays[k], keeping, now);
+        for (int32_t k = 0; advises && k < m.topics_n && !resp.responses[i].error_code; k++) {
+            if (!kp_str_eq(m.topics[k].name, resp.responses[i].name))
+                continue;
+            say_rescue(c, &delays[k], keeping, now);
+            say_remote_rescue(c, &delays[k], &m.topics[k].topic_id);
+        }
     }
     return cli_status(c);
 }

@@ -89,18 +89,21 @@ const setting = (resourceType, resourceName, key, node) =>
     call('DescribeConfigs', { resources: [{ resourceType, resourceName, configurationKeys: [key] }] }, node)
         .then(answer => answer.results[0].configs[0], () => undefined);
 
-/** As `sluice topic delete` prints it. Undefined: the files are not kept.
+/** As `sluice topic delete` prints it. Undefined: the files are not kept, or the broker is not known to be Sluice.
  * @param {string} name */
 async function rescue(name) {
     const leader = (await placement(name).catch(() => [])).find(p => p.leaderId >= 0)?.leaderId;
     const own = await setting(TOPIC, name, 'file.delete.delay.ms');
     const least = leader === undefined ? undefined : await setting(BROKER, `${leader}`, 'sluice.topic.delete.delay.ms', leader);
+    // Only Sluice knows these keys, and the second needs no more than Describe on the topic.
+    if (!least?.value && !(await setting(TOPIC, name, 'sluice:health', leader))?.value) return undefined;
     const ms = Math.max(Number(own?.value ?? 0), Number(least?.value ?? 0)), ON_TOPIC = 1;
     if (own?.value === '0' && (own.configSource === ON_TOPIC || !ms)) return undefined;
     return [
         h('p', '', `Its files stay for ${ms ? millis(ms) : 'file.delete.delay.ms'}, unless disk space is short. `
-            + 'To rescue them, rename them in every log directory of every broker within that time, and then restore the topic:'),
+            + 'To rescue them, rename them in every log directory of every Sluice broker within that time, and then restore the topic:'),
         h('pre', '', `mkdir -p rescue\nmv ./${name}-[0-9]*-delete rescue/\nsluice topic restore ${name} DIRECTORY...`),
+        h('p', '', 'Remove rescue/ afterwards: Kafka does not start beside it.'),
     ];
 }
 
