@@ -12,6 +12,7 @@
 //
 // Without other replicas both marks move at the same moment, and nothing is ever `replicating`.
 #include "engine/shard/shard_private.h"
+#include "engine/shard/unstable.h"
 
 #include "engine/base/canary.h"
 #include "engine/base/time_units.h"
@@ -274,21 +275,6 @@ static int64_t own_end(const struct part *p, const struct log_ends *e)
     return log_get_config(p->log)->write_caching ? e->appended_end : e->durable_end;
 }
 
-// The end of a transaction counts as the arrival of the records that it held back. Returns their bytes, or more, after the high watermark
-// has passed `bytes` since `before`.
-static int64_t part_released(struct part *p, const struct log_ends *before, int64_t bytes)
-{
-    struct log_ends e;
-    if (before->last_stable >= before->high_watermark) {
-        p->unstable = (uint64_t)bytes;
-        return 0;
-    }
-    int64_t held = p->unstable ? (int64_t)SL_MIN(p->unstable, (uint64_t)INT32_MAX) : INT32_MAX;
-    p->unstable = (uint64_t)(held + bytes);
-    log_get_ends(p->log, &e);
-    return e.last_stable > before->last_stable ? held : 0;
-}
-
 // The high watermark follows this replica's `end` as far as the others have come. Returns where it is. `bytes`: how many are
 // new below `end`. How many of them lie below the high watermark is not known while it lags: readers are told of all, and look
 // again if there is too little for them.
@@ -301,7 +287,9 @@ static int64_t part_visible(struct part *p, const struct log_ends *e, uint64_t b
     log_set_high_watermark(p->log, hw);
     // 0: they came before a start
     int64_t shown = p->hidden ? (int64_t)SL_MIN(p->hidden, (uint64_t)INT32_MAX) : INT32_MAX;
-    watch_arrived(p, shown, part_released(p, e, shown));
+    struct log_ends now;
+    log_get_ends(p->log, &now);
+    watch_arrived(p, shown, unstable_advance(&p->unstable, e, &now, shown));
     if (hw == end)
         p->hidden = 0;
     return hw;

@@ -85,7 +85,7 @@ static void pins_add(struct fetch_run *run, struct shard_fetch_part *fp, const s
 {
     struct shard_fetch *f = run->f;
     if (!f->pins) {
-        f->pins = malloc(sizeof(*f->pins) + f->n * sizeof(f->pins->pins[0]));
+        f->pins = malloc(sizeof(*f->pins) + shard_fetch_visits(f) * sizeof(f->pins->pins[0]));
         if (!f->pins)
             sl_panic("shard %u: out of memory for a fetch", run->s->cfg.shard);
         f->pins->n = 0;
@@ -100,7 +100,8 @@ static void pins_add(struct fetch_run *run, struct shard_fetch_part *fp, const s
 // is not skipped.
 static bool has_backlog(const struct shard_fetch *f)
 {
-    for (const struct shard_fetch_part *fp = f->parts; fp < f->parts + f->n; fp++) {
+    for (uint32_t i = 0; (i = shard_fetch_next(f, i)) < f->n; i++) {
+        const struct shard_fetch_part *fp = &f->parts[i];
         int64_t end = f->who.follower     ? fp->log_end
                       : f->read_committed ? fp->last_stable
                                           : fp->high_watermark;
@@ -125,14 +126,15 @@ static void fetch_reply(struct fetch_run *run)
     struct shard *s = run->s;
     struct shard_fetch *f = run->f;
     cache_ticket_end(&run->ticket);
-    if (!run->w && run->cut_short && run->bytes)
+    reactor_count(s->r, METRIC_FETCH_STORAGE_VISITS, shard_fetch_visits(f));
+    if (!run->w && !f->track_key && run->cut_short && run->bytes)
         fetch_cursor_set(s, f, run->served, run->unserved);
     else if (!run->w && !run->cut_short)
         fetch_cursor_drop(s, f);
     if (!f->backlog && f->total < f->min_bytes)
         f->backlog = has_backlog(f);
     bool state = shard_fetch_is_due(f, f->total);
-    if (!run->w && f->watch_key)
+    if (!run->w && (f->watch_key || f->track_key))
         watch_replace(s, f, state);
     if (run->w)
         watch_read_done(s, run->w, state);
@@ -247,7 +249,7 @@ static struct part *part_prepare(const struct fetch_run *run, struct shard_fetch
     fp->high_watermark = fp->last_stable = fp->log_start = -1;
     fp->leader_epoch = -1;
     fp->log_end = fp->preferred = -1;
-    fp->on_disk = fp->skipped = false;
+    fp->on_disk = fp->skipped = fp->limited = false;
     fp->downloading = fp->diverging = fp->urgent = fp->under_min_isr = fp->parked = false;
     struct part *p = run->w ? watch_part(run->s, &run->w->nodes[run->at], fp)
                             : shard_find(run->s, &fp->topic_id, fp->partition);
@@ -353,6 +355,7 @@ static void part_count(struct fetch_run *run, struct shard_fetch_part *fp)
     if (rd->bytes > rd->max_bytes && run->first) // KIP-74: no part before it in the request may have records
         run->left = 0;
     run->served = run->at;
+    fp->limited = (int64_t)rd->max_bytes < fp->max_bytes && rd->bytes > run->left;
     for (uint32_t i = 0; i < rd->pieces_n && rd->pieces[i].ext->cache; i++) // the tail's come last
         run->pinned += rd->pieces[i].ext->cap;
 }
@@ -540,7 +543,8 @@ static bool awaits_memory(struct fetch_run *run)
 static void fetch_go(struct fetch_run *run)
 {
     struct shard_fetch *f = run->f;
-    for (uint32_t done = 1; run->visited < f->n; run->visited++, done++) {
+    for (uint32_t done = 1; (run->visited = shard_fetch_next(f, run->visited)) < f->n;
+         run->visited++, done++) {
         if (done % PARTS_A_LOOK == 0 && reactor_turn_spent(run->s->r)) {
             ready_push(run->s->r, &run->again);
             return;
@@ -590,7 +594,7 @@ static void fetch_start(struct shard *s, struct shard_fetch *f, struct watch *w)
                               .f = f,
                               .w = w,
                               .pass = w ? SHARD_READ_ALL : f->pass,
-                              .first = w ? 0 : fetch_cursor_get(s, f),
+                              .first = w || f->track_key ? 0 : fetch_cursor_get(s, f),
                               .left = SL_MIN(f->max_bytes, s->cfg.fetch_window),
                               .min_one = f->min_one,
                               .own_limit = f->divided || f->max_bytes > s->cfg.fetch_window,
@@ -612,6 +616,8 @@ void fetch_handle(struct shard *s, struct asker from, struct shard_fetch *f)
 {
     f->from = from;
     f->again = false;
+    if (f->track_key)
+        watch_begin_request(s, f);
     fetch_start(s, f, NULL);
 }
 

@@ -71,6 +71,7 @@ static void part_free(struct part *p)
         replica_free(p);
     refusals_free(&p->refusals);
     sequence_gaps_free(p);
+    free(p->unstable);
     damage_forget(p);
     tier_close(p->log);
     log_destroy(p->log);

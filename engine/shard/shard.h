@@ -17,6 +17,7 @@
 #ifndef SLUICE_ENGINE_SHARD_SHARD_H
 #define SLUICE_ENGINE_SHARD_SHARD_H
 
+#include "engine/base/bitmap.h"
 #include "engine/base/kerr.h"
 #include "engine/base/hash.h"
 #include "engine/log/clean/compact.h"
@@ -143,6 +144,10 @@ static inline bool shard_appends_stored(const struct shard_append *all, uint32_t
 // would have been answered. If what arrived cannot be shown yet (an open transaction's), the watch goes on instead.
 // A new fetch with the same key replaces the watch, one without a key lets it be; SHARD_SETTLE drops it. Keys are chosen by
 // the net service and unique per reactor. A notice follows the reply to the fetch that left the watch.
+//
+// With `track_key` the watch outlives its notices, and tracks which parts change. The sender repeats the same parts in the same
+// places, for the same reader, until it drops the watch. Only those that have changed on either side are visited; the others keep
+// their last results, which have no bytes. The sender may discard any pushed response, if it then fetches again.
 struct shard_fetch_part {
     // in
     struct sl_uuid topic_id;
@@ -162,6 +167,7 @@ struct shard_fetch_part {
     bool under_min_isr; // the high watermark stands still
     bool on_disk;       // SHARD_READ_MEMORY has left its records for SHARD_READ_DISK
     bool skipped;       // it has records, but the limits or the memory allowed none
+    bool limited;       // the limit of the whole fetch has probably cut its records short
     bool downloading; // its records are on their way from the remote store, and their arrival fires the watch
     uint32_t arrivals; // the shard's: how many there had been
     bool urgent;       // worth an answer without records
@@ -234,6 +240,10 @@ struct shard_fetch {
     uint32_t disk_bytes;
     bool disk_min_one;
     uint64_t watch_key; // 0: none
+    uint64_t track_key; // 0: none; else `watch_key` is the same, or 0 if no notice is wanted
+    // With `track_key`, else NULL: a bitmap of the parts. In: those that the sender has changed. Out: those that were visited.
+    uint64_t *visited;
+    bool full_pass; // with `track_key`: all parts are visited, and a change that was not tracked is logged
     uint32_t watch_bytes;
     uint32_t min_bytes; // with fewer its sender might wait, and so needs to know `backlog`
     bool push;
@@ -247,12 +257,21 @@ struct shard_fetch {
     void *owner;
     struct asker from;
 };
+// The first visited part from `i` on; f->n if there is none.
+static inline uint32_t shard_fetch_next(const struct shard_fetch *f, uint32_t i)
+{
+    return f->visited ? bitmap_next(f->visited, f->n, i) : i;
+}
+static inline uint32_t shard_fetch_visits(const struct shard_fetch *f)
+{
+    return f->visited ? bitmap_count(f->visited, f->n) : f->n;
+}
 // Whether the response should leave whatever its minimum, when it has `total` bytes of all shards. A fetch with a backlog does not
 // wait: what arrives meanwhile lies behind the records that it left out, and cannot add to it.
 static inline bool shard_fetch_is_due(const struct shard_fetch *f, uint32_t total)
 {
     bool due = total && f->backlog;
-    for (uint32_t i = 0; i < f->n; i++)
+    for (uint32_t i = 0; (i = shard_fetch_next(f, i)) < f->n; i++)
         due |= shard_fetch_urgent(&f->parts[i]);
     return due;
 }
@@ -270,6 +289,8 @@ static inline void shard_settle(struct spsc_msg *m, struct shard_pins *pins, uin
 struct shard_fired_key {
     uint64_t key;
     struct shard_fetch *answer; // parts in the order of the fetch; NULL: fetch again
+    const uint32_t
+        *places; // with `track_key` it has only the visited parts, and these are their indexes; else NULL
     // The watch waits on for what follows the answer, each part from its next_offset: a reader that goes on there need not
     // fetch. It does so once, and again after a SHARD_SETTLE has said that its answer was read.
     bool again;

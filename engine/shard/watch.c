@@ -13,6 +13,9 @@
 // Such readers would take a response for every commit, and use up any CPU that there is. So beyond a sustained rate of small
 // responses, a watch that has just brought one is *delayed*, for sluice.coalesce.us at most, and brings more records at once.
 //
+// A tracking watch becomes idle where another would end. It stays linked, so that the next request too visits only the parts that
+// have changed (watch_track_private.h).
+//
 // The same messages report changes of partitions that followers' sessions have parked (leader_park).
 #include "engine/shard/watch.h"
 
@@ -20,6 +23,7 @@
 #include "engine/log/clean/repair.h"
 #include "engine/log/segment/segment.h"
 #include "engine/shard/shard_private.h"
+#include "engine/shard/watch_track_private.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -50,19 +54,41 @@ static void watch_unlink(struct watch *w)
         list_remove(&w->nodes[i].node);
 }
 
-static void watch_free(struct shard *s, struct watch *w)
+static void watch_release_pins(struct shard *s, struct watch *w)
 {
-    watch_unlink(w);
+    if (w->f->pins)
+        fetch_release(s, w->f->pins);
+    w->f->pins = NULL;
+}
+
+static void watch_idle(struct shard *s, struct watch *w)
+{
+    if (w->state == WATCH_IDLE)
+        return;
+    w->state = WATCH_IDLE;
     list_remove(&w->fired_node);
-    HASH_DEL(s->row->watches, w);
     s->row->watches_n--;
     reactor_count(s->r, METRIC_USED_WAITING_FETCHES, UINT64_MAX); // -1
-    if (w->state == WATCH_READING) {
-        w->state = WATCH_DROPPED; // freed when its read ends
-        return;
-    }
+}
+
+static void watch_destroy(struct shard *s, struct watch *w)
+{
     answer_free(s, w->f);
+    if (w->track) // free(NULL) takes jemalloc's slow path
+        free(w->track);
     free(w);
+}
+
+static void watch_free(struct shard *s, struct watch *w)
+{
+    bool reading = w->state == WATCH_READING;
+    watch_unlink(w);
+    watch_idle(s, w);
+    HASH_DEL(s->row->watches, w);
+    if (reading)
+        w->state = WATCH_DROPPED; // freed when its read ends
+    else
+        watch_destroy(s, w);
 }
 
 // With a question it stays linked, to learn what else is to be read.
@@ -120,8 +146,12 @@ static bool response_count(struct shard *s, const struct shard_fetch *f)
 // Over the limit the key fires at once: the client polls, which is slower and never wrong.
 static void watch_fire_bare(struct shard *s, struct watch *w)
 {
-    answer_free(s, w->f);
-    w->f = NULL;
+    if (w->track) {
+        w->f->push = false;
+    } else {
+        answer_free(s, w->f);
+        w->f = NULL;
+    }
     watch_fire(s, w);
 }
 
@@ -147,18 +177,19 @@ static bool watch_missed(const struct watch *w, const struct part *p, const stru
            e.leader_epoch != fp->leader_epoch;
 }
 
-// Waits for what follows the result in `f`. A part that has stayed linked, and has no news, is not looked up.
-static void watch_arm(struct shard *s, struct watch *w, const struct shard_fetch *f)
+// A part that has stayed linked, and has no news, is not looked up. Returns whether any has changed since the result in `f`.
+static bool watch_link(struct shard *s, struct watch *w, const struct shard_fetch *f)
 {
     bool missed = false;
-    w->state = WATCH_WAITS;
-    w->need = (int64_t)f->watch_bytes - (int64_t)f->total;
-    for (uint32_t i = 0; i < f->n; i++) {
+    for (uint32_t i = 0; (i = shard_fetch_next(f, i)) < f->n; i++) {
         struct watch_node *n = &w->nodes[i];
         if (list_linked(&n->node) && !n->news && !w->all)
             continue;
         struct part *p = n->part = watch_part(s, n, &f->parts[i]);
-        missed |= watch_missed(w, p, &f->parts[i]);
+        if (watch_missed(w, p, &f->parts[i])) {
+            missed = true;
+            watch_track_mark(n);
+        }
         n->offset = f->parts[i].fetch_offset;
         n->room = (int64_t)f->parts[i].max_bytes - f->parts[i].bytes;
         n->news = false;
@@ -166,7 +197,20 @@ static void watch_arm(struct shard *s, struct watch *w, const struct shard_fetch
         if (p)
             list_push_back(&p->watches, &n->node);
     }
-    w->all = missed || f->total > 0;
+    return missed || (w->track && w->track->signalled);
+}
+
+// Waits for what follows the result in `f`.
+static void watch_arm(struct shard *s, struct watch *w, const struct shard_fetch *f)
+{
+    if (w->state == WATCH_IDLE) {
+        s->row->watches_n++;
+        reactor_count(s->r, METRIC_USED_WAITING_FETCHES, 1);
+    }
+    w->state = WATCH_WAITS;
+    w->need = (int64_t)f->watch_bytes - (int64_t)f->total;
+    bool missed = watch_link(s, w, f);
+    w->all = missed || f->total > 0 || w->track;
     if (s->row->watches_n > s->cfg.max_watches)
         watch_fire_bare(s, w);
     else if (missed)
@@ -192,7 +236,7 @@ static struct watch *watch_create(struct shard *s, const struct shard_fetch *f)
     struct watch *w = calloc(1, sizeof(*w) + (size_t)f->n * sizeof(w->nodes[0]));
     if (!w)
         sl_panic("shard %u: out of memory for a watch", s->cfg.shard);
-    w->id = (struct watch_key){.key = f->watch_key, .from = f->from.reactor};
+    w->id = (struct watch_key){.key = f->track_key ? f->track_key : f->watch_key, .from = f->from.reactor};
     w->n = f->n;
     w->follower = f->who.follower;
     w->read_committed = f->read_committed && !w->follower;
@@ -202,8 +246,6 @@ static struct watch *watch_create(struct shard *s, const struct shard_fetch *f)
         w->nodes[i].w = w;
     }
     HASH_ADD(hh, s->row->watches, id, sizeof(w->id), w);
-    s->row->watches_n++;
-    reactor_count(s->r, METRIC_USED_WAITING_FETCHES, 1);
     if (reactor_metrics(s->r))
         metric_set(reactor_metrics(s->r), METRIC_MAX_WAITING_FETCHES, s->cfg.max_watches);
     return w;
@@ -231,7 +273,7 @@ static bool may_have_backlog(const struct part *p, const struct watch_node *n)
     return last && last->base_offset > n->offset;
 }
 
-static void tell(struct part *p, int64_t for_consumers, int64_t released, int64_t for_followers)
+static void tell(struct part *p, int64_t for_consumers, int64_t stable, int64_t for_followers)
 {
     if (p->replica)
         leader_unpark(p);
@@ -240,21 +282,23 @@ static void tell(struct part *p, int64_t for_consumers, int64_t released, int64_
         struct watch_node *n = list_entry(node, struct watch_node, node);
         struct watch *w = n->w;
         n->news |= w->follower || for_consumers;
-        int64_t bytes = w->follower ? for_followers : for_consumers;
-        int64_t perhaps = w->read_committed ? released : 0;
+        if (for_consumers)
+            watch_track_mark(n);
+        if (w->state == WATCH_IDLE)
+            continue;
+        int64_t bytes = w->follower ? for_followers : w->read_committed ? stable : for_consumers;
         w->need -= bytes;
-        n->room -= bytes + perhaps;
-        if (w->need > 0 &&
-            bytes + perhaps) // an estimate does not take it below 0, where it would end a delay
-            w->need = perhaps >= w->need || may_have_backlog(p, n) ? 0 : w->need - perhaps;
+        n->room -= bytes;
+        if (w->need > 0 && bytes && may_have_backlog(p, n))
+            w->need = 0;
         if (w->need <= 0)
             watch_fire_paced(p->s, w);
     }
 }
 
-void watch_arrived(struct part *p, int64_t bytes, int64_t released)
+void watch_arrived(struct part *p, int64_t bytes, int64_t stable_bytes)
 {
-    tell(p, bytes, released, 0);
+    tell(p, bytes, stable_bytes, 0);
 }
 
 void watch_appended(struct part *p, int64_t bytes)
@@ -264,7 +308,10 @@ void watch_appended(struct part *p, int64_t bytes)
 
 bool watch_has_reader(const struct part *p)
 {
-    return !list_empty(&p->watches);
+    for (struct list_node *node = p->watches.next; node != &p->watches; node = node->next)
+        if (list_entry(node, struct watch_node, node)->w->state != WATCH_IDLE)
+            return true;
+    return false;
 }
 
 // The part may go: nothing stays linked to it.
@@ -276,6 +323,7 @@ void watch_fire_part(struct part *p)
     while ((node = list_pop_front(&p->watches))) {
         struct watch_node *n = list_entry(node, struct watch_node, node);
         n->news = true;
+        watch_track_mark(n);
         watch_fire(p->s, n->w);
     }
 }
@@ -284,8 +332,7 @@ void watch_read_done(struct shard *s, struct watch *w, bool state)
 {
     struct shard_fetch *f = w->f;
     if (w->state == WATCH_DROPPED) {
-        answer_free(s, f);
-        free(w);
+        watch_destroy(s, w);
         return;
     }
     SL_ASSERT(w->state == WATCH_READING);
@@ -294,9 +341,9 @@ void watch_read_done(struct shard *s, struct watch *w, bool state)
         list_push_back(&s->row->fired[w->id.from].fired, &w->fired_node);
         return;
     }
-    if (f->pins)
-        fetch_release(s, f->pins);
-    f->pins = NULL;
+    watch_release_pins(s, w);
+    if (w->track) // the sender has not seen these results
+        bitmap_add(w->track->changed, f->visited, f->n);
     watch_arm(s, w, f);
 }
 
@@ -328,7 +375,7 @@ static bool may_go_on(const struct shard_fetch *f)
 {
     if (!f || f->who.follower || f->watch_bytes != 1)
         return false;
-    for (uint32_t i = 0; i < f->n; i++) {
+    for (uint32_t i = 0; (i = shard_fetch_next(f, i)) < f->n; i++) {
         const struct shard_fetch_part *p = &f->parts[i];
         if (shard_fetch_urgent(p) ||
             p->next_offset < (f->read_committed ? p->last_stable : p->high_watermark))
@@ -339,9 +386,9 @@ static bool may_go_on(const struct shard_fetch *f)
 
 static void watch_go_on(struct shard *s, struct watch *w, const struct shard_fetch *answer)
 {
-    struct shard_fetch *f = w->f = question_keep(s, answer);
+    struct shard_fetch *f = w->f = w->track ? w->f : question_keep(s, answer);
     f->total = 0;
-    for (uint32_t i = 0; i < f->n; i++) {
+    for (uint32_t i = 0; (i = shard_fetch_next(f, i)) < f->n; i++) {
         f->parts[i].fetch_offset = f->parts[i].next_offset;
         f->parts[i].bytes = f->parts[i].pieces_n = f->parts[i].aborted_n = 0;
     }
@@ -350,18 +397,53 @@ static void watch_go_on(struct shard *s, struct watch *w, const struct shard_fet
     watch_arm(s, w, f);
 }
 
+void watch_begin_request(struct shard *s, struct shard_fetch *f)
+{
+    struct watch *w = watch_find(s, f->from.reactor, f->track_key);
+    bool continued = f->pass >= SHARD_READ_DISK; // it cannot visit further parts
+    SL_ASSERT(f->visited && !f->who.follower);
+    if (w &&
+        (!w->track || w->state == WATCH_READING || (continued && bitmap_count(w->track->pushed, w->n)))) {
+        watch_free(s, w);
+        w = NULL;
+    }
+    if (!w) {
+        w = watch_create(s, f);
+        w->f = question_keep(s, f);
+        w->all = true; // of those that it visits
+        watch_track_start(w);
+    }
+    watch_idle(s, w);
+    watch_release_pins(s, w);
+    w->ahead = false;
+    w->answered_at = 0;
+    if (!continued)
+        watch_track_begin_request(s, w, f);
+}
+
 void watch_replace(struct shard *s, struct shard_fetch *f, bool state)
 {
-    watch_drop(s, f->from.reactor, f->watch_key);
-    if (!state && f->total < f->watch_bytes) {
-        struct watch *w = watch_create(s, f);
-        w->f = f->push ? question_keep(s, f) : NULL;
-        watch_arm(s, w, f);
-    } else if (response_count(s, f) && f->prompt && may_go_on(f)) {
-        // Otherwise a reader that always finds a record would never wait, and so never be delayed.
-        f->again = true;
-        watch_go_on(s, watch_create(s, f), f);
+    bool waits = f->watch_key && !state && f->total < f->watch_bytes;
+    // Otherwise a reader that always finds a record would never wait, and so never be delayed.
+    f->again = f->watch_key && !waits && response_count(s, f) && f->prompt && may_go_on(f);
+    struct watch *w;
+    if (f->track_key) {
+        w = watch_find(s, f->from.reactor, f->track_key);
+        SL_ASSERT(w && w->track);
+        watch_track_end_request(w, f);
+    } else {
+        watch_drop(s, f->from.reactor, f->watch_key);
+        if (!waits && !f->again)
+            return;
+        w = watch_create(s, f);
+        w->f = waits && f->push ? question_keep(s, f) : NULL;
     }
+    if (waits)
+        watch_arm(s, w, f);
+    else if (f->again)
+        watch_go_on(s, w, f);
+    else
+        (void)watch_link(s, w, f);
 }
 
 static void fired_add(struct shard *s, struct shard_fired *f, struct watch *w)
@@ -369,11 +451,19 @@ static void fired_add(struct shard *s, struct shard_fired *f, struct watch *w)
     if (!VEC_ROOM(f->keys, f->n, f->cap))
         sl_panic("shard %u: out of memory for fired watches", s->cfg.shard);
     struct shard_fired_key *k = &f->keys[f->n++];
-    *k = (struct shard_fired_key){.key = w->id.key, .answer = w->f, .again = !w->ahead && may_go_on(w->f)};
-    (void)response_count(s, w->f);
-    w->f = NULL;
+    *k = (struct shard_fired_key){.key = w->id.key};
+    if (!w->track) {
+        k->answer = w->f;
+        w->f = NULL;
+    } else if (w->state == WATCH_READ) {
+        watch_track_end_push(w, k);
+    }
+    k->again = !w->ahead && may_go_on(k->answer);
+    (void)response_count(s, k->answer);
     if (k->again)
         watch_go_on(s, w, k->answer);
+    else if (w->track)
+        watch_idle(s, w);
     else
         watch_free(s, w);
 }
@@ -384,8 +474,10 @@ static bool fired_gather(struct shard *s, struct fired_box *b, struct shard_fire
     struct list_node *n;
     for (uint32_t done = 1; (n = list_pop_front(&b->fired)); done++) {
         struct watch *w = list_entry(n, struct watch, fired_node);
-        if (w->f && w->state == WATCH_FIRED) {
+        if (w->f && w->f->push && w->state == WATCH_FIRED) {
             w->state = WATCH_READING;
+            if (w->track)
+                watch_track_begin_push(s, w);
             fetch_watched(s, w);
         } else {
             fired_add(s, f, w);

@@ -10,6 +10,8 @@
 // brings; a shard that had nothing, and whose watch is still alive, need not be asked again. Watches outlive their fetch: see
 // fetch_keep.c. Records are spliced into the response from the shards' memory, which is pinned until they are sent (net/pace.h).
 //
+// A consumer of many partitions visits only those that have changed (fetch_track.c).
+//
 // With several shards, records on disk are read in a second step of the round (fetch_divide.c).
 //
 // A follower's fetch tells the leader how far it has come, and that it lives: every shard is asked each time, but not about the
@@ -95,12 +97,12 @@ static void replied(struct call *c)
     struct fetch_state *st = c->req->state;
     struct fetch_kept *k = g->kept;
     bool state = shard_fetch_is_due(&k->f, k->f.total), empty = true;
-    for (uint32_t i = 0; i < k->f.n; i++)
+    for (uint32_t i = 0; (i = shard_fetch_next(&k->f, i)) < k->f.n; i++)
         empty &= part_empty(st, &k->f.parts[i]);
     empty &= !state && !k->f.total; // short memory leaves a part without the bytes that it has
     bool current = k->known != FETCH_OLD;
-    if (k->f.watch_key)
-        k->watched = current = !state && k->f.total < k->f.watch_bytes;
+    if (k->f.watch_key || k->f.track_key) // a last round leaves a tracking watch idle
+        k->watched = current = k->f.watch_key && !state && k->f.total < k->f.watch_bytes;
     k->known = !current ? FETCH_OLD : empty ? FETCH_EMPTY : FETCH_ANSWERED;
     if (k->f.again) {
         k->watched = true;
@@ -109,7 +111,8 @@ static void replied(struct call *c)
     }
     g->pins = k->f.pins;
     k->f.pins = NULL;
-    g->busy = false;
+    g->busy = k->f.full_pass = false;
+    fetch_track_collect(st, g);
     if (--st->pending == 0)
         gathered(st);
 }
@@ -121,15 +124,6 @@ static bool group_idle(const struct fetch_state *st, const struct fetch_group *g
     const struct fetch_kept *k = g->kept;
     return !st->who.follower && k->watched && k->known == FETCH_EMPTY && st->push && k->f.watch_bytes == 1 &&
            (st->phase != FETCH_ANSWERS || g->asked);
-}
-
-// The bytes that it had were another fetch's.
-static void group_forget(struct fetch_group *g)
-{
-    struct shard_fetch *f = &g->kept->f;
-    for (uint32_t i = 0; f->total && i < f->n; i++)
-        f->parts[i].bytes = f->parts[i].pieces_n = f->parts[i].aborted_n = 0;
-    f->total = 0;
 }
 
 static void group_send(struct fetch_state *st, struct fetch_group *g)
@@ -161,6 +155,11 @@ static void group_ask(struct fetch_state *st, struct fetch_group *g, uint32_t mi
         f->watch_bytes = f->total + (missing + st->groups_n - 1) / st->groups_n;
     f->min_bytes = st->phase == FETCH_ANSWERS || st->min_bytes <= 1 ? 0 : st->min_bytes;
     f->watch_key = st->phase == FETCH_ANSWERS ? 0 : st->keep->watch.key;
+    if (f->track_key) {
+        fetch_forget_records(g->kept);
+        memcpy(f->visited, g->kept->changed, bitmap_bytes(f->n));
+        bitmap_clear(g->kept->changed, f->n);
+    }
     group_send(st, g);
 }
 
@@ -179,7 +178,7 @@ static void round_start(struct fetch_state *st, enum fetch_phase phase)
             st->groups_n > 1 && !SL_CANARY(FETCH_UNDIVIDED) ? SHARD_READ_MEMORY : SHARD_READ_ALL;
         fetch_held_use(st, g, phase != FETCH_ANSWERS);
         if (!g->pusher && group_idle(st, g))
-            group_forget(g);
+            fetch_forget_records(g->kept); // they were another fetch's
         else if (!g->pusher)
             group_ask(st, g, missing);
     }
@@ -191,7 +190,7 @@ static void round_start(struct fetch_state *st, enum fetch_phase phase)
 static bool lacks_parts(const struct fetch_state *st)
 {
     const struct fetch_session *s = st->begin.session;
-    return s && s->unparked && s->epoch == st->begin.expect_epoch;
+    return s && !st->partial && s->unparked && s->epoch == st->begin.expect_epoch;
 }
 
 // No round is under way.
@@ -235,7 +234,8 @@ static bool await_download(struct fetch_state *st)
         st->misled)
         return false;
     for (uint32_t i = 0; i < st->groups_n; i++)
-        for (uint32_t k = 0; k < st->groups[i].kept->f.n; k++) {
+        for (uint32_t k = 0; (k = shard_fetch_next(&st->groups[i].kept->f, k)) < st->groups[i].kept->f.n;
+             k++) {
             if (shard_fetch_urgent(&st->groups[i].kept->f.parts[k]))
                 return false;
             downloading |= st->groups[i].kept->f.parts[k].downloading;
@@ -299,6 +299,7 @@ static void watch_fired(struct net_watch *w, uint32_t from, struct shard_fired_k
         g->pins = f->answer->pins;
         g->pusher = w->key;
         fetch_go_on(k, f->again);
+        fetch_track_collect(st, g);
     } else {
         k->pins = f->answer->pins;
         fetch_hold(keep, k, from, f->again);

@@ -43,6 +43,9 @@ struct fetch_kept {
     bool again;              // FETCH_HELD: the watch waits on behind that answer
     struct shard_pins *pins; // FETCH_HELD
     uint64_t held_until;     // FETCH_HELD: monotonic ns
+    // While f.track_key is set, by place in f.parts:
+    uint64_t *changed; // a bitmap of those that requests have changed since the shard was last asked
+    struct fetch_session_part **owners; // valid while the session has the keep's stamp
 };
 struct fetch_keep {
     struct net *net;
@@ -52,6 +55,12 @@ struct fetch_keep {
     uint64_t hold_until;    // when that fires
     uint64_t ended_at;      // of the last fetch
     bool once;              // of one request only, in its memory
+    // fetch_track.c
+    bool tracked;
+    uint32_t repeats; // requests in a row with the same partitions, and no full response between them
+    uint64_t stamp;   // unique in the net service; 0: the last request had no session, or was not tracked
+    uint64_t image_version; // by which all partitions were last resolved and authorized
+    uint64_t full_pass_at;  // monotonic ns: when the next one is due
     struct fetch_kept shards[];
 };
 // A shard's share of the request.
@@ -87,7 +96,8 @@ struct fetch_state {
     struct req *r;
     struct fetch_begin begin;
     struct fetch_part *parts;
-    uint32_t parts_n;
+    uint32_t parts_n, parts_cap;
+    bool partial; // `parts` lacks the parked partitions of a consumer's session, and grows as they change
     struct fetch_group *groups;
     uint32_t groups_n;
     uint32_t max_bytes, min_bytes, total;
@@ -124,6 +134,26 @@ void fetch_go_on(struct fetch_kept *k, bool again);
 void fetch_held_use(struct fetch_state *st, struct fetch_group *g, bool use);
 // The answer of a group's shard was taken over, or cannot come any more: nothing is kept of a request with many partitions.
 void fetch_keep_end(struct fetch_state *st);
+
+// The request to a shard changes, so its last response no longer stands for it.
+static inline void fetch_outdate(struct fetch_kept *k)
+{
+    k->known = k->known < FETCH_HELD ? FETCH_OLD : FETCH_HELD_OLD;
+}
+// Takes the records of the last response out of the parts.
+void fetch_forget_records(struct fetch_kept *k);
+
+// fetch_track.c. Whether this request of a session may leave out the parked partitions. If not, the session loses its stamp.
+bool fetch_track_continues(struct fetch_state *st);
+// For such a request: finds the places of its parts. False: one has none, so all have to be planned.
+bool fetch_track_find_places(struct fetch_state *st);
+// For any other, with `counts` parts at each shard: starts, continues or stops tracking. If st->keep is tracked then, the parts have
+// their places.
+void fetch_track_update(struct fetch_state *st, const uint32_t *counts, uint32_t total);
+// Stops tracking, if there is any. `tell`: and drops the shards' watches.
+void fetch_track_stop(struct fetch_keep *keep, bool tell);
+// Adds the parked partitions that the group's shard has just visited to st->parts, which may move.
+void fetch_track_collect(struct fetch_state *st, const struct fetch_group *g);
 
 // Makes the parts of the request, or of its session. A session error to answer with, or KERR_NONE.
 int16_t fetch_plan(struct fetch_state *st, const struct kp_fetch_request *m);

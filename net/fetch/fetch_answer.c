@@ -155,7 +155,9 @@ static uint64_t now_ms(const struct fetch_state *st)
 
 static uint64_t refresh_ms(const struct fetch_state *st)
 {
-    if (!st->who.follower)
+    if (st->partial)
+        return UINT64_MAX;
+    if (!st->who.follower || st->begin.session->by_consumer)
         return 0;
     int64_t lag_ms = SL_MAX(cfg_int(st->r->net->cfg.cfg, CFG_REPLICA_LAG_TIME_MAX_MS), 0);
     return SL_MIN((uint64_t)lag_ms / REFRESHES_PER_LAG_TIME, (uint64_t)REFRESH_MAX_MS);
@@ -165,7 +167,9 @@ static void parts_from_session(struct fetch_state *st)
 {
     struct fetch_session *s = st->begin.session;
     uint32_t n = fetch_session_select(s, now_ms(st), refresh_ms(st));
+    s->by_consumer = !st->who.follower;
     st->parts = req_alloc_array(st->r, n, sizeof(*st->parts));
+    st->parts_cap = n;
     st->parts_n = 0;
     list_foreach(node, &s->parts)
     {
@@ -276,6 +280,7 @@ int16_t fetch_plan(struct fetch_state *st, const struct kp_fetch_request *m)
         return error;
     if (b->kind == FETCH_INCREMENTAL) {
         b->session->waiter = st;
+        st->partial = fetch_track_continues(st);
         parts_from_session(st);
     } else {
         st->parts_n = b->wants_n;
@@ -284,6 +289,11 @@ int16_t fetch_plan(struct fetch_state *st, const struct kp_fetch_request *m)
             st->parts[i].want = b->wants[i];
     }
     parts_check(st);
+    if (st->partial && !fetch_track_find_places(st)) {
+        st->partial = false;
+        b->session->stamp = 0;
+        fetch_replan(st);
+    }
     return KERR_NONE;
 }
 
@@ -327,16 +337,23 @@ void fetch_refuse(struct fetch_state *st, const struct kp_fetch_request *m, int1
 static void parts_trim(struct fetch_state *st)
 {
     uint32_t left = st->max_bytes;
-    bool first = true;
+    bool first = true, full = false;
     for (uint32_t i = 0; i < st->parts_n; i++) {
         struct shard_fetch_part *in = st->parts[i].in;
+        full |= in && (in->skipped || in->on_disk);
         if (!in || !in->bytes)
             continue;
         if (!first && in->bytes > SL_MIN(left, (uint32_t)SL_MAX(in->max_bytes, 0)))
             in->bytes = 0;
         left -= SL_MIN(left, in->bytes);
         first = first && !in->bytes;
+        full |= !in->bytes || in->limited;
     }
+    if (!full || !st->keep)
+        return;
+    st->keep->repeats = 0; // the partitions take turns from now on
+    if (st->begin.session)
+        st->begin.session->stamp = 0;
 }
 
 static void part_news(const struct fetch_part *p, struct fetch_news *n)
@@ -494,7 +511,7 @@ static void fill_endpoints(struct fetch_state *st, struct kp_fetch_response *out
 }
 
 // What of the answer is new to the session; a session for a full request that wants one.
-static int32_t answer_session(struct fetch_state *st, const struct fetch_news *news, bool *told)
+static int32_t answer_session(struct fetch_state *st, struct fetch_news *news, bool *told)
 {
     struct fetch_begin *b = &st->begin;
     if (b->kind == FETCH_FULL) {
@@ -507,8 +524,12 @@ static int32_t answer_session(struct fetch_state *st, const struct fetch_news *n
     }
     if (b->kind == FETCH_SESSIONLESS)
         return FETCH_SESSION_NONE;
-    for (uint32_t i = 0; i < st->parts_n; i++)
-        told[i] = fetch_session_tell(b->session, st->parts[i].known, &news[i]);
+    for (uint32_t i = 0; i < st->parts_n; i++) {
+        const struct fetch_part *p = &st->parts[i];
+        if (b->session->stamp)
+            news[i].parked = p->in && p->in->fetch_offset == p->want.offset;
+        told[i] = fetch_session_tell(b->session, p->known, &news[i]);
+    }
     return b->session->id;
 }
 
@@ -543,6 +564,7 @@ void fetch_answer(struct fetch_state *st)
             fetch_authorize(st);
         parts_trim(st);
     }
+    reactor_count(r->net->r, METRIC_FETCH_NETWORK_VISITS, st->parts_n);
     r->conn->seen.follower = st->who.follower;
     if (!out.error_code && throttled(st)) {
         out.session_id = s ? s->id : FETCH_SESSION_NONE;

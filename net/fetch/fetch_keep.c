@@ -11,15 +11,15 @@
 // A watch that brought an answer may wait on behind it (shard.h), and bring the next one while its reader is still busy with
 // the first. That one is held for a moment, in bounds, and answers the next fetch if it asks for it.
 //
-// Bounded in partitions a request and in bytes a net service: a request above either keeps nothing, and takes its watches
-// back when it ends.
+// Bounded in bytes a net service, of which the shards' watches take about 1.4 times as much again. A request above that keeps nothing,
+// and takes its watches back when it ends.
 #include "net/fetch/fetch.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 enum {
-    KEEP_PARTS_MAX = 4096,
+    KEEP_LARGE_PARTS = 4096,   // larger requests leave a quarter of the memory to others
     SHARD_SHARE_MIN = 1 << 20, // what each shard may return at least, within max_bytes
 };
 static const uint64_t KEEP_BYTES_MAX = 32ull << 20;
@@ -82,15 +82,27 @@ static uint64_t keep_growth(const struct fetch_keep *k, const struct net *n, con
     return bytes;
 }
 
+static bool is_oversized(const struct fetch_keep *k, uint32_t total)
+{
+    uint64_t cap = 0;
+    for (uint32_t s = 0; s < net_shards(k->net); s++)
+        cap += k->shards[s].cap;
+    return cap > KEEP_LARGE_PARTS && cap / 4 > total;
+}
+
 // The connection's, or one of this request's alone.
 static struct fetch_keep *keep_get(struct fetch_state *st, const uint32_t *counts, uint32_t total,
                                    fetch_fired_fn fired)
 {
     struct conn *c = st->r->conn;
     struct net *n = st->r->net;
+    if (c->fetches && is_oversized(c->fetches, total))
+        fetch_keep_free(c, true);
     struct fetch_keep *k = c->fetches;
     uint64_t growth = keep_growth(k, n, counts);
-    if (total > KEEP_PARTS_MAX || n->kept_bytes + growth > kept_max(n)) {
+    if (growth && n->kept_bytes + growth > (total > KEEP_LARGE_PARTS ? kept_max(n) / 4 * 3 : kept_max(n))) {
+        if (k)
+            fetch_track_stop(k, true);
         k = req_alloc(st->r, keep_size(n));
         keep_init(k, n, fired, true);
         return k;
@@ -120,12 +132,6 @@ static void parts_room(struct fetch_state *st, struct fetch_kept *k, uint32_t n)
     k->cap = n;
 }
 
-// The question changes: what is known is the answer to another one.
-static void outdate(struct fetch_kept *k)
-{
-    k->known = k->known < FETCH_HELD ? FETCH_OLD : FETCH_HELD_OLD;
-}
-
 // The question as a whole. Without `push` each round asks every shard, for its part of what is missing.
 static void group_ask(struct fetch_state *st, struct fetch_group *g, uint32_t n, uint32_t max_bytes)
 {
@@ -133,10 +139,10 @@ static void group_ask(struct fetch_state *st, struct fetch_group *g, uint32_t n,
     uint32_t need = SL_MAX(st->min_bytes, 1u);
     if (f->n != n || f->max_bytes != max_bytes || f->read_committed != st->read_committed ||
         f->push != st->push || f->watch_bytes != need)
-        outdate(g->kept);
+        fetch_outdate(g->kept);
     if (st->who.follower || f->who.follower || f->who.any_replica != st->who.any_replica ||
         f->who.rack != st->who.rack)
-        outdate(g->kept);
+        fetch_outdate(g->kept);
     f->who = st->who;
     f->session = st->begin.session_id;
     f->n = n;
@@ -157,11 +163,13 @@ static inline bool part_equals(const struct shard_fetch_part *in, const struct f
            in->last_fetched_epoch == w->last_fetched_epoch;
 }
 
-static void part_ask(struct fetch_kept *k, struct shard_fetch_part *in, const struct fetch_want *w)
+static inline void part_ask(struct fetch_kept *k, struct shard_fetch_part *in, const struct fetch_want *w)
 {
     if (part_equals(in, w))
         return;
-    outdate(k);
+    fetch_outdate(k);
+    if (k->changed)
+        bitmap_set(k->changed, (uint32_t)(in - k->f.parts));
     *in = (struct shard_fetch_part){.topic_id = w->id,
                                     .partition = w->partition,
                                     .fetch_offset = w->offset,
@@ -181,14 +189,20 @@ static void follower_ask(const struct fetch_state *st, const struct fetch_part *
 static uint32_t parts_count(struct fetch_state *st, uint32_t *counts)
 {
     struct net *n = st->r->net;
-    uint32_t total = 0;
-    for (uint32_t i = 0; i < st->parts_n; i++)
+    uint32_t total = 0, shards = net_shards(n);
+    for (uint32_t s = 0; st->partial && s < shards; s++) {
+        const struct shard_fetch *f = &st->r->conn->fetches->shards[s].f;
+        counts[s] = f->track_key ? f->n : 0;
+        total += counts[s];
+    }
+    for (uint32_t i = 0; !st->partial && i < st->parts_n; i++)
         if (!st->parts[i].error) {
-            st->parts[i].shard = net_shard_of(n, &st->parts[i].want.id, st->parts[i].want.partition);
+            st->parts[i].shard =
+                shards == 1 ? 0 : net_shard_of(n, &st->parts[i].want.id, st->parts[i].want.partition);
             counts[st->parts[i].shard]++;
             total++;
         }
-    for (uint32_t s = 0; s < net_shards(n); s++)
+    for (uint32_t s = 0; s < shards; s++)
         st->groups_n += counts[s] > 0;
     return total;
 }
@@ -242,12 +256,17 @@ void fetch_groups_make(struct fetch_state *st, fetch_fired_fn fired)
     uint32_t shards = net_shards(r->net), k = 0;
     uint32_t *counts = req_alloc_array(r, shards, sizeof(*counts));
     uint32_t total = parts_count(st, counts);
-    if (!total)
+    if (!total) {
+        if (r->conn->fetches)
+            fetch_track_stop(r->conn->fetches, true);
         return;
+    }
     st->push = st->groups_n == 1 || st->min_bytes <= 1;
     st->groups = req_alloc_array(r, st->groups_n, sizeof(*st->groups));
-    st->keep = keep_get(st, counts, total, fired);
+    st->keep = st->partial ? r->conn->fetches : keep_get(st, counts, total, fired);
     st->keep->st = st;
+    if (!st->partial)
+        fetch_track_update(st, counts, total);
     for (uint32_t s = 0; s < shards; s++) {
         if (!counts[s])
             continue;
@@ -259,7 +278,21 @@ void fetch_groups_make(struct fetch_state *st, fetch_fired_fn fired)
         parts_room(st, g->kept, counts[s]);
         group_ask(st, g, counts[s], (uint32_t)SL_MIN(share, (uint64_t)st->max_bytes));
     }
-    parts_place(st);
+    if (!st->keep->tracked) {
+        parts_place(st);
+        return;
+    }
+    for (struct fetch_part *p = st->parts, *end = p + st->parts_n; p < end; p++)
+        if (!p->error)
+            part_ask(&st->keep->shards[p->shard], p->in, &p->want);
+}
+
+void fetch_forget_records(struct fetch_kept *k)
+{
+    struct shard_fetch *f = &k->f;
+    for (uint32_t i = 0; f->total && (i = shard_fetch_next(f, i)) < f->n; i++)
+        f->parts[i].bytes = f->parts[i].pieces_n = f->parts[i].aborted_n = 0;
+    f->total = 0;
 }
 
 struct fetch_kept *fetch_kept_at(struct fetch_keep *keep, uint32_t reactor)
@@ -275,9 +308,18 @@ bool fetch_answer_keep(struct fetch_kept *k, struct shard_fired_key *f)
     const struct shard_fetch *answer = f->answer;
     if (!answer || (k->known != FETCH_ANSWERED && k->known != FETCH_EMPTY))
         return false;
-    SL_ASSERT(answer->n == k->f.n && !k->pins);
-    for (uint32_t i = 0; i < answer->n; i++)
-        k->f.parts[i] = answer->parts[i];
+    SL_ASSERT(!k->pins && (f->places ? k->f.track_key : !k->f.track_key && answer->n == k->f.n));
+    if (f->places) {
+        fetch_forget_records(k);
+        bitmap_clear(k->f.visited, k->f.n);
+        for (uint32_t i = 0; i < answer->n; i++) {
+            SL_ASSERT(f->places[i] < k->f.n);
+            bitmap_set(k->f.visited, f->places[i]);
+            k->f.parts[f->places[i]] = answer->parts[i];
+        }
+    } else {
+        memcpy(k->f.parts, answer->parts, answer->n * sizeof(answer->parts[0]));
+    }
     k->f.total = answer->total;
     k->f.backlog = answer->backlog;
     k->f.scarce = answer->scarce;
@@ -300,7 +342,7 @@ void fetch_hold(struct fetch_keep *keep, struct fetch_kept *k, uint32_t to, bool
 void fetch_go_on(struct fetch_kept *k, bool again)
 {
     k->known = again ? FETCH_EMPTY : FETCH_OLD;
-    for (uint32_t i = 0; again && i < k->f.n; i++)
+    for (uint32_t i = 0; again && (i = shard_fetch_next(&k->f, i)) < k->f.n; i++)
         k->f.parts[i].fetch_offset = k->f.parts[i].next_offset;
 }
 
@@ -318,6 +360,7 @@ void fetch_held_use(struct fetch_state *st, struct fetch_group *g, bool use)
     g->pusher = st->keep->watch.key;
     k->pins = NULL;
     fetch_go_on(k, k->again);
+    fetch_track_collect(st, g);
 }
 
 static void unwatch_all(struct fetch_keep *k)
@@ -347,6 +390,7 @@ void fetch_keep_free(struct conn *c, bool tell)
         return;
     SL_ASSERT(!k->st || !tell);
     timer_cancel(k->net->r, &k->hold);
+    fetch_track_stop(k, tell);
     if (tell) {
         for (uint32_t s = 0; s < net_shards(k->net); s++)
             held_drop(k, &k->shards[s], net_shard_reactor(k->net, s));

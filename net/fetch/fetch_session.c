@@ -84,12 +84,13 @@ static void part_remove(struct fetch_session *s, struct fetch_session_part *p)
     HASH_DELETE(hh, s->index, p);
     list_remove(&p->node);
     s->n--;
+    s->stamp = 0;
     s->bytes -= part_bytes(key_len(s->by_id, &p->want));
     free(p);
 }
 
 // To the front, where those are that have gone longest without records. Returns whether it was parked.
-static bool part_unpark(struct fetch_session *s, struct fetch_session_part *p)
+bool fetch_session_unpark(struct fetch_session *s, struct fetch_session_part *p)
 {
     if (p->parked_in != s->generation)
         return false;
@@ -128,9 +129,10 @@ static struct fetch_session_part *part_put(struct fetch_session *s, const struct
         HASH_ADD_KEYPTR(hh, s->index, key, n, p);
         list_push_back(&s->parts, &p->node);
         s->n++;
+        s->stamp = 0;
     }
     p->quiet = 0;
-    part_unpark(s, p);
+    fetch_session_unpark(s, p);
     p->want.max_bytes = w->max_bytes;
     p->want.offset = w->offset;
     p->want.log_start = w->log_start;
@@ -439,7 +441,7 @@ bool fetch_session_tell(struct fetch_session *s, struct fetch_session_part *p, c
         list_push_back(&s->parts, &p->node);
     }
     // A change that was reported while the request was under way has reset `quiet`.
-    if (!told && news->parked && p->quiet == FETCH_PARK_AFTER) {
+    if (news->parked && (s->stamp ? !news->bytes && !failed(news) : !told && p->quiet == FETCH_PARK_AFTER)) {
         p->parked_in = s->generation;
         list_remove(&p->node);
         list_push_back(&s->parked, &p->node);
@@ -456,7 +458,7 @@ uint32_t fetch_session_select(struct fetch_session *s, uint64_t now_ms, uint64_t
         unpark_all(s);
     }
     if (list_empty(&s->parts)) // a fetch of nothing would not wait
-        part_unpark(s, list_entry(s->parked.next, struct fetch_session_part, node));
+        fetch_session_unpark(s, list_entry(s->parked.next, struct fetch_session_part, node));
     s->unparked = false;
     if (list_empty(&s->parked))
         return s->n;
@@ -470,9 +472,9 @@ uint32_t fetch_session_select(struct fetch_session *s, uint64_t now_ms, uint64_t
 struct fetch_session *fetch_session_changed(struct fetch_sessions *fs, int32_t id, const struct fetch_want *w)
 {
     struct fetch_session *s = session_find(fs, id);
-    struct fetch_session_part *p = s && s->by_id ? part_find(s, w) : NULL;
+    struct fetch_session_part *p = s && s->by_id && !s->stamp ? part_find(s, w) : NULL;
     if (!p)
         return NULL;
     p->quiet = 0;
-    return part_unpark(s, p) ? s : NULL;
+    return fetch_session_unpark(s, p) ? s : NULL;
 }

@@ -9,6 +9,7 @@
 // it. A follower's ends with its connection, and any that is idle for FETCH_SESSION_IDLE_MS.
 //
 // A follower's partition without news is parked: requests do not visit it until the follower names it or its shard reports a change.
+// So is a consumer's, while its connection's fetches are tracked (fetch_track.c).
 #ifndef SLUICE_NET_FETCH_FETCH_SESSION_H
 #define SLUICE_NET_FETCH_FETCH_SESSION_H
 
@@ -69,8 +70,10 @@ struct fetch_session {
     struct list_node parts, parked; // n in all
     uint64_t generation;            // from 1; grows when all are unparked
     uint64_t unparked_ms;           // when that was
+    bool by_consumer;               // the last request was no follower's
     bool unparked;                  // one was since the last fetch_session_select
-    struct fetch_state *waiter;     // the newest request, until it ends
+    uint64_t stamp; // fetch_keep.stamp of the connection that tracks exactly these partitions; 0: none does
+    struct fetch_state *waiter; // the newest request, until it ends
     struct fetch_session_part *index;
     uint64_t used_ms, created_ms;
     uint64_t connection; // a follower's, on which it was made
@@ -142,6 +145,8 @@ bool fetch_session_tell(struct fetch_session *s, struct fetch_session_part *p, c
 // Settles which partitions a request visits: those in `parts`, at least one, and all if that was last so `refresh_ms` ago or more.
 // Returns how many.
 uint32_t fetch_session_select(struct fetch_session *s, uint64_t now_ms, uint64_t refresh_ms);
+// Adds a partition to those that a tracked request visits. False: it was not parked.
+bool fetch_session_unpark(struct fetch_session *s, struct fetch_session_part *p);
 // A shard has reported a change. Returns the session if the partition was parked in it, else NULL.
 struct fetch_session *fetch_session_changed(struct fetch_sessions *fs, int32_t id,
                                             const struct fetch_want *w);

@@ -2,6 +2,7 @@
 #include "tests/sim/alarms.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "engine/base/must.h"
 #include "engine/io/reactor.h"
@@ -92,6 +93,10 @@ void alarms_allow(const struct sim_host *host, const char *what, uint32_t kinds)
 
 void alarms_see_line(const char *line)
 {
+    if (strstr(line, "a fetch missed a change")) { // no fault excuses that
+        fprintf(stderr, "sim: %s\n", line);
+        abort(); // sl_panic would log from inside the log's sink
+    }
     for (const struct alarm *a = ALARMS; enabled && a < ALARMS + SL_ARRAY_LEN(ALARMS); a++) {
         const char *at = a->phrase ? strstr(line, a->phrase) : NULL;
         if (!at || !strchr(at, '=') || !reactor_current())

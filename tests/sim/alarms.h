@@ -23,7 +23,7 @@ void alarms_enable(void);
 // From now on the brokers of `host` may report these kinds for one partition. `what` is TOPIC-N, or the path of its directory or of a
 // file in that. A path outside any partition, such as the journal's, stands for all partitions.
 void alarms_allow(const struct sim_host *host, const char *what, uint32_t kinds);
-// Every sink of the log passes its lines on to this.
+// Every sink of the log passes its lines on to this. A change that only a fetch's full pass has found fails any run at once.
 void alarms_see_line(const char *line);
 // A clean shutdown has failed or was interrupted. It writes producer snapshots and leader epochs in place, so they may be torn.
 static inline void alarms_on_broken_stop(const struct sim_host *host)

@@ -24,6 +24,13 @@ static const struct progress_script SCRIPTS[] = {
     {"dead-letters-damage", script_dead_letters_damage, {SL_CANARY_SHARE_LETTERS_STRIPPED}},
     {"dead-letters-memory", script_dead_letters_memory, {SL_CANARY_NONE}},
 
+    // Consumers of many partitions
+    {"tracked-visits", script_tracked_visits, {SL_CANARY_NONE}},
+    {"tracked-full-pass",
+     script_tracked_full_pass,
+     {SL_CANARY_FETCH_CHANGE_UNMARKED, SL_CANARY_FETCH_PUSH_FORGOTTEN, SL_CANARY_FETCH_STAYS_PARKED}},
+    {"tracked-consumers", script_tracked_consumers, {SL_CANARY_NONE}},
+
     // Unsent responses
     {"paused-on-disk",
      script_paused_on_disk,

@@ -38,6 +38,11 @@ void script_dead_letters_offline(struct progress *p);
 void script_dead_letters_damage(struct progress *p);
 void script_dead_letters_memory(struct progress *p);
 
+// Consumers of many partitions
+void script_tracked_visits(struct progress *p);
+void script_tracked_full_pass(struct progress *p);
+void script_tracked_consumers(struct progress *p);
+
 // Unsent responses
 void script_paused_on_disk(struct progress *p);
 void script_paused_at_tail(struct progress *p);

@@ -255,6 +255,47 @@ static void pushed(struct broker *b)
 }
 T_BOTH(pushed, 64)
 
+// Some transaction is always open. A waiting fetch is read when it has its minimum, and hardly ever before.
+static void overlapping_part(struct broker *b)
+{
+    enum { MINIMUM = 40000, STEP_BYTES = 1000 };
+    struct log_config c = config();
+    struct t_call call;
+    c.segment_bytes = 1 << 20;
+    reset();
+    b->fired = 0;
+    assert_int_equal(t_open(b, 0, "txns", 1, &c), 0);
+    struct shard_fetch_part p = {.topic_id = b->topics[0].id,
+                                 .max_bytes = 1 << 20,
+                                 .current_leader_epoch = -1,
+                                 .last_fetched_epoch = -1};
+    struct shard_fetch f = {.parts = &p,
+                            .n = 1,
+                            .max_bytes = 1 << 20,
+                            .read_committed = true,
+                            .watch_key = 7,
+                            .watch_bytes = MINIMUM,
+                            .push = true,
+                            .owner = &call};
+    t_ask(b, SHARD_FETCH, &f, &call);
+    for (uint32_t i = 0; !b->fired; i++) {
+        if (open_txn[i % PIDS])
+            marker(b, i % PIDS, true);
+        data(b, i % PIDS);
+        data(b, i % PIDS);
+    }
+    assert_in_range(b->pushed_bytes, MINIMUM, MINIMUM + STEP_BYTES);
+    assert_in_range(shard_find(b->s, &p.topic_id, 0)->use.fetches, 1, 6);
+}
+
+static void overlapping(struct broker *b)
+{
+    t_boot_ok(b);
+    t_run(b, overlapping_part);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(overlapping, 65)
+
 static void first_part(struct broker *b)
 {
     struct log_config c = config();
@@ -943,6 +984,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         T_BOTH_ENTRIES(pushed),
+        T_SIM_ENTRY(overlapping),
         T_BOTH_ENTRIES(over_restarts),
         T_SIM_ENTRY(after_upstream),
         T_SIM_ENTRY(marker_without_its_batches),
