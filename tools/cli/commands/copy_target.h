@@ -117,7 +117,7 @@ void copy_keys_free(struct copy_keys *keys);
 // Sets `settings`, `batch_max`, `stored_codec` and `compacts`, and defers what an interrupted attempt has left lifted.
 bool copy_settings_read(struct copy_target *t);
 bool copy_settings_is_deferred(const struct copy_target *t, struct kp_str key);
-// Holds the survey against the settings. Those of a missing topic are changed to fit. `ask`: a warning already calls for a question.
+// Holds the survey against the settings. Those of a missing topic are changed to fit. `ask`: as for copy_target_begin.
 bool copy_settings_check(struct copy_target *t, bool ask);
 // The topic's value of a numeric key. INT64_MAX: there is no limit, or it is not known.
 int64_t copy_settings_limit(const struct copy_target *t, const char *key);
