@@ -52,7 +52,7 @@ def dirty_bytes() -> int:
 
 
 class Machine:
-    """How all CPUs have spent their time since this object was made."""
+    """How all CPUs have spent their time since this object was made: until now, or until another was."""
 
     def __init__(self) -> None:
         self.began = self.ticks()
@@ -61,12 +61,12 @@ class Machine:
     def ticks() -> list[int]:
         return [int(n) for n in pathlib.Path("/proc/stat").read_text().split()[1:9]]
 
-    def percent(self, *columns: int) -> float:
-        spent = [now - then for now, then in zip(self.ticks(), self.began, strict=True)]
+    def percent(self, *columns: int, until: "Machine | None" = None) -> float:
+        spent = [now - then for now, then in zip(until.began if until else self.ticks(), self.began, strict=True)]
         return 100 * sum(spent[column] for column in columns) / max(sum(spent), 1)
 
-    def idle_percent(self) -> float:
-        return self.percent(3, 4)  # a CPU that waits for a disk is idle too
+    def idle_percent(self, until: "Machine | None" = None) -> float:
+        return self.percent(3, 4, until=until)  # a CPU that waits for a disk is idle too
 
     def stolen_percent(self) -> float:
         return self.percent(7)

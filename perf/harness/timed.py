@@ -20,13 +20,18 @@ Span = tuple[float, float]  # of an operation, in seconds since the fault began;
 class Clients:
     """The JVM serves one load after another, so that it stays warm. It ends with the context, or with a load that fails."""
 
+    program = "Timed"
+
     def __init__(self, ctx: Any) -> None:
         self.ctx = ctx
         self.java: Any = None
         self.running: list[Any] = []
         javac = ["javac", "-J-XX:TieredStopAtLevel=1", "-nowarn", "-proc:none", "-cp", f"{ctx.deps}/jars/*"]
-        subprocess.run([*javac, "-d", ctx.tmp, APPLICATIONS / "Timed.java"], check=True)
+        subprocess.run([*javac, "-d", ctx.tmp, APPLICATIONS / f"{self.program}.java"], check=True)
         ctx.afterwards.callback(self.kill)
+
+    def java_command(self) -> Any:
+        return jvm.java_command(self.ctx.deps, [*jvm.SHORT_LIVED, jvm.ERRORS_ONLY], self.program, classes=[self.ctx.tmp])
 
     def spawn(self, command: list[Any]) -> Any:
         with (self.ctx.tmp / "clients.log").open("a") as log:
@@ -58,7 +63,7 @@ class Clients:
     def load(self, java: str, librdkafka: str) -> Iterator[None]:
         """The arguments are the programs' lines of input. The block must end the load with `collect`."""
         ctx = self.ctx
-        self.java = self.java or self.spawn(jvm.java_command(ctx.deps, [*jvm.SHORT_LIVED, jvm.ERRORS_ONLY], "Timed", classes=[ctx.tmp]))
+        self.java = self.java or self.spawn(self.java_command())
         self.running = [self.java, self.spawn([ctx.deps / "venv/bin/python", APPLICATIONS / "timed.py"])]
         try:
             self.ask([java, librdkafka], "ready")
