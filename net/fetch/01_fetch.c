@@ -257,6 +257,8 @@ static void gathered(struct fetch_state *st)
     st->total = 0;
     for (uint32_t i = 0; i < st->groups_n; i++)
         st->total += st->groups[i].kept->f.total;
+    if (st->places)
+        fetch_track_list_visited(st);
     if (round_continue(st) || await_download(st))
         return;
     if (st->r->conn->closing || worth_answering(st)) {
@@ -450,6 +452,8 @@ static bool detach(struct req *r)
     struct fetch_state *st = r->state;
     if (st->conversion) // its fiber may have a name at hand
         return false;
+    for (uint32_t i = 0; i < st->topics_n; i++)
+        st->topics[i].topic = req_keep_str(r, st->topics[i].topic);
     for (uint32_t i = 0; i < st->parts_n; i++) {
         struct fetch_part *p = &st->parts[i];
         bool same = i && kp_str_eq(p[-1].want.name, p->want.name);

@@ -43,6 +43,7 @@ struct fetch_kept {
     bool again;              // FETCH_HELD: the watch waits on behind that answer
     struct shard_pins *pins; // FETCH_HELD
     uint64_t held_until;     // FETCH_HELD: monotonic ns
+    bool unseen;             // f has results of a push that no request has used
     // While f.track_key is set, by place in f.parts:
     uint64_t *changed; // a bitmap of those that requests have changed since the shard was last asked
     struct fetch_session_part **owners; // valid while the session has the keep's stamp
@@ -97,7 +98,11 @@ struct fetch_state {
     struct fetch_begin begin;
     struct fetch_part *parts;
     uint32_t parts_n, parts_cap;
-    bool partial; // `parts` lacks the parked partitions of a consumer's session, and grows as they change
+    bool partial; // `parts` lacks partitions that have not changed (fetch_track.c)
+    // Of a partial request without a session, else NULL: its topics, and the places of all their partitions.
+    struct kp_fetch_request_fetch_topic *topics;
+    struct shard_fetch_part **places;
+    uint32_t topics_n, places_n;
     struct fetch_group *groups;
     uint32_t groups_n;
     uint32_t max_bytes, min_bytes, total;
@@ -140,6 +145,28 @@ static inline void fetch_outdate(struct fetch_kept *k)
 {
     k->known = k->known < FETCH_HELD ? FETCH_OLD : FETCH_HELD_OLD;
 }
+static inline struct fetch_want fetch_want_of(const struct kp_fetch_request_fetch_topic *t,
+                                              const struct kp_fetch_request_fetch_partition *p)
+{
+    return (struct fetch_want){.name = t->topic,
+                               .id = t->topic_id,
+                               .partition = p->partition,
+                               .max_bytes = p->partition_max_bytes,
+                               .offset = p->fetch_offset,
+                               .log_start = p->log_start_offset,
+                               .current_leader_epoch =
+                                   SL_MAX(p->current_leader_epoch, -1), // as upstream, of Fetch only
+                               .last_fetched_epoch = p->last_fetched_epoch};
+}
+static inline bool fetch_part_equals(const struct shard_fetch_part *in, const struct fetch_want *w)
+{
+    return in->partition == w->partition && sl_uuid_eq(&in->topic_id, &w->id) &&
+           in->fetch_offset == w->offset && in->max_bytes == w->max_bytes &&
+           in->current_leader_epoch == w->current_leader_epoch &&
+           in->last_fetched_epoch == w->last_fetched_epoch;
+}
+// Replaces `in`, which is one of k->f.parts.
+void fetch_part_change(struct fetch_kept *k, struct shard_fetch_part *in, struct fetch_want w);
 // Takes the records of the last response out of the parts.
 void fetch_forget_records(struct fetch_kept *k);
 
@@ -147,6 +174,12 @@ void fetch_forget_records(struct fetch_kept *k);
 bool fetch_track_continues(struct fetch_state *st);
 // For such a request: finds the places of its parts. False: one has none, so all have to be planned.
 bool fetch_track_find_places(struct fetch_state *st);
+// Whether a request without a session, of `count` partitions, has just the tracked ones. Then it is partial, and they are up to date.
+bool fetch_track_repeats(struct fetch_state *st, const struct kp_fetch_request *m, uint32_t count);
+// For such a request, after all replies: makes st->parts of the partitions that the shards have visited, or of all. The latter leaves
+// an ordinary request.
+void fetch_track_list_visited(struct fetch_state *st);
+void fetch_track_list_all(struct fetch_state *st);
 // For any other, with `counts` parts at each shard: starts, continues or stops tracking. If st->keep is tracked then, the parts have
 // their places.
 void fetch_track_update(struct fetch_state *st, const uint32_t *counts, uint32_t total);

@@ -37,17 +37,11 @@ static uint32_t count_wants(const struct kp_fetch_request *m)
     return n;
 }
 
-static void want_fill(struct fetch_want *w, const in_topic *t, const in_part *p)
+// As req_alloc_array, for elements that are written before they are read.
+static void *alloc_unzeroed(struct req *r, size_t n, size_t size)
 {
-    *w = (struct fetch_want){.name = t->topic,
-                             .id = t->topic_id,
-                             .partition = p->partition,
-                             .max_bytes = p->partition_max_bytes,
-                             .offset = p->fetch_offset,
-                             .log_start = p->log_start_offset,
-                             .current_leader_epoch =
-                                 SL_MAX(p->current_leader_epoch, -1), // as upstream, of Fetch only
-                             .last_fetched_epoch = p->last_fetched_epoch};
+    void *p = arena_array(&r->arena, n, size);
+    return p ? p : req_alloc_array(r, n, size);
 }
 
 // A partition that is named twice counts once, in the first place and with the last words, as upstream's map has it.
@@ -74,7 +68,7 @@ static struct fetch_want *wants_make(struct fetch_state *st, const struct kp_fet
 {
     struct req *r = st->r;
     uint32_t max = count_wants(m), n = 0;
-    struct fetch_want *wants = req_alloc_array(r, max, sizeof(*wants)), w;
+    struct fetch_want *wants = alloc_unzeroed(r, max, sizeof(*wants)), w;
     struct api_set seen;
     // A session merges repeated partitions by itself. One that the request might empty does not count: the request would then stand alone.
     bool merge = max > 1 && (m->forgotten_topics_data_n > 0 || max > session_size);
@@ -84,7 +78,7 @@ static struct fetch_want *wants_make(struct fetch_state *st, const struct kp_fet
         for (int32_t i = 0; i < m->topics[t].partitions_n; i++) {
             size_t len;
             uint32_t at = n;
-            want_fill(&w, &m->topics[t], &m->topics[t].partitions[i]);
+            w = fetch_want_of(&m->topics[t], &m->topics[t].partitions[i]);
             if (merge) {
                 const void *key = want_key(r, st, &w, &len);
                 at = api_set_put(&seen, key, len, n);
@@ -268,9 +262,10 @@ int16_t fetch_plan(struct fetch_state *st, const struct kp_fetch_request *m)
     b->user = st->r->conn->user;
     b->now_ms = now_ms(st);
     uint32_t session_size = fetch_session_size(sessions(st->r->net), b);
-    b->wants = wants_make(st, m, session_size, &b->wants_n);
+    if (b->epoch != FETCH_EPOCH_FINAL || !fetch_track_repeats(st, m, count_wants(m)))
+        b->wants = wants_make(st, m, session_size, &b->wants_n);
     b->forgotten = forgotten_make(st, m, &b->forgotten_n);
-    req_expect(st->r, ((size_t)b->wants_n + session_size) * PART_BYTES);
+    req_expect(st->r, ((size_t)b->wants_n + st->places_n + session_size) * PART_BYTES);
     req_commit(st->r);
     int16_t error = fetch_session_begin(sessions(st->r->net), b);
     // A client whose session is not found forgets its id.
@@ -470,9 +465,9 @@ static void fill_topics(struct fetch_state *st, const struct fetch_news *news, c
     struct req *r = st->r;
     const struct fetch_part *prev = NULL;
     uint32_t *order = req_alloc_array(r, st->parts_n, sizeof(*order)), n = told_order(st, told, order);
-    out_part *parts = req_alloc_array(r, n, sizeof(*parts));
-    struct splice_bytes *splices = req_alloc_array(r, n, sizeof(*splices));
-    out->responses = req_alloc_array(r, n, sizeof(*out->responses));
+    out_part *parts = alloc_unzeroed(r, n, sizeof(*parts));
+    struct splice_bytes *splices = alloc_unzeroed(r, n, sizeof(*splices));
+    out->responses = alloc_unzeroed(r, n, sizeof(*out->responses));
     for (uint32_t k = 0; k < n; k++) {
         const struct fetch_part *p = &st->parts[order[k]];
         if (!prev || !same_topic(st, prev, p)) {
@@ -486,6 +481,42 @@ static void fill_topics(struct fetch_state *st, const struct fetch_news *news, c
         out->responses[out->responses_n - 1].partitions_n++;
         prev = p;
     }
+}
+
+static void fill_place(struct fetch_state *st, struct shard_fetch_part *in, out_part *o)
+{
+    struct fetch_part p = {.want = {.id = in->topic_id, .partition = in->partition}, .in = in};
+    struct fetch_news news;
+    part_news(&p, &news);
+    part_fill(st, &p, &news, o, news.bytes ? req_alloc(st->r, sizeof(struct splice_bytes)) : NULL);
+}
+
+// In place of fill_topics, for a partial request without a session. Returns whether a partition has an error.
+static bool fill_from_places(struct fetch_state *st, struct kp_fetch_response *out)
+{
+    out_part *o = alloc_unzeroed(st->r, st->places_n, sizeof(*o)), unchanged;
+    struct shard_fetch_part *const *place = st->places;
+    bool errors = false;
+    fill_place(st, &(struct shard_fetch_part){0}, &unchanged);
+    out->responses = alloc_unzeroed(st->r, st->topics_n, sizeof(*out->responses));
+    for (const in_topic *t = st->topics; t < st->topics + st->topics_n; t++) {
+        out->responses[out->responses_n++] = (out_topic){
+            .topic = t->topic, .topic_id = t->topic_id, .partitions = o, .partitions_n = t->partitions_n};
+        for (const out_part *end = o + t->partitions_n; o < end; o++) {
+            struct shard_fetch_part *in = *place++;
+            if (sl_unlikely(in->bytes || shard_fetch_urgent(in))) {
+                fill_place(st, in, o);
+                errors |= in->error != KERR_NONE;
+                continue;
+            }
+            *o = unchanged;
+            o->partition_index = in->partition;
+            o->high_watermark = in->high_watermark;
+            o->last_stable_offset = in->last_stable;
+            o->log_start_offset = in->log_start;
+        }
+    }
+    return errors;
 }
 
 // KIP-951: where the leaders are that the answer names.
@@ -560,16 +591,22 @@ void fetch_answer(struct fetch_state *st)
         out.error_code = KERR_INVALID_FETCH_SESSION_EPOCH;
         out.session_id = s->id;
     } else {
-        if (auth_enabled(r->net) && st->acls_version != auth_version(r->net))
+        if (auth_enabled(r->net) && st->acls_version != auth_version(r->net)) {
+            if (st->places)
+                fetch_track_list_all(st);
             fetch_authorize(st);
+        }
         parts_trim(st);
     }
     reactor_count(r->net->r, METRIC_FETCH_NETWORK_VISITS, st->parts_n);
     r->conn->seen.follower = st->who.follower;
     if (!out.error_code && throttled(st)) {
         out.session_id = s ? s->id : FETCH_SESSION_NONE;
+    } else if (st->places) {
+        if (fill_from_places(st, &out) && r->version >= LEADERS_SINCE)
+            fill_endpoints(st, &out);
     } else if (!out.error_code) {
-        struct fetch_news *news = req_alloc_array(r, st->parts_n, sizeof(*news));
+        struct fetch_news *news = alloc_unzeroed(r, st->parts_n, sizeof(*news));
         bool *told = req_alloc_array(r, st->parts_n, sizeof(*told));
         for (uint32_t i = 0; i < st->parts_n; i++)
             part_news(&st->parts[i], &news[i]);

@@ -155,27 +155,23 @@ static void group_ask(struct fetch_state *st, struct fetch_group *g, uint32_t n,
     f->min_one = true;
 }
 
-static inline bool part_equals(const struct shard_fetch_part *in, const struct fetch_want *w)
+void fetch_part_change(struct fetch_kept *k, struct shard_fetch_part *in, struct fetch_want w)
 {
-    return in->partition == w->partition && sl_uuid_eq(&in->topic_id, &w->id) &&
-           in->fetch_offset == w->offset && in->max_bytes == w->max_bytes &&
-           in->current_leader_epoch == w->current_leader_epoch &&
-           in->last_fetched_epoch == w->last_fetched_epoch;
+    fetch_outdate(k);
+    if (k->changed)
+        bitmap_set(k->changed, (uint32_t)(in - k->f.parts));
+    *in = (struct shard_fetch_part){.topic_id = w.id,
+                                    .partition = w.partition,
+                                    .fetch_offset = w.offset,
+                                    .max_bytes = w.max_bytes,
+                                    .current_leader_epoch = w.current_leader_epoch,
+                                    .last_fetched_epoch = w.last_fetched_epoch};
 }
 
 static inline void part_ask(struct fetch_kept *k, struct shard_fetch_part *in, const struct fetch_want *w)
 {
-    if (part_equals(in, w))
-        return;
-    fetch_outdate(k);
-    if (k->changed)
-        bitmap_set(k->changed, (uint32_t)(in - k->f.parts));
-    *in = (struct shard_fetch_part){.topic_id = w->id,
-                                    .partition = w->partition,
-                                    .fetch_offset = w->offset,
-                                    .max_bytes = w->max_bytes,
-                                    .current_leader_epoch = w->current_leader_epoch,
-                                    .last_fetched_epoch = w->last_fetched_epoch};
+    if (!fetch_part_equals(in, w))
+        fetch_part_change(k, in, *w);
 }
 
 static void follower_ask(const struct fetch_state *st, const struct fetch_part *p)
@@ -219,10 +215,10 @@ static struct shard_fetch_part *part_find(const struct shard_fetch *f, const str
                                           uint32_t *next)
 {
     uint32_t at = p->known ? p->known->slot : *next < f->n ? *next : 0;
-    while (!p->known && !*next && at < f->n && !part_equals(&f->parts[at], &p->want))
+    while (!p->known && !*next && at < f->n && !fetch_part_equals(&f->parts[at], &p->want))
         at++;
     *next = at + 1;
-    return at < f->n && part_equals(&f->parts[at], &p->want) ? &f->parts[at] : NULL;
+    return at < f->n && fetch_part_equals(&f->parts[at], &p->want) ? &f->parts[at] : NULL;
 }
 
 // Gives each part its place in its shard's request: the same as before if only the order has changed, else in request order.
@@ -329,6 +325,7 @@ bool fetch_answer_keep(struct fetch_kept *k, struct shard_fired_key *f)
 void fetch_hold(struct fetch_keep *keep, struct fetch_kept *k, uint32_t to, bool again)
 {
     k->known = FETCH_HELD;
+    k->unseen = true;
     k->again = again;
     keep->net->held_bytes += k->f.total;
     uint64_t until = reactor_now(keep->net->r) + (k->f.scarce ? PACE_STALL_NS : HELD_NS);

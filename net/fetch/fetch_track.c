@@ -19,7 +19,8 @@ enum {
     TRACKED_PARTS_MIN = 16, // fewer are as cheap to visit
     TRACKED_REPEATS =
         3, // starting costs a pass, which clients that keep changing their partitions should not pay
-    TRACKED_SINCE = 4, // the conversion for older versions repeats a part of its request
+    PREFETCH_AHEAD = 12, // places: a pass over thousands waits mostly for memory
+    TRACKED_SINCE = 4,   // the conversion for older versions repeats a part of its request
 };
 static const uint64_t FULL_PASS_NS = UINT64_C(3000000000);
 
@@ -39,6 +40,34 @@ static inline bool is_same_partition(const struct shard_fetch_part *in, const st
     return in->partition == w->partition && sl_uuid_eq(&in->topic_id, &w->id);
 }
 
+// Whether the tracked partitions need not be resolved and authorized again.
+static bool is_plan_valid(const struct fetch_state *st, const struct fetch_keep *keep)
+{
+    if (!keep->tracked || !keep->repeats || st->began >= keep->full_pass_at || !is_trackable(st) ||
+        keep->image_version != net_image(keep->net)->version)
+        return false;
+    for (uint32_t i = 0; i < net_shards(keep->net); i++)
+        if (keep->shards[i].f.track_key && !has_same_reader(st, &keep->shards[i].f))
+            return false;
+    return true;
+}
+
+// Finds the partitions of a request without a session, whose order may have been rotated, as librdkafka does. *next begins as 0.
+static inline struct shard_fetch_part *find_next_place(const struct shard_fetch *f,
+                                                       const struct fetch_want *w, uint32_t *next)
+{
+    uint32_t at = *next == f->n ? 0 : *next;
+    for (; at < f->n; at++) {
+        if (is_same_partition(&f->parts[at], w)) {
+            *next = at + 1;
+            return &f->parts[at];
+        }
+        if (*next)
+            break;
+    }
+    return NULL;
+}
+
 // ---- requests that leave out parked partitions -----------------------------------------------------------------------------------
 static void check_parked(const struct fetch_kept *k, const struct fetch_session *s)
 {
@@ -46,8 +75,7 @@ static void check_parked(const struct fetch_kept *k, const struct fetch_session 
         const struct fetch_session_part *p = k->owners[i];
         const struct shard_fetch_part *in = &k->f.parts[i];
         if (p->parked_in == s->generation &&
-            (in->fetch_offset != p->want.offset ||
-             (k->known == FETCH_EMPTY && in->high_watermark != p->high_watermark)))
+            (in->fetch_offset != p->want.offset || (!k->unseen && in->high_watermark != p->high_watermark)))
             SL_LOG_EVERY(10000, SL_ERROR, "net",
                          "a fetch missed a change, and its consumer was delayed; please report this "
                          "partition=%d offset=%lld session=%d",
@@ -64,19 +92,13 @@ bool fetch_track_continues(struct fetch_state *st)
         return false;
     }
     SL_ASSERT(keep->tracked);
-    bool due = st->began >= keep->full_pass_at;
-    bool continues = !due && is_trackable(st) && keep->image_version == net_image(keep->net)->version;
-    for (uint32_t i = 0; i < net_shards(keep->net); i++) {
-        const struct fetch_kept *k = &keep->shards[i];
-        if (!k->f.track_key)
-            continue;
-        continues &= has_same_reader(st, &k->f);
-        if (due)
-            check_parked(k, s);
-    }
-    if (!continues)
-        s->stamp = 0;
-    return continues;
+    if (is_plan_valid(st, keep))
+        return true;
+    for (uint32_t i = 0; i < net_shards(keep->net); i++)
+        if (keep->shards[i].f.track_key)
+            check_parked(&keep->shards[i], s);
+    s->stamp = 0;
+    return false;
 }
 
 bool fetch_track_find_places(struct fetch_state *st)
@@ -107,8 +129,9 @@ void fetch_track_collect(struct fetch_state *st, const struct fetch_group *g)
 {
     struct fetch_session *s = st->begin.session;
     const struct shard_fetch *f = &g->kept->f;
+    g->kept->unseen = false;
     // A request on another connection may have freed partitions. This one then ends with an error.
-    if (!st->partial || s->epoch != st->begin.expect_epoch || SL_CANARY(FETCH_STAYS_PARKED))
+    if (!st->partial || !s || s->epoch != st->begin.expect_epoch || SL_CANARY(FETCH_STAYS_PARKED))
         return;
     SL_ASSERT(f->track_key && s->stamp == st->keep->stamp);
     make_room(st, shard_fetch_visits(f));
@@ -120,6 +143,93 @@ void fetch_track_collect(struct fetch_state *st, const struct fetch_group *g)
         *p = (struct fetch_part){.want = known->want, .shard = g->shard, .in = &f->parts[i], .known = known};
         p->want.id = p->in->topic_id; // a session by name has none
     }
+}
+
+// ---- requests without a session ------------------------------------------------------------------------------------------------
+struct comparison {
+    struct fetch_keep *keep;
+    struct shard_fetch_part **place;
+    uint32_t next[REACTOR_MAX],
+        left[REACTOR_MAX]; // by shard: for find_next_place, and how many it has yet to find
+};
+
+static bool compare_topic(struct comparison *c, uint32_t shards, const struct kp_fetch_request_fetch_topic *t,
+                          const struct sl_uuid *id)
+{
+    for (int32_t i = 0; i < t->partitions_n; i++) {
+        struct fetch_want w = fetch_want_of(t, &t->partitions[i]);
+        w.id = *id;
+        uint32_t shard = shards == 1 || w.partition < 0 ? 0 : net_shard_of(c->keep->net, id, w.partition);
+        struct fetch_kept *k = &c->keep->shards[shard];
+        struct shard_fetch_part *in = c->left[shard]-- ? find_next_place(&k->f, &w, &c->next[shard]) : NULL;
+        if (!in)
+            return false;
+        __builtin_prefetch(&k->f.parts[SL_MIN(c->next[shard] + PREFETCH_AHEAD, k->f.n)]);
+        if (sl_unlikely(!fetch_part_equals(in, &w)))
+            fetch_part_change(k, in, w);
+        *c->place++ = in;
+    }
+    return t->partitions_n > 0;
+}
+
+// What it changes before it fails does no harm, since the request then compares all partitions again.
+bool fetch_track_repeats(struct fetch_state *st, const struct kp_fetch_request *m, uint32_t count)
+{
+    struct fetch_keep *keep = st->r->conn->fetches;
+    if (!keep || keep->stamp || !is_plan_valid(st, keep))
+        return false;
+    struct comparison c = {.keep = keep};
+    uint32_t shards = net_shards(keep->net), total = 0;
+    for (uint32_t i = 0; i < shards; i++) {
+        c.left[i] = keep->shards[i].f.track_key ? keep->shards[i].f.n : 0;
+        total += c.left[i];
+    }
+    if (total != count)
+        return false;
+    struct shard_fetch_part **places = c.place =
+        req_alloc_array(st->r, count, sizeof(struct shard_fetch_part *));
+    for (int32_t i = 0; i < m->topics_n; i++) {
+        const struct kp_fetch_request_fetch_topic *t = &m->topics[i];
+        const struct meta_topic *named = st->begin.by_id ? NULL : api_topic(st->r, t->topic);
+        const struct sl_uuid *id =
+            named ? &named->id : &t->topic_id; // of an unknown name: zero, which no topic has
+        // The response repeats the request's topics, so there must be none to join.
+        if ((i && sl_uuid_eq(id, &c.place[-1]->topic_id)) || !compare_topic(&c, shards, t, id))
+            return false;
+    }
+    st->topics = m->topics;
+    st->topics_n = (uint32_t)m->topics_n;
+    st->places = places;
+    st->places_n = count;
+    st->partial = true;
+    return true;
+}
+
+void fetch_track_list_visited(struct fetch_state *st)
+{
+    st->parts_n = 0;
+    for (const struct fetch_group *g = st->groups; g < st->groups + st->groups_n; g++) {
+        const struct shard_fetch *f = &g->kept->f;
+        SL_ASSERT(f->track_key && !g->busy);
+        make_room(st, shard_fetch_visits(f));
+        for (uint32_t i = 0; (i = shard_fetch_next(f, i)) < f->n; i++)
+            st->parts[st->parts_n++] = (struct fetch_part){.shard = g->shard, .in = &f->parts[i]};
+    }
+}
+
+void fetch_track_list_all(struct fetch_state *st)
+{
+    st->parts_n = 0;
+    make_room(st, st->places_n);
+    for (const struct kp_fetch_request_fetch_topic *t = st->topics; t < st->topics + st->topics_n; t++)
+        for (int32_t i = 0; i < t->partitions_n; i++) {
+            struct fetch_part p = {.want = fetch_want_of(t, &t->partitions[i]),
+                                   .in = st->places[st->parts_n]};
+            p.want.id = p.in->topic_id;
+            st->parts[st->parts_n++] = p;
+        }
+    st->places = NULL;
+    st->partial = false;
 }
 
 // ---- requests of all partitions ------------------------------------------------------------------------------------------------
@@ -135,26 +245,18 @@ static bool has_same_shards(const struct fetch_state *st, const uint32_t *counts
     return true;
 }
 
-// Without a session the order may have been rotated, as librdkafka does.
 static bool find_all_places(struct fetch_state *st)
 {
-    uint32_t next[REACTOR_MAX] = {0}; // behind the shard's previous part
+    uint32_t next[REACTOR_MAX] = {0};
     for (struct fetch_part *p = st->parts, *end = p + st->parts_n; p < end; p++) {
         if (p->error)
             continue;
         const struct shard_fetch *f = &st->keep->shards[p->shard].f;
-        uint32_t at = next[p->shard];
-        if (p->known)
-            at = p->known->slot;
-        else if (at == f->n)
-            at = 0;
-        else if (!at)
-            while (at < f->n && !is_same_partition(&f->parts[at], &p->want))
-                at++;
-        if (at >= f->n || !is_same_partition(&f->parts[at], &p->want))
+        if (p->known && (p->known->slot >= f->n || !is_same_partition(&f->parts[p->known->slot], &p->want)))
             return false;
-        p->in = &f->parts[at];
-        next[p->shard] = at + 1;
+        p->in = p->known ? &f->parts[p->known->slot] : find_next_place(f, &p->want, &next[p->shard]);
+        if (!p->in)
+            return false;
     }
     return true;
 }
@@ -194,7 +296,6 @@ static void bind_session(struct fetch_state *st)
 {
     struct fetch_keep *keep = st->keep;
     keep->stamp = st->begin.session->stamp = ++keep->net->next_watch;
-    keep->image_version = net_image(keep->net)->version;
     for (const struct fetch_part *p = st->parts; p < st->parts + st->parts_n; p++)
         if (!p->error)
             keep->shards[p->shard].owners[p->known->slot] = p->known;
@@ -223,6 +324,7 @@ void fetch_track_update(struct fetch_state *st, const uint32_t *counts, uint32_t
         }
     }
     keep->tracked = true;
+    keep->image_version = net_image(keep->net)->version;
     keep->stamp = 0;
     if (st->begin.session)
         bind_session(st);

@@ -122,6 +122,51 @@ def held_share_fetch(g, _):
         check(late not in records(api.response.decode(1, bob.take(api, 1))), f"a record came with only {kept}")
 
 
+class WideReader:
+    """Repeats one fetch of many partitions, so that the broker visits only those that change."""
+
+    def __init__(self, g, topic, version, epoch):
+        self.bob, self.api, self.version, self.epoch, self.session = g.user("bob"), g.apis["Fetch"], version, epoch, 0
+        self.names = r.Names(topic, g.admin.call("Metadata", 12, {"Topics": [{"Name": f"{topic}-topic"}]})["Topics"][0]["TopicId"])
+        self.body = r.fetch(self.names)
+        self.body["Topics"][0]["Partitions"] = [{"Partition": i, "PartitionMaxBytes": 1 << 20} for i in reversed(range(20))]
+
+    def send(self, **more):
+        body = {**(self.body if self.epoch <= 0 else {}), "SessionId": self.session, "SessionEpoch": self.epoch, **more}
+        self.bob.send(self.api, self.version, self.api.request.encode(self.version, body))
+        self.epoch += self.epoch >= 0
+
+    def take(self):
+        got = self.api.response.decode(self.version, self.bob.take(self.api, self.version))
+        self.session = got["SessionId"]
+        return r.errors(got), [p["PartitionIndex"] for t in got["Responses"] for p in t["Partitions"] if p["Records"]]
+
+    def expect(self, errors, with_records, what):
+        for _ in range(7):
+            self.send()
+            same((errors, with_records), self.take(), f"errors, and partitions with records, {what}")
+
+
+def wide_fetch(g, _):
+    """Rights and topics change while the partitions do not."""
+    for version, epoch in ((12, 0), (17, 0), (12, -1), (17, -1)):
+        name = f"wide{version}{epoch}"
+        g.until_done("CreateTopics", 5, {"Topics": [{"Name": f"{name}-topic", "NumPartitions": 20, "ReplicationFactor": 1}]})
+        reader = WideReader(g, name, version, epoch)
+        for acls in ([r.acl(r.TOPIC, r.READ)], [], [r.acl(r.TOPIC, r.READ)]):
+            g.set_acls(acls)
+            reader.expect([] if acls else [29] * 20, [], f"with {len(acls)} ACLs")
+        reader.send(MinBytes=1, MaxWaitMs=50000)
+        g.set_acls([])
+        g.until_done("Produce", 12, r.produce(reader.names, b"too late"))
+        errors, with_records = reader.take()
+        same(({29}, []), (set(errors), with_records), "the fetch that waited")
+        g.set_acls([r.acl(r.TOPIC, r.READ)])
+        reader.expect([], [0], "with the right back")
+        g.until_done("DeleteTopics", 5, {"TopicNames": [f"{name}-topic"], "TimeoutMs": 60000})
+        reader.expect([3 if version < 13 else 100] * 20, [], "of a deleted topic")
+
+
 def sessions(g, names):
     g.set_acls([r.acl(r.TOPIC, r.READ, user="*")])
     bob, eve = g.user("bob"), g.user("eve")
@@ -293,7 +338,7 @@ def run(ctx):
     g.broker.start()
     names = g.furnish("secret")
     checks = [audit, strangers, one_name_two_types, name_with_nul, held_fetch, sessions, nodes_only, auto_creation, pattern, fixed_settings]
-    for f in [*checks, held_share_fetch, long_name, file_modes, starts, *[limits] * ctx.long]:
+    for f in [*checks, wide_fetch, held_share_fetch, long_name, file_modes, starts, *[limits] * ctx.long]:
         ctx.results.run(f"acls/{f.__name__.replace('_', '-')}", lambda f=f: f(g, names), ctx.logs)
     for f in (command_line, *[kafka_acls] * ctx.long):
         ctx.results.run(f"acls/{f.__name__.replace('_', '-')}", lambda f=f: f(ctx, g), ctx.logs)

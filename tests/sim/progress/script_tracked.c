@@ -156,8 +156,7 @@ static void counter_round(struct crowd_client *c)
     }
     network = progress_metric(scene.progress, 1, METRIC_FETCH_NETWORK_VISITS) - network;
     storage = progress_metric(scene.progress, 1, METRIC_FETCH_STORAGE_VISITS) - storage;
-    if (SL_MIN(network, storage) < RECORDS || storage > VISITS_MAX ||
-        (x->request.session_id && network > VISITS_MAX))
+    if (SL_MIN(network, storage) < RECORDS || SL_MAX(network, storage) > VISITS_MAX)
         run_fail(c->crowd->r, "visits for %d records: kind=%u network=%llu storage=%llu", RECORDS, c->round,
                  network, storage);
 }
