@@ -577,6 +577,9 @@ static int groups_begin(struct control *c)
         member_group(p, i, s->group, sizeof(s->group));
         rc = group_begin(c, s);
     }
+    size_t n = strlen(c->run->error);
+    if (rc && plan_has_own_groups(p))
+        snprintf(c->run->error + n, sizeof(c->run->error) - n, "; own.groups=0 reads without groups");
     return rc;
 }
 

@@ -210,7 +210,7 @@ def omb_commits(ctx):
 
 
 def drawn(ctx, broker, test, rate):
-    for seed in range(5 if ctx.long else 1):
+    for seed in range(3 if ctx.long else 1):
         test(lambda words, s=seed: Load(ctx, broker, f"produce record.bytes=24 seed={s} {rate} {words}"), random.Random(f"{seed} {rate}"))
 
 

@@ -1,5 +1,6 @@
 """`sluice bench` against a cluster."""
 
+import collections
 import concurrent.futures
 import re
 import shlex
@@ -21,6 +22,34 @@ def new_topics(ctx):
         same(0, done.returncode, f"exit status of run {i}: {done.stderr}")
         result = json.loads(done.stdout)
         same((12, 3), (result["totals"]["acked"], result["plan"]["replication"]), "records and replicas")
+    c.stop()
+
+
+def spread_over_leaders(ctx):
+    """At full rate each partition gets its share, whatever its leader's speed, also when leaders move. So does the perf test's."""
+    c = cluster.three(ctx)
+    for topic in ("zipf", "perf"):
+        c.create(topic, 4)
+
+    def counts(topic):
+        rows = collections.Counter(c.sluice("consume", topic, "--to", "end", "--format", "%p\\n").split())
+        return [rows[str(p)] for p in range(4)]
+
+    ours = f"sluice bench produce -q -b {c.bootstrap} topic=zipf spread=zipf records=5000 duration.s=0 timeout.ms=120000 drain.s=120"
+    kafkas = f"kafka-producer-perf-test --bootstrap-server {c.bootstrap} --topic perf --num-records 2000 --throughput 1000"
+    lines = [f"{ours} keys=100 record.bytes=10 batch.bytes=256 inflight=1",
+             f"{kafkas} --record-size 10 --command-property partitioner.class=org.apache.kafka.clients.producer.RoundRobinPartitioner"]
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        runs = [pool.submit(subprocess.run, line.split(), executable=ctx.build / "sluice", capture_output=True, text=True, timeout=240)
+                for line in lines]
+        for topic in ("zipf", "perf"):
+            c.sluice("consume", topic, "-n", "1")
+        c.brokers[2].stop()
+    for run in runs:
+        same(0, run.result().returncode, f"exit status: {run.result().stderr}")
+    got = counts("zipf")
+    check(sum(got) == 5000 and all(abs(n - 2400 / (p + 1)) < 50 for p, n in enumerate(got)), f"records of each partition: {got}")
+    same([500] * 4, counts("perf"), "the same of the perf test")
     c.stop()
 
 
@@ -93,4 +122,4 @@ def default_replicas(ctx):
     c.stop()
 
 
-CASES = [new_topics, default_replicas, through_faults, healthy_rounds]
+CASES = [new_topics, spread_over_leaders, default_replicas, through_faults, healthy_rounds]
