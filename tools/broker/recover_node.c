@@ -93,6 +93,21 @@ static int restore_id(struct recovery *run, struct job *j, int dir, struct store
     return rc;
 }
 
+// A log with an unknown id is in `dir`. It may be the one of its name that the last clean shutdown left there, or one that was moved.
+static void note_replaced(struct recovery *run, const struct job *j, int dir)
+{
+    char path[SL_PATH_BYTES];
+    for (int was = 0; was < (int)run->b->dirs_n; was++) {
+        const struct bdir *d = &run->b->dirs[was];
+        if (points_find(&run->ends[was], j->topic->name, j->partition) <= 0 ||
+            (was != dir && fio_stat(job_path(run, j, was, "", path), &(struct io_stat){0}) != -ENOENT))
+            continue;
+        struct sl_uuid noted = log_sizes_id_of(&run->sizes, j->topic->name, j->partition, &d->id);
+        if (!sl_uuid_is_zero(&noted))
+            doubts_add(&run->noted, &(struct doubt){DOUBT_SHORT, d->id, noted, NULL, j->partition});
+    }
+}
+
 // The last clean shutdown has noted the topic id. It replaces an unreadable one, and a different one may be damage.
 static int identify(struct recovery *run, struct job *j, int dir, struct stored_topics *topics)
 {
@@ -106,12 +121,14 @@ static int identify(struct recovery *run, struct job *j, int dir, struct stored_
         rc = restore_id(run, j, dir, topics);
     if (!rc && sl_uuid_is_zero(id) && !j->linked && !SL_CANARY(UNFINISHED_DIR_STAYS))
         remove_unfinished(run, j, dir);
-    if (end < 0 || log_sizes_end(&run->sizes, id, j->partition) >= 0)
+    if (log_sizes_end(&run->sizes, id, j->partition) >= 0)
+        return rc;
+    if (!rc)
+        note_replaced(run, j, dir);
+    if (rc != -EIO || end < 0)
         return rc;
     struct sl_uuid noted = log_sizes_id_of(&run->sizes, j->topic->name, j->partition, &d->id);
-    if (!rc && !sl_uuid_is_zero(&noted) && end)
-        doubts_add(&run->noted, &(struct doubt){DOUBT_SHORT, d->id, noted, NULL, j->partition});
-    if (rc != -EIO || log_sizes_end(&run->sizes, &noted, j->partition) != end)
+    if (log_sizes_end(&run->sizes, &noted, j->partition) != end)
         return rc;
     return write_id(run, j, dir, &noted, "unreadable");
 }
@@ -314,7 +331,7 @@ static void note_absent(struct in_dir *x)
     struct points *ends = &run->ends[x->dir];
     (void)store_logs_unused(run->b->dirs[x->dir].store, judge_unused, x);
     for (uint32_t i = 0; i < run->n && ends->n; i++)
-        if (run->jobs[i].log || run->jobs[i].noted)
+        if (run->jobs[i].log || (run->jobs[i].noted && run->jobs[i].found >> x->dir & 1))
             points_set(ends, run->jobs[i].topic->name, run->jobs[i].partition, -1);
     for (const struct point_row *row = ends->rows; row; row = row->hh.next)
         if (row->offset > 0)

@@ -145,21 +145,36 @@ def stray_of_earlier_topic_after_stop(ctx):
     c.stop()
 
 
-def moved_without_id(ctx):
+def offline_after_move(ctx, damage, verdict):
     """A stray in one log directory does not hide that the log is missing from another."""
     c, a = cluster(ctx, "replicated", dirs=2)
     fill(c, ["t"])
     for node in reversed(c.brokers):  # so only the first can be elected
         node.stop()
     (a.home / "t-0").rename(a.data / "t-0")
-    (a.data / "t-0/partition.metadata").unlink()
+    damage(a.data / "t-0/partition.metadata")
     a.start()
-    c.until(lambda: "only copy partition=t-0" in a.said() or c.partitions("t")[0].leader > 0, "a verdict")
+    c.until(lambda: verdict in a.said() or c.partitions("t")[0].leader > 0, "a verdict")
     same(-1, c.partitions("t")[0].leader, "the leader")
+    return c, a
+
+
+def moved_without_id(ctx):
+    c, a = offline_after_move(ctx, pathlib.Path.unlink, "only copy partition=t-0")
     a.stop()
     put_back(a, "t")
     c.start()
     same(WRITTEN, values(c, "t"), "records")
+    c.stop()
+
+
+def moved_with_other_id(ctx):
+    c, a = offline_after_move(ctx, lambda path: path.write_text("version: 0\ntopic_id: A8IjiNTtSPOj2AHdPSv7NA"), "catch up partition=t-0")
+    other = c.brokers[1]
+    other.start()
+    a.stop()
+    other.call("ElectLeaders", 2, {"ElectionType": 1, "TopicPartitions": None})
+    same(WRITTEN, values(c, "t"), "the other replica's records")
     c.stop()
 
 
@@ -615,4 +630,5 @@ def report_reaches_restored_quorum(ctx):
 CASES = [damaged_topic_id, garbled_standalone, only_copy_waits, loss_outlives_restarts, deleted_while_away, restored_quorum]
 CASES += [restore_goes_unnoticed, gap_stays_known, journal_of_only_replica, only_copy_at_old_level]
 LONG = [stray_of_earlier_topic, log_of_earlier_topic, only_copy_under_kafka, deleted_across_recovery, log_with_gap_leads]
-LONG += [restore_beside_running_broker, stray_of_earlier_topic_after_stop, report_reaches_restored_quorum, moved_without_id]
+LONG += [restore_beside_running_broker, stray_of_earlier_topic_after_stop, report_reaches_restored_quorum]
+LONG += [moved_without_id, moved_with_other_id]
