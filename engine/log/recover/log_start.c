@@ -32,7 +32,9 @@ static bool is_inferred(const struct log *l, const struct start_points *p, int64
     if (!l->tier && store_is_tiered(l->env->store)) // what this directory records may be a local start
         return true;
     bool is_recorded = recorded >= l->log_start || (moved < 0 && epochs_record_start(l));
-    bool is_listed = p->inferred_unreadable ||
+    bool is_inside_segment =
+        l->segments_n && l->segments[0]->base_offset < l->log_start; // the files imply no such start
+    bool is_listed = (p->inferred_unreadable && !is_inside_segment) ||
                      (p->inferred && points_find(p->inferred, l->topic, l->partition) == l->log_start);
     // On a full disk the list was not written. Epochs are cut at a recorded log start.
     bool has_earlier_epochs = l->epochs.count && l->epochs.e[0].start_offset < l->log_start;

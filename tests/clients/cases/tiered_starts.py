@@ -176,6 +176,21 @@ def recall_ends_doubt(ctx):
         same(before, values(ctx, broker), "records")
 
 
+def damaged_list_keeps_trim(ctx):
+    """The store still has the records that were deleted while tiering was off."""
+    broker, _ = uploaded_and_local(ctx, "trim")
+    tier(ctx, broker, "recall")
+    broker.config[SYSTEM] = "false"
+    broker.start()
+    start = tiering.segments(broker, "t")[1] + 1
+    Cli(ctx, broker.bootstrap).run("topic", "trim", "t", "--before", start, "-y")
+    broker.stop()
+    broker.config[SYSTEM] = "true"
+    (broker.data / "sluice.tier.starts").write_text("x")
+    broker.start()
+    same(start, start_of(broker), "the log start")
+
+
 def crashes_with_tiering_off(ctx):
     broker, store = uploaded_and_local(ctx, "off")
     broker.start()
@@ -243,5 +258,6 @@ def recorded_start_needs_no_store(ctx):
 def run(ctx):
     if not ctx.upstream:
         more = [moved_and_recalled, missed_by_recall, hole_before_local_start, recorded_start_needs_no_store]
-        more += [crashes_with_tiering_off, expired_by_kafka, recall_keeps_embedded_store, recall_ends_doubt, damaged_list_of_starts]
+        more += [crashes_with_tiering_off, expired_by_kafka, recall_keeps_embedded_store, recall_ends_doubt]
+        more += [damaged_list_of_starts, damaged_list_keeps_trim]
         tiering.run_all(ctx, "tiered_starts", [moved, moved_without_epochs, uploaded_segments_removed], more)
