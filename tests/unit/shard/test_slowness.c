@@ -213,6 +213,22 @@ static void a_flapping_follower_stays_out(void **state)
     }
 }
 
+static void jitter_ends_flapping(void **state)
+{
+    for (int period = 8; period <= 40; period++) {
+        begin_healthy(3);
+        for (int i = 0; i < 3; i++)
+            slowness_end(&all[i], now);
+        for (int stall = 0; stall < 6; stall++)
+            write_once(400, 4000);
+        assert_true(slowness_on_probation(judged, now));
+        for (int i = 1; i <= 400; i++) {
+            write_once(i % period ? 1 : 120, 200);
+            assert_true(i < 220 || !slowness_on_probation(judged, now));
+        }
+    }
+}
+
 // Without a history, or with one in which the others were slow. It is no outlier if they stand still too.
 static void a_silent_follower_is_always_found(void **state)
 {
@@ -244,6 +260,7 @@ int main(void)
         cmocka_unit_test(a_tolerated_delay_is_not_slowness),
         cmocka_unit_test(hiccups_do_not_add_up),
         cmocka_unit_test(a_flapping_follower_stays_out),
+        cmocka_unit_test(jitter_ends_flapping),
         cmocka_unit_test(a_silent_follower_is_always_found),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
