@@ -1,17 +1,20 @@
 """Sets up the cluster of docs/DEPLOY.md as that page says, and runs the commands of the operator's pages on it.
 
-For tests/clients/manual, in its namespaces. A machine is a loopback address, and a mount namespace with its own /etc/sluice and
-/var/lib/sluice below the reader's directory. `ssh`, `scp` and `systemctl` are stand-ins. What the commands print on a terminal is kept in
-BUILD/manual-transcript.txt, from which the pages take their examples.
+For tests/clients/manual and advice, in their namespaces. A machine is a network namespace, and a mount namespace with its own /etc/sluice
+and /var/lib/sluice below the reader's directory. The firewall opens only the ports in the page's diagram. `ssh`, `scp` and `systemctl` are
+stand-ins. What the commands print on a terminal is kept in BUILD/manual-transcript.txt, from which the pages take their examples.
 """
 
 import contextlib
 import re
+import shlex
 import shutil
 import ssl
 import subprocess
 import threading
+import types
 
+from . import network
 from .console import Console, fetch
 from .pages import blocks, commands
 from .results import check, same
@@ -29,7 +32,7 @@ ONLY = {
 }
 # These need no cluster, or set up their own: tests/clients/manual runs them on a standalone broker, or clustered/certificates.py.
 STANDALONE = re.compile(r"^ *([a-z][\w.-]*=\S*$|(\$ )?(sluiced |sluice (log|crash-check) ))|admin\.properties|issue ", re.M)
-ADDRESSES = {n: f"127.0.0.{10 + n}" for n in (1, 2, 3, 4)}
+MACHINES = (1, 2, 3, 4)
 SHIMS = {
     "ssh": 'echo "$*" >request.part; mv request.part request; while [ -e request ]; do sleep 0.1; done',
     "scp": 'for word; do shift; set -- "$@" "$(echo "$word" | sed "s|^root@\\(.*\\):$HOME|$HOME/\\1|")"; done; cp "$@"',
@@ -37,21 +40,32 @@ SHIMS = {
 }
 
 
+def open_ports(source, ports):
+    """`source` is a selector of `ip rule`. The workstation is the router, so its packets come from `iif lo`."""
+    network.ip(*(f"rule add pref 1 {source} ipproto tcp dport {port} lookup main" for port in ports))
+
+
+def raise_firewall(diagram):
+    (between,) = set(re.findall(r'<-- "([^"]*)" -->', diagram))
+    open_ports("iif lo", re.findall(r' -- "(\d+)', diagram))
+    for n in MACHINES:
+        open_ports(f"iif node{n}", re.findall(r"\d{4}", between))
+    network.ip("rule add pref 2 ipproto tcp dport 1-32767 prohibit")  # responses go to higher ports
+
+
 class Deployment:
-    def __init__(self, reader, build):
+    def __init__(self, reader, build, transcript):
         self.r, self.root, self.running, self.faults = reader, reader.root, {}, []
-        self.transcript = build / "manual-transcript.txt"
+        self.transcript = transcript
         self.transcript.write_text("")
-        hosts = "".join(f"{address} kafka-{n}\n" for n, address in ADDRESSES.items())
-        (self.root / "hosts").write_text(f"127.0.0.1 localhost\n{hosts}")
-        subprocess.run(["mount", "--bind", self.root / "hosts", "/etc/hosts"], check=True)
+        self.hosts = {n: types.SimpleNamespace(id=n) for n in MACHINES}
         for name, script in SHIMS.items():
             (self.root / name).write_text(f"#!/bin/sh\nset -eu\n{script}\n")
             (self.root / name).chmod(0o755)
         for name in ("kafka-leader-election.sh", "kafka-features.sh"):
             if not (self.root / name).exists():
                 (self.root / name).symlink_to(build / "sluice")
-        for host in ("", *(f"kafka-{n}" for n in ADDRESSES)):
+        for host in ("", *(f"kafka-{n}" for n in MACHINES)):
             (self.root / host / "etc/sluice").mkdir(parents=True)
             (self.root / host / "var/lib/sluice/lost+found").mkdir(parents=True)
 
@@ -59,14 +73,13 @@ class Deployment:
         own, shared = self.settings.split("\n\n", 1)
         lines = f"{own}\n".replace("=1\n", f"={n}\n").replace("-1", f"-{n}") + f"{shared}{more}sluice.pin.cores=false\n"
         keys = dict(line.split("=", 1) for line in lines.splitlines() if "=" in line)
-        console = keys.pop("sluice.console.listener").replace("8080", str(8090 + n if n > 1 else 8080))  # its link depends on the address
-        text = "".join(self.r.local(f"{key}={value}\n") for key, value in keys.items()).replace("0.0.0.0", ADDRESSES[n])
-        (self.root / f"kafka-{n}/etc/sluice/server.properties").write_text(f"{text}sluice.console.listener={console}\n")
+        text = "".join(self.r.local(f"{key}={value}\n") for key, value in keys.items())
+        (self.root / f"kafka-{n}/etc/sluice/server.properties").write_text(text)
 
-    def start(self, n):
-        command = ["unshare", "--mount", "on", f"kafka-{n}", "sluiced", "--config", self.root / "etc/sluice/server.properties"]
+    def start(self, n, wrapper=()):
+        command = ["unshare", "--mount", "on", f"kafka-{n}", *wrapper, "sluiced", "--config", self.root / "etc/sluice/server.properties"]
         with open(self.root / f"kafka-{n}/log", "ab") as log:
-            self.running[n] = subprocess.Popen(command, cwd=self.root, env=self.r.env, stderr=log)
+            self.running[n] = subprocess.Popen([*self.hosts[n].wrapper, *command], cwd=self.root, env=self.r.env, stderr=log)
 
     def stop(self, n):
         node = self.running.pop(n)
@@ -89,15 +102,21 @@ class Deployment:
     def machines(self):
         ended = threading.Event()
         thread = threading.Thread(target=self.systemd, args=(ended,))
-        thread.start()
-        try:
-            yield
-        finally:
-            ended.set()
-            thread.join()
-            for node in self.running.values():
-                node.kill()
-                node.wait()
+        with network.routed(self.hosts.values()):
+            names = "".join(f"{machine.host} kafka-{n}\n" for n, machine in self.hosts.items())
+            (self.root / "hosts").write_text(f"127.0.0.1 localhost\n{names}")
+            raise_firewall(next(blocks("docs/DEPLOY.md"))[2])
+            subprocess.run(["mount", "--bind", self.root / "hosts", "/etc/hosts"], check=True)
+            thread.start()
+            try:
+                yield
+            finally:
+                ended.set()
+                thread.join()
+                for node in self.running.values():
+                    node.kill()
+                    node.wait()
+                subprocess.run(["umount", "--lazy", "/etc/hosts"], check=True)
 
     def passes(self, line):
         self.r.until(f"({line}) && echo passed", b"passed\n$")
@@ -114,12 +133,14 @@ class Deployment:
             self.shows(line, shown, int(line in failing))
 
     def on(self, n, line):
-        return f"unshare --mount on kafka-{n} sh -c '{line}'"
+        return f"unshare --mount on kafka-{n} sh -c {shlex.quote(line)}"
 
-    def deploy(self):
-        _diagram, recipe, self.issue, self.settings, _systemd, client, connect, applications, failure, _ = (
+    def install(self, more=""):
+        """Steps 2 to 5, with `more` settings on every node."""
+        _diagram, recipe, self.issue, settings, _systemd, client, connect, self.applications, self.failure, _ = (
             text for _, _, text in blocks("docs/DEPLOY.md")
         )
+        self.settings = settings + more
         self.r.run(recipe + self.issue)
         self.issue = recipe + self.issue[self.issue.index("for host") :]
         (self.root / "admin.properties").write_text(client)
@@ -130,7 +151,10 @@ class Deployment:
             if line == "sluice cluster":
                 self.passes(line)
             self.shows(line, shown)
-        self.session(applications + failure)
+
+    def deploy(self):
+        self.install()
+        self.session(self.applications + self.failure)
         shop, billing = (f"sluice -X sasl.username={user} -X sasl.password=$(cat {user}.password)" for user in ("shop", "billing"))
         self.r.run(f"echo more | {shop} produce orders")
         same(b"hello\nmore\n", self.r.run(f"{billing} consume orders -g billing -n 2 | sort"), "what the consumer reads")
@@ -142,7 +166,7 @@ class Deployment:
         self.browser()
 
     def browser(self):
-        """By the name in the certificate. A visitor sees nothing, and the administrator sees the topic."""
+        """By the name in the certificate. A visitor sees nothing, and the administrator sees the topic in a healthy cluster."""
         console = Console(8080, ssl.create_default_context(cafile=self.root / "ca.pem"))
         console.address = "kafka-1:8080"
         same(200, console.request("GET", "/")[0], "status of the console's page")
@@ -150,6 +174,11 @@ class Deployment:
         password = (self.root / "secrets").read_text().strip().partition("=")[2]
         session = {"Sluice-Session": console.ask("login", user="admin", password=password)["session"]}
         wait_until(lambda: "orders" in str(console.ask("topics", fields=session, status=None)), 60, "the topic in the console")
+
+        def verdict():
+            return console.ask("cluster", fields=session, status=None).get("health", {}).get("verdict")
+
+        wait_until(lambda: verdict() == "healthy", 60, "the console to reach every broker")
 
     def follow(self, heading, language, text):
         scene = SCENES.get(heading, Deployment.session)
@@ -159,7 +188,7 @@ class Deployment:
         scene(self, text)
 
     def noisy_client(self, text):
-        self.r.run("seq 1000 | sluice produce orders -X client.id=importer")
+        self.r.run("seq 1000 | sluice produce orders")
         self.session(re.sub(r"(\$ sluice top .*)", r"\1 --rounds 1", text))
 
     def benchmark(self, text):
@@ -172,6 +201,7 @@ class Deployment:
         self.passes("sluice cluster")
 
     def registry(self, text):
+        open_ports("iif lo", [8081])
         self.restart_with(2, "sluice.registry.listener=kafka-2:8081\nsluice.registry.ssl.enable=true\n")
         self.passes("sluice schema list")
         self.session(text)
@@ -254,13 +284,10 @@ class Deployment:
         self.passes("sluice cluster")
 
     def own_console(self):
-        """CONSOLE's second command, which runs until it is stopped. Node 1 has its port."""
-        self.stop(1)
+        """CONSOLE's second command, which runs until it is stopped."""
         line = next(text for _, _, text in blocks("docs/CONSOLE.md")).splitlines()[1]
         with self.r.broker(line, up=lambda: self.r.run("ss -Hltn src 127.0.0.1:8080"), log="console.log"):
             same(200, fetch("http://localhost:8080/")[0], "status of the console's page")
-        self.start(1)
-        self.passes("sluice cluster")
 
 
 SCENES = {
@@ -286,9 +313,14 @@ SCENES = {
 
 
 def follow_all(results, reader, build, long):
-    d = Deployment(reader, build)
-    with d.machines():
-        if not results.run("docs/DEPLOY.md", d.deploy):
+    d = Deployment(reader, build, build / "manual-transcript.txt")
+    with contextlib.ExitStack() as running:
+
+        def deploy():
+            running.enter_context(d.machines())
+            d.deploy()
+
+        if not results.run("docs/DEPLOY.md", deploy):
             return
         if long:
             results.run("docs/CONSOLE.md on DEPLOY's cluster: console serve", d.own_console)
