@@ -1,6 +1,7 @@
 #include "engine/client/writer.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "engine/base/kerr.h"
@@ -244,6 +245,11 @@ static int send_to(struct writer *w, int32_t leader, const int32_t *leaders, boo
             &r.responses[0].partition_responses[i];
         if (p->index >= 0 && p->index < w->parts_n)
             w->parts[p->index].error = p->error_code == KERR_DUPLICATE_SEQUENCE_NUMBER ? 0 : p->error_code;
+        if (p->error_code == KERR_POLICY_VIOLATION) {
+            struct kp_str why =
+                p->error_message.n > 0 ? p->error_message : kp_str_of(kerr_text(p->error_code));
+            (void)snprintf(w->policy, sizeof(w->policy), "%.*s", why.n, why.p);
+        }
     }
     arena_free(&a);
     *lost |= rc == -EAGAIN;
@@ -343,7 +349,7 @@ static int send_all(struct writer *w)
                 rc = halve(w, i);
             else if (p->b.count && p->sent && !kerr_retriable(p->error))
                 rc = client_fail(w->client, -EPROTO, "%s-%d: %s: %s", w->topic, i, kerr_name(p->error),
-                                 kerr_text(p->error));
+                                 p->error == KERR_POLICY_VIOLATION ? w->policy : kerr_text(p->error));
             left |= p->b.count > 0;
         }
         if (rc || !left)

@@ -25,6 +25,7 @@ struct writer {
     struct compress_ctx pack;
     // May be set after writer_open. A record that the topic rejects is then reported here and skipped, and does not end the writer.
     void (*rejected)(const char *why);
+    char policy[256]; // the broker's words for the last POLICY_VIOLATION, which name its remedy
 };
 
 // Learns the topic and begins a producer. 0 or -errno with client_error, -ENOENT for an unknown topic; writer_close in any case.

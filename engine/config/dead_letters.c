@@ -7,7 +7,8 @@ const char *dead_letters_check_level(int share_version)
 {
     if (share_version >= 2)
         return NULL;
-    return "dead letters need share.version=2; run `kafka-features.sh upgrade --feature share.version=2`, or "
+    return "dead letters need share.version=2; run `kafka-features.sh --bootstrap-server HOST:PORT upgrade "
+           "--feature share.version=2`, or "
            "`sluice api UpdateFeatures "
            "'{\"featureUpdates\":[{\"feature\":\"share.version\",\"maxVersionLevel\":2}]}'`";
 }

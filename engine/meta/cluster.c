@@ -264,7 +264,8 @@ void features_check_elr(const struct meta *m)
         sl_log(SL_WARN, "controller",
                "eligible leader replicas (ELR) are off: %s. Without them a partition may need all its "
                "replicas back "
-               "after a disk is lost. To enable them: kafka-features.sh upgrade --feature " FEATURE_ELR "=1",
+               "after a disk is lost. To enable them: kafka-features.sh --bootstrap-server HOST:PORT upgrade "
+               "--feature " FEATURE_ELR "=1",
                why);
 }
 

@@ -122,6 +122,11 @@ static bool has_tiered_dir(struct broker *b)
     return false;
 }
 
+// A recall cannot come first: it needs the settings too, and a clean shutdown after the start that is refused.
+#define TURN_IT_ON                                                                                           \
+    "set remote.log.storage.system.enable=true and sluice.tier.url as they were. To do without the store, "  \
+    "then follow \"Going back to Kafka\" in TIERED.md"
+
 static int check_log(void *arg, struct log *l)
 {
     struct broker *b = arg;
@@ -131,12 +136,10 @@ static int check_log(void *arg, struct log *l)
         tier_keeper_expect(b->meta, l, has_tiered_dir(b));
     if (b->tier.bucket || e.log_start == e.local_start)
         return 0;
-    return boot_fail(
-        b, -EINVAL,
-        "offsets %lld to %lld of %s-%d exist only in the remote store, and tiered storage is off: set "
-        "remote.log.storage.system.enable=true and sluice.tier.url as they were, or bring the records "
-        "back with `sluice tier recall`",
-        (long long)e.log_start, (long long)e.local_start - 1, log_topic(l), log_partition(l));
+    return boot_fail(b, -EINVAL,
+                     "offsets %lld to %lld of %s-%d exist only in the remote store, and tiered storage is "
+                     "off: " TURN_IT_ON,
+                     (long long)e.log_start, (long long)e.local_start - 1, log_topic(l), log_partition(l));
 }
 
 // The logs of a restored broker are empty until it has listed the store. Without one they would begin at offset 0.
@@ -147,9 +150,7 @@ static int check_restored(struct broker *b)
         if (img->topics[i]->config->remote_storage_enable)
             return boot_fail(
                 b, -EINVAL,
-                "topic %s has records in the remote store, and tiered storage is off: set "
-                "remote.log.storage.system.enable=true and sluice.tier.url as they were, or bring "
-                "the records back with `sluice tier recall`",
+                "topic %s has records in the remote store, and tiered storage is off: " TURN_IT_ON,
                 img->topics[i]->name);
     return 0;
 }

@@ -199,6 +199,21 @@ static bool lacks_eligible_replica(const struct checkup *k, const checkup_partit
     return p->leader_id < 0 && p->replica_nodes_n > 1;
 }
 
+static void report_waiting(struct checkup *k, const struct checkup_tally *t, const struct checkup_node *n)
+{
+    const char *remedy = "Bring that disk back and restart the broker, or start the other replicas";
+    if (n->version && strcmp(n->version, "Kafka") != 0)
+        remedy = checkup_text(k,
+                              "Bring that disk back, restore the stray directory if the broker's log names "
+                              "one, or start the other replicas. To give the copy up, stop that "
+                              "broker and run `sluice log give-up METADATA_LOG_DIR %s`",
+                              first_of(k, t));
+    checkup_add_finding(
+        k, CHECKUP_UNAVAILABLE, -1, "log directories",
+        checkup_text(k, "partition %s waits for a log directory on broker %d (partitions that wait: %u). %s",
+                     first_of(k, t), n->id, t->count, remedy));
+}
+
 static void judge_partitions(struct checkup *k)
 {
     struct kp_str stuck = {0};
@@ -227,14 +242,7 @@ static void judge_partitions(struct checkup *k)
     if (!k->complete)
         checkup_add_finding(k, CHECKUP_UNKNOWN, -1, "partitions", HIDDEN_TOPICS);
     if (waiting.count)
-        checkup_add_finding(
-            k, CHECKUP_UNAVAILABLE, -1, "log directories",
-            checkup_text(k,
-                         "partition %s waits for a log directory on broker %d (partitions that wait: %u). "
-                         "Bring that disk back, restore the stray directory if the broker's log names one, "
-                         "or start the other replicas. To give the copy up, stop that "
-                         "broker and run `sluice log give-up METADATA_LOG_DIR %s`",
-                         first_of(k, &waiting), awaited, waiting.count, first_of(k, &waiting)));
+        report_waiting(k, &waiting, checkup_node(k, awaited));
     if (stuck.n)
         checkup_add_finding(
             k, CHECKUP_UNAVAILABLE, -1, "elections",
@@ -242,8 +250,8 @@ static void judge_partitions(struct checkup *k)
                 k,
                 "a partition has no leader although all its brokers run. If that lasts and no missing disk "
                 "will return, run `sluice topic alter %.*s unclean.leader.election.enable=true`, which "
-                "can lose records, and unset that afterwards. If the controller logs `replica logs may have "
-                "diverged`, use the command in that line instead",
+                "can lose records, and unset that afterwards. If a Sluice controller logs `replica logs may "
+                "have diverged`, use the command in that line instead",
                 stuck.n, stuck.p));
 }
 

@@ -85,8 +85,10 @@ void checkup_report_maintenance(struct checkup *k)
                 checkup_text(
                     k,
                     "broker %d is cordoned (sluice.node.%d.leaving or cordoned.log.dirs), and gets no new "
-                    "partitions until `sluice broker recommission %d`",
-                    n->id, n->id, n->id));
+                    "partitions until `sluice broker recommission %d`. If that key lists directories, empty "
+                    "it: "
+                    "`sluice config set broker %d cordoned.log.dirs=`",
+                    n->id, n->id, n->id, n->id));
     }
     if (k->moving.count)
         report_moves(k);

@@ -229,7 +229,7 @@ void cli_lost(struct cli *c, int rc)
     if (rc == -ECONNREFUSED)
         what = ": start the broker, or specify another one with -b HOST:PORT";
     else if (rc == -EHOSTUNREACH || rc == -ETIMEDOUT || rc == -ENETUNREACH)
-        what = ": run `sluice doctor` to diagnose the connection";
+        what = ": run `sluice doctor` to find the cause";
     else if (rc == -EPROTONOSUPPORT && !strstr(client_error(c->client), "controller listener"))
         what = ": this requires a newer broker";
     cli_error(c, "%s%s", client_error(c->client), what);

@@ -177,8 +177,8 @@ static const char *try_brokers(struct cli *c, const struct kp_describe_cluster_r
             continue;
         const struct advertised found = ask_broker(c, m->brokers[i].broker_id);
         const char *at = cli_text(c, m->brokers[i].host);
-        if (!found.listener)
-            break;
+        if (!found.listener) // Kafka lacks the key, so it is no remedy
+            return i ? why : "the cluster has no registry";
         if (!httpd_address(found.listener, host, &port) || !port)
             continue;
         if (httpd_is_loopback(host) && !httpd_is_loopback(at) && !is_local(c->brokers)) {

@@ -170,8 +170,9 @@ static bool may_look(struct exchange *x)
 {
     log_dirs m;
     if (!x->k->inside)
-        x_refuse(x, 404,
-                 "This page requires the console that is embedded in a broker: set sluice.console.listener.");
+        x_refuse(
+            x, 404,
+            "This page requires the console that is embedded in a Sluice broker (sluice.console.listener).");
     else if (client_describe_log_dirs(x->view->client, (struct client_to){0}, false, &m, &x->arena))
         x_lost(x);
     else if (m.error_code)

@@ -4,6 +4,7 @@ import base64
 import json
 import random
 import re
+import shlex
 import struct
 
 from cases.cli import Cli
@@ -123,7 +124,7 @@ class Scene:
             same("", self.cli.run("group", command, "level")[1], f"warnings of group {command}")
         wait_until(lambda: self.console.ask("group", status=None, group="ahead").get("group", {}).get("beyondEnd"), 60, "the console")
         same({1, 3}, {o["partition"] for o in self.console.ask("group", group="ahead")["offsets"] if o["beyondEnd"]}, "its partitions")
-        self.cli.run(*re.search("`sluice (.*)`", found["finding"])[1].replace("GROUP", "ahead").split(), "-y")
+        self.cli.run(*shlex.split(re.search("`sluice (.*)`", found["finding"])[1]), "-y")
         same([10, 10, 3, 10], list(self.offsets("ahead").values()), "offsets after the remedy")
         self.cli.run("doctor")
 

@@ -10,6 +10,7 @@ import threading
 import time
 
 from cases.cli import Cli
+from cases.incident import on_terminal
 from cases.registry_api import parser_of
 from cases.registry_topic import pair, version
 from lib import mirror
@@ -359,6 +360,15 @@ def copying_between_vendors(s):
     check("setting compatibilityPolicy" in s.cli.error("registry", "copy", source.url, "--registry", forgetful), "it is not named")
 
 
+def ending_another_vendors_import(s):
+    target, file = s.registry(), s.ctx.tmp / "one.jsonl"
+    file.write_bytes(jsonl({"subject": "s", "version": 1, "id": 1, "schema": '"int"'}))
+    at = ("--registry", s.of_another_vendor(target))
+    advice = on_terminal(s.cli, "registry", "import", file, *at).split("`")[1]
+    s.cli.run(*advice.split()[1:], *at)
+    check(target.register("new", '"long"') > 1, "a new schema gets an imported id")
+
+
 def many_settings(s):
     """They take several pages."""
     mirror.create(s.broker, s.topic)
@@ -398,6 +408,6 @@ def run(ctx):
 
     tests = [contexts, context_limit, inheritance, aliases, two_nodes, alias_during_check, records_in_context, policies, unsupported]
     tests += [soft_deletion, latest_again, members, server_version, migration, copying, copying_between_vendors, many_settings]
-    for test in (*tests, damaged_files, blank_lines):
+    for test in (*tests, ending_another_vendors_import, damaged_files, blank_lines):
         ctx.results.run(f"registry_contexts/{test.__name__}", lambda test=test: in_scene(test), ctx.logs)
     broker.stop()

@@ -37,6 +37,26 @@ static int64_t lag_of(const struct group_part *p)
     return consumer_lag(p->committed, p->begin, p->end);
 }
 
+// As one word of a shell. A name that the message would escape, or the command take for an option, is left to the reader.
+static void put_group_argument(struct sbuf *out, const char *group)
+{
+    struct sbuf shown = {0};
+    text_show(&shown, group, strlen(group), NULL);
+    bool plain = *group && *group != '-' && !strpbrk(group, "`\\") && shown.len == strlen(group);
+    sbuf_free(&shown);
+    if (!plain) {
+        sbuf_puts(out, "GROUP");
+        return;
+    }
+    sbuf_putc(out, '\'');
+    for (; *group; group++) {
+        if (*group == '\'')
+            sbuf_puts(out, "'\"'\"");
+        sbuf_putc(out, *group);
+    }
+    sbuf_putc(out, '\'');
+}
+
 const char *group_beyond_end(struct cli *c, const char *group, const struct group_part *parts, uint32_t n)
 {
     struct sbuf text = {0};
@@ -52,8 +72,10 @@ const char *group_beyond_end(struct cli *c, const char *group, const struct grou
         sbuf_printf(
             &text,
             " has committed offset %lld, beyond the end of %s-%d at %lld, and would skip new records. "
-            "Before producers resume, run `sluice group reset GROUP %s --to end -p %d",
-            (long long)p->committed, p->topic, p->partition, (long long)p->end, p->topic, p->partition);
+            "Before producers resume, run `sluice group reset ",
+            (long long)p->committed, p->topic, p->partition, (long long)p->end);
+        put_group_argument(&text, group);
+        sbuf_printf(&text, " %s --to end -p %d", p->topic, p->partition);
     }
     if (!text.len)
         return NULL;
@@ -111,7 +133,9 @@ static void print_dead_letter_topic(struct cli *c, const char *group)
     bool off =
         !cli_api_versions(c, to, &versions) && cli_feature_level(&versions, KP_STR_LIT("share.version")) < 2;
     out_say(&c->out, "dead-letter topic: %s%s\n", sbuf_cstr(&name),
-            off ? " (not used until you run `kafka-features.sh upgrade --feature share.version=2`)" : "");
+            off ? " (not used until you run `kafka-features.sh --bootstrap-server HOST:PORT upgrade "
+                  "--feature share.version=2`)"
+                : "");
     sbuf_free(&name);
 }
 

@@ -200,7 +200,8 @@ static bool awaits_hand_over(const struct layout_part *p)
     return id_list_has(p->removing, p->leader);
 }
 
-static bool is_blocked(const struct layout *l, const struct layout_part *p, char cause[CAUSE_MAX])
+static bool is_blocked(const struct layout *l, const struct layout_part *p, bool sluice,
+                       char cause[CAUSE_MAX])
 {
     struct id_list needed = needed_replicas(p);
     for (int32_t i = 0; i < needed.n; i++) {
@@ -214,10 +215,11 @@ static bool is_blocked(const struct layout *l, const struct layout_part *p, char
     }
     const struct layout_broker *leader = layout_broker(l, p->leader);
     if (leader && !leader->up && p->adding.n && !p->copied && !awaits_hand_over(p)) {
-        snprintf(
-            cause, CAUSE_MAX,
-            "%s-%d copies from broker %d, which does not respond (`sluice broker demote %d` replaces it)",
-            p->topic, p->index, p->leader, p->leader);
+        char remedy[64] = "";
+        if (sluice)
+            snprintf(remedy, sizeof(remedy), " (`sluice broker demote %d` replaces it)", p->leader);
+        snprintf(cause, CAUSE_MAX, "%s-%d copies from broker %d, which does not respond%s", p->topic,
+                 p->index, p->leader, remedy);
         return true;
     }
     if (p->leader < 0)
@@ -225,13 +227,13 @@ static bool is_blocked(const struct layout *l, const struct layout_part *p, char
     return p->leader < 0;
 }
 
-static struct sample take_sample(const struct layout *l)
+static struct sample take_sample(const struct layout *l, bool sluice)
 {
     struct sample s = {.at = reactor_now(reactor_current()), .moving = l->moving};
     for (const struct layout_part *p = l->parts; p < l->parts + l->parts_n; p++) {
         s.left += p->bytes * p->adding.n - p->copied;
         s.copied += p->copied;
-        s.blocked += layout_is_moving(p) && is_blocked(l, p, s.cause);
+        s.blocked += layout_is_moving(p) && is_blocked(l, p, sluice, s.cause);
     }
     return s;
 }
@@ -283,12 +285,13 @@ static bool follow_copies(struct layout *l)
 {
     if (!layout_read(l))
         return false;
-    struct sample first = take_sample(l), changed = first;
+    bool sluice = l->moving && client_version(l->c->client, l->via, KEY_APPEND_AT) >= 0; // Kafka lacks it
+    struct sample first = take_sample(l, sluice), changed = first;
     uint64_t timeout = client_deadline(l->c->client) - first.at, unblocked_at = first.at, show_at = 0;
     char obstacle[CAUSE_MAX] = "";
     uint64_t warn_at = first.at + JOIN_MS * MS;
     while (l->moving) {
-        struct sample now = take_sample(l);
+        struct sample now = take_sample(l, sluice);
         uint64_t elapsed = now.at - first.at;
         if (now.at >= show_at) {
             show_progress(l->c, &first, &now);
@@ -297,7 +300,7 @@ static bool follow_copies(struct layout *l)
         if (now.moving != changed.moving || now.blocked ||
             now.left > (int64_t)now.moving * NEARLY_COPIED_BYTES)
             warn_at = now.at + JOIN_MS * MS;
-        if (now.at >= warn_at && warn_of_outsider(l))
+        if (sluice && now.at >= warn_at && warn_of_outsider(l))
             warn_at = UINT64_MAX;
         if (now.copied != changed.copied || now.moving != changed.moving)
             changed = now;

@@ -322,9 +322,10 @@ static void report(const struct importing *m)
     out_int(&c->out, m->deleted);
     out_int(&c->out, m->settings);
     out_end(&c->out);
-    if (m->began)
-        out_say(&c->out, "The target is in IMPORT mode. When the source takes no more schemas, run `sluice "
-                         "registry take-over`.\n");
+    if (m->began) // only another vendor's registry cannot list its settings
+        out_say(&c->out, "The target is in IMPORT mode. When the source takes no more schemas, run %s.\n",
+                m->target.partial ? "`sluice schema mode --set readwrite` on the target"
+                                  : "`sluice registry take-over`");
     (void)fflush(c->out.to);
 }
 

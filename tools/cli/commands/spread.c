@@ -83,8 +83,10 @@ static void warn_of_cordons(const struct layout *l)
 {
     for (const struct layout_broker *b = l->brokers; b < l->brokers + l->brokers_n; b++)
         if (b->up && b->cordoned && !id_list_has(l->named, b->id))
-            cli_warn("broker %d is cordoned, and gets no replicas until `sluice broker recommission %d`",
-                     b->id, b->id);
+            cli_warn("broker %d is cordoned, and gets no replicas until `sluice broker recommission %d`. If "
+                     "cordoned.log.dirs lists directories, empty it: `sluice config set broker %d "
+                     "cordoned.log.dirs=`",
+                     b->id, b->id, b->id);
 }
 
 static void spread(struct rebalance *r)

@@ -66,7 +66,11 @@ function mirrorSection() {
     };
 }
 
-function firstSteps() {
+async function firstSteps() {
+    const { health } = await api('cluster');
+    if (health.nodes.some(n => n.version === 'Kafka')) {
+        return card('No mirrors', h('p', '', 'A mirror is shown on its target, whose brokers must all be Sluice.'));
+    }
     return card('No mirrors', h('p', '', 'A mirror copies topics from another Kafka cluster with the same offsets. Start one from a terminal:'),
         h('pre', '', 'sluice mirror run old.properties'), h('p', 'dim', 'Its status is shown to users who may read the topic _sluice_mirror.'));
 }
@@ -82,7 +86,7 @@ export function mirrorsPage() {
         body: [state, list],
         async refresh() {
             const { mirrors, error } = await api('mirrors');
-            fill(state, error ? notice('bad', 'The status cannot be read.', error) : !mirrors.length && firstSteps());
+            fill(state, error ? notice('bad', 'The status cannot be read.', error) : !mirrors.length && await firstSteps());
             const nodes = mirrors.map(m => {
                 const section = sections.get(m.name) ?? mirrorSection();
                 sections.set(m.name, section);
