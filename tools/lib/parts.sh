@@ -374,6 +374,7 @@ part_clients() {
     programs asan
     by_case tests/clients/run "$BUILD/asan" --deps "$BUILD" "${args[@]}"
     counted tests/clients/manual "$BUILD/asan" "$BUILD" "${all[@]}"
+    by_case tests/clients/advice "$BUILD/asan" --deps "$BUILD" "${all[@]}"
 }
 
 # Clients that send what no client should.

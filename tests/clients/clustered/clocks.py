@@ -20,9 +20,9 @@ CHECKS = 3  # seconds, for libfaketime to read its file and for several checks o
 
 
 def faketime(*variables):
-    """jemalloc reads the clock while libfaketime initializes, which hangs. So libc's allocator comes first."""
+    """jemalloc reads the clock while libfaketime initializes, which hangs. So libc's allocator comes first, also for C++."""
     library = shifted(0)["LD_PRELOAD"].replace("libfaketime.", "libfaketimeMT.")
-    return ["env", f"LD_PRELOAD={library}:libc.so.6", "DONT_FAKE_MONOTONIC=1", *variables]
+    return ["env", f"LD_PRELOAD={library}:libc.so.6:libstdc++.so.6", "DONT_FAKE_MONOTONIC=1", *variables]
 
 
 def set_clock(node, seconds):
