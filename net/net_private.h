@@ -3,7 +3,7 @@
 // A connection reads frames into one assembly buffer, makes a `struct req` of each, and starts requests in
 // order. A request starts only when every earlier one of its connection is answered, as upstream does; but a
 // Produce behind Produces starts at once (I5: sequences cannot overtake, shards take messages of a connection
-// in order). So do offset commits and group heartbeats behind each other. Answers leave in request order.
+// in order). So do offset commits and group heartbeats behind each other. Responses leave in request order.
 //
 // An API's handler decodes req->body with the request's arena, may send messages to shards or the controller,
 // and ends with exactly one of req_respond, req_respond_none, req_close. The frame lives until
@@ -142,7 +142,7 @@ struct req {
     uint32_t throttle_ms;            // by the quota of what it moved
     bool charged;                    // its bytes were counted for the produce quota
     bool counted;                    // its time was
-    bool untimed;                    // its time is nobody's: it has no answer that could tell (acks=0)
+    bool untimed;                    // its time is nobody's: it has no response that could tell (acks=0)
     char client[SLOW_CLIENT];        // census_copy_client
     struct census_moved moved;
     bool done;

@@ -39,7 +39,6 @@
     X(BACKGROUND_IN_BURSTS, "shapes: background work ignores its budget")                                    \
     X(SLOWER_DISK_QUEUES, "shapes: a disk that has become slower loses its overlapping commits")             \
     X(WAVES_DELAY_TRIAL, "shapes: direct writes are not tried while write-back comes in waves")              \
-    X(SLOW_SPELL_BELIEVED, "shapes: a light load stays on the direct path after CPU was scarce")             \
     X(FITTING_LOAD_DIRECT, "shapes: a load that the journal carries stays on the slower direct path")        \
     X(RETURN_CATCHES_UP, "shapes: after direct writes, write-back begins late and queues commits")           \
     X(SMALL_RANGES_QUEUE, "shapes: small direct writes fill the disk's queue instead of growing")            \
