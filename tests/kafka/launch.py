@@ -1,6 +1,7 @@
 """Starts the adapter's JVM in namespaces of its own: with only a loopback interface, on a tmpfs, and so that its nodes end with it."""
 
 import os
+import re
 import subprocess
 
 import lists
@@ -15,10 +16,11 @@ cd "$0/cwd"
 "$@"
 """
 FLAGS = [
-    *jvm.SHORT_LIVED, "-XX:-UsePerfData", "-XX:ReservedCodeCacheSize=200m", "-XX:+DisplayVMOutputToStderr",
+    "-XX:-UsePerfData", "-XX:ReservedCodeCacheSize=200m", "-XX:+DisplayVMOutputToStderr",
     "-Xms600m", "-Xmx3g", "-XX:MetaspaceSize=256m", "-XX:+DisableExplicitGC",  # few full collections
     "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote",  # a large part of loading a class
     "-Xlog:disable", "-Djava.net.preferIPv4Stack=true",
+    *(f"-Dkeystore.pkcs12.{name}IterationCount=1" for name in ("keyPbe", "certPbe", "mac")),  # each client opens its keystores
     *(f"--add-opens={name}=ALL-UNNAMED" for name in ("java.base/java.lang", "java.base/java.util", "java.security.jgss/sun.security.krb5")),
 ]
 
@@ -38,12 +40,19 @@ def obstacle(home):
     return f"no namespaces: {tried.stderr.strip()}" if tried.returncode else None
 
 
+def compiler_flags(step):
+    """The optimising compiler costs more than it saves, except for cryptography, which is many times slower without it."""
+    if not re.search("Ssl|TokenEndToEnd|GroupEndToEnd|User.*Quota|MultipleListeners|MultiMechanism", " ".join(step.classes)):
+        return jvm.SHORT_LIVED
+    return ["-XX:+UseSerialGC", f"-XX:CompilerDirectivesFile={lists.HERE / 'compiler.json'}"]
+
+
 def outcomes(home, step, options):
     """Yields the fields of each line that adapter/Main.java prints. `home` is where tests/clients/setup has installed it."""
     classes = home / step.release / "classes"
     properties = {"java.io.tmpdir": home / "tmp", "log4j2.configurationFile": lists.HERE / "log4j2.properties"}
     properties |= {f"adapter.{name}": value for name, value in options.items()}
-    java = ["java", *FLAGS, *(f"-D{name}={value}" for name, value in properties.items())]
+    java = ["java", *FLAGS, *compiler_flags(step), *(f"-D{name}={value}" for name, value in properties.items())]
     java += ["-cp", f"{classes / options['broker']}:{classes}:{home / step.release}/jars/*", "adapter.Main", *step.classes]
     with (options["logs"] / "jvm.log").open("w") as log:
         process = subprocess.Popen([*isolated(home / "tmp"), *java], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=log,

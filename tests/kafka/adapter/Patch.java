@@ -25,6 +25,7 @@ public class Patch {
         keepExitsInLane();
         keepOutputInLane();
         saveCpu();
+        stretchWaits();
         write(args[0] + "/upstream");
         replaceServers();
         write(args[0] + "/sluice");
@@ -112,6 +113,18 @@ public class Patch {
         edit(KIT + "$Builder", "build", replaceCalls("createSslConfig", """
             if ((brokerSecurityProtocol + controllerSecurityProtocol).indexOf("SSL") >= 0) $_ = $proceed();
             else $_ = new java.util.HashMap();"""));
+    }
+
+    /** Scala's compiler has inlined the waits of the Scala tests, which therefore keep their limits. */
+    private static void stretchWaits() throws Exception {
+        edit(KAFKA + "test.TestUtils", "retryOnExceptionWithTimeout", m -> {
+            if (m.getSignature().startsWith("(JJ")) m.insertBefore("$1 = Hooks.stretched($1);");
+        });
+        edit(KAFKA + "common.test.TestUtils", "waitForCondition", m -> {
+            if (m.getSignature().endsWith("JLjava/util/function/Supplier;)V")) m.insertBefore("$2 = Hooks.stretched($2);");
+        });
+        String streams = KAFKA + "streams.integration.utils.IntegrationTestUtils";
+        if (POOL.find(streams) != null) edit(streams, "waitForCompletion", m -> m.insertBefore("$3 = Hooks.stretched($3);"));
     }
 
     private static void redirect(CtMethod method, String node) throws CannotCompileException {

@@ -11,6 +11,7 @@ import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.internals.Topic;
 import org.apache.kafka.common.message.ListOffsetsRequestData.ListOffsetsPartition;
 import org.apache.kafka.common.requests.*;
 import org.apache.kafka.metadata.*;
@@ -48,9 +49,10 @@ record ReplicaParts(Node node, TopicPartition id) {
             case "parentDir" -> directory.getParent();
             case "numberOfSegments" -> directory.list((dir, name) -> name.endsWith(".log")).length;
             case "size" -> node.client.kafkaMetric("kafka_log_log_size" + labels);
-            case "logEndOffset" -> node.client.kafkaMetric("sluice_partition_durable_offset" + labels);
+            case "logEndOffset" -> Topic.isInternal(id.topic()) ? listOffset(ListOffsetsRequest.LATEST_TIMESTAMP) // they have no series
+                : node.client.kafkaMetric("sluice_partition_durable_offset" + labels);
             case "highWatermark" -> highWatermark();
-            case "logStartOffset" -> startOffset();
+            case "logStartOffset" -> listOffset(ListOffsetsRequest.EARLIEST_TIMESTAMP);
             case "config" -> new LogConfig(node.client.configs(ConfigResource.Type.TOPIC, id.topic()));
             case "roll" -> onlyFor(COMPACTING, this::rollOffsets);
             default -> UNKNOWN;
@@ -63,10 +65,10 @@ record ReplicaParts(Node node, TopicPartition id) {
         return response.data().responses().get(0).partitions().get(0).highWatermark();
     }
 
-    private long startOffset() throws IOException {
-        var earliest = new ListOffsetsPartition().setPartitionIndex(id.partition()).setTimestamp(ListOffsetsRequest.EARLIEST_TIMESTAMP);
+    private long listOffset(long timestamp) throws IOException {
+        var wanted = new ListOffsetsPartition().setPartitionIndex(id.partition()).setTimestamp(timestamp);
         var request = ListOffsetsRequest.Builder.forReplica((short) 7, ListOffsetsRequest.DEBUGGING_REPLICA_ID)
-            .setTargetTimes(ListOffsetsRequest.toListOffsetsTopics(Map.of(id, earliest)));
+            .setTargetTimes(ListOffsetsRequest.toListOffsetsTopics(Map.of(id, wanted)));
         return node.client.<ListOffsetsResponse>askBroker(request).topics().get(0).partitions().get(0).offset();
     }
 

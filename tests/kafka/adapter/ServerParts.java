@@ -72,7 +72,8 @@ public class ServerParts {
             case "findAllTopicIds" -> completedFuture(new HashMap<>(metadata.image().topics().topicNameToIdView()));
             case "findTopicIds" -> completedFuture(topicIds(node, (Collection<?>) args[1]));
             case "isConsumerGroupProtocolEnabled" -> onlyFor("supportedGroupProtocols", () -> hasConsumerProtocol(node));
-            case "groupMetadataTopicConfigs" -> onlyFor("create\\w*Topic", () -> offsetsTopicConfigs(node));
+            case "groupMetadataTopicConfigs" -> onlyFor("createOffsetsTopic|setUp|GroupConfigChange|testCannotSendToInternalTopic",
+                () -> offsetsTopicConfigs(node));
             case "producerStateManagerConfig" -> StandIn.of(node, type, "producerIdExpirationMs",
                 () -> Integer.valueOf(node.client.configs(ConfigResource.Type.BROKER, "" + node.id).get("producer.id.expiration.ms")));
 
