@@ -31,7 +31,7 @@ void watch_track_begin_request(struct shard *s, struct watch *w, struct shard_fe
 void watch_track_end_request(struct watch *w, const struct shard_fetch *f);
 // Sets w->f->visited before a read for a push.
 void watch_track_begin_push(struct shard *s, struct watch *w);
-// Moves what that has read, with its pins, into k->answer, which is freed with free.
+// Moves what that has read, with its pins, into the response of `k`, which is freed with free.
 void watch_track_end_push(struct watch *w, struct shard_fired_key *k);
 
 #endif
