@@ -233,8 +233,7 @@ int load_run(struct load *l)
     int rc = 0;
     if (plan_is_ramp(l->plan) && l->plan->rate == 0)
         l->plan->rate = l->plan->ramp_from;
-    if (plan_given(l->plan, "keys"))
-        plan_default(l->plan, "key.bytes", "16");
+    plan_complete(l->plan);
     raise_limits();
     SL_ASSERT(getrandom(&l->plan->run_id, sizeof(l->plan->run_id), 0) == sizeof(l->plan->run_id));
     if (plan_check(l->plan, l->err, sizeof(l->err)) ||

@@ -367,6 +367,14 @@ void plan_default(struct plan *p, const char *key, const char *value)
     p->given[key_find(key) - KEYS] = false;
 }
 
+void plan_complete(struct plan *p)
+{
+    if (plan_given(p, "keys"))
+        plan_default(p, "key.bytes", "16");
+    if (p->producers && p->rate == 0 && !plan_is_ramp(p) && !p->recorded && p->spread == PLAN_ROUND_ROBIN)
+        plan_default(p, "spread", "sticky");
+}
+
 // Cuts blanks off both ends, in place.
 static char *trim(char *s)
 {

@@ -101,6 +101,9 @@ bool plan_runs(const struct plan *p, uint32_t number);
 // Whether anything is written: records or offsets.
 bool plan_writes(const struct plan *p);
 
+// Sets the defaults that depend on other keys, once all those are final.
+void plan_complete(struct plan *p);
+
 // Whether consumers are members of groups.
 bool plan_has_groups(const struct plan *p);
 

@@ -699,11 +699,10 @@ static void parts_take(struct producer *p, const struct replay_producer *recorde
     }
 }
 
-// Unless a spread is asked for, each leader gets as much as it takes.
+// With a sticky spread, each leader gets as much as it takes.
 static void full_rate_begin(struct producer *p)
 {
-    p->drawn =
-        p->spread.kind == PLAN_ROUND_ROBIN ? plan_given(p->plan, "spread") : p->spread.kind != PLAN_STICKY;
+    p->drawn = p->spread.kind != PLAN_STICKY;
     if (p->drawn) {
         draw_ahead(p);
         return;

@@ -57,7 +57,10 @@ static void list_keys(const struct plan *plan, struct sbuf *out)
     struct arena arena;
     char err[128];
     arena_init(&arena, 0);
-    plan_json(plan, &text);
+    struct plan *complete = plan_copy(plan);
+    plan_complete(complete);
+    plan_json(complete, &text);
+    plan_free(complete);
     const struct json *keys = json_parse(sbuf_cstr(&text), text.len, &arena, err, sizeof(err));
     for (uint32_t i = 0; keys && i < keys->items_n; i++) {
         const struct json *key = &keys->items[i];

@@ -158,6 +158,14 @@ def transactions(ctx, broker):
     same({0: 80, 1: 80, 2: 80}, Counter(p for p, _ in got), "records of each partition")
 
 
+def stated_defaults(ctx, broker):
+    for words, want in (("produce", "sticky"), ("produce rate=100", "round-robin"), ("produce spread=round-robin", "round-robin")):
+        same(want, Load(ctx, broker, f"{words} records=1").result["plan"]["spread"], f"the spread of {words}")
+    page, words = ctx.tmp / "compared.html", "produce keys=5 records=5 duration.s=0 drain.s=60 --rounds 1 --warm 0 -q"
+    bench(ctx, "compare", broker.bootstrap, broker.bootstrap, *words.split(), "--html", page)
+    check("key.bytes=16 keys=5 spread=sticky" in page.read_text(), "the comparison lists other settings")
+
+
 def refusals(ctx, broker):
     foreign = ctx.tmp / "workload.yaml"
     foreign.write_text("name: mine\npartitionsPerTopic: 16\n")
@@ -218,7 +226,7 @@ def run(ctx):
     broker = ctx.broker(CONFIG)
     for test, (name, rate) in itertools.product((keys, spreads, sizes, values, batches), RATES.items()):
         ctx.results.run(f"bench_loads/{test.__name__}-at-{name}-rate", lambda t=test, r=rate: drawn(ctx, broker, t, r))
-    for test in (arrivals, transactions, refusals, omb_traffic):
+    for test in (arrivals, transactions, stated_defaults, refusals, omb_traffic):
         ctx.results.run(f"bench_loads/{test.__name__.replace('_', '-')}", lambda t=test: t(ctx, broker))
     broker.stop()
     ctx.results.run("bench_loads/omb-commits", lambda: omb_commits(ctx))
