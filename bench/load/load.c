@@ -106,10 +106,10 @@ static int spec_make(struct run *run, char *err, size_t cap)
                        "record.bytes=%s key.bytes=%s: must be N, N-M, or N:weight,N-M:weight,... up to 16m",
                        p->record_bytes, p->key_bytes);
     if (plan_given(p, "keys") && spec->keys.largest &&
-        (uint64_t)p->keys > prep_keys_that_fit(spec->keys.smallest))
+        (uint64_t)p->keys > prep_keys_that_fit(spec->keys.largest))
         return sl_fail(err, cap, -EINVAL,
                        "keys=%lld do not fit into %u bytes: raise key.bytes, or lower keys",
-                       (long long)p->keys, spec->keys.smallest);
+                       (long long)p->keys, spec->keys.largest);
     spec->key_space = SL_MIN((uint64_t)p->keys, prep_keys_that_fit(spec->keys.largest));
     if (p->transactors && prep_partitions_used(spec, (uint32_t)p->txn_partitions) < p->txn_partitions)
         return sl_fail(err, cap, -EINVAL,
@@ -197,6 +197,9 @@ static int run_load(struct run *run, struct load *l)
     uint32_t used = prep_partitions_used(&run->spec, run->cluster.topics[0].parts_n);
     if (used < run->cluster.topics[0].parts_n && !l->quiet)
         load_say("there are %u keys, so only as many partitions of a topic get records", used);
+    if (plan_given(run->plan, "keys") && run->spec.key_space > prep_keys_that_fit(run->spec.keys.smallest))
+        load_say("the shortest keys can coincide, so there may be fewer than keys=%lld",
+                 (long long)run->plan->keys);
     struct conduct *c = calloc(1, sizeof(*c));
     SL_ASSERT(c);
     c->run = run;

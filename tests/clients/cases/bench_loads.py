@@ -169,10 +169,12 @@ def stated_defaults(ctx, broker):
 def refusals(ctx, broker):
     foreign = ctx.tmp / "workload.yaml"
     foreign.write_text("name: mine\npartitionsPerTopic: 16\n")
-    for words, remedy in ((["produce", "keys=257", "key.bytes=1-9"], "raise key.bytes"), (["txn", "keys=7"], "raise keys"),
+    for words, remedy in ((["produce", "keys=257", "key.bytes=1"], "raise key.bytes"), (["txn", "keys=7"], "raise keys"),
                           (["e2e", "commit.records=1"], "group=NAME"), (["-w", foreign], "omb-*")):  # fmt: skip
         err = bench(ctx, "-b", broker.bootstrap, *words, "records=1", status=2)[1]
         check(remedy in err, f"{words}: {err}")
+    err = bench(ctx, "-b", broker.bootstrap, "produce", "keys=257", "key.bytes=1-9", "records=1", "duration.s=0", "drain.s=60")[1]
+    check("fewer than keys=257" in err, f"no warning of short keys: {err}")
 
 
 def omb_traffic(ctx, broker):
