@@ -282,18 +282,6 @@ static void drain(struct conduct *c, struct stats *s)
     c->unread = backlog(c);
 }
 
-// A broker delays a new group's first rebalance, and records that waited for it would count as slow.
-static void groups_await(struct conduct *c)
-{
-    const struct plan *p = c->run->plan;
-    uint64_t limit = now_ns() + (uint64_t)p->timeout_ms * MS;
-    if (!plan_has_own_groups(p) || p->start_ms || p->from) // these begin by the clock, or would read at once
-        return;
-    while (!(ask_all(c, OP_JOIN, NULL) & (WORKER_JOINED | WORKER_DEAD)) && now_ns() < limit &&
-           !load_interrupted())
-        fiber_sleep(20 * MS);
-}
-
 // Members leave their groups, so that nobody waits for them; what a group has not read by now is missing.
 static void groups_end(struct conduct *c, struct stats *s)
 {
@@ -458,6 +446,8 @@ static int64_t lead_us(const struct plan *p)
                           : 0;
 }
 
+static const int64_t JOIN_US = 15000000; // Kafka's default delay of 3 s repeats while members arrive
+
 void conduct_await_start(struct run *run, bool quiet)
 {
     const struct plan *p = run->plan;
@@ -469,8 +459,22 @@ void conduct_await_start(struct run *run, bool quiet)
                  p->start, (double)-left / 1e6);
     else if (!quiet)
         load_say("ready; the load starts in %.1f s", (double)left / 1e6);
-    while ((left = p->start_ms * 1000 - lead_us(p) - wall_us()) > 0 && !load_interrupted())
+    int64_t early = lead_us(p) + (plan_has_own_groups(p) ? JOIN_US : 0);
+    while ((left = p->start_ms * 1000 - early - wall_us()) > 0 && !load_interrupted())
         usleep((useconds_t)SL_MIN(left, INT64_C(100000)));
+}
+
+// A broker delays a new group's first rebalance, and records that waited for it would count as slow.
+static void groups_await(struct conduct *c)
+{
+    const struct plan *p = c->run->plan;
+    int64_t left, limit = p->start_ms ? p->start_ms * 1000 - lead_us(p)
+                                      : wall_us() + SL_MAX(p->timeout_ms * 1000, JOIN_US);
+    while (plan_has_own_groups(p) && (left = limit - wall_us()) > 0 && !load_interrupted()) {
+        if (ask_all(c, OP_JOIN, NULL) & (WORKER_JOINED | WORKER_DEAD) && !p->start_ms)
+            return;
+        fiber_sleep(SL_MIN((uint64_t)left * US, 20 * MS));
+    }
 }
 
 // Wall clock minus monotonic. A pause between reading the two would shift end-to-end times between generators, and only lowers this.

@@ -48,8 +48,8 @@ static const struct key KEYS[] = {
      "has its "
      "share of the partitions from the start"},
     {"own.groups", FLAG, AT(own_groups), 0, 1, "0", NULL,
-     "without group or backlog: each topic's consumers join new groups before the load, which are deleted "
-     "after it"},
+     "without group, backlog or from=earliest: each topic's consumers join new groups before the load, "
+     "which are deleted after it"},
     {"group.protocol", CHOICE, AT(group_protocol), 0, 0, "classic", "classic|consumer",
      "classic: a member assigns, by range; consumer: the broker assigns (KIP-848)"},
     {"commit.ms", COUNT, AT(commit_ms), 0, 3600000, "5000", NULL,
@@ -489,7 +489,7 @@ bool plan_has_groups(const struct plan *p)
 
 bool plan_has_own_groups(const struct plan *p)
 {
-    return p->own_groups && p->consumers && !p->group[0] && !p->backlog;
+    return p->own_groups && p->consumers && !p->group[0] && !p->backlog && !p->from;
 }
 
 static bool has_mode(const struct plan *p, const char *mode)

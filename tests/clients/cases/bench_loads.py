@@ -14,9 +14,9 @@ from collections import Counter
 from lib import batch, wire
 from lib.relay import Relay
 from lib.results import check, same
-from lib.wait import free_port, wait_until
+from lib.wait import ever_longer, free_port, wait_until
 
-from cases.bench_targets import bench
+from cases.bench_targets import bench, start
 from cases.cli import Cli
 
 CONFIG = {"group.initial.rebalance.delay.ms": 0, "offsets.topic.num.partitions": 2, "transaction.state.log.num.partitions": 2}
@@ -219,6 +219,24 @@ def omb_commits(ctx):
     broker.stop()
 
 
+def omb_joins(ctx):
+    """The delay of a new group's first rebalance is in no measurement."""
+    port = free_port()
+    config = {**CONFIG, "advertised.listeners": f"PLAINTEXT://127.0.0.1:{port}", "group.initial.rebalance.delay.ms": 500}
+    broker, apis = ctx.broker(config, name="delaying"), []
+    with contextlib.closing(Relay(port, broker.port)) as relay:
+        relay.before = apis.append
+        for seconds in ever_longer(1.5, "a group that is ready at its start"):
+            apis.clear()
+            words = f"-w omb-simple records=5 warmup.s=0 start=@{int((time.time() + seconds) * 1000)}"
+            with start(ctx, "-b", broker.bootstrap, *words.split()) as p:
+                p.communicate(timeout=240)
+            if not p.returncode and wire.OFFSET_FETCH in apis[: apis.index(wire.PRODUCE)]:
+                break
+        check("groups" not in Load(ctx, broker, "-w omb-simple records=5 from=earliest").result, "old records wait for a group")
+    broker.stop()
+
+
 def drawn(ctx, broker, test, rate):
     for seed in range(3 if ctx.long else 1):
         test(lambda words, s=seed: Load(ctx, broker, f"produce record.bytes=24 seed={s} {rate} {words}"), random.Random(f"{seed} {rate}"))
@@ -232,3 +250,4 @@ def run(ctx):
         ctx.results.run(f"bench_loads/{test.__name__.replace('_', '-')}", lambda t=test: t(ctx, broker))
     broker.stop()
     ctx.results.run("bench_loads/omb-commits", lambda: omb_commits(ctx))
+    ctx.results.run("bench_loads/omb-joins", lambda: omb_joins(ctx))
