@@ -516,11 +516,6 @@ static int group_ask(struct control *c, const char *group, struct cover *parts)
     return 0;
 }
 
-static uint32_t groups_per_subscription(const struct plan *p)
-{
-    return plan_has_own_groups(p) ? (uint32_t)SL_MIN(p->topics, p->consumers) : 1;
-}
-
 static struct subscription subscription_of(const struct run *run, uint32_t index)
 {
     const struct plan *p = run->plan;
@@ -531,7 +526,7 @@ static struct subscription subscription_of(const struct run *run, uint32_t index
                                      .commit_ms = g->commit_ms,
                                      .topics = g->topics,
                                      .topics_n = g->topics_n};
-    uint32_t n = groups_per_subscription(p), k = index % n, topics = run->cluster.topics_n;
+    uint32_t n = plan_groups_per_subscription(p), k = index % n, topics = run->cluster.topics_n;
     return (struct subscription){.members = (uint32_t)p->consumers / n + (k < p->consumers % n),
                                  .kip848 = p->group_protocol == PLAN_CONSUMER,
                                  .commit_ms = (uint32_t)p->commit_ms,
@@ -566,8 +561,8 @@ static int groups_begin(struct control *c)
     int rc = 0;
     if (!plan_has_groups(p))
         return 0;
-    cl->subscriptions_n =
-        c->run->replay ? c->run->replay->groups_n : (uint32_t)p->subscriptions * groups_per_subscription(p);
+    cl->subscriptions_n = c->run->replay ? c->run->replay->groups_n
+                                         : (uint32_t)p->subscriptions * plan_groups_per_subscription(p);
     cl->subscriptions = must_calloc(cl->subscriptions_n, sizeof(*cl->subscriptions));
     cl->acked_end = must_calloc(cl->parts_n, sizeof(*cl->acked_end));
     for (uint32_t i = 0; i < cl->subscriptions_n && !rc; i++) {

@@ -492,6 +492,11 @@ bool plan_has_own_groups(const struct plan *p)
     return p->own_groups && p->consumers && !p->group[0] && !p->backlog && !p->from;
 }
 
+uint32_t plan_groups_per_subscription(const struct plan *p)
+{
+    return plan_has_own_groups(p) ? (uint32_t)SL_MIN(p->topics, p->consumers) : 1;
+}
+
 static bool has_mode(const struct plan *p, const char *mode)
 {
     return p->set_by_mode && !strcmp(p->set_by_mode, mode);
@@ -541,7 +546,8 @@ bool plan_runs(const struct plan *p, uint32_t number)
 
 static const char *generators_check(const struct plan *p)
 {
-    int64_t readers = p->subscriptions * (plan_has_groups(p) ? 1 : p->consumers);
+    int64_t readers =
+        p->subscriptions * (plan_has_groups(p) ? plan_groups_per_subscription(p) : p->consumers);
     if (p->generator >= p->generators)
         return "generator counts from 0, and must be below generators";
     if (p->generators == 1)
@@ -556,8 +562,11 @@ static const char *generators_check(const struct plan *p)
         return "consumers cannot tell when other generators have sent their records: use duration.s in place "
                "of records";
     if (p->generators > SL_MAX(p->producers + p->committers + p->transactors, SL_MAX(readers, p->catchup)))
-        return "a generator would have no client: producers and consumers count those of all generators "
-               "together";
+        return plan_has_own_groups(p) ? "a generator would have no client, since each group runs in one: add "
+                                        "producers, or set own.groups=0"
+                                      : "a generator would have no client: producers and consumers count "
+                                        "those of all generators "
+                                        "together";
     return NULL;
 }
 
@@ -627,7 +636,7 @@ int plan_check(const struct plan *p, char *err, size_t cap)
     else if (p->idempotence && p->inflight > 5)
         why = "idempotence=1 allows inflight up to 5";
     else if (p->batch_bytes > p->request_bytes && !p->recorded)
-        why = "batch.bytes is above request.bytes";
+        why = "batch.bytes is above request.bytes: lower the first, or raise the second";
     else if (p->producers && p->duration_s == 0 && p->records == 0 && !plan_is_ramp(p))
         why = "producers without an end: set duration.s or records";
     else if ((p->pause_every_s > 0) != (p->pause_s > 0))

@@ -110,6 +110,9 @@ bool plan_has_groups(const struct plan *p);
 // Whether these groups are new for each run, and for each topic.
 bool plan_has_own_groups(const struct plan *p);
 
+// Into how many groups the consumers of a subscription are divided, if they are in groups.
+uint32_t plan_groups_per_subscription(const struct plan *p);
+
 // Whether the run looks for the highest rate.
 bool plan_is_ramp(const struct plan *p);
 

@@ -173,6 +173,9 @@ def refusals(ctx, broker):
                           (["e2e", "commit.records=1"], "group=NAME"), (["-w", foreign], "omb-*")):  # fmt: skip
         err = bench(ctx, "-b", broker.bootstrap, *words, "records=1", status=2)[1]
         check(remedy in err, f"{words}: {err}")
+    share = ["-b", broker.bootstrap, "producers=0", "consumers=2", "generators=4", "generator=3", "start=@1000000000"]
+    check("own.groups=0" in bench(ctx, "-w", "omb-simple", *share, "subscriptions=2", status=2)[1], "no remedy for too few groups")
+    check("had passed" in bench(ctx, "-w", "omb-100-topics-1-partition-1kb", "topics=2", *share, status=1)[1], "six groups are too few")
     err = bench(ctx, "-b", broker.bootstrap, "produce", "keys=257", "key.bytes=1-9", "records=1", "duration.s=0", "drain.s=60")[1]
     check("fewer than keys=257" in err, f"no warning of short keys: {err}")
 
