@@ -14,6 +14,7 @@ from lib.wait import ever_longer, free_port
 from cases.bench_loads import CONFIG, stored
 from cases.tool_outputs import Pair
 
+END_TXN = 26
 NUMBERS = itertools.count()
 # The options for 1,000 records, and the percentiles that show a stall: those of the records that fit into the buffer.
 STALLS = {
@@ -65,6 +66,16 @@ def batches(tools):
             return
 
 
+def slow_transaction(tools):
+    """A buffer that drains slowly is committed in parts, or its transaction would time out."""
+    topic, apis = tools.topic(1), []
+    tools.relay.before = lambda api: apis.append(api) or (api == wire.PRODUCE and time.sleep(1))
+    words = f"--topic {topic} --num-records 13 --record-size 10000 --throughput -1 --transactional-id slow"
+    same("status 0", tools.pair.run(False, "producer-perf-test", words)[0], "the result")
+    same(13, sum(head.count for _, head, _ in stored(tools.pair.broker, topic)), "records")
+    check(apis.count(END_TXN) > 1 and apis[-1] == END_TXN, f"requests: {apis}")
+
+
 def consumer_stall(tools):
     topic = tools.topic(2)
     tools.run("producer", f"--topic {topic} --num-records 1024 --record-size 1024 --throughput -1")
@@ -86,6 +97,7 @@ def run(ctx):
     with contextlib.closing(Relay(port, broker.port)) as relay:
         run_all(ctx, Tools(Pair(ctx, broker, None), relay), "our")
         if ctx.long:
+            ctx.results.run("perf_tools/slow-transaction", lambda: slow_transaction(Tools(Pair(ctx, broker, None), relay)))
             with contextlib.closing(drivers.java(ctx.deps, ctx.tmp / "tools.log")) as java:
                 run_all(ctx, Tools(Pair(ctx, broker, java), relay), "kafkas")
     broker.stop()

@@ -21,6 +21,7 @@ enum {
     REQUEST_MAX = 1 << 20,
     SLICE_BYTES = 32 << 10, // are offered between two looks at the connections
     SLICE_RECORDS = 512,
+    FLUSH_MAX_MS = 10000,  // of one transaction
     SLEEP_MIN_NS = 2 * MS, // as Kafka's throttle
 };
 
@@ -87,6 +88,7 @@ struct test {
     struct offer offer;
     uint64_t throttled_until, transaction_began; // ns; the latter is 0 without an open transaction
     bool flushing;                               // no record is offered until all are acknowledged
+    uint64_t flush_began;                        // ns; 0 after a commit
     bool serial;                                 // one lane serves all leaders
     struct perf_buffer buffer;
     struct lane *lanes;
@@ -354,14 +356,34 @@ static uint64_t dispatch(struct test *t)
     return next;
 }
 
+static void commit(struct test *t)
+{
+    t->rc = t->transactional_id ? writer_commit(&t->lanes->w) : 0;
+    if (t->rc)
+        cli_lost(t->c, t->rc);
+    t->flush_began = 0;
+}
+
+// With its single request in flight, a transaction could time out before a full buffer is sent.
+static void split_slow_flush(struct test *t)
+{
+    if (!t->flush_began)
+        t->flush_began = now_ns();
+    else if (!t->running.n && t->buffer.used && (now_ns() - t->flush_began) / MS >= FLUSH_MAX_MS)
+        commit(t);
+}
+
 static void produce(struct test *t)
 {
     while (!t->rc && (t->next < t->records || t->flushing)) {
-        uint64_t filling = fill(t), sending = dispatch(t);
+        uint64_t filling = fill(t);
+        if (t->flushing)
+            split_slow_flush(t);
+        if (t->rc)
+            break;
+        uint64_t sending = dispatch(t);
         if (t->flushing && !t->buffer.used) {
-            t->rc = t->transactional_id ? writer_commit(&t->lanes->w) : 0;
-            if (t->rc)
-                cli_lost(t->c, t->rc);
+            commit(t);
             t->flushing = false;
             t->transaction_began = 0;
         } else if (filling) {
