@@ -35,10 +35,10 @@ class Shape:
     def arguments(self) -> list[str]:
         args = [f"producers={self.producers}", f"batch.bytes={self.batch}", f"compression={self.codec}", f"rate={self.rate}",
                 f"linger.ms={self.linger}", *in_groups(self.groups, self.members)]
-        # A batch with timestamps is compressed during the run, which at full rate would measure the generator.
+        # A batch with timestamps or keys is compressed during the run, which at full rate would measure the generator.
         if self.groups and (self.rate or self.codec == "none"):
             args.append("stamp=1")
-        if self.keys:
+        if self.keys and (self.rate or self.codec == "none"):
             return [*args, "key.bytes=16", f"keys={self.keys}", "spread=random" if self.rate else "spread=sticky"]
         return [*args, "spread=sticky"] if self.rate else args
 
