@@ -28,6 +28,7 @@ struct topic {
     struct tier_footer settings;         // the footer of the partition with the newest object
     struct tier_description description; // without partitions: there is none
     struct sbuf content;                 // of the description
+    int32_t with_objects;                // partitions
     bool lacks_start;                    // no object has the first records of a partition
 };
 
@@ -84,6 +85,7 @@ static int read_partition(struct run *run, struct topic *t, const struct survey_
     t->pub.partitions = SL_MAX(t->pub.partitions, SL_MAX(head.partitions, p->partition + 1));
     int64_t start = survey_log_start(p, &head);
     t->pub.records += SL_MAX(head.end - start, INT64_C(0));
+    t->with_objects += p->objects_n > 0;
     t->lacks_start |= rc && first > start;
     note_producers(run, &head);
     if (rc && newest >= t->newest_ms) {
@@ -125,6 +127,9 @@ static int read_description(struct run *run, struct topic *t)
     if (t->pub.topic->deleted && t->lacks_start)
         t->pub.caveat =
             "it was deleted, and its cluster has begun to remove the objects: records are missing";
+    else if (t->pub.topic->deleted && t->with_objects < t->pub.partitions)
+        t->pub.caveat =
+            "it was deleted, and a partition has no objects: its cluster may have begun to remove them";
     else if (t->pub.topic->deleted && !t->pub.caveat)
         t->pub.caveat = "it was deleted: copy its records before its cluster removes the objects";
     if (rc || (!d->tiered && t->pub.bytes))

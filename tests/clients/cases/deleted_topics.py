@@ -133,7 +133,7 @@ def remote_rescue(ctx):
     """The steps of docs/TIERED.md."""
     with tiering.directory(ctx) as store:
         broker = ctx.broker(tiering.config(store) | CONFIG, "archiving")
-        reader, late = (ctx.broker(tiering.config(store), name, start=False) for name in ("reader", "late"))
+        reader, late, last = (ctx.broker(tiering.config(store), name, start=False) for name in ("reader", "late", "last"))
         cli = Cli(ctx, broker.bootstrap)
         tiering.create(broker, "t", 1, tiering.SMALL | {"file.delete.delay.ms": 3_600_000, "local.retention.bytes": 30_000})
         tiering.fill(broker, "t", 8)
@@ -142,7 +142,7 @@ def remote_rescue(ctx):
         topic_id = (broker.data / "t-0/partition.metadata").read_text().split()[-1]
         said = cli.run("topic", "delete", "t", "--yes")[1]
         wait_until(lambda: any("/deleted/" in key and "~" not in key for key in store.list()), 120, "the tombstone")
-        refusals = [tier(ctx, b, "restore", "t", status=1)[1] for b in (reader, late)]
+        refusals = [tier(ctx, b, "restore", "t", status=1)[1] for b in (reader, late, last)]
         cli.run("tier", "restore", "-c", reader.dir / "tier.properties", "--", topic_id)
         check(f"tier restore -c FILE -- {topic_id}`" in said and "by its id" in refusals[0], said + refusals[0])
         same([topic_id], [r["topic_id"] for r in tier(ctx, broker, "check", "--quick")[0]], "the listed id")
@@ -153,6 +153,11 @@ def remote_rescue(ctx):
         (store.root / next(key for key in tiering.objects(store, "t") if topic_id in key)).unlink()
         said = cli.text("tier", "restore", "-c", late.dir / "tier.properties", "--", topic_id)
         check("records are missing" in said, said)
+        for key in tiering.objects(store, "t"):
+            if topic_id in key:
+                (store.root / key).unlink()
+        said = cli.text("tier", "restore", "-c", last.dir / "tier.properties", "--", topic_id)
+        check("a partition has no objects" in said, said)
         reader.stop()
         broker.stop()
 
