@@ -123,6 +123,13 @@ void offsets_row_write(struct sbuf *out, const struct offsets_row *row)
 }
 
 // ---- the file -------------------------------------------------------------------------------------------------------------
+// A line that may be a mistyped row, or the heading of another column. A good heading below it shows that it is a title.
+struct suspect {
+    size_t line;        // 0: none
+    const char *column; // the heading's; NULL for a row
+    bool needs_blanks;  // it is a heading only if blanks separate the columns
+};
+
 struct reading {
     struct cli *c;
     const char *path;
@@ -130,7 +137,7 @@ struct reading {
     struct offsets_row *rows;
     uint32_t n, cap;
     size_t doubtful; // the first title that would be a malformed row if blanks separated the columns; 0: none
-    const char *doubtful_column; // its wrong_column
+    struct suspect suspect;
 };
 
 // Whether a field after the first is a number.
@@ -191,8 +198,8 @@ static bool names_offset(const char *column)
     return strcasestr(column, "offset");
 }
 
-// If the line is a heading, what it has after the partition's column, unless that is an offset. Else NULL.
-static const char *wrong_column(struct reading *r, const char *line, const char *separators)
+// If the line is a heading, what it has after the partition's column. Else NULL.
+static const char *value_column(struct reading *r, const char *line, const char *separators)
 {
     char *rest = must_have(arena_strndup(&r->c->arena, line, strlen(line)));
     trim_end(rest, BLANKS ",;");
@@ -201,39 +208,54 @@ static const char *wrong_column(struct reading *r, const char *line, const char 
         bool is_partition = strcasestr(before, "topic")
                                 ? strcasestr(field, "part") != NULL
                                 : *separators != ' ' && !strcasecmp(field, "partition");
-        if (is_partition && rest) {
-            rest = unquoted(rest);
-            return names_offset(rest) ? NULL : rest;
-        }
+        if (is_partition && rest)
+            return unquoted(rest);
+        if (!rest && *before && *separators != ' ' &&
+            !strcasecmp(field, "lag")) // however the others are named
+            return field;
     }
     return NULL;
 }
 
-// `column`: NULL, or the line's wrong_column.
+// `column`: NULL, or the line's value_column.
 static bool refuse(struct reading *r, size_t number, const char *column)
 {
     if (column)
         return !cli_error(
             r->c,
             "%s: line %zu has the heading '%.60s' after the partition, where the offset must be. "
-            "If that column holds offsets, name it offset",
+            "If that column holds offsets, name it offset; if the line is a title, begin it with #",
             r->path, number, column);
     return !cli_error(r->c, "%s: line %zu must be %stopic,partition,offset, with whole numbers from 0 on",
                       r->path, number, r->flags & OFFSETS_GROUPED ? "group," : "");
 }
 
+static void update_suspect(struct reading *r, const char *line, size_t number)
+{
+    const char *column = value_column(r, line, SEPARATORS), *words = value_column(r, line, " ");
+    if ((column || words) && names_offset(column ?: words))
+        r->suspect = (struct suspect){0};
+    else if (column || is_mistyped_row(line))
+        r->suspect = (struct suspect){.line = number, .column = column};
+    else if (words && (!r->suspect.line || r->suspect.needs_blanks))
+        r->suspect = (struct suspect){.line = number, .column = words, .needs_blanks = true};
+}
+
+// Reports the suspect line, if it counts among rows with this separator. False: reported.
+static bool check_suspect(struct reading *r, char separator)
+{
+    const struct suspect *s = &r->suspect;
+    return !s->line || (s->needs_blanks && separator != ' ') || refuse(r, s->line, s->column);
+}
+
 static bool take_title(struct reading *r, const char *line, size_t number)
 {
-    if (r->n || is_malformed(line, SEPARATORS) || is_mistyped_row(line))
+    if (r->n || is_malformed(line, SEPARATORS))
         return refuse(r, number, NULL);
-    const char *column = wrong_column(r, line, SEPARATORS);
-    if (column)
-        return refuse(r, number, column);
-    if (!r->doubtful) {
-        r->doubtful_column = wrong_column(r, line, " ");
-        r->doubtful = r->doubtful_column || is_malformed(line, " ") ? number : 0;
-    }
-    if (!strcasestr(line, "partition"))
+    update_suspect(r, line, number);
+    if (!r->doubtful && is_malformed(line, " "))
+        r->doubtful = number;
+    if (r->suspect.line != number && !strcasestr(line, "partition"))
         cli_note(r->c, "%s: line %zu is skipped as a title", r->path, number);
     return true;
 }
@@ -248,8 +270,10 @@ static bool take_line(struct reading *r, const char *line, size_t number)
         return true;
     if (!valid)
         return take_title(r, line, number);
+    if (!r->n && !check_suspect(r, row.separator))
+        return false;
     if (!r->n && row.separator == ' ' && r->doubtful)
-        return refuse(r, r->doubtful, r->doubtful_column);
+        return refuse(r, r->doubtful, NULL);
     if (!r->n && row.group)
         r->flags |= OFFSETS_GROUPED;
     if (!row.group != !(r->flags & OFFSETS_GROUPED) || (row.loose && r->flags & OFFSETS_QUOTED))
@@ -275,8 +299,10 @@ struct offsets_row *offsets_file_rows(struct cli *c, const char *path, unsigned 
     }
     if (rc || in.error)
         ok = !cli_error(c, "%s: %s", path, rc ? strerror(-rc) : in.error);
+    else if (ok && !r.n && r.suspect.line)
+        ok = refuse(&r, r.suspect.line, r.suspect.column);
     else if (ok && !r.n)
-        ok = r.doubtful ? refuse(&r, r.doubtful, r.doubtful_column)
+        ok = r.doubtful ? refuse(&r, r.doubtful, NULL)
                         : !cli_error(c, "%s: has no offsets: a line must be topic,partition,offset", path);
     lines_close(&in);
     struct offsets_row *out = ok && r.n ? must_array(&c->arena, r.n, sizeof(*out)) : NULL;

@@ -22,6 +22,7 @@ def offsets(ctx, cli):
              for column, separator in zip(("lag", "Offset Lag", "records", "END-TIME", "backlog"), ",;\t ,", strict=True)]  # fmt: skip
     wrong += [('"group","topic","part","lag",\ng,t,0,3', "'lag'"), ("topic,partition,offset,lag\nt,0,97,3", "'offset,lag'")]
     wrong += [(f"{row}\nt,0,3", "line 1 must be") for row in ("t:0:5", "t-0=5", "t | 0 | 5", "t/0/5,,")]
+    wrong += [(f"{heading}\nt,0,3", "'Lag'") for heading in ("Name,Partition ID,Lag", "Tema;Partición;Lag")]
     for text, reason in wrong:
         file.write_text(text)
         status, _, err = tool(cli, "consumer-groups", f"--reset-offsets --group g --execute --from-file {file}")
@@ -32,6 +33,9 @@ def offsets(ctx, cli):
                   "Lag incident, all partitions, billing", "Sorted by topic, partition"):  # fmt: skip
         file.write_text(f"{title}\nt,0,3\n")
         same([3], [r["after"] for r in cli.rows("group", "reset", "g", "--to-file", file, "-n")], f"offsets below {title!r}")
+    for title, separator in itertools.product(("Date;31/01/2026", "Topic t, all partitions, billing", "Topic partition report"), "; "):
+        file.write_text(f"{title}\n" + "topic,partition,offset\nt,0,3\n".replace(",", separator))
+        same([3], [r["after"] for r in cli.rows("group", "reset", "g", "--to-file", file, "-n")], f"offsets below {title!r} and a heading")
 
 
 def acls(cli):
