@@ -243,7 +243,7 @@ static bool fall_back(const struct req *r, struct meta_create_topic *t)
         t->partitions = -1;
         t->replication_factor = declaration_of(r, t)->replicas; // they may not have been the cause
     } else if (t->configs_n && (any || t->error == KERR_INVALID_CONFIG)) {
-        t->configs_n = 0;
+        t->configs_n = t->configs_n > 1 ? 1 : 0; // the cleanup policy goes last, or a table would expire
     } else {
         return false;
     }

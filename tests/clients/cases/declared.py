@@ -20,6 +20,7 @@ GOOD = {
 }  # fmt: skip
 REFUSED = {
     "wide:4:3:compact": (4, {POLICY: "compact"}),
+    "table:2:1:compact --config segment.ms=soon": (2, {POLICY: "compact"}),
     "typo:5:1:compcat": (5, {}),
     "huge:20000:2:compact": (1, {POLICY: "compact"}),
     "hopeless:20000:3:compcat": (1, {}),
