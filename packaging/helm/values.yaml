@@ -47,8 +47,11 @@ auth:
   secretName: ""
   # A super user. `helm test` and the `sluice` command in the pods use it.
   admin: admin
-  # Further keys of the Secret. These users need ACLs. A change restarts the nodes; `sluice user set` adds a user without that.
+  # Further keys of the Secret. These users need ACLs. A change restarts the nodes.
   users: []
+  # Likewise, but the Job of `topics` stores their passwords in the cluster, so a change restarts no node.
+  # Removing a name here does not delete the user: run `sluice user delete`.
+  storedUsers: []
   # Added as `sluice acl allow` does, by the Job of `topics`. Removing an entry here removes no ACL. A name may end in *.
   #   - {user: billing, operations: [consume], topics: [orders], groups: [billing]}
   # Further fields: transactionalIds, cluster: true, hosts, and deny: true.

@@ -21,6 +21,14 @@
 {{- if has $v.tls.commonName $v.auth.users }}
   {{- fail (printf "the user %s would be a super user, since that is tls.commonName: rename either" $v.tls.commonName) }}
 {{- end }}
+{{- range $v.auth.storedUsers }}
+  {{- if not $v.auth.secretName }}
+    {{- fail "auth.storedUsers needs auth.secretName, which holds their passwords" }}
+  {{- end }}
+  {{- if or (has . $v.auth.users) (eq . $v.auth.admin $v.tls.commonName) }}
+    {{- fail (printf "auth.storedUsers: remove %s, which is also in auth.users, auth.admin or tls.commonName" .) }}
+  {{- end }}
+{{- end }}
 {{- if and ($v.serviceAccount).annotations (not ($v.serviceAccount).create) }}
   {{- fail "serviceAccount.annotations needs serviceAccount.create=true: the chart does not change an existing account" }}
 {{- end }}

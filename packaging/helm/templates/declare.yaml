@@ -23,6 +23,10 @@ sluice topic create --if-missing
   {{- range $key, $value := .config }} -c {{ include "sluice.word" (include "sluice.lines" (dict $key $value) | trim) }}{{ end }}
   {{- print " -- " (include "sluice.word" .name) }} || status=1
 {{- end }}
+{{- /* Last, so that a new user finds its topics and denials in place. */}}
+{{- range .Values.auth.storedUsers }}
+sluice user set {{ include "sluice.word" . }} </etc/sluice-users/{{ include "sluice.word" . }} || status=1
+{{- end }}
 exit $status
 {{- end }}
 
@@ -47,7 +51,7 @@ spec:
   volumes: {{- include "sluice.volumes" . | nindent 4 }}
 {{- end }}
 
-{{- if or .Values.topics .Values.auth.acls }}
+{{- if or .Values.topics .Values.auth.acls .Values.auth.storedUsers }}
 {{- $pod := include "sluice.declaring" . }}
 # Not a hook, whose failure would fail the release and may roll the nodes back. A Job cannot change, so each has a new name.
 apiVersion: batch/v1
