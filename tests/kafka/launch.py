@@ -2,6 +2,7 @@
 
 import os
 import re
+import shutil
 import subprocess
 
 import lists
@@ -49,7 +50,8 @@ def compiler_flags(step):
 
 def outcomes(home, step, options):
     """Yields the fields of each line that adapter/Main.java prints. `home` is where tests/clients/setup has installed it."""
-    classes = home / step.release / "classes"
+    # A copy, because the JVM loads classes late, and another run may meanwhile compile a changed adapter.
+    classes = shutil.copytree(home / step.release / "classes", options["logs"] / ".classes")
     properties = {"java.io.tmpdir": home / "tmp", "log4j2.configurationFile": lists.HERE / "log4j2.properties"}
     properties |= {f"adapter.{name}": value for name, value in options.items()}
     java = ["java", *FLAGS, *compiler_flags(step), *(f"-D{name}={value}" for name, value in properties.items())]

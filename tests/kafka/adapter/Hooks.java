@@ -30,8 +30,8 @@ public class Hooks {
         return address.getPort() == 0 ? new InetSocketAddress(address.getAddress(), newPort()) : address;
     }
 
-    public static long stretched(long limitMs) {
-        return limitMs * Integer.parseInt(Main.option("patience"));
+    public static long stretched(long limit) {
+        return limit * Integer.parseInt(Main.option("patience"));
     }
 
     public static void exit(int status) {

@@ -13,7 +13,7 @@ import org.junit.platform.launcher.core.*;
 
 class Lane extends Thread implements TestExecutionListener {
     static final InheritableThreadLocal<Lane> CURRENT = new InheritableThreadLocal<>();
-    private static final int LIMIT_SECONDS = 300;
+    private static final long LIMIT_SECONDS = Hooks.stretched(300);
     private static final Map<String, String> JUNIT = Map.of(
         "junit.jupiter.extensions.autodetection.enabled", "true",
         "junit.jupiter.params.displayname.default", "{displayName}.{argumentsWithNames}", // the Scala tests parse it

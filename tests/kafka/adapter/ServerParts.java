@@ -1,4 +1,4 @@
-// Answers the calls into Kafka's BrokerServer, ControllerServer and SharedServer and their parts, by the rule in StandIn.
+// Responds to the calls into Kafka's BrokerServer, ControllerServer and SharedServer and their parts, by the rule in StandIn.
 package adapter;
 
 import static adapter.StandIn.*;
@@ -33,18 +33,18 @@ public class ServerParts {
                 while (node.isAlive()) Thread.sleep(50);
             }
             default -> {
-                return returned(node, server.getClass(), method, type, answer(node, method, type, args));
+                return returned(node, server.getClass(), method, type, result(node, method, type, args));
             }
         }
         return null;
     }
 
-    private static Object answer(Node node, String method, Class<?> type, Object[] args) throws Exception {
+    private static Object result(Node node, String method, Class<?> type, Object[] args) throws Exception {
         NodeMetadata metadata = node.metadata;
         return switch (method) {
             case "socketServer", "dataPlaneRequestProcessor", "replicaManager", "logManager", "groupCoordinator", "controller",
                 "raftManager", "raftLog", "replicatedLog", "loader", "lifecycleManager" ->
-                StandIn.of(node, type, (called, with) -> answer(node, called.getName(), called.getReturnType(), with));
+                StandIn.of(node, type, (called, with) -> result(node, called.getName(), called.getReturnType(), with));
 
             case "isShutdown" -> !node.isAlive();
             case "brokerState" -> node.state();
