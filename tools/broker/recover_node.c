@@ -93,6 +93,17 @@ static int restore_id(struct recovery *run, struct job *j, int dir, struct store
     return rc;
 }
 
+static bool is_in_any_dir(const struct recovery *run, const struct job *j, const struct sl_uuid *id)
+{
+    char path[SL_PATH_BYTES];
+    struct sl_uuid found;
+    for (int dir = 0; dir < (int)run->b->dirs_n; dir++)
+        if (run->b->dirs[dir].data && dir_up(&run->b->dirs[dir]) &&
+            !log_read_id(job_path(run, j, dir, "", path), &found) && sl_uuid_eq(&found, id))
+            return true;
+    return false;
+}
+
 // A log with an unknown id is in `dir`. It may be the one of its name that the last clean shutdown left there, or one that was moved.
 static void note_replaced(struct recovery *run, const struct job *j, int dir)
 {
@@ -103,7 +114,7 @@ static void note_replaced(struct recovery *run, const struct job *j, int dir)
             (was != dir && fio_stat(job_path(run, j, was, "", path), &(struct io_stat){0}) != -ENOENT))
             continue;
         struct sl_uuid noted = log_sizes_id_of(&run->sizes, j->topic->name, j->partition, &d->id);
-        if (!sl_uuid_is_zero(&noted))
+        if (!sl_uuid_is_zero(&noted) && (was == dir || !is_in_any_dir(run, j, &noted)))
             doubts_add(&run->noted, &(struct doubt){DOUBT_SHORT, d->id, noted, NULL, j->partition});
     }
 }

@@ -178,6 +178,25 @@ def moved_with_other_id(ctx):
     c.stop()
 
 
+def moved_beside_stray(ctx):
+    """A log that was moved whole leads, whatever has its name in a third log directory."""
+    c, a = cluster(ctx, "replicated", dirs=2)
+    a.stop()
+    a.config["log.dirs"] += f",{a.dir / 'third'}"
+    a.config["cordoned.log.dirs"] = f"{a.data},{a.dir / 'third'}"
+    c.start()
+    fill(c, ["t"])
+    for node in reversed(c.brokers):
+        node.stop()
+    (a.home / "t-0").rename(a.dir / "third/t-0")
+    (a.data / "t-0").mkdir()
+    a.start()
+    c.until(lambda: "catch up partition=t-0" in a.said() or c.partitions("t")[0].leader > 0, "a verdict")
+    same(a.id, c.partitions("t")[0].leader, "the leader")
+    same(WRITTEN, values(c, "t"), "records")
+    c.stop()
+
+
 def create_on(node, topic, replica):
     """Asks only `node`, and does not wait for the leader."""
     place = {"NumPartitions": -1, "ReplicationFactor": -1, "Assignments": [{"PartitionIndex": 0, "BrokerIds": [replica.id]}]}
@@ -631,4 +650,4 @@ CASES = [damaged_topic_id, garbled_standalone, only_copy_waits, loss_outlives_re
 CASES += [restore_goes_unnoticed, gap_stays_known, journal_of_only_replica, only_copy_at_old_level]
 LONG = [stray_of_earlier_topic, log_of_earlier_topic, only_copy_under_kafka, deleted_across_recovery, log_with_gap_leads]
 LONG += [restore_beside_running_broker, stray_of_earlier_topic_after_stop, report_reaches_restored_quorum]
-LONG += [moved_without_id, moved_with_other_id]
+LONG += [moved_without_id, moved_with_other_id, moved_beside_stray]
