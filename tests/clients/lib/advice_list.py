@@ -7,7 +7,7 @@ from .pages import SOURCE
 # It begins a line or a quotation, or follows a colon or a verb.
 COMMAND = re.compile(
     r"""(?:(?<=`)(?:sluiced?|kafka-[\w.-]+|mv|chown) [^`]*"""
-    r"""|(?:^|(?<=['"]|\n)|(?<=[:$] )|(?<=run |use |see ))(?:sluice|kafka-[\w-]+\.sh) (?![\w-]+:)[a-z][^`"\n]*)"""
+    r"""|(?:^|(?<=['"]|\n)|(?<=[:$] )|(?<=run |use |see ))(?:sluice|kafka-[\w-]+\.sh) (?![\w-]+:)[a-z-][^`"\n]*)"""
 )
 LITERAL = r'"(?:\\.|[^"\\\n])*"'
 JOINT = r"[\s\\]*(?:[A-Z]\w+[\s\\]*)?"  # a macro may stand between two literals
