@@ -513,6 +513,20 @@ static int take_bare(struct req *r, const uint8_t *p, uint32_t n)
     return 0;
 }
 
+// Commits behind another API, such as JoinGroup, may wait for minutes. If they counted, no other connection's would overlap meanwhile.
+static bool has_only_overlapping(const struct conn *c)
+{
+    const struct list_node *started = list_first(&c->requests); // if it overlaps, all started ones do
+    if (started && !list_entry(started, struct req, node)->api->overlaps)
+        return false;
+    list_foreach(node, &c->backlog)
+    {
+        if (!list_entry(node, struct req, node)->api->overlaps)
+            return false;
+    }
+    return true;
+}
+
 // A request of the frame of `size` bytes at `at` in a buffer that becomes its own. False: the connection
 // ends.
 static bool request_make(struct conn *c, const struct frame_mem *m, uint32_t at, uint32_t size)
@@ -547,7 +561,7 @@ static bool request_make(struct conn *c, const struct frame_mem *m, uint32_t at,
                  false);
         return false;
     }
-    if (r->api->overlaps && c->requests_n) {
+    if (r->api->overlaps && c->requests_n && has_only_overlapping(c)) {
         r->overlapped.frames = m->cap;
         n->overlapped.frames += m->cap;
     }
