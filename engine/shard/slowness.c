@@ -203,11 +203,11 @@ void slowness_check(struct slowness *a, uint64_t now)
     a->counted_at = now;
     uint64_t stalled = SL_MIN(excess_over(a, &STALLED, reference, now), beyond),
              earlier = lasted - SL_MIN(lasted, now - a->since);
-    bool is_outlier = silent || now < a->suspect_until || lasted >= OUTLIER_SLOW_NS ||
-                      (stalled && stalled + earlier / 3 >= OUTLIER_STALLED_NS);
-    if (is_outlier)
+    bool is_outlier =
+        silent || lasted >= OUTLIER_SLOW_NS || (stalled && stalled + earlier / 3 >= OUTLIER_STALLED_NS);
+    if (is_outlier) // not on suspicion, which each renewal of a probation raises
         a->fast_samples = 0;
-    if (is_outlier || (flaps(a) && slowness_on_probation(a, now)))
+    if (is_outlier || now < a->suspect_until || (flaps(a) && slowness_on_probation(a, now)))
         slowness_declare(a, now);
 }
 

@@ -223,6 +223,8 @@ static void jitter_ends_flapping(void **state)
             write_once(400, 4000);
         assert_true(slowness_on_probation(judged, now));
         for (int i = 1; i <= 400; i++) {
+            // A verdict during a write comes back as a suspicion before that write ends.
+            judged->suspect_until = i % period || judged->probations == 0 ? 0 : now + 200 * MS;
             write_once(i % period ? 1 : 120, 200);
             assert_true(i < 220 || !slowness_on_probation(judged, now));
         }
