@@ -21,6 +21,7 @@ from cases.cli import Cli
 
 CONFIG = {"group.initial.rebalance.delay.ms": 0, "offsets.topic.num.partitions": 2, "transaction.state.log.num.partitions": 2}
 RATES = {"fixed": "rate=50000", "full": "rate=0"}
+SYNC_GROUP = 14
 NUMBERS = itertools.count()
 # The rate, subscriptions and batch size of each of the OpenMessaging Benchmark's workloads.
 OMB = {
@@ -30,7 +31,7 @@ OMB = {
     "1-topic-100-partitions-1kb-4p-4c": (200_000, 1, 128 << 10),
     "100-topics-1-partition-1kb": (150_000, 3, 128 << 10),
     "backlog-1-topic-16-partitions-1kb": (100_000, 1, 128 << 10),
-    **{f"max-rate-1-topic-1-partition-{size}": (0, 1, 1 << 20) for size in ("100b", "1kb", "64kb")},
+    **{f"max-rate-1-topic-1-partition-{size}": (0, 1, 1_000_000) for size in ("100b", "1kb", "64kb")},
 }
 
 
@@ -193,6 +194,7 @@ def omb_traffic(ctx, broker):
         check(result["groups"]["commits"] > 0, f"{name}: {result['groups']}")
     same([], Cli(ctx, broker.bootstrap).rows("group", "list"), "groups that are left")
     same(5, Load(ctx, broker, "-w omb-simple records=5 consumers=0").result["totals"]["acked"], "records without consumers")
+    Load(ctx, broker, "-w omb-max-rate-1-topic-1-partition-1kb records=1100 consumers=0 compressible=0 compression=snappy")
 
 
 def omb_commits(ctx):
@@ -234,7 +236,7 @@ def omb_joins(ctx):
             words = f"-w omb-simple records=5 warmup.s=0 start=@{int((time.time() + seconds) * 1000)}"
             with start(ctx, "-b", broker.bootstrap, *words.split()) as p:
                 p.communicate(timeout=240)
-            if not p.returncode and wire.OFFSET_FETCH in apis[: apis.index(wire.PRODUCE)]:
+            if not p.returncode and SYNC_GROUP in apis[: apis.index(wire.PRODUCE)]:
                 break
         check("groups" not in Load(ctx, broker, "-w omb-simple records=5 from=earliest").result, "old records wait for a group")
     broker.stop()
