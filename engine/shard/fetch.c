@@ -492,8 +492,9 @@ static bool part_read(struct fetch_run *run, struct shard_fetch_part *fp)
     if (!p)
         return true;
     int64_t limit = part_limit(f, p, &e);
-    // A fetch that waits reads the partition again, and counts then.
-    p->use.fetches += !is_continued(run) && (!f->watch_key || fp->urgent || fp->fetch_offset < limit);
+    // A fetch that waits reads the partition again, and counts then. A tracked one that does not wait is counted by its watch.
+    p->use.fetches +=
+        !is_continued(run) && (f->watch_key ? fp->urgent || fp->fetch_offset < limit : !f->track_key);
     uint32_t max = fp->max_bytes > 0 ? (uint32_t)fp->max_bytes : 0;
     bool first = run->min_one && !run->bytes;
     if (part_is_frozen(p)) // its watch fires when that ends

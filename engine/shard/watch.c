@@ -82,6 +82,8 @@ static void watch_destroy(struct shard *s, struct watch *w)
 static void watch_free(struct shard *s, struct watch *w)
 {
     bool reading = w->state == WATCH_READING;
+    if (w->track)
+        watch_track_count_fetches(w);
     watch_unlink(w);
     watch_idle(s, w);
     HASH_DEL(s->row->watches, w);

@@ -53,6 +53,14 @@ static void add_unchanged(const struct watch *w, struct shard_fetch *f)
     bitmap_fill(f->visited, f->n);
 }
 
+void watch_track_count_fetches(struct watch *w)
+{
+    for (uint32_t i = 0; w->track->fetches && i < w->n; i++)
+        if (list_linked(&w->nodes[i].node))
+            w->nodes[i].part->use.fetches += w->track->fetches;
+    w->track->fetches = 0;
+}
+
 void watch_track_begin_request(struct shard *s, struct watch *w, struct shard_fetch *f)
 {
     SL_ASSERT(w->state == WATCH_IDLE && w->n == f->n && w->read_committed == f->read_committed);
@@ -60,8 +68,12 @@ void watch_track_begin_request(struct shard *s, struct watch *w, struct shard_fe
         bitmap_add(f->visited, w->track->pushed, w->n);
     bitmap_clear(w->track->pushed, w->n);
     take_changed(s, w, f);
-    if (f->full_pass)
-        add_unchanged(w, f);
+    // A fetch that stops waiting counts for all partitions. If any byte would do, it comes here at its start or at its end, not at both.
+    w->track->fetches += !f->watch_key || (f->watch_bytes == 1 && shard_fetch_next(f, 0) == f->n);
+    if (!f->full_pass)
+        return;
+    add_unchanged(w, f);
+    watch_track_count_fetches(w);
 }
 
 void watch_track_end_request(struct watch *w, const struct shard_fetch *f)

@@ -9,6 +9,7 @@
 
 struct watch_track {
     bool signalled;    // a partition has changed since the last read began
+    uint32_t fetches;  // that have yet to be added to each partition's metric
     uint64_t *changed; // for any read
     uint64_t *pushed; // for the next request: they were read for responses that the sender may have discarded
     uint64_t words[]; // of those two, and of watch.f->visited
@@ -29,6 +30,8 @@ static inline void watch_track_mark(const struct watch_node *n)
 // Completes f->visited before a request is read, and copies its results into w->f afterwards.
 void watch_track_begin_request(struct shard *s, struct watch *w, struct shard_fetch *f);
 void watch_track_end_request(struct watch *w, const struct shard_fetch *f);
+// Adds the pending fetches to the metrics of all linked partitions. A full pass does so too.
+void watch_track_count_fetches(struct watch *w);
 // Sets w->f->visited before a read for a push.
 void watch_track_begin_push(struct shard *s, struct watch *w);
 // Moves what that has read, with its pins, into the response of `k`, which is freed with free.
