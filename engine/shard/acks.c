@@ -290,8 +290,10 @@ static int64_t part_visible(struct part *p, const struct log_ends *e, uint64_t b
     struct log_ends now;
     log_get_ends(p->log, &now);
     watch_arrived(p, shown, unstable_advance(&p->unstable, e, &now, shown));
-    if (hw == end)
-        p->hidden = 0;
+    if (hw == end || hw >= p->hidden_mark) { // with followers that always lag, it never reaches the end
+        p->hidden = p->hidden_older = hw == end ? 0 : p->hidden - p->hidden_older;
+        p->hidden_mark = e->appended_end;
+    }
     return hw;
 }
 

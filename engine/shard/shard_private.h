@@ -61,7 +61,9 @@ struct part {
     uint32_t readers;          // reads and moves of the log start that are suspended: a cut waits for them
     int64_t journal_end;       // the journal is durable up to this offset, if anything was appended
     int64_t replicated;        // the lowest end of the other replicas in sync; INT64_MAX: there are none
-    uint64_t hidden;           // bytes that came while the high watermark stood still
+    uint64_t hidden;           // at least the bytes that the high watermark has yet to pass
+    uint64_t hidden_older;     // those of them that lie below
+    int64_t hidden_mark;       // this offset
     struct unstable *unstable; // unstable.h
     uint64_t marker_skipped;   // when it last acknowledged a marker without writing it, as a mirror; 0: never
     uint32_t refs;             // in-flight appends, reads, fibers

@@ -159,6 +159,50 @@ static void reader(struct broker *b)
     acks_replicated(part_of(b), INT64_MAX);
 }
 
+// The high watermark never reaches the end. A waiting fetch is still not read for each batch.
+static void lagging(struct broker *b)
+{
+    enum { BATCHES = 300, LAG = 2 };
+    struct log_config c = t_log_config();
+    struct t_spec s = {.records = 1, .value = 100, .timestamp = 1};
+    struct t_append x;
+    struct t_call call;
+    c.segment_bytes = 1 << 20;
+    assert_int_equal(t_open(b, 0, "lagging", 1, &c), 0);
+    acks_replicated(part_of(b), 0);
+    start(b, &x, &s, 1, 0);
+    assert_int_equal(t_append_end(b, &x), 0);
+    struct shard_fetch_part p = {.topic_id = b->topics[0].id,
+                                 .max_bytes = 1 << 20,
+                                 .current_leader_epoch = -1,
+                                 .last_fetched_epoch = -1};
+    struct shard_fetch f = {.parts = &p,
+                            .n = 1,
+                            .max_bytes = 1 << 20,
+                            .watch_key = 7,
+                            .watch_bytes = BATCHES * (uint32_t)log_size_bytes(part_of(b)->log),
+                            .push = true,
+                            .owner = &call};
+    t_ask(b, SHARD_FETCH, &f, &call);
+    for (int64_t end = 2; end <= BATCHES + LAG; end++) {
+        start(b, &x, &s, 1, 0);
+        assert_int_equal(t_append_end(b, &x), 0);
+        acks_replicated(part_of(b), end - LAG);
+    }
+    t_until_fired(b, 1);
+    assert_int_equal(b->pushed_bytes, f.watch_bytes);
+    assert_in_range(part_of(b)->use.fetches, 1, BATCHES / 10);
+    acks_replicated(part_of(b), INT64_MAX);
+}
+
+static void lagging_followers(struct broker *b)
+{
+    t_boot_ok(b);
+    t_run(b, lagging);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(lagging_followers, 44)
+
 // Whoever waits for other replicas is answered when the partition goes, and when the broker stops.
 static void ends(struct broker *b)
 {
@@ -188,6 +232,7 @@ int main(void)
         T_BOTH_ENTRIES(by_acks),
         T_BOTH_ENTRIES(at_random),
         T_BOTH_ENTRIES(readers_and_ends),
+        T_SIM_ENTRY(lagging_followers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
