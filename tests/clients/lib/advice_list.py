@@ -36,7 +36,7 @@ def messages():
 
 
 def pattern(text):
-    return ".*".join(map(re.escape, re.split(r"%[.*\dlz]*[sduf]", text)))
+    return ".*".join(map(re.escape, re.split(r"(?:%[.*\dlz]*[sduf])+", text)))
 
 
 def report(followed):
@@ -44,7 +44,7 @@ def report(followed):
     rows = []
     for place, text in messages():
         for command in COMMAND.finditer(text):
-            before, rest = pattern(text[: command.start()]) + r"\Z", pattern(text[command.start() :])
-            done = any(re.match(rest, tail, re.S) and re.search(before, head, re.S) for head, tail in followed)
+            before, rest = pattern(text[: command.start()]).removeprefix(".*") + r"\Z", pattern(text[command.start() :])
+            done = any(re.match(rest, tail) and re.search(before, head) for head, tail in followed)
             rows.append(f"{'followed    ' if done else 'not followed'}  {place}  {command[0][:90]}")
     return "\n".join(sorted(rows, key=lambda row: row[0]))
