@@ -191,6 +191,44 @@ def placed_by_key(s):
     same([(f"k{i}", "new" if i < 8 else "old") for i in range(10)], compact(s, "", 2), "the table")
 
 
+def one_by_one(s):
+    """Each broker restores its own partition. A key has a value in each, as in the changelog of a store."""
+    s.cli.run("topic", "alter", s.name, COMPACT, "-p", 2, "--yes")
+    old = [(0, "k", "a"), (0, "moved", "old"), (1, "k", "b")]
+    produce(s, "", [{"partition": p, "key": k, "value": v, "timestamp": NOW - DAY + p} for p, k, v in old])
+    first, second = sorted(delete(s.broker, s.cli, s.name))
+    s.dirs = [second]
+    s.to("1", status=1)
+    produce(s, "1", [{"partition": 1, "key": "moved", "value": "new", "timestamp": next(LATER)}])
+    s.dirs = [first]
+    s.to("1", "--skip-existing", status=1)
+    same([("k", "a"), ("k", "b"), ("moved", "new")], sorted(compact(s, "1", 2)), "the table")
+
+
+def outdated_copies(s):
+    """Nobody else writes to the target, but the newer value has the earlier timestamp."""
+    s.cli.run("topic", "alter", s.name, COMPACT, "--yes")
+    s.write([(b"k", b"old")], timestamp=NOW - DAY)
+    s.to("1")
+    s.write([(b"k", b"new")], timestamp=NOW - 2 * DAY)
+    compact(s, "")
+    if "--append alone" in s.to("1", "--skip-existing")[1]:
+        s.to("1", "--append")
+    same([("k", "new")], compact(s, "1"), "the table")
+
+
+def removed_tombstones(s):
+    s.cli.run("topic", "alter", s.name, COMPACT, "--yes")
+    s.write([(b"k", b"old")], timestamp=NOW - DAY)
+    for target, kept_ms in (("removed", 0), ("kept", 9 * DAY), ("whole", 0)):
+        s.create(target, COMPACT, f"delete.retention.ms={kept_ms}")
+        rows = [{"key": "k", "value": None}] if target == "removed" else [{"key": "other", "value": "v"}] * (1 + (target == "kept"))
+        produce(s, target, rows)
+        wait_until(lambda t=target: "k" not in dict(compact(s, t)), 120, "the tombstone to go")
+        said = s.to(target, "--skip-existing")[1]
+        same(target == "removed", "keys that were deleted there" in said, f"whether it warns for `{target}` in {said}")
+
+
 def concurrent_writes(s):
     """A quota holds the command up between two codecs, until a signal has stopped it."""
     for i, codec in enumerate(("none", "gzip") * 4):
@@ -219,8 +257,8 @@ def run(ctx):
     def play(command, test, name, *args):
         ctx.results.run(f"copied_keys/{command}/{name}", lambda: test(Source(ctx, broker, command, name), *args), ctx.logs)
 
-    for command, tests in (("copy", (warnings, origins)), ("restore", (warnings, history, placed_by_key, concurrent_writes))):
-        for test in tests:
+    for command, tests in (("copy", (origins, outdated_copies)), ("restore", (history, placed_by_key, one_by_one, concurrent_writes))):
+        for test in (warnings, removed_tombstones, *tests):
             play(command, test, test.__name__)
     for seed in range(first, first + (30 if ctx.long else 3)):
         for command, test in (("restore", drawn), ("copy", drawn), ("copy", drawn_repeats)):

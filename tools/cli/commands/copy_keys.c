@@ -126,6 +126,8 @@ bool copy_keys_has(const struct copy_keys *keys, const struct record *r)
 void copy_keys_survey(struct copy_target *t, struct copy_record r, int32_t to, bool present)
 {
     struct copy_key *first = first_of(&t->keys, r.r);
+    if (!present && (!first || !first->last.exists))
+        t->keys.oldest_lacking = SL_MIN(t->keys.oldest_lacking, r.timestamp);
     bool may_merge = !t->keeps_partitions && t->source_partitions > 1 && t->keys.n < SOURCE_KEYS_MAX;
     struct copy_key *own = first || may_merge ? find_or_add(&t->keys, r.r, to) : NULL;
     if (!own)
@@ -170,12 +172,15 @@ static bool prevails(const struct copy_target *t, const struct copy_key *own, co
     bool may_be_copy = own->source.incomplete && (k != own || !own->source.shared || own->source.merged);
     if (k != own && t->keeps_partitions)
         may_be_copy = !restores || (k->partition < t->source_partitions && !t->wanted[k->partition]);
+    // Another run may have restored that partition, and a key may have a value of its own in each.
+    if (k != own && restores)
+        later = t->deleted_ms && k->last.timestamp >= t->deleted_ms;
     *guessed |= may_be_copy;
     return later || !may_be_copy;
 }
 
 struct key_counts {
-    uint64_t staying, older, moved, guessed, merged;
+    uint64_t staying, older, moved, guessed, outdated, merged;
 };
 
 static void judge_key(const struct copy_target *t, const struct copy_key *first, struct copy_key *own,
@@ -191,6 +196,7 @@ static void judge_key(const struct copy_target *t, const struct copy_key *first,
     n->older += winner && winner->last.timestamp < own->source.newest;
     n->moved += winner && winner != own;
     n->guessed += guessed;
+    n->outdated += guessed && winner;
     n->merged += own->source.merged;
 }
 
@@ -211,6 +217,23 @@ static void say_skipped(const struct copy_target *t, struct key_counts n)
                  " keys it is unknown whether their last record in topic %s came from the source: %s",
                  n.guessed, t->topic,
                  "they are judged by their values and timestamps, so check them if others write to it");
+    if (n.outdated)
+        cli_warn("%" PRIu64
+                 " of those are skipped, and may be out of date: if nobody else has written to topic %s, "
+                 "--append alone updates them",
+                 n.outdated, t->topic);
+}
+
+// A tombstone that counts is newer than the source's record, and than the source's deletion.
+static void warn_of_removed_tombstones(const struct copy_target *t)
+{
+    int64_t since = SL_MAX(t->keys.oldest_lacking, t->deleted_ms);
+    if (t->keys.has_gaps &&
+        reactor_wall_ms(reactor_current()) - since >= copy_settings_limit(t, "delete.retention.ms"))
+        cli_warn("compaction may have removed tombstones from topic %s: keys that were deleted there longer "
+                 "ago than "
+                 "delete.retention.ms come back",
+                 t->topic);
 }
 
 bool copy_keys_judge(struct copy_target *t)
@@ -227,6 +250,7 @@ bool copy_keys_judge(struct copy_target *t)
         cli_warn("%" PRIu64 " keys have newer records in other partitions of topic %s: --skip-existing "
                  "leaves their old values out",
                  n.staying, t->topic);
+    warn_of_removed_tombstones(t);
     if (n.merged)
         cli_warn("at least %" PRIu64 " keys lie in several partitions of the source, so an older value may "
                  "end up last: a target with %d "

@@ -53,6 +53,15 @@ static bool remember(void *arg, const struct reader_record *r)
     return for_keys;
 }
 
+static bool note_gaps(void *arg, const struct reader_part *p, const uint8_t *batch,
+                      const struct batch_info *b)
+{
+    const struct reading *x = arg;
+    (void)batch;
+    x->t->keys.has_gaps |= b->base_offset > p->at || b->record_count <= b->last_offset_delta;
+    return true;
+}
+
 static bool remember_key(void *keys, const struct reader_record *r)
 {
     copy_keys_remember(keys, r);
@@ -154,8 +163,8 @@ static bool read_existing(struct copy_target *t)
     struct reading x = {t, quarter_of_memory() / sizeof(struct record_hash), cli_flag(c, "skip-existing")};
     if (o.open)
         t->uncompared = "a transaction is open";
-    const char *failure = read_between(t, (struct reader){.committed = true, .take = remember, .arg = &x},
-                                       o.begin, o.stable, o.n);
+    const struct reader r = {.committed = true, .take = remember, .take_batch = note_gaps, .arg = &x};
+    const char *failure = read_between(t, r, o.begin, o.stable, o.n);
     t->uncompared = failure ? failure : t->uncompared;
     progress_end();
     if (t->by_key && failure)
@@ -246,6 +255,7 @@ bool copy_target_open(struct copy_target *t)
     t->begun = must_array(&t->c->arena, t->begun_n, sizeof(*t->begun));
     t->ends = copy_target_parts(t);
     t->keys.bytes_max = quarter_of_memory();
+    t->keys.oldest_lacking = INT64_MAX;
     if (!copy_settings_read(t))
         return false;
     t->by_key |= t->compacts && t->settings.configs_n > 0;

@@ -36,7 +36,9 @@ struct copy_survey {
 struct copy_keys {
     struct copy_key *table;
     uint64_t n, bytes_max;
-    const char *unknown; // why some may be missing; NULL: none is
+    const char *unknown;    // why some may be missing; NULL: none is
+    bool has_gaps;          // compaction has removed records
+    int64_t oldest_lacking; // timestamp, of the source's records whose keys are not there; INT64_MAX: none
 };
 
 enum { COPY_SETTINGS_MAX = 8 };
@@ -51,6 +53,7 @@ struct copy_target {
     const bool *wanted;        // by partition, those that are written to; NULL: all
     new_topic *missing;        // how to create it; NULL: it exists
     const config_list *source; // the source topic's settings; NULL: it is deleted
+    int64_t deleted_ms;        // when that was; 0: unknown
     const char *advice;        // follows the refusal of a topic with other records
     bool by_key; // a key's last record is its value; copy_target_open also sets it if the topic is compacted
 

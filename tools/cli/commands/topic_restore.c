@@ -155,6 +155,7 @@ static bool open_target(struct restore *x, int16_t replicas)
     t->source_partitions = x->partitions;
     t->by_key = x->cleanup & REMOVED_COMPACTS; // a topic that a client has created again lacks the policy
     t->keeps_partitions = true;
+    t->deleted_ms = x->lags ? x->lags->deleted_ms : 0;
     t->wanted = wanted;
     t->missing = error ? &x->made : NULL;
     t->advice = "name another topic";
