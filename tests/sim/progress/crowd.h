@@ -45,6 +45,8 @@ extern const struct crowd_role crowd_vanishing_consumer; // resets its connectio
 extern const struct crowd_role crowd_paused_producer; // sends half a request, and the rest after `pause_ms`
 extern const struct crowd_role
     crowd_vanishing_producer; // sends `in_flight` requests, and resets after `pause_ms`
+// An idler that keeps fetching partitions of all topics from one node, so that it is tracked, and compares that with untracked fetches.
+extern const struct crowd_role crowd_wide_consumer;
 
 // Clients of one kind. Zero selects the default. A batch has one record, so offsets count batches.
 struct crowd_clients {

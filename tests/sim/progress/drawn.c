@@ -1,6 +1,7 @@
 // See drawn.h.
 #include "tests/sim/progress/drawn.h"
 
+#include "engine/base/canary.h"
 #include "tests/sim/progress/progress.h"
 #include "tests/sim/progress/scripts.h"
 
@@ -29,6 +30,8 @@ void drawn_idlers_start(struct run *r, const struct crowd_target *target)
             IDLING_CONSUMERS[i] == &crowd_slow_consumer ? draw(&g, 5, 300) : draw(&g, 30, 4000);
         crowd_add(r->idlers, (struct crowd_clients){IDLING_CONSUMERS[i], .rounds = 20, .pause_ms = pause_ms});
     }
+    if (SL_CANARY_SMALL_STATE) // otherwise few stories have enough partitions for tracking
+        crowd_add(r->idlers, (struct crowd_clients){&crowd_wide_consumer, .rounds = 30});
 }
 
 void drawn_idlers_stop(struct run *r)

@@ -176,6 +176,188 @@ const struct crowd_role crowd_paused_consumer = {"paused-consumer", consumer_rou
 const struct crowd_role crowd_slow_consumer = {"slow-consumer", consumer_round, true};
 const struct crowd_role crowd_vanishing_consumer = {"vanishing-consumer", consumer_round, true};
 
+// ---- a consumer of all that a node has ----------------------------------------------------------------------------------------
+enum { WIDE_PARTITIONS = 40, WIDE_FETCHES = 60, WIDE_ERRORS = 12, BY_ID_VERSION = 16, ANY_REPLICA = -2 };
+
+struct wide_reader {
+    struct connection connection;
+    struct kp_fetch_request request;
+    int16_t version;
+    uint32_t n;
+    struct wide_partition {
+        struct kp_str topic;
+        struct sl_uuid id;
+        int32_t index;
+        int64_t offset, next, in_session; // `next` follows the records of the last response
+        int16_t error;
+        int64_t high_watermark;
+    } at[WIDE_PARTITIONS];
+};
+
+static uint32_t draw(struct crowd_client *c, uint32_t below)
+{
+    return (uint32_t)sl_rand_below(&c->crowd->rng, below);
+}
+
+// Returns the node whose partitions it has listed, or 0.
+static int32_t wide_choose(struct crowd_client *c, struct wide_reader *x)
+{
+    const struct meta_image *img = c->crowd->target.image(c->crowd->target.arg);
+    const struct meta_topic *t = img && img->topics_n ? img->topics[draw(c, img->topics_n)] : NULL;
+    int32_t node = t && t->partitions_n ? t->partitions[draw(c, t->partitions_n)].leader : 0;
+    for (uint32_t k = 0; node > 0 && k < img->topics_n; k++) {
+        t = img->topics[k];
+        struct kp_str name = kp_str_of(arena_strndup(&c->arena, t->name, strlen(t->name)));
+        for (uint32_t i = 0; i < SL_MIN(t->partitions_n, 8U) && x->n < WIDE_PARTITIONS; i++)
+            if (t->partitions[i].leader == node || meta_role_of(&t->partitions[i], node) == META_FOLLOWER)
+                x->at[x->n++] = (struct wide_partition){.topic = name, .id = t->id, .index = (int32_t)i};
+    }
+    return x->n ? node : 0;
+}
+
+static void wide_seek_to_end(struct wide_reader *x, struct wide_partition *at)
+{
+    struct kp_list_offsets_request_list_offsets_partition part = {
+        .partition_index = at->index, .current_leader_epoch = -1, .timestamp = -1};
+    struct kp_list_offsets_request_list_offsets_topic topic = {
+        .name = at->topic, .partitions = &part, .partitions_n = 1};
+    struct kp_list_offsets_request request = {.replica_id = ANY_REPLICA, .topics = &topic, .topics_n = 1};
+    struct kp_list_offsets_response response;
+    send_request(&x->connection, KEY_LIST_OFFSETS, LIST_OFFSETS_VERSION, &request, 0);
+    if (receive_response(&x->connection, KEY_LIST_OFFSETS, LIST_OFFSETS_VERSION, &response, 0))
+        at->offset = SL_MAX(response.topics->partitions->offset, (int64_t)0);
+}
+
+static void wide_take(struct wide_reader *x, const struct kp_fetch_response_fetchable_topic_response *t,
+                      const struct kp_fetch_response_partition_data *data)
+{
+    struct wide_partition *at = x->at;
+    while (
+        at->index != data->partition_index ||
+        !(x->version == BY_ID_VERSION ? sl_uuid_eq(&at->id, &t->topic_id) : kp_str_eq(at->topic, t->topic))) {
+        at++;
+        SL_ASSERT(at < x->at + x->n);
+    }
+    x->connection.client->is.topic = at->topic.p; // for a message
+    at->next = crowd_check_records(x->connection.client, data, at->offset);
+    at->error = data->error_code;
+    at->high_watermark = data->high_watermark;
+}
+
+// False: the connection or the session has ended.
+static bool wide_fetch(struct wide_reader *x, int32_t wait_ms)
+{
+    struct kp_fetch_request_fetch_topic topics[WIDE_PARTITIONS];
+    struct kp_fetch_request_fetch_partition parts[WIDE_PARTITIONS], *p = parts;
+    struct kp_fetch_request request = x->request;
+    struct kp_fetch_response response;
+    request.max_wait_ms = wait_ms;
+    request.topics = topics;
+    request.topics_n = 0;
+    for (struct wide_partition *at = x->at; at < x->at + x->n; at++) {
+        at->next = at->offset;
+        if (request.session_epoch > 0 && at->in_session == at->offset)
+            continue;
+        if (!request.topics_n || !kp_str_eq(topics[request.topics_n - 1].topic, at->topic))
+            topics[request.topics_n++] = (struct kp_fetch_request_fetch_topic){
+                .topic = at->topic, .topic_id = at->id, .partitions = p};
+        topics[request.topics_n - 1].partitions_n++;
+        kp_fetch_request_fetch_partition_init(p);
+        p->partition = at->index;
+        p->fetch_offset = at->in_session = at->offset;
+        p++->partition_max_bytes = 1 << 17;
+    }
+    send_request(&x->connection, KEY_FETCH, x->version, &request, 0);
+    if (!receive_response(&x->connection, KEY_FETCH, x->version, &response, 0) || response.error_code)
+        return false;
+    x->request.session_id = response.session_id;
+    x->request.session_epoch += response.session_id != 0;
+    for (int32_t t = 0; t < response.responses_n; t++)
+        for (int32_t i = 0; i < response.responses[t].partitions_n; i++)
+            wide_take(x, &response.responses[t], &response.responses[t].partitions[i]);
+    return true;
+}
+
+// Damage, and a remote store that has to be read again, are not signalled: an idle partition shows them at the next full pass.
+static bool may_show_late(const struct crowd_client *c, int16_t error)
+{
+    return error == KERR_KAFKA_STORAGE_ERROR || (error && c->crowd->r->tiered);
+}
+
+// Fetches between two fetches of a new connection, which are not tracked. Returns a bit for each partition without news on which
+// those two agree with each other, and not with this one.
+static uint64_t wide_compare(struct wide_reader *x, int32_t node)
+{
+    struct wide_reader before = *x;
+    uint64_t stale = 0;
+    before.request.session_id = 0;
+    before.request.session_epoch = -1;
+    before.request.max_bytes = 1;
+    connect_to(&before.connection, x->connection.client, node);
+    struct wide_reader after = before;
+    bool complete = wide_fetch(&before, 0) && wide_fetch(x, 0) && wide_fetch(&after, 0);
+    reset(&after.connection);
+    for (uint32_t i = 0; complete && i < x->n; i++)
+        if (!x->at[i].error && x->at[i].offset >= x->at[i].high_watermark &&
+            before.at[i].high_watermark == after.at[i].high_watermark && // -1 with an error
+            before.at[i].high_watermark != x->at[i].high_watermark &&
+            !may_show_late(x->connection.client, before.at[i].error))
+            stale |= UINT64_C(1) << i;
+    return stale;
+}
+
+// A partition may change and change back during one comparison, and some changes are signalled only after a write.
+static void wide_check(struct wide_reader *x, int32_t node)
+{
+    struct crowd_client *c = x->connection.client;
+    uint64_t stale = UINT64_MAX;
+    for (int i = 0; i < 4 && (stale &= wide_compare(x, node)); i++)
+        fiber_sleep(100 * MS);
+    if (!stale)
+        return;
+    const struct wide_partition *at = &x->at[__builtin_ctzll(stale)];
+    run_fail(c->crowd->r, "%s gets a stale response: node=%d partition=%s-%d offset=%lld", c->name, node,
+             at->topic.p, at->index, (long long)at->offset);
+}
+
+static void wide_round(struct crowd_client *c)
+{
+    struct wide_reader *x = crowd_alloc(c, sizeof(*x));
+    int32_t node;
+    do
+        fiber_sleep((1 + draw(c, 100)) * MS);
+    while (!(node = wide_choose(c, x)) && !c->crowd->dismissed);
+    if (!node)
+        return;
+    kp_fetch_request_init(&x->request);
+    x->version = draw(c, 2) ? BY_ID_VERSION : CROWD_FETCH_VERSION;
+    x->request.session_epoch = -(int32_t)draw(c, 2);
+    x->request.isolation_level = (int8_t)draw(c, 2);
+    x->request.min_bytes = draw(c, 4) ? 1 : 5000;
+    connect_to(&x->connection, c, node);
+    for (uint32_t i = 0, errors = 0; i < WIDE_FETCHES && errors < WIDE_ERRORS && !c->crowd->dismissed; i++) {
+        bool error = false;
+        if (!wide_fetch(x, i < 5 ? 0 : (int32_t)draw(c, 400))) // tracking starts after a few
+            break;
+        for (struct wide_partition *at = x->at; at < x->at + x->n; at++) {
+            at->offset = i ? at->next : SL_MAX(at->high_watermark, (int64_t)0);
+            if (at->error == KERR_OFFSET_OUT_OF_RANGE)
+                wide_seek_to_end(x, at);
+            else if (!draw(c, 20 * x->n))
+                at->offset = draw(c, (uint32_t)SL_MIN(at->offset, (int64_t)INT32_MAX) + 1);
+            error |= at->error != 0;
+        }
+        errors = error ? errors + 1 : 0;
+        if (i >= 5 && (error || draw(c, 2)))
+            fiber_sleep(draw(c, 5 * i) * MS);
+        if (i >= 5 && !draw(c, 6))
+            wide_check(x, node);
+    }
+    reset(&x->connection);
+}
+
+const struct crowd_role crowd_wide_consumer = {"wide-consumer", wide_round, true};
+
 // ---- producers --------------------------------------------------------------------------------------------------------------
 static void producer_round(struct crowd_client *c)
 {
