@@ -97,6 +97,9 @@ static bool read_plan(const struct json *j, struct plan *p)
         if (strcmp(key->name, "require") != 0 && plan_set(p, key->name, key->text, err, sizeof(err)))
             return false;
     }
+    // Up to 0.6.0, which lacks this key, a load at full rate was sticky and said round-robin.
+    if (!json_member(j, "own.groups") && p->producers && p->rate == 0 && p->spread == PLAN_ROUND_ROBIN)
+        p->spread = PLAN_STICKY;
     return p->generator < p->generators;
 }
 

@@ -79,8 +79,16 @@ def other_loads(ctx, b):
     same(len(stored(b, merged["plan"]["topic"])), merged["totals"]["acked"], "records of transactions")
     _, merged = shared(ctx, b, "commits", "commit", "committers=5", "groups=10", "rate=100", "duration.s=1")
     same(100, merged["totals"]["acked"], "committed offsets")
-    _, merged = shared(ctx, b, "count", "produce", "producers=4", "records=1001", "duration.s=0")
+    files, merged = shared(ctx, b, "count", "produce", "producers=4", "records=1001", "duration.s=0")
     same(([1001], 1001), (mirror.offsets(b, merged["plan"]["topic"]), merged["produced"]["records"]), "a number of records")
+    share = json.loads(files[0].read_text())
+    share["plan"]["spread"] = "round-robin"
+    files[0].write_text(json.dumps(share))
+    check("differ in spread" in sluice(ctx, "bench", "merge", *files, status=1)[1], "another spread is not named")
+    for key in ("own.groups", "commit.records", "record.repeat"):
+        del share["plan"][key]
+    files[0].write_text(json.dumps(share))
+    same(merged["totals"], json.loads(sluice(ctx, "bench", "merge", *files, "-j", "-")[0])["totals"], "the sum with a share of 0.6.0")
 
 
 def manual(ctx, b):
