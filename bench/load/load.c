@@ -111,9 +111,7 @@ static int spec_make(struct run *run, char *err, size_t cap)
                        "keys=%lld do not fit into %u bytes: raise key.bytes, or lower keys",
                        (long long)p->keys, spec->keys.largest);
     spec->key_space = SL_MIN((uint64_t)p->keys, prep_keys_that_fit(spec->keys.largest));
-    if (p->transactors && prep_partitions_used(spec, (uint32_t)p->txn_partitions) < p->txn_partitions)
-        return sl_fail(err, cap, -EINVAL,
-                       "each partition of a transaction needs a key: raise keys, or lower txn.partitions");
+    spec->keys_repeat = p->transactors && spec->key_space < (uint64_t)p->txn_partitions;
     // Batches that are not full would have only the first few of the prepared sizes.
     spec->growing = p->payload_file[0] || spec->keys.largest ||
                     (spec->values.smallest < spec->values.largest && (p->rate > 0 || p->transactors));

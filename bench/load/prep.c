@@ -129,7 +129,8 @@ uint64_t prep_keys_that_fit(uint32_t bytes)
 
 uint32_t prep_partitions_used(const struct prep_spec *spec, uint32_t partitions)
 {
-    return spec->keys.largest ? (uint32_t)SL_MIN(spec->key_space, (uint64_t)partitions) : partitions;
+    return spec->keys.largest && !spec->keys_repeat ? (uint32_t)SL_MIN(spec->key_space, (uint64_t)partitions)
+                                                    : partitions;
 }
 
 // Prepared batches are a small sample, which has to have the right proportions.
@@ -160,9 +161,10 @@ void prep_feed_destroy(struct prep_feed *f)
 
 static struct record_bytes key_draw(struct prep_feed *f, const struct prep *p)
 {
-    SL_ASSERT(p->partition < f->spec->key_space);
-    uint64_t share = (f->spec->key_space - p->partition - 1) / p->partitions + 1;
-    uint64_t number = p->partition + sl_rand_below(&f->rand, share) * p->partitions, hashed = number;
+    SL_ASSERT(p->partition < f->spec->key_space || f->spec->keys_repeat);
+    uint64_t first = f->spec->keys_repeat ? p->partition % f->spec->key_space : p->partition;
+    uint64_t share = (f->spec->key_space - first - 1) / p->partitions + 1;
+    uint64_t number = first + sl_rand_below(&f->rand, share) * p->partitions, hashed = number;
     uint32_t n = size_at(&f->spec->keys, (double)(sl_splitmix64(&hashed) >> 11) * 0x1.0p-53);
     fill_key(f->scratch, n, number, f->key_bits);
     return record_bytes_make(f->scratch, n);

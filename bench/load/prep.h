@@ -64,6 +64,8 @@ struct prep_spec {
     uint64_t seed;
     const struct payloads *payloads; // NULL: values are generated
     bool stamp_header;
+    bool
+        keys_repeat; // several partitions have the same key, because a transaction has more partitions than there are keys
     bool repeat;  // all generated values of one size are the same
     bool growing; // each batch has a prep of its own
 };

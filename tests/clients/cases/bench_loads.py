@@ -157,6 +157,8 @@ def transactions(ctx, broker):
     check_shares(got, [6, 3, 2], "zipf")
     got = Load(ctx, broker, f"{words} txn.partitions=3 records=240 spread=random").records()
     same({0: 80, 1: 80, 2: 80}, Counter(p for p, _ in got), "records of each partition")
+    got = Load(ctx, broker, f"{words} txn.partitions=3 records=240 keys=2").records()
+    same({(0, 0): 80, (1, 1): 80, (2, 0): 80}, Counter((p, int(r.key)) for p, r in got), "partitions and their keys, of only two")
 
 
 def stated_defaults(ctx, broker):
@@ -170,7 +172,7 @@ def stated_defaults(ctx, broker):
 def refusals(ctx, broker):
     foreign = ctx.tmp / "workload.yaml"
     foreign.write_text("name: mine\npartitionsPerTopic: 16\n")
-    for words, remedy in ((["produce", "keys=257", "key.bytes=1"], "raise key.bytes"), (["txn", "keys=7"], "raise keys"),
+    for words, remedy in ((["produce", "keys=257", "key.bytes=1"], "raise key.bytes"),
                           (["e2e", "commit.records=1"], "group=NAME"), (["-w", foreign], "omb-*")):  # fmt: skip
         err = bench(ctx, "-b", broker.bootstrap, *words, "records=1", status=2)[1]
         check(remedy in err, f"{words}: {err}")
