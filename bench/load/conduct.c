@@ -459,6 +459,8 @@ void conduct_await_start(struct run *run, bool quiet)
                  p->start, (double)-left / 1e6);
     else if (!quiet)
         load_say("ready; the load starts in %.1f s", (double)left / 1e6);
+    if (p->generators > 1 && p->own_groups && p->consumers && !plan_has_groups(p) && !quiet)
+        load_say("the consumers of this load join no groups, and commit no offsets");
     int64_t early = lead_us(p) + (plan_has_own_groups(p) ? JOIN_US : 0);
     while ((left = p->start_ms * 1000 - early - wall_us()) > 0 && !load_interrupted())
         usleep((useconds_t)SL_MIN(left, INT64_C(100000)));

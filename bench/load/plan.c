@@ -336,6 +336,7 @@ int plan_set(struct plan *p, const char *key, const char *value, char *err, size
         return no_such_key(key, err, cap);
     void *at = (char *)p + k->at;
     p->given[k - KEYS] = true;
+    p->builtin_batch &= at != &p->batch_bytes;
     if (at == &p->require && p->require)
         return add_bounds(p, value, err, cap);
     if (k->kind == TEXT)
@@ -373,6 +374,8 @@ void plan_complete(struct plan *p)
         plan_default(p, "key.bytes", "16");
     if (p->producers && p->rate == 0 && !plan_is_ramp(p) && !p->recorded && p->spread == PLAN_ROUND_ROBIN)
         plan_default(p, "spread", "sticky");
+    if (p->builtin_batch)
+        p->batch_bytes = SL_MIN(p->batch_bytes, p->request_bytes);
 }
 
 // Cuts blanks off both ends, in place.
@@ -428,14 +431,20 @@ static int load_line(struct plan *p, char *line, char *err, size_t cap)
     return plan_set_pair(p, line, err, cap);
 }
 
-static int workload_read(const char *path, struct sbuf *text, char *err, size_t cap)
+// NULL if there is no such workload, or a file has its name.
+static const char *builtin_text(const char *path)
 {
     struct stat st;
-    char why[1024];
     bool is_file = stat(path, &st) == 0 && !S_ISDIR(st.st_mode);
     for (const struct plan_workload *w = plan_workloads; w->name && !is_file; w++)
         if (!strcmp(w->name, path))
-            return sbuf_puts(text, w->text);
+            return w->text;
+    return NULL;
+}
+
+static int workload_read(const char *path, struct sbuf *text, char *err, size_t cap)
+{
+    char why[1024];
     int rc = input_read(path, text, why, sizeof(why));
     if (rc)
         return sl_fail(err, cap, rc, "%s; --list-workloads lists the built-in workloads", why);
@@ -448,7 +457,8 @@ int plan_load(struct plan *p, const char *path, char *err, size_t cap)
 {
     char why[1024];
     struct sbuf text = {0};
-    int rc = workload_read(path, &text, err, cap), number = 0;
+    const char *builtin = builtin_text(path);
+    int rc = builtin ? sbuf_puts(&text, builtin) : workload_read(path, &text, err, cap), number = 0;
     if (!rc && strstr(sbuf_cstr(&text), "\npartitionsPerTopic:"))
         rc = sl_fail(err, cap, -EINVAL,
                      "%s: is a file of the OpenMessaging Benchmark: use one of the omb-* workloads of "
@@ -461,6 +471,7 @@ int plan_load(struct plan *p, const char *path, char *err, size_t cap)
         if (rc)
             snprintf(err, cap, "%s:%d: %s", path, number, why);
     }
+    p->builtin_batch |= builtin && strstr(builtin, "\nbatch.bytes");
     sbuf_free(&text);
     return rc;
 }
@@ -487,9 +498,17 @@ bool plan_has_groups(const struct plan *p)
     return (p->group[0] && p->consumers) || plan_has_own_groups(p);
 }
 
+// `readers` counts groups, or consumers that are in none.
+static bool occupies_generators(const struct plan *p, int64_t readers)
+{
+    return p->generators <=
+           SL_MAX(p->producers + p->committers + p->transactors, SL_MAX(readers, p->catchup));
+}
+
 bool plan_has_own_groups(const struct plan *p)
 {
-    return p->own_groups && p->consumers && !p->group[0] && !p->backlog && !p->from;
+    return p->own_groups && p->consumers && !p->group[0] && !p->backlog && !p->from &&
+           occupies_generators(p, p->subscriptions * SL_MIN(p->topics, p->consumers));
 }
 
 uint32_t plan_groups_per_subscription(const struct plan *p)
@@ -561,12 +580,9 @@ static const char *generators_check(const struct plan *p)
     if (p->records && p->consumers + p->catchup)
         return "consumers cannot tell when other generators have sent their records: use duration.s in place "
                "of records";
-    if (p->generators > SL_MAX(p->producers + p->committers + p->transactors, SL_MAX(readers, p->catchup)))
-        return plan_has_own_groups(p) ? "a generator would have no client, since each group runs in one: add "
-                                        "producers, or set own.groups=0"
-                                      : "a generator would have no client: producers and consumers count "
-                                        "those of all generators "
-                                        "together";
+    if (!occupies_generators(p, readers))
+        return "a generator would have no client: producers and consumers count those of all generators "
+               "together";
     return NULL;
 }
 

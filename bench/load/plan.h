@@ -47,6 +47,7 @@ struct plan {
     char *set_by_mode; // the mode's name, for the summary
     uint32_t run_id;   // random, set for each run: in the names of its own groups
     bool from_workload;
+    bool builtin_batch;        // batch.bytes is a built-in workload's, and not the user's
     bool recorded;             // it replays a recording
     bool given[PLAN_KEYS_MAX]; // by the key's place in the table
 };
@@ -107,7 +108,8 @@ void plan_complete(struct plan *p);
 // Whether consumers are members of groups.
 bool plan_has_groups(const struct plan *p);
 
-// Whether these groups are new for each run, and for each topic.
+// Whether these groups are new for each run, and for each topic. A group runs in one generator, so there are none if another
+// generator would be left without a client.
 bool plan_has_own_groups(const struct plan *p);
 
 // Into how many groups the consumers of a subscription are divided, if they are in groups.

@@ -177,8 +177,12 @@ def refusals(ctx, broker):
         err = bench(ctx, "-b", broker.bootstrap, *words, "records=1", status=2)[1]
         check(remedy in err, f"{words}: {err}")
     share = ["-b", broker.bootstrap, "producers=0", "consumers=2", "generators=4", "generator=3", "start=@1000000000"]
-    check("own.groups=0" in bench(ctx, "-w", "omb-simple", *share, "subscriptions=2", status=2)[1], "no remedy for too few groups")
-    check("had passed" in bench(ctx, "-w", "omb-100-topics-1-partition-1kb", "topics=2", *share, status=1)[1], "six groups are too few")
+    for load, too_few in (("omb-simple subscriptions=2", True), ("omb-100-topics-1-partition-1kb topics=2", False)):
+        err = bench(ctx, "-w", *load.split(), *share, status=1)[1]
+        check("had passed" in err and too_few == ("no groups" in err), f"{load}: {err}")
+    small = "request.bytes=512k -w omb-max-rate-1-topic-1-partition-1kb records=600 consumers=0"
+    same(512 << 10, Load(ctx, broker, small).result["plan"]["batch.bytes"], "a built-in workload's batches in small requests")
+    check("above request.bytes" in bench(ctx, "-b", broker.bootstrap, *small.split(), "batch.bytes=1m", status=2)[1], "no reason")
     err = bench(ctx, "-b", broker.bootstrap, "produce", "keys=257", "key.bytes=1-9", "records=1", "duration.s=0", "drain.s=60")[1]
     check("fewer than keys=257" in err, f"no warning of short keys: {err}")
 
