@@ -83,6 +83,9 @@ def run(ctx):
         return
     broker = coordinators.start(ctx, "broker")
     ctx.results.run("wide_fetches/idle-topics-count", lambda: idle_topics_count(ctx, broker), ctx.logs)
-    for partitions in (100, *[4200] * ctx.long):
-        ctx.results.run(f"wide_fetches/visits-{partitions}", lambda n=partitions: visits(ctx, broker, n), ctx.logs)
+    ctx.results.run("wide_fetches/visits", lambda: visits(ctx, broker, 100), ctx.logs)
     broker.stop()
+    if ctx.long:
+        broker.start()
+        ctx.results.run("wide_fetches/visits-of-thousands", lambda: visits(ctx, broker, 4200), ctx.logs)
+        broker.kill()  # a shutdown would sync each partition
