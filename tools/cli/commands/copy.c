@@ -190,8 +190,11 @@ static bool open_target(struct copying *x, const struct kp_metadata_response_met
     t->source_partitions = source->partitions_n;
     t->partitions = partitions ? partitions : source->partitions_n;
     t->keeps_partitions = t->partitions == t->source_partitions;
-    t->advice = "--as NAME for another topic; after a mirror's promotion, `sluice mirror failback` copies "
-                "only what is new";
+    t->advice = "--as NAME for another topic";
+    if (client_version(x->c->client, (struct client_to){0}, KEY_APPEND_AT) >= 0) // Kafka holds no mirror
+        t->advice =
+            "--as NAME for another topic; after a mirror's promotion, `sluice mirror failback` copies "
+            "only what is new";
     if (!copy_target_open(t))
         return false;
     if (partitions)
@@ -269,6 +272,8 @@ static int copy_with(struct cli *c, struct link_security *theirs)
     const char *brokers = to ? cli_brokers_of(c, to, theirs) : c->brokers;
     if (!brokers)
         return CLI_FAILED;
+    if (to)
+        (void)snprintf(x.target.where, sizeof(x.target.where), " -%c %s", brokers == to ? 'b' : 'P', to);
     struct client_config cfg = {.brokers = brokers,
                                 .id = "sluice",
                                 .timeout_ms = c->timeout_ms,

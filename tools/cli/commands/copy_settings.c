@@ -147,9 +147,9 @@ void copy_settings_apply_deferred(struct copy_target *t, bool complete)
         (complete && !client_alter_configs(t->client, change, &r, &t->c->arena) && !r.error_code))
         return;
     for (const struct client_setting *s = t->deferred; s < t->deferred + t->deferred_n; s++)
-        cli_warn("%s was not set back: a run that completes does that, or `sluice topic alter %s %s%s%s`",
+        cli_warn("%s was not set back: a run that completes does that, or `sluice topic alter %s %s%s%s%s`",
                  s->key, t->topic, s->value ? s->key : "--unset", s->value ? "=" : " ",
-                 s->value ? s->value : s->key);
+                 s->value ? s->value : s->key, t->where);
 }
 
 // ---- checks ---------------------------------------------------------------------------------------------------------------
@@ -168,8 +168,8 @@ static void check_limit(struct copy_target *t, const char *key, int64_t needed, 
     else
         cli_error(t->c,
                   "topic %s has %s=%" PRId64 ", and would refuse a record that is %" PRId64
-                  " %s: first run `sluice topic alter %s %s=%s`",
-                  t->topic, key, limit, needed, unit, t->topic, key, cure);
+                  " %s: first run `sluice topic alter %s %s=%s%s`",
+                  t->topic, key, limit, needed, unit, t->topic, key, cure, t->where);
 }
 
 // Kafka 3's key for both directions applies where `key` sets no limit.
@@ -187,7 +187,7 @@ static bool check_retention(struct copy_target *t, const char *key, int64_t need
                             const char *what)
 {
     int64_t limit = retention_of(t->c, &t->settings, key);
-    char text[1024];
+    char text[2048];
     if (needed <= limit)
         return false;
     if (t->source && retention_of(t->c, t->source, key) <= limit) {
@@ -197,9 +197,9 @@ static bool check_retention(struct copy_target *t, const char *key, int64_t need
     (void)snprintf(
         text, sizeof(text),
         "topic %s has %s=%" PRId64 ", and %s %" PRId64
-        ", so retention may delete records at once. To keep them, first run `sluice topic %s %s %s%s=-1`",
+        ", so retention may delete records at once. To keep them, first run `sluice topic %s %s %s%s=-1%s`",
         t->topic, key, limit, what, needed, t->missing ? "create" : "alter", t->topic,
-        t->missing ? "-c " : "", key);
+        t->missing ? "-c " : "", key, t->where);
     if (severe && !cli_flag(t->c, "yes"))
         cli_error(t->c, "%s; --yes accepts the loss", text);
     else
@@ -218,8 +218,8 @@ static bool check_timestamps(struct copy_target *t)
     if (replaces && !t->missing) {
         cli_warn("topic %s has " TIMESTAMP_TYPE "=LogAppendTime, so every record loses its timestamp. To "
                  "keep them, first run `sluice topic alter %s " TIMESTAMP_TYPE
-                 "=CreateTime`, and set it back afterwards",
-                 t->topic, t->topic);
+                 "=CreateTime%s`, and set it back afterwards",
+                 t->topic, t->topic, t->where);
         return true;
     }
     if (replaces)

@@ -55,6 +55,7 @@ struct copy_target {
     const config_list *source; // the source topic's settings; NULL: it is deleted
     int64_t deleted_ms;        // when that was; 0: unknown
     const char *advice;        // follows the refusal of a topic with other records
+    char where[512]; // the option that leads an advised command to its cluster, after a space; or empty
     bool by_key; // a key's last record is its value; copy_target_open also sets it if the topic is compacted
 
     int codec; // of --compress; -1: the source's
