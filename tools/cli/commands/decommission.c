@@ -317,18 +317,35 @@ static int32_t find_cordoned(struct layout *l, bool *reported)
     return -1;
 }
 
-// The controller learns that a cordon has ended from the broker's next heartbeat, and until then places nothing there.
-static void await_open(struct layout *l, uint64_t heartbeat_ms)
+// For brokers that do not report what the controller knows: a node of the command without an open log directory, or -1.
+static int32_t find_closed(const struct layout *l)
+{
+    for (const struct layout_broker *b = l->brokers; b < l->brokers + l->brokers_n; b++)
+        if (b->up && b->cordoned && id_list_has(l->named, b->id))
+            return b->id;
+    return -1;
+}
+
+// The controller learns that a cordon has ended from the broker's next heartbeat, and until then places nothing there. False: reported.
+static bool await_open(struct layout *l, uint64_t heartbeat_ms)
 {
     uint64_t deadline = client_deadline(l->c->client);
     bool reported = false;
     int32_t id = find_cordoned(l, &reported);
     for (uint32_t tries = 0; id >= 0 && client_pause(l->c->client, tries, deadline); tries++)
         id = find_cordoned(l, &reported);
+    for (uint32_t tries = 0;
+         !reported && (id = find_closed(l)) >= 0 && client_pause(l->c->client, tries, deadline); tries++)
+        if (!layout_read(l))
+            return false;
     if (id >= 0)
-        cli_warn("broker %d still gets no new partitions: check its cordoned.log.dirs", id);
+        return !cli_error(l->c,
+                          "broker %d still gets no new partitions. If cordoned.log.dirs lists its "
+                          "directories, empty it: `sluice config set broker %d cordoned.log.dirs=`",
+                          id, id);
     if (!reported)
         fiber_sleep(2 * heartbeat_ms * 1000000);
+    return true;
 }
 
 static void recommission(struct layout *l)
@@ -339,9 +356,8 @@ static void recommission(struct layout *l)
         return;
     for (struct layout_part *p = l->parts; p < l->parts + l->parts_n; p++)
         p->chosen = layout_first_named(l, p->removing) >= 0;
-    if (!moves_cancel(l) || !layout_read(l) || !throttle_restore(l))
+    if (!moves_cancel(l) || !layout_read(l) || !throttle_restore(l) || !await_open(l, heartbeat_ms))
         return;
-    await_open(l, heartbeat_ms);
     for (int32_t i = 0; i < l->named.n; i++)
         cli_done(l->c, "node", overrides_broker_name(l->c, l->named.v[i]), "recommissioned");
 }
