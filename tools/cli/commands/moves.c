@@ -1,6 +1,8 @@
 // This file sends reassignments and elections to the controller, and follows their progress. See moves.h.
 #include "tools/cli/commands/moves.h"
 
+#include <errno.h>
+
 #include "engine/base/must.h"
 #include "engine/base/time_units.h"
 #include "proto/gen/alter_partition_reassignments_request.h"
@@ -144,6 +146,12 @@ static uint32_t count_chosen(const struct layout *l)
     return n;
 }
 
+// Of the broker that is queried. One that does not respond counts as Sluice.
+static bool is_kafka(struct layout *l)
+{
+    return client_version(l->c->client, l->via, KEY_APPEND_AT) == -EPROTONOSUPPORT;
+}
+
 // A controller that knows the force lets no such election wait.
 bool moves_elect(struct layout *l, char obstacle[MOVES_CAUSE_MAX])
 {
@@ -155,7 +163,9 @@ bool moves_elect(struct layout *l, char obstacle[MOVES_CAUSE_MAX])
         return true;
     if (!cli_flag(l->c, "force")) {
         if (strcmp(known, obstacle) != 0)
-            cli_warn("%s --force replaces the leader, but may lose records written with acks=1", obstacle);
+            cli_warn("%s%s", obstacle,
+                     is_kafka(l) ? ""
+                                 : " --force replaces the leader, but may lose records written with acks=1");
         return true;
     }
     cli_warn("%s Forced elections, which may lose records written with acks=1: %u", obstacle,
@@ -285,7 +295,7 @@ static bool follow_copies(struct layout *l)
 {
     if (!layout_read(l))
         return false;
-    bool sluice = l->moving && client_version(l->c->client, l->via, KEY_APPEND_AT) >= 0; // Kafka lacks it
+    bool sluice = l->moving && !is_kafka(l);
     struct sample first = take_sample(l, sluice), changed = first;
     uint64_t timeout = client_deadline(l->c->client) - first.at, unblocked_at = first.at, show_at = 0;
     char obstacle[CAUSE_MAX] = "";
