@@ -12,8 +12,8 @@
 #define KAFKA_NEXT   "4.5"
 #define MANUAL       "; see \"Feature levels\" in UPGRADING.md"
 #define RAISE_IT                                                                                             \
-    "upgrade to Kafka 3.9, run `kafka-features.sh upgrade --metadata 3.9` and wait for the next metadata "   \
-    "snapshot" MANUAL
+    "upgrade to Kafka 3.9, run `kafka-features.sh --bootstrap-server HOST:PORT upgrade --metadata 3.9` "     \
+    "and wait for the next metadata snapshot" MANUAL
 
 enum { RECORD_HEAD = 3 }; // frame version, type and version: one byte each for the types that are read here
 enum { NAME_SHOWN = 64 };
@@ -56,8 +56,9 @@ int features_check_level(struct kp_str name, int16_t level, char *err, size_t ca
         err, cap, -EPROTONOSUPPORT,
         "%.*s=%d is from Kafka " KAFKA_NEXT
         " or later, and this release of Sluice supports Kafka " KAFKA_LATEST
-        " (%s): use a newer Sluice, lower the level with `kafka-features.sh downgrade` if Kafka allows "
-        "that, or copy the topics to a new cluster with `sluice mirror`" MANUAL,
+        " (%s): use a newer Sluice, lower the level with `kafka-features.sh --bootstrap-server HOST:PORT "
+        "downgrade --feature NAME=LEVEL` if Kafka allows that, or copy the topics with `sluice "
+        "mirror`" MANUAL,
         SL_MIN(name.n, (int32_t)NAME_SHOWN), name.p, level, supported);
 }
 

@@ -86,7 +86,7 @@ static void fail_history(struct raft *q, int64_t offset)
     raft_fail(q, -EUCLEAN,
               "%s is committed up to offset %lld, but the log of its leader, node %d, differs from offset "
               "%lld on: the controllers have lost records. Keep this node's files. Stop all nodes, run "
-              "sluice recover-quorum with this log, and start the voters that lost records with empty log "
+              "`sluice recover-quorum -c FILE` here, and start the voters that lost records with empty log "
               "directories; see \"The controllers have lost records\" in RECOVERY.md",
               q->log.dir, (long long)q->log.committed, q->leader_id, (long long)offset);
 }

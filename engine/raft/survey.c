@@ -396,11 +396,12 @@ static void decide(struct survey *s)
         r->remedy = "the metadata log has no records yet: empty the directory, and format it again";
     } else if (s->sole_voter && r->lost & RAFT_LOST_RECORDS && !SL_CANARY(QUORUM_SOLE_VOTER_STARTS)) {
         r->verdict = RAFT_START_REFUSED;
-        r->remedy = has_file(s, KEEPER_MARK)
-                        ? "this broker ran last, and would forget committed metadata: put the files back, or "
-                          "let another broker lead" SEE
-                        : "this node is the only voter, and would forget committed metadata: put the files "
-                          "back, or run sluice recover-quorum, if possible on a copy of a broker's log" SEE;
+        r->remedy =
+            has_file(s, KEEPER_MARK)
+                ? "this broker ran last, and would forget committed metadata: put the files back, or "
+                  "let another broker lead" SEE
+                : "this node is the only voter, and would forget committed metadata: put the files "
+                  "back, or run `sluice recover-quorum -c FILE`, if possible on a copy of a broker's log" SEE;
     } else if (r->lost && !s->sole_voter) {
         r->verdict = RAFT_START_REJOINS;
         r->remedy = "the node fetches the metadata from the other voters, and does not vote until then" SEE;

@@ -56,7 +56,7 @@ def contents(directory):
 def refused_unchanged(node, words):
     before = contents(node.data)
     node.refused(words)
-    check("kafka-features.sh" in node.said(), "the message names no way forward")
+    check("kafka-features.sh --bootstrap-server HOST:PORT" in node.said(), "the message names no way forward")
     check(before == contents(node.data), "the refused start has changed the directory")
 
 
