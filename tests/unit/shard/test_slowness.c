@@ -246,6 +246,20 @@ static void a_silent_follower_is_always_found(void **state)
     }
 }
 
+// Another storage thread has waited for it already. One that still fetches gets the whole time.
+static void a_silent_suspect_is_not_awaited_again(void **state)
+{
+    for (int fetches = 0; fetches < 2; fetches++) {
+        begin(3);
+        run(5000, 1, 1, 1);
+        run(4001, 1, 2000, 1);
+        judged->heard_at = fetches ? now : now - 2000 * MS;
+        judged->suspect_until = now + 4000 * MS;
+        uint64_t due = fetches ? 2000 : 100;
+        assert_in_range(run(2900, 9000, 1, 1), due, due + 50);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -264,6 +278,7 @@ int main(void)
         cmocka_unit_test(a_flapping_follower_stays_out),
         cmocka_unit_test(jitter_ends_flapping),
         cmocka_unit_test(a_silent_follower_is_always_found),
+        cmocka_unit_test(a_silent_suspect_is_not_awaited_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
