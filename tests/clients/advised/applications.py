@@ -114,6 +114,7 @@ def transactions(o):
     o.run(f"{abort} 1")
     has("open.*Ongoing", o.follow(o.message(f"{abort} 2", "is not hanging"), "list"))
     has("open.*Ongoing", o.follow(o.message("sluice copy held --as other --timeout 3s", "hides the committed"), "list"))
+    o.message(o.advised(runbook("Consumer lag"), "--open-for"), "open.*Ongoing")
     o.run("sluice transaction abort open --yes")
     o.reads("held", [1, 2, 3])
     o.until(lambda: not o.metric(*late), "the alert to end")
@@ -175,5 +176,18 @@ def wrong_names(o):
     o.message("sluice topic list", "first")
 
 
+def busy_group(o):
+    with o.r.broker("sluice consume orders -g billing", up=lambda: "Stable" in o.output("sluice group list")):
+        has(r"10\.77\.", o.follow(o.message("sluice group delete billing --yes", "stop its consumers"), "describe", "billing"))
+    o.gone("sluice group delete billing --yes", "stop its consumers")
+
+
+def other_encoding(o):
+    (o.root / "wide").write_text("text", encoding="utf-16")
+    o.follow(o.output("sluice produce orders <wide"), "--exact", "orders <wide")
+    same((o.root / "wide").read_bytes() + b"\n", o.r.run("sluice consume orders --to end"), "the record")
+
+
 CASES = [noisy_client, offset_beyond_end]
 LONG = [traffic, offset_of_odd_group, consumer_lag, transactions, locked_out, wrong_address, wrong_names]
+LONG += [busy_group, other_encoding]

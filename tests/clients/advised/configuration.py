@@ -1,8 +1,8 @@
 """Advice on settings, feature levels and clocks."""
 
 from clustered.clocks import faketime
-from lib.on_call import NODES, has, runbook, settings
-from lib.results import check
+from lib.on_call import NODES, alert, has, runbook, settings
+from lib.results import check, same
 
 FEATURES = "kafka-features.sh --bootstrap-server kafka-1:9092"
 SERVER = {"HOST": "kafka-1", "PORT": 9092}
@@ -43,7 +43,8 @@ def dead_letters(o):
     for command, placeholders in (("kafka-features", SERVER), ("sluice api", {})):
         o.passes("sluice config set group mail errors.deadletterqueue.topic.name=dlq.mail")
         o.run(f"{FEATURES} downgrade --feature share.version=1")
-        o.follow(o.message("sluice doctor", "need share.version=2"), command, **placeholders)
+        finding = o.message(o.advised(alert("without their dead letters"), "doctor"), "need share.version=2")
+        o.follow(finding, command, **placeholders)
         o.gone("sluice doctor", "no dead letters")
 
 
@@ -62,11 +63,16 @@ def clocks(o):
     o.run("seq 3 | sluice produce orders")
     restart_at(o, [3], 3600)
     has("3 +disagrees", o.follow(o.message("sluice doctor", "clock that is wrong"), "clock show", status=1))
+    has("3 +disagrees", o.follow(o.message("sluice clock accept --yes --timeout 3s", "still do not trust"), "clock show", status=1))
     restart_at(o, NODES, month)
     o.r.env |= dict(variable.split("=", 1) for variable in faketime(f"FAKETIME=+{month}")[1:])
     o.passes("sluice cluster")
     o.reads("orders", [1, 2, 3])
-    o.follow(o.message("sluice doctor", "takes effect"), "clock accept")
+    shown, preview = o.output("sluice clock show"), o.output("sluice topic alter orders retention.ms=1h")
+    o.follow(preview, "clock show", status=1)
+    finding = o.message(o.advised(shown, "doctor"), "takes effect")
+    same({"sluice clock accept"}, {o.advised(message, "accept") for message in (shown, preview, finding)}, "the remedies")
+    o.follow(finding, "clock accept")
     o.reads("orders", [])
     o.gone("sluice doctor", "clock accept")
 

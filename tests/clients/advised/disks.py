@@ -1,6 +1,7 @@
 """Advice on disks and files that are full, damaged or lost."""
 
 import shutil
+import signal
 
 from lib import batch
 from lib.damaged import overwrite
@@ -143,6 +144,32 @@ def no_complete_replica(o):
         o.reads(topic, [1, 2, 3])
 
 
+def standalone(o):
+    """A broker on the workstation crashes. A partition is then moved by hand to a disk, which is lost."""
+    start, alone = "sluiced server.properties --set log.dirs=/disk1", "sluice -b localhost:9092"
+    with o.r.broker(start):
+        o.run(f"for t in lost kept; do {alone} topic create $t; echo 1 | {alone} produce $t; done")
+    with o.r.broker(f"{start},/disk2", signal.SIGKILL):
+        o.run(f"for t in kept lost; do echo 2 | {alone} produce $t; done")
+    (o.root / "disk1/lost-0").rename(o.root / "disk2/lost-0")
+    o.follow(has(".*has left its log directory.*", o.output(f"timeout 60 {start}"))[0], "give-up")
+    with o.r.broker(start):
+        o.run(f"echo 3 | {alone} produce lost")
+        o.reads_local("kept", [1, 2])
+        o.reads_local("lost", [3])
+
+
+def metadata_of_a_node(o):
+    """The remedy of a standalone broker is refused, and the node fetches its metadata again."""
+    o.create("all", [3, 1, 2], 3)
+    o.stop(3)
+    overwrite(o.data(3) / "__cluster_metadata-0" / FIRST, 1000, b"x" * 100)
+    refusal = o.output(o.on(3, "sluice log give-up /var/lib/sluice --metadata"))
+    has("fetch", o.follow(refusal, "log check", "/var/lib/sluice", on=3, status=1))
+    serves_alone(o)
+
+
 CASES = []
 LONG = [filling, damaged_records, lost_disk, drained_twice, new_metadata_disk, damaged_journal, removed_segment, stray_directory]
 LONG += [unknown_cluster, no_complete_replica]
+LONG += [standalone, metadata_of_a_node]

@@ -1,17 +1,23 @@
 """Advice on mirrors. DEPLOY's cluster is the target, and a standalone broker on the workstation the source."""
 
 import contextlib
+import json
+import shlex
+import types
 
-from lib.on_call import has
+from cases.tool_commands import leave_open
+from lib.on_call import alert, has, sluice_as
+from lib.results import same
 
 FILE, OLD = "old.properties", "sluice -b localhost:9092"
+PROMOTE = f"sluice mirror promote {FILE} --quiet-period 200ms"
 
 
 @contextlib.contextmanager
-def source(o):
+def source(o, more="", directory="disk1"):
     often = "report.interval.ms=100\nrefresh.topics.interval.ms=200\n"
-    (o.root / FILE).write_text(f"bootstrap.servers=localhost:9092\ntopics=logs\n{often}")
-    with o.r.broker("sluiced server.properties --set sluice.journal.file.bytes=2097152"):
+    (o.root / FILE).write_text(f"bootstrap.servers=localhost:9092\ntopics=logs\n{often}{more}")
+    with o.r.broker(f"sluiced server.properties --set log.dirs=/{directory} --set sluice.journal.file.bytes=2097152"):
         o.run(f"{OLD} topic create logs; seq 3 | {OLD} produce logs")
         yield
 
@@ -81,5 +87,84 @@ def deleted_source(o):
         o.reads("logs", [1, 2, 3, 4])
 
 
+def other_source(o):
+    with source(o), copier(o):
+        o.reads("logs", [1, 2, 3])
+    with source(o, directory="disk2"), copier(o):
+        o.run(f"echo 4 | {OLD} produce logs")
+        o.follow(o.message("sluice mirror status", "is now cluster"), "restart", "logs")
+        o.reads("logs", [1, 2, 3, 4])
+        o.gone("sluice mirror status", "is now cluster")
+
+
+def held_back(o):
+    """By a missing copier, and by a transaction. The copy has a retention of its own."""
+
+    def rows(*words):
+        return [json.loads(o.run(f"{OLD} {shlex.join(map(str, words))}"))]
+
+    with source(o, "settings.exclude=retention.ms\n"):
+        with copier(o):
+            o.reads("logs", [1, 2, 3])
+        o.run(f"echo 4 | {OLD} produce logs")
+        with copier(o, o.advised(o.message(f"{PROMOTE} --wait 0s", "must be running"), "mirror run")):
+            leave_open(types.SimpleNamespace(rows=rows), "logs", 0, "open")
+            o.run(f"echo 5 | {OLD} produce logs")
+            o.follow(o.message("sluice mirror status", "transactional id open"), "abort", "open -b localhost:9092")
+            o.reads("logs", [1, 2, 3, 4, 5])
+            o.run(f"{OLD} topic trim logs --before 3 --yes")
+            refusal = o.output("sluice topic alter logs --unset sluice.mirror")
+            o.follow(o.follow(refusal, "promote", f"{FILE} --quiet-period 200ms"), "trim", "logs --before 3")
+            o.reads("logs", [4, 5])
+
+
+def source_returns(o):
+    """After a promotion that was interrupted before its last step, both sides get what only the other has."""
+    with source(o, "topics=*\n"):
+        with copier(o):
+            o.reads("logs", [1, 2, 3])
+            o.run(f"{PROMOTE} logs")
+        o.run(f"echo 4 | {OLD} produce logs; echo 5 | sluice produce logs")
+        cuts = "sluice consume _sluice_mirror --to end --json | grep cut/"
+        o.run(f"{cuts} | sed -n 1p | sluice produce _sluice_mirror --jsonl")
+        refusal = o.message(f"sluice mirror failback {FILE} logs", "is not final")
+        said = o.output(f"sluice mirror promote {FILE} --force --yes")
+        same(o.advised(refusal, "promote"), o.advised(said, "promote"), "the remedies")
+        said = o.follow(said, "mirror promote", f"{FILE} --quiet-period 200ms", status=1)
+        o.follow(said, "fetch-late", f"{FILE} --quiet-period 200ms")
+        o.reads("logs", [1, 2, 3, 4, 5])
+        o.create("extra", [1, 2, 3], 2)
+        o.run("sluice topic trim logs --before 1 --yes")
+        said = o.follow(o.output("sluice copy logs --to localhost:9092"), "failback", f"{FILE} --quiet-period 200ms")
+        o.reads_local("logs", [1, 2, 3, 4, 5])
+        o.follow(said, "sluice copy", "extra --to localhost:9092")
+        o.reads_local("extra", [1, 2])
+        o.run(f"{OLD} topic delete logs --yes")
+        o.follow(o.message(f"sluice mirror failback {FILE}", "cut does not apply"), "sluice copy", "logs --to localhost:9092")
+        o.reads_local("logs", [2, 3, 4, 5])
+
+
+def alerts(o):
+    """The status names the cause of each."""
+    with source(o, "topics=logs,extra\n"):
+        with copier(o):
+            o.reads("logs", [1, 2, 3])
+            o.run(f"{OLD} topic alter logs retention.ms=1d --yes")
+            o.message(o.advised(alert("shorter retention"), "status"), "retention.ms")
+            o.run(f"{OLD} topic alter logs --unset retention.ms --yes")
+            o.gone("sluice mirror status", "retention.ms")
+        o.run(f"{OLD} topic create extra; echo 1 | {OLD} produce extra")
+        with copier(o, o.advised(o.message(f"{PROMOTE} --wait 0s", "not on the target yet"), "mirror run")):
+            o.reads("extra", [1])
+        o.run("sluice acl allow shop all --topic _sluice_mirror; sluice acl allow shop describe --topic logs --topic extra")
+        o.run(f"echo 4 | {OLD} produce logs")
+        with copier(o, f"{sluice_as('shop')} mirror run"):
+            line = o.message(o.advised(alert("Requests of mirror"), "status"), "missing rights")
+            has("topic logs.*WRITE", o.follow(line, "plan", FILE + sluice_as("shop").removeprefix("sluice"), status=1))
+            o.run("sluice acl allow shop all --topic logs --topic extra")
+            o.reads("logs", [1, 2, 3, 4])
+
+
 CASES = []
 LONG = [migration, stopped_copier, replaced_source, group_on_both_sides, deleted_source]
+LONG += [other_source, held_back, source_returns, alerts]

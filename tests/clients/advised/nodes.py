@@ -5,7 +5,6 @@ import signal
 from lib import network
 from lib.cluster import LIMIT
 from lib.on_call import NODES, alert, has, runbook, settings
-from lib.pages import blocks
 
 
 def leads(o, n, count):
@@ -21,6 +20,8 @@ def node_down(o):
         o.passes("sluice status")
         has("node 3 is fenced", o.follow(steps, "status"))
         o.follow(steps, "cluster", status=1)
+        for command, status in (("status", 0), ("doctor", 1)):
+            has("3 is fenced", o.follow(runbook("Runbooks and troubleshooting"), command, status=status))
         o.run(f"echo {number} | sluice produce orders")
         if number == 2:
             o.empty(o.data(3))
@@ -52,10 +53,7 @@ def cordon_in_file(o):
 
 
 def decommissioned(o):
-    o.run(o.issue.replace("kafka-1 kafka-2 kafka-3", "kafka-4"))
-    own = next(text for heading, _, text in blocks("docs/CLUSTER.md") if heading == "Adding and removing brokers")
-    o.configure(4, own + "sluice.protected.topics=orders\n")
-    o.start(4)
+    o.add_broker("sluice.protected.topics=orders\n")
     o.follow(o.message("sluice doctor", "not a controller"), "config set", "sluice.protected.topics=orders")
     o.gone("sluice doctor", "not a controller")
     has("sluice.protected.topics", o.output("sluice topic delete orders --yes"))
@@ -139,6 +137,43 @@ def slow_node(o):
     o.passes("echo 5 | sluice produce waits; sluice cluster")
 
 
+def still_cordoned(o):
+    """`recommission` leaves directories cordoned that are listed by name, because they may be drained ones."""
+    o.run("sluice config set broker 3 cordoned.log.dirs=/var/lib/sluice")
+    o.message("sluice doctor", "is cordoned")
+    o.follow(o.shows("sluice broker recommission 3 --timeout 5s", "", 1), "config set")
+    o.run("sluice broker recommission 3; sluice topic create new -r 3")
+
+
+def removed_voter(o):
+    o.run("sluice spread --replicas 2 --without 3 --yes; sluice broker decommission 3 --yes")
+    o.running.pop(3).wait(LIMIT)
+    o.start(3)
+    o.follow(o.message("""sluice api AddRaftVoter '{"clusterId":null,"voterId":3}'""", "was decommissioned"), "recommission")
+    o.message("sluice cluster", r"^3\t.*\t(follower|voter)\t")
+    o.run("sluice may-stop 3 --wait 100s")
+
+
+@settings("broker.session.timeout.ms=600000", "replica.lag.time.max.ms=600000", "sluice.slow.replica.removal=false")
+def cut_link(o):
+    """Between two nodes that both reach the active controller. Neither a copy nor a hand-over can end."""
+    active = int(has(r"(?m)^(\d)\t.*\tleader\t", o.run("sluice cluster"))[1])
+    leader, other = (n for n in NODES if n != active)
+    o.create("moved", [leader, active], 3)
+    o.create("held", [leader, other], 3)
+    with network.cut(o.hosts[other], [o.hosts[leader]]):
+        line = o.message("sluice spread moved --replicas 3 --timeout 2s", "nothing was copied")
+        has("being reassigned", o.follow(line, "status"))
+        o.follow(line, "--cancel")
+        o.gone("sluice status", "being reassigned")
+        o.output("echo 4 | sluice produce held --timeout 5s")
+        line = o.message(f"sluice broker demote {leader} --timeout 3s", "withdraws")
+    o.follow(line, "promote", leader)
+    o.gone("sluice doctor", "demoted")
+    o.reads("moved", [1, 2, 3])
+
+
 CASES = []
 LONG = [node_down, forgotten_maintenance, cordon_in_file, decommissioned, stuck_reassignment, target_stops, paused_source]
 LONG += [slow_follower, slow_node]
+LONG += [still_cordoned, removed_voter, cut_link]

@@ -2,11 +2,12 @@
 
 from lib.on_call import NODES, alert, has, runbook, settings
 from lib.pages import SOURCE
-from lib.results import same
+from lib.results import check, same
 
 CONFIG = "-c /etc/sluice/server.properties"
 RECORDS = 300_000
-OFTEN = settings("remote.log.manager.task.interval.ms=100", "log.retention.check.interval.ms=200", "log.initial.task.delay.ms=0")
+INTERVALS = ("remote.log.manager.task.interval.ms=100", "log.retention.check.interval.ms=200", "log.initial.task.delay.ms=0")
+OFTEN = settings(*INTERVALS)
 
 
 def store(o, name="store"):
@@ -71,5 +72,56 @@ def lost_store(o):
     o.until(lambda: list(o.root.glob("new/**/*.seg")), "an upload")
 
 
+@OFTEN
+def missed_recall(o):
+    """The last step of a recall comes before this broker's turn."""
+    fill(o)
+    o.run("sluice topic alter events remote.log.copy.disable=true local.retention.ms=-2 local.retention.bytes=-2 --yes")
+    o.run("sluice topic alter events remote.storage.enable=false remote.log.delete.on.disable=true --yes")
+    line = o.logged("tiering is off, but")
+    o.stop(3)
+    o.follow(line, "recall", CONFIG, on=3)
+    o.empty(o.root / "store")
+    o.configure(3)
+    o.rejoin(3)
+    o.reads("events", range(1, RECORDS + 1))
+
+
+@settings(*INTERVALS, "sluice.topic.delete.delay.ms=0")
+def purge_by_name(o):
+    fill(o)
+    purge = f"sluice tier purge {CONFIG} --"
+    topic_id = (o.data(3) / "events-0/partition.metadata").read_text().split()[-1]
+    has(topic_id, o.follow(o.output(o.on(3, f"{purge} events")), "tier check", CONFIG, on=3))
+    o.run("sluice topic alter events file.delete.delay.ms=0")
+    o.follow(o.message(o.on(3, f"{purge} {topic_id}"), "topic events exists"), "topic delete", "events")
+    o.until(lambda: not list(o.root.glob("store/**/*.seg")), "the objects to go")
+
+
+@OFTEN
+def all_disks_lost(o):
+    """The empty nodes begin a cluster with the same id. A standalone broker gets the old one's topic back."""
+    fill(o)
+    uploaded = int(next(o.data(3).glob("events-0/*.log")).stem)
+    for n in NODES:
+        o.kill(n)
+        o.empty(o.data(n))
+    o.rejoin(*NODES)
+    o.run("sluice topic create new -c remote.storage.enable=true")
+    (o.root / "alone.properties").write_text(f"log.dirs={o.root / 'disk1'}\n{store(o)}")
+    o.follow(o.logged("belongs to another cluster"), "tier restore", "-c alone.properties")
+    topic = "events -b localhost:9092"
+    write = f"echo new | sluice produce {topic}"
+    with o.r.broker("sluiced alone.properties"):
+        refusal = o.message(write, "restored read-only")
+    o.follow(refusal, "take-over", "-c alone.properties")
+    with o.r.broker("sluiced alone.properties"):
+        o.run(write)
+        *old, new = o.run(f"sluice consume {topic} --to end").split()
+    same(("new", []), (new, [(n, value) for n, value in enumerate(old, 1) if str(n) != value][:3]), "the last record, and wrong ones")
+    check(len(old) >= uploaded, f"{len(old)} of {uploaded} uploaded records are restored")
+
+
 CASES = []
 LONG = [missing_object, turned_off, lost_store]
+LONG += [missed_recall, purge_by_name, all_disks_lost]

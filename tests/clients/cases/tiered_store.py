@@ -101,6 +101,7 @@ def same_cluster_id(ctx):
     tier(ctx, production, "purge", ours, status=1)
     for args in ((), ("t",)):
         check("--owner, or name topics" in (said := restore(ctx, "copy", store, *args, status=1)[2]) and owner in said, said)
+    same({ours, theirs}, {row["topic_id"] for row in tier(ctx, staging, "check", "--quick")[0]}, "the ids that the advice lists")
     rows = restore(ctx, "copy", store, "--owner", owner)[1]
     same(("left out", "restored"), (rows[theirs]["status"], rows[ours]["status"]), "a restore of staging")
     copy, rows, _ = restore(ctx, "by-id", store, theirs)

@@ -12,8 +12,8 @@ from lib.console import served
 from lib.results import check
 from lib.shell import Shell
 
-ONLY_SLUICE = r"sluice (log|tier|clock|slow|crash-check|recover-quorum|topic restore|broker demote|mirror run|registry take-over)"
-ONLY_SLUICE += r"|sluiced|\bsluice\.[a-z]+\.|write\.caching|rescue|kept out as slow"
+ONLY_SLUICE = r"sluice (log|tier|clock|slow|crash-check|recover-quorum|topic restore|broker demote|mirror (run|failback))"
+ONLY_SLUICE += r"|registry take-over|sluiced|\bsluice\.[a-z]+\.|write\.caching|rescue|kept out as slow"
 
 
 class Terminal:
@@ -42,7 +42,11 @@ class Terminal:
 
 def healthy(c, t):
     c.create("gone", replicas=2)
+    c.create("other", replicas=c.nodes[:1])
+    for topic in ("gone", "other"):
+        c.write(topic, topic.encode())
     for line, words in (
+        ("copy gone --as other", "already has records"),
         ("doctor --production", "checklist yourself"),
         ("status", "healthy"),
         ("mirror status", "no mirror"),
@@ -57,6 +61,9 @@ def healthy(c, t):
         t.says(line, words)
     t.says("spread --without 2", "cordoned")
     t.follow("spread --dry-run", "is cordoned")
+    c.sluice("config", "set", "broker", "2", f"cordoned.log.dirs={c.nodes[1].config['log.dirs']}")
+    t.says("spread --dry-run", "is cordoned")
+    t.follow("broker recommission 2 --timeout 3s", "still gets no")
 
 
 def paused_leader(c, t, cli):

@@ -8,7 +8,7 @@ from .advice_list import COMMAND
 from .cluster import LIMIT
 from .console import fetch
 from .deployed import Deployment
-from .pages import SOURCE
+from .pages import SOURCE, blocks
 from .results import check, same
 from .wait import wait_until
 
@@ -113,6 +113,10 @@ class OnCall(Deployment):
         want = [*map(str, numbers), "status=0"]
         self.until(lambda: self.output(f"sluice consume {topic} --committed --to end | sort -n").split() == want, f"the records of {topic}")
 
+    def reads_local(self, topic, numbers):
+        """On the workstation's standalone broker, for which `sluice` warns that it does not use the profile."""
+        self.reads(f"{topic} -b localhost:9092 2>/dev/null", numbers)
+
     # ---- following ----
     def advised(self, message, words, **placeholders):
         """The first command of the message that matches, with values for the placeholders that it must have."""
@@ -150,6 +154,13 @@ class OnCall(Deployment):
         for n in nodes:
             self.start(n)
         self.passes("sluice cluster")
+
+    def add_broker(self, more=""):
+        """Node 4, as CLUSTER adds it."""
+        self.run(self.issue.replace("kafka-1 kafka-2 kafka-3", "kafka-4"))
+        self.configure(4, next(text for heading, _, text in blocks("docs/CLUSTER.md") if heading == "Adding and removing brokers") + more)
+        self.start(4)
+        self.message("sluice cluster", r"^4\t.*\tup\t")
 
     def refusal(self, n, words):
         """Starts a node, which exits with such a message."""
