@@ -7,93 +7,7 @@
 #include "tests/rig/log_inside.h"
 #include "tests/rig/shard.h"
 #include "tests/unit/base/sample.h"
-
-enum { PIDS = 6, OFFSETS = 20000 };
-
-enum fate { GAP, OPEN, COMMITTED, ABORTED, MARKER };
-static uint8_t fate[OFFSETS];
-static int64_t pid_of[OFFSETS], end;
-static int32_t sequence[PIDS];
-static bool open_txn[PIDS];
-static uint32_t aborts;
-
-static struct log_config config(void)
-{
-    struct log_config c = t_log_config();
-    c.segment_bytes = 4096;
-    c.retention_ms = c.retention_bytes = -1;
-    return c;
-}
-
-static void reset(void)
-{
-    memset(fate, GAP, sizeof(fate));
-    memset(sequence, 0, sizeof(sequence));
-    memset(open_txn, 0, sizeof(open_txn));
-    end = aborts = 0;
-}
-
-static int64_t append(struct broker *b, struct batch_builder *bb, const struct batch_options *o)
-{
-    struct t_append x;
-    const uint8_t *out;
-    size_t n;
-    assert_int_equal(batch_builder_finish(bb, o, NULL, &out, &n), 0);
-    uint8_t *copy = malloc(n);
-    memcpy(copy, out, n);
-    batch_builder_destroy(bb);
-    t_append_start(b, &x, 0, 0, copy, (uint32_t)n, 1, -1);
-    x.a.internal = o->control;
-    x.call.f = fiber_current();
-    fiber_park_until(&x.call.done);
-    assert_int_equal(x.part.error, 0);
-    free(copy);
-    return x.part.base_offset;
-}
-
-static void data(struct broker *b, uint32_t p)
-{
-    struct batch_builder bb = {.limit = 0};
-    struct batch_options o = BATCH_OPTIONS_DEFAULT;
-    uint32_t n = 1 + (uint32_t)sl_rand_below(&b->rand, 4);
-    char key[16];
-    for (uint32_t i = 0; i < n; i++) {
-        snprintf(key, sizeof(key), "k%llu", (unsigned long long)sl_rand_below(&b->rand, 20));
-        assert_int_equal(batch_builder_append(&bb, reactor_wall_ms(b->r), record_bytes_text(key),
-                                              record_bytes_text("a value of some length"), NULL, 0),
-                         0);
-    }
-    o.producer_id = 100 + p;
-    o.producer_epoch = 0;
-    o.base_sequence = sequence[p];
-    o.transactional = true;
-    int64_t at = append(b, &bb, &o);
-    sequence[p] += (int32_t)n;
-    open_txn[p] = true;
-    for (uint32_t i = 0; i < n; i++) {
-        fate[at + i] = OPEN;
-        pid_of[at + i] = 100 + p;
-    }
-    end = at + n;
-}
-
-static void marker(struct broker *b, uint32_t p, bool commit)
-{
-    struct batch_builder bb = {.limit = 0};
-    struct batch_options o = BATCH_OPTIONS_DEFAULT;
-    o.producer_id = 100 + p;
-    o.producer_epoch = 0;
-    o.transactional = o.control = true;
-    assert_int_equal(batch_builder_end_txn(&bb, reactor_wall_ms(b->r), commit, 1), 0);
-    int64_t at = append(b, &bb, &o);
-    for (int64_t i = 0; i < at; i++)
-        if (fate[i] == OPEN && pid_of[i] == 100 + p)
-            fate[i] = commit ? COMMITTED : ABORTED;
-    fate[at] = MARKER;
-    end = at + 1;
-    open_txn[p] = false;
-    aborts += !commit;
-}
+#include "tests/unit/shard/txn_writer.h"
 
 static void some(struct broker *b, int steps)
 {
@@ -222,80 +136,6 @@ static void read_everywhere(struct broker *b, bool compacted)
 }
 
 // ---- over restarts ------------------------------------------------------------------------------------------------------
-// A watch of read_committed waits on while transactions are open, and brings what their ends make visible.
-static void pushed_part(struct broker *b)
-{
-    struct log_config c = config();
-    reset();
-    b->fired = 0;
-    assert_int_equal(t_open(b, 0, "txns", 1, &c), 0);
-    for (int round = 0; round < 4; round++) {
-        int64_t at = end;
-        uint32_t before = b->fired;
-        data(b, 0); // opens a transaction
-        int64_t stable = at;
-        t_watch(b, 0, 1, &at, 7, true);
-        for (int i = 0; i < 5; i++)
-            data(b, 0);
-        fiber_sleep(5 * 1000000);
-        assert_int_equal(b->fired, before);
-        marker(b, 0, round & 1);
-        t_until_fired(b, before + 1);
-        assert_int_equal(b->pushed_n, 1);
-        assert_true(b->pushed_bytes > 0 && b->pushed[0].last_stable > stable);
-        assert_int_equal(b->pushed[0].aborted_n, !(round & 1));
-    }
-}
-
-static void pushed(struct broker *b)
-{
-    t_boot_ok(b);
-    t_run(b, pushed_part);
-    assert_int_equal(t_stop(b), 0);
-}
-T_BOTH(pushed, 64)
-
-// Some transaction is always open. A waiting fetch is read when it has its minimum, and hardly ever before.
-static void overlapping_part(struct broker *b)
-{
-    enum { MINIMUM = 40000, STEP_BYTES = 1000 };
-    struct log_config c = config();
-    struct t_call call;
-    c.segment_bytes = 1 << 20;
-    reset();
-    b->fired = 0;
-    assert_int_equal(t_open(b, 0, "txns", 1, &c), 0);
-    struct shard_fetch_part p = {.topic_id = b->topics[0].id,
-                                 .max_bytes = 1 << 20,
-                                 .current_leader_epoch = -1,
-                                 .last_fetched_epoch = -1};
-    struct shard_fetch f = {.parts = &p,
-                            .n = 1,
-                            .max_bytes = 1 << 20,
-                            .read_committed = true,
-                            .watch_key = 7,
-                            .watch_bytes = MINIMUM,
-                            .push = true,
-                            .owner = &call};
-    t_ask(b, SHARD_FETCH, &f, &call);
-    for (uint32_t i = 0; !b->fired; i++) {
-        if (open_txn[i % PIDS])
-            marker(b, i % PIDS, true);
-        data(b, i % PIDS);
-        data(b, i % PIDS);
-    }
-    assert_in_range(b->pushed_bytes, MINIMUM, MINIMUM + STEP_BYTES);
-    assert_in_range(shard_find(b->s, &p.topic_id, 0)->use.fetches, 1, 6);
-}
-
-static void overlapping(struct broker *b)
-{
-    t_boot_ok(b);
-    t_run(b, overlapping_part);
-    assert_int_equal(t_stop(b), 0);
-}
-T_SIM(overlapping, 65)
-
 static void first_part(struct broker *b)
 {
     struct log_config c = config();
@@ -983,8 +823,6 @@ static void outcomes_outlast_their_markers(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T_BOTH_ENTRIES(pushed),
-        T_SIM_ENTRY(overlapping),
         T_BOTH_ENTRIES(over_restarts),
         T_SIM_ENTRY(after_upstream),
         T_SIM_ENTRY(marker_without_its_batches),
