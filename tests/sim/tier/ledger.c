@@ -345,8 +345,10 @@ static void grant_permits(const struct look *k)
         int64_t tail = e->durable_end - e->high_watermark;
         permit(s->l, &s->l->cfg, tail, k->wall_ms);
         const struct log_config *own = log_get_config(s->log); // a moment ahead of its node's image
+        // A standalone broker does not wait for that image. Close looks follow the operator's request to switch off.
+        bool acts_early = s->l->lost_file || (!s->node->clustered && k->t->close_looks);
         if ((!s->l->cfg.tiered && !s->l->cfg.copy_disabled) ||
-            (s->l->lost_file && !own->tiered && own->was_tiered &&
+            (acts_early && !own->tiered && own->was_tiered &&
              !own->copy_disabled)) // switching off expires what is remote only
             s->l->permits.asked = SL_MAX(s->l->permits.asked, s->l->local_start);
         if (!own->tiered && e->log_start == e->local_start)
