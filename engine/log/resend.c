@@ -19,6 +19,7 @@ struct search {
     struct producer_duplicate *original;
     int64_t before; // the original lies below this offset
     bool gap;       // offsets are missing where it could lie
+    bool nearer;    // this segment or its snapshot had a later batch of the producer
     bool over, found;
 };
 
@@ -98,6 +99,7 @@ static int step_back(struct search *x, struct segment *s, int64_t from)
     if (rc == -ENOENT || pos >= s->size)
         st.gap |= st.next < x->before;
     x->gap = st.gap || (x->gap && !st.later);
+    x->nearer |= st.later;
     x->before = from;
     return rc == -ENOENT ? 0 : rc;
 }
@@ -121,6 +123,7 @@ static int follow_snapshot(struct search *x)
         take(x, &last);
     } else {
         x->before = SL_MIN(x->before, last.base_offset);
+        x->nearer = true;
         x->gap = false;
     }
     return 0;
@@ -129,6 +132,7 @@ static int follow_snapshot(struct search *x)
 static int search_segment(struct search *x, struct segment *s)
 {
     int rc = 0;
+    x->nearer = false;
     segment_hold(s);
     for (int64_t span = FIRST_SPAN; !rc && !x->over && x->before > s->base_offset;
          span = SL_MIN(span, INT64_MAX / 4) * 4)
@@ -142,7 +146,8 @@ static int locate(struct log *l, const struct resent_batch *resent, struct produ
 {
     struct search x = {.l = l, .resent = &resent->info, .original = original, .before = resent->before};
     int rc = 0;
-    for (uint32_t n = 0; !rc && !x.over && x.before > 0; n++) {
+    // Segments that are read only because a snapshot is missing do not count, so the last five batches are always reached.
+    for (uint32_t n = 0; !rc && !x.over && x.before > 0; n += x.nearer) {
         struct segment *s = log_segment_for(l, x.before - 1, NULL);
         if (!s) { // deleted, but the snapshot of the log's first segment may tell of it
             rc = follow_snapshot(&x);

@@ -12,7 +12,7 @@
 
 #include "engine/log/log.h"
 
-enum { RESEND_SEGMENTS_MAX = 8 }; // that one search reads
+enum { RESEND_SEGMENTS_MAX = 8 }; // with batches of the producer, that one search reads
 
 enum resend_result {
     RESEND_FOUND,      // *original is the batch

@@ -1,5 +1,6 @@
 // Resent batches of idempotent producers that the producer state does not list any more.
 #include "engine/log/clean/compact.h"
+#include "engine/log/recover/recover.h"
 #include "tests/rig/shard.h"
 
 enum { PID = 77, RECORDS = 3, BATCHES = 9, MS = 1000000 };
@@ -330,6 +331,26 @@ static void beyond_eight_segments(struct broker *b)
 }
 T_SIM(beyond_eight_segments, 11)
 
+// A crash soon after a roll leaves the segment without a snapshot.
+static void remove_snapshots(struct broker *b)
+{
+    struct log *l = t_log(b, 0, 0);
+    for (uint32_t i = 1; i < l->segments_n; i++)
+        assert_int_equal(recover_unlink(l, l->segments[i]->base_offset, "snapshot"), 0);
+}
+
+static void five_without_snapshots(struct broker *b)
+{
+    filler = 80;
+    t_boot_ok(b);
+    t_run(b, write_all);
+    restart(b);
+    t_run(b, remove_snapshots);
+    t_run(b, last_five);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(five_without_snapshots, 12)
+
 // A leader whose log lacks some batches lists those around them, as one does that has rebuilt its state from a compacted log.
 static void follow_with_a_gap(struct broker *b)
 {
@@ -405,6 +426,7 @@ int main(void)
         T_SIM_ENTRY(partly_compacted),
         cmocka_unit_test(times_and_codecs_may_differ),
         T_SIM_ENTRY(beyond_eight_segments),
+        T_SIM_ENTRY(five_without_snapshots),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
