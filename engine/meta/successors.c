@@ -87,6 +87,21 @@ static void forget_known(struct successors *s, const struct meta_image *img)
     s->n = kept;
 }
 
+// The original may be from a time in between, when this broker was eligible. In the successor's partition epoch it is not, and may
+// lack committed records: that must not look like a disk that was rolled back.
+static void leave_elr(struct image *copy, struct meta_partition *p)
+{
+    if (!meta_ids_have(p->elr, p->elr_n, copy->pub.node_id))
+        return;
+    int32_t *others = must_array(&copy->arena, p->elr_n, sizeof(*others));
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < p->elr_n; i++)
+        if (p->elr[i] != copy->pub.node_id)
+            others[n++] = p->elr[i];
+    p->elr = others;
+    p->elr_n = n;
+}
+
 struct image *successors_amend(struct successors *s, const struct image *img)
 {
     if (s)
@@ -114,6 +129,7 @@ struct image *successors_amend(struct successors *s, const struct image *img)
         p->partition_epoch = x->next.partition_epoch;
         p->isr = copy_array(copy, x->next.isr, x->next.isr_n, sizeof(*x->next.isr));
         p->isr_n = x->next.isr_n;
+        leave_elr(copy, p);
     }
     return copy;
 }

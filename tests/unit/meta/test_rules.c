@@ -273,6 +273,30 @@ static void test_images_are_amended_until_they_have_the_successor(void **state)
     assert_null(successors_amend(m->successors, m->image));
 }
 
+// The image is from between the loss of the leadership and the response. A broker that seemed eligible in the response's epoch
+// would conclude from the records it lacks that its disk was rolled back.
+static void test_an_amended_image_does_not_keep_the_broker_eligible(void **state)
+{
+    const struct meta_partition response = {
+        .leader = 2, .leader_epoch = 1, .partition_epoch = 2, .isr = (const int32_t[]){2}, .isr_n = 1};
+    struct kp_partition_change_record r;
+    successors_note(&m->successors, image()->topics[0], 0, &response);
+    kp_partition_change_record_init(&r);
+    r.topic_id = image()->topics[0]->id;
+    r.partition_id = 0;
+    r.leader = 2;
+    r.isr = (int32_t[]){2};
+    r.isr_n = 1;
+    r.eligible_leader_replicas = (int32_t[]){1, 3};
+    r.eligible_leader_replicas_n = 2;
+    put_record(REC_PARTITION_CHANGE, 2, &r);
+    struct image *copy = successors_amend(m->successors, m->image);
+    assert_int_equal(copy->pub.topics[0]->partitions[0].partition_epoch, 2);
+    assert_ids(&copy->pub.topics[0]->partitions[0], elr, 3);
+    assert_ids(part(0), elr, 1, 3);
+    image_free(copy);
+}
+
 static void test_reassignment(void **state)
 {
     assert_int_equal(reassign(0, CANCEL), KERR_NO_REASSIGNMENT_IN_PROGRESS);
@@ -521,6 +545,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_preferred_leaders, make, end),
         cmocka_unit_test_setup_teardown(test_no_preferred_election_of_a_slow_broker, make, end),
         cmocka_unit_test_setup_teardown(test_images_are_amended_until_they_have_the_successor, make, end),
+        cmocka_unit_test_setup_teardown(test_an_amended_image_does_not_keep_the_broker_eligible, make, end),
         cmocka_unit_test_setup_teardown(test_reassignment, make, end),
         cmocka_unit_test_setup_teardown(test_requests_name_only_so_many_partitions, make, end),
         cmocka_unit_test_setup_teardown(test_a_lone_broker_moves_nothing, make, end),
