@@ -174,8 +174,8 @@ static bool take_settings(const struct ask *q, struct import_topic *t)
         if (strcmp(value->name, "remote.storage.enable") == 0 && strpbrk(value->text, "tT"))
             return import_refuse(q->im,
                                  "topic %s is tiered, and Sluice cannot read what Kafka's plugin wrote: with "
-                                 "Apache Kafka running, "
-                                 "copy it to a topic without tiering (`sluice copy`) and delete it",
+                                 "Apache Kafka running, create a topic without tiering, copy the records "
+                                 "there (`sluice copy`), and delete the tiered one",
                                  t->name);
         if (topic_key_find(value->name) >= 0)
             t->settings[t->settings_n++] = (struct cfg_pair){value->name, value->text};
