@@ -165,6 +165,23 @@ def alerts(o):
             o.reads("logs", [1, 2, 3, 4])
 
 
+def unsaved_groups(o):
+    """The source refuses to show the group's offsets."""
+    keys = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nallow.everyone.if.no.acl.found=true\n"
+    with (o.root / "server.properties").open("a") as file:
+        file.write(keys)
+    with source(o, "groups=billing\n"):
+        o.run(f"{OLD} consume logs -g billing -n 2; {OLD} acl allow other read --group billing")
+        with copier(o):
+            status = o.advised(alert("does not save group offsets"), "status")
+            o.message(status, "(?i)billing.*(authoriz|rights)")
+            o.run(f"{OLD} acl allow ANONYMOUS read --group billing")
+            o.reads("logs", [1, 2, 3])
+            o.gone(status, "(?i)authoriz|rights|not saved")
+    o.run(f"sluice mirror promote {FILE} --force --yes --timeout 5s")
+    same("3\n", o.run("sluice consume logs -g billing -n 1"), "the group's first record after a failover")
+
+
 CASES = []
 LONG = [migration, stopped_copier, replaced_source, group_on_both_sides, deleted_source]
-LONG += [other_source, held_back, source_returns, alerts]
+LONG += [other_source, held_back, source_returns, alerts, unsaved_groups]

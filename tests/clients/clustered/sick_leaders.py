@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import re
 import resource
 import subprocess
 import time
@@ -186,7 +187,7 @@ def lagging_follower(ctx):
         move(c, [2])
         await_successor(c, "moved")
         said = sluice(c, "broker", "demote", "1", "--timeout", "12s", status=1)
-        check("Broker 3, a follower, has not caught up" in said, said)
+        check("Broker 3, a follower, has not caught up" in said and "--force replaces the leader" in said, said)
         sluice(c, "broker", "demote", "1", "--force")
         await_successor(c, "demoted")
     same([b"second"] * 2, [c.read(topic, 1) for topic in ("moved", "demoted")], "records that the successor had")
@@ -205,6 +206,12 @@ def slow_new_replica(ctx):
                 c.until(lambda: all(3 not in p.isr for p in c.partitions(load.topics[0])), "broker 3 to leave the ISR")
                 said = sluice(c, "spread", "moved", "--without", "2", "--timeout", "2s", status=1)
                 check("moved-0 waits for broker 3 to join the ISR" in said, said)
+                advised = [ctx.build / "sluice", *said.partition("ISR; `sluice ")[2].partition("`")[0].split(), "-b", c.bootstrap]
+                c.until(
+                    lambda: re.search(rb"\b3\b.*Slow since", subprocess.run(advised, capture_output=True, check=False).stdout),
+                    "the advised command to name the slow broker",
+                )
+            c.until(lambda: sorted(c.partitions("moved")[0].replicas) == [1, 3], "the move to end with a fast disk")
         c.stop()
 
 
@@ -270,10 +277,13 @@ def old_controller(ctx):
 
 
 def kafka_forwards(ctx):
+    """The command cannot tell whose controller is behind Kafka's broker, so it advises no force. Here the force works."""
     c = four(ctx)
     c.node(2).kind = "upstream"
     start(c)
     with lagging(c):
+        said = sluice(c, "broker", "demote", "1", "--timeout", "12s", status=1)
+        check("has not caught up" in said and "--force" not in said, said)
         said = sluice(c, "broker", "demote", "1", "--force")
         check("Forced elections" in said, said)
         await_successor(c, "demoted")
