@@ -45,15 +45,20 @@ static void add_removal(struct recs *rs, const struct delegation_token *t)
     recs_add(rs, REC_REMOVE_TOKEN, 0, &(struct kp_remove_delegation_token_record){kp_str_of(t->id)});
 }
 
+// Kafka would have removed it by now.
+static bool is_overdue(const struct meta *m, const struct delegation_token *t)
+{
+    return token_expired(t, expiry_now_ms(m->r) -
+                                cfg_int(m->cfg, CFG_DELEGATION_TOKEN_EXPIRY_CHECK_INTERVAL_MS));
+}
+
 // Returns how many that `requester` has asked for stay.
-static uint32_t sweep(const struct meta *m, struct recs *rs, int64_t now, const char *requester)
+static uint32_t sweep(const struct meta *m, struct recs *rs, const char *requester)
 {
     const struct credentials *c = m->image->pub.credentials;
     uint32_t his = 0;
     for (uint32_t i = 0; i < c->tokens_n; i++)
-        if (rs->n < SWEEP_MAX &&
-            token_expired(&c->tokens[i],
-                          now - cfg_int(m->cfg, CFG_DELEGATION_TOKEN_EXPIRY_CHECK_INTERVAL_MS)))
+        if (rs->n < SWEEP_MAX && is_overdue(m, &c->tokens[i]))
             add_removal(rs, &c->tokens[i]);
         else
             his += !strcmp(c->tokens[i].requester, requester);
@@ -68,7 +73,7 @@ static int16_t create(struct meta *m, struct meta_alter_token *a, struct recs *r
     size_t bytes = strlen(t->owner) + strlen(a->by);
     for (uint32_t i = 0; i < t->renewers_n; i++)
         bytes += strlen(t->renewers[i]);
-    if (bytes > NAMES_MAX || sweep(m, rs, expiry_now_ms(m->r), a->by) >= TOKENS_OF_ONE_MAX)
+    if (bytes > NAMES_MAX || sweep(m, rs, a->by) >= TOKENS_OF_ONE_MAX)
         return KERR_POLICY_VIOLATION;
     t->requester = a->by;
     struct capacity_growth growth = {.shared = capacity_of_token(t)};
@@ -90,7 +95,7 @@ static int16_t change(struct meta *m, struct meta_alter_token *a, struct recs *r
     const char *id = logins_token_of(m, a->hmac);
     const struct delegation_token *t = id ? credentials_token(m->image->pub.credentials, id) : NULL;
     bool renew = a->op == META_TOKEN_RENEW;
-    if (!t)
+    if (!t || is_overdue(m, t))
         return KERR_DELEGATION_TOKEN_NOT_FOUND;
     if (renew && token_expired(t, now))
         return KERR_DELEGATION_TOKEN_EXPIRED;

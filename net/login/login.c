@@ -17,6 +17,7 @@
 #include "engine/base/hash.h"
 #include "engine/base/time_units.h"
 #include "net/login/failures.h"
+#include "proto/gen/api_versions_response.h"
 #include "proto/gen/keys.h"
 #include "proto/gen/sasl_authenticate_response.h"
 #include "proto/gen/sasl_handshake_response.h"
@@ -45,6 +46,15 @@ static void answer_error(struct req *r, int16_t error, const char *text)
 {
     struct kp_sasl_authenticate_response m = {.error_code = error, .error_message = kp_str_of(text)};
     REQ_RESPOND(r, &m, sasl_authenticate_response);
+}
+
+static void refuse_api_versions(struct req *r, int16_t error)
+{
+    struct kp_api_versions_response m;
+    kp_api_versions_response_init(&m);
+    m.error_code = error;
+    req_respond_as(r, &m, r->version < 0 || r->version > r->api->max ? 0 : r->version,
+                   (kp_size_fn)kp_api_versions_response_size, (kp_encode_fn)kp_api_versions_response_encode);
 }
 
 static struct req *take_pending(struct login *g)
@@ -84,7 +94,9 @@ static void delay_over(struct timer *t)
     if (g->phase == LOGIN_BARE)
         req_respond_none(r);
     else if (r->key == KEY_SASL_HANDSHAKE)
-        answer_handshake(r, g->refusal, g->listener->realm);
+        answer_handshake(r, g->refusal, g->refusal == KERR_ILLEGAL_SASL_STATE ? NULL : g->listener->realm);
+    else if (r->key == KEY_API_VERSIONS)
+        refuse_api_versions(r, g->refusal);
     else
         answer_error(r, g->refusal, sbuf_cstr(&g->sasl.out));
     // kafka-python drops an answer that comes together with the end of its connection.
@@ -214,6 +226,12 @@ bool login_is_bare(const struct conn *c)
     return c->logs_in && c->login->phase == LOGIN_BARE;
 }
 
+static void take_request(struct login *g, struct req *r)
+{
+    g->pending = r;
+    g->asked_at = reactor_now(r->net->r);
+}
+
 bool login_admits(struct req *r)
 {
     struct conn *c = r->conn;
@@ -234,8 +252,8 @@ bool login_admits(struct req *r)
         return false;
     }
     r->counted = true; // it has no user whose quota it could use up
-    if (g->phase == LOGIN_OPENS ? r->key == KEY_API_VERSIONS || r->key == KEY_SASL_HANDSHAKE
-                                : r->key == KEY_SASL_AUTHENTICATE)
+    bool is_opening = r->key == KEY_API_VERSIONS || r->key == KEY_SASL_HANDSHAKE;
+    if (g->phase == LOGIN_OPENS ? is_opening : r->key == KEY_SASL_AUTHENTICATE)
         return true;
     SL_LOG_EVERY(1000, SL_WARN, "login",
                  "%s sent %s before authenticating on listener %s: it needs security.protocol=%s, a "
@@ -244,14 +262,13 @@ bool login_admits(struct req *r)
                  c->wire.tls ? "SASL_SSL" : "SASL_PLAINTEXT", r->client);
     lockout_note_authentication(
         c, "the client does not authenticate: set its security.protocol and sasl.mechanism");
-    req_close(r, "a request before authentication");
+    if (is_opening) { // a client would take a bare close for a network fault, and try again
+        take_request(g, r);
+        refuse(g, KERR_ILLEGAL_SASL_STATE);
+    } else {
+        req_close(r, "a request before authentication");
+    }
     return false;
-}
-
-static void take_request(struct login *g, struct req *r)
-{
-    g->pending = r;
-    g->asked_at = reactor_now(r->net->r);
 }
 
 static bool may_renew(struct login *g, const struct req *r)

@@ -38,6 +38,11 @@ def order(b):
     answer = s.handshake("GSSAPI")
     same((33, ["PLAIN", SHA256, SHA512]), (answer["ErrorCode"], sorted(answer["Mechanisms"])), "a mechanism that is not offered")
     same(b"", s.conn.sock.recv(1), "what follows a refusal")
+    for name, version, request in (("ApiVersions", 0, {}), ("SaslHandshake", 1, {"Mechanism": "PLAIN"})):
+        s = Session(b, "SASL")
+        same(0, s.handshake("PLAIN")["ErrorCode"], "error of SaslHandshake")
+        same(34, s.call(name, version, request)["ErrorCode"], f"error of {name} in the place of SaslAuthenticate")
+        same(b"", s.conn.sock.recv(1), "what follows that refusal")
     for s in (Session(b), logged_in(b, "alice")):
         same({"ErrorCode": 34, "Mechanisms": []}, s.handshake("PLAIN"), "a handshake that is not due")
         same((34, "SaslAuthenticate request received after successful authentication"), failure(s.say("")), "a message that is not due")
@@ -180,6 +185,17 @@ def restart(b):
     check(b.kind != "sluice" or list(b.data.glob("__cluster_metadata-0/*.checkpoint")), "there was no snapshot to start from")
 
 
+def expired_tokens_vanish(b):
+    b.stop()
+    b.config["delegation.token.expiry.check.interval.ms"] = 100
+    b.start()
+    alice = logged_in(b, "alice")
+    token = alice.new_token(MaxLifetimeMs=1)
+    same(0, token["ErrorCode"], "error of CreateDelegationToken")
+    wait_until(lambda: renew(alice, token)[0] == 62, 60, "the expired token to be unknown")
+    same(62, expire(alice, token), "error of ExpireDelegationToken")
+
+
 # ---- ours alone
 def old_librdkafka(b):
     same(0, Session(b, "SASL").scram("dora", nonce=lambda whole: f"mine{whole}")["ErrorCode"], "its own nonce twice")
@@ -279,7 +295,7 @@ def no_secrets(b):
         check(SECRET.encode() not in path.read_bytes() and not path.stat().st_mode & 0o007, f"{path} has a password, or is open to all")
 
 
-BOTH = [order, plain, bare_messages, scram, users, tokens, tokens_for_others, sessions, restart]
+BOTH = [order, plain, bare_messages, scram, users, tokens, tokens_for_others, sessions, restart, expired_tokens_vanish]
 OURS = [old_librdkafka, unknown_users_look_known, names, first_user, audit, no_request_outlives_its_session, no_secrets]
 
 
