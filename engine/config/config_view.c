@@ -74,8 +74,8 @@ static void finish_origin(struct cfg_view *out)
 static void hide_unset(struct cfg_view *out, const struct cfg_spec *s)
 {
     out->internal |= s->flags == CFG_FLAG_OPTIONAL && out->origin == CFG_ORIGIN_DEFAULT;
-    out->internal &=
-        out->origin != CFG_ORIGIN_BROKER && out->origin != CFG_ORIGIN_CLUSTER; /* a client has set it */
+    out->internal &= out->origin != CFG_ORIGIN_BROKER && out->origin != CFG_ORIGIN_CLUSTER &&
+                     out->origin != CFG_ORIGIN_TOPIC; /* a client has set it */
 }
 
 void config_view(const struct config *c, enum cfg_key key, struct cfg_view *out)

@@ -109,6 +109,19 @@ static const char *override_of(const struct meta_topic *t, const char *key)
     return NULL;
 }
 
+// As it was set: a small segment.bytes is stored under two keys.
+static const char *own_value(const struct meta_topic *t, enum topic_key k)
+{
+    if (k != TOPIC_SEGMENT_BYTES && k != TOPIC_INTERNAL_SEGMENT_BYTES)
+        return override_of(t, topic_key_name(k));
+    const char *internal = override_of(t, topic_key_name(TOPIC_INTERNAL_SEGMENT_BYTES));
+    const char *set =
+        topic_config_segment_bytes(override_of(t, topic_key_name(TOPIC_SEGMENT_BYTES)), internal);
+    if (k == TOPIC_SEGMENT_BYTES)
+        return set;
+    return set == internal ? NULL : internal;
+}
+
 static const out_config *topic_defaults(struct req *r)
 {
     struct state *st = r->state;
@@ -143,10 +156,7 @@ static void describe_topic(struct req *r, const struct kp_describe_configs_reque
         const char *name = topic_key_name((enum topic_key)k);
         if (!wanted(in, name))
             continue;
-        const char *own = override_of(t, name);
-        if (k == TOPIC_SEGMENT_BYTES)
-            own =
-                topic_config_segment_bytes(own, override_of(t, topic_key_name(TOPIC_INTERNAL_SEGMENT_BYTES)));
+        const char *own = own_value(t, (enum topic_key)k);
         if (own) {
             topic_config_view(net_config(r->net), (enum topic_key)k, own, &v);
             config_add(r, m, in, &v, out);

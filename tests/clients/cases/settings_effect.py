@@ -116,6 +116,10 @@ def kafka_3_topic(ctx, broker):
             same(0, c.alter_config("old", {key: value}), f"error of {key}={value}")
             want = {k: v for k, v in {**want, key: value}.items() if v}
             same(want, own_configs(ctx, broker, "old"), f"the topic's configs after {key}={value}")
+        tiny = {"internal.segment.bytes": "1024"}
+        same(0, c.create_topic("tiny", 1, tiny), "error of CreateTopics")
+        c.wait_for_leaders("tiny", 1)
+        same(tiny, own_configs(ctx, broker, "tiny"), "an internal key that was set as such")
         write_segments(c, "old")
         same(3, len(broker.segments("old")), "segments after the limit was removed")
         same(INVALID_CONFIG, c.alter_config("old", {"segment.bytes": 13}), "error of a segment that Kafka 3 rejects")
