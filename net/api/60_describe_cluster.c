@@ -8,6 +8,7 @@
 // clients ignore it.
 #include "net/api/common.h"
 
+#include "engine/meta/features.h"
 #include "engine/shard/health.h"
 #include "net/http_pages.h"
 #include "proto/gen/describe_cluster_request.h"
@@ -51,6 +52,18 @@ static int16_t check_endpoint(struct req *r, int8_t type, int8_t own, struct kp_
     return r->version ? KERR_MISMATCHED_ENDPOINT_TYPE : KERR_INVALID_REQUEST;
 }
 
+// Java's Admin would wait for a controller to appear in the list. Sluice's commands need no list.
+static int16_t check_level(struct req *r, const struct meta_image *img, struct kp_str *why)
+{
+    int16_t level = meta_feature_level(img, "metadata.version");
+    if (!level || level >= MV_REGISTRATION || !strncmp(r->conn->seen.software, "sluice ", strlen("sluice ")))
+        return KERR_NONE;
+    *why =
+        KP_STR_LIT("Controllers cannot be listed below metadata.version 3.7-IV0: use bootstrap.servers, or "
+                   "raise that level");
+    return KERR_UNSUPPORTED_VERSION;
+}
+
 static struct kp_str trouble(struct req *r)
 {
     char text[sizeof(HEALTH_NOT_READY) + HEALTH_TEXT_MAX] = HEALTH_NOT_READY, *reason = text + strlen(text);
@@ -82,6 +95,8 @@ static void start(struct req *r)
     kp_describe_cluster_response_init(&out);
     int8_t own = r->conn->listener->controller ? ENDPOINT_CONTROLLERS : ENDPOINT_BROKERS;
     out.error_code = check_endpoint(r, m.endpoint_type, own, &out.error_message);
+    if (!out.error_code && own == ENDPOINT_CONTROLLERS)
+        out.error_code = check_level(r, img, &out.error_message);
     if (!out.error_code) {
         out.error_message = trouble(r);
         out.endpoint_type = own;

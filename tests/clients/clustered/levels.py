@@ -64,6 +64,22 @@ def feature_record(name, level):
     return bytes([1, 12, 0, len(name) + 1]) + name.encode() + struct.pack(">hb", level, 0)
 
 
+def unlisted_controllers(ctx):
+    """Below metadata.version 3.7-IV0 no controller registers. A client must not wait for one, and Sluice's commands need none."""
+    c = Cluster(ctx)
+    node = c.add(CONTROLLER)
+    c.add(BROKER)
+    node.data.mkdir(parents=True, exist_ok=True)
+    (node.data / "meta.properties").write_text(f"version=1\nnode.id=1\ncluster.id={CLUSTER_ID}\n")
+    (node.data / "bootstrap.checkpoint").write_bytes(batch.encode([feature_record("metadata.version", 14)]))
+    c.start()
+    same(UNSUPPORTED_VERSION, node.call("DescribeCluster", 1, {"EndpointType": 2}, controller=True)["ErrorCode"], "the error")
+    command = ["kafka-cluster.sh", "cluster-id", "--bootstrap-controller", f"{node.host}:{node.controller_port}"]
+    done = subprocess.run(command, executable=ctx.build / "sluice", capture_output=True, text=True, check=False, timeout=LIMIT)
+    check(CLUSTER_ID in done.stdout, done.stdout + done.stderr)
+    c.stop()
+
+
 def standalone(ctx):
     c = Cluster(ctx, AUTHORIZER)
     node = c.add(BOTH)
@@ -214,5 +230,5 @@ def beside_kafka(ctx):
     c.stop()
 
 
-CASES = [standalone, controllers, unknown_directory]
+CASES = [standalone, controllers, unlisted_controllers, unknown_directory]
 LONG = [unknown_cluster, older_sluice, beside_kafka]
