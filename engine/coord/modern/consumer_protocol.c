@@ -59,9 +59,10 @@ int cg_read_assignment(struct cg_op *op, struct kp_bytes b, int32_t epoch, struc
     if (b.n <= 0)
         return 0;
     if (read_version(b, &version) ||
-        kp_consumer_protocol_assignment_decode(&a, b.p + 2, (size_t)b.n - 2, version, &op->a) < 0 ||
-        a.user_data.n > 0)
+        kp_consumer_protocol_assignment_decode(&a, b.p + 2, (size_t)b.n - 2, version, &op->a) < 0)
         return -EBADMSG;
+    if (a.user_data.n > 0)
+        return -ENOTSUP;
     uint32_t total = 0;
     for (int32_t i = 0; i < a.assigned_partitions_n; i++)
         total += (uint32_t)SL_MAX(a.assigned_partitions[i].partitions_n, 0);

@@ -14,7 +14,7 @@ struct cg_subscription {
 
 // All of them use the operation's memory; strings point into the input. 0 or -EBADMSG.
 int cg_read_subscription(struct cg_op *op, struct kp_bytes b, struct cg_subscription *out);
-// Partitions of topics that exist; none for no bytes. Data of a client's own assignor is refused: it would be lost.
+// Partitions of topics that exist; none for no bytes. -ENOTSUP if the assignor added user data, which would be lost.
 int cg_read_assignment(struct cg_op *op, struct kp_bytes b, int32_t epoch, struct cg_parts *out);
 // In the version of the member's subscription; topics that are gone are left out.
 struct kp_bytes cg_write_assignment(struct cg_op *op, const struct cg_parts *s,

@@ -45,6 +45,19 @@ static void malformed(struct cg_op *op)
         op->group.n, op->group.p);
 }
 
+// Not every client shows the message of an error, so the log has it too.
+static void refuse_user_data(struct cg_op *op, const char *assignor)
+{
+    cg_op_fail(
+        op, KERR_GROUP_ID_NOT_FOUND,
+        "Group %.*s cannot change to group.protocol=consumer while it has members: their assignor %s puts "
+        "user "
+        "data into assignments, which would be lost. Stop all members first, or move them to an assignor "
+        "without user data, such as range.",
+        op->group.n, op->group.p, assignor);
+    SL_LOG_EVERY(10000, SL_WARN, "coord", "group upgrade refused error=\"%s\"", op->text);
+}
+
 static struct cg_classic *classic_meta(struct cg_op *op, const struct classic_member *m)
 {
     struct cg_classic *out = scratch(op, sizeof(*out));
@@ -65,9 +78,13 @@ static void upgrade_member(struct cg_op *op, const struct classic *c, const stru
     struct cg_subscription s;
     *d = (struct cg_draft){.id = kp_str_of(m->id), .meta = CG_META_NONE};
     d->at.epoch = d->at.previous_epoch = c->generation;
-    if (cg_read_subscription(op, classic_metadata(m, protocol), &s) ||
-        cg_read_assignment(op, (struct kp_bytes){m->assignment, (int32_t)m->assignment_len}, c->generation,
-                           &d->at.assigned)) {
+    int rc = cg_read_assignment(op, (struct kp_bytes){m->assignment, (int32_t)m->assignment_len},
+                                c->generation, &d->at.assigned);
+    if (rc == -ENOTSUP) {
+        refuse_user_data(op, protocol ? protocol : "");
+        return;
+    }
+    if (rc || cg_read_subscription(op, classic_metadata(m, protocol), &s)) {
         malformed(op);
         return;
     }
@@ -95,7 +112,27 @@ static void check_owners(struct cg_op *op, const struct cg_draft *v, uint32_t n)
             all.v[all.n++] = v[i].at.assigned.v[k];
     cg_parts_sort(&all);
     if (all.n != total)
-        malformed(op);
+        cg_op_fail(
+            op, KERR_GROUP_ID_NOT_FOUND,
+            "Group %.*s cannot change to group.protocol=consumer while it has members: their assignor gave a "
+            "partition to more than one member. Stop all members first.",
+            op->group.n, op->group.p);
+}
+
+// Whether the assignment can remain the target: no rebalance is under way, and every partition has an owner.
+static bool is_settled(const struct cg_op *op, const struct classic *c, const struct cg_draft *v, uint32_t n,
+                       const struct kp_str *topics, uint32_t topics_n)
+{
+    const struct groups_env *env = op->gs->env;
+    int64_t unowned = 0;
+    for (uint32_t i = 0; i < topics_n; i++) {
+        struct coord_topic t;
+        if (env->topics->by_name(env->r, topics[i].p, (size_t)topics[i].n, &t))
+            unowned += t.partitions;
+    }
+    for (uint32_t i = 0; i < n; i++)
+        unowned -= v[i].at.assigned.n;
+    return c->state == CLASSIC_STABLE && !unowned;
 }
 
 static void emit_upgraded(struct cg_op *op, const struct classic *c, const struct cg_draft *v, uint32_t n)
@@ -111,7 +148,10 @@ static void emit_upgraded(struct cg_op *op, const struct classic *c, const struc
             names[names_n++] = v[i].meta.topics[k];
     for (uint32_t i = 0; i < n; i++)
         cg_emit_member(op, &v[i]);
-    cg_emit_epoch(op, c->generation, groups_hash_topics(op->gs->env, names, cg_str_sort(names, names_n)));
+    names_n = cg_str_sort(names, names_n);
+    // A static member that only changes its protocol does not raise the epoch. The hash of no topics does, at the next request.
+    bool settled = is_settled(op, c, v, n, names, names_n);
+    cg_emit_epoch(op, c->generation, groups_hash_topics(op->gs->env, names, settled ? names_n : 0));
     for (uint32_t i = 0; i < n; i++)
         cg_emit_target(op, v[i].id, &v[i].at.assigned);
     cg_emit_target_epoch(op, c->generation, 0);

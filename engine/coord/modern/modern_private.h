@@ -5,12 +5,13 @@
 #include "engine/coord/modern/hash.h"
 #include "engine/coord/modern/modern.h"
 
+// A member without a pattern has an empty one, never null, so that patterns can be compared.
 #define CG_META_NONE                                                                                         \
     ((struct cg_meta){.instance_id = KP_STR_NULL,                                                            \
                       .rack_id = KP_STR_NULL,                                                                \
                       .client_id = KP_STR_LIT(""),                                                           \
                       .client_host = KP_STR_LIT(""),                                                         \
-                      .regex = KP_STR_NULL,                                                                  \
+                      .regex = KP_STR_LIT(""),                                                               \
                       .assignor = KP_STR_NULL,                                                               \
                       .rebalance_ms = -1})
 

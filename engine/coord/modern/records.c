@@ -157,7 +157,7 @@ static int apply_member(struct applied *x, const struct coord_record *r)
         .rack_id = v.rack_id,
         .client_id = v.client_id,
         .client_host = v.client_host,
-        .regex = v.subscribed_topic_regex,
+        .regex = v.subscribed_topic_regex.n < 0 ? KP_STR_LIT("") : v.subscribed_topic_regex,
         .assignor = v.server_assignor,
         .topics = v.subscribed_topic_names,
         .topics_n = cg_str_sort(v.subscribed_topic_names, (uint32_t)SL_MAX(v.subscribed_topic_names_n, 0)),

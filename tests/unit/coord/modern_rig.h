@@ -268,6 +268,7 @@ struct rig_client {
     struct cg_parts owned; // on the heap
     bool news;             // the subscription is to be told
     int16_t error;         // of the last heartbeat
+    char message[512];     // of that error
     bool answered_assignment;
 };
 
@@ -339,6 +340,7 @@ static int16_t rig_beat(struct rig_client *c, const char *group, bool full, bool
     c->error = q.error;
     if (q.error && q.message) // a C string of its own: the sanitizer sees one that does not end
         assert_true(strlen(q.message) > 0);
+    snprintf(c->message, sizeof(c->message), "%s", q.error && q.message ? q.message : "");
     if (!lost && !q.error) {
         c->news = false;
         rig_take(c, q.out, &q.arena);

@@ -3,6 +3,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/coord/classic/classic.h"
+#include "proto/gen/consumer_group_member_metadata_value.h"
 #include "proto/gen/consumer_protocol_assignment.h"
 #include "proto/gen/consumer_protocol_subscription.h"
 #include "proto/gen/heartbeat_request.h"
@@ -16,6 +17,7 @@ static const char *const settings[] = {"group.consumer.assignment.interval.ms=0"
 struct old_client {
     char id[80];
     const char *topic, *instance;
+    const char *user_data; // in the assignment that it makes as the leader
     int32_t generation;
     char leader[80];
     struct cg_parts owned;
@@ -45,7 +47,7 @@ static struct kp_bytes subscription(const struct old_client *c)
     return (struct kp_bytes){out, (int32_t)w.len + 2};
 }
 
-static struct kp_bytes assignment(const char *topic, int32_t from, int32_t to)
+static struct kp_bytes assignment(const char *topic, int32_t from, int32_t to, const char *user_data)
 {
     struct kp_consumer_protocol_assignment a;
     struct kp_consumer_protocol_assignment_topic_partition t = {.topic = kp_str_of(topic)};
@@ -56,6 +58,7 @@ static struct kp_bytes assignment(const char *topic, int32_t from, int32_t to)
     kp_consumer_protocol_assignment_init(&a);
     a.assigned_partitions = &t;
     a.assigned_partitions_n = 1;
+    a.user_data = (struct kp_bytes){(const uint8_t *)user_data, kp_str_of(user_data).n};
     be16_store(buf, 1);
     struct kp_writer w = {.buf = buf + 2, .cap = sizeof(buf) - 2};
     assert_int_equal(kp_consumer_protocol_assignment_encode(&a, 1, &w), 0);
@@ -101,6 +104,8 @@ static int16_t join_now(struct old_client *c)
     struct kp_join_group_request m;
     struct kp_join_group_request_join_group_request_protocol p;
     send_join(c, &q, &m, &p);
+    if (!q.answered)
+        rig_pass(1);
     int16_t e = take_join(c, &q);
     if (e != KERR_MEMBER_ID_REQUIRED)
         return e;
@@ -131,7 +136,8 @@ static void own(struct old_client *c, struct kp_bytes b)
 static int16_t sync_now(struct old_client *c, bool assigns)
 {
     struct kp_sync_group_request m;
-    struct kp_sync_group_request_sync_group_request_assignment a = {kp_str_of(c->id), assignment("a0", 0, 4)};
+    struct kp_sync_group_request_sync_group_request_assignment a = {kp_str_of(c->id),
+                                                                    assignment("a0", 0, 4, c->user_data)};
     struct coord_req q = {.in = &m};
     kp_sync_group_request_init(&m);
     m.group_id = KP_STR_LIT("g");
@@ -384,7 +390,7 @@ static void test_two_owners_are_not_taken_over(void **state)
     assert_int_equal(take_join(&b, &q), 0);
     struct kp_sync_group_request s;
     struct kp_sync_group_request_sync_group_request_assignment both[2] = {
-        {kp_str_of(a.id), assignment("a0", 0, 4)}, {kp_str_of(b.id), assignment("a0", 0, 4)}};
+        {kp_str_of(a.id), assignment("a0", 0, 4, NULL)}, {kp_str_of(b.id), assignment("a0", 0, 4, NULL)}};
     struct coord_req qs = {.in = &s};
     kp_sync_group_request_init(&s);
     s.member_id = kp_str_of(a.id);
@@ -396,6 +402,7 @@ static void test_two_owners_are_not_taken_over(void **state)
     arena_free(&qs.arena);
     struct rig_client new = new_client("n");
     assert_int_equal(rig_beat(&new, "g", true, false), KERR_GROUP_ID_NOT_FOUND);
+    assert_non_null(strstr(new.message, "more than one member"));
     assert_int_equal(group_kind(group_g()), GROUP_CLASSIC);
     assert_int_equal(old_beat(&a), 0);
     rig_stop();
@@ -410,6 +417,7 @@ static void test_static_member_changes_protocol(void **state)
     rig_set_topic(0, 4);
     struct rig_client new = new_client("n");
     strcpy(new.instance, "one");
+    new.regex = "b.*";
     assert_int_equal(rig_beat(&new, "g", true, false), 0);
     assert_int_equal(join_now(&other), 0);
     for (int i = 0; i < 4; i++) {
@@ -424,7 +432,7 @@ static void test_static_member_changes_protocol(void **state)
     assert_int_equal(classic_size(classic_of(group_g())), 2);
     assert_null(classic_find(classic_of(group_g()), kp_str_of(new.id)));
     assert_non_null(classic_find_static(classic_of(group_g()), KP_STR_LIT("one")));
-    // A classic member has no pattern, not even none: that is a change, as upstream sees it, and so all join again.
+    // A classic member has no pattern: that is a change, and so all join again.
     assert_int_equal(sync_now(&old, false), KERR_REBALANCE_IN_PROGRESS);
     assert_int_equal(old_beat(&other), KERR_REBALANCE_IN_PROGRESS);
     rig_reload(true);
@@ -478,6 +486,131 @@ static void test_downgrade_before_a_member_has_its_partitions(void **state)
     rig_stop();
 }
 
+static void start_classic_group(struct old_client *leader)
+{
+    rig_start(settings);
+    rig_set_topic(0, 4);
+    assert_int_equal(join_now(leader), 0);
+    assert_int_equal(sync_now(leader, true), 0);
+}
+
+// Rewrites the log as release 0.6.0 wrote it, with a null pattern for the members that have none.
+static void store_null_patterns(void)
+{
+    for (struct rig_record *r = rig.log; r < rig.log + rig.log_n; r++) {
+        struct kp_consumer_group_member_metadata_value v;
+        struct arena a;
+        if (be16_load(r->key) != GREC_CONSUMER_MEMBER_METADATA || r->value_n < 0)
+            continue;
+        arena_init(&a, 0);
+        assert_true(kp_consumer_group_member_metadata_value_decode(&v, r->value + 2, (size_t)r->value_n - 2,
+                                                                   0, &a) >= 0);
+        v.subscribed_topic_regex = KP_STR_NULL;
+        struct kp_writer w = {.buf = buf, .cap = sizeof(buf)};
+        assert_int_equal(kp_consumer_group_member_metadata_value_encode(&v, 0, &w), 0);
+        assert_int_equal(w.len, r->value_n - 2);
+        memcpy(r->value + 2, buf, w.len);
+        arena_free(&a);
+    }
+}
+
+static void test_upgrade_rebalances_once(void **state)
+{
+    for (int stored_null = 0; stored_null < 2; stored_null++) {
+        struct old_client old = {.topic = "a0"};
+        struct rig_client new = new_client("n");
+        start_classic_group(&old);
+        int32_t generation = old.generation;
+        assert_int_equal(rig_beat(&new, "g", true, false), 0);
+        if (stored_null) {
+            store_null_patterns();
+            rig_reload(false);
+        }
+        follow(&old);
+        assert_int_equal(old.owned.n, 2);
+        assert_int_equal(old.generation, generation + 1);
+        assert_int_equal(rig_group("g")->epoch, generation + 1);
+        rig_stop();
+        cg_parts_free(&old.owned);
+    }
+}
+
+static void test_static_member_changes_protocol_without_rebalance(void **state)
+{
+    struct old_client old = {.topic = "a0", .instance = "one"};
+    struct rig_client new = new_client("n");
+    strcpy(new.instance, "one");
+    start_classic_group(&old);
+    int32_t generation = old.generation;
+    assert_int_equal(rig_beat(&new, "g", true, false), 0);
+    assert_int_equal(new.epoch, generation);
+    assert_int_equal(new.owned.n, 4);
+    old.id[0] = 0;
+    assert_int_equal(join_now(&old), 0);
+    assert_int_equal(old.generation, generation);
+    assert_int_equal(classic_of(group_g())->state, CLASSIC_STABLE);
+    rig_own_nothing(&new);
+    cg_parts_free(&old.owned);
+    rig_stop();
+}
+
+// A static member that changes its protocol brings no new subscription, so it does not raise the epoch by itself.
+static void test_upgrade_assigns_partitions_without_owner(void **state)
+{
+    struct old_client old = {.topic = "a0", .instance = "one"};
+    struct rig_client new = new_client("n");
+    strcpy(new.instance, "one");
+    start_classic_group(&old);
+    rig_set_topic(0, 6);
+    assert_int_equal(rig_beat(&new, "g", true, false), 0);
+    assert_int_equal(new.owned.n, 6);
+    assert_int_equal(new.epoch, old.generation + 1);
+    rig_own_nothing(&new);
+    cg_parts_free(&old.owned);
+    rig_stop();
+}
+
+static void test_upgrade_finishes_a_rebalance(void **state)
+{
+    struct old_client old = {.topic = "a0", .instance = "one"}, late = {.topic = "a0"};
+    struct rig_client new = new_client("n");
+    struct coord_req q;
+    struct kp_join_group_request m;
+    struct kp_join_group_request_join_group_request_protocol p;
+    strcpy(new.instance, "one");
+    start_classic_group(&old);
+    send_join(&late, &q, &m, &p);
+    assert_int_equal(take_join(&late, &q), KERR_MEMBER_ID_REQUIRED);
+    send_join(&late, &q, &m, &p);
+    assert_int_equal(rig_beat(&new, "g", true, false), 0);
+    assert_int_equal(take_join(&late, &q), KERR_REBALANCE_IN_PROGRESS);
+    assert_int_equal(rig_beat(&new, "g", false, false), 0);
+    assert_int_equal(join_now(&late), 0);
+    assert_int_equal(sync_now(&late, false), 0);
+    assert_int_equal(late.owned.n, 2);
+    assert_int_equal(new.owned.n, 2);
+    rig_own_nothing(&new);
+    cg_parts_free(&old.owned);
+    cg_parts_free(&late.owned);
+    rig_stop();
+}
+
+static void test_user_data_prevents_an_upgrade(void **state)
+{
+    struct old_client old = {.topic = "a0", .user_data = "x"};
+    struct rig_client new = new_client("n");
+    start_classic_group(&old);
+    assert_int_equal(rig_beat(&new, "g", true, false), KERR_GROUP_ID_NOT_FOUND);
+    assert_non_null(strstr(new.message, "assignor range puts user data"));
+    assert_non_null(strstr(new.message, "Stop all"));
+    assert_int_equal(group_kind(group_g()), GROUP_CLASSIC);
+    assert_int_equal(old_beat(&old), 0);
+    assert_int_equal(old_leave(&old), 0);
+    assert_int_equal(rig_beat(&new, "g", true, false), 0);
+    rig_own_nothing(&new);
+    rig_stop();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -488,6 +621,11 @@ int main(void)
         cmocka_unit_test(test_two_owners_are_not_taken_over),
         cmocka_unit_test(test_static_member_changes_protocol),
         cmocka_unit_test(test_downgrade_before_a_member_has_its_partitions),
+        cmocka_unit_test(test_upgrade_rebalances_once),
+        cmocka_unit_test(test_static_member_changes_protocol_without_rebalance),
+        cmocka_unit_test(test_upgrade_assigns_partitions_without_owner),
+        cmocka_unit_test(test_upgrade_finishes_a_rebalance),
+        cmocka_unit_test(test_user_data_prevents_an_upgrade),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
