@@ -72,6 +72,16 @@ static bool plan_repartitions(struct topology *t)
     return true;
 }
 
+static bool wrong_fixed_count(struct topology *t, const struct topology_topic *x,
+                              const struct topology_topic *other, int32_t partitions)
+{
+    return topology_fail(t, STREAMS_WRONG_PARTITIONS,
+                         "The topology asks for %d partitions for repartition topic %.*s, but joins it with "
+                         "%.*s, which has %d. "
+                         "Ask for the same number, or for none.",
+                         fixed_partitions(x), x->name.n, x->name.p, other->name.n, other->name.p, partitions);
+}
+
 static bool plan_copartition(struct topology *t, const subtopology *s, const struct topology_node *node,
                              const copartition *g)
 {
@@ -84,6 +94,8 @@ static bool plan_copartition(struct topology *t, const subtopology *s, const str
             k < 0 ? node->inputs[g->source_topics[i]] : repartitions[g->repartition_source_topics[k]];
         int32_t own = k < 0 ? x->found : fixed_partitions(x);
         most = SL_MAX(most, partitions_of(x));
+        if (own && first && own != given && k >= 0)
+            return wrong_fixed_count(t, x, first, given);
         if (own && first && own != given)
             return topology_fail(
                 t, STREAMS_WRONG_PARTITIONS,

@@ -78,6 +78,22 @@ static void test_plans(void **state)
     rig_stop();
 }
 
+static void test_wrong_repartition_count_is_explained(void **state)
+{
+    rig_start(NULL);
+    rig_set_topic(INPUT, 7);
+    rig_set_topic(OTHER, 3);
+    internals[0].partitions = 4;
+    struct topology *t = topology_of_request(&application);
+    internals[0].partitions = 0;
+    topology_plan(t, &rig.env);
+    assert_int_equal(t->status, STREAMS_WRONG_PARTITIONS);
+    assert_non_null(strstr(t->detail, "4 partitions for repartition topic a2"));
+    assert_non_null(strstr(t->detail, "a1, which has 3"));
+    topology_free(t);
+    rig_stop();
+}
+
 // ---- members ---------------------------------------------------------------------------------------------------------------
 static struct thread {
     bool runs;
@@ -392,6 +408,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_plans),
+        cmocka_unit_test(test_wrong_repartition_count_is_explained),
         cmocka_unit_test(test_churn),
         cmocka_unit_test(test_sticky),
         cmocka_unit_test(test_rebalance_timeout),
