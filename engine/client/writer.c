@@ -16,6 +16,8 @@
 #include "proto/gen/produce_response.h"
 
 enum { BATCH_BYTES = 512 << 10, WAITING_BYTES = 8 << 20 };
+// A Kafka broker fetches its first producer ids from the controller when it is asked for one. It takes records without a controller too.
+enum { PRODUCER_ID_RETRIES = 6 }; // 1.3 s in all
 
 struct writer_part {
     struct batch_builder b;
@@ -57,7 +59,13 @@ static int init_producer(struct writer *w)
     kp_init_producer_id_request_init(&q);
     q.transactional_id = KP_STR_NULL;
     arena_init(&a, 0);
-    int rc = client_ask(w->client, (struct client_to){0}, KEY_INIT_PRODUCER_ID, &q, &r, &a);
+    uint64_t deadline = client_deadline(w->client);
+    uint32_t tries = 0;
+    int rc;
+    do {
+        rc = client_ask(w->client, (struct client_to){0}, KEY_INIT_PRODUCER_ID, &q, &r, &a);
+    } while (!rc && r.error_code == KERR_COORDINATOR_LOAD_IN_PROGRESS && tries < PRODUCER_ID_RETRIES &&
+             client_pause(w->client, tries++, deadline));
     arena_free(&a);
     if (rc == -EPROTONOSUPPORT)
         return 0;

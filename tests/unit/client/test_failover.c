@@ -13,7 +13,7 @@ enum { SEEDS = 24, VICTIM = 1, HEIR = 2, MOVING = 1, TIMEOUT_MS = 30000 };
 static struct {
     int fate;    // SCRIPT_HANG_UP or SCRIPT_SILENCE
     bool greets; // it fails only after ApiVersions
-    uint64_t fenced_at, elected_at;
+    uint64_t fenced_at, elected_at, ids_at;
     struct reader *reader;
 } story;
 
@@ -146,6 +146,42 @@ static int list_groups(struct script *s)
     return checked(s, rc);
 }
 
+// Kafka's broker fetches its first block of producer ids only when it is asked for one.
+static int starting_broker(struct script *s, struct script_call *c)
+{
+    struct kp_init_producer_id_response *r = c->resp;
+    if (c->api == KEY_METADATA)
+        script_metadata(c);
+    if (c->api == KEY_INIT_PRODUCER_ID && io_now_ns(s->sio) < story.ids_at)
+        r->error_code = KERR_COORDINATOR_LOAD_IN_PROGRESS;
+    else if (c->api == KEY_INIT_PRODUCER_ID)
+        r->producer_id = 1;
+    return SCRIPT_ANSWER;
+}
+
+static int get_producer_id(struct script *s)
+{
+    struct writer w;
+    assert_int_equal(writer_open(&w, s->client, "t", 0, -1), 0);
+    writer_close(&w);
+    return (int)w.producer_id;
+}
+
+// Without a controller no id comes, and the writer does without one.
+static void test_producer_id(void **state)
+{
+    for (int comes = 0; comes < 2; comes++) {
+        struct script s;
+        script_init(&s, 1);
+        uint64_t began = io_now_ns(s.sio);
+        s.fn = starting_broker;
+        story.ids_at = comes ? began + SECOND / 2 : UINT64_MAX;
+        assert_int_equal(script_run(&s, get_producer_id, TIMEOUT_MS), comes ? 1 : BATCH_NO_PRODUCER_ID);
+        assert_true(io_now_ns(s.sio) < began + 3 * SECOND);
+        script_free(&s);
+    }
+}
+
 static void test_leader(void **state)
 {
     with_stories(list_offsets, KEY_LIST_OFFSETS);
@@ -161,6 +197,7 @@ static void test_coordinator(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_leader), cmocka_unit_test(test_coordinator)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_leader), cmocka_unit_test(test_coordinator),
+                                       cmocka_unit_test(test_producer_id)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
