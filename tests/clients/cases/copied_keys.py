@@ -96,14 +96,14 @@ def drawn(s, rng):
 
 
 def drawn_repeats(s, rng):
-    """Both sides are compacted at times, and one key of the target is an application's."""
+    """Both sides are compacted at times, and one key of the target is an application's. Timestamps may fall."""
     partitions, table = rng.randint(1, 3), {"own": "new"}
     s.cli.run("topic", "alter", s.name, COMPACT, "--yes")
     s.create("1", COMPACT, partitions=partitions)
     s.write([(b"own", b"old")], timestamp=NOW - 20 * DAY)
     produce(s, "1", [{"key": "own", "value": "new"}])
-    for turn in range(4):
-        rows = draw_records(rng, rng.randint(1, 60), f"v{turn}.", NOW - 10 * DAY + turn * DAY)
+    for turn, age in enumerate(rng.sample(range(7, 11), 4)):
+        rows = draw_records(rng, rng.randint(1, 60), f"v{turn}.", NOW - age * DAY)
         produce(s, "", rows)
         table |= {r["key"]: r["value"] for r in rows}
         if rng.random() < 0.5:
@@ -206,15 +206,42 @@ def one_by_one(s):
 
 
 def outdated_copies(s):
-    """Nobody else writes to the target, but the newer value has the earlier timestamp."""
+    """The source has lost the record that was copied, and its newer value has the earlier timestamp."""
     s.cli.run("topic", "alter", s.name, COMPACT, "--yes")
     s.write([(b"k", b"old")], timestamp=NOW - DAY)
-    s.to("1")
+    s.create("wider", COMPACT, partitions=3)
+    s.create("untimed", COMPACT, "message.timestamp.type=LogAppendTime")
+    for target in ("1", "wider", "untimed"):
+        s.to(target, "--yes")
+    compact(s, "1")
     s.write([(b"k", b"new")], timestamp=NOW - 2 * DAY)
     compact(s, "")
-    if "--append alone" in s.to("1", "--skip-existing")[1]:
-        s.to("1", "--append")
-    same([("k", "new")], compact(s, "1"), "the table")
+    for target in ("1", "wider", "untimed"):
+        said = s.to(target, "--skip-existing", "--yes")[1]
+        same(("k", "new"), records(s, target)[-1], f"the last record of `{target}` after {said}")
+        check("1 keys get a value with an earlier timestamp" in said, said)
+    s.write([(b"k", b"newest")], timestamp=NOW)
+    compact(s, "")
+    said = s.to("1", "--skip-existing")[1]
+    check("warning" not in said, said)
+    same([("k", "newest")], compact(s, "1"), "the table")
+
+
+def other_origins(s):
+    """The source has lost a record that equals the target's, but that came from a producer or from another topic."""
+    s.cli.run("topic", "alter", s.name, COMPACT, "--yes")
+    s.create("produced", COMPACT)
+    for target in ("", "produced"):
+        produce(s, target, [{"key": "k", "value": "theirs", "timestamp": NOW - DAY}])
+    s.cli.run("copy", s.name + "produced", "--as", s.name + "copied")
+    s.write([(b"k", b"ours")], timestamp=NOW - 2 * DAY)
+    compact(s, "")
+    for target in ("produced", "copied"):
+        said = s.to(target, "--skip-existing")[1]
+        same([("k", "theirs")], records(s, target), f"the records of `{target}`")
+        check("1 of those are skipped, and may be out of date" in said and "--append alone" in said, said)
+        s.to(target, "--append")
+        same([("k", "ours")], compact(s, target), "the table after the advice")
 
 
 def removed_tombstones(s):
@@ -257,7 +284,8 @@ def run(ctx):
     def play(command, test, name, *args):
         ctx.results.run(f"copied_keys/{command}/{name}", lambda: test(Source(ctx, broker, command, name), *args), ctx.logs)
 
-    for command, tests in (("copy", (origins, outdated_copies)), ("restore", (history, placed_by_key, one_by_one, concurrent_writes))):
+    for command, tests in (("copy", (origins, outdated_copies, other_origins)),
+                           ("restore", (history, placed_by_key, one_by_one, concurrent_writes))):  # fmt: skip
         for test in (warnings, removed_tombstones, *tests):
             play(command, test, test.__name__)
     for seed in range(first, first + (30 if ctx.long else 3)):

@@ -234,7 +234,10 @@ static int copy_all(struct copying *x, const char *name)
     struct cli *c = x->c;
     struct kp_metadata_response m;
     uint32_t n;
-    if (!topic_existing(c, c->args->rest, 1, &m) || !open_target(x, &m.topics[0], name))
+    if (!topic_existing(c, c->args->rest, 1, &m))
+        return CLI_FAILED;
+    x->target.keys.mark = copy_keys_mark_of(m.cluster_id, m.topics[0].name, &m.topics[0].topic_id);
+    if (!open_target(x, &m.topics[0], name))
         return CLI_FAILED;
     struct client_part *begin = topic_parts(c, &m, &n), *end = topic_parts(c, &m, &n);
     int rc = topic_ends(c->client, begin, end, n);

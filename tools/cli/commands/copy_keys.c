@@ -3,7 +3,12 @@
 //   the target's last record of the key      what --skip-existing writes
 //   is in the source                         the source's records after that one
 //   was never in the source                  nothing
-//   may have left the source since a copy    all, unless the target's has a later timestamp; with a warning
+//   has left the source since a copy         all
+//   may have done so, but lacks the mark     all, unless the target's has a later timestamp; with a warning
+//
+// Once the source has compacted a copied record away, nothing in that record tells it from an application's. So `sluice copy` marks
+// its batches by their producer epoch, which is a hash of the source's identity. An idempotent producer may raise its own epoch
+// (KIP-360), compaction keeps it, and consumers ignore it. A header would change the records.
 #include "tools/cli/commands/copy_target.h"
 
 #include <inttypes.h>
@@ -14,6 +19,8 @@
 
 // Only so many keys that the target lacks are checked for lying in several partitions of the source.
 enum { SOURCE_KEYS_MAX = 1 << 18 };
+// Outside transactions, other producers raise their epoch only after an error, and so stay far below these.
+enum { MARK_MIN = 1 << 14, MARKS = 16000 };
 
 // A key in one partition of the target.
 struct copy_key {
@@ -28,6 +35,7 @@ struct copy_key {
         bool exists;
         bool appended; // the timestamp is the broker's, and not in the hash
         bool copied;   // the source has an equal record
+        bool marked;   // a copy of this source wrote it
     } last;            // the target's last record
     struct {
         int64_t newest;       // timestamp
@@ -39,6 +47,21 @@ struct copy_key {
         bool merged;     // they lie in several partitions
     } source;
 };
+
+// ---- the mark -------------------------------------------------------------------------------------------------------------
+// Later releases must compute the same. Before 2.8 Kafka has no topic ids.
+int16_t copy_keys_mark_of(struct kp_str cluster, struct kp_str topic, const struct sl_uuid *id)
+{
+    uint64_t hash = XXH3_64bits(id, sizeof(*id));
+    hash = XXH3_64bits_withSeed(cluster.p, (size_t)SL_MAX(cluster.n, 0), hash);
+    hash = XXH3_64bits_withSeed(topic.p, (size_t)SL_MAX(topic.n, 0), hash);
+    return (int16_t)(MARK_MIN + hash % MARKS);
+}
+
+void copy_keys_note_batch(struct copy_keys *keys, const struct batch_info *b)
+{
+    keys->in_marked = keys->mark && b->producer_epoch == keys->mark && !batch_info_is_transactional(b);
+}
 
 // ---- the table ------------------------------------------------------------------------------------------------------------
 static struct copy_key *first_of(const struct copy_keys *keys, const struct record *r)
@@ -111,6 +134,7 @@ void copy_keys_remember(struct copy_keys *keys, const struct reader_record *r)
     if (!k)
         return;
     k->last.exists = true;
+    k->last.marked = keys->in_marked;
     k->last.appended = r->appended;
     k->last.timestamp = r->timestamp;
     k->last.hash = hash_for(k, r->timestamp, &r->r);
@@ -155,16 +179,21 @@ void copy_keys_survey(struct copy_target *t, struct copy_record r, int32_t to, b
     }
 }
 
-// Whether the last record of `k` has to prevail over the source's records for `own`, which is the same key. Sets *guessed if unproven.
+struct key_doubts {
+    bool guessed;   // where the target's last record came from
+    bool backdated; // it came from the source, but has a later timestamp than all that the source has now
+};
+
+// Whether the last record of `k` has to prevail over the source's records for `own`, which is the same key.
 static bool prevails(const struct copy_target *t, const struct copy_key *own, const struct copy_key *k,
-                     bool *guessed)
+                     struct key_doubts *doubts)
 {
     if (!k->last.exists || (k != own && k->source.exists))
         return false;
     bool restores = !t->source;
     if (k->last.copied) {
         // An application may have written an old value again. What it wrote after a deletion is the newer.
-        *guessed |= k->last.appended;
+        doubts->guessed |= k->last.appended;
         return k->last.appended && restores;
     }
     bool later = k->last.timestamp > own->source.newest;
@@ -175,28 +204,33 @@ static bool prevails(const struct copy_target *t, const struct copy_key *own, co
     // Another run may have restored that partition, and a key may have a value of its own in each.
     if (k != own && restores)
         later = t->deleted_ms && k->last.timestamp >= t->deleted_ms;
-    *guessed |= may_be_copy;
+    if (may_be_copy && k->last.marked) {
+        doubts->backdated |= later;
+        return false;
+    }
+    doubts->guessed |= may_be_copy;
     return later || !may_be_copy;
 }
 
 struct key_counts {
-    uint64_t staying, older, moved, guessed, outdated, merged;
+    uint64_t staying, older, moved, guessed, outdated, backdated, merged;
 };
 
 static void judge_key(const struct copy_target *t, const struct copy_key *first, struct copy_key *own,
                       struct key_counts *n)
 {
     const struct copy_key *winner = NULL;
-    bool guessed = false;
+    struct key_doubts doubts = {0};
     for (const struct copy_key *k = first; k; k = k->next)
-        if (prevails(t, own, k, &guessed) && (!winner || k->last.timestamp > winner->last.timestamp))
+        if (prevails(t, own, k, &doubts) && (!winner || k->last.timestamp > winner->last.timestamp))
             winner = k;
     own->stays = winner != NULL;
     n->staying += own->stays;
     n->older += winner && winner->last.timestamp < own->source.newest;
     n->moved += winner && winner != own;
-    n->guessed += guessed;
-    n->outdated += guessed && winner;
+    n->guessed += doubts.guessed;
+    n->outdated += doubts.guessed && winner;
+    n->backdated += doubts.backdated && !winner;
     n->merged += own->source.merged;
 }
 
@@ -222,6 +256,11 @@ static void say_skipped(const struct copy_target *t, struct key_counts n)
                  " of those are skipped, and may be out of date: if nobody else has written to topic %s, "
                  "--append alone updates them",
                  n.outdated, t->topic);
+    if (n.backdated)
+        cli_warn("%" PRIu64
+                 " keys get a value with an earlier timestamp than the one that was copied before: "
+                 "the source no longer has that one",
+                 n.backdated);
 }
 
 // A tombstone that counts is newer than the source's record, and than the source's deletion.

@@ -53,12 +53,21 @@ static bool remember(void *arg, const struct reader_record *r)
     return for_keys;
 }
 
-static bool note_gaps(void *arg, const struct reader_part *p, const uint8_t *batch,
-                      const struct batch_info *b)
+static bool note_batch(void *arg, const struct reader_part *p, const uint8_t *batch,
+                       const struct batch_info *b)
 {
     const struct reading *x = arg;
     (void)batch;
     x->t->keys.has_gaps |= b->base_offset > p->at || b->record_count <= b->last_offset_delta;
+    copy_keys_note_batch(&x->t->keys, b);
+    return true;
+}
+
+static bool note_mark(void *keys, const struct reader_part *p, const uint8_t *batch,
+                      const struct batch_info *b)
+{
+    (void)p, (void)batch;
+    copy_keys_note_batch(keys, b);
     return true;
 }
 
@@ -129,7 +138,8 @@ static int list_offsets(struct copy_target *t, bool wanted, struct offsets *o)
 
 static void read_keys(struct copy_target *t, bool committed, const struct offsets *o)
 {
-    const struct reader r = {.committed = committed, .take = remember_key, .arg = &t->keys};
+    const struct reader r = {
+        .committed = committed, .take = remember_key, .take_batch = note_mark, .arg = &t->keys};
     const char *failure =
         read_between(t, r, committed ? o->begin : o->stable, committed ? o->stable : o->end, o->n);
     t->keys.unknown = failure ? failure : t->keys.unknown;
@@ -163,7 +173,7 @@ static bool read_existing(struct copy_target *t)
     struct reading x = {t, quarter_of_memory() / sizeof(struct record_hash), cli_flag(c, "skip-existing")};
     if (o.open)
         t->uncompared = "a transaction is open";
-    const struct reader r = {.committed = true, .take = remember, .take_batch = note_gaps, .arg = &x};
+    const struct reader r = {.committed = true, .take = remember, .take_batch = note_batch, .arg = &x};
     const char *failure = read_between(t, r, o.begin, o.stable, o.n);
     t->uncompared = failure ? failure : t->uncompared;
     progress_end();
@@ -360,8 +370,11 @@ bool copy_target_begin(struct copy_target *t, bool ask)
     t->skipped = 0;
     t->writing = true;
     writer_close(&t->w); // the survey has used its compressor
-    return !writer_open(&t->w, t->client, t->topic, BATCH_CODEC_NONE, -1) ||
-           !cli_error(t->c, "%s", client_error(t->client));
+    if (writer_open(&t->w, t->client, t->topic, BATCH_CODEC_NONE, -1))
+        return !cli_error(t->c, "%s", client_error(t->client));
+    if (t->compacts && t->w.producer_id >= 0 && t->w.epoch < t->keys.mark)
+        t->w.epoch = t->keys.mark;
+    return true;
 }
 
 bool copy_target_flush(struct copy_target *t)

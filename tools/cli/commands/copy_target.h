@@ -39,6 +39,8 @@ struct copy_keys {
     const char *unknown;    // why some may be missing; NULL: none is
     bool has_gaps;          // compaction has removed records
     int64_t oldest_lacking; // timestamp, of the source's records whose keys are not there; INT64_MAX: none
+    int16_t mark;           // set by the command: the producer epoch of copies of this source; 0: none
+    bool in_marked;         // the batch that is being read has it
 };
 
 enum { COPY_SETTINGS_MAX = 8 };
@@ -104,7 +106,9 @@ struct client_part *copy_target_parts(struct copy_target *t);
 void copy_target_close(struct copy_target *t);
 
 // ---- copy_keys.c, in the order of their use. `to`: the record's partition in the target. `present`: the target has that record.
-// For the target's records, in order within each partition.
+int16_t copy_keys_mark_of(struct kp_str cluster, struct kp_str topic, const struct sl_uuid *id);
+// For the target's batches and their records, in order within each partition.
+void copy_keys_note_batch(struct copy_keys *keys, const struct batch_info *b);
 void copy_keys_remember(struct copy_keys *keys, const struct reader_record *r);
 // Whether one of those had this record's key.
 bool copy_keys_has(const struct copy_keys *keys, const struct record *r);
