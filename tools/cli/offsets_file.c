@@ -123,11 +123,18 @@ void offsets_row_write(struct sbuf *out, const struct offsets_row *row)
 }
 
 // ---- the file -------------------------------------------------------------------------------------------------------------
-// A line that may be a mistyped row, or the heading of another column. A good heading below it shows that it is a title.
+// A line that may be the heading of another column. A good heading below it shows that it is a title.
 struct suspect {
-    size_t line;        // 0: none
-    const char *column; // the heading's; NULL for a row
-    bool needs_blanks;  // it is a heading only if blanks separate the columns
+    size_t line; // 0: none
+    const char *column;
+    bool needs_blanks; // it is a heading only if blanks separate the columns
+};
+
+// A line that may be a mistyped row, unless a good heading is below it.
+struct near_row {
+    struct near_row *next;
+    size_t line;
+    const char *topic;
 };
 
 struct reading {
@@ -138,6 +145,7 @@ struct reading {
     uint32_t n, cap;
     size_t doubtful; // the first title that would be a malformed row if blanks separated the columns; 0: none
     struct suspect suspect;
+    struct near_row *near_rows;
 };
 
 // Whether a field after the first is a number.
@@ -170,8 +178,8 @@ static size_t without_last(const char *text, size_t n, const char *these)
     return n;
 }
 
-// Such as t:0:5, t-0=5 or t | 0 | 5. A title that ends in a date or a time has blanks, or begins with a digit.
-static bool is_mistyped_row(const char *line)
+// The topic of a line such as t:0:5, t-0=5 or t | 0 | 5. NULL: it has another shape.
+static const char *near_row_topic(struct reading *r, const char *line)
 {
     line += strspn(line, BLANKS "\"|");
     size_t end = without_last(line, strlen(line), BLANKS ",;\"|");
@@ -180,8 +188,13 @@ static bool is_mistyped_row(const char *line)
     size_t partition = without_last(line, gap, DIGITS);
     if (offset == end || partition == gap || isdigit((unsigned char)*line) ||
         isalpha((unsigned char)line[partition - 1]))
-        return false;
-    return !memchr(line, ' ', offset) || memchr(line + gap, '|', offset - gap);
+        return NULL;
+    if (memchr(line, ' ', offset) && !memchr(line + gap, '|', offset - gap))
+        return NULL;
+    size_t topic_end = without_last(line, partition, SEPARATORS ":|/=@ \"-._"), topic = topic_end;
+    while (topic && (isalnum((unsigned char)line[topic - 1]) || strchr("-._", line[topic - 1])))
+        topic--;
+    return must_have(arena_strndup(&r->c->arena, line + topic, topic_end - topic));
 }
 
 static bool names_offset(const char *column)
@@ -233,12 +246,34 @@ static bool refuse(struct reading *r, size_t number, const char *column)
 static void update_suspect(struct reading *r, const char *line, size_t number)
 {
     const char *column = value_column(r, line, SEPARATORS), *words = value_column(r, line, " ");
-    if ((column || words) && names_offset(column ?: words))
+    const char *topic = near_row_topic(r, line);
+    if ((column || words) && names_offset(column ?: words)) {
         r->suspect = (struct suspect){0};
-    else if (column || is_mistyped_row(line))
+        r->near_rows = NULL;
+    } else if (column) {
         r->suspect = (struct suspect){.line = number, .column = column};
-    else if (words && (!r->suspect.line || r->suspect.needs_blanks))
+    } else if (topic) {
+        struct near_row *row = must_array(&r->c->arena, 1, sizeof(*row));
+        *row = (struct near_row){r->near_rows, number, topic};
+        r->near_rows = row;
+    } else if (words && (!r->suspect.line || r->suspect.needs_blanks)) {
         r->suspect = (struct suspect){.line = number, .column = words, .needs_blanks = true};
+    }
+}
+
+// Titles such as Time;10:30 or kafka-1:9092 have the same shape, so only the topic of another row shows a mistake. False: reported.
+static bool check_near_rows(struct reading *r)
+{
+    for (const struct near_row *near = r->near_rows; near; near = near->next) {
+        bool is_row = !r->n;
+        for (uint32_t i = 0; i < r->n && !is_row; i++)
+            is_row = strcmp(r->rows[i].topic, near->topic) == 0;
+        if (is_row)
+            return refuse(r, near->line, NULL);
+        cli_warn("%s: line %zu is skipped as a title: if it is a row, write it like the others", r->path,
+                 near->line);
+    }
+    return true;
 }
 
 // Reports the suspect line, if it counts among rows with this separator. False: reported.
@@ -255,7 +290,8 @@ static bool take_title(struct reading *r, const char *line, size_t number)
     update_suspect(r, line, number);
     if (!r->doubtful && is_malformed(line, " "))
         r->doubtful = number;
-    if (r->suspect.line != number && !strcasestr(line, "partition"))
+    bool is_near_row = r->near_rows && r->near_rows->line == number;
+    if (r->suspect.line != number && !is_near_row && !strcasestr(line, "partition"))
         cli_note(r->c, "%s: line %zu is skipped as a title", r->path, number);
     return true;
 }
@@ -301,6 +337,8 @@ struct offsets_row *offsets_file_rows(struct cli *c, const char *path, unsigned 
         ok = !cli_error(c, "%s: %s", path, rc ? strerror(-rc) : in.error);
     else if (ok && !r.n && r.suspect.line)
         ok = refuse(&r, r.suspect.line, r.suspect.column);
+    else if (ok && !check_near_rows(&r))
+        ok = false;
     else if (ok && !r.n)
         ok = r.doubtful ? refuse(&r, r.doubtful, NULL)
                         : !cli_error(c, "%s: has no offsets: a line must be topic,partition,offset", path);

@@ -21,7 +21,8 @@ def offsets(ctx, cli):
     wrong = [(f"Report\nTopic,Partition,{column}\nt,0,3\n".replace(",", separator), f"line 2 has the heading '{column}'")
              for column, separator in zip(("lag", "Offset Lag", "records", "END-TIME", "backlog"), ",;\t ,", strict=True)]  # fmt: skip
     wrong += [('"group","topic","part","lag",\ng,t,0,3', "'lag'"), ("topic,partition,offset,lag\nt,0,97,3", "'offset,lag'")]
-    wrong += [(f"{row}\nt,0,3", "line 1 must be") for row in ("t:0:5", "t-0=5", "t | 0 | 5", "t/0/5,,")]
+    wrong += [(f"{row}\nt,0,3", "line 1 must be") for row in ("t:0:5", "t-0=5", "t | 0 | 5", "t/0/5,,", "g:t:0:5", "t:0:5\nTime;10:30")]
+    wrong += [("t:1:5\nu,0,3\nt,0,3", "line 1 must be"), ("topic,partition,lag\nDate;31/01/2026\nt,0,3", "'lag'")]
     wrong += [(f"{heading}\nt,0,3", "'Lag'") for heading in ("Name,Partition ID,Lag", "Tema;Partición;Lag")]
     for text, reason in wrong:
         file.write_text(text)
@@ -30,9 +31,13 @@ def offsets(ctx, cli):
         check(reason in err and reason in cli.error("group", "reset", "g", "--to-file", file, "-y"), f"no reason for {text!r}: {err}")
     for title in ("TOPIC,PARTITION,CURRENT-OFFSET", "topic,partition,committed", "Thema,Partition,Position", "Topic partition report",
                   "topic,partition,offset,comment", "Saved 2026-01-31 10:30", "2026-01-31T10:30:00", "export-2026-01-31", "Q1 2026",
-                  "Lag incident, all partitions, billing", "Sorted by topic, partition"):  # fmt: skip
+                  "Lag incident, all partitions, billing", "Sorted by topic, partition", "Date;31/01/2026", "Time,10:30", "t;2026/01/31",
+                  "export-2026-01-31T10:30:15", "east-1:9092"):  # fmt: skip
         file.write_text(f"{title}\nt,0,3\n")
         same([3], [r["after"] for r in cli.rows("group", "reset", "g", "--to-file", file, "-n")], f"offsets below {title!r}")
+    file.write_text("u:0:5\nt,0,3\n")
+    said = cli.run("group", "reset", "g", "--to-file", file, "-n", "--quiet")[1]
+    check("line 1 is skipped as a title" in said, f"what may be a row is skipped silently: {said}")
     for title, separator in itertools.product(("Date;31/01/2026", "Topic t, all partitions, billing", "Topic partition report"), "; "):
         file.write_text(f"{title}\n" + "topic,partition,offset\nt,0,3\n".replace(",", separator))
         same([3], [r["after"] for r in cli.rows("group", "reset", "g", "--to-file", file, "-n")], f"offsets below {title!r} and a heading")
