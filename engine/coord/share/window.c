@@ -74,6 +74,7 @@ void share_window_settle(struct share_window *w)
         if (n && alike(&w->v[n - 1], &w->v[i])) {
             w->v[n - 1].last = w->v[i].last;
             w->v[n - 1].changed |= w->v[i].changed;
+            w->v[n - 1].together = SL_MAX(w->v[n - 1].together, w->v[i].together);
         } else {
             w->v[n++] = w->v[i];
         }
@@ -122,8 +123,9 @@ int64_t share_window_next(const struct share_window *w)
     return w->end - w->start < w->max_locks ? w->end : -1;
 }
 
-// A range that has failed often begins a grant, and sets its size; nothing else joins it.
-static void mind_suspects(const struct share_window *w, struct share_grant *g, const struct share_range *r)
+// A range that has failed often begins a grant, and sets its size; nothing else joins it. As in Kafka, that size is a half, a
+// quarter... of the records that failed together, however many of them are left.
+static void mind_suspects(const struct share_window *w, struct share_grant *g, struct share_range *r)
 {
     int32_t from = SL_MAX((w->delivery_limit + 1) / 2, 2);
     int16_t suspect = r->count >= from ? r->count : 0;
@@ -131,16 +133,17 @@ static void mind_suspects(const struct share_window *w, struct share_grant *g, c
         g->left = 0;
         g->strict = true;
     } else if (!g->taken && suspect) {
-        int64_t piece =
-            r->count + 1 >= w->delivery_limit ? 1 : SL_MIN(length(r), g->left) >> (r->count - from + 1);
-        g->left = SL_MAX(piece, (int64_t)1);
+        r->together = (uint16_t)SL_MIN(SL_MAX(length(r), (int64_t)r->together), (int64_t)UINT16_MAX);
+        int64_t whole = SL_MIN((int64_t)r->together, g->left);
+        int64_t piece = r->count + 1 >= w->delivery_limit ? 1 : whole >> (r->count - from + 1);
+        g->left = SL_MAX(SL_MIN(piece, length(r)), (int64_t)1);
         g->strict = true;
         g->suspect = suspect;
     }
 }
 
 // How many records of an available range the grant takes, up to offset `last`.
-static int64_t portion(const struct share_window *w, struct share_grant *g, const struct share_range *r,
+static int64_t portion(const struct share_window *w, struct share_grant *g, struct share_range *r,
                        int64_t last)
 {
     int64_t n = SL_MIN(r->last, last) - r->first + 1;

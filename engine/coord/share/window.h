@@ -28,7 +28,9 @@ struct share_range {
     int64_t first, last;
     uint64_t holder, expires; // of an acquired one, else 0
     int16_t count;            // deliveries
-    int8_t state;             // enum share_record_state
+    uint16_t
+        together; // how many records had failed with it when its deliveries began to shrink; 0: they have not
+    int8_t state; // enum share_record_state
     bool changed;
     bool rejected, due; // of an archiving one, else false
 };

@@ -245,6 +245,24 @@ static void a_poison_record_takes_no_neighbour_along(void **state)
     share_window_free(&w);
 }
 
+// Every delivery is released. The sizes are Kafka's: a half, a quarter... of the 16 records that failed together.
+static void redeliveries_halve_what_failed_together(void **state)
+{
+    static const int64_t sizes[] = {16, 16, 16, 8, 4, 1, 1, 1, 1, 4, 1, 1, 1,
+                                    1,  8,  4,  1, 1, 1, 1, 4, 1, 1, 1, 1};
+    struct share_window w = {.delivery_limit = 6, .max_locks = 2000};
+    for (size_t i = 0; i < SL_ARRAY_LEN(sizes); i++) {
+        struct share_grant g = {.holder = 1, .expires = 1, .left = 500, .batch_size = 500};
+        for (int64_t first = 0; first < 16; first += 2) // the log's batches do not matter
+            share_window_acquire(&w, &g, first, first + 1);
+        assert_int_equal(g.taken, sizes[i]);
+        share_window_release(&w, 1, 0);
+        share_batches_free(&g.got);
+    }
+    assert_int_equal(w.given_up, 16);
+    share_window_free(&w);
+}
+
 // ---- the assignor ----------------------------------------------------------------------------------------------------
 enum { TOPICS = 3, PARTS_MAX = 9, MEMBERS_MAX = 24 };
 
@@ -315,6 +333,7 @@ int main(void)
         cmocka_unit_test(batches_merge_in_any_order),
         cmocka_unit_test(the_window_follows_its_model_to_the_end),
         cmocka_unit_test(a_poison_record_takes_no_neighbour_along),
+        cmocka_unit_test(redeliveries_halve_what_failed_together),
         cmocka_unit_test(everybody_gets_a_fair_part_and_keeps_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
