@@ -7,7 +7,8 @@ import typing
 import lists
 
 WHOLE_CLASS = "(class)"  # as in adapter/Plan.java
-WORDS = {"pass": "passed", "fail": "failed", "skip": "was skipped", "omit": "was omitted"}
+WORDS = {"pass": "passed", "setup": "passed with another set-up", "fail": "failed", "skip": "was skipped", "omit": "was omitted"}
+HEADING = re.compile(r"(?P<outcome>fail|skip|omit|setup(?= ))(?P<setup>(?<=setup)( --(set|feature) [\w.]+=[^\s:]+)+)?: (?P<reason>.+)")
 
 
 class Entry(typing.NamedTuple):
@@ -15,15 +16,15 @@ class Entry(typing.NamedTuple):
     reason: str
     pattern: str
     regex: re.Pattern
+    setup: str  # options as for `run`
 
 
 def parse(text):
     parsed = []
     for heading, pattern in lists.entries(text):
-        outcome, _, reason = heading.partition(": ")
-        if outcome not in ("fail", "skip", "omit") or not reason:
-            raise ValueError(f"expected.txt: '{heading}' must be 'fail', 'skip' or 'omit', a colon and the reason")
-        parsed.append(Entry(outcome, reason, pattern, re.compile(lists.regex(pattern))))
+        if not (parts := HEADING.fullmatch(heading)):
+            raise ValueError(f"expected.txt: '{heading}' must be 'fail', 'skip', 'omit' or 'setup' with options, a colon and the reason")
+        parsed.append(Entry(parts["outcome"], parts["reason"], pattern, re.compile(lists.regex(pattern)), parts["setup"] or ""))
     return parsed
 
 
@@ -31,8 +32,13 @@ def load():
     return parse((lists.HERE / "expected.txt").read_text())
 
 
+def changes(entries, option):
+    """For adapter/Main.java: a line for each use of this option in a set-up, with KEY=VALUE and the regex of its tests."""
+    return [f"{pair} {entry.regex.pattern}" for entry in entries for pair in re.findall(rf"{option} (\S+)", entry.setup)]
+
+
 class Comparison:
-    """Takes the adapter's lines, and reports to a Results. Only a test that passed counts as passed there."""
+    """Takes the adapter's lines, and reports to a Results. Only a test that passed, with whichever set-up, counts as passed there."""
 
     def __init__(self, step, entries, results, is_control=False):
         self.step, self.results, self.is_control = step, results, is_control
@@ -58,6 +64,8 @@ class Comparison:
             self.fail(name, f"it {WORDS[outcome]}, but expected.txt has '{listed.outcome}: {listed.reason}'\n{detail}")
         elif outcome == "pass":
             self.results.ok(f"{name} ({seconds} s)")
+        elif listed and outcome == "setup":
+            self.results.ok(f"{name} ({seconds} s, with{listed.setup})")
         elif listed or (self.is_control and outcome == "skip"):
             self.results.say(f"known {name} {WORDS[outcome]}: {listed.reason if listed else detail}")
         else:

@@ -99,6 +99,12 @@
           <version>${kafka}</version><classifier>test-fixtures</classifier></dependency>
         <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-group-coordinator</artifactId>
           <version>${kafka}</version><classifier>test-fixtures</classifier></dependency>
+        <!-- The tests' OAuth provider. -->
+        <dependency><groupId>no.nav.security</groupId><artifactId>mock-oauth2-server</artifactId>
+          <version>2.2.1</version>
+          <exclusions>
+            <exclusion><groupId>ch.qos.logback</groupId><artifactId>*</artifactId></exclusion>
+          </exclusions></dependency>
         <!-- The tests' Kerberos server. -->
         <dependency><groupId>org.apache.directory.server</groupId><artifactId>apacheds-core-api</artifactId>
           <version>2.0.0-M24</version></dependency>

@@ -9,7 +9,8 @@ import lists
 
 def describe(counts):
     failed, skipped = counts["fail"] + counts["crash"], counts["skip"] + counts["omit"]
-    return f"{counts['pass']} pass, {failed} fail, {skipped} skipped; {counts['unexpected']} unexpected"
+    passed = f"{counts['pass']} pass, {counts['setup']} pass with another set-up"
+    return f"{passed}, {failed} fail, {skipped} skipped; {counts['unexpected']} unexpected"
 
 
 class Totals:

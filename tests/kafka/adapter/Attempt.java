@@ -12,7 +12,7 @@ class Attempt {
     volatile String lacking;
     /** What the adapter could only approximate. A failure then says nothing about the broker. */
     volatile String approximated;
-    volatile boolean hadNode, outOfTime;
+    volatile boolean hadNode, hadOtherSetup, outOfTime;
 
     Attempt(String name, boolean hadNode) {
         this.name = name;
@@ -33,6 +33,6 @@ class Attempt {
         if (cause instanceof ClassNotFoundException) return new Outcome("skip", "needs the library of " + cause.getMessage());
         if (cause != null) return new Outcome("fail", cause.getClass().getSimpleName() + ": " + cause.getMessage());
         if (!hadNode && Main.option("broker").equals("sluice")) return new Outcome("skip", "starts no broker");
-        return new Outcome("pass", "");
+        return new Outcome(hadOtherSetup ? "setup" : "pass", "");
     }
 }

@@ -68,16 +68,21 @@ public class Hooks {
         }, true);
     }
 
-    /** The JVM's registry is empty, which would pass any test that a metric is absent. */
-    public static void readsMetrics() {
+    /** A stand-in, or null for the JVM's own. That one is empty, which would pass any test that a metric is absent. */
+    public static Object metricsRegistry() {
         var caller = StackWalker.getInstance().walk(frames -> frames.skip(2).findFirst()).orElseThrow();
-        if (caller.getClassName().contains("Test") && !caller.getMethodName().matches("(?i).*(clear|teardown).*"))
+        Object known = MetricParts.registryFor(caller.getClassName(), caller.getMethodName());
+        if (known == null && caller.getClassName().contains("Test") && !caller.getMethodName().matches("(?i).*(clear|teardown).*"))
             throw Lane.CURRENT.get().lacks("the JVM broker's metrics");
+        return known;
     }
 
     public static void tearsDown(Collection<?> brokers) throws ReflectiveOperationException {
-        for (Object broker : brokers)
-            ((Node) SharedServer.class.getField("node").get(((BrokerServer) broker).sharedServer())).tearingDown = true;
+        for (Object broker : brokers) nodeOf(broker).tearingDown = true;
+    }
+
+    static Node nodeOf(Object broker) throws ReflectiveOperationException {
+        return (Node) SharedServer.class.getField("node").get(((BrokerServer) broker).sharedServer());
     }
 
     public static void setChosenFeatures(Formatter formatter) {

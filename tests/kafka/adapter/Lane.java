@@ -118,7 +118,7 @@ class Lane extends Thread implements TestExecutionListener {
         Thread.interrupted(); // the next test must not see it
         Attempt.Outcome outcome = crash != null ? new Attempt.Outcome("crash", crash) : attempt.outcome(result);
         crash = null;
-        if (!outcome.kind().equals("pass")) keepEvidence(name, title, result);
+        if (!outcome.kind().matches("pass|setup")) keepEvidence(name, title, result);
         Main.print(outcome.kind(), name, attempt.seconds(), outcome.reason());
         if (nodes.isEmpty()) removeFiles();
     }

@@ -5,6 +5,7 @@ package adapter;
 
 import java.io.PrintStream;
 import java.util.*;
+import java.util.regex.Pattern;
 
 public class Main {
     private static final PrintStream RESULTS = System.out;
@@ -13,10 +14,16 @@ public class Main {
         return Objects.requireNonNull(System.getProperty("adapter." + name), name);
     }
 
-    /** An option whose lines are KEY=VALUE. */
+    /** The lines KEY=VALUE of an option, with those that expected.txt has for the current test, which is then counted apart. */
     static Map<String, String> pairs(String name) {
+        Attempt test = Lane.CURRENT.get().attempt;
+        List<String> lines = new ArrayList<>();
+        for (String[] change : option(name + ".of.tests").lines().map(line -> line.split(" ", 2)).toList())
+            if (Pattern.compile(change[1]).matcher(test.name).find()) lines.add(change[0]);
+        if (!lines.isEmpty()) test.hadOtherSetup = true;
+        lines.addAll(option(name).lines().toList());
         Map<String, String> pairs = new HashMap<>();
-        option(name).lines().map(line -> line.split("=", 2)).forEach(pair -> pairs.put(pair[0], pair[1]));
+        lines.stream().map(line -> line.split("=", 2)).forEach(pair -> pairs.put(pair[0], pair[1]));
         return pairs;
     }
 

@@ -8,12 +8,20 @@ import java.util.*;
 import java.util.stream.Collectors;
 import org.apache.kafka.common.config.ConfigDef;
 import org.apache.kafka.common.config.types.Password;
+import org.apache.kafka.metadata.authorizer.StandardAuthorizer;
 
 class NodeSettings {
     /** A whole run starts thousands of nodes, dozens at a time. */
     private static final Map<String, String> SMALL = Map.of("sluice.reactors", "1", "sluice.pin.cores", "false",
         "sluice.pool.bytes", "67108864", "sluice.journal.file.bytes", "2097152");
     private static final String VOTERS = "controller.quorum.voters", TIER_PLUGINS = "remote.log.*class.name";
+    /** These look at what their plugin has seen, or make it wait, so nothing can take its place. */
+    private static final String ASSERT_ON_PLUGIN = ".*(testListenerName|ynchronousAuthorizer).*";
+    private static final String SERVER_RULES = "RULE:^O=A server,CN=.*$/server/,RULE:^O=A .*,CN=super-user$/server/,";
+    /** By the test whose plugin names the same users after their certificates. */
+    private static final Map<String, String> MAPPING_RULES = Map.of(
+        "kafka.api.SslEndToEndAuthorizationTest", SERVER_RULES + "DEFAULT",
+        "kafka.api.SslAdminIntegrationTest", SERVER_RULES + "RULE:^O=A .*,CN=client$/client/,RULE:^.*$/ANONYMOUS/");
 
     private final Node node;
     private final Properties settings = new Properties();
@@ -30,7 +38,10 @@ class NodeSettings {
         takePorts();
         if (get("log.dirs").isEmpty() && get("log.dir").isEmpty()) settings.put("log.dirs", node.config.metadataLogDir());
         replaceIdlePlugins();
-        Relay.replacePrincipalBuilder(node, settings);
+        if (!node.lane.attempt.name.matches(ASSERT_ON_PLUGIN)) {
+            replaceCertificatePlugins();
+            Relay.replacePrincipalBuilders(node, settings);
+        }
         for (String key : settings.stringPropertyNames())
             if (namesPlugin(key)) throw node.lane.lacks("a Java plugin: " + key);
         String jaas = System.getProperty("java.security.auth.login.config");
@@ -39,6 +50,7 @@ class NodeSettings {
         settings.putAll(SMALL);
         if (node.isCombined() && needsCluster()) settings.put("sluice.cluster.enable", "true");
         settings.putAll(Main.pairs("settings"));
+        if (settings.containsKey("sasl.oauthbearer.client.credentials.client.id")) useProviderOfTest();
         node.standalone = node.isCombined() && !get("sluice.cluster.enable").equals("true");
         return settings;
     }
@@ -101,6 +113,23 @@ class NodeSettings {
         }
         if (get("principal.builder.class").endsWith("ReturningAuthorized")) // with their authorizer, it allows everything
             settings.keySet().removeAll(List.of("principal.builder.class", "authorizer.class.name"));
+    }
+
+    private void replaceCertificatePlugins() {
+        MAPPING_RULES.forEach((test, rules) -> {
+            if (settings.remove("principal.builder.class", test + "$TestPrincipalBuilder"))
+                settings.put("ssl.principal.mapping.rules", rules);
+            // It adds nothing to Kafka's own until a test makes it wait.
+            settings.replace("authorizer.class.name", test + "$TestableStandardAuthorizer", StandardAuthorizer.class.getName());
+        });
+    }
+
+    /** A set-up can make the nodes clients of the test's OAuth provider, but cannot know its port. */
+    private void useProviderOfTest() {
+        settings.put("sasl.oauthbearer.client.credentials.client.secret", "any");
+        for (String key : settings.stringPropertyNames())
+            if (key.endsWith("sasl.oauthbearer.jwks.endpoint.url"))
+                settings.putIfAbsent("sasl.oauthbearer.token.endpoint.url", get(key).replaceAll("/jwks$", "/token"));
     }
 
     private boolean namesPlugin(String key) {

@@ -28,6 +28,7 @@ public class Patch {
         stretchWaits();
         write(args[0] + "/upstream");
         replaceServers();
+        replaceMetrics();
         write(args[0] + "/sluice");
     }
 
@@ -127,6 +128,14 @@ public class Patch {
         if (POOL.find(streams) != null) edit(streams, "waitForCompletion", m -> m.insertBefore("$3 = Hooks.stretched($3);"));
     }
 
+    private static void replaceMetrics() throws Exception {
+        edit(KAFKA + "server.metrics.KafkaYammerMetrics", "defaultRegistry",
+            m -> m.insertBefore("{ Object known = Hooks.metricsRegistry(); if (known != null) return ($r) known; }"));
+        edit("kafka.utils.TestUtils$", "totalMetricValue", m -> { // Kafka's class Metrics is final
+            if (m.getSignature().startsWith("(Lkafka/server/KafkaBroker;")) m.setBody("return MetricParts.total($1, $2);");
+        });
+    }
+
     private static void redirect(CtMethod method, String node) throws CannotCompileException {
         method.setBody("return ($r) ServerParts.call(%s, this, \"%s\", $type, $args);".formatted(node, method.getName()));
     }
@@ -143,7 +152,6 @@ public class Patch {
                 boolean isAboutProcess = m.getName().matches("startup|shutdown|isShutdown|awaitShutdown|boundPort");
                 if (Modifier.isPublic(m.getModifiers()) && (returnsPart || isAboutProcess)) redirect(m, "sharedServer.node");
             });
-        edit(KAFKA + "server.metrics.KafkaYammerMetrics", "defaultRegistry", m -> m.insertBefore("Hooks.readsMetrics();"));
         // A final class cannot have a stand-in.
         edit(KAFKA + "raft.KafkaRaftClient", "leaderAndEpoch", m -> m.getDeclaringClass().setModifiers(Modifier.PUBLIC));
         edit(KIT, "close", m -> m.insertBefore("Hooks.tearsDown(brokers.values());"));

@@ -14,16 +14,22 @@ import org.apache.kafka.common.utils.Utils;
 
 record Relay(String user, int brokerPort) {
     private static final String BUILDER = "principal.builder.class", PROTOCOLS = "listener.security.protocol.map", PASSWORD = "relay";
+    private static final String BY_LISTENER =
+        ".*(AuthorizerIntegration|CommandAuthorization|PlaintextEndToEndAuthorization|DescribeCredentials)Test\\$.*";
 
-    static void replacePrincipalBuilder(Node node, Properties settings) throws Exception {
-        if (!settings.getProperty(BUILDER, "").matches(".*(AuthorizerIntegrationTest|CommandAuthorizationTest)\\$.*")) return;
-        KafkaPrincipalBuilder builder = Utils.newInstance((String) settings.remove(BUILDER), KafkaPrincipalBuilder.class);
+    static void replacePrincipalBuilders(Node node, Properties settings) throws Exception {
+        Map<String, KafkaPrincipalBuilder> builders = new HashMap<>();
+        for (String key : settings.stringPropertyNames())
+            if (key.endsWith(BUILDER) && settings.getProperty(key).matches(BY_LISTENER))
+                builders.put(key, Utils.newInstance((String) settings.remove(key), KafkaPrincipalBuilder.class));
+        if (builders.isEmpty()) return;
         settings.merge("super.users", "User:ANONYMOUS", (given, added) -> given + ";" + added);
         if (!settings.getProperty("process.roles").contains("broker")) return;
         settings.putIfAbsent("advertised.listeners", settings.get("listeners"));
         for (var listener : node.ports.entrySet()) {
-            KafkaPrincipal user = principal(builder, listener.getKey());
-            if (user.equals(principal(builder, "CONTROLLER"))) continue;
+            var builder = builders.getOrDefault(prefix(listener.getKey()) + "." + BUILDER, builders.get(BUILDER));
+            KafkaPrincipal user = builder.build(new PlaintextAuthenticationContext(InetAddress.getLoopbackAddress(), listener.getKey()));
+            if (List.of(settings.getProperty("super.users").split(";")).contains(user.toString())) continue;
             if (!user.getPrincipalType().equals(KafkaPrincipal.USER_TYPE)) throw node.lane.lacks("a Java plugin: " + BUILDER);
             Relay relay = new Relay(user.getName(), Hooks.newPort());
             relay.moveListener(settings, listener.getKey(), listener.getValue());
@@ -31,17 +37,20 @@ record Relay(String user, int brokerPort) {
         }
     }
 
-    private static KafkaPrincipal principal(KafkaPrincipalBuilder builder, String listener) {
-        return builder.build(new PlaintextAuthenticationContext(InetAddress.getLoopbackAddress(), listener));
+    private static String prefix(String listener) {
+        return "listener.name." + listener.toLowerCase(Locale.ROOT);
     }
 
     private void moveListener(Properties settings, String name, int port) {
-        String prefix = "listener.name." + name.toLowerCase(Locale.ROOT);
+        String prefix = prefix(name);
         settings.put("listeners", settings.getProperty("listeners").replace(":" + port, ":" + brokerPort));
         settings.put(PROTOCOLS, settings.getProperty(PROTOCOLS).replace(name + ":PLAINTEXT", name + ":SASL_PLAINTEXT"));
         settings.put(prefix + ".sasl.enabled.mechanisms", "PLAIN");
-        settings.put(prefix + ".plain.sasl.jaas.config",
-            "%s required user_%s=\"%s\";".formatted(PlainLoginModule.class.getName(), user, PASSWORD));
+        settings.put(prefix + ".plain.connections.max.reauth.ms", "0"); // the test's client knows of no session
+        // A node's own login is for the set-up that makes this the inter-broker listener.
+        settings.put("sasl.mechanism.inter.broker.protocol", "PLAIN");
+        settings.put(prefix + ".plain.sasl.jaas.config", "%s required username=\"%s\" password=\"%s\" user_%2$s=\"%3$s\";"
+            .formatted(PlainLoginModule.class.getName(), user, PASSWORD));
         if (!settings.replace("inter.broker.listener.name", name, "NODES")) return;
         String own = "NODES://localhost:" + Hooks.newPort();
         Map.of("listeners", own, "advertised.listeners", own, PROTOCOLS, "NODES:PLAINTEXT")
