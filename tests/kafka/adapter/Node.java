@@ -13,6 +13,8 @@ import org.apache.kafka.metadata.BrokerState;
 public class Node {
     /** Held while a port is released or a process starts: until its exec, a child keeps the JVM's sockets open. */
     static final Object SOCKETS = new Object();
+    /** Without authentication, for the adapter's requests in a test that changes the keys of all other listeners. */
+    static final String OWN_LISTENER = "ADAPTER";
     private static final Map<String, Set<Integer>> CLUSTERS = new ConcurrentHashMap<>();
     private static final int PATIENCE_SECONDS = 60, SIGKILL = 9, SIGTERM = 15;
 
@@ -43,6 +45,10 @@ public class Node {
 
     boolean isCombined() {
         return config.getList("process.roles").size() == 2;
+    }
+
+    boolean isOnlyController() {
+        return !config.getList("process.roles").contains("broker");
     }
 
     boolean isAlone() {
@@ -93,6 +99,7 @@ public class Node {
         metricsPort = Hooks.newPort();
         Properties settings = new NodeSettings(this).translate();
         if (settings.containsKey("controller.quorum.auto.join.enable")) storeDirectoryId();
+        if (lane.attempt.name.contains("DynamicBrokerReconfigurationTest") && !isOnlyController()) addOwnListener(settings);
         Path file = Path.of("node" + id + "-" + metricsPort + ".properties");
         log = Path.of("node" + id + "-" + metricsPort + ".log");
         try (Writer out = Files.newBufferedWriter(file)) {
@@ -107,6 +114,13 @@ public class Node {
         lane.files.addAll(List.of(file, log));
         lane.nodes.add(this);
         lane.attempt.hadNode = true;
+    }
+
+    private void addOwnListener(Properties settings) {
+        ports.put(OWN_LISTENER, Hooks.newPort());
+        String address = OWN_LISTENER + "://localhost:" + ports.get(OWN_LISTENER);
+        Map.of("listeners", address, "advertised.listeners", address, "listener.security.protocol.map", OWN_LISTENER + ":PLAINTEXT")
+            .forEach((key, added) -> settings.put(key, settings.get(key) + "," + added));
     }
 
     /** Kafka's harness gives its controller another directory id than it writes to the disk. */

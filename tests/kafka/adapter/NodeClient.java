@@ -6,9 +6,9 @@ import java.net.*;
 import java.nio.ByteBuffer;
 import java.util.*;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.stream.Collectors;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.message.DescribeConfigsRequestData;
+import org.apache.kafka.common.message.DescribeConfigsResponseData.DescribeConfigsResourceResult;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.requests.*;
 
@@ -25,7 +25,11 @@ record NodeClient(Node node) {
     }
 
     <T extends AbstractResponse> T askBroker(AbstractRequest.Builder<?> request) throws IOException {
-        return ask(node.config.interBrokerListenerName().value(), request);
+        return ask(brokerListener(), request);
+    }
+
+    private String brokerListener() {
+        return node.ports.containsKey(Node.OWN_LISTENER) ? Node.OWN_LISTENER : node.config.interBrokerListenerName().value();
     }
 
     <T extends AbstractResponse> T askController(AbstractRequest.Builder<?> request) throws IOException {
@@ -37,17 +41,31 @@ record NodeClient(Node node) {
             throw node.lane.lacks("the adapter to log in");
         try (Socket socket = new Socket("localhost", node.ports.get(listener))) {
             socket.setSoTimeout(TIMEOUT_MS);
-            return exchange(socket, request.build());
+            T response = exchange(socket, request.build());
+            if (response instanceof DescribeConfigsResponse) awaitClose(socket);
+            return response;
         }
     }
 
-    Map<String, String> configs(ConfigResource.Type type, String name) throws IOException {
+    /** Tests of the limits on connections read a setting, and then count the connections. */
+    private static void awaitClose(Socket socket) throws IOException {
+        socket.shutdownOutput();
+        socket.getInputStream().readAllBytes();
+    }
+
+    List<DescribeConfigsResourceResult> describeConfigs(ConfigResource.Type type, String name) throws IOException {
         var resource = new DescribeConfigsRequestData.DescribeConfigsResource()
             .setResourceType(type.id()).setResourceName(name).setConfigurationKeys(null);
         var request = new DescribeConfigsRequest.Builder(new DescribeConfigsRequestData().setResources(List.of(resource)));
-        var result = this.<DescribeConfigsResponse>askBroker(request).data().results().get(0);
+        DescribeConfigsResponse response = node.isOnlyController() ? askController(request) : askBroker(request);
+        var result = response.data().results().get(0);
         Errors.forCode(result.errorCode()).maybeThrow();
-        return result.configs().stream().filter(c -> c.value() != null).collect(Collectors.toMap(c -> c.name(), c -> c.value()));
+        return result.configs();
+    }
+
+    String brokerConfig(String key) throws IOException {
+        return describeConfigs(ConfigResource.Type.BROKER, "" + node.id).stream().filter(entry -> entry.name().equals(key))
+            .findFirst().orElseThrow(() -> new NoSuchElementException(key)).value();
     }
 
     /** Empty if the node lacks the series or does not respond, as while it starts. */

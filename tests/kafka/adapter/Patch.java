@@ -29,6 +29,7 @@ public class Patch {
         write(args[0] + "/upstream");
         replaceServers();
         replaceMetrics();
+        CHANGED.addAll(SettingsPatch.apply(POOL));
         write(args[0] + "/sluice");
     }
 

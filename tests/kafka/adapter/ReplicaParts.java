@@ -10,15 +10,26 @@ import org.apache.kafka.clients.admin.*;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.Uuid;
+import org.apache.kafka.common.compress.Compression;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.internals.Topic;
+import org.apache.kafka.common.message.FetchResponseData;
 import org.apache.kafka.common.message.ListOffsetsRequestData.ListOffsetsPartition;
+import org.apache.kafka.common.message.ListOffsetsResponseData.ListOffsetsPartitionResponse;
+import org.apache.kafka.common.message.ProduceRequestData;
+import org.apache.kafka.common.protocol.Errors;
+import org.apache.kafka.common.record.internal.*;
 import org.apache.kafka.common.requests.*;
 import org.apache.kafka.metadata.*;
+import org.apache.kafka.server.HostedPartition;
 import org.apache.kafka.storage.internals.log.*;
 
 record ReplicaParts(Node node, TopicPartition id) {
     private static final String COMPACTING = "rollAndCompactConsumerOffsets";
+    /** They write to the log directly, and ignore what those calls return. */
+    private static final String FILLING = "testGetOffsets(After|Before)|testFetchOffsetByTimestamp";
+    private static final short LEADER = 1, ALL_REPLICAS = -1;
+    private static final int TIMEOUT_MS = 30_000;
 
     /** Null if the node has no such replica. */
     Object partition() throws IOException {
@@ -38,51 +49,133 @@ record ReplicaParts(Node node, TopicPartition id) {
         });
     }
 
+    Object hosted() throws IOException {
+        return new LogDirParts(node).holds(id) ? new HostedPartition.Online<>(partition()) : new HostedPartition.None<>();
+    }
+
     /** Null if no log directory has it. */
-    Object log() {
-        File directory = node.config.logDirs().stream().map(dir -> new File(dir, id.toString()).getAbsoluteFile())
-            .filter(File::exists).findFirst().orElse(null);
+    Object log() throws IOException {
+        File directory = new LogDirParts(node).directoryOf(id);
         if (directory == null) return null;
-        String labels = "{topic=\"" + id.topic() + "\",partition=\"" + id.partition() + "\"}";
         return StandIn.of(node, UnifiedLog.class, (method, args) -> switch (method.getName()) {
             case "dir" -> directory;
             case "parentDir" -> directory.getParent();
-            case "numberOfSegments" -> directory.list((dir, name) -> name.endsWith(".log")).length;
-            case "size" -> node.client.kafkaMetric("kafka_log_log_size" + labels);
-            case "logEndOffset" -> Topic.isInternal(id.topic()) ? listOffset(ListOffsetsRequest.LATEST_TIMESTAMP) // they have no series
-                : node.client.kafkaMetric("sluice_partition_durable_offset" + labels);
+            case "numberOfSegments" -> segments(directory);
+            case "size" -> metric("kafka_log_log_size");
+            case "logSegments" -> segments(directory) == 1 ? List.of(soleSegment()) : UNKNOWN;
+            case "logEndOffset" -> Topic.isInternal(id.topic()) ? listOffset(ListOffsetsRequest.LATEST_TIMESTAMP).offset() // no series
+                : metric("sluice_partition_durable_offset");
             case "highWatermark" -> highWatermark();
-            case "logStartOffset" -> listOffset(ListOffsetsRequest.EARLIEST_TIMESTAMP);
-            case "config" -> new LogConfig(node.client.configs(ConfigResource.Type.TOPIC, id.topic()));
-            case "roll" -> onlyFor(COMPACTING, this::rollOffsets);
+            case "logStartOffset" -> listOffset(ListOffsetsRequest.EARLIEST_TIMESTAMP).offset();
+            case "config" -> new ConfigParts(node).topic(id.topic());
+            case "roll" -> Topic.isInternal(id.topic()) ? onlyFor(COMPACTING, this::rollOffsets)
+                : onlyFor(LogDirParts.BREAKING, () -> succeeded(appendToNewSegment()));
+            case "fetchOffsetByTimestamp" -> offsetResult(listOffset((long) args[0]));
+            case "appendAsLeader" -> onlyFor(FILLING, () -> succeeded(append((MemoryRecords) args[0], ALL_REPLICAS)));
+            case "maybeIncrementLogStartOffset" -> onlyFor(FILLING, () -> deleteRecords((long) args[0]));
+            // The requests above have done that.
+            case "flush" -> onlyFor(FILLING, () -> null);
+            case "updateHighWatermark" -> onlyFor(FILLING, this::highWatermark);
+            case "deleteOldSegments" -> onlyFor(FILLING, () -> 0);
             default -> UNKNOWN;
         });
     }
 
-    private long highWatermark() throws IOException {
-        var wanted = Map.of(id, new FetchRequest.PartitionData(Uuid.ZERO_UUID, 0, -1, 1, Optional.empty()));
-        FetchResponse response = node.client.askBroker(FetchRequest.Builder.forConsumer((short) 12, 0, 0, wanted));
-        return response.data().responses().get(0).partitions().get(0).highWatermark();
+    /** The node is asked, because the file is preallocated and the newest records are only in the journal. */
+    private Object soleSegment() {
+        return StandIn.of(node, LogSegment.class, (method, args) -> switch (method.getName()) {
+            case "size" -> (int) metric("kafka_log_log_size");
+            case "read" -> {
+                Records records = FetchResponse.recordsOrFail(fetch((long) args[0], (int) args[1]));
+                yield records.sizeInBytes() == 0 ? null : new FetchDataInfo(new LogOffsetMetadata((long) args[0]), records);
+            }
+            default -> UNKNOWN;
+        });
     }
 
-    private long listOffset(long timestamp) throws IOException {
+    private static int segments(File directory) {
+        return directory.list((dir, name) -> name.endsWith(".log")).length;
+    }
+
+    private long metric(String name) throws Exception {
+        return node.client.kafkaMetric(name + "{topic=\"" + id.topic() + "\",partition=\"" + id.partition() + "\"}");
+    }
+
+    long highWatermark() throws IOException {
+        return fetch(0, 1).highWatermark();
+    }
+
+    private FetchResponseData.PartitionData fetch(long offset, int maxBytes) throws IOException {
+        var wanted = Map.of(id, new FetchRequest.PartitionData(Uuid.ZERO_UUID, offset, -1, maxBytes, Optional.empty()));
+        FetchResponse response = node.client.askBroker(FetchRequest.Builder.forConsumer((short) 12, 0, 0, wanted));
+        return response.data().responses().get(0).partitions().get(0);
+    }
+
+    private ListOffsetsPartitionResponse listOffset(long timestamp) throws IOException {
         var wanted = new ListOffsetsPartition().setPartitionIndex(id.partition()).setTimestamp(timestamp);
         var request = ListOffsetsRequest.Builder.forReplica((short) 7, ListOffsetsRequest.DEBUGGING_REPLICA_ID)
             .setTargetTimes(ListOffsetsRequest.toListOffsetsTopics(Map.of(id, wanted)));
-        return node.client.<ListOffsetsResponse>askBroker(request).topics().get(0).partitions().get(0).offset();
+        return node.client.<ListOffsetsResponse>askBroker(request).topics().get(0).partitions().get(0);
+    }
+
+    private static OffsetResultHolder offsetResult(ListOffsetsPartitionResponse found) {
+        succeeded(Errors.forCode(found.errorCode()));
+        if (found.offset() < 0) return new OffsetResultHolder();
+        var epoch = Optional.of(found.leaderEpoch());
+        return new OffsetResultHolder(new FileRecords.TimestampAndOffset(found.timestamp(), found.offset(), epoch));
+    }
+
+    private static Object succeeded(Errors error) {
+        error.maybeThrow();
+        return null;
+    }
+
+    private Errors append(MemoryRecords records, short acks) throws IOException {
+        var data = new ProduceRequestData().setAcks(acks).setTimeoutMs(TIMEOUT_MS);
+        data.topicData().add(new ProduceRequestData.TopicProduceData().setName(id.topic())
+            .setPartitionData(List.of(new ProduceRequestData.PartitionProduceData().setIndex(id.partition()).setRecords(records))));
+        ProduceResponse response = node.client.askBroker(new ProduceRequest.Builder((short) 12, (short) 12, data));
+        return Errors.forCode(response.data().responses().iterator().next().partitionResponses().get(0).errorCode());
+    }
+
+    /** In a broken directory. An empty log has no open segment; another is made to roll by its age. */
+    Errors appendToNewSegment() throws Exception {
+        if (metric("kafka_log_log_size") > 0) {
+            try (Admin admin = admin()) {
+                set(admin, "segment.ms", "1");
+            }
+        }
+        Errors error = append(MemoryRecords.withRecords(Compression.NONE, new SimpleRecord(System.currentTimeMillis(), null)), LEADER);
+        if (error == Errors.NONE) throw node.lane.lacks("a log without the adapter's record");
+        return error;
+    }
+
+    private boolean deleteRecords(long before) throws Exception {
+        try (Admin admin = admin()) {
+            admin.deleteRecords(Map.of(id, RecordsToDelete.beforeOffset(before))).all().get();
+        }
+        return true;
+    }
+
+    private Admin admin() {
+        String address = "localhost:" + node.ports.get(node.config.interBrokerListenerName().value());
+        return Admin.create(Map.<String, Object>of("bootstrap.servers", address));
+    }
+
+    private void set(Admin admin, String key, String value) throws Exception {
+        var topic = new ConfigResource(ConfigResource.Type.TOPIC, id.topic());
+        var change = new AlterConfigOp(new ConfigEntry(key, value), AlterConfigOp.OpType.SET);
+        admin.incrementalAlterConfigs(Map.of(topic, List.of(change))).all().get();
+        node.await(key, () -> value.equals(node.metadata.wholeImage().configs().configProperties(topic).get(key)));
+        Thread.sleep(10); // more than a segment.ms of 1
     }
 
     /** Another group's commit under segment.ms=1 begins a new segment. */
     private Object rollOffsets() throws Exception {
         node.compactions = compactions(node);
-        String address = "localhost:" + node.ports.get(node.config.interBrokerListenerName().value());
-        var topic = new ConfigResource(ConfigResource.Type.TOPIC, id.topic());
-        try (Admin admin = Admin.create(Map.<String, Object>of("bootstrap.servers", address))) {
+        try (Admin admin = admin()) {
             for (String[] set : new String[][] {{"min.cleanable.dirty.ratio", "0"}, {"segment.ms", "1"}, {"segment.ms", "604800000"}}) {
-                var change = new AlterConfigOp(new ConfigEntry(set[0], set[1]), AlterConfigOp.OpType.SET);
-                admin.incrementalAlterConfigs(Map.of(topic, List.of(change))).all().get();
-                node.await(set[0], () -> set[1].equals(node.metadata.wholeImage().configs().configProperties(topic).get(set[0])));
-                Thread.sleep(10); // more than segment.ms
+                set(admin, set[0], set[1]);
                 admin.alterConsumerGroupOffsets("adapter", Map.of(id, new OffsetAndMetadata(0))).all().get();
             }
         }

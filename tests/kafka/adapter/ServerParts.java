@@ -10,10 +10,11 @@ import kafka.server.ControllerServer;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.Uuid;
-import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.message.BrokerRegistrationRequestData;
 import org.apache.kafka.common.network.ListenerName;
 import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.controller.ResultOrError;
+import org.apache.kafka.metadata.BrokerState;
 import org.apache.kafka.metadata.KRaftMetadataCache;
 import org.apache.kafka.raft.*;
 import org.apache.kafka.server.common.KRaftVersion;
@@ -41,9 +42,10 @@ public class ServerParts {
 
     private static Object result(Node node, String method, Class<?> type, Object[] args) throws Exception {
         NodeMetadata metadata = node.metadata;
+        if (method.equals("loader") && node.state() == BrokerState.SHUTTING_DOWN) return null; // so nobody waits for a stopped node
         return switch (method) {
             case "socketServer", "dataPlaneRequestProcessor", "replicaManager", "logManager", "groupCoordinator", "controller",
-                "raftManager", "raftLog", "replicatedLog", "loader", "lifecycleManager" ->
+                "raftManager", "raftLog", "replicatedLog", "loader", "lifecycleManager", "logDirFailureChannel" ->
                 StandIn.of(node, type, (called, with) -> result(node, called.getName(), called.getReturnType(), with));
 
             case "isShutdown" -> !node.isAlive();
@@ -75,7 +77,23 @@ public class ServerParts {
             case "groupMetadataTopicConfigs" -> onlyFor("createOffsetsTopic|setUp|GroupConfigChange|testCannotSendToInternalTopic",
                 () -> offsetsTopicConfigs(node));
             case "producerStateManagerConfig" -> StandIn.of(node, type, "producerIdExpirationMs",
-                () -> Integer.valueOf(node.client.configs(ConfigResource.Type.BROKER, "" + node.id).get("producer.id.expiration.ms")));
+                () -> Integer.valueOf(node.client.brokerConfig("producer.id.expiration.ms")));
+            case "groupConfig" -> new ConfigParts(node).group((String) args[0]);
+            case "currentDefaultConfig" -> new ConfigParts(node).topicDefaults();
+            case "initialDefaultConfig" -> new ConfigParts(node).brokerDefaults();
+            case "registrationsPublisher" -> StandIn.of(node, type, "controllers", () -> metadata.wholeImage().cluster().controllers());
+            case "registerBroker" -> new ControllerParts(node).registerBroker((BrokerRegistrationRequestData) args[1]);
+            case "incrementalAlterConfigs" -> new ControllerParts(node).alterConfigs(args[1], (boolean) args[2]);
+
+            case "quotas", "quotaManagers" -> new QuotaParts(node).managers(type);
+            case "connectionQuotas" -> new QuotaParts(node).connectionLimits();
+            case "connectionCount" -> new QuotaParts(node).connections();
+            case "metrics" -> QuotaMetrics.of(node);
+
+            case "isLogDirOnline" -> new LogDirParts(node).isOnline((String) args[0]);
+            case "hasOfflineLogDir" -> !new LogDirParts(node).isOnline((String) args[0]);
+            case "handleLogDirFailure", "maybeAddOfflineLogDir" -> new LogDirParts(node).fail((String) args[0]);
+            case "checkpointHighWatermarks" -> onlyFor(LogDirParts.BREAKING, () -> new LogDirParts(node).touchBroken());
 
             case "authorizerPlugin" -> SecurityParts.authorizer(node);
             case "tokenCache" -> SecurityParts.tokens(node);
@@ -86,6 +104,10 @@ public class ServerParts {
                 () -> node.config.logDirs().stream().map(File::new).toList());
             case "cleaner" -> StandIn.of(node, type, "awaitCleaned", () -> ReplicaParts.awaitCompaction(node));
             case "onlinePartition" -> new ReplicaParts(node, (TopicPartition) args[0]).partition();
+            case "getPartition" -> new ReplicaParts(node, (TopicPartition) args[0]).hosted();
+            case "getLogEndOffsetLag" -> (boolean) args[2] ? UNKNOWN
+                : Math.max(new ReplicaParts(node, (TopicPartition) args[0]).highWatermark() - (long) args[1], 0);
+            case "getOrCreateLog" -> Objects.requireNonNullElse(new ReplicaParts(node, (TopicPartition) args[0]).log(), UNKNOWN);
             case "getLog", "localLog", "localLogOrException" -> {
                 boolean isFuture = args.length > 1 && (boolean) args[1];
                 yield isFuture ? UNKNOWN : new ReplicaParts(node, (TopicPartition) args[0]).log();
