@@ -6,6 +6,7 @@
 #include "engine/base/canary.h"
 #include "engine/base/path_sizes.h"
 #include "engine/base/point.h"
+#include "engine/log/dir_gone.h"
 #include "engine/log/log_limits.h"
 
 #include <errno.h>
@@ -267,7 +268,7 @@ void log_allocate_ahead(struct log *l)
 static void room_job(struct files_job *job)
 {
     struct room_run *run = SL_CONTAINER_OF(job, struct room_run, job);
-    int rc = make_room(run);
+    int rc = dir_gone_error(run->l->env->store, make_room(run));
     gate_leave(&run->l->gate);
     run->done(run->arg, rc);
     free(run);

@@ -2,6 +2,7 @@
 #include "engine/shard/shard_private.h"
 
 #include "engine/base/path_sizes.h"
+#include "engine/log/dir_gone.h"
 #include "engine/log/segment/aside.h"
 #include "engine/log/journal/bulk.h"
 #include "engine/log/keep.h"
@@ -135,6 +136,7 @@ static void open_fiber(void *arg)
     struct log **made = malloc((o->n + 1) * sizeof(*made));
     fiber_lock(&s->row->manage);
     int rc = s->env.failed ? s->env.failed : made ? open_all(s, o, made, &n) : -ENOMEM;
+    rc = dir_gone_error(s->store, rc);
     for (uint32_t i = 0; i < n; i++) {
         if (rc || shard_find(s, &o->topic_id, log_partition(made[i]))) {
             log_destroy(made[i]); // refused, or named twice
