@@ -9,6 +9,7 @@
 #include "engine/meta/meta_private.h"
 
 #include "engine/meta/control/control.h"
+#include "engine/meta/future_dirs.h"
 #include "engine/meta/scrub.h"
 #include "engine/meta/successors.h"
 #include "proto/gen/keys.h"
@@ -142,6 +143,9 @@ static void run_job(struct meta *m, struct meta_job *j)
         break;
     case META_ASSIGN_DIR:
         op_assign_dir(m, j->req);
+        break;
+    case META_FUTURE_DIRS:
+        future_dirs_remember(m, j->req);
         break;
     case META_APPLIED:
         *(int64_t *)j->req = m->next_offset;

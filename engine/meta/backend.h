@@ -9,6 +9,7 @@
 #include "engine/meta/meta.h"
 
 struct image;
+struct kp_str;
 struct meta_control;
 struct meta_agent;
 struct meta_drop;
@@ -55,7 +56,7 @@ struct meta_backend {
     // ---- partitions, for a backend that opens and deletes them per request and not in `reconcile`
     // Adds the record that places a new partition in a log directory, if its own record does not.
     void (*place)(struct meta *m, struct recs *rs, struct placing *pl, const struct sl_uuid *topic,
-                  int32_t partition);
+                  struct kp_str name, int32_t partition);
     // Opens the partitions from `from` on, and raises the epochs of those that are open already.
     void (*open_topic)(struct meta_open *run, const struct meta_topic *t, uint32_t from, int16_t *error);
     void (*open_later)(struct meta *m, const struct sl_uuid *topic); // retries after an error

@@ -8,6 +8,7 @@
 #include "engine/meta/meta_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/meta/future_dirs.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -149,6 +150,16 @@ int dirs_choose(const struct meta *m, struct placing *pl)
     if (best >= 0)
         pl->counts[best]++;
     return best;
+}
+
+int dirs_place(struct meta *m, struct placing *pl, struct kp_str topic, int32_t partition)
+{
+    int dir = future_dirs_take(m, topic, partition);
+    if (dir < 0 || !dirs_usable(m, (uint32_t)dir) ||
+        !(takes_partitions(m, (uint32_t)dir) || dirs_all_cordoned(m)))
+        return dirs_choose(m, pl);
+    pl->counts[dir]++;
+    return dir;
 }
 
 struct sl_uuid dirs_default(const struct meta *m)

@@ -2,6 +2,7 @@
 #include "engine/log/format/textfiles.h"
 #include "engine/meta/logins.h"
 #include "engine/meta/meta_private.h"
+#include "engine/meta/future_dirs.h"
 #include "engine/meta/successors.h"
 #include "engine/raft/format.h"
 
@@ -158,6 +159,7 @@ void meta_destroy(struct meta *m)
     control_destroy(m);
     state_destroy(m);
     mutations_free(m);
+    future_dirs_free(m);
     image_free_topics(m);
     free(m->agents);
     free(m);

@@ -194,6 +194,7 @@ struct meta {
     struct resource_state *resources;
     struct quota_state *quotas;
     struct mutation_bucket *mutations; // of mutations.c
+    struct future_dir *future_dirs;    // of future_dirs.c
     struct kept_record *kept;
     struct login_record *logins; // of logins.c
     struct settings *settings;   // frozen; NULL: never
@@ -426,6 +427,8 @@ struct sl_uuid dirs_default(const struct meta *m);
 uint32_t dirs_missing(const struct meta *m); // of log.dirs, how many are offline
 // The one with the fewest, of those the first in log.dirs; -1: none is online. It counts as placed.
 int dirs_choose(const struct meta *m, struct placing *pl);
+// The same for a new replica, unless a directory that takes partitions was requested for it (future_dirs.h).
+int dirs_place(struct meta *m, struct placing *pl, struct kp_str topic, int32_t partition);
 bool dirs_all_cordoned(const struct meta *m);
 void dirs_count(const struct meta *m, struct placing *pl);
 // The number of the directory where our replica is to be opened; -1: it is offline, or gone.

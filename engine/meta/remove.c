@@ -146,7 +146,7 @@ static void add_directories(struct meta *m, const struct meta_grow *g, const uin
         const struct topic_state *s =
             t->error ? NULL : state_find_name(m, t->name, (size_t)SL_MAX(t->name_len, 0));
         for (int32_t p = (int32_t)had[i]; s && p < t->count; p++)
-            BACKEND_CALL(m, place, m, rs, &pl, &s->id, p);
+            BACKEND_CALL(m, place, m, rs, &pl, &s->id, kp_str_of(s->name), p);
     }
 }
 

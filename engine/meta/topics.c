@@ -294,7 +294,8 @@ static void add_directories(struct meta *m, const struct meta_create *c, struct 
     dirs_count(m, &pl);
     for (uint32_t i = 0; i < c->n && !c->validate_only; i++)
         for (int32_t p = 0; p < c->topics[i].out_partitions && !c->topics[i].error; p++)
-            BACKEND_CALL(m, place, m, rs, &pl, &c->topics[i].id, p);
+            BACKEND_CALL(m, place, m, rs, &pl, &c->topics[i].id,
+                         (struct kp_str){c->topics[i].name, c->topics[i].name_len}, p);
 }
 
 static void fail_rest(struct meta_create *c, int16_t error, const char *text)

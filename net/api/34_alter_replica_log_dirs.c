@@ -1,10 +1,12 @@
 // AlterReplicaLogDirs (key 34), versions 0-2: starts moves of partitions between log directories, which the shards carry out. Asking
-// for the directory where a partition is cancels its move.
+// for the directory where a partition is cancels its move. A replica that this broker does not have yet gets an error, and is later
+// created in that directory (engine/meta/future_dirs.h).
 //
-// Deviations from upstream 4.3: the directory is not remembered for a replica that this broker does not have yet; the client asks again
-// after REPLICA_NOT_AVAILABLE. A target with too little space is refused at once. A move can be cancelled in a cordoned directory.
+// Deviations from Kafka 4.3: a target with too little space is refused at once. A move can be cancelled in a cordoned directory.
+// Topics with the longest names can be moved too.
 #include "net/api/common.h"
 
+#include "engine/meta/future_dirs.h"
 #include "engine/shard/move.h"
 #include "proto/gen/alter_replica_log_dirs_request.h"
 #include "proto/gen/alter_replica_log_dirs_response.h"
@@ -29,6 +31,10 @@ struct ask {
     struct call call;
 };
 struct state {
+    struct kp_alter_replica_log_dirs_request m;
+    uint32_t topics_n, parts_n; // of the request
+    struct meta_future_dirs future;
+    struct call call;
     struct kp_alter_replica_log_dirs_response out;
     struct shard_move_part *parts; // those that are for the shards to decide
     int16_t **errors;
@@ -127,42 +133,74 @@ static out_topic *topic_of(struct req *r, struct api_set *seen,
     return o;
 }
 
-static void start(struct req *r)
+static void move_all(struct req *r)
 {
-    struct kp_alter_replica_log_dirs_request m;
-    struct state *st = req_alloc(r, sizeof(*st));
+    struct state *st = r->state;
     struct api_set seen;
-    uint32_t topics = 0, parts = 0;
-    r->state = st;
-    if (!REQ_DECODE(r, &m, alter_replica_log_dirs_request))
-        return;
-    if (!api_require_image(r))
-        return;
     kp_alter_replica_log_dirs_response_init(&st->out);
-    for (int32_t d = 0; d < m.dirs_n; d++)
-        for (int32_t t = 0; t < m.dirs[d].topics_n; t++, topics++)
-            parts += (uint32_t)SL_MAX(m.dirs[d].topics[t].partitions_n, 0);
-    if ((uint64_t)topics * parts > API_PAIRS_MAX) {
-        req_close(r, "too many topics and partitions");
-        return;
-    }
-    api_set_init(r, &seen, topics);
-    st->out.results = req_alloc_array(r, topics, sizeof(*st->out.results));
-    st->parts = req_alloc_array(r, parts, sizeof(*st->parts));
-    st->errors = req_alloc_array(r, parts, sizeof(*st->errors));
-    for (int32_t d = 0; d < m.dirs_n; d++)
-        for (int32_t t = 0; t < m.dirs[d].topics_n; t++) {
-            const in_topic *in = &m.dirs[d].topics[t];
-            out_topic *o = topic_of(r, &seen, &st->out, in->name, parts);
+    api_set_init(r, &seen, st->topics_n);
+    st->out.results = req_alloc_array(r, st->topics_n, sizeof(*st->out.results));
+    st->parts = req_alloc_array(r, st->parts_n, sizeof(*st->parts));
+    st->errors = req_alloc_array(r, st->parts_n, sizeof(*st->errors));
+    for (int32_t d = 0; d < st->m.dirs_n; d++)
+        for (int32_t t = 0; t < st->m.dirs[d].topics_n; t++) {
+            const in_topic *in = &st->m.dirs[d].topics[t];
+            out_topic *o = topic_of(r, &seen, &st->out, in->name, st->parts_n);
             for (int32_t p = 0; p < in->partitions_n; p++) {
                 o->partitions[o->partitions_n].partition_index = in->partitions[p];
-                plan(r, &m.dirs[d], in, in->partitions[p], &o->partitions[o->partitions_n++].error_code);
+                plan(r, &st->m.dirs[d], in, in->partitions[p], &o->partitions[o->partitions_n++].error_code);
             }
         }
     if (st->n)
         ask_shards(r, st);
     else
         respond(r);
+}
+
+// A replica that has been created meanwhile is moved like any other.
+static void remembered(struct call *c)
+{
+    req_attempt(c->req, move_all, true);
+}
+
+static void find_future(struct req *r, struct state *st, const in_dir *in)
+{
+    const struct meta_image *img = net_image(r->net);
+    const struct meta_dir *d = find_dir(r, in->path);
+    for (int32_t t = 0; d && d->online && t < in->topics_n; t++)
+        for (int32_t p = 0; p < in->topics[t].partitions_n; p++) {
+            struct meta_future_dir x = {in->topics[t].name, in->topics[t].partitions[p],
+                                        (uint32_t)(d - img->dirs)};
+            if (future_dirs_has_replica(img, x.topic, x.partition))
+                continue;
+            if (!st->future.v)
+                st->future.v = req_alloc_array(r, st->parts_n, sizeof(*st->future.v));
+            st->future.v[st->future.n++] = x;
+        }
+}
+
+static void start(struct req *r)
+{
+    struct state *st = req_alloc(r, sizeof(*st));
+    r->state = st;
+    if (!REQ_DECODE(r, &st->m, alter_replica_log_dirs_request))
+        return;
+    if (!api_require_image(r))
+        return;
+    for (int32_t d = 0; d < st->m.dirs_n; d++)
+        for (int32_t t = 0; t < st->m.dirs[d].topics_n; t++, st->topics_n++)
+            st->parts_n += (uint32_t)SL_MAX(st->m.dirs[d].topics[t].partitions_n, 0);
+    if ((uint64_t)st->topics_n * st->parts_n > API_PAIRS_MAX) {
+        req_close(r, "too many topics and partitions");
+        return;
+    }
+    if (st->parts_n && has_several(net_image(r->net)) && auth_may(r, ACL_ALTER, AUTH_CLUSTER))
+        for (int32_t d = 0; d < st->m.dirs_n; d++)
+            find_future(r, st, &st->m.dirs[d]);
+    if (st->future.n)
+        call_send(&st->call, r, net_controller_reactor(r->net), META_FUTURE_DIRS, &st->future, remembered);
+    else
+        move_all(r);
 }
 
 const struct api_handler api_alter_replica_log_dirs = {.key = 34, .min = 0, .max = 2, .start = start};

@@ -2,6 +2,7 @@
 #include "tests/rig/net_api.h"
 
 #include "engine/meta/control/control.h"
+#include "engine/meta/future_dirs.h"
 #include "engine/shard/move.h"
 #include "net/conversion.h"
 #include "net/traffic.h"
@@ -432,7 +433,7 @@ static void rig_meta_msg(void *arg, uint32_t from, const struct spsc_msg *m)
         kp_message_find(KP_KIND_RESPONSE, q->api)->init(q->response);
     } else if (m->op == META_UNREGISTER) {
         ((struct meta_unregister *)ptr)->error = t->controller_error;
-    } else {
+    } else if (m->op != META_FUTURE_DIRS) {
         SL_ASSERT(m->op == META_CREATE_PARTITIONS);
         struct meta_grow *q = ptr;
         for (uint32_t i = 0; i < q->n; i++)

@@ -205,7 +205,7 @@ static void choose_log(struct node *n, struct held *h, const struct meta_topic *
     bool exists = plan.dir >= 0 && h->parts[index].copies >> plan.dir & 1;
     remove_copies(n, h, (int32_t)index, exists ? 1u << plan.dir : 0, true);
     struct held_part *x = &h->parts[index];
-    int dir = plan.dir >= 0 ? plan.dir : dirs_choose(n->m, pl);
+    int dir = plan.dir >= 0 ? plan.dir : dirs_place(n->m, pl, kp_str_of(t->name), (int32_t)index);
     if (dir < 0)
         return;
     x->dir = (uint8_t)dir;

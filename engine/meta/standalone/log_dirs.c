@@ -29,11 +29,11 @@ static void add_directory(struct meta *m, struct recs *rs, const struct sl_uuid 
 }
 
 void dirs_add_choice(struct meta *m, struct recs *rs, struct placing *pl, const struct sl_uuid *topic,
-                     int32_t partition)
+                     struct kp_str name, int32_t partition)
 {
     if (dirs_usable_count(m) < 2)
         return;
-    add_directory(m, rs, topic, partition, dirs_choose(m, pl));
+    add_directory(m, rs, topic, partition, dirs_place(m, pl, name, partition));
 }
 
 // ---- a start ------------------------------------------------------------------------------------------------

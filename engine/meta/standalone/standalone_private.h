@@ -83,7 +83,7 @@ void meta_repair_at_stop(struct meta *m);
 
 // ---- log_dirs.c
 void dirs_add_choice(struct meta *m, struct recs *rs, struct placing *pl, const struct sl_uuid *topic,
-                     int32_t partition);
+                     struct kp_str name, int32_t partition);
 void dirs_note_found(struct meta *m, const struct meta_topic *t, int32_t partition, uint32_t dir);
 // Adds the records for the partitions that recovery did not find (`lost`), or for those that it found.
 void dirs_add_found(struct meta *m, struct recs *rs, bool lost);

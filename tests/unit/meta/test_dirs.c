@@ -7,6 +7,7 @@
 #include <cmocka.h>
 #include <errno.h>
 
+#include "engine/meta/future_dirs.h"
 #include "proto/gen/broker_registration_change_record.h"
 #include "proto/gen/feature_level_record.h"
 #include "proto/gen/partition_change_record.h"
@@ -132,7 +133,7 @@ static void test_fewest_first(void **state)
     recs_init(&rs);
     dirs_count(m, &pl);
     for (int32_t p = 0; p < 7; p++)
-        dirs_add_choice(m, &rs, &pl, &id, p);
+        dirs_add_choice(m, &rs, &pl, &id, KP_STR_LIT("any"), p);
     assert_int_equal(rs.n, 7);
     apply_all(&rs);
     recs_free(&rs);
@@ -158,7 +159,7 @@ static void test_offline_gets_none(void **state)
     m->id.dirs[0].online = false;
     dirs_count(m, &pl);
     for (int32_t p = 0; p < 4; p++)
-        dirs_add_choice(m, &rs, &pl, &id, p);
+        dirs_add_choice(m, &rs, &pl, &id, KP_STR_LIT("any"), p);
     apply_all(&rs);
     bare_publish(m);
     for (uint32_t p = 0; p < 4; p++)
@@ -167,11 +168,54 @@ static void test_offline_gets_none(void **state)
     struct sl_uuid left = dirs_default(m);
     assert_true(sl_uuid_eq(&left, &m->id.dirs[2].id));
     uint32_t n = rs.n;
-    dirs_add_choice(m, &rs, &pl, &id, 0);
+    dirs_add_choice(m, &rs, &pl, &id, KP_STR_LIT("any"), 0);
     assert_int_equal(rs.n, n);
     assert_int_equal(dirs_of(m, part("t", 0)), -1);
     assert_int_equal(dirs_of(m, part("t", 1)), 2);
     recs_free(&rs);
+}
+
+static void request_dir(const char *name, int32_t partition, uint32_t dir)
+{
+    future_dirs_remember(
+        m, &(struct meta_future_dirs){&(struct meta_future_dir){kp_str_of(name), partition, dir}, 1});
+}
+
+static int place(const char *name, int32_t partition)
+{
+    return dirs_place(m, &(struct placing){0}, kp_str_of(name), partition);
+}
+
+// Without a request, the first directory is chosen here.
+static void test_requested_directory(void **state)
+{
+    char too_long[1000] = "";
+    memset(too_long, 'x', sizeof(too_long) - 1);
+    add_topic("old", 1);
+    add_part(1, 0, m->id.dirs[0].id);
+    bare_publish(m);
+    request_dir("old", 0, 2);
+    request_dir("old", -1, 2);
+    request_dir(too_long, 0, 2);
+    assert_null(m->future_dirs);
+    request_dir("old", 1, 1);
+    request_dir("old", 1, 2);
+    assert_int_equal(place("other", 1), 0);
+    assert_int_equal(place("old", 1), 2);
+    assert_int_equal(place("old", 1), 0);
+    for (int32_t p = 0; p <= FUTURE_DIRS_MAX; p++)
+        request_dir("new", p, 1);
+    assert_int_equal(place("new", 0), 0);
+    assert_int_equal(place("new", 1), 1);
+    assert_int_equal(place("new", FUTURE_DIRS_MAX), 1);
+    m->id.dirs[1].online = false;
+    assert_int_equal(place("new", 2), 0);
+    m->id.dirs[1].online = true;
+    assert_int_equal(
+        settings_set(m, META_RES_BROKER, KP_STR_LIT("1"), KP_STR_LIT("cordoned.log.dirs"), KP_STR_LIT("/b")),
+        0);
+    bare_publish(m);
+    assert_int_equal(place("new", 3), 0);
 }
 
 // ---- a start ------------------------------------------------------------------------------------------------
@@ -282,6 +326,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_fewest_first, make, end),
         cmocka_unit_test_setup_teardown(test_offline_gets_none, make, end),
+        cmocka_unit_test_setup_teardown(test_requested_directory, make, end),
         cmocka_unit_test_setup_teardown(test_made_anew, make, end),
         cmocka_unit_test_setup_teardown(test_found_elsewhere, make, end),
         cmocka_unit_test_setup_teardown(test_old_metadata, make, end),
