@@ -11,6 +11,7 @@
 #include "engine/io/expiry_clock.h"
 #include "engine/config/memory_plan.h"
 #include "engine/meta/capacity.h"
+#include "engine/meta/cordons.h"
 #include "engine/meta/guard_rails.h"
 #include "engine/meta/node_flags.h"
 #include "engine/shard/recent_failures.h"
@@ -207,7 +208,9 @@ static void warn_of_cordoned_dirs(struct report rep)
         all += d->data;
         cordoned += d->data && cfg_dir_cordoned(net_config(rep.r->net), d->path);
     }
-    if (cordoned && !(self && is_cordoned(img, self)))
+    if (cordons_need_level(img, net_config(rep.r->net)))
+        add(rep, KP_FINDING_WARNING, "cordon", CORDONS_KEY ": " CORDONS_NEED_LEVEL, img->node_id);
+    else if (cordoned && !(self && is_cordoned(img, self)))
         add(rep, KP_FINDING_WARNING, "cordon",
             "cordoned.log.dirs keeps new partitions off %u of its %u log directories", cordoned, all);
 }

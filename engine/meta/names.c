@@ -72,11 +72,12 @@ int16_t replication_check(struct meta *m, int16_t factor, unsigned needs, char *
 {
     int32_t untiered = -1, too_old = -1;
     uint32_t n = 0, leaders = 0;
+    bool in_cluster = m->backend->clustered;
     for (uint32_t i = 0; i < m->brokers_n; i++) {
         const struct meta_broker *b = &m->brokers[i].b;
-        bool takes = m->backend->clustered ? place_takes(&m->image->pub, b)
-                                           : b->id == m->id.node_id && !dirs_all_cordoned(m);
-        unsigned lacks = takes && m->backend->clustered ? meta_broker_lacks(b, needs) : 0;
+        bool takes =
+            in_cluster ? place_takes(&m->image->pub, b) : b->id == m->id.node_id && !dirs_all_cordoned(m);
+        unsigned lacks = takes && in_cluster ? meta_broker_lacks(b, needs) : 0;
         if (lacks) {
             *(lacks & NEEDS_TIER ? &untiered : &too_old) = b->id;
             continue;

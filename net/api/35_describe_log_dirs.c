@@ -3,6 +3,7 @@
 //
 // Deviations from upstream 4.3: on request the remote store is one more directory (proto/remote_dir.h).
 // The OffsetLag of a future replica is an estimate: its copy is counted in bytes.
+// A cordon is shown below metadata.version 4.3-IV0 too: the broker obeys it, and so do `sluice drain` and `sluice spread`.
 #include "net/api/common.h"
 
 #include "engine/io/space.h"

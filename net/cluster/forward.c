@@ -7,6 +7,7 @@
 
 #include "engine/base/time_units.h"
 #include "engine/meta/control/control.h"
+#include "engine/meta/cordons.h"
 #include "net/auth/auth.h"
 #include "net/cluster/encoded.h"
 #include "proto/gen/default_principal_data.h"
@@ -49,11 +50,20 @@ static void ask(struct trip *t, int16_t api, const void *request, void *response
 }
 
 // ---- catching up --------------------------------------------------------------------------------------------------------
+// A cordon works only after one more record, which this broker's heartbeat brings about.
+static bool awaits_cordons(const struct forward *f)
+{
+    return (f->api == KEY_ALTER_CONFIGS || f->api == KEY_INCREMENTAL_ALTER_CONFIGS ||
+            f->api == KEY_UPDATE_FEATURES) &&
+           !cordons_are_registered(net_image(f->net));
+}
+
 static void looked(struct call *c)
 {
     struct trip *t = SL_CONTAINER_OF(c, struct trip, call);
     struct net *n = c->net;
-    if (t->applied >= t->committed || reactor_now(n->r) >= t->until || n->stopping) {
+    if ((t->applied >= t->committed && !awaits_cordons(t->f)) || reactor_now(n->r) >= t->until ||
+        n->stopping) {
         t->f->done(t->f);
         return;
     }

@@ -8,6 +8,7 @@
 #include "engine/config/config_tier.h"
 #include "engine/log/log_limits.h"
 #include "engine/meta/capacity.h"
+#include "engine/meta/cordons.h"
 #include "engine/meta/node_flags.h"
 #include "engine/meta/replica_needs.h"
 #include "proto/gen/broker_heartbeat_request.h"
@@ -67,11 +68,12 @@ static int beat(struct node *n, int64_t epoch, bool want_fence, struct kp_broker
                                             .want_fence = want_fence && !SL_CANARY(SAME_EPOCH_NEW_LIFE),
                                             .offline_log_dirs = offline,
                                             .cordoned_log_dirs = cordoned};
+    n->cordons_sent = node_admitted(n) ? cordons_reported(img) : 0;
     for (uint32_t i = 0; i < m->id.dirs_n && level >= MV_DIRECTORIES; i++) {
         const struct meta_dir *d = &m->id.dirs[i];
         if (d->data && !d->online && !sl_uuid_is_zero(&d->id))
             offline[r.offline_log_dirs_n++] = d->id;
-        if (d->data && d->online && cfg_dir_cordoned(img->config, d->path))
+        if (d->online && n->cordons_sent >> i & 1)
             cordoned[r.cordoned_log_dirs_n++] = d->id;
     }
     if (level < MV_CORDONS || !node_admitted(n))
@@ -373,6 +375,19 @@ void node_dir_offline(struct meta *m, uint32_t dir)
     if (!n->dir_failed_at)
         n->dir_failed_at = reactor_now(n->m->r);
     loader_republish(n);
+}
+
+// Until the controller hears of a change, it places partitions as before.
+void lifecycle_check_cordons(struct node *n)
+{
+    const struct meta_image *img = &n->m->image->pub;
+    if (!node_admitted(n))
+        return;
+    n->beat_due |= cordons_reported(img) != n->cordons_sent;
+    bool need_level = cordons_need_level(img, img->config);
+    if (need_level && !n->cordons_need_level)
+        sl_log(SL_WARN, "config", CORDONS_KEY ": " CORDONS_NEED_LEVEL, img->node_id);
+    n->cordons_need_level = need_level;
 }
 
 // Partitions of a failed directory keep their leader until the controller knows.

@@ -134,6 +134,7 @@ static void publish(struct node *n)
         meta_publish(m);
     if (!m->in_txn)
         n->published = m->next_offset - 1;
+    lifecycle_check_cordons(n);
     fiber_cond_broadcast(&n->changed);
 }
 

@@ -208,6 +208,8 @@ struct node {
     enum broker_phase broker;
     bool listening; // node_host.serving was called
     bool beat_due;
+    uint32_t cordons_sent;    // cordons_reported, in the last heartbeat
+    bool cordons_need_level;  // in the last image
     int32_t controller_epoch; // of the last active controller that was known
     uint64_t dir_failed_at;   // ns: since when the controller has not heard of it; 0: it knows all
     // disk_rollback.c
@@ -322,6 +324,7 @@ void identity_caught_up(struct node *n, const struct node_doubt *d);
 // ---- lifecycle.c, controller_requests.c: fibers of the node
 void lifecycle_fiber(void *node);
 void requests_fiber(void *node);
+void lifecycle_check_cordons(struct node *n); // in a new image
 // The same features, for the two kinds of registration.
 #define NODE_FILL_FEATURES(request, array)                                                                   \
     do {                                                                                                     \

@@ -1,0 +1,83 @@
+// See cordons.h.
+#include "engine/meta/cordons.h"
+
+#include "engine/meta/features.h"
+#include "engine/meta/node_flags.h"
+
+#include <string.h>
+
+static bool has_level(const struct meta_image *img)
+{
+    return meta_feature_level(img, "metadata.version") >= MV_CORDONS;
+}
+
+static bool is_usable(const struct meta_dir *d)
+{
+    return d->data && d->online;
+}
+
+uint32_t cordons_reported(const struct meta_image *img)
+{
+    uint32_t bits = 0;
+    for (uint32_t i = 0; i < img->dirs_n; i++)
+        if (is_usable(&img->dirs[i]) && cfg_dir_cordoned(img->config, img->dirs[i].path))
+            bits |= 1u << i;
+    return has_level(img) ? bits : 0;
+}
+
+bool cordons_are_registered(const struct meta_image *img)
+{
+    const struct meta_broker *self = meta_find_broker(img, img->node_id);
+    uint32_t bits = 0;
+    if (!self || img->broker_epoch < 0)
+        return true;
+    for (uint32_t i = 0; i < img->dirs_n; i++)
+        for (uint32_t k = 0; k < self->cordoned_n; k++)
+            if (is_usable(&img->dirs[i]) && sl_uuid_eq(&self->cordoned[k], &img->dirs[i].id))
+                bits |= 1u << i;
+    return bits == cordons_reported(img);
+}
+
+// The flag of a broker that leaves cordons it too, and is in the metadata at every level.
+bool cordons_need_level(const struct meta_image *img, const struct config *cfg)
+{
+    bool any = false;
+    if (!img->clustered || has_level(img) || node_flag_is_set(img, img->node_id, NODE_FLAG_LEAVING))
+        return false;
+    for (const struct meta_dir *d = img->dirs; d < img->dirs + img->dirs_n; d++) {
+        if (is_usable(d) && !cfg_dir_cordoned(cfg, d->path))
+            return false;
+        any |= is_usable(d);
+    }
+    return any;
+}
+
+// Takes the next entry off a list, without the spaces around it. It is empty at the end.
+static struct kp_str next_entry(const char **list)
+{
+    const char *p = *list + strspn(*list, ", \t");
+    size_t n = strcspn(p, ",");
+    *list = p + n;
+    while (n && strchr(" \t", p[n - 1]))
+        n--;
+    return (struct kp_str){p, (int32_t)n};
+}
+
+static bool has_entry(const char *list, struct kp_str wanted)
+{
+    for (struct kp_str e = next_entry(&list); e.n; e = next_entry(&list))
+        if (kp_str_eq(e, wanted))
+            return true;
+    return false;
+}
+
+bool cordons_are_verifiable(const struct meta_image *img, const char *broker, const char *value)
+{
+    const char *stored = meta_resource_config(meta_find_resource(img, META_RES_BROKER, broker), CORDONS_KEY);
+    if (!strcmp(value, "*") && has_level(img))
+        return true;
+    for (struct kp_str e = next_entry(&value); e.n; e = next_entry(&value))
+        if (!stored || !has_entry(stored, e))
+            return false;
+    return true;
+}
