@@ -194,18 +194,19 @@ static struct sg_member *take_news(struct sg *s, struct sg_member *m, struct coo
     return m;
 }
 
-// Topics come, grow and go.
-static void look_at_topics(struct sg *s, struct coord_req *q, bool may_work)
+// Topics come, grow and go. As in Kafka, a target that is due does not wait for the state of new partitions.
+static void update_group(struct sg *s, struct coord_req *q, bool may_work, int32_t old_epoch)
 {
     const struct groups_env *env = s->gs->env;
     uint64_t image = env->topics->version(env->r);
-    struct kp_str *names;
-    if (s->image == image)
-        return;
-    uint32_t n = sg_topics(s, &names);
-    if (groups_hash_topics(env, names, n) != s->hash)
+    bool look = s->image != image;
+    struct kp_str *names = NULL;
+    uint32_t n = look ? sg_topics(s, &names) : 0;
+    if (look && groups_hash_topics(env, names, n) != s->hash)
         sg_bump(s);
-    if (sg_initialize(s, q, names, n, may_work))
+    if (target_due(s))
+        compute_target(s);
+    if (look && sg_initialize(s, q, names, n, may_work, old_epoch))
         s->image = image;
 }
 
@@ -220,15 +221,13 @@ static response *respond(struct coord_req *q, const request *in, int32_t epoch)
     return out;
 }
 
-static void stay(struct sg_member *m, struct coord_req *q, const struct share_beat *beat)
+static void stay(struct sg_member *m, struct coord_req *q, const struct share_beat *beat, int32_t old_epoch)
 {
     struct sg *s = m->sg;
     sg_session_renew(m);
-    look_at_topics(s, q, !beat->again);
+    update_group(s, q, !beat->again, old_epoch);
     if (q->work)
         return;
-    if (target_due(s))
-        compute_target(s);
     bool missed = beat->m.member_epoch != m->epoch; // the last answer did not arrive
     bool changed = move_on(m);
     response *out = respond(q, &beat->m, m->epoch);
@@ -257,10 +256,11 @@ void sg_heartbeat(struct groups *gs, struct coord_req *q)
         remove_member(m);
         respond(q, in, LEAVE_EPOCH);
     } else {
+        int32_t old_epoch = s->epoch;
         m = take_news(s, m, q, in);
         if (!m)
             return;
-        stay(m, q, beat);
+        stay(m, q, beat, old_epoch);
     }
     coord_answer(gs->x, q);
 }

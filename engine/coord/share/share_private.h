@@ -94,8 +94,10 @@ void sg_tombstones(struct groups *gs, struct group *g);
 
 // ---- work.c ----------------------------------------------------------------------------------------------------------
 bool sg_busy(const struct sg *s);
-// Whether all partitions of these topics have state. If not, and `may`, q->work may be set.
-bool sg_initialize(struct sg *s, struct coord_req *q, const struct kp_str *names, uint32_t n, bool may);
+// Whether all partitions of these topics have state. If not, and `may`, q->work may be set. `old_epoch` is the group's when the
+// request began.
+bool sg_initialize(struct sg *s, struct coord_req *q, const struct kp_str *names, uint32_t n, bool may,
+                   int32_t old_epoch);
 void sg_image(struct groups *gs, struct group *g); // forgets deleted topics
 
 #endif

@@ -95,11 +95,14 @@ bool sg_busy(const struct sg *s)
     return s->work_epoch && s->gs->x->now_ns < s->work_until;
 }
 
-static struct share_work *give_out(struct sg *s, struct coord_req *q, struct cg_parts parts)
+// An epoch that this request has raised already was no other work's.
+static struct share_work *give_out(struct sg *s, struct coord_req *q, struct cg_parts parts,
+                                   int32_t old_epoch)
 {
     struct share_work *w = req_zalloc(q, sizeof(*w));
     int64_t patience_ms = cfg_int(groups_config(s->gs->env), CFG_GROUP_SHARE_INITIALIZE_RETRY_INTERVAL_MS);
-    sg_bump(s);
+    if (s->epoch == old_epoch)
+        sg_bump(s);
     sg_emit_partitions(s);
     s->work_until = s->gs->x->now_ns + (uint64_t)patience_ms * 1000000;
     w->epoch = s->work_epoch = s->epoch;
@@ -110,19 +113,21 @@ static struct share_work *give_out(struct sg *s, struct coord_req *q, struct cg_
 
 // A topic is initialized as a whole, so a partition that is missing beside others was added since. It begins at 0 whatever
 // share.auto.offset.reset says: else records written before the group noticed it would be skipped.
-static struct share_work *give_out_starts(struct sg *s, struct coord_req *q, struct cg_parts parts)
+static struct share_work *give_out_starts(struct sg *s, struct coord_req *q, struct cg_parts parts,
+                                          int32_t old_epoch)
 {
     struct cg_parts in_use = topics_of(s, s->initialized);
     add(s, &s->initializing, parts);
     drop_topics(s, &s->deleting, topics_of(s, parts));
-    struct share_work *w = give_out(s, q, parts);
+    struct share_work *w = give_out(s, q, parts, old_epoch);
     w->starts = must_array(req_arena(q), parts.n, sizeof(*w->starts));
     for (uint32_t i = 0; i < parts.n; i++)
         w->starts[i] = cg_parts_find(&in_use, &parts.v[i].topic, 0) ? 0 : -1;
     return w;
 }
 
-bool sg_initialize(struct sg *s, struct coord_req *q, const struct kp_str *names, uint32_t n, bool may)
+bool sg_initialize(struct sg *s, struct coord_req *q, const struct kp_str *names, uint32_t n, bool may,
+                   int32_t old_epoch)
 {
     const struct groups_env *env = s->gs->env;
     struct cg_parts topics = room_for(s, n);
@@ -135,7 +140,7 @@ bool sg_initialize(struct sg *s, struct coord_req *q, const struct kp_str *names
     if (!parts.n || !may || sg_busy(s))
         return !parts.n;
     if (fits(s, topics))
-        give_out_starts(s, q, parts)->kind = SHARE_BEGIN;
+        give_out_starts(s, q, parts, old_epoch)->kind = SHARE_BEGIN;
     else
         SL_LOG_EVERY(
             10000, SL_WARN, "coord",
@@ -164,7 +169,8 @@ void sg_alter_offsets(struct groups *gs, struct coord_req *q)
         req_fail(gs, q, KERR_INVALID_REQUEST, "The list of partitions is too large for message.max.bytes.");
         return;
     }
-    struct share_work *w = give_out_starts(s, q, both(sg_scratch(s), in->parts, missing(s, topics)));
+    struct share_work *w =
+        give_out_starts(s, q, both(sg_scratch(s), in->parts, missing(s, topics)), s->epoch);
     w->kind = SHARE_RESET;
     for (uint32_t i = 0; i < in->parts.n; i++)
         w->starts[cg_parts_find(&w->parts, &in->parts.v[i].topic, in->parts.v[i].partition) - w->parts.v] =
@@ -184,7 +190,7 @@ void sg_delete(struct groups *gs, struct coord_req *q)
     drop_topics(s, &s->initializing, topics);
     drop_topics(s, &s->initialized, topics);
     add(s, &s->deleting, topics);
-    give_out(s, q, missing(s, topics))->kind = whole ? SHARE_DELETE_GROUP : SHARE_DELETE;
+    give_out(s, q, missing(s, topics), s->epoch)->kind = whole ? SHARE_DELETE_GROUP : SHARE_DELETE;
     coord_answer(gs->x, q);
 }
 
@@ -199,7 +205,7 @@ static int16_t finish(struct sg *s, const struct share_work *w)
         drop_topics(s, &s->initializing, topics_of(s, w->parts));
         add(s, &s->initialized, w->parts);
         s->target_ms = 0;
-        if (s->target_epoch >= s->epoch) // the work took so long that a target was made without it
+        if (s->target_epoch >= s->epoch) // a target was made without these partitions
             sg_bump(s);
     } else {
         drop_topics(s, &s->deleting, topics_of(s, w->parts));

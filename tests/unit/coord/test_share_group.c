@@ -14,12 +14,22 @@ static bool by_id(struct reactor *r, const struct sl_uuid *id, struct coord_topi
     return t_by_name(r, "jobs", 4, out) && sl_uuid_eq(id, &out->id);
 }
 
-static int set_up(void **state)
+static int set_up_with(void **state, const char *interval_ms)
 {
-    struct t_group *t = *state = t_new_with("group.share.assignment.interval.ms", "0");
+    struct t_group *t = *state = t_new_with("group.share.assignment.interval.ms", interval_ms);
     t->topics.version = version;
     t->topics.by_id = by_id;
     return 0;
+}
+
+static int set_up(void **state)
+{
+    return set_up_with(state, "0");
+}
+
+static int set_up_with_interval(void **state)
+{
+    return set_up_with(state, "1000");
 }
 
 static int tear_down(void **state)
@@ -84,6 +94,28 @@ static void added_partitions_begin_at_zero(void **state)
     assert_int_equal(partitions_of(beat(t, "a", 0)), 6);
 }
 
+// The epoch with which a member gets the partitions of its topic, after that has grown to so many.
+static int32_t epoch_with(struct t_group *t, int32_t partitions)
+{
+    t->topic_parts = partitions;
+    assert_int_equal(report(t, beat(t, "a", 0)->work), 0);
+    const struct coord_req *q = beat(t, "a", 0);
+    assert_int_equal(partitions_of(q), partitions);
+    return ((const struct kp_share_group_heartbeat_response *)q->out)->member_epoch;
+}
+
+// As in Kafka, new state raises the epoch a second time only if a target was made without it.
+static void new_partitions_share_an_epoch_while_the_target_waits(void **state)
+{
+    struct t_group *t = *state;
+    assert_int_equal(epoch_with(t, 4), 3);
+    assert_int_equal(epoch_with(t, 5), 4);
+    t_pass(t, 1000);
+    assert_int_equal(epoch_with(t, 6), 6);
+    t_restart(t);
+    assert_int_equal(epoch_with(t, 7), 7);
+}
+
 static void a_silent_member_goes_and_an_empty_group_stays(void **state)
 {
     struct t_group *t = *state;
@@ -146,6 +178,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(nothing_is_assigned_before_it_has_state),
         TEST(added_partitions_begin_at_zero),
+        cmocka_unit_test_setup_teardown(new_partitions_share_an_epoch_while_the_target_waits,
+                                        set_up_with_interval, tear_down),
         TEST(a_silent_member_goes_and_an_empty_group_stays),
         TEST(a_deletion_is_finished_after_a_restart_and_yields_to_a_member),
         TEST(a_deleted_topic_is_forgotten),
