@@ -54,8 +54,26 @@ def java(ctx, apis, broker):
         args = ["--bootstrap-server", broker.bootstrap, "--describe", "--group", "java"]
         shown = driver.call("tool", **{"class": "org.apache.kafka.tools.consumer.group.ShareGroupCommand", "args": args})["text"]
         same(["0", "0"], [row.split()[-1] for row in shown.splitlines() if row.startswith("java")], f"lags in {shown}")
-        for c in driver.call("share_checks", bootstrap=broker.bootstrap, timeout=400)["checks"]:
+        for c in driver.call("share_checks", bootstrap=broker.bootstrap, ours=not ctx.upstream, timeout=400)["checks"]:
             ctx.results.run(f"share-groups/java/{c['name']}", lambda c=c: check(c["ok"], c.get("error")))
+        ctx.results.run("share-groups/java/accept-after-restart", lambda: accept_after_restart(apis, broker, driver), ctx.logs)
+
+
+def accept_after_restart(apis, broker, driver):
+    """A lock ends with the broker, so the acknowledgement fails and the record comes again.
+
+    Java makes up UnknownServerException for an acknowledgement that it does not send, because it still waits to reconnect.
+    """
+    members = {"reconnected": (0, "NetworkException"), "backing-off": (600_000, "UnknownServerException")}
+    for name, (backoff, _) in members.items():
+        share.prepare(broker, name, 1)
+        send(broker, name, [b"job"])
+        driver.call("share_hold", bootstrap=broker.bootstrap, group=name, backoff=backoff)
+    broker.stop()
+    broker.start()
+    for name, (_, error) in members.items():
+        same(error, driver.call("share_accept_held", group=name)["result"], f"the acknowledgement of {name}")
+        same([0], list(share.Member(apis, broker, name).take()), f"offsets of {name}")
 
 
 def other_client(ctx, apis, broker, name, kind):

@@ -84,6 +84,8 @@ public final class Driver {
             case "web_ui" -> WebUi.run(cmd, reply);
             case "count" -> TxnCount.run(cmd, reply);
             case "share" -> ShareChecks.member(cmd, reply);
+            case "share_hold" -> ShareChecks.hold(cmd);
+            case "share_accept_held" -> ShareChecks.acceptHeld(cmd, reply);
             case "share_checks" -> ShareChecks.run(cmd, reply);
             case "life" -> LifeChecks.run(cmd, reply);
             case "moves" -> MoveChecks.run(cmd, reply);

@@ -34,6 +34,7 @@ import org.apache.kafka.common.serialization.StringSerializer;
 
 final class ShareChecks extends Checks {
     private static final String[] EXPLICIT = {"share.acknowledgement.mode", "explicit"};
+    private static final Map<String, KafkaShareConsumer<String, String>> HOLDERS = new HashMap<>(); // by group
 
     private final String bootstrap;
     private Admin admin;
@@ -55,6 +56,22 @@ final class ShareChecks extends Checks {
         }
     }
 
+    /** A member takes one record, and sends no further fetch. It waits "backoff" ms before it connects again. */
+    static void hold(JsonNode cmd) {
+        String group = cmd.get("group").asText(), backoff = cmd.get("backoff").asText();
+        var c = new ShareChecks(cmd, null).consumerOf(group, group, "share.acquire.mode", "record_limit",
+            "metadata.recovery.strategy", "none", "reconnect.backoff.ms", backoff, "reconnect.backoff.max.ms", backoff);
+        HOLDERS.put(group, c);
+        same(1, c.poll(Duration.ofSeconds(60)).count(), "records");
+    }
+
+    /** That member accepts its record, and leaves. */
+    static void acceptHeld(JsonNode cmd, ObjectNode reply) {
+        var c = HOLDERS.remove(cmd.get("group").asText());
+        reply.put("result", c.commitSync().values().iterator().next().map(e -> e.getClass().getSimpleName()).orElse("accepted"));
+        c.close(Duration.ZERO);
+    }
+
     static void run(JsonNode cmd, ObjectNode reply) {
         ShareChecks c = new ShareChecks(cmd, reply.putArray("checks"));
         try (Admin admin = Admin.create(c.settings()); var producer = c.producer("enable.idempotence", "false")) {
@@ -68,6 +85,10 @@ final class ShareChecks extends Checks {
             c.with("by-duration", c::byDuration, "share.auto.offset.reset", "by_duration:PT1H");
             c.with("read-committed", () -> c.transactions("b", "d"), "share.isolation.level", "read_committed");
             c.with("read-uncommitted", () -> c.transactions("a", "b", "c", "d"));
+            if (cmd.path("ours").asBoolean()) {
+                c.with("isolation-changed", c::isolationChanged, "share.isolation.level", "read_committed");
+                c.with("poll-over-marker", c::pollOverMarker);
+            }
             c.with("administration", c::administration);
         }
     }
@@ -75,13 +96,16 @@ final class ShareChecks extends Checks {
     private void with(String check, Check body, String... groupSettings) {
         name = check;
         check(check, () -> {
-            Map<String, Object> all = put(new HashMap<>(Map.of("share.auto.offset.reset", "earliest")), groupSettings);
-            List<AlterConfigOp> ops = new ArrayList<>();
-            all.forEach((k, v) -> ops.add(new AlterConfigOp(new ConfigEntry(k, (String) v), AlterConfigOp.OpType.SET)));
-            admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.GROUP, name), ops)).all().get();
+            configure(put(new HashMap<>(Map.of("share.auto.offset.reset", "earliest")), groupSettings));
             admin.createTopics(List.of(new NewTopic(name, 1, (short) 1))).all().get();
             body.run();
         });
+    }
+
+    private void configure(Map<String, Object> groupSettings) throws Exception {
+        List<AlterConfigOp> ops = new ArrayList<>();
+        groupSettings.forEach((k, v) -> ops.add(new AlterConfigOp(new ConfigEntry(k, (String) v), AlterConfigOp.OpType.SET)));
+        admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.GROUP, name), ops)).all().get();
     }
 
     private static Map<String, Object> put(Map<String, Object> to, String... pairs) {
@@ -222,17 +246,55 @@ final class ShareChecks extends Checks {
         try (var p = producer("transactional.id", name); var c = consumer()) {
             p.initTransactions();
             for (String v : List.of("a", "b", "c", "d")) {
-                p.beginTransaction();
-                p.send(new ProducerRecord<>(name, v));
-                p.flush();
-                if (v.equals("a") || v.equals("c")) {
-                    p.abortTransaction();
-                } else {
-                    p.commitTransaction();
-                }
+                transact(p, v, v.equals("b") || v.equals("d"));
             }
             expect(c, 1, visible);
             commit(c);
+        }
+    }
+
+    private void transact(KafkaProducer<String, String> p, String value, boolean commits) {
+        p.beginTransaction();
+        p.send(new ProducerRecord<>(name, value));
+        p.flush();
+        if (commits) {
+            p.commitTransaction();
+        } else {
+            p.abortTransaction();
+        }
+    }
+
+    // What read_committed has skipped stays skipped, although it lies after a record that is delivered again. Kafka delivers it here.
+    private void isolationChanged() throws Exception {
+        try (var p = producer("transactional.id", name)) {
+            p.initTransactions();
+            try (var holder = consumer("share.acquire.mode", "record_limit", EXPLICIT[0], EXPLICIT[1])) {
+                transact(p, "held", true);
+                delivered(holder.poll(Duration.ofSeconds(60)).records(new TopicPartition(name, 0)), 1, "held");
+                transact(p, "skipped", false);
+                transact(p, "accepted", true);
+                try (var other = consumer()) {
+                    expect(other, 1, "accepted");
+                    commit(other);
+                }
+                configure(Map.of("share.isolation.level", "read_uncommitted"));
+            }
+            transact(p, "aborted", false);
+            try (var c = consumer()) {
+                same(List.of("held", "aborted"), take(c, 2, null).stream().map(ConsumerRecord::value).toList(), "records");
+            }
+        }
+    }
+
+    // Kafka hands a marker to the member, and Java's poll then waits for its whole timeout although the next record is there.
+    private void pollOverMarker() {
+        try (var p = producer("transactional.id", name); var c = consumer("share.acquire.mode", "record_limit", "max.poll.records", "1")) {
+            p.initTransactions();
+            transact(p, "a", true);
+            transact(p, "b", true);
+            for (String v : List.of("a", "b")) {
+                delivered(c.poll(Duration.ofSeconds(30)).records(new TopicPartition(name, 0)), 1, v);
+            }
         }
     }
 
