@@ -4,8 +4,6 @@
 #include "engine/meta/features.h"
 #include "engine/meta/node_flags.h"
 
-#include <string.h>
-
 static bool has_level(const struct meta_image *img)
 {
     return meta_feature_level(img, "metadata.version") >= MV_CORDONS;
@@ -50,34 +48,4 @@ bool cordons_need_level(const struct meta_image *img, const struct config *cfg)
         any |= is_usable(d);
     }
     return any;
-}
-
-// Takes the next entry off a list, without the spaces around it. It is empty at the end.
-static struct kp_str next_entry(const char **list)
-{
-    const char *p = *list + strspn(*list, ", \t");
-    size_t n = strcspn(p, ",");
-    *list = p + n;
-    while (n && strchr(" \t", p[n - 1]))
-        n--;
-    return (struct kp_str){p, (int32_t)n};
-}
-
-static bool has_entry(const char *list, struct kp_str wanted)
-{
-    for (struct kp_str e = next_entry(&list); e.n; e = next_entry(&list))
-        if (kp_str_eq(e, wanted))
-            return true;
-    return false;
-}
-
-bool cordons_are_verifiable(const struct meta_image *img, const char *broker, const char *value)
-{
-    const char *stored = meta_resource_config(meta_find_resource(img, META_RES_BROKER, broker), CORDONS_KEY);
-    if (!strcmp(value, "*") && has_level(img))
-        return true;
-    for (struct kp_str e = next_entry(&value); e.n; e = next_entry(&value))
-        if (!stored || !has_entry(stored, e))
-            return false;
-    return true;
 }

@@ -17,7 +17,5 @@ uint32_t cordons_reported(const struct meta_image *img);
 bool cordons_are_registered(const struct meta_image *img);
 // Whether `cfg` cordons all of this broker's directories, and the controller cannot learn of it.
 bool cordons_need_level(const struct meta_image *img, const struct config *cfg);
-// Whether a controller, which does not know the paths of another broker, can tell that this value works there.
-bool cordons_are_verifiable(const struct meta_image *img, const char *broker, const char *value);
 
 #endif

@@ -1,7 +1,6 @@
 // See alter_configs.h.
 #include "net/api/alter_configs.h"
 
-#include "engine/meta/cordons.h"
 #include "net/cluster/cluster.h"
 #include "net/auth/audit.h"
 #include "net/renew.h"
@@ -131,27 +130,6 @@ static bool item_sound(struct alter_item *it)
     return ok;
 }
 
-// Only a broker knows its paths, and it checks them before it forwards a request. A mistyped one would cordon nothing.
-static bool cordons_are_checked(struct req *r, struct alter_item *it)
-{
-    const struct meta_image *img = net_image(r->net);
-    if (it->type != META_RES_BROKER || !it->name.n || r->envelope || !r->conn->listener->controller)
-        return true;
-    const char *name = api_cstr(r, it->name);
-    long id = strtol(name, NULL, 10);
-    if (id == img->node_id || id != (int32_t)id || !meta_find_broker(img, (int32_t)id))
-        return true;
-    for (const struct meta_alter_entry *e = it->entries; e < it->entries + it->entries_n; e++)
-        if ((e->op == META_SET || e->op == META_APPEND) && e->value && !strcmp(e->key, CORDONS_KEY) &&
-            !cordons_are_verifiable(img, name, e->value))
-            refuse(it, KERR_INVALID_CONFIG,
-                   api_text(r,
-                            "A controller cannot check new entries of " CORDONS_KEY
-                            ". Send the change to broker %ld, with --bootstrap-server.",
-                            id));
-    return !it->error;
-}
-
 static void mark_repeated(struct req *r, struct alter_state *st)
 {
     struct api_set seen;
@@ -277,8 +255,6 @@ void alter_go(struct req *r, struct alter_state *st, bool incremental, bool vali
             alter_logger(r, it, validate_only);
             continue;
         }
-        if (!cordons_are_checked(r, it))
-            continue;
         struct meta_alter_resource change = resource_of(r, it);
         if (renew_concerns(r->net, &change)) {
             st->stores = it;

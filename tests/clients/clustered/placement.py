@@ -1,5 +1,7 @@
 """Where new replicas go: cordons, and the directory that was requested for a replica before it existed."""
 
+import itertools
+
 from cases.cli import Cli
 from cases.dir_moves import partitions_in
 from lib import batch
@@ -9,7 +11,7 @@ from lib.results import check, same
 from clustered.levels import feature_record
 
 KEY = "cordoned.log.dirs"
-UNKNOWN_TOPIC_OR_PARTITION, REPLICA_NOT_AVAILABLE, INVALID_CONFIG = 3, 9, 40
+UNKNOWN_TOPIC_OR_PARTITION, REPLICA_NOT_AVAILABLE, INVALID_CONFIG, INVALID_REQUEST = 3, 9, 40, 42
 SET, DELETE, APPEND, SUBTRACT = range(4)
 KAFKA_4_2, KAFKA_4_3 = 29, 30
 RARE_HEARTBEATS = {"broker.heartbeat.interval.ms": 100_000, "broker.session.timeout.ms": 400_000}
@@ -40,7 +42,7 @@ def request_directory(node, topic, partitions, directory):
 
 
 def cordon_at_once(ctx):
-    """A cordon, and its end, work when the broker responds. A controller accepts only what it can verify."""
+    """A cordon, and its end, work when the broker responds. One that is sent to a controller works a moment later."""
     c = Cluster(ctx, RARE_HEARTBEATS)
     controller, a, b = c.add(CONTROLLER), c.add(BROKER), c.add(BROKER)
     first, second = with_two_directories(a)
@@ -48,9 +50,11 @@ def cordon_at_once(ctx):
     for i, (value, wanted) in enumerate([(f"{first},{second}", {b.id}), (first, {a.id, b.id}), ("*", {b.id}), ("", {a.id, b.id})]):
         same(0, cordon(a, value), f"error of {value!r}")
         same(wanted, holders(c, f"topic-{i}"), f"brokers with {KEY}={value}")
-    for operation in (SET, APPEND):
-        same(INVALID_CONFIG, cordon(a, "/mistyped", operation, controller), "error of a new path at the controller")
-    same(0, cordon(a, f"{first},{second}"), "error at the broker")
+    same(INVALID_REQUEST, cordon(a, "/mistyped"), "error of an unknown path")
+    for value, operation in [(first, SET), (second, APPEND)]:
+        same(0, cordon(a, value, operation, controller), "error of a new path at the controller")
+    names = (f"later-{i}" for i in itertools.count())
+    c.until(lambda: holders(c, next(names)) == {b.id}, "the cordon that the controller took to work")
     a.stop()
     for value, operation in [(f"{second}, {first}", SET), (first, SET), (first, SUBTRACT), ("*", SET), ("", SET), (None, DELETE)]:
         same(0, cordon(a, value, operation, controller), f"error of {value!r} at the controller")
@@ -67,8 +71,8 @@ def cordon_at_old_level(ctx):
     (controller.data / "meta.properties").write_text(f"version=1\nnode.id=1\ncluster.id={CLUSTER_ID}\n")
     (controller.data / "bootstrap.checkpoint").write_bytes(batch.encode([feature_record("metadata.version", KAFKA_4_2)]))
     c.start()
-    for value, through in [("*", None), (f"{first},{second}", None), ("*", controller)]:
-        same(INVALID_CONFIG, cordon(a, value, controller=through), f"error of {value}")
+    for value in ("*", f"{first},{second}"):
+        same(INVALID_CONFIG, cordon(a, value), f"error of {value}")
     check("needs metadata.version" in b.said(), "no warning of the cordon in the file")
     check("needs metadata.version" in Cli(ctx, c.bootstrap).text("doctor"), "doctor does not show it")
     c.create("before", 2, [a])
