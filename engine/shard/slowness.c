@@ -23,8 +23,8 @@ static const uint64_t STRAIN_NS = 5 * SECOND, USUAL_NS = 300 * SECOND;
 static const uint64_t PROBATION_MIN_NS = 2 * SECOND, PROBATION_MAX_NS = 30 * SECOND;
 enum { PROBATION_TIMES = 2 };
 // A light load shows little of the slow time, so a follower would leave and rejoin the ISR every few writes. It flaps after so many
-// probations, until it has so many fast samples. A slow one undoes only a few of those, or jitter would keep it out for good.
-enum { FLAPPING_PROBATIONS = 5, RECOVERY_SAMPLES = 32, SLOW_SAMPLE_WEIGHT = 3 };
+// probations, until so many fast samples follow the last two slow ones in a row. A hiccup or jitter hits single samples.
+enum { FLAPPING_PROBATIONS = 5, RECOVERY_SAMPLES = 32 };
 
 // ---- bounds -----------------------------------------------------------------------------------------------------------------
 static bool has_history(const struct slowness *a)
@@ -205,11 +205,9 @@ void slowness_check(struct slowness *a, uint64_t now)
     a->counted_at = now;
     uint64_t stalled = SL_MIN(excess_over(a, &STALLED, reference, now), beyond),
              earlier = lasted - SL_MIN(lasted, now - a->since);
-    bool is_outlier =
-        silent || lasted >= OUTLIER_SLOW_NS || (stalled && stalled + earlier / 3 >= OUTLIER_STALLED_NS);
-    if (is_outlier) // not on suspicion, which each renewal of a probation raises
-        a->fast_samples = 0;
-    if (is_outlier || now < a->suspect_until || (flaps(a) && slowness_on_probation(a, now)))
+    if (silent || now < a->suspect_until || lasted >= OUTLIER_SLOW_NS ||
+        (flaps(a) && slowness_on_probation(a, now)) ||
+        (stalled && stalled + earlier / 3 >= OUTLIER_STALLED_NS))
         slowness_declare(a, now);
 }
 
@@ -230,10 +228,12 @@ void slowness_end(struct slowness *a, uint64_t now)
         return;
     a->last = time;
     a->sampled_at = now;
-    if (a->counted_at == now)
-        a->fast_samples -= SL_MIN(a->fast_samples, (uint64_t)SLOW_SAMPLE_WEIGHT);
-    else if (++a->fast_samples >= RECOVERY_SAMPLES)
+    bool slow = a->counted_at == now;
+    if (slow && a->last_was_slow)
+        a->owed_samples = RECOVERY_SAMPLES;
+    if (!slow && (!a->owed_samples || !--a->owed_samples))
         a->probations = 0;
+    a->last_was_slow = slow;
     if (slowness_on_probation(a, now)) { // it was alone in that
         a->strain = 0;
         return;

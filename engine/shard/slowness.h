@@ -48,7 +48,8 @@ struct slowness {
     enum slowness_state entered; // by the last event; slowness_state adds what time has done since
     uint64_t slow_since, slow_at,
         probation_until;   // of the latest verdict; 0: none
-    uint64_t fast_samples; // since it was last found an outlier, less a few for each slow one
+    uint64_t owed_samples; // fast ones that would show a recovery
+    bool last_was_slow;
     uint64_t probations; // of a follower, which began with too few fast samples in between to show a recovery
 };
 

@@ -204,12 +204,29 @@ static void a_flapping_follower_stays_out(void **state)
         for (int i = 0; i < 3; i++)
             slowness_end(&all[i], now);
         for (int stall = 1; stall <= 10; stall++) {
+            write_once(50, 0);
             write_once(400, 4000);
             assert_int_equal(slowness_on_probation(judged, now), stall >= 5 && fast < 32);
             for (int i = 0; i < fast; i++)
                 write_once(1, 100);
         }
         assert_false(slowness_on_probation(judged, now + 26000 * MS));
+    }
+}
+
+// A pause of a second, four times a minute, under a light load.
+static void recurring_hiccups_are_no_flapping(void **state)
+{
+    for (uint64_t writes = 1; writes <= 40; writes++) {
+        begin_healthy(3);
+        for (int i = 0; i < 3; i++)
+            slowness_end(&all[i], now);
+        for (int stall = 0; stall < 10; stall++) {
+            write_once(1000, 2100);
+            assert_false(slowness_on_probation(judged, now));
+            for (uint64_t i = 0; i < writes; i++)
+                write_once(1, 12000 / writes);
+        }
     }
 }
 
@@ -276,6 +293,7 @@ int main(void)
         cmocka_unit_test(a_tolerated_delay_is_not_slowness),
         cmocka_unit_test(hiccups_do_not_add_up),
         cmocka_unit_test(a_flapping_follower_stays_out),
+        cmocka_unit_test(recurring_hiccups_are_no_flapping),
         cmocka_unit_test(jitter_ends_flapping),
         cmocka_unit_test(a_silent_follower_is_always_found),
         cmocka_unit_test(a_silent_suspect_is_not_awaited_again),
