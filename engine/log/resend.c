@@ -142,12 +142,14 @@ static int search_segment(struct search *x, struct segment *s)
 }
 
 // RESEND_FOUND says only that *original has the same sequences.
-static int locate(struct log *l, const struct resent_batch *resent, struct producer_duplicate *original)
+static int locate(struct log *l, struct resent_batch *resent, struct producer_duplicate *original)
 {
     struct search x = {.l = l, .resent = &resent->info, .original = original, .before = resent->before};
     int rc = 0;
+    x.before = resent->so_far.before ? resent->so_far.before : x.before;
+    x.gap = resent->so_far.gap;
     // Segments that are read only because a snapshot is missing do not count, so the last five batches are always reached.
-    for (uint32_t n = 0; !rc && !x.over && x.before > 0; n += x.nearer) {
+    for (uint32_t n = resent->so_far.segments, read = 0; !rc && !x.over && x.before > 0; n += x.nearer) {
         struct segment *s = log_segment_for(l, x.before - 1, NULL);
         if (!s) { // deleted, but the snapshot of the log's first segment may tell of it
             rc = follow_snapshot(&x);
@@ -156,6 +158,12 @@ static int locate(struct log *l, const struct resent_batch *resent, struct produ
         if (n == RESEND_SEGMENTS_MAX) {
             rc = x.gap ? 0 : RESEND_TOO_FAR;
             break;
+        }
+        if (read++ == RESEND_SEGMENTS_MAX) {
+            resent->so_far.before = x.before;
+            resent->so_far.segments = n;
+            resent->so_far.gap = x.gap;
+            return RESEND_UNFINISHED;
         }
         rc = search_segment(&x, s);
     }
@@ -257,7 +265,7 @@ static int verify(struct log *l, const struct resent_batch *resent, int64_t base
     return rc;
 }
 
-int log_find_resent(struct log *l, const struct resent_batch *resent, struct producer_duplicate *original)
+int log_find_resent(struct log *l, struct resent_batch *resent, struct producer_duplicate *original)
 {
     if (!gate_enter(&l->gate))
         return -ECANCELED;

@@ -24,6 +24,7 @@ enum resend_result {
     // Later sequences were accepted, and where it would lie records were compacted or deleted.
     // original->last_offset is an upper bound of its offsets.
     RESEND_UNPLACED,
+    RESEND_UNFINISHED, // it has read RESEND_SEGMENTS_MAX segments; another call goes on from there
 };
 
 struct resent_batch {
@@ -31,10 +32,15 @@ struct resent_batch {
     struct batch_info info;
     int64_t before;      // the base offset of a later batch of the same producer and epoch
     uint64_t memory_max; // bytes for the comparison; 0: any
+    struct {
+        int64_t before;
+        uint32_t segments;
+        bool gap;
+    } so_far; // zeros at first; RESEND_UNFINISHED sets it
 };
 
 // Fiber of the log's shard; the caller keeps truncations away meanwhile. Returns an enum resend_result; -ECANCELED when the log closes,
 // a truncation waits or the shard stops; another -errno.
-int log_find_resent(struct log *l, const struct resent_batch *resent, struct producer_duplicate *original);
+int log_find_resent(struct log *l, struct resent_batch *resent, struct producer_duplicate *original);
 
 #endif

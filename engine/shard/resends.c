@@ -86,11 +86,14 @@ static int16_t error_of(const struct resend *x, int result, const struct produce
     }
 }
 
-static void search(const struct resend *x)
+// False: it is unfinished.
+static bool search(struct resend *x)
 {
     struct part *p = x->part;
     struct producer_duplicate original = {0};
     int result = refusal(x) ? -ECANCELED : log_find_resent(p->log, &x->batch, &original);
+    if (result == RESEND_UNFINISHED)
+        return false;
     int16_t error = refusal(x);
     if (!error)
         error = error_of(x, result, &original);
@@ -100,6 +103,7 @@ static void search(const struct resend *x)
         append_finish(p->s, x->ap, error, NULL);
     else
         append_unsure(p->s, x->ap, error);
+    return true;
 }
 
 static void searcher(void *arg)
@@ -107,7 +111,10 @@ static void searcher(void *arg)
     struct shard *s = arg;
     for (struct list_node *n; (n = list_pop_front(&s->resends));) {
         struct resend *x = list_entry(n, struct resend, node);
-        search(x);
+        if (!search(x)) { // a log without snapshots must not hold up the searches of others
+            list_push_back(&s->resends, &x->node);
+            continue;
+        }
         part_read_ends(x->part);
         free(x);
     }

@@ -15,30 +15,45 @@ static struct variant {
     bool own_key;          // of each batch's last record, which compaction then keeps
 } variant;
 
-// Usually all records have the same key, so compaction leaves the newest only.
-static struct shard_append_part send_as(struct broker *b, int64_t pid, int32_t sequence, uint32_t records)
-{
-    struct batch_builder bb = {.limit = 0};
-    struct batch_options o = BATCH_OPTIONS_DEFAULT;
+struct sent {
+    struct batch_builder bb;
     struct t_append x;
+};
+
+// Usually all records have the same key, so compaction leaves the newest only.
+static void start_as(struct broker *b, struct sent *s, int64_t pid, int32_t sequence, uint32_t records)
+{
+    struct batch_options o = BATCH_OPTIONS_DEFAULT;
+    s->bb = (struct batch_builder){.limit = 0};
     const uint8_t *out;
     size_t n;
     for (uint32_t i = 0; i < records; i++) {
         bool own = pid && variant.own_key && i == records - 1, other = pid && variant.other_values >> i & 1;
         struct record_bytes key =
             own ? record_bytes_make(&sequence, sizeof(sequence)) : record_bytes_text("key");
-        assert_int_equal(batch_builder_append(&bb, 1000 + i * variant.step_ms, key,
+        assert_int_equal(batch_builder_append(&s->bb, 1000 + i * variant.step_ms, key,
                                               record_bytes_text(other ? "other" : "value"), NULL, 0),
                          0);
     }
     if (pid)
         o = (struct batch_options){.producer_id = pid, .base_sequence = sequence, .leader_epoch = -1};
-    assert_int_equal(batch_builder_finish(&bb, &o, NULL, &out, &n), 0);
-    t_append_start(b, &x, 0, 0, bb.buf, (uint32_t)n, records, -1);
-    x.call.f = fiber_current();
-    fiber_park_until(&x.call.done);
-    batch_builder_destroy(&bb);
-    return x.part;
+    assert_int_equal(batch_builder_finish(&s->bb, &o, NULL, &out, &n), 0);
+    t_append_start(b, &s->x, 0, 0, s->bb.buf, (uint32_t)n, records, -1);
+    s->x.call.f = fiber_current();
+}
+
+static struct shard_append_part await_sent(struct sent *s)
+{
+    fiber_park_until(&s->x.call.done);
+    batch_builder_destroy(&s->bb);
+    return s->x.part;
+}
+
+static struct shard_append_part send_as(struct broker *b, int64_t pid, int32_t sequence, uint32_t records)
+{
+    struct sent s;
+    start_as(b, &s, pid, sequence, records);
+    return await_sent(&s);
 }
 
 static struct shard_append_part send_batch(struct broker *b, int32_t i)
@@ -351,6 +366,31 @@ static void five_without_snapshots(struct broker *b)
 }
 T_SIM(five_without_snapshots, 12)
 
+static void near_behind_far(struct broker *b)
+{
+    enum { SEARCHERS = 4, FAR = BATCHES - 5, NEAR = BATCHES - 2 };
+    struct sent far[SEARCHERS];
+    for (int i = 0; i < SEARCHERS; i++)
+        start_as(b, &far[i], PID, FAR * RECORDS, RECORDS);
+    expect_originals(b, NEAR, NEAR + 1);
+    for (int i = 0; i < SEARCHERS; i++)
+        assert_false(far[i].x.call.done);
+    for (int i = 0; i < SEARCHERS; i++)
+        assert_int_equal(await_sent(&far[i]).base_offset, offsets[FAR]);
+}
+
+static void long_searches_give_way(struct broker *b)
+{
+    filler = 160;
+    t_boot_ok(b);
+    t_run(b, write_all);
+    restart(b);
+    t_run(b, remove_snapshots);
+    t_run(b, near_behind_far);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(long_searches_give_way, 13)
+
 // A leader whose log lacks some batches lists those around them, as one does that has rebuilt its state from a compacted log.
 static void follow_with_a_gap(struct broker *b)
 {
@@ -427,6 +467,7 @@ int main(void)
         cmocka_unit_test(times_and_codecs_may_differ),
         T_SIM_ENTRY(beyond_eight_segments),
         T_SIM_ENTRY(five_without_snapshots),
+        T_SIM_ENTRY(long_searches_give_way),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
