@@ -102,22 +102,23 @@ static void table_free(struct address **table)
     }
 }
 
-// host:count,host:count; the form was checked with the configuration.
+// host:count,host:count; the form was checked with the configuration. A host that fails leaves the others in force.
 static int parse_overrides(struct net_limits *l, const char *text, int flags, char *err, size_t cap)
 {
     char *copy = strdup(text), *save = NULL;
     int rc = copy ? 0 : -1;
-    for (char *item = copy ? strtok_r(copy, ",", &save) : NULL; item && !rc;
-         item = strtok_r(NULL, ",", &save)) {
+    for (char *item = copy ? strtok_r(copy, ",", &save) : NULL; item; item = strtok_r(NULL, ",", &save)) {
         char *colon = strrchr(item, ':'), *host = item + strspn(item, " [");
         SL_ASSERT(colon);
         int64_t max = strtoll(colon + 1, NULL, 10);
         *colon = 0;
         host[strcspn(host, " ]")] = 0;
-        rc = add_host(l, host, flags, max);
-        if (rc)
-            snprintf(err, cap, "max.connections.per.ip.overrides=%s: %s is no address%s", text, host,
-                     flags & AI_NUMERICHOST ? "" : " and no known host name");
+        if (!add_host(l, host, flags, max) || rc)
+            continue;
+        rc = -1;
+        snprintf(err, cap, "max.connections.per.ip.overrides=%s: %s is no address%s", text, host,
+                 flags & AI_NUMERICHOST ? "; a host name counts only in the configuration file"
+                                        : " and no known host name");
     }
     free(copy);
     return rc;

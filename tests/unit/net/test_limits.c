@@ -63,6 +63,19 @@ static void a_host_that_is_none_is_named(void **state)
     config_free(cfg);
 }
 
+static void a_name_in_a_change_leaves_the_addresses_in_force(void **state)
+{
+    struct config *cfg;
+    struct net_limits *l = limits_of(&cfg, (const char *const[]){NULL});
+    struct config *changed =
+        rig_config((const char *const[]){"max.connections.per.ip.overrides=a.invalid:5,10.0.0.1:1", NULL});
+    assert_int_equal(enter(l, changed, "10.0.0.1", 0), NET_ADMIT);
+    assert_int_equal(enter(l, changed, "10.0.0.1", 0), NET_REFUSE);
+    net_limits_destroy(l);
+    config_free(changed);
+    config_free(cfg);
+}
+
 static void the_rate_holds_back(void **state)
 {
     struct config *cfg;
@@ -335,6 +348,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_address_has_its_share),
         cmocka_unit_test(a_host_that_is_none_is_named),
+        cmocka_unit_test(a_name_in_a_change_leaves_the_addresses_in_force),
         cmocka_unit_test(the_rate_holds_back),
         cmocka_unit_test(descriptors_are_for_files_too),
         cmocka_unit_test(a_dynamic_key_lifts_the_limit_of_memory),
