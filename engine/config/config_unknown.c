@@ -224,7 +224,9 @@ static bool is_of_listeners(const char *key)
 static bool scope(struct config *c, const char *key, const char *base, enum cfg_key k, const char *text)
 {
     const char *name = key + strlen("listener.name."), *bare = config_skip_mechanism(base);
-    if (cfg_rows[k].spec.meaning != CFG_USED ||
+    /* A key such as ssl.keystore.type has no effect, but is described with the others of its store. */
+    bool is_described = cfg_rows[k].spec.meaning == CFG_ACCEPTED && has_prefix(bare, "ssl.");
+    if ((cfg_rows[k].spec.meaning != CFG_USED && !is_described) ||
         !(bare == base ? is_of_listeners(bare) : is_of_mechanisms(bare)))
         return false;
     char *listener = config_strndup(name, (size_t)(base - name) - 1),
@@ -256,7 +258,7 @@ static int listener_key(struct config *c, const struct cfg_setting *s, char *err
     config_value_clear(&v);
     if (!kept && cfg_rows[k].spec.meaning == CFG_USED && is_of_listeners(config_skip_mechanism(base)))
         return config_fail(err, err_len, "%s: must be without the mechanism, for the whole listener", s->key);
-    if (!kept)
+    if (!kept || cfg_rows[k].spec.meaning != CFG_USED)
         config_note(c, false, "%s has no effect here", s->key);
     return 0;
 }

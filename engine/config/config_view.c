@@ -1,6 +1,8 @@
 /* Keys as DescribeConfigs shows them: value, default, where it comes from, and what else could supply it. */
 #include "engine/config/config_private.h"
 
+#include "engine/config/topic_origin.h"
+
 #include <errno.h>
 #include <string.h>
 
@@ -32,8 +34,7 @@ static void drop_stand_ins(struct cfg_view *out, const char *name)
 }
 
 /* Layer by layer, the strongest first; what was set comes before every default. */
-static void add_broker_synonyms(const struct config *c, struct cfg_view *out, const enum cfg_key *keys,
-                                size_t count)
+static void add_layers(const struct config *c, struct cfg_view *out, const enum cfg_key *keys, size_t count)
 {
     for (int layer = CFG_LAYERS - 1; layer >= 0; layer--)
         for (size_t i = 0; i < count; i++)
@@ -50,6 +51,12 @@ static void add_broker_synonyms(const struct config *c, struct cfg_view *out, co
         if (s->fallback)
             add_synonym(out, s->name, s->fallback, CFG_ORIGIN_DEFAULT);
     }
+}
+
+static void add_broker_synonyms(const struct config *c, struct cfg_view *out, const enum cfg_key *keys,
+                                size_t count)
+{
+    add_layers(c, out, keys, count);
     if (count)
         drop_stand_ins(out, cfg_rows[keys[0]].spec.name);
 }
@@ -125,6 +132,25 @@ bool config_listener_view(const struct config *c, size_t i, struct cfg_view *out
     return true;
 }
 
+/* What a listener's key falls back to once its dynamic values are deleted, after the cluster's value for that listener. */
+static void add_inherited(const struct config *c, const char *name, enum cfg_key base, struct cfg_view *out)
+{
+    const struct config *file = c->below ? c->below : c;
+    const struct cfg_spec *spec = &cfg_rows[base].spec;
+    if (c->dynamic[CFG_LAYER_CLUSTER][base])
+        add_synonym(out, spec->name, c->dynamic[CFG_LAYER_CLUSTER][base], CFG_ORIGIN_CLUSTER);
+    for (size_t i = 0; i < file->scoped_count; i++) {
+        if (strcmp(file->scoped[i].name, name) == 0) {
+            add_synonym(out, name, file->scoped[i].text, CFG_ORIGIN_STATIC_BROKER);
+            break;
+        }
+    }
+    if (file->values[base].from != CFG_FROM_DEFAULT && file->values[base].text)
+        add_synonym(out, spec->name, file->values[base].text, CFG_ORIGIN_STATIC_BROKER);
+    if (spec->fallback)
+        add_synonym(out, spec->name, spec->fallback, CFG_ORIGIN_DEFAULT);
+}
+
 void config_layer_view(const struct config *c, const char *key, const char *broker, const char *cluster,
                        bool inherit, struct cfg_view *out)
 {
@@ -142,10 +168,12 @@ void config_layer_view(const struct config *c, const char *key, const char *brok
     out->internal = false;
     if (broker)
         add_synonym(out, key, broker, CFG_ORIGIN_BROKER);
+    if (broker && inherit && k >= 0 && c->dynamic[CFG_LAYER_BROKER][k])
+        add_synonym(out, cfg_rows[k].spec.name, c->dynamic[CFG_LAYER_BROKER][k], CFG_ORIGIN_BROKER);
     if (cluster)
         add_synonym(out, key, cluster, CFG_ORIGIN_CLUSTER);
-    if (inherit && k >= 0 && cfg_rows[k].spec.fallback)
-        add_synonym(out, cfg_rows[k].spec.name, cfg_rows[k].spec.fallback, CFG_ORIGIN_DEFAULT);
+    if (inherit && k >= 0)
+        add_inherited(c, key, (enum cfg_key)k, out);
     finish_origin(out);
 }
 
@@ -178,6 +206,19 @@ static int topic_config_text(enum topic_key key, const char *value, char *out, s
         memcpy(out, v.text, strlen(v.text) + 1);
     config_value_clear(&v);
     return rc;
+}
+
+enum cfg_origin topic_default_origin(const struct config *c, enum topic_key key)
+{
+    const struct topic_row *row = &topic_rows[key];
+    enum cfg_key keys[TOPIC_SYNONYMS_MAX] = {0};
+    for (size_t i = 0; i < row->synonyms.count; i++)
+        keys[i] = row->synonyms.at[i].key;
+    struct cfg_view v;
+    fill_spec(&v, &row->spec);
+    add_layers(c, &v, keys, row->synonyms.count);
+    finish_origin(&v);
+    return v.origin;
 }
 
 void topic_config_view(const struct config *c, enum topic_key key, const char *override, struct cfg_view *out)

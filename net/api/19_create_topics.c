@@ -7,6 +7,7 @@
 // topic's name are answered in request order.
 #include "net/api/common.h"
 
+#include "engine/config/topic_origin.h"
 #include "proto/gen/create_topics_request.h"
 #include "proto/gen/create_topics_response.h"
 
@@ -113,6 +114,8 @@ static void configs_fill(struct req *r, const struct meta_create_topic *c, out_t
                           override_of(c, topic_key_name((enum topic_key)k)), &v);
         if (v.internal)
             continue;
+        if (v.origin != CFG_ORIGIN_TOPIC)
+            v.origin = topic_default_origin(net_config(r->net), (enum topic_key)k);
         o->configs[o->configs_n++] = (out_config){.name = kp_str_of(v.name),
                                                   .value = v.sensitive ? KP_STR_NULL : api_copy(r, v.value),
                                                   .read_only = v.read_only,

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "engine/config/config_private.h"
+#include "engine/config/topic_origin.h"
 
 static char err[512];
 
@@ -50,6 +51,46 @@ static void test_overlay(void **state)
     topic_config_view(c, TOPIC_RETENTION_MS, NULL, &v);
     assert_string_equal(v.value, "86400000");
     assert_int_equal(v.synonym_count, 0);
+    assert_int_equal(topic_default_origin(c, TOPIC_RETENTION_MS), CFG_ORIGIN_STATIC_BROKER);
+    assert_int_equal(topic_default_origin(c, TOPIC_SEGMENT_MS), CFG_ORIGIN_DEFAULT);
+    config_free(c);
+}
+
+static void test_synonyms_of_a_listener_key(void **state)
+{
+    static const char own[] = "listener.name.plaintext.max.connections", all[] = "max.connections";
+    const struct cfg_synonym expected[] = {
+        {own, "1", CFG_ORIGIN_BROKER},          {all, "2", CFG_ORIGIN_BROKER},
+        {own, "3", CFG_ORIGIN_CLUSTER},         {all, "4", CFG_ORIGIN_CLUSTER},
+        {own, "5", CFG_ORIGIN_STATIC_BROKER},   {all, "6", CFG_ORIGIN_STATIC_BROKER},
+        {all, "2147483647", CFG_ORIGIN_DEFAULT}};
+    struct config *c = config_new();
+    assert_int_equal(config_set(c, own, "5", CFG_FROM_FILE, err, sizeof(err)), 0);
+    assert_int_equal(config_set(c, all, "6", CFG_FROM_FILE, err, sizeof(err)), 0);
+    assert_int_equal(config_finish(c, err, sizeof(err)), 0);
+    struct config *o = config_overlay(c, &(struct cfg_pair){all, "4"}, 1, &(struct cfg_pair){all, "2"}, 1);
+    struct cfg_view v;
+    config_layer_view(o, own, "1", "3", true, &v);
+    assert_int_equal(v.synonym_count, SL_ARRAY_LEN(expected));
+    for (size_t i = 0; i < SL_ARRAY_LEN(expected); i++) {
+        assert_string_equal(v.synonyms[i].name, expected[i].name);
+        assert_string_equal(v.synonyms[i].value, expected[i].value);
+        assert_int_equal(v.synonyms[i].origin, expected[i].origin);
+    }
+    config_free(o);
+    config_free(c);
+}
+
+static void test_a_listener_key_without_effect_is_described(void **state)
+{
+    static const char key[] = "listener.name.plaintext.ssl.keystore.type";
+    struct config *c = config_new();
+    assert_int_equal(config_set(c, key, "PKCS12", CFG_FROM_FILE, err, sizeof(err)), 0);
+    assert_int_equal(config_finish(c, err, sizeof(err)), 0);
+    struct cfg_view v;
+    assert_true(config_listener_view(c, 0, &v));
+    assert_string_equal(v.name, key);
+    assert_string_equal(v.value, "PKCS12");
     config_free(c);
 }
 
@@ -188,6 +229,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_overlay),
+        cmocka_unit_test(test_synonyms_of_a_listener_key),
+        cmocka_unit_test(test_a_listener_key_without_effect_is_described),
         cmocka_unit_test(test_checks),
         cmocka_unit_test(test_keys_that_need_a_restart),
         cmocka_unit_test(test_stored_cordon_blocks_nothing),
