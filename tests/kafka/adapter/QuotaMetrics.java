@@ -74,7 +74,7 @@ public class QuotaMetrics {
         if (api == null || !name.name().equals("throttle-time")) return UNKNOWN;
         String clientId = name.tags().get("client-id");
         return metric(name, new MetricConfig(), (config, now) -> {
-            LockSupport.parkNanos(200_000); // the tests poll this without a pause
+            LockSupport.parkNanos(2_000_000); // the tests poll this without a pause
             return seen(node.lane).stream().filter(throttle -> throttle.api == api)
                 .filter(throttle -> clientId.isEmpty() || clientId.equals(throttle.clientId))
                 .mapToInt(Throttle::ms).average().orElse(Double.NaN);
