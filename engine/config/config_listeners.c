@@ -1,5 +1,6 @@
 /* Listeners and the controller quorum: what their keys say, alone and together. */
 #include "engine/config/config_private.h"
+#include "engine/config/controller_listeners.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -279,6 +280,8 @@ static int read_advertised(struct config *c, const struct protocol_map *m, char 
             c->advertised[c->advertised_count++] = x;
         else if (strcmp(x.name, c->controller.name) == 0)
             c->controller = x;
+        else
+            c->further_controllers[c->further_controller_count++] = x;
     }
     if (c->advertised_count == 0 && cfg_is_broker(c))
         return config_fail(err, err_len, "advertised.listeners=%s: must have one that is not for controllers",
@@ -513,6 +516,18 @@ static int check_reachable(struct config *c, char *err, size_t err_len)
     if (is_any_address(own->host))
         c->controller.host[0] = '\0';
     return name_host(&c->controller, err, err_len);
+}
+
+_Static_assert(CFG_CONTROLLER_LISTENERS_MAX == CFG_LISTENERS_MAX, "all listeners may be a controller's");
+
+const char *cfg_controller_address(const struct config *c, const struct cfg_listener *bound, uint16_t *port)
+{
+    c = c->below ? c->below : c;
+    const struct cfg_listener *told =
+        find_listener(c->further_controllers, c->further_controller_count, bound->name);
+    const struct cfg_listener *l = told ? told : bound;
+    *port = l->port;
+    return l->host[0] && !is_any_address(l->host) ? l->host : c->controller.host;
 }
 
 static bool says_true(const struct config *c, enum cfg_key key)

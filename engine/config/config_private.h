@@ -157,6 +157,9 @@ struct config {
     bool clustered, zookeeper;
     size_t listener_count;
     size_t advertised_count;
+    /* What advertised.listeners has for the other controller listeners. */
+    struct cfg_listener further_controllers[CFG_LISTENERS_MAX];
+    size_t further_controller_count;
     struct cfg_setting *settings; /* until config_finish */
     size_t setting_count;
     struct cfg_scoped *scoped;

@@ -3,6 +3,7 @@
 // producer ids (KIP-730).
 #include "engine/meta/node/node_private.h"
 
+#include "engine/config/controller_listeners.h"
 #include "engine/meta/capacity.h"
 #include "engine/meta/guard_rails.h"
 #include "engine/meta/node_flags.h"
@@ -91,11 +92,37 @@ static bool tell_directories(struct node *n)
 }
 
 // ---- a controller's registration --------------------------------------------------------------------------
+static struct kp_controller_registration_request_listener listener_at(const struct cfg_listener *l,
+                                                                      const char *host, uint16_t port)
+{
+    return (struct kp_controller_registration_request_listener){.name = kp_str_of(l->name),
+                                                                .host = kp_str_of(host),
+                                                                .port = port,
+                                                                .security_protocol = (int16_t)l->protocol};
+}
+
+// First the one that nodes use. DescribeCluster on any of the others names the controllers that have registered it.
+static uint32_t fill_listeners(const struct config *cfg,
+                               struct kp_controller_registration_request_listener *out)
+{
+    size_t count;
+    const struct cfg_listener *first = cfg_controller(cfg), *all = cfg_listeners(cfg, &count);
+    uint32_t n = 0;
+    out[n++] = listener_at(first, first->host, first->port);
+    for (const struct cfg_listener *l = all; l < all + count; l++) {
+        uint16_t port;
+        const char *host = cfg_controller_address(cfg, l, &port);
+        if (l->controller && port && strcmp(l->name, first->name) != 0)
+            out[n++] = listener_at(l, host, port);
+    }
+    return n;
+}
+
 static bool tell_controller(struct node *n)
 {
     const struct meta *m = n->m;
     const struct meta_image *img = &m->image->pub;
-    const struct cfg_listener *l = cfg_controller(m->cfg);
+    struct kp_controller_registration_request_listener listeners[CFG_CONTROLLER_LISTENERS_MAX];
     struct kp_controller_registration_request_feature features[NODE_FEATURES_MAX];
     struct kp_controller_registration_response out;
     char capacity[CAPACITY_FEATURE_MAX], rails[GUARD_RAILS_FEATURE_MAX];
@@ -107,14 +134,10 @@ static bool tell_controller(struct node *n)
     for (uint32_t i = 0; i < img->controllers_n; i++)
         if (sl_uuid_eq(&img->controllers[i].incarnation, &m->incarnation))
             return false;
-    struct kp_controller_registration_request_listener listener = {.name = kp_str_of(l->name),
-                                                                   .host = kp_str_of(l->host),
-                                                                   .port = l->port,
-                                                                   .security_protocol = (int16_t)l->protocol};
     struct kp_controller_registration_request r = {.controller_id = m->id.node_id,
                                                    .incarnation_id = m->incarnation,
-                                                   .listeners = &listener,
-                                                   .listeners_n = 1};
+                                                   .listeners = listeners,
+                                                   .listeners_n = fill_listeners(m->cfg, listeners)};
     NODE_FILL_FEATURES(&r, features);
     features[r.features_n++] = (struct kp_controller_registration_request_feature){
         .name = KP_STR_LIT(META_FEATURE_PROGRESS "1"), .max_supported_version = 1};

@@ -162,5 +162,29 @@ def all_controllers_move(ctx):
     c.stop()
 
 
-CASES = [several_addresses, name_stops_resolving, swapped_addresses]
+def further_controller_listeners(ctx):
+    """A client with bootstrap.controllers goes to the controllers that its listener names, and waits while there is none."""
+    c = Cluster(ctx)
+    node = c.add(BOTH, config={"sluice.cluster.enable": "true"})
+    first, own, every, moved = node.controller_port, free_port(), free_port(), free_port()
+    names = ["CONTROLLER", "OWN", "EVERY", "MOVED"]
+    node.config |= {
+        "listeners": f"{node.settings()['listeners']},OWN://{node.host}:{own},EVERY://0.0.0.0:{every},MOVED://{node.host}:{moved}",
+        "advertised.listeners": f"PLAINTEXT://{node.bootstrap},MOVED://localhost:9",
+        "controller.listener.names": ",".join(names),
+        "listener.security.protocol.map": ",".join(f"{name}:PLAINTEXT" for name in ["PLAINTEXT", *names]),
+    }
+    c.start()
+
+    def named_by(port):
+        node.controller_port = port
+        return [(b["Host"], b["Port"]) for b in node.call("DescribeCluster", 1, {"EndpointType": 2}, controller=True)["Brokers"]]
+
+    c.until(lambda: named_by(first), "the controller's registration")
+    wanted = {own: [(node.host, own)], every: [(node.host, every)], moved: [("localhost", 9)], first: [(node.host, first)]}
+    same(wanted, {port: named_by(port) for port in wanted}, "the controllers, by listener")
+    c.stop()
+
+
+CASES = [several_addresses, name_stops_resolving, swapped_addresses, further_controller_listeners]
 LONG = [silent_address, all_controllers_move]
