@@ -6,6 +6,7 @@
 
 #include "tools/cli/command.h"
 #include "tools/cli/commands.h"
+#include "tools/cli/commands/copy_target.h"
 #include "tools/cli/profile.h"
 #include "engine/client/reader.h"
 #include "tools/cli/commands/topic.h"
@@ -214,10 +215,21 @@ static void test_profiles(void **state)
     rmdir(dir);
 }
 
+// Topics store the mark, and a later release must recognize it. The values are from libxxhash, called from Python.
+static void test_mark_of_a_copy(void **state)
+{
+    struct sl_uuid id = {0};
+    assert_int_equal(copy_keys_mark_of(KP_STR_NULL, KP_STR_LIT("orders"), &id), 20958);
+    for (size_t i = 0; i < sizeof(id.b); i++)
+        id.b[i] = (uint8_t)(i + 1);
+    assert_int_equal(copy_keys_mark_of(KP_STR_LIT("cluster"), KP_STR_LIT("orders"), &id), 20675);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_unknown_offsets),
                                        cmocka_unit_test(test_late_leaders),
-                                       cmocka_unit_test(test_many_settings), cmocka_unit_test(test_profiles)};
+                                       cmocka_unit_test(test_many_settings), cmocka_unit_test(test_profiles),
+                                       cmocka_unit_test(test_mark_of_a_copy)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
