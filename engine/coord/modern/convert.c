@@ -267,9 +267,9 @@ static void move_in(struct cg_op *op, struct group *g, struct group *beside, str
 void cg_downgrade(struct cg_op *op, const struct cg_member *const *gone, uint32_t n, bool joins)
 {
     struct group *g = op->cg->group, beside = {0};
-    // A member that still waits for partitions would never ask for them.
-    bool rebalance = n > 0 || op->cg->target_epoch < op->epoch ||
-                     (cg_state_of(op->cg) != CG_STABLE && !SL_CANARY(COORD_DOWNGRADE_STABLE));
+    // Always, unlike in Kafka. A member that still waits for partitions would never ask for them. And no member knows that it
+    // leads, while in Java only the leader notices new partitions.
+    bool rebalance = n > 0 || !SL_CANARY(COORD_DOWNGRADE_STABLE);
     SL_ASSERT(!op->error);
     cg_tombstones(op->gs, g);
     if (joins)

@@ -535,7 +535,7 @@ static void test_upgrade_rebalances_once(void **state)
     }
 }
 
-static void test_static_member_changes_protocol_without_rebalance(void **state)
+static void test_static_member_rebalances_only_on_its_way_back(void **state)
 {
     struct old_client old = {.topic = "a0", .instance = "one"};
     struct rig_client new = new_client("n");
@@ -547,8 +547,10 @@ static void test_static_member_changes_protocol_without_rebalance(void **state)
     assert_int_equal(new.owned.n, 4);
     old.id[0] = 0;
     assert_int_equal(join_now(&old), 0);
-    assert_int_equal(old.generation, generation);
-    assert_int_equal(classic_of(group_g())->state, CLASSIC_STABLE);
+    // The way back needs one, so that a member learns that it leads.
+    assert_int_equal(sync_now(&old, false), KERR_REBALANCE_IN_PROGRESS);
+    assert_int_equal(join_now(&old), 0);
+    assert_string_equal(old.leader, old.id);
     rig_own_nothing(&new);
     cg_parts_free(&old.owned);
     rig_stop();
@@ -622,7 +624,7 @@ int main(void)
         cmocka_unit_test(test_static_member_changes_protocol),
         cmocka_unit_test(test_downgrade_before_a_member_has_its_partitions),
         cmocka_unit_test(test_upgrade_rebalances_once),
-        cmocka_unit_test(test_static_member_changes_protocol_without_rebalance),
+        cmocka_unit_test(test_static_member_rebalances_only_on_its_way_back),
         cmocka_unit_test(test_upgrade_assigns_partitions_without_owner),
         cmocka_unit_test(test_upgrade_finishes_a_rebalance),
         cmocka_unit_test(test_user_data_prevents_an_upgrade),
