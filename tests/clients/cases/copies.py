@@ -144,6 +144,15 @@ def new_topic_fits(s):
     same({} if s.restores else strict, own, "settings afterwards")
 
 
+def internal_key(s):
+    """Kafka 3 would refuse to create the target with it."""
+    s.write([b"x"])
+    s.cli.run("topic", "alter", s.name, "internal.segment.bytes=4096")
+    same("4096", s.settings("").get("internal.segment.bytes"), "the source's value")
+    s.to("1")
+    check("internal.segment.bytes" not in s.settings("1"), "the target has the key")
+
+
 def killed(s):
     """The next run leaves the settings of a run that was not killed. A quota holds the first one up between two codecs."""
     for codec in ("none", "gzip") * 2:
@@ -285,7 +294,7 @@ def run(ctx):
     broker = ctx.broker(CONFIG)
     both = (kafkajs_reads, settings_are_checked, retention, append_time, new_topic_fits, killed, second_attempt)
     live = (open_transaction, trimmed_meanwhile, live_source)
-    for command, tests in (("copy", (*both, *live, alternating_codecs)), ("restore", (*both, deletion_names_rescue))):
+    for command, tests in (("copy", (*both, *live, alternating_codecs, internal_key)), ("restore", (*both, deletion_names_rescue))):
         for test in tests:
             ctx.results.run(f"copies/{command}/{test.__name__}", lambda t=test, c=command: t(Source(ctx, broker, c, t.__name__)), ctx.logs)
     broker.stop()

@@ -139,6 +139,7 @@ static new_topic plan(struct copying *x, const char *name, int32_t partitions)
     made.configs = arena_array(&c->arena, (size_t)from.configs_n + 1, sizeof(*made.configs));
     for (int32_t i = 0; i < from.configs_n; i++)
         if (from.configs[i].config_source == SOURCE_TOPIC &&
+            !kp_str_eq(from.configs[i].name, KP_STR_LIT("internal.segment.bytes")) && // Kafka 3 refuses it
             !kp_str_eq(from.configs[i].name, KP_STR_LIT(REGISTRY_TOPIC_KEY)) &&
             !kp_str_eq(from.configs[i].name, KP_STR_LIT(MIRROR_TOPIC_KEY))) // the copy is written by Produce
             made.configs[made.configs_n++] = (new_topic_config){from.configs[i].name, from.configs[i].value};
