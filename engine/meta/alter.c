@@ -9,7 +9,6 @@
 #include "engine/base/sort.h"
 
 #include "engine/meta/capacity.h"
-#include "engine/meta/cordons.h"
 #include "engine/meta/mirror_topic.h"
 #include "engine/meta/registry_topic.h"
 #include "engine/meta/replica_needs.h"
@@ -366,23 +365,6 @@ static int16_t check_protected_topics(struct change *c)
     return KERR_NONE;
 }
 
-// Of this broker, and likewise only a new value. One that leaves a directory open works at every level: `sluice drain` sets it.
-static int16_t check_cordons(struct change *c)
-{
-    const char *was = current(c, CORDONS_KEY);
-    for (size_t i = 0; i < c->now_n; i++) {
-        if (strcmp(c->now[i].key, CORDONS_KEY) != 0 || (was && !strcmp(was, c->now[i].value)))
-            continue;
-        struct config *next = config_overlay(c->m->cfg, NULL, 0, &c->now[i], 1);
-        if (!next)
-            return refuse(c->r, KERR_UNKNOWN_SERVER_ERROR, "out of memory");
-        if (cordons_need_level(&c->m->image->pub, next))
-            refuse(c->r, KERR_INVALID_CONFIG, CORDONS_KEY ": " CORDONS_NEED_LEVEL, c->m->id.node_id);
-        config_free(next);
-    }
-    return c->r->error;
-}
-
 static int16_t check_broker(struct change *c)
 {
     struct meta_alter_resource *r = c->r;
@@ -395,8 +377,6 @@ static int16_t check_broker(struct change *c)
     int16_t error = check_listener_defaults(c);
     if (!error)
         error = check_protected_topics(c);
-    if (!error && ours)
-        error = check_cordons(c);
     return error ? error : check_elr(c);
 }
 

@@ -11,7 +11,7 @@ from lib.results import check, same
 from clustered.levels import feature_record
 
 KEY = "cordoned.log.dirs"
-UNKNOWN_TOPIC_OR_PARTITION, REPLICA_NOT_AVAILABLE, INVALID_CONFIG, INVALID_REQUEST = 3, 9, 40, 42
+UNKNOWN_TOPIC_OR_PARTITION, REPLICA_NOT_AVAILABLE, INVALID_REQUEST = 3, 9, 42
 SET, DELETE, APPEND, SUBTRACT = range(4)
 KAFKA_4_2, KAFKA_4_3 = 29, 30
 RARE_HEARTBEATS = {"broker.heartbeat.interval.ms": 100_000, "broker.session.timeout.ms": 400_000}
@@ -72,7 +72,9 @@ def cordon_at_old_level(ctx):
     (controller.data / "bootstrap.checkpoint").write_bytes(batch.encode([feature_record("metadata.version", KAFKA_4_2)]))
     c.start()
     for value in ("*", f"{first},{second}"):
-        same(INVALID_CONFIG, cordon(a, value), f"error of {value}")
+        same(0, cordon(a, value), f"error of {value}")
+    c.until(lambda: "needs metadata.version" in a.said(), "a warning of the new cordon")
+    same(0, cordon(a, None, DELETE), "error of its removal")
     check("needs metadata.version" in b.said(), "no warning of the cordon in the file")
     check("needs metadata.version" in Cli(ctx, c.bootstrap).text("doctor"), "doctor does not show it")
     c.create("before", 2, [a])
