@@ -5,6 +5,8 @@
 #include <stdlib.h>
 
 #include "engine/base/kerr.h"
+#include "engine/base/time_units.h"
+#include "engine/io/reactor.h"
 #include "proto/gen/add_partitions_to_txn_request.h"
 #include "proto/gen/add_partitions_to_txn_response.h"
 #include "proto/gen/end_txn_request.h"
@@ -17,7 +19,8 @@
 
 enum { BATCH_BYTES = 512 << 10, WAITING_BYTES = 8 << 20 };
 // A Kafka broker fetches its first producer ids from the controller when it is asked for one. It takes records without a controller too.
-enum { PRODUCER_ID_RETRIES = 6 }; // 1.3 s in all
+// The limit is a time, since Sluice without a controller takes 5 s to refuse.
+enum { PRODUCER_ID_WAIT_MS = 1500 };
 
 struct writer_part {
     struct batch_builder b;
@@ -59,12 +62,12 @@ static int init_producer(struct writer *w)
     kp_init_producer_id_request_init(&q);
     q.transactional_id = KP_STR_NULL;
     arena_init(&a, 0);
-    uint64_t deadline = client_deadline(w->client);
+    uint64_t deadline = io_now_ns(reactor_io(reactor_current())) + PRODUCER_ID_WAIT_MS * MS;
     uint32_t tries = 0;
     int rc;
     do {
         rc = client_ask(w->client, (struct client_to){0}, KEY_INIT_PRODUCER_ID, &q, &r, &a);
-    } while (!rc && r.error_code == KERR_COORDINATOR_LOAD_IN_PROGRESS && tries < PRODUCER_ID_RETRIES &&
+    } while (!rc && r.error_code == KERR_COORDINATOR_LOAD_IN_PROGRESS &&
              client_pause(w->client, tries++, deadline));
     arena_free(&a);
     if (rc == -EPROTONOSUPPORT)

@@ -182,6 +182,25 @@ static void test_producer_id(void **state)
     }
 }
 
+// Without a controller, Sluice holds each request for an id for 5 s.
+static int waiting_broker(struct script *s, struct script_call *c)
+{
+    sim_link_delay(s->w, 0, 0, c->api == KEY_INIT_PRODUCER_ID ? 5 * SECOND : 0);
+    return starting_broker(s, c);
+}
+
+static void test_slow_refusal(void **state)
+{
+    struct script s;
+    script_init(&s, 1);
+    uint64_t began = io_now_ns(s.sio);
+    s.fn = waiting_broker;
+    story.ids_at = UINT64_MAX;
+    assert_int_equal(script_run(&s, get_producer_id, TIMEOUT_MS), BATCH_NO_PRODUCER_ID);
+    assert_in_range(io_now_ns(s.sio) - began, 5 * SECOND, 7 * SECOND);
+    script_free(&s);
+}
+
 static void test_leader(void **state)
 {
     with_stories(list_offsets, KEY_LIST_OFFSETS);
@@ -198,6 +217,7 @@ static void test_coordinator(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_leader), cmocka_unit_test(test_coordinator),
-                                       cmocka_unit_test(test_producer_id)};
+                                       cmocka_unit_test(test_producer_id),
+                                       cmocka_unit_test(test_slow_refusal)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
