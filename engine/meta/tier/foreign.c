@@ -208,10 +208,10 @@ static int check_dir(const struct topics *topics, const char *dir, char *err, si
                 err, cap, -EINVAL,
                 "topic %s is tiered: offsets %lld to %lld of partition %d exist only in remote storage, "
                 "where Sluice cannot read what Kafka's plugin wrote. Nothing was changed. Start Apache Kafka "
-                "on this directory, create a topic without tiering, and save the records that you need "
-                "there (`sluice copy`), then delete the tiered topic or set "
-                "remote.storage.enable=false and remote.log.delete.on.disable=true on it, which deletes its "
-                "remote segments. dir=%s",
+                "on this directory, create a topic without tiering but with the same partitions and "
+                "retention, and save the records that you need there (`sluice copy`), then delete the tiered "
+                "topic or set remote.storage.enable=false and remote.log.delete.on.disable=true on it, which "
+                "deletes its remote segments. dir=%s",
                 p->topic, (long long)start, (long long)p->offset - 1, p->partition, dir);
     }
     points_free(&starts);

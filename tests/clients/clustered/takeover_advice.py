@@ -105,8 +105,8 @@ def new_level(ctx):
 
 def save(c, message):
     """A topic that the copy creates itself is tiered like its source, and would be refused in turn."""
-    check("create a topic without tiering" in message, message)
-    c.create("saved", 1, 1)
+    check("create a topic without tiering but with the same partitions and retention" in message, message)
+    c.create("saved", 1, 1, {"retention.ms": tiering.TOPIC["retention.ms"]})
     c.sluice(*advised(message, "sluice"), "old", "--as", "saved")
 
 

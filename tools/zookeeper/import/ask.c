@@ -172,11 +172,12 @@ static bool take_settings(const struct ask *q, struct import_topic *t)
         if (value->type != JSON_STRING && value->type != JSON_NUMBER)
             return import_refuse(q->im, "ZooKeeper, %s: %s is malformed", path, value->name);
         if (strcmp(value->name, "remote.storage.enable") == 0 && strpbrk(value->text, "tT"))
-            return import_refuse(q->im,
-                                 "topic %s is tiered, and Sluice cannot read what Kafka's plugin wrote: with "
-                                 "Apache Kafka running, create a topic without tiering, copy the records "
-                                 "there (`sluice copy`), and delete the tiered one",
-                                 t->name);
+            return import_refuse(
+                q->im,
+                "topic %s is tiered, and Sluice cannot read what Kafka's plugin wrote: with "
+                "Apache Kafka running, create a topic without tiering but with the same "
+                "partitions and retention, copy the records there (`sluice copy`), and delete the tiered one",
+                t->name);
         if (topic_key_find(value->name) >= 0)
             t->settings[t->settings_n++] = (struct cfg_pair){value->name, value->text};
         else
