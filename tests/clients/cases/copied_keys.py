@@ -227,6 +227,20 @@ def outdated_copies(s):
     same([("k", "newest")], compact(s, "1"), "the table")
 
 
+def source_set_back(s):
+    """The source has its first value again, as from a backup, and has lost the one that was copied last."""
+    s.cli.run("topic", "alter", s.name, COMPACT, "--yes")
+    s.create("1", COMPACT, f"{LAG}={9 * DAY}")
+    s.write([(b"k", b"a")], timestamp=NOW - DAY)
+    s.write([(b"k", b"b")], timestamp=NOW - DAY + 1)
+    s.to("1")
+    s.write([(b"k", b"a")], timestamp=NOW - DAY)
+    compact(s, "")
+    s.write([(b"k", b"c")], timestamp=NOW)
+    said = s.to("1", "--skip-existing")[1]
+    same([("k", "c")], compact(s, "1"), f"the table after {said}")
+
+
 def other_origins(s):
     """The source has lost a record that equals the target's, but that came from a producer or from another topic."""
     s.cli.run("topic", "alter", s.name, COMPACT, "--yes")
@@ -284,7 +298,7 @@ def run(ctx):
     def play(command, test, name, *args):
         ctx.results.run(f"copied_keys/{command}/{name}", lambda: test(Source(ctx, broker, command, name), *args), ctx.logs)
 
-    for command, tests in (("copy", (origins, outdated_copies, other_origins)),
+    for command, tests in (("copy", (origins, outdated_copies, source_set_back, other_origins)),
                            ("restore", (history, placed_by_key, one_by_one, concurrent_writes))):  # fmt: skip
         for test in (warnings, removed_tombstones, *tests):
             play(command, test, test.__name__)

@@ -204,7 +204,8 @@ static bool prevails(const struct copy_target *t, const struct copy_key *own, co
     // Another run may have restored that partition, and a key may have a value of its own in each.
     if (k != own && restores)
         later = t->deleted_ms && k->last.timestamp >= t->deleted_ms;
-    if (may_be_copy && k->last.marked) {
+    // A source that was set back has lost the copied record, but kept older ones.
+    if (k->last.marked && (may_be_copy || k->last.timestamp < own->source.newest)) {
         doubts->backdated |= later;
         return false;
     }
