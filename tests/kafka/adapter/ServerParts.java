@@ -74,7 +74,7 @@ public class ServerParts {
             case "findAllTopicIds" -> completedFuture(new HashMap<>(metadata.image().topics().topicNameToIdView()));
             case "findTopicIds" -> completedFuture(topicIds(node, (Collection<?>) args[1]));
             case "isConsumerGroupProtocolEnabled" -> onlyFor("supportedGroupProtocols", () -> hasConsumerProtocol(node));
-            case "groupMetadataTopicConfigs" -> onlyFor("createOffsetsTopic|setUp|GroupConfigChange|testCannotSendToInternalTopic",
+            case "groupMetadataTopicConfigs" -> onlyFor("createOffsetsTopic|setUp|GroupConfigChange",
                 () -> offsetsTopicConfigs(node));
             case "producerStateManagerConfig" -> StandIn.of(node, type, "producerIdExpirationMs",
                 () -> Integer.valueOf(node.client.brokerConfig("producer.id.expiration.ms")));
