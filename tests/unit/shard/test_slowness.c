@@ -214,7 +214,7 @@ static void a_flapping_follower_stays_out(void **state)
     }
 }
 
-// A pause of a second, four times a minute, under a light load.
+// A pause of a second, four times a minute, under a light load. With under four writes in between it cannot be told from flapping.
 static void recurring_hiccups_are_no_flapping(void **state)
 {
     for (uint64_t writes = 1; writes <= 40; writes++) {
@@ -223,7 +223,7 @@ static void recurring_hiccups_are_no_flapping(void **state)
             slowness_end(&all[i], now);
         for (int stall = 0; stall < 10; stall++) {
             write_once(1000, 2100);
-            assert_false(slowness_on_probation(judged, now));
+            assert_int_equal(slowness_on_probation(judged, now), writes < 4 && stall >= 4);
             for (uint64_t i = 0; i < writes; i++)
                 write_once(1, 12000 / writes);
         }
@@ -244,6 +244,23 @@ static void jitter_ends_flapping(void **state)
             judged->suspect_until = i % period || judged->probations == 0 ? 0 : now + 200 * MS;
             write_once(i % period ? 1 : 120, 200);
             assert_true(i < 220 || !slowness_on_probation(judged, now));
+        }
+    }
+}
+
+// Such delays alone never remove a follower.
+static void bursts_of_jitter_end_flapping(void **state)
+{
+    for (int period = 8; period <= 40; period++) {
+        begin_healthy(3);
+        for (int i = 0; i < 3; i++)
+            slowness_end(&all[i], now);
+        for (int stall = 0; stall < 6; stall++)
+            write_once(400, 4000);
+        assert_true(slowness_on_probation(judged, now));
+        for (int i = 0; i < 400; i++) {
+            write_once(i % period < 2 ? 60 : 1, 500);
+            assert_true(i < 110 || !slowness_on_probation(judged, now));
         }
     }
 }
@@ -295,6 +312,7 @@ int main(void)
         cmocka_unit_test(a_flapping_follower_stays_out),
         cmocka_unit_test(recurring_hiccups_are_no_flapping),
         cmocka_unit_test(jitter_ends_flapping),
+        cmocka_unit_test(bursts_of_jitter_end_flapping),
         cmocka_unit_test(a_silent_follower_is_always_found),
         cmocka_unit_test(a_silent_suspect_is_not_awaited_again),
     };
