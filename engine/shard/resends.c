@@ -25,7 +25,8 @@ static int16_t refusal(const struct resend *x)
     const struct part *p = x->part;
     if (p->s->env.failed)
         return KERR_KAFKA_STORAGE_ERROR;
-    if (p->closing || p->s->stopping)
+    // The net services stop first, and wait for their requests although they have closed the connections.
+    if (p->closing || p->s->stopping || reactor_stops(p->s->r, SVC_NET))
         return p->closing && !p->replica ? KERR_UNKNOWN_TOPIC_OR_PARTITION : KERR_NOT_LEADER_OR_FOLLOWER;
     return p->replica ? replica_check_append(p, x->ap->req) : (int16_t)KERR_NONE;
 }
