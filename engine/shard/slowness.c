@@ -23,9 +23,8 @@ static const uint64_t STRAIN_NS = 5 * SECOND, USUAL_NS = 300 * SECOND;
 static const uint64_t PROBATION_MIN_NS = 2 * SECOND, PROBATION_MAX_NS = 30 * SECOND;
 enum { PROBATION_TIMES = 2 };
 // A light load shows little of the slow time, so a follower would leave and rejoin the ISR every few writes. It flaps after so many
-// probations, until so many fast samples follow the last two slow ones in a row that brought it half way to a verdict.
-// Jitter stays below that. A single stall is a hiccup, unless the load is so light that hardly a write follows it.
-enum { FLAPPING_PROBATIONS = 5, RECOVERY_SAMPLES = 32, HICCUP_RECOVERY_SAMPLES = 4 };
+// probations, unless the fast samples in between make up for the slow ones. They do with hiccups and jitter, which hit few.
+enum { FLAPPING_PROBATIONS = 5, OWED_FOR_SLOW_SAMPLE = 2, OWED_SAMPLES_MAX = 32 };
 
 // ---- bounds -----------------------------------------------------------------------------------------------------------------
 static bool has_history(const struct slowness *a)
@@ -206,14 +205,9 @@ void slowness_check(struct slowness *a, uint64_t now)
     a->counted_at = now;
     uint64_t stalled = SL_MIN(excess_over(a, &STALLED, reference, now), beyond),
              earlier = lasted - SL_MIN(lasted, now - a->since);
-    bool is_outlier =
-        silent || lasted >= OUTLIER_SLOW_NS || (stalled && stalled + earlier / 3 >= OUTLIER_STALLED_NS);
-    // Not on suspicion, which each renewal of a probation raises.
-    if (a->last_was_slow && (is_outlier || lasted >= OUTLIER_SLOW_NS / 2))
-        a->owed_samples = RECOVERY_SAMPLES;
-    else if (is_outlier)
-        a->owed_samples = SL_MAX(a->owed_samples, (uint64_t)HICCUP_RECOVERY_SAMPLES);
-    if (is_outlier || now < a->suspect_until || (flaps(a) && slowness_on_probation(a, now)))
+    if (silent || now < a->suspect_until || lasted >= OUTLIER_SLOW_NS ||
+        (flaps(a) && slowness_on_probation(a, now)) ||
+        (stalled && stalled + earlier / 3 >= OUTLIER_STALLED_NS))
         slowness_declare(a, now);
 }
 
@@ -234,10 +228,10 @@ void slowness_end(struct slowness *a, uint64_t now)
         return;
     a->last = time;
     a->sampled_at = now;
-    bool slow = a->counted_at == now;
-    if (!slow && (!a->owed_samples || !--a->owed_samples))
+    if (a->counted_at == now)
+        a->owed_samples = SL_MIN(a->owed_samples + OWED_FOR_SLOW_SAMPLE, (uint64_t)OWED_SAMPLES_MAX);
+    else if (!a->owed_samples || !--a->owed_samples)
         a->probations = 0;
-    a->last_was_slow = slow;
     if (slowness_on_probation(a, now)) { // it was alone in that
         a->strain = 0;
         return;

@@ -49,7 +49,6 @@ struct slowness {
     uint64_t slow_since, slow_at,
         probation_until;   // of the latest verdict; 0: none
     uint64_t owed_samples; // fast ones that would show a recovery
-    bool last_was_slow;
     uint64_t probations; // of a follower, which began with too few fast samples in between to show a recovery
 };
 

@@ -197,24 +197,30 @@ static void write_once(uint64_t ms, uint64_t rest_ms)
     now += rest_ms * MS;
 }
 
-static void a_flapping_follower_stays_out(void **state)
+static void alternate(int slow, int fast)
 {
-    for (int fast = 0; fast <= 40; fast++) {
-        begin_healthy(3);
-        for (int i = 0; i < 3; i++)
-            slowness_end(&all[i], now);
-        for (int stall = 1; stall <= 10; stall++) {
-            write_once(50, 0);
-            write_once(400, 4000);
-            assert_int_equal(slowness_on_probation(judged, now), stall >= 5 && fast < 32);
-            for (int i = 0; i < fast; i++)
-                write_once(1, 100);
-        }
-        assert_false(slowness_on_probation(judged, now + 26000 * MS));
+    begin_healthy(3);
+    for (int i = 0; i < 3; i++)
+        slowness_end(&all[i], now);
+    for (int stall = 1; stall <= 10; stall++) {
+        for (int i = 1; i < slow; i++)
+            write_once(30, 0);
+        write_once(400, 4000);
+        assert_int_equal(slowness_on_probation(judged, now), stall >= 5 && fast < 2 * slow);
+        for (int i = 0; i < fast; i++)
+            write_once(1, 100);
     }
+    assert_false(slowness_on_probation(judged, now + 26000 * MS));
 }
 
-// A pause of a second, four times a minute, under a light load. With under four writes in between it cannot be told from flapping.
+static void a_flapping_follower_stays_out(void **state)
+{
+    for (int slow = 1; slow <= 4; slow++)
+        for (int fast = 0; fast <= 40; fast++)
+            alternate(slow, fast);
+}
+
+// A pause of a second, four times a minute, under a light load. If it hits every other write, that is flapping.
 static void recurring_hiccups_are_no_flapping(void **state)
 {
     for (uint64_t writes = 1; writes <= 40; writes++) {
@@ -223,7 +229,7 @@ static void recurring_hiccups_are_no_flapping(void **state)
             slowness_end(&all[i], now);
         for (int stall = 0; stall < 10; stall++) {
             write_once(1000, 2100);
-            assert_int_equal(slowness_on_probation(judged, now), writes < 4 && stall >= 4);
+            assert_int_equal(slowness_on_probation(judged, now), writes == 1 && stall >= 4);
             for (uint64_t i = 0; i < writes; i++)
                 write_once(1, 12000 / writes);
         }
