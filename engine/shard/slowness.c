@@ -22,9 +22,6 @@ enum { SMALL_BYTES = 256 << 10, NS_PER_BYTE = 100 };
 static const uint64_t STRAIN_NS = 5 * SECOND, USUAL_NS = 300 * SECOND;
 static const uint64_t PROBATION_MIN_NS = 2 * SECOND, PROBATION_MAX_NS = 30 * SECOND;
 enum { PROBATION_TIMES = 2 };
-// A light load shows little of the slow time, so a follower would leave and rejoin the ISR every few writes. It flaps after so many
-// probations, unless the fast samples in between make up for the slow ones. They do with hiccups and jitter, which hit few.
-enum { FLAPPING_PROBATIONS = 5, OWED_FOR_SLOW_SAMPLE = 2, OWED_SAMPLES_MAX = 32 };
 
 // ---- bounds -----------------------------------------------------------------------------------------------------------------
 static bool has_history(const struct slowness *a)
@@ -104,10 +101,8 @@ static void enter(struct slowness *a, enum slowness_state state)
     SL_ASSERT(state != SLOWNESS_PROBATION);
     SL_ASSERT(a->entered != SLOWNESS_ABSENT || state == SLOWNESS_NORMAL);
     a->entered = state;
-    if (state == SLOWNESS_OUTLIER)
-        return;
-    a->since = a->slow_since = a->slow_at = a->suspect_until = a->clear_at = a->probation_until = 0;
-    a->probations = 0;
+    if (state != SLOWNESS_OUTLIER)
+        a->since = a->slow_since = a->slow_at = a->suspect_until = a->clear_at = a->probation_until = 0;
 }
 
 bool slowness_is_outlier(const struct slowness *a, uint64_t now)
@@ -130,18 +125,12 @@ uint64_t slowness_lasted(uint64_t clear_at, uint64_t now)
     return (SL_MAX(clear_at, now) - now) / PROBATION_TIMES;
 }
 
-static bool flaps(const struct slowness *a)
-{
-    return a->probations >= FLAPPING_PROBATIONS;
-}
-
 void slowness_declare(struct slowness *a, uint64_t now)
 {
-    a->probations += a->heard_at != UINT64_MAX && !slowness_on_probation(a, now);
     a->slow_since = slowness_on_probation(a, now) ? a->slow_since : now;
     enter(a, SLOWNESS_OUTLIER);
     a->slow_at = now;
-    a->probation_until = SL_MAX(a->clear_at, now + (flaps(a) ? PROBATION_MAX_NS : PROBATION_MIN_NS));
+    a->probation_until = SL_MAX(a->clear_at, now + PROBATION_MIN_NS);
 }
 
 void slowness_forget(struct slowness *a, bool usual)
@@ -206,7 +195,6 @@ void slowness_check(struct slowness *a, uint64_t now)
     uint64_t stalled = SL_MIN(excess_over(a, &STALLED, reference, now), beyond),
              earlier = lasted - SL_MIN(lasted, now - a->since);
     if (silent || now < a->suspect_until || lasted >= OUTLIER_SLOW_NS ||
-        (flaps(a) && slowness_on_probation(a, now)) ||
         (stalled && stalled + earlier / 3 >= OUTLIER_STALLED_NS))
         slowness_declare(a, now);
 }
@@ -228,10 +216,6 @@ void slowness_end(struct slowness *a, uint64_t now)
         return;
     a->last = time;
     a->sampled_at = now;
-    if (a->counted_at == now)
-        a->owed_samples = SL_MIN(a->owed_samples + OWED_FOR_SLOW_SAMPLE, (uint64_t)OWED_SAMPLES_MAX);
-    else if (!a->owed_samples || !--a->owed_samples)
-        a->probations = 0;
     if (slowness_on_probation(a, now)) { // it was alone in that
         a->strain = 0;
         return;

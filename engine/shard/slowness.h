@@ -47,9 +47,7 @@ struct slowness {
     uint64_t clear_at, counted_at;
     enum slowness_state entered; // by the last event; slowness_state adds what time has done since
     uint64_t slow_since, slow_at,
-        probation_until;   // of the latest verdict; 0: none
-    uint64_t owed_samples; // fast ones that would show a recovery
-    uint64_t probations; // of a follower, which began with too few fast samples in between to show a recovery
+        probation_until; // of the latest verdict; 0: none
 };
 
 enum slowness_state slowness_state(const struct slowness *a, uint64_t now); // `now` may lie ahead

@@ -188,89 +188,6 @@ static void hiccups_do_not_add_up(void **state)
     }
 }
 
-// One write of a follower, and a rest.
-static void write_once(uint64_t ms, uint64_t rest_ms)
-{
-    slowness_begin(judged, now);
-    judged->heard_at = now += ms * MS;
-    slowness_end(judged, now);
-    now += rest_ms * MS;
-}
-
-static void alternate(int slow, int fast)
-{
-    begin_healthy(3);
-    for (int i = 0; i < 3; i++)
-        slowness_end(&all[i], now);
-    for (int stall = 1; stall <= 10; stall++) {
-        for (int i = 1; i < slow; i++)
-            write_once(30, 0);
-        write_once(400, 4000);
-        assert_int_equal(slowness_on_probation(judged, now), stall >= 5 && fast < 2 * slow);
-        for (int i = 0; i < fast; i++)
-            write_once(1, 100);
-    }
-    assert_false(slowness_on_probation(judged, now + 26000 * MS));
-}
-
-static void a_flapping_follower_stays_out(void **state)
-{
-    for (int slow = 1; slow <= 4; slow++)
-        for (int fast = 0; fast <= 40; fast++)
-            alternate(slow, fast);
-}
-
-// A pause of a second, four times a minute, under a light load. If it hits every other write, that is flapping.
-static void recurring_hiccups_are_no_flapping(void **state)
-{
-    for (uint64_t writes = 1; writes <= 40; writes++) {
-        begin_healthy(3);
-        for (int i = 0; i < 3; i++)
-            slowness_end(&all[i], now);
-        for (int stall = 0; stall < 10; stall++) {
-            write_once(1000, 2100);
-            assert_int_equal(slowness_on_probation(judged, now), writes == 1 && stall >= 4);
-            for (uint64_t i = 0; i < writes; i++)
-                write_once(1, 12000 / writes);
-        }
-    }
-}
-
-static void jitter_ends_flapping(void **state)
-{
-    for (int period = 8; period <= 40; period++) {
-        begin_healthy(3);
-        for (int i = 0; i < 3; i++)
-            slowness_end(&all[i], now);
-        for (int stall = 0; stall < 6; stall++)
-            write_once(400, 4000);
-        assert_true(slowness_on_probation(judged, now));
-        for (int i = 1; i <= 400; i++) {
-            // A verdict during a write comes back as a suspicion before that write ends.
-            judged->suspect_until = i % period || judged->probations == 0 ? 0 : now + 200 * MS;
-            write_once(i % period ? 1 : 120, 200);
-            assert_true(i < 220 || !slowness_on_probation(judged, now));
-        }
-    }
-}
-
-// Such delays alone never remove a follower.
-static void bursts_of_jitter_end_flapping(void **state)
-{
-    for (int period = 8; period <= 40; period++) {
-        begin_healthy(3);
-        for (int i = 0; i < 3; i++)
-            slowness_end(&all[i], now);
-        for (int stall = 0; stall < 6; stall++)
-            write_once(400, 4000);
-        assert_true(slowness_on_probation(judged, now));
-        for (int i = 0; i < 400; i++) {
-            write_once(i % period < 2 ? 60 : 1, 500);
-            assert_true(i < 110 || !slowness_on_probation(judged, now));
-        }
-    }
-}
-
 // Without a history, or with one in which the others were slow. It is no outlier if they stand still too.
 static void a_silent_follower_is_always_found(void **state)
 {
@@ -315,10 +232,6 @@ int main(void)
         cmocka_unit_test(probation_is_twice_the_slow_time),
         cmocka_unit_test(a_tolerated_delay_is_not_slowness),
         cmocka_unit_test(hiccups_do_not_add_up),
-        cmocka_unit_test(a_flapping_follower_stays_out),
-        cmocka_unit_test(recurring_hiccups_are_no_flapping),
-        cmocka_unit_test(jitter_ends_flapping),
-        cmocka_unit_test(bursts_of_jitter_end_flapping),
         cmocka_unit_test(a_silent_follower_is_always_found),
         cmocka_unit_test(a_silent_suspect_is_not_awaited_again),
     };

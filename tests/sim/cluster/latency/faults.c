@@ -12,7 +12,9 @@ enum {
     SESSION_BOUND_MS = 20000,
     FAULTS_IN_TURN = 12,
     FLAP_MS = 10000,
-    FLAP_REMOVALS = 20,
+    FLAP_REMOVALS = 5,
+    FLAP_LATE_MS = 2000, // by then the verdict on the last slow write is in the metadata
+    STEADY_RATE = 50,    // the coordinators get a tenth of it
 };
 
 static uint32_t bit_of(const struct machine *m)
@@ -189,22 +191,28 @@ static void unreachable_leader(struct trial *t)
     trial_heal(t, PROBATION_MAX_MS + RETURN_MS);
 }
 
+// A probation follows the slow time that a leader has seen. Only a steady load shows enough of it to outlast the fast periods.
 static void flapping_disk(struct trial *t)
 {
-    uint32_t spells = 0, minutes = CHOICE("minutes", 60U);
     uint64_t ns = CHOICE("slow-ms", 30 + run_below(t->r, 470)) * MS;
-    t->reactors = SL_MIN(t->reactors, 2U); // or the hour could exceed the CPU limit of a seed
+    bool light = CHOICE("light", run_chance(t->r, 1, 2));
+    uint32_t spells = 0, minutes = CHOICE("minutes", light ? 60U : 15U);
+    t->reactors = SL_MIN(t->reactors, 2U); // or that time could exceed the CPU limit of a seed
     t->load.partitions = SL_MIN(t->load.partitions, 6U);
-    t->load.rate = CHOICE("records-per-s", 1 + run_below(t->r, 2 * t->load.partitions));
+    t->load.rate = CHOICE("records-per-s", light ? 1 + run_below(t->r, 2 * t->load.partitions) : STEADY_RATE);
     begin(t);
     for (uint32_t ms = 0; ms < minutes * 60000; ms += 2 * FLAP_MS) {
         uint32_t before = t->removals;
         disks_slow(&t->c, t->victim, DISK_ALL, ns);
-        trial_pass_noting_idle(t, FLAP_MS);
-        disks_slow(&t->c, t->victim, DISK_ALL, 0);
         trial_pass(t, FLAP_MS);
+        disks_slow(&t->c, t->victim, DISK_ALL, 0);
+        trial_pass(t, FLAP_LATE_MS);
+        uint32_t while_slow = t->removals;
+        trial_pass(t, FLAP_MS - FLAP_LATE_MS);
+        if (t->removals != while_slow)
+            run_fail(t->r, "%s: it is removed while it is fast, after %u s", t->name, ms / 1000);
         spells += t->removals != before;
-        if (SL_MAX(spells, t->most_removals) > FLAP_REMOVALS)
+        if (!light && SL_MAX(spells, t->most_removals) > FLAP_REMOVALS)
             run_fail(t->r, "%s: it is removed more than %d times in %u s", t->name, FLAP_REMOVALS, ms / 1000);
     }
     run_say(t->r, "trial: removed in %u slow periods, and %u times from one partition", spells,
@@ -299,7 +307,7 @@ static const struct {
     const char *name;
     void (*play)(struct trial *t);
 } FAULTS[] = {
-    {"a flapping disk", flapping_disk}, // it takes an hour, so only --set chooses it
+    {"a flapping disk", flapping_disk}, // it takes long, so only --set chooses it
     {"a slightly slow disk", slightly_slow_disk},
     {"a very slow disk", very_slow_disk},
     {"a paused follower", paused_follower},

@@ -99,9 +99,8 @@ static void see_isrs(struct trial *t, const struct meta_image *img)
                 run_fail(t->r, "%s: node %d leaves the ISR of %s-%u", t->name,
                          __builtin_ctz(left & ~t->removable), TOPICS[kind], i);
             seen->isr = isr;
-            seen->removals += left && !seen->was_idle;
-            t->removals += left && !seen->was_idle;
-            seen->was_idle &= !left;
+            seen->removals += left != 0;
+            t->removals += left != 0;
             t->most_removals = SL_MAX(t->most_removals, seen->removals);
             t->in_sync &= p->isr_n == p->replicas_n;
         }
@@ -126,29 +125,6 @@ void trial_pass(struct trial *t, uint32_t ms)
             see_isrs(t, img);
         }
     }
-}
-
-static void see_ends(struct trial *t, bool compares)
-{
-    const struct meta_image *img = cluster_image(&t->c);
-    typeof(*t->seen) *seen = t->seen;
-    for (int kind = 0; kind < LOAD_KINDS; kind++) {
-        const struct meta_topic *topic = meta_find_topic(img, TOPICS[kind], strlen(TOPICS[kind]));
-        for (uint32_t i = 0; i < topic->partitions_n; i++, seen++) {
-            const struct meta_partition *p = &topic->partitions[i];
-            SL_ASSERT(p->leader > 0);
-            int64_t end = inside_ends(&t->c.nodes[p->leader - 1], TOPICS[kind], (int32_t)i).durable_end;
-            seen->was_idle |= compares && end == seen->end && p->isr_n < p->replicas_n;
-            seen->end = end;
-        }
-    }
-}
-
-void trial_pass_noting_idle(struct trial *t, uint32_t ms)
-{
-    see_ends(t, false);
-    trial_pass(t, ms);
-    see_ends(t, true);
 }
 
 static void await(struct trial *t, bool (*done)(struct trial *t), uint32_t ms, const char *what)

@@ -31,8 +31,6 @@ struct trial {
     uint64_t since;          // trial_mark
     struct {
         uint32_t isr, removals;
-        int64_t end;             // of the leader's log
-        bool was_idle;           // trial_pass_noting_idle
     } seen[LOAD_PARTITIONS + 2]; // with the two coordinators'
 };
 
@@ -44,9 +42,6 @@ void trial_warm_up(struct trial *t);
 // Fiber. Returns the leader of partition 0. After trial_warm_up that is the victim.
 int32_t trial_create_topic(struct trial *t, struct visitor *v, const char *name, uint32_t partitions);
 void trial_pass(struct trial *t, uint32_t ms);
-// The same during a fault. The leader of a partition that gets no record meanwhile cannot know that a replica outside of its ISR is
-// still slow, and must let it return after the longest probation. So that partition's next removal is not counted.
-void trial_pass_noting_idle(struct trial *t, uint32_t ms);
 // Begins a new measurement.
 void trial_mark(struct trial *t);
 // Since the mark, no operation took more than `longest_ms`, and none that was slower than on the healthy cluster ended later than
