@@ -2,11 +2,13 @@
 
 import math
 
-COLOURS = {"sluice": "#0b5394", "sluice-cached": "#9cc3e6", "upstream": "#d97706"}
+COLOURS = {"sluice": "#0b5394", "sluice-cached": "#9cc3e6", "upstream": "#d97706", "upstream-synced": "#7c2d12"}
 NAMES = {"sluice": "Sluice, synced", "upstream-synced": "Kafka, synced", "sluice-cached": "Sluice, write caching",
          "upstream": "Kafka, not synced", "sluice-before": "The build of --before", "sluice-2": "Sluice, 2 reactors",
          "sluice-16": "Sluice, 16 reactors"}
 WIDTH = 880
+Point = tuple[float, float, float]  # the median, the lowest and the highest
+Panels = dict[str, dict[str, list[Point | None]]]  # title: subject: a point for each place, if it has one
 
 
 def name_of(subject):
@@ -75,6 +77,34 @@ def timeline(title, phases, rows, before_s=3):
                 for s in range(0, int(seconds) - 1, 5)]
         x += wide + gap
     return picture(title, top + high + 24, [*legend(rows), *out])
+
+
+def curves(title: str, panels: Panels, places: list[str], axis: str) -> str:
+    """The panels stand side by side, and share a logarithmic scale."""
+    values = [v for panel in panels.values() for curve in panel.values() for point in curve if point for v in point] or [1]
+    ticks = [m * 10**e for e in range(-2, 6) for m in (1, 3)]
+    low, high = max(t for t in ticks if t <= min(values)), min(t for t in ticks if t > max(values))
+    top, tall, wide = 60, 170, (WIDTH - 14) / len(panels)
+
+    def y(value: float) -> float:
+        return top + tall * math.log(high / value) / math.log(high / low)
+
+    out = legend(next(iter(panels.values())))
+    for i, (name, panel) in enumerate(panels.items()):
+        left, right = i * wide + 56, (i + 1) * wide
+        xs = [left + (right - left) * (k + 0.5) / len(places) for k in range(len(places))]
+        out += [label(left, top - 10, name, more='font-weight="bold"'), label((left + right) / 2, top + tall + 36, axis, "middle")]
+        out += [label(x, top + tall + 18, place, "middle") for x, place in zip(xs, places, strict=True)]
+        for tick in (t for t in ticks if low <= t <= high):
+            out += [line(left, y(tick), right, y(tick), "#e5e7eb"), label(left - 6, y(tick) + 4, f"{tick:,g}", "end")]
+        for shift, (subject, curve) in reversed(list(enumerate(panel.items()))):
+            colour = colour_of(subject)
+            points = [(x + 5 * shift - 2.5 * (len(panel) - 1), point) for x, point in zip(xs, curve, strict=True) if point]
+            path = " ".join(f"{x:.1f},{y(median):.1f}" for x, (median, _, _) in points)
+            out.append(f'<polyline points="{path}" fill="none" stroke="{colour}" stroke-width="2.5"/>')
+            for x, (median, lowest, highest) in points:
+                out += [line(x, y(lowest), x, y(highest), colour), f'<circle cx="{x:.1f}" cy="{y(median):.1f}" r="3.5" fill="{colour}"/>']
+    return picture(title, top + tall + 48, out)
 
 
 def columns(title, groups, reference, value):

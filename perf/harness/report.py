@@ -65,6 +65,13 @@ def section(r, name):
 
 NO_STEADY_STATE = Disturbance("No steady state, as stored and acknowledged bytes differ by over a fifth",
                               above("page_cache_share", UNSTEADY))
+
+
+def is_steady(result):
+    """A result without the evidence is not."""
+    return result.get("page_cache_share", 1) <= UNSTEADY
+
+
 DISTURBANCES = [
     Disturbance("Records were not acknowledged", lambda r: r.get("unanswered"), "records"),
     Disturbance("The broker did not keep up", lambda r: r.get("records_per_s", 0) < 0.95 * r.get("rate", 0)),

@@ -98,7 +98,7 @@ class Subject:
         cls, config, self.durability = SUBJECTS[name]
         config = {**config, **(settings or {})}
         self.name = name
-        self.cgroup = Cgroup(f"sluice-compare-{os.getpid()}", memory)
+        self.cgroup = Cgroup(f"sluice-compare-{os.getpid()}-{name}", memory)
         self.metrics = None
         if not is_upstream(name):
             self.metrics = f"127.0.0.1:{brokers.free_port()}"

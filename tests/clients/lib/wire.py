@@ -150,7 +150,7 @@ class Connection:
         r.done()
         return answers[0][1]
 
-    def wait_for_leaders(self, topic, partitions):
+    def wait_for_leaders(self, topic, partitions, seconds=60):
         """Waits until every partition's leader serves it.
 
         Upstream's Metadata names a leader before that broker knows of its role. Batches sent meanwhile are
@@ -164,7 +164,7 @@ class Connection:
                 return False
             return all(self.list_offset(topic, p, LATEST)[0] == NONE for p in range(partitions))
 
-        wait_until(ready, 60, f"leaders of {topic}")
+        wait_until(ready, seconds, f"leaders of {topic}")
 
     def delete_topic(self, name, timeout_ms=30000):
         r = self.call(DELETE_TOPICS, 1, struct.pack(">i", 1) + string(name) + struct.pack(">i", timeout_ms))
