@@ -164,12 +164,12 @@ void slowness_begin(struct slowness *a, uint64_t now)
 // A suspect's write need not last as long: a blocked producer reaches the storage threads in turn, and would wait for each.
 static bool is_silent(const struct slowness *a, uint64_t now)
 {
-    const struct bound *bound = now < a->suspect_until ? &STALLED : &SILENT;
+    bool is_suspect = now < a->suspect_until;
     uint32_t faster = 0;
     for (uint32_t i = 0; i < a->others.n && now - SL_MIN(now, a->heard_at) >= SILENT.least; i++) {
         const struct slowness *o = a->others.v[i];
         uint64_t time = SL_MAX(o->since ? now - o->since : 0, o->sampled_at >= a->since ? o->last : 0);
-        faster += excess_over(a, bound, time, now) > 0;
+        faster += excess_over(a, &SILENT, time, now) || (is_suspect && excess_over(a, &STALLED, time, now));
     }
     return faster && faster >= a->others.remaining;
 }

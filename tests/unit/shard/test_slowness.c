@@ -217,6 +217,22 @@ static void a_silent_suspect_is_not_awaited_again(void **state)
     }
 }
 
+static void a_suspicion_never_delays_the_verdict_on_silence(void **state)
+{
+    for (uint64_t others = 100; others <= 1000; others += 100) {
+        uint64_t found[2];
+        for (int suspect = 0; suspect < 2; suspect++) {
+            begin(3);
+            run(5000, 1, 1, 1);
+            run(4001, 1, 2000, 1);
+            judged->heard_at = now - 2000 * MS;
+            judged->suspect_until = suspect ? now + 30000 * MS : 0;
+            found[suspect] = run(2900, 9000, others, others);
+        }
+        assert_in_range(found[1], 1, found[0]);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -234,6 +250,7 @@ int main(void)
         cmocka_unit_test(hiccups_do_not_add_up),
         cmocka_unit_test(a_silent_follower_is_always_found),
         cmocka_unit_test(a_silent_suspect_is_not_awaited_again),
+        cmocka_unit_test(a_suspicion_never_delays_the_verdict_on_silence),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
