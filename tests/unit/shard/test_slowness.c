@@ -233,6 +233,18 @@ static void a_suspicion_never_delays_the_verdict_on_silence(void **state)
     }
 }
 
+// It also looks silent after a long fetch has waited at the leader.
+static void a_suspect_gets_the_tolerated_time(void **state)
+{
+    begin(3);
+    run(5000, 1, 1, 1);
+    run(4001, 1, 2000, 1);
+    judged->heard_at = now - 2000 * MS;
+    judged->suspect_until = now + 4000 * MS;
+    judged->tolerated = 500 * MS;
+    assert_in_range(run(2900, 9000, 1, 1), 500, 550);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -251,6 +263,7 @@ int main(void)
         cmocka_unit_test(a_silent_follower_is_always_found),
         cmocka_unit_test(a_silent_suspect_is_not_awaited_again),
         cmocka_unit_test(a_suspicion_never_delays_the_verdict_on_silence),
+        cmocka_unit_test(a_suspect_gets_the_tolerated_time),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
