@@ -36,7 +36,7 @@ OMB = "batch.size=1048576 linger.ms=1"
 AWS = "producers=6 batch.size=262114 linger.ms=5 buffer.memory=2147483648"
 AWS_STEPS = {f"aws-{percent}": Load(f"AWS's, {VOLUME_BYTES_PER_S * percent / 1e8:.0f} MB/s", 72, AWS,
                                     VOLUME_BYTES_PER_S * percent // 100 // RECORD_BYTES) for percent in (20, 40, 60, 80)}
-# They run in this order, so that none inherits the backlog of a heavier one.
+# They run in this order, so that no paced load inherits the backlog of one at full rate.
 LOADS = {
     "synchronous": Load("One record at a time", 12, "producers=1 synchronous=1 linger.ms=0"),
     "omb-16": Load("OpenMessaging's, 51 MB/s", 16, f"producers=1 consumers=1 {OMB}", 50000),
@@ -58,7 +58,7 @@ class Client:
 
     def __init__(self, deps: pathlib.Path, work: pathlib.Path) -> None:
         subprocess.run(["javac", "-nowarn", "-proc:none", "-cp", f"{deps}/jars/*", "-d", work, APPLICATIONS / "Published.java"], check=True)
-        flags = ["-Xms3g", "-Xmx3g", "-Xmn1g", "-XX:+UseParallelGC", "-XX:+AlwaysPreTouch", jvm.ERRORS_ONLY]
+        flags = ["-Xms5g", "-Xmx5g", "-Xmn1g", "-XX:+UseParallelGC", "-XX:+AlwaysPreTouch", jvm.ERRORS_ONLY]
         self.command = jvm.java_command(deps, flags, "Published", classes=[work])
         self.process: subprocess.Popen[str] | None = None
 
@@ -118,7 +118,7 @@ def await_calm(client: Client, broker: Subject, limit_s: float) -> int:
 
 
 def measure(client: Client, broker: Subject, topic: str, load: Load, seconds: float) -> Json:
-    """The rate leaves out what the backlog has gained, which the disk did not carry."""
+    """The sustained rate is what the disk has carried: what was acknowledged, less what the backlog has gained."""
     with client.running(broker, topic, load):
         # One record at a time would take minutes to start Kafka's write-back.
         warm_s = await_calm(client, broker, CALM_S if load is LOADS["synchronous"] else WARM_LIMIT_S)
@@ -130,9 +130,11 @@ def measure(client: Client, broker: Subject, topic: str, load: Load, seconds: fl
     if not done["bytes"]:
         raise RuntimeError("nothing was acknowledged")
     result = {"latency": done["latency"], "e2e": done["e2e"], "acknowledged_mb_per_s": done["bytes"] / 1e6 / done["seconds"],
-              "mb_per_s": max(done["bytes"] - max(gained, 0), 0) / 1e6 / done["seconds"], "page_cache_share": abs(gained) / done["bytes"],
+              "mb_per_s": max(done["bytes"] - gained, 0) / 1e6 / done["seconds"], "page_cache_share": abs(gained) / done["bytes"],
               "warm_s": warm_s, "rss_mib": broker.rss() / 2**20, "idle_percent": machine.idle_percent(after),
               "stolen_percent": machine.stolen_percent()}
+    if "consumers" in load.keys:
+        result["read_percent"] = 100 * done["e2e"].get("count", 0) / done["latency"]["count"]
     if load.rate:
         result["rate_percent"] = 100 * done["latency"]["count"] / done["seconds"] / load.rate
     return device.costs(first, last, done["bytes"]) | result

@@ -7,8 +7,9 @@ from .report import NO_STEADY_STATE
 from .store import Disturbance, Json, Results
 
 ORDER = ("sluice", "upstream", "upstream-synced", "sluice-cached")
-PACE_PERCENT = 98
-BEHIND = Disturbance(f"Less than {PACE_PERCENT} % of the load's rate was acknowledged", lambda r: r.get("rate_percent", 100) < PACE_PERCENT)
+PACE_PERCENT, READ_PERCENT = 98, 90
+BEHIND = Disturbance(f"Less than {PACE_PERCENT} % of the load's rate was acknowledged, or less than {READ_PERCENT} % of that was read",
+                     lambda r: r.get("rate_percent", 100) < PACE_PERCENT or r.get("read_percent", 100) < READ_PERCENT)
 PRODUCE = {"Produce p50 ms": "latency.p50", "p99": "latency.p99"}
 END_TO_END = {"End to end p50 ms": "e2e.p50", "End to end p99": "e2e.p99"}
 COSTS = {"Bytes written per byte": "amplification", "Broker cores": "cores", "Machine idle, %": "idle_percent"}
