@@ -13,8 +13,9 @@ enum {
     FAULTS_IN_TURN = 12,
     FLAP_MS = 10000,
     FLAP_REMOVALS = 5,
-    FLAP_LATE_MS = 2000, // by then the verdict on the last slow write is in the metadata
-    STEADY_RATE = 50,    // the coordinators get a tenth of it
+    // The last slow write and its sync, the follower's own verdict, the time for which its report counts, and the leader's verdict.
+    FLAP_LATE_MS = 1000 + 2000 + 3000 + 2000,
+    STEADY_RATE = 50, // the coordinators get a tenth of it
 };
 
 static uint32_t bit_of(const struct machine *m)
