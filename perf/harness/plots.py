@@ -7,7 +7,7 @@ NAMES = {"sluice": "Sluice, synced", "upstream-synced": "Kafka, synced", "sluice
          "upstream": "Kafka, not synced", "sluice-before": "The build of --before", "sluice-2": "Sluice, 2 reactors",
          "sluice-16": "Sluice, 16 reactors"}
 WIDTH = 880
-Point = tuple[float, float, float]  # the median, the lowest and the highest
+Point = tuple[float, float, float, bool]  # the median, the lowest, the highest, and whether it is filled
 Panels = dict[str, dict[str, list[Point | None]]]  # title: subject: a point for each place, if it has one
 
 
@@ -81,7 +81,7 @@ def timeline(title, phases, rows, before_s=3):
 
 def curves(title: str, panels: Panels, places: list[str], axis: str) -> str:
     """The panels stand side by side, and share a logarithmic scale."""
-    values = [v for panel in panels.values() for curve in panel.values() for point in curve if point for v in point] or [1]
+    values = [v for panel in panels.values() for curve in panel.values() for point in curve if point for v in point[:3]] or [1]
     ticks = [m * 10**e for e in range(-2, 6) for m in (1, 3)]
     low, high = max(t for t in ticks if t <= min(values)), min(t for t in ticks if t > max(values))
     top, tall, wide = 60, 170, (WIDTH - 14) / len(panels)
@@ -100,10 +100,11 @@ def curves(title: str, panels: Panels, places: list[str], axis: str) -> str:
         for shift, (subject, curve) in reversed(list(enumerate(panel.items()))):
             colour = colour_of(subject)
             points = [(x + 5 * shift - 2.5 * (len(panel) - 1), point) for x, point in zip(xs, curve, strict=True) if point]
-            path = " ".join(f"{x:.1f},{y(median):.1f}" for x, (median, _, _) in points)
+            path = " ".join(f"{x:.1f},{y(median):.1f}" for x, (median, *_) in points)
             out.append(f'<polyline points="{path}" fill="none" stroke="{colour}" stroke-width="2.5"/>')
-            for x, (median, lowest, highest) in points:
-                out += [line(x, y(lowest), x, y(highest), colour), f'<circle cx="{x:.1f}" cy="{y(median):.1f}" r="3.5" fill="{colour}"/>']
+            for x, (median, lowest, highest, filled) in points:
+                out += [line(x, y(lowest), x, y(highest), colour), f'<circle cx="{x:.1f}" cy="{y(median):.1f}" r="3.5" stroke="{colour}" '
+                        f'stroke-width="1.5" fill="{colour if filled else "white"}"/>']
     return picture(title, top + tall + 48, out)
 
 

@@ -3,7 +3,7 @@
 from . import plots
 from .pages import MEDIANS, TRIAL, table
 from .published import AWS_STEPS, BY_PARTITIONS, DEFAULTS, EVERY_LOAD, KEYED_RATE, RECORD_BYTES, VOLUME_BYTES_PER_S
-from .report import NO_STEADY_STATE
+from .report import NO_STEADY_STATE, is_steady
 from .store import Disturbance, Json, Results
 
 ORDER = ("sluice", "upstream", "upstream-synced", "sluice-cached")
@@ -30,10 +30,16 @@ SECTIONS = [
 ]
 
 
+def falls_behind(r: Results, subject: str, step: str) -> bool:
+    """In the round of the median: one stall of the machine near a window's end costs that round its pace."""
+    rows = r.rows(subject, step)
+    return 2 * sum(map(BEHIND.size, rows)) > len(rows)
+
+
 def curve(r: Results, subject: str, steps: list[str], key: str) -> list[plots.Point | None]:
-    """A step in which the broker fell behind has no latency, only a growing queue."""
-    return [(r.median(subject, step, key) or 0, min(values), max(values))
-            if (values := r.values(subject, step, key)) and not any(map(BEHIND.size, r.rows(subject, step))) else None for step in steps]
+    """A step in which the broker falls behind has no latency, only a growing queue."""
+    return [(r.median(subject, step, key) or 0, min(values), max(values), all(map(is_steady, r.rows(subject, step))))
+            if (values := r.values(subject, step, key)) and not falls_behind(r, subject, step) else None for step in steps]
 
 
 def charts(r: Results) -> dict[str, str]:
@@ -57,7 +63,8 @@ def render(data: Json) -> dict[str, str]:
              f"{MEDIANS} See [the method](../../METHOD.md#published-loads).\n",
              "".join(f"- {line}\n" for line in (*data["runs"], f"Each broker has {data['volume']}")),
              "![Produce latency by load](load.svg)\n\n![End-to-end latency by partitions](partitions.svg)\n",
-             "The bars show the range of the rounds. A step in which a broker fell behind has no point.\n"]
+             "The bars show the range of the rounds. A point is hollow if a round had no steady state, and missing if the broker fell "
+             "behind in most.\n"]
     for heading, introduction, steps, columns in SECTIONS:
         rows = [[EVERY_LOAD[step].title, plots.name_of(subject), *(r.cell(subject, step, key) for key in columns.values())]
                 for step in steps for subject in ORDER if r.rows(subject, step)]

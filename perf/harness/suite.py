@@ -80,7 +80,7 @@ def once(*names: str) -> dict[str, int]:
 
 
 CPU_RATES = (*CODECS, "small", "batch-128k")
-ON_VOLUME = dict.fromkeys(("synchronous", "load-10", "load-40", "synced", "catch-up", "java", "burst", "full-group", "full-1000"), 3)
+ON_VOLUME = dict.fromkeys(("catch-up", "burst", "full-group", "full-1000"), 3)
 ON_OWN_DISK = dict.fromkeys(("synchronous", "java", "librdkafka", "old", "pipe", "full-12", "full-100", "full-1000"), 3)
 
 VOLUME: Plan = {"sluice": ON_VOLUME | {"write": 3}, "upstream": ON_VOLUME, "sluice-cached": once(*ON_VOLUME)}
