@@ -230,6 +230,7 @@ static void replicator_init(struct replicator *x, struct repl *all, struct react
                                       .disk_is_slow = hand_overs_for_slow_disk,
                                       .out_of_sync = on_out_of_sync,
                                       .lag_ns = interval(x, CFG_REPLICA_LAG_TIME_MAX_MS),
+                                      .fetch_wait_ns = interval(x, CFG_REPLICA_FETCH_WAIT_MAX_MS),
                                       .followers_serve = selector && *selector,
                                       .leader_throttle.paid_until = &all->leader_paid};
     x->shard = replica_own(r, &x->owner);

@@ -24,7 +24,8 @@ struct replica_owner {
     void (*disk_is_slow)(struct replica_owner *o);
     // A replica of the partition that is not in sync, by the metadata: its broker id, or -1 if all are. NULL: all always are.
     int32_t (*out_of_sync)(struct replica_owner *o, const struct part *p);
-    uint64_t lag_ns; // replica.lag.time.max.ms
+    uint64_t lag_ns;        // replica.lag.time.max.ms
+    uint64_t fetch_wait_ns; // replica.fetch.wait.max.ms
     // consumers are sent to followers in their rack
     bool followers_serve;
     bool handing_over; // the broker stops

@@ -164,7 +164,7 @@ void slowness_begin(struct slowness *a, uint64_t now)
 // A suspect's write need not last as long: a blocked producer reaches the storage threads in turn, and would wait for each.
 static bool is_silent(const struct slowness *a, uint64_t now)
 {
-    bool is_suspect = now < a->suspect_until && now - a->since > a->tolerated;
+    bool is_suspect = a->is_missed && now < a->suspect_until && now - a->since > a->tolerated;
     uint32_t faster = 0;
     for (uint32_t i = 0; i < a->others.n && now - SL_MIN(now, a->heard_at) >= SILENT.least; i++) {
         const struct slowness *o = a->others.v[i];

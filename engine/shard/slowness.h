@@ -29,6 +29,7 @@ struct slowness {
         uint32_t n, remaining;
     } others;
     bool admits_slow;       // the replica reports that its disk is slower than usual
+    bool is_missed;         // a fetch of its broker is overdue for all observers
     uint64_t heard_at;      // its last fetch; UINT64_MAX: it is no follower
     uint64_t suspect_until; // the `clear_at` of any observer's verdict: one slow sample suffices
     uint64_t tolerated;     // a sample that is no longer than this is not slow: background work may cause it

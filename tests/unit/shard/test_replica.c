@@ -765,6 +765,34 @@ static void a_clean_stop_is_not_slowness(struct broker *b)
     assert_int_equal(proposal(b), 0);
 }
 
+// This thread has no history of it, and no fetch for long: its partition is parked, or a fetch waits. Another thread has called it slow.
+static void a_suspect_that_fetches_is_not_silent(struct broker *b)
+{
+    static const struct {
+        uint64_t fetch_wait_ms, fetched_ms_ago;
+        int proposed;
+    } CASES[] = {{500, 0, 0}, {500, 1500, 0}, {5000, 6000, 0}, {500, 2000, 12}, {5000, 6500, 12}};
+    static struct health health;
+    health_init(&health, reactor_get_group(b->r), 9000);
+    shard_watch_disk(b->s, &health);
+    owner.lag_ns = 60 * T_SECOND;
+    role.removes_slow = peers[0].syncs = peers[1].syncs = true;
+    role.min_in_sync = 2;
+    for (size_t i = 0; i < SL_ARRAY_LEN(CASES); i++) {
+        peers[1].broker_epoch++; // this forgets the last verdict
+        in_sync(b, true, true);
+        peers[1].broker_epoch--;
+        in_sync(b, true, true);
+        report(b, 3, ends_of(b).appended_end);
+        fiber_sleep(10 * T_SECOND);
+        owner.fetch_wait_ns = CASES[i].fetch_wait_ms * MS;
+        health_note_fetch(&health, 3, reactor_now(b->r) - CASES[i].fetched_ms_ago * MS);
+        for (size_t k = SHARD_DIRS_MAX; k < SL_ARRAY_LEN(health.slow_until); k++)
+            health.slow_until[k] = reactor_now(b->r) + 5 * T_SECOND;
+        assert_int_equal(proposal_after_stall(b), CASES[i].proposed);
+    }
+}
+
 static void probation_ends_when_a_member_fails(struct broker *b)
 {
     struct t_append x;
@@ -943,6 +971,7 @@ int main(void)
         ONE_LIFE(probation_ends_in_an_outage),
         ONE_LIFE(a_new_process_has_no_probation),
         ONE_LIFE(a_clean_stop_is_not_slowness),
+        ONE_LIFE(a_suspect_that_fetches_is_not_silent),
         ONE_LIFE(probation_ends_when_a_member_fails),
         ONE_LIFE(only_this_resignation_acknowledges),
         ONE_LIFE(an_ended_failure_does_not_drain_anew),

@@ -211,6 +211,7 @@ static void a_silent_suspect_is_not_awaited_again(void **state)
         run(5000, 1, 1, 1);
         run(4001, 1, 2000, 1);
         judged->heard_at = fetches ? now : now - 2000 * MS;
+        judged->is_missed = true;
         judged->suspect_until = now + 4000 * MS;
         uint64_t due = fetches ? 2000 : 100;
         assert_in_range(run(2900, 9000, 1, 1), due, due + 50);
@@ -226,6 +227,7 @@ static void a_suspicion_never_delays_the_verdict_on_silence(void **state)
             run(5000, 1, 1, 1);
             run(4001, 1, 2000, 1);
             judged->heard_at = now - 2000 * MS;
+            judged->is_missed = true;
             judged->suspect_until = suspect ? now + 30000 * MS : 0;
             found[suspect] = run(2900, 9000, others, others);
         }
@@ -233,7 +235,6 @@ static void a_suspicion_never_delays_the_verdict_on_silence(void **state)
     }
 }
 
-// It also looks silent after a long fetch has waited at the leader.
 static void a_suspect_gets_the_tolerated_time(void **state)
 {
     begin(3);
@@ -241,6 +242,7 @@ static void a_suspect_gets_the_tolerated_time(void **state)
     run(4001, 1, 2000, 1);
     judged->heard_at = now - 2000 * MS;
     judged->suspect_until = now + 4000 * MS;
+    judged->is_missed = true;
     judged->tolerated = 500 * MS;
     assert_in_range(run(2900, 9000, 1, 1), 500, 550);
 }
