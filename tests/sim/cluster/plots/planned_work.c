@@ -529,13 +529,14 @@ void plot_follower_is_far_behind(struct stage *s)
     verify(s);
 }
 
-// The drain and the controller take 2 s each.
+// The drain and the controller take 2 s each. The first report passes: after 4 s of silence the controller may ask anew, and a new
+// drain rightly waits for node 3.
 void plot_late_drain_and_late_controller(struct stage *s)
 {
     begin_behind(s);
-    sim_hold_request(s->r->w, 1, STAGE_CONTROLLER, KEY_ALTER_PARTITION);
     begin_election(s);
     stage_pass(s, 2 * SEC);
+    sim_hold_request(s->r->w, 1, STAGE_CONTROLLER, KEY_ALTER_PARTITION);
     stage_cut(s, 1, "3", false);
     stage_pass(s, 500 * MS);
     stage_cut(s, 1, "3", true);
