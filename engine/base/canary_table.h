@@ -516,6 +516,8 @@
     X(TIER_CRASH_IS_KAFKAS, "T5: without a journal deleted segments count as tiered by Kafka")               \
     X(TIER_STALE_EPOCHS, "T5: the epochs of remote records are believed although objects do not fit")        \
     X(TIER_OLD_EPOCHS_KEPT, "T5: without a journal the epochs of the last clean shutdown are believed")      \
+    X(TIER_START_BY_EPOCHS, "T5: without sluice.tier, old epochs make the local start the log start")        \
+    X(TIER_CHECKED_ONCE, "T19: batches that were ahead of the log's leader epoch are not checked again")     \
     X(TIER_SWEEP_BLOCKS, "T7: uploads wait for a sweep that fails")                                          \
     X(DIR_MADE_ANEW, "a partition whose log directory is missing is made anew in another one")               \
     X(STRAY_KEEPS_OFFLINE, "a new partition waits for a failed disk that has only a deleted topic's log")    \

@@ -69,6 +69,7 @@ struct reading {
     struct epoch_cache epochs;
     int64_t next, end;
     bool plausible; // the epochs never fall, and none is ahead of the log's
+    int32_t ahead;  // the one that is; INT32_MAX: none
 };
 
 static int read_segment(const struct tier *t, struct segment *s, struct reading *x)
@@ -87,6 +88,8 @@ static int read_segment(const struct tier *t, struct segment *s, struct reading 
         x->next = batch_info_last_offset(&b) + 1;
         int32_t epoch = b.magic < BATCH_MAGIC_V2 ? EPOCH_UNDEFINED : b.leader_epoch;
         x->plausible = epoch >= epoch_cache_latest(&x->epochs) && epoch <= l->leader_epoch;
+        if (epoch > l->leader_epoch)
+            x->ahead = epoch;
         if (x->plausible && epoch >= 0)
             rc = epoch_cache_assign(&x->epochs, epoch, b.base_offset);
         if (reactor_turn_spent(l->env->r))
@@ -100,7 +103,7 @@ static int read_segment(const struct tier *t, struct segment *s, struct reading 
 static int check_locked(struct tier *t)
 {
     struct log *l = t->log;
-    struct reading x = {.end = l->durable.offset, .plausible = true};
+    struct reading x = {.end = l->durable.offset, .plausible = true, .ahead = INT32_MAX};
     int rc = 0;
     for (uint32_t i = 0; i < l->segments_n && !rc; i++)
         rc = read_segment(t, l->segments[i], &x);
@@ -108,17 +111,24 @@ static int check_locked(struct tier *t)
         rc = splice_epochs(t, &x.epochs, x.epochs.e[0].start_offset, x.next);
     epoch_cache_destroy(&x.epochs);
     t->epochs_checked = !rc;
+    t->recheck_epoch = x.ahead;
     return rc;
+}
+
+// Until it has a role, a log may know its leader epoch only from the file that is in doubt.
+bool tier_batches_checked(const struct tier *t)
+{
+    return t->epochs_checked && (t->log->leader_epoch < t->recheck_epoch || SL_CANARY(TIER_CHECKED_ONCE));
 }
 
 int tier_check_epochs(struct tier *t)
 {
     struct log *l = t->log;
-    if (t->epochs_checked || SL_CANARY(TIER_EPOCHS_UNCHECKED))
+    if (tier_batches_checked(t) || SL_CANARY(TIER_EPOCHS_UNCHECKED))
         return 0;
     if (!tier_alive(t) || !tier_lock(t, tier_cuts(t)))
         return -ECANCELED;
-    int rc = t->epochs_checked ? 0 : check_locked(t);
+    int rc = tier_batches_checked(t) ? 0 : check_locked(t);
     tier_unlock(l);
     return tier_alive(t) ? tier_local_failed(t, rc, 0, "checking the leader epochs") : -ECANCELED;
 }

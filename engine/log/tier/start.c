@@ -149,7 +149,10 @@ static const struct tier_object *find_anchor(const struct tier *t)
     const struct tier_object *best = NULL;
     struct chain c = tier_chain(t);
     int64_t known = tier_doubts_epochs(t) ? SL_MAX(first_with_epoch(l), l->log_start) : first_with_epoch(l);
-    int32_t highest = l->epochs.count ? chain_epoch_at(&l->epochs, known) : INT32_MAX;
+    // Only local batches prove an epoch, and without an anchor the local start becomes the log start.
+    int64_t proven =
+        l->tier->unknown && !SL_CANARY(TIER_START_BY_EPOCHS) ? SL_MAX(known, l->log_start) : known;
+    int32_t highest = l->epochs.count ? chain_epoch_at(&l->epochs, proven) : INT32_MAX;
     for (uint32_t i = chain_behind(&c, known); i < c.n; i++)
         if (chain_fits(&c, &c.objects[i]))
             return &c.objects[i];
@@ -241,7 +244,7 @@ static int probe_store(struct tier *t)
                        rc ? why.text : "the store is empty. Is it mounted, and sluice.tier.url as it was?");
 }
 
-int tier_recover(struct tier *t)
+static int recover_once(struct tier *t)
 {
     struct log *l = t->log;
     struct tier_footer f = {0};
@@ -268,4 +271,12 @@ int tier_recover(struct tier *t)
     }
     tier_footer_free(&f);
     return tier_alive(t) ? rc : -ECANCELED;
+}
+
+// Objects that do not fit are looked for from the log start on, so they may show only once that is known.
+int tier_recover(struct tier *t)
+{
+    bool lacks_start = t->log->tier->unknown;
+    int rc = recover_once(t);
+    return rc || !lacks_start ? rc : recover_once(t);
 }

@@ -109,7 +109,8 @@ struct tier {
     bool deletions_fail; // the store refused the last one
     uint64_t marked_at;
     // epochs.c
-    bool epochs_checked; // against the local batches
+    bool epochs_checked;   // against the local batches
+    int32_t recheck_epoch; // that counts until the log reaches this leader epoch, which a batch had
     // list.c
     struct fiber_mutex listing;
     struct shared_failure list_failure;
@@ -171,8 +172,10 @@ static inline int64_t tier_end(const struct tier *t)
 // the shard stops; or another -errno, whose cause they have logged.
 
 // epochs.c
-// Once for each open log: makes its epochs from the local start on those of its batches, unless these are damaged.
+// Once for each open log: makes its epochs from the local start on those of its batches, unless these are damaged. Batches that are ahead
+// of its leader epoch are read again when it has reached theirs.
 int tier_check_epochs(struct tier *t);
+bool tier_batches_checked(const struct tier *t); // no suspension; tier_check_epochs has nothing to do
 // No suspension. Makes its epochs below the local start those of a footer.
 int tier_replace_epochs(struct tier *t, const struct epoch_cache *footer);
 bool tier_doubts_epochs(const struct tier *t); // no suspension; tier_has_misfits below the local start

@@ -137,7 +137,7 @@ static int verify_batch(struct upload *u, uint32_t pos, uint8_t *batch, const st
     int32_t epoch = epoch_cache_for_offset(&u->t->log->epochs, last);
     if (epoch == b->leader_epoch || SL_CANARY(TIER_EPOCHS_UNCHECKED))
         return 0;
-    if (!u->t->epochs_checked)
+    if (!tier_batches_checked(u->t))
         return -ESTALE;
     if (epoch < 0)
         return 0;

@@ -363,6 +363,8 @@ static const struct plot {
     {plot_stop_beside_laggard, SL_CANARY_STOP_HOLDS_ALL},
     {plot_request_beside_election, SL_CANARY_ELECTION_BLOCKS_ADMIN},
     {plot_replaced_with_stuck_metadata, SL_CANARY_REPLACED_LEADER_ACKS},
+    {plot_tier_old_epochs_without_file, SL_CANARY_TIER_START_BY_EPOCHS},
+    {plot_tier_epochs_lost_before_role, SL_CANARY_TIER_CHECKED_ONCE},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)
