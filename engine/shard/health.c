@@ -25,10 +25,12 @@ void health_changed(struct health *h)
         io_doorbell(NULL, reactor_io(reactor_group_get(h->group, i)));
 }
 
-void health_note_fetch(struct health *h, int32_t broker, uint64_t now)
+void health_note_fetch(struct health *h, int32_t broker, int32_t max_wait_ms, uint64_t now)
 {
     if (h && h->fetched_at[health_follower(broker)] + FETCH_GRAIN_NS < now)
         h->fetched_at[health_follower(broker)] = now;
+    if (h && max_wait_ms > HEALTH_USUAL_WAIT_MS && !h->waits_long[health_follower(broker)])
+        h->waits_long[health_follower(broker)] = true;
 }
 
 void health_note_response(struct health *h, int32_t broker, uint64_t now)

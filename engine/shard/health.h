@@ -37,6 +37,7 @@ enum membership {
 };
 
 enum { HEALTH_FOLLOWERS = 256, HEALTH_TEXT_MAX = 1200 };
+enum { HEALTH_USUAL_WAIT_MS = 500 }; // the default of replica.fetch.wait.max.ms
 
 struct health {
     struct reactor_group *group;
@@ -51,8 +52,9 @@ struct health {
     _Atomic uint64_t metadata_waiting_since;         // as dir_health.waiting_since
     _Atomic uint64_t fetched_at[HEALTH_FOLLOWERS];   // by health_follower: a broker's last replica fetch
     _Atomic uint64_t responded_at[HEALTH_FOLLOWERS]; // and its last response to one of this broker's
-    _Atomic uint32_t stuck[REACTOR_MAX];    // by reactor, which writes it: bits of enum bounded_resource
-    struct dir_health dirs[SHARD_DIRS_MAX]; // by shard_config.dir_no
+    _Atomic bool waits_long[HEALTH_FOLLOWERS]; // and whether a fetch has ever exceeded HEALTH_USUAL_WAIT_MS
+    _Atomic uint32_t stuck[REACTOR_MAX];       // by reactor, which writes it: bits of enum bounded_resource
+    struct dir_health dirs[SHARD_DIRS_MAX];    // by shard_config.dir_no
 
     // slowness.suspect_until, for all storage threads: of the own log directories, then of followers by a hash.
     _Atomic uint64_t slow_until[SHARD_DIRS_MAX + HEALTH_FOLLOWERS];
@@ -79,7 +81,7 @@ const struct health *health_on(struct reactor *r);
 // Raises the version, and wakes every reactor to look at it.
 void health_changed(struct health *h);
 // A Fetch request of a follower has arrived. `h` may be NULL.
-void health_note_fetch(struct health *h, int32_t broker, uint64_t now);
+void health_note_fetch(struct health *h, int32_t broker, int32_t max_wait_ms, uint64_t now);
 void health_note_response(struct health *h, int32_t broker, uint64_t now); // the same of a leader's response
 // Whether the broker has to act as a fenced one, whatever its image says. `h` may be NULL.
 bool health_suspended(const struct health *h);

@@ -17,7 +17,7 @@ static const uint64_t SAMPLE_MAX_NS = 3 * SECOND; // its partition may have fail
 static const uint64_t NEW_ROLE_NS = 3 * SECOND;   // for a follower to find its leader, and create the log
 static const uint64_t RECENT_NS = 5 * SECOND;     // partitions that were written since then shrink together
 static const uint64_t SILENT_NS = 3 * SECOND;
-static const uint64_t MISSED_NS = 1500 * MS;  // beyond the time for which a fetch may wait
+static const uint64_t MISSED_NS = 2 * SECOND; // without a fetch for any storage thread
 static const uint64_t PARKED_NS = 3 * SECOND; // at most, between two visits of a parked partition
 static const uint64_t UNCOMPARED_NS = 30 * SECOND;
 enum { SELF = -1 };
@@ -353,11 +353,14 @@ static void share_verdict(struct slow_watch *w, struct slow_account *a, uint64_t
 }
 
 // One storage thread hears nothing of a live follower while its partitions are parked, or while a fetch waits.
+// With longer waits than usual it could not tell, and a follower that it had removed would return only with its next fetch.
 static bool is_missed(const struct slow_watch *w, const struct slow_account *a, uint64_t now)
 {
     const struct health *h = w->front->disk.health;
-    return h && a->broker != SELF &&
-           now >= h->fetched_at[health_follower(a->broker)] + w->front->row->owner->fetch_wait_ns + MISSED_NS;
+    if (!h || a->broker == SELF || w->front->row->owner->fetch_wait_ns > HEALTH_USUAL_WAIT_MS * MS)
+        return false;
+    return !h->waits_long[health_follower(a->broker)] &&
+           now >= h->fetched_at[health_follower(a->broker)] + MISSED_NS;
 }
 
 // Returns whether it has become an outlier.

@@ -431,7 +431,7 @@ static void start(struct req *r)
     }
     limits_set(st, &m);
     if (st->who.follower)
-        health_note_fetch(r->net->cfg.health, st->who.broker, reactor_now(r->net->r));
+        health_note_fetch(r->net->cfg.health, st->who.broker, m.max_wait_ms, reactor_now(r->net->r));
     int16_t error = fetch_plan(st, &m);
     if (error) {
         fetch_answer_error(st, error);

@@ -137,12 +137,15 @@ static void a_clean_stop_is_not_slowness(struct broker *b)
 }
 
 // This thread has no history of it, and no fetch for long: its partition is parked, or a fetch waits. Another thread has called it slow.
+// The last case follows a long wait, which is remembered.
 static void a_suspect_that_fetches_is_not_silent(struct broker *b)
 {
     static const struct {
-        uint64_t fetch_wait_ms, fetched_ms_ago;
+        uint64_t own_wait_ms, fetched_ms_ago;
+        int32_t wait_ms; // of that fetch
         int proposed;
-    } CASES[] = {{500, 0, 0}, {500, 1500, 0}, {5000, 6000, 0}, {500, 2000, 12}, {5000, 6500, 12}};
+    } CASES[] = {{500, 0, 500, 0},     {500, 1500, 500, 0},  {500, 2000, 500, 12}, {100, 2000, 100, 12},
+                 {5000, 9000, 500, 0}, {500, 2000, 5000, 0}, {500, 9000, 500, 0}};
     static struct health health;
     health_init(&health, reactor_get_group(b->r), 9000);
     shard_watch_disk(b->s, &health);
@@ -156,8 +159,8 @@ static void a_suspect_that_fetches_is_not_silent(struct broker *b)
         in_sync(b, true, true);
         report(b, 3, ends_of(b).appended_end);
         fiber_sleep(10 * T_SECOND);
-        owner.fetch_wait_ns = CASES[i].fetch_wait_ms * MS;
-        health_note_fetch(&health, 3, reactor_now(b->r) - CASES[i].fetched_ms_ago * MS);
+        owner.fetch_wait_ns = CASES[i].own_wait_ms * MS;
+        health_note_fetch(&health, 3, CASES[i].wait_ms, reactor_now(b->r) - CASES[i].fetched_ms_ago * MS);
         for (size_t k = SHARD_DIRS_MAX; k < SL_ARRAY_LEN(health.slow_until); k++)
             health.slow_until[k] = reactor_now(b->r) + 5 * T_SECOND;
         assert_int_equal(proposal_after_stall(b), CASES[i].proposed);
