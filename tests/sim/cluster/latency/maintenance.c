@@ -61,7 +61,7 @@ static void configure(struct cluster *c, struct machine *m, struct config *cfg)
     const struct maintenance *x = SL_CONTAINER_OF(c, struct maintenance, t.c);
     x->configure(c, m, cfg);
     machine_set(cfg, "auto.leader.rebalance.enable", "false"); // clients would back off for each election
-    machine_set(cfg, "sluice.journal.file.bytes", "%d", 8 << 20);
+    machine_set(cfg, "sluice.journal.file.bytes", "%u", CHOICE("journal-mb", 8U) << 20);
     machine_set(cfg, "sluice.commit.max.bytes", "%d", 1 << 20);
     machine_set(cfg, "sluice.pool.bytes", "%d", 128 << 20);
     if (x->budget_ms) // with a smaller one, every change of the brokers' settings is refused
