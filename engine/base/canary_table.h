@@ -19,6 +19,13 @@
     X(NO_DIR_SYNC, "S9: new segments' directory entries are not synced")                                     \
     X(DIRECT_UNNAMED, "S9: a direct write goes to a segment whose name is not durable")                      \
     X(NAME_NOT_SYNCED, "S9: a checkpoint counts on the name of a segment that began in a spare file")        \
+    X(REUSE_TRUSTS_OFFSETS, "S19: an old batch counts if it has got a new offset")                           \
+    X(REUSE_ADMITS_ALL, "S19: a batch goes into a reused file although it looks like an old one")            \
+    X(REUSE_MARKER_NOT_SYNCED, "S19: a reused file gets its name before its marker is durable")              \
+    X(REUSE_MARKER_IS_LEFTOVER, "S19: a start removes the marker of a file that has old bytes")              \
+    X(REUSE_UNMARKED_EARLY, "S19: the marker is removed before the file is truncated")                       \
+    X(REUSE_OUTLIVES_DEADLINE, "S19: a quiet log keeps old bytes beyond their deadline")                     \
+    X(REUSE_BESIDE_READER, "S19: a file is reused while somebody reads it")                                  \
     X(RECYCLE_EARLY, "S5: a journal file is recycled before its logs' segments are synced")                  \
     X(CHECKPOINT_SKIPS_DIRTY, "S5: a checkpoint only syncs a log of which its journal files hold more")      \
     X(PRODUCERS_NOT_SYNCED, "S16: a checkpoint names blocks of the producer file that are not synced")       \

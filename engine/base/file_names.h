@@ -47,6 +47,7 @@
 #define ABORTED_COPY_FILE "sluice.aborted.copy"
 #define DELETED_FILE      "sluice.removed"
 #define SPARE_SUFFIX      ".spare.deleted"
+#define REUSED_SUFFIX     ".reused.deleted"
 #define GIVEN_UP_SUFFIX   ".given-up"
 #define MOVE_MARK         "00000000000000000000.moving.deleted"
 

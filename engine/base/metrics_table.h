@@ -125,6 +125,8 @@
       "Segment rolls") \
     X(SEGMENTS_AHEAD, "sluice_segments_ahead_total", "", COUNTER, "segments", \
       "Segment rolls that used a preallocated file, so that no append waited") \
+    X(SEGMENTS_REUSED, "sluice_segments_reused_total", "", COUNTER, "segments", \
+      "Segment rolls that reused the file of a deleted segment; divide by sluice_segments_rolled_total for their share") \
     X(SEGMENTS_REMOVED, "sluice_segments_removed_total", "", COUNTER, "segments", \
       "Segments that retention or DeleteRecords removed") \
     X(INDEX_CACHE_BYTES, "sluice_index_cache_bytes", "", GAUGE, "bytes", \
@@ -239,6 +241,8 @@
       "Directories named *-stray on a cluster node, which stay until they are removed by hand") \
     X(KEPT_BYTES, "sluice_deleted_topic_bytes", "", GAUGE, "bytes", \
       "Segments of deleted topics that stay on disk until their delete delay ends") \
+    X(REUSE_WAITING_BYTES, "sluice_segment_reuse_waiting_bytes", "", GAUGE, "bytes", \
+      "Files of deleted segments that stay on disk for reuse, after their delete delay") \
     X(WAITING_REPLICAS, "sluice_replicas_waiting_for_log_dir", "", GAUGE, "replicas", \
       "Replicas on a cluster's broker that are offline until a log directory returns, or `sluice log give-up` is run") \
     X(FULL_DIRS, "sluice_full_log_dirs", "", GAUGE, "directories", \

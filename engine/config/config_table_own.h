@@ -146,6 +146,14 @@
     X(SLUICE_WRITEBACK_AGE_MS, "sluice.writeback.age.ms", INT, "1000", RANGE(1, 3600000), MEDIUM, \
       READ_ONLY, USED, 0, "Age of such bytes after which segments are written. Unless this is set, a busy shard writes " \
       "at most 50 partitions a second for their age alone.") \
+    X(SLUICE_SEGMENT_REUSE_BYTES, "sluice.segment.reuse.bytes", LONG, "0", RANGE(0, INT64_MAX), MEDIUM, \
+      READ_ONLY, USED, 0, \
+      "Limit for each disk of the segment files that retention has deleted, and that stay to be overwritten by their partition's next " \
+      "segments. That lowers the latency of a busy disk with ext4 or XFS, but deleted records stay on it for longer. 0: no file is reused.") \
+    X(SLUICE_SEGMENT_REUSE_MS, "sluice.segment.reuse.ms", LONG, "3600000", RANGE(1, INT64_C(31536000000)), MEDIUM, \
+      READ_ONLY, USED, 0, \
+      "With sluice.segment.reuse.bytes: the time from a segment's deletion after which its bytes are removed from the disk, " \
+      "unless they were overwritten. To be of use it must cover the delete delay, a retention check and two segment rolls.") \
     X(SLUICE_OPEN_SEGMENTS_MAX, "sluice.open.segments.max", INT, "0", RANGE(0, INT32_MAX), MEDIUM, \
       READ_ONLY, USED, 0, \
       "File descriptors for segments: three quarters for open segment files, the rest for indexes and " \

@@ -80,6 +80,7 @@ struct disk {
     _Atomic uint64_t limit[DISK_UNITS];     // the rate at which it was last saturated; 0: it never was
     _Atomic uint64_t reached[DISK_UNITS];   // until when it counts as being there
     _Atomic uint64_t reported[DISK_GAUGES]; // what the gauges have
+    _Atomic uint64_t reuse_bytes;           // of deleted segment files that wait for reuse
     _Atomic uint64_t look_at;
     _Atomic bool looking;
     struct disk_learner learner;

@@ -108,6 +108,7 @@ int fio_rename(const char *from, const char *to);
 int fio_unlink(const char *path, bool is_dir);
 int fio_stat(const char *path, struct io_stat *out);
 int fio_ftruncate(io_file f, uint64_t len);
+int fio_check_in_place(io_file f); // io.h
 // Opens the directory, syncs its entries, closes it (rule S9).
 int fio_sync_dir(const char *path);
 // The same for the directory that holds `path`; a slash at its end does not count.

@@ -178,6 +178,12 @@ int fio_ftruncate(io_file f, uint64_t len)
     return x.res;
 }
 
+int fio_check_in_place(io_file f)
+{
+    FIO(io_check_in_place(x.io, &x.op, f));
+    return x.res;
+}
+
 // ---- whole transfers ---------------------------------------------------------------------------------------------
 
 int fio_read_once(io_file f, void *buf, size_t len, uint64_t pos)

@@ -98,6 +98,7 @@ struct io_vtable {
     void (*syncfs)(struct io *, struct io_op *, io_file f);
     void (*fallocate)(struct io *, struct io_op *, io_file f, uint64_t pos, uint64_t len);
     void (*ftruncate)(struct io *, struct io_op *, io_file f, uint64_t len);
+    void (*check_in_place)(struct io *, struct io_op *, io_file f);
     void (*mkdir)(struct io *, struct io_op *, const char *path, uint32_t mode);
     void (*rename)(struct io *, struct io_op *, const char *from, const char *to);
     void (*unlink)(struct io *, struct io_op *, const char *path, bool is_dir);
@@ -197,6 +198,12 @@ static inline void io_fallocate(struct io *io, struct io_op *op, io_file f, uint
 static inline void io_ftruncate(struct io *io, struct io_op *op, io_file f, uint64_t len)
 {
     io->vt->ftruncate(io, op, f, len);
+}
+// 0 if writes overwrite the file's blocks where they are. 1: it shares blocks with another file, as after cp --reflink.
+// -EOPNOTSUPP: the file system is neither ext4 nor XFS, and may copy on write. Never made by the caller's thread.
+static inline void io_check_in_place(struct io *io, struct io_op *op, io_file f)
+{
+    io->vt->check_in_place(io, op, f);
 }
 static inline void io_mkdir(struct io *io, struct io_op *op, const char *path, uint32_t mode)
 {

@@ -6,6 +6,8 @@
 //        |  a roll takes it: the segment is *unnamed*, in memory only
 //   <new base>.log            renamed, then the directory synced: from here on it is like any other (S9)
 //
+// A segment in a reused file (reuse.h) is unnamed in the same way.
+//
 // How an acknowledged record could be lost, and why it is not:
 // - The name goes in a crash, and the file with it. All that an unnamed segment holds is in the journal, from its first byte:
 //   no batch goes direct (direct_choose), and nothing leaves the journal before a checkpoint, which names first. Nor is
@@ -149,9 +151,15 @@ static struct segment *called(const struct log *l, enum segment_name name)
 static int rename_spare(struct log *l, struct segment *s)
 {
     char from[SL_PATH_BYTES], to[SL_PATH_BYTES];
-    spare_path(l, s->spare_base, from, sizeof(from));
+    if (s->reuse.marked)
+        trash_path(l->dir, s->spare_base, s->reuse.number, 0, from, sizeof(from));
+    else
+        spare_path(l, s->spare_base, from, sizeof(from));
     segment_path(s, SEG_LOG, to, sizeof(to));
-    int rc = fio_rename(from, to);
+    int rc = s->reuse.marked ? reuse_sync_marker(s) : 0;
+    SL_POINT_IF(s->reuse.marked, "marker-synced");
+    rc = rc ? rc : fio_rename(from, to);
+    SL_POINT_IF(s->reuse.marked, "reused-file-renamed");
     if (!rc)
         s->name = SEG_RENAMED;
     return rc;

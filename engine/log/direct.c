@@ -288,6 +288,8 @@ static bool syncs_later(const struct direct *x)
             return true;
     if (env->direct.cfg.random)
         return by_chance(x->l);
+    if (x->to <= x->s->reuse.written) // no commit of the file system's journal to share
+        return false;
     return is_crowded(env) && x->to - x->from < DISK_REQUEST_BYTES &&
            disk_round_trip(env->sched.disk) >= SYNC_TICK_NS / 4;
 }

@@ -55,6 +55,7 @@ struct log *log_alloc(struct log_env *env, const char *dir, const char *topic, c
     list_init(&l->confirm_node);
     list_init(&l->directs);
     list_init(&l->streams);
+    list_init(&l->old_files);
     fiber_mutex_init(&l->io_lock);
     fiber_mutex_init(&l->space_lock);
     fiber_mutex_init(&l->name_lock);
@@ -84,6 +85,7 @@ void log_destroy(struct log *l)
     stream_drop_all(l);
     ahead_forget(l);
     defer_forget(l);
+    reuse_forget(l);
     for (uint32_t i = 0; i < l->segments_n; i++)
         segment_free(l->segments[i]);
     log_mark_written(l, l->dirty.bytes);
@@ -112,6 +114,8 @@ static bool uses_file(const struct segment *s)
 void log_env_init(struct log_env *env, struct reactor *r, struct store *store)
 {
     *env = (struct log_env){.r = r, .store = store, .trash_step = TRASH_STEP};
+    env->reuse.due = env->reuse.short_since = UINT64_MAX;
+    list_init(&env->reuse.waiting);
     list_init(&env->dirty);
     list_init(&env->ripe);
     list_init(&env->lru);
@@ -316,7 +320,7 @@ static bool must_roll(const struct log *l, struct segment *s, uint32_t bytes, in
 {
     if (s->size == 0)
         return false;
-    if (s->sealed || s->damage.unindexed)
+    if (s->sealed || s->damage.unindexed || !segment_admits(s, max_timestamp))
         return true;
     if (l->appended.offset - s->base_offset > INT32_MAX - BATCH_SPAN_MAX) // relative offsets could run out
         return true;
@@ -340,7 +344,7 @@ bool log_has_room(struct log *l, uint32_t bytes, int64_t max_timestamp)
     if (l->rolling || log_wants_roll(l, bytes, max_timestamp) || (s->file < 0 && !s->evicted) ||
         !s->index.loaded || !segment_tail_in_memory(s))
         return false;
-    if (!segment_has_space(s, bytes))
+    if (!segment_has_space(s, bytes) || !segment_admits(s, max_timestamp))
         return false;
     if (segment_reserve(s, l->env->tail_pool, bytes))
         return true;
@@ -580,6 +584,8 @@ int log_append(struct log *l, struct log_append *a)
     b.leader_epoch = batch_leader_epoch(a->batch);
     SL_ASSERT(b.base_offset >= l->appended.offset && s->size + a->bytes <= s->allocated &&
               b.size == a->bytes);
+    SL_ASSERT(segment_admits(s, b.max_timestamp) &&
+              (!s->reuse.marked || b.base_offset == l->appended.offset));
     uint32_t pos = s->size;
     segment_copy_in(s, pos, a->batch, BATCH_ATTRIBUTES, 0, false);
     uint32_t crc = segment_copy_in(s, pos + BATCH_ATTRIBUTES, a->batch + BATCH_ATTRIBUTES,

@@ -19,6 +19,7 @@
 #include "engine/log/dirty.h"
 #include "engine/log/exclusive.h"
 #include "engine/log/recent.h"
+#include "engine/log/reuse.h"
 #include "engine/log/segment/env.h"
 #include "engine/log/format/epoch.h"
 #include "engine/log/segment/extent.h"

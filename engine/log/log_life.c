@@ -110,6 +110,7 @@ static int reuse_dir(struct log *l)
     free_aside_path(l, rc ? NULL : &id, "stray", aside, sizeof(aside));
     sl_log(SL_WARN, "log", "%s belongs to another topic: kept as %s", l->dir, aside);
     rc = aside_move(l->dir, aside);
+    l->env->reuse.has_strays = true;
     return rc ? rc : fio_mkdir(l->dir, 0755);
 }
 
@@ -162,6 +163,7 @@ static int ensure_segment(struct log *l)
 
 static int close_segments(struct log *l, bool bulk)
 {
+    reuse_drop(l, l->dir);
     int rc = ensure_segment(l);
     if (!rc)
         rc = ahead_drop(l);
@@ -285,7 +287,8 @@ static int put_in_keeping(struct log *l, uint32_t partitions, bool leader, struc
     struct log_ends e;
     int rc = ahead_drop(l);
     for (uint32_t i = l->finished_n; i < l->segments_n && !rc; i++)
-        if (l->segments[i]->name == SEG_NAMED && l->segments[i]->allocated != l->segments[i]->size)
+        if (l->segments[i]->name == SEG_NAMED &&
+            (l->segments[i]->allocated != l->segments[i]->size || l->segments[i]->reuse.marked))
             rc = segment_cut(l->segments[i], true);
     log_get_ends(l, &e);
     *f = (struct removed_file){.delay_ms = log_keeping_ms(l),
@@ -336,6 +339,8 @@ static int delete_log(struct log *l, enum dir_fate fate, uint32_t partitions, bo
     for (uint32_t i = 0; i < l->segments_n; i++)
         (void)segment_close(l->segments[i]);
     (void)ahead_drop(l); // its name is gone
+    reuse_drop(l, rc ? l->dir : gone);
+    l->env->reuse.has_strays |= fate == DIR_STAYS;
     if (!rc && fate == DIR_GOES)
         trash_add_dir(l->env, gone);
     if (!rc && fate == DIR_WAITS)

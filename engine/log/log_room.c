@@ -34,7 +34,9 @@ struct room_run {
 static int roll_undo(struct log *l, struct segment *s, bool made, int rc)
 {
     char path[SL_PATH_BYTES];
-    if (s->name != SEG_NAMED)
+    if (s->reuse.marked)
+        reuse_undo(l, s);
+    else if (s->name != SEG_NAMED)
         ahead_return(l, s);
     segment_close(s);
     segment_path(s, SEG_LOG, path, sizeof(path));
@@ -64,11 +66,11 @@ static int64_t jitter(const struct log *l)
     return (int64_t)(r % most);
 }
 
-// A file for it, with space: the spare, or one that is made now, and then its directory entry is durable before it takes the
-// first append (S9).
-static int roll_file(struct log *l, struct segment *s, uint32_t bytes, bool *made)
+// A file for it, with space: a deleted segment's, the spare, or one that is made now, and then its directory entry is durable before it
+// takes the first append (S9).
+static int roll_file(struct log *l, struct segment *s, uint32_t bytes, int64_t max_timestamp, bool *made)
 {
-    if (ahead_take(l, s))
+    if (reuse_take(l, s, bytes, max_timestamp) || ahead_take(l, s))
         return segment_allocate(s, bytes, l->cfg.segment_bytes);
     *made = true;
     int rc = segment_open(s, true);
@@ -80,8 +82,9 @@ static int roll_file(struct log *l, struct segment *s, uint32_t bytes, bool *mad
     return rc;
 }
 
-// A new active segment. If `base` is beyond the log's end, everything is durable, and the end moves there.
-static int roll(struct log *l, int64_t base, uint32_t bytes)
+// A new active segment, for a batch of `bytes` with that timestamp; 0: for none. If `base` is beyond the log's end, everything is
+// durable, and the end moves there.
+static int roll(struct log *l, int64_t base, uint32_t bytes, int64_t max_timestamp)
 {
     struct segment *old = log_active(l);
     struct segment *s = segment_new(&l->home, base);
@@ -91,7 +94,7 @@ static int roll(struct log *l, int64_t base, uint32_t bytes)
         log_flush(l);
     s->jitter_ms = jitter(l);
     bool made = false;
-    int rc = roll_file(l, s, bytes, &made);
+    int rc = roll_file(l, s, bytes, max_timestamp, &made);
     size_t snapshot_len = 0;
     uint8_t *snapshot = !rc && old ? log_snapshot_for_roll(l, &snapshot_len) : NULL;
     // Nothing may suspend from here on: a checkpoint would take `old` for the active segment, and free the entry with its tail.
@@ -113,6 +116,10 @@ static int roll(struct log *l, int64_t base, uint32_t bytes)
     }
     log_note_arrivals(l);
     reactor_count(l->env->r, METRIC_SEGMENTS_ROLLED, 1);
+    if (s->reuse.marked) {
+        reactor_count(l->env->r, METRIC_SEGMENTS_REUSED, 1);
+        reuse_note_deadline(l);
+    }
     if (s->name != SEG_NAMED) {
         reactor_count(l->env->r, METRIC_SEGMENTS_AHEAD, 1);
         ahead_name_later(l);
@@ -127,7 +134,7 @@ int log_roll(struct log *l)
     l->rolling = true; // a new segment's base is the end that it begins at
     fiber_lock(&l->space_lock);
     bool rolled = log_active(l) && !log_active(l)->size; // for an append, while this waited
-    int rc = l->env->failed || rolled ? l->env->failed : roll(l, l->appended.offset, 0);
+    int rc = l->env->failed || rolled ? l->env->failed : roll(l, l->appended.offset, 0, BATCH_NO_TIMESTAMP);
     l->rolling = false;
     fiber_unlock(&l->space_lock);
     return rc;
@@ -148,7 +155,7 @@ int log_roll_at(struct log *l, int64_t base)
         return l->env->failed ? l->env->failed : -ECANCELED;
     gate_join(&l->gate);
     fiber_lock(&l->space_lock);
-    int rc = log_active(l) && log_active(l)->base_offset == base ? 0 : roll(l, base, 0);
+    int rc = log_active(l) && log_active(l)->base_offset == base ? 0 : roll(l, base, 0, BATCH_NO_TIMESTAMP);
     fiber_unlock(&l->space_lock);
     if (rc == -EIO)
         log_broken(l, rc);
@@ -160,9 +167,13 @@ int log_roll_at(struct log *l, int64_t base)
 static int make_space(struct room_run *run)
 {
     struct log *l = run->l;
-    int rc = log_wants_roll(l, run->bytes, run->max_timestamp) ? roll(l, l->appended.offset, run->bytes) : 0;
+    int rc = log_wants_roll(l, run->bytes, run->max_timestamp)
+                 ? roll(l, l->appended.offset, run->bytes, run->max_timestamp)
+                 : 0;
     struct segment *s = log_active(l);
     int64_t first;
+    if (!rc && !segment_admits(s, run->max_timestamp))
+        rc = reuse_clear_empty(l);
     if (!rc)
         rc = segment_open(s, true);
     if (!rc)
@@ -193,7 +204,7 @@ static int prepare_active(struct room_run *run)
         rc = try_memory(l, run->bytes);
     if (rc != -EBADMSG || SL_CANARY(DAMAGE_STOPS_WRITES))
         return rc;
-    rc = roll(l, l->appended.offset, run->bytes);
+    rc = roll(l, l->appended.offset, run->bytes, run->max_timestamp);
     return rc ? rc : try_memory(l, run->bytes);
 }
 

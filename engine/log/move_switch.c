@@ -110,6 +110,7 @@ static int clear_name(struct log_move *m)
     snprintf(aside, sizeof(aside), "%s/%.200s-%d.%s-stray", m->to_dir, l->topic, l->partition, id);
     sl_log(SL_WARN, "log", "%s is in the way of a move: kept as %s", path, aside);
     rc = aside_move(path, aside);
+    m->to->reuse.has_strays = true;
     return rc ? rc : fio_sync_dir(m->to_dir);
 }
 
@@ -235,6 +236,7 @@ static void segment_rehome(struct segment *s, struct log_env *to)
     s->wb_end = s->cov_n = 0;
     s->tail_sequence = 0;
     s->evicted = false;
+    s->reuse = (struct segment_reuse){0}; // the copy ends with the records
 }
 
 void log_move_commit(struct log_move *m)
@@ -247,6 +249,7 @@ void log_move_commit(struct log_move *m)
     list_remove(&l->confirm_node);
     m->fence = m->from->failed ? 0 : void_in(l, m->from);
     stream_drop_all(l);
+    reuse_drop(l, l->dir);
     for (uint32_t i = 0; i < l->segments_n; i++)
         segment_rehome(l->segments[i], m->to);
     new_path(m, path);

@@ -374,6 +374,8 @@ static void append_room_made(void *arg, int err)
     struct part *p = arg;
     part_resume(p, HOLD_ROOM);
     disk_watch_error(p->s, err);
+    if (p->s->cfg.reuse.bytes) // a roll may have begun a deadline
+        upkeep_watch_space(p->s);
     if (err == -ENOSPC)
         SL_LOG_EVERY(1000, SL_ERROR, "shard", "no space left in %s: produce is refused until space is freed",
                      p->s->cfg.dir);

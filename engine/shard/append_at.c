@@ -137,8 +137,10 @@ enum append_step append_at_bridge(struct part *p, struct shard_append_part *ap, 
     }
     // Every reader of a compacted log expects gaps. A segment's index can express this one if it fits the span of a batch.
     bool narrow = batch_info_last_offset(b) - ap->at->expected_end < BATCH_SPAN_MAX;
-    if ((log_get_config(p->log)->compacted && narrow) || SL_CANARY(MIRROR_LEAVES_GAPS))
+    if ((log_get_config(p->log)->compacted && narrow) || SL_CANARY(MIRROR_LEAVES_GAPS)) {
+        reuse_expect_offset(p->log, b->base_offset);
         return APPEND_GOES_ON;
+    }
     // The append checks the CRC too, but fillers cannot be taken back.
     if (b->base_offset > ap->at->expected_end && !batch_crc_ok(ap->records)) {
         append_finish(p->s, ap, KERR_CORRUPT_MESSAGE, "the batch's CRC does not match its contents");

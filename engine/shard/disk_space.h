@@ -12,6 +12,14 @@ bool disk_watch_was_short(const struct shard *s);
 // The free bytes below which a volume of `total` bytes is DISK_SPACE_LOW.
 uint64_t disk_watch_low_mark(uint64_t total);
 
+// The free bytes below which deleted files give way that are only kept for a while.
+uint64_t disk_watch_keeping_mark(uint64_t total);
+
+// reused_files.c. Whether files wait for reuse, or a segment or a stray may have old bytes.
+bool reused_files_exist(const struct shard *s);
+// Twice a second while they do, or the shard has trash: ends what has reached its deadline, and all if space is short. No suspension.
+void reused_files_tick(struct shard *s);
+
 // kept_files.c. Twice a second while the shard has trash: updates the metric of deleted topics' files, and releases those that have to
 // give way. Returns whether the trash has new work. No suspension.
 bool kept_files_tick(struct shard *s);

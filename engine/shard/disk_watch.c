@@ -79,6 +79,12 @@ uint64_t disk_watch_low_mark(uint64_t total)
     return SL_MIN(total / 10, LOW_SPACE_MAX);
 }
 
+uint64_t disk_watch_keeping_mark(uint64_t total)
+{
+    enum { FREE_PERCENT = 6 }; // the alert SluiceDiskFull fires at 5
+    return SL_MAX(disk_watch_low_mark(total), total / 100 * FREE_PERCENT);
+}
+
 static enum disk_space measure_space(const struct shard *s, uint64_t max_age_ns)
 {
     uint64_t total, usable;

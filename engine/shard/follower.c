@@ -280,6 +280,7 @@ static int append_batch(struct part *p, const uint8_t *batch, const struct batch
     if (!producer_limit_follows(p, b) || (batch_info_is_transactional(b) && !batch_info_is_control(b) &&
                                           log_limits_delay_transaction(p->log, b->producer_id)))
         return -ENOMEM;
+    reuse_expect_offset(p->log, b->base_offset);
     if (!catch_up_admit(p) || !append_room(p, b->size, b->max_timestamp))
         return -EINPROGRESS;
     struct log_append la = {

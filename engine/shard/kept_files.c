@@ -6,7 +6,6 @@
 #include "engine/io/space.h"
 #include "engine/shard/shard_private.h"
 
-enum { FREE_PERCENT = 6 }; // the alert SluiceDiskFull fires at 5
 // A measurement counts only if it is younger than the last removal.
 enum { SETTLING_TICKS = 3, MEASUREMENT_AGE_MS = 1000 };
 enum { RECOUNT_MS = 2000, RECOUNT_MS_PER_DIR = 20 };
@@ -56,7 +55,9 @@ bool kept_files_tick(struct shard *s)
     uint32_t released = 0;
     bool measured = !io_space_recent(s->cfg.dir, MEASUREMENT_AGE_MS * MS, &total, &usable);
     uint64_t low = disk_watch_low_mark(total);
-    uint64_t mark = SL_MAX(low, total / 100 * FREE_PERCENT);
+    uint64_t mark = disk_watch_keeping_mark(total);
+    if (measured && usable < mark && s->env.sched.disk->reuse_bytes) // those go first
+        s->kept.settling = SETTLING_TICKS;
     if (s->kept.settling && !s->env.giving_way)
         s->kept.settling--;
     int64_t until_ms = s->kept.settling ? -1 : take_turn(s);

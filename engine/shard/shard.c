@@ -56,6 +56,7 @@ struct part *shard_add_part(struct shard *s, struct log *l)
     list_init(&p->hold_node);
     log_set_user(l, p);
     log_limits_count(l);
+    reuse_note_deadline(l);
     HASH_ADD(hh, s->parts, key, sizeof(p->key), p);
     if (s->env.tier)
         tier_open(l, false);
@@ -267,6 +268,7 @@ static void start_fiber(void *arg)
     if (!err) {
         move_resume(s);
         trash_begin(&s->env);
+        s->env.reuse.has_strays = s->cfg.shard == 0;
         upkeep_trash_later(s);
     }
     if (!err && s->cfg.shard == 0)
@@ -355,6 +357,7 @@ struct shard *shard_create(struct reactor *r, struct store *store, const struct 
                            << 48; // a log that moves here must not get one of its old ids
     s->env.indexes.limit = cfg->index_bytes ? cfg->index_bytes : UINT64_MAX;
     s->env.limits = cfg->limits;
+    s->env.reuse.cfg = cfg->reuse;
     s->env.files.max = cfg->files_max;
     s->env.producers = cfg->producers;
     s->env.recent_bytes = cfg->recent_bytes;

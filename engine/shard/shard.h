@@ -491,6 +491,7 @@ struct shard_config {
     struct log_limits *limits; // shared by all shards, and outlives them; NULL: there are none
     struct journal_config journal;
     struct direct_config direct;
+    struct reuse_config reuse;
     char dir[1024]; // the log directory
 };
 // Makes the service; logs are handed over with shard_adopt. shard_start opens its journal.

@@ -271,8 +271,9 @@ struct shard {
     struct refused_ids *refused_ids; // producer_limit.c
     struct scrubber *scrubber;       // NULL: it has none
     struct cleaner *cleaner;
-    uint32_t retaining; // sweeps of retention under way
-    bool emptying;      // the fiber of the trash runs
+    uint32_t retaining;                 // sweeps of retention under way
+    bool emptying;                      // the fiber of the trash runs
+    bool expires_reused, cleans_strays; // and those of reused_files.c
     struct writeback writeback;
     struct catch_up catch_up;
     struct checkpoint_pace pace;

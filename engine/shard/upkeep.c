@@ -117,7 +117,7 @@ static void expiry_tick(struct timer *t)
 // ---- files of removed segments ----------------------------------------------------------------------------------------------
 static bool has_trash(const struct shard *s)
 {
-    return !list_empty(&s->env.trash) || s->env.kept_n;
+    return !list_empty(&s->env.trash) || s->env.kept_n || reused_files_exist(s);
 }
 
 void upkeep_trash_later(struct shard *s)
@@ -172,6 +172,7 @@ static void space_tick(struct timer *t)
     if (s->stopping || s->env.failed || SL_CANARY(FULL_DISK_AWAITS_CHECK))
         return;
     enum disk_space space = disk_watch_space(s);
+    reused_files_tick(s);
     if (space != DISK_SPACE_AMPLE)
         trash_begin(&s->env);
     if (kept_files_tick(s) || space != DISK_SPACE_AMPLE)

@@ -168,6 +168,11 @@ static void step_ftruncate(struct io *io, struct io_op *op, io_file f, uint64_t 
     kernel->ftruncate(io, fly(op), f, len);
 }
 
+static void step_check_in_place(struct io *io, struct io_op *op, io_file f)
+{
+    kernel->check_in_place(io, fly(op), f);
+}
+
 static void step_mkdir(struct io *io, struct io_op *op, const char *path, uint32_t mode)
 {
     kernel->mkdir(io, fly(op), path, mode);
@@ -216,6 +221,7 @@ void lockstep_attach(struct io *io)
     vt.syncfs = step_syncfs;
     vt.fallocate = step_fallocate;
     vt.ftruncate = step_ftruncate;
+    vt.check_in_place = step_check_in_place;
     vt.mkdir = step_mkdir;
     vt.rename = step_rename;
     vt.unlink = step_unlink;

@@ -181,6 +181,8 @@ static int shards_make(struct broker *b, void (*ready)(void *, int))
         .tier = &b->tier,
         .limits = &b->limit_watch.logs,
         .journal = journal_settings(b),
+        .reuse = {.bytes = (uint64_t)cfg_int(c, CFG_SLUICE_SEGMENT_REUSE_BYTES),
+                  .ns = (uint64_t)cfg_int(c, CFG_SLUICE_SEGMENT_REUSE_MS) * 1000 * 1000},
         .direct = {.min = (uint32_t)cfg_int(c, CFG_SLUICE_DIRECT_MIN_BYTES),
                    .flying = DIRECT_FLYING,
                    .adaptive = is_default(c, CFG_SLUICE_DIRECT_MIN_BYTES)}};

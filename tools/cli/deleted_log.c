@@ -315,8 +315,13 @@ static void walk_file(struct walk *w, int64_t base, int64_t limit)
     errno = ENAMETOOLONG;
     FILE *f = n < (int)sizeof(path) ? fopen(path, "re") : NULL;
     bool opened = f && !fstat(fileno(f), &st);
+    int64_t end = opened ? logfile_segment_end(fileno(f), path, base, (size_t)st.st_size) : 0;
+    if (end < 0) {
+        errno = (int)-end;
+        opened = false;
+    }
     if (opened)
-        walk_batches(w, f, (size_t)st.st_size, limit);
+        walk_batches(w, f, (size_t)end, limit);
     if (!opened || ferror(f)) {
         w->damaged = true;
         if (w->c)

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,6 +15,7 @@
 #include "engine/base/text.h"
 #include "engine/batch/batch.h"
 #include "engine/batch/compress.h"
+#include "engine/log/format/reuse_marker.h"
 
 #define SHARD_CHECKPOINT_MAGIC "SLUICECP"
 enum { NAME_DIGITS = 20 };
@@ -75,6 +77,34 @@ static int map(struct logfile *f, int fd)
     return 0;
 }
 
+static int read_all(void *arg, void *to, uint32_t n, uint64_t position)
+{
+    ssize_t got = pread(*(const int *)arg, to, n, (off_t)position);
+    if (got >= 0) /* a running broker may have truncated the file */
+        memset((uint8_t *)to + got, 0, n - (size_t)got);
+    return got < 0 ? -errno : 0;
+}
+
+int64_t logfile_segment_end(int fd, const char *path, int64_t base, size_t bytes)
+{
+    char dir[SL_PATH_BYTES], marker[SL_PATH_BYTES + NAME_MAX];
+    uint8_t text[REUSE_MARKER_BYTES + 1];
+    struct stat st;
+    const char *slash = strrchr(path, '/');
+    snprintf(dir, sizeof(dir), "%.*s", slash ? (int)(slash - path) : 1, slash ? path : ".");
+    reuse_marker_path(marker, sizeof(marker), dir, base);
+    int m = open(marker, O_RDONLY | O_CLOEXEC);
+    if (m < 0) /* a running broker truncates the file before it removes the marker */
+        return errno != ENOENT || fstat(fd, &st) ? -errno : SL_MIN((int64_t)bytes, (int64_t)st.st_size);
+    ssize_t n = read(m, text, sizeof(text));
+    close(m);
+    return reused_file_end(&(struct reused_file){.base = base,
+                                                 .old_ms = reuse_marker_parse(text, n < 0 ? 0 : (size_t)n),
+                                                 .bytes = bytes,
+                                                 .read = read_all,
+                                                 .arg = &fd});
+}
+
 int logfile_open(struct logfile *f, const char *path)
 {
     static const char *const numbered[] = {".log", ".index", ".timeindex", ".txnindex", ".snapshot"};
@@ -87,9 +117,15 @@ int logfile_open(struct logfile *f, const char *path)
     if (fd < 0)
         return -errno;
     int rc = map(f, fd);
+    int64_t base = logfile_number(name, ".log");
+    int64_t end = rc || base < 0 ? (int64_t)f->len : logfile_segment_end(fd, path, base, f->len);
     close(fd);
-    if (rc)
-        return rc;
+    if (rc || end < 0) {
+        logfile_close(f);
+        return rc ? rc : (int)end;
+    }
+    f->old_bytes = f->len - (size_t)end;
+    f->len = (size_t)end;
     for (size_t i = 0; i < SL_ARRAY_LEN(numbered) && f->base_offset < 0; i++)
         f->base_offset = logfile_number(name, numbered[i]);
     f->kind = kind_of(f, name);
@@ -99,9 +135,9 @@ int logfile_open(struct logfile *f, const char *path)
 void logfile_close(struct logfile *f)
 {
     if (f->data)
-        munmap((void *)(uintptr_t)f->data, f->len);
+        munmap((void *)(uintptr_t)f->data, f->len + f->old_bytes);
     f->data = NULL;
-    f->len = 0;
+    f->len = f->old_bytes = 0;
 }
 
 int log_inflate(const uint8_t *p, const struct batch_info *b, uint8_t **out, size_t *n)

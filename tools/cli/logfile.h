@@ -27,6 +27,7 @@ enum logfile_kind {
 struct logfile {
     const uint8_t *data; /* `len` bytes, mapped; NULL when empty */
     size_t len;
+    size_t old_bytes;    /* of a reused segment file: mapped too, behind `len`, but no part of the segment */
     int64_t base_offset; /* of a segment's files: the number in the name; else -1 */
     enum logfile_kind kind;
     char path[SL_PATH_BYTES];
@@ -35,6 +36,10 @@ struct logfile {
 /* Maps the file at `path`. 0 or -errno. logfile_close gives the mapping back; it may be called twice. */
 int logfile_open(struct logfile *f, const char *path);
 void logfile_close(struct logfile *f);
+
+/* Where the segment's own batches end in the open file `fd`, which has `bytes` and is at `path`. That is less than `bytes` only
+ * if the file is a reused one (engine/log/format/reuse_marker.h). Negative: -errno. */
+int64_t logfile_segment_end(int fd, const char *path, int64_t base, size_t bytes);
 
 /* The number of a name like 00000000000000001234.log (20 digits and the suffix given), or -1. */
 int64_t logfile_number(const char *name, const char *suffix);

@@ -248,9 +248,12 @@ static int dump_segment(struct dump *d, const struct logfile *f)
     d->last_offset = -1;
     for (; !(rc = batch_at(f, len, at, &b)); at += b.stored.size) {
         print_batch(&b, at);
-        if (d->deep && each_record(d, &b, print_record))
+        bool may_be_old = f->old_bytes && !stored_crc_ok(b.bytes);
+        if (d->deep && (may_be_old || each_record(d, &b, print_record)))
             status = compat_fail(d->c, stderr, "%s: cannot read the records at position %zu", f->path, at);
     }
+    if (at == f->len && f->old_bytes)
+        printf("Found %zu preallocated bytes at the end of %s\n", f->old_bytes, name);
     if (at == len || (rc == -EAGAIN && len < f->len))
         return status;
     if (!f->data[at] && memcmp(f->data + at, f->data + at + 1, len - at - 1) == 0) {

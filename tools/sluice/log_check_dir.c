@@ -162,8 +162,8 @@ static uint8_t *lay_over(struct check_log *l, int64_t base, const struct logfile
     int64_t confirmed = confirmed_end(l->sl);
     if (!p)
         return NULL;
-    if (f->len)
-        memcpy(p, f->data, SL_MIN(*len, f->len));
+    if (f->data) /* in a reused file, direct batches may follow blocks that only the journal has */
+        memcpy(p, f->data, SL_MIN(*len, f->len + f->old_bytes));
     for (uint32_t i = 0; i < l->sl->entries_n && !l->cut; i++) {
         const struct store_entry *se = &l->sl->entries[i];
         const struct jentry *e = &se->e;

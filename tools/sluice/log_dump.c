@@ -110,8 +110,11 @@ static int dump_path(const char *path, const struct log_dump_options *o)
         fprintf(stderr, "%s: %s\n", path, strerror(-rc));
         return 1;
     }
-    printf("# %s, %zu bytes\n", path, f.len);
+    printf("# %s, %zu bytes\n", path, f.len + f.old_bytes);
     rc = f.len ? dump_file(&f, o) : 0;
+    if (f.old_bytes)
+        printf("# %zu bytes from position %zu on: the rest of a reused file, not shown\n", f.old_bytes,
+               f.len);
     fflush(stdout);
     if (rc == -EOPNOTSUPP)
         fprintf(

@@ -714,6 +714,19 @@ void sim_file_ftruncate(struct io *io, struct io_op *op, io_file f, uint64_t len
     launch(o, &o->w->cfg.meta, land_ftruncate);
 }
 
+static void land_check_in_place(struct sim_event *e)
+{
+    struct sim_op *o = op_of(e);
+    finish(o, o->disk->cow ? -EOPNOTSUPP : 0);
+}
+
+void sim_file_check_in_place(struct io *io, struct io_op *op, io_file f)
+{
+    struct sim_op *o = start_on(io, op, SIM_STAT, f);
+    if (o)
+        launch(o, &o->w->cfg.meta, land_check_in_place);
+}
+
 // ---- names -------------------------------------------------------------------------------------------------------------------
 static int mkdir_now(struct sim_op *o)
 {

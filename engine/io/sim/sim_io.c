@@ -262,6 +262,7 @@ const struct io_vtable sim_vtable = {
     .rename = sim_file_rename,
     .unlink = sim_file_unlink,
     .stat = sim_file_stat,
+    .check_in_place = sim_file_check_in_place,
     .can_syncfs = sim_file_can_syncfs,
     .listdir = sim_file_listdir,
     .lock_file = sim_file_lock,

@@ -401,6 +401,7 @@ void sim_file_writev(struct io *, struct io_op *, io_file, const struct iovec *,
                      uint32_t);
 void sim_file_fsync(struct io *, struct io_op *, io_file, bool);
 void sim_file_syncfs(struct io *, struct io_op *, io_file);
+void sim_file_check_in_place(struct io *, struct io_op *, io_file);
 bool sim_file_can_syncfs(struct io *, io_file);
 void sim_file_covered_free(struct sim_op *o);
 void sim_file_fallocate(struct io *, struct io_op *, io_file, uint64_t, uint64_t);

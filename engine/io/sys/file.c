@@ -5,10 +5,14 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fiemap.h>
+#include <linux/fs.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <sys/utsname.h>
@@ -74,6 +78,36 @@ bool sys_can_syncfs(struct io *io, io_file f)
         if ((uint32_t)st.f_type == known[i])
             return sys_is_9p(file.st_dev) == 0; // there syncfs(2) does not reach the server's disk
     return false;
+}
+
+// The kernel's Documentation/filesystems/fiemap.rst.
+static int check_unshared(int fd)
+{
+    enum { EXTENTS = 256 };
+    struct fiemap *map = calloc(1, sizeof(*map) + EXTENTS * sizeof(map->fm_extents[0]));
+    int rc = map ? 0 : -ENOMEM;
+    for (uint64_t at = 0; !rc;) {
+        *map = (struct fiemap){.fm_start = at, .fm_length = FIEMAP_MAX_OFFSET, .fm_extent_count = EXTENTS};
+        rc = ioctl(fd, FS_IOC_FIEMAP, map) < 0 ? -errno : 0;
+        for (uint32_t i = 0; !rc && i < map->fm_mapped_extents; i++) {
+            rc = (map->fm_extents[i].fe_flags & FIEMAP_EXTENT_SHARED) != 0;
+            at = map->fm_extents[i].fe_logical + map->fm_extents[i].fe_length;
+        }
+        if (map->fm_mapped_extents < EXTENTS)
+            break;
+    }
+    free(map);
+    return rc;
+}
+
+int sys_check_in_place(int fd)
+{
+    struct statfs st;
+    if (fstatfs(fd, &st) < 0)
+        return -errno;
+    if ((uint32_t)st.f_type == XFS_SUPER_MAGIC)
+        return check_unshared(fd);
+    return (uint32_t)st.f_type == EXT4_SUPER_MAGIC ? 0 : -EOPNOTSUPP;
 }
 
 // 0, or -ENOMEM: a directory is not to pass for something else because it could not be looked at.

@@ -13,6 +13,8 @@
 int sys_open_flags(uint32_t flags); // of open(2), for those of io_open
 // Whether the file system of this st_dev is 9P, for which statfs(2) may give the type of the server's: 1, 0 or -errno.
 int sys_is_9p(dev_t device);
+// As io_check_in_place, but it may wait for the disk.
+int sys_check_in_place(int fd);
 bool sys_can_syncfs(struct io *, io_file f);
 int sys_listdir(struct io *, const char *path, io_dirent_fn fn, void *arg);
 int sys_lock_file(struct io *, const char *path, bool java_lock, uint32_t wait_ms);

@@ -140,6 +140,8 @@ static int32_t on_file_now(struct th_dir *d, struct th_file *f, const struct th_
         return write_now(d, f, o);
     case TK_FALLOCATE:
         return told(IO_CALL_DATA, ended(fallocate(o->fd, 0, (off_t)o->off, (off_t)o->addr)));
+    case TK_CHECK_IN_PLACE:
+        return told(IO_CALL_DATA, sys_check_in_place(o->fd));
     case TK_FTRUNCATE:
         return told(IO_CALL_DATA, ended(ftruncate(o->fd, (off_t)o->off)));
     default:
@@ -253,6 +255,11 @@ void th_fallocate(struct io *io, struct io_op *op, io_file f, uint64_t pos, uint
 void th_ftruncate(struct io *io, struct io_op *op, io_file f, uint64_t len)
 {
     on_file(io, op, TK_FTRUNCATE, f, NULL, 0, len, 0);
+}
+
+void th_check_in_place(struct io *io, struct io_op *op, io_file f)
+{
+    on_file(io, op, TK_CHECK_IN_PLACE, f, NULL, 0, 0, 0);
 }
 
 void th_mkdir(struct io *io, struct io_op *op, const char *path, uint32_t mode)

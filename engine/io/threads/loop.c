@@ -243,6 +243,7 @@ static const struct io_vtable th_vtable = {
     .syncfs = th_syncfs,
     .fallocate = th_fallocate,
     .ftruncate = th_ftruncate,
+    .check_in_place = th_check_in_place,
     .mkdir = th_mkdir,
     .rename = th_rename,
     .unlink = th_unlink,

@@ -26,6 +26,7 @@ enum th_kind {
     TK_SYNCFS,
     TK_FALLOCATE,
     TK_FTRUNCATE,
+    TK_CHECK_IN_PLACE,
     TK_MKDIR,
     TK_RENAME,
     TK_UNLINK,
@@ -192,6 +193,7 @@ void th_writev(struct io *, struct io_op *, io_file f, const struct iovec *iov, 
 void th_fsync(struct io *, struct io_op *, io_file f, bool datasync);
 void th_syncfs(struct io *, struct io_op *, io_file f);
 void th_fallocate(struct io *, struct io_op *, io_file f, uint64_t pos, uint64_t len);
+void th_check_in_place(struct io *, struct io_op *, io_file f);
 void th_ftruncate(struct io *, struct io_op *, io_file f, uint64_t len);
 void th_mkdir(struct io *, struct io_op *, const char *path, uint32_t mode);
 void th_rename(struct io *, struct io_op *, const char *from, const char *to);

@@ -117,7 +117,7 @@ void up_fsync(struct io *io, struct io_op *op, io_file f, bool datasync)
 }
 
 // ---- what io_uring has no operation for: a thread makes the call, and its word is read from a pipe ------------------------
-enum call_kind { CALL_SYNCFS, CALL_FTRUNCATE };
+enum call_kind { CALL_SYNCFS, CALL_FTRUNCATE, CALL_CHECK_IN_PLACE };
 
 // The thread shares no memory with the reactor: it owns this.
 struct call_job {
@@ -129,14 +129,21 @@ struct call_job {
     unsigned long cpus[]; // a cpu_set_t: where there is room, not where its reactor is pinned
 };
 
+static int32_t call_now(const struct call_job *job)
+{
+    if (job->kind == CALL_CHECK_IN_PLACE)
+        return sys_check_in_place(job->fd);
+    return (job->kind == CALL_SYNCFS ? syncfs(job->fd) : ftruncate(job->fd, (off_t)job->len)) < 0 ? -errno
+                                                                                                  : 0;
+}
+
 static void *call_thread(void *arg)
 {
     struct call_job job = *(struct call_job *)arg;
     if (job.cpus_size)
         (void)sched_setaffinity(0, job.cpus_size, (const cpu_set_t *)((struct call_job *)arg)->cpus);
     free(arg);
-    int32_t rc =
-        (job.kind == CALL_SYNCFS ? syncfs(job.fd) : ftruncate(job.fd, (off_t)job.len)) < 0 ? -errno : 0;
+    int32_t rc = call_now(&job);
     while (write(job.out, &rc, sizeof(rc)) < 0 && errno == EINTR)
         ;
     close(job.out);
@@ -219,6 +226,11 @@ void up_ftruncate(struct io *io, struct io_op *op, io_file f, uint64_t len)
     }
     up_prep(op, UK_FILE, UC_OP_FTRUNCATE, f, NULL, 0, len, 0);
     up_issue(u, op);
+}
+
+void up_check_in_place(struct io *io, struct io_op *op, io_file f)
+{
+    call_issue(up_ring(io), op, CALL_CHECK_IN_PLACE, f, 0);
 }
 
 void up_fallocate(struct io *io, struct io_op *op, io_file f, uint64_t pos, uint64_t len)

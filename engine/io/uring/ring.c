@@ -489,6 +489,7 @@ static const struct io_vtable up_vtable = {
     .syncfs = up_syncfs,
     .fallocate = up_fallocate,
     .ftruncate = up_ftruncate,
+    .check_in_place = up_check_in_place,
     .mkdir = up_mkdir,
     .rename = up_rename,
     .unlink = up_unlink,

@@ -176,6 +176,7 @@ void up_syncfs(struct io *, struct io_op *, io_file f);
 int32_t up_file_error(const struct up_op *o, int32_t err); // of a UK_FILE
 int32_t up_call_done(struct up_op *o, int32_t res);
 void up_fallocate(struct io *, struct io_op *, io_file f, uint64_t pos, uint64_t len);
+void up_check_in_place(struct io *, struct io_op *, io_file f);
 void up_ftruncate(struct io *, struct io_op *, io_file f, uint64_t len);
 void up_mkdir(struct io *, struct io_op *, const char *path, uint32_t mode);
 void up_rename(struct io *, struct io_op *, const char *from, const char *to);

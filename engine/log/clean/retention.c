@@ -54,8 +54,12 @@ static uint32_t count_below_start(const struct log *l)
 static int remove_first(struct log *l)
 {
     struct segment *s = l->segments[0];
+    bool offers = reuse_is_wanted(l);
+    int64_t end = l->segments[1]->base_offset;
     detach_first(l);
     int rc = segment_put_away(s, true);
+    if (!rc && offers)
+        reuse_offer(l, s, end);
     segment_retire(s);
     return rc;
 }
@@ -64,6 +68,8 @@ static int remove_first(struct log *l)
 static int remove_some(struct log *l)
 {
     int rc = 0, write_rc = 0, removed = 0;
+    for (uint32_t i = 0; i < SL_MIN(count_below_start(l), (uint32_t)REMOVED_AT_ONCE); i++)
+        reuse_prepare(l, i);
     fiber_lock(&l->io_lock);
     uint32_t n = SL_MIN(count_below_start(l), (uint32_t)REMOVED_AT_ONCE);
     if (n > l->finished_n)

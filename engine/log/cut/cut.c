@@ -122,6 +122,8 @@ static void take_over(struct segment *s, const struct segment *old)
 {
     s->allocated = old->allocated;
     s->jitter_ms = old->jitter_ms;
+    s->reuse = old->reuse;
+    s->reuse.written = 0;
     s->first_timestamp = s->size ? old->first_timestamp : -1;
     if (SL_CANARY(CUT_KEEPS_FLUSHED))
         s->wb_end = old->flushed;
@@ -259,6 +261,7 @@ static int cut_taken(struct cut *c, int64_t offset, bool anew)
 {
     struct log *l = c->l;
     int rc = log_write_locked(l, !SL_CANARY(CUT_NOT_SYNCED), true);
+    reuse_drop(l, l->dir);
     if (!rc)
         rc = ahead_drop(l);
     if (!rc)

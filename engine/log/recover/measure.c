@@ -5,6 +5,7 @@
 #include "engine/log/clean/repair.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/log/recover/recover.h"
+#include "engine/log/recover/reused.h"
 
 #include <stdlib.h>
 
@@ -220,7 +221,9 @@ struct log_found log_measure_files(const char *dir, bool compacted)
     for (uint32_t i = 0; f.exists && i < d.logs.n; i++) {
         (void)note_gap(&f, f.end, d.logs.v[i]);
         f.end = end_of(dir, d.logs.v[i], d.sizes[i]);
-        f.bytes += (int64_t)d.sizes[i];
+        int64_t bytes =
+            recover_is_marked(&d, d.logs.v[i]) ? reused_measure(dir, d.logs.v[i], d.sizes[i]) : -1;
+        f.bytes += bytes > 0 ? bytes : (int64_t)SL_MIN(d.sizes[i], bytes ? UINT64_MAX : IO_BLOCK);
     }
     epoch_cache_destroy(&epochs);
     recover_dir_free(&d);

@@ -7,6 +7,7 @@
 #include "engine/base/sort.h"
 #include "engine/base/vec.h"
 #include "engine/log/format/textfiles.h"
+#include "engine/log/recover/reused.h"
 #include "engine/log/segment/aside.h"
 
 #include <errno.h>
@@ -28,12 +29,13 @@ static int push(struct offsets *o, int64_t x)
 // Which list a name with this ending is on.
 static struct offsets *list_of(struct recover_dir *d, const char *end)
 {
-    return !strcmp(end, ".log")         ? &d->logs
-           : !strcmp(end, ".snapshot")  ? &d->snapshots
-           : !strcmp(end, ".txnindex")  ? &d->txnindexes
-           : !strcmp(end, ".index")     ? &d->indexes
-           : !strcmp(end, ".timeindex") ? &d->timeindexes
-                                        : NULL;
+    return !strcmp(end, ".log")          ? &d->logs
+           : !strcmp(end, ".snapshot")   ? &d->snapshots
+           : !strcmp(end, ".txnindex")   ? &d->txnindexes
+           : !strcmp(end, ".index")      ? &d->indexes
+           : !strcmp(end, ".timeindex")  ? &d->timeindexes
+           : !strcmp(end, REUSED_SUFFIX) ? &d->markers
+                                         : NULL;
 }
 
 static int list_entry_of_dir(void *arg, const struct io_dirent *e)
@@ -64,6 +66,11 @@ static bool has(const struct offsets *o, int64_t base)
     return o->n && bsearch(&base, o->v, o->n, sizeof(*o->v), sl_compare_i64);
 }
 
+bool recover_is_marked(const struct recover_dir *d, int64_t base)
+{
+    return has(&d->markers, base);
+}
+
 bool recover_has_indexes(const struct recover_dir *d, int64_t base)
 {
     return has(&d->indexes, base) && has(&d->timeindexes, base);
@@ -91,6 +98,7 @@ int recover_list(const char *dir, struct recover_dir *d)
     sort(&d->txnindexes);
     sort(&d->indexes);
     sort(&d->timeindexes);
+    sort(&d->markers);
     d->sizes = calloc(d->logs.n + 1, sizeof(uint64_t));
     if (!d->sizes)
         return -ENOMEM;
@@ -112,6 +120,7 @@ void recover_dir_free(struct recover_dir *d)
     free(d->indexes.v);
     free(d->timeindexes.v);
     free(d->spares.v);
+    free(d->markers.v);
 }
 
 // A crash left them. What a segment held that had no other name yet is in the journal; whether the names are gone durably does
@@ -616,6 +625,9 @@ int log_recover_end(struct log_recovery *x, struct log **out, char *err, size_t 
             rc = recover_journal_entries(&x->journal, x->sl);
         rc = journal_failed(l, rc ? rc : recover_journal_end(&x->journal), err, cap);
     }
+    if (!rc && x->sl)
+        rc = reused_mark_segments(l, &x->dir);
+    rc = rc ? rc : reused_settle(l, &x->dir);
     if (!rc && x->sl)
         log_apply_summary(l, &x->sl->summary, store_log_start(x->sl));
     rc = rc ? rc : log_aborted_recovered(l);

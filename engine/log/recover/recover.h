@@ -16,12 +16,13 @@ struct recover_dir {
     uint64_t *sizes;     // and how large they are
     struct offsets snapshots;
     struct offsets txnindexes, indexes, timeindexes;
-    struct offsets spares; // files made ahead (ahead.h)
-    bool transactions;     // there is, or was, a .txnindex file
-    bool tiered;           // there is a TIER_FILE_NAME
-    bool aborted_sums;     // there is an ABORTED_SUMS_FILE
-    bool aborted_copy;     // and an ABORTED_COPY_FILE
-    bool leftovers;        // there are names for recover_leftovers
+    struct offsets markers; // of reused files (reused.h)
+    struct offsets spares;  // files made ahead (ahead.h)
+    bool transactions;      // there is, or was, a .txnindex file
+    bool tiered;            // there is a TIER_FILE_NAME
+    bool aborted_sums;      // there is an ABORTED_SUMS_FILE
+    bool aborted_copy;      // and an ABORTED_COPY_FILE
+    bool leftovers;         // there are names for recover_leftovers
 };
 int recover_list(const char *dir, struct recover_dir *d);
 void recover_dir_free(struct recover_dir *d);
@@ -29,6 +30,8 @@ void recover_dir_free(struct recover_dir *d);
 bool recover_find_lone_index(const struct recover_dir *d, int64_t *base);
 int recover_read_epochs(const char *dir, struct epoch_cache *out); // Fiber. 0, -EBADMSG or another -errno
 int64_t recover_epochs_crc(const struct log *l, int64_t end);      // without one that begins at `end`
+// Whether the segment has a marker.
+bool recover_is_marked(const struct recover_dir *d, int64_t base);
 // Whether the segment has both its index files.
 bool recover_has_indexes(const struct recover_dir *d, int64_t base);
 // The offset of the newest producer snapshot; 0: there is none. Sluice writes one only when all closed segments below it are synced,

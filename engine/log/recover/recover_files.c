@@ -9,7 +9,9 @@
 #include "engine/base/path_sizes.h"
 #include "engine/batch/legacy.h"
 #include "engine/log/compacted_txns.h"
+#include "engine/log/format/reuse_marker.h"
 #include "engine/log/format/textfiles.h"
+#include "engine/log/recover/reused.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -160,7 +162,7 @@ static int check_hole(struct scan *sc, struct segment *s, uint32_t pos)
 // The log may end at `pos`, where something does not hold: 0, unless that is whole and of another format, or a hole.
 static int check_break(struct scan *sc, struct segment *s, uint32_t pos)
 {
-    int rc = check_format(sc, s, pos);
+    int rc = s->reuse.marked ? 0 : check_format(sc, s, pos);
     return rc ? rc : check_hole(sc, s, pos);
 }
 
@@ -195,6 +197,15 @@ static int apply(struct scan *sc, const struct batch_info *b, int64_t from)
     return rc ? rc : note_epoch(sc, b);
 }
 
+// In a reused file a deleted batch may lie there, with a valid CRC (S19).
+static bool continues(const struct scan *sc, const struct segment *s, uint32_t pos,
+                      const struct batch_info *b)
+{
+    if (!s->reuse.marked)
+        return b->base_offset >= sc->end;
+    return reuse_batch_is_new(b, pos ? sc->end : s->base_offset, s->reuse.old_ms);
+}
+
 // Walks a segment from *pos, checking every batch and applying those from offset `from` on. *pos stays where a batch does not hold.
 static int scan_segment(struct scan *sc, struct segment *s, uint32_t *pos, int64_t from)
 {
@@ -202,7 +213,7 @@ static int scan_segment(struct scan *sc, struct segment *s, uint32_t *pos, int64
     sc->ahead = (struct segment_scan){.seg = s, .buf = sc->ahead.buf};
     while (*pos < s->size) {
         int rc = read_batch(sc, s, *pos, &b);
-        if (rc == -EBADMSG || (!rc && b.base_offset < sc->end))
+        if (rc == -EBADMSG || (!rc && !continues(sc, s, *pos, &b)))
             return check_break(sc, s, *pos);
         if (!rc)
             rc = apply(sc, &b, from);
@@ -517,6 +528,15 @@ int recover_from_files(struct log *l, struct recover_dir *d, const struct log_le
     int rc = 0;
     for (uint32_t i = 0; i < d->logs.n && !rc; i++)
         recover_add_segment(l, d->logs.v[i], (uint32_t)SL_MIN(d->sizes[i], (uint64_t)INT32_MAX), &rc);
+    rc = rc ? rc : reused_mark_segments(l, d);
+    // No clean shutdown leaves a reused file unfinished: this log comes from elsewhere.
+    for (uint32_t i = 0; i < l->segments_n; i++) {
+        if (!l->segments[i]->reuse.marked)
+            continue;
+        recovery_point =
+            clean ? l->segments[i]->base_offset : SL_MIN(recovery_point, l->segments[i]->base_offset);
+        clean = false;
+    }
     if (!rc && !l->segments_n && may_keep_end(&sc))
         rc = recover_add_empty(l, left->repairable->end);
     if (!rc && l->segments_n)

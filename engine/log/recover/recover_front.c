@@ -62,8 +62,9 @@ int log_drop_torn(struct log *l)
     if (l->torn_segment < 0)
         return 0;
     int rc = recover_unlink_segment(l, l->torn_segment);
+    rc = rc ? rc : segment_remove_marker(l->dir, l->torn_segment); // it syncs the directory
     l->torn_segment = -1;
-    return rc ? rc : fio_sync_dir(l->dir);
+    return rc;
 }
 
 static bool ends_with(const char *name, const char *end)
@@ -75,6 +76,8 @@ static bool ends_with(const char *name, const char *end)
 bool recover_is_leftover(const char *name)
 {
     int64_t base, next;
+    if (ends_with(name, REUSED_SUFFIX) && !SL_CANARY(REUSE_MARKER_IS_LEFTOVER))
+        return false; // it is needed until the file is truncated (S19)
     return ends_with(name, ".deleted") || compact_parse_name(name, "cleaned", &base, &next) ||
            compact_parse_name(name, "swap", &base, &next) || recover_is_upstream_swap(name);
 }

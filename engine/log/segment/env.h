@@ -13,6 +13,7 @@
 #include "engine/log/segment/gate.h"
 #include "engine/log/segment/index_table.h"
 #include "engine/log/segment/later.h"
+#include "engine/log/segment/reuse_env.h"
 
 struct journal;
 struct log_home;
@@ -108,6 +109,7 @@ struct log_env {
     void (*suspected)(struct log_home *log);
     struct direct_env direct;
     struct defer_env defer;
+    struct reuse_env reuse;
     struct iosched sched;
     struct files files;
     struct index_cache indexes;

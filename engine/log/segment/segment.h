@@ -2,7 +2,7 @@
 // how far it was written and synced.
 //
 //   0 ........ mem_start ......... flushed ......... size ......... allocated
-//   |- on disk ----------------------|                |- zeros, allocated ahead of the writer
+//   |- on disk ----------------------|                |- zeros, allocated ahead of the writer; or a reused file's old bytes
 //              |- in extents ------------------------|
 //
 // mem_start <= flushed: only clean bytes leave memory, from the front. The file grows by fallocate, never by a write. Beyond
@@ -10,6 +10,7 @@
 #ifndef SLUICE_ENGINE_LOG_SEGMENT_SEGMENT_H
 #define SLUICE_ENGINE_LOG_SEGMENT_SEGMENT_H
 
+#include "engine/base/canary.h"
 #include "engine/io/fiber.h"
 #include "engine/batch/batch.h"
 #include "engine/log/segment/env.h"
@@ -26,7 +27,7 @@ enum segment_file { SEG_LOG, SEG_INDEX, SEG_TIMEINDEX, SEG_SNAPSHOT };
 // What its file is called (ahead.c).
 enum segment_name {
     SEG_NAMED,   // as it should be, durably
-    SEG_SPARE,   // as the spare was that it began in
+    SEG_SPARE,   // as the spare or the deleted segment was that it began in
     SEG_RENAMED, // as it should be, until a crash
 };
 
@@ -85,6 +86,7 @@ struct segment {
     struct list_node files_node; // while its file is open
     struct segment_index index;
     struct segment_damage damage;
+    struct segment_reuse reuse;
     int64_t first_timestamp; // of its first batch: age for segment.ms; -1: empty
     int64_t max_timestamp, max_timestamp_offset;
     // wall clock when this was made, here: age for segment.ms of records without a timestamp
@@ -120,6 +122,11 @@ static inline void segment_set_on_disk(struct segment *s, uint32_t size)
 static inline bool segment_has_space(const struct segment *s, uint32_t bytes)
 {
     return (uint64_t)s->size + bytes <= SL_ALIGN_DOWN(s->allocated, (uint32_t)IO_BLOCK);
+}
+// Whether a batch with this timestamp (ms) could be told from the old ones of a reused file (S19).
+static inline bool segment_admits(const struct segment *s, int64_t max_timestamp)
+{
+    return !s->reuse.marked || max_timestamp > s->reuse.old_ms || SL_CANARY(REUSE_ADMITS_ALL);
 }
 // Memory only. NULL on lack of memory.
 struct segment *segment_new(struct log_home *log, int64_t base_offset);
@@ -158,8 +165,12 @@ int segment_write(struct segment *s, uint32_t upto);
 int segment_sync(struct segment *s);
 // Syncs the open file. The kernel reports a lost write to one sync only, so they take turns, and all fail after the first (S8).
 int segment_sync_file(struct segment *s, bool datasync);
-// Cuts the file to its size and syncs it (S9), the latter unless a bulk does (bulk.h).
+// Cuts the file to its size and syncs it (S9), the latter unless a bulk does (bulk.h). A reused file is always synced, and
+// then loses its marker (S19).
 int segment_cut(struct segment *s, bool sync);
+// Fibers. Durably remove the marker of a file that is truncated and synced, or has lost its name. 0 or -errno.
+int segment_unmark(struct segment *s);
+int segment_remove_marker(const char *dir, int64_t base);
 // Fiber. The timestamp of its first batch; -1: it is empty, or that has none. 0 or -errno.
 int segment_first_ms(struct segment *s, int64_t *ms);
 // Fiber. When its newest record was written, by the record's timestamp; of records without one (-1), by the file's: 0 or -errno.

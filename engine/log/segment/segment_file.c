@@ -5,6 +5,7 @@
 #include "engine/base/path_sizes.h"
 #include "engine/base/point.h"
 #include "engine/io/shortage.h"
+#include "engine/log/format/reuse_marker.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/log/journal/bulk.h"
 #include "engine/log/journal/store.h"
@@ -398,19 +399,49 @@ int segment_sync(struct segment *s)
     return rc;
 }
 
+static int unlink_marker(const char *dir, int64_t base)
+{
+    char path[SL_PATH_BYTES];
+    reuse_marker_path(path, sizeof(path), dir, base);
+    int rc = fio_unlink(path, false);
+    SL_POINT("marker-removed");
+    return rc && rc != -ENOENT ? rc : fio_sync_dir(dir);
+}
+
+int segment_remove_marker(const char *dir, int64_t base)
+{
+    int rc = fio_sync_dir(dir); // else a crash could bring the file's name back without it
+    return rc ? rc : unlink_marker(dir, base);
+}
+
+int segment_unmark(struct segment *s)
+{
+    int rc = s->trash_no ? segment_remove_marker(s->log->dir, s->base_offset)
+                         : unlink_marker(s->log->dir, s->base_offset);
+    if (!rc)
+        s->reuse = (struct segment_reuse){0};
+    return rc;
+}
+
 int segment_cut(struct segment *s, bool sync)
 {
+    uint32_t blocks = SL_ALIGN_UP(s->size, (uint32_t)IO_BLOCK);
     SL_ASSERT(s->name == SEG_NAMED);
+    if (s->reuse.marked && SL_CANARY(REUSE_UNMARKED_EARLY))
+        (void)segment_unmark(s);
     int rc = segment_open(s, false);
     // Not even to the length that it has: the file system writes the last block again all the same, and nothing may hold what is
     // in it (log_hold_tail).
     if (!rc && s->allocated != s->size && !s->damage.untrimmed)
         rc = fio_ftruncate(s->file, s->size);
-    if (!rc && sync)
+    else if (!rc && s->reuse.marked && s->allocated > blocks)
+        rc = fio_ftruncate(s->file, blocks);
+    if (!rc && (sync || s->reuse.marked))
         rc = segment_sync_file(s, false);
     if (!rc) {
         s->allocated = s->size;
         s->synced = s->size;
     }
-    return rc;
+    // The end of a deleted topic may never have been written.
+    return !rc && s->reuse.marked && s->flushed == s->size ? segment_unmark(s) : rc;
 }

@@ -32,7 +32,10 @@ struct trash {
     uint64_t number;
     uint64_t file_id;  // of the segment
     uint32_t readable; // bytes that trash_read may take from its file
-    bool was_kept;     // it has a DELETED_FILE
+    struct trash_offer *offer;
+    bool accepted;   // the file with its records stays for reuse
+    uint32_t waited; // its share of trash_count_waiting
+    bool was_kept;   // it has a DELETED_FILE
     bool is_kept, gives_way;
     int64_t deleted_ms;
     uint64_t bytes, counted; // of a kept directory's segments, and its share of env->kept_bytes
@@ -95,6 +98,8 @@ int segment_put_away(struct segment *s, bool with_snapshot)
         if (rc == -ENOENT)
             rc = 0;
     }
+    if (!rc && s->reuse.marked)
+        rc = segment_unmark(s);
     if (!rc)
         add_segment(s);
     return rc;
@@ -149,8 +154,42 @@ void trash_unread(struct trash *t)
     t->of = NULL;
 }
 
-static void trash_free(struct trash *t)
+void trash_offer(struct trash *t, struct trash_offer *o)
 {
+    t->offer = o;
+    o->t = t;
+}
+
+void trash_withdraw(struct trash_offer *o)
+{
+    if (o->t)
+        o->t->offer = NULL;
+    o->t = NULL;
+}
+
+uint64_t trash_count_waiting(struct log_env *env, int64_t bytes)
+{
+    reactor_count(env->r, METRIC_REUSE_WAITING_BYTES, (uint64_t)bytes);
+    return atomic_fetch_add(&env->sched.disk->reuse_bytes, (uint64_t)bytes) + (uint64_t)bytes;
+}
+
+void trash_add_waiting(struct log_env *env, const char *dir, int64_t base, uint64_t number, uint32_t bytes)
+{
+    struct trash *t = add(env, dir, base, reactor_now(env->r));
+    if (!t) {
+        (void)trash_count_waiting(env, -(int64_t)bytes);
+        return;
+    }
+    t->number = number;
+    t->waited = bytes;
+}
+
+static void trash_free(struct log_env *env, struct trash *t)
+{
+    if (t->offer)
+        trash_withdraw(t->offer);
+    if (t->waited)
+        (void)trash_count_waiting(env, -(int64_t)t->waited);
     if (t->of)
         t->of->trash = NULL;
     free(t);
@@ -160,7 +199,7 @@ void trash_forget(struct log_env *env)
 {
     struct list_node *n;
     while ((n = list_pop_front(&env->trash)) || (n = list_pop_front(&env->kept)))
-        trash_free(list_entry(n, struct trash, node));
+        trash_free(env, list_entry(n, struct trash, node));
     env->kept_bytes = env->kept_n = env->giving_way = 0;
 }
 
@@ -261,10 +300,18 @@ static uint64_t pause_after(const struct log_env *env, uint64_t took, uint64_t d
 }
 
 // The disk must not fill with what is late. The file system's own writes for a step are not known.
-static struct io_transfer take_turn(struct log_env *env, uint64_t due)
+struct io_transfer trash_take_turn(struct log_env *env, uint64_t due)
 {
     bool late = env->stopping || reactor_now(env->r) > due + LATE_NS / 3;
     return (late ? iosched_begin : iosched_wait)(&env->sched, IO_DELETION, 0);
+}
+
+void trash_end_turn(struct log_env *env, const struct io_transfer *turn, uint64_t due)
+{
+    iosched_end(&env->sched, turn);
+    uint64_t pause = pause_after(env, reactor_now(env->r) - SL_MIN(turn->began, reactor_now(env->r)), due);
+    if (pause)
+        fiber_sleep(pause);
 }
 
 // Cuts it, from `size` on, until one step is left. A clean stop does not wait for the pauses. What remains after an error goes
@@ -273,14 +320,11 @@ static void cut(struct log_env *env, io_file f, uint64_t size, uint64_t due)
 {
     uint64_t at = (size - 1) / env->trash_step * env->trash_step;
     for (; at && !env->stopping && !env->failed; at -= env->trash_step) {
-        struct io_transfer t = take_turn(env, due);
+        struct io_transfer t = trash_take_turn(env, due);
         int rc = fio_ftruncate(f, at);
-        iosched_end(&env->sched, &t);
+        trash_end_turn(env, &t, due);
         if (rc)
             break;
-        uint64_t pause = pause_after(env, reactor_now(env->r) - SL_MIN(t.began, reactor_now(env->r)), due);
-        if (pause)
-            fiber_sleep(pause);
     }
 }
 
@@ -314,11 +358,16 @@ int trash_remove_file(struct log_env *env, const char *dir, const char *path)
 
 // ---- a segment's files, a directory ---------------------------------------------------------------------------------------
 
-static int remove_segment(struct log_env *env, const struct trash *t, bool all)
+static int remove_segment(struct log_env *env, struct trash *t, bool all)
 {
     char path[SL_PATH_BYTES];
+    struct trash_offer *offer = t->offer;
     int rc = 0;
-    for (size_t k = 0; k < SL_ARRAY_LEN(SUFFIX); k++) {
+    if (offer) {
+        trash_withdraw(offer);
+        t->accepted = offer->accept(offer, !t->of || SL_CANARY(REUSE_BESIDE_READER));
+    }
+    for (size_t k = t->accepted; k < SL_ARRAY_LEN(SUFFIX); k++) {
         if (interrupted(env, all))
             return -ECANCELED;
         trash_path(t->dir, t->base, t->number, k, path, sizeof(path));
@@ -400,6 +449,26 @@ static bool space_is_short(const char *dir)
     return io_space(dir, &total, &usable) == 0 && usable < SPACE_SHORT;
 }
 
+// Whether trash_path gives that name to a segment's records. `path` has it then.
+static bool parse_name(const char *dir, const char *name, long long *base, unsigned long long *number,
+                       char path[SL_PATH_BYTES])
+{
+    int end = 0;
+    if (sscanf(name, "%20lld.%20llu.log.deleted%n", base, number, &end) != 2 || name[end] || *base < 0)
+        return false;
+    trash_path(dir, *base, *number, 0, path, SL_PATH_BYTES);
+    return !strcmp(path + strlen(dir) + 1, name);
+}
+
+void trash_add_named(struct log_env *env, const char *dir, const char *name)
+{
+    char path[SL_PATH_BYTES];
+    long long base = -1;
+    unsigned long long number = 0;
+    if (parse_name(dir, name, &base, &number, path))
+        trash_add_waiting(env, dir, base, number, 0);
+}
+
 // The numbers that this life gives are other ones: a removed segment takes nobody's name.
 bool trash_add_left_file(struct log_env *env, const char *dir, const char *name)
 {
@@ -407,11 +476,7 @@ bool trash_add_left_file(struct log_env *env, const char *dir, const char *name)
     char path[SL_PATH_BYTES];
     long long base = -1;
     unsigned long long number = 0;
-    int end = 0;
-    if (sscanf(name, "%20lld.%20llu.log.deleted%n", &base, &number, &end) != 2 || name[end] || base < 0)
-        return false;
-    trash_path(dir, base, number, 0, path, sizeof(path));
-    if (strcmp(path + strlen(dir) + 1, name) || fio_stat(path, &st) || st.size <= env->trash_step ||
+    if (!parse_name(dir, name, &base, &number, path) || fio_stat(path, &st) || st.size <= env->trash_step ||
         space_is_short(dir))
         return false;
     struct trash *t = add(env, dir, base, UINT64_MAX);
@@ -479,7 +544,7 @@ static int sync_beside_commits(struct log_env *env, const struct trash *t)
 {
     if (interrupted(env, false) || !disk_has_commits(env->sched.disk, reactor_now(env->r)))
         return 0;
-    struct io_transfer turn = take_turn(env, t->due);
+    struct io_transfer turn = trash_take_turn(env, t->due);
     int rc = env->failed ? 0 : fio_sync_parent(t->dir);
     iosched_end(&env->sched, &turn);
     return rc;
@@ -510,7 +575,7 @@ int trash_empty(struct log_env *env, bool all)
             e = sync_beside_commits(env, t);
         rc = rc == -EIO || !e ? rc : e;
         env->giving_way -= t->gives_way;
-        trash_free(t);
+        trash_free(env, t);
     }
     if (*last_dir && !env->failed) {
         int e =

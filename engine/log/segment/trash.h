@@ -14,6 +14,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct io_transfer;
 struct log_env;
 struct removed_file;
 struct segment;
@@ -41,6 +42,8 @@ int trash_add_left(struct log_env *env, const char *dir);
 // Fiber. Whether `name` in `dir` is a long file of a segment that an earlier life removed, and did not get to: it goes when its
 // shard runs, so that a start does not wait for it. False: it is the caller's, as it is where less than a GiB is left.
 bool trash_add_left_file(struct log_env *env, const char *dir, const char *name);
+// No suspension. If `name` in `dir` is the file of a removed segment, it is due now.
+void trash_add_named(struct log_env *env, const char *dir, const char *name);
 // The shard runs, or space is short: all but the kept directories is due from now on. No suspension.
 void trash_begin(struct log_env *env);
 // `s` is being freed: from here on nobody reads it.
@@ -52,6 +55,24 @@ int trash_empty(struct log_env *env, bool all);
 int trash_remove_file(struct log_env *env, const char *dir, const char *path);
 // The time (reactor_now's clock) when the next of it is due; UINT64_MAX: none.
 uint64_t trash_due(const struct log_env *env);
+// Fibers. Around one step of freeing space that was due at `due` (monotonic ns): wait for the disk, and pause afterwards.
+struct io_transfer trash_take_turn(struct log_env *env, uint64_t due);
+void trash_end_turn(struct log_env *env, const struct io_transfer *turn, uint64_t due);
+
+// ---- files for reuse (reuse.h). No suspension.
+struct trash_offer {
+    struct trash *t; // NULL: it has been answered or withdrawn
+    // The delete delay is over. True: the .log.deleted file is the callee's, which is allowed only if it is `unread`.
+    bool (*accept)(struct trash_offer *o, bool unread);
+};
+// `o` stays valid until it is answered or withdrawn.
+void trash_offer(struct trash *t, struct trash_offer *o);
+void trash_withdraw(struct trash_offer *o);
+// Adds to the bytes of accepted files on the shard's disk, and returns their sum.
+uint64_t trash_count_waiting(struct log_env *env, int64_t bytes);
+// An accepted file is due now. Its `bytes` count until it is gone. On lack of memory the next start removes it.
+void trash_add_waiting(struct log_env *env, const char *dir, int64_t base, uint64_t number, uint32_t bytes);
+
 // Frees memory only.
 void trash_forget(struct log_env *env);
 

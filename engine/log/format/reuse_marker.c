@@ -1,0 +1,71 @@
+// See reuse_marker.h.
+#include "engine/log/format/reuse_marker.h"
+
+#include "engine/base/bytes.h"
+#include "engine/base/canary.h"
+#include "engine/base/crc32c.h"
+#include "engine/base/file_names.h"
+#include "engine/batch/legacy.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+void reuse_marker_path(char *out, size_t cap, const char *dir, int64_t base)
+{
+    (void)snprintf(out, cap, "%s/%020lld" REUSED_SUFFIX, dir, (long long)base);
+}
+
+void reuse_marker_encode(uint8_t out[REUSE_MARKER_BYTES], int64_t old_ms)
+{
+    be64_store(out, (uint64_t)old_ms);
+    be32_store(out + sizeof(old_ms), crc32c(0, out, sizeof(old_ms)));
+}
+
+int64_t reuse_marker_parse(const uint8_t *p, size_t n)
+{
+    bool valid = n == REUSE_MARKER_BYTES && be32_load(p + sizeof(int64_t)) == crc32c(0, p, sizeof(int64_t));
+    return valid ? (int64_t)be64_load(p) : INT64_MIN;
+}
+
+bool reuse_batch_is_new(const struct batch_info *b, int64_t next, int64_t old_ms)
+{
+    return b->base_offset == next && (b->max_timestamp > old_ms || SL_CANARY(REUSE_TRUSTS_OFFSETS));
+}
+
+// 1: a new batch begins at `position`, and ends within the file; 0: none does; or -errno.
+static int header_at(const struct reused_file *f, uint64_t position, int64_t next, struct batch_info *b)
+{
+    uint8_t head[BATCH_HEADER_SIZE];
+    uint32_t n = (uint32_t)SL_MIN(f->bytes - position, (uint64_t)sizeof(head));
+    int rc = n ? f->read(f->arg, head, n, position) : 0;
+    if (rc || !n)
+        return rc;
+    *b = (struct batch_info){0};
+    rc = stored_parse(head, n, b);
+    return (!rc || rc == -EAGAIN) && b->size && b->size <= f->bytes - position &&
+           reuse_batch_is_new(b, next, f->old_ms) && b->last_offset_delta >= 0 &&
+           b->last_offset_delta < INT64_MAX - next;
+}
+
+int64_t reused_file_end(const struct reused_file *f)
+{
+    struct batch_info b;
+    uint64_t position = 0;
+    uint64_t end = 0;
+    int64_t next = f->base;
+    int rc;
+    while ((rc = header_at(f, position, next, &b)) > 0) {
+        uint8_t *batch = malloc(b.size);
+        rc = batch ? f->read(f->arg, batch, b.size, position) : -ENOMEM;
+        position += b.size;
+        next = batch_info_last_offset(&b) + 1;
+        // A running broker may have written the header since it was read.
+        if (!rc && batch_size(batch) == b.size && stored_crc_ok(batch))
+            end = position;
+        free(batch);
+        if (rc)
+            break;
+    }
+    return rc ? rc : (int64_t)end;
+}

@@ -1,0 +1,170 @@
+// See reused.h.
+#include "engine/log/recover/reused.h"
+
+#include "engine/base/path_sizes.h"
+#include "engine/base/text.h"
+#include "engine/log/format/reuse_marker.h"
+#include "engine/log/format/textfiles.h"
+#include "engine/log/recover/recover.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+// An unreadable marker counts as a damaged one. 0, or -errno of a shortage.
+static int read_marker(const char *dir, int64_t base, int64_t *old_ms)
+{
+    char path[SL_PATH_BYTES];
+    uint8_t *bytes = NULL;
+    size_t n = 0;
+    reuse_marker_path(path, sizeof(path), dir, base);
+    int rc = fio_read_file(path, REUSE_MARKER_BYTES, &bytes, &n);
+    *old_ms = rc ? INT64_MIN : reuse_marker_parse(bytes, n);
+    free(bytes);
+    return io_is_shortage(rc) ? rc : 0;
+}
+
+static struct segment *segment_of(const struct log *l, int64_t base)
+{
+    struct segment *s = log_segment_for(l, base, NULL);
+    return s && s->base_offset == base ? s : NULL;
+}
+
+int reused_mark_segments(struct log *l, const struct recover_dir *d)
+{
+    int rc = 0;
+    for (uint32_t i = 0; i < d->markers.n && !rc; i++) {
+        struct segment *s = segment_of(l, d->markers.v[i]);
+        if (!s)
+            continue;
+        s->reuse = (struct segment_reuse){
+            .marked = true, .written = s->allocated, .deadline = io_now_ns(reactor_io(l->env->r))};
+        rc = read_marker(l->dir, s->base_offset, &s->reuse.old_ms);
+    }
+    return rc;
+}
+
+int reused_settle(struct log *l, const struct recover_dir *d)
+{
+    int rc = 0;
+    for (uint32_t i = 0; i < d->markers.n && !rc; i++) {
+        struct segment *s = segment_of(l, d->markers.v[i]);
+        if (!s && d->markers.v[i] != l->torn_segment)
+            rc = segment_remove_marker(l->dir, d->markers.v[i]);
+        else if (s && s->reuse.marked && s != log_active(l))
+            rc = segment_cut(s, true);
+        else if (s && s->reuse.marked && s->reuse.old_ms == INT64_MIN)
+            s->reuse.old_ms = INT64_MAX; // nobody knows which batches the marker would allow
+    }
+    return rc;
+}
+
+// ---- files alone ----------------------------------------------------------------------------------------------------------
+struct reading {
+    io_file file;
+    struct log_env *env; // of a running shard, whose commits go first; NULL: none
+    uint64_t paced;      // the position up to which it has had its turn
+};
+
+static int read_all(void *arg, void *to, uint32_t n, uint64_t position)
+{
+    struct reading *r = arg;
+    if (r->env && (r->env->stopping || r->env->failed))
+        return -ECANCELED;
+    struct io_transfer turn;
+    bool waits = r->env && position + n > r->paced; // the kernel reads ahead for the small ones between
+    if (waits) {
+        turn = iosched_wait(&r->env->sched, IO_SCRUB, SL_MAX(n, (uint32_t)IOSCHED_CALM_BYTES));
+        r->paced = position + turn.bytes;
+    }
+    int got = fio_read(r->file, to, n, position);
+    if (waits)
+        iosched_end(&r->env->sched, &turn);
+    return got < 0 ? got : (uint32_t)got < n ? -EBADMSG : 0;
+}
+
+static int64_t end_of_new(struct reading *r, const char *dir, int64_t base, uint64_t bytes)
+{
+    struct reused_file f = {.base = base, .bytes = bytes, .read = read_all, .arg = r};
+    int rc = read_marker(dir, base, &f.old_ms);
+    return rc ? rc : reused_file_end(&f);
+}
+
+int64_t reused_measure(const char *dir, int64_t base, uint64_t bytes)
+{
+    char path[SL_PATH_BYTES];
+    text_segment_path(path, sizeof(path), dir, base, "log");
+    struct reading r = {.file = fio_open(path, IO_RDONLY, 0)};
+    if (r.file < 0)
+        return r.file;
+    int64_t end = end_of_new(&r, dir, base, bytes);
+    (void)fio_close(r.file);
+    return end;
+}
+
+static int trim_stray(struct log_env *env, const char *dir, int64_t base)
+{
+    char path[SL_PATH_BYTES];
+    struct io_stat st;
+    text_segment_path(path, sizeof(path), dir, base, "log");
+    int rc = fio_stat(path, &st);
+    struct reading r = {.file = rc ? rc : fio_open(path, IO_RDWR, 0), .env = env};
+    if (r.file < 0)
+        return r.file == -ENOENT ? 0 : r.file;
+    int64_t end = end_of_new(&r, dir, base, st.size);
+    rc = end < 0 ? (int)end : fio_ftruncate(r.file, (uint64_t)end);
+    rc = rc ? rc : fio_fsync(r.file, false);
+    (void)fio_close(r.file);
+    return rc;
+}
+
+static bool is_deleted_or_marker(void *arg, const struct io_dirent *e)
+{
+    (void)arg;
+    return file_name_offset(e->name) >= 0 &&
+           (text_ends_with(e->name, ".log.deleted") || text_ends_with(e->name, REUSED_SUFFIX));
+}
+
+static int clean_file(struct log_env *env, const char *dir, const char *name)
+{
+    int64_t base = file_name_offset(name);
+    if (!text_ends_with(name, REUSED_SUFFIX)) {
+        trash_add_named(env, dir, name);
+        return 0;
+    }
+    int rc = trim_stray(env, dir, base);
+    return rc ? rc : segment_remove_marker(dir, base);
+}
+
+static void clean_stray(struct log_env *env, const char *dir)
+{
+    struct sbuf names;
+    sbuf_init(&names);
+    int rc = fio_names(dir, is_deleted_or_marker, NULL, &names);
+    for (size_t at = 0; at < names.len && !rc && !env->failed; at += strlen(names.data + at) + 1)
+        rc = clean_file(env, dir, names.data + at);
+    sbuf_free(&names);
+    if (rc && rc != -ENOENT && rc != -ECANCELED)
+        sl_log(SL_WARN, "log", "deleted records cannot be removed from a stray dir=%s error=%s", dir,
+               strerror(-rc));
+}
+
+static bool is_stray(void *arg, const struct io_dirent *e)
+{
+    (void)arg;
+    return e->is_dir && text_ends_with(e->name, "-stray");
+}
+
+void reused_clean_strays(struct log_env *env, const char *dir)
+{
+    struct sbuf names;
+    char path[SL_DIR_BYTES];
+    sbuf_init(&names);
+    int rc = fio_names(dir, is_stray, NULL, &names);
+    for (size_t at = 0; at < names.len && !rc && !env->stopping; at += strlen(names.data + at) + 1) {
+        (void)snprintf(path, sizeof(path), "%s/%s", dir, names.data + at);
+        clean_stray(env, path);
+    }
+    sbuf_free(&names);
+}

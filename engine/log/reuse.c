@@ -1,0 +1,427 @@
+// See reuse.h.
+#include "engine/log/reuse.h"
+
+#include "engine/base/path_sizes.h"
+#include "engine/base/point.h"
+#include "engine/base/time_units.h"
+#include "engine/log/format/reuse_marker.h"
+#include "engine/log/log_private.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+struct old_file {
+    struct trash_offer offer;
+    struct list_node of_log; // oldest first
+    struct list_node of_env; // linked while it waits, and counts against the disk's limit
+    struct log *l;
+    int64_t base, end; // offsets
+    int64_t max_timestamp;
+    uint64_t number; // in its name
+    uint64_t deadline;
+    uint32_t bytes;
+};
+
+// ---- deleted files --------------------------------------------------------------------------------------------------------
+// A directory behind a link may be on another disk.
+static bool may_reuse(const struct log *l)
+{
+    const struct reuse_env *e = &l->env->reuse;
+    return e->cfg.bytes && !e->unsupported && e->short_since == UINT64_MAX && l->cfg.deletes &&
+           !l->cfg.compacted && !l->linked;
+}
+
+// A longer file would be truncated by much at once, and a shorter one gains little.
+static bool has_size(const struct log *l, uint32_t bytes)
+{
+    return bytes <= l->cfg.segment_bytes && bytes >= l->cfg.segment_bytes / 2;
+}
+
+void reuse_prepare(struct log *l, uint32_t i)
+{
+    int64_t ms;
+    if (may_reuse(l) && has_size(l, l->segments[i]->size))
+        (void)segment_newest_ms(l->segments[i], &ms);
+}
+
+static bool breaks(const struct log *l, int64_t ms, int64_t bytes)
+{
+    const struct segment *s = l->segments[0];
+    return (ms >= 0 && reactor_wall_ms(l->env->r) - s->max_timestamp > ms) ||
+           (bytes >= 0 && log_size_bytes(l) - s->size >= (uint64_t)bytes);
+}
+
+// By this replica's own rules, whoever has moved the log start. Who deletes records before their time wants them gone.
+static bool has_expired(const struct log *l)
+{
+    const struct log_config *c = &l->cfg;
+    return breaks(l, c->retention_ms, c->retention_bytes) ||
+           (c->tiered && breaks(l, c->local_retention_ms, c->local_retention_bytes));
+}
+
+bool reuse_is_wanted(const struct log *l)
+{
+    const struct segment *s = l->segments[0];
+    return may_reuse(l) && has_size(l, s->size) && s->max_timestamp >= 0 && !segment_is_doubted(s) &&
+           !s->damage.untrimmed && !s->damage.unindexed && has_expired(l);
+}
+
+static void unlist(struct old_file *f)
+{
+    list_remove(&f->of_log);
+    list_remove(&f->of_env);
+}
+
+static void drop(struct old_file *f, const char *dir)
+{
+    if (list_linked(&f->of_env))
+        trash_add_waiting(f->l->env, dir, f->base, f->number, f->bytes);
+    trash_withdraw(&f->offer);
+    unlist(f);
+    free(f);
+}
+
+// The shards of a disk share its limit.
+static bool count_if_room(struct log_env *env, uint32_t bytes)
+{
+    if (trash_count_waiting(env, bytes) <= env->reuse.cfg.bytes)
+        return true;
+    (void)trash_count_waiting(env, -(int64_t)bytes);
+    return false;
+}
+
+static bool accept_file(struct trash_offer *offer, bool unread)
+{
+    struct old_file *f = SL_CONTAINER_OF(offer, struct old_file, offer);
+    struct log_env *env = f->l->env;
+    if (!unread || !may_reuse(f->l) || reactor_now(env->r) >= f->deadline || !count_if_room(env, f->bytes)) {
+        drop(f, f->l->dir);
+        return false;
+    }
+    struct list_node *next = &env->reuse.waiting; // delete delays differ by topic
+    while (next->prev != &env->reuse.waiting &&
+           list_entry(next->prev, struct old_file, of_env)->deadline > f->deadline)
+        next = next->prev;
+    list_insert_before(next, &f->of_env);
+    return true;
+}
+
+void reuse_offer(struct log *l, struct segment *s, int64_t end)
+{
+    struct old_file *f = s->trash ? malloc(sizeof(*f)) : NULL;
+    if (!f)
+        return;
+    *f = (struct old_file){.offer.accept = accept_file,
+                           .l = l,
+                           .base = s->base_offset,
+                           .end = end,
+                           .max_timestamp = s->max_timestamp,
+                           .number = s->trash_no,
+                           .deadline = reactor_now(l->env->r) + l->env->reuse.cfg.ns,
+                           .bytes = s->size};
+    list_init(&f->of_env);
+    list_push_back(&l->old_files, &f->of_log);
+    trash_offer(s->trash, &f->offer);
+}
+
+void reuse_drop(struct log *l, const char *dir)
+{
+    list_foreach_safe(n, &l->old_files) drop(list_entry(n, struct old_file, of_log), dir);
+}
+
+void reuse_forget(struct log *l)
+{
+    list_foreach(n, &l->old_files)
+    {
+        struct old_file *f = list_entry(n, struct old_file, of_log);
+        if (list_linked(&f->of_env))
+            (void)trash_count_waiting(l->env, -(int64_t)f->bytes);
+        list_remove(&f->of_env);
+    }
+    reuse_drop(l, l->dir);
+}
+
+// ---- reused segments ------------------------------------------------------------------------------------------------------
+// The oldest that suits. The new segment is expected to fill as fast as `full` did, with a quarter to spare: at the deadline it would
+// have to roll early.
+static struct old_file *choose(struct log *l, const struct segment *full, int64_t base, int64_t max_timestamp)
+{
+    uint64_t fill_ms = (uint64_t)SL_MAX(reactor_wall_ms(l->env->r) - full->created_ms, INT64_C(0));
+    uint64_t now = reactor_now(l->env->r);
+    list_foreach_safe(n, &l->old_files)
+    {
+        struct old_file *f = list_entry(n, struct old_file, of_log);
+        if (!list_linked(&f->of_env))
+            continue;
+        if (f->deadline <= now || (f->deadline - now) / MS < fill_ms + fill_ms / 4 || f->end > base ||
+            !has_size(l, f->bytes))
+            drop(f, l->dir);
+        else if (f->max_timestamp < max_timestamp)
+            return f;
+    }
+    return NULL;
+}
+
+// Another name or a shared extent, as a backup has, would lose its bytes or gain nothing.
+static io_file open_alone(struct log *l, const struct old_file *f)
+{
+    char path[SL_PATH_BYTES];
+    struct io_stat st;
+    trash_path(l->dir, f->base, f->number, 0, path, sizeof(path));
+    if (fio_stat(path, &st) || st.links > 1 || st.size != f->bytes)
+        return -1;
+    io_file file = fio_open(path, IO_RDWR | IO_DIRECT, 0);
+    int rc = file < 0 ? file : fio_check_in_place(file);
+    if (rc == -EOPNOTSUPP && !l->env->reuse.unsupported) {
+        l->env->reuse.unsupported = true;
+        sl_log(SL_WARN, "log", "sluice.segment.reuse.bytes has no effect, since it needs ext4 or XFS dir=%s",
+               l->dir);
+    }
+    if (rc && file >= 0)
+        (void)fio_close(file);
+    return rc ? -1 : file;
+}
+
+// Before any record is accepted, since it needs space (S8).
+static int make_marker(const struct segment *s, int64_t old_ms)
+{
+    char path[SL_PATH_BYTES];
+    uint8_t bytes[REUSE_MARKER_BYTES];
+    reuse_marker_path(path, sizeof(path), s->log->dir, s->base_offset);
+    reuse_marker_encode(bytes, old_ms);
+    io_file f = fio_open(path, IO_RDWR | IO_CREATE | IO_TRUNC, 0644);
+    if (f < 0)
+        return f;
+    int rc = fio_write(f, bytes, sizeof(bytes), 0, 0);
+    int closed = fio_close(f);
+    return rc ? rc : closed;
+}
+
+// A marker that stayed would hide the batches of another segment with this base.
+static void undo_marker(struct log *l, struct segment *s)
+{
+    uint32_t tries = 0;
+    int rc;
+    do
+        rc = segment_unmark(s);
+    while (log_must_retry(l, rc, &tries, "the marker of a failed roll cannot be removed yet"));
+    if (rc)
+        log_fail(l, rc);
+}
+
+static bool open_marked(struct log *l, struct segment *s, const struct old_file *f)
+{
+    io_file file = open_alone(l, f);
+    if (file < 0)
+        return false;
+    if (make_marker(s, f->max_timestamp)) {
+        (void)fio_close(file);
+        undo_marker(l, s);
+        return false;
+    }
+    s->file = file;
+    s->allocated = f->bytes;
+    s->spare_base = f->base;
+    s->name = SEG_SPARE;
+    s->reuse = (struct segment_reuse){.marked = true,
+                                      .old_ms = f->max_timestamp,
+                                      .written = f->bytes,
+                                      .deadline = f->deadline,
+                                      .number = f->number};
+    files_opened(s);
+    return true;
+}
+
+bool reuse_take(struct log *l, struct segment *s, uint32_t bytes, int64_t max_timestamp)
+{
+    const struct segment *full = log_active(l);
+    struct log_env *env = l->env;
+    if (!may_reuse(l) || !full || (uint64_t)full->size + bytes <= l->cfg.segment_bytes)
+        return false;
+    struct old_file *f = choose(l, full, s->base_offset, max_timestamp);
+    if (!f)
+        return false;
+    unlist(f);
+    files_open_begin(env);
+    bool taken = open_marked(l, s, f);
+    files_open_end(env);
+    if (taken) {
+        (void)trash_count_waiting(env, -(int64_t)f->bytes);
+        SL_POINT("file-reused");
+    } else {
+        trash_add_waiting(env, l->dir, f->base, f->number, f->bytes);
+    }
+    free(f);
+    return taken;
+}
+
+void reuse_undo(struct log *l, struct segment *s)
+{
+    SL_ASSERT(s->name == SEG_SPARE && s->reuse.marked);
+    (void)segment_close(s);
+    trash_add_waiting(l->env, l->dir, s->spare_base, s->reuse.number, 0);
+    undo_marker(l, s);
+}
+
+int reuse_sync_marker(struct segment *s)
+{
+    char path[SL_PATH_BYTES];
+    if (SL_CANARY(REUSE_MARKER_NOT_SYNCED))
+        return 0;
+    reuse_marker_path(path, sizeof(path), s->log->dir, s->base_offset);
+    io_file f = fio_open(path, IO_RDWR, 0);
+    if (f < 0)
+        return f;
+    int rc = fio_fsync(f, false);
+    (void)fio_close(f);
+    return rc ? rc : fio_sync_dir(s->log->dir);
+}
+
+void reuse_expect_offset(struct log *l, int64_t offset)
+{
+    struct segment *s = log_active(l);
+    if (offset > l->appended.offset && s && s->reuse.marked)
+        s->reuse.old_ms = INT64_MAX;
+}
+
+// Holds space_lock, and the file is open. Appends need space that is allocated (S8), so none goes beyond `length` meanwhile.
+static int shorten(struct segment *s, uint32_t length)
+{
+    uint32_t had = s->allocated;
+    SL_ASSERT(s->name == SEG_NAMED && length >= s->size && length <= had && length % IO_BLOCK == 0);
+    s->allocated = length;
+    int rc = fio_ftruncate(s->file, length);
+    if (rc)
+        s->allocated = had;
+    else
+        s->reuse.written = length;
+    return rc;
+}
+
+static int open_named(struct log *l, struct segment *s)
+{
+    int rc = s->name == SEG_NAMED ? 0 : ahead_name(l);
+    return rc ? rc : segment_open(s, false);
+}
+
+int reuse_clear_empty(struct log *l)
+{
+    struct segment *s = log_active(l);
+    if (!s || s->size || !s->reuse.marked)
+        return 0;
+    s->reuse.old_ms = INT64_MAX;
+    int rc = open_named(l, s);
+    rc = rc ? rc : shorten(s, 0);
+    return rc ? rc : segment_cut(s, true);
+}
+
+// ---- deadlines ------------------------------------------------------------------------------------------------------------
+static bool has_passed(const struct log_env *env, uint64_t deadline)
+{
+    return deadline != UINT64_MAX && SL_MIN(deadline, env->reuse.short_since) <= reactor_now(env->r);
+}
+
+static uint64_t first_deadline(const struct log *l)
+{
+    uint64_t first = UINT64_MAX;
+    for (uint32_t i = l->finished_n; i < l->segments_n; i++)
+        if (l->segments[i]->reuse.marked)
+            first = SL_MIN(first, l->segments[i]->reuse.deadline);
+    return first;
+}
+
+void reuse_note_deadline(struct log *l)
+{
+    l->env->reuse.due = SL_MIN(l->env->reuse.due, first_deadline(l));
+}
+
+void reuse_expire_files(struct log_env *env)
+{
+    list_foreach_safe(n, &env->reuse.waiting)
+    {
+        struct old_file *f = list_entry(n, struct old_file, of_env);
+        if (!has_passed(env, f->deadline))
+            break;
+        drop(f, f->l->dir);
+    }
+}
+
+bool reuse_begin_sweep(struct log_env *env)
+{
+    if (!has_passed(env, env->reuse.due) || SL_CANARY(REUSE_OUTLIVES_DEADLINE))
+        return false;
+    env->reuse.due = UINT64_MAX;
+    return true;
+}
+
+static bool active_is_due(const struct log *l)
+{
+    const struct segment *s = log_active(l);
+    return s && s->reuse.marked && has_passed(l->env, s->reuse.deadline);
+}
+
+static bool gives_way(const struct log *l)
+{
+    return gate_is_taken(&l->gate) || l->env->stopping || l->env->failed;
+}
+
+static bool has_step_left(const struct log *l)
+{
+    const struct segment *s = log_active(l);
+    return active_is_due(l) && !gives_way(l) &&
+           SL_MIN(s->reuse.written, s->allocated) > (uint64_t)s->size + l->env->trash_step + IO_BLOCK;
+}
+
+// In steps, as the trash frees space (trash.h).
+static int shrink_active(struct log *l)
+{
+    int rc = 0;
+    while (!rc && has_step_left(l)) {
+        uint64_t since = SL_MIN(log_active(l)->reuse.deadline, l->env->reuse.short_since);
+        struct io_transfer turn = trash_take_turn(l->env, since);
+        fiber_lock(&l->space_lock);
+        struct segment *s = log_active(l);
+        rc = has_step_left(l) ? open_named(l, s) : 0;
+        if (!rc && has_step_left(l)) {
+            uint32_t length = SL_MIN(s->reuse.written, s->allocated) - l->env->trash_step;
+            rc = shorten(s, SL_ALIGN_DOWN(length, (uint32_t)IO_BLOCK));
+        }
+        fiber_unlock(&l->space_lock);
+        SL_POINT("reused-file-shrunk");
+        trash_end_turn(l->env, &turn, since);
+    }
+    return rc;
+}
+
+// Holds life_lock, as all who roll a log without an append. Only a seal may truncate a file inside a block (S5).
+static int finish_due(struct log *l)
+{
+    fiber_lock(&l->space_lock);
+    int rc = active_is_due(l) ? reuse_clear_empty(l) : 0;
+    fiber_unlock(&l->space_lock);
+    if (!rc && active_is_due(l))
+        rc = log_roll(l);
+    if (rc)
+        return rc;
+    fiber_lock(&l->io_lock);
+    rc = l->env->failed ? l->env->failed : log_write_locked(l, false, true);
+    fiber_unlock(&l->io_lock);
+    return rc;
+}
+
+int reuse_expire_segments(struct log *l)
+{
+    int rc = 0;
+    if (has_passed(l->env, first_deadline(l)) && !gives_way(l) && gate_enter(&l->gate)) {
+        rc = shrink_active(l);
+        fiber_lock(&l->life_lock);
+        if (!rc && !gives_way(l))
+            rc = finish_due(l);
+        fiber_unlock(&l->life_lock);
+        if (rc == -EIO)
+            log_broken(l, rc);
+        gate_leave(&l->gate);
+    }
+    reuse_note_deadline(l);
+    return rc;
+}

@@ -1,0 +1,71 @@
+// Files that wait for reuse, and the old bytes of reused ones, go at their deadline, and first of all when space is short.
+// See disk_space.h and engine/log/reuse.h.
+#include "engine/shard/disk_space.h"
+
+#include "engine/base/time_units.h"
+#include "engine/io/space.h"
+#include "engine/log/recover/reused.h"
+#include "engine/shard/shard_private.h"
+
+#include <errno.h>
+
+bool reused_files_exist(const struct shard *s)
+{
+    const struct reuse_env *e = &s->env.reuse;
+    return !list_empty(&e->waiting) || e->due != UINT64_MAX || e->has_strays || s->expires_reused;
+}
+
+static bool space_is_short(const struct shard *s)
+{
+    uint64_t total = 0;
+    uint64_t usable = 0;
+    return disk_watch_space(s) != DISK_SPACE_AMPLE ||
+           (!io_space_recent(s->cfg.dir, UINT64_MAX, &total, &usable) &&
+            usable < disk_watch_keeping_mark(total));
+}
+
+static int expire_one(struct sweep *w, struct part *p)
+{
+    int rc = reuse_expire_segments(p->log);
+    if (rc && rc != -ECANCELED && !w->s->env.failed)
+        SL_LOG_EVERY(10000, SL_WARN, "shard",
+                     "deleted records cannot be removed from a reused file yet partition=%s-%d error=%s",
+                     log_topic(p->log), log_partition(p->log), upkeep_why(rc));
+    return 0;
+}
+
+static void expire_fiber(void *arg)
+{
+    struct shard *s = arg;
+    if (shard_sweep(s, expire_one, NULL))
+        s->env.reuse.due = 0;
+    s->expires_reused = false;
+    shard_fiber_ends(s);
+}
+
+static void strays_fiber(void *arg)
+{
+    struct shard *s = arg;
+    reused_clean_strays(&s->env, s->cfg.dir);
+    s->cleans_strays = false;
+    upkeep_trash_later(s);
+    shard_fiber_ends(s);
+}
+
+void reused_files_tick(struct shard *s)
+{
+    struct reuse_env *e = &s->env.reuse;
+    e->short_since = space_is_short(s) ? SL_MIN(e->short_since, reactor_now(s->r)) : UINT64_MAX;
+    reuse_expire_files(&s->env);
+    if (e->cfg.bytes) // a roll puts files back into the trash too
+        upkeep_trash_later(s);
+    if (!s->expires_reused && reuse_begin_sweep(&s->env)) {
+        s->expires_reused = true;
+        shard_spawn(s, expire_fiber, s);
+    }
+    if (e->has_strays && !s->cleans_strays) {
+        e->has_strays = false;
+        s->cleans_strays = true;
+        shard_spawn(s, strays_fiber, s);
+    }
+}
