@@ -16,6 +16,7 @@ int16_t sl_canary_first_epoch;
 bool sl_canary_old_controller;
 bool sl_canary_kafka3_controller;
 bool sl_canary_small_state;
+bool sl_canary_reuse_unexpired;
 
 static const struct {
     const char *name;

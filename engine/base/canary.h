@@ -28,6 +28,9 @@ extern bool sl_canary_kafka3_controller;
  * simulation starts. */
 extern bool sl_canary_small_state;
 
+/* The file of any deleted segment may be reused, not only that of an expired one. Written before the simulation starts. */
+extern bool sl_canary_reuse_unexpired;
+
 SL_EXTERN_C_END
 
 #ifdef SLUICE_CANARIES
@@ -41,12 +44,14 @@ SL_EXTERN_C_END
 #define SL_CANARY_OLD_CONTROLLER    sl_canary_old_controller
 #define SL_CANARY_KAFKA3_CONTROLLER sl_canary_kafka3_controller
 #define SL_CANARY_SMALL_STATE       sl_canary_small_state
+#define SL_CANARY_REUSE_UNEXPIRED   sl_canary_reuse_unexpired
 #else
 #define SL_CANARY(name)             ((void)0, false)
 #define SL_CANARY_FIRST_EPOCH       ((int16_t)0)
 #define SL_CANARY_OLD_CONTROLLER    false
 #define SL_CANARY_KAFKA3_CONTROLLER false
 #define SL_CANARY_SMALL_STATE       false
+#define SL_CANARY_REUSE_UNEXPIRED   false
 #endif
 
 #endif

@@ -25,7 +25,6 @@
     X(REUSE_MARKER_IS_LEFTOVER, "S19: a start removes the marker of a file that has old bytes")              \
     X(REUSE_UNMARKED_EARLY, "S19: the marker is removed before the file is truncated")                       \
     X(REUSE_OUTLIVES_DEADLINE, "S19: a quiet log keeps old bytes beyond their deadline")                     \
-    X(REUSE_BESIDE_READER, "S19: a file is reused while somebody reads it")                                  \
     X(RECYCLE_EARLY, "S5: a journal file is recycled before its logs' segments are synced")                  \
     X(CHECKPOINT_SKIPS_DIRTY, "S5: a checkpoint only syncs a log of which its journal files hold more")      \
     X(PRODUCERS_NOT_SYNCED, "S16: a checkpoint names blocks of the producer file that are not synced")       \

@@ -63,7 +63,7 @@ bool reuse_is_wanted(const struct log *l)
 {
     const struct segment *s = l->segments[0];
     return may_reuse(l) && has_size(l, s->size) && s->max_timestamp >= 0 && !segment_is_doubted(s) &&
-           !s->damage.untrimmed && !s->damage.unindexed && has_expired(l);
+           !s->damage.untrimmed && !s->damage.unindexed && (has_expired(l) || SL_CANARY_REUSE_UNEXPIRED);
 }
 
 static void unlist(struct old_file *f)

@@ -10,10 +10,17 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 void reuse_marker_path(char *out, size_t cap, const char *dir, int64_t base)
 {
     (void)snprintf(out, cap, "%s/%020lld" REUSED_SUFFIX, dir, (long long)base);
+}
+
+int64_t reuse_marker_base(const char *name)
+{
+    int64_t base = file_name_offset(name);
+    return base >= 0 && !strcmp(name + FILE_OFFSET_DIGITS, REUSED_SUFFIX) ? base : -1;
 }
 
 void reuse_marker_encode(uint8_t out[REUSE_MARKER_BYTES], int64_t old_ms)

@@ -18,6 +18,8 @@ enum { REUSE_MARKER_BYTES = 12 };
 
 // `dir`: the partition's directory; `base`: the segment's base offset.
 void reuse_marker_path(char *out, size_t cap, const char *dir, int64_t base);
+// The base offset in the name of a marker; -1: it is another file.
+int64_t reuse_marker_base(const char *name);
 void reuse_marker_encode(uint8_t out[REUSE_MARKER_BYTES], int64_t old_ms);
 // Returns the timestamp, or INT64_MIN if the marker is damaged. Then only offsets are compared.
 int64_t reuse_marker_parse(const uint8_t *p, size_t n);

@@ -3,6 +3,7 @@
 
 #include "engine/base/path_sizes.h"
 #include "engine/log/clean/compact.h"
+#include "engine/log/format/reuse_marker.h"
 #include "engine/log/format/textfiles.h"
 
 #include <errno.h>
@@ -76,7 +77,7 @@ static bool ends_with(const char *name, const char *end)
 bool recover_is_leftover(const char *name)
 {
     int64_t base, next;
-    if (ends_with(name, REUSED_SUFFIX) && !SL_CANARY(REUSE_MARKER_IS_LEFTOVER))
+    if (reuse_marker_base(name) >= 0 && !SL_CANARY(REUSE_MARKER_IS_LEFTOVER))
         return false; // it is needed until the file is truncated (S19)
     return ends_with(name, ".deleted") || compact_parse_name(name, "cleaned", &base, &next) ||
            compact_parse_name(name, "swap", &base, &next) || recover_is_upstream_swap(name);

@@ -4,9 +4,12 @@
 #include "engine/base/path_sizes.h"
 #include "engine/base/sbuf.h"
 #include "engine/io/fiber.h"
+#include "engine/log/format/reuse_marker.h"
+#include "engine/log/segment/segment.h"
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define LAST "partition.metadata"
@@ -30,13 +33,41 @@ static int file_go(const char *from, const char *to, const char *name)
     return fio_rename(a, b);
 }
 
+static int copy_marker(const char *from, const char *to, int64_t base)
+{
+    char path[SL_PATH_BYTES];
+    uint8_t *bytes = NULL;
+    size_t n = 0;
+    reuse_marker_path(path, sizeof(path), from, base);
+    int rc = fio_read_file(path, REUSE_MARKER_BYTES, &bytes, &n);
+    reuse_marker_path(path, sizeof(path), to, base);
+    if (!io_is_shortage(rc)) // a damaged one stays so
+        rc = fio_write_file(path, rc ? (const uint8_t *)"" : bytes, rc ? 0 : n);
+    free(bytes);
+    return rc;
+}
+
+// The marker of a reused file is in both directories while that moves (S19).
+enum pass { COPY_MARKERS, OTHERS, REMOVE_MARKERS, PASSES };
+
+static int name_go(const char *from, const char *to, const char *name, enum pass pass)
+{
+    int64_t base = reuse_marker_base(name);
+    if (base < 0)
+        return pass == OTHERS ? file_go(from, to, name) : 0;
+    if (pass == COPY_MARKERS && to)
+        return copy_marker(from, to, base);
+    return pass == REMOVE_MARKERS ? segment_remove_marker(from, base) : 0;
+}
+
 static int files_go(const char *from, const char *to)
 {
     struct sbuf names;
     sbuf_init(&names);
     int rc = fio_names(from, is_not_last, NULL, &names);
-    for (size_t at = 0; at < names.len && (!rc || rc == -ENOENT); at += strlen(names.data + at) + 1)
-        rc = file_go(from, to, names.data + at);
+    for (enum pass pass = 0; pass < PASSES; pass++)
+        for (size_t at = 0; at < names.len && (!rc || rc == -ENOENT); at += strlen(names.data + at) + 1)
+            rc = name_go(from, to, names.data + at, pass);
     sbuf_free(&names);
     if (!rc || rc == -ENOENT)
         rc = file_go(from, to, LAST);

@@ -7,6 +7,7 @@
 #include "engine/base/sbuf.h"
 #include "engine/io/space.h"
 #include "engine/log/format/removed_file.h"
+#include "engine/log/format/reuse_marker.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/log/segment/segment.h"
 #include "engine/log/segment/trash_read.h"
@@ -365,7 +366,7 @@ static int remove_segment(struct log_env *env, struct trash *t, bool all)
     int rc = 0;
     if (offer) {
         trash_withdraw(offer);
-        t->accepted = offer->accept(offer, !t->of || SL_CANARY(REUSE_BESIDE_READER));
+        t->accepted = offer->accept(offer, !t->of);
     }
     for (size_t k = t->accepted; k < SL_ARRAY_LEN(SUFFIX); k++) {
         if (interrupted(env, all))
@@ -383,6 +384,25 @@ static bool may_be_long(const char *name)
     return strstr(name, ".log") || strstr(name, ".cleaned") || strstr(name, ".swap");
 }
 
+// The markers of reused files, or all else.
+static int remove_names(struct log_env *env, const struct trash *t, const struct sbuf *names, bool markers,
+                        bool all)
+{
+    char path[SL_PATH_BYTES];
+    int rc = 0;
+    for (size_t at = 0; at < names->len && (!rc || rc == -ENOENT); at += strlen(names->data + at) + 1) {
+        const char *name = names->data + at;
+        int64_t base = reuse_marker_base(name);
+        if ((base >= 0) != markers)
+            continue;
+        snprintf(path, sizeof(path), "%s/%s", t->dir, name);
+        rc = interrupted(env, all) ? -ECANCELED
+             : markers             ? segment_remove_marker(t->dir, base)
+                                   : remove_file(env, t->dir, path, may_be_long(name), t->due);
+    }
+    return rc == -ENOENT ? 0 : rc;
+}
+
 static int remove_dir(struct log_env *env, const struct trash *t, bool all)
 {
     struct sbuf names;
@@ -393,11 +413,8 @@ static int remove_dir(struct log_env *env, const struct trash *t, bool all)
     int rc = t->was_kept ? fio_unlink(path, false) : 0;
     if (rc != -EIO)
         rc = fio_names(t->dir, NULL, NULL, &names);
-    for (size_t at = 0; at < names.len && (!rc || rc == -ENOENT); at += strlen(names.data + at) + 1) {
-        const char *name = names.data + at;
-        snprintf(path, sizeof(path), "%s/%s", t->dir, name);
-        rc = interrupted(env, all) ? -ECANCELED : remove_file(env, t->dir, path, may_be_long(name), t->due);
-    }
+    rc = rc ? rc : remove_names(env, t, &names, false, all);
+    rc = rc ? rc : remove_names(env, t, &names, true, all); // no file outlasts its marker (S19)
     sbuf_free(&names);
     rc = rc && rc != -ENOENT ? rc : fio_unlink(t->dir, true);
     if (rc == -ENOTDIR) // a link to it: what it leads to stays, empty
