@@ -18,6 +18,7 @@
 #include "tests/sim/tier/tiering.h"
 #include "tests/sim/index_cache.h"
 #include "tests/sim/alarms.h"
+#include "tests/sim/reuse.h"
 
 static void set(struct config *c, const char *key, const char *fmt, long long v)
 {
@@ -115,6 +116,7 @@ static struct config *config_make(struct run *r, const struct bounds *bounds)
         set(c, "offsets.topic.num.partitions", "2", 0);
     }
     bounds_configure(bounds, c);
+    reuse_configure(r, c);
     tiering_configure(r->tiering, 1, c);
     if (config_finish(c, err, sizeof(err)))
         sl_panic("sim: %s", err);
@@ -211,6 +213,7 @@ static void check_alarms(struct blife *l)
         (r->sum->drives_broken || r->k.faults)) // a start misses the logs of a directory that fails
         alarms_allow(r->host, ALARM_WHOLE_DISK, ALARM_MISSING);
     alarms_check(r, r->host, l->metrics, l->n);
+    reuse_count(r, l->metrics, l->n);
     if (l->stops && (r->sum->drives_broken || blife_has_offline_dir(l)))
         alarms_on_broken_stop(r->host);
 }

@@ -22,6 +22,10 @@
 #define TORN            SET("torn-ppm=600000,unreadable-ppm=0") // a power cut garbles most sectors that are being written
 #define EAGER_WRITEBACK SET("direct=0,writeback-ms=1,dirty-bytes=4096")
 #define DIRECT_ROLLS    ONE_LOG SET("direct=1,segment-bytes=32768,max-batch=16000,late-seals=1,slow-disk=0,pause-us=1000")
+#define REUSING         " --without imitation,deletes,faults,tight-disk,caching,keyed" ONE_LOG \
+                        SET("front=1,retention-bytes=1,retention-check-ms=2,segment-bytes=16384,max-batch=3000,copy-on-write=0,slow-disk=0") \
+                        SET("reuse=1,reuse-in-this-run=1,reuse-files=1000,reuse-ms=3000,equal-batches=1,late-batch-in=0,late-names=0") \
+                        SET("producers=3,pause-us=1000,unreadable-ppm=0,lives=12")
 #define SAVES_CHANGES   "--follower" SET("small-state=1")
 #define LEADER_RACES    "--follower" SET("leader-races=1,lives=0")
 #define READS_FAIL_IN_REPLAY FAULTY SET("unreadable-is-torn=0,recovery-bytes=8192,shards=1,slow-disk=0") \
@@ -70,6 +74,12 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
         SCRIPT("append-to-unnamed,within=3,power-cut"),
     [SL_CANARY_NAME_NOT_SYNCED] = QUIET DIRECT_ROLLS SET("late-names=0,segment-bytes=65536,pause-us=20000")
         SCRIPT("spare-renamed,checkpoint-written,power-cut"),
+    [SL_CANARY_REUSE_TRUSTS_OFFSETS] = REUSING SET("direct=1,lives=30") SCRIPT("reused-file-renamed,within=6,power-cut"),
+    [SL_CANARY_REUSE_ADMITS_ALL] = REUSING SET("late-batch-in=8,writeback-ms=1") SCRIPT("reused-file-renamed,within=6,kill"),
+    [SL_CANARY_REUSE_MARKER_NOT_SYNCED] = REUSING SCRIPT("reused-file-renamed,within=3,power-cut"),
+    [SL_CANARY_REUSE_MARKER_IS_LEFTOVER] = REUSING SCRIPT("reused-file-renamed,within=3,kill,serving,kill"),
+    [SL_CANARY_REUSE_UNMARKED_EARLY] = REUSING SET("late-batch-in=8") SCRIPT("marker-removed,kill"),
+    [SL_CANARY_REUSE_OUTLIVES_DEADLINE] = REUSING SET("goes-quiet=1,retention-bytes=20000"),
     [SL_CANARY_RECYCLE_EARLY] = QUIET SET("direct=0") SCRIPT("checkpoint-written,within=10,power-cut"),
     [SL_CANARY_CHECKPOINT_SKIPS_DIRTY] = QUIET
         SET("shards=1,direct=0,segment-bytes=65536,dirty-bytes=1048576,writeback-ms=1000")

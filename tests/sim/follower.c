@@ -103,7 +103,7 @@ static void feed(struct copy *c, uint32_t first_records)
     int64_t watermark = copy_end(c, c->n - (uint32_t)run_skewed(r, 0, c->n)), start = 0;
     if (c->of->topic->caching && run_chance(r, 7, 8)) // it is in sync
         watermark = SL_MIN(watermark, from);
-    if (r->k.front && run_chance(r, 1, 8))
+    if (r->k.front && run_chance(r, 1, r->k.reuses_often ? 2 : 8))
         start = c->origin + run_below(r, (uint32_t)(watermark - c->origin + 1));
     c->told_watermark = SL_MAX(c->told_watermark, watermark);
     c->told_start = SL_MAX(c->told_start, start);
@@ -174,7 +174,7 @@ static void leader(void *arg)
         copy_verify(c);
     c->verified = true;
     while (!c->stops) {
-        uint32_t what = run_below(r, 100);
+        uint32_t what = run_below(r, r->k.reuses_often ? 500 : 100); // a truncation drops the files that wait
         if (what < 1 || c->n + FEED_MAX >= COPY_BATCHES)
             begin_anew(c);
         else if (what < 25 && copy_end(c, c->n) > 0)

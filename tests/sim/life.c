@@ -11,6 +11,7 @@
 #include "engine/shard/start.h"
 #include "tests/sim/formats.h"
 #include "tests/sim/keyed.h"
+#include "tests/sim/reuse.h"
 #include "tests/sim/shortages.h"
 #include "tests/sim/steer.h"
 #include "tests/sim/summaries.h"
@@ -131,6 +132,7 @@ static int make_shards(struct life *l)
                                  .files_max = k->files_max,
                                  .journal = journal_settings(l->r),
                                  .clustered = l->r->follower,
+                                 .reuse = reuse_draw(l->r),
                                  .direct = {.min = k->direct, .flying = 1 + i % 3, .random = true}};
         snprintf(c.dir, sizeof(c.dir), "%s", LIFE_DIR);
         snprintf(c.journal.dir, sizeof(c.journal.dir), "%s/sluice.journal.d", LIFE_DIR);
@@ -349,6 +351,8 @@ static void life_ended(struct life *l)
     check_online(l);
     check_extending(l);
     sim_disk_walk(l->r->host, LIFE_DIR, count_spare, l->r);
+    reuse_count(l->r, metrics_of(l), l->reactors);
+    reuse_check_files(l->r, LIFE_DIR);
     if (!l->serving)
         l->r->sum->boots_broken++;
     else if (l->r->seed % 3 == 2)
@@ -417,6 +421,7 @@ void life_free(struct life *l)
 {
     struct metrics *metrics = metrics_of(l);
     alarms_check(l->r, l->r->host, metrics, l->reactors);
+    reuse_count(l->r, metrics, l->reactors);
     sim_detach(l->p);
     traffic_free(l->t);
     check_extending(l);

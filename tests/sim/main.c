@@ -282,6 +282,10 @@ static void summary(const struct totals *s, uint64_t seeds, double took)
            ", writes from changing buffers %" PRIu64 "; events %" PRIu64 "\n",
            s->heals, s->strays, s->refused, s->spares, s->faults, s->late_writes, s->lost_sectors,
            s->garbage_sectors, s->unstable_writes, s->events);
+    if (s->reused)
+        printf("segments in reused files %" PRIu64
+               ", deleted batches that a crash left with a new offset %" PRIu64 "\n",
+               s->reused, s->joined);
     if (s->shortages)
         printf("calls that found no descriptor or no memory %" PRIu64 "\n", s->shortages);
     if (s->meta_trims)
@@ -352,7 +356,7 @@ static int run_seeds(const struct options *o)
 }
 
 // ---- canaries ----------------------------------------------------------------------------------------------------------
-enum { STORAGE_RULES = 18, STORY_WORDS = 32 };
+enum { STORAGE_RULES = 19, STORY_WORDS = 32 };
 // One seed in ONE_IN should detect a canary. Then one search in 7,500 takes more than RARE_SEEDS, and none reaches SEARCH_SEEDS.
 enum { ONE_IN = 5, RARE_SEEDS = 40, SEARCH_SEEDS = 300 };
 

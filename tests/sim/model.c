@@ -133,6 +133,14 @@ struct attempt *model_sent(struct model *m, struct mpart *p, struct mproducer *p
     return a;
 }
 
+const struct attempt *model_attempt_of(const struct model *m, const uint8_t *batch)
+{
+    struct attempt *a = NULL;
+    uint64_t h = hash_of(batch, batch_size(batch));
+    HASH_FIND(hh, m->by_hash, &h, sizeof(h), a);
+    return a;
+}
+
 static struct claim *claim_at(struct mpart *p, int64_t offset)
 {
     if ((uint64_t)offset >= p->claims_cap) {

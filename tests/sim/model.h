@@ -169,6 +169,8 @@ bool model_weak(const struct model *m, const struct mtopic *t);
 // A new batch was made (bytes as sent).
 struct attempt *model_sent(struct model *m, struct mpart *p, struct mproducer *pr, const uint8_t *batch,
                            uint32_t bytes, uint32_t records, int32_t sequence);
+// The attempt that this whole batch is, as it was sent; NULL: none.
+const struct attempt *model_attempt_of(const struct model *m, const uint8_t *batch);
 // It was acknowledged at `offset`.
 void model_acked(struct model *m, struct attempt *a, int64_t offset);
 // DUPLICATE_SEQUENCE_NUMBER: it was stored, at an offset that the broker no longer knows.

@@ -77,6 +77,15 @@ uint8_t *payload_make(struct run *r, const struct payload_spec *s, uint32_t *byt
     uint32_t total = (uint32_t)run_skewed(r, 8 * n, SL_MAX(room, 8 * n));
     if (r->k.runs && room > 9000 && run_chance(r, 4, 5))
         total = 6000 + run_below(r, 3000);
+    if (r->k.reuses_often)
+        total = SL_MAX(total, run_below(r, SL_MAX(room, 1U)));
+    if (r->k.equal_bytes && r->k.equal_bytes <= s->max_bytes) {
+        n = 1;
+        total = r->k.equal_bytes - BATCH_HEADER_SIZE -
+                9; // what a record has besides a value of 64 to 8,000 bytes
+    }
+    int64_t ms =
+        s->now_ms - (r->k.late_in && s->now_ms > 60000 && run_chance(r, 1, r->k.late_in) ? 60000 : 0);
     uint8_t *b = malloc(BATCH_HEADER_SIZE + total + n * 24);
     SL_ASSERT(b);
     uint8_t *p = b + BATCH_RECORDS;
@@ -90,8 +99,8 @@ uint8_t *payload_make(struct run *r, const struct payload_spec *s, uint32_t *byt
     batch_set_leader_epoch(b, -1);
     batch_set_magic(b, 2);
     batch_set_last_offset_delta(b, (int32_t)n - 1);
-    batch_set_base_timestamp(b, s->now_ms);
-    batch_set_max_timestamp(b, s->now_ms);
+    batch_set_base_timestamp(b, ms);
+    batch_set_max_timestamp(b, ms);
     batch_set_producer_id(b, s->producer_id);
     batch_set_producer_epoch(b, s->producer_id < 0 ? -1 : 0);
     batch_set_base_sequence(b, s->producer_id < 0 ? -1 : s->sequence);

@@ -39,6 +39,10 @@ struct knobs {
     bool front;
     uint32_t retention_bytes; // 0: without limit
     uint32_t retention_ms;    // between two looks
+    // Files of deleted segments are reused (reuse.h).
+    bool reuses, reuses_often;
+    uint32_t equal_bytes; // of every batch without keys; 0: they differ
+    uint32_t late_in;     // one batch in so many has a timestamp from a minute ago; 0: none
     // Topics with keys, compaction and conversion (keyed.h). Off in most seeds, which draw nothing for it.
     bool keyed;
     uint32_t cleaner_ms, map_bytes;
@@ -95,6 +99,8 @@ extern const char *const origin_names[ORIGINS];
 struct totals {
     uint64_t lives, clean_stops, kills, power_cuts, boots_broken; // boots_broken: ended while recovering
     uint64_t spares; // files made ahead that a kill or power cut left, those of unnamed segments among them
+    uint64_t reused; // segments in reused files
+    uint64_t joined; // deleted batches that a crash left with a new offset
     uint64_t heals;  // of a full disk within a life
     uint64_t shortages; // calls that found no descriptor or no memory
     uint64_t strays;    // files of earlier lives that came back

@@ -21,6 +21,7 @@
 #include "tests/sim/follower.h"
 #include "tests/sim/laid.h"
 #include "tests/sim/progress/drawn.h"
+#include "tests/sim/reuse.h"
 #include "tests/sim/script.h"
 #include "tests/sim/shortages.h"
 #include "tests/sim/steer.h"
@@ -255,6 +256,7 @@ static void steer_knobs(struct knobs *k)
     STEER("lives", k->lives);
     STEER("front", k->front);
     STEER("retention-bytes", k->retention_bytes);
+    STEER("retention-check-ms", k->retention_ms);
     STEER("cleaner-ms", k->cleaner_ms);
     STEER("map-bytes", k->map_bytes);
     STEER("cache-bytes", k->cache_bytes);
@@ -540,6 +542,8 @@ static void one_life(struct run *r)
     if (!boot_life(r, l))
         return;
     traffic_start(l->t, run_chance(r, 1, 2), false);
+    if (r->k.reuses_often && run_chance(r, 3, 4)) // until retention has deleted something
+        sim_run(r->w, 50 * MS + run_below(r, 200 * MS), NULL, NULL);
     if (run_chance(r, r->k.torn ? 3 : 1, 6)) { // right behind the start
         sim_run(r->w, run_skewed(r, 1, r->k.torn ? 20 * MS : MS), NULL, NULL);
     } else if (r->k.follow_cut) { // the end comes right behind an answer
@@ -556,6 +560,11 @@ static void one_life(struct run *r)
     if (longer) {
         traffic_hush(l->t, run_chance(r, 3, 4));
         sim_run(r->w, longer, NULL, NULL);
+    }
+    if (!r->k.faults && !r->k.tight_disk &&
+        CHOICE("goes-quiet", r->k.reuses && r->k.front && l->no % 4 == 2)) {
+        traffic_hush(l->t, true);
+        reuse_check_deadline(r, LIFE_DIR);
     }
     end_life(r, l);
     if (run_chance(r, 1, 4))
@@ -841,6 +850,7 @@ void scenario_run(struct run *r)
     if (r->tiered)
         tier_knobs(r);
     steer_knobs(&r->k);
+    reuse_knobs(r);
     dirs_make(r);
     alarms_enable();
     run_say(

@@ -277,6 +277,10 @@ kinds_of_story() {
 24 18 --with faults
 12 18 --follower --with direct
 45 30 --broker
+48 60 --set reuse-often=1
+24 24 --follower --set reuse-often=1
+24 60 --dirs --with keyed --set reuse-often=1,compacted=0
+8 90 --cluster --set reuse-often=1
 60 18 --groups
 60 18 --quorum
 60 360 --dirs

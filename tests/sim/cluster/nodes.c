@@ -13,6 +13,7 @@
 #include "tests/sim/shortages.h"
 #include "tests/sim/index_cache.h"
 #include "tests/sim/alarms.h"
+#include "tests/sim/reuse.h"
 #include "tests/sim/steer.h"
 #include "tests/sim/wrong_clocks.h"
 
@@ -119,6 +120,7 @@ static struct config *config_make(struct cluster *c, struct machine *m, const st
     if (r->shares)
         sharers_configure(r, cfg, c->standalone ? 1 : SL_MIN(c->n, 3u));
     bounds_configure(bounds, cfg);
+    reuse_configure(r, cfg);
     tiering_configure(r->tiering, m->id, cfg);
     if (c->configure)
         c->configure(c, m, cfg);
@@ -204,6 +206,7 @@ static void ended(struct cluster *c, struct machine *m, uint64_t down_ns)
     c->r->sum->slow_removals += machine_metric(m, METRIC_SLOW_REMOVALS);
     c->r->sum->slow_hand_overs += machine_metric(m, METRIC_SLOW_HAND_OVERS);
     alarms_check(c->r, m->host, m->metrics, m->reactors);
+    reuse_count(c->r, m->metrics, m->reactors);
     if (m->state != MACHINE_UP && (m->ailed || !*broker_finished(m->b)))
         alarms_on_broken_stop(m->host);
     tiering_detach(c->r->tiering, m->id);

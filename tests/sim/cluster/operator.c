@@ -165,11 +165,19 @@ static void elect(struct visitor *v, const char *name, int32_t partition, enum e
     (void)visitor_ask(v, KEY_ELECT_LEADERS, 2, &request, &m);
 }
 
+static bool may_delete_records(const struct cluster *c, const struct history *h)
+{
+    return h >= c->parts + CLUSTER_PARTS && !h->unclean && h->leader > 0 && !c->r->tiering;
+}
+
 static void act(struct visitor *v, bool moves)
 {
     struct cluster *c = v->c;
     struct history *h = &c->parts[run_below(c->r, SL_ARRAY_LEN(c->parts))];
     uint32_t what = run_below(c->r, 12);
+    for (uint32_t i = CLUSTER_PARTS; c->r->k.reuses_often && i < SL_ARRAY_LEN(c->parts); i++)
+        if (may_delete_records(c, &c->parts[i]))
+            delete_records(v, &c->parts[i]);
     if (c->erring && run_chance(c->r, 1, 3))
         move_between_directories(v, h);
     else if (what < 5 && moves)
@@ -184,7 +192,7 @@ static void act(struct visitor *v, bool moves)
         elect(v, h->topic, h->partition, PREFERRED);
     else if (what > 8 && c->remakes)
         make_anew(v);
-    else if (h >= c->parts + CLUSTER_PARTS && !h->unclean && h->leader > 0 && !c->r->tiering)
+    else if (may_delete_records(c, h))
         delete_records(v, h);
 }
 

@@ -548,7 +548,7 @@ static void choose_settings(struct cluster *c)
         c->n = CLUSTER_VOTERS;
     c->session_ms = 500u << run_below(r, 2);
     c->lag_ms = cluster_has_rush(r->seed) ? 400 : 200u << run_below(r, 4);
-    c->pause_us = 50000u << run_below(r, 3);
+    c->pause_us = (r->k.reuses_often && !r->tiered ? 12000u : 50000u) << run_below(r, 3);
     c->min_isr = CHOICE("min-isr", 1u + run_chance(r, 1, 3));
     c->restless = run_chance(r, 1, 32) && !r->tiered;
     c->remakes = run_chance(r, 1, 5) && cluster_has(c, WITHOUT_DELETES);
