@@ -1,6 +1,10 @@
 // Files, names, locks and clocks, as io.h promises them.
 #include "contract.h"
 
+#include <linux/fs.h>
+#include <linux/magic.h>
+#include <sys/ioctl.h>
+#include <sys/vfs.h>
 #include <time.h>
 
 static int32_t op_read(struct io *io, io_file f, void *buf, uint32_t len, uint64_t pos)
@@ -328,14 +332,54 @@ static void test_locks(void **state)
     contract_end(io);
 }
 
+static int32_t op_check_in_place(struct io *io, io_file f)
+{
+    struct test_op t;
+    test_op_init(&t);
+    io_check_in_place(io, &t.op, f);
+    return test_wait(io, &t);
+}
+
+// If the working directory is on XFS, the last of many extents becomes shared.
+static void test_check_in_place(void **state)
+{
+    enum { EXTENTS = 600, LAST = 2 * (EXTENTS - 1) * IO_BLOCK };
+    static const char block[IO_BLOCK];
+    struct statfs fs = {.f_type = EXT4_SUPER_MAGIC};
+    struct io *io = contract_io();
+    assert_true(!on->kernel || !statfs(dir, &fs));
+    int32_t alone = fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC ? 0 : -EOPNOTSUPP;
+    io_file f = test_open(io, in_dir("a"), IO_RDWR | IO_CREATE);
+    io_file copy = test_open(io, in_dir("copy"), IO_RDWR | IO_CREATE);
+    assert_int_equal(op_check_in_place(io, f), alone);
+    for (uint64_t at = 0; at <= LAST; at += 2 * IO_BLOCK)
+        assert_int_equal(op_write(io, f, block, IO_BLOCK, at, 0), IO_BLOCK);
+    assert_int_equal(op_fsync(io, f, false), 0);
+    assert_int_equal(op_check_in_place(io, f), alone);
+    struct file_clone_range last = {.src_fd = f, .src_offset = LAST, .src_length = IO_BLOCK};
+    if (fs.f_type == XFS_SUPER_MAGIC && !ioctl(copy, FICLONERANGE, &last)) {
+        assert_int_equal(op_check_in_place(io, f), 1);
+        assert_int_equal(op_check_in_place(io, copy), 1);
+    }
+    test_close(io, copy);
+    test_close(io, f);
+    if (on->kernel) {
+        f = test_open(io, "/proc/version", IO_RDONLY);
+        assert_int_equal(op_check_in_place(io, f), -EOPNOTSUPP);
+        test_close(io, f);
+    }
+    contract_end(io);
+}
+
 int main(void)
 {
     const struct contract_test tests[] = {
-        CONTRACT(test_round_trip), CONTRACT(test_direct),
-        CONTRACT(test_writev),     CONTRACT(test_ftruncate),
-        CONTRACT(test_names),      CONTRACT(test_many),
-        CONTRACT(test_cancel),     CONTRACT(test_clock_random),
-        CONTRACT(test_locks),      CONTRACT_KERNEL(test_failed_sync),
+        CONTRACT(test_round_trip),     CONTRACT(test_direct),
+        CONTRACT(test_writev),         CONTRACT(test_ftruncate),
+        CONTRACT(test_names),          CONTRACT(test_many),
+        CONTRACT(test_cancel),         CONTRACT(test_clock_random),
+        CONTRACT(test_locks),          CONTRACT_KERNEL(test_failed_sync),
+        CONTRACT(test_check_in_place),
     };
     return contract_run(tests, SL_ARRAY_LEN(tests));
 }
