@@ -119,11 +119,15 @@ static int trim_stray(struct log_env *env, const char *dir, int64_t base)
     return rc;
 }
 
-static bool is_deleted_or_marker(void *arg, const struct io_dirent *e)
+static bool is_deleted(void *arg, const struct io_dirent *e)
 {
     (void)arg;
-    return file_name_offset(e->name) >= 0 &&
-           (text_ends_with(e->name, ".log.deleted") || text_ends_with(e->name, REUSED_SUFFIX));
+    return file_name_offset(e->name) >= 0 && text_ends_with(e->name, ".log.deleted");
+}
+
+static bool is_deleted_or_marker(void *arg, const struct io_dirent *e)
+{
+    return is_deleted(arg, e) || (file_name_offset(e->name) >= 0 && text_ends_with(e->name, REUSED_SUFFIX));
 }
 
 static int clean_file(struct log_env *env, const char *dir, const char *name)
@@ -137,23 +141,25 @@ static int clean_file(struct log_env *env, const char *dir, const char *name)
     return rc ? rc : segment_remove_marker(dir, base);
 }
 
+// A deleted topic's segments were truncated before it was kept, but a crash may have left its waiting files.
 static void clean_stray(struct log_env *env, const char *dir)
 {
     struct sbuf names;
     sbuf_init(&names);
-    int rc = fio_names(dir, is_deleted_or_marker, NULL, &names);
+    int rc = fio_names(dir, text_ends_with(dir, "-stray") ? is_deleted_or_marker : is_deleted, NULL, &names);
     for (size_t at = 0; at < names.len && !rc && !env->failed; at += strlen(names.data + at) + 1)
         rc = clean_file(env, dir, names.data + at);
     sbuf_free(&names);
     if (rc && rc != -ENOENT && rc != -ECANCELED)
-        sl_log(SL_WARN, "log", "deleted records cannot be removed from a stray dir=%s error=%s", dir,
+        sl_log(SL_WARN, "log",
+               "deleted records cannot be removed from a stray or deleted topic dir=%s error=%s", dir,
                strerror(-rc));
 }
 
-static bool is_stray(void *arg, const struct io_dirent *e)
+static bool is_aside(void *arg, const struct io_dirent *e)
 {
     (void)arg;
-    return e->is_dir && text_ends_with(e->name, "-stray");
+    return e->is_dir && (text_ends_with(e->name, "-stray") || text_ends_with(e->name, "-delete"));
 }
 
 void reused_clean_strays(struct log_env *env, const char *dir)
@@ -161,7 +167,7 @@ void reused_clean_strays(struct log_env *env, const char *dir)
     struct sbuf names;
     char path[SL_DIR_BYTES];
     sbuf_init(&names);
-    int rc = fio_names(dir, is_stray, NULL, &names);
+    int rc = fio_names(dir, is_aside, NULL, &names);
     for (size_t at = 0; at < names.len && !rc && !env->stopping; at += strlen(names.data + at) + 1) {
         (void)snprintf(path, sizeof(path), "%s/%s", dir, names.data + at);
         clean_stray(env, path);

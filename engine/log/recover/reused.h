@@ -15,8 +15,9 @@ int reused_settle(struct log *l, const struct recover_dir *d);
 // Where the new batches end in the marked segment `base` of `dir`, whose file has `bytes`; or -errno.
 int64_t reused_measure(const char *dir, int64_t base, uint64_t bytes);
 
-// Removes what the strays in the log directory `dir` hold of deleted segments: their files, and the old bytes of reused ones. A failure
-// is logged, and the next start tries again. Only while the shard runs: until then a journal may need the bytes behind a hole.
+// Removes what the strays and deleted topics in the log directory `dir` hold of deleted segments: their files, and the old bytes of
+// reused ones. A failure is logged, and the next start tries again. Only while the shard runs: until then a journal may need the bytes
+// behind a hole.
 void reused_clean_strays(struct log_env *env, const char *dir);
 
 #endif
