@@ -11,3 +11,17 @@ struct fiber_mutex *t_log_life_lock(struct log *l)
 {
     return &l->life_lock;
 }
+
+struct segment *t_log_hold_first(struct log *l)
+{
+    struct segment *s = l->segments[0];
+    segment_hold(s);
+    int rc = segment_open(s, false);
+    SL_ASSERT(!rc);
+    return s;
+}
+
+void t_log_release(struct segment *s)
+{
+    segment_release(s);
+}

@@ -8,5 +8,8 @@
 int t_log_roll(struct log *l);
 // The mutex that retention, a swap and a repair hold.
 struct fiber_mutex *t_log_life_lock(struct log *l);
+// Holds its first segment with the file open, as a fiber that reads it does, until t_log_release.
+struct segment *t_log_hold_first(struct log *l);
+void t_log_release(struct segment *s);
 
 #endif
