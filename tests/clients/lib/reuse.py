@@ -1,0 +1,117 @@
+"""A partition whose retention deletes segments, and whose next ones reuse the files. kcat writes and reads it.
+
+Each record has its offset in its value, and a batch of 4 KiB to itself. So a deleted batch begins exactly at a reused segment's end.
+"""
+
+import os
+import re
+import subprocess
+
+from . import damaged, wire
+from .results import Unavailable, same
+from .wait import free_port, wait_until
+
+BATCH, BATCHES = 4096, 32
+SEGMENT = BATCH * BATCHES
+VALUE = BATCH - 70
+
+
+def config():
+    return {
+        "sluice.segment.reuse.bytes": 100 * SEGMENT,
+        "sluice.metrics.listener": f"127.0.0.1:{free_port()}",
+        "sluice.writeback.age.ms": 20,
+        "sluice.topic.delete.delay.ms": 3_600_000,
+        "log.segment.delete.delay.ms": 50,
+        "log.retention.check.interval.ms": 50,
+    }
+
+
+def require_support(directory):
+    kind = subprocess.run(["stat", "-f", "-c", "%T", directory], capture_output=True, text=True, check=True).stdout.strip()
+    space = os.statvfs(directory)
+    if kind not in ("ext2/ext3", "xfs") or space.f_bavail < space.f_blocks // 10:
+        raise Unavailable(f"{directory} is not on ext4 or XFS with a tenth of its space free")
+
+
+def value(offset):
+    return f"<record {offset}>".ljust(VALUE, ".")
+
+
+def offsets_in(text):
+    """Of the records whose values begin in the text."""
+    return [int(n) for n in re.findall(r"<record (\d+)>", text)]
+
+
+def offsets_on_disk(*paths):
+    return [n for path in paths for n in offsets_in(path.read_text("latin-1"))]
+
+
+def consume(broker, topic):
+    """The offsets of all records, each of which must have its own value."""
+    with wire.Connection(broker.host, broker.port) as c:
+        c.wait_for_leaders(topic, 1)
+    args = ["kcat", "-C", "-b", broker.bootstrap, "-t", topic, "-e", "-q", "-X", "check.crcs=true", "-X", "fetch.wait.max.ms=10"]
+    done = subprocess.run([*args, "-f", "%o %s\n"], capture_output=True, text=True, check=True, timeout=60)
+    records = [line.split(" ", 1) for line in done.stdout.splitlines()]
+    same([], [offset for offset, text in records if text != value(offset)], "offsets with another value")
+    return [int(offset) for offset, _ in records]
+
+
+class Partition:
+    def __init__(self, broker, topic="reused"):
+        self.broker, self.topic = broker, topic
+        self.dir = broker.data / f"{topic}-0"
+        self.start = self.end = 0
+        with wire.Connection(broker.host, broker.port) as c:
+            same(0, c.create_topic(topic, 1, {"segment.bytes": SEGMENT}), "error of CreateTopics")
+            c.wait_for_leaders(topic, 1)
+
+    def metric(self, name):
+        return damaged.metric(self.broker, name)
+
+    def waiting(self):
+        return self.metric("segment_reuse_waiting_bytes") / SEGMENT
+
+    def reused(self):
+        return self.metric("segments_reused_total")
+
+    def offsets(self):
+        return list(range(self.start, self.end))
+
+    def active(self):
+        return max(self.dir.glob("*.log"))
+
+    def leftovers(self):
+        """Waiting files and markers."""
+        return sorted(f.name for f in self.dir.iterdir() if f.name.endswith((".log.deleted", ".reused.deleted")))
+
+    def producer(self):
+        return ["kcat", "-P", "-b", self.broker.bootstrap, "-t", self.topic, "-X", "batch.num.messages=1", "-X", "max.in.flight=1"]
+
+    def produce(self, count):
+        """Returns when the last record is in its segment file."""
+        lines = "".join(f"{value(offset)}\n" for offset in range(self.end, self.end + count))
+        subprocess.run(self.producer(), input=lines, text=True, check=True, timeout=60)
+        self.end += count
+        wait_until(lambda: any(self.end - 1 in offsets_on_disk(f) for f in self.dir.glob("*.log")), 60, "the write-back")
+
+    def retain(self, size):
+        with wire.Connection(self.broker.host, self.broker.port) as c:
+            same(0, c.alter_config(self.topic, {"retention.bytes": size}), "error of IncrementalAlterConfigs")
+
+    def expire(self, segments):
+        """The oldest segments go, and their files wait."""
+        self.start += segments * BATCHES
+        self.retain((self.end - self.start) * BATCH)
+        wait_until(lambda: self.waiting() == segments, 60, "the files to wait")
+        self.retain(-1)
+
+    def half_overwrite(self):
+        """Of a new partition. One more file waits."""
+        self.produce(3 * BATCHES)
+        inode = min(self.dir.glob("*.log")).stat().st_ino
+        self.expire(2)
+        self.produce(BATCHES // 2)
+        same((inode, 1, 1), (self.active().stat().st_ino, self.reused(), self.waiting()), "inode, reused and waiting files")
+        same([*range(3 * BATCHES, self.end), *range(BATCHES // 2, BATCHES)], offsets_on_disk(self.active()), "records in the file")
