@@ -7,6 +7,7 @@
 static const uint64_t STALE_NS = 16 * SECOND; // what direct writes have shown is believed for so long at most
 // A check delays the records of a few tenths of a second, so the wait grows quickly once one has confirmed the overload.
 static const uint64_t CHECK_WAIT_MIN_NS = SECOND / 2, CHECK_WAIT_MAX_NS = 512 * SECOND;
+enum { CHECK_WAIT_GROWTH = 64 };
 static const double MEAN_S = 0.3;    // means cover about so long
 static const double JUDGED = 0.4;    // the weight from which they count: two long samples
 static const double QUEUE_S = 0.02;  // of the disk's time: the excess demand that ends the journal's path
@@ -17,7 +18,7 @@ static const double LASTING_S = 2, FIT_MARGIN = 1. / 64;
 struct sample {
     double rate[FLOWS];
     double seconds; // that it counts for: a stall must not outweigh all other samples
-    bool saturated;
+    bool saturated, writeback_waited;
 };
 
 // ---- measuring ----------------------------------------------------------------------------------------------------------
@@ -45,6 +46,7 @@ static struct sample sample_end(struct write_path *p, uint64_t now)
     double seconds = (double)ns / (double)SECOND;
     bool reader_waited = atomic_exchange_explicit(&p->reader_waited, false, memory_order_relaxed);
     struct sample s = {.saturated = reader_waited || p->queued_ns >= ns / 2};
+    s.writeback_waited = atomic_exchange_explicit(&p->writeback_waited, false, memory_order_relaxed);
     bool busy = atomic_exchange_explicit(&p->longest_ns, 0, memory_order_relaxed) >= ns / 4 || s.saturated;
     s.seconds = SL_MIN(seconds, busy ? MEAN_S / 4 : 1.0);
     // A disk that is slow for a moment would be slower still with the journal, which has to catch up afterwards.
@@ -100,7 +102,7 @@ static void sum_overload(struct write_path *p, const struct sample *s)
 {
     struct path_overload *o = &p->overload;
     // Until write-back begins, the journal takes a burst as fast as the disk does.
-    bool lasts = p->state == PATH_CHECK || o->seconds > 0 ||
+    bool lasts = p->state == PATH_CHECK || o->seconds > 0 || s->writeback_waited ||
                  s->rate[FLOW_WRITTEN] >= s->rate[FLOW_GROUPS] + s->rate[FLOW_RECORDS] / 2;
     double arriving = (2 + p->overhead) * s->rate[FLOW_ARRIVED] + chasing_demand(s->rate);
     o->seconds += s->seconds;
@@ -165,14 +167,24 @@ static void forget(struct write_path *p)
     p->retry_wait = 0;
 }
 
+// The disk was about as fast as ever, so this was no slow moment, and the demand is well beyond that. A check would only show it again.
+static bool overload_is_certain(const struct write_path *p)
+{
+    const struct path_overload *o = &p->overload;
+    return o->transferred >= (1 - MARGIN) * p->capacity * o->seconds &&
+           o->demanded >= (1 + MARGIN) * overload_capacity(p) * o->seconds &&
+           !SL_CANARY(OVERLOAD_CHECKED_AGAIN);
+}
+
 static void try_again(struct write_path *p)
 {
+    uint64_t first_wait = overload_is_certain(p) ? CHECK_WAIT_GROWTH * CHECK_WAIT_MIN_NS : CHECK_WAIT_MIN_NS;
     p->capacity = overload_capacity(p); // the next check corrects a slow moment
     p->journal_rate =
         SL_MIN(p->mean[FLOW_RECORDS], (p->capacity - chasing_demand(p->mean)) / (2 + p->overhead));
     p->limit = SL_MIN(p->capacity, demand(p, p->mean));
     p->check_wait =
-        p->state == PATH_CHECK ? SL_MIN(64 * p->check_wait, CHECK_WAIT_MAX_NS) : CHECK_WAIT_MIN_NS;
+        p->state == PATH_CHECK ? SL_MIN(CHECK_WAIT_GROWTH * p->check_wait, CHECK_WAIT_MAX_NS) : first_wait;
     p->weight = 0; // direct writes are judged by their own rates
 }
 
@@ -284,6 +296,8 @@ void write_path_observe(struct write_path *p, uint64_t now, uint64_t queued_ns, 
         find_transition(p->state, direct ? direct_events(p, now, &s) : journal_events(p, now, &s));
     if (t)
         take(p, now, t);
+    bool exceeds = demand(p, p->mean) > (1 + MARGIN / 2) * p->capacity && p->state != PATH_BACKOFF;
+    atomic_store_explicit(&p->exceeds, exceeds, memory_order_relaxed);
     if (s.seconds >= MEAN_S) // a pause says nothing of the load that follows it
         p->weight = p->lasting_weight = 0;
 }

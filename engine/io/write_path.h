@@ -61,8 +61,8 @@ struct write_path {
     // Of the current sample.
     _Atomic uint64_t bytes[FLOWS];
     _Atomic uint64_t longest_ns; // of a commit
-    _Atomic bool reader_waited;
-    _Atomic bool direct;
+    _Atomic bool reader_waited, writeback_waited;
+    _Atomic bool direct, exceeds;
     // The rest belongs to the caller of write_path_observe. Rates are bytes a second.
     enum path_state state;
     uint64_t sample_at, queued_ns;
@@ -109,6 +109,18 @@ static inline void write_path_count_group(struct write_path *p, uint64_t bytes, 
 static inline void write_path_reader_waits(struct write_path *p)
 {
     atomic_store_explicit(&p->reader_waited, true, memory_order_relaxed);
+}
+
+// Any thread. Write-back is due, and falls behind because it would delay the commits.
+static inline void write_path_writeback_waits(struct write_path *p)
+{
+    atomic_store_explicit(&p->writeback_waited, true, memory_order_relaxed);
+}
+
+// Any thread. Whether the demand is well above all that the disk has kept up. Write-back that hurried then would only build a queue.
+static inline bool write_path_demand_exceeds(const struct write_path *p)
+{
+    return atomic_load_explicit(&p->exceeds, memory_order_relaxed);
 }
 
 // Any thread.

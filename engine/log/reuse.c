@@ -22,13 +22,17 @@ struct old_file {
     uint32_t bytes;
 };
 
+static bool has_passed(const struct log_env *env, uint64_t deadline)
+{
+    return deadline != UINT64_MAX && SL_MIN(deadline, env->reuse.short_since) <= reactor_now(env->r);
+}
+
 // ---- deleted files --------------------------------------------------------------------------------------------------------
 // A directory behind a link may be on another disk.
 static bool may_reuse(const struct log *l)
 {
     const struct reuse_env *e = &l->env->reuse;
-    return e->cfg.bytes && !e->unsupported && e->short_since == UINT64_MAX && l->cfg.deletes &&
-           !l->cfg.compacted && !l->linked;
+    return e->cfg.bytes && !e->unsupported && l->cfg.deletes && !l->cfg.compacted && !l->linked;
 }
 
 // A longer file would be truncated by much at once, and a shorter one gains little.
@@ -94,7 +98,7 @@ static bool accept_file(struct trash_offer *offer, bool unread)
 {
     struct old_file *f = SL_CONTAINER_OF(offer, struct old_file, offer);
     struct log_env *env = f->l->env;
-    if (!unread || !may_reuse(f->l) || reactor_now(env->r) >= f->deadline || !count_if_room(env, f->bytes)) {
+    if (!unread || !may_reuse(f->l) || has_passed(env, f->deadline) || !count_if_room(env, f->bytes)) {
         drop(f, f->l->dir);
         return false;
     }
@@ -153,8 +157,8 @@ static struct old_file *choose(struct log *l, const struct segment *full, int64_
         struct old_file *f = list_entry(n, struct old_file, of_log);
         if (!list_linked(&f->of_env))
             continue;
-        if (f->deadline <= now || (f->deadline - now) / MS < fill_ms + fill_ms / 4 || f->end > base ||
-            !has_size(l, f->bytes))
+        if (has_passed(l->env, f->deadline) || (f->deadline - now) / MS < fill_ms + fill_ms / 4 ||
+            f->end > base || !has_size(l, f->bytes))
             drop(f, l->dir);
         else if (f->max_timestamp < max_timestamp)
             return f;
@@ -316,11 +320,6 @@ int reuse_clear_empty(struct log *l)
 }
 
 // ---- deadlines ------------------------------------------------------------------------------------------------------------
-static bool has_passed(const struct log_env *env, uint64_t deadline)
-{
-    return deadline != UINT64_MAX && SL_MIN(deadline, env->reuse.short_since) <= reactor_now(env->r);
-}
-
 static uint64_t first_deadline(const struct log *l)
 {
     uint64_t first = UINT64_MAX;

@@ -7,7 +7,8 @@
 // - Others wait until they have gathered a useful amount. That takes a *span* of journal: LOG_BYTES for each dirty log. The
 //   oldest log earns nothing until it is 0.7 spans old, so a burst runs at the journal's full rate. At one span it
 //   earns a byte for a byte, which is the steady state, and beyond that more.
-// - Credit that stays unspent means that write-back is falling behind. It may then keep more in flight, and in the end appends
+// - Credit that stays unspent means that write-back is falling behind. It may then keep more in flight: at first only what the commits'
+//   latency budget allows, so that the disk's path can change before a queue has formed (write_path.h). In the end appends
 //   wait for it a few milliseconds at a time, long before the journal or memory is full.
 // - Whatever the credit, logs are written when they are too old in time, or when there are too many dirty bytes.
 #include "engine/shard/shard_private.h"
@@ -22,6 +23,8 @@ enum {
     LOG_BYTES = 512 << 10,
     WORKERS = IOSCHED_URGENT_TRANSFERS,
     WORKERS_CALM = 4,
+    YIELDED_BYTES =
+        8 << 20, // unspent credit up to which write-back yields to commits while their demand is too high
     BEHIND_GROUPS = 4, // unspent credit, in largest commit groups, from which appends wait
 };
 static const uint64_t REST_NS = 100 * MS;
@@ -97,6 +100,24 @@ bool writeback_is_behind(const struct shard *s)
     return w->oldest.writing && backlog(&w->oldest) > (uint64_t)BEHIND_GROUPS * s->cfg.journal.max_group;
 }
 
+// The bytes that write-back may have in flight for its unspent credit; 0: as few as when it has none.
+static uint64_t window_for_credit(const struct shard *s)
+{
+    struct disk *d = s->env.sched.disk;
+    uint64_t wanted = SL_MAX(backlog(&s->writeback.oldest), backlog(&s->writeback.ripe)) / 2;
+    if (writeback_is_behind(s))
+        return SL_MAX(wanted, 1U);
+    bool yields = s->cfg.direct.adaptive && write_path_demand_exceeds(&d->path);
+    if (wanted <= IOSCHED_CALM_BYTES || !yields || SL_CANARY(WRITEBACK_HURRIES))
+        return wanted > IOSCHED_CALM_BYTES ? wanted : 0;
+    uint64_t depth = disk_depth(d, reactor_now(s->r));
+    if (depth < wanted)
+        write_path_writeback_waits(&d->path);
+    uint64_t overdue = wanted - SL_MIN(wanted, (uint64_t)YIELDED_BYTES / 2);
+    uint64_t bytes = SL_MAX(depth > 2 * (uint64_t)IOSCHED_CALM_BYTES ? SL_MIN(depth, wanted) : 0, overdue);
+    return bytes > IOSCHED_CALM_BYTES ? bytes : 0;
+}
+
 // Checkpoints and the memory for appends wait for write-back, and for the writes of replicas that catch up.
 static uint64_t urgency(const struct iosched *sched, enum io_class cls)
 {
@@ -111,8 +132,7 @@ static uint64_t urgency(const struct iosched *sched, enum io_class cls)
     // The faster these are written, the sooner more come, and the checkpoint would queue behind those.
     if (cls == IO_CATCH_UP)
         return SL_MAX(catch_up_window(&s->catch_up), is_short ? (uint64_t)IOSCHED_CALM_BYTES : 0);
-    uint64_t bytes = SL_MAX(backlog(&s->writeback.oldest), backlog(&s->writeback.ripe)) / 2;
-    return bytes > IOSCHED_CALM_BYTES || writeback_is_behind(s) ? SL_MAX(bytes, 1u) : 0;
+    return window_for_credit(s);
 }
 
 // ---- which log ----------------------------------------------------------------------------------------------------------

@@ -63,8 +63,9 @@ struct load {
     uint64_t latency_ns;
     bool as_volume; // as perf/volume with ext4: a first write costs more, and unused bytes are kept for 10 ms
     struct direct_config direct;
-    uint32_t scale;    // of the disk's bytes and the shard's sizes; 0: 1
-    uint32_t requests; // a second, of the disk; 0: 1,000
+    uint32_t scale;     // of the disk's bytes and the shard's sizes; 0: 1
+    uint32_t max_group; // bytes; 0: 1 MiB
+    uint32_t requests;  // a second, of the disk; 0: 1,000
     uint32_t
         percent;   // of the disk's bytes that arrive, whatever the latency; 0: as many as the window allows
     uint32_t keys; // that records draw from, in a compacted topic; 0: they have none
@@ -246,7 +247,7 @@ static void boot(void *arg)
                     .first_file_bytes = 1 << 20,
                     .files = 3,
                     .bytes_most = 128 * mib,
-                    .max_group = 1 << 20,
+                    .max_group = SL_MAX(x->load.max_group, 1U << 20),
                     .large_group = 64 << 10,
                     .interval_us = JOURNAL_INTERVAL_US}};
     const struct log_config config = {.segment_bytes = x->load.keys ? (int32_t)mib : 1 << 30,
@@ -507,6 +508,34 @@ static void check_paced(struct run *r, struct sl_rand *g, struct load load)
                   "paced: p50 of a light load over the journal's");
 }
 
+static void play_new_load(struct story *x, struct seen *seen)
+{
+    seen[HEAVY] = watch(x, 0, 10 * SECOND);
+}
+
+// The journal has no room for this load, which the broker has yet to find out.
+static void check_new_load(struct run *r, struct sl_rand *g, struct load load)
+{
+    load.scale = CHOICE("disk-scale", 4U);
+    load.requests = CHOICE("disk-requests", 3000U);
+    load.max_group = load.scale << 20;
+    load.partitions = CHOICE("partitions", draw(g, 4, PARTITIONS_MAX));
+    load.value_bytes = CHOICE("value-bytes", draw(g, 50000, 200000));
+    load.latency_ns = CHOICE("latency-us", draw(g, 700, 2000)) * 1000ULL;
+    load.percent = CHOICE("load-percent", draw(g, 55, 82));
+    double direct = play_in_child(r, load, DIRECT, play_new_load)->p99_ms;
+    double chosen = play_in_child(r, load, CHOSEN, play_new_load)->p99_ms;
+    if (r->verbose)
+        fprintf(
+            stderr,
+            "seed=%llu: %u %% in batches of %u bytes to %u partitions, %llu us a request; direct, default: "
+            "p99 %.0f, %.0f ms\n",
+            (unsigned long long)r->seed, load.percent, load.value_bytes, load.partitions,
+            (unsigned long long)load.latency_ns / 1000, direct, chosen);
+    speed_at_most(r, chosen / (direct + 10), 2.5,
+                  "a new load: p99 of its first ten seconds over that of direct writes plus 10 ms");
+}
+
 // ---- producers go first -------------------------------------------------------------------------------------------------
 enum { BUDGET_MS = 2 };
 enum neighbor { NO_NEIGHBOR, READER, COMPACTION, SLOWER_DISK, READER_ON_ANY_DISK };
@@ -683,6 +712,10 @@ void story_shapes(struct run *r)
     }
     if (neighbor != NO_NEIGHBOR) {
         check_beside(r, &g, load, neighbor);
+        return;
+    }
+    if (CHOICE("new-load", false)) {
+        check_new_load(r, &g, load);
         return;
     }
     if (CHOICE("paced", false)) {

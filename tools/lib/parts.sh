@@ -297,6 +297,7 @@ kinds_of_story() {
 12 12 --shapes
 2 6 --shapes --set paced=1
 1 6 --shapes --set paced=1,load-percent=48
+4 12 --shapes --set new-load=1
 4 6 --shapes --set beside=1
 2 6 --shapes --set beside=2
 4 6 --shapes --set beside=3
