@@ -40,7 +40,7 @@
     X(DIRECT_NOT_TRIED, "shapes: records stay on the journal's path although bytes are the disk's limit")    \
     X(SLOW_DIRECT_KEPT, "shapes: records stay on the direct path although the journal was faster")           \
     X(WRITEBACK_HURRIES, "shapes: write-back builds a queue before a new load goes direct")                  \
-    X(OVERLOAD_CHECKED_AGAIN, "shapes: a load that is far beyond the journal returns to it at once")         \
+    X(CHECK_BESIDE_WRITEBACK, "shapes: a new load returns to the journal before that is written back")       \
     X(READS_NOT_COUNTED, "shapes: records are written twice although a consumer waits for the disk")         \
     X(READER_FORCES_DIRECT, "shapes: producers wait for direct writes although a consumer has enough")       \
     X(READER_NOT_OWED, "shapes: a consumer of old records gets less than producers write")                   \

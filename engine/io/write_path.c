@@ -7,7 +7,8 @@
 static const uint64_t STALE_NS = 16 * SECOND; // what direct writes have shown is believed for so long at most
 // A check delays the records of a few tenths of a second, so the wait grows quickly once one has confirmed the overload.
 static const uint64_t CHECK_WAIT_MIN_NS = SECOND / 2, CHECK_WAIT_MAX_NS = 512 * SECOND;
-enum { CHECK_WAIT_GROWTH = 64 };
+// For so long at most, a check waits until what the journal took before is written back. It would lengthen that queue.
+static const uint64_t LEFT_OVER_NS = 4 * SECOND;
 static const double MEAN_S = 0.3;    // means cover about so long
 static const double JUDGED = 0.4;    // the weight from which they count: two long samples
 static const double QUEUE_S = 0.02;  // of the disk's time: the excess demand that ends the journal's path
@@ -167,24 +168,14 @@ static void forget(struct write_path *p)
     p->retry_wait = 0;
 }
 
-// The disk was about as fast as ever, so this was no slow moment, and the demand is well beyond that. A check would only show it again.
-static bool overload_is_certain(const struct write_path *p)
-{
-    const struct path_overload *o = &p->overload;
-    return o->transferred >= (1 - MARGIN) * p->capacity * o->seconds &&
-           o->demanded >= (1 + MARGIN) * overload_capacity(p) * o->seconds &&
-           !SL_CANARY(OVERLOAD_CHECKED_AGAIN);
-}
-
 static void try_again(struct write_path *p)
 {
-    uint64_t first_wait = overload_is_certain(p) ? CHECK_WAIT_GROWTH * CHECK_WAIT_MIN_NS : CHECK_WAIT_MIN_NS;
     p->capacity = overload_capacity(p); // the next check corrects a slow moment
     p->journal_rate =
         SL_MIN(p->mean[FLOW_RECORDS], (p->capacity - chasing_demand(p->mean)) / (2 + p->overhead));
     p->limit = SL_MIN(p->capacity, demand(p, p->mean));
     p->check_wait =
-        p->state == PATH_CHECK ? SL_MIN(CHECK_WAIT_GROWTH * p->check_wait, CHECK_WAIT_MAX_NS) : first_wait;
+        p->state == PATH_CHECK ? SL_MIN(64 * p->check_wait, CHECK_WAIT_MAX_NS) : CHECK_WAIT_MIN_NS;
     p->weight = 0; // direct writes are judged by their own rates
 }
 
@@ -287,6 +278,8 @@ void write_path_observe(struct write_path *p, uint64_t now, uint64_t queued_ns, 
     if (p->weight >= JUDGED)
         p->capacity = SL_MAX(p->capacity, transferred(p->mean));
     if (at_byte_limit && s.saturated) // the former outlasts the overload by seconds
+        p->limited_at = now;
+    if (direct && s.writeback_waited && now < p->since + LEFT_OVER_NS && !SL_CANARY(CHECK_BESIDE_WRITEBACK))
         p->limited_at = now;
     if (!direct) {
         learn_from_journal(p, &s);

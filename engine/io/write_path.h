@@ -80,9 +80,10 @@ struct write_path {
     double journal_rate;     // of records, that it sustained before direct writes began
     double limit;            // the demand that it did not meet then
     uint64_t since;          // when the path last changed
-    uint64_t limited_at;     // when direct writes began, or last seemed to use all of the disk's bytes
-    uint64_t retry_wait;     // of PATH_BACKOFF; it grows while one trial after the other fails
-    uint64_t check_wait;     // from limited_at, before the capacity is measured again
+    uint64_t
+        limited_at; // when direct writes began, or last seemed to use all of the disk's bytes, or write-back waited
+    uint64_t retry_wait; // of PATH_BACKOFF; it grows while one trial after the other fails
+    uint64_t check_wait; // from limited_at, before the capacity is measured again
 };
 
 // Any thread. A transfer has completed.
@@ -111,7 +112,7 @@ static inline void write_path_reader_waits(struct write_path *p)
     atomic_store_explicit(&p->reader_waited, true, memory_order_relaxed);
 }
 
-// Any thread. Write-back is due, and falls behind because it would delay the commits.
+// Any thread. Write-back has much to do, and holds back because it would delay the commits.
 static inline void write_path_writeback_waits(struct write_path *p)
 {
     atomic_store_explicit(&p->writeback_waited, true, memory_order_relaxed);

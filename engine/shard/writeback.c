@@ -100,6 +100,11 @@ bool writeback_is_behind(const struct shard *s)
     return w->oldest.writing && backlog(&w->oldest) > (uint64_t)BEHIND_GROUPS * s->cfg.journal.max_group;
 }
 
+static bool yields(const struct shard *s)
+{
+    return s->cfg.direct.adaptive && write_path_demand_exceeds(&s->env.sched.disk->path);
+}
+
 // The bytes that write-back may have in flight for its unspent credit; 0: as few as when it has none.
 static uint64_t window_for_credit(const struct shard *s)
 {
@@ -107,8 +112,7 @@ static uint64_t window_for_credit(const struct shard *s)
     uint64_t wanted = SL_MAX(backlog(&s->writeback.oldest), backlog(&s->writeback.ripe)) / 2;
     if (writeback_is_behind(s))
         return SL_MAX(wanted, 1U);
-    bool yields = s->cfg.direct.adaptive && write_path_demand_exceeds(&d->path);
-    if (wanted <= IOSCHED_CALM_BYTES || !yields || SL_CANARY(WRITEBACK_HURRIES))
+    if (wanted <= IOSCHED_CALM_BYTES || !yields(s) || SL_CANARY(WRITEBACK_HURRIES))
         return wanted > IOSCHED_CALM_BYTES ? wanted : 0;
     uint64_t depth = disk_depth(d, reactor_now(s->r));
     if (depth < wanted)
@@ -248,6 +252,9 @@ void writeback_look(struct shard *s)
     if (!s->journal || s->env.failed)
         return;
     earn_all(s);
+    struct write_path *path = &s->env.sched.disk->path;
+    if (s->env.dirty_bytes > YIELDED_BYTES && yields(s) && write_path_is_direct(path))
+        write_path_writeback_waits(path);
     // Each log once at most: one that has nothing durable yet must wait for the next commit.
     if (reactor_now(s->r) >= w->retry_at)
         w->left = s->env.dirty_logs;
