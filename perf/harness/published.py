@@ -9,7 +9,7 @@ import threading
 import time
 import urllib.request
 from collections.abc import Iterator
-from typing import NamedTuple
+from typing import NamedTuple, Protocol
 
 from lib import jvm
 
@@ -21,6 +21,9 @@ from .timed import APPLICATIONS
 RECORD_BYTES = 1024
 VOLUME_BYTES_PER_S = 131072000
 PATIENCE_S = 120
+KAFKA_TUNING = {"num.network.threads": 8, "socket.send.buffer.bytes": 1 << 20, "socket.receive.buffer.bytes": 1 << 20}
+PAGE_CACHE = 1 << 30
+DIRTY_PERCENT = {"dirty_background": 5, "dirty": 60}  # as operators of Kafka set them
 # A load is warm once the bytes that await the disk have changed by so little of what was acknowledged, over so many seconds.
 CALM_SHARE, CALM_S, WARM_LIMIT_S = 0.08, 3, 20
 
@@ -53,6 +56,26 @@ SUBJECTS: dict[str, Json] = {"sluice": {}, "upstream": {}, "sluice-cached": {"wr
 DEFAULTS = ("sluice", "upstream")
 
 
+@contextlib.contextmanager
+def dirty_limits() -> Iterator[None]:
+    """The kernel derives them from the machine's memory, whatever a cgroup of version 1 allows. Of ratio and bytes, one is always 0."""
+    vm = pathlib.Path("/proc/sys/vm")
+    before = {path: path.read_text() for name in DIRTY_PERCENT for path in (vm / f"{name}_ratio", vm / f"{name}_bytes")}
+    try:
+        for name, percent in DIRTY_PERCENT.items():
+            (vm / f"{name}_bytes").write_text(str(PAGE_CACHE * percent // 100))
+        yield
+    finally:
+        for path, value in before.items():
+            if int(value) or (path.name.endswith("_ratio") and not int(before[vm / path.name.replace("_ratio", "_bytes")])):
+                path.write_text(value)
+
+
+class Addressed(Protocol):
+    @property
+    def address(self) -> str: ...
+
+
 class Client:
     """applications/Published.java, with both compilers. It starts again after a failure."""
 
@@ -81,7 +104,7 @@ class Client:
             watchdog.cancel()
 
     @contextlib.contextmanager
-    def running(self, broker: Subject, topic: str, load: Load) -> Iterator[None]:
+    def running(self, broker: Addressed, topic: str, load: Load) -> Iterator[None]:
         try:
             self.ask(f"{broker.address} {topic} rate={load.rate} {load.keys}")
             yield

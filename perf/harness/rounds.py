@@ -1,4 +1,4 @@
-"""What perf/partitions and perf/commits share: their options, and rounds in which Sluice, an earlier build and Kafka take turns."""
+"""What perf/partitions, commits and reuse share: their options, and rounds in which Sluice, an earlier build and Kafka take turns."""
 
 import argparse
 import contextlib
@@ -31,7 +31,7 @@ def parser(name: str, description: str | None, warm_s: float) -> argparse.Argume
     ap.add_argument("--no-kafka", action="store_true", help="measure only Sluice")
     ap.add_argument("--out", type=path, help=f"{name}.json and {name}.md (default: BUILD/{name})")
     ap.add_argument("--rounds", type=int, default=3)
-    ap.add_argument("--seconds", type=int, default=3, help="of each measurement (default: 3)")
+    ap.add_argument("--seconds", type=int, default=3, help="of each measurement (default: %(default)s)")
     ap.add_argument("--warm", type=float, default=warm_s, help="seconds of Kafka's warm-up (default: %(default)s)")
     ap.add_argument("--set", action="append", default=[], metavar="KEY=VALUE", help="for Sluice's nodes; marks the run as a trial")
     ap.add_argument("--trial", action="store_true", help="mark the figures as not to be published")
@@ -103,7 +103,8 @@ class Run:
         with bare_writer.beside(self.ctx.tmp) as disk:
             result = side.measure(step, self.a.seconds)
         self.store.add(round_, side.subject.name, step, result=result | disk)
-        say(f"round {round_} {side.subject.name:8} {step:17} " + ", ".join(f"{k} {pages.show(v)}" for k, v in result.items()))
+        figures = (f"{k} {pages.show(v.get('p50') if isinstance(v, dict) else v)}" for k, v in result.items())
+        say(f"round {round_} {side.subject.name:8} {step:17} " + ", ".join(figures))
 
 
 def main(a: argparse.Namespace, render: Callable[[Results], str], play: Callable[[Run], None]) -> int:

@@ -23,7 +23,8 @@
 #define EAGER_WRITEBACK SET("direct=0,writeback-ms=1,dirty-bytes=4096")
 #define DIRECT_ROLLS    ONE_LOG SET("direct=1,segment-bytes=32768,max-batch=16000,late-seals=1,slow-disk=0,pause-us=1000")
 #define REUSING         " --without imitation,deletes,faults,tight-disk,caching,keyed" ONE_LOG \
-                        SET("front=1,retention-bytes=1,retention-check-ms=2,segment-bytes=16384,max-batch=3000,copy-on-write=0,slow-disk=0") \
+                        SET("front=1,retention-bytes=1,retention-check-ms=2,segment-bytes=16384,max-batch=3000," \
+                            "copy-on-write=0,slow-disk=0") \
                         SET("reuse=1,reuse-in-this-run=1,reuse-files=1000,reuse-ms=3000,equal-batches=1,late-batch-in=0,late-names=0") \
                         SET("producers=3,pause-us=1000,unreadable-ppm=0,lives=12")
 #define SAVES_CHANGES   "--follower" SET("small-state=1")
