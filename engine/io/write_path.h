@@ -80,8 +80,7 @@ struct write_path {
     double journal_rate;     // of records, that it sustained before direct writes began
     double limit;            // the demand that it did not meet then
     uint64_t since;          // when the path last changed
-    uint64_t
-        limited_at; // when direct writes began, or last seemed to use all of the disk's bytes, or write-back waited
+    uint64_t limited_at; // when direct writes began, last used all of the disk's bytes, or delayed write-back
     uint64_t retry_wait; // of PATH_BACKOFF; it grows while one trial after the other fails
     uint64_t check_wait; // from limited_at, before the capacity is measured again
 };

@@ -1,5 +1,5 @@
 // A log's next segment reuses a file that its own retention has deleted (S19). A synced write into blocks that were written before
-// changes no metadata, so it does not wait for the file system's journal. docs/internals/reuse.md has the life of such a file.
+// changes no metadata, so it does not wait for the file system's journal. docs/internals/reuse.md has the conditions of each state.
 //
 //   offered    retention has removed the segment, and its files wait for their delete delay (trash.h)
 //   waiting    the .log.deleted file alone stays, within the disk's limit, until its deadline

@@ -1,4 +1,4 @@
-// The marker of a segment in a reused file, and the rule that tells its batches from the deleted ones behind them (S19).
+// The marker of a segment in a reused file, and the rule that separates its batches from the deleted ones behind them (S19).
 //
 // The file <base>.reused.deleted lies beside <base>.log for as long as that may hold old bytes. It has 12 bytes, big-endian:
 //

@@ -123,7 +123,7 @@ static inline bool segment_has_space(const struct segment *s, uint32_t bytes)
 {
     return (uint64_t)s->size + bytes <= SL_ALIGN_DOWN(s->allocated, (uint32_t)IO_BLOCK);
 }
-// Whether a batch with this timestamp (ms) could be told from the old ones of a reused file (S19).
+// Whether a batch with this timestamp (ms) could be distinguished from the old ones of a reused file (S19).
 static inline bool segment_admits(const struct segment *s, int64_t max_timestamp)
 {
     return !s->reuse.marked || max_timestamp > s->reuse.old_ms || SL_CANARY(REUSE_ADMITS_ALL);

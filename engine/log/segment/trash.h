@@ -61,11 +61,11 @@ void trash_end_turn(struct log_env *env, const struct io_transfer *turn, uint64_
 
 // ---- files for reuse (reuse.h). No suspension.
 struct trash_offer {
-    struct trash *t; // NULL: it has been answered or withdrawn
+    struct trash *t; // NULL: it has been accepted, declined or withdrawn
     // The delete delay is over. True: the .log.deleted file is the callee's, which is allowed only if it is `unread`.
     bool (*accept)(struct trash_offer *o, bool unread);
 };
-// `o` stays valid until it is answered or withdrawn.
+// `o` stays valid until it is accepted, declined or withdrawn.
 void trash_offer(struct trash *t, struct trash_offer *o);
 void trash_withdraw(struct trash_offer *o);
 // Adds to the bytes of accepted files on the shard's disk, and returns their sum.
