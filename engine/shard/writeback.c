@@ -23,8 +23,8 @@ enum {
     LOG_BYTES = 512 << 10,
     WORKERS = IOSCHED_URGENT_TRANSFERS,
     WORKERS_CALM = 4,
-    YIELDED_BYTES =
-        8 << 20, // unspent credit up to which write-back yields to commits while their demand is too high
+    // Unspent credit up to which write-back yields to commits while their demand is too high.
+    YIELDED_BYTES = 8 << 20,
     BEHIND_GROUPS = 4, // unspent credit, in largest commit groups, from which appends wait
 };
 static const uint64_t REST_NS = 100 * MS;

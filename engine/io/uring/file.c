@@ -133,8 +133,8 @@ static int32_t call_now(const struct call_job *job)
 {
     if (job->kind == CALL_CHECK_IN_PLACE)
         return sys_check_in_place(job->fd);
-    return (job->kind == CALL_SYNCFS ? syncfs(job->fd) : ftruncate(job->fd, (off_t)job->len)) < 0 ? -errno
-                                                                                                  : 0;
+    int rc = job->kind == CALL_SYNCFS ? syncfs(job->fd) : ftruncate(job->fd, (off_t)job->len);
+    return rc < 0 ? -errno : 0;
 }
 
 static void *call_thread(void *arg)

@@ -208,6 +208,17 @@ struct log_found log_measure(struct log *l, const struct log_expected *e)
     return f;
 }
 
+// Without the old bytes of a reused file (S19). One without a new batch still is not empty, since its first may be damaged.
+static int64_t bytes_of(const char *dir, const struct recover_dir *d, uint32_t i)
+{
+    int64_t length = (int64_t)d->sizes[i];
+    int64_t end =
+        recover_is_marked(d, d->logs.v[i]) ? reused_measure(dir, d->logs.v[i], d->sizes[i]) : length;
+    if (end < 0)
+        return length;
+    return end ? end : SL_MIN(length, (int64_t)IO_BLOCK);
+}
+
 struct log_found log_measure_files(const char *dir, bool compacted)
 {
     struct recover_dir d = {0};
@@ -221,9 +232,7 @@ struct log_found log_measure_files(const char *dir, bool compacted)
     for (uint32_t i = 0; f.exists && i < d.logs.n; i++) {
         (void)note_gap(&f, f.end, d.logs.v[i]);
         f.end = end_of(dir, d.logs.v[i], d.sizes[i]);
-        int64_t bytes =
-            recover_is_marked(&d, d.logs.v[i]) ? reused_measure(dir, d.logs.v[i], d.sizes[i]) : -1;
-        f.bytes += bytes > 0 ? bytes : (int64_t)SL_MIN(d.sizes[i], bytes ? UINT64_MAX : IO_BLOCK);
+        f.bytes += bytes_of(dir, &d, i);
     }
     epoch_cache_destroy(&epochs);
     recover_dir_free(&d);
