@@ -96,6 +96,7 @@ static void reclaimed_records_come_from_disk(struct broker *b)
     assert_int_equal(stats(b->s->env.tail_pool).reserved, before - 4 * MIB);
     // The pool keeps four slabs free, and two more may be emptied only in part.
     assert_in_range(metric_get(b->metrics, METRIC_RECLAIMED_BYTES), 4 * MIB, 16 * MIB);
+    set_headroom_mib(16); // for the reader's own memory, or more records would be reclaimed while it reads
     assert_in_range(read_all(b), 4 * MIB, 16 * MIB);
     // The size settles, and grows again with the headroom.
     set_headroom_mib(0);
