@@ -84,11 +84,10 @@ void append_at_reached(struct part *p, struct shard_append_part *ap)
 }
 
 // ---- gaps -----------------------------------------------------------------------------------------------------------------------
-static int append_filler(struct part *p, struct shard_append_part *ap, int64_t upto)
+static int append_filler(struct part *p, struct shard_append_part *ap, int64_t upto, int64_t time)
 {
     uint8_t batch[FILLER_BYTES_MAX];
     int64_t from = ap->at->expected_end;
-    int64_t time = SL_CANARY(FILLER_STAMPED_NOW) ? reactor_wall_ms(p->s->r) : log_newest_time(p->log);
     struct log_append la = {.batch = batch};
     la.bytes = filler_make(batch, from, (int32_t)SL_MIN(upto - from, (int64_t)BATCH_SPAN_MAX), time);
     int rc = batch_parse(batch, la.bytes, &la.info);
@@ -105,9 +104,10 @@ static int append_filler(struct part *p, struct shard_append_part *ap, int64_t u
 static enum append_step fill(struct part *p, struct shard_append_part *ap, int64_t upto)
 {
     while (ap->at->expected_end < upto) {
-        if (!append_room(p, FILLER_BYTES_MAX, BATCH_NO_TIMESTAMP))
+        int64_t time = SL_CANARY(FILLER_STAMPED_NOW) ? reactor_wall_ms(p->s->r) : log_newest_time(p->log);
+        if (!append_room(p, FILLER_BYTES_MAX, time))
             return APPEND_HELD;
-        if (append_filler(p, ap, upto)) {
+        if (append_filler(p, ap, upto, time)) {
             append_finish(p->s, ap, KERR_KAFKA_STORAGE_ERROR, NULL);
             return APPEND_ANSWERED;
         }
