@@ -56,7 +56,7 @@ bool kept_files_tick(struct shard *s)
     bool measured = !io_space_recent(s->cfg.dir, MEASUREMENT_AGE_MS * MS, &total, &usable);
     uint64_t low = disk_watch_low_mark(total);
     uint64_t mark = disk_watch_keeping_mark(total);
-    if (measured && usable < mark && s->env.sched.disk->reuse_bytes) // those go first
+    if (measured && usable < mark && reused_files_take_space(s)) // those go first
         s->kept.settling = SETTLING_TICKS;
     if (s->kept.settling && !s->env.giving_way)
         s->kept.settling--;

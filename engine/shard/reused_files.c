@@ -9,10 +9,20 @@
 
 #include <errno.h>
 
+static bool has_reused_segments(const struct shard *s)
+{
+    return s->env.reuse.due != UINT64_MAX || s->expires_reused;
+}
+
 bool reused_files_exist(const struct shard *s)
 {
-    const struct reuse_env *e = &s->env.reuse;
-    return !list_empty(&e->waiting) || e->due != UINT64_MAX || e->has_strays || s->expires_reused;
+    return !list_empty(&s->env.reuse.waiting) || s->env.reuse.has_strays || has_reused_segments(s);
+}
+
+bool reused_files_take_space(const struct shard *s)
+{
+    const struct disk *d = s->env.sched.disk;
+    return d->reuse_bytes || reactor_now(s->r) < d->reused_until;
 }
 
 static bool space_is_short(const struct shard *s)
@@ -56,6 +66,8 @@ void reused_files_tick(struct shard *s)
 {
     struct reuse_env *e = &s->env.reuse;
     e->short_since = space_is_short(s) ? SL_MIN(e->short_since, reactor_now(s->r)) : UINT64_MAX;
+    if (has_reused_segments(s)) // for two ticks, so that the disk's other shards see it
+        s->env.sched.disk->reused_until = reactor_now(s->r) + SECOND;
     reuse_expire_files(&s->env);
     if (e->cfg.bytes) // a roll puts files back into the trash too
         upkeep_trash_later(s);
