@@ -121,7 +121,7 @@ static int roll(struct log *l, int64_t base, uint32_t bytes, int64_t max_timesta
         reuse_note_deadline(l);
     }
     if (s->name != SEG_NAMED) {
-        reactor_count(l->env->r, METRIC_SEGMENTS_AHEAD, 1);
+        reactor_count(l->env->r, METRIC_SEGMENTS_AHEAD, !s->reuse.marked);
         ahead_name_later(l);
     }
     if (old)

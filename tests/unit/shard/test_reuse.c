@@ -562,12 +562,67 @@ static void gap(struct broker *b)
     free(batch);
 }
 
+// The second batch of each segment is late. Only the first such batch may end a reused file: files then wait until they are older.
+static void late_producer(struct broker *b)
+{
+    int64_t late_ms = variant ? 86400000 : 3 * TICKS_MS;
+    half_overwrite(b);
+    append_at_ms(b, next_ms(b) - late_ms);
+    for (int round = 0; round < DEADLINE_MS / TICKS_MS / 2; round++) {
+        append(b, BATCHES - segments(b).size / BATCH);
+        retain(b, -1, 1, segments(b).n - 1);
+        pass_delay(b);
+        append(b, 1);
+        append_at_ms(b, next_ms(b) - late_ms);
+        assert_int_equal(segments(b).size, 2 * BATCH);
+    }
+    assert_true(variant ? reused(b) == 1 : reused(b) > 2);
+    verify(b);
+}
+
+static void lateness_is_forgotten(struct broker *b)
+{
+    half_overwrite(b);
+    append_at_ms(b, BATCH_NO_TIMESTAMP);
+    wait_ms(DEADLINE_MS);
+    append(b, 2 * BATCHES - 1);
+    expire(b, 1);
+    pass_delay(b);
+    append(b, 1);
+    assert_int_equal(reused(b), 2);
+}
+
+// A mirror fills the gaps of its source, such as transaction markers, with empty batches.
+static void filler(struct broker *b)
+{
+    struct t_call call;
+    half_overwrite(b);
+    struct log_segments before = segments(b);
+    int64_t end = ends_of(b).appended_end;
+    struct shard_condition at = {.expected_end = end, .skip_to = end + 1, .skips = true, .mirror = true};
+    struct shard_append_part part = {.topic_id = b->topics[0].id, .at = &at};
+    struct shard_append a = {.parts = &part, .n = 1, .acks = -1, .api_version = 13, .owner = &call};
+    b->topics[0].config.mirror = true;
+    part_configure(log_user(the_log(b)), &b->topics[0].config);
+    t_ask(b, SHARD_APPEND, &a, &call);
+    assert_int_equal(part.error, 0);
+    assert_int_equal(ends_of(b).appended_end, end + 1);
+    assert_int_equal(segments(b).base, before.base);
+    struct shard_fetch_part fp;
+    uint8_t *batch = t_fetch(b, 0, 0, end, BATCH, 0, &fp);
+    t_claim(b, &(struct t_append){.part.base_offset = end, .records = 1, .hash = t_hash(batch, fp.bytes)});
+    free(batch);
+}
+
 static void late_batch_rolls(void **state)
 {
+    play(lateness_is_forgotten);
+    play(filler);
     play(late_at_the_roll);
     play(late_in_empty_segment);
     for (variant = 1; variant >= 0; variant--) {
         play(late_timestamp);
+        play(late_producer);
         struct broker *b = up(t_sim, AMPLE, true);
         t_run(b, gap);
         down(b);
