@@ -94,8 +94,8 @@ struct log {
     struct fiber_mutex name_lock;
     struct ahead ahead;
     struct list_node old_files; // for reuse (reuse.c)
-    struct reuse_lateness late;
-    int64_t noted; // the high watermark that a start would find
+    uint64_t late_until;        // it reuses none until then, since a late batch has ended a reused segment
+    int64_t noted;              // the high watermark that a start would find
     // The base offset of a segment that recovery found torn below the log start, and whose files wait for log_drop_torn. -1: none.
     int64_t torn_segment;
     bool clustered;     // log_left

@@ -32,7 +32,8 @@ static bool has_passed(const struct log_env *env, uint64_t deadline)
 static bool may_reuse(const struct log *l)
 {
     const struct reuse_env *e = &l->env->reuse;
-    return e->cfg.bytes && !e->unsupported && l->cfg.deletes && !l->cfg.compacted && !l->linked;
+    return e->cfg.bytes && !e->unsupported && l->cfg.deletes && !l->cfg.compacted && !l->linked &&
+           reactor_now(l->env->r) >= l->late_until;
 }
 
 // A longer file would be truncated by much at once, and a shorter one gains little.
@@ -146,22 +147,6 @@ void reuse_forget(struct log *l)
 }
 
 // ---- reused segments ------------------------------------------------------------------------------------------------------
-// A late batch has ended the reused segment `s`, and its producer will send more. Twice its lateness is expected for a while.
-static void note_lateness(struct log *l, const struct segment *s, int64_t max_timestamp)
-{
-    int64_t ms = s->max_timestamp - SL_MAX(max_timestamp, INT64_C(0));
-    if (ms > 0)
-        l->late = (struct reuse_lateness){.ms = 2 * (uint64_t)ms,
-                                          .until = reactor_now(l->env->r) + l->env->reuse.cfg.ns};
-}
-
-static bool is_old_enough(const struct old_file *f, int64_t max_timestamp)
-{
-    const struct log *l = f->l;
-    uint64_t late_ms = reactor_now(l->env->r) < l->late.until ? l->late.ms : 0;
-    return f->max_timestamp < max_timestamp && (uint64_t)(max_timestamp - f->max_timestamp) > late_ms;
-}
-
 // The oldest that suits. The new segment is expected to fill as fast as `full` did, with a quarter to spare: at the deadline it would
 // have to roll early.
 static struct old_file *choose(struct log *l, const struct segment *full, int64_t base, int64_t max_timestamp)
@@ -176,7 +161,7 @@ static struct old_file *choose(struct log *l, const struct segment *full, int64_
         if (has_passed(l->env, f->deadline) || (f->deadline - now) / MS < fill_ms + fill_ms / 4 ||
             f->end > base || !has_size(l, f->bytes))
             drop(f, l->dir);
-        else if (is_old_enough(f, max_timestamp))
+        else if (f->max_timestamp < max_timestamp)
             return f;
     }
     return NULL;
@@ -256,8 +241,10 @@ bool reuse_take(struct log *l, struct segment *s, uint32_t bytes, int64_t max_ti
 {
     const struct segment *full = log_active(l);
     struct log_env *env = l->env;
-    if (bytes && full && !segment_admits(full, max_timestamp))
-        note_lateness(l, full, max_timestamp);
+    if (bytes && full && full->reuse.old_ms < INT64_MAX && !segment_admits(full, max_timestamp)) {
+        l->late_until = reactor_now(env->r) + env->reuse.cfg.ns; // its producer would end the next ones too
+        reuse_drop(l, l->dir);
+    }
     if (!may_reuse(l) || !full || (uint64_t)full->size + bytes <= l->cfg.segment_bytes)
         return false;
     struct old_file *f = choose(l, full, s->base_offset, max_timestamp);

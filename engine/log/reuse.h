@@ -18,12 +18,6 @@ struct log;
 struct log_env;
 struct segment;
 
-// How far a log's timestamps may lie behind its newest: a file must be older than that, or its segment would end early.
-struct reuse_lateness {
-    uint64_t ms;
-    uint64_t until; // monotonic ns
-};
-
 // ---- deleted files
 // Fiber; holds life_lock. Retention is about to remove the log's segment `i`: reads what reuse_is_wanted needs of it.
 void reuse_prepare(struct log *l, uint32_t i);

@@ -56,11 +56,11 @@ bool kept_files_tick(struct shard *s)
     bool measured = !io_space_recent(s->cfg.dir, MEASUREMENT_AGE_MS * MS, &total, &usable);
     uint64_t low = disk_watch_low_mark(total);
     uint64_t mark = disk_watch_keeping_mark(total);
-    if (measured && usable < mark && reused_files_take_space(s)) // those go first
-        s->kept.settling = SETTLING_TICKS;
+    // Reused files go first, but get only half of the way to where all kept topics go at once.
+    bool waits = reused_files_take_space(s) && usable > (mark + low / 2) / 2;
     if (s->kept.settling && !s->env.giving_way)
         s->kept.settling--;
-    int64_t until_ms = s->kept.settling ? -1 : take_turn(s);
+    int64_t until_ms = s->kept.settling || waits ? -1 : take_turn(s);
     // So close to a full disk there is no time for turns.
     if (disk_watch_space(s) == DISK_SPACE_NONE || (measured && usable < low / 2))
         released = trash_give_way(&s->env, UINT64_MAX, INT64_MAX);

@@ -21,8 +21,7 @@ bool reused_files_exist(const struct shard *s)
 
 bool reused_files_take_space(const struct shard *s)
 {
-    const struct disk *d = s->env.sched.disk;
-    return d->reuse_bytes || reactor_now(s->r) < d->reused_until;
+    return reactor_now(s->r) < s->env.sched.disk->reused_until;
 }
 
 static bool space_is_short(const struct shard *s)
@@ -66,8 +65,9 @@ void reused_files_tick(struct shard *s)
 {
     struct reuse_env *e = &s->env.reuse;
     e->short_since = space_is_short(s) ? SL_MIN(e->short_since, reactor_now(s->r)) : UINT64_MAX;
-    if (has_reused_segments(s)) // for two ticks, so that the disk's other shards see it
-        s->env.sched.disk->reused_until = reactor_now(s->r) + SECOND;
+    struct disk *d = s->env.sched.disk;
+    if (has_reused_segments(s) || d->reuse_bytes) // until a measurement shows what they have freed
+        d->reused_until = reactor_now(s->r) + 2 * SECOND;
     reuse_expire_files(&s->env);
     if (e->cfg.bytes) // a roll puts files back into the trash too
         upkeep_trash_later(s);

@@ -562,21 +562,23 @@ static void gap(struct broker *b)
     free(batch);
 }
 
-// The second batch of each segment is late. Only the first such batch may end a reused file: files then wait until they are older.
+// The second batch of each segment is late. Only the first such batch may end a reused file, and no file waits in vain.
 static void late_producer(struct broker *b)
 {
     int64_t late_ms = variant ? 86400000 : 3 * TICKS_MS;
-    half_overwrite(b);
+    leave_waiting(b, 2);
+    expect_reuse(b);
     append_at_ms(b, next_ms(b) - late_ms);
     for (int round = 0; round < DEADLINE_MS / TICKS_MS / 2; round++) {
         append(b, BATCHES - segments(b).size / BATCH);
         retain(b, -1, 1, segments(b).n - 1);
         pass_delay(b);
+        assert_int_equal(waiting(b), 0);
         append(b, 1);
         append_at_ms(b, next_ms(b) - late_ms);
         assert_int_equal(segments(b).size, 2 * BATCH);
     }
-    assert_true(variant ? reused(b) == 1 : reused(b) > 2);
+    assert_int_equal(reused(b), 1);
     verify(b);
 }
 
