@@ -222,7 +222,7 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_CATCH_UP_IN_ANY_ORDER] = MAINTENANCE SET("maintenance=3,old-partitions=8"),
     // On so slow a disk a checkpoint can outlast the story's small journal files, so these have their default size.
     [SL_CANARY_CATCH_UP_WITHOUT_FLOOR] =
-        MAINTENANCE SET("maintenance=1,old-batches=1,partitions=32,load-percent=33,latency-us=80000,away-ms=15000")
+        MAINTENANCE SET("maintenance=1,old-batches=1,partitions=32,load-percent=33,latency-us=80000,away-ms=20000")
         SET("disk-mb=48,journal-mb=32"),
     [SL_CANARY_HICCUP_MOVES_LEADER] = LATENCY SET("only-follows=0,latency-fault=13,trouble=0,spells=4"),
     [SL_CANARY_FRAGILE_TOPIC_MOVES] = LATENCY SET("only-follows=0,latency-fault=14"),
