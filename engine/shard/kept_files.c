@@ -60,11 +60,11 @@ bool kept_files_tick(struct shard *s)
     bool waits = reused_files_take_space(s) && usable > (mark + low / 2) / 2;
     if (s->kept.settling && !s->env.giving_way)
         s->kept.settling--;
-    int64_t until_ms = s->kept.settling || waits ? -1 : take_turn(s);
+    int64_t until_ms = s->kept.settling ? -1 : take_turn(s);
     // So close to a full disk there is no time for turns.
     if (disk_watch_space(s) == DISK_SPACE_NONE || (measured && usable < low / 2))
         released = trash_give_way(&s->env, UINT64_MAX, INT64_MAX);
-    else if (measured && usable < mark)
+    else if (measured && usable < mark && !waits)
         released = trash_give_way(&s->env, mark - usable, until_ms);
     if (released) {
         s->kept.settling = SETTLING_TICKS;
