@@ -105,6 +105,7 @@ static int make_shards(struct life *l)
     static struct cache_budget no_headroom = {.is_short = true};
     const struct knobs *k = &l->r->k;
     cleaner_budget_init(&l->cleaner_budget, l->shards_n);
+    l->r->retains = !l->r->calm && k->retention_ms > 0;
     for (uint32_t i = 0; i < l->shards_n; i++) {
         struct shard_config c = {.shard = i,
                                  .shards = l->shards_n,
@@ -116,7 +117,7 @@ static int make_shards(struct life *l)
                                  .cache_budget = l->r->seed % 7 == 3 ? &no_headroom : NULL,
                                  .recent_bytes = l->r->seed % 5 < 3 ? 32 << 10 : 0,
                                  .retain_bytes = l->r->seed % 5 * (48 << 10),
-                                 .retention_check_ms = l->r->calm ? 0 : k->retention_ms,
+                                 .retention_check_ms = l->r->retains ? k->retention_ms : 0,
                                  .cleaner_backoff_ms =
                                      l->r->calm && !l->r->compacts_in_calm ? 0 : k->cleaner_ms,
                                  .scrub_interval_ms = scrub_interval_ms,

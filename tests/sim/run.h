@@ -176,6 +176,7 @@ struct run {
     uint64_t shortage_ends;        // shortages.h
     bool shortage_lasted;          // in this run, for longer than a start or a stop waits
     bool calm;                     // faults have stopped: what fails now is a bug
+    bool retains;                  // the running broker checks retention, also if the faults have ended since
     bool compacts_in_calm;         // otherwise the logs of a single broker no longer change then
 };
 

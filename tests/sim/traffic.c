@@ -449,7 +449,7 @@ static bool read_part(struct traffic *t, struct mpart *p, struct verify *v)
         }
         model_saw_start(run->model, p, start, part.log_start);
         bool moved = part.error == KERR_OFFSET_OUT_OF_RANGE && at < part.log_start;
-        if (moved && !first && !run->calm)
+        if (moved && !first && (!run->calm || run->retains))
             return false; // meanwhile: another time
         if (moved && first)
             continue;
