@@ -199,8 +199,12 @@ static inline void io_ftruncate(struct io *io, struct io_op *op, io_file f, uint
 {
     io->vt->ftruncate(io, op, f, len);
 }
-// 0 if writes overwrite the file's blocks where they are. 1: it shares blocks with another file, as after cp --reflink.
-// -EOPNOTSUPP: the file system is neither ext4 nor XFS, and may copy on write. Never made by the caller's thread.
+enum io_blocks {
+    IO_BLOCKS_OWN,       // writes overwrite them where they are
+    IO_BLOCKS_SHAREABLE, // so they do now, but a copy could share them
+    IO_BLOCKS_SHARED,    // some are another file's too, as after cp --reflink
+};
+// An io_blocks. -EOPNOTSUPP: the file system is neither ext4 nor XFS, and may copy on write. Never made by the caller's thread.
 static inline void io_check_in_place(struct io *io, struct io_op *op, io_file f)
 {
     io->vt->check_in_place(io, op, f);

@@ -158,11 +158,10 @@ static struct old_file *choose(struct log *l, const struct segment *full, int64_
         struct old_file *f = list_entry(n, struct old_file, of_log);
         if (!list_linked(&f->of_env))
             continue;
-        if (has_passed(l->env, f->deadline) || (f->deadline - now) / MS < fill_ms + fill_ms / 4 ||
-            f->end > base || !has_size(l, f->bytes))
-            drop(f, l->dir);
-        else if (f->max_timestamp < max_timestamp)
+        if (!has_passed(l->env, f->deadline) && (f->deadline - now) / MS >= fill_ms + fill_ms / 4 &&
+            f->end <= base && has_size(l, f->bytes) && f->max_timestamp < max_timestamp)
             return f;
+        drop(f, l->dir);
     }
     return NULL;
 }
@@ -182,9 +181,12 @@ static io_file open_alone(struct log *l, const struct old_file *f)
         sl_log(SL_WARN, "log", "sluice.segment.reuse.bytes has no effect, since it needs ext4 or XFS dir=%s",
                l->dir);
     }
-    if (rc && file >= 0)
+    l->env->reuse.shareable |= rc == IO_BLOCKS_SHAREABLE;
+    if (rc == IO_BLOCKS_OWN || rc == IO_BLOCKS_SHAREABLE)
+        return file;
+    if (file >= 0)
         (void)fio_close(file);
-    return rc ? -1 : file;
+    return -1;
 }
 
 // Before any record is accepted, since it needs space (S8).
@@ -352,7 +354,8 @@ void reuse_expire_files(struct log_env *env)
 
 bool reuse_begin_sweep(struct log_env *env)
 {
-    if (!has_passed(env, env->reuse.due) || SL_CANARY(REUSE_OUTLIVES_DEADLINE))
+    bool checks_sharing = env->reuse.shareable && env->reuse.due != UINT64_MAX;
+    if (!(checks_sharing || has_passed(env, env->reuse.due)) || SL_CANARY(REUSE_OUTLIVES_DEADLINE))
         return false;
     env->reuse.due = UINT64_MAX;
     return true;
@@ -413,15 +416,59 @@ static int finish_due(struct log *l)
     return rc;
 }
 
+static bool may_share_old_blocks(const struct log *l)
+{
+    const struct segment *s = log_active(l);
+    return l->env->reuse.shareable && s && s->reuse.marked && s->name == SEG_NAMED &&
+           SL_MIN(s->reuse.written, s->allocated) > SL_ALIGN_UP(s->size, (uint32_t)IO_BLOCK);
+}
+
+// With a descriptor of its own, so that no append waits for it.
+static bool is_shared(struct log *l)
+{
+    char path[SL_PATH_BYTES];
+    segment_path(log_active(l), SEG_LOG, path, sizeof(path));
+    files_open_begin(l->env);
+    io_file f = fio_open(path, IO_RDONLY, 0);
+    bool shared = f >= 0 && fio_check_in_place(f) == IO_BLOCKS_SHARED;
+    if (f >= 0)
+        (void)fio_close(f);
+    files_open_end(l->env);
+    return shared;
+}
+
+// Overwriting blocks that a copy shares needs space, which has to be allocated before records are accepted (S8). So the segment goes on
+// in new blocks. This frees nothing, and needs no steps.
+static int leave_shared_blocks(struct log *l)
+{
+    if (!may_share_old_blocks(l) || !is_shared(l))
+        return 0;
+    fiber_lock(&l->space_lock);
+    int rc = may_share_old_blocks(l) && !gives_way(l) ? open_named(l, log_active(l)) : 0;
+    if (!rc && may_share_old_blocks(l) && !gives_way(l))
+        rc = shorten(log_active(l), SL_ALIGN_UP(log_active(l)->size, (uint32_t)IO_BLOCK));
+    fiber_unlock(&l->space_lock);
+    return rc;
+}
+
+static int expire(struct log *l)
+{
+    int rc = shrink_active(l);
+    fiber_lock(&l->life_lock);
+    if (!rc && !gives_way(l))
+        rc = finish_due(l);
+    fiber_unlock(&l->life_lock);
+    return rc;
+}
+
 int reuse_expire_segments(struct log *l)
 {
     int rc = 0;
-    if (has_passed(l->env, first_deadline(l)) && !gives_way(l) && gate_enter(&l->gate)) {
-        rc = shrink_active(l);
-        fiber_lock(&l->life_lock);
-        if (!rc && !gives_way(l))
-            rc = finish_due(l);
-        fiber_unlock(&l->life_lock);
+    bool due = has_passed(l->env, first_deadline(l));
+    if ((due || may_share_old_blocks(l)) && !gives_way(l) && gate_enter(&l->gate)) {
+        rc = leave_shared_blocks(l);
+        if (!rc && due)
+            rc = expire(l);
         if (rc == -EIO)
             log_broken(l, rc);
         gate_leave(&l->gate);

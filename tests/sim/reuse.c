@@ -67,7 +67,10 @@ struct reuse_config reuse_draw(const struct run *r)
     sl_rand_seed(&g, run_salted_seed(r) * 47 + r->life_no);
     bool on = r->k.reuses && CHOICE("reuse-in-this-run", sl_rand_chance(&g, 7, 8));
     uint64_t bytes = (uint64_t)CHOICE("reuse-files", files[sl_rand_below(&g, 4)]) * r->k.segment_bytes;
-    return (struct reuse_config){on ? bytes : 0, CHOICE("reuse-ms", ms[sl_rand_below(&g, 4)]) * MS};
+    uint64_t ns = CHOICE("reuse-ms", ms[sl_rand_below(&g, 4)]) * MS;
+    if (r->host)
+        sim_disk_set_sharing(r->host, CHOICE("shared-blocks-in", sl_rand_chance(&g, 1, 4) ? 2U : 0U));
+    return (struct reuse_config){on ? bytes : 0, ns};
 }
 
 void reuse_configure(const struct run *r, struct config *cfg)

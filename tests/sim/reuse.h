@@ -15,7 +15,7 @@ struct metrics;
 
 // Once for a story, after its other knobs. It draws nothing from the story's generator.
 void reuse_knobs(struct run *r);
-// For the broker that starts now. Most of a story's runs have reuse, or none has.
+// For the broker that starts now. Most of a story's runs have reuse, or none has. In some, the story's disk reports copies.
 struct reuse_config reuse_draw(const struct run *r);
 void reuse_configure(const struct run *r, struct config *cfg);
 // When a broker's run has ended.

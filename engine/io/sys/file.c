@@ -90,14 +90,14 @@ static int check_unshared(int fd)
         *map = (struct fiemap){.fm_start = at, .fm_length = FIEMAP_MAX_OFFSET, .fm_extent_count = EXTENTS};
         rc = ioctl(fd, FS_IOC_FIEMAP, map) < 0 ? -errno : 0;
         for (uint32_t i = 0; !rc && i < map->fm_mapped_extents; i++) {
-            rc = (map->fm_extents[i].fe_flags & FIEMAP_EXTENT_SHARED) != 0;
+            rc = map->fm_extents[i].fe_flags & FIEMAP_EXTENT_SHARED ? IO_BLOCKS_SHARED : 0;
             at = map->fm_extents[i].fe_logical + map->fm_extents[i].fe_length;
         }
         if (map->fm_mapped_extents < EXTENTS)
             break;
     }
     free(map);
-    return rc;
+    return rc ? rc : IO_BLOCKS_SHAREABLE;
 }
 
 int sys_check_in_place(int fd)
@@ -107,7 +107,7 @@ int sys_check_in_place(int fd)
         return -errno;
     if ((uint32_t)st.f_type == XFS_SUPER_MAGIC)
         return check_unshared(fd);
-    return (uint32_t)st.f_type == EXT4_SUPER_MAGIC ? 0 : -EOPNOTSUPP;
+    return (uint32_t)st.f_type == EXT4_SUPER_MAGIC ? IO_BLOCKS_OWN : -EOPNOTSUPP;
 }
 
 // 0, or -ENOMEM: a directory is not to pass for something else because it could not be looked at.

@@ -16,6 +16,7 @@ struct reuse_env {
     uint64_t short_since;     // when space became short, which ends all deadlines; UINT64_MAX: it is not
     bool has_strays;          // its directory may have new ones (recover/reused.h)
     bool unsupported;         // the file system does not overwrite in place
+    bool shareable;           // on this file system a copy may share a file's blocks
 };
 
 struct segment_reuse {

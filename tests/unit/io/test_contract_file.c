@@ -348,7 +348,9 @@ static void test_check_in_place(void **state)
     struct statfs fs = {.f_type = EXT4_SUPER_MAGIC};
     struct io *io = contract_io();
     assert_true(!on->kernel || !statfs(dir, &fs));
-    int32_t alone = fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC ? 0 : -EOPNOTSUPP;
+    int32_t alone = fs.f_type == EXT4_SUPER_MAGIC  ? IO_BLOCKS_OWN
+                    : fs.f_type == XFS_SUPER_MAGIC ? IO_BLOCKS_SHAREABLE
+                                                   : -EOPNOTSUPP;
     io_file f = test_open(io, in_dir("a"), IO_RDWR | IO_CREATE);
     io_file copy = test_open(io, in_dir("copy"), IO_RDWR | IO_CREATE);
     assert_int_equal(op_check_in_place(io, f), alone);
@@ -358,8 +360,8 @@ static void test_check_in_place(void **state)
     assert_int_equal(op_check_in_place(io, f), alone);
     struct file_clone_range last = {.src_fd = f, .src_offset = LAST, .src_length = IO_BLOCK};
     if (fs.f_type == XFS_SUPER_MAGIC && !ioctl(copy, FICLONERANGE, &last)) {
-        assert_int_equal(op_check_in_place(io, f), 1);
-        assert_int_equal(op_check_in_place(io, copy), 1);
+        assert_int_equal(op_check_in_place(io, f), IO_BLOCKS_SHARED);
+        assert_int_equal(op_check_in_place(io, copy), IO_BLOCKS_SHARED);
     }
     test_close(io, copy);
     test_close(io, f);

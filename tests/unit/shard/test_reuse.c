@@ -518,8 +518,29 @@ static void late_at_the_roll(struct broker *b)
     leave_waiting(b, 1);
     append_at_ms(b, first.max_timestamp);
     assert_int_equal(reused(b), 0);
-    append(b, BATCHES - 1);
-    expect_reuse(b);
+    wait_ms(TICKS_MS);
+    assert_int_equal(waiting(b), 0); // or files with timestamps in the future would fill the disk's limit
+}
+
+// On a full disk it then refuses an append at once, instead of accepting one that it cannot write.
+static void copy_shares_blocks(struct broker *b)
+{
+    sim_disk_set_sharing(b->host, UINT32_MAX);
+    half_overwrite(b);
+    wait_ms(TICKS_MS);
+    struct log_segments before = segments(b);
+    assert_int_equal(stat_of(b, before.base).size, SEGMENT);
+    sim_disk_set_sharing(b->host, 1);
+    wait_ms(TICKS_MS);
+    assert_int_equal(stat_of(b, before.base).size, SL_ALIGN_UP(before.size, IO_BLOCK));
+    append(b, 2);
+    assert_int_equal(segments(b).base, before.base);
+    verify(b);
+}
+
+static void shared_blocks_are_left(void **state)
+{
+    play(copy_shares_blocks);
 }
 
 // The roll comes before the check of the CRC.
@@ -848,6 +869,7 @@ int main(void)
         cmocka_unit_test(only_expired_files),
         cmocka_unit_test(only_expired_files_kernel),
         cmocka_unit_test(bytes_are_bounded),
+        cmocka_unit_test(shared_blocks_are_left),
         cmocka_unit_test(late_batch_rolls),
         cmocka_unit_test(old_bytes_meet_their_deadline),
         cmocka_unit_test(joined_header_is_no_record),
