@@ -271,6 +271,12 @@ static bool join_texts_ok(const struct kp_join_group_request *m)
     return ok;
 }
 
+// No group accepts a join that names none, so none is made or converted for it.
+static bool names_protocol(const struct kp_join_group_request *m)
+{
+    return m->protocol_type.n > 0 && m->protocols_n > 0;
+}
+
 // A group without members, or none, takes a classic join as a new classic group does: classic_join makes it one.
 void groups_join(struct groups *gs, struct coord_req *q)
 {
@@ -278,7 +284,7 @@ void groups_join(struct groups *gs, struct coord_req *q)
     struct group *g = groups_find(gs, q->group);
     if (m->protocols_n > JOIN_PROTOCOLS_MAX || !join_texts_ok(m))
         coord_answer_error(gs->x, q, KERR_INVALID_REQUEST);
-    else if (g && !group_rules(g)->join)
+    else if ((g && !group_rules(g)->join) || (m->member_id.n <= 0 && !names_protocol(m)))
         coord_answer_error(gs->x, q, KERR_INCONSISTENT_GROUP_PROTOCOL);
     else if (g)
         group_rules(g)->join(gs, g, q);

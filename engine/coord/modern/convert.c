@@ -177,20 +177,45 @@ void cg_upgrade(struct cg_op *op, struct group *g)
     if (op->error)
         return;
     classic_emit_tombstone(op->gs, g);
+    uint32_t after_tombstone = op->gs->x->sink.n;
     emit_upgraded(op, c, v, n);
     if (op->error || !coord_fits(op->gs->x, op->group)) {
         cg_op_fail(op, KERR_UNKNOWN_SERVER_ERROR, "The records of this change are too large for one batch.");
         return;
     }
-    // Who waits for the end of a rebalance hears that there is another one.
-    group_classic_type.let_go(op->gs, g, KERR_REBALANCE_IN_PROGRESS);
-    sl_log(SL_INFO, "coord", "group=%s becomes a consumer group with %u members", g->id, n);
-    if (!cg_op_end(op))
-        return;
+    // In place of the tombstone's replay, since the request may still be refused.
+    op->upgrade.classic = (struct group){.type = g->type, .state = g->state};
+    op->upgrade.first = op->first;
+    op->upgrade.first_bytes = op->first_bytes;
+    g->type = NULL;
+    g->state = NULL;
+    op->first = after_tombstone;
+    cg_op_replay(op);
     op->epoch = op->cg->epoch;
     struct cg_member *is, *next;
     HASH_ITER(hh, op->cg->members, is, next)
     coord_timer_set(op->gs->x, &is->session, is->meta.classic->session_ms);
+}
+
+void cg_upgrade_end(struct cg_op *op)
+{
+    struct group *g = op->cg->group;
+    struct group *classic = &op->upgrade.classic;
+    if (!op->error) {
+        sl_log(SL_INFO, "coord", "group=%s becomes a consumer group with %u members", g->id,
+               classic_size(classic_of(classic)));
+        // Who waits for the end of a rebalance hears that there is another one.
+        group_classic_type.let_go(op->gs, classic, KERR_REBALANCE_IN_PROGRESS);
+        group_reset(op->gs, classic, NULL, NULL);
+        return;
+    }
+    group_reset(op->gs, g, NULL, NULL);
+    g->type = classic->type;
+    g->state = classic->state;
+    classic->type = NULL;
+    op->cg = NULL;
+    op->first = op->upgrade.first;
+    op->first_bytes = op->upgrade.first_bytes;
 }
 
 // ---- downgrade -------------------------------------------------------------------------------------------------------

@@ -35,6 +35,12 @@ struct cg_op {
     size_t first_bytes;
     int16_t error;    // KERR_*: it failed
     const char *text; // for the error; in `a`, or static
+    struct {
+        struct group
+            classic; // holds the classic group until the operation ends; without a type: there is no upgrade
+        uint32_t first; // as above, before the upgrade
+        size_t first_bytes;
+    } upgrade;
     // of a member that joins or changes
     const struct cg_member *present; // by this id, or the static member it replaces; NULL: none
     struct cg_draft old, m;          // before and after
@@ -56,6 +62,8 @@ int16_t cg_op_fail(struct cg_op *op, int16_t error, const char *format, ...)
 // Replays what was emitted, or takes it back when the operation failed or its records fit into no batch. False: it
 // failed. Afterwards op->cg is the group as it is now, or NULL. Scratch memory stays until cg_op_free.
 bool cg_op_end(struct cg_op *op);
+// Replays what was emitted so far, and goes on.
+void cg_op_replay(struct cg_op *op);
 void cg_op_free(struct cg_op *op);
 // Answers with the error of a failed operation.
 void cg_op_answer_error(struct cg_op *op, struct coord_req *q);
@@ -152,6 +160,8 @@ void cg_fire_search(struct coord_timer *t, void *co);
 // ---- convert.c -------------------------------------------------------------------------------------------------------
 // A classic group becomes a consumer group at once, or op->error says why not. op->cg is the new one.
 void cg_upgrade(struct cg_op *op, struct group *g);
+// For cg_op_end: makes an upgrade final, or puts the classic group back if the operation has failed.
+void cg_upgrade_end(struct cg_op *op);
 // Whether the group can become a classic one when these members are gone.
 bool cg_may_downgrade(const struct cg_op *op, const struct cg_member *const *gone, uint32_t n);
 // Makes it one, at once; op->cg is NULL then. joins: op->m, of the classic protocol, takes the place of op->present.

@@ -47,22 +47,9 @@ static void set_marks(struct cg_op *op, uint32_t n)
     op->cg = g ? cg_of(g) : NULL;
 }
 
-// What was replayed stays.
-static void undo(struct cg_op *op)
-{
-    op->gs->x->sink.n = op->first;
-    op->gs->x->sink.bytes = op->first_bytes;
-}
-
-bool cg_op_end(struct cg_op *op)
+void cg_op_replay(struct cg_op *op)
 {
     struct coord_ctx *x = op->gs->x;
-    if (!op->error && !coord_fits(x, op->group))
-        cg_op_fail(op, KERR_UNKNOWN_SERVER_ERROR, "The records of this change are too large for one batch.");
-    if (op->error) {
-        undo(op);
-        return false;
-    }
     uint32_t n = x->sink.n;
     for (uint32_t i = op->first; i < n; i++)
         if (groups_replay(op->gs, &x->sink.v[i]))
@@ -73,6 +60,21 @@ bool cg_op_end(struct cg_op *op)
     op->first_bytes = x->sink.bytes;
     if (SL_DEBUG_BUILD && op->cg)
         cg_check(op->cg);
+}
+
+bool cg_op_end(struct cg_op *op)
+{
+    struct coord_ctx *x = op->gs->x;
+    if (!op->error && !coord_fits(x, op->group))
+        cg_op_fail(op, KERR_UNKNOWN_SERVER_ERROR, "The records of this change are too large for one batch.");
+    if (op->upgrade.classic.type)
+        cg_upgrade_end(op);
+    if (op->error) {
+        x->sink.n = op->first;
+        x->sink.bytes = op->first_bytes;
+        return false;
+    }
+    cg_op_replay(op);
     return true;
 }
 

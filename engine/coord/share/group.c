@@ -105,6 +105,15 @@ struct sg *sg_for(struct groups *gs, struct coord_req *q, bool make)
     return NULL;
 }
 
+void sg_unmake(struct sg *s)
+{
+    struct groups *gs = s->gs;
+    struct group *g = s->group;
+    coord_emit_undo(gs->x);
+    group_reset(gs, g, NULL, NULL);
+    groups_collect(gs, g);
+}
+
 uint32_t sg_topics(const struct sg *s, struct kp_str **names)
 {
     uint32_t n = 0;

@@ -248,6 +248,7 @@ void sg_heartbeat(struct groups *gs, struct coord_req *q)
         req_fail(gs, q, KERR_INVALID_REQUEST, "%s", why);
         return;
     }
+    bool is_new = !groups_find(gs, q->group);
     struct sg *s = sg_for(gs, q, in->member_epoch == JOIN_EPOCH);
     struct sg_member *m = s ? sg_member(s, in->member_id, false) : NULL;
     if (!s || !admit(s, m, q, in))
@@ -258,6 +259,8 @@ void sg_heartbeat(struct groups *gs, struct coord_req *q)
     } else {
         int32_t old_epoch = s->epoch;
         m = take_news(s, m, q, in);
+        if (!m && is_new)
+            sg_unmake(s);
         if (!m)
             return;
         stay(m, q, beat, old_epoch);

@@ -66,6 +66,8 @@ struct sg *sg_new(struct groups *gs, struct group *g);
 // The request's group; NULL: there is none, or one of another kind, and the request is answered. A group that is made has
 // its first record emitted.
 struct sg *sg_for(struct groups *gs, struct coord_req *q, bool make);
+// The request for which sg_for has made the group is refused: frees the group, and takes its records back.
+void sg_unmake(struct sg *s);
 struct sg_member *sg_member(struct sg *s, struct kp_str id, bool make);
 void sg_member_free(struct sg_member *m);
 void sg_set_meta(struct sg_member *m, const sg_meta *meta);                    // copies

@@ -161,12 +161,15 @@ static struct sg *idle_group(struct groups *gs, struct coord_req *q, bool make)
 void sg_alter_offsets(struct groups *gs, struct coord_req *q)
 {
     const struct share_work *in = q->in;
+    bool is_new = !groups_find(gs, q->group);
     struct sg *s = idle_group(gs, q, true);
     if (!s)
         return;
     struct cg_parts topics = topics_of(s, in->parts);
     if (!fits(s, topics)) {
         req_fail(gs, q, KERR_INVALID_REQUEST, "The list of partitions is too large for message.max.bytes.");
+        if (is_new)
+            sg_unmake(s);
         return;
     }
     struct share_work *w =

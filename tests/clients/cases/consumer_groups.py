@@ -2,11 +2,13 @@
 and kills, static members, patterns, the broker killed under them, and members of both protocols in one group."""
 
 import concurrent.futures
+import contextlib
 
 from cases.groups import PARTS, balance, committed, connect, produce, wait_read
 from lib.dynamic import GROUP
 from lib.members import Member
 from lib.results import same
+from lib.spec import Apis, Caller
 from lib.wait import wait_until
 
 CONFIG = {
@@ -19,6 +21,7 @@ CONFIG = {
     "group.consumer.assignment.interval.ms": "100",
 }
 KINDS = ("java", "confluent")
+INVALID_REGULAR_EXPRESSION = 128
 
 
 def member(ctx, broker, kind, group, topic, n, **extra):
@@ -111,6 +114,21 @@ def both_protocols(ctx, broker, kind):
     last.stop()
 
 
+def refused_pattern(ctx, broker, kind):
+    """RE2 refuses the pattern of a member that would convert the group."""
+    group = topic = f"refused-{kind}"
+    make_topic(broker, topic, 1)
+    old = member(ctx, broker, kind, group, topic, 1, protocol="classic")
+    balance([old], [PARTS], "the classic member to hold all")
+    with contextlib.closing(Caller(Apis(f"{ctx.deps}/jars"), broker.host, broker.port)) as caller:
+        join = {"GroupId": group, "MemberId": "new", "MemberEpoch": 0, "RebalanceTimeoutMs": 30000, "SubscribedTopicRegex": "^(?!_).*",
+                "TopicPartitions": []}
+        same(INVALID_REGULAR_EXPRESSION, caller.call("ConsumerGroupHeartbeat", 1, join)["ErrorCode"], "error of the join")
+        types = [g["GroupType"].lower() for g in caller.call("ListGroups", 5, {})["Groups"] if g["GroupId"] == group]
+    same(["classic"], types, "type of the group")
+    old.stop()
+
+
 def before_kill(ctx, broker, kind):
     group = topic = f"killed-{kind}"
     make_topic(broker, topic, 10)
@@ -133,7 +151,7 @@ def after_kill(broker, topic, members):
 def run(ctx):
     broker = ctx.broker(CONFIG)
     kinds = KINDS if ctx.long else ("confluent",)  # each of Java's members is a JVM
-    plan = [(f, k) for k in KINDS for f in (share, static, patterns, both_protocols) if k in kinds or f is both_protocols]
+    plan = [(f, k) for k in KINDS for f in (share, static, patterns, both_protocols, refused_pattern) if k in kinds or f is both_protocols]
     bodies = [(f"{f.__name__.replace('_', '-')}-{k}", f, (k,)) for f, k in plan]
     alive = {}
     with concurrent.futures.ThreadPoolExecutor(2) as pool:  # most of it is waiting

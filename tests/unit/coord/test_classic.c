@@ -187,7 +187,7 @@ static void protocols(void **s)
                      KERR_INCONSISTENT_GROUP_PROTOCOL);
     assert_int_equal(t_joined(t_join_with(t, "g", (struct t_join){.type = "connect"}))->error_code,
                      KERR_INCONSISTENT_GROUP_PROTOCOL);
-    assert_int_equal(t_joined(t_join_with(t, "h", (struct t_join){.type = ""}))->error_code,
+    assert_int_equal(t_join_with(t, "h", (struct t_join){.type = ""})->error,
                      KERR_INCONSISTENT_GROUP_PROTOCOL);
     t_pass(t, 10000);
     assert_string_equal(t_text(t, t_joined(ja)->protocol_name), "roundrobin"); // the only one of all three

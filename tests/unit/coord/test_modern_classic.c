@@ -613,6 +613,65 @@ static void test_user_data_prevents_an_upgrade(void **state)
     rig_stop();
 }
 
+// Each of these is found only after the conversion. A join that waits meanwhile goes on waiting.
+static void test_refused_join_leaves_the_group_classic(void **state)
+{
+    static const int16_t errors[] = {KERR_INVALID_REGULAR_EXPRESSION, KERR_GROUP_MAX_SIZE_REACHED,
+                                     KERR_UNKNOWN_SERVER_ERROR};
+    static const char *const small[] = {"group.consumer.max.size=2", "group.initial.rebalance.delay.ms=0",
+                                        NULL};
+    static char long_name[3000];
+    for (size_t i = 0; i < SL_ARRAY_LEN(errors); i++) {
+        struct old_client old = {.topic = "a0"};
+        struct old_client late = {.topic = "a0", .instance = "late"};
+        struct rig_client new = new_client("n");
+        struct coord_req q;
+        struct kp_join_group_request m;
+        struct kp_join_group_request_join_group_request_protocol p;
+        rig_start(errors[i] == KERR_GROUP_MAX_SIZE_REACHED ? small : settings);
+        rig_set_topic(0, 4);
+        rig.x.batch_limit = sizeof(long_name);
+        assert_int_equal(join_now(&old), 0);
+        assert_int_equal(sync_now(&old, true), 0);
+        send_join(&late, &q, &m, &p);
+        if (errors[i] == KERR_INVALID_REGULAR_EXPRESSION)
+            new.regex = "^(?!_).*";
+        if (errors[i] == KERR_UNKNOWN_SERVER_ERROR)
+            new.names[0] = memset(long_name, 'a', sizeof(long_name) - 1);
+        uint32_t records = rig.log_n;
+        uint64_t memory = rig.env.memory;
+        assert_int_equal(rig_beat(&new, "g", true, false), errors[i]);
+        assert_int_equal(group_kind(group_g()), GROUP_CLASSIC);
+        assert_int_equal(rig.log_n, records);
+        assert_int_equal(rig.env.memory, memory);
+        assert_false(q.answered);
+        assert_int_equal(join_now(&old), 0);
+        assert_int_equal(take_join(&late, &q), 0);
+        assert_string_equal(old.leader, old.id);
+        rig_pass(60000);
+        assert_true(group_rules(group_g())->is_empty(group_g()));
+        cg_parts_free(&old.owned);
+        rig_stop();
+    }
+}
+
+static void test_refused_join_leaves_an_empty_consumer_group(void **state)
+{
+    struct rig_client new = new_client("n");
+    struct kp_join_group_request m;
+    struct coord_req q = {.in = &m};
+    rig_start(settings);
+    assert_int_equal(rig_beat(&new, "g", true, false), 0);
+    assert_int_equal(rig_leave(&new, "g", CG_LEAVE_EPOCH), 0);
+    kp_join_group_request_init(&m);
+    m.protocol_type = KP_STR_LIT("consumer");
+    rig_request(&q, 11, 9, "g");
+    assert_int_equal(q.error, KERR_INCONSISTENT_GROUP_PROTOCOL);
+    assert_int_equal(group_kind(group_g()), GROUP_CONSUMER);
+    arena_free(&q.arena);
+    rig_stop();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -620,6 +679,8 @@ int main(void)
         cmocka_unit_test(test_downgrade_rebalances_after_a_crash),
         cmocka_unit_test(test_classic_joins_consumer_group),
         cmocka_unit_test(test_policy),
+        cmocka_unit_test(test_refused_join_leaves_the_group_classic),
+        cmocka_unit_test(test_refused_join_leaves_an_empty_consumer_group),
         cmocka_unit_test(test_two_owners_are_not_taken_over),
         cmocka_unit_test(test_static_member_changes_protocol),
         cmocka_unit_test(test_downgrade_before_a_member_has_its_partitions),

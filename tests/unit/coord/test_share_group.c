@@ -171,6 +171,26 @@ static void partitions_that_fit_into_no_record_are_not_assigned(void **state)
     assert_int_equal(partitions_of(beat(t, "a", 0)), 0);
 }
 
+static void a_refused_request_makes_no_group(void **state)
+{
+    static char name[5000];
+    struct t_group *t = *state;
+    struct kp_str topic = {memset(name, 'j', sizeof(name)), sizeof(name)};
+    struct share_beat b = {{KP_STR_LIT("g"), KP_STR_LIT("a"), 0, KP_STR_NULL, &topic, 1}, false};
+    t->x.batch_limit = 4096;
+    assert_int_equal(t_ask(t, KEY_SHARE_GROUP_HEARTBEAT, 1, "g", &b)->error, KERR_INVALID_REQUEST);
+    struct cg_part part = {.topic = sl_uuid_make(1, 'j')};
+    int64_t start = 0;
+    struct share_work reset = {.parts = {&part, 1}, .starts = &start};
+    t->topic_parts = 2000;
+    assert_int_equal(t_ask(t, KEY_ALTER_SHARE_GROUP_OFFSETS, 0, "g", &reset)->error, KERR_INVALID_REQUEST);
+    assert_int_equal(t_join_with(t, "g", (struct t_join){.type = ""})->error,
+                     KERR_INCONSISTENT_GROUP_PROTOCOL);
+    assert_int_equal(t->log_n, 0);
+    assert_int_equal(t->env.count, 0);
+    assert_int_equal(t->env.memory, 0);
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
 
 int main(void)
@@ -183,6 +203,7 @@ int main(void)
         TEST(a_silent_member_goes_and_an_empty_group_stays),
         TEST(a_deletion_is_finished_after_a_restart_and_yields_to_a_member),
         TEST(a_deleted_topic_is_forgotten),
+        TEST(a_refused_request_makes_no_group),
         TEST(partitions_that_fit_into_no_record_are_not_assigned),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
