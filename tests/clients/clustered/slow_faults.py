@@ -111,7 +111,7 @@ def loses_nothing(ctx, make_foreign):
 
     The seed decides whose controller it is. There are four brokers, so some partitions have the two replicas that a removal must leave.
     """
-    seed = int(os.environ.get("SLUICE_TEST_FAULTS", threads.SEED or 0))
+    seed = int(os.environ.get("SLUICE_TEST_FAULTS", threads.SEED if (threads.SEED or "").isdigit() else 0))
     ctx.results.say(f"      SLUICE_TEST_FAULTS={seed}")
     c, draw = Cluster(ctx, QUICK | {"replica.lag.time.max.ms": 10_000}), random.Random(seed)
     controller, foreign, ours = c.add(CONTROLLER), c.add(BROKER), [c.add(BROKER) for _ in range(3)]
