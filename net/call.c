@@ -66,9 +66,9 @@ static void fired(struct net *n, uint32_t from, const struct spsc_msg *m)
     ack->u[0] = m->u[0];
 }
 
-void net_settle(struct net *n, uint32_t to, struct shard_pins *pins, uint64_t unwatch, uint64_t read)
+void net_settle(struct net *n, uint32_t to, struct shard_pins *pins, uint64_t unwatch)
 {
-    shard_settle(reactor_send_lazy(n->r, to, SHARD_SETTLE), pins, unwatch, read);
+    shard_settle(reactor_send_lazy(n->r, to, SHARD_SETTLE), pins, unwatch);
 }
 
 static void coord_done(struct net *n, uint32_t from, const struct spsc_msg *m)

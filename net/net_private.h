@@ -324,10 +324,9 @@ struct net_watch {
 };
 void net_watch_add(struct net *n, struct net_watch *w);
 void net_watch_remove(struct net *n, struct net_watch *w); // forgets it here; shards are told with net_settle
-// Gives back what a fetch left at the shard of reactor `to`: pins (may be NULL) and the watch (0: none); `read`: the key of the
-// watch that brought what was pinned (0: none).
+// Gives back what a fetch left at the shard of reactor `to`: pins (may be NULL) and the watch (0: none).
 struct shard_pins;
-void net_settle(struct net *n, uint32_t to, struct shard_pins *pins, uint64_t unwatch, uint64_t read);
+void net_settle(struct net *n, uint32_t to, struct shard_pins *pins, uint64_t unwatch);
 // Forgets what the connection's fetches left; `tell`: and takes their watches back.
 void fetch_keep_free(struct conn *c, bool tell);
 
@@ -505,8 +504,7 @@ struct net {
     struct ready mem_go;                // frame memory was given back: serves the waiters
     struct list_node flush;
     struct net_watch *watches;
-    uint64_t kept_bytes,
-        held_bytes; // of what connections' fetches left, of answers that wait for one (fetch/fetch_keep.c)
+    uint64_t kept_bytes; // of what connections' fetches keep (fetch/fetch_keep.c)
     struct call *calls;
     uint32_t calls_n;                         // under way
     uint64_t replies[REACTOR_MAX][SVC_COUNT]; // to calls, by the service that was called

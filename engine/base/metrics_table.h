@@ -208,7 +208,7 @@
     X(FETCH_STORAGE_VISITS, "sluice_fetch_partition_visits_total", "thread=\"storage\"", COUNTER, "partitions", \
       "Partitions that fetches looked at: to find records") \
     X(FETCHES_COALESCED, "sluice_fetches_coalesced_total", "", COUNTER, "responses", \
-      "Small fetch responses that waited for further records, to save CPU (sluice.coalesce.us)") \
+      "Fetches that were delayed after a small response, to save CPU (sluice.coalesce.us)") \
     X(APPEND_BATCHES, "sluice_append_batches_total", "", COUNTER, "batches", \
       "Record batches appended to logs") \
     X(APPEND_RECORDS, "sluice_append_records_total", "", COUNTER, "records", \

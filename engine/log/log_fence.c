@@ -48,12 +48,19 @@ int log_fence_start(struct log *l, int64_t offset, uint64_t *sequence)
     return 0;
 }
 
+void log_report_start(struct log *l)
+{
+    if (l->env->stable_moved && (l->producers.ongoing.count || l->producers.unreplicated.count))
+        l->env->stable_moved(&l->home);
+}
+
 void log_move_start(struct log *l, int64_t offset)
 {
     if (offset <= l->log_start)
         return;
     SL_ASSERT(offset <= l->visible.offset);
     l->log_start = offset;
+    log_report_start(l);
     log_trim_epochs(l);
     producer_state_on_log_start(&l->producers, offset);
     log_aborted_cut_start(l, offset);

@@ -231,6 +231,8 @@ int log_batch_find_time(const uint8_t *raw, const struct batch_info *b, uint32_t
                         int64_t start, int64_t *offset, int64_t *timestamp);
 // The log starts at `offset`, in memory: its fence is durable.
 void log_move_start(struct log *l, int64_t offset);
+// The local or the remote start has moved: see log_env.stable_moved.
+void log_report_start(struct log *l);
 // Moves the start to where a durable fence says that it is: whoever asked for it may have waited no longer.
 void log_settle_start(struct log *l);
 // How long what cannot go on without a fence waits for it: on a full disk the journal may have no room.

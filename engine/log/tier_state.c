@@ -125,7 +125,10 @@ static int write_slot(struct log *l, struct tier_file next)
         log_broken(l, rc);
     if (rc)
         return rc;
+    bool moves = next.log_start != t->file.log_start;
     t->file = next;
+    if (moves)
+        log_report_start(l);
     t->has_file = true;
     return 0;
 }

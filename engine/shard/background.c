@@ -544,7 +544,6 @@ static void stop_one(struct shard *s)
     timer_cancel(s->r, &s->background);
     timer_cancel(s->r, &s->disk.tick);
     timer_cancel(s->r, &s->decay);
-    timer_cancel(s->r, &s->delay);
     timer_cancel(s->r, &s->memory_check);
     cache_stop(s->env.cache);
     acks_stop(s);

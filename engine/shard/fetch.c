@@ -4,6 +4,9 @@
 //
 // A fetch pins at most a quarter of the room in the read cache. When that, its window or its time is spent, it replies with what
 // it has, and the next one begins where it stopped (fetch_cursor.h). It waits for memory only if it has found no records at all.
+//
+// Consumers at the tail would take a response for every commit, and use up any CPU that there is. So beyond a sustained rate of small
+// responses, each one says until when its consumer's next request is delayed: for sluice.coalesce.us at most.
 #include "engine/log/segment/cache.h"
 #include "engine/shard/fetch_cursor.h"
 #include "engine/shard/pins.h"
@@ -15,6 +18,8 @@
 
 // Parts after which a fetch asks whether its turn is spent.
 enum { PARTS_A_LOOK = 32 };
+// The sustained rate, in small responses for each sluice.coalesce.us: by default 10,000 a second, which take about a sixth of a core.
+enum { RESPONSE_RATE = 10, RESPONSE_BURST = 256 };
 #define NO_PART UINT32_MAX
 // After so long, a fetch that has records starts no further read from disk.
 static const uint64_t DISK_NS = 500ull * 1000 * 1000;
@@ -37,7 +42,7 @@ struct shard_pins {
 struct fetch_run {
     struct shard *s;
     struct shard_fetch *f;
-    struct watch *w; // whose question it is; NULL: that of a message
+    struct watch *w; // whose request it is; NULL: that of a message
     enum shard_read_pass pass;
     uint32_t first, visited; // the part at which the pass began, and how many it has been through
     uint32_t at;
@@ -121,6 +126,18 @@ static bool is_continued(const struct fetch_run *run)
     return run->pass >= SHARD_READ_DISK;
 }
 
+// Counts a small response to a consumer. Returns its not_before.
+static uint64_t pace(struct shard *s, const struct shard_fetch *f)
+{
+    struct shard_row *row = s->row;
+    uint64_t now = reactor_now(s->r), each = s->cfg.coalesce_ns / RESPONSE_RATE;
+    if (!f->total || f->total >= FETCH_SMALL_BYTES || f->who.follower)
+        return 0;
+    row->paced_until = SL_MAX(row->paced_until, now - SL_MIN(now, RESPONSE_BURST * each)) + each;
+    row->paced_until = SL_MIN(row->paced_until, now + s->cfg.coalesce_ns);
+    return row->paced_until <= now || f->backlog || has_backlog(f) ? 0 : row->paced_until;
+}
+
 static void fetch_reply(struct fetch_run *run)
 {
     struct shard *s = run->s;
@@ -133,11 +150,12 @@ static void fetch_reply(struct fetch_run *run)
         fetch_cursor_drop(s, f);
     if (!f->backlog && f->total < f->min_bytes)
         f->backlog = has_backlog(f);
-    bool state = shard_fetch_is_due(f, f->total);
+    f->watched = f->watch_key && !shard_fetch_is_due(f, f->total) && f->total < f->watch_bytes;
+    f->not_before = f->watch_key && !f->watched ? pace(s, f) : 0;
     if (!run->w && (f->watch_key || f->track_key))
-        watch_replace(s, f, state);
+        watch_replace(s, f);
     if (run->w)
-        watch_read_done(s, run->w, state);
+        watch_read_done(s, run->w);
     else
         shard_reply(s, f->from, SHARD_FETCH, f);
     free(run);
@@ -165,7 +183,7 @@ static void part_diverging(struct part *p, struct shard_fetch_part *fp)
     }
 }
 
-// What a replica of several adds to a fetch that lies within its log. A watch repeats its question: that reports nothing.
+// What a replica of several adds to a fetch that lies within its log. A watch repeats its request: that reports nothing.
 static void part_of_replica(const struct fetch_run *run, struct part *p, struct shard_fetch_part *fp,
                             struct log_ends *e)
 {
@@ -393,8 +411,6 @@ static void fetch_part_done(struct fetch_run *run, struct shard_fetch_part *fp, 
     fp->pieces = rd->pieces;
     fp->pieces_n = rd->pieces_n;
     fp->bytes = rd->bytes;
-    if ((run->w || (run->f->prompt && rd->bytes < WATCH_SMALL_BYTES)) && !run->f->who.follower)
-        fp->next_offset = log_read_end(rd);
     part_count(run, fp);
     struct pin pin = {.pieces = rd->pieces,
                       .n = rd->pieces_n,
@@ -616,7 +632,6 @@ static void fetch_start(struct shard *s, struct shard_fetch *f, struct watch *w)
 void fetch_handle(struct shard *s, struct asker from, struct shard_fetch *f)
 {
     f->from = from;
-    f->again = false;
     if (f->track_key)
         watch_begin_request(s, f);
     fetch_start(s, f, NULL);

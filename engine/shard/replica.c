@@ -29,6 +29,12 @@ void replica_each(struct shard *front, void (*fn)(void *arg, struct part *p), vo
                 fn(arg, p);
 }
 
+struct log *replica_find_log(struct shard *front, const struct sl_uuid *topic_id, int32_t partition)
+{
+    const struct part *p = shard_find(front, topic_id, partition);
+    return p ? p->log : NULL;
+}
+
 bool replica_leads(const struct part *p)
 {
     return p->replica->role == REPLICA_LEADS;

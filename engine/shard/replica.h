@@ -39,6 +39,8 @@ struct shard *shard_on(struct reactor *r);
 // The same of one that has, and `o` is their owner from now on; it outlives their last turn.
 struct shard *replica_own(struct reactor *r, struct replica_owner *o);
 void replica_each(struct shard *front, void (*fn)(void *arg, struct part *p), void *arg);
+// The log of a partition on the reactor of `front`, or NULL.
+struct log *replica_find_log(struct shard *front, const struct sl_uuid *topic_id, int32_t partition);
 bool replica_leads(const struct part *p);
 struct log *replica_log(const struct part *p);
 const struct shard_use *replica_use(const struct part *p);

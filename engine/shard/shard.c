@@ -301,7 +301,6 @@ static struct shard_row *row_create(struct shard *front)
     row->shards[row->n++] = front;
     list_init(&row->proposals);
     list_init(&row->moves);
-    list_init(&row->delayed);
     fiber_mutex_init(&row->manage);
     for (uint32_t i = 0; i < REACTOR_MAX; i++)
         list_init(&row->fired[i].fired);
@@ -366,6 +365,7 @@ struct shard *shard_create(struct reactor *r, struct store *store, const struct 
         s->env.sched.disk = cfg->disk;
     writeback_init(s);
     direct_env_init(&s->env, &cfg->direct);
+    s->env.stable_moved = watch_on_stable_moved;
     s->env.direct.ctx = s;
     s->env.direct.settled = acks_on_direct_done;
     s->env.direct.failed = background_direct_failed;

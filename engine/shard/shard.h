@@ -183,7 +183,7 @@ struct shard_fetch_part {
         sent; // with bytes, until released: the sender notes here how many of them its response has, for the metrics
     const struct aborted_txn *aborted; // read_committed: those among the bytes; valid until released
     uint32_t aborted_n;
-    // Of a pushed response, or with `again`: behind the bytes. With an error: behind the damage, if that is known to be the cause.
+    // `fetch_offset`; with an error, behind the damage if that is known to be the cause
     int64_t next_offset;
 };
 // Whether its answer should leave without waiting for records.
@@ -247,9 +247,9 @@ struct shard_fetch {
     uint32_t watch_bytes;
     uint32_t min_bytes; // with fewer its sender might wait, and so needs to know `backlog`
     bool push;
-    bool
-        prompt; // with `push`: its reader came back at once, so a watch may wait behind this reply's records too
-    bool again;              // out: one does, as in shard_fired_key
+    bool watched; // out: it has left a watch that waits
+    // out: with small responses at a high rate, when this reader should come back (monotonic ns); else 0
+    uint64_t not_before;
     struct shard_pins *pins; // out: NULL if nothing is pinned; else to be sent back with SHARD_SETTLE
     uint32_t total;          // out: bytes of all parts
     bool backlog;            // out: more is readable than was returned; certain only below min_bytes
@@ -276,13 +276,11 @@ static inline bool shard_fetch_is_due(const struct shard_fetch *f, uint32_t tota
     return due;
 }
 struct shard_pins; // what a fetch reply holds on to
-// Fills a SHARD_SETTLE, which gives `pins` back, drops the watch `unwatch`, and says that the last response of the watch `read` was
-// read. Each may be NULL or 0.
-static inline void shard_settle(struct spsc_msg *m, struct shard_pins *pins, uint64_t unwatch, uint64_t read)
+// Fills a SHARD_SETTLE, which gives `pins` back, and drops the watch `unwatch`. Each may be NULL or 0.
+static inline void shard_settle(struct spsc_msg *m, struct shard_pins *pins, uint64_t unwatch)
 {
     m->u[0] = (uint64_t)(uintptr_t)pins;
     m->u[1] = unwatch;
-    m->u[3] = read;
 }
 // The shard's, lent until SHARD_FIRED_ACK. Of an answer the receiver copies what it needs; it takes the pins by setting them to
 // NULL there, and then owes their SHARD_SETTLE. Pins that are left go home with the acknowledgement.
@@ -291,9 +289,6 @@ struct shard_fired_key {
     struct shard_fetch *answer; // parts in the order of the fetch; NULL: fetch again
     const uint32_t
         *places; // with `track_key` it has only the visited parts, and these are their indexes; else NULL
-    // The watch waits on for what follows the answer, each part from its next_offset: a reader that goes on there need not
-    // fetch. It does so once, and again after a SHARD_SETTLE has said that its answer was read.
-    bool again;
 };
 // Parked partitions that their sessions have to fetch again. The report may overtake the reply that says `parked`.
 struct shard_changes {

@@ -130,10 +130,9 @@ struct watch_key {
 enum watch_state {
     WATCH_IDLE,    // it only tracks changes, and does not count as a waiting fetch
     WATCH_WAITS,   // for enough bytes
-    WATCH_DELAYED, // it has them, and is on the row's `delayed` list
     WATCH_FIRED,   // on the fired list
     WATCH_READING, // on no list
-    WATCH_READ,    // on the fired list, with its answer
+    WATCH_READ,    // on the fired list, with its results
     WATCH_DROPPED, // nobody wants it any more, and it is still being read
 };
 struct watch {
@@ -141,14 +140,12 @@ struct watch {
     UT_hash_handle hh;
     enum watch_state state;
     int64_t need;          // bytes still to come
-    struct shard_fetch *f; // push: the question, then the answer; NULL without
+    struct shard_fetch *f; // push: the request, then its results; NULL without
     bool follower;         // it waits for the appended end, not for the high watermark
     bool read_committed;   // it waits for the last stable offset
     bool all;              // every part is to be read, not only those with news
-    bool ahead;            // it waits for more, and nobody has said that its last answer was read
     uint32_t n;
     struct watch_track *track; // watch_track.c; NULL: it ends with its last notice. Else `f` is never NULL
-    uint64_t answered_at;      // when it last went on behind a response
     struct list_node fired_node;
     struct watch_node nodes[]; // one for each part of the fetch
 };
@@ -209,16 +206,15 @@ struct shard_row {
     // watch.c
     struct watch *watches; // hash
     uint32_t watches_n;
-    struct list_node delayed; // struct watch
-    uint64_t paced_until;     // when the small responses so far would have left at the highest rate
     struct fired_box fired[REACTOR_MAX];
+    // fetch.c
+    uint64_t paced_until; // when the small responses so far would have left at the highest rate
 };
 
 // The partitions of one log directory on one reactor.
 struct shard {
     struct reactor *r;
     struct shard_row *row;
-    struct timer delay; // of the front one: fires row->delayed
     uint64_t naps_from; // until then every append wakes the reactor
     struct shard_config cfg;
     struct store *store;
@@ -391,11 +387,10 @@ void acks_change_shard(struct part *p); // after p->s has changed
 void fetch_handle(struct shard *s, struct asker from, struct shard_fetch *f);
 void fetch_release(struct shard *s, struct shard_pins *pins);
 void fetch_watched(struct shard *s, struct watch *w); // reads the parts with news; ends with watch_read_done
+enum { FETCH_SMALL_BYTES = 32 << 10 };                // a response below this costs more than its bytes do
 // watch.c
-enum { WATCH_SMALL_BYTES = 32 << 10 }; // a response below this costs more than its bytes do
-void watch_replace(struct shard *s, struct shard_fetch *f,
-                   bool state);                                     // before the reply to a fetch with a key
-void watch_read_done(struct shard *s, struct watch *w, bool state); // `state`: a part's is worth an answer
+void watch_replace(struct shard *s, struct shard_fetch *f); // before the reply to a fetch with a key
+void watch_read_done(struct shard *s, struct watch *w);
 void watch_drop(struct shard *s, uint32_t from, uint64_t key);
 // The high watermark has passed at most `bytes`, and the last stable offset at most `stable_bytes`.
 void watch_arrived(struct part *p, int64_t bytes, int64_t stable_bytes);
@@ -408,7 +403,8 @@ static inline struct part *watch_part(struct shard *s, const struct watch_node *
 {
     return list_linked(&n->node) ? n->part : shard_find(s, &fp->topic_id, fp->partition);
 }
-void watch_fire_part(struct part *p); // its state changed
+void watch_fire_part(struct part *p);              // its state changed
+void watch_on_stable_moved(struct log_home *home); // log_env.stable_moved
 void watch_report_change(struct part *p, uint32_t reactor, int32_t session);
 void watch_ack(struct shard *s, uint32_t from, struct shard_fired *f);
 void watch_settle(struct shard *s, struct asker from, const struct spsc_msg *m);

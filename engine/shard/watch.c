@@ -5,16 +5,12 @@
 // two in flight per reactor. What fires while both are waits for an acknowledgement, and only that of the second is sent so that
 // it wakes us: there is nothing to be sent while at most one is in flight.
 //
-// A watch that pushes keeps the question as well. Once its notice can leave, what has news among its parts is read here, as
-// late as that, so that one answer carries all that came meanwhile; the notice brings it. What is not worth an answer after
-// all sends nothing: the watch waits on. If the answer has all there is, the watch goes on behind it, at most one answer ahead
-// of its reader: one who keeps up at the tail is brought everything without asking.
+// A watch that pushes keeps the request as well. Once its notice can leave, what has news among its parts is read here, as
+// late as that, so that one response carries all that came meanwhile; the notice brings it. What is not worth a response after
+// all sends nothing: the watch waits on.
 //
-// Such readers would take a response for every commit, and use up any CPU that there is. So beyond a sustained rate of small
-// responses, a watch that has just brought one is *delayed*, for sluice.coalesce.us at most, and brings more records at once.
-//
-// A tracking watch becomes idle where another would end. It stays linked, so that the next request too visits only the parts that
-// have changed (watch_track_private.h).
+// A tracking watch becomes idle where another would end. It stays linked to each part until that changes, so that the next request too
+// visits only those (watch_track_private.h).
 //
 // The same messages report changes of partitions that followers' sessions have parked (leader_park).
 #include "engine/shard/watch.h"
@@ -30,8 +26,6 @@
 
 // Watches after which a flush asks whether its turn is spent.
 enum { WATCHES_A_LOOK = 16 };
-// The sustained rate, in small responses for each sluice.coalesce.us: by default 10,000 a second, which take about a sixth of a core.
-enum { RESPONSE_RATE = 10, RESPONSE_BURST = 256 };
 
 static struct watch *watch_find(struct shard *s, uint32_t from, uint64_t key)
 {
@@ -93,56 +87,15 @@ static void watch_free(struct shard *s, struct watch *w)
         watch_destroy(s, w);
 }
 
-// With a question it stays linked, to learn what else is to be read.
+// With a request it stays linked, to learn what else is to be read.
 static void watch_fire(struct shard *s, struct watch *w)
 {
-    if (w->state != WATCH_WAITS && w->state != WATCH_DELAYED)
+    if (w->state != WATCH_WAITS)
         return;
-    list_remove(&w->fired_node);
     w->state = WATCH_FIRED;
     if (!w->f)
         watch_unlink(w);
     list_push_back(&s->row->fired[w->id.from].fired, &w->fired_node);
-}
-
-static void delay_over(struct timer *t)
-{
-    struct shard *s = SL_CONTAINER_OF(t, struct shard, delay);
-    for (struct list_node *n; (n = list_first(&s->row->delayed));)
-        watch_fire(s, list_entry(n, struct watch, fired_node));
-}
-
-// It has the bytes that it needs.
-static void watch_fire_paced(struct shard *s, struct watch *w)
-{
-    struct shard_row *row = s->row;
-    uint64_t now = reactor_now(s->r);
-    // A reader with rare records would wait without getting more of them.
-    bool frequent = w->answered_at && now < w->answered_at + s->cfg.coalesce_ns;
-    if (w->need <= -WATCH_SMALL_BYTES || (w->state == WATCH_WAITS && (!frequent || row->paced_until <= now)))
-        watch_fire(s, w);
-    if (w->state != WATCH_WAITS)
-        return;
-    w->state = WATCH_DELAYED;
-    list_push_back(&row->delayed, &w->fired_node);
-    reactor_count(s->r, METRIC_FETCHES_COALESCED, 1);
-    struct timer *t = &shard_front(s)->delay;
-    if (t->armed)
-        return;
-    timer_init(t, delay_over);
-    timer_set(s->r, t, row->paced_until);
-}
-
-// Whether it is a small response to a consumer, and those come faster than they should.
-static bool response_count(struct shard *s, const struct shard_fetch *f)
-{
-    uint64_t now = reactor_now(s->r), each = s->cfg.coalesce_ns / RESPONSE_RATE,
-             *until = &s->row->paced_until;
-    if (!f || !f->total || f->total >= WATCH_SMALL_BYTES || f->who.follower)
-        return false;
-    *until = SL_MAX(*until, now - SL_MIN(now, RESPONSE_BURST * each)) + each;
-    *until = SL_MIN(*until, now + s->cfg.coalesce_ns);
-    return *until > now;
 }
 
 // Over the limit the key fires at once: the client polls, which is slower and never wrong.
@@ -219,7 +172,7 @@ static void watch_arm(struct shard *s, struct watch *w, const struct shard_fetch
         watch_fire(s, w);
 }
 
-static struct shard_fetch *question_keep(struct shard *s, const struct shard_fetch *f)
+static struct shard_fetch *request_copy(struct shard *s, const struct shard_fetch *f)
 {
     size_t parts = (size_t)f->n * sizeof(f->parts[0]);
     struct shard_fetch *q = malloc(sizeof(*q) + parts);
@@ -286,15 +239,18 @@ static void tell(struct part *p, int64_t for_consumers, int64_t stable, int64_t 
         n->news |= w->follower || for_consumers;
         if (for_consumers)
             watch_track_mark(n);
-        if (w->state == WATCH_IDLE)
+        if (w->state == WATCH_IDLE) {
+            if (for_consumers) // noted, so a paused consumer costs no further append anything
+                list_remove(node);
             continue;
+        }
         int64_t bytes = w->follower ? for_followers : w->read_committed ? stable : for_consumers;
         w->need -= bytes;
         n->room -= bytes;
         if (w->need > 0 && bytes && may_have_backlog(p, n))
             w->need = 0;
         if (w->need <= 0)
-            watch_fire_paced(p->s, w);
+            watch_fire(p->s, w);
     }
 }
 
@@ -330,7 +286,14 @@ void watch_fire_part(struct part *p)
     }
 }
 
-void watch_read_done(struct shard *s, struct watch *w, bool state)
+void watch_on_stable_moved(struct log_home *home)
+{
+    struct part *p = log_user(log_of_home(home));
+    if (p)
+        watch_fire_part(p);
+}
+
+void watch_read_done(struct shard *s, struct watch *w)
 {
     struct shard_fetch *f = w->f;
     if (w->state == WATCH_DROPPED) {
@@ -338,7 +301,7 @@ void watch_read_done(struct shard *s, struct watch *w, bool state)
         return;
     }
     SL_ASSERT(w->state == WATCH_READING);
-    if (state || f->total >= f->watch_bytes) {
+    if (!f->watched) {
         w->state = WATCH_READ;
         list_push_back(&s->row->fired[w->id.from].fired, &w->fired_node);
         return;
@@ -362,41 +325,10 @@ void watch_ack(struct shard *s, uint32_t from, struct shard_fired *f)
 
 void watch_settle(struct shard *s, struct asker from, const struct spsc_msg *m)
 {
-    uint32_t to = from.reactor;
     if (m->u[0])
         fetch_release(s, (struct shard_pins *)(uintptr_t)m->u[0]);
     if (m->u[1])
-        watch_drop(s, to, m->u[1]);
-    struct watch *w = m->u[3] ? watch_find(s, to, m->u[3]) : NULL;
-    if (w)
-        w->ahead = false;
-}
-
-// Its answer has all that its parts have, and its reader wants any byte that comes.
-static bool may_go_on(const struct shard_fetch *f)
-{
-    if (!f || f->who.follower || f->watch_bytes != 1)
-        return false;
-    for (uint32_t i = 0; (i = shard_fetch_next(f, i)) < f->n; i++) {
-        const struct shard_fetch_part *p = &f->parts[i];
-        if (shard_fetch_urgent(p) ||
-            p->next_offset < (f->read_committed ? p->last_stable : p->high_watermark))
-            return false;
-    }
-    return true;
-}
-
-static void watch_go_on(struct shard *s, struct watch *w, const struct shard_fetch *answer)
-{
-    struct shard_fetch *f = w->f = w->track ? w->f : question_keep(s, answer);
-    f->total = 0;
-    for (uint32_t i = 0; (i = shard_fetch_next(f, i)) < f->n; i++) {
-        f->parts[i].fetch_offset = f->parts[i].next_offset;
-        f->parts[i].bytes = f->parts[i].pieces_n = f->parts[i].aborted_n = 0;
-    }
-    w->ahead = true;
-    w->answered_at = reactor_now(s->r);
-    watch_arm(s, w, f);
+        watch_drop(s, from.reactor, m->u[1]);
 }
 
 void watch_begin_request(struct shard *s, struct shard_fetch *f)
@@ -411,23 +343,18 @@ void watch_begin_request(struct shard *s, struct shard_fetch *f)
     }
     if (!w) {
         w = watch_create(s, f);
-        w->f = question_keep(s, f);
+        w->f = request_copy(s, f);
         w->all = true; // of those that it visits
         watch_track_start(w);
     }
     watch_idle(s, w);
     watch_release_pins(s, w);
-    w->ahead = false;
-    w->answered_at = 0;
     if (!continued)
         watch_track_begin_request(s, w, f);
 }
 
-void watch_replace(struct shard *s, struct shard_fetch *f, bool state)
+void watch_replace(struct shard *s, struct shard_fetch *f)
 {
-    bool waits = f->watch_key && !state && f->total < f->watch_bytes;
-    // Otherwise a reader that always finds a record would never wait, and so never be delayed.
-    f->again = f->watch_key && !waits && response_count(s, f) && f->prompt && may_go_on(f);
     struct watch *w;
     if (f->track_key) {
         w = watch_find(s, f->from.reactor, f->track_key);
@@ -435,15 +362,13 @@ void watch_replace(struct shard *s, struct shard_fetch *f, bool state)
         watch_track_end_request(w, f);
     } else {
         watch_drop(s, f->from.reactor, f->watch_key);
-        if (!waits && !f->again)
+        if (!f->watched)
             return;
         w = watch_create(s, f);
-        w->f = waits && f->push ? question_keep(s, f) : NULL;
+        w->f = f->push ? request_copy(s, f) : NULL;
     }
-    if (waits)
+    if (f->watched)
         watch_arm(s, w, f);
-    else if (f->again)
-        watch_go_on(s, w, f);
     else
         (void)watch_link(s, w, f);
 }
@@ -460,17 +385,13 @@ static void fired_add(struct shard *s, struct shard_fired *f, struct watch *w)
     } else if (w->state == WATCH_READ) {
         watch_track_end_push(w, k);
     }
-    k->again = !w->ahead && may_go_on(k->answer);
-    (void)response_count(s, k->answer);
-    if (k->again)
-        watch_go_on(s, w, k->answer);
-    else if (w->track)
+    if (w->track)
         watch_idle(s, w);
     else
         watch_free(s, w);
 }
 
-// Those that are read at once come back to the end of the list; the others when the disk has answered.
+// Those that are read at once come back to the end of the list; the others when the disk has responded.
 static bool fired_gather(struct shard *s, struct fired_box *b, struct shard_fired *f)
 {
     struct list_node *n;

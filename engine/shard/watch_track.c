@@ -29,15 +29,13 @@ static void take_changed(struct shard *s, struct watch *w, struct shard_fetch *f
     }
 }
 
-// The log start may move before that is signalled, and take the last stable offset along.
+// The log start does not count, since it may move before that is signalled.
 static bool is_up_to_date(const struct watch *w, uint32_t i, const struct shard_fetch_part *senders)
 {
     struct log_ends e;
     if (!list_linked(&w->nodes[i].node) || senders->fetch_offset != w->f->parts[i].fetch_offset)
         return false;
     log_get_ends(w->nodes[i].part->log, &e);
-    if (e.log_start != senders->log_start)
-        return true;
     return e.high_watermark == senders->high_watermark && e.last_stable == senders->last_stable &&
            senders->fetch_offset >= (w->read_committed ? e.last_stable : e.high_watermark);
 }
@@ -68,8 +66,7 @@ void watch_track_begin_request(struct shard *s, struct watch *w, struct shard_fe
         bitmap_add(f->visited, w->track->pushed, w->n);
     bitmap_clear(w->track->pushed, w->n);
     take_changed(s, w, f);
-    // A fetch that stops waiting counts for all partitions. If any byte would do, it comes here at its start or at its end, not at both.
-    w->track->fetches += !f->watch_key || (f->watch_bytes == 1 && shard_fetch_next(f, 0) == f->n);
+    w->track->fetches += !f->watch_key; // a fetch that stops waiting counts for all partitions
     if (!f->full_pass)
         return;
     add_unchanged(w, f);

@@ -1,24 +1,23 @@
 // Fetch (key 1), versions 0-18: topics by name up to 12, by id from 13; sessions (KIP-227) from 7. Up to version 3 the records
 // are down-converted (fetch_convert.c).
 //
-// A fetch runs in rounds: one SHARD_FETCH to every shard concerned, gathered in request order. When a round brings less
-// than min_bytes, no error and no backlog (shard_fetch_is_due), the shards keep one-shot watches under the connection's key, and the
-// fetch waits. A shard never waits.
+// A request runs in rounds, each of which asks every shard concerned (docs/internals/fetch.md). So a response never reports a high
+// watermark or last stable offset below those at its request's start. When a round brings less than min_bytes, no error and no backlog
+// (shard_fetch_is_due), the shards keep one-shot watches under the connection's key, and the request waits. A shard never waits.
 //
-// Where any shard's records suffice (min_bytes of 1, or one shard only), a watch that fires brings them with its notice
-// (shard.h), and that is the answer. Else a next round runs when one fires. At the deadline a last round answers whatever it
-// brings; a shard that had nothing, and whose watch is still alive, need not be asked again. Watches outlive their fetch: see
-// fetch_keep.c. Records are spliced into the response from the shards' memory, which is pinned until they are sent (net/pace.h).
+// Where any shard's records suffice (min_bytes of 1, or one shard only), a watch that fires pushes them with its notice (shard.h), and
+// they complete the response. Else a next round runs when one fires. At the deadline a last round responds with whatever it brings.
+// Records are spliced into the response from the shards' memory, which is pinned until they are sent (net/pace.h).
 //
 // A consumer of many partitions visits only those that have changed (fetch_track.c).
 //
 // With several shards, records on disk are read in a second step of the round (fetch_divide.c).
 //
-// A follower's fetch tells the leader how far it has come, and that it lives: every shard is asked each time, but not about the
+// A follower's fetch tells the leader how far it has come, and that it lives: shards are not asked about the
 // partitions that its session has parked (fetch_session.h). When one of those changes, a last round includes it.
 //
 // Deviations from upstream 4.3:
-// - One answer carries at most what the shards' fetch windows hold, so min_bytes counts up to MIN_BYTES_MAX only.
+// - One response carries at most what the shards' fetch windows hold, so min_bytes counts up to MIN_BYTES_MAX only.
 // - A fetch whose partition limit leaves records out responds at once, where Kafka waits until such limits add up to min_bytes.
 // - A negative limit of bytes counts as 0, where upstream answers UNKNOWN_SERVER_ERROR.
 #include "net/api/quorum.h"
@@ -33,13 +32,11 @@ enum { MIN_BYTES_MAX = 2 << 20, BATCHES_SINCE = 4, RACKS_SINCE = 11 };
 static void group_settle(struct fetch_state *st, struct fetch_group *g)
 {
     struct net *n = st->r->net;
-    if (g->pins && !g->pusher &&
-        st->r->pins == PINS_SCARCE) // readers may be waiting there: this wakes the shard
-        shard_settle(reactor_send(n->r, g->to, SHARD_SETTLE), g->pins, 0, 0);
+    if (g->pins && st->r->pins == PINS_SCARCE) // readers may be waiting there: this wakes the shard
+        shard_settle(reactor_send(n->r, g->to, SHARD_SETTLE), g->pins, 0);
     else if (g->pins)
-        net_settle(n, g->to, g->pins, 0, g->pusher);
+        net_settle(n, g->to, g->pins, 0);
     g->pins = NULL;
-    g->pusher = 0;
 }
 
 void fetch_release_pins(struct req *r)
@@ -48,6 +45,23 @@ void fetch_release_pins(struct req *r)
     for (uint32_t i = 0; i < st->groups_n; i++)
         group_settle(st, &st->groups[i]);
 }
+
+#ifdef SLUICE_CANARIES
+fetch_observer_fn fetch_observer;
+
+static void observe(struct fetch_state *st, enum fetch_moment moment)
+{
+    for (struct fetch_group *g = st->groups; fetch_observer && g < st->groups + st->groups_n; g++) {
+        if (moment == FETCH_BEGINS)
+            g->observed = req_alloc_array(st->r, g->kept->f.n, sizeof(*g->observed));
+        if (g->observed)
+            fetch_observer(reactor_group_get(reactor_get_group(st->r->net->r), g->to), moment, &g->kept->f,
+                           g->observed);
+    }
+}
+#else
+#define observe(st, moment) ((void)0)
+#endif
 
 // ---- the end -----------------------------------------------------------------------------------------------------------
 static void converted(struct fetch_state *st, enum fetch_next next);
@@ -71,6 +85,7 @@ static void fetch_finish(struct fetch_state *st)
         req_respond_none(r);
         return;
     }
+    observe(st, FETCH_RESPONDS);
     if (sl_unlikely(r->version < BATCHES_SINCE)) {
         fetch_convert(st, converted);
         return;
@@ -86,49 +101,23 @@ static void gathered(struct fetch_state *st);
 static inline void rounds_begin(struct fetch_state *st, bool may_wait);
 static void watch_fired(struct net_watch *w, uint32_t from, struct shard_fired_key *f);
 
-static bool part_empty(const struct fetch_state *st, const struct shard_fetch_part *p)
-{
-    return p->fetch_offset >= (st->read_committed ? p->last_stable : p->high_watermark);
-}
-
 static void replied(struct call *c)
 {
     struct fetch_group *g = SL_CONTAINER_OF(c, struct fetch_group, call);
     struct fetch_state *st = c->req->state;
-    struct fetch_kept *k = g->kept;
-    bool state = shard_fetch_is_due(&k->f, k->f.total), empty = true;
-    for (uint32_t i = 0; (i = shard_fetch_next(&k->f, i)) < k->f.n; i++)
-        empty &= part_empty(st, &k->f.parts[i]);
-    empty &= !state && !k->f.total; // short memory leaves a part without the bytes that it has
-    bool current = k->known != FETCH_OLD;
-    if (k->f.watch_key || k->f.track_key) // a last round leaves a tracking watch idle
-        k->watched = current = k->f.watch_key && !state && k->f.total < k->f.watch_bytes;
-    k->known = !current ? FETCH_OLD : empty ? FETCH_EMPTY : FETCH_ANSWERED;
-    if (k->f.again) {
-        k->watched = true;
-        g->pusher = k->f.watch_key;
-        fetch_go_on(k, true);
-    }
-    g->pins = k->f.pins;
-    k->f.pins = NULL;
-    g->busy = k->f.full_pass = false;
+    struct shard_fetch *f = &g->kept->f;
+    g->watched = f->watched;
+    g->pins = f->pins;
+    f->pins = NULL;
+    f->full_pass = false;
     fetch_track_collect(st, g);
     if (--st->pending == 0)
         gathered(st);
 }
 
-// Nothing happened there since its last answer: the first byte would have made its watch fire. The last round believes that
-// only of an answer to this very request: a record that was acknowledged before it must be in.
-static bool group_idle(const struct fetch_state *st, const struct fetch_group *g)
-{
-    const struct fetch_kept *k = g->kept;
-    return !st->who.follower && k->watched && k->known == FETCH_EMPTY && st->push && k->f.watch_bytes == 1 &&
-           (st->phase != FETCH_ANSWERS || g->asked);
-}
-
 static void group_send(struct fetch_state *st, struct fetch_group *g)
 {
-    g->asked = g->busy = true;
+    g->watched = false;
     st->pending++;
     call_send(&g->call, st->r, g->to, SHARD_FETCH, &g->kept->f, replied);
 }
@@ -151,8 +140,9 @@ static bool round_continue(struct fetch_state *st)
 static void group_ask(struct fetch_state *st, struct fetch_group *g, uint32_t missing)
 {
     struct shard_fetch *f = &g->kept->f;
-    if (!st->push)
-        f->watch_bytes = f->total + (missing + st->groups_n - 1) / st->groups_n;
+    f->pass = st->groups_n > 1 && !SL_CANARY(FETCH_UNDIVIDED) ? SHARD_READ_MEMORY : SHARD_READ_ALL;
+    f->watch_bytes =
+        st->push ? SL_MAX(st->min_bytes, 1u) : f->total + (missing + st->groups_n - 1) / st->groups_n;
     f->min_bytes = st->phase == FETCH_ANSWERS || st->min_bytes <= 1 ? 0 : st->min_bytes;
     f->watch_key = st->phase == FETCH_ANSWERS ? 0 : st->keep->watch.key;
     if (f->track_key) {
@@ -171,15 +161,13 @@ static void round_start(struct fetch_state *st, enum fetch_phase phase)
     uint32_t missing = st->min_bytes > st->total ? st->min_bytes - st->total : 0;
     req_stamp(r, REQ_QUEUED);
     st->phase = phase;
+    st->delayed = false;
     st->pending = 1;
-    for (uint32_t i = 0; i < st->groups_n; i++) {
-        struct fetch_group *g = &st->groups[i];
-        g->kept->f.pass =
-            st->groups_n > 1 && !SL_CANARY(FETCH_UNDIVIDED) ? SHARD_READ_MEMORY : SHARD_READ_ALL;
-        fetch_held_use(st, g, phase != FETCH_ANSWERS);
-        if (!g->pusher && group_idle(st, g))
-            fetch_forget_records(g->kept); // they were another fetch's
-        else if (!g->pusher)
+    for (struct fetch_group *g = st->groups; g < st->groups + st->groups_n; g++) {
+        if (SL_CANARY(FETCH_SHARD_NOT_ASKED) && phase == FETCH_ASKS && g->kept->f.watched &&
+            !g->kept->f.track_key)
+            g->watched = true;
+        else
             group_ask(st, g, missing);
     }
     if (--st->pending == 0)
@@ -220,7 +208,7 @@ static bool worth_answering(const struct fetch_state *st)
 static bool all_watch(const struct fetch_state *st)
 {
     for (uint32_t i = 0; i < st->groups_n; i++)
-        if (!st->groups[i].kept->watched)
+        if (!st->groups[i].watched)
             return false;
     return true;
 }
@@ -284,33 +272,22 @@ static struct fetch_group *group_of(struct fetch_state *st, uint32_t reactor)
     return NULL;
 }
 
-// An answer is the waiting fetch's, or is held for the next one; else the notice says no more than that there is something.
+// Only the watch that a shard's last reply has left speaks for this request. Other notices are an earlier request's or round's.
 static void watch_fired(struct net_watch *w, uint32_t from, struct shard_fired_key *f)
 {
-    struct fetch_keep *keep = SL_CONTAINER_OF(w, struct fetch_keep, watch);
-    struct fetch_state *st = keep->st;
+    struct fetch_state *st = SL_CONTAINER_OF(w, struct fetch_keep, watch)->st;
     struct fetch_group *g = group_of(st, from);
-    struct fetch_kept *k = fetch_kept_at(keep, from);
-    bool kept = (g ? !g->busy && !g->pusher && !g->pins : !st) && fetch_answer_keep(k, f);
-    k->watched = f->again;
-    if (!kept) {
-        k->again = false;
-        if (k->known < FETCH_HELD)
-            k->known = FETCH_OLD;
-    } else if (g) {
-        g->pins = f->answer->pins;
-        g->pusher = w->key;
-        fetch_go_on(k, f->again);
-        fetch_track_collect(st, g);
-    } else {
-        k->pins = f->answer->pins;
-        fetch_hold(keep, k, from, f->again);
-    }
-    if (kept)
-        f->answer->pins = NULL;
-    if (!g || st->phase != FETCH_WAITS)
+    if (!g || !g->watched)
         return;
-    if (kept) {
+    g->watched = false;
+    bool pushed = f->answer && !g->pins;
+    if (pushed) {
+        fetch_take_push(g, f);
+        fetch_track_collect(st, g);
+    }
+    if (st->phase != FETCH_WAITS)
+        return;
+    if (pushed) {
         st->r->t[REQ_QUEUED] = reactor_now(st->r->net->r); // until this turn it waited
         gathered(st);
     } else {
@@ -322,6 +299,10 @@ static void deadline_passed(struct timer *t)
 {
     struct fetch_state *st = SL_CONTAINER_OF(t, struct fetch_state, deadline);
     bool waits = st->phase == FETCH_WAITS;
+    if (waits && st->delayed) {
+        rounds_begin(st, true);
+        return;
+    }
     st->phase = FETCH_ANSWERS;
     if (waits)
         round_start(st, FETCH_ANSWERS);
@@ -394,6 +375,15 @@ static inline void rounds_begin(struct fetch_state *st, bool may_wait)
     }
     r->conn->on_close = conn_closed;
     r->conn->close_arg = st;
+    uint64_t not_before = st->keep && st->min_bytes == 1 && !r->conn->eof ? st->keep->not_before : 0;
+    if (not_before > reactor_now(r->net->r)) { // sluice.coalesce.us
+        reactor_count(r->net->r, METRIC_FETCHES_COALESCED, 1);
+        st->keep->not_before = 0;
+        st->phase = FETCH_WAITS;
+        st->delayed = true;
+        timer_set(r->net->r, &st->deadline, SL_MIN(not_before, st->wait_until));
+        return;
+    }
     timer_set(r->net->r, &st->deadline, st->wait_until);
     round_start(st, st->min_bytes == 0 || r->conn->eof ? FETCH_ANSWERS : FETCH_ASKS);
 }
@@ -438,6 +428,7 @@ static void start(struct req *r)
         return;
     }
     fetch_groups_make(st, watch_fired);
+    observe(st, FETCH_BEGINS);
     req_stamp(r, REQ_PARSED);
     timer_init(&st->deadline, deadline_passed);
     st->go.run = interrupted;

@@ -1,8 +1,9 @@
-// A fetch under way, shared by its rounds (01_fetch.c) and its question and answer (fetch_answer.c).
+// A Fetch under way, shared by its rounds (01_fetch.c), and by the code for its request and response (fetch_answer.c).
 #ifndef SLUICE_NET_FETCH_FETCH_H
 #define SLUICE_NET_FETCH_FETCH_H
 
 #include "net/api/common.h"
+#include "net/fetch/fetch_observer.h"
 #include "net/fetch/fetch_session.h"
 #include "proto/gen/fetch_request.h"
 #include "proto/gen/fetch_response.h"
@@ -14,36 +15,13 @@ struct fetch_part {
     struct fetch_want want; // want.id: of the topic as it is now, also when it was named
     int16_t error;          // before any shard is asked
     uint32_t shard;
-    struct shard_fetch_part *in;      // question and answer; NULL with an error
+    struct shard_fetch_part *in;      // request to the shard, and its result; NULL with an error
     struct fetch_session_part *known; // of an incremental session
 };
-// What is known of a shard's answer to the question that stands in fetch_kept.f.
-//
-//   OLD ──reply──► ANSWERED ◄──reply──► EMPTY
-//    ▲                 │ a watch brings an answer, and no fetch waits
-//    │                 ▼ (from EMPTY, too)
-//    ├──time over──── HELD ──the next fetch asks for it──► EMPTY, if the watch waits on behind it; else OLD
-//    │                 │ the next fetch asks for something else
-//    └────────────── HELD_OLD
-//
-// From ANSWERED and EMPTY a changed question leads to OLD, and so does a watch that fired and brought no answer.
-enum fetch_known {
-    FETCH_OLD,      // nothing: the shard has to be asked
-    FETCH_ANSWERED, // the question is the one that was answered last, and that the watch stands for
-    FETCH_EMPTY,    // the same, without an error, and there was nothing to be had
-    FETCH_HELD,     // the answer came by itself and waits for a fetch, with its pins
-    FETCH_HELD_OLD, // it does, and is none to what is asked now
-};
-// What a connection's fetches leave at a shard, from one to the next (fetch_keep.c).
+// What a connection's requests to a shard keep from one to the next (fetch_keep.c).
 struct fetch_kept {
-    struct shard_fetch f; // the question and its last answer; the parts are ours
+    struct shard_fetch f; // the last request and its results; the parts are ours
     uint32_t cap;
-    enum fetch_known known;
-    bool watched;            // a watch is alive there under the keep's key
-    bool again;              // FETCH_HELD: the watch waits on behind that answer
-    struct shard_pins *pins; // FETCH_HELD
-    uint64_t held_until;     // FETCH_HELD: monotonic ns
-    bool unseen;             // f has results of a push that no request has used
     // While f.track_key is set, by place in f.parts:
     uint64_t *changed; // a bitmap of those that requests have changed since the shard was last asked
     struct fetch_session_part **owners; // valid while the session has the keep's stamp
@@ -52,9 +30,7 @@ struct fetch_keep {
     struct net *net;
     struct net_watch watch;
     struct fetch_state *st; // the fetch under way, or NULL
-    struct timer hold;      // until when answers are held
-    uint64_t hold_until;    // when that fires
-    uint64_t ended_at;      // of the last fetch
+    uint64_t not_before;    // monotonic ns: until then the next request that may wait is delayed
     bool once;              // of one request only, in its memory
     // fetch_track.c
     bool tracked;
@@ -69,22 +45,21 @@ struct fetch_group {
     uint32_t shard, to; // `to`: its reactor
     struct fetch_kept *kept;
     struct call call;
-    struct shard_pins *pins; // of the answer
-    bool asked;              // it was, by this request,
-    bool busy;               // and has not replied yet
-    uint64_t pusher;         // the watch whose notice brought the answer, or 0; the answer may outlive `kept`
+    struct shard_pins *pins;         // of its records, which may outlive `kept`
+    bool watched;                    // its last reply has left a watch, which has not fired
+    struct fetch_observed *observed; // only in the simulator
 };
 // What a fetch is doing.
 //
-//   ASKS ──too little came──► WAITS ──a watch fired──► ASKS, or the answer if it came along
+//   ASKS ──too little came──► WAITS ──a watch fired──► ASKS, or the response if it pushed
 //    │                          │
 //    │ enough came, or an error │ the deadline, or the peer shut its side down
 //    ▼                          ▼
-//   answer ◄─────────────── ANSWERS (a last round; from ASKS, the round under way is the last)
+//  response ◄────────────── ANSWERS (a last round; from ASKS, the round under way is the last)
 enum fetch_phase {
     FETCH_ASKS,    // a round is under way, or about to begin
-    FETCH_WAITS,   // every shard watches
-    FETCH_ANSWERS, // whatever the round brings is the answer
+    FETCH_WAITS,   // every shard watches; or it is `delayed`
+    FETCH_ANSWERS, // whatever the round brings is the response
 };
 // What follows a down-conversion.
 enum fetch_next {
@@ -114,7 +89,8 @@ struct fetch_state {
     struct fetch_keep *keep;
     // rounds
     uint32_t pending;
-    bool push; // any shard's answer suffices, so that watches push it
+    bool push;    // any shard's records suffice, so that watches push them
+    bool delayed; // its first round begins when `deadline` fires
     enum fetch_phase phase;
     struct timer deadline;
     struct ready go;
@@ -127,24 +103,11 @@ struct fetch_state {
 void fetch_groups_make(struct fetch_state *st, fetch_fired_fn fired);
 // After all replies: prepares the next pass (shard_read_pass) of the shards that are to read from disk. Returns them, a bit for each.
 uint64_t fetch_divide(struct fetch_state *st);
-// What was left at the shard of this reactor.
-struct fetch_kept *fetch_kept_at(struct fetch_keep *keep, uint32_t reactor);
-// An answer that a watch brought becomes the shard's last one; false: it is none to the question as it stands. Then it is the
-// group's, or held.
-bool fetch_answer_keep(struct fetch_kept *k, struct shard_fired_key *f);
-void fetch_hold(struct fetch_keep *keep, struct fetch_kept *k, uint32_t to, bool again);
-// The question moves behind the answer: the watch waits on there, if it does.
-void fetch_go_on(struct fetch_kept *k, bool again);
-// An answer that is held is the group's, if it is one to its question; else it is given back.
-void fetch_held_use(struct fetch_state *st, struct fetch_group *g, bool use);
-// The answer of a group's shard was taken over, or cannot come any more: nothing is kept of a request with many partitions.
+// The records and results that a watch has pushed replace those of the group's last reply.
+void fetch_take_push(struct fetch_group *g, struct shard_fired_key *f);
+// No further round follows. A keep that is the request's alone ends here.
 void fetch_keep_end(struct fetch_state *st);
 
-// The request to a shard changes, so its last response no longer stands for it.
-static inline void fetch_outdate(struct fetch_kept *k)
-{
-    k->known = k->known < FETCH_HELD ? FETCH_OLD : FETCH_HELD_OLD;
-}
 static inline struct fetch_want fetch_want_of(const struct kp_fetch_request_fetch_topic *t,
                                               const struct kp_fetch_request_fetch_partition *p)
 {
@@ -188,21 +151,21 @@ void fetch_track_stop(struct fetch_keep *keep, bool tell);
 // Adds the parked partitions that the group's shard has just visited to st->parts, which may move.
 void fetch_track_collect(struct fetch_state *st, const struct fetch_group *g);
 
-// Makes the parts of the request, or of its session. A session error to answer with, or KERR_NONE.
+// Makes the parts of the request, or of its session. A session error to respond with, or KERR_NONE.
 int16_t fetch_plan(struct fetch_state *st, const struct kp_fetch_request *m);
 // Makes the parts of its session again, which no other request has used since.
 void fetch_replan(struct fetch_state *st);
-// With an authorizer (fetch_auth.c): takes the parts out that may not be read, before the first round, and again before the answer
+// With an authorizer (fetch_auth.c): takes the parts out that may not be read, before the first round, and again before the response
 // if the ACLs have changed.
 void fetch_authorize(struct fetch_state *st);
 // Gives the shards' pins back.
 void fetch_release_pins(struct req *r);
 // Down-converts what the last round brought, and calls `done`, at once or later. The pins must last until then.
 void fetch_convert(struct fetch_state *st, void (*done)(struct fetch_state *st, enum fetch_next next));
-// Answers the request with what the last round brought; the session, if any, is let go.
+// Responds with what the last round brought; the session, if any, is let go.
 void fetch_answer(struct fetch_state *st);
 void fetch_answer_error(struct fetch_state *st, int16_t error);
-// Answers the request and, up to version 12, each of its partitions with the error.
+// Responds with the error, up to version 12 also for each partition.
 void fetch_refuse(struct fetch_state *st, const struct kp_fetch_request *m, int16_t error);
 
 #endif

@@ -1,15 +1,7 @@
-// What a connection's fetches leave at the shards, from one to the next.
+// Makes a Fetch's requests to the shards. The connection keeps them for the next one, which tracking (fetch_track.c) builds on.
 //
-// Consumers ask again for what they asked before, but for the partitions that brought records. So a fetch leaves the watches
-// that did not fire, and the next one does not ask a shard whose question is the same while its watch is alive: nothing
-// happened there since. All watches of a connection have one key, so a new question replaces the old one's; what is left when
-// the connection ends is taken back.
-//
-// The order of the partitions does not count as a change. Sessions and librdkafka change it with every response, so that all
-// partitions get their turn, but it matters only once a response is too small for them. Then the watch ends.
-//
-// A watch that brought an answer may wait on behind it (shard.h), and bring the next one while its reader is still busy with
-// the first. That one is held for a moment, in bounds, and answers the next fetch if it asks for it.
+// All watches of a connection have one key, so a new request replaces the last one's. What is left when the connection ends is
+// taken back.
 //
 // Bounded in bytes a net service, of which the shards' watches take about 1.4 times as much again. A request above that keeps nothing,
 // and takes its watches back when it ends.
@@ -23,9 +15,6 @@ enum {
     SHARD_SHARE_MIN = 1 << 20, // what each shard may return at least, within max_bytes
 };
 static const uint64_t KEEP_BYTES_MAX = 32ull << 20;
-static const uint64_t HELD_BYTES_MAX = 16ull << 20; // of a net service
-static const uint64_t PROMPT_NS = 1000ull * 1000;
-static const uint64_t HELD_NS = 200ull * 1000 * 1000;
 
 // On a small machine, as much again as fetch sessions may have.
 static uint64_t kept_max(const struct net *n)
@@ -39,37 +28,11 @@ static size_t keep_size(const struct net *n)
     return sizeof(struct fetch_keep) + net_shards(n) * sizeof(struct fetch_kept);
 }
 
-static void held_drop(struct fetch_keep *keep, struct fetch_kept *k, uint32_t to)
-{
-    if (k->known < FETCH_HELD)
-        return;
-    keep->net->held_bytes -= k->f.total;
-    net_settle(keep->net, to, k->pins, 0, 0);
-    k->pins = NULL;
-    k->known = FETCH_OLD;
-}
-
-static void hold_over(struct timer *t)
-{
-    struct fetch_keep *keep = SL_CONTAINER_OF(t, struct fetch_keep, hold);
-    keep->hold_until = UINT64_MAX;
-    for (uint32_t s = 0; s < net_shards(keep->net); s++) {
-        struct fetch_kept *k = &keep->shards[s];
-        if (k->held_until <= reactor_now(keep->net->r))
-            held_drop(keep, k, net_shard_reactor(keep->net, s));
-        else if (k->known >= FETCH_HELD)
-            keep->hold_until = SL_MIN(keep->hold_until, k->held_until);
-    }
-    if (keep->hold_until != UINT64_MAX)
-        timer_set(keep->net->r, t, keep->hold_until);
-}
-
 static void keep_init(struct fetch_keep *k, struct net *n, fetch_fired_fn fired, bool once)
 {
     k->net = n;
     k->once = once;
     k->watch.fired = fired;
-    timer_init(&k->hold, hold_over);
     net_watch_add(n, &k->watch);
 }
 
@@ -132,17 +95,12 @@ static void parts_room(struct fetch_state *st, struct fetch_kept *k, uint32_t n)
     k->cap = n;
 }
 
-// The question as a whole. Without `push` each round asks every shard, for its part of what is missing.
-static void group_ask(struct fetch_state *st, struct fetch_group *g, uint32_t n, uint32_t max_bytes)
+static void group_init(struct fetch_state *st, struct fetch_group *g, uint32_t n, uint32_t max_bytes)
 {
     struct shard_fetch *f = &g->kept->f;
-    uint32_t need = SL_MAX(st->min_bytes, 1u);
-    if (f->n != n || f->max_bytes != max_bytes || f->read_committed != st->read_committed ||
-        f->push != st->push || f->watch_bytes != need)
-        fetch_outdate(g->kept);
-    if (st->who.follower || f->who.follower || f->who.any_replica != st->who.any_replica ||
-        f->who.rack != st->who.rack)
-        fetch_outdate(g->kept);
+    if (f->track_key)
+        fetch_forget_records(g->kept);
+    f->total = 0; // the last request's
     f->who = st->who;
     f->session = st->begin.session_id;
     f->n = n;
@@ -150,14 +108,11 @@ static void group_ask(struct fetch_state *st, struct fetch_group *g, uint32_t n,
     f->divided = max_bytes < st->max_bytes;
     f->read_committed = st->read_committed;
     f->push = st->push;
-    f->prompt = st->push && st->keep->ended_at && st->began < st->keep->ended_at + PROMPT_NS;
-    f->watch_bytes = need;
     f->min_one = true;
 }
 
 void fetch_part_change(struct fetch_kept *k, struct shard_fetch_part *in, struct fetch_want w)
 {
-    fetch_outdate(k);
     if (k->changed)
         bitmap_set(k->changed, (uint32_t)(in - k->f.parts));
     *in = (struct shard_fetch_part){.topic_id = w.id,
@@ -203,38 +158,12 @@ static uint32_t parts_count(struct fetch_state *st, uint32_t *counts)
     return total;
 }
 
-// Whether its watch will bring, or has brought, all that there is.
-static bool is_current(const struct fetch_kept *k)
-{
-    return k->watched && (k->known == FETCH_EMPTY || (k->known == FETCH_HELD && k->again));
-}
-
-// Where `f` has this part, or NULL. Without a session, one rotation of the order is found. `next`: the place behind the
-// previous part; 0 for the first one.
-static struct shard_fetch_part *part_find(const struct shard_fetch *f, const struct fetch_part *p,
-                                          uint32_t *next)
-{
-    uint32_t at = p->known ? p->known->slot : *next < f->n ? *next : 0;
-    while (!p->known && !*next && at < f->n && !fetch_part_equals(&f->parts[at], &p->want))
-        at++;
-    *next = at + 1;
-    return at < f->n && fetch_part_equals(&f->parts[at], &p->want) ? &f->parts[at] : NULL;
-}
-
-// Gives each part its place in its shard's request: the same as before if only the order has changed, else in request order.
+// Gives each part its place in its shard's request, in request order.
 static void parts_place(struct fetch_state *st)
 {
-    uint32_t next[REACTOR_MAX] = {0}, placed[REACTOR_MAX] = {0};
-    uint64_t changed = 0; // a bit for each shard
+    uint32_t placed[REACTOR_MAX] = {0};
     for (struct fetch_part *p = st->parts; p < st->parts + st->parts_n; p++) {
-        if (p->error || changed >> p->shard & 1)
-            continue;
-        const struct fetch_kept *k = &st->keep->shards[p->shard];
-        p->in = is_current(k) ? part_find(&k->f, p, &next[p->shard]) : NULL;
-        changed |= (uint64_t)!p->in << p->shard;
-    }
-    for (struct fetch_part *p = st->parts; changed && p < st->parts + st->parts_n; p++) {
-        if (p->error || !(changed >> p->shard & 1))
+        if (p->error)
             continue;
         struct fetch_kept *k = &st->keep->shards[p->shard];
         if (p->known)
@@ -272,7 +201,7 @@ void fetch_groups_make(struct fetch_state *st, fetch_fired_fn fired)
         g->to = net_shard_reactor(r->net, s);
         g->kept = &st->keep->shards[s];
         parts_room(st, g->kept, counts[s]);
-        group_ask(st, g, counts[s], (uint32_t)SL_MIN(share, (uint64_t)st->max_bytes));
+        group_init(st, g, counts[s], (uint32_t)SL_MIN(share, (uint64_t)st->max_bytes));
     }
     if (!st->keep->tracked) {
         parts_place(st);
@@ -291,20 +220,11 @@ void fetch_forget_records(struct fetch_kept *k)
     f->total = 0;
 }
 
-struct fetch_kept *fetch_kept_at(struct fetch_keep *keep, uint32_t reactor)
+void fetch_take_push(struct fetch_group *g, struct shard_fired_key *f)
 {
-    uint32_t s = 0;
-    while (net_shard_reactor(keep->net, s) != reactor)
-        s++;
-    return &keep->shards[s];
-}
-
-bool fetch_answer_keep(struct fetch_kept *k, struct shard_fired_key *f)
-{
-    const struct shard_fetch *answer = f->answer;
-    if (!answer || (k->known != FETCH_ANSWERED && k->known != FETCH_EMPTY))
-        return false;
-    SL_ASSERT(!k->pins && (f->places ? k->f.track_key : !k->f.track_key && answer->n == k->f.n));
+    struct fetch_kept *k = g->kept;
+    struct shard_fetch *answer = f->answer;
+    SL_ASSERT(!g->pins && (f->places ? k->f.track_key : !k->f.track_key && answer->n == k->f.n));
     if (f->places) {
         fetch_forget_records(k);
         bitmap_clear(k->f.visited, k->f.n);
@@ -319,52 +239,16 @@ bool fetch_answer_keep(struct fetch_kept *k, struct shard_fired_key *f)
     k->f.total = answer->total;
     k->f.backlog = answer->backlog;
     k->f.scarce = answer->scarce;
-    return true;
-}
-
-void fetch_hold(struct fetch_keep *keep, struct fetch_kept *k, uint32_t to, bool again)
-{
-    k->known = FETCH_HELD;
-    k->unseen = true;
-    k->again = again;
-    keep->net->held_bytes += k->f.total;
-    uint64_t until = reactor_now(keep->net->r) + (k->f.scarce ? PACE_STALL_NS : HELD_NS);
-    k->held_until = until;
-    if (keep->net->held_bytes > HELD_BYTES_MAX)
-        held_drop(keep, k, to);
-    else if (!keep->hold.armed || until < keep->hold_until)
-        timer_set(keep->net->r, &keep->hold, keep->hold_until = until);
-}
-
-void fetch_go_on(struct fetch_kept *k, bool again)
-{
-    k->known = again ? FETCH_EMPTY : FETCH_OLD;
-    for (uint32_t i = 0; again && (i = shard_fetch_next(&k->f, i)) < k->f.n; i++)
-        k->f.parts[i].fetch_offset = k->f.parts[i].next_offset;
-}
-
-void fetch_held_use(struct fetch_state *st, struct fetch_group *g, bool use)
-{
-    struct fetch_kept *k = g->kept;
-    if (k->known < FETCH_HELD)
-        return;
-    if (!use || k->known == FETCH_HELD_OLD) {
-        held_drop(st->keep, k, g->to);
-        return;
-    }
-    st->keep->net->held_bytes -= k->f.total;
-    g->pins = k->pins;
-    g->pusher = st->keep->watch.key;
-    k->pins = NULL;
-    fetch_go_on(k, k->again);
-    fetch_track_collect(st, g);
+    k->f.not_before = answer->not_before;
+    g->pins = answer->pins;
+    answer->pins = NULL;
 }
 
 static void unwatch_all(struct fetch_keep *k)
 {
     for (uint32_t s = 0; s < net_shards(k->net); s++)
-        if (k->shards[s].watched)
-            net_settle(k->net, net_shard_reactor(k->net, s), NULL, k->watch.key, 0);
+        if (k->shards[s].cap)
+            net_settle(k->net, net_shard_reactor(k->net, s), NULL, k->watch.key);
 }
 
 void fetch_keep_end(struct fetch_state *st)
@@ -373,7 +257,11 @@ void fetch_keep_end(struct fetch_state *st)
     if (!k)
         return;
     k->st = NULL;
-    k->ended_at = reactor_now(k->net->r);
+    uint64_t earliest = UINT64_MAX;
+    for (const struct fetch_group *g = st->groups; g < st->groups + st->groups_n; g++)
+        if (g->kept->f.total)
+            earliest = SL_MIN(earliest, g->kept->f.not_before);
+    k->not_before = earliest == UINT64_MAX ? 0 : earliest;
     if (!k->once)
         return;
     unwatch_all(k);
@@ -386,11 +274,8 @@ void fetch_keep_free(struct conn *c, bool tell)
     if (!k)
         return;
     SL_ASSERT(!k->st || !tell);
-    timer_cancel(k->net->r, &k->hold);
     fetch_track_stop(k, tell);
     if (tell) {
-        for (uint32_t s = 0; s < net_shards(k->net); s++)
-            held_drop(k, &k->shards[s], net_shard_reactor(k->net, s));
         unwatch_all(k);
         net_watch_remove(k->net, &k->watch);
     }

@@ -75,7 +75,7 @@ static void check_parked(const struct fetch_kept *k, const struct fetch_session 
         const struct fetch_session_part *p = k->owners[i];
         const struct shard_fetch_part *in = &k->f.parts[i];
         if (p->parked_in == s->generation &&
-            (in->fetch_offset != p->want.offset || (!k->unseen && in->high_watermark != p->high_watermark)))
+            (in->fetch_offset != p->want.offset || in->high_watermark != p->high_watermark))
             SL_LOG_EVERY(10000, SL_ERROR, "net",
                          "a fetch missed a change, and its consumer was delayed; please report this "
                          "partition=%d offset=%lld session=%d",
@@ -129,7 +129,6 @@ void fetch_track_collect(struct fetch_state *st, const struct fetch_group *g)
 {
     struct fetch_session *s = st->begin.session;
     const struct shard_fetch *f = &g->kept->f;
-    g->kept->unseen = false;
     // A request on another connection may have freed partitions. This one then ends with an error.
     if (!st->partial || !s || s->epoch != st->begin.expect_epoch || SL_CANARY(FETCH_STAYS_PARKED))
         return;
@@ -210,7 +209,7 @@ void fetch_track_list_visited(struct fetch_state *st)
     st->parts_n = 0;
     for (const struct fetch_group *g = st->groups; g < st->groups + st->groups_n; g++) {
         const struct shard_fetch *f = &g->kept->f;
-        SL_ASSERT(f->track_key && !g->busy);
+        SL_ASSERT(f->track_key);
         make_room(st, shard_fetch_visits(f));
         for (uint32_t i = 0; (i = shard_fetch_next(f, i)) < f->n; i++)
             st->parts[st->parts_n++] = (struct fetch_part){.shard = g->shard, .in = &f->parts[i]};
@@ -272,7 +271,7 @@ static void start_at_shard(struct fetch_keep *keep, struct fetch_kept *k)
     k->f.track_key = keep->watch.key;
 }
 
-// A response that a watch has sent meanwhile is discarded, since it arrives before the reply to the next request.
+// What a watch has pushed meanwhile is discarded, since it arrives before the reply to the next request.
 void fetch_track_stop(struct fetch_keep *keep, bool tell)
 {
     for (uint32_t i = 0; keep->tracked && i < net_shards(keep->net); i++) {
@@ -280,13 +279,11 @@ void fetch_track_stop(struct fetch_keep *keep, bool tell)
         if (!k->f.track_key)
             continue;
         if (tell)
-            net_settle(keep->net, net_shard_reactor(keep->net, i), NULL, k->f.track_key, 0);
-        fetch_outdate(k);
+            net_settle(keep->net, net_shard_reactor(keep->net, i), NULL, k->f.track_key);
         free(k->changed);
         k->changed = k->f.visited = NULL;
         k->owners = NULL;
         k->f.track_key = 0;
-        k->watched = false;
     }
     keep->tracked = false;
     keep->stamp = 0;
@@ -320,7 +317,6 @@ void fetch_track_update(struct fetch_state *st, const uint32_t *counts, uint32_t
             if (!keep->tracked)
                 start_at_shard(keep, &keep->shards[i]);
             keep->shards[i].f.full_pass = true;
-            fetch_outdate(&keep->shards[i]);
         }
     }
     keep->tracked = true;

@@ -279,7 +279,7 @@ static int copy_some(struct share_writer *w, struct shard_fetch *fetch, struct s
     await_reply(w);
     int rc = fp->error || !fp->bytes ? -EAGAIN : gather(w, fp, &bytes);
     if (fetch->pins)
-        net_settle(w->net, p->shard_reactor, fetch->pins, 0, 0);
+        net_settle(w->net, p->shard_reactor, fetch->pins, 0);
     if (fp->error == KERR_OFFSET_OUT_OF_RANGE && next < fp->log_start)
         return share_letters_add_headers(&w->letters, fp->log_start);
     if (rc)

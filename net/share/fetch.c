@@ -106,7 +106,7 @@ static void read_done(struct call *c)
     if (j->session)
         use_read(j, p, records);
     if (p->fetch.pins)
-        net_settle(j->home, p->shard_reactor, p->fetch.pins, 0, 0);
+        net_settle(j->home, p->shard_reactor, p->fetch.pins, 0);
     share_part_touch(p);
     if (j->session)
         go_on(j->session);

@@ -13,7 +13,7 @@ static void release_records(struct req *r)
         if (it->pins)
             net_settle(r->net,
                        net_shard_reactor(r->net, net_shard_of(r->net, &it->key.id, it->key.partition)),
-                       it->pins, 0, 0);
+                       it->pins, 0);
 }
 
 struct share_job *share_job_new(struct req *r, void (*answer)(struct share_job *j))

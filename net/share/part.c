@@ -349,7 +349,7 @@ static void step(struct ready *w)
     if (!list_empty(&p->links) || !at_rest(p))
         return;
     if (p->fetch.watch_key)
-        net_settle(n, p->shard_reactor, NULL, p->watch.key, 0);
+        net_settle(n, p->shard_reactor, NULL, p->watch.key);
     net_watch_remove(n, &p->watch);
     share_part_free(p);
     share_group_collect(g);

@@ -120,7 +120,6 @@ static void rig_read(struct rig_shard *s, struct shard_fetch *f, struct shard_fe
     p->pieces = piece;
     p->pieces_n = 1;
     p->bytes = (uint32_t)n;
-    p->next_offset = p->fetch_offset + (int64_t)(n / x->batch_bytes);
     f->total += (uint32_t)n;
     *left -= SL_MIN(*left, (uint32_t)n);
 }
@@ -171,16 +170,15 @@ static void rig_fetch(struct rig_shard *s, struct shard_fetch *f)
 {
     s->fetches++;
     bool good = rig_fetch_read(s, f);
-    f->again = s->busy && good && f->watch_key && f->prompt && f->total;
+    f->watched = f->watch_key && good && f->total < f->watch_bytes;
+    f->not_before = f->total ? s->not_before : 0;
     if (!f->watch_key)
         return;
     struct rig_watch *w = rig_watch_of(s, f->watch_key);
     *w = (struct rig_watch){.key = f->watch_key, .need = f->watch_bytes - (int64_t)f->total, .f = *f};
-    w->alive = f->again || (good && f->total < f->watch_bytes);
+    w->alive = f->watched;
     SL_ASSERT(f->n <= RIG_PARTS);
     memcpy(w->parts, f->parts, f->n * sizeof(f->parts[0]));
-    for (uint32_t i = 0; f->again && i < f->n; i++)
-        w->parts[i].fetch_offset = f->parts[i].next_offset;
 }
 
 static void rig_acked(struct rig_shard *s)
@@ -298,7 +296,6 @@ static void rig_shard_msg(struct service *svc, uint32_t from, const struct spsc_
             s->unwatches++;
             rig_watch_of(s, m->u[1])->alive = false;
         }
-        s->read += m->u[3] != 0;
         return;
     case SHARD_FIRED_ACK:
         rig_acked(s);
@@ -328,13 +325,9 @@ void rig_fire(struct rig_shard *s, int64_t bytes)
         struct rig_watch *w = &s->watches[i];
         if (!w->alive || (w->need -= bytes) > 0)
             continue;
-        w->alive = w->f.push && s->goes_on;
-        struct shard_fired_key *k = &s->fired_keys[s->fired.n++];
-        *k = (struct shard_fired_key){
-            .key = w->key, .answer = w->f.push ? rig_push(s, w) : NULL, .again = w->alive};
-        w->need = w->f.watch_bytes;
-        for (uint32_t p = 0; w->alive && p < w->f.n; p++)
-            w->parts[p].fetch_offset = k->answer->parts[p].next_offset;
+        w->alive = false;
+        s->fired_keys[s->fired.n++] =
+            (struct shard_fired_key){.key = w->key, .answer = w->f.push ? rig_push(s, w) : NULL};
     }
     if (!s->fired.n)
         return;
@@ -559,7 +552,7 @@ void rig_quiet(struct rig *t)
         fetch_keep_free(&t->conns[i], true);
     rig_turns(t);
     SL_ASSERT(rig_pins(t) == 0 && rig_watches(t) == 0 && !t->n.calls && !t->n.calls_n && !t->n.watches &&
-              !t->n.kept_bytes && !t->n.held_bytes);
+              !t->n.kept_bytes);
 }
 
 void rig_free(struct rig *t)

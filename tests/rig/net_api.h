@@ -46,9 +46,8 @@ struct rig_shard {
     struct rig *rig;
     uint32_t index;
     struct rig_watch watches[64];
-    uint32_t pins, fetches, pushes, unwatches, read; // read: answers that it was told of
-    bool goes_on;                                    // watches wait on behind what they brought
-    bool busy;                                       // and behind the replies to prompt readers
+    uint32_t pins, fetches, pushes, unwatches;
+    uint64_t not_before; // for replies with records
     struct shard_fired_key fired_keys[64];
     struct shard_fired fired;
     bool fired_out;

@@ -117,7 +117,6 @@ static void t_fired(struct broker *b, struct shard_fired *f)
     b->fired += f->n;
     b->fired_key = f->keys[f->n - 1].key;
     b->pushed_n = b->pushed_bytes = 0;
-    b->again = f->keys[f->n - 1].again;
     if (!answer)
         return;
     assert_true(answer->n <= T_PARTS);
@@ -504,11 +503,11 @@ int16_t t_produce(struct broker *b, int topic, int32_t part, const struct t_spec
     return error;
 }
 
-void t_settle(struct broker *b, struct shard_pins *pins, uint64_t key, uint64_t read)
+void t_settle(struct broker *b, struct shard_pins *pins, uint64_t key)
 {
     struct t_call behind = {0}; // its reply shows that the notice was handled
     struct shard_describe nothing = {.owner = &behind};
-    shard_settle(reactor_request(b->r, 0, SHARD_SETTLE, SVC_NET), pins, key, read);
+    shard_settle(reactor_request(b->r, 0, SHARD_SETTLE, SVC_NET), pins, key);
     t_send(b, SHARD_DESCRIBE, &nothing, &behind);
     while (!behind.done)
         fiber_yield();
@@ -572,7 +571,7 @@ uint8_t *t_fetch(struct broker *b, int topic, int32_t part, int64_t offset, uint
     }
     assert_int_equal(n, fp->bytes);
     if (f.pins) {
-        shard_settle(reactor_send(b->r, 0, SHARD_SETTLE), f.pins, 0, 0);
+        shard_settle(reactor_send(b->r, 0, SHARD_SETTLE), f.pins, 0);
     }
     return out;
 }

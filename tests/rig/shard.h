@@ -97,7 +97,7 @@ struct broker {
     struct shard_fetch_part pushed[T_PARTS]; // the last notice's answer
     uint32_t pushed_n, pushed_bytes;
     struct shard_pins *pushed_pins; // taken if take_pins
-    bool take_pins, again;
+    bool take_pins;
     void (*fn)(struct broker *b);
     bool finished;
 };
@@ -174,7 +174,7 @@ void t_claim(struct broker *b, const struct t_append *x);
 // Waits for the answer, notes what it claims, frees the batch.
 int16_t t_append_end(struct broker *b, struct t_append *x);
 int16_t t_produce(struct broker *b, int topic, int32_t part, const struct t_spec *s, int64_t *offset);
-void t_settle(struct broker *b, struct shard_pins *pins, uint64_t key, uint64_t read);
+void t_settle(struct broker *b, struct shard_pins *pins, uint64_t key);
 // Leaves a watch that pushes on parts 0 to n - 1 of a topic, from `offsets`. Nothing may be there yet.
 void t_watch(struct broker *b, int topic, int32_t n, const int64_t *offsets, uint64_t key, bool committed);
 void t_until_fired(struct broker *b, uint32_t n);

@@ -49,6 +49,7 @@
 
 #include "engine/base/log.h"
 #include "tests/sim/alarms.h"
+#include "tests/sim/fetch_ends.h"
 #include "tests/sim/canaries.h"
 #include "tests/sim/cluster/latency/latency.h"
 #include "tests/sim/cluster/latency/maintenance.h"
@@ -124,6 +125,7 @@ static void child(const struct options *o, uint64_t seed, struct totals *sum)
                     .sum = sum};
     speed_begin_seed(o->tests_speed || (seed <= SPEED_FIXED_SEEDS && !o->salt));
     script_start(&r);
+    fetch_ends_watch(&r);
     if (o->quorum)
         story_quorum(&r);
     else if (o->script)

@@ -79,7 +79,7 @@ uint8_t *readers_fetch(struct traffic *t, struct mpart *p, int64_t offset, uint3
     traffic_ask(t, r, to, SHARD_FETCH, &f, &c);
     uint8_t *b = answer_bytes(t, p, part, committed, n);
     if (f.pins)
-        shard_settle(reactor_request(r, to, SHARD_SETTLE, SVC_NET), f.pins, 0, 0);
+        shard_settle(reactor_request(r, to, SHARD_SETTLE, SVC_NET), f.pins, 0);
     return b;
 }
 static void check_range(struct traffic *t, struct mpart *p, int64_t offset, int64_t known,
@@ -92,10 +92,10 @@ static void check_range(struct traffic *t, struct mpart *p, int64_t offset, int6
 }
 
 // As a connection does: what a watch brought goes back, or a watch is dropped.
-static void settle(uint32_t to, struct shard_pins *pins, uint64_t unwatch, uint64_t read)
+static void settle(uint32_t to, struct shard_pins *pins, uint64_t unwatch)
 {
     struct reactor *r = fiber_reactor(fiber_current());
-    shard_settle(reactor_request(r, to, SHARD_SETTLE, SVC_NET), pins, unwatch, read);
+    shard_settle(reactor_request(r, to, SHARD_SETTLE, SVC_NET), pins, unwatch);
 }
 
 // Before the question is sent: what its watch brings before the reader is there to wait for it is known to be missed.
@@ -118,11 +118,11 @@ static bool watch_wait(struct traffic *t, uint32_t to, struct watcher *w)
 {
     struct reactor *r = fiber_reactor(fiber_current());
     uint64_t until = reactor_now(r) + 1000 * run_skewed(run_of(t), 100, 20000);
-    w->early = w->fired = w->pushed = w->again = false;
+    w->early = w->fired = w->pushed = false;
     while (!w->fired && !w->missed && reactor_now(r) < until && traffic_going(t))
         fiber_sleep(100000);
     if (!w->fired)
-        settle(to, NULL, w->key, 0);
+        settle(to, NULL, w->key);
     return w->fired;
 }
 
@@ -160,21 +160,14 @@ static void read_pushed(struct traffic *t, const struct reading *x, struct watch
     uint8_t *b = answer_bytes(t, x->p, &w->part, x->committed, &n);
     read_check(t, x, &w->part, b, n);
     free(b);
-    if (w->again && n >= 0 && !t->l->over && w->part.next_offset != *x->tail)
-        run_fail(run_of(t), "a watch goes on at offset %lld behind an answer that ends at %lld",
-                 (long long)w->part.next_offset, (long long)*x->tail);
 }
 
-// What a watch brings, and what it brings behind that while it goes on.
 static void read_watched(struct traffic *t, const struct reading *x, uint32_t to, struct watcher *w)
 {
-    bool ends = false;
-    while (!ends && watch_wait(t, to, w) && w->pushed) {
-        w->early = true; // for what comes behind it
-        read_pushed(t, x, w);
-        ends = !w->again || t->l->over || run_chance(run_of(t), 1, 4);
-        settle(to, w->pins, ends && w->again ? w->key : 0, ends ? 0 : w->key);
-    }
+    if (!watch_wait(t, to, w) || !w->pushed)
+        return;
+    read_pushed(t, x, w);
+    settle(to, w->pins, 0);
 }
 
 void readers_once(struct traffic *t, int64_t *tail, struct mpart **last)
@@ -207,22 +200,17 @@ void readers_once(struct traffic *t, int64_t *tail, struct mpart **last)
 
 // A notice with an answer that its reader still waits for: it takes the answer's pins. Every answer that is pushed says
 // something: records, or an error.
-static void pushed_came(struct traffic *t, struct watcher *w, struct shard_fetch *answer, bool again)
+static void pushed_came(struct traffic *t, struct watcher *w, struct shard_fetch *answer)
 {
     const struct shard_fetch_part *part = &answer->parts[0];
     if (answer->n != 1 || (!part->error && !part->bytes) || answer->total != part->bytes)
         run_fail(run_of(t), "a watch brought an answer with %u parts, error %d, %u bytes of %u", answer->n,
                  part->error, part->bytes, answer->total);
-    if (w->fired && !w->again)
+    if (w->fired)
         run_fail(run_of(t), "a watch fired twice");
-    if (w->fired) { // it is still to be woken for the first: this one is not taken
-        w->missed = true;
-        return;
-    }
     w->part = *part;
     w->pins = answer->pins;
     w->pushed = true;
-    w->again = again;
     answer->pins = NULL;
 }
 
@@ -234,7 +222,7 @@ void readers_fired(struct traffic *t, struct reactor *r, uint32_t from, struct s
                 w->missed = true;
             } else if (w->key == fd->keys[k].key) {
                 if (fd->keys[k].answer)
-                    pushed_came(t, w, fd->keys[k].answer, fd->keys[k].again);
+                    pushed_came(t, w, fd->keys[k].answer);
                 w->fired = true;
                 fiber_wake(w->f);
             }

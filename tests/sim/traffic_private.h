@@ -33,7 +33,7 @@ struct watcher {
     uint64_t key;
     struct fiber *f;
     bool early; // it does not wait yet: what comes is missed
-    bool missed, fired, pushed, again;
+    bool missed, fired, pushed;
     struct shard_fetch_part part; // pushed: the answer, and its pins
     struct shard_pins *pins;
     struct watcher *next;

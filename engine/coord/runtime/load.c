@@ -251,7 +251,7 @@ void load_slice_came(struct crt_part *p)
     if (wanted && !fp->error)
         slice_copy(p);
     if (p->fetch.pins)
-        shard_settle(reactor_send(rt->r, p->to, SHARD_SETTLE), p->fetch.pins, 0, 0);
+        shard_settle(reactor_send(rt->r, p->to, SHARD_SETTLE), p->fetch.pins, 0);
     if (!wanted)
         return;
     if (fp->error == KERR_OFFSET_OUT_OF_RANGE && fp->log_start > p->load_at) {

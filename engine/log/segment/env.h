@@ -107,6 +107,8 @@ struct log_env {
     struct producer_budget *producers; // of the whole broker; NULL: there is no limit
     // A segment of the log needs a check (segment_suspect). It does not suspend. NULL during recovery.
     void (*suspected)(struct log_home *log);
+    // The log start has moved in a log with open transactions, and perhaps its last stable offset. It does not suspend. May be NULL.
+    void (*stable_moved)(struct log_home *log);
     struct direct_env direct;
     struct defer_env defer;
     struct reuse_env reuse;

@@ -1,5 +1,7 @@
 """Consumers that keep fetching many partitions, most of them idle."""
 
+import statistics
+
 from lib import batch, coordinators, wire
 from lib.results import check, same
 from lib.spec import Apis, Caller
@@ -60,7 +62,7 @@ def idle_topics_count(ctx, broker):
 
 
 def visits(ctx, broker, partitions):
-    """The cheapest record counts, because a pass over all partitions comes every few seconds."""
+    """The median counts, because a pass over all partitions comes every few seconds."""
     def visited():
         return sum(coordinators.metric(broker, f'sluice_fetch_partition_visits_total{{thread="{t}"}}') for t in ("network", "storage"))
 
@@ -75,7 +77,7 @@ def visits(ctx, broker, partitions):
             same([partition], consumer.fetch(50000), "partitions with records")
             costs.append(visited() - before)
     consumer.caller.close()
-    check(0 < min(costs) <= 12, f"visits for each record: {costs}")
+    check(0 < statistics.median(costs) <= 12, f"visits for each record: {costs}")
 
 
 def run(ctx):

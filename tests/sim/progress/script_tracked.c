@@ -180,7 +180,7 @@ static void sleeper_round(struct crowd_client *c)
     fiber_sleep(500 * MS);
     (void)fetch(x, 50);
     (void)fetch(x, 50);
-    write_one(c, 13); // is pushed, and used
+    write_one(c, 13);
     (void)fetch(x, 50);
     fiber_sleep(3100 * MS);
     (void)fetch(x, 0);
@@ -202,13 +202,14 @@ static bool has_unread(const struct consumer *x, uint32_t partition)
     return !at->paused && at->offset < (x->request.isolation_level ? at->last_stable : at->high_watermark);
 }
 
-// A fetch that does not wait knows of all that was acknowledged before it, and has records if there are any.
-static void check_current(struct consumer *x)
+// A fetch knows of all that was acknowledged before it. One that does not wait has records if there are any.
+static void check_current(struct consumer *x, int32_t wait_ms)
 {
     int64_t *acked = memcpy(crowd_alloc(x->client, sizeof(scene.acked)), scene.acked, sizeof(scene.acked));
-    int32_t bytes = fetch(x, 0);
+    int32_t bytes = fetch(x, wait_ms);
     for (uint32_t i = 0; i < x->partitions; i++)
-        if ((!x->at[i].paused && x->at[i].high_watermark < acked[i]) || (!bytes && has_unread(x, i)))
+        if ((!x->at[i].paused && x->at[i].high_watermark < acked[i]) ||
+            (!wait_ms && !bytes && has_unread(x, i)))
             run_fail(x->client->crowd->r, "%s misses records of partition %u", x->client->name, i);
 }
 
@@ -257,7 +258,7 @@ static void change_something(struct consumer *x)
     else if (what < 17)
         check_turns(x);
     else if (what < 20)
-        fiber_sleep(300 * MS); // longer than a pushed response is held
+        fiber_sleep(300 * MS);
     else if (what < 60)
         fiber_sleep(draw(c, 20) * MS);
     else if (what < 70) // it discards the last response
@@ -272,11 +273,11 @@ static void consumer_round(struct crowd_client *c)
         change_something(x);
         uint32_t how = draw(c, 8);
         if (how == 0)
-            check_current(x);
+            check_current(x, 0);
         else if (how == 1)
             check_minimum(x);
         else
-            (void)fetch(x, how == 2 ? 1 + (int32_t)draw(c, 10) : FOREVER_MS);
+            check_current(x, how == 2 ? 1 + (int32_t)draw(c, 10) : FOREVER_MS);
     }
     scene.consumers--;
 }
@@ -289,11 +290,10 @@ static void writer_round(struct crowd_client *c)
     }
 }
 
-void script_tracked_consumers(struct progress *p)
+static void play_consumers(struct progress *p, uint32_t partitions)
 {
     static const struct crowd_role consumer = {.name = "consumer", .round = consumer_round};
     static const struct crowd_role writer = {.name = "writer", .round = writer_round};
-    uint32_t partitions = 30 + (uint32_t)(sl_hash_u64(p->r->seed) % 50);
     struct crowd *c = begin(p, (struct progress_setup){.cluster = p->r->seed % 4 == 0}, partitions);
     crowd_fill(c, "t", 1, 5000);
     for (uint32_t i = 0; i < partitions; i++)
@@ -307,4 +307,14 @@ void script_tracked_consumers(struct progress *p)
     crowd_add(c, (struct crowd_clients){&writer, "t", .count = 2});
     crowd_add(c, (struct crowd_clients){&crowd_transactor, "t", .count = 2, .rounds = 30});
     crowd_wait(c);
+}
+
+void script_tracked_consumers(struct progress *p)
+{
+    play_consumers(p, 30 + (uint32_t)(sl_hash_u64(p->r->seed) % 50));
+}
+
+void script_untracked_consumers(struct progress *p)
+{
+    play_consumers(p, 6);
 }

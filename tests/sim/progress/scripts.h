@@ -42,6 +42,7 @@ void script_dead_letters_memory(struct progress *p);
 void script_tracked_visits(struct progress *p);
 void script_tracked_full_pass(struct progress *p);
 void script_tracked_consumers(struct progress *p);
+void script_untracked_consumers(struct progress *p);
 
 // Unsent responses
 void script_paused_on_disk(struct progress *p);

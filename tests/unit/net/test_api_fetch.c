@@ -105,8 +105,8 @@ static void test_deadline(void **state)
     rig_free(t);
 }
 
-// ---- what is left for the next fetch -------------------------------------------------------------------------------------
-// A shard that had nothing is asked once; what it pushes is the answer.
+// ---- one request after another ---------------------------------------------------------------------------------------------
+// Each request asks each shard once; what one pushes completes the response.
 static void test_asked_once(void **state)
 {
     struct rig *t = rig_new();
@@ -133,20 +133,12 @@ static void test_asked_once(void **state)
     }
     assert_int_equal(at->fetches, 5);
     assert_int_equal(at->pushes, 5);
-    assert_int_equal(other->fetches, 1);
-    // At the deadline it is asked after all: the answer to an earlier request is not one to this.
-    a.parts[0].fetch_offset = 5;
-    ask_send(t, c, &a, 12);
-    rig_pass(t, 500);
-    assert_true(rig_answered(c));
-    rig_drop(t, c);
-    assert_int_equal(at->fetches, 6);
-    assert_int_equal(other->fetches, 2);
+    assert_int_equal(other->fetches, 5);
     rig_quiet(t);
     rig_free(t);
 }
 
-// A watch that fires between two fetches brings an answer that nobody waits for yet.
+// What a watch pushes between two requests is dropped, since more may follow it.
 static void test_fires_between(void **state)
 {
     struct rig *t = rig_new();
@@ -160,65 +152,28 @@ static void test_fires_between(void **state)
     assert_true(rig_answered(c));
     rig_drop(t, c);
     assert_int_equal(rig_watches(t), 1);
-    rig_append(t, mt, 0, 3);
-    rig_turns(t);
-    assert_int_equal(rig_pins(t), 1);
-    uint32_t fetches = t->shards[shard_at(t, mt, 0)].fetches;
+    for (int i = 0; i < 2; i++) {
+        rig_append(t, mt, 0, 1);
+        rig_turns(t);
+        assert_int_equal(rig_pins(t), 0);
+    }
     ask_send(t, c, &a, 12);
-    assert_int_equal(t->shards[shard_at(t, mt, 0)].fetches, fetches);
-    assert_int_equal(peek(t, c, 12).responses[0].partitions[0].records.n, 300);
+    struct kp_fetch_response m = peek(t, c, 12);
+    assert_int_equal(m.responses[0].partitions[0].records.n, 200);
+    assert_int_equal(m.responses[0].partitions[0].high_watermark, 2);
     rig_drop(t, c);
     rig_quiet(t);
     rig_free(t);
 }
 
-// At the tail: the watch waits on behind each answer, and its shard is not asked again.
-static void test_goes_on(void **state)
-{
-    struct rig *t = rig_new();
-    struct meta_topic *mt = rig_topic(t, "a", 8);
-    struct conn *c = &t->conns[0];
-    struct rig_shard *at = &t->shards[shard_at(t, mt, 0)];
-    struct ask a;
-    at->goes_on = true;
-    ask_init(&a, mt);
-    for (int32_t i = 0; i < 8; i++)
-        ask_part(&a, i, 0);
-    for (int64_t round = 0; round < 10; round++) {
-        a.parts[0].fetch_offset = round;
-        if (round % 3 != 1) // else it comes before it is asked for, and is held
-            ask_send(t, c, &a, 13);
-        assert_false(rig_answered(c));
-        rig_append(t, mt, 0, 1);
-        rig_turns(t);
-        if (round % 3 == 1) {
-            assert_int_equal(rig_pins(t), 1);
-            ask_send(t, c, &a, 13);
-        }
-        struct kp_fetch_response m = peek(t, c, 13);
-        assert_int_equal(m.responses[0].partitions_n, 8);
-        for (int32_t i = 0; i < 8; i++)
-            assert_int_equal(m.responses[0].partitions[i].records.n, i ? 0 : 100);
-        assert_int_equal(m.responses[0].partitions[0].high_watermark, round + 1);
-        rig_drop(t, c);
-        assert_int_equal(rig_pins(t), 0);
-    }
-    assert_int_equal(at->fetches, 1);
-    assert_int_equal(at->pushes, 10);
-    assert_int_equal(at->read, 10);
-    rig_quiet(t);
-    rig_free(t);
-}
-
-// A session moves a partition with records to its end, and librdkafka rotates its requests. Neither has the shards asked again.
-static void test_goes_on_in_any_order(void **state)
+// A session moves a partition with records to its end, and librdkafka rotates its requests.
+static void test_in_any_order(void **state)
 {
     for (int session = 0; session < 2; session++) {
         struct rig *t = rig_new();
         struct meta_topic *mt = rig_topic(t, "a", 8);
         struct conn *c = &t->conns[0];
         int64_t at[8] = {0};
-        t->shards[0].goes_on = t->shards[1].goes_on = true;
         for (int32_t round = 0, id = 0; round < 50; round++) {
             struct ask a;
             int32_t lucky = (int32_t)sl_rand_below(&t->rand, 8), bytes = 0;
@@ -246,89 +201,46 @@ static void test_goes_on_in_any_order(void **state)
             id = m.session_id;
             rig_drop(t, c);
         }
-        assert_int_equal(t->shards[0].fetches + t->shards[1].fetches, 2);
         rig_quiet(t);
         rig_free(t);
     }
 }
 
-// A reader that always finds a record joins those who wait, if it comes back at once and the shard is busy.
-static void test_goes_on_behind_a_reply(void **state)
+// A busy shard delays the next request, but not beyond its deadline, not one with a minimum, and not past the connection's end.
+static void test_delayed(void **state)
 {
-    for (uint64_t away_ms = 0; away_ms <= 2; away_ms += 2) {
-        struct rig *t = rig_new();
-        struct meta_topic *mt = rig_topic(t, "a", 1);
-        struct conn *c = &t->conns[0];
-        struct rig_shard *at = &t->shards[shard_at(t, mt, 0)];
-        at->goes_on = at->busy = true;
-        for (int64_t round = 0; round < 10; round++) {
-            struct ask a;
-            ask_init(&a, mt);
-            ask_part(&a, 0, round);
-            rig_append(t, mt, 0, 1);
-            rig_pass(t, away_ms);
-            ask_send(t, c, &a, 13);
-            assert_int_equal(peek(t, c, 13).responses[0].partitions[0].records.n, 100);
-            rig_drop(t, c);
-        }
-        assert_int_equal(at->fetches, away_ms ? 10 : 2);
-        assert_int_equal(at->read, away_ms ? 0 : 9);
-        rig_quiet(t);
-        rig_free(t);
-    }
-}
-
-// An answer that came too early: nobody comes for it, another question is asked, one that must not wait, the connection ends;
-// or a second one follows.
-static void test_held(void **state)
-{
-    for (int what = 0; what < 5; what++) {
+    enum { DELAYED, SHORT_WAIT, NO_WAIT, MINIMUM, HALF_CLOSED, CLOSED, CASES };
+    static const uint64_t delay_ms[CASES] = {[DELAYED] = 5, [SHORT_WAIT] = 2};
+    for (int what = 0; what < CASES; what++) {
         struct rig *t = rig_new();
         struct meta_topic *mt = rig_topic(t, "a", 1);
         struct conn *c = &t->conns[0];
         struct rig_shard *at = &t->shards[shard_at(t, mt, 0)];
         struct ask a;
-        at->goes_on = true;
         ask_init(&a, mt);
         ask_part(&a, 0, 0);
-        ask_send(t, c, &a, 12);
         rig_append(t, mt, 0, 1);
-        rig_turns(t);
+        at->not_before = t->now + 5000000;
+        ask_send(t, c, &a, 13);
+        assert_true(rig_answered(c));
         rig_drop(t, c);
-        assert_int_equal(rig_pins(t), 0);
-        rig_append(t, mt, 0, 2);
+        a.m.max_wait_ms = what == SHORT_WAIT ? 2 : what == NO_WAIT ? 0 : 500;
+        a.m.min_bytes = what == MINIMUM ? 2 : 1;
+        ask_send(t, c, &a, 13);
+        c->eof = what == HALF_CLOSED;
+        if (what == HALF_CLOSED)
+            c->on_close(c);
+        if (what == CLOSED)
+            conn_close(c, NULL);
         rig_turns(t);
-        assert_int_equal(rig_pins(t), 1);
-        assert_int_equal(t->n.held_bytes, 200);
-        a.parts[0].fetch_offset = 1;
-        if (what == 0) {
-            rig_pass(t, 200);
-            assert_int_equal(rig_pins(t), 0);
-        } else if (what == 1) {
-            a.parts[0].fetch_offset = 0;
-        } else if (what == 2) {
-            a.m.max_wait_ms = 0;
-        } else if (what == 3) {
-            fetch_keep_free(c, true);
-            rig_turns(t);
-            assert_int_equal(rig_pins(t), 0);
-        } else {
-            rig_append(t, mt, 0, 1);
-            rig_turns(t);
-            assert_int_equal(rig_pins(t), 1); // the first of them
+        for (uint64_t ms = 0; ms < delay_ms[what]; ms++) {
+            assert_int_equal(at->fetches, 1);
+            rig_pass(t, 1);
         }
-        ask_send(t, c, &a, 12);
-        struct kp_fetch_response m = peek(t, c, 12);
-        assert_int_equal(m.responses[0].partitions[0].records.n, what == 1 ? 300 : 200);
-        assert_int_equal(at->fetches, what == 4 ? 1 : 2);
+        assert_int_equal(rig_answered(c), what != CLOSED);
+        rig_pass(t, 10);
+        assert_int_equal(at->fetches, what == CLOSED ? 1 : 2);
         rig_drop(t, c);
-        if (what == 4) {
-            a.parts[0].fetch_offset = 3;
-            ask_send(t, c, &a, 12);
-            assert_int_equal(peek(t, c, 12).responses[0].partitions[0].records.n, 100);
-            assert_int_equal(at->fetches, 2);
-            rig_drop(t, c);
-        }
         rig_quiet(t);
         rig_free(t);
     }
@@ -444,7 +356,6 @@ static void test_closing_pushed(void **state)
     struct meta_topic *mt = rig_topic(t, "a", 1);
     struct conn *c = &t->conns[0];
     struct ask a;
-    t->shards[shard_at(t, mt, 0)].goes_on = true;
     ask_init(&a, mt);
     ask_part(&a, 0, 0);
     ask_send(t, c, &a, 12);
@@ -570,6 +481,35 @@ static void test_min_bytes_over_shards(void **state)
     rig_turns(t);
     assert_true(rig_answered(c));
     rig_drop(t, c);
+    rig_quiet(t);
+    rig_free(t);
+}
+
+// The bytes of one response do not count for the next one's minimum.
+static void test_min_bytes_again(void **state)
+{
+    struct rig *t = rig_new();
+    struct meta_topic *mt = rig_topic(t, "a", 8);
+    struct conn *c = &t->conns[0];
+    int32_t p[2];
+    struct ask a;
+    two_parts(t, mt, &p[0], &p[1]);
+    ask_init(&a, mt);
+    ask_part(&a, p[0], 0);
+    ask_part(&a, p[1], 0);
+    a.m.min_bytes = 1000;
+    for (int response = 0; response < 5; response++) {
+        ask_send(t, c, &a, 12);
+        for (int record = 0; record < 10; record++) {
+            uint32_t i = (uint32_t)sl_rand_below(&t->rand, 2);
+            assert_false(rig_answered(c));
+            rig_append(t, mt, p[i], 1);
+            rig_turns(t);
+            a.parts[i].fetch_offset++;
+        }
+        assert_true(rig_answered(c));
+        rig_drop(t, c);
+    }
     rig_quiet(t);
     rig_free(t);
 }
@@ -938,10 +878,8 @@ int main(void)
         cmocka_unit_test(test_deadline),
         cmocka_unit_test(test_asked_once),
         cmocka_unit_test(test_fires_between),
-        cmocka_unit_test(test_goes_on),
-        cmocka_unit_test(test_goes_on_in_any_order),
-        cmocka_unit_test(test_goes_on_behind_a_reply),
-        cmocka_unit_test(test_held),
+        cmocka_unit_test(test_in_any_order),
+        cmocka_unit_test(test_delayed),
         cmocka_unit_test(test_older_answer),
         cmocka_unit_test(test_state_while_waiting),
         cmocka_unit_test(test_no_wait),
@@ -951,6 +889,7 @@ int main(void)
         cmocka_unit_test(test_order_is_the_requests),
         cmocka_unit_test(test_first_batch_whole),
         cmocka_unit_test(test_min_bytes_over_shards),
+        cmocka_unit_test(test_min_bytes_again),
         cmocka_unit_test(test_error_answers_at_once),
         cmocka_unit_test(test_unknown_topics),
         cmocka_unit_test(test_unknown_last),

@@ -94,7 +94,7 @@ static int64_t fetch(struct broker *b, int64_t from, uint32_t max, uint8_t *seen
         qsort(x.named, x.n, sizeof(x.named[0]), by_first);
     }
     if (f.pins) {
-        shard_settle(reactor_send(b->r, 0, SHARD_SETTLE), f.pins, 0, 0);
+        shard_settle(reactor_send(b->r, 0, SHARD_SETTLE), f.pins, 0);
     }
     *stable = fp.last_stable;
     int64_t next = read_answer(&x, bytes, n, from, seen);

@@ -1,30 +1,35 @@
-// How many responses consumers at the tail get, and how long those wait (engine/shard/watch.c); which appends wake a shard.
+// How many responses consumers at the tail get, and how long those wait (engine/shard/fetch.c); which appends wake a shard.
 #include "tests/rig/shard.h"
 
 enum { MS = 1000 * 1000, READERS = 20, APPENDS = 1000, STEP_NS = MS / 5 };
 
 static struct {
-    uint32_t responses;
-    int64_t next[READERS + 1]; // by key
+    uint32_t responses, delays, readers;
+    int64_t next[READERS + 2];              // by key
+    struct shard_fetch pushed[READERS + 2]; // the same; without a total: nothing was
     uint64_t appended_at[APPENDS], longest_wait;
+    struct fiber_cond changed;
+    struct broker *b;
 } seen;
 
-// Readers that take each response at once.
+static void take(uint64_t key, const struct shard_fetch *f)
+{
+    uint64_t appended_at = seen.appended_at[seen.next[key]];
+    assert_int_equal(f->parts[0].fetch_offset, seen.next[key]);
+    seen.next[key] = f->parts[0].high_watermark;
+    seen.responses++;
+    seen.delays += f->not_before != 0;
+    if (appended_at)
+        seen.longest_wait = SL_MAX(seen.longest_wait, reactor_now(seen.b->r) - appended_at);
+}
+
 static void on_message(struct service *svc, uint32_t from, const struct spsc_msg *m)
 {
-    struct broker *b = SL_CONTAINER_OF(svc, struct broker, net);
     const struct shard_fired *f = (struct shard_fired *)(uintptr_t)m->u[0];
     for (uint32_t i = 0; m->op == SHARD_FIRED && i < f->n; i++) {
-        const struct shard_fired_key *k = &f->keys[i];
-        const struct shard_fetch_part *p = &k->answer->parts[0];
-        assert_true(k->again);
-        assert_int_equal(p->fetch_offset, seen.next[k->key]);
-        seen.next[k->key] = p->next_offset;
-        seen.responses++;
-        if (seen.appended_at[p->fetch_offset])
-            seen.longest_wait =
-                SL_MAX(seen.longest_wait, reactor_now(b->r) - seen.appended_at[p->fetch_offset]);
-        shard_settle(reactor_send(b->r, from, SHARD_SETTLE), NULL, 0, k->key);
+        take(f->keys[i].key, f->keys[i].answer);
+        seen.pushed[f->keys[i].key] = *f->keys[i].answer;
+        fiber_cond_broadcast(&seen.changed);
     }
     t_message(svc, from, m);
 }
@@ -39,16 +44,17 @@ static const struct load {
         {MS, 1, APPENDS, 100, STEP_NS, false},      // a low rate
         {MS, READERS, 10, 100, STEP_NS, false},     // a burst
         {MS, READERS, 100, 100, MS * 5 / 4, false}, // a high rate, but not for any one reader
-        {MS, READERS, 30, WATCH_SMALL_BYTES, STEP_NS, false},
+        {MS, READERS, 30, FETCH_SMALL_BYTES, STEP_NS, false},
 },
   *load;
 
-// Whether a fetch that finds the last records leaves a watch behind them.
-static bool fetch_goes_on(struct broker *b, bool prompt, int32_t max_bytes)
+// One request and its response. Returns when the next one may begin.
+static uint64_t fetch(uint64_t key, int32_t max_bytes)
 {
+    struct broker *b = seen.b;
     struct t_call call;
     struct shard_fetch_part p = {.topic_id = b->topics[0].id,
-                                 .fetch_offset = load->appends - 2,
+                                 .fetch_offset = seen.next[key],
                                  .max_bytes = max_bytes,
                                  .current_leader_epoch = -1,
                                  .last_fetched_epoch = -1};
@@ -56,16 +62,31 @@ static bool fetch_goes_on(struct broker *b, bool prompt, int32_t max_bytes)
                             .n = 1,
                             .max_bytes = 1 << 20,
                             .min_one = true,
-                            .watch_key = READERS + 1,
+                            .watch_key = key,
                             .watch_bytes = 1,
                             .push = true,
-                            .prompt = prompt,
                             .owner = &call};
+    seen.pushed[key].total = 0;
     t_ask(b, SHARD_FETCH, &f, &call);
-    assert_true(f.total > 0 && (!f.again || p.next_offset == load->appends));
-    assert_int_equal(b->s->row->watches_n, load->readers + f.again);
-    t_settle(b, f.pins, f.watch_key, 0);
-    return f.again;
+    if (f.watched) {
+        FIBER_AWAIT(&seen.changed, UINT64_MAX, seen.pushed[key].total);
+        return seen.pushed[key].not_before;
+    }
+    if (max_bytes > 1)
+        take(key, &f);
+    shard_settle(reactor_send(b->r, 0, SHARD_SETTLE), f.pins, 0);
+    return f.not_before;
+}
+
+// It comes back as soon as the net service would let it.
+static void reader(void *arg)
+{
+    uint64_t key = ++seen.readers;
+    while (seen.next[key] < load->appends) {
+        uint64_t not_before = fetch(key, 1 << 20), now = reactor_now(seen.b->r);
+        if (not_before > now)
+            fiber_sleep(not_before - now);
+    }
 }
 
 static void run_load(struct broker *b)
@@ -74,8 +95,8 @@ static void run_load(struct broker *b)
     c.write_caching = true; // so that the disk does not group the records
     assert_int_equal(t_open(b, 0, "tail", T_PARTS, &c), 0);
     fiber_sleep(T_SECOND);
-    for (uint64_t key = 1; key <= load->readers; key++)
-        t_watch(b, 0, T_PARTS, (int64_t[T_PARTS]){0}, key, false);
+    for (uint32_t i = 0; i < load->readers; i++)
+        assert_non_null(fiber_spawn(b->r, reader, NULL, 256 << 10));
     for (uint32_t i = 0; i < load->appends; i++) {
         fiber_sleep(load->step_ns);
         assert_int_equal(
@@ -83,17 +104,13 @@ static void run_load(struct broker *b)
             0);
         seen.appended_at[i] = reactor_now(b->r);
     }
-    if (load->coalesced) {
-        assert_true(fetch_goes_on(b, true, 1 << 20));
-        assert_false(fetch_goes_on(b, false, 1 << 20));
-        assert_false(fetch_goes_on(b, true, 1));
-    }
+    assert_int_equal(fetch(READERS + 1, 1), 0); // with a backlog
     fiber_sleep(T_SECOND / 100);
-    assert_false(fetch_goes_on(b, true, 1 << 20));
     for (uint64_t key = 1; key <= load->readers; key++)
         assert_int_equal(seen.next[key], load->appends);
     uint32_t all = load->readers * load->appends;
-    assert_int_equal(metric_get(reactor_metrics(b->r), METRIC_FETCHES_COALESCED) > 0, load->coalesced);
+    assert_true(!load->coalesced || seen.delays);
+    assert_true(load->coalesced || seen.longest_wait < STEP_NS);
     assert_in_range(seen.responses, load->coalesced ? all / 6 : all, load->coalesced ? all / 3 : all);
     assert_true(!load->coalesced || seen.longest_wait <= MS + STEP_NS);
 }
@@ -103,6 +120,8 @@ static void only_frequent_small_responses_wait(void **state)
     static struct broker b;
     for (load = LOADS; load < LOADS + SL_ARRAY_LEN(LOADS); load++) {
         memset(&seen, 0, sizeof(seen));
+        fiber_cond_init(&seen.changed);
+        seen.b = &b;
         t_sim(&b, 1);
         b.cfg.max_watches = 2 * READERS;
         b.cfg.coalesce_ns = load->coalesce_ns;

@@ -226,7 +226,7 @@ static void release(struct broker *b, struct stuck *x)
 {
     if (!x->f.pins)
         return;
-    shard_settle(reactor_send(b->r, 0, SHARD_SETTLE), x->f.pins, 0, 0);
+    shard_settle(reactor_send(b->r, 0, SHARD_SETTLE), x->f.pins, 0);
 }
 
 // 5,000 answers whose bytes are never taken hold no more than the pool, each no more than its window; appends and the tail go

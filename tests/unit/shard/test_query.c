@@ -302,7 +302,7 @@ static void fetch_checks(struct broker *b)
     free(t_fetch(b, 0, 0, 0, 100000, 4712, &fp)); // enough: no watch
     assert_true(fp.bytes > 1000);
     free(t_fetch(b, 0, 0, 1, 100000, 4713, &fp));
-    t_settle(b, NULL, 4713, 0);
+    t_settle(b, NULL, 4713);
     assert_int_equal(t_produce(b, 0, 0, &s, NULL), 0);
     fiber_sleep(20 * 1000000);
     assert_int_equal(b->fired, 1);
@@ -337,7 +337,7 @@ static void ends_checks(struct broker *b, int64_t *at)
     struct t_spec s = {.records = 1, .value = 1000, .timestamp = 1};
     // Taken back; replaced; and dropped by a fetch under its key that finds enough.
     t_watch(b, 0, 3, at, 3, false);
-    t_settle(b, NULL, 3, 0);
+    t_settle(b, NULL, 3);
     t_watch(b, 0, 3, at, 4, false);
     t_watch(b, 0, 1, at, 4, false);
     assert_int_equal(t_produce(b, 0, 1, &s, NULL), 0);
@@ -375,25 +375,11 @@ static void push_checks(struct broker *b)
     assert_int_equal(b->pushed[0].bytes + b->pushed[2].bytes, 0);
     assert_int_equal(b->pushed[1].high_watermark, 1);
     assert_int_equal(b->pushed[0].high_watermark, 0);
-    // It waits on behind that, one answer ahead of its reader and no more.
-    assert_true(b->again);
-    assert_int_equal(b->pushed[1].next_offset, 1);
-    assert_int_equal(t_produce(b, 0, 1, &s, NULL), 0);
-    t_until_fired(b, 2);
-    assert_int_equal(b->pushed[1].fetch_offset, 1);
-    assert_true(b->pushed[1].bytes > 1000 && !b->again);
-    assert_int_equal(t_produce(b, 0, 1, &s, NULL), 0);
+    // It fires once.
+    for (int32_t i = 0; i < 7; i++)
+        assert_int_equal(t_produce(b, 0, i >= 3, &s, NULL), 0);
     fiber_sleep(5 * 1000000);
-    assert_int_equal(b->fired, 2);
-    at[1] = 3;
-    t_watch(b, 0, 3, at, 2, false);
-    for (uint32_t i = 0; i < 5; i++) {
-        assert_int_equal(t_produce(b, 0, i & 1, &s, NULL), 0);
-        t_until_fired(b, 3 + i);
-        assert_true(b->again);
-        assert_int_equal(b->pushed_bytes, b->pushed[i & 1].bytes);
-        t_settle(b, NULL, 0, 2);
-    }
+    assert_int_equal(b->fired, 1);
     at[0] = 3;
     at[1] = 5;
     // Pins that were taken stay until they are given back.
@@ -406,7 +392,7 @@ static void push_checks(struct broker *b)
     struct batch_info i;
     assert_int_equal(batch_parse(b->pushed[2].pieces[0].p, b->pushed[2].pieces[0].len, &i), 0);
     assert_int_equal(i.base_offset, 0);
-    t_settle(b, b->pushed_pins, 2, 0);
+    t_settle(b, b->pushed_pins, 2);
     b->take_pins = false;
     at[2] = 1;
     ends_checks(b, at);
@@ -428,7 +414,7 @@ static void push_crowd(struct broker *b)
             fiber_yield();
         assert_int_equal(b->fired, CROWD);
         for (uint64_t k = 0; k < CROWD; k++)
-            t_settle(b, NULL, 100 + 100 * round + k, 0);
+            t_settle(b, NULL, 100 + 100 * round + k);
         b->fired = 0;
     }
 }
@@ -622,7 +608,7 @@ static int64_t committed_end(struct broker *b)
         }
         free(bytes);
         if (f.pins) {
-            shard_settle(reactor_send(b->r, 0, SHARD_SETTLE), f.pins, 0, 0);
+            shard_settle(reactor_send(b->r, 0, SHARD_SETTLE), f.pins, 0);
         }
         assert_true(next <= fp.last_stable);
         if (next == fp.last_stable)

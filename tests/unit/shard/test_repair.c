@@ -433,7 +433,7 @@ static int16_t fetch_committed(struct broker *b)
         .parts = &fp, .n = 1, .max_bytes = 1, .min_one = true, .read_committed = true, .owner = &call};
     t_ask(b, SHARD_FETCH, &f, &call);
     if (f.pins)
-        t_settle(b, f.pins, 0, 0);
+        t_settle(b, f.pins, 0);
     return fp.error;
 }
 

@@ -256,7 +256,7 @@ static bool is_due_with_minimum(struct broker *b, int64_t offset)
         .parts = &fp, .n = 1, .max_bytes = 1 << 20, .min_bytes = 1 << 20, .who = follower(3), .owner = &call};
     t_ask(b, SHARD_FETCH, &f, &call);
     shard_fetch_note_sent(&fp, fp.bytes);
-    t_settle(b, f.pins, 0, 0);
+    t_settle(b, f.pins, 0);
     return shard_fetch_is_due(&f, f.total);
 }
 

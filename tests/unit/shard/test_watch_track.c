@@ -23,7 +23,7 @@ static uint64_t fetch(struct broker *b, uint64_t changed, bool waits, bool full_
                             .push = true,
                             .owner = &call};
     t_ask(b, SHARD_FETCH, &f, &call);
-    t_settle(b, f.pins, 0, 0);
+    t_settle(b, f.pins, 0);
     return changed;
 }
 
@@ -49,6 +49,8 @@ static void run_fetches(struct broker *b)
     assert_false(b->s->row->watches_n || watch_has_reader(first));
 
     produce(b, 1);
+    // Further appends do not visit a paused consumer.
+    assert_true(list_empty(&shard_find(b->s, &b->topics[0].id, 1)->watches) && !list_empty(&first->watches));
     for (int i = 0; i < 2; i++) { // as long as it has records
         assert_int_equal(fetch(b, 0, true, false), 1 << 1);
         assert_true(parts[1].bytes > 0);
@@ -70,7 +72,7 @@ static void run_fetches(struct broker *b)
     assert_int_equal(parts[2].error, KERR_OFFSET_OUT_OF_RANGE);
     assert_int_equal(fetch(b, 0, true, true), ALL);
 
-    t_settle(b, NULL, KEY, 0);
+    t_settle(b, NULL, KEY);
     fiber_sleep(T_SECOND);
     assert_true(!b->s->row->watches && !b->s->row->watches_n && list_empty(&first->watches));
 }

@@ -89,7 +89,7 @@ static inline struct shard_fetch_part fetch_as(struct broker *b, struct shard_re
     struct shard_fetch f = {.parts = &fp, .n = 1, .max_bytes = 1 << 20, .who = who, .owner = &call};
     t_ask(b, SHARD_FETCH, &f, &call);
     shard_fetch_note_sent(&fp, discards ? 0 : fp.bytes);
-    t_settle(b, f.pins, 0, 0);
+    t_settle(b, f.pins, 0);
     return fp;
 }
 
