@@ -95,7 +95,7 @@
     X(FETCH_CHANGE_UNMARKED, "S13: a change between two fetches is not noted for the next one")              \
     X(FETCH_PUSH_FORGOTTEN, "S13: records that were read ahead and discarded are not read again")            \
     X(FETCH_STAYS_PARKED, "S13: a consumer's parked partition that changes stays out of its session")        \
-    X(FETCH_SHARD_NOT_ASKED, "S13: a fetch responds with what a shard has said to an earlier request")       \
+    X(FETCH_CHANGE_UNCOUNTED, "S13: a fetch resumes a watch whose partitions have changed")                  \
     X(FETCH_NO_CURSOR, "S13: a fetch that was cut short begins at the same partition again")                 \
     X(FETCH_UNDIVIDED, "S13: every shard reads its share from disk, and the excess is dropped")              \
     X(CACHE_KEEPS_LOAN, "S13: an idle shard keeps the read cache that it has borrowed")                      \

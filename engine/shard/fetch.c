@@ -126,7 +126,7 @@ static bool is_continued(const struct fetch_run *run)
     return run->pass >= SHARD_READ_DISK;
 }
 
-// Counts a small response to a consumer. Returns its not_before.
+// Counts a small response to a consumer. Those that are delayed come back together, so that one turn serves them all.
 static uint64_t pace(struct shard *s, const struct shard_fetch *f)
 {
     struct shard_row *row = s->row;
@@ -135,7 +135,11 @@ static uint64_t pace(struct shard *s, const struct shard_fetch *f)
         return 0;
     row->paced_until = SL_MAX(row->paced_until, now - SL_MIN(now, RESPONSE_BURST * each)) + each;
     row->paced_until = SL_MIN(row->paced_until, now + s->cfg.coalesce_ns);
-    return row->paced_until <= now || f->backlog || has_backlog(f) ? 0 : row->paced_until;
+    if (row->paced_until <= now || f->backlog || has_backlog(f))
+        return 0;
+    if (row->delayed_until <= now)
+        row->delayed_until = now + s->cfg.coalesce_ns;
+    return row->delayed_until;
 }
 
 static void fetch_reply(struct fetch_run *run)
@@ -152,6 +156,9 @@ static void fetch_reply(struct fetch_run *run)
         f->backlog = has_backlog(f);
     f->watched = f->watch_key && !shard_fetch_is_due(f, f->total) && f->total < f->watch_bytes;
     f->not_before = f->watch_key && !f->watched ? pace(s, f) : 0;
+    if (run->w ||
+        (f->changes && !watch_may_resume(f))) // else a fetch without a key leaves its watch as it is
+        f->changes = NULL;
     if (!run->w && (f->watch_key || f->track_key))
         watch_replace(s, f);
     if (run->w)
@@ -411,6 +418,8 @@ static void fetch_part_done(struct fetch_run *run, struct shard_fetch_part *fp, 
     fp->pieces = rd->pieces;
     fp->pieces_n = rd->pieces_n;
     fp->bytes = rd->bytes;
+    if (run->w && !run->f->who.follower)
+        fp->next_offset = log_read_end(rd);
     part_count(run, fp);
     struct pin pin = {.pieces = rd->pieces,
                       .n = rd->pieces_n,

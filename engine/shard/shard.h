@@ -183,7 +183,7 @@ struct shard_fetch_part {
         sent; // with bytes, until released: the sender notes here how many of them its response has, for the metrics
     const struct aborted_txn *aborted; // read_committed: those among the bytes; valid until released
     uint32_t aborted_n;
-    // `fetch_offset`; with an error, behind the damage if that is known to be the cause
+    // Behind the bytes of a push, else `fetch_offset`. With an error: behind the damage, if that is known to be the cause.
     int64_t next_offset;
 };
 // Whether its answer should leave without waiting for records.
@@ -248,6 +248,9 @@ struct shard_fetch {
     uint32_t min_bytes; // with fewer its sender might wait, and so needs to know `backlog`
     bool push;
     bool watched; // out: it has left a watch that waits
+    // out: if not NULL, nothing follows the results, and a watch waits for what will. See shard_fetch_is_current
+    const uint32_t *changes;
+    uint32_t changes_seen;
     // out: with small responses at a high rate, when this reader should come back (monotonic ns); else 0
     uint64_t not_before;
     struct shard_pins *pins; // out: NULL if nothing is pinned; else to be sent back with SHARD_SETTLE
@@ -257,6 +260,12 @@ struct shard_fetch {
     void *owner;
     struct asker from;
 };
+// Whether the last results are those that the shard would give now, from each part's next_offset on, so that its watch can be resumed
+// in place of a fetch. The shard counts a change before anyone else can learn of it. The sender's thread.
+static inline bool shard_fetch_is_current(const struct shard_fetch *f)
+{
+    return f->changes && __atomic_load_n(f->changes, __ATOMIC_ACQUIRE) == f->changes_seen;
+}
 // The first visited part from `i` on; f->n if there is none.
 static inline uint32_t shard_fetch_next(const struct shard_fetch *f, uint32_t i)
 {
@@ -265,6 +274,19 @@ static inline uint32_t shard_fetch_next(const struct shard_fetch *f, uint32_t i)
 static inline uint32_t shard_fetch_visits(const struct shard_fetch *f)
 {
     return f->visited ? bitmap_count(f->visited, f->n) : f->n;
+}
+// Moves the offsets behind the records of a push.
+static inline void shard_fetch_advance(struct shard_fetch *f)
+{
+    for (uint32_t i = 0; (i = shard_fetch_next(f, i)) < f->n; i++)
+        f->parts[i].fetch_offset = f->parts[i].next_offset;
+}
+// Takes the records out of the results.
+static inline void shard_fetch_forget_records(struct shard_fetch *f)
+{
+    for (uint32_t i = 0; f->total && (i = shard_fetch_next(f, i)) < f->n; i++)
+        f->parts[i].bytes = f->parts[i].pieces_n = f->parts[i].aborted_n = 0;
+    f->total = 0;
 }
 // Whether the response should leave whatever its minimum, when it has `total` bytes of all shards. A fetch with a backlog does not
 // wait: what arrives meanwhile lies behind the records that it left out, and cannot add to it.
@@ -281,6 +303,13 @@ static inline void shard_settle(struct spsc_msg *m, struct shard_pins *pins, uin
 {
     m->u[0] = (uint64_t)(uintptr_t)pins;
     m->u[1] = unwatch;
+    m->u[3] = 0;
+}
+// Fills a SHARD_SETTLE which says that a request waits for the watch `key` again. Until then, one that has pushed only sends a notice.
+static inline void shard_resume(struct spsc_msg *m, uint64_t key)
+{
+    shard_settle(m, NULL, 0);
+    m->u[3] = key;
 }
 // The shard's, lent until SHARD_FIRED_ACK. Of an answer the receiver copies what it needs; it takes the pins by setting them to
 // NULL there, and then owes their SHARD_SETTLE. Pins that are left go home with the acknowledgement.

@@ -144,6 +144,8 @@ struct watch {
     bool follower;         // it waits for the appended end, not for the high watermark
     bool read_committed;   // it waits for the last stable offset
     bool all;              // every part is to be read, not only those with news
+    bool pushed;           // it waits behind a push, and was not resumed since
+    uint32_t *changes;     // its counter in the row
     uint32_t n;
     struct watch_track *track; // watch_track.c; NULL: it ends with its last notice. Else `f` is never NULL
     struct list_node fired_node;
@@ -207,8 +209,10 @@ struct shard_row {
     struct watch *watches; // hash
     uint32_t watches_n;
     struct fired_box fired[REACTOR_MAX];
+    uint32_t changes[4096]; // by a hash of a watch's key; net services read them (shard_fetch_is_current)
     // fetch.c
-    uint64_t paced_until; // when the small responses so far would have left at the highest rate
+    uint64_t paced_until;   // when the small responses so far would have left at the highest rate
+    uint64_t delayed_until; // when the consumers that are being delayed come back
 };
 
 // The partitions of one log directory on one reactor.
@@ -391,6 +395,8 @@ enum { FETCH_SMALL_BYTES = 32 << 10 };                // a response below this c
 // watch.c
 void watch_replace(struct shard *s, struct shard_fetch *f); // before the reply to a fetch with a key
 void watch_read_done(struct shard *s, struct watch *w);
+// Whether its reader has all that there is, and wants any byte that comes.
+bool watch_may_resume(const struct shard_fetch *f);
 void watch_drop(struct shard *s, uint32_t from, uint64_t key);
 // The high watermark has passed at most `bytes`, and the last stable offset at most `stable_bytes`.
 void watch_arrived(struct part *p, int64_t bytes, int64_t stable_bytes);

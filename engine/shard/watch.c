@@ -7,7 +7,7 @@
 //
 // A watch that pushes keeps the request as well. Once its notice can leave, what has news among its parts is read here, as
 // late as that, so that one response carries all that came meanwhile; the notice brings it. What is not worth a response after
-// all sends nothing: the watch waits on.
+// all sends nothing: the watch waits on. So it does behind a push of all that there is, for the next request to resume it.
 //
 // A tracking watch becomes idle where another would end. It stays linked to each part until that changes, so that the next request too
 // visits only those (watch_track_private.h).
@@ -15,6 +15,7 @@
 // The same messages report changes of partitions that followers' sessions have parked (leader_park).
 #include "engine/shard/watch.h"
 
+#include "engine/base/hash.h"
 #include "engine/base/vec.h"
 #include "engine/log/clean/repair.h"
 #include "engine/log/segment/segment.h"
@@ -87,11 +88,18 @@ static void watch_free(struct shard *s, struct watch *w)
         watch_destroy(s, w);
 }
 
+static void count_change(const struct watch *w)
+{
+    if (!SL_CANARY(FETCH_CHANGE_UNCOUNTED))
+        __atomic_store_n(w->changes, *w->changes + 1, __ATOMIC_RELEASE);
+}
+
 // With a request it stays linked, to learn what else is to be read.
 static void watch_fire(struct shard *s, struct watch *w)
 {
     if (w->state != WATCH_WAITS)
         return;
+    count_change(w);
     w->state = WATCH_FIRED;
     if (!w->f)
         watch_unlink(w);
@@ -155,6 +163,26 @@ static bool watch_link(struct shard *s, struct watch *w, const struct shard_fetc
     return missed || (w->track && w->track->signalled);
 }
 
+bool watch_may_resume(const struct shard_fetch *f)
+{
+    if (!f->push || f->who.follower || f->watch_bytes != 1)
+        return false;
+    for (uint32_t i = 0; (i = shard_fetch_next(f, i)) < f->n; i++) {
+        const struct shard_fetch_part *p = &f->parts[i];
+        if (shard_fetch_urgent(p) ||
+            p->next_offset < (f->read_committed ? p->last_stable : p->high_watermark))
+            return false;
+    }
+    return true;
+}
+
+// Before the watch is armed, which may fire it.
+static void offer_resume(const struct watch *w, struct shard_fetch *f)
+{
+    f->changes = w->changes;
+    f->changes_seen = *w->changes;
+}
+
 // Waits for what follows the result in `f`.
 static void watch_arm(struct shard *s, struct watch *w, const struct shard_fetch *f)
 {
@@ -192,6 +220,8 @@ static struct watch *watch_create(struct shard *s, const struct shard_fetch *f)
     if (!w)
         sl_panic("shard %u: out of memory for a watch", s->cfg.shard);
     w->id = (struct watch_key){.key = f->track_key ? f->track_key : f->watch_key, .from = f->from.reactor};
+    w->changes =
+        &s->row->changes[sl_hash_u64(w->id.key * REACTOR_MAX + w->id.from) % SL_ARRAY_LEN(s->row->changes)];
     w->n = f->n;
     w->follower = f->who.follower;
     w->read_committed = f->read_committed && !w->follower;
@@ -244,6 +274,8 @@ static void tell(struct part *p, int64_t for_consumers, int64_t stable, int64_t 
                 list_remove(node);
             continue;
         }
+        if (for_consumers)
+            count_change(w);
         int64_t bytes = w->follower ? for_followers : w->read_committed ? stable : for_consumers;
         w->need -= bytes;
         n->room -= bytes;
@@ -329,6 +361,9 @@ void watch_settle(struct shard *s, struct asker from, const struct spsc_msg *m)
         fetch_release(s, (struct shard_pins *)(uintptr_t)m->u[0]);
     if (m->u[1])
         watch_drop(s, from.reactor, m->u[1]);
+    struct watch *w = m->u[3] ? watch_find(s, from.reactor, m->u[3]) : NULL;
+    if (w)
+        w->pushed = false;
 }
 
 void watch_begin_request(struct shard *s, struct shard_fetch *f)
@@ -349,12 +384,14 @@ void watch_begin_request(struct shard *s, struct shard_fetch *f)
     }
     watch_idle(s, w);
     watch_release_pins(s, w);
+    w->pushed = false;
     if (!continued)
         watch_track_begin_request(s, w, f);
 }
 
 void watch_replace(struct shard *s, struct shard_fetch *f)
 {
+    f->changes = NULL;
     struct watch *w;
     if (f->track_key) {
         w = watch_find(s, f->from.reactor, f->track_key);
@@ -367,10 +404,22 @@ void watch_replace(struct shard *s, struct shard_fetch *f)
         w = watch_create(s, f);
         w->f = f->push ? request_copy(s, f) : NULL;
     }
+    if (f->watched && watch_may_resume(f))
+        offer_resume(w, f);
     if (f->watched)
         watch_arm(s, w, f);
     else
         (void)watch_link(s, w, f);
+}
+
+static void wait_behind_push(struct shard *s, struct watch *w, struct shard_fetch *pushed)
+{
+    offer_resume(w, pushed);
+    struct shard_fetch *f = w->f = w->track ? w->f : request_copy(s, pushed);
+    shard_fetch_advance(f);
+    shard_fetch_forget_records(f);
+    w->pushed = true;
+    watch_arm(s, w, f);
 }
 
 static void fired_add(struct shard *s, struct shard_fired *f, struct watch *w)
@@ -379,13 +428,15 @@ static void fired_add(struct shard *s, struct shard_fired *f, struct watch *w)
         sl_panic("shard %u: out of memory for fired watches", s->cfg.shard);
     struct shard_fired_key *k = &f->keys[f->n++];
     *k = (struct shard_fired_key){.key = w->id.key};
-    if (!w->track) {
+    if (w->state == WATCH_READ && w->track) {
+        watch_track_end_push(w, k);
+    } else if (w->state == WATCH_READ) {
         k->answer = w->f;
         w->f = NULL;
-    } else if (w->state == WATCH_READ) {
-        watch_track_end_push(w, k);
     }
-    if (w->track)
+    if (k->answer && !k->answer->not_before && watch_may_resume(k->answer))
+        wait_behind_push(s, w, k->answer);
+    else if (w->track)
         watch_idle(s, w);
     else
         watch_free(s, w);
@@ -397,7 +448,7 @@ static bool fired_gather(struct shard *s, struct fired_box *b, struct shard_fire
     struct list_node *n;
     for (uint32_t done = 1; (n = list_pop_front(&b->fired)); done++) {
         struct watch *w = list_entry(n, struct watch, fired_node);
-        if (w->f && w->f->push && w->state == WATCH_FIRED) {
+        if (w->f && w->f->push && !w->pushed && w->state == WATCH_FIRED) {
             w->state = WATCH_READING;
             if (w->track)
                 watch_track_begin_push(s, w);

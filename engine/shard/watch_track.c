@@ -66,7 +66,8 @@ void watch_track_begin_request(struct shard *s, struct watch *w, struct shard_fe
         bitmap_add(f->visited, w->track->pushed, w->n);
     bitmap_clear(w->track->pushed, w->n);
     take_changed(s, w, f);
-    w->track->fetches += !f->watch_key; // a fetch that stops waiting counts for all partitions
+    // A fetch that stops waiting counts for all partitions. If any byte would do, it comes here at its start or at its end, not at both.
+    w->track->fetches += !f->watch_key || (f->watch_bytes == 1 && shard_fetch_next(f, 0) == f->n);
     if (!f->full_pass)
         return;
     add_unchanged(w, f);

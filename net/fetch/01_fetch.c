@@ -1,8 +1,8 @@
 // Fetch (key 1), versions 0-18: topics by name up to 12, by id from 13; sessions (KIP-227) from 7. Up to version 3 the records
 // are down-converted (fetch_convert.c).
 //
-// A request runs in rounds, each of which asks every shard concerned (docs/internals/fetch.md). So a response never reports a high
-// watermark or last stable offset below those at its request's start. When a round brings less than min_bytes, no error and no backlog
+// A request runs in rounds, each of which asks every shard concerned, unless its last results are known to be current
+// (docs/internals/fetch.md). So no response is older than its request. When a round brings less than min_bytes, no error and no backlog
 // (shard_fetch_is_due), the shards keep one-shot watches under the connection's key, and the request waits. A shard never waits.
 //
 // Where any shard's records suffice (min_bytes of 1, or one shard only), a watch that fires pushes them with its notice (shard.h), and
@@ -118,6 +118,7 @@ static void replied(struct call *c)
 static void group_send(struct fetch_state *st, struct fetch_group *g)
 {
     g->watched = false;
+    g->asked = true;
     st->pending++;
     call_send(&g->call, st->r, g->to, SHARD_FETCH, &g->kept->f, replied);
 }
@@ -140,17 +141,28 @@ static bool round_continue(struct fetch_state *st)
 static void group_ask(struct fetch_state *st, struct fetch_group *g, uint32_t missing)
 {
     struct shard_fetch *f = &g->kept->f;
-    f->pass = st->groups_n > 1 && !SL_CANARY(FETCH_UNDIVIDED) ? SHARD_READ_MEMORY : SHARD_READ_ALL;
     f->watch_bytes =
         st->push ? SL_MAX(st->min_bytes, 1u) : f->total + (missing + st->groups_n - 1) / st->groups_n;
     f->min_bytes = st->phase == FETCH_ANSWERS || st->min_bytes <= 1 ? 0 : st->min_bytes;
     f->watch_key = st->phase == FETCH_ANSWERS ? 0 : st->keep->watch.key;
     if (f->track_key) {
-        fetch_forget_records(g->kept);
+        shard_fetch_forget_records(f);
         memcpy(f->visited, g->kept->changed, bitmap_bytes(f->n));
         bitmap_clear(g->kept->changed, f->n);
     }
     group_send(st, g);
+}
+
+// In place of asking. A request that ends without records has asked once, for what no watch signals, such as a new preferred replica.
+static bool group_resume(struct fetch_state *st, struct fetch_group *g)
+{
+    if ((st->phase == FETCH_ANSWERS && !g->asked) || !shard_fetch_is_current(&g->kept->f))
+        return false;
+    if (g->kept->pushed)
+        shard_resume(reactor_send_lazy(st->r->net->r, g->to, SHARD_SETTLE), st->keep->watch.key);
+    g->kept->pushed = false;
+    g->watched = true;
+    return true;
 }
 
 // `phase`: FETCH_ASKS or FETCH_ANSWERS. Without `push` each shard watches for its part of what is missing, so that the sum
@@ -164,10 +176,9 @@ static void round_start(struct fetch_state *st, enum fetch_phase phase)
     st->delayed = false;
     st->pending = 1;
     for (struct fetch_group *g = st->groups; g < st->groups + st->groups_n; g++) {
-        if (SL_CANARY(FETCH_SHARD_NOT_ASKED) && phase == FETCH_ASKS && g->kept->f.watched &&
-            !g->kept->f.track_key)
-            g->watched = true;
-        else
+        g->kept->f.pass =
+            st->groups_n > 1 && !SL_CANARY(FETCH_UNDIVIDED) ? SHARD_READ_MEMORY : SHARD_READ_ALL;
+        if (!group_resume(st, g))
             group_ask(st, g, missing);
     }
     if (--st->pending == 0)
@@ -272,7 +283,7 @@ static struct fetch_group *group_of(struct fetch_state *st, uint32_t reactor)
     return NULL;
 }
 
-// Only the watch that a shard's last reply has left speaks for this request. Other notices are an earlier request's or round's.
+// Only the watch that this request has left or resumed speaks for it. Other notices are an earlier request's or round's.
 static void watch_fired(struct net_watch *w, uint32_t from, struct shard_fired_key *f)
 {
     struct fetch_state *st = SL_CONTAINER_OF(w, struct fetch_keep, watch)->st;

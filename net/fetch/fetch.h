@@ -22,6 +22,7 @@ struct fetch_part {
 struct fetch_kept {
     struct shard_fetch f; // the last request and its results; the parts are ours
     uint32_t cap;
+    bool pushed; // its watch waits behind a push, and was not resumed since
     // While f.track_key is set, by place in f.parts:
     uint64_t *changed; // a bitmap of those that requests have changed since the shard was last asked
     struct fetch_session_part **owners; // valid while the session has the keep's stamp
@@ -46,7 +47,8 @@ struct fetch_group {
     struct fetch_kept *kept;
     struct call call;
     struct shard_pins *pins;         // of its records, which may outlive `kept`
-    bool watched;                    // its last reply has left a watch, which has not fired
+    bool watched;                    // this round has left or resumed a watch there, which has not fired
+    bool asked;                      // by this request
     struct fetch_observed *observed; // only in the simulator
 };
 // What a fetch is doing.
@@ -130,8 +132,6 @@ static inline bool fetch_part_equals(const struct shard_fetch_part *in, const st
 }
 // Replaces `in`, which is one of k->f.parts.
 void fetch_part_change(struct fetch_kept *k, struct shard_fetch_part *in, struct fetch_want w);
-// Takes the records of the last response out of the parts.
-void fetch_forget_records(struct fetch_kept *k);
 
 // fetch_track.c. Whether this request of a session may leave out the parked partitions. If not, the session loses its stamp.
 bool fetch_track_continues(struct fetch_state *st);
@@ -143,9 +143,9 @@ bool fetch_track_repeats(struct fetch_state *st, const struct kp_fetch_request *
 // an ordinary request.
 void fetch_track_list_visited(struct fetch_state *st);
 void fetch_track_list_all(struct fetch_state *st);
-// For any other, with `counts` parts at each shard: starts, continues or stops tracking. If st->keep is tracked then, the parts have
-// their places.
-void fetch_track_update(struct fetch_state *st, const uint32_t *counts, uint32_t total);
+// For any other, with `counts` parts at each shard: starts, continues or stops tracking. True: the parts have the places of the last
+// request, as always when st->keep is tracked.
+bool fetch_track_update(struct fetch_state *st, const uint32_t *counts, uint32_t total);
 // Stops tracking, if there is any. `tell`: and drops the shards' watches.
 void fetch_track_stop(struct fetch_keep *keep, bool tell);
 // Adds the parked partitions that the group's shard has just visited to st->parts, which may move.

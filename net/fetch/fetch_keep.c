@@ -1,7 +1,8 @@
 // Makes a Fetch's requests to the shards. The connection keeps them for the next one, which tracking (fetch_track.c) builds on.
 //
 // All watches of a connection have one key, so a new request replaces the last one's. What is left when the connection ends is
-// taken back.
+// taken back. A request that repeats the last one, behind its records, resumes those that are current instead. For that the order of the
+// partitions does not count: sessions and librdkafka change it with every response, and it matters only when one is too small for all.
 //
 // Bounded in bytes a net service, of which the shards' watches take about 1.4 times as much again. A request above that keeps nothing,
 // and takes its watches back when it ends.
@@ -98,9 +99,11 @@ static void parts_room(struct fetch_state *st, struct fetch_kept *k, uint32_t n)
 static void group_init(struct fetch_state *st, struct fetch_group *g, uint32_t n, uint32_t max_bytes)
 {
     struct shard_fetch *f = &g->kept->f;
-    if (f->track_key)
-        fetch_forget_records(g->kept);
-    f->total = 0; // the last request's
+    shard_fetch_forget_records(f); // the last request's
+    if (f->n != n || f->max_bytes != max_bytes || f->read_committed != st->read_committed ||
+        st->min_bytes > 1 || st->who.follower || f->who.any_replica != st->who.any_replica ||
+        f->who.rack != st->who.rack)
+        f->changes = NULL;
     f->who = st->who;
     f->session = st->begin.session_id;
     f->n = n;
@@ -113,6 +116,7 @@ static void group_init(struct fetch_state *st, struct fetch_group *g, uint32_t n
 
 void fetch_part_change(struct fetch_kept *k, struct shard_fetch_part *in, struct fetch_want w)
 {
+    k->f.changes = NULL;
     if (k->changed)
         bitmap_set(k->changed, (uint32_t)(in - k->f.parts));
     *in = (struct shard_fetch_part){.topic_id = w.id,
@@ -190,8 +194,7 @@ void fetch_groups_make(struct fetch_state *st, fetch_fired_fn fired)
     st->groups = req_alloc_array(r, st->groups_n, sizeof(*st->groups));
     st->keep = st->partial ? r->conn->fetches : keep_get(st, counts, total, fired);
     st->keep->st = st;
-    if (!st->partial)
-        fetch_track_update(st, counts, total);
+    bool placed = st->partial || fetch_track_update(st, counts, total);
     for (uint32_t s = 0; s < shards; s++) {
         if (!counts[s])
             continue;
@@ -202,8 +205,9 @@ void fetch_groups_make(struct fetch_state *st, fetch_fired_fn fired)
         g->kept = &st->keep->shards[s];
         parts_room(st, g->kept, counts[s]);
         group_init(st, g, counts[s], (uint32_t)SL_MIN(share, (uint64_t)st->max_bytes));
+        placed &= st->keep->tracked || shard_fetch_is_current(&g->kept->f);
     }
-    if (!st->keep->tracked) {
+    if (!placed) {
         parts_place(st);
         return;
     }
@@ -212,21 +216,13 @@ void fetch_groups_make(struct fetch_state *st, fetch_fired_fn fired)
             part_ask(&st->keep->shards[p->shard], p->in, &p->want);
 }
 
-void fetch_forget_records(struct fetch_kept *k)
-{
-    struct shard_fetch *f = &k->f;
-    for (uint32_t i = 0; f->total && (i = shard_fetch_next(f, i)) < f->n; i++)
-        f->parts[i].bytes = f->parts[i].pieces_n = f->parts[i].aborted_n = 0;
-    f->total = 0;
-}
-
 void fetch_take_push(struct fetch_group *g, struct shard_fired_key *f)
 {
     struct fetch_kept *k = g->kept;
     struct shard_fetch *answer = f->answer;
     SL_ASSERT(!g->pins && (f->places ? k->f.track_key : !k->f.track_key && answer->n == k->f.n));
     if (f->places) {
-        fetch_forget_records(k);
+        shard_fetch_forget_records(&k->f);
         bitmap_clear(k->f.visited, k->f.n);
         for (uint32_t i = 0; i < answer->n; i++) {
             SL_ASSERT(f->places[i] < k->f.n);
@@ -240,6 +236,11 @@ void fetch_take_push(struct fetch_group *g, struct shard_fired_key *f)
     k->f.backlog = answer->backlog;
     k->f.scarce = answer->scarce;
     k->f.not_before = answer->not_before;
+    k->f.changes = answer->changes;
+    k->f.changes_seen = answer->changes_seen;
+    k->pushed = answer->changes != NULL;
+    if (k->pushed)
+        shard_fetch_advance(&k->f);
     g->pins = answer->pins;
     answer->pins = NULL;
 }

@@ -284,6 +284,7 @@ void fetch_track_stop(struct fetch_keep *keep, bool tell)
         k->changed = k->f.visited = NULL;
         k->owners = NULL;
         k->f.track_key = 0;
+        k->f.changes = NULL;
     }
     keep->tracked = false;
     keep->stamp = 0;
@@ -298,15 +299,15 @@ static void bind_session(struct fetch_state *st)
             keep->shards[p->shard].owners[p->known->slot] = p->known;
 }
 
-void fetch_track_update(struct fetch_state *st, const uint32_t *counts, uint32_t total)
+bool fetch_track_update(struct fetch_state *st, const uint32_t *counts, uint32_t total)
 {
     struct fetch_keep *keep = st->keep;
-    bool same = (total >= TRACKED_PARTS_MIN || SL_CANARY_SMALL_STATE) && is_trackable(st) &&
-                has_same_shards(st, counts) && find_all_places(st);
-    keep->repeats = same ? SL_MIN(keep->repeats + 1, (uint32_t)TRACKED_REPEATS) : 0;
+    bool same = is_trackable(st) && has_same_shards(st, counts) && find_all_places(st);
+    bool counts_up = same && (total >= TRACKED_PARTS_MIN || SL_CANARY_SMALL_STATE);
+    keep->repeats = counts_up ? SL_MIN(keep->repeats + 1, (uint32_t)TRACKED_REPEATS) : 0;
     if (keep->repeats < TRACKED_REPEATS) {
         fetch_track_stop(keep, true);
-        return;
+        return same;
     }
     SL_ASSERT(!keep->once);
     if (!keep->tracked || st->began >= keep->full_pass_at) {
@@ -317,6 +318,7 @@ void fetch_track_update(struct fetch_state *st, const uint32_t *counts, uint32_t
             if (!keep->tracked)
                 start_at_shard(keep, &keep->shards[i]);
             keep->shards[i].f.full_pass = true;
+            keep->shards[i].f.changes = NULL;
         }
     }
     keep->tracked = true;
@@ -324,4 +326,5 @@ void fetch_track_update(struct fetch_state *st, const uint32_t *counts, uint32_t
     keep->stamp = 0;
     if (st->begin.session)
         bind_session(st);
+    return true;
 }

@@ -120,6 +120,7 @@ static void rig_read(struct rig_shard *s, struct shard_fetch *f, struct shard_fe
     p->pieces = piece;
     p->pieces_n = 1;
     p->bytes = (uint32_t)n;
+    p->next_offset = p->fetch_offset + (int64_t)(n / x->batch_bytes);
     f->total += (uint32_t)n;
     *left -= SL_MIN(*left, (uint32_t)n);
 }
@@ -166,6 +167,12 @@ static void rig_unpin(struct rig_shard *s, struct shard_pins *pins)
     free(pins);
 }
 
+static void rig_offer_resume(struct rig_shard *s, struct shard_fetch *f, bool waits)
+{
+    f->changes = s->offers_resume && waits && f->watch_bytes == 1 ? &s->changes : NULL;
+    f->changes_seen = s->changes;
+}
+
 static void rig_fetch(struct rig_shard *s, struct shard_fetch *f)
 {
     s->fetches++;
@@ -174,6 +181,7 @@ static void rig_fetch(struct rig_shard *s, struct shard_fetch *f)
     f->not_before = f->total ? s->not_before : 0;
     if (!f->watch_key)
         return;
+    rig_offer_resume(s, f, f->watched);
     struct rig_watch *w = rig_watch_of(s, f->watch_key);
     *w = (struct rig_watch){.key = f->watch_key, .need = f->watch_bytes - (int64_t)f->total, .f = *f};
     w->alive = f->watched;
@@ -296,6 +304,7 @@ static void rig_shard_msg(struct service *svc, uint32_t from, const struct spsc_
             s->unwatches++;
             rig_watch_of(s, m->u[1])->alive = false;
         }
+        s->resumes += m->u[3] != 0;
         return;
     case SHARD_FIRED_ACK:
         rig_acked(s);
@@ -306,13 +315,17 @@ static void rig_shard_msg(struct service *svc, uint32_t from, const struct spsc_
     reactor_reply(s->r, from, m->op, m->flags & MSG_ASKER)->u[0] = m->u[0];
 }
 
-static struct shard_fetch *rig_push(struct rig_shard *s, const struct rig_watch *w)
+static struct shard_fetch *rig_push(struct rig_shard *s, struct rig_watch *w)
 {
     struct shard_fetch *f = malloc(sizeof(*f) + sizeof(w->parts));
     *f = w->f;
     f->parts = (struct shard_fetch_part *)(f + 1);
     memcpy(f->parts, w->parts, sizeof(w->parts));
-    rig_fetch_read(s, f);
+    rig_offer_resume(s, f, rig_fetch_read(s, f));
+    w->alive = f->changes != NULL;
+    w->need = f->watch_bytes;
+    for (uint32_t i = 0; i < f->n; i++)
+        w->parts[i].fetch_offset = f->parts[i].next_offset;
     s->pushes++;
     return f;
 }
@@ -321,6 +334,7 @@ void rig_fire(struct rig_shard *s, int64_t bytes)
 {
     SL_ASSERT(!s->fired_out);
     s->fired = (struct shard_fired){.keys = s->fired_keys};
+    s->changes++;
     for (uint32_t i = 0; i < SL_ARRAY_LEN(s->watches); i++) {
         struct rig_watch *w = &s->watches[i];
         if (!w->alive || (w->need -= bytes) > 0)

@@ -47,6 +47,8 @@ struct rig_shard {
     uint32_t index;
     struct rig_watch watches[64];
     uint32_t pins, fetches, pushes, unwatches;
+    uint32_t changes, resumes;
+    bool offers_resume;  // for a watch that waits, and behind a push
     uint64_t not_before; // for replies with records
     struct shard_fired_key fired_keys[64];
     struct shard_fired fired;

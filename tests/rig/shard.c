@@ -120,6 +120,7 @@ static void t_fired(struct broker *b, struct shard_fired *f)
     if (!answer)
         return;
     assert_true(answer->n <= T_PARTS);
+    b->last_push = *answer;
     b->pushed_n = answer->n;
     b->pushed_bytes = answer->total;
     memcpy(b->pushed, answer->parts, answer->n * sizeof(b->pushed[0]));

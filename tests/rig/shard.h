@@ -98,6 +98,7 @@ struct broker {
     uint32_t pushed_n, pushed_bytes;
     struct shard_pins *pushed_pins; // taken if take_pins
     bool take_pins;
+    struct shard_fetch last_push; // without its parts
     void (*fn)(struct broker *b);
     bool finished;
 };

@@ -30,7 +30,7 @@ static const struct progress_script SCRIPTS[] = {
      script_tracked_full_pass,
      {SL_CANARY_FETCH_CHANGE_UNMARKED, SL_CANARY_FETCH_PUSH_FORGOTTEN, SL_CANARY_FETCH_STAYS_PARKED}},
     {"tracked-consumers", script_tracked_consumers, {SL_CANARY_NONE}},
-    {"untracked-consumers", script_untracked_consumers, {SL_CANARY_FETCH_SHARD_NOT_ASKED}},
+    {"untracked-consumers", script_untracked_consumers, {SL_CANARY_FETCH_CHANGE_UNCOUNTED}},
 
     // Unsent responses
     {"paused-on-disk",

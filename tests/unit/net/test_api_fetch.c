@@ -106,7 +106,7 @@ static void test_deadline(void **state)
 }
 
 // ---- one request after another ---------------------------------------------------------------------------------------------
-// Each request asks each shard once; what one pushes completes the response.
+// Without a watch to resume, each request asks each shard once; what one pushes completes the response.
 static void test_asked_once(void **state)
 {
     struct rig *t = rig_new();
@@ -166,14 +166,16 @@ static void test_fires_between(void **state)
     rig_free(t);
 }
 
-// A session moves a partition with records to its end, and librdkafka rotates its requests.
-static void test_in_any_order(void **state)
+// A session moves a partition with records to its end, and librdkafka rotates its requests. Neither has the shards asked again,
+// but a record before the request does, even if its notice has not arrived.
+static void test_resumes_in_any_order(void **state)
 {
     for (int session = 0; session < 2; session++) {
         struct rig *t = rig_new();
         struct meta_topic *mt = rig_topic(t, "a", 8);
         struct conn *c = &t->conns[0];
         int64_t at[8] = {0};
+        t->shards[0].offers_resume = t->shards[1].offers_resume = true;
         for (int32_t round = 0, id = 0; round < 50; round++) {
             struct ask a;
             int32_t lucky = (int32_t)sl_rand_below(&t->rand, 8), bytes = 0;
@@ -182,13 +184,16 @@ static void test_in_any_order(void **state)
                 ask_part(&a, i % 8, at[i % 8]);
             a.m.session_id = id;
             a.m.session_epoch = session ? round : FETCH_EPOCH_FINAL;
-            if (round % 3 != 2)
+            uint32_t fetches = t->shards[0].fetches + t->shards[1].fetches;
+            if (round % 5 != 4)
                 ask_send(t, c, &a, 13);
             rig_append(t, mt, lucky, 1);
             at[lucky]++;
-            rig_turns(t);
-            if (round % 3 == 2)
+            if (round % 5 == 4)
                 ask_send(t, c, &a, 13);
+            rig_turns(t);
+            assert_int_equal(t->shards[0].fetches + t->shards[1].fetches > fetches,
+                             round % 5 == 0 || round % 5 == 4);
             struct kp_fetch_response m = peek(t, c, 13);
             for (int32_t i = 0; i < m.responses[0].partitions_n; i++) {
                 const out_part *p = &m.responses[0].partitions[i];
@@ -201,6 +206,7 @@ static void test_in_any_order(void **state)
             id = m.session_id;
             rig_drop(t, c);
         }
+        assert_true(t->shards[0].resumes + t->shards[1].resumes >= 30);
         rig_quiet(t);
         rig_free(t);
     }
@@ -878,7 +884,7 @@ int main(void)
         cmocka_unit_test(test_deadline),
         cmocka_unit_test(test_asked_once),
         cmocka_unit_test(test_fires_between),
-        cmocka_unit_test(test_in_any_order),
+        cmocka_unit_test(test_resumes_in_any_order),
         cmocka_unit_test(test_delayed),
         cmocka_unit_test(test_older_answer),
         cmocka_unit_test(test_state_while_waiting),

@@ -375,11 +375,18 @@ static void push_checks(struct broker *b)
     assert_int_equal(b->pushed[0].bytes + b->pushed[2].bytes, 0);
     assert_int_equal(b->pushed[1].high_watermark, 1);
     assert_int_equal(b->pushed[0].high_watermark, 0);
-    // It fires once.
-    for (int32_t i = 0; i < 7; i++)
+    // It waits on behind that. It pushes again if a request has resumed it, and else only ends with a notice.
+    assert_int_equal(b->pushed[1].next_offset, 1);
+    for (uint32_t i = 0; i < 7; i++) {
+        assert_int_equal(shard_fetch_is_current(&b->last_push), i <= 3);
+        if (i < 3)
+            shard_resume(reactor_send(b->r, 0, SHARD_SETTLE), 1);
         assert_int_equal(t_produce(b, 0, i >= 3, &s, NULL), 0);
-    fiber_sleep(5 * 1000000);
-    assert_int_equal(b->fired, 1);
+        fiber_sleep(5 * 1000000);
+        assert_int_equal(b->fired, 2 + SL_MIN(i, 3U));
+        assert_true(i < 3 ? b->pushed[0].fetch_offset == i && b->pushed_bytes == b->pushed[0].bytes
+                          : !b->pushed_n);
+    }
     at[0] = 3;
     at[1] = 5;
     // Pins that were taken stay until they are given back.
