@@ -141,6 +141,7 @@ static bool round_continue(struct fetch_state *st)
 static void group_ask(struct fetch_state *st, struct fetch_group *g, uint32_t missing)
 {
     struct shard_fetch *f = &g->kept->f;
+    SL_ASSERT(!g->pins);
     f->watch_bytes =
         st->push ? SL_MAX(st->min_bytes, 1u) : f->total + (missing + st->groups_n - 1) / st->groups_n;
     f->min_bytes = st->phase == FETCH_ANSWERS || st->min_bytes <= 1 ? 0 : st->min_bytes;
@@ -291,14 +292,13 @@ static void watch_fired(struct net_watch *w, uint32_t from, struct shard_fired_k
     if (!g || !g->watched)
         return;
     g->watched = false;
-    bool pushed = f->answer && !g->pins;
-    if (pushed) {
+    if (f->answer) {
         fetch_take_push(g, f);
         fetch_track_collect(st, g);
     }
     if (st->phase != FETCH_WAITS)
         return;
-    if (pushed) {
+    if (f->answer) {
         st->r->t[REQ_QUEUED] = reactor_now(st->r->net->r); // until this turn it waited
         gathered(st);
     } else {
@@ -333,7 +333,9 @@ static void interrupted(struct ready *w)
 static void interrupt(struct fetch_state *st)
 {
     if (st->phase != FETCH_WAITS)
-        return; // the round under way ends it
+        return;                                 // the round under way ends it
+    for (uint32_t i = 0; i < st->groups_n; i++) // a round follows, so no push is taken meanwhile
+        st->groups[i].watched = false;
     st->phase = FETCH_ASKS;
     ready_push(st->r->net->r, &st->go);
 }

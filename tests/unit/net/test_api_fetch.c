@@ -402,6 +402,33 @@ static void test_half_closed(void **state)
     rig_free(t);
 }
 
+// A push arrives between that and the last round.
+static void test_half_closed_beside_push(void **state)
+{
+    struct rig *t = rig_new();
+    struct meta_topic *mt = rig_topic(t, "a", 8);
+    struct conn *c = &t->conns[0];
+    int32_t remote = 0; // its shard is on another reactor, so the notice is taken before what is ready
+    while (!shard_at(t, mt, remote))
+        remote++;
+    struct ask a;
+    t->shards[1].offers_resume = true;
+    ask_init(&a, mt);
+    ask_part(&a, remote, 0);
+    ask_send(t, c, &a, 12);
+    rig_append(t, mt, remote, 1);
+    reactor_turn(t->shards[1].r, false);
+    rig_part(t, &mt->id, remote)->end++;
+    t->shards[1].changes++;
+    c->eof = true;
+    c->on_close(c);
+    rig_turns(t);
+    assert_int_equal(peek(t, c, 12).responses[0].partitions[0].records.n, 200);
+    rig_drop(t, c);
+    rig_quiet(t);
+    rig_free(t);
+}
+
 // ---- several shards --------------------------------------------------------------------------------------------------------
 // Partitions of `mt` on each of the two shards.
 static void two_parts(struct rig *t, const struct meta_topic *mt, int32_t *x, int32_t *y)
@@ -892,6 +919,7 @@ int main(void)
         cmocka_unit_test(test_closing_cancels),
         cmocka_unit_test(test_closing_pushed),
         cmocka_unit_test(test_half_closed),
+        cmocka_unit_test(test_half_closed_beside_push),
         cmocka_unit_test(test_order_is_the_requests),
         cmocka_unit_test(test_first_batch_whole),
         cmocka_unit_test(test_min_bytes_over_shards),
