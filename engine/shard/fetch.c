@@ -135,7 +135,8 @@ static uint64_t pace(struct shard *s, const struct shard_fetch *f)
         return 0;
     row->paced_until = SL_MAX(row->paced_until, now - SL_MIN(now, RESPONSE_BURST * each)) + each;
     row->paced_until = SL_MIN(row->paced_until, now + s->cfg.coalesce_ns);
-    if (row->paced_until <= now || f->backlog || has_backlog(f))
+    if (row->paced_until <= now || !f->push || f->watch_bytes != 1 || shard_fetch_is_due(f, f->total) ||
+        has_backlog(f))
         return 0;
     if (row->delayed_until <= now)
         row->delayed_until = now + s->cfg.coalesce_ns;

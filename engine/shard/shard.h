@@ -251,7 +251,7 @@ struct shard_fetch {
     // out: if not NULL, nothing follows the results, and a watch waits for what will. See shard_fetch_is_current
     const uint32_t *changes;
     uint32_t changes_seen;
-    // out: with small responses at a high rate, when this reader should come back (monotonic ns); else 0
+    // out: with small responses at a high rate, when this reader should come back (monotonic ns), unless a notice comes first; else 0
     uint64_t not_before;
     struct shard_pins *pins; // out: NULL if nothing is pinned; else to be sent back with SHARD_SETTLE
     uint32_t total;          // out: bytes of all parts

@@ -144,7 +144,7 @@ struct watch {
     bool follower;         // it waits for the appended end, not for the high watermark
     bool read_committed;   // it waits for the last stable offset
     bool all;              // every part is to be read, not only those with news
-    bool pushed;           // it waits behind a push, and was not resumed since
+    bool bare;             // it only sends a notice, since it waits behind a response and was not resumed
     uint32_t *changes;     // its counter in the row
     uint32_t n;
     struct watch_track *track; // watch_track.c; NULL: it ends with its last notice. Else `f` is never NULL

@@ -183,7 +183,7 @@ static void offer_resume(const struct watch *w, struct shard_fetch *f)
     f->changes_seen = *w->changes;
 }
 
-// Waits for what follows the result in `f`.
+// Waits for what follows the result in `f`. If its reader is being delayed, only for so much as ends the delay.
 static void watch_arm(struct shard *s, struct watch *w, const struct shard_fetch *f)
 {
     if (w->state == WATCH_IDLE) {
@@ -191,7 +191,8 @@ static void watch_arm(struct shard *s, struct watch *w, const struct shard_fetch
         reactor_count(s->r, METRIC_USED_WAITING_FETCHES, 1);
     }
     w->state = WATCH_WAITS;
-    w->need = (int64_t)f->watch_bytes - (int64_t)f->total;
+    w->need = f->not_before ? FETCH_SMALL_BYTES : (int64_t)f->watch_bytes - (int64_t)f->total;
+    w->bare |= f->not_before != 0;
     bool missed = watch_link(s, w, f);
     w->all = missed || f->total > 0 || w->track;
     if (s->row->watches_n > s->cfg.max_watches)
@@ -363,7 +364,7 @@ void watch_settle(struct shard *s, struct asker from, const struct spsc_msg *m)
         watch_drop(s, from.reactor, m->u[1]);
     struct watch *w = m->u[3] ? watch_find(s, from.reactor, m->u[3]) : NULL;
     if (w)
-        w->pushed = false;
+        w->bare = false;
 }
 
 void watch_begin_request(struct shard *s, struct shard_fetch *f)
@@ -384,7 +385,7 @@ void watch_begin_request(struct shard *s, struct shard_fetch *f)
     }
     watch_idle(s, w);
     watch_release_pins(s, w);
-    w->pushed = false;
+    w->bare = false;
     if (!continued)
         watch_track_begin_request(s, w, f);
 }
@@ -399,14 +400,14 @@ void watch_replace(struct shard *s, struct shard_fetch *f)
         watch_track_end_request(w, f);
     } else {
         watch_drop(s, f->from.reactor, f->watch_key);
-        if (!f->watched)
+        if (!f->watched && !f->not_before)
             return;
         w = watch_create(s, f);
-        w->f = f->push ? request_copy(s, f) : NULL;
+        w->f = f->watched && f->push ? request_copy(s, f) : NULL;
     }
     if (f->watched && watch_may_resume(f))
         offer_resume(w, f);
-    if (f->watched)
+    if (f->watched || f->not_before)
         watch_arm(s, w, f);
     else
         (void)watch_link(s, w, f);
@@ -418,7 +419,7 @@ static void wait_behind_push(struct shard *s, struct watch *w, struct shard_fetc
     struct shard_fetch *f = w->f = w->track ? w->f : request_copy(s, pushed);
     shard_fetch_advance(f);
     shard_fetch_forget_records(f);
-    w->pushed = true;
+    w->bare = true;
     watch_arm(s, w, f);
 }
 
@@ -434,7 +435,9 @@ static void fired_add(struct shard *s, struct shard_fired *f, struct watch *w)
         k->answer = w->f;
         w->f = NULL;
     }
-    if (k->answer && !k->answer->not_before && watch_may_resume(k->answer))
+    if (k->answer && k->answer->not_before)
+        watch_arm(s, w, w->track ? w->f : k->answer);
+    else if (k->answer && watch_may_resume(k->answer))
         wait_behind_push(s, w, k->answer);
     else if (w->track)
         watch_idle(s, w);
@@ -448,7 +451,7 @@ static bool fired_gather(struct shard *s, struct fired_box *b, struct shard_fire
     struct list_node *n;
     for (uint32_t done = 1; (n = list_pop_front(&b->fired)); done++) {
         struct watch *w = list_entry(n, struct watch, fired_node);
-        if (w->f && w->f->push && !w->pushed && w->state == WATCH_FIRED) {
+        if (w->f && w->f->push && !w->bare && w->state == WATCH_FIRED) {
             w->state = WATCH_READING;
             if (w->track)
                 watch_track_begin_push(s, w);

@@ -195,6 +195,8 @@ void fetch_groups_make(struct fetch_state *st, fetch_fired_fn fired)
     st->keep = st->partial ? r->conn->fetches : keep_get(st, counts, total, fired);
     st->keep->st = st;
     bool placed = st->partial || fetch_track_update(st, counts, total);
+    if (!placed) // it reads something else now
+        st->keep->not_before = 0;
     for (uint32_t s = 0; s < shards; s++) {
         if (!counts[s])
             continue;

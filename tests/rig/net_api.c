@@ -184,7 +184,8 @@ static void rig_fetch(struct rig_shard *s, struct shard_fetch *f)
     rig_offer_resume(s, f, f->watched);
     struct rig_watch *w = rig_watch_of(s, f->watch_key);
     *w = (struct rig_watch){.key = f->watch_key, .need = f->watch_bytes - (int64_t)f->total, .f = *f};
-    w->alive = f->watched;
+    w->alive = f->watched || f->not_before;
+    w->f.push &= f->watched;
     SL_ASSERT(f->n <= RIG_PARTS);
     memcpy(w->parts, f->parts, f->n * sizeof(f->parts[0]));
 }

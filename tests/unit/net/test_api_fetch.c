@@ -212,14 +212,15 @@ static void test_resumes_in_any_order(void **state)
     }
 }
 
-// A busy shard delays the next request, but not beyond its deadline, not one with a minimum, and not past the connection's end.
+// A busy shard delays the next request, but not beyond its deadline, a notice or the connection's end. Nor one with a minimum
+// or of other partitions.
 static void test_delayed(void **state)
 {
-    enum { DELAYED, SHORT_WAIT, NO_WAIT, MINIMUM, HALF_CLOSED, CLOSED, CASES };
+    enum { DELAYED, SHORT_WAIT, NO_WAIT, MINIMUM, ELSEWHERE, NOTICE, HALF_CLOSED, CLOSED, CASES };
     static const uint64_t delay_ms[CASES] = {[DELAYED] = 5, [SHORT_WAIT] = 2};
     for (int what = 0; what < CASES; what++) {
         struct rig *t = rig_new();
-        struct meta_topic *mt = rig_topic(t, "a", 1);
+        struct meta_topic *mt = rig_topic(t, "a", 2);
         struct conn *c = &t->conns[0];
         struct rig_shard *at = &t->shards[shard_at(t, mt, 0)];
         struct ask a;
@@ -232,7 +233,11 @@ static void test_delayed(void **state)
         rig_drop(t, c);
         a.m.max_wait_ms = what == SHORT_WAIT ? 2 : what == NO_WAIT ? 0 : 500;
         a.m.min_bytes = what == MINIMUM ? 2 : 1;
+        if (what == ELSEWHERE)
+            ask_part(&a, 1, 0);
         ask_send(t, c, &a, 13);
+        if (what == NOTICE)
+            rig_append(t, mt, 0, 400);
         c->eof = what == HALF_CLOSED;
         if (what == HALF_CLOSED)
             c->on_close(c);

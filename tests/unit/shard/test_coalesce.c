@@ -4,7 +4,7 @@
 enum { MS = 1000 * 1000, READERS = 20, APPENDS = 1000, STEP_NS = MS / 5 };
 
 static struct {
-    uint32_t responses, delays, readers;
+    uint32_t responses, delays, notices, readers;
     int64_t next[READERS + 2];              // by key
     struct shard_fetch pushed[READERS + 2]; // the same; without a total: nothing was
     uint64_t appended_at[APPENDS], longest_wait;
@@ -27,6 +27,9 @@ static void on_message(struct service *svc, uint32_t from, const struct spsc_msg
 {
     const struct shard_fired *f = (struct shard_fired *)(uintptr_t)m->u[0];
     for (uint32_t i = 0; m->op == SHARD_FIRED && i < f->n; i++) {
+        seen.notices += !f->keys[i].answer;
+        if (!f->keys[i].answer)
+            continue;
         take(f->keys[i].key, f->keys[i].answer);
         seen.pushed[f->keys[i].key] = *f->keys[i].answer;
         fiber_cond_broadcast(&seen.changed);
@@ -89,6 +92,32 @@ static void reader(void *arg)
     }
 }
 
+static void produce(struct broker *b, uint32_t bytes)
+{
+    assert_int_equal(t_produce(b, 0, 0, &(struct t_spec){.records = 1, .value = bytes, .timestamp = 1}, NULL),
+                     0);
+}
+
+// It reads the last record again and again, until it is delayed. The other readers have ended by then.
+static void much_ends_a_delay(struct broker *b)
+{
+    fiber_sleep(T_SECOND / 100);
+    uint32_t responses = seen.responses, notices = seen.notices;
+    seen.appended_at[APPENDS - 1] = 0;
+    for (uint64_t key = 1; key <= READERS; key++)
+        t_settle(b, NULL, key);
+    do
+        seen.next[READERS + 1] = APPENDS - 1;
+    while (!fetch(READERS + 1, 1 << 20));
+    produce(b, 100);
+    fiber_sleep(STEP_NS);
+    assert_int_equal(seen.notices, notices);
+    produce(b, FETCH_SMALL_BYTES);
+    fiber_sleep(STEP_NS);
+    assert_int_equal(seen.notices, notices + 1);
+    seen.responses = responses;
+}
+
 static void run_load(struct broker *b)
 {
     struct log_config c = t_log_config();
@@ -99,12 +128,12 @@ static void run_load(struct broker *b)
         assert_non_null(fiber_spawn(b->r, reader, NULL, 256 << 10));
     for (uint32_t i = 0; i < load->appends; i++) {
         fiber_sleep(load->step_ns);
-        assert_int_equal(
-            t_produce(b, 0, 0, &(struct t_spec){.records = 1, .value = load->bytes, .timestamp = 1}, NULL),
-            0);
+        produce(b, load->bytes);
         seen.appended_at[i] = reactor_now(b->r);
     }
     assert_int_equal(fetch(READERS + 1, 1), 0); // with a backlog
+    if (load->coalesced)
+        much_ends_a_delay(b);
     fiber_sleep(T_SECOND / 100);
     for (uint64_t key = 1; key <= load->readers; key++)
         assert_int_equal(seen.next[key], load->appends);
