@@ -5,6 +5,7 @@
 #include "engine/base/point.h"
 #include "engine/base/time_units.h"
 #include "engine/log/format/reuse_marker.h"
+#include "engine/log/log_limits.h"
 #include "engine/log/log_private.h"
 
 #include <errno.h>
@@ -445,8 +446,13 @@ static int leave_shared_blocks(struct log *l)
         return 0;
     fiber_lock(&l->space_lock);
     int rc = may_share_old_blocks(l) && !gives_way(l) ? open_named(l, log_active(l)) : 0;
-    if (!rc && may_share_old_blocks(l) && !gives_way(l))
-        rc = shorten(log_active(l), SL_ALIGN_UP(log_active(l)->size, (uint32_t)IO_BLOCK));
+    if (!rc && may_share_old_blocks(l) && !gives_way(l)) {
+        struct segment *s = log_active(l);
+        rc = shorten(s, SL_ALIGN_UP(s->size, (uint32_t)IO_BLOCK));
+        if (!rc) // an append reports a failure
+            (void)segment_allocate(s, SL_MIN(s->allocated + IO_BLOCK, log_limits_segment_bytes(s)),
+                                   log_limits_segment_bytes(s));
+    }
     fiber_unlock(&l->space_lock);
     return rc;
 }

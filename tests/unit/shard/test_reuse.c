@@ -522,17 +522,18 @@ static void late_at_the_roll(struct broker *b)
     assert_int_equal(waiting(b), 0); // or files with timestamps in the future would fill the disk's limit
 }
 
-// On a full disk it then refuses an append at once, instead of accepting one that it cannot write.
+// Appends then go into newly allocated space, which a full disk does not take away.
 static void copy_shares_blocks(struct broker *b)
 {
     sim_disk_set_sharing(b->host, UINT32_MAX);
     half_overwrite(b);
     wait_ms(TICKS_MS);
     struct log_segments before = segments(b);
-    assert_int_equal(stat_of(b, before.base).size, SEGMENT);
+    assert_int_equal(survey(b).old, 1);
     sim_disk_set_sharing(b->host, 1);
     wait_ms(TICKS_MS);
-    assert_int_equal(stat_of(b, before.base).size, SL_ALIGN_UP(before.size, IO_BLOCK));
+    assert_int_equal(survey(b).old, 0);
+    assert_true(stat_of(b, before.base).size > SL_ALIGN_UP(before.size, IO_BLOCK));
     append(b, 2);
     assert_int_equal(segments(b).base, before.base);
     verify(b);
