@@ -162,6 +162,10 @@ void sg_alter_offsets(struct groups *gs, struct coord_req *q)
 {
     const struct share_work *in = q->in;
     bool is_new = !groups_find(gs, q->group);
+    if (is_new && !in->parts.n) { // all were refused
+        coord_answer(gs->x, q);
+        return;
+    }
     struct sg *s = idle_group(gs, q, true);
     if (!s)
         return;

@@ -186,6 +186,8 @@ static void a_refused_request_makes_no_group(void **state)
     assert_int_equal(t_ask(t, KEY_ALTER_SHARE_GROUP_OFFSETS, 0, "g", &reset)->error, KERR_INVALID_REQUEST);
     assert_int_equal(t_join_with(t, "g", (struct t_join){.type = ""})->error,
                      KERR_INCONSISTENT_GROUP_PROTOCOL);
+    reset.parts.n = 0;
+    assert_null(t_ask(t, KEY_ALTER_SHARE_GROUP_OFFSETS, 0, "g", &reset)->work);
     assert_int_equal(t->log_n, 0);
     assert_int_equal(t->env.count, 0);
     assert_int_equal(t->env.memory, 0);
