@@ -355,8 +355,9 @@ void reuse_expire_files(struct log_env *env)
 
 bool reuse_begin_sweep(struct log_env *env)
 {
-    bool checks_sharing = env->reuse.shareable && env->reuse.due != UINT64_MAX;
-    if (!(checks_sharing || has_passed(env, env->reuse.due)) || SL_CANARY(REUSE_OUTLIVES_DEADLINE))
+    env->reuse.checks_sharing =
+        env->reuse.shareable && env->reuse.due != UINT64_MAX && reactor_now(env->r) >= env->reuse.check_at;
+    if (!(env->reuse.checks_sharing || has_passed(env, env->reuse.due)) || SL_CANARY(REUSE_OUTLIVES_DEADLINE))
         return false;
     env->reuse.due = UINT64_MAX;
     return true;
@@ -420,14 +421,16 @@ static int finish_due(struct log *l)
 static bool may_share_old_blocks(const struct log *l)
 {
     const struct segment *s = log_active(l);
-    return l->env->reuse.shareable && s && s->reuse.marked && s->name == SEG_NAMED &&
+    return l->env->reuse.checks_sharing && s && s->reuse.marked && s->name == SEG_NAMED &&
            SL_MIN(s->reuse.written, s->allocated) > SL_ALIGN_UP(s->size, (uint32_t)IO_BLOCK);
 }
 
-// With a descriptor of its own, so that no append waits for it.
+// With a descriptor of its own, so that no append waits for it. Each check takes a thread, and so puts the next sweep off.
 static bool is_shared(struct log *l)
 {
+    enum { PAUSE_MS = 25 };
     char path[SL_PATH_BYTES];
+    l->env->reuse.check_at = SL_MAX(l->env->reuse.check_at, reactor_now(l->env->r)) + PAUSE_MS * MS;
     segment_path(log_active(l), SEG_LOG, path, sizeof(path));
     files_open_begin(l->env);
     io_file f = fio_open(path, IO_RDONLY, 0);

@@ -48,6 +48,18 @@ static void plan_recount(struct shard *s)
     s->kept.recount = true;
 }
 
+// The bytes of files that wait for reuse, or did when the free space was measured. They go at once, so they count as free.
+static uint64_t waiting_bytes(struct shard *s)
+{
+    uint64_t bytes = s->env.sched.disk->reuse_bytes;
+    uint64_t now = reactor_now(s->r);
+    if (bytes >= s->kept.waiting || now >= s->kept.waiting_at + MEASUREMENT_AGE_MS * MS) {
+        s->kept.waiting = bytes;
+        s->kept.waiting_at = now;
+    }
+    return s->kept.waiting;
+}
+
 bool kept_files_tick(struct shard *s)
 {
     uint64_t total = 0;
@@ -56,13 +68,16 @@ bool kept_files_tick(struct shard *s)
     bool measured = !io_space_recent(s->cfg.dir, MEASUREMENT_AGE_MS * MS, &total, &usable);
     uint64_t low = disk_watch_low_mark(total);
     uint64_t mark = disk_watch_keeping_mark(total);
-    // Reused files go first, but get only half of the way to where all kept topics go at once.
+    uint64_t waiting = waiting_bytes(s);
+    usable += waiting;
+    bool none = disk_watch_space(s) == DISK_SPACE_NONE && !(measured && waiting);
+    // The old bytes of reused segments go first too, but get only half of the way to where all kept topics go at once.
     bool waits = reused_files_take_space(s) && usable > (mark + low / 2) / 2;
     if (s->kept.settling && !s->env.giving_way)
         s->kept.settling--;
     int64_t until_ms = s->kept.settling ? -1 : take_turn(s);
     // So close to a full disk there is no time for turns.
-    if (disk_watch_space(s) == DISK_SPACE_NONE || (measured && usable < low / 2))
+    if (none || (measured && usable < low / 2))
         released = trash_give_way(&s->env, UINT64_MAX, INT64_MAX);
     else if (measured && usable < mark && !waits)
         released = trash_give_way(&s->env, mark - usable, until_ms);

@@ -17,6 +17,8 @@ struct reuse_env {
     bool has_strays;          // its directory may have new ones (recover/reused.h)
     bool unsupported;         // the file system does not overwrite in place
     bool shareable;           // on this file system a copy may share a file's blocks
+    bool checks_sharing;      // this sweep looks for such blocks
+    uint64_t check_at;        // no earlier sweep does, monotonic ns
 };
 
 struct segment_reuse {
