@@ -48,16 +48,11 @@ static void plan_recount(struct shard *s)
     s->kept.recount = true;
 }
 
-// The bytes of files that wait for reuse, or did when the free space was measured. They go at once, so they count as free.
-static uint64_t waiting_bytes(struct shard *s)
+// Reused files go first. What they free takes a moment to show in a measurement.
+static bool awaits_reused_files(const struct shard *s)
 {
-    uint64_t bytes = s->env.sched.disk->reuse_bytes;
-    uint64_t now = reactor_now(s->r);
-    if (bytes >= s->kept.waiting || now >= s->kept.waiting_at + MEASUREMENT_AGE_MS * MS) {
-        s->kept.waiting = bytes;
-        s->kept.waiting_at = now;
-    }
-    return s->kept.waiting;
+    uint64_t since = SL_MIN(s->env.reuse.short_since, reactor_now(s->r));
+    return reused_files_take_space(s) && reactor_now(s->r) - since < 2 * SECOND;
 }
 
 bool kept_files_tick(struct shard *s)
@@ -68,16 +63,19 @@ bool kept_files_tick(struct shard *s)
     bool measured = !io_space_recent(s->cfg.dir, MEASUREMENT_AGE_MS * MS, &total, &usable);
     uint64_t low = disk_watch_low_mark(total);
     uint64_t mark = disk_watch_keeping_mark(total);
-    uint64_t waiting = waiting_bytes(s);
+    uint64_t waiting = s->env.sched.disk->reuse_bytes; // as good as free
     usable += waiting;
-    bool none = disk_watch_space(s) == DISK_SPACE_NONE && !(measured && waiting);
-    // The old bytes of reused segments go first too, but get only half of the way to where all kept topics go at once.
+    bool full = measured && waiting
+                    ? usable < low / 2
+                    : disk_watch_space(s) == DISK_SPACE_NONE || (measured && usable < low / 2);
+    // Later, reused segments get only half of the way to where all kept topics go at once.
     bool waits = reused_files_take_space(s) && usable > (mark + low / 2) / 2;
     if (s->kept.settling && !s->env.giving_way)
         s->kept.settling--;
     int64_t until_ms = s->kept.settling ? -1 : take_turn(s);
-    // So close to a full disk there is no time for turns.
-    if (none || (measured && usable < low / 2))
+    if (awaits_reused_files(s))
+        released = 0;
+    else if (full) // there is no time for turns
         released = trash_give_way(&s->env, UINT64_MAX, INT64_MAX);
     else if (measured && usable < mark && !waits)
         released = trash_give_way(&s->env, mark - usable, until_ms);

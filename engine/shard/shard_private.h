@@ -256,11 +256,10 @@ struct shard {
         bool stale, writing;
         uint32_t written; // how many the file has; UINT32_MAX: unknown
     } flags;
-    struct {                          // kept_files.c
-        uint64_t reported;            // bytes, in the metric
-        uint64_t counted_at;          // ns
-        uint64_t waiting, waiting_at; // bytes that have waited for reuse, and when (ns)
-        uint32_t settling;            // ticks until the free space shows the last removal
+    struct {                 // kept_files.c
+        uint64_t reported;   // bytes, in the metric
+        uint64_t counted_at; // ns
+        uint32_t settling;   // ticks until the free space shows the last removal
         bool recount;
     } kept;
     struct { // producer_limit.c
