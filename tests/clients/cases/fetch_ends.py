@@ -1,5 +1,6 @@
 """What one Fetch after another returns, from a broker with several network and storage threads."""
 
+import base64
 import select
 
 from lib import batch, threads, wire
@@ -40,7 +41,7 @@ class Consumer:
         found = self.api.response.decode(VERSION, self.caller.take(self.api, VERSION))["Responses"][0]["Partitions"]
         found.sort(key=lambda p: p["PartitionIndex"])
         for p in found:
-            self.offsets[p["PartitionIndex"]] += len(p["Records"] or b"") // len(RECORD)
+            self.offsets[p["PartitionIndex"]] += len(base64.b64decode(p["Records"] or "")) // len(RECORD)
         return [p["HighWatermark"] for p in found], [p["LastStableOffset"] for p in found]
 
 
