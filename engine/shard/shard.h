@@ -251,7 +251,7 @@ struct shard_fetch {
     // out: if not NULL, nothing follows the results, and a watch waits for what will. See shard_fetch_is_current
     const uint32_t *changes;
     uint32_t changes_seen;
-    // out: with small responses at a high rate, when this reader should come back (monotonic ns), unless a notice comes first; else 0
+    // out: with small responses at a high rate, when this reader should come back (monotonic ns), unless a notice ends that; else 0
     uint64_t not_before;
     struct shard_pins *pins; // out: NULL if nothing is pinned; else to be sent back with SHARD_SETTLE
     uint32_t total;          // out: bytes of all parts
@@ -317,7 +317,8 @@ struct shard_fired_key {
     uint64_t key;
     struct shard_fetch *answer; // parts in the order of the fetch; NULL: fetch again
     const uint32_t
-        *places; // with `track_key` it has only the visited parts, and these are their indexes; else NULL
+        *places;     // with `track_key` it has only the visited parts, and these are their indexes; else NULL
+    bool ends_delay; // what has arrived is not to wait for a `not_before`
 };
 // Parked partitions that their sessions have to fetch again. The report may overtake the reply that says `parked`.
 struct shard_changes {

@@ -145,6 +145,7 @@ struct watch {
     bool read_committed;   // it waits for the last stable offset
     bool all;              // every part is to be read, not only those with news
     bool bare;             // it only sends a notice, since it waits behind a response and was not resumed
+    bool delays;           // its reader is being delayed
     uint32_t *changes;     // its counter in the row
     uint32_t n;
     struct watch_track *track; // watch_track.c; NULL: it ends with its last notice. Else `f` is never NULL

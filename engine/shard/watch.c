@@ -192,7 +192,8 @@ static void watch_arm(struct shard *s, struct watch *w, const struct shard_fetch
     }
     w->state = WATCH_WAITS;
     w->need = f->not_before ? FETCH_SMALL_BYTES : (int64_t)f->watch_bytes - (int64_t)f->total;
-    w->bare |= f->not_before != 0;
+    w->delays = f->not_before != 0;
+    w->bare |= w->delays;
     bool missed = watch_link(s, w, f);
     w->all = missed || f->total > 0 || w->track;
     if (s->row->watches_n > s->cfg.max_watches)
@@ -435,6 +436,7 @@ static void fired_add(struct shard *s, struct shard_fired *f, struct watch *w)
         k->answer = w->f;
         w->f = NULL;
     }
+    k->ends_delay = k->answer ? !k->answer->not_before : w->delays;
     if (k->answer && k->answer->not_before)
         watch_arm(s, w, w->track ? w->f : k->answer);
     else if (k->answer && watch_may_resume(k->answer))

@@ -284,14 +284,15 @@ static struct fetch_group *group_of(struct fetch_state *st, uint32_t reactor)
     return NULL;
 }
 
-// Only the watch that this request has left or resumed speaks for it. Other notices are an earlier request's or round's, and only end a delay.
+// Only the watch that this request has left or resumed speaks for it. Other notices are an earlier request's or round's, and may only end a delay.
 static void watch_fired(struct net_watch *w, uint32_t from, struct shard_fired_key *f)
 {
     struct fetch_keep *keep = SL_CONTAINER_OF(w, struct fetch_keep, watch);
     struct fetch_state *st = keep->st;
     struct fetch_group *g = group_of(st, from);
-    keep->not_before = 0;
-    if (g && st->delayed && st->phase == FETCH_WAITS) {
+    if (f->ends_delay)
+        keep->not_before = 0;
+    if (f->ends_delay && g && st->delayed && st->phase == FETCH_WAITS) {
         rounds_begin(st, true);
         return;
     }

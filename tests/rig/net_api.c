@@ -341,8 +341,8 @@ void rig_fire(struct rig_shard *s, int64_t bytes)
         if (!w->alive || (w->need -= bytes) > 0)
             continue;
         w->alive = false;
-        s->fired_keys[s->fired.n++] =
-            (struct shard_fired_key){.key = w->key, .answer = w->f.push ? rig_push(s, w) : NULL};
+        s->fired_keys[s->fired.n++] = (struct shard_fired_key){
+            .key = w->key, .answer = w->f.push ? rig_push(s, w) : NULL, .ends_delay = bytes >= 32 << 10};
     }
     if (!s->fired.n)
         return;

@@ -236,8 +236,8 @@ static void test_delayed(void **state)
         if (what == ELSEWHERE)
             ask_part(&a, 1, 0);
         ask_send(t, c, &a, 13);
-        if (what == NOTICE)
-            rig_append(t, mt, 0, 400);
+        if (what == NOTICE || what == DELAYED)
+            rig_append(t, mt, 0, what == NOTICE ? 400 : 1);
         c->eof = what == HALF_CLOSED;
         if (what == HALF_CLOSED)
             c->on_close(c);

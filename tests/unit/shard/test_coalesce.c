@@ -27,9 +27,10 @@ static void on_message(struct service *svc, uint32_t from, const struct spsc_msg
 {
     const struct shard_fired *f = (struct shard_fired *)(uintptr_t)m->u[0];
     for (uint32_t i = 0; m->op == SHARD_FIRED && i < f->n; i++) {
-        seen.notices += !f->keys[i].answer;
+        seen.notices += !f->keys[i].answer && f->keys[i].ends_delay;
         if (!f->keys[i].answer)
             continue;
+        assert_int_equal(f->keys[i].ends_delay, !f->keys[i].answer->not_before);
         take(f->keys[i].key, f->keys[i].answer);
         seen.pushed[f->keys[i].key] = *f->keys[i].answer;
         fiber_cond_broadcast(&seen.changed);
