@@ -395,7 +395,7 @@ static inline void rounds_begin(struct fetch_state *st, bool may_wait)
     }
     r->conn->on_close = conn_closed;
     r->conn->close_arg = st;
-    uint64_t not_before = st->keep && st->min_bytes == 1 && !r->conn->eof ? st->keep->not_before : 0;
+    uint64_t not_before = st->min_bytes == 1 && !r->conn->eof ? fetch_not_before(st) : 0;
     if (not_before > reactor_now(r->net->r)) { // sluice.coalesce.us
         reactor_count(r->net->r, METRIC_FETCHES_COALESCED, 1);
         st->keep->not_before = 0;

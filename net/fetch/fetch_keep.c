@@ -117,6 +117,8 @@ static void group_init(struct fetch_state *st, struct fetch_group *g, uint32_t n
 void fetch_part_change(struct fetch_kept *k, struct shard_fetch_part *in, struct fetch_want w)
 {
     k->f.changes = NULL;
+    k->moved_on |=
+        in->partition == w.partition && sl_uuid_eq(&in->topic_id, &w.id) && w.offset > in->fetch_offset;
     if (k->changed)
         bitmap_set(k->changed, (uint32_t)(in - k->f.parts));
     *in = (struct shard_fetch_part){.topic_id = w.id,
@@ -254,6 +256,14 @@ static void unwatch_all(struct fetch_keep *k)
             net_settle(k->net, net_shard_reactor(k->net, s), NULL, k->watch.key);
 }
 
+uint64_t fetch_not_before(const struct fetch_state *st)
+{
+    for (const struct fetch_group *g = st->groups; g < st->groups + st->groups_n; g++)
+        if (g->kept->moved_on)
+            return st->keep->not_before;
+    return 0;
+}
+
 void fetch_keep_end(struct fetch_state *st)
 {
     struct fetch_keep *k = st->keep;
@@ -261,9 +271,11 @@ void fetch_keep_end(struct fetch_state *st)
         return;
     k->st = NULL;
     uint64_t earliest = UINT64_MAX;
-    for (const struct fetch_group *g = st->groups; g < st->groups + st->groups_n; g++)
+    for (const struct fetch_group *g = st->groups; g < st->groups + st->groups_n; g++) {
+        g->kept->moved_on = false;
         if (g->kept->f.total)
             earliest = SL_MIN(earliest, g->kept->f.not_before);
+    }
     k->not_before = earliest == UINT64_MAX ? 0 : earliest;
     if (!k->once)
         return;

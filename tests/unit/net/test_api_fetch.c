@@ -213,10 +213,10 @@ static void test_resumes_in_any_order(void **state)
 }
 
 // A busy shard delays the next request, but not beyond its deadline, a notice or the connection's end. Nor one with a minimum
-// or of other partitions.
+// or of other partitions, or one that reads the same records again.
 static void test_delayed(void **state)
 {
-    enum { DELAYED, SHORT_WAIT, NO_WAIT, MINIMUM, ELSEWHERE, NOTICE, HALF_CLOSED, CLOSED, CASES };
+    enum { DELAYED, SHORT_WAIT, NO_WAIT, MINIMUM, ELSEWHERE, AGAIN, NOTICE, HALF_CLOSED, CLOSED, CASES };
     static const uint64_t delay_ms[CASES] = {[DELAYED] = 5, [SHORT_WAIT] = 2};
     for (int what = 0; what < CASES; what++) {
         struct rig *t = rig_new();
@@ -233,6 +233,8 @@ static void test_delayed(void **state)
         rig_drop(t, c);
         a.m.max_wait_ms = what == SHORT_WAIT ? 2 : what == NO_WAIT ? 0 : 500;
         a.m.min_bytes = what == MINIMUM ? 2 : 1;
+        a.parts[0].fetch_offset = what != AGAIN;
+        rig_part(t, &mt->id, 0)->end++;
         if (what == ELSEWHERE)
             ask_part(&a, 1, 0);
         ask_send(t, c, &a, 13);
