@@ -289,6 +289,13 @@ int reuse_sync_marker(struct segment *s)
     return rc ? rc : fio_sync_dir(s->log->dir);
 }
 
+uint32_t reuse_old_bytes(const struct log *l)
+{
+    const struct segment *s = log_active(l);
+    uint32_t end = s && s->reuse.marked ? SL_MIN(s->reuse.written, s->allocated) : 0;
+    return end ? end - SL_MIN(end, s->size) : 0;
+}
+
 void reuse_expect_offset(struct log *l, int64_t offset)
 {
     struct segment *s = log_active(l);
@@ -420,9 +427,7 @@ static int finish_due(struct log *l)
 
 static bool may_share_old_blocks(const struct log *l)
 {
-    const struct segment *s = log_active(l);
-    return l->env->reuse.checks_sharing && s && s->reuse.marked && s->name == SEG_NAMED &&
-           SL_MIN(s->reuse.written, s->allocated) > SL_ALIGN_UP(s->size, (uint32_t)IO_BLOCK);
+    return l->env->reuse.checks_sharing && reuse_old_bytes(l) >= IO_BLOCK && log_active(l)->name == SEG_NAMED;
 }
 
 // With a descriptor of its own, so that no append waits for it. Each check takes a thread, and so puts the next sweep off.

@@ -42,6 +42,9 @@ void reuse_expect_offset(struct log *l, int64_t offset);
 // Fiber; holds space_lock. Makes an empty active segment an ordinary one, since it cannot roll. Others stay as they are. 0 or -errno.
 int reuse_clear_empty(struct log *l);
 
+// What its active segment has behind its end, of a reused file.
+uint32_t reuse_old_bytes(const struct log *l);
+
 // ---- deadlines
 // The log has got a reused segment, by a roll or from recovery.
 void reuse_note_deadline(struct log *l);

@@ -48,13 +48,6 @@ static void plan_recount(struct shard *s)
     s->kept.recount = true;
 }
 
-// Reused files go first. What they free takes a moment to show in a measurement.
-static bool awaits_reused_files(const struct shard *s)
-{
-    uint64_t since = SL_MIN(s->env.reuse.short_since, reactor_now(s->r));
-    return reused_files_take_space(s) && reactor_now(s->r) - since < 2 * SECOND;
-}
-
 bool kept_files_tick(struct shard *s)
 {
     uint64_t total = 0;
@@ -63,21 +56,16 @@ bool kept_files_tick(struct shard *s)
     bool measured = !io_space_recent(s->cfg.dir, MEASUREMENT_AGE_MS * MS, &total, &usable);
     uint64_t low = disk_watch_low_mark(total);
     uint64_t mark = disk_watch_keeping_mark(total);
-    uint64_t waiting = s->env.sched.disk->reuse_bytes; // as good as free
-    usable += waiting;
-    bool full = measured && waiting
-                    ? usable < low / 2
-                    : disk_watch_space(s) == DISK_SPACE_NONE || (measured && usable < low / 2);
-    // Later, reused segments get only half of the way to where all kept topics go at once.
-    bool waits = reused_files_take_space(s) && usable > (mark + low / 2) / 2;
+    uint64_t freed = reused_files_freed(s);
+    usable += freed;
+    bool none = disk_watch_space(s) == DISK_SPACE_NONE && !(measured && freed);
     if (s->kept.settling && !s->env.giving_way)
         s->kept.settling--;
     int64_t until_ms = s->kept.settling ? -1 : take_turn(s);
-    if (awaits_reused_files(s))
-        released = 0;
-    else if (full) // there is no time for turns
+    // So close to a full disk there is no time for turns.
+    if (none || (measured && usable < low / 2))
         released = trash_give_way(&s->env, UINT64_MAX, INT64_MAX);
-    else if (measured && usable < mark && !waits)
+    else if (measured && usable < mark)
         released = trash_give_way(&s->env, mark - usable, until_ms);
     if (released) {
         s->kept.settling = SETTLING_TICKS;

@@ -19,9 +19,19 @@ bool reused_files_exist(const struct shard *s)
     return !list_empty(&s->env.reuse.waiting) || s->env.reuse.has_strays || has_reused_segments(s);
 }
 
-bool reused_files_take_space(const struct shard *s)
+uint64_t reused_files_freed(const struct shard *s)
 {
-    return reactor_now(s->r) < s->env.sched.disk->reused_until;
+    uint64_t since = SL_MIN(s->env.reuse.short_since, reactor_now(s->r));
+    return reactor_now(s->r) - since < 2 * SECOND ? s->reused.could_free : 0;
+}
+
+static void count_old_bytes(struct shard *s)
+{
+    uint64_t bytes = 0;
+    for (const struct part *p = s->parts; p && has_reused_segments(s); p = p->hh.next)
+        bytes += reuse_old_bytes(p->log);
+    s->env.sched.disk->reused_bytes += bytes - s->reused.old_bytes;
+    s->reused.old_bytes = bytes;
 }
 
 static bool space_is_short(const struct shard *s)
@@ -66,8 +76,10 @@ void reused_files_tick(struct shard *s)
     struct reuse_env *e = &s->env.reuse;
     e->short_since = space_is_short(s) ? SL_MIN(e->short_since, reactor_now(s->r)) : UINT64_MAX;
     struct disk *d = s->env.sched.disk;
-    if (has_reused_segments(s) || d->reuse_bytes) // until a measurement shows what they have freed
-        d->reused_until = reactor_now(s->r) + 2 * SECOND;
+    count_old_bytes(s);
+    uint64_t before =
+        e->short_since == UINT64_MAX ? 0 : s->reused.could_free; // another shard may have begun to free it
+    s->reused.could_free = SL_MAX(before, d->reuse_bytes + d->reused_bytes);
     reuse_expire_files(&s->env);
     if (e->cfg.bytes) // a roll puts files back into the trash too
         upkeep_trash_later(s);

@@ -263,6 +263,10 @@ struct shard {
         uint32_t settling;   // ticks until the free space shows the last removal
         bool recount;
     } kept;
+    struct {                 // reused_files.c
+        uint64_t old_bytes;  // its part of disk.reused_bytes
+        uint64_t could_free; // bytes, on the whole disk, when space became short
+    } reused;
     struct { // producer_limit.c
         struct timer tick;
         uint64_t not_before; // monotonic ns
