@@ -22,8 +22,8 @@ struct fetch_part {
 struct fetch_kept {
     struct shard_fetch f; // the last request and its results; the parts are ours
     uint32_t cap;
-    bool moved_on; // an offset is higher than in the last request
-    bool pushed;   // its watch waits behind a push, and was not resumed since
+    uint64_t advance; // of the sum of the offsets since the last request, which no order changes; it wraps
+    bool pushed;      // its watch waits behind a push, and was not resumed since
     // While f.track_key is set, by place in f.parts:
     uint64_t *changed; // a bitmap of those that requests have changed since the shard was last asked
     struct fetch_session_part **owners; // valid while the session has the keep's stamp

@@ -117,8 +117,7 @@ static void group_init(struct fetch_state *st, struct fetch_group *g, uint32_t n
 void fetch_part_change(struct fetch_kept *k, struct shard_fetch_part *in, struct fetch_want w)
 {
     k->f.changes = NULL;
-    k->moved_on |=
-        in->partition == w.partition && sl_uuid_eq(&in->topic_id, &w.id) && w.offset > in->fetch_offset;
+    k->advance += (uint64_t)w.offset - (uint64_t)in->fetch_offset;
     if (k->changed)
         bitmap_set(k->changed, (uint32_t)(in - k->f.parts));
     *in = (struct shard_fetch_part){.topic_id = w.id,
@@ -259,7 +258,7 @@ static void unwatch_all(struct fetch_keep *k)
 uint64_t fetch_not_before(const struct fetch_state *st)
 {
     for (const struct fetch_group *g = st->groups; g < st->groups + st->groups_n; g++)
-        if (g->kept->moved_on)
+        if ((int64_t)g->kept->advance > 0)
             return st->keep->not_before;
     return 0;
 }
@@ -272,7 +271,7 @@ void fetch_keep_end(struct fetch_state *st)
     k->st = NULL;
     uint64_t earliest = UINT64_MAX;
     for (const struct fetch_group *g = st->groups; g < st->groups + st->groups_n; g++) {
-        g->kept->moved_on = false;
+        g->kept->advance = 0;
         if (g->kept->f.total)
             earliest = SL_MIN(earliest, g->kept->f.not_before);
     }

@@ -259,6 +259,30 @@ static void test_delayed(void **state)
     }
 }
 
+// As librdkafka.
+static void test_delayed_in_any_order(void **state)
+{
+    struct rig *t = rig_new();
+    struct meta_topic *mt = rig_topic(t, "a", 8);
+    struct conn *c = &t->conns[0];
+    for (int32_t round = 0; round < 8; round++) {
+        struct ask a;
+        ask_init(&a, mt);
+        for (int32_t i = round; i < round + 8; i++)
+            ask_part(&a, i % 8, i % 8 < round);
+        rig_append(t, mt, round, 1);
+        rig_turns(t);
+        t->shards[0].not_before = t->shards[1].not_before = t->now + 2000000;
+        ask_send(t, c, &a, 13);
+        assert_int_equal(rig_answered(c), round == 0);
+        rig_pass(t, 1);
+        assert_true(rig_answered(c));
+        rig_drop(t, c);
+    }
+    rig_quiet(t);
+    rig_free(t);
+}
+
 // The notice of an older question is under way when the newer one is asked.
 static void test_older_answer(void **state)
 {
@@ -920,6 +944,7 @@ int main(void)
         cmocka_unit_test(test_fires_between),
         cmocka_unit_test(test_resumes_in_any_order),
         cmocka_unit_test(test_delayed),
+        cmocka_unit_test(test_delayed_in_any_order),
         cmocka_unit_test(test_older_answer),
         cmocka_unit_test(test_state_while_waiting),
         cmocka_unit_test(test_no_wait),
