@@ -8,7 +8,8 @@ import lists
 
 WHOLE_CLASS = "(class)"  # as in adapter/Plan.java
 WORDS = {"pass": "passed", "setup": "passed with another set-up", "fail": "failed", "skip": "was skipped", "omit": "was omitted"}
-HEADING = re.compile(r"(?P<outcome>fail|skip|omit|setup(?= ))(?P<setup>(?<=setup)( --(set|feature) [\w.]+=[^\s:]+)+)?: (?P<reason>.+)")
+NOT_RUN = ("omit", "timing")
+HEADING = re.compile(r"(?P<outcome>fail|skip|omit|timing|setup(?= ))(?P<setup>(?<=setup)( --(set|feature) [\w.]+=[^\s:]+)+)?: (?P<reason>.+)")
 
 
 class Entry(typing.NamedTuple):
@@ -17,14 +18,18 @@ class Entry(typing.NamedTuple):
     pattern: str
     regex: re.Pattern
     setup: str  # options as for `run`
+    causes: list  # of a failure, which must begin with one of them
 
 
 def parse(text):
     parsed = []
     for heading, pattern in lists.entries(text):
         if not (parts := HEADING.fullmatch(heading)):
-            raise ValueError(f"expected.txt: '{heading}' must be 'fail', 'skip', 'omit' or 'setup' with options, a colon and the reason")
-        parsed.append(Entry(parts["outcome"], parts["reason"], pattern, re.compile(lists.regex(pattern)), parts["setup"] or ""))
+            raise ValueError(f"expected.txt: '{heading}' must be one of the outcomes at its top, a colon and the reason")
+        if pattern.startswith("= "):
+            parsed[-1].causes.append(pattern.removeprefix("= "))
+        else:
+            parsed.append(Entry(parts["outcome"], parts["reason"], pattern, re.compile(lists.regex(pattern)), parts["setup"] or "", []))
     return parsed
 
 
@@ -42,7 +47,7 @@ class Comparison:
 
     def __init__(self, step, entries, results, is_control=False):
         self.step, self.results, self.is_control = step, results, is_control
-        self.entries = [entry for entry in entries if not is_control or entry.outcome == "omit"]
+        self.entries = [entry for entry in entries if not is_control or entry.outcome in NOT_RUN]
         self.planned, self.seen = set(), set()
         self.counts = collections.Counter()  # by outcome, and "unexpected"
 
@@ -55,13 +60,16 @@ class Comparison:
             self.planned.add(name)
             return
         self.seen.add(name)
-        self.counts[outcome] += 1
         found = [entry for entry in self.entries if entry.regex.search(name)]
-        listed = max(found, key=lambda entry: (entry.outcome == "omit", len(entry.pattern)), default=None)
+        listed = max(found, key=lambda entry: (entry.outcome in NOT_RUN, len(entry.pattern)), default=None)
+        counted = listed.outcome if listed and outcome == "omit" and listed.outcome in NOT_RUN else outcome
+        self.counts[counted] += 1
         if outcome == "crash":
             self.fail(name, detail)
-        elif listed and listed.outcome != outcome:
+        elif listed and listed.outcome != counted:
             self.fail(name, f"it {WORDS[outcome]}, but expected.txt has '{listed.outcome}: {listed.reason}'\n{detail}")
+        elif listed and outcome == "fail" and not detail.startswith(tuple(listed.causes)):
+            self.fail(name, f"it failed, but not with the cause that expected.txt has: {' or '.join(listed.causes)}\n{detail}")
         elif outcome == "pass":
             self.results.ok(f"{name} ({seconds} s)")
         elif listed and outcome == "setup":

@@ -1,4 +1,4 @@
-"""Adds up the steps of a whole run, which may be spread over slices. Only those of the same broker and the same tests are added."""
+"""Adds up the steps of a whole run, which may be spread over slices. Only those of the same broker, layouts and tests are added."""
 
 import collections
 import hashlib
@@ -10,15 +10,15 @@ import lists
 def describe(counts):
     failed, skipped = counts["fail"] + counts["crash"], counts["skip"] + counts["omit"]
     passed = f"{counts['pass']} pass, {counts['setup']} pass with another set-up"
-    return f"{passed}, {failed} fail, {skipped} skipped; {counts['unexpected']} unexpected"
+    return f"{passed}, {failed} fail, {counts['timing']} omitted for timing, {skipped} skipped; {counts['unexpected']} unexpected"
 
 
 class Totals:
-    def __init__(self, home, broker, program):
+    def __init__(self, home, subject, program):
         digest = hashlib.sha256()
         for path in [program, *sorted(lists.HERE.glob("*.*")), *sorted(lists.HERE.glob("adapter/*"))]:
             digest.update(path.read_bytes())
-        self.directory = home / "totals" / f"{broker}-{digest.hexdigest()[:12]}"
+        self.directory = home / "totals" / f"{subject}-{digest.hexdigest()[:12]}"
 
     def record(self, step, counts):
         path = self.directory / step.name

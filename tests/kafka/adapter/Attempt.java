@@ -23,6 +23,15 @@ class Attempt {
         return (System.nanoTime() - began) / 1e9;
     }
 
+    /** The innermost line of a test class in the outermost stack trace that has one. */
+    private static String place(TestExecutionResult result) {
+        for (Throwable t = result.getThrowable().orElse(null); t != null; t = t.getCause())
+            for (StackTraceElement frame : t.getStackTrace())
+                if (String.valueOf(frame.getFileName()).matches(".*Test\\.(java|scala)"))
+                    return " at " + frame.getFileName() + ":" + frame.getLineNumber();
+        return "";
+    }
+
     Outcome outcome(TestExecutionResult result) {
         Throwable cause = result.getThrowable().orElse(null);
         while (cause != null && cause.getCause() != null) cause = cause.getCause();
@@ -31,7 +40,7 @@ class Attempt {
         if (outOfTime) return new Outcome("fail", "out of time");
         if (result.getStatus() == TestExecutionResult.Status.ABORTED) return new Outcome("skip", "by its own assumption");
         if (cause instanceof ClassNotFoundException) return new Outcome("skip", "needs the library of " + cause.getMessage());
-        if (cause != null) return new Outcome("fail", cause.getClass().getSimpleName() + ": " + cause.getMessage());
+        if (cause != null) return new Outcome("fail", cause.getClass().getSimpleName() + place(result) + ": " + cause.getMessage());
         if (!hadNode && Main.option("broker").equals("sluice")) return new Outcome("skip", "starts no broker");
         return new Outcome(hadOtherSetup ? "setup" : "pass", "");
     }

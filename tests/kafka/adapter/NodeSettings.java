@@ -14,6 +14,8 @@ class NodeSettings {
     /** A whole run starts thousands of nodes, dozens at a time. */
     private static final Map<String, String> SMALL = Map.of("sluice.reactors", "1", "sluice.pin.cores", "false",
         "sluice.pool.bytes", "67108864", "sluice.journal.file.bytes", "2097152");
+    /** As on a large machine with a fast disk: two storage threads, and three for the network. */
+    private static final Map<String, String> LARGE = Map.of("sluice.reactors", "5", "sluice.shards", "2");
     private static final String VOTERS = "controller.quorum.voters", TIER_PLUGINS = "remote.log.*class.name";
     /** These look at what their plugin has seen, or make it wait, so nothing can take its place. */
     private static final String ASSERT_ON_PLUGIN = ".*(testListenerName|ynchronousAuthorizer).*";
@@ -48,11 +50,18 @@ class NodeSettings {
         if (jaas != null && node.lane.ownsJaas() && new File(jaas).exists()) settings.put("sluice.jaas.file", jaas);
         settings.put("sluice.metrics.listener", "127.0.0.1:" + node.metricsPort);
         settings.putAll(SMALL);
+        if (isLarge()) settings.putAll(LARGE);
         if (node.isCombined() && needsCluster()) settings.put("sluice.cluster.enable", "true");
         settings.putAll(Main.pairs("settings"));
         if (settings.containsKey("sasl.oauthbearer.client.credentials.client.id")) useProviderOfTest();
         node.standalone = node.isCombined() && !get("sluice.cluster.enable").equals("true");
         return settings;
+    }
+
+    /** The seed and its name decide for each test. */
+    private boolean isLarge() {
+        String seed = Main.option("threads");
+        return seed.equals("large") || new SplittableRandom((seed + node.lane.attempt.name).hashCode()).nextBoolean();
     }
 
     private String get(String key) {

@@ -81,6 +81,13 @@ record ReplicaParts(Node node, TopicPartition id) {
         });
     }
 
+    /** A node opens a new partition some time after its metadata has it. */
+    void awaitOpen() throws Exception {
+        PartitionRegistration state = node.metadata.partition(id);
+        if (state != null && state.leader == node.id)
+            node.await(id + " to be open", () -> fetch(0, 1).errorCode() != Errors.NOT_LEADER_OR_FOLLOWER.code());
+    }
+
     /** The node is asked, because the file is preallocated and the newest records are only in the journal. */
     private Object soleSegment() {
         return StandIn.of(node, LogSegment.class, (method, args) -> switch (method.getName()) {

@@ -128,6 +128,12 @@ public class ServerParts {
             if (method.getName().matches("setImage|features")) return UNKNOWN; // the features would have that kraft.version
             boolean needsWhole = method.getName().matches("(?i).*(config|quota|scram|brokerEpoch).*");
             cache.setImage(needsWhole ? node.metadata.wholeImage() : node.metadata.image());
+            // Its set-up waits only for the metadata, and then it breaks the leader's directory or stops the controller.
+            if (node.lane.attempt.name.contains(".LogDirFailureTest.") && method.getName().equals("getLeaderAndIsr"))
+                onlyFor("setUp", () -> {
+                    new ReplicaParts(node, new TopicPartition((String) args[0], (int) args[1])).awaitOpen();
+                    return null;
+                });
             return method.invoke(cache, args);
         });
     }
