@@ -56,9 +56,9 @@ bool kept_files_tick(struct shard *s)
     bool measured = !io_space_recent(s->cfg.dir, MEASUREMENT_AGE_MS * MS, &total, &usable);
     uint64_t low = disk_watch_low_mark(total);
     uint64_t mark = disk_watch_keeping_mark(total);
-    // Reused files go first. A measurement shows that a little later, and a write that had failed is forgotten later still.
-    usable += reused_files_freed(s, 2 * SECOND);
-    bool none = disk_watch_space(s) == DISK_SPACE_NONE && !(measured && reused_files_freed(s, 10 * SECOND));
+    uint64_t freed = reused_files_freed(s);
+    usable += freed;
+    bool none = disk_watch_space(s) == DISK_SPACE_NONE && !(measured && freed);
     if (s->kept.settling && !s->env.giving_way)
         s->kept.settling--;
     int64_t until_ms = s->kept.settling ? -1 : take_turn(s);

@@ -19,10 +19,10 @@ bool reused_files_exist(const struct shard *s)
     return !list_empty(&s->env.reuse.waiting) || s->env.reuse.has_strays || has_reused_segments(s);
 }
 
-uint64_t reused_files_freed(const struct shard *s, uint64_t within_ns)
+uint64_t reused_files_freed(const struct shard *s)
 {
     uint64_t since = SL_MIN(s->env.reuse.short_since, reactor_now(s->r));
-    return reactor_now(s->r) - since < within_ns ? s->reused.could_free : 0;
+    return reactor_now(s->r) - since < 2 * SECOND ? s->reused.could_free : 0;
 }
 
 static void count_old_bytes(struct shard *s)
