@@ -1,6 +1,6 @@
-// Fetch on a shard: reads each part in turn within the request's budget, from memory or from disk, and answers with
+// Fetch on a shard: reads each part in turn within the request's budget, from memory or from disk, and replies with
 // references to extents. It does not wait for records: what is missing leaves a watch (watch.c), which may come back here for
-// its answer when it fired.
+// its push when it fired.
 //
 // A fetch pins at most a quarter of the room in the read cache. When that, its window or its time is spent, it replies with what
 // it has, and the next one begins where it stopped (fetch_cursor.h). It waits for memory only if it has found no records at all.
@@ -308,7 +308,7 @@ static struct part *part_prepare(const struct fetch_run *run, struct shard_fetch
     return fp->error || fp->diverging || fp->preferred >= 0 ? NULL : p;
 }
 
-// Its first offset was deleted while it was read: the answer says where the log starts now.
+// Its first offset was deleted while it was read: the response says where the log starts now.
 static void part_went(struct shard *s, struct shard_fetch_part *fp)
 {
     struct part *p = shard_find(s, &fp->topic_id, fp->partition);

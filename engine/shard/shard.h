@@ -137,11 +137,11 @@ static inline bool shard_appends_stored(const struct shard_append *all, uint32_t
 }
 
 // ---- fetch -----------------------------------------------------------------------------------------------------------
-// A fetch is answered at once (after cold reads): there is no waiting request inside the shard. If `watch_key` is not 0 and
+// A fetch gets its reply at once (after cold reads): there is no waiting request inside the shard. If `watch_key` is not 0 and
 // fewer than `watch_bytes` came of all parts, the shard keeps a one-shot watch on the parts under that key: when enough
 // arrived, or a part has a backlog, or its state changed (deleted, epoch, error), the key is named in a SHARD_FIRED message and the sender
 // fetches again. With `push` it need not: the shard reads the parts when the watch fires, and the message brings what a fetch
-// would have been answered. If what arrived cannot be shown yet (an open transaction's), the watch goes on instead.
+// would have returned. If what arrived cannot be shown yet (an open transaction's), the watch goes on instead.
 // A new fetch with the same key replaces the watch, one without a key lets it be; SHARD_SETTLE drops it. Keys are chosen by
 // the net service and unique per reactor. A notice follows the reply to the fetch that left the watch.
 //
@@ -156,7 +156,7 @@ struct shard_fetch_part {
     int32_t max_bytes;
     int32_t current_leader_epoch; // -1: not checked
     int32_t last_fetched_epoch;   // -1: none
-    // Of a follower: where its log starts; and what it was told last, so that a change is worth an answer (INT64_MAX: not known).
+    // Of a follower: where its log starts; and what it was told last, so that a change is worth a response (INT64_MAX: not known).
     int64_t follower_start, told_start;
     bool may_park; // the follower's session would leave it out of later fetches
     // out
@@ -170,7 +170,7 @@ struct shard_fetch_part {
     bool limited;       // the limit of the whole fetch has probably cut its records short
     bool downloading; // its records are on their way from the remote store, and their arrival fires the watch
     uint32_t arrivals; // the shard's: how many there had been
-    bool urgent;       // worth an answer without records
+    bool urgent;       // worth a response without records
     int32_t preferred; // the follower to read from instead (KIP-392); -1: none
     int32_t leader_epoch;
     bool diverging;
@@ -186,7 +186,7 @@ struct shard_fetch_part {
     // Behind the bytes of a push, else `fetch_offset`. With an error: behind the damage, if that is known to be the cause.
     int64_t next_offset;
 };
-// Whether its answer should leave without waiting for records.
+// Whether its response should leave without waiting for records.
 static inline bool shard_fetch_urgent(const struct shard_fetch_part *p)
 {
     return p->error || p->diverging || p->urgent || p->on_disk;
@@ -311,11 +311,11 @@ static inline void shard_resume(struct spsc_msg *m, uint64_t key)
     shard_settle(m, NULL, 0);
     m->u[3] = key;
 }
-// The shard's, lent until SHARD_FIRED_ACK. Of an answer the receiver copies what it needs; it takes the pins by setting them to
+// The shard's, lent until SHARD_FIRED_ACK. Of a push the receiver copies what it needs; it takes the pins by setting them to
 // NULL there, and then owes their SHARD_SETTLE. Pins that are left go home with the acknowledgement.
 struct shard_fired_key {
     uint64_t key;
-    struct shard_fetch *answer; // parts in the order of the fetch; NULL: fetch again
+    struct shard_fetch *push; // parts in the order of the fetch; NULL: fetch again
     const uint32_t
         *places;     // with `track_key` it has only the visited parts, and these are their indexes; else NULL
     bool ends_delay; // what has arrived is not to wait for a `not_before`

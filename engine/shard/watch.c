@@ -36,7 +36,7 @@ static struct watch *watch_find(struct shard *s, uint32_t from, uint64_t key)
     return w;
 }
 
-static void answer_free(struct shard *s, struct shard_fetch *f)
+static void push_free(struct shard *s, struct shard_fetch *f)
 {
     if (f && f->pins)
         fetch_release(s, f->pins);
@@ -68,7 +68,7 @@ static void watch_idle(struct shard *s, struct watch *w)
 
 static void watch_destroy(struct shard *s, struct watch *w)
 {
-    answer_free(s, w->f);
+    push_free(s, w->f);
     if (w->track) // free(NULL) takes jemalloc's slow path
         free(w->track);
     free(w);
@@ -112,7 +112,7 @@ static void watch_fire_bare(struct shard *s, struct watch *w)
     if (w->track) {
         w->f->push = false;
     } else {
-        answer_free(s, w->f);
+        push_free(s, w->f);
         w->f = NULL;
     }
     watch_fire(s, w);
@@ -352,7 +352,7 @@ void watch_ack(struct shard *s, uint32_t from, struct shard_fired *f)
     uint32_t i = f == &b->out[1];
     SL_ASSERT(f == &b->out[i] && b->in_flight[i]);
     for (uint32_t k = 0; k < f->n; k++)
-        answer_free(s, f->keys[k].answer);
+        push_free(s, f->keys[k].push);
     f->n = f->changed.n = 0;
     b->in_flight[i] = false;
 }
@@ -433,14 +433,14 @@ static void fired_add(struct shard *s, struct shard_fired *f, struct watch *w)
     if (w->state == WATCH_READ && w->track) {
         watch_track_end_push(w, k);
     } else if (w->state == WATCH_READ) {
-        k->answer = w->f;
+        k->push = w->f;
         w->f = NULL;
     }
-    k->ends_delay = k->answer ? !k->answer->not_before : w->delays;
-    if (k->answer && k->answer->not_before)
-        watch_arm(s, w, w->track ? w->f : k->answer);
-    else if (k->answer && watch_may_resume(k->answer))
-        wait_behind_push(s, w, k->answer);
+    k->ends_delay = k->push ? !k->push->not_before : w->delays;
+    if (k->push && k->push->not_before)
+        watch_arm(s, w, w->track ? w->f : k->push);
+    else if (k->push && watch_may_resume(k->push))
+        wait_behind_push(s, w, k->push);
     else if (w->track)
         watch_idle(s, w);
     else
@@ -505,7 +505,7 @@ void watch_destroy_all(struct shard *s)
     for (uint32_t i = 0; i < 2 * REACTOR_MAX; i++) {
         struct shard_fired *f = &s->row->fired[i / 2].out[i % 2];
         for (uint32_t k = 0; k < f->n; k++)
-            answer_free(s, f->keys[k].answer);
+            push_free(s, f->keys[k].push);
         free(f->keys);
         free(f->changed.at);
     }

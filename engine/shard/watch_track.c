@@ -117,6 +117,6 @@ void watch_track_end_push(struct watch *w, struct shard_fired_key *k)
         response->parts[response->n++] = f->parts[i];
     }
     f->pins = NULL;
-    k->answer = response;
+    k->push = response;
     k->places = places;
 }

@@ -19,7 +19,7 @@
 // Deviations from upstream 4.3:
 // - One response carries at most what the shards' fetch windows hold, so min_bytes counts up to MIN_BYTES_MAX only.
 // - A fetch whose partition limit leaves records out responds at once, where Kafka waits until such limits add up to min_bytes.
-// - A negative limit of bytes counts as 0, where upstream answers UNKNOWN_SERVER_ERROR.
+// - A negative limit of bytes counts as 0, where upstream returns UNKNOWN_SERVER_ERROR.
 #include "net/api/quorum.h"
 #include "net/fetch/fetch.h"
 
@@ -93,7 +93,7 @@ static void fetch_finish(struct fetch_state *st)
     for (uint32_t i = 0; i < st->groups_n; i++)
         if (st->groups[i].pins)
             pace_note_pins(&r->pins, st->groups[i].kept->f.scarce);
-    fetch_answer(st);
+    fetch_respond(st);
 }
 
 // ---- rounds ------------------------------------------------------------------------------------------------------------
@@ -144,8 +144,8 @@ static void group_ask(struct fetch_state *st, struct fetch_group *g, uint32_t mi
     SL_ASSERT(!g->pins);
     f->watch_bytes =
         st->push ? SL_MAX(st->min_bytes, 1u) : f->total + (missing + st->groups_n - 1) / st->groups_n;
-    f->min_bytes = st->phase == FETCH_ANSWERS || st->min_bytes <= 1 ? 0 : st->min_bytes;
-    f->watch_key = st->phase == FETCH_ANSWERS ? 0 : st->keep->watch.key;
+    f->min_bytes = st->phase == FETCH_LAST || st->min_bytes <= 1 ? 0 : st->min_bytes;
+    f->watch_key = st->phase == FETCH_LAST ? 0 : st->keep->watch.key;
     if (f->track_key) {
         shard_fetch_forget_records(f);
         memcpy(f->visited, g->kept->changed, bitmap_bytes(f->n));
@@ -157,7 +157,7 @@ static void group_ask(struct fetch_state *st, struct fetch_group *g, uint32_t mi
 // In place of asking. A request that ends without records has asked once, for what no watch signals, such as a new preferred replica.
 static bool group_resume(struct fetch_state *st, struct fetch_group *g)
 {
-    if ((st->phase == FETCH_ANSWERS && !g->asked) || !shard_fetch_is_current(&g->kept->f))
+    if ((st->phase == FETCH_LAST && !g->asked) || !shard_fetch_is_current(&g->kept->f))
         return false;
     if (g->kept->pushed)
         shard_resume(reactor_send_lazy(st->r->net->r, g->to, SHARD_SETTLE), st->keep->watch.key);
@@ -166,7 +166,7 @@ static bool group_resume(struct fetch_state *st, struct fetch_group *g)
     return true;
 }
 
-// `phase`: FETCH_ASKS or FETCH_ANSWERS. Without `push` each shard watches for its part of what is missing, so that the sum
+// `phase`: FETCH_ASKS or FETCH_LAST. Without `push` each shard watches for its part of what is missing, so that the sum
 // suffices.
 static void round_start(struct fetch_state *st, enum fetch_phase phase)
 {
@@ -204,12 +204,12 @@ static void last_round_start(struct fetch_state *st)
         fetch_replan(st);
         fetch_groups_make(st, watch_fired);
     }
-    round_start(st, FETCH_ANSWERS);
+    round_start(st, FETCH_LAST);
 }
 
-static bool worth_answering(const struct fetch_state *st)
+static bool worth_responding(const struct fetch_state *st)
 {
-    if (st->phase == FETCH_ANSWERS || st->groups_n == 0 || st->r->conn->eof || st->total >= st->min_bytes)
+    if (st->phase == FETCH_LAST || st->groups_n == 0 || st->r->conn->eof || st->total >= st->min_bytes)
         return true;
     for (uint32_t i = 0; i < st->groups_n; i++)
         if (shard_fetch_is_due(&st->groups[i].kept->f, st->total))
@@ -230,7 +230,7 @@ static bool await_download(struct fetch_state *st)
 {
     struct req *r = st->r;
     bool downloading = false;
-    if (st->total || !st->min_bytes || st->phase != FETCH_ANSWERS || r->conn->closing || r->conn->eof ||
+    if (st->total || !st->min_bytes || st->phase != FETCH_LAST || r->conn->closing || r->conn->eof ||
         st->misled)
         return false;
     for (uint32_t i = 0; i < st->groups_n; i++)
@@ -261,7 +261,7 @@ static void gathered(struct fetch_state *st)
         fetch_track_list_visited(st);
     if (round_continue(st) || await_download(st))
         return;
-    if (st->r->conn->closing || worth_answering(st)) {
+    if (st->r->conn->closing || worth_responding(st)) {
         req_stamp(st->r, REQ_STORED);
         fetch_finish(st);
         return;
@@ -284,7 +284,8 @@ static struct fetch_group *group_of(struct fetch_state *st, uint32_t reactor)
     return NULL;
 }
 
-// Only the watch that this request has left or resumed speaks for it. Other notices are an earlier request's or round's, and may only end a delay.
+// Only the watch that this request has left or resumed speaks for it.
+// Other notices are an earlier request's or round's, and may only end a delay.
 static void watch_fired(struct net_watch *w, uint32_t from, struct shard_fired_key *f)
 {
     struct fetch_keep *keep = SL_CONTAINER_OF(w, struct fetch_keep, watch);
@@ -299,13 +300,13 @@ static void watch_fired(struct net_watch *w, uint32_t from, struct shard_fired_k
     if (!g || !g->watched)
         return;
     g->watched = false;
-    if (f->answer) {
+    if (f->push) {
         fetch_take_push(g, f);
         fetch_track_collect(st, g);
     }
     if (st->phase != FETCH_WAITS)
         return;
-    if (f->answer) {
+    if (f->push) {
         st->r->t[REQ_QUEUED] = reactor_now(st->r->net->r); // until this turn it waited
         gathered(st);
     } else {
@@ -321,9 +322,9 @@ static void deadline_passed(struct timer *t)
         rounds_begin(st, true);
         return;
     }
-    st->phase = FETCH_ANSWERS;
+    st->phase = FETCH_LAST;
     if (waits)
-        round_start(st, FETCH_ANSWERS);
+        round_start(st, FETCH_LAST);
 }
 
 // The connection is gone. Or only its peer's side is, or a parked partition has changed: then the response leaves now, with what a
@@ -390,7 +391,7 @@ static inline void rounds_begin(struct fetch_state *st, bool may_wait)
 {
     struct req *r = st->r;
     if (!may_wait) {
-        round_start(st, FETCH_ANSWERS);
+        round_start(st, FETCH_LAST);
         return;
     }
     r->conn->on_close = conn_closed;
@@ -405,13 +406,13 @@ static inline void rounds_begin(struct fetch_state *st, bool may_wait)
         return;
     }
     timer_set(r->net->r, &st->deadline, st->wait_until);
-    round_start(st, st->min_bytes == 0 || r->conn->eof ? FETCH_ANSWERS : FETCH_ASKS);
+    round_start(st, st->min_bytes == 0 || r->conn->eof ? FETCH_LAST : FETCH_ASKS);
 }
 
 static void converted(struct fetch_state *st, enum fetch_next next)
 {
     if (next == FETCH_RESPOND) {
-        fetch_answer(st);
+        fetch_respond(st);
         return;
     }
     for (uint32_t i = 0; i < st->parts_n; i++)
@@ -444,7 +445,7 @@ static void start(struct req *r)
         health_note_fetch(r->net->cfg.health, st->who.broker, m.max_wait_ms, reactor_now(r->net->r));
     int16_t error = fetch_plan(st, &m);
     if (error) {
-        fetch_answer_error(st, error);
+        fetch_respond_error(st, error);
         return;
     }
     fetch_groups_make(st, watch_fired);

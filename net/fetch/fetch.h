@@ -58,11 +58,11 @@ struct fetch_group {
 //    │                          │
 //    │ enough came, or an error │ the deadline, or the peer shut its side down
 //    ▼                          ▼
-//  response ◄────────────── ANSWERS (a last round; from ASKS, the round under way is the last)
+//  response ◄────────────── LAST (a last round; from ASKS, the round under way is the last)
 enum fetch_phase {
-    FETCH_ASKS,    // a round is under way, or about to begin
-    FETCH_WAITS,   // every shard watches; or it is `delayed`
-    FETCH_ANSWERS, // whatever the round brings is the response
+    FETCH_ASKS,  // a round is under way, or about to begin
+    FETCH_WAITS, // every shard watches; or it is `delayed`
+    FETCH_LAST,  // whatever the round brings is the response
 };
 // What follows a down-conversion.
 enum fetch_next {
@@ -166,8 +166,8 @@ void fetch_release_pins(struct req *r);
 // Down-converts what the last round brought, and calls `done`, at once or later. The pins must last until then.
 void fetch_convert(struct fetch_state *st, void (*done)(struct fetch_state *st, enum fetch_next next));
 // Responds with what the last round brought; the session, if any, is let go.
-void fetch_answer(struct fetch_state *st);
-void fetch_answer_error(struct fetch_state *st, int16_t error);
+void fetch_respond(struct fetch_state *st);
+void fetch_respond_error(struct fetch_state *st, int16_t error);
 // Responds with the error, up to version 12 also for each partition.
 void fetch_refuse(struct fetch_state *st, const struct kp_fetch_request *m, int16_t error);
 

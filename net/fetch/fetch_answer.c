@@ -1,4 +1,4 @@
-// What a Fetch request asks for, from the request or its session, and its answer. See 01_fetch.c.
+// What a Fetch request asks for, from the request or its session, and its response. See 01_fetch.c.
 #include "net/fetch/fetch.h"
 #include "net/fetch/session_ends.h"
 
@@ -17,7 +17,7 @@ enum {
     NAME_KEY_MAX = 250
 }; // no topic's name is so long; one of 32 KiB must not be copied for each of its partitions
 
-// What a partition needs from the plan to the response; a shard's watch has a copy of its question.
+// What a partition needs from the plan to the response; a shard's watch has a copy of its request.
 enum {
     PART_BYTES = sizeof(struct fetch_part) + 2 * sizeof(struct shard_fetch_part) + sizeof(struct fetch_news) +
                  sizeof(out_topic) + sizeof(out_part) + 64
@@ -28,7 +28,7 @@ static bool by_id(const struct fetch_state *st)
     return st->r->version >= IDS_SINCE;
 }
 
-// ---- the question --------------------------------------------------------------------------------------------------------
+// ---- the request --------------------------------------------------------------------------------------------------------
 static uint32_t count_wants(const struct kp_fetch_request *m)
 {
     uint32_t n = 0;
@@ -292,8 +292,8 @@ int16_t fetch_plan(struct fetch_state *st, const struct kp_fetch_request *m)
     return KERR_NONE;
 }
 
-// ---- the answer ----------------------------------------------------------------------------------------------------------
-void fetch_answer_error(struct fetch_state *st, int16_t error)
+// ---- the response ----------------------------------------------------------------------------------------------------------
+void fetch_respond_error(struct fetch_state *st, int16_t error)
 {
     struct kp_fetch_response out;
     kp_fetch_response_init(&out);
@@ -519,7 +519,7 @@ static bool fill_from_places(struct fetch_state *st, struct kp_fetch_response *o
     return errors;
 }
 
-// KIP-951: where the leaders are that the answer names.
+// KIP-951: where the leaders are that the response names.
 static void fill_endpoints(struct fetch_state *st, struct kp_fetch_response *out)
 {
     struct req *r = st->r;
@@ -541,8 +541,8 @@ static void fill_endpoints(struct fetch_state *st, struct kp_fetch_response *out
     }
 }
 
-// What of the answer is new to the session; a session for a full request that wants one.
-static int32_t answer_session(struct fetch_state *st, struct fetch_news *news, bool *told)
+// What of the response is new to the session; a session for a full request that wants one.
+static int32_t respond_session(struct fetch_state *st, struct fetch_news *news, bool *told)
 {
     struct fetch_begin *b = &st->begin;
     if (b->kind == FETCH_FULL) {
@@ -565,7 +565,7 @@ static int32_t answer_session(struct fetch_state *st, struct fetch_news *news, b
 }
 
 // Whether a quota holds the client up. Then it gets nothing but the time: what it would have got was not sent, and its session
-// does not move. Bytes are what the parts would bring, all but a few of the answer.
+// does not move. Bytes are what the parts would bring, all but a few of the response.
 static bool throttled(struct fetch_state *st)
 {
     struct req *r = st->r;
@@ -581,7 +581,7 @@ static bool throttled(struct fetch_state *st)
     return true;
 }
 
-void fetch_answer(struct fetch_state *st)
+void fetch_respond(struct fetch_state *st)
 {
     struct req *r = st->r;
     struct kp_fetch_response out;
@@ -611,7 +611,7 @@ void fetch_answer(struct fetch_state *st)
         for (uint32_t i = 0; i < st->parts_n; i++)
             part_news(&st->parts[i], &news[i]);
         memset(told, true, st->parts_n);
-        out.session_id = answer_session(st, news, told);
+        out.session_id = respond_session(st, news, told);
         fill_topics(st, news, told, &out);
         if (r->version >= LEADERS_SINCE && !st->who.follower) // followers know where brokers are
             fill_endpoints(st, &out);

@@ -222,30 +222,30 @@ void fetch_groups_make(struct fetch_state *st, fetch_fired_fn fired)
 void fetch_take_push(struct fetch_group *g, struct shard_fired_key *f)
 {
     struct fetch_kept *k = g->kept;
-    struct shard_fetch *answer = f->answer;
-    SL_ASSERT(!g->pins && (f->places ? k->f.track_key : !k->f.track_key && answer->n == k->f.n));
+    struct shard_fetch *push = f->push;
+    SL_ASSERT(!g->pins && (f->places ? k->f.track_key : !k->f.track_key && push->n == k->f.n));
     if (f->places) {
         shard_fetch_forget_records(&k->f);
         bitmap_clear(k->f.visited, k->f.n);
-        for (uint32_t i = 0; i < answer->n; i++) {
+        for (uint32_t i = 0; i < push->n; i++) {
             SL_ASSERT(f->places[i] < k->f.n);
             bitmap_set(k->f.visited, f->places[i]);
-            k->f.parts[f->places[i]] = answer->parts[i];
+            k->f.parts[f->places[i]] = push->parts[i];
         }
     } else {
-        memcpy(k->f.parts, answer->parts, answer->n * sizeof(answer->parts[0]));
+        memcpy(k->f.parts, push->parts, push->n * sizeof(push->parts[0]));
     }
-    k->f.total = answer->total;
-    k->f.backlog = answer->backlog;
-    k->f.scarce = answer->scarce;
-    k->f.not_before = answer->not_before;
-    k->f.changes = answer->changes;
-    k->f.changes_seen = answer->changes_seen;
-    k->pushed = answer->changes != NULL;
+    k->f.total = push->total;
+    k->f.backlog = push->backlog;
+    k->f.scarce = push->scarce;
+    k->f.not_before = push->not_before;
+    k->f.changes = push->changes;
+    k->f.changes_seen = push->changes_seen;
+    k->pushed = push->changes != NULL;
     if (k->pushed)
         shard_fetch_advance(&k->f);
-    g->pins = answer->pins;
-    answer->pins = NULL;
+    g->pins = push->pins;
+    push->pins = NULL;
 }
 
 static void unwatch_all(struct fetch_keep *k)

@@ -313,7 +313,7 @@ void fetch_sessions_expire(struct fetch_sessions *fs, uint64_t now_ms)
     }
 }
 
-// ---- requests and answers ----------------------------------------------------------------------------------------------
+// ---- requests and responses ----------------------------------------------------------------------------------------------
 static struct fetch_session *session_of(struct fetch_sessions *fs, const struct fetch_begin *b)
 {
     struct fetch_session *s = session_find(fs, b->session_id);

@@ -1,7 +1,7 @@
 // Incremental fetch sessions (KIP-227) of one net service: what a client fetches is remembered, so that its requests name
-// only changes and answers leave out partitions without news.
+// only changes and responses leave out partitions without news.
 //
-// A session belongs to the net service that made it; another answers FETCH_SESSION_ID_NOT_FOUND, after which clients begin
+// A session belongs to the net service that made it; another returns FETCH_SESSION_ID_NOT_FOUND, after which clients begin
 // anew. Bounded in sessions (max.incremental.fetch.session.cache.slots, divided among the net services) and in partitions
 // a session. Owner thread only.
 //
@@ -43,7 +43,7 @@ struct fetch_want {
     int64_t log_start; // a follower's
     int32_t current_leader_epoch, last_fetched_epoch;
 };
-// What was answered for one.
+// The result for one.
 struct fetch_news {
     int16_t error;
     bool diverging, redirected;
@@ -56,7 +56,7 @@ struct fetch_session_part {
     struct list_node node; // in the session's order
     UT_hash_handle hh;
     struct fetch_want want;            // its name points behind this structure
-    int64_t high_watermark, log_start; // as last answered; -1: to be answered again
+    int64_t high_watermark, log_start; // as last sent; -1: to be sent again
     uint32_t quiet;                    // responses since its last news or change, up to FETCH_PARK_AFTER
     uint32_t slot;                     // its place in the last request to its shard: only a hint
     uint64_t parked_in;                // it is parked if this is the session's `generation`
@@ -110,7 +110,7 @@ void fetch_sessions_disconnect(struct fetch_sessions *fs, uint64_t connection);
 // Frees those that are idle, and not held by a request.
 void fetch_sessions_expire(struct fetch_sessions *fs, uint64_t now_ms);
 
-// How a request is to be answered.
+// Which response a request gets.
 enum fetch_kind { FETCH_SESSIONLESS, FETCH_FULL, FETCH_INCREMENTAL };
 struct fetch_begin {
     // in
@@ -134,11 +134,11 @@ uint32_t fetch_session_size(struct fetch_sessions *fs, const struct fetch_begin 
 int16_t fetch_session_begin(struct fetch_sessions *fs, struct fetch_begin *b);
 void fetch_session_unref(struct fetch_session *s);
 
-// Full answers: makes a session of what was asked and answered. Its id, or FETCH_SESSION_NONE when there is no room.
+// Full responses: makes a session of the request and its results. Its id, or FETCH_SESSION_NONE when there is no room.
 int32_t fetch_session_add(struct fetch_sessions *fs, const char *user, bool by_id, bool privileged,
                           const struct fetch_want *wants, const struct fetch_news *news, uint32_t n,
                           uint64_t now_ms);
-// Incremental answers: true if the partition belongs into the answer; remembers what was told, and moves a partition that
+// Incremental responses: true if the partition belongs into the response; remembers what was told, and moves a partition that
 // had records to the end, so that the others come first the next time.
 bool fetch_session_tell(struct fetch_session *s, struct fetch_session_part *p, const struct fetch_news *news);
 

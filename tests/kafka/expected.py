@@ -9,7 +9,8 @@ import lists
 WHOLE_CLASS = "(class)"  # as in adapter/Plan.java
 WORDS = {"pass": "passed", "setup": "passed with another set-up", "fail": "failed", "skip": "was skipped", "omit": "was omitted"}
 NOT_RUN = ("omit", "timing")
-HEADING = re.compile(r"(?P<outcome>fail|skip|omit|timing|setup(?= ))(?P<setup>(?<=setup)( --(set|feature) [\w.]+=[^\s:]+)+)?: (?P<reason>.+)")
+HEADING = re.compile(r"(?P<outcome>fail|skip|omit|timing|setup(?= ))"
+                     r"(?P<setup>(?<=setup)( --(set|feature) [\w.]+=[^\s:]+)+)?: (?P<reason>.+)")
 
 
 class Entry(typing.NamedTuple):

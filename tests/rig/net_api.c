@@ -193,9 +193,9 @@ static void rig_fetch(struct rig_shard *s, struct shard_fetch *f)
 static void rig_acked(struct rig_shard *s)
 {
     for (uint32_t i = 0; i < s->fired.n; i++)
-        if (s->fired_keys[i].answer) {
-            rig_unpin(s, s->fired_keys[i].answer->pins);
-            free(s->fired_keys[i].answer);
+        if (s->fired_keys[i].push) {
+            rig_unpin(s, s->fired_keys[i].push->pins);
+            free(s->fired_keys[i].push);
         }
     s->fired.n = 0;
     s->fired_out = false;
@@ -342,7 +342,7 @@ void rig_fire(struct rig_shard *s, int64_t bytes)
             continue;
         w->alive = false;
         s->fired_keys[s->fired.n++] = (struct shard_fired_key){
-            .key = w->key, .answer = w->f.push ? rig_push(s, w) : NULL, .ends_delay = bytes >= 32 << 10};
+            .key = w->key, .push = w->f.push ? rig_push(s, w) : NULL, .ends_delay = bytes >= 32 << 10};
     }
     if (!s->fired.n)
         return;

@@ -113,7 +113,7 @@ void t_run(struct broker *b, void (*fn)(struct broker *b))
 // ---- life -----------------------------------------------------------------------------------------------------------------
 static void t_fired(struct broker *b, struct shard_fired *f)
 {
-    struct shard_fetch *answer = f->keys[f->n - 1].answer;
+    struct shard_fetch *answer = f->keys[f->n - 1].push;
     b->fired += f->n;
     b->fired_key = f->keys[f->n - 1].key;
     b->pushed_n = b->pushed_bytes = 0;

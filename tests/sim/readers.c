@@ -221,8 +221,8 @@ void readers_fired(struct traffic *t, struct reactor *r, uint32_t from, struct s
             if (w->key == fd->keys[k].key && w->early) {
                 w->missed = true;
             } else if (w->key == fd->keys[k].key) {
-                if (fd->keys[k].answer)
-                    pushed_came(t, w, fd->keys[k].answer);
+                if (fd->keys[k].push)
+                    pushed_came(t, w, fd->keys[k].push);
                 w->fired = true;
                 fiber_wake(w->f);
             }

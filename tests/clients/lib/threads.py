@@ -1,6 +1,7 @@
 """Draws the reactors and shards of a broker whose test does not choose them.
 
-SLUICE_TEST_THREADS is the seed. The draw depends only on it and on the names of the test and the broker. With `large`, all have that layout.
+SLUICE_TEST_THREADS is the seed. The draw depends only on it and on the names of the test and the broker.
+With `large`, all have that layout.
 """
 
 import os

@@ -27,12 +27,12 @@ static void on_message(struct service *svc, uint32_t from, const struct spsc_msg
 {
     const struct shard_fired *f = (struct shard_fired *)(uintptr_t)m->u[0];
     for (uint32_t i = 0; m->op == SHARD_FIRED && i < f->n; i++) {
-        seen.notices += !f->keys[i].answer && f->keys[i].ends_delay;
-        if (!f->keys[i].answer)
+        seen.notices += !f->keys[i].push && f->keys[i].ends_delay;
+        if (!f->keys[i].push)
             continue;
-        assert_int_equal(f->keys[i].ends_delay, !f->keys[i].answer->not_before);
-        take(f->keys[i].key, f->keys[i].answer);
-        seen.pushed[f->keys[i].key] = *f->keys[i].answer;
+        assert_int_equal(f->keys[i].ends_delay, !f->keys[i].push->not_before);
+        take(f->keys[i].key, f->keys[i].push);
+        seen.pushed[f->keys[i].key] = *f->keys[i].push;
         fiber_cond_broadcast(&seen.changed);
     }
     t_message(svc, from, m);
