@@ -19,7 +19,8 @@ uint64_t disk_watch_keeping_mark(uint64_t total);
 bool reused_files_exist(const struct shard *s);
 // Twice a second while they do, or the shard has trash: ends what has reached its deadline, and all if space is short. No suspension.
 void reused_files_tick(struct shard *s);
-// The bytes that waiting files and old bytes free on this disk, while space has been short for too short a time for a measurement to show that. Later 0.
+// The bytes that waiting files and old bytes free on this disk, while space has been short
+// for too short a time for a measurement to show that. Later 0.
 uint64_t reused_files_freed(const struct shard *s);
 
 // kept_files.c. Twice a second while the shard has trash: updates the metric of deleted topics' files, and releases those that have to

@@ -156,7 +156,8 @@ struct shard_fetch_part {
     int32_t max_bytes;
     int32_t current_leader_epoch; // -1: not checked
     int32_t last_fetched_epoch;   // -1: none
-    // Of a follower: where its log starts; and what it was told last, so that a change is worth a response (INT64_MAX: not known).
+    // Of a follower: where its log starts; and what was last reported to it, so that a change is worth a response
+    // (INT64_MAX: not known).
     int64_t follower_start, told_start;
     bool may_park; // the follower's session would leave it out of later fetches
     // out

@@ -19,7 +19,7 @@
 // Deviations from upstream 4.3:
 // - One response carries at most what the shards' fetch windows hold, so min_bytes counts up to MIN_BYTES_MAX only.
 // - A fetch whose partition limit leaves records out responds at once, where Kafka waits until such limits add up to min_bytes.
-// - A negative limit of bytes counts as 0, where upstream returns UNKNOWN_SERVER_ERROR.
+// - A negative limit of bytes counts as 0, where Kafka returns UNKNOWN_SERVER_ERROR.
 #include "net/api/quorum.h"
 #include "net/fetch/fetch.h"
 

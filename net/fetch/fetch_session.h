@@ -138,7 +138,7 @@ void fetch_session_unref(struct fetch_session *s);
 int32_t fetch_session_add(struct fetch_sessions *fs, const char *user, bool by_id, bool privileged,
                           const struct fetch_want *wants, const struct fetch_news *news, uint32_t n,
                           uint64_t now_ms);
-// Incremental responses: true if the partition belongs into the response; remembers what was told, and moves a partition that
+// Incremental responses: true if the partition belongs into the response; remembers what was sent, and moves a partition that
 // had records to the end, so that the others come first the next time.
 bool fetch_session_tell(struct fetch_session *s, struct fetch_session_part *p, const struct fetch_news *news);
 
