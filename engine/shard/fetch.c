@@ -101,8 +101,17 @@ static void pins_add(struct fetch_run *run, struct shard_fetch_part *fp, const s
     f->scarce |= pins_count(run->part->s, pin->pieces, pin->n);
 }
 
-// Walks over the batches that were read, so it is only for a fetch that might wait. A throttled follower's part has no bytes, and
-// is not skipped.
+// The offset behind its records. Walks over their batches.
+static int64_t part_end(const struct shard_fetch_part *fp)
+{
+    struct log_read rd = {.offset = fp->fetch_offset,
+                          .pieces = (struct log_piece *)fp->pieces,
+                          .pieces_n = fp->pieces_n,
+                          .bytes = fp->bytes};
+    return fp->bytes ? log_read_end(&rd) : fp->fetch_offset;
+}
+
+// Only for a fetch that might wait. A throttled follower's part has no bytes, and is not skipped.
 static bool has_backlog(const struct shard_fetch *f)
 {
     for (uint32_t i = 0; (i = shard_fetch_next(f, i)) < f->n; i++) {
@@ -110,11 +119,7 @@ static bool has_backlog(const struct shard_fetch *f)
         int64_t end = f->who.follower     ? fp->log_end
                       : f->read_committed ? fp->last_stable
                                           : fp->high_watermark;
-        struct log_read rd = {.offset = fp->fetch_offset,
-                              .pieces = (struct log_piece *)fp->pieces,
-                              .pieces_n = fp->pieces_n,
-                              .bytes = fp->bytes};
-        if (fp->skipped || (fp->bytes && log_read_end(&rd) < end))
+        if (fp->skipped || (fp->bytes && part_end(fp) < end))
             return true;
     }
     return false;
@@ -127,7 +132,7 @@ static bool is_continued(const struct fetch_run *run)
 }
 
 // Counts a small response to a consumer. Those that are delayed come back together, so that one turn serves them all.
-static uint64_t pace(struct shard *s, const struct shard_fetch *f)
+static uint64_t pace(struct shard *s, struct shard_fetch *f)
 {
     struct shard_row *row = s->row;
     uint64_t now = reactor_now(s->r), each = s->cfg.coalesce_ns / RESPONSE_RATE;
@@ -138,6 +143,9 @@ static uint64_t pace(struct shard *s, const struct shard_fetch *f)
     if (row->paced_until <= now || !f->push || f->watch_bytes != 1 || shard_fetch_is_due(f, f->total) ||
         has_backlog(f))
         return 0;
+    f->advance = 0;
+    for (uint32_t i = 0; (i = shard_fetch_next(f, i)) < f->n; i++)
+        f->advance += (uint64_t)(part_end(&f->parts[i]) - f->parts[i].fetch_offset);
     if (row->delayed_until <= now)
         row->delayed_until = now + s->cfg.coalesce_ns;
     return row->delayed_until;

@@ -254,6 +254,7 @@ struct shard_fetch {
     uint32_t changes_seen;
     // out: with small responses at a high rate, when this reader should come back (monotonic ns), unless a notice ends that; else 0
     uint64_t not_before;
+    uint64_t advance;        // out, with `not_before`: by how much the records move the sum of the offsets
     struct shard_pins *pins; // out: NULL if nothing is pinned; else to be sent back with SHARD_SETTLE
     uint32_t total;          // out: bytes of all parts
     bool backlog;            // out: more is readable than was returned; certain only below min_bytes

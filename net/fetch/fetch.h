@@ -22,8 +22,9 @@ struct fetch_part {
 struct fetch_kept {
     struct shard_fetch f; // the last request and its results; the parts are ours
     uint32_t cap;
-    uint64_t advance; // of the sum of the offsets since the last request, which no order changes; it wraps
-    bool pushed;      // its watch waits behind a push, and was not resumed since
+    // With a delay: the sum of the offsets behind the last response, less that of this request's. No order changes it. It wraps.
+    uint64_t behind;
+    bool pushed; // its watch waits behind a push, and was not resumed since
     // While f.track_key is set, by place in f.parts:
     uint64_t *changed; // a bitmap of those that requests have changed since the shard was last asked
     struct fetch_session_part **owners; // valid while the session has the keep's stamp
@@ -108,7 +109,7 @@ void fetch_groups_make(struct fetch_state *st, fetch_fired_fn fired);
 uint64_t fetch_divide(struct fetch_state *st);
 // The records and results that a watch has pushed replace those of the group's last reply.
 void fetch_take_push(struct fetch_group *g, struct shard_fired_key *f);
-// Until when coalescing delays the request, in monotonic ns. 0 unless it goes on behind the last response.
+// Until when coalescing delays the request, in monotonic ns. 0 unless it goes on just behind the last response.
 uint64_t fetch_not_before(const struct fetch_state *st);
 // No further round follows. A keep that is the request's alone ends here.
 void fetch_keep_end(struct fetch_state *st);

@@ -117,7 +117,7 @@ static void group_init(struct fetch_state *st, struct fetch_group *g, uint32_t n
 void fetch_part_change(struct fetch_kept *k, struct shard_fetch_part *in, struct fetch_want w)
 {
     k->f.changes = NULL;
-    k->advance += (uint64_t)w.offset - (uint64_t)in->fetch_offset;
+    k->behind -= (uint64_t)w.offset - (uint64_t)in->fetch_offset;
     if (k->changed)
         bitmap_set(k->changed, (uint32_t)(in - k->f.parts));
     *in = (struct shard_fetch_part){.topic_id = w.id,
@@ -239,6 +239,7 @@ void fetch_take_push(struct fetch_group *g, struct shard_fired_key *f)
     k->f.backlog = push->backlog;
     k->f.scarce = push->scarce;
     k->f.not_before = push->not_before;
+    k->f.advance = push->advance;
     k->f.changes = push->changes;
     k->f.changes_seen = push->changes_seen;
     k->pushed = push->changes != NULL;
@@ -257,10 +258,11 @@ static void unwatch_all(struct fetch_keep *k)
 
 uint64_t fetch_not_before(const struct fetch_state *st)
 {
-    for (const struct fetch_group *g = st->groups; g < st->groups + st->groups_n; g++)
-        if ((int64_t)g->kept->advance > 0)
-            return st->keep->not_before;
-    return 0;
+    uint64_t not_before = st->keep ? st->keep->not_before : 0;
+    for (uint32_t s = 0; not_before && s < net_shards(st->keep->net); s++)
+        if (st->keep->shards[s].behind)
+            return 0;
+    return not_before;
 }
 
 void fetch_keep_end(struct fetch_state *st)
@@ -270,10 +272,13 @@ void fetch_keep_end(struct fetch_state *st)
         return;
     k->st = NULL;
     uint64_t earliest = UINT64_MAX;
+    for (uint32_t s = 0; s < net_shards(k->net); s++)
+        k->shards[s].behind = 0;
     for (const struct fetch_group *g = st->groups; g < st->groups + st->groups_n; g++) {
-        g->kept->advance = 0;
-        if (g->kept->f.total)
-            earliest = SL_MIN(earliest, g->kept->f.not_before);
+        if (!g->kept->f.total)
+            continue;
+        earliest = SL_MIN(earliest, g->kept->f.not_before);
+        g->kept->behind = g->kept->f.advance;
     }
     k->not_before = earliest == UINT64_MAX ? 0 : earliest;
     if (!k->once)

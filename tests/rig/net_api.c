@@ -179,6 +179,9 @@ static void rig_fetch(struct rig_shard *s, struct shard_fetch *f)
     bool good = rig_fetch_read(s, f);
     f->watched = f->watch_key && good && f->total < f->watch_bytes;
     f->not_before = f->total ? s->not_before : 0;
+    f->advance = 0;
+    for (uint32_t i = 0; i < f->n; i++)
+        f->advance += (uint64_t)(f->parts[i].next_offset - f->parts[i].fetch_offset);
     if (!f->watch_key)
         return;
     rig_offer_resume(s, f, f->watched);

@@ -216,7 +216,19 @@ static void test_resumes_in_any_order(void **state)
 // or of other partitions, or one that reads the same records again.
 static void test_delayed(void **state)
 {
-    enum { DELAYED, SHORT_WAIT, NO_WAIT, MINIMUM, ELSEWHERE, AGAIN, NOTICE, HALF_CLOSED, CLOSED, CASES };
+    enum {
+        DELAYED,
+        SHORT_WAIT,
+        NO_WAIT,
+        MINIMUM,
+        ELSEWHERE,
+        AGAIN,
+        MIDDLE,
+        NOTICE,
+        HALF_CLOSED,
+        CLOSED,
+        CASES
+    };
     static const uint64_t delay_ms[CASES] = {[DELAYED] = 5, [SHORT_WAIT] = 2};
     for (int what = 0; what < CASES; what++) {
         struct rig *t = rig_new();
@@ -226,7 +238,7 @@ static void test_delayed(void **state)
         struct ask a;
         ask_init(&a, mt);
         ask_part(&a, 0, 0);
-        rig_append(t, mt, 0, 1);
+        rig_append(t, mt, 0, what == MIDDLE ? 2 : 1);
         at->not_before = t->now + 5000000;
         ask_send(t, c, &a, 13);
         assert_true(rig_answered(c));

@@ -19,6 +19,7 @@ static void take(uint64_t key, const struct shard_fetch *f)
     seen.next[key] = f->parts[0].high_watermark;
     seen.responses++;
     seen.delays += f->not_before != 0;
+    assert_true(!f->not_before || (int64_t)f->advance == seen.next[key] - f->parts[0].fetch_offset);
     if (appended_at)
         seen.longest_wait = SL_MAX(seen.longest_wait, reactor_now(seen.b->r) - appended_at);
 }
