@@ -26,5 +26,7 @@ uint64_t reused_files_freed(const struct shard *s);
 // kept_files.c. Twice a second while the shard has trash: updates the metric of deleted topics' files, and releases those that have to
 // give way. Returns whether the trash has new work. No suspension.
 bool kept_files_tick(struct shard *s);
+// Shows the other shards when its oldest kept topic was deleted. They may take their turn before its first tick.
+void kept_files_publish(struct shard *s);
 
 #endif

@@ -17,6 +17,14 @@ static void update_metric(struct shard *s)
     s->kept.reported = s->env.kept_bytes;
 }
 
+// A time that is set stays until this shard's next turn, so that the others wait until its last removal shows.
+void kept_files_publish(struct shard *s)
+{
+    struct dir_health *d = s->disk.health ? &s->disk.health->dirs[s->cfg.dir_no] : NULL;
+    if (d && !d->kept_since_ms[s->cfg.shard])
+        d->kept_since_ms[s->cfg.shard] = trash_kept_since_ms(&s->env);
+}
+
 // The time of the newest deletion that this shard may release; negative: it is another shard's turn. Deletions of nearly the same age
 // go in one turn, or thousands of them would take hours.
 static int64_t take_turn(struct shard *s)

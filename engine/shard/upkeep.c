@@ -127,6 +127,7 @@ void upkeep_trash_later(struct shard *s)
                                               : trash_due(&s->env);
     if (due != UINT64_MAX)
         timer_set(s->r, &s->trash, due);
+    kept_files_publish(s);
     if (has_trash(s))
         upkeep_watch_space(s);
 }
