@@ -199,12 +199,8 @@ static inline void io_ftruncate(struct io *io, struct io_op *op, io_file f, uint
 {
     io->vt->ftruncate(io, op, f, len);
 }
-enum io_blocks {
-    IO_BLOCKS_OWN,       // writes overwrite them where they are
-    IO_BLOCKS_SHAREABLE, // so they do now, but a copy could share them
-    IO_BLOCKS_SHARED,    // some are another file's too, as after cp --reflink
-};
-// An io_blocks. -EOPNOTSUPP: the file system is neither ext4 nor XFS, and may copy on write. Never made by the caller's thread.
+// Whether writes always overwrite the file's blocks where they are: 0 on ext4, and on XFS without reflinks. -EOPNOTSUPP elsewhere, since
+// a copy may share the blocks at any time. `f` is open for reading and writing. Never made by the caller's thread.
 static inline void io_check_in_place(struct io *io, struct io_op *op, io_file f)
 {
     io->vt->check_in_place(io, op, f);

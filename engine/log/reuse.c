@@ -43,9 +43,40 @@ static bool has_size(const struct log *l, uint32_t bytes)
     return bytes <= l->cfg.segment_bytes && bytes >= l->cfg.segment_bytes / 2;
 }
 
+// Overwriting a block that a copy shares needs space, so it would not count as allocated (S8), and nothing reports a copy.
+static io_file open_in_place(struct log *l, const char *path)
+{
+    struct reuse_env *e = &l->env->reuse;
+    io_file file = fio_open(path, IO_RDWR | IO_DIRECT, 0);
+    int rc = file < 0 ? file : fio_check_in_place(file);
+    if (rc == -EOPNOTSUPP && !e->unsupported) {
+        e->unsupported = true;
+        sl_log(SL_WARN, "log",
+               "sluice.segment.reuse.bytes has no effect, since it needs ext4, or XFS with reflink=0 dir=%s",
+               l->dir);
+    }
+    if (rc && file >= 0)
+        (void)fio_close(file);
+    return rc ? -1 : file;
+}
+
+static void check_file_system(struct log *l, const struct segment *s)
+{
+    char path[SL_PATH_BYTES];
+    segment_path(s, SEG_LOG, path, sizeof(path));
+    files_open_begin(l->env);
+    io_file file = open_in_place(l, path);
+    l->env->reuse.checked |= file >= 0;
+    if (file >= 0)
+        (void)fio_close(file);
+    files_open_end(l->env);
+}
+
 void reuse_prepare(struct log *l, uint32_t i)
 {
     int64_t ms;
+    if (may_reuse(l) && !l->env->reuse.checked)
+        check_file_system(l, l->segments[i]);
     if (may_reuse(l) && has_size(l, l->segments[i]->size))
         (void)segment_newest_ms(l->segments[i], &ms);
 }
@@ -167,27 +198,13 @@ static struct old_file *choose(struct log *l, const struct segment *full, int64_
     return NULL;
 }
 
-// Another name or a shared extent, as a backup has, would lose its bytes or gain nothing.
+// Another name, as a backup has, would lose its bytes.
 static io_file open_alone(struct log *l, const struct old_file *f)
 {
     char path[SL_PATH_BYTES];
     struct io_stat st;
     trash_path(l->dir, f->base, f->number, 0, path, sizeof(path));
-    if (fio_stat(path, &st) || st.links > 1 || st.size != f->bytes)
-        return -1;
-    io_file file = fio_open(path, IO_RDWR | IO_DIRECT, 0);
-    int rc = file < 0 ? file : fio_check_in_place(file);
-    if (rc == -EOPNOTSUPP && !l->env->reuse.unsupported) {
-        l->env->reuse.unsupported = true;
-        sl_log(SL_WARN, "log", "sluice.segment.reuse.bytes has no effect, since it needs ext4 or XFS dir=%s",
-               l->dir);
-    }
-    l->env->reuse.shareable |= rc == IO_BLOCKS_SHAREABLE;
-    if (rc == IO_BLOCKS_OWN || rc == IO_BLOCKS_SHAREABLE)
-        return file;
-    if (file >= 0)
-        (void)fio_close(file);
-    return -1;
+    return fio_stat(path, &st) || st.links > 1 || st.size != f->bytes ? -1 : open_in_place(l, path);
 }
 
 // Before any record is accepted, since it needs space (S8).
@@ -362,9 +379,7 @@ void reuse_expire_files(struct log_env *env)
 
 bool reuse_begin_sweep(struct log_env *env)
 {
-    env->reuse.checks_sharing =
-        env->reuse.shareable && env->reuse.due != UINT64_MAX && reactor_now(env->r) >= env->reuse.check_at;
-    if (!(env->reuse.checks_sharing || has_passed(env, env->reuse.due)) || SL_CANARY(REUSE_OUTLIVES_DEADLINE))
+    if (!has_passed(env, env->reuse.due) || SL_CANARY(REUSE_OUTLIVES_DEADLINE))
         return false;
     env->reuse.due = UINT64_MAX;
     return true;
@@ -383,9 +398,7 @@ static bool gives_way(const struct log *l)
 
 static bool has_step_left(const struct log *l)
 {
-    const struct segment *s = log_active(l);
-    return active_is_due(l) && !gives_way(l) &&
-           SL_MIN(s->reuse.written, s->allocated) > (uint64_t)s->size + l->env->trash_step + IO_BLOCK;
+    return active_is_due(l) && !gives_way(l) && reuse_old_bytes(l) > (uint64_t)l->env->trash_step + IO_BLOCK;
 }
 
 // In steps, as the trash frees space (trash.h).
@@ -399,7 +412,7 @@ static int shrink_active(struct log *l)
         struct segment *s = log_active(l);
         rc = has_step_left(l) ? open_named(l, s) : 0;
         if (!rc && has_step_left(l)) {
-            uint32_t length = SL_MIN(s->reuse.written, s->allocated) - l->env->trash_step;
+            uint32_t length = s->size + reuse_old_bytes(l) - l->env->trash_step;
             rc = shorten(s, SL_ALIGN_DOWN(length, (uint32_t)IO_BLOCK));
         }
         fiber_unlock(&l->space_lock);
@@ -425,46 +438,6 @@ static int finish_due(struct log *l)
     return rc;
 }
 
-static bool may_share_old_blocks(const struct log *l)
-{
-    return l->env->reuse.checks_sharing && reuse_old_bytes(l) >= IO_BLOCK && log_active(l)->name == SEG_NAMED;
-}
-
-// With a descriptor of its own, so that no append waits for it. Each check takes a thread, and so puts the next sweep off.
-static bool is_shared(struct log *l)
-{
-    enum { PAUSE_MS = 25 };
-    char path[SL_PATH_BYTES];
-    l->env->reuse.check_at = SL_MAX(l->env->reuse.check_at, reactor_now(l->env->r)) + PAUSE_MS * MS;
-    segment_path(log_active(l), SEG_LOG, path, sizeof(path));
-    files_open_begin(l->env);
-    io_file f = fio_open(path, IO_RDONLY, 0);
-    bool shared = f >= 0 && fio_check_in_place(f) == IO_BLOCKS_SHARED;
-    if (f >= 0)
-        (void)fio_close(f);
-    files_open_end(l->env);
-    return shared;
-}
-
-// Overwriting blocks that a copy shares needs space, which has to be allocated before records are accepted (S8). So the segment goes on
-// in new blocks. This frees nothing, and needs no steps.
-static int leave_shared_blocks(struct log *l)
-{
-    if (!may_share_old_blocks(l) || !is_shared(l))
-        return 0;
-    fiber_lock(&l->space_lock);
-    int rc = may_share_old_blocks(l) && !gives_way(l) ? open_named(l, log_active(l)) : 0;
-    if (!rc && may_share_old_blocks(l) && !gives_way(l)) {
-        struct segment *s = log_active(l);
-        rc = shorten(s, SL_ALIGN_UP(s->size, (uint32_t)IO_BLOCK));
-        if (!rc) // an append reports a failure
-            (void)segment_allocate(s, SL_MIN(s->allocated + IO_BLOCK, log_limits_segment_bytes(s)),
-                                   log_limits_segment_bytes(s));
-    }
-    fiber_unlock(&l->space_lock);
-    return rc;
-}
-
 static int expire(struct log *l)
 {
     int rc = shrink_active(l);
@@ -478,11 +451,8 @@ static int expire(struct log *l)
 int reuse_expire_segments(struct log *l)
 {
     int rc = 0;
-    bool due = has_passed(l->env, first_deadline(l));
-    if ((due || may_share_old_blocks(l)) && !gives_way(l) && gate_enter(&l->gate)) {
-        rc = leave_shared_blocks(l);
-        if (!rc && due)
-            rc = expire(l);
+    if (has_passed(l->env, first_deadline(l)) && !gives_way(l) && gate_enter(&l->gate)) {
+        rc = expire(l);
         if (rc == -EIO)
             log_broken(l, rc);
         gate_leave(&l->gate);

@@ -52,8 +52,7 @@ void reuse_note_deadline(struct log *l);
 void reuse_expire_files(struct log_env *env);
 // Whether reuse_expire_segments is to be called for each log of the shard. If so, env->reuse.due starts anew.
 bool reuse_begin_sweep(struct log_env *env);
-// Fiber. Removes the old bytes of the log's segments whose deadline has passed, which rolls the active one; and those that a
-// copy shares with the active one. 0 or -errno.
+// Fiber. Removes the old bytes of the log's segments whose deadline has passed, which rolls the active one. 0 or -errno.
 int reuse_expire_segments(struct log *l);
 
 #endif

@@ -68,8 +68,6 @@ struct reuse_config reuse_draw(const struct run *r)
     bool on = r->k.reuses && CHOICE("reuse-in-this-run", sl_rand_chance(&g, 7, 8));
     uint64_t bytes = (uint64_t)CHOICE("reuse-files", files[sl_rand_below(&g, 4)]) * r->k.segment_bytes;
     uint64_t ns = CHOICE("reuse-ms", ms[sl_rand_below(&g, 4)]) * MS;
-    if (r->host)
-        sim_disk_set_sharing(r->host, CHOICE("shared-blocks-in", sl_rand_chance(&g, 1, 4) ? 2U : 0U));
     return (struct reuse_config){on ? bytes : 0, ns};
 }
 

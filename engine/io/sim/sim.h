@@ -189,8 +189,6 @@ void sim_disk_set_capacity(struct sim_host *h, uint64_t bytes); // 0: no limit
 // As file systems that copy on write: a block that was written needs a free one to be written again.
 void sim_disk_set_cow(struct sim_host *h, bool cow);
 bool sim_disk_cow(const struct sim_host *h);
-// Every n-th io_check_in_place reports shared blocks, as on XFS. 0: none can, as on ext4.
-void sim_disk_set_sharing(struct sim_host *h, uint32_t n);
 // As if the disk had become the lower layer of an overlayfs: the directories that there are cannot be renamed any more (-EXDEV).
 void sim_disk_set_lower(struct sim_host *h);
 uint64_t sim_disk_used(const struct sim_host *h);

@@ -717,11 +717,7 @@ void sim_file_ftruncate(struct io *io, struct io_op *op, io_file f, uint64_t len
 static void land_check_in_place(struct sim_event *e)
 {
     struct sim_op *o = op_of(e);
-    struct sim_disk *d = o->disk;
-    if (d->cow || !d->shared_in)
-        finish(o, d->cow ? -EOPNOTSUPP : IO_BLOCKS_OWN);
-    else
-        finish(o, ++d->checked % d->shared_in ? IO_BLOCKS_SHAREABLE : IO_BLOCKS_SHARED);
+    finish(o, o->disk->cow ? -EOPNOTSUPP : 0);
 }
 
 void sim_file_check_in_place(struct io *io, struct io_op *op, io_file f)

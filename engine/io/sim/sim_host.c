@@ -106,11 +106,6 @@ bool sim_disk_cow(const struct sim_host *h)
     return h->disk.cow;
 }
 
-void sim_disk_set_sharing(struct sim_host *h, uint32_t n)
-{
-    h->disk.shared_in = n;
-}
-
 void sim_disk_set_cow(struct sim_host *h, bool cow)
 {
     h->disk.cow = cow;

@@ -87,7 +87,6 @@ struct sim_disk {
     uint64_t capacity, used;        // pages; capacity 0: no limit
     struct sim_drive drive[SIM_DRIVES];
     bool cow;
-    uint32_t shared_in, checked; // sim_disk_set_sharing
     struct sim_inode *root;
     struct list_node inodes;
     struct list_node dirops; // in order

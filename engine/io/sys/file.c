@@ -5,7 +5,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/fiemap.h>
 #include <linux/fs.h>
 #include <linux/magic.h>
 #include <stdio.h>
@@ -80,24 +79,11 @@ bool sys_can_syncfs(struct io *io, io_file f)
     return false;
 }
 
-// The kernel's Documentation/filesystems/fiemap.rst.
-static int check_unshared(int fd)
+// ioctl_ficlonerange(2). The range is empty and beyond the file's end, so nothing is cloned.
+static bool can_share_blocks(int fd)
 {
-    enum { EXTENTS = 256 };
-    struct fiemap *map = calloc(1, sizeof(*map) + EXTENTS * sizeof(map->fm_extents[0]));
-    int rc = map ? 0 : -ENOMEM;
-    for (uint64_t at = 0; !rc;) {
-        *map = (struct fiemap){.fm_start = at, .fm_length = FIEMAP_MAX_OFFSET, .fm_extent_count = EXTENTS};
-        rc = ioctl(fd, FS_IOC_FIEMAP, map) < 0 ? -errno : 0;
-        for (uint32_t i = 0; !rc && i < map->fm_mapped_extents; i++) {
-            rc = map->fm_extents[i].fe_flags & FIEMAP_EXTENT_SHARED ? IO_BLOCKS_SHARED : 0;
-            at = map->fm_extents[i].fe_logical + map->fm_extents[i].fe_length;
-        }
-        if (map->fm_mapped_extents < EXTENTS)
-            break;
-    }
-    free(map);
-    return rc ? rc : IO_BLOCKS_SHAREABLE;
+    struct file_clone_range none = {.src_fd = fd, .src_offset = UINT64_C(1) << 40};
+    return ioctl(fd, FICLONERANGE, &none) == 0 || errno != EOPNOTSUPP;
 }
 
 int sys_check_in_place(int fd)
@@ -105,9 +91,8 @@ int sys_check_in_place(int fd)
     struct statfs st;
     if (fstatfs(fd, &st) < 0)
         return -errno;
-    if ((uint32_t)st.f_type == XFS_SUPER_MAGIC)
-        return check_unshared(fd);
-    return (uint32_t)st.f_type == EXT4_SUPER_MAGIC ? IO_BLOCKS_OWN : -EOPNOTSUPP;
+    uint32_t type = (uint32_t)st.f_type;
+    return type == EXT4_SUPER_MAGIC || (type == XFS_SUPER_MAGIC && !can_share_blocks(fd)) ? 0 : -EOPNOTSUPP;
 }
 
 // 0, or -ENOMEM: a directory is not to pass for something else because it could not be looked at.

@@ -15,10 +15,8 @@ struct reuse_env {
     uint64_t due;             // no reused segment has an earlier deadline; UINT64_MAX: none has any
     uint64_t short_since;     // when space became short, which ends all deadlines; UINT64_MAX: it is not
     bool has_strays;          // its directory may have new ones (recover/reused.h)
-    bool unsupported;         // the file system does not overwrite in place
-    bool shareable;           // on this file system a copy may share a file's blocks
-    bool checks_sharing;      // this sweep looks for such blocks
-    uint64_t check_at;        // no earlier sweep does, monotonic ns
+    bool checked;             // the file system was asked, before any file waited
+    bool unsupported;         // it does not always overwrite in place
 };
 
 struct segment_reuse {

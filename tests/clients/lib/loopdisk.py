@@ -22,7 +22,7 @@ class Disk:
     """A file system in a file."""
 
     def __init__(self, root, kind="ext4", size=None):
-        self.kind = kind
+        self.kind, *self.options = kind.split()
         self.size = size or (IMAGE if kind in ("ext3", "ext4") else COW_IMAGE)
         self.image, self.dir = root / "disk.img", root / "mnt"
         self.filler = self.dir / "filler"
@@ -35,7 +35,7 @@ class Disk:
             return
         with open(self.image, "wb") as f:
             f.truncate(self.size)
-        command(f"mkfs.{self.kind}", *MKFS[self.kind], self.image)
+        command(f"mkfs.{self.kind}", *MKFS[self.kind], *self.options, self.image)
         self.loop = command("losetup", "--find", "--show", "--direct-io=on", self.backing())
         command("mount", "-t", self.kind, self.loop, self.dir)
 

@@ -30,8 +30,8 @@ def config():
 def require_support(directory):
     kind = subprocess.run(["stat", "-f", "-c", "%T", directory], capture_output=True, text=True, check=True).stdout.strip()
     space = os.statvfs(directory)
-    if kind not in ("ext2/ext3", "xfs") or space.f_bavail < space.f_blocks // 10:
-        raise Unavailable(f"{directory} is not on ext4 or XFS with a tenth of its space free")
+    if kind != "ext2/ext3" or space.f_bavail < space.f_blocks // 10:
+        raise Unavailable(f"{directory} is not on ext4 with a tenth of its space free")
 
 
 def value(offset):

@@ -340,29 +340,23 @@ static int32_t op_check_in_place(struct io *io, io_file f)
     return test_wait(io, &t);
 }
 
-// If the working directory is on XFS, the last of many extents becomes shared.
+// On XFS a real clone is the reference. The check itself changes nothing.
 static void test_check_in_place(void **state)
 {
-    enum { EXTENTS = 600, LAST = 2 * (EXTENTS - 1) * IO_BLOCK };
-    static const char block[IO_BLOCK];
+    static const char block[IO_BLOCK] = "kept";
+    char read[2 * IO_BLOCK];
     struct statfs fs = {.f_type = EXT4_SUPER_MAGIC};
     struct io *io = contract_io();
     assert_true(!on->kernel || !statfs(dir, &fs));
-    int32_t alone = fs.f_type == EXT4_SUPER_MAGIC  ? IO_BLOCKS_OWN
-                    : fs.f_type == XFS_SUPER_MAGIC ? IO_BLOCKS_SHAREABLE
-                                                   : -EOPNOTSUPP;
     io_file f = test_open(io, in_dir("a"), IO_RDWR | IO_CREATE);
     io_file copy = test_open(io, in_dir("copy"), IO_RDWR | IO_CREATE);
-    assert_int_equal(op_check_in_place(io, f), alone);
-    for (uint64_t at = 0; at <= LAST; at += 2 * IO_BLOCK)
-        assert_int_equal(op_write(io, f, block, IO_BLOCK, at, 0), IO_BLOCK);
-    assert_int_equal(op_fsync(io, f, false), 0);
-    assert_int_equal(op_check_in_place(io, f), alone);
-    struct file_clone_range last = {.src_fd = f, .src_offset = LAST, .src_length = IO_BLOCK};
-    if (fs.f_type == XFS_SUPER_MAGIC && !ioctl(copy, FICLONERANGE, &last)) {
-        assert_int_equal(op_check_in_place(io, f), IO_BLOCKS_SHARED);
-        assert_int_equal(op_check_in_place(io, copy), IO_BLOCKS_SHARED);
-    }
+    assert_int_equal(op_write(io, f, block, IO_BLOCK, 0, 0), IO_BLOCK);
+    int32_t rc = op_check_in_place(io, f);
+    bool in_place =
+        fs.f_type == EXT4_SUPER_MAGIC || (fs.f_type == XFS_SUPER_MAGIC && ioctl(copy, FICLONE, f));
+    assert_int_equal(rc, in_place ? 0 : -EOPNOTSUPP);
+    assert_int_equal(op_read(io, f, read, sizeof(read), 0), IO_BLOCK);
+    assert_memory_equal(read, block, IO_BLOCK);
     test_close(io, copy);
     test_close(io, f);
     if (on->kernel) {

@@ -413,8 +413,15 @@ static void beside_reader(struct broker *b)
     t_log_release(held);
 }
 
+static void copy_on_write(struct broker *b)
+{
+    sim_disk_set_cow(b->host, true);
+    expires_for_good(b);
+}
+
 static void only_expired_files(void **state)
 {
+    play(copy_on_write);
     play(deleted_on_request);
     play(compacted);
     play(within_delay);
@@ -451,8 +458,7 @@ static void skip_unless_files_are_reused(void)
     uint64_t usable;
     assert_int_equal(statfs(dir, &fs), 0);
     assert_int_equal(io_space(dir, &total, &usable), 0);
-    if ((fs.f_type != EXT4_SUPER_MAGIC && fs.f_type != XFS_SUPER_MAGIC) ||
-        usable < disk_watch_keeping_mark(total))
+    if (fs.f_type != EXT4_SUPER_MAGIC || usable < disk_watch_keeping_mark(total))
         skip();
 }
 
@@ -520,28 +526,6 @@ static void late_at_the_roll(struct broker *b)
     assert_int_equal(reused(b), 0);
     wait_ms(TICKS_MS);
     assert_int_equal(waiting(b), 0); // or files with timestamps in the future would fill the disk's limit
-}
-
-// Appends then go into newly allocated space, which a full disk does not take away.
-static void copy_shares_blocks(struct broker *b)
-{
-    sim_disk_set_sharing(b->host, UINT32_MAX);
-    half_overwrite(b);
-    wait_ms(TICKS_MS);
-    struct log_segments before = segments(b);
-    assert_int_equal(survey(b).old, 1);
-    sim_disk_set_sharing(b->host, 1);
-    wait_ms(TICKS_MS);
-    assert_int_equal(survey(b).old, 0);
-    assert_true(stat_of(b, before.base).size > SL_ALIGN_UP(before.size, IO_BLOCK));
-    append(b, 2);
-    assert_int_equal(segments(b).base, before.base);
-    verify(b);
-}
-
-static void shared_blocks_are_left(void **state)
-{
-    play(copy_shares_blocks);
 }
 
 // The roll comes before the check of the CRC.
@@ -870,7 +854,6 @@ int main(void)
         cmocka_unit_test(only_expired_files),
         cmocka_unit_test(only_expired_files_kernel),
         cmocka_unit_test(bytes_are_bounded),
-        cmocka_unit_test(shared_blocks_are_left),
         cmocka_unit_test(late_batch_rolls),
         cmocka_unit_test(old_bytes_meet_their_deadline),
         cmocka_unit_test(joined_header_is_no_record),
