@@ -72,6 +72,7 @@
     X(SHORTAGE_IS_BROKEN, "S8: a lack of descriptors or memory counts as a broken disk")                     \
     X(SHORTAGE_NOT_AWAITED, "S8: file operations give up when descriptors or memory stay short")             \
     X(ONLY_EIO_IS_BROKEN, "S8: a broken disk counts as one only if the kernel says EIO")                     \
+    X(ROLL_ERROR_LEADS, "S8: a leader that cannot create a segment keeps its leadership")                    \
     X(SYNC_TRIED_AGAIN, "S8: a segment's sync that failed is tried again")                                   \
     X(SYNC_AFTER_FAILURE,                                                                                    \
       "S8: a segment's sync counts after another shard's sync of the directory has failed")                  \
@@ -256,6 +257,8 @@
     X(ELECTION_UNDRAINED, "hand-over: the controller deposes a leader without asking it")                    \
     X(FAILURE_UNDRAINED, "hand-over: a leader on a full disk resigns before it has drained")                 \
     X(SILENT_LEADER_STAYS, "hand-over: the controller waits for a silent leader for ever")                   \
+    X(CUT_OFF_LEADER_REPLACED, "hand-over: a leader without heartbeats is replaced in its session")          \
+    X(FORCE_ELECTS_LAGGARD, "hand-over: a forced election ignores which follower lags")                      \
     X(POSTPONEMENT_UNREPORTED, "hand-over: a leader that waits for a follower seems silent")                 \
     X(MOVE_AWAITS_REMOVED, "hand-over: a move waits for a replica that it removes")                          \
     X(MOVE_FAILS_APPENDS, "hand-over: a moved log is removed before its appends are acknowledged")           \
@@ -341,6 +344,7 @@
     X(COMPACT_ALWAYS_CANCELLED, "compaction: the check of the transaction index ends every round")           \
     X(COMPACT_SWAP_UNSYNCED, "compaction: old files go before the new one is durable")                       \
     X(RESEND_NOT_COMPARED, "producers: an old batch counts as a duplicate by its sequence alone")            \
+    X(RESEND_ASSUMED, "producers: a batch whose original is gone counts as a duplicate")                     \
     X(RESEND_NOT_SEARCHED, "producers: a resent batch that a snapshot left out counts as out of sequence")   \
     X(CONVERT_IGNORED, "compression.type: batches are stored as they were sent")                             \
     X(COMMITS_SERIAL, "I5: each offset commit of a connection waits for the previous one's write")           \
@@ -378,6 +382,10 @@
     X(QUORUM_OLD_VOTERS_STAND, "quorum: voters from before a recovery stand in the epochs after it")         \
     X(QUORUM_OLD_LOG_REPLACED, "quorum: a log from before a recovery is silently truncated or replaced")     \
     X(QUORUM_LOGGED_ADDRESS_ONLY, "quorum: a voter is looked for only at the address in the log")            \
+    X(QUORUM_SETTING_ENDS_STATIC, "quorum: a start without the static voters forgets them for good")         \
+    X(QUORUM_UPGRADE_IS_FINAL, "quorum: an uncommitted upgrade ends the static votes")                       \
+    X(QUORUM_UPGRADE_UNREPORTED, "quorum: kraft.version is raised without every voter's report")             \
+    X(QUORUM_UPGRADE_UNCOMMITTED, "quorum: an upgrade succeeds before its commit")                           \
     X(QUORUM_HASTY_ELECTION, "quorum: an election does not wait for slow disks to store the votes")          \
     X(QUORUM_DAMAGE_STAYS, "quorum: damaged files are not written again")                                    \
     X(QUORUM_REWRITE_DROPS_TAIL, "quorum: a repair keeps only committed records")                            \
@@ -524,6 +532,9 @@
     X(TIER_TAKEN_FOR_KAFKAS, "T5: a tiered log without a journal counts as tiered by Kafka")                 \
     X(TIER_CRASH_IS_KAFKAS, "T5: without a journal deleted segments count as tiered by Kafka")               \
     X(TIER_STALE_EPOCHS, "T5: the epochs of remote records are believed although objects do not fit")        \
+    X(TIER_HISTORY_GUESSED, "T5: of two possible histories, the later one supplies lost epochs")             \
+    X(TIER_EPOCHS_NOT_AWAITED, "T5: objects of epoch 0 fit a log that has lost its epochs")                  \
+    X(TIER_ABORTS_SPAN, "T4: the aborts of one object apply to the next one too")                            \
     X(TIER_OLD_EPOCHS_KEPT, "T5: without a journal the epochs of the last clean shutdown are believed")      \
     X(TIER_START_BY_EPOCHS, "T5: without sluice.tier, old epochs make the local start the log start")        \
     X(TIER_CHECKED_ONCE, "T19: batches that were ahead of the log's leader epoch are not checked again")     \
@@ -534,6 +545,7 @@
     X(PARTIAL_COPY_LEADS, "mistakes: a copy that lacks segments is served while the original is missing")    \
     X(DISPLACED_IS_NEW, "mistakes: a log that was moved to a missing directory is created empty")            \
     X(JOURNAL_NOT_MISSED, "mistakes: a standalone broker starts without its journal")                        \
+    X(JOURNAL_END_BELIEVED, "S4: a journal that lacks a file counts as one that was not written")            \
     X(TOPIC_ID_NOT_RESTORED, "node: a log with a garbled topic id is set aside")                             \
     X(ONLY_COPY_SET_ASIDE, "node: an empty log replaces an only copy that was set aside")                    \
     X(LOSS_FORGOTTEN, "node: at the second start a lost segment passes for compaction")                      \

@@ -44,6 +44,8 @@ struct meta_backend {
     // the active controller, or has ceased to be, and the batch may or may not be committed.
     int (*append)(struct meta *m, const struct raft_record *v, uint32_t count);
     uint32_t (*voters)(const struct meta *m, struct raft_node *out); // as raft_voters; NULL: no quorum
+    // As raft_upgrade, but -ENOLINK as of `append`. The state then has the new version. NULL: no quorum.
+    int (*upgrade_quorum)(struct meta *m, bool validate_only, int32_t *unable);
     // The active controller has accepted a heartbeat, and this may add to the response. May be NULL.
     void (*heartbeat)(struct meta *m, struct meta_control *c);
     // Completes a new image. 0 or -ENOMEM. May be NULL.

@@ -16,6 +16,7 @@
 #define UPGRADE_IT  " Upgrade or remove it first; see \"Feature levels\" in UPGRADING.md."
 #define NAME_OTHERS " Name the others with --feature, in place of --release-version."
 #define MIN_ISR     "min.insync.replicas"
+#define KRAFT       "kraft.version"
 
 enum { UPGRADE = 1, SAFE_DOWNGRADE = 2, UNSAFE_DOWNGRADE = 3 };
 
@@ -121,7 +122,7 @@ static void pin_min_isr(struct meta *m, struct recs *rs)
 static int16_t check_one(struct meta *m, struct meta_update_features *u, const struct meta_feature_update *f)
 {
     const struct meta_supported *s = features_find(kp_str_of(f->name));
-    int16_t now = s && !strcmp(f->name, "kraft.version") ? m->kraft_version : state_feature(m, f->name);
+    int16_t now = s && !strcmp(f->name, KRAFT) ? m->kraft_version : state_feature(m, f->name);
     int16_t max = s ? SL_MAX(m->backend->clustered ? s->known : s->max, now)
                     : 0; // a level that the directory came with stays
     if (f->type < UPGRADE || f->type > UNSAFE_DOWNGRADE)
@@ -146,13 +147,33 @@ static int16_t check_one(struct meta *m, struct meta_update_features *u, const s
         return refuse(u, f, "This controller keeps feature levels; it cannot go back from %d.", now);
     if (f->level > now && f->type != UPGRADE)
         return refuse(u, f, "Can't downgrade to a newer version.");
-    if (f->level > now && !strcmp(f->name, "kraft.version"))
-        return refuse(u, f, "This controller cannot raise the version of the quorum's protocol." NAME_OTHERS);
+    if (f->level > now && !strcmp(f->name, KRAFT) && !m->backend->upgrade_quorum)
+        return refuse(u, f, "A standalone broker has no quorum whose version it could raise." NAME_OTHERS);
     return m->backend->voters ? check_cluster(m, u, f) : KERR_NONE;
+}
+
+// The quorum stores this level itself, in a control batch.
+static void upgrade_quorum(struct meta *m, struct meta_update_features *u,
+                           const struct meta_feature_update *f)
+{
+    int32_t unable = -1;
+    int rc = m->backend->upgrade_quorum(m, u->validate_only, &unable);
+    if (rc == -EPROTONOSUPPORT)
+        (void)refuse(u, f,
+                     "Not all of the voters support it: controller %d has not reported that to the active "
+                     "one. It must "
+                     "run Kafka 4.1 or a Sluice after 0.7.0, with controller.quorum.voters. After an "
+                     "election, try again in a few seconds.",
+                     unable);
+    else if (rc)
+        u->error = meta_error_of(rc);
+    else if (!u->validate_only)
+        meta_publish(m);
 }
 
 void op_update_features(struct meta *m, struct meta_update_features *u)
 {
+    const struct meta_feature_update *of_quorum = NULL;
     struct recs rs;
     recs_init(&rs);
     u->error = !meta_active(m) ? KERR_NOT_CONTROLLER : KERR_NONE;
@@ -162,10 +183,15 @@ void op_update_features(struct meta *m, struct meta_update_features *u)
         struct kp_feature_level_record r = {.name = kp_str_of(f->name), .feature_level = f->level};
         if (turns_elr_on(m, f))
             pin_min_isr(m, &rs);
-        if (!check_one(m, u, f) && strcmp(f->name, "kraft.version") != 0 &&
-            state_feature(m, f->name) != f->level)
+        if (check_one(m, u, f))
+            break;
+        if (!strcmp(f->name, KRAFT))
+            of_quorum = f->level > m->kraft_version ? f : NULL;
+        else if (state_feature(m, f->name) != f->level)
             recs_add(&rs, REC_FEATURE_LEVEL, 0, &r);
     }
+    if (!u->error && of_quorum) // after all other checks and before any record, since it may still refuse
+        upgrade_quorum(m, u, of_quorum);
     if (!u->error && !u->validate_only && (rs.n || rs.rc)) {
         u->error = meta_error_of(meta_append(m, &rs, true));
         if (!u->error)

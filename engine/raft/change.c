@@ -154,6 +154,17 @@ void raft_on_remove_voter(struct raft *q, struct raft_inbound *in)
                                                            .error_message = kp_str_of(o.text)});
 }
 
+static int16_t take_report(struct raft *q, const struct kp_update_raft_voter_request *m,
+                           const struct raft_address *address)
+{
+    struct voter v = {.key = {m->voter_id, m->voter_directory_id}, .address = *address};
+    int16_t max = m->kraft_version_feature.max_supported_version;
+    if (m->kraft_version_feature.min_supported_version != 0 || max < 0)
+        return KERR_INVALID_REQUEST;
+    memcpy(v.listener, q->self.listener, sizeof(v.listener));
+    return raft_take_report(q, &v, max >= 1);
+}
+
 static int16_t update(struct raft *q, const struct kp_update_raft_voter_request *m)
 {
     struct voter_set s = *voters_now(q);
@@ -162,13 +173,17 @@ static int16_t update(struct raft *q, const struct kp_update_raft_voter_request 
     int16_t error = may_change(q, m->cluster_id, &key, NULL).error;
     if (error != KERR_INCONSISTENT_CLUSTER_ID && m->current_leader_epoch != q->epoch)
         return m->current_leader_epoch < q->epoch ? KERR_FENCED_LEADER_EPOCH : KERR_UNKNOWN_LEADER_EPOCH;
-    if (error) // fixed voters of Kafka's report their addresses too
-        return (int16_t)(error == KERR_UNSUPPORTED_VERSION ? 0 : error);
+    if (error && error != KERR_UNSUPPORTED_VERSION)
+        return error;
     for (int32_t i = 0; i < m->listeners_n; i++)
         if (kp_str_eq(m->listeners[i].name, kp_str_of(q->self.listener)))
             address = raft_address_of(m->listeners[i].host, m->listeners[i].port);
-    if (!address.port || !voters_have(&s, &key))
-        return address.port ? KERR_VOTER_NOT_FOUND : KERR_INVALID_REQUEST;
+    if (!address.port)
+        return KERR_INVALID_REQUEST;
+    if (!q->sets_n)
+        return take_report(q, m, &address);
+    if (!voters_have(&s, &key))
+        return KERR_VOTER_NOT_FOUND;
     struct voter *v = &s.v[voters_by_id(&s, key.id) - s.v];
     if (!raft_address_eq(&v->address, &address)) {
         v->address = address;

@@ -120,7 +120,7 @@ static void ask_to_add(struct raft *q)
     raft_peer_send(&q->joiner, KEY_ADD_RAFT_VOTER, &m, on_asked);
 }
 
-static void ask_to_update(struct raft *q)
+void raft_send_update(struct raft *q, raft_answer_fn *fn)
 {
     struct kp_update_raft_voter_request_listener own = {
         kp_str_of(q->self.listener), kp_str_of(q->self.address.host), q->self.address.port};
@@ -131,7 +131,7 @@ static void ask_to_update(struct raft *q)
                                              .listeners = &own,
                                              .listeners_n = 1,
                                              .kraft_version_feature.max_supported_version = 1};
-    raft_peer_send(&q->joiner, KEY_UPDATE_RAFT_VOTER, &m, on_asked);
+    raft_peer_send(&q->joiner, KEY_UPDATE_RAFT_VOTER, &m, fn);
 }
 
 // Once in a life: a voter that an operator removes stays out until it starts again.
@@ -156,7 +156,7 @@ void raft_join_step(struct raft *q)
     if (!q->heard || q->leaving || q->leader_committed <= 0 || q->log.end < q->leader_committed)
         return;
     if (!q->sets_n && !q->is_static && q->named.n && q->named.v[0].key.id >= 0) {
-        q->is_static = true;
+        q->is_static = q->static_dir = true;
         q->unlogged = q->named;
         raft_state_store(q);
     }
@@ -171,7 +171,7 @@ void raft_join_step(struct raft *q)
         !raft_peer_ready(q, &q->joiner, q->leader_id, &q->leader_address, on_asked))
         return;
     if (is_voter)
-        ask_to_update(q);
+        raft_send_update(q, on_asked);
     else if (v)
         replace(q, &v->key);
     else

@@ -122,7 +122,7 @@ static int append_built(struct raft *q, int rc, bool control)
 void raft_append_voters(struct raft *q, const struct voter_set *s)
 {
     voters_log("the quorum is now", s);
-    (void)append_built(q, voters_put(&q->builder, reactor_wall_ms(q->r), s, false), true);
+    (void)append_built(q, voters_put(&q->builder, reactor_wall_ms(q->r), s, !q->sets_n), true);
 }
 
 int64_t raft_append(struct raft *q, int32_t epoch, int64_t at, const struct raft_record *v, uint32_t n)
@@ -200,7 +200,7 @@ void raft_lead(struct raft *q, const struct voter_set *with)
         }
     }
     q->epoch_start = q->log.end;
-    q->replicas_n = 0;
+    q->replicas_n = q->upgrade.able.n = 0;
     q->leader_address = q->self.address;
     q->joined = true;
     raft_become(q, ROLE_LEADER, q->epoch, q->self.key.id);

@@ -112,7 +112,7 @@ static void step(struct raft *q)
 {
     static void (*const parts[])(struct raft *) = {raft_form_step,     raft_arbiter_step,  raft_lead_step,
                                                    raft_election_step, raft_announce_step, raft_follow_step,
-                                                   raft_join_step,     raft_rejoin_step};
+                                                   raft_join_step,     raft_upgrade_step,  raft_rejoin_step};
     q->wake_at = raft_now(q) + q->fetch_ns / 4;
     raft_stall_step(q);
     raft_membership_store(q);

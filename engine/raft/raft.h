@@ -114,6 +114,10 @@ int64_t raft_append(struct raft *q, int32_t epoch, int64_t at, const struct raft
 // Fiber. Waits until everything before `end` is committed: 0. -EPERM: the lead of `epoch` ended first, and nobody knows yet whether
 // it will be.
 int raft_wait(struct raft *q, int32_t epoch, int64_t end);
+// Fiber. Raises kraft.version from 0 to 1 (KIP-853), and returns 0 when that is committed, or was before. `validate_only` changes nothing.
+//   -EPERM            as of raft_wait
+//   -EPROTONOSUPPORT  the voter *unable has not reported to this leader that it supports version 1
+int raft_upgrade(struct raft *q, int32_t epoch, bool validate_only, int32_t *unable);
 // Gives the lead to another voter, if this node has it. `for_good`: it is about to stop, and does not stand again; the only voter
 // keeps the lead then.
 void raft_resign(struct raft *q, bool for_good);

@@ -159,7 +159,8 @@ struct raft {
     struct voter_set named; // by the configuration; bootstrap servers have the id -1
     // in force while the log has no set: the named, those who form a cluster, or none
     struct voter_set unlogged;
-    bool is_static;         // kraft.version 0
+    bool is_static;         // kraft.version 0, or its upgrade is not known to be committed
+    bool static_dir;        // quorum-state has version 0: with controller.quorum.voters it is static
     struct voter_set *sets; // of the newest snapshot and the log behind it
     uint32_t sets_n, sets_cap;
 
@@ -204,6 +205,13 @@ struct raft {
     struct raft_peer joiner;
     bool joined, predecessor_silent;
     uint64_t join_at;
+
+    // upgrade.c
+    struct {
+        struct voter_set able; // the static voters that have reported to this leader
+        uint64_t reported_in;  // the role_generation in which its own report was taken
+        uint64_t report_at;
+    } upgrade;
 
     struct raft_rejoin rejoin;
 
@@ -381,7 +389,15 @@ void raft_on_fetch_arrival(struct raft *q, const struct raft_inbound *in); // wi
 void raft_form_step(struct raft *q);
 void raft_join_step(struct raft *q);
 bool raft_is_joining(const struct raft *q);
-bool raft_unformed(const struct raft *q); // a named voter with an empty log
+bool raft_unformed(const struct raft *q);                  // a named voter with an empty log
+void raft_send_update(struct raft *q, raft_answer_fn *fn); // UpdateRaftVoter, over `joiner`
+
+// ---- upgrade.c
+// Whether the log has no voter set, or only from an upgrade that may still be truncated.
+bool raft_log_may_be_static(const struct raft *q);
+void raft_upgrade_step(struct raft *q);
+// A static voter's UpdateRaftVoter at the leader. Returns a Kafka error.
+int16_t raft_take_report(struct raft *q, const struct voter *v, bool supports_upgrade);
 
 // ---- arbiter.c
 // Logs which brokers the ruling waits for. False: there is no ruling, or this node is a member and could lead itself.

@@ -3,6 +3,7 @@
 //
 // The file's version also says whether this directory may vote by the configuration alone. Version 0: it may; Kafka's tool has
 // formatted it, or it has caught up with a quorum of kraft.version 0. Version 1: only a voter set in the log makes it a voter.
+// Only the log ends version 0 (upgrade.c). A setting does not, because the operator may take it back.
 //
 // The last member, "crc32c", has the checksum of the text before it as eight hex digits. Kafka ignores it, and writes none.
 #include "engine/raft/survey_private.h"
@@ -79,11 +80,16 @@ int raft_state_load(struct raft *q, bool sole_voter, char *err, size_t cap)
     q->leader_id = s.leader_epoch == q->epoch ? s.leader_id : -1;
     // A vote that is not known any more must not be given again.
     q->voted = s.leader_epoch == q->epoch ? (struct raft_key){s.voted_id, s.voted_directory_id} : q->self.key;
-    if (s.version != 0 || q->sets_n)
+    if (s.version != 0 || !raft_log_may_be_static(q))
         return 0;
     bool by_id = q->named.n && q->named.v[0].key.id >= 0,
          was_alone = s.voter_count == 1 && s.voters[0] == q->self.key.id;
     q->is_static = by_id || was_alone;
+    q->static_dir = q->is_static || !SL_CANARY(QUORUM_SETTING_ENDS_STATIC);
+    if (!q->is_static && q->controller && q->log.end && !q->sets_n && !q->o.arbiter)
+        sl_log(SL_WARN, "quorum",
+               "this node is no voter: its metadata log has kraft.version 0, which needs "
+               "controller.quorum.voters; see \"Making a static quorum dynamic\" in MIGRATION.md");
     if (was_alone &&
         !(by_id && q->named.n == 1)) // it grows: the others join one by one, and cannot outvote it
         q->unlogged.v[q->unlogged.n++] = q->self;
@@ -95,7 +101,7 @@ int raft_state_load(struct raft *q, bool sole_voter, char *err, size_t cap)
 void raft_state_store(struct raft *q)
 {
     char path[SL_PATH_BYTES];
-    struct quorum_state s = {.version = (int16_t)(!q->is_static || q->sets_n),
+    struct quorum_state s = {.version = (int16_t)!q->static_dir,
                              .leader_id = q->leader_id,
                              .leader_epoch = q->epoch,
                              .voted_id = SL_CANARY(VOTE_NOT_SYNCED) ? -1 : q->voted.id,

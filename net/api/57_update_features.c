@@ -1,6 +1,6 @@
 // UpdateFeatures (key 57), versions 0-2 (KIP-584, KIP-1022): finalized feature levels, changed by the controller.
 //
-// Deviations from upstream 4.3: levels never go back, and kraft.version does not change.
+// Unlike in Kafka, most levels never go back, and a standalone broker keeps its kraft.version.
 #include "net/api/common.h"
 
 #include "proto/gen/update_features_request.h"

@@ -44,6 +44,7 @@
 
 // `quorum-kind` is an enum quorum_kind, and `drill` an index of the list in quorum_drill.
 #define FORMED          "--quorum" SET("quorum-kind=0,troubles=0")
+#define STATIC_QUORUM   "--quorum" SET("quorum-kind=1,troubles=0,upgrades=1")
 #define ARBITER         "--quorum" SET("quorum-kind=3")
 
 // Each digit of `commands-before` and `commands-after` is an enum step.
@@ -265,6 +266,10 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_QUORUM_OLD_VOTERS_STAND] = FORMED SET("drill=5"),
     [SL_CANARY_QUORUM_OLD_LOG_REPLACED] = FORMED SET("drill=5"),
     [SL_CANARY_QUORUM_LOGGED_ADDRESS_ONLY] = FORMED SET("drill=4"),
+    [SL_CANARY_QUORUM_UPGRADE_IS_FINAL] = STATIC_QUORUM SET("upgrade-drill=0"),
+    [SL_CANARY_QUORUM_UPGRADE_UNCOMMITTED] = STATIC_QUORUM SET("upgrade-drill=0"),
+    [SL_CANARY_QUORUM_UPGRADE_UNREPORTED] = STATIC_QUORUM SET("upgrade-drill=1"),
+    [SL_CANARY_QUORUM_SETTING_ENDS_STATIC] = STATIC_QUORUM SET("upgrade-drill=2"),
     [SL_CANARY_QUORUM_HASTY_ELECTION] = FORMED SET("drill=7"),
     [SL_CANARY_QUORUM_DAMAGE_STAYS] = FORMED SET("drill=11"),
     [SL_CANARY_QUORUM_REWRITE_DROPS_TAIL] = FORMED SET("drill=11"),

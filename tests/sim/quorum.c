@@ -171,7 +171,7 @@ static bool may_lose(const struct qnode *n, bool disk)
     }
     if (all->kind != QUORUM_ARBITER)
         return (uint32_t)n->key.id > all->controllers ||
-               ((all->kind != QUORUM_STATIC || !disk) && others == all->controllers);
+               ((all->kind != QUORUM_STATIC || all->upgraded || !disk) && others == all->controllers);
     for (uint32_t i = 0; i < all->ruling.ruling.members_n && !writes; i++) {
         const struct raft_key *key = &all->ruling.ruling.members[i];
         if (key->id != n->key.id && sl_uuid_eq(&key->dir, &all->nodes[key->id - 1].key.dir))
@@ -234,6 +234,8 @@ static struct qnode *victim(struct quorum *all)
                 n = k;
         sim_run(r->w, run_below(r, 500) * MS, writing, n->host);
     }
+    if (all->upgrades == UPGRADE_AMID_FAULTS && !all->upgraded)
+        quorum_begin_upgrade(all);
     sim_run(r->w, run_below(r, 100000u << run_below(r, 7)), NULL, NULL);
     return n;
 }
@@ -302,13 +304,14 @@ void quorum_await_whole(struct quorum *all)
     if (!sim_run(r->w, 60 * SEC, acknowledges, all))
         run_fail(r, "nothing is committed a minute after the last fault");
     all->quiet = true;
-    if (sim_run(r->w, 40 * SEC, whole, all))
-        return;
-    for (uint32_t i = 0; i < all->n && !all->loses_disks && all->kind != QUORUM_ARBITER; i++)
-        stop(&all->nodes[i]); // those that were removed join at their next start
-    start_all(all);
-    if (!sim_run(r->w, 20 * SEC, whole, all))
-        run_fail(r, "not all nodes are at the end of the log and in their roles");
+    if (!sim_run(r->w, 40 * SEC, whole, all)) {
+        for (uint32_t i = 0; i < all->n && !all->loses_disks && all->kind != QUORUM_ARBITER; i++)
+            stop(&all->nodes[i]); // those that were removed join at their next start
+        start_all(all);
+        if (!sim_run(r->w, 20 * SEC, whole, all))
+            run_fail(r, "not all nodes are at the end of the log and in their roles");
+    }
+    quorum_check_upgrade(all);
 }
 
 // Empty voters must wait for the last one, which may be the one that has the cluster's records.
@@ -357,6 +360,8 @@ void story_quorum(struct run *r)
                       (CHOICE("extra-nodes", run_chance(r, 1, 2) ? 0 : 1 + run_below(r, 2)));
     all.n = all.controllers + (all.kind != QUORUM_ARBITER);
     all.loses_disks = CHOICE("loses-disks", run_chance(r, 1, 2));
+    if (all.kind == QUORUM_STATIC)
+        all.upgrades = (enum quorum_upgrade)CHOICE("upgrades", run_below(r, UPGRADE_KINDS));
     sl_log_set_sink(say, &all);
     run_say(r, "kind %d, %u controllers", all.kind, all.controllers);
     for (uint32_t i = 0; i < all.n; i++)

@@ -17,6 +17,9 @@ enum quorum_kind {
     QUORUM_KINDS
 };
 
+// When a static quorum raises kraft.version.
+enum quorum_upgrade { UPGRADE_NEVER, UPGRADE_IN_DRILL, UPGRADE_AMID_FAULTS, UPGRADE_KINDS };
+
 struct qnode;
 
 // One run of a node's process.
@@ -36,7 +39,8 @@ struct qlife {
     bool scrubbing, only_repairs, no_snapshots; // the last two: which snapshots its reader writes
     uint32_t busy_ms; // for which that reader goes on with other work after the next damage is found
     int64_t read_end;
-    uint64_t digest; // of everything before read_end
+    uint64_t digest;    // of everything before read_end
+    int upgrade_result; // of raft_upgrade; 1 while that runs
     int32_t led_epoch;
     int64_t led_from, led_committed; // end and high watermark when it was elected
 };
@@ -68,7 +72,9 @@ struct quorum {
     bool loses_disks;         // else voters are removed, or the arbiter is wiped
     bool quiet;               // nobody appends
     struct qnode *just_acted; // has voted or was elected: a good moment for a fault
+    enum quorum_upgrade upgrades;
     // The truth.
+    bool upgraded;                    // an upgrade has succeeded
     uint64_t digests[QUORUM_OFFSETS]; // of the log up to each offset; 0: nobody has read it
     uint64_t acked[QUORUM_OFFSETS];   // the record there
     int64_t read_end, acked_end;
@@ -88,6 +94,11 @@ void quorum_cut_off(const struct qnode *n, bool cut); // from all others, both w
 void quorum_await_whole(struct quorum *all);
 // quorum_drills.c: the last act of a run, as it may leave faults in place.
 void quorum_drill(struct quorum *all);
+void quorum_resume_appends(struct quorum *all); // after quorum_await_whole
+// quorum_upgrade.c
+void quorum_begin_upgrade(struct quorum *all);       // if there is a leader
+void quorum_check_upgrade(const struct quorum *all); // of a whole quorum
+void quorum_drill_upgrade(struct qnode *leader, struct qnode *follower);
 // quorum_losses.c. The follower has the last records, and the leader goes down.
 void quorum_lose_beside_stale_voter(struct qnode *leader, struct qnode *follower);
 // The follower loses its epoch, and one voter cannot be asked for it.

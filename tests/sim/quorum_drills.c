@@ -180,7 +180,7 @@ static void crash_all(struct quorum *all)
 static void all_move(struct drill *d)
 {
     struct quorum *all = d->all;
-    if (all->kind == QUORUM_STATIC || all->kind == QUORUM_ARBITER)
+    if ((all->kind == QUORUM_STATIC && !all->upgraded) || all->kind == QUORUM_ARBITER)
         return;
     crash_all(all);
     for (struct qnode *n = all->nodes; n < all->nodes + all->n; n++)
@@ -283,6 +283,18 @@ static void leader_is_damaged(struct drill *d)
     quorum_drill_damaged_source(d->leader, d->follower, CHOICE("can-repair", run_chance(d->all->run, 2, 3)));
 }
 
+void quorum_resume_appends(struct quorum *all)
+{
+    all->quiet = false;
+    for (struct qnode *n = all->nodes; n < all->nodes + all->n; n++) {
+        n->no_arbiter_until = 0;
+        if (!n->life)
+            continue;
+        fiber_wake(n->life->worker);
+        io_doorbell(NULL, reactor_io(n->life->r));
+    }
+}
+
 void quorum_drill(struct quorum *all)
 {
     static void (*const drills[])(struct drill *) = {leader_hangs,
@@ -301,13 +313,11 @@ void quorum_drill(struct quorum *all)
     struct drill d = {.all = all};
     uint32_t which = (uint32_t)(CHOICE("drill", all->run->seed / QUORUM_KINDS) % SL_ARRAY_LEN(drills));
     run_say(all->run, "drill %u", which);
-    all->quiet = false;
-    for (struct qnode *n = all->nodes; n < all->nodes + all->n; n++) {
-        n->no_arbiter_until = 0;
-        fiber_wake(n->life->worker);
-        io_doorbell(NULL, reactor_io(n->life->r));
-    }
+    quorum_resume_appends(all);
     sim_run(all->run->w, 3 * SEC, NULL, NULL);
     find_leader(&d);
-    drills[which](&d);
+    if (all->upgrades == UPGRADE_IN_DRILL)
+        quorum_drill_upgrade(d.leader, d.follower);
+    else
+        drills[which](&d);
 }

@@ -90,6 +90,16 @@ int node_append(struct meta *m, const struct raft_record *v, uint32_t count)
     return read_committed(n);
 }
 
+int node_upgrade_quorum(struct meta *m, bool validate_only, int32_t *unable)
+{
+    struct node *n = m->node;
+    int rc = raft_upgrade(n->raft, m->epoch, validate_only, unable);
+    n->due = true;
+    if (rc || validate_only)
+        return rc == -EPERM ? -ENOLINK : rc;
+    return read_committed(n);
+}
+
 static void write_snapshot(struct node *n)
 {
     struct meta *m = n->m;

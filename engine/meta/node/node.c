@@ -214,6 +214,7 @@ static const struct meta_backend BACKEND = {
     .next_task = node_next_task,
     .append = node_append,
     .voters = voters,
+    .upgrade_quorum = node_upgrade_quorum,
     .heartbeat = reach_heartbeat,
     .fill_image = node_fill_image,
     .reconcile = node_reconcile,

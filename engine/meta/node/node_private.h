@@ -255,6 +255,7 @@ void node_found(struct meta *m, const struct meta_topic *t, int32_t partition, u
 int64_t node_clean_epoch(const struct meta *m);
 meta_task *node_next_task(const struct meta *m, bool idle);
 int node_append(struct meta *m, const struct raft_record *v, uint32_t count);
+int node_upgrade_quorum(struct meta *m, bool validate_only, int32_t *unable);
 int node_fill_image(struct meta *m, struct image *img);
 void node_reconcile(struct meta *m);
 void node_topic_removed(struct meta *m, const struct sl_uuid *topic);

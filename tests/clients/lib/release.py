@@ -14,6 +14,7 @@ LAST_WITHOUT_BORROWING = "b012ed3"  # in 0.4.0 each kind of state stays within i
 LAST_WITHOUT_DRAINING = "0896f1d"  # in 0.5.0 a planned change of leader does not wait for the followers
 LAST_WITHOUT_FORCE = "f31af7e"  # in 0.6.0 it always waits for the leader, which reports no postponement
 LAST_WITHOUT_REUSE = "29c51c5"  # 0.7.0 does not know the marker of a reused segment file
+LAST_WITHOUT_QUORUM_UPGRADE = "29c51c5"  # and its static voters do not report to the leader
 # The releases of Kafka that Sluice replaces in place, as listed in docs/MIGRATION.md. drivers.kafka installs them.
 KAFKA = ("3.7.2", "3.9.1", "4.0.0", "4.1.1", "4.2.0", "4.3.1", "4.4.0")
 OLDEST_KAFKA_FOR_NEW_DIRECTORIES = "4.3.1"

@@ -14,6 +14,8 @@
 #include "proto/gen/fetch_snapshot_response.h"
 #include "proto/gen/remove_raft_voter_request.h"
 #include "proto/gen/remove_raft_voter_response.h"
+#include "proto/gen/update_raft_voter_request.h"
+#include "proto/gen/update_raft_voter_response.h"
 #include "proto/gen/vote_request.h"
 #include "proto/gen/vote_response.h"
 
@@ -146,6 +148,51 @@ static void grows(struct rig *g)
     assert_int_equal(raft_voters(g->q, voters), 1);
 }
 
+static int16_t report(struct rig *g, int32_t id, uint64_t disk, const char *listener, int16_t max_version)
+{
+    struct kp_update_raft_voter_request_listener l = {kp_str_of(listener), KP_STR_LIT("h"), 2};
+    struct kp_update_raft_voter_request m = {.cluster_id = KP_STR_LIT("c"),
+                                             .current_leader_epoch = 1,
+                                             .voter_id = id,
+                                             .voter_directory_id = sl_uuid_make((uint64_t)id, disk),
+                                             .listeners = &l,
+                                             .listeners_n = 1,
+                                             .kraft_version_feature.max_supported_version = max_version};
+    return ((const struct kp_update_raft_voter_response *)rig_ask(g, KEY_UPDATE_RAFT_VOTER, 0, &m))
+        ->error_code;
+}
+
+// The voter that keeps kraft.version from being raised; 0: none.
+static int32_t blocker(struct rig *g)
+{
+    int32_t unable = 0;
+    int rc = raft_upgrade(g->q, 1, true, &unable);
+    assert_int_equal(rc, unable ? -EPROTONOSUPPORT : 0);
+    assert_int_equal(raft_status(g->q)->kraft_version, 0);
+    return unable;
+}
+
+static void reports(struct rig *g)
+{
+    assert_int_equal(fio_write_file("/d/bootstrap.checkpoint", "x", 1), 0);
+    rig_start(g);
+    assert_int_equal(blocker(g), 0);
+    g->q->unlogged.v[g->q->unlogged.n++] = (struct voter){.key.id = 2}; // as if it had given its vote
+    assert_int_equal(report(g, 3, 1, "C", 1), KERR_VOTER_NOT_FOUND);
+    assert_int_equal(report(g, 2, 1, "OTHER", 1), KERR_INVALID_REQUEST);
+    assert_int_equal(report(g, 2, 1, "C", -1), KERR_INVALID_REQUEST);
+    assert_int_equal(blocker(g), 2);
+    assert_int_equal(report(g, 2, 7, "C", 1), 0);
+    assert_int_equal(blocker(g), 0);
+    fetch(g, 18, 1, 0, 0); // with another disk
+    assert_int_equal(blocker(g), 2);
+    assert_int_equal(report(g, 2, 1, "C", 1), 0);
+    assert_int_equal(blocker(g), 0);
+    assert_int_equal(report(g, 2, 1, "C", 0), 0);
+    assert_int_equal(blocker(g), 2);
+    assert_int_equal(raft_upgrade(g->q, 0, true, &(int32_t){0}), -EPERM);
+}
+
 static void alone(void **body)
 {
     rig_run("controller.quorum.voters=1@h:1", (void (*)(struct rig *)) * body);
@@ -164,6 +211,6 @@ static void of_three(void **body)
 int main(void)
 {
     const struct CMUnitTest tests[] = {CASE(fetches, alone), CASE(changes, alone), CASE(votes, of_three),
-                                       CASE(grows, of_three)};
+                                       CASE(grows, of_three), CASE(reports, alone)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -74,7 +74,7 @@ static void fill(struct rig *g)
     assert_int_equal(rig_open(g), 0);
     struct raft *q = g->q;
     q->epoch = 1;
-    q->is_static = true;
+    q->is_static = q->static_dir = true;
     q->unlogged = q->named;
     raft_state_store(q);
     assert_int_equal(raft_snapshot_encode(&bytes, 1, 0, NULL, NULL, 0), 0);
