@@ -1,5 +1,5 @@
 // The active controller keeps track of the hand-overs that it has asked for (docs/internals/hand-over.md). It knows what holds each
-// up, and lets an operator's change go ahead if the leader is silent.
+// up, and lets an operator's change go ahead if the leader sends heartbeats, but no report.
 //
 // This state is only in memory. Without it a change waits longer, and never goes ahead sooner.
 #include "engine/meta/control/control_private.h"
@@ -108,6 +108,12 @@ static bool leader_reports(const struct change *c)
     return false;
 }
 
+int32_t asked_laggard(const struct change *c)
+{
+    const struct asked *a = c->d->sessions ? find(c->d->sessions, &c->topic->id, c->index) : NULL;
+    return a && a->postponed && !SL_CANARY(FORCE_ELECTS_LAGGARD) ? a->follower : -1;
+}
+
 bool asked_is_silent(const struct change *c)
 {
     const struct asked *a = find(c->d->sessions, &c->topic->id, c->index);
@@ -121,6 +127,10 @@ struct kp_str asked_obstacle(const struct change *c, struct arena *a)
     if (x && x->behind >= SUSPECT_AFTER)
         return control_text(
             a, "The leader, broker %d, has not applied the latest metadata. Its log may say why.", leader);
+    if (!broker_heard_lately(c->d, leader))
+        return control_text(
+            a, "The leader, broker %d, sends no heartbeats. It is replaced after broker.session.timeout.ms.",
+            leader);
     if (!leader_reports(c))
         return control_text(
             a, "The leader, broker %d, has not handed over. It runs Sluice 0.6.0, so only its log says why.",
@@ -148,12 +158,12 @@ struct kp_str asked_obstacle(const struct change *c, struct arena *a)
 }
 
 // A leader that is busy with earlier metadata, such as many new logs, has the request queued. It still acknowledges acks=1 alone.
-static void count_silence(const struct change *c, struct asked *a)
+static void count_silence(const struct change *c, struct asked *a, bool counts)
 {
     bool is_alive = broker_heard_lately(c->d, c->was->leader);
     const struct session *s = session_of(c->d->sessions, c->was->leader);
     a->behind = is_alive && s->applied < a->offset ? a->behind + 1 : 0;
-    a->silence = s->hands_over || !leader_reports(c) ? 0 : a->silence + 1;
+    a->silence = s->hands_over || !leader_reports(c) ? 0 : a->silence + counts;
     if (a->behind) // it will need time to respond
         a->silence = SL_MIN(a->silence, (uint32_t)(GO_AHEAD_AFTER - SUSPECT_AFTER - 1));
 }
@@ -162,11 +172,14 @@ static void count_silence(const struct change *c, struct asked *a)
 static bool watch(struct change *c, struct asked *a)
 {
     int32_t leader = c->was->leader;
-    count_silence(c, a);
-    if (a->silence < REPEAT_AFTER || SL_CANARY(SILENT_LEADER_STAYS))
+    // Without heartbeats it would not learn of a successor, and would acknowledge acks=1 until its session ends.
+    bool counts = broker_heard_lately(c->d, leader) || SL_CANARY(CUT_OFF_LEADER_REPLACED);
+    count_silence(c, a, counts);
+    if (!counts || a->silence < REPEAT_AFTER || SL_CANARY(SILENT_LEADER_STAYS))
         return false;
     struct change ahead = *c;
     ahead.drained = true;
+    ahead.laggard = asked_laggard(c);
     change_settle(&ahead);
     if (!a->requested && ids_have(ahead.replicas, leader)) // an automatic election
         return false;

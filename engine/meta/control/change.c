@@ -66,6 +66,7 @@ void change_begin(struct change *c, struct decision *d, const struct meta_topic 
                          .removing = IDS(p, removing),
                          .recovering = p->recovering,
                          .unclean = t->config->unclean_leader_election_enable,
+                         .laggard = -1,
                          .lost = -1,
                          .moved = -1};
 }
@@ -207,6 +208,20 @@ static int32_t elect_clean(const struct change *c)
     return heard != NO_LEADER ? heard : first_usable(c, among);
 }
 
+// A leader that is demoted or removed only has to go, and any other successor has more of its acks=1 records than the laggard.
+static int32_t avoid_laggard(const struct change *c, int32_t elected)
+{
+    int32_t old = c->was->leader;
+    if (c->laggard < 0 || elected != c->laggard || (ids_have(c->replicas, old) && !is_demoted(c, old)))
+        return elected;
+    struct ids others = c->isr;
+    for (const int32_t *id = c->isr.v; id < c->isr.v + c->isr.n; id++)
+        if (*id == old || *id == elected || !broker_heard_lately(c->d, *id))
+            others = ids_without(c->d, others, (struct ids){id, 1});
+    int32_t other = first_usable(c, others);
+    return other == NO_LEADER ? elected : other;
+}
+
 // Whether the leader would become the only replica known to have all records, though it may be dead. When all brokers fail
 // at once they are fenced one by one, and the last one's disk alone would decide whether the partition comes back.
 static bool is_unproven_heir(const struct change *c, struct ids whole)
@@ -261,7 +276,7 @@ void change_settle(struct change *c)
     drop_unusable(c);
     plan(c);
     asked = ids_without(c->d, asked, ids_without(c->d, asked, c->replicas));
-    c->leader = elect_clean(c);
+    c->leader = avoid_laggard(c, elect_clean(c));
     // Only these replicas are known to have every committed record.
     SL_ASSERT(
         c->leader == NO_LEADER || ids_have(c->isr, c->leader) ||

@@ -124,14 +124,15 @@ struct change {
     const struct meta_partition *was;
     struct ids replicas, isr, adding, removing;
     bool recovering;
-    bool preferred; // the first replica takes over from a sound leader
-    bool repeats;   // rule_repeat_hand_overs
-    bool drained;   // a planned change does not wait: the leader has handed over, or is passed over
-    bool unclean;   // a replica that may lack records may lead; from the topic's configuration
-    bool forced;    // an operator asks for that: it waits for no replica that is down
-    int32_t lost;   // a broker that may have lost records; -1: none
-    bool touch;     // the partition epoch rises even if nothing changes
-    int32_t moved;  // a broker whose replica is in `dir` now; -1: none
+    bool preferred;  // the first replica takes over from a sound leader
+    bool repeats;    // rule_repeat_hand_overs
+    bool drained;    // a planned change does not wait: the leader has handed over, or is passed over
+    int32_t laggard; // if it is passed over: the follower that it has reported as behind; -1: none
+    bool unclean;    // a replica that may lack records may lead; from the topic's configuration
+    bool forced;     // an operator asks for that: it waits for no replica that is down
+    int32_t lost;    // a broker that may have lost records; -1: none
+    bool touch;      // the partition epoch rises even if nothing changes
+    int32_t moved;   // a broker whose replica is in `dir` now; -1: none
     struct sl_uuid dir;
     // change_settle's
     int32_t leader;
@@ -198,6 +199,7 @@ void asked_note(const struct change *c); // a change that is recorded
 void asked_note_request(
     const struct change *c); // an operator wants this election, which waits for the leader
 void asked_take_report(struct decision *d, const struct kp_alter_partition_request *in);
+int32_t asked_laggard(const struct change *c); // the follower for which the leader waits; -1: none is known
 // Whether the leader has been silent for a while, so that the change is about to go ahead.
 bool asked_is_silent(const struct change *c);
 struct kp_str asked_obstacle(const struct change *c, struct arena *a); // sentences for the operator

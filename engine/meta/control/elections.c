@@ -20,6 +20,7 @@ static int16_t elect(struct decision *d, const struct meta_topic *t, int32_t ind
     change_begin(&c, d, t, index);
     bool requested = type == PREFERRED || type == PREFERRED_BY_FORCE;
     c.drained = type == PREFERRED_BY_FORCE;
+    c.laggard = c.drained ? asked_laggard(&c) : -1;
     c.preferred = (requested || type == PREFERRED_IF_TRUSTED) && d->img->clustered && c.replicas.n;
     bool ends_move = c.drained && c.was->hand_over == META_HAND_OVER_MOVE;
     if (c.preferred ? c.was->leader == change_preferred(&c) && !ends_move : c.was->leader != NO_LEADER)

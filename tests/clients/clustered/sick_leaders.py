@@ -113,12 +113,17 @@ def stuck_metadata(ctx):
 
 
 def silent_leader(ctx):
+    """Without heartbeats it may still serve clients, and would not learn of a successor before its session ends."""
     c = four(ctx)
     start(c)
     with slowness.paused(c.node(1)):
         move(c, [2, 3])
-        sluice(c, "broker", "demote", "1")
-        await_successor(c, "moved")
+        said = sluice(c, "broker", "demote", "1", "--timeout", "16s", status=1)
+        check("sends no heartbeats" in said, said)
+        same([1, 1], [c.partitions(topic, c.node(2))[0].leader for topic in ("moved", "demoted")], "the leaders")
+        sluice(c, "broker", "demote", "1", "--force")
+        await_successor(c, "demoted")
+    await_successor(c, "moved")
     c.whole()
     c.stop()
 
@@ -192,6 +197,42 @@ def lagging_follower(ctx):
         await_successor(c, "demoted")
     same([b"second"] * 2, [c.read(topic, 1) for topic in ("moved", "demoted")], "records that the successor had")
     c.stop()
+
+
+def lagging_successor(ctx):
+    """The force passes over the replica that is next in line, because the leader has reported it."""
+    c = four(ctx)
+    c.start()
+    replicas = [c.node(i) for i in (1, 3, 2)]
+    for topic in ("moved", "demoted"):
+        c.create(topic, 1, replicas)
+        c.write(topic, b"first")
+    with lagging(c):
+        move(c, [3, 2])
+        said = sluice(c, "broker", "demote", "1", "--force")
+        check("Broker 3, a follower, has not caught up" in said, said)
+        same([2, 2], [c.partitions(topic, c.node(2))[0].leader for topic in ("moved", "demoted")], "the leaders")
+    same([b"second"] * 2, [c.read(topic, 1) for topic in ("moved", "demoted")], "records that the successor had")
+    c.stop()
+
+
+def lagging_preferred_leader(ctx):
+    """The force is for moves. The elections at the end of `spread` would use it for the replica that a forced move has passed over."""
+    c = four(ctx, {"sluice.slow.replica.removal": "false"})
+    c.node(3).config["metadata.log.dir"] = ctx.tmp / "metadata"
+    with on_slow_disks(ctx, [c.node(3)]) as disks:
+        c.start()
+        c.create("moved", 1, c.brokers[1:])
+        c.write("moved", b"first")
+        move(c, [3, 2])
+        with disks[c.node(3)].slowed(30_000):
+            for value in (b"second", b"third"):
+                c.at_leader("moved", 0, lambda link, value=value: link.produce("moved", 0, batch.encode([value]), acks=1))
+            said = sluice(c, "spread", "moved", "--without", "1", "--force", "--timeout", "8s")
+            check("Broker 3, a follower, has not caught up" in said and "Forced" not in said, said)
+        c.prefer()
+        same(b"third", c.read("moved", 2), "the last record")
+        c.stop()
 
 
 def slow_new_replica(ctx):
@@ -303,5 +344,6 @@ def kafka_controls(ctx):
 
 
 CASES = [no_descriptors]
-LONG = [no_descriptors_at_roll, stuck_metadata, silent_leader, expired_certificate, slow_disk, lagging_follower]
+LONG = [no_descriptors_at_roll, stuck_metadata, silent_leader, expired_certificate, slow_disk, lagging_follower, lagging_successor]
+LONG += [lagging_preferred_leader]
 LONG += [disk_hiccup, slow_new_replica, busy_controller, forced_move, old_brokers, old_controller, kafka_forwards, kafka_controls]

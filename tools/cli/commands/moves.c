@@ -153,7 +153,7 @@ static bool is_kafka(struct layout *l)
 }
 
 // A controller that knows the force lets no such election wait.
-bool moves_elect(struct layout *l, char obstacle[MOVES_CAUSE_MAX])
+static bool elect_or_explain(struct layout *l, bool may_force, char obstacle[CAUSE_MAX])
 {
     char known[CAUSE_MAX];
     snprintf(known, sizeof(known), "%s", obstacle);
@@ -161,11 +161,12 @@ bool moves_elect(struct layout *l, char obstacle[MOVES_CAUSE_MAX])
         return false;
     if (!count_chosen(l))
         return true;
-    if (!cli_flag(l->c, "force")) {
+    if (!may_force || !cli_flag(l->c, "force")) {
         if (strcmp(known, obstacle) != 0)
             cli_warn("%s%s", obstacle,
-                     is_kafka(l) ? ""
-                                 : " --force replaces the leader, but may lose records written with acks=1");
+                     !may_force || is_kafka(l)
+                         ? ""
+                         : " --force replaces the leader, but may lose records written with acks=1");
         return true;
     }
     cli_warn("%s Forced elections, which may lose records written with acks=1: %u", obstacle,
@@ -176,11 +177,16 @@ bool moves_elect(struct layout *l, char obstacle[MOVES_CAUSE_MAX])
                                                 "0.7.0 or later: upgrade it, or stop the leader's broker");
 }
 
+bool moves_elect(struct layout *l, char obstacle[MOVES_CAUSE_MAX])
+{
+    return elect_or_explain(l, true, obstacle);
+}
+
 bool moves_elect_all(struct layout *l)
 {
     char obstacle[CAUSE_MAX] = "";
     for (uint32_t left = count_chosen(l), tries = 0; left && tries < ELECTION_TRIES; left = count_chosen(l)) {
-        if (!moves_elect(l, obstacle))
+        if (!elect_or_explain(l, false, obstacle))
             return false;
         tries = count_chosen(l) < left ? 1 : tries + 1;
     }

@@ -14,7 +14,7 @@ bool moves_cancel(struct layout *l);
 // It must be a string at the call; another one than that is printed as a warning.
 enum { MOVES_CAUSE_MAX = 512 };
 bool moves_elect(struct layout *l, char obstacle[MOVES_CAUSE_MAX]);
-// Repeats that until none waits, or for 15 s without progress.
+// Repeats that until none waits, or for 15 s without progress. It never forces: the preferred leader may be the replica that lags.
 bool moves_elect_all(struct layout *l);
 // Reads the layout until no partition is moving, and shows the progress. It fails if all that remain have waited for a broker or a
 // leader for the timeout, if nothing was copied for ten times as long, or if a partition does not end on its target.

@@ -477,6 +477,64 @@ void plot_leader_is_silent(struct stage *s)
     verify(s);
 }
 
+// Node 1 leads, and nobody leaves the ISR or is fenced soon.
+static void begin_without_load(struct stage *s)
+{
+    static const char *const SETTINGS[] = {"log.cleaner.dedupe.buffer.size", "2097152", NULL};
+    s->settings = SETTINGS;
+    s->c.lag_ms = 120000;
+    s->c.session_ms = 18000;
+    stage_up(s, "4123");
+    stage_create(s, "t", "123", "1");
+}
+
+// Before anything is written to the successor.
+static void expect_kept(struct stage *s, int64_t acknowledged_end)
+{
+    stage_pass(s, SEC);
+    int64_t lost = acknowledged_end - stage_ends(s, stage_leader(s, "t"), "t").appended_end;
+    if (lost > 0)
+        run_fail(s->r, "%lld records are lost that were acknowledged with acks=1", (long long)lost);
+    stage_verify(s, "t");
+}
+
+// Clients and followers still reach it, and its session outlasts the outage.
+void plot_leader_reaches_no_controller(struct stage *s)
+{
+    begin_without_load(s);
+    stage_cut(s, STAGE_CONTROLLER, "1", true);
+    stage_move(s, "t", "23");
+    int64_t end = stage_ends(s, 1, "t").appended_end;
+    for (uint64_t until = now(s) + 14 * SEC; now(s) < until; stage_pass(s, 400 * MS))
+        end += stage_try_write_at(s, 1, "t", 1);
+    stage_cut(s, STAGE_CONTROLLER, "1", false);
+    STAGE_AWAIT(s, move_has_ended(s), "the move of t does not end");
+    expect_kept(s, end);
+}
+
+// Node 2 is next in line and lacks records, which node 3 has.
+void plot_force_beside_laggard(struct stage *s)
+{
+    begin_without_load(s);
+    stage_cut(s, 1, "2", true);
+    for (int i = 0; i < 5; i++)
+        STAGE_AWAIT(s, stage_try_write_at(s, 1, "t", 1), "t takes no writes");
+    int64_t end = stage_ends(s, 1, "t").appended_end;
+    if (run_chance(s->r, 1, 2))
+        set_demoted(s, 1, true);
+    else
+        stage_move(s, "t", "23");
+    (void)elect(s);
+    expect_obstacle(s, "Broker 2, a follower");
+    struct election *e = election_make(s);
+    e->request.force = true;
+    if (!stage_ask(s, STAGE_CONTROLLER, KEY_ELECT_LEADERS, 2, &e->request, &e->response) ||
+        stage_leader(s, "t") == 1)
+        run_fail(s->r, "a forced election waits for the leader");
+    stage_cut(s, 1, "2", false);
+    expect_kept(s, end);
+}
+
 void plot_leader_cannot_connect(struct stage *s)
 {
     begin(s, "1", 100);

@@ -14,6 +14,8 @@ void plot_hand_over_outlasts_controller(struct stage *s);
 void plot_election_below_min_isr(struct stage *s);
 void plot_full_leader_drains(struct stage *s);
 void plot_leader_is_silent(struct stage *s);
+void plot_leader_reaches_no_controller(struct stage *s);
+void plot_force_beside_laggard(struct stage *s);
 void plot_leader_cannot_connect(struct stage *s);
 void plot_leader_disk_lags(struct stage *s);
 void plot_move_drops_laggard(struct stage *s);
