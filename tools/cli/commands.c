@@ -595,7 +595,7 @@ const struct cli_command cli_commands[] = {
     {"broker recommission", "ID...", "undo a decommission, or allow a node id to be used again",
      "Cancels the moves off the nodes, removes their cordon, and lets them register and vote again. Replicas "
      "that have moved stay where they are until `sluice spread`.",
-     NULL, broker_recommission, 1, -1, CLI_WORD},
+     SURE, broker_recommission, 1, -1, CLI_WORD},
     {"broker demote", "ID...", "move all leaderships off brokers, which keep their replicas",
      "Until it is promoted, such a broker is elected only where no other replica can lead. No data is "
      "copied.",

@@ -582,6 +582,36 @@ def static_quorum(ctx):
     c.stop()
 
 
-CASES = [commands, recommissioned, voter, few_rights]
+def cancel_stops_writes(ctx):
+    """A move from 2,3 to 1,4 waits for broker 4. Broker 3 stops too, so the new replica on broker 1 keeps the topic writable."""
+    c, _ = cluster(ctx, 4)
+    topics = {"orders": 2, "payments": 2, "lenient": 1}
+    for topic, needed in topics.items():
+        c.create(topic, 1, c.nodes[1:3], {"min.insync.replicas": needed})
+    c.node(4).stop()
+    moves = [{"Name": topic, "Partitions": [{"PartitionIndex": 0, "Replicas": [1, 4]}]} for topic in topics]
+    same(0, c.node(1).call("AlterPartitionReassignments", 0, {"Topics": moves})["ErrorCode"], "error of the reassignment")
+    c.until(lambda: all(len(p.isr) == 3 for p in partitions(c)), "broker 1 to be in sync")
+
+    def warnings(*args):
+        command = [ctx.build / "sluice", *args, "-b", c.node(1).bootstrap]
+        done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False, timeout=LIMIT)
+        same(0, done.returncode, f"exit status of {args} ({done.stderr})")
+        return [line for line in done.stderr.splitlines() if "min.insync.replicas" in line]
+
+    same([], warnings("spread", "--cancel", "--dry-run"), "warnings while the original replicas are in sync")
+    c.node(3).stop()
+    c.whole()
+    c.write("orders", b"still writable")
+    cancel = ("spread", "orders", "lenient", "--cancel")
+    steps = [((*cancel, "--dry-run"), "orders", 3), (cancel, "orders", 1), (("broker", "recommission", "2"), "payments", 0)]
+    for args, named, left in steps:
+        said = warnings(*args)
+        check(len(said) == 1 and f"{named}-0" in said[0] and "min.insync.replicas=2" in said[0], f"the warnings of {args} are {said}")
+        same(left, len(moving(c)), "topics that move")
+    c.stop()
+
+
+CASES = [commands, recommissioned, voter, few_rights, cancel_stops_writes]
 LONG = [killed_removals, dead_controller, uncommitted_removal, progress, small_disk]
 LONG += [with_zookeeper, beside_kafka, beside_last_release, static_quorum]

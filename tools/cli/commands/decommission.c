@@ -112,11 +112,12 @@ static bool check_quorum(struct layout *l, const quorum *q, bool zookeeper)
     if (!keeps_majority(l, q, &staying))
         return !cli_error(l->c, NO_MAJORITY " first (voters left: %d)", staying);
     if (sl_uuid_is_zero(&leaving->replica_directory_id))
-        return !cli_error(
-            l->c,
-            "node %d is a voter of a static quorum, which cannot be changed: `sluice spread --without %d` "
-            "moves its replicas, but it must keep running as a controller",
-            leaving->replica_id, leaving->replica_id);
+        return !cli_error(l->c,
+                          "node %d is a voter of a static quorum: raise kraft.version first; see \"Making a "
+                          "static quorum dynamic\" in "
+                          "MIGRATION.md. Or move its replicas with `sluice spread --without %d`, and keep it "
+                          "as a controller",
+                          leaving->replica_id, leaving->replica_id);
     cli_note(l->c, "voters: %d -> %d", q->current_voters_n, staying);
     if (staying >= SAFE_VOTERS || zookeeper)
         return true;
@@ -348,14 +349,22 @@ static bool await_open(struct layout *l, uint64_t heartbeat_ms)
     return true;
 }
 
+static void choose_moves_away(struct layout *l)
+{
+    for (struct layout_part *p = l->parts; p < l->parts + l->parts_n; p++)
+        p->chosen = layout_first_named(l, p->removing) >= 0;
+}
+
 static void recommission(struct layout *l)
 {
     uint64_t heartbeat_ms = 0;
-    if (!layout_read(l) || !check_nodes(l) || !overrides_put_flag(l, NODE_FLAG_REMOVED, false) ||
+    if (!layout_read(l) || !check_nodes(l))
+        return;
+    choose_moves_away(l);
+    if (!rebalance_confirm_cancel(l) || !overrides_put_flag(l, NODE_FLAG_REMOVED, false) ||
         !overrides_cordon(l, false, &heartbeat_ms))
         return;
-    for (struct layout_part *p = l->parts; p < l->parts + l->parts_n; p++)
-        p->chosen = layout_first_named(l, p->removing) >= 0;
+    choose_moves_away(l);
     if (!moves_cancel(l) || !layout_read(l) || !throttle_restore(l) || !await_open(l, heartbeat_ms))
         return;
     for (int32_t i = 0; i < l->named.n; i++)

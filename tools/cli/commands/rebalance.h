@@ -37,6 +37,8 @@ void rebalance_print(struct rebalance *r);
 // ---- rebalance_writes.c
 // Warns of the planned moves during which a partition refuses acks=all. Without --dry-run, it then asks on a terminal.
 bool rebalance_confirm_writes(struct rebalance *r);
+// The same for the chosen partitions that refuse acks=all once their moves are cancelled.
+bool rebalance_confirm_cancel(struct layout *l);
 
 // ---- rebalance.c
 // Keeps new partitions off the brokers that leave.

@@ -2,20 +2,26 @@
 //
 // A partition needs min.insync.replicas replicas in sync, or all if it has fewer. Replicas that are being added count among all. So one
 // that has fewer replicas than the setting refuses acks=all from the start of its move until enough of the copies have caught up.
+// A cancellation takes the added replicas away, also those that have stood in for original ones.
 #include "tools/cli/commands/rebalance.h"
 
 #include "engine/base/must.h"
 #include "proto/checkup.h"
 #include "tools/cli/commands/preview.h"
 
-enum { TOPICS_NAMED = 10 }; // those that get a line each
+enum { TOPICS_NAMED = 10, PARTITIONS_NAMED = 20 }; // those that get a line each
 
 #define MIN_ISR "min.insync.replicas"
 
 struct paused {
+    struct layout *l;
+    struct rebalance *plan; // NULL for a cancellation
     uint32_t topics, partitions;
-    uint32_t unknown; // partitions with one replica, whose setting could not be read
+    uint32_t unknown; // partitions at risk, whose setting could not be read
 };
+
+typedef bool at_risk_fn(const struct paused *all, const struct layout_part *p);
+typedef void check_fn(const config_list *configs, struct paused *all);
 
 // Returns how many replicas it has before the planned move; 0: that move adds none.
 static int32_t replicas_before_copy(struct rebalance *r, const struct layout_part *p)
@@ -29,9 +35,14 @@ static int32_t replicas_before_copy(struct rebalance *r, const struct layout_par
     return 0;
 }
 
-static void check_topic(struct rebalance *r, const config_list *configs, struct paused *all)
+static bool is_copied(const struct paused *all, const struct layout_part *p)
 {
-    struct layout *l = &r->layout;
+    return replicas_before_copy(all->plan, p) > 0;
+}
+
+static void check_topic(const config_list *configs, struct paused *all)
+{
+    struct layout *l = all->l;
     const struct layout_part *first = layout_part(l, configs->resource_name, 0);
     const char *text = preview_value(l->c, configs, MIN_ISR);
     long min_isr = text ? strtol(text, NULL, 10) : 0;
@@ -39,7 +50,7 @@ static void check_topic(struct rebalance *r, const config_list *configs, struct 
     uint32_t n = 0;
     for (const struct layout_part *p = first; p && p < l->parts + l->parts_n && p->topic == first->topic;
          p++) {
-        int32_t before = replicas_before_copy(r, p);
+        int32_t before = replicas_before_copy(all->plan, p);
         all->unknown += before == 1 && !text;
         if (!before || before >= min_isr)
             continue;
@@ -55,17 +66,17 @@ static void check_topic(struct rebalance *r, const config_list *configs, struct 
                  first->topic, n, min_isr, first->topic, fewest);
 }
 
-// False: reported.
-static bool check_topics(struct rebalance *r, struct paused *all)
+// Checks each topic that has a partition at risk. False: reported.
+static bool check_topics(at_risk_fn *at_risk, check_fn *check, struct paused *all)
 {
-    struct layout *l = &r->layout;
+    struct layout *l = all->l;
     const char *const *keys =
         CONFIG_KEYS(KP_HEALTH, MIN_ISR); // the first spares the permission DescribeConfigs
     config_list *topics = NULL;
     uint32_t n = 0, cap = 0;
     int rc;
     for (const struct layout_part *p = l->parts; p < l->parts + l->parts_n; p++) {
-        if ((n && topics[n - 1].resource_name.p == p->topic) || !replicas_before_copy(r, p))
+        if ((n && topics[n - 1].resource_name.p == p->topic) || !at_risk(all, p))
             continue;
         MUST_ROOM(topics, n, cap);
         topics[n++].resource_name = kp_str_of(p->topic);
@@ -74,7 +85,7 @@ static bool check_topics(struct rebalance *r, struct paused *all)
         rc = client_describe_topics(l->c->client, l->via, keys, topics, n, &l->arena);
     while (layout_ask_again(l, rc));
     for (uint32_t i = 0; !rc && i < n; i++)
-        check_topic(r, &topics[i], all);
+        check(&topics[i], all);
     free(topics);
     return !rc;
 }
@@ -82,8 +93,8 @@ static bool check_topics(struct rebalance *r, struct paused *all)
 bool rebalance_confirm_writes(struct rebalance *r)
 {
     struct cli *c = r->layout.c;
-    struct paused all = {0};
-    if (!check_topics(r, &all))
+    struct paused all = {.l = &r->layout, .plan = r};
+    if (!check_topics(is_copied, check_topic, &all))
         return false;
     if (all.topics > TOPICS_NAMED)
         cli_warn("in all, %u partitions of %u topics refuse writes meanwhile", all.partitions, all.topics);
@@ -94,4 +105,55 @@ bool rebalance_confirm_writes(struct rebalance *r)
             all.unknown);
     return !all.partitions || cli_flag(c, "dry-run") ||
            cli_sure_on_terminal(c, "Their producers get NOT_ENOUGH_REPLICAS meanwhile.");
+}
+
+// ---- a cancellation ---------------------------------------------------------------------------------------------------------
+static int32_t originals_in_sync(const struct layout_part *p)
+{
+    int32_t n = 0;
+    for (int32_t i = 0; i < p->isr.n; i++)
+        n += !id_list_has(p->adding, p->isr.v[i]);
+    return n;
+}
+
+static bool relies_on_added(const struct paused *all, const struct layout_part *p)
+{
+    (void)all;
+    return p->chosen && originals_in_sync(p) < SL_MIN(p->isr.n, p->replicas.n - p->adding.n);
+}
+
+static void check_cancelled_topic(const config_list *configs, struct paused *all)
+{
+    struct layout *l = all->l;
+    const struct layout_part *first = layout_part(l, configs->resource_name, 0);
+    const char *text = preview_value(l->c, configs, MIN_ISR);
+    long min_isr = text ? strtol(text, NULL, 10) : 0;
+    for (const struct layout_part *p = first; p && p < l->parts + l->parts_n && p->topic == first->topic;
+         p++) {
+        if (!relies_on_added(all, p))
+            continue;
+        all->unknown += !text;
+        if (originals_in_sync(p) < min_isr && ++all->partitions <= PARTITIONS_NAMED)
+            cli_warn("%s-%d will refuse writes with acks=all: a cancellation leaves %d of its replicas in "
+                     "sync, and it has " MIN_ISR
+                     "=%ld. Start its original replicas first, or move it to brokers that run",
+                     p->topic, p->index, originals_in_sync(p), min_isr);
+    }
+}
+
+bool rebalance_confirm_cancel(struct layout *l)
+{
+    struct cli *c = l->c;
+    struct paused all = {.l = l};
+    if (!check_topics(relies_on_added, check_cancelled_topic, &all))
+        return false;
+    if (all.partitions > PARTITIONS_NAMED)
+        cli_warn("in all, %u partitions will refuse writes", all.partitions);
+    if (all.unknown)
+        cli_warn("partitions that lose in-sync replicas and may refuse writes, since their " MIN_ISR
+                 " could not be read: %u",
+                 all.unknown);
+    return !all.partitions || cli_flag(c, "dry-run") ||
+           cli_sure_on_terminal(
+               c, "Their producers get NOT_ENOUGH_REPLICAS until an original replica is back in sync.");
 }

@@ -53,7 +53,8 @@ static void cancel(struct rebalance *r)
         out_ints(o, p->removing.v, p->removing.n);
     }
     out_end(o);
-    if (!cli_flag(l->c, "dry-run") && moves_cancel(l) && layout_read(l) && throttle_restore(l))
+    if (rebalance_confirm_cancel(l) && !cli_flag(l->c, "dry-run") && moves_cancel(l) && layout_read(l) &&
+        throttle_restore(l))
         cli_note(l->c, "reassignments cancelled: %u", n);
 }
 
