@@ -1,8 +1,8 @@
 // This file places the replicas of new partitions on brokers. Each goes to the best broker that has none of
-// its partition yet, judged by, in this order: how many of them its rack has; whether it is fenced; how many
-// of this topic it has; how many of those share a storage thread with this one; how many it has in all. Leaders are unfenced, and
-// counted apart. So a topic is spread evenly over brokers and their threads, and a new broker gets what is left over until it has
-// caught up.
+// its partition yet, judged by, in this order: how many of them its rack has; whether it is fenced; whether it
+// is second behind this leader too often; how many of this topic it has; how many of those share a storage thread with this one;
+// how many it has in all. Leaders are unfenced, and counted apart. So a topic is spread evenly over brokers and their threads, also
+// when a broker stops, and a new broker gets what is left over until it has caught up.
 //
 // The controller does not know a broker's number of storage threads, which may change. It counts for all that a broker can choose.
 #include "engine/meta/control/control_private.h"
@@ -13,6 +13,7 @@
 #include "engine/shard/shard.h"
 
 enum { THREADS_MAX = 16 };
+enum { SLACK = 1 }; // successions beyond an even share, which leave a choice for the later criteria
 
 struct candidate {
     const struct meta_broker *b;
@@ -20,6 +21,9 @@ struct candidate {
     uint32_t in_rack;      // of that one: the replicas of this partition in its rack
     uint32_t leads, holds; // of this topic
     uint32_t all_leads, all_holds;
+    uint32_t
+        *succeeds;  // by the leader's number: the partitions of this topic in which it is the second replica
+    uint32_t heirs; // the candidates that can be second behind it
     // Of this topic, as follower and as leader: [n + i] counts those on thread i of n, for each power of two.
     uint32_t on_thread[2][2 * THREADS_MAX];
     bool demoted;
@@ -27,8 +31,9 @@ struct candidate {
 // The replica that is being placed.
 struct slot {
     bool leader;
-    bool left_over;  // not every broker gets another one
-    uint32_t thread; // of THREADS_MAX
+    bool left_over;                 // not every broker gets another one
+    uint32_t thread;                // of THREADS_MAX
+    const struct candidate *behind; // the leader, if this is the second replica; else NULL
 };
 struct placer {
     struct candidate *v;
@@ -101,6 +106,43 @@ static void count_threads(struct placer *pl, const struct meta_topic *t)
     }
 }
 
+// NULL: it takes no new replicas.
+static struct candidate *find_candidate(const struct placer *pl, int32_t id)
+{
+    for (struct candidate *c = pl->v; c < pl->v + pl->n; c++)
+        if (c->b->id == id)
+            return c;
+    return NULL;
+}
+
+static void count_successors(struct placer *pl, const struct meta_topic *t)
+{
+    for (struct candidate *c = pl->v; c < pl->v + pl->n; c++) {
+        memset(c->succeeds, 0, pl->n * sizeof(*c->succeeds));
+        c->heirs = 0;
+        for (const struct candidate *other = pl->v; other < pl->v + pl->n; other++)
+            c->heirs += other->rack != c->rack && !other->b->fenced;
+    }
+    for (uint32_t k = 0; t && k < t->partitions_n; k++) {
+        const struct meta_partition *p = &t->partitions[k];
+        struct candidate *second = p->replicas_n > 1 ? find_candidate(pl, p->replicas[1]) : NULL;
+        const struct candidate *leader = second ? find_candidate(pl, p->replicas[0]) : NULL;
+        if (leader)
+            second->succeeds[leader - pl->v]++;
+    }
+}
+
+// By how many it would exceed an even share of the leader's partitions, which it takes over when that leader stops.
+static uint32_t excess_successions(const struct placer *pl, const struct candidate *c, const struct slot *s)
+{
+    if (!s->behind)
+        return 0;
+    uint32_t heirs = s->behind->heirs ? s->behind->heirs : pl->n - 1;
+    uint32_t share = (s->behind->leads + heirs - 1) / heirs + SLACK,
+             with_this = c->succeeds[s->behind - pl->v] + 1;
+    return with_this - SL_MIN(with_this, share);
+}
+
 struct placer *placer_make(const struct meta_image *img, struct arena *a, uint64_t seed)
 {
     struct placer *pl = control_array(a, 1, sizeof(*pl));
@@ -111,6 +153,7 @@ struct placer *placer_make(const struct meta_image *img, struct arena *a, uint64
             continue;
         struct candidate *c = &pl->v[pl->n++];
         c->b = &img->brokers[i];
+        c->succeeds = control_array(a, img->brokers_n, sizeof(*c->succeeds));
         c->demoted = node_flag_is_set(img, c->b->id, NODE_FLAG_DEMOTED);
         while (!same_rack(pl->v[c->rack].b, c->b))
             c->rack++;
@@ -137,6 +180,7 @@ static bool better(const struct placer *pl, const struct candidate *a, const str
     const uint32_t keys[][2] = {{pl->v[a->rack].in_rack, pl->v[b->rack].in_rack},
                                 {a->b->fenced, b->b->fenced},
                                 {leader && a->demoted, leader && b->demoted},
+                                {excess_successions(pl, a, s), excess_successions(pl, b, s)},
                                 {leader ? a->leads : a->holds, leader ? b->leads : b->holds},
                                 {sharing_thread(a, s), sharing_thread(b, s)},
                                 {leader ? a->all_leads : a->all_holds, leader ? b->all_leads : b->all_holds}};
@@ -166,6 +210,8 @@ static void place_one(struct placer *pl, int32_t *replicas, uint32_t i, const st
     replicas[i] = best->b->id;
     best->leads += i == 0;
     best->all_leads += i == 0;
+    if (s->behind)
+        best->succeeds[s->behind - pl->v]++;
     best->holds++;
     best->all_holds++;
     add_to_thread(best, s->leader, s->thread);
@@ -179,11 +225,14 @@ const int32_t *placer_place(struct placer *pl, struct arena *a, const struct met
     uint32_t had = t ? t->partitions_n : 0;
     count_topic(pl, t);
     count_threads(pl, t);
+    count_successors(pl, t);
     for (uint32_t i = 0; i < factor; i++) {
         uint64_t ranks = i ? factor : 1, left_over = ((uint64_t)had + n) * ranks % pl->n;
         for (uint32_t p = 0; p < n; p++) {
-            struct slot s = {i == 0, (ranks - i) * n - p <= left_over, thread_of(had + p)};
-            place_one(pl, all + (size_t)p * factor, i, &s);
+            int32_t *replicas = all + (size_t)p * factor;
+            struct slot s = {i == 0, (ranks - i) * n - p <= left_over, thread_of(had + p),
+                             i == 1 ? find_candidate(pl, replicas[0]) : NULL};
+            place_one(pl, replicas, i, &s);
         }
     }
     return all;

@@ -123,6 +123,40 @@ static void many_topics_stay_even_over_brokers(void **state)
     }
 }
 
+// When a broker stops, each partition that it leads goes to its second replica. Racks are missing, or three of one size.
+static void successors_are_spread(uint32_t brokers, bool racks, uint32_t factor, uint32_t parts,
+                                  uint64_t seed)
+{
+    uint32_t follows[BROKERS][BROKERS] = {0}, leads[BROKERS] = {0},
+             heirs = racks ? brokers * 2 / 3 : brokers - 1;
+    const int32_t *v = placer_place(placer_make(image(), &answers, seed), &answers, NULL, parts, factor);
+    for (const int32_t *p = v; p < v + parts * factor; p += factor) {
+        leads[p[0]]++;
+        follows[p[0]][p[1]]++;
+    }
+    for (uint32_t a = 0; a < brokers; a++)
+        for (uint32_t b = 0; b < brokers; b++)
+            if (follows[a][b] > (leads[a] + heirs - 1) / heirs + 2)
+                fail_msg("brokers=%u racks=%d factor=%u partitions=%u: broker %u gets %u of the %u "
+                         "leaderships of broker %u",
+                         brokers, racks, factor, parts, b, follows[a][b], leads[a], a);
+}
+
+static void leaderships_of_a_stopped_broker_are_spread(void **state)
+{
+    sl_rand_seed(&dice, 4);
+    for (uint32_t brokers = 3; brokers <= 12; brokers++)
+        for (uint64_t seed = 0; seed < 20; seed++) {
+            bool racks = brokers % 3 == 0 && seed % 4;
+            cluster_begin(MV_LATEST, true);
+            for (uint32_t id = 0; id < brokers; id++)
+                join((int32_t)id, racks ? (const char *[]){"a", "b", "c"}[id % 3] : NULL);
+            successors_are_spread(brokers, racks, 3, 16 * brokers, seed);
+            successors_are_spread(brokers, racks, 2 + below(2), 1 + below(64 * brokers), seed);
+            cluster_end();
+        }
+}
+
 // As Kafka's tools assign them, and earlier releases often did.
 static void a_topic_assigned_in_turn_is_spread(void **state)
 {
@@ -160,6 +194,7 @@ int main(void)
         cmocka_unit_test(the_controller_spreads_a_topic),
         cmocka_unit_test(a_topic_that_grows_is_spread),
         cmocka_unit_test(many_topics_stay_even_over_brokers),
+        cmocka_unit_test(leaderships_of_a_stopped_broker_are_spread),
         cmocka_unit_test(a_topic_assigned_in_turn_is_spread),
         cmocka_unit_test(one_broker_is_even_and_followers_meet_few_threads),
     };
