@@ -316,19 +316,28 @@ static bool transaction_denied(struct req *r, const struct state *st)
     return false;
 }
 
-// kafkajs reports no software name, and its last Produce version is 7. So it is with aiokafka, but that begins each connection with
-// ApiVersions 0. A kafkajs that knows Produce 7 sends ApiVersions 2 on its first connection, and none on the others.
-static bool may_be_kafkajs(const struct req *r)
+// As Sarama 1.43 writes its batches. kafkajs always sets both timestamps.
+static bool lacks_max_timestamp(const struct kp_records *b)
 {
-    const struct census_seen *seen = &r->conn->seen;
-    return !seen->software[0] && (r->version < 7 || (r->version == 7 && !seen->api_versions_v0));
+    return b->n >= BATCH_HEADER_SIZE && b->p[BATCH_MAGIC] == BATCH_MAGIC_V2 &&
+           batch_max_timestamp(b->p) == -1 && batch_base_timestamp(b->p) >= 0;
 }
 
-static void note_fragile(const struct req *r, const struct meta_topic *t, int16_t acks)
+// kafkajs reports no software name, and its last Produce version is 7. So it is with aiokafka, but that begins each connection with
+// ApiVersions 0. A kafkajs that knows Produce 7 sends ApiVersions 2 on its first connection, and none on the others.
+static bool may_be_kafkajs(const struct req *r, const struct kp_records *records)
+{
+    const struct census_seen *seen = &r->conn->seen;
+    return !seen->software[0] && (r->version < 7 || (r->version == 7 && !seen->api_versions_v0)) &&
+           !lacks_max_timestamp(records);
+}
+
+static void note_fragile(const struct req *r, const struct meta_topic *t, int16_t acks,
+                         const struct kp_records *records)
 {
     if (SL_CANARY(FRAGILE_TOPIC_MOVES))
         return;
-    if ((!acks || may_be_kafkajs(r)) && t->config->min_insync_replicas > 1)
+    if ((!acks || may_be_kafkajs(r, records)) && t->config->min_insync_replicas > 1)
         fragile_topics_note(r->net->cfg.health, reactor_now(r->net->r), &t->id, t->name, r->conn->seen.client,
                             !acks);
 }
@@ -345,7 +354,7 @@ static void check_parts(struct req *r, struct state *st)
             t = find_topic(r, st->topics[topic = p->topic]);
             denied = api_check_topic(r, ACL_WRITE, t, r->version >= 13, st->topics[topic]->name);
             if (t && !denied)
-                note_fragile(r, t, st->m.acks);
+                note_fragile(r, t, st->m.acks, &p->in->records);
         }
         p->out->error_code = denied ? denied : check_part(r, st, t, p);
         if (p->out->error_code)

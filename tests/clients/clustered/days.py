@@ -8,7 +8,7 @@ import os
 import random
 import time
 
-from lib import hiccups, isr_watch, network, release, writers
+from lib import batch, hiccups, isr_watch, network, release, writers
 from lib.cluster import BASE, BOTH, BROKER, Cluster
 from lib.results import check, same
 from lib.traffic import under_load
@@ -100,6 +100,29 @@ def lasting_slow_disk(ctx):
         c.whole()
 
 
+def old_sarama(ctx):
+    """Like kafkajs, Sarama 1.43 sends Produce 7 and no ApiVersions. But its batches have no largest timestamp."""
+    c = Cluster(ctx, {"sluice.cluster.enable": "true"} | NO_PREFERRED_ELECTIONS)
+    *others, slow = c.add(BOTH), c.add(BROKER), c.add(BROKER)
+    headers = {"sarama": {"max_ts": -1}, "kafkajs": {}}
+
+    def write():
+        for topic, header in headers.items():
+            records = batch.encode([b"record"], **header)
+            c.at_leader(topic, 0, lambda link, topic=topic, records=records: link.produce(topic, 0, records))
+
+    with on_slow_disks(ctx, [slow]) as disks:
+        c.start()
+        for topic in headers:
+            c.create(topic, 1, [slow, *others])
+        for _ in range(50):  # the leader learns the usual times
+            write()
+        with disks[slow].slowed(400):
+            c.until(lambda: write() or "sarama" not in led_by(c, slow), "Sarama's topic to be handed over")
+            same({"kafkajs"}, led_by(c, slow), "the topics that stay")
+        c.stop()
+
+
 def end_probations(c):
     """Those of 0.4.0 double with each hiccup, up to five minutes."""
     c.sluice("config", "set", "broker", "default", "sluice.slow.replica.removal=false")
@@ -136,4 +159,4 @@ def rolling_upgrade(ctx):
 
 
 CASES = [one_stall]
-LONG = [ordinary_day, lasting_slow_disk, rolling_upgrade]
+LONG = [ordinary_day, lasting_slow_disk, old_sarama, rolling_upgrade]
