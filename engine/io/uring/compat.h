@@ -18,7 +18,4 @@ enum {
 // already. IORING_SETUP_NO_SQARRAY (1 << 16, 6.6) is left out on purpose: liburing 2.3 does not know it and would lay
 // the ring out wrongly.
 
-// liburing's internal flag of ring->int_flags: the ring's descriptor is registered with the thread.
-#define UC_INT_FLAG_REG_RING 1u
-
 #endif

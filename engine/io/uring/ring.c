@@ -85,8 +85,6 @@ static int ring_enable(struct uring *u)
         return rc;
     u->enabled = true;
     u->owner = gettid();
-    // Saves the kernel looking the descriptor up at each entry; not fatal where it is refused.
-    (void)io_uring_register_ring_fd(&u->ring);
     // Syncs block a kernel worker each, and those that run together share a commit of the file system: more at a time
     // than the kernel's default of four for each core.
     unsigned workers[2] = {UP_WORKERS, 0};
@@ -223,10 +221,12 @@ static void op_take_buffer(struct uring *u, struct io_op *op, int32_t res, uint3
     op->buf = u->bufs + (size_t)id * u->buf_size;
 }
 
-// Of a write that is to be durable. True: it is to be made again, and goes on its way.
+// Of a write that is to be durable. True: its sync has begun, or it is being made again.
 static bool op_again(struct uring *u, struct io_op *op, bool by_sync, int32_t *res)
 {
     struct up_op *o = up_of(op);
+    if (o->kind == UK_LINKED && !by_sync && up_synced_follow(u, op, *res))
+        return true;
     if (o->kind != UK_FILE)
         up_synced_took(u, o);
     if (o->kind != UK_LINKED || up_synced_linked(op, by_sync, res))
@@ -461,11 +461,6 @@ static uint64_t up_counter(struct io *io, uint32_t which)
 static void up_destroy(struct io *io)
 {
     struct uring *u = up_ring(io);
-    // The registration belongs to the thread that made it: from another thread, index 0 is another ring's.
-    if (u->owner != gettid() && (u->ring.int_flags & UC_INT_FLAG_REG_RING)) {
-        u->ring.int_flags &= (uint8_t)~UC_INT_FLAG_REG_RING;
-        u->ring.enter_ring_fd = u->ring.ring_fd;
-    }
     io_uring_queue_exit(&u->ring);
     up_buffers_destroy(u);
     if (u->efd >= 0)

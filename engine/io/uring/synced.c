@@ -7,9 +7,11 @@
 // it one is tried by flag. Each trial that is late doubles the while, and each that is not halves it. Where all CPUs are crowded
 // a worker of the ring's waits longer than the kernel's: if most linked writes are late as well, they are made by flag for a while.
 //
-// A linked pair gives one completion: the fdatasync's if the write came to its whole length, else the write's. What a short
-// write wrote is not durable, and not made so by the next one's flag where the disk takes that as a forced write of these blocks
-// alone. So the whole write is made again by flag, and its result is the caller's.
+// The fdatasync is submitted when the write has ended. IOSQE_IO_LINK would not do: a kernel that is short of memory takes only
+// part of a submission, which ends the chain there, and the sync could overtake its write.
+//
+// What a short write wrote is not durable, and not made so by the next one's flag where the disk takes that as a forced write of these
+// blocks alone. So the whole write is made again by flag, and its result is the caller's.
 #include "engine/io/uring/uring_private.h"
 
 enum { SMALL = 64 << 10, LATE_US = 2500, LATE_IN_A_ROW = 2, LINKED_LOOK = 64 };
@@ -49,16 +51,23 @@ void up_synced_fly(struct uring *u, struct io_op *op, struct io_uring_sqe *sqe)
     uint64_t now = now_us(u);
     o->res = (int64_t)now;
     o->kind = len <= SMALL ? UK_SYNCED : UK_FILE;
-    if (len > LINKED_MAX || !link_wanted(&u->synced, now) || io_uring_sq_space_left(&u->ring) == 0)
+    if (len > LINKED_MAX || !link_wanted(&u->synced, now))
         return;
-    struct io_uring_sqe *sync = io_uring_get_sqe(&u->ring);
     sqe->rw_flags = 0;
-    sqe->flags |= IOSQE_IO_LINK | IOSQE_CQE_SKIP_SUCCESS;
+    o->kind = UK_LINKED;
+    up_count(u, IO_CTR_LINKED_SYNCS);
+}
+
+bool up_synced_follow(struct uring *u, struct io_op *op, int32_t written)
+{
+    const struct up_op *o = up_of(op);
+    struct io_uring_sqe *sync = written == (int32_t)length_of(o) ? io_uring_get_sqe(&u->ring) : NULL;
+    if (!sync)
+        return false;
     io_uring_prep_fsync(sync, o->fd, IORING_FSYNC_DATASYNC);
     sync->user_data = (uint64_t)(uintptr_t)op | UP_TAG_SYNCED;
-    o->kind = UK_LINKED;
     up_count(u, IO_CTR_SQES);
-    up_count(u, IO_CTR_LINKED_SYNCS);
+    return true;
 }
 
 static uint32_t longer(uint32_t hold_ms)

@@ -188,10 +188,12 @@ void up_lock_unregister(struct io *, int lock);
 
 // synced.c
 enum { UP_TAG_SYNCED = 5 }; // in a completion's user_data: the fdatasync behind the op's write
-// The op is a write with RWF_DSYNC, and its submission entry is filled; another may follow it.
+// The op is a write with RWF_DSYNC, and its submission entry is filled.
 void up_synced_fly(struct uring *u, struct io_op *op, struct io_uring_sqe *sqe);
 void up_synced_took(struct uring *u, const struct up_op *o); // a UK_SYNCED or UK_LINKED has ended
-// The completion of a UK_LINKED. False: the write is to be issued again, by flag.
+// The write of a UK_LINKED has ended with that result. True: its fdatasync follows.
+bool up_synced_follow(struct uring *u, struct io_op *op, int32_t written);
+// The last completion of a UK_LINKED. False: the write is to be issued again, by flag.
 bool up_synced_linked(struct io_op *op, bool by_sync, int32_t *res);
 
 // sock.c

@@ -1,8 +1,10 @@
 // The two ways in which io_uring makes a write durable: engine/io/uring/synced.c.
 #include "io_test.h"
 
+#include <fcntl.h>
 #include <signal.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
 
 #include "engine/io/uring/uring_private.h"
 
@@ -67,7 +69,7 @@ static void test_linked(void **state)
     assert_int_equal(op_read(io, f, r, 8192, N * 4096ull), 8192);
     assert_memory_equal(r, w, 8192);
     assert_int_equal(io_counter(io, IO_CTR_DSYNC_WRITES), N + 1);
-    assert_true(io_counter(io, IO_CTR_LINKED_SYNCS) > N / 2); // where the queue has room for two
+    assert_true(io_counter(io, IO_CTR_LINKED_SYNCS) > N / 2);
     assert_int_equal(up_ring(io)->file_ops, 0);
     test_close(io, f);
     free(w);
@@ -100,6 +102,37 @@ static void test_short(void **state)
         test_io_end(io);
     }
     signal(SIGXFSZ, handler);
+}
+
+// A kernel that is short of memory takes only part of a submission. The write waits at a full pipe, whose sync would end at once.
+static void test_short_submission(void **state)
+{
+    static char bytes[4096];
+    struct test_op write_op, other;
+    io_file f;
+    int ends[2];
+    struct io *io = begin(&f, 0, true);
+    struct io_uring *ring = &up_ring(io)->ring;
+    assert_int_equal(pipe(ends), 0);
+    assert_int_equal(fcntl(ends[1], F_SETPIPE_SZ, sizeof(bytes)), sysconf(_SC_PAGESIZE));
+    for (long n = 0; n < sysconf(_SC_PAGESIZE); n += (long)sizeof(bytes))
+        assert_int_equal(write(ends[1], bytes, sizeof(bytes)), sizeof(bytes));
+    test_op_init(&write_op);
+    io_write(io, &write_op.op, ends[1], bytes, sizeof(bytes), 0, IO_WRITE_DSYNC);
+    io_uring_smp_store_release(ring->sq.ktail, ring->sq.sqe_tail);
+    assert_int_equal(syscall(SYS_io_uring_enter, ring->ring_fd, 1, 0, 0, NULL, 0), 1);
+    for (int i = 0; i < 20; i++) {
+        test_op_init(&other);
+        io_fsync(io, &other.op, f, true);
+        assert_int_equal(test_wait(io, &other), 0);
+    }
+    assert_int_equal(write_op.runs, 0);
+    for (long n = 0; n < sysconf(_SC_PAGESIZE); n += (long)sizeof(bytes))
+        assert_int_equal(read(ends[0], bytes, sizeof(bytes)), sizeof(bytes));
+    assert_true(test_wait(io, &write_op) < 0); // a pipe cannot be synced
+    assert_int_equal(close(ends[0]) | close(ends[1]), 0);
+    test_close(io, f);
+    test_io_end(io);
 }
 
 static void took_so(struct uring *u, enum up_kind kind, uint64_t us)
@@ -178,10 +211,8 @@ static int teardown(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_linked),
-        cmocka_unit_test(test_short),
-        cmocka_unit_test(test_choice),
-        cmocka_unit_test(test_crowded),
+        cmocka_unit_test(test_linked), cmocka_unit_test(test_short_submission), cmocka_unit_test(test_short),
+        cmocka_unit_test(test_choice), cmocka_unit_test(test_crowded),
     };
     return TEST_RUN_RING(tests, setup, teardown);
 }
