@@ -22,6 +22,7 @@ enum {
     ATTEMPTS = 4,
     TIMEOUTS = 3,
     CONNECT_MS = 10000,
+    LAST_LISTING_S = 60,
     HEADERS_MAX = 12,
     ERROR_MAX = 64 << 10,
     LISTING_MAX = 16 << 20
@@ -255,26 +256,33 @@ static int judge(struct attempt *t, int rc, const char *err, enum s3_verdict *ve
 }
 
 // ---- attempts -----------------------------------------------------------------------------------------------------------
+// A bucket with many deleted versions can be slow for every listing, so its last attempt waits as long as AWS's clients do.
+static uint32_t silence_s(const struct call *c)
+{
+    bool last = c->timeouts + 1 == TIMEOUTS;
+    return last && c->job->kind == JOB_LIST ? LAST_LISTING_S
+                                            : operations[c->job->kind].silence_s << c->timeouts;
+}
+
 static int send_once(struct call *c, enum s3_verdict *verdict)
 {
     struct job *j = c->job;
     char err[300] = "out of memory";
     struct attempt t = {.call = c};
-    t.x =
-        (struct http_exchange){.method = operations[j->kind].method,
-                               .url = c->url.data,
-                               .headers = t.headers,
-                               .proxy = c->s3->address.proxy,
-                               .ca_file = c->s3->address.ca_file,
-                               .connect_ms = CONNECT_MS,
-                               .silence_ms = operations[j->kind].silence_s * c->s3->second_ms << c->timeouts,
-                               .cancel = &j->abandoned,
-                               .body_bytes = j->kind == JOB_PUT ? j->bytes : 0,
-                               .read = j->kind == JOB_PUT ? read_body : NULL,
-                               .rewind = rewind_body,
-                               .on_header = on_header,
-                               .on_body = on_body,
-                               .arg = &t};
+    t.x = (struct http_exchange){.method = operations[j->kind].method,
+                                 .url = c->url.data,
+                                 .headers = t.headers,
+                                 .proxy = c->s3->address.proxy,
+                                 .ca_file = c->s3->address.ca_file,
+                                 .connect_ms = CONNECT_MS,
+                                 .silence_ms = silence_s(c) * c->s3->second_ms,
+                                 .cancel = &j->abandoned,
+                                 .body_bytes = j->kind == JOB_PUT ? j->bytes : 0,
+                                 .read = j->kind == JOB_PUT ? read_body : NULL,
+                                 .rewind = rewind_body,
+                                 .on_header = on_header,
+                                 .on_body = on_body,
+                                 .arg = &t};
     int rc = make_headers(&t) ? http_session_send(c->session, &t.x, err, sizeof(err)) : -EIO;
     rc = j->abandoned ? -ECANCELED : judge(&t, rc, err, verdict);
     for (size_t i = 0; i < t.header_count; i++)

@@ -161,6 +161,15 @@ static void test_a_silent_store(void **state)
     assert_says(why.text, "timeout at 127.0.0.1");
 }
 
+// Slower than three doubled timeouts allow.
+static void test_a_slow_listing(void **state)
+{
+    open_with("")->second_ms = 60;
+    tell("mock.delay = 1.1");
+    assert_result(list_all(), 0);
+    tell("mock.delay = 0");
+}
+
 static void get_cancelled(void *arg)
 {
     assert_result(get("x", 0, 1), -ECANCELED);
@@ -302,6 +311,7 @@ int main(int argc, char **argv)
         TEST(test_a_broken_listing_is_never_a_short_one),
         TEST(test_a_connection_is_kept_and_replaced),
         TEST(test_a_silent_store),
+        TEST(test_a_slow_listing),
         TEST(test_cancel_ends_calls_that_hang),
         TEST(test_slow_down_halves_the_requests_in_flight),
         TEST(test_virtual_host_style_and_proxy),
