@@ -58,6 +58,7 @@ enum {
     IO_TRUNC = 1u << 5,
     IO_COMMITS =
         1u << 6, // a journal: somebody waits for each write, so none may wait for work on other files
+    IO_NOFOLLOW = 1u << 7, // -ELOOP for a symbolic link
 };
 enum { IO_BLOCK = 4096 };
 // Flags of io_write.

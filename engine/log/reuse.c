@@ -33,7 +33,7 @@ static bool has_passed(const struct log_env *env, uint64_t deadline)
 static bool may_reuse(const struct log *l)
 {
     const struct reuse_env *e = &l->env->reuse;
-    return e->cfg.bytes && !e->unsupported && l->cfg.deletes && !l->cfg.compacted && !l->linked &&
+    return e->cfg.bytes && l->cfg.deletes && !l->cfg.compacted && !l->linked &&
            reactor_now(l->env->r) >= l->late_until;
 }
 
@@ -44,13 +44,14 @@ static bool has_size(const struct log *l, uint32_t bytes)
 }
 
 // Overwriting a block that a copy shares needs space, so it would not count as allocated (S8), and nothing reports a copy.
+// Behind a link, new records would lie outside of the log directory.
 static io_file open_in_place(struct log *l, const char *path)
 {
     struct reuse_env *e = &l->env->reuse;
-    io_file file = fio_open(path, IO_RDWR | IO_DIRECT, 0);
+    io_file file = fio_open(path, IO_RDWR | IO_DIRECT | IO_NOFOLLOW, 0);
     int rc = file < 0 ? file : fio_check_in_place(file);
-    if (rc == -EOPNOTSUPP && !e->unsupported) {
-        e->unsupported = true;
+    if (rc == -EOPNOTSUPP && !e->warned) {
+        e->warned = true;
         sl_log(SL_WARN, "log",
                "sluice.segment.reuse.bytes has no effect, since it needs ext4, or XFS with reflink=0 dir=%s",
                l->dir);
@@ -60,13 +61,13 @@ static io_file open_in_place(struct log *l, const char *path)
     return rc ? -1 : file;
 }
 
-static void check_file_system(struct log *l, const struct segment *s)
+static void check_file(struct log *l, struct segment *s)
 {
     char path[SL_PATH_BYTES];
     segment_path(s, SEG_LOG, path, sizeof(path));
     files_open_begin(l->env);
     io_file file = open_in_place(l, path);
-    l->env->reuse.checked |= file >= 0;
+    s->reusable = file >= 0;
     if (file >= 0)
         (void)fio_close(file);
     files_open_end(l->env);
@@ -75,10 +76,11 @@ static void check_file_system(struct log *l, const struct segment *s)
 void reuse_prepare(struct log *l, uint32_t i)
 {
     int64_t ms;
-    if (may_reuse(l) && !l->env->reuse.checked)
-        check_file_system(l, l->segments[i]);
-    if (may_reuse(l) && has_size(l, l->segments[i]->size))
-        (void)segment_newest_ms(l->segments[i], &ms);
+    struct segment *s = l->segments[i];
+    if (!may_reuse(l) || !has_size(l, s->size))
+        return;
+    check_file(l, s);
+    (void)segment_newest_ms(s, &ms);
 }
 
 static bool breaks(const struct log *l, int64_t ms, int64_t bytes)
@@ -99,7 +101,7 @@ static bool has_expired(const struct log *l)
 bool reuse_is_wanted(const struct log *l)
 {
     const struct segment *s = l->segments[0];
-    return may_reuse(l) && has_size(l, s->size) && s->max_timestamp >= 0 && !segment_is_doubted(s) &&
+    return may_reuse(l) && s->reusable && s->max_timestamp >= 0 && !segment_is_doubted(s) &&
            !s->damage.untrimmed && !s->damage.unindexed && (has_expired(l) || SL_CANARY_REUSE_UNEXPIRED);
 }
 
@@ -239,7 +241,8 @@ static bool open_marked(struct log *l, struct segment *s, const struct old_file 
     io_file file = open_alone(l, f);
     if (file < 0)
         return false;
-    if (make_marker(s, f->max_timestamp)) {
+    // A restored file may have holes (S8).
+    if (fio_fallocate(file, 0, f->bytes) || make_marker(s, f->max_timestamp)) {
         (void)fio_close(file);
         undo_marker(l, s);
         return false;

@@ -31,6 +31,7 @@ int sys_open_flags(uint32_t flags)
     f |= flags & IO_DIRECT ? O_DIRECT : 0;
     f |= flags & IO_DIRECTORY ? O_DIRECTORY : 0;
     f |= flags & IO_TRUNC ? O_TRUNC : 0;
+    f |= flags & IO_NOFOLLOW ? O_NOFOLLOW : 0;
     return f;
 }
 

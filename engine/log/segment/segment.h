@@ -74,6 +74,10 @@ struct segment {
     uint32_t flushed;   // written back up to here
     uint32_t synced;    // and synced up to here
     uint32_t allocated; // bytes of the file
+    struct {
+        uint32_t limit, bytes; // preallocation_limit as of the last allocation, and what that added
+        uint64_t at;           // monotonic ns
+    } step;
     // write-back wrote, or writes, up to this block boundary; after a start `flushed` says so
     uint32_t wb_end;
     struct segment_cov cov[DIRECT_COV_MAX];
@@ -101,6 +105,7 @@ struct segment {
     bool finished;       // sealed, written, cut to its length, synced, and so are its indexes (S9)
     bool writing;        // a write-back reads its extents
     bool evicted;        // its file was closed for another (files.h), and `allocated` still holds
+    bool reusable;       // retention is about to remove it, and its file can be overwritten in place
     bool lacks_end;      // recovery found offsets missing between its last batch and the next segment
     bool unverified;     // recovery could not follow its batches to the log's end
     bool touched;        // recovery laid bytes into it
