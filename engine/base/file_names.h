@@ -12,6 +12,7 @@
 #define OWN_LOCK         "sluice.lock"
 #define JOURNAL_DIR      "sluice.journal.d"
 #define JOURNAL_FLAG     "sluice.journal.active"
+#define JOURNAL_END_FILE "sluice.journal.end"
 #define GENERATIONS_FILE "sluice.generation"
 #define IOPS_FILE        "sluice.iops"
 #define SCRUB_FILE       "sluice.scrub"

@@ -241,6 +241,8 @@
       "Directories named *-stray on a cluster node, which stay until they are removed by hand") \
     X(KEPT_BYTES, "sluice_deleted_topic_bytes", "", GAUGE, "bytes", \
       "Segments of deleted topics that stay on disk until their delete delay ends") \
+    X(PREALLOCATED_BYTES, "sluice_log_preallocated_bytes", "", GAUGE, "bytes", \
+      "Space that partitions have allocated ahead of their records, and that their reported sizes leave out") \
     X(REUSE_WAITING_BYTES, "sluice_segment_reuse_waiting_bytes", "", GAUGE, "bytes", \
       "Files of deleted segments that stay on disk for reuse, after their delete delay") \
     X(WAITING_REPLICAS, "sluice_replicas_waiting_for_log_dir", "", GAUGE, "replicas", \

@@ -54,7 +54,7 @@ static void spare_make(struct log *l)
 {
     char path[SL_PATH_BYTES];
     int64_t base = l->ahead.asked_for;
-    uint32_t n = l->direct ? LOG_AHEAD : SPARE_BYTES;
+    uint32_t n = l->direct && log_active(l) ? log_active(l)->step.limit / 2 : SPARE_BYTES;
     n = SL_ALIGN_UP(SL_MIN(n, l->cfg.segment_bytes), (uint32_t)IO_BLOCK);
     spare_path(l, base, path, sizeof(path));
     io_file f = fio_open(path, IO_RDWR | IO_DIRECT | IO_CREATE, 0644);

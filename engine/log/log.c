@@ -38,6 +38,7 @@ struct log *log_alloc(struct log_env *env, const char *dir, const char *topic, c
         return NULL;
     log_dir_path(dir, topic, partition, path, sizeof(path));
     l->env = env;
+    env->logs_n++;
     l->topic = strdup(topic);
     l->dir = strdup(path);
     l->topic_id = *topic_id;
@@ -81,6 +82,8 @@ void log_destroy(struct log *l)
 {
     if (!l)
         return;
+    l->env->logs_n--;
+    reactor_count(l->env->r, METRIC_PREALLOCATED_BYTES, -(uint64_t)l->preallocated);
     log_limits_forget(l);
     stream_drop_all(l);
     ahead_forget(l);
@@ -611,7 +614,7 @@ int log_append(struct log *l, struct log_append *a)
     }
     if (sl_unlikely(l->cfg.write_caching) && log_is_cached_at_once(l))
         defer_on_cached(l, a->bytes);
-    if (s->allocated - s->size < SL_MIN(s->allocated / 2, (uint32_t)LOG_AHEAD))
+    if (s->allocated - s->size < SL_MIN(s->allocated, s->step.limit) / 2)
         log_allocate_ahead(l);
     if (s->size >= l->ahead.at && s->base_offset != l->ahead.asked_for)
         ahead_later(l);

@@ -161,6 +161,9 @@ bool log_can_index(const struct log *l, int64_t offset);
 // Fiber; holds LOG_OP_TRUNCATE. Begins a segment at `base`, which is not below the log's end and becomes
 // that end. 0 or -errno.
 int log_roll_at(struct log *l, int64_t base);
+// Whether that result of a roll, or of log_make_room, takes the log directory offline, as in Kafka. The log will not take
+// appends again, so it needs another leader. Any thread.
+bool log_roll_fails_directory(int err);
 
 // Who waits for a log's appends.
 enum log_priority {

@@ -15,7 +15,6 @@
 #include "engine/log/tier_state.h"
 
 // Space ahead of the writer below which more is allocated, at most; a small segment's is half of what it has.
-enum { LOG_AHEAD = 4 << 20 };
 
 // An end of the log and where it lies.
 struct log_mark {
@@ -93,6 +92,7 @@ struct log {
     // one naming of segments at a time (ahead.c); beside the others, under none or io_lock
     struct fiber_mutex name_lock;
     struct ahead ahead;
+    uint32_t preallocated;      // bytes, as the gauge has them
     struct list_node old_files; // for reuse (reuse.c)
     uint64_t late_until;        // it reuses none until then, since a late batch has ended a reused segment
     int64_t noted;              // the high watermark that a start would find
@@ -215,6 +215,7 @@ int log_find_cached(struct segment *s, int64_t offset, uint32_t *pos, struct bat
 void log_seal_later(struct log *l, struct segment *s, uint8_t *snapshot, size_t snapshot_len);
 // Fiber. A new active segment, though the present one has room.
 int log_roll(struct log *l);
+void log_report_preallocated(struct log *l); // updates the gauge; no suspension
 // How many segments from the first on lie below the log start or are beyond these limits (-1: none), as retention.c counts; the active
 // one may be among them. `local`: a time in the future counts as that of the file. Fiber; holds life_lock. 0 or -errno.
 struct retention_rule {

@@ -6,7 +6,6 @@
 #include "engine/base/canary.h"
 #include "engine/base/path_sizes.h"
 #include "engine/base/point.h"
-#include "engine/log/dir_gone.h"
 #include "engine/log/log_limits.h"
 
 #include <errno.h>
@@ -115,6 +114,7 @@ static int roll(struct log *l, int64_t base, uint32_t bytes, int64_t max_timesta
         l->producers.end_offset = base;
     }
     log_note_arrivals(l);
+    log_report_preallocated(l);
     reactor_count(l->env->r, METRIC_SEGMENTS_ROLLED, 1);
     if (s->reuse.marked) {
         reactor_count(l->env->r, METRIC_SEGMENTS_REUSED, 1);
@@ -129,6 +129,13 @@ static int roll(struct log *l, int64_t base, uint32_t bytes, int64_t max_timesta
     return 0;
 }
 
+bool log_roll_fails_directory(int err)
+{
+    if (SL_CANARY(ROLL_ERROR_LEADS))
+        return err == -EIO;
+    return err && err != -ECANCELED && !io_is_shortage(err);
+}
+
 int log_roll(struct log *l)
 {
     l->rolling = true; // a new segment's base is the end that it begins at
@@ -137,6 +144,8 @@ int log_roll(struct log *l)
     int rc = l->env->failed || rolled ? l->env->failed : roll(l, l->appended.offset, 0, BATCH_NO_TIMESTAMP);
     l->rolling = false;
     fiber_unlock(&l->space_lock);
+    if (log_roll_fails_directory(rc))
+        log_fail(l, rc);
     return rc;
 }
 
@@ -157,8 +166,8 @@ int log_roll_at(struct log *l, int64_t base)
     fiber_lock(&l->space_lock);
     int rc = log_active(l) && log_active(l)->base_offset == base ? 0 : roll(l, base, 0, BATCH_NO_TIMESTAMP);
     fiber_unlock(&l->space_lock);
-    if (rc == -EIO)
-        log_broken(l, rc);
+    if (log_roll_fails_directory(rc))
+        log_fail(l, rc);
     gate_leave(&l->gate);
     return rc;
 }
@@ -240,7 +249,16 @@ static uint32_t grow_step(const struct log *l)
 {
     const uint64_t second = UINT64_C(1000) * 1000 * 1000;
     uint64_t bytes = l->defer.bytes * (32 * second / SL_MAX(l->cfg.flush_ns, second));
-    return (uint32_t)SL_MAX(SL_MIN(bytes, 2 * (uint64_t)LOG_AHEAD), UINT64_C(1));
+    return (uint32_t)SL_MAX(SL_MIN(bytes, (uint64_t)log_active(l)->step.limit), UINT64_C(1));
+}
+
+void log_report_preallocated(struct log *l)
+{
+    const struct segment *s = log_active(l);
+    uint32_t bytes = s ? s->allocated - SL_MIN(s->allocated, s->size) : 0;
+    bytes += l->ahead.file >= 0 ? l->ahead.allocated : 0;
+    reactor_count(l->env->r, METRIC_PREALLOCATED_BYTES, (uint64_t)bytes - l->preallocated);
+    l->preallocated = bytes;
 }
 
 static void grow(struct log *l)
@@ -253,6 +271,7 @@ static void grow(struct log *l)
         (void)segment_allocate(s, SL_MIN(s->allocated + grow_step(l), limit),
                                limit); // an append reports a failure
     fiber_unlock(&l->space_lock);
+    log_report_preallocated(l);
 }
 
 static void grow_run(struct later_work *w, bool go)
@@ -279,7 +298,7 @@ void log_allocate_ahead(struct log *l)
 static void room_job(struct files_job *job)
 {
     struct room_run *run = SL_CONTAINER_OF(job, struct room_run, job);
-    int rc = dir_gone_error(run->l->env->store, make_room(run));
+    int rc = make_room(run);
     gate_leave(&run->l->gate);
     run->done(run->arg, rc);
     free(run);

@@ -12,6 +12,7 @@ enum { WINDOW = 8192, DECOMPRESSED_MAX = 1 << 30 };
 
 struct found {
     int64_t offset, timestamp;
+    bool or_deleted; // set by the caller: records below the log start count too
 };
 
 // ---- records of one batch, as a stream: a bomb costs a window of memory and yields between turns --------------------------
@@ -91,7 +92,8 @@ static int search_records(struct time_reader *st, const struct batch_info *b, in
         int rc = stream_record(st, &td, &od);
         if (rc)
             return rc;
-        *f = (struct found){.offset = b->base_offset + od, .timestamp = b->base_timestamp + td};
+        f->offset = b->base_offset + od;
+        f->timestamp = b->base_timestamp + td;
         if (b->attributes & BATCH_ATTR_LOG_APPEND_TIME) // all its records have the batch's time
             f->timestamp = b->max_timestamp;
         if (f->timestamp >= ts && f->offset >= start)
@@ -141,11 +143,16 @@ int log_batch_find_time(const uint8_t *raw, const struct batch_info *b, uint32_t
     return rc;
 }
 
+static int64_t first_offset(const struct segment *s, const struct found *f)
+{
+    return f->or_deleted ? 0 : log_local_start(log_of(s->log));
+}
+
 // The first record of the batch at or after `ts`.
 static int record_at_time(struct segment *s, uint32_t pos, const struct batch_info *b, int64_t ts,
                           struct found *f)
 {
-    int64_t start = log_local_start(log_of(s->log));
+    int64_t start = first_offset(s, f);
     uint32_t limit = log_of(s->log)->cfg.max_record_bytes;
     struct batch_check check = batch_check_at(s, pos, b->base_offset);
     uint8_t *raw = malloc(b->size);
@@ -205,7 +212,7 @@ static int find_in_segment(struct segment *s, int64_t ts, int64_t limit, struct 
             break;
         }
         next = batch_info_last_offset(&b) + 1;
-        if (b.max_timestamp >= ts && batch_info_last_offset(&b) >= log_local_start(log_of(s->log)))
+        if (b.max_timestamp >= ts && batch_info_last_offset(&b) >= first_offset(s, f))
             rc = record_at_time(s, pos, &b, ts, f);
         if (reactor_turn_spent(fiber_reactor(fiber_current())))
             fiber_yield();
@@ -288,34 +295,44 @@ static int search_segment(struct time_walk *w, struct segment *s, int64_t ts, in
         rc = segment_load_index(s);
     if (rc)
         return rc;
-    return s->size == 0 || (s->sealed && s->max_timestamp < ts && !s->damage.unindexed)
-               ? -ENOENT
-               : find_in_segment(s, ts, limit, f);
+    return s->size == 0 || (s->max_timestamp < ts && !s->damage.unindexed) ? -ENOENT
+                                                                           : find_in_segment(s, ts, limit, f);
 }
 
-int log_offset_for_time(struct log *l, int64_t ts, int64_t limit, int64_t *offset, int64_t *timestamp,
-                        int32_t *epoch)
+static int search_log(struct log *l, int64_t ts, int64_t limit, struct found *f)
 {
     struct time_walk w = {.l = l};
-    struct found f = {0};
     int rc = -ENOENT;
     struct segment *s = l->segments_n ? l->segments[0] : NULL, *next;
     for (; s && rc == -ENOENT; s = next) {
         int64_t end = log_segment_end(l, s);
         segment_hold(s);
-        rc = search_segment(&w, s, ts, limit, &f);
+        rc = search_segment(&w, s, ts, limit, f);
         if (rc == -ENOENT && s->damage.lacks_end)
             rc = -EBADMSG;
         next = log_segment_next(l, s, end);
     }
-    if (rc)
-        return rc;
-    *offset = f.offset;
-    *timestamp = f.timestamp;
-    *epoch = epoch_cache_for_offset(&l->epochs, f.offset);
+    return rc;
+}
+
+static int report(const struct log *l, const struct found *f, int64_t *offset, int64_t *timestamp,
+                  int32_t *epoch)
+{
+    *offset = f->offset;
+    *timestamp = f->timestamp;
+    *epoch = epoch_cache_for_offset(&l->epochs, f->offset);
     return 0;
 }
 
+int log_offset_for_time(struct log *l, int64_t ts, int64_t limit, int64_t *offset, int64_t *timestamp,
+                        int32_t *epoch)
+{
+    struct found f = {0};
+    int rc = search_log(l, ts, limit, &f);
+    return rc ? rc : report(l, &f, offset, timestamp, epoch);
+}
+
+// As in Kafka, the result is a deleted record if that has its segment's largest timestamp: no index knows the largest of the others.
 int log_offset_of_max_time(struct log *l, int64_t *offset, int64_t *timestamp, int32_t *epoch)
 {
     struct segment *s = l->segments_n ? l->segments[0] : NULL, *next;
@@ -333,7 +350,13 @@ int log_offset_of_max_time(struct log *l, int64_t *offset, int64_t *timestamp, i
         if (rc < 0)
             return rc;
     }
-    return best < 0 ? -ENOENT : log_offset_for_time(l, best, l->visible.offset, offset, timestamp, epoch);
+    struct found f = {0};
+    int rc = best < 0 ? -ENOENT : search_log(l, best, l->visible.offset, &f);
+    f.or_deleted =
+        best >= 0 && log_start_offset(l) == log_local_start(l) && log_local_start(l) < l->visible.offset;
+    if (rc == -ENOENT && f.or_deleted)
+        rc = search_log(l, best, l->visible.offset, &f);
+    return rc ? rc : report(l, &f, offset, timestamp, epoch);
 }
 
 int log_time_of(struct log *l, int64_t offset, int64_t *timestamp)

@@ -213,6 +213,7 @@ int log_write_back(struct log *l, bool sync)
     if (!rc && (sync || !ahead_is_naming(l)))
         rc = write_durable(l, sync);
     fiber_unlock(&l->io_lock);
+    log_report_preallocated(l);
     files_trim(l->env);
     gate_leave(&l->gate);
     return rc;

@@ -18,16 +18,8 @@ struct search {
     const struct batch_info *resent;
     struct producer_duplicate *original;
     int64_t before; // the original lies below this offset
-    bool gap;       // offsets are missing where it could lie
     bool nearer;    // this segment or its snapshot had a later batch of the producer
     bool over, found;
-};
-
-// What one step has seen, in the order of offsets.
-struct step {
-    int64_t next; // the offset behind the last batch
-    bool gap;     // since the producer's last batch with an earlier sequence
-    bool later;   // it ended at a batch of the producer with a later sequence
 };
 
 static int pause_search(void *log)
@@ -52,16 +44,13 @@ static int compare(const struct search *x, int16_t epoch, int32_t base_sequence)
 static void take(struct search *x, const struct producer_duplicate *batch)
 {
     x->over = true;
-    x->gap = false;
     x->found = batch->last_offset - batch->base_offset == x->resent->last_offset_delta;
     *x->original = *batch;
 }
 
 // True: the step ends here.
-static bool visit(struct search *x, struct step *st, const struct batch_info *b)
+static bool visit(struct search *x, const struct batch_info *b)
 {
-    st->gap |= SL_MIN(b->base_offset, x->before) > st->next;
-    st->next = batch_info_last_offset(b) + 1;
     if (b->base_offset >= x->before)
         return true;
     if (b->producer_id != x->resent->producer_id || batch_info_is_control(b))
@@ -69,14 +58,11 @@ static bool visit(struct search *x, struct step *st, const struct batch_info *b)
     int order = compare(x, b->producer_epoch, b->base_sequence);
     if (order < 0) {
         x->over = true;
-        st->gap = false;
         return false;
     }
-    st->later = order > 0;
-    if (!order) {
-        take(x, &(struct producer_duplicate){b->base_offset, st->next - 1, b->max_timestamp});
-        st->gap = false;
-    }
+    x->nearer |= order > 0;
+    if (!order)
+        take(x, &(struct producer_duplicate){b->base_offset, batch_info_last_offset(b), b->max_timestamp});
     return true;
 }
 
@@ -84,7 +70,6 @@ static bool visit(struct search *x, struct step *st, const struct batch_info *b)
 static int step_back(struct search *x, struct segment *s, int64_t from)
 {
     struct segment_scan scan = {.seg = s};
-    struct step st = {.next = from};
     struct batch_info b = {0};
     uint32_t pos = 0;
     int rc = from > s->base_offset ? log_find_batch(s, from, &pos, &b) : 0;
@@ -92,14 +77,10 @@ static int step_back(struct search *x, struct segment *s, int64_t from)
         rc = pause_search(x->l);
         if (!rc)
             rc = segment_scan_header(&scan, pos, &b);
-        if (rc || visit(x, &st, &b))
+        if (rc || visit(x, &b))
             break;
     }
     free(scan.buf);
-    if (rc == -ENOENT || pos >= s->size)
-        st.gap |= st.next < x->before;
-    x->gap = st.gap || (x->gap && !st.later);
-    x->nearer |= st.later;
     x->before = from;
     return rc == -ENOENT ? 0 : rc;
 }
@@ -124,7 +105,6 @@ static int follow_snapshot(struct search *x)
     } else {
         x->before = SL_MIN(x->before, last.base_offset);
         x->nearer = true;
-        x->gap = false;
     }
     return 0;
 }
@@ -147,31 +127,19 @@ static int locate(struct log *l, struct resent_batch *resent, struct producer_du
     struct search x = {.l = l, .resent = &resent->info, .original = original, .before = resent->before};
     int rc = 0;
     x.before = resent->so_far.before ? resent->so_far.before : x.before;
-    x.gap = resent->so_far.gap;
     // Segments that are read only because a snapshot is missing do not count, so the last five batches are always reached.
     for (uint32_t n = resent->so_far.segments, read = 0; !rc && !x.over && x.before > 0; n += x.nearer) {
         struct segment *s = log_segment_for(l, x.before - 1, NULL);
-        if (!s) { // deleted, but the snapshot of the log's first segment may tell of it
-            rc = follow_snapshot(&x);
-            break;
-        }
-        if (n == RESEND_SEGMENTS_MAX) {
-            rc = x.gap ? 0 : RESEND_TOO_FAR;
-            break;
-        }
+        if (!s || n == RESEND_SEGMENTS_MAX)
+            return s ? RESEND_TOO_FAR : RESEND_NOT_STORED;
         if (read++ == RESEND_SEGMENTS_MAX) {
             resent->so_far.before = x.before;
             resent->so_far.segments = n;
-            resent->so_far.gap = x.gap;
             return RESEND_UNFINISHED;
         }
         rc = search_segment(&x, s);
     }
-    if (rc || x.found)
-        return rc ? rc : RESEND_FOUND;
-    *original =
-        (struct producer_duplicate){.base_offset = -1, .last_offset = resent->before - 1, .timestamp = -1};
-    return x.gap || (!x.over && x.before > 0) ? RESEND_UNPLACED : RESEND_NOT_STORED;
+    return rc ? rc : x.found ? RESEND_FOUND : RESEND_NOT_STORED;
 }
 
 // ---- its contents -------------------------------------------------------------------------------------------------------------
@@ -220,7 +188,7 @@ static int read_stored(struct log *l, const struct stored *b, uint8_t *out)
 static int compare_records(struct log *l, const struct resent_batch *resent, const struct stored *b)
 {
     static const int RESULTS[] = {
-        [BATCH_DIFFERS] = RESEND_DIFFERS, [BATCH_SUBSET] = RESEND_REMOVED, [BATCH_EQUAL] = RESEND_FOUND};
+        [BATCH_DIFFERS] = RESEND_DIFFERS, [BATCH_SUBSET] = RESEND_NOT_STORED, [BATCH_EQUAL] = RESEND_FOUND};
     if (resent->memory_max && b->info.size > resent->memory_max / 2)
         return RESEND_TOO_LARGE;
     uint8_t *bytes = malloc(b->info.size);
@@ -254,13 +222,13 @@ static int verify(struct log *l, const struct resent_batch *resent, int64_t base
 {
     struct stored b = {.segment = log_segment_for(l, base_offset, NULL)};
     if (!b.segment)
-        return RESEND_REMOVED;
+        return RESEND_NOT_STORED;
     segment_hold(b.segment);
     int rc = log_find_batch(b.segment, base_offset, &b.pos, &b.info);
     if (!rc && b.info.base_offset == base_offset && b.info.producer_id == resent->info.producer_id)
         rc = compare_stored(l, resent, &b);
     else if (!rc || rc == -ENOENT)
-        rc = RESEND_REMOVED;
+        rc = RESEND_NOT_STORED;
     segment_release(b.segment);
     return rc;
 }

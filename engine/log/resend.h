@@ -16,14 +16,10 @@ enum { RESEND_SEGMENTS_MAX = 8 }; // with batches of the producer, that one sear
 
 enum resend_result {
     RESEND_FOUND,      // *original is the batch
-    RESEND_NOT_STORED, // the log has no batch with its sequences
-    RESEND_DIFFERS,    // it has one, with other records
+    RESEND_NOT_STORED, // it never was, or some of its records are compacted, deleted or only remote
+    RESEND_DIFFERS,    // the batch with its sequences has other records
     RESEND_TOO_FAR,    // the search ended after RESEND_SEGMENTS_MAX
     RESEND_TOO_LARGE,  // the CRCs differ, and comparing the records would exceed memory_max
-    RESEND_REMOVED, // *original had its sequences, but some of its records or all were compacted or deleted
-    // Later sequences were accepted, and where it would lie records were compacted or deleted.
-    // original->last_offset is an upper bound of its offsets.
-    RESEND_UNPLACED,
     RESEND_UNFINISHED, // it has read RESEND_SEGMENTS_MAX segments; another call goes on from there
 };
 
@@ -35,7 +31,6 @@ struct resent_batch {
     struct {
         int64_t before;
         uint32_t segments;
-        bool gap;
     } so_far; // zeros at first; RESEND_UNFINISHED sets it
 };
 

@@ -381,9 +381,9 @@ static void append_room_made(void *arg, int err)
                      p->s->cfg.dir);
     else if (err && err != -ECANCELED && !p->s->env.failed)
         say_refused(p, "no room can be made for", err);
-    if (err && err != -EIO && !io_is_shortage(err) && p->replica && p->replica->follow.bytes)
+    if (err == -ECANCELED && p->replica && p->replica->follow.bytes)
         follower_fail(p, err); // append_fail_all would report a full disk
-    if (err == -EIO)
+    if (log_roll_fails_directory(err))
         background_fail(p->s, "making room in a log", err);
     else if (err && !SL_CANARY(HELD_ON_FULL_DISK))
         append_fail_all(p, KERR_KAFKA_STORAGE_ERROR);

@@ -1,4 +1,5 @@
 // The files of deleted topics give way when space is short: the oldest first, and no more than brings the free space back to the mark.
+// Above the low mark they stay if all of them together would not do that.
 // The shards of a directory take turns, so that they do not all free the same shortfall. See disk_space.h.
 #include "engine/shard/disk_space.h"
 
@@ -10,8 +11,9 @@
 enum { SETTLING_TICKS = 3, MEASUREMENT_AGE_MS = 1000 };
 enum { RECOUNT_MS = 2000, RECOUNT_MS_PER_DIR = 20 };
 
-static void update_metric(struct shard *s)
+static void report_bytes(struct shard *s)
 {
+    s->env.sched.disk->kept_bytes += s->env.kept_bytes - s->kept.reported;
     if (reactor_metrics(s->r)) // which the shards of several directories share
         metric_add(reactor_metrics(s->r), METRIC_KEPT_BYTES, s->env.kept_bytes - s->kept.reported);
     s->kept.reported = s->env.kept_bytes;
@@ -23,6 +25,7 @@ void kept_files_publish(struct shard *s)
     struct dir_health *d = s->disk.health ? &s->disk.health->dirs[s->cfg.dir_no] : NULL;
     if (d && !d->kept_since_ms[s->cfg.shard])
         d->kept_since_ms[s->cfg.shard] = trash_kept_since_ms(&s->env);
+    report_bytes(s);
 }
 
 // The time of the newest deletion that this shard may release; negative: it is another shard's turn. Deletions of nearly the same age
@@ -73,7 +76,7 @@ bool kept_files_tick(struct shard *s)
     // So close to a full disk there is no time for turns.
     if (none || (measured && usable < low / 2))
         released = trash_give_way(&s->env, UINT64_MAX, INT64_MAX);
-    else if (measured && usable < mark)
+    else if (measured && usable < mark && (usable < low || usable + s->env.sched.disk->kept_bytes >= mark))
         released = trash_give_way(&s->env, mark - usable, until_ms);
     if (released) {
         s->kept.settling = SETTLING_TICKS;
@@ -84,6 +87,6 @@ bool kept_files_tick(struct shard *s)
     }
     if (measured)
         plan_recount(s);
-    update_metric(s);
+    report_bytes(s);
     return released || s->kept.recount;
 }

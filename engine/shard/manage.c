@@ -2,7 +2,6 @@
 #include "engine/shard/shard_private.h"
 
 #include "engine/base/path_sizes.h"
-#include "engine/log/dir_gone.h"
 #include "engine/log/segment/aside.h"
 #include "engine/log/journal/bulk.h"
 #include "engine/log/keep.h"
@@ -127,6 +126,12 @@ static int open_all(struct shard *s, const struct shard_open *o, struct log **ma
     return rc;
 }
 
+// No partition can be created there any more, so the directory must not attract new ones. Other errors concern one name.
+static bool fails_directory(int rc)
+{
+    return rc == -EIO || rc == -ENOENT || rc == -ENOTDIR || rc == -EACCES || rc == -EPERM || rc == -EROFS;
+}
+
 static void open_fiber(void *arg)
 {
     struct open_run *run = arg;
@@ -136,7 +141,6 @@ static void open_fiber(void *arg)
     struct log **made = malloc((o->n + 1) * sizeof(*made));
     fiber_lock(&s->row->manage);
     int rc = s->env.failed ? s->env.failed : made ? open_all(s, o, made, &n) : -ENOMEM;
-    rc = dir_gone_error(s->store, rc);
     for (uint32_t i = 0; i < n; i++) {
         if (rc || shard_find(s, &o->topic_id, log_partition(made[i]))) {
             log_destroy(made[i]); // refused, or named twice
@@ -150,7 +154,7 @@ static void open_fiber(void *arg)
     }
     fiber_unlock(&s->row->manage);
     free(made);
-    if (rc == -EIO && !s->env.failed)
+    if (fails_directory(rc) && !s->env.failed)
         background_fail(s, "making partitions", rc);
     disk_watch_error(s, rc);
     if (rc)

@@ -17,7 +17,6 @@ struct resend {
     struct part *part;
     struct shard_append_part *ap;
     struct resent_batch batch;
-    bool may_be_recent; // it can be one of its producer's last five, which need no proof
 };
 
 static int16_t refusal(const struct resend *x)
@@ -44,42 +43,22 @@ static int16_t reject(const struct resend *x, const char *reason)
     return KERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
 }
 
-// Java and librdkafka take DUPLICATE_SEQUENCE_NUMBER for a success without an offset: so only below the high watermark.
-static int16_t assume_duplicate(const struct resend *x, const struct producer_duplicate *original)
-{
-    const struct part *p = x->part;
-    struct log_ends e;
-    log_get_ends(p->log, &e);
-    SL_LOG_EVERY(
-        1000, SL_INFO, "shard",
-        "a batch counts as a duplicate by its sequence alone, because the original was compacted or deleted "
-        "partition=%s-%d producer=%lld sequence=%d",
-        log_topic(p->log), p->key.partition, (long long)x->batch.info.producer_id,
-        x->batch.info.base_sequence);
-    if (original->base_offset >= 0)
-        return KERR_NONE;
-    return original->last_offset < e.high_watermark ? KERR_DUPLICATE_SEQUENCE_NUMBER : KERR_REQUEST_TIMED_OUT;
-}
-
-static int16_t error_of(const struct resend *x, int result, const struct producer_duplicate *original)
+static int16_t error_of(const struct resend *x, int result)
 {
     const struct part *p = x->part;
     switch (result) {
     case RESEND_FOUND:
         return KERR_NONE;
-    case RESEND_NOT_STORED:
-        return reject(x, "the log has no such batch");
     case RESEND_DIFFERS:
         return reject(x, "the stored batch has other records");
     case RESEND_TOO_FAR:
         return reject(x, "the stored batch is too far back to compare");
     case RESEND_TOO_LARGE:
         return reject(x, "the stored batch is too large to compare");
-    case RESEND_REMOVED:
-    case RESEND_UNPLACED:
-        if (x->may_be_recent)
-            return assume_duplicate(x, original);
-        return reject(x, "the stored batch was compacted or deleted");
+    case RESEND_NOT_STORED:
+        if (SL_CANARY(RESEND_ASSUMED))
+            return KERR_DUPLICATE_SEQUENCE_NUMBER;
+        return reject(x, "the log does not have its records to compare");
     default:
         SL_LOG_EVERY(10000, SL_WARN, "shard", "search for a resent batch failed partition=%s-%d error=%s",
                      log_topic(p->log), p->key.partition, strerror(-result));
@@ -97,7 +76,7 @@ static bool search(struct resend *x)
         return false;
     int16_t error = refusal(x);
     if (!error)
-        error = error_of(x, result, &original);
+        error = error_of(x, result);
     if (!error)
         append_duplicate(p, x->ap, &original);
     else if (error == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER)
@@ -139,13 +118,6 @@ static void enqueue(const struct resend *resend)
     }
 }
 
-// Whether the state lists fewer than five batches after this one. One that was rebuilt from a compacted log may list earlier ones too.
-static bool may_be_recent(const struct producer_entry *e, const struct batch_info *b)
-{
-    int32_t after_first = batch_sequence_sub(b->base_sequence, e->batches[e->batch_first].last_sequence);
-    return e->batch_count < PRODUCER_BATCHES_KEPT || (after_first > 0 && after_first <= INT32_MAX / 2);
-}
-
 bool resends_take(struct part *p, struct shard_append_part *ap, const uint8_t *batch,
                   const struct batch_info *b)
 {
@@ -166,6 +138,6 @@ bool resends_take(struct part *p, struct shard_append_part *ap, const uint8_t *b
     if (SL_CANARY(RESEND_NOT_SEARCHED))
         append_finish(p->s, ap, KERR_OUT_OF_ORDER_SEQUENCE_NUMBER, NULL);
     else
-        enqueue(&(struct resend){.part = p, .ap = ap, .batch = resent, .may_be_recent = may_be_recent(e, b)});
+        enqueue(&(struct resend){.part = p, .ap = ap, .batch = resent});
     return true;
 }

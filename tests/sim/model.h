@@ -173,7 +173,7 @@ struct attempt *model_sent(struct model *m, struct mpart *p, struct mproducer *p
 const struct attempt *model_attempt_of(const struct model *m, const uint8_t *batch);
 // It was acknowledged at `offset`.
 void model_acked(struct model *m, struct attempt *a, int64_t offset);
-// DUPLICATE_SEQUENCE_NUMBER: it was stored, at an offset that the broker no longer knows.
+// It was stored, but the broker can no longer compare it (repeated_ids_explain).
 void model_acked_unplaced(struct model *m, struct attempt *a);
 
 // Reads of a partition, in one go: bytes of whole batches from the fetch, in order. `from`: the offset asked for, `asked`: when.

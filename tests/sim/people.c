@@ -150,8 +150,7 @@ static void refused(struct shot *s, int16_t error, struct kp_str why)
         return;
     }
     a->state = ATTEMPT_UNKNOWN;
-    if (idem && a->resent &&
-        (error == KERR_DUPLICATE_SEQUENCE_NUMBER || repeated_ids_explain(r->model, a, error))) {
+    if (idem && a->resent && repeated_ids_explain(r->model, a, error)) {
         model_acked_unplaced(r->model, a);
         q_remove(l, a);
         return;

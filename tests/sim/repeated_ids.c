@@ -15,16 +15,12 @@ bool repeated_ids_due(struct run *r)
     return CHOICE("repeated-ids", sl_hash_pair(r->seed, SALT) % 4 == 0) && run_chance(r, 1, 6);
 }
 
-static bool may_lose_records(const struct run *r, const struct mtopic *t)
-{
-    return t->keyed || r->k.front || r->tiered;
-}
-
 static bool may_have_lost_records(const struct run *r, const struct mpart *p)
 {
     const struct mtopic *t = p->topic;
     bool expires = r->k.retention_bytes && (!t->keyed || t->policy.deletes);
-    return may_lose_records(r, t) && (t->policy.compacted || expires || p->start_asked > 0 || r->tiered);
+    return (t->keyed || r->k.front || r->tiered) &&
+           (t->policy.compacted || expires || p->start_asked > 0 || r->tiered);
 }
 
 bool repeated_ids_explain(const struct model *m, const struct attempt *a, int16_t error)
@@ -34,10 +30,10 @@ bool repeated_ids_explain(const struct model *m, const struct attempt *a, int16_
         return false;
     for (uint32_t k = a->id + 1; k <= m->attempts_n; k++)
         later += m->attempts[k]->part == a->part && m->attempts[k]->producer == a->producer;
-    return later >= MODEL_INFLIGHT;
+    return later >= (a->life == m->r->life_no ? MODEL_INFLIGHT : 1);
 }
 
-// An acknowledged batch before the last five. If it may be gone, those five are of this run: only then must the broker list them.
+// An acknowledged batch before the last five.
 static const struct attempt *draw_original(struct run *r, const struct mproducer *owner,
                                            const struct mpart *p)
 {
@@ -49,8 +45,6 @@ static const struct attempt *draw_original(struct run *r, const struct mproducer
             continue;
         if (later++ >= MODEL_INFLIGHT)
             original = a;
-        else if (a->life != r->life_no && may_lose_records(r, p->topic))
-            return NULL;
     }
     return original;
 }

@@ -15,7 +15,7 @@ bool repeated_ids_due(struct run *r);
 // Fiber. It may send one batch with the id of `owner`, and then waits for the response.
 void repeated_ids_step(struct traffic *t, const struct mproducer *owner);
 // Whether a batch that was really resent may get this error, because the broker cannot tell it from a second producer's: five later
-// ones were sent, and compaction or retention may have removed it.
+// ones were sent, or one before a restart, and compaction or retention may have removed it.
 bool repeated_ids_explain(const struct model *m, const struct attempt *a, int16_t error);
 
 #endif

@@ -114,8 +114,7 @@ static void append_answered(struct traffic *t, struct flight *f)
         pp->resend = true;
         return;
     }
-    if (again && a->resent &&
-        (error == KERR_DUPLICATE_SEQUENCE_NUMBER || repeated_ids_explain(r->model, a, error))) {
+    if (again && a->resent && repeated_ids_explain(r->model, a, error)) {
         model_acked_unplaced(r->model, a);
         q_remove(pp, a);
         return;

@@ -126,11 +126,14 @@ static void open_fiber(void *arg)
                                       .memory = memory_plan_of(o->b->cfg).recovery / o->b->dirs_n,
                                       .first = &meta_topic_uuid};
     o->rc = start_open(o->d->path, &how, &o->d->store, o->err, sizeof(o->err));
-    if (o->d->store && (o->rc == -EUCLEAN || o->rc == -EIO) && cfg_clustered(o->b->cfg))
+    if (o->d->store && (o->rc == -EUCLEAN || o->rc == -EIO))
         sl_log(SL_ERROR, "broker",
-               "a journal cannot be read: to rebuild its replicas from the others, and give up the records "
-               "that no other replica has, run `mv %s/" JOURNAL_DIR " /var/tmp/journal-%lld`",
-               o->d->path, (long long)reactor_wall_ms(reactor_current()));
+               "a journal cannot be read: put its files back or, to %s, run `mv %s/" JOURNAL_DIR
+               " /var/tmp/journal-%lld` and then `sluice log give-up %s --journal`",
+               cfg_clustered(o->b->cfg)
+                   ? "rebuild its replicas from the others, and give up the records that no other replica has"
+                   : "give up the records that are only there",
+               o->d->path, (long long)reactor_wall_ms(reactor_current()), o->d->path);
     fiber_wait_done(o->wait);
 }
 

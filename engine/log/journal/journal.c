@@ -117,6 +117,7 @@ static void journal_init(struct journal *j, struct reactor *r, const struct jour
     timer_init(&j->late, on_late);
     timer_init(&j->idle, on_idle);
     timer_init(&j->again, on_again);
+    journal_mark_init(j);
     j->notify.run = on_notify;
     for (uint32_t i = 0; i < j->files_most; i++) {
         j->files[i] = (struct jfile){.state = JF_MISSING, .n = i, .f = -1};
@@ -561,6 +562,7 @@ static void complete_in_sequence(struct journal *j)
         j->durable = g->sequence;
         j->last_started_ns = g->started_ns;
         group_count(j, g);
+        journal_mark_durable(j, g);
         group_put(j, g);
     }
     if (j->durable == before)
@@ -737,7 +739,8 @@ int journal_close(struct journal *j)
     timer_cancel(j->r, &j->late);
     timer_cancel(j->r, &j->idle);
     timer_cancel(j->r, &j->again);
-    while (writes_out(j) || j->preparing)
+    timer_cancel(j->r, &j->marker.timer);
+    while (writes_out(j) || j->preparing || j->marker.writing)
         fiber_cond_wait(&j->changed, UINT64_MAX);
     while (j->notify.queued)
         fiber_yield();

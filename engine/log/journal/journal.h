@@ -179,6 +179,13 @@ int journal_file_create(const char *path, uint64_t bytes);
 // Path of file `n` (0 is the first) of a shard in a life.
 void journal_file_path(const struct journal_config *cfg, uint32_t n, char *out, size_t cap);
 
+// A group that was durable, and the generation of its file. Zeros: none is known.
+struct journal_mark {
+    uint64_t generation, sequence;
+};
+// Fiber. That of a shard, beside the journal directory `dir` (journal_mark.c). One that is missing or cannot be read says nothing.
+struct journal_mark journal_mark_read(const char *dir, const struct sl_uuid *life, uint32_t shard);
+
 // Fiber on reactor `r`, which owns the journal from here on. Opens the life's first file (made by store_begin_life, which
 // also switched `current`) and returns the journal; the other files are prepared by a background fiber.
 // NULL with *err = -errno.

@@ -90,6 +90,15 @@ struct jgrp {
     uint32_t iov_cap;
 };
 
+struct journal_marker {
+    struct journal_mark due;   // the last durable group with entries
+    uint64_t written;          // the sequence that needs no further write
+    uint64_t tried_generation; // of the last write
+    uint64_t tried_at;
+    bool writing;
+    struct timer timer;
+};
+
 struct journal {
     struct reactor *r;
     struct journal_config cfg;
@@ -132,6 +141,7 @@ struct journal {
     bool ending;
     struct timer late, idle, again;
     int short_error;
+    struct journal_marker marker;
     struct ready notify;
     struct fiber_cond changed;
     struct journal_stats stats;
@@ -173,6 +183,10 @@ bool journal_place(struct journal *j);
 void journal_grow_one(struct journal *j);
 // Starts the background fiber if a file is to be made, added or grown.
 void journal_prepare(struct journal *j);
+
+// journal_mark.c
+void journal_mark_init(struct journal *j);
+void journal_mark_durable(struct journal *j, const struct jgrp *g); // that group has become durable
 
 // journal_run.c
 void journal_release_held(struct journal *j); // with all their edges

@@ -90,8 +90,9 @@ struct shard_files {
     size_t buf_len;
     store_feed_fn feed; // of a further pass
     char prefix[64];
-    size_t skip;   // bytes of the prefix that need not match
-    uint64_t read; // bytes
+    size_t skip;         // bytes of the prefix that need not match
+    uint64_t read;       // bytes
+    bool has_unreadable; // blocks that were taken as torn
     char *err;
     size_t cap;
 };
@@ -199,6 +200,7 @@ static int load(void *arg, struct replay_file *f, uint64_t at, uint64_t upto, ui
                                              "are lost (sluice.unreadable.is.torn)"
                                            : "");
     if (s->from->unreadable_is_torn) {
+        s->has_unreadable |= f->unread != NULL;
         free(f->unread);
         f->unread = NULL;
     }
@@ -269,6 +271,20 @@ static int walk_shard(struct shard_files *s, struct replay_chain *c)
     return shard_error(s, rc, "journal of shard %u in %s: %s", c->shard, s->from->dir, strerror(-rc));
 }
 
+// With sluice.unreadable.is.torn the operator has accepted that the journal ends early.
+static int check_end(struct shard_files *s, const struct replay_chain *c)
+{
+    struct journal_mark mark = journal_mark_read(s->from->dir, &c->life, c->shard);
+    if (mark.generation < c->first_generation || mark.sequence <= c->last_sequence || s->has_unreadable ||
+        SL_CANARY(JOURNAL_END_BELIEVED))
+        return 0;
+    return shard_error(s, -EUCLEAN,
+                       "a journal file %s/%s*.journal is missing, damaged or an older copy: group %llu was "
+                       "acknowledged, but the files end with group %llu",
+                       s->from->dir, s->prefix, (unsigned long long)mark.sequence,
+                       (unsigned long long)c->last_sequence);
+}
+
 static void close_files(struct shard_files *s)
 {
     close_file(s);
@@ -290,6 +306,8 @@ static int read_shard(struct shard_files *s)
     rc = list_files(s);
     if (rc == 0)
         rc = walk_shard(s, &c);
+    if (rc == 0)
+        rc = check_end(s, &c);
     if (rc == 0)
         sl_log(SL_INFO, "replay",
                "journal read shard=%u groups=%llu last=%llu files=%u read.kib=%llu ms=%llu", s->shard,

@@ -60,6 +60,9 @@ static int on_dirent(void *arg, const struct io_dirent *e)
     return 0;
 }
 
+#define IDENTITY_REMEDY                                                                                      \
+    "put that file back, or write it as \"A damaged meta.properties\" in docs/RECOVERY.md says"
+
 static int read_identity(struct store *s, char *err, size_t cap)
 {
     char path[SL_PATH_BYTES];
@@ -72,14 +75,14 @@ static int read_identity(struct store *s, char *err, size_t cap)
         return sl_fail(err, cap, rc, "cannot read %s: %s", path, strerror(-rc));
     rc = meta_properties_parse((const char *)text, n, &m);
     free(text);
-    if (rc == -EPROTONOSUPPORT)
+    if (rc == -EPROTONOSUPPORT && n)
         return sl_fail(
             err, cap, rc,
             "%s is not of version 1, KRaft: a directory that Kafka left in ZooKeeper mode is taken "
             "over with `sluice import-zookeeper --zookeeper HOST:PORT %s`",
             path, s->dir);
     if (rc)
-        return sl_fail(err, cap, rc, "%s is malformed", path);
+        return sl_fail(err, cap, rc, "%s is malformed: " IDENTITY_REMEDY, path);
     s->has_identity = true;
     s->tiered = m.tiered;
     s->identity.node_id = m.node_id;
@@ -103,7 +106,8 @@ static int classify(struct store *s, char *err, size_t cap)
     }
     if (!l.meta)
         return sl_fail(err, cap, -ENOTEMPTY,
-                       "%s is not empty (%s is there), but has no " META_FILE ": it is not a log directory",
+                       "%s is not empty (%s is there), but has no " META_FILE
+                       ": it is not a log directory. If it is one, " IDENTITY_REMEDY,
                        s->dir, l.foreign);
     s->has_clean_file = l.clean;
     s->has_journal_dir = l.journal;

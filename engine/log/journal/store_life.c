@@ -9,6 +9,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/canary.h"
 #include "engine/base/crc32c.h"
+#include "engine/base/file_names.h"
 #include "engine/base/log.h"
 #include "engine/base/path_sizes.h"
 #include "engine/base/point.h"
@@ -75,7 +76,7 @@ int store_read_current(struct store *s, char *err, size_t cap)
     if (rc == -EPROTONOSUPPORT)
         return sl_fail(err, cap, rc, "%s was written by a newer version", path);
     if (rc)
-        return sl_fail(err, cap, -EUCLEAN, "%s is damaged", path);
+        return sl_fail(err, cap, -EUCLEAN, "%s is damaged: put it back, or remove it and start again", path);
     s->has_life = true;
     return 0;
 }
@@ -224,6 +225,15 @@ static int write_current(struct store *s, uint32_t shards, const struct sl_uuid 
     return fio_write_file(path, image, n);
 }
 
+// A run can do without them.
+static int make_end_marks(const struct store *s)
+{
+    char path[SL_PATH_BYTES];
+    store_path(s, JOURNAL_END_FILE, path);
+    int rc = journal_file_create(path, (uint64_t)s->shards * JOURNAL_BLOCK);
+    return rc == -EIO ? rc : 0;
+}
+
 int store_begin_life(struct store *s, const struct journal_config *cfg, uint32_t shards,
                      const struct store_shard_begin *begin, struct store_life *out, char *err, size_t cap)
 {
@@ -252,6 +262,7 @@ int store_begin_life(struct store *s, const struct journal_config *cfg, uint32_t
     *out = (struct store_life){.life = life, .shards = shards};
     // Only now is the old life not needed any more.
     rc = remove_files(s, &life);
+    rc = rc ? rc : make_end_marks(s);
     return rc ? sl_fail(err, cap, rc, "cannot clear %s: %s", s->journal_dir, strerror(-rc)) : 0;
 }
 
@@ -410,6 +421,9 @@ static int remove_journals(struct store *s)
         rc = remove_files(s, NULL);
     if (rc == 0)
         rc = fio_unlink(s->journal_dir, true);
+    store_path(s, JOURNAL_END_FILE, path);
+    if (rc == 0)
+        (void)fio_unlink(path, false); // it says nothing about another run
     if (rc == 0)
         rc = fio_sync_dir(s->dir);
     if (rc == 0)

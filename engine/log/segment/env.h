@@ -71,7 +71,7 @@ struct log_env {
     struct log_limits *limits; // of the broker (log_limits.h); NULL: there are none
     uint64_t next_file_id;     // extent cache keys are never reused
     uint64_t dirty_bytes;      // appended, not yet written back, over all logs
-    uint32_t dirty_logs;
+    uint32_t logs_n, dirty_logs;
     struct list_node dirty, ripe;   // logs with dirty bytes, oldest first (dirty.h)
     uint32_t short_of_memory;       // fibers that wait for memory which write-back frees
     struct list_node lru, retained; // extents that are clean and may be dropped, oldest first (recent.h)

@@ -1,6 +1,8 @@
 // Segment memory: extents of the tail, copying in, publishing, pieces for readers, dropping what is clean.
 #include "engine/log/segment/segment.h"
 
+#include "engine/log/segment/preallocation.h"
+
 #include "engine/base/crc32c.h"
 #include "engine/log/segment/cache.h"
 #include "engine/log/segment/retained.h"
@@ -24,6 +26,7 @@ struct segment *segment_new(struct log_home *log, int64_t base_offset)
     s->file = -1;
     s->first_timestamp = s->max_timestamp = -1;
     s->max_timestamp_offset = -1;
+    s->step.limit = PREALLOCATION_MAX;
     s->created_ms = reactor_wall_ms(log->env->r);
     list_init(&s->extents);
     list_init(&s->cached);

@@ -5,10 +5,12 @@
 #include "engine/base/path_sizes.h"
 #include "engine/base/point.h"
 #include "engine/io/shortage.h"
+#include "engine/io/space.h"
 #include "engine/log/format/reuse_marker.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/log/journal/bulk.h"
 #include "engine/log/journal/store.h"
+#include "engine/log/segment/preallocation.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -16,8 +18,6 @@
 #include <string.h>
 
 enum {
-    ALLOC_MIN = 64 << 10,
-    ALLOC_MAX = 8 << 20,
     WRITES_IN_FLIGHT = 8, // of one segment
     WRITE_IOV_MAX = 64,
     WRITE_STUCK_MAX = 64,
@@ -155,6 +155,17 @@ void segment_retire(struct segment *s)
     segment_free(s);
 }
 
+static uint32_t step_limit(const struct segment *s)
+{
+    const struct log_env *env = s->log->env;
+    struct preallocation p = {.last_bytes = s->step.bytes, .last_ns = reactor_now(env->r) - s->step.at};
+    uint64_t total;
+    if (!env->store || io_space_recent(store_dir(env->store), UINT64_MAX, &total, &p.free_bytes))
+        return PREALLOCATION_MAX;
+    p.logs = SL_MAX((uint64_t)env->logs_n * store_shards(env->store), UINT64_C(1));
+    return preallocation_limit(&p);
+}
+
 int segment_allocate(struct segment *s, uint32_t want, uint32_t limit)
 {
     want = SL_ALIGN_UP(want, (uint32_t)IO_BLOCK);
@@ -165,7 +176,8 @@ int segment_allocate(struct segment *s, uint32_t want, uint32_t limit)
         return -ENOSPC;
     // A file that was cut to its length ends anywhere; what is allocated from here on ends at a block.
     uint32_t at = SL_ALIGN_UP(s->allocated, (uint32_t)IO_BLOCK);
-    uint32_t step = SL_MIN(SL_MAX(at, (uint32_t)ALLOC_MIN), (uint32_t)ALLOC_MAX);
+    s->step.limit = step_limit(s);
+    uint32_t step = SL_MIN(SL_MAX(at, (uint32_t)PREALLOCATION_MIN), s->step.limit);
     uint32_t to = SL_MIN(SL_MAX(at + step, want), limit);
     int rc = fio_fallocate(s->file, s->allocated, to - s->allocated);
     if ((rc == -ENOSPC || rc == -EDQUOT || rc == -EFBIG) && to > want) { // less may still be allowed
@@ -173,9 +185,12 @@ int segment_allocate(struct segment *s, uint32_t want, uint32_t limit)
         rc = fio_fallocate(s->file, s->allocated, to - s->allocated);
     }
     SL_ASSERT(to % IO_BLOCK == 0);
-    if (!rc)
-        s->allocated = to;
-    return rc;
+    if (rc)
+        return rc;
+    s->step.bytes = to - s->allocated;
+    s->step.at = reactor_now(s->log->env->r);
+    s->allocated = to;
+    return 0;
 }
 
 // The blocks with [from, upto) of the open file. Recovery retries for seconds (S5); later the check of the segment reads again.

@@ -192,8 +192,6 @@ static int roll_if_due(struct tier *t, uint32_t n)
     if (!unwanted && !is_overdue(t))
         return 0;
     int rc = log_roll(l);
-    if (rc == -EIO)
-        log_broken(l, rc);
     return rc == -ENOSPC || rc == -EAGAIN ? 0 : rc;
 }
 
@@ -217,7 +215,7 @@ int tier_decide(struct tier *t)
     rc = rc ? rc : roll_if_due(t, n);
     tier_check_delay(t);
     t->trim_due = trims(t) && n && segment_end(l, n - 1) > log_local_start(l);
-    if (!rc && t->leads && !l->tier->unknown)
+    if (!rc && t->leads && !l->tier->unknown && !tier_awaits_epochs(t))
         rc = decide_expiry(t, &start);
     if (!rc && start > log_start_offset(l)) {
         t->expire_to = SL_MIN(start, l->visible.offset);

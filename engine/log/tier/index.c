@@ -111,11 +111,12 @@ static const struct tier_object *find_object(const struct tier *t, int64_t offse
 
 int tier_locate(struct tier *t, int64_t offset, bool relist, struct tier_object *out)
 {
-    const struct tier_object *o = relist ? NULL : find_object(t, offset);
+    const struct tier_object *o = relist || tier_awaits_epochs(t) ? NULL : find_object(t, offset);
     if (!o) {
         // Only a whole listing restores a lost log start, or lost epochs.
         const struct log *l = t->log;
-        bool whole = l->tier->unknown || !t->surveyed || epoch_cache_for_offset(&l->epochs, offset) < 0;
+        bool whole = l->tier->unknown || !t->surveyed || tier_awaits_epochs(t) ||
+                     epoch_cache_for_offset(&l->epochs, offset) < 0;
         int rc = tier_list(t, whole ? 0 : offset + 1);
         if (rc)
             return rc;

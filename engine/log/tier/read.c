@@ -58,6 +58,19 @@ static void add_aborted(struct aborted_set *set, const struct chunk *c, int64_t 
     }
 }
 
+// After an unclean election the next object may be of a history in which an open transaction ended otherwise. So a response has the
+// aborts of one object alone, wherever one of them reaches across its end (T4).
+static bool abort_spans(const struct aborted_set *set, const struct chunk *next, int64_t offset)
+{
+    bool spans = false;
+    for (uint32_t i = 0; i < set->n; i++)
+        spans |= set->v[i].last_offset >= offset;
+    for (const struct aborted_txn *a = next->index.aborted; a < next->index.aborted + next->index.aborted_n;
+         a++)
+        spans |= a->first_offset < offset && a->last_offset >= offset;
+    return spans && !SL_CANARY(TIER_ABORTS_SPAN);
+}
+
 // Every fetch that waits gets the error. Later ones wait for the next attempt: a consumer would ask again at once.
 static enum tier_read report_failure(struct chunk *c, struct log_read *rd)
 {
@@ -75,6 +88,7 @@ enum tier_read tier_read(struct log *l, struct log_read *rd, struct aborted_txn 
     struct tier *t = tier_of(l);
     struct aborted_set set = {0};
     int64_t offset = rd->offset;
+    uint64_t object = 0; // of the last chunk
     rd->err = 0;
     rd->pieces = NULL;
     rd->pieces_n = rd->bytes = 0;
@@ -94,6 +108,9 @@ enum tier_read tier_read(struct log *l, struct log_read *rd, struct aborted_txn 
             break;
         }
         bool first = !rd->bytes;
+        if (aborted && !first && c->ext.file_id != object && abort_spans(&set, c, offset))
+            break;
+        object = c->ext.file_id;
         int64_t next = seek(c, offset, &pos, &b) ? add_batches(c, pos, rd, offset) : c->end, end = c->end;
         if (aborted && rd->bytes && next > offset)
             add_aborted(&set, c, offset, next, first);

@@ -166,6 +166,34 @@ static const struct tier_object *find_anchor(const struct tier *t)
     return best;
 }
 
+// After an unclean election two objects can end at one offset. Only an epoch that goes on in the local records shows which is theirs.
+static const struct tier_object *find_rival(const struct tier *t, const struct tier_object *anchor)
+{
+    const struct log *l = t->log;
+    const struct chain c = tier_chain(t);
+    bool proven = anchor->end > first_with_epoch(l)
+                      ? chain_fits(&c, anchor)
+                      : epoch_cache_for_offset(&l->epochs, anchor->end) == anchor->epoch;
+    for (uint32_t i = chain_behind(&c, anchor->end - 1);
+         !proven && i < c.n && c.objects[i].end == anchor->end; i++)
+        if (c.objects[i].epoch < anchor->epoch && !SL_CANARY(TIER_HISTORY_GUESSED))
+            return &c.objects[i];
+    return NULL;
+}
+
+static int report_rival(struct tier *t, const struct tier_object *anchor, const struct tier_object *rival)
+{
+    if (tier_count_hole(t))
+        sl_log(
+            SL_ERROR, "tier",
+            "remote records are not served: the partition has lost its leader epochs, and the store has two "
+            "histories up to offset %lld, of epochs %d and %d. See \"Two histories\" in docs/TIERED.md "
+            "partition=%s store=%s",
+            (long long)anchor->end - 1, rival->epoch, anchor->epoch, t->name,
+            bucket_name(t->env->host->bucket));
+    return -EIO;
+}
+
 static int prepend_epochs(struct log *l, const struct epoch_cache *older)
 {
     struct epoch_cache all = {0};
@@ -257,6 +285,9 @@ static int recover_once(struct tier *t)
     if (checked && checked != -EBADMSG)
         return checked;
     const struct tier_object *found = find_anchor(t);
+    const struct tier_object *rival = found ? find_rival(t, found) : NULL;
+    if (rival)
+        return report_rival(t, found, rival);
     bool may_be_empty = t->env->host->embedded && !store_is_tiered(l->env->store); // it gets no claim
     if (l->tier->unknown && !found && !t->marks_n && !t->store_in_use && !may_be_empty)
         return probe_store(t);
@@ -278,5 +309,13 @@ int tier_recover(struct tier *t)
 {
     bool lacks_start = t->log->tier->unknown;
     int rc = recover_once(t);
-    return rc || !lacks_start ? rc : recover_once(t);
+    if (!rc && lacks_start)
+        rc = recover_once(t);
+    t->recovered = !rc;
+    return rc;
+}
+
+bool tier_awaits_epochs(const struct tier *t)
+{
+    return !t->recovered && !tier_has_epochs(t->log) && !SL_CANARY(TIER_EPOCHS_NOT_AWAITED);
 }

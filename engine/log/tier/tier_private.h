@@ -121,6 +121,7 @@ struct tier {
     int64_t last_from;               // where that began
     bool listed;                     // from the beginning, since it leads
     bool surveyed;                   // from the beginning, in any role
+    bool recovered;                  // the last tier_recover has succeeded
     bool halted;
     bool store_in_use; // it was seen to have names of this cluster
     uint64_t relist_at, relist_ns;
@@ -249,6 +250,8 @@ int tier_advance(struct tier *t, uint32_t cuts, int64_t offset, uint64_t until);
 int tier_remove_local(struct log *l, int64_t offset, uint64_t until);
 int tier_settle(struct tier *t);  // TIER_LOCAL
 int tier_recover(struct tier *t); // after a whole listing: what a lost file or lost epochs had
+// No suspension. Whether it lacks epochs that footers may still supply. Meanwhile any object of epoch 0 would seem to fit.
+bool tier_awaits_epochs(const struct tier *t);
 
 // expire.c
 int tier_decide(struct tier *t);   // sets expire_to, trim_due and lag_reached, and rolls an idle segment

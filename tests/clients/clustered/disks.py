@@ -296,22 +296,27 @@ def under_kafka(ctx):
         case(ctx, "upstream")
 
 
-def removed_while_serving(ctx):
-    """A leader that finds its log directory gone hands its partitions over. One partition's directory alone is no failed disk."""
+def cannot_roll(ctx, damage):
+    """A leader that cannot create a segment hands its partitions over."""
     c, a, b = cluster(ctx, 2)
-    for topic in ("alone", "removed"):
-        c.create(topic, 1, [a, b], {"segment.ms": 1, "min.insync.replicas": 1})
-    same(0, c.write("removed", b"before"), "offset")
-    c.until((a.second / "alone-0" / "partition.metadata").exists, "the partition's directory")
-    with a.connect() as connection:
-        (a.second / "alone-0").rename(a.dir / "alone")
-        same(56, connection.produce("alone", 0, batch.encode([b"refused"])).error, "KAFKA_STORAGE_ERROR without the partition's directory")
-    same(1, c.write("removed", b"meanwhile"), "offset")
-    same(a.id, c.partitions("removed")[0].leader, "the leader while the log directory is there")
-    a.second.rename(a.dir / "away")  # at once, while the broker may be creating files
-    c.until(lambda: c.write("removed", b"after") and c.partitions("removed")[0].leader == b.id, "another leader")
-    same(b"before", c.read("removed", 0), "the first record")
+    c.create("t", 1, [a, b], {"segment.ms": 1, "min.insync.replicas": 1})
+    same(0, c.write("t", b"before"), "offset")
+    damage(a)  # by renaming, since the broker may be creating files
+    c.until(lambda: c.write("t", b"after") and c.partitions("t")[0].leader == b.id, "another leader")
+    same(b"before", c.read("t", 0), "the first record")
     check("the directory is offline" in a.said(), "the broker does not report the directory")
+
+
+def removed_while_serving(ctx):
+    cannot_roll(ctx, lambda a: a.second.rename(a.dir / "away"))
+
+
+def partition_removed_while_serving(ctx):
+    cannot_roll(ctx, lambda a: (a.second / "t-0").rename(a.dir / "away"))
+
+
+def emptied_while_serving(ctx):
+    cannot_roll(ctx, lambda a: swap(a.second, "away"))
 
 
 def removed_before_creation(ctx):
@@ -324,5 +329,5 @@ def removed_before_creation(ctx):
 
 
 CASES = [returning_disk, only_replica_waits, stale_compacted_copy, interrupted_move, dead_directory, moved_by_hand]
-CASES += [removed_while_serving, removed_before_creation]
-LONG = [one_log_missing, metadata_disk_replaced, under_kafka]
+CASES += [removed_while_serving, partition_removed_while_serving, removed_before_creation]
+LONG = [emptied_while_serving, one_log_missing, metadata_disk_replaced, under_kafka]

@@ -218,8 +218,9 @@ uint32_t visitor_produce_all(struct visitor *v, struct history *h, int16_t acks,
             p->error = KERR_NOT_LEADER_OR_FOLLOWER;
         if (!p->error && acks < 0 && losses == h->cache.losses)
             acknowledged(h, p);
-        // The original is remote only, so its offset is not found. Clients take this as a success.
-        if (p->error == KERR_DUPLICATE_SEQUENCE_NUMBER && v->c->r->tiering) {
+        // The original cannot be compared, so a real producer would store it again in a new epoch. This one goes on.
+        if (p->error == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER &&
+            tiering_may_be_remote(v->c->r->tiering, h->topic, h->partition, batch_crc(p->batch->buf))) {
             p->error = 0;
             p->offset = 0;
         }

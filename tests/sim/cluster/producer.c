@@ -70,14 +70,13 @@ static void write_burst(struct producer *p)
     }
 }
 
-// See repeated_ids.h. The batch may be among the last five of a deposed leader, and a deleted one cannot be compared.
+// See repeated_ids.h. The batch may be among the last five of a deposed leader.
 static void repeat_id(struct producer *p)
 {
     struct history *h = p->h;
     struct run *r = h->c->r;
     struct batch_options options = p->options;
-    if (p->past_n <= CLUSTER_IN_FLIGHT || h->cache.toggled || r->tiering || h->c->ending ||
-        !repeated_ids_due(r))
+    if (p->past_n <= CLUSTER_IN_FLIGHT || h->cache.toggled || h->c->ending || !repeated_ids_due(r))
         return;
     uint32_t back =
         CLUSTER_IN_FLIGHT + run_below(r, SL_MIN(p->past_n, (uint32_t)REMEMBERED) - CLUSTER_IN_FLIGHT);
@@ -87,8 +86,7 @@ static void repeat_id(struct producer *p)
     while (visitor_fill(&p->v, (struct stamp){.writer = p->stamp.writer}, &options) != original->records)
         continue;
     int16_t error = visitor_produce(&p->v, h, 1, NULL);
-    if ((!error || error == KERR_DUPLICATE_SEQUENCE_NUMBER) && node == h->leader &&
-        epoch == h->leader_epoch && original->offset >= h->deleted)
+    if ((!error || error == KERR_DUPLICATE_SEQUENCE_NUMBER) && node == h->leader && epoch == h->leader_epoch)
         HISTORY_FAIL(h, "new records with the producer id and sequence of offset %lld were acknowledged",
                      (long long)original->offset);
 }

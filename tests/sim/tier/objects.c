@@ -195,6 +195,8 @@ static int get(void *access, struct bucket_port *p, const char *key, uint64_t po
     struct run *r = a->t->r;
     int rc = travel(a, p, latency(a), why);
     const struct object *o = find(seen_by(a), key);
+    if (!rc && a->reach == REACH_NO_READS)
+        rc = bucket_fail(why, -EACCES, "the simulated store refuses reads");
     if (rc || !o)
         return rc ? rc : bucket_fail(why, -ENOENT, "there is no such object");
     if (pos + n > o->bytes)

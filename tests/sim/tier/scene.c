@@ -102,9 +102,13 @@ static int64_t try_put(struct stage *s, const struct batch_options *o, int16_t a
                                          .topic_data_n = 1};
     struct kp_produce_response m;
     int64_t offset = -1;
-    if (stage_ask(s, stage_leader(s, "t"), KEY_PRODUCE, 12, &request, &m) &&
-        !m.responses[0].partition_responses[0].error_code)
-        offset = m.responses[0].partition_responses[0].base_offset;
+    const struct kp_produce_response_partition_produce_response *in =
+        stage_ask(s, stage_leader(s, "t"), KEY_PRODUCE, 12, &request, &m) ? m.responses[0].partition_responses
+                                                                          : NULL;
+    if (in && in->error_code == KERR_DUPLICATE_SEQUENCE_NUMBER)
+        run_fail(s->r, "a batch is acknowledged without an offset");
+    if (in && !in->error_code)
+        offset = in->base_offset;
     if (offset >= 0 && acks < 0)
         note(s, b.buf, size, offset);
     batch_builder_destroy(&b);

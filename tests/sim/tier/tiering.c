@@ -188,6 +188,17 @@ bool tiering_lost_file(struct tiering *t, const char *topic, int32_t partition)
     return l && l->lost_file && !t->finished;
 }
 
+bool tiering_may_be_remote(struct tiering *t, const char *topic, int32_t partition, uint32_t crc)
+{
+    if (t)
+        ledgers_look(t);
+    const struct ledger *l = t ? ledger_find(t, topic, partition) : NULL;
+    for (int64_t offset = 0; l && offset < l->local_start; offset++)
+        if (l->unstable || (ledger_at(l, offset)->kind && ledger_at(l, offset)->crc == crc))
+            return true;
+    return false;
+}
+
 // ---- clients ----------------------------------------------------------------------------------------------------------------
 void caller_init(struct caller *c, struct tiering *t)
 {

@@ -58,6 +58,8 @@ void tiering_records_deleted(struct tiering *t, const char *topic, int32_t parti
 int64_t tiering_log_start(struct tiering *t, const char *topic, int32_t partition);
 // A replica without sluice.tier reports 0 as its log start, until it has listed the store.
 bool tiering_lost_file(struct tiering *t, const char *topic, int32_t partition);
+// Whether a batch with that CRC is stored, and has left a replica's disk.
+bool tiering_may_be_remote(struct tiering *t, const char *topic, int32_t partition, uint32_t crc);
 // Whether the story has falsified its leader epochs. A read that meets them fails until the broker has checked the segment.
 bool tiering_has_wrong_epochs(struct tiering *t, const char *topic, int32_t partition);
 // Whether a remote read may fail, because the store has had faults of late.

@@ -36,6 +36,7 @@ enum reach {
     REACH_WELL,
     REACH_FAILS,
     REACH_HANGS,
+    REACH_NO_READS,    // it lists, and takes writes
     REACH_OTHER_STORE, // an empty one, which refuses writes
 };
 // One node's way to the store.

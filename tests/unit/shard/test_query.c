@@ -213,6 +213,36 @@ static void long_lookup_gives_way(struct broker *b)
 }
 T_SIM(long_lookup_gives_way, 50)
 
+// One recent record, and then a backfill of old ones into the same segment.
+static void backfill(struct broker *b)
+{
+    enum { RECENT = 900000 };
+    struct log_config c = t_log_config();
+    c.segment_bytes = 64 << 20;
+    assert_int_equal(t_open(b, 0, "times", 1, &c), 0);
+    for (int i = 0; i < 100; i++) {
+        struct t_spec s = {.records = 1, .value = 20000, .timestamp = i == 1 ? RECENT : 1000};
+        assert_int_equal(t_produce(b, 0, 0, &s, NULL), 0);
+    }
+    t_cool(b, 0, 0);
+    uint64_t before = sim_world_stats(b->w)->bytes_read;
+    assert_int_equal(list(b, RECENT + 1).offset, -1);
+    assert_int_equal(sim_world_stats(b->w)->bytes_read, before);
+    assert_int_equal(t_delete_records(b, 3, NULL), 0);
+    assert_int_equal(list(b, RECENT).offset, -1);
+    struct shard_offset_part newest = list(b, -3); // as in Kafka
+    assert_int_equal(newest.offset, 1);
+    assert_int_equal(newest.found_timestamp, RECENT);
+}
+
+static void newest_record_is_early(struct broker *b)
+{
+    t_boot_ok(b);
+    t_run(b, backfill);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(newest_record_is_early, 51)
+
 // ---- epochs ---------------------------------------------------------------------------------------------------------------
 static struct shard_epoch_part epoch_end(struct broker *b, int32_t epoch)
 {
@@ -811,6 +841,7 @@ int main(void)
         T_SIM_ENTRY(times_in_any_order),
         T_SIM_ENTRY(time_index_that_understates),
         T_SIM_ENTRY(long_lookup_gives_way),
+        T_SIM_ENTRY(newest_record_is_early),
         T_BOTH_ENTRIES(epochs),
         T_BOTH_ENTRIES(fetch_rules),
         T_BOTH_ENTRIES(push_rules),

@@ -205,18 +205,12 @@ static void after_truncation(struct broker *b)
 }
 T_SIM(after_truncation, 4)
 
-static void expect_stored(struct broker *b)
+// Nothing shows that they are retries, and not another producer's records.
+static void expect_unproven(struct broker *b)
 {
-    int64_t end = end_of(b);
-    uint32_t unplaced = 0;
-    for (int32_t i = BATCHES - 5; i < BATCHES; i++) {
-        struct shard_append_part r = send_batch(b, i);
-        assert_int_equal(r.base_offset, r.error ? -1 : offsets[i]);
-        assert_true(!r.error || r.error == KERR_DUPLICATE_SEQUENCE_NUMBER);
-        unplaced += r.error != 0;
-    }
-    assert_true(unplaced > 0);
-    assert_int_equal(end_of(b), end);
+    for (int32_t i = BATCHES - 5; i < BATCHES - 1; i++)
+        expect_rejected(b, i, 0);
+    expect_originals(b, BATCHES - 1, BATCHES);
 }
 
 static void compact(struct broker *b)
@@ -241,9 +235,9 @@ static void compacted_or_deleted(struct broker *b)
     t_run(b, write_all);
     restart(b);
     t_run(b, compact);
-    t_run(b, expect_stored);
+    t_run(b, expect_unproven);
     t_run(b, delete_all);
-    t_run(b, expect_stored);
+    t_run(b, expect_unproven);
     assert_int_equal(t_stop(b), 0);
 }
 T_SIM(compacted_or_deleted, 5)
@@ -267,13 +261,7 @@ static void no_proof_beyond_five(struct broker *b)
 }
 T_SIM(no_proof_beyond_five, 9)
 
-static void last_record_decides(struct broker *b)
-{
-    expect_rejected(b, BATCHES - 1, 1 << (RECORDS - 1));
-    expect_originals(b, BATCHES - 5, BATCHES);
-}
-
-// The records that are left can disprove a batch, but not prove it.
+// The records that are left do not prove a batch.
 static void partly_compacted(struct broker *b)
 {
     filler = 20;
@@ -283,7 +271,7 @@ static void partly_compacted(struct broker *b)
     t_run(b, compact);
     t_run(b, only_listed_ones_succeed);
     restart(b);
-    t_run(b, last_record_decides);
+    t_run(b, expect_unproven);
     variant = (struct variant){0};
     assert_int_equal(t_stop(b), 0);
 }
@@ -413,7 +401,7 @@ static void follow_with_a_gap(struct broker *b)
         free(batch);
     }
     lead(b, 7);
-    assert_int_equal(send_batch(b, 3).error, KERR_DUPLICATE_SEQUENCE_NUMBER);
+    assert_int_equal(send_batch(b, 3).error, KERR_OUT_OF_ORDER_SEQUENCE_NUMBER);
 }
 
 static void between_listed_batches(struct broker *b)

@@ -54,6 +54,22 @@ void plot_returning_disk(struct stage *s)
     return_in_turn(s);
 }
 
+// The directory of a partition is removed under its leader, which notices at the next roll.
+void plot_leader_cannot_roll(struct stage *s)
+{
+    struct machine *m = begin(s, "412", "12");
+    stage_set_min_isr(s, "t", "1");
+    stage_set_config(s, "t", "internal.segment.bytes", "1024");
+    stage_pass(s, SEC);
+    STAGE_AWAIT(s, !sim_disk_busy(m->host), "the disk never rests");
+    SL_ASSERT(!sim_disk_rename(m->host, "/data/t-0", "/removed"));
+    for (int i = 0; i < 20; i++)
+        stage_write(s, "t");
+    if (stage_leader(s, "t") != 2)
+        run_fail(s->r, "the leader has not rolled");
+    stage_verify(s, "t");
+}
+
 void plot_only_replica_away(struct stage *s)
 {
     struct machine *m = begin(s, "41", "1");

@@ -365,6 +365,14 @@ static const struct plot {
     {plot_replaced_with_stuck_metadata, SL_CANARY_REPLACED_LEADER_ACKS},
     {plot_tier_old_epochs_without_file, SL_CANARY_TIER_START_BY_EPOCHS},
     {plot_tier_epochs_lost_before_role, SL_CANARY_TIER_CHECKED_ONCE},
+    {plot_leader_reaches_no_controller, SL_CANARY_CUT_OFF_LEADER_REPLACED},
+    {plot_force_beside_laggard, SL_CANARY_FORCE_ELECTS_LAGGARD},
+    {plot_journal_file_lost, SL_CANARY_JOURNAL_END_BELIEVED},
+    {plot_leader_cannot_roll, SL_CANARY_ROLL_ERROR_LEADS},
+    {plot_tier_epochs_lost_while_unreadable, SL_CANARY_TIER_EPOCHS_NOT_AWAITED},
+    {plot_tier_two_histories, SL_CANARY_TIER_HISTORY_GUESSED},
+    {plot_tier_abort_of_lost_history, SL_CANARY_TIER_ABORTS_SPAN},
+    {plot_tier_twin_producer, SL_CANARY_RESEND_ASSUMED},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)

@@ -140,6 +140,7 @@ void plot_standalone_metadata_is_repaired(struct stage *s);
 void plot_scrub_across_restarts(struct stage *s);
 // disks.c
 void plot_returning_disk(struct stage *s);
+void plot_leader_cannot_roll(struct stage *s);
 void plot_only_replica_away(struct stage *s);
 void plot_moved_to_missing_disk(struct stage *s);
 void plot_removed_beside_missing_disk(struct stage *s);
@@ -209,6 +210,7 @@ void plot_copy_lacks_beginning(struct stage *s);
 void plot_compacted_copy_lacks_middle(struct stage *s);
 void plot_moved_back_by_hand(struct stage *s);
 void plot_standalone_without_journal(struct stage *s);
+void plot_journal_file_lost(struct stage *s);
 void plot_outdated_copy(struct stage *s);
 void plot_stray_on_failing_disk(struct stage *s);
 void plot_checkpoint_beside_move(struct stage *s);
@@ -408,6 +410,11 @@ void plot_tier_restored_writes_first(struct stage *s);
 void plot_tier_restored_gets_resends(struct stage *s);
 void plot_tier_restored_meets_mark(struct stage *s);
 void plot_tier_follower_resumes(struct stage *s);
+// ../../tier/history_plots.c
+void plot_tier_epochs_lost_while_unreadable(struct stage *s);
+void plot_tier_two_histories(struct stage *s);
+void plot_tier_abort_of_lost_history(struct stage *s);
+void plot_tier_twin_producer(struct stage *s);
 // ../../tier/disk_plots.c
 void plot_tier_delayed_uploads(struct stage *s);
 void plot_tier_delay_on_full_disk(struct stage *s);

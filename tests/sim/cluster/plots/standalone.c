@@ -134,6 +134,35 @@ void plot_standalone_without_journal(struct stage *s)
     refuses_without(s, "/data/sluice.journal.d", "is missing after an unclean shutdown");
 }
 
+static void note_first_journal_file(void *path, const char *file, uint64_t size)
+{
+    if (strstr(file, "-s0-f0.journal"))
+        snprintf(path, 200, "%s", file);
+}
+
+// The file is removed, emptied, or has lost all its groups. The other files of that journal were never used.
+void plot_journal_file_lost(struct stage *s)
+{
+    static uint8_t zeros[128 << 10];
+    char path[200] = "";
+    s->one_reactor = true;
+    struct machine *m = begin(s);
+    stage_pass(s, SEC);
+    stage_power_cut(s, 1);
+    struct sim_host *whole = stage_snapshot(s, 1);
+    sim_disk_walk(m->host, "/data/sluice.journal.d", note_first_journal_file, path);
+    uint32_t how = run_below(s->r, 3);
+    if (how == 0)
+        rename_by_hand(s, path, "/removed");
+    else
+        SL_ASSERT(how == 1 ? !sim_disk_truncate(m->host, path, 0)
+                           : !sim_disk_poke(m->host, path, 0, zeros, sizeof(zeros)));
+    stage_expect_refusal(s, "is missing, damaged or an older copy");
+    stage_restore(s, 1, whole);
+    stage_up(s, "1");
+    stage_verify(s, "t");
+}
+
 // ---- a directory is missing ---------------------------------------------------------------------------------------------------
 // The last clean shutdown has listed an earlier topic of that name. The new one's directory was not created before a crash.
 void plot_recreated_topic(struct stage *s)
