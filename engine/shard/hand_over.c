@@ -82,14 +82,17 @@ static bool stays(const struct part *p, const struct progress *f)
     return f->is.in_sync || (list_linked(&p->replica->proposing) && f->proposed);
 }
 
-// One that stays and lacks something below `end`; -1: none.
+// Of those that stay, the one that lacks most below `end`; -1: none lacks anything.
 static int32_t follower_below(const struct part *p, int64_t end)
 {
     const struct leading *x = &p->replica->lead;
+    int32_t id = -1;
     for (const struct progress *f = x->peers; f < x->peers + x->peers_n; f++)
-        if (stays(p, f) && f->end < end)
-            return f->is.id;
-    return -1;
+        if (stays(p, f) && f->end < end) {
+            id = f->is.id;
+            end = f->end;
+        }
+    return id;
 }
 
 // A follower that has been behind for longer than a hold lasts must first show, without a hold, that it can catch up within one.
