@@ -161,7 +161,7 @@ def origins(s):
     s.write([(b"k", b"a"), (b"k", b"b")], timestamp=NOW - DAY)
     s.create("1", COMPACT)
     s.write([(b"k", b"other")], "1", timestamp=NOW - 2 * DAY)
-    said = s.to("1", "--skip-existing")[1]
+    said = s.to("1", "--skip-existing", status=1)[1]
     check(s.values("1") == "other" and "1 of them have a later timestamp" in said and "unknown" not in said, said)
     s.create("plain")
     s.write([(b"k", b"other")], "plain")
@@ -258,6 +258,28 @@ def other_origins(s):
         same([("k", "ours")], compact(s, target), "the table after the advice")
 
 
+def rebuilt_source(s):
+    """A table is deleted and built again, with later timestamps or with those of its events. Nobody else writes to its copy."""
+
+    def build(values, timestamp):
+        s.cli.run("topic", "delete", s.name, "--yes")
+        s.create("", COMPACT)
+        produce(s, "", [{"key": f"k{i}", "value": value, "timestamp": timestamp} for i, value in enumerate(values)])
+
+    build("aaa", NOW - DAY)
+    s.to("1")
+    for values, timestamp, added in (("abbb", NOW - DAY, 1), ("cbbc", NOW, 0)):
+        build(values, timestamp)
+        count, said = s.to("1", "--skip-existing", status=1)
+        check(count == added and f"2 keys of topic {s.name}1 are out of date" in said and "--append instead of" in said, said)
+        s.to("1", "--append")
+        same([(f"k{i}", value) for i, value in enumerate(values)], compact(s, "1"), "the table after the advice")
+    build("cbbc", NOW + 1)
+    same(0, s.to("1", "--skip-existing")[0], "records for a table that has the same values again")
+    produce(s, "1", [{"key": "k0", "value": "rescued", "timestamp": NOW + 2}])
+    same(0, s.to("1", "--skip-existing")[0], "records beside an application's newer value")
+
+
 def removed_tombstones(s):
     s.cli.run("topic", "alter", s.name, COMPACT, "--yes")
     s.write([(b"k", b"old")], timestamp=NOW - DAY)
@@ -298,7 +320,7 @@ def run(ctx):
     def play(command, test, name, *args):
         ctx.results.run(f"copied_keys/{command}/{name}", lambda: test(Source(ctx, broker, command, name), *args), ctx.logs)
 
-    for command, tests in (("copy", (origins, outdated_copies, source_set_back, other_origins)),
+    for command, tests in (("copy", (origins, outdated_copies, source_set_back, other_origins, rebuilt_source)),
                            ("restore", (history, placed_by_key, one_by_one, concurrent_writes))):  # fmt: skip
         for test in (warnings, removed_tombstones, *tests):
             play(command, test, test.__name__)

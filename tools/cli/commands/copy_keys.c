@@ -6,6 +6,8 @@
 //   has left the source since a copy         all
 //   may have done so, but lacks the mark     all, unless the target's has a later timestamp; with a warning
 //
+// The command fails if a key that it skips is out of date, as after the source was deleted and built again.
+//
 // Once the source has compacted a copied record away, nothing in that record tells it from an application's. So `sluice copy` marks
 // its batches by their producer epoch, which is a hash of the source's identity. An idempotent producer may raise its own epoch
 // (KIP-360), compaction keeps it, and consumers ignore it. A header would change the records.
@@ -31,11 +33,14 @@ struct copy_key {
     bool stays; // the source's records must not replace the target's
     struct {
         XXH128_hash_t hash;
+        uint64_t value; // a hash
         int64_t timestamp;
         bool exists;
         bool appended; // the timestamp is the broker's, and not in the hash
         bool copied;   // the source has an equal record
         bool marked;   // a copy of this source wrote it
+        bool by_copy;  // a copy of any source did
+        bool current;  // the source's last record has the same value
     } last;            // the target's last record
     struct {
         int64_t newest;       // timestamp
@@ -60,7 +65,8 @@ int16_t copy_keys_mark_of(struct kp_str cluster, struct kp_str topic, const stru
 
 void copy_keys_note_batch(struct copy_keys *keys, const struct batch_info *b)
 {
-    keys->in_marked = keys->mark && b->producer_epoch == keys->mark && !batch_info_is_transactional(b);
+    bool marked = b->producer_epoch >= MARK_MIN && !batch_info_is_transactional(b);
+    keys->batch_mark = (int16_t)(marked ? b->producer_epoch : 0);
 }
 
 // ---- the table ------------------------------------------------------------------------------------------------------------
@@ -128,13 +134,20 @@ static XXH128_hash_t hash_for(const struct copy_key *k, int64_t timestamp, const
     return (XXH128_hash_t){h.low, h.high};
 }
 
+static uint64_t hash_of_value(const struct record *r)
+{
+    return r->value.len < 0 ? 0 : XXH3_64bits(r->value.p, (size_t)r->value.len);
+}
+
 void copy_keys_remember(struct copy_keys *keys, const struct reader_record *r)
 {
     struct copy_key *k = find_or_add(keys, &r->r, r->part->partition);
     if (!k)
         return;
     k->last.exists = true;
-    k->last.marked = keys->in_marked;
+    k->last.by_copy = keys->batch_mark != 0;
+    k->last.marked = k->last.by_copy && keys->batch_mark == keys->mark;
+    k->last.value = hash_of_value(&r->r);
     k->last.appended = r->appended;
     k->last.timestamp = r->timestamp;
     k->last.hash = hash_for(k, r->timestamp, &r->r);
@@ -167,8 +180,10 @@ void copy_keys_survey(struct copy_target *t, struct copy_record r, int32_t to, b
     own->source.newest = SL_MAX(own->source.newest, r.timestamp);
     own->source.shared |= present;
     for (struct copy_key *k = first; k; k = k->next) {
-        if (!k->last.exists || (k != own && k->source.exists) ||
-            !XXH128_isEqual(k->last.hash, hash_for(k, r.timestamp, r.r)))
+        if (!k->last.exists || (k != own && k->source.exists))
+            continue;
+        k->last.current = k->last.value == hash_of_value(r.r);
+        if (!XXH128_isEqual(k->last.hash, hash_for(k, r.timestamp, r.r)))
             continue;
         k->last.copied = true;
         // Of several equal records, the target may have only the first ones.
@@ -213,8 +228,17 @@ static bool prevails(const struct copy_target *t, const struct copy_key *own, co
     return later || !may_be_copy;
 }
 
+// What an application wrote after a deletion is the newer, whatever its timestamp. A rebuilt table may keep the timestamps of its events.
+static bool is_stale(const struct copy_target *t, const struct copy_key *own, const struct copy_key *winner)
+{
+    if (winner->last.current)
+        return false;
+    return winner->last.by_copy ? winner->last.timestamp <= own->source.newest
+                                : t->source && winner->last.timestamp < own->source.newest;
+}
+
 struct key_counts {
-    uint64_t staying, older, moved, guessed, outdated, backdated, merged;
+    uint64_t staying, stale, older, moved, guessed, outdated, backdated, merged;
 };
 
 static void judge_key(const struct copy_target *t, const struct copy_key *first, struct copy_key *own,
@@ -227,7 +251,8 @@ static void judge_key(const struct copy_target *t, const struct copy_key *first,
             winner = k;
     own->stays = winner != NULL;
     n->staying += own->stays;
-    n->older += winner && winner->last.timestamp < own->source.newest;
+    n->stale += winner && is_stale(t, own, winner);
+    n->older += winner && !winner->last.current && winner->last.timestamp < own->source.newest;
     n->moved += winner && winner != own;
     n->guessed += doubts.guessed;
     n->outdated += doubts.guessed && winner;
@@ -284,6 +309,8 @@ bool copy_keys_judge(struct copy_target *t)
         for (struct copy_key *k = first; k; k = k->next)
             if (k->source.exists)
                 judge_key(t, first, k, &n);
+    t->keys.stale = skips ? n.stale : 0;
+    t->keys.staying = n.staying;
     if (skips)
         say_skipped(t, n);
     else if (n.staying)
@@ -313,6 +340,19 @@ bool copy_keys_admits(const struct copy_keys *keys, struct copy_record r, int32_
 }
 
 // ---- after writing --------------------------------------------------------------------------------------------------------
+void copy_keys_report_stale(const struct copy_target *t)
+{
+    if (t->keys.stale)
+        cli_error(t->c,
+                  "%" PRIu64 " keys of topic %s are out of date: the source has newer values for them. To "
+                             "update them, run the command "
+                  "with --append instead of --skip-existing%s",
+                  t->keys.stale, t->topic,
+                  t->keys.staying > t->keys.stale
+                      ? ", which also gives the other skipped keys the source's values"
+                      : "");
+}
+
 struct rereading {
     struct copy_target *t;
     bool own; // the current batch is the copy's
