@@ -3,6 +3,7 @@
 import contextlib
 import itertools
 import re
+import subprocess
 import threading
 import time
 
@@ -76,6 +77,20 @@ def slow_transaction(tools):
     check(apis.count(END_TXN) > 1 and apis[-1] == END_TXN, f"requests: {apis}")
 
 
+def buffer_above_memory(tools):
+    """While the first request is held up, the process is offered more records than its address space holds."""
+    program = tools.pair.ctx.unsanitized("sluice")
+    for seconds in ever_longer(1, "a full buffer"):
+        topic, first = tools.topic(1), threading.Lock()
+        tools.relay.before = lambda api, f=first, s=seconds: api == wire.PRODUCE and f.acquire(blocking=False) and time.sleep(s)
+        words = f"--topic {topic} --num-records 2000 --record-size 100000 --throughput -1 --command-property buffer.memory={8 << 30}"
+        done = subprocess.run(["bash", "-c", 'ulimit -d 150000 && exec -a kafka-producer-perf-test "$@"', "-", program, *words.split(),
+                               "--bootstrap-server", tools.pair.broker.bootstrap], capture_output=True, text=True, timeout=240, check=False)
+        check(not done.returncode and "2000 records sent" in done.stdout, done.stdout + done.stderr)
+        if f"buffer.memory={8 << 30}: the buffer is full" in done.stderr:
+            return
+
+
 def consumer_stall(tools):
     topic = tools.topic(2)
     tools.run("producer", f"--topic {topic} --num-records 1024 --record-size 1024 --throughput -1")
@@ -96,6 +111,7 @@ def run(ctx):
     broker = ctx.broker({**CONFIG, "advertised.listeners": f"PLAINTEXT://127.0.0.1:{port}"})
     with contextlib.closing(Relay(port, broker.port)) as relay:
         run_all(ctx, Tools(Pair(ctx, broker, None), relay), "our")
+        ctx.results.run("perf_tools/buffer-above-memory", lambda: buffer_above_memory(Tools(Pair(ctx, broker, None), relay)))
         if ctx.long:
             ctx.results.run("perf_tools/slow-transaction", lambda: slow_transaction(Tools(Pair(ctx, broker, None), relay)))
             with contextlib.closing(drivers.java(ctx.deps, ctx.tmp / "tools.log")) as java:

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "engine/base/machine.h"
 #include "engine/base/rand.h"
 #include "engine/base/time_units.h"
 #include "tools/cli/compat/compat.h"
@@ -89,7 +90,8 @@ struct test {
     uint64_t throttled_until, transaction_began; // ns; the latter is 0 without an open transaction
     bool flushing;                               // no record is offered until all are acknowledged
     uint64_t flush_began;                        // ns; 0 after a commit
-    bool serial;                                 // one lane serves all leaders
+    bool short_of_memory; // the buffer is below buffer.memory, and no warning has said so yet
+    bool serial;          // one lane serves all leaders
     struct perf_buffer buffer;
     struct lane *lanes;
     int64_t lanes_n;
@@ -220,6 +222,15 @@ static bool is_throttled(struct test *t, uint64_t now)
     return now < t->throttled_until;
 }
 
+static void warn_of_memory(struct test *t)
+{
+    if (t->short_of_memory)
+        cli_warn("buffer.memory=%lld: the buffer is full at %lld bytes, a quarter of the memory that this "
+                 "process may use",
+                 (long long)t->buffer_bytes, (long long)t->buffer.memory);
+    t->short_of_memory = false;
+}
+
 // Offers the records that are due. Returns when to go on, in ns; UINT64_MAX: after a response.
 static uint64_t fill(struct test *t)
 {
@@ -234,10 +245,16 @@ static uint64_t fill(struct test *t)
             offer_next(t, now);
         int rc = perf_buffer_add(&t->buffer, o->partition, o->record, o->timestamp, o->key, o->value);
         o->blocked = rc == -EAGAIN;
-        if (o->blocked)
+        if (o->blocked) {
+            warn_of_memory(t);
             break;
+        }
         if (rc) {
-            t->rc = client_fail(t->c->client, rc, "a record of %d bytes is too large", o->value.len);
+            t->rc = rc == -ENOMEM
+                        ? client_fail(t->c->client, rc,
+                                      "out of memory with %lld bytes in the buffer: lower buffer.memory",
+                                      (long long)t->buffer.used)
+                        : client_fail(t->c->client, rc, "a record of %d bytes is too large", o->value.len);
             cli_lost(t->c, rc);
             return 0;
         }
@@ -411,6 +428,15 @@ static int open_lanes(struct test *t)
     return rc || !t->transactional_id ? rc : writer_init_transactions(&t->lanes->w, t->transactional_id);
 }
 
+// Small records take several times their size here, and a control group would kill the process without a word.
+static int64_t buffer_that_fits(struct test *t)
+{
+    struct machine m;
+    machine_read(&m, "");
+    t->short_of_memory = m.memory && (uint64_t)t->buffer_bytes > m.memory / 4;
+    return t->short_of_memory ? (int64_t)(m.memory / 4) : t->buffer_bytes;
+}
+
 static int run(struct test *t)
 {
     t->value = compat_array(t->c, (size_t)t->size + 32, 1);
@@ -423,7 +449,7 @@ static int run(struct test *t)
         printf(
             "Warmup first %lld records. Steady state results will print after the complete test summary.\n",
             (long long)t->warmup);
-    perf_buffer_init(&t->buffer, t->lanes->w.parts_n, t->batch_bytes, t->buffer_bytes);
+    perf_buffer_init(&t->buffer, t->lanes->w.parts_n, t->batch_bytes, buffer_that_fits(t));
     fiber_cond_init(&t->responded);
     t->whole.all.began = t->whole.window.began = now_ns();
     produce(t);
