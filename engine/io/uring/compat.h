@@ -18,6 +18,9 @@ enum {
 // already. IORING_SETUP_NO_SQARRAY (1 << 16, 6.6) is left out on purpose: liburing 2.3 does not know it and would lay
 // the ring out wrongly.
 
+// 6.15: a bit of io_uring_params.features, and the flag of io_uring_enter that it announces.
+enum { UC_FEAT_NO_IOWAIT = 1 << 17, UC_ENTER_NO_IOWAIT = 1 << 7 };
+
 // liburing's internal flag of ring->int_flags: the ring's descriptor is registered with the thread.
 #define UC_INT_FLAG_REG_RING 1u
 

@@ -158,6 +158,7 @@ uint32_t up_features_of(struct io_uring *ring)
     for (size_t i = 0; i < SL_ARRAY_LEN(ops); i++)
         f |= io_uring_opcode_supported(p, ops[i].op) ? ops[i].feature : 0;
     io_uring_free_probe(p);
+    f |= ring->features & UC_FEAT_NO_IOWAIT ? UP_NO_IOWAIT : 0u;
     if (f & UP_SEND_ZC) {
         (void)pthread_once(&zc_report_once, find_zc_report);
         f |= zc_report ? UP_ZC_REPORT : 0u;
@@ -178,6 +179,7 @@ static const struct {
     {UP_SENDMSG_ZC, "sendmsg_zc", false},
     {UP_ZC_REPORT, "zc_report", false},
     {UP_FTRUNCATE, "ftruncate", false},
+    {UP_NO_IOWAIT, "no_iowait", false},
 };
 
 static const uint8_t ops_required[] = {

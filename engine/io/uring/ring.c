@@ -86,7 +86,7 @@ static int ring_enable(struct uring *u)
     u->enabled = true;
     u->owner = gettid();
     // Saves the kernel looking the descriptor up at each entry; not fatal where it is refused.
-    (void)io_uring_register_ring_fd(&u->ring);
+    u->registered = io_uring_register_ring_fd(&u->ring) == 1;
     // Syncs block a kernel worker each, and those that run together share a commit of the file system: more at a time
     // than the kernel's default of four for each core.
     unsigned workers[2] = {UP_WORKERS, 0};
@@ -356,7 +356,11 @@ static int ring_enter(struct uring *u, uint64_t wait_ns)
                                        .tv_nsec = (long long)(wait_ns % 1000000000u)};
         struct io_uring_cqe *cqe;
         up_count(u, IO_CTR_ENTERS);
-        rc = io_uring_submit_and_wait_timeout(&u->ring, &cqe, 1, &ts, NULL);
+        // A wait for the disk is iowait, and keeps the higher clock rate that some CPU governors give for that.
+        if (!u->file_ops && (u->features & UP_NO_IOWAIT))
+            rc = up_submit_and_wait_idle(u, &ts);
+        else
+            rc = io_uring_submit_and_wait_timeout(&u->ring, &cqe, 1, &ts, NULL);
     } else if (io_uring_sq_ready(&u->ring) || (kflags & (IORING_SQ_TASKRUN | IORING_SQ_CQ_OVERFLOW))) {
         // DEFER_TASKRUN: completions appear only when we enter and ask for them.
         up_count(u, IO_CTR_ENTERS);

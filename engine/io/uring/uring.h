@@ -18,6 +18,7 @@ enum {
     UP_PBUF_RING = 16,
     UP_RECV_MULTI = 32,
     UP_ZC_REPORT = 64,
+    UP_NO_IOWAIT = 512,
     UP_FTRUNCATE = 256 // else a thread makes the call
 };
 

@@ -95,6 +95,7 @@ struct uring {
     void *cpus;  // a cpu_set_t: where its workers run; NULL: not known
     size_t cpus_size;
     bool enabled;
+    bool registered;    // ring.enter_ring_fd is an index of the owner's, not a descriptor
     bool self_wake;     // a doorbell to ourselves: the next poll does not wait
     bool writes_staged; // entries that write files are to be submitted
     uint32_t features;
@@ -210,6 +211,8 @@ void up_explain_setup(int err, int disabled, uint64_t memlock, const char *kerne
 // The same, reading the system's state itself.
 void up_explain_setup_here(int err, char *out, size_t cap);
 uint32_t up_features_of(struct io_uring *ring);
+// idle_wait.c; needs UP_NO_IOWAIT. Submits what is staged, and waits for one completion. The entries submitted, or -errno.
+int up_submit_and_wait_idle(struct uring *u, struct __kernel_timespec *timeout);
 // Sets a ring up with the best flags that this kernel takes; *flags says which. 0 or -errno. The first up_setup_skip of
 // the choices are left out: 0 but in tests of what older kernels get.
 extern uint32_t up_setup_skip;
