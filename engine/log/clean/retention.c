@@ -131,6 +131,8 @@ static int too_old(struct log *l, const struct retention_rule *rule, uint32_t i)
     int rc = segment_newest_ms(s, &newest);
     if (!rc && rule->local && newest > now)
         rc = segment_modified_ms(s, &newest);
+    else if (!rc && s->size)
+        log_warn_of_future(l, s->base_offset, newest);
     if (rc || !s->size || newest < 0 || newest >= now)
         return rc;
     // Local retention loses no record, and a small disk could not wait for the clock.

@@ -92,6 +92,8 @@ static int64_t expire_remote(const struct tier *t, int64_t start)
     }
     while (cfg->retention_ms >= 0 && start < local) {
         const struct tier_object *o = chain_find(&c, start);
+        if (o)
+            log_warn_of_future(t->log, o->base, o->newest_ms);
         if (!o || log_age_ms(l, o->newest_ms, SL_MIN(o->end, local)) <= cfg->retention_ms)
             break;
         start = SL_MIN(o->end, local);
