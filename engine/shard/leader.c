@@ -96,7 +96,7 @@ static void log_proposal(const struct part *p)
                    f->proposed ? "expand" : "shrink", log_topic(p->log), p->key.partition, f->is.id,
                    (long long)f->end, (long long)leader_own_end(p), x->partition_epoch,
                    f->proposed       ? "caught up"
-                   : f->slow.removed ? "far slower than the other replicas"
+                   : f->slow.removed ? "down, or far slower than the other replicas"
                                      : "not caught up within replica.lag.time.max.ms");
 }
 

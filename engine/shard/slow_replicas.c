@@ -379,6 +379,11 @@ static bool check_account(struct slow_watch *w, struct slow_account *a, uint64_t
     if (a->broker == SELF)
         sl_log(SL_WARN, "repl",
                "a log directory is far slower than the followers write_ms=%.1f usual_ms=%.1f", ms, usual);
+    else if (!a->s.admits_slow) // so soon, one that has died looks the same
+        sl_log(SL_WARN, "repl",
+               "a follower does not keep up: it may be down, unreachable or slow follower=%d write_ms=%.1f "
+               "usual_ms=%.1f",
+               a->broker, ms, usual);
     else
         sl_log(SL_WARN, "repl",
                "a follower is far slower than the other replicas follower=%d write_ms=%.1f usual_ms=%.1f",
