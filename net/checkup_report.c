@@ -108,6 +108,7 @@ static void warn_of_recent_failures(struct report rep)
         [RECENT_DROPPED_LETTERS] = {"dead letters", "records archived without a dead letter", 1},
         [RECENT_DELAYED_LETTERS] = {"dead letters", "failed attempts to write dead letters", 1},
         [RECENT_EXPIRED_RECORDS] = {"timestamps", "records that arrived already expired", 1},
+        [RECENT_REJECTED_BATCHES] = {"rejected records", "batches that were rejected", 1},
     };
     const struct net *n = rep.r->net;
     char cause[RECENT_CAUSE_MAX];
@@ -259,6 +260,39 @@ static void report_own_slowness(struct report rep)
             kept.no_acks ? KP_KEPT_NO_ACKS : KP_KEPT_KAFKAJS, kept.topic, kept.client);
 }
 
+static bool leads(const struct meta_image *img, const struct refused_writes *w)
+{
+    const struct meta_topic *t = img ? meta_find_topic_id(img, &w->topic_id) : NULL;
+    return t && (uint32_t)w->partition < t->partitions_n &&
+           t->partitions[w->partition].leader == img->node_id;
+}
+
+void report_sum_refused_writes(const struct net *n, struct refused_writes *sum)
+{
+    struct refused_writes w;
+    *sum = (struct refused_writes){0};
+    for (uint32_t i = 0; n->cfg.health && i < REACTOR_MAX; i++) {
+        refused_writes_read(n->cfg.health, i, &w);
+        if (!w.partitions || (w.unopened && !leads(net_image(n), &w)))
+            continue;
+        w.partitions += sum->partitions;
+        *sum = w;
+    }
+}
+
+static void report_refused_writes(struct report rep)
+{
+    struct refused_writes w;
+    report_sum_refused_writes(rep.r->net, &w);
+    if (!w.partitions)
+        return;
+    const struct meta_topic *t = meta_find_topic_id(net_image(rep.r->net), &w.topic_id);
+    add(rep, "", KP_REFUSING, "%u", w.partitions);
+    add(rep, KP_FINDING_PROBLEM, KP_CHECK_WRITES, "it refuses writes to %u partition%s (%s%s-%d): %s",
+        w.partitions, w.partitions == 1 ? "" : "s", w.partitions == 1 ? "" : "such as ",
+        t ? t->name : "a deleted topic", w.partition, w.cause);
+}
+
 static void report_scrubber(struct report rep)
 {
     struct net *n = rep.r->net;
@@ -384,6 +418,7 @@ void report_health(struct req *r, struct kp_describe_configs_response_describe_c
     add(rep, "", KP_METADATA_END, "%" PRId64, net_image(r->net)->offset + 1);
     report_brokers(rep, KP_DEMOTED, is_demoted);
     report_brokers(rep, KP_CORDONED, is_cordoned);
+    report_refused_writes(rep);
     report_slow_brokers(rep);
     report_own_slowness(rep);
     warn_of_cordoned_dirs(rep);

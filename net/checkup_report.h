@@ -3,6 +3,7 @@
 #ifndef SLUICE_NET_CHECKUP_REPORT_H
 #define SLUICE_NET_CHECKUP_REPORT_H
 
+#include "engine/shard/refused_writes.h"
 #include "net/net_private.h"
 #include "proto/gen/describe_configs_response.h"
 
@@ -11,6 +12,8 @@ void report_health(struct req *r, struct kp_describe_configs_response_describe_c
 void report_clock(struct req *r, struct kp_describe_configs_response_describe_configs_result *out);
 void report_checklist(struct req *r, struct kp_describe_configs_response_describe_configs_result *out);
 
+// The partitions that this broker leads and refuses writes to, over all reactors.
+void report_sum_refused_writes(const struct net *n, struct refused_writes *sum);
 // A counter or gauge, summed over all reactors.
 uint64_t report_metric(const struct net *n, enum metric_id id);
 

@@ -644,6 +644,10 @@ static void unthrottle(struct timer *t)
     struct conn *c = SL_CONTAINER_OF(t, struct conn, unthrottle);
     c->throttled = 0;
     c->last_active = reactor_now(c->net->r);
+    list_foreach(node, &c->backlog)
+    {
+        list_entry(node, struct req, node)->t[REQ_THROTTLED] = reactor_now(c->net->r);
+    }
     if (!unacked_is_writer(c) &&
         was_reset(c)) // its client has given up, and sends the waiting requests again
         conn_close(c, NULL);

@@ -1,4 +1,5 @@
 // The pages of the metrics endpoint (endpoint.h), made on the first net service's reactor for all.
+#include "net/checkup_report.h"
 #include "net/endpoint.h"
 #include "net/http_pages.h"
 #include "engine/io/descriptors.h"
@@ -31,7 +32,10 @@ struct http {
 static void add_health(const struct net *n, struct metrics *sum)
 {
     const struct health *h = n->cfg.health;
+    struct refused_writes refused;
+    report_sum_refused_writes(n, &refused);
     metric_set(sum, METRIC_OLDEST_WRITE, health_oldest_write(h, reactor_now(n->r)) / 1000000);
+    metric_set(sum, METRIC_REFUSING_PARTITIONS, refused.partitions);
     metric_set(sum, METRIC_FULL_DIRS, health_count_dirs(h, DIR_FULL));
     metric_set(sum, METRIC_STALLED_DIRS, health_count_dirs(h, DIR_STALLED));
     metric_set(sum, METRIC_SUSPENDED, health_suspended(h));
@@ -79,7 +83,7 @@ static void slow_line(const struct net *n, struct sbuf *out, uint32_t reactor, c
     sbuf_printf(out, "ended_ms=%llu reactor=%u api=%s version=%llu bytes=%llu total_us=%.1f",
                 (unsigned long long)s->wall_ms, reactor, api ? api->name : "?",
                 (unsigned long long)s->version, (unsigned long long)s->bytes, (double)s->total_ns / 1e3);
-    for (int i = REQ_PARSED; i < REQ_STAGES; i++)
+    for (int i = REQ_THROTTLED; i < REQ_STAGES; i++)
         if (s->stage_ns[i])
             sbuf_printf(out, " %s_us=%.1f", req_stage_name(s->api == KEY_FETCH, (enum req_stage)i),
                         (double)s->stage_ns[i] / 1e3);

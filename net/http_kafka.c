@@ -256,6 +256,8 @@ static double of_topic(const struct overview_topic *t, enum kafka_metric id)
         return (double)t->use.fetches;
     case KAFKA_PRODUCES_FAILED:
         return (double)t->use.appends_failed;
+    case KAFKA_REJECTED_BYTES:
+        return (double)t->use.bytes_rejected;
     case KAFKA_FETCHES_FAILED:
         return (double)t->use.fetches_failed;
     default:

@@ -5,6 +5,7 @@
 #include "net/login/login.h"
 #include "net/conversion.h"
 #include "net/net_private.h"
+#include "net/rejections.h"
 #include "net/prevalidate.h"
 #include "net/share/share.h"
 #include "net/renew.h"
@@ -201,6 +202,7 @@ static void net_tick(struct timer *t)
     fetch_sessions_tick(n);
     share_tick(n);
     quota_tick(n);
+    rejections_tick(n);
     gauges_tick(n);
     net_budget_tick(n);
     list_foreach_safe(node, &n->conns)
@@ -406,6 +408,7 @@ void net_destroy(struct net *n)
     conversions_destroy(n);
     auth_destroy(n);
     quota_destroy(n);
+    rejections_destroy(n);
     traffic_destroy(n->traffic);
     SL_ASSERT(!n->mem_waiting && !n->limited_bytes[0] && !n->limited_bytes[1]);
     buf_pool_destroy(n->frames);

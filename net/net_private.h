@@ -48,6 +48,7 @@ enum {
 // and the one before. They go to the histograms PRODUCE_PARSED.. and FETCH_PARSED.. when the answer was sent.
 enum req_stage {
     REQ_RECEIVED,   // the whole frame is here
+    REQ_THROTTLED,  // only if it waited for that: its connection's throttle time is over
     REQ_PARSED,     // decoded and planned
     REQ_QUEUED,     // Produce: the shard took it. Fetch: its last round began (before it, it waited)
     REQ_STORED,     // Produce: in the log's memory. Fetch: the last round's records are at hand
@@ -401,6 +402,7 @@ struct conn {
     struct ready go;      // starts requests, reads on, closes
     uint64_t throttled;   // until then (ns) nothing is read or started: quotas
     struct timer unthrottle;
+    uint64_t rejected_since; // log_event.waiting_since (rejections.c); 0: no batch of it was rejected
     void (*on_close)(
         struct conn *c); // a waiting request wants to know; also called when the peer has shut its side down
     void *close_arg;
@@ -537,6 +539,7 @@ struct net {
     struct conversions *conversions; // conversion.c; NULL: no old client has come yet
     struct share_home *share;        // NULL: no share group was ever met
     struct quotas *quotas;           // quota.c; NULL: none was ever met
+    struct rejections *rejections;   // NULL: no batch was rejected yet
     struct req *busy;                // its handler starts, since busy_since
     uint64_t busy_since;
     struct http *http; // the metrics endpoint, on one reactor

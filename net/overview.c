@@ -284,6 +284,7 @@ static void use_add(struct shard_use *sum, const struct shard_use *u)
 {
     sum->appends += u->appends;
     sum->appends_failed += u->appends_failed;
+    sum->bytes_rejected += u->bytes_rejected;
     sum->bytes_in += u->bytes_in;
     sum->records_in += u->records_in;
     sum->fetches += u->fetches;

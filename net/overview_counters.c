@@ -22,6 +22,7 @@ static struct shard_use carried(const struct overview_counted *had, const struct
 #define GROW_(field) u.field += sum->field > had->sum.field ? sum->field - had->sum.field : 0
     GROW_(appends);
     GROW_(appends_failed);
+    GROW_(bytes_rejected);
     GROW_(bytes_in);
     GROW_(records_in);
     GROW_(fetches);

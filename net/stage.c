@@ -11,6 +11,7 @@ enum { API_PRODUCE = 0, API_FETCH = 1, NO_ROW = METRIC_COUNT };
 
 static const uint16_t rows[2][REQ_STAGES] = {
     [API_PRODUCE] = {[REQ_RECEIVED] = METRIC_PRODUCE_TOTAL,
+                     [REQ_THROTTLED] = METRIC_PRODUCE_THROTTLED,
                      [REQ_PARSED] = METRIC_PRODUCE_PARSED,
                      [REQ_QUEUED] = METRIC_PRODUCE_QUEUED,
                      [REQ_STORED] = METRIC_PRODUCE_APPENDED,
@@ -20,6 +21,7 @@ static const uint16_t rows[2][REQ_STAGES] = {
                      [REQ_ANSWERED] = METRIC_PRODUCE_ANSWERED,
                      [REQ_SENT] = METRIC_PRODUCE_SENT},
     [API_FETCH] = {[REQ_RECEIVED] = METRIC_FETCH_TOTAL,
+                   [REQ_THROTTLED] = METRIC_FETCH_THROTTLED,
                    [REQ_PARSED] = METRIC_FETCH_PARSED,
                    [REQ_QUEUED] = METRIC_FETCH_WAITED,
                    [REQ_STORED] = METRIC_FETCH_READ,
@@ -33,8 +35,9 @@ static const uint16_t rows[2][REQ_STAGES] = {
 const char *req_stage_name(bool fetch, enum req_stage s)
 {
     static const char *const names[2][REQ_STAGES] = {
-        {"received", "parsed", "queued", "appended", "written", "durable", "replicated", "answered", "sent"},
-        {"received", "parsed", "waited", "read", "", "", "", "answered", "sent"}};
+        {"received", "throttled", "parsed", "queued", "appended", "written", "durable", "replicated",
+         "answered", "sent"},
+        {"received", "throttled", "parsed", "waited", "read", "", "", "", "answered", "sent"}};
     SL_ASSERT(s < REQ_STAGES);
     return names[fetch][s];
 }
@@ -66,7 +69,7 @@ void req_stages_count(struct req *r)
     if (!m || r->key > API_FETCH || !r->t[REQ_PARSED])
         return;
     req_stamp(r, REQ_SENT);
-    for (int s = REQ_PARSED; s < REQ_STAGES; s++) {
+    for (int s = REQ_THROTTLED; s < REQ_STAGES; s++) {
         if (!r->t[s])
             continue;
         took[s] = r->t[s] > last ? r->t[s] - last : 0;

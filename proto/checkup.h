@@ -26,6 +26,10 @@
 #define KP_SLOW_KEPT    "slow.kept"
 #define KP_KEPT_NO_ACKS "acks=0"
 #define KP_KEPT_KAFKAJS "kafkajs"
+// How many of the partitions that it leads the broker refuses writes to, for a reason of its own. Absent: none. The reason is a problem
+// of the check KP_CHECK_WRITES, which makes the cluster unavailable.
+#define KP_REFUSING     "refusing.partitions"
+#define KP_CHECK_WRITES "writes"
 // The ids of the registered brokers in that state, with commas between them. A cordoned broker gets no new partitions at all.
 #define KP_DEMOTED  "demoted.brokers"
 #define KP_CORDONED "cordoned.brokers"

@@ -71,6 +71,8 @@
       "Fetches of the topic's partitions, by consumers and followers, that found something new or stopped waiting") \
     X(PRODUCES_FAILED, "kafka_server_brokertopicmetrics_failedproducerequests_total", TOPIC, COUNTER, \
       "Rejected batches, except those that were too large or had a wrong CRC") \
+    X(REJECTED_BYTES, "kafka_server_brokertopicmetrics_bytesrejected_total", TOPIC, COUNTER, \
+      "Bytes of batches that were larger than `max.message.bytes`") \
     X(FETCHES_FAILED, "kafka_server_brokertopicmetrics_failedfetchrequests_total", TOPIC, COUNTER, \
       "Reads that failed in the broker") \
     X(PARTITIONS, "kafka_server_replicamanager_partitioncount", BROKER, GAUGE, "Partitions on this broker") \

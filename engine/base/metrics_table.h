@@ -247,6 +247,8 @@
       "Replicas on a cluster's broker that are offline until a log directory returns, or `sluice log give-up` is run") \
     X(FULL_DIRS, "sluice_full_log_dirs", "", GAUGE, "directories", \
       "Log directories of a cluster's broker that ran out of space, and have not recovered yet") \
+    X(REFUSING_PARTITIONS, "sluice_refusing_partitions", "", GAUGE, "partitions", \
+      "Partitions that this broker leads and whose writes it refuses for a reason of its own, such as a full disk") \
     X(STALLED_DIRS, "sluice_stalled_log_dirs", "", GAUGE, "directories", \
       "Log directories in which writes stopped completing, and that have not recovered yet") \
     X(OLDEST_WRITE, "sluice_oldest_write_age_ms", "", GAUGE, "ms", \
@@ -351,6 +353,8 @@
       "Listeners that keep their previous stores because the present ones were rejected; correct them before a restart") \
     X(THROTTLED_REQUESTS, "sluice_throttled_requests_total", "", COUNTER, "requests", \
       "Requests throttled by a client quota") \
+    X(PRODUCE_THROTTLED, "sluice_produce_stage_ns", "stage=\"throttled\"", HISTOGRAM, "ns", \
+      "Produce request latency, by stage: delayed by a client quota") \
     X(PRODUCE_PARSED, "sluice_produce_stage_ns", "stage=\"parsed\"", HISTOGRAM, "ns", \
       "Produce request latency, by stage: decoding, planning and validation in a network thread") \
     X(PRODUCE_QUEUED, "sluice_produce_stage_ns", "stage=\"queued\"", HISTOGRAM, "ns", \
@@ -369,6 +373,8 @@
       "Produce request latency, by stage: sending the response") \
     X(PRODUCE_TOTAL, "sluice_produce_stage_ns", "stage=\"total\"", HISTOGRAM, "ns", \
       "Produce request latency, by stage: total, from request received to response sent") \
+    X(FETCH_THROTTLED, "sluice_fetch_stage_ns", "stage=\"throttled\"", HISTOGRAM, "ns", \
+      "Fetch request latency, by stage: delayed by a client quota") \
     X(FETCH_PARSED, "sluice_fetch_stage_ns", "stage=\"parsed\"", HISTOGRAM, "ns", \
       "Fetch request latency, by stage: decoding and planning") \
     X(FETCH_WAITED, "sluice_fetch_stage_ns", "stage=\"waited\"", HISTOGRAM, "ns", \

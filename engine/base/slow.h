@@ -10,7 +10,7 @@
 #include "engine/base/err.h"
 #include "engine/base/uuid.h"
 
-enum { SLOW_KEEP = 8, SLOW_STAGES = 9, SLOW_CLIENT = 256 };
+enum { SLOW_KEEP = 8, SLOW_STAGES = 10, SLOW_CLIENT = 256 };
 #define SLOW_WINDOW_NS UINT64_C(60000000000)
 
 /* 8-byte words throughout. */

@@ -66,6 +66,14 @@ static uint8_t *batch_of(const struct shard_append_part *ap)
     return ap->converted ? ap->converted : ap->records;
 }
 
+static void explain_storage_error(struct shard *s, struct shard_append_part *ap)
+{
+    SL_STATIC_ASSERT(sizeof(ap->error_text) >= REFUSED_CAUSE_MAX, "it holds the cause");
+    struct part *p = shard_find(s, &ap->topic_id, ap->partition);
+    if (p && !ap->error_text[0])
+        refused_writes_note_storage(p, !ap->refused, ap->error_text);
+}
+
 static void append_part_done(struct shard *s, struct shard_append_part *ap, int16_t error)
 {
     struct shard_append *a = ap->req;
@@ -77,6 +85,8 @@ static void append_part_done(struct shard *s, struct shard_append_part *ap, int1
     if (error) {
         ap->base_offset = -1;
         ap->log_append_time = -1;
+        if (error == KERR_KAFKA_STORAGE_ERROR)
+            explain_storage_error(s, ap);
     }
     __atomic_store_n(&ap->stored, true, __ATOMIC_RELEASE);
     SL_ASSERT(a->pending > 0);
@@ -104,6 +114,7 @@ static void count_refused(struct shard *s, const struct shard_append_part *ap, i
     if (!p || error == KERR_OFFSET_OUT_OF_RANGE) // a conflict is no failure
         return;
     p->use.appends++;
+    p->use.bytes_rejected += error == KERR_MESSAGE_TOO_LARGE ? (uint64_t)ap->bytes : 0;
     p->use.appends_failed +=
         error != KERR_MESSAGE_TOO_LARGE && error != KERR_CORRUPT_MESSAGE && error != KERR_KAFKA_STORAGE_ERROR;
 }
@@ -176,10 +187,19 @@ static uint32_t crc_of(const uint8_t *batch, uint32_t bytes)
     return crc32c(0, batch + BATCH_ATTRIBUTES, bytes - BATCH_ATTRIBUTES);
 }
 
-static void say_refused(const struct part *p, const char *what, int err)
+static void say_refused(struct part *p, const char *what, int err)
 {
+    refused_writes_note(p, REFUSED_STORAGE, "the log cannot grow", err);
     SL_LOG_EVERY(1000, SL_ERROR, "shard", "%s %s-%d in %s: %s%s: produce is refused", what, log_topic(p->log),
                  log_partition(p->log), p->s->cfg.dir, strerror(-err), shortage_hint(err));
+}
+
+// For a reason of the broker's own.
+static void refuse_for(struct part *p, struct shard_append_part *ap, enum refused_kind kind, int16_t error,
+                       const char *why)
+{
+    refused_writes_note(p, kind, why, 0);
+    append_finish(p->s, ap, error, why);
 }
 
 static void answer_later(struct part *p, struct shard_append_part *ap, int64_t offset)
@@ -345,8 +365,8 @@ static void append_checked(struct part *p, struct shard_append_part *ap, const s
     if (err)
         append_finish(s, ap, err, NULL);
     else if (!producer_limit_admits(p, ap, &res->info))
-        append_finish(
-            s, ap, KERR_NOT_ENOUGH_REPLICAS,
+        refuse_for(
+            p, ap, REFUSED_PRODUCERS, KERR_NOT_ENOUGH_REPLICAS,
             "the partition has too many producers: reuse producers, or raise sluice.producer.entries.max");
     else
         append_store(p, ap, res, r->now_ms);
@@ -670,8 +690,11 @@ static bool append_turned_away(struct part *p, struct shard_append_part *ap)
         return true;
     }
     int16_t refusal = p->replica ? replica_check_append(p, ap->req) : (int16_t)KERR_NONE;
-    if (!refusal && !tier_is_ready(p->log))
+    const char *why = !refusal && !tier_is_ready(p->log) ? "the log waits for the remote store" : NULL;
+    if (why) {
+        refused_writes_note(p, REFUSED_TIER, why, 0);
         refusal = KERR_NOT_LEADER_OR_FOLLOWER;
+    }
     if (!refusal && !ap->req->internal && tier_refuses_producers(p->log)) {
         append_finish(
             s, ap, KERR_POLICY_VIOLATION,
@@ -682,14 +705,15 @@ static bool append_turned_away(struct part *p, struct shard_append_part *ap)
         if (p->replica)
             leader_expect_resends(p);
         note_refusal(p, ap);
-        append_finish(s, ap, refusal, NULL);
+        append_finish(s, ap, refusal, why);
         return true;
     }
     if (ap->bytes >= BATCH_HEADER_SIZE && is_transactional(ap) && !append_is_marker(ap) &&
         sequence_gaps_refuse_transaction(p, ap)) {
         // An offset commit gets the error of the groups' other limit, which clients retry.
-        append_finish(
-            s, ap, ap->req->internal ? KERR_COORDINATOR_NOT_AVAILABLE : KERR_POLICY_VIOLATION,
+        refuse_for(
+            p, ap, REFUSED_TRANSACTIONS,
+            ap->req->internal ? KERR_COORDINATOR_NOT_AVAILABLE : KERR_POLICY_VIOLATION,
             "too many aborted transactions: delete old records, or raise sluice.aborted.transactions.max");
         return true;
     }

@@ -206,6 +206,7 @@ static void journal_wait_check(struct shard *s)
                      "shard=%u dir=%s",
                      (unsigned long long)(HELD_NS / (1000 * MS)), backpressure_text(p), log_topic(p->log),
                      log_partition(p->log), s->cfg.shard, s->cfg.dir);
+        refused_writes_note(p, REFUSED_STORAGE, backpressure_text(p), 0);
         part_resume(p, HOLD_JOURNAL);
         append_fail_all(p, KERR_KAFKA_STORAGE_ERROR);
     }
@@ -227,6 +228,8 @@ static void room_wait_check(struct shard *s)
                      "shard=%u dir=%s %s-%d has had no room for %llu s: produce is refused", s->cfg.shard,
                      s->cfg.dir, log_topic(p->log), log_partition(p->log),
                      (unsigned long long)(HELD_NS / (1000 * MS)));
+        refused_writes_note(p, REFUSED_STORAGE, "the log waits for its next segment, or for write-back",
+                            shortage_now(s->r));
         append_fail_all(p, KERR_KAFKA_STORAGE_ERROR);
     }
 }

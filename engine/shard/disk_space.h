@@ -9,6 +9,10 @@ struct shard;
 
 // Whether space is short, or was so at the last measurement, however old that is. Only for what deletes nothing early.
 bool disk_watch_was_short(const struct shard *s);
+// Whether an operation has found no space in the last seconds.
+bool disk_watch_found_no_space(const struct shard *s);
+// Whether the last measurement, however old, found next to no space. It starts the next one.
+bool disk_watch_measured_full(const struct shard *s);
 // The free bytes below which a volume of `total` bytes is DISK_SPACE_LOW.
 uint64_t disk_watch_low_mark(uint64_t total);
 

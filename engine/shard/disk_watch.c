@@ -93,11 +93,21 @@ static enum disk_space measure_space(const struct shard *s, uint64_t max_age_ns)
     return usable < SL_MIN(total / 20, HEADROOM_MAX) ? DISK_SPACE_NONE : DISK_SPACE_LOW;
 }
 
+bool disk_watch_found_no_space(const struct shard *s)
+{
+    uint64_t failed_at = s->disk.health ? dir_of(s)->no_space_at : s->disk.no_space_at;
+    return failed_at && since(s, failed_at) < NO_SPACE_NS;
+}
+
+bool disk_watch_measured_full(const struct shard *s)
+{
+    return measure_space(s, UINT64_MAX) == DISK_SPACE_NONE;
+}
+
 // The free bytes do not show a quota, or a lack of inodes.
 enum disk_space disk_watch_space(const struct shard *s)
 {
-    uint64_t failed_at = s->disk.health ? dir_of(s)->no_space_at : s->disk.no_space_at;
-    if ((failed_at && since(s, failed_at) < NO_SPACE_NS) || (s->disk.health && dir_of(s)->state == DIR_FULL))
+    if (disk_watch_found_no_space(s) || (s->disk.health && dir_of(s)->state == DIR_FULL))
         return DISK_SPACE_NONE;
     return measure_space(s, SPACE_AGE_NS);
 }
@@ -141,7 +151,7 @@ static void probe(struct shard *s)
     if (SL_CANARY(SICK_DISK_REJOINS))
         d->trouble_at = 0;
     else if (since(s, began) >= s->disk.health->stall_ns ||
-             (d->state == DIR_FULL && measure_space(s, UINT64_MAX) == DISK_SPACE_NONE))
+             (d->state == DIR_FULL && disk_watch_measured_full(s)))
         d->trouble_at = reactor_now(s->r);
 }
 
@@ -213,6 +223,7 @@ static void tick(struct timer *t)
     struct shard *s = SL_CONTAINER_OF(t, struct shard, disk.tick);
     struct dir_health *d = dir_of(s);
     uint64_t stall_ns = s->disk.health->stall_ns;
+    bool refuses = refused_writes_review(s);
     if (!watched(s)) {
         d->waiting_since[s->cfg.shard] = 0;
         return;
@@ -227,7 +238,7 @@ static void tick(struct timer *t)
     bool suspect = s->disk.stuck_ns >= stall_ns / 6 || d->state != DIR_HEALTHY;
     if (suspect && !atomic_exchange(&d->probing, true))
         shard_spawn(s, probe_fiber, s);
-    if (suspect || s->disk.busy)
+    if (suspect || s->disk.busy || refuses)
         disk_watch_start(s);
 }
 

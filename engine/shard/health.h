@@ -10,6 +10,7 @@
 #include <pthread.h>
 
 #include "engine/shard/recent_failures.h"
+#include "engine/shard/refused_writes.h"
 #include "engine/shard/shard.h"
 #include "engine/shard/slow_brokers.h"
 
@@ -62,6 +63,7 @@ struct health {
     struct slow_brokers slow[REACTOR_MAX]; // by reactor, which writes it (slow_report.c)
     struct fragile_topic *fragile;         // fragile_topics.c, under the same lock
     _Atomic uint64_t fragile_noted[1024];
+    struct refused_writes refused[REACTOR_MAX]; // by reactor, under the same lock
 
     struct recent_failures recent; // any reactor writes it
 };

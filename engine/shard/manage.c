@@ -153,8 +153,10 @@ static void open_fiber(void *arg)
     if (rc == -EIO && !s->env.failed)
         background_fail(s, "making partitions", rc);
     disk_watch_error(s, rc);
-    if (rc)
+    if (rc) {
         sl_log(SL_ERROR, "shard", "opening partitions of %s failed: %s", o->topic, strerror(-rc));
+        refused_writes_note_unopened(s, o, rc);
+    }
     o->error = error_of(rc);
     shard_reply(s, o->from, SHARD_OPEN, o);
     shard_fiber_ends(s);

@@ -15,6 +15,7 @@ enum recent_kind {
     RECENT_DROPPED_LETTERS,
     RECENT_DELAYED_LETTERS,
     RECENT_EXPIRED_RECORDS,
+    RECENT_REJECTED_BATCHES,
     RECENT_COMPACTIONS, // only the cause is read, since a gauge counts these
     RECENT_KINDS
 };

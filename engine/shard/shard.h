@@ -440,7 +440,7 @@ struct shard_trim {
 // What was asked of a partition since the broker started. Failed: as upstream counts it, so without what a client has to
 // expect (a batch that is too large, a wrong CRC, a disk that is offline).
 struct shard_use {
-    uint64_t appends, appends_failed, bytes_in, records_in;
+    uint64_t appends, appends_failed, bytes_rejected, bytes_in, records_in;
     uint64_t fetches, fetches_failed, bytes_out;
 };
 struct shard_describe_part {

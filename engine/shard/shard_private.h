@@ -76,6 +76,7 @@ struct part {
     bool settled; // it is frozen, and its files are whole and synced, so a checkpoint only has to describe it
     bool marked;  // shard_note_marked
     struct shard_use use;
+    struct part_refusal refusal;
     struct refusals *refusals;      // producers that have to come again
     struct sequence_gap *gaps;      // sequence_gaps.h
     int64_t caching_until;          // the log's end when write.caching was last known to be on
@@ -196,6 +197,9 @@ struct shard_row {
     uint32_t stopping;         // shards that have yet to stop
     struct fiber_mutex manage; // one creation, deletion, or start of a move at a time
     bool deleting;             // partitions are being deleted
+    uint64_t refusals_due;     // the next refused_writes_review; 0: no partition refuses
+    uint64_t unopened_until;   // and until when `unopened` counts
+    struct refused_writes unopened;
     // In a cluster
     struct replica_owner *owner;
     struct list_node proposals; // struct replica

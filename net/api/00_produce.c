@@ -27,6 +27,7 @@
 #include "net/conversion.h"
 #include "net/prevalidate.h"
 #include "net/producer_flood.h"
+#include "net/rejections.h"
 #include "net/unacked.h"
 #include "proto/gen/produce_request.h"
 #include "proto/gen/produce_response.h"
@@ -156,6 +157,59 @@ static void leaders_add(struct req *r, struct state *st)
     }
 }
 
+// For the log, where the response has no message. NULL: the error's own text says it.
+static const char *cause_of(const struct req *r, const struct meta_topic *t, const struct part *p)
+{
+    switch (p->out->error_code) {
+    case KERR_UNKNOWN_TOPIC_OR_PARTITION:
+        return !t       ? "the topic does not exist"
+               : p->ask ? "the partition is being created or deleted"
+                        : "the topic has no such partition";
+    case KERR_NOT_LEADER_OR_FOLLOWER:
+        return "this broker does not lead the partition now";
+    case KERR_KAFKA_STORAGE_ERROR:
+        return "the log directory is offline";
+    case KERR_REQUEST_TIMED_OUT:
+        return p->ask ? "the followers did not replicate the batch within the request's timeout"
+                      : "there is no memory to convert the old message format";
+    case KERR_INVALID_TOPIC_EXCEPTION:
+        return "clients may not write to an internal topic";
+    case KERR_INVALID_RECORD:
+        return p->in->records.n < 0 ? "the records are null" : NULL;
+    case KERR_TOPIC_AUTHORIZATION_FAILED:
+        return "the user lacks Write on the topic";
+    case KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED:
+        return ((const struct state *)r->state)->m.transactional_id.n < 0
+                   ? "a transactional batch has no transactional id"
+                   : "the user lacks Write on the transactional id";
+    default:
+        return NULL;
+    }
+}
+
+static void log_rejections(struct req *r, const struct state *st)
+{
+    for (const struct part *p = st->parts; p < st->parts + st->parts_n; p++) {
+        if (!p->out->error_code)
+            continue;
+        const in_topic *named = st->topics[p->topic];
+        const struct meta_topic *t = find_topic(r, named);
+        struct rejection x = {.error = p->out->error_code,
+                              .cause = p->out->error_message,
+                              .topic = t                 ? kp_str_of(t->name)
+                                       : r->version < 13 ? named->name
+                                                         : KP_STR_NULL,
+                              .topic_id = &named->topic_id,
+                              .partition = p->in->index,
+                              .bytes = p->in->records.n};
+        if (p->ask && p->ask->error_text[0]) // it has the details of INVALID_TIMESTAMP
+            x.cause = kp_str_of(p->ask->error_text);
+        else if (x.cause.n <= 0)
+            x.cause = kp_str_of(cause_of(r, t, p));
+        rejections_note(r, &x);
+    }
+}
+
 static void finish(struct req *r)
 {
     struct state *st = r->state;
@@ -172,6 +226,8 @@ static void finish(struct req *r)
         }
         failed |= p->out->error_code != 0;
     }
+    if (sl_unlikely(failed))
+        log_rejections(r, st);
     if (st->m.acks) {
         leaders_add(r, st);
         req_charge_produce(r);

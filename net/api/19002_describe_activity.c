@@ -104,7 +104,7 @@ static void fill_slow(struct req *r, const struct slow_request *s,
         .total_ns = (int64_t)s->total_ns,
         .stages = req_alloc_array(r, REQ_STAGES, sizeof(*o->stages))};
     bool fetch = s->api == KEY_FETCH;
-    for (enum req_stage i = REQ_PARSED; i < REQ_STAGES; i++)
+    for (enum req_stage i = REQ_THROTTLED; i < REQ_STAGES; i++)
         if (s->stage_ns[i] && !(fetch && i == REQ_QUEUED)) // the wait for records is no part of the total
             o->stages[o->stages_n++] = (struct kp_describe_activity_response_stage){
                 .name = kp_str_of(req_stage_name(fetch, i)), .ns = (int64_t)s->stage_ns[i]};

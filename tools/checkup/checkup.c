@@ -305,12 +305,16 @@ void checkup_judge(struct checkup *k)
 {
     judge_quorum(k);
     judge_partitions(k);
+    k->unwritable = k->offline.count + k->below_min_isr.count + k->stalled.count;
     for (uint32_t i = 0; i < k->nodes_n; i++) {
         struct checkup_node *n = &k->nodes[i];
+        if (serves(n)) // else they are counted already
+            k->unwritable += SL_MIN(n->refusing, k->partitions - k->unwritable);
         n->slowness = checkup_describe_slow(k, n);
         if (n->slowness)
-            checkup_add_finding(k, CHECKUP_DEGRADED, n->id, "slow node",
-                                checkup_text(k, "node %d is slow: %s", n->id, n->slowness));
+            checkup_add_finding(
+                k, CHECKUP_DEGRADED, n->id, "slow node",
+                checkup_text(k, "node %d %s: %s", n->id, checkup_slow_predicate(n), n->slowness));
         const char *why = judge_node(k, n);
         if (why && (n->broker || n->voter)) // a removed node is listed as an observer for a while
             checkup_add_finding(
@@ -390,7 +394,8 @@ static const char *too_few_in_sync(const struct stop *s, const checkup_partition
     const char *why = "too few of its other replicas are in sync for min.insync.replicas";
     for (int32_t i = 0; i < p->replica_nodes_n; i++)
         if (p->replica_nodes[i] != s->id && checkup_node(s->k, p->replica_nodes[i])->slowness)
-            return checkup_text(s->k, "%s: node %d is slow", why, p->replica_nodes[i]);
+            return checkup_text(s->k, "%s: node %d %s", why, p->replica_nodes[i],
+                                checkup_slow_predicate(checkup_node(s->k, p->replica_nodes[i])));
     return why;
 }
 

@@ -36,6 +36,7 @@ struct checkup_node {
     const char *no_response; // the reason; NULL: it responds, or is no broker
     const char *sickness;    // NULL: it reports none
     bool unready;            // it fails /readyz
+    uint32_t refusing;       // KP_REFUSING
     uint32_t throttled;      // KP_CPU_THROTTLED
     const char *kept;        // KP_SLOW_KEPT; NULL: none
     // From the leaders of its partitions, through checkup_note_slow.
@@ -95,6 +96,7 @@ struct checkup {
     enum checkup_level verdict; // never CHECKUP_WARNING
     bool writable;              // every partition is known to take acks=all, and the quorum is not lost
     uint32_t partitions;
+    uint32_t unwritable; // of those, the ones that are known not to
     struct checkup_tally offline, below_min_isr, stalled, doubtful, moving;
     struct checkup_tally under_replicated; // a replica that is being added does not count
     uint32_t moving_unwritable;            // ordinary moves that are below min.insync.replicas
@@ -113,6 +115,8 @@ void checkup_add_finding(struct checkup *k, enum checkup_level level, int32_t no
 void checkup_note_slow(struct checkup *k, int32_t leader, const struct slow_broker *report);
 // The node's `slowness`, once its replicas are counted.
 const char *checkup_describe_slow(const struct checkup *k, const struct checkup_node *n);
+// What follows the name of a node with `slowness`: "is slow", unless it may be down.
+const char *checkup_slow_predicate(const struct checkup_node *n);
 // Takes an entry of the node's own report, if it is KP_CPU_THROTTLED or KP_SLOW_KEPT.
 void checkup_note_own_slowness(const struct checkup *k, struct checkup_node *n, struct kp_str name,
                                struct kp_str value);

@@ -1,6 +1,8 @@
 // This file chooses the broker to believe, and merges what the brokers say of themselves into a checkup.
 #include "tools/checkup/prober_private.h"
 
+#include <stdlib.h>
+
 #include "engine/shard/health.h"
 #include "proto/checkup.h"
 
@@ -66,9 +68,14 @@ static void take_visit(struct checkup *k, struct checkup_node *n, const struct v
     for (int32_t i = 0; i < v->report.configs_n; i++) {
         struct kp_str text = v->report.configs[i].value;
         checkup_note_own_slowness(k, n, v->report.configs[i].name, text);
-        if (text.n > 0 && prober_read_finding(v->report.configs[i].name, &level, &check))
-            checkup_add_finding(k, level, n->id, text_of(k, check),
-                                checkup_text(k, "broker %d: %.*s", n->id, text.n, text.p));
+        if (text.n > 0 && kp_str_eq(v->report.configs[i].name, KP_STR_LIT(KP_REFUSING)))
+            n->refusing = (uint32_t)strtoul(text_of(k, text), NULL, 10);
+        if (text.n <= 0 || !prober_read_finding(v->report.configs[i].name, &level, &check))
+            continue;
+        if (level == CHECKUP_DEGRADED && kp_str_eq(check, KP_STR_LIT(KP_CHECK_WRITES)))
+            level = CHECKUP_UNAVAILABLE;
+        checkup_add_finding(k, level, n->id, text_of(k, check),
+                            checkup_text(k, "broker %d: %.*s", n->id, text.n, text.p));
     }
 }
 

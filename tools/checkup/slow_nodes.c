@@ -43,6 +43,17 @@ static const char *describe_throttling(const struct checkup *k, const struct che
                : checkup_text(k, "its CPU is throttled in %u %% of the periods", n->throttled);
 }
 
+// Leaders take a follower that has died out of their ISRs as they do a slow one, seconds before the controller fences it.
+static bool may_be_down(const struct checkup_node *n)
+{
+    return n->no_response != NULL;
+}
+
+const char *checkup_slow_predicate(const struct checkup_node *n)
+{
+    return may_be_down(n) ? "does not replicate" : "is slow";
+}
+
 static const char *describe_symptom(const struct checkup *k, const struct slow_broker *b)
 {
     if (b->cause == SLOW_BROKER_RECOVERING)
@@ -79,9 +90,10 @@ const char *checkup_describe_slow(const struct checkup *k, const struct checkup_
     if (!b->partitions || n->fenced || (k->complete && n->in_sync == n->replicas))
         return NULL;
     return checkup_text(k,
-                        "%s. Slow since %s, it is out of the ISR of %" PRId64
+                        "%s. %s %s, it is out of the ISR of %" PRId64
                         " partition%s led by broker%s %s, and %" PRId64 " record%s behind",
-                        describe_cause(k, n), describe_start(k, b), b->partitions,
+                        may_be_down(n) ? "it is down, paused or unreachable" : describe_cause(k, n),
+                        may_be_down(n) ? "Since" : "Slow since", describe_start(k, b), b->partitions,
                         b->partitions == 1 ? "" : "s", strchr(n->slow_leaders, ',') ? "s" : "",
                         n->slow_leaders, b->behind, b->behind == 1 ? "" : "s");
 }

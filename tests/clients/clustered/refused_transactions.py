@@ -7,6 +7,7 @@ from flooded.metadata import POLICY_VIOLATION
 from lib import cluster
 from lib.results import same
 
+from .checkup import ask
 from .coordinators import TRANSACTION, Producer, coordinator, insist, key_at
 from .limits import set_default
 
@@ -67,6 +68,7 @@ def at_the_limit(ctx):
         set_limit(c, 4, {POLICY_VIOLATION})
         for p in producers:
             refused(p, FULL)
+        c.until(lambda: (got := ask(c, "status")).status and "too many aborted transactions" in got.text, "status to fail")
         return begun
 
     begun = begin_all()

@@ -90,7 +90,7 @@ static void print_summary_row(struct cli *c, const struct checkup *k)
     out_int(o, k->offline.count);
     out_int(o, k->under_replicated.count);
     out_text(o, checkup_level_name(k->verdict));
-    out_int(o, k->offline.count + k->below_min_isr.count + k->stalled.count);
+    out_int(o, k->unwritable);
     if (o->form == OUT_JSON)
         out_text(o, reasons.data);
     out_end(o);

@@ -7,8 +7,8 @@ import { Table, figure, words } from './table.js';
 
 /** Their colours, in the order of a request's stamps. A fetch waits as long as its consumer wants, so that stage is left out. */
 const STAGES = {
-    produce: { parsed: 0, queued: 1, appended: 2, written: 3, durable: 4, replicated: 7, answered: 5, sent: 6 },
-    fetch: { parsed: 0, read: 2, answered: 5, sent: 6 },
+    produce: { throttled: 8, parsed: 0, queued: 1, appended: 2, written: 3, durable: 4, replicated: 7, answered: 5, sent: 6 },
+    fetch: { throttled: 8, parsed: 0, read: 2, answered: 5, sent: 6 },
 };
 /** As the broker's own warning. */
 const SLOW_FOLLOWER_NS = 500e6;
