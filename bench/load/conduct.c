@@ -62,16 +62,48 @@ static uint64_t now_ns(void)
     return io_now_ns(reactor_io(reactor_current()));
 }
 
+// Lends each worker its element of an array.
+static uint64_t lend_all(struct conduct *c, uint16_t op, void *array, size_t size)
+{
+    uint64_t args[RUN_THREADS_MAX] = {0};
+    for (int64_t i = 0; i < c->run->plan->threads; i++)
+        args[i] = (uint64_t)(uintptr_t)array + (uint64_t)i * size;
+    return ask_all(c, op, args);
+}
+
+static struct busiest busiest_since(struct conduct *c, const struct thread_use *from, uint64_t until)
+{
+    struct thread_use to[RUN_THREADS_MAX];
+    lend_all(c, OP_USE, to, sizeof(*to));
+    return checks_busiest(from, to, (uint32_t)c->run->plan->threads, until);
+}
+
+// Lets members join, and sets c->unassigned. Returns whether there is nothing more to wait for.
+static bool groups_formed(struct conduct *c)
+{
+    const struct cluster *cl = &c->run->cluster;
+    uint64_t held[RUN_THREADS_MAX] = {0}, state = lend_all(c, OP_JOIN, held, sizeof(*held));
+    int64_t lacking = 0;
+    bool stepwise = false; // a classic group is complete once its members have their assignments
+    for (uint32_t s = 0; s < cl->subscriptions_n; s++) {
+        const struct subscription *group = &cl->subscriptions[s];
+        stepwise |= group->kip848;
+        for (uint32_t t = 0; plan_runs(c->run->plan, s) && group->members && t < group->topics_n; t++)
+            lacking += cl->topics[group->topics[t]].parts_n;
+    }
+    for (uint32_t i = 0; i < RUN_THREADS_MAX; i++)
+        lacking -= (int64_t)held[i];
+    c->unassigned = !(state & WORKER_JOINED) || (stepwise && lacking > 0);
+    return state & WORKER_DEAD || (!c->unassigned && state & WORKER_BALANCED);
+}
+
 // The counters since the last time, of all workers.
 static uint64_t collect(struct conduct *c, struct stats *out)
 {
     uint32_t n = (uint32_t)c->run->plan->threads;
-    uint64_t args[RUN_THREADS_MAX];
     struct stats *each = malloc(n * sizeof(*each));
     SL_ASSERT(each);
-    for (uint32_t i = 0; i < n; i++)
-        args[i] = (uint64_t)(uintptr_t)&each[i];
-    uint64_t state = ask_all(c, OP_REPORT, args);
+    uint64_t state = lend_all(c, OP_REPORT, each, sizeof(*each));
     stats_init(out);
     for (uint32_t i = 0; i < n; i++)
         stats_merge(out, &each[i]);
@@ -164,7 +196,8 @@ static void progress(const struct conduct *c, const struct stats *s, double t, d
                 (double)hist_percentile(&s->ack, 50) / 1e3, (double)hist_percentile(&s->ack, 99) / 1e3,
                 (double)s->ack.max / 1e3);
     if (p->consumers)
-        fprintf(stderr, "  consume %.1f MB/s %.0f rec/s", (double)s->read_wire / 1e6 / seconds,
+        fprintf(stderr, "  consume %.1f MB/s %.0f rec/s",
+                report_read_bytes(p, s, (double)s->read, (double)s->read_wire) / 1e6 / seconds,
                 (double)s->read / seconds);
     if (p->stamp && s->e2e.count)
         fprintf(stderr, " e2e p50 %.2f p99 %.2f", (double)hist_percentile(&s->e2e, 50) / 1e3,
@@ -216,6 +249,16 @@ static bool load_over(const struct conduct *c, uint64_t state, uint64_t now)
     return plan_writes(run->plan) ? (state & WORKER_PRODUCED) != 0 : (state & WORKER_CONSUMED) != 0;
 }
 
+// A count has lifted the default duration, which also ended the wait for a cluster that hangs. `*since`: the last progress, in ns.
+static bool is_stuck(const struct conduct *c, const struct stats *s, uint64_t *since)
+{
+    const struct plan *p = c->run->plan;
+    if (s->acked || c->made_all <= c->acked_all + s->made)
+        *since = s->t;
+    return !c->run->t_end && !plan_given(p, "duration.s") &&
+           (double)(s->t - *since) / 1e6 > (double)p->timeout_ms + p->linger_ms;
+}
+
 static void scrape(struct conduct *c, struct scrape *into)
 {
     const char *address = c->run->plan->metrics;
@@ -228,12 +271,14 @@ static void scrape(struct conduct *c, struct scrape *into)
 static void measure(struct conduct *c, struct stats *s)
 {
     struct run *run = c->run;
-    uint64_t last = run->t_begin, state = 0, until = run->t_begin, fine = 20 * MS;
+    uint64_t last = run->t_begin, state = 0, until = run->t_begin, fine = 20 * MS, progressed = 0;
+    struct thread_use use[RUN_THREADS_MAX];
     double cpu = own_cpu();
     bool measuring = run->t_measure == run->t_begin;
     if (measuring)
         scrape(c, &c->before);
     sleep_until(run->t_begin);
+    lend_all(c, OP_USE, use, sizeof(*use));
     do {
         // Without an end in time it is looked at more often at first: small runs end soon.
         uint64_t step = run->t_end && !run->plan->records ? TICK_NS : SL_MIN(fine, (uint64_t)TICK_NS);
@@ -249,10 +294,18 @@ static void measure(struct conduct *c, struct stats *s)
         if (!measuring && until >= run->t_measure) {
             measuring = true;
             cpu = own_cpu();
+            lend_all(c, OP_USE, use, sizeof(*use));
+            if (c->unassigned)
+                groups_formed(c);
             scrape(c, &c->before);
         }
-    } while (!load_over(c, state, until));
+    } while (!load_over(c, state, until) && !is_stuck(c, s, &progressed));
     c->cpu_s = own_cpu() - cpu;
+    // A run that has reached its count was idle for the rest of the last tick.
+    bool through = state & (plan_writes(run->plan) ? WORKER_PRODUCED : WORKER_CONSUMED) &&
+                   (!run->t_end || until < run->t_end);
+    c->busiest =
+        busiest_since(c, use, through ? SL_MAX(c->total.t_last_ack, c->total.t_last_read) : UINT64_MAX);
     scrape(c, &c->after);
 }
 
@@ -341,12 +394,26 @@ static void outstanding_end(struct conduct *c, uint64_t drained_at)
 }
 
 // ---- ramp ---------------------------------------------------------------------------------------------------------
+// The lowest rate that was too much decides the result. A late generator also reads responses late, so its lateness can count twice.
+static void ramp_blame(struct conduct *c, const struct stats *sum, struct busiest thread)
+{
+    uint32_t k = c->steps_n - 1;
+    for (uint32_t i = 0; i < k; i++)
+        if (!c->steps[i].good && c->steps[i].rate < c->steps[k].rate)
+            return;
+    double own_us = 2 * (double)hist_percentile(&sum->late, 99);
+    bool behind = c->steps[k].achieved < 0.97 * c->steps[k].rate ||
+                  (double)c->steps[k].p99 - own_us <= c->run->plan->ramp_p99_ms * 1e3;
+    c->busiest = behind ? thread : (struct busiest){0};
+}
+
 static bool ramp_step(struct conduct *c, double rate, struct stats *s, uint64_t *last)
 {
     const struct plan *p = c->run->plan;
     double each = rate / (double)p->producers;
     uint64_t word, args[RUN_THREADS_MAX];
     struct stats sum;
+    struct thread_use use[RUN_THREADS_MAX];
     uint64_t fifth = (uint64_t)(p->ramp_step_s * 1e9 / 5), from, state = 0;
     memcpy(&word, &each, sizeof(word));
     for (uint32_t i = 0; i < RUN_THREADS_MAX; i++)
@@ -355,6 +422,7 @@ static bool ramp_step(struct conduct *c, double rate, struct stats *s, uint64_t 
     tick(c, now_ns() + fifth, last, s);
     stats_init(&sum);
     from = *last;
+    lend_all(c, OP_USE, use, sizeof(*use));
     for (int i = 0; i < 4 && !(state & WORKER_DEAD); i++) {
         state = tick(c, now_ns() + fifth, last, s);
         stats_merge(&sum, s);
@@ -370,6 +438,8 @@ static bool ramp_step(struct conduct *c, double rate, struct stats *s, uint64_t 
     c->steps[k].max = sum.ack.max;
     c->steps[k].good = !stats_faults(&sum) && (double)c->steps[k].p99 <= p->ramp_p99_ms * 1e3 &&
                        c->steps[k].achieved >= 0.97 * rate;
+    if (!c->steps[k].good)
+        ramp_blame(c, &sum, busiest_since(c, use, UINT64_MAX));
     if (!c->quiet)
         fprintf(stderr, "\nramp: %.0f rec/s: %.0f achieved, p99 %.3f ms: %s\n", rate, c->steps[k].achieved,
                 (double)c->steps[k].p99 / 1e3, c->steps[k].good ? "good" : "too much");
@@ -461,7 +531,7 @@ void conduct_await_start(struct run *run, bool quiet)
         load_say("ready; the load starts in %.1f s", (double)left / 1e6);
     if (p->generators > 1 && p->own_groups && p->consumers && !plan_has_groups(p) && !quiet)
         load_say("the consumers of this load join no groups, and commit no offsets");
-    int64_t early = lead_us(p) + (plan_has_own_groups(p) ? JOIN_US : 0);
+    int64_t early = lead_us(p) + (plan_has_groups(p) ? JOIN_US : 0);
     while ((left = p->start_ms * 1000 - early - wall_us()) > 0 && !load_interrupted())
         usleep((useconds_t)SL_MIN(left, INT64_C(100000)));
 }
@@ -470,10 +540,11 @@ void conduct_await_start(struct run *run, bool quiet)
 static void groups_await(struct conduct *c)
 {
     const struct plan *p = c->run->plan;
-    int64_t left, limit = p->start_ms ? p->start_ms * 1000 - lead_us(p)
-                                      : wall_us() + SL_MAX(p->timeout_ms * 1000, JOIN_US);
-    while (plan_has_own_groups(p) && (left = limit - wall_us()) > 0 && !load_interrupted()) {
-        if (ask_all(c, OP_JOIN, NULL) & (WORKER_JOINED | WORKER_DEAD) && !p->start_ms)
+    int64_t limit =
+        p->start_ms ? p->start_ms * 1000 - lead_us(p) : wall_us() + SL_MAX(p->timeout_ms * 1000, JOIN_US);
+    while (plan_has_groups(p) && (!groups_formed(c) || p->start_ms) && !load_interrupted()) {
+        int64_t left = limit - wall_us();
+        if (left <= 0)
             return;
         fiber_sleep(SL_MIN((uint64_t)left * US, 20 * MS));
     }
@@ -582,6 +653,7 @@ void conduct_fiber(void *arg)
     if (run->effects)
         effects_finish(c);
     c->interrupted = load_interrupted();
+    checks_run(c);
     free(s);
     reactor_group_stop(run->group);
 }

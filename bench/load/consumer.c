@@ -55,7 +55,7 @@ struct consumer {
     struct worker *w;
     const struct plan *plan;
     uint32_t index;
-    bool catchup, stopped, dead;
+    bool catchup, begun, stopped, dead;
     struct cpart **of; // by the partition's place in the cluster; NULL: never had
     uint32_t parts_n, through_n, topic_hint;
     struct clane **lanes;
@@ -164,7 +164,7 @@ static void fetch(struct clane *l)
 {
     const struct plan *plan = l->c->plan;
     struct arena *a = &l->c->w->arena;
-    if (l->asked || l->c->stopped || l->link.broken || !l->parts_n)
+    if (l->asked || !l->c->begun || l->c->stopped || l->link.broken || !l->parts_n)
         return;
     if (plan->backlog && io_now_ns(reactor_io(l->c->w->r)) < l->c->w->run->t_measure) {
         timer_set(l->c->w->r, &l->retry, l->c->w->run->t_measure);
@@ -760,7 +760,7 @@ static void parts_deal(struct consumer *c)
 {
     const struct plan *plan = c->plan;
     struct cluster *cl = &c->w->run->cluster;
-    bool to_end = !plan->producers && plan->duration_s == 0 && !c->catchup;
+    bool to_end = !plan_writes(plan) && plan->duration_s == 0 && !c->catchup;
     for (uint32_t i = 0; i < cl->parts_n; i++) {
         if (!is_mine(c, i))
             continue;
@@ -798,15 +798,14 @@ struct consumer *consumer_create(struct worker *w, uint32_t index, bool catchup)
     return c;
 }
 
-bool consumer_join(struct consumer *c)
+uint64_t consumer_join(struct consumer *c, uint64_t *held)
 {
-    if (c->member)
-        member_begin(c->member);
-    return !c->member || member_joined(c->member);
+    return c->member ? member_join(c->member, held) : WORKER_JOINED | WORKER_BALANCED;
 }
 
 void consumer_begin(struct consumer *c)
 {
+    c->begun = true;
     for (uint32_t i = 0; i < c->lanes_n; i++)
         lane_go(c->lanes[i]);
     if (c->member)

@@ -861,32 +861,51 @@ struct member *member_create(struct worker *w, struct consumer *c, const struct 
     return m;
 }
 
-void member_begin(struct member *m)
+static void first_join(struct member *m)
 {
-    const struct run *run = m->w->run;
     uint64_t now = now_of(m);
-    if (m->begun)
-        return;
     m->begun = true;
     if (m->kip848) { // the member names itself
         struct sl_uuid id;
         char text[SL_UUID_TEXT_LEN + 1];
-        sl_rand_seed(&m->rand, now + (uint64_t)run->wall_offset_us + (uintptr_t)m);
+        sl_rand_seed(&m->rand, now + m->plan->run_id + (uintptr_t)m);
         for (size_t i = 0; i < sizeof(id); i++)
             ((uint8_t *)&id)[i] = (uint8_t)sl_rand_u64(&m->rand);
         sl_uuid_to_text(&id, text);
         membership_set_id(&m->self, kp_str_of(text));
     }
-    m->leave_at =
-        m->plan->churn_s > 0 ? run->t_begin + (uint64_t)(m->plan->churn_s * 1e9 * (m->index + 1)) : NEVER;
-    m->commit_at = m->subscription->commit_ms ? now + m->subscription->commit_ms * MS : NEVER;
+    m->leave_at = m->commit_at = NEVER;
     m->idle_since = now;
     step(m);
 }
 
-bool member_joined(const struct member *m)
+// With KIP-848 an assignment comes in steps: a new member's first one is empty, until the others have given partitions up.
+uint64_t member_join(struct member *m, uint64_t *held)
 {
-    return m->phase == STABLE;
+    const struct cluster *cl = cluster_of(m);
+    uint32_t has = 0, all = 0;
+    if (!m->begun)
+        first_join(m);
+    if (m->phase != STABLE)
+        return 0;
+    for (uint32_t i = 0; i < cl->parts_n; i++)
+        has += m->has[i];
+    for (uint32_t i = 0; i < m->subscription->topics_n; i++)
+        all += cl->topics[m->subscription->topics[i]].parts_n;
+    *held += has;
+    return WORKER_JOINED | (!m->kip848 || has >= all / m->subscription->members ? WORKER_BALANCED : 0);
+}
+
+void member_begin(struct member *m)
+{
+    uint64_t now = now_of(m);
+    if (m->plan->churn_s > 0)
+        m->leave_at = m->w->run->t_begin + (uint64_t)(m->plan->churn_s * 1e9 * (m->index + 1));
+    if (m->subscription->commit_ms)
+        m->commit_at = now + m->subscription->commit_ms * MS;
+    if (m->idle_since)
+        m->idle_since = now;
+    step(m);
 }
 
 void member_leave(struct member *m)

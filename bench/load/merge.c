@@ -138,6 +138,8 @@ static const char *read_result(const struct json *j, struct result *out)
     read_text(&r, j, "command", c->command, sizeof(c->command));
     read_number(&r, j, "seconds", &c->seconds);
     read_number(&r, j, "generator_cpu_s", &c->cpu_s);
+    if (json_member(j, "generator_busy")) // 0.7.0 has none
+        read_number(&r, j, "generator_busy", &c->busiest.busy);
     c->started_ms = (int64_t)read_count(&r, j, "started_ms", PARTIAL_COUNT_MAX);
     c->unacknowledged = read_count(&r, share, "unacknowledged", 1);
     c->made_all = read_count(&r, totals, "made", PARTIAL_COUNT_MAX);
@@ -157,6 +159,8 @@ static const char *read_result(const struct json *j, struct result *out)
 static int check_share(const struct merge *m, const struct result *r, const char *name, char *err, size_t cap)
 {
     const struct result *sum = m->sum;
+    if (!r->plan->compression) // then it has no effect, and up to 0.7.0 the omb-* workloads set it
+        r->plan->record_repeat = sum->plan->record_repeat;
     const char *differs = plan_difference(sum->plan, r->plan, OWN_KEYS);
     if (sum->conduct.started_ms != r->conduct.started_ms)
         differs = "their start";
@@ -195,6 +199,7 @@ static void add_totals(struct merge *m, const struct conduct *c)
     stats_merge(&sum->drained, &c->drained);
     sum->seconds = SL_MAX(sum->seconds, c->seconds);
     sum->cpu_s += c->cpu_s;
+    sum->busiest.busy = SL_MAX(sum->busiest.busy, c->busiest.busy);
     sum->made_all += c->made_all;
     sum->unsent += c->unsent;
     sum->acked_all += c->acked_all;
@@ -274,7 +279,8 @@ static int add_result(struct merge *m, const char *name, const struct json *j, c
         result_free(r);
         return rc;
     }
-    m->names[r->plan->generator] = name;
+    int64_t generator = r->plan->generator;
+    m->names[generator] = name;
     if (m->sum) {
         add_totals(m, &r->conduct);
         result_free(r);
@@ -283,6 +289,7 @@ static int add_result(struct merge *m, const char *name, const struct json *j, c
         m->first = name;
     }
     m->sum->conduct.generators++;
+    checks_merge(&m->sum->conduct, j, generator);
     return add_rows(m, partial_member(share, "rows")) ? 0 : invalid(name, "rows", err, cap);
 }
 
@@ -333,6 +340,7 @@ const struct conduct *merge_finish(struct merge *m, const char *require, char *e
     SL_ASSERT(!require[0] || plan_set(p, "require", require, err, cap) == 0);
     count_backlog(c);
     conduct_warn(c);
+    checks_run(c);
     if (m->seconds_differ && c->run->t_end && !p->records)
         c->warnings[WARN_LOAD] =
             "The generators measured for different times, so the load was not complete throughout.";

@@ -129,7 +129,7 @@ static const struct key KEYS[] = {
      "of what is read: offsets only, CRCs too, or every record parsed and stamps in sequence"},
     {"warmup.s", REAL, AT(warmup_s), 0, 86400, "0", NULL, "load before measuring begins"},
     {"duration.s", REAL, AT(duration_s), 0, 864000, "10", NULL,
-     "measured time; 0: until `records`, or the end"},
+     "measured time; 0: until `records`, or the end; 0 if only records is given"},
     {"records", COUNT, AT(records), 0, 1e15, "0", NULL,
      "records to send, all producers together; 0: no limit"},
     {"drain.s", REAL, AT(drain_s), 0, 3600, "10", NULL, "how long answers may come in after the end"},
@@ -370,6 +370,8 @@ void plan_default(struct plan *p, const char *key, const char *value)
 
 void plan_complete(struct plan *p)
 {
+    if (plan_given(p, "records") && p->records && p->producers + p->transactors && !plan_is_ramp(p))
+        plan_default(p, "duration.s", "0");
     if (plan_given(p, "keys"))
         plan_default(p, "key.bytes", "16");
     if (p->producers && p->rate == 0 && !plan_is_ramp(p) && !p->recorded && p->spread == PLAN_ROUND_ROBIN)
@@ -635,7 +637,7 @@ static const char *transactors_check(const struct plan *p)
         return "transactors always use acks=all, and do not pause: remove acks and pause.s";
     if (p->stamp || p->compression)
         return "transactors neither stamp nor compress";
-    return p->duration_s == 0 ? "transactors need duration.s" : NULL;
+    return p->duration_s == 0 && !p->records ? "transactors need duration.s or records" : NULL;
 }
 
 int plan_check(const struct plan *p, char *err, size_t cap)

@@ -25,6 +25,9 @@
 #include "proto/gen/produce_response.h"
 
 enum { PACE_SLICE_NS = 20 * US, HOLD_NS = 50 * MS, INFLIGHT_UNORDERED = 1000, DRAWN_REQUESTS = 4 };
+// Once a producer has compressed so many bytes, its requests leave before it makes more. Were it to fill its whole window first, it and
+// the broker would work by turns, and neither would reach its limit.
+enum { COMPRESSED_PER_TURN = 32 << 10 };
 
 static void pump(struct producer *p);
 
@@ -404,7 +407,7 @@ static struct preq *again_request(struct lane *l)
 static void lane_fill(struct lane *l, uint64_t now)
 {
     struct producer *p = l->p;
-    while (l->inflight < p->inflight_max && !l->link.broken) {
+    while (l->inflight < p->inflight_max && !l->link.broken && p->compressed < COMPRESSED_PER_TURN) {
         struct preq *q = NULL;
         if (__builtin_expect(!list_empty(&l->again), 0) && now >= p->hold_until)
             q = again_request(l);
@@ -535,6 +538,8 @@ static void set_timer(struct producer *p, uint64_t now)
         at = p->w->run->t_end;
     if (p->hold_until > now)
         at = SL_MIN(at, p->hold_until);
+    if (p->compressed >= COMPRESSED_PER_TURN)
+        at = now;
     if (at != UINT64_MAX)
         timer_set(p->w->r, &p->timer, at);
 }
@@ -554,15 +559,21 @@ static void pump(struct producer *p)
     uint64_t made;
     do { // what one lane draws can be for an earlier one
         made = p->made;
-        for (uint32_t i = 0; i < p->lanes_n; i++)
-            lane_fill(p->lanes[i], now);
+        for (uint32_t i = 0, first = p->lane_turn; i < p->lanes_n && p->compressed < COMPRESSED_PER_TURN;
+             i++) {
+            lane_fill(p->lanes[(first + i) % p->lanes_n], now);
+            if (p->compressed >= COMPRESSED_PER_TURN)
+                p->lane_turn = (first + i + 1) % p->lanes_n;
+        }
     } while (p->drawn && p->made != made);
     set_timer(p, now);
 }
 
 static void on_timer(struct timer *t)
 {
-    pump(SL_CONTAINER_OF(t, struct producer, timer));
+    struct producer *p = SL_CONTAINER_OF(t, struct producer, timer);
+    p->compressed = 0;
+    pump(p);
 }
 
 void producer_add(struct producer *p, const struct due_batch *batch)

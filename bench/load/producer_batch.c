@@ -84,6 +84,7 @@ static void batch_body(struct producer *p, struct pbatch *b)
     ssize_t packed = compress_all(&p->w->pack, (unsigned)plan->compression, COMPRESS_LEVEL_DEFAULT, records,
                                   n, b->own + copied, bound);
     SL_ASSERT(packed > 0);
+    p->compressed += n;
     b->body = b->own + copied;
     b->len = (uint32_t)packed;
 }

@@ -97,7 +97,8 @@ struct producer {
     uint64_t blocked_until;                // records due before it were held up by the broker, not by us
     uint64_t hold_until;                   // batches to be sent again wait for it
     uint64_t load_end;                     // ns, once the conductor has ended a paced load
-    uint32_t prep_turn;
+    uint64_t compressed;                   // bytes since its timer last fired
+    uint32_t prep_turn, lane_turn;
     bool paced, stopped, blocked, dead, begun, ended;
 };
 

@@ -32,7 +32,7 @@ bool report_recovered(const struct conduct *c)
     return !waiting || c->interrupted || plan_is_ramp(c->run->plan);
 }
 
-void report_outage(const struct conduct *c, struct sbuf *out)
+static void outage_line(const struct conduct *c, struct sbuf *out)
 {
     const struct plan *p = c->run->plan;
     uint64_t missing = report_unacknowledged(c);
@@ -41,6 +41,8 @@ void report_outage(const struct conduct *c, struct sbuf *out)
     // Without a command, an outage looks the same as an overload.
     if (report_throttled(c))
         sbuf_puts(out, "A quota throttled the load: ");
+    else if (c->failed[CHECK_CPU][0] && !c->run->effects)
+        sbuf_puts(out, "The generator did not keep up: ");
     else
         sbuf_printf(out, "The cluster did not recover%s: ", c->run->effects ? "" : " or keep up");
     if (missing)
@@ -50,6 +52,16 @@ void report_outage(const struct conduct *c, struct sbuf *out)
     if (c->unread)
         sbuf_printf(out, "%llu acknowledged records were not read", (unsigned long long)c->unread);
     sbuf_printf(out, " by the end of the run (drain.s=%g).\n", p->drain_s);
+}
+
+// An outage that commands have caused is the result of such a run.
+void report_alarms(const struct conduct *c, struct sbuf *out)
+{
+    if (c->run->effects)
+        outage_line(c, out);
+    checks_text(c, out);
+    if (!c->run->effects)
+        outage_line(c, out);
 }
 
 // Whether these times of the run would be higher, had it waited for all records.
@@ -89,6 +101,22 @@ static double cpu_per_gb(const struct conduct *c)
 {
     double gb = (double)(c->total.acked_wire + c->total.read_wire + c->total.catchup_bytes) / 1e9;
     return gb > 0 ? c->cpu_s / gb : 0;
+}
+
+// Older records may have any size, and a replay's producers count whole batches too.
+static bool reads_own_records(const struct plan *p, const struct stats *s)
+{
+    return s->acked && p->producers + p->transactors && !p->from && !p->backlog && !p->recorded;
+}
+
+double report_read_bytes(const struct plan *p, const struct stats *s, double records, double wire_bytes)
+{
+    return reads_own_records(p, s) ? records * (double)s->acked_bytes / (double)s->acked : wire_bytes;
+}
+
+static double read_mb(const struct conduct *c, double records, double wire_bytes)
+{
+    return report_read_bytes(c->run->plan, &c->total, records, wire_bytes) / 1e6;
 }
 
 double report_drain_mb_per_s(const struct conduct *c)
@@ -156,6 +184,9 @@ static void produce_text(const struct conduct *c, FILE *out)
             rate((double)s->acked_bytes / 1e6, t), rate((double)s->acked, t),
             s->batches ? (double)s->acked_wire / 1e3 / (double)s->batches : 0,
             s->requests ? (double)s->batches / (double)s->requests : 0);
+    if (c->run->plan->compression && s->acked_wire)
+        fprintf(out, "compressed to %.1f MB on the wire: %.2f to 1\n", (double)s->acked_wire / 1e6,
+                (double)s->acked_bytes / (double)s->acked_wire);
     hist_text(c, "latency", &s->ack, out);
     hist_text(c, "service", &s->service, out);
     hist_text(c, "late", &s->late, out);
@@ -219,13 +250,14 @@ static void consume_text(const struct conduct *c, FILE *out)
     static const char *const verified[] = {"offsets", "offsets and CRCs", "every record"};
     const struct stats *s = &c->total;
     double t = report_seconds(c, false);
-    fprintf(out, "consumed   %llu records, %.1f MB in %.3f s: %.1f MB/s, %.0f records/s; verified %s\n",
-            (unsigned long long)s->read, (double)s->read_wire / 1e6, t, rate((double)s->read_wire / 1e6, t),
-            rate((double)s->read, t), verified[c->run->plan->verify]);
+    double mb = read_mb(c, (double)s->read, (double)s->read_wire);
+    fprintf(out, "consumed   %llu records, %.1f MB in %.3f s: %.1f MB/s, %.0f records/s; verified %s%s\n",
+            (unsigned long long)s->read, mb, t, rate(mb, t), rate((double)s->read, t),
+            verified[c->run->plan->verify], reads_own_records(c->run->plan, s) ? "" : "; MB as on the wire");
     if (s->catchup)
-        fprintf(out, "catch-up   %.1f MB/s\n", rate((double)s->catchup_bytes / 1e6, c->seconds));
+        fprintf(out, "catch-up   %.1f MB/s on the wire\n", rate((double)s->catchup_bytes / 1e6, c->seconds));
     if (s->backlog_bytes)
-        fprintf(out, "backlog    read at %.1f MB/s\n", report_drain_mb_per_s(c));
+        fprintf(out, "backlog    read at %.1f MB/s on the wire\n", report_drain_mb_per_s(c));
     hist_text(c, "end-to-end", &s->e2e, out);
     if (plan_has_groups(c->run->plan))
         groups_text(c, out);
@@ -414,7 +446,7 @@ static void series_json(const struct conduct *c, struct sbuf *out)
         json_put_fixed(out, "acked", row->acked / s, 0);
         json_put_fixed(out, "mb_per_s", row->acked_bytes / 1e6 / s, 3);
         json_put_fixed(out, "read", row->read / s, 0);
-        json_put_fixed(out, "read_mb_per_s", row->read_bytes / 1e6 / s, 3);
+        json_put_fixed(out, "read_mb_per_s", read_mb(c, row->read, row->read_bytes) / s, 3);
         json_put_fixed(out, "catchup_mb_per_s", row->catchup_bytes / 1e6 / s, 3);
         json_put_uint(out, "p50_us", row->p50);
         json_put_uint(out, "p99_us", row->p99);
@@ -501,7 +533,7 @@ static void rates_json(const struct conduct *c, struct sbuf *out)
     json_put_uint(out, "fetches", s->fetches);
     json_put_uint(out, "empty_fetches", s->fetches_empty);
     json_put_fixed(out, "seconds", tc, 6);
-    json_put_fixed(out, "mb_per_s", rate((double)s->read_wire / 1e6, tc), 3);
+    json_put_fixed(out, "mb_per_s", rate(read_mb(c, (double)s->read, (double)s->read_wire), tc), 3);
     json_put_fixed(out, "records_per_s", rate((double)s->read, tc), 1);
     json_put_fixed(out, "catchup_mb_per_s", rate((double)s->catchup_bytes / 1e6, c->seconds), 3);
     sbuf_putc(out, '}');
@@ -538,6 +570,9 @@ static void modes_json(const struct conduct *c, struct sbuf *out)
 static void outcome_json(const struct conduct *c, struct sbuf *out)
 {
     json_open(out, "warnings", '[');
+    for (int i = 0; i < CHECKS; i++)
+        if (c->failed[i][0])
+            json_put_text(out, NULL, c->failed[i]);
     for (int i = 0; i < WARN_KINDS; i++)
         if (c->warnings[i])
             json_put_text(out, NULL, c->warnings[i]);
@@ -558,6 +593,7 @@ void report_json(const struct conduct *c, struct sbuf *out)
 {
     size_t start = out->len;
     sbuf_putc(out, '{');
+    checks_json(c, out);
     json_put_name(out, "plan");
     plan_json(c->run->plan, out);
     origin_json(c, out);
@@ -565,6 +601,7 @@ void report_json(const struct conduct *c, struct sbuf *out)
     json_put_fixed(out, "seconds", c->seconds, 6);
     json_put_fixed(out, "generator_cpu_s", c->cpu_s, 6);
     json_put_fixed(out, "generator_cpu_s_per_gb", cpu_per_gb(c), 6);
+    json_put_fixed(out, "generator_busy", c->busiest.busy, 3);
     json_put_bool(out, "generator_late", report_was_late(c));
     rates_json(c, out);
     modes_json(c, out);
@@ -612,12 +649,12 @@ int report_write(const struct conduct *c, const char *json, const char *notes, b
         status = load_write(json, &text);
         sbuf_free(&text);
     }
-    struct sbuf outage = {0};
+    struct sbuf alarms = {0};
     bool stayed_down = c->run->effects && !report_recovered(c);
-    report_outage(c, &outage);
-    if (summary || stayed_down)
-        fputs(sbuf_cstr(&outage), summary ? stdout : stderr);
-    sbuf_free(&outage);
+    report_alarms(c, &alarms);
+    if (summary || stayed_down || !c->quiet) // with -q, a container's log holds nothing but the JSON
+        fputs(sbuf_cstr(&alarms), summary ? stdout : stderr);
+    sbuf_free(&alarms);
     if (summary) {
         report_text(c, stdout);
         fputs(notes ? notes : "", stdout);

@@ -8,6 +8,7 @@
 #define SLUICE_BENCH_LOAD_RUN_H
 
 #include "bench/load/at/effects.h"
+#include "bench/load/checks.h"
 #include "bench/load/cover.h"
 #include "engine/client/link.h"
 #include "bench/load/existing.h"
@@ -165,8 +166,9 @@ enum {
     OP_RATE = MSG_OP(SVC_LOAD, 3),   // u[0]: bits of a double, records/s of one producer; 0: stop -> reply
     OP_END = MSG_OP(SVC_LOAD, 4),    // closes all connections -> reply
     OP_LEAVE = MSG_OP(SVC_LOAD, 5),  // members commit and leave their groups -> reply
-    OP_JOIN = MSG_OP(SVC_LOAD,
-                     6), // before OP_BEGIN, and repeatable: members begin -> u[1]: WORKER_JOINED, WORKER_DEAD
+    // Before OP_BEGIN, and repeatable: members join. u[0]: uint64_t *, lent, gets the partitions that they have -> u[1]: WORKER_*
+    OP_JOIN = MSG_OP(SVC_LOAD, 6),
+    OP_USE = MSG_OP(SVC_LOAD, 7), // u[0]: struct thread_use *, lent -> reply
 };
 // u[1] of a report: nothing more comes of it.
 enum {
@@ -175,7 +177,8 @@ enum {
     WORKER_DEAD = 4,
     WORKER_LEFT = 8,
     WORKER_ENDED = 16,
-    WORKER_JOINED = 32
+    WORKER_JOINED = 32,   // each member has an assignment
+    WORKER_BALANCED = 64, // and its share of the partitions
 };
 
 // control.c: a fiber's function; arg: struct run. Sets `ready` at its end, `error` if it failed.
@@ -224,8 +227,8 @@ void producer_destroy(struct producer *p);
 
 // consumer.c. catchup: begins anew whenever it is through.
 struct consumer *consumer_create(struct worker *w, uint32_t index, bool catchup);
-bool consumer_join(
-    struct consumer *c); // begins its member early; true: it has an assignment, or is in no group
+// Lets its member join, but reads nothing yet. Adds the member's partitions to `held`, and returns WORKER_JOINED and WORKER_BALANCED.
+uint64_t consumer_join(struct consumer *c, uint64_t *held);
 void consumer_begin(struct consumer *c);
 bool consumer_done(const struct consumer *c); // all offsets that were there at the beginning are read
 bool consumer_dead(const struct consumer *c);
@@ -245,8 +248,8 @@ void consumer_destroy(struct consumer *c);
 // member.c: a consumer's membership in the group of its subscription.
 struct member *member_create(struct worker *w, struct consumer *c, const struct subscription *s,
                              uint32_t index);
-void member_begin(struct member *m); // unless it has begun
-bool member_joined(const struct member *m);
+uint64_t member_join(struct member *m, uint64_t *held); // as consumer_join
+void member_begin(struct member *m);                    // after that, once the run has its times
 // With plan.commit_records: a response has brought the offsets [from, to) of a partition; and that was all of the response.
 void member_polled(struct member *m, uint32_t part, int64_t from, int64_t to);
 void member_poll_end(struct member *m);
@@ -294,12 +297,15 @@ struct conduct {
     struct stats total;        // of the measured time
     struct stats drained;      // after it
     double seconds;
-    double cpu_s;                     // the generator's own, over the measured time
-    int64_t started_ms;               // the beginning, by the wall clock
-    char host[256];                   // of the generator; a merged result has a list
-    char machine[512], command[2048]; // about_machine, about_command
-    uint32_t generators;              // whose results were merged; 0: it is one run's
-    const char *warnings[WARN_KINDS]; // whole sentences, or NULL; WARN_LOAD is static
+    double cpu_s;                        // the generator's own, over the measured time
+    struct busiest busiest;              // over the same; in a ramp, over the lowest rate that was too much
+    char failed[CHECKS][CHECK_TEXT_MAX]; // whole sentences; empty: passed
+    bool unassigned;                     // a group lacked partitions when measuring began
+    int64_t started_ms;                  // the beginning, by the wall clock
+    char host[256];                      // of the generator; a merged result has a list
+    char machine[512], command[2048];    // about_machine, about_command
+    uint32_t generators;                 // whose results were merged; 0: it is one run's
+    const char *warnings[WARN_KINDS];    // whole sentences, or NULL; WARN_LOAD is static
     struct series_row *rows;
     uint32_t rows_n;
     struct sbuf partial_rows; // with plan.start_ms: the rows as partial.h writes them
@@ -332,14 +338,16 @@ void conduct_reply(struct service *s, const struct spsc_msg *m);
 
 // report.c
 double report_seconds(const struct conduct *c, bool producing); // that the throughput is divided by
+// The bytes of records that consumers have read: keys and values, as for the producers in `s`, if they read those; else `wire_bytes`.
+double report_read_bytes(const struct plan *p, const struct stats *s, double records, double wire_bytes);
 double report_drain_mb_per_s(const struct conduct *c); // while consumers were behind (plan.backlog); else 0
 uint64_t report_throttled(const struct conduct *c);    // responses, of the whole run
 bool report_was_late(const struct conduct *c);
 uint64_t report_unacknowledged(const struct conduct *c); // records or offsets that were due, sent or not
 // False if the run ended by itself while records still waited for the cluster. A ramp overloads it on purpose, and does not count.
 bool report_recovered(const struct conduct *c);
-// Unless it recovered, appends a line that says so and what was outstanding.
-void report_outage(const struct conduct *c, struct sbuf *out);
+// Appends the lines that a report begins with: the failed checks, and what was outstanding if it did not recover.
+void report_alarms(const struct conduct *c, struct sbuf *out);
 // Of a replay's records, the share that was sent in time. Below REPLAYED_ENOUGH the cluster did not carry the recorded load.
 #define REPLAYED_ENOUGH 0.97
 double report_replayed(const struct conduct *c);

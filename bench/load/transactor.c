@@ -317,7 +317,7 @@ static void transactor_fiber(void *arg)
         run->cluster.versions[KEY_PRODUCE] >= ADDS_SINCE && run->cluster.versions[KEY_END_TXN] >= ENDS_SINCE;
     bool ok = init(t);
     fiber_sleep(run->t_begin - SL_MIN(run->t_begin, now_ns(t)));
-    while (ok && !t->stopped && t->records_left > 0 && now_ns(t) < run->t_end) {
+    while (ok && !t->stopped && t->records_left > 0 && (!run->t_end || now_ns(t) < run->t_end)) {
         uint64_t begun = now_ns(t), produced;
         ok = produce(t);
         produced = now_ns(t);

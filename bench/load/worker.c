@@ -84,18 +84,19 @@ static void watch(struct timer *t)
     timer_set(w->r, t, reactor_now(w->r) + WATCH_NS);
 }
 
-static uint64_t join(struct worker *w)
+static uint64_t join(struct worker *w, uint64_t *held)
 {
-    uint64_t state = WORKER_JOINED;
+    uint64_t state = WORKER_JOINED | WORKER_BALANCED;
     for (uint32_t i = 0; i < w->consumers_n; i++)
-        if (!consumer_join(w->consumers[i]))
-            state = 0;
+        state &= consumer_join(w->consumers[i], held);
     return w->now.errors ? WORKER_DEAD : state;
 }
 
 static void begin(struct worker *w)
 {
     w->outstanding = w->run->outstanding[w->index];
+    w->now.idle_ns = w->now.idle_max_ns = w->now.rebalances = w->now.revoked =
+        0; // groups have formed before the load
     if (w->run->effects) {
         w->timeline = w->run->effects->timelines[w->index];
         timer_set(w->r, &w->watch, reactor_now(w->r) + WATCH_NS);
@@ -139,7 +140,10 @@ static void on_msg(struct service *svc, uint32_t from, const struct spsc_msg *m)
     }
     switch (m->op) {
     case OP_JOIN:
-        state = join(w);
+        state = join(w, (uint64_t *)(uintptr_t)m->u[0]);
+        break;
+    case OP_USE:
+        *(struct thread_use *)(uintptr_t)m->u[0] = checks_thread_use(io_now_ns(reactor_io(w->r)));
         break;
     case OP_BEGIN:
         begin(w);

@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import subprocess
+import sys
 from collections.abc import Sequence
 from typing import Any
 
@@ -45,6 +46,8 @@ class Load:
         result: Json = json.loads(text) if text.startswith("{") else {}
         if not result or status and not allow_faults:
             raise RuntimeError(f"sluice bench ended with {status}: {self.errors.read()[-1000:]} {result.get('faults', '')}")
+        for check in result.get("failed_checks", []):  # earlier releases have none
+            print(f"sluice bench: NOT VALID: {check['message']}", file=sys.stderr)
         return result
 
 

@@ -46,7 +46,7 @@ static struct plan *plan_of_load(const struct plan *given, uint32_t load)
     struct plan *p = plan_copy(given);
     if (p->recorded)
         return p;
-    plan_default(p, "duration.s", "5");
+    plan_default(p, "duration.s", p->records ? "0" : "5");
     plan_default(p, "warmup.s", p->records ? "0" : "1");
     if (names_a_load(given))
         return p;
@@ -246,7 +246,10 @@ int compare_warm(struct contender *k)
         return 0;
     struct plan *p = plan_copy(k->plan);
     p->warmup_s = 0;
-    p->duration_s = config->warm_s;
+    char seconds[32], err[128];
+    snprintf(seconds, sizeof(seconds), "%.15g", config->warm_s);
+    SL_ASSERT(plan_set(p, "duration.s", seconds, err, sizeof(err)) ==
+              0); // as given, so that it also ends a load with records
     if (!config->quiet)
         load_say("%s: warming %s for %g s", k->result->loads[k->load].name, k->label, p->duration_s);
     int status = compare_run_once(k, p, compare_check_faults);

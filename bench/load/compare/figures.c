@@ -151,9 +151,12 @@ static struct extent extent_of(const struct comparison *c, const struct compare_
     return e;
 }
 
-// A replay's batches have fixed times, so a late generator has played another load. Both runs of such a round stay out of the verdicts.
+// Both runs of a round stay out of the verdicts if one failed a check. So they do if a replay's generator was late: its batches have
+// fixed times, so it has played another load.
 static bool is_judged(const struct comparison *c, const struct compare_load *load, uint32_t round)
 {
+    if (load->sides[0].invalid[round] || load->sides[1].invalid[round])
+        return false;
     return !c->unit ||
            load->sides[0].flaws[COMPARE_LATE][round] + load->sides[1].flaws[COMPARE_LATE][round] <= 0;
 }
@@ -265,6 +268,7 @@ static bool is_withheld(const struct comparison *c, const struct compare_load *l
 {
     uint32_t winner = f->verdict.kind == VERDICT_B;
     double late = fmax(extent_of(c, load, 0, COMPARE_LATE).most, extent_of(c, load, 1, COMPARE_LATE).most);
+    const char *invalid = load->sides[!load->sides[0].why_invalid].why_invalid;
     if (c->failed)
         snprintf(f->text, sizeof(f->text), "no winner: ended early");
     else if (load->sides[0].throttled || load->sides[1].throttled)
@@ -272,6 +276,8 @@ static bool is_withheld(const struct comparison *c, const struct compare_load *l
                  !load->sides[1].throttled  ? "A"
                  : load->sides[0].throttled ? "both"
                                             : "B");
+    else if (!judged_rounds(c, load) && invalid)
+        snprintf(f->text, sizeof(f->text), "no winner: %s", invalid);
     else if (!judged_rounds(c, load))
         snprintf(f->text, sizeof(f->text), "no winner: generator late by %.2f ms", late);
     else if (f->verdict.kind == VERDICT_EQUAL && (f->at_least[0] || f->at_least[1]))
@@ -420,6 +426,22 @@ void compare_summary(const struct comparison *c, struct sbuf *out)
 }
 
 // ---- notes on the whole ---------------------------------------------------------------------------------------------
+static void say_invalid(const struct comparison *c, const struct compare_load *load, uint32_t side,
+                        struct sbuf *out)
+{
+    const struct compare_side *s = &load->sides[side];
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < s->rounds; i++)
+        n += s->invalid[i];
+    if (n)
+        sbuf_printf(out, "NOT VALID%s: %u of %u round%s of the load %s%s. %s\n",
+                    c->alone ? ""
+                    : side   ? " on B"
+                             : " on A",
+                    n, s->rounds, s->rounds == 1 ? "" : "s", load->name,
+                    c->alone ? "" : ", from which no verdict is drawn", s->failed_check);
+}
+
 void compare_outages(const struct comparison *c, struct sbuf *out)
 {
     sbuf_puts(out, sbuf_cstr(&c->outage));
@@ -429,7 +451,9 @@ void compare_outages(const struct comparison *c, struct sbuf *out)
             const char *name = side ? "B" : "A";
             const char *what = s->throttled       ? "was throttled by a quota, and fell behind"
                                : load->commands_n ? "did not recover"
+                               : s->why_invalid   ? "or the generator fell behind"
                                                   : "did not recover or keep up";
+            say_invalid(c, load, side, out);
             if (s->unrecovered)
                 sbuf_printf(out,
                             "%s %s in %u of %u round%s of the load %s: records were not "

@@ -96,6 +96,10 @@ void compare_json(const struct comparison *c, struct sbuf *out)
     struct sbuf text = {0};
     size_t start = out->len;
     sbuf_putc(out, '{');
+    bool valid = true;
+    for (const struct compare_load *load = c->loads; load < c->loads + c->loads_n; load++)
+        valid &= !load->sides[0].why_invalid && !load->sides[1].why_invalid;
+    json_put_bool(out, "valid", valid);
     origin_json(c, out);
     json_put_bool(out, "complete", !c->failed);
     json_put_real(out, "confidence", VERDICT_CONFIDENCE / 100.0, 6);

@@ -86,7 +86,7 @@ static int write_page(const struct compare_config *config, const struct conduct 
     struct compare_load *load = compare_new_load(result, NULL, run->run->plan);
     result->alone = true;
     load->e2e_warning = run->warnings[WARN_E2E];
-    report_outage(run, &result->outage);
+    report_alarms(run, &result->outage);
     compare_keep_round(result, 0, 0, run);
     complete(config, result);
     result->targets[0].address = run->run->plan->brokers;

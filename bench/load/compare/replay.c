@@ -99,6 +99,7 @@ static int keep_step(const struct conduct *c, void *arg)
         .p50_ms = (double)hist_percentile(&c->total.ack, 50) / 1e3,
         .p99_ms = (double)hist_percentile(&c->total.ack, 99) / 1e3,
         .late_ms = report_was_late(c) ? (double)hist_percentile(&c->total.late, 99) / 1e3 : 0,
+        .limited = c->failed[CHECK_CPU][0] != 0,
         .fell_behind = c->unacknowledged || c->unread ||
                        (c->total.skipped + c->drained.skipped && report_replayed(c) < REPLAYED_ENOUGH)};
     ramp_add(ramp, step);

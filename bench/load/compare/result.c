@@ -204,6 +204,16 @@ static void keep_flaws(struct compare_side *side, const struct conduct *run)
         side->flaws[flaw][side->rounds] = amounts[flaw];
 }
 
+static void keep_checks(struct compare_side *side, const struct conduct *run)
+{
+    enum check failed = checks_first_failed(run);
+    side->invalid[side->rounds] = failed != CHECKS;
+    if (failed == CHECKS || side->why_invalid)
+        return;
+    side->why_invalid = checks_reason(failed);
+    memcpy(side->failed_check, run->failed[failed], sizeof(side->failed_check));
+}
+
 static void keep_points(struct compare_load *load, struct compare_side *side, const struct conduct *run)
 {
     const struct plan *p = run->run->plan;
@@ -266,6 +276,7 @@ void compare_keep_round(struct comparison *c, uint32_t load, uint32_t side, cons
     keep_values(s, run);
     keep_curves(s, &run->total);
     keep_flaws(s, run);
+    keep_checks(s, run);
     s->unrecovered += !report_recovered(run);
     if (run->run->effects)
         keep_commands(&c->loads[load], s, run->run->effects);

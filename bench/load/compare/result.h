@@ -4,6 +4,7 @@
 #define SLUICE_BENCH_LOAD_COMPARE_RESULT_H
 
 #include "bench/load/at/effects.h"
+#include "bench/load/checks.h"
 #include "bench/load/existing.h"
 #include "bench/load/replay/ramp.h"
 #include "bench/load/verdict.h"
@@ -88,7 +89,10 @@ struct compare_side {
     double flaws[COMPARE_FLAWS][COMPARE_ROUNDS_MAX];     // 0: the round is free of it
     bool throttled;                                      // in any run, also in a step of a ramp
     uint32_t unrecovered;                                // rounds: see report_recovered
-    struct effect *commands[COMPARE_ROUNDS_MAX];         // of --at; each round has the load's `commands_n`
+    bool invalid[COMPARE_ROUNDS_MAX];                    // the round failed a check
+    const char *why_invalid;                     // of the first such round, or NULL: see checks_reason
+    char failed_check[CHECK_TEXT_MAX];           // and the message
+    struct effect *commands[COMPARE_ROUNDS_MAX]; // of --at; each round has the load's `commands_n`
     struct compare_point *points;
     struct compare_step *steps; // by rate
     uint32_t points_n, points_cap, steps_n, steps_cap;
@@ -128,7 +132,7 @@ struct comparison {
     struct compare_load loads[COMPARE_LOADS_MAX];
     uint32_t loads_n;
     struct sbuf notes;  // as a load's
-    struct sbuf outage; // of a single run: see report_outage
+    struct sbuf outage; // of a single run: see report_alarms
     // Of a replay; else NULL or empty.
     const char *unit;      // what a scale of 1 is
     struct sbuf recording; // as `sluice bench show` prints it
@@ -187,7 +191,7 @@ struct compare_tally {
 };
 // Of one load, or of all for NULL.
 struct compare_tally compare_tally(const struct comparison *c, const struct compare_load *load);
-// Appends a line for each load from which a side did not recover. A report begins with them.
+// Appends a line for each load in which a side failed a check, or did not recover. A report begins with them.
 void compare_outages(const struct comparison *c, struct sbuf *out);
 // Appends the outcome of the whole comparison, with its confidence; nothing if no figure is compared.
 void compare_summary(const struct comparison *c, struct sbuf *out);

@@ -13,6 +13,8 @@ enum ramp_verdict ramp_judge(const struct ramp *r, const struct ramp_step *s)
 {
     if (!s->fell_behind && s->p99_ms <= r->bound_ms)
         return RAMP_HOLDS;
+    if (s->limited)
+        return RAMP_UNCLEAR;
     // A late generator also reads responses late, so latency can include its lateness twice.
     return s->late_ms > 0 && s->p99_ms - 2 * s->late_ms <= r->bound_ms ? RAMP_UNCLEAR : RAMP_FAILS;
 }

@@ -11,6 +11,7 @@ struct ramp_step {
     double scale, mb_per_s, p50_ms, p99_ms;
     double late_ms;   // the generator's own p99 lateness if that is above late.ms, else 0
     bool fell_behind; // records were not sent, acknowledged or read by the end of drain.s
+    bool limited;     // by the generator's CPU
 };
 
 // Set the first three fields; the others begin as zeros.

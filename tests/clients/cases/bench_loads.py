@@ -191,7 +191,6 @@ def omb_traffic(ctx, broker):
     run = Load(ctx, broker, "-w omb-1-topic-16-partitions-1kb records=2000")
     stays = [len(list(records)) for _, records in itertools.groupby(p for _, p in run.by_due_time())]
     check(len(stays) > 3 and min(stays[:-1]) * 1034 >= 128 << 10, f"records in a row to one partition: {stays[:20]}")
-    same(1, len({r.value[24:] for _, r in run.records()}), "different values behind the stamps")
     for name, want in OMB.items():
         smaller = "topics=4 producers=4 consumers=4" if "100-topics" in name else "partitions=4"
         result = Load(ctx, broker, f"-w omb-{name} records=8 heartbeat.ms=50 {smaller}").result

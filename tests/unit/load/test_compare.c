@@ -329,6 +329,27 @@ static void a_replay_is_judged_without_its_late_rounds(void **state)
     assert_null(strstr(text, "is better"));
 }
 
+static void a_round_that_failed_a_check_is_in_no_verdict(void **state)
+{
+    struct comparison *c = example();
+    struct compare_side *b = &c->loads[0].sides[1];
+    (void)state;
+    b->why_invalid = checks_reason(CHECK_CPU);
+    strcpy(b->failed_check, "Why.");
+    b->invalid[0] = true;
+    b->values[COMPARE_MB_PER_S][0] = 0.001; // it would leave the figure undecided
+    const char *text = rendered(compare_text, c);
+    assert_ptr_equal(strstr(text, "NOT VALID on B: 1 of 9 rounds"), text);
+    has(text, "B is better\n");
+    for (int i = 0; i < 5; i++)
+        b->invalid[i] = true;
+    text = rendered(compare_text, c);
+    has(text, "no winner: the generator was the limit\n");
+    assert_true(!strstr(text, "is better") && !strstr(text, "equal within"));
+    has(rendered(compare_json, c), "{\"valid\": false");
+    has(rendered(compare_html, c), "from which no verdict is drawn. Why.");
+}
+
 static void ramps_side_by_side(void **state)
 {
     struct ramp ramps[2] = {
@@ -372,6 +393,7 @@ int main(void)
         cmocka_unit_test(a_lower_rate_wins_no_end_to_end_time),
         cmocka_unit_test(the_json_has_no_credentials),
         cmocka_unit_test(a_replay_is_judged_without_its_late_rounds),
+        cmocka_unit_test(a_round_that_failed_a_check_is_in_no_verdict),
         cmocka_unit_test(ramps_side_by_side),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -342,15 +342,14 @@ bool copy_keys_admits(const struct copy_keys *keys, struct copy_record r, int32_
 // ---- after writing --------------------------------------------------------------------------------------------------------
 void copy_keys_report_stale(const struct copy_target *t)
 {
+    const char *others = t->keys.staying > t->keys.stale
+                             ? ", which also gives the other skipped keys the source's values"
+                             : "";
     if (t->keys.stale)
         cli_error(t->c,
-                  "%" PRIu64 " keys of topic %s are out of date: the source has newer values for them. To "
-                             "update them, run the command "
-                  "with --append instead of --skip-existing%s",
-                  t->keys.stale, t->topic,
-                  t->keys.staying > t->keys.stale
-                      ? ", which also gives the other skipped keys the source's values"
-                      : "");
+                  "%" PRIu64 " keys of topic %s are out of date: the source has newer values for them. "
+                  "To update them, run the command with --append instead of --skip-existing%s",
+                  t->keys.stale, t->topic, others);
 }
 
 struct rereading {

@@ -1,0 +1,151 @@
+"""`sluice bench` measures the broker, or its report begins by saying that it did not."""
+
+import contextlib
+import json
+import os
+import re
+import signal
+import time
+
+from lib import wire
+from lib.relay import Relay
+from lib.results import check, same
+from lib.wait import ever_longer, free_port, wait_until
+
+from cases.bench_loads import CONFIG, SYNC_GROUP, Load
+from cases.bench_targets import bench, records, start, topics
+
+FIND_COORDINATOR, OFFSET_FETCH = 10, 9
+
+
+def report(ctx, broker, words):
+    """The summary, and the JSON."""
+    file = ctx.tmp / "result.json"
+    out, _ = bench(ctx, "-q", "-b", broker.bootstrap, "-j", file, "drain.s=60", "timeout.ms=60000", *words.split())
+    return out, json.loads(file.read_text())
+
+
+def failed(result):
+    return [c["check"] for c in result.get("failed_checks", [])]
+
+
+def compared(ctx, broker, words):
+    file = ctx.tmp / "compared.json"
+    sides = [broker.bootstrap] * 2
+    out, _ = bench(ctx, "compare", *sides, "-q", "--rounds=1", "--warm=0", "-j", file, "drain.s=60", *words.split())
+    return out, json.loads(file.read_text())
+
+
+def generator_is_the_limit(ctx, broker):
+    """Small records are the slowest to compress, and with acks=0 the broker holds nothing up."""
+    words = "produce keys=100000 key.bytes=16 record.bytes=20 compression=gzip acks=0 idempotence=0 warmup.s=0"
+    for seconds in ever_longer(0.5, "a report that names the generator"):
+        out, r = report(ctx, broker, f"{words} topic=cpu duration.s={seconds}")
+        check("valid" in r, f"the result has no checks: {out}")
+        if failed(r) == ["cpu"]:
+            break
+    check(out.startswith("NOT VALID: The generator was the limit") and next(iter(r.items())) == ("valid", False), out)
+    for seconds in ever_longer(0.5, "a comparison that names the generator"):
+        out, r = compared(ctx, broker, f"{words} duration.s={seconds}")
+        if not r["valid"]:
+            break
+    check(out.startswith("NOT VALID on "), out)
+    same({"no winner: the generator was the limit"}, {f["verdict"] for f in r["loads"][0]["figures"]}, "verdicts")
+
+
+def generator_stalls(ctx, broker):
+    with start(ctx, "produce", "-q", "-b", broker.bootstrap, "topic=stalls", "rate=200", "duration.s=600") as p:
+        try:
+            wait_until(lambda: "stalls" in topics(broker) and records(broker, "stalls"), 60, "the first record")
+            p.send_signal(signal.SIGSTOP)
+            time.sleep(1)
+            before = records(broker, "stalls")
+            p.send_signal(signal.SIGCONT)
+            wait_until(lambda: records(broker, "stalls") > before + 150, 60, "the late records")
+            p.send_signal(signal.SIGINT)
+            out = p.communicate(timeout=60)[0]
+        finally:
+            p.kill()
+    check(out.startswith("NOT VALID: The generator did not keep rate=200"), out)
+
+
+def ordinary_runs(ctx, broker):
+    for words in ("produce records=1", "e2e rate=200 records=50 compression=lz4 keys=9", "txn transactors=2 txn.partitions=1 records=9"):
+        out, r = report(ctx, broker, f"{words} topic=ordinary partitions=1")
+        check(r["valid"] and out.startswith("target "), out)
+
+
+def groups_form_first(ctx):
+    port, apis = free_port(), []
+    config = {"advertised.listeners": f"PLAINTEXT://127.0.0.1:{port}", "group.initial.rebalance.delay.ms": 500}
+    config |= {"group.consumer.heartbeat.interval.ms": 200, "group.consumer.min.heartbeat.interval.ms": 200}
+    broker = ctx.broker(CONFIG | config, name="delaying")
+    with contextlib.closing(Relay(port, broker.port)) as relay:
+        relay.before = apis.append
+        for protocol in ("classic", "consumer"):
+            apis.clear()
+            r = Load(ctx, broker, f"e2e group={protocol} group.protocol={protocol} consumers=3 partitions=6 rate=100 records=50").result
+            late = {SYNC_GROUP, OFFSET_FETCH} & set(apis[apis.index(wire.PRODUCE) :])
+            check(not late, f"{protocol}: the load began before all members had their partitions")
+            same((50, []), (r["e2e_us"]["count"], failed(r)), "end-to-end times, and failed checks")
+        words = f"consume topic={r['plan']['topic']} group=old"
+        same(50, report(ctx, broker, words)[1]["consumed"]["records"], "old records that were read in the measured time")
+        for seconds in ever_longer(1, "a start before the group has formed"):
+            begin = time.time() + seconds
+            relay.before = lambda api, t=begin: api == FIND_COORDINATOR and time.sleep(max(t + 0.2 - time.time(), 0))
+            with start(ctx, "e2e", "-q", "-b", broker.bootstrap, "group=late", "records=5", f"start=@{int(begin * 1000)}") as p:
+                out, err = p.communicate(timeout=240)
+            if "had passed" not in err:
+                break
+        check(out.startswith("NOT VALID: A group did not have its partitions"), out + err)
+    broker.stop()
+
+
+def omb_values_differ(ctx, broker):
+    words = "-w omb-simple compression=zstd records=60 linger.ms=60000 consumers=0"
+    r = Load(ctx, broker, words).result
+    check(r["produced"]["wire_bytes"] > 0.7 * r["produced"]["bytes"] and not failed(r), f"with compressible=0: {r['produced']}")
+    out, r = compared(ctx, broker, f"{words} warmup.s=0 duration.s=0 record.repeat=1")
+    check("The values repeat" in out.splitlines()[0], out)
+    same({"no winner: the values repeat"}, {f["verdict"] for f in r["loads"][0]["figures"]}, "verdicts")
+
+
+def one_unit(ctx, broker):
+    out, r = report(ctx, broker, "e2e topic=unit compression=zstd records=30 record.bytes=100000 duration.s=0")
+    megabytes = re.findall(r"^(?:produced|consumed) +(\d+) records, ([\d.]+) MB", out, re.M)
+    read = r["consumed"]
+    same((("30", "3.0"), read["records"] / 10), (megabytes[0], float(megabytes[1][1])), f"MB in {out}")
+    check(abs(read["mb_per_s"] - read["records_per_s"] / 10) < 0.01 and read["wire_bytes"] < 1.5e6, f"consumed: {read}")
+    check("MB as on the wire" in report(ctx, broker, "consume topic=unit")[0], "consumers alone do not name their unit")
+
+
+def a_count_is_not_cut(ctx, broker):
+    """The default duration is 10 s, and in a comparison 5 s."""
+    same(0, report(ctx, broker, "produce topic=count records=1")[1]["plan"]["duration.s"], "the duration of a count")
+    same(0, compared(ctx, broker, "produce records=1")[1]["loads"][0]["a"][0]["plan"]["duration.s"], "the same in a comparison")
+    out, r = report(ctx, broker, "produce topic=count records=3000 rate=200 duration.s=0.2")
+    check(re.match(r"NOT VALID: Only \d+ of records=3000", out) and failed(r) == ["records"], out)
+    if ctx.long:
+        same(2200, report(ctx, broker, "produce topic=count records=2200 rate=200")[1]["produced"]["records"], "records of 11 s")
+
+
+def a_count_ends_if_the_broker_hangs(ctx, broker):
+    words = "produce -q topic=hangs records=1000000 rate=100 timeout.ms=2000 drain.s=0"
+    with start(ctx, "-b", broker.bootstrap, *words.split()) as p:
+        try:
+            wait_until(lambda: "hangs" in topics(broker) and records(broker, "hangs"), 60, "the first record")
+            os.kill(broker.pid, signal.SIGSTOP)
+            out = p.communicate(timeout=60)[0]
+        finally:
+            p.kill()
+            os.kill(broker.pid, signal.SIGCONT)
+    check("The cluster did not recover" in out, out)
+
+
+def run(ctx):
+    broker = ctx.broker(CONFIG)
+    for test in (generator_is_the_limit, generator_stalls, ordinary_runs, omb_values_differ, one_unit, a_count_is_not_cut,
+                 a_count_ends_if_the_broker_hangs):  # fmt: skip
+        ctx.results.run(f"bench_checks/{test.__name__.replace('_', '-')}", lambda t=test: t(ctx, broker))
+    broker.stop()
+    ctx.results.run("bench_checks/groups-form-first", lambda: groups_form_first(ctx))
