@@ -256,7 +256,7 @@ void log_note_arrivals(struct log *l);
 // The age of records below the offset `end` with that timestamp (0 or more). It is their age by the expiry clock, or by the wall clock
 // as far as this process has known them for so long. 0 or less: they may be new.
 int64_t log_age_ms(const struct log *l, int64_t timestamp, int64_t end);
-// Retention has stopped at the segment or object that begins at `base`, whose newest record has `timestamp`. Warns if that is in the future.
+// Retention has stopped at the segment or object that begins at `base`, whose newest record has `timestamp`. Warns of a future one.
 void log_warn_of_future(struct log *l, int64_t base, int64_t timestamp);
 
 // log_index.c. None of these suspends.

@@ -169,7 +169,8 @@ def cluster(cli, broker):
     cli.run("ready", "--timeout", "30s")
     # It rightly warns while other programs keep the disk at its limit.
     findings = wait_until(lambda: "a data volume is at its" not in str(rows := cli.rows("doctor")) and rows, 120, "the disk to calm down")
-    same({"ok"}, {r["result"] for r in findings if not r["check"].startswith("checklist")}, "findings")
+    # Earlier tests have had records rejected.
+    same({"ok"}, {r["result"] for r in findings if not r["check"].startswith(("checklist", "rejected records"))}, "findings")
     same(status["cluster"], cli.rows("api", "DescribeCluster")[0]["clusterId"], "an answer in JSON")
     got = cli.rows("api", "metadata", '{"topics":[{"name":"r"}]}')[0]
     same(4, len(got["topics"][0]["partitions"]), "an answer to a question")

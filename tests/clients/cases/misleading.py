@@ -48,16 +48,20 @@ def idle_is_no_iowait(ctx):
 
 def future_timestamp(ctx):
     broker = ctx.broker({"log.retention.check.interval.ms": 100, "log.initial.task.delay.ms": 0}, name="future")
+    config = {"retention.ms": 100, "segment.bytes": 1 << 20, "message.timestamp.after.max.ms": 2 * YEAR_MS}
     now = int(time.time() * 1000)
     with wire.Connection(broker.host, broker.port) as c:
         for topic, timestamp in (("near", now + 30_000), ("held", now + YEAR_MS), ("expires", now)):
-            same(0, c.create_topic(topic, 1, {"retention.ms": 100, "message.timestamp.after.max.ms": 2 * YEAR_MS}), "error of CreateTopics")
+            same(0, c.create_topic(topic, 1, config), "error of CreateTopics")
             c.wait_for_leaders(topic, 1)
             same(0, c.produce(topic, 0, batch.encode([b"x"], timestamp=timestamp)).error, "error of Produce")
+        same(0, c.produce("held", 0, batch.encode([bytes((1 << 20) - 100)], timestamp=now)).error, "error in the second segment")
         for end in (1, 2, 3):  # three checks at least
             wait_until(lambda e=end: c.list_offset("expires", 0, wire.EARLIEST)[2] == e, 60, "retention")
             same(0, c.produce("expires", 0, batch.encode([b"x"], timestamp=now)).error, "error of Produce")
         same(0, c.list_offset("held", 0, wire.EARLIEST)[2], "the log start behind a future timestamp")
+        Patient(ctx, broker.bootstrap).run("topic", "trim", "held", "--before", 1, "--yes")
+        wait_until(lambda: c.list_offset("held", 0, wire.EARLIEST)[2] == 2, 60, "retention to go on")
     broker.stop()
     warnings = re.findall(r"WARN .*future timestamp.* partition=(\S+) base_offset=0 timestamp=(\d+)", broker.log_path.read_text())
     same([("held-0", str(now + YEAR_MS))], warnings, "warnings")

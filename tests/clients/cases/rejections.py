@@ -264,7 +264,8 @@ def producer_limit(ctx):
             return c.produce("crowded", 0, batch.encode([b"x"], pid=next(pids), epoch=0, sequence=0)).error
 
         wait_until(new_producer, 60, "a refusal", max_step=0.005)
-        wait_until(lambda: new_producer() and "too many producers" in run_check(ctx, broker, "status")[1], 60, "status to report it")
+        _, out = wait_until(lambda: new_producer() and (got := run_check(ctx, broker, "status"))[0] and got, 60, "status to fail")
+        check("too many producers" in out, out)
         same(0, c.alter_config("", {"sluice.producer.entries.max": 10**6}, kind=4), "error of IncrementalAlterConfigs")
     recovers(ctx, broker)
     broker.stop()

@@ -9,6 +9,7 @@ import time
 import urllib.error
 import urllib.request
 
+from clustered.checkup import ask
 from lib import loopdisk, network
 from lib.cluster import BOTH, BROKER, CONTROLLER, LIMIT, QUICK, Cluster
 from lib.hiccups import frozen
@@ -253,8 +254,11 @@ def frozen_standalone(ctx):
                 c.until(lambda: get(node, "/readyz")[0] == 503, "/readyz to fail")
                 same(1, metric(node, "sluice_stalled_log_dirs"), "stalled directories")
                 check(not is_ready(c, node), "sluice ready succeeds with a stalled disk")
+                for command in ("status", "doctor"):
+                    check((got := ask(c, command)).status and "is stalled" in got.text, f"sluice {command} says {got.text}")
             comes_back(c, node)
             check(is_ready(c, node), "sluice ready fails after the stall")
+            c.until(lambda: ask(c, "status").status == 0, "sluice status to succeed")
         c.stop()
         check(not (node.data / "sluice.probe").exists(), "a probe has left its file")
 
