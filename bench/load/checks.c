@@ -99,7 +99,7 @@ static void check_cpu(struct conduct *c)
     fail(c, CHECK_CPU,
          "The generator was the limit, not the cluster: a thread was busy for %.0f %% of the time, and got "
          "%.0f %% of a core. "
-         "Raise threads=%lld, with a producer or consumer for each, or give it more cores or machines.",
+         "Raise threads (now %lld), with a producer or consumer for each, or give it more cores or machines.",
          100 * c->busiest.busy, 100 * c->busiest.running, (long long)p->threads);
 }
 
