@@ -6,7 +6,7 @@
 # '=' is apt's name, '-' means that there is none, and of 'A|B' the first that the system offers is installed.
 package_table() {
     cat <<'END'
-build,volume         gcc                          =                      =                 version 11 gcc -dumpfullversion
+build,volume,rdkafka gcc                          =                      =                 version 11 gcc -dumpfullversion
 build                g++                          gcc-c++                gcc               version 11 g++ -dumpfullversion
 build,volume         libc6-dev                    glibc-devel            glibc             header stdio.h
 build                cmake                        =                      =                 version 3.22 cmake --version
@@ -62,6 +62,7 @@ clients              openssl                      =                      =      
 clients              xz-utils                     xz                     xz                have xz
 clients,network,kafka iproute2                    iproute                =                 have ip
 clients              zsh                          =                      =                 have zsh
+rdkafka              librdkafka-dev               librdkafka-devel       librdkafka        header librdkafka/rdkafka.h
 kcat                 kcat                         =                      -                 have kcat
 protoc               protobuf-compiler            =                      protobuf          have protoc
 node,lint            nodejs                       =                      =                 version 16 node --version

@@ -35,7 +35,7 @@ COMPUTING_NICENESS=10
 # a build that is configured while another part installs would lack what comes later.
 declare -A NEEDS=(
     [basic-unit]="cmocka" [basic-sim]="" [basic-clients]="kcat" [basic-kill9]="" [basic-cluster]="kcat"
-    [lint]="lint clang-14 test faults" [unit]="test" [micro]="micro" [tsan]="test tsan clients" [fuzz]="test fuzz" [proto]="clients"
+    [lint]="lint clang-14 test faults rdkafka" [unit]="test" [micro]="micro" [tsan]="test tsan clients" [fuzz]="test fuzz" [proto]="clients"
     [sim]="test" [coverage]="test" [machine]="clients kcat node" [clients]="test clients kcat protoc node addons browser zookeeper kerberos"
     [hostile]="test clients" [kill9]="test clients kcat" [cluster]="test clients kcat node addons browser zookeeper"
     [chaos]="test clients kcat" [crowd]="clients" [noring]="test clients kcat protoc node addons browser zookeeper kerberos"
