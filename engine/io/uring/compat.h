@@ -18,4 +18,7 @@ enum {
 // already. IORING_SETUP_NO_SQARRAY (1 << 16, 6.6) is left out on purpose: liburing 2.3 does not know it and would lay
 // the ring out wrongly.
 
+// 6.15: a bit of io_uring_params.features, and the flag of io_uring_enter that it announces.
+enum { UC_FEAT_NO_IOWAIT = 1 << 17, UC_ENTER_NO_IOWAIT = 1 << 7 };
+
 #endif
