@@ -114,7 +114,7 @@ class Scene:
         self.save("sound")
 
     def ends_are_marked(self):
-        """A journal that is older by a few seconds cannot be told from the real one."""
+        """A journal that is older by a few seconds looks like the real one."""
         marks = self.root.glob("*/sluice.journal.end")
         return all(m.read_bytes() != (self.saved("earlier") / m.relative_to(self.root)).read_bytes() for m in marks)
 
@@ -131,7 +131,7 @@ class Scene:
     def write(self, topic, create=False):
         with wire.Connection(self.broker.host, self.broker.port) as c:
             if create:
-                same(0, wait_until(lambda: [c.create_topic(topic, PARTITIONS, {"internal.segment.bytes": 4096})], 60, "a topic")[0], "error")
+                same(0, c.create_topic(topic, PARTITIONS, {"internal.segment.bytes": 4096}), "error of CreateTopics")
             c.wait_for_leaders(topic, PARTITIONS)
             for p in list(range(PARTITIONS)) * 10:
                 values = self.records.setdefault((topic, p), [])
@@ -183,7 +183,8 @@ class Scene:
     def reports_loss(self):
         if not LOSS.search(self.said()):
             return False
-        doctor = subprocess.run([self.ctx.build / "sluice", "doctor", "-b", self.broker.bootstrap], capture_output=True, timeout=60, check=False)
+        command = [self.ctx.build / "sluice", "doctor", "-b", self.broker.bootstrap]
+        doctor = subprocess.run(command, capture_output=True, timeout=60, check=False)
         return re.search(rb"missing records|offline|damaged|stray", doctor.stdout) is not None
 
     def served(self):
