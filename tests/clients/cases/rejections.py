@@ -245,7 +245,7 @@ def file_size_limit(ctx):
 
 def unopened(ctx):
     broker = start(ctx, "unopened")
-    (broker.data / "blocked-0").symlink_to("nowhere")
+    (broker.data / "blocked-0").symlink_to("blocked-0")  # ELOOP concerns this name alone, so the log directory stays online
     with wire.Connection(broker.host, broker.port) as c:
         check(c.create_topic("blocked", 1), "a partition without a directory was created")
         refuses(ctx, broker, "(blocked-0): the log cannot be created")
