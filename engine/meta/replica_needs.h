@@ -10,9 +10,11 @@
 #define META_FEATURE_MIRROR "sluice.mirror"
 // A broker that hands a leadership over when the controller asks for that.
 #define META_FEATURE_HAND_OVER "sluice.handover"
+// From these versions of it on, the broker:
 enum {
-    META_HAND_OVER_REPORTS = 2
-}; // from this version of it on, the broker also reports those that have to wait
+    META_HAND_OVER_REPORTS = 2,  // also reports those that have to wait
+    META_HAND_OVER_FURTHEST = 3, // names the follower that is furthest behind, not just any
+};
 // A node that finds dead links (node/reach.c).
 #define META_FEATURE_LINKS "sluice.links"
 // The same in 0.4.0. It must not be registered any more: a controller of that release would fence the broker after 2 s of silence.

@@ -309,6 +309,8 @@ struct raft_address raft_address_of(struct kp_str host, int32_t port); // port 0
 bool raft_address_eq(const struct raft_address *a, const struct raft_address *b);
 bool raft_key_fits(const struct raft_key *voter, const struct raft_key *node);
 int voters_configure(struct raft *q, char *err, size_t cap);
+// Whether that is a loopback address, although the configuration has controllers on other hosts.
+bool voters_cannot_reach(const struct raft *q, const struct raft_address *a);
 const struct voter_set *voters_now(const struct raft *q);
 const struct voter_set *voters_before(const struct raft *q, int64_t end); // NULL: the log has none there
 bool voters_committed(const struct raft *q);

@@ -57,12 +57,13 @@ int16_t raft_take_report(struct raft *q, const struct voter *v, bool supports_up
     return 0;
 }
 
-// NULL: there is none, or the node has since fetched with another disk.
+// NULL: there is none, its address would cut other nodes off, or the node has since fetched with another disk.
 static const struct voter *report_of(const struct raft *q, int32_t id)
 {
     const struct voter *v = id == q->self.key.id ? &q->self : voters_by_id(&q->upgrade.able, id);
     const struct raft_replica *last = raft_replica_find(q, &(struct raft_key){.id = id});
-    return v && (!last || raft_key_fits(&last->key, &v->key)) ? v : NULL;
+    return v && !voters_cannot_reach(q, &v->address) && (!last || raft_key_fits(&last->key, &v->key)) ? v
+                                                                                                      : NULL;
 }
 
 static int append_upgrade(struct raft *q, bool validate_only, int32_t *unable)

@@ -9,6 +9,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 
 // ---- addresses and keys ---------------------------------------------------------------------------------------------------
 struct raft_address raft_address_of(struct kp_str host, int32_t port)
@@ -57,6 +58,19 @@ bool raft_parse_node(const char *text, struct raft_node *out)
 }
 
 // ---- the configuration ----------------------------------------------------------------------------------------------------
+static bool is_loopback(const struct raft_address *a)
+{
+    return !strcasecmp(a->host, "localhost") || !strncmp(a->host, "127.", 4) || !strcmp(a->host, "::1");
+}
+
+bool voters_cannot_reach(const struct raft *q, const struct raft_address *a)
+{
+    bool one_host = true;
+    for (uint32_t i = 0; i < q->named.n; i++)
+        one_host &= is_loopback(&q->named.v[i].address);
+    return is_loopback(a) && !one_host;
+}
+
 int voters_configure(struct raft *q, char *err, size_t cap)
 {
     const struct config *c = q->o.cfg;
@@ -82,9 +96,11 @@ int voters_configure(struct raft *q, char *err, size_t cap)
         struct voter *v = &q->named.v[q->named.n++];
         *v = (struct voter){.key.id = node.id, .address = node.address};
         memcpy(v->listener, q->self.listener, sizeof(v->listener));
-        if (node.id == q->self.key.id)
-            q->self.address = node.address;
     }
+    // The others reach it as the list says, unless each node lists itself as localhost. Then only an advertised listener is left.
+    const struct voter *listed = voters_by_id(&q->named, q->self.key.id);
+    if (listed && !voters_cannot_reach(q, &listed->address))
+        q->self.address = listed->address;
     return 0;
 }
 

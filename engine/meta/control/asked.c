@@ -99,19 +99,25 @@ void asked_take_report(struct decision *d, const struct kp_alter_partition_reque
     }
 }
 
-static bool leader_reports(const struct change *c)
+static int16_t leader_version(const struct change *c)
 {
     const struct meta_broker *b = decision_broker(c->d, c->was->leader);
     for (uint32_t i = 0; b && i < b->features_n; i++)
         if (!strcmp(b->features[i].name, META_FEATURE_HAND_OVER))
-            return b->features[i].max >= META_HAND_OVER_REPORTS;
-    return false;
+            return b->features[i].max;
+    return 0;
+}
+
+static bool leader_reports(const struct change *c)
+{
+    return leader_version(c) >= META_HAND_OVER_REPORTS;
 }
 
 int32_t asked_laggard(const struct change *c)
 {
     const struct asked *a = c->d->sessions ? find(c->d->sessions, &c->topic->id, c->index) : NULL;
-    return a && a->postponed && !SL_CANARY(FORCE_ELECTS_LAGGARD) ? a->follower : -1;
+    bool known = a && a->postponed && leader_version(c) >= META_HAND_OVER_FURTHEST;
+    return known && !SL_CANARY(FORCE_ELECTS_LAGGARD) ? a->follower : -1;
 }
 
 bool asked_is_silent(const struct change *c)

@@ -216,7 +216,7 @@ static int32_t avoid_laggard(const struct change *c, int32_t elected)
         return elected;
     struct ids others = c->isr;
     for (const int32_t *id = c->isr.v; id < c->isr.v + c->isr.n; id++)
-        if (*id == old || *id == elected || !broker_heard_lately(c->d, *id))
+        if (*id == old || *id == elected || is_demoted(c, *id) || !broker_heard_lately(c->d, *id))
             others = ids_without(c->d, others, (struct ids){id, 1});
     int32_t other = first_usable(c, others);
     return other == NO_LEADER ? elected : other;

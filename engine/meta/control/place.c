@@ -1,7 +1,8 @@
 // This file places the replicas of new partitions on brokers. Each goes to the best broker that has none of
 // its partition yet, judged by, in this order: how many of them its rack has; whether it is fenced; whether it
-// is second behind this leader too often; how many of this topic it has; how many of those share a storage thread with this one;
-// how many it has in all. Leaders are unfenced, and counted apart. So a topic is spread evenly over brokers and their threads, also
+// is second behind this leader too often, and how many of this topic it has (with two replicas in the other order);
+// how many of those share a storage thread with this one; how many it has in all.
+// Leaders are unfenced, and counted apart. So a topic is spread evenly over brokers and their threads, also
 // when a broker stops, and a new broker gets what is left over until it has caught up.
 //
 // The controller does not know a broker's number of storage threads, which may change. It counts for all that a broker can choose.
@@ -34,6 +35,7 @@ struct slot {
     bool left_over;                 // not every broker gets another one
     uint32_t thread;                // of THREADS_MAX
     const struct candidate *behind; // the leader, if this is the second replica; else NULL
+    bool last;                      // a follower, after which no other could even the replicas out
 };
 struct placer {
     struct candidate *v;
@@ -180,6 +182,7 @@ static bool better(const struct placer *pl, const struct candidate *a, const str
     const uint32_t keys[][2] = {{pl->v[a->rack].in_rack, pl->v[b->rack].in_rack},
                                 {a->b->fenced, b->b->fenced},
                                 {leader && a->demoted, leader && b->demoted},
+                                {s->last ? a->holds : 0, s->last ? b->holds : 0},
                                 {excess_successions(pl, a, s), excess_successions(pl, b, s)},
                                 {leader ? a->leads : a->holds, leader ? b->leads : b->holds},
                                 {sharing_thread(a, s), sharing_thread(b, s)},
@@ -231,7 +234,7 @@ const int32_t *placer_place(struct placer *pl, struct arena *a, const struct met
         for (uint32_t p = 0; p < n; p++) {
             int32_t *replicas = all + (size_t)p * factor;
             struct slot s = {i == 0, (ranks - i) * n - p <= left_over, thread_of(had + p),
-                             i == 1 ? find_candidate(pl, replicas[0]) : NULL};
+                             i == 1 ? find_candidate(pl, replicas[0]) : NULL, i && i + 1 == factor};
             place_one(pl, replicas, i, &s);
         }
     }

@@ -114,6 +114,27 @@ static void force_elects_only_from_the_isr(void **state)
     cluster_end();
 }
 
+// Of two followers that lag, an earlier release names either.
+static void force_avoids_only_the_furthest(void **state)
+{
+    for (int16_t version = META_HAND_OVER_REPORTS; version <= META_HAND_OVER_FURTHEST; version++) {
+        begin(version);
+        assert_int_equal(reassign(0, LIST(2, 3)), 0);
+        struct kp_alter_partition_request_postponement lags = {.topic_id = image()->topics[0]->id,
+                                                               .follower = 2};
+        struct kp_alter_partition_request report = {.broker_id = 1,
+                                                    .broker_epoch = broker(1)->epoch,
+                                                    .hands_over = true,
+                                                    .postponed = &lags,
+                                                    .postponed_n = 1};
+        struct kp_alter_partition_response out;
+        assert_int_equal(ask(KEY_ALTER_PARTITION, &report, &out), 0);
+        assert_int_equal(force(), 0);
+        assert_int_equal(part(0)->leader, version == META_HAND_OVER_FURTHEST ? 3 : 2);
+        cluster_end();
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(a_queued_partition_is_not_silent),
@@ -121,6 +142,7 @@ int main(void)
                                        cmocka_unit_test(an_automatic_election_never_goes_ahead),
                                        cmocka_unit_test(a_move_goes_ahead_to_a_live_successor),
                                        cmocka_unit_test(a_leader_without_reports_needs_force),
+                                       cmocka_unit_test(force_avoids_only_the_furthest),
                                        cmocka_unit_test(force_elects_only_from_the_isr)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

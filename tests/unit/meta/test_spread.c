@@ -124,6 +124,7 @@ static void many_topics_stay_even_over_brokers(void **state)
 }
 
 // When a broker stops, each partition that it leads goes to its second replica. Racks are missing, or three of one size.
+// With two replicas an even number of them on each broker comes first.
 static void successors_are_spread(uint32_t brokers, bool racks, uint32_t factor, uint32_t parts,
                                   uint64_t seed)
 {
@@ -136,7 +137,7 @@ static void successors_are_spread(uint32_t brokers, bool racks, uint32_t factor,
     }
     for (uint32_t a = 0; a < brokers; a++)
         for (uint32_t b = 0; b < brokers; b++)
-            if (follows[a][b] > (leads[a] + heirs - 1) / heirs + 2)
+            if (follows[a][b] > (factor == 2 ? leads[a] * 2 / 3 : (leads[a] + heirs - 1) / heirs) + 2)
                 fail_msg("brokers=%u racks=%d factor=%u partitions=%u: broker %u gets %u of the %u "
                          "leaderships of broker %u",
                          brokers, racks, factor, parts, b, follows[a][b], leads[a], a);
@@ -155,6 +156,21 @@ static void leaderships_of_a_stopped_broker_are_spread(void **state)
             successors_are_spread(brokers, racks, 2 + below(2), 1 + below(64 * brokers), seed);
             cluster_end();
         }
+}
+
+static void two_replicas_are_even_over_uneven_racks(void **state)
+{
+    enum { PARTS = 240 };
+    uint32_t holds[4] = {0};
+    cluster_begin(MV_LATEST, true);
+    for (int32_t id = 0; id < 4; id++)
+        join(id, (const char *[]){"a", "a", "b", "c"}[id]);
+    const int32_t *v = placer_place(placer_make(image(), &answers, 1), &answers, NULL, PARTS, 2);
+    for (int i = 0; i < 2 * PARTS; i++)
+        holds[v[i]]++;
+    for (int id = 0; id < 4; id++)
+        assert_in_range(holds[id], PARTS / 2 - 2, PARTS / 2 + 2);
+    cluster_end();
 }
 
 // As Kafka's tools assign them, and earlier releases often did.
@@ -195,6 +211,7 @@ int main(void)
         cmocka_unit_test(a_topic_that_grows_is_spread),
         cmocka_unit_test(many_topics_stay_even_over_brokers),
         cmocka_unit_test(leaderships_of_a_stopped_broker_are_spread),
+        cmocka_unit_test(two_replicas_are_even_over_uneven_racks),
         cmocka_unit_test(a_topic_assigned_in_turn_is_spread),
         cmocka_unit_test(one_broker_is_even_and_followers_meet_few_threads),
     };

@@ -92,8 +92,12 @@ static inline bool rig_stopped(void *group)
 // `voters`: the setting. This node is 1@h:1.
 static inline void rig_run(const char *voters, void (*body)(struct rig *g))
 {
-    const char *const settings[] = {"process.roles=controller", "controller.listener.names=C",
-                                    "listeners=C://h:1", "internal.metadata.log.segment.bytes=8192", voters};
+    const char *const settings[] = {"process.roles=controller",
+                                    "controller.listener.names=C",
+                                    "listeners=C://h:1",
+                                    "advertised.listeners=C://h:1",
+                                    "internal.metadata.log.segment.bytes=8192",
+                                    voters};
     struct sim_config c;
     sim_config_default(&c, 1);
     c.recv_buffers = 1;

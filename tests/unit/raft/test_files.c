@@ -211,6 +211,26 @@ static void run(void **body)
     rig_run("controller.quorum.voters=1@h:1", (void (*)(struct rig *)) * body);
 }
 
+static void has_advertised_address(struct rig *g)
+{
+    assert_int_equal(rig_open(g), 0);
+    assert_string_equal(g->q->self.address.host, "h");
+}
+
+static void has_listed_address(struct rig *g)
+{
+    assert_int_equal(rig_open(g), 0);
+    assert_int_equal(g->q->self.address.port, 7);
+}
+
+// It goes into the voter set, by which other nodes connect.
+static void own_address(void **state)
+{
+    rig_run("controller.quorum.voters=1@localhost:1,2@b:1,3@c:1", has_advertised_address);
+    rig_run("controller.quorum.voters=1@a:7,2@b:1,3@c:1", has_listed_address);
+    rig_run("controller.quorum.voters=1@localhost:7,2@127.0.0.1:8", has_listed_address);
+}
+
 #define CASE(f)                                                                                              \
     {                                                                                                        \
 #f, run, NULL, NULL, (void *)(f)                                                                     \
@@ -218,7 +238,8 @@ static void run(void **body)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {CASE(holds_what_a_list_holds),
+    const struct CMUnitTest tests[] = {cmocka_unit_test(own_address),
+                                       CASE(holds_what_a_list_holds),
                                        CASE(last_block_is_mended_and_other_damage_refused),
                                        CASE(opens_on_a_full_disk),
                                        CASE(missing_segment_is_refused),

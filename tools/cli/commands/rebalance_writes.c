@@ -119,7 +119,9 @@ static int32_t originals_in_sync(const struct layout_part *p)
 static bool relies_on_added(const struct paused *all, const struct layout_part *p)
 {
     (void)all;
-    return p->chosen && originals_in_sync(p) < SL_MIN(p->isr.n, p->replicas.n - p->adding.n);
+    // Without any, the controller refuses the cancellation.
+    return p->chosen && originals_in_sync(p) &&
+           originals_in_sync(p) < SL_MIN(p->isr.n, p->replicas.n - p->adding.n);
 }
 
 static void check_cancelled_topic(const config_list *configs, struct paused *all)
