@@ -3,6 +3,7 @@
 Each record has its offset in its value, and a batch of 4 KiB to itself. So a deleted batch begins exactly at a reused segment's end.
 """
 
+import contextlib
 import os
 import re
 import subprocess
@@ -94,7 +95,12 @@ class Partition:
         lines = "".join(f"{value(offset)}\n" for offset in range(self.end, self.end + count))
         subprocess.run(self.producer(), input=lines, text=True, check=True, timeout=60)
         self.end += count
-        wait_until(lambda: any(self.end - 1 in offsets_on_disk(f) for f in self.dir.glob("*.log")), 60, "the write-back")
+        wait_until(self.has_last_record, 60, "the write-back")
+
+    def has_last_record(self):
+        with contextlib.suppress(FileNotFoundError):  # retention may remove a segment meanwhile
+            return self.end - 1 in offsets_on_disk(*self.dir.glob("*.log"))
+        return False
 
     def retain(self, size):
         with wire.Connection(self.broker.host, self.broker.port) as c:

@@ -360,7 +360,8 @@ static struct opens {
 
 static void open_counted(struct io *io, struct io_op *op, const char *path, uint32_t flags, uint32_t mode)
 {
-    bool written = strstr(path, ".journal") && (flags & IO_DIRECT) && !(flags & IO_CREATE);
+    bool written = strstr(path, ".journal") && !strstr(path, ".journal.end") && (flags & IO_DIRECT) &&
+                   !(flags & IO_CREATE);
     opens.n += written;
     opens.plain += written && !(flags & IO_COMMITS);
     opens.vt->open(io, op, path, flags, mode);

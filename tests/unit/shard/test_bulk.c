@@ -176,6 +176,8 @@ T_SIM(one_sync_without_commits, 4)
 static void manage_on_saturated_disk(struct broker *b)
 {
     open_part(b);
+    while (b->s->env.sched.disk->flying) // the next line forgets those transfers
+        fiber_sleep(MS / 10);
     disk_init(b->s->env.sched.disk, 0, 200);
     uint64_t before = syncs(b);
     assert_in_range(manage_wide(b, SHARD_OPEN, 0), 300 * MS, 4 * T_SECOND);
