@@ -256,10 +256,11 @@ static int judge(struct attempt *t, int rc, const char *err, enum s3_verdict *ve
 }
 
 // ---- attempts -----------------------------------------------------------------------------------------------------------
-// A bucket with many deleted versions can be slow for every listing, so its last attempt waits as long as AWS's clients do.
+// A bucket with many deleted versions can be slow for every listing, so after one has failed, the last attempt waits as long
+// as AWS's clients do.
 static uint32_t silence_s(const struct call *c)
 {
-    bool last = c->timeouts + 1 == TIMEOUTS;
+    bool last = c->timeouts + 1 == TIMEOUTS && c->s3->lists_slowly;
     return last && c->job->kind == JOB_LIST ? LAST_LISTING_S
                                             : operations[c->job->kind].silence_s << c->timeouts;
 }
@@ -328,6 +329,8 @@ static int s3_run(void *store, void **local, struct job *j)
     int rc = xml_load(&j->why);
     if (!rc)
         rc = c.session && make_url(&c) ? persevere(&c) : bucket_fail(&j->why, -EIO, "out of memory");
+    if (j->kind == JOB_LIST && (!rc || c.timeouts == TIMEOUTS))
+        c.s3->lists_slowly = c.timeouts + 1 >= TIMEOUTS;
     sbuf_free(&c.path);
     sbuf_free(&c.query);
     sbuf_free(&c.url);

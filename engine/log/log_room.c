@@ -92,6 +92,7 @@ static int roll(struct log *l, int64_t base, uint32_t bytes, int64_t max_timesta
     if (!SL_CANARY(DEFER_OVER_ROLL))
         log_flush(l);
     s->jitter_ms = jitter(l);
+    s->knows_newest = true;
     bool made = false;
     int rc = roll_file(l, s, bytes, max_timestamp, &made);
     size_t snapshot_len = 0;

@@ -203,6 +203,7 @@ static int find_in_segment(struct segment *s, int64_t ts, int64_t limit, struct 
     if (rc)
         return rc;
     rc = -ENOENT;
+    bool understates = false;
     for (int64_t next = 0; pos < s->size && rc == -ENOENT; pos += b.size) {
         int e = segment_scan_header(&sc, pos, &b);
         if (!e && !may_pass(&sc, pos, &b, next))
@@ -212,11 +213,13 @@ static int find_in_segment(struct segment *s, int64_t ts, int64_t limit, struct 
             break;
         }
         next = batch_info_last_offset(&b) + 1;
+        understates |= b.max_timestamp > s->max_timestamp;
         if (b.max_timestamp >= ts && batch_info_last_offset(&b) >= first_offset(s, f))
             rc = record_at_time(s, pos, &b, ts, f);
         if (reactor_turn_spent(fiber_reactor(fiber_current())))
             fiber_yield();
     }
+    s->knows_newest |= rc == -ENOENT && pos >= s->size && !understates;
     free(sc.buf);
     return rc;
 }
@@ -295,8 +298,9 @@ static int search_segment(struct time_walk *w, struct segment *s, int64_t ts, in
         rc = segment_load_index(s);
     if (rc)
         return rc;
-    return s->size == 0 || (s->max_timestamp < ts && !s->damage.unindexed) ? -ENOENT
-                                                                           : find_in_segment(s, ts, limit, f);
+    return s->size == 0 || ((s->sealed || s->knows_newest) && s->max_timestamp < ts && !s->damage.unindexed)
+               ? -ENOENT
+               : find_in_segment(s, ts, limit, f);
 }
 
 static int search_log(struct log *l, int64_t ts, int64_t limit, struct found *f)

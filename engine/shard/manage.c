@@ -126,10 +126,14 @@ static int open_all(struct shard *s, const struct shard_open *o, struct log **ma
     return rc;
 }
 
-// No partition can be created there any more, so the directory must not attract new ones. Other errors concern one name.
-static bool fails_directory(int rc)
+// A log directory that is gone must not attract new partitions. Other errors may concern one name alone.
+static bool fails_directory(const struct shard *s, int rc)
 {
-    return rc == -EIO || rc == -ENOENT || rc == -ENOTDIR || rc == -EACCES || rc == -EPERM || rc == -EROFS;
+    struct io_stat st;
+    if (rc != -ENOENT && rc != -ENOTDIR)
+        return rc == -EIO;
+    int found = fio_stat(s->cfg.dir, &st);
+    return found ? found == -ENOENT || found == -ENOTDIR : !st.is_dir;
 }
 
 static void open_fiber(void *arg)
@@ -141,6 +145,7 @@ static void open_fiber(void *arg)
     struct log **made = malloc((o->n + 1) * sizeof(*made));
     fiber_lock(&s->row->manage);
     int rc = s->env.failed ? s->env.failed : made ? open_all(s, o, made, &n) : -ENOMEM;
+    bool fails = fails_directory(s, rc);
     for (uint32_t i = 0; i < n; i++) {
         if (rc || shard_find(s, &o->topic_id, log_partition(made[i]))) {
             log_destroy(made[i]); // refused, or named twice
@@ -154,7 +159,7 @@ static void open_fiber(void *arg)
     }
     fiber_unlock(&s->row->manage);
     free(made);
-    if (fails_directory(rc) && !s->env.failed)
+    if (fails && !s->env.failed)
         background_fail(s, "making partitions", rc);
     disk_watch_error(s, rc);
     if (rc) {

@@ -126,10 +126,17 @@ static void open_fiber(void *arg)
                                       .memory = memory_plan_of(o->b->cfg).recovery / o->b->dirs_n,
                                       .first = &meta_topic_uuid};
     o->rc = start_open(o->d->path, &how, &o->d->store, o->err, sizeof(o->err));
-    if (o->d->store && (o->rc == -EUCLEAN || o->rc == -EIO))
+    if (o->d->store && o->rc == -EIO && !cfg_clustered(o->b->cfg))
         sl_log(SL_ERROR, "broker",
-               "a journal cannot be read: put its files back or, to %s, run `mv %s/" JOURNAL_DIR
+               "a journal cannot be read: check the disk. After a power failure, start once with "
+               "sluice.unreadable.is.torn=true dir=%s",
+               o->d->path);
+    else if (o->d->store && (o->rc == -EUCLEAN || o->rc == -EIO))
+        sl_log(SL_ERROR, "broker",
+               "a journal cannot be read: %s or, to %s, run `mv %s/" JOURNAL_DIR
                " /var/tmp/journal-%lld` and then `sluice log give-up %s --journal`",
+               o->rc == -EIO ? "after a power failure start once with sluice.unreadable.is.torn=true"
+                             : "put its files back",
                cfg_clustered(o->b->cfg)
                    ? "rebuild its replicas from the others, and give up the records that no other replica has"
                    : "give up the records that are only there",

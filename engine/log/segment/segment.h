@@ -100,11 +100,13 @@ struct segment {
     struct fiber_mutex sync_lock;
     bool sync_failed;
     enum segment_name name;
-    int64_t spare_base;  // the base in its name while it is SEG_SPARE
-    bool sealed;         // no append goes there any more
-    bool finished;       // sealed, written, cut to its length, synced, and so are its indexes (S9)
-    bool writing;        // a write-back reads its extents
-    bool evicted;        // its file was closed for another (files.h), and `allocated` still holds
+    int64_t spare_base; // the base in its name while it is SEG_SPARE
+    bool sealed;        // no append goes there any more
+    bool finished;      // sealed, written, cut to its length, synced, and so are its indexes (S9)
+    bool writing;       // a write-back reads its extents
+    bool evicted;       // its file was closed for another (files.h), and `allocated` still holds
+    bool
+        knows_newest; // max_timestamp does not rest on the time index of an active segment, which may lack its end
     bool reusable;       // retention is about to remove it, and its file can be overwritten in place
     bool lacks_end;      // recovery found offsets missing between its last batch and the next segment
     bool unverified;     // recovery could not follow its batches to the log's end

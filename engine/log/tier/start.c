@@ -286,6 +286,7 @@ static int recover_once(struct tier *t)
         return checked;
     const struct tier_object *found = find_anchor(t);
     const struct tier_object *rival = found ? find_rival(t, found) : NULL;
+    t->two_histories = rival != NULL;
     if (rival)
         return report_rival(t, found, rival);
     bool may_be_empty = t->env->host->embedded && !store_is_tiered(l->env->store); // it gets no claim
@@ -312,6 +313,7 @@ int tier_recover(struct tier *t)
     if (!rc && lacks_start)
         rc = recover_once(t);
     t->recovered = !rc;
+    t->two_histories &= rc != 0;
     return rc;
 }
 

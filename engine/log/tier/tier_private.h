@@ -122,6 +122,7 @@ struct tier {
     bool listed;                     // from the beginning, since it leads
     bool surveyed;                   // from the beginning, in any role
     bool recovered;                  // the last tier_recover has succeeded
+    bool two_histories;              // either could supply its lost epochs
     bool halted;
     bool store_in_use; // it was seen to have names of this cluster
     uint64_t relist_at, relist_ns;

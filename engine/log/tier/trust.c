@@ -204,7 +204,7 @@ bool tier_may_write(const struct tier *t)
 
 bool tier_is_stopped(const struct tier *t)
 {
-    return t->halted || has_foreign_object(t) || blocking_mark(t);
+    return t->halted || t->two_histories || has_foreign_object(t) || blocking_mark(t);
 }
 
 bool tier_needs_operator(const struct log *l)

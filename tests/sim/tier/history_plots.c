@@ -80,12 +80,15 @@ void plot_tier_two_histories(struct stage *s)
     expect_unserved(s, 1);
     if (scene_ends(s, 1).log_start)
         run_fail(s->r, "records of an unknown history expire");
+    if (!stage_metric(s, 1, METRIC_TIER_HALTED))
+        run_fail(s->r, "two histories raise no alert");
     stage_set_config(s, "t", "retention.bytes", "-1");
     struct object *o;
     for (uint32_t i = 0; (o = scene_object(s, OBJECT_RECORDS, i))->records.end != END || !o->records.epoch;)
         i++;
     objects_remove(&l->t->store, o->key);
     scene_audit(s, 1);
+    STAGE_AWAIT(s, !stage_metric(s, 1, METRIC_TIER_HALTED), "the alert stays");
 }
 
 // ---- T4 ---------------------------------------------------------------------------------------------------------------------

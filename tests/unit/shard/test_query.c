@@ -243,6 +243,38 @@ static void newest_record_is_early(struct broker *b)
 }
 T_SIM(newest_record_is_early, 51)
 
+static void rising_then_old(struct broker *b)
+{
+    struct log_config c = t_log_config();
+    c.segment_bytes = 64 << 20;
+    c.index_interval_bytes = 512;
+    assert_int_equal(t_open(b, 0, "times", 1, &c), 0);
+    for (int i = 0; i < 100; i++) {
+        struct t_spec s = {.records = 1, .value = 1000, .timestamp = i < 90 ? 1000 + i : 1};
+        assert_int_equal(t_produce(b, 0, 0, &s, NULL), 0);
+    }
+}
+
+static void find_beyond_index(struct broker *b)
+{
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(list(b, 5000).offset, -1);
+        assert_int_equal(list(b, 1050).offset, 50);
+    }
+}
+
+static void active_time_index_is_short(struct broker *b)
+{
+    t_boot_ok(b);
+    t_run(b, rising_then_old);
+    assert_int_equal(t_stop(b), 0);
+    assert_int_equal(sim_disk_truncate(b->host, "/data/times-0/00000000000000000000.timeindex", 120), 0);
+    t_boot_ok(b);
+    t_run(b, find_beyond_index);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(active_time_index_is_short, 52)
+
 // ---- epochs ---------------------------------------------------------------------------------------------------------------
 static struct shard_epoch_part epoch_end(struct broker *b, int32_t epoch)
 {
@@ -842,6 +874,7 @@ int main(void)
         T_SIM_ENTRY(time_index_that_understates),
         T_SIM_ENTRY(long_lookup_gives_way),
         T_SIM_ENTRY(newest_record_is_early),
+        T_SIM_ENTRY(active_time_index_is_short),
         T_BOTH_ENTRIES(epochs),
         T_BOTH_ENTRIES(fetch_rules),
         T_BOTH_ENTRIES(push_rules),
