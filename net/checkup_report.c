@@ -6,6 +6,7 @@
 
 #include "engine/base/cpu_throttle.h"
 #include "engine/base/limit_gauges.h"
+#include "engine/base/time_units.h"
 #include "engine/coord/share/state.h"
 #include "engine/io/descriptors.h"
 #include "engine/io/expiry_clock.h"
@@ -14,6 +15,7 @@
 #include "engine/meta/cordons.h"
 #include "engine/meta/guard_rails.h"
 #include "engine/meta/node_flags.h"
+#include "engine/shard/disk_space.h"
 #include "engine/shard/recent_failures.h"
 #include "engine/shard/slow_brokers.h"
 #include "net/api/common.h"
@@ -260,11 +262,15 @@ static void report_own_slowness(struct report rep)
             kept.no_acks ? KP_KEPT_NO_ACKS : KP_KEPT_KAFKAJS, kept.topic, kept.client);
 }
 
-static bool leads(const struct meta_image *img, const struct refused_writes *w)
+// Of partitions without a log, those count that this broker is to lead.
+static void count_led(const struct meta_image *img, struct refused_writes *w)
 {
     const struct meta_topic *t = img ? meta_find_topic_id(img, &w->topic_id) : NULL;
-    return t && (uint32_t)w->partition < t->partitions_n &&
-           t->partitions[w->partition].leader == img->node_id;
+    uint32_t led = 0;
+    for (const int32_t *p = w->unopened; t && p < w->unopened + w->unopened_n; p++)
+        if ((uint32_t)*p < t->partitions_n && t->partitions[*p].leader == img->node_id && !led++)
+            w->partition = *p;
+    w->partitions = (uint32_t)((uint64_t)w->partitions * led / w->unopened_n);
 }
 
 void report_sum_refused_writes(const struct net *n, struct refused_writes *sum)
@@ -273,19 +279,34 @@ void report_sum_refused_writes(const struct net *n, struct refused_writes *sum)
     *sum = (struct refused_writes){0};
     for (uint32_t i = 0; n->cfg.health && i < REACTOR_MAX; i++) {
         refused_writes_read(n->cfg.health, i, &w);
-        if (!w.partitions || (w.unopened && !leads(net_image(n), &w)))
+        if (w.unopened_n)
+            count_led(net_image(n), &w);
+        if (!w.partitions)
             continue;
         w.partitions += sum->partitions;
         *sum = w;
     }
 }
 
+// Only a warning: root may write into a reserve that does not count as free.
+static void warn_of_full_disks(struct report rep)
+{
+    const struct meta_image *img = net_image(rep.r->net);
+    uint32_t full = 0;
+    for (const struct meta_dir *d = img->dirs; d < img->dirs + img->dirs_n; d++)
+        full += disk_watch_has_no_room(d->path, 2 * SECOND);
+    if (full)
+        add(rep, KP_FINDING_WARNING, "disk space", "log directories whose disk is full: %u", full);
+}
+
 static void report_refused_writes(struct report rep)
 {
     struct refused_writes w;
     report_sum_refused_writes(rep.r->net, &w);
-    if (!w.partitions)
+    if (!w.partitions) {
+        warn_of_full_disks(rep);
         return;
+    }
     const struct meta_topic *t = meta_find_topic_id(net_image(rep.r->net), &w.topic_id);
     add(rep, "", KP_REFUSING, "%u", w.partitions);
     add(rep, KP_FINDING_PROBLEM, KP_CHECK_WRITES, "it refuses writes to %u partition%s (%s%s-%d): %s",

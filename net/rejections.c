@@ -90,7 +90,7 @@ static struct log_event event_of(const struct req *r, const struct rejection *x)
     uint64_t source = sl_hash64(c->user, strlen(c->user), sl_hash64(c->peer, strlen(c->peer), 0));
     uint64_t key = sl_hash64(r->client, strlen(r->client), sl_hash_pair(source, (uint16_t)x->error));
     key = x->topic.n < 0 ? sl_hash_pair(key, sl_uuid_hash(x->topic_id))
-                         : sl_hash64(x->topic.p, (size_t)x->topic.n, key);
+                         : sl_hash64(x->topic.p, (size_t)SL_MIN(x->topic.n, (int32_t)QUOTED_MAX), key);
     return (struct log_event){.key = key, .source = source, .waiting_since = c->rejected_since};
 }
 
@@ -120,7 +120,9 @@ void rejections_note(struct req *r, const struct rejection *x)
         n->rejections->warnings.level = SL_WARN;
     }
     struct rejections *all = n->rejections;
-    struct channel *ch = is_routine(x->error) ? &all->routine : &all->warnings;
+    struct channel *ch = is_routine(x->error) || (x->error == KERR_MESSAGE_TOO_LARGE && x->may_be_split)
+                             ? &all->routine
+                             : &all->warnings;
     if (ch == &all->warnings && x->error != KERR_KAFKA_STORAGE_ERROR) { // refused_writes.h reports that
         all->uncounted++;
         all->latest = x->error;

@@ -21,6 +21,7 @@ struct rejection {
     struct kp_str topic;            // any bytes; null: only its id is known
     const struct sl_uuid *topic_id; // needed only then
     int32_t partition, bytes;
+    bool may_be_split; // Java's producer does that after MESSAGE_TOO_LARGE, and loses nothing
 };
 
 // Before the request is done. Without memory nothing is logged.

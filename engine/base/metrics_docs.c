@@ -19,8 +19,8 @@ static const struct section OWN[] = {
     {"Limits and response memory", "limit_ resource_ stuck response_ fetch_ new_producer_ producer_"},
     {"Clock", "clock_"},
     {"The journal and syncs", "commit_ journal_ dirty_ deferred_ appends_ checkpoint fsyncs_ dsync_ linked_"},
-    {"Disks and log directories",
-     "disk log_dir offline_ full_ stalled_ replicas_waiting oldest_write deleted_topic_"},
+    {"Disks and log directories", "disk log_dir offline_ full_ stalled_ replicas_waiting oldest_write "
+                                  "deleted_topic_ log_preallocated_ refusing_"},
     {"Damage and scrubbing", "logs_incomplete segments_damaged segments_repaired segments_unrepaired "
                              "segment_read_errors indexes_ scrub_"},
     {"Segments and compaction", "segment open_segments compaction tombstones_"},

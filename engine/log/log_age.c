@@ -26,14 +26,16 @@ int64_t log_age_ms(const struct log *l, int64_t timestamp, int64_t end)
     return SL_MAX(expiry_now_ms(r) - timestamp, SL_MIN(reactor_wall_ms(r) - timestamp, known));
 }
 
-// Producers' clocks may be a little ahead. Each check warns of a few partitions only, and these then leave the lines to the others.
+// Producers' clocks may be ahead, by default by up to an hour. That matters only beside a shorter retention.
+// Each check warns of a few partitions only, and these then leave the lines to the others.
 void log_warn_of_future(struct log *l, int64_t base, int64_t timestamp)
 {
-    enum { TOLERATED_MS = 60 * 1000, LINES = 16, LINE_MS = 60 * 1000 };
+    enum { MINUTE_MS = 60 * 1000, HOUR_MS = 60 * MINUTE_MS, LINES = 16, LINE_MS = 60 * 1000 };
     static struct sl_log_every lines[LINES];
     const struct reactor *r = l->env->r;
+    int64_t tolerated_ms = SL_MIN(SL_MAX(l->cfg.retention_ms, (int64_t)MINUTE_MS), (int64_t)HOUR_MS);
     uint64_t suppressed;
-    if (timestamp <= reactor_wall_ms(r) + TOLERATED_MS || reactor_now(r) < l->future_quiet_until ||
+    if (timestamp <= reactor_wall_ms(r) + tolerated_ms || reactor_now(r) < l->future_quiet_until ||
         !sl_log_every_due(&lines[sl_hash64(l->topic, strlen(l->topic), (uint64_t)l->partition) % LINES],
                           LINE_MS, &suppressed))
         return;

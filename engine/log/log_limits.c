@@ -90,11 +90,6 @@ static bool opens_one_too_many(struct log *l, int64_t producer_id, bool leads)
     return !e || e->txn_first_offset < 0;
 }
 
-bool log_limits_refuse_transactions(struct log *l)
-{
-    return opens_one_too_many(l, -1, true);
-}
-
 bool log_limits_refuse_transaction(struct log *l, int64_t producer_id)
 {
     if (!opens_one_too_many(l, producer_id, true))

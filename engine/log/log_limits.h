@@ -47,8 +47,6 @@ bool log_limits_exempt(const struct log *l);
 
 // Whether this producer must not write a transactional batch, because that would open a transaction in a log with too many aborted ones.
 bool log_limits_refuse_transaction(struct log *l, int64_t producer_id);
-// Whether it would refuse any new transaction now.
-bool log_limits_refuse_transactions(struct log *l);
 // The same for a follower, which has to fetch the batch again later. That begins at twice the limit, which only a follower of several
 // leaders, or of one with a higher limit, reaches.
 bool log_limits_delay_transaction(struct log *l, int64_t producer_id);

@@ -366,7 +366,7 @@ static void append_checked(struct part *p, struct shard_append_part *ap, const s
         append_finish(s, ap, err, NULL);
     else if (!producer_limit_admits(p, ap, &res->info))
         refuse_for(
-            p, ap, REFUSED_PRODUCERS, KERR_NOT_ENOUGH_REPLICAS,
+            p, ap, REFUSED_LIMIT, KERR_NOT_ENOUGH_REPLICAS,
             "the partition has too many producers: reuse producers, or raise sluice.producer.entries.max");
     else
         append_store(p, ap, res, r->now_ms);
@@ -712,8 +712,7 @@ static bool append_turned_away(struct part *p, struct shard_append_part *ap)
         sequence_gaps_refuse_transaction(p, ap)) {
         // An offset commit gets the error of the groups' other limit, which clients retry.
         refuse_for(
-            p, ap, REFUSED_TRANSACTIONS,
-            ap->req->internal ? KERR_COORDINATOR_NOT_AVAILABLE : KERR_POLICY_VIOLATION,
+            p, ap, REFUSED_LIMIT, ap->req->internal ? KERR_COORDINATOR_NOT_AVAILABLE : KERR_POLICY_VIOLATION,
             "too many aborted transactions: delete old records, or raise sluice.aborted.transactions.max");
         return true;
     }

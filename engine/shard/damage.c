@@ -13,7 +13,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define METADATA_TOPIC "__cluster_metadata"
 #define VISIT_NS       (SECOND / 10)
 #define RETRY_NS       SECOND
 #define GAP_WAIT_NS    (2 * SECOND)  // for a follower to show that it has a part of the missing records

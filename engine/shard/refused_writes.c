@@ -3,14 +3,13 @@
 
 #include "engine/base/time_units.h"
 #include "engine/io/shortage.h"
-#include "engine/log/log_limits.h"
 #include "engine/shard/disk_space.h"
 #include "engine/shard/shard_private.h"
 
 #include <stdio.h>
 #include <string.h>
 
-static const uint64_t STORAGE_NS = MINUTE, PRODUCERS_NS = 10 * SECOND, TIER_GRACE_NS = 5 * SECOND;
+static const uint64_t STORAGE_NS = MINUTE, LIMIT_NS = 10 * SECOND, TIER_GRACE_NS = 5 * SECOND;
 static const uint64_t UNOPENED_NS = 10 * SECOND; // twice the longest pause between attempts
 
 static void describe(const struct part_refusal *x, char cause[REFUSED_CAUSE_MAX])
@@ -42,7 +41,8 @@ void refused_writes_note(struct part *p, enum refused_kind kind, const char *why
                                .why = why,
                                .err = (int16_t)err,
                                .kind = (uint8_t)kind,
-                               .was_full = kind == REFUSED_STORAGE && disk_watch_measured_full(s)};
+                               .was_full =
+                                   kind == REFUSED_STORAGE && disk_watch_has_no_room(s->cfg.dir, UINT64_MAX)};
     disk_watch_start(s);
 }
 
@@ -65,8 +65,11 @@ void refused_writes_note_unopened(struct shard *s, const struct shard_open *o, i
     struct shard_row *row = s->row;
     if (s->env.failed || !o->n)
         return;
-    row->unopened = (struct refused_writes){
-        .partitions = o->n, .topic_id = o->topic_id, .partition = o->partitions[0], .unopened = true};
+    row->unopened = (struct refused_writes){.partitions = o->n,
+                                            .topic_id = o->topic_id,
+                                            .partition = o->partitions[0],
+                                            .unopened_n = SL_MIN(o->n, (uint32_t)REFUSED_UNOPENED_MAX)};
+    memcpy(row->unopened.unopened, o->partitions, row->unopened.unopened_n * sizeof(*o->partitions));
     describe(&(struct part_refusal){.why = "the log cannot be created or opened", .err = (int16_t)err},
              row->unopened.cause);
     row->refusals_due = reactor_now(s->r);
@@ -82,24 +85,23 @@ static bool storage_still_fails(struct part *p, uint64_t now)
     log_get_ends(p->log, &e);
     if (e.durable_end >= x->until)
         return false;
-    if (disk_watch_measured_full(p->s))
+    if (disk_watch_has_no_room(p->s->cfg.dir, UINT64_MAX))
         return x->was_full = true;
     return !x->was_full && now < x->at + STORAGE_NS;
 }
 
 static bool still_refuses(struct part *p, uint64_t now)
 {
-    if (p->closing || p->s->env.failed || (p->replica && !replica_leads(p)))
+    if (p->closing || p->s->env.failed || (p->replica && !replica_leads(p)) ||
+        !strcmp(log_topic(p->log), METADATA_TOPIC))
         return false;
     switch (p->refusal.kind) {
     case REFUSED_STORAGE:
         return storage_still_fails(p, now);
     case REFUSED_TIER:
         return !tier_is_ready(p->log);
-    case REFUSED_TRANSACTIONS:
-        return log_limits_refuse_transactions(p->log);
     default:
-        return now < p->refusal.at + PRODUCERS_NS;
+        return now < p->refusal.at + LIMIT_NS;
     }
 }
 

@@ -5,11 +5,10 @@
 //
 //   REFUSED_STORAGE       a later batch is durable; or a full disk has space again; or, on any other disk, a minute has no refusal
 //   REFUSED_TIER          its log is ready. The first five seconds do not count, since every new leader may need a moment
-//   REFUSED_TRANSACTIONS  it is below its limit of aborted transactions
-//   REFUSED_PRODUCERS     ten seconds have no refusal; a producer that is refused retries sooner
+//   REFUSED_LIMIT         ten seconds have no refusal of a new producer or transaction; a client that is refused retries sooner
 //
 // Partitions that could not be opened count too, until they are open or ten seconds have no further attempt. A reactor knows only of
-// its latest such failure. An offline log directory is not tracked: its partitions have no leader.
+// its latest such failure. An offline log directory is not tracked: its partitions have no leader. Nor does the metadata log count.
 #ifndef SLUICE_ENGINE_SHARD_REFUSED_WRITES_H
 #define SLUICE_ENGINE_SHARD_REFUSED_WRITES_H
 
@@ -23,8 +22,8 @@ struct part;
 struct shard;
 struct shard_open;
 
-enum refused_kind { REFUSED_NONE, REFUSED_PRODUCERS, REFUSED_TRANSACTIONS, REFUSED_TIER, REFUSED_STORAGE };
-enum { REFUSED_CAUSE_MAX = 160 };
+enum refused_kind { REFUSED_NONE, REFUSED_LIMIT, REFUSED_TIER, REFUSED_STORAGE };
+enum { REFUSED_CAUSE_MAX = 160, REFUSED_UNOPENED_MAX = 32 };
 
 // A partition's state; zeroed at first. Times are ns of the reactors' clock.
 struct part_refusal {
@@ -40,7 +39,9 @@ struct refused_writes {
     uint32_t partitions;
     struct sl_uuid topic_id; // with `partition` and `cause`, one of them
     int32_t partition;
-    bool unopened; // they have no log, so the shard does not know whether this broker is to lead them
+    // If they have no log, the first of them. The shard does not know which of those this broker is to lead.
+    uint32_t unopened_n;
+    int32_t unopened[REFUSED_UNOPENED_MAX];
     char cause[REFUSED_CAUSE_MAX];
 };
 

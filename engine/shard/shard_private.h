@@ -16,6 +16,8 @@
 #include "engine/shard/refusals.h"
 #include "engine/shard/shard.h"
 
+#define METADATA_TOPIC "__cluster_metadata" // a standalone broker's shard has its log
+
 struct part_key {
     struct sl_uuid topic_id;
     int32_t partition;

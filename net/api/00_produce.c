@@ -166,7 +166,8 @@ static const char *cause_of(const struct req *r, const struct meta_topic *t, con
                : p->ask ? "the partition is being created or deleted"
                         : "the topic has no such partition";
     case KERR_NOT_LEADER_OR_FOLLOWER:
-        return "this broker does not lead the partition now";
+        return p->ask ? "this broker is handing the partition over, or has not opened its log"
+                      : "this broker does not lead the partition now";
     case KERR_KAFKA_STORAGE_ERROR:
         return "the log directory is offline";
     case KERR_REQUEST_TIMED_OUT:
@@ -187,13 +188,21 @@ static const char *cause_of(const struct req *r, const struct meta_topic *t, con
     }
 }
 
+static bool has_several_records(const struct kp_records *b)
+{
+    return b->n >= BATCH_HEADER_SIZE && b->p[BATCH_MAGIC] == BATCH_MAGIC_V2 &&
+           (int32_t)be32_load(b->p + BATCH_RECORD_COUNT) > 1;
+}
+
 static void log_rejections(struct req *r, const struct state *st)
 {
+    const in_topic *named = NULL;
+    const struct meta_topic *t = NULL;
     for (const struct part *p = st->parts; p < st->parts + st->parts_n; p++) {
         if (!p->out->error_code)
             continue;
-        const in_topic *named = st->topics[p->topic];
-        const struct meta_topic *t = find_topic(r, named);
+        if (named != st->topics[p->topic])
+            t = find_topic(r, named = st->topics[p->topic]);
         struct rejection x = {.error = p->out->error_code,
                               .cause = p->out->error_message,
                               .topic = t                 ? kp_str_of(t->name)
@@ -201,7 +210,8 @@ static void log_rejections(struct req *r, const struct state *st)
                                                          : KP_STR_NULL,
                               .topic_id = &named->topic_id,
                               .partition = p->in->index,
-                              .bytes = p->in->records.n};
+                              .bytes = p->in->records.n,
+                              .may_be_split = has_several_records(&p->in->records)};
         if (p->ask && p->ask->error_text[0]) // it has the details of INVALID_TIMESTAMP
             x.cause = kp_str_of(p->ask->error_text);
         else if (x.cause.n <= 0)

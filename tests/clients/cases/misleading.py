@@ -55,6 +55,9 @@ def future_timestamp(ctx):
             same(0, c.create_topic(topic, 1, config), "error of CreateTopics")
             c.wait_for_leaders(topic, 1)
             same(0, c.produce(topic, 0, batch.encode([b"x"], timestamp=timestamp)).error, "error of Produce")
+        same(0, c.create_topic("skewed", 1), "error of CreateTopics")
+        c.wait_for_leaders("skewed", 1)
+        same(0, c.produce("skewed", 0, batch.encode([b"x"], timestamp=now + 600_000)).error, "error of Produce")
         same(0, c.produce("held", 0, batch.encode([bytes((1 << 20) - 100)], timestamp=now)).error, "error in the second segment")
         for end in (1, 2, 3):  # three checks at least
             wait_until(lambda e=end: c.list_offset("expires", 0, wire.EARLIEST)[2] == e, 60, "retention")

@@ -106,6 +106,7 @@ def table(broker):
         ("INVALID_TIMESTAMP", "WARN", f"timestamp {ahead}", "plain", batch.encode([b"x"], timestamp=ahead), {}),
         ("INVALID_RECORD", "WARN", "key", "compacted", good, {}),
         ("INVALID_RECORD", "WARN", "null", "plain", None, {}),
+        ("MESSAGE_TOO_LARGE", "INFO", "max.message.bytes", "small", batch.encode([bytes(900)] * 2), {}),
         ("MESSAGE_TOO_LARGE", "WARN", "max.message.bytes", "small", batch.encode([bytes(2000)]), {}),
         ("RECORD_LIST_TOO_LARGE", "WARN", "segment", "short", batch.encode([bytes(1 << 20)]), {}),
         ("CORRUPT_MESSAGE", "WARN", "CRC", "plain", batch.encode([b"x"], crc=1), {}),
@@ -245,7 +246,7 @@ def file_size_limit(ctx):
 
 def unopened(ctx):
     broker = start(ctx, "unopened")
-    (broker.data / "blocked-0").symlink_to("blocked-0")  # ELOOP concerns this name alone, so the log directory stays online
+    (broker.data / "blocked-0").symlink_to("nowhere")
     with wire.Connection(broker.host, broker.port) as c:
         check(c.create_topic("blocked", 1), "a partition without a directory was created")
         refuses(ctx, broker, "(blocked-0): the log cannot be created")

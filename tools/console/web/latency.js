@@ -35,7 +35,8 @@ function stages(kind) {
         /** @param {Metric[]} metrics */
         set(metrics) {
             const of = (/** @type {string} */ stage) => metrics.filter(m => m.name === `sluice_${kind}_stage_ns` && m.labels === `stage="${stage}"`);
-            fill(whole, stacked(pieces(kind, stage => of(stage)[0]?.mean ?? 0)));
+            // Only the delayed requests are in the mean of `throttled`.
+            fill(whole, stacked(pieces(kind, stage => stage === 'throttled' ? 0 : of(stage)[0]?.mean ?? 0)));
             table.set(Object.entries(STAGES[kind]).flatMap(([stage, colour]) => of(stage).map(m => ({ ...m, stage, colour }))));
         },
     };
