@@ -161,7 +161,7 @@ def origins(s):
     s.write([(b"k", b"a"), (b"k", b"b")], timestamp=NOW - DAY)
     s.create("1", COMPACT)
     s.write([(b"k", b"other")], "1", timestamp=NOW - 2 * DAY)
-    said = s.to("1", "--skip-existing", status=1)[1]
+    said = s.to("1", "--skip-existing")[1]
     check(s.values("1") == "other" and "1 of them have a later timestamp" in said and "unknown" not in said, said)
     s.create("plain")
     s.write([(b"k", b"other")], "plain")
@@ -268,16 +268,33 @@ def rebuilt_source(s):
 
     build("aaa", NOW - DAY)
     s.to("1")
-    for values, timestamp, added in (("abbb", NOW - DAY, 1), ("cbbc", NOW, 0)):
-        build(values, timestamp)
-        count, said = s.to("1", "--skip-existing", status=1)
-        check(count == added and f"2 keys of topic {s.name}1 are out of date" in said and "--append instead of" in said, said)
-        s.to("1", "--append")
-        same([(f"k{i}", value) for i, value in enumerate(values)], compact(s, "1"), "the table after the advice")
-    build("cbbc", NOW + 1)
-    same(0, s.to("1", "--skip-existing")[0], "records for a table that has the same values again")
+    for timestamp in (NOW - 2 * DAY, NOW - DAY):  # an older backup looks the same
+        build("abb", timestamp)
+        said = s.to("1", "--skip-existing")[1]
+        check("2 of them were copied from another topic" in said and "--append alone overwrites" in said, said)
+    build("abbb", NOW)
+    count, said = s.to("1", "--skip-existing", status=1)
+    check(count == 1 and f"2 keys of topic {s.name}1 are out of date" in said and "--append instead of" in said, said)
+    check("It overwrites every key" in said, said)
+    s.to("1", "--append")
+    same([(f"k{i}", value) for i, value in enumerate("abbb")], compact(s, "1"), "the table after the advice")
+    build("abbb", NOW + 1)
+    count, said = s.to("1", "--skip-existing")
+    check(count == 0 and "4 of them have a later timestamp" in said, f"for the same values again, whose headers may differ: {said}")
     produce(s, "1", [{"key": "k0", "value": "rescued", "timestamp": NOW + 2}])
     same(0, s.to("1", "--skip-existing")[0], "records beside an application's newer value")
+
+
+def rescued_beside_an_application(s):
+    """It writes with the times of its events, which precede those of the backup."""
+    s.cli.run("topic", "alter", s.name, COMPACT, "--yes")
+    produce(s, "", [{"key": f"k{i}", "value": "old", "timestamp": NOW} for i in range(3)])
+    s.create("1", COMPACT)
+    theirs = [("k0", "corrected"), ("k1", None)]
+    produce(s, "1", [{"key": key, "value": value, "timestamp": NOW - HOUR} for key, value in theirs])
+    said = s.to("1", "--skip-existing")[1]
+    check("2 of them have a later timestamp" in said and "overwrite what others wrote" in said, said)
+    same([*theirs, ("k2", "old")], records(s, "1"), "the records")
 
 
 def removed_tombstones(s):
@@ -322,7 +339,7 @@ def run(ctx):
 
     for command, tests in (("copy", (origins, outdated_copies, source_set_back, other_origins, rebuilt_source)),
                            ("restore", (history, placed_by_key, one_by_one, concurrent_writes))):  # fmt: skip
-        for test in (warnings, removed_tombstones, *tests):
+        for test in (warnings, removed_tombstones, rescued_beside_an_application, *tests):
             play(command, test, test.__name__)
     for seed in range(first, first + (30 if ctx.long else 3)):
         for command, test in (("restore", drawn), ("copy", drawn), ("copy", drawn_repeats)):

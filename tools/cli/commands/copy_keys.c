@@ -6,7 +6,7 @@
 //   has left the source since a copy         all
 //   may have done so, but lacks the mark     all, unless the target's has a later timestamp; with a warning
 //
-// The command fails if a key that it skips is out of date, as after the source was deleted and built again.
+// The command fails if a key that it skips is surely out of date, as after the source was deleted and built again.
 //
 // Once the source has compacted a copied record away, nothing in that record tells it from an application's. So `sluice copy` marks
 // its batches by their producer epoch, which is a hash of the source's identity. An idempotent producer may raise its own epoch
@@ -39,8 +39,9 @@ struct copy_key {
         bool appended; // the timestamp is the broker's, and not in the hash
         bool copied;   // the source has an equal record
         bool marked;   // a copy of this source wrote it
-        bool by_copy;  // a copy of any source did
-        bool current;  // the source's last record has the same value
+        bool by_copy;  // copies of any sources wrote it, and the earlier ones
+        bool differs;  // the source's last record has another value
+        bool outdated; // and a later timestamp
     } last;            // the target's last record
     struct {
         int64_t newest;       // timestamp
@@ -144,9 +145,9 @@ void copy_keys_remember(struct copy_keys *keys, const struct reader_record *r)
     struct copy_key *k = find_or_add(keys, &r->r, r->part->partition);
     if (!k)
         return;
+    k->last.by_copy = keys->batch_mark && (k->last.by_copy || !k->last.exists);
     k->last.exists = true;
-    k->last.by_copy = keys->batch_mark != 0;
-    k->last.marked = k->last.by_copy && keys->batch_mark == keys->mark;
+    k->last.marked = keys->batch_mark && keys->batch_mark == keys->mark;
     k->last.value = hash_of_value(&r->r);
     k->last.appended = r->appended;
     k->last.timestamp = r->timestamp;
@@ -182,7 +183,8 @@ void copy_keys_survey(struct copy_target *t, struct copy_record r, int32_t to, b
     for (struct copy_key *k = first; k; k = k->next) {
         if (!k->last.exists || (k != own && k->source.exists))
             continue;
-        k->last.current = k->last.value == hash_of_value(r.r);
+        k->last.differs = k->last.value != hash_of_value(r.r);
+        k->last.outdated = k->last.differs && k->last.timestamp < r.timestamp;
         if (!XXH128_isEqual(k->last.hash, hash_for(k, r.timestamp, r.r)))
             continue;
         k->last.copied = true;
@@ -228,17 +230,8 @@ static bool prevails(const struct copy_target *t, const struct copy_key *own, co
     return later || !may_be_copy;
 }
 
-// What an application wrote after a deletion is the newer, whatever its timestamp. A rebuilt table may keep the timestamps of its events.
-static bool is_stale(const struct copy_target *t, const struct copy_key *own, const struct copy_key *winner)
-{
-    if (winner->last.current)
-        return false;
-    return winner->last.by_copy ? winner->last.timestamp <= own->source.newest
-                                : t->source && winner->last.timestamp < own->source.newest;
-}
-
 struct key_counts {
-    uint64_t staying, stale, older, moved, guessed, outdated, backdated, merged;
+    uint64_t staying, stale, other_copies, older, moved, guessed, outdated, backdated, merged;
 };
 
 static void judge_key(const struct copy_target *t, const struct copy_key *first, struct copy_key *own,
@@ -246,13 +239,21 @@ static void judge_key(const struct copy_target *t, const struct copy_key *first,
 {
     const struct copy_key *winner = NULL;
     struct key_doubts doubts = {0};
-    for (const struct copy_key *k = first; k; k = k->next)
-        if (prevails(t, own, k, &doubts) && (!winner || k->last.timestamp > winner->last.timestamp))
+    bool stale = true; // an application's record may be the right one, whatever its timestamp
+    for (const struct copy_key *k = first; k; k = k->next) {
+        if (!prevails(t, own, k, &doubts))
+            continue;
+        stale &= k->last.by_copy && k->last.outdated;
+        if (!winner || k->last.timestamp > winner->last.timestamp)
             winner = k;
+    }
     own->stays = winner != NULL;
     n->staying += own->stays;
-    n->stale += winner && is_stale(t, own, winner);
-    n->older += winner && !winner->last.current && winner->last.timestamp < own->source.newest;
+    n->stale += winner && stale;
+    // The mark cannot tell an earlier topic of the source's name from another backup, so these are no error.
+    n->other_copies +=
+        winner && !stale && winner->last.by_copy && !winner->last.marked && winner->last.differs;
+    n->older += winner && winner->last.timestamp < own->source.newest;
     n->moved += winner && winner != own;
     n->guessed += doubts.guessed;
     n->outdated += doubts.guessed && winner;
@@ -268,8 +269,14 @@ static void say_skipped(const struct copy_target *t, struct key_counts n)
                  n.staying, t->topic);
     if (n.older)
         cli_warn("%" PRIu64 " of them have a later timestamp in the source: --append alone would give every "
-                 "key the source's value",
+                 "key the source's value, and so overwrite what others wrote",
                  n.older);
+    if (n.other_copies)
+        cli_warn(
+            "%" PRIu64 " of them were copied from another topic, and differ from the source: if the source "
+            "is that topic "
+            "built again, they are out of date. --append alone overwrites every key with the source's value",
+            n.other_copies);
     if (n.moved)
         cli_warn("%" PRIu64 " of them lie in another partition than the copy would use", n.moved);
     if (n.guessed)
@@ -280,7 +287,7 @@ static void say_skipped(const struct copy_target *t, struct key_counts n)
     if (n.outdated)
         cli_warn("%" PRIu64
                  " of those are skipped, and may be out of date: if nobody else has written to topic %s, "
-                 "--append alone updates them",
+                 "--append alone updates them: it overwrites every key with the source's value",
                  n.outdated, t->topic);
     if (n.backdated)
         cli_warn("%" PRIu64
@@ -343,12 +350,13 @@ bool copy_keys_admits(const struct copy_keys *keys, struct copy_record r, int32_
 void copy_keys_report_stale(const struct copy_target *t)
 {
     const char *others = t->keys.staying > t->keys.stale
-                             ? ", which also gives the other skipped keys the source's values"
+                             ? ", also the other skipped keys, whose values may be the right ones"
                              : "";
     if (t->keys.stale)
         cli_error(t->c,
                   "%" PRIu64 " keys of topic %s are out of date: the source has newer values for them. "
-                  "To update them, run the command with --append instead of --skip-existing%s",
+                  "To update them, run the command with --append instead of --skip-existing. "
+                  "It overwrites every key with the source's value%s",
                   t->keys.stale, t->topic, others);
 }
 

@@ -251,8 +251,9 @@ static bool check_existing(struct copy_target *t)
         t->c,
         "topic %s already has records%s: use --skip-existing to add only the missing ones, as when a "
         "copy of a live topic is repeated; --append to add all of the source's, which repeats those that it "
-        "has; or %s",
-        t->topic, t->uncompared ? "" : " other than the source's first ones", t->advice);
+        "has%s; or %s",
+        t->topic, t->uncompared ? "" : " other than the source's first ones",
+        t->compacts ? " and overwrites the values of their keys" : "", t->advice);
 }
 
 bool copy_target_open(struct copy_target *t)
