@@ -14,7 +14,9 @@
 // At this share of its time, the fastest cluster could show only a third more.
 // On a crowded machine even a thread with little work waits for a core much of the time, so it must also have run.
 static const double SATURATED_BUSY = 0.75, SATURATED_RUNNING = 0.2, SATURATED_CPU_S = 0.1;
-static const double LATE_BUSY = 0.9; // for a paced load that is late, but keeps its rate
+static const double CROWDED_WAIT = 0.25; // a thread that waits so much for a core shows that none is free
+static const double BUFFERED_MS = 20;    // a shorter wait in the buffer does not show a missed rate
+static const double LATE_BUSY = 0.9;     // for a paced load that is late, but keeps its rate
 // Lateness below this is the noise of a shared machine, and only gets the warning of late.ms.
 static const double STALL_MS = 100;
 enum { STALL_SAMPLES = 100 };
@@ -47,9 +49,9 @@ struct thread_use checks_thread_use(uint64_t now)
 }
 
 struct busiest checks_busiest(const struct thread_use *from, const struct thread_use *to, uint32_t n,
-                              uint64_t until)
+                              uint32_t cores, uint64_t until)
 {
-    struct busiest most = {0};
+    struct busiest most = {0}, all = {.together = true};
     for (uint32_t i = 0; i < n; i++) {
         uint64_t end = SL_MIN(to[i].at, until);
         if (end <= from[i].at)
@@ -61,8 +63,14 @@ struct busiest checks_busiest(const struct thread_use *from, const struct thread
         if (checks_is_saturated(one) == checks_is_saturated(most) ? one.busy > most.busy
                                                                   : checks_is_saturated(one))
             most = one;
+        all.cpu_s += one.cpu_s;
+        all.running = fmin(all.running + one.running / cores, 1);
+        all.busy += one.busy * one.cpu_s;
     }
-    return most;
+    // Threads that outnumber the cores each run too little to count. Their mean is weighted, so that idle ones do not lower it.
+    all.busy = all.cpu_s > 0 ? fmax(all.busy / all.cpu_s, all.running) : 0;
+    most.core_is_free = n < cores && most.busy - most.running < CROWDED_WAIT;
+    return !checks_is_saturated(most) && checks_is_saturated(all) ? all : most;
 }
 
 bool checks_is_saturated(struct busiest thread)
@@ -88,19 +96,33 @@ static double late_ms(const struct conduct *c, double percent)
     return (double)hist_percentile(&c->total.late, percent) / 1e3;
 }
 
+// Records that were made in time can still pile up in the buffer, where they wait to be compressed. Latency has that, and service not.
+static bool records_pile_up(const struct conduct *c)
+{
+    const struct plan *p = c->run->plan;
+    double service_ms = (double)hist_percentile(&c->total.service, 50) / 1e3;
+    double waited_ms = (double)hist_percentile(&c->total.ack, 50) / 1e3 - service_ms - p->linger_ms;
+    return p->producers && !p->recorded && waited_ms > fmax(fmax(p->late_ms, BUFFERED_MS), service_ms);
+}
+
 // A paced thread fills its time with smaller batches, so it is only the limit once it falls behind.
 static void check_cpu(struct conduct *c)
 {
     const struct plan *p = c->run->plan;
+    const struct busiest *b = &c->busiest;
     bool paced = (p->recorded || (plan_writes(p) && p->rate > 0)) && !p->catchup && !plan_is_ramp(p);
-    bool behind = c->unsent || c->unread || (late_ms(c, 50) > p->late_ms && c->busiest.busy >= LATE_BUSY);
-    if (!checks_is_saturated(c->busiest) || (paced && !behind))
+    bool behind =
+        c->unsent || c->unread || records_pile_up(c) || (late_ms(c, 50) > p->late_ms && b->busy >= LATE_BUSY);
+    if (!checks_is_saturated(*b) || (paced && !behind))
         return;
     fail(c, CHECK_CPU,
-         "The generator was the limit, not the cluster: a thread was busy for %.0f %% of the time, and got "
-         "%.0f %% of a core. "
-         "Raise threads (now %lld), with a producer or consumer for each, or give it more cores or machines.",
-         100 * c->busiest.busy, 100 * c->busiest.running, (long long)p->threads);
+         "The generator was the limit, not the cluster: %s busy for %.0f %% of the time, and got %.0f %% of "
+         "%s. %s",
+         b->together ? "its threads were" : "a thread was", 100 * b->busy, 100 * b->running,
+         b->together ? "the cores" : "a core",
+         b->core_is_free && p->threads < RUN_THREADS_MAX
+             ? "Raise threads, with a producer or consumer for each, or give it more machines."
+             : "Give it more cores or machines.");
 }
 
 // A ramp ends in overload, and a replay's comparison has a stricter rule.
@@ -119,11 +141,16 @@ static void check_schedule(struct conduct *c)
 
 static void check_group(struct conduct *c)
 {
+    const struct plan *p = c->run->plan;
+    // A start cuts the wait short, and consumers alone have no warm-up.
+    const char *remedy = !p->start_ms     ? "Raise timeout.ms"
+                         : plan_writes(p) ? "Raise warmup.s"
+                                          : "Choose a later start";
     if (c->unassigned)
         fail(c, CHECK_GROUP,
              "A group did not have its partitions when measuring began, so the consumers' figures include "
-             "its rebalance. "
-             "Use a group without other members, or raise warmup.s.");
+             "its rebalance. %s, or use a group without other members.",
+             remedy);
 }
 
 // What an outage or an error has held up is reported as that. Only the sum of several generators knows the count.
@@ -133,41 +160,31 @@ static void check_records(struct conduct *c)
     if (!p->records || !(p->producers + p->transactors) || plan_is_ramp(p) ||
         (p->generators > 1 && !c->generators) || c->interrupted || report_fault(c) || !report_recovered(c))
         return;
-    if (c->made_all < (uint64_t)p->records && p->duration_s == 0)
+    bool is_short = c->made_all < (uint64_t)p->records; // with a duration, the count is only a cap
+    if (is_short && p->duration_s == 0)
         fail(c, CHECK_RECORDS,
              "Only %llu of records=%lld were sent, because no acknowledgement came for timeout.ms=%lld. "
              "Raise that.",
              (unsigned long long)c->made_all, (long long)p->records, (long long)p->timeout_ms);
-    else if (c->made_all < (uint64_t)p->records)
-        fail(c, CHECK_RECORDS,
-             "Only %llu of records=%lld were sent before duration.s=%g ended the run. Set duration.s=0 to "
-             "send all.",
-             (unsigned long long)c->made_all, (long long)p->records, p->duration_s);
-    else if (!c->total.acked && !c->drained.acked)
+    else if (!is_short && !c->total.acked && !c->drained.acked)
         fail(c, CHECK_RECORDS,
              "All of records=%lld were sent within warmup.s=%g. Raise the first, or lower the second.",
              (long long)p->records, p->warmup_s);
 }
 
 // No codec can shrink the random part of generated values below its entropy, unless they repeat. A stamp replaces some of that part.
+// A user's payloads may compress as they like.
 static void check_compression(struct conduct *c)
 {
     const struct plan *p = c->run->plan;
     const struct stats *s = &c->total;
-    uint32_t payloads = c->run->payloads.n;
     struct prep_sizes values;
-    if (!p->compression || p->recorded || !s->acked_wire || !s->batches ||
+    if (!p->compression || !p->record_repeat || c->run->payloads.n || p->recorded || !s->acked_wire ||
         prep_parse_sizes(p->record_bytes, &values))
         return;
     double ratio = (double)s->acked_bytes / (double)s->acked_wire;
-    double letters = values.mean * (double)(100 - p->compressible) / 100 - PREP_STAMP_SIZE;
-    if (payloads && s->acked / s->batches >= 2 * (uint64_t)payloads)
-        fail(c, CHECK_COMPRESSION,
-             "The values repeat within each batch, and compress %.1f to 1. Give payload.file at least the "
-             "%llu values of a batch.",
-             ratio, (unsigned long long)(s->acked / s->batches));
-    else if (!payloads && p->record_repeat &&
-             (double)s->acked_wire < (double)s->acked * letters * BYTES_PER_LETTER)
+    double letters = values.mean * (double)(100 - p->compressible) / 100 - (p->stamp ? PREP_STAMP_SIZE : 0);
+    if ((double)s->acked_wire < (double)s->acked * letters * BYTES_PER_LETTER)
         fail(c, CHECK_COMPRESSION,
              "The values repeat, and compress %.1f to 1 despite compressible=%lld. Set record.repeat=0.",
              ratio, (long long)p->compressible);

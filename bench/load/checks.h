@@ -18,17 +18,19 @@ struct thread_use {
     uint64_t queued; // it had work, and waited for a core; 0 if the kernel does not count that
 };
 
-// The busiest thread in some span of time.
+// The busiest thread in some span of time, or all threads together if only they are saturated.
 struct busiest {
     double cpu_s;
     double running, busy; // shares of the span; the second includes the wait for a core
+    bool together;        // `running` is then a share of all cores
+    bool core_is_free;    // another thread could have run
 };
 
 // Of the calling thread. It reads a file of /proc.
 struct thread_use checks_thread_use(uint64_t now);
-// Of `n` threads between two samples of each. The span ends at `until` (ns), if that is earlier.
+// Of `n` threads between two samples of each. The span ends at `until` (ns), if that is earlier. The process may use `cores`.
 struct busiest checks_busiest(const struct thread_use *from, const struct thread_use *to, uint32_t n,
-                              uint64_t until);
+                              uint32_t cores, uint64_t until);
 // Whether that thread seldom waited for the cluster. A span that is too short to tell does not count.
 bool checks_is_saturated(struct busiest thread);
 

@@ -9,6 +9,7 @@
 
 #include "bench/load/load.h"
 #include "bench/load/partial.h"
+#include "engine/base/machine.h"
 #include "engine/base/time_units.h"
 #include "engine/io/fiber.h"
 
@@ -57,6 +58,13 @@ static double own_cpu(void)
            (double)(u.ru_utime.tv_usec + u.ru_stime.tv_usec) / 1e6;
 }
 
+static uint32_t own_cores(void)
+{
+    struct machine m;
+    machine_read(&m, "");
+    return machine_cores(&m);
+}
+
 static uint64_t now_ns(void)
 {
     return io_now_ns(reactor_io(reactor_current()));
@@ -75,26 +83,15 @@ static struct busiest busiest_since(struct conduct *c, const struct thread_use *
 {
     struct thread_use to[RUN_THREADS_MAX];
     lend_all(c, OP_USE, to, sizeof(*to));
-    return checks_busiest(from, to, (uint32_t)c->run->plan->threads, until);
+    return checks_busiest(from, to, (uint32_t)c->run->plan->threads, c->cores, until);
 }
 
 // Lets members join, and sets c->unassigned. Returns whether there is nothing more to wait for.
 static bool groups_formed(struct conduct *c)
 {
-    const struct cluster *cl = &c->run->cluster;
-    uint64_t held[RUN_THREADS_MAX] = {0}, state = lend_all(c, OP_JOIN, held, sizeof(*held));
-    int64_t lacking = 0;
-    bool stepwise = false; // a classic group is complete once its members have their assignments
-    for (uint32_t s = 0; s < cl->subscriptions_n; s++) {
-        const struct subscription *group = &cl->subscriptions[s];
-        stepwise |= group->kip848;
-        for (uint32_t t = 0; plan_runs(c->run->plan, s) && group->members && t < group->topics_n; t++)
-            lacking += cl->topics[group->topics[t]].parts_n;
-    }
-    for (uint32_t i = 0; i < RUN_THREADS_MAX; i++)
-        lacking -= (int64_t)held[i];
-    c->unassigned = !(state & WORKER_JOINED) || (stepwise && lacking > 0);
-    return state & WORKER_DEAD || (!c->unassigned && state & WORKER_BALANCED);
+    uint64_t state = ask_all(c, OP_JOIN, NULL);
+    c->unassigned = !(state & WORKER_JOINED);
+    return state & (WORKER_JOINED | WORKER_DEAD);
 }
 
 // The counters since the last time, of all workers.
@@ -536,16 +533,24 @@ void conduct_await_start(struct run *run, bool quiet)
         usleep((useconds_t)SL_MIN(left, INT64_C(100000)));
 }
 
+enum { WAIT_SILENT_US = 2000000, WAIT_LINE_US = 5000000 };
+
 // A broker delays a new group's first rebalance, and records that waited for it would count as slow.
 static void groups_await(struct conduct *c)
 {
     const struct plan *p = c->run->plan;
     int64_t limit =
         p->start_ms ? p->start_ms * 1000 - lead_us(p) : wall_us() + SL_MAX(p->timeout_ms * 1000, JOIN_US);
+    int64_t say_at = wall_us() + WAIT_SILENT_US;
     while (plan_has_groups(p) && (!groups_formed(c) || p->start_ms) && !load_interrupted()) {
         int64_t left = limit - wall_us();
         if (left <= 0)
             return;
+        if (c->unassigned && !c->quiet && wall_us() >= say_at) {
+            load_say("waiting up to %.0f s for a group's members to get their partitions",
+                     (double)left / 1e6);
+            say_at = wall_us() + WAIT_LINE_US;
+        }
         fiber_sleep(SL_MIN((uint64_t)left * US, 20 * MS));
     }
 }
@@ -623,6 +628,7 @@ void conduct_fiber(void *arg)
     SL_ASSERT(s);
     stats_init(&c->total);
     stats_init(&c->drained);
+    c->cores = own_cores();
     groups_await(c);
     times_set(run);
     c->started_ms = ((int64_t)(run->t_begin / 1000) + run->wall_offset_us) / 1000;

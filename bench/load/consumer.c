@@ -798,9 +798,9 @@ struct consumer *consumer_create(struct worker *w, uint32_t index, bool catchup)
     return c;
 }
 
-uint64_t consumer_join(struct consumer *c, uint64_t *held)
+bool consumer_join(struct consumer *c)
 {
-    return c->member ? member_join(c->member, held) : WORKER_JOINED | WORKER_BALANCED;
+    return !c->member || member_join(c->member);
 }
 
 void consumer_begin(struct consumer *c)

@@ -15,6 +15,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
+#include "bench/load/reconciled.h"
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
 #include "engine/base/rand.h"
@@ -25,6 +26,9 @@
 
 enum { RETRY_NS = 50 * MS, CLOSING_NS = 5 * MS, DIAL_MAX_NS = 500 * MS };
 enum { COMMITS_WAITING_MAX = 100000 }; // of polls; it bounds the memory while a coordinator hangs
+enum {
+    FORMING_BEAT_NS = 500 * MS
+}; // before the load, so that each step of a KIP-848 assignment does not take an interval
 #define NEVER UINT64_MAX
 
 enum phase { AWAY, JOIN, SYNC, OFFSETS, STABLE, GIVE_UP, LEAVE };
@@ -64,6 +68,8 @@ struct member {
     uint32_t poll_commits_n, polled_n, polled_cap;
     int64_t polled_records;
     bool begun;
+    bool forming,
+        describes; // KIP-848, of a group's first member: see reconciled.h; it asks after each heartbeat
     struct timer timer;
     uint64_t dial_at, down_since, retry_at, beat_at, commit_at, leave_at, back_at, idle_since, beat_ns;
     uint32_t dials;
@@ -456,6 +462,7 @@ static void beaten_848(struct member *m, const struct kp_consumer_group_heartbea
     m->beat_ns = (uint64_t)SL_MAX(r->heartbeat_interval_ms, 1) * MS;
     m->beat_at = now_of(m) + m->beat_ns;
     m->tell = false;
+    m->describes = m->forming;
     if (m->phase == JOIN)
         m->phase = STABLE;
     if (r->assignment) {
@@ -479,6 +486,7 @@ union answer {
     struct kp_heartbeat_response beaten;
     struct kp_leave_group_response left;
     struct kp_consumer_group_heartbeat_response beaten_848;
+    struct kp_consumer_group_describe_response described;
     struct kp_offset_fetch_response offsets;
 };
 
@@ -510,6 +518,8 @@ static void ask_done(struct link_call *call, int rc, const uint8_t *body, uint32
         synced(m, &r.synced);
     } else if (call->api == KEY_OFFSET_FETCH) {
         offsets_got(m, &r.offsets);
+    } else if (call->api == KEY_CONSUMER_GROUP_DESCRIBE) {
+        m->forming = !reconciled(&r.described, m->self.id, m->subscription->members);
     } else if (call->api == KEY_HEARTBEAT) {
         beaten(m, r.beaten.error_code);
     } else if (m->phase == LEAVE) {
@@ -608,6 +618,14 @@ static void beat_send(struct member *m)
 {
     struct kp_heartbeat_request r = membership_heartbeat(&m->self);
     send(m, &m->ask, KEY_HEARTBEAT, &r, ask_done);
+}
+
+static void describe_send(struct member *m)
+{
+    struct kp_str group = kp_str_of(m->group);
+    struct kp_consumer_group_describe_request r = {.group_ids = &group, .group_ids_n = 1};
+    m->describes = false;
+    send(m, &m->ask, KEY_CONSUMER_GROUP_DESCRIBE, &r, ask_done);
 }
 
 static void has_fill(struct member *m, struct kp_consumer_group_heartbeat_request *r)
@@ -769,6 +787,10 @@ static void step_stable(struct member *m, uint64_t now)
     }
     if (now >= m->commit_at && !m->commit.busy)
         commit(m);
+    if (m->describes) {
+        describe_send(m);
+        return;
+    }
     if (now >= m->beat_at) {
         if (m->kip848)
             beat_848_send(m, m->self.epoch);
@@ -871,7 +893,9 @@ static void first_join(struct member *m)
         sl_rand_seed(&m->rand, now + m->plan->run_id + (uintptr_t)m);
         for (size_t i = 0; i < sizeof(id); i++)
             ((uint8_t *)&id)[i] = (uint8_t)sl_rand_u64(&m->rand);
+        memcpy(&id, &m->plan->run_id, sizeof(m->plan->run_id)); // see RECONCILED_ID_PREFIX
         sl_uuid_to_text(&id, text);
+        m->forming = m->index == 0 && version_of(m, KEY_CONSUMER_GROUP_DESCRIBE) >= 0;
         membership_set_id(&m->self, kp_str_of(text));
     }
     m->leave_at = m->commit_at = NEVER;
@@ -879,21 +903,15 @@ static void first_join(struct member *m)
     step(m);
 }
 
-// With KIP-848 an assignment comes in steps: a new member's first one is empty, until the others have given partitions up.
-uint64_t member_join(struct member *m, uint64_t *held)
+bool member_join(struct member *m)
 {
-    const struct cluster *cl = cluster_of(m);
-    uint32_t has = 0, all = 0;
     if (!m->begun)
         first_join(m);
-    if (m->phase != STABLE)
-        return 0;
-    for (uint32_t i = 0; i < cl->parts_n; i++)
-        has += m->has[i];
-    for (uint32_t i = 0; i < m->subscription->topics_n; i++)
-        all += cl->topics[m->subscription->topics[i]].parts_n;
-    *held += has;
-    return WORKER_JOINED | (!m->kip848 || has >= all / m->subscription->members ? WORKER_BALANCED : 0);
+    if (m->kip848 && m->phase == STABLE && m->beat_at > now_of(m) + FORMING_BEAT_NS) {
+        m->beat_at = now_of(m) + FORMING_BEAT_NS;
+        step(m);
+    }
+    return m->phase == STABLE && !m->forming;
 }
 
 void member_begin(struct member *m)

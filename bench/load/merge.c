@@ -16,6 +16,8 @@ struct result {
     struct plan *plan;
     struct run run;
     struct conduct conduct;
+    // Perhaps. Up to 0.7.0 the default was 10 s for a count of records too, and now that has none.
+    bool default_duration;
 };
 
 // A row's histograms so far, as partial.h writes them: that takes a thirtieth of the memory.
@@ -27,7 +29,7 @@ struct merge {
     struct result *sum;
     struct row_hists *hists;
     const char *first, *names[PLAN_GENERATORS_MAX]; // of the files; by generator
-    bool hosts_differ, seconds_differ;
+    bool hosts_differ, seconds_differ, durations_differ;
     struct hist latency, e2e, earlier; // scratch
 };
 
@@ -130,6 +132,7 @@ static const char *read_result(const struct json *j, struct result *out)
         return "plan";
     if (!partial_read_stats(share, &c->total, &c->drained))
         return "share";
+    out->default_duration = !json_member(j, "valid") && out->plan->records && out->plan->duration_s == 10;
     out->run.t_end = (uint64_t)(out->plan->duration_s * 1e9);
     out->run.cluster.topics_n = (uint32_t)out->plan->topics;
     read_target(&r, partial_member(j, "target"), &out->run.cluster);
@@ -156,9 +159,19 @@ static const char *read_result(const struct json *j, struct result *out)
 }
 
 // ---- adding ---------------------------------------------------------------------------------------------------------
-static int check_share(const struct merge *m, const struct result *r, const char *name, char *err, size_t cap)
+static void adopt_default_duration(struct merge *m, struct result *to, const struct result *from)
 {
-    const struct result *sum = m->sum;
+    if (!from->default_duration || to->plan->duration_s != 0)
+        return;
+    to->plan->duration_s = from->plan->duration_s;
+    to->default_duration = m->durations_differ = true;
+}
+
+static int check_share(struct merge *m, struct result *r, const char *name, char *err, size_t cap)
+{
+    struct result *sum = m->sum;
+    adopt_default_duration(m, r, sum);
+    adopt_default_duration(m, sum, r);
     if (!r->plan->compression) // then it has no effect, and up to 0.7.0 the omb-* workloads set it
         r->plan->record_repeat = sum->plan->record_repeat;
     const char *differs = plan_difference(sum->plan, r->plan, OWN_KEYS);
@@ -341,7 +354,8 @@ const struct conduct *merge_finish(struct merge *m, const char *require, char *e
     count_backlog(c);
     conduct_warn(c);
     checks_run(c);
-    if (m->seconds_differ && c->run->t_end && !p->records)
+    if (m->seconds_differ &&
+        (p->records ? m->durations_differ && c->made_all < (uint64_t)p->records : c->run->t_end != 0))
         c->warnings[WARN_LOAD] =
             "The generators measured for different times, so the load was not complete throughout.";
     if (m->hosts_differ && c->total.e2e.count && !c->warnings[WARN_E2E])

@@ -166,9 +166,8 @@ enum {
     OP_RATE = MSG_OP(SVC_LOAD, 3),   // u[0]: bits of a double, records/s of one producer; 0: stop -> reply
     OP_END = MSG_OP(SVC_LOAD, 4),    // closes all connections -> reply
     OP_LEAVE = MSG_OP(SVC_LOAD, 5),  // members commit and leave their groups -> reply
-    // Before OP_BEGIN, and repeatable: members join. u[0]: uint64_t *, lent, gets the partitions that they have -> u[1]: WORKER_*
-    OP_JOIN = MSG_OP(SVC_LOAD, 6),
-    OP_USE = MSG_OP(SVC_LOAD, 7), // u[0]: struct thread_use *, lent -> reply
+    OP_JOIN = MSG_OP(SVC_LOAD, 6),   // before OP_BEGIN, and repeatable: members join -> u[1]: WORKER_*
+    OP_USE = MSG_OP(SVC_LOAD, 7),    // u[0]: struct thread_use *, lent -> reply
 };
 // u[1] of a report: nothing more comes of it.
 enum {
@@ -177,8 +176,7 @@ enum {
     WORKER_DEAD = 4,
     WORKER_LEFT = 8,
     WORKER_ENDED = 16,
-    WORKER_JOINED = 32,   // each member has an assignment
-    WORKER_BALANCED = 64, // and its share of the partitions
+    WORKER_JOINED = 32, // each member has the partitions that its group means it to have
 };
 
 // control.c: a fiber's function; arg: struct run. Sets `ready` at its end, `error` if it failed.
@@ -227,8 +225,7 @@ void producer_destroy(struct producer *p);
 
 // consumer.c. catchup: begins anew whenever it is through.
 struct consumer *consumer_create(struct worker *w, uint32_t index, bool catchup);
-// Lets its member join, but reads nothing yet. Adds the member's partitions to `held`, and returns WORKER_JOINED and WORKER_BALANCED.
-uint64_t consumer_join(struct consumer *c, uint64_t *held);
+bool consumer_join(struct consumer *c); // lets its member join, but reads nothing yet; see WORKER_JOINED
 void consumer_begin(struct consumer *c);
 bool consumer_done(const struct consumer *c); // all offsets that were there at the beginning are read
 bool consumer_dead(const struct consumer *c);
@@ -248,8 +245,8 @@ void consumer_destroy(struct consumer *c);
 // member.c: a consumer's membership in the group of its subscription.
 struct member *member_create(struct worker *w, struct consumer *c, const struct subscription *s,
                              uint32_t index);
-uint64_t member_join(struct member *m, uint64_t *held); // as consumer_join
-void member_begin(struct member *m);                    // after that, once the run has its times
+bool member_join(struct member *m);  // as consumer_join
+void member_begin(struct member *m); // after that, once the run has its times
 // With plan.commit_records: a response has brought the offsets [from, to) of a partition; and that was all of the response.
 void member_polled(struct member *m, uint32_t part, int64_t from, int64_t to);
 void member_poll_end(struct member *m);
@@ -299,6 +296,7 @@ struct conduct {
     double seconds;
     double cpu_s;                        // the generator's own, over the measured time
     struct busiest busiest;              // over the same; in a ramp, over the lowest rate that was too much
+    uint32_t cores;                      // that the generator may use
     char failed[CHECKS][CHECK_TEXT_MAX]; // whole sentences; empty: passed
     bool unassigned;                     // a group lacked partitions when measuring began
     int64_t started_ms;                  // the beginning, by the wall clock

@@ -84,11 +84,12 @@ static void watch(struct timer *t)
     timer_set(w->r, t, reactor_now(w->r) + WATCH_NS);
 }
 
-static uint64_t join(struct worker *w, uint64_t *held)
+static uint64_t join(struct worker *w)
 {
-    uint64_t state = WORKER_JOINED | WORKER_BALANCED;
+    uint64_t state = WORKER_JOINED;
     for (uint32_t i = 0; i < w->consumers_n; i++)
-        state &= consumer_join(w->consumers[i], held);
+        if (!consumer_join(w->consumers[i]))
+            state = 0;
     return w->now.errors ? WORKER_DEAD : state;
 }
 
@@ -140,7 +141,7 @@ static void on_msg(struct service *svc, uint32_t from, const struct spsc_msg *m)
     }
     switch (m->op) {
     case OP_JOIN:
-        state = join(w, (uint64_t *)(uintptr_t)m->u[0]);
+        state = join(w);
         break;
     case OP_USE:
         *(struct thread_use *)(uintptr_t)m->u[0] = checks_thread_use(io_now_ns(reactor_io(w->r)));

@@ -440,6 +440,8 @@ static void say_invalid(const struct comparison *c, const struct compare_load *l
                              : " on A",
                     n, s->rounds, s->rounds == 1 ? "" : "s", load->name,
                     c->alone ? "" : ", from which no verdict is drawn", s->failed_check);
+    if (n && !c->alone && strcmp(s->why_invalid, checks_reason(CHECK_CPU)) == 0)
+        sbuf_printf(out, "The throughput of %c in that load is therefore a lower bound.\n", side ? 'B' : 'A');
 }
 
 void compare_outages(const struct comparison *c, struct sbuf *out)

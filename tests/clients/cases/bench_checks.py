@@ -101,6 +101,29 @@ def groups_form_first(ctx):
     broker.stop()
 
 
+def a_group_has_other_members(ctx, broker):
+    """The other member first gives partitions up, and keeps the rest. A wait for all of them would last for timeout.ms."""
+    report(ctx, broker, "produce topic=shared partitions=6 records=600 batch.bytes=1k spread=round-robin")
+    words = "consume topic=shared group=shared group.protocol=consumer"
+    with start(ctx, "-b", broker.bootstrap, *words.split(), "duration.s=600") as other:
+        try:
+            check(any("consume " in line for line in other.stderr), "the other member did not begin")
+            out, r = report(ctx, broker, f"{words} consumers=2 duration.s=0.2")
+        finally:
+            other.kill()
+    check("group" not in failed(r), out)
+
+
+def a_long_wait_is_shown(ctx):
+    broker = ctx.broker(CONFIG | {"group.initial.rebalance.delay.ms": 600_000}, name="waiting")
+    with start(ctx, "e2e", "-b", broker.bootstrap, "group=waits", "records=1") as p:
+        try:
+            check(any("for a group's members to get their partitions" in line for line in p.stderr), "the wait is silent")
+        finally:
+            p.kill()
+    broker.stop()
+
+
 def omb_values_differ(ctx, broker):
     words = "-w omb-simple compression=zstd records=60 linger.ms=60000 consumers=0"
     r = Load(ctx, broker, words).result
@@ -124,7 +147,7 @@ def a_count_is_not_cut(ctx, broker):
     same(0, report(ctx, broker, "produce topic=count records=1")[1]["plan"]["duration.s"], "the duration of a count")
     same(0, compared(ctx, broker, "produce records=1")[1]["loads"][0]["a"][0]["plan"]["duration.s"], "the same in a comparison")
     out, r = report(ctx, broker, "produce topic=count records=3000 rate=200 duration.s=0.2")
-    check(re.match(r"NOT VALID: Only \d+ of records=3000", out) and failed(r) == ["records"], out)
+    check(r["totals"]["made"] < 3000 and "records" not in failed(r), f"a stated duration ends a count: {out}")
     if ctx.long:
         same(2200, report(ctx, broker, "produce topic=count records=2200 rate=200")[1]["produced"]["records"], "records of 11 s")
 
@@ -145,7 +168,8 @@ def a_count_ends_if_the_broker_hangs(ctx, broker):
 def run(ctx):
     broker = ctx.broker(CONFIG)
     for test in (generator_is_the_limit, generator_stalls, ordinary_runs, omb_values_differ, one_unit, a_count_is_not_cut,
-                 a_count_ends_if_the_broker_hangs):  # fmt: skip
+                 a_count_ends_if_the_broker_hangs, a_group_has_other_members):  # fmt: skip
         ctx.results.run(f"bench_checks/{test.__name__.replace('_', '-')}", lambda t=test: t(ctx, broker))
     broker.stop()
     ctx.results.run("bench_checks/groups-form-first", lambda: groups_form_first(ctx))
+    ctx.results.run("bench_checks/a-long-wait-is-shown", lambda: a_long_wait_is_shown(ctx))

@@ -1,8 +1,10 @@
 // What a run has to pass before it reports, on a result of 1,000 records of 1,000 bytes.
 #include "recorded.h"
 
+#include "bench/load/reconciled.h"
 #include "bench/load/run.h"
 #include "engine/base/json.h"
+#include "engine/base/kerr.h"
 #include "engine/base/time_units.h"
 
 static struct run run;
@@ -40,7 +42,7 @@ static void set_thread(uint64_t span, uint64_t cpu, uint64_t queued, uint64_t un
 {
     const struct thread_use from[] = {{0, 7, 7}, {0, 7, 7}};
     const struct thread_use to[] = {{span * MS, 7, 7}, {span * MS, 7 + cpu * MS, 7 + queued * MS}};
-    c.busiest = checks_busiest(from, to, 2, until * MS);
+    c.busiest = checks_busiest(from, to, 2, 4, until * MS);
 }
 
 static void a_thread_that_seldom_waits_is_the_limit(void **state)
@@ -72,6 +74,74 @@ static void a_paced_thread_is_the_limit_only_once_it_falls_behind(void **state)
     assert_int_equal(failed("rate=1000 records=2000"), CHECKS);
 }
 
+static void records_that_pile_up_beside_a_saturated_thread_are_its_lateness(void **state)
+{
+    hist_record_n(&c.total.service, 1600, 1000);
+    hist_record_n(&c.total.ack, 430000, 1000);
+    set_thread(1000, 860, 0, 1000);
+    assert_int_equal(failed("rate=1000"), CHECK_CPU);
+    assert_int_equal(failed("rate=1000 linger.ms=500"), CHECKS);
+    set_thread(1000, 300, 100, 1000); // they wait for a slow cluster
+    assert_int_equal(failed("rate=1000"), CHECKS);
+    set_thread(1000, 860, 0, 1000);
+    hist_record_n(&c.total.service, 400000, 9000); // and here they wait in it
+    assert_int_equal(failed("rate=1000"), CHECKS);
+}
+
+static void threads_that_outnumber_the_cores_are_judged_together(void **state)
+{
+    static const struct {
+        uint32_t threads, cores;
+        uint64_t cpu, queued; // ms of each thread, in a second
+        const char *advice;   // NULL: valid
+    } cases[] = {
+        {12, 2, 160, 0, "more cores"}, // the kernel does not count the wait
+        {12, 2, 80, 900, "more cores"}, {12, 2, 80, 100, NULL},         {12, 2, 10, 900, NULL},
+        {2, 2, 950, 0, "more cores"},   {1, 2, 400, 580, "more cores"}, {1, 2, 950, 0, "Raise threads"},
+    };
+    for (size_t i = 0; i < SL_ARRAY_LEN(cases); i++) {
+        struct thread_use from[12], to[12];
+        for (size_t k = 0; k < SL_ARRAY_LEN(from); k++) {
+            from[k] = (struct thread_use){0, 7, 7};
+            to[k] = (struct thread_use){SECOND, 7 + cases[i].cpu * MS, 7 + cases[i].queued * MS};
+        }
+        c.busiest = checks_busiest(from, to, cases[i].threads, cases[i].cores, SECOND);
+        assert_int_equal(failed(""), cases[i].advice ? CHECK_CPU : CHECKS);
+        assert_true(!cases[i].advice || strstr(c.failed[CHECK_CPU], cases[i].advice));
+    }
+}
+
+static void a_group_is_formed_once_the_own_members_have_their_targets(void **state)
+{
+    int32_t has[] = {1, 0}, target[] = {0, 1};
+    struct kp_consumer_group_describe_response_topic_partitions lists[] = {
+        {.partitions = has, .partitions_n = 2}, {.partitions = target, .partitions_n = 2}};
+    struct kp_consumer_group_describe_response_member members[] = {
+        {.member_id = kp_str_of("ours-a"), .assignment = {&lists[0], 1}, .target_assignment = {&lists[1], 1}},
+        {.member_id = kp_str_of("ours-b")},
+        {.member_id = kp_str_of("theirs"), .target_assignment = {&lists[1], 1}},
+        {.member_id = kp_str_of("idle")}};
+    struct kp_consumer_group_describe_response_described_group group = {.members = members, .members_n = 4};
+    const struct kp_consumer_group_describe_response r = {.groups = &group, .groups_n = 1};
+    assert_true(reconciled(&r, "ours-a", 2));
+    assert_false(reconciled(&r, "ours-a", 3));
+    has[0] = 2;
+    assert_false(reconciled(&r, "ours-a", 2));
+    has[0] = group.group_epoch = 1;
+    assert_false(reconciled(&r, "ours-a", 2));
+    group.error_code = KERR_NOT_COORDINATOR;
+    assert_false(reconciled(&r, "ours-a", 2));
+    group.error_code = KERR_GROUP_AUTHORIZATION_FAILED;
+    assert_true(reconciled(&r, "ours-a", 2));
+}
+
+static void the_advice_for_a_group_fits_the_run(void **state)
+{
+    c.unassigned = true;
+    assert_int_equal(failed(""), CHECK_GROUP);
+    assert_non_null(strstr(c.failed[CHECK_GROUP], "Raise timeout.ms"));
+}
+
 static void only_a_long_stall_breaks_the_schedule(void **state)
 {
     hist_record_n(&c.total.late, 20000, 1000);
@@ -84,7 +154,8 @@ static void only_a_long_stall_breaks_the_schedule(void **state)
 static void the_count_is_sent_and_measured(void **state)
 {
     assert_int_equal(failed("records=1000"), CHECKS);
-    assert_int_equal(failed("records=1001"), CHECK_RECORDS);
+    assert_int_equal(failed("records=1001 duration.s=0"), CHECK_RECORDS);
+    assert_int_equal(failed("records=1001 duration.s=5"), CHECKS);
     assert_int_equal(failed("records=2000 generators=2"), CHECKS);
     c.total.acked = 0;
     assert_int_equal(failed("records=1000 warmup.s=9"), CHECK_RECORDS);
@@ -95,11 +166,14 @@ static void values_compress_no_better_than_was_asked(void **state)
     c.total.acked_wire = 20000;
     assert_int_equal(failed("compression=zstd record.repeat=1"), CHECK_COMPRESSION);
     assert_int_equal(failed("compression=zstd record.repeat=1 compressible=100"), CHECKS);
-    run.payloads.n = 50;
-    assert_int_equal(failed("compression=zstd"), CHECKS);
-    run.payloads.n = 25;
-    assert_int_equal(failed("compression=zstd"), CHECK_COMPRESSION);
-    assert_int_equal(failed(""), CHECKS);
+    assert_int_equal(failed("record.repeat=1"), CHECKS);
+    run.payloads.n = 1;
+    assert_int_equal(failed("compression=zstd record.repeat=1"), CHECKS);
+    run.payloads.n = 0;
+    c.total.acked_bytes = 24000;
+    c.total.acked_wire = 1000;
+    assert_int_equal(failed("compression=zstd record.repeat=1 record.bytes=24 compressible=0"),
+                     CHECK_COMPRESSION);
 }
 
 static void a_merge_keeps_the_failed_check_of_one_generator(void **state)
@@ -120,6 +194,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(a_thread_that_seldom_waits_is_the_limit, make_result),
         cmocka_unit_test_setup(a_paced_thread_is_the_limit_only_once_it_falls_behind, make_result),
+        cmocka_unit_test_setup(records_that_pile_up_beside_a_saturated_thread_are_its_lateness, make_result),
+        cmocka_unit_test_setup(threads_that_outnumber_the_cores_are_judged_together, make_result),
+        cmocka_unit_test_setup(a_group_is_formed_once_the_own_members_have_their_targets, make_result),
+        cmocka_unit_test_setup(the_advice_for_a_group_fits_the_run, make_result),
         cmocka_unit_test_setup(only_a_long_stall_breaks_the_schedule, make_result),
         cmocka_unit_test_setup(the_count_is_sent_and_measured, make_result),
         cmocka_unit_test_setup(values_compress_no_better_than_was_asked, make_result),

@@ -345,6 +345,8 @@ static void a_round_that_failed_a_check_is_in_no_verdict(void **state)
         b->invalid[i] = true;
     text = rendered(compare_text, c);
     has(text, "no winner: the generator was the limit\n");
+    has(text, "The throughput of B in that load is therefore a lower bound.\n");
+    assert_null(strstr(text, "The throughput of A"));
     assert_true(!strstr(text, "is better") && !strstr(text, "equal within"));
     has(rendered(compare_json, c), "{\"valid\": false");
     has(rendered(compare_html, c), "from which no verdict is drawn. Why.");
