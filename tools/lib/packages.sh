@@ -74,7 +74,7 @@ kerberos             krb5-kdc                     krb5-server            krb5   
 kerberos             krb5-admin-server            krb5-server            krb5              test -x /usr/sbin/kadmin.local
 kerberos             krb5-user                    krb5-workstation       krb5              have kinit
 kerberos             libsasl2-modules-gssapi-mit  cyrus-sasl-gssapi      cyrus-sasl-gssapi library sasl2/libgssapiv2.so
-kerberos             libfaketime                  =                      =                 library faketime/libfaketime.so.1
+kerberos,faketime    libfaketime                  =                      =                 library faketime/libfaketime.so.1
 zookeeper,containers libzookeeper-java            -                      -                 test -f /usr/share/java/zookeeper.jar
 disks,volume,guest   e2fsprogs                    =                      =                 have mkfs.ext4
 disks,volume         xfsprogs                     =                      =                 have mkfs.xfs

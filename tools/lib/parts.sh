@@ -36,8 +36,9 @@ COMPUTING_NICENESS=10
 declare -A NEEDS=(
     [basic-unit]="cmocka" [basic-sim]="" [basic-clients]="kcat" [basic-kill9]="" [basic-cluster]="kcat"
     [lint]="lint clang-14 test faults rdkafka" [unit]="test" [micro]="micro" [tsan]="test tsan clients" [fuzz]="test fuzz" [proto]="clients"
-    [sim]="test" [coverage]="test" [machine]="clients kcat node" [clients]="test clients kcat protoc node addons browser zookeeper kerberos"
-    [hostile]="test clients" [kill9]="test clients kcat" [cluster]="test clients kcat node addons browser zookeeper"
+    [sim]="test" [coverage]="test" [machine]="clients kcat node"
+    [clients]="test clients kcat protoc node addons browser zookeeper kerberos faketime network"
+    [hostile]="test clients" [kill9]="test clients kcat" [cluster]="test clients kcat node addons browser zookeeper faketime"
     [chaos]="test clients kcat" [crowd]="clients" [noring]="test clients kcat protoc node addons browser zookeeper kerberos"
     [interop]="clients kcat node" [containers]="clients kcat node" [helm]="clients kcat node" [packages]="deb rpm clients kcat node"
     [systems]="" [toolchains]="clients" [arm64]="deb rpm clients kcat" [timed]="clients kcat node" [bare]="kcat"
@@ -45,12 +46,12 @@ declare -A NEEDS=(
 )
 # Those of tests that only root can run. Other users see these tests listed as skipped.
 declare -A NEEDS_AS_ROOT=(
-    [kill9]="disks btrfs faults" [cluster]="disks network faults" [chaos]="disks network faults"
+    [clients]="volume" [kill9]="disks btrfs faults" [cluster]="disks network faults" [chaos]="disks network faults"
     [containers]="containers" [packages]="packages containers" [bare]="packages"
     [helm]="containers" [arm64]="cross guest containers" [timed]="disks" [kafka-tests]="kafka"
 )
 # A part runs without these groups. Its tests that need one skip themselves (`require` in tests/clients/lib/results.py).
-DISPENSABLE="addons browser btrfs kerberos protoc zookeeper"
+DISPENSABLE="addons browser btrfs faketime kerberos protoc volume zookeeper"
 # These parts make or use Debian's packages.
 DEBIAN_ONLY="containers helm packages arm64 bare"
 
@@ -58,6 +59,14 @@ fits_system() { [[ " $DEBIAN_ONLY " != *" $1 "* ]] || is_debian; }
 groups_of() {
     echo scripts "${NEEDS[$1]}"
     [ "$(id -u)" != 0 ] || echo "${NEEDS_AS_ROOT[$1]:-}"
+}
+
+# announce_part PART: lets `require` notice a package that is there only by chance. Those for root count for every user, because a test
+# may name its packages before it finds that it cannot run.
+announce_part() {
+    # shellcheck disable=SC2046,SC2086
+    SLUICE_TEST_PART_PACKAGES=$(packages_of build $(groups_of "$1") ${NEEDS_AS_ROOT[$1]:-} | cut -d' ' -f1 | sort -u | tr '\n' ' ')
+    export SLUICE_TEST_PART=$1 SLUICE_TEST_PART_PACKAGES
 }
 
 # obstacle PART: prints why it cannot run, if so. Call it after `obtain`.

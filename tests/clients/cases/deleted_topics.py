@@ -14,7 +14,7 @@ from lib.browser import Browser
 from lib.by_hand import Transactions
 from lib.console import served
 from lib.loopdisk import Disk
-from lib.results import Unavailable, check, same
+from lib.results import Unavailable, check, require, same
 from lib.wait import free_port, wait_until
 
 CONFIG = {
@@ -208,6 +208,7 @@ def give_way(ctx, broker, disk):
 
 def short_space(ctx):
     """On this disk 4 GiB are less than the 5 % of the alert. Its image is sparse."""
+    require("e2fsprogs", "mount")
     disk = Disk(ctx.tmp, size=100 << 30)
     try:
         try:

@@ -4,7 +4,7 @@ import os
 import pathlib
 import subprocess
 
-from lib.results import check, same
+from lib.results import check, require, same
 
 VOLUME = pathlib.Path(__file__).resolve().parents[3] / "perf/volume"
 # Only lower bounds on time: a busy machine makes the model slower, never faster.
@@ -35,6 +35,7 @@ def limits_and_cleanup(root):
 
 
 def run(ctx):
+    require("libfuse3-dev", "e2fsprogs", "xfsprogs", "mount")
     if os.geteuid() or not all(map(os.path.exists, ("/dev/fuse", "/dev/loop-control", "/usr/include/fuse3/fuse.h"))):
         ctx.results.skip("volume_model", "needs root, /dev/fuse, loop devices and libfuse3-dev")
         return

@@ -5,7 +5,7 @@ import os
 import socket
 import subprocess
 
-from .results import require
+from .results import Unavailable, require
 from .wait import free_port, wait_until
 
 FAKETIME = "faketime/libfaketime.so.1"
@@ -17,8 +17,10 @@ PATH = f"{os.environ['PATH']}:/usr/sbin:/sbin"
 def shifted(seconds):
     """Variables that move a process's wall clock. Not for sanitized programs."""
     require("libfaketime")
-    library = [*glob.glob(f"/usr/lib/*/{FAKETIME}"), *glob.glob(f"/usr/lib*/{FAKETIME}")][0]
-    return {"LD_PRELOAD": library, "FAKETIME": f"{seconds:+d}", "DONT_FAKE_MONOTONIC": "1"}
+    libraries = [*glob.glob(f"/usr/lib/*/{FAKETIME}"), *glob.glob(f"/usr/lib*/{FAKETIME}")]
+    if not libraries:  # outside tools/test, nothing has installed it
+        raise Unavailable("this system lacks libfaketime")
+    return {"LD_PRELOAD": libraries[0], "FAKETIME": f"{seconds:+d}", "DONT_FAKE_MONOTONIC": "1"}
 
 
 class Kdc:

@@ -20,7 +20,12 @@ class Unavailable(BaseException):
 
 
 def require(*packages):
-    """Skips the test if tools/test could not install one of these, named as for apt in tools/lib/packages.sh."""
+    """Skips the test if tools/test could not install one of these, named as for apt in tools/lib/packages.sh.
+
+    Fails it if the running part of tools/test did not ask for one, even where it is installed: a new machine would lack it."""
+    if part := os.environ.get("SLUICE_TEST_PART"):
+        unasked = [name for name in packages if name not in os.environ["SLUICE_TEST_PART_PACKAGES"].split()]
+        check(not unasked, f"the part {part} does not install {', '.join(unasked)}: add the group to NEEDS in tools/lib/parts.sh")
     if lacking := [name for name in packages if name in os.environ.get("SLUICE_TEST_LACKS", "").split()]:
         raise Unavailable(f"this system lacks {', '.join(lacking)}")
 
