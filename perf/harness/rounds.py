@@ -1,4 +1,4 @@
-"""What perf/partitions, commits and reuse share: their options, and rounds in which Sluice, an earlier build and Kafka take turns."""
+"""What perf/partitions and perf/reuse share: their options, and rounds in which Sluice, an earlier build and Kafka take turns."""
 
 import argparse
 import contextlib

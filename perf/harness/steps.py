@@ -7,7 +7,6 @@ import time
 from . import bench
 
 KB = "record.bytes=1000"
-MB_BATCH = ["batch.bytes=256k", "request.bytes=1m"]
 PACED_S = 20  # in a shorter window one stall or one checkpoint decides the p99
 PERF = re.compile(
     r"([\d.]+) records/sec \(([\d.]+) MB/sec\), ([\d.]+) ms avg latency, ([\d.]+) ms max latency, (\d+) ms 50th, (\d+) ms 95th, "

@@ -1,6 +1,6 @@
 """The usual tuning settings of clients, topics and brokers, drawn from a seed, and a load that real clients run under them.
 
-cases/tuned.py judges the records, and perf/tuned the times. A draw depends only on its seed and size, so Kafka gets the same one.
+cases/tuned.py judges the records. A draw depends only on its seed and size, so Kafka gets the same one.
 """
 
 import concurrent.futures
@@ -112,7 +112,7 @@ def consumer_settings(d, client, client_id):
 
 
 class Load:
-    """One draw's records and clients. `run` may be repeated, on any broker."""
+    """One draw's records and clients."""
 
     def __init__(self, ctx, d):
         self.d, self.tmp, self.stack = d, ctx.tmp, contextlib.ExitStack()
@@ -167,10 +167,10 @@ class Load:
         same(True, sorted(v.decode() for part in self.values for v in part) == sorted(v for v, _ in seen), "each record is shared once")
         return ended
 
-    def run(self, broker, topic, topic_settings=None):
+    def run(self, broker, topic):
         """Seconds by step: writing; from its start until a waiting consumer has all; reading the backlog, also in a share group."""
         d, took = self.d, {}
-        share.prepare(broker, topic, d.partitions, topic_settings=d.topic | (topic_settings or {}))
+        share.prepare(broker, topic, d.partitions, topic_settings=d.topic)
         if d.quota:
             set_quota(broker, topic, d.quota)
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
