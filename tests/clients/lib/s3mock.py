@@ -117,15 +117,10 @@ class Handler(Quiet):
         return True  # read_body continues it
 
     def pieces(self, n):
-        """The ranges in which a body of n bytes is moved, at the mock's rate and up to where the fault ends it."""
+        """The ranges in which a body of n bytes is moved, up to where the fault ends it."""
         limit = n if self.fault.after_bytes is None or self.fault.lands else min(n, self.fault.after_bytes)
-        start, rate = time.monotonic(), self.mock.rate
-        step = max(1, min(PIECE, int(rate / 10))) if rate else PIECE
-        for at in range(0, limit, step):
-            end = min(limit, at + step)
-            if rate:
-                time.sleep(max(0, start + end / rate - time.monotonic()))
-            yield at, end
+        for at in range(0, limit, PIECE):
+            yield at, min(limit, at + PIECE)
         if limit < n:
             self.give_up()
 
@@ -266,7 +261,6 @@ class S3Mock(s3.Server):
     """`with S3Mock() as store:`. `pem` is a certificate with its key, for HTTPS. These attributes may be changed at any time:
 
     delay        seconds before each response
-    rate         bytes per second of each connection; 0: no limit
     page         keys in a page of a listing
     skew         seconds by which its clock is ahead
     silence      seconds after which it drops a request whose body does not go on, and counts it in `dropped`; None: never
@@ -275,9 +269,9 @@ class S3Mock(s3.Server):
     region, buckets, credentials
     """
 
-    def __init__(self, delay=0.0, rate=0, page=1000, pem=None, port=None, host=s3.Server.host):
+    def __init__(self, page=1000, pem=None, port=None, host=s3.Server.host):
         self.host = host
-        self.delay, self.rate, self.page, self.skew = delay, rate, page, 0
+        self.delay, self.page, self.skew = 0.0, page, 0
         self.silence, self.dropped = None, 0
         self.buckets, self.by_folder, self.put_policy = {s3.BUCKET}, False, {}
         self.credentials = {s3.ACCESS_KEY: (s3.SECRET_KEY, None, None)}  # secret, session token, time of expiry
