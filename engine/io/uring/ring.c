@@ -85,6 +85,10 @@ static int ring_enable(struct uring *u)
         return rc;
     u->enabled = true;
     u->owner = gettid();
+    // The kernel takes a mask for the workers only from a thread that has used the ring, and this counts as a use. The descriptor does not
+    // stay registered, since only this thread could undo that.
+    if (io_uring_register_ring_fd(&u->ring) == 1)
+        (void)io_uring_unregister_ring_fd(&u->ring);
     // Syncs block a kernel worker each, and those that run together share a commit of the file system: more at a time
     // than the kernel's default of four for each core.
     unsigned workers[2] = {UP_WORKERS, 0};
