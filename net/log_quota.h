@@ -12,6 +12,8 @@
 #include <stdint.h>
 
 enum { LOG_QUOTA_BURST = 32, LOG_QUOTA_ROUND_S = 5, LOG_QUOTA_REPEAT_S = 60 };
+// A connection that has got a line counts as waiting from so much later, which is in a later round than any event before the next line.
+enum { LOG_QUOTA_YIELD_S = 3 * LOG_QUOTA_ROUND_S };
 enum { LOG_QUOTA_RECENT = 64 }; // more than the lines of a minute
 
 struct log_event {

@@ -78,10 +78,9 @@ static void write_line(struct channel *ch)
     ch->quota.suppressed = 0;
 }
 
-// The connection waits behind all that begin to in this round.
 static void note_line(struct conn *c, uint64_t now)
 {
-    c->rejected_since = now + LOG_QUOTA_ROUND_S * SECOND;
+    c->rejected_since = now + LOG_QUOTA_YIELD_S * SECOND;
 }
 
 static struct log_event event_of(const struct req *r, const struct rejection *x)

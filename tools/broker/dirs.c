@@ -126,7 +126,8 @@ static void open_fiber(void *arg)
                                       .memory = memory_plan_of(o->b->cfg).recovery / o->b->dirs_n,
                                       .first = &meta_topic_uuid};
     o->rc = start_open(o->d->path, &how, &o->d->store, o->err, sizeof(o->err));
-    if (o->d->store && o->rc == -EIO && !cfg_clustered(o->b->cfg))
+    bool has_peers = cfg_clustered(o->b->cfg);
+    if (o->d->store && o->rc == -EIO && !has_peers)
         sl_log(SL_ERROR, "broker",
                "a journal cannot be read: check the disk. After a power failure, start once with "
                "sluice.unreadable.is.torn=true dir=%s",
@@ -137,7 +138,7 @@ static void open_fiber(void *arg)
                " /var/tmp/journal-%lld` and then `sluice log give-up %s --journal`",
                o->rc == -EIO ? "after a power failure start once with sluice.unreadable.is.torn=true"
                              : "put its files back",
-               cfg_clustered(o->b->cfg)
+               has_peers
                    ? "rebuild its replicas from the others, and give up the records that no other replica has"
                    : "give up the records that are only there",
                o->d->path, (long long)reactor_wall_ms(reactor_current()), o->d->path);

@@ -117,8 +117,8 @@ static void force_elects_only_from_the_isr(void **state)
 // Of two followers that lag, an earlier release names either.
 static void force_avoids_only_the_furthest(void **state)
 {
-    for (int16_t version = META_HAND_OVER_REPORTS; version <= META_HAND_OVER_FURTHEST; version++) {
-        begin(version);
+    for (int version = META_HAND_OVER_REPORTS; version <= META_HAND_OVER_FURTHEST; version++) {
+        begin((int16_t)version);
         assert_int_equal(reassign(0, LIST(2, 3)), 0);
         struct kp_alter_partition_request_postponement lags = {.topic_id = image()->topics[0]->id,
                                                                .follower = 2};

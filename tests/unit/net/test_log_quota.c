@@ -25,7 +25,7 @@ static void write_line(struct world *w, uint32_t conn)
     w->lines_of[conn]++;
     w->suppressed += w->q.suppressed;
     w->q.suppressed = 0;
-    w->since[conn] = w->now + LOG_QUOTA_ROUND_S * SECOND;
+    w->since[conn] = w->now + LOG_QUOTA_YIELD_S * SECOND;
 }
 
 static void offer(struct world *w, uint32_t conn, uint64_t source, uint64_t key)
@@ -70,6 +70,22 @@ static uint32_t wait_beside_flood(uint64_t seed, uint32_t connections, bool reco
     return s - BEFORE_S;
 }
 
+// It has the flood's source, and no second event. Each run begins at another second of a round.
+static void test_one_event_beside_a_flood(void **state)
+{
+    for (uint32_t at = 0; at < LOG_QUOTA_ROUND_S * LOG_QUOTA_ROUND_S; at++) {
+        struct world w = {.now = DAY + at / LOG_QUOTA_ROUND_S * SECOND};
+        for (uint32_t s = 0; s < 60; s++) {
+            if (s == 30 + at % LOG_QUOTA_ROUND_S)
+                offer(&w, QUIET, 1, UINT64_MAX);
+            for (uint32_t i = 1; i <= PER_SECOND; i++)
+                offer(&w, 0, 1, s * PER_SECOND + i);
+            tick(&w);
+        }
+        assert_int_equal(w.lines_of[QUIET], 1);
+    }
+}
+
 static void test_floods_hide_nobody(void **state)
 {
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
@@ -96,7 +112,8 @@ static void test_equal_events(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_floods_hide_nobody),
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_one_event_beside_a_flood),
+                                       cmocka_unit_test(test_floods_hide_nobody),
                                        cmocka_unit_test(test_equal_events)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
