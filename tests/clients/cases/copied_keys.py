@@ -268,14 +268,13 @@ def rebuilt_source(s):
 
     build("aaa", NOW - DAY)
     s.to("1")
-    for timestamp in (NOW - 2 * DAY, NOW - DAY):  # an older backup looks the same
+    for timestamp in (NOW - 2 * DAY, NOW - DAY, NOW):  # another backup looks the same, so this is no error
         build("abb", timestamp)
         said = s.to("1", "--skip-existing")[1]
         check("2 of them were copied from another topic" in said and "--append alone overwrites" in said, said)
     build("abbb", NOW)
-    count, said = s.to("1", "--skip-existing", status=1)
-    check(count == 1 and f"2 keys of topic {s.name}1 are out of date" in said and "--append instead of" in said, said)
-    check("It overwrites every key" in said, said)
+    count, said = s.to("1", "--skip-existing")
+    check(count == 1 and "they are out of date" in said, said)
     s.to("1", "--append")
     same([(f"k{i}", value) for i, value in enumerate("abbb")], compact(s, "1"), "the table after the advice")
     build("abbb", NOW + 1)

@@ -6,8 +6,6 @@
 //   has left the source since a copy         all
 //   may have done so, but lacks the mark     all, unless the target's has a later timestamp; with a warning
 //
-// The command fails if a key that it skips is surely out of date, as after the source was deleted and built again.
-//
 // Once the source has compacted a copied record away, nothing in that record tells it from an application's. So `sluice copy` marks
 // its batches by their producer epoch, which is a hash of the source's identity. An idempotent producer may raise its own epoch
 // (KIP-360), compaction keeps it, and consumers ignore it. A header would change the records.
@@ -41,7 +39,6 @@ struct copy_key {
         bool marked;   // a copy of this source wrote it
         bool by_copy;  // copies of any sources wrote it, and the earlier ones
         bool differs;  // the source's last record has another value
-        bool outdated; // and a later timestamp
     } last;            // the target's last record
     struct {
         int64_t newest;       // timestamp
@@ -184,7 +181,6 @@ void copy_keys_survey(struct copy_target *t, struct copy_record r, int32_t to, b
         if (!k->last.exists || (k != own && k->source.exists))
             continue;
         k->last.differs = k->last.value != hash_of_value(r.r);
-        k->last.outdated = k->last.differs && k->last.timestamp < r.timestamp;
         if (!XXH128_isEqual(k->last.hash, hash_for(k, r.timestamp, r.r)))
             continue;
         k->last.copied = true;
@@ -231,7 +227,7 @@ static bool prevails(const struct copy_target *t, const struct copy_key *own, co
 }
 
 struct key_counts {
-    uint64_t staying, stale, other_copies, older, moved, guessed, outdated, backdated, merged;
+    uint64_t staying, other_copies, older, moved, guessed, outdated, backdated, merged;
 };
 
 static void judge_key(const struct copy_target *t, const struct copy_key *first, struct copy_key *own,
@@ -239,20 +235,13 @@ static void judge_key(const struct copy_target *t, const struct copy_key *first,
 {
     const struct copy_key *winner = NULL;
     struct key_doubts doubts = {0};
-    bool stale = true; // an application's record may be the right one, whatever its timestamp
-    for (const struct copy_key *k = first; k; k = k->next) {
-        if (!prevails(t, own, k, &doubts))
-            continue;
-        stale &= k->last.by_copy && k->last.outdated;
-        if (!winner || k->last.timestamp > winner->last.timestamp)
+    for (const struct copy_key *k = first; k; k = k->next)
+        if (prevails(t, own, k, &doubts) && (!winner || k->last.timestamp > winner->last.timestamp))
             winner = k;
-    }
     own->stays = winner != NULL;
     n->staying += own->stays;
-    n->stale += winner && stale;
     // The mark cannot tell an earlier topic of the source's name from another backup, so these are no error.
-    n->other_copies +=
-        winner && !stale && winner->last.by_copy && !winner->last.marked && winner->last.differs;
+    n->other_copies += winner && winner->last.by_copy && !winner->last.marked && winner->last.differs;
     n->older += winner && winner->last.timestamp < own->source.newest;
     n->moved += winner && winner != own;
     n->guessed += doubts.guessed;
@@ -272,11 +261,11 @@ static void say_skipped(const struct copy_target *t, struct key_counts n)
                  "key the source's value, and so overwrite what others wrote",
                  n.older);
     if (n.other_copies)
-        cli_warn(
-            "%" PRIu64 " of them were copied from another topic, and differ from the source: if the source "
-            "is that topic "
-            "built again, they are out of date. --append alone overwrites every key with the source's value",
-            n.other_copies);
+        cli_warn("%" PRIu64
+                 " of them were copied from another topic, and differ from the source: if the source "
+                 "is that topic built again, they are out of date. --append alone overwrites every key with "
+                 "the source's value",
+                 n.other_copies);
     if (n.moved)
         cli_warn("%" PRIu64 " of them lie in another partition than the copy would use", n.moved);
     if (n.guessed)
@@ -316,8 +305,6 @@ bool copy_keys_judge(struct copy_target *t)
         for (struct copy_key *k = first; k; k = k->next)
             if (k->source.exists)
                 judge_key(t, first, k, &n);
-    t->keys.stale = skips ? n.stale : 0;
-    t->keys.staying = n.staying;
     if (skips)
         say_skipped(t, n);
     else if (n.staying)
@@ -347,19 +334,6 @@ bool copy_keys_admits(const struct copy_keys *keys, struct copy_record r, int32_
 }
 
 // ---- after writing --------------------------------------------------------------------------------------------------------
-void copy_keys_report_stale(const struct copy_target *t)
-{
-    const char *others = t->keys.staying > t->keys.stale
-                             ? ", also the other skipped keys, whose values may be the right ones"
-                             : "";
-    if (t->keys.stale)
-        cli_error(t->c,
-                  "%" PRIu64 " keys of topic %s are out of date: the source has newer values for them. "
-                  "To update them, run the command with --append instead of --skip-existing. "
-                  "It overwrites every key with the source's value%s",
-                  t->keys.stale, t->topic, others);
-}
-
 struct rereading {
     struct copy_target *t;
     bool own; // the current batch is the copy's

@@ -429,7 +429,6 @@ void copy_target_end(struct copy_target *t, bool complete)
                  t->superseded, t->topic);
     if (t->compacts && t->w.records && !t->rc)
         copy_keys_report_others(t, t->by_key && !appends_all(t));
-    copy_keys_report_stale(t);
     copy_settings_apply_deferred(t, complete && !t->rc);
 }
 

@@ -36,12 +36,11 @@ struct copy_survey {
 struct copy_keys {
     struct copy_key *table;
     uint64_t n, bytes_max;
-    const char *unknown;     // why some may be missing; NULL: none is
-    bool has_gaps;           // compaction has removed records
-    int64_t oldest_lacking;  // timestamp, of the source's records whose keys are not there; INT64_MAX: none
-    int16_t mark;            // set by the command: the producer epoch of copies of this source; 0: none
-    int16_t batch_mark;      // that the batch that is being read has, of any source; 0: none
-    uint64_t staying, stale; // keys that keep their values; those of them that are out of date
+    const char *unknown;    // why some may be missing; NULL: none is
+    bool has_gaps;          // compaction has removed records
+    int64_t oldest_lacking; // timestamp, of the source's records whose keys are not there; INT64_MAX: none
+    int16_t mark;           // set by the command: the producer epoch of copies of this source; 0: none
+    int16_t batch_mark;     // that the batch that is being read has, of any source; 0: none
 };
 
 enum { COPY_SETTINGS_MAX = 8 };
@@ -118,8 +117,6 @@ void copy_keys_survey(struct copy_target *t, struct copy_record r, int32_t to, b
 bool copy_keys_judge(struct copy_target *t);
 // Whether --skip-existing writes the record.
 bool copy_keys_admits(const struct copy_keys *keys, struct copy_record r, int32_t to, bool present);
-// Fails the command if keys stay out of date.
-void copy_keys_report_stale(const struct copy_target *t);
 // Warns if others have written since `ends`. `fails`: it is an error if the copy has replaced one of their values.
 void copy_keys_report_others(struct copy_target *t, bool fails);
 void copy_keys_free(struct copy_keys *keys);
