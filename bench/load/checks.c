@@ -15,7 +15,6 @@
 // On a crowded machine even a thread with little work waits for a core much of the time, so it must also have run.
 static const double SATURATED_BUSY = 0.75, SATURATED_RUNNING = 0.2, SATURATED_CPU_S = 0.1;
 static const double CROWDED_WAIT = 0.25; // a thread that waits so much for a core shows that none is free
-static const double BUFFERED_MS = 20;    // a shorter wait in the buffer does not show a missed rate
 static const double LATE_BUSY = 0.9;     // for a paced load that is late, but keeps its rate
 // Lateness below this is the noise of a shared machine, and only gets the warning of late.ms.
 static const double STALL_MS = 100;
@@ -96,23 +95,13 @@ static double late_ms(const struct conduct *c, double percent)
     return (double)hist_percentile(&c->total.late, percent) / 1e3;
 }
 
-// Records that were made in time can still pile up in the buffer, where they wait to be compressed. Latency has that, and service not.
-static bool records_pile_up(const struct conduct *c)
-{
-    const struct plan *p = c->run->plan;
-    double service_ms = (double)hist_percentile(&c->total.service, 50) / 1e3;
-    double waited_ms = (double)hist_percentile(&c->total.ack, 50) / 1e3 - service_ms - p->linger_ms;
-    return p->producers && !p->recorded && waited_ms > fmax(fmax(p->late_ms, BUFFERED_MS), service_ms);
-}
-
 // A paced thread fills its time with smaller batches, so it is only the limit once it falls behind.
 static void check_cpu(struct conduct *c)
 {
     const struct plan *p = c->run->plan;
     const struct busiest *b = &c->busiest;
     bool paced = (p->recorded || (plan_writes(p) && p->rate > 0)) && !p->catchup && !plan_is_ramp(p);
-    bool behind =
-        c->unsent || c->unread || records_pile_up(c) || (late_ms(c, 50) > p->late_ms && b->busy >= LATE_BUSY);
+    bool behind = c->unsent || c->unread || (late_ms(c, 50) > p->late_ms && b->busy >= LATE_BUSY);
     if (!checks_is_saturated(*b) || (paced && !behind))
         return;
     fail(c, CHECK_CPU,

@@ -74,17 +74,12 @@ static void a_paced_thread_is_the_limit_only_once_it_falls_behind(void **state)
     assert_int_equal(failed("rate=1000 records=2000"), CHECKS);
 }
 
-static void records_that_pile_up_beside_a_saturated_thread_are_its_lateness(void **state)
+// With several threads on crowded cores, a paced generator is this busy although the cluster is the limit.
+static void records_that_wait_for_the_cluster_are_not_lateness(void **state)
 {
     hist_record_n(&c.total.service, 1600, 1000);
     hist_record_n(&c.total.ack, 430000, 1000);
     set_thread(1000, 860, 0, 1000);
-    assert_int_equal(failed("rate=1000"), CHECK_CPU);
-    assert_int_equal(failed("rate=1000 linger.ms=500"), CHECKS);
-    set_thread(1000, 300, 100, 1000); // they wait for a slow cluster
-    assert_int_equal(failed("rate=1000"), CHECKS);
-    set_thread(1000, 860, 0, 1000);
-    hist_record_n(&c.total.service, 400000, 9000); // and here they wait in it
     assert_int_equal(failed("rate=1000"), CHECKS);
 }
 
@@ -194,7 +189,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(a_thread_that_seldom_waits_is_the_limit, make_result),
         cmocka_unit_test_setup(a_paced_thread_is_the_limit_only_once_it_falls_behind, make_result),
-        cmocka_unit_test_setup(records_that_pile_up_beside_a_saturated_thread_are_its_lateness, make_result),
+        cmocka_unit_test_setup(records_that_wait_for_the_cluster_are_not_lateness, make_result),
         cmocka_unit_test_setup(threads_that_outnumber_the_cores_are_judged_together, make_result),
         cmocka_unit_test_setup(a_group_is_formed_once_the_own_members_have_their_targets, make_result),
         cmocka_unit_test_setup(the_advice_for_a_group_fits_the_run, make_result),
