@@ -110,6 +110,7 @@ static void shard_take_fetch(struct fake_shard *s, struct shard_fetch *f)
         f->pins = (struct shard_pins *)pieces; // one part per shard in these tests
         g->pins++;
     }
+    f->watched = f->watch_key && !f->total; // else a long poll asks again until its deadline
 }
 
 static void shard_take_reread(struct rig *g, struct shard_reread *q)
