@@ -58,9 +58,11 @@ bool raft_parse_node(const char *text, struct raft_node *out)
 }
 
 // ---- the configuration ----------------------------------------------------------------------------------------------------
+// A connection to the wildcard address goes there too.
 static bool is_loopback(const struct raft_address *a)
 {
-    return !strcasecmp(a->host, "localhost") || !strncmp(a->host, "127.", 4) || !strcmp(a->host, "::1");
+    return !strcasecmp(a->host, "localhost") || !strncmp(a->host, "127.", 4) || !strcmp(a->host, "::1") ||
+           !strcmp(a->host, "0.0.0.0") || !strcmp(a->host, "::");
 }
 
 bool voters_cannot_reach(const struct raft *q, const struct raft_address *a)
