@@ -256,13 +256,10 @@ static int judge(struct attempt *t, int rc, const char *err, enum s3_verdict *ve
 }
 
 // ---- attempts -----------------------------------------------------------------------------------------------------------
-// A bucket with many deleted versions can be slow for every listing, so after one has failed, the last attempt waits as long
-// as AWS's clients do.
+// A bucket with many deleted versions can be slow for every listing. So that gets a further attempt, which waits as long as AWS's clients do.
 static uint32_t silence_s(const struct call *c)
 {
-    bool last = c->timeouts + 1 == TIMEOUTS && c->s3->lists_slowly;
-    return last && c->job->kind == JOB_LIST ? LAST_LISTING_S
-                                            : operations[c->job->kind].silence_s << c->timeouts;
+    return c->timeouts == TIMEOUTS ? LAST_LISTING_S : operations[c->job->kind].silence_s << c->timeouts;
 }
 
 static int send_once(struct call *c, enum s3_verdict *verdict)
@@ -315,7 +312,8 @@ static int persevere(struct call *c)
     for (;;) {
         enum s3_verdict verdict;
         int rc = attempt(c, &verdict);
-        if (verdict == S3_FINAL || j->retries + 1 == ATTEMPTS || c->timeouts >= TIMEOUTS || !job_rewind(j))
+        if (verdict == S3_FINAL || j->retries + 1 == ATTEMPTS ||
+            c->timeouts >= TIMEOUTS + (uint32_t)(j->kind == JOB_LIST) || !job_rewind(j))
             return rc;
         s3_pace_pause(&c->s3->pace, j, ++j->retries);
     }
@@ -329,8 +327,6 @@ static int s3_run(void *store, void **local, struct job *j)
     int rc = xml_load(&j->why);
     if (!rc)
         rc = c.session && make_url(&c) ? persevere(&c) : bucket_fail(&j->why, -EIO, "out of memory");
-    if (j->kind == JOB_LIST && (!rc || c.timeouts == TIMEOUTS))
-        c.s3->lists_slowly = c.timeouts + 1 >= TIMEOUTS;
     sbuf_free(&c.path);
     sbuf_free(&c.query);
     sbuf_free(&c.url);

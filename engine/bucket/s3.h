@@ -114,8 +114,7 @@ struct s3 {
     struct s3_address address;
     struct s3_credentials *credentials;
     struct s3_pace pace;
-    uint32_t second_ms;        // the unit of its timeouts, which tests shorten
-    _Atomic bool lists_slowly; // the last listing needed its last attempt, or timed out in it
+    uint32_t second_ms; // the unit of its timeouts, which tests shorten
 };
 int s3_open(const struct config *cfg, struct store *out, char *err, size_t cap);
 

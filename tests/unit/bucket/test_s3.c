@@ -161,12 +161,12 @@ static void test_a_silent_store(void **state)
     assert_says(why.text, "timeout at 127.0.0.1");
 }
 
-// Slower than three doubled timeouts allow, so it may fail once.
+// Slower than three doubled timeouts allow.
 static void test_a_slow_listing(void **state)
 {
     open_with("")->second_ms = 70;
     tell("mock.delay = 1.5");
-    assert_true(!list_all() || !list_all());
+    assert_result(list_all(), 0);
     tell("mock.delay = 0");
 }
 
