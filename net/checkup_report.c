@@ -6,7 +6,6 @@
 
 #include "engine/base/cpu_throttle.h"
 #include "engine/base/limit_gauges.h"
-#include "engine/base/time_units.h"
 #include "engine/coord/share/state.h"
 #include "engine/io/descriptors.h"
 #include "engine/io/expiry_clock.h"
@@ -15,7 +14,6 @@
 #include "engine/meta/cordons.h"
 #include "engine/meta/guard_rails.h"
 #include "engine/meta/node_flags.h"
-#include "engine/shard/disk_space.h"
 #include "engine/shard/recent_failures.h"
 #include "engine/shard/slow_brokers.h"
 #include "net/api/common.h"
@@ -288,25 +286,12 @@ void report_sum_refused_writes(const struct net *n, struct refused_writes *sum)
     }
 }
 
-// Only a warning: root may write into a reserve that does not count as free.
-static void warn_of_full_disks(struct report rep)
-{
-    const struct meta_image *img = net_image(rep.r->net);
-    uint32_t full = 0;
-    for (const struct meta_dir *d = img->dirs; d < img->dirs + img->dirs_n; d++)
-        full += disk_watch_has_no_room(d->path, 2 * SECOND);
-    if (full)
-        add(rep, KP_FINDING_WARNING, "disk space", "log directories whose disk is full: %u", full);
-}
-
 static void report_refused_writes(struct report rep)
 {
     struct refused_writes w;
     report_sum_refused_writes(rep.r->net, &w);
-    if (!w.partitions) {
-        warn_of_full_disks(rep);
+    if (!w.partitions)
         return;
-    }
     const struct meta_topic *t = meta_find_topic_id(net_image(rep.r->net), &w.topic_id);
     add(rep, "", KP_REFUSING, "%u", w.partitions);
     add(rep, KP_FINDING_PROBLEM, KP_CHECK_WRITES, "it refuses writes to %u partition%s (%s%s-%d): %s",

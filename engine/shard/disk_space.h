@@ -11,8 +11,6 @@ struct shard;
 bool disk_watch_was_short(const struct shard *s);
 // Whether an operation has found no space in the last seconds.
 bool disk_watch_found_no_space(const struct shard *s);
-// Any thread. Whether a measurement of at most that age has found less space than a large batch takes. It starts the next one.
-bool disk_watch_has_no_room(const char *dir, uint64_t max_age_ns);
 // The free bytes below which a volume of `total` bytes is DISK_SPACE_LOW.
 uint64_t disk_watch_low_mark(uint64_t total);
 

@@ -19,7 +19,7 @@ static const uint64_t HEADROOM_MAX =
 static const uint64_t LOW_SPACE_MAX = 4ull << 30; // of a tenth of it
 static const uint64_t NO_SPACE_NS = 5000 * MS;    // for which a failed write shows that it is full
 static const uint64_t SPACE_AGE_NS = 2000 * MS;   // for which a measurement holds
-enum { BATCH_ROOM = 1 << 20, PROBE_BYTES = 256 << 10, RELAPSES_MAX = 5 };
+enum { PROBE_BYTES = 256 << 10, RELAPSES_MAX = 5 };
 
 static struct dir_health *dir_of(const struct shard *s)
 {
@@ -97,12 +97,6 @@ bool disk_watch_found_no_space(const struct shard *s)
 {
     uint64_t failed_at = s->disk.health ? dir_of(s)->no_space_at : s->disk.no_space_at;
     return failed_at && since(s, failed_at) < NO_SPACE_NS;
-}
-
-bool disk_watch_has_no_room(const char *dir, uint64_t max_age_ns)
-{
-    uint64_t total, usable;
-    return !io_space_recent(dir, max_age_ns, &total, &usable) && usable < BATCH_ROOM;
 }
 
 // The free bytes do not show a quota, or a lack of inodes.

@@ -3,6 +3,7 @@
 
 #include "engine/base/time_units.h"
 #include "engine/io/shortage.h"
+#include "engine/io/space.h"
 #include "engine/shard/disk_space.h"
 #include "engine/shard/shard_private.h"
 
@@ -11,6 +12,16 @@
 
 static const uint64_t STORAGE_NS = MINUTE, LIMIT_NS = 10 * SECOND, TIER_GRACE_NS = 5 * SECOND;
 static const uint64_t UNOPENED_NS = 10 * SECOND; // twice the longest pause between attempts
+
+enum { BATCH_ROOM = 1 << 20, AMPLE = 256 << 20 }; // bytes
+
+// By the last measurement, and at most AMPLE. It starts the next one.
+static uint32_t free_bytes(const struct shard *s)
+{
+    uint64_t total, usable;
+    bool known = !io_space_recent(s->cfg.dir, UINT64_MAX, &total, &usable) && total;
+    return known && usable < AMPLE ? (uint32_t)usable : AMPLE;
+}
 
 static void describe(const struct part_refusal *x, char cause[REFUSED_CAUSE_MAX])
 {
@@ -41,8 +52,7 @@ void refused_writes_note(struct part *p, enum refused_kind kind, const char *why
                                .why = why,
                                .err = (int16_t)err,
                                .kind = (uint8_t)kind,
-                               .was_full =
-                                   kind == REFUSED_STORAGE && disk_watch_has_no_room(s->cfg.dir, UINT64_MAX)};
+                               .least_free = kind == REFUSED_STORAGE ? free_bytes(s) : 0};
     disk_watch_start(s);
 }
 
@@ -85,9 +95,9 @@ static bool storage_still_fails(struct part *p, uint64_t now)
     log_get_ends(p->log, &e);
     if (e.durable_end >= x->until)
         return false;
-    if (disk_watch_has_no_room(p->s->cfg.dir, UINT64_MAX))
-        return x->was_full = true;
-    return !x->was_full && now < x->at + STORAGE_NS;
+    uint32_t bytes = free_bytes(p->s);
+    x->least_free = SL_MIN(x->least_free, bytes);
+    return bytes < BATCH_ROOM || (bytes < x->least_free + BATCH_ROOM && now < x->at + STORAGE_NS);
 }
 
 static bool still_refuses(struct part *p, uint64_t now)

@@ -3,7 +3,7 @@
 //
 // A partition counts from a refusal on, while this broker leads it, until:
 //
-//   REFUSED_STORAGE       a later batch is durable; or a full disk has space again; or, on any other disk, a minute has no refusal
+//   REFUSED_STORAGE       a later batch is durable; or a nearly full disk gains space; or a minute has no refusal, while it has some
 //   REFUSED_TIER          its log is ready. The first five seconds do not count, since every new leader may need a moment
 //   REFUSED_LIMIT         ten seconds have no refusal of a new producer or transaction; a client that is refused retries sooner
 //
@@ -32,7 +32,7 @@ struct part_refusal {
     const char *why;
     int16_t err; // -errno, or 0
     uint8_t kind;
-    bool was_full; // a measurement since the latest refusal has found the disk full
+    uint32_t least_free; // bytes on its disk since the latest refusal, up to a bound
 };
 
 struct refused_writes {

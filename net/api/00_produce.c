@@ -196,6 +196,7 @@ static bool has_several_records(const struct kp_records *b)
 
 static void log_rejections(struct req *r, const struct state *st)
 {
+    static const char JAVA[] = "apache-kafka-java";
     const in_topic *named = NULL;
     const struct meta_topic *t = NULL;
     for (const struct part *p = st->parts; p < st->parts + st->parts_n; p++) {
@@ -211,7 +212,8 @@ static void log_rejections(struct req *r, const struct state *st)
                               .topic_id = &named->topic_id,
                               .partition = p->in->index,
                               .bytes = p->in->records.n,
-                              .may_be_split = has_several_records(&p->in->records)};
+                              .may_be_split = has_several_records(&p->in->records) &&
+                                              !strncmp(r->conn->seen.software, JAVA, strlen(JAVA))};
         if (p->ask && p->ask->error_text[0]) // it has the details of INVALID_TIMESTAMP
             x.cause = kp_str_of(p->ask->error_text);
         else if (x.cause.n <= 0)

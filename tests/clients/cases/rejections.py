@@ -106,7 +106,7 @@ def table(broker):
         ("INVALID_TIMESTAMP", "WARN", f"timestamp {ahead}", "plain", batch.encode([b"x"], timestamp=ahead), {}),
         ("INVALID_RECORD", "WARN", "key", "compacted", good, {}),
         ("INVALID_RECORD", "WARN", "null", "plain", None, {}),
-        ("MESSAGE_TOO_LARGE", "INFO", "max.message.bytes", "small", batch.encode([bytes(900)] * 2), {}),
+        ("MESSAGE_TOO_LARGE", "WARN", "max.message.bytes", "small", batch.encode([bytes(900)] * 2), {}),
         ("MESSAGE_TOO_LARGE", "WARN", "max.message.bytes", "small", batch.encode([bytes(2000)]), {}),
         ("RECORD_LIST_TOO_LARGE", "WARN", "segment", "short", batch.encode([bytes(1 << 20)]), {}),
         ("CORRUPT_MESSAGE", "WARN", "CRC", "plain", batch.encode([b"x"], crc=1), {}),
@@ -135,6 +135,9 @@ def every_code(ctx):
     for i, (error, level, cause, topic, records, fields) in enumerate(rows):
         with connect(broker, f"client-{i}") as caller:
             expect(broker, caller, error, level, cause, topic, records, **fields)
+    with connect(broker, "splitter") as caller:
+        caller.call("ApiVersions", 3, {"ClientSoftwareName": "apache-kafka-java", "ClientSoftwareVersion": "4.4.0"})
+        expect(broker, caller, "MESSAGE_TOO_LARGE", "INFO", "max.message.bytes", "small", batch.encode([bytes(900)] * 2))
     bob = logins.Session(broker, "USERS")
     bob.plain("bob")
     same("bob", expect(broker, bob, "TOPIC_AUTHORIZATION_FAILED", "WARN", "Write", "plain", batch.encode([b"x"]))["user"], "the user")
