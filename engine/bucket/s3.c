@@ -22,7 +22,6 @@ enum {
     ATTEMPTS = 4,
     TIMEOUTS = 3,
     CONNECT_MS = 10000,
-    LAST_LISTING_S = 60,
     HEADERS_MAX = 12,
     ERROR_MAX = 64 << 10,
     LISTING_MAX = 16 << 20
@@ -34,7 +33,7 @@ static const struct {
 } operations[] = {
     [JOB_GET] = {"GET", "get", 2},
     [JOB_PUT] = {"PUT", "put", 60},
-    [JOB_LIST] = {"GET", "list", 4},
+    [JOB_LIST] = {"GET", "list", 0}, // a setting
     [JOB_DELETE] = {"DELETE", "delete", 4},
 };
 
@@ -217,8 +216,11 @@ static int judge_transport(struct call *c, int rc, const char *err, enum s3_verd
                      a->host, operations[c->job->kind].name);
     }
     c->timeouts += rc != -ETIMEDOUT ? 0 : c->job->kind == JOB_PUT ? TIMEOUTS : 1;
-    return bucket_fail(why, -EIO, "%s %s%s: %s", rc == -ETIMEDOUT ? "timeout at" : "no connection to",
-                       a->host, *a->proxy ? " through sluice.tier.s3.proxy" : "", err);
+    bool slow_listing = rc == -ETIMEDOUT && c->job->kind == JOB_LIST;
+    return bucket_fail(why, -EIO, "%s %s%s: %s%s", rc == -ETIMEDOUT ? "timeout at" : "no connection to",
+                       a->host, *a->proxy ? " through sluice.tier.s3.proxy" : "", err,
+                       slow_listing ? "; if only listings are slow, raise sluice.tier.s3.list.timeout.seconds"
+                                    : "");
 }
 
 // `rc` and `err` are those of the transfer.
@@ -256,24 +258,19 @@ static int judge(struct attempt *t, int rc, const char *err, enum s3_verdict *ve
 }
 
 // ---- attempts -----------------------------------------------------------------------------------------------------------
-// A bucket with many deleted versions can be slow for every listing. So that gets a further attempt, which waits as long as AWS's clients do.
-static uint32_t silence_s(const struct call *c)
-{
-    return c->timeouts == TIMEOUTS ? LAST_LISTING_S : operations[c->job->kind].silence_s << c->timeouts;
-}
-
 static int send_once(struct call *c, enum s3_verdict *verdict)
 {
     struct job *j = c->job;
     char err[300] = "out of memory";
     struct attempt t = {.call = c};
+    uint32_t silence_s = j->kind == JOB_LIST ? c->s3->list_silence_s : operations[j->kind].silence_s;
     t.x = (struct http_exchange){.method = operations[j->kind].method,
                                  .url = c->url.data,
                                  .headers = t.headers,
                                  .proxy = c->s3->address.proxy,
                                  .ca_file = c->s3->address.ca_file,
                                  .connect_ms = CONNECT_MS,
-                                 .silence_ms = silence_s(c) * c->s3->second_ms,
+                                 .silence_ms = silence_s * c->s3->second_ms << c->timeouts,
                                  .cancel = &j->abandoned,
                                  .body_bytes = j->kind == JOB_PUT ? j->bytes : 0,
                                  .read = j->kind == JOB_PUT ? read_body : NULL,
@@ -312,8 +309,7 @@ static int persevere(struct call *c)
     for (;;) {
         enum s3_verdict verdict;
         int rc = attempt(c, &verdict);
-        if (verdict == S3_FINAL || j->retries + 1 == ATTEMPTS ||
-            c->timeouts >= TIMEOUTS + (uint32_t)(j->kind == JOB_LIST) || !job_rewind(j))
+        if (verdict == S3_FINAL || j->retries + 1 == ATTEMPTS || c->timeouts >= TIMEOUTS || !job_rewind(j))
             return rc;
         s3_pace_pause(&c->s3->pace, j, ++j->retries);
     }
@@ -368,6 +364,7 @@ int s3_open(const struct config *cfg, struct store *out, char *err, size_t cap)
     }
     s3_pace_init(&s3->pace);
     s3->second_ms = 1000;
+    s3->list_silence_s = (uint32_t)cfg_int(cfg, CFG_SLUICE_TIER_S3_LIST_TIMEOUT_SECONDS);
     *out = (struct store){&driver, s3, 0};
     return 0;
 }

@@ -115,6 +115,7 @@ struct s3 {
     struct s3_credentials *credentials;
     struct s3_pace pace;
     uint32_t second_ms; // the unit of its timeouts, which tests shorten
+    uint32_t list_silence_s;
 };
 int s3_open(const struct config *cfg, struct store *out, char *err, size_t cap);
 

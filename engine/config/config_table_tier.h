@@ -104,6 +104,10 @@
     X(SLUICE_TIER_S3_PROXY, "sluice.tier.s3.proxy", PASSWORD, NULL, ANY, \
       MEDIUM, READ_ONLY, USED, 0, \
       "URL of a proxy for the store, which may contain a user and a password. Proxy variables in the environment do not apply.") \
+    X(SLUICE_TIER_S3_LIST_TIMEOUT_SECONDS, "sluice.tier.s3.list.timeout.seconds", INT, "4", RANGE(1, 600), \
+      LOW, READ_ONLY, USED, 0, \
+      "How long a listing waits for the store's response. It doubles for the second and third attempt. Raise it for a bucket " \
+      "that lists slowly, as one with many deleted versions does. Recovery from an outage of the store then takes longer.") \
     X(SLUICE_TIER_S3_SSE, "sluice.tier.s3.sse", STRING, "default", ONE_OF("default|AES256|aws:kms|aws:kms:dsse"), \
       MEDIUM, READ_ONLY, USED, 0, \
       "Server-side encryption that uploads request, in the header x-amz-server-side-encryption. default: no header, " \

@@ -161,11 +161,17 @@ static void test_a_silent_store(void **state)
     assert_says(why.text, "timeout at 127.0.0.1");
 }
 
-// Slower than three doubled timeouts allow.
-static void test_a_slow_listing(void **state)
+static void test_a_listing_that_times_out_names_the_setting(void **state)
 {
     open_with("")->second_ms = 70;
-    tell("mock.delay = 1.5");
+    tell("mock.hang()");
+    assert_fails(list_all(), -EIO, "raise sluice.tier.s3.list.timeout.seconds");
+}
+
+static void test_a_slow_listing_with_a_longer_timeout(void **state)
+{
+    open_with("sluice.tier.s3.list.timeout.seconds=600")->second_ms = 70;
+    tell("mock.delay = 1.5"); // more than the third attempt gets by default
     assert_result(list_all(), 0);
     tell("mock.delay = 0");
 }
@@ -311,7 +317,8 @@ int main(int argc, char **argv)
         TEST(test_a_broken_listing_is_never_a_short_one),
         TEST(test_a_connection_is_kept_and_replaced),
         TEST(test_a_silent_store),
-        TEST(test_a_slow_listing),
+        TEST(test_a_listing_that_times_out_names_the_setting),
+        TEST(test_a_slow_listing_with_a_longer_timeout),
         TEST(test_cancel_ends_calls_that_hang),
         TEST(test_slow_down_halves_the_requests_in_flight),
         TEST(test_virtual_host_style_and_proxy),
