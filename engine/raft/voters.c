@@ -3,6 +3,7 @@
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/must.h"
+#include "engine/config/controller_listeners.h"
 #include "engine/raft/format.h"
 #include "proto/gen/kraft_version_record.h"
 #include "proto/gen/voters_record.h"
@@ -99,9 +100,12 @@ int voters_configure(struct raft *q, char *err, size_t cap)
         *v = (struct voter){.key.id = node.id, .address = node.address};
         memcpy(v->listener, q->self.listener, sizeof(v->listener));
     }
-    // The others reach it as the list says, unless each node lists itself as localhost. Then only an advertised listener is left.
+    // The others reach it as the list says, unless it lists itself as localhost. Then its listener knows better, as in Kafka.
     const struct voter *listed = voters_by_id(&q->named, q->self.key.id);
-    if (listed && !voters_cannot_reach(q, &listed->address))
+    if (!listed || voters_cannot_reach(q, &listed->address))
+        return 0;
+    if (!is_loopback(&listed->address) || cfg_controller_host_is_guessed(c) ||
+        !strcmp(own->host, listed->address.host))
         q->self.address = listed->address;
     return 0;
 }
