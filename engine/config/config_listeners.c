@@ -515,13 +515,7 @@ static int check_reachable(struct config *c, char *err, size_t err_len)
     c->controller = *own;
     if (is_any_address(own->host))
         c->controller.host[0] = '\0';
-    c->controller_host_guessed = !c->controller.host[0];
     return name_host(&c->controller, err, err_len);
-}
-
-bool cfg_controller_host_is_guessed(const struct config *c)
-{
-    return (c->below ? c->below : c)->controller_host_guessed;
 }
 
 _Static_assert(CFG_CONTROLLER_LISTENERS_MAX == CFG_LISTENERS_MAX, "all listeners may be a controller's");

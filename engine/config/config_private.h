@@ -154,7 +154,6 @@ struct config {
     struct cfg_listener listeners[CFG_LISTENERS_MAX];
     struct cfg_listener advertised[CFG_LISTENERS_MAX];
     struct cfg_listener controller; /* cfg_controller */
-    bool controller_host_guessed;
     bool clustered, zookeeper;
     size_t listener_count;
     size_t advertised_count;

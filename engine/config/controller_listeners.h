@@ -9,7 +9,5 @@ enum { CFG_CONTROLLER_LISTENERS_MAX = 32 };
 // The host and port to announce for `bound`, one of cfg_listeners: from advertised.listeners, or else its own. If it listens on
 // every address, the host is that of cfg_controller. The host is valid as long as c. Any thread, after config_finish.
 const char *cfg_controller_address(const struct config *c, const struct cfg_listener *bound, uint16_t *port);
-// Whether the host of cfg_controller is the machine's name, because no listener setting has one. Any thread, after config_finish.
-bool cfg_controller_host_is_guessed(const struct config *c);
 
 #endif

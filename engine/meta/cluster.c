@@ -162,8 +162,8 @@ static void upgrade_quorum(struct meta *m, struct meta_update_features *u,
         (void)refuse(
             u, f,
             "Not all of the voters support it: controller %d has not reported that to the active one. It "
-            "must run Kafka 4.1 or a Sluice after 0.7.0, with controller.quorum.voters, and advertise an "
-            "address that the others can reach. After an election, try again in a few seconds.",
+            "must run Kafka 4.1 or a Sluice after 0.7.0, and list itself in controller.quorum.voters with an "
+            "address that all nodes can reach. After an election, try again in a few seconds.",
             unable);
     else if (rc)
         u->error = meta_error_of(rc);

@@ -311,6 +311,8 @@ bool raft_key_fits(const struct raft_key *voter, const struct raft_key *node);
 int voters_configure(struct raft *q, char *err, size_t cap);
 // Whether that is a loopback address, although the configuration has controllers on other hosts.
 bool voters_cannot_reach(const struct raft *q, const struct raft_address *a);
+// Whether this node's address is a loopback one from the list of voters, although it advertises another. Brokers may need that one.
+bool voters_list_hides_self(const struct raft *q);
 const struct voter_set *voters_now(const struct raft *q);
 const struct voter_set *voters_before(const struct raft *q, int64_t end); // NULL: the log has none there
 bool voters_committed(const struct raft *q);

@@ -60,6 +60,8 @@ int16_t raft_take_report(struct raft *q, const struct voter *v, bool supports_up
 // NULL: there is none, its address would cut other nodes off, or the node has since fetched with another disk.
 static const struct voter *report_of(const struct raft *q, int32_t id)
 {
+    if (id == q->self.key.id && voters_list_hides_self(q))
+        return NULL;
     const struct voter *v = id == q->self.key.id ? &q->self : voters_by_id(&q->upgrade.able, id);
     const struct raft_replica *last = raft_replica_find(q, &(struct raft_key){.id = id});
     return v && !voters_cannot_reach(q, &v->address) && (!last || raft_key_fits(&last->key, &v->key)) ? v

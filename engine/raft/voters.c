@@ -3,7 +3,6 @@
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/must.h"
-#include "engine/config/controller_listeners.h"
 #include "engine/raft/format.h"
 #include "proto/gen/kraft_version_record.h"
 #include "proto/gen/voters_record.h"
@@ -74,6 +73,11 @@ bool voters_cannot_reach(const struct raft *q, const struct raft_address *a)
     return is_loopback(a) && !one_host;
 }
 
+bool voters_list_hides_self(const struct raft *q)
+{
+    return is_loopback(&q->self.address) && strcmp(q->self.address.host, cfg_controller(q->o.cfg)->host) != 0;
+}
+
 int voters_configure(struct raft *q, char *err, size_t cap)
 {
     const struct config *c = q->o.cfg;
@@ -100,12 +104,9 @@ int voters_configure(struct raft *q, char *err, size_t cap)
         *v = (struct voter){.key.id = node.id, .address = node.address};
         memcpy(v->listener, q->self.listener, sizeof(v->listener));
     }
-    // The others reach it as the list says, unless it lists itself as localhost. Then its listener knows better, as in Kafka.
+    // The others reach it as the list says, unless each node lists itself as localhost. Then only an advertised listener is left.
     const struct voter *listed = voters_by_id(&q->named, q->self.key.id);
-    if (!listed || voters_cannot_reach(q, &listed->address))
-        return 0;
-    if (!is_loopback(&listed->address) || cfg_controller_host_is_guessed(c) ||
-        !strcmp(own->host, listed->address.host))
+    if (listed && !voters_cannot_reach(q, &listed->address))
         q->self.address = listed->address;
     return 0;
 }

@@ -229,10 +229,7 @@ static void own_address(void **state)
     rig_run("controller.quorum.voters=1@localhost:1,2@b:1,3@c:1", has_advertised_address);
     rig_run("controller.quorum.voters=1@0.0.0.0:1,2@b:1,3@c:1", has_advertised_address);
     rig_run("controller.quorum.voters=1@a:7,2@b:1,3@c:1", has_listed_address);
-    rig_run("controller.quorum.voters=1@localhost:7,2@127.0.0.1:8",
-            has_advertised_address); // brokers may be elsewhere
-    rig_run("controller.quorum.voters=1@localhost:7", has_advertised_address);
-    rig_run("controller.quorum.voters=1@0.0.0.0:7", has_advertised_address);
+    rig_run("controller.quorum.voters=1@localhost:7,2@127.0.0.1:8", has_listed_address);
 }
 
 #define CASE(f)                                                                                              \

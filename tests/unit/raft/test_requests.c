@@ -193,6 +193,20 @@ static void reports(struct rig *g)
     assert_int_equal(raft_upgrade(g->q, 0, true, &(int32_t){0}), -EPERM);
 }
 
+static void blocks_itself(struct rig *g)
+{
+    assert_int_equal(fio_write_file("/d/bootstrap.checkpoint", "x", 1), 0);
+    rig_start(g);
+    assert_int_equal(blocker(g), 1);
+}
+
+// It advertises another host, so its brokers may be elsewhere.
+static void an_only_voter_does_not_log_localhost(void **state)
+{
+    rig_run("controller.quorum.voters=1@localhost:1", blocks_itself);
+    rig_run("controller.quorum.voters=1@0.0.0.0:1", blocks_itself);
+}
+
 static void alone(void **body)
 {
     rig_run("controller.quorum.voters=1@h:1", (void (*)(struct rig *)) * body);
@@ -210,7 +224,8 @@ static void of_three(void **body)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {CASE(fetches, alone), CASE(changes, alone), CASE(votes, of_three),
-                                       CASE(grows, of_three), CASE(reports, alone)};
+    const struct CMUnitTest tests[] = {
+        CASE(fetches, alone),  CASE(changes, alone), CASE(votes, of_three),
+        CASE(grows, of_three), CASE(reports, alone), cmocka_unit_test(an_only_voter_does_not_log_localhost)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
