@@ -161,9 +161,9 @@ static void upgrade_quorum(struct meta *m, struct meta_update_features *u,
     if (rc == -EPROTONOSUPPORT)
         (void)refuse(
             u, f,
-            "Not all of the voters support it: controller %d has not reported that to the active one. It "
-            "must run Kafka 4.1 or a Sluice after 0.7.0, and list itself in controller.quorum.voters with an "
-            "address that all nodes can reach. After an election, try again in a few seconds.",
+            "Not all of the voters support it: controller %d has not reported that. It must run Kafka 4.1 "
+            "or a Sluice after 0.7.0, and list itself in controller.quorum.voters with its advertised host, "
+            "which all nodes can reach. After an election, try again.",
             unable);
     else if (rc)
         u->error = meta_error_of(rc);
