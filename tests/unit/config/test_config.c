@@ -78,7 +78,7 @@ static void test_table_is_whole(void **state)
     struct config *c = OK(NULL);
 #define COUNT_ROW_(...) +1
     /* Kafka 4.3's, four of Kafka 3, three throttles that are not in Kafka's table, and sluice.tier.* */
-    assert_int_equal(CFG_KEY_COUNT - (0 CFG_TABLE_OWN(COUNT_ROW_)), 381 + 4 + 3 + 16);
+    assert_int_equal(CFG_KEY_COUNT - (0 CFG_TABLE_OWN(COUNT_ROW_)), 381 + 4 + 3 + 17);
 #undef COUNT_ROW_
     assert_int_equal(TOPIC_KEY_COUNT, 38 + 3 + 6); /* of Kafka 4, of Kafka 3, ours */
     for (int i = 0; i < CFG_KEY_COUNT; i++) {
