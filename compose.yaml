@@ -15,6 +15,8 @@ services:
             KAFKA_SLUICE_CONSOLE_LISTENER: ":8080"
             KAFKA_SLUICE_CONSOLE_ANONYMOUS: write # everybody who reaches the port; without it people sign in
             KAFKA_SLUICE_REGISTRY_LISTENER: ":8081"
+        # The default seccomp profile forbids io_uring, and the log then says "using threads instead of io_uring". To allow it:
+        # security_opt: ["seccomp=packaging/seccomp.json"]
         volumes:
             - data:/var/lib/kafka/data
 volumes:

@@ -36,12 +36,14 @@ static int sysctl_disabled(void)
 
 // ---- words -------------------------------------------------------------------------------------------------------
 
+#define SEE_PROFILE ", as packaging/seccomp.json does; see docs/CONTAINERS.md#allowing-io_uring"
+
 static void explain_eperm(int disabled, char *out, size_t cap)
 {
     const char *seccomp =
         "a seccomp profile forbids io_uring (Docker's and containerd's default profiles do): run the "
-        "container with a profile that allows io_uring_setup, io_uring_enter and io_uring_register, "
-        "or with --security-opt seccomp=unconfined";
+        "container with a profile that allows io_uring_setup, io_uring_enter and "
+        "io_uring_register" SEE_PROFILE;
     if (disabled == 2)
         snprintf(out, cap, "io_uring is switched off by sysctl kernel.io_uring_disabled=2: set it to 0");
     else if (disabled == 1)
@@ -62,8 +64,8 @@ void up_explain_setup(int err, int disabled, uint64_t memlock, const char *kerne
         snprintf(out, cap,
                  "a seccomp profile or sandbox hides io_uring (Podman's default profile and gVisor do), or "
                  "kernel %s has no io_uring: "
-                 "allow io_uring_setup, io_uring_enter and io_uring_register, on Linux %d.%d or later with "
-                 "CONFIG_IO_URING",
+                 "on Linux %d.%d or later with CONFIG_IO_URING, allow io_uring_setup, io_uring_enter and "
+                 "io_uring_register" SEE_PROFILE,
                  kernel, UP_KERNEL_MAJOR, UP_KERNEL_MINOR);
         break;
     case EINVAL:
