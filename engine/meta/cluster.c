@@ -162,8 +162,8 @@ static void upgrade_quorum(struct meta *m, struct meta_update_features *u,
         (void)refuse(
             u, f,
             "Not all of the voters support it: controller %d has not reported that. It must run Kafka 4.1 "
-            "or a Sluice after 0.7.0, and list itself in controller.quorum.voters with its advertised host, "
-            "which all nodes can reach. After an election, try again.",
+            "or Sluice 0.8.0 or later, and list itself in controller.quorum.voters with its advertised "
+            "host, which all nodes can reach. After an election, try again.",
             unable);
     else if (rc)
         u->error = meta_error_of(rc);

@@ -186,3 +186,4 @@ CASES = [grown, upgraded]
 LONG = [formed, formatted, with_zookeeper, with_zookeeper_slowly, taken_over, downgraded]
 LONG += release.cases_for((release.FIRST_WITH_CLUSTERS, release.LAST_WITHOUT_CACHING_FLAGS, release.LAST_AT_KAFKA_4_3), upgraded)
 LONG += release.cases_for((release.LAST_WITHOUT_LIMITS, release.LAST_WITHOUT_BORROWING, release.LAST_WITHOUT_DRAINING), upgraded)
+LONG += release.cases_for((release.LAST_WITHOUT_FORCE,), upgraded)

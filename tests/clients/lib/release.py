@@ -9,7 +9,7 @@ from .results import Unavailable, check
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 FIRST_WITH_CLUSTERS, LAST_WITHOUT_CACHING_FLAGS, LAST_AT_KAFKA_4_3 = "2cacd33", "498ecb7", "cd71fc6"
-LAST_WITHOUT_LIMITS, LAST = "49651df", "f31af7e"  # 0.3.0 has no limits on producers or metadata, and removes no slow replica
+LAST_WITHOUT_LIMITS, LAST = "49651df", "29c51c5"  # 0.3.0 has no limits on producers or metadata, and removes no slow replica
 LAST_WITHOUT_BORROWING = "b012ed3"  # in 0.4.0 each kind of state stays within its part of the memory plan
 LAST_WITHOUT_DRAINING = "0896f1d"  # in 0.5.0 a planned change of leader does not wait for the followers
 LAST_WITHOUT_FORCE = "f31af7e"  # in 0.6.0 it always waits for the leader, which reports no postponement
