@@ -152,8 +152,8 @@ static void check_records(struct conduct *c)
     bool is_short = c->made_all < (uint64_t)p->records; // with a duration, the count is only a cap
     if (is_short && p->duration_s == 0)
         fail(c, CHECK_RECORDS,
-             "Only %llu of records=%lld were sent, because no acknowledgement came for timeout.ms=%lld. "
-             "Raise that.",
+             "Only %llu of records=%lld were sent, because no acknowledgement came for twice "
+             "timeout.ms=%lld. Raise that.",
              (unsigned long long)c->made_all, (long long)p->records, (long long)p->timeout_ms);
     else if (!is_short && !c->total.acked && !c->drained.acked)
         fail(c, CHECK_RECORDS,

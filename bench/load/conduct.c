@@ -194,7 +194,7 @@ static void progress(const struct conduct *c, const struct stats *s, double t, d
                 (double)s->ack.max / 1e3);
     if (p->consumers)
         fprintf(stderr, "  consume %.1f MB/s %.0f rec/s",
-                report_read_bytes(p, s, (double)s->read, (double)s->read_wire) / 1e6 / seconds,
+                report_read_bytes(c, s, (double)s->read, (double)s->read_wire) / 1e6 / seconds,
                 (double)s->read / seconds);
     if (p->stamp && s->e2e.count)
         fprintf(stderr, " e2e p50 %.2f p99 %.2f", (double)hist_percentile(&s->e2e, 50) / 1e3,
@@ -249,11 +249,13 @@ static bool load_over(const struct conduct *c, uint64_t state, uint64_t now)
 // A count has lifted the default duration, which also ended the wait for a cluster that hangs. `*since`: the last progress, in ns.
 static bool is_stuck(const struct conduct *c, const struct stats *s, uint64_t *since)
 {
+    enum { LEAST_MS = 10000 }; // the default duration
     const struct plan *p = c->run->plan;
     if (s->acked || c->made_all <= c->acked_all + s->made)
         *since = s->t;
-    return !c->run->t_end && !plan_given(p, "duration.s") &&
-           (double)(s->t - *since) / 1e6 > (double)p->timeout_ms + p->linger_ms;
+    // After the first timeout a client only reconnects.
+    double patience_ms = SL_MAX(2.0 * (double)p->timeout_ms, (double)LEAST_MS) + p->linger_ms;
+    return !c->run->t_end && !plan_given(p, "duration.s") && (double)(s->t - *since) / 1e6 > patience_ms;
 }
 
 static void scrape(struct conduct *c, struct scrape *into)

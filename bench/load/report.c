@@ -103,20 +103,23 @@ static double cpu_per_gb(const struct conduct *c)
     return gb > 0 ? c->cpu_s / gb : 0;
 }
 
-// Older records may have any size, and a replay's producers count whole batches too.
-static bool reads_own_records(const struct plan *p, const struct stats *s)
+// Older records, other clients' and transaction markers may have any size, and a replay's producers count whole batches too.
+static bool reads_own_records(const struct conduct *c, const struct stats *s)
 {
-    return s->acked && p->producers + p->transactors && !p->from && !p->backlog && !p->recorded;
+    const double SLACK = 1.1; // threads and generators do not count at the same moment
+    const struct plan *p = c->run->plan;
+    return s->acked && p->producers && !p->transactors && !p->from && !p->backlog && !p->recorded &&
+           (double)c->read_all <= SLACK * (double)c->made_all * (double)p->subscriptions;
 }
 
-double report_read_bytes(const struct plan *p, const struct stats *s, double records, double wire_bytes)
+double report_read_bytes(const struct conduct *c, const struct stats *s, double records, double wire_bytes)
 {
-    return reads_own_records(p, s) ? records * (double)s->acked_bytes / (double)s->acked : wire_bytes;
+    return reads_own_records(c, s) ? records * (double)s->acked_bytes / (double)s->acked : wire_bytes;
 }
 
 static double read_mb(const struct conduct *c, double records, double wire_bytes)
 {
-    return report_read_bytes(c->run->plan, &c->total, records, wire_bytes) / 1e6;
+    return report_read_bytes(c, &c->total, records, wire_bytes) / 1e6;
 }
 
 double report_drain_mb_per_s(const struct conduct *c)
@@ -253,7 +256,7 @@ static void consume_text(const struct conduct *c, FILE *out)
     double mb = read_mb(c, (double)s->read, (double)s->read_wire);
     fprintf(out, "consumed   %llu records, %.1f MB in %.3f s: %.1f MB/s, %.0f records/s; verified %s%s\n",
             (unsigned long long)s->read, mb, t, rate(mb, t), rate((double)s->read, t),
-            verified[c->run->plan->verify], reads_own_records(c->run->plan, s) ? "" : "; MB as on the wire");
+            verified[c->run->plan->verify], reads_own_records(c, s) ? "" : "; MB as on the wire");
     if (s->catchup)
         fprintf(out, "catch-up   %.1f MB/s on the wire\n", rate((double)s->catchup_bytes / 1e6, c->seconds));
     if (s->backlog_bytes)

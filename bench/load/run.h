@@ -337,7 +337,7 @@ void conduct_reply(struct service *s, const struct spsc_msg *m);
 // report.c
 double report_seconds(const struct conduct *c, bool producing); // that the throughput is divided by
 // The bytes of records that consumers have read: keys and values, as for the producers in `s`, if they read those; else `wire_bytes`.
-double report_read_bytes(const struct plan *p, const struct stats *s, double records, double wire_bytes);
+double report_read_bytes(const struct conduct *c, const struct stats *s, double records, double wire_bytes);
 double report_drain_mb_per_s(const struct conduct *c); // while consumers were behind (plan.backlog); else 0
 uint64_t report_throttled(const struct conduct *c);    // responses, of the whole run
 bool report_was_late(const struct conduct *c);

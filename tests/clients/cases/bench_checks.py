@@ -142,6 +142,17 @@ def one_unit(ctx, broker):
     check("MB as on the wire" in report(ctx, broker, "consume topic=unit")[0], "consumers alone do not name their unit")
 
 
+def no_more_than_was_read(ctx, broker):
+    """Transaction markers, and the records that a group finds waiting, lack the size of this run's."""
+    group = "mixed topic=resumed group=resumed records=5 record.bytes=10000 warmup.s=0"
+    report(ctx, broker, group)
+    report(ctx, broker, "produce topic=resumed records=1000 record.bytes=100 warmup.s=0")
+    for words in (group, "txn topic=markers consumers=1 warmup.s=0 duration.s=0.5"):
+        out, r = report(ctx, broker, words)
+        megabytes = float(re.search(r"^consumed +\d+ records, ([\d.]+) MB", out, re.M)[1])
+        check(megabytes <= r["consumed"]["wire_bytes"] / 1e6 + 0.05 and "MB as on the wire" in out, out)
+
+
 def a_count_is_not_cut(ctx, broker):
     """The default duration is 10 s, and in a comparison 5 s."""
     same(0, report(ctx, broker, "produce topic=count records=1")[1]["plan"]["duration.s"], "the duration of a count")
@@ -158,6 +169,11 @@ def a_count_ends_if_the_broker_hangs(ctx, broker):
         try:
             wait_until(lambda: "hangs" in topics(broker) and records(broker, "hangs"), 60, "the first record")
             os.kill(broker.pid, signal.SIGSTOP)
+            time.sleep(3)  # after timeout.ms it reconnects
+            os.kill(broker.pid, signal.SIGCONT)
+            before = records(broker, "hangs")
+            wait_until(lambda: records(broker, "hangs") > before + 500, 60, "the load to go on after a pause")
+            os.kill(broker.pid, signal.SIGSTOP)
             out = p.communicate(timeout=60)[0]
         finally:
             p.kill()
@@ -167,8 +183,8 @@ def a_count_ends_if_the_broker_hangs(ctx, broker):
 
 def run(ctx):
     broker = ctx.broker(CONFIG)
-    for test in (generator_is_the_limit, generator_stalls, ordinary_runs, omb_values_differ, one_unit, a_count_is_not_cut,
-                 a_count_ends_if_the_broker_hangs, a_group_has_other_members):  # fmt: skip
+    for test in (generator_is_the_limit, generator_stalls, ordinary_runs, omb_values_differ, one_unit, no_more_than_was_read,
+                 a_count_is_not_cut, a_count_ends_if_the_broker_hangs, a_group_has_other_members):  # fmt: skip
         ctx.results.run(f"bench_checks/{test.__name__.replace('_', '-')}", lambda t=test: t(ctx, broker))
     broker.stop()
     ctx.results.run("bench_checks/groups-form-first", lambda: groups_form_first(ctx))
