@@ -23,7 +23,8 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  *
  * <p>"BOOTSTRAP TOPIC KEY=VALUE..." begins a load, and gets "ready". Its keys are producers, consumers, rate (records a second; 0 is as
  * fast as possible), keyed, synchronous and the producer's settings. "sample" gets JSON of what has completed since the last one, with
- * latencies in microseconds from when a record was due. "end" ends the load. Any error of a client ends the program.
+ * latencies in microseconds from when a record was due. "total N..." gets the produce latency of those samples together, which count from
+ * the last "forget". "end" ends the load. Any error of a client ends the program.
  */
 public final class Published {
     private static final int RECORD_BYTES = 1024, VALUES = 1000;
@@ -35,6 +36,7 @@ public final class Published {
     private final AtomicLong assigned = new AtomicLong();
     private final List<KafkaProducer<byte[], byte[]>> producers = new ArrayList<>();
     private final List<Thread> threads = new ArrayList<>();
+    private final List<Histogram> samples = new ArrayList<>();
     private volatile boolean ending;
     private long sampledAt = System.nanoTime();
 
@@ -114,14 +116,27 @@ public final class Published {
 
     private static String json(Histogram h) {
         return h.getTotalCount() == 0 ? "{}" : "{\"count\":" + h.getTotalCount() + ",\"p50\":" + h.getValueAtPercentile(50)
-                + ",\"p99\":" + h.getValueAtPercentile(99) + "}";
+                + ",\"p99\":" + h.getValueAtPercentile(99) + ",\"p999\":" + h.getValueAtPercentile(99.9) + "}";
     }
 
     private String sample() {
         long before = sampledAt;
         sampledAt = System.nanoTime();
-        return "{\"seconds\":" + (sampledAt - before) / 1e9 + ",\"latency\":" + json(acknowledged.getIntervalHistogram())
+        Histogram latency = acknowledged.getIntervalHistogram();
+        samples.add(latency);
+        return "{\"seconds\":" + (sampledAt - before) / 1e9 + ",\"latency\":" + json(latency)
                 + ",\"e2e\":" + json(read.getIntervalHistogram()) + "}";
+    }
+
+    private String respond(String[] words) {
+        if (words[0].equals("sample")) return sample();
+        if (words[0].equals("forget")) {
+            sample();
+            samples.clear();
+        }
+        var total = new Histogram(3);
+        for (int i = 1; i < words.length; i++) total.add(samples.get(Integer.parseInt(words[i])));
+        return json(total);
     }
 
     private void end() throws InterruptedException {
@@ -136,7 +151,7 @@ public final class Published {
         for (String line; (line = input.readLine()) != null;) {
             var load = new Published(line.split(" "));
             System.out.println("ready");
-            while ("sample".equals(input.readLine())) System.out.println(load.sample());
+            while ((line = input.readLine()) != null && !line.equals("end")) System.out.println(load.respond(line.split(" ")));
             load.end();
             System.out.println("ended");
         }

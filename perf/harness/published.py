@@ -8,7 +8,7 @@ import subprocess
 import threading
 import time
 import urllib.request
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import NamedTuple, Protocol
 
 from lib import jvm
@@ -22,7 +22,7 @@ RECORD_BYTES = 1024
 VOLUME_BYTES_PER_S = 131072000
 PATIENCE_S = 120
 KAFKA_TUNING = {"num.network.threads": 8, "socket.send.buffer.bytes": 1 << 20, "socket.receive.buffer.bytes": 1 << 20}
-PAGE_CACHE = 1 << 30
+MEMORY, PAGE_CACHE = 5 << 29, 1 << 30  # of each broker; Kafka's JVM may take the difference
 DIRTY_PERCENT = {"dirty_background": 5, "dirty": 60}  # as operators of Kafka set them
 # A load is warm once the bytes that await the disk have changed by so little of what was acknowledged, over so many seconds.
 CALM_SHARE, CALM_S, WARM_LIMIT_S = 0.08, 3, 20
@@ -117,6 +117,15 @@ class Client:
         """What has completed since the last one."""
         found: Json = json.loads(self.ask("sample"))
         return found | {"bytes": found["latency"].get("count", 0) * RECORD_BYTES}
+
+    def forget(self) -> None:
+        """Drops all samples, and what has completed since the last one."""
+        self.ask("forget")
+
+    def total(self, samples: Iterable[int]) -> Json:
+        """The produce latency of these samples together. The first after `forget` is number 0."""
+        found: Json = json.loads(self.ask(" ".join(["total", *map(str, samples)])))
+        return found
 
 
 def backlog(broker: Subject) -> int:

@@ -1,4 +1,4 @@
-"""What perf/partitions and perf/reuse share: their options, and rounds in which Sluice, an earlier build and Kafka take turns."""
+"""What perf/latency, partitions and reuse share: their options, and rounds in which Sluice, an earlier build and Kafka take turns."""
 
 import argparse
 import contextlib
@@ -20,15 +20,19 @@ AnySide = TypeVar("AnySide", bound=Side)
 RESTING_CORES, REST_STEP_S, REST_STEPS = 0.15, 0.2, 10
 
 
-def parser(name: str, description: str | None, warm_s: float) -> argparse.ArgumentParser:
+def parser(name: str, description: str | None, warm_s: float, subjects: bool = True) -> argparse.ArgumentParser:
+    """`subjects`: the user chooses them."""
+
     def path(text: str) -> pathlib.Path:
         return pathlib.Path(text).resolve()
 
     ap = argparse.ArgumentParser(name, description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
     ap.add_argument("--build", type=path, default=ROOT / "build", help="where sluiced and sluice are")
-    ap.add_argument("--before", type=path, help="another build to compare with, such as the last release")
     ap.add_argument("--deps", type=path, help="where tests/clients/setup has put Kafka and the clients (default: BUILD)")
-    ap.add_argument("--no-kafka", action="store_true", help="measure only Sluice")
+    ap.set_defaults(before=None, no_kafka=False)
+    if subjects:
+        ap.add_argument("--before", type=path, help="another build to compare with, such as the last release")
+        ap.add_argument("--no-kafka", action="store_true", help="measure only Sluice")
     ap.add_argument("--out", type=path, help=f"{name}.json and {name}.md (default: BUILD/{name})")
     ap.add_argument("--rounds", type=int, default=3)
     ap.add_argument("--seconds", type=int, default=3, help="of each measurement (default: %(default)s)")
