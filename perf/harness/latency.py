@@ -55,6 +55,7 @@ BOTH, WITH_REUSE = ("sluice", "upstream"), ("sluice", "reuse", "upstream")
 NO_LINGER = LOADS["aws-40"]._replace(keys=AWS.replace("linger.ms=5", "linger.ms=0"))
 # Reuse is measured only where the broker writes directly: below that it has no effect on a commit.
 STEPS = {
+    "aws-20": Step("26 MB/s", LOADS["aws-20"], BOTH),
     "aws-40": Step("52 MB/s", LOADS["aws-40"], (*BOTH, "upstream-synced")),
     "aws-80": Step("105 MB/s", LOADS["aws-80"], WITH_REUSE),
     "default": Step("One default producer at full rate", LOADS["default"], WITH_REUSE, 15),
