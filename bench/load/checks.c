@@ -147,14 +147,15 @@ static void check_records(struct conduct *c)
 {
     const struct plan *p = c->run->plan;
     if (!p->records || !(p->producers + p->transactors) || plan_is_ramp(p) ||
-        (p->generators > 1 && !c->generators) || c->interrupted || report_fault(c) || !report_recovered(c))
+        (p->generators > 1 && !c->generators && !c->stuck) || c->interrupted || report_fault(c) ||
+        !report_recovered(c))
         return;
     bool is_short = c->made_all < (uint64_t)p->records; // with a duration, the count is only a cap
-    if (is_short && p->duration_s == 0)
+    if (c->stuck || (is_short && p->duration_s == 0))
         fail(c, CHECK_RECORDS,
-             "Only %llu of records=%lld were sent, because no acknowledgement came for twice "
-             "timeout.ms=%lld. Raise that.",
-             (unsigned long long)c->made_all, (long long)p->records, (long long)p->timeout_ms);
+             "The run ended before records=%lld were acknowledged, because no acknowledgement came for %g s. "
+             "Raise timeout.ms above %.0f.",
+             (long long)p->records, conduct_patience_s(p), conduct_patience_s(p) * 1e3 / 2);
     else if (!is_short && !c->total.acked && !c->drained.acked)
         fail(c, CHECK_RECORDS,
              "All of records=%lld were sent within warmup.s=%g. Raise the first, or lower the second.",

@@ -193,8 +193,7 @@ static void progress(const struct conduct *c, const struct stats *s, double t, d
                 (double)hist_percentile(&s->ack, 50) / 1e3, (double)hist_percentile(&s->ack, 99) / 1e3,
                 (double)s->ack.max / 1e3);
     if (p->consumers)
-        fprintf(stderr, "  consume %.1f MB/s %.0f rec/s",
-                report_read_bytes(c, s, (double)s->read, (double)s->read_wire) / 1e6 / seconds,
+        fprintf(stderr, "  consume %.1f MB/s %.0f rec/s", (double)s->read_wire / 1e6 / seconds,
                 (double)s->read / seconds);
     if (p->stamp && s->e2e.count)
         fprintf(stderr, " e2e p50 %.2f p99 %.2f", (double)hist_percentile(&s->e2e, 50) / 1e3,
@@ -246,15 +245,20 @@ static bool load_over(const struct conduct *c, uint64_t state, uint64_t now)
     return plan_writes(run->plan) ? (state & WORKER_PRODUCED) != 0 : (state & WORKER_CONSUMED) != 0;
 }
 
+double conduct_patience_s(const struct plan *p)
+{
+    const double DEFAULT_DURATION_S = 10;
+    // After the first timeout a client only reconnects.
+    return SL_MAX(2 * (double)p->timeout_ms / 1e3, DEFAULT_DURATION_S);
+}
+
 // A count has lifted the default duration, which also ended the wait for a cluster that hangs. `*since`: the last progress, in ns.
 static bool is_stuck(const struct conduct *c, const struct stats *s, uint64_t *since)
 {
-    enum { LEAST_MS = 10000 }; // the default duration
     const struct plan *p = c->run->plan;
     if (s->acked || c->made_all <= c->acked_all + s->made)
         *since = s->t;
-    // After the first timeout a client only reconnects.
-    double patience_ms = SL_MAX(2.0 * (double)p->timeout_ms, (double)LEAST_MS) + p->linger_ms;
+    double patience_ms = conduct_patience_s(p) * 1e3 + p->linger_ms;
     return !c->run->t_end && !plan_given(p, "duration.s") && (double)(s->t - *since) / 1e6 > patience_ms;
 }
 
@@ -298,7 +302,8 @@ static void measure(struct conduct *c, struct stats *s)
                 groups_formed(c);
             scrape(c, &c->before);
         }
-    } while (!load_over(c, state, until) && !is_stuck(c, s, &progressed));
+        c->stuck = is_stuck(c, s, &progressed);
+    } while (!load_over(c, state, until) && !c->stuck);
     c->cpu_s = own_cpu() - cpu;
     // A run that has reached its count was idle for the rest of the last tick.
     bool through = state & (plan_writes(run->plan) ? WORKER_PRODUCED : WORKER_CONSUMED) &&

@@ -103,25 +103,6 @@ static double cpu_per_gb(const struct conduct *c)
     return gb > 0 ? c->cpu_s / gb : 0;
 }
 
-// Older records, other clients' and transaction markers may have any size, and a replay's producers count whole batches too.
-static bool reads_own_records(const struct conduct *c, const struct stats *s)
-{
-    const double SLACK = 1.1; // threads and generators do not count at the same moment
-    const struct plan *p = c->run->plan;
-    return s->acked && p->producers && !p->transactors && !p->from && !p->backlog && !p->recorded &&
-           (double)c->read_all <= SLACK * (double)c->made_all * (double)p->subscriptions;
-}
-
-double report_read_bytes(const struct conduct *c, const struct stats *s, double records, double wire_bytes)
-{
-    return reads_own_records(c, s) ? records * (double)s->acked_bytes / (double)s->acked : wire_bytes;
-}
-
-static double read_mb(const struct conduct *c, double records, double wire_bytes)
-{
-    return report_read_bytes(c, &c->total, records, wire_bytes) / 1e6;
-}
-
 double report_drain_mb_per_s(const struct conduct *c)
 {
     return rate((double)c->total.backlog_bytes / 1e6,
@@ -253,10 +234,12 @@ static void consume_text(const struct conduct *c, FILE *out)
     static const char *const verified[] = {"offsets", "offsets and CRCs", "every record"};
     const struct stats *s = &c->total;
     double t = report_seconds(c, false);
-    double mb = read_mb(c, (double)s->read, (double)s->read_wire);
-    fprintf(out, "consumed   %llu records, %.1f MB in %.3f s: %.1f MB/s, %.0f records/s; verified %s%s\n",
+    double mb = (double)s->read_wire / 1e6;
+    fprintf(out,
+            "consumed   %llu records, %.1f MB in %.3f s: %.1f MB/s, %.0f records/s; verified %s; "
+            "MB as on the wire\n",
             (unsigned long long)s->read, mb, t, rate(mb, t), rate((double)s->read, t),
-            verified[c->run->plan->verify], reads_own_records(c, s) ? "" : "; MB as on the wire");
+            verified[c->run->plan->verify]);
     if (s->catchup)
         fprintf(out, "catch-up   %.1f MB/s on the wire\n", rate((double)s->catchup_bytes / 1e6, c->seconds));
     if (s->backlog_bytes)
@@ -449,7 +432,7 @@ static void series_json(const struct conduct *c, struct sbuf *out)
         json_put_fixed(out, "acked", row->acked / s, 0);
         json_put_fixed(out, "mb_per_s", row->acked_bytes / 1e6 / s, 3);
         json_put_fixed(out, "read", row->read / s, 0);
-        json_put_fixed(out, "read_mb_per_s", read_mb(c, row->read, row->read_bytes) / s, 3);
+        json_put_fixed(out, "read_mb_per_s", row->read_bytes / 1e6 / s, 3);
         json_put_fixed(out, "catchup_mb_per_s", row->catchup_bytes / 1e6 / s, 3);
         json_put_uint(out, "p50_us", row->p50);
         json_put_uint(out, "p99_us", row->p99);
@@ -536,7 +519,7 @@ static void rates_json(const struct conduct *c, struct sbuf *out)
     json_put_uint(out, "fetches", s->fetches);
     json_put_uint(out, "empty_fetches", s->fetches_empty);
     json_put_fixed(out, "seconds", tc, 6);
-    json_put_fixed(out, "mb_per_s", rate(read_mb(c, (double)s->read, (double)s->read_wire), tc), 3);
+    json_put_fixed(out, "mb_per_s", rate((double)s->read_wire / 1e6, tc), 3);
     json_put_fixed(out, "records_per_s", rate((double)s->read, tc), 1);
     json_put_fixed(out, "catchup_mb_per_s", rate((double)s->catchup_bytes / 1e6, c->seconds), 3);
     sbuf_putc(out, '}');

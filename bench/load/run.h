@@ -299,6 +299,7 @@ struct conduct {
     uint32_t cores;                      // that the generator may use
     char failed[CHECKS][CHECK_TEXT_MAX]; // whole sentences; empty: passed
     bool unassigned;                     // a group lacked partitions when measuring began
+    bool stuck;                          // a count's measurement ended for lack of acknowledgements
     int64_t started_ms;                  // the beginning, by the wall clock
     char host[256];                      // of the generator; a merged result has a list
     char machine[512], command[2048];    // about_machine, about_command
@@ -325,6 +326,8 @@ struct conduct {
     bool quiet;
 };
 void conduct_fiber(void *arg);
+// For how long a run with a count and no duration waits for an acknowledgement.
+double conduct_patience_s(const struct plan *p);
 // Waits until clients have to connect for plan.start_ms. Sets run->error if that time has passed. It blocks.
 void conduct_await_start(struct run *run, bool quiet);
 // Sets a row's percentiles.
@@ -336,8 +339,6 @@ void conduct_reply(struct service *s, const struct spsc_msg *m);
 
 // report.c
 double report_seconds(const struct conduct *c, bool producing); // that the throughput is divided by
-// The bytes of records that consumers have read: keys and values, as for the producers in `s`, if they read those; else `wire_bytes`.
-double report_read_bytes(const struct conduct *c, const struct stats *s, double records, double wire_bytes);
 double report_drain_mb_per_s(const struct conduct *c); // while consumers were behind (plan.backlog); else 0
 uint64_t report_throttled(const struct conduct *c);    // responses, of the whole run
 bool report_was_late(const struct conduct *c);

@@ -136,8 +136,9 @@ static double per_second(uint64_t n, double seconds)
 static double consumed_mb(const struct conduct *run, double records, double wire_bytes)
 {
     const struct stats *total = &run->total;
-    bool sized =
-        !run->run->plan->recorded && total->acked && total->acked_bytes; // a replay has fixed batches
+    const struct plan *p = run->run->plan;
+    // A replay has fixed batches, and consumers count transaction markers as records.
+    bool sized = !p->recorded && !p->transactors && total->acked && total->acked_bytes;
     return (sized ? records * (double)total->acked_bytes / (double)total->acked : wire_bytes) / 1e6;
 }
 

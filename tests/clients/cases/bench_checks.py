@@ -134,23 +134,26 @@ def omb_values_differ(ctx, broker):
 
 
 def one_unit(ctx, broker):
+    """Both sides have their MB on the wire. A consumer may also have read some of them during the drain."""
     out, r = report(ctx, broker, "e2e topic=unit compression=zstd records=30 record.bytes=100000 duration.s=0")
-    megabytes = re.findall(r"^(?:produced|consumed) +(\d+) records, ([\d.]+) MB", out, re.M)
-    read = r["consumed"]
-    same((("30", "3.0"), read["records"] / 10), (megabytes[0], float(megabytes[1][1])), f"MB in {out}")
-    check(abs(read["mb_per_s"] - read["records_per_s"] / 10) < 0.01 and read["wire_bytes"] < 1.5e6, f"consumed: {read}")
-    check("MB as on the wire" in report(ctx, broker, "consume topic=unit")[0], "consumers alone do not name their unit")
+    sent = float(re.search(r"^compressed to ([\d.]+) MB on the wire", out, re.M)[1])
+    records_read, read = map(float, re.search(r"^consumed +(\d+) records, ([\d.]+) MB .* MB as on the wire$", out, re.M).groups())
+    check(sent < 1.5 and abs(read - sent * records_read / 30) <= 0.15, out)
 
 
-def no_more_than_was_read(ctx, broker):
+def consumed_bytes_are_counted(ctx, broker):
     """Transaction markers, and the records that a group finds waiting, lack the size of this run's."""
-    group = "mixed topic=resumed group=resumed records=5 record.bytes=10000 warmup.s=0"
-    report(ctx, broker, group)
-    report(ctx, broker, "produce topic=resumed records=1000 record.bytes=100 warmup.s=0")
-    for words in (group, "txn topic=markers consumers=1 warmup.s=0 duration.s=0.5"):
+    group = "mixed topic=resumed group=resumed record.bytes=100 warmup.s=0"
+    report(ctx, broker, f"{group} records=5")
+    report(ctx, broker, "produce topic=resumed records=10 record.bytes=100000 warmup.s=0")
+    transactions = "txn consumers=1 warmup.s=0 duration.s=0.5"
+    for words in (f"{group} records=1000 rate=2000", f"{transactions} topic=markers"):
         out, r = report(ctx, broker, words)
         megabytes = float(re.search(r"^consumed +\d+ records, ([\d.]+) MB", out, re.M)[1])
-        check(megabytes <= r["consumed"]["wire_bytes"] / 1e6 + 0.05 and "MB as on the wire" in out, out)
+        check(abs(megabytes - r["consumed"]["wire_bytes"] / 1e6) <= 0.051 and "MB as on the wire" in out, out)
+    load = compared(ctx, broker, transactions)[1]["loads"][0]
+    shown, counted = next(f["a"]["median"] for f in load["figures"] if f["name"] == "consumed MB/s"), load["a"][0]["consumed"]["mb_per_s"]
+    check(abs(shown - counted) < 0.01, f"a comparison shows {shown} MB/s for {counted}")
 
 
 def a_count_is_not_cut(ctx, broker):
@@ -181,10 +184,27 @@ def a_count_ends_if_the_broker_hangs(ctx, broker):
     check("The cluster did not recover" in out, out)
 
 
+def a_count_that_ended_early_is_not_valid(ctx, broker):
+    """All records fall due during the pause, and are acknowledged in the drain."""
+    words = "produce -q topic=early records=1000 rate=200 warmup.s=0 timeout.ms=1000 drain.s=60"
+    with start(ctx, "-b", broker.bootstrap, *words.split()) as p:
+        try:
+            wait_until(lambda: "early" in topics(broker) and records(broker, "early"), 60, "the first record")
+            os.kill(broker.pid, signal.SIGSTOP)
+            time.sleep(15)  # it gives up after 10 s
+            os.kill(broker.pid, signal.SIGCONT)
+            out = p.communicate(timeout=90)[0]
+        finally:
+            p.kill()
+            os.kill(broker.pid, signal.SIGCONT)
+    check(re.match(r"NOT VALID: .* no acknowledgement came for 10 s. Raise timeout.ms above 5000.", out), out)
+
+
 def run(ctx):
     broker = ctx.broker(CONFIG)
-    for test in (generator_is_the_limit, generator_stalls, ordinary_runs, omb_values_differ, one_unit, no_more_than_was_read,
-                 a_count_is_not_cut, a_count_ends_if_the_broker_hangs, a_group_has_other_members):  # fmt: skip
+    for test in (generator_is_the_limit, generator_stalls, ordinary_runs, omb_values_differ, one_unit, consumed_bytes_are_counted,
+                 a_count_is_not_cut, a_count_ends_if_the_broker_hangs, a_count_that_ended_early_is_not_valid,
+                 a_group_has_other_members):  # fmt: skip
         ctx.results.run(f"bench_checks/{test.__name__.replace('_', '-')}", lambda t=test: t(ctx, broker))
     broker.stop()
     ctx.results.run("bench_checks/groups-form-first", lambda: groups_form_first(ctx))
