@@ -152,9 +152,14 @@ record ReplicaParts(Node node, TopicPartition id) {
                 set(admin, "segment.ms", "1");
             }
         }
-        Errors error = append(MemoryRecords.withRecords(Compression.NONE, new SimpleRecord(System.currentTimeMillis(), null)), LEADER);
-        if (error == Errors.NONE) throw node.lane.lacks("a log without the adapter's record");
-        return error;
+        Errors[] error = new Errors[1];
+        // A leader that has not yet opened a new partition rejects the record, and writes nothing.
+        node.await(id + " to be written", () -> {
+            error[0] = append(MemoryRecords.withRecords(Compression.NONE, new SimpleRecord(System.currentTimeMillis(), null)), LEADER);
+            return error[0] != Errors.NOT_LEADER_OR_FOLLOWER || node.metadata.partition(id).leader != node.id;
+        });
+        if (error[0] == Errors.NONE) throw node.lane.lacks("a log without the adapter's record");
+        return error[0];
     }
 
     private boolean deleteRecords(long before) throws Exception {
