@@ -151,11 +151,15 @@ static void check_records(struct conduct *c)
         !report_recovered(c))
         return;
     bool is_short = c->made_all < (uint64_t)p->records; // with a duration, the count is only a cap
-    if (c->stuck || (is_short && p->duration_s == 0))
+    if (c->stuck)
         fail(c, CHECK_RECORDS,
-             "The run ended before records=%lld were acknowledged, because no acknowledgement came for %g s. "
-             "Raise timeout.ms above %.0f.",
-             (long long)p->records, conduct_patience_s(p), conduct_patience_s(p) * 1e3 / 2);
+             "The run ended before records=%lld were acknowledged, because no acknowledgement came for %.0f "
+             "s. "
+             "With duration.s=0 it waits without a limit.",
+             (long long)p->records, conduct_patience_s(p));
+    else if (is_short && p->duration_s == 0)
+        fail(c, CHECK_RECORDS, "Only %llu of records=%lld were sent, because a generator ended early.",
+             (unsigned long long)c->made_all, (long long)p->records);
     else if (!is_short && !c->total.acked && !c->drained.acked)
         fail(c, CHECK_RECORDS,
              "All of records=%lld were sent within warmup.s=%g. Raise the first, or lower the second.",

@@ -249,7 +249,7 @@ double conduct_patience_s(const struct plan *p)
 {
     const double DEFAULT_DURATION_S = 10;
     // After the first timeout a client only reconnects.
-    return SL_MAX(2 * (double)p->timeout_ms / 1e3, DEFAULT_DURATION_S);
+    return SL_MAX(2 * (double)p->timeout_ms / 1e3, DEFAULT_DURATION_S) + p->linger_ms / 1e3;
 }
 
 // A count has lifted the default duration, which also ended the wait for a cluster that hangs. `*since`: the last progress, in ns.
@@ -258,8 +258,8 @@ static bool is_stuck(const struct conduct *c, const struct stats *s, uint64_t *s
     const struct plan *p = c->run->plan;
     if (s->acked || c->made_all <= c->acked_all + s->made)
         *since = s->t;
-    double patience_ms = conduct_patience_s(p) * 1e3 + p->linger_ms;
-    return !c->run->t_end && !plan_given(p, "duration.s") && (double)(s->t - *since) / 1e6 > patience_ms;
+    return !c->run->t_end && !plan_given(p, "duration.s") &&
+           (double)(s->t - *since) / 1e9 > conduct_patience_s(p);
 }
 
 static void scrape(struct conduct *c, struct scrape *into)

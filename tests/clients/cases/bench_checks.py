@@ -197,7 +197,7 @@ def a_count_that_ended_early_is_not_valid(ctx, broker):
         finally:
             p.kill()
             os.kill(broker.pid, signal.SIGCONT)
-    check(re.match(r"NOT VALID: .* no acknowledgement came for 10 s. Raise timeout.ms above 5000.", out), out)
+    check(re.match(r"NOT VALID: .* no acknowledgement came for 10 s. With duration.s=0 ", out), out)
 
 
 def run(ctx):
