@@ -127,7 +127,7 @@ def render(data):
              "Sluice's cores include what it spends on new memory, which ends once its cache is full. Kafka's do not include the work of "
              "the JVM's compilers, which ends too.\n",
              data.get("memory") and f"Each broker had {data['memory'] / 2**30:.3g} GiB, page cache included, and filled its cache first. "
-             "It then ran the rounds of each step in a row, and was replaced by a new one when the disk was nearly full.\n",
+             "It then ran the rounds of each step in a row, and was replaced by a new one if the disk was nearly full.\n",
              "".join(f"- {line}\n" for line in (*data["runs"], f"The disk is {data['volume'] or 'not limited by a model'}")),
              svg and "![Throughput by step](throughput.svg)\n", *(pooled(r) if overview(r) else ()),
              *(part for name in SECTIONS for part in section(r, name)),
