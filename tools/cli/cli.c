@@ -184,13 +184,13 @@ bool cli_sure(struct cli *c, const char *fmt, ...)
     va_list ap;
     if (cli_flag(c, "yes"))
         return true;
+    va_start(ap, fmt);
+    say("", fmt, ap); // a script's log, too, shows what --yes would accept
+    va_end(ap);
     if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO)) {
-        cli_error(c, "cannot ask for confirmation without a terminal: pass --yes");
+        cli_error(c, "nothing was changed: cannot ask for confirmation without a terminal: pass --yes");
         return false;
     }
-    va_start(ap, fmt);
-    say("", fmt, ap);
-    va_end(ap);
     fputs("Continue? [y/N] ", stderr);
     if (!fgets(answer, sizeof(answer), stdin) || (answer[0] != 'y' && answer[0] != 'Y')) {
         fputs("cancelled; nothing was changed\n", stderr);
@@ -198,11 +198,6 @@ bool cli_sure(struct cli *c, const char *fmt, ...)
         return false;
     }
     return true;
-}
-
-bool cli_sure_on_terminal(struct cli *c, const char *question)
-{
-    return !isatty(STDIN_FILENO) || !isatty(STDERR_FILENO) || cli_sure(c, "%s", question);
 }
 
 // ---- the cluster ----------------------------------------------------------------------------------------------------

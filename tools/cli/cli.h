@@ -72,10 +72,9 @@ int cli_refused(struct cli *c, const char *kind, const char *name, int16_t error
 __attribute__((format(printf, 2, 3))) int cli_wrong(struct cli *c, const char *fmt, ...);
 // Something was done: "created topic orders", a row of `kind` and `done` for programs.
 void cli_done(struct cli *c, const char *kind, const char *name, const char *done);
-// Asks the person, unless --yes was given. False: no. Who cannot be asked has to give --yes.
+// States what is at stake and asks the person, unless --yes was given. False: told; the answer was no, or there is no terminal.
+// Call it before the command changes anything, and only from a command that has the option --yes.
 __attribute__((format(printf, 2, 3))) bool cli_sure(struct cli *c, const char *fmt, ...);
-// For a command that earlier releases ran without asking, after it has warned: as cli_sure, but a script continues.
-bool cli_sure_on_terminal(struct cli *c, const char *question);
 
 // CLI_OK, or CLI_FAILED after a failure.
 static inline int cli_status(const struct cli *c)

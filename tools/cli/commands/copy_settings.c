@@ -268,5 +268,5 @@ bool copy_settings_check(struct copy_target *t, bool ask)
                   t->topic, t->survey.keyless);
     if (t->c->failures > failures)
         return !cli_error(t->c, "nothing was written");
-    return !ask || cli_sure_on_terminal(t->c, "the records will be copied anyway");
+    return !ask || cli_sure(t->c, "the records will be copied anyway");
 }

@@ -278,5 +278,5 @@ bool preview_confirm(struct cli *c, int8_t type, const char *name, const struct 
         return false;
     if (adds_partitions && warn_of_partitions(name))
         warned = 1;
-    return !warned || cli_sure_on_terminal(c, "What is lost cannot be restored.");
+    return !warned || cli_sure(c, "What is lost cannot be restored.");
 }

@@ -104,7 +104,7 @@ bool rebalance_confirm_writes(struct rebalance *r)
             " could not be read: %u",
             all.unknown);
     return !all.partitions || cli_flag(c, "dry-run") ||
-           cli_sure_on_terminal(c, "Their producers get NOT_ENOUGH_REPLICAS meanwhile.");
+           cli_sure(c, "Their producers get NOT_ENOUGH_REPLICAS meanwhile.");
 }
 
 // ---- a cancellation ---------------------------------------------------------------------------------------------------------
@@ -156,6 +156,5 @@ bool rebalance_confirm_cancel(struct layout *l)
                  " could not be read: %u",
                  all.unknown);
     return !all.partitions || cli_flag(c, "dry-run") ||
-           cli_sure_on_terminal(
-               c, "Their producers get NOT_ENOUGH_REPLICAS until an original replica is back in sync.");
+           cli_sure(c, "Their producers get NOT_ENOUGH_REPLICAS until an original replica is back in sync.");
 }

@@ -58,14 +58,13 @@ static void cancel(struct rebalance *r)
         cli_note(l->c, "reassignments cancelled: %u", n);
 }
 
-// Scripts from before this check have no --yes, and continue.
 static bool confirm_deletion(const struct rebalance *r)
 {
     if (!r->shrunk)
         return true;
     cli_warn("--replicas %lld deletes replicas of %u partitions%s", (long long)r->factor, r->shrunk,
              r->topics_n ? "" : ": no topic is named, so it covers all, the internal ones too");
-    return cli_sure_on_terminal(r->layout.c, "They will survive fewer failures.");
+    return cli_sure(r->layout.c, "They will survive fewer failures.");
 }
 
 static bool cordon(struct rebalance *r)
