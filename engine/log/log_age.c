@@ -43,7 +43,7 @@ void log_warn_of_future(struct log *l, int64_t base, int64_t timestamp)
     sl_log(SL_WARN, "log",
            "a segment has a future timestamp, so retention.ms deletes neither it nor those behind it: "
            "correct the "
-           "producer's or the broker's clock, and delete the segment with `sluice topic trim` or "
+           "producer's or the broker's clock, and delete the segment with `sluice topic trim --partition` or "
            "retention.bytes "
            "partition=%s-%d base_offset=%lld timestamp=%lld ahead_s=%lld suppressed=%llu",
            l->topic, l->partition, (long long)base, (long long)timestamp,

@@ -60,6 +60,7 @@ static const struct cli_option SURE[] = {YES, END};
 static const struct cli_option TRIM[] = {
     {"before", 0, "PLACE",
      "Delete the records before this offset or time, all but the last N (-N), or all (end)", CLI_WORD},
+    {"partition", 'p', "N,...", "Trim only these partitions (default: all)", CLI_WORD},
     YES,
     END};
 #define COPY_OPTIONS                                                                                         \
@@ -117,7 +118,10 @@ static const struct cli_option CONSUME[] = {
     {"group", 'g', "GROUP", "Join this consumer group and commit offsets", CLI_GROUP},
     {"grep", 0, "REGEX", "Print only records whose key or value matches this extended regular expression",
      CLI_WORD},
-    {"committed", 0, NULL, "Skip open and aborted transactions (isolation.level=read_committed)", CLI_WORD},
+    {"committed", 0, NULL,
+     "Skip open and aborted transactions (isolation.level=read_committed; the default with --json)",
+     CLI_WORD},
+    {"uncommitted", 0, NULL, "Include them (read_uncommitted; the default without --json)", CLI_WORD},
     {"decode", 0, NULL, "Show Avro, Protobuf, JSON Schema and internal records as JSON", CLI_WORD},
     {"registry", 0, "URL",
      "Decode by this schema registry (default: schema.registry.url of -X or the profile, then the cluster's "
@@ -246,15 +250,16 @@ const struct cli_command cli_commands[] = {
     {"topic alter", "TOPIC [KEY=VALUE...]", "change a topic's configuration, or add partitions",
      "Adding partitions does not move existing records, but new records with the same key may go to another "
      "partition. It warns of the records that a shorter retention expires, and of what an internal topic "
-     "loses, and on a terminal it then asks.",
+     "loses, and then asks for confirmation.",
      ALTER, topic_alter, 1, -1, CLI_TOPIC},
     {"topic delete", "TOPIC...", "delete topics and their records",
      "Says on standard error how long the files stay on the brokers' disks, and how to rescue them.", SURE,
      topic_delete, 1, -1, CLI_TOPIC},
     {"topic trim", "TOPIC --before PLACE", "delete the oldest records",
-     "sluice topic trim orders --before 7d\n\n" PLACES
-     " -N keeps the last N records of each partition. An offset applies to every partition and empties those "
-     "that end before it; an offset beyond the end of all partitions is rejected.\n\n"
+     "sluice topic trim orders --before 7d\n"
+     "sluice topic trim orders --partition 0 --before 500\n\n" PLACES
+     " -N keeps the last N records of each partition. An offset needs --partition if the topic has several. "
+     "It empties the named partitions that end before it, and is rejected if all of them do.\n\n"
      "Records above a high watermark are deleted once it has passed them, which the command awaits until "
      "--timeout. "
      "A partition that fails does not stop the others, and the exit status is then 1.",
@@ -280,7 +285,7 @@ const struct cli_command cli_commands[] = {
      "nor duplicates records.\n\n"
      "seq 100 | sluice produce numbers\n"
      "sluice produce users -K : users.txt\n"
-     "sluice consume orders --json --to end | sluice produce orders-2 --jsonl\n\n"
+     "set -o pipefail; sluice consume orders --json --to end | sluice produce orders-2 --jsonl\n\n"
      "To send JSON documents as values, omit --jsonl. With --jsonl each line describes a record: value, and "
      "optionally key, headers, partition and timestamp. A key or value is a string, null, or an object or "
      "array, which is sent as written; use key_base64 and value_base64 for bytes. A line with a key and no "
@@ -291,9 +296,9 @@ const struct cli_command cli_commands[] = {
      "--decode prints it, and are written "
      "with their schema; see SERIALIZATION.md. The first record that does not fit ends the command, with the "
      "name of the field. "
-     "Without these options nothing is encoded. If the topic has a schema and the input has no schema ids, a "
-     "terminal asks for "
-     "confirmation, and a script gets a warning.",
+     "Without these options nothing is encoded. If the topic has a schema and the input has no schema ids, "
+     "the "
+     "command asks for confirmation. If the topic's last records already include such ones, it only warns.",
      PRODUCE, produce, 1, 2, CLI_TOPIC},
     {"consume", "TOPIC...", "read records",
      "sluice consume orders --from 2h -f '%d %k %v\\n'\n"
@@ -302,7 +307,9 @@ const struct cli_command cli_commands[] = {
      "rejected.\n\n"
      "Offsets that are deleted before they are read are named on standard error; with --to and without "
      "--group the exit status is then 1. "
-     "--committed --to end stops at an open transaction, and warns if that hides committed records.\n\n"
+     "With --committed or --json, --to stops at an open transaction. If that hides committed records, the "
+     "command waits up to "
+     "--timeout for it to end, and otherwise names their offsets and exits with 1.\n\n"
      "With --group, offsets are committed only after the records were written to standard output. If a write "
      "fails or the pipe is closed, the consumer leaves the group without committing again, so the next run "
      "may repeat records.\n\n"
@@ -544,7 +551,7 @@ const struct cli_command cli_commands[] = {
      "show configuration values that differ from their defaults", NULL, NULL, config_diff_command, 1, 2,
      CLI_WORD},
     {"config set", "topic|broker|group|metrics NAME KEY=VALUE...", "change dynamic configuration",
-     "It warns of the records that a shorter retention expires, and on a terminal it then asks.\n\n"
+     "It warns of the records that a shorter retention expires, and then asks for confirmation.\n\n"
      "sluice config set broker default log.retention.ms=604800000",
      UNSET, config_set_command, 2, -1, CLI_WORD},
     {"status", "", "show a summary of the cluster's health",

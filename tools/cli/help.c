@@ -237,7 +237,7 @@ void cli_print_docs(FILE *to, const struct cli_program *programs, size_t program
           "and "
           "`--json` prints one object per\n"
           "line, with stable keys. Destructive commands list what they will delete and ask for confirmation; "
-          "scripts pass `--yes`.\n"
+          "without a terminal they fail before they change anything, unless `--yes` is given.\n"
           "Errors and warnings go to standard error. The exit status is 0 for success, 1 for a failure "
           "(including output "
           "that could not be written),\n"

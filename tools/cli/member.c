@@ -140,8 +140,7 @@ static int set_ends(struct member *m, struct reader *r)
     for (uint32_t k = 0; k < r->parts_n; k++)
         p[k] = (struct client_part){
             .topic = r->parts[k].topic, .partition = r->parts[k].partition, .time = CLIENT_LATEST};
-    int rc = r->committed ? omissions_committed_ends(m->c, p, r->parts_n, false)
-                          : client_list_offsets(m->c->client, p, r->parts_n, false);
+    int rc = client_list_offsets(m->c->client, p, r->parts_n, false);
     for (uint32_t k = 0; k < r->parts_n && !rc; k++) {
         if (p[k].error)
             return refused(m, p[k].error);
@@ -283,7 +282,7 @@ static int one_generation(struct member *m)
     fiber_wait_add(&m->beating, 1);
     SL_ASSERT(fiber_spawn(reactor_current(), beat_fiber, m, 0));
     if (m->r->parts_n)
-        rc = reader_run(m->r);
+        rc = m->flags & MEMBER_TO_END ? omissions_read_to_ends(m->c, m->r) : reader_run(m->r);
     if (!m->r->stop && (m->flags & MEMBER_TO_END))
         m->ended = m->r->stop = true;
     while (!rc && !m->r->stop) // as many members as partitions: this one waits for its turn

@@ -11,7 +11,7 @@ SERVER = {"HOST": "kafka-1", "PORT": 9092}
 def checklist(o):
     o.run("echo 1 | sluice produce orders; sluice consume orders -g billing -n 1")
     for cause, finding, command, more in (
-        ("topic alter __consumer_offsets cleanup.policy=delete", "coordinator still needs", "topic alter", ""),
+        ("topic alter __consumer_offsets cleanup.policy=delete --yes", "coordinator still needs", "topic alter", ""),
         ("quota delete --default user", "no quota limits", "quota set", "--default user producer_byte_rate=50MiB"),
     ):
         o.run(f"sluice {cause}")
@@ -68,7 +68,7 @@ def clocks(o):
     o.r.env |= dict(variable.split("=", 1) for variable in faketime(f"FAKETIME=+{month}")[1:])
     o.passes("sluice cluster")
     o.reads("orders", [1, 2, 3])
-    shown, preview = o.output("sluice clock show"), o.output("sluice topic alter orders retention.ms=1h")
+    shown, preview = o.output("sluice clock show"), o.output("sluice topic alter orders retention.ms=1h --yes")
     o.follow(preview, "clock show", status=1)
     finding = o.message(o.advised(shown, "doctor"), "takes effect")
     same({"sluice clock accept"}, {o.advised(message, "accept") for message in (shown, preview, finding)}, "the remedies")

@@ -16,7 +16,7 @@ FIRST = "00000000000000000000.log"
 def filling(o):
     o.run("sluice topic create web -c segment.bytes=1MiB; seq 300000 | sluice produce web")
     has(r"TOPIC.*\nweb ", o.follow(alert("full within a day"), "topic size"))
-    o.run("sluice topic alter web retention.bytes=1MiB")
+    o.run("sluice topic alter web retention.bytes=1MiB --yes")
     o.until(lambda: not any((o.data(n) / "web-0" / FIRST).exists() for n in NODES), "the oldest segment to go")
 
 

@@ -114,7 +114,7 @@ def held_back(o):
             o.reads("logs", [1, 2, 3, 4, 5])
             o.run(f"{OLD} topic trim logs --before 3 --yes")
             refusal = o.output("sluice topic alter logs --unset sluice.mirror")
-            o.follow(o.follow(refusal, "promote", f"{FILE} --quiet-period 200ms"), "trim", "logs --before 3")
+            o.follow(o.follow(refusal, "promote", f"{FILE} --quiet-period 200ms"), "trim")
             o.reads("logs", [4, 5])
 
 

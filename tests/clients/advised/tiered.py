@@ -35,7 +35,7 @@ def missing_object(o):
     steps = runbook("Tiered storage")
     for message in (o.logged("a remote object is missing"), alert("object missing or damaged"), steps):
         end = int(has(r"(\d+) +0 +0 B +hole", o.follow(message, "tier check", CONFIG, on=3, status=1))[1])
-    o.follow(steps, "topic trim", f"events --before {end}")
+    o.follow(steps, "topic trim", TOPIC="events", N=0, OFFSET=end)
     o.reads("events", range(end + 1, RECORDS + 1))
     o.passes(o.on(3, f"sluice tier check {CONFIG}"))
 

@@ -44,7 +44,8 @@ def pause_of_known_length(ctx, broker):
 
 def trim(ctx, broker, topic, partitions, before):
     wait_until(lambda: min(ends(broker, topic, partitions)) > before, 60, "records to remove")
-    subprocess.run([ctx.build / "sluice", "topic", "trim", topic, "--before", str(before), "-qy", "-b", broker.bootstrap], check=True,
+    place = ("-p", ",".join(map(str, range(partitions))), "--before", str(before))
+    subprocess.run([ctx.build / "sluice", "topic", "trim", topic, *place, "-qy", "-b", broker.bootstrap], check=True,
                    capture_output=True, timeout=60)
 
 

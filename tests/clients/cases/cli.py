@@ -57,8 +57,8 @@ def topics(cli):
     same("1000000\n", cli.text("config", "get", "topic", "orders", "retention.ms", "-q"), "a changed setting")
     sizes = {r["topic"]: r["size"] for r in cli.rows("topic", "size")}
     check(sizes["orders"] > 300 and sizes["c_d"] == 0, f"sizes: {sizes}")
-    check("--yes" in cli.error("topic", "trim", "orders", "--before", 40), "records go without a question")
-    same([{"topic": "orders", "partition": 1, "start": 40}], cli.rows("topic", "trim", "orders", "--before", 40, "-y"), "trimmed")
+    check("--yes" in cli.error("topic", "trim", "orders", "-p", 1, "--before", 40), "records go without a question")
+    same([{"topic": "orders", "partition": 1, "start": 40}], cli.rows("topic", "trim", "orders", "-p", 1, "--before", 40, "-y"), "trimmed")
     same(40, cli.rows("topic", "describe", "orders")[1]["start"], "start after a trim")
     check("--yes" in cli.error("topic", "delete", "c_d"), "a topic goes without a question")
     check("did you mean orders" in cli.error("topic", "delete", "order"), "no word about the topic that was meant")

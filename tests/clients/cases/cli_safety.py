@@ -39,7 +39,7 @@ def beyond_the_end(cli):
     cli.run("topic", "create", "old", "-p", 2)
     cli.run("produce", "old", "-p", 0, data=b"x\n" * 100)
     cli.run("group", "reset", "resting", "old", "--to", 7, "-y")
-    for command in (("topic", "trim", "old", "-y", "--before"), ("group", "reset", "resting", "-y", "--to"),
+    for command in (("topic", "trim", "old", "-p", 0, "-y", "--before"), ("group", "reset", "resting", "-y", "--to"),
                     ("consume", "old", "--to", "end", "--from")):
         check(f"@{TIMESTAMP} for a timestamp" in cli.error(*command, TIMESTAMP, status=2), f"{command}: no hint")
         cli.error(*command, 101, status=2)
@@ -48,7 +48,7 @@ def beyond_the_end(cli):
     same(93, sum(r["lag"] for r in cli.rows("group", "lag", "resting")), "lag")
     same("", cli.text("consume", "old", "--from", 100, "--to", "end"), "records from the end on")
     same(100, cli.rows("group", "reset", "resting", "--to", f"+{2**63 - 1}", "-n")[0]["after"], "the largest shift")
-    same(100, cli.rows("topic", "trim", "old", "--before", 100, "-y")[0]["start"], "start after trimming to the end offset")
+    same(100, cli.rows("topic", "trim", "old", "-p", 0, "--before", 100, "-y")[0]["start"], "start after trimming to the end offset")
 
 
 def kafka_reset(ctx, cli):

@@ -120,15 +120,16 @@ def retention(s):
     if not s.restores:
         s.write([b"new"])
         s.create("2")
-        check("retention may delete" in s.to("2")[1], "no warning")
+        check("retention may delete" in s.to("2", status=1)[1] and not s.rows("2"), "records that would expire are written")
 
 
 def append_time(s):
     s.write([b"a", b"b"], timestamp=LONG_AGO)
     s.create("1", "message.timestamp.type=LogAppendTime")
-    check("LogAppendTime, so every record loses its timestamp" in s.to("1")[1], "no warning")
+    check("LogAppendTime, so every record loses its timestamp" in s.to("1", status=1)[1] and not s.rows("1"), "no question")
+    same(2, s.to("1", "--yes")[0], "records with --yes")
     same(0, s.to("1")[0], "records of a second attempt")
-    count, said = s.to("1", "--skip-existing")
+    count, said = s.to("1", "--skip-existing", "--yes")
     check(count == 2 and "may store some twice" in said, f"equal values pass for copies: {said}")
 
 
@@ -225,9 +226,6 @@ def open_transaction(s):
         if s.name + "2" in s.cli.text("topic", "list", "-q").split() and s.values("2") == "a":
             break
     check(hidden in said, said)
-    for group in ((), ("--group", s.name)):
-        out, said = s.cli.run("consume", s.name, "--committed", "--to", "end", *group)
-        check(out == b"a\n" and hidden in said, said)
     command = [s.cli.program, *s.words("2"), "--timeout", "120s"]
     with subprocess.Popen(command, env=s.cli.env, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE) as waiting:
         check(b"waiting" in waiting.stderr.readline(), "the copy does not wait")

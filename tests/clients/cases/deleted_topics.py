@@ -56,7 +56,7 @@ def replica(ctx, kept, name, **noted):
 def committed_records(ctx, broker, cli):
     cli.run("topic", "create", "orders", "-p", 3, "-c", "retention.ms=-1")
     write(broker, "orders", 0, [b"trimmed", b"first"])
-    cli.run("topic", "trim", "orders", "--before", 1, "--yes")
+    cli.run("topic", "trim", "orders", "-p", 0, "--before", 1, "--yes")
     one, two = (Transactions(spec.Apis(ctx.deps / "jars"), broker, name, "orders") for name in ("one", "two"))
     one.write([b"aborted"] * 2)
     two.write([b"second"])

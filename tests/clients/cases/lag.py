@@ -74,7 +74,7 @@ class Scene:
             begin, committed = rng.randrange(10, 20), {0: rng.randrange(20, 50), 2: rng.randrange(10)}
             self.fill(topic, ends)
             self.commit(group, topic, committed)
-            self.cli.run("topic", "trim", topic, "--before", begin, "-y")
+            self.cli.run("topic", "trim", topic, "-p", ",".join(map(str, range(PARTITIONS))), "--before", begin, "-y")
             if join:
                 join(group, topic)
             want = {p: ends[p] - max(begin, committed.get(p, 0)) for p in (range(PARTITIONS) if join else committed)}

@@ -1,4 +1,4 @@
-"""Commands say what a change of settings will destroy. They ask on a terminal, and go on in a script."""
+"""Commands say what a change of settings will destroy. They ask on a terminal; cli_scripts.py has what a script gets."""
 
 import os
 import re
@@ -25,7 +25,7 @@ def answered(cli, answer, *args):
 
 
 def warning(cli, *args):
-    return cli.run(*args, *PATIENT)[1]
+    return cli.run(*args, "--yes", *PATIENT)[1]
 
 
 def setting(cli, topic, key):
@@ -136,7 +136,7 @@ def internal_topics(cli, broker):
     same("", change(cli, OFFSETS, cleanup_policy="compact"), "warnings of the remedy")
     same([], findings(cli, "internal topics"), "findings after the remedy")
     check("committed offsets of groups are looked up" in (said := warning(cli, "topic", "alter", OFFSETS, "-p", 7)), said)
-    check("deleting it loses the committed offsets" in (said := warning(cli, "topic", "delete", OFFSETS, "--yes")), said)
+    check("deleting it loses the committed offsets" in (said := warning(cli, "topic", "delete", OFFSETS)), said)
 
 
 def run(ctx):

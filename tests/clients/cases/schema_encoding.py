@@ -181,7 +181,8 @@ class Scene:
         self.cli.run("produce", "points", "--whole", "--schema-version", 1, *setting, data='\ufeff{"x": 1,\r\n "label": ""}\r\n'.encode())
         lines = b'{"value":{"x":2}}\n{"value":"{\\"x\\":3}"}\n{"value_decoded":{"x":4}}'
         self.cli.run("produce", "points", "--jsonl", *self.url, data=lines)
-        check("--encode" in self.cli.run("produce", "points", *setting, data=b'{"x":1}\n')[1], "a script's plain text gets no warning")
+        check("--encode" in self.cli.error("produce", "points", *setting, data=b'{"x":1}\n'), "a script's plain text gets no advice")
+        self.cli.run("produce", "points", *setting, "--yes", data=b'{"x":1}\n')
         values = [framed(new, b"\2"), None, framed(old, b"\2\0"), *(framed(new, bytes([n])) for n in (4, 6, 8)), b'{"x":1}']
         same(values, self.stored("points"), "values")
         same([framed(key, b"\2a"), framed(key, b"\2b"), None], self.stored("points", "key")[:3], "keys")

@@ -78,7 +78,8 @@ def transaction(ctx, broker, name, records, commit):
 def settings_and_sizes(ctx):
     broker, store, end = begin(ctx, "sizes")
     cli = Cli(ctx, broker.bootstrap)
-    check("only supports topics with cleanup.policy=delete" in cli.error("topic", "alter", "t", "cleanup.policy=compact"), "compaction")
+    said = cli.error("topic", "alter", "t", "cleanup.policy=compact", "--yes")
+    check("only supports topics with cleanup.policy=delete" in said, "compaction")
     check("remote.log.delete.on.disable=true" in cli.error("topic", "alter", "t", "remote.storage.enable=false"), "switching off")
     with wire.Connection(broker.host, broker.port) as c:
         same(INVALID_CONFIG, c.create_topic("u", 1, SMALL | {"retention.bytes": 0}), "local retention above the total")

@@ -154,7 +154,7 @@ def retention_goes_on(ctx):
     c.until(lambda: all(start_of(t) == len(sent[t]) for t in topics), "the active segments to expire")
     c.until(lambda: all(int(f.stem) == len(sent[t]) for t in topics for n in c.nodes for f in n.segments(t)), "all replicas to follow")
 
-    for command in (("topic", "alter", TOPIC, "retention.ms=1h"), ("clock", "show")):
+    for command in (("topic", "alter", TOPIC, "retention.ms=1h", "--yes"), ("clock", "show")):
         said = sluice(c, *command, "--timeout", "60s").stderr
         check("`sluice clock accept`" in said and "next retention check" not in said, f"{command} says: {said}")
     time.sleep(0.5)

@@ -44,7 +44,7 @@ def trim_without_end(ctx):
     cli = Cli(ctx, heir.bootstrap)
 
     def trim(before):
-        out, said = cli.run("topic", "trim", "t", "--before", before, "--yes", "--json", "--timeout", "1s", status=1)
+        out, said = cli.run("topic", "trim", "t", "-p", "0,1,2", "--before", before, "--yes", "--json", "--timeout", "1s", status=1)
         check("t-2: cannot list offsets" in said, said)
         return {r["partition"]: r["start"] for r in map(json.loads, out.splitlines())}, said
 
@@ -134,15 +134,15 @@ def trim_one_partition(ctx):
 
 
 def retention(ctx):
-    all_full(ctx, 6, "topic", "alter", "bulk", "retention.ms=1")
+    all_full(ctx, 6, "topic", "alter", "bulk", "retention.ms=1", "--yes")
 
 
 def retention_after_weekend(ctx):
-    all_full(ctx, 6, "topic", "alter", "bulk", "retention.ms=1", weekend=True)
+    all_full(ctx, 6, "topic", "alter", "bulk", "retention.ms=1", "--yes", weekend=True)
 
 
 def retention_one_partition(ctx):
-    all_full(ctx, 1, "topic", "alter", "bulk", "retention.ms=1")
+    all_full(ctx, 1, "topic", "alter", "bulk", "retention.ms=1", "--yes")
 
 
 def deletion(ctx):

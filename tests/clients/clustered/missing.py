@@ -310,7 +310,7 @@ def compacted_after_crash(ctx):
     for mode in ("standalone", "replicated"):
         c, a = cluster(ctx, mode)
         fill(c, ["t"])
-        c.sluice("topic", "alter", "t", f"min.compaction.lag.ms={10**14}", "cleanup.policy=compact")
+        c.sluice("topic", "alter", "t", f"min.compaction.lag.ms={10**14}", "cleanup.policy=compact", "--yes")
         a.stop()
         c.start()
         a.kill()
@@ -350,7 +350,7 @@ def compacted(ctx):
     """Only the sizes tell this gap from compaction's. The copy is kept aside, and fetched again."""
     c, a = cluster(ctx, "replicated")
     fill(c, ["t"])
-    c.sluice("topic", "alter", "t", f"min.compaction.lag.ms={10**14}", "cleanup.policy=compact")
+    c.sluice("topic", "alter", "t", f"min.compaction.lag.ms={10**14}", "cleanup.policy=compact", "--yes")
     a.stop()
     remove(a.data, "t", [1])
     c.start()

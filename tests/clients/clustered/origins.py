@@ -94,7 +94,7 @@ def grow_with_zookeeper(ctx, zk):
     for node_id in (2, 3):
         c.add(BROKER, config={"broker.id": node_id})
     c.start()
-    c.sluice("spread", "--replicas", "3")
+    c.sluice("spread", "--replicas", "3", "--yes")
     return c
 
 

@@ -83,7 +83,7 @@ def cordon_at_old_level(ctx):
     same([], partitions_in(first), "partitions in the drained directory")
     same(0, cordon(a, None, DELETE), "error of the removal")
     c.sluice("broker", "recommission", str(b.id))
-    c.sluice("spread", "--without", str(a.id))
+    c.sluice("spread", "--without", str(a.id), "--yes")
     same({b.id, d.id}, holders(c, "leaving"), "brokers beside one that leaves")
     c.sluice("broker", "recommission", str(a.id))
     c.sluice("broker", "decommission", str(d.id), "--yes")

@@ -353,9 +353,9 @@ def trim_damaged_batch(s):
     if s.tiered:
         s.c.sluice("topic", "alter", TOPIC, "remote.log.copy.disable=false", "local.retention.bytes=1")
         s.c.until(lambda: "the local segment is damaged" in s.node.said(), "the upload to find the damage")
-    s.c.sluice("topic", "trim", TOPIC, "--before", str(int(following.stem)), "--yes")
+    s.c.sluice("topic", "trim", TOPIC, "--partition", "0", "--before", str(int(following.stem)), "--yes")
     s.c.until(lambda: not damaged.exists(), "the segment to go")
-    s.verify(dict.fromkeys(PARTITIONS, int(following.stem)))
+    s.verify(dict.fromkeys(PARTITIONS, 0) | {0: int(following.stem)})
 
 
 # ---- CLUSTER

@@ -155,7 +155,9 @@ def fewer_replicas(c, cli):
         keys.write(b"n\n")
         with background(cli, "spread", "--replicas", 1, stdin=tty, stderr=tty) as process:
             same((1, 6), (process.wait(LIMIT), held(c, *c.nodes)), "exit status and replicas after a no")
-    check("deletes replicas of 2 partitions" in cli.run("spread", "--replicas", 1)[1], "a script gets no warning")
+    check("deletes replicas of 2 partitions" in (said := cli.error("spread", "--replicas", 1)) and "--yes" in said, said)
+    same(6, held(c, *c.nodes), "replicas after a script without --yes")
+    cli.run("spread", "--replicas", 1, "--yes")
     same(2, held(c, *c.nodes), "replicas")
 
 
@@ -168,8 +170,9 @@ def paused_writes(c, cli):
         said = [line for line in cli.run(*command, "--dry-run")[1].splitlines() if "refuse writes" in line]
         check(len(said) == 1 and "of single " in said[0] and "min.insync.replicas=2" in said[0], f"{command} says {said}")
         same((1, 3), (answered(cli, b"n", *command), held(c, c.node(4))), "exit status and replicas after a no")
+        check("--yes" in cli.error(*command) and held(c, c.node(4)) == 3, f"{command} runs in a script without --yes")
     check("cordoned" not in cli.run("cluster", "--timeout", "60s")[1], "a no has left a cordon")
-    check("of stays that refuse writes" in cli.run("spread", "stays", "--replicas", 3)[1], "a script gets no warning")
+    check("of stays that refuse writes" in cli.run("spread", "stays", "--replicas", 3, "--yes")[1], "--yes hides the warning")
     same(3, len(c.partitions("stays")[0].replicas), "replicas")
 
 
@@ -593,10 +596,10 @@ def cancel_stops_writes(ctx):
     same(0, c.node(1).call("AlterPartitionReassignments", 0, {"Topics": moves})["ErrorCode"], "error of the reassignment")
     c.until(lambda: all(len(p.isr) == 3 for p in partitions(c)), "broker 1 to be in sync")
 
-    def warnings(*args):
+    def warnings(*args, status=0):
         command = [ctx.build / "sluice", *args, "-b", c.node(1).bootstrap]
         done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False, timeout=LIMIT)
-        same(0, done.returncode, f"exit status of {args} ({done.stderr})")
+        same(status, done.returncode, f"exit status of {args} ({done.stderr})")
         return [line for line in done.stderr.splitlines() if "min.insync.replicas" in line]
 
     same([], warnings("spread", "--cancel", "--dry-run"), "warnings while the original replicas are in sync")
@@ -604,9 +607,11 @@ def cancel_stops_writes(ctx):
     c.whole()
     c.write("orders", b"still writable")
     cancel = ("spread", "orders", "lenient", "--cancel")
-    steps = [((*cancel, "--dry-run"), "orders", 3), (cancel, "orders", 1), (("broker", "recommission", "2"), "payments", 0)]
-    for args, named, left in steps:
-        said = warnings(*args)
+    undo = ("broker", "recommission", "2")
+    steps = [((*cancel, "--dry-run"), 0, "orders", 3), (cancel, 1, "orders", 3), ((*cancel, "--yes"), 0, "orders", 1)]
+    steps += [(undo, 1, "payments", 1), ((*undo, "--yes"), 0, "payments", 0)]
+    for args, status, named, left in steps:
+        said = warnings(*args, status=status)
         check(len(said) == 1 and f"{named}-0" in said[0] and "min.insync.replicas=2" in said[0], f"the warnings of {args} are {said}")
         same(left, len(moving(c)), "topics that move")
     c.stop()

@@ -288,7 +288,7 @@ def forced_move(ctx):
     """The leader responds neither to the controller nor to the command."""
     c = with_old_nodes(ctx, 1)
     with without_descriptors(c.node(1)):
-        said = sluice(c, "spread", "moved", "--without", "1", "--replicas", "2", "--force", "--timeout", "5s")
+        said = sluice(c, "spread", "moved", "--without", "1", "--replicas", "2", "--yes", "--force", "--timeout", "5s")
         check("Forced elections" in said, said)
         same([2, 3], sorted(c.partitions("moved", c.node(2))[0].replicas), "the replicas")
     c.stop()

@@ -270,7 +270,7 @@ def loss_outlives_restarts(ctx):
         records = batch.encode([(bytes([0 if i % 3 == 2 else i + 1]), bytes(250))])
         c.at_leader("t", 0, lambda w, records=records: w.produce("t", 0, records))
     c.until(lambda: len(values(c, "t")) == 12, "compaction")
-    c.sluice("topic", "alter", "t", "cleanup.policy=delete")
+    c.sluice("topic", "alter", "t", "cleanup.policy=delete", "--yes")
     lost = [c.write("t", value) for value in WRITTEN][2]
     a.stop()
     c.start()
@@ -299,7 +299,7 @@ def gap_stays_known(ctx):
     for mode in ("standalone", "alone"):
         c, a = cluster(ctx, mode)
         fill(c, topics)
-        c.sluice("topic", "alter", "compacted", *COMPACT)
+        c.sluice("topic", "alter", "compacted", *COMPACT, "--yes")
         a.stop()
         segment = a.segments("restored")[1]
         content = segment.read_bytes()
@@ -328,7 +328,7 @@ def log_with_gap_leads(ctx):
     c, a = cluster(ctx, "replicated")
     b = c.brokers[1]
     fill(c, ["t"])
-    c.sluice("topic", "alter", "t", *COMPACT)
+    c.sluice("topic", "alter", "t", *COMPACT, "--yes")
     c.create("sole", replicas=[a], config=SMALL)
     for value in WRITTEN:
         c.write("sole", value)

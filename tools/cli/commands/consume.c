@@ -58,13 +58,11 @@ static bool take(void *arg, const struct reader_record *r)
 
 // ---- from where to where --------------------------------------------------------------------------------------------
 // The offsets of a place. False: told.
-static bool resolve(struct cli *c, const struct when *w, struct client_part *p, uint32_t n, bool committed)
+static bool resolve(struct cli *c, const struct when *w, struct client_part *p, uint32_t n)
 {
     for (uint32_t i = 0; i < n; i++)
         p[i].time = w->kind == WHEN_TIME ? w->n : w->kind == WHEN_START ? CLIENT_EARLIEST : CLIENT_LATEST;
-    int rc = w->kind == WHEN_OFFSET             ? 0
-             : committed && w->kind == WHEN_END ? omissions_committed_ends(c, p, n, false)
-                                                : client_list_offsets(c->client, p, n, committed);
+    int rc = w->kind == WHEN_OFFSET ? 0 : client_list_offsets(c->client, p, n, false);
     if (rc) {
         cli_lost(c, rc);
         return false;
@@ -88,7 +86,7 @@ static bool fill_late(struct cli *c, struct client_part *p, uint32_t n)
     struct when end = {.kind = WHEN_END};
     struct client_part *last = arena_array(&c->arena, n + 1, sizeof(*last));
     memcpy(last, p, n * sizeof(*p));
-    if (!resolve(c, &end, last, n, false))
+    if (!resolve(c, &end, last, n))
         return false;
     for (uint32_t i = 0; i < n; i++)
         if (p[i].offset < 0)
@@ -101,7 +99,7 @@ static bool skip_deleted(struct cli *c, const struct when *from, struct client_p
 {
     struct client_part *first = arena_array(&c->arena, n + 1, sizeof(*first));
     memcpy(first, p, n * sizeof(*p));
-    if (!resolve(c, &(struct when){.kind = WHEN_START}, first, n, false))
+    if (!resolve(c, &(struct when){.kind = WHEN_START}, first, n))
         return false;
     for (uint32_t i = 0; i < n; i++) {
         if (from->kind == WHEN_OFFSET && p[i].offset && p[i].offset < first[i].offset)
@@ -137,14 +135,14 @@ static bool plan(struct cli *c, struct reader *r)
     if (!topic_keep_partitions(c, cli_option(c, "partition"), begin, &n))
         return false;
     memcpy(end, begin, n * sizeof(*end));
-    if (from.kind == WHEN_OFFSET && (!resolve(c, &(struct when){.kind = WHEN_END}, begin, n, false) ||
+    if (from.kind == WHEN_OFFSET && (!resolve(c, &(struct when){.kind = WHEN_END}, begin, n) ||
                                      !topic_has_offset(c, "from", from.n, begin, n)))
         return false;
-    if (!resolve(c, &from, begin, n, false) || !fill_late(c, begin, n))
+    if (!resolve(c, &from, begin, n) || !fill_late(c, begin, n))
         return false;
     if ((from.kind == WHEN_OFFSET || from.kind == WHEN_BACK) && !skip_deleted(c, &from, begin, n))
         return false;
-    if (ends && (!resolve(c, &to, end, n, r->committed) || !fill_late(c, end, n)))
+    if (ends && (!resolve(c, &to, end, n) || !fill_late(c, end, n)))
         return false;
     r->parts = arena_zalloc(&c->arena, n * sizeof(*r->parts));
     r->parts_n = n;
@@ -188,11 +186,15 @@ static int run(struct cli *c, struct decoding *decoding)
 {
     struct consuming x = {.c = c, .decoding = decoding};
     const char *group = cli_option(c, "group");
-    struct reader r = {.take = take, .pause = flush, .arg = &x, .committed = cli_flag(c, "committed")};
+    struct reader r = {.take = take, .pause = flush, .arg = &x};
     int rc = 0;
     x.r = &r;
     if (!prepare(&x))
         return CLI_WRONG;
+    if (cli_flag(c, "committed") && cli_flag(c, "uncommitted"))
+        return cli_wrong(c, "--committed and --uncommitted cannot be combined");
+    // `produce --jsonl` loads these lines, and would turn an aborted record into a committed one.
+    r.committed = cli_flag(c, "committed") || (!x.format.text && !cli_flag(c, "uncommitted"));
     if (cli_flag(c, "from") && cli_flag(c, "from-beginning"))
         return cli_wrong(c, "--from and --from-beginning cannot be combined");
     if (group && cli_flag(c, "partition"))
@@ -218,7 +220,7 @@ static int run(struct cli *c, struct decoding *decoding)
     } else if (!plan(c, &r)) {
         return c->failures ? CLI_FAILED : CLI_WRONG;
     } else {
-        rc = reader_run(&r);
+        rc = cli_flag(c, "to") ? omissions_read_to_ends(c, &r) : reader_run(&r);
     }
     (void)out_write(&x.buf);
     if (out_error() == EPIPE)

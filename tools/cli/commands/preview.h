@@ -17,7 +17,7 @@ void preview_dead_letters(struct cli *c, const struct client_setting *changes, u
 
 // ---- preview_retention.c
 // Before the configs of a topic or broker change, or a topic gets more partitions: warns of the records that expire, and of the state
-// that an internal topic loses. Then it asks on a terminal. False: the user declines, or the cluster does not respond; reported.
+// that an internal topic loses. Then it asks (cli_sure). False: that fails, or the cluster does not respond; reported.
 bool preview_confirm(struct cli *c, int8_t type, const char *name, const struct client_setting *changes,
                      uint32_t n, bool adds_partitions);
 // Warns if the topic is an internal one.

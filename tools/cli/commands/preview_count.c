@@ -5,7 +5,8 @@
 #include "engine/base/sort.h"
 
 // A shorter retention is the remedy for a full disk, whose partitions may not tell their offsets.
-enum { PATIENCE_MS = 2000 };
+// Without --yes a count that fails leads to a question, so a slow cluster gets more time.
+enum { PATIENCE_MS = 2000, PATIENCE_UNCONFIRMED_MS = 10000 };
 
 enum bound { END, BEGIN, FIRST_KEPT, BOUNDS };
 
@@ -132,7 +133,8 @@ void preview_count_expired(struct cli *c, struct shortened *topics, uint32_t n, 
 {
     struct count k = {.c = c};
     list_parts(&k, topics, n, broker);
-    uint32_t timeout = client_swap_timeout(c->client, c->timeout_ms ?: PATIENCE_MS);
+    uint32_t patience = cli_flag(c, "yes") ? PATIENCE_MS : PATIENCE_UNCONFIRMED_MS;
+    uint32_t timeout = client_swap_timeout(c->client, c->timeout_ms ?: patience);
     for (enum bound bound = 0; bound < BOUNDS; bound++)
         read_offsets(&k, bound);
     read_sizes(&k);

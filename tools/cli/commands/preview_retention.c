@@ -224,7 +224,9 @@ static bool warn_of_topics(const struct change *x)
     for (const struct shortened *t = x->topics; t < x->topics + x->topics_n; t++) {
         const struct internal *own = find_internal(t->topic->name);
         // Compaction is the remedy for all of them but this one.
-        if (own && (t->lower.ms >= 0 || t->lower.bytes >= 0 || !strcmp(own->name, COORD_SHARE_TOPIC))) {
+        if (own && t->lower.ms < 0 && t->lower.bytes < 0 && strcmp(own->name, COORD_SHARE_TOPIC) != 0)
+            continue;
+        if (own) {
             cli_warn("%s is an internal topic: %s deletes %s that are still in use", own->name, t->settings,
                      own->holds);
             internal++;
@@ -260,7 +262,9 @@ static int warn_of_retention(struct cli *c, int8_t type, const char *name,
         x.sets[k] = change && change->value;
         x.unsets[k] = change && !change->value;
         x.values[k] = change ? change->value : NULL;
-        any |= change != NULL;
+        int64_t limit = 0;
+        bool lifts = k != CLEANUP_POLICY && x.sets[k] && read_number(change->value, &limit) && limit < 0;
+        any |= change && !lifts; // without a limit nothing is lost, even of a topic that cannot be read
     }
     if (!any)
         return 0;

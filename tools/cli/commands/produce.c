@@ -90,7 +90,7 @@ static bool is_plain(struct record_bytes b, bool key, const struct record_header
     return b.len >= 0 && !frame_has_id(b.p, (size_t)b.len);
 }
 
-// A person at a terminal is asked. A script gets a warning, since the topic may have records of both kinds on purpose.
+// A topic or an input may have records of both kinds on purpose. That gets a warning, and no question.
 static bool may_be_plain(struct producing *p, bool key, bool value)
 {
     char text[600];
@@ -99,6 +99,7 @@ static bool may_be_plain(struct producing *p, bool key, bool value)
     value &= p->encoded.values;
     if (!value && !(key && p->encoded.keys))
         return true;
+    bool mixed = p->w.records || p->w.waiting || (value ? p->encoded.plain_values : p->encoded.plain_keys);
     p->encoded = (struct schema_use){0};
     snprintf(
         text, sizeof(text),
@@ -106,7 +107,7 @@ static bool may_be_plain(struct producing *p, bool key, bool value)
         "as it is, without one: "
         "consumers that expect the schema will fail at these records; --encode writes JSON with the schema",
         value ? "values" : "keys", p->w.topic);
-    if (isatty(STDIN_FILENO) && isatty(STDERR_FILENO) && !p->w.records && !p->w.waiting)
+    if (!mixed)
         return cli_sure(p->c, "%s", text);
     cli_warn("%s", text);
     return true;

@@ -35,7 +35,7 @@ bool rebalance_plan(struct rebalance *r);
 void rebalance_print(struct rebalance *r);
 
 // ---- rebalance_writes.c
-// Warns of the planned moves during which a partition refuses acks=all. Without --dry-run, it then asks on a terminal.
+// Warns of the planned moves during which a partition refuses acks=all. Without --dry-run, it then asks (cli_sure).
 bool rebalance_confirm_writes(struct rebalance *r);
 // The same for the chosen partitions that refuse acks=all once their moves are cancelled.
 bool rebalance_confirm_cancel(struct layout *l);

@@ -220,6 +220,12 @@ int topic_trim(struct cli *c)
         return CLI_FAILED;
     struct trim t = {.c = c, .topic = c->args->rest[0]};
     t.asked = topic_parts(c, &m, &t.n);
+    if (to.kind == WHEN_OFFSET && t.n > 1 && !cli_flag(c, "partition"))
+        return cli_wrong(
+            c, "--before %s: an offset belongs to one partition, and topic %s has %u: add --partition N",
+            before, t.topic, t.n);
+    if (!topic_keep_partitions(c, cli_option(c, "partition"), t.asked, &t.n))
+        return c->failures ? CLI_FAILED : CLI_WRONG;
     t.parts = arena_array(&c->arena, t.n + 1, sizeof(*t.parts));
     t.trims = arena_array(&c->arena, t.n + 1, sizeof(*t.trims));
     t.of = arena_array(&c->arena, t.n + 1, sizeof(struct trim_part *));

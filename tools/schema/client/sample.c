@@ -27,9 +27,13 @@ struct sampling {
 static bool take(void *arg, const struct reader_record *r)
 {
     struct sampling *s = arg;
-    s->use.keys |=
-        r->r.key.len != sizeof(int64_t) && decoder_has_schema_id(&r->r, true); // many longs begin like an id
-    s->use.values |= decoder_has_schema_id(&r->r, false);
+    // Many longs begin like an id.
+    bool key = r->r.key.len != sizeof(int64_t) && decoder_has_schema_id(&r->r, true);
+    bool value = decoder_has_schema_id(&r->r, false);
+    s->use.keys |= key;
+    s->use.values |= value;
+    s->use.plain_keys |= !key && r->r.key.len >= 0;
+    s->use.plain_values |= !value && r->r.value.len >= 0;
     return true;
 }
 

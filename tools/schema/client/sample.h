@@ -7,6 +7,7 @@
 
 struct schema_use {
     bool keys, values;
+    bool plain_keys, plain_values; // some are not null, and have no schema id
 };
 
 // Reads the last records of a few partitions, among them `partition` if that is not below 0. It finds nothing in an empty topic, in one
