@@ -125,6 +125,23 @@ def without(ctx):
     whole(ctx, data, "retention.ms\t-1", "cleanup.policy\tdelete")
 
 
+def producer_ids(ctx):
+    """Kafka's first producer has written one batch. A new producer with that id would have its first batch taken for a retry."""
+    for name, nodes in (("ids", nodes_of), ("ids-without", lambda _: None)):
+        data = unpack(ctx, name)
+        with (data / "orders-0/00000000000000000000.log").open("ab") as log:
+            log.write(batch.encode([(b"k", b"by Kafka")], len(RECORDS), pid=0, epoch=0, sequence=0, leader_epoch=0))
+        same(0, take_over(ctx, data, nodes(data)).returncode, "exit status")
+        broker = ctx.broker({"log.dirs": str(data)}, f"{name}-broker")
+        with wire.Connection(broker.host, broker.port) as c:
+            c.wait_for_leaders("orders", 1)
+            pid, epoch = c.new_producer_id()
+            same(0, c.produce("orders", 0, batch.encode([(b"k", b"new")], pid=pid, epoch=epoch, sequence=0)).error, "error of Produce")
+            after = c.fetch("orders", 0, len(RECORDS) + 1).records
+        same([b"new"], [r.value for b, raw in batch.batches(after) for r in batch.decode_records(b, raw)], "records after Kafka's")
+        broker.stop()
+
+
 def refused(ctx):
     data = unpack(ctx, "refused")
     good, before = nodes_of(data), files(data)
@@ -154,4 +171,5 @@ def run(ctx):
     ctx.results.run("zookeeper/taken-over", lambda: taken(ctx), ctx.logs)
     ctx.results.run("zookeeper/first-start", lambda: first_start(ctx), ctx.logs)
     ctx.results.run("zookeeper/without", lambda: without(ctx), ctx.logs)
+    ctx.results.run("zookeeper/producer-ids", lambda: producer_ids(ctx), ctx.logs)
     ctx.results.run("zookeeper/refused", lambda: refused(ctx), ctx.logs)

@@ -1,6 +1,6 @@
 /* What is written, in this order, each durable before the next:
  *   TOPIC-N/partition.metadata                     where a broker before 2.8 wrote none
- *   __cluster_metadata-0/00000000000000000000.log  record batches of FeatureLevel, then Topic, Config and Partition of each topic
+ *   __cluster_metadata-0/00000000000000000000.log  record batches of FeatureLevel and ProducerIds, then Topic, Config and Partition of each topic
  *   meta.properties.zookeeper                      the old meta.properties
  *   meta.properties                                of version 1, by a rename
  * Until the last step the directory is what it was, but for files that Kafka passes over. */
@@ -22,9 +22,10 @@
 #include "proto/gen/config_record.h"
 #include "proto/gen/feature_level_record.h"
 #include "proto/gen/partition_record.h"
+#include "proto/gen/producer_ids_record.h"
 #include "proto/gen/topic_record.h"
 
-enum { FEATURE_LEVEL = 12, TOPIC = 2, PARTITION = 3, CONFIG = 4, OF_TOPIC = 2 };
+enum { FEATURE_LEVEL = 12, TOPIC = 2, PARTITION = 3, CONFIG = 4, PRODUCER_IDS = 15, OF_TOPIC = 2 };
 enum { BATCH_BYTES = 256 << 10, EPOCH = 1 };
 
 struct writer {
@@ -103,6 +104,15 @@ static void add_features(struct writer *w)
                                             .feature_level = features[i].level};
         add(w, FEATURE_LEVEL, 0, &r);
     }
+}
+
+/* A producer that got one of Kafka's ids would have its first batches taken for retries. Kafka gave them out from 0, in blocks of
+ * 1,000. Each took a write of one znode, whose version has 32 bits, so this bound needs no ZooKeeper. */
+static void add_producer_ids(struct writer *w)
+{
+    const struct kp_producer_ids_record r = {.broker_id = w->im->node,
+                                             .next_producer_id = INT64_C(1000) << 32};
+    add(w, PRODUCER_IDS, 0, &r);
 }
 
 static void add_topic(struct writer *w, const struct import_topic *t)
@@ -228,6 +238,7 @@ bool import_write(struct import *im)
     random_id(&w.dir_id);
     sbuf_init(&w.log);
     add_features(&w);
+    add_producer_ids(&w);
     for (uint32_t i = 0; i < im->topics_n && ok; i++) {
         if (im->topics[i].gone)
             continue;
