@@ -106,6 +106,24 @@ static int check_authorizer(const struct config *c, char *err, size_t err_len)
                        name, known[0]);
 }
 
+/* Without its policy, a controller would carry out the requests that the operator has forbidden, such as a shorter retention. */
+static int check_policies(const struct config *c, char *err, size_t err_len)
+{
+    static const enum cfg_key keys[] = {CFG_CREATE_TOPIC_POLICY_CLASS_NAME,
+                                        CFG_ALTER_CONFIG_POLICY_CLASS_NAME};
+    for (size_t i = 0; i < SL_ARRAY_LEN(keys) && cfg_is_controller(c); i++) {
+        const char *name = c->values[keys[i]].text;
+        if (name && *name)
+            return config_fail(
+                err, err_len,
+                "%s=%s: Java classes do not run here, so this node would allow what the policy "
+                "forbids; remove the key, and restrict topics with ACLs, "
+                "sluice.min.replication.factor and sluice.max.partitions.per.topic",
+                cfg_rows[keys[i]].spec.name, name);
+    }
+    return 0;
+}
+
 /* It is a line of meta.properties, and tools pass it on as a word. */
 static int check_cluster_id(const struct config *c, char *err, size_t err_len)
 {
@@ -139,6 +157,8 @@ int config_finish_checks(struct config *c, char *err, size_t err_len)
                   CFG_GROUP_STREAMS_TASK_OFFSET_INTERVAL_MS);
     warn_of_order(c, CFG_GROUP_STREAMS_NUM_WARMUP_REPLICAS, CFG_GROUP_STREAMS_MAX_WARMUP_REPLICAS);
     int rc = check_authorizer(c, err, err_len);
+    if (rc == 0)
+        rc = check_policies(c, err, err_len);
     if (rc == 0)
         rc = check_cluster_id(c, err, err_len);
     if (rc == 0)

@@ -27,10 +27,11 @@
     X(LEADER_IMBALANCE_CHECK_INTERVAL_SECONDS, "leader.imbalance.check.interval.seconds", LONG, \
       "300", AT_LEAST(1), HIGH, READ_ONLY, USED, 0, "Interval of the leader balance check.") \
     X(CREATE_TOPIC_POLICY_CLASS_NAME, "create.topic.policy.class.name", CLASS, NULL, ANY, LOW, \
-      READ_ONLY, ACCEPTED, 0, "Java class that validates new topics. Not supported: setting this causes a warning.") \
+      READ_ONLY, ACCEPTED, 0, \
+      "Java class that validates new topics. Not supported: a controller does not start with it.") \
     X(ALTER_CONFIG_POLICY_CLASS_NAME, "alter.config.policy.class.name", CLASS, NULL, ANY, LOW, \
       READ_ONLY, ACCEPTED, 0, \
-      "Java class that validates configuration changes. Not supported: setting this causes a warning.") \
+      "Java class that validates configuration changes. Not supported: a controller does not start with it.") \
     X(COMPRESSION_TYPE, "compression.type", STRING, "producer", \
       ONE_OF("uncompressed|zstd|lz4|snappy|gzip|producer"), HIGH, CLUSTER_WIDE, USED, 0, \
       "Compression codec of stored batches; producer keeps the producer's.") \

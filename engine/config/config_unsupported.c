@@ -15,6 +15,8 @@
 #define NO_REPORTERS                                                                                         \
     "Java metric reporters do not run, so JMX and tools such as Cruise Control get no metrics; use "         \
     "sluice.metrics.listener"
+#define NO_POLICY                                                                                            \
+    "Java policies do not run, so only Kafka's controllers can enforce this one; use ACLs and guard rails"
 #define NO_DEFAULT_QUOTA                                                                                     \
     "this default quota of Kafka 2 is not enforced; set a default client quota with kafka-configs"
 
@@ -23,16 +25,12 @@ static const struct {
     const char *harmless; /* besides the empty value */
     const char *lost;
 } unsupported[] = {
-    {"alter.config.policy.class.name", "",
-     "Java policies do not run, so configuration changes are not checked against this one; restrict them "
-     "with ACLs"},
+    {"alter.config.policy.class.name", "", NO_POLICY},
     {"client.quota.callback.class", "",
      "Java quota callbacks do not run, so only the quotas set with kafka-configs are enforced"},
     {"control.plane.listener.name", "",
      "controller requests do not use this listener; see controller.listener.names"},
-    {"create.topic.policy.class.name", "",
-     "Java policies do not run, so new topics are not checked against this one; use ACLs, "
-     "sluice.min.replication.factor and sluice.max.partitions.per.topic"},
+    {"create.topic.policy.class.name", "", NO_POLICY},
     {"group.share.dlq.manager.class.name", "org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager",
      "Java plugins do not run, so the broker itself writes to dead-letter topics"},
     {"group.streams.topology.description.plugin.class", "",

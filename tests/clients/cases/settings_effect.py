@@ -20,8 +20,6 @@ from .settings import told, while_serving, write_read_commit
 INVALID_TIMESTAMP, INVALID_REPLICATION_FACTOR, INVALID_CONFIG, INVALID_REQUEST = 32, 38, 40, 42
 OF_TOPIC, STATIC = 1, 4  # sources of a config
 UNSUPPORTED = {
-    "create.topic.policy.class.name": "com.example.Topics",
-    "alter.config.policy.class.name": "com.example.Configs",
     "client.quota.callback.class": "com.example.Quotas",
     "metric.reporters": "com.example.Reporter",
     "group.streams.assignors": "com.example.Tasks",
@@ -73,6 +71,22 @@ def warnings(ctx, broker):
     for text in found:
         wait_until(lambda t=text: re.search(f"WARN .*{re.escape(t)}", broker.log_path.read_text()), 60, f"{text!r} in the log")
     write_read_commit(broker.host, broker.port)
+
+
+def policies(ctx):
+    """Controllers enforce them, so a node without that role only warns."""
+    alone = ctx.broker({}, "policies", start=False).command()
+    roles = ("process.roles=broker", "controller.listener.names=CONTROLLER", "controller.quorum.voters=2@127.0.0.1:9093")
+    only_broker = [*alone, *(word for setting in roles for word in ("--set", setting))]
+
+    def printed(command, setting):
+        done = subprocess.run([*command, "--set", setting, "--print-config"], capture_output=True, text=True, check=False, timeout=60)
+        return done.returncode != 0, setting.split("=")[0] in done.stderr and "do not run" in done.stderr
+
+    for key in ("create.topic.policy.class.name", "alter.config.policy.class.name"):
+        same((True, True), printed(alone, f"{key}=com.example.Policy"), f"whether a controller refuses {key}, and says why")
+        same((False, True), printed(only_broker, f"{key}=com.example.Policy"), f"whether a broker refuses {key}, and warns")
+        same((False, False), printed(alone, f"{key}="), f"whether an empty {key} is refused, and warned of")
 
 
 def described(ctx, broker):
@@ -244,6 +258,7 @@ def run(ctx):
         ctx.results.run(f"settings/{test.__name__.replace('_', '-')}", lambda t=test: t(ctx, broker), ctx.logs)
     ctx.results.run("settings/socket-buffers", lambda: socket_buffers(broker), ctx.logs)
     broker.stop()
+    ctx.results.run("settings/policies", lambda: policies(ctx))
     ctx.results.run("settings/kafka-2-addresses", lambda: kafka_2_addresses(ctx))
     ctx.results.run("settings/never-as-a-number", lambda: never_as_a_number(ctx), ctx.logs)
     if ctx.long:

@@ -120,6 +120,8 @@ class NodeSettings {
             Path store = Path.of("store-" + node.shared.clusterId()).toAbsolutePath();
             settings.put("sluice.tier.url", "file://" + Files.createDirectories(store));
         }
+        // Sluice refuses to start with a policy. The tests that need one are listed as skipped; the others of their classes do not.
+        settings.keySet().removeAll(List.of("create.topic.policy.class.name", "alter.config.policy.class.name"));
         if (get("principal.builder.class").endsWith("ReturningAuthorized")) // with their authorizer, it allows everything
             settings.keySet().removeAll(List.of("principal.builder.class", "authorizer.class.name"));
     }
