@@ -9,11 +9,20 @@
 #include <string.h>
 
 enum { REMEMBERED = 1024, QUIET_S = 10, LINES_PER_S = 100, VALUE_MAX = 400 };
+// Beyond LINES_PER_S, so many users can each have so many further denials written.
+enum { LATE_USERS = 100, LATE_LINES = 10 };
 
 struct audit {
     bool denied, allowed; // which decisions are told
-    uint64_t second;      // of the reactor's clock, in which `lines` were written
-    uint32_t lines, dropped;
+    uint32_t dropped;
+    struct quota {
+        uint64_t second; // of the reactor's clock, in which these lines were written
+        uint32_t allowed, denied, late_n;
+        struct {
+            uint64_t user; // a hash
+            uint32_t lines;
+        } late[LATE_USERS];
+    } quota;
     struct seen {
         uint64_t hash, until; // in seconds
         uint32_t repeats;
@@ -27,6 +36,7 @@ struct line {
 struct audit_note {
     struct line line;
     bool allowed;
+    uint64_t user; // a hash of the name
     // hash of the last decision: one that is asked again, for the next partition, does not count
     uint64_t last;
     uint32_t count; // of decisions
@@ -138,7 +148,9 @@ void audit_note(struct req *r, const struct audit_event *e)
         n->count += hash != n->last;
     } else {
         n = r->audit = req_alloc(r, sizeof(*n));
+        const char *user = auth_who(r).user;
         n->allowed = e->allowed;
+        n->user = sl_hash64(user, strlen(user), 0);
         n->count = 1;
         describe(&n->line, r, e);
     }
@@ -151,6 +163,25 @@ static void put_count(struct line *l, const char *key, uint32_t n)
     snprintf(text, sizeof(text), "%u", n);
     if (n)
         put_word(l, key, text);
+}
+
+// Whether the line may be written. Neither allowed requests nor another user's denials can use up a user's share.
+static bool take_line(struct quota *q, const struct audit_note *n, uint64_t now)
+{
+    if (q->second != now)
+        *q = (struct quota){.second = now};
+    if (n->allowed)
+        return q->allowed++ < LINES_PER_S;
+    if (q->denied++ < LINES_PER_S)
+        return true;
+    uint32_t i = 0;
+    while (i < q->late_n && q->late[i].user != n->user)
+        i++;
+    if (i == LATE_USERS)
+        return false;
+    q->late_n += i == q->late_n;
+    q->late[i].user = n->user;
+    return q->late[i].lines++ < LATE_LINES;
 }
 
 void audit_finish(struct req *r)
@@ -166,9 +197,7 @@ void audit_finish(struct req *r)
         s->repeats++;
         return;
     }
-    a->lines = a->second == now ? a->lines + 1 : 1;
-    a->second = now;
-    if (a->lines > LINES_PER_S) {
+    if (!take_line(&a->quota, r->audit, now)) {
         a->dropped++;
         return;
     }

@@ -4,7 +4,8 @@
 //   denied principal=User:bob host=10.0.0.5 login=SCRAM-SHA-256 api=Fetch client=app op=READ resource=TOPIC:orders rule=none
 //
 // A request makes one line, of its first refusal, when it is answered. The same line comes once in ten seconds, and a net service
-// writes at most a hundred a second; later lines count what was left out. Changes are never left out here.
+// writes a hundred denials a second, and then ten for each of a hundred users; later lines count what was left out.
+// Allowed requests have a hundred lines of their own. Changes are never left out here.
 // A value with a space, a quote, a backslash or a control character is quoted. Own reactor.
 #ifndef SLUICE_NET_AUTH_AUDIT_H
 #define SLUICE_NET_AUTH_AUDIT_H

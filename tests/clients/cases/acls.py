@@ -236,6 +236,16 @@ def audit(g, _):
     check(log_lines(g, "listener PLAINTEXT does not authenticate clients, and super.users has User:ANONYMOUS"), "no warning of it")
 
 
+def audit_in_a_flood(g, _):
+    """One user's denials exceed the limit of lines. All those of another user are still logged."""
+    noisy, quiet = g.user("bob"), g.user("carl")
+    for n in range(8):
+        for i in range(150):
+            noisy.call("Heartbeat", 4, {"GroupId": f"noise-{n}-{i}"})
+        quiet.call("Heartbeat", 4, {"GroupId": f"quiet-{n}"})
+    wait_until(lambda: len(log_lines(g, "resource=GROUP:quiet-")) == 8, 30, "each of carl's audit lines")
+
+
 def fixed_settings(g, _):
     """Who may alter configs can neither make himself a super user nor read the broker's files."""
 
@@ -338,7 +348,7 @@ def run(ctx):
     g.broker.start()
     names = g.furnish("secret")
     checks = [audit, strangers, one_name_two_types, name_with_nul, held_fetch, sessions, nodes_only, auto_creation, pattern, fixed_settings]
-    for f in [*checks, wide_fetch, held_share_fetch, long_name, file_modes, starts, *[limits] * ctx.long]:
+    for f in [*checks, wide_fetch, held_share_fetch, long_name, file_modes, starts, audit_in_a_flood, *[limits] * ctx.long]:
         ctx.results.run(f"acls/{f.__name__.replace('_', '-')}", lambda f=f: f(g, names), ctx.logs)
     for f in (command_line, *[kafka_acls] * ctx.long):
         ctx.results.run(f"acls/{f.__name__.replace('_', '-')}", lambda f=f: f(ctx, g), ctx.logs)

@@ -183,12 +183,27 @@ static void test_the_audit_is_bounded(void **state)
         snprintf(user, sizeof(user), "u%d", i);
         assert_false(passes(t, 29, 3, user));
     }
-    assert_int_equal(lines, 101);
+    assert_int_equal(lines, 201);
     t->now += 1000000000;
     rig_turns(t);
     assert_false(passes(t, 29, 3, "next"));
-    assert_non_null(strstr(last_line, " dropped=2901\n"));
+    assert_non_null(strstr(last_line, " dropped=2801\n"));
     assert_int_equal(metric_get(t->m, METRIC_DENIED_REQUESTS), 3502);
+    guarded_free(t);
+}
+
+static void test_a_flood_hides_no_other_user(void **state)
+{
+    struct rig *t = guarded();
+    lines = 0;
+    for (int i = 0; i < 500; i++) {
+        snprintf(t->conns[0].host, sizeof(t->conns[0].host), "10.0.%d.%d", i / 256, i % 256);
+        assert_false(passes(t, 29, 3, "noisy"));
+    }
+    assert_int_equal(lines, 110);
+    assert_false(passes(t, 29, 3, "quiet"));
+    assert_non_null(strstr(last_line, " principal=User:quiet "));
+    assert_non_null(strstr(last_line, " dropped="));
     guarded_free(t);
 }
 
@@ -200,6 +215,7 @@ int main(void)
         cmocka_unit_test(test_the_cluster_s_apis),
         cmocka_unit_test(test_before_the_metadata_is_known),
         cmocka_unit_test(test_the_audit_is_bounded),
+        cmocka_unit_test(test_a_flood_hides_no_other_user),
     };
     sl_log_set_sink(sink, NULL);
     return cmocka_run_group_tests(tests, NULL, NULL);
