@@ -16,7 +16,7 @@
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/path_sizes.h"
-#include "proto/gen/fetch_request.h"
+#include "engine/raft/probe.h"
 #include "proto/gen/fetch_response.h"
 
 #include <stdio.h>
@@ -177,7 +177,6 @@ static void on_epoch(struct raft *q, struct raft_peer *p, const void *response)
     (void)raft_observe(q, m->responses->partitions->current_leader.leader_epoch, leader, &hint);
 }
 
-// Every role of every version refuses a fetch of epoch 0, and names its own.
 static void ask_epoch(struct raft *q, uint32_t voter)
 {
     struct raft_witness *w = &q->rejoin.witnesses[voter];
@@ -185,19 +184,10 @@ static void ask_epoch(struct raft *q, uint32_t voter)
     if ((w->asked_at && !raft_due(q, w->asked_at + q->fetch_ns / 4)) ||
         !raft_peer_ready(q, &q->peers[voter], w->id, &to, on_epoch))
         return;
-    struct kp_fetch_request_fetch_partition part;
-    struct kp_fetch_request m;
-    kp_fetch_request_fetch_partition_init(&part);
-    kp_fetch_request_init(&m);
-    part.current_leader_epoch = part.last_fetched_epoch = 0;
-    m.cluster_id = kp_str_of(q->cluster_id);
-    m.topics = &(struct kp_fetch_request_fetch_topic){.topic = KP_STR_LIT(RAFT_TOPIC),
-                                                      .topic_id = sl_uuid_make(0, 1),
-                                                      .partitions = &part,
-                                                      .partitions_n = 1};
-    m.topics_n = 1;
+    struct raft_probe probe;
+    raft_probe_init(&probe, kp_str_of(q->cluster_id));
     w->asked_at = raft_now(q);
-    raft_peer_send(&q->peers[voter], KEY_FETCH, &m, on_epoch);
+    raft_peer_send(&q->peers[voter], KEY_FETCH, &probe.request, on_epoch);
 }
 
 static bool knows_epoch(struct raft *q)

@@ -390,7 +390,7 @@ static void decide(struct survey *s)
     (void)snprintf(s->path, sizeof(s->path), "%s/" REJOIN_FILE, s->dir);
     if (s->stored.lost)
         find(s, s->stored.lost, "the node has not rejoined since it lost metadata");
-    s->sole_voter = is_sole_voter(s);
+    s->sole_voter = r->sole_voter = is_sole_voter(s);
     if (s->first_snapshot_damaged && !r->end && !r->lost) {
         r->verdict = RAFT_START_REFUSED;
         r->remedy = "the metadata log has no records yet: empty the directory, and format it again";

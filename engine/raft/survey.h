@@ -23,6 +23,7 @@ struct raft_survey {
     uint32_t lost;      // RAFT_LOST_*, also from an earlier start
     int64_t end;        // the offset after the last record that a start keeps
     int32_t epoch;      // of that record
+    bool sole_voter;    // the node is the only voter
     char finding[1600]; // "FILE: what is wrong"; empty if the log is sound
     const char *remedy; // static: what the start does, or what the operator has to do
 };

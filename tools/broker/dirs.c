@@ -14,6 +14,7 @@
 #include "engine/meta/node/incarnation.h"
 #include "engine/shard/start.h"
 #include "tools/broker/generations.h"
+#include "tools/broker/quorum_check.h"
 #include "engine/raft/survey.h"
 #include "engine/meta/standalone/survey.h"
 
@@ -406,7 +407,8 @@ static int identify_node(struct broker *b, struct meta_identity *id)
     if (found.verdict == RAFT_START_REFUSED)
         return boot_fail(b, rc ? rc : -EUCLEAN, "%s; %s", found.finding, found.remedy);
     b->clean_epoch = clean_epoch(b);
-    rc = identify_meta(b, id);
+    rc = quorum_check_history(b);
+    rc = rc ? rc : identify_meta(b, id);
     if (rc)
         return rc;
     incarnation_keep_clean_epoch(dir, b->clean_epoch);
@@ -419,6 +421,8 @@ int dirs_open(struct broker *b, struct meta_identity *id)
     int rc = list(b);
     if (!rc)
         rc = open_all(b);
+    if (!rc)
+        rc = quorum_check_named(b);
     if (!rc)
         rc = check_all(b);
     if (!rc)

@@ -105,20 +105,6 @@ static int read_mark(struct keeper *k, char *err, size_t cap)
 }
 
 // ---- asking ZooKeeper -----------------------------------------------------------------------------------------------------
-// How long an empty directory waits for a ZooKeeper that does not answer, before it begins alone. Files of a single broker often
-// name one that is gone.
-static uint64_t patience_ms(const struct keeper *k)
-{
-    if (cfg_bool(k->cfg, CFG_SLUICE_CLUSTER_ENABLE))
-        return UINT64_MAX / 2;
-    if (!keeper_one_of_several(k->cfg))
-        return 0;
-    return (uint64_t)SL_MAX(cfg_is_null(k->cfg, CFG_ZOOKEEPER_CONNECTION_TIMEOUT_MS)
-                                ? k->session.timeout_ms
-                                : cfg_int(k->cfg, CFG_ZOOKEEPER_CONNECTION_TIMEOUT_MS),
-                            0);
-}
-
 static bool is_denial(int rc)
 {
     return rc == ZNOAUTH || rc == ZAUTHFAILED || rc == ZINVALIDACL;
@@ -163,7 +149,9 @@ static int consult(struct keeper *k, bool empty, char *err, size_t cap)
 {
     struct zk_session *z = &k->session;
     const struct sight *s = &k->sight;
-    uint64_t give_up = zk_now_ms() + (empty ? patience_ms(k) : 0), found_at = 0, expiry = 0;
+    // Files of a single broker often name a ZooKeeper that is gone. But each of several brokers would found a cluster of its own.
+    bool waits = empty && keeper_one_of_several(k->cfg);
+    uint64_t found_at = 0, expiry = 0;
     for (;; zk_idle(z, PAUSE_MS)) {
         k->waiting();
         int rc =
@@ -171,10 +159,12 @@ static int consult(struct keeper *k, bool empty, char *err, size_t cap)
         if (empty && is_denial(rc))
             return refuse_denied(k, rc, err, cap);
         if (rc) {
-            if (zk_now_ms() >= give_up)
+            if (!waits)
                 break;
             SL_LOG_EVERY(10000, SL_INFO, "zookeeper",
-                         "waiting for %s, to learn whether there are other brokers", z->connect);
+                         "waiting for %s, to learn whether there are other brokers; for a standalone broker, "
+                         "remove zookeeper.connect",
+                         z->connect);
             found_at = zk_now_ms() + YIELD_MS; // to a broker that has not waited
             zk_disconnect(z);
             continue;

@@ -122,8 +122,9 @@ def comment_after_a_value(ctx):
 
 
 def single_replica(ctx, name, more):
+    """With ZooKeeper, a replication factor above 1 would make the new broker wait for it."""
     address = f"127.0.0.1:{free_port()}"
-    settings = ["default.replication.factor=3", "min.insync.replicas=2"]
+    settings = ["min.insync.replicas=2"] if more else ["default.replication.factor=3", "min.insync.replicas=2"]
     arguments = [word for s in (*settings, *more, f"listeners=PLAINTEXT://{address}", f"log.dirs={name}") for word in ("--set", s)]
     with serving(ctx, name, arguments) as log:
         doctor = run_tool(ctx, "sluice", "doctor", "-b", address)
@@ -135,7 +136,7 @@ def single_replica(ctx, name, more):
 
 def no_zookeeper():
     require("libzookeeper-st-dev")
-    return [f"zookeeper.connect=127.0.0.1:{free_port()}", "zookeeper.connection.timeout.ms=200"]
+    return [f"zookeeper.connect=127.0.0.1:{free_port()}"]
 
 
 def run(ctx):

@@ -116,7 +116,7 @@ def three(ctx):
 def all_at_once(ctx):
     """Brokers start before ZooKeeper; later all stop, and ZooKeeper loses its data. Then a broker too is gone for good."""
     with Server(ctx) as zk:
-        c = brokers(ctx, zk.address, 3, {"zookeeper.connection.timeout.ms": 120000, "default.replication.factor": 3})
+        c = brokers(ctx, zk.address, 3, {"default.replication.factor": 3})
         for n in c.nodes:
             n.spawn()
         zk.start()
