@@ -4,6 +4,7 @@
 #include "net/fetch/session_ends.h"
 #include "net/login/login.h"
 #include "net/conversion.h"
+#include "net/detach.h"
 #include "net/net_private.h"
 #include "net/rejections.h"
 #include "net/prevalidate.h"
@@ -12,6 +13,7 @@
 #include "net/traffic.h"
 #include "net/unacked.h"
 
+#include "engine/base/canary.h"
 #include "engine/base/lender.h"
 #include "engine/base/time_units.h"
 #include "net/cluster/cluster.h"
@@ -22,7 +24,6 @@
 #define TICK_PRESSED_NS  (100 * MS)  // while someone waits for frame memory
 #define RELAX_NS         (1000 * MS) // an idle direct receive gives its buffer back...
 #define RELAX_PRESSED_NS (100 * MS)  // ...sooner then
-#define DETACH_NS        (200 * MS)  // a request that has waited so long then gives its frame back
 #define PRESSED_NS       (2000 * MS) // someone waits for so long: those who keep memory and do not move...
 #define HOLD_MAX_NS      (10 * 1000 * MS)  // ...for so long are closed
 #define REQUEST_MAX_NS   (30 * 1000 * MS)  // the default request.timeout.ms of clients
@@ -45,6 +46,8 @@ static bool net_on_flush(struct service *svc)
         net_maybe_stopped(n);
     any |= n->prevalidator && prevalidator_run(n->prevalidator);
     net_budget_flush(n);
+    if (SL_CANARY_DETACH)
+        detach_force_all(n);
     if (n->unacked_image)
         unacked_close_misdirected(n);
     any |= n->http && http_flush(n);
@@ -170,17 +173,6 @@ static void report_waits(struct net *n, uint64_t now)
         return;
     n->waits_reported_at = now;
     senders_report(n, count);
-}
-
-// Requests keep their frames at first: that costs no copy, and slows producers down to the pace of the followers.
-static void detach_waiting(struct conn *c, uint64_t now)
-{
-    list_foreach(node, &c->requests)
-    {
-        struct req *r = list_entry(node, struct req, node);
-        if (now - r->t_received >= DETACH_NS)
-            req_detach(r);
-    }
 }
 
 static void tick_in(struct net *n, uint64_t ns)

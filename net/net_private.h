@@ -167,7 +167,7 @@ struct api_handler {
     // May start behind unanswered requests that have this too, so that offset commits share a write. Its start must send all that it
     // changes to the group's coordinator, which takes messages in order, and nothing may start it again after that.
     bool overlaps;
-    // Copies what a started request still needs of its body into its arena. False: it needs the frame itself. May be NULL.
+    // Copies what a started request still needs of its body into its arena (net/detach.h). False: it needs the frame itself. May be NULL.
     bool (*detach)(struct req *r);
 };
 // A controller's (net/cluster/scope.c).
@@ -230,10 +230,10 @@ void req_respond_bare(struct req *r, const void *p, size_t n);
 void req_respond_none(struct req *r); // acks=0
 // For a request that may wait long: the body and the client id move into the arena, the frame's memory is given back.
 void req_keep_body(struct req *r);
-// A copy in the request's arena; a null or empty string as it is.
+// A copy that lasts as long as the request; a null string as it is.
 struct kp_str req_keep_str(struct req *r, struct kp_str s);
-// Gives back the frame of a started request, if its handler can do without (api_handler.detach).
-void req_detach(struct req *r);
+// Gives the frame back, if the request still has it. Its body and client id go with it.
+void req_drop_frame(struct req *r);
 // Bad input: the connection closes without an answer, but earlier requests are answered first. `why`: static
 // text.
 void req_close(struct req *r, const char *why);

@@ -3,7 +3,6 @@
 
 #include "net/cluster/cluster.h"
 #include "engine/base/bytes.h"
-#include "engine/base/canary.h"
 #include "net/auth/audit.h"
 #include "proto/gen/keys.h"
 #include "proto/gen/request_header.h"
@@ -32,7 +31,7 @@ void *req_alloc_array(struct req *r, size_t n, size_t size)
     return req_alloc(r, n * size);
 }
 
-static void drop_frame(struct req *r)
+void req_drop_frame(struct req *r)
 {
     if (!r->frame.p)
         return;
@@ -51,18 +50,9 @@ struct kp_str req_keep_str(struct req *r, struct kp_str s)
 {
     if (s.n > 0)
         s.p = memcpy(req_alloc(r, (size_t)s.n), s.p, (size_t)s.n);
+    else if (!s.n)
+        s.p = "";
     return s;
-}
-
-void req_detach(struct req *r)
-{
-    if (!r->frame.p || r->frame.kind == FRAME_IS_PRIVATE || !r->state || !r->api->detach ||
-        SL_CANARY(WAITING_KEEPS_FRAME) || !r->api->detach(r))
-        return;
-    struct kp_str id = req_keep_str(r, r->client_id);
-    drop_frame(r);
-    r->client_id = id;
-    conn_wake(r->conn);
 }
 
 void req_keep_body(struct req *r)
@@ -73,7 +63,7 @@ void req_keep_body(struct req *r)
     if (r->body_len)
         memcpy(body, r->body, r->body_len);
     size_t len = r->body_len;
-    drop_frame(r);
+    req_drop_frame(r);
     r->body = body;
     r->body_len = len;
     r->client_id = id;
@@ -96,7 +86,7 @@ bool req_decode(struct req *r, void *m, kp_decode_fn decode)
 
 void req_destroy(struct req *r)
 {
-    drop_frame(r);
+    req_drop_frame(r);
     if (r->budget_state)
         list_remove(&r->budget_node);
     if (r->answer) { // not queued yet
@@ -164,7 +154,7 @@ void req_finish(struct req *r)
     if (r->net->busy == r)
         r->net->busy = NULL;
     census_finished(r);
-    drop_frame(r);
+    req_drop_frame(r);
     if (sl_unlikely(r->arena.charged || r->lent_bytes))
         req_shrink_later(r);
     while ((n = list_first(&c->requests))) {

@@ -17,6 +17,7 @@ bool sl_canary_old_controller;
 bool sl_canary_kafka3_controller;
 bool sl_canary_small_state;
 bool sl_canary_reuse_unexpired;
+enum sl_detach sl_canary_detach;
 
 static const struct {
     const char *name;

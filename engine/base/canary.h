@@ -31,6 +31,15 @@ extern bool sl_canary_small_state;
 /* The file of any deleted segment may be reused, not only that of an expired one. Written before the simulation starts. */
 extern bool sl_canary_reuse_unexpired;
 
+/* When requests give their frames back (net/detach.h). The simulator changes it at any time, and a sanitized sluiced sets it from
+ * SLUICE_TEST_DETACH before its threads start. */
+enum sl_detach {
+    SL_DETACH_WHEN_SHORT, /* as in a release */
+    SL_DETACH_AT_ONCE,
+    SL_DETACH_AND_FAIL, /* at once, and some of them then get a retriable error */
+};
+extern enum sl_detach sl_canary_detach;
+
 SL_EXTERN_C_END
 
 #ifdef SLUICE_CANARIES
@@ -45,6 +54,7 @@ SL_EXTERN_C_END
 #define SL_CANARY_KAFKA3_CONTROLLER sl_canary_kafka3_controller
 #define SL_CANARY_SMALL_STATE       sl_canary_small_state
 #define SL_CANARY_REUSE_UNEXPIRED   sl_canary_reuse_unexpired
+#define SL_CANARY_DETACH            sl_canary_detach
 #else
 #define SL_CANARY(name)             ((void)0, false)
 #define SL_CANARY_FIRST_EPOCH       ((int16_t)0)
@@ -52,6 +62,7 @@ SL_EXTERN_C_END
 #define SL_CANARY_KAFKA3_CONTROLLER false
 #define SL_CANARY_SMALL_STATE       false
 #define SL_CANARY_REUSE_UNEXPIRED   false
+#define SL_CANARY_DETACH            SL_DETACH_WHEN_SHORT
 #endif
 
 #endif

@@ -34,6 +34,8 @@
     X(CALLS_RATIONED, "I4: waiting requests use up a limit that followers' fetches need too")                \
     X(FETCH_BEHIND_PRODUCE, "I4: a fetch waits for the request memory that producers hold")                  \
     X(WAITING_KEEPS_FRAME, "I4: a Produce that awaits followers keeps its request memory")                   \
+    X(DETACHED_READS_BATCH, "I4: a Produce that fails reads its batch after it gave the memory back")        \
+    X(DETACHED_READS_NAME, "I4: a Fetch reads its topics' names after it gave the memory back")              \
     X(LAZY_GROUP, "S12: a group waits for a producer that is in a hurry, not for the commit interval")       \
     X(PREPARE_STARVED, "scheduling: appends wait until a journal file is filled with zeros")                 \
     X(FLOOR_ONLY, "scheduling: write-back that appends wait for has no more than its floor")                 \

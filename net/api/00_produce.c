@@ -25,6 +25,7 @@
 #include "engine/batch/validate.h"
 #include "engine/coord/txn/entry.h"
 #include "net/conversion.h"
+#include "net/detach.h"
 #include "net/prevalidate.h"
 #include "net/producer_flood.h"
 #include "net/rejections.h"
@@ -40,12 +41,13 @@ typedef struct kp_produce_request_partition_produce_data in_part;
 typedef struct kp_produce_response_topic_produce_response out_topic;
 typedef struct kp_produce_response_partition_produce_response out_part;
 
-struct part { // a distinct partition of the request, in the order of the answer
-    const in_part *in;
+struct part {    // a distinct partition of the request, in the order of the answer
+    in_part *in; // once the request is detached, its records have only their size
     out_part *out;
     struct sl_uuid topic_id;
-    int16_t withheld; // shard_append_part.withheld
-    uint32_t topic;   // of the answer
+    bool had_several_records; // when the request was detached
+    int16_t withheld;         // shard_append_part.withheld
+    uint32_t topic;           // of the answer
     uint32_t shard;
     struct shard_append_part *ask; // NULL: answered without a shard
 };
@@ -188,8 +190,11 @@ static const char *cause_of(const struct req *r, const struct meta_topic *t, con
     }
 }
 
-static bool has_several_records(const struct kp_records *b)
+static bool has_several_records(const struct part *p)
 {
+    const struct kp_records *b = &p->in->records;
+    if (!b->p && !SL_CANARY(DETACHED_READS_BATCH))
+        return p->had_several_records;
     return b->n >= BATCH_HEADER_SIZE && b->p[BATCH_MAGIC] == BATCH_MAGIC_V2 &&
            (int32_t)be32_load(b->p + BATCH_RECORD_COUNT) > 1;
 }
@@ -212,7 +217,7 @@ static void log_rejections(struct req *r, const struct state *st)
                               .topic_id = &named->topic_id,
                               .partition = p->in->index,
                               .bytes = p->in->records.n,
-                              .may_be_split = has_several_records(&p->in->records) &&
+                              .may_be_split = has_several_records(p) &&
                                               !strncmp(r->conn->seen.software, JAVA, strlen(JAVA))};
         if (p->ask && p->ask->error_text[0]) // it has the details of INVALID_TIMESTAMP
             x.cause = kp_str_of(p->ask->error_text);
@@ -286,7 +291,7 @@ static void topics_make(struct req *r, struct state *st, uint32_t *of, uint32_t 
     }
 }
 
-static void part_add(struct state *st, uint32_t topic, const in_part *in)
+static void part_add(struct state *st, uint32_t topic, in_part *in)
 {
     out_topic *o = &st->out.responses[topic];
     struct part *p = &st->parts[st->parts_n++];
@@ -330,7 +335,7 @@ static void parts_make(struct req *r, struct state *st)
     seen.slots = req_alloc_array(r, (size_t)seen.mask + 1, sizeof(*seen.slots));
     for (uint32_t i = 0; i < n; i++)
         for (int32_t k = 0; k < st->m.topic_data[i].partition_data_n; k++) {
-            const in_part *in = &st->m.topic_data[i].partition_data[k];
+            in_part *in = &st->m.topic_data[i].partition_data[k];
             uint32_t *slot = part_slot(&seen, st, of[i], in->index);
             if (*slot) {
                 st->parts[*slot - 1].in = in; // named again
@@ -525,6 +530,8 @@ static void shards_done(struct req *r, struct state *st)
 static void appended(struct call *c)
 {
     struct state *st = c->req->state;
+    if (SL_CANARY_DETACH)
+        detach_force_reply(c);
     stamps_take(c->req, c->ptr);
     if (--st->pending == 0)
         shards_done(c->req, st);
@@ -793,14 +800,19 @@ static void start(struct req *r)
 static bool detach(struct req *r)
 {
     struct state *st = r->state;
-    if (!st->pending || !shard_appends_stored(st->appends, net_shards(r->net)))
+    if (!st->pending || !detach_appends(r, st->appends))
         return false;
     for (int32_t i = 0; i < st->out.responses_n; i++) {
         in_topic *t = &st->m.topic_data[st->topics[i] - st->m.topic_data];
         st->out.responses[i].name = t->name = req_keep_str(r, t->name);
     }
-    if (st->txn_parts)
-        st->txn.transactional_id = req_keep_str(r, st->txn.transactional_id);
+    for (struct part *p = st->parts; p < st->parts + st->parts_n; p++) {
+        p->had_several_records = has_several_records(p);
+        p->in->records.p = NULL;
+    }
+    st->m.topic_data = NULL; // it also has the topics and partitions that were named again
+    st->m.topic_data_n = 0;
+    st->txn.transactional_id = st->m.transactional_id = req_keep_str(r, st->m.transactional_id);
     return true;
 }
 

@@ -6,6 +6,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/meta/mirror_topic.h"
+#include "net/detach.h"
 #include "proto/gen/append_at_request.h"
 #include "proto/gen/append_at_response.h"
 #include "proto/gen/keys.h"
@@ -67,6 +68,8 @@ static void appended(struct call *c)
 {
     const struct shard_append *a = c->ptr;
     struct req *r = c->req;
+    if (SL_CANARY_DETACH)
+        detach_force_reply(c);
     r->t[REQ_QUEUED] = SL_MAX(r->t[REQ_QUEUED], a->t_taken);
     r->t[REQ_STORED] = SL_MAX(r->t[REQ_STORED], a->t_appended);
     pending_done(r);
@@ -207,8 +210,16 @@ static void start(struct req *r)
 
 static bool detach(struct req *r)
 {
-    const struct state *st = r->state;
-    return shard_appends_stored(st->appends, net_shards(r->net));
+    struct state *st = r->state;
+    if (!detach_appends(r, st->appends))
+        return false;
+    for (in_topic *t = st->m.topics; t < st->m.topics + st->m.topics_n; t++) {
+        t->mirror = KP_STR_NULL;
+        for (in_part *p = t->partitions; p < t->partitions + t->partitions_n; p++)
+            for (int32_t i = 0; i < p->batches_n; i++)
+                p->batches[i].records.p = NULL; // the response needs only their size
+    }
+    return true;
 }
 
 const struct api_handler api_append_at = {

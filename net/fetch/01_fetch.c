@@ -464,6 +464,8 @@ static bool detach(struct req *r)
     struct fetch_state *st = r->state;
     if (st->conversion) // its fiber may have a name at hand
         return false;
+    if (SL_CANARY(DETACHED_READS_NAME))
+        return true;
     for (uint32_t i = 0; i < st->topics_n; i++)
         st->topics[i].topic = req_keep_str(r, st->topics[i].topic);
     for (uint32_t i = 0; i < st->parts_n; i++) {
@@ -473,6 +475,12 @@ static bool detach(struct req *r)
         if (st->begin.kind == FETCH_FULL) // its session is made of these, which lie in the request's arena
             ((struct fetch_want *)st->begin.wants)[i].name = p->want.name;
     }
+    if (st->begin.kind != FETCH_FULL) {
+        st->begin.wants = NULL;
+        st->begin.wants_n = 0;
+    }
+    st->begin.forgotten = NULL;
+    st->begin.forgotten_n = 0;
     return true;
 }
 

@@ -2,6 +2,9 @@
 #include "net/fetch/fetch.h"
 #include "net/fetch/session_ends.h"
 
+#include "engine/base/canary.h"
+#include "net/detach.h"
+
 #include <string.h>
 
 typedef struct kp_fetch_request_fetch_topic in_topic;
@@ -581,6 +584,19 @@ static bool throttled(struct fetch_state *st)
     return true;
 }
 
+// For SL_DETACH_AND_FAIL: as if the partitions had moved while the request waited.
+static void fail_all(struct fetch_state *st)
+{
+    if (st->places)
+        fetch_track_list_all(st);
+    for (struct fetch_part *p = st->parts; p < st->parts + st->parts_n; p++) {
+        p->error = KERR_NOT_LEADER_OR_FOLLOWER;
+        p->in = NULL;
+    }
+    if (st->begin.session)
+        st->begin.session->stamp = 0;
+}
+
 void fetch_respond(struct fetch_state *st)
 {
     struct req *r = st->r;
@@ -596,6 +612,8 @@ void fetch_respond(struct fetch_state *st)
                 fetch_track_list_all(st);
             fetch_authorize(st);
         }
+        if (SL_CANARY_DETACH && !st->as_node && detach_must_fail(r))
+            fail_all(st);
         parts_trim(st);
     }
     reactor_count(r->net->r, METRIC_FETCH_NETWORK_VISITS, st->parts_n);

@@ -61,6 +61,8 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_ZERO_PADDED_REPLAY] = "",
     [SL_CANARY_REPLAY_UNBOUNDED] = QUIET SET("recovery-bytes=8192,lives=3") SCRIPT("serving,wait=50,kill"),
     [SL_CANARY_METADATA_RING_UNLOCKED] = "--cluster" QUIET_CLUSTER SET("reactors=2,metadata-drive=1"),
+    [SL_CANARY_DETACHED_READS_BATCH] = "--cluster" QUIET_CLUSTER SET("detach=2"),
+    [SL_CANARY_DETACHED_READS_NAME] = "--cluster" QUIET_CLUSTER SET("detach=1"),
     [SL_CANARY_LOCK_NOT_REGISTERED] = QUIET
         SET("late-writes-ms=30,slow-disk=0,direct=0,writeback-ms=1000,dirty-bytes=1048576")
         SET("max-batch=600,pause-us=20000")

@@ -839,6 +839,9 @@ void scenario_run(struct run *r)
     struct bounds bounds = bounds_of_story(r, 1, 1);
     bounds_world(&bounds, &c);
     sl_canary_small_state = CHOICE("small-state", sl_hash_u64(run_salted_seed(r)) % 2);
+    sl_canary_detach =
+        CHOICE("detach", r->bounded && sl_hash_u64(run_salted_seed(r) + 1) % 3 == 0 ? SL_DETACH_AT_ONCE
+                                                                                    : SL_DETACH_WHEN_SHORT);
     c.on_fail = failed;
     c.on_fail_arg = r;
     r->w = sim_world_create(&c);

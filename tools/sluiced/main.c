@@ -3,6 +3,7 @@
 #include "engine/config/config_env.h"
 #include "engine/config/config_start.h"
 #include "engine/base/allocator.h"
+#include "engine/base/canary.h"
 #include "engine/base/log.h"
 #include "engine/base/machine.h"
 #include "engine/config/memory_plan.h"
@@ -385,9 +386,22 @@ static void make_parents(const struct config *cfg)
         sl_log(SL_WARN, "broker", "%s", err);
 }
 
+// Only sanitized builds have these modes.
+static void choose_test_mode(void)
+{
+#ifdef SLUICE_CANARIES
+    const char *mode = getenv("SLUICE_TEST_DETACH");
+    if (mode && !strcmp(mode, "at-once"))
+        sl_canary_detach = SL_DETACH_AT_ONCE;
+    else if (mode && !strcmp(mode, "and-fail"))
+        sl_canary_detach = SL_DETACH_AND_FAIL;
+#endif
+}
+
 int main(int argc, char **argv)
 {
     allocator_configure();
+    choose_test_mode();
     signals_begin();
     struct args a = {.cfg = config_new()};
     const struct argp argp = {OPTIONS, parse, "[server.properties]", "A Kafka broker on io_uring.", NULL,

@@ -18,6 +18,7 @@ from .jvm import SHORT_LIVED, java_command
 from .wait import Timeout, free_port, wait_until
 
 HERE = pathlib.Path(__file__).resolve().parent.parent
+DETACH_MODES = ("when-short", "when-short", "at-once")  # tests that bear errors can choose "and-fail"
 
 
 class BrokerDied(Exception):
@@ -163,6 +164,7 @@ class Broker:
 
 class Sluice(Broker):
     kind = "sluice"
+    detach = None  # a sanitized build's SLUICE_TEST_DETACH; None: drawn
 
     def __init__(self, build, deps, directory, config=None, wrapper=()):
         super().__init__(deps, directory, config, wrapper)
@@ -188,6 +190,7 @@ class Sluice(Broker):
     def environment(self):
         env = super().environment()
         env["ASAN_OPTIONS"] = findings.asan_options("log_path=stderr")
+        env.setdefault("SLUICE_TEST_DETACH", self.detach or threads.draw(self.dir, "detach").choice(DETACH_MODES))
         env.setdefault("UBSAN_OPTIONS", "halt_on_error=1:print_stacktrace=1:exitcode=99")
         return env
 

@@ -45,10 +45,12 @@ class Context:
             b.start()
         return b
 
+    def is_sanitized(self, name):
+        return b"__asan_init" in (self.build / name).read_bytes()
+
     def unsanitized(self, name):
         """The build's program, or the release build's if that one has AddressSanitizer."""
-        program = self.build / name
-        return self.deps / name if b"__asan_init" in program.read_bytes() else program
+        return (self.deps if self.is_sanitized(name) else self.build) / name
 
     def logs(self):
         return "\n".join((b.findings() or "") + "\n" + b.log_tail(25) for b in self.brokers)

@@ -21,13 +21,17 @@ def settings_of(layout):
     return {"sluice.reactors": reactors} | ({"sluice.placement": placement} if placement else {})
 
 
+def draw(directory, subject=""):
+    """A generator for the broker in this directory."""
+    test = directory.parent.name.rpartition("-")[0]  # without the random suffix
+    return random.Random(f"{SEED}/{test}/{directory.name}{subject}")
+
+
 def resolve(settings, directory):
     """Replaces DRAWN. Seed 0 draws only the usual layouts, and without a seed a broker gets two reactors with a shard each."""
     if settings.get("sluice.reactors") != DRAWN:
         return settings
-    test = directory.parent.name.rpartition("-")[0]  # without the random suffix
-    rng = random.Random(f"{SEED}/{test}/{directory.name}")
-    layout = rng.choice({None: USUAL[:1], "": USUAL[:1], "0": USUAL, "large": [LARGE]}.get(SEED, ALL))
+    layout = draw(directory).choice({None: USUAL[:1], "": USUAL[:1], "0": USUAL, "large": [LARGE]}.get(SEED, ALL))
     return settings_of(layout) | settings | {"sluice.reactors": layout[0]}
 
 

@@ -330,6 +330,8 @@ static int64_t read_once(struct visitor *v, struct history *h, int64_t offset)
     request.rack_id = KP_STR_LIT("r2");
     if (!visitor_ask(v, KEY_FETCH, 12, &request, &m))
         return offset;
+    if (!kp_str_eq(m.responses[0].topic, topic.topic))
+        HISTORY_FAIL(h, "node %d responds with another topic's name", v->node);
     const struct kp_fetch_response_partition_data *in = m.responses[0].partitions;
     for (int32_t at = 0;
          at < in->records.n && !batch_parse(in->records.p + at, (size_t)(in->records.n - at), &b);

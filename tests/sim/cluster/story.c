@@ -479,6 +479,7 @@ static void end(struct cluster *c)
 {
     struct sim_faults *f = sim_world_faults(c->r->w);
     f->stall = f->reset = 0;
+    sl_canary_detach = SL_MIN(sl_canary_detach, (enum sl_detach)SL_DETACH_AT_ONCE);
     c->hushed = true;
     c->restless = false; // on slow disks followers could not keep up
     if (run_chance(c->r, 1, 2))
@@ -635,6 +636,8 @@ void story_cluster(struct run *r)
         cluster_await(c, created, "the cluster has formed");
     if (!c->default_timeouts) { // with those it would take minutes: such a story is for the progress oracle
         c->erring = c->errs;
+        if (sl_canary_detach)
+            sl_canary_detach = SL_DETACH_AND_FAIL;
         uint32_t n = 4 + run_below(r, r->tiered ? 8 : CLUSTER_TROUBLES - 4);
         troubles(c, CHOICE("troubles", c->has_outlier ? n / 4 : n), trouble);
         cluster_pass(c, cluster_a_while(c));

@@ -9,7 +9,7 @@ import shutil
 import subprocess
 import time
 
-from .. import loopdisk, network, slowdisk, slowness, spec, tiering
+from .. import broker, loopdisk, network, slowdisk, slowness, spec, threads, tiering
 from ..cluster import BOTH, BROKER, LIMIT, Cluster
 from ..results import Failure, check
 from ..s3mock import S3Mock
@@ -72,6 +72,7 @@ class Site:
         self.nodes, self.disks = self.cluster.nodes, {}
         for roles in [BOTH] * 3 + [BROKER] * draw.choice([0, 1, 1]):
             node = self.cluster.add(roles)
+            node.detach = threads.draw(node.dir, "detach").choice([*broker.DETACH_MODES, "and-fail"])
             self.list_dirs(node, SLOTS)
             for slot in SLOTS:
                 self.add_disk(node, slot, stack)
