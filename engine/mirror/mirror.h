@@ -7,6 +7,7 @@
 #define SLUICE_ENGINE_MIRROR_MIRROR_H
 
 #include "engine/client/client.h"
+#include "engine/client/conflicts.h"
 #include "engine/mirror/spans.h"
 #include "engine/mirror/status.h"
 
@@ -73,6 +74,9 @@ struct mirror_cutover {
     void (*done)(void *arg, const char *kind, const char *name, const char *what);
     // Called with what it waits for whenever that changes, and with warnings. May be NULL.
     void (*note)(void *arg, bool warning, const char *text);
+    enum conflicts_choice conflicts; // mirror_transfer
+    // mirror_transfer calls it with the conflicts that it has found, before it writes. False: it must not. May be NULL.
+    bool (*confirm)(void *arg, const struct conflicts *found);
     void *arg;
 };
 
@@ -96,7 +100,8 @@ struct mirror_copied {
 };
 // Fiber. Copies the records that promoted topics have gained in one cluster to the other, each once, and none back to where it came
 // from. MIRROR_RETURNED then commits the target's groups at the source. `force` and `gap` do not apply. 0 if the origin was quiet and
-// nothing was left at the end; or -errno with `err`. In both cases `out` is a list in `a`.
+// nothing was left at the end; or -errno with `err`. In both cases `out` is a list in `a`. -ECANCELED: keys of a compacted
+// topic conflict, and `conflicts` or `confirm` has refused them.
 int mirror_transfer(struct reactor *r, const struct mirror_config *cfg, const struct mirror_cutover *how,
                     enum mirror_direction direction, struct arena *a, struct mirror_copied **out, char *err,
                     size_t cap);

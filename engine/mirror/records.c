@@ -276,6 +276,8 @@ const char *mirror_span_write(struct arena *a, const struct mirror_span *span)
     json_put_int(&b, "until", span->until);
     json_put_int(&b, "at", span->at);
     json_put_int(&b, "count", span->count);
+    if (span->altered)
+        json_put_int(&b, "altered", 1);
     if (span->pending) {
         json_put_int(&b, "producer", span->producer);
         json_put_int(&b, "epoch", span->epoch);
@@ -288,11 +290,12 @@ bool mirror_span_read(struct arena *a, const char *value, struct mirror_span *ou
 {
     const struct json *j = parse(a, value);
     int64_t epoch, sequence;
-    *out = (struct mirror_span){.pending = j && json_member(j, "producer")};
+    *out = (struct mirror_span){.pending = j && json_member(j, "producer"),
+                                .altered = j && json_member(j, "altered")};
     if (!j || !get_int(json_member(j, "from"), 0, MIRROR_OFFSET_MAX, &out->from) ||
         !get_int(json_member(j, "until"), out->from, MIRROR_OFFSET_MAX, &out->until) ||
         !get_int(json_member(j, "at"), 0, MIRROR_OFFSET_MAX, &out->at) ||
-        !get_int(json_member(j, "count"), 0, out->until - out->from, &out->count))
+        !get_int(json_member(j, "count"), 0, out->altered ? INT32_MAX : out->until - out->from, &out->count))
         return false;
     if (!out->pending)
         return true;

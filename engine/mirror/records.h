@@ -12,7 +12,8 @@
 //   acknowledged/ID/PARTITION                                       the value of missed/ID/PARTITION that an operator has accepted
 //   held/ID             {"settings":TEXT,"time":MS}                 a shorter retention, and when the source first showed it
 //   fetched/ID/PARTITION/N, returned/ID/PARTITION/N                 the spans of spans.h, from N = 0
-//                       {"from":OFFSET,"until":OFFSET,"at":OFFSET,"count":N}, while pending also "producer", "epoch" and "sequence"
+//                       {"from":OFFSET,"until":OFFSET,"at":OFFSET,"count":N}, while pending also "producer", "epoch" and "sequence";
+//                       "altered":1 if records of the range were left out, or tombstones were added
 //   failback/ID/GROUP   as offsets/ID/GROUP                         the target's offsets that the last failback translated
 //   transfer/MIRROR     {"offset":OFFSET,"clock":NS}                changes with each write of spans; see mirror_state_write_guarded
 //   progress/MIRROR/TOPIC  {"id":ID,"time":MS,"promoted":BOOL,"late":N,"problem":NAME,"message":TEXT,"seen":[[SOURCE_STABLE,MS]...],
@@ -88,6 +89,7 @@ bool mirror_held_read(struct arena *a, const char *value, struct mirror_held *ou
 struct mirror_span {
     int64_t from, until; // offsets of the origin, without `until`
     int64_t at, count;   // its records have consecutive offsets at the destination
+    bool altered;        // they are not all the records of that range, or are tombstones for an empty one
     // They are one batch of this producer, which may be stored at `at`, later, or not at all.
     bool pending;
     int16_t epoch;

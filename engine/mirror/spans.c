@@ -28,9 +28,12 @@ void mirror_spans_confirm(struct mirror_spans *s, int64_t at, int64_t count)
     SL_ASSERT(s->n);
     struct mirror_span span = s->v[--s->n], *before = s->n ? &s->v[s->n - 1] : NULL;
     int64_t end = mirror_spans_end(s);
-    span =
-        (struct mirror_span){.from = span.from, .until = span.until, .at = count ? at : end, .count = count};
-    if (before && span.at == end &&
+    span = (struct mirror_span){.from = span.from,
+                                .until = span.until,
+                                .at = count ? at : end,
+                                .count = count,
+                                .altered = span.altered};
+    if (before && span.at == end && !before->altered && !span.altered &&
         (before->count + count <= SPARSE_RECORDS_MAX || before->count + count == span.until - before->from)) {
         before->until = span.until;
         before->count += count;

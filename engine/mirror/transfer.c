@@ -37,11 +37,16 @@ static struct mirror_copied *result_of(struct transfer *x, const char *topic)
     return *at;
 }
 
-static bool is_overdue(struct transfer *x, const struct catalog_topic *t, const struct sl_uuid *id)
+static bool is_overdue(struct transfer *x, const config_list *settings, const struct sl_uuid *id)
 {
     const struct state_entry *cut = mirror_state_find(&x->s.state, mirror_key(&x->arena, "cut", id, NULL));
-    const config_list *origin = x->direction == MIRROR_FETCHED ? &t->source_settings : &t->target_settings;
-    return cut && cut->time_ms <= reactor_wall_ms(x->s.r) - mirror_tombstones_ms(origin, &x->arena);
+    return cut && cut->time_ms <= reactor_wall_ms(x->s.r) - mirror_tombstones_ms(settings, &x->arena);
+}
+
+static bool is_compacted(const config_list *settings)
+{
+    const config_entry *policy = mirror_find_setting(settings, "cleanup.policy");
+    return policy && memmem(policy->value.p, (size_t)policy->value.n, "compact", strlen("compact"));
 }
 
 static int add_pairs(struct transfer *x, const struct catalog_topic *t,
@@ -50,9 +55,15 @@ static int add_pairs(struct transfer *x, const struct catalog_topic *t,
     const int32_t counts[] = {
         [MIRROR_FETCHED] = t->source->partitions_n, [MIRROR_RETURNED] = t->target->partitions_n};
     enum mirror_direction to = mirror_opposite(x->direction);
-    struct mirror_copied *copied = result_of(x, t->name);
     int32_t n = counts[x->direction];
-    bool overdue = is_overdue(x, t, &promotion->id);
+    const struct pair common = {
+        .topic = t->name,
+        .id = promotion->id,
+        .compacted = is_compacted(&t->source_settings) || is_compacted(&t->target_settings),
+        .overdue = {[MIRROR_FETCHED] = is_overdue(x, &t->source_settings, &promotion->id),
+                    [MIRROR_RETURNED] = is_overdue(x, &t->target_settings, &promotion->id)},
+        .watched_to = -1,
+        .copied = result_of(x, t->name)};
     if (counts[to] < n) {
         int rc = mirror_of_origin(x, to, mirror_add_partitions(mirror_origin(x, to), t->name, n));
         if (rc)
@@ -62,8 +73,8 @@ static int add_pairs(struct transfer *x, const struct catalog_topic *t,
     }
     for (int32_t i = 0; i < n; i++) {
         struct pair *p = &x->pairs[x->pairs_n++];
-        *p = (struct pair){
-            .topic = t->name, .id = promotion->id, .index = i, .overdue = overdue, .copied = copied};
+        *p = common;
+        p->index = i;
         if (!mirror_spans_load(&x->s, promotion, i, &x->arena, p->spans))
             return MIRROR_FAIL(
                 &x->s, -EINVAL,
@@ -138,7 +149,6 @@ static int choose_all(struct transfer *x)
         most += t ? (size_t)t->partitions_n : 0;
     }
     x->pairs = must_array(&x->arena, most, sizeof(*x->pairs));
-    x->pairs_n = 0;
     for (uint32_t i = 0; i < all.topics_n && !rc; i++)
         if (!x->how->topics || mirror_list_has(x->how->topics, all.topics[i].name))
             rc = choose(x, &all, &all.topics[i]);
@@ -237,20 +247,34 @@ static int compare_tails(struct transfer *x)
     return rc;
 }
 
-// A tombstone that compaction has removed leaves no trace, while the destination still has the key's older value.
-static void warn_of_tombstones(struct transfer *x)
+// ---- keys ------------------------------------------------------------------------------------------------------------
+// A batch that the other direction has left pending is sent only if it overwrites nothing: this command's choice is not for it.
+static int resend_opposite(struct transfer *x, struct pair *p)
 {
-    enum mirror_direction d = x->direction;
-    const char *named = NULL;
-    for (const struct pair *p = x->pairs; p < x->pairs + x->pairs_n; p++) {
-        if (!p->overdue || p->topic == named || mirror_spans_position(&p->spans[d]) >= p->log[d].end)
-            continue;
-        named = p->topic;
-        mirror_transfer_warn(x,
-                             "the %s may have removed tombstones of topic %s, because the promotion is older "
-                             "than its delete.retention.ms: deleted keys may remain at the %s",
-                             mirror_origin_name(d), p->topic, mirror_origin_name(mirror_opposite(d)));
-    }
+    enum mirror_direction d = mirror_opposite(x->direction);
+    struct conflicts found = {0};
+    int rc = mirror_keys_judge(x, p, d, &found);
+    if (!rc && conflicts_count(&found))
+        return MIRROR_FAIL(
+            &x->s, -EINVAL,
+            "an interrupted command has left conflicting keys in topic %s: first repeat `sluice mirror %s`",
+            p->topic, d == MIRROR_FETCHED ? "fetch-late" : "failback");
+    return rc ? rc : mirror_transfer_resend(x, p, d);
+}
+
+// All partitions are judged before any is written to.
+static int judge_keys(struct transfer *x)
+{
+    struct conflicts found = {0};
+    int rc = 0;
+    for (uint32_t i = 0; i < x->pairs_n && !rc; i++)
+        rc = mirror_keys_judge(x, &x->pairs[i], x->direction, &found);
+    if (rc || !conflicts_count(&found))
+        return rc;
+    bool confirmed = !x->how->confirm || x->how->confirm(x->how->arg, &found);
+    if (confirmed && x->how->conflicts != CONFLICTS_REFUSE)
+        return 0;
+    return MIRROR_FAIL(&x->s, -ECANCELED, "%" PRIu64 " keys conflict", conflicts_count(&found));
 }
 
 // ---- attempts --------------------------------------------------------------------------------------------------------
@@ -261,15 +285,26 @@ static int survey(struct transfer *x)
         rc = read_logs(x, d);
     if (!rc && !x->surveyed)
         rc = compare_tails(x);
-    if (!rc && !x->surveyed)
-        warn_of_tombstones(x);
     x->surveyed |= !rc;
     // The other direction's batches too, or they would be taken for new records.
     for (uint32_t i = 0; i < x->pairs_n && !rc; i++)
         for (enum mirror_direction d = MIRROR_FETCHED; d < MIRROR_DIRECTIONS && !rc; d++)
             if (mirror_spans_pending(&x->pairs[i].spans[d]))
-                rc = mirror_transfer_settle(x, &x->pairs[i], d);
-    return !rc && x->advanced ? read_logs(x, x->direction) : rc;
+                rc = mirror_transfer_search(x, &x->pairs[i], d);
+    for (uint32_t i = 0; i < x->pairs_n && !rc; i++)
+        if (mirror_spans_pending(&x->pairs[i].spans[mirror_opposite(x->direction)]))
+            rc = resend_opposite(x, &x->pairs[i]);
+    if (!rc && x->advanced)
+        rc = read_logs(x, x->direction);
+    if (!rc)
+        rc = judge_keys(x);
+    for (uint32_t i = 0; i < x->pairs_n && !rc; i++) {
+        if (!mirror_spans_pending(&x->pairs[i].spans[x->direction]))
+            continue;
+        rc = mirror_transfer_resend(x, &x->pairs[i], x->direction);
+        rc = rc ? rc : mirror_keys_watch(x, &x->pairs[i], false);
+    }
+    return rc;
 }
 
 static int check_complete(struct transfer *x)
@@ -292,10 +327,13 @@ static int check_complete(struct transfer *x)
 
 static int attempt(struct transfer *x)
 {
+    x->pairs_n = 0;
     int rc = survey(x);
     uint64_t surveyed_ns = reactor_now(x->s.r);
     if (!rc)
         rc = mirror_transfer_records(x);
+    for (uint32_t i = 0; i < x->pairs_n; i++)
+        mirror_keys_free(&x->pairs[i]);
     if (x->advanced || !x->quiet_ns)
         x->quiet_ns = surveyed_ns;
     if (!rc)

@@ -20,7 +20,9 @@ struct outgoing {
     struct pair *pair;
     struct batch_builder builder;
     size_t bytes_max;
-    uint8_t codec; // of the origin's batches, which its consumers can read
+    uint8_t codec;     // of the origin's batches, which its consumers can read
+    bool altered;      // as of a span
+    size_t tombstones; // it has only so many of the pair's last `doomed` keys
     bool sent;
     int16_t error;
     struct kp_str message;
@@ -98,6 +100,12 @@ static bool take_record(void *arg, const struct reader_record *record)
     size_t n = 0;
     if (mirror_spans_skip(&o->pair->spans[mirror_opposite(r->direction)], record->offset) > record->offset)
         return true; // it came from the destination
+    int admitted = mirror_keys_admit(r->x, o->pair, record);
+    if (admitted <= 0) {
+        o->altered = true;
+        r->rc = admitted ? admitted : r->rc;
+        return !r->rc;
+    }
     if (o->builder.count && batch_builder_size(&o->builder) + record->r.size > o->bytes_max) {
         r->ranges[i].until = record->offset;
         return true;
@@ -271,11 +279,21 @@ static int search_pending(struct round *r, struct pair *p)
 static int resend_pending(struct round *r, struct pair *p)
 {
     const struct outgoing *o = r->batches;
+    struct mirror_span *span = &p->spans[r->direction].v[p->spans[r->direction].n - 1];
     int rc = r->ranges->at < p->log[r->direction].start ? 0 : collect(r);
     if (!rc)
         rc = produce(r);
     if (rc)
         return rc;
+    // With other records than the first time it is no duplicate to the leader, which may have that batch above its high watermark.
+    if (o->builder.count != span->count && (!o->builder.count || is_of_producer(o->error)) &&
+        !r->x->doubted) {
+        r->x->doubted = true;
+        return MIRROR_FAIL(&r->x->s, -EAGAIN,
+                           "partition %s-%d may still get a batch of an interrupted command", p->topic,
+                           p->index);
+    }
+    span->altered |= o->altered;
     if (!o->builder.count || is_too_large(o->error) || is_of_producer(o->error))
         p->spans[r->direction].n--;
     else if (o->error)
@@ -285,19 +303,28 @@ static int resend_pending(struct round *r, struct pair *p)
     return 0;
 }
 
-int mirror_transfer_settle(struct transfer *x, struct pair *p, enum mirror_direction d)
+static int settle(struct transfer *x, struct pair *p, enum mirror_direction d,
+                  int (*step)(struct round *, struct pair *))
 {
     const struct mirror_span *span = mirror_spans_pending(&p->spans[d]);
     struct round r = {.x = x, .direction = d};
     arena_init(&r.arena, 0);
     round_add(&r, p, span->from, span->until, SIZE_MAX);
-    int rc = search_pending(&r, p);
-    if (!rc && mirror_spans_pending(&p->spans[d]))
-        rc = resend_pending(&r, p);
-    if (!rc)
+    int rc = step(&r, p);
+    if (!rc && !mirror_spans_pending(&p->spans[d]))
         rc = save(&r);
     round_free(&r);
     return rc;
+}
+
+int mirror_transfer_search(struct transfer *x, struct pair *p, enum mirror_direction d)
+{
+    return settle(x, p, d, search_pending);
+}
+
+int mirror_transfer_resend(struct transfer *x, struct pair *p, enum mirror_direction d)
+{
+    return settle(x, p, d, resend_pending);
 }
 
 // ---- rounds ----------------------------------------------------------------------------------------------------------
@@ -313,6 +340,23 @@ static int init_producer(struct transfer *x, struct kp_init_producer_id_response
         rc = mirror_refused(mirror_origin(x, to), "starting", "an idempotent producer", out->error_code,
                             KP_STR_NULL);
     return mirror_of_origin(x, to, rc);
+}
+
+// They come first, because only offsets that are still to be copied show that the origin has removed tombstones.
+static void add_tombstones(struct round *r, struct pair *p)
+{
+    int64_t from = mirror_spans_position(&p->spans[r->direction]), now = reactor_wall_ms(r->x->s.r);
+    struct outgoing *o = &r->batches[r->n];
+    round_add(r, p, from, from, p->batch_bytes ? p->batch_bytes : BATCH_BYTES);
+    o->altered = true;
+    while (o->tombstones < p->doomed_n) {
+        struct record_bytes key = p->doomed[p->doomed_n - 1 - o->tombstones];
+        if (o->tombstones && batch_builder_size(&o->builder) + (size_t)key.len > o->bytes_max)
+            break;
+        int rc = batch_builder_append(&o->builder, now, key, RECORD_NULL, NULL, 0);
+        SL_ASSERT(!rc); // the key has been in a batch
+        o->tombstones++;
+    }
 }
 
 // Deleted offsets get a round of their own, without records, so that a batch can always be read again from its span's beginning.
@@ -342,6 +386,7 @@ static int announce(struct round *r, const struct kp_init_producer_id_response *
             .until = r->ranges[i].until,
             .at = SL_MAX(mirror_spans_end(spans), p->log[mirror_opposite(r->direction)].end),
             .count = r->batches[i].builder.count,
+            .altered = r->batches[i].altered,
             .pending = true,
             .producer = producer->producer_id,
             .epoch = producer->producer_epoch,
@@ -363,6 +408,7 @@ static int conclude(struct round *r)
         if (!o->error) {
             confirm(r, p, o->stored_at, o->builder.count);
             p->sequence = batch_sequence_add(p->sequence, o->builder.count);
+            p->doomed_n -= o->tombstones;
         } else if (is_too_large(o->error) && o->builder.count > 1) {
             p->spans[r->direction].n--;
             p->batch_bytes = (uint32_t)(batch_builder_size(&o->builder) / 2);
@@ -371,12 +417,18 @@ static int conclude(struct round *r)
         }
     }
     int rc = save(r);
+    for (uint32_t i = 0; i < r->n && !rc; i++)
+        rc = mirror_keys_watch(r->x, r->batches[i].pair, false);
     return rc || !failed ? rc : refused(r, failed);
 }
 
 static int copy_round(struct round *r, struct kp_init_producer_id_response *producer)
 {
     int rc = producer->producer_id < 0 ? init_producer(r->x, producer) : 0;
+    // The verdict may be old by a partition's first batch. After that each batch shows where the log ends.
+    for (uint32_t i = 0; i < r->n && !rc; i++)
+        if (!r->batches[i].pair->sequence)
+            rc = mirror_keys_watch(r->x, r->batches[i].pair, true);
     if (!rc)
         rc = collect(r);
     if (!rc)
@@ -391,8 +443,12 @@ int mirror_transfer_records(struct transfer *x)
     struct kp_init_producer_id_response producer = {.producer_id = -1};
     for (;;) {
         struct round r = {.x = x, .direction = x->direction};
-        for (uint32_t i = 0; i < x->pairs_n && r.n < ROUND_PARTITIONS; i++)
-            add_next(&r, &x->pairs[i]);
+        for (uint32_t i = 0; i < x->pairs_n && r.n < ROUND_PARTITIONS; i++) {
+            if (x->pairs[i].doomed_n)
+                add_tombstones(&r, &x->pairs[i]);
+            else
+                add_next(&r, &x->pairs[i]);
+        }
         if (!r.n)
             return 0;
         arena_init(&r.arena, 0);

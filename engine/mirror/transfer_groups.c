@@ -39,13 +39,13 @@ static bool count_record(void *arg, const struct reader_record *r)
     return true;
 }
 
-// Compaction and retention can only lower the count, so that the group reads records again.
+// Compaction and retention can only lower the count, so that the group reads records again. Records that were left out would raise it.
 static int count_read(struct transfer *x, struct pair *p, struct mirror_position *group)
 {
     const struct mirror_span *span = mirror_spans_find(&p->spans[MIRROR_RETURNED], group->target);
     int rc = 0;
     group->read = span ? SL_MAX(span->count - (span->until - group->target), INT64_C(0)) : 0;
-    if (!span || group->read == SL_MIN(group->target - span->from, span->count))
+    if (!span || span->altered || group->read == SL_MIN(group->target - span->from, span->count))
         return 0;
     if (p->counted_to != group->target) {
         struct reader_part range = {

@@ -7,6 +7,7 @@
 #include "tools/cli/command.h"
 #include "tools/cli/commands/group.h"
 #include "tools/cli/commands/mirror.h"
+#include "tools/cli/conflicts.h"
 #include "tools/cli/commands/registry.h"
 #include "tools/cli/profile.h"
 #include "tools/cli/commands/quota.h"
@@ -71,8 +72,7 @@ static const struct cli_option TRIM[] = {
         {"compress", 'z', "CODEC", "Compression: none, gzip, snappy, lz4 or zstd (default: the source's)",   \
          CLI_WORD},                                                                                          \
     {                                                                                                        \
-        "yes", 'y', NULL, "Copy even if the target would delete records or replace their timestamps",        \
-            CLI_WORD                                                                                         \
+        "yes", 'y', NULL, "Copy even if records or keys would be deleted, or timestamps replaced", CLI_WORD  \
     }
 #define COPY_CHECKS                                                                                          \
     "The source is read twice: first to check the records against the target's retention, timestamp and "    \
@@ -227,6 +227,7 @@ static const struct cli_option DRAIN[] = {
 static const struct cli_option COPY[] = {
     {"to", 0, "PROFILE", "Target cluster: a profile or HOST:PORT", CLI_PROFILE},
     {"as", 0, "NAME", "Name of the target topic", CLI_WORD},
+    CONFLICTS_OPTION,
     COPY_OPTIONS,
     END};
 
@@ -334,7 +335,11 @@ const struct cli_command cli_commands[] = {
      "A missing target topic is created with the source's own settings. It also gets those for retention, "
      "compaction, record size and timestamps that the source inherits from its "
      "brokers, where the target's brokers differ. If an existing topic differs in these, there is a "
-     "warning.\n\n" COPY_CHECKS "sluice copy orders --to staging:9092\n"
+     "warning.\n\n" COPY_CHECKS "If keys that a copy wrote to a compacted target differ from the source, or "
+                                "are absent there, --skip-existing "
+     "writes nothing, shows some, and exits with 1; --conflicts decides. Newer records of the same source "
+     "are no conflict.\n\n"
+     "sluice copy orders --to staging:9092\n"
      "sluice copy orders --as orders-backup",
      COPY, copy, 1, 1, CLI_TOPIC},
     {"mirror plan", "FILE", "show what a mirror would copy, and what it lacks",
@@ -392,7 +397,7 @@ const struct cli_command cli_commands[] = {
     {"mirror fetch-late", "FILE [PATTERN...]", "copy what was written to the source after the promotion",
      "Appends those records to the promoted topics, each once, beside the target's own producers. After a "
      "forced promotion that includes what was not copied. It can be interrupted and repeated. Exits with "
-     "status 1 while the source is still written to.\n\n"
+     "status 1 while the source is still written to, or if keys of a compacted topic conflict.\n\n"
      "sluice mirror fetch-late old.properties orders",
      mirror_transfer_options, mirror_fetch_late_command, 1, -1, CLI_FILE},
     {"mirror failback", "FILE [PATTERN...]",
@@ -400,7 +405,8 @@ const struct cli_command cli_commands[] = {
      "Appends the target's new records to the source's topics, each once, and without late writes that came "
      "from there. When the target has no more writes, it commits each group at the source, at the first "
      "record that it has not read. It can be interrupted and repeated. Exits with status 1 while the target "
-     "is still written to.\n\n"
+     "is still written to, or if keys of a compacted topic conflict. Here --conflicts source takes the "
+     "values of the mirror's target.\n\n"
      "sluice mirror failback old.properties",
      mirror_transfer_options, mirror_failback_command, 1, -1, CLI_FILE},
     {"mirror acknowledge", "TOPIC", "accept the offsets that a mirror topic has missed so far",

@@ -26,6 +26,13 @@ NOW = int(time.time() * 1000)
 LATER = itertools.count(NOW + DAY, DAY)
 
 
+class Confirmed(Source):
+    """A restore into a topic that exists asks first, because the records get new offsets."""
+
+    def to(self, target, *options, status=0):
+        return super().to(target, *options, *["--yes"] * (self.restores and not status), status=status)
+
+
 def records(s, target):
     return [(r["key"], r["value"]) for r in s.rows(target) if r["key"] != "roll"]
 
@@ -151,12 +158,12 @@ def warnings(s):
     producer.end(False)
     same(2, s.to("open", "--skip-existing")[0], "records after the abort")
     s.write([(b"k", b"on")], "untimed")
-    count, said = s.to("untimed", "--skip-existing")
+    count, said = s.to("untimed", "--skip-existing", "--yes")
     check(count == (0 if s.restores else 1) and "for 1 keys it is unknown" in said, said)
 
 
 def origins(s):
-    """Timestamps decide only once the source has lost records."""
+    """Once the source has lost records, an older value in the target may be a copy without the mark."""
     s.cli.run("topic", "alter", s.name, COMPACT, "--yes")
     s.write([(b"k", b"a"), (b"k", b"b")], timestamp=NOW - DAY)
     s.create("1", COMPACT)
@@ -167,13 +174,14 @@ def origins(s):
     s.write([(b"k", b"other")], "plain")
     check("keys are not compared" in s.to("plain", "--skip-existing")[1], "no warning for a target that has lost its policy")
     compact(s, "")
-    check("for 1 keys it is unknown" in s.to("1", "--skip-existing")[1], "a guess is not reported")
+    refused(s, "1", 1)
+    s.to("1", "--skip-existing", "--conflicts", "source")
     same([("k", "b")], compact(s, "1"), "the table")
     s.cli.run("topic", "alter", s.name, "-p", 2, "--yes")
     wait_until(lambda: len(s.cli.rows("topic", "describe", s.name)) == 2, 60, "the new partition")
     produce(s, "", [{"partition": 1, "key": "k", "value": "c"}])
     s.create("2", COMPACT)
-    check("1 keys lie in several partitions" in s.to("2")[1], "partitions are merged silently")
+    check("1 keys lie in several partitions" in s.to("2", status=1)[1], "partitions are merged silently")
 
 
 def placed_by_key(s):
@@ -198,10 +206,10 @@ def one_by_one(s):
     produce(s, "", [{"partition": p, "key": k, "value": v, "timestamp": NOW - DAY + p} for p, k, v in old])
     first, second = sorted(delete(s.broker, s.cli, s.name))
     s.dirs = [second]
-    s.to("1", status=1)
+    s.to("1", "--yes", status=1)
     produce(s, "1", [{"partition": 1, "key": "moved", "value": "new", "timestamp": next(LATER)}])
     s.dirs = [first]
-    s.to("1", "--skip-existing", status=1)
+    s.to("1", "--skip-existing", "--yes", status=1)
     same([("k", "a"), ("k", "b"), ("moved", "new")], sorted(compact(s, "1", 2)), "the table")
 
 
@@ -250,38 +258,111 @@ def other_origins(s):
     s.cli.run("copy", s.name + "produced", "--as", s.name + "copied")
     s.write([(b"k", b"ours")], timestamp=NOW - 2 * DAY)
     compact(s, "")
-    for target in ("produced", "copied"):
-        said = s.to(target, "--skip-existing")[1]
-        same([("k", "theirs")], records(s, target), f"the records of `{target}`")
-        check("1 of those are skipped, and may be out of date" in said and "--append alone" in said, said)
-        s.to(target, "--append")
-        same([("k", "ours")], compact(s, target), "the table after the advice")
+    said = s.to("produced", "--skip-existing")[1]
+    check("1 of those are skipped, and may be out of date" in said and "--append" not in said, said)
+    refused(s, "copied", 1)
+    for target, value in (("produced", "theirs"), ("copied", "ours")):
+        s.to(target, "--skip-existing", "--conflicts", "source")
+        same([("k", value)], compact(s, target), f"the table of `{target}`")
+
+
+def refused(s, target, count):
+    """Nothing is written, and nothing that overwrites is advised. Returns standard error."""
+    before = s.rows(target)
+    said = s.to(target, "--skip-existing", "--yes", status=1)[1]
+    check(f": {count} keys conflict" in said and "--append" not in said, said)
+    same(before, s.rows(target), "the records after a refusal")
+    return said
+
+
+def live(table):
+    return {key: value for key, value in dict(table).items() if value is not None}
+
+
+def rebuild(s, rows, partitions=1):
+    s.cli.run("topic", "delete", s.name, "--yes")
+    s.create("", COMPACT, "delete.retention.ms=0", partitions=partitions)
+    produce(s, "", rows)
 
 
 def rebuilt_source(s):
     """A table is deleted and built again, with later timestamps or with those of its events. Nobody else writes to its copy."""
 
     def build(values, timestamp):
-        s.cli.run("topic", "delete", s.name, "--yes")
-        s.create("", COMPACT)
-        produce(s, "", [{"key": f"k{i}", "value": value, "timestamp": timestamp} for i, value in enumerate(values)])
+        rebuild(s, [{"key": f"k{i}", "value": value, "timestamp": timestamp} for i, value in enumerate(values)])
 
     build("aaa", NOW - DAY)
     s.to("1")
-    for timestamp in (NOW - 2 * DAY, NOW - DAY, NOW):  # another backup looks the same, so this is no error
-        build("abb", timestamp)
-        said = s.to("1", "--skip-existing")[1]
-        check("2 of them were copied from another topic" in said and "--append alone overwrites" in said, said)
-    build("abbb", NOW)
-    count, said = s.to("1", "--skip-existing")
-    check(count == 1 and "they are out of date" in said, said)
-    s.to("1", "--append")
-    same([(f"k{i}", value) for i, value in enumerate("abbb")], compact(s, "1"), "the table after the advice")
-    build("abbb", NOW + 1)
-    count, said = s.to("1", "--skip-existing")
-    check(count == 0 and "4 of them have a later timestamp" in said, f"for the same values again, whose headers may differ: {said}")
-    produce(s, "1", [{"key": "k0", "value": "rescued", "timestamp": NOW + 2}])
-    same(0, s.to("1", "--skip-existing")[0], "records beside an application's newer value")
+    for timestamp in (NOW - 2 * DAY, NOW - DAY, NOW):  # another backup looks the same, so the command does not choose
+        build("abbb", timestamp)
+        said = refused(s, "1", 2)
+        same(["k1", "k2"], re.findall(r"-0  (k\d)", said), "the keys that are shown")
+    same(1, s.to("1", "--skip-existing", "--conflicts", "keep")[0], "records beside the keys that are kept")
+    same("a a a b", s.values("1"), "the values that are kept")
+    s.to("1", "--skip-existing", "--conflicts", "source")
+    produce(s, "", [{"key": "k0", "value": "c"}])
+    same(1, s.to("1", "--skip-existing")[0], "newer records of the same source")
+    build("cbbb", NOW + 1)
+    same(0, s.to("1", "--skip-existing")[0], "records for the same values again")
+    build("aaaa", NOW - DAY)  # the target still has three of these records, further up
+    s.to("1", "--skip-existing", "--conflicts", "source")
+    same([(f"k{i}", "a") for i in range(4)], compact(s, "1"), "the table")
+    for words in (("--conflicts", "keep"), ("--skip-existing", "--conflicts", "newest")):
+        s.to("1", *words, status=2)
+
+
+def deleted_at_the_source(s):
+    """The tombstone has expired there. Then the key returns, with the time of an old event."""
+    rebuild(s, [{"key": key, "value": "old", "timestamp": NOW - DAY} for key in ("gone\x1b", "k")])
+    s.create("1", COMPACT)
+    s.to("1")
+    produce(s, "", [{"key": "gone\x1b", "value": None}])
+    wait_until(lambda: compact(s, "") == [("k", "old")], 120, "the tombstone to go")
+    check("\x1b" not in refused(s, "1", 1), "a key controls the terminal")
+    producer = Transactions(spec.Apis(s.ctx.deps / "jars"), s.broker, s.name, s.name)
+    producer.write([(b"open", b"")])
+    s.write([(b"gone\x1b", b"hidden")], timestamp=NOW - 2 * DAY)
+    said = s.to("1", "--skip-existing", "--conflicts", "source", "--yes", "--timeout", "3s", status=1)[1]
+    same([("gone\x1b", "old"), ("k", "old")], records(s, "1"), f"the records while a transaction hides the key, after {said}")
+    producer.end(False)
+    s.to("1", "--skip-existing")
+    same([("gone\x1b", "hidden"), ("k", "old")], compact(s, "1"), "the table")
+
+
+def drawn_conflicts(s, rng):
+    """The source is built again or goes on, and loses its tombstones. An application owns some keys of the target."""
+    partitions, own = rng.randint(1, 3), {f"k{rng.randrange(30)}": "own" for _ in range(4)}
+    s.create("1", COMPACT, partitions=partitions)
+    produce(s, "1", [{"key": key, "value": value, "timestamp": NOW} for key, value in own.items()])
+    for turn, age in enumerate(rng.sample(range(7, 11), 3)):
+        rows = [row | {"value": row["value"] and f"{turn}{row['value']}"} for row in draw_records(rng, rng.randint(9, 60), "v", NOW - age * DAY)]
+        rebuilt = not turn or rng.random() < 0.6
+        if rebuilt:
+            rebuild(s, rows)
+        else:
+            produce(s, "", rows)
+        if rng.random() < 0.5:
+            wait_until(lambda: None not in dict(compact(s, "")).values(), 120, "the tombstones to go")
+        source = {key: value for key, value in records(s, "") if key not in own}
+        there = {key: value for key, value in records(s, "1") if key not in own}
+        absent = live(there).keys() - source.keys()
+        conflicts = absent | {key for key in there.keys() & source.keys() if rebuilt and there[key] != source[key]}
+        # The record that closes a segment is copied like any other.
+        if rebuilt and turn and "roll" not in {r["key"] for r in s.rows("")}:
+            write(s.broker, s.name, 0, [(b"roll", b"")], timestamp=NOW)
+        if conflicts:
+            refused(s, "1", len(conflicts))
+        if conflicts and rng.random() < 0.5:
+            s.to("1", "--skip-existing", "--conflicts", "keep")
+            table = source | {key: there[key] for key in conflicts}
+            same(live(table) | own, live(compact(s, "1", partitions)), f"the table that was kept in turn {turn}")
+        deleted = [key for key in conflicts if source.get(key) is None]
+        if deleted:
+            said = s.to("1", "--skip-existing", "--conflicts", "source", status=1)[1]
+            check(f"{len(deleted)} keys will be deleted" in said and "--yes" in said, said)
+        s.to("1", "--skip-existing", *["--conflicts", "source"] * (rebuilt or bool(deleted)), *["--yes"] * bool(deleted))
+        same(0, s.to("1", "--skip-existing")[0], "records of a second run")
+        same(live(source) | own, live(compact(s, "1", partitions)), f"the table after turn {turn}")
 
 
 def rescued_beside_an_application(s):
@@ -292,7 +373,7 @@ def rescued_beside_an_application(s):
     theirs = [("k0", "corrected"), ("k1", None)]
     produce(s, "1", [{"key": key, "value": value, "timestamp": NOW - HOUR} for key, value in theirs])
     said = s.to("1", "--skip-existing")[1]
-    check("2 of them have a later timestamp" in said and "overwrite what others wrote" in said, said)
+    check("2 of them have a later timestamp" in said and "--append" not in said, said)
     same([*theirs, ("k2", "old")], records(s, "1"), "the records")
 
 
@@ -315,7 +396,7 @@ def concurrent_writes(s):
     s.create("1", COMPACT)
     quota = ("--client-id", "sluice")
     s.cli.run("quota", "set", *quota, "producer_byte_rate=3000")
-    command = [s.cli.program, *s.words("1"), "--timeout", "300s"]
+    command = [s.cli.program, *s.words("1"), "--timeout", "300s", "--yes"]
     with subprocess.Popen(command, env=s.cli.env, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as copy:
         try:
             wait_until(lambda: s.rows("1"), 60, "the first record")
@@ -334,13 +415,13 @@ def run(ctx):
     broker, first = ctx.broker(CONFIG), int(os.environ.get("SLUICE_TEST_SEED", "1"))
 
     def play(command, test, name, *args):
-        ctx.results.run(f"copied_keys/{command}/{name}", lambda: test(Source(ctx, broker, command, name), *args), ctx.logs)
+        ctx.results.run(f"copied_keys/{command}/{name}", lambda: test(Confirmed(ctx, broker, command, name), *args), ctx.logs)
 
-    for command, tests in (("copy", (origins, outdated_copies, source_set_back, other_origins, rebuilt_source)),
+    for command, tests in (("copy", (origins, outdated_copies, source_set_back, other_origins, rebuilt_source, deleted_at_the_source)),
                            ("restore", (history, placed_by_key, one_by_one, concurrent_writes))):  # fmt: skip
         for test in (warnings, removed_tombstones, rescued_beside_an_application, *tests):
             play(command, test, test.__name__)
     for seed in range(first, first + (30 if ctx.long else 3)):
-        for command, test in (("restore", drawn), ("copy", drawn), ("copy", drawn_repeats)):
+        for command, test in (("restore", drawn), ("copy", drawn), ("copy", drawn_repeats), ("copy", drawn_conflicts)):
             play(command, test, f"{test.__name__}.{seed:04}", random.Random(f"{command} {seed}"))
     broker.stop()

@@ -169,19 +169,6 @@ def limits(m):
     same([3, 31], offsets(m.source, "small", 2), "the source's ends")
 
 
-def expired_tombstones(m):
-    mirrored(m, "expired", "recent")
-    m.promote()
-    m.stop()
-    m.sluice("topic", "alter", "expired", "cleanup.policy=compact", "delete.retention.ms=0")
-    m.sluice("topic", "alter", "recent", "cleanup.policy=compact", "delete.retention.ms=86400000")
-    check("tombstones" not in transfer(m, "failback")[1], "a warning about a topic without new records")
-    for topic in ("expired", "recent"):
-        send(m.target, topic, [(b"key", None)])
-    said = transfer(m, "failback")[1]
-    same([1, 0], [said.count(f"tombstones of topic {topic}") for topic in ("expired", "recent")], "warnings")
-
-
 def after_a_failover(m):
     """The source comes back with records that were never copied, and in two topics without some that were."""
     topics = ("ahead", "shorter", "rewritten")
@@ -247,6 +234,15 @@ class Trap:
         self.listener.close()
 
 
+def trapped_source(ctx, trap, config=None):
+    source = ctx.broker(name="source", start=False)
+    listeners = f"PLAINTEXT://{source.bootstrap},TRAP://127.0.0.1:"
+    source.config = BROKER | {"listeners": f"{listeners}{trap.inner}", "advertised.listeners": f"{listeners}{trap.port}",
+                              "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,TRAP:PLAINTEXT"} | (config or {})
+    source.start()
+    return source
+
+
 def interrupted(m, trap):
     """A killed command's request is lost, is stored, or arrives after the next command. Then one is overtaken by another."""
     mirrored(m, "killed")
@@ -277,16 +273,12 @@ def run(ctx):
     if ctx.upstream:
         return
     with contextlib.closing(Trap()) as trap:
-        source, target = ctx.broker(name="source", start=False), ctx.broker(TARGET, "target")
-        listeners = f"PLAINTEXT://{source.bootstrap},TRAP://127.0.0.1:"
-        source.config = BROKER | {"listeners": f"{listeners}{trap.inner}", "advertised.listeners": f"{listeners}{trap.port}",
-                                  "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,TRAP:PLAINTEXT"}
-        source.start()
+        source, target = trapped_source(ctx, trap), ctx.broker(TARGET, "target")
 
         def with_mirror(test, topics, *args):
             with Mirror(ctx, source, target, {"topics": topics}) as m:
                 test(m, *args)
 
         for case in ((under_load, "txn"), (late_writes, "orders"), (limits, "small"), (interrupted, "killed", trap),
-                     (expired_tombstones, "expired,recent"), (after_a_failover, "ahead,shorter,rewritten")):
+                     (after_a_failover, "ahead,shorter,rewritten")):
             ctx.results.run(f"mirror_back/{case[0].__name__}", lambda case=case: with_mirror(*case), ctx.logs)

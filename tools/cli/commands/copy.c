@@ -9,6 +9,7 @@
 #include "engine/config/mirror_setting.h"
 #include "engine/config/registry_setting.h"
 #include "tools/cli/commands/copy_target.h"
+#include "tools/cli/conflicts.h"
 #include "tools/cli/omissions.h"
 #include "tools/cli/progress.h"
 
@@ -230,6 +231,30 @@ static int read_source(struct copying *x, const struct client_part *begin, const
     return rc;
 }
 
+static bool take_later(void *target, const struct reader_record *r)
+{
+    copy_keys_note_later(target, r->part->partition, &r->r);
+    return true;
+}
+
+// During the survey compaction may have replaced a key's record by one beyond `end`. Such a key is not absent.
+static int read_later(struct copying *x, const struct client_part *end, uint32_t n)
+{
+    struct client_part *now = must_array(&x->c->arena, n, sizeof(*now));
+    struct reader r = {
+        .client = x->c->client, .parts = x->parts, .parts_n = n, .take = take_later, .arg = &x->target};
+    for (uint32_t i = 0; i < n; i++)
+        now[i] =
+            (struct client_part){.topic = end[i].topic, .partition = end[i].partition, .time = CLIENT_LATEST};
+    int rc = client_list_offsets(r.client, now, n, false);
+    for (uint32_t i = 0; i < n && !rc; i++) {
+        x->target.keys.source_partial |= now[i].error != 0;
+        r.parts[i].at = end[i].offset;
+        r.parts[i].until = now[i].error ? 0 : now[i].offset;
+    }
+    return rc ? rc : reader_run(&r);
+}
+
 static int copy_all(struct copying *x, const char *name)
 {
     struct cli *c = x->c;
@@ -247,6 +272,9 @@ static int copy_all(struct copying *x, const char *name)
         return CLI_FAILED;
     // What precedes a corrupt batch is still copied, and the second pass reports the batch.
     rc = read_source(x, begin, end, n);
+    if (!rc && copy_keys_any_absent(&x->target))
+        rc = read_later(x, end, n);
+    x->target.keys.source_partial |= rc || c->failures;
     if ((rc != -EBADMSG && !topic_responded(c, rc)) || !copy_target_begin(&x->target, false))
         return CLI_FAILED;
     bool complete = topic_responded(c, read_source(x, begin, end, n));
@@ -269,8 +297,10 @@ static int copy_with(struct cli *c, struct link_security *theirs)
     char err[512];
     if (!to && !name)
         return cli_wrong(c, "specify a target: --to HOST:PORT or a profile, --as NAME, or both");
-    if (!copy_target_options(&x.target))
+    if (!copy_target_options(&x.target) || !conflicts_read_option(c, &x.target.keys.choice))
         return CLI_WRONG;
+    if (cli_option(c, "conflicts") && !cli_flag(c, "skip-existing"))
+        return cli_wrong(c, "--conflicts needs --skip-existing");
     if (!cli_connect(c))
         return CLI_FAILED;
     const char *brokers = to ? cli_brokers_of(c, to, theirs) : c->brokers;

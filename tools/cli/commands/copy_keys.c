@@ -6,6 +6,9 @@
 //   has left the source since a copy         all
 //   may have done so, but lacks the mark     all, unless the target's has a later timestamp; with a warning
 //
+// A key that only this would leave stale, or overwrite on a guess, is a conflict, and the user decides: a backdated correction in a
+// newer backup looks exactly like a source that was built again. See is_conflict and is_absent.
+//
 // Once the source has compacted a copied record away, nothing in that record tells it from an application's. So `sluice copy` marks
 // its batches by their producer epoch, which is a hash of the source's identity. An idempotent producer may raise its own epoch
 // (KIP-360), compaction keeps it, and consumers ignore it. A header would change the records.
@@ -16,6 +19,7 @@
 
 #include "engine/base/must.h"
 #include "engine/base/table.h"
+#include "tools/cli/conflicts.h"
 
 // Only so many keys that the target lacks are checked for lying in several partitions of the source.
 enum { SOURCE_KEYS_MAX = 1 << 18 };
@@ -28,7 +32,10 @@ struct copy_key {
     XXH128_hash_t key;
     struct copy_key *next; // the same key in another partition
     int32_t partition;
-    bool stays; // the source's records must not replace the target's
+    bool stays;       // the source's records must not replace the target's
+    bool replaced;    // the source's last record must, even if the target has it further up
+    bool unnamed;     // it is a conflict, whose key has not been read again yet
+    uint8_t conflict; // enum conflict_kind
     struct {
         XXH128_hash_t hash;
         uint64_t value; // a hash
@@ -37,18 +44,26 @@ struct copy_key {
         bool appended; // the timestamp is the broker's, and not in the hash
         bool copied;   // the source has an equal record
         bool marked;   // a copy of this source wrote it
-        bool by_copy;  // copies of any sources wrote it, and the earlier ones
+        bool by_copy;  // a copy of any source did
         bool differs;  // the source's last record has another value
     } last;            // the target's last record
     struct {
         int64_t newest;       // timestamp
         int64_t resume_after; // the position of `last` in `partition`; -1: it is not there
+        int64_t last_position;
+        uint64_t value; // a hash, of the record there
         int32_t partition;
         bool exists;
+        bool later;      // it has a record only beyond the surveyed ones
         bool incomplete; // older records of the key may have been removed
         bool shared;     // the target has one of them
         bool merged;     // they lie in several partitions
     } source;
+};
+
+struct copy_tombstone {
+    int32_t partition;
+    struct record_bytes key; // in the command's arena
 };
 
 // ---- the mark -------------------------------------------------------------------------------------------------------------
@@ -124,6 +139,9 @@ void copy_keys_free(struct copy_keys *keys)
         }
     }
     keys->n = 0;
+    free(keys->doomed);
+    keys->doomed = NULL;
+    keys->doomed_n = keys->doomed_cap = 0;
 }
 
 static XXH128_hash_t hash_for(const struct copy_key *k, int64_t timestamp, const struct record *r)
@@ -132,20 +150,15 @@ static XXH128_hash_t hash_for(const struct copy_key *k, int64_t timestamp, const
     return (XXH128_hash_t){h.low, h.high};
 }
 
-static uint64_t hash_of_value(const struct record *r)
-{
-    return r->value.len < 0 ? 0 : XXH3_64bits(r->value.p, (size_t)r->value.len);
-}
-
 void copy_keys_remember(struct copy_keys *keys, const struct reader_record *r)
 {
     struct copy_key *k = find_or_add(keys, &r->r, r->part->partition);
     if (!k)
         return;
-    k->last.by_copy = keys->batch_mark && (k->last.by_copy || !k->last.exists);
+    k->last.by_copy = keys->batch_mark != 0;
     k->last.exists = true;
     k->last.marked = keys->batch_mark && keys->batch_mark == keys->mark;
-    k->last.value = hash_of_value(&r->r);
+    k->last.value = conflicts_hash_value(&r->r);
     k->last.appended = r->appended;
     k->last.timestamp = r->timestamp;
     k->last.hash = hash_for(k, r->timestamp, &r->r);
@@ -177,10 +190,12 @@ void copy_keys_survey(struct copy_target *t, struct copy_record r, int32_t to, b
     own->source.incomplete |= own->source.merged && r.after_removal;
     own->source.newest = SL_MAX(own->source.newest, r.timestamp);
     own->source.shared |= present;
+    own->source.last_position = r.position;
+    own->source.value = conflicts_hash_value(r.r);
     for (struct copy_key *k = first; k; k = k->next) {
         if (!k->last.exists || (k != own && k->source.exists))
             continue;
-        k->last.differs = k->last.value != hash_of_value(r.r);
+        k->last.differs = k->last.value != own->source.value;
         if (!XXH128_isEqual(k->last.hash, hash_for(k, r.timestamp, r.r)))
             continue;
         k->last.copied = true;
@@ -190,6 +205,34 @@ void copy_keys_survey(struct copy_target *t, struct copy_record r, int32_t to, b
             k->source.resume_after = r.position;
         }
     }
+}
+
+// With the source's partitions a key may have a value of its own in each. Otherwise any partition's record stands for it.
+static bool is_absent(const struct copy_target *t, const struct copy_key *first, const struct copy_key *k)
+{
+    if (!t->source || !cli_flag(t->c, "skip-existing") || !k->last.by_copy || !k->last.value)
+        return false;
+    for (const struct copy_key *other = first; other; other = other->next)
+        if ((other == k || !t->keeps_partitions) && (other->source.exists || other->source.later))
+            return false;
+    return true;
+}
+
+bool copy_keys_any_absent(const struct copy_target *t)
+{
+    for (const struct copy_key *first = t->keys.table; first; first = first->hh.next)
+        for (const struct copy_key *k = first; k; k = k->next)
+            if (is_absent(t, first, k))
+                return true;
+    return false;
+}
+
+void copy_keys_note_later(struct copy_target *t, int32_t partition, const struct record *r)
+{
+    struct copy_key *first = first_of(&t->keys, r);
+    struct copy_key *k = t->keeps_partitions ? in_partition(first, partition) : first;
+    if (k)
+        k->source.later = true;
 }
 
 struct key_doubts {
@@ -209,6 +252,10 @@ static bool prevails(const struct copy_target *t, const struct copy_key *own, co
         doubts->guessed |= k->last.appended;
         return k->last.appended && restores;
     }
+    // A copy of this source has moved the key since, or has deleted it because the source had no record of it.
+    if (k == own ? k->last.marked && !k->last.value && !own->source.shared
+                 : k->last.by_copy && own->last.marked)
+        return false;
     bool later = k->last.timestamp > own->source.newest;
     // Compaction and retention remove a key's oldest records first.
     bool may_be_copy = own->source.incomplete && (k != own || !own->source.shared || own->source.merged);
@@ -227,25 +274,58 @@ static bool prevails(const struct copy_target *t, const struct copy_key *own, co
 }
 
 struct key_counts {
-    uint64_t staying, other_copies, older, moved, guessed, outdated, backdated, merged;
+    uint64_t staying, older, moved, guessed, outdated, backdated, merged;
 };
 
-static void judge_key(const struct copy_target *t, const struct copy_key *first, struct copy_key *own,
+// `wins`: the result of `prevails`.
+static bool is_conflict(const struct copy_target *t, const struct copy_key *k, bool wins,
+                        struct key_doubts doubts)
+{
+    if (!t->source || !cli_flag(t->c, "skip-existing") || !k->last.differs || k->last.copied)
+        return false;
+    return wins ? k->last.by_copy : doubts.guessed;
+}
+
+static void add_conflict(struct copy_keys *keys, struct copy_key *k, enum conflict_kind kind)
+{
+    if (k->unnamed)
+        return;
+    k->unnamed = true;
+    k->conflict = (uint8_t)kind;
+    keys->conflicts.of[kind].count++;
+}
+
+static void judge_key(struct copy_target *t, struct copy_key *first, struct copy_key *own,
                       struct key_counts *n)
 {
     const struct copy_key *winner = NULL;
+    struct copy_key *conflict = NULL;
     struct key_doubts doubts = {0};
-    for (const struct copy_key *k = first; k; k = k->next)
-        if (prevails(t, own, k, &doubts) && (!winner || k->last.timestamp > winner->last.timestamp))
+    for (struct copy_key *k = first; k; k = k->next) {
+        struct key_doubts its = {0};
+        bool wins = prevails(t, own, k, &its);
+        if (is_conflict(t, k, wins, its)) {
+            conflict = k;
+            continue;
+        }
+        // An equal value from another source gets this one's mark, or its next change would be a conflict again.
+        if (wins && k == own && k->last.by_copy && t->keys.choice == CONFLICTS_SOURCE)
+            continue;
+        doubts.guessed |= its.guessed;
+        doubts.backdated |= its.backdated;
+        // What `source` deletes there must not keep the key out here.
+        if (wins && !is_absent(t, first, k) && (!winner || k->last.timestamp > winner->last.timestamp))
             winner = k;
-    own->stays = winner != NULL;
-    n->staying += own->stays;
-    // The mark cannot tell an earlier topic of the source's name from another backup, so these are no error.
-    n->other_copies += winner && winner->last.by_copy && !winner->last.marked && winner->last.differs;
+    }
+    if (conflict && !winner && !is_absent(t, first, conflict))
+        add_conflict(&t->keys, conflict, conflicts_kind_of(own->source.value, conflict->last.value));
+    own->stays = winner || (conflict && t->keys.choice != CONFLICTS_SOURCE);
+    own->replaced = conflict && !own->stays;
+    n->staying += winner != NULL;
     n->older += winner && winner->last.timestamp < own->source.newest;
     n->moved += winner && winner != own;
     n->guessed += doubts.guessed;
-    n->outdated += doubts.guessed && winner;
+    n->outdated += doubts.guessed && winner && winner->last.differs;
     n->backdated += doubts.backdated && !winner;
     n->merged += own->source.merged;
 }
@@ -257,15 +337,7 @@ static void say_skipped(const struct copy_target *t, struct key_counts n)
                  " keys whose last record in topic %s did not come from the source: they keep their values",
                  n.staying, t->topic);
     if (n.older)
-        cli_warn("%" PRIu64 " of them have a later timestamp in the source: --append alone would give every "
-                 "key the source's value, and so overwrite what others wrote",
-                 n.older);
-    if (n.other_copies)
-        cli_warn("%" PRIu64
-                 " of them were copied from another topic, and differ from the source: if the source "
-                 "is that topic built again, they are out of date. --append alone overwrites every key with "
-                 "the source's value",
-                 n.other_copies);
+        cli_warn("%" PRIu64 " of them have a later timestamp in the source", n.older);
     if (n.moved)
         cli_warn("%" PRIu64 " of them lie in another partition than the copy would use", n.moved);
     if (n.guessed)
@@ -274,10 +346,10 @@ static void say_skipped(const struct copy_target *t, struct key_counts n)
                  n.guessed, t->topic,
                  "they are judged by their values and timestamps, so check them if others write to it");
     if (n.outdated)
-        cli_warn("%" PRIu64
-                 " of those are skipped, and may be out of date: if nobody else has written to topic %s, "
-                 "--append alone updates them: it overwrites every key with the source's value",
-                 n.outdated, t->topic);
+        cli_warn(
+            "%" PRIu64
+            " of those are skipped, and may be out of date: a copy into a new topic has the source's values",
+            n.outdated);
     if (n.backdated)
         cli_warn("%" PRIu64
                  " keys get a value with an earlier timestamp than the one that was copied before: "
@@ -301,10 +373,14 @@ bool copy_keys_judge(struct copy_target *t)
 {
     struct key_counts n = {0};
     bool skips = cli_flag(t->c, "skip-existing");
-    for (struct copy_key *first = t->keys.table; first; first = first->hh.next)
-        for (struct copy_key *k = first; k; k = k->next)
+    for (struct copy_key *first = t->keys.table; first; first = first->hh.next) {
+        for (struct copy_key *k = first; k; k = k->next) {
             if (k->source.exists)
                 judge_key(t, first, k, &n);
+            else if (is_absent(t, first, k))
+                add_conflict(&t->keys, k, CONFLICT_ORIGIN_LACKS);
+        }
+    }
     if (skips)
         say_skipped(t, n);
     else if (n.staying)
@@ -323,6 +399,71 @@ bool copy_keys_judge(struct copy_target *t)
     return (!skips && n.staying) || n.merged || t->keys.unknown;
 }
 
+struct naming {
+    struct copy_target *t;
+    uint64_t wanted; // keys that are still to be found
+};
+
+static bool name_conflict(void *arg, const struct reader_record *r)
+{
+    struct naming *x = arg;
+    struct copy_keys *keys = &x->t->keys;
+    struct copy_key *first = first_of(keys, &r->r), *k = in_partition(first, r->part->partition);
+    if (!k || !k->unnamed)
+        return true;
+    k->unnamed = false;
+    struct conflicts_of_kind *kind = &keys->conflicts.of[k->conflict];
+    x->wanted -= keys->choice == CONFLICTS_SOURCE || kind->examples_n < CONFLICT_EXAMPLES;
+    conflicts_add_example(kind, x->t->topic, k->partition, r->r.key);
+    if (keys->choice == CONFLICTS_SOURCE && is_absent(x->t, first, k)) {
+        uint8_t *key = must_array(&x->t->c->arena, (size_t)r->r.key.len + 1, 1);
+        memcpy(key, r->r.key.p, (size_t)r->r.key.len);
+        MUST_ROOM(keys->doomed, keys->doomed_n, keys->doomed_cap);
+        keys->doomed[keys->doomed_n++] =
+            (struct copy_tombstone){k->partition, {.p = key, .len = r->r.key.len}};
+    }
+    return x->wanted > 0;
+}
+
+// The table has only hashes, so the target is read again for the keys to show and to delete.
+static bool name_conflicts(struct copy_target *t)
+{
+    struct naming x = {.t = t};
+    struct reader r = {
+        .client = t->client, .parts_n = (uint32_t)t->partitions, .take = name_conflict, .arg = &x};
+    for (int kind = 0; kind < CONFLICT_KINDS; kind++) {
+        uint64_t count = t->keys.conflicts.of[kind].count;
+        x.wanted += t->keys.choice == CONFLICTS_SOURCE ? count : SL_MIN(count, (uint64_t)CONFLICT_EXAMPLES);
+    }
+    r.parts = must_array(&t->c->arena, r.parts_n, sizeof(*r.parts));
+    for (int32_t i = 0; i < t->partitions; i++)
+        r.parts[i] = (struct reader_part){.topic = t->topic, .partition = i, .until = t->ends[i].offset};
+    return !reader_run(&r) || !cli_error(t->c, "%s", client_error(t->client));
+}
+
+bool copy_keys_settle(struct copy_target *t)
+{
+    const struct copy_keys *keys = &t->keys;
+    if (!conflicts_count(&keys->conflicts))
+        return true;
+    if (keys->choice != CONFLICTS_KEEP && (keys->source_partial || keys->unknown))
+        return !cli_error(t->c,
+                          "nothing was written: %" PRIu64
+                          " keys seem to conflict, but not all of the %s could be read. "
+                          "Repeat the command when it can; --conflicts keep leaves those keys as they are",
+                          conflicts_count(&keys->conflicts), keys->unknown ? "target" : "source");
+    return name_conflicts(t) && conflicts_settle(t->c, &keys->conflicts, keys->choice,
+                                                 (struct conflicts_sides){"the source", "the target"});
+}
+
+void copy_keys_delete_absent(struct copy_target *t)
+{
+    int64_t now = reactor_wall_ms(reactor_current());
+    for (size_t i = 0; i < t->keys.doomed_n && !t->rc; i++)
+        t->rc =
+            writer_add(&t->w, t->keys.doomed[i].partition, now, t->keys.doomed[i].key, RECORD_NULL, NULL, 0);
+}
+
 bool copy_keys_admits(const struct copy_keys *keys, struct copy_record r, int32_t to, bool present)
 {
     const struct copy_key *k = in_partition(first_of(keys, r.r), to);
@@ -330,7 +471,7 @@ bool copy_keys_admits(const struct copy_keys *keys, struct copy_record r, int32_
         return false;
     if (k && k->source.resume_after >= 0 && k->source.partition == r.partition)
         return r.position > k->source.resume_after;
-    return !present;
+    return !present || (k && k->replaced && r.position == k->source.last_position);
 }
 
 // ---- after writing --------------------------------------------------------------------------------------------------------

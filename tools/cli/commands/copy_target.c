@@ -250,10 +250,10 @@ static bool check_existing(struct copy_target *t)
     return !cli_error(
         t->c,
         "topic %s already has records%s: use --skip-existing to add only the missing ones, as when a "
-        "copy of a live topic is repeated; --append to add all of the source's, which repeats those that it "
-        "has%s; or %s",
+        "copy of a live topic is repeated; %sor %s",
         t->topic, t->uncompared ? "" : " other than the source's first ones",
-        t->compacts ? " and overwrites the values of their keys" : "", t->advice);
+        t->compacts ? "" : "--append to add all of the source's, which repeats those that it has; ",
+        t->advice);
 }
 
 bool copy_target_open(struct copy_target *t)
@@ -358,8 +358,10 @@ static bool create(struct copy_target *t)
 bool copy_target_begin(struct copy_target *t, bool ask)
 {
     progress_end();
-    if (!check_existing(t) || !copy_settings_check(t, copy_keys_judge(t) || ask) ||
-        (t->missing && !create(t)))
+    if (!check_existing(t))
+        return false;
+    ask |= copy_keys_judge(t);
+    if (!copy_keys_settle(t) || !copy_settings_check(t, ask) || (t->missing && !create(t)))
         return false;
     if (t->skipped)
         cli_note(t->c, "skipping %" PRIu64 " records that topic %s already has", t->skipped, t->topic);
@@ -375,6 +377,7 @@ bool copy_target_begin(struct copy_target *t, bool ask)
         return !cli_error(t->c, "%s", client_error(t->client));
     if (t->compacts && t->w.producer_id >= 0 && t->w.epoch < t->keys.mark)
         t->w.epoch = t->keys.mark;
+    copy_keys_delete_absent(t);
     return true;
 }
 

@@ -7,6 +7,7 @@
 #ifndef SLUICE_TOOLS_CLI_COMMANDS_COPY_TARGET_H
 #define SLUICE_TOOLS_CLI_COMMANDS_COPY_TARGET_H
 
+#include "engine/client/conflicts.h"
 #include "engine/client/reader.h"
 #include "engine/client/writer.h"
 #include "tools/cli/commands/topic.h"
@@ -41,6 +42,11 @@ struct copy_keys {
     int64_t oldest_lacking; // timestamp, of the source's records whose keys are not there; INT64_MAX: none
     int16_t mark;           // set by the command: the producer epoch of copies of this source; 0: none
     int16_t batch_mark;     // that the batch that is being read has, of any source; 0: none
+    enum conflicts_choice choice; // set by `copy`; a restore has no conflicts
+    bool source_partial;          // set by `copy`: the survey has missed records
+    struct conflicts conflicts;
+    struct copy_tombstone *doomed;
+    size_t doomed_n, doomed_cap;
 };
 
 enum { COPY_SETTINGS_MAX = 8 };
@@ -113,8 +119,16 @@ void copy_keys_remember(struct copy_keys *keys, const struct reader_record *r);
 // Whether one of those had this record's key.
 bool copy_keys_has(const struct copy_keys *keys, const struct record *r);
 void copy_keys_survey(struct copy_target *t, struct copy_record r, int32_t to, bool present);
+// Whether copies have written keys that the survey has not found in the source.
+bool copy_keys_any_absent(const struct copy_target *t);
+// For a record that the source has gained since the survey began. It is not copied.
+void copy_keys_note_later(struct copy_target *t, int32_t partition, const struct record *r);
 // Decides which keys keep their values, and warns. Returns whether to ask before writing.
 bool copy_keys_judge(struct copy_target *t);
+// Reports the conflicts, and returns whether the command may write.
+bool copy_keys_settle(struct copy_target *t);
+// Adds the tombstones of --conflicts source to the writer, and sets `rc`.
+void copy_keys_delete_absent(struct copy_target *t);
 // Whether --skip-existing writes the record.
 bool copy_keys_admits(const struct copy_keys *keys, struct copy_record r, int32_t to, bool present);
 // Warns if others have written since `ends`. `fails`: it is an error if the copy has replaced one of their values.

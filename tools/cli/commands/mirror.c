@@ -10,6 +10,7 @@
 #include "engine/client/properties.h"
 #include "engine/mirror/plan.h"
 #include "proto/gen/keys.h"
+#include "tools/cli/conflicts.h"
 #include "tools/cli/when.h"
 
 enum { WAIT_MS = 60000, QUIET_MS = 10000, NOTES_APART_MS = 2000 };
@@ -41,6 +42,8 @@ const struct cli_option mirror_transfer_options[] = {
      "For how long the cluster that is read must have been without writes (default: 10s)", CLI_WORD},
     {"wait", 'w', "TIME", "Go on copying up to this much longer for its producers to stop (default: 1m)",
      CLI_WORD},
+    CONFLICTS_OPTION,
+    {"yes", 'y', NULL, "Do not ask before --conflicts source deletes keys", CLI_WORD},
     {0}};
 
 // ---- the file --------------------------------------------------------------------------------------------------------
@@ -363,6 +366,8 @@ struct telling {
     struct cli *c;
     uint64_t next_note_ns;
     uint32_t done;
+    enum conflicts_choice conflicts;
+    struct conflicts_sides sides;
 };
 
 static void on_done(void *arg, const char *kind, const char *name, const char *what)
@@ -502,15 +507,34 @@ int mirror_acknowledge_command(struct cli *c)
 }
 
 // ---- after the promotion ---------------------------------------------------------------------------------------------
+static bool on_conflicts(void *arg, const struct conflicts *found)
+{
+    const struct telling *t = arg;
+    return conflicts_settle(t->c, found, t->conflicts, t->sides);
+}
+
+// In a failback `--conflicts source` means the mirror's target, so the clusters are named by their addresses.
+static struct conflicts_sides sides_of(struct cli *c, const struct mirror_config *cfg,
+                                       enum mirror_direction direction)
+{
+    const char *old = mirror_text(&c->arena, "the original cluster (%s)", cfg->source.brokers);
+    const char *promoted = mirror_text(&c->arena, "the promoted cluster (%s)", cfg->target.brokers);
+    return direction == MIRROR_FETCHED ? (struct conflicts_sides){old, promoted}
+                                       : (struct conflicts_sides){promoted, old};
+}
+
 static int transfer(struct cli *c, const struct mirror_config *cfg, enum mirror_direction direction)
 {
     char err[1024];
-    struct telling telling = {.c = c};
-    struct mirror_cutover how = {.topics = patterns_of(c), .done = on_done, .note = on_note, .arg = &telling};
+    struct telling telling = {.c = c, .sides = sides_of(c, cfg, direction)};
+    struct mirror_cutover how = {
+        .topics = patterns_of(c), .done = on_done, .note = on_note, .confirm = on_conflicts, .arg = &telling};
     struct mirror_copied *copied;
     if (!read_duration(c, "wait", WAIT_MS, &how.wait_ms) ||
-        !read_duration(c, "quiet-period", QUIET_MS, &how.quiet_ms))
+        !read_duration(c, "quiet-period", QUIET_MS, &how.quiet_ms) ||
+        !conflicts_read_option(c, &how.conflicts))
         return CLI_WRONG;
+    telling.conflicts = how.conflicts;
     if (mirror_list_check("PATTERN", how.topics, true, err, sizeof(err)))
         return cli_wrong(c, "%s", err);
     int rc = mirror_transfer(reactor_current(), cfg, &how, direction, &c->arena, &copied, err, sizeof(err));
@@ -522,6 +546,8 @@ static int transfer(struct cli *c, const struct mirror_config *cfg, enum mirror_
         }
         out_end(&c->out);
     }
+    if (rc == -ECANCELED && c->failures) // on_conflicts has said why
+        return CLI_FAILED;
     return rc ? cli_error(c, "%s", err) : CLI_OK;
 }
 
