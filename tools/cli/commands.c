@@ -336,7 +336,7 @@ const struct cli_command cli_commands[] = {
      "compaction, record size and timestamps that the source inherits from its "
      "brokers, where the target's brokers differ. If an existing topic differs in these, there is a "
      "warning.\n\n" COPY_CHECKS "If keys that a copy wrote to a compacted target differ from the source, or "
-                                "are absent there, --skip-existing "
+     "are absent there, --skip-existing "
      "writes nothing, shows some, and exits with 1; --conflicts decides. Newer records of the same source "
      "are no conflict.\n\n"
      "sluice copy orders --to staging:9092\n"
@@ -543,6 +543,13 @@ const struct cli_command cli_commands[] = {
      acl_deny, 2, -1, CLI_WORD},
     {"acl remove", "USER [OPERATION...]", "remove a user's allow and deny ACLs",
      "An omitted operation, resource or host matches any.", acl_remove_options, acl_remove, 1, -1, CLI_WORD},
+    {"acl declare", "[FILE]", "add a list of grants, and revoke those that only an earlier list had",
+     "sluice acl allow billing consume --topic orders --json | sluice acl declare --yes\n\n"
+     "Reads grants as `acl allow --json` prints them, from standard input if no FILE is given. Each is "
+     "remembered as a second ACL, for the principal Declared:User:NAME, which allows nothing. Denials and "
+     "grants that were never declared stay. A cluster has one such list, and the Helm chart uses it for "
+     "auth.acls.",
+     acl_declare_options, acl_declare, 0, 1, CLI_WORD},
     {"acl check", "USER OPERATION...", "check whether the ACLs authorize an operation, and which ACL decides",
      "Exits with status 1 unless ACLs allow every operation. The brokers' super.users and "
      "allow.everyone.if.no.acl.found are not considered.",

@@ -321,6 +321,29 @@ def command_line(ctx, g):
     same((3, 1), (len(sluice("remove bob --yes")), g.count()), "ACLs removed and left")
 
 
+def declared_grants(ctx, g):
+    """A grant that leaves the list is revoked. The same denial stays, as does a grant that was never in the list."""
+
+    def sluice(words, text="", status=0):
+        command = [ctx.build / "sluice", "acl", *words.split(), "-b", g.broker.bootstrap]
+        done = subprocess.run(command, input=text, capture_output=True, text=True, timeout=60)
+        same(status, done.returncode, f"exit status of {words}: {done.stderr}")
+        return done.stdout
+
+    g.set_acls([r.acl(r.TOPIC, r.READ, "by-hand"), r.acl(r.TOPIC, r.WRITE, "t", r.DENY)])
+    reads, writes = sluice("allow bob read -t t --json"), sluice("allow bob write -t t --json")
+    sluice("declare", reads + writes)
+    for words, text in (("declare", reads), ("declare --yes", reads + "{}"), ("declare --yes", sluice("list bob --json"))):
+        sluice(words, text, 1)
+    same(6, g.count(), "ACLs after a question without a terminal, a wrong line, and a denial in the list")
+    same("ALLOW User:bob * WRITE TOPIC LITERAL t".split(), sluice("declare --yes", reads).split(), "what was revoked")
+    sluice("check bob read -t t")
+    sluice("remove bob read -t t --yes")
+    sluice("check bob read -t t", status=1)  # its twin allows nothing
+    same("", sluice("declare --yes"), "what was revoked of a grant that is gone")
+    same(["by-hand", "t"], [json.loads(line)["name"] for line in sluice("list --json").splitlines()], "ACLs that are left")
+
+
 def kafka_acls(ctx, g):
     """Upstream's tool and ours under its name: the same exit status, and with success the same lines."""
     (ctx.tmp / "kafka-acls.sh").symlink_to(ctx.build / "sluice")
@@ -350,6 +373,6 @@ def run(ctx):
     checks = [audit, strangers, one_name_two_types, name_with_nul, held_fetch, sessions, nodes_only, auto_creation, pattern, fixed_settings]
     for f in [*checks, wide_fetch, held_share_fetch, long_name, file_modes, starts, audit_in_a_flood, *[limits] * ctx.long]:
         ctx.results.run(f"acls/{f.__name__.replace('_', '-')}", lambda f=f: f(g, names), ctx.logs)
-    for f in (command_line, *[kafka_acls] * ctx.long):
+    for f in (command_line, declared_grants, *[kafka_acls] * ctx.long):
         ctx.results.run(f"acls/{f.__name__.replace('_', '-')}", lambda f=f: f(ctx, g), ctx.logs)
     ctx.results.run("acls/clean-stop", g.broker.stop, ctx.logs)

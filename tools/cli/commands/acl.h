@@ -39,12 +39,16 @@ void acl_warn_of_names(struct cli *c, const struct acl_list *l);
 // Takes the denials for names that no topic can have out of such a list, and reports each name with cli_error.
 void acl_drop_useless_denials(struct cli *c, struct acl_list *l);
 
+// Whether it is the twin by which `sluice acl declare` remembers a grant. Its principal is no user, so it allows nothing.
+bool acl_is_declaration(const struct acl *a);
+
 // The commands.
-extern const struct cli_option acl_options[], acl_remove_options[];
+extern const struct cli_option acl_options[], acl_remove_options[], acl_declare_options[];
 int acl_show(struct cli *c);
 int acl_allow(struct cli *c);
 int acl_deny(struct cli *c);
 int acl_remove(struct cli *c);
+int acl_declare(struct cli *c);
 int acl_check(struct cli *c);
 
 #endif

@@ -1,9 +1,13 @@
-// This file implements `sluice acl` list, allow, deny, remove and check. Each takes USER and OPERATION...,
+// This file implements `sluice acl` list, allow, deny, remove, declare and check. All but declare take USER and OPERATION...,
 // and resources by options.
 #include "engine/auth/cidr.h"
+#include "engine/base/json.h"
+#include "engine/base/must.h"
 #include "tools/cli/commands/acl.h"
+#include "tools/cli/lines.h"
 
 #include <arpa/inet.h>
+#include <stdlib.h>
 #include <strings.h>
 
 // clang-format off
@@ -19,6 +23,8 @@
 const struct cli_option acl_options[] = {RESOURCE_OPTIONS, {0}};
 const struct cli_option acl_remove_options[] = {
     RESOURCE_OPTIONS, {"yes", 'y', NULL, "Do not ask for confirmation", CLI_WORD}, {0}};
+const struct cli_option acl_declare_options[] = {{"yes", 'y', NULL, "Do not ask for confirmation", CLI_WORD},
+                                                 {0}};
 
 // ---- what the command line names -------------------------------------------------------------------------------------
 static struct acl_text principal_of(struct cli *c, const char *user)
@@ -220,6 +226,118 @@ int acl_remove(struct cli *c)
     return CLI_OK;
 }
 
+// ---- declared grants -------------------------------------------------------------------------------------------------
+// They are remembered as ACLs, because only those who may change ACLs can change these. Any writer could forge a topic's records.
+#define DECLARED "Declared:"
+enum { DECLARED_LEN = sizeof(DECLARED) - 1 };
+
+bool acl_is_declaration(const struct acl *a)
+{
+    return a->permission == ACL_ALLOW && a->principal.n > DECLARED_LEN &&
+           memcmp(a->principal.p, DECLARED, DECLARED_LEN) == 0;
+}
+
+static struct acl grant_of(const struct acl *declaration)
+{
+    struct acl a = *declaration;
+    a.principal = (struct acl_text){a.principal.p + DECLARED_LEN, a.principal.n - DECLARED_LEN};
+    return a;
+}
+
+static const char *text_in(const struct json *row, const char *name)
+{
+    const struct json *j = json_member(row, name);
+    return j && j->type == JSON_STRING && j->text_n && strlen(j->text) == j->text_n ? j->text : NULL;
+}
+
+static int8_t word_in(const struct json *row, const char *name, enum acl_kind kind)
+{
+    return acl_word_find(kind, text_in(row, name) ?: "");
+}
+
+// False: the line is no grant as `print` writes it in JSON.
+static bool read_declaration(struct cli *c, const char *line, size_t n, struct acl *out)
+{
+    char err[128];
+    const struct json *row = json_parse(line, n, &c->arena, err, sizeof(err));
+    const char *principal = row && row->type == JSON_OBJECT ? text_in(row, "principal") : NULL;
+    if (!principal)
+        return false;
+    size_t cap = strlen(principal) + sizeof(DECLARED);
+    char *twin = must_array(&c->arena, cap, 1);
+    snprintf(twin, cap, DECLARED "%s", principal);
+    *out = (struct acl){.permission = word_in(row, "permission", ACL_KIND_PERMISSION),
+                        .operation = word_in(row, "operation", ACL_KIND_OPERATION),
+                        .resource = word_in(row, "resource", ACL_KIND_RESOURCE),
+                        .pattern = word_in(row, "pattern", ACL_KIND_PATTERN),
+                        .name = acl_text_of(text_in(row, "name")),
+                        .principal = acl_text_of(twin),
+                        .host = acl_text_of(text_in(row, "host"))};
+    return acl_concrete(out) && out->permission == ACL_ALLOW;
+}
+
+static int read_declarations(struct cli *c, const char *path, struct acl_list *out)
+{
+    struct lines in;
+    const char *line, *shown = path ?: "standard input";
+    size_t n;
+    int rc = lines_open(&in, path, false);
+    if (rc)
+        return cli_error(c, "%s: %s", shown, strerror(-rc));
+    for (uint32_t number = 1; !rc && lines_next(&in, &line, &n); number++) {
+        struct acl a;
+        if (n && !read_declaration(c, line, n, &a))
+            rc = cli_error(c, "%s, line %u: not a grant as `sluice acl allow --json` prints it", shown,
+                           number);
+        else if (n)
+            acl_list_add(c, out, &a);
+    }
+    if (!rc && in.error)
+        rc = cli_error(c, "%s: %s", shown, in.error);
+    lines_close(&in);
+    acl_list_sort(out);
+    return rc;
+}
+
+static bool is_in(const struct acl_list *sorted, const struct acl *a)
+{
+    return sorted->n && bsearch(a, sorted->v, sorted->n, sizeof(*a), acl_cmp);
+}
+
+int acl_declare(struct cli *c)
+{
+    struct acl_list wanted = {0}, all = {0}, added = {0}, stale = {0}, revoked = {0}, gone = {0};
+    struct acl_fault f;
+    if (read_declarations(c, c->args->rest_n ? c->args->rest[0] : NULL, &wanted))
+        return CLI_FAILED;
+    if (!acl_describe(c, &acl_filter_all, 1, &all, &f))
+        return failed(c, &f);
+    for (uint32_t i = 0; i < wanted.n; i++) {
+        struct acl grant = grant_of(&wanted.v[i]);
+        acl_list_add(c, &added, &wanted.v[i]);
+        acl_list_add(c, &added, &grant);
+    }
+    for (uint32_t i = 0; i < all.n; i++) {
+        if (!acl_is_declaration(&all.v[i]) || is_in(&wanted, &all.v[i]))
+            continue;
+        struct acl grant = grant_of(&all.v[i]);
+        acl_list_add(c, &stale, &all.v[i]);
+        acl_list_add(c, &revoked, &grant);
+    }
+    if (stale.n && !cli_sure(c, "grants that are no longer declared will be deleted: %u", stale.n))
+        return CLI_FAILED;
+    if (added.n && !acl_create(c, added.v, added.n, &f))
+        return failed(c, &f);
+    // The twins go last, so that a run that fails half-way leaves the rest to the next one.
+    if (stale.n && (!acl_delete(c, revoked.v, revoked.n, &gone, &f) ||
+                    !acl_delete(c, stale.v, stale.n, &(struct acl_list){0}, &f)))
+        return failed(c, &f);
+    if (!c->quiet && gone.n)
+        print(c, &gone);
+    return CLI_OK;
+}
+
+// ---- checking --------------------------------------------------------------------------------------------------------
 static bool check_one(struct cli *c, const struct acl_set *set, const struct acl *q)
 {
     struct acl_who who = {.user = q->principal.p + strlen("User:"), .host = q->host.p};

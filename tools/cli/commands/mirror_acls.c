@@ -77,6 +77,8 @@ static int print_all(struct cli *c, const struct mirror_plan *plan, const struct
             "\nThe source's ACLs, for the target. Check that each principal means the same user there.\n");
     for (uint32_t i = 0; i < list.n && (list.v[i].permission == ACL_DENY || !c->failures); i++) {
         const struct acl *a = &list.v[i];
+        if (acl_is_declaration(a))
+            continue;
         if (can_be_written(a))
             print_command(c, a);
         else if (a->permission == ACL_DENY)
