@@ -221,6 +221,7 @@
     X(PROGRESS_UNPACED, "node: progress reports queue up in front of a slow controller")                     \
     X(PROGRESS_FALLS, "controller: a delayed registration replaces one with more progress")                  \
     X(HOLE_IN_PLACE_LEADS, "node: a log that lacks a middle segment is trusted in its own directory")        \
+    X(LOST_END_REUSED, "standalone: the offsets of a lost last segment are given out again")                 \
     X(FRONT_LOSS_SPREADS, "node: a log that lacks its first segment starts after it")                        \
     X(PARTIAL_COPY_REJOINS, "node: a copy that was moved by hand and lacks segments is kept")                \
     X(ADDED_REPLACES_ORIGINAL, "node: a missing disk is given up although all other replicas are new")       \
@@ -517,6 +518,9 @@
     X(TIER_LEADS_UNCOMPARED, "T21: a leader continues after an object that fits by its name alone")          \
     X(TIER_TAIL_SUFFICES, "T21: only the last block of an object from before the start is compared")         \
     X(TIER_ANY_MARK, "T22: any mark expires local records")                                                  \
+    X(TIER_COPY_DELETES, "T23: a broker deletes objects while the store has another history")                \
+    X(TIER_HOLD_FORGOTTEN, "T23: a restart forgets the other history of a deleted partition")                \
+    X(TIER_DELETED_UNCHECKED, "T23: a deleted topic is swept without a look for another history")            \
     X(TIER_HALT_LASTS, "T13: a halted replica ignores the objects of a leader that has resumed")             \
     X(TIER_IDLE_NOT_ROLLED, "T1: the records of an idle partition are never uploaded")                       \
     X(TIER_DELAY_IGNORED, "T1: a segment is uploaded before its copy lag is reached")                        \
