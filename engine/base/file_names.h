@@ -52,6 +52,9 @@
 #define GIVEN_UP_SUFFIX   ".given-up"
 #define MOVE_MARK         "00000000000000000000.moving.deleted"
 
+// In the directory with a deleted topic's group offsets.
+#define DELETED_GROUPS_FILE "sluice.groups"
+
 SL_EXTERN_C_BEGIN
 
 enum { FILE_OFFSET_DIGITS = 20 };

@@ -7,6 +7,7 @@
 // acknowledgement.
 #include "engine/meta/logins_private.h"
 #include "engine/meta/meta_private.h"
+#include "engine/meta/previous_image.h"
 
 #include "engine/meta/control/control.h"
 #include "engine/meta/future_dirs.h"
@@ -23,10 +24,22 @@ const struct meta_image *meta_image_get(struct reactor *r)
     return s ? SL_CONTAINER_OF(s, struct meta_agent, svc)->current : NULL;
 }
 
+const struct meta_image *meta_image_take_previous(struct reactor *r)
+{
+    struct service *s = reactor_service(r, SVC_META);
+    if (!s)
+        return NULL;
+    struct meta_agent *a = SL_CONTAINER_OF(s, struct meta_agent, svc);
+    const struct meta_image *previous = a->previous;
+    a->previous = NULL;
+    return previous;
+}
+
 // ---- the agent --------------------------------------------------------------------------------------------
 static void agent_switch(struct meta_agent *a, uint32_t from, const struct spsc_msg *msg)
 {
     SL_ASSERT(!a->switched); // one publication at a time
+    a->previous = a->current;
     a->current = a->switched = (const struct meta_image *)(uintptr_t)msg->u[0];
     a->from = from;
     a->turns = 0;
@@ -42,7 +55,7 @@ static bool agent_flush(struct service *svc)
     if (a->turns++ == 0)
         return true; // another turn follows
     reactor_send(a->r, a->from, META_IMAGE_ACK)->u[0] = (uint64_t)(uintptr_t)a->switched;
-    a->switched = NULL;
+    a->switched = a->previous = NULL;
     return true;
 }
 

@@ -144,6 +144,7 @@ struct meta_agent {
     struct meta *m;
     const struct meta_image *current;
     const struct meta_image *switched; // to be acknowledged
+    const struct meta_image *previous; // until then, or until it is taken
     uint32_t from;
     uint8_t turns; // whole turns since the switch
 };

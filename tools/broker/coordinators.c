@@ -2,6 +2,7 @@
 #include "tools/broker/broker_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/meta/previous_image.h"
 
 static bool fill(const struct meta_image *img, const struct meta_topic *t, struct coord_topic *out)
 {
@@ -98,6 +99,25 @@ static const struct config *config_in_force(struct reactor *r)
     return img ? img->config : NULL;
 }
 
+// Images share the topics that have not changed, in the same order, so few are looked up.
+static void deleted(struct reactor *r, coord_deleted_fn fn, void *arg)
+{
+    const struct meta_image *was = meta_image_take_previous(r);
+    const struct meta_image *is = meta_image_get(r);
+    for (uint32_t i = 0, k = 0; was && i < was->topics_n; i++) {
+        const struct meta_topic *t = was->topics[i];
+        while (k < is->topics_n && is->topics[k] != t && strcmp(is->topics[k]->name, t->name) < 0)
+            k++;
+        if (k < is->topics_n && is->topics[k] == t)
+            k++;
+        else if (!meta_find_topic_id(is, &t->id))
+            fn(arg,
+               &(struct coord_deleted_topic){
+                   t->id, t->name, SL_MAX(t->config->file_delete_delay_ms, t->config->topic_delete_delay_ms),
+                   is->node_id});
+    }
+}
+
 const struct coord_topics broker_coord_topics = {.version = version,
                                                  .by_name = by_name,
                                                  .by_id = by_id,
@@ -110,4 +130,5 @@ const struct coord_topics broker_coord_topics = {.version = version,
                                                  .locate = meta_locate,
                                                  .feature = feature,
                                                  .group_config = group_config,
-                                                 .config = config_in_force};
+                                                 .config = config_in_force,
+                                                 .deleted = deleted};

@@ -131,12 +131,14 @@ struct groups_env {
     uint64_t memory_lowered; // set.memory_max for new groups, by engine/base/state_budget.h; 0: the same
     uint64_t count, refused; // groups; refusals for lack of memory
     uint32_t partitions_n;   // of __consumer_offsets, whose groups are in `memory`
+    struct saving *saving;   // NULL: the offsets of deleted topics are not saved
     bool told;               // that it is running short
 };
 // A topic that was deleted while groups had offsets of it.
 struct deleted_topic {
     char *name;
     struct sl_uuid id;
+    struct topic_save *save; // saving.h; may be NULL
 };
 struct groups {
     struct coord_ctx *x;

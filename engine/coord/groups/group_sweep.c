@@ -8,6 +8,7 @@
 #include "engine/coord/groups/group.h"
 
 #include "engine/base/vec.h"
+#include "engine/coord/groups/saving.h"
 #include "proto/gen/offset_commit_key.h"
 
 #include <stdlib.h>
@@ -134,18 +135,24 @@ static void purge_group(struct groups *gs, struct group *g)
 {
     for (const struct deleted_topic *d = gs->deleted; d < gs->deleted + gs->deleted_n; d++) {
         const struct offset_topic *t = offsets_of(g, d);
-        for (uint32_t i = t ? t->n : 0; i-- > 0;) // the last one takes t along, and ends the loop
-            if (belongs_to(&t->parts[i], d))
-                groups_drop_offset(gs, g, kp_str_of(d->name), t->parts[i].partition);
+        for (uint32_t i = t ? t->n : 0; i-- > 0;) { // the last one takes t along, and ends the loop
+            if (!belongs_to(&t->parts[i], d))
+                continue;
+            saving_add(d->save, group_id(g), &t->parts[i]);
+            groups_drop_offset(gs, g, kp_str_of(d->name), t->parts[i].partition);
+        }
     }
     groups_collect(gs, g);
 }
 
-static void purge_end(struct groups *gs)
+static void purge_end(struct groups *gs, bool complete)
 {
     coord_timer_cancel(gs->x, &gs->purge);
-    while (gs->deleted_n)
-        free(gs->deleted[--gs->deleted_n].name);
+    while (gs->deleted_n) {
+        const struct deleted_topic *d = &gs->deleted[--gs->deleted_n];
+        saving_leave(d->save, complete);
+        free(d->name);
+    }
     free(gs->deleted);
     gs->deleted = NULL;
     gs->deleted_cap = 0;
@@ -164,7 +171,7 @@ static void purge_step(struct groups *gs)
     if (gs->purge_next)
         coord_timer_set(gs->x, &gs->purge, 1);
     else
-        purge_end(gs);
+        purge_end(gs, true);
 }
 
 static void purge_fired(struct coord_timer *t, void *co)
@@ -198,7 +205,8 @@ static bool note_deleted(struct groups *gs)
         if (u->known && (!there || memcmp(&t.id, &u->id, sizeof(u->id)))) {
             if (!VEC_ROOM(gs->deleted, gs->deleted_n, gs->deleted_cap))
                 sl_panic("coordinator: out of memory for a deleted topic");
-            gs->deleted[gs->deleted_n++] = (struct deleted_topic){group_strdup(kp_str_of(u->name)), u->id};
+            gs->deleted[gs->deleted_n++] = (struct deleted_topic){group_strdup(kp_str_of(u->name)), u->id,
+                                                                  saving_join(gs->env->saving, &u->id)};
         }
         u->known = there;
         if (there)
@@ -236,5 +244,5 @@ void groups_sweep_stop(struct groups *gs)
 {
     coord_timer_cancel(gs->x, &gs->sweep);
     gs->sweep_next = NULL;
-    purge_end(gs);
+    purge_end(gs, false);
 }

@@ -3,6 +3,7 @@
 
 #include "engine/base/utf8.h"
 #include "engine/coord/groups/group.h"
+#include "engine/coord/groups/saving.h"
 #include "engine/coord/runtime/limits.h"
 #include "engine/coord/runtime/runtime.h"
 #include "engine/coord/share/state.h"
@@ -26,6 +27,7 @@ struct coord {
     const struct placement *pl;
     const struct coord_topics *topics;
     struct groups_env groups;
+    struct saving saving;
     struct txns_env txns;
     struct crt rt;
     struct coord_limits limits;
@@ -288,14 +290,18 @@ static void place_kind(struct coord *c, const struct kind *k)
 static void place(struct coord *c)
 {
     struct crt_part *p, *tmp;
+    struct coord_topic offsets;
     coord_limits_configure(&c->limits, coord_config(c->topics, c->r, c->cfg), c->pl->reactors);
     for (size_t i = 0; i < SL_ARRAY_LEN(KINDS); i++)
         place_kind(c, &KINDS[i]);
+    if (c->topics->by_name(c->r, COORD_GROUP_TOPIC, strlen(COORD_GROUP_TOPIC), &offsets))
+        saving_begin(&c->saving, c->topics, offsets.partitions);
     HASH_ITER(hh, c->rt.parts, p, tmp)
     {
         p->too_few = p->leader_epoch >= 0 && !c->topics->writable(c->r, &p->key.topic_id, p->key.partition);
         crt_image(p);
     }
+    saving_end(&c->saving);
 }
 
 static bool on_flush(struct service *svc)
@@ -350,9 +356,10 @@ struct coord *coord_create(struct reactor *r, const struct config *cfg, const st
     c->cfg = cfg;
     c->pl = pl;
     c->topics = topics;
-    c->groups = (struct groups_env){.topics = topics, .r = r};
+    c->groups = (struct groups_env){.topics = topics, .r = r, .saving = &c->saving};
     group_settings_load(&c->groups.set, cfg);
     crt_init(&c->rt, r);
+    saving_init(&c->saving, &c->rt);
     txns_env_init(&c->txns, &c->rt, pl, topics, cfg);
     c->limits = (struct coord_limits){.totals = totals, .groups = &c->groups, .txns = &c->txns, .rt = &c->rt};
     coord_limits_configure(&c->limits, cfg, pl->reactors);
@@ -376,7 +383,9 @@ void coord_destroy(struct coord *c)
 {
     if (!c)
         return;
+    c->rt.stopping = true; // nothing more is saved
     crt_destroy(&c->rt);
+    saving_destroy(&c->saving);
     txns_env_destroy(&c->txns);
     free(c);
 }

@@ -18,6 +18,14 @@ struct coord_topic {
     bool caches_writes;         // a crash may take records that consumers have read
 };
 
+struct coord_deleted_topic {
+    struct sl_uuid id;
+    const char *name;
+    int64_t keeping_ms; // how long its files stay; 0: they do not
+    int32_t node;       // this broker
+};
+typedef void (*coord_deleted_fn)(void *arg, const struct coord_deleted_topic *t);
+
 struct coord_topics {
     // The number of the image that this reactor has, +1 for each publication; 0: none yet.
     uint64_t (*version)(struct reactor *r);
@@ -37,6 +45,8 @@ struct coord_topics {
     const char *(*group_config)(struct reactor *r, const char *group, const char *key);
     // The configuration in force, dynamic settings included. May be NULL: that of the start counts.
     const struct config *(*config)(struct reactor *r);
+    // Calls `fn` for each topic that the image of this turn has deleted. A second call finds none. May be NULL.
+    void (*deleted)(struct reactor *r, coord_deleted_fn fn, void *arg);
     // The rest is asked only in a cluster, and only of partitions that exist.
     int32_t (*leader)(struct reactor *r, const struct sl_uuid *id, int32_t partition); // -1: none
     // Whether enough replicas are in sync for a write.
