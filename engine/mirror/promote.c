@@ -7,10 +7,9 @@
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
 #include "engine/base/time_units.h"
+#include "engine/mirror/append.h"
 #include "engine/mirror/cutover_private.h"
 #include "engine/mirror/offsets.h"
-#include "proto/gen/append_at_request.h"
-#include "proto/gen/append_at_response.h"
 #include "proto/gen/keys.h"
 
 enum { CONFLICTS_MAX = 20, NOTICE_TRIES = 8 };
@@ -224,16 +223,9 @@ static int skip(struct cutover *c, const struct compared_part *p, const char *mi
                 int64_t to, struct kp_append_at_response_partition *out)
 {
     struct kp_append_at_request_batch batch = {.expected_end = from, .records = {.n = -1}, .skip_to = to};
-    struct kp_append_at_request_partition part = {.index = p->index, .batches = &batch, .batches_n = 1};
-    struct kp_append_at_request_topic topic = {
-        .topic_id = *p->topic->id, .mirror = kp_str_of(mirror), .partitions = &part, .partitions_n = 1};
-    struct kp_append_at_request req = {.timeout_ms = 15000, .topics = &topic, .topics_n = 1};
-    struct kp_append_at_response resp;
-    struct client_to leader = {.route = CLIENT_NODE, .node = p->leader, .no_retry = true};
-    *out = (struct kp_append_at_response_partition){.error_code = KERR_REQUEST_TIMED_OUT};
-    int rc = client_ask(c->s.target, leader, KEY_APPEND_AT, &req, &resp, &c->arena);
-    if (!rc && resp.topics_n == 1 && resp.topics->partitions_n == 1)
-        *out = *resp.topics->partitions;
+    const struct mirror_append what = {
+        *p->topic->id, mirror, p->leader, {.index = p->index, .batches = &batch, .batches_n = 1}};
+    int rc = mirror_append_at(c->s.target, what, out, &c->arena);
     return mirror_of_target(&c->s, rc && rc != -EPROTONOSUPPORT ? -EAGAIN : rc);
 }
 

@@ -268,15 +268,13 @@ const struct cli_command cli_commands[] = {
     {"topic restore", "TOPIC DIRECTORY...", "copy the records of a deleted topic from its files into a topic",
      "A deleted topic's directories stay on the brokers' disks for file.delete.delay.ms, and at least for "
      "sluice.topic.delete.delay.ms. Move them into a subdirectory named rescue of their log directory first. "
-     "This copies their "
-     "committed "
-     "records with their keys, headers, timestamps and partitions, and skips aborted and open transactions. "
-     "Offsets are "
-     "not preserved. A missing TOPIC is created with unlimited retention and the old settings of compaction. "
-     "The "
-     "exit status is 1 if records "
-     "are missing, "
-     "and each range is named. RECOVERY.md has the procedure.\n\n" COPY_CHECKS
+     "This copies their committed records with their keys, headers, timestamps and partitions, and skips "
+     "aborted and open transactions. A missing TOPIC is created with unlimited retention and the old "
+     "settings "
+     "of compaction. Its records then keep their offsets, and groups without members or a newer commit get "
+     "theirs again; name the directories of all brokers for that. Where offsets or groups cannot be kept, as "
+     "in an existing TOPIC, it asks first. The exit status is 1 if records are missing, and each range is "
+     "named. RECOVERY.md has the procedure.\n\n" COPY_CHECKS
      "sluice topic restore orders /var/lib/sluice/rescue/orders-[0-9]*-delete",
      RESTORE, topic_restore, 2, -1, CLI_TOPIC},
     {"topic size", "[TOPIC...]", "show disk usage by topic, largest first", NULL, NULL, topic_size, 0, -1,

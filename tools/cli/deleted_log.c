@@ -78,6 +78,8 @@ static int64_t list_segments(struct cli *c, DIR *d, struct deleted_log *l)
     return bytes;
 }
 
+static int64_t find_end(const struct deleted_log *l);
+
 bool deleted_log_open(struct cli *c, const char *dir, struct deleted_log *out)
 {
     struct logfile f;
@@ -100,9 +102,11 @@ bool deleted_log_open(struct cli *c, const char *dir, struct deleted_log *out)
     out->intact = out->noted && bytes == out->note.bytes && !out->note.gaps;
     out->end_known = out->noted && out->note.leader;
     int64_t first = out->bases_n ? out->bases[0] : 0;
-    if (!out->noted)
-        out->note = (struct removed_file){
-            .log_start = first, .local_start = first, .high_watermark = INT64_MAX, .log_end = INT64_MAX};
+    if (out->noted)
+        return true;
+    out->note = (struct removed_file){
+        .log_start = first, .local_start = first, .high_watermark = INT64_MAX, .log_end = INT64_MAX};
+    out->unnoted_end = find_end(out);
     return true;
 }
 
@@ -118,11 +122,13 @@ struct open_txn {
 struct walk {
     struct cli *c; // NULL: nothing is reported
     const struct deleted_log *l;
-    deleted_take_fn take; // NULL in the first pass
+    deleted_take_fn take;        // NULL in the first pass
+    deleted_batch_fn take_batch; // may be NULL
     void *arg;
     bool stopped;
     bool changed;     // a file has shrunk
     int64_t next;     // the offset behind the last sound batch
+    int64_t reached;  // the same, but not raised over what is lost
     bool damaged;     // bytes behind that batch could not be read
     uint64_t batches; // sound ones
     uint64_t unused;  // offsets between batches that had no record when the topic was deleted
@@ -221,6 +227,7 @@ static void take_records(struct walk *w, const uint8_t *batch, const struct batc
     struct record_iter it;
     struct record r;
     int64_t next = b->base_offset;
+    uint64_t before = w->records[OUTCOME_COMMITTED];
     int rc = batch_attr_codec(b->attributes) && b->record_count ? log_inflate(batch, b, &plain, &n) : 0;
     record_iter_init(&it, plain ? plain : batch + BATCH_RECORDS, n, b->record_count);
     while (rc >= 0 && b->record_count && !w->stopped && (rc = record_iter_next(&it, &r)) == 1) {
@@ -236,7 +243,10 @@ static void take_records(struct walk *w, const uint8_t *batch, const struct batc
                          b->attributes & BATCH_ATTR_LOG_APPEND_TIME ? b->max_timestamp : created, &r);
     }
     if (rc < 0)
-        missing(w->c, w->l, next, batch_info_last_offset(b) + 1, "their batch cannot be decoded");
+        missing(w->c, w->l, w->take_batch ? b->base_offset : next, batch_info_last_offset(b) + 1,
+                "their batch cannot be decoded");
+    else if (w->take_batch && w->records[OUTCOME_COMMITTED] > before)
+        w->stopped = !w->take_batch(w->arg, batch, b);
     free(plain);
 }
 
@@ -247,7 +257,7 @@ static bool visit(struct walk *w, const uint8_t *batch, const struct batch_info 
         b->last_offset_delta >= limit - b->base_offset)
         return false;
     reach(w, b->base_offset, false);
-    w->next = batch_info_last_offset(b) + 1;
+    w->reached = w->next = batch_info_last_offset(b) + 1;
     w->batches++;
     if (b->base_offset >= w->l->note.high_watermark)
         return true;
@@ -346,6 +356,15 @@ static void walk(struct walk *w)
     end_txns(w, OUTCOME_OPEN);
 }
 
+static int64_t find_end(const struct deleted_log *l)
+{
+    struct walk w = {.l = l};
+    walk(&w);
+    free(w.outcomes);
+    decompress_ctx_destroy(&w.ctx);
+    return SL_MAX(w.reached, l->bases_n ? l->bases[l->bases_n - 1] : 0);
+}
+
 void deleted_log_preview(const struct deleted_log *l, deleted_take_fn take, void *arg)
 {
     struct walk w = {.l = l, .arg = arg};
@@ -377,10 +396,10 @@ static void say_bounds(struct cli *c, const struct deleted_log *l)
             "they lay above this replica's high watermark; the leader's directory may have more");
 }
 
-struct deleted_counts deleted_log_read(struct cli *c, const struct deleted_log *l, deleted_take_fn take,
-                                       void *arg)
+static struct deleted_counts read_log(struct cli *c, const struct deleted_log *l, deleted_take_fn take,
+                                      deleted_batch_fn take_batch, void *arg)
 {
-    struct walk w = {.c = c, .l = l};
+    struct walk w = {.c = c, .l = l, .take_batch = take_batch};
     progress_end();
     say_bounds(c, l);
     walk(&w);
@@ -405,4 +424,22 @@ struct deleted_counts deleted_log_read(struct cli *c, const struct deleted_log *
     decompress_ctx_destroy(&w.ctx);
     return (struct deleted_counts){w.records[OUTCOME_COMMITTED], w.records[OUTCOME_ABORTED],
                                    w.records[OUTCOME_OPEN]};
+}
+
+struct deleted_counts deleted_log_read(struct cli *c, const struct deleted_log *l, deleted_take_fn take,
+                                       void *arg)
+{
+    return read_log(c, l, take, NULL, arg);
+}
+
+static bool only_count(void *arg, unsigned codec, int64_t timestamp, const struct record *r)
+{
+    (void)arg, (void)codec, (void)timestamp, (void)r;
+    return true;
+}
+
+struct deleted_counts deleted_log_read_batches(struct cli *c, const struct deleted_log *l,
+                                               deleted_batch_fn take, void *arg)
+{
+    return read_log(c, l, only_count, take, arg);
 }

@@ -16,10 +16,17 @@ struct deleted_log {
     bool end_known; // it, or a replica that ends at its high watermark, was the leader
     int64_t *bases; // of its segments, ascending, in the command's arena
     uint32_t bases_n;
+    int64_t unnoted_end; // behind its last sound batch, if it is not `noted`
 };
 
 // Lists the directory, whose name must outlive `out`. False: reported.
 bool deleted_log_open(struct cli *c, const char *dir, struct deleted_log *out);
+
+// The offset behind the last one that may have been committed.
+static inline int64_t deleted_log_end(const struct deleted_log *l)
+{
+    return l->noted ? l->note.high_watermark : l->unnoted_end;
+}
 
 struct deleted_counts {
     uint64_t committed, aborted, open; // records
@@ -30,7 +37,11 @@ typedef bool (*deleted_take_fn)(void *arg, unsigned codec, int64_t timestamp, co
 // and are left out are reported with cli_error, and other omissions with cli_note.
 struct deleted_counts deleted_log_read(struct cli *c, const struct deleted_log *l, deleted_take_fn take,
                                        void *arg);
-// Passes the same records, and reports nothing.
+// As deleted_log_read, but it passes the batches that have those records, in format 2. The first may begin below the log start.
+typedef bool (*deleted_batch_fn)(void *arg, const uint8_t *batch, const struct batch_info *b);
+struct deleted_counts deleted_log_read_batches(struct cli *c, const struct deleted_log *l,
+                                               deleted_batch_fn take, void *arg);
+// Passes the records of deleted_log_read, and reports nothing.
 void deleted_log_preview(const struct deleted_log *l, deleted_take_fn take, void *arg);
 
 #endif

@@ -33,14 +33,15 @@ def created_again(o):
     o.run(f"sluice topic create table -p 2 -c cleanup.policy=compact -c {LAG}=1d; seq 3 | sluice produce table --key k -p 1")
     said = o.shows("sluice topic delete table --yes", "")
     for n in NODES:
-        o.until(lambda n=n: len(list(o.data(n).glob("table-*-delete"))) == 2, "the deletion")
+        o.until(lambda n=n: len(list(o.data(n).glob("table-*-delete/partition.metadata"))) == 2, "the deletion")
         o.run(o.on(n, has("`(cd .*?)`", said)[1].replace("LOG_DIR", "/var/lib/sluice").replace(str(o.root), "")))
     o.run("sluice topic create table -p 1 -c cleanup.policy=compact")
     o.known("table")
     restore = o.advised(said, "topic restore", **{"DIRECTORY...": "kafka-*/var/lib/sluice/rescue/*"})
     o.follow(o.message(restore, "add them"), "-p 2")
     o.follow(o.message(restore, "may remove history"), LAG)
-    o.passes(restore)
+    o.message(restore, "the offsets cannot be kept")
+    o.passes(f"{restore} --yes")
     o.message(f"sluice config get topic table {LAG}", "86400000")
     o.reads("table", [1, 2, 3])
 

@@ -13,6 +13,7 @@ from cases.deleted_topics import LONG_AGO, delete, values, write
 from lib import batch, spec, wire
 from lib.by_hand import Transactions
 from lib.results import check, same
+from lib.saved_groups import wait_for_groups
 from lib.wait import ever_longer, wait_until
 
 CONFIG = {"log.segment.delete.delay.ms": 3_600_000, "offsets.topic.num.partitions": 1, "group.initial.rebalance.delay.ms": 0}
@@ -61,7 +62,10 @@ class Source:
 
     def to(self, target, *options, status=0):
         """The records that were written, and standard error."""
-        out, said = self.cli.run(*self.words(target), *options, "--json", status=status)
+        words = self.words(target)
+        if self.restores and not status and self.name + target in self.cli.text("topic", "list", "-q").split():
+            options += ("--yes",)  # in a topic that exists the records get new offsets
+        out, said = self.cli.run(*words, *options, "--json", status=status)
         return sum(json.loads(row)["records"] for row in out.splitlines()), said
 
     def values(self, target):
@@ -281,6 +285,7 @@ def deletion_names_rescue(s):
     found = re.search(r"stay for 3600 s, until (.*) UTC.* `(cd [^`]*)`.*sluice topic restore", said)
     check(found and f"{s.name}0 cannot be rescued" in said, f"the command says: {said}")
     check(began <= calendar.timegm(time.strptime(found[1], "%Y-%m-%d %H:%M:%S")) - 3600 <= time.time(), f"the deadline in {said}")
+    wait_for_groups([s.broker.data], s.name)
     subprocess.run(["sh", "-c", found[2].replace("LOG_DIR", str(s.broker.data))], check=True)
     s.dirs = list(s.broker.data.glob(f"rescue/{s.name}-*"))
     same(1, s.to("")[0], "rescued records")

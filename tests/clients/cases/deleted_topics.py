@@ -15,6 +15,7 @@ from lib.by_hand import Transactions
 from lib.console import served
 from lib.loopdisk import Disk
 from lib.results import Unavailable, check, require, same
+from lib.saved_groups import wait_for_groups
 from lib.wait import free_port, wait_until
 
 CONFIG = {
@@ -36,12 +37,13 @@ def values(cli, topic, partition=0):
 
 def delete(broker, cli, topic):
     cli.run("topic", "delete", topic, "--yes")
+    wait_for_groups([broker.data], topic)
     return sorted(broker.data.glob(f"{topic}-*-delete"))
 
 
-def restore(cli, topic, dirs, status):
+def restore(cli, topic, dirs, status, *options):
     """For each partition the records that were copied, aborted and open; and what the command has reported."""
-    out, said = cli.run("topic", "restore", topic, *dirs, "--json", status=status)
+    out, said = cli.run("topic", "restore", topic, *dirs, *options, "--json", status=status)
     return [(r["records"], r["aborted"], r["open"]) for r in map(json.loads, out.splitlines())], said
 
 
@@ -81,7 +83,7 @@ def committed_records(ctx, broker, cli):
     same([(0, 2, 3), (0, 0, 0), (0, 0, 0)], restore(cli, "orders", dirs, 0)[0], "records of a second attempt")
     other = set(delete(broker, cli, "orders")) - set(dirs)
     check("different topics" in cli.error("topic", "restore", "mixed", *dirs, *other), "two topics of one name are mixed")
-    check("partitions 1 to 2 are missing" in restore(cli, "part", dirs[:1], 1)[1], "partitions are left out silently")
+    check("partitions 1 to 2 are missing" in restore(cli, "part", dirs[:1], 1, "--yes")[1], "partitions are left out silently")
 
 
 def losses(ctx, broker, cli):
@@ -125,7 +127,7 @@ def remote_records(_, broker, cli):
     tiering.create(broker, "tiered", 1, tiering.SMALL | {"file.delete.delay.ms": 3_600_000})
     end = tiering.fill(broker, "tiered", 2)
     tiering.wait_remote(broker, "tiered")
-    counts, said = restore(cli, "local", delete(broker, cli, "tiered"), 1)
+    counts, said = restore(cli, "local", delete(broker, cli, "tiered"), 1, "--yes")
     check(f"offsets 0 to {end - counts[0][0] - 1} are missing: they were only in the remote store" in said, said)
 
 
@@ -148,7 +150,7 @@ def remote_rescue(ctx):
         same([topic_id], [r["topic_id"] for r in tier(ctx, broker, "check", "--quick")[0]], "the listed id")
         reader.start()
         Cli(ctx, reader.bootstrap).run("copy", "t", "--to", broker.bootstrap)
-        cli.run("topic", "restore", "t", *broker.data.glob("t-*-delete"), "--skip-existing", status=1)
+        cli.run("topic", "restore", "t", *broker.data.glob("t-*-delete"), "--skip-existing", "--yes", status=1)
         same(before, cli.rows("consume", "t", "--to", "end"), "records")
         (store.root / next(key for key in tiering.objects(store, "t") if topic_id in key)).unlink()
         said = cli.text("tier", "restore", "-c", late.dir / "tier.properties", "--", topic_id)
@@ -310,12 +312,13 @@ def no_advice(ctx, kafka):
 
 def handover(ctx):
     """Kafka loads the kept directories at its start, and removes them after its own delay."""
-    ours = ctx.broker(CONFIG, "ours")
+    ours = ctx.broker(CONFIG | {"sluice.shards": 1}, "ours")
     cli = Cli(ctx, ours.bootstrap)
     cli.run("topic", "create", "gone", "-p", 3, "-c", "segment.bytes=1048576")
     for partition in (0, 1, 1, 1, 1, 1):
         write(ours, "gone", partition, [bytes(300_000)])
-    same(3, len(delete(ours, cli, "gone")), "directories that are kept")
+    cli.run("group", "reset", "readers", "gone", "--to", "end", "--yes")
+    same(4, len(delete(ours, cli, "gone")), "directories that are kept, with that of the group")
     ours.stop()
     kafka = Upstream(ctx.build, ctx.deps, ctx.tmp / "kafka", {"log.segment.delete.delay.ms": 100, "log.initial.task.delay.ms": 0})
     kafka.data = ours.data

@@ -54,7 +54,7 @@ def trim_without_end(ctx):
     check("t-0: offsets 5 to 7 stay" in said and "min.insync.replicas" in said, said)
     cli.run("topic", "delete", "t", "--yes")
     c.until(lambda: len(list(heir.data.glob("t-*-delete"))) == 2, "the files to be kept")
-    said = cli.error("topic", "restore", "again", *heir.data.glob("t-*-delete"))
+    said = cli.error("topic", "restore", "again", *heir.data.glob("t-*-delete"), "--yes")
     check("offsets 5 to 7 are missing: they lay above" in said and "partition 2 is missing" in said, said)
     check("unverified" not in said, said)
 

@@ -18,6 +18,7 @@ from . import network
 from .console import Console, fetch
 from .pages import blocks, commands
 from .results import check, same
+from .saved_groups import wait_for_groups
 from .wait import wait_until
 
 # In an order in which no page takes from a later one what that needs.
@@ -272,8 +273,10 @@ class Deployment:
             return
         self.records = self.r.run("sluice consume orders --to end | sort")
         self.shows("sluice topic delete orders --yes", "")
-        for n in (1, 2, 3):
-            wait_until(lambda n=n: len(list(self.root.glob(f"kafka-{n}/var/lib/sluice/orders-*-delete"))) == 6, 60, "the deletion")
+        data = {n: self.root / f"kafka-{n}/var/lib/sluice" for n in (1, 2, 3)}
+        wait_for_groups(data.values(), "orders")
+        for n in data:
+            wait_until(lambda n=n: len(list(data[n].glob("orders-*-delete/partition.metadata"))) == 6, 60, "the deletion")
             self.shows(self.on(n, commands(text)[0][0]), "")
 
     def lost_quorum(self, text):

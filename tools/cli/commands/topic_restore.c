@@ -1,10 +1,14 @@
-// `sluice topic restore` copies the committed records from the directories of a deleted topic into a topic.
+// `sluice topic restore` copies the committed records from the directories of a deleted topic into a topic. If it creates the
+// topic, they keep their offsets (restore_offsets.h), and the groups get theirs again (restore_groups.h).
 #include "tools/cli/commands/topic.h"
 
 #include <inttypes.h>
 
 #include "engine/base/must.h"
+#include "engine/config/mirror_setting.h"
 #include "tools/cli/commands/copy_target.h"
+#include "tools/cli/commands/restore_groups.h"
+#include "tools/cli/commands/restore_offsets.h"
 #include "tools/cli/deleted_log.h"
 
 #define MIN_LAG "min.compaction.lag.ms"
@@ -20,8 +24,11 @@ struct restore {
     const struct removed_file *lags; // a note that has the settings of compaction; NULL: none
     struct copy_target target;
     new_topic made;
-    int32_t partition; // that is being read
-    int64_t position;  // records so far in this pass
+    struct restore_mirror mirror;
+    struct restore_groups groups;
+    const char *obstacle; // why the records get new offsets; NULL: they keep theirs
+    int32_t partition;    // that is being read
+    int64_t position;     // records so far in this pass
 };
 
 // ---- the source -----------------------------------------------------------------------------------------------------------
@@ -45,34 +52,55 @@ static void learn_from(struct deleted_log *chosen, const struct deleted_log *oth
     chosen->note.local_start = SL_MAX(chosen->note.local_start, chosen->note.log_start);
 }
 
+struct named_topic {
+    const char *dir; // the first that has named it; NULL: none has
+    struct sl_uuid id;
+};
+
+// `id` NULL or zero: the directory does not say. False: reported.
+static bool is_same_topic(struct cli *c, struct named_topic *named, const char *dir, const struct sl_uuid *id)
+{
+    if (!id || sl_uuid_is_zero(id))
+        return true;
+    if (!named->dir)
+        *named = (struct named_topic){dir, *id};
+    return sl_uuid_eq(id, &named->id) ||
+           !cli_error(c, "%s and %s are of different topics: name the directories of one", named->dir, dir);
+}
+
 // False: reported.
 static bool open_logs(struct restore *x)
 {
     struct cli *c = x->c;
-    uint32_t n = c->args->rest_n - 1;
-    struct deleted_log *all = must_array(&c->arena, n, sizeof(*all));
-    const struct deleted_log *named = NULL;
-    for (uint32_t i = 0; i < n; i++) {
-        struct deleted_log *l = &all[i];
-        if (!deleted_log_open(c, c->args->rest[i + 1], l))
-            return false;
-        if (named && !sl_uuid_is_zero(&l->topic_id) && !sl_uuid_eq(&l->topic_id, &named->topic_id)) {
-            cli_error(c, "%s and %s are of different topics: name the directories of one", named->dir,
-                      l->dir);
-            return false;
+    struct deleted_log *all = must_array(&c->arena, c->args->rest_n, sizeof(*all));
+    struct named_topic named = {0};
+    uint32_t n = 0;
+    for (uint32_t i = 1; i < c->args->rest_n; i++) {
+        const char *dir = c->args->rest[i];
+        if (restore_groups_is_dir(dir)) {
+            if (!is_same_topic(c, &named, dir, restore_groups_read(&x->groups, dir)))
+                return false;
+            continue;
         }
-        named = sl_uuid_is_zero(&l->topic_id) ? named : l;
+        struct deleted_log *l = &all[n++];
+        if (!deleted_log_open(c, dir, l) || !is_same_topic(c, &named, dir, &l->topic_id))
+            return false;
         x->partitions = SL_MAX(x->partitions, SL_MAX(l->partition + 1, (int32_t)l->note.partitions));
         x->cleanup = l->note.cleanup ? l->note.cleanup : x->cleanup;
         x->lags = l->note.max_lag_ms ? &l->note : x->lags;
         x->counted |= l->note.partitions > 0;
     }
+    if (!n)
+        return !cli_error(c, "the directories have only groups' offsets: name those of the partitions too");
+    x->mirror = (struct restore_mirror){c, x->topic, restore_mirror_name(c, &named.id), x->target.codec};
     x->logs = must_array(&c->arena, (size_t)x->partitions, sizeof(*x->logs));
     for (uint32_t i = 0; i < n; i++)
         if (is_better(&all[i], &x->logs[all[i].partition]))
             x->logs[all[i].partition] = all[i];
     for (uint32_t i = 0; i < n; i++)
         learn_from(&x->logs[all[i].partition], &all[i]);
+    x->groups.logs = x->logs;
+    x->groups.partitions = x->partitions;
     return true;
 }
 
@@ -93,9 +121,11 @@ static uint32_t unless_default(struct restore *x, struct client_setting *out, co
 // The records keep their timestamps, so the brokers' default retention might delete them again. `policy` NULL: the brokers' default.
 static new_topic planned(struct restore *x, int16_t replicas, const char *policy)
 {
-    struct client_setting settings[6] = {
+    struct client_setting settings[7] = {
         {"retention.ms", "-1"}, {"retention.bytes", "-1"}, {"cleanup.policy", policy}};
     uint32_t n = policy ? 3 : 2;
+    if (!x->obstacle)
+        settings[n++] = (struct client_setting){MIRROR_TOPIC_KEY, x->mirror.name};
     if (policy ? strstr(policy, "compact") != NULL : x->target.by_key) {
         n += unless_default(x, &settings[n], MIN_LAG, x->lags ? x->lags->min_lag_ms : CENTURY_MS);
         n += unless_default(x, &settings[n], "max.compaction.lag.ms",
@@ -119,6 +149,18 @@ static const char *old_policy(const struct restore *x)
     if (x->cleanup & REMOVED_COMPACTS)
         return x->cleanup & REMOVED_DELETES ? "compact,delete" : "compact";
     return x->cleanup & REMOVED_DELETES ? "delete" : "";
+}
+
+static void find_obstacle(struct restore *x, bool exists, int16_t replicas)
+{
+    const struct client_setting setting = {MIRROR_TOPIC_KEY, x->mirror.name};
+    x->mirror.resumes = exists && restore_mirror_is_unfinished(&x->mirror);
+    if (!exists)
+        x->obstacle = restore_mirror_obstacle(
+            &x->mirror, client_new_topic(x->topic, x->partitions, replicas, &setting, 1, &x->c->arena));
+    else if (!x->mirror.resumes)
+        x->obstacle = "the topic exists (if a client has only created it again, stop that client, and delete "
+                      "the topic)";
 }
 
 // False: reported.
@@ -148,6 +190,7 @@ static bool open_target(struct restore *x, int16_t replicas)
     bool *wanted = must_array(&c->arena, (size_t)t->partitions, sizeof(*wanted));
     for (int32_t i = 0; i < x->partitions; i++)
         wanted[i] = x->logs[i].dir != NULL;
+    find_obstacle(x, !error, replicas);
     // Whether the records allow compaction is known only after the survey: see restore_policy.
     x->made = planned(x, replicas, old_policy(x) ? "delete" : NULL);
     t->client = c->client;
@@ -159,7 +202,7 @@ static bool open_target(struct restore *x, int16_t replicas)
     t->wanted = wanted;
     t->missing = error ? &x->made : NULL;
     t->advice = "name another topic";
-    return copy_target_open(t);
+    return x->mirror.resumes ? copy_settings_read(t) : copy_target_open(t);
 }
 
 // ---- copying --------------------------------------------------------------------------------------------------------------
@@ -244,6 +287,37 @@ static bool warn_of_remote_records(const struct restore *x)
     return false;
 }
 
+// Warns of the offsets that are not kept, and then sets `*ask`. False: reported.
+static bool check_offsets(struct restore *x, bool *ask)
+{
+    int32_t absent = 0;
+    if (x->obstacle && x->target.survey.records) {
+        cli_warn(
+            "the offsets cannot be kept: %s. The records get new ones, and no group is set, so consumers "
+            "may repeat or skip records until their groups are reset",
+            x->obstacle);
+        *ask = true;
+    }
+    if (x->obstacle)
+        return true;
+    for (int32_t i = 0; i < x->partitions; i++)
+        absent += !x->logs[i].dir;
+    if (absent)
+        cli_warn("%d of the %d partitions have no directory here, and a later run cannot give them their "
+                 "offsets and groups: name the directories of all disks and brokers at once",
+                 absent, x->partitions);
+    *ask |= absent > 0;
+    return restore_groups_plan(&x->groups, ask);
+}
+
+// The first attempt has checked the records against the topic's settings. False: reported.
+static bool resume(struct restore *x)
+{
+    bool ask = false;
+    cli_note(x->c, "continuing the interrupted restore of topic %s", x->topic);
+    return check_offsets(x, &ask) && (!ask || cli_sure(x->c, "the restore will be finished anyway"));
+}
+
 // False: reported.
 static bool prepare(struct restore *x)
 {
@@ -253,7 +327,7 @@ static bool prepare(struct restore *x)
     x->position = 0;
     restore_policy(x);
     bool ask = warn_of_remote_records(x);
-    if (!check_lag(x, &ask) || !copy_target_begin(&x->target, ask))
+    if (!check_lag(x, &ask) || !check_offsets(x, &ask) || !copy_target_begin(&x->target, ask))
         return false;
     if (x->target.missing)
         cli_note(
@@ -286,10 +360,10 @@ static void say_absent(const struct restore *x)
         cli_warn("the directories do not say whether the topic had more than %d partitions", x->partitions);
 }
 
-static void copy_all(struct restore *x)
+// These two leave `partition` behind the last one that is complete.
+static void write_with_new_offsets(struct restore *x, struct deleted_counts *counts)
 {
     struct cli *c = x->c;
-    struct deleted_counts *counts = must_array(&c->arena, (size_t)x->partitions, sizeof(*counts));
     for (x->partition = 0; x->partition < x->partitions; x->partition++) {
         uint64_t skipped = x->target.skipped;
         if (x->logs[x->partition].dir)
@@ -298,6 +372,33 @@ static void copy_all(struct restore *x)
         if (!copy_target_flush(&x->target))
             break;
     }
+    copy_target_end(&x->target, true);
+}
+
+// The groups come first: a consumer that starts meanwhile then waits at its offset, instead of resetting it.
+static void write_with_old_offsets(struct restore *x, struct deleted_counts *counts)
+{
+    bool has_groups = restore_groups_commit(&x->groups);
+    for (x->partition = 0; x->partition < x->partitions; x->partition++)
+        if (x->logs[x->partition].dir &&
+            !restore_mirror_fill(&x->mirror, &x->logs[x->partition], &counts[x->partition]))
+            break;
+    bool complete = has_groups && x->partition == x->partitions;
+    copy_settings_apply_deferred(&x->target, complete);
+    if (!complete || !restore_mirror_promote(&x->mirror, x->partitions))
+        cli_error(x->c,
+                  "topic %s refuses producers until its restore is finished: run the same command again%s",
+                  x->topic, has_groups ? "" : ", or without the directories *.groups* to set no group");
+}
+
+static void copy_all(struct restore *x)
+{
+    struct cli *c = x->c;
+    struct deleted_counts *counts = must_array(&c->arena, (size_t)x->partitions, sizeof(*counts));
+    if (x->obstacle)
+        write_with_new_offsets(x, counts);
+    else
+        write_with_old_offsets(x, counts);
     out_begin(&c->out, "topic #partition #records #aborted #open");
     for (int32_t i = 0; i < x->partition; i++) {
         if (!x->logs[i].dir)
@@ -309,7 +410,6 @@ static void copy_all(struct restore *x)
         out_int(&c->out, (int64_t)counts[i].open);
     }
     out_end(&c->out);
-    copy_target_end(&x->target, true);
     say_absent(x);
 }
 
@@ -317,9 +417,11 @@ int topic_restore(struct cli *c)
 {
     struct restore x = {.c = c, .topic = c->args->rest[0], .target.c = c};
     int64_t replicas = -1;
+    x.groups = (struct restore_groups){.c = c, .topic = x.topic};
     if (!cli_number(c, "replicas", 1, INT16_MAX, -1, &replicas) || !copy_target_options(&x.target))
         return CLI_WRONG;
-    bool ready = open_logs(&x) && open_target(&x, (int16_t)replicas) && prepare(&x);
+    bool ready =
+        open_logs(&x) && open_target(&x, (int16_t)replicas) && (x.mirror.resumes ? resume(&x) : prepare(&x));
     if (ready)
         copy_all(&x);
     copy_target_close(&x.target);

@@ -1,0 +1,241 @@
+"""A topic that `sluice topic restore` creates has its old offsets and groups. Otherwise the command says so before it writes."""
+
+import random
+import subprocess
+
+from cases.cli import Cli
+from cases.deleted_topics import CONFIG, restore, write
+from lib import batch, rights, spec, wire
+from lib.by_hand import GROUP, Coordinator, Transactions
+from lib.results import check, same
+from lib.saved_groups import wait_for_groups
+from lib.wait import wait_until
+
+POLICY_VIOLATION = 44
+OWN = {"offsets.topic.num.partitions": 8, "sluice.reactors": 2, "sluice.shards": 2, "log.cleaner.backoff.ms": 50}
+OPEN_ACLS = {"authorizer.class.name": rights.CONFIG["authorizer.class.name"], "allow.everyone.if.no.acl.found": "true"}
+
+
+def records(cli, topic):
+    rows = cli.rows("consume", topic, "--from", "start", "--to", "end", "--committed")
+    return sorted(rows, key=lambda r: (r["partition"], r["offset"]))
+
+
+def bounds(cli, topic):
+    return [(r["start"], r["end"]) for r in cli.rows("topic", "describe", topic)]
+
+
+def commit(apis, broker, group, topic, offsets):
+    parts = [{"PartitionIndex": p, "CommittedOffset": o, "CommittedLeaderEpoch": -1, "CommittedMetadata": f'"{o}"\n'}
+             for p, o in offsets.items()]
+    request = {"GroupId": group, "GenerationIdOrMemberEpoch": -1, "Topics": [{"Name": topic, "Partitions": parts}]}
+    Coordinator(apis, broker, group, GROUP).call("OffsetCommit", 7, request)
+
+
+def committed(apis, broker, group, topic):
+    got = Coordinator(apis, broker, group, GROUP).call("OffsetFetch", 5, {"GroupId": group, "Topics": None})
+    parts = [p for t in got["Topics"] if t["Name"] == topic for p in t["Partitions"]]
+    check(all(p["Metadata"] == f'"{p["CommittedOffset"]}"\n' for p in parts), f"the metadata differs: {parts}")
+    return {p["PartitionIndex"]: p["CommittedOffset"] for p in parts}
+
+
+class Scene:
+    def __init__(self, ctx, broker, topic):
+        self.broker, self.topic, self.cli, self.apis = broker, topic, Cli(ctx, broker.bootstrap), spec.Apis(ctx.deps / "jars")
+
+    def commit(self, group, offsets):
+        commit(self.apis, self.broker, group, self.topic, offsets)
+
+    def committed(self, group):
+        return committed(self.apis, self.broker, group, self.topic)
+
+    def delete(self):
+        """With Kafka's request, since any tool may have done it."""
+        with wire.Connection(self.broker.host, self.broker.port) as c:
+            c.delete_topic(self.topic)
+        wait_for_groups([self.broker.data], self.topic)
+        return sorted(self.broker.data.glob(f"{self.topic}-[0-9]*-delete"))
+
+    def refuses(self, dirs, words):
+        said = self.cli.error("topic", "restore", self.topic, *dirs)
+        check(words in said and "--yes" in said, said)
+        check(self.topic not in self.cli.text("topic", "list", "-q").split() or not records(self.cli, self.topic), "it has written")
+
+    def produce(self, value):
+        with wire.Connection(self.broker.host, self.broker.port) as c:
+            return c.produce(self.topic, 0, batch.encode([(b"key", value)]))
+
+
+def transactions(s):
+    """The log starts inside a batch, and ends with a marker."""
+    s.cli.run("topic", "create", s.topic, "-p", 3)
+    write(s.broker, s.topic, 0, [b"trimmed", b"trimmed", b"first"], codec="gzip")
+    s.cli.run("topic", "trim", s.topic, "-p", 0, "--before", 2, "--yes")
+    producer, rng = Transactions(s.apis, s.broker, s.topic, s.topic), random.Random(1)
+    for i in range(8):
+        producer.write([rng.randbytes(300_000).hex().encode()] + [b"%d" % i] * rng.randrange(4))
+        producer.end(i % 3 == 0)
+    write(s.broker, s.topic, 2, [b"other"])
+    before = records(s.cli, s.topic), bounds(s.cli, s.topic)
+    groups = {"step": {0: before[1][0][1], 2: 0}, 'sl"ow/é': {0: 4}}
+    for group, offsets in groups.items():
+        s.commit(group, offsets)
+    dirs = s.delete()
+    same({}, s.committed("step"), "offsets of the deleted topic")
+    s.broker.kill()
+    s.broker.start()
+    restore(s.cli, s.topic, dirs, 0)
+    same(before, (records(s.cli, s.topic), bounds(s.cli, s.topic)), "records and bounds")
+    same(groups, {g: s.committed(g) for g in groups}, "the groups' offsets")
+    s.commit("step", {0: 3})
+    same(0, sum(counts[0] for counts in restore(s.cli, s.topic, dirs, 0)[0]), "records of a second attempt")
+    same({0: 3, 2: 0}, s.committed("step"), "offsets after a second attempt")
+    same(before[1][0][1], s.produce(b"new").base_offset, "the offset of a new record")
+
+
+def compaction(s):
+    s.cli.run("topic", "create", s.topic, "-c", "cleanup.policy=compact", "-c", "segment.bytes=200", "-c", "min.cleanable.dirty.ratio=0")
+    for i in range(12):
+        write(s.broker, s.topic, 0, [(b"once %d" % i, b"v"), (b"often", b"%d" % i), (b"often", b"%d" % i)])
+    wait_until(lambda: len(records(s.cli, s.topic)) <= 16, 60, "compaction")
+    s.cli.run("topic", "alter", s.topic, "min.compaction.lag.ms=3600000")
+    s.commit("table", {0: 20})
+    before = records(s.cli, s.topic)
+    restore(s.cli, s.topic, s.delete(), 0)
+    after = records(s.cli, s.topic)
+    check(all(r in before for r in after), f"records have moved: {after}")  # a round may have been under way
+    same({r["key"]: r for r in before}, {r["key"]: r for r in after}, "the last record of each key")
+    same(({0: 20}, 36), (s.committed("table"), s.produce(b"new").base_offset), "the group's offset, and the next one")
+
+
+def interrupted(s):
+    """A quota holds the first attempt up."""
+    s.cli.run("topic", "create", s.topic, "-p", 2)
+    producer = Transactions(s.apis, s.broker, s.topic, s.topic)
+    for _ in range(5):
+        producer.write([b"x" * 700_000])
+        producer.end(True)
+    write(s.broker, s.topic, 1, [b"a", b"b"])
+    s.commit("moves", {0: 2, 1: 1})
+    before, dirs = records(s.cli, s.topic), s.delete()
+    s.cli.run("quota", "set", "--default", "client-id", "producer_byte_rate=100")
+    with subprocess.Popen([s.cli.program, "topic", "restore", s.topic, *dirs], env=s.cli.env, stderr=subprocess.DEVNULL) as first:
+        try:
+            wait_until(lambda: s.topic in s.cli.text("topic", "list", "-q").split() and bounds(s.cli, s.topic)[0][1], 60, "a record")
+        finally:
+            first.kill()
+            s.cli.run("quota", "delete", "--default", "client-id")
+    same(POLICY_VIOLATION, s.produce(b"early").error, "error of a producer")
+    s.commit("moves", {0: 1})
+    s.broker.kill()
+    s.broker.start()
+    had = len(records(s.cli, s.topic))
+    counts, said = restore(s.cli, s.topic, dirs, 0)
+    check("continuing" in said and "keeps its newer commit" in said, said)
+    same((before, 7 - had), (records(s.cli, s.topic), sum(c[0] for c in counts)), "records, and those of the second attempt")
+    same(({0: 1, 1: 1}, 10), (s.committed("moves"), s.produce(b"new").base_offset), "the group's offsets, and the next one")
+
+
+def existing_topic(s):
+    s.cli.run("topic", "create", s.topic)
+    write(s.broker, s.topic, 0, [b"a", b"b"])
+    s.cli.run("topic", "trim", s.topic, "--before", 1, "--yes")
+    s.commit("left", {0: 1})
+    dirs = s.delete()
+    s.cli.run("topic", "create", s.topic, "-c", "retention.ms=-1")
+    s.refuses(dirs, "the offsets cannot be kept: the topic exists")
+    s.cli.run("topic", "restore", s.topic, *dirs, "--yes")
+    same(([0], {}), ([r["offset"] for r in records(s.cli, s.topic)], s.committed("left")), "offsets of records and of the group")
+
+
+def unknown_groups(s):
+    s.cli.run("topic", "create", s.topic, "-p", 2)
+    write(s.broker, s.topic, 0, [b"a", b"b"])
+    s.commit("unknown", {0: 1})
+    dirs = s.delete()
+    saved = next(d / "sluice.groups" for d in dirs if ".groups" in d.name and '"unknown"' in (d / "sluice.groups").read_text())
+    s.refuses([d for d in dirs if d != saved.parent], "saved offsets are missing")
+    s.refuses([d for d in dirs if "-1." not in d.name], "1 of the 2 partitions have no directory")
+    saved.write_text(saved.read_text().splitlines(True)[0])
+    s.refuses(dirs, "the file is damaged")
+    s.cli.run("topic", "restore", s.topic, *dirs, "--yes")
+    same((2, {}), (len(records(s.cli, s.topic)), s.committed("unknown")), "records, and the group's offsets")
+
+
+def busy_groups(s):
+    """One group has a member, and one had an offset in an open transaction."""
+    s.cli.run("topic", "create", s.topic, "elsewhere")
+    write(s.broker, s.topic, 0, [b"a", b"b", b"c"])
+    for group in ("member", "pending"):
+        s.commit(group, {0: 1})
+    step = Transactions(s.apis, s.broker, s.topic, s.topic)
+    step.coordinator.call("AddOffsetsToTxn", 1, {**step.ids, "GroupId": "pending"})
+    topics = [{"Name": s.topic, "Partitions": [{"PartitionIndex": 0, "CommittedOffset": 3}]}]
+    Coordinator(s.apis, s.broker, "pending", GROUP).call("TxnOffsetCommit", 1, {**step.ids, "GroupId": "pending", "Topics": topics})
+    dirs = s.delete()
+    step.end(False)
+    s.refuses(dirs, "group pending had offset 3 of partition 0 in a transaction")
+    with subprocess.Popen([s.cli.program, "consume", "elsewhere", "-g", "member"], env=s.cli.env) as member:
+        try:
+            wait_until(lambda: any(g["group"] == "member" and g["state"] == "Stable" for g in s.cli.rows("group", "list")), 60, "a member")
+            s.refuses(dirs, "group member cannot be set while it has members")
+            s.cli.run("topic", "restore", s.topic, *dirs, "--yes")
+        finally:
+            member.kill()
+    same([{}, {0: 1}], [s.committed("member"), s.committed("pending")], "the groups' offsets")
+
+
+def many_groups(s):
+    """The coordinators drop so many offsets in several steps."""
+    s.cli.run("topic", "create", s.topic, "-p", 200)
+    groups = {f"many{i}": dict.fromkeys(range(200), 0) | {0: i} for i in range(130)}
+    write(s.broker, s.topic, 0, [b"v"] * len(groups))
+    for group, offsets in groups.items():
+        s.commit(group, offsets)
+    restore(s.cli, s.topic, s.delete(), 0)
+    same(groups, {g: s.committed(g) for g in groups}, "the groups' offsets")
+
+
+def without_rights(s):
+    """Whoever cannot promote the topic must not create it as a mirror. A group that is refused leaves the restore unfinished."""
+
+    def deny(operation, *resource):
+        rule = ("ANONYMOUS", operation, *resource)
+        s.cli.run("acl", "allow", "ANONYMOUS", "all", *resource)
+        s.cli.run("acl", "deny", *rule)
+        return lambda: s.cli.run("acl", "remove", *rule, "--yes")
+
+    s.cli.run("topic", "create", s.topic)
+    write(s.broker, s.topic, 0, [b"a", b"b"])
+    s.commit("guarded", {0: 1})
+    dirs = s.delete()
+    allow = deny("alter-configs", "--topic", s.topic)
+    s.refuses(dirs, "needs AlterConfigs")
+    allow()
+    allow = deny("read", "--group", "guarded")
+    said = restore(s.cli, s.topic, dirs, 1)[1]
+    check("its offsets were 0:1" in said and s.produce(b"early").error == POLICY_VIOLATION, said)
+    allow()
+    restore(s.cli, s.topic, dirs, 0)
+    same(({0: 1}, 2), (s.committed("guarded"), s.produce(b"new").base_offset), "the group's offset, and the next one")
+
+
+def files_go(s):
+    s.cli.run("topic", "create", s.topic, "-c", "file.delete.delay.ms=300")
+    s.cli.run("topic", "create", "unkept", "-c", "file.delete.delay.ms=0")
+    s.cli.run("topic", "create", "kept" + "t" * 245)
+    s.commit("brief", {0: 0})
+    s.cli.run("topic", "delete", s.topic, "unkept", "--yes")
+    s.cli.run("topic", "delete", "kept" + "t" * 245, "--yes")
+    wait_until(lambda: list(s.broker.data.glob("keptt*.groups*/sluice.removed")), 60, "the last deletion's file")
+    wait_until(lambda: not [*s.broker.data.glob(f"{s.topic}-*"), *s.broker.data.glob("unkept-*")], 60, "the files to go")
+
+
+def run(ctx):
+    if ctx.upstream:
+        return
+    broker = ctx.broker(CONFIG | OWN | {"group.initial.rebalance.delay.ms": 0, "log.initial.task.delay.ms": 0} | OPEN_ACLS)
+    for test in (transactions, compaction, interrupted, existing_topic, unknown_groups, busy_groups, many_groups, without_rights, files_go):
+        ctx.results.run(f"restored_offsets/{test.__name__}", lambda t=test: t(Scene(ctx, broker, t.__name__)), ctx.logs)
+    broker.stop()
+    Cli(ctx, broker.bootstrap).run("log", "check", broker.data)
