@@ -3,7 +3,9 @@
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
-#include "engine/mirror/session_private.h"
+#include "engine/mirror/compare_private.h"
+
+static const char MIN_IN_SYNC[] = "min.insync.replicas";
 
 // ---- topics ----------------------------------------------------------------------------------------------------------
 bool mirror_selects_topic(const struct mirror_config *cfg, const char *name)
@@ -72,7 +74,7 @@ int mirror_catalog_read(struct session *s, bool with_source, struct arena *a, st
 }
 
 // ---- settings --------------------------------------------------------------------------------------------------------
-// Replication, throttles, tiering and vendors' keys are each cluster's own matter.
+// Throttles, tiering and vendors' keys are each cluster's own matter. For min.insync.replicas see wanted_in_sync.
 static const struct followed {
     const char *key;
     bool inherited;         // it also follows where the source's topic has it from its brokers
@@ -112,11 +114,34 @@ static const char *wanted(const struct catalog_topic *t, const struct followed *
     return must_have(arena_strndup(a, v->value.p, (size_t)v->value.n));
 }
 
+// 0: it is not known.
+static long in_sync_of(const config_list *settings, struct arena *a)
+{
+    const config_entry *v = mirror_find_setting(settings, MIN_IN_SYNC);
+    return v ? strtol(mirror_text(a, "%.*s", v->value.n, v->value.p), NULL, 10) : 0;
+}
+
+// Producers that move must not get acknowledgements for fewer replicas than before. A stricter value of the target stays, unless the
+// topic has too few replicas for it. Their number is known once the topic exists, which is before it is copied. NULL: no change.
+static const char *wanted_in_sync(const struct catalog_topic *t, struct arena *a)
+{
+    long replicas = mirror_replicas_of(t->target), now = in_sync_of(&t->target_settings, a);
+    long needed = SL_MIN(in_sync_of(&t->source_settings, a), replicas);
+    // A replica that a reassignment adds does not count, and a raise stops no writes.
+    for (int32_t i = 0; needed && i < t->target->partitions_n; i++)
+        needed = SL_MIN(needed, (long)t->target->partitions[i].isr_nodes_n);
+    if (needed < 1 || now < 1)
+        return NULL;
+    bool unreachable =
+        now > replicas && mirror_setting_is_own(mirror_find_setting(&t->target_settings, MIN_IN_SYNC));
+    return now < needed || unreachable ? mirror_text(a, "%ld", unreachable ? replicas : needed) : NULL;
+}
+
 uint32_t mirror_settings_wanted(const struct mirror_config *cfg, const struct catalog_topic *t,
                                 struct arena *a, struct client_setting **out)
 {
     uint32_t n = 0;
-    *out = must_array(a, SL_ARRAY_LEN(FOLLOWED) + 1, sizeof(**out));
+    *out = must_array(a, SL_ARRAY_LEN(FOLLOWED) + 2, sizeof(**out));
     if (!t->target)
         (*out)[n++] = (struct client_setting){MIRROR_TOPIC_KEY, cfg->name};
     for (const struct followed *f = FOLLOWED; f < FOLLOWED + SL_ARRAY_LEN(FOLLOWED); f++) {
@@ -128,6 +153,9 @@ uint32_t mirror_settings_wanted(const struct mirror_config *cfg, const struct ca
         if (!now || !mirror_setting_is_own(now) || !kp_str_eq(now->value, kp_str_of(value)))
             (*out)[n++] = (struct client_setting){f->key, value};
     }
+    const char *in_sync = wanted_in_sync(t, a);
+    if (in_sync && !mirror_list_has(cfg->settings_exclude, MIN_IN_SYNC))
+        (*out)[n++] = (struct client_setting){MIN_IN_SYNC, in_sync};
     return n;
 }
 
