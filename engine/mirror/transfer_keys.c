@@ -39,7 +39,7 @@ struct judging {
     enum mirror_direction from, to;
     struct mirror_spans spans[MIRROR_DIRECTIONS]; // the confirmed ones
     enum mirror_direction side;                   // that is being read
-    bool removed[MIRROR_DIRECTIONS];              // compaction may have removed a new record there
+    bool removed[MIRROR_DIRECTIONS];              // a new record may have been removed there
     uint64_t overwritten;
 };
 
@@ -139,6 +139,7 @@ static int read_range(struct judging *j, enum mirror_direction side, int64_t fro
                             .take_batch = note_removals,
                             .arg = j};
     j->side = side;
+    j->removed[side] |= has_new(j, from, SL_MIN(until, range.at));
     return mirror_of_origin(j->x, side, reader_run(&reader));
 }
 

@@ -28,10 +28,10 @@
 
 static const int64_t MONTH_MS = INT64_C(30) * 86400 * 1000;
 static const struct client_to ANY_BROKER = {.route = CLIENT_ANY};
-enum { VALUE_MAX = 300 };
+enum { VALUE_MAX = 300, CONTESTED_KEYS = 4 };
 
 // ---- requests ---------------------------------------------------------------------------------------------------------------
-// The keys in use move on, so that tombstones stay the last word of most.
+// The keys in use move on, so that tombstones stay the last word of most. During the transfers both clusters write the same few.
 static void fill(struct actor *a, uint32_t part, struct label label)
 {
     struct run *r = a->x->r;
@@ -42,6 +42,8 @@ static void fill(struct actor *a, uint32_t part, struct label label)
         label.serial = ++a->x->serial;
         uint32_t key = label.local ? UINT32_MAX : label.serial / 24 + run_below(r, 4),
                  size = run_below(r, VALUE_MAX);
+        if (a->x->transfers)
+            key = UINT32_MAX - size % CONTESTED_KEYS;
         struct record_header h = {record_bytes_text("label"), record_bytes_make(&label, sizeof(label))};
         bool tombstone = part == KEYED_PART && run_chance(r, 1, 3);
         sl_rand_bytes(r->rng, value, size);

@@ -21,7 +21,11 @@ struct transfers {
     struct view views[SIDES];           // of the partition that is being checked
     int64_t written[SIDES][PARTS];      // behind the last record that was acknowledged
     int64_t read[SIDES][GROUPS][PARTS]; // a group's own position there; -1: none
+    int64_t offered[SIDES];             // in KEYED_PART, `written` when a command last read that side
+    bool kept[SIDES];                   // such a command has had CONFLICTS_KEEP
+    bool unsettled[SIDES];              // the last one has failed, so its batch may still arrive
     // Of the last command.
+    enum conflicts_choice choice;
     enum mirror_direction direction;
     uint64_t life_ns; // 0: it is not killed
     int rc;
@@ -50,6 +54,21 @@ static bool may_be_compacted(uint32_t part, const struct view *v, const struct s
     return false;
 }
 
+static const struct seen_record *last_of_key(const struct view *v, uint32_t key)
+{
+    for (uint32_t i = v->n; i--;)
+        if (v->v[i].key == key)
+            return &v->v[i];
+    return NULL;
+}
+
+static bool same_value(const struct seen_record *a, const struct seen_record *b)
+{
+    if (!a || a->tombstone || !b || b->tombstone)
+        return (!a || a->tombstone) == (!b || b->tombstone);
+    return a->serial == b->serial;
+}
+
 static void read_and_check_unique(struct transfers *t, uint32_t side, uint32_t part)
 {
     struct view *v = &t->views[side];
@@ -71,8 +90,9 @@ static int64_t first_missing(const struct transfers *t, uint32_t part)
     const struct view *from = &t->views[t->direction], *to = &t->views[back ? SOURCE : TARGET];
     for (uint32_t i = 0; i < from->n && from->v[i].offset < t->written[t->direction][part]; i++) {
         const struct seen_record *s = &from->v[i], *copy = find_serial(to, s->serial);
+        bool kept_out = part == KEYED_PART && t->kept[t->direction] && last_of_key(to, s->key);
         if (s->local == back &&
-            (copy ? !restamped && copy->hash != s->hash : !may_be_compacted(part, from, s)))
+            (copy ? !restamped && copy->hash != s->hash : !kept_out && !may_be_compacted(part, from, s)))
             return s->offset;
     }
     return -1;
@@ -120,6 +140,42 @@ static void check_success(struct transfers *t)
                 PART_FAIL(t->x, part, "%s has succeeded, but %s", COMMANDS[t->direction], t->err);
             actor_retry(&t->actors[TARGET]);
         }
+}
+
+// `before`: the destination's view from before the command. No command has carried these records across, so no user has chosen yet.
+static void check_not_reverted(struct transfers *t, uint32_t side, const struct view *before)
+{
+    read_and_check_unique(t, side, KEYED_PART);
+    for (const struct seen_record *s = before->v; s < before->v + before->n; s++) {
+        const struct seen_record *now = last_of_key(&t->views[side], s->key);
+        if (s->local == (side == TARGET) && s->offset >= t->offered[side] && now &&
+            now->offset >= before->end && s == last_of_key(before, s->key) && !same_value(s, now))
+            PART_FAIL(t->x, KEYED_PART, "%s has replaced the value at offset %" PRId64,
+                      COMMANDS[t->direction], s->offset);
+    }
+}
+
+// Of the keys that were written during the transfers. NULL: all have the same value in both clusters.
+static const struct seen_record *first_diverged(struct transfers *t, uint32_t first_serial)
+{
+    for (uint32_t side = 0; side < SIDES; side++)
+        read_and_check_unique(t, side, KEYED_PART);
+    for (const struct view *v = t->views; v < t->views + SIDES; v++)
+        for (const struct seen_record *s = v->v; s < v->v + v->n; s++)
+            if (s->serial > first_serial &&
+                !same_value(last_of_key(&t->views[SOURCE], s->key), last_of_key(&t->views[TARGET], s->key)))
+                return s;
+    return NULL;
+}
+
+static void check_converged(struct transfers *t, uint32_t first_serial)
+{
+    const struct seen_record *s;
+    for (uint32_t tries = 0; (s = first_diverged(t, first_serial)); tries++) {
+        if (tries == REREADS)
+            PART_FAIL(t->x, KEYED_PART, "after both transfers the clusters differ in key %u", s->key);
+        actor_retry(&t->actors[TARGET]);
+    }
 }
 
 // ---- applications -----------------------------------------------------------------------------------------------------------
@@ -183,17 +239,31 @@ void transfers_command_main(void *mirroring)
 static bool run_command(struct transfers *t, enum mirror_direction direction, uint64_t life_ns)
 {
     struct mirroring *x = t->x;
-    const struct mirror_cutover how = {
-        .quiet_ms = 100 * draw(t, 2), .wait_ms = 800, .note = commands_note, .arg = x};
+    uint32_t destination = direction == MIRROR_FETCHED ? TARGET : SOURCE;
+    struct view before = {0};
+    t->choice = (enum conflicts_choice)(x->finishing ? CONFLICTS_KEEP + draw(t, 2) : draw(t, 3));
+    const struct mirror_cutover how = {.quiet_ms = 100 * draw(t, 2),
+                                       .wait_ms = 800,
+                                       .note = commands_note,
+                                       .conflicts = t->choice,
+                                       .arg = x};
+    if (t->choice != CONFLICTS_SOURCE && !t->unsettled[direction])
+        reading_all(&t->actors[destination], KEYED_PART, &before);
+    t->kept[direction] |= t->choice == CONFLICTS_KEEP;
+    t->offered[direction] = t->written[direction][KEYED_PART];
     t->direction = direction;
     t->life_ns = life_ns;
     t->rc = sl_fail(t->err, sizeof(t->err), -EINTR, "killed");
     for (x->doomed = &how; x->doomed;)
         fiber_sleep(10 * MS);
-    run_say(x->r, "%s: %s", COMMANDS[direction], t->rc ? t->err : "done");
+    run_say(x->r, "%s, choice %d: %s", COMMANDS[direction], t->choice, t->rc ? t->err : "done");
     x->r->sum->mirror_steps++;
     if (t->rc && strstr(t->err, "the cut does not apply"))
         run_fail(x->r, "%s gives up without a cause: %s", COMMANDS[direction], t->err);
+    if (before.n)
+        check_not_reverted(t, destination, &before);
+    free(before.v);
+    t->unsettled[direction] = t->rc && (t->rc != -ECANCELED || t->unsettled[direction]);
     return !t->rc;
 }
 
@@ -234,6 +304,8 @@ static void finish(struct transfers *t)
                 run_fail(t->x->r, "%s keeps failing: %s", COMMANDS[t->direction], t->err);
             if (strstr(t->err, "is not final")) // after an interrupted failover; the message asks for this
                 (void)mirror_promote(t->x->c->people, &t->x->cfg, &again, t->err, sizeof(t->err));
+            else if (strstr(t->err, "first repeat"))
+                (void)run_command(t, (enum mirror_direction)((first + i + 1) % SIDES), 0);
         }
         check_success(t);
     }
@@ -253,11 +325,13 @@ void transfers_direct(void *mirroring)
 {
     struct mirroring *x = mirroring;
     struct transfers *t = x->transfers = must_calloc(1, sizeof(*t));
+    uint32_t first_serial = x->serial;
     t->x = x;
     sl_rand_seed(&t->rng, ~x->r->seed);
     for (uint32_t side = 0; side < SIDES; side++) {
         actor_init(&t->actors[side], x, side == SOURCE);
         read_positions(t, side);
+        t->offered[side] = t->written[side][KEYED_PART];
     }
     if (draw(t, 6))
         allow_old_records(t);
@@ -267,6 +341,7 @@ void transfers_direct(void *mirroring)
     for (x->finishing = true; x->target_troubled;)
         fiber_sleep(10 * MS);
     finish(t);
+    check_converged(t, first_serial);
     for (uint32_t side = 0; side < SIDES; side++)
         actor_end(&t->actors[side]);
     x->transferring = false;
