@@ -8,8 +8,9 @@ import urllib.parse
 
 from cases.cli import Cli
 from cases.console import token_of
-from lib import batch, mirror, wire
+from lib import batch, mirror, spec, wire
 from lib.browser import Browser
+from lib.by_hand import Transactions
 from lib.console import Console, keep_up
 from lib.registry import Registry, framed, have_decoder
 from lib.results import check, same
@@ -311,6 +312,25 @@ class Tour:
         self.open("topic", name="odd", record="0-4")
         self.look("record-missing", "No record at this offset")
 
+    def export(self):
+        """An export has no aborted record, and is refused while an open transaction hides records."""
+        self.cli.run("topic", "create", "paid")
+        producer = Transactions(spec.Apis(self.ctx.deps / "jars"), self.broker, "payer", "paid")
+        self.cli.run("produce", "paid", data=b"before\n")
+        producer.write([b"aborted"])
+        self.cli.run("produce", "paid", data=b"after\n")
+        for query, listed in (({}, "3 records"), ({"committed": 1}, "1 record")):
+            self.open("topic", name="paid", **query)
+            self.b.sees(listed)
+            self.b.click("Export")
+            self.b.sees("an open transaction hides the records of partition 0 from offset 1")
+        producer.end(False)
+        self.open("topic", name="paid")
+        self.b.sees("3 records")
+        same(["before", "after"], [row["value"] for row in self.exported("paid")], "the exported values")
+        self.b.sees("Left out: 1 record")
+        self.cli.run("topic", "delete", "paid", "--yes")
+
     def decoded(self):
         self.registry.not_found = MARKUP
         known = self.registry.add({"type": "map", "values": "string"})
@@ -515,7 +535,7 @@ def run(ctx):
         keep_up(broker)
         browser.allow(ctx.tmp)
         t = Tour(ctx, browser, console, broker, registry)
-        reading = (t.records, t.search, t.typed_early, t.share, *[t.decoded] * decodes, t.internal, t.tail, t.clients, t.editable)
+        reading = (t.records, t.search, t.typed_early, t.share, t.export, *[t.decoded] * decodes, t.internal, t.tail, t.clients, t.editable)
         changing = (t.changes, t.quotas, t.plain_text, *[t.schemas] * decodes, t.groups, t.mirrors)
         for step in (t.empty, t.pages, t.charts, *[t.narrow] * ctx.long, t.labels, t.hostile, *reading, *changing):
             ctx.results.run(f"console_pages/{step.__name__}", step, ctx.logs)

@@ -2,7 +2,7 @@
 import { EARLIEST, LATEST, offsets } from './api.js';
 import { Cursor } from './cursor.js';
 import { address, button, card, fill, h, messageOf, select } from './dom.js';
-import { exportLines } from './export.js';
+import { committedRows, exportLines } from './export.js';
 import { bytes, count, many, sum, time } from './format.js';
 import { dialog, placeInput } from './forms.js';
 import { fetchRecord, preview, recordDialog, showRecord } from './record.js';
@@ -23,6 +23,8 @@ export class Browser {
         /** Counts the starts: what an earlier one began ends by itself. */
         this.run = 0;
         this.live = false;
+        /** @type {{cursor: Cursor, written: Count[]} | undefined} Of the rows that are shown. */
+        this.listing = undefined;
         this.from = select('Start position', ['Newest first', 'Oldest first', 'From a time', 'From an offset']);
         this.place = placeInput(this.from);
         this.partition = select('Partition', ['All partitions']);
@@ -96,12 +98,17 @@ export class Browser {
         else dialog(`Partition ${partition}, offset ${offset}`, h('p', 'bad', 'No record at this offset. ', found));
     }
 
-    /** The records that are listed, in the order of their partitions' logs. */
+    /** The committed records that are listed, in the order of their partitions' logs. */
     async export() {
         const rows = [...this.table.rows].sort((a, b) => a.partition - b.partition || a.offset - b.offset);
+        const wanted = () => this.node.isConnected;
+        if (!this.listing) return;
         try {
-            const lines = await exportLines(this.topic, rows, () => this.node.isConnected);
-            if (lines) save(lines, `${this.topic}.jsonl`);
+            const kept = await committedRows(this.listing.cursor, this.listing.written, rows, wanted);
+            const lines = await exportLines(this.topic, kept, wanted), left = rows.length - kept.length;
+            if (!lines || !wanted()) return;
+            save(lines, `${this.topic}.jsonl`);
+            if (left) dialog('Export', h('p', '', `Left out: ${many(left, 'record')}, aborted or deleted meanwhile.`));
         } catch (error) {
             dialog('Export', h('p', 'bad', messageOf(error)));
         }
@@ -135,11 +142,13 @@ export class Browser {
         this.more.hidden = true;
         fill(this.status, 'Reading…');
         try {
-            const [first, ends] = await Promise.all([
-                offsets(this.topic, from === 'From a time' ? place : EARLIEST), offsets(this.topic, LATEST, query.committed)]);
+            const [first, written] = await Promise.all([
+                offsets(this.topic, from === 'From a time' ? place : EARLIEST), offsets(this.topic, LATEST)]);
+            const ends = query.committed ? await offsets(this.topic, LATEST, 1) : written;
             const begins = from === 'From an offset' ? first.map(at => Math.max(at ?? 0, place)) : first;
             const cursor = new Cursor(query, this.stretches(begins, ends), from === 'Newest first');
             await this.turn(cursor, [], wanted);
+            if (wanted()) this.listing = { cursor, written };
             if (wanted() && ends.includes(null)) this.status.append(h('span', 'warn', ' · some partitions are unavailable'));
             if (this.live) this.follow(cursor, ends, wanted);
         } catch (error) {
