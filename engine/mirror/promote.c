@@ -149,8 +149,9 @@ static int64_t choose_start(struct cutover *c, const struct compared_part *p, co
     if (keeps)
         MIRROR_WARN(c,
                     "partition %s-%d keeps the offsets %" PRId64 " to %" PRId64
-                    ", which the source has deleted, because %s: `sluice topic trim` deletes them",
-                    p->topic->name, p->index, start, theirs - 1, keeps);
+                    ", which the source has deleted, because %s: `sluice topic trim %s --partition %d "
+                    "--before %" PRId64 "` deletes them",
+                    p->topic->name, p->index, start, theirs - 1, keeps, p->topic->name, p->index, theirs);
     return start;
 }
 

@@ -72,7 +72,7 @@ int cli_refused(struct cli *c, const char *kind, const char *name, int16_t error
 __attribute__((format(printf, 2, 3))) int cli_wrong(struct cli *c, const char *fmt, ...);
 // Something was done: "created topic orders", a row of `kind` and `done` for programs.
 void cli_done(struct cli *c, const char *kind, const char *name, const char *done);
-// States what is at stake and asks the person, unless --yes was given. False: told; the answer was no, or there is no terminal.
+// States what is at stake and asks the person, unless --yes was given. False: reported; the person declined, or there is no terminal.
 // Call it before the command changes anything, and only from a command that has the option --yes.
 __attribute__((format(printf, 2, 3))) bool cli_sure(struct cli *c, const char *fmt, ...);
 

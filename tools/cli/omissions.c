@@ -143,10 +143,9 @@ static const struct client_part *first_refused(const struct client_part *ends, u
     return NULL;
 }
 
-int omissions_committed_ends(struct cli *c, struct client_part *ends, uint32_t n, bool fails)
+int omissions_committed_ends(struct cli *c, struct client_part *ends, uint32_t n)
 {
     struct search s;
-    SL_ASSERT(fails);
     int rc = begin_search(c, &s, ends, n);
     return rc || first_refused(ends, n) ? rc : await_transactions(c, &s, ends, &(bool){false});
 }

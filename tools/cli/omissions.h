@@ -13,7 +13,7 @@ void omissions_watch(struct cli *c, struct reader *r, bool fails);
 // Sets each partition's offset to where read_committed ends, at most its end at the time of the call, or sets its error. If a
 // transaction hides records that may be committed, it is reported by cli_error, after a wait of up to --timeout for the
 // transaction to end. 0, or -errno with client_error.
-int omissions_committed_ends(struct cli *c, struct client_part *ends, uint32_t n, bool fails);
+int omissions_committed_ends(struct cli *c, struct client_part *ends, uint32_t n);
 
 // As reader_run, for partitions that have ends. A reader of committed records ends at open transactions: once it has taken all before
 // them, they are awaited and reported in the same way. It lowers each `until` to where it has ended.

@@ -57,7 +57,7 @@ def topics(cli):
     same("1000000\n", cli.text("config", "get", "topic", "orders", "retention.ms", "-q"), "a changed setting")
     sizes = {r["topic"]: r["size"] for r in cli.rows("topic", "size")}
     check(sizes["orders"] > 300 and sizes["c_d"] == 0, f"sizes: {sizes}")
-    check("--yes" in cli.error("topic", "trim", "orders", "-p", 1, "--before", 40), "records go without a question")
+    check("--yes" in cli.error("topic", "trim", "orders", "-p", 1, "--before", 40), "records go without a confirmation")
     same([{"topic": "orders", "partition": 1, "start": 40}], cli.rows("topic", "trim", "orders", "-p", 1, "--before", 40, "-y"), "trimmed")
     same(40, cli.rows("topic", "describe", "orders")[1]["start"], "start after a trim")
     check("--yes" in cli.error("topic", "delete", "c_d"), "a topic goes without a question")
@@ -79,7 +79,8 @@ def records(cli):
     odd = bytes(range(256)) * 40
     cli.run("produce", "bytes", "--whole", "-k", "all", data=odd)
     same(odd, cli.run("consume", "bytes", "--to", "end", "-f", "%v")[0], "every byte")
-    cli.run("produce", "bytes", "-z", "zstd", data=b"\xef\xbb\xbfone\r\ntwo")  # an editor's mark and line ends
+    # The only record begins like a schema id, so text needs a confirmation.
+    cli.run("produce", "bytes", "-z", "zstd", "-y", data=b"\xef\xbb\xbfone\r\ntwo")  # an editor's mark and line ends
     same("1 one\n2 two\n", cli.text("consume", "bytes", "--from", 1, "--to", "end", "-f", "%o %v\\n"), "lines of a file")
     same("two\n", cli.text("consume", "bytes", "--from=-1", "--to", "end"), "the last record")
     same("one\n", cli.text("consume", "bytes", "--grep", "^o", "-n", 1), "a record that matches")

@@ -1,4 +1,4 @@
-"""A script loses nothing unasked: questions without a terminal, a trim by offset, and pipes that copy a topic with transactions."""
+"""A script loses nothing unasked: prompts without a terminal, a trim by offset, and pipes that copy a topic with transactions."""
 
 import json
 import subprocess

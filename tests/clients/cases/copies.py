@@ -130,7 +130,7 @@ def retention(s):
 def append_time(s):
     s.write([b"a", b"b"], timestamp=LONG_AGO)
     s.create("1", "message.timestamp.type=LogAppendTime")
-    check("LogAppendTime, so every record loses its timestamp" in s.to("1", status=1)[1] and not s.rows("1"), "no question")
+    check("LogAppendTime, so every record loses its timestamp" in s.to("1", status=1)[1] and not s.rows("1"), "timestamps are replaced")
     same(2, s.to("1", "--yes")[0], "records with --yes")
     same(0, s.to("1")[0], "records of a second attempt")
     count, said = s.to("1", "--skip-existing", "--yes")

@@ -112,7 +112,7 @@ def recall_keeps_embedded_store(ctx):
     broker.config["sluice.tier.read.only"] = "true"  # so the store does not learn of the deletion
     broker.start()
     same(before, values(ctx, broker), "records")
-    Cli(ctx, broker.bootstrap).run("topic", "trim", "t", "--before", 37, "-y")
+    Cli(ctx, broker.bootstrap).run("topic", "trim", "t", "-p", 0, "--before", 37, "-y")
     broker.stop()
     tier(ctx, broker, "recall")
     check(not (broker.data / "sluice.tier.d").exists(), "deleted records keep the embedded store")
@@ -166,7 +166,7 @@ def recall_ends_doubt(ctx):
     remove_front(broker)
     start = tiering.segments(broker, "t")[0]
     broker.start()
-    Cli(ctx, broker.bootstrap).run("topic", "trim", "t", "--before", start, "-y")
+    Cli(ctx, broker.bootstrap).run("topic", "trim", "t", "-p", 0, "--before", start, "-y")
     before = values(ctx, broker)
     broker.stop()
     tier(ctx, broker, "recall")
@@ -183,7 +183,7 @@ def damaged_list_keeps_trim(ctx):
     broker.config[SYSTEM] = "false"
     broker.start()
     start = tiering.segments(broker, "t")[1] + 1
-    Cli(ctx, broker.bootstrap).run("topic", "trim", "t", "--before", start, "-y")
+    Cli(ctx, broker.bootstrap).run("topic", "trim", "t", "-p", 0, "--before", start, "-y")
     broker.stop()
     broker.config[SYSTEM] = "true"
     (broker.data / "sluice.tier.starts").write_text("x")
@@ -236,7 +236,7 @@ def hole_before_local_start(ctx):
     broker.start()
     wait_until((broker.data / "t-0/sluice.tier").exists, LIMIT, "sluice.tier")
     same((0, objects), (start_of(broker), tiering.objects(store, "t")), "log start and objects")
-    Cli(ctx, broker.bootstrap).run("topic", "trim", "t", "--before", tiering.span(last)[1], "-y")
+    Cli(ctx, broker.bootstrap).run("topic", "trim", "t", "-p", 0, "--before", tiering.span(last)[1], "-y")
     wait_until(lambda: not tiering.objects(store, "t"), LIMIT, "the objects to go")
 
 
@@ -244,7 +244,7 @@ def recorded_start_needs_no_store(ctx):
     broker, store = uploaded_and_local(ctx, "recorded")
     broker.start()
     start = tiering.segments(broker, "t")[2]
-    Cli(ctx, broker.bootstrap).run("topic", "trim", "t", "--before", start, "-y")
+    Cli(ctx, broker.bootstrap).run("topic", "trim", "t", "-p", 0, "--before", start, "-y")
     broker.stop()
     tier(ctx, broker, "recall")
     with outage(store):

@@ -213,7 +213,7 @@ def recalled(ctx, name, embedded):
     tiering.fill(broker, "t", 2)
     tiering.wait_remote(broker, "t")
     cli = Cli(ctx, broker.bootstrap)
-    cli.run("topic", "trim", "t", "--before", 22, "-y")
+    cli.run("topic", "trim", "t", "-p", 0, "--before", 22, "-y")
     expected = values(ctx, broker), values(ctx, broker, "--committed")
     same((22, 40), (int(expected[0][0].split()[0]), len(expected[0]) - len(expected[1])), "log start and aborted records")
     broker.kill()

@@ -267,7 +267,7 @@ static int copy_all(struct copying *x, const char *name)
         return CLI_FAILED;
     struct client_part *begin = topic_parts(c, &m, &n), *end = topic_parts(c, &m, &n);
     int rc = topic_ends(c->client, begin, end, n);
-    rc = rc ? rc : omissions_committed_ends(c, end, n, true);
+    rc = rc ? rc : omissions_committed_ends(c, end, n);
     if (!topic_responded(c, rc) || !topic_known(c, begin, n) || !topic_known(c, end, n))
         return CLI_FAILED;
     // What precedes a corrupt batch is still copied, and the second pass reports the batch.

@@ -5,7 +5,7 @@
 #include "engine/base/sort.h"
 
 // A shorter retention is the remedy for a full disk, whose partitions may not tell their offsets.
-// Without --yes a count that fails leads to a question, so a slow cluster gets more time.
+// Without --yes a count that fails needs a confirmation, so a slow cluster gets more time.
 enum { PATIENCE_MS = 2000, PATIENCE_UNCONFIRMED_MS = 10000 };
 
 enum bound { END, BEGIN, FIRST_KEPT, BOUNDS };

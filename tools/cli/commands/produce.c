@@ -90,7 +90,7 @@ static bool is_plain(struct record_bytes b, bool key, const struct record_header
     return b.len >= 0 && !frame_has_id(b.p, (size_t)b.len);
 }
 
-// A topic or an input may have records of both kinds on purpose. That gets a warning, and no question.
+// A topic or an input may have records of both kinds on purpose. That gets a warning, and needs no confirmation.
 static bool may_be_plain(struct producing *p, bool key, bool value)
 {
     char text[600];
