@@ -109,13 +109,13 @@
       "Whether tokens of any audience are accepted while `sasl.oauthbearer.expected.audience` is not set.") \
     X(SASL_OAUTHBEARER_ALLOW_UNVERIFIED_ISSUER, "sasl.oauthbearer.allow.unverified.issuer", \
       BOOLEAN, "false", ANY, LOW, READ_ONLY, USED, 0, \
-      "Confirms that `sasl.oauthbearer.expected.issuer` is unset on purpose. Otherwise Kafka 4.4 does not start; Sluice warns.") \
+      "Whether tokens of any issuer are accepted while `sasl.oauthbearer.expected.issuer` is not set.") \
     X(SASL_OAUTHBEARER_EXPECTED_AUDIENCE, "sasl.oauthbearer.expected.audience", LIST, "", ANY, HIGH, \
       READ_ONLY, USED, 0, \
       "Audiences of which a token must name one. Required unless `sluice.oauthbearer.require.audience=false` " \
       "or `sasl.oauthbearer.allow.unverified.audience=true`.") \
     X(SASL_OAUTHBEARER_EXPECTED_ISSUER, "sasl.oauthbearer.expected.issuer", STRING, NULL, ANY, HIGH, \
-      READ_ONLY, USED, 0, "Issuer that a token must name.") \
+      READ_ONLY, USED, 0, "Issuer that a token must name. Required unless `sasl.oauthbearer.allow.unverified.issuer=true`.") \
     X(SASL_OAUTHBEARER_JWKS_ENDPOINT_REFRESH_MS, "sasl.oauthbearer.jwks.endpoint.refresh.ms", LONG, \
       "3600000", ANY, LOW, READ_ONLY, USED, 0, "How often the provider's signing keys (JWKS) are fetched.") \
     X(SASL_OAUTHBEARER_JWKS_ENDPOINT_RETRY_BACKOFF_MS, \

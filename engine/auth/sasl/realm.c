@@ -139,6 +139,22 @@ static int read_audience(struct reading *x)
     return 0;
 }
 
+// As in Kafka, an expected issuer is checked even if unverified ones are allowed.
+static int check_issuer(struct reading *x)
+{
+    if (x->realm->rules.issuer)
+        return 0;
+    if (!value_is(x, CFG_SASL_OAUTHBEARER_ALLOW_UNVERIFIED_ISSUER, "true"))
+        return REFUSE(x, "OAUTHBEARER needs sasl.oauthbearer.expected.issuer: without it all who share the "
+                         "provider's keys could issue tokens. To accept any issuer, set "
+                         "sasl.oauthbearer.allow.unverified.issuer=true");
+    sl_log(SL_WARN, "login",
+           "listener %s: sasl.oauthbearer.allow.unverified.issuer is true: all who share the provider's keys "
+           "can issue tokens",
+           x->realm->listener);
+    return 0;
+}
+
 static int read_oauth(struct reading *x, const struct jaas_option *options)
 {
     struct sasl_realm *r = x->realm;
@@ -157,18 +173,11 @@ static int read_oauth(struct reading *x, const struct jaas_option *options)
     if (!issuer.endpoint.url)
         return read_without_keys(x, options);
     int rc = read_audience(x);
+    rc = rc ? rc : check_issuer(x);
     if (rc)
         return rc;
     if (!r->rules.subject)
         return REFUSE(x, "sasl.oauthbearer.sub.claim.name: must name a claim");
-    if (!r->rules.issuer)
-        sl_log(SL_WARN, "login",
-               "listener %s: sasl.oauthbearer.expected.issuer is not set: all who share the provider's keys "
-               "can issue tokens%s",
-               r->listener,
-               value_is(x, CFG_SASL_OAUTHBEARER_ALLOW_UNVERIFIED_ISSUER, "true")
-                   ? ""
-                   : "; Kafka 4.4 starts without it only with sasl.oauthbearer.allow.unverified.issuer=true");
     if (!strncmp(issuer.endpoint.url, "http:", strlen("http:")))
         sl_log(SL_WARN, "login",
                "listener %s: sasl.oauthbearer.jwks.endpoint.url has no TLS: anybody who can impersonate the "

@@ -34,6 +34,7 @@ NO_TEXTS = {f"listener.name.sasl.{m}.sasl.jaas.config".lower(): None for m in ("
 UNSUPPORTED_SASL_MECHANISM = 33
 BEARER = {"sasl.enabled.mechanisms": "OAUTHBEARER"}
 KEYS = {**BEARER, "sasl.oauthbearer.jwks.endpoint.url": "file:absent.json"}
+AUDIENCE = {**KEYS, "sasl.oauthbearer.expected.audience": "kafka"}
 # What is wrong with a broker's settings, and what it says instead of starting.
 STARTS = {
     "kerberos-by-default": ({"sasl.enabled.mechanisms": None}, "(Kerberos), the default of sasl.enabled.mechanisms, needs"),
@@ -59,7 +60,9 @@ STARTS = {
     "placeholder-inside-a-token-key": ({"delegation.token.secret.key": "prod-${TOKEN_KEY}"}, "secret.key has an unresolved"),
     "unsigned-tokens": (BEARER, "needs sasl.oauthbearer.jwks.endpoint.url"),
     "no-audience": (KEYS, "needs sasl.oauthbearer.expected.audience"),
-    "keys-missing": ({**KEYS, "sasl.oauthbearer.expected.audience": "kafka"}, "jwks.endpoint.url: absent.json"),
+    "no-issuer": (AUDIENCE, "needs sasl.oauthbearer.expected.issuer"),
+    "no-issuer-nor-audience": ({**KEYS, "sasl.oauthbearer.allow.unverified.audience": "true"}, "needs sasl.oauthbearer.expected.issuer"),
+    "keys-missing": ({**AUDIENCE, "sasl.oauthbearer.expected.issuer": "https://login.example"}, "jwks.endpoint.url: absent.json"),
 }
 FILE = f"""// as the guides have it
 KafkaServer {{ {PLAIN} user_other="{password_of("other")}"; }};

@@ -3,6 +3,7 @@
 import base64
 import contextlib
 import json
+import re
 import select
 import socket
 import socketserver
@@ -69,7 +70,7 @@ def usable(ctx, p, secure, d):
     listeners["NOAUD"] = {"sluice.oauthbearer.require.audience": "false"}
     listeners["BOTH"] = {f"sasl.oauthbearer.allow.unverified.{claim}": "true" for claim in ("audience", "issuer")}
     listeners["ANY"] = listeners["BOTH"] | {f"sasl.oauthbearer.expected.{claim}": "" for claim in ("audience", "issuer")}
-    listeners["NOISS"] = {"sasl.oauthbearer.expected.issuer": ""}
+    listeners["NOISS"] = {"sasl.oauthbearer.expected.issuer": "", "sasl.oauthbearer.allow.unverified.issuer": "true"}
     b = start(ctx, p, listeners, name="usable")
     for listener in listeners:
         admits(b, listener, p.token("alice"))
@@ -79,8 +80,10 @@ def usable(ctx, p, secure, d):
     for claims in ({"aud": None}, {"aud": "another"}, {"iss": "https://other.example"}):
         admits(b, "ANY", p.token("alice", **claims))
         rejects(b, "BOTH", p.token("alice", **claims), "sasl.oauthbearer.expected.")
-    warnings = [line for line in b.log_path.read_text().splitlines() if "Kafka 4.4" in line]
-    check(warnings and all("listener NOISS" in line for line in warnings), f"warnings of what Kafka refuses: {warnings}")
+    admits(b, "NOISS", p.token("alice", iss="https://other.example"))
+    rejects(b, "NOISS", p.token("alice", aud="another"), "expected.audience")
+    warned = set(re.findall(r"listener (\w+): sasl.oauthbearer.allow.unverified.issuer", b.log_path.read_text()))
+    same({"ANY", "NOISS"}, warned, "the listeners with a warning that any issuer is accepted")
     rejects(b, "ALG", p.token("alice", aud=None), "sluice.oauthbearer.require.audience")
     same((200, "200 OK\n"), page(b, "/readyz"), "/readyz")
     b.stop()
