@@ -39,6 +39,7 @@
 #define TIER_BINDING_FILE  "sluice.remote.store"
 #define TIER_OWN_DIR       "sluice.tier.d"
 #define TOMBSTONES_FILE    "sluice.tier.deleted"
+#define TIER_HOLDS_FILE    "sluice.tier.holds"
 #define TIER_STARTS_FILE   "sluice.tier.starts"
 
 // In a partition's directory.

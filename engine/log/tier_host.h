@@ -6,6 +6,7 @@
 #include "engine/log/log.h"
 
 struct bucket;
+struct tier_holds;
 
 // What the metadata says of a log now.
 struct tier_facts {
@@ -28,7 +29,8 @@ enum tier_standing {
 
 // The functions are called on a shard's reactor.
 struct tier_host {
-    struct bucket *bucket; // NULL: this broker tiers nothing
+    struct bucket *bucket;    // NULL: this broker tiers nothing
+    struct tier_holds *holds; // with a bucket
     char cluster_id[64];
     bool clustered;
     bool embedded;         // the store lies in a log directory

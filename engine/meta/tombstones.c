@@ -8,10 +8,12 @@
 #include "engine/base/time_units.h"
 #include "engine/io/expiry_clock.h"
 #include "engine/log/format/tier_name.h"
+#include "engine/log/tier_holds.h"
 #include "engine/log/tier_host.h"
 #include "engine/meta/meta_private.h"
 #include "engine/meta/replica_needs.h"
 #include "engine/meta/tier/catalog.h"
+#include "engine/meta/tier/keeper.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -36,6 +38,8 @@ struct note {
     uint64_t due, pause; // ns. The next sweep; 0: not planned yet
     enum state state;
     bool swept, listed;
+    // In this round it has a hold (T23) that keeps back its tombstone too, or only its sweep.
+    bool held, unchecked;
     char topic[];
 };
 
@@ -55,6 +59,7 @@ struct tombstones {
     struct timer timer;
     bool asleep, woken;
     uint64_t list_due;
+    uint64_t closed_holds; // as counted in METRIC_TIER_HALTED
     struct bucket_why why;
 };
 
@@ -126,6 +131,18 @@ static bool has_tier_settings(const struct topic_state *s)
     return false;
 }
 
+// T23: this broker may have no replica that could have seen the later epochs of another history.
+static void hold_until_checked(struct tier_holds *holds, const struct topic_state *s)
+{
+    struct tier_hold hold = {.topic_id = s->id, .partition = -1};
+    snprintf(hold.topic, sizeof(hold.topic), "%s", s->name);
+    for (uint32_t i = 0; i < (s->draft ? s->draft->parts_n : s->frozen->partitions_n); i++) {
+        const struct meta_partition *p = s->draft ? &s->draft->parts[i].p : &s->frozen->partitions[i];
+        hold.epoch = SL_MAX(hold.epoch, p->leader_epoch);
+    }
+    tier_holds_put(holds, &hold);
+}
+
 void tombstones_note(struct meta *m, const struct topic_state *s)
 {
     struct tombstones *t = of(m);
@@ -136,6 +153,10 @@ void tombstones_note(struct meta *m, const struct topic_state *s)
         x->state = DUE;
         x->at_ms = expiry_stamp_ms(m->r);
         t->changed = true;
+    }
+    if (has_tier_settings(s) && tier_keeper_holds(m) && !SL_CANARY(TIER_DELETED_UNCHECKED)) {
+        hold_until_checked(tier_keeper_holds(m), s);
+        x->held = true; // a round may be under way
     }
     t->unsaved = true;
 }
@@ -196,9 +217,21 @@ static int store(struct tombstones *t, const char *path)
     return rc;
 }
 
+static void save_holds(struct tombstones *t)
+{
+    struct tier_holds *holds = tier_keeper_holds(t->m);
+    fiber_lock(&t->saving);
+    int rc = holds ? tier_holds_save(holds, t->m->dir) : 0;
+    fiber_unlock(&t->saving);
+    if (rc)
+        SL_LOG_EVERY(60000, SL_WARN, "tier", "%s/" TIER_HOLDS_FILE " cannot be updated: %s", t->m->dir,
+                     strerror(-rc));
+}
+
 static bool save(struct tombstones *t)
 {
     char path[SL_PATH_BYTES];
+    save_holds(t);
     snprintf(path, sizeof(path), "%s/" TOMBSTONES_FILE, t->m->dir);
     fiber_lock(&t->saving);
     int rc = t->loaded ? 0 : load(t, path);
@@ -243,6 +276,11 @@ bool tier_may_act(const struct meta *m)
 static bool may_act(const struct tombstones *t)
 {
     return tier_may_act(t->m) && t->host->standing > TIER_STORE_CHANGED;
+}
+
+static bool may_delete(const struct tombstones *t)
+{
+    return may_act(t) && !tier_holds_forbid(t->host->holds);
 }
 
 static bool lives(const struct tombstones *t, const struct note *x)
@@ -314,8 +352,9 @@ static int on_object(void *arg, const char *name, uint64_t bytes)
 {
     struct sweep *s = arg;
     char key[TIER_PREFIX_MAX + BUCKET_KEY_MAX];
-    int rc = s->x->state == PLAIN || s->x->state == DUE ? put_tombstone(s->t, s->x) : 0;
-    if (rc || !may_act(s->t) || lives(s->t, s->x))
+    bool unmarked = s->x->state == PLAIN || s->x->state == DUE;
+    int rc = unmarked && may_delete(s->t) ? put_tombstone(s->t, s->x) : 0;
+    if (rc || !may_delete(s->t) || lives(s->t, s->x))
         return rc ? rc : -ECANCELED;
     snprintf(key, sizeof(key), "%s%s", s->prefix, name);
     s->objects++;
@@ -341,7 +380,7 @@ static int remove_topic(struct tombstones *t, struct sweep *s)
     if (rc || is_foreign(t, s->x))
         return rc ? rc : 1;
     rc = bucket_list(t->port, s->prefix, "", on_object, s, &t->why);
-    if (!rc && (!may_act(t) || lives(t, s->x)))
+    if (!rc && (!may_delete(t) || lives(t, s->x)))
         rc = -ECANCELED;
     return rc ? rc : catalog_delete(t->port, cluster_id, &t->catalog, &s->x->id, 0, &t->why);
 }
@@ -364,13 +403,20 @@ static int sweep(struct tombstones *t, struct note *x)
                "removed a deleted topic from the remote store topic=%s objects=%" PRIu64 " bytes=%" PRIu64,
                x->topic, s.objects, s.bytes);
     int64_t age = expiry_now_ms(t->m->r) - x->at_ms;
-    if (s.objects || age < (x->state == PLAIN ? (int64_t)(longest / MS) : KEEP_MS))
+    if (s.objects || !may_delete(t) || age < (x->state == PLAIN ? (int64_t)(longest / MS) : KEEP_MS))
         return 0;
     tombstone_key(key, t->m->id.cluster_id, x->topic, &x->id);
     rc = x->state == PLAIN || x->state == DUE ? 0 : bucket_delete(t->port, key, &t->why);
     if (!rc)
         note_drop(t, x);
     return rc;
+}
+
+static bool is_due(const struct tombstones *t, struct note *x)
+{
+    if (!x->due)
+        x->due = reactor_now(t->m->r) + first_delay(t);
+    return reactor_now(t->m->r) >= x->due;
 }
 
 static int look_at(struct tombstones *t, struct note *x)
@@ -386,12 +432,89 @@ static int look_at(struct tombstones *t, struct note *x)
         x->due = 0;
         return 0;
     }
-    if (!x->due)
-        x->due = reactor_now(t->m->r) + first_delay(t);
+    bool due = is_due(t, x);
+    if (x->held || !may_delete(t))
+        return 0;
     // Without a claim the tombstone waits until the sweep finds an object of the topic.
     bool owned = t->host->standing == TIER_STORE_OWNED || SL_CANARY(TIER_TOMBSTONE_BY_ABSENCE);
     int rc = x->state == DUE && owned ? put_tombstone(t, x) : 0;
-    return rc || reactor_now(t->m->r) < x->due ? rc : sweep(t, x);
+    return rc || !due || x->unchecked ? rc : sweep(t, x);
+}
+
+// ---- holds (T23) --------------------------------------------------------------------------------------------------------
+struct search {
+    int32_t above; // epoch
+    bool found;
+};
+
+static int on_held_name(void *arg, const char *path, uint64_t bytes)
+{
+    struct search *s = arg;
+    const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
+    struct tier_object o;
+    struct tier_mark mark;
+    s->found = tier_object_parse(name, bytes, &o) ? o.epoch > s->above
+                                                  : tier_mark_parse(name, &mark) && mark.epoch > s->above;
+    return s->found;
+}
+
+// 1: the store has names of another history; 0; or -errno.
+static int find_other_history(struct tombstones *t, const struct tier_hold *hold)
+{
+    char prefix[TIER_PREFIX_MAX];
+    struct search s = {.above = hold->epoch};
+    tier_prefix_print(prefix, t->m->id.cluster_id, hold->topic, &hold->topic_id, hold->partition);
+    int rc = may_act(t) ? bucket_list(t->port, prefix, "", on_held_name, &s, &t->why) : -ECANCELED;
+    if (rc || !may_act(t))
+        return rc ? rc : -ECANCELED;
+    if (s.found)
+        SL_LOG_EVERY(
+            600000, SL_ERROR, "tier",
+            "nothing is deleted from the remote store: it has objects of leader epochs above %d, which "
+            "this broker's topic never had. See \"Tiering has stopped\" in docs/TIERED.md topic=%s "
+            "store=%s prefix=%s",
+            hold->epoch, hold->topic, bucket_name(t->host->bucket), prefix);
+    return s.found;
+}
+
+// Its later leaders write higher epochs, and judge the store themselves.
+static bool has_moved_away(const struct tombstones *t, const struct tier_hold *hold)
+{
+    const struct meta_image *img = &t->m->image->pub;
+    const struct meta_topic *topic = meta_find_topic_id(img, &hold->topic_id);
+    return topic && (uint32_t)hold->partition < topic->partitions_n &&
+           meta_role_of(&topic->partitions[hold->partition], img->node_id) == META_ABSENT;
+}
+
+static int check_shown(struct tombstones *t, const struct tier_hold *hold)
+{
+    int found = may_act(t) && has_moved_away(t, hold) ? 0 : find_other_history(t, hold);
+    if (!found)
+        tier_holds_remove(t->host->holds, &hold->topic_id, hold->partition, false);
+    return SL_MIN(found, 0);
+}
+
+// Before the tombstone is written, and again before the first sweep.
+static int check_deleted(struct tombstones *t, struct tier_hold *hold)
+{
+    struct note *x = NULL;
+    HASH_FIND(hh, t->notes, &hold->topic_id, sizeof(hold->topic_id), x);
+    bool needed = x && !lives(t, x), due = needed && is_due(t, x);
+    if (needed && (x->held || (!due && x->state != DUE))) {
+        x->held = true;
+        return 0;
+    }
+    int found = needed ? find_other_history(t, hold) : 0;
+    if (needed) {
+        x->held |= found != 0;
+        x->unchecked |= !due;
+    }
+    hold->shown = found > 0;
+    if (hold->shown)
+        tier_holds_put(t->host->holds, hold);
+    else if (!found && (due || !needed))
+        tier_holds_remove(t->host->holds, &hold->topic_id, hold->partition, false);
+    return SL_MIN(found, 0);
 }
 
 static void count(const struct tombstones *t)
@@ -410,6 +533,22 @@ static void complain(const struct tombstones *t, int rc)
                      t->why.text);
 }
 
+static void check_holds(struct tombstones *t)
+{
+    uint32_t n, closed = 0;
+    struct tier_hold *all = tier_holds_copy(t->host->holds, &n);
+    for (struct note *x = t->notes; x; x = x->hh.next)
+        x->held = x->unchecked = false;
+    for (struct tier_hold *hold = all; hold < all + n; hold++) {
+        if (!hold->open)
+            complain(t, hold->shown ? check_shown(t, hold) : check_deleted(t, hold));
+        closed += hold->shown && !hold->open;
+    }
+    free(all);
+    reactor_count(t->m->r, METRIC_TIER_HALTED, closed - t->closed_holds);
+    t->closed_holds = closed;
+}
+
 // An object that the store will not delete holds up only its own topic.
 static void run_round(struct tombstones *t)
 {
@@ -419,6 +558,8 @@ static void run_round(struct tombstones *t)
     t->catalog_listed = false;
     if (may_act(t) && reactor_now(t->m->r) >= t->list_due)
         complain(t, find_tombstones(t));
+    if (may_act(t))
+        check_holds(t);
     for (struct note *x = t->notes, *next; x && may_act(t); x = next) {
         next = x->hh.next;
         complain(t, look_at(t, x));
@@ -440,7 +581,9 @@ static void run(void *arg)
     while (!t->m->stopping) {
         bool acts = may_act(t);
         t->woken = false;
-        if (tier_may_act(t->m))
+        if (t->host->read_only)
+            save_holds(t);
+        else if (tier_may_act(t->m))
             run_round(t);
         timer_set(r, &t->timer, reactor_now(r) + (acts ? interval(t) : SL_MIN(interval(t), 1000 * MS)));
         t->asleep = true;
@@ -448,6 +591,7 @@ static void run(void *arg)
         t->asleep = false;
         timer_cancel(r, &t->timer);
     }
+    save_holds(t);
     t->fiber = NULL;
     fiber_wait_done(&t->running);
 }

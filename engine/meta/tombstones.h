@@ -4,7 +4,8 @@
 // A fiber then writes the tombstone, and deletes the topic's objects. It looks again for seven days, since an upload may land late.
 // Every broker does so, each a little later than the one with the next lower id, so none depends on another's access to the store.
 // Nothing is deleted of a topic that the metadata has: a backup may have brought it back, or a tombstone may name the wrong id.
-// Nor of one that another cluster with the same cluster id has described (T16).
+// Nor of one that another cluster with the same cluster id has described (T16). While the store has another history of a
+// partition, no tombstone is written and nothing is deleted (T23). The fiber stores those holds, and checks the ones without an open log.
 //
 // The file, TOMBSTONES_FILE beside the metadata log's directory, has a line for each topic:
 //   STATE TIME TOPICID NAME     TIME: of the note, in ms since 1970; STATE: a letter, enum state in tombstones.c
@@ -18,7 +19,7 @@
 struct meta;
 struct tier_host;
 
-// From tier_keeper_start, for a broker that may write to the store. Without this call deletions are only noted. 0 or -ENOMEM.
+// From tier_keeper_start, for a broker with a store. Without this call, or if it is read-only, deletions are only noted. 0 or -ENOMEM.
 int tombstones_start(struct meta *m, const struct tier_host *h);
 
 // Pure. The key of a topic's tombstone.

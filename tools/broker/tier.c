@@ -6,6 +6,7 @@
 #include "engine/bucket/bucket.h"
 #include "engine/log/format/tier_footer.h"
 #include "engine/log/recover/log_start.h"
+#include "engine/log/tier_holds.h"
 #include "engine/meta/node/node.h"
 #include "engine/meta/tier/binding.h"
 #include "engine/meta/replica_needs.h"
@@ -93,6 +94,7 @@ static int open_store(struct broker *b)
     rc = b->lent_bucket ? 0 : bucket_open(b->cfg, path, &b->tier.bucket, err, sizeof(err));
     if (rc)
         return boot_fail(b, rc, "%s", err);
+    b->tier.holds = tier_holds_create();
     sl_log(SL_INFO, "tier", "tiered storage is on store=%s read_only=%s", bucket_name(b->tier.bucket),
            b->tier.read_only ? "true" : "false");
     return 0;
@@ -168,6 +170,7 @@ int tier_check_logs(struct broker *b)
 
 void tier_host_destroy(struct broker *b)
 {
+    tier_holds_destroy(b->tier.holds);
     if (!b->lent_bucket)
         bucket_close(b->tier.bucket);
 }

@@ -13,6 +13,7 @@
 #include "engine/batch/legacy.h"
 #include "engine/bucket/backend.h"
 #include "engine/io/fiber.h"
+#include "engine/log/tier_holds.h"
 #include "engine/meta/tier/binding.h"
 
 enum { GET_BYTES = 8 << 20 };
@@ -440,10 +441,28 @@ static int check_not_a_copy(struct tier_tool *t)
                      "this broker is a restored copy that has not taken over, and may not change the store");
 }
 
+// T23: what looks like an orphan here may be a topic of the original.
+static int check_no_holds(struct tier_tool *t)
+{
+    const char *dir = cfg_str(t->cfg, CFG_METADATA_LOG_DIR);
+    struct tier_holds *holds = tier_holds_create();
+    int rc = tier_holds_load(holds, dir);
+    bool held = tier_holds_forbid(holds);
+    tier_holds_destroy(holds);
+    if (rc)
+        return tier_fail(t, rc, "%s/" TIER_HOLDS_FILE ": %s", dir, strerror(-rc));
+    if (held)
+        return tier_fail(t, -EPERM,
+                         "the store has another history of this broker's partitions, so the broker may be a "
+                         "copy, and deletes nothing. See \"Tiering has stopped\" in docs/TIERED.md");
+    return 0;
+}
+
 int tier_command_purge(struct tier_tool *t)
 {
     struct check c = {.t = t};
     int rc = check_not_a_copy(t);
+    rc = rc ? rc : check_no_holds(t);
     rc = rc ? rc : begin(&c);
     for (uint32_t i = 0; i < c.survey.topics_n && !rc; i++)
         rc = check_purge(&c, &c.survey.topics[i]);

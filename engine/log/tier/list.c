@@ -213,6 +213,7 @@ static int list_now(struct tier *t, int64_t from)
         t->last_listing = number;
         t->last_from = from;
         t->listed = !judged && (t->listed || (!from && t->changes == changes));
+        tier_update_hold(t);
     }
     free(x.objects);
     free(x.marks);

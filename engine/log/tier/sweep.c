@@ -47,9 +47,15 @@ static bool must_mark(const struct tier *t)
     return own.offset > 0 && (t->log->cfg.tiered || t->objects_n);
 }
 
+// T23: this partition may be sound, and its broker a copy all the same.
+static bool is_held(const struct tier *t)
+{
+    return t->halted || tier_holds_forbid(t->env->host->holds);
+}
+
 bool tier_sweep_is_due(const struct tier *t)
 {
-    return tier_may_write(t) && (must_mark(t) || next_unswept(t));
+    return tier_may_write(t) && !is_held(t) && (must_mark(t) || next_unswept(t));
 }
 
 void tier_sweep_again(struct tier *t)
@@ -105,7 +111,7 @@ static int on_name(void *arg, const char *name, uint64_t bytes)
     struct sweep_run *run = arg;
     struct tier_object o;
     char key[BUCKET_KEY_MAX];
-    if (!tier_alive(run->t) || run->t->halted)
+    if (!tier_alive(run->t) || is_held(run->t))
         return -ECANCELED;
     if (!tier_object_parse(name, bytes, &o))
         return 0;
@@ -150,7 +156,7 @@ static int sweep_under(struct tier *t, struct tier_mark mark)
     int marks_rc = run.why.text[0] ? 0 : rc;
     while (!marks_rc && forget_lower_mark(t, &mark, &lower)) {
         mark_key(t, &lower, key);
-        marks_rc = bucket_delete(t->env->port, key, &run.why);
+        marks_rc = is_held(t) ? -ECANCELED : bucket_delete(t->env->port, key, &run.why);
     }
     rc = rc ? rc : marks_rc;
     t->deletions_fail = rc == -EACCES && run.why.text[0];
@@ -164,9 +170,9 @@ int tier_sweep(struct tier *t)
     int rc = tier_begin_write(t);
     if (!rc && SL_CANARY(TIER_DELETE_UNMARKED))
         rc = sweep_under(t, (struct tier_mark){0});
-    if (!rc && tier_alive(t) && t->leads && must_mark(t))
+    if (!rc && tier_alive(t) && t->leads && !is_held(t) && must_mark(t))
         rc = write_mark(t);
-    for (const struct listed_mark *m; !rc && tier_alive(t) && !t->halted && (m = next_unswept(t));)
+    for (const struct listed_mark *m; !rc && tier_alive(t) && !is_held(t) && (m = next_unswept(t));)
         rc = sweep_under(t, m->is);
     return rc == -EPERM ? 0 : rc;
 }

@@ -1,5 +1,5 @@
 // Tiered storage uploads a shard's logs, applies local and total retention, and reads from the remote store.
-// The design and its rules, T1 to T22, are in docs/internals/tiered.md.
+// The design and its rules, T1 to T23, are in docs/internals/tiered.md.
 //
 // All of it belongs to the shard's reactor. Functions of a log may be called for any log of an environment with `tier`, and do not
 // suspend unless they say so.

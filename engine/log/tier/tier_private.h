@@ -11,6 +11,7 @@
 #include "engine/log/log_private.h"
 #include "engine/log/tier/chain.h"
 #include "engine/log/tier/tier.h"
+#include "engine/log/tier_holds.h"
 
 // Each kind has its own workers, so that none waits behind a store that hangs, or behind uploads.
 enum tier_work {
@@ -80,6 +81,15 @@ struct trust {
     bool mark_reported;
 };
 
+// hold.c
+struct hold_state {
+    bool looked_up; // whether it had a hold when it was opened
+    bool held;
+    int32_t epoch; // that it has reported; INT32_MIN: none yet
+    bool unseen;   // it is from the broker's start, and has yet to look at the store
+    bool awaited;  // it is counted for that
+};
+
 enum tier_gauge { TIER_LAG, TIER_DELAYED, TIER_BYTES, TIER_HALTED, TIER_GAUGES };
 
 struct tier {
@@ -127,6 +137,7 @@ struct tier {
     bool store_in_use; // it was seen to have names of this cluster
     uint64_t relist_at, relist_ns;
     struct trust trust;
+    struct hold_state hold;
     // download.c
     struct list_node chunks, indexes;
     struct fiber_mutex indexing;
@@ -244,6 +255,13 @@ bool tier_has_unchecked_epochs(
     const struct tier *t);                  // it has records that no mark may expire after a restart
 bool tier_may_write(const struct tier *t);  // it leads, and knows the store to have its history alone
 bool tier_is_stopped(const struct tier *t); // an operator is needed
+// Whether the store is seen to have another history, and then the epoch above which its names lie.
+bool tier_shows_other_history(const struct tier *t, int32_t *epoch);
+bool tier_shows_own_history(const struct tier *t); // it has looked, and doubts nothing
+
+// hold.c; no suspension
+void tier_update_hold(struct tier *t); // after anything that may change what it knows of the store
+void tier_leave_hold(struct tier *t);  // before its log is closed
 
 // start.c
 int tier_advance(struct tier *t, uint32_t cuts, int64_t offset, uint64_t until); // of the log start

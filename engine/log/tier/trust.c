@@ -202,6 +202,26 @@ bool tier_may_write(const struct tier *t)
            !last_unmatched(t) && !has_foreign_object(t) && !doubted_mark(t);
 }
 
+bool tier_shows_other_history(const struct tier *t, int32_t *epoch)
+{
+    const struct tier_mark *mark = blocking_mark(t);
+    if (t->halted)
+        *epoch = t->log->tier->file.epoch;
+    else if (has_foreign_object(t))
+        *epoch = t->trust.foreign.epoch - 1;
+    else if (mark)
+        *epoch = mark->epoch - 1;
+    else
+        return false;
+    return true;
+}
+
+bool tier_shows_own_history(const struct tier *t)
+{
+    return (t->leads ? t->listed && !last_unmatched(t) : t->surveyed) && !t->halted &&
+           !t->log->tier->file.halted && !has_foreign_object(t) && !doubted_mark(t);
+}
+
 bool tier_is_stopped(const struct tier *t)
 {
     return t->halted || t->two_histories || has_foreign_object(t) || blocking_mark(t);

@@ -64,7 +64,8 @@ static bool must_relist(const struct tier *t)
     const struct log *l = t->log;
     if (!t->leads)
         return !t->surveyed && t->env->host->clustered && l->leader_epoch >= 0 && !l->cfg.provisional &&
-               (log_start_offset(l) < l->log_start || (l->cfg.tiered && tier_has_unchecked_epochs(t)));
+               (log_start_offset(l) < l->log_start || (l->cfg.tiered && tier_has_unchecked_epochs(t)) ||
+                t->hold.held);
     return (!t->listed || reactor_now(t->env->r) >= t->relist_at);
 }
 
@@ -121,6 +122,7 @@ static int work_remotely(struct tier *t)
     if (!tier_alive(t))
         return -ECANCELED;
     tier_measure(t);
+    tier_update_hold(t);
     if (uploaded > 0)
         tier_queue(t, TIER_REMOTE);
     if (tier_sweep_is_due(t))
@@ -131,6 +133,7 @@ static int work_remotely(struct tier *t)
 // ---- queues -----------------------------------------------------------------------------------------------------------------
 static void wake(struct tier *t)
 {
+    tier_update_hold(t);
     tier_queue(t, TIER_LOCAL);
     if (tier_join_is_due(t))
         tier_queue(t, TIER_URGENT);
@@ -375,6 +378,7 @@ static struct tier *tier_new(struct tier_env *env, struct log *l)
     struct tier *t = must_calloc(1, sizeof(*t) + n + strlen(prefix) + 1);
     *t = (struct tier){.env = env, .log = l, .refs = 1, .led_epoch = -1, .filling_base = -1};
     t->shares_log = env->host->clustered;
+    t->hold = (struct hold_state){.epoch = INT32_MIN, .unseen = !env->started};
     memcpy(t->name, name, n);
     memcpy(t->name + n, prefix, strlen(prefix) + 1);
     for (int i = 0; i < TIER_WORKS; i++) {
@@ -440,6 +444,7 @@ void tier_close(struct log *l)
     cancel_retries(t);
     for (int i = 0; i < TIER_WORKS; i++)
         list_remove(&t->jobs[i].node);
+    tier_leave_hold(t);
     t->log = NULL;
     l->tier->work = NULL;
     tier_measure(t);
@@ -468,6 +473,7 @@ void tier_lead(struct log *l, bool leads)
     if (leads && l->leader_epoch == 0)
         tier_confirm(l);
     confirm_untiered_leader(t);
+    tier_update_hold(t);
     if (t->env->started)
         wake(t);
 }

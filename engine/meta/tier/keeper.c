@@ -7,6 +7,7 @@
 #include "engine/base/time_units.h"
 #include "engine/log/format/tier_name.h"
 #include "engine/log/recover/log_start.h"
+#include "engine/log/tier_holds.h"
 #include "engine/meta/meta_private.h"
 #include "engine/meta/tier/binding.h"
 
@@ -371,7 +372,8 @@ static void delete_superseded(struct tier_keeper *k)
 {
     struct bucket_why ignored;
     for (const struct wanted *w = k->wanted; w < k->wanted + k->wanted_n; w++)
-        if (catalog_delete(k->port, cluster_id(k), &k->catalog, &w->e.id, !w->e.sequence, &ignored))
+        if (tier_holds_forbid(k->host->holds) ||
+            catalog_delete(k->port, cluster_id(k), &k->catalog, &w->e.id, !w->e.sequence, &ignored))
             return;
 }
 
@@ -475,6 +477,7 @@ void tier_keeper_create(struct meta *m, struct tier_host *h)
     k->embedded = h->embedded;
     tier_store_name(m->cfg, h->bucket, k->store);
     tier_binding_load(m->cfg, &k->known);
+    (void)tier_holds_load(h->holds, m->dir); // saving them tries again, and reports a failure
     k->owner = k->known.owner;
     k->expects_topics = k->known.restored;
     h->standing = k->expects_topics ? TIER_STORE_UNCHECKED : TIER_STORE_UNCLAIMED;
@@ -510,7 +513,12 @@ int tier_keeper_start(struct meta *m)
     fiber_wait_add(&k->running, k->fiber != NULL);
     if (!k->fiber)
         return -ENOMEM;
-    return k->host->read_only ? 0 : tombstones_start(m, k->host);
+    return tombstones_start(m, k->host);
+}
+
+struct tier_holds *tier_keeper_holds(const struct meta *m)
+{
+    return m->keeper ? m->keeper->host->holds : NULL;
 }
 
 const struct sl_uuid *tier_keeper_owner(const struct meta *m)

@@ -18,7 +18,9 @@ void tier_keeper_create(struct meta *m, struct tier_host *h);
 // Boot, after that: the log has records that are only in the store, or an inferred start. `had_remote`: some log directory has
 // data format 5.
 void tier_keeper_expect(struct meta *m, const struct log *l, bool had_remote);
-// Boot, after meta_start. Starts the work on tombstones too, unless the broker is read-only. 0 or -ENOMEM.
+// Boot, after meta_start. Starts the work on tombstones too. 0 or -ENOMEM.
 int tier_keeper_start(struct meta *m);
+// NULL before tier_keeper_create.
+struct tier_holds *tier_keeper_holds(const struct meta *m);
 
 #endif

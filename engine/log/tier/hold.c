@@ -1,0 +1,67 @@
+// This file tells the broker when a log finds another history in the store, and when that is gone (T23, tier_holds.h).
+#include "engine/log/tier/tier_private.h"
+
+#include <stdio.h>
+
+static void put_hold(const struct tier *t, int32_t epoch, bool shown)
+{
+    const struct log *l = t->log;
+    struct tier_hold hold = {
+        .topic_id = l->topic_id, .partition = l->partition, .epoch = epoch, .shown = shown, .open = shown};
+    snprintf(hold.topic, sizeof(hold.topic), "%s", l->topic);
+    tier_holds_put(t->env->host->holds, &hold);
+}
+
+static void set_awaited(struct tier *t, bool awaited)
+{
+    if (awaited != t->hold.awaited)
+        tier_holds_await(t->env->host->holds, awaited ? 1 : -1);
+    t->hold.awaited = awaited;
+}
+
+static void report(struct tier *t)
+{
+    struct tier_holds *holds = t->env->host->holds;
+    struct hold_state *h = &t->hold;
+    const struct log *l = t->log;
+    int32_t epoch;
+    if (!h->looked_up)
+        h->held = tier_holds_set_open(holds, &l->topic_id, l->partition, true);
+    h->looked_up = true;
+    if (tier_shows_other_history(t, &epoch)) {
+        if (!h->held || h->epoch != epoch)
+            put_hold(t, epoch, true);
+        h->held = true;
+        h->epoch = epoch;
+    } else if (h->held && tier_shows_own_history(t)) {
+        tier_holds_remove(holds, &l->topic_id, l->partition, true);
+        h->held = false;
+    }
+    // One object that cannot be read must not stop the deletions of all other partitions.
+    bool has_looked = t->listed && (!tier_match_is_due(t) || t->jobs[TIER_REMOTE].failures);
+    h->unseen &= !has_looked && !h->held;
+}
+
+void tier_update_hold(struct tier *t)
+{
+    if (!t->env->port || !t->log)
+        return;
+    if (t->env->started) // the holds are loaded after the logs
+        report(t);
+    set_awaited(t, t->hold.unseen && t->leads);
+}
+
+// The original may have uploaded since the last listing. A standalone broker knows its own epochs exactly (T13), so its deleted
+// partitions are checked once more.
+void tier_leave_hold(struct tier *t)
+{
+    const struct log *l = t->log;
+    if (!t->env->port)
+        return;
+    bool knows_epoch = !t->shares_log && (l->tier->has_file || t->led_epoch >= 0);
+    if (t->hold.held)
+        (void)tier_holds_set_open(t->env->host->holds, &l->topic_id, l->partition, false);
+    else if (l->gate.op == LOG_OP_DELETE && knows_epoch && !SL_CANARY(TIER_DELETED_UNCHECKED))
+        put_hold(t, l->tier->file.epoch, false);
+    set_awaited(t, false);
+}
