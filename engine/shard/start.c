@@ -130,11 +130,14 @@ int start_create(struct start *st, const struct start_log *x, int32_t leader_epo
 {
     const char *dir = x->shard->cfg.dir;
     int rc = 0;
+    bool bulk = st->bulk.on && !x->created;
     struct log *l = log_create(&x->shard->env, dir, x->topic, x->topic_id, x->partition, leader_epoch,
-                               x->config, st->bulk.on, &rc);
+                               x->config, bulk, &rc);
     st->written++;
-    if (l && !st->bulk.on)
+    if (l && !bulk)
         rc = fio_sync_dir(dir);
+    if (!rc && x->created)
+        *x->created = l;
     return rc ? rc : shard_adopt(x->shard, l);
 }
 

@@ -43,6 +43,8 @@ struct start_log {
     bool linked;                           // its directory is a symbolic link
     bool keeps_mark;                       // as in log_left
     void *tag;                             // the caller's, for start_resume
+    // Unless NULL, start_create stores the log there, and makes it durable at once so that the caller may add files.
+    struct log **created;
 };
 
 // `logs`: how many are expected. From `bulk_logs` on (0: never) they are made durable together, by start_end.

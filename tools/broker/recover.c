@@ -138,10 +138,15 @@ int recover_in(struct recovery *run, struct job *j, uint32_t dir, const struct l
 }
 
 // Its record is durable, its directory is not: a crash came between.
-int recover_create_in(struct recovery *run, const struct job *j, uint32_t dir, const struct log_config *lc)
+int recover_create_in(struct recovery *run, const struct job *j, uint32_t dir, const struct log_config *lc,
+                      const struct log_expected *e)
 {
     struct start_log x = log_in(run, j, dir, lc);
+    struct log *l = NULL;
+    x.created = e->end > 0 ? &l : NULL;
     int rc = start_create(&run->dirs[dir], &x, j->topic->partitions[j->partition].leader_epoch);
+    if (!rc && l)
+        rc = judge_continue(l, e->start, e->end);
     if (rc)
         return fail_one(run, j, dir, rc, "");
     meta_found(run->b->meta, j->topic, j->partition, dir);

@@ -57,7 +57,9 @@ int recover_all(struct recovery *run);
 int recover_check_journals(struct recovery *run, const struct job *j, uint32_t dir, int assigned);
 // -ENOENT: there is no log.
 int recover_in(struct recovery *run, struct job *j, uint32_t dir, const struct log_config *lc);
-int recover_create_in(struct recovery *run, const struct job *j, uint32_t dir, const struct log_config *lc);
+// `e`: of the log that was there before, if any.
+int recover_create_in(struct recovery *run, const struct job *j, uint32_t dir, const struct log_config *lc,
+                      const struct log_expected *e);
 // The partition stays offline, and the metadata learns its directory so that it is not created elsewhere.
 void recover_leave_offline(struct recovery *run, const struct job *j, uint32_t dir);
 
@@ -67,6 +69,8 @@ struct log_expected judge_expected(const struct recovery *run, const struct job 
 enum log_verdict judge_files(struct recovery *run, const struct job *j, enum log_mode mode,
                              const struct log_expected *e, int dir, bool compacted);
 int judge_recovered(struct recovery *run, const struct job *j, uint32_t dir, struct log *l);
+// Of a standalone broker's log, which had these ends: no lost offset is given out again. 0 or -errno.
+int judge_continue(struct log *l, int64_t start, int64_t end);
 void judge_note(struct recovery *run, const struct job *j, enum doubt_kind kind, const struct sl_uuid *dir);
 
 #endif

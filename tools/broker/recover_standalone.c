@@ -4,6 +4,7 @@
 #include "tools/broker/recover_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/log/journal/replay.h"
 #include "engine/log/move.h"
 #include "engine/meta/standalone/survey.h"
 
@@ -297,7 +298,9 @@ static int recover_absent(struct recovery *run, struct job *j, const struct log_
         return 0;
     enum log_verdict verdict = judge_files(run, j, LOG_STANDALONE, &e, -1, false);
     SL_ASSERT(verdict == LOG_SERVE || verdict == LOG_WARN);
-    return recover_create_in(run, j, (uint32_t)dir, lc);
+    if (e.by_journal)
+        e.end = replay_log_end(store_find_log(run->b->dirs[dir].store, &j->topic->id, j->partition));
+    return recover_create_in(run, j, (uint32_t)dir, lc, &e);
 }
 
 static int recover_one(struct recovery *run, struct job *j)

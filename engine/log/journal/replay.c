@@ -380,6 +380,15 @@ void replay_apply_fences(struct replay *r)
         log_apply_fences(l);
 }
 
+int64_t replay_log_end(const struct store_log *log)
+{
+    const struct replay_log *l = (const void *)((const char *)log - offsetof(struct replay_log, log));
+    int64_t end = log->has_checkpoint ? log->ckpt.end_offset : 0;
+    for (uint32_t i = 0; i < l->spans_n; i++)
+        end = SL_MAX(end, l->spans[i].last + 1);
+    return end;
+}
+
 // ---- the first pass -------------------------------------------------------------------------------------------------
 // A cut takes the place of all that is known so far; the checkpoint may be newer, but then the entries up to it follow. And a
 // batch behind a deletion is one of a replica that came back to this broker.

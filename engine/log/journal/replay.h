@@ -98,6 +98,9 @@ int replay_pass_entry(struct replay *r, const struct jentry *e, const uint8_t *p
 struct store_log *replay_window_next(struct replay *r);
 void replay_window_clear(struct replay *r);
 
+// After replay_apply_fences: the offset behind the last record that the checkpoint or an entry has of the log.
+int64_t replay_log_end(const struct store_log *log);
+
 // ---- files (replay_read.c), fibers ------------------------------------------------------------------------------------
 struct replay_source {
     const char *dir; // the journal directory

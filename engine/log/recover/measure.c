@@ -45,8 +45,7 @@ static bool walk(io_file f, uint64_t position, uint64_t size, int64_t *end)
     return false;
 }
 
-// The offset after a segment's last whole batch; -1: not known.
-static int64_t end_of(const char *dir, int64_t base, uint64_t size)
+int64_t recover_end_of(const char *dir, int64_t base, uint64_t size)
 {
     char path[SL_PATH_BYTES];
     int64_t end = base;
@@ -112,7 +111,7 @@ bool log_note_lone_index(struct log *l, int64_t base)
     struct segment *s = log_segment_at(l, base);
     if (!s || s == log_active(l) || s->touched || base <= SL_MAX(s->base_offset, l->log_start))
         return false;
-    int64_t end = end_of(l->dir, s->base_offset, s->size);
+    int64_t end = recover_end_of(l->dir, s->base_offset, s->size);
     if (end < 0 || end > base)
         return false;
     s->lacks_end = true;
@@ -124,8 +123,8 @@ static void note_certain_gap(const struct log *l, struct log_found *f)
 {
     for (uint32_t i = 0; i + 1 < l->segments_n && !f->has_lone_index; i++) {
         const struct segment *s = l->segments[i];
-        f->has_lone_index =
-            s->lacks_end && note_gap(f, end_of(l->dir, s->base_offset, s->size), log_segment_end(l, s));
+        f->has_lone_index = s->lacks_end && note_gap(f, recover_end_of(l->dir, s->base_offset, s->size),
+                                                     log_segment_end(l, s));
         f->lone_index = f->gap_from;
     }
 }
@@ -161,7 +160,7 @@ static void choose_gap(const struct log *l, int64_t first_dirty, struct log_foun
         gaps++;
         dirty += log_segment_end(l, last) > first_dirty;
     }
-    int64_t from = gaps > 1 && dirty == 1 ? end_of(l->dir, last->base_offset, last->size) : -1;
+    int64_t from = gaps > 1 && dirty == 1 ? recover_end_of(l->dir, last->base_offset, last->size) : -1;
     f->gap_is_unsure = gaps > 1 && from < 0;
     if (from < 0)
         return;
@@ -188,7 +187,8 @@ struct log_found log_measure(struct log *l, const struct log_expected *e)
     for (uint32_t i = 0; i < l->segments_n && !l->cfg.compacted; i++) {
         struct segment *s = l->segments[i];
         int64_t next = i + 1 < l->segments_n ? l->segments[i + 1]->base_offset : f.end;
-        s->lacks_end = !is_accounted_for(l, s) && note_gap(&f, end_of(l->dir, s->base_offset, s->size), next);
+        s->lacks_end =
+            !is_accounted_for(l, s) && note_gap(&f, recover_end_of(l->dir, s->base_offset, s->size), next);
         if ((s->lacks_end || (i && l->segments[i - 1]->lacks_end)) && f.compaction != LOG_COMPACTED &&
             is_sparse(s))
             f.compaction = LOG_COMPACTED;
@@ -231,7 +231,7 @@ struct log_found log_measure_files(const char *dir, bool compacted)
     f.start = f.end = d.logs.n ? d.logs.v[0] : 0;
     for (uint32_t i = 0; f.exists && i < d.logs.n; i++) {
         (void)note_gap(&f, f.end, d.logs.v[i]);
-        f.end = end_of(dir, d.logs.v[i], d.sizes[i]);
+        f.end = recover_end_of(dir, d.logs.v[i], d.sizes[i]);
         f.bytes += bytes_of(dir, &d, i);
     }
     epoch_cache_destroy(&epochs);

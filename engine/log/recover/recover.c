@@ -446,6 +446,13 @@ static int survey(struct log *l, struct recover_dir *d, bool keeps_mark, int64_t
         rc = recover_leftovers(l, keeps_mark);
         rc = rc ? rc : recover_list(l->dir, d);
     }
+    bool dropped = false;
+    rc = rc ? rc : recover_drop_covered_fillers(l, d, &dropped);
+    if (!rc && dropped) {
+        recover_dir_free(d);
+        *d = (struct recover_dir){0};
+        rc = recover_list(l->dir, d);
+    }
     if (!transactions)
         l->aborted.doubts_n = 0;
     if (!rc && d->tiered)

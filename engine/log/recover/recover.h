@@ -30,6 +30,10 @@ void recover_dir_free(struct recover_dir *d);
 bool recover_find_lone_index(const struct recover_dir *d, int64_t *base);
 int recover_read_epochs(const char *dir, struct epoch_cache *out); // Fiber. 0, -EBADMSG or another -errno
 int64_t recover_epochs_crc(const struct log *l, int64_t end);      // without one that begins at `end`
+// Fiber. The offset after the last whole batch of a segment's file; -1: not known.
+int64_t recover_end_of(const char *dir, int64_t base, uint64_t size);
+// Fiber. Removes the filler of log_continue_at where the segment before it has that offset again. `d` is outdated if *dropped is set.
+int recover_drop_covered_fillers(struct log *l, const struct recover_dir *d, bool *dropped);
 // Whether the segment has a marker.
 bool recover_is_marked(const struct recover_dir *d, int64_t base);
 // Whether the segment has both its index files.

@@ -163,8 +163,8 @@ def directory_is_reported(ctx):
     a.stop()
     remove(a.data, "orders", None)
     c.start()
-    same(0, c.write("orders", b"new"), "next offset")
-    check(re.search(r"(?i)(warn|error).*orders-0", a.said()), "the partition restarts at offset 0 without a warning")
+    same(len(WRITTEN), c.write("orders", b"new"), "next offset")
+    check(re.search(r"(?i)(warn|error).*orders-0", a.said()), "the partition restarts empty without a warning")
     c.stop()
 
 

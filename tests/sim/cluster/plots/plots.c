@@ -373,6 +373,10 @@ static const struct plot {
     {plot_tier_two_histories, SL_CANARY_TIER_HISTORY_GUESSED},
     {plot_tier_abort_of_lost_history, SL_CANARY_TIER_ABORTS_SPAN},
     {plot_tier_twin_producer, SL_CANARY_RESEND_ASSUMED},
+    {plot_tier_copy_deletes_topic, SL_CANARY_TIER_COPY_DELETES},
+    {plot_tier_copy_deletes_topic, SL_CANARY_TIER_HOLD_FORGOTTEN},
+    {plot_tier_copy_deletes_unseen, SL_CANARY_TIER_DELETED_UNCHECKED},
+    {plot_standalone_end_lost, SL_CANARY_LOST_END_REUSED},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)

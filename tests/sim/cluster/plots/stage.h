@@ -218,6 +218,8 @@ void plot_crash_in_move(struct stage *s);
 void plot_unnamed_in_move(struct stage *s);
 void plot_move_of_unreadable_files(struct stage *s);
 void plot_move_of_deferred_records(struct stage *s);
+// lost_end.c
+void plot_standalone_end_lost(struct stage *s);
 // members.c
 void plot_static_id_forgotten(struct stage *s);
 void plot_downgrade_while_waiting(struct stage *s);
@@ -415,6 +417,9 @@ void plot_tier_epochs_lost_while_unreadable(struct stage *s);
 void plot_tier_two_histories(struct stage *s);
 void plot_tier_abort_of_lost_history(struct stage *s);
 void plot_tier_twin_producer(struct stage *s);
+// ../../tier/copy_plots.c
+void plot_tier_copy_deletes_topic(struct stage *s);
+void plot_tier_copy_deletes_unseen(struct stage *s);
 // ../../tier/disk_plots.c
 void plot_tier_delayed_uploads(struct stage *s);
 void plot_tier_delay_on_full_disk(struct stage *s);
