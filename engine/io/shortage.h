@@ -24,6 +24,11 @@ static inline bool shortage_is_awaited(int err)
     return err == -EMFILE || err == -ENFILE || err == -ENOMEM;
 }
 
+static inline bool io_is_no_space(int err)
+{
+    return err == -ENOSPC || err == -EDQUOT;
+}
+
 // The reactor belongs to a broker that starts; that serves, until its group is asked to stop.
 void shortage_set_starting(struct reactor *r);
 void shortage_set_serving(struct reactor *r);

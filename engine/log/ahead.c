@@ -17,11 +17,13 @@
 // - The file is opened anew by a name that it does not have: it stays open until it has it (files.c).
 // - A spare is taken for a segment after a crash. Its name does not end in .log; a start of ours removes it, and so does
 //   upstream's with all that ends in .deleted. A clean stop leaves none.
+// - An operator removes *.deleted, and the open file can no longer get a name. Nothing was written to it, so a new file takes its place.
 #include "engine/log/log_private.h"
 
 #include "engine/base/file_names.h"
 #include "engine/base/path_sizes.h"
 #include "engine/base/point.h"
+#include "engine/io/shortage.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -148,6 +150,40 @@ static struct segment *called(const struct log *l, enum segment_name name)
     return NULL;
 }
 
+static int allocate_replacement(struct segment *s, io_file f)
+{
+    int rc = fio_fallocate(f, 0, s->allocated);
+    if (io_is_no_space(rc) && !fio_ftruncate(s->file, 0)) // the lost file still has the space
+        rc = fio_fallocate(f, 0, s->allocated);
+    return rc;
+}
+
+// The segment's file or its marker was removed. The new file has the segment's name at once, so a later attempt cannot mistake it
+// for the open one. It has no old bytes, and needs no marker (S19).
+static int replace_file(struct log *l, struct segment *s, const char *path)
+{
+    files_open_begin(l->env);
+    fiber_lock(&s->sync_lock); // against segment_allocate, the only other user of an unnamed file
+    io_file f = fio_open(path, IO_RDWR | IO_DIRECT | IO_CREATE | IO_TRUNC, 0644);
+    int rc = f < 0 ? f : allocate_replacement(s, f);
+    io_file unused = rc ? f : s->file;
+    if (!rc) {
+        s->file = f;
+        s->reuse.written = 0;
+    }
+    if (unused >= 0)
+        (void)fio_close(unused);
+    fiber_unlock(&s->sync_lock);
+    files_open_end(l->env);
+    if (rc)
+        return rc;
+    if (s->reuse.marked)
+        trash_add_waiting(l->env, l->dir, s->spare_base, s->reuse.number, 0);
+    SL_LOG_EVERY(10000, SL_INFO, "log",
+                 "the file for a new segment was removed, and is created again file=%s", path);
+    return 0;
+}
+
 static int rename_spare(struct log *l, struct segment *s)
 {
     char from[SL_PATH_BYTES], to[SL_PATH_BYTES];
@@ -160,6 +196,8 @@ static int rename_spare(struct log *l, struct segment *s)
     SL_POINT_IF(s->reuse.marked, "marker-synced");
     rc = rc ? rc : fio_rename(from, to);
     SL_POINT_IF(s->reuse.marked, "reused-file-renamed");
+    if (rc == -ENOENT)
+        rc = replace_file(l, s, to);
     if (!rc)
         s->name = SEG_RENAMED;
     return rc;

@@ -2,8 +2,8 @@
 // docs/internals/dirs.md has the steps, and what a start does after each of them.
 //
 //   <target>/<topic>-<partition>.<topic id>-future   the copy, until it is complete. Never recovered: a start copies anew
-//   00000000000000000000.moving.deleted              an empty file, the *mark*, in both copies while both may have the partition's
-//                                                    name. Recovery removes it, Kafka's too, unless log_left.keeps_mark
+//   00000000000000000000.moving[.deleted]            the *mark* (aside.h), in both copies while both may have the partition's
+//                                                    name. Recovery removes it, unless log_left.keeps_mark
 //
 // Fibers of the log's reactor, unless a function says otherwise. Results are 0 or -errno. An I/O error of a write takes the directory
 // that it was in offline (S8).

@@ -15,48 +15,30 @@
 static const uint64_t JOURNAL_WAIT_NS = UINT64_C(2000) * 1000 * 1000;
 
 // ---- marks --------------------------------------------------------------------------------------------------------------------
-static void mark_path(const char *dir, char out[SL_PATH_BYTES])
-{
-    snprintf(out, SL_PATH_BYTES, "%.*s/" MOVE_MARK, SL_DIR_BYTES, dir);
-}
-
 int log_is_marked(const char *dir, const char *topic, int32_t partition)
 {
-    char own[SL_PATH_BYTES], path[SL_PATH_BYTES];
-    struct io_stat st;
+    char own[SL_PATH_BYTES];
     log_dir_path(dir, topic, partition, own, sizeof(own));
-    mark_path(own, path);
-    int rc = fio_stat(path, &st);
-    return rc == -ENOENT || rc == -ENOTDIR ? 0 : rc ? rc : 1;
+    return dir_mark_exists(own, MOVE_MARK);
 }
 
 int log_remove_mark(const struct log *l)
 {
-    char path[SL_PATH_BYTES];
-    mark_path(l->dir, path);
-    int rc = fio_unlink(path, false);
+    int rc = dir_mark_remove(l->dir, MOVE_MARK);
     return rc ? rc : fio_sync_dir(l->dir);
 }
 
 // All other names in the directory become durable with it.
 static int mark(const char *dir)
 {
-    char path[SL_PATH_BYTES];
-    if (SL_CANARY(MOVE_UNMARKED))
-        return fio_sync_dir(dir);
-    mark_path(dir, path);
-    io_file f = fio_open(path, IO_RDWR | IO_CREATE, 0644);
-    int rc = f < 0 ? f : fio_close(f);
-    return rc ? rc : fio_sync_dir(dir);
+    return SL_CANARY(MOVE_UNMARKED) ? fio_sync_dir(dir) : dir_mark_create(dir, MOVE_MARK);
 }
 
 // It need not be durable: the metadata names this copy.
 static void unmark(const struct log *l)
 {
-    char path[SL_PATH_BYTES];
-    mark_path(l->dir, path);
     if (!l->env->failed)
-        (void)move_wrote(l->env, fio_unlink(path, false));
+        (void)move_wrote(l->env, dir_mark_remove(l->dir, MOVE_MARK));
 }
 
 // ---- alone with the log -------------------------------------------------------------------------------------------------------
@@ -256,6 +238,8 @@ void log_move_commit(struct log_move *m)
     m->old_dir = l->dir;
     l->dir = must_have(strdup(path));
     log_index_move(l, m->to);
+    m->from->logs_n--;
+    m->to->logs_n++;
     l->env = m->to;
     fiber_cond_broadcast(&m->from->changed); // those that wait for the log go on to wait in the target
     l->linked = false;

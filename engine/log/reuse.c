@@ -369,6 +369,20 @@ void reuse_note_deadline(struct log *l)
     l->env->reuse.due = SL_MIN(l->env->reuse.due, first_deadline(l));
 }
 
+void reuse_check_marker(struct log *l)
+{
+    char path[SL_PATH_BYTES];
+    struct io_stat st;
+    struct segment *s = log_active(l);
+    if (!s || !s->reuse.marked)
+        return;
+    reuse_marker_path(path, sizeof(path), l->dir, s->base_offset);
+    if (fio_stat(path, &st) != -ENOENT || s != log_active(l) || !s->reuse.marked)
+        return;
+    s->reuse.deadline = SL_MIN(s->reuse.deadline, reactor_now(l->env->r));
+    reuse_note_deadline(l);
+}
+
 void reuse_expire_files(struct log_env *env)
 {
     list_foreach_safe(n, &env->reuse.waiting)

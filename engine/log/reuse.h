@@ -48,6 +48,8 @@ uint32_t reuse_old_bytes(const struct log *l);
 // ---- deadlines
 // The log has got a reused segment, by a roll or from recovery.
 void reuse_note_deadline(struct log *l);
+// Fiber; holds life_lock. If somebody has removed the marker of the active segment, that segment's deadline is now.
+void reuse_check_marker(struct log *l);
 // Returns the files whose deadline has passed to the trash.
 void reuse_expire_files(struct log_env *env);
 // Whether reuse_expire_segments is to be called for each log of the shard. If so, env->reuse.due starts anew.

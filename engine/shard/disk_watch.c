@@ -7,6 +7,7 @@
 
 #include "engine/base/file_names.h"
 #include "engine/base/time_units.h"
+#include "engine/io/shortage.h"
 #include "engine/io/space.h"
 #include "engine/shard/disk_space.h"
 
@@ -29,11 +30,6 @@ static struct dir_health *dir_of(const struct shard *s)
 static bool watched(const struct shard *s)
 {
     return s->disk.health && !s->stopping && !s->env.failed;
-}
-
-static bool is_no_space(int err)
-{
-    return err == -ENOSPC || err == -EDQUOT;
 }
 
 static uint64_t since(const struct shard *s, uint64_t then)
@@ -62,7 +58,7 @@ static void declare(struct shard *s, enum dir_state state)
 // A standalone broker has nobody to step aside for: it refuses appends one by one (S8).
 void disk_watch_error(struct shard *s, int err)
 {
-    if (!is_no_space(err))
+    if (!io_is_no_space(err))
         return;
     s->disk.no_space_at = reactor_now(s->r);
     upkeep_watch_space(s);

@@ -5,6 +5,7 @@
 #include "engine/log/clean/compact.h"
 #include "engine/log/format/reuse_marker.h"
 #include "engine/log/format/textfiles.h"
+#include "engine/log/segment/aside.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -79,7 +80,8 @@ bool recover_is_leftover(const char *name)
     int64_t base, next;
     if (reuse_marker_base(name) >= 0 && !SL_CANARY(REUSE_MARKER_IS_LEFTOVER))
         return false; // it is needed until the file is truncated (S19)
-    return ends_with(name, ".deleted") || compact_parse_name(name, "cleaned", &base, &next) ||
+    return ends_with(name, ".deleted") || aside_is_mark(name) || dir_mark_has_name(MOVE_MARK, name) ||
+           compact_parse_name(name, "cleaned", &base, &next) ||
            compact_parse_name(name, "swap", &base, &next) || recover_is_upstream_swap(name);
 }
 
@@ -124,7 +126,7 @@ int recover_leftovers(struct log *l, bool keeps_mark)
     sbuf_init(&names);
     int rc = fio_names(l->dir, is_leftover, NULL, &names);
     for (size_t at = 0; !rc && at < names.len; at += strlen(names.data + at) + 1) {
-        if (keeps_mark && !strcmp(names.data + at, MOVE_MARK))
+        if (keeps_mark && dir_mark_has_name(MOVE_MARK, names.data + at))
             continue;
         snprintf(path, sizeof(path), "%s/%s", l->dir, names.data + at);
         if (compact_parse_name(names.data + at, "swap", &base, &next))

@@ -4,6 +4,7 @@
 #include "engine/base/path_sizes.h"
 #include "engine/base/sbuf.h"
 #include "engine/io/fiber.h"
+#include "engine/io/shortage.h"
 #include "engine/log/format/reuse_marker.h"
 #include "engine/log/segment/segment.h"
 
@@ -100,25 +101,76 @@ int aside_move(const char *from, const char *to)
 int aside_delete(const char *from, const char *to)
 {
     int rc = fio_rename(from, to);
-    return rc == -EXDEV ? all_go(from, NULL) : rc;
+    return rc == -EXDEV || io_is_no_space(rc) ? all_go(from, NULL) : rc; // the longer name may need a block
+}
+
+// ---- marks --------------------------------------------------------------------------------------------------------------------
+enum { MARK_FILES = 2 };
+
+static size_t mark_length(const char *mark, int file)
+{
+    return strlen(mark) - (file ? strlen(".deleted") : 0);
+}
+
+static void mark_path(const char *dir, const char *mark, int file, char out[SL_PATH_BYTES])
+{
+    snprintf(out, SL_PATH_BYTES, "%.*s/%.*s", SL_DIR_BYTES, dir, (int)mark_length(mark, file), mark);
+}
+
+bool dir_mark_has_name(const char *mark, const char *name)
+{
+    size_t n = strlen(name);
+    return (n == mark_length(mark, 0) || n == mark_length(mark, 1)) && !strncmp(name, mark, n);
+}
+
+int dir_mark_create(const char *dir, const char *mark)
+{
+    char path[SL_PATH_BYTES];
+    int rc = 0;
+    for (int file = 0; file < MARK_FILES && !rc; file++) {
+        mark_path(dir, mark, file, path);
+        io_file f = fio_open(path, IO_RDWR | IO_CREATE, 0644);
+        rc = f < 0 ? f : fio_close(f);
+    }
+    return rc ? rc : fio_sync_dir(dir);
+}
+
+int dir_mark_exists(const char *dir, const char *mark)
+{
+    char path[SL_PATH_BYTES];
+    struct io_stat st;
+    for (int file = 0; file < MARK_FILES; file++) {
+        mark_path(dir, mark, file, path);
+        int rc = fio_stat(path, &st);
+        if (rc != -ENOENT && rc != -ENOTDIR)
+            return rc ? rc : 1;
+    }
+    return 0;
+}
+
+int dir_mark_remove(const char *dir, const char *mark)
+{
+    char path[SL_PATH_BYTES];
+    for (int file = 0; file < MARK_FILES; file++) {
+        mark_path(dir, mark, file, path);
+        int rc = fio_unlink(path, false);
+        if (rc && rc != -ENOENT)
+            return rc;
+    }
+    return 0;
 }
 
 int aside_mark_kept(const char *dir)
 {
-    char path[SL_PATH_BYTES];
-    snprintf(path, sizeof(path), "%s/" KEPT, dir);
-    io_file f = fio_open(path, IO_RDWR | IO_CREATE, 0644);
-    if (f < 0)
-        return f;
-    (void)fio_close(f);
-    return fio_sync_dir(dir);
+    return dir_mark_create(dir, KEPT);
 }
 
 int aside_is_kept(const char *dir)
 {
-    char path[SL_PATH_BYTES];
-    struct io_stat st;
-    snprintf(path, sizeof(path), "%s/" KEPT, dir);
-    int rc = fio_stat(path, &st);
-    return rc == -ENOENT ? 0 : rc ? rc : 1;
+    return dir_mark_exists(dir, KEPT);
+}
+
+bool aside_is_mark(const char *name)
+{
+    return dir_mark_has_name(KEPT, name);
 }

@@ -4,6 +4,7 @@
 #include "engine/base/canary.h"
 #include "engine/base/path_sizes.h"
 #include "engine/base/point.h"
+#include "engine/base/text.h"
 #include "engine/io/shortage.h"
 #include "engine/io/space.h"
 #include "engine/log/format/reuse_marker.h"
@@ -166,13 +167,20 @@ static uint32_t step_limit(const struct segment *s)
     return preallocation_limit(&p);
 }
 
-int segment_allocate(struct segment *s, uint32_t want, uint32_t limit)
+// Borrowed space is not for producers. A deletion may borrow for its record in the metadata log.
+static bool may_grow(const struct segment *s)
+{
+    const struct store *store = s->log->env->store;
+    return !store || !store_is_borrowing(store) || text_ends_with(s->log->dir, "/__cluster_metadata-0");
+}
+
+static int allocate(struct segment *s, uint32_t want, uint32_t limit)
 {
     want = SL_ALIGN_UP(want, (uint32_t)IO_BLOCK);
     limit = SL_MAX(SL_ALIGN_UP(limit, (uint32_t)IO_BLOCK), want);
     if (want <= s->allocated)
         return 0;
-    if (s->log->env->store && store_is_borrowing(s->log->env->store))
+    if (!may_grow(s))
         return -ENOSPC;
     // A file that was cut to its length ends anywhere; what is allocated from here on ends at a block.
     uint32_t at = SL_ALIGN_UP(s->allocated, (uint32_t)IO_BLOCK);
@@ -191,6 +199,16 @@ int segment_allocate(struct segment *s, uint32_t want, uint32_t limit)
     s->step.at = reactor_now(s->log->env->r);
     s->allocated = to;
     return 0;
+}
+
+int segment_allocate(struct segment *s, uint32_t want, uint32_t limit)
+{
+    if (s->name != SEG_SPARE || want <= s->allocated)
+        return allocate(s, want, limit);
+    fiber_lock(&s->sync_lock); // its file may be replaced until it has a name (ahead.c)
+    int rc = allocate(s, want, limit);
+    fiber_unlock(&s->sync_lock);
+    return rc;
 }
 
 // The blocks with [from, upto) of the open file. Recovery retries for seconds (S5); later the check of the segment reads again.

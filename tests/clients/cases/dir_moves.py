@@ -133,7 +133,7 @@ def two_copies(_, broker):
         raise Failure("it starts with two copies")
     except BrokerDied:
         check("lies in both" in broker.log_tail(), broker.log_tail())
-    (b / "dirs-0" / MARK).touch()
+    (b / "dirs-0" / MARK.removesuffix(".deleted")).touch()  # an operator has removed *.deleted
     a.rename(broker.dir / "away")
     a.write_text("not a directory")
     broker.data = b

@@ -395,6 +395,32 @@ static void test_given_back(void **state)
     down(b);
 }
 
+// An operator removes the file of a segment that has acknowledged records and no name yet.
+static void lose_file(struct broker *b)
+{
+    char path[1500];
+    roll_unnamed(b);
+    new_path(b, path, sizeof(path));
+    assert_int_equal(fio_unlink(SPARE, false), 0);
+    sim_world_faults(b->w)->enospc = 1000 * 1000;
+    assert_int_equal(ahead_name(t_log(b, 0, 0)), -ENOSPC);
+    sim_world_faults(b->w)->enospc = 0;
+    t_cool(b, 0, 0);
+    assert_true(segments(b, 0).named);
+    assert_int_equal(sim_disk_size(b->host, path), segments(b, 0).allocated);
+    t_verify_all(b, false);
+}
+
+static void test_file_is_removed(void **state)
+{
+    struct broker *b = up(20);
+    t_run(b, lose_file);
+    t_crash(b, true);
+    t_boot_ok(b);
+    t_run(b, verify);
+    down(b);
+}
+
 static void test_limit(void **state)
 {
     struct files f = {.max = 40, .n = 15, .spares = 9};
@@ -489,7 +515,7 @@ int main(void)
         cmocka_unit_test(test_trimmed),      cmocka_unit_test(test_no_space),
         cmocka_unit_test(test_given_back),   cmocka_unit_test(test_limit),
         T_BOTH_ENTRIES(many_rolls),          cmocka_unit_test(test_seals),
-        cmocka_unit_test(test_seal_fails),
+        cmocka_unit_test(test_seal_fails),   cmocka_unit_test(test_file_is_removed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

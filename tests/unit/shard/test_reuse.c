@@ -740,6 +740,45 @@ static void old_bytes_meet_their_deadline(void **state)
         }
 }
 
+// ---- files that an operator removes ---------------------------------------------------------------------------------------
+static bool is_removed(void *arg, const struct io_dirent *e)
+{
+    static const char *const suffixes[] = {".log.deleted", REUSED_SUFFIX, ".deleted"};
+    return text_ends_with(e->name, suffixes[variant]);
+}
+
+static void removed_before_its_name(struct broker *b)
+{
+    char dir[PATH_BYTES / 2], path[PATH_BYTES];
+    struct sbuf names;
+    leave_waiting(b, 1);
+    b->s->env.names.most = b->s->env.seals.most = 0;
+    append(b, 1);
+    assert_true(reused(b) == 1 && !segments(b).named);
+    (void)snprintf(dir, sizeof(dir), "%.200s/replica-0", b->dir);
+    sbuf_init(&names);
+    assert_int_equal(fio_names(dir, is_removed, NULL, &names), 0);
+    assert_true(names.len > 0);
+    for (size_t at = 0; at < names.len; at += strlen(names.data + at) + 1) {
+        (void)snprintf(path, sizeof(path), "%s/%s", dir, names.data + at);
+        assert_int_equal(fio_unlink(path, false), 0);
+    }
+    sbuf_free(&names);
+    write_back(b);
+    append(b, 1);
+    pass_delay(b);
+    assert_int_equal(survey(b).old, 0);
+    t_cool(b, 0, 0);
+    verify(b);
+}
+
+static void taken_file_is_removed(void **state)
+{
+    for (variant = 0; variant < 3; variant++)
+        play(removed_before_its_name);
+    variant = 0;
+}
+
 // ---- without the journal --------------------------------------------------------------------------------------------------
 static bool is_file(void *arg, const struct io_dirent *e)
 {
@@ -856,6 +895,7 @@ int main(void)
         cmocka_unit_test(bytes_are_bounded),
         cmocka_unit_test(late_batch_rolls),
         cmocka_unit_test(old_bytes_meet_their_deadline),
+        cmocka_unit_test(taken_file_is_removed),
         cmocka_unit_test(joined_header_is_no_record),
         cmocka_unit_test(short_disk_takes_them_first),
         cmocka_unit_test(follower_reuses),
