@@ -6,6 +6,7 @@
 #include "engine/base/canary.h"
 #include "engine/base/path_sizes.h"
 #include "engine/base/point.h"
+#include "engine/log/journal/store.h"
 #include "engine/log/log_limits.h"
 
 #include <errno.h>
@@ -73,6 +74,11 @@ static int roll_file(struct log *l, struct segment *s, uint32_t bytes, int64_t m
         return segment_allocate(s, bytes, l->cfg.segment_bytes);
     *made = true;
     int rc = segment_open(s, true);
+    // A full XFS creates no file, and retention can remove the active segment only when there is a next one.
+    if (!bytes && store_borrow_after(l->env->store, rc, 0)) {
+        rc = segment_open(s, true);
+        store_repay(l->env->store);
+    }
     if (!rc)
         rc = segment_allocate(s, bytes, l->cfg.segment_bytes);
     SL_POINT("segment-created");

@@ -13,8 +13,10 @@
 #include "engine/base/point.h"
 #include "engine/base/time_units.h"
 #include "engine/io/shortage.h"
+#include "engine/io/space.h"
 #include "engine/log/journal/bulk.h"
 #include "engine/log/journal/producer_file.h"
+#include "engine/shard/disk_space.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -381,10 +383,22 @@ static uint32_t checkpoint_flushers(const struct shard *s)
     return (uint32_t)SL_MIN(FLUSHERS + s->env.direct.pool.in_use, (size_t)FLUSHERS_STOP);
 }
 
+// The file that it replaces gives the borrowed space back. Deletions on a full disk need room in the journal.
+static int write_checkpoint(struct shard *s, const struct sbuf *image)
+{
+    char path[SL_PATH_BYTES];
+    store_checkpoint_path(s->store, s->cfg.shard, path, sizeof(path));
+    int rc = fio_write_file(path, image->data, image->len);
+    if (store_borrow_after(s->store, rc, image->len)) {
+        rc = fio_write_file(path, image->data, image->len);
+        store_repay(s->store);
+    }
+    return rc;
+}
+
 static int checkpoint_once(struct shard *s, uint64_t generation)
 {
     struct sbuf image;
-    char path[SL_PATH_BYTES];
     sbuf_init(&image);
     s->checkpoint_through = journal_last_sequence(s->journal, generation);
     int rc = image_begin(s, &image, &s->cfg.journal.life, generation + 1);
@@ -407,9 +421,8 @@ static int checkpoint_once(struct shard *s, uint64_t generation)
         rc = bulk_await(s->store);
     if (!rc)
         rc = shard_failure(s);
-    store_checkpoint_path(s->store, s->cfg.shard, path, sizeof(path));
     if (!rc)
-        rc = fio_write_file(path, image.data, image.len);
+        rc = write_checkpoint(s, &image);
     uint64_t whole_bytes = image.len;
     if (s->producer_file)
         whole_bytes += count_producers(s) * PRODUCER_SNAPSHOT_ENTRY_SIZE;
@@ -520,11 +533,24 @@ static int close_all(struct shard *s)
     return rc;
 }
 
+// Each log gets a few small files. Their space cannot come from the ballast, which the next start needs if the stop fails.
+static bool stop_lacks_space(const struct shard *s)
+{
+    enum { LOG_BYTES = 64 << 10, MARGIN_BYTES = 4 << 20 };
+    uint64_t total, usable;
+    uint64_t bytes =
+        (uint64_t)HASH_COUNT(s->parts) * LOG_BYTES + count_producers(s) * PRODUCER_SNAPSHOT_ENTRY_SIZE;
+    return disk_watch_found_no_space(s) ||
+           (!io_space(s->cfg.dir, &total, &usable) && usable < (bytes + MARGIN_BYTES) * s->cfg.shards);
+}
+
 static void stop_fiber(void *arg)
 {
     struct shard *s = arg;
     wait_idle(s);
     int rc = s->env.failed ? s->env.failed : s->journal ? journal_drain(s->journal) : 0;
+    if (!rc && s->journal && stop_lacks_space(s))
+        journal_remove_free_files(s->journal);
     if (!rc)
         rc = close_all(s);
     (void)trash_empty(&s->env, true);

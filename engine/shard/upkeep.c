@@ -141,6 +141,8 @@ static void trash_fiber(void *arg)
     else if (rc && !s->env.failed)
         sl_log(SL_WARN, "shard", "shard=%u files of removed segments could not be removed: %s", s->cfg.shard,
                strerror(-rc));
+    if (!s->env.failed)
+        store_refill_ballast(s->store);
     if (s->kept.recount)
         trash_recount(&s->env);
     s->emptying = s->kept.recount = false;

@@ -9,6 +9,8 @@
 #include "engine/log/log_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/io/shortage.h"
+#include "engine/log/journal/store.h"
 #include "engine/log/log_limits.h"
 
 #include <errno.h>
@@ -74,6 +76,10 @@ static int remove_some(struct log *l)
     uint32_t n = SL_MIN(count_below_start(l), (uint32_t)REMOVED_AT_ONCE);
     if (n > l->finished_n)
         write_rc = log_write_locked(l, false, true);
+    if (!l->finished_n && store_borrow_after(l->env->store, write_rc, 0)) { // for its transaction index
+        write_rc = log_write_locked(l, false, true);
+        store_repay(l->env->store);
+    }
     for (n = SL_MIN(n, l->finished_n); n && !rc && write_rc != -EIO && !l->env->failed; n--) {
         rc = remove_first(l);
         removed++;
@@ -209,14 +215,17 @@ static int expire_committed(struct log *l)
 static int retain_locked(struct log *l, bool follows)
 {
     uint32_t n;
+    int roll_rc = 0;
+    reuse_check_marker(l);
     log_settle_start(l);
     log_note_arrivals(l);
     int rc = count_expired(l, follows, &n);
     if (!rc && n && n == l->segments_n) { // the active one goes too, if nothing new came until it is rolled
         int64_t end = l->appended.offset;
         rc = log_roll(l);
-        if (rc == -ENOSPC || rc == -EAGAIN) {
+        if (io_is_no_space(rc) || rc == -EAGAIN) {
             n = l->segments_n - 1;
+            roll_rc = rc;
             rc = 0;
         } else if (!rc &&
                    end_of(l, n - 1) != end) { // else it is as old as before, though its file was just trimmed
@@ -233,7 +242,7 @@ static int retain_locked(struct log *l, bool follows)
     int removed = log_remove_below_start(l);
     if (!rc && !removed && !follows && l->env->short_of_space && l->segments_n)
         rc = expire_committed(l);
-    return removed ? removed : rc;
+    return removed ? removed : rc ? rc : roll_rc;
 }
 
 static int retain(struct log *l, bool follows)

@@ -267,6 +267,8 @@ uint64_t journal_short_since(const struct journal *j);
 // What it is short of, as -errno: that may be memory, too. 0: no group waits.
 int journal_short_error(const struct journal *j);
 void journal_expect_end(struct journal *j);
+// Fiber, after journal_expect_end. Frees space for a clean stop: removes the free files but one, and prepares none any more.
+void journal_remove_free_files(struct journal *j);
 // Everything touched in generations <= `generation` is checkpointed durably: its files may be recycled (zeroing is not
 // needed: older groups differ in generation and sequence).
 void journal_recycle(struct journal *j, uint64_t generation);

@@ -418,6 +418,8 @@ static bool may_add(struct journal *j)
 
 static struct jfile *next_to_prepare(struct journal *j)
 {
+    if (j->shrinking)
+        return NULL;
     for (uint32_t i = 0; i < j->files_n; i++)
         if (j->files[i].state == JF_MISSING || j->files[i].state == JF_GROW)
             return &j->files[i];
@@ -437,9 +439,8 @@ static int prepare_one(struct journal *j, struct jfile *f)
     return 0;
 }
 
-// There is no space for larger files: those that were to grow take appends as they are, and after a while one of them is to grow
-// again.
-static void grow_later(struct journal *j)
+// There is no space for larger files: those that were to grow take appends as they are.
+static void give_up_growing(struct journal *j)
 {
     bool any = false;
     for (uint32_t i = 0; i < j->files_n; i++)
@@ -449,6 +450,12 @@ static void grow_later(struct journal *j)
         }
     if (any)
         journal_room_maybe(j);
+}
+
+// After a while one of them is to grow again.
+static void grow_later(struct journal *j)
+{
+    give_up_growing(j);
     fiber_sleep(RETRY_MS * 1000000ull);
     journal_grow_one(j);
 }
@@ -479,6 +486,31 @@ static void prepare_fiber(void *arg)
     }
     j->preparing = false;
     fiber_cond_broadcast(&j->changed);
+}
+
+// Replay needs nothing of a free file, since the next group may overwrite it. The last one is for the logs' last blocks (S5).
+void journal_remove_free_files(struct journal *j)
+{
+    char path[SL_PATH_BYTES];
+    SL_ASSERT(j->ending);
+    j->shrinking = true;
+    FIBER_AWAIT(&j->changed, UINT64_MAX, !j->preparing);
+    give_up_growing(j);
+    while (!j->failed && j->free_files.next != j->free_files.prev) {
+        struct jfile *f = list_entry(j->free_files.prev, struct jfile, node);
+        io_file file = f->f;
+        list_remove(&f->node);
+        f->state = JF_REMOVED;
+        f->f = -1;
+        journal_file_path(&j->cfg, f->n, path, sizeof(path));
+        // XFS frees the blocks of an unlinked file only later, and ext4 those of any file only with its next commit.
+        int rc = fio_ftruncate(file, 0);
+        rc = rc ? rc : fio_fsync(file, false);
+        (void)fio_close(file);
+        rc = rc ? rc : fio_unlink(path, false);
+        if (rc == -EIO)
+            journal_fail(j, rc);
+    }
 }
 
 void journal_prepare(struct journal *j)

@@ -48,6 +48,7 @@ enum jfile_state {
     JF_GROW,    // recycled, but shorter than the others, or not written to its end: for the background fiber
     JF_FREE,
     JF_USED,
+    JF_REMOVED, // by journal_remove_free_files
 };
 struct jfile {
     enum jfile_state state;
@@ -135,6 +136,7 @@ struct journal {
     bool room_due;
     bool starved; // it said so for lack of memory
     bool closing;
+    bool shrinking; // journal_remove_free_files
     bool preparing; // the background fiber runs
     bool filling;   // and has the space for a file, which will be free when it is needed
     int failed;

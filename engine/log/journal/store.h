@@ -188,7 +188,12 @@ void store_reserve_checkpoint(struct store *s, uint32_t shard, uint64_t bytes);
 bool store_borrow_ballast(struct store *s, uint64_t bytes, bool urgent);
 void store_end_borrowing(struct store *s);
 bool store_is_borrowing(const struct store *s);
-// Fiber, any thread. Takes back what was borrowed, if there is space.
+// Fiber, any thread. If `rc` is a lack of space, borrows `bytes` and what a file system needs to create a file, so that the caller can
+// try again. It waits up to a second for other borrowers. If it returns true, store_repay follows. `s` may be NULL.
+bool store_borrow_after(struct store *s, int rc, uint64_t bytes);
+// Fiber. store_end_borrowing, but first the ballast takes back what was not used.
+void store_repay(struct store *s);
+// Fiber, any thread. Takes back what was borrowed, as far as there is space.
 void store_refill_ballast(struct store *s);
 
 // The directory is offline: a write or a sync failed (rule S8), whichever shard saw it. Any thread; the first error stays.

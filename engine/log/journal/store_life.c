@@ -13,6 +13,8 @@
 #include "engine/base/log.h"
 #include "engine/base/path_sizes.h"
 #include "engine/base/point.h"
+#include "engine/base/time_units.h"
+#include "engine/io/shortage.h"
 #include "engine/log/format/textfiles.h"
 
 #define CURRENT_MAGIC 0x5543454349554c53ull // "SLUICECU", little-endian
@@ -325,7 +327,9 @@ static int resize_ballast(struct store *s, uint64_t borrowed)
     if (f < 0)
         return f;
     uint64_t bytes = s->ballast - borrowed;
-    int rc = borrowed > s->borrowed ? fio_ftruncate(f, bytes) : fio_fallocate(f, 0, bytes);
+    uint64_t from =
+        borrowed < s->borrowed ? s->ballast - s->borrowed : 0; // XFS wants free space for all of the range
+    int rc = borrowed > s->borrowed ? fio_ftruncate(f, bytes) : fio_fallocate(f, from, bytes - from);
     rc = rc ? rc : fio_fsync(f, false); // some file systems free blocks only then
     if (!rc)
         s->borrowed = borrowed;
@@ -368,11 +372,37 @@ bool store_is_borrowing(const struct store *s)
     return s->borrowing;
 }
 
+bool store_borrow_after(struct store *s, int rc, uint64_t bytes)
+{
+    enum { NEW_FILE_BYTES = 512 << 10, TRIES = 200 }; // XFS reserves about 300 KiB for an inode and a name
+    if (!s || !io_is_no_space(rc))
+        return false;
+    for (int i = 0; i < TRIES && s->resizing; i++)
+        fiber_sleep(5 * MS);
+    return store_borrow_ballast(s, bytes + NEW_FILE_BYTES, false);
+}
+
+// Holds `resizing`. In ever smaller steps, since the next start needs nearly all of the ballast.
+static void take_back(struct store *s)
+{
+    for (uint64_t step = s->borrowed; step && s->borrowed;) {
+        int rc = resize_ballast(s, s->borrowed - SL_MIN(step, s->borrowed));
+        if (rc)
+            step = io_is_no_space(rc) ? SL_ALIGN_DOWN(step / 2, (uint64_t)IO_BLOCK) : 0;
+    }
+}
+
+void store_repay(struct store *s)
+{
+    take_back(s);
+    store_end_borrowing(s);
+}
+
 void store_refill_ballast(struct store *s)
 {
     if (!s->borrowed || atomic_exchange(&s->resizing, true))
         return;
-    (void)resize_ballast(s, 0);
+    take_back(s);
     s->resizing = false;
 }
 

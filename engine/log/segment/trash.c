@@ -5,6 +5,7 @@
 #include "engine/base/log.h"
 #include "engine/base/path_sizes.h"
 #include "engine/base/sbuf.h"
+#include "engine/io/shortage.h"
 #include "engine/io/space.h"
 #include "engine/log/format/removed_file.h"
 #include "engine/log/format/reuse_marker.h"
@@ -96,6 +97,8 @@ int segment_put_away(struct segment *s, bool with_snapshot)
         text_segment_path(from, sizeof(from), l->dir, s->base_offset, SUFFIX[k]);
         trash_path(l->dir, s->base_offset, s->trash_no, k, to, sizeof(to));
         rc = fio_rename(from, to);
+        if (io_is_no_space(rc)) // the longer name needs a block, and a full disk skips the delay anyway
+            rc = fio_unlink(from, false);
         if (rc == -ENOENT)
             rc = 0;
     }

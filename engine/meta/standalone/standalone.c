@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 // One batch to the metadata log; returns when it is durable. The offsets are known beforehand: nobody else
 // appends there.
@@ -59,13 +60,31 @@ int meta_append_batch(struct meta *m, const uint8_t *batch, size_t n, uint32_t c
     return rc;
 }
 
+static bool record_has(const struct raft_record *record, const char *text)
+{
+    return memmem(record->p, record->n, text, strlen(text)) != NULL;
+}
+
+// Whether they delete a topic, or change nothing but settings, among them a retention. A record's second byte is its type.
+static bool may_free_space(const struct raft_record *v, uint32_t count)
+{
+    bool only_settings = true, retention = false;
+    for (uint32_t i = 0; i < count; i++) {
+        if (v[i].p[1] == REC_REMOVE_TOPIC)
+            return true;
+        only_settings &= v[i].p[1] == REC_CONFIG;
+        retention |= record_has(&v[i], "retention.") || record_has(&v[i], "cleanup.policy");
+    }
+    return only_settings && retention;
+}
+
 static int append(struct meta *m, const struct raft_record *v, uint32_t count)
 {
     struct batch_builder b = {0};
     struct batch_options o = BATCH_OPTIONS_DEFAULT;
-    const uint8_t *batch;
+    const uint8_t *batch = NULL;
     char err[256];
-    size_t n;
+    size_t n = 0;
     int64_t now = reactor_wall_ms(m->r), base = m->next_offset;
     int rc = 0;
     for (uint32_t i = 0; i < count && !rc; i++)
@@ -75,6 +94,10 @@ static int append(struct meta *m, const struct raft_record *v, uint32_t count)
         rc = batch_builder_finish(&b, &o, NULL, &batch, &n);
     if (!rc)
         rc = meta_append_batch(m, batch, n, count);
+    if (rc == -ENOSPC && may_free_space(v, count) && store_borrow_after(m->store, rc, n)) {
+        rc = append_once(m, batch, n, count);
+        store_repay(m->store);
+    }
     batch_builder_destroy(&b);
     for (uint32_t i = 0; i < count && !rc; i++) {
         rc = meta_apply(m, base + i, v[i].p, v[i].n, err, sizeof(err));
