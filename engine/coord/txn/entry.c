@@ -176,6 +176,7 @@ struct txn_step txn_init(struct txn_meta *m, const struct txn_claim *c, int32_t 
     SL_ASSERT(!txn_undecided(m) && fresh >= 0);
     if (!known(m, c) || (claims && m->epoch >= 0 && !same && !retry))
         return refused(KERR_PRODUCER_FENCED);
+    m->has_fenced |= !claims && m->epoch >= 0;
     if (m->state == TXN_ONGOING)
         return refused(KERR_CONCURRENT_TRANSACTIONS);
     if (m->epoch >= TXN_LAST_EPOCH) {

@@ -56,6 +56,7 @@ struct txn_meta {
     int32_t timeout_ms;
     enum txn_state state;
     int8_t version;               // transaction.version of the client, by whose rules it ends
+    bool has_fenced;              // a new producer has replaced an earlier one, which may still run
     int64_t start_ms, updated_ms; // start_ms: of the transaction, -1: none
     struct txn_topic *topics;
     int32_t topics_n, topics_cap;

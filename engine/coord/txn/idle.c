@@ -5,8 +5,8 @@
 // one: Flink repeats the commits of its last checkpoint when it restores a job.
 //
 // Some clients recover from that error by InitProducerId with their old producer id and epoch (KIP-360). A forgotten id cannot
-// tell its last producer from one that was fenced, which would then fence its successor. So ids that were used once go first:
-// they have fenced nobody, and they are what Flink leaves behind. The others go only where a new id would be refused otherwise.
+// tell its last producer from one that was fenced, which would then fence its successor. So an id that has fenced a producer is never
+// evicted. Ids that were used once go first: they are what Flink leaves behind. The others go only where a new id would be refused otherwise.
 #include "engine/coord/txn/txns.h"
 
 #include "engine/base/limit_gauges.h"
@@ -39,7 +39,10 @@ static struct txn_entry *older(struct txn_entry *a, struct txn_entry *b)
 
 static struct txn_entry *longest_idle(const struct txns *ts)
 {
-    return older(first_idle(ts, TXN_IDLE_USED_ONCE), first_idle(ts, TXN_IDLE_REUSED));
+    struct txn_entry *e = NULL;
+    for (int kind = 0; kind < TXN_IDLE_KINDS; kind++)
+        e = older(e, first_idle(ts, (enum txn_idle_kind)kind));
+    return e;
 }
 
 static void drop(void *co, void *entry)
@@ -51,8 +54,11 @@ static void drop(void *co, void *entry)
 // ---- expiration ---------------------------------------------------------------------------------------------------------
 void txns_idle(struct txn_entry *e, int64_t for_ms)
 {
+    enum txn_idle_kind kind = e->m.has_fenced        ? TXN_IDLE_HAS_FENCED
+                              : txn_used_once(&e->m) ? TXN_IDLE_USED_ONCE
+                                                     : TXN_IDLE_REUSED;
     list_remove(&e->idle);
-    list_push_back(&e->of->idle[txn_used_once(&e->m) ? TXN_IDLE_USED_ONCE : TXN_IDLE_REUSED], &e->idle);
+    list_push_back(&e->of->idle[kind], &e->idle);
     e->idle_since_ms = now_ms(e->of) - for_ms;
 }
 
@@ -102,7 +108,7 @@ static uint64_t limit_of(const struct txns_env *env)
     return env->memory_lowered ? env->memory_lowered : env->memory_max;
 }
 
-// A flood of something else, which lowers the limit, must not cost a producer its fencing.
+// A flood of something else, which lowers the limit, must not cost an application its id.
 static struct txn_entry *victim(const struct txns *asker)
 {
     struct txn_entry *e = victim_of(asker, TXN_IDLE_USED_ONCE);
@@ -142,10 +148,10 @@ bool txns_make_room(struct txns *ts, struct kp_str id)
         return true;
     env->refused++;
     SL_LOG_EVERY(10000, SL_ERROR, "coord",
-                 "new transactional ids are refused, since none has been idle for "
+                 "new transactional ids are refused, since all have fenced a producer or were used within "
                  "sluice.transactional.id.min.idle.ms: "
-                 "bytes=%" PRIu64 " limit=%" PRIu64
-                 "; raise sluice.transactional.ids.max.bytes, which needs no restart",
+                 "bytes=%" PRIu64 " limit=%" PRIu64 "; raise sluice.transactional.ids.max.bytes or lower "
+                 "transactional.id.expiration.ms, which needs no restart",
                  used(env), limit_of(env));
     return false;
 }

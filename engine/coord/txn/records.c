@@ -25,6 +25,7 @@ void txns_emit(struct txn_entry *e)
         v.previous_producer_id = m->prev_pid;
         v.next_producer_id = m->next_pid;
         v.client_transaction_version = (int16_t)m->version;
+        v.has_fenced = m->has_fenced;
     }
     v.producer_epoch = m->epoch;
     v.transaction_timeout_ms = m->timeout_ms;
@@ -47,7 +48,7 @@ void txns_emit(struct txn_entry *e)
 }
 
 // ---- replay ---------------------------------------------------------------------------------------------------------------
-static int apply(struct txns *ts, struct kp_str id, const struct kp_transaction_log_value *v)
+static int apply(struct txns *ts, struct kp_str id, const struct kp_transaction_log_value *v, int16_t version)
 {
     struct txn_entry *e = txns_make(ts, id, v->producer_id);
     struct txn_meta *m = &e->m;
@@ -72,6 +73,7 @@ static int apply(struct txns *ts, struct kp_str id, const struct kp_transaction_
     m->version = (int8_t)v->client_transaction_version;
     m->start_ms = v->transaction_start_timestamp_ms;
     m->updated_ms = v->transaction_last_update_timestamp_ms;
+    m->has_fenced = version ? v->has_fenced : !txn_used_once(m); // version 0 has no tagged fields
     // The log's order is that of the changes. One from the future counts from now; the load's end takes the busy ones out.
     txns_idle(e, ts->x->expiry_ms - SL_MIN(SL_MAX(m->updated_ms, INT64_C(0)), ts->x->expiry_ms));
     return 0;
@@ -107,7 +109,7 @@ int txns_replay(void *co, const struct coord_record *r)
                  ? -EBADMSG
                  : 0;
         if (!rc && group_text_ok(key.transactional_id))
-            rc = apply(ts, key.transactional_id, &value);
+            rc = apply(ts, key.transactional_id, &value, (int16_t)be16_load(r->value.p));
     }
     arena_free(&a);
     return rc;

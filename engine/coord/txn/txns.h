@@ -75,8 +75,8 @@ struct txns_env {
     uint64_t count, evicted, refused; // ids
 };
 
-// In the order of their eviction (idle.c).
-enum txn_idle_kind { TXN_IDLE_USED_ONCE, TXN_IDLE_REUSED, TXN_IDLE_KINDS };
+// In the order of their eviction (idle.c). The last only expire.
+enum txn_idle_kind { TXN_IDLE_USED_ONCE, TXN_IDLE_REUSED, TXN_IDLE_HAS_FENCED, TXN_IDLE_KINDS };
 
 struct txns {
     struct coord_ctx *x;

@@ -411,8 +411,8 @@ static void too_many_ids(void **s)
     rig_down(t);
 }
 
-// Against a model: a new id takes the place of one that has been idle for an hour, or is refused. Of those that were
-// initialized once, or else of the others, it is the longest idle.
+// Against a model: a new id takes the place of one that has been idle for an hour, or is refused. It is the longest idle of
+// those that were initialized once: in the others a producer was fenced.
 enum { MODEL_IDS = 12, MODEL_ROOM = 6, HOUR_MS = 3600 * 1000 };
 struct model_id {
     char name[4];
@@ -421,18 +421,14 @@ struct model_id {
     struct txn_claim claim;
 };
 
-static bool model_goes_before(const struct model_id *a, const struct model_id *b)
-{
-    return !a->claim.epoch == !b->claim.epoch ? a->used_ms < b->used_ms : !a->claim.epoch;
-}
-
 static bool model_admits(struct model_id *ids, int64_t ms)
 {
     struct model_id *oldest = NULL;
     uint32_t n = 0;
     for (struct model_id *m = ids; m < ids + MODEL_IDS; m++) {
         n += m->there;
-        if (m->there && !m->open && ms - m->used_ms >= HOUR_MS && (!oldest || model_goes_before(m, oldest)))
+        if (m->there && !m->open && !m->claim.epoch && ms - m->used_ms >= HOUR_MS &&
+            (!oldest || m->used_ms < oldest->used_ms))
             oldest = m;
     }
     if (n >= MODEL_ROOM && oldest)
@@ -520,6 +516,34 @@ static void a_fenced_producer_stays_fenced_while_ids_are_evicted(void **s)
     }
 }
 
+// Each id has had several epochs, so the epoch does not show whether it has fenced a producer.
+static void only_ids_that_have_fenced_nobody_are_evicted(void **s)
+{
+    for (int loads = 0; loads <= 1; loads++) {
+        struct rig *t = rig_up(2);
+        char names[MODEL_IDS][2] = {0};
+        t->env.memory_max = 3 * txns_cost(KP_STR_LIT("a"));
+        struct txn_claim fenced = inited(ask_new(t, "z"));
+        (void)inited(ask_new(t, "z"));
+        for (int i = 0; i < MODEL_IDS; i++) {
+            names[i][0] = (char)('a' + i);
+            pass(t, HOUR_MS);
+            struct txn_claim c = inited(ask_new(t, names[i]));
+            for (int k = 0; k < 3; k++)
+                c = inited(
+                    ask(t, INIT, c.pid, c.epoch, 0)); // raises the epoch, as the end of a transaction does
+            if (loads) {
+                unload(t);
+                load(t);
+            }
+        }
+        assert_int_equal(t->env.evicted, MODEL_IDS - 2);
+        t->id = "z";
+        answered(ask(t, INIT, fenced.pid, fenced.epoch, 0), KERR_PRODUCER_FENCED);
+        rig_down(t);
+    }
+}
+
 static void a_lowered_limit_evicts_only_ids_that_were_used_once(void **s)
 {
     struct rig *t = rig_up(0);
@@ -545,6 +569,7 @@ int main(void)
         cmocka_unit_test(the_last_epoch),
         cmocka_unit_test(large_records),
         cmocka_unit_test(too_many_ids),
+        cmocka_unit_test(only_ids_that_have_fenced_nobody_are_evicted),
         cmocka_unit_test(a_lowered_limit_evicts_only_ids_that_were_used_once),
         cmocka_unit_test(a_timeout_at_the_last_epoch),
         cmocka_unit_test(the_longest_idle_id_makes_room),
