@@ -197,8 +197,8 @@
       "ZooKeeper mode is taken over. Not used beside controller.quorum.voters or bootstrap servers.") \
     X(ZOOKEEPER_SESSION_TIMEOUT_MS, "zookeeper.session.timeout.ms", INT, "18000", ANY, LOW, READ_ONLY, USED, 0, \
       "ZooKeeper session timeout, after which a broker's registration expires.") \
-    X(ZOOKEEPER_CONNECTION_TIMEOUT_MS, "zookeeper.connection.timeout.ms", INT, NULL, ANY, LOW, READ_ONLY, USED, 0, \
-      "How long the first startup of one of several brokers waits for ZooKeeper; null: the session timeout.") \
+    X(ZOOKEEPER_CONNECTION_TIMEOUT_MS, "zookeeper.connection.timeout.ms", INT, NULL, ANY, LOW, READ_ONLY, ACCEPTED, 0, \
+      "The first startup of one of several brokers waits for ZooKeeper indefinitely.") \
     X(ZOOKEEPER_SET_ACL, "zookeeper.set.acl", STRING, "false", ANY, LOW, READ_ONLY, USED, 0, \
       "Not supported: if true, the broker runs standalone and writes nothing to ZooKeeper.") \
     X(ZOOKEEPER_SSL_CLIENT_ENABLE, "zookeeper.ssl.client.enable", STRING, "false", ANY, LOW, READ_ONLY, USED, 0, \
@@ -220,6 +220,8 @@
       "user:password@, and is therefore hidden. TLS settings and schema files go into sluice.console.client.config.") \
     X(SLUICE_CONSOLE_SSL_ENABLE, "sluice.console.ssl.enable", BOOLEAN, "false", ANY, MEDIUM, READ_ONLY, USED, 0, \
       "Serve the console over HTTPS, with the broker's `ssl.keystore.*` or with `listener.name.console.ssl.*`.") \
+    X(SLUICE_CONSOLE_PLAINTEXT_PASSWORDS, "sluice.console.plaintext.passwords", BOOLEAN, "false", ANY, LOW, READ_ONLY, \
+      USED, 0, "Whether the console accepts passwords from other machines without HTTPS, as behind a proxy that terminates TLS.") \
     X(SLUICE_REGISTRY_LISTENER, "sluice.registry.listener", STRING, "", ANY, MEDIUM, READ_ONLY, USED, 0, \
       "host:port of the schema registry's REST API, :port for every address; empty: none.") \
     X(SLUICE_REGISTRY_TOPIC, "sluice.registry.topic", STRING, "_schemas", NOT_EMPTY, LOW, READ_ONLY, USED, 0, \

@@ -165,7 +165,9 @@ bool httpd_origin_fits(const struct httpd_head *h)
 
 bool httpd_is_loopback(const char *host)
 {
+    static const char MAPPED[] = "::ffff:"; // how a socket on all addresses names its IPv4 peers
+    const char *ipv4 = strncasecmp(host, MAPPED, strlen(MAPPED)) ? host : host + strlen(MAPPED);
     struct in_addr a;
     return !strcasecmp(host, "localhost") || !strcmp(host, "::1") ||
-           (inet_pton(AF_INET, host, &a) == 1 && ntohl(a.s_addr) >> 24 == IN_LOOPBACKNET);
+           (inet_pton(AF_INET, ipv4, &a) == 1 && ntohl(a.s_addr) >> 24 == IN_LOOPBACKNET);
 }

@@ -103,6 +103,7 @@ console:
     # Empty: no Ingress.
     host: ""
     className: ""
+    # Without it the console refuses passwords through the Ingress, unless config has sluice.console.plaintext.passwords.
     tlsSecretName: ""
     annotations: {}
 

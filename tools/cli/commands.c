@@ -174,6 +174,7 @@ static const struct cli_option SERVE[] = {
     {"hosts", 0, "NAME,...", "Allowed host names, in addition to localhost and IP addresses", CLI_WORD},
     {"tls-cert", 0, "FILE", "Serve HTTPS with this PEM certificate chain", CLI_FILE},
     {"tls-key", 0, "FILE", "Its unencrypted PEM private key (default: in the file of --tls-cert)", CLI_FILE},
+    {"plaintext-passwords", 0, NULL, "Accept passwords from other machines without HTTPS", CLI_WORD},
     {"token-file", 0, "FILE", "File with the sign-in token; created if it is missing", CLI_FILE},
     END};
 static const struct cli_option LINK[] = {

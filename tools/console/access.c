@@ -154,6 +154,26 @@ static bool offered(const struct console *k, const char *mechanism)
            (!list || strcasestr(list, mechanism));
 }
 
+// Why this connection may not carry a password. NULL: it may.
+static const char *password_refusal(const struct exchange *x)
+{
+    if (x->k->cfg.tls.context || x->k->cfg.plaintext_passwords || httpd_is_loopback(x->peer))
+        return NULL;
+    return x->k->inside
+               ? "Passwords from other machines need HTTPS: set sluice.console.ssl.enable or, behind a "
+                 "proxy that terminates TLS, sluice.console.plaintext.passwords."
+               : "Passwords from other machines need HTTPS: start the console with --tls-cert or, "
+                 "behind a proxy that terminates TLS, with --plaintext-passwords.";
+}
+
+bool x_may_carry_password(struct exchange *x)
+{
+    const char *why = password_refusal(x);
+    if (why)
+        x_refuse(x, 403, "%s", why);
+    return !why;
+}
+
 void serve_session(struct exchange *x)
 {
     json_put_text(&x->out, "right", console_rights[x->right]);
@@ -165,6 +185,9 @@ void serve_session(struct exchange *x)
     for (size_t i = 0; i < SL_ARRAY_LEN(MECHANISMS); i++)
         password |= offered(x->k, MECHANISMS[i]);
     json_put_bool(&x->out, "password", password);
+    // The pages then ask for no password: a refusal would come after it has crossed the network.
+    const char *why = password_refusal(x);
+    json_put_text(&x->out, "insecure", why ? why : "");
 }
 
 static void login_by_token(struct exchange *x, const char *given)
@@ -198,6 +221,8 @@ static void login_by_password(struct exchange *x, const char *user, const char *
 {
     struct console *k = x->k;
     bool over = false;
+    if (!x_may_carry_password(x))
+        return;
     if (k->logins == LOGINS_MAX) {
         x_refuse(x, 429, "Too many sign-in attempts. Try again in a moment.");
         return;

@@ -19,6 +19,7 @@ enum console_right { CONSOLE_NONE, CONSOLE_READ, CONSOLE_WRITE };
 struct console_config {
     const char *listen; // host:port; without a host every address
     struct httpd_tls tls;
+    bool plaintext_passwords; // without `tls`, passwords are also taken from other machines
     // names that browsers may call it by, with commas, beside localhost and addresses; may be NULL
     const char *hosts;
     // what a visitor may do: none, read, write; auto: read on loopback unless `guarded`

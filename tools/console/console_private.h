@@ -124,6 +124,8 @@ bool x_may(struct exchange *x, enum console_right need); // false: refused
 void x_changed(struct exchange *x, const char *what);    // the cluster was asked to change
 // False: refused. No setting lets an anonymous visitor change ACLs or users.
 bool x_is_signed_in(struct exchange *x);
+// False: refused, because the request came over plain HTTP from another machine.
+bool x_may_carry_password(struct exchange *x);
 // Members of the request. A string is NULL if there is none or it has a NUL in it.
 const char *x_text(const struct exchange *x, const char *name);
 struct kp_str x_string(const struct json *object, const char *name);

@@ -20,7 +20,7 @@ void serve_user(struct exchange *x)
     int64_t mechanism = x_number(x->in, "mechanism", SASL_SCRAM_256, SASL_SCRAM_512, 0);
     char salt[SCRAM_WORD_MAX];
     uint8_t salted[SCRAM_KEY_MAX];
-    if (!x_is_signed_in(x))
+    if (!x_is_signed_in(x) || (!deletes && !x_may_carry_password(x)))
         return;
     if (!name || !*name || strlen(name) > INT16_MAX || !mechanism ||
         (!deletes && (!password || !*password || strlen(password) > PASSWORD_MAX))) {

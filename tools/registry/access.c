@@ -40,11 +40,6 @@ static int admit_anonymous(struct exchange *x)
                            "setting sluice.registry.anonymous.");
 }
 
-static bool is_local(const char *peer)
-{
-    return httpd_is_loopback(strncasecmp(peer, "::ffff:", 7) ? peer : peer + 7);
-}
-
 static int check_credentials(struct exchange *x, char *user, size_t n)
 {
     char *password = memchr(user, ':', n);
@@ -70,7 +65,7 @@ static int sign_in(struct exchange *x, const char *authorization)
     char credentials[CREDENTIALS_MAX + 1];
     if (strncasecmp(authorization, "Basic ", 6) != 0)
         return X_REFUSE(x, 401, "The registry supports only Basic authentication.");
-    if (!cfg->tls.context && !cfg->plaintext_passwords && !is_local(x->request->peer))
+    if (!cfg->tls.context && !cfg->plaintext_passwords && !httpd_is_loopback(x->request->peer))
         return X_REFUSE(x, REGISTRY_FORBIDDEN,
                         "Passwords from other machines need HTTPS: set sluice.registry.ssl.enable, or "
                         "sluice.registry.plaintext.passwords.");

@@ -139,14 +139,16 @@ bool daemon_console_open(const struct config *cfg, const struct metrics *metrics
 {
     const char *authorizer = cfg_str(cfg, CFG_AUTHORIZER_CLASS_NAME);
     the.cfg = cfg;
-    the.config = (struct console_config){.listen = cfg_str(cfg, CFG_SLUICE_CONSOLE_LISTENER),
-                                         .hosts = allowed_hosts(cfg),
-                                         .anonymous = cfg_str(cfg, CFG_SLUICE_CONSOLE_ANONYMOUS),
-                                         .registry = cfg_str(cfg, CFG_SLUICE_CONSOLE_SCHEMA_REGISTRY_URL),
-                                         .guarded = authorizer && *authorizer,
-                                         .metrics = metrics,
-                                         .reactors = reactors,
-                                         .node = (int32_t)cfg_int(cfg, CFG_NODE_ID)};
+    the.config =
+        (struct console_config){.listen = cfg_str(cfg, CFG_SLUICE_CONSOLE_LISTENER),
+                                .hosts = allowed_hosts(cfg),
+                                .anonymous = cfg_str(cfg, CFG_SLUICE_CONSOLE_ANONYMOUS),
+                                .registry = cfg_str(cfg, CFG_SLUICE_CONSOLE_SCHEMA_REGISTRY_URL),
+                                .plaintext_passwords = cfg_bool(cfg, CFG_SLUICE_CONSOLE_PLAINTEXT_PASSWORDS),
+                                .guarded = authorizer && *authorizer,
+                                .metrics = metrics,
+                                .reactors = reactors,
+                                .node = (int32_t)cfg_int(cfg, CFG_NODE_ID)};
     if (!the.config.listen || !*the.config.listen || (find_way(cfg) && find_registry(cfg) && start_thread()))
         return true;
     sl_log_plain("sluiced: sluice.console.listener: %s", the.err);

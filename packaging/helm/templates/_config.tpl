@@ -58,6 +58,9 @@
   {{- $hosts := list (printf "%s-console" $name) $service (printf "%s.svc" $service) (printf "%s.svc.%s" $service $v.clusterDomain) }}
   {{- $_ := set $c "sluice.console.hosts" (append (concat $hosts $v.console.hosts) $v.console.ingress.host | compact | join ",") }}
   {{- $_ := set $c "sluice.console.anonymous" $v.console.anonymous }}
+  {{- if and $v.console.ingress.host $v.console.ingress.tlsSecretName }}
+    {{- $_ := set $c "sluice.console.plaintext.passwords" true }}
+  {{- end }}
 {{- end }}
 {{- if ($v.registry).enabled }}
   {{- $_ := set $c "sluice.registry.listener" ":8081" }}

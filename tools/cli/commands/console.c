@@ -48,6 +48,7 @@ static int serve(struct cli *c, struct httpd_tls tls)
     const char *file = cli_option(c, "token-file");
     const struct console_config cfg = {.listen = option_or(c, "listen", "127.0.0.1:8080"),
                                        .tls = tls,
+                                       .plaintext_passwords = cli_flag(c, "plaintext-passwords"),
                                        .hosts = cli_option(c, "hosts"),
                                        .anonymous = option_or(c, "anonymous", "auto"),
                                        .registry = cli_option(c, "registry"),

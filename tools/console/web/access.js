@@ -78,6 +78,7 @@ function setUser(all, known) {
     const body = [!known && [field('Name', name), field('Mechanism', choice)], field('Password', password), field('Repeat it', again)];
     dialog(known ? `Password of ${known.user}` : 'New SCRAM user', body, 'Save', async () => {
         const user = known?.user ?? name.value.trim(), chosen = choice.selectedIndex ? [choice.selectedIndex] : [1, 2];
+        if (session.insecure) throw new Error(session.insecure);
         if (password.value !== again.value) throw new Error('The passwords differ.');
         if (!known && all.some(u => u.user === user)) throw new Error('This user exists: use Set password.');
         for (const mechanism of known?.credentialInfos.map(c => c.mechanism) ?? chosen) {

@@ -3,7 +3,7 @@
 const STORED = 'sluice-session';
 
 /** @type {Session} */
-export const session = { right: 'none', user: '', inside: false, registry: false, token: false, password: false };
+export const session = { right: 'none', user: '', inside: false, registry: false, token: false, password: false, insecure: '' };
 
 export class Refusal extends Error {
     /** @param {string} message @param {number} status */

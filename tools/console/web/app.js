@@ -34,8 +34,9 @@ function signInPage() {
     const password = h('input', { required: true, type: 'password', autocomplete: 'current-password' });
     const token = h('input', { required: true, type: 'password', autocomplete: 'off' });
     const body = h('div', 'stack narrow',
-        session.password && card('With a SASL user', form([field('User', user), field('Password', password)], 'Sign in',
-            () => enter({ user: user.value, password: password.value }))),
+        session.password && card('With a SASL user', session.insecure ? h('p', '', session.insecure)
+            : form([field('User', user), field('Password', password)], 'Sign in',
+                () => enter({ user: user.value, password: password.value }))),
         session.token && card('As the operator', h('p', '', 'Run this on the host of the console, and open the link that it prints:'),
             h('pre', '', `sluice console link ${session.inside ? '' : 'TOKEN-FILE '}--url ${location.origin}${location.pathname}`),
             form(field('Or paste the token', token), 'Use the token', () => enter({ token: token.value.trim() }))));

@@ -11,6 +11,8 @@ interface Column<Row> { title: string; show: (row: Row) => Child; order?: (row: 
 type Past = { step: number } & Record<string, Count[]>;
 interface Session {
     right: 'none' | 'read' | 'write'; user: string; inside: boolean; registry: boolean; token: boolean; password: boolean;
+    /** Why this connection may not carry a password; empty if it may. */
+    insecure: string;
 }
 interface Topic {
     name: string; internal: boolean; partitions: number; replicas: number; offline: number; under: number; moving: number; groups: number;
