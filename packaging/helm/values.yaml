@@ -52,7 +52,7 @@ auth:
   # Likewise, but the Job of `topics` stores their passwords in the cluster, so a change restarts no node.
   # Removing a name here does not delete the user: run `sluice user delete`.
   storedUsers: []
-  # Added as `sluice acl allow` does, by the Job of `topics`. Removing an entry here removes no ACL. A name may end in *.
+  # Added as `sluice acl allow` does, by the Job of `topics`. Removing a grant here revokes it; a denial stays. A name may end in *.
   #   - {user: billing, operations: [consume], topics: [orders], groups: [billing]}
   # Further fields: transactionalIds, cluster: true, hosts, and deny: true.
   acls: []

@@ -4,15 +4,29 @@
 {{- end }}
 
 {{- define "sluice.declared" -}}
-status=0
+status=0 grants= complete=true
+allow() {
+    rows=$(sluice acl allow --json "$@") || { complete=false; return 1; }
+    printf '%s\n' "$rows"
+    grants=$(printf '%s\n' "$grants" "$rows")
+}
 sluice ready --wait 1h || exit
 {{- range .Values.auth.acls }}
-sluice acl {{ if .deny }}deny{{ else }}allow{{ end }}
+{{ if .deny }}sluice acl deny{{ else }}allow{{ end }}
   {{- range $option, $names := dict "topic" .topics "group" .groups "transactional-id" .transactionalIds "host" .hosts }}
     {{- range $names }} --{{ $option }} {{ include "sluice.word" . }}{{ end }}
   {{- end }}
   {{- if .cluster }} --cluster{{ end }} --
   {{- range prepend .operations .user }} {{ include "sluice.word" . }}{{ end }} || status=1
+{{- end }}
+{{- /* With that setting, a resource that loses its last ACL would be open to everybody. */}}
+{{- if and .Values.auth.secretName (ne (get .Values.config "allow.everyone.if.no.acl.found" | toString | trim | lower) "true") }}
+if $complete; then
+    echo 'Revoking the grants that auth.acls no longer has, if any:'
+    printf '%s\n' "$grants" | sluice acl declare --yes || status=1
+else
+    echo 'No grant is revoked until every entry of auth.acls is accepted.'
+fi
 {{- end }}
 {{- range .Values.topics }}
 sluice topic create --if-missing
@@ -51,7 +65,8 @@ spec:
   volumes: {{- include "sluice.volumes" . | nindent 4 }}
 {{- end }}
 
-{{- if or .Values.topics .Values.auth.acls .Values.auth.storedUsers }}
+{{- /* Also without auth.acls, whose last entry may just have been removed. */}}
+{{- if or .Values.topics .Values.auth.secretName }}
 {{- $pod := include "sluice.declaring" . }}
 # Not a hook, whose failure would fail the release and may roll the nodes back. A Job cannot change, so each has a new name.
 apiVersion: batch/v1

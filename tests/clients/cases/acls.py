@@ -335,7 +335,7 @@ def declared_grants(ctx, g):
     sluice("declare", reads + writes)
     for words, text in (("declare", reads), ("declare --yes", reads + "{}"), ("declare --yes", sluice("list bob --json"))):
         sluice(words, text, 1)
-    same(6, g.count(), "ACLs after a question without a terminal, a wrong line, and a denial in the list")
+    same(6, g.count(), "ACLs after a run without --yes, a wrong line, and a denial in the list")
     same("ALLOW User:bob * WRITE TOPIC LITERAL t".split(), sluice("declare --yes", reads).split(), "what was revoked")
     sluice("check bob read -t t")
     sluice("remove bob read -t t --yes")
