@@ -335,7 +335,8 @@ def drawn_conflicts(s, rng):
     s.create("1", COMPACT, partitions=partitions)
     produce(s, "1", [{"key": key, "value": value, "timestamp": NOW} for key, value in own.items()])
     for turn, age in enumerate(rng.sample(range(7, 11), 3)):
-        rows = [row | {"value": row["value"] and f"{turn}{row['value']}"} for row in draw_records(rng, rng.randint(9, 60), "v", NOW - age * DAY)]
+        rows = draw_records(rng, rng.randint(9, 60), "v", NOW - age * DAY)
+        rows = [row | {"value": row["value"] and f"{turn}{row['value']}"} for row in rows]
         rebuilt = not turn or rng.random() < 0.6
         if rebuilt:
             rebuild(s, rows)
