@@ -4,7 +4,7 @@ import random
 import subprocess
 
 from cases.cli import Cli
-from cases.deleted_topics import CONFIG, restore, write
+from cases.deleted_topics import CONFIG, replica, restore, write
 from lib import batch, rights, spec, wire
 from lib.by_hand import GROUP, Coordinator, Transactions
 from lib.results import check, same
@@ -41,7 +41,8 @@ def committed(apis, broker, group, topic):
 
 class Scene:
     def __init__(self, ctx, broker, topic):
-        self.broker, self.topic, self.cli, self.apis = broker, topic, Cli(ctx, broker.bootstrap), spec.Apis(ctx.deps / "jars")
+        self.ctx, self.broker, self.topic = ctx, broker, topic
+        self.cli, self.apis = Cli(ctx, broker.bootstrap), spec.Apis(ctx.deps / "jars")
 
     def commit(self, group, offsets):
         commit(self.apis, self.broker, group, self.topic, offsets)
@@ -130,6 +131,9 @@ def interrupted(s):
     s.broker.kill()
     s.broker.start()
     had = len(records(s.cli, s.topic))
+    other = replica(s.ctx, next(d for d in dirs if (d / "partition.metadata").exists()), "other", leader=0)
+    said = s.cli.error("topic", "restore", s.topic, other, *(d for d in dirs if d.name != other.name), "--yes")
+    check("from other directories" in said, f"another replica may have what the first attempt has skipped: {said}")
     counts, said = restore(s.cli, s.topic, dirs, 0)
     check("continuing" in said and "keeps its newer commit" in said, said)
     same((before, 7 - had), (records(s.cli, s.topic), sum(c[0] for c in counts)), "records, and those of the second attempt")

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "engine/base/hash.h"
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
 #include "engine/client/parts.h"
@@ -13,17 +14,27 @@
 #include "proto/gen/keys.h"
 #include "tools/cli/progress.h"
 
+#define NAME_PREFIX "restore."
 enum { REQUEST_BYTES = 1 << 20, REQUEST_BATCHES = 1024 };
 
 typedef struct kp_append_at_request_batch entry;
 typedef struct kp_append_at_response_partition response;
 
 // ---- the topic ------------------------------------------------------------------------------------------------------------
-const char *restore_mirror_name(struct cli *c, const struct sl_uuid *deleted)
+// Another replica may have records where an earlier attempt has left a gap, so the name tells the replicas apart too.
+const char *restore_mirror_name(struct cli *c, const struct sl_uuid *deleted, const struct deleted_log *logs,
+                                int32_t partitions)
 {
     char id[SL_UUID_TEXT_LEN + 1];
+    uint64_t replicas = 0;
+    for (const struct deleted_log *l = logs; l < logs + partitions; l++) {
+        const int64_t traits[] = {l->note.deleted_ms, l->note.leader, l->note.bytes, deleted_log_end(l),
+                                  l->intact};
+        for (size_t i = 0; i < SL_ARRAY_LEN(traits); i++)
+            replicas = sl_hash_pair(replicas, (uint64_t)traits[i]);
+    }
     sl_uuid_to_text(deleted, id);
-    return mirror_text(&c->arena, "restore.%s", id);
+    return mirror_text(&c->arena, NAME_PREFIX "%s.%016" PRIx64, id, replicas);
 }
 
 static int promote(const struct restore_mirror *m, bool validate_only, alter_result *out)
@@ -54,13 +65,22 @@ const char *restore_mirror_obstacle(const struct restore_mirror *m, new_topic pl
     return NULL;
 }
 
-bool restore_mirror_is_unfinished(const struct restore_mirror *m)
+bool restore_mirror_recognize(struct restore_mirror *m)
 {
+    struct cli *c = m->c;
     const struct config_query q = {
         .type = RESOURCE_TOPIC, .name = m->topic, .keys = CONFIG_KEYS(MIRROR_TOPIC_KEY)};
     config_list list;
-    return !client_describe_configs(m->c->client, q, &list, &m->c->arena) &&
-           kp_str_eq(config_list_value(&list, MIRROR_TOPIC_KEY), kp_str_of(m->name));
+    if (client_describe_configs(c->client, q, &list, &c->arena))
+        return !cli_error(c, "%s", client_error(c->client));
+    const char *name = cli_text(c, config_list_value(&list, MIRROR_TOPIC_KEY));
+    if (!name || strncmp(name, NAME_PREFIX, strlen(NAME_PREFIX)) != 0)
+        return true;
+    m->resumes = !strcmp(name, m->name);
+    return m->resumes || !cli_error(c,
+                                    "topic %s is an unfinished restore from other directories: name those "
+                                    "again, or delete the topic to begin anew",
+                                    m->topic);
 }
 
 // ---- requests -------------------------------------------------------------------------------------------------------------

@@ -15,12 +15,13 @@ struct restore_mirror {
     bool resumes;     // the topic is that of an interrupted attempt
 };
 
-// In the command's arena.
-const char *restore_mirror_name(struct cli *c, const struct sl_uuid *deleted);
+// In the command's arena. `logs`: by partition, zeroed for those without a directory.
+const char *restore_mirror_name(struct cli *c, const struct sl_uuid *deleted, const struct deleted_log *logs,
+                                int32_t partitions);
 // Why the cluster would not create and fill `planned`, which has the setting; NULL: it would. Changes nothing.
 const char *restore_mirror_obstacle(const struct restore_mirror *m, new_topic planned);
-// Whether the existing topic is that of an interrupted attempt.
-bool restore_mirror_is_unfinished(const struct restore_mirror *m);
+// For a topic that exists: sets `resumes`.
+bool restore_mirror_recognize(struct restore_mirror *m);
 // Appends what the partition lacks, and gives it the start and end of the deleted log. `counts` has only the records of this attempt
 // as committed.
 bool restore_mirror_fill(const struct restore_mirror *m, const struct deleted_log *l,

@@ -92,13 +92,14 @@ static bool open_logs(struct restore *x)
     }
     if (!n)
         return !cli_error(c, "the directories have only groups' offsets: name those of the partitions too");
-    x->mirror = (struct restore_mirror){c, x->topic, restore_mirror_name(c, &named.id), x->target.codec};
     x->logs = must_array(&c->arena, (size_t)x->partitions, sizeof(*x->logs));
     for (uint32_t i = 0; i < n; i++)
         if (is_better(&all[i], &x->logs[all[i].partition]))
             x->logs[all[i].partition] = all[i];
     for (uint32_t i = 0; i < n; i++)
         learn_from(&x->logs[all[i].partition], &all[i]);
+    x->mirror = (struct restore_mirror){
+        c, x->topic, restore_mirror_name(c, &named.id, x->logs, x->partitions), x->target.codec};
     x->groups.logs = x->logs;
     x->groups.partitions = x->partitions;
     return true;
@@ -154,7 +155,6 @@ static const char *old_policy(const struct restore *x)
 static void find_obstacle(struct restore *x, bool exists, int16_t replicas)
 {
     const struct client_setting setting = {MIRROR_TOPIC_KEY, x->mirror.name};
-    x->mirror.resumes = exists && restore_mirror_is_unfinished(&x->mirror);
     if (!exists)
         x->obstacle = restore_mirror_obstacle(
             &x->mirror, client_new_topic(x->topic, x->partitions, replicas, &setting, 1, &x->c->arena));
@@ -174,6 +174,8 @@ static bool open_target(struct restore *x, int16_t replicas)
     int16_t error = (int16_t)(m.topics_n == 1 ? m.topics[0].error_code : KERR_UNKNOWN_SERVER_ERROR);
     if (error && error != KERR_UNKNOWN_TOPIC_OR_PARTITION)
         return !cli_refused(c, "topic", x->topic, error, KP_STR_NULL);
+    if (!error && !restore_mirror_recognize(&x->mirror))
+        return false;
     t->partitions = error ? x->partitions : m.topics[0].partitions_n;
     if (t->partitions != x->partitions && x->counted && x->cleanup & REMOVED_COMPACTS)
         cli_warn("with %d partitions instead of %d, producers put a key in another partition than its old "
