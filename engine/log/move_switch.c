@@ -250,6 +250,7 @@ void log_move_commit(struct log_move *m)
     l->confirmed = l->direct_end = 0;
     l->noted = m->high_watermark;
     l->ahead.asked_for = -1;
+    log_report_preallocated(l);
 }
 
 // On a full disk the journal may have no place for the fence, and this is what makes space.
