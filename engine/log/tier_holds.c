@@ -136,7 +136,7 @@ static bool parse_number(const char *text, int32_t *out)
     return !*end && value >= -1 && value <= INT32_MAX;
 }
 
-static bool parse_line(char *line, struct tier_hold *out)
+bool tier_hold_parse(char *line, struct tier_hold *out)
 {
     char *rest;
     const char *state = strtok_r(line, " ", &rest), *epoch = strtok_r(NULL, " ", &rest),
@@ -156,7 +156,7 @@ static void add_lines(struct tier_holds *h, char *text, const char *path)
     pthread_mutex_lock(&h->lock);
     for (char *line = strtok_r(text, "\r\n", &rest); line; line = strtok_r(NULL, "\r\n", &rest)) {
         struct tier_hold hold;
-        if (!parse_line(line, &hold))
+        if (!tier_hold_parse(line, &hold))
             SL_LOG_EVERY(60000, SL_WARN, "tier", "a damaged line of %s is ignored", path);
         else if (!find(h, &hold.topic_id, hold.partition) && !SL_CANARY(TIER_HOLD_FORGOTTEN))
             put_locked(h, &hold);

@@ -39,6 +39,9 @@ void tier_holds_await(struct tier_holds *h, int change);
 // Whether nothing may be deleted now, nor marked as deleted, which would make the original delete it. It takes no lock.
 bool tier_holds_forbid(const struct tier_holds *h);
 
+// Reads one line of the file, without its end, and overwrites it. Pure. False: it is damaged.
+bool tier_hold_parse(char *line, struct tier_hold *out);
+
 // Fibers, one at a time; `dir` is the metadata log's. 0 or -errno. After a failed load all deletions are forbidden, and saving loads first.
 int tier_holds_load(struct tier_holds *h, const char *dir);
 int tier_holds_save(struct tier_holds *h, const char *dir); // if anything has changed

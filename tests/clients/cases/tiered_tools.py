@@ -299,16 +299,18 @@ def recall_is_killed(ctx):
     """Before its renames and removals in turn. A broker starts on some of these states."""
     if not shutil.which("strace"):
         raise Unavailable("strace is not installed")
-    broker, _, expected = recalled(ctx, "killed", False)
+    broker, store, expected = recalled(ctx, "killed", False)
     tier(ctx, broker, "check")
     shutil.copytree(broker.data, saved := ctx.tmp / "saved")
+    shutil.copytree(store.root, saved_store := ctx.tmp / "saved-store")
     strace = ["strace", "-f", "-o", "/dev/null", "-e", "inject=io_uring_setup:error=ENOSYS"]  # files by system calls
     command = [ctx.build / "sluice", "tier", "recall", "-c", broker.dir / "tier.properties"]
     renames = "rename,renameat,renameat2"
     for call, step, moved in ((renames, 4, False), ("unlink,unlinkat", 4, False), (renames, 1, True)):
         for nth in range(1, 1000, step):
-            shutil.rmtree(broker.data)
-            shutil.copytree(saved, broker.data)
+            for copy, place in ((saved, broker.data), (saved_store, store.root)):  # a later mark would be another history
+                shutil.rmtree(place)
+                shutil.copytree(copy, place)
             if moved:  # by hand, which leaves this file behind
                 (broker.data / "log-start-offset-checkpoint").unlink()
             done = subprocess.run([*strace, "-e", f"inject={call}:signal=KILL:when={nth}", *command], capture_output=True, check=False,
