@@ -41,13 +41,13 @@ typedef struct kp_produce_request_partition_produce_data in_part;
 typedef struct kp_produce_response_topic_produce_response out_topic;
 typedef struct kp_produce_response_partition_produce_response out_part;
 
-struct part {    // a distinct partition of the request, in the order of the answer
+struct part {    // a distinct partition of the request, in the order of the response
     in_part *in; // once the request is detached, its records have only their size
     out_part *out;
     struct sl_uuid topic_id;
     bool had_several_records; // when the request was detached
     int16_t withheld;         // shard_append_part.withheld
-    uint32_t topic;           // of the answer
+    uint32_t topic;           // of the response
     uint32_t shard;
     struct shard_append_part *ask; // NULL: answered without a shard
 };
