@@ -95,8 +95,8 @@ def drawn(s, rng):
         others = partitions
     if s.restores and lag and "cleanup.policy" in s.settings("1"):
         follow(s, s.to("1", "--skip-existing", status=1)[1])
-    said = s.to("1", "--skip-existing")[1]
-    same(0, s.to("1", "--skip-existing")[0], "records of a second run")
+    said = s.to("1", "--skip-existing", "--yes")[1]  # it asks if partitions are merged
+    same(0, s.to("1", "--skip-existing", "--yes")[0], "records of a second run")
     same(sorted((tables[""] | tables["1"]).items()), compact(s, "1", others), "the table")
     counted = re.search(r"skipping (\d+) keys", said)
     same(len(tables[""].keys() & tables["1"].keys()), int(counted[1]) if counted else 0, f"the skipped keys in {said}")
@@ -334,6 +334,7 @@ def drawn_conflicts(s, rng):
     partitions, own = rng.randint(1, 3), {f"k{rng.randrange(30)}": "own" for _ in range(4)}
     s.create("1", COMPACT, partitions=partitions)
     produce(s, "1", [{"key": key, "value": value, "timestamp": NOW} for key, value in own.items()])
+    foreign = set()  # keys whose last record in the target came from an earlier source
     for turn, age in enumerate(rng.sample(range(7, 11), 3)):
         rows = draw_records(rng, rng.randint(9, 60), "v", NOW - age * DAY)
         rows = [row | {"value": row["value"] and f"{turn}{row['value']}"} for row in rows]
@@ -347,7 +348,10 @@ def drawn_conflicts(s, rng):
         source = {key: value for key, value in records(s, "") if key not in own}
         there = {key: value for key, value in records(s, "1") if key not in own}
         absent = live(there).keys() - source.keys()
-        conflicts = absent | {key for key in there.keys() & source.keys() if rebuilt and there[key] != source[key]}
+        foreign = set(there) if rebuilt else foreign
+        conflicts = absent | {key for key in foreign & source.keys() if there[key] != source[key]}
+        decided = rebuilt or bool(conflicts)  # which also marks the equal values as this source's
+        foreign -= source.keys() | absent if decided else set()
         # The record that closes a segment is copied like any other.
         if rebuilt and turn and "roll" not in {r["key"] for r in s.rows("")}:
             write(s.broker, s.name, 0, [(b"roll", b"")], timestamp=NOW)
@@ -361,7 +365,7 @@ def drawn_conflicts(s, rng):
         if deleted:
             said = s.to("1", "--skip-existing", "--conflicts", "source", status=1)[1]
             check(f"{len(deleted)} keys will be deleted" in said and "--yes" in said, said)
-        s.to("1", "--skip-existing", *["--conflicts", "source"] * (rebuilt or bool(deleted)), *["--yes"] * bool(deleted))
+        s.to("1", "--skip-existing", *["--conflicts", "source"] * decided, *["--yes"] * bool(deleted))
         same(0, s.to("1", "--skip-existing")[0], "records of a second run")
         same(live(source) | own, live(compact(s, "1", partitions)), f"the table after turn {turn}")
 
