@@ -123,6 +123,8 @@ int recover_in(struct recovery *run, struct job *j, uint32_t dir, const struct l
     // Only a replica can fetch missing bytes. A standalone broker keeps its end if the files have their sizes.
     e.committed = run->mode == LOG_REPLICA &&
                   points_find(&run->dirs[dir].points.replicated, x.topic, x.partition) == e.end;
+    if (run->mode == LOG_REPLICA) // it does not continue after a lost active segment
+        e.last_base = -1;
     x.repairable = run->mode == LOG_DISPLACED ? NULL : &e;
     x.tag = j;
     int rc = start_recover(&run->dirs[dir], &x, &l, err, sizeof(err));

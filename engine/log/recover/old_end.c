@@ -71,7 +71,7 @@ static int keep_start(struct log *l, int64_t start)
 
 int log_continue_at(struct log *l, int64_t start, int64_t end)
 {
-    SL_ASSERT(!l->clustered && l->appended.offset < end);
+    SL_ASSERT(l->appended.offset < end);
     int rc = drop_leftovers(l);
     if (!rc && !l->segments_n)
         rc = keep_start(l, SL_MIN(SL_MAX(start, INT64_C(0)), end));

@@ -359,7 +359,7 @@ static bool may_keep_end(const struct scan *sc)
 static bool lacks_only_active(const struct scan *sc)
 {
     const struct log_expected *e = sc->left->repairable;
-    return e && !sc->left->clustered && sc->l->tier && e->start > 0 && e->last_base == e->start;
+    return e && sc->l->tier && e->start > 0 && e->last_base == e->start;
 }
 
 static int recover_clean(struct scan *sc, bool *sound)
