@@ -6,7 +6,8 @@
 //
 // Some clients recover from that error by InitProducerId with their old producer id and epoch (KIP-360). A forgotten id cannot
 // tell its last producer from one that was fenced, which would then fence its successor. So an id that has fenced a producer is never
-// evicted. Ids that were used once go first: they are what Flink leaves behind. The others go only where a new id would be refused otherwise.
+// evicted. Ids that were used once go first: they are what Flink leaves behind. The others go only where a new id would be refused
+// otherwise.
 #include "engine/coord/txn/txns.h"
 
 #include "engine/base/limit_gauges.h"

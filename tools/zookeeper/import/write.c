@@ -1,6 +1,6 @@
 /* What is written, in this order, each durable before the next:
  *   TOPIC-N/partition.metadata                     where a broker before 2.8 wrote none
- *   __cluster_metadata-0/00000000000000000000.log  record batches of FeatureLevel and ProducerIds, then Topic, Config and Partition of each topic
+ *   __cluster_metadata-0/00000000000000000000.log  FeatureLevel and ProducerIds, then Topic, Config and Partition of each topic
  *   meta.properties.zookeeper                      the old meta.properties
  *   meta.properties                                of version 1, by a rename
  * Until the last step the directory is what it was, but for files that Kafka passes over. */
