@@ -2,11 +2,15 @@
 
 #include "engine/base/file_names.h"
 #include "engine/base/time_units.h"
+#include "engine/base/version.h"
 #include "engine/client/peer.h"
+#include "engine/config/controller_listeners.h"
 #include "engine/meta/standalone/survey.h"
 #include "engine/raft/format.h"
 #include "engine/raft/probe.h"
 #include "engine/raft/survey.h"
+#include "proto/gen/api_versions_request.h"
+#include "proto/gen/api_versions_response.h"
 #include "proto/gen/fetch_response.h"
 #include "proto/gen/keys.h"
 #include "tools/broker/notify.h"
@@ -16,6 +20,9 @@
 enum { PAUSE_MS = 100, REMIND_MS = 10000, RESPONSE_BYTES = 1 << 20 };
 
 #define METADATA_DIR META_TOPIC_NAME "-0/"
+#define JOIN_ADVICE                                                                                          \
+    "To join an existing cluster, move this node's log directories aside and start with empty ones; see "    \
+    "\"A node ran standalone by mistake\" in RECOVERY.md"
 
 // A file that cannot be examined counts as there: the start reports that error later.
 static bool has_file(const struct broker *b, const char *name)
@@ -76,6 +83,20 @@ static bool has_standalone_history(const struct broker *b)
            has_file(b, METADATA_DIR "quorum-state") && !was_cluster_node(b) && is_sole_voter(b);
 }
 
+// A new controller has no ACLs, so it tells its epoch only to super users. But anybody may ask whether it has metadata.
+// 1: it has; 0: it has none; -1: it does not tell.
+static int32_t ask_for_metadata(struct peer *peer, struct arena *arena, uint32_t timeout_ms)
+{
+    const struct kp_api_versions_request request = {.client_software_name = KP_STR_LIT("sluice"),
+                                                    .client_software_version = KP_STR_LIT(SLUICE_VERSION),
+                                                    .cluster_id = KP_STR_NULL,
+                                                    .node_id = -1};
+    struct kp_api_versions_response m = {0};
+    if (peer_ask(peer, KEY_API_VERSIONS, &request, &m, arena, timeout_ms) || m.error_code)
+        return -1;
+    return m.finalized_features_n > 0;
+}
+
 // The controller's epoch, which is 0 until it has met a quorum. -1: it does not tell, and `why` has the reason.
 static int32_t ask_epoch(const struct config *cfg, const struct raft_address *at, char *why, size_t cap)
 {
@@ -91,6 +112,8 @@ static int32_t ask_epoch(const struct config *cfg, const struct raft_address *at
     rc = rc ? rc : peer_ask(&peer, KEY_FETCH, &probe.request, &m, &arena, timeout_ms);
     bool told = !rc && !m.error_code && m.responses_n == 1 && m.responses->partitions_n == 1;
     int32_t epoch = told ? SL_MAX(m.responses->partitions->current_leader.leader_epoch, -1) : -1;
+    if (!rc && m.error_code == KERR_CLUSTER_AUTHORIZATION_FAILED)
+        epoch = ask_for_metadata(&peer, &arena, timeout_ms);
     if (epoch < 0)
         (void)snprintf(why, cap, "%s:%u: %s", at->host, at->port,
                        peer.link.said[0] ? peer.link.said
@@ -117,23 +140,36 @@ static int count_new_controllers(struct broker *b, const struct cfg_list *named,
             return boot_fail(
                 b, -EEXIST,
                 "%s has the metadata of a standalone broker, but the controller at %s:%u already "
-                "belongs to a quorum. To join it, move this node's log directories aside and start "
-                "with empty ones; see \"A node ran standalone by mistake\" in RECOVERY.md",
+                "belongs to a quorum. " JOIN_ADVICE,
                 b->dirs[b->meta_dir].path, other.address.host, other.address.port);
         count += epoch == 0;
     }
     return count;
 }
 
+// With this node, they are a majority of the list. A single bootstrap server may be another node, though.
+static size_t new_controllers_needed(const struct config *cfg, const struct cfg_list *named)
+{
+    if (named->count > 1)
+        return named->count / 2;
+    return named != cfg_list(cfg, CFG_CONTROLLER_QUORUM_VOTERS) &&
+           !cfg_is_own_controller(cfg, named->items[0]);
+}
+
 int quorum_check_history(struct broker *b)
 {
     const struct cfg_list *named = named_controllers(b->cfg);
-    if (!named->count || !cfg_is_controller(b->cfg) || !has_standalone_history(b))
+    if (!named->count || !has_standalone_history(b))
         return 0;
+    if (!cfg_is_controller(b->cfg))
+        return boot_fail(b, -EEXIST,
+                         "%s has the metadata of a standalone broker, so it can only found a cluster, with "
+                         "process.roles=broker,controller. " JOIN_ADVICE,
+                         b->dirs[b->meta_dir].path);
     for (;; fiber_sleep(PAUSE_MS * MS)) {
         char why[LINK_SAID_MAX + 300] = "";
         int count = count_new_controllers(b, named, why, sizeof(why));
-        if (count < 0 || (size_t)count >= named->count / 2)
+        if (count < 0 || (size_t)count >= new_controllers_needed(b->cfg, named))
             return SL_MIN(count, 0);
         notify_waiting("Waiting for the other controllers, to grow a standalone broker into a cluster");
         SL_LOG_EVERY(REMIND_MS, SL_INFO, "quorum",

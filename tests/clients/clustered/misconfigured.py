@@ -2,8 +2,8 @@
 
 import shutil
 
-from lib import wire
-from lib.cluster import BOTH, CONTROLLER, LIMIT, QUICK, Cluster, run, three
+from lib import rights, wire
+from lib.cluster import BOTH, BROKER, CONTROLLER, LIMIT, QUICK, Cluster, run, three
 from lib.results import check, same
 from lib.wait import wait_until
 from lib.zookeeper_server import Server
@@ -141,6 +141,45 @@ def grows_once_others_are_up(ctx):
     c.stop()
 
 
+def one_bootstrap_server(ctx):
+    """The corrected node names only one controller, which is down. Then it is made a broker, which can found no quorum at all."""
+    c = three(ctx, QUICK)
+    seed, node = c.node(1), c.node(3)
+    ran_standalone(c, node, {})
+    seed.kill()
+    node.config = {VOTERS: None, "controller.quorum.bootstrap.servers": f"{seed.host}:{seed.controller_port}"}
+    node.spawn()
+    says_without_serving(node, WAITS)
+    seed.spawn()
+    node.ends(OTHER_HISTORY)
+    node.roles = BROKER
+    refused(node, OTHER_HISTORY)
+    node.roles, node.config = BOTH, {}
+    shutil.rmtree(node.data)
+    c.start()
+    c.stop()
+
+
+def nodes_are_no_super_users(ctx):
+    """New controllers have no ACLs yet, and refuse the request for their epoch. So does a quorum that denies it to the node."""
+    c = Cluster(ctx, {**rights.CONFIG, "super.users": "User:admin", "min.insync.replicas": 1})
+    first = c.add(BOTH, config={"super.users": "User:ANONYMOUS"})
+    c.start()
+    c.sluice("acl", "allow", "ANONYMOUS", "all", "--cluster", "--topic", "*")
+    first.stop()
+    first.config = {}
+    for _ in range(2):
+        c.add(BOTH)
+    c.start()
+    c.settled_voters(3)
+    node = c.node(3)
+    ran_standalone(c, node, {"super.users": "User:ANONYMOUS"})
+    c.sluice("acl", "deny", "ANONYMOUS", "cluster-action", "--cluster", "--host", "127.0.0.1")
+    refused(node, OTHER_HISTORY)
+    for n in c.nodes:
+        n.kill()
+
+
 def beside_kafka(ctx):
     """Kafka's controllers tell their epoch too."""
     c = Cluster(ctx)
@@ -170,4 +209,5 @@ def zookeeper_is_late(ctx):
 
 
 CASES = [misspelled_voters, standalone_without_voters, standalone_history, grows_once_others_are_up, zookeeper_is_late]
+CASES += [one_bootstrap_server, nodes_are_no_super_users]
 LONG = [beside_kafka]
