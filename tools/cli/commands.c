@@ -543,7 +543,8 @@ const struct cli_command cli_commands[] = {
     {"acl remove", "USER [OPERATION...]", "remove a user's allow and deny ACLs",
      "An omitted operation, resource or host matches any.", acl_remove_options, acl_remove, 1, -1, CLI_WORD},
     {"acl declare", "[FILE]", "add a list of grants, and revoke those that only an earlier list had",
-     "sluice acl allow billing consume --topic orders --json | sluice acl declare --yes\n\n"
+     "sluice acl allow billing consume --topic orders --json >>grants.json\n"
+     "sluice acl declare grants.json\n\n"
      "Reads grants as `acl allow --json` prints them, from standard input if no FILE is given. Each is "
      "remembered as a second ACL, for the principal Declared:User:NAME, which allows nothing. Denials and "
      "grants that were never declared stay. A cluster has one such list, and the Helm chart uses it for "

@@ -23,7 +23,7 @@ sluice ready --wait 1h || exit
 {{- if and .Values.auth.secretName (ne (get .Values.config "allow.everyone.if.no.acl.found" | toString | trim | lower) "true") }}
 if $complete; then
     echo 'Revoking the grants that auth.acls no longer has, if any:'
-    printf '%s\n' "$grants" | sluice acl declare --yes || status=1
+    printf '%s\n' "$grants" | sluice acl declare --allow-empty --yes || status=1
 else
     echo 'No grant is revoked until every entry of auth.acls is accepted.'
 fi

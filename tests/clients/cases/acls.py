@@ -335,12 +335,13 @@ def declared_grants(ctx, g):
     sluice("declare", reads + writes)
     for words, text in (("declare", reads), ("declare --yes", reads + "{}"), ("declare --yes", sluice("list bob --json"))):
         sluice(words, text, 1)
+    sluice("declare --yes", "", 1)  # as from a command that has failed
     same(6, g.count(), "ACLs after a run without --yes, a wrong line, and a denial in the list")
     same("ALLOW User:bob * WRITE TOPIC LITERAL t".split(), sluice("declare --yes", reads).split(), "what was revoked")
     sluice("check bob read -t t")
     sluice("remove bob read -t t --yes")
     sluice("check bob read -t t", status=1)  # its twin allows nothing
-    same("", sluice("declare --yes"), "what was revoked of a grant that is gone")
+    same("", sluice("declare --allow-empty --yes"), "what was revoked of a grant that is gone")
     same(["by-hand", "t"], [json.loads(line)["name"] for line in sluice("list --json").splitlines()], "ACLs that are left")
 
 

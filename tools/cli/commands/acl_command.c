@@ -23,8 +23,10 @@
 const struct cli_option acl_options[] = {RESOURCE_OPTIONS, {0}};
 const struct cli_option acl_remove_options[] = {
     RESOURCE_OPTIONS, {"yes", 'y', NULL, "Do not ask for confirmation", CLI_WORD}, {0}};
-const struct cli_option acl_declare_options[] = {{"yes", 'y', NULL, "Do not ask for confirmation", CLI_WORD},
-                                                 {0}};
+const struct cli_option acl_declare_options[] = {
+    {"allow-empty", 0, NULL, "Accept an empty list, which revokes all declared grants", CLI_WORD},
+    {"yes", 'y', NULL, "Do not ask for confirmation", CLI_WORD},
+    {0}};
 
 // ---- what the command line names -------------------------------------------------------------------------------------
 static struct acl_text principal_of(struct cli *c, const char *user)
@@ -310,6 +312,8 @@ int acl_declare(struct cli *c)
     struct acl_fault f;
     if (read_declarations(c, c->args->rest_n ? c->args->rest[0] : NULL, &wanted))
         return CLI_FAILED;
+    if (!wanted.n && !cli_flag(c, "allow-empty")) // as from a command that has failed
+        return cli_error(c, "the list is empty: to revoke all declared grants, pass --allow-empty");
     if (!acl_describe(c, &acl_filter_all, 1, &all, &f))
         return failed(c, &f);
     for (uint32_t i = 0; i < wanted.n; i++) {
