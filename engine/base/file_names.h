@@ -51,6 +51,8 @@
 #define SPARE_SUFFIX      ".spare.deleted"
 #define REUSED_SUFFIX     ".reused.deleted"
 #define GIVEN_UP_SUFFIX   ".given-up"
+#define LOST_SUFFIX       ".lost"
+#define SKIPPED_SUFFIX    ".skipped"
 #define MOVE_MARK         "00000000000000000000.moving.deleted"
 
 // In the directory with a deleted topic's group offsets.

@@ -8,6 +8,7 @@
 #include "engine/base/canary.h"
 #include "engine/log/format/producer_budget.h"
 #include "engine/log/log_limits.h"
+#include "engine/log/recover/old_end.h"
 #include "engine/base/vec.h"
 #include "engine/log/stream.h"
 
@@ -335,7 +336,7 @@ static bool must_roll(const struct log *l, struct segment *s, uint32_t bytes, in
 bool log_wants_roll(const struct log *l, uint32_t bytes, int64_t max_timestamp)
 {
     struct segment *s = log_active(l);
-    return !s || must_roll(l, s, bytes, max_timestamp);
+    return !s || must_roll(l, s, bytes, max_timestamp) || (sl_unlikely(l->old_end) && old_end_ahead(l) >= 0);
 }
 
 bool log_has_room(struct log *l, uint32_t bytes, int64_t max_timestamp)

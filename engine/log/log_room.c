@@ -8,6 +8,7 @@
 #include "engine/base/point.h"
 #include "engine/log/journal/store.h"
 #include "engine/log/log_limits.h"
+#include "engine/log/recover/old_end.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -179,13 +180,24 @@ int log_roll_at(struct log *l, int64_t base)
     return rc;
 }
 
+// Nothing was appended since the loss, so all is durable.
+static int roll_at_old_end(struct log *l, uint32_t bytes, int64_t max_timestamp)
+{
+    // Readers need a segment at the log start.
+    int rc = l->segments_n ? 0 : roll(l, l->appended.offset, 0, BATCH_NO_TIMESTAMP);
+    rc = rc ? rc : old_end_prepare_roll(l);
+    return rc ? rc : roll(l, l->old_end, bytes, max_timestamp);
+}
+
 // The active segment: there, open, indexed, with space for the bytes.
 static int make_space(struct room_run *run)
 {
     struct log *l = run->l;
-    int rc = log_wants_roll(l, run->bytes, run->max_timestamp)
-                 ? roll(l, l->appended.offset, run->bytes, run->max_timestamp)
-                 : 0;
+    int rc = 0;
+    if (old_end_ahead(l) >= 0)
+        rc = roll_at_old_end(l, run->bytes, run->max_timestamp);
+    else if (log_wants_roll(l, run->bytes, run->max_timestamp))
+        rc = roll(l, l->appended.offset, run->bytes, run->max_timestamp);
     struct segment *s = log_active(l);
     int64_t first;
     if (!rc && !segment_admits(s, run->max_timestamp))

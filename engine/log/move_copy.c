@@ -10,6 +10,7 @@
 #include "engine/base/table.h"
 #include "engine/io/space.h"
 #include "engine/log/segment/aside.h"
+#include "engine/log/recover/old_end.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -331,7 +332,7 @@ static bool is_small_file(void *arg, const struct io_dirent *e)
     (void)arg;
     return base_of(e->name) >= 0 || !strcmp(e->name, "partition.metadata") ||
            !strcmp(e->name, "leader-epoch-checkpoint") || !strcmp(e->name, TIER_FILE_NAME) ||
-           !strcmp(e->name, ABORTED_SUMS_FILE);
+           !strcmp(e->name, ABORTED_SUMS_FILE) || old_end_is_file(e->name);
 }
 
 static int copy_whole(struct log_move *m, const char *from, const char *name, uint32_t size)

@@ -13,8 +13,10 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/crc32c.h"
+#include "engine/batch/filler.h"
 #include "engine/io/expiry_clock.h"
 #include "engine/io/shortage.h"
+#include "engine/log/recover/old_end.h"
 #include "engine/shard/expired_private.h"
 #include "engine/shard/prevalidated.h"
 #include "engine/shard/producer_limit.h"
@@ -774,6 +776,19 @@ static bool append_try(struct part *p, struct shard_append_part *ap)
     return true;
 }
 
+// The log has rolled at its old end for a batch that was then refused, or was a duplicate.
+static void fill_old_end(struct part *p)
+{
+    uint8_t batch[FILLER_BYTES_MAX];
+    int64_t now_ms = expiry_stamp_ms(p->s->r);
+    struct log_append la = {.batch = batch, .bytes = filler_make(batch, 0, 1, now_ms)};
+    if (append_room(p, la.bytes, now_ms) && !batch_parse(batch, la.bytes, &la.info) &&
+        !log_append(p->log, &la) && !p->s->env.failed) {
+        acks_push(p->s, p, &la);
+        background_start(p->s);
+    }
+}
+
 void append_resume(struct part *p)
 {
     struct shard_append_part *ap;
@@ -787,6 +802,8 @@ void append_resume(struct part *p)
             break;
         }
     }
+    if (!p->hold && !is_claimed(p) && old_end_lacks_batch(p->log))
+        fill_old_end(p);
     shard_part_unref(p);
 }
 

@@ -7,6 +7,7 @@
 //
 // Consumers at the tail would take a response for every commit, and use up any CPU that there is. So beyond a sustained rate of small
 // responses, each one says until when its consumer's next request is delayed: for sluice.coalesce.us at most.
+#include "engine/log/recover/old_end.h"
 #include "engine/log/segment/cache.h"
 #include "engine/shard/fetch_cursor.h"
 #include "engine/shard/pins.h"
@@ -266,11 +267,14 @@ static int64_t part_limit(const struct shard_fetch *f, const struct part *p, con
 }
 
 // A consumer that has moved to a mirror may be ahead of it. If it were out of range, it would reset its position and skip records.
+// So would one that has read records which were lost since.
 static bool is_in_range(const struct shard_fetch *f, const struct part *p, const struct log_ends *e,
                         int64_t offset)
 {
     if (offset <= e->appended_end)
         return offset >= e->log_start;
+    if (offset <= old_end_ahead(p->log))
+        return true;
     return log_get_config(p->log)->mirror && !f->who.follower && !SL_CANARY(MIRROR_AHEAD_OUT_OF_RANGE);
 }
 

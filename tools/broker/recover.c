@@ -123,8 +123,6 @@ int recover_in(struct recovery *run, struct job *j, uint32_t dir, const struct l
     // Only a replica can fetch missing bytes. A standalone broker keeps its end if the files have their sizes.
     e.committed = run->mode == LOG_REPLICA &&
                   points_find(&run->dirs[dir].points.replicated, x.topic, x.partition) == e.end;
-    if (run->mode == LOG_REPLICA) // it does not continue after a lost active segment
-        e.last_base = -1;
     x.repairable = run->mode == LOG_DISPLACED ? NULL : &e;
     x.tag = j;
     int rc = start_recover(&run->dirs[dir], &x, &l, err, sizeof(err));
@@ -148,7 +146,7 @@ int recover_create_in(struct recovery *run, const struct job *j, uint32_t dir, c
     x.created = e->end > 0 ? &l : NULL;
     int rc = start_create(&run->dirs[dir], &x, j->topic->partitions[j->partition].leader_epoch);
     if (!rc && l)
-        rc = judge_continue(l, e->start, e->end);
+        rc = judge_continue(l, e->end);
     if (rc)
         return fail_one(run, j, dir, rc, "");
     meta_found(run->b->meta, j->topic, j->partition, dir);

@@ -2,6 +2,7 @@
 #include "tools/broker/recover_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/log/recover/old_end.h"
 #include "engine/meta/node/node.h"
 
 #include <stdio.h>
@@ -74,13 +75,13 @@ void judge_note(struct recovery *run, const struct job *j, enum doubt_kind kind,
                                sl_uuid_is_zero(&j->topic->id) ? j->topic->name : NULL, j->partition});
 }
 
-int judge_continue(struct log *l, int64_t start, int64_t end)
+int judge_continue(struct log *l, int64_t end)
 {
-    if (!log_may_continue(l) || SL_CANARY(LOST_END_REUSED))
+    if (log_get_config(l)->mirror || SL_CANARY(LOST_END_REUSED)) // a mirror copies those records again
         return 0;
     sl_log(SL_INFO, "broker", "the partition continues at its old end partition=%s-%d offset=%lld",
            log_topic(l), log_partition(l), (long long)end);
-    return log_continue_at(l, start, end);
+    return old_end_keep(l, end);
 }
 
 int judge_recovered(struct recovery *run, const struct job *j, uint32_t dir, struct log *l)
@@ -104,7 +105,7 @@ int judge_recovered(struct recovery *run, const struct job *j, uint32_t dir, str
     else if (verdict == LOG_ASK_POLICY)
         node_note_gap(run->b->meta, j->topic, j->partition, dir);
     if (verdict == LOG_WARN && loss.finding == LOG_END_MISSING)
-        return judge_continue(l, e.start, loss.upto);
+        return judge_continue(l, loss.upto);
     bool lacks_front = verdict == LOG_REPAIR && loss.from < loss.upto && loss.from < f.start;
     return lacks_front && !SL_CANARY(FRONT_LOSS_SPREADS) ? log_reopen_front(l, loss.from) : 0;
 }

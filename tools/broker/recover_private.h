@@ -69,8 +69,8 @@ struct log_expected judge_expected(const struct recovery *run, const struct job 
 enum log_verdict judge_files(struct recovery *run, const struct job *j, enum log_mode mode,
                              const struct log_expected *e, int dir, bool compacted);
 int judge_recovered(struct recovery *run, const struct job *j, uint32_t dir, struct log *l);
-// Of a standalone broker's log, which had these ends: no lost offset is given out again. 0 or -errno.
-int judge_continue(struct log *l, int64_t start, int64_t end);
+// Of a standalone broker's log, which had this end: no lost offset is given out again. 0 or -errno.
+int judge_continue(struct log *l, int64_t end);
 void judge_note(struct recovery *run, const struct job *j, enum doubt_kind kind, const struct sl_uuid *dir);
 
 #endif

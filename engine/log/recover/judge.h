@@ -9,7 +9,6 @@
 struct log_expected {
     int dir; // the number of the log directory that knows the end
     int64_t start, end, bytes, epoch;
-    int64_t last_base;   // of its last segment
     int64_t first_dirty; // how far it was compacted when it had those bytes
     int64_t epochs_crc;  // of its leader epochs
     int64_t least_epoch; // a copy with an earlier one has missed a run
@@ -18,8 +17,7 @@ struct log_expected {
     bool committed;      // the high watermark was at the end
 };
 #define LOG_NOTHING_EXPECTED                                                                                 \
-    ((struct log_expected){                                                                                  \
-        .dir = -1, .start = -1, .end = -1, .bytes = -1, .epoch = -1, .last_base = -1, .least_epoch = -1})
+    ((struct log_expected){.dir = -1, .start = -1, .end = -1, .bytes = -1, .epoch = -1, .least_epoch = -1})
 
 enum log_compaction { LOG_NOT_COMPACTED, LOG_COMPACTED, LOG_POLICY_UNKNOWN };
 
@@ -96,11 +94,6 @@ struct log_found log_measure_files(const char *dir, bool compacted);
 bool log_note_lone_index(struct log *l, int64_t base);
 // Lowers the start of a recovered log, with an empty segment for the repair to fill. 0 or -errno.
 int log_reopen_front(struct log *l, int64_t start);
-// Of a standalone broker's log that lacks its end. False: a mirror copies those records again, or the remote store says where an
-// empty log goes on (T11). No suspension.
-bool log_may_continue(const struct log *l);
-// Durably moves such a log's end up to `end`. One without a segment gets its old `start` too; -1: not known. 0 or -errno.
-int log_continue_at(struct log *l, int64_t start, int64_t end);
 // Once the log has its settings: the next segment from index *i on that needs the repair. No suspension.
 // An only replica starts after a missing front instead.
 bool log_next_finding(struct log *l, bool only_replica, uint32_t *i, struct log_damage *out);

@@ -1,123 +1,174 @@
-// A standalone broker's log that has lost its last records continues where it ended (judge.h). Otherwise new records would get
-// offsets that groups have committed, and be skipped.
-//
-// The last lost offset gets a filler, in a segment of its own. Without a batch there, a consumer that reads to the end would wait
-// before the gap until the next write. If the lost files are put back, the next start removes that segment.
-// A crash at any step leaves a log that has its end, or that the next start finds short again.
-#include "engine/log/recover/judge.h"
+// See old_end.h.
+#include "engine/log/recover/old_end.h"
 
+#include "engine/base/file_names.h"
 #include "engine/base/path_sizes.h"
-#include "engine/batch/filler.h"
-#include "engine/log/format/textfiles.h"
 #include "engine/log/recover/recover.h"
 
+#include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
-// Later snapshots know producers whose batches are gone, and an index without its segment would report the loss at every start.
-static int drop_leftovers(struct log *l)
+enum { NAME_BYTES = 64 };
+
+struct lost_range {
+    int64_t from, upto;
+    bool skipped;
+};
+
+static const char *name_of(const struct lost_range *r, char out[NAME_BYTES])
 {
-    struct recover_dir d = {0};
-    int64_t last = l->segments_n ? log_active(l)->base_offset : -1;
-    int rc = recover_list(l->dir, &d);
-    rc = rc ? rc : recover_unlink_snapshots(l, &d, l->appended.offset + 1, INT64_MAX);
-    for (uint32_t i = 0; i < d.indexes.n && !rc; i++)
-        rc = d.indexes.v[i] > last ? recover_unlink_segment(l, d.indexes.v[i]) : 0;
-    recover_dir_free(&d);
-    return rc;
+    (void)snprintf(out, NAME_BYTES, "%lld-%lld%s", (long long)r->from, (long long)r->upto,
+                   r->skipped ? SKIPPED_SUFFIX : LOST_SUFFIX);
+    return out;
 }
 
-static int add_segment(struct log *l, int64_t base, const uint8_t *batch, uint32_t bytes)
+static bool parse(const char *name, struct lost_range *r)
 {
-    char path[SL_PATH_BYTES];
-    if (log_active(l)->base_offset == base) // it is empty
-        segment_retire(l->segments[--l->segments_n]);
-    text_segment_path(path, sizeof(path), l->dir, base, "log");
-    int rc = recover_unlink_segment(l, base); // its indexes may be left
-    rc = rc ? rc : fio_write_file(path, batch, bytes);
-    struct segment *s = rc ? NULL : recover_add_segment(l, base, bytes, &rc);
-    rc = rc ? rc : segment_rebuild_index(s);
-    rc = rc ? rc : segment_put_indexes(s, true);
-    return rc ? rc : segment_close(s);
-}
-
-static int add_filler(struct log *l, int64_t offset)
-{
-    uint8_t batch[FILLER_BYTES_MAX];
-    struct producer_completed done;
-    uint32_t bytes = filler_make(batch, offset, 1, log_newest_time(l));
-    int32_t epoch = epoch_cache_for_offset(&l->epochs, offset);
-    batch_set_leader_epoch(batch, epoch);
-    int rc = add_segment(l, offset, batch, bytes);
-    return rc ? rc : producer_state_apply_batch(&l->producers, batch, bytes, &done);
-}
-
-bool log_may_continue(const struct log *l)
-{
-    const struct tier_state *tier = l->tier;
-    bool asks_store = !l->segments_n && tier && (tier->file.remote || !tier->has_file);
-    return !l->cfg.mirror && !asks_store;
-}
-
-// An empty segment keeps the log start. A higher one would delete the segments if they are put back.
-static int keep_start(struct log *l, int64_t start)
-{
-    int rc = recover_add_empty(l, start);
-    if (rc)
-        return rc;
-    recover_set_end(l, start);
-    log_move_start(l, start);
-    return 0;
-}
-
-int log_continue_at(struct log *l, int64_t start, int64_t end)
-{
-    SL_ASSERT(l->appended.offset < end);
-    int rc = drop_leftovers(l);
-    if (!rc && !l->segments_n)
-        rc = keep_start(l, SL_MIN(SL_MAX(start, INT64_C(0)), end));
-    if (!rc && l->appended.offset < end) {
-        rc = add_filler(l, end - 1);
-        rc = rc ? rc : recover_add_empty(l, end);
-    }
-    if (rc)
-        return rc;
-    l->producers.end_offset = end;
-    recover_set_end(l, end);
-    log_restore_high_watermark(l, end);
-    return log_keep_producers(l);
-}
-
-static bool is_lone_filler(const struct log *l, const struct recover_dir *d, uint32_t i)
-{
-    char path[SL_PATH_BYTES];
-    uint8_t *batch = NULL;
-    struct batch_info b;
-    size_t n = 0;
-    if (d->sizes[i] > FILLER_BYTES_MAX || d->logs.v[i + 1] != d->logs.v[i] + 1)
+    char *rest = NULL, own[NAME_BYTES];
+    *r = (struct lost_range){.from = strtoll(name, &rest, 10)};
+    if (*rest != '-')
         return false;
-    text_segment_path(path, sizeof(path), l->dir, d->logs.v[i], "log");
-    bool is = d->sizes[i] && !fio_read_file(path, FILLER_BYTES_MAX, &batch, &n) &&
-              !batch_parse(batch, n, &b) && b.size == n && batch_info_is_filler(&b) &&
-              batch_info_last_offset(&b) == d->logs.v[i];
-    free(batch);
-    return is;
+    r->upto = strtoll(rest + 1, &rest, 10);
+    r->skipped = !strcmp(rest, SKIPPED_SUFFIX);
+    return r->from >= 0 && r->from < r->upto && !strcmp(name, name_of(r, own));
 }
 
-int recover_drop_covered_fillers(struct log *l, const struct recover_dir *d, bool *dropped)
+bool old_end_is_file(const char *name)
 {
-    int rc = 0;
-    for (uint32_t i = 1; i + 1 < d->logs.n && !rc; i++) {
-        int64_t base = d->logs.v[i];
-        if (!is_lone_filler(l, d, i) || recover_is_marked(d, d->logs.v[i - 1]) ||
-            recover_end_of(l->dir, d->logs.v[i - 1], d->sizes[i - 1]) != base + 1)
-            continue;
-        sl_log(SL_INFO, "log", "missing records are back partition=%s-%d to=%lld", l->topic, l->partition,
-               (long long)base);
-        *dropped = true;
-        rc = recover_unlink(l, base, "index"); // left alone by a crash, it would look like a loss
-        rc = rc ? rc : fio_sync_dir(l->dir);
-        rc = rc ? rc : recover_unlink_segment(l, base);
-        rc = rc ? rc : fio_sync_dir(l->dir);
+    struct lost_range r;
+    return parse(name, &r);
+}
+
+static int create(const struct log *l, const struct lost_range *r)
+{
+    char path[SL_PATH_BYTES], name[NAME_BYTES];
+    (void)snprintf(path, sizeof(path), "%s/%s", l->dir, name_of(r, name));
+    return fio_write_file(path, "", 0);
+}
+
+// Durably. `want` gets the log.
+static int remove_files(struct log *l, bool (*want)(void *arg, const struct io_dirent *e))
+{
+    char path[SL_PATH_BYTES];
+    struct sbuf names;
+    sbuf_init(&names);
+    int rc = fio_names(l->dir, want, l, &names);
+    for (size_t at = 0; !rc && at < names.len; at += strlen(names.data + at) + 1) {
+        (void)snprintf(path, sizeof(path), "%s/%s", l->dir, names.data + at);
+        rc = fio_unlink(path, false);
     }
+    if (!rc && names.len)
+        rc = fio_sync_dir(l->dir);
+    sbuf_free(&names);
     return rc;
+}
+
+// ---- a start ------------------------------------------------------------------------------------------------------------------
+// The base offset of a segment whose last record is among the lost ones; -1: there is none.
+static int64_t find_returned(const struct log *l, const struct recover_dir *d, const struct lost_range *r)
+{
+    for (uint32_t i = d->logs.n; i-- > 0;) {
+        int64_t base = d->logs.v[i];
+        if (base >= r->upto || !d->sizes[i])
+            continue;
+        int64_t end = recover_end_of(l->dir, base, d->sizes[i]);
+        if (end > SL_MAX(base, r->from) && end <= r->upto)
+            return base;
+        if (base < r->from)
+            break;
+    }
+    return -1;
+}
+
+static int refuse(const struct log *l, int64_t base, const struct lost_range *r, char *err, size_t cap)
+{
+    char name[NAME_BYTES];
+    return sl_fail(
+        err, cap, -EEXIST,
+        "%s/%020lld.log has records that were missing, %s. Move the files that were put back out of the "
+        "directory, %s. If none were, remove %s there",
+        l->dir, (long long)base,
+        r->skipped ? "and the partition has continued without them" : "and the last run has crashed",
+        r->skipped ? "and read them with `sluice log dump`"
+                   : "start and stop the broker, and put them back again",
+        name_of(r, name));
+}
+
+static bool is_range(void *arg, const struct io_dirent *e)
+{
+    (void)arg;
+    return old_end_is_file(e->name);
+}
+
+int old_end_load(struct log *l, const struct recover_dir *d, bool by_journal, char *err, size_t cap)
+{
+    struct sbuf names;
+    struct lost_range r, refused = {0};
+    int64_t returned = -1;
+    if (!d->has_old_end || l->clustered)
+        return 0;
+    sbuf_init(&names);
+    int rc = fio_names(l->dir, is_range, NULL, &names);
+    for (size_t at = 0; !rc && at < names.len; at += strlen(names.data + at) + 1) {
+        (void)parse(names.data + at, &r);
+        l->old_end = SL_MAX(l->old_end, r.upto);
+        int64_t base = r.skipped || by_journal ? find_returned(l, d, &r) : -1;
+        if (base >= 0 && !refused.skipped) {
+            returned = base;
+            refused = r;
+        }
+    }
+    sbuf_free(&names);
+    return returned < 0 ? rc : refuse(l, returned, &refused, err, cap);
+}
+
+static bool is_outdated(void *arg, const struct io_dirent *e)
+{
+    const struct log *l = arg;
+    struct lost_range r;
+    return parse(e->name, &r) && !r.skipped && (r.from != l->appended.offset || r.upto != l->old_end);
+}
+
+int old_end_keep(struct log *l, int64_t end)
+{
+    const struct lost_range r = {.from = l->appended.offset, .upto = SL_MAX(l->old_end, end)};
+    if (!r.upto)
+        return 0;
+    l->old_end = r.from < r.upto ? r.upto : 0;
+    int rc = l->old_end ? create(l, &r) : 0;
+    rc = rc ? rc : remove_files(l, is_outdated);
+    return rc == -ENOSPC ? 0 : rc; // a full disk must not keep the log offline for this
+}
+
+// ---- the next append ----------------------------------------------------------------------------------------------------------
+int64_t old_end_ahead(const struct log *l)
+{
+    return l->old_end > l->appended.offset && !l->cfg.mirror ? l->old_end : -1;
+}
+
+// A later snapshot knows producers whose batches are gone, and an index without its segment would report the loss at every start.
+static bool is_of_lost_segment(void *arg, const struct io_dirent *e)
+{
+    const struct log *l = arg;
+    int64_t base = file_name_offset(e->name);
+    if (base < l->appended.offset)
+        return false;
+    const char *end = e->name + FILE_OFFSET_DIGITS;
+    if (!strcmp(end, ".snapshot"))
+        return base > l->appended.offset;
+    return base > log_active(l)->base_offset &&
+           (!strcmp(end, ".index") || !strcmp(end, ".timeindex") || !strcmp(end, ".txnindex"));
+}
+
+int old_end_prepare_roll(struct log *l)
+{
+    int rc = create(l, &(struct lost_range){.from = l->appended.offset, .upto = l->old_end, .skipped = true});
+    return rc ? rc : remove_files(l, is_of_lost_segment);
+}
+
+bool old_end_lacks_batch(const struct log *l)
+{
+    return l->old_end && l->old_end == l->appended.offset && l->visible.offset < l->old_end && !l->cfg.mirror;
 }

@@ -7,6 +7,7 @@
 #include "engine/base/sort.h"
 #include "engine/base/vec.h"
 #include "engine/log/format/textfiles.h"
+#include "engine/log/recover/old_end.h"
 #include "engine/log/recover/reused.h"
 #include "engine/log/segment/aside.h"
 
@@ -45,6 +46,7 @@ static int list_entry_of_dir(void *arg, const struct io_dirent *e)
     d->tiered |= !strcmp(e->name, TIER_FILE_NAME);
     d->aborted_sums |= !strcmp(e->name, ABORTED_SUMS_FILE);
     d->aborted_copy |= !strcmp(e->name, ABORTED_COPY_FILE);
+    d->has_old_end |= base < 0 && old_end_is_file(e->name);
     if (base < 0 || e->is_dir)
         return 0;
     const char *end = e->name + FILE_OFFSET_DIGITS;
@@ -434,24 +436,13 @@ static int journal_failed(const struct log *l, int rc, char *err, size_t cap)
 
 static int survey(struct log *l, struct recover_dir *d, bool keeps_mark, int64_t replayed)
 {
-    int rc = recover_list(l->dir, d);
-    if (!rc)
-        rc = check_identity(l, d);
-    if (!rc)
-        rc = drop_spares(l, d);
+    int rc = drop_spares(l, d);
     bool transactions = d->transactions || d->aborted_sums;
     if (!rc && d->leftovers) {
         recover_dir_free(d);
         *d = (struct recover_dir){0};
         rc = recover_leftovers(l, keeps_mark);
         rc = rc ? rc : recover_list(l->dir, d);
-    }
-    bool dropped = false;
-    rc = rc ? rc : recover_drop_covered_fillers(l, d, &dropped);
-    if (!rc && dropped) {
-        recover_dir_free(d);
-        *d = (struct recover_dir){0};
-        rc = recover_list(l->dir, d);
     }
     if (!transactions)
         l->aborted.doubts_n = 0;
@@ -487,7 +478,10 @@ static int begin(struct log_recovery *x, const struct log_left *left, char *err,
         whole = SL_MAX(whole, sl->settled); // compaction may leave an empty segment
     x->high_watermark = left->kind == STORE_OURS ? 0 : -1;
     int64_t replayed = ours ? SL_MAX(sl->ckpt.end_offset, sl->settled) : INT64_MAX;
-    int rc = survey(l, &x->dir, left->keeps_mark, SL_CANARY(TXNINDEX_DROPS_SYNCED) ? 0 : replayed);
+    int rc = recover_list(l->dir, &x->dir);
+    rc = rc ? rc : check_identity(l, &x->dir);
+    rc = rc ? rc : old_end_load(l, &x->dir, ours, err, cap);
+    rc = rc ? rc : survey(l, &x->dir, left->keeps_mark, SL_CANARY(TXNINDEX_DROPS_SYNCED) ? 0 : replayed);
     if (!ours && !SL_CANARY(EMPTIED_SEGMENT_ENDS))
         whole = recover_keeps_holes(l) ? INT64_MAX : SL_MAX(whole, recover_last_snapshot(&x->dir));
     rc = rc ? rc : forget_empty(l, &x->dir, whole);
@@ -641,6 +635,7 @@ int log_recover_end(struct log_recovery *x, struct log **out, char *err, size_t 
     if (!rc && l->tier)
         tier_state_recovered(l);
     rc = rc ? rc : keep_producers(l);
+    rc = rc ? rc : old_end_keep(l, 0);
     rc = rc ? rc : drop_stray_snapshots(l, &x->dir.snapshots);
     if (!rc) {
         SL_ASSERT((l->segments_n ? l->segments[0]->base_offset : l->appended.offset) <= l->log_start);

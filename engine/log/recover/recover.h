@@ -22,6 +22,7 @@ struct recover_dir {
     bool tiered;            // there is a TIER_FILE_NAME
     bool aborted_sums;      // there is an ABORTED_SUMS_FILE
     bool aborted_copy;      // and an ABORTED_COPY_FILE
+    bool has_old_end;       // there is a file of old_end.h
     bool leftovers;         // there are names for recover_leftovers
 };
 int recover_list(const char *dir, struct recover_dir *d);
@@ -32,8 +33,6 @@ int recover_read_epochs(const char *dir, struct epoch_cache *out); // Fiber. 0, 
 int64_t recover_epochs_crc(const struct log *l, int64_t end);      // without one that begins at `end`
 // Fiber. The offset after the last whole batch of a segment's file; -1: not known.
 int64_t recover_end_of(const char *dir, int64_t base, uint64_t size);
-// Fiber. Removes the filler of log_continue_at where the segment before it has that offset again. `d` is outdated if *dropped is set.
-int recover_drop_covered_fillers(struct log *l, const struct recover_dir *d, bool *dropped);
 // Whether the segment has a marker.
 bool recover_is_marked(const struct recover_dir *d, int64_t base);
 // Whether the segment has both its index files.

@@ -355,13 +355,6 @@ static bool may_keep_end(const struct scan *sc)
             (log_outline(sc->l).bytes < e->bytes && e->committed && !sc->l->tier));
 }
 
-// A standalone broker's tiered log had one local segment. That was not uploaded, so the remote records end where it began.
-static bool lacks_only_active(const struct scan *sc)
-{
-    const struct log_expected *e = sc->left->repairable;
-    return e && sc->l->tier && e->start > 0 && e->last_base == e->start;
-}
-
 static int recover_clean(struct scan *sc, bool *sound)
 {
     struct log *l = sc->l;
@@ -546,8 +539,6 @@ int recover_from_files(struct log *l, struct recover_dir *d, const struct log_le
     }
     if (!rc && !l->segments_n && may_keep_end(&sc))
         rc = recover_add_empty(l, left->repairable->end);
-    if (!rc && !l->segments_n && lacks_only_active(&sc))
-        rc = recover_add_empty(l, left->repairable->start);
     if (!rc && l->segments_n)
         l->log_start = l->segments[0]->base_offset;
     rc = rc ? rc : load_epochs(&sc);

@@ -17,14 +17,13 @@ enum size_row {
     ROW_NAME,
     ROW_CRC,
     ROW_DELETED,
-    ROW_LAST,
     SIZE_ROWS
 };
 
 static const char *name_row(char out[NAME_BYTES], const struct sl_uuid *topic, enum size_row row)
 {
-    static const char *const SUFFIXES[] = {"bytes", "dir",  "epoch", "end",     "start",
-                                           "dirty", "name", "crc",   "deleted", "last"};
+    static const char *const SUFFIXES[] = {"bytes", "dir",  "epoch", "end",    "start",
+                                           "dirty", "name", "crc",   "deleted"};
     sl_uuid_to_text(topic, out);
     snprintf(out + SL_UUID_TEXT_LEN, NAME_BYTES - SL_UUID_TEXT_LEN, ".%s", SUFFIXES[row]);
     return out;
@@ -78,7 +77,6 @@ void log_sizes_expect(const struct points *sizes, const struct sl_uuid *topic, i
     e->bytes = size[ROW_BYTES];
     e->epoch = size[ROW_EPOCH];
     e->epochs_crc = size[ROW_CRC];
-    e->last_base = size[ROW_LAST];
     e->first_dirty = SL_MAX(size[ROW_DIRTY], 0);
 }
 
@@ -97,9 +95,8 @@ void log_sizes_note(struct points *sizes, struct log *l, const struct sl_uuid *d
     // A log that starts with its first segment needs no row. It may also have lost earlier ones, which another copy still has.
     int64_t deleted = l->segments_n && l->segments[0]->base_offset != ends.log_start ? ends.log_start : -1;
     int64_t hash = crc32c(0, l->topic, strlen(l->topic)), crc = recover_epochs_crc(l, f.end);
-    int64_t last = l->tier && l->segments_n ? log_active(l)->base_offset : -1;
-    const int64_t rows[] = {f.bytes,       dir_hash(dir), f.epoch, f.end,   f.start,
-                            f.first_dirty, hash,          crc,     deleted, last};
+    const int64_t rows[] = {f.bytes,       dir_hash(dir), f.epoch, f.end,  f.start,
+                            f.first_dirty, hash,          crc,     deleted};
     for (enum size_row row = 0; row < SIZE_ROWS; row++)
         points_set(sizes, name_row(name, &l->topic_id, row), l->partition, rows[row]);
 }

@@ -2,9 +2,8 @@
 // shutdown describes each log in the metadata log's directory, where a copy of the partition cannot leave that behind.
 //
 // The file has the format of Kafka's offset checkpoints. A partition's rows have the topics TOPIC_ID.bytes, .dir (a hash of the
-// directory.id), .epoch, .end, .start, .dirty, .name (a hash of the topic's name), .crc (of the leader epochs), .deleted (the log
-// start, remote records included, if no segment shows it) and .last (the base offset of a tiered log's last segment). A file or row that
-// is missing proves nothing. Callers read and write the file.
+// directory.id), .epoch, .end, .start, .dirty, .name (a hash of the topic's name), .crc (of the leader epochs) and .deleted (the log
+// start, remote records included, if no segment shows it). A file or row that is missing proves nothing. Callers read and write the file.
 #ifndef SLUICE_ENGINE_LOG_RECOVER_SIZES_H
 #define SLUICE_ENGINE_LOG_RECOVER_SIZES_H
 

@@ -2,10 +2,11 @@
 
 import shutil
 import struct
+import time
 
 from lib import batch, tiering, wire
 from lib.results import check, same
-from lib.tiering import LIMIT, SEGMENT_RECORDS, SMALL
+from lib.tiering import LIMIT, SEGMENT_RECORDS, SMALL, TIME
 from lib.wait import wait_until
 
 from cases.cli import Cli
@@ -13,6 +14,7 @@ from cases.compacted_txns import ADD_PARTITIONS_TO_TXN, END_TXN, FIND_COORDINATO
 from cases.handover import pair
 
 CONFIG = {"offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1}
+BUSY = CONFIG | {"log.retention.check.interval.ms": 50, "log.initial.task.delay.ms": 0, "log.cleaner.backoff.ms": 50}
 LOCAL = {"segment.bytes": SMALL["segment.bytes"], "retention.ms": -1}
 END, LAST = 3 * SEGMENT_RECORDS, 2 * SEGMENT_RECORDS
 
@@ -64,12 +66,41 @@ def lose_ends(broker):
 
 def check_left(ctx, broker, end, when):
     for topic, (_, left) in LOSSES.items():
-        same(end, end_of(broker, topic), f"end of {topic} {when}")
         same([*left, *range(END, end)], offsets(ctx, broker, topic), f"offsets of {topic} {when}")
 
 
-def write_more(broker):
+def write(broker, topic, data=None):
+    """Returns the batch's offset."""
+    with wire.Connection(broker.host, broker.port) as c:
+        c.wait_for_leaders(topic, 1)
+        end_of(broker, topic)
+        got = c.produce(topic, 0, data or batch.encode([b"new"]))
+    same(0, got.error, "error of Produce")
+    return got.base_offset
+
+
+def write_more(broker, end):
+    for topic in LOSSES:
+        same(end, write(broker, topic), f"next offset of {topic}")
     return max(tiering.fill(broker, topic, 2) for topic in LOSSES)
+
+
+def take_away(broker, topic, base):
+    """Stops the broker, and moves the files from that offset on. Returns what moves them back."""
+    broker.stop()
+    home, away = broker.data / f"{topic}-0", broker.dir / f"away-{topic}"
+    away.mkdir(exist_ok=True)
+    for file in home.glob("[0-9]*"):
+        if int(file.name[:20]) >= base:
+            file.rename(away / file.name)
+    return lambda: shutil.copytree(away, home, dirs_exist_ok=True)
+
+
+def refused(broker, words):
+    broker.spawn()
+    same(1, broker.proc.wait(LIMIT), "exit status")
+    broker.proc = None
+    check(words in broker.log_tail(5), broker.log_tail(5))
 
 
 def restarts(ctx):
@@ -82,7 +113,7 @@ def restarts(ctx):
             stop()
             broker.start()
             check_left(ctx, broker, end, f"after a {stop.__name__}")
-        end = write_more(broker)
+        end = write_more(broker, end)
     same(len(LOSSES), broker.log_path.read_text().count("records are missing"), "reports of a loss")
     same(list(range(END, end)), offsets(ctx, broker, "last", "--group", "g"), "what the group reads")
 
@@ -101,11 +132,11 @@ def put_back(ctx):
     broker.stop()
     for topic in LOSSES:
         shutil.copytree(saved / f"{topic}-0", broker.data / f"{topic}-0", dirs_exist_ok=True)
-    for end in (END, END + 2 * SEGMENT_RECORDS):
+    for end in (END, END + 1 + 2 * SEGMENT_RECORDS):
         broker.start()
         for topic in LOSSES:
             same(list(range(end)), offsets(ctx, broker, topic), f"offsets of {topic}")
-        write_more(broker)
+        write_more(broker, end)
         broker.stop()
         Cli(ctx, "").run("log", "check", broker.data)
 
@@ -122,8 +153,9 @@ def after_a_crash(ctx):
     (broker.data / "t-0").rename(broker.data / "t-0.1-stray")
     for stop in (broker.kill, broker.stop):
         broker.start()
-        same(end, end_of(broker, "t"), "end")
         stop()
+    broker.start()
+    same(end, write(broker, "t"), "next offset")
 
 
 def begin_transaction(c, name):
@@ -154,13 +186,104 @@ def producers(ctx):
     broker.start()
     broker.kill()
     broker.start()
-    same((4, 1), (end_of(broker, "t"), end_of(broker, "t", True)), "end and last stable offset")
+    same((2, 1), (end_of(broker, "t"), end_of(broker, "t", True)), "end and last stable offset")
+    same([0, 5], [write(broker, "t", b) for b in (first, lost)], "resent batches")  # a filler has offset 4
     with wire.Connection(broker.host, broker.port) as c:
-        same([(0, 0), (0, 4)], [((got := c.produce("t", 0, b)).error, got.base_offset) for b in (first, lost)], "resent batches")
         Cli(ctx, broker.bootstrap).run("transaction", "abort", "--topic", "t", "--partition", 0, "--start-offset", 1, "-y")
         begin_transaction(c, "committed")(True)
-    wait_until(lambda: end_of(broker, "t", True) == 8, LIMIT, "the markers")
-    same([0, 4, 6], offsets(ctx, broker, "t", "--committed"), "committed records")
+    wait_until(lambda: end_of(broker, "t", True) == 9, LIMIT, "the markers")
+    same([0, 5, 7], offsets(ctx, broker, "t", "--committed"), "committed records")
+
+
+def put_back_transactions(ctx):
+    """One transaction has only its marker in the lost segment, and the other all its batches."""
+    broker = ctx.broker(CONFIG, name="put-back-transactions")
+    tiering.create(broker, "t", 1, LOCAL)
+    with wire.Connection(broker.host, broker.port) as c:
+        commits, aborts = begin_transaction(c, "committed"), begin_transaction(c, "aborted")
+        commits(True)
+        aborts(False)
+    wait_until(lambda: end_of(broker, "t", True) == 4, LIMIT, "the markers")
+    put = take_away(broker, "t", 1)
+    (broker.dir / "away-t" / f"{4:020}.snapshot").unlink()
+    for stop in (broker.kill, broker.stop):
+        broker.start()
+        stop()
+    put()
+    broker.start()
+    same(4, end_of(broker, "t", True), "last stable offset")
+    same([0], offsets(ctx, broker, "t", "--committed"), "committed records")
+
+
+def put_back_after_cleaning(ctx):
+    """Retention and compaction work on what is left meanwhile."""
+    broker = ctx.broker(BUSY, name="put-back-cleaned")
+    topics = {"expires": "retention.ms=3600000", "compacted": "cleanup.policy=compact"}
+    now, cli = int(time.time() * 1000), Cli(ctx, broker.bootstrap)
+    for topic in topics:
+        tiering.create(broker, topic, 1, LOCAL | {"min.cleanable.dirty.ratio": 0})
+        for i, stamp in enumerate((TIME, TIME, now, now)):
+            write(broker, topic, batch.encode([(b"%d" % max(i, 1), b"x" * (10_000 if i < 3 else 10))], timestamp=stamp))
+    puts = [take_away(broker, topic, 2) for topic in topics]
+    broker.start()
+    for topic, setting in topics.items():
+        cli.run("topic", "alter", topic, setting, "-y")
+    wait_until(lambda: offsets(ctx, broker, "expires") == [] and offsets(ctx, broker, "compacted")[-1:] == [1], LIMIT, "retention")
+    time.sleep(1)
+    broker.stop()
+    for put in puts:
+        put()
+    broker.start()
+    same([2, 3], offsets(ctx, broker, "expires"), "offsets after retention")
+    for key in (b"2", b"4"):
+        write(broker, "compacted", batch.encode([(key, b"x" * 10_000)], timestamp=now))
+    wait_until(lambda: offsets(ctx, broker, "compacted") == [1, 3, 4, 5], LIMIT, "compaction")
+
+
+def put_back_too_late(ctx):
+    """After a crash the journal would delete the files, and after a write the producers' state lacks their batches."""
+    broker = ctx.broker(CONFIG, name="too-late")
+    tiering.create(broker, "t", 1, LOCAL)
+    tiering.fill(broker, "t", 3)
+    put = take_away(broker, "t", LAST)
+    broker.start()
+    broker.kill()
+    put()
+    refused(broker, "start and stop the broker")
+    remove(broker, "t", [LAST])
+    broker.start()
+    broker.stop()
+    put()
+    broker.start()
+    same(list(range(END)), offsets(ctx, broker, "t"), "offsets after the remedy")
+    put = take_away(broker, "t", LAST)
+    broker.start()
+    same(END, write(broker, "t"), "next offset")
+    for stop in (broker.kill, broker.stop):
+        stop()
+        put()
+        refused(broker, "has continued without")
+        remove(broker, "t", [LAST])
+        broker.start()
+        same([*range(LAST), END], offsets(ctx, broker, "t"), f"offsets after a {stop.__name__}")
+
+
+def first_write_refused(ctx):
+    """A consumer at the old end keeps its position, and one that reads to the end finishes though no record follows the gap."""
+    broker = ctx.broker(CONFIG, name="refused")
+    tiering.create(broker, "t", 1, LOCAL)
+    tiering.fill(broker, "t", 3)
+    take_away(broker, "t", LAST)
+    broker.start()
+    end_of(broker, "t")
+    with wire.Connection(broker.host, broker.port) as c:
+        same([0, 1], [c.fetch("t", 0, offset).error for offset in (END, END + 1)], "errors of Fetch")
+        check(c.produce("t", 0, batch.encode([b"x"])[:-1] + b"\1").error, "a damaged batch is accepted")
+    for _ in range(2):
+        same(list(range(LAST)), offsets(ctx, broker, "t"), "offsets")
+        broker.stop()
+        broker.start()
+    check(write(broker, "t") >= END, "an offset is given out again")
 
 
 def group_offsets(ctx):
@@ -195,8 +318,8 @@ def tiered(ctx):
     same([LAST], tiering.segments(broker, "t"), "local segments")
     remove(broker, "t", [LAST])
     broker.start()
-    same(END, end_of(broker, "t"), "end")
     same(list(range(LAST)), offsets(ctx, broker, "t"), "offsets")
+    same(END, write(broker, "t"), "next offset")
     end = tiering.fill(broker, "t", 3)
     tiering.wait_remote(broker, "t")
     broker.kill()
@@ -204,14 +327,41 @@ def tiered(ctx):
     same([*range(LAST), *range(END, end)], offsets(ctx, broker, "t"), "offsets from the store")
 
 
+def tiered_several(ctx):
+    """All local segments are lost. One log goes on where the store ends, and the other has never had a record only there."""
+    broker = ctx.broker(tiering.config(store := tiering.Directory(ctx.tmp / "several-store")), name="several")
+    left = {"trimmed": range(LAST), "whole": []}
+    for topic, keeps in (("trimmed", 20_000), ("whole", -2)):
+        tiering.create(broker, topic, 1, SMALL | {"local.retention.bytes": keeps})
+        tiering.fill(broker, topic, 3)
+        wait_until(lambda t=topic: len(tiering.objects(store, t)) == 2, LIMIT, "the uploads")
+    wait_until(lambda: tiering.segments(broker, "trimmed") == [SEGMENT_RECORDS, LAST], LIMIT, "local retention")
+    for topic in left:
+        take_away(broker, topic, 0)
+    for stop in (broker.kill, broker.stop):
+        broker.start()
+        same(list(range(LAST)), offsets(ctx, broker, "trimmed"), "offsets")
+        stop()
+    broker.start()
+    for topic in left:
+        same(END, write(broker, topic), f"next offset of {topic}")
+        end = tiering.fill(broker, topic, 3)
+        wait_until(lambda t=topic: any(tiering.span(k)[1] > END for k in tiering.objects(store, t)), LIMIT, f"an upload of {topic}")
+    broker.kill()
+    broker.start()
+    for topic, old in left.items():
+        same([*old, *range(END, end)], offsets(ctx, broker, topic), f"offsets of {topic}")
+
+
 def under_kafka(ctx):
     ours, kafka = pair(ctx, "kafka", (ctx.kind, "upstream"), CONFIG)
     ours.start()
     lose_ends(ours)
+    end = write_more(ours, END)
     ours.stop()
     kafka.start()
-    check_left(ctx, kafka, END, "under Kafka")
-    end = write_more(kafka)
+    check_left(ctx, kafka, end, "under Kafka")
+    end = write_more(kafka, end)
     kafka.kill()
     for broker in (kafka, ours):
         broker.start()
@@ -222,4 +372,6 @@ def under_kafka(ctx):
 
 def run(ctx):
     if not ctx.upstream:
-        tiering.run_all(ctx, "lost_ends", [restarts, put_back, after_a_crash, producers, group_offsets, tiered], [under_kafka])
+        losses = [restarts, after_a_crash, first_write_refused, producers, group_offsets, tiered, tiered_several]
+        returns = [put_back, put_back_transactions, put_back_after_cleaning, put_back_too_late]
+        tiering.run_all(ctx, "lost_ends", losses + returns, [under_kafka])

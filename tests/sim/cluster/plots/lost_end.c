@@ -37,6 +37,15 @@ static void interrupt_starts(struct stage *s)
     }
 }
 
+// The first write moves the log's end.
+static void interrupt_write(struct stage *s)
+{
+    stage_up(s, "1");
+    stage_begin_write(s, "t");
+    stage_pass(s, 1 + run_below(s->r, 10000u << run_below(s->r, 13)));
+    run_chance(s->r, 1, 2) ? stage_kill(s, 1) : stage_power_cut(s, 1);
+}
+
 void plot_standalone_end_lost(struct stage *s)
 {
     s->c.standalone = true;
@@ -57,13 +66,16 @@ void plot_standalone_end_lost(struct stage *s)
     s->acks_n = left;
     if (run_chance(s->r, 3, 4))
         interrupt_starts(s);
-    for (int run = 0; run < 3; run++) {
+    if (run_chance(s->r, 2, 3))
+        interrupt_write(s);
+    for (int run = 0; run < 4; run++) {
         stage_up(s, "1");
-        if (stage_ends(s, 1, "t").appended_end < end)
-            run_fail(s->r, "the offsets of lost records are given out again");
-        if (run)
-            stage_verify(s, "t");
-        end = stage_ends(s, 1, "t").appended_end;
+        if (run == 3 || run_chance(s->r, 1, 2)) {
+            stage_verify(s, "t"); // it writes a record
+            if (s->acks[s->acks_n - 1].offset < end)
+                run_fail(s->r, "the offsets of lost records are given out again");
+            end = stage_ends(s, 1, "t").appended_end;
+        }
         run_chance(s->r, 1, 2) ? stage_stop(s, 1) : stage_power_cut(s, 1);
     }
 }
