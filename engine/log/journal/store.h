@@ -183,13 +183,13 @@ void store_checkpoint_path(const struct store *s, uint32_t shard, char *out, siz
 int store_make_ballast(struct store *s, uint64_t bytes);
 // Fiber, any thread. That shard's first checkpoint would now take `bytes`. The ballast grows for it, if there is space.
 void store_reserve_checkpoint(struct store *s, uint32_t shard, uint64_t bytes);
-// Fiber, any thread. Frees `bytes` of it for a small write on a full disk that leads to free space: of its first half, or with
-// `urgent` of all of it. False: there are none. Until store_end_borrowing, segments do not grow, since they would take that space.
+// Fiber, any thread. Frees `bytes` of it for a small write on a full disk that leads to free space: of its spare part and half of the rest,
+// or with `urgent` of all of it. False: there are none. Until store_end_borrowing, segments do not grow: they would take that space.
 bool store_borrow_ballast(struct store *s, uint64_t bytes, bool urgent);
 void store_end_borrowing(struct store *s);
 bool store_is_borrowing(const struct store *s);
 // Fiber, any thread. If `rc` is a lack of space, borrows `bytes` and what a file system needs to create a file, so that the caller can
-// try again. It waits up to a second for other borrowers. If it returns true, store_repay follows. `s` may be NULL.
+// try again: only from the spare part. It waits up to a second for other borrowers. If true, store_repay follows. `s` may be NULL.
 bool store_borrow_after(struct store *s, int rc, uint64_t bytes);
 // Fiber. store_end_borrowing, but first the ballast takes back what was not used.
 void store_repay(struct store *s);

@@ -288,7 +288,7 @@ uint32_t store_shards(const struct store *s)
     return s->has_life ? s->shards : 0;
 }
 
-// It grows in steps, and its base has space for less than a step.
+// What the next start needs. It grows in steps, and its base has space for less than a step.
 static uint64_t ballast_wanted(const struct store *s)
 {
     const uint64_t step = 256 << 10;
@@ -296,26 +296,6 @@ static uint64_t ballast_wanted(const struct store *s)
     for (uint32_t i = 0; i < s->shards; i++)
         checkpoints += s->checkpoint_bytes[i];
     return s->ballast_base + SL_ALIGN_DOWN(checkpoints, step);
-}
-
-int store_make_ballast(struct store *s, uint64_t bytes)
-{
-    char path[SL_PATH_BYTES];
-    SL_ASSERT(s->has_life && bytes > 0);
-    s->ballast_base = bytes;
-    bytes = ballast_wanted(s);
-    store_journal_path(s, BALLAST_FILE, path);
-    io_file f = fio_open(path, IO_RDWR | IO_CREATE, 0600);
-    if (f < 0)
-        return f;
-    int rc = fio_fallocate(f, 0, bytes);
-    if (rc == 0)
-        rc = fio_fsync(f, false);
-    if (rc)
-        (void)fio_unlink(path, false);
-    int rc2 = fio_close(f);
-    s->ballast = rc ? 0 : bytes;
-    return rc ? rc : rc2;
 }
 
 // Holds `resizing`.
@@ -337,28 +317,101 @@ static int resize_ballast(struct store *s, uint64_t borrowed)
     return rc;
 }
 
-void store_reserve_checkpoint(struct store *s, uint32_t shard, uint64_t bytes)
+// Holds `resizing`. In ever smaller steps, since there may be space for only a part.
+static void take_back(struct store *s)
 {
-    s->checkpoint_bytes[shard] = bytes;
-    if (!s->ballast || s->borrowed || ballast_wanted(s) <= s->ballast || atomic_exchange(&s->resizing, true))
-        return;
-    uint64_t had = s->ballast, wanted = ballast_wanted(s);
-    s->ballast = SL_MAX(had, wanted);
-    if (resize_ballast(s, s->borrowed))
-        s->ballast = had; // the next checkpoint tries again
+    for (uint64_t step = s->borrowed; step && s->borrowed && !store_failed(s);) {
+        int rc = resize_ballast(s, s->borrowed - SL_MIN(step, s->borrowed));
+        if (rc)
+            step = io_is_no_space(rc) ? SL_ALIGN_DOWN(step / 2, (uint64_t)IO_BLOCK) : 0;
+    }
+}
+
+// Holds `resizing`. The new bytes count as borrowed until there is space for them.
+static void grow_ballast(struct store *s, uint64_t bytes)
+{
+    s->ballast += bytes;
+    s->borrowed += bytes;
+    take_back(s);
+}
+
+static bool has_second_file(const struct store *s, uint32_t shard)
+{
+    char path[SL_PATH_BYTES];
+    struct journal_config cfg = {0};
+    struct io_stat st;
+    store_journal_config(s, shard, &cfg);
+    journal_file_path(&cfg, 1, path, sizeof(path));
+    return !fio_stat(path, &st) && st.size > 0;
+}
+
+// A journal with one file cannot be recycled, so on a full disk the second ones come first.
+static void add_spare(struct store *s)
+{
+    enum { SPARE_BYTES = 4 << 20, TRIES = 100 };
+    for (uint32_t shard = 0, tries = 0; shard < s->shards && tries < TRIES && !store_failed(s);) {
+        if (has_second_file(s, shard)) {
+            shard++;
+        } else {
+            tries++;
+            fiber_sleep(10 * MS);
+        }
+    }
+    while (atomic_exchange(&s->resizing, true))
+        fiber_sleep(MS);
+    grow_ballast(s, SPARE_BYTES);
     s->resizing = false;
 }
 
-bool store_borrow_ballast(struct store *s, uint64_t bytes, bool urgent)
+int store_make_ballast(struct store *s, uint64_t bytes)
+{
+    char path[SL_PATH_BYTES];
+    SL_ASSERT(s->has_life && bytes > 0);
+    s->ballast_base = bytes;
+    bytes = ballast_wanted(s);
+    store_journal_path(s, BALLAST_FILE, path);
+    io_file f = fio_open(path, IO_RDWR | IO_CREATE, 0600);
+    if (f < 0)
+        return f;
+    int rc = fio_fallocate(f, 0, bytes);
+    if (rc == 0)
+        rc = fio_fsync(f, false);
+    if (rc)
+        (void)fio_unlink(path, false);
+    int rc2 = fio_close(f);
+    s->ballast = s->ballast_needed = rc ? 0 : bytes;
+    if (!rc)
+        add_spare(s);
+    return rc ? rc : rc2;
+}
+
+void store_reserve_checkpoint(struct store *s, uint32_t shard, uint64_t bytes)
+{
+    s->checkpoint_bytes[shard] = bytes;
+    if (!s->ballast || ballast_wanted(s) <= s->ballast_needed || atomic_exchange(&s->resizing, true))
+        return;
+    uint64_t had = s->ballast_needed, wanted = ballast_wanted(s);
+    s->ballast_needed = SL_MAX(had, wanted);
+    grow_ballast(s, s->ballast_needed - had);
+    s->resizing = false;
+}
+
+// Frees `bytes`, unless less than `keep` would stay.
+static bool borrow(struct store *s, uint64_t bytes, uint64_t keep)
 {
     if (atomic_exchange(&s->resizing, true))
         return false;
     uint64_t borrowed = s->borrowed + SL_ALIGN_UP(bytes, (uint64_t)IO_BLOCK);
-    s->borrowing = borrowed <= s->ballast / (urgent ? 1 : 2);
+    s->borrowing = borrowed + keep <= s->ballast;
     if (s->borrowing && !resize_ballast(s, borrowed))
         return true;
     store_end_borrowing(s);
     return false;
+}
+
+bool store_borrow_ballast(struct store *s, uint64_t bytes, bool urgent)
+{
+    return s->ballast && borrow(s, bytes, urgent ? 0 : s->ballast_needed / 2);
 }
 
 void store_end_borrowing(struct store *s)
@@ -375,21 +428,11 @@ bool store_is_borrowing(const struct store *s)
 bool store_borrow_after(struct store *s, int rc, uint64_t bytes)
 {
     enum { NEW_FILE_BYTES = 512 << 10, TRIES = 200 }; // XFS reserves about 300 KiB for an inode and a name
-    if (!s || !io_is_no_space(rc))
+    if (!s || !io_is_no_space(rc) || !s->ballast)
         return false;
     for (int i = 0; i < TRIES && s->resizing; i++)
         fiber_sleep(5 * MS);
-    return store_borrow_ballast(s, bytes + NEW_FILE_BYTES, false);
-}
-
-// Holds `resizing`. In ever smaller steps, since the next start needs nearly all of the ballast.
-static void take_back(struct store *s)
-{
-    for (uint64_t step = s->borrowed; step && s->borrowed;) {
-        int rc = resize_ballast(s, s->borrowed - SL_MIN(step, s->borrowed));
-        if (rc)
-            step = io_is_no_space(rc) ? SL_ALIGN_DOWN(step / 2, (uint64_t)IO_BLOCK) : 0;
-    }
+    return borrow(s, bytes + NEW_FILE_BYTES, ballast_wanted(s));
 }
 
 void store_repay(struct store *s)

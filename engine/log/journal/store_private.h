@@ -34,6 +34,7 @@ struct store {
     _Atomic uint64_t borrowed, ballast;             // bytes of the ballast: missing, and in all
     _Atomic uint64_t checkpoint_bytes[REACTOR_MAX]; // of each shard's first checkpoint, if a start came now
     uint64_t ballast_base;                          // its bytes without those; written before `ballast`
+    _Atomic uint64_t ballast_needed;                // the part of `ballast` that is not spare
     _Atomic int failed;
     _Atomic uint32_t bulk_syncs; // calls of syncfs in flight (bulk.c)
 };

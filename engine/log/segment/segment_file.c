@@ -167,11 +167,14 @@ static uint32_t step_limit(const struct segment *s)
     return preallocation_limit(&p);
 }
 
-// Borrowed space is not for producers. A deletion may borrow for its record in the metadata log.
+// Borrowed space is not for producers, and freed space first repays it. A deletion may borrow for its record in the metadata log.
 static bool may_grow(const struct segment *s)
 {
-    const struct store *store = s->log->env->store;
-    return !store || !store_is_borrowing(store) || text_ends_with(s->log->dir, "/__cluster_metadata-0");
+    struct store *store = s->log->env->store;
+    if (!store || text_ends_with(s->log->dir, "/__cluster_metadata-0"))
+        return true;
+    store_refill_ballast(store);
+    return !store_is_borrowing(store);
 }
 
 static int allocate(struct segment *s, uint32_t want, uint32_t limit)
