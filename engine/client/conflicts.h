@@ -9,6 +9,7 @@ enum conflicts_choice {
     CONFLICTS_REFUSE, // nothing is written if there is a conflict
     CONFLICTS_KEEP,   // the destination's keys stay as they are
     CONFLICTS_SOURCE, // they become as at the origin
+    CONFLICTS_ADD,    // as CONFLICTS_KEEP, but those of CONFLICT_PERHAPS_DELETED are copied
 };
 
 enum conflict_kind {
@@ -16,6 +17,7 @@ enum conflict_kind {
     CONFLICT_ORIGIN_LACKS,    // the origin has a tombstone, or no record
     CONFLICT_DELETED,         // the destination has a tombstone
     CONFLICT_PERHAPS_DELETED, // the destination has no record, and may have removed a tombstone
+    CONFLICT_PERHAPS_NEW, // the destination has a new value; the origin has no record, and may have removed a tombstone
     CONFLICT_KINDS
 };
 
@@ -34,6 +36,11 @@ struct conflicts {
         } examples[CONFLICT_EXAMPLES];
     } of[CONFLICT_KINDS];
 };
+
+static inline bool conflicts_keeps(enum conflicts_choice choice)
+{
+    return choice == CONFLICTS_KEEP || choice == CONFLICTS_ADD;
+}
 
 // Never 0, except for a tombstone.
 uint64_t conflicts_hash_value(const struct record *r);

@@ -75,6 +75,9 @@ struct mirror_cutover {
     // Called with what it waits for whenever that changes, and with warnings. May be NULL.
     void (*note)(void *arg, bool warning, const char *text);
     enum conflicts_choice conflicts; // mirror_transfer
+    // mirror_transfer: the memory for the keys that it compares in one reading of a partition, and for those that it must remember
+    // while it copies. 0: any. Beyond the second it fails with -E2BIG.
+    uint64_t judged_bytes, kept_bytes;
     // mirror_transfer calls it with the conflicts that it has found, before it writes. False: it must not. May be NULL.
     bool (*confirm)(void *arg, const struct conflicts *found);
     void *arg;

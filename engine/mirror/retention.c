@@ -100,7 +100,8 @@ const char *mirror_settings_hold(const struct mirror_config *cfg, const struct c
     return *h.held ? h.held : NULL;
 }
 
-int64_t mirror_tombstones_ms(const config_list *settings, struct arena *a)
+// How long compaction keeps a topic's tombstones. INT64_MAX: it is not compacted, or that is not known.
+static int64_t tombstones_ms_of(const config_list *settings, struct arena *a)
 {
     return strstr(value_in(settings, POLICY, a), "compact")
                ? amount(value_in(settings, "delete.retention.ms", a))
@@ -110,7 +111,7 @@ int64_t mirror_tombstones_ms(const config_list *settings, struct arena *a)
 const char *mirror_topic_advice(const struct mirror_config *cfg, const struct catalog_topic *t, int64_t bytes,
                                 struct arena *a)
 {
-    int64_t tombstones_ms = mirror_tombstones_ms(&t->source_settings, a);
+    int64_t tombstones_ms = tombstones_ms_of(&t->source_settings, a);
     int64_t copy_ms = ASSUMED_PAUSE_MS + SL_MAX(bytes, INT64_C(0)) / ASSUMED_BYTES_PER_MS;
     if (tombstones_ms < copy_ms)
         return mirror_text(a,

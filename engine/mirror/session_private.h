@@ -39,6 +39,8 @@ struct catalog_topic {
     const mirror_topic_metadata *source, *target; // NULL: that cluster has no such topic
     config_list source_settings, target_settings;
     bool mirrored; // the target's topic has this mirror's name
+    long
+        default_in_sync; // the target's min.insync.replicas, if the topic's own may have to be lowered; otherwise 0
 };
 struct catalog {
     struct kp_metadata_response source, target;
@@ -86,8 +88,6 @@ const char *mirror_transaction_text(const struct client_part *stable, const char
 // back, as "KEY=VALUE KEY=VALUE"; NULL if there are none, or no delay.
 const char *mirror_settings_hold(const struct mirror_config *cfg, const struct catalog_topic *t,
                                  struct arena *a, struct client_setting *v, uint32_t *n);
-// How long compaction keeps a topic's tombstones. INT64_MAX: it is not compacted, or that is not known.
-int64_t mirror_tombstones_ms(const config_list *settings, struct arena *a);
 // A plan's warning about a topic, or NULL. `bytes`: of all topics that are to be copied; -1: not known.
 const char *mirror_topic_advice(const struct mirror_config *cfg, const struct catalog_topic *t, int64_t bytes,
                                 struct arena *a);

@@ -37,12 +37,6 @@ static struct mirror_copied *result_of(struct transfer *x, const char *topic)
     return *at;
 }
 
-static bool is_overdue(struct transfer *x, const config_list *settings, const struct sl_uuid *id)
-{
-    const struct state_entry *cut = mirror_state_find(&x->s.state, mirror_key(&x->arena, "cut", id, NULL));
-    return cut && cut->time_ms <= reactor_wall_ms(x->s.r) - mirror_tombstones_ms(settings, &x->arena);
-}
-
 static bool is_compacted(const config_list *settings)
 {
     const config_entry *policy = mirror_find_setting(settings, "cleanup.policy");
@@ -56,14 +50,12 @@ static int add_pairs(struct transfer *x, const struct catalog_topic *t,
         [MIRROR_FETCHED] = t->source->partitions_n, [MIRROR_RETURNED] = t->target->partitions_n};
     enum mirror_direction to = mirror_opposite(x->direction);
     int32_t n = counts[x->direction];
-    const struct pair common = {
-        .topic = t->name,
-        .id = promotion->id,
-        .compacted = is_compacted(&t->source_settings) || is_compacted(&t->target_settings),
-        .overdue = {[MIRROR_FETCHED] = is_overdue(x, &t->source_settings, &promotion->id),
-                    [MIRROR_RETURNED] = is_overdue(x, &t->target_settings, &promotion->id)},
-        .watched_to = -1,
-        .copied = result_of(x, t->name)};
+    const struct pair common = {.topic = t->name,
+                                .id = promotion->id,
+                                .compacted =
+                                    is_compacted(&t->source_settings) || is_compacted(&t->target_settings),
+                                .watched_to = -1,
+                                .copied = result_of(x, t->name)};
     if (counts[to] < n) {
         int rc = mirror_of_origin(x, to, mirror_add_partitions(mirror_origin(x, to), t->name, n));
         if (rc)
@@ -333,7 +325,7 @@ static int attempt(struct transfer *x)
     if (!rc)
         rc = mirror_transfer_records(x);
     for (uint32_t i = 0; i < x->pairs_n; i++)
-        mirror_keys_free(&x->pairs[i]);
+        mirror_keys_free(x, &x->pairs[i]);
     if (x->advanced || !x->quiet_ns)
         x->quiet_ns = surveyed_ns;
     if (!rc)

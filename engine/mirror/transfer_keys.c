@@ -8,8 +8,10 @@
 //   has new records in both clusters, and the last ones differ                       a conflict
 //   has a new value at the origin; the destination may have removed its tombstone    a conflict
 //   has a value at the destination that is not new; the origin removed its tombstone a conflict
+//   has a new value at the source; the target may have removed its tombstone         a conflict in a failback too
 //
-// So a conflict that was decided in one direction is none in the other, and after both the clusters have the same values.
+// So a value that was chosen in one direction is no conflict in the other, and after both the clusters have the same values.
+// Any new record that is gone may have been a tombstone: a trim takes it at any age, and delete.retention.ms may have been lower.
 #include <inttypes.h>
 
 #include "engine/base/must.h"
@@ -32,7 +34,10 @@ struct transfer_key {
     uint8_t bytes[];
 };
 
-// One partition's keys are in memory at a time. Afterwards only the exceptions stay.
+// So many are judged together whatever their size, which limits the number of passes.
+enum { PASS_KEYS_MIN = 4 };
+
+// A partition is judged in passes, each for the keys within a range of hashes. Afterwards only the exceptions stay, in the pair.
 struct judging {
     struct transfer *x;
     struct pair *pair;
@@ -40,45 +45,106 @@ struct judging {
     struct mirror_spans spans[MIRROR_DIRECTIONS]; // the confirmed ones
     enum mirror_direction side;                   // that is being read
     bool removed[MIRROR_DIRECTIONS];              // a new record may have been removed there
+    bool two_sided;            // a record has been read that the destination has written or stored
+    struct transfer_key *keys; // of this pass
+    uint64_t bytes;            // of those
+    uint64_t first_hash, last_hash;
     uint64_t overwritten;
 };
 
 // ---- the table -------------------------------------------------------------------------------------------------------
-static struct transfer_key *find(const struct pair *p, struct record_bytes key)
+static struct transfer_key *find(struct transfer_key *table, struct record_bytes key)
 {
     struct transfer_key *k = NULL;
     if (key.len >= 0)
-        HASH_FIND(hh, p->keys, key.len ? key.p : (const uint8_t *)"", (size_t)key.len, k);
+        HASH_FIND(hh, table, key.len ? key.p : (const uint8_t *)"", (size_t)key.len, k);
     return k;
 }
 
-// NULL: the record has no key.
-static struct transfer_key *find_or_add(struct pair *p, struct record_bytes key)
+static struct transfer_key *new_key(struct record_bytes key)
 {
-    struct transfer_key *k = find(p, key);
-    if (k || key.len < 0)
-        return k;
-    k = must_calloc(1, sizeof(*k) + (size_t)key.len);
+    struct transfer_key *k = must_calloc(1, sizeof(*k) + (size_t)key.len);
     k->origin_offset = k->destination_offset = -1;
     k->len = key.len;
     if (key.len)
         memcpy(k->bytes, key.p, (size_t)key.len);
-    HASH_ADD_KEYPTR(hh, p->keys, k->bytes, (size_t)k->len, k);
     return k;
 }
 
-// Returns the first key of a list through `hh.next`, which the caller frees.
-static struct transfer_key *take_all(struct pair *p)
+// With its share of the buckets, and the allocator's rounding.
+static uint64_t size_of(const struct transfer_key *k)
 {
-    struct transfer_key *first = p->keys;
-    HASH_CLEAR(hh, p->keys);
+    return (sizeof(*k) + (uint64_t)k->len) * 5 / 4;
+}
+
+static uint64_t hash_of(const uint8_t *key, int32_t len)
+{
+    return sl_hash64(len ? key : (const uint8_t *)"", (size_t)len, 1);
+}
+
+// Leaves a quarter of the range to later passes.
+static void narrow(struct judging *j)
+{
+    j->last_hash -= (j->last_hash - j->first_hash) / 4;
+    for (struct transfer_key *k = j->keys, *next; k; k = next) {
+        next = k->hh.next;
+        if (hash_of(k->bytes, k->len) <= j->last_hash)
+            continue;
+        HASH_DEL(j->keys, k); // NOLINT(clang-analyzer-unix.Malloc): uthash unlinks a key before it is freed
+        j->bytes -= size_of(k);
+        free(k);
+    }
+}
+
+// NULL: the record has no key, or another pass judges it.
+static struct transfer_key *find_or_add(struct judging *j, struct record_bytes key)
+{
+    uint64_t most = j->x->how->judged_bytes;
+    if (key.len < 0)
+        return NULL;
+    if (most && j->bytes > most && HASH_COUNT(j->keys) > PASS_KEYS_MIN)
+        narrow(j);
+    uint64_t hash = hash_of(key.p, key.len);
+    if (hash < j->first_hash || hash > j->last_hash)
+        return NULL;
+    struct transfer_key *k = find(j->keys, key);
+    if (k)
+        return k;
+    k = new_key(key);
+    j->bytes += size_of(k);
+    HASH_ADD_KEYPTR(hh, j->keys, k->bytes, (size_t)k->len, k);
+    return k;
+}
+
+static void keep(struct judging *j, struct transfer_key *k)
+{
+    j->x->kept_bytes += size_of(k);
+    HASH_ADD_KEYPTR(hh, j->pair->keys, k->bytes, (size_t)k->len, k);
+}
+
+static int check_kept(struct transfer *x, const struct pair *p)
+{
+    if (!x->how->kept_bytes || x->kept_bytes <= x->how->kept_bytes)
+        return 0;
+    return MIRROR_FAIL(&x->s, -E2BIG,
+                       "at topic %s the keys that both clusters have changed need more than %" PRIu64
+                       " MiB: repeat this command for fewer topics, or on a machine with more memory",
+                       p->topic, x->how->kept_bytes >> 20);
+}
+
+// Returns the first key of a list through `hh.next`, which the caller frees.
+static struct transfer_key *take_all(struct transfer_key **table)
+{
+    struct transfer_key *first = *table;
+    HASH_CLEAR(hh, *table);
     return first;
 }
 
-void mirror_keys_free(struct pair *p)
+void mirror_keys_free(struct transfer *x, struct pair *p)
 {
-    for (struct transfer_key *k = take_all(p), *next; k; k = next) {
+    for (struct transfer_key *k = take_all(&p->keys), *next; k; k = next) {
         next = k->hh.next;
+        x->kept_bytes -= size_of(k);
         free(k);
     }
     free(p->doomed);
@@ -157,10 +223,11 @@ static int read_end(const struct judging *j, enum mirror_direction side, int64_t
 static bool take_new(void *arg, const struct reader_record *r)
 {
     struct judging *j = arg;
-    struct transfer_key *k = find_or_add(j->pair, r->r.key);
+    struct transfer_key *k = find_or_add(j, r->r.key);
+    bool own = next_own(j, j->from, r->offset) == r->offset;
+    j->two_sided |= !own;
     if (!k)
         return true;
-    bool own = next_own(j, j->from, r->offset) == r->offset;
     if (!own && k->origin_offset >= 0)
         k->copied_from = r->offset;
     k->at_origin = true;
@@ -172,7 +239,8 @@ static bool take_new(void *arg, const struct reader_record *r)
 static bool take_destination(void *arg, const struct reader_record *r)
 {
     struct judging *j = arg;
-    struct transfer_key *k = j->removed[j->from] ? find_or_add(j->pair, r->r.key) : find(j->pair, r->r.key);
+    struct transfer_key *k = j->removed[j->from] ? find_or_add(j, r->r.key) : find(j->keys, r->r.key);
+    j->two_sided = true;
     if (k && r->offset >= j->pair->log[j->to].stable) {
         k->open = true;
     } else if (k && r->offset > k->destination_offset) {
@@ -186,15 +254,10 @@ static bool take_destination(void *arg, const struct reader_record *r)
 static bool take_other(void *arg, const struct reader_record *r)
 {
     const struct judging *j = arg;
-    struct transfer_key *k = find(j->pair, r->r.key);
+    struct transfer_key *k = find(j->keys, r->r.key);
     if (k)
         k->at_origin = true;
     return true;
-}
-
-static bool may_have_lost_tombstones(const struct judging *j, enum mirror_direction side)
-{
-    return j->removed[side] && j->pair->overdue[side];
 }
 
 // Records from before the cut are read only if an expired tombstone could be missed otherwise.
@@ -210,7 +273,7 @@ static int read_keys(struct judging *j)
     if (!rc)
         rc = read_range(j, j->to, SL_MAX(destination_new, destination_stable), p->log[j->to].end,
                         take_destination);
-    if (!rc && (origin_removed || may_have_lost_tombstones(j, j->to)))
+    if (!rc && (origin_removed || j->removed[j->to]))
         rc = read_range(j, j->to, 0, SL_MIN(destination_new, destination_stable), take_destination);
     if (rc || !origin_removed)
         return rc;
@@ -225,18 +288,18 @@ static int read_keys(struct judging *j)
 // CONFLICT_KINDS: there is none.
 static enum conflict_kind conflict_of(const struct judging *j, const struct transfer_key *k)
 {
-    if (!k->at_origin) {
-        // Retention removes keys too.
-        bool deleted = k->destination_offset >= j->pair->log[j->from].start || j->pair->overdue[j->from];
-        return deleted && k->destination_value && !k->is_new && !k->open ? CONFLICT_ORIGIN_LACKS
-                                                                         : CONFLICT_KINDS;
-    }
+    if (!k->at_origin && (!k->destination_value || k->open))
+        return CONFLICT_KINDS;
+    // The applications have moved to the target, so its new keys are not in doubt.
+    if (!k->at_origin && k->is_new)
+        return j->from == MIRROR_RETURNED ? CONFLICT_PERHAPS_NEW : CONFLICT_KINDS;
+    if (!k->at_origin)
+        return CONFLICT_ORIGIN_LACKS;
     if (k->origin_offset < 0 || k->origin_value == k->destination_value)
         return CONFLICT_KINDS;
     if (k->is_new)
         return conflicts_kind_of(k->origin_value, k->destination_value);
-    return k->destination_offset < 0 && may_have_lost_tombstones(j, j->to) ? CONFLICT_PERHAPS_DELETED
-                                                                           : CONFLICT_KINDS;
+    return k->destination_offset < 0 && j->removed[j->to] ? CONFLICT_PERHAPS_DELETED : CONFLICT_KINDS;
 }
 
 // Returns whether the transfer needs to know the key.
@@ -253,8 +316,9 @@ static bool judge_key(struct judging *j, struct transfer_key *k, enum conflicts_
     }
     found->of[kind].count++;
     conflicts_add_example(&found->of[kind], p->topic, p->index, key);
-    if (choice == CONFLICTS_KEEP) {
-        k->copied_from = INT64_MAX;
+    if (conflicts_keeps(choice) && k->at_origin) {
+        if (choice == CONFLICTS_KEEP || kind != CONFLICT_PERHAPS_DELETED)
+            k->copied_from = INT64_MAX;
     } else if (choice == CONFLICTS_SOURCE && !k->at_origin) {
         MUST_ROOM(p->doomed, p->doomed_n, p->doomed_cap);
         p->doomed[p->doomed_n++] = key;
@@ -263,43 +327,61 @@ static bool judge_key(struct judging *j, struct transfer_key *k, enum conflicts_
     return k->copied_from > 0;
 }
 
-int mirror_keys_judge(struct transfer *x, struct pair *p, enum mirror_direction d, struct conflicts *found)
+// *undecided: an open transaction has a key that is to be copied.
+static int judge_pass(struct judging *j, enum conflicts_choice choice, struct conflicts *found,
+                      bool *undecided)
 {
-    struct judging j = judging_of(x, p, d);
-    enum conflicts_choice choice = d == x->direction ? x->how->conflicts : CONFLICTS_REFUSE;
-    bool undecided = false;
-    mirror_keys_free(p);
-    if (!p->compacted || first_new(&j, d) >= p->log[d].stable)
-        return 0;
-    int rc = read_keys(&j);
-    if (rc)
-        return rc;
-    for (struct transfer_key *k = take_all(p), *next; k; k = next) {
+    int rc = read_keys(j);
+    for (struct transfer_key *k = take_all(&j->keys), *next; k; k = next) {
         next = k->hh.next;
-        undecided |= k->open && k->origin_offset >= 0 && conflict_of(&j, k) == CONFLICT_KINDS;
-        if (judge_key(&j, k, choice, found))
-            HASH_ADD_KEYPTR(hh, p->keys, k->bytes, (size_t)k->len, k);
+        *undecided |= k->open && k->origin_offset >= 0 && conflict_of(j, k) == CONFLICT_KINDS;
+        if (!rc && judge_key(j, k, choice, found))
+            keep(j, k);
         else
             free(k);
     }
+    return rc ? rc : check_kept(j->x, j->pair);
+}
+
+int mirror_keys_judge(struct transfer *x, struct pair *p, enum mirror_direction d, struct conflicts *found)
+{
+    const struct judging fresh = judging_of(x, p, d);
+    enum conflicts_choice choice = d == x->direction ? x->how->conflicts : CONFLICTS_REFUSE;
+    bool undecided = false;
+    mirror_keys_free(x, p);
+    if (!p->compacted || first_new(&fresh, d) >= p->log[d].stable)
+        return 0;
+    for (uint64_t first = 0, width = UINT64_MAX;;) {
+        struct judging j = fresh;
+        j.first_hash = first;
+        j.last_hash = first + SL_MIN(width, UINT64_MAX - first);
+        int rc = judge_pass(&j, choice, found, &undecided);
+        if (rc)
+            return rc;
+        // If only the origin has written, and nothing is gone, no key of a later pass is an exception either.
+        if (j.last_hash == UINT64_MAX || !(j.two_sided || j.removed[j.from] || j.removed[j.to]))
+            break;
+        width = j.last_hash - first;
+        first = j.last_hash + 1;
+    }
     if (choice == CONFLICTS_SOURCE)
         return 0;
-    p->watched_to = p->log[j.to].end;
+    p->watched_to = p->log[fresh.to].end;
     if (undecided)
         return MIRROR_FAIL(
             &x->s, -EBUSY,
             "partition %s-%d has an open transaction at the %s, with keys that are to be copied", p->topic,
-            p->index, mirror_origin_name(j.to));
+            p->index, mirror_origin_name(fresh.to));
     return 0;
 }
 
 // ---- while records are copied ----------------------------------------------------------------------------------------
 int mirror_keys_admit(struct transfer *x, const struct pair *p, const struct reader_record *r)
 {
-    const struct transfer_key *k = find(p, r->r.key);
+    const struct transfer_key *k = find(p->keys, r->r.key);
     if (!k)
         return 1;
-    if (r->offset < k->copied_from || (k->contested && x->how->conflicts == CONFLICTS_KEEP))
+    if (r->offset < k->copied_from || (k->contested && conflicts_keeps(x->how->conflicts)))
         return 0;
     if (k->contested)
         return MIRROR_FAIL(&x->s, -EAGAIN, "the %s has just written keys of topic %s that are to be copied",
@@ -311,7 +393,11 @@ static bool take_meanwhile(void *arg, const struct reader_record *r)
 {
     struct judging *j = arg;
     bool own = next_own(j, j->to, r->offset) == r->offset;
-    struct transfer_key *k = own ? find_or_add(j->pair, r->r.key) : find(j->pair, r->r.key);
+    struct transfer_key *k = find(j->pair->keys, r->r.key);
+    if (!k && own && r->r.key.len >= 0) {
+        k = new_key(r->r.key);
+        keep(j, k);
+    }
     if (!k)
         return true;
     k->contested |= own;
@@ -329,7 +415,7 @@ static int watch_until(struct judging *j, int64_t end)
     int rc = read_range(j, j->to, next_own(j, j->to, p->watched_to), end, take_meanwhile);
     p->watched_to = SL_MAX(p->watched_to, end);
     if (!j->overwritten)
-        return rc;
+        return rc ? rc : check_kept(j->x, p);
     const struct transfer_key *k = p->keys;
     while (!k->overwritten)
         k = k->hh.next;

@@ -22,12 +22,11 @@ struct pair {
         int32_t leader;
     } log[MIRROR_DIRECTIONS]; // of each direction's origin
     struct mirror_spans spans[MIRROR_DIRECTIONS];
-    int32_t sequence;                // of this attempt's next batch
-    uint32_t batch_bytes;            // less after the destination has refused a size; 0: it has not
-    bool compacted;                  // in either cluster
-    bool overdue[MIRROR_DIRECTIONS]; // the cut is older than that direction's origin keeps tombstones
-    struct transfer_key *keys;       // those with records to leave out, and those in `doomed`
-    struct record_bytes *doomed;     // keys that still need a tombstone
+    int32_t sequence;            // of this attempt's next batch
+    uint32_t batch_bytes;        // less after the destination has refused a size; 0: it has not
+    bool compacted;              // in either cluster
+    struct transfer_key *keys;   // those with records to leave out, and those in `doomed`
+    struct record_bytes *doomed; // keys that still need a tombstone
     size_t doomed_n, doomed_cap;
     int64_t watched_to; // the destination's offset below which its keys are known; -1: they do not matter
     struct mirror_copied *copied;
@@ -50,6 +49,7 @@ struct transfer {
     struct pair *pairs; // by topic and index
     uint32_t pairs_n;
     bool advanced;
+    uint64_t kept_bytes; // of all pairs' `keys`
 };
 
 static inline enum mirror_direction mirror_opposite(enum mirror_direction d)
@@ -82,7 +82,7 @@ int mirror_keys_admit(struct transfer *x, const struct pair *p, const struct rea
 // Reads what the destination's producers have written since the verdict: up to the last copied record, or `to_end` of the log.
 // -EEXIST: a copied record has replaced one of those values.
 int mirror_keys_watch(struct transfer *x, struct pair *p, bool to_end);
-void mirror_keys_free(struct pair *p);
+void mirror_keys_free(struct transfer *x, struct pair *p);
 
 // Confirms the pending span that an interrupted transfer has left, if the destination has its batch.
 int mirror_transfer_search(struct transfer *x, struct pair *p, enum mirror_direction d);

@@ -15,8 +15,10 @@ bool conflicts_read_option(struct cli *c, enum conflicts_choice *out)
         *out = CONFLICTS_KEEP;
     else if (strcmp(word, "source") == 0)
         *out = CONFLICTS_SOURCE;
+    else if (strcmp(word, "add") == 0)
+        *out = CONFLICTS_ADD;
     else
-        return !cli_wrong(c, "--conflicts %s: must be keep or source", word);
+        return !cli_wrong(c, "--conflicts %s: must be keep, add or source", word);
     return true;
 }
 
@@ -40,7 +42,8 @@ static void show(const struct conflicts *all, struct conflicts_sides sides)
         [CONFLICT_DIFFERS] = {"have one value in", "and another in"},
         [CONFLICT_ORIGIN_LACKS] = {"have a value in", "but are deleted or absent in"},
         [CONFLICT_DELETED] = {"were deleted in", "but have a value in"},
-        [CONFLICT_PERHAPS_DELETED] = {"may have had a tombstone that expired in", "but have a value in"}};
+        [CONFLICT_PERHAPS_DELETED] = {"may have had a tombstone that expired in", "or be new in"},
+        [CONFLICT_PERHAPS_NEW] = {"may be new in", "or have had a tombstone that expired in"}};
     for (int kind = 0; kind < CONFLICT_KINDS; kind++) {
         if (!all->of[kind].count)
             continue;
@@ -53,20 +56,32 @@ static void show(const struct conflicts *all, struct conflicts_sides sides)
 bool conflicts_settle(struct cli *c, const struct conflicts *all, enum conflicts_choice choice,
                       struct conflicts_sides sides)
 {
-    uint64_t n = conflicts_count(all), deleted = all->of[CONFLICT_ORIGIN_LACKS].count;
+    uint64_t n = conflicts_count(all), missing = all->of[CONFLICT_PERHAPS_DELETED].count;
+    uint64_t deleted = all->of[CONFLICT_ORIGIN_LACKS].count + all->of[CONFLICT_PERHAPS_NEW].count;
     if (!n)
         return true;
     show(all, sides);
     if (choice == CONFLICTS_REFUSE)
         return !cli_error(c,
                           "%" PRIu64 " keys conflict, and the records do not show which side is right. Check "
-                          "some, and choose: --conflicts keep leaves them as they are in %s; --conflicts "
+                          "some, and choose: --conflicts keep leaves them as they are in %s%s; --conflicts "
                           "source makes them as in %s, for good",
-                          n, sides.destination, sides.origin);
+                          n, sides.destination,
+                          missing ? ", so new ones stay missing; --conflicts add copies only the missing ones"
+                                  : "",
+                          sides.origin);
     if (choice == CONFLICTS_SOURCE && deleted &&
         !cli_sure(c, "%" PRIu64 " keys will be deleted in %s, by tombstones.", deleted, sides.destination))
         return false;
-    cli_note(c, "%" PRIu64 " conflicting keys %s in %s", n,
-             choice == CONFLICTS_KEEP ? "stay as they are" : "will be overwritten", sides.destination);
+    if (choice == CONFLICTS_KEEP && missing && sides.final &&
+        !cli_sure(c,
+                  "%" PRIu64 " keys that may be new will never be copied to %s; --conflicts add copies them.",
+                  missing, sides.destination))
+        return false;
+    uint64_t written = choice == CONFLICTS_SOURCE ? n : choice == CONFLICTS_ADD ? missing : 0;
+    if (written)
+        cli_note(c, "%" PRIu64 " conflicting keys will be written in %s", written, sides.destination);
+    if (written < n)
+        cli_note(c, "%" PRIu64 " conflicting keys stay as they are in %s", n - written, sides.destination);
     return true;
 }

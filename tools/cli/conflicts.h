@@ -9,8 +9,8 @@
 #define CONFLICTS_OPTION                                                                                     \
     {                                                                                                        \
         "conflicts", 0, "WHICH",                                                                             \
-            "For conflicting keys of a compacted topic: keep leaves them as they are, source makes them as " \
-            "on the side that is read (default: fail)",                                                      \
+            "For conflicting keys of a compacted topic: keep leaves them as they are, add also copies the "  \
+            "missing ones, source makes them as on the side that is read (default: fail)",                   \
             CLI_WORD                                                                                         \
     }
 
@@ -20,8 +20,9 @@ bool conflicts_read_option(struct cli *c, enum conflicts_choice *out);
 // What the report calls the two sides, as in "the source".
 struct conflicts_sides {
     const char *origin, *destination;
+    bool final; // what is left out cannot be copied by another run
 };
-// Shows the conflicts, if there are any, and asks before keys are deleted. Returns whether the command may write.
+// Shows the conflicts, if there are any, and asks before keys are deleted or lost. Returns whether the command may write.
 bool conflicts_settle(struct cli *c, const struct conflicts *all, enum conflicts_choice choice,
                       struct conflicts_sides sides);
 

@@ -95,7 +95,8 @@ def drawn(s, rng):
         others = partitions
     if s.restores and lag and "cleanup.policy" in s.settings("1"):
         follow(s, s.to("1", "--skip-existing", status=1)[1])
-    said = s.to("1", "--skip-existing", "--yes")[1]  # it asks if partitions are merged
+    adds = ["--conflicts", "add"] * (not s.restores)  # the target may have been compacted
+    said = s.to("1", "--skip-existing", "--yes", *adds)[1]  # it asks if partitions are merged
     same(0, s.to("1", "--skip-existing", "--yes")[0], "records of a second run")
     same(sorted((tables[""] | tables["1"]).items()), compact(s, "1", others), "the table")
     counted = re.search(r"skipping (\d+) keys", said)
@@ -109,13 +110,14 @@ def drawn_repeats(s, rng):
     s.create("1", COMPACT, partitions=partitions)
     s.write([(b"own", b"old")], timestamp=NOW - 20 * DAY)
     produce(s, "1", [{"key": "own", "value": "new"}])
-    for turn, age in enumerate(rng.sample(range(7, 11), 4)):
+    ages = rng.sample(range(7, 11), 4)
+    for turn, age in enumerate(ages):
         rows = draw_records(rng, rng.randint(1, 60), f"v{turn}.", NOW - age * DAY)
         produce(s, "", rows)
         table |= {r["key"]: r["value"] for r in rows}
         if rng.random() < 0.5:
             compact(s, "")
-        s.to("1", "--skip-existing")
+        s.to("1", "--skip-existing", "--yes", "--conflicts", "source" if age > min(ages[: turn + 1]) else "add")
         if turn == 3 or rng.random() < 0.5:
             same(sorted(table.items()), compact(s, "1", partitions), f"the table after copy {turn}")
 
@@ -225,9 +227,9 @@ def outdated_copies(s):
     s.write([(b"k", b"new")], timestamp=NOW - 2 * DAY)
     compact(s, "")
     for target in ("1", "wider", "untimed"):
-        said = s.to(target, "--skip-existing", "--yes")[1]
+        refused(s, target, 1)  # it may also have been filled again from an older backup
+        said = s.to(target, "--skip-existing", "--conflicts", "source", "--yes")[1]
         same(("k", "new"), records(s, target)[-1], f"the last record of `{target}` after {said}")
-        check("1 keys get a value with an earlier timestamp" in said, said)
     s.write([(b"k", b"newest")], timestamp=NOW)
     compact(s, "")
     said = s.to("1", "--skip-existing")[1]
@@ -266,10 +268,11 @@ def other_origins(s):
         same([("k", value)], compact(s, target), f"the table of `{target}`")
 
 
-def refused(s, target, count):
+def refused(s, target, count, but_lacking=False):
     """Nothing is written, and nothing that overwrites is advised. Returns standard error."""
     before = s.rows(target)
     said = s.to(target, "--skip-existing", "--yes", status=1)[1]
+    count += sum(map(int, re.findall(r"(\d+) keys may have had a tombstone", said))) * but_lacking
     check(f": {count} keys conflict" in said and "--append" not in said, said)
     same(before, s.rows(target), "the records after a refusal")
     return said
@@ -325,8 +328,42 @@ def deleted_at_the_source(s):
     said = s.to("1", "--skip-existing", "--conflicts", "source", "--yes", "--timeout", "3s", status=1)[1]
     same([("gone\x1b", "old"), ("k", "old")], records(s, "1"), f"the records while a transaction hides the key, after {said}")
     producer.end(False)
-    s.to("1", "--skip-existing")
+    refused(s, "1", 1)
+    s.to("1", "--skip-existing", "--conflicts", "source")
     same([("gone\x1b", "hidden"), ("k", "old")], compact(s, "1"), "the table")
+
+
+def backdated(s):
+    """The keys whose last record in the target has another value than the source's, and a later timestamp than all of those."""
+    source, found = s.rows(""), set()
+    for key, last in {r["key"]: r for r in s.rows("1")}.items():
+        theirs = [r for r in source if r["key"] == key]
+        if theirs and theirs[-1]["value"] != last["value"] and all(r["timestamp"] < last["timestamp"] for r in theirs):
+            found.add(key)
+    return found
+
+
+def deleted_in_the_target(s):
+    """Neither the present delete.retention.ms nor the age of a record shows that no tombstone is gone."""
+    s.cli.run("topic", "alter", s.name, COMPACT, "--yes")
+    produce(s, "", [{"key": key, "value": "old"} for key in "abc"])
+    for target in ("expired", "trimmed"):
+        s.create(target, "cleanup.policy=compact,delete", "delete.retention.ms=0")
+        s.to(target)
+    produce(s, "expired", [{"key": key, "value": None} for key in "ac"])
+    wait_until(lambda: compact(s, "expired") == [("b", "old")], 120, "the tombstones to go")
+    s.cli.run("topic", "alter", s.name + "expired", f"delete.retention.ms={9 * DAY}")
+    same(["a", "c"], sorted(re.findall(r"-0  (.)", refused(s, "expired", 2))), "the keys that are shown")
+    produce(s, "trimmed", [{"key": "c", "value": None}, {"key": "own", "value": "v"}])
+    s.cli.run("topic", "trim", s.name + "trimmed", "--before", -1, "--yes")
+    refused(s, "trimmed", 3)
+    same(0, s.to("trimmed", "--skip-existing", "--conflicts", "keep")[0], "records that are kept out")
+    same(3, s.to("trimmed", "--skip-existing", "--conflicts", "add")[0], "records that are added")
+    produce(s, "", [{"key": "d", "value": "new"}])
+    same(1, s.to("trimmed", "--skip-existing")[0], "newer records of the same source")
+    produce(s, "", [{"key": "b", "value": "new"}])
+    same(1, s.to("expired", "--skip-existing", "--conflicts", "keep")[0], "records beside the keys that are kept out")
+    refused(s, "expired", 3)
 
 
 def drawn_conflicts(s, rng):
@@ -350,22 +387,23 @@ def drawn_conflicts(s, rng):
         absent = live(there).keys() - source.keys()
         foreign = set(there) if rebuilt else foreign
         conflicts = absent | {key for key in foreign & source.keys() if there[key] != source[key]}
+        conflicts |= backdated(s) - own.keys()
         decided = rebuilt or bool(conflicts)  # which also marks the equal values as this source's
         foreign -= source.keys() | absent if decided else set()
         # The record that closes a segment is copied like any other.
         if rebuilt and turn and "roll" not in {r["key"] for r in s.rows("")}:
             write(s.broker, s.name, 0, [(b"roll", b"")], timestamp=NOW)
         if conflicts:
-            refused(s, "1", len(conflicts))
+            refused(s, "1", len(conflicts), but_lacking=True)  # compaction also removes records that close a segment
         if conflicts and rng.random() < 0.5:
-            s.to("1", "--skip-existing", "--conflicts", "keep")
+            s.to("1", "--skip-existing", "--conflicts", "add")
             table = source | {key: there[key] for key in conflicts}
             same(live(table) | own, live(compact(s, "1", partitions)), f"the table that was kept in turn {turn}")
         deleted = [key for key in conflicts if source.get(key) is None]
         if deleted:
             said = s.to("1", "--skip-existing", "--conflicts", "source", status=1)[1]
             check(f"{len(deleted)} keys will be deleted" in said and "--yes" in said, said)
-        s.to("1", "--skip-existing", *["--conflicts", "source"] * decided, *["--yes"] * bool(deleted))
+        s.to("1", "--skip-existing", "--conflicts", "source" if decided else "add", *["--yes"] * bool(deleted))
         same(0, s.to("1", "--skip-existing")[0], "records of a second run")
         same(live(source) | own, live(compact(s, "1", partitions)), f"the table after turn {turn}")
 
@@ -390,6 +428,9 @@ def removed_tombstones(s):
         rows = [{"key": "k", "value": None}] if target == "removed" else [{"key": "other", "value": "v"}] * (1 + (target == "kept"))
         produce(s, target, rows)
         wait_until(lambda t=target: "k" not in dict(compact(s, t)), 120, "the tombstone to go")
+        if not s.restores and target != "whole":
+            refused(s, target, 1)
+            continue
         said = s.to(target, "--skip-existing")[1]
         same(target == "removed", "keys that were deleted there" in said, f"whether it warns for `{target}` in {said}")
 
@@ -426,6 +467,7 @@ def run(ctx):
                            ("restore", (history, placed_by_key, one_by_one, concurrent_writes))):  # fmt: skip
         for test in (warnings, removed_tombstones, rescued_beside_an_application, *tests):
             play(command, test, test.__name__)
+    play("copy", deleted_in_the_target, "deleted_in_the_target")
     for seed in range(first, first + (30 if ctx.long else 3)):
         for command, test in (("restore", drawn), ("copy", drawn), ("copy", drawn_repeats), ("copy", drawn_conflicts)):
             play(command, test, f"{test.__name__}.{seed:04}", random.Random(f"{command} {seed}"))

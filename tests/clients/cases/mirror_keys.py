@@ -5,6 +5,8 @@ import contextlib
 import itertools
 import os
 import random
+import resource
+import subprocess
 import time
 
 from cases.mirror_back import AT_ONCE, Trap, running, transfer, trapped_source
@@ -18,19 +20,19 @@ COMPACT = {"cleanup.policy": "compact", "segment.ms": 3_600_000, "min.cleanable.
 COMPACT |= {"message.timestamp.after.max.ms": 2**62, "message.timestamp.before.max.ms": 2**62}
 EAGER = {"log.initial.task.delay.ms": 0}
 LATER = itertools.count(int(time.time() * 1000) + DAY, DAY)
-KEEP, SOURCE = ("--conflicts", "keep"), ("--conflicts", "source")
+KEEP, ADD, SOURCE = (("--conflicts", word) for word in ("keep", "add", "source"))
 
 
 class Table:
     """A compacted topic that has been mirrored and promoted."""
 
-    def __init__(self, m, name, first, partitions=1):
+    def __init__(self, m, name, first, partitions=1, how=()):
         self.m, self.name, self.partitions = m, name, partitions
         create(m.source, name, partitions, COMPACT)
         self.write(m.source, first)
         m.start()
         m.until_copied({name: partitions})
-        m.promote(name)
+        m.promote(name, *how)
         m.stop()
 
     def write(self, broker, rows):
@@ -105,14 +107,15 @@ def expired_at_the_origin(m, name):
     t = Table(m, name, [(f"k{i}", "old") for i in range(40)])
     t.write(m.target, [(f"k{i}", None) for i in range(30)] + [("new", "v")])
     t.write(m.source, [("late", "v")])
+    transfer(m, "fetch-late")
     want = t.compacted(m.target, expire=True)
     m.sluice("topic", "alter", name, f"delete.retention.ms={DAY}")  # too late
     m.sluice("topic", "alter", name, "max.message.bytes=200", "--yes", at=m.source)  # so the tombstones need several batches
     check(f"{name}-0  k" in t.refused("failback", ": 30 keys conflict"), "no key is shown")
     t.refused("failback", "30 keys will be deleted", *SOURCE)
     transfer(m, "failback", *SOURCE, "--yes")
-    same(1, transfer(m, "fetch-late")[0], "records that are fetched, which the tombstones are not")
-    same([want | {"late": "v"}] * 2, [t.compacted(broker) for broker in (m.source, m.target)], "the tables")
+    same(0, transfer(m, "fetch-late")[0], "records that are fetched, which the tombstones are not")
+    same([want] * 2, [t.compacted(broker) for broker in (m.source, m.target)], "the tables")
 
 
 def expired_at_the_destination(m, name):
@@ -122,10 +125,82 @@ def expired_at_the_destination(m, name):
     same(1, transfer(m, "fetch-late")[0], "records while the target has removed nothing")
     t.write(m.target, [("gone", None)])
     t.compacted(m.target, expire=True)
+    m.sluice("topic", "alter", name, f"delete.retention.ms={DAY}")  # too late
     t.write(m.source, [("gone", "late"), ("k", "late")])
     check("expired" in t.refused("fetch-late", ": 1 keys conflict"), "the cause is not named")
-    transfer(m, "fetch-late", *KEEP)
+    t.refused("fetch-late", "1 keys that may be new will never be copied", *KEEP)
+    transfer(m, "fetch-late", *KEEP, "--yes")
     same({"k": "late", "new": "late"}, t.compacted(m.target), "the table")
+
+
+def trimmed(m, name):
+    """A trim removes a tombstone of any age. New keys can be had without the late values of the others."""
+    t = Table(m, name, [("k", "old")])
+    t.write(m.target, [("gone", None)])
+    t.write(m.target, [("k", "newer")])
+    m.sluice("topic", "alter", name, "cleanup.policy=compact,delete", "--yes")
+    m.sluice("topic", "trim", name, "--before", -1, "--yes")
+    t.write(m.source, [("k", "late"), ("new", "late")])
+    t.refused("fetch-late", ": 2 keys conflict")
+    transfer(m, "fetch-late", *ADD)
+    same({"k": "newer", "new": "late"}, t.live(m.target), "the table")
+
+
+def failback_first(m, name):
+    """A late write hides that the target has deleted the key."""
+    t = Table(m, name, [("gone", "old"), ("k", "old")])
+    t.write(m.target, [("gone", None)])
+    t.write(m.source, [("gone", "late")])
+    t.compacted(m.target, expire=True)
+    t.refused("failback", ": 1 keys conflict")
+    t.refused("failback", "1 keys will be deleted", *SOURCE)
+    transfer(m, "failback", *SOURCE, "--yes")
+    transfer(m, "fetch-late")
+    same([{"k": "old"}] * 2, [t.live(broker) for broker in (m.source, m.target)], "the tables")
+
+
+def forced(m, name):
+    """The unused offsets of a forced promotion are no removed records."""
+    t = Table(m, name, [("k", "old")], how=("--force", "--yes"))
+    t.write(m.target, [("a", "new")])
+    t.write(m.source, [("b", "late")])
+    same([1, 1], [transfer(m, command)[0] for command in ("fetch-late", "failback")], "records")
+
+
+def many_keys(m, name):
+    """They take more memory than the command may use."""
+
+    def limited(*options):
+        line = [m.ctx.build / "sluice", "mirror", "failback", m.file, *AT_ONCE, *options, *m.args]
+        return subprocess.run(line, stdin=subprocess.DEVNULL, capture_output=True, text=True, env=m.env, timeout=300, check=False,
+                              preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_DATA, (64 << 20,) * 2))  # fmt: skip
+
+    def fill(broker, keys, value):
+        line = [m.ctx.build / "sluice", "produce", name, "--jsonl", "-b", broker.bootstrap]
+        rows = "".join(f'{{"key":"{i}","value":"{value}"}}\n' for i in keys)
+        subprocess.run(line, input=rows, text=True, env=m.env, timeout=300, check=True, capture_output=True)
+
+    t = Table(m, name, [("k", "old")])
+    fill(m.target, range(500_000), "new")
+    fill(m.source, range(0, 500_000, 1000), "late")
+    check(": 500 keys conflict" in (said := limited().stderr), said)
+    fill(m.source, range(100_000), "late")
+    before = t.ends()
+    check("more memory" in (said := limited(*KEEP).stderr), said)
+    same(before, t.ends(), "the ends after a refusal")
+    same(0, (done := limited(*SOURCE)).returncode, f"exit status after {done.stderr}")
+    m.sluice("topic", "delete", name, "--yes", at=m.source)
+    m.sluice("topic", "delete", name, "--yes")
+
+
+def reported_once(m, name):
+    """The command makes one attempt after another while a forgotten producer repeats its key."""
+    t = Table(m, name, [("k", "old")])
+    t.write(m.target, [("k", "new")])
+    with running(m, "fetch-late", "--quiet-period", "2s", "--wait", "0s", *KEEP) as command:
+        wait_until(lambda: t.write(m.source, [("k", "late")]) or command.poll() is not None, LIMIT, "the command's end", step=0.05)
+        said = command.communicate(timeout=LIMIT)[1]
+    same(1, said.count("have one value"), f"reports in {said}")
 
 
 def groups(m, name):
@@ -184,6 +259,7 @@ def run(ctx):
                 test(m, name, *args)
 
         cases = [(test, test.__name__) for test in (expired_at_the_origin, expired_at_the_destination, groups, open_transaction)]
+        cases += [(test, test.__name__) for test in (trimmed, failback_first, forced, reported_once, *[many_keys] * ctx.long)]
         cases += [(meanwhile, "meanwhile", trap)]
         cases += [(drawn, f"drawn.{seed:04}", random.Random(seed)) for seed in range(first, first + (30 if ctx.long else 3))]
         for case in cases:

@@ -184,6 +184,8 @@ void commands_end(struct mirroring *x);
 void transfers_direct(void *mirroring);
 // Of the process that runs `doomed`.
 void transfers_command_main(void *mirroring);
+// Whether the operator has let a transfer write tombstones of its own to that cluster.
+bool transfers_may_delete(const struct mirroring *x, bool at_source);
 
 // machines.c; a fiber of the process that runs `doomed`, which is then killed
 void mirroring_halt_command(struct mirroring *x);

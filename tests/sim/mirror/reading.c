@@ -127,6 +127,13 @@ static struct seen_record see_record(struct actor *a, uint32_t part, const struc
     const uint8_t *at = r->headers;
     struct record_header h;
     struct label label;
+    if (s.tombstone && r->key.len == sizeof(s.key) && !r->header_count &&
+        transfers_may_delete(a->x, a->of_source)) {
+        memcpy(&s.key, r->key.p, sizeof(s.key));
+        s.local = a->of_source; // like a record that was copied
+        s.serial = UINT32_MAX - (uint32_t)(s.offset % (1 << 24)) * 2 - s.local;
+        return s;
+    }
     if (r->key.len != sizeof(s.key) || !record_header_next(r, &at, &h) || h.value.len != sizeof(label))
         PART_FAIL(a->x, part, "nobody has sent the record at offset %" PRId64, s.offset);
     memcpy(&s.key, r->key.p, sizeof(s.key));

@@ -22,7 +22,9 @@ struct transfers {
     int64_t written[SIDES][PARTS];      // behind the last record that was acknowledged
     int64_t read[SIDES][GROUPS][PARTS]; // a group's own position there; -1: none
     int64_t offered[SIDES];             // in KEYED_PART, `written` when a command last read that side
-    bool kept[SIDES];                   // such a command has had CONFLICTS_KEEP
+    bool kept[SIDES];                   // such a command has had CONFLICTS_KEEP or CONFLICTS_ADD
+    bool kept_missing[SIDES];           // with the first, it has reported keys that the destination lacks
+    bool deleted[SIDES];                // with CONFLICTS_SOURCE, it has had a cause to delete keys
     bool unsettled[SIDES];              // the last one has failed, so its batch may still arrive
     // Of the last command.
     enum conflicts_choice choice;
@@ -90,7 +92,8 @@ static int64_t first_missing(const struct transfers *t, uint32_t part)
     const struct view *from = &t->views[t->direction], *to = &t->views[back ? SOURCE : TARGET];
     for (uint32_t i = 0; i < from->n && from->v[i].offset < t->written[t->direction][part]; i++) {
         const struct seen_record *s = &from->v[i], *copy = find_serial(to, s->serial);
-        bool kept_out = part == KEYED_PART && t->kept[t->direction] && last_of_key(to, s->key);
+        bool kept_out = part == KEYED_PART && t->kept[t->direction] &&
+                        (last_of_key(to, s->key) || t->kept_missing[t->direction]);
         if (s->local == back &&
             (copy ? !restamped && copy->hash != s->hash : !kept_out && !may_be_compacted(part, from, s)))
             return s->offset;
@@ -155,6 +158,12 @@ static void check_not_reverted(struct transfers *t, uint32_t side, const struct 
     }
 }
 
+static bool is_kept_out(const struct transfers *t, uint32_t key)
+{
+    return (t->kept_missing[MIRROR_FETCHED] && !last_of_key(&t->views[TARGET], key)) ||
+           (t->kept_missing[MIRROR_RETURNED] && !last_of_key(&t->views[SOURCE], key));
+}
+
 // Of the keys that were written during the transfers. NULL: all have the same value in both clusters.
 static const struct seen_record *first_diverged(struct transfers *t, uint32_t first_serial)
 {
@@ -162,7 +171,7 @@ static const struct seen_record *first_diverged(struct transfers *t, uint32_t fi
         read_and_check_unique(t, side, KEYED_PART);
     for (const struct view *v = t->views; v < t->views + SIDES; v++)
         for (const struct seen_record *s = v->v; s < v->v + v->n; s++)
-            if (s->serial > first_serial &&
+            if (s->serial > first_serial && !is_kept_out(t, s->key) &&
                 !same_value(last_of_key(&t->views[SOURCE], s->key), last_of_key(&t->views[TARGET], s->key)))
                 return s;
     return NULL;
@@ -235,21 +244,40 @@ void transfers_command_main(void *mirroring)
     mirroring_halt_command(x);
 }
 
+static bool note_conflicts(void *mirroring, const struct conflicts *found)
+{
+    struct transfers *t = ((struct mirroring *)mirroring)->transfers;
+    t->kept_missing[t->direction] |= t->choice == CONFLICTS_KEEP && found->of[CONFLICT_PERHAPS_DELETED].count;
+    // No tombstone expires here, so an origin lacks an older key only if that was kept out of it.
+    bool lacks = found->of[CONFLICT_ORIGIN_LACKS].count && t->kept_missing[SIDES - 1 - t->direction];
+    t->deleted[t->direction] |=
+        t->choice == CONFLICTS_SOURCE && (lacks || found->of[CONFLICT_PERHAPS_NEW].count);
+    return true;
+}
+
+bool transfers_may_delete(const struct mirroring *x, bool at_source)
+{
+    return x->transfers && x->transfers->deleted[at_source ? MIRROR_RETURNED : MIRROR_FETCHED];
+}
+
 // Whether it has succeeded.
 static bool run_command(struct transfers *t, enum mirror_direction direction, uint64_t life_ns)
 {
     struct mirroring *x = t->x;
     uint32_t destination = direction == MIRROR_FETCHED ? TARGET : SOURCE;
     struct view before = {0};
-    t->choice = (enum conflicts_choice)(x->finishing ? CONFLICTS_KEEP + draw(t, 2) : draw(t, 3));
+    t->choice = (enum conflicts_choice)(x->finishing ? CONFLICTS_KEEP + draw(t, 3) : draw(t, 4));
+    uint64_t judged_bytes = draw(t, 2); // several passes
     const struct mirror_cutover how = {.quiet_ms = 100 * draw(t, 2),
                                        .wait_ms = 800,
                                        .note = commands_note,
                                        .conflicts = t->choice,
+                                       .judged_bytes = judged_bytes,
+                                       .confirm = note_conflicts,
                                        .arg = x};
     if (t->choice != CONFLICTS_SOURCE && !t->unsettled[direction])
         reading_all(&t->actors[destination], KEYED_PART, &before);
-    t->kept[direction] |= t->choice == CONFLICTS_KEEP;
+    t->kept[direction] |= conflicts_keeps(t->choice);
     t->offered[direction] = t->written[direction][KEYED_PART];
     t->direction = direction;
     t->life_ns = life_ns;

@@ -7,7 +7,7 @@
 //   may have done so, but lacks the mark     all, unless the target's has a later timestamp; with a warning
 //
 // A key that only this would leave stale, or overwrite on a guess, is a conflict, and the user decides: a backdated correction in a
-// newer backup looks exactly like a source that was built again. See is_conflict and is_absent.
+// newer backup looks exactly like a source that was built again. See is_conflict, is_absent and may_be_deleted.
 //
 // Once the source has compacted a copied record away, nothing in that record tells it from an application's. So `sluice copy` marks
 // its batches by their producer epoch, which is a hash of the source's identity. An idempotent producer may raise its own epoch
@@ -50,7 +50,7 @@ struct copy_key {
     struct {
         int64_t newest;       // timestamp
         int64_t resume_after; // the position of `last` in `partition`; -1: it is not there
-        int64_t last_position;
+        int64_t first_position, last_position;
         uint64_t value; // a hash, of the record there
         int32_t partition;
         bool exists;
@@ -59,6 +59,8 @@ struct copy_key {
         bool shared;     // the target has one of them
         bool merged;     // they lie in several partitions
     } source;
+    int32_t name_len; // of the whole key
+    uint8_t name[];   // its beginning, if the target lacks it
 };
 
 struct copy_tombstone {
@@ -101,7 +103,8 @@ static struct copy_key *in_partition(struct copy_key *k, int32_t partition)
 }
 
 // NULL: the record has no key, or there is no room for a new one.
-static struct copy_key *find_or_add(struct copy_keys *keys, const struct record *r, int32_t partition)
+static struct copy_key *find_or_add(struct copy_keys *keys, const struct record *r, int32_t partition,
+                                    bool named)
 {
     struct copy_key *first = first_of(keys, r);
     struct copy_key *k = in_partition(first, partition);
@@ -111,7 +114,11 @@ static struct copy_key *find_or_add(struct copy_keys *keys, const struct record 
         keys->unknown = "they are too many for this machine's memory";
         return NULL;
     }
-    k = must_calloc(1, sizeof(*k));
+    size_t name_bytes = named ? SL_MIN((size_t)r->key.len, (size_t)CONFLICT_KEY_BYTES) : 0;
+    k = must_calloc(1, sizeof(*k) + name_bytes);
+    if (name_bytes)
+        memcpy(k->name, r->key.p, name_bytes);
+    k->name_len = r->key.len;
     k->partition = partition;
     k->source.resume_after = -1;
     keys->n++;
@@ -152,7 +159,7 @@ static XXH128_hash_t hash_for(const struct copy_key *k, int64_t timestamp, const
 
 void copy_keys_remember(struct copy_keys *keys, const struct reader_record *r)
 {
-    struct copy_key *k = find_or_add(keys, &r->r, r->part->partition);
+    struct copy_key *k = find_or_add(keys, &r->r, r->part->partition, false);
     if (!k)
         return;
     k->last.by_copy = keys->batch_mark != 0;
@@ -171,16 +178,27 @@ bool copy_keys_has(const struct copy_keys *keys, const struct record *r)
 }
 
 // ---- before writing -------------------------------------------------------------------------------------------------------
+static bool finds_conflicts(const struct copy_target *t)
+{
+    return t->source && cli_flag(t->c, "skip-existing");
+}
+
 void copy_keys_survey(struct copy_target *t, struct copy_record r, int32_t to, bool present)
 {
     struct copy_key *first = first_of(&t->keys, r.r);
-    if (!present && (!first || !first->last.exists))
+    bool lacking = !first || !first->last.exists;
+    if (!present && lacking)
         t->keys.oldest_lacking = SL_MIN(t->keys.oldest_lacking, r.timestamp);
     bool may_merge = !t->keeps_partitions && t->source_partitions > 1 && t->keys.n < SOURCE_KEYS_MAX;
-    struct copy_key *own = first || may_merge ? find_or_add(&t->keys, r.r, to) : NULL;
+    struct copy_key *own = first || may_merge || (t->keys.has_gaps && finds_conflicts(t))
+                               ? find_or_add(&t->keys, r.r, to, lacking)
+                               : NULL;
     if (!own)
         return;
+    if (present && own->last.marked)
+        t->keys.copied_below[r.partition] = r.position + 1;
     if (!own->source.exists) {
+        own->source.first_position = r.position;
         own->source.exists = true;
         own->source.partition = r.partition;
         own->source.incomplete = r.after_removal;
@@ -210,7 +228,7 @@ void copy_keys_survey(struct copy_target *t, struct copy_record r, int32_t to, b
 // With the source's partitions a key may have a value of its own in each. Otherwise any partition's record stands for it.
 static bool is_absent(const struct copy_target *t, const struct copy_key *first, const struct copy_key *k)
 {
-    if (!t->source || !cli_flag(t->c, "skip-existing") || !k->last.by_copy || !k->last.value)
+    if (!finds_conflicts(t) || !k->last.by_copy || !k->last.value)
         return false;
     for (const struct copy_key *other = first; other; other = other->next)
         if ((other == k || !t->keeps_partitions) && (other->source.exists || other->source.later))
@@ -252,11 +270,13 @@ static bool prevails(const struct copy_target *t, const struct copy_key *own, co
         doubts->guessed |= k->last.appended;
         return k->last.appended && restores;
     }
+    bool later = k->last.timestamp > own->source.newest;
     // A copy of this source has moved the key since, or has deleted it because the source had no record of it.
     if (k == own ? k->last.marked && !k->last.value && !own->source.shared
-                 : k->last.by_copy && own->last.marked)
+                 : k->last.by_copy && own->last.marked) {
+        doubts->backdated |= k == own && later;
         return false;
-    bool later = k->last.timestamp > own->source.newest;
+    }
     // Compaction and retention remove a key's oldest records first.
     bool may_be_copy = own->source.incomplete && (k != own || !own->source.shared || own->source.merged);
     if (k != own && t->keeps_partitions)
@@ -274,16 +294,16 @@ static bool prevails(const struct copy_target *t, const struct copy_key *own, co
 }
 
 struct key_counts {
-    uint64_t staying, older, moved, guessed, outdated, backdated, merged;
+    uint64_t staying, older, moved, guessed, outdated, merged;
 };
 
 // `wins`: the result of `prevails`.
 static bool is_conflict(const struct copy_target *t, const struct copy_key *k, bool wins,
                         struct key_doubts doubts)
 {
-    if (!t->source || !cli_flag(t->c, "skip-existing") || !k->last.differs || k->last.copied)
+    if (!finds_conflicts(t) || !k->last.differs || k->last.copied)
         return false;
-    return wins ? k->last.by_copy : doubts.guessed;
+    return wins ? k->last.by_copy : doubts.guessed || doubts.backdated;
 }
 
 static void add_conflict(struct copy_keys *keys, struct copy_key *k, enum conflict_kind kind)
@@ -293,6 +313,15 @@ static void add_conflict(struct copy_keys *keys, struct copy_key *k, enum confli
     k->unnamed = true;
     k->conflict = (uint8_t)kind;
     keys->conflicts.of[kind].count++;
+}
+
+// For a key that the target lacks. Whatever it has removed may have been a tombstone: a trim takes one at any age, and
+// delete.retention.ms may have been lower. A key that the last copy has not seen is new, unless something later is gone.
+static bool may_be_deleted(const struct copy_target *t, const struct copy_key *k)
+{
+    return finds_conflicts(t) && t->keys.has_gaps && k->source.value &&
+           (t->keys.removed_last[k->partition] ||
+            k->source.first_position < t->keys.copied_below[k->source.partition]);
 }
 
 static void judge_key(struct copy_target *t, struct copy_key *first, struct copy_key *own,
@@ -312,7 +341,6 @@ static void judge_key(struct copy_target *t, struct copy_key *first, struct copy
         if (wins && k == own && k->last.by_copy && t->keys.choice == CONFLICTS_SOURCE)
             continue;
         doubts.guessed |= its.guessed;
-        doubts.backdated |= its.backdated;
         // What `source` deletes there must not keep the key out here.
         if (wins && !is_absent(t, first, k) && (!winner || k->last.timestamp > winner->last.timestamp))
             winner = k;
@@ -321,12 +349,18 @@ static void judge_key(struct copy_target *t, struct copy_key *first, struct copy
         add_conflict(&t->keys, conflict, conflicts_kind_of(own->source.value, conflict->last.value));
     own->stays = winner || (conflict && t->keys.choice != CONFLICTS_SOURCE);
     own->replaced = conflict && !own->stays;
+    if (!first->last.exists && may_be_deleted(t, own)) {
+        struct conflicts_of_kind *kind = &t->keys.conflicts.of[CONFLICT_PERHAPS_DELETED];
+        kind->count++;
+        conflicts_add_example(kind, t->topic, own->partition,
+                              (struct record_bytes){.p = own->name, .len = own->name_len});
+        own->stays = t->keys.choice == CONFLICTS_KEEP;
+    }
     n->staying += winner != NULL;
     n->older += winner && winner->last.timestamp < own->source.newest;
     n->moved += winner && winner != own;
     n->guessed += doubts.guessed;
     n->outdated += doubts.guessed && winner && winner->last.differs;
-    n->backdated += doubts.backdated && !winner;
     n->merged += own->source.merged;
 }
 
@@ -350,11 +384,6 @@ static void say_skipped(const struct copy_target *t, struct key_counts n)
             "%" PRIu64
             " of those are skipped, and may be out of date: a copy into a new topic has the source's values",
             n.outdated);
-    if (n.backdated)
-        cli_warn("%" PRIu64
-                 " keys get a value with an earlier timestamp than the one that was copied before: "
-                 "the source no longer has that one",
-                 n.backdated);
 }
 
 // A tombstone that counts is newer than the source's record, and than the source's deletion.
@@ -387,7 +416,8 @@ bool copy_keys_judge(struct copy_target *t)
         cli_warn("%" PRIu64 " keys have newer records in other partitions of topic %s: --skip-existing "
                  "leaves their old values out",
                  n.staying, t->topic);
-    warn_of_removed_tombstones(t);
+    if (!t->keys.conflicts.of[CONFLICT_PERHAPS_DELETED].count)
+        warn_of_removed_tombstones(t);
     if (n.merged)
         cli_warn("at least %" PRIu64 " keys lie in several partitions of the source, so an older value may "
                  "end up last: a target with %d "
@@ -432,13 +462,13 @@ static bool name_conflicts(struct copy_target *t)
     struct reader r = {
         .client = t->client, .parts_n = (uint32_t)t->partitions, .take = name_conflict, .arg = &x};
     for (int kind = 0; kind < CONFLICT_KINDS; kind++) {
-        uint64_t count = t->keys.conflicts.of[kind].count;
+        uint64_t count = kind == CONFLICT_PERHAPS_DELETED ? 0 : t->keys.conflicts.of[kind].count;
         x.wanted += t->keys.choice == CONFLICTS_SOURCE ? count : SL_MIN(count, (uint64_t)CONFLICT_EXAMPLES);
     }
     r.parts = must_array(&t->c->arena, r.parts_n, sizeof(*r.parts));
     for (int32_t i = 0; i < t->partitions; i++)
         r.parts[i] = (struct reader_part){.topic = t->topic, .partition = i, .until = t->ends[i].offset};
-    return !reader_run(&r) || !cli_error(t->c, "%s", client_error(t->client));
+    return !x.wanted || !reader_run(&r) || !cli_error(t->c, "%s", client_error(t->client));
 }
 
 bool copy_keys_settle(struct copy_target *t)
@@ -446,14 +476,14 @@ bool copy_keys_settle(struct copy_target *t)
     const struct copy_keys *keys = &t->keys;
     if (!conflicts_count(&keys->conflicts))
         return true;
-    if (keys->choice != CONFLICTS_KEEP && (keys->source_partial || keys->unknown))
+    if (!conflicts_keeps(keys->choice) && (keys->source_partial || keys->unknown))
         return !cli_error(t->c,
                           "nothing was written: %" PRIu64
                           " keys seem to conflict, but not all of the %s could be read. "
                           "Repeat the command when it can; --conflicts keep leaves those keys as they are",
                           conflicts_count(&keys->conflicts), keys->unknown ? "target" : "source");
     return name_conflicts(t) && conflicts_settle(t->c, &keys->conflicts, keys->choice,
-                                                 (struct conflicts_sides){"the source", "the target"});
+                                                 (struct conflicts_sides){"the source", "the target", false});
 }
 
 void copy_keys_delete_absent(struct copy_target *t)
@@ -462,6 +492,13 @@ void copy_keys_delete_absent(struct copy_target *t)
     for (size_t i = 0; i < t->keys.doomed_n && !t->rc; i++)
         t->rc =
             writer_add(&t->w, t->keys.doomed[i].partition, now, t->keys.doomed[i].key, RECORD_NULL, NULL, 0);
+}
+
+bool copy_keys_stays(const struct copy_keys *keys, const struct record *r, int32_t to)
+{
+    struct copy_key *first = first_of(keys, r);
+    const struct copy_key *k = first && !first->last.exists ? in_partition(first, to) : NULL;
+    return k && k->stays;
 }
 
 bool copy_keys_admits(const struct copy_keys *keys, struct copy_record r, int32_t to, bool present)
@@ -495,7 +532,7 @@ static bool note_writer(void *arg, const struct reader_record *r)
     const struct rereading *x = arg;
     struct copy_keys *keys = &x->t->keys;
     struct copy_key *k = x->own ? in_partition(first_of(keys, &r->r), r->part->partition)
-                                : find_or_add(keys, &r->r, r->part->partition);
+                                : find_or_add(keys, &r->r, r->part->partition, false);
     if (k)
         k->last.copied = x->own;
     return true;

@@ -58,8 +58,11 @@ static bool note_batch(void *arg, const struct reader_part *p, const uint8_t *ba
 {
     const struct reading *x = arg;
     (void)batch;
-    x->t->keys.has_gaps |= b->base_offset > p->at || b->record_count <= b->last_offset_delta;
-    copy_keys_note_batch(&x->t->keys, b);
+    struct copy_keys *keys = &x->t->keys;
+    bool gap = b->base_offset > p->at || b->record_count <= b->last_offset_delta;
+    copy_keys_note_batch(keys, b);
+    keys->has_gaps |= gap;
+    keys->removed_last[p->partition] = !keys->batch_mark && (gap || keys->removed_last[p->partition]);
     return true;
 }
 
@@ -171,6 +174,8 @@ static bool read_existing(struct copy_target *t)
     if (!topic_known(c, o.begin, o.n) || !topic_known(c, o.end, o.n) || !topic_known(c, o.stable, o.n))
         return false;
     struct reading x = {t, quarter_of_memory() / sizeof(struct record_hash), cli_flag(c, "skip-existing")};
+    for (uint32_t i = 0; i < o.n; i++)
+        t->keys.has_gaps |= t->keys.removed_last[o.begin[i].partition] = o.begin[i].offset > 0;
     if (o.open)
         t->uncompared = "a transaction is open";
     const struct reader r = {.committed = true, .take = remember, .take_batch = note_batch, .arg = &x};
@@ -232,6 +237,8 @@ static bool is_left_out(struct copy_target *t, struct copy_record r, int32_t to)
                        : is_present(t, r, to);
     if (t->by_key && !t->writing)
         copy_keys_survey(t, r, to, present);
+    if (!key_decides && t->writing && copy_keys_stays(&t->keys, r.r, to))
+        return true;
     if (!key_decides || !t->writing)
         return present;
     bool admitted = copy_keys_admits(&t->keys, r, to, present);
@@ -265,6 +272,8 @@ bool copy_target_open(struct copy_target *t)
                         (size_t)PAIRS_MAX);
     t->begun = must_array(&t->c->arena, t->begun_n, sizeof(*t->begun));
     t->ends = copy_target_parts(t);
+    t->keys.removed_last = must_array(&t->c->arena, (size_t)t->partitions, sizeof(bool));
+    t->keys.copied_below = must_array(&t->c->arena, (size_t)t->source_partitions, sizeof(int64_t));
     t->keys.bytes_max = quarter_of_memory();
     t->keys.oldest_lacking = INT64_MAX;
     if (!copy_settings_read(t))

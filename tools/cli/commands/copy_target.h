@@ -37,8 +37,11 @@ struct copy_survey {
 struct copy_keys {
     struct copy_key *table;
     uint64_t n, bytes_max;
-    const char *unknown;    // why some may be missing; NULL: none is
-    bool has_gaps;          // compaction has removed records
+    const char *unknown; // why some may be missing; NULL: none is
+    bool has_gaps;       // compaction, retention or a trim has removed records
+    bool *removed_last;  // by partition: some of them came after the last batch of a copy
+    int64_t *
+        copied_below; // by partition of the source: the position behind its last record that a copy has left in the target
     int64_t oldest_lacking; // timestamp, of the source's records whose keys are not there; INT64_MAX: none
     int16_t mark;           // set by the command: the producer epoch of copies of this source; 0: none
     int16_t batch_mark;     // that the batch that is being read has, of any source; 0: none
@@ -129,7 +132,9 @@ bool copy_keys_judge(struct copy_target *t);
 bool copy_keys_settle(struct copy_target *t);
 // Adds the tombstones of --conflicts source to the writer, and sets `rc`.
 void copy_keys_delete_absent(struct copy_target *t);
-// Whether --skip-existing writes the record.
+// Whether the target lacks the record's key, and is to stay without it.
+bool copy_keys_stays(const struct copy_keys *keys, const struct record *r, int32_t to);
+// Whether --skip-existing writes the record of a key that the target has.
 bool copy_keys_admits(const struct copy_keys *keys, struct copy_record r, int32_t to, bool present);
 // Warns if others have written since `ends`. `fails`: it is an error if the copy has replaced one of their values.
 void copy_keys_report_others(struct copy_target *t, bool fails);

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "engine/auth/sasl/jaas.h"
+#include "engine/base/machine.h"
 #include "engine/base/sort.h"
 #include "engine/base/text.h"
 #include "engine/base/time_units.h"
@@ -13,7 +14,7 @@
 #include "tools/cli/conflicts.h"
 #include "tools/cli/when.h"
 
-enum { WAIT_MS = 60000, QUIET_MS = 10000, NOTES_APART_MS = 2000 };
+enum { WAIT_MS = 60000, QUIET_MS = 10000, NOTES_APART_MS = 2000, JUDGED_BYTES = 128 << 20 };
 #define GAP_MAX INT64_C(1000000000000)
 
 const struct cli_option mirror_plan_options[] = {
@@ -43,7 +44,7 @@ const struct cli_option mirror_transfer_options[] = {
     {"wait", 'w', "TIME", "Go on copying up to this much longer for its producers to stop (default: 1m)",
      CLI_WORD},
     CONFLICTS_OPTION,
-    {"yes", 'y', NULL, "Do not ask before --conflicts source deletes keys", CLI_WORD},
+    {"yes", 'y', NULL, "Do not ask before --conflicts deletes keys, or leaves out new ones", CLI_WORD},
     {0}};
 
 // ---- the file --------------------------------------------------------------------------------------------------------
@@ -368,6 +369,7 @@ struct telling {
     uint32_t done;
     enum conflicts_choice conflicts;
     struct conflicts_sides sides;
+    struct conflicts settled; // those that were shown last
 };
 
 static void on_done(void *arg, const char *kind, const char *name, const char *what)
@@ -509,7 +511,11 @@ int mirror_acknowledge_command(struct cli *c)
 // ---- after the promotion ---------------------------------------------------------------------------------------------
 static bool on_conflicts(void *arg, const struct conflicts *found)
 {
-    const struct telling *t = arg;
+    struct telling *t = arg;
+    // Each attempt finds them again. A refusal ends the command.
+    if (memcmp(found, &t->settled, sizeof(*found)) == 0)
+        return true;
+    memcpy(&t->settled, found, sizeof(*found));
     return conflicts_settle(t->c, found, t->conflicts, t->sides);
 }
 
@@ -519,8 +525,8 @@ static struct conflicts_sides sides_of(struct cli *c, const struct mirror_config
 {
     const char *old = mirror_text(&c->arena, "the original cluster (%s)", cfg->source.brokers);
     const char *promoted = mirror_text(&c->arena, "the promoted cluster (%s)", cfg->target.brokers);
-    return direction == MIRROR_FETCHED ? (struct conflicts_sides){old, promoted}
-                                       : (struct conflicts_sides){promoted, old};
+    return direction == MIRROR_FETCHED ? (struct conflicts_sides){old, promoted, true}
+                                       : (struct conflicts_sides){promoted, old, true};
 }
 
 static int transfer(struct cli *c, const struct mirror_config *cfg, enum mirror_direction direction)
@@ -530,11 +536,15 @@ static int transfer(struct cli *c, const struct mirror_config *cfg, enum mirror_
     struct mirror_cutover how = {
         .topics = patterns_of(c), .done = on_done, .note = on_note, .confirm = on_conflicts, .arg = &telling};
     struct mirror_copied *copied;
+    struct machine machine;
     if (!read_duration(c, "wait", WAIT_MS, &how.wait_ms) ||
         !read_duration(c, "quiet-period", QUIET_MS, &how.quiet_ms) ||
         !conflicts_read_option(c, &how.conflicts))
         return CLI_WRONG;
     telling.conflicts = how.conflicts;
+    machine_read(&machine, "");
+    how.kept_bytes = machine.memory / 4;
+    how.judged_bytes = machine.memory ? SL_MIN(machine.memory / 8, (uint64_t)JUDGED_BYTES) : JUDGED_BYTES;
     if (mirror_list_check("PATTERN", how.topics, true, err, sizeof(err)))
         return cli_wrong(c, "%s", err);
     int rc = mirror_transfer(reactor_current(), cfg, &how, direction, &c->arena, &copied, err, sizeof(err));
