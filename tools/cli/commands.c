@@ -297,8 +297,9 @@ const struct cli_command cli_commands[] = {
      "with their schema; see SERIALIZATION.md. The first record that does not fit ends the command, with the "
      "name of the field. "
      "Without these options nothing is encoded. If the topic has a schema and the input has no schema ids, "
-     "the "
-     "command asks for confirmation. If the topic's last records already include such ones, it only warns.",
+     "the command asks for confirmation. It only warns if the topic's last records already include such "
+     "ones, "
+     "or if there is no terminal and the registry does not confirm the schema.",
      PRODUCE, produce, 1, 2, CLI_TOPIC},
     {"consume", "TOPIC...", "read records",
      "sluice consume orders --from 2h -f '%d %k %v\\n'\n"
@@ -336,8 +337,9 @@ const struct cli_command cli_commands[] = {
      "brokers, where the target's brokers differ. If an existing topic differs in these, there is a "
      "warning.\n\n" COPY_CHECKS "If keys that a copy wrote to a compacted target differ from the source, or "
      "are absent there, --skip-existing "
-     "writes nothing, shows some, and exits with 1; --conflicts decides. Newer records of the same source "
-     "are no conflict.\n\n"
+     "writes nothing, shows some, and exits with 1; --conflicts decides. The same goes for keys that the "
+     "target may have deleted. "
+     "Newer records of the same source are no conflict.\n\n"
      "sluice copy orders --to staging:9092\n"
      "sluice copy orders --as orders-backup",
      COPY, copy, 1, 1, CLI_TOPIC},

@@ -1,6 +1,7 @@
 """A script loses nothing unasked: prompts without a terminal, a trim by offset, and pipes that copy a topic with transactions."""
 
 import json
+import select
 import subprocess
 import time
 
@@ -9,7 +10,6 @@ from cases.cli_safety import finish, start
 from cases.deleted_topics import values, write
 from lib import spec
 from lib.by_hand import Transactions
-from lib.registry import framed
 from lib.results import check, same
 from lib.wait import ever_longer, wait_until
 
@@ -69,12 +69,11 @@ def internal_remedy(_, broker, cli):
 
 
 def plain_text(_, broker, cli):
-    cli.run("topic", "create", "avro")
-    write(broker, "avro", 0, [framed(7, b"\2")])
-    refused(cli, "produce", "avro", data=b"text\n")
-    same(1, len(cli.rows("consume", "avro", "--to", "end")), "records after the refusal")
-    cli.run("produce", "avro", "--yes", data=b"text\n")
-    check("have schema ids" in cli.run("produce", "avro", data=b"text\n")[1], "no warning for a topic with both kinds")
+    """A long may begin like a schema id, so the last records alone fail no script."""
+    cli.run("topic", "create", "longs")
+    write(broker, "longs", 0, [(1_800_000_000_000).to_bytes(8, "big")])
+    check("have schema ids" in cli.run("produce", "longs", "--whole", data=(7).to_bytes(8, "big"))[1], "no warning")
+    same(2, len(cli.rows("consume", "longs", "--to", "end")), "records")
 
 
 def trim(_, broker, cli):
@@ -134,10 +133,12 @@ def hidden_records(ctx, broker, cli):
         same("a", exported(cli.text(*export, *words)), f"records with {words}, which want nothing hidden")
     groups = ((), ("-g", "held"))
     waiting = [start(cli, *export, "--to", "end", *group, "--timeout", "120s", stdout=subprocess.PIPE) for group in groups]
+    waiting.append(start(cli, *export, "-n", 3, stdout=subprocess.PIPE))
     for process in waiting:
-        check(b"waiting" in process.stderr.readline(), "the export does not wait")
+        check(select.select([process.stderr], [], [], 60)[0] and b"waiting" in process.stderr.readline(), "a silent wait")
     first.end(False)
-    same([(0, "a b c"), (0, "b c")], [(status, exported(out)) for status, out, _ in map(finish, waiting)], "the exports that have waited")
+    results = [(status, exported(out)) for status, out, _ in map(finish, waiting)]
+    same([(0, "a b c"), (0, "b c"), (0, "a b c")], results, "the exports that have waited")
 
 
 def run(ctx):

@@ -251,7 +251,7 @@ class Scene:
             got = self.console.ask("produce", status=409 if expected else 200, topic=topic, partition=0, key=key, value="{}")
             check(not expected or f"The {expected} of this topic" in str(got), f"{topic} in the console: {got}")
             options = ["-p", 0, "-X", f"schema.registry.url={self.registry.url}", *(["-k", key] if key else [])]
-            said = self.cli.run("produce", topic, *options, data=b"{}\n", status=int(bool(expected)))[1]
+            said = self.cli.run("produce", topic, *options, data=b"{}\n", status=int(topic != "uneven" and bool(expected)))[1]
             check(f"the {expected} in topic {topic}" in said if expected else not said, f"{topic} in sluice produce: {said}")
 
     def contexts(self):

@@ -34,7 +34,8 @@ struct producing {
     bool begun;  // a line that is not blank was read
     bool split;  // a line had the separator
     bool sampled;
-    struct schema_use encoded; // what the topic has schema ids in, until that was reported
+    struct schema_use encoded;  // what the topic has schema ids in, until that was reported
+    struct schema_use declared; // what it has a subject or a schema file for
     struct encoding encoding;
     uint64_t line;
     struct arena arena; // of a line
@@ -77,8 +78,8 @@ static void sample(struct producing *p)
         cli_warn("the schema registry is not asked: %s", err);
         return;
     }
-    p->encoded.values = p->encoded.values || has_schema(d, p->w.topic, false);
-    p->encoded.keys = p->encoded.keys || has_schema(d, p->w.topic, true);
+    p->encoded.values |= p->declared.values = has_schema(d, p->w.topic, false);
+    p->encoded.keys |= p->declared.keys = has_schema(d, p->w.topic, true);
     decoder_free(d);
 }
 
@@ -107,7 +108,9 @@ static bool may_be_plain(struct producing *p, bool key, bool value)
         "as it is, without one: "
         "consumers that expect the schema will fail at these records; --encode writes JSON with the schema",
         value ? "values" : "keys", p->w.topic);
-    if (!mixed)
+    // Other binary data, such as a long, may begin like a schema id. That guess is worth a person's time, but fails no script.
+    bool declared = value ? p->declared.values : p->declared.keys;
+    if (!mixed && (declared || (isatty(STDIN_FILENO) && isatty(STDERR_FILENO))))
         return cli_sure(p->c, "%s", text);
     cli_warn("%s", text);
     return true;
