@@ -4,12 +4,13 @@
 #include <stdio.h>
 
 #include "engine/base/path_sizes.h"
+#include "engine/log/format/groups_dir.h"
 #include "engine/log/format/removed_file.h"
 #include "engine/log/segment/trash.h"
 #include "engine/shard/replica.h"
 #include "engine/shard/shard_private.h"
 
-enum { DIR_MODE = 0700, TOPIC_BYTES_IN_NAME = 200 };
+enum { DIR_MODE = 0755, TOPIC_BYTES_IN_NAME = 200 };
 
 static struct shard *choose_shard(const struct shard_row *row)
 {
@@ -22,12 +23,11 @@ static struct shard *choose_shard(const struct shard_row *row)
 }
 
 // Nothing is touched in a directory that has failed meanwhile (S8).
-static int put(const struct shard *s, const char *dir, const char *name, const char *text, size_t n,
-               bool sync)
+static int put(const struct shard *s, const char *dir, const char *name, const char *text, size_t n)
 {
     char path[SL_PATH_BYTES];
     (void)snprintf(path, sizeof(path), "%s/%s", dir, name);
-    return s->env.failed ? s->env.failed : fio_put_file(path, text, n, sync);
+    return s->env.failed ? s->env.failed : fio_put_file(path, text, n, true);
 }
 
 // The next start removes a directory that lacks the note, so that comes last.
@@ -35,43 +35,48 @@ static int fill(const struct shard *s, const char *dir, const struct kept_groups
                 const struct removed_file *note)
 {
     char text[REMOVED_FILE_MAX];
-    int rc = put(s, dir, DELETED_GROUPS_FILE, k->text.data, k->text.len, k->sync);
+    int rc = put(s, dir, DELETED_GROUPS_FILE, k->text.data, k->text.len);
     if (!rc)
-        rc = put(s, dir, DELETED_FILE, text, removed_file_print(note, text), k->sync);
-    if (!rc && k->sync && !s->env.failed)
-        rc = fio_sync_dir(dir);
-    if (!rc && k->sync && !s->env.failed)
-        rc = fio_sync_parent(dir);
-    return rc;
+        rc = put(s, dir, DELETED_FILE, text, removed_file_print(note, text));
+    if (!rc)
+        rc = s->env.failed ? s->env.failed : fio_sync_dir(dir);
+    return rc ? rc : s->env.failed;
+}
+
+static int save(struct shard *s, const struct kept_groups *k)
+{
+    char unfinished[SL_DIR_BYTES];
+    char dir[SL_DIR_BYTES];
+    char id[SL_UUID_TEXT_LEN + 1];
+    const struct removed_file note = {.delay_ms = k->delay_ms,
+                                      .bytes = (int64_t)k->text.len,
+                                      .deleted_ms = SL_MAX(reactor_wall_ms(s->r), INT64_C(0))};
+    sl_uuid_to_text(&k->topic_id, id);
+    (void)snprintf(unfinished, sizeof(unfinished), "%s/" GROUPS_DIR_UNFINISHED "%s-delete", s->cfg.dir, id);
+    (void)snprintf(dir, sizeof(dir), "%s/%.*s-0" GROUPS_DIR_MARK "%d-%s-delete", s->cfg.dir,
+                   TOPIC_BYTES_IN_NAME, k->topic, k->node, id);
+    int rc = fio_mkdir(unfinished, DIR_MODE);
+    if (rc)
+        return rc;
+    rc = fill(s, unfinished, k, &note);
+    if (!rc)
+        rc = fio_rename(unfinished, dir);
+    if (rc)
+        trash_add_dir(&s->env, unfinished);
+    else
+        trash_keep_dir(&s->env, dir, &note);
+    upkeep_trash_later(s);
+    return rc || s->env.failed ? rc : fio_sync_parent(dir);
 }
 
 void kept_groups_write(struct reactor *r, const struct kept_groups *k)
 {
-    char dir[SL_DIR_BYTES];
-    char id[SL_UUID_TEXT_LEN + 1];
     const struct shard *front = shard_on(r);
     struct shard *s = front ? choose_shard(front->row) : NULL;
-    const struct removed_file note = {.delay_ms = k->delay_ms,
-                                      .bytes = (int64_t)k->text.len,
-                                      .deleted_ms = SL_MAX(reactor_wall_ms(r), INT64_C(0))};
-    int rc = -ENOSPC;
-    sl_uuid_to_text(&k->topic_id, id);
-    if (s) {
-        (void)snprintf(dir, sizeof(dir), "%s/%.*s-0" KEPT_GROUPS_MARK "%d-%u-%s-delete", s->cfg.dir,
-                       TOPIC_BYTES_IN_NAME, k->topic, k->node, s->cfg.shard, id);
-        rc = fio_mkdir(dir, DIR_MODE);
-    }
-    if (!rc) {
-        rc = fill(s, dir, k, &note);
-        if (rc)
-            trash_add_dir(&s->env, dir);
-        else
-            trash_keep_dir(&s->env, dir, &note);
-        upkeep_trash_later(s);
-    }
-    if (rc == -EIO && !s->env.failed)
+    int rc = s ? save(s, k) : -ENOSPC;
+    if (s && rc == -EIO && !s->env.failed)
         background_fail(s, "saving the groups' offsets of a deleted topic", rc);
-    if (rc && k->sync)
+    if (rc)
         SL_LOG_EVERY(1000, SL_WARN, "shard",
                      "the groups' offsets of a deleted topic are not kept topic=%s error=%s", k->topic,
                      strerror(-rc));

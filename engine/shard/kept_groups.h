@@ -1,6 +1,7 @@
 // The groups' offsets of a deleted topic are kept in a directory of their own, because their coordinator may have no replica of it.
 // That directory is named like one of partition 0, and has a sluice.removed. So it stays and goes as the partitions' directories do
 // (trash.h), the operator's pattern for those matches it, and Kafka and older releases remove it as they remove those.
+// It gets that name only when it is complete, because the operator may move it at once (engine/log/format/groups_dir.h).
 #ifndef SLUICE_ENGINE_SHARD_KEPT_GROUPS_H
 #define SLUICE_ENGINE_SHARD_KEPT_GROUPS_H
 
@@ -8,16 +9,12 @@
 #include "engine/base/uuid.h"
 #include "engine/io/reactor.h"
 
-// The directory is TOPIC-0.groupsNODE-SHARD-ID-delete.
-#define KEPT_GROUPS_MARK ".groups"
-
 struct kept_groups {
     const char *topic;
     struct sl_uuid topic_id;
     int32_t node;
     int64_t delay_ms;
     struct sbuf text; // of DELETED_GROUPS_FILE
-    bool sync;        // the text is worth it
 };
 
 // A fiber on the reactor of a shard, which must end before the shard stops. A failure is logged.

@@ -23,19 +23,33 @@ enum { LEGACY_BYTES_MAX = 1 << 30, PARTITIONS_MAX = 1000000 };
 
 // ---- the directory --------------------------------------------------------------------------------------------------------
 // Of TOPIC-N, TOPIC-N.ID-delete or TOPIC-N.ID-stray, which may be a symbolic link; -1: it is no such name.
-static int32_t partition_of(const char *dir)
+// `path` then ends with TOPIC.
+static int32_t partition_of(const char *dir, char path[PATH_MAX])
 {
-    char path[PATH_MAX];
-    (void)snprintf(path, sizeof(path), "%s", dir);
+    (void)snprintf(path, PATH_MAX, "%s", dir);
     for (size_t n = strlen(path); n && path[n - 1] == '/';)
         path[--n] = 0;
     char *dot = strrchr(path, '.');
     if (dot && (text_ends_with(path, "-delete") || text_ends_with(path, "-stray")))
         *dot = 0;
-    const char *dash = strrchr(path, '-');
+    char *dash = strrchr(path, '-');
     char *end = NULL;
     long n = dash && dash[1] >= '0' && dash[1] <= '9' ? strtol(dash + 1, &end, 10) : -1;
-    return n >= 0 && n < PARTITIONS_MAX && !*end ? (int32_t)n : -1;
+    if (n < 0 || n >= PARTITIONS_MAX || *end)
+        return -1;
+    *dash = 0;
+    return (int32_t)n;
+}
+
+bool deleted_log_is_of(const struct deleted_log *l, const char *topic)
+{
+    enum { WHOLE_BYTES = 200 }; // a deletion may shorten a longer name
+    char path[PATH_MAX];
+    (void)partition_of(l->dir, path);
+    const char *slash = strrchr(path, '/');
+    const char *name = slash ? slash + 1 : path;
+    size_t n = strlen(name);
+    return !strncmp(name, topic, n) && (!topic[n] || n >= WHOLE_BYTES);
 }
 
 static int open_in(const struct deleted_log *l, const char *name, struct logfile *f)
@@ -83,10 +97,11 @@ static int64_t find_end(const struct deleted_log *l);
 bool deleted_log_open(struct cli *c, const char *dir, struct deleted_log *out)
 {
     struct logfile f;
+    char path[PATH_MAX];
     DIR *d = opendir(dir);
     if (!d)
         return !cli_error(c, "%s: %s", dir, strerror(errno));
-    *out = (struct deleted_log){.dir = dir, .partition = partition_of(dir)};
+    *out = (struct deleted_log){.dir = dir, .partition = partition_of(dir, path)};
     int64_t bytes = list_segments(c, d, out);
     closedir(d);
     if (out->partition < 0)

@@ -22,6 +22,9 @@ struct deleted_log {
 // Lists the directory, whose name must outlive `out`. False: reported.
 bool deleted_log_open(struct cli *c, const char *dir, struct deleted_log *out);
 
+// Whether the directory is named after that topic.
+bool deleted_log_is_of(const struct deleted_log *l, const char *topic);
+
 // The offset behind the last one that may have been committed.
 static inline int64_t deleted_log_end(const struct deleted_log *l)
 {

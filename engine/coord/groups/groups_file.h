@@ -1,4 +1,4 @@
-// The file sluice.groups has the offsets that one reactor's coordinators dropped when a topic was deleted. Each line is JSON:
+// The file sluice.groups has the offsets that one broker's coordinators dropped when a topic was deleted. Each line is JSON:
 //
 //   ["GROUP",PARTITION,OFFSET,COMMIT_MS,"METADATA IN BASE64",PENDING]                    for each offset
 //   {"version":0,"topic_id":"ID","coordinators":50,"covered":[0,3],"offsets":2}          last, so a short file is no valid one

@@ -1,6 +1,8 @@
 // See saving.h.
 #include "engine/coord/groups/saving.h"
 
+#include <pthread.h>
+
 #include "engine/base/must.h"
 #include "engine/coord/groups/group.h"
 #include "engine/coord/groups/groups_file.h"
@@ -8,11 +10,14 @@
 #include "engine/io/fiber.h"
 #include "engine/shard/kept_groups.h"
 
+static pthread_mutex_t shared_lock = PTHREAD_MUTEX_INITIALIZER;
+
 struct topic_save {
     UT_hash_handle hh;
     struct list_node node;
     struct saving *saving;
-    uint32_t users; // coordinators that are still adding, and `fresh`
+    uint32_t users;    // coordinators that are still adding, and `fresh`
+    uint32_t reactors; // whose offsets it has
     struct groups_file file;
     struct kept_groups kept;
     char name[];
@@ -25,9 +30,9 @@ static void save_free(struct topic_save *t)
     free(t);
 }
 
-void saving_init(struct saving *s, struct crt *rt)
+void saving_init(struct saving *s, struct crt *rt, struct topic_save **shared, uint32_t reactors)
 {
-    *s = (struct saving){.rt = rt};
+    *s = (struct saving){.rt = rt, .shared = shared, .reactors = reactors};
     list_init(&s->ready);
 }
 
@@ -35,6 +40,12 @@ void saving_destroy(struct saving *s)
 {
     for (struct list_node *n; (n = list_pop_front(&s->ready));)
         save_free(list_entry(n, struct topic_save, node));
+    struct topic_save *next = *s->shared;
+    HASH_CLEAR(hh, *s->shared);
+    for (struct topic_save *t; (t = next);) {
+        next = t->hh.next;
+        save_free(t);
+    }
 }
 
 // ---- the disk -------------------------------------------------------------------------------------------------------------
@@ -56,8 +67,7 @@ static void write_later(struct topic_save *t)
 {
     struct saving *s = t->saving;
     groups_file_end(&t->kept.text, &t->file);
-    t->kept.sync = t->file.offsets_n > 0;
-    if (s->rt->stopping || t->kept.text.failed) {
+    if (!t->file.offsets_n || s->rt->stopping || t->kept.text.failed) {
         save_free(t);
         return;
     }
@@ -66,6 +76,41 @@ static void write_later(struct topic_save *t)
         return;
     s->writing = true;
     crt_busy(s->rt);
+}
+
+// ---- the broker's reactors ------------------------------------------------------------------------------------------------
+static void absorb(struct topic_save *t, struct topic_save *other)
+{
+    uint32_t cap = t->file.covered_n;
+    for (uint32_t i = 0; i < other->file.covered_n; i++) {
+        MUST_ROOM(t->file.covered, t->file.covered_n, cap);
+        t->file.covered[t->file.covered_n++] = other->file.covered[i];
+    }
+    if (other->kept.text.len)
+        sbuf_append(&t->kept.text, other->kept.text.data, other->kept.text.len);
+    t->kept.text.failed |= other->kept.text.failed;
+    t->file.offsets_n += other->file.offsets_n;
+    t->reactors += other->reactors;
+    save_free(other);
+}
+
+// This reactor is done with the topic. Unless it is the last, `t` belongs to the next one.
+static void hand_in(struct topic_save *t)
+{
+    struct saving *s = t->saving;
+    struct topic_save *other = NULL;
+    pthread_mutex_lock(&shared_lock);
+    HASH_FIND(hh, *s->shared, &t->file.topic_id, sizeof(t->file.topic_id), other);
+    if (other) {
+        HASH_DEL(*s->shared, other);
+        absorb(t, other);
+    }
+    bool is_last = t->reactors == s->reactors;
+    if (!is_last)
+        HASH_ADD(hh, *s->shared, file.topic_id, sizeof(t->file.topic_id), t);
+    pthread_mutex_unlock(&shared_lock);
+    if (is_last)
+        write_later(t);
 }
 
 // ---- an image -------------------------------------------------------------------------------------------------------------
@@ -90,13 +135,12 @@ static void begin_topic(void *arg, const struct coord_deleted_topic *d)
 {
     const struct beginning *b = arg;
     struct groups_file file = {.topic_id = d->id, .coordinators = b->coordinators};
-    if (d->keeping_ms > 0)
-        cover(b->s->rt, &file);
-    if (!file.covered_n)
+    if (d->keeping_ms <= 0)
         return;
+    cover(b->s->rt, &file);
     size_t n = strlen(d->name) + 1;
     struct topic_save *t = must_calloc(1, sizeof(*t) + n);
-    *t = (struct topic_save){.saving = b->s, .users = 1, .file = file};
+    *t = (struct topic_save){.saving = b->s, .users = 1, .reactors = 1, .file = file};
     t->kept = (struct kept_groups){
         .topic = memcpy(t->name, d->name, n), .topic_id = d->id, .node = d->node, .delay_ms = d->keeping_ms};
     list_init(&t->node);
@@ -156,5 +200,5 @@ void saving_leave(struct topic_save *t, bool complete)
     if (t && !complete)
         t->file.covered_n = 0;
     if (t && !--t->users)
-        write_later(t);
+        hand_in(t);
 }

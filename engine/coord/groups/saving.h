@@ -1,7 +1,8 @@
-// The offsets that go with a deleted topic are saved for `sluice topic restore`: one file (groups_file.h) for each topic and reactor.
+// The offsets that go with a deleted topic are saved for `sluice topic restore`: one file (groups_file.h) for each topic and broker.
 //
 // The coordinators add the offsets in the steps in which they drop them, and do not wait for the disk. So a crash may lose the file.
-// A reactor with coordinators therefore writes one even without any offset, and a restore can tell which are missing.
+// The file names the coordinators that it covers, so a restore can tell which it knows nothing of. The reactor that is done last writes
+// it for all of them, and only if there is an offset: a topic without any costs nothing on the disk.
 // The coordinators' reactor.
 #ifndef SLUICE_ENGINE_COORD_GROUPS_SAVING_H
 #define SLUICE_ENGINE_COORD_GROUPS_SAVING_H
@@ -16,13 +17,16 @@ struct topic_save;
 
 struct saving {
     struct crt *rt;
-    struct topic_save *fresh; // hash by id: the topics that the current image has deleted
-    struct list_node ready;   // complete ones; the first may be being written
+    struct topic_save **shared; // hash by id: what the broker's reactors have handed in, while some have not
+    uint32_t reactors;          // that have a `struct saving`
+    struct topic_save *fresh;   // hash by id: the topics that the current image has deleted
+    struct list_node ready;     // complete ones; the first may be being written
     bool writing;
 };
 
-void saving_init(struct saving *s, struct crt *rt);
-// Without I/O, after the coordinators have been destroyed.
+// `shared` is the same for all `reactors`, points to NULL at first, and outlives them.
+void saving_init(struct saving *s, struct crt *rt, struct topic_save **shared, uint32_t reactors);
+// Without I/O, after all reactors have ended and the coordinators have been destroyed.
 void saving_destroy(struct saving *s);
 
 // These two enclose the coordinators' look at a new image. `coordinators`: the partitions of __consumer_offsets.

@@ -359,7 +359,7 @@ struct coord *coord_create(struct reactor *r, const struct config *cfg, const st
     c->groups = (struct groups_env){.topics = topics, .r = r, .saving = &c->saving};
     group_settings_load(&c->groups.set, cfg);
     crt_init(&c->rt, r);
-    saving_init(&c->saving, &c->rt);
+    saving_init(&c->saving, &c->rt, &totals->saves, pl->shards);
     txns_env_init(&c->txns, &c->rt, pl, topics, cfg);
     c->limits = (struct coord_limits){.totals = totals, .groups = &c->groups, .txns = &c->txns, .rt = &c->rt};
     coord_limits_configure(&c->limits, cfg, pl->reactors);

@@ -45,6 +45,7 @@ int32_t coord_partition_of(const char *id, size_t n, int32_t partitions);
 // Bytes that the coordinators of all reactors hold, since the limits are the broker's (limits.h). Zeroed at first; atomic.
 struct coord_totals {
     uint64_t groups, ids;
+    struct topic_save *saves; // belongs to engine/coord/groups/saving.h
 };
 
 struct coord;

@@ -7,6 +7,7 @@
 #include "engine/base/sbuf.h"
 #include "engine/io/shortage.h"
 #include "engine/io/space.h"
+#include "engine/log/format/groups_dir.h"
 #include "engine/log/format/removed_file.h"
 #include "engine/log/format/reuse_marker.h"
 #include "engine/log/format/textfiles.h"
@@ -39,6 +40,7 @@ struct trash {
     uint32_t waited; // its share of trash_count_waiting
     bool was_kept;   // it has a DELETED_FILE
     bool is_kept, gives_way;
+    bool of_groups; // a kept directory with groups' offsets
     int64_t deleted_ms;
     uint64_t bytes, counted; // of a kept directory's segments, and its share of env->kept_bytes
     char dir[];
@@ -131,12 +133,28 @@ static void stop_keeping(struct log_env *env, struct list_node *n)
     count_as(env, t, 0);
 }
 
+// Groups' offsets have a limit of their own, so that they take no partition's place. NULL: those of this kind are within theirs.
+static struct list_node *oldest_beyond_limit(struct log_env *env, bool of_groups)
+{
+    struct list_node *oldest = NULL;
+    uint32_t count = 0;
+    if (env->kept_n <= TRASH_KEPT_MAX)
+        return NULL;
+    list_foreach(n, &env->kept)
+    {
+        if (list_entry(n, struct trash, node)->of_groups == of_groups && !count++)
+            oldest = n;
+    }
+    return count > TRASH_KEPT_MAX ? oldest : NULL;
+}
+
 void trash_keep_dir(struct log_env *env, const char *path, const struct removed_file *note)
 {
     struct trash *t = add(env, path, -1, due_after(env, note->delay_ms));
     if (!t)
         return;
     t->was_kept = t->is_kept = true;
+    t->of_groups = groups_dir_is(path);
     t->deleted_ms = SL_MAX(note->deleted_ms, INT64_C(1));
     t->bytes = (uint64_t)note->bytes;
     count_as(env, t, t->bytes);
@@ -145,12 +163,14 @@ void trash_keep_dir(struct log_env *env, const char *path, const struct removed_
         next = next->prev;
     list_remove(&t->node);
     list_insert_before(next, &t->node);
-    if (++env->kept_n <= TRASH_KEPT_MAX)
+    env->kept_n++;
+    struct list_node *oldest = oldest_beyond_limit(env, t->of_groups);
+    if (!oldest)
         return;
     SL_LOG_EVERY(10000, SL_WARN, "log",
-                 "the files of deleted topics go before their delay is over: more than %d partitions wait",
-                 TRASH_KEPT_MAX);
-    stop_keeping(env, list_first(&env->kept));
+                 "the files of deleted topics go before their delay is over: more than %d %s wait",
+                 TRASH_KEPT_MAX, t->of_groups ? "directories with groups' offsets" : "partitions");
+    stop_keeping(env, oldest);
 }
 
 void trash_unread(struct trash *t)

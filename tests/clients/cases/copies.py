@@ -13,7 +13,6 @@ from cases.deleted_topics import LONG_AGO, delete, values, write
 from lib import batch, spec, wire
 from lib.by_hand import Transactions
 from lib.results import check, same
-from lib.saved_groups import wait_for_groups
 from lib.wait import ever_longer, wait_until
 
 CONFIG = {"log.segment.delete.delay.ms": 3_600_000, "offsets.topic.num.partitions": 1, "group.initial.rebalance.delay.ms": 0}
@@ -285,10 +284,9 @@ def deletion_names_rescue(s):
     found = re.search(r"stay for 3600 s, until (.*) UTC.* `(cd [^`]*)`.*sluice topic restore", said)
     check(found and f"{s.name}0 cannot be rescued" in said, f"the command says: {said}")
     check(began <= calendar.timegm(time.strptime(found[1], "%Y-%m-%d %H:%M:%S")) - 3600 <= time.time(), f"the deadline in {said}")
-    wait_for_groups([s.broker.data], s.name)
     subprocess.run(["sh", "-c", found[2].replace("LOG_DIR", str(s.broker.data))], check=True)
     s.dirs = list(s.broker.data.glob(f"rescue/{s.name}-*"))
-    same(1, s.to("")[0], "rescued records")
+    same(1, s.to("", "--yes")[0], "rescued records")
 
 
 def run(ctx):

@@ -37,7 +37,6 @@ def values(cli, topic, partition=0):
 
 def delete(broker, cli, topic):
     cli.run("topic", "delete", topic, "--yes")
-    wait_for_groups([broker.data], topic)
     return sorted(broker.data.glob(f"{topic}-*-delete"))
 
 
@@ -318,7 +317,9 @@ def handover(ctx):
     for partition in (0, 1, 1, 1, 1, 1):
         write(ours, "gone", partition, [bytes(300_000)])
     cli.run("group", "reset", "readers", "gone", "--to", "end", "--yes")
-    same(4, len(delete(ours, cli, "gone")), "directories that are kept, with that of the group")
+    delete(ours, cli, "gone")
+    wait_for_groups([ours.data], "gone")
+    same(4, len(list(ours.data.glob("gone-*-delete"))), "directories that are kept, with that of the group")
     ours.stop()
     kafka = Upstream(ctx.build, ctx.deps, ctx.tmp / "kafka", {"log.segment.delete.delay.ms": 100, "log.initial.task.delay.ms": 0})
     kafka.data = ours.data

@@ -1,7 +1,9 @@
 """A topic that `sluice topic restore` creates has its old offsets and groups. Otherwise the command says so before it writes."""
 
+import concurrent.futures
 import random
 import subprocess
+import time
 
 from cases.cli import Cli
 from cases.deleted_topics import CONFIG, replica, restore, write
@@ -158,7 +160,7 @@ def unknown_groups(s):
     s.commit("unknown", {0: 1})
     dirs = s.delete()
     saved = next(d / "sluice.groups" for d in dirs if ".groups" in d.name and '"unknown"' in (d / "sluice.groups").read_text())
-    s.refuses([d for d in dirs if d != saved.parent], "saved offsets are missing")
+    s.refuses([d for d in dirs if d != saved.parent], "no saved offsets")
     s.refuses([d for d in dirs if "-1." not in d.name], "1 of the 2 partitions have no directory")
     saved.write_text(saved.read_text().splitlines(True)[0])
     s.refuses(dirs, "the file is damaged")
@@ -229,17 +231,83 @@ def files_go(s):
     s.cli.run("topic", "create", "unkept", "-c", "file.delete.delay.ms=0")
     s.cli.run("topic", "create", "kept" + "t" * 245)
     s.commit("brief", {0: 0})
+    commit(s.apis, s.broker, "brief", "kept" + "t" * 245, {0: 0})
     s.cli.run("topic", "delete", s.topic, "unkept", "--yes")
     s.cli.run("topic", "delete", "kept" + "t" * 245, "--yes")
     wait_until(lambda: list(s.broker.data.glob("keptt*.groups*/sluice.removed")), 60, "the last deletion's file")
     wait_until(lambda: not [*s.broker.data.glob(f"{s.topic}-*"), *s.broker.data.glob("unkept-*")], 60, "the files to go")
 
 
+def one_directory(s):
+    """A broker saves all its threads' offsets in one directory, and nothing for a topic that has none."""
+    s.cli.run("topic", "create", s.topic, "unread")
+    for i in range(8):
+        s.commit(f"one{i}", {0: 0})
+    s.cli.run("topic", "delete", "unread", "--yes")
+    dirs = s.delete()
+    time.sleep(0.5)
+    same([1, 2], [len(list(s.broker.data.glob(f"{t}-*"))) for t in ("unread", s.topic)], "directories of the two topics")
+    same(1, len({d.stat().st_mode for d in dirs}), "different modes")
+
+
+def moved_at_once(s):
+    """The directory of the groups appears complete. If it comes too late for the operator, the restore says so."""
+    rescue = s.broker.dir / "rescue"
+    rescue.mkdir()
+    for i in range(10):
+        s.topic = f"hurried{i}"
+        s.cli.run("topic", "create", s.topic)
+        s.commit("hurried", {0: 0})
+        with wire.Connection(s.broker.host, s.broker.port) as c, concurrent.futures.ThreadPoolExecutor(1) as pool:
+            pool.submit(c.delete_topic, s.topic)
+            found = wait_until(lambda: list(s.broker.data.glob(f"{s.topic}-0.groups*")), 60, "the groups' directory", step=0)
+            saved = found[0].rename(rescue / found[0].name)
+        same({"sluice.groups", "sluice.removed"}, {f.name for f in saved.iterdir() if f.stat().st_size}, "files that were moved")
+    dirs = list(s.broker.data.glob(f"{s.topic}-*-delete"))
+    s.refuses(dirs, "no saved offsets")
+    unfinished = rescue / "__unfinished-0.saving1-delete"  # as `mv *-delete` may find it
+    unfinished.mkdir()
+    s.refuses([*dirs, unfinished], "no saved offsets")
+    restore(s.cli, s.topic, [*dirs, saved], 0)
+    same({0: 0}, s.committed("hurried"), "the group's offsets")
+
+
+def another_name(s):
+    """The groups have not read that topic, and may be reading one of the old name."""
+    s.cli.run("topic", "create", s.topic)
+    write(s.broker, s.topic, 0, [b"a", b"b"])
+    s.cli.run("topic", "trim", s.topic, "--before", 1, "--yes")
+    s.commit("original", {0: 2})
+    dirs = s.delete()
+    s.topic = s.topic[:-1]
+    s.refuses(dirs, "its offsets were 0:2")
+    restore(s.cli, s.topic, dirs, 0, "--yes")
+    same(([1], {}), ([r["offset"] for r in records(s.cli, s.topic)], s.committed("original")), "offsets of records and of the group")
+
+
+def beyond_the_limit(ctx, most=16384):
+    """The groups' directories do not take the places of partitions."""
+    broker = ctx.broker(CONFIG | {"sluice.shards": 1}, "limit")
+    cli = Cli(ctx, broker.bootstrap)
+    cli.run("topic", "create", "t")
+    cli.run("topic", "delete", "t", "--yes")
+    broker.stop()
+    note = next(broker.data.glob("t-0.*-delete/sluice.removed"))
+    for name in [f"t-{i}.id" for i in range(1, most)] + [f"t-0.groups{i}" for i in range(10)]:
+        (broker.data / f"{name}-delete").mkdir()
+        (broker.data / f"{name}-delete/{note.name}").hardlink_to(note)
+    broker.start()
+    broker.stop()
+    same(most + 10, len(list(broker.data.glob("t-*-delete"))), "directories that are kept")
+
+
 def run(ctx):
     if ctx.upstream:
         return
     broker = ctx.broker(CONFIG | OWN | {"group.initial.rebalance.delay.ms": 0, "log.initial.task.delay.ms": 0} | OPEN_ACLS)
-    for test in (transactions, compaction, interrupted, existing_topic, unknown_groups, busy_groups, many_groups, without_rights, files_go):
+    tests = transactions, compaction, interrupted, existing_topic, unknown_groups, busy_groups, many_groups, without_rights, files_go
+    for test in (*tests, one_directory, moved_at_once, another_name):
         ctx.results.run(f"restored_offsets/{test.__name__}", lambda t=test: t(Scene(ctx, broker, t.__name__)), ctx.logs)
     broker.stop()
     Cli(ctx, broker.bootstrap).run("log", "check", broker.data)
+    ctx.results.run("restored_offsets/beyond_the_limit", lambda: beyond_the_limit(ctx), ctx.logs)

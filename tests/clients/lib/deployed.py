@@ -18,7 +18,6 @@ from . import network
 from .console import Console, fetch
 from .pages import blocks, commands
 from .results import check, same
-from .saved_groups import wait_for_groups
 from .wait import wait_until
 
 # In an order in which no page takes from a later one what that needs.
@@ -268,13 +267,12 @@ class Deployment:
     def deleted_topic(self, text):
         """The first block has the rename, which every broker needs. The second gathers the files, and restores them."""
         if "scp" in text:
-            self.session(text)
+            self.session(text.rstrip() + " --yes\n")  # its question about the brokers that have saved no offsets
             same(self.records, self.r.run("sluice consume orders --to end | sort"), "the restored records")
             return
         self.records = self.r.run("sluice consume orders --to end | sort")
         self.shows("sluice topic delete orders --yes", "")
         data = {n: self.root / f"kafka-{n}/var/lib/sluice" for n in (1, 2, 3)}
-        wait_for_groups(data.values(), "orders")
         for n in data:
             wait_until(lambda n=n: len(list(data[n].glob("orders-*-delete/partition.metadata"))) == 6, 60, "the deletion")
             self.shows(self.on(n, commands(text)[0][0]), "")

@@ -7,20 +7,14 @@
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
+#include "engine/log/format/groups_dir.h"
 #include "engine/mirror/offsets.h"
-#include "engine/shard/kept_groups.h"
 #include "tools/cli/commands/group.h"
 #include "tools/cli/logfile.h"
 
 #define OFFSETS_TOPIC "__consumer_offsets"
 
 // ---- the files ------------------------------------------------------------------------------------------------------------
-bool restore_groups_is_dir(const char *dir)
-{
-    const char *dot = strrchr(dir, '.');
-    return dot && !strncmp(dot, KEPT_GROUPS_MARK, strlen(KEPT_GROUPS_MARK)) && strstr(dot, "-delete");
-}
-
 const struct sl_uuid *restore_groups_read(struct restore_groups *g, const char *dir)
 {
     struct arena *a = &g->c->arena;
@@ -38,7 +32,7 @@ const struct sl_uuid *restore_groups_read(struct restore_groups *g, const char *
     return NULL;
 }
 
-// A cluster in which no group has ever committed has no coordinators, which would save a file.
+// A broker without offsets of the topic saves no file, which looks like a lost one. But a cluster without coordinators had no offsets.
 static bool check_coverage(struct restore_groups *g, bool *ask)
 {
     const char *offsets_topic = OFFSETS_TOPIC;
@@ -64,12 +58,16 @@ static bool check_coverage(struct restore_groups *g, bool *ask)
     }
     if (all && !lacking)
         return true;
-    cli_warn("%s cannot be set, because their saved offsets are missing. Name the directories "
-             "TOPIC-0" KEPT_GROUPS_MARK "*-delete of all brokers, also of those without a replica. A broker "
-             "that crashed at the deletion, or ran Kafka or an older release, has none",
+    cli_warn("the directories have no saved offsets for %s, so those are not set. That is right if none of "
+             "them had committed in "
+             "this topic. Otherwise look in the log directories of all brokers, also of those without a "
+             "replica, for "
+             "TOPIC-0" GROUPS_DIR_MARK
+             "*-delete, which appears a moment after the deletion. A broker that crashed then, or ran "
+             "Kafka or an older release, has none",
              all ? mirror_text(&g->c->arena, "the groups of %d of the %d partitions of " OFFSETS_TOPIC,
                                lacking, all)
-                 : "the topic's groups");
+                 : "the cluster's groups");
     *ask = true;
     return true;
 }
@@ -162,13 +160,25 @@ static void warn_of_share_groups(const struct group_name *listed, uint32_t n)
                  sharing);
 }
 
+static bool has_old_name(const struct restore_groups *g)
+{
+    for (const struct deleted_log *l = g->logs; l < g->logs + g->partitions; l++)
+        if (l->dir && !deleted_log_is_of(l, g->topic))
+            return false;
+    return true;
+}
+
 bool restore_groups_plan(struct restore_groups *g, bool *ask)
 {
     struct group_name *listed = NULL;
     uint32_t listed_n = 0;
     size_t n = 0;
     const struct saved_offset *all = gather(g, &n);
-    if (!check_coverage(g, ask) || (g->files_n && !group_names(g->c, &listed, &listed_n)))
+    // Under another name it is a copy, which the groups have never read: they may be at work on a topic of the old name.
+    bool sets = has_old_name(g);
+    if (!sets)
+        cli_note(g->c, "no group is set: the deleted topic had another name");
+    else if (!check_coverage(g, ask) || (g->files_n && !group_names(g->c, &listed, &listed_n)))
         return false;
     warn_of_share_groups(listed, listed_n);
     g->groups = must_array(&g->c->arena, n, sizeof(*g->groups));
@@ -177,7 +187,11 @@ bool restore_groups_plan(struct restore_groups *g, bool *ask)
         while (k < n && !strcmp(all[k].group.p, name))
             k++;
         struct mirror_topic_offsets *t = choose(g, all + i, k - i, ask);
-        if (t->n && has_members(name, listed, listed_n)) {
+        if (t->n && !sets) {
+            cli_warn("group %s is not set in a topic of another name. By partition, its offsets were %s",
+                     name, offsets_text(g->c, t));
+            *ask = true;
+        } else if (t->n && has_members(name, listed, listed_n)) {
             cli_warn(
                 "group %s cannot be set while it has members: stop them first. By partition, its offsets "
                 "were %s",
@@ -188,6 +202,8 @@ bool restore_groups_plan(struct restore_groups *g, bool *ask)
                 (struct mirror_group_offsets){.name = name, .coordinator = -1, .topics = t, .topics_n = 1};
         }
     }
+    for (uint32_t i = 0; *ask && i < g->groups_n; i++)
+        cli_note(g->c, "group %s will be set", g->groups[i].name);
     return true;
 }
 

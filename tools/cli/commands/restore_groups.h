@@ -19,8 +19,6 @@ struct restore_groups {
     uint32_t groups_n;
 };
 
-// Whether the name is that of a directory with groups' offsets, and not with a partition. Pure.
-bool restore_groups_is_dir(const char *dir);
 // Returns the id of the directory's topic. NULL: its file cannot be read, which is only a warning.
 const struct sl_uuid *restore_groups_read(struct restore_groups *g, const char *dir);
 // Chooses the groups, and changes nothing. It warns of those that cannot be put where they were, and then sets `*ask`.

@@ -6,6 +6,7 @@
 
 #include "engine/base/must.h"
 #include "engine/config/mirror_setting.h"
+#include "engine/log/format/groups_dir.h"
 #include "tools/cli/commands/copy_target.h"
 #include "tools/cli/commands/restore_groups.h"
 #include "tools/cli/commands/restore_offsets.h"
@@ -77,7 +78,7 @@ static bool open_logs(struct restore *x)
     uint32_t n = 0;
     for (uint32_t i = 1; i < c->args->rest_n; i++) {
         const char *dir = c->args->rest[i];
-        if (restore_groups_is_dir(dir)) {
+        if (groups_dir_is(dir)) {
             if (!is_same_topic(c, &named, dir, restore_groups_read(&x->groups, dir)))
                 return false;
             continue;
