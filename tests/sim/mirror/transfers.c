@@ -108,8 +108,10 @@ static bool skips(const struct transfers *t, uint32_t g, uint32_t part, int64_t 
     for (uint32_t i = 0; i < source->n && source->v[i].offset < at; i++) {
         const struct seen_record *s = &source->v[i], *copy = find_serial(&t->views[TARGET], s->serial);
         bool compacted = part == KEYED_PART && (s->local || may_be_compacted(part, source, s));
+        bool given_up =
+            part == KEYED_PART && t->kept_missing[MIRROR_FETCHED] && s->offset < t->offered[SOURCE];
         if (s->offset >= t->read[SOURCE][g][part] &&
-            (copy ? copy->offset >= t->read[TARGET][g][part] : !compacted))
+            (copy ? copy->offset >= t->read[TARGET][g][part] : !compacted && !given_up))
             return true;
     }
     return at > source->end;
