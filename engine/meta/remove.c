@@ -1,5 +1,6 @@
 // Deleting topics and adding partitions to them, with upstream's checks and words.
 #include "engine/meta/meta_private.h"
+#include "engine/meta/tombstones.h"
 
 #include "engine/base/must.h"
 #include "engine/meta/capacity.h"
@@ -73,6 +74,7 @@ static void drop_deleted(struct meta *m, struct meta_delete *d, const uint32_t *
         if (parts[i])
             BACKEND_CALL(m, drop_topic, &run, &d->topics[i].out_id, parts[i], &d->topics[i].error);
     meta_drop_wait(&run);
+    tombstones_save_holds(m);
     for (uint32_t i = 0; i < d->n; i++)
         if (parts[i] && d->topics[i].error)
             refuse(&d->topics[i], d->topics[i].error,

@@ -59,6 +59,8 @@ struct tombstones {
     struct timer timer;
     bool asleep, woken;
     uint64_t list_due;
+    uint64_t remind_at;    // ns. Of all holds that the store still shows
+    bool reminds;          // in this round
     uint64_t closed_holds; // as counted in METRIC_TIER_HALTED
     struct bucket_why why;
 };
@@ -154,10 +156,9 @@ void tombstones_note(struct meta *m, const struct topic_state *s)
         x->at_ms = expiry_stamp_ms(m->r);
         t->changed = true;
     }
-    if (has_tier_settings(s) && tier_keeper_holds(m) && !SL_CANARY(TIER_DELETED_UNCHECKED)) {
+    if (has_tier_settings(s) && tier_keeper_holds(m) && !SL_CANARY(TIER_DELETED_UNCHECKED))
         hold_until_checked(tier_keeper_holds(m), s);
-        x->held = true; // a round may be under way
-    }
+    x->held = true; // a round may be under way
     t->unsaved = true;
 }
 
@@ -228,13 +229,22 @@ static void save_holds(struct tombstones *t)
                      strerror(-rc));
 }
 
+void tombstones_save_holds(struct meta *m)
+{
+    if (m->tombstones)
+        save_holds(m->tombstones);
+}
+
 static bool save(struct tombstones *t)
 {
     char path[SL_PATH_BYTES];
+    struct io_stat st;
     save_holds(t);
     snprintf(path, sizeof(path), "%s/" TOMBSTONES_FILE, t->m->dir);
     fiber_lock(&t->saving);
     int rc = t->loaded ? 0 : load(t, path);
+    if (!rc && t->notes && !t->changed && fio_stat(path, &st) == -ENOENT)
+        t->changed = true; // its name looks like garbage to a script that frees space
     if (!rc && t->changed && !SL_CANARY(TIER_NOTE_LATE))
         rc = store(t, path);
     fiber_unlock(&t->saving);
@@ -442,39 +452,72 @@ static int look_at(struct tombstones *t, struct note *x)
 }
 
 // ---- holds (T23) --------------------------------------------------------------------------------------------------------
+// Holds of one topic, in the order of compare_holds. One listing serves them all.
 struct search {
-    int32_t above; // epoch
-    bool found;
+    struct tier_hold *holds;
+    uint32_t n;
 };
+
+static int compare_partitions(const void *left, const void *right)
+{
+    const struct tier_hold *a = left, *b = right;
+    return (a->partition > b->partition) - (a->partition < b->partition);
+}
+
+static int compare_holds(const void *left, const void *right)
+{
+    const struct tier_hold *a = left, *b = right;
+    int order =
+        a->shown != b->shown ? b->shown - a->shown : memcmp(&a->topic_id, &b->topic_id, sizeof(a->topic_id));
+    return order ? order : compare_partitions(a, b);
+}
+
+static void show_if_above(const struct search *s, int32_t partition, int32_t epoch)
+{
+    const struct tier_hold key = {.partition = partition};
+    struct tier_hold *hold = bsearch(&key, s->holds, s->n, sizeof(key), compare_partitions);
+    if (hold && epoch > hold->epoch)
+        hold->shown = true;
+}
 
 static int on_held_name(void *arg, const char *path, uint64_t bytes)
 {
-    struct search *s = arg;
+    const struct search *s = arg;
     const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
     struct tier_object o;
     struct tier_mark mark;
-    s->found = tier_object_parse(name, bytes, &o) ? o.epoch > s->above
-                                                  : tier_mark_parse(name, &mark) && mark.epoch > s->above;
-    return s->found;
+    int32_t epoch = tier_object_parse(name, bytes, &o) ? o.epoch
+                    : tier_mark_parse(name, &mark)     ? mark.epoch
+                                                       : -1;
+    show_if_above(s, -1, epoch);
+    show_if_above(s, s->n == 1 ? s->holds->partition : (int32_t)strtol(path, NULL, 10), epoch);
+    return s->n == 1 && s->holds->shown;
 }
 
-// 1: the store has names of another history; 0; or -errno.
-static int find_other_history(struct tombstones *t, const struct tier_hold *hold)
+// Sets `shown` of each hold: whether the store has names of another history. After an error they mean nothing.
+static int find_other_history(struct tombstones *t, struct search s)
 {
     char prefix[TIER_PREFIX_MAX];
-    struct search s = {.above = hold->epoch};
-    tier_prefix_print(prefix, t->m->id.cluster_id, hold->topic, &hold->topic_id, hold->partition);
+    const struct tier_hold *first = s.holds;
+    tier_prefix_print(prefix, t->m->id.cluster_id, first->topic, &first->topic_id,
+                      s.n == 1 ? first->partition : -1);
+    s.holds->shown = false; // those that were shown come alone
     int rc = may_act(t) ? bucket_list(t->port, prefix, "", on_held_name, &s, &t->why) : -ECANCELED;
-    if (rc || !may_act(t))
-        return rc ? rc : -ECANCELED;
-    if (s.found)
-        SL_LOG_EVERY(
-            600000, SL_ERROR, "tier",
-            "nothing is deleted from the remote store: it has objects of leader epochs above %d, which "
-            "this broker's topic never had. See \"Tiering has stopped\" in docs/TIERED.md topic=%s "
-            "store=%s prefix=%s",
-            hold->epoch, hold->topic, bucket_name(t->host->bucket), prefix);
-    return s.found;
+    return rc || may_act(t) ? rc : -ECANCELED;
+}
+
+// For every hold: the remedy needs each one's prefix and epoch.
+static void report_hold(struct tombstones *t, const struct tier_hold *hold)
+{
+    char prefix[TIER_PREFIX_MAX];
+    tier_prefix_print(prefix, t->m->id.cluster_id, hold->topic, &hold->topic_id, hold->partition);
+    sl_log(SL_ERROR, "tier",
+           "nothing is deleted from the remote store: it has objects of leader epochs above %d, which "
+           "this broker's topic never had. See \"Tiering has stopped\" in docs/TIERED.md topic=%s "
+           "store=%s prefix=%s",
+           hold->epoch, hold->topic, bucket_name(t->host->bucket), prefix);
+    if (t->reminds)
+        t->remind_at = reactor_now(t->m->r) + ROUNDS_MAX * interval(t);
 }
 
 // Its later leaders write higher epochs, and judge the store themselves.
@@ -486,35 +529,43 @@ static bool has_moved_away(const struct tombstones *t, const struct tier_hold *h
            meta_role_of(&topic->partitions[hold->partition], img->node_id) == META_ABSENT;
 }
 
-static int check_shown(struct tombstones *t, const struct tier_hold *hold)
+static int check_shown(struct tombstones *t, struct tier_hold *hold)
 {
-    int found = may_act(t) && has_moved_away(t, hold) ? 0 : find_other_history(t, hold);
-    if (!found)
+    bool moved = may_act(t) && has_moved_away(t, hold);
+    int rc = moved ? 0 : find_other_history(t, (struct search){hold, 1});
+    if (!rc && (moved || !hold->shown))
         tier_holds_remove(t->host->holds, &hold->topic_id, hold->partition, false);
-    return SL_MIN(found, 0);
+    else if (!rc && t->reminds)
+        report_hold(t, hold);
+    return rc;
 }
 
 // Before the tombstone is written, and again before the first sweep.
-static int check_deleted(struct tombstones *t, struct tier_hold *hold)
+static int check_deleted(struct tombstones *t, struct search s)
 {
     struct note *x = NULL;
-    HASH_FIND(hh, t->notes, &hold->topic_id, sizeof(hold->topic_id), x);
-    bool needed = x && !lives(t, x), due = needed && is_due(t, x);
+    HASH_FIND(hh, t->notes, &s.holds->topic_id, sizeof(s.holds->topic_id), x);
+    // The image has a deleted topic until the next publication, so only the state shows that it is back.
+    bool needed = x && !state_find_id(t->m, &x->id), due = needed && !x->held && is_due(t, x);
     if (needed && (x->held || (!due && x->state != DUE))) {
         x->held = true;
         return 0;
     }
-    int found = needed ? find_other_history(t, hold) : 0;
+    int rc = needed ? find_other_history(t, s) : 0;
     if (needed) {
-        x->held |= found != 0;
+        x->held |= rc != 0;
         x->unchecked |= !due;
     }
-    hold->shown = found > 0;
-    if (hold->shown)
-        tier_holds_put(t->host->holds, hold);
-    else if (!found && (due || !needed))
-        tier_holds_remove(t->host->holds, &hold->topic_id, hold->partition, false);
-    return SL_MIN(found, 0);
+    for (const struct tier_hold *hold = s.holds; hold < s.holds + s.n && !rc; hold++) {
+        if (needed && hold->shown) {
+            x->held = true;
+            tier_holds_put(t->host->holds, hold);
+            report_hold(t, hold);
+        } else if (due || !needed) {
+            tier_holds_remove(t->host->holds, &hold->topic_id, hold->partition, false);
+        }
+    }
+    return rc;
 }
 
 static void count(const struct tombstones *t)
@@ -537,13 +588,25 @@ static void check_holds(struct tombstones *t)
 {
     uint32_t n, closed = 0;
     struct tier_hold *all = tier_holds_copy(t->host->holds, &n);
-    for (struct note *x = t->notes; x; x = x->hh.next)
-        x->held = x->unchecked = false;
-    for (struct tier_hold *hold = all; hold < all + n; hold++) {
-        if (!hold->open)
-            complain(t, hold->shown ? check_shown(t, hold) : check_deleted(t, hold));
-        closed += hold->shown && !hold->open;
+    for (struct note *x = t->notes; x; x = x->hh.next) {
+        x->held = lives(t, x); // its logs may be open still, and their holds missing from `all`
+        x->unchecked = false;
     }
+    t->reminds = reactor_now(t->m->r) >= t->remind_at;
+    qsort(all, n, sizeof(*all), compare_holds);
+    for (struct tier_hold *hold = all, *end; hold < all + n; hold = end) {
+        end = hold + 1;
+        while (!hold->shown && end < all + n && sl_uuid_eq(&end->topic_id, &hold->topic_id))
+            end++;
+        int rc = hold->open    ? 0
+                 : hold->shown ? check_shown(t, hold)
+                               : check_deleted(t, (struct search){hold, (uint32_t)(end - hold)});
+        complain(t, rc);
+    }
+    free(all);
+    all = tier_holds_copy(t->host->holds, &n);
+    for (uint32_t i = 0; i < n; i++)
+        closed += all[i].shown && !all[i].open;
     free(all);
     reactor_count(t->m->r, METRIC_TIER_HALTED, closed - t->closed_holds);
     t->closed_holds = closed;
@@ -582,7 +645,7 @@ static void run(void *arg)
         bool acts = may_act(t);
         t->woken = false;
         if (t->host->read_only)
-            save_holds(t);
+            (void)save(t);
         else if (tier_may_act(t->m))
             run_round(t);
         timer_set(r, &t->timer, reactor_now(r) + (acts ? interval(t) : SL_MIN(interval(t), 1000 * MS)));
@@ -591,7 +654,7 @@ static void run(void *arg)
         t->asleep = false;
         timer_cancel(r, &t->timer);
     }
-    save_holds(t);
+    (void)save(t);
     t->fiber = NULL;
     fiber_wait_done(&t->running);
 }

@@ -22,6 +22,9 @@ struct tier_host;
 // From tier_keeper_start, for a broker with a store. Without this call, or if it is read-only, deletions are only noted. 0 or -ENOMEM.
 int tombstones_start(struct meta *m, const struct tier_host *h);
 
+// The controller's fiber, once the logs of deleted topics are closed. Makes their holds durable (T23).
+void tombstones_save_holds(struct meta *m);
+
 // Pure. The key of a topic's tombstone.
 void tombstone_key(char out[BUCKET_KEY_MAX], const char *cluster_id, const char *topic,
                    const struct sl_uuid *id);

@@ -52,6 +52,8 @@ void background_fail(struct shard *s, const char *what, int err)
         s->env.failed = err;
         fiber_cond_broadcast(&s->env.changed);
         store_fail(s->store, err);
+        if (s->env.tier)
+            tier_env_fail(&s->env);
         sl_log(SL_ERROR, "shard", "shard=%u dir=%s %s failed: %s; %s", s->cfg.shard, s->cfg.dir, what,
                strerror(-err),
                shortage_is_awaited(err) // only a stop gives up on these

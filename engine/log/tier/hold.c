@@ -1,7 +1,11 @@
 // This file tells the broker when a log finds another history in the store, and when that is gone (T23, tier_holds.h).
 #include "engine/log/tier/tier_private.h"
 
+#include "engine/base/time_units.h"
+
 #include <stdio.h>
+
+enum { WAIT_LEAST_MS = 5000 }; // for a leader that cannot look at the store; otherwise one task interval
 
 static void put_hold(const struct tier *t, int32_t epoch, bool shown)
 {
@@ -37,8 +41,7 @@ static void report(struct tier *t)
         tier_holds_remove(holds, &l->topic_id, l->partition, true);
         h->held = false;
     }
-    // One object that cannot be read must not stop the deletions of all other partitions.
-    bool has_looked = t->listed && (!tier_match_is_due(t) || t->jobs[TIER_REMOTE].failures);
+    bool has_looked = t->listed && !tier_match_is_due(t);
     h->unseen &= !has_looked && !h->held;
 }
 
@@ -48,7 +51,38 @@ void tier_update_hold(struct tier *t)
         return;
     if (t->env->started) // the holds are loaded after the logs
         report(t);
-    set_awaited(t, t->hold.unseen && t->leads);
+    set_awaited(t, t->hold.unseen && t->leads && !t->log->env->failed);
+}
+
+static int on_any_name(void *arg, const char *name, uint64_t bytes)
+{
+    (void)arg, (void)name, (void)bytes;
+    return 1;
+}
+
+static bool store_responds(const struct tier *t)
+{
+    char area[TIER_PREFIX_MAX];
+    struct bucket_why ignored;
+    tier_area_print(area, t->env->host->cluster_id, "deleted");
+    return t->env->host->standing > TIER_STORE_CHANGED &&
+           bucket_list(t->env->port, area, "", on_any_name, NULL, &ignored) >= 0;
+}
+
+// One prefix or object that cannot be read must not stop the deletions of all other partitions. An outage does not count: after it
+// the others could delete before this one has looked.
+void tier_limit_wait(struct tier *t)
+{
+    struct hold_state *h = &t->hold;
+    if (!h->awaited || !tier_alive(t) || !store_responds(t) || !tier_alive(t)) {
+        h->give_up_at = 0;
+        return;
+    }
+    uint64_t now = reactor_now(t->env->r);
+    if (!h->give_up_at)
+        h->give_up_at = now + SL_MAX(t->env->host->interval_ns, (uint64_t)WAIT_LEAST_MS * MS);
+    h->unseen &= now < h->give_up_at;
+    tier_update_hold(t);
 }
 
 // The original may have uploaded since the last listing. A standalone broker knows its own epochs exactly (T13), so its deleted

@@ -30,6 +30,7 @@ void tier_env_start(struct log_env *env); // on its reactor, once the journal is
 bool tier_env_flush(struct log_env *env); // once a turn; true: it did something
 // Work ends within a second; tier_env_is_busy until then.
 void tier_env_stop(struct log_env *env);
+void tier_env_fail(struct log_env *env); // once env->failed is set
 bool tier_env_is_busy(const struct log_env *env);
 void tier_env_destroy(struct log_env *env); // after its logs, and after all pieces were returned
 

@@ -85,9 +85,10 @@ struct trust {
 struct hold_state {
     bool looked_up; // whether it had a hold when it was opened
     bool held;
-    int32_t epoch; // that it has reported; INT32_MIN: none yet
-    bool unseen;   // it is from the broker's start, and has yet to look at the store
-    bool awaited;  // it is counted for that
+    int32_t epoch;       // that it has reported; INT32_MIN: none yet
+    bool unseen;         // it is from the broker's start, and has yet to look at the store
+    bool awaited;        // it is counted for that
+    uint64_t give_up_at; // ns. It cannot look although the store responds; 0: that is not so
 };
 
 enum tier_gauge { TIER_LAG, TIER_DELAYED, TIER_BYTES, TIER_HALTED, TIER_GAUGES };
@@ -262,6 +263,8 @@ bool tier_shows_own_history(const struct tier *t); // it has looked, and doubts 
 // hold.c; no suspension
 void tier_update_hold(struct tier *t); // after anything that may change what it knows of the store
 void tier_leave_hold(struct tier *t);  // before its log is closed
+// hold.c; a fiber, after remote work has failed
+void tier_limit_wait(struct tier *t);
 
 // start.c
 int tier_advance(struct tier *t, uint32_t cuts, int64_t offset, uint64_t until); // of the log start

@@ -202,15 +202,13 @@ bool tier_may_write(const struct tier *t)
            !last_unmatched(t) && !has_foreign_object(t) && !doubted_mark(t);
 }
 
+// A doubted mark proves nothing: after an unclean election a leader doubts those of its own cluster.
 bool tier_shows_other_history(const struct tier *t, int32_t *epoch)
 {
-    const struct tier_mark *mark = blocking_mark(t);
     if (t->halted)
         *epoch = t->log->tier->file.epoch;
     else if (has_foreign_object(t))
         *epoch = t->trust.foreign.epoch - 1;
-    else if (mark)
-        *epoch = mark->epoch - 1;
     else
         return false;
     return true;

@@ -183,6 +183,8 @@ static void run_job(struct tier_job *j, enum tier_work work)
     tier_ref(t);
     j->running = true;
     int rc = tier_alive(t) ? RUN[work](t) : 0;
+    if (rc && work == TIER_REMOTE)
+        tier_limit_wait(t);
     j->running = false;
     if (!rc)
         j->failures = 0;
@@ -345,6 +347,15 @@ void tier_env_stop(struct log_env *logs)
     }
     if (env->port)
         bucket_port_cancel(env->port);
+}
+
+// The leaders of a failed directory will never look at the store, so the other directories must not wait for that (T23).
+void tier_env_fail(struct log_env *logs)
+{
+    list_foreach(n, &logs->tier->tiers)
+    {
+        tier_update_hold(list_entry(n, struct tier, node));
+    }
 }
 
 bool tier_env_is_busy(const struct log_env *logs)
