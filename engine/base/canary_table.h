@@ -478,6 +478,7 @@
     X(MIRROR_ADOPTS, "M12: a topic that the target already has follows its namesake at the source")          \
     X(MIRROR_GRANTS_FIRST, "M15: the source's grants are listed before its denials")                         \
     X(MIRROR_GRANTS_WIDE, "M15: the source's grants are not narrowed to the mirror's topics")                \
+    X(MIRROR_NO_CONFLICT, "mirror: a transfer overwrites a key that both clusters have written")             \
     X(MIRROR_ANY_REPLICA, "M16: a broker that does not know mirror topics gets a replica of one")            \
     X(REGISTRY_TRUSTS_CONFLICT, "R1: after a conflict the registry appends at the end that it reports")      \
     X(REGISTRY_FORGETS_HIGHEST, "R3: a permanent deletion does not store the highest id")                    \

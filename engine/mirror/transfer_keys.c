@@ -14,6 +14,7 @@
 // Any new record that is gone may have been a tombstone: a trim takes it at any age, and delete.retention.ms may have been lower.
 #include <inttypes.h>
 
+#include "engine/base/canary.h"
 #include "engine/base/must.h"
 #include "engine/base/table.h"
 #include "engine/mirror/transfer_private.h"
@@ -295,7 +296,7 @@ static enum conflict_kind conflict_of(const struct judging *j, const struct tran
         return j->from == MIRROR_RETURNED ? CONFLICT_PERHAPS_NEW : CONFLICT_KINDS;
     if (!k->at_origin)
         return CONFLICT_ORIGIN_LACKS;
-    if (k->origin_offset < 0 || k->origin_value == k->destination_value)
+    if (k->origin_offset < 0 || k->origin_value == k->destination_value || SL_CANARY(MIRROR_NO_CONFLICT))
         return CONFLICT_KINDS;
     if (k->is_new)
         return conflicts_kind_of(k->origin_value, k->destination_value);

@@ -361,6 +361,7 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_MIRROR_COPIES_DELETIONS] = OUTRUN,
     [SL_CANARY_MIRROR_KEEPS_START] = MIRROR,
     [SL_CANARY_MIRROR_DELETES_TOPIC] = MIRROR SET("scene=3,copiers-away=0"),
+    [SL_CANARY_MIRROR_NO_CONFLICT] = MIRROR SET("transfers=1,transfer-troubles=0"),
     [SL_CANARY_MIRROR_ADOPTS] = MIRROR SET("namesake=1"),
     [SL_CANARY_TIER_ABOVE_HW] = "--tier --cluster",
     [SL_CANARY_TIER_ABOVE_LSO] = "--tier --txns --without store-faults" BACKDROP
