@@ -170,7 +170,7 @@ def copied_cluster(ctx):
     originals.start()
     with_objects(original, topics)
     originals.stop()
-    for source, target in zip(originals.nodes, copies.nodes):
+    for source, target in zip(originals.nodes, copies.nodes, strict=True):
         shutil.copytree(source.data, target.data)
     copies.start()
     wait_listed(copy)
@@ -347,4 +347,5 @@ def wide_topic(ctx):
 def run(ctx):
     if not ctx.upstream:
         copies = [rehearsal, cured_in_place, deleted_before_it_is_seen, killed_after_deleting, copied_cluster, first_listings_fail]
-        tiering.run_all(ctx, "tiered_copies", [*copies, unlistable_partition, failed_directory, doubted_mark, notes_removed, wide_topic], [])
+        others = [unlistable_partition, failed_directory, doubted_mark, notes_removed, wide_topic]
+        tiering.run_all(ctx, "tiered_copies", copies + others, [])
