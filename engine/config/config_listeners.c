@@ -421,7 +421,8 @@ static bool is_own_host(const struct config *c, const char *host)
     return false;
 }
 
-bool cfg_is_own_controller(const struct config *c, const char *address)
+/* Whether host:port is where this node's controller would be: its controller listener, when it has one. */
+static bool is_own_controller(const struct config *c, const char *address)
 {
     char host[256];
     uint16_t port;
@@ -485,7 +486,7 @@ static int read_servers(struct config *c, char *err, size_t err_len)
         if (!parse_host_port(v->list.items[i], x.host, sizeof(x.host), &x.port))
             return config_fail(err, err_len, "controller.quorum.bootstrap.servers=%s: must be host:port,...",
                                v->text);
-        c->clustered |= !cfg_is_own_controller(c, v->list.items[i]);
+        c->clustered |= !is_own_controller(c, v->list.items[i]);
     }
     return 0;
 }

@@ -4,7 +4,6 @@
 #include "engine/base/time_units.h"
 #include "engine/base/version.h"
 #include "engine/client/peer.h"
-#include "engine/config/controller_listeners.h"
 #include "engine/meta/standalone/survey.h"
 #include "engine/raft/format.h"
 #include "engine/raft/probe.h"
@@ -20,9 +19,6 @@
 enum { PAUSE_MS = 100, REMIND_MS = 10000, RESPONSE_BYTES = 1 << 20 };
 
 #define METADATA_DIR META_TOPIC_NAME "-0/"
-#define JOIN_ADVICE                                                                                          \
-    "To join an existing cluster, move this node's log directories aside and start with empty ones; see "    \
-    "\"A node ran standalone by mistake\" in RECOVERY.md"
 
 // A file that cannot be examined counts as there: the start reports that error later.
 static bool has_file(const struct broker *b, const char *name)
@@ -140,36 +136,23 @@ static int count_new_controllers(struct broker *b, const struct cfg_list *named,
             return boot_fail(
                 b, -EEXIST,
                 "%s has the metadata of a standalone broker, but the controller at %s:%u already "
-                "belongs to a quorum. " JOIN_ADVICE,
+                "belongs to a quorum. To join it, move this node's log directories aside and start "
+                "with empty ones; see \"A node ran standalone by mistake\" in RECOVERY.md",
                 b->dirs[b->meta_dir].path, other.address.host, other.address.port);
         count += epoch == 0;
     }
     return count;
 }
 
-// With this node, they are a majority of the list. A single bootstrap server may be another node, though.
-static size_t new_controllers_needed(const struct config *cfg, const struct cfg_list *named)
-{
-    if (named->count > 1)
-        return named->count / 2;
-    return named != cfg_list(cfg, CFG_CONTROLLER_QUORUM_VOTERS) &&
-           !cfg_is_own_controller(cfg, named->items[0]);
-}
-
 int quorum_check_history(struct broker *b)
 {
     const struct cfg_list *named = named_controllers(b->cfg);
-    if (!named->count || !has_standalone_history(b))
+    if (!named->count || !cfg_is_controller(b->cfg) || !has_standalone_history(b))
         return 0;
-    if (!cfg_is_controller(b->cfg))
-        return boot_fail(b, -EEXIST,
-                         "%s has the metadata of a standalone broker, so it can only found a cluster, with "
-                         "process.roles=broker,controller. " JOIN_ADVICE,
-                         b->dirs[b->meta_dir].path);
     for (;; fiber_sleep(PAUSE_MS * MS)) {
         char why[LINK_SAID_MAX + 300] = "";
         int count = count_new_controllers(b, named, why, sizeof(why));
-        if (count < 0 || (size_t)count >= new_controllers_needed(b->cfg, named))
+        if (count < 0 || (size_t)count >= named->count / 2)
             return SL_MIN(count, 0);
         notify_waiting("Waiting for the other controllers, to grow a standalone broker into a cluster");
         SL_LOG_EVERY(REMIND_MS, SL_INFO, "quorum",

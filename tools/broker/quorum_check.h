@@ -12,7 +12,7 @@
 int quorum_check_named(struct broker *b);
 
 // For a cluster node. If its directory was a standalone broker's, it waits until a majority of the configured controllers, itself
-// included, has no quorum, and refuses if one of them has, or if it is no controller. It listens on no port meanwhile.
+// included, has no quorum, and refuses if one of them has. It listens on no port meanwhile.
 int quorum_check_history(struct broker *b);
 
 #endif

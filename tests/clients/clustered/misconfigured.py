@@ -3,7 +3,7 @@
 import shutil
 
 from lib import rights, wire
-from lib.cluster import BOTH, BROKER, CONTROLLER, LIMIT, QUICK, Cluster, run, three
+from lib.cluster import BOTH, CONTROLLER, LIMIT, QUICK, Cluster, run, three
 from lib.results import check, same
 from lib.wait import wait_until
 from lib.zookeeper_server import Server
@@ -142,19 +142,13 @@ def grows_once_others_are_up(ctx):
 
 
 def one_bootstrap_server(ctx):
-    """The corrected node names only one controller, which is down. Then it is made a broker, which can found no quorum at all."""
+    """The corrected node names only one controller, and is refused if that runs."""
     c = three(ctx, QUICK)
     seed, node = c.node(1), c.node(3)
     ran_standalone(c, node, {})
-    seed.kill()
     node.config = {VOTERS: None, "controller.quorum.bootstrap.servers": f"{seed.host}:{seed.controller_port}"}
-    node.spawn()
-    says_without_serving(node, WAITS)
-    seed.spawn()
-    node.ends(OTHER_HISTORY)
-    node.roles = BROKER
     refused(node, OTHER_HISTORY)
-    node.roles, node.config = BOTH, {}
+    node.config = {}
     shutil.rmtree(node.data)
     c.start()
     c.stop()
