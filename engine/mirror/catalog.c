@@ -3,9 +3,7 @@
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
-#include "engine/mirror/compare_private.h"
-
-static const char MIN_IN_SYNC[] = "min.insync.replicas";
+#include "engine/mirror/session_private.h"
 
 // ---- topics ----------------------------------------------------------------------------------------------------------
 bool mirror_selects_topic(const struct mirror_config *cfg, const char *name)
@@ -47,44 +45,6 @@ static int describe(struct session *s, bool source, struct arena *a, struct cata
     return source ? mirror_of_source(s, rc) : mirror_of_target(s, rc);
 }
 
-static long number_of(struct kp_str value, struct arena *a)
-{
-    return value.n > 0 ? strtol(mirror_text(a, "%.*s", value.n, value.p), NULL, 10) : 0;
-}
-
-// 0: it is not known.
-static long in_sync_of(const config_list *settings, struct arena *a)
-{
-    const config_entry *v = mirror_find_setting(settings, MIN_IN_SYNC);
-    return v ? number_of(v->value, a) : 0;
-}
-
-// The source's min.insync.replicas, as far as the copy can then still lose a broker. 0: it is not known.
-static long in_sync_followed(const struct catalog_topic *t, struct arena *a)
-{
-    long replicas = mirror_replicas_of(t->target);
-    return replicas ? SL_MIN(in_sync_of(&t->source_settings, a), SL_MAX(replicas - 1, 1L)) : 0;
-}
-
-// The topic's own value hides it. After a failure the next catalog has it.
-static long read_default_in_sync(struct session *s, const struct catalog_topic *t, struct arena *a)
-{
-    const config_entry *v = mirror_find_setting(&t->target_settings, MIN_IN_SYNC);
-    const struct config_query query = {
-        .type = RESOURCE_TOPIC, .name = t->name, .keys = CONFIG_KEYS(MIN_IN_SYNC), .synonyms = true};
-    long followed = in_sync_followed(t, a);
-    config_list found;
-    if (!t->mirrored || !followed || !v || !mirror_setting_is_own(v) || number_of(v->value, a) <= followed ||
-        mirror_list_has(s->cfg.settings_exclude, MIN_IN_SYNC) ||
-        client_describe_configs(s->target, query, &found, a))
-        return 0;
-    v = mirror_find_setting(&found, MIN_IN_SYNC);
-    for (int32_t i = 0; v && i < v->synonyms_n; i++)
-        if (v->synonyms[i].source != SOURCE_TOPIC)
-            return number_of(v->synonyms[i].value, a);
-    return 0;
-}
-
 int mirror_catalog_read(struct session *s, bool with_source, struct arena *a, struct catalog *out)
 {
     const struct mirror_names all = {.all = true};
@@ -107,13 +67,12 @@ int mirror_catalog_read(struct session *s, bool with_source, struct arena *a, st
     for (uint32_t i = 0; i < out->topics_n && !rc; i++) {
         const config_entry *v = mirror_find_setting(&out->topics[i].target_settings, MIRROR_TOPIC_KEY);
         out->topics[i].mirrored = v && kp_str_eq(v->value, kp_str_of(s->cfg.name));
-        out->topics[i].default_in_sync = read_default_in_sync(s, &out->topics[i], a);
     }
     return rc ? rc : mirror_check_addresses(s, out);
 }
 
 // ---- settings --------------------------------------------------------------------------------------------------------
-// Throttles, tiering and vendors' keys are each cluster's own matter. For min.insync.replicas see wanted_in_sync.
+// Replication, throttles, tiering and vendors' keys are each cluster's own matter.
 static const struct followed {
     const char *key;
     bool inherited;         // it also follows where the source's topic has it from its brokers
@@ -153,26 +112,11 @@ static const char *wanted(const struct catalog_topic *t, const struct followed *
     return must_have(arena_strndup(a, v->value.p, (size_t)v->value.n));
 }
 
-// Producers that move should not get acknowledgements for fewer replicas than before, nor than the target's default asks for.
-// The replicas are known once the topic exists, which is before it is copied. NULL: no change.
-static const char *wanted_in_sync(const struct catalog_topic *t, struct arena *a)
-{
-    long now = in_sync_of(&t->target_settings, a), value = in_sync_followed(t, a);
-    if (t->default_in_sync) {
-        value = SL_MAX(value, t->default_in_sync);
-        return value < now ? mirror_text(a, "%ld", value) : NULL;
-    }
-    // A raise stops no writes.
-    for (int32_t i = 0; value && i < t->target->partitions_n; i++)
-        value = SL_MIN(value, (long)t->target->partitions[i].isr_nodes_n);
-    return now && value > now ? mirror_text(a, "%ld", value) : NULL;
-}
-
 uint32_t mirror_settings_wanted(const struct mirror_config *cfg, const struct catalog_topic *t,
                                 struct arena *a, struct client_setting **out)
 {
     uint32_t n = 0;
-    *out = must_array(a, SL_ARRAY_LEN(FOLLOWED) + 2, sizeof(**out));
+    *out = must_array(a, SL_ARRAY_LEN(FOLLOWED) + 1, sizeof(**out));
     if (!t->target)
         (*out)[n++] = (struct client_setting){MIRROR_TOPIC_KEY, cfg->name};
     for (const struct followed *f = FOLLOWED; f < FOLLOWED + SL_ARRAY_LEN(FOLLOWED); f++) {
@@ -184,9 +128,6 @@ uint32_t mirror_settings_wanted(const struct mirror_config *cfg, const struct ca
         if (!now || !mirror_setting_is_own(now) || !kp_str_eq(now->value, kp_str_of(value)))
             (*out)[n++] = (struct client_setting){f->key, value};
     }
-    const char *in_sync = wanted_in_sync(t, a);
-    if (in_sync && !mirror_list_has(cfg->settings_exclude, MIN_IN_SYNC))
-        (*out)[n++] = (struct client_setting){MIN_IN_SYNC, in_sync};
     return n;
 }
 

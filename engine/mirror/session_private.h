@@ -39,8 +39,6 @@ struct catalog_topic {
     const mirror_topic_metadata *source, *target; // NULL: that cluster has no such topic
     config_list source_settings, target_settings;
     bool mirrored; // the target's topic has this mirror's name
-    long
-        default_in_sync; // the target's min.insync.replicas, if the topic's own may have to be lowered; otherwise 0
 };
 struct catalog {
     struct kp_metadata_response source, target;
