@@ -191,23 +191,3 @@ int omissions_read_to_ends(struct cli *c, struct reader *r)
     }
     return rc ? rc : reader_run(r);
 }
-
-bool omissions_note_waiting(struct cli *c, const struct reader *r)
-{
-    uint32_t n = r->parts_n, i = 0;
-    struct client_part *stable = must_calloc(2 * (size_t)n + 1, sizeof(*stable)), *ends = stable + n;
-    for (uint32_t k = 0; k < n; k++)
-        stable[k] = ends[k] = (struct client_part){
-            .topic = r->parts[k].topic, .partition = r->parts[k].partition, .time = CLIENT_LATEST};
-    if (client_list_offsets(c->client, ends, n, false) || client_list_offsets(c->client, stable, n, true))
-        n = 0;
-    while (i < n && (ends[i].error || stable[i].error || r->parts[i].at < stable[i].offset ||
-                     r->parts[i].at >= ends[i].offset))
-        i++;
-    if (i < n)
-        cli_warn("%s-%d: waiting for an open transaction, which hides the records from offset %" PRId64
-                 " on; `sluice transaction list` shows it, and --uncommitted reads past it",
-                 stable[i].topic, stable[i].partition, stable[i].offset);
-    free(stable);
-    return i < n;
-}

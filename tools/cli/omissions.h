@@ -19,7 +19,4 @@ int omissions_committed_ends(struct cli *c, struct client_part *ends, uint32_t n
 // them, they are awaited and reported in the same way. It lowers each `until` to where it has ended.
 int omissions_read_to_ends(struct cli *c, struct reader *r);
 
-// Says so if a reader of committed records stands at an open transaction, and returns whether it does. For the reader's `pause`.
-bool omissions_note_waiting(struct cli *c, const struct reader *r);
-
 #endif

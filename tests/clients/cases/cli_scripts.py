@@ -1,7 +1,6 @@
 """A script loses nothing unasked: prompts without a terminal, a trim by offset, and pipes that copy a topic with transactions."""
 
 import json
-import select
 import subprocess
 import time
 
@@ -133,12 +132,10 @@ def hidden_records(ctx, broker, cli):
         same("a", exported(cli.text(*export, *words)), f"records with {words}, which want nothing hidden")
     groups = ((), ("-g", "held"))
     waiting = [start(cli, *export, "--to", "end", *group, "--timeout", "120s", stdout=subprocess.PIPE) for group in groups]
-    waiting.append(start(cli, *export, "-n", 3, stdout=subprocess.PIPE))
     for process in waiting:
-        check(select.select([process.stderr], [], [], 60)[0] and b"waiting" in process.stderr.readline(), "a silent wait")
+        check(b"waiting" in process.stderr.readline(), "the export does not wait")
     first.end(False)
-    results = [(status, exported(out)) for status, out, _ in map(finish, waiting)]
-    same([(0, "a b c"), (0, "b c"), (0, "a b c")], results, "the exports that have waited")
+    same([(0, "a b c"), (0, "b c")], [(status, exported(out)) for status, out, _ in map(finish, waiting)], "the exports that have waited")
 
 
 def run(ctx):

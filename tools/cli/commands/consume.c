@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine/base/time_units.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/decoding.h"
 #include "tools/cli/format.h"
@@ -15,7 +14,6 @@
 #include "tools/cli/when.h"
 
 enum { FLUSH_BYTES = 1 << 18, JOIN_MS = 300000 }; // a group forms when its slowest member is back
-enum { IDLE_MS = 5000 };
 
 struct consuming {
     struct cli *c;
@@ -26,8 +24,6 @@ struct consuming {
     int64_t left; // records still to print; below 0: without end
     regex_t grep;
     bool grepping;
-    uint64_t idle_ns; // since then no record has come, and nobody has asked why; 0: one has just come
-    bool explains;    // a wait for an open transaction is still to be reported
 };
 
 // ---- printing -------------------------------------------------------------------------------------------------------
@@ -46,23 +42,9 @@ static void flush(void *arg)
         x->r->stop = x->r->done = true;
 }
 
-static void after_response(void *arg)
-{
-    struct consuming *x = arg;
-    uint64_t now = reactor_now(reactor_current());
-    flush(x);
-    x->idle_ns = x->idle_ns ? x->idle_ns : now;
-    if (!x->explains || x->r->stop || now - x->idle_ns < IDLE_MS * MS)
-        return;
-    x->idle_ns = now;
-    if (omissions_note_waiting(x->c, x->r))
-        x->explains = false;
-}
-
 static bool take(void *arg, const struct reader_record *r)
 {
     struct consuming *x = arg;
-    x->idle_ns = 0;
     decoding_run(x->decoding, r, &x->format);
     if (x->grepping && !matches(x, format_shown(x->format.value, r->r.value)) &&
         !matches(x, format_shown(x->format.key, r->r.key)))
@@ -204,7 +186,7 @@ static int run(struct cli *c, struct decoding *decoding)
 {
     struct consuming x = {.c = c, .decoding = decoding};
     const char *group = cli_option(c, "group");
-    struct reader r = {.take = take, .pause = after_response, .arg = &x};
+    struct reader r = {.take = take, .pause = flush, .arg = &x};
     int rc = 0;
     x.r = &r;
     if (!prepare(&x))
@@ -213,7 +195,6 @@ static int run(struct cli *c, struct decoding *decoding)
         return cli_wrong(c, "--committed and --uncommitted cannot be combined");
     // `produce --jsonl` loads these lines, and would turn an aborted record into a committed one.
     r.committed = cli_flag(c, "committed") || (!x.format.text && !cli_flag(c, "uncommitted"));
-    x.explains = r.committed && !cli_flag(c, "to");
     if (cli_flag(c, "from") && cli_flag(c, "from-beginning"))
         return cli_wrong(c, "--from and --from-beginning cannot be combined");
     if (group && cli_flag(c, "partition"))
