@@ -263,6 +263,13 @@ static int judge_keys(struct transfer *x)
         rc = mirror_keys_judge(x, &x->pairs[i], x->direction, &found);
     if (rc || !conflicts_count(&found))
         return rc;
+    // The target may never have had them, and their tombstones would remove the only copy.
+    if (x->how->conflicts == CONFLICTS_SOURCE && found.of[CONFLICT_PERHAPS_NEW].count)
+        return MIRROR_FAIL(&x->s, -ECANCELED,
+                           "--conflicts source would delete %" PRIu64
+                           " keys that may be new in the original cluster: "
+                           "first run `sluice mirror fetch-late`, or choose --conflicts add",
+                           found.of[CONFLICT_PERHAPS_NEW].count);
     bool confirmed = !x->how->confirm || x->how->confirm(x->how->arg, &found);
     if (confirmed && x->how->conflicts != CONFLICTS_REFUSE)
         return 0;

@@ -339,7 +339,11 @@ const struct cli_command cli_commands[] = {
      "are absent there, --skip-existing "
      "writes nothing, shows some, and exits with 1; --conflicts decides. The same goes for keys that the "
      "target may have deleted. "
-     "Newer records of the same source are no conflict.\n\n"
+     "Newer records of the same source can conflict too: a value with an earlier timestamp than the copied "
+     "one, "
+     "and a new key if the target has removed records since the last copy, by compaction, retention or a "
+     "trim. "
+     "--conflicts keep holds for that run only: a later copy may write those keys.\n\n"
      "sluice copy orders --to staging:9092\n"
      "sluice copy orders --as orders-backup",
      COPY, copy, 1, 1, CLI_TOPIC},

@@ -57,26 +57,26 @@ bool conflicts_settle(struct cli *c, const struct conflicts *all, enum conflicts
                       struct conflicts_sides sides)
 {
     uint64_t n = conflicts_count(all), missing = all->of[CONFLICT_PERHAPS_DELETED].count;
-    uint64_t deleted = all->of[CONFLICT_ORIGIN_LACKS].count + all->of[CONFLICT_PERHAPS_NEW].count;
+    uint64_t deleted = all->of[CONFLICT_ORIGIN_LACKS].count;
     if (!n)
         return true;
     show(all, sides);
     if (choice == CONFLICTS_REFUSE)
-        return !cli_error(c,
-                          "%" PRIu64 " keys conflict, and the records do not show which side is right. Check "
-                          "some, and choose: --conflicts keep leaves them as they are in %s%s; --conflicts "
-                          "source makes them as in %s, for good",
-                          n, sides.destination,
-                          missing ? ", so new ones stay missing; --conflicts add copies only the missing ones"
-                                  : "",
-                          sides.origin);
+        return !cli_error(
+            c,
+            "%" PRIu64 " keys conflict, and the records do not show which side is right. Check "
+            "some, and choose: --conflicts keep leaves them as they are in %s%s; --conflicts "
+            "source makes them as in %s, for good%s",
+            n, sides.destination,
+            missing ? ", so new ones stay missing; --conflicts add copies only the missing ones" : "",
+            sides.origin,
+            all->of[CONFLICT_PERHAPS_NEW].count ? ", but only after `sluice mirror fetch-late`" : "");
     if (choice == CONFLICTS_SOURCE && deleted &&
         !cli_sure(c, "%" PRIu64 " keys will be deleted in %s, by tombstones.", deleted, sides.destination))
         return false;
-    if (choice == CONFLICTS_KEEP && missing && sides.final &&
-        !cli_sure(c,
-                  "%" PRIu64 " keys that may be new will never be copied to %s; --conflicts add copies them.",
-                  missing, sides.destination))
+    if (choice == CONFLICTS_KEEP && missing &&
+        !cli_sure(c, "%" PRIu64 " keys that may be new will %s be copied to %s; --conflicts add copies them.",
+                  missing, sides.final ? "never" : "not", sides.destination))
         return false;
     uint64_t written = choice == CONFLICTS_SOURCE ? n : choice == CONFLICTS_ADD ? missing : 0;
     if (written)

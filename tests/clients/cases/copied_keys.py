@@ -103,6 +103,17 @@ def drawn(s, rng):
     same(len(tables[""].keys() & tables["1"].keys()), int(counted[1]) if counted else 0, f"the skipped keys in {said}")
 
 
+def add_if_removed(s):
+    """The options of a repeated copy: none, unless a partition of the target has lost a record behind the last copied one."""
+    rows = s.rows("1")
+    for partition in {r["partition"] for r in rows}:
+        its = [r for r in rows if r["partition"] == partition]
+        last = max((r["offset"] for r in its if r["key"] != "roll"), default=-1)
+        if sum(r["offset"] > last for r in its) < its[-1]["offset"] - last:
+            return ["--conflicts", "add"]
+    return []
+
+
 def drawn_repeats(s, rng):
     """Both sides are compacted at times, and one key of the target is an application's. Timestamps may fall."""
     partitions, table = rng.randint(1, 3), {"own": "new"}
@@ -110,14 +121,14 @@ def drawn_repeats(s, rng):
     s.create("1", COMPACT, partitions=partitions)
     s.write([(b"own", b"old")], timestamp=NOW - 20 * DAY)
     produce(s, "1", [{"key": "own", "value": "new"}])
-    ages = rng.sample(range(7, 11), 4)
+    ages = rng.choice([[10, 9, 8, 7], rng.sample(range(7, 11), 4)])
     for turn, age in enumerate(ages):
         rows = draw_records(rng, rng.randint(1, 60), f"v{turn}.", NOW - age * DAY)
         produce(s, "", rows)
         table |= {r["key"]: r["value"] for r in rows}
         if rng.random() < 0.5:
             compact(s, "")
-        s.to("1", "--skip-existing", "--yes", "--conflicts", "source" if age > min(ages[: turn + 1]) else "add")
+        s.to("1", "--skip-existing", *(["--conflicts", "source", "--yes"] if age > min(ages[: turn + 1]) else add_if_removed(s)))
         if turn == 3 or rng.random() < 0.5:
             same(sorted(table.items()), compact(s, "1", partitions), f"the table after copy {turn}")
 
@@ -357,13 +368,25 @@ def deleted_in_the_target(s):
     produce(s, "trimmed", [{"key": "c", "value": None}, {"key": "own", "value": "v"}])
     s.cli.run("topic", "trim", s.name + "trimmed", "--before", -1, "--yes")
     refused(s, "trimmed", 3)
-    same(0, s.to("trimmed", "--skip-existing", "--conflicts", "keep")[0], "records that are kept out")
+    said = s.to("trimmed", "--skip-existing", "--conflicts", "keep", status=1)[1]
+    check("3 keys that may be new will not be copied" in said and "--yes" in said, said)
+    same(0, s.to("trimmed", "--skip-existing", "--conflicts", "keep", "--yes")[0], "records that are kept out")
     same(3, s.to("trimmed", "--skip-existing", "--conflicts", "add")[0], "records that are added")
     produce(s, "", [{"key": "d", "value": "new"}])
     same(1, s.to("trimmed", "--skip-existing")[0], "newer records of the same source")
     produce(s, "", [{"key": "b", "value": "new"}])
-    same(1, s.to("expired", "--skip-existing", "--conflicts", "keep")[0], "records beside the keys that are kept out")
+    same(1, s.to("expired", "--skip-existing", "--conflicts", "keep", "--yes")[0], "records beside the keys that are kept out")
     refused(s, "expired", 3)
+
+
+def keeps(s, choice, refusal, table, there, partitions):
+    """Of the table only those keys may be missing afterwards that the refusal has counted, and only after `keep`."""
+    counted = sum(map(int, re.findall(r"(\d+) keys may have had a tombstone", refusal))) * (choice == "keep")
+    s.to("1", "--skip-existing", "--conflicts", choice, *["--yes"] * bool(counted))
+    found = live(compact(s, "1", partitions))
+    missing = table.keys() - found.keys() - there.keys()
+    same(counted, len(missing), f"the keys that `{choice}` leaves out")
+    same({key: table[key] for key in table.keys() - missing}, found, f"the table after `{choice}`")
 
 
 def drawn_conflicts(s, rng):
@@ -394,16 +417,15 @@ def drawn_conflicts(s, rng):
         if rebuilt and turn and "roll" not in {r["key"] for r in s.rows("")}:
             write(s.broker, s.name, 0, [(b"roll", b"")], timestamp=NOW)
         if conflicts:
-            refused(s, "1", len(conflicts), but_lacking=True)  # compaction also removes records that close a segment
+            said = refused(s, "1", len(conflicts), but_lacking=True)  # compaction also removes records that close a segment
         if conflicts and rng.random() < 0.5:
-            s.to("1", "--skip-existing", "--conflicts", "add")
             table = source | {key: there[key] for key in conflicts}
-            same(live(table) | own, live(compact(s, "1", partitions)), f"the table that was kept in turn {turn}")
+            keeps(s, rng.choice(["keep", "add"]), said, live(table) | own, there | own, partitions)
         deleted = [key for key in conflicts if source.get(key) is None]
         if deleted:
             said = s.to("1", "--skip-existing", "--conflicts", "source", status=1)[1]
             check(f"{len(deleted)} keys will be deleted" in said and "--yes" in said, said)
-        s.to("1", "--skip-existing", "--conflicts", "source" if decided else "add", *["--yes"] * bool(deleted))
+        s.to("1", "--skip-existing", *(["--conflicts", "source"] if decided else add_if_removed(s)), *["--yes"] * bool(deleted))
         same(0, s.to("1", "--skip-existing")[0], "records of a second run")
         same(live(source) | own, live(compact(s, "1", partitions)), f"the table after turn {turn}")
 

@@ -152,11 +152,25 @@ def failback_first(m, name):
     t.write(m.target, [("gone", None)])
     t.write(m.source, [("gone", "late")])
     t.compacted(m.target, expire=True)
-    t.refused("failback", ": 1 keys conflict")
+    check("fetch-late" in t.refused("failback", ": 1 keys conflict"), "the step before `source` is not named")
+    t.refused("failback", "first run `sluice mirror fetch-late`", *SOURCE, "--yes")
+    transfer(m, "fetch-late", *KEEP, "--yes")
     t.refused("failback", "1 keys will be deleted", *SOURCE)
     transfer(m, "failback", *SOURCE, "--yes")
     transfer(m, "fetch-late")
     same([{"k": "old"}] * 2, [t.live(broker) for broker in (m.source, m.target)], "the tables")
+
+
+def unfetched(m, name):
+    """The source has keys that the target never had, and the target has been compacted."""
+    t = Table(m, name, [("k", "old")])
+    t.write(m.source, [("only here", "late")])
+    t.write(m.target, [("k", "new"), ("k", "newer")])
+    t.compacted(m.target)
+    t.refused("failback", "first run `sluice mirror fetch-late`", *SOURCE, "--yes")
+    transfer(m, "fetch-late", *ADD)
+    transfer(m, "failback", *SOURCE)
+    same([{"k": "newer", "only here": "late"}] * 2, [t.live(broker) for broker in (m.source, m.target)], "the tables")
 
 
 def forced(m, name):
@@ -259,7 +273,7 @@ def run(ctx):
                 test(m, name, *args)
 
         cases = [(test, test.__name__) for test in (expired_at_the_origin, expired_at_the_destination, groups, open_transaction)]
-        cases += [(test, test.__name__) for test in (trimmed, failback_first, forced, reported_once, *[many_keys] * ctx.long)]
+        cases += [(test, test.__name__) for test in (trimmed, failback_first, unfetched, forced, reported_once, *[many_keys] * ctx.long)]
         cases += [(meanwhile, "meanwhile", trap)]
         cases += [(drawn, f"drawn.{seed:04}", random.Random(seed)) for seed in range(first, first + (30 if ctx.long else 3))]
         for case in cases:

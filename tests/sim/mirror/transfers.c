@@ -23,13 +23,15 @@ struct transfers {
     int64_t read[SIDES][GROUPS][PARTS]; // a group's own position there; -1: none
     int64_t offered[SIDES];             // in KEYED_PART, `written` when a command last read that side
     bool kept[SIDES];                   // such a command has had CONFLICTS_KEEP or CONFLICTS_ADD
-    bool kept_missing[SIDES];           // with the first, it has reported keys that the destination lacks
-    bool deleted[SIDES];                // with CONFLICTS_SOURCE, it has had a cause to delete keys
-    bool unsettled[SIDES];              // the last one has failed, so its batch may still arrive
+    struct view given_up[SIDES]; // by a confirmed CONFLICTS_KEEP: keys of that side, each up to an offset
+    bool source_refused;         // CONFLICTS_SOURCE was, and no command has succeeded since
+    bool deleted[SIDES];         // with CONFLICTS_SOURCE, it has had a cause to delete keys
+    bool unsettled[SIDES];       // the last one has failed, so its batch may still arrive
     // Of the last command.
     enum conflicts_choice choice;
     enum mirror_direction direction;
     uint64_t life_ns; // 0: it is not killed
+    bool gives_up;    // the operator has confirmed that missing keys are left out
     int rc;
     char err[1024];
 };
@@ -85,6 +87,12 @@ static void read_and_check_unique(struct transfers *t, uint32_t side, uint32_t p
     }
 }
 
+static bool is_given_up(const struct transfers *t, uint32_t side, const struct seen_record *s)
+{
+    const struct seen_record *last = last_of_key(&t->given_up[side], s->key);
+    return last && s->offset <= last->offset;
+}
+
 // The origin's offset of a record that the destination lacks, or has with other contents; -1: none.
 static int64_t first_missing(const struct transfers *t, uint32_t part)
 {
@@ -93,7 +101,7 @@ static int64_t first_missing(const struct transfers *t, uint32_t part)
     for (uint32_t i = 0; i < from->n && from->v[i].offset < t->written[t->direction][part]; i++) {
         const struct seen_record *s = &from->v[i], *copy = find_serial(to, s->serial);
         bool kept_out = part == KEYED_PART && t->kept[t->direction] &&
-                        (last_of_key(to, s->key) || t->kept_missing[t->direction]);
+                        (last_of_key(to, s->key) || is_given_up(t, t->direction, s));
         if (s->local == back &&
             (copy ? !restamped && copy->hash != s->hash : !kept_out && !may_be_compacted(part, from, s)))
             return s->offset;
@@ -108,8 +116,7 @@ static bool skips(const struct transfers *t, uint32_t g, uint32_t part, int64_t 
     for (uint32_t i = 0; i < source->n && source->v[i].offset < at; i++) {
         const struct seen_record *s = &source->v[i], *copy = find_serial(&t->views[TARGET], s->serial);
         bool compacted = part == KEYED_PART && (s->local || may_be_compacted(part, source, s));
-        bool given_up =
-            part == KEYED_PART && t->kept_missing[MIRROR_FETCHED] && s->offset < t->offered[SOURCE];
+        bool given_up = part == KEYED_PART && is_given_up(t, SOURCE, s);
         if (s->offset >= t->read[SOURCE][g][part] &&
             (copy ? copy->offset >= t->read[TARGET][g][part] : !compacted && !given_up))
             return true;
@@ -162,8 +169,9 @@ static void check_not_reverted(struct transfers *t, uint32_t side, const struct 
 
 static bool is_kept_out(const struct transfers *t, uint32_t key)
 {
-    return (t->kept_missing[MIRROR_FETCHED] && !last_of_key(&t->views[TARGET], key)) ||
-           (t->kept_missing[MIRROR_RETURNED] && !last_of_key(&t->views[SOURCE], key));
+    const struct seen_record *source = last_of_key(&t->views[SOURCE], key);
+    const struct seen_record *target = last_of_key(&t->views[TARGET], key);
+    return source ? !target && is_given_up(t, SOURCE, source) : target && is_given_up(t, TARGET, target);
 }
 
 // Of the keys that were written during the transfers. NULL: all have the same value in both clusters.
@@ -249,12 +257,29 @@ void transfers_command_main(void *mirroring)
 static bool note_conflicts(void *mirroring, const struct conflicts *found)
 {
     struct transfers *t = ((struct mirroring *)mirroring)->transfers;
-    t->kept_missing[t->direction] |= t->choice == CONFLICTS_KEEP && found->of[CONFLICT_PERHAPS_DELETED].count;
+    t->gives_up |= t->choice == CONFLICTS_KEEP && found->of[CONFLICT_PERHAPS_DELETED].count;
     // No tombstone expires here, so an origin lacks an older key only if that was kept out of it.
-    bool lacks = found->of[CONFLICT_ORIGIN_LACKS].count && t->kept_missing[SIDES - 1 - t->direction];
-    t->deleted[t->direction] |=
-        t->choice == CONFLICTS_SOURCE && (lacks || found->of[CONFLICT_PERHAPS_NEW].count);
+    bool lacks = found->of[CONFLICT_ORIGIN_LACKS].count && t->given_up[SIDES - 1 - t->direction].n;
+    t->deleted[t->direction] |= t->choice == CONFLICTS_SOURCE && lacks;
     return true;
+}
+
+// The origin's values of the keys that the destination lacked `before` the command. No application has written since.
+static void note_given_up(struct transfers *t, const struct view *before)
+{
+    const struct view *origin = &t->views[t->direction];
+    struct view *list = &t->given_up[t->direction];
+    read_and_check_unique(t, t->direction, KEYED_PART);
+    while (origin->end < t->written[t->direction][KEYED_PART]) { // from a deposed leader
+        actor_retry(&t->actors[t->direction]);
+        read_and_check_unique(t, t->direction, KEYED_PART);
+    }
+    for (const struct seen_record *s = origin->v; s < origin->v + origin->n; s++) {
+        if (s->tombstone || s != last_of_key(origin, s->key) || last_of_key(before, s->key))
+            continue;
+        MUST_ROOM(list->v, list->n, list->cap);
+        list->v[list->n++] = *s;
+    }
 }
 
 bool transfers_may_delete(const struct mirroring *x, bool at_source)
@@ -269,6 +294,10 @@ static bool run_command(struct transfers *t, enum mirror_direction direction, ui
     uint32_t destination = direction == MIRROR_FETCHED ? TARGET : SOURCE;
     struct view before = {0};
     t->choice = (enum conflicts_choice)(x->finishing ? CONFLICTS_KEEP + draw(t, 3) : draw(t, 4));
+    // An interrupted failback keeps fetch-late from running, so the operator follows the refusal's other advice.
+    if (x->finishing && t->source_refused && direction == MIRROR_RETURNED)
+        t->choice = CONFLICTS_ADD;
+    bool reverts_none = t->choice != CONFLICTS_SOURCE && !t->unsettled[direction];
     uint64_t judged_bytes = draw(t, 2); // several passes
     const struct mirror_cutover how = {.quiet_ms = 100 * draw(t, 2),
                                        .wait_ms = 800,
@@ -277,12 +306,13 @@ static bool run_command(struct transfers *t, enum mirror_direction direction, ui
                                        .judged_bytes = judged_bytes,
                                        .confirm = note_conflicts,
                                        .arg = x};
-    if (t->choice != CONFLICTS_SOURCE && !t->unsettled[direction])
+    if (reverts_none || t->choice == CONFLICTS_KEEP)
         reading_all(&t->actors[destination], KEYED_PART, &before);
     t->kept[direction] |= conflicts_keeps(t->choice);
     t->offered[direction] = t->written[direction][KEYED_PART];
     t->direction = direction;
     t->life_ns = life_ns;
+    t->gives_up = false;
     t->rc = sl_fail(t->err, sizeof(t->err), -EINTR, "killed");
     for (x->doomed = &how; x->doomed;)
         fiber_sleep(10 * MS);
@@ -290,8 +320,11 @@ static bool run_command(struct transfers *t, enum mirror_direction direction, ui
     x->r->sum->mirror_steps++;
     if (t->rc && strstr(t->err, "the cut does not apply"))
         run_fail(x->r, "%s gives up without a cause: %s", COMMANDS[direction], t->err);
-    if (before.n)
+    if (reverts_none && before.n)
         check_not_reverted(t, destination, &before);
+    if (t->gives_up)
+        note_given_up(t, &before);
+    t->source_refused = t->rc && (t->source_refused || strstr(t->err, "first run"));
     free(before.v);
     t->unsettled[direction] = t->rc && (t->rc != -ECANCELED || t->unsettled[direction]);
     return !t->rc;
@@ -334,7 +367,7 @@ static void finish(struct transfers *t)
                 run_fail(t->x->r, "%s keeps failing: %s", COMMANDS[t->direction], t->err);
             if (strstr(t->err, "is not final")) // after an interrupted failover; the message asks for this
                 (void)mirror_promote(t->x->c->people, &t->x->cfg, &again, t->err, sizeof(t->err));
-            else if (strstr(t->err, "first repeat"))
+            else if (strstr(t->err, "first repeat") || strstr(t->err, "first run"))
                 (void)run_command(t, (enum mirror_direction)((first + i + 1) % SIDES), 0);
         }
         check_success(t);

@@ -480,8 +480,11 @@ bool copy_keys_settle(struct copy_target *t)
         return !cli_error(t->c,
                           "nothing was written: %" PRIu64
                           " keys seem to conflict, but not all of the %s could be read. "
-                          "Repeat the command when it can; --conflicts keep leaves those keys as they are",
-                          conflicts_count(&keys->conflicts), keys->unknown ? "target" : "source");
+                          "Repeat the command when it can%s",
+                          conflicts_count(&keys->conflicts), keys->unknown ? "target" : "source",
+                          keys->conflicts.of[CONFLICT_PERHAPS_DELETED].count
+                              ? ""
+                              : "; --conflicts keep leaves those keys as they are");
     return name_conflicts(t) && conflicts_settle(t->c, &keys->conflicts, keys->choice,
                                                  (struct conflicts_sides){"the source", "the target", false});
 }
