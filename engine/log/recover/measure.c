@@ -2,6 +2,7 @@
 #include "engine/log/recover/judge.h"
 
 #include "engine/base/path_sizes.h"
+#include "engine/batch/filler.h"
 #include "engine/log/clean/repair.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/log/recover/recover.h"
@@ -26,7 +27,7 @@ static uint64_t last_indexed(const char *dir, int64_t base)
 
 // Follows the batches from `position`. *end: the offset after the last whole one, or -1 after damage or an old message format, which
 // prove nothing here. False: they do not lead to the end of the file.
-static bool walk(io_file f, uint64_t position, uint64_t size, int64_t *end)
+static bool walk(io_file f, uint64_t position, uint64_t size, bool with_fillers, int64_t *end)
 {
     uint8_t header[BATCH_HEADER_SIZE];
     while (position + sizeof(header) <= size) {
@@ -37,7 +38,8 @@ static bool walk(io_file f, uint64_t position, uint64_t size, int64_t *end)
             return true;
         }
         position += batch_size(header);
-        if (position <= size)
+        bool is_filler = batch_producer_id(header) == FILLER_PRODUCER_ID;
+        if (position <= size && (with_fillers || !is_filler))
             *end = (int64_t)(be64_load(header) + (uint64_t)batch_last_offset_delta(header) + 1);
         if (position == size)
             return true;
@@ -45,7 +47,7 @@ static bool walk(io_file f, uint64_t position, uint64_t size, int64_t *end)
     return false;
 }
 
-int64_t recover_end_of(const char *dir, int64_t base, uint64_t size)
+static int64_t end_of(const char *dir, int64_t base, uint64_t size, bool with_fillers)
 {
     char path[SL_PATH_BYTES];
     int64_t end = base;
@@ -53,10 +55,21 @@ int64_t recover_end_of(const char *dir, int64_t base, uint64_t size)
     io_file f = SL_CANARY(COPY_GAP_UNNOTICED) ? -1 : fio_open(path, IO_RDONLY, 0);
     if (f < 0)
         return -1;
-    if (!walk(f, last_indexed(dir, base), size, &end)) // the file was cut, or the index is wrong
-        (void)walk(f, 0, size, &end);
+    if (!walk(f, last_indexed(dir, base), size, with_fillers,
+              &end)) // the file was cut, or the index is wrong
+        (void)walk(f, 0, size, with_fillers, &end);
     (void)fio_close(f);
     return end < base ? -1 : end;
+}
+
+int64_t recover_end_of(const char *dir, int64_t base, uint64_t size)
+{
+    return end_of(dir, base, size, true);
+}
+
+int64_t recover_end_of_records(const char *dir, int64_t base, uint64_t size)
+{
+    return end_of(dir, base, size, false);
 }
 
 static bool note_gap(struct log_found *f, int64_t end, int64_t next)

@@ -73,7 +73,7 @@ static int64_t find_returned(const struct log *l, const struct recover_dir *d, c
         int64_t base = d->logs.v[i];
         if (base >= r->upto || !d->sizes[i])
             continue;
-        int64_t end = recover_end_of(l->dir, base, d->sizes[i]);
+        int64_t end = recover_end_of_records(l->dir, base, d->sizes[i]);
         if (end > SL_MAX(base, r->from) && end <= r->upto)
             return base;
         if (base < r->from)

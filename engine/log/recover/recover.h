@@ -33,6 +33,8 @@ int recover_read_epochs(const char *dir, struct epoch_cache *out); // Fiber. 0, 
 int64_t recover_epochs_crc(const struct log *l, int64_t end);      // without one that begins at `end`
 // Fiber. The offset after the last whole batch of a segment's file; -1: not known.
 int64_t recover_end_of(const char *dir, int64_t base, uint64_t size);
+// Fiber. The same, or a lower offset if it ends with fillers: a repair writes those up to the next segment.
+int64_t recover_end_of_records(const char *dir, int64_t base, uint64_t size);
 // Whether the segment has a marker.
 bool recover_is_marked(const struct recover_dir *d, int64_t base);
 // Whether the segment has both its index files.

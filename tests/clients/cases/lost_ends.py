@@ -1,5 +1,6 @@
 """A standalone broker's partition loses its last records while the broker is down. None of their offsets is given out again."""
 
+import re
 import shutil
 import struct
 import time
@@ -268,6 +269,26 @@ def put_back_too_late(ctx):
         same([*range(LAST), END], offsets(ctx, broker, "t"), f"offsets after a {stop.__name__}")
 
 
+def damage_before_the_gap(ctx):
+    """The fillers for a batch that is given up reach over the skipped offsets. They are no records that were put back."""
+    broker = ctx.broker(CONFIG, name="damaged")
+    tiering.create(broker, "t", 1, LOCAL)
+    tiering.fill(broker, "t", 3)
+    take_away(broker, "t", LAST)
+    broker.start()
+    same(END, write(broker, "t"), "next offset")
+    broker.stop()
+    file = broker.segments("t")[-2]
+    file.write_bytes(file.read_bytes()[:-100])
+    broker.start()
+    advice = wait_until(lambda: re.findall(r"sluice.damage.give.up=[\d:-]+", broker.log_path.read_text()), LIMIT, "the advice")
+    Cli(ctx, broker.bootstrap).run("topic", "alter", "t", advice[-1], "-y")
+    wait_until(lambda: "were given up" in broker.log_path.read_text(), LIMIT, "the repair")
+    broker.stop()
+    broker.start()
+    same([*range(LAST - 5), END], offsets(ctx, broker, "t"), "offsets")
+
+
 def first_write_refused(ctx):
     """A consumer at the old end keeps its position, and one that reads to the end finishes though no record follows the gap."""
     broker = ctx.broker(CONFIG, name="refused")
@@ -373,5 +394,5 @@ def under_kafka(ctx):
 def run(ctx):
     if not ctx.upstream:
         losses = [restarts, after_a_crash, first_write_refused, producers, group_offsets, tiered, tiered_several]
-        returns = [put_back, put_back_transactions, put_back_after_cleaning, put_back_too_late]
+        returns = [put_back, put_back_transactions, put_back_after_cleaning, put_back_too_late, damage_before_the_gap]
         tiering.run_all(ctx, "lost_ends", losses + returns, [under_kafka])
