@@ -8,7 +8,7 @@
 #include "engine/base/canary.h"
 #include "engine/log/format/producer_budget.h"
 #include "engine/log/log_limits.h"
-#include "engine/log/recover/old_end.h"
+#include "engine/log/old_end.h"
 #include "engine/base/vec.h"
 #include "engine/log/stream.h"
 

@@ -99,7 +99,7 @@ struct log {
     int64_t noted;              // the high watermark that a start would find
     // The base offset of a segment that recovery found torn below the log start, and whose files wait for log_drop_torn. -1: none.
     int64_t torn_segment;
-    int64_t old_end;    // before its last records were lost (recover/old_end.h); 0: none were
+    int64_t old_end;    // before its last records were lost (old_end.h); 0: none were
     bool clustered;     // log_left
     bool rolling;       // log_roll: appends wait
     uint64_t map_bytes; // that its next compaction begins with, at least

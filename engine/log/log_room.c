@@ -8,7 +8,7 @@
 #include "engine/base/point.h"
 #include "engine/log/journal/store.h"
 #include "engine/log/log_limits.h"
-#include "engine/log/recover/old_end.h"
+#include "engine/log/old_end.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -10,7 +10,7 @@
 #include "engine/base/table.h"
 #include "engine/io/space.h"
 #include "engine/log/segment/aside.h"
-#include "engine/log/recover/old_end.h"
+#include "engine/log/old_end.h"
 
 #include <errno.h>
 #include <stdio.h>

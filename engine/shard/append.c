@@ -16,7 +16,7 @@
 #include "engine/batch/filler.h"
 #include "engine/io/expiry_clock.h"
 #include "engine/io/shortage.h"
-#include "engine/log/recover/old_end.h"
+#include "engine/log/old_end.h"
 #include "engine/shard/expired_private.h"
 #include "engine/shard/prevalidated.h"
 #include "engine/shard/producer_limit.h"

@@ -7,7 +7,7 @@
 //
 // Consumers at the tail would take a response for every commit, and use up any CPU that there is. So beyond a sustained rate of small
 // responses, each one says until when its consumer's next request is delayed: for sluice.coalesce.us at most.
-#include "engine/log/recover/old_end.h"
+#include "engine/log/old_end.h"
 #include "engine/log/segment/cache.h"
 #include "engine/shard/fetch_cursor.h"
 #include "engine/shard/pins.h"

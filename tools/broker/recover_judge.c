@@ -2,7 +2,7 @@
 #include "tools/broker/recover_private.h"
 
 #include "engine/base/canary.h"
-#include "engine/log/recover/old_end.h"
+#include "engine/log/old_end.h"
 #include "engine/meta/node/node.h"
 
 #include <stdio.h>

@@ -1,5 +1,5 @@
 // See old_end.h.
-#include "engine/log/recover/old_end.h"
+#include "engine/log/old_end.h"
 
 #include "engine/base/file_names.h"
 #include "engine/base/path_sizes.h"

@@ -7,7 +7,7 @@
 #include "engine/base/sort.h"
 #include "engine/base/vec.h"
 #include "engine/log/format/textfiles.h"
-#include "engine/log/recover/old_end.h"
+#include "engine/log/old_end.h"
 #include "engine/log/recover/reused.h"
 #include "engine/log/segment/aside.h"
 

@@ -45,9 +45,10 @@ static int16_t begin(struct change *c, struct ids target, bool any_factor, char 
 {
     uint32_t factor = c->replicas.n - c->removing.n;
     int16_t error = assignment_form(c->d->img, target.v, (int32_t)target.n, why, cap);
-    if (error || (!c->d->img->clustered && ids_equal(target, c->replicas)))
+    bool alone = !c->d->img->clustered;
+    if (error || (alone && ids_equal(target, c->replicas)))
         return error;
-    if (!c->d->img->clustered) { // on a directory that a larger cluster left
+    if (alone) { // on a directory that a larger cluster left
         snprintf(why, cap, "Replicas on other brokers are not moved.");
         return KERR_INVALID_REPLICA_ASSIGNMENT;
     }

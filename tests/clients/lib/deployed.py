@@ -267,7 +267,7 @@ class Deployment:
     def deleted_topic(self, text):
         """The first block has the rename, which every broker needs. The second gathers the files, and restores them."""
         if "scp" in text:
-            self.session(text.rstrip() + " --yes\n")  # its question about the brokers that have saved no offsets
+            self.session(text.rstrip() + " --yes\n")  # some brokers have saved no offsets
             same(self.records, self.r.run("sluice consume orders --to end | sort"), "the restored records")
             return
         self.records = self.r.run("sluice consume orders --to end | sort")
