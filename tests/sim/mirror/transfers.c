@@ -22,6 +22,7 @@ struct transfers {
     int64_t written[SIDES][PARTS];      // behind the last record that was acknowledged
     int64_t read[SIDES][GROUPS][PARTS]; // a group's own position there; -1: none
     int64_t offered[SIDES];             // in KEYED_PART, `written` when a command last read that side
+    int64_t checked[SIDES];             // the same, when its result was last found complete
     bool kept[SIDES];                   // such a command has had CONFLICTS_KEEP or CONFLICTS_ADD
     struct view given_up[SIDES]; // by a confirmed CONFLICTS_KEEP: keys of that side, each up to an offset
     bool source_refused;         // CONFLICTS_SOURCE was, and no command has succeeded since
@@ -102,8 +103,11 @@ static int64_t first_missing(const struct transfers *t, uint32_t part)
         const struct seen_record *s = &from->v[i], *copy = find_serial(to, s->serial);
         bool kept_out = part == KEYED_PART && t->kept[t->direction] &&
                         (last_of_key(to, s->key) || is_given_up(t, t->direction, s));
-        if (s->local == back &&
-            (copy ? !restamped && copy->hash != s->hash : !kept_out && !may_be_compacted(part, from, s)))
+        // The destination has had it, and its applications have written the key since.
+        const struct seen_record *last = part == KEYED_PART ? last_of_key(to, s->key) : NULL;
+        bool replaced = last && s->offset < t->checked[t->direction] && last->serial > s->serial;
+        if (s->local == back && (copy ? !restamped && copy->hash != s->hash
+                                      : !kept_out && !replaced && !may_be_compacted(part, from, s)))
             return s->offset;
     }
     return -1;
@@ -152,6 +156,7 @@ static void check_success(struct transfers *t)
                 PART_FAIL(t->x, part, "%s has succeeded, but %s", COMMANDS[t->direction], t->err);
             actor_retry(&t->actors[TARGET]);
         }
+    t->checked[t->direction] = t->written[t->direction][KEYED_PART];
 }
 
 // `before`: the destination's view from before the command. No command has carried these records across, so no user has chosen yet.
