@@ -37,7 +37,8 @@ static bool admit_plain(struct part *p, struct shard_append_part *ap)
         return !mirror || !append_is_marker(ap) || admit_marker(p, ap);
     if (mirror && !SL_CANARY(MIRROR_TAKES_PRODUCE))
         return refuse(p, ap, KERR_POLICY_VIOLATION,
-                      "the topic is a mirror: run `sluice mirror promote` to write to it");
+                      "the topic is a mirror: run `sluice mirror promote` to write to it. "
+                      "If it is an unfinished restore, see docs/RECOVERY.md");
     if (log_get_config(p->log)->registry && !SL_CANARY(REGISTRY_TAKES_PRODUCE))
         return refuse(p, ap, KERR_POLICY_VIOLATION,
                       "only Sluice's schema registry writes to this topic: see `sluice registry release`");

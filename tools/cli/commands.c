@@ -276,6 +276,8 @@ const struct cli_command cli_commands[] = {
      "theirs again; name the directories of all brokers for that. Where offsets or groups cannot be kept, as "
      "in an existing TOPIC, it asks first. The exit status is 1 if records are missing, and each range is "
      "named. RECOVERY.md has the procedure.\n\n" COPY_CHECKS
+     "A restore that keeps the offsets cannot be continued: delete its topic as a second run advises, and "
+     "begin anew.\n\n"
      "sluice topic restore orders /var/lib/sluice/rescue/orders-[0-9]*-delete",
      RESTORE, topic_restore, 2, -1, CLI_TOPIC},
     {"topic size", "[TOPIC...]", "show disk usage by topic, largest first", NULL, NULL, topic_size, 0, -1,

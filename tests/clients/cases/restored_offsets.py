@@ -2,11 +2,12 @@
 
 import concurrent.futures
 import random
+import re
 import subprocess
 import time
 
 from cases.cli import Cli
-from cases.deleted_topics import CONFIG, replica, restore, write
+from cases.deleted_topics import CONFIG, restore, write
 from lib import batch, rights, spec, wire
 from lib.by_hand import GROUP, Coordinator, Transactions
 from lib.results import check, same
@@ -64,6 +65,21 @@ class Scene:
         check(words in said and "--yes" in said, said)
         check(self.topic not in self.cli.text("topic", "list", "-q").split() or not records(self.cli, self.topic), "it has written")
 
+    def interrupt(self, dirs):
+        """A quota holds a restore up, and it is killed."""
+        cli = self.cli
+        cli.run("quota", "set", "--default", "client-id", "producer_byte_rate=100")
+        with subprocess.Popen([cli.program, "topic", "restore", self.topic, *dirs], env=cli.env, stderr=subprocess.DEVNULL) as first:
+            try:
+                wait_until(lambda: self.topic in cli.text("topic", "list", "-q").split() and bounds(cli, self.topic)[0][1], 60, "a record")
+            finally:
+                first.kill()
+                cli.run("quota", "delete", "--default", "client-id")
+
+    def begin_anew(self, said):
+        for command in re.search("`sluice ([^`]*topic delete[^`]*)`", said)[1].split(" && sluice "):
+            self.cli.run(*command.split(), "--yes")
+
     def produce(self, value):
         with wire.Connection(self.broker.host, self.broker.port) as c:
             return c.produce(self.topic, 0, batch.encode([(b"key", value)]))
@@ -111,35 +127,57 @@ def compaction(s):
     same(({0: 20}, 36), (s.committed("table"), s.produce(b"new").base_offset), "the group's offset, and the next one")
 
 
-def interrupted(s):
-    """A quota holds the first attempt up."""
-    s.cli.run("topic", "create", s.topic, "-p", 2)
-    producer = Transactions(s.apis, s.broker, s.topic, s.topic)
-    for _ in range(5):
-        producer.write([b"x" * 700_000])
-        producer.end(True)
+def unfinished(s):
+    """The records that the topic had, and its directories. Its restore has skipped a batch, which can be read again by now."""
+    s.cli.run("topic", "create", s.topic, "-p", 2, "-c", "segment.bytes=1048576")
+    for i in range(6):
+        write(s.broker, s.topic, 0, [b"%d" % i * 700_000])
     write(s.broker, s.topic, 1, [b"a", b"b"])
-    s.commit("moves", {0: 2, 1: 1})
+    s.commit("moves", {0: 5, 1: 1})
     before, dirs = records(s.cli, s.topic), s.delete()
-    s.cli.run("quota", "set", "--default", "client-id", "producer_byte_rate=100")
-    with subprocess.Popen([s.cli.program, "topic", "restore", s.topic, *dirs], env=s.cli.env, stderr=subprocess.DEVNULL) as first:
-        try:
-            wait_until(lambda: s.topic in s.cli.text("topic", "list", "-q").split() and bounds(s.cli, s.topic)[0][1], 60, "a record")
-        finally:
-            first.kill()
-            s.cli.run("quota", "delete", "--default", "client-id")
+    segment = next(s.broker.data.glob(f"{s.topic}-0.*-delete/{0:020}.log"))
+    sound = segment.read_bytes()
+    segment.write_bytes(sound.replace(b"0000", b"000?", 1))
+    s.interrupt(dirs)
+    segment.write_bytes(sound)
     same(POLICY_VIOLATION, s.produce(b"early").error, "error of a producer")
-    s.commit("moves", {0: 1})
+    return before, dirs
+
+
+def interrupted(s):
+    """A second run cannot fill the gap that the first has left. The advice leaves the original's files, and no others."""
+    before, dirs = unfinished(s)
     s.broker.kill()
     s.broker.start()
-    had = len(records(s.cli, s.topic))
-    other = replica(s.ctx, next(d for d in dirs if (d / "partition.metadata").exists()), "other", leader=0)
-    said = s.cli.error("topic", "restore", s.topic, other, *(d for d in dirs if d.name != other.name), "--yes")
-    check("from other directories" in said, f"another replica may have what the first attempt has skipped: {said}")
-    counts, said = restore(s.cli, s.topic, dirs, 0)
-    check("continuing" in said and "keeps its newer commit" in said, said)
-    same((before, 7 - had), (records(s.cli, s.topic), sum(c[0] for c in counts)), "records, and those of the second attempt")
-    same(({0: 1, 1: 1}, 10), (s.committed("moves"), s.produce(b"new").base_offset), "the group's offsets, and the next one")
+    s.begin_anew(restore(s.cli, s.topic, dirs, 1, "--yes")[1])
+    wait_until(lambda: sorted(s.broker.data.glob(f"{s.topic}-*")) == dirs, 60, "only the original's directories to be left")
+    restore(s.cli, s.topic, dirs, 0)
+    same(before, records(s.cli, s.topic), "records")
+    same(({0: 5, 1: 1}, 6), (s.committed("moves"), s.produce(b"new").base_offset), "the group's offsets, and the next one")
+    same(dirs, sorted(s.broker.data.glob(f"{s.topic}-*-delete")), "directories of deleted topics")
+
+
+def deleted_plainly(s):
+    """The unfinished topic then leaves directories too, of which none passes for one of the original."""
+    before, dirs = unfinished(s)
+    s.commit("moves", {0: 1})
+    s.delete()
+    wait_until(lambda: len(list(s.broker.data.glob(f"{s.topic}-*-delete"))) == 2 * len(dirs), 60, "the second deletion's directories")
+    for other in set(s.broker.data.glob(f"{s.topic}-*-delete")) - set(dirs):
+        check("different topics" in restore(s.cli, s.topic, [*dirs, other], 1, "--yes")[1], f"{other} is taken")
+    restore(s.cli, s.topic, dirs, 0)
+    same((before, {0: 5, 1: 1}), (records(s.cli, s.topic), s.committed("moves")), "records, and the group's offsets")
+
+
+def kept_unfinished(s):
+    """The way out of RECOVERY.md for an operator whose directories are gone."""
+    unfinished(s)
+    name = s.cli.text("config", "get", "topic", s.topic, "sluice.mirror", "-q").strip()
+    s.cli.run("topic", "alter", s.topic, f"sluice.mirror=promote:{name}")
+    s.cli.run("group", "reset", "moves", s.topic, "--to", "end", "--yes")
+    end = bounds(s.cli, s.topic)[0][1]
+    same(end, s.produce(b"new").base_offset, "the offset of a new record")
+    same(["new"], [r["value"] for r in s.cli.rows("consume", s.topic, "-g", "moves", "-n", 1)], "what the group reads next")
 
 
 def existing_topic(s):
@@ -222,6 +260,7 @@ def without_rights(s):
     said = restore(s.cli, s.topic, dirs, 1)[1]
     check("its offsets were 0:1" in said and s.produce(b"early").error == POLICY_VIOLATION, said)
     allow()
+    s.begin_anew(said)
     restore(s.cli, s.topic, dirs, 0)
     same(({0: 1}, 2), (s.committed("guarded"), s.produce(b"new").base_offset), "the group's offset, and the next one")
 
@@ -265,9 +304,9 @@ def moved_at_once(s):
         same({"sluice.groups", "sluice.removed"}, {f.name for f in saved.iterdir() if f.stat().st_size}, "files that were moved")
     dirs = list(s.broker.data.glob(f"{s.topic}-*-delete"))
     s.refuses(dirs, "no saved offsets")
-    unfinished = rescue / "__unfinished-0.saving1-delete"  # as `mv *-delete` may find it
-    unfinished.mkdir()
-    s.refuses([*dirs, unfinished], "no saved offsets")
+    saving = rescue / "__unfinished-0.saving1-delete"  # as `mv *-delete` may find it
+    saving.mkdir()
+    s.refuses([*dirs, saving], "no saved offsets")
     restore(s.cli, s.topic, [*dirs, saved], 0)
     same({0: 0}, s.committed("hurried"), "the group's offsets")
 
@@ -306,7 +345,7 @@ def run(ctx):
         return
     broker = ctx.broker(CONFIG | OWN | {"group.initial.rebalance.delay.ms": 0, "log.initial.task.delay.ms": 0} | OPEN_ACLS)
     tests = transactions, compaction, interrupted, existing_topic, unknown_groups, busy_groups, many_groups, without_rights, files_go
-    for test in (*tests, one_directory, moved_at_once, another_name):
+    for test in (*tests, one_directory, moved_at_once, another_name, deleted_plainly, kept_unfinished):
         ctx.results.run(f"restored_offsets/{test.__name__}", lambda t=test: t(Scene(ctx, broker, t.__name__)), ctx.logs)
     broker.stop()
     Cli(ctx, broker.bootstrap).run("log", "check", broker.data)

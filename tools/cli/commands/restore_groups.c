@@ -208,7 +208,7 @@ bool restore_groups_plan(struct restore_groups *g, bool *ask)
 }
 
 // ---- committing -----------------------------------------------------------------------------------------------------------
-// The deletion has removed the group's offsets, so whichever it has now is newer, or is that of an earlier attempt. Both lists are sorted.
+// The deletion has removed the group's offsets, so whichever it has now is newer, or is that of an earlier round. Both lists are sorted.
 static void leave_out_committed(struct cli *c, struct mirror_group_offsets *saved,
                                 const struct mirror_group_offsets *now)
 {

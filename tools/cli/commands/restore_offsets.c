@@ -3,7 +3,6 @@
 
 #include <inttypes.h>
 
-#include "engine/base/hash.h"
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
 #include "engine/client/parts.h"
@@ -21,20 +20,9 @@ typedef struct kp_append_at_request_batch entry;
 typedef struct kp_append_at_response_partition response;
 
 // ---- the topic ------------------------------------------------------------------------------------------------------------
-// Another replica may have records where an earlier attempt has left a gap, so the name tells the replicas apart too.
-const char *restore_mirror_name(struct cli *c, const struct sl_uuid *deleted, const struct deleted_log *logs,
-                                int32_t partitions)
+const char *restore_mirror_name(struct cli *c)
 {
-    char id[SL_UUID_TEXT_LEN + 1];
-    uint64_t replicas = 0;
-    for (const struct deleted_log *l = logs; l < logs + partitions; l++) {
-        const int64_t traits[] = {l->note.deleted_ms, l->note.leader, l->note.bytes, deleted_log_end(l),
-                                  l->intact};
-        for (size_t i = 0; i < SL_ARRAY_LEN(traits); i++)
-            replicas = sl_hash_pair(replicas, (uint64_t)traits[i]);
-    }
-    sl_uuid_to_text(deleted, id);
-    return mirror_text(&c->arena, NAME_PREFIX "%s.%016" PRIx64, id, replicas);
+    return mirror_text(&c->arena, NAME_PREFIX "%" PRId64, reactor_wall_ms(reactor_current()));
 }
 
 static int promote(const struct restore_mirror *m, bool validate_only, alter_result *out)
@@ -65,7 +53,19 @@ const char *restore_mirror_obstacle(const struct restore_mirror *m, new_topic pl
     return NULL;
 }
 
-bool restore_mirror_recognize(struct restore_mirror *m)
+// Without the delay the topic leaves no directories, which would have the same names as the original's but for the id.
+void restore_mirror_say_unfinished(const struct restore_mirror *m)
+{
+    cli_error(
+        m->c,
+        "topic %s is an unfinished restore, which refuses producers and cannot be continued. "
+        "If no restore is running, and you still have all the original's directories, delete the topic "
+        "with `sluice topic alter %s file.delete.delay.ms=0 && sluice topic delete %s`, and begin anew. "
+        "To keep what it has instead, see docs/RECOVERY.md",
+        m->topic, m->topic, m->topic);
+}
+
+bool restore_mirror_check_existing(const struct restore_mirror *m)
 {
     struct cli *c = m->c;
     const struct config_query q = {
@@ -76,11 +76,8 @@ bool restore_mirror_recognize(struct restore_mirror *m)
     const char *name = cli_text(c, config_list_value(&list, MIRROR_TOPIC_KEY));
     if (!name || strncmp(name, NAME_PREFIX, strlen(NAME_PREFIX)) != 0)
         return true;
-    m->resumes = !strcmp(name, m->name);
-    return m->resumes || !cli_error(c,
-                                    "topic %s is an unfinished restore from other directories: name those "
-                                    "again, or delete the topic to begin anew",
-                                    m->topic);
+    restore_mirror_say_unfinished(m);
+    return false;
 }
 
 // ---- requests -------------------------------------------------------------------------------------------------------------
@@ -122,9 +119,8 @@ static bool ask(const struct restore_mirror *m, struct mirror_append what, respo
 struct filling {
     const struct restore_mirror *m;
     const struct deleted_log *l;
-    int64_t end;       // of the target's log, as last heard; -1: not known
+    int64_t end;       // of the target's log, as last heard
     int64_t committed; // there
-    int64_t resumed;   // the end when this attempt began; -1: not known
     uint64_t records;
     bool failed;
     // The batches that are not acknowledged yet, in `arena`.
@@ -146,14 +142,14 @@ static struct kp_append_at_request_partition entries_for(struct filling *f, int6
     entry *v = must_array(&f->arena, (size_t)f->batches_n + 1, sizeof(*v));
     int64_t at = f->end;
     int32_t n = 0;
-    for (uint32_t i = 0; i < f->batches_n && at >= 0; i++) {
+    for (uint32_t i = 0; i < f->batches_n; i++) {
         if (end_of(f->batches[i]) <= at)
             continue;
         v[n++] = (entry){.expected_end = at, .records = f->batches[i], .skip_to = -1};
         at = end_of(f->batches[i]);
     }
     if (!n || at < upto)
-        v[n++] = (entry){.expected_end = at, .records = {.n = -1}, .skip_to = at < 0 ? at : SL_MAX(at, upto)};
+        v[n++] = (entry){.expected_end = at, .records = {.n = -1}, .skip_to = SL_MAX(at, upto)};
     return (struct kp_append_at_request_partition){.index = f->l->partition, .batches = v, .batches_n = n};
 }
 
@@ -168,7 +164,6 @@ static bool flush(struct filling *f, int64_t upto)
         if (!ask(f->m, what, &r, &f->arena))
             return false;
         f->end = r.end_offset;
-        f->resumed = f->resumed < 0 ? f->end : SL_MIN(f->resumed, f->end);
         if (!r.error_code)
             break;
         if (f->end < f->committed || (tries > 1 && !client_pause(c->client, tries, deadline)))
@@ -177,8 +172,7 @@ static bool flush(struct filling *f, int64_t upto)
     }
     f->committed = upto;
     for (uint32_t i = 0; i < f->batches_n; i++)
-        if (end_of(f->batches[i]) > f->resumed)
-            f->records += (uint64_t)batch_record_count(f->batches[i].p);
+        f->records += (uint64_t)batch_record_count(f->batches[i].p);
     progress_show(c, f->records, 0);
     f->batches_n = 0;
     f->bytes = 0;
@@ -248,7 +242,6 @@ bool restore_mirror_fill(const struct restore_mirror *m, const struct deleted_lo
     struct filling *f = must_calloc(1, sizeof(*f));
     f->m = m;
     f->l = l;
-    f->end = f->resumed = m->resumes ? -1 : 0;
     arena_init(&f->arena, 0);
     *counts = deleted_log_read_batches(m->c, l, take_batch, f);
     bool filled = !f->failed && flush(f, deleted_log_end(l));

@@ -167,7 +167,8 @@ static void say_rescue(struct cli *c, const config_list *topic, struct keeping b
         "the files of %s stay for %s, unless disk space is short. To rescue them, rename them now in every "
         "log directory of every Sluice broker: `cd %s && mkdir -p " RESCUE_DIR
         " && mv ./%s-[0-9]*-delete " RESCUE_DIR
-        "/`. Then run `sluice topic restore %s DIRECTORY...`, and remove " RESCUE_DIR
+        "/`. Repeat that a few seconds later: the groups' offsets are saved a moment after the partitions. "
+        "Then run `sluice topic restore %s DIRECTORY...`, and remove " RESCUE_DIR
         "/, beside which Kafka does not start (docs/RECOVERY.md)",
         name, span, broker.dir, name, name);
 }

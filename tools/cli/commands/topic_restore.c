@@ -99,8 +99,7 @@ static bool open_logs(struct restore *x)
             x->logs[all[i].partition] = all[i];
     for (uint32_t i = 0; i < n; i++)
         learn_from(&x->logs[all[i].partition], &all[i]);
-    x->mirror = (struct restore_mirror){
-        c, x->topic, restore_mirror_name(c, &named.id, x->logs, x->partitions), x->target.codec};
+    x->mirror = (struct restore_mirror){c, x->topic, restore_mirror_name(c), x->target.codec};
     x->groups.logs = x->logs;
     x->groups.partitions = x->partitions;
     return true;
@@ -159,7 +158,7 @@ static void find_obstacle(struct restore *x, bool exists, int16_t replicas)
     if (!exists)
         x->obstacle = restore_mirror_obstacle(
             &x->mirror, client_new_topic(x->topic, x->partitions, replicas, &setting, 1, &x->c->arena));
-    else if (!x->mirror.resumes)
+    else
         x->obstacle = "the topic exists (if a client has only created it again, stop that client, and delete "
                       "the topic)";
 }
@@ -175,7 +174,7 @@ static bool open_target(struct restore *x, int16_t replicas)
     int16_t error = (int16_t)(m.topics_n == 1 ? m.topics[0].error_code : KERR_UNKNOWN_SERVER_ERROR);
     if (error && error != KERR_UNKNOWN_TOPIC_OR_PARTITION)
         return !cli_refused(c, "topic", x->topic, error, KP_STR_NULL);
-    if (!error && !restore_mirror_recognize(&x->mirror))
+    if (!error && !restore_mirror_check_existing(&x->mirror))
         return false;
     t->partitions = error ? x->partitions : m.topics[0].partitions_n;
     if (t->partitions != x->partitions && x->counted && x->cleanup & REMOVED_COMPACTS)
@@ -205,7 +204,7 @@ static bool open_target(struct restore *x, int16_t replicas)
     t->wanted = wanted;
     t->missing = error ? &x->made : NULL;
     t->advice = "name another topic";
-    return x->mirror.resumes ? copy_settings_read(t) : copy_target_open(t);
+    return copy_target_open(t);
 }
 
 // ---- copying --------------------------------------------------------------------------------------------------------------
@@ -313,14 +312,6 @@ static bool check_offsets(struct restore *x, bool *ask)
     return restore_groups_plan(&x->groups, ask);
 }
 
-// The first attempt has checked the records against the topic's settings. False: reported.
-static bool resume(struct restore *x)
-{
-    bool ask = false;
-    cli_note(x->c, "continuing the interrupted restore of topic %s", x->topic);
-    return check_offsets(x, &ask) && (!ask || cli_sure(x->c, "the restore will be finished anyway"));
-}
-
 // False: reported.
 static bool prepare(struct restore *x)
 {
@@ -388,10 +379,15 @@ static void write_with_old_offsets(struct restore *x, struct deleted_counts *cou
             break;
     bool complete = has_groups && x->partition == x->partitions;
     copy_settings_apply_deferred(&x->target, complete);
-    if (!complete || !restore_mirror_promote(&x->mirror, x->partitions))
+    if (!has_groups)
+        cli_note(x->c, "a restore without the directories *.groups* sets no group");
+    if (!complete)
+        restore_mirror_say_unfinished(&x->mirror);
+    else if (!restore_mirror_promote(&x->mirror, x->partitions))
         cli_error(x->c,
-                  "topic %s refuses producers until its restore is finished: run the same command again%s",
-                  x->topic, has_groups ? "" : ", or without the directories *.groups* to set no group");
+                  "the records are written, but topic %s may still refuse producers: run `sluice topic alter "
+                  "%s " MIRROR_TOPIC_KEY "=" MIRROR_PROMOTE "%s`",
+                  x->topic, x->topic, x->mirror.name);
 }
 
 static void copy_all(struct restore *x)
@@ -423,8 +419,7 @@ int topic_restore(struct cli *c)
     x.groups = (struct restore_groups){.c = c, .topic = x.topic};
     if (!cli_number(c, "replicas", 1, INT16_MAX, -1, &replicas) || !copy_target_options(&x.target))
         return CLI_WRONG;
-    bool ready =
-        open_logs(&x) && open_target(&x, (int16_t)replicas) && (x.mirror.resumes ? resume(&x) : prepare(&x));
+    bool ready = open_logs(&x) && open_target(&x, (int16_t)replicas) && prepare(&x);
     if (ready)
         copy_all(&x);
     copy_target_close(&x.target);
