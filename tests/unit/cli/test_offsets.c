@@ -160,11 +160,11 @@ static int counts(struct script *s, struct script_call *c)
 
 static int alters(struct script *s)
 {
-    char *args[MANY + 2] = {"t"}, *set[MANY + 2] = {"topic", "t"};
+    char *args[MANY + 2] = {"--yes", "t"}, *set[MANY + 3] = {"--yes", "topic", "t"};
     for (int i = 0; i < MANY; i++)
-        args[i + 1] = set[i + 2] = "retention.ms=1";
-    assert_int_equal(run(s, "topic", "alter", MANY + 1, args), CLI_OK);
-    return run(s, "config", "set", MANY + 2, set);
+        args[i + 2] = set[i + 3] = "retention.ms=1";
+    assert_int_equal(run(s, "topic", "alter", MANY + 2, args), CLI_OK);
+    return run(s, "config", "set", MANY + 3, set);
 }
 
 static void test_many_settings(void **state)
