@@ -171,6 +171,9 @@ def killed(s):
             first.kill()
             s.cli.run("quota", "delete", "--default", "client-id")
     check(s.settings("whole") != s.settings("1"), "nothing is lifted")
+    if s.restores:
+        check("begin anew" in s.to("1", status=1)[1], "an unfinished restore is continued")
+        s.cli.run("topic", "delete", s.name + "1", "--yes")
     said = s.to("1")[1]
     same(s.settings("whole"), s.settings("1"), "settings after the second run")
     check("warning" not in said, said)
