@@ -59,7 +59,8 @@ void restore_mirror_say_unfinished(const struct restore_mirror *m)
     cli_error(
         m->c,
         "topic %s is an unfinished restore, which refuses producers and cannot be continued. "
-        "If no restore is running, and you still have all the original's directories, delete the topic "
+        "The original's directories expire in a log directory: move them to rescue/ first. If all are "
+        "there, and no restore is running, delete the topic "
         "with `sluice topic alter %s file.delete.delay.ms=0 && sluice topic delete %s`, and begin anew. "
         "To keep what it has instead, see docs/RECOVERY.md",
         m->topic, m->topic, m->topic);
