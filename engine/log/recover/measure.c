@@ -55,8 +55,8 @@ static int64_t end_of(const char *dir, int64_t base, uint64_t size, bool with_fi
     io_file f = SL_CANARY(COPY_GAP_UNNOTICED) ? -1 : fio_open(path, IO_RDONLY, 0);
     if (f < 0)
         return -1;
-    if (!walk(f, last_indexed(dir, base), size, with_fillers,
-              &end)) // the file was cut, or the index is wrong
+    // From the start if the file was cut, the index is wrong, or only fillers follow its last entry.
+    if (!walk(f, last_indexed(dir, base), size, with_fillers, &end) || (!with_fillers && end == base))
         (void)walk(f, 0, size, with_fillers, &end);
     (void)fio_close(f);
     return end < base ? -1 : end;
