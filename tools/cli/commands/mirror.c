@@ -513,6 +513,7 @@ static bool on_conflicts(void *arg, const struct conflicts *found)
 {
     struct telling *t = arg;
     // Each attempt finds them again. A refusal ends the command.
+    // NOLINTNEXTLINE(bugprone-suspicious-memory-comparison): padding that differs only repeats the report
     if (memcmp(found, &t->settled, sizeof(*found)) == 0)
         return true;
     memcpy(&t->settled, found, sizeof(*found));
