@@ -6,17 +6,22 @@
 // Every request takes DELAY_US, and requests overlap. Reads and writes share two smooth budgets, of requests and of bytes; each
 // 256 KiB count as a request. Vendors publish these limits, but not how they enforce them.
 //
+// A BACKING on tmpfs is mapped, and all its pages are touched before the first request. Then no real disk takes part.
+//
 // A number written to MOUNTPOINT/extra_us adds so many microseconds to each request that begins later.
 #define FUSE_USE_VERSION 31
 #include <errno.h>
 #include <fcntl.h>
 #include <fuse3/fuse.h>
+#include <linux/magic.h>
 #include <pthread.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/vfs.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -24,6 +29,8 @@ enum { REQUEST_MAX = 256 << 10, BUFFER_BYTES = 1 << 20 };
 static const double BURST_S = 0.01; // unused budget is kept for so long
 
 static int backing;
+static char *image; // NULL: it is on a disk
+static size_t image_bytes;
 static double delay_s, iops, bytes_per_s;
 static _Atomic long extra_us;
 static double requests_spent_until, bytes_spent_until;
@@ -59,12 +66,18 @@ static int transfer(char *into, const char *from, size_t n, off_t at)
     }
     if (!aligned || n > BUFFER_BYTES)
         return -ENOMEM;
+    if ((size_t)at + n > image_bytes)
+        return -EINVAL;
     struct timespec due = completion_time(n);
-    ssize_t done = from ? pwrite(backing, memcpy(aligned, from, n), n, at) : pread(backing, aligned, n, at);
+    ssize_t done = (ssize_t)n;
+    if (!image)
+        done = from ? pwrite(backing, memcpy(aligned, from, n), n, at) : pread(backing, aligned, n, at);
+    else if (from)
+        memcpy(image + at, from, n);
     if (done < 0)
         return -errno;
     if (into)
-        memcpy(into, aligned, (size_t)done);
+        memcpy(into, image ? image + at : aligned, (size_t)done);
     clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &due, NULL);
     return (int)done;
 }
@@ -117,6 +130,20 @@ static void *on_init(struct fuse_conn_info *connection, struct fuse_config *conf
     return NULL;
 }
 
+static bool open_backing(const char *path)
+{
+    struct statfs fs;
+    struct stat st;
+    if (statfs(path, &fs) || stat(path, &st))
+        return false;
+    bool in_memory = fs.f_type == TMPFS_MAGIC;
+    image_bytes = (size_t)st.st_size;
+    backing = open(path, in_memory ? O_RDWR : O_RDWR | O_DIRECT);
+    if (backing >= 0 && in_memory)
+        image = mmap(NULL, image_bytes, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_POPULATE, backing, 0);
+    return backing >= 0 && image != MAP_FAILED;
+}
+
 int main(int argc, char **argv)
 {
     static const struct fuse_operations operations = {
@@ -125,8 +152,7 @@ int main(int argc, char **argv)
         fputs("usage: model BACKING MOUNTPOINT DELAY_US IOPS BYTES_PER_S\n", stderr);
         return 2;
     }
-    backing = open(argv[1], O_RDWR | O_DIRECT);
-    if (backing < 0) {
+    if (!open_backing(argv[1])) {
         perror(argv[1]);
         return 1;
     }

@@ -61,7 +61,10 @@ def dirty_limits() -> Iterator[None]:
     """The kernel derives them from the machine's memory, whatever a cgroup of version 1 allows. Of ratio and bytes, one is always 0."""
     vm = pathlib.Path("/proc/sys/vm")
     before = {path: path.read_text() for name in DIRTY_PERCENT for path in (vm / f"{name}_ratio", vm / f"{name}_bytes")}
+    expiry = vm / "dirty_expire_centisecs"
+    before[expiry] = expiry.read_text()
     try:
+        expiry.write_text("3000")  # Linux's default; on some virtual machines nothing is written back for its age
         for name, percent in DIRTY_PERCENT.items():
             (vm / f"{name}_bytes").write_text(str(PAGE_CACHE * percent // 100))
         yield

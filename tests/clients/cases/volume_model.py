@@ -22,9 +22,9 @@ sys.exit(7)
 """
 
 
-def limits_and_cleanup(root):
+def limits_and_cleanup(root, **settings):
     done = subprocess.run([VOLUME, root / "mnt", "python3", "-c", PROBE, root / "mnt"], capture_output=True, text=True, check=False,
-                          env=os.environ | {"IOPS": "100", "BYTES_PER_S": "4000000"}, timeout=120)
+                          env=os.environ | {"IOPS": "100", "BYTES_PER_S": "4000000"} | settings, timeout=120)
     same(7, done.returncode, f"the command's exit status: {done.stderr}")
     small, large, slowed = map(float, done.stdout.split())
     check(small > 0.35, f"40 requests at 100 a second took {small} s")
@@ -34,6 +34,17 @@ def limits_and_cleanup(root):
     check(str(root) not in subprocess.run(["losetup", "--all"], capture_output=True, text=True, check=True).stdout, "a loop device is left")
 
 
+def in_memory(root):
+    """The volume returns what was written, and its image takes none of the disk."""
+    limits_and_cleanup(root, MEMORY_GIB="1")
+    script = """head -c 3000000 /dev/urandom >"$1.in" && dd if="$1.in" of="$1/f" oflag=direct bs=1M status=none &&
+        dd if="$1/f" iflag=direct bs=1M status=none | cmp - "$1.in" && rm "$1.in" && stat -f -c %T "$1".*/store/image"""
+    for gib, status, said in (("1", 0, "tmpfs"), ("999999", 2, "below the available memory")):
+        done = subprocess.run([VOLUME, root / "mnt", "sh", "-c", script, "-", root / "mnt"], capture_output=True, text=True, check=False,
+                              env=os.environ | {"MEMORY_GIB": gib, "FS": "xfs"}, timeout=120)
+        check(done.returncode == status and said in done.stdout + done.stderr, f"with {gib} GiB: {done}")
+
+
 def run(ctx):
     require("libfuse3-dev", "e2fsprogs", "xfsprogs", "mount")
     if os.geteuid() or not all(map(os.path.exists, ("/dev/fuse", "/dev/loop-control", "/usr/include/fuse3/fuse.h"))):
@@ -41,3 +52,4 @@ def run(ctx):
         return
     (root := ctx.tmp / "volume").mkdir()
     ctx.results.run("volume_model/limits-and-cleanup", lambda: limits_and_cleanup(root))
+    ctx.results.run("volume_model/in-memory", lambda: in_memory(root))
