@@ -25,12 +25,13 @@ enum { ENTRIES_MAX = 64, FINDING_MAX = 1024, FILES_PER_REPLICA = 4, FILES_FOR_CO
 struct report {
     struct req *r;
     struct kp_describe_configs_response_describe_configs_result *out;
+    int32_t entries_max;
 };
 
 static struct report begin(struct req *r, struct kp_describe_configs_response_describe_configs_result *out)
 {
     out->configs = req_alloc_array(r, ENTRIES_MAX, sizeof(*out->configs));
-    return (struct report){r, out};
+    return (struct report){r, out, ENTRIES_MAX};
 }
 
 // `level` is a KP_FINDING_, or empty for an entry that is no finding. A report that is full has enough to say.
@@ -39,7 +40,7 @@ __attribute__((format(printf, 4, 5))) static void add(struct report rep, const c
 {
     char text[FINDING_MAX];
     va_list ap;
-    if (rep.out->configs_n == ENTRIES_MAX)
+    if (rep.out->configs_n == rep.entries_max)
         return;
     va_start(ap, fmt);
     (void)vsnprintf(text, sizeof(text), fmt, ap);
@@ -444,6 +445,34 @@ void report_health(struct req *r, struct kp_describe_configs_response_describe_c
     warn_of_failed_compaction(rep);
     report_scrubber(rep);
     report_deleted_topics(rep);
+}
+
+// ---- a topic ----------------------------------------------------------------------------------------------------------
+static void report_unsynced(struct report rep, const struct meta_partition *p, uint32_t index)
+{
+    char name[sizeof(KP_UNSYNCED "4294967295")], ids[FINDING_MAX];
+    size_t n = 0;
+    for (uint32_t i = 0; p->leader < 0 && i < p->replicas_n && n + sizeof(",-2147483648") <= sizeof(ids); i++)
+        if (meta_dir_is_unsynced(&p->directories[i]))
+            n += (size_t)snprintf(ids + n, sizeof(ids) - n, "%s%d", n ? "," : "", p->replicas[i]);
+    if (!n)
+        return;
+    (void)snprintf(name, sizeof(name), KP_UNSYNCED "%u", index);
+    add(rep, "", name, "%s", ids);
+}
+
+void report_topic(struct req *r, const struct meta_topic *t,
+                  struct kp_describe_configs_response_describe_configs_result *out)
+{
+    struct report rep = {r, out, out->configs_n};
+    for (uint32_t i = 0; i < t->partitions_n; i++)
+        rep.entries_max += t->partitions[i].leader < 0;
+    if (rep.entries_max == out->configs_n)
+        return;
+    void *room = req_alloc_array(r, (size_t)rep.entries_max, sizeof(*out->configs));
+    out->configs = memcpy(room, out->configs, (size_t)out->configs_n * sizeof(*out->configs));
+    for (uint32_t i = 0; i < t->partitions_n; i++)
+        report_unsynced(rep, &t->partitions[i], i);
 }
 
 // ---- the checklist of docs/DEPLOY.md ------------------------------------------------------------------------------

@@ -11,6 +11,9 @@
 void report_health(struct req *r, struct kp_describe_configs_response_describe_configs_result *out);
 void report_clock(struct req *r, struct kp_describe_configs_response_describe_configs_result *out);
 void report_checklist(struct req *r, struct kp_describe_configs_response_describe_configs_result *out);
+// Adds to the settings that `out` has.
+void report_topic(struct req *r, const struct meta_topic *t,
+                  struct kp_describe_configs_response_describe_configs_result *out);
 
 // The partitions that this broker leads and refuses writes to, over all reactors.
 void report_sum_refused_writes(const struct net *n, struct refused_writes *sum);

@@ -9,8 +9,8 @@
 #define KP_ALL_TOPICS "sluice:all"
 
 // As the first key of a resource in DescribeConfigs, these ask for a report instead of settings.
-// KP_HEALTH needs Describe on the cluster or on the topic. It returns a topic's min.insync.replicas, or a broker's KP_VERSION,
-// KP_METADATA_END, the other entries below, and findings. KP_CHECKLIST needs DescribeConfigs on the cluster, and
+// KP_HEALTH needs Describe on the cluster or on the topic. It returns a topic's min.insync.replicas, or a broker's KP_VERSION
+// and KP_METADATA_END, with the other entries below and findings. KP_CHECKLIST needs DescribeConfigs on the cluster, and
 // returns a broker's findings.
 #define KP_HEALTH    "sluice:health"
 #define KP_CHECKLIST "sluice:checklist"
@@ -33,6 +33,9 @@
 // The ids of the registered brokers in that state, with commas between them. A cordoned broker gets no new partitions at all.
 #define KP_DEMOTED  "demoted.brokers"
 #define KP_CORDONED "cordoned.brokers"
+// Of a topic, and followed by the number of a partition without a leader: the ids of the replicas that have reported a crash with
+// write caching, with commas between them. Metadata lists those as offline. Absent: none.
+#define KP_UNSYNCED "unsynced.replicas."
 
 // Likewise, for a broker or a controller. It needs Describe or ClusterAction on the cluster, and returns two times in ms since
 // 1970, and the name of a state (engine/base/steady_clock.h).

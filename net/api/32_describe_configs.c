@@ -374,6 +374,8 @@ static void describe_health(struct req *r, const struct kp_describe_configs_requ
         describe_topic(r, m, &(in_resource){META_RES_TOPIC, in->resource_name, &key, 1}, out);
     else if (!check_broker(r, in, false, out))
         report_health(r, out);
+    if (topic && !out->error_code)
+        report_topic(r, api_topic(r, in->resource_name), out);
 }
 
 static void describe_clock(struct req *r, const in_resource *in, out_resource *out)

@@ -182,11 +182,17 @@ static void report_tally(struct checkup *k, enum checkup_level level, const stru
                                          which, t->count == 1 ? "" : "such as ", first_of(k, t)));
 }
 
-// The running broker for whose log directory a partition without a leader waits, or -1.
-static int32_t awaited_broker(const struct checkup *k, const checkup_partition *p)
+static struct kp_str unsynced_replicas(const struct checkup *k, int32_t topic, int32_t i)
+{
+    return k->unsynced && k->unsynced[topic] ? k->unsynced[topic][i] : (struct kp_str){0};
+}
+
+// The running broker for whose log directory a partition without a leader waits, or -1. An unsynced replica has its directory.
+static int32_t awaited_broker(const struct checkup *k, const checkup_partition *p, struct kp_str unsynced)
 {
     for (int32_t i = 0; p->leader_id < 0 && i < p->offline_replicas_n; i++)
-        if (serves(checkup_node(k, p->offline_replicas[i])))
+        if (serves(checkup_node(k, p->offline_replicas[i])) &&
+            !checkup_list_has(unsynced, p->offline_replicas[i]))
             return p->offline_replicas[i];
     return -1;
 }
@@ -214,18 +220,44 @@ static void report_waiting(struct checkup *k, const struct checkup_tally *t, con
                      first_of(k, t), n->id, t->count, remedy));
 }
 
+// `p` is the first of them.
+static void report_cached(struct checkup *k, const struct checkup_tally *t, const checkup_partition *p)
+{
+    const char *down = NULL,
+               *remedy = "All its brokers run, so a leader is elected within a few broker.session.timeout.ms";
+    for (const int32_t *id = p->replica_nodes; id < p->replica_nodes + p->replica_nodes_n; id++)
+        if (!serves(checkup_node(k, *id)))
+            down = down ? checkup_text(k, "%s, %d", down, *id) : checkup_text(k, "%d", *id);
+    if (down)
+        remedy = checkup_text(k,
+                              "Start broker %s, which may have records that the others lost; an unclean "
+                              "election gives those up",
+                              down);
+    checkup_add_finding(k, CHECKUP_UNAVAILABLE, -1, "write caching",
+                        checkup_text(k,
+                                     "partition %s crashed with write caching, and waits for its most "
+                                     "complete replica (partitions that wait: %u). %s",
+                                     first_of(k, t), t->count, remedy));
+}
+
 static void judge_partitions(struct checkup *k)
 {
     struct kp_str stuck = {0};
-    struct checkup_tally waiting = {0};
+    struct checkup_tally waiting = {0}, cached = {0};
+    const checkup_partition *first_cached = NULL;
     int32_t awaited = -1;
     for (int32_t t = 0; t < k->metadata.topics_n; t++) {
         for (int32_t i = 0; i < k->metadata.topics[t].partitions_n; i++) {
             const checkup_partition *p = &k->metadata.topics[t].partitions[i];
-            int32_t broker = awaited_broker(k, p);
+            struct kp_str unsynced = unsynced_replicas(k, t, i);
+            int32_t broker = awaited_broker(k, p, unsynced);
             tally_partition(k, t, p);
             if (broker >= 0)
                 count(&waiting, k->metadata.topics[t].name, p);
+            else if (p->leader_id < 0 && unsynced.n > 0)
+                count(&cached, k->metadata.topics[t].name, p);
+            if (cached.count && !first_cached)
+                first_cached = p;
             if (awaited < 0)
                 awaited = broker;
             if (!stuck.n && lacks_eligible_replica(k, p))
@@ -243,6 +275,8 @@ static void judge_partitions(struct checkup *k)
         checkup_add_finding(k, CHECKUP_UNKNOWN, -1, "partitions", HIDDEN_TOPICS);
     if (waiting.count)
         report_waiting(k, &waiting, checkup_node(k, awaited));
+    if (first_cached)
+        report_cached(k, &cached, first_cached);
     if (stuck.n)
         checkup_add_finding(
             k, CHECKUP_UNAVAILABLE, -1, "elections",

@@ -80,7 +80,8 @@ struct checkup {
     struct kp_metadata_response metadata; // of the broker that has the newest; topics by name
     bool complete;                        // it is known to have every topic
     int32_t *min_isr;                     // min.insync.replicas of each of its topics; 0: not known
-    struct checkup_node *nodes;           // by id; every replica's broker is among them
+    struct kp_str **unsynced;   // KP_UNSYNCED, by its topics and their partitions; NULL on either level: none
+    struct checkup_node *nodes; // by id; every replica's broker is among them
     uint32_t nodes_n, nodes_cap;
     struct checkup_move *moves; // running reassignments, by topic and partition
     uint32_t moves_n;

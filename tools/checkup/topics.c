@@ -90,17 +90,35 @@ static bool sees_all_topics(struct contact *source, bool wildcard)
 static bool needs_min_isr(const topic *t, bool thorough)
 {
     for (int32_t i = 0; i < t->partitions_n; i++)
-        if (t->partitions[i].replica_nodes_n > (thorough ? 1 : t->partitions[i].isr_nodes_n))
+        if (t->partitions[i].leader_id < 0 ||
+            t->partitions[i].replica_nodes_n > (thorough ? 1 : t->partitions[i].isr_nodes_n))
             return true;
     return false;
 }
 
-static void take_min_isr(struct checkup *k, const config_list *r)
+// Only Sluice reports them, and it lists partitions in the order of their numbers.
+static void take_unsynced(struct checkup *k, int32_t at, const config_list *r)
+{
+    const int32_t prefix = sizeof(KP_UNSYNCED) - 1, partitions = k->metadata.topics[at].partitions_n;
+    for (int32_t i = 0; i < r->configs_n; i++) {
+        struct kp_str name = r->configs[i].name;
+        if (name.n <= prefix || memcmp(name.p, KP_UNSYNCED, (size_t)prefix) != 0)
+            continue;
+        long index = strtol(checkup_text(k, "%.*s", name.n - prefix, name.p + prefix), NULL, 10);
+        if (!k->unsynced[at])
+            k->unsynced[at] = must_array(k->arena, (size_t)partitions, sizeof(struct kp_str));
+        if (index >= 0 && index < partitions)
+            k->unsynced[at][index] = r->configs[i].value;
+    }
+}
+
+static void take_topic_report(struct checkup *k, const config_list *r)
 {
     int32_t at = topic_index(k, r->resource_name);
     struct kp_str value = config_list_value(r, MIN_ISR);
     if (at < 0 || value.n <= 0)
         return;
+    take_unsynced(k, at, r);
     long n = strtol(checkup_text(k, "%.*s", value.n, value.p), NULL, 10);
     k->min_isr[at] = n > 0 && n <= INT32_MAX ? (int32_t)n : 0;
 }
@@ -111,13 +129,14 @@ static void ask_min_isr(struct contact *source, bool thorough)
     config_list *topics = must_array(k->arena, (size_t)k->metadata.topics_n, sizeof(*topics));
     uint32_t n = 0;
     k->min_isr = must_array(k->arena, (size_t)k->metadata.topics_n, sizeof(*k->min_isr));
+    k->unsynced = must_array(k->arena, (size_t)k->metadata.topics_n, sizeof(struct kp_str *));
     for (int32_t t = 0; t < k->metadata.topics_n; t++)
         if (needs_min_isr(&k->metadata.topics[t], thorough))
             topics[n++].resource_name = k->metadata.topics[t].name;
     (void)client_describe_topics(source->client, (struct client_to){.no_retry = true},
                                  CONFIG_KEYS(KP_HEALTH, MIN_ISR), topics, n, k->arena);
     for (uint32_t i = 0; i < n; i++)
-        take_min_isr(k, &topics[i]);
+        take_topic_report(k, &topics[i]);
 }
 
 // ---- reassignments ----------------------------------------------------------------------------------------------------

@@ -7,6 +7,8 @@ from lib.cluster import BROKER, CONTROLLER, QUICK, Cluster, three
 from lib.golden_caching import flags
 from lib.results import check, same
 
+from .checkup import ask
+
 GOLDEN = pathlib.Path(__file__).resolve().parents[2] / "golden/dirs/v7-cluster-caching-killed.tar.xz"
 
 
@@ -71,6 +73,23 @@ def crashes(ctx):
         c.same_replicas(topic)
 
 
+def awaited_node(ctx):
+    """After a crash of all nodes the partition waits for the last one, and no disk is missing."""
+    c = three(ctx, QUICK)
+    c.create("cached", config={"write.caching": "true"})
+    c.until(lambda: all(map(flags, c.nodes)), "the caching flags")
+    c.write("cached", b"x")
+    kill(c.nodes)
+    for n in c.nodes[:2]:
+        n.spawn()
+    c.until(lambda: all(n.serving() for n in c.nodes[:2]), "two nodes to serve")
+    text = c.until(lambda: "Start broker 3, which" in (got := ask(c, "status").text) and got, "the awaited node to be named")
+    check("cached-0 crashed with write caching" in text and "disk" not in text, f"status says {text}")
+    c.start()
+    c.until(lambda: ask(c, "status").status == 0, "the partition to get a leader")
+    c.stop()
+
+
 def golden(ctx):
     golden_caching.opens(ctx, GOLDEN)
 
@@ -120,5 +139,5 @@ def beside_release_without_flags(ctx):
     mixed(ctx, "sluice", release.build_of(release.LAST_WITHOUT_CACHING_FLAGS, ctx.deps) / "sluiced")
 
 
-CASES = [crashes, golden]
+CASES = [crashes, awaited_node, golden]
 LONG = [beside_kafka, beside_release_without_flags]

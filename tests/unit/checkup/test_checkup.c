@@ -293,6 +293,33 @@ static void test_replica_with_stale_metadata(void **state)
     arena_free(&a);
 }
 
+// Broker 2 is down, and the others list their replicas as offline. Returns the finding that explains it.
+static const char *cause_of_wait(const char *unsynced, struct arena *a)
+{
+    struct world w = {.brokers = 0x07, .voters = 0x07, .dead = 0x04, .fenced = 0x04};
+    for (int i = 0; i < PARTS; i++)
+        w.parts[i] = (struct part){.replicas = w.brokers, .isr = i ? 0x03 : 0, .min_isr = 2};
+    struct checkup k = gather(&w, a);
+    checkup_partition *p = k.metadata.topics[0].partitions;
+    p->offline_replicas = ids_of(a, w.brokers, &p->offline_replicas_n);
+    k.unsynced = (struct kp_str *[PARTS]){(struct kp_str[]){kp_str_of(unsynced)}};
+    checkup_judge(&k);
+    const struct checkup_finding *f = k.findings;
+    while (f && !strstr(f->text, "waits for"))
+        f = f->next;
+    return f ? f->text : "";
+}
+
+static void test_partition_that_crashed_with_write_caching(void **state)
+{
+    struct arena a;
+    arena_init(&a, 0);
+    assert_non_null(strstr(cause_of_wait("0,1", &a), "Start broker 2, which"));
+    assert_non_null(strstr(cause_of_wait("0", &a), "a log directory on broker 1"));
+    assert_non_null(strstr(cause_of_wait("", &a), "a log directory on broker 0"));
+    arena_free(&a);
+}
+
 static void test_demoted_and_cordoned(void **state)
 {
     struct world w = {.brokers = 0x07, .voters = 0x38};
@@ -489,6 +516,7 @@ int main(void)
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_drawn_clusters),
                                        cmocka_unit_test(test_replica_with_stale_metadata),
                                        cmocka_unit_test(test_slow_node),
+                                       cmocka_unit_test(test_partition_that_crashed_with_write_caching),
                                        cmocka_unit_test(test_slow_leader),
                                        cmocka_unit_test(test_topics_not_handed_over),
                                        cmocka_unit_test(test_bounds_of_slow_reports),
