@@ -10,6 +10,7 @@
 #include "engine/io/descriptors.h"
 #include "engine/io/expiry_clock.h"
 #include "engine/config/memory_plan.h"
+#include "engine/meta/caching.h"
 #include "engine/meta/capacity.h"
 #include "engine/meta/cordons.h"
 #include "engine/meta/guard_rails.h"
@@ -464,13 +465,16 @@ static void report_unsynced(struct report rep, const struct meta_partition *p, u
 void report_topic(struct req *r, const struct meta_topic *t,
                   struct kp_describe_configs_response_describe_configs_result *out)
 {
-    struct report rep = {r, out, out->configs_n};
+    const char *obstacle = meta_caching_obstacle(net_image(r->net), t);
+    struct report rep = {r, out, out->configs_n + (obstacle != NULL)};
     for (uint32_t i = 0; i < t->partitions_n; i++)
         rep.entries_max += t->partitions[i].leader < 0;
     if (rep.entries_max == out->configs_n)
         return;
     void *room = req_alloc_array(r, (size_t)rep.entries_max, sizeof(*out->configs));
     out->configs = memcpy(room, out->configs, (size_t)out->configs_n * sizeof(*out->configs));
+    if (obstacle)
+        add(rep, "", KP_UNCACHED, "%s", obstacle);
     for (uint32_t i = 0; i < t->partitions_n; i++)
         report_unsynced(rep, &t->partitions[i], i);
 }
@@ -531,10 +535,28 @@ static void check_durability(struct report rep, const char *check)
                    "with unclean.leader.election.enable=true, which can lose records");
 }
 
+static void warn_of_denied_caching(struct report rep, const char *check)
+{
+    const struct meta_image *img = net_image(rep.r->net);
+    char example[FINDING_MAX] = "";
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < img->topics_n; i++) {
+        const struct meta_topic *t = img->topics[i];
+        const char *why = meta_caching_denied(img, t);
+        count += why != NULL;
+        if (why && !*example && auth_sees(rep.r, ACL_DESCRIBE, ACL_TOPIC, api_topic_name(t)))
+            (void)snprintf(example, sizeof(example), ", such as %s: %s", t->name, why);
+    }
+    if (count)
+        add(rep, KP_FINDING_WARNING, check, "topics on which write.caching has no effect: %u%s", count,
+            example);
+}
+
 static void check_settings(struct report rep, const char *check)
 {
     uint32_t count = 0;
     bool warning;
+    warn_of_denied_caching(rep, check);
     for (size_t i = 0; config_notice(rep.r->net->cfg.cfg, i, &warning); i++)
         count += warning;
     if (count)

@@ -36,6 +36,8 @@
 // Of a topic, and followed by the number of a partition without a leader: the ids of the replicas that have reported a crash with
 // write caching, with commas between them. Metadata lists those as offline. Absent: none.
 #define KP_UNSYNCED "unsynced.replicas."
+// Of a topic: why it syncs, whatever its write.caching says. Absent: that key decides.
+#define KP_UNCACHED "uncached"
 
 // Likewise, for a broker or a controller. It needs Describe or ClusterAction on the cluster, and returns two times in ms since
 // 1970, and the name of a state (engine/base/steady_clock.h).

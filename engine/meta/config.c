@@ -4,6 +4,8 @@
 #include "engine/base/canary.h"
 #include "engine/config/config_tier.h"
 #include "engine/batch/compress.h"
+#include "engine/meta/caching.h"
+#include "engine/meta/features.h"
 
 #include <string.h>
 
@@ -89,15 +91,42 @@ static int64_t timestamp_limit(const struct topic_config *c, int64_t own, bool s
 // In a cluster so does the remote store: after a crash of all nodes a shorter replica would use archived offsets again.
 // So does compaction: a replica that has removed a key's older value would be left with none if the newer one were lost.
 // A promotion relies on a mirror's records, and on the gap that it leaves. The schema registry must never issue an id again.
-bool meta_caches_writes(const struct config *cfg, const struct meta_topic *t)
+static const char *why_synced(const struct config *cfg, const struct meta_topic *t)
 {
     const struct topic_config *c = t->config;
-    bool tiered = c->remote_storage_enable && !SL_CANARY(TIERED_TOPICS_CACHE);
-    bool compacted = (c->cleanup_policy & CFG_CLEANUP_COMPACT) && !SL_CANARY(COMPACTED_TOPICS_CACHE);
-    bool synced =
-        t->internal ? !SL_CANARY(INTERNAL_TOPICS_CACHE) : cfg_clustered(cfg) && (tiered || compacted);
-    return !synced && !c->mirror && !c->registry && c->write_caching && c->flush_messages > 1 &&
-           c->flush_ms > 0;
+    bool clustered = !t->internal && cfg_clustered(cfg);
+    if (t->internal && !SL_CANARY(INTERNAL_TOPICS_CACHE))
+        return "internal topics are always synced";
+    if (clustered && c->remote_storage_enable && !SL_CANARY(TIERED_TOPICS_CACHE))
+        return "tiered topics of a cluster are always synced";
+    if (clustered && (c->cleanup_policy & CFG_CLEANUP_COMPACT) && !SL_CANARY(COMPACTED_TOPICS_CACHE))
+        return "compacted topics of a cluster are always synced";
+    if (c->mirror || c->registry)
+        return "mirror topics and the schema registry's are always synced";
+    if (c->flush_messages <= 1)
+        return "flush.messages=1 turns it off";
+    return c->flush_ms <= 0 ? "flush.ms=0 turns it off" : NULL;
+}
+
+bool meta_caches_writes(const struct config *cfg, const struct meta_topic *t)
+{
+    return t->config->write_caching && !why_synced(cfg, t);
+}
+
+// Without directories in the metadata, a replica could not report a crash (replica_allow_caching).
+const char *meta_caching_obstacle(const struct meta_image *img, const struct meta_topic *t)
+{
+    if (img->clustered && meta_feature_level(img, "metadata.version") < MV_DIRECTORIES)
+        return "in a cluster it needs metadata.version 3.7-IV2 or later";
+    return why_synced(img->config, t);
+}
+
+const char *meta_caching_denied(const struct meta_image *img, const struct meta_topic *t)
+{
+    for (uint32_t i = 0; t->config->write_caching && i < t->configs_n; i++)
+        if (!strcmp(t->configs[i].key, topic_key_name(TOPIC_WRITE_CACHING)))
+            return meta_caching_obstacle(img, t);
+    return NULL;
 }
 
 // Kafka's default, the largest value, stands for "not set". Other values count up to a day.

@@ -56,6 +56,14 @@ struct stuck_monitor {
 // In the boot fiber, when all services are placed.
 void stuck_monitors_start(struct broker *b);
 
+// caching_watch.c. Zeroed is ready.
+struct caching_watch {
+    uint64_t version; // of the image that it saw last
+    uint32_t denied;  // topics of that
+};
+// Once a second, always on the same reactor.
+void caching_watch_sample(struct broker *b, struct reactor *r);
+
 struct broker {
     const struct config *cfg;
     uint32_t reactors;
@@ -72,6 +80,7 @@ struct broker {
     struct metadata_scrubber metadata_scrubber;
     struct clock_watch clock_watch;
     struct limit_watch limit_watch;
+    struct caching_watch caching_watch;
     void (*on_stuck_shutdown)(void);
     struct meta *meta;
     struct tier_host tier;

@@ -55,8 +55,10 @@ static void sample(struct timer *t)
         cpu_use_sample(&m->cpu, &m->b->placement, reactor_id(m->r), reactor_now(m->r),
                        io_cpu_ns(reactor_io(m->r)), reactor_metrics(m->r));
     }
-    if (reactor_id(m->r) == m->b->placement.net_reactor[0])
+    if (reactor_id(m->r) == m->b->placement.net_reactor[0]) {
         limit_watch_sample(m->b, m->r);
+        caching_watch_sample(m->b, m->r);
+    }
     if (stuck && reactor_group_stopping(m->b->group) && ++m->in_shutdown == SHUTDOWN_SAMPLES &&
         m->b->on_stuck_shutdown)
         m->b->on_stuck_shutdown();

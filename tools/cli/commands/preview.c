@@ -1,8 +1,11 @@
-// This file reads settings for previews, and checks a dead-letter topic. See preview.h.
+// This file reads settings for previews, and checks a dead-letter topic and write caching. See preview.h.
 #include "tools/cli/commands/preview.h"
+
+#include <strings.h>
 
 #include "engine/base/must.h"
 #include "engine/config/dead_letters.h"
+#include "proto/checkup.h"
 
 const struct client_setting *preview_find(const struct client_setting *changes, uint32_t n, const char *key)
 {
@@ -61,4 +64,14 @@ void preview_dead_letters(struct cli *c, const struct client_setting *changes, u
     for (size_t i = 0; i < SL_ARRAY_LEN(reasons); i++)
         if (reasons[i])
             cli_warn("no dead letters will be written to %s: %s", topic->value, reasons[i]);
+}
+
+void preview_write_caching(struct cli *c, const char *topic, const char *value)
+{
+    if (!value || strcasecmp(value, "true") != 0)
+        return;
+    const char *why =
+        preview_value(c, preview_describe(c, RESOURCE_TOPIC, topic, CONFIG_KEYS(KP_HEALTH)), KP_UNCACHED);
+    if (why)
+        cli_warn(WRITE_CACHING_KEY " has no effect on topic %s: %s", topic, why);
 }

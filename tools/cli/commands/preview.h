@@ -5,6 +5,8 @@
 
 #include "tools/cli/commands/overrides.h"
 
+#define WRITE_CACHING_KEY "write.caching"
+
 // ---- preview.c
 // The last change of `key`; NULL: there is none.
 const struct client_setting *preview_find(const struct client_setting *changes, uint32_t n, const char *key);
@@ -14,6 +16,8 @@ const config_list *preview_describe(struct cli *c, int8_t type, const char *name
 const char *preview_value(struct cli *c, const config_list *list, const char *key);
 // After a group's configs have changed: warns if it will get no dead letters in the topic that the change names.
 void preview_dead_letters(struct cli *c, const struct client_setting *changes, uint32_t n);
+// After a topic's configs were set, and `value` is that of write.caching among them, or NULL: warns if the topic syncs all the same.
+void preview_write_caching(struct cli *c, const char *topic, const char *value);
 
 // ---- preview_retention.c
 // Before the configs of a topic or broker change, or a topic gets more partitions: warns of the records that expire, and of the state

@@ -47,6 +47,9 @@ bool topic_configure(struct cli *c, int8_t type, const char *name, const struct 
         return false;
     if (r.error_code)
         cli_refused(c, "", *name ? name : "default", r.error_code, r.error_message);
+    const struct client_setting *caching = preview_find(changes, n, WRITE_CACHING_KEY);
+    if (!r.error_code && type == RESOURCE_TOPIC && caching)
+        preview_write_caching(c, name, caching->value);
     return !r.error_code;
 }
 

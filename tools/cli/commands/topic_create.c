@@ -9,6 +9,7 @@
 #include "engine/base/time_units.h"
 #include "engine/config/declared_topics.h"
 #include "tools/cli/commands.h"
+#include "tools/cli/commands/preview.h"
 #include "tools/cli/when.h"
 
 #define VARIABLE DECLARED_TOPICS_VARIABLE
@@ -107,6 +108,9 @@ static bool take_result(struct creation *x, const new_topic *t, const created_to
     } else {
         topic_await_leaders(c, name);
         cli_done(c, "topic", name, "created");
+        for (const new_topic_config *k = t->configs; k < t->configs + t->configs_n; k++)
+            if (kp_str_eq(k->name, KP_STR_LIT(WRITE_CACHING_KEY)))
+                preview_write_caching(c, name, cli_text(c, k->value));
     }
     return false;
 }

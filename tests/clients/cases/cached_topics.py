@@ -1,0 +1,49 @@
+"""What the tools and the log say of topics with write caching, and of those that ask for it in vain."""
+
+import json
+import subprocess
+
+from lib.results import check, same
+from lib.wait import wait_until
+
+CACHING = "write.caching=true"
+
+
+def sluice(ctx, broker, *args):
+    command = [ctx.build / "sluice", *args, "-b", broker.bootstrap, "--timeout", "60s"]
+    return subprocess.run(command, capture_output=True, text=True, check=False, timeout=120)
+
+
+def warnings_of(ctx, broker, *args):
+    done = sluice(ctx, broker, *args)
+    same(0, done.returncode, f"exit status of sluice {args}: {done.stderr}")
+    return [line for line in done.stderr.splitlines() if "warning" in line]
+
+
+def findings(ctx, broker):
+    """Those of `doctor` about write caching, as pairs of result and text."""
+    rows = map(json.loads, sluice(ctx, broker, "doctor", "--json").stdout.splitlines())
+    return [(row["result"], row["finding"]) for row in rows if "write.caching" in row["finding"]]
+
+
+def no_effect(ctx):
+    broker = ctx.broker({"write.caching.default": "true"}, name="no-effect")
+    same([], warnings_of(ctx, broker, "topic", "create", "plain", "--config", CACHING), "warnings where it applies")
+    same([], warnings_of(ctx, broker, "topic", "create", "synced", "--config", "flush.messages=1"), "warnings for a default")
+    check(not any("no effect" in text for _, text in findings(ctx, broker)), "doctor warns of a default")
+    for words, reason in ((("topic", "create", "new", "--config", CACHING, "--config", "flush.ms=0"), "flush.ms=0"),
+                          (("topic", "alter", "synced", CACHING), "flush.messages=1"),
+                          (("config", "set", "topic", "synced", CACHING), "flush.messages=1")):  # fmt: skip
+        said = warnings_of(ctx, broker, *words)
+        check(len(said) == 1 and "no effect" in said[0] and reason in said[0], f"sluice {words} says {said}")
+    found = findings(ctx, broker)
+    check(any(result == "warning" and "no effect: 2, such as" in text for result, text in found), f"doctor says {found}")
+    wait_until(lambda: "no effect on some topics topics=2" in broker.log_path.read_text(), 60, "the warning in the log")
+    broker.stop()
+
+
+def run(ctx):
+    if ctx.upstream:
+        return
+    for test in (no_effect,):
+        ctx.results.run(f"cached_topics/{test.__name__}", lambda t=test: t(ctx), ctx.logs)
