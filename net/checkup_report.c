@@ -505,9 +505,34 @@ static void warn_of_topics(struct report rep, const char *check, bool (*matches)
             example ? example : "");
 }
 
-static bool caches_writes(const struct meta_topic *t)
+static bool caches_writes(const struct meta_image *img, const struct meta_topic *t)
 {
-    return t->config->write_caching;
+    return t->config->write_caching && !meta_caching_obstacle(img, t);
+}
+
+// Names as many as the user may see, and as fit in a row.
+static void list_cached_topics(struct report rep, const char *check)
+{
+    const struct meta_image *img = net_image(rep.r->net);
+    char names[FINDING_MAX / 2] = "";
+    uint32_t count = 0, named = 0;
+    size_t n = 0;
+    for (uint32_t i = 0; i < img->topics_n; i++) {
+        const struct meta_topic *t = img->topics[i];
+        if (!caches_writes(img, t))
+            continue;
+        count++;
+        if (n + t->name_len + sizeof(", ") <= sizeof(names) &&
+            auth_sees(rep.r, ACL_DESCRIBE, ACL_TOPIC, api_topic_name(t)))
+            n += (size_t)snprintf(names + n, sizeof(names) - n, "%s%s", named++ ? ", " : "", t->name);
+    }
+    if (count)
+        add(rep, KP_FINDING_WARNING, check,
+            "topics with write.caching, whose newest records a power failure can lose: %u%s%s%s", count,
+            !named          ? ""
+            : named < count ? " (such as "
+                            : " (",
+            names, named ? ")" : "");
 }
 
 static bool elects_uncleanly(const struct meta_topic *t)
@@ -530,7 +555,6 @@ static void check_durability(struct report rep, const char *check)
     warn_if(rep, check, report_metric(rep.r->net, METRIC_UNSYNCED_DIRS),
             "a log directory ignores syncs, so a power failure can lose acknowledged records. The broker's "
             "log names it at startup");
-    warn_of_topics(rep, check, caches_writes, "with write.caching=true, which acknowledge before the sync");
     warn_of_topics(rep, check, elects_uncleanly,
                    "with unclean.leader.election.enable=true, which can lose records");
 }
@@ -641,8 +665,8 @@ void report_checklist(struct req *r, struct kp_describe_configs_response_describ
         const char *name, *passed;
         void (*run)(struct report rep, const char *check);
     } CHECKS[] = {
-        {"durability", "no disk is known to ignore syncs; write caching and unclean elections are off",
-         check_durability},
+        {"durability", "no disk is known to ignore syncs, and unclean elections are off", check_durability},
+        {"caching", "every topic syncs before it acknowledges", list_cached_topics},
         {"settings", "the configuration causes no warning", check_settings},
         {"machine", "io_uring is in use, and the limit of open files suffices", check_machine},
         {"disk space", "every topic has retention or compaction, and there is a quota for producers",

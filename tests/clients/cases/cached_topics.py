@@ -42,8 +42,21 @@ def no_effect(ctx):
     broker.stop()
 
 
+def listed(ctx):
+    broker = ctx.broker(name="listed")
+    warnings_of(ctx, broker, "topic", "create", "synced")
+    same([], findings(ctx, broker), "findings without a cached topic")
+    warnings_of(ctx, broker, "topic", "create", "one", "two", "--config", CACHING)
+    ((result, text),) = findings(ctx, broker)
+    check(result == "warning" and text.endswith(("2 (one, two)", "2 (two, one)")), f"doctor says {result}: {text}")
+    warnings_of(ctx, broker, "topic", "create", *(letter * 200 for letter in "abcdef"), "--config", CACHING)
+    ((_, text),) = findings(ctx, broker)
+    check(": 8 (such as " in text and text.endswith(")"), f"doctor says {text}")
+    broker.stop()
+
+
 def run(ctx):
     if ctx.upstream:
         return
-    for test in (no_effect,):
+    for test in (no_effect, listed):
         ctx.results.run(f"cached_topics/{test.__name__}", lambda t=test: t(ctx), ctx.logs)
