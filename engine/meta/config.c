@@ -87,38 +87,45 @@ static int64_t timestamp_limit(const struct topic_config *c, int64_t own, bool s
                                                                            : c->timestamp_difference_max_ms;
 }
 
-// Groups and transactions rely on what was acknowledged, and so does a topic that asks for an fsync of every record.
-// In a cluster so does the remote store: after a crash of all nodes a shorter replica would use archived offsets again.
+// Without directories in the metadata, a replica could not report a crash (replica_allow_caching).
+// The remote store relies on what was acknowledged: after a crash of all nodes a shorter replica would use archived offsets again.
 // So does compaction: a replica that has removed a key's older value would be left with none if the newer one were lost.
+static const char *why_cluster_syncs(const struct topic_config *c, int16_t metadata_version)
+{
+    if (metadata_version < MV_DIRECTORIES)
+        return "in a cluster it needs metadata.version 3.7-IV2 or later";
+    if (c->remote_storage_enable && !SL_CANARY(TIERED_TOPICS_CACHE))
+        return "tiered topics of a cluster are always synced";
+    if ((c->cleanup_policy & CFG_CLEANUP_COMPACT) && !SL_CANARY(COMPACTED_TOPICS_CACHE))
+        return "compacted topics of a cluster are always synced";
+    return NULL;
+}
+
+// Groups and transactions rely on what was acknowledged, and so does a topic that asks for an fsync of every record.
 // A promotion relies on a mirror's records, and on the gap that it leaves. The schema registry must never issue an id again.
-static const char *why_synced(const struct config *cfg, const struct meta_topic *t)
+static const char *why_synced(const struct config *cfg, const struct meta_topic *t, int16_t metadata_version)
 {
     const struct topic_config *c = t->config;
-    bool clustered = !t->internal && cfg_clustered(cfg);
     if (t->internal && !SL_CANARY(INTERNAL_TOPICS_CACHE))
         return "internal topics are always synced";
-    if (clustered && c->remote_storage_enable && !SL_CANARY(TIERED_TOPICS_CACHE))
-        return "tiered topics of a cluster are always synced";
-    if (clustered && (c->cleanup_policy & CFG_CLEANUP_COMPACT) && !SL_CANARY(COMPACTED_TOPICS_CACHE))
-        return "compacted topics of a cluster are always synced";
     if (c->mirror || c->registry)
         return "mirror topics and the schema registry's are always synced";
     if (c->flush_messages <= 1)
         return "flush.messages=1 turns it off";
-    return c->flush_ms <= 0 ? "flush.ms=0 turns it off" : NULL;
+    if (c->flush_ms <= 0)
+        return "flush.ms=0 turns it off";
+    return !t->internal && cfg_clustered(cfg) ? why_cluster_syncs(c, metadata_version) : NULL;
 }
 
+// Each replica finds out by itself whether the metadata names its directory.
 bool meta_caches_writes(const struct config *cfg, const struct meta_topic *t)
 {
-    return t->config->write_caching && !why_synced(cfg, t);
+    return t->config->write_caching && !why_synced(cfg, t, MV_DIRECTORIES);
 }
 
-// Without directories in the metadata, a replica could not report a crash (replica_allow_caching).
 const char *meta_caching_obstacle(const struct meta_image *img, const struct meta_topic *t)
 {
-    if (img->clustered && meta_feature_level(img, "metadata.version") < MV_DIRECTORIES)
-        return "in a cluster it needs metadata.version 3.7-IV2 or later";
-    return why_synced(img->config, t);
+    return why_synced(img->config, t, meta_feature_level(img, "metadata.version"));
 }
 
 const char *meta_caching_denied(const struct meta_image *img, const struct meta_topic *t)
