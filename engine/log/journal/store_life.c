@@ -15,6 +15,7 @@
 #include "engine/base/point.h"
 #include "engine/base/time_units.h"
 #include "engine/io/shortage.h"
+#include "engine/io/space.h"
 #include "engine/log/format/textfiles.h"
 
 #define CURRENT_MAGIC 0x5543454349554c53ull // "SLUICECU", little-endian
@@ -345,10 +346,19 @@ static bool has_second_file(const struct store *s, uint32_t shard)
     return !fio_stat(path, &st) && st.size > 0;
 }
 
+enum { SPARE_BYTES = 4 << 20 };
+
+// Then the spare part takes nothing that the journals need.
+static bool has_ample_space(const struct store *s)
+{
+    uint64_t total, usable;
+    return io_space(store_dir(s), &total, &usable) || usable >= s->shards * (UINT64_C(1) << 30);
+}
+
 // A journal with one file cannot be recycled, so on a full disk the second ones come first.
 static void add_spare(struct store *s)
 {
-    enum { SPARE_BYTES = 4 << 20, TRIES = 100 };
+    enum { TRIES = 100 };
     for (uint32_t shard = 0, tries = 0; shard < s->shards && tries < TRIES && !store_failed(s);) {
         if (has_second_file(s, shard)) {
             shard++;
@@ -373,14 +383,18 @@ int store_make_ballast(struct store *s, uint64_t bytes)
     io_file f = fio_open(path, IO_RDWR | IO_CREATE, 0600);
     if (f < 0)
         return f;
-    int rc = fio_fallocate(f, 0, bytes);
+    int rc = has_ample_space(s) ? fio_fallocate(f, 0, bytes + SPARE_BYTES) : -ENOSPC;
+    uint64_t spare = rc ? 0 : SPARE_BYTES;
+    if (io_is_no_space(rc))
+        rc = fio_fallocate(f, 0, bytes);
     if (rc == 0)
         rc = fio_fsync(f, false);
     if (rc)
         (void)fio_unlink(path, false);
     int rc2 = fio_close(f);
-    s->ballast = s->ballast_needed = rc ? 0 : bytes;
-    if (!rc)
+    s->ballast_needed = rc ? 0 : bytes;
+    s->ballast = rc ? 0 : bytes + spare;
+    if (!rc && !spare)
         add_spare(s);
     return rc ? rc : rc2;
 }
