@@ -528,7 +528,7 @@ static void list_cached_topics(struct report rep, const char *check)
     }
     if (count)
         add(rep, KP_FINDING_WARNING, check,
-            "topics with write.caching, whose newest records a power failure can lose: %u%s%s%s", count,
+            "topics with write.caching, whose newest records a crash can lose: %u%s%s%s", count,
             !named          ? ""
             : named < count ? " (such as "
                             : " (",
@@ -566,7 +566,7 @@ static void warn_of_denied_caching(struct report rep, const char *check)
     uint32_t count = 0;
     for (uint32_t i = 0; i < img->topics_n; i++) {
         const struct meta_topic *t = img->topics[i];
-        const char *why = meta_caching_denied(img, t);
+        const char *why = t->internal ? NULL : meta_caching_denied(img, t);
         count += why != NULL;
         if (why && !*example && auth_sees(rep.r, ACL_DESCRIBE, ACL_TOPIC, api_topic_name(t)))
             (void)snprintf(example, sizeof(example), ", such as %s: %s", t->name, why);

@@ -233,11 +233,12 @@ static void report_cached(struct checkup *k, const struct checkup_tally *t, cons
                               "Start broker %s, which may have records that the others lost; an unclean "
                               "election gives those up",
                               down);
-    checkup_add_finding(k, CHECKUP_UNAVAILABLE, -1, "write caching",
-                        checkup_text(k,
-                                     "partition %s crashed with write caching, and waits for its most "
-                                     "complete replica (partitions that wait: %u). %s",
-                                     first_of(k, t), t->count, remedy));
+    checkup_add_finding(
+        k, CHECKUP_UNAVAILABLE, -1, "write caching",
+        checkup_text(k,
+                     "partition %s crashed with write caching or lost files, and waits for its most "
+                     "complete replica (partitions that wait: %u). %s",
+                     first_of(k, t), t->count, remedy));
 }
 
 static void judge_partitions(struct checkup *k)
