@@ -94,8 +94,8 @@ def schemas(ctx, cli, broker):
     same((1, 2), (typed(cli, b"n\n", "produce", "avro", file), len(cli.rows("consume", "avro", "--to", "end"))), "after no")
     same((0, 3), (typed(cli, b"y\n", "produce", "avro", file), len(cli.rows("consume", "avro", "--to", "end"))), "and after yes")
     for topic, args, part in (("avro", (), "values"), ("header", (), "values"), ("keys", ("-k", "k"), "keys")):
-        # Only the topic that has plain records already takes more without a confirmation.
-        told = cli.error("produce", topic, *args, data=b"{}\n", status=int(topic != "avro"))
+        # No registry confirms the guess, so without a terminal it only warns.
+        told = cli.error("produce", topic, *args, data=b"{}\n", status=0)
         check(f"the {part} in topic {topic} have schema ids" in told, f"no warning for {topic}")
     encoded = json.dumps({"value": framed(7, b"\4").decode()}).encode()
     quiet = [said("avro", "-y"), said("avro", "--jsonl", data=encoded), said("avro", "-Z", "-k", "k", data=b"\n"),
