@@ -220,14 +220,19 @@ static bool shard_on_flush(struct service *svc)
     return did;
 }
 
-// Space for the next start's first journal files and what recovery allocates again, as soon as there is some.
+// Space for the next start's first journal files and what recovery allocates again.
+static uint64_t ballast_bytes(const struct shard *s)
+{
+    return s->cfg.shards * s->cfg.journal.first_file_bytes + BALLAST_RECOVERY;
+}
+
+// As soon as there is space for it.
 static void keep_ballast(struct shard *s)
 {
-    uint64_t bytes = s->cfg.shards * s->cfg.journal.first_file_bytes + BALLAST_RECOVERY;
     int rc = -ENOSPC;
     for (uint32_t tick = 0; rc == -ENOSPC && !s->stopping && !s->env.failed; tick++) {
         if (tick % BALLAST_TICKS == 0)
-            rc = store_make_ballast(s->store, bytes);
+            rc = store_make_ballast(s->store, ballast_bytes(s));
         if (rc == -ENOSPC)
             shard_pause(s, BALLAST_TICK_NS);
     }
@@ -474,6 +479,8 @@ int shards_begin_life(struct store *store, struct shard *const *shards, uint32_t
     }
     if (!rc && !SL_CANARY(OLD_CLEANER_FILE_STAYS) && (rc = points_lower_first_dirty(store_dir(store))))
         snprintf(err, cap, "cannot replace " FIRST_DIRTY_FILE ": %s", strerror(-rc));
+    if (!rc && n) // each journal needs its second file more
+        store_claim_ballast(store, ballast_bytes(shards[0]), n * jc->file_bytes + BALLAST_RECOVERY);
     return rc;
 }
 

@@ -373,6 +373,20 @@ static void add_spare(struct store *s)
     s->resizing = false;
 }
 
+// Only an allocation tells how much fits: XFS frees the last run's files when it needs their blocks.
+void store_claim_ballast(struct store *s, uint64_t bytes, uint64_t beside)
+{
+    char path[SL_PATH_BYTES];
+    store_journal_path(s, BALLAST_FILE, path);
+    io_file f = has_ample_space(s) ? -1 : fio_open(path, IO_RDWR | IO_CREATE, 0600);
+    if (f < 0)
+        return;
+    int rc = fio_fallocate(f, 0, bytes + SPARE_BYTES + beside);
+    (void)fio_ftruncate(f, rc ? 0 : bytes + SPARE_BYTES);
+    (void)fio_fsync(f, false); // ext4 frees blocks only with a commit
+    (void)fio_close(f);
+}
+
 int store_make_ballast(struct store *s, uint64_t bytes)
 {
     char path[SL_PATH_BYTES];
