@@ -378,19 +378,29 @@ void store_claim_ballast(struct store *s, uint64_t bytes, uint64_t beside)
 {
     char path[SL_PATH_BYTES];
     store_journal_path(s, BALLAST_FILE, path);
+    s->claimed = false;
     io_file f = has_ample_space(s) ? -1 : fio_open(path, IO_RDWR | IO_CREATE, 0600);
     if (f < 0)
         return;
+    s->ballast_base = bytes;
+    bytes = ballast_wanted(s);
     int rc = fio_fallocate(f, 0, bytes + SPARE_BYTES + beside);
-    (void)fio_ftruncate(f, rc ? 0 : bytes + SPARE_BYTES);
-    (void)fio_fsync(f, false); // ext4 frees blocks only with a commit
+    int cut = fio_ftruncate(f, rc ? 0 : bytes + SPARE_BYTES);
+    int synced = fio_fsync(f, false); // ext4 frees blocks only with a commit
     (void)fio_close(f);
+    s->claimed = !rc && !cut && !synced;
+    if (!s->claimed)
+        return;
+    s->ballast_needed = bytes;
+    s->ballast = bytes + SPARE_BYTES;
 }
 
 int store_make_ballast(struct store *s, uint64_t bytes)
 {
     char path[SL_PATH_BYTES];
     SL_ASSERT(s->has_life && bytes > 0);
+    if (s->claimed) // a nearly full XFS would refuse to allocate that range again
+        return 0;
     s->ballast_base = bytes;
     bytes = ballast_wanted(s);
     store_journal_path(s, BALLAST_FILE, path);

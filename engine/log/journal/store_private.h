@@ -19,6 +19,7 @@ struct store {
     struct store_identity identity;
     bool has_journal_dir, has_journal_flag, has_clean_file;
     bool no_ballast;       // it was freed for this start
+    bool claimed;          // store_claim_ballast has made this run's
     bool takes_unreadable; // store_take_unreadable
     bool has_life;
     struct sl_uuid life; // in force
