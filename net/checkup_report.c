@@ -462,10 +462,21 @@ static void report_unsynced(struct report rep, const struct meta_partition *p, u
     add(rep, "", name, "%s", ids);
 }
 
+// Of the other brokers' directories nothing is known here.
+static const char *caching_obstacle(const struct req *r, const struct meta_topic *t)
+{
+    const struct meta_image *img = net_image(r->net);
+    const char *why = meta_caching_obstacle(img, t);
+    if (why || img->brokers_n > 1 ||
+        report_metric(r->net, METRIC_UNCACHED_DIRS) < cfg_list(img->config, CFG_LOG_DIRS)->count)
+        return why;
+    return "it needs a log directory on ext4 or XFS, and sluice.cache.ring.bytes must not be 0";
+}
+
 void report_topic(struct req *r, const struct meta_topic *t,
                   struct kp_describe_configs_response_describe_configs_result *out)
 {
-    const char *obstacle = meta_caching_obstacle(net_image(r->net), t);
+    const char *obstacle = caching_obstacle(r, t);
     struct report rep = {r, out, out->configs_n + (obstacle != NULL)};
     for (uint32_t i = 0; i < t->partitions_n; i++)
         rep.entries_max += t->partitions[i].leader < 0;
@@ -505,11 +516,6 @@ static void warn_of_topics(struct report rep, const char *check, bool (*matches)
             example ? example : "");
 }
 
-static bool caches_writes(const struct meta_image *img, const struct meta_topic *t)
-{
-    return t->config->write_caching && !meta_caching_obstacle(img, t);
-}
-
 // Names as many as the user may see, and as fit in a row.
 static void list_cached_topics(struct report rep, const char *check)
 {
@@ -519,7 +525,7 @@ static void list_cached_topics(struct report rep, const char *check)
     size_t n = 0;
     for (uint32_t i = 0; i < img->topics_n; i++) {
         const struct meta_topic *t = img->topics[i];
-        if (!caches_writes(img, t))
+        if (!meta_caching_applies(img, t))
             continue;
         count++;
         if (n + t->name_len + sizeof(", ") <= sizeof(names) &&
@@ -527,12 +533,15 @@ static void list_cached_topics(struct report rep, const char *check)
             n += (size_t)snprintf(names + n, sizeof(names) - n, "%s%s", named++ ? ", " : "", t->name);
     }
     if (count)
-        add(rep, KP_FINDING_WARNING, check,
-            "topics with write.caching, whose newest records a crash can lose: %u%s%s%s", count,
+        add(rep, KP_FINDING_OK, check,
+            "topics with write.caching, whose newest records a power failure can lose: %u%s%s%s", count,
             !named          ? ""
             : named < count ? " (such as "
                             : " (",
             names, named ? ")" : "");
+    warn_if(rep, check, count && report_metric(rep.r->net, METRIC_UNCACHED_DIRS),
+            "topics with write.caching sync in a log directory that is not on ext4 or XFS, or in all if "
+            "sluice.cache.ring.bytes is 0. The broker's log names it");
 }
 
 static bool elects_uncleanly(const struct meta_topic *t)

@@ -92,6 +92,18 @@
     X(DEFER_OVER_STOP, "S12: a clean stop does not flush deferred records")                                  \
     X(DEFER_STALLS_CUT, "S12: a truncation waits for flush.ms")                                              \
     X(DEFER_STALLS_MOVE, "S12: a move waits for flush.ms")                                                   \
+    X(RING_NOT_AWAITED, "S20: a cached batch counts before the kernel has it")                               \
+    X(RING_HOLE_IGNORED, "S20: cached batches count behind one that is not in the ring")                     \
+    X(RING_LOSS_IGNORED, "S20: cached batches count behind a failed write of the ring")                      \
+    X(RING_OVERWRITES, "S20: the ring overwrites batches that are not durable")                              \
+    X(RING_REMOVED_EARLY, "S20: a ring's file is removed before its batches are durable")                    \
+    X(RING_NO_HEAD, "S5: the ring lacks the head of a block that its replay rewrites")                       \
+    X(RING_NOT_SYNCED, "S5: a start replays the ring without syncing it")                                    \
+    X(RING_NOT_REPLAYED, "S20: a start does not read the ring")                                              \
+    X(RING_TORN_KEPT, "S20: a torn direct batch ends the log although the ring has it")                      \
+    X(RING_RESET_IGNORED, "S20: a start replays batches that were truncated, deleted or moved")              \
+    X(RING_OLD_GENERATION, "S20: a start replays batches from before the checkpoint")                        \
+    X(RING_GAP_REPLAYED, "S20: a start replays batches behind one that the ring lacks")                      \
     X(DEFER_UNBOOKED, "S8: the journal gives away the space that deferred records need")                     \
     X(PUBLISHED_CHANGES, "S13: write-back pads the last block in the extent, over what was published")       \
     X(FETCH_AWAITS_ITSELF, "S13: a fetch pins the whole read cache, and then waits for its memory")          \

@@ -291,10 +291,37 @@ static uint32_t allowed_cores(void)
     return (uint32_t)SL_MAX(n, 1);
 }
 
+/* Either of the two keys reads as 0 while the other is in force. If both do, the kernel writes at once. */
+static void take_dirty_threshold(struct machine *m, const char *root)
+{
+    uint64_t bytes[2], percent[2];
+    if (read_numbers(root, "/proc/sys/vm", "dirty_background_bytes", bytes) < 1 ||
+        read_numbers(root, "/proc/sys/vm", "dirty_background_ratio", percent) < 1 || percent[0] > 100)
+        return;
+    m->dirty_percent = (uint32_t)percent[0];
+    m->dirty_bytes = is_limit(bytes[0]) ? bytes[0] : !percent[0];
+}
+
+/* Only groups of version 2 have a threshold of their own, which is the same share of their available memory (mm/page-writeback.c). */
+uint64_t machine_dirty_threshold(const struct machine *m, uint64_t used)
+{
+    enum { LINUX_PERCENT = 10 };
+    bool own = m->limit == MACHINE_MAX || m->limit == MACHINE_HIGH;
+    uint64_t memory = own || !m->physical ? m->memory : m->physical;
+    uint64_t available = memory - SL_MIN(used, memory);
+    if (!m->dirty_bytes)
+        return memory ? available / 100 * (m->dirty_percent ? m->dirty_percent : LINUX_PERCENT) : UINT64_MAX;
+    if (!own || !m->physical)
+        return m->dirty_bytes;
+    return (uint64_t)((double)m->dirty_bytes * (double)available / (double)m->physical);
+}
+
 void machine_read(struct machine *m, const char *root)
 {
     *m = (struct machine){.allowed = allowed_cores()};
-    take_memory(m, MACHINE_PHYSICAL, read_labelled(root, "/proc", "meminfo", "MemTotal:") << 10);
+    m->physical =
+        take_memory(m, MACHINE_PHYSICAL, read_labelled(root, "/proc", "meminfo", "MemTotal:") << 10);
+    take_dirty_threshold(m, root);
     m->addresses =
         take_memory(m, MACHINE_ADDRESSES, read_labelled(root, "/proc/self", "limits", "Max address space"));
     take_memory(m, MACHINE_DATA, read_labelled(root, "/proc/self", "limits", "Max data size"));
@@ -317,11 +344,11 @@ static int64_t headroom_of(uint64_t limit, uint64_t used)
     return SL_MAX(available - margin - margin / 2, INT64_C(0));
 }
 
-/* Without the kernel's caches, which it drops before it kills. False: not known. */
+/* Without the kernel's caches, which it drops before it kills. Dirty pages stay, as a cache ring's should. False: not known. */
 static bool group_use(const char *root, const char *dir, uint64_t *used)
 {
-    static const char *const V2[] = {"inactive_file ", "active_file ", "slab_reclaimable "};
-    static const char *const V1[] = {"total_inactive_file ", "total_active_file "};
+    static const char *const V2[] = {"file_dirty ", "inactive_file ", "active_file ", "slab_reclaimable "};
+    static const char *const V1[] = {"total_dirty ", "total_inactive_file ", "total_active_file "};
     uint64_t all[2], cached[SL_ARRAY_LEN(V2)];
     bool v2 = read_numbers(root, dir, "memory.current", all) >= 1;
     if ((!v2 && read_numbers(root, dir, "memory.usage_in_bytes", all) < 1) || !is_limit(all[0]))
@@ -329,8 +356,9 @@ static bool group_use(const char *root, const char *dir, uint64_t *used)
     *used = all[0];
     size_t n = v2 ? SL_ARRAY_LEN(V2) : SL_ARRAY_LEN(V1);
     read_labels(root, dir, "memory.stat", v2 ? V2 : V1, n, cached);
-    for (size_t i = 0; i < n; i++)
+    for (size_t i = 1; i < n; i++)
         *used -= cached[i] == UINT64_MAX ? 0 : SL_MIN(*used, cached[i]);
+    *used += cached[0] == UINT64_MAX ? 0 : SL_MIN(all[0] - *used, cached[0]);
     return true;
 }
 

@@ -27,6 +27,9 @@ struct machine {
     uint64_t memory;          /* bytes that it may use, or that there are; 0: not known */
     enum machine_limit limit; /* what sets `memory` */
     uint64_t addresses;       /* bytes of address space that it may reserve beside that memory; 0: any */
+    uint64_t physical;        /* bytes that there are; 0: not known */
+    uint64_t dirty_bytes;     /* from which the kernel writes pages back; 0: by `dirty_percent` */
+    uint32_t dirty_percent;   /* likewise, of the available memory; 0: not known */
     char group[4096];         /* directory of its control group for memory; "": none */
     size_t group_top;         /* length of the mount point in `group` */
 };
@@ -40,6 +43,10 @@ void machine_read(struct machine *m, const char *root);
  * available: an eighth of their memory, at most 4 GiB. It is 0 between one margin and one and a half, so that caches settle.
  * INT64_MAX: nothing is known. Reads a few files. */
 int64_t machine_memory_headroom(const struct machine *m, const char *root);
+
+/* The bytes of dirty pages from which the kernel begins to write them back, on the machine or in the process's control group, while
+ * the process holds `used` bytes. Pure. */
+uint64_t machine_dirty_threshold(const struct machine *m, uint64_t used);
 
 /* Cores to make use of. */
 static inline uint32_t machine_cores(const struct machine *m)

@@ -80,7 +80,19 @@
     X(DIRTY_BYTES, "sluice_dirty_bytes", "", GAUGE, "bytes", \
       "Appended bytes that are not yet written to their segments") \
     X(DEFERRED_BYTES, "sluice_deferred_bytes", "", GAUGE, "bytes", \
-      "Bytes of topics with `write.caching` that wait in memory for `flush.ms`; their write has not begun") \
+      "Bytes of topics with `write.caching` that wait in memory for their flush; their write has not begun") \
+    X(CACHE_RING_BYTES, "sluice_cache_ring_bytes", "", GAUGE, "bytes", \
+      "Size of the cache rings, which keep records of topics with `write.caching` in the page cache until they are durable") \
+    X(CACHE_RING_USED_BYTES, "sluice_cache_ring_used_bytes", "", GAUGE, "bytes", \
+      "Part of the cache rings that is in use") \
+    X(CACHE_RING_WRITES, "sluice_cache_ring_writes_total", "", COUNTER, "writes", \
+      "Writes to a cache ring") \
+    X(CACHE_RING_WAITS, "sluice_cache_ring_waits_total", "", COUNTER, "appends", \
+      "Times that an append waited for room in a cache ring") \
+    X(CACHE_RING_BYPASSED, "sluice_cache_ring_bypassed_total", "", COUNTER, "batches", \
+      "Batches of topics with `write.caching` that were synced because no cache ring could take them") \
+    X(SEGMENT_WAITS, "sluice_segment_waits_total", "", COUNTER, "appends", \
+      "Times that an append waited for a new segment, for space in the active one, or for memory") \
     X(JOURNAL_FILE_BYTES, "sluice_journal_file_bytes", "", GAUGE, "bytes", \
       "Disk space of the journal files") \
     X(JOURNAL_WAITS, "sluice_journal_waits_total", "", COUNTER, "appends", \
@@ -237,6 +249,8 @@
       "Log directories that could not be opened, or failed since") \
     X(UNSYNCED_DIRS, "sluice_log_dirs_without_sync", "", GAUGE, "directories", \
       "Log directories whose file system or drive was found at startup to ignore syncs") \
+    X(UNCACHED_DIRS, "sluice_log_dirs_without_write_caching", "", GAUGE, "directories", \
+      "Log directories in which topics with `write.caching` sync: they are not on ext4 or XFS, or `sluice.cache.ring.bytes` is 0") \
     X(STRAY_LOGS, "sluice_log_dir_stray_partitions", "", GAUGE, "directories", \
       "Directories named *-stray on a cluster node, which stay until they are removed by hand") \
     X(KEPT_BYTES, "sluice_deleted_topic_bytes", "", GAUGE, "bytes", \

@@ -291,7 +291,7 @@ struct topic_config {
     int64_t max_record_bytes;        /* max.decompressed.message.bytes */
     int64_t min_insync_replicas;     /* for acks=all */
     int64_t flush_messages;          /* 1: no write caching; else it limits a deferred run */
-    int64_t flush_ms;                /* 0: no write caching; INT64_MAX: no deferred writes */
+    int64_t flush_ms;                /* 0: no write caching; INT64_MAX: not set */
     int64_t timestamp_before_max_ms; /* largest age of a record's timestamp */
     int64_t timestamp_after_max_ms;  /* largest lead of a record's timestamp */
     int64_t timestamp_difference_max_ms; /* Kafka 3's default for both; -1: not set */

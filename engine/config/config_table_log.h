@@ -172,7 +172,7 @@
       AT_LEAST(1), HIGH, CLUSTER_WIDE, USED, 0, \
       "Default of the topic key flush.messages, which matters only with write caching; 1 turns that off.") \
     X(LOG_FLUSH_INTERVAL_MS, "log.flush.interval.ms", LONG, NULL, ANY, HIGH, CLUSTER_WIDE, USED, 0, \
-      "Default of the topic key flush.ms: how long records of topics with write caching wait in memory; 0 turns " \
+      "Default of the topic key flush.ms: how long records of topics with write caching may wait in memory; 0 turns " \
       "write caching off. Null: log.flush.scheduler.interval.ms.") \
     X(LOG_FLUSH_SCHEDULER_INTERVAL_MS, "log.flush.scheduler.interval.ms", LONG, \
       "9223372036854775807", ANY, HIGH, READ_ONLY, USED, 0, "Default of log.flush.interval.ms.") \

@@ -7,8 +7,8 @@
 #define CFG_TABLE_OWN(X) \
     X(WRITE_CACHING_DEFAULT, "write.caching.default", BOOLEAN, "false", ANY, MEDIUM, READ_ONLY, \
       USED, 0, \
-      "Default of the topic key write.caching: whether records are acknowledged before they are on disk. A crash " \
-      "may then lose acknowledged records. Internal topics are always synced first.") \
+      "Default of the topic key write.caching: whether records are acknowledged before they are on disk. A power " \
+      "failure or a kernel crash may then lose the newest; a crash of the broker does not. Internal topics are always synced first.") \
     X(RECORD_VALIDATION, "record.validation", STRING, "full", ONE_OF("full|header"), MEDIUM, \
       READ_ONLY, USED, 0, \
       "How a produced batch is validated: full checks every record, also compressed ones; header checks only the " \
@@ -141,8 +141,13 @@
     X(SLUICE_WRITEBACK_DIRTY_BYTES, "sluice.writeback.dirty.bytes", LONG, "67108864", \
       RANGE(65536, INT64_C(1) << 40), MEDIUM, READ_ONLY, USED, 0, \
       "Limit of the bytes that are only in the journal, and await write-back to the segments; and, apart from " \
-      "those, of the bytes that await flush.ms, and of those that write caching has acknowledged before they are on disk " \
-      "(at most 96 MiB per shard). Unless this is set, the limit follows the broker's memory, up to 512 MiB.") \
+      "those, of the bytes that wait in memory with write caching. Unless this is set, the limit follows the broker's memory, " \
+      "up to 512 MiB.") \
+    X(SLUICE_CACHE_RING_BYTES, "sluice.cache.ring.bytes", LONG, "-1", RANGE(-1, INT64_C(1) << 40), MEDIUM, \
+      READ_ONLY, USED, 0, \
+      "Size of all cache rings together, which keep records of topics with write.caching in the page cache until they are durable. " \
+      "Each shard of each log directory has one, of at most 96 MiB. -1: it follows the broker's memory and the kernel's " \
+      "threshold for dirty pages. 0: those topics sync.") \
     X(SLUICE_WRITEBACK_AGE_MS, "sluice.writeback.age.ms", INT, "1000", RANGE(1, 3600000), MEDIUM, \
       READ_ONLY, USED, 0, "Age of such bytes after which segments are written. Unless this is set, a busy shard writes " \
       "at most 50 partitions a second for their age alone.") \

@@ -35,12 +35,12 @@
       "Delay before the files of a deleted segment or topic are removed from disk, unless space is short.") \
     X(FLUSH_MESSAGES, "flush.messages", LONG, "9223372036854775807", AT_LEAST(1), USED, 0, \
       NUMBER(flush_messages), SYNONYM(LOG_FLUSH_INTERVAL_MESSAGES), \
-      "With write.caching and flush.ms, a partition's records are written when so many wait in memory. 1 turns write " \
+      "With write.caching, a partition's records are written when so many wait in memory. 1 turns write " \
       "caching off. Without write.caching every record is synced before it is acknowledged.") \
     X(FLUSH_MS, "flush.ms", LONG, "9223372036854775807", AT_LEAST(0), USED, 0, NUMBER(flush_ms), \
       SYNONYMS({CFG_LOG_FLUSH_INTERVAL_MS, 1}, {CFG_LOG_FLUSH_SCHEDULER_INTERVAL_MS, 1}), \
       "With write.caching, records wait in memory for up to this long (a day at most), and are then written once. A " \
-      "crash, also of the process alone, loses them. The default writes them at once; 0 turns write caching off.") \
+      "power failure or a kernel crash loses them. The default stands for about 200 ms; 0 turns write caching off.") \
     X(FOLLOWER_REPLICATION_THROTTLED_REPLICAS, "follower.replication.throttled.replicas", LIST, "", \
       THROTTLED, USED, 0, NONE, NO_SYNONYM, \
       "Follower replicas whose replication is throttled.") \
@@ -153,8 +153,8 @@
       "Whether an out-of-sync replica may become leader as a last resort, which can lose records.") \
     X(WRITE_CACHING, "write.caching", BOOLEAN, "false", ANY, USED, 0, FLAG(write_caching), \
       SYNONYM(WRITE_CACHING_DEFAULT), \
-      "Whether records are acknowledged before they are on disk; a crash may then lose them. Internal topics ignore " \
-      "it.")
+      "Whether records are acknowledged before they are on disk. A power failure or a kernel crash may then lose the newest; a " \
+      "crash of the broker does not. It needs ext4 or XFS. Internal topics ignore it.")
 
 /* clang-format on */
 

@@ -26,6 +26,10 @@ static const uint64_t REQUESTS_WANTED = 32 * MIB, READ_CACHE_WANTED = 16 * MIB;
 static const uint64_t DIRTY_MOST = 512 * MIB, RESPONSES_MOST = 2 * GIB;
 /* A response's size over the round trip limits the rate of a distant reader. All shards together, and the least of one. */
 static const uint64_t FETCH_WINDOWS = 64 * MIB, FETCH_WINDOW_LEAST = 4 * MIB;
+/* Of each. The least holds against a threshold for dirty pages that no ring could stay below. */
+static const uint64_t CACHE_RING_LEAST = MIB, CACHE_RING_MOST = 96 * MIB;
+/* In eighths of its size a cache ring takes its file, half of the next one while that drains, and its buffers. */
+enum { CACHE_RING_PAGES = 12, CACHE_RING_MEMORY = CACHE_RING_PAGES + 1 };
 enum { RECV_BUFFERS_LEAST = 32, RECV_BUFFERS_MOST = 256 };
 
 static bool is_set(const struct config *cfg, enum cfg_key key)
@@ -130,6 +134,29 @@ static uint64_t plan_records(struct memory_plan *p, const struct config *cfg, ui
     return p->requests + p->read_cache + p->recent + p->tier + p->tier_buffers;
 }
 
+/* Rings take memory only while topics use them, and the caches give it back then. Returns what a key takes beyond that. */
+static uint64_t plan_cache_rings(struct memory_plan *p, const struct machine *m, const struct config *cfg,
+                                 uint64_t records)
+{
+    uint64_t rings = p->shards * shards_of_reactor(cfg), share = p->recent / 4;
+    uint64_t threshold = machine_dirty_threshold(m, p->program + p->indexes + p->reactor_own + records);
+    uint64_t unwritten = SL_MAX(threshold / CACHE_RING_PAGES * 8, rings * CACHE_RING_LEAST);
+    int64_t asked = cfg_int(cfg, CFG_SLUICE_CACHE_RING_BYTES);
+    uint64_t bytes = asked >= 0 ? (uint64_t)asked : SL_MIN(unwritten, share / CACHE_RING_MEMORY * 8);
+    p->cache_rings = SL_MIN(bytes, rings * CACHE_RING_MOST);
+    return less(memory_plan_ring_memory(p->cache_rings), share);
+}
+
+uint64_t memory_plan_ring_memory(uint64_t bytes)
+{
+    return bytes / 8 * CACHE_RING_MEMORY;
+}
+
+uint64_t memory_plan_ring_bytes(const struct memory_plan *plan, uint32_t rings)
+{
+    return SL_MIN(plan->cache_rings / rings, CACHE_RING_MOST);
+}
+
 static uint64_t plan_registry(const struct config *cfg, uint64_t rest)
 {
     uint64_t asked = bytes_of(cfg, CFG_SLUICE_REGISTRY_MEMORY_BYTES);
@@ -174,6 +201,7 @@ struct memory_plan memory_plan_make(const struct machine *m, const struct config
     plan_limits(&p);
     rest = less(rest, p.registry);
     uint64_t records = plan_records(&p, cfg, rest / 2);
+    records += plan_cache_rings(&p, m, cfg, records);
     uint64_t map = bytes_of(cfg, CFG_LOG_CLEANER_DEDUPE_BUFFER_SIZE);
 
     /* What keys take beyond their share comes out of the others', down to a quarter of those. */
@@ -226,13 +254,14 @@ static void describe(const struct memory_plan *p, char *text, size_t cap)
     snprintf(
         text, cap,
         "limit %llu MiB (%s): program %llu, reactors %llu (%u of %u), requests %llu, read cache %llu, "
-        "recent records %llu, indexes %llu, "
+        "recent records %llu (cache rings %llu), indexes %llu, "
         "%s%sresponses %llu, coordinators %llu, producers %llu, compaction %llu; recovery %llu at startup; "
         "total %llu%s",
         mib(p->limit), p->source, mib(p->program), mib(p->reactor_own), p->reactors, p->reactors_wanted,
-        mib(p->requests + p->spare_requests), mib(p->read_cache), mib(p->recent), mib(p->indexes), tier,
-        registry, mib(p->responses), mib(p->coordinators), mib(p->producers), mib(p->compaction),
-        mib(p->recovery), mib(p->total), p->total > p->limit ? " " MEMORY_PLAN_EXCEEDED : "");
+        mib(p->requests + p->spare_requests), mib(p->read_cache), mib(p->recent),
+        mib(memory_plan_ring_memory(p->cache_rings)), mib(p->indexes), tier, registry, mib(p->responses),
+        mib(p->coordinators), mib(p->producers), mib(p->compaction), mib(p->recovery), mib(p->total),
+        p->total > p->limit ? " " MEMORY_PLAN_EXCEEDED : "");
 }
 
 uint64_t memory_plan_sockets(const struct memory_plan *plan)

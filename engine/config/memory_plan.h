@@ -35,10 +35,11 @@ struct memory_plan {
     uint64_t indexes;     /* offset and time indexes of segments */
     uint64_t pool;     /* sluice.pool.bytes. Unless it is set, the next three may exceed their parts of it */
     uint64_t requests; /* frames that were received: a quarter of the pool */
-    uint64_t read_cache; /* records that were read from disk: a quarter */
-    uint64_t recent;     /* recent records: half */
-    uint64_t dirty; /* the part of `recent` that may await write-back; as much again may await flush.ms */
-    uint64_t tier;  /* records from the remote store; 0 without tiered storage */
+    uint64_t read_cache;  /* records that were read from disk: a quarter */
+    uint64_t recent;      /* recent records: half */
+    uint64_t dirty;       /* the part of `recent` that may await write-back; as much again may be deferred */
+    uint64_t cache_rings; /* the sizes of all cache rings (write caching); see memory_plan_ring_memory */
+    uint64_t tier;        /* records from the remote store; 0 without tiered storage */
     uint64_t spare_requests; /* beside `requests`, while slow senders crowd those */
     uint64_t tier_buffers;   /* of its connections; likewise */
     uint64_t registry;       /* the schema registry's schemas and requests; 0 without its listener */
@@ -71,6 +72,11 @@ void memory_plan_adopt(struct config *cfg, const struct memory_plan *plan);
 
 /* Returns the bytes that one fetch may take from one of `shards` storage threads, which serve `dirs` log directories. */
 uint32_t memory_plan_fetch_window(const struct memory_plan *plan, uint32_t shards, uint32_t dirs);
+
+/* Returns the size of each of `rings` cache rings; 0: there are none. */
+uint64_t memory_plan_ring_bytes(const struct memory_plan *plan, uint32_t rings);
+/* What cache rings of so many bytes take while they are in use. It is a part of `recent`, which has it otherwise. */
+uint64_t memory_plan_ring_memory(uint64_t bytes);
 
 /* sluice.memory.plan ends so where `total` exceeds `limit`. */
 #define MEMORY_PLAN_EXCEEDED "exceeds the limit"

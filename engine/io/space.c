@@ -1,13 +1,16 @@
 // See space.h.
 #include "engine/io/space.h"
 
+#include "engine/io/sys/sys.h"
+
 #include <errno.h>
+#include <linux/magic.h>
 #include <pthread.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <time.h>
 
@@ -108,4 +111,14 @@ int io_device(const char *path, uint64_t *device)
         return -errno;
     *device = s.st_dev;
     return 0;
+}
+
+bool io_is_ext4_or_xfs(const char *path)
+{
+    struct statfs s;
+    uint64_t device = 0;
+    if (statfs(path, &s) || io_device(path, &device))
+        return false;
+    uint32_t type = (uint32_t)s.f_type;
+    return (type == EXT4_SUPER_MAGIC || type == XFS_SUPER_MAGIC) && !sys_is_9p(device);
 }

@@ -2,6 +2,7 @@
 #ifndef SLUICE_ENGINE_IO_SPACE_H
 #define SLUICE_ENGINE_IO_SPACE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 // Bytes of the file system that holds `path`, and those that are left to us (statvfs(3)). At once, cold paths only, any
@@ -12,5 +13,7 @@ int io_space(const char *path, uint64_t *total, uint64_t *usable);
 int io_space_recent(const char *path, uint64_t max_age_ns, uint64_t *total, uint64_t *usable);
 // The device number of that file system (stat(2)), under the conditions of io_space.
 int io_device(const char *path, uint64_t *device);
+// Whether that file system is ext4 or XFS, under the same conditions. A simulated one counts as such.
+bool io_is_ext4_or_xfs(const char *path);
 
 #endif

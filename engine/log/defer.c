@@ -112,8 +112,6 @@ void defer_forget(struct log *l)
         run_end(l);
     if (l->defer.writing)
         l->env->defer.writing -= l->defer.writing;
-    if (l->defer.cached)
-        l->env->defer.cached -= l->defer.cached;
 }
 
 // Journal space for a run at `pos` of a segment, with the entries for a prefix and a confirmation.
@@ -160,12 +158,9 @@ static bool run_add(struct log *l, const struct log_append *a)
     return true;
 }
 
-// Transactions count on their batches, whatever write.caching says.
 bool defer_take(struct log *l, const struct log_append *a)
 {
-    bool cached =
-        l->cfg.write_caching && !(a->info.attributes & (BATCH_ATTR_TRANSACTIONAL | BATCH_ATTR_CONTROL));
-    if (cached && l->priority == LOG_AWAITED && run_add(l, a))
+    if (a->cached && run_add(l, a))
         return true;
     if (!SL_CANARY(DEFER_OVERTAKEN))
         log_flush(l);
@@ -177,30 +172,12 @@ static bool is_at_limit(const struct defer_env *d)
     return d->bytes + d->writing >= d->target + window(d);
 }
 
-bool log_is_cached_at_once(const struct log *l)
-{
-    return l->cfg.write_caching && !l->cfg.flush_ns;
-}
-
-void defer_on_cached(struct log *l, uint32_t bytes)
-{
-    l->defer.cached += bytes;
-    l->env->defer.cached += bytes;
-}
-
-static bool is_cache_full(const struct defer_env *d)
-{
-    return d->cached && d->cached >= SL_MIN(d->most, (uint64_t)DEFER_CACHED_MAX);
-}
-
 bool defer_holds_back(struct log *l)
 {
     struct defer_env *d = &l->env->defer;
-    bool holds = l->cfg.flush_ns && l->cfg.write_caching && (is_full(l) || is_at_limit(d));
-    bool holds_cached = log_is_cached_at_once(l) && is_cache_full(d);
+    bool holds = l->cfg.write_caching && (is_full(l) || is_at_limit(d));
     d->holds |= holds;
-    d->holds_cached |= holds_cached;
-    return holds || holds_cached;
+    return holds;
 }
 
 // ---- flushing -----------------------------------------------------------------------------------------------------------
@@ -237,6 +214,8 @@ void log_flush(struct log *l)
     enum direct_want want = choose_path(l, from.pos);
     journal_unbook(env->journal, l->defer.booked);
     run_end(l);
+    l->defer.writing += bytes;
+    env->defer.writing += bytes;
     log_note_journalled(l, bytes,
                         env->failed ? journal_open_sequence(env->journal) : journal_run(l, from, want));
     if (env->failed)
@@ -258,9 +237,22 @@ void log_env_flush(struct log_env *env)
 }
 
 // ---- scheduling ---------------------------------------------------------------------------------------------------------
+static bool ring_is_pressed(const struct log_env *env)
+{
+    return env->defer.runs_n && !cache_ring_keeps(env->ring, &oldest(&env->defer)->cached.stream);
+}
+
+void defer_on_cached(struct log_env *env)
+{
+    if (ring_is_pressed(env))
+        schedule(env);
+}
+
 static struct log *next_to_flush(const struct log_env *env)
 {
     const struct defer_env *d = &env->defer;
+    if (ring_is_pressed(env)) // first, since its space returns only from the oldest run on
+        return oldest(d);
     if (!list_empty(&d->due))
         return list_entry(list_first(&d->due), struct log, defer.due_node);
     return d->bytes >= d->target || env->short_of_memory ? oldest(d) : NULL;
@@ -272,7 +264,7 @@ static void adjust_target(struct log *l)
 {
     struct defer_env *d = &l->env->defer;
     const struct defer *x = &l->defer;
-    if (reactor_now(l->env->r) > x->deadline)
+    if (reactor_now(l->env->r) > x->deadline && !l->cfg.flush_may_wait)
         set_target(d, d->target - SL_MIN(d->target, (uint64_t)x->bytes / 4));
     else if (d->bytes >= d->target && !is_full(l))
         set_target(d, d->target + x->bytes / 2);
@@ -284,8 +276,6 @@ static void flush_wave(struct log_env *env)
     struct log *l;
     while (d->writing < window(d) && (l = next_to_flush(env))) {
         adjust_target(l);
-        l->defer.writing += l->defer.bytes;
-        d->writing += l->defer.bytes;
         log_flush(l);
         log_confirm_others(env);
     }
@@ -297,17 +287,14 @@ static void on_work(struct ready *w)
     struct defer_env *d = &env->defer;
     if (d->writing <= window(d) - window(d) / 4)
         flush_wave(env);
-    if ((!d->holds || is_at_limit(d)) && (!d->holds_cached || is_cache_full(d)))
+    if (!d->holds || is_at_limit(d))
         return;
-    d->holds = d->holds_cached = false;
+    d->holds = false;
     d->owner.resume(d->owner.ctx);
 }
 
 void defer_on_durable(struct log *l, uint64_t bytes)
 {
-    uint64_t cached = SL_MIN(bytes, l->defer.cached);
-    l->defer.cached -= cached;
-    l->env->defer.cached -= cached;
     bytes = SL_MIN(bytes, l->defer.writing);
     l->defer.writing -= bytes;
     l->env->defer.writing -= bytes;

@@ -1,5 +1,5 @@
-// With deferred writes (S12), the batches of a topic with write.caching and flush.ms wait in memory, and are
-// then written once.
+// With deferred writes (S12), the batches of a topic with write.caching wait in memory, and are then written once.
+// Only those in the cache ring are deferred (cached.h).
 //
 // A deferred batch is appended like any other: it has its offsets, its space in the segment and its effect on the producer state,
 // and consumers can read it. Only the journal does not know of it yet. The deferred batches of a log are its *run*. They are the
@@ -13,11 +13,9 @@
 // - before it waits for the durable end: a response, a move, a truncation, a clean stop.
 //
 // All other flushes are scheduled here. A run is due shortly before flush.ms has passed, at DEFER_RUN_MAX bytes, and at
-// flush.messages records. While runs take too much memory, the oldest are flushed early. Only a *window* of flushed bytes is in
-// flight, so that other topics' commits find a short queue, and flushes start in waves, which share a commit group and a commit of
-// the file system's journal. When producers are faster than the disk, their appends wait.
-//
-// Without flush.ms nothing is deferred, but producers are slowed down in the same way: at DEFER_CACHED_MAX bytes that are not durable.
+// flush.messages records. While runs take too much memory or half of the cache ring, the oldest are flushed early.
+// Only a *window* of flushed bytes is in flight, so that other topics' commits find a short queue, and flushes start in waves,
+// which share a commit group and a commit of the file system's journal. When producers are faster than the disk, their appends wait.
 //
 // The shard's reactor only; no function suspends.
 #ifndef SLUICE_ENGINE_LOG_DEFER_H
@@ -32,8 +30,7 @@ enum {
     DEFER_RUN_MAX = 4 << 20,
     // Bytes in flight at most: two full runs, so that the disk stays busy while one waits for the file system.
     DEFER_WINDOW = 2 * DEFER_RUN_MAX,
-    DEFER_CACHED_MAX = 96 << 20, // of defer_env.cached; enough for writes of about 100 KB on 1,000 partitions
-    DEFER_SMALL_RUN = 32 << 10,  // below this, writing twice costs a cloud volume less than a request does
+    DEFER_SMALL_RUN = 32 << 10, // below this, writing twice costs a cloud volume less than a request does
 };
 
 // What a log has of it.
@@ -46,7 +43,6 @@ struct defer {
     uint64_t records, booked;
     uint32_t bytes, batches; // 0: there is no run
     uint64_t writing;        // its part of defer_env.writing
-    uint64_t cached;         // its part of defer_env.cached
 };
 
 // `most`: bytes that may be deferred or in the window; 0: nothing is deferred. One batch may exceed it.
@@ -60,10 +56,8 @@ bool defer_holds_back(struct log *l);
 // For log_append, before it publishes the batch. True: the batch joins the run. False: the run was flushed, and the caller
 // journals the batch.
 bool defer_take(struct log *l, const struct log_append *a);
-// Whether the log has write caching without flush.ms.
-bool log_is_cached_at_once(const struct log *l);
-// log_append has journalled so many bytes of such a log.
-void defer_on_cached(struct log *l, uint32_t bytes);
+// The cache ring has taken a batch, or has changed its file.
+void defer_on_cached(struct log_env *env);
 // So many bytes of the log have become durable.
 void defer_on_durable(struct log *l, uint64_t bytes);
 // An append finds no memory: runs are flushed for as long as log_env.short_of_memory says so.

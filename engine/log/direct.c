@@ -30,7 +30,6 @@ struct direct {
     bool flying, done;
     bool background;      // `transfer` is that of a piece, and it does not count in direct_env.flying
     bool syncs_later;     // it is written without RWF_DSYNC
-    bool cached;          // counts in direct_env.cached
     bool waits;           // for space
     uint64_t short_since; // when it first found none; 0: it did
     struct io_transfer transfer;
@@ -296,8 +295,6 @@ static bool syncs_later(const struct direct *x)
 
 static void commit_begin(struct direct *x)
 {
-    x->cached = log_is_cached_at_once(x->l);
-    x->l->env->direct.cached += x->cached ? x->to - x->from : 0;
     x->l->env->direct.flying++;
     x->l->env->direct.flying_bytes += x->to - x->from;
     x->transfer = iosched_begin(&x->l->env->sched, IO_COMMIT, x->to - x->from);
@@ -310,7 +307,6 @@ static void commit_end(struct direct *x)
     struct direct_env *d = &l->env->direct;
     d->flying--;
     d->flying_bytes -= x->to - x->from;
-    d->cached -= x->cached ? x->to - x->from : 0;
     iosched_end(&l->env->sched, &x->transfer);
     uint64_t took = SL_MAX(reactor_now(l->env->r), x->transfer.began) - x->transfer.began;
     l->range_ns = l->range_ns ? (7 * l->range_ns + took) / 8 : took;
@@ -467,12 +463,10 @@ static bool waits_for_group(const struct direct *x)
 
 // A range that waits behind another of its log grows, which saves requests. But ranges in flight together share a commit of the file
 // system's journal, so a large one that has half of the log's backlog does not wait.
-// No producer's window bounds the ranges of write caching. All in flight together, they would fill the disk's queue in front of
-// other topics' commits, and end together after a long stall.
 static bool may_start(const struct direct *x)
 {
     const struct log *l = x->l;
-    if ((l->env->direct.cached >= DEFER_WINDOW && log_is_cached_at_once(l)) || waits_for_group(x))
+    if (waits_for_group(x))
         return false;
     // Its group has left. If it waited, the next batch would tie it to the next group, and its producers would wait for both.
     // But slow ranges show a queue in the disk. Another one would lengthen it, and could no longer grow.

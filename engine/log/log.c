@@ -54,6 +54,7 @@ struct log *log_alloc(struct log_env *env, const char *dir, const char *topic, c
     producer_budget_join(env->producers, &l->producers, 0);
     dirty_init(&l->dirty);
     defer_init(l);
+    ring_stream_init(&l->cached.stream);
     list_init(&l->confirm_node);
     list_init(&l->directs);
     list_init(&l->streams);
@@ -89,6 +90,7 @@ void log_destroy(struct log *l)
     stream_drop_all(l);
     ahead_forget(l);
     defer_forget(l);
+    cached_forget(l);
     reuse_forget(l);
     for (uint32_t i = 0; i < l->segments_n; i++)
         segment_free(l->segments[i]);
@@ -488,7 +490,7 @@ uint64_t log_journal_batch(struct log *l, const struct log_mark *at, const struc
                        .record_count = b->record_count,
                        .slack_ns = way.slack_ns,
                        .background = background,
-                       .patient = a && a->patient && (way.flags == JE_INLINE || background)};
+                       .patient = a && (a->patient || a->cached) && (way.flags == JE_INLINE || background)};
     struct iovec iov[PAYLOAD_PIECES];
     uint32_t n = payload_of(&e, s, a, iov);
     uint64_t sequence = journal_add_batch(l->env->journal, &l->run, way.step, &e, iov, n);
@@ -596,7 +598,8 @@ int log_append(struct log *l, struct log_append *a)
                                    a->bytes - BATCH_ATTRIBUTES, 0, a->check_crc);
     if (a->check_crc && crc != b.crc)
         return -EBADMSG; // what was copied lies behind the end: the next append goes over it
-    bool deferred = sl_unlikely(l->cfg.flush_ns) && defer_take(l, a);
+    a->cached = sl_unlikely(l->cfg.write_caching) && cached_admits(l, a);
+    bool deferred = sl_unlikely(l->cfg.write_caching) && defer_take(l, a);
     const struct log_mark at = {.offset = l->appended.offset, .seg = s, .pos = pos};
     segment_publish(s, a->bytes);
     a->base_offset = b.base_offset;
@@ -613,8 +616,9 @@ int log_append(struct log *l, struct log_append *a)
         log_note_journalled(l, a->bytes, a->sequence);
         log_confirm_others(l->env);
     }
-    if (sl_unlikely(l->cfg.write_caching) && log_is_cached_at_once(l))
-        defer_on_cached(l, a->bytes);
+    cached_append(l, &at, a, deferred && l->defer.batches > 1);
+    if (a->cached)
+        defer_on_cached(l->env);
     if (s->allocated - s->size < SL_MIN(s->allocated, s->step.limit) / 2)
         log_allocate_ahead(l);
     if (s->size >= l->ahead.at && s->base_offset != l->ahead.asked_for)
@@ -660,8 +664,10 @@ uint64_t log_durable_to(struct log *l, int64_t end_offset)
         log_pass_direct(l, l->durable.seg);
     if (bytes)
         log_check_ripe(l);
-    if (sl_unlikely(l->defer.writing || l->defer.cached) && bytes)
+    if (sl_unlikely(l->defer.writing) && bytes)
         defer_on_durable(l, bytes);
+    if (sl_unlikely(!list_empty(&l->cached.stream.holds)) && bytes)
+        cache_ring_release(l->env->ring, &l->cached.stream, l->durable.offset);
     return bytes;
 }
 

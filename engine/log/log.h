@@ -14,6 +14,7 @@
 
 #include "engine/base/pool.h"
 #include "engine/batch/batch.h"
+#include "engine/log/cached.h"
 #include "engine/log/defer.h"
 #include "engine/log/direct.h"
 #include "engine/log/dirty.h"
@@ -186,7 +187,9 @@ struct log_append {
     bool late;              // it was sent at some earlier time (a follower that catches up)
     bool own_offsets;       // keep the base offset only (mirrors)
     bool patient;           // its commit may wait a moment for further batches (jentry.patient)
+    bool must_sync;         // it counts only when it is durable, also with write caching
     // out
+    bool cached; // it has entered the cache ring (cached.h)
     int64_t base_offset, last_offset;
     // The journal group that carries it: durable when owner->durable(sequence) ran. 0: it is deferred (defer_owner.flushed).
     uint64_t sequence;

@@ -81,6 +81,7 @@ struct log {
     bool direct;                   // its batches go direct now
     enum log_priority priority;
     struct defer defer;
+    struct cached cached;
     struct dirty dirty;
     struct fiber_mutex io_lock; // one write-back, checkpoint, seal or close at a time
     // One roll, opening or growth of the active segment at a time, beside a write-back: appends wait for this one only.

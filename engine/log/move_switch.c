@@ -228,6 +228,7 @@ void log_move_commit(struct log_move *m)
     SL_ASSERT(move_is_switching(m) && !l->gate.inside && !l->dirty.bytes && !l->marks_n &&
               list_empty(&l->directs));
     ahead_forget(l);
+    cached_forget(l);
     list_remove(&l->confirm_node);
     m->fence = m->from->failed ? 0 : void_in(l, m->from);
     stream_drop_all(l);

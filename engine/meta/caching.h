@@ -2,6 +2,8 @@
 #ifndef SLUICE_ENGINE_META_CACHING_H
 #define SLUICE_ENGINE_META_CACHING_H
 
+#include <stdbool.h>
+
 struct meta_image;
 struct meta_topic;
 
@@ -9,5 +11,7 @@ struct meta_topic;
 const char *meta_caching_obstacle(const struct meta_image *img, const struct meta_topic *t);
 // The same, but only if the topic itself sets write.caching=true. A broker's default is not meant for every topic.
 const char *meta_caching_denied(const struct meta_image *img, const struct meta_topic *t);
+// Whether the topic has write caching, by whatever key, and no obstacle.
+bool meta_caching_applies(const struct meta_image *img, const struct meta_topic *t);
 
 #endif

@@ -128,6 +128,11 @@ const char *meta_caching_obstacle(const struct meta_image *img, const struct met
     return why_synced(img->config, t, meta_feature_level(img, "metadata.version"));
 }
 
+bool meta_caching_applies(const struct meta_image *img, const struct meta_topic *t)
+{
+    return t->config->write_caching && !meta_caching_obstacle(img, t);
+}
+
 const char *meta_caching_denied(const struct meta_image *img, const struct meta_topic *t)
 {
     for (uint32_t i = 0; t->config->write_caching && i < t->configs_n; i++)
@@ -140,7 +145,8 @@ const char *meta_caching_denied(const struct meta_image *img, const struct meta_
 static uint64_t flush_ns(const struct topic_config *c)
 {
     const int64_t day_ms = INT64_C(24) * 3600 * 1000;
-    return c->flush_ms == INT64_MAX ? 0 : (uint64_t)SL_MIN(c->flush_ms, day_ms) * 1000 * 1000;
+    const int64_t unset_ms = 200;
+    return (uint64_t)(c->flush_ms == INT64_MAX ? unset_ms : SL_MIN(c->flush_ms, day_ms)) * 1000 * 1000;
 }
 
 // Without copying, local retention would only ever remove what is in the store already: Kafka applies the total one then.
@@ -209,6 +215,7 @@ void meta_log_config(const struct config *cfg, const struct meta_topic *t, int32
         .min_insync_replicas = min_insync(c, &t->partitions[partition]),
         .flush_ns = meta_caches_writes(cfg, t) ? flush_ns(c) : 0,
         .flush_messages = (uint64_t)c->flush_messages,
+        .flush_may_wait = c->flush_ms == INT64_MAX,
         .converts = c->compression_type != CFG_COMPRESSION_PRODUCER,
         .codec = (uint8_t)SL_MAX(c->compression_type, 0),
         .codec_level = codec_level(c),

@@ -10,6 +10,7 @@
 //      └─────────────────────────────────────────────────────┘
 //   replicating ── the request's timeout ──► REQUEST_TIMED_OUT: the records are there, and may yet be replicated
 //
+// With write caching the log's safe end stands in for the durable one (engine/log/cached.h).
 // Without other replicas both marks move at the same moment, and nothing is ever `replicating`.
 #include "engine/shard/shard_private.h"
 #include "engine/shard/unstable.h"
@@ -210,13 +211,13 @@ void acks_fail_all(struct part *p, int16_t error)
     list_remove(&p->lagging_node);
 }
 
-void acks_handed_over(struct part *p, int64_t end)
+void acks_handed_over(struct part *p, int64_t end, bool all)
 {
     list_splice_back(&p->waiting, &p->replicating); // the rest fails in a moment
     list_foreach_safe(n, &p->waiting)
     {
         struct shard_append_part *ap = list_entry(n, struct shard_append_part, node);
-        if (ap->wait_offset > end ||
+        if (ap->wait_offset > end || (ap->req->acks < 0 && !all) ||
             ap->req->internal) // coordinators are unloaded, and their successors retry
             continue;
         list_remove(n);
@@ -249,13 +250,19 @@ void acks_change_shard(struct part *p)
 }
 
 // ---- the two marks ------------------------------------------------------------------------------------------------------
-// Everything that waits for the disk up to `durable`, in order.
-static void release_durable(struct part *p, int64_t durable, int64_t high_watermark)
+// A response needs this of its own replica.
+static int64_t stored_end(const struct part *p, const struct log_ends *e)
+{
+    return log_get_config(p->log)->write_caching ? log_safe_end(p->log) : e->durable_end;
+}
+
+// Everything that waits for this replica up to `stored`, in order.
+static void release_stored(struct part *p, int64_t stored, int64_t high_watermark)
 {
     struct list_node *n;
     while ((n = list_first(&p->waiting))) {
         struct shard_append_part *ap = list_entry(n, struct shard_append_part, node);
-        if (ap->wait_offset > durable)
+        if (ap->wait_offset > stored)
             break;
         list_remove(n);
         ap->req->t_written = p->s->written_ns;
@@ -270,9 +277,7 @@ static void release_durable(struct part *p, int64_t durable, int64_t high_waterm
 // Followers may be ahead of this disk. A leader that counted its memory without a caching flag could return with less, and truncate them.
 static int64_t own_end(const struct part *p, const struct log_ends *e)
 {
-    if (p->replica)
-        return SL_CANARY(HW_ABOVE_OWN_DISK) ? e->appended_end : caching_safe_end(p, e);
-    return log_get_config(p->log)->write_caching ? e->appended_end : e->durable_end;
+    return p->replica && SL_CANARY(HW_ABOVE_OWN_DISK) ? e->appended_end : log_safe_end(p->log);
 }
 
 // The high watermark follows this replica's `end` as far as the others have come. Returns where it is. `bytes`: how many are
@@ -297,30 +302,41 @@ static int64_t part_visible(struct part *p, const struct log_ends *e, uint64_t b
     return hw;
 }
 
-// Moves the durable end as far as the journal and the log's direct writes let it.
-static void part_advance_durable(struct part *p)
+// This replica has so many more bytes, on its disk or in the cache ring.
+static void part_on_stored(struct part *p, uint64_t bytes, bool durable)
 {
     struct log_ends e;
-    uint64_t bytes = log_durable_to(p->log, p->journal_end);
-    if (!bytes)
-        return;
     log_get_ends(p->log, &e);
     int64_t hw = e.high_watermark;
     if (hw < own_end(p, &e))
         hw = part_visible(p, &e, bytes);
-    release_durable(p, e.durable_end, hw);
+    release_stored(p, stored_end(p, &e), hw);
     if (p->replica) {
-        slow_on_durable(p, e.durable_end, bytes);
+        if (durable)
+            slow_on_durable(p, e.durable_end, bytes);
         release_replicated(p, hw);
         follower_tell_idle(p);
     }
 }
 
-void acks_cached(struct part *p, const struct log_append *la)
+// Moves the durable end as far as the journal and the log's direct writes let it.
+static void part_advance_durable(struct part *p)
 {
-    struct log_ends e;
-    log_get_ends(p->log, &e);
-    (void)part_visible(p, &e, la->bytes);
+    uint64_t bytes = log_durable_to(p->log, p->journal_end);
+    if (bytes)
+        part_on_stored(p, bytes, true);
+}
+
+void acks_on_ring_written(void *ctx, struct ring_stream *stream, uint64_t bytes)
+{
+    struct shard *s = ctx;
+    struct part *p = log_user(log_of_stream(stream));
+    if (s->env.failed)
+        return;
+    s->written_ns = s->durable_ns = reactor_now(s->r);
+    p->refs++;
+    part_on_stored(p, bytes, false);
+    shard_part_unref(p);
 }
 
 void acks_replicated(struct part *p, int64_t end)
@@ -365,12 +381,12 @@ void acks_forget(struct shard *s)
         shard_part_unref(inflight_pop(s).part);
 }
 
-void acks_wait(struct part *p, struct shard_append_part *ap, int64_t offset, bool cached)
+void acks_wait(struct part *p, struct shard_append_part *ap, int64_t offset)
 {
     struct log_ends e;
     log_get_ends(p->log, &e);
     ap->wait_offset = offset;
-    bool own = ap->req->acks == 0 || cached || offset <= e.durable_end;
+    bool own = ap->req->acks == 0 || offset <= stored_end(p, &e);
     bool early = SL_CANARY(ANSWER_BEFORE_DURABLE);
     if (!own && !early)
         list_push_back(&p->waiting, &ap->node);

@@ -204,17 +204,11 @@ static void refuse_for(struct part *p, struct shard_append_part *ap, enum refuse
     append_finish(p->s, ap, error, why);
 }
 
-static void answer_later(struct part *p, struct shard_append_part *ap, int64_t offset)
-{
-    bool cached = log_get_config(p->log)->write_caching && (!is_transactional(ap) || SL_CANARY(TXN_CACHED));
-    acks_wait(p, ap, offset, cached);
-}
-
 void append_duplicate(struct part *p, struct shard_append_part *ap, const struct producer_duplicate *original)
 {
     ap->base_offset = original->base_offset;
     ap->log_append_time = original->timestamp;
-    answer_later(p, ap, original->last_offset + 1);
+    acks_wait(p, ap, original->last_offset + 1);
 }
 
 // Appends a validated batch. The CRC is verified in the copying pass, unless the header had to change.
@@ -225,9 +219,7 @@ static void append_store(struct part *p, struct shard_append_part *ap, struct va
     struct log_append la = {
         .batch = batch_of(ap), .bytes = res->info.size, .info = res->info, .check_crc = true};
     // A synced topic's followers and the end of a transaction wait for the commit, whatever the producer does.
-    la.patient =
-        ((ap->req->patient && p->replicated == INT64_MAX) || log_get_config(p->log)->write_caching) &&
-        !is_transactional(ap);
+    la.patient = ap->req->patient && p->replicated == INT64_MAX && !is_transactional(ap);
     if (res->header_changed) {
         if (validate_crc(res, crc_of(batch_of(ap), la.bytes))) {
             append_finish(s, ap, res->error, res->reason);
@@ -239,6 +231,7 @@ static void append_store(struct part *p, struct shard_append_part *ap, struct va
         la.check_crc = false;
     }
     la.own_offsets = is_copy(ap);
+    la.must_sync = is_transactional(ap) && !SL_CANARY(TXN_CACHED) && !SL_CANARY(TXN_REPLICATED_IN_MEMORY);
     int rc = log_append(p->log, &la);
     if (rc) {
         bool crc = rc == -EBADMSG;
@@ -270,9 +263,7 @@ static void append_store(struct part *p, struct shard_append_part *ap, struct va
     if (sl_unlikely(ap->at))
         append_at_reached(p, ap);
     acks_push(s, p, &la);
-    if (log_get_config(p->log)->write_caching)
-        acks_cached(p, &la);
-    answer_later(p, ap, la.last_offset + 1);
+    acks_wait(p, ap, la.last_offset + 1);
 }
 
 // A marker ends the open transaction of its producer, or nothing if it comes again; one that is out of date is refused.
@@ -433,8 +424,10 @@ static enum backpressure backpressure_of(struct part *p, uint32_t bytes)
         s->writeback.holds_appends = true;
         return BACKPRESSURE_WRITEBACK;
     }
-    if (sl_unlikely(d->runs_n || d->writing || d->cached) && defer_holds_back(p->log))
-        return log_is_cached_at_once(p->log) ? BACKPRESSURE_CACHED : BACKPRESSURE_DEFERRED;
+    if (sl_unlikely(d->runs_n || d->writing) && defer_holds_back(p->log))
+        return BACKPRESSURE_DEFERRED;
+    if (sl_unlikely(log_get_config(p->log)->write_caching) && log_awaits_ring(p->log, bytes))
+        return BACKPRESSURE_RING;
     bool room = journal_room(s->journal, bytes); // first: it may go on to another file
     return !checkpoint_pace_holds(s, bytes) && room ? BACKPRESSURE_NONE : BACKPRESSURE_JOURNAL;
 }
@@ -454,6 +447,7 @@ bool append_room(struct part *p, uint32_t bytes, int64_t max_timestamp)
         make_place(s, bytes);
     if (!log_has_room(p->log, bytes, max_timestamp)) {
         part_hold(p, HOLD_ROOM);
+        reactor_count(s->r, METRIC_SEGMENT_WAITS, 1);
         p->room_since = reactor_now(s->r);
         p->refs++;
         log_make_room(p->log, bytes, max_timestamp, append_room_made, p);
@@ -463,6 +457,7 @@ bool append_room(struct part *p, uint32_t bytes, int64_t max_timestamp)
     if (p->backpressure) {
         reactor_count(
             s->r, p->backpressure == BACKPRESSURE_JOURNAL ? METRIC_JOURNAL_WAITS : METRIC_APPENDS_SLOWED, 1);
+        reactor_count(s->r, METRIC_CACHE_RING_WAITS, p->backpressure == BACKPRESSURE_RING);
         // Otherwise each request that had queued behind a refused one would wait the whole time again.
         bool continues = s->journal_stays_full && journal_is_short(s->journal);
         if (list_empty(&s->holds[HOLD_JOURNAL]) && !continues)

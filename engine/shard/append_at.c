@@ -157,6 +157,6 @@ enum append_step append_at_skip(struct part *p, struct shard_append_part *ap)
     if (step != APPEND_GOES_ON)
         return step;
     append_at_reached(p, ap);
-    acks_wait(p, ap, upto, log_get_config(p->log)->write_caching);
+    acks_wait(p, ap, upto);
     return APPEND_ANSWERED;
 }

@@ -184,10 +184,10 @@ static const char *backpressure_text(const struct part *p)
     switch (p->backpressure) {
     case BACKPRESSURE_WRITEBACK:
         return "write-back to the segments is behind";
-    case BACKPRESSURE_CACHED:
-        return "too many records of topics with write.caching wait for the disk";
+    case BACKPRESSURE_RING:
+        return "the cache ring of topics with write.caching is full, or its writes do not complete";
     case BACKPRESSURE_DEFERRED:
-        return "the flushes of topics with flush.ms are behind";
+        return "the flushes of topics with write.caching are behind";
     default:
         return journal_is_short(p->s->journal) ? "the journal is full and waits for a checkpoint"
                                                : "writes to the journal do not complete";
@@ -551,6 +551,9 @@ static void stop_fiber(void *arg)
     struct shard *s = arg;
     wait_idle(s);
     int rc = s->env.failed ? s->env.failed : s->journal ? journal_drain(s->journal) : 0;
+    rc = rc ? rc : direct_drain(&s->env);
+    if (s->env.ring) // before a syncfs writes it back
+        cache_ring_close(s->env.ring);
     if (!rc && s->journal && stop_lacks_space(s))
         journal_remove_free_files(s->journal);
     if (!rc)

@@ -143,19 +143,17 @@ void caching_change_shard(struct part *p, struct shard *from)
 
 // ---- ends -------------------------------------------------------------------------------------------------------------------
 // After a crash of all nodes the coordinator may have completed a transaction, so any replica that can be elected needs its batches.
+bool caching_must_sync(const struct part *p, const struct batch_info *b)
+{
+    bool transactional = batch_info_is_transactional(b) && !SL_CANARY(TXN_REPLICATED_IN_MEMORY);
+    // A follower that catches up may replace replicas that have these records on disk, when its reassignment completes.
+    bool committed = b->base_offset < p->replicated && !SL_CANARY(COMMITTED_IN_MEMORY);
+    return transactional || committed;
+}
+
 void caching_on_append(struct part *p, const struct log_append *la)
 {
     struct caching *c = &p->replica->caching;
-    bool transactional = batch_info_is_transactional(&la->info) && !SL_CANARY(TXN_REPLICATED_IN_MEMORY);
-    // A follower that catches up may replace replicas that have these records on disk, when its reassignment completes.
-    bool committed = !replica_leads(p) && la->base_offset < p->replicated && !SL_CANARY(COMMITTED_IN_MEMORY);
-    bool cached = log_get_config(p->log)->write_caching && !transactional && !committed;
     // The minimum forgets an end that a truncation has removed.
-    c->cached_end = cached ? la->last_offset + 1 : SL_MIN(c->cached_end, la->base_offset);
-    c->synced_end = cached ? SL_MIN(c->synced_end, la->base_offset) : la->last_offset + 1;
-}
-
-int64_t caching_safe_end(const struct part *p, const struct log_ends *e)
-{
-    return e->durable_end < p->replica->caching.synced_end ? e->durable_end : e->appended_end;
+    c->cached_end = la->cached ? la->last_offset + 1 : SL_MIN(c->cached_end, la->base_offset);
 }

@@ -15,8 +15,7 @@ bool follower_busy(const struct part *p)
 {
     struct log_ends e;
     log_get_ends(p->log, &e);
-    bool writes =
-        caching_safe_end(p, &e) < e.appended_end && !p->s->env.failed && !SL_CANARY(REPORT_APPENDED);
+    bool writes = log_safe_end(p->log) < e.appended_end && !p->s->env.failed && !SL_CANARY(REPORT_APPENDED);
     return writes || part_truncates(p) || p->replica->joining || p->replica->follow.bytes;
 }
 
@@ -286,16 +285,14 @@ static int append_batch(struct part *p, const uint8_t *batch, const struct batch
     struct log_append la = {
         .batch = (uint8_t *)(uintptr_t)batch, .bytes = b->size, .info = *b, .check_crc = true, .as_is = true};
     la.late = b->base_offset < p->replicated;
-    bool caches = log_get_config(p->log)->write_caching;
     bool direct = log_writes_in_background(p->log);
-    la.patient = p->replica->catches_up || (caches && !batch_info_is_transactional(b));
+    la.patient = p->replica->catches_up;
+    la.must_sync = caching_must_sync(p, b);
     rc = log_append(p->log, &la);
     if (rc || p->s->env.failed)
         return rc ? rc : p->s->env.failed;
     catch_up_count(p, b->size, la.sequence, direct);
     acks_push(p->s, p, &la);
-    if (caches)
-        acks_cached(p, &la);
     reactor_count(p->s->r, METRIC_REPLICATION_IN_BYTES, b->size);
     return 0;
 }
@@ -314,16 +311,6 @@ static int append_legacy(struct part *p, const uint8_t *message)
         rc = append_batch(p, batch, &b);
     free(batch);
     return rc;
-}
-
-// Records below the leader's high watermark may have been on other disks for long. Those copies can be deleted as soon as this
-// replica is in sync, so it does not keep such records in memory for another flush.ms.
-static void flush_if_catching_up(struct part *p, int64_t from)
-{
-    struct log_ends e;
-    log_get_ends(p->log, &e);
-    if (from < SL_MIN(p->replicated, e.appended_end))
-        log_flush(p->log);
 }
 
 static int append_all(struct part *p)
@@ -347,13 +334,9 @@ static int append_all(struct part *p)
 
 void follower_resume(struct part *p)
 {
-    struct log_ends was;
     if (p->replica->follow.bytes)
         background_start(p->s);
-    log_get_ends(p->log, &was);
     int rc = append_all(p);
-    if (log_get_config(p->log)->flush_ns)
-        flush_if_catching_up(p, was.appended_end);
     if (rc != -EINPROGRESS)
         follower_fail(p, rc == -EAGAIN ? 0 : rc); // a batch that was cut short comes again
 }

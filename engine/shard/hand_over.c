@@ -211,6 +211,12 @@ static bool has_lasted(const struct part *p, uint64_t ns)
     return reactor_now(p->s->r) >= hand_over_of(p)->since + ns;
 }
 
+// Producers of a topic with write caching do not expect to wait for a disk. A batch that bypassed the ring gets the usual time.
+static bool skips_own_cache(const struct part *p)
+{
+    return log_awaits_only_ring(p->log) || (log_get_config(p->log)->write_caching && has_lasted(p, USUAL_NS));
+}
+
 // Below the high watermark all appends have their response. Those above it depend on hand_over_complete.
 static bool is_drained(const struct part *p)
 {
@@ -218,7 +224,7 @@ static bool is_drained(const struct part *p)
     const struct leading *x = &p->replica->lead;
     bool moves = h->cause == HAND_OVER_ELECTION && x->hand_over_moves &&
                  has_lasted(p, h->settles ? OWN_DISK_NS : USUAL_NS);
-    bool without_disk = moves || !awaits_own_disk(h->cause) || x->too_few;
+    bool without_disk = moves || !awaits_own_disk(h->cause) || x->too_few || skips_own_cache(p);
     struct log_ends e;
     if (h->settles && !moves)
         return false;
@@ -229,9 +235,7 @@ static bool is_drained(const struct part *p)
 
 static bool own_disk_lags(const struct part *p)
 {
-    struct log_ends e;
-    log_get_ends(p->log, &e);
-    return hand_over_of(p)->settles || caching_safe_end(p, &e) < hand_over_of(p)->end;
+    return hand_over_of(p)->settles || log_safe_end(p->log) < hand_over_of(p)->end;
 }
 
 // Only this disk holds a demotion up, and the partition can do without it. It leaves the ISR, since it lacks what it acknowledges.
@@ -355,6 +359,7 @@ void hand_over_request_sent(struct part *p)
 }
 
 // Every replica that can be elected from now on has these records, so failing them would only make their producers repeat them.
+// A leader that has skipped its cache and stays in the ISR may lack them after a kill. That is too little for acks=all (S20).
 void hand_over_complete(struct part *p, int32_t leader_epoch, int32_t partition_epoch, const int32_t *isr,
                         uint32_t isr_n)
 {
@@ -371,7 +376,8 @@ void hand_over_complete(struct part *p, int32_t leader_epoch, int32_t partition_
         for (uint32_t i = 0; i < isr_n; i++)
             members += isr[i] == f->is.id;
     }
+    bool remains = members + 1 == isr_n && log_get_config(p->log)->write_caching;
     if (hand_over_of(p)->phase == HAND_OVER_READY && leader_epoch == p->replica->epoch + 1 &&
-        partition_epoch == x->partition_epoch + 1 && members == isr_n && members == expected)
-        acks_handed_over(p, SL_CANARY(HAND_OVER_ACKS_ALL) ? INT64_MAX : end);
+        partition_epoch == x->partition_epoch + 1 && members + remains == isr_n && members == expected)
+        acks_handed_over(p, SL_CANARY(HAND_OVER_ACKS_ALL) ? INT64_MAX : end, !remains);
 }

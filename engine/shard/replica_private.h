@@ -69,8 +69,7 @@ struct following {
 struct caching {
     bool configured, allowed; // by the topic's settings; by replica_allow_caching
     enum { FLAG_NONE, FLAG_WRITING, FLAG_DURABLE } flag;
-    int64_t cached_end,
-        synced_end; // behind the last batch that counts in memory, and the last that counts only on disk
+    int64_t cached_end; // behind the last batch that counts before it is durable
 };
 
 struct replica {
@@ -111,11 +110,10 @@ bool replica_may_log(const struct part *p); // counts a change in replica_owner.
 void caching_configure(struct part *p, const struct log_config *cfg); // in place of log_set_config
 void caching_change_shard(struct part *p, struct shard *from);        // after p->s has changed
 void caching_on_append(struct part *p, const struct log_append *la);
-// How much this replica counts as having: a follower reports it, and a leader's high watermark stays at or below it.
-int64_t caching_safe_end(const struct part *p, const struct log_ends *e);
+bool caching_must_sync(const struct part *p, const struct batch_info *b); // of a follower's batch
 
-// acks.c. Acknowledges the clients' appends below `end`, although this disk may lack them.
-void acks_handed_over(struct part *p, int64_t end);
+// acks.c. Acknowledges the clients' appends below `end`, although this disk may lack them. `all`: also those with acks=all.
+void acks_handed_over(struct part *p, int64_t end, bool all);
 void acks_release_durable(struct part *p); // those with acks=1 that need not wait for the followers any more
 
 // leader.c

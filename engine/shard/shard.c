@@ -214,6 +214,8 @@ static bool shard_on_flush(struct service *svc)
         did |= cleaner_flush(s);
         if (s->journal)
             did |= journal_flush(s->journal);
+        if (s->env.ring)
+            did |= cache_ring_flush(s->env.ring);
         did |= direct_flush(&s->env); // ranges may have waited for that group
     }
     reactor_nap(row->shards[0]->r, SHARD_APPEND, acks_nap_ns(row->shards[0]));
@@ -248,6 +250,39 @@ static void use_booked(void *ctx)
     log_env_flush(shard_env(ctx));
 }
 
+static void on_ring_lost(void *ctx, struct ring_stream *stream)
+{
+    log_on_ring_lost(log_of_stream(stream));
+}
+
+static void on_ring_stalled(void *ctx, struct ring_stream *stream)
+{
+    log_flush(log_of_stream(stream));
+}
+
+static void on_ring_changed(void *ctx)
+{
+    defer_on_cached(shard_env(ctx));
+    append_on_room(ctx);
+}
+
+static void on_ring_failed(void *ctx, int err)
+{
+    background_fail(ctx, "writing the cache ring", err);
+}
+
+static void ring_open(struct shard *s)
+{
+    const struct cache_ring_owner owner = {.ctx = s,
+                                           .written = acks_on_ring_written,
+                                           .lost = on_ring_lost,
+                                           .stalled = on_ring_stalled,
+                                           .changed = on_ring_changed,
+                                           .failed = on_ring_failed};
+    s->env.ring = cache_ring_create(s->r, &s->cfg.ring, &s->cfg.journal, s->store, &owner);
+    reactor_count(s->r, METRIC_CACHE_RING_BYTES, s->cfg.ring.bytes);
+}
+
 static void start_fiber(void *arg)
 {
     struct shard *s = arg;
@@ -263,6 +298,8 @@ static void start_fiber(void *arg)
         s->journal = journal_open(s->r, &s->cfg.journal, &owner, &err);
         s->env.journal = s->journal;
     }
+    if (!err && s->cfg.ring.bytes)
+        ring_open(s);
     if (!err)
         upkeep_start_timers(s);
     else
@@ -519,6 +556,7 @@ void shard_destroy(struct shard *s)
         part_free(p);
     }
     tier_env_destroy(&s->env);
+    cache_ring_destroy(s->env.ring);
     if (s->journal)
         journal_destroy(s->journal);
     decompress_ctx_destroy(&s->ctx);

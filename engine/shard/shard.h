@@ -492,18 +492,19 @@ struct shard_config {
     // The largest batch that may come. What the journal's files or the pools have too little for makes them grow when it
     // comes, and they stay so. 0: what they have is the limit.
     uint32_t largest_batch;
-    uint64_t growth_bytes;      // address space that each pool may reserve for that; 0: any
-    struct prefault *prefault;  // gets memory of the pools ready; outlives the shard; NULL: nobody does
-    uint32_t read_ahead;        // bytes that a sequential reader is read ahead at most; 0: never
-    uint64_t cache_bytes;       // of the cold cache; 0: all of the read pool
-    uint32_t cache_extent;      // bytes of an extent of the cold cache; 0: CACHE_EXTENT
-    uint32_t cold_reads;        // reads of it in flight; 0: CACHE_READS
-    uint64_t dirty_bytes;       // write-back starts above it; as many again may be deferred (defer.h)
-    uint32_t writeback_age_ms;  // and for bytes older than this,
-    uint32_t writeback_gap_ms;  // but beside commits only when no log was written back for so long
-    int64_t producer_check_ms;  // how often producers are looked for that were idle for too long; 0: never
-    int64_t retention_check_ms; // how often segments are looked for that may go; 0: never
-    int64_t cleaner_backoff_ms; // pause between two looks for logs to compact; 0: never
+    uint64_t growth_bytes;         // address space that each pool may reserve for that; 0: any
+    struct prefault *prefault;     // gets memory of the pools ready; outlives the shard; NULL: nobody does
+    uint32_t read_ahead;           // bytes that a sequential reader is read ahead at most; 0: never
+    uint64_t cache_bytes;          // of the cold cache; 0: all of the read pool
+    uint32_t cache_extent;         // bytes of an extent of the cold cache; 0: CACHE_EXTENT
+    uint32_t cold_reads;           // reads of it in flight; 0: CACHE_READS
+    struct cache_ring_config ring; // without one, topics with write caching sync
+    uint64_t dirty_bytes;          // write-back starts above it; as many again may be deferred (defer.h)
+    uint32_t writeback_age_ms;     // and for bytes older than this,
+    uint32_t writeback_gap_ms;     // but beside commits only when no log was written back for so long
+    int64_t producer_check_ms;     // how often producers are looked for that were idle for too long; 0: never
+    int64_t retention_check_ms;    // how often segments are looked for that may go; 0: never
+    int64_t cleaner_backoff_ms;    // pause between two looks for logs to compact; 0: never
     struct compactor_config compactor;
     // Runs compaction's jobs, and outlives the shard. NULL, as in the simulator: the reactor does, after drawn delays.
     struct offload *cleaner_threads;

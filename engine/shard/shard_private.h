@@ -37,8 +37,8 @@ enum backpressure {
     BACKPRESSURE_NONE,
     BACKPRESSURE_JOURNAL,   // it has no room
     BACKPRESSURE_WRITEBACK, // it is behind the journal
-    BACKPRESSURE_CACHED,    // write caching has too many bytes that are not durable
-    BACKPRESSURE_DEFERRED,  // the same with flush.ms
+    BACKPRESSURE_RING,      // the cache ring has no room
+    BACKPRESSURE_DEFERRED,  // write caching has too many bytes that are not durable
 };
 
 // cleaner.c. Times are monotonic ns.
@@ -388,8 +388,8 @@ void acks_stop(struct shard *s);
 // The group that carries an append is on its way to the disk.
 void acks_push(struct shard *s, struct part *p, const struct log_append *la);
 // Answers an append, now or when everything below `offset` is where its acks want it. `cached`: without the disk.
-void acks_wait(struct part *p, struct shard_append_part *ap, int64_t offset, bool cached);
-void acks_cached(struct part *p, const struct log_append *la); // with write caching readers see it at once
+void acks_wait(struct part *p, struct shard_append_part *ap, int64_t offset);
+void acks_on_ring_written(void *ctx, struct ring_stream *stream, uint64_t bytes);
 void acks_on_durable(void *ctx, uint64_t sequence);
 void acks_on_flushed(void *ctx, struct log *l, int64_t end_offset, uint64_t sequence);
 void acks_on_direct_done(void *ctx, struct log *l);

@@ -22,7 +22,7 @@ static const uint64_t PARKED_NS = 3 * SECOND; // at most, between two visits of 
 static const uint64_t UNCOMPARED_NS = 30 * SECOND;
 enum { SELF = -1 };
 
-// Of one broker's log directory. Topics with write caching have their own, because they do not wait for that disk.
+// Of one broker's log directory. Topics with write caching have their own, because they mostly wait only for its page cache.
 struct slow_account {
     struct slowness s;
     struct slow_account *next;
@@ -75,7 +75,8 @@ static struct slow_account *account_of(struct slow_watch *w, int32_t broker, str
     return a;
 }
 
-// NULL: the partition's writes do not wait for it.
+// NULL with write caching: a write is durable only after its flush, so its time says nothing of the disk. The health check still finds a
+// directory that stalls, since a stalled ring sends its batches to the journal.
 static struct slow_account *own_disk(const struct part *p)
 {
     struct slow_watch *w = p->s->row->slow;

@@ -22,6 +22,7 @@ static void t_defaults(struct broker *b)
                                    .shards = 1,
                                    .tail_pool_bytes = 16 << 20,
                                    .read_pool_bytes = 16 << 20,
+                                   .ring = {.bytes = 64 << 20},
                                    .dirty_bytes = 1 << 20,
                                    .writeback_age_ms = 50,
                                    .max_watches = 16,
@@ -84,6 +85,13 @@ struct log_config t_log_config(void)
                                .producer_expiration_ms = INT64_MAX / 2,
                                .min_insync_replicas = 1,
                                .validate_records = true};
+}
+
+void t_set_caching(struct log_config *c, bool on)
+{
+    c->write_caching = c->flush_may_wait = on;
+    c->flush_ns = on ? T_SECOND / 5 : 0;
+    c->flush_messages = INT64_MAX;
 }
 
 // ---- running -----------------------------------------------------------------------------------------------------------

@@ -109,6 +109,8 @@ void t_sim(struct broker *b, uint64_t seed);
 void t_uring(struct broker *b, uint64_t seed);
 void t_down(struct broker *b);
 struct log_config t_log_config(void);
+// As write.caching without flush.ms.
+void t_set_caching(struct log_config *c, bool on);
 
 // ---- running -----------------------------------------------------------------------------------------------------------
 void t_entry(void *arg);

@@ -92,6 +92,7 @@ static struct config *config_make(struct run *r, const struct bounds *bounds)
     set(c, "sluice.writeback.dirty.bytes", "%lld", SL_MAX(k->dirty_bytes, 65536u));
     if (k->caching && k->direct) // else no deferred run of these small segments would be worth a direct write
         set(c, "sluice.direct.min.bytes", "%lld", 4096);
+    set(c, "sluice.cache.ring.bytes", "%lld", (long long)life_ring(r).bytes * bounds->reactors * r->dirs);
     set(c, "sluice.writeback.age.ms", "%lld", k->writeback_ms);
     set(c, "sluice.zero.copy.min.bytes", "%lld", run_chance(r, 1, 2) ? 0 : 1000);
     set(c, "sluice.placement", run_chance(r, 1, 2) ? "fused" : "split", 0);
@@ -218,7 +219,7 @@ static void check_alarms(struct blife *l)
         alarms_on_broken_stop(r->host);
 }
 
-static void ended(struct blife *l)
+static void ended(struct blife *l, bool power_cut)
 {
     check_alarms(l);
     if (l->stops)
@@ -230,7 +231,7 @@ static void ended(struct blife *l)
     l->r->blife = NULL;
     tiering_detach(l->r->tiering, 1);
     sim_detach(l->p);
-    model_crashed(l->r->model);
+    model_crashed(l->r->model, power_cut, l->boot_said);
 }
 
 void blife_kill(struct blife *l)
@@ -238,7 +239,7 @@ void blife_kill(struct blife *l)
     run_say(l->r, "  killed%s", l->boot_said ? "" : " while it started");
     l->r->sum->kills++;
     sim_process_kill(l->p);
-    ended(l);
+    ended(l, false);
 }
 
 void blife_power_cut(struct blife *l)
@@ -246,7 +247,7 @@ void blife_power_cut(struct blife *l)
     run_say(l->r, "  power cut%s", l->boot_said ? "" : " while it started");
     l->r->sum->power_cuts++;
     sim_power_cut(l->r->host);
-    ended(l);
+    ended(l, true);
 }
 
 void blife_stop(struct blife *l)

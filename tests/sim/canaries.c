@@ -14,7 +14,13 @@
 #define PLAIN           " --without imitation,front,deletes"
 #define QUIET           PLAIN ",faults,tight-disk,caching,keyed" SET("lives=12")
 #define FAULTY          PLAIN ",tight-disk,caching,keyed --with faults" SET("lives=6")
-#define CACHING         PLAIN ",faults,tight-disk,keyed --with caching" SET("topic-caches=1,idempotent=0,direct=1")
+#define CACHES          PLAIN ",faults,keyed --with caching" SET("topic-caches=1,idempotent=0,direct=1,ring-kb=4096,ring-file-ms=0")
+#define CACHING         CACHES " --without tight-disk"
+#define RING            CACHES SET("ring-kb=512,flush-ms=300,segment-bytes=65536,max-batch=3000,shards=1") \
+                        SET("slow-disk=0,pause-us=1000,producers=3,lives=8")
+#define JOURNAL_BEHIND  SET("direct=0,slots=1") SCRIPT("serving,wait=30,delay-commits=200") // a kill does not stop the first write
+#define CUT_IN_REPLAY   RING TORN ONE_LOG SET("lives=12,pause-us=20000,max-batch=600") \
+                        SCRIPT("serving,wait=20,stop,serving,wait=20,kill,batch-from-ring,disk-write,power-cut")
 #define COMPACTED       PLAIN ",faults,caching --with keyed" SET("compacted=1,compaction-lag-ms=0,cleaner-ms=1") \
                         SET("map-bytes=65536,segment-bytes=8192,max-batch=3000,slow-disk=0,lives=2")
 #define MANY_KEYS       COMPACTED SET("topics=3,partitions=4,pause-us=20000,keys=24") SCRIPT("serving,wait=500,kill")
@@ -164,9 +170,9 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_CLEAN_TOO_EARLY] = QUIET SET("lives=4") SCRIPT("serving,within=20,stop,journal-removing,kill"),
     [SL_CANARY_BULK_NOT_SYNCED] = "",
     [SL_CANARY_CACHING_NOT_SUBMITTED] = CACHING SET("flush-ms=1,lives=2,pause-us=20000")
-        SCRIPT("serving,wait=1500,kill"),
+        SCRIPT("serving,wait=1500,power-cut"),
     [SL_CANARY_DEFER_LATE] = CACHING SET("flush-ms=50,lives=3,pause-us=200000,producers=1")
-        SCRIPT("serving,wait=1500,kill"),
+        SCRIPT("serving,wait=1500,power-cut"),
     [SL_CANARY_DEFER_OVERTAKEN] = "--follower --with caching",
     [SL_CANARY_DEFER_OVER_CHECKPOINT] = CACHING SET("flush-ms=1000,shards=1,lives=12")
         SCRIPT("checkpoint-meets-appended,checkpoint-written,power-cut"),
@@ -174,10 +180,24 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_DEFER_OVER_STOP] = CACHING
         SET("flush-ms=150000,lives=4,slow-disk=0,pause-us=20000,max-batch=600")
         SCRIPT("serving,wait=50,stop"),
-    [SL_CANARY_DEFER_STALLS_CUT] = "--follower" CACHING SET("flush-ms=150000"),
+    [SL_CANARY_DEFER_STALLS_CUT] = "--follower" CACHING SET("flush-ms=150000,ring-file-ms=150000"),
     [SL_CANARY_DEFER_UNBOOKED] = CACHING
         SET("flush-ms=300,shards=1,partitions=8,topics=3,journal-bytes-most=0,segment-bytes=65536")
         SET("lives=4,pause-us=100,producers=5,max-batch=600") SCRIPT("serving,wait=100,kill"),
+    [SL_CANARY_RING_NOT_AWAITED] = RING SCRIPT("serving,wait=10,ring-written,kill"),
+    [SL_CANARY_RING_HOLE_IGNORED] = RING JOURNAL_BEHIND SET("ring-kb=24") SCRIPT("within=20,kill"),
+    [SL_CANARY_RING_LOSS_IGNORED] = RING JOURNAL_BEHIND ONE_LOG " --with tight-disk" SET("ring-file-ms=1,producers=1,pause-us=20000")
+        SET("max-batch=6000,consumers=0,lives=16") SCRIPT("ring-written,fill-disk,ring-broken,heal,wait=40,kill"),
+    [SL_CANARY_RING_OVERWRITES] = RING SET("ring-kb=32") SCRIPT("serving,ring-wrapped,within=10,kill"),
+    [SL_CANARY_RING_REMOVED_EARLY] = RING JOURNAL_BEHIND SET("ring-file-ms=10") SCRIPT("wait=30,kill"),
+    [SL_CANARY_RING_NO_HEAD] = CUT_IN_REPLAY,
+    [SL_CANARY_RING_NOT_SYNCED] = CUT_IN_REPLAY,
+    [SL_CANARY_RING_NOT_REPLAYED] = RING SCRIPT("serving,wait=20,kill"),
+    [SL_CANARY_RING_TORN_KEPT] = RING SET("flush-ms=10,slow-disk=1,max-batch=12000") SCRIPT("serving,wait=50,within=50,kill"),
+    [SL_CANARY_RING_RESET_IGNORED] = "--follower" RING " --without cuts",
+    [SL_CANARY_RING_OLD_GENERATION] = "--follower" RING SET("compacted=0,ring-kb=4096,lives=20,max-batch=600,flush-ms=150000")
+        SCRIPT("serving,wait=20,checkpoint-written,checkpoint-written,within=3,kill"),
+    [SL_CANARY_RING_GAP_REPLAYED] = RING SCRIPT("serving,wait=20,power-cut"),
     [SL_CANARY_PUBLISHED_CHANGES] = "",
     [SL_CANARY_CUT_UNFENCED] = "--follower",
     [SL_CANARY_CUT_NOT_SYNCED] = "--follower",

@@ -300,7 +300,7 @@ static void one_life(struct run *r, struct copy *copies, fiber_fn voice)
     }
     for (struct copy *c = copies; c->of && serves; c++)
         c->first_dirty = log_first_dirty(replica_log(c->part));
-    (run_chance(r, 1, 4) ? life_kill : life_power_cut)(l);
+    (run_chance(r, 1, r->k.caching ? 2 : 4) || r->k.kills_only ? life_kill : life_power_cut)(l);
 }
 
 void story_follower(struct run *r)
@@ -308,7 +308,8 @@ void story_follower(struct run *r)
     struct copy *copies = calloc(COPIES + 1, sizeof(*copies));
     SL_ASSERT(copies);
     r->k.keyed = false;
-    r->k.front &= !r->k.caching; // a log start may outlive cached records: --cluster has that
+    r->k.front &=
+        !r->k.caching || r->k.kills_only; // a log start may outlive cached records: --cluster has that
     r->k.retention_bytes = 0;
     r->k.cleaner_ms = 1 + run_below(r, 20);
     r->k.map_bytes = 1 << 16;

@@ -22,6 +22,8 @@ struct copy {
     struct part *part;
     struct copy_batch v[COPY_BATCHES];
     uint32_t n, sure;    // batches; those that it has reported and, with write caching, had durable
+    uint32_t reported;   // all that it has reported: they outlast kills (S20)
+    uint64_t power_cuts; // of the story until then
     int64_t origin;      // its end without any
     int64_t cut;         // one that may have been done or not; -1: none
     int64_t anew;        // the same of a new beginning

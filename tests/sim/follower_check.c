@@ -15,7 +15,8 @@ static void keep(struct copy *c, uint32_t n)
 {
     while (c->n > n)
         free(c->v[--c->n].bytes);
-    c->sure = n;
+    c->sure = c->reported = n;
+    c->power_cuts = c->r->sum->power_cuts;
     c->cut = c->anew = -1;
     c->inside = false;
 }
@@ -33,6 +34,8 @@ void copy_settle(struct copy *c, bool done)
     struct log_ends e;
     log_get_ends(replica_log(c->part), &e);
     uint32_t n = below(c, e.appended_end), left = below(c, c->cut);
+    if (c->power_cuts == c->r->sum->power_cuts)
+        c->sure = SL_MAX(c->sure, c->reported);
     bool at_batch = copy_end(c, n) == e.appended_end, empty = e.log_start == e.appended_end;
     bool emptied = c->cut >= e.appended_end && (!left || copy_end(c, left) <= c->told_start);
     if (empty &&

@@ -13,8 +13,9 @@ enum { CURRENT_FORMAT_AT = 10, CURRENT_LIFE_AT = 16 }; // store.h
 static const struct {
     uint8_t last_type, flags;
     bool small_direct; // a direct batch need not hold a whole block
-} KNOWN[] = {[1] = {5, 0x3},       [2] = {7, 0x3},       [3] = {7, 0x7},       [4] = {7, 0xf},
-             [6] = {7, 0xf, true}, [7] = {7, 0xf, true}, [8] = {7, 0xf, true}, [9] = {7, 0xf, true}};
+} KNOWN[] = {[1] = {5, 0x3},       [2] = {7, 0x3},       [3] = {7, 0x7},
+             [4] = {7, 0xf},       [6] = {7, 0xf, true}, [7] = {7, 0xf, true},
+             [8] = {7, 0xf, true}, [9] = {7, 0xf, true}, [10] = {7, 0xf, true}};
 
 struct check {
     struct run *r;
@@ -30,6 +31,8 @@ static int check_entry(void *arg, const struct jgroup *g, const struct jentry *e
                  c->format);
     if (e->type == JE_FENCE && e->attributes && c->format < 9)
         run_fail(c->r, "a fence with a summary is unknown to data format %u", c->format);
+    if (e->reset && c->format < 10)
+        run_fail(c->r, "a numbered reset is unknown to data format %u", c->format);
     uint32_t head, tail;
     if (e->flags & JE_EDGES && !KNOWN[c->format].small_direct &&
         jentry_edges(e->position, e->bytes, &head, &tail) && head + tail == e->bytes)
@@ -42,6 +45,8 @@ static void check_file(void *arg, const char *path, uint64_t size)
     const struct check *c = arg;
     if (strstr(path, ".producers") && strstr(path, c->prefix) && c->format < 8)
         run_fail(c->r, "a producer file is unknown to data format %u", c->format);
+    if (strstr(path, ".ring") && strstr(path, c->prefix) && c->format < 10)
+        run_fail(c->r, "a cache ring is unknown to data format %u", c->format);
     uint8_t *data = strstr(path, ".journal.d/") && size ? malloc(size) : NULL;
     uint64_t n = 0;
     struct jgroup g;

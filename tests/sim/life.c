@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "engine/base/cache_budget.h"
+#include "engine/base/hash.h"
 #include "engine/io/shortage.h"
 #include "engine/shard/start.h"
 #include "tests/sim/formats.h"
@@ -35,7 +36,8 @@ void life_log_config(const struct run *r, const struct mtopic *t, struct log_con
         .min_insync_replicas = 1,
         .validate_records = true,
         .write_caching = t->caching,
-        .flush_ns = t->flush_ms * UINT64_C(1000000),
+        .flush_ns = model_flush_ms(t) * UINT64_C(1000000),
+        .flush_may_wait = !t->flush_ms,
         .flush_messages = r->seed % 3 ? INT64_MAX : 20,
         .deletes = r->k.front,
         .retention_ms = -1,
@@ -100,6 +102,16 @@ static int64_t scrub_interval_ms(void *life, struct reactor *reactor)
     return r->calm ? 0 : CHOICE("scrub-ms", (int64_t)((r->seed + r->life_no) % 3) * 300);
 }
 
+// The smallest take a few small batches, and no large one.
+struct cache_ring_config life_ring(const struct run *r)
+{
+    static const uint32_t kib[] = {0, 20, 24, 48, 48, 128, 512, 4096}, ms[] = {0, 0, 2, 20, 200};
+    uint64_t x = sl_hash_pair(run_salted_seed(r), r->life_no);
+    return (struct cache_ring_config){
+        .bytes = (uint64_t)CHOICE("ring-kb", kib[x % SL_ARRAY_LEN(kib)]) << 10,
+        .file_ms = CHOICE("ring-file-ms", ms[x / SL_ARRAY_LEN(kib) % SL_ARRAY_LEN(ms)])};
+}
+
 static int make_shards(struct life *l)
 {
     static struct cache_budget no_headroom = {.is_short = true};
@@ -111,6 +123,7 @@ static int make_shards(struct life *l)
                                  .shards = l->shards_n,
                                  .tail_pool_bytes = k->tail_pool,
                                  .read_pool_bytes = k->read_pool,
+                                 .ring = life_ring(l->r),
                                  .dirty_bytes = k->dirty_bytes,
                                  .writeback_age_ms = k->writeback_ms,
                                  .writeback_gap_ms = l->r->seed % 4 < 2 ? 20 : 0,
@@ -344,7 +357,7 @@ static struct metrics *metrics_of(const struct life *l)
     return reactor_metrics(reactor_group_get(l->g, 0));
 }
 
-static void life_ended(struct life *l)
+static void life_ended(struct life *l, bool power_cut)
 {
     alarms_check(l->r, l->r->host, metrics_of(l), l->reactors);
     if (reactor_group_stopping(l->g))
@@ -361,7 +374,7 @@ static void life_ended(struct life *l)
     l->over = true;
     sim_detach(l->p);
     traffic_life_over(l->t);
-    model_crashed(l->r->model);
+    model_crashed(l->r->model, power_cut, l->serving);
 }
 
 void life_kill(struct life *l)
@@ -369,7 +382,7 @@ void life_kill(struct life *l)
     run_say(l->r, "  killed%s", l->serving ? "" : " while it started");
     l->r->sum->kills++;
     sim_process_kill(l->p);
-    life_ended(l);
+    life_ended(l, false);
 }
 
 void life_power_cut(struct life *l)
@@ -377,7 +390,7 @@ void life_power_cut(struct life *l)
     run_say(l->r, "  power cut%s", l->serving ? "" : " while it started");
     l->r->sum->power_cuts++;
     sim_power_cut(l->r->host);
-    life_ended(l);
+    life_ended(l, true);
 }
 
 // ---- clean stop ------------------------------------------------------------------------------------------------------

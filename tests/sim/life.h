@@ -40,6 +40,8 @@ struct life {
 
 // Memory for the recovery of the start under way; 0: no limit.
 uint64_t life_recovery_bytes(const struct run *r);
+// The cache ring of each shard in the run that begins. It draws nothing.
+struct cache_ring_config life_ring(const struct run *r);
 // Makes the process and starts its boot fiber.
 struct life *life_start(struct run *r);
 // kill -9, or a power cut of its host. Its memory is left alone from then on.

@@ -358,7 +358,7 @@ static int run_seeds(const struct options *o)
 }
 
 // ---- canaries ----------------------------------------------------------------------------------------------------------
-enum { STORAGE_RULES = 19, STORY_WORDS = 32 };
+enum { STORAGE_RULES = 20, STORY_WORDS = 32 };
 // One seed in ONE_IN should detect a canary. Then one search in 7,500 takes more than RARE_SEEDS, and none reaches SEARCH_SEEDS.
 enum { ONE_IN = 5, RARE_SEEDS = 40, SEARCH_SEEDS = 300 };
 

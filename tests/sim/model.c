@@ -56,12 +56,18 @@ uint32_t model_draw_flush_ms(const struct run *r, uint64_t which)
     return r->tiered ? SL_MIN(ms, (uint32_t)MODEL_FLUSH_SHORT_MS) : ms; // idle time is costly there
 }
 
+uint32_t model_flush_ms(const struct mtopic *t)
+{
+    const uint32_t unset_ms = 200;
+    return t->caching && !t->flush_ms ? unset_ms : t->flush_ms;
+}
+
 uint32_t model_longest_flush_ms(const struct model *m, uint32_t most)
 {
     uint32_t ms = 0;
     for (const struct mtopic *t = m->topics; t; t = t->next)
-        if (t->state != TOPIC_DELETED && t->flush_ms <= most)
-            ms = SL_MAX(ms, t->flush_ms);
+        if (t->state != TOPIC_DELETED && model_flush_ms(t) <= most)
+            ms = SL_MAX(ms, model_flush_ms(t));
     return ms;
 }
 
@@ -93,9 +99,14 @@ struct mtopic *model_topic_find(struct model *m, const char *name)
     return NULL;
 }
 
+bool model_may_lose(const struct model *m, const struct mtopic *t)
+{
+    return t->caching && !m->r->k.kills_only;
+}
+
 bool model_weak(const struct model *m, const struct mtopic *t)
 {
-    return t->caching && m->r->broker;
+    return model_may_lose(m, t) && m->r->broker;
 }
 
 static uint64_t hash_of(const uint8_t *batch, uint32_t bytes)
@@ -190,9 +201,9 @@ static bool is_cached_by_this_run(const struct model *m, const struct attempt *a
     return a->cached_ns && a->life == m->r->life_no;
 }
 
-static void must_be_flushed(struct model *m, struct attempt *a)
+static void must_be_kept(struct model *m, struct attempt *a, bool flushed)
 {
-    a->flushed = true;
+    a->flushed |= flushed;
     a->state = ATTEMPT_ACKED;
     claim(m, a, a->cached_at, UINT32_MAX, 0);
 }
@@ -216,21 +227,27 @@ static bool is_in_failed_dir(const struct run *r, const struct mpart *p)
 void model_stopped(struct model *m, bool dir_failed)
 {
     for (uint32_t k = 1; k <= m->attempts_n; k++)
-        if (is_cached_by_this_run(m, m->attempts[k]) &&
-            !(dir_failed && is_in_failed_dir(m->r, m->attempts[k]->part)))
-            must_be_flushed(m, m->attempts[k]);
+        if (is_cached_by_this_run(m, m->attempts[k]))
+            must_be_kept(m, m->attempts[k], !(dir_failed && is_in_failed_dir(m->r, m->attempts[k]->part)));
 }
 
 static bool is_overdue(const struct model *m, const struct attempt *a)
 {
     const struct run *r = m->r;
     bool sound = r->calm || !(r->k.faults || r->k.tight_disk || r->several);
-    uint64_t ms = (uint64_t)a->part->topic->flush_ms + MODEL_FLUSH_BOUND_MS;
+    uint64_t ms = (uint64_t)model_flush_ms(a->part->topic) + MODEL_FLUSH_BOUND_MS;
     return sound && is_cached_by_this_run(m, a) && sim_now_ns(r->w) > a->cached_ns + ms * 1000 * 1000;
 }
 
-void model_crashed(struct model *m)
+// With several directories a broker may serve without having recovered one.
+static bool is_recovered(const struct model *m, const struct attempt *a, bool served)
 {
+    return served && !m->r->several && a->cached_ns && a->state == ATTEMPT_ACKED && a->life < m->r->life_no;
+}
+
+static void forget_unflushed(struct model *m)
+{
+    SL_ASSERT(!m->r->k.kills_only);
     for (struct mtopic *t = m->topics; t; t = t->next)
         for (uint32_t k = 0; t->caching && k < t->parts_n; k++) {
             struct mpart *p = &t->parts[k];
@@ -245,9 +262,21 @@ void model_crashed(struct model *m)
         a->offset = -1;
         if (a->state == ATTEMPT_ACKED)
             a->state = ATTEMPT_UNKNOWN;
-        if (a->flushed || is_overdue(m, a))
-            must_be_flushed(m, a);
+        if (a->flushed)
+            must_be_kept(m, a, true);
     }
+}
+
+void model_crashed(struct model *m, bool power_cut, bool served)
+{
+    for (uint32_t k = 1; k <= m->attempts_n; k++) {
+        struct attempt *a = m->attempts[k];
+        a->flushed |= is_overdue(m, a) || is_recovered(m, a, served);
+        if (is_cached_by_this_run(m, a))
+            must_be_kept(m, a, false);
+    }
+    if (power_cut)
+        forget_unflushed(m);
 }
 
 // A reader was shown a batch at `base` that is the first from offset `from` on: what is missing is gone for good.

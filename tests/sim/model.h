@@ -8,8 +8,8 @@
 //    there; it moves only as far as deletion was asked for, or as retention leaves enough behind.
 //  - Compaction takes only what has a newer record of its key, or a tombstone whose time is over (keyed.h); what is gone does
 //    not come back.
-//  - A topic with write.caching keeps all that between two crashes; a crash takes from the end of its logs, never a hole.
-//    It takes nothing that was acknowledged before a clean stop, nor, on a sound disk, flush.ms and MODEL_FLUSH_BOUND_MS earlier.
+//  - A topic with write.caching keeps all that over kills (S20). A power cut takes from the end of its logs, never a hole. It takes
+//    nothing that was acknowledged before a clean stop or a recovery, nor, on a sound disk, flush.ms and MODEL_FLUSH_BOUND_MS earlier.
 #ifndef SLUICE_TESTS_SIM_MODEL_H
 #define SLUICE_TESTS_SIM_MODEL_H
 
@@ -104,7 +104,7 @@ struct mtopic {
     enum topic_state state;
     int32_t leader_epoch;
     bool maybe, maybe_gone; // a creation or deletion was asked for before
-    bool caching;           // write.caching: a crash takes back what was answered and read (S12)
+    bool caching;           // write.caching: a power cut takes back what was acknowledged and read (S12)
     uint32_t flush_ms;      // 0: not set
     bool keyed;
     struct mpolicy policy;
@@ -155,14 +155,18 @@ struct mtopic *model_topic_add(struct model *m, const char *name, uint32_t parti
 // The live incarnation of a name, or NULL.
 struct mtopic *model_topic_find(struct model *m, const char *name);
 
-// The broker's life ended by a kill or a power cut: what write caching promised is void.
-void model_crashed(struct model *m);
-// It ended by a clean stop, which loses nothing in the log directories that have not failed.
+// The broker's run ended by a kill, or by a power cut, which voids what write caching promised. `served`: its recovery had ended.
+void model_crashed(struct model *m, bool power_cut, bool served);
+// It ended by a clean stop, which leaves nothing in the page cache of the log directories that have not failed.
 void model_stopped(struct model *m, bool dir_failed);
 // A value of flush.ms for a topic with write caching; 0: none. It depends on the seed and on `which`, and draws nothing.
 uint32_t model_draw_flush_ms(const struct run *r, uint64_t which);
 // The largest flush.ms of any topic, up to `most`.
 uint32_t model_longest_flush_ms(const struct model *m, uint32_t most);
+// How long its records wait for their flush.
+uint32_t model_flush_ms(const struct mtopic *t);
+// Whether this story may take acknowledged records from the topic.
+bool model_may_lose(const struct model *m, const struct mtopic *t);
 // What a client hears of this topic is no promise: it may have been lost while the answer was under way.
 bool model_weak(const struct model *m, const struct mtopic *t);
 

@@ -325,7 +325,7 @@ static void write_once(struct writer *w)
     if (!connect_writer(w) || (w->m.idempotent && w->m.pid < 0 && !get_pid(w)))
         return;
     struct mpart *p = pick_part(w->pp);
-    if (!p || (p->topic->caching && w->m.idempotent)) // see traffic.c
+    if (!p || (model_may_lose(w->pp->r->model, p->topic) && w->m.idempotent)) // see traffic.c
         return;
     struct lane *l = lane_of(w, p);
     if (l->resend)

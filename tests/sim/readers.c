@@ -187,7 +187,7 @@ void readers_once(struct traffic *t, int64_t *tail, struct mpart **last)
     x.asked = model_now(run->model);
     uint64_t key = run_chance(run, 1, 2) ? ++t->next_key : 0;
     uint32_t max = (uint32_t)run_skewed(run, 1, 3 * run->k.max_batch);
-    x.committed = p->topic->keyed && !p->topic->caching && run_chance(run, 1, 2);
+    x.committed = p->topic->keyed && !model_may_lose(run->model, p->topic) && run_chance(run, 1, 2);
     struct watcher w;
     watcher_add(t, &w, key);
     uint8_t *b = readers_fetch(t, p, *tail, max, key, x.committed, &part, &n);

@@ -34,7 +34,8 @@ struct knobs {
     bool follow_cut; // endings follow an answer closely
     bool torn;       // every life ends by a power cut, with direct writes in flight
     bool runs;       // most batches have whole blocks, and follow each other closely
-    bool caching;    // some topics have write.caching: their answers promise nothing
+    bool caching;    // some topics have write.caching
+    bool kills_only; // there is no power cut, so these lose nothing (S20)
     // The front of the logs moves. Off in most seeds, which draw nothing for it.
     bool front;
     uint32_t retention_bytes; // 0: without limit

@@ -198,7 +198,7 @@ static void knobs_make(struct run *r)
     k->tight_disk = run_chance(r, 1, 8);
     k->imitate = run_chance(r, 1, 2);
     k->follow_cut = run_chance(r, 1, 2);
-    k->caching = run_chance(r, 1, 4);
+    k->caching = run_chance(r, 1, 3);
     k->front = r->seed % 3 == 1 && !r->broker && !(r->without & WITHOUT_FRONT);
     if (k->front) {
         k->retention_bytes = ONE_OF(r, 0, 1, 20000, 60000);
@@ -234,6 +234,18 @@ static void knobs_make(struct run *r)
     }
     if (k->direct && k->max_batch >= 6000 && !k->imitate) // two blocks and more; imitation takes its time
         k->max_batch = SL_MIN(2 * k->max_batch, k->segment_bytes);
+}
+
+// A cluster decides that for itself. A script that gets stuck cuts the power.
+static void choose_kills_only(struct run *r)
+{
+    bool drawn = r->k.caching && !r->cluster && !(r->without & WITHOUT_KILLS) &&
+                 sl_hash_u64(run_salted_seed(r) + 2) % 2;
+    if (script_is_playing() || r->k.torn)
+        return;
+    if (drawn)
+        r->without |= WITHOUT_CUTS;
+    r->k.kills_only = (r->without & WITHOUT_CUTS) != 0;
 }
 
 static void steer_knobs(struct knobs *k)
@@ -853,6 +865,7 @@ void scenario_run(struct run *r)
     if (r->tiered)
         tier_knobs(r);
     steer_knobs(&r->k);
+    choose_kills_only(r);
     reuse_knobs(r);
     dirs_make(r);
     alarms_enable();

@@ -34,7 +34,7 @@ uint64_t shortages_strike(struct run *r, struct sim_host *h, uint32_t one_in, ui
              (CHOICE("shortage-ms", 1 + run_below(r, run_chance(r, 1, 2) ? 300 : (uint32_t)(most_ns / MS))));
         s.no_descriptors_until = what < 3 ? sim_now_ns(r->w) + ns : 0;
         s.no_memory_until = what > 1 ? sim_now_ns(r->w) + ns : 0;
-        r->shortage_lasted |= ns >= PATIENCE_NS;
+        r->shortage_lasted |= ns + UNNOTICED_NS >= PATIENCE_NS;
         run_say(r, "  no %s for %llu ms",
                 what < 2    ? "descriptors"
                 : what == 2 ? "descriptors or memory"

@@ -19,3 +19,8 @@ int io_device(const char *path, uint64_t *device)
     *device = 0;
     return -ENOENT;
 }
+
+bool io_is_ext4_or_xfs(const char *path)
+{
+    return true;
+}

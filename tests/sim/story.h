@@ -15,7 +15,7 @@ void story_faults_on(struct run *r);
 void story_faults_off(struct run *r);
 // Whether this life's shortages end while it runs. (A broken disk does not heal.)
 bool story_may_heal(struct run *r);
-// How long a run has to go on before a crash may not take what topics with a short flush.ms have acknowledged. Mostly 0.
+// How long a run has to go on before a power cut may not take what topics with a short flush.ms have acknowledged. Mostly 0.
 uint64_t story_outlast_flush(struct run *r);
 // Runs until all that clients have sent is durable.
 void story_await_durable(struct run *r);

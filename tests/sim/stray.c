@@ -27,7 +27,8 @@ static void choose(void *arg, const char *path, uint64_t size)
     struct choice *c = arg;
     const char *name = strrchr(path, '/') + 1;
     size_t n = strlen(name);
-    if (n < 16 || n >= sizeof(c->name) || strcmp(name + n - 8, ".journal") || run_below(c->r, ++c->seen))
+    if (n < 16 || n >= sizeof(c->name) ||
+        (strcmp(name + n - 8, ".journal") && strcmp(name + n - 5, ".ring")) || run_below(c->r, ++c->seen))
         return;
     snprintf(c->name, sizeof(c->name), "%s", name);
     c->size = size;
@@ -62,12 +63,13 @@ static bool disguise(struct run *r, char name[80])
         return false;
     char rest[80], *f;
     memcpy(rest, name + PREFIX, 80 - PREFIX);
-    f = strstr(rest, "-f");
+    bool ring = strstr(rest, ".ring") != NULL;
+    f = strstr(rest, ring ? "-r" : "-f");
     if (!f || f - rest > 16)
         return false;
     *f = 0;
-    snprintf(name, 80, "%02x%02x%02x%02x%.16s-f%u.journal", life[0], life[1], life[2], life[3], rest,
-             40 + run_below(r, 4));
+    snprintf(name, 80, "%02x%02x%02x%02x%.16s-%c%u.%s", life[0], life[1], life[2], life[3], rest,
+             ring ? 'r' : 'f', (ring ? 40000 : 40) + run_below(r, 4), ring ? "ring" : "journal");
     return true;
 }
 
@@ -89,4 +91,15 @@ void stray_plant(struct run *r)
     r->sum->strays++;
     sim_trace(r->w, "stray", k->size, 0, 0);
     run_say(r, "  an earlier life's %s is back as %s", k->name, name);
+}
+
+static void empty_ring(void *host, const char *path, uint64_t size)
+{
+    if (strstr(path, ".ring"))
+        SL_ASSERT(sim_disk_truncate(host, path, 0) == 0);
+}
+
+void stray_empty_rings(struct sim_host *h)
+{
+    sim_disk_walk(h, "/", empty_ring, h);
 }

@@ -10,5 +10,7 @@
 void stray_keep(struct run *r);
 // Before the next: puts one back, sometimes, under its own name or one of the life in force.
 void stray_plant(struct run *r);
+// After a crash, for a story that needs a loss: no byte of a cache ring has reached the disk.
+void stray_empty_rings(struct sim_host *h);
 
 #endif

@@ -346,7 +346,7 @@ static void produce_once(struct traffic *t, struct producer *pr)
 {
     struct mpart *p = pick_part(t);
     // An idempotent producer's sequence would have a gap for ever where write caching lost a batch.
-    if (!p || (p->topic->caching && pr->m.idempotent))
+    if (!p || (model_may_lose(t->l->r->model, p->topic) && pr->m.idempotent))
         return;
     struct prod_part *pp = prod_part_of(pr, p);
     if (pp->resend) {

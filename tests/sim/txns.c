@@ -36,7 +36,7 @@ static void begin(struct traffic *t, struct txns *x)
 {
     struct run *r = traffic_life(t)->r;
     struct mpart *p = traffic_pick(t);
-    if (!p || !p->topic->keyed || p->topic->caching || !sequence_of(x, p))
+    if (!p || !p->topic->keyed || model_may_lose(r->model, p->topic) || !sequence_of(x, p))
         return;
     struct mtxn *txn = calloc(1, sizeof(*txn));
     SL_ASSERT(txn);

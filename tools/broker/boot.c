@@ -164,6 +164,7 @@ static int shards_make(struct broker *b, void (*ready)(void *, int))
         .read_ahead = (uint32_t)cfg_int(c, CFG_SLUICE_READ_AHEAD_BYTES),
         .index_bytes = SL_MAX(plan.indexes / n, UINT64_C(1)),
         .producers = &b->producers,
+        .ring = {.bytes = memory_plan_ring_bytes(&plan, n)},
         .dirty_bytes = plan.dirty / n,
         .writeback_age_ms = (uint32_t)cfg_int(c, CFG_SLUICE_WRITEBACK_AGE_MS),
         .writeback_gap_ms = is_default(c, CFG_SLUICE_WRITEBACK_AGE_MS) ? WRITEBACK_GAP_MS : 0,

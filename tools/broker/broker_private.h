@@ -37,6 +37,7 @@ struct bdir {
     uint32_t shards_n;
     uint64_t device;      // of its file system
     struct disk disk;     // in use if no directory before it is on that device
+    bool uncached;        // its shards have no cache rings
     bool went_back;       // it is an older copy than the others (generations.h)
     bool given_up;        // its recovery failed
     _Atomic bool offline; // it failed while the broker ran
@@ -60,6 +61,7 @@ void stuck_monitors_start(struct broker *b);
 struct caching_watch {
     uint64_t version; // of the image that it saw last
     uint32_t denied;  // topics of that
+    bool warned_of_dirs;
 };
 // Once a second, always on the same reactor.
 void caching_watch_sample(struct broker *b, struct reactor *r);

@@ -6,6 +6,7 @@
 #include "engine/base/file_names.h"
 #include "engine/config/memory_plan.h"
 #include "engine/io/shortage.h"
+#include "engine/io/space.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/log/recover/recover.h"
 #include "engine/log/recover/sizes.h"
@@ -495,9 +496,14 @@ int dirs_make_shards(struct broker *b, const struct shard_config *common, void (
     for (uint32_t k = 0; k < b->dirs_n; k++) {
         struct bdir *d = &b->dirs[k];
         struct disk *disk = dir_up(d) ? disk_of(b, d) : NULL;
+        // Other file systems may write through, allocate at once, or keep dirty pages in a process that a kill can take too.
+        d->uncached = dir_up(d) && d->data && !(common->ring.bytes && io_is_ext4_or_xfs(d->path));
+        if (d->uncached)
+            reactor_count(reactor_current(), METRIC_UNCACHED_DIRS, 1);
         for (uint32_t i = 0; i < d->shards_n && dir_up(d); i++) {
             struct shard_config sc = *common;
             sc.disk = disk;
+            sc.ring.bytes = d->data && !d->uncached ? sc.ring.bytes : 0;
             uint32_t place = d->data ? i : meta_place(b);
             sc.shard = sc.journal.shard = i;
             sc.shards = d->shards_n;

@@ -42,7 +42,7 @@ static enum logfile_kind kind_of(const struct logfile *f, const char *name)
     } kinds[] = {{".log", LOGFILE_SEGMENT},         {".index", LOGFILE_INDEX},
                  {".timeindex", LOGFILE_TIMEINDEX}, {".txnindex", LOGFILE_TXNINDEX},
                  {".snapshot", LOGFILE_PRODUCERS},  {".journal", LOGFILE_JOURNAL},
-                 {".producers", LOGFILE_CHANGES}};
+                 {".producers", LOGFILE_CHANGES},   {".ring", LOGFILE_RING}};
     for (size_t i = 0; i < SL_ARRAY_LEN(kinds); i++) {
         if (text_ends_with(name, kinds[i].suffix))
             return kinds[i].kind;

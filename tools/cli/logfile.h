@@ -21,6 +21,7 @@ enum logfile_kind {
     LOGFILE_SHARD,     /* <life>-sN.checkpoint: a shard's checkpoint */
     LOGFILE_TIER,      /* sluice.tier */
     LOGFILE_CHANGES,   /* <run>-sN.N.producers: a shard's changed producers */
+    LOGFILE_RING,      /* <run>-sN-rN.ring: a shard's cache ring */
     LOGFILE_TEXT,      /* checkpoint and properties files */
 };
 

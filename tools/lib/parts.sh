@@ -410,6 +410,7 @@ part_kill9() {
     long && rounds=(--rounds 60) all=(--long)
     programs asan
     counted tests/clients/kill9 "$BUILD/asan" --deps "$BUILD" "${rounds[@]}"
+    counted tests/clients/kill9 "$BUILD/asan" --deps "$BUILD" "${rounds[@]}" --cached
     by_case tests/clients/diskfull "$BUILD/asan" --deps "$BUILD" "${all[@]}"
     by_case tests/clients/diskfaults "$BUILD/asan" --deps "$BUILD" "${all[@]}"
     long || return 0

@@ -425,7 +425,9 @@ static int dump_file(struct dump *d, const char *path)
         rc = dump_producers(d, &f);
     else
         compat_fail(d->c, stderr, "Ignoring unknown file %s%s", path,
-                    f.kind == LOGFILE_JOURNAL || f.kind == LOGFILE_SHARD ? ": use `sluice log dump`" : "");
+                    f.kind == LOGFILE_JOURNAL || f.kind == LOGFILE_SHARD || f.kind == LOGFILE_RING
+                        ? ": use `sluice log dump`"
+                        : "");
     logfile_close(&f);
     return rc;
 }

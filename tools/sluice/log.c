@@ -22,8 +22,8 @@ const struct argp command_log_argp = {
     .options = OPTIONS,
     .args_doc = "dump FILE...\ncheck DIR...\ngive-up DIR [TOPIC-PARTITION...]",
     .doc = "Works on the files of a stopped broker. Options follow the subcommand.\v"
-           "dump     prints the contents of segments, indexes, snapshots, checkpoints and\n"
-           "         journals\n"
+           "dump     prints the contents of segments, indexes, snapshots, checkpoints,\n"
+           "         journals and cache rings\n"
            "check    verifies log directories: every batch, index, snapshot and journal.\n"
            "         Exit status 0: valid, 1: corruption found, 2: it could not be checked\n"
            "give-up  lets the broker continue without lost data, from its next start. For\n"

@@ -155,6 +155,17 @@ static bool lay_entry(const struct store_entry *se, uint8_t *p)
     return e->bytes >= BATCH_HEADER_SIZE && jentry_batch_ok(e, p + e->position);
 }
 
+/* The same for a direct batch that only a cache ring has whole. */
+static bool lay_cached(struct check_log *l, const struct jentry *e, uint8_t *p)
+{
+    uint8_t *batch = NULL;
+    if (store_read_cached(l->c->store, e, &batch))
+        return false;
+    memcpy(p + e->position, batch, e->bytes);
+    free(batch);
+    return true;
+}
+
 /* The segment's bytes as recovery will leave them, in new memory; *len is less where the log ends earlier. */
 static uint8_t *lay_over(struct check_log *l, int64_t base, const struct logfile *f, size_t *len)
 {
@@ -170,7 +181,7 @@ static uint8_t *lay_over(struct check_log *l, int64_t base, const struct logfile
         bool bytes = (e->type == JE_BATCH || e->type == JE_PREFIX) && !se->state_only;
         if (!bytes || e->segment_base != base || (size_t)e->position + e->bytes > *len)
             continue;
-        l->cut = !lay_entry(se, p) && e->last_offset >= confirmed;
+        l->cut = !lay_entry(se, p) && e->last_offset >= confirmed && !lay_cached(l, e, p);
         if (l->cut)
             *len = e->position;
     }

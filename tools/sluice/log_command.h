@@ -23,6 +23,8 @@ int log_dump_batches(const struct logfile *f, const struct log_dump_options *o);
 /* The records of one batch of n bytes, if the options ask for them. 0, or -EBADMSG when it or they cannot be read. */
 int log_dump_batch(const uint8_t *p, size_t n, const struct log_dump_options *o);
 int log_dump_journal(const struct logfile *f, const struct log_dump_options *o);
+int log_dump_ring(const struct logfile *f,
+                  const struct log_dump_options *o); /* -ENOKEY: its run id is not known */
 int log_dump_shard_checkpoint(const struct logfile *f);
 int log_dump_producer_file(const struct logfile *f);
 /* A producer snapshot's entries; its length and CRC were checked. */

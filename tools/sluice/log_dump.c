@@ -87,6 +87,8 @@ static int dump_file(const struct logfile *f, const struct log_dump_options *o)
         return dump_producers(f);
     case LOGFILE_JOURNAL:
         return log_dump_journal(f, o);
+    case LOGFILE_RING:
+        return log_dump_ring(f, o);
     case LOGFILE_SHARD:
         return log_dump_shard_checkpoint(f);
     case LOGFILE_CHANGES:
@@ -120,8 +122,11 @@ static int dump_path(const char *path, const struct log_dump_options *o)
         fprintf(
             stderr,
             "%s: not a file that can be dumped: allowed are .log, .index, .timeindex, .txnindex, .snapshot, "
-            ".checkpoint, .producers, .journal and the text files of a log directory\n",
+            ".checkpoint, .producers, .journal, .ring and the text files of a log directory\n",
             path);
+    else if (rc == -ENOKEY)
+        fprintf(stderr, "%s: cannot be read without the .checkpoint file of its run and shard beside it\n",
+                path);
     else if (rc)
         fprintf(stderr, "%s: damaged: what was printed is what could be read\n", path);
     logfile_close(&f);

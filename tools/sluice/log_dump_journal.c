@@ -1,10 +1,12 @@
-/* Journals, shards' checkpoints and producer snapshots, printed. */
+/* Journals, cache rings, shards' checkpoints and producer snapshots, printed. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "engine/base/bytes.h"
+#include "engine/batch/batch.h"
+#include "engine/log/journal/cache_ring_format.h"
 #include "engine/log/journal/checkpoint.h"
 #include "engine/log/journal/producer_file.h"
 #include "engine/log/format/epoch.h"
@@ -39,6 +41,8 @@ static int print_entry(void *arg, const struct jgroup *g, const struct jentry *e
                " leader epoch %d %s",
                e->segment_base, e->position, e->bytes, e->base_offset, e->last_offset, e->leader_epoch,
                e->flags & JE_INLINE ? "inline" : "direct");
+    if (e->reset)
+        printf(" reset %u", e->reset);
     if (e->type == JE_BATCH && e->producer_id >= 0)
         printf(" producer %" PRId64 " epoch %d sequence %d", e->producer_id, e->producer_epoch,
                e->base_sequence);
@@ -76,6 +80,50 @@ int log_dump_journal(const struct logfile *f, const struct log_dump_options *o)
         at += g.length;
     }
     return failed;
+}
+
+/* A ring does not hold the run id, without which records could pass for its entries. */
+static int find_life(const char *ring, struct sl_uuid *life)
+{
+    char path[SL_PATH_BYTES];
+    struct logfile f;
+    struct ckpt_head h;
+    const char *number = strrchr(ring, '-');
+    if (!number)
+        return -ENOKEY;
+    snprintf(path, sizeof(path), "%.*s.checkpoint", (int)(number - ring), ring);
+    int rc = logfile_open(&f, path);
+    rc = rc ? rc : ckpt_walk(f.data, f.len, &h, NULL, NULL);
+    logfile_close(&f);
+    if (!rc)
+        *life = h.life;
+    return rc ? -ENOKEY : 0;
+}
+
+/* In the order of the file, which is written in laps: most entries are in the segments too, and some were truncated since. */
+int log_dump_ring(const struct logfile *f, const struct log_dump_options *o)
+{
+    struct sl_uuid life;
+    int rc = find_life(f->path, &life);
+    for (size_t at = 0; !rc && at < f->len;) {
+        char id[SL_UUID_TEXT_LEN + 1];
+        struct ring_entry e;
+        uint64_t size = ring_entry_decode(&e, &life, f->data + at, f->len - at);
+        if (!size || size > f->len - at) {
+            at += RING_ALIGN;
+            continue;
+        }
+        sl_uuid_to_text(&e.topic_id, id);
+        printf("at %zu batch %s-%d incarnation %u segment %" PRId64
+               " position %u bytes %u base offset %" PRId64 " previous end %" PRId64
+               " head %u generation %u resets %u\n",
+               at, id, e.partition, e.incarnation, e.segment_base, e.position, e.bytes,
+               batch_base_offset(e.batch), e.previous_end, e.head_bytes, e.generation, e.resets);
+        if (o->records)
+            (void)log_dump_batch(e.batch, e.bytes, o);
+        at += size;
+    }
+    return rc;
 }
 
 static int print_log(void *arg, const struct ckpt_head *h, const struct ckpt_log *l)

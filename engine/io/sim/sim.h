@@ -9,6 +9,7 @@
 // directory each create, unlink and rename (a rename is lost or kept as one). An fsync covers one file, and only what had
 // completed when the fsync was *submitted*; an io_syncfs covers all files, and all names once anything was synced behind
 // it; an IO_WRITE_DSYNC write is durable when it completes, its own bytes only.
+// A buffered IO_WRITE_BUSY write goes *to the page cache*: it is fast whatever the disk does, and a kill may cut it short.
 // A broken disk speaks as the block layer and file systems do (ENODATA, ETIMEDOUT, EUCLEAN ...), to io_file_error.
 // At a power cut, a sector that is being written becomes old, new or garbage (random bytes, or unreadable: -EIO);
 // one that was written but not synced becomes old or new, now and then garbage too (the drive was destaging it).
@@ -211,7 +212,9 @@ uint32_t sim_disk_mount(struct sim_host *h, const char *path);
 void sim_disk_break_drive(struct sim_host *h, uint32_t drive, bool broken);
 // As fsfreeze(8): each write, sync, allocation and change of a name on the drive waits for the thaw; reads go on. Drive 0 is the root's.
 void sim_disk_freeze_drive(struct sim_host *h, uint32_t drive, bool frozen);
-// Each of those operations takes `ns` longer.
+// The same for a device that hangs under a working file system: new files and writes to the page cache go on. A thaw ends it.
+void sim_disk_hang_drive(struct sim_host *h, uint32_t drive);
+// Each of those operations takes `ns` longer, except for writes to the page cache.
 void sim_disk_slow_drive(struct sim_host *h, uint32_t drive, uint64_t ns);
 // Another program takes all but `free_bytes` of the drive; what is deleted on it becomes free. UINT64_MAX: no limit again.
 void sim_disk_fill_drive(struct sim_host *h, uint32_t drive, uint64_t free_bytes);

@@ -93,7 +93,8 @@ static const struct sim_drive *drive_changed_by(const struct sim_op *o)
 static void land_unless_frozen(struct sim_event *e)
 {
     struct sim_op *o = op_of(e);
-    o->frozen = o->changes && o->changes->frozen;
+    bool in_memory = o->to_cache || (o->kind == SIM_OPEN && !(o->flags & IO_DIRECT));
+    o->frozen = o->changes && (o->changes->frozen || (o->changes->hangs && !in_memory));
     if (!o->frozen)
         o->land(e);
 }
@@ -118,7 +119,9 @@ static void launch(struct sim_op *o, const struct sim_latency *l, void (*land)(s
 {
     o->land = land;
     o->changes = drive_changed_by(o);
-    uint64_t ns = queue_ns(o) + sim_latency(o->w, STREAM_DISK, l) + (o->changes ? o->changes->slow_ns : 0);
+    uint64_t ns = sim_latency(o->w, STREAM_DISK, l);
+    if (!o->to_cache)
+        ns += queue_ns(o) + (o->changes ? o->changes->slow_ns : 0);
     sim_event_at(o->w, &o->ev, o->w->now + ns, land_unless_frozen);
 }
 
@@ -495,6 +498,9 @@ static bool is_first_write(const struct sim_op *o)
     return last >= o->ino->pages_cap || !o->ino->pages[last] || !o->ino->pages[last]->written;
 }
 
+// Now and then it waits for a worker, or for the file system's journal.
+static const struct sim_latency PAGE_CACHE = {2000, 40000, 5000000, 2000};
+
 static void do_write(struct io *io, struct io_op *op, io_file f, const struct iovec *iov, uint32_t n,
                      uint64_t pos, uint32_t fl)
 {
@@ -519,7 +525,9 @@ static void do_write(struct io *io, struct io_op *op, io_file f, const struct io
     sim_trace(o->w, "write", o->ino->id, pos, o->len);
     sim_trace(o->w, "  bytes", o->hash, 0, 0);
     SL_POINT("disk-write");
-    launch(o, &o->w->cfg.disk_write, land_write);
+    o->to_cache = fl == IO_WRITE_BUSY && !(o->flags & IO_DIRECT);
+    o->ino->stays_cached |= o->to_cache;
+    launch(o, o->to_cache ? &PAGE_CACHE : &o->w->cfg.disk_write, land_write);
     bool commits = o->w->cfg.first_writes_commit && is_first_write(o);
     o->ino->awaits_commit |= commits && !(fl & IO_WRITE_DSYNC);
     if (fl & IO_WRITE_DSYNC) {
@@ -547,7 +555,7 @@ void sim_file_writev(struct io *io, struct io_op *op, io_file f, const struct io
 // Such a sync tells so once: what it was for is gone, and the next one says that all is well (fsync(2)).
 static int lost(struct sim_op *o, struct sim_inode *i)
 {
-    if (o->kind == SIM_FSYNC && !(o->flags & IO_DIRECT))
+    if ((o->kind == SIM_FSYNC && !(o->flags & IO_DIRECT)) || i->stays_cached)
         return 0;
     if (i->is_dir || list_empty(&i->dirty) || !sim_chance(o->w, STREAM_DISK, o->w->cfg.faults.lost_sync))
         return 0;
@@ -853,6 +861,8 @@ void sim_file_orphan(struct sim_op *o)
     struct sim_world *w = o->w;
     if (o->kind == SIM_WRITE) {
         replace_iov(o, gather(o));
+        if (o->to_cache && sl_rand_chance(&w->rng[STREAM_DISK], 1, 2))
+            o->iov1.iov_len = o->len = shorten(o, o->len);
         sim_event_cancel(w, &o->ev);
         sim_event_at(w, &o->ev, w->now + sl_rand_below(&w->rng[STREAM_DISK], w->cfg.late_ns + 1), land_write);
         w->stats.late_writes++;

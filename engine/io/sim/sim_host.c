@@ -300,12 +300,20 @@ void sim_disk_break_drive(struct sim_host *h, uint32_t drive, bool broken)
 void sim_disk_freeze_drive(struct sim_host *h, uint32_t drive, bool frozen)
 {
     SL_ASSERT(drive < SIM_DRIVES);
-    if (h->disk.drive[drive].frozen == frozen)
+    if (h->disk.drive[drive].frozen == frozen && !h->disk.drive[drive].hangs)
         return;
     h->disk.drive[drive].frozen = frozen;
+    h->disk.drive[drive].hangs = false;
     sim_trace(h->w, "freeze", drive, frozen, 0);
     if (!frozen)
         sim_file_thaw(&h->disk);
+}
+
+void sim_disk_hang_drive(struct sim_host *h, uint32_t drive)
+{
+    SL_ASSERT(drive < SIM_DRIVES);
+    h->disk.drive[drive].hangs = true;
+    sim_trace(h->w, "hang", drive, 0, 0);
 }
 
 void sim_disk_slow_drive(struct sim_host *h, uint32_t drive, uint64_t ns)

@@ -47,6 +47,7 @@ struct sim_inode {
     uint64_t size, dur_size;
     uint32_t size_seq, dur_size_seq;
     int64_t modified_ms;
+    bool stays_cached;  // it was written to the page cache, which has its bytes also after a failed sync
     bool awaits_commit; // sim_config.first_writes_commit: its next sync pays for one
     uint32_t sync_upto; // highest sequence covered by a sync in flight
     uint32_t syncs;     // in flight
@@ -70,7 +71,7 @@ struct sim_dirop {
 
 enum { SIM_DRIVES = 32 };
 struct sim_drive {
-    bool frozen, limited;
+    bool frozen, hangs, limited;
     uint64_t slow_ns;
     uint64_t capacity, used; // pages; the capacity counts if it is limited
 };
@@ -233,6 +234,7 @@ struct sim_op {
     void (*land)(struct sim_event *e);
     const struct sim_drive *changes; // NULL: it only reads
     bool frozen;                     // it waits for a thaw
+    bool to_cache;                   // a write to the page cache
     struct sim_inode *ino;
     struct sim_grave *grave; // of a late write
     uint64_t pos, len;

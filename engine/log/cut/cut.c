@@ -150,6 +150,7 @@ static struct segment *switch_memory(struct cut *c)
     if (!s) // it may begin after remote records that it has never seen
         l->arrivals.last_ms = (int64_t)(reactor_now(l->env->r) / MS);
     l->hint = (struct log_mark){0};
+    cached_forget(l);
     l->log_start = l->floor = c->start;
     log_lower_first_dirty(l, SL_CANARY(CUT_KEEPS_DIRTY) ? INT64_MAX : s ? s->base_offset : 0);
     l->confirmed = l->direct_end = 0;

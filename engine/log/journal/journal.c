@@ -335,6 +335,8 @@ static uint32_t payload_crc(const struct iovec *payload, uint32_t n)
 void journal_put(struct journal *j, const struct jentry *entry, const struct iovec *payload, uint32_t n)
 {
     struct jentry e = *entry;
+    if (e.type == JE_CUT || (e.type == JE_FENCE && e.base_offset == INT64_MAX))
+        e.reset = ++j->resets;
     if (e.type != JE_BATCH) {
         SL_ASSERT(e.bytes == 0 || (e.flags & JE_INLINE));
         e.crc = e.bytes ? payload_crc(payload, n) : 0;
@@ -386,6 +388,11 @@ uint64_t journal_add(struct journal *j, const struct jentry *e, const struct iov
 uint64_t journal_open_generation(const struct journal *j)
 {
     return j->open->file ? j->open->file->generation : j->cur->generation;
+}
+
+uint32_t journal_resets(const struct journal *j)
+{
+    return j->resets;
 }
 
 uint64_t journal_open_sequence(const struct journal *j)

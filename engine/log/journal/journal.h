@@ -4,6 +4,7 @@
 //   current                       names the life in force (see store.h); switched by rename
 //   <life8>-s<shard>-f<n>.journal fixed-size files, a few per shard and more on demand, recycled in turn
 //   <life8>-s<shard>.checkpoint   the shard's last checkpoint (checkpoint.h)
+//   <life8>-s<shard>-r<n>.ring    with write caching, the shard's cache ring (cache_ring.h)
 //   <life8>-s<shard>.caching      in a cluster, the logs that use write caching (store_caching.c)
 // where <life8> is the first 8 hex digits of the life id.
 //
@@ -54,7 +55,9 @@
 //   88 i32  leader epoch
 //   92 i32  record count (last offset delta + 1 of the batch as stored)
 //   96 u32  crc32c of the payload of flag 2, else 0
-//   100 28B zero
+//   100 u32 of a *reset*, which is a CUT or a FENCE that deletes: its number among those of this shard and run, from 1; else 0
+//           (data format 10). It voids the log's earlier entries in the cache ring
+//   104 24B zero
 // A FENCE with attributes 1 (data format 9) has a log_summary: the first dirty offset in the producer id, the end in the position (low
 // half) and the record count (high half), the bytes in the max timestamp, and the growth in the base sequence.
 //
@@ -74,7 +77,7 @@ enum {
     JOURNAL_HEADER = 128,
     JOURNAL_ENTRY = 128,
     JOURNAL_VERSION = 1,
-    JOURNAL_DATA_FORMAT = 9, // in the file `current` (store.h); each format can read those before it
+    JOURNAL_DATA_FORMAT = 10, // in the file `current` (store.h); each format can read those before it
     JOURNAL_SLOTS_MAX =
         4, // groups in flight at most: a group's sequence is at most this much beyond its durable-through
     JOURNAL_FILES_MAX = 64,
@@ -123,7 +126,7 @@ struct jentry {
     int64_t max_timestamp;
     int32_t leader_epoch;
     int32_t record_count;
-    uint32_t edges_crc; // set by journal_add
+    uint32_t edges_crc, reset; // set by journal_add
     // Not stored. The batch waits for a direct write anyway: its group need not start sooner than this after the previous one.
     uint32_t slack_ns;
 };
@@ -244,6 +247,9 @@ uint64_t journal_add_batch(struct journal *j, struct journal_run *run, enum jour
 // whether a PREFIX entry is due *before* the batch. Stable between journal_room(true) and the following journal_adds of
 // one append (a PREFIX and its batch never part).
 uint64_t journal_open_generation(const struct journal *j);
+
+// How many resets were added so far.
+uint32_t journal_resets(const struct journal *j);
 
 // Once per turn: closes the open group if work waits and a slot is free (self-clocking), unless the group is small and waits for
 // the commit interval. True if a write was started.

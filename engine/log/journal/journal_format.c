@@ -49,12 +49,13 @@ enum entry_field {
     E_LEADER_EPOCH = 88,
     E_RECORD_COUNT = 92,
     E_EDGES_CRC = 96,
-    E_ZERO = 100,
+    E_RESET = 100,
+    E_ZERO = 104,
 };
 SL_STATIC_ASSERT(G_LIFE + 16 == G_GENERATION && G_DURABLE % 8 == 0,
                  "the header has no holes before its zeros");
 SL_STATIC_ASSERT(G_ZERO + 44 == JOURNAL_HEADER, "a group header is 128 bytes");
-SL_STATIC_ASSERT(E_TOPIC + 16 == E_PARTITION && E_ZERO + 28 == JOURNAL_ENTRY, "an entry is 128 bytes");
+SL_STATIC_ASSERT(E_TOPIC + 16 == E_PARTITION && E_ZERO + 24 == JOURNAL_ENTRY, "an entry is 128 bytes");
 SL_STATIC_ASSERT(JOURNAL_HEADER % 8 == 0 && JOURNAL_ENTRY % 8 == 0, "entries stay 8-byte aligned");
 SL_STATIC_ASSERT(JOURNAL_HEADER <= 512, "a group header lies in one sector: it is never torn in itself");
 
@@ -80,6 +81,7 @@ void jentry_encode(const struct jentry *e, uint8_t out[JOURNAL_ENTRY])
     le32_store(out + E_LEADER_EPOCH, (uint32_t)e->leader_epoch);
     le32_store(out + E_RECORD_COUNT, (uint32_t)e->record_count);
     le32_store(out + E_EDGES_CRC, e->edges_crc);
+    le32_store(out + E_RESET, e->reset);
 }
 
 void jentry_decode(struct jentry *e, const uint8_t in[JOURNAL_ENTRY])
@@ -103,6 +105,7 @@ void jentry_decode(struct jentry *e, const uint8_t in[JOURNAL_ENTRY])
     e->leader_epoch = (int32_t)le32_load(in + E_LEADER_EPOCH);
     e->record_count = (int32_t)le32_load(in + E_RECORD_COUNT);
     e->edges_crc = le32_load(in + E_EDGES_CRC);
+    e->reset = le32_load(in + E_RESET);
 }
 
 enum { FENCE_HAS_SUMMARY = 1 };

@@ -114,8 +114,9 @@ struct journal {
     struct jfile *cur;
     uint64_t cursor; // in cur: where the next group goes that is not placed yet
     struct jgrp *open;
-    uint64_t arrived;           // bytes of batches since a group last ended, for FLOW_ARRIVED
-    uint64_t booked;            // bytes that fit behind the open group, which has a place while there are any
+    uint64_t arrived; // bytes of batches since a group last ended, for FLOW_ARRIVED
+    uint64_t booked;  // bytes that fit behind the open group, which has a place while there are any
+    uint32_t resets;
     struct list_node held;      // entries of the open group that are not in its stream yet
     uint64_t held_round;        // +1 when all were released
     struct list_node pending;   // sealed, in sequence order

@@ -1,5 +1,5 @@
 // What a life's journals and checkpoints say of each log: summed up, and its entries as far as they fit. See replay.h.
-#include "engine/log/journal/replay.h"
+#include "engine/log/journal/replay_private.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -8,45 +8,10 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/canary.h"
-#include "engine/base/table.h"
 #include "engine/base/vec.h"
 #include "engine/log/journal/journal_private.h"
 #include "engine/log/journal/producer_file.h"
 
-struct log_key {
-    uint8_t topic_id[16];
-    int32_t partition;
-};
-SL_STATIC_ASSERT(sizeof(struct log_key) == 20, "hashed as bytes: no padding");
-
-// What fences leave of the entries before them.
-struct fence {
-    uint64_t number; // of its entry, among those of its log
-    int64_t floor, end, settled;
-};
-// The last offsets of the first and the last batch in a row that lie in one segment.
-struct span {
-    int64_t segment, first, last;
-};
-
-struct replay_log {
-    struct log_key key;
-    uint32_t shard;
-    struct store_log log;
-    struct store_entry *entries;
-    uint32_t cap;
-    uint64_t begin, total; // numbers of its entries: the first that counts, and how many there are
-    uint64_t seen;         // by the pass under way
-    struct fence *fences;
-    uint32_t fences_n, fences_cap, fence_next;
-    struct span *spans;
-    uint32_t spans_n, spans_cap;
-    uint8_t *cut;      // the payload that log.ckpt points into
-    uint8_t *snapshot; // what log.ckpt.producers points to, if they came from a producer file
-    uint32_t producers;
-    bool gone; // a fence has deleted it
-    UT_hash_handle hh;
-};
 struct kept {
     void *memory;
     struct kept *next;
@@ -155,6 +120,7 @@ void replay_destroy(struct replay *r)
         free(l->entries);
         free(l->fences);
         free(l->spans);
+        free(l->items);
         free(l->cut);
         free(l->snapshot);
         free(l);
@@ -189,7 +155,12 @@ static int keep(struct replay *r, void *memory)
 }
 
 // ---- logs and checkpoints ---------------------------------------------------------------------------------------------
-static struct replay_log *log_lookup(struct replay *r, const struct sl_uuid *topic_id, int32_t partition)
+struct replay_log *replay_logs(struct replay *r)
+{
+    return r->logs;
+}
+
+struct replay_log *replay_lookup(struct replay *r, const struct sl_uuid *topic_id, int32_t partition)
 {
     struct log_key key = {.partition = partition};
     memcpy(key.topic_id, topic_id->b, sizeof(key.topic_id));
@@ -202,7 +173,7 @@ static struct replay_log *log_lookup(struct replay *r, const struct sl_uuid *top
 static int log_get(struct replay *r, const struct sl_uuid *topic_id, int32_t partition, uint32_t shard,
                    struct replay_log **out)
 {
-    struct replay_log *l = log_lookup(r, topic_id, partition);
+    struct replay_log *l = replay_lookup(r, topic_id, partition);
     *out = l;
     if (l)
         return l->shard == shard ? 0 : -EUCLEAN;
@@ -266,7 +237,7 @@ static int snapshot_begin(struct replay_log *l, const struct ckpt_head *head)
 
 static void snapshot_put(void *arg, const struct store_log_id *id, uint32_t index, const uint8_t *entry)
 {
-    struct replay_log *l = log_lookup(arg, &id->topic_id, id->partition);
+    struct replay_log *l = replay_lookup(arg, &id->topic_id, id->partition);
     if (l && index < l->producers)
         memcpy(l->snapshot + PRODUCER_SNAPSHOT_HEADER + (size_t)index * PRODUCER_SNAPSHOT_ENTRY_SIZE, entry,
                PRODUCER_SNAPSHOT_ENTRY_SIZE);
@@ -397,6 +368,8 @@ static int log_begin_again(struct replay_log *l, const struct jentry *e, const u
     l->gone = false;
     l->begin = l->total;
     l->fences_n = l->spans_n = 0;
+    l->tail = (struct log_tail){0};
+    l->direct_end = 0;
     l->log = (struct store_log){.topic_id = l->log.topic_id,
                                 .partition = l->log.partition,
                                 .has_checkpoint = e->type == JE_CUT,
@@ -429,6 +402,11 @@ static int span_add(struct replay_log *l, const struct jentry *e)
 
 static int log_sum_up(struct replay_log *l, const struct jentry *e)
 {
+    l->reset = SL_MAX(l->reset, e->reset);
+    if (e->type == JE_BATCH && e->last_offset < INT64_MAX) {
+        l->tail = (struct log_tail){e->last_offset + 1, e->segment_base, (uint64_t)e->position + e->bytes};
+        l->direct_end = e->flags & JE_INLINE ? l->direct_end : l->tail.end;
+    }
     if (e->type == JE_CONFIRMED)
         l->log.confirmed = SL_MAX(l->log.confirmed, e->last_offset);
     if (e->type == JE_WATERMARK)
@@ -478,17 +456,13 @@ int replay_add_entry(void *arg, const struct jgroup *g, const struct jentry *e, 
 }
 
 // ---- further passes -------------------------------------------------------------------------------------------------
-static bool is_wanted(const struct replay_log *l)
-{
-    return l->log.streamed && l->log.consumer;
-}
-
 bool replay_pass_begin(struct replay *r, uint32_t shard)
 {
     r->awaited = 0;
     for (struct replay_log *l = r->logs; l; l = l->hh.next)
-        if (l->shard == shard && is_wanted(l)) {
+        if (l->shard == shard && replay_is_wanted(l)) {
             l->seen = l->fence_next = 0;
+            l->due = l->total - l->from_ring;
             r->awaited += l->total;
         }
     return r->awaited > 0;
@@ -496,8 +470,8 @@ bool replay_pass_begin(struct replay *r, uint32_t shard)
 
 int replay_pass_entry(struct replay *r, const struct jentry *e, const uint8_t *payload)
 {
-    struct replay_log *l = log_lookup(r, &e->topic_id, e->partition);
-    if (!l || !is_wanted(l) || l->seen == l->total)
+    struct replay_log *l = replay_lookup(r, &e->topic_id, e->partition);
+    if (!l || !replay_is_wanted(l) || l->seen == l->due)
         return 0;
     struct store_entry se = {.e = *e, .payload = payload};
     uint64_t number = l->seen++;
@@ -530,7 +504,7 @@ void replay_window_clear(struct replay *r)
 // ---- questions ------------------------------------------------------------------------------------------------------
 struct store_log *replay_find(struct replay *r, const struct sl_uuid *topic_id, int32_t partition)
 {
-    struct replay_log *l = log_lookup(r, topic_id, partition);
+    struct replay_log *l = replay_lookup(r, topic_id, partition);
     return l ? &l->log : NULL;
 }
 

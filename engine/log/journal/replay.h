@@ -18,6 +18,8 @@
 // Memory does not depend on the journal's size. The first pass verifies everything, sums up each log (fences, confirmations, its
 // last cut), and keeps the entries while they fit. If they do not, the logs are *streamed*: a second pass walks the same chain,
 // verifies it again, and hands the entries out in *windows*, each as large as memory allows.
+//
+// Behind a shard's chain come the batches that only its cache ring has (S20). Each pass reads them from the ring's files, by an index.
 #ifndef SLUICE_ENGINE_LOG_JOURNAL_REPLAY_H
 #define SLUICE_ENGINE_LOG_JOURNAL_REPLAY_H
 
@@ -118,5 +120,17 @@ int replay_stream(struct replay *r, const struct replay_source *from, store_feed
 // Reads [from, to) of an open file, multiples of a block, to its place in f->data; blocks that cannot be read are zeros and marked in
 // f->unread, *bad counts them. 0, -ENOMEM, -errno.
 int replay_read_blocks(io_file h, struct replay_file *f, uint64_t from, uint64_t to, uint32_t *bad);
+
+// ---- cache rings (replay_ring.c), fibers ------------------------------------------------------------------------------
+// After the shard's chain: adds the batches that continue its logs, as inline entries. Syncs the files if anything in them may be used.
+// 0 or -errno; what cannot be read is no error.
+int replay_ring_read(struct replay *r, const struct replay_source *from, uint32_t shard, char *err,
+                     size_t cap);
+// After the chain of a further pass: calls `fn` with the same entries, for the logs that the pass is for. 0, what `fn` said, or -errno.
+int replay_ring_stream(struct replay *r, const struct replay_source *from, uint32_t shard, jentry_fn fn,
+                       void *arg, char *err, size_t cap);
+// store_read_cached.
+int replay_ring_batch(struct replay *r, const struct replay_source *from, const struct jentry *e,
+                      uint8_t **batch);
 
 #endif

@@ -314,7 +314,7 @@ static int read_shard(struct shard_files *s)
                (unsigned long long)c.groups, (unsigned long long)c.last_sequence, s->n,
                (unsigned long long)(s->read >> 10), (unsigned long long)((io_now_ns(io) - t0) / 1000000));
     close_files(s);
-    return rc;
+    return rc ? rc : replay_ring_read(s->r, s->from, s->shard, s->err, s->cap);
 }
 
 // ---- all shards, side by side -----------------------------------------------------------------------------------------
@@ -406,6 +406,7 @@ static int stream_shard(struct shard_files *s)
     int rc = list_files(s);
     rc = rc ? rc : walk_shard(s, &c);
     close_files(s);
+    rc = rc ? rc : replay_ring_stream(s->r, s->from, s->shard, pass_entry, s, s->err, s->cap);
     replay_window_clear(s->r);
     if (rc)
         return SL_MIN(rc, 0);

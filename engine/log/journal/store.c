@@ -437,6 +437,12 @@ int store_stream(struct store *s, store_feed_fn feed, char *err, size_t cap)
     return s->replay ? replay_stream(s->replay, &from, feed, err, cap) : 0;
 }
 
+int store_read_cached(struct store *s, const struct jentry *e, uint8_t **batch)
+{
+    const struct replay_source from = source_of(s);
+    return s->replay ? replay_ring_batch(s->replay, &from, e, batch) : -ENOENT;
+}
+
 int store_read_journals(struct store *s, char *err, size_t cap)
 {
     SL_ASSERT(!s->replay);

@@ -4,7 +4,8 @@
 //   1. store_open          locks taken (upstream's .lock and our own flock on <dir>/sluice.lock), meta.properties read,
 //                          directory classified
 //   2. store_read_journals every journal of the last life read and verified, for whatever number of shards it had:
-//                          fences first, then entries per log in journal order, beside the shards' checkpoints
+//                          fences first, then entries per log in journal order, beside the shards' checkpoints; behind
+//                          them what the cache rings have of each log (S20)
 //   3. log_recover         (log.h) per log, the metadata log first: checkpoint + entries -> log end, producer state,
 //                          epochs, index tail; bytes laid over the segment blocks; every file accepted or written is synced
 //   4. store_begin_life    .kafka_cleanshutdown removed durably before the first write; new random life id; for each shard a
@@ -14,7 +15,7 @@
 //
 // The life in force is the one that <dir>/sluice.journal.d/current names; without that file there is none, whatever else
 // lies in the journal directory. `current` (little-endian):
-//   0  u64 magic "SLUICECU"; 8 u16 version (1); 10 u16 data format (9; the earlier ones are read too); 12 u32 crc32c of all after byte
+//   0  u64 magic "SLUICECU"; 8 u16 version (1); 10 u16 data format (10; the earlier ones are read too); 12 u32 crc32c of all after byte
 //   16; 16 16B life id; 32 u32 shard count; 36 u32 zero; then per shard: u32 number of its first journal file (0).
 // A crash between any two steps leaves either the old life in force, with all its files, or the new one, whose
 // checkpoints say what recovery from the old one found; nothing of a new life is acknowledged before the rename is durable.
@@ -130,6 +131,9 @@ static inline int64_t store_log_start(const struct store_log *l)
 // fibers, several logs at a time, a log's windows in order. 0, or an error as of store_read_journals.
 typedef void (*store_feed_fn)(struct store_log *l);
 int store_stream(struct store *s, store_feed_fn feed, char *err, size_t cap);
+// Fiber. The `e->bytes` of an unconfirmed direct batch, from a cache ring of the last run; the caller frees them. 0; -ENOENT: no ring has
+// this batch at this place; another -errno.
+int store_read_cached(struct store *s, const struct jentry *e, uint8_t **batch);
 // NULL if the last life's journals do not know this log.
 struct store_log *store_find_log(struct store *s, const struct sl_uuid *topic_id, int32_t partition);
 // The i-th log that the last life knows, in no order; NULL beyond the last. For checks and reports: it walks a list.

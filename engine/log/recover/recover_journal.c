@@ -1,8 +1,8 @@
 // Recovery of a log of ours: the checkpoint says how it was, the journal's entries what came after. Bytes of entries are
 // laid over the segment blocks; entries behind the checkpoint's end also move the end, the producer state, the epochs and
 // the index. Every file written is synced, and sealed ones are cut to their length again (S4, S9). Direct batches are looked at
-// in the file: with their CRC where they are not confirmed, and where one does not hold, the log ends; else their header
-// (direct.h).
+// in the file: with their CRC where they are not confirmed, and where one does not hold, the log ends, unless the cache ring
+// has it; else their header (direct.h).
 #include "engine/log/recover/recover.h"
 
 #include "engine/base/canary.h"
@@ -17,6 +17,7 @@
 // The header of a headless batch costs a read: of those that are confirmed, one in so many is looked at. Smaller ones than
 // SAMPLE_UNIT count by their bytes.
 enum { HEADLESS_SAMPLE = 64, SAMPLE_UNIT = 8 << 10 };
+enum { LAID = 1 }; // a direct batch was written whole, so its edges need not be
 
 static int broken(struct journal_recovery *r, const struct jentry *e, const char *what)
 {
@@ -198,7 +199,22 @@ static bool is_sampled(struct journal_recovery *r, const struct jentry *e)
     return sampled;
 }
 
-// A batch in the file alone: 0, also where the log ends before it.
+// The process was killed before the batch's range was written. Then nothing from that range on was durable, so all that was acknowledged
+// in the blocks which this rewrites is in the journal or in the ring (S5, S20). LAID; -EBADMSG: the ring does not have it.
+static int lay_from_ring(struct journal_recovery *r, struct segment *s, const struct jentry *e)
+{
+    uint8_t *batch = NULL;
+    struct store *store = r->l->env->store;
+    int rc = store && !SL_CANARY(RING_TORN_KEPT) ? store_read_cached(store, e, &batch) : -ENOENT;
+    if (rc)
+        return rc == -ENOENT ? -EBADMSG : rc;
+    SL_POINT("torn-batch-from-ring");
+    rc = layer_put(&r->layer, s, e->position, batch, e->bytes);
+    free(batch);
+    return rc ? rc : LAID;
+}
+
+// A batch in the file alone: LAID; 0, also where the log ends before it.
 static int check_direct(struct journal_recovery *r, struct segment *s, const struct store_entry *se)
 {
     const struct jentry *e = &se->e;
@@ -210,6 +226,8 @@ static int check_direct(struct journal_recovery *r, struct segment *s, const str
     int rc = direct_check(&r->window, s, se, !confirmed);
     if (rc == -EIO)
         return recover_unreadable(s, e->position, rc, r->err, r->cap);
+    if (rc == -EBADMSG && !confirmed)
+        rc = lay_from_ring(r, s, e);
     if (rc != -EBADMSG)
         return rc;
     if (confirmed)
@@ -255,11 +273,10 @@ static int replay_entry(struct journal_recovery *r, const struct store_entry *se
         return rc;
     if (behind && !(e->flags & JE_INLINE))
         rc = check_direct(r, s, se);
-    if (rc || r->cut)
+    if (rc < 0 || r->cut)
         return rc ? rc : pass_torn(r, se);
     SL_POINT_IF(se->payload, "entry-replaying");
-    if (se->payload)
-        rc = lay(r, s, se);
+    rc = se->payload && rc != LAID ? lay(r, s, se) : 0;
     s->touched = true;
     return rc || !behind ? rc : apply_batch(r, s, se);
 }

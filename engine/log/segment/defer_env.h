@@ -20,13 +20,11 @@ struct defer_env {
     struct list_node runs; // logs that have a run, the oldest run first
     struct list_node due;  // those among them whose run is to be flushed as soon as the window has room
     uint32_t runs_n;
-    uint64_t bytes;    // of all runs
-    uint64_t writing;  // bytes of runs that the scheduler has flushed, and that are not durable yet
-    uint64_t cached;   // bytes that write caching took without flush.ms, and that are not durable yet
-    uint64_t most;     // of `bytes` and `writing` together, from the memory plan
-    uint64_t target;   // `bytes` from which the oldest runs are flushed before their time
-    bool holds;        // appends with flush.ms wait for `resume`
-    bool holds_cached; // those without
+    uint64_t bytes;   // of all runs
+    uint64_t writing; // bytes of runs that were flushed, and that are not durable yet
+    uint64_t most;    // of `bytes` and `writing` together, from the memory plan
+    uint64_t target;  // `bytes` from which the oldest runs are flushed before their time
+    bool holds;       // appends wait for `resume`
     struct ready work;
 };
 

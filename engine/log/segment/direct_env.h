@@ -25,7 +25,6 @@ struct direct_env {
     struct list_node unconfirmed; // logs whose ranges have ended since the journal was last told of them
     uint32_t waiting_n, flying;
     uint64_t flying_bytes;
-    uint64_t cached;    // those of logs with write caching and without flush.ms
     uint64_t backlog;   // that its logs had at recent appends: a moving average, weighted by bytes
     uint64_t opened;    // number of the newest
     struct timer again; // for these

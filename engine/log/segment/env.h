@@ -40,8 +40,9 @@ struct log_config {
     int64_t timestamp_before_max_ms, timestamp_after_max_ms;
     int64_t producer_expiration_ms;
     uint32_t min_insync_replicas;
-    // With write_caching batches wait in memory for up to so long, and until they have so many records (defer.h); 0: they do not.
+    // With write_caching batches wait in memory for up to so long, and until they have so many records (defer.h).
     uint64_t flush_ns, flush_messages;
+    bool flush_may_wait; // flush.ms is not set, so a disk that is behind may have them wait longer
     // compression.type: batches are stored in `codec` (enum batch_codec), at `codec_level` (compress.h), if it is not `producer`.
     bool converts;
     uint8_t codec;
@@ -67,6 +68,7 @@ struct log_env {
     struct buf_pool *tail_pool; // append extents
     struct buf_pool *read_pool; // cold reads; apart from the tail (S13)
     struct journal *journal;    // NULL during recovery
+    struct cache_ring *ring;    // likewise
     struct store *store;
     struct log_limits *limits; // of the broker (log_limits.h); NULL: there are none
     uint64_t next_file_id;     // extent cache keys are never reused

@@ -1,9 +1,15 @@
 """What the tools and the log say of topics with write caching, and of those that ask for it in vain."""
 
 import json
+import pathlib
+import platform
+import re
+import shutil
 import subprocess
+import tempfile
 
-from lib.results import check, same
+from lib import batch, wire
+from lib.results import Unavailable, check, same
 from lib.wait import wait_until
 
 CACHING = "write.caching=true"
@@ -48,15 +54,44 @@ def listed(ctx):
     same([], findings(ctx, broker), "findings without a cached topic")
     warnings_of(ctx, broker, "topic", "create", "one", "two", "--config", CACHING)
     ((result, text),) = findings(ctx, broker)
-    check(result == "warning" and text.endswith(("2 (one, two)", "2 (two, one)")), f"doctor says {result}: {text}")
+    check(result == "ok" and text.endswith(("2 (one, two)", "2 (two, one)")), f"doctor says {result}: {text}")
     warnings_of(ctx, broker, "topic", "create", *(letter * 200 for letter in "abcdef"), "--config", CACHING)
     ((_, text),) = findings(ctx, broker)
     check(": 8 (such as " in text and text.endswith(")"), f"doctor says {text}")
     broker.stop()
 
 
+def syncs_without_ring(ctx, broker, reason):
+    same([], findings(ctx, broker), "findings without a cached topic")
+    check("write.caching sync" not in broker.log_path.read_text(), "the log warns without a cached topic")
+    said = warnings_of(ctx, broker, "topic", "create", "t", "--config", CACHING, "--config", "flush.ms=3600000")
+    check(len(said) == 1 and "ext4 or XFS" in said[0], f"topic create says {said}")
+    found = findings(ctx, broker)
+    check(any(result == "warning" and "ext4 or XFS" in text for result, text in found), f"doctor says {found}")
+    wait_until(lambda: f"reason={reason}" in broker.log_path.read_text(), 60, "the warning in the log")
+    with wire.Connection(broker.host, broker.port) as c:
+        same([0] * 5, [c.produce("t", 0, batch.encode([b"x"])).error for _ in range(5)], "errors of Produce")
+    same([], list(pathlib.Path(broker.config.get("log.dirs", broker.data)).glob("sluice.journal.d/*.ring")), "ring files")
+    broker.kill()
+    broker.start()
+    with wire.Connection(broker.host, broker.port) as c:
+        same(5, c.list_offset("t", 0, wire.LATEST)[2], "the log's end after kill -9")
+    broker.stop()
+
+
+def other_file_system(ctx):
+    if tuple(map(int, re.findall(r"\d+", platform.release())[:2])) < (6, 6) or shutil.disk_usage("/dev/shm").free < 1 << 30:
+        raise Unavailable("it needs O_DIRECT on tmpfs (Linux 6.6), and 1 GiB in /dev/shm")
+    with tempfile.TemporaryDirectory(dir="/dev/shm") as data:
+        syncs_without_ring(ctx, ctx.broker({"log.dirs": data}, name="tmpfs"), "it is not on ext4 or XFS")
+
+
+def rings_turned_off(ctx):
+    syncs_without_ring(ctx, ctx.broker({"sluice.cache.ring.bytes": 0}, name="off"), "sluice.cache.ring.bytes is 0")
+
+
 def run(ctx):
     if ctx.upstream:
         return
-    for test in (no_effect, listed):
+    for test in (no_effect, listed, other_file_system, rings_turned_off):
         ctx.results.run(f"cached_topics/{test.__name__}", lambda t=test: t(ctx), ctx.logs)

@@ -1,6 +1,7 @@
-"""flush.ms on topics with write caching: what consumers see, and what kill -9 and a clean shutdown leave."""
+"""flush.ms on topics with write caching: what consumers see, and what kill -9, the loss of the cache ring and a clean shutdown leave."""
 
 import random
+import subprocess
 
 from lib import commandline, wire
 from lib.coordinators import metric, page
@@ -50,6 +51,8 @@ def killed(broker):
     synced = Topic(broker, "synced", {"flush.ms": str(HOUR)})
     changed = Topic(broker, "changed", CACHING)
     waiting = Topic(broker, "waiting", CACHING)
+    waiting.write(1)  # a segment's first batch is always synced
+    first = len(waiting.sent)
     for topic in (short, counted, synced, changed, waiting):
         topic.write()
         check(topic.read() == topic.sent, f"a consumer of {topic.name} does not see its records at once")
@@ -58,25 +61,63 @@ def killed(broker):
         topic.wait_durable()
     wait_until(lambda: counted.at_risk() < 1500, 60, "all but one record of counted to be flushed")
     same(0, synced.at_risk(), "bytes at risk without write caching")
-    wait_until(lambda: waiting.at_risk() >= len(waiting.sent), 60, "the broker's log.flush.interval.ms to keep records in memory")
-    check(metric(broker, "sluice_deferred_bytes") >= len(waiting.sent), "sluice_deferred_bytes lacks them")
+    wait_until(lambda: waiting.at_risk() >= len(waiting.sent) - first, 60, "the broker's log.flush.interval.ms to keep records in memory")
+    check(metric(broker, "sluice_deferred_bytes") >= len(waiting.sent) - first, "sluice_deferred_bytes lacks them")
     broker.kill()
     broker.start()
-    for topic in (short, synced, changed):
+    for topic in (short, counted, synced, changed, waiting):
         check(topic.read() == topic.sent, f"{topic.name} has lost records")
+
+
+def ring_lost(broker):
+    counted = Topic(broker, "lost-counted", CACHING | {"flush.messages": "2"})
+    waiting = Topic(broker, "lost-waiting", CACHING)
+    waiting.write(1)  # a segment's first batch is always synced
+    synced = waiting.sent
+    for topic in (counted, waiting):
+        topic.write()
+    wait_until(lambda: counted.at_risk() < 1500, 60, "all but one record of counted to be flushed")
+    broker.kill()
+    broker.lose_cache_rings()
+    broker.start()
     left = counted.read()
     check(counted.sent.startswith(left) and left.count(b"\n") >= 299, "counted has lost more than flush.messages allows")
-    same(b"", waiting.read(), "records that were only in memory")
-    waiting.sent = b""
+    same(synced, waiting.read(), "records that were not only in memory")
+    waiting.sent = synced
     waiting.write()
     check(waiting.read() == waiting.sent, "the log does not go on after the loss")
 
 
+def torn(ctx, broker):
+    """The kill comes after a flush has reached the journal, and before its write to the segment."""
+    topic = Topic(broker, "torn", CACHING | {"flush.messages": "300"})
+    topic.write(1)
+    topic.write(300)
+    topic.wait_durable()
+    topic.write(20)
+    broker.kill()
+    with broker.segments(topic.name)[0].open("r+b") as segment:
+        segment.seek(8 * 4096)
+        check(any(segment.read(4096)), "the flush was not a direct write")
+        segment.seek(8 * 4096)
+        segment.write(bytes(20 * 4096))
+    tool = [str(ctx.build / "sluice"), "log"]
+    dumped = subprocess.run([*tool, "dump", "--values", *broker.data.glob("sluice.journal.d/*.ring")], capture_output=True, check=True)
+    check(topic.sent.split()[-1][:40] in dumped.stdout, "sluice log dump does not show the ring's last record")
+    checked = subprocess.run([*tool, "check", broker.data], capture_output=True, text=True, check=False)
+    same(0, checked.returncode, f"exit status of log check; {checked.stdout}{checked.stderr}")
+    broker.start()
+    check(topic.read() == topic.sent, "records of the torn write, or behind it, are lost")
+
+
 def stopped(broker):
     topic = Topic(broker, "stopped", CACHING)
+    topic.write(1)
+    first = len(topic.sent)
     topic.write()
-    wait_until(lambda: topic.at_risk() >= len(topic.sent), 60, "the records to wait in memory")
+    wait_until(lambda: topic.at_risk() >= len(topic.sent) - first, 60, "the records to wait in memory")
     broker.stop()
+    check(not (broker.data / "sluice.journal.d").exists(), "a clean shutdown has left the journal directory")
     broker.start()
     check(topic.read() == topic.sent, "a clean shutdown has lost records")
     broker.stop()
@@ -90,4 +131,6 @@ def run(ctx):
     broker = ctx.broker({"log.flush.interval.ms": HOUR, "sluice.metrics.listener": metrics, "sluice.journal.file.bytes": 16 << 20})
     broker.metrics = metrics
     ctx.results.run("flush_ms/kill-9", lambda: killed(broker), ctx.logs)
+    ctx.results.run("flush_ms/ring-lost", lambda: ring_lost(broker), ctx.logs)
+    ctx.results.run("flush_ms/torn", lambda: torn(ctx, broker), ctx.logs)
     ctx.results.run("flush_ms/clean-stop", lambda: stopped(broker), ctx.logs)

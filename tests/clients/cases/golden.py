@@ -3,12 +3,22 @@
 import pathlib
 import subprocess
 
-from lib import golden, golden_compacting, golden_levels, golden_more, golden_producers, golden_runs, golden_small, golden_tiered
+from lib import (
+    golden,
+    golden_compacting,
+    golden_levels,
+    golden_more,
+    golden_producers,
+    golden_ring,
+    golden_runs,
+    golden_small,
+    golden_tiered,
+)
 from lib.results import check, same
 
 DIRS = pathlib.Path(__file__).resolve().parents[2] / "golden" / "dirs"
 KINDS = {"more": golden_more, "producers": golden_producers, "runs": golden_runs, "small": golden_small, "tiered": golden_tiered}
-KINDS |= {"levels": golden_levels, "compacting": golden_compacting}
+KINDS |= {"levels": golden_levels, "compacting": golden_compacting, "ring": golden_ring}
 
 
 def opens(ctx, archive, shards, disk=None):

@@ -144,16 +144,15 @@ def timestamp_difference(s):
 
 
 def caches_writes(s):
-    """Without caching, the high watermark waits for the disk; a request right behind a produce sees that."""
-    offsets = struct.pack(">ibi", -1, 0, 1) + wire.string(s.name) + struct.pack(">iiiq", 1, 0, -1, wire.LATEST)
+    """A cached record is acknowledged when a cache ring has it. A segment's first is not cached, and a ring's file may be replaced."""
     for _ in range(5):
-        end = s.write() + 1
-        eventually(lambda at=end: s.conn.list_offset(s.name, 0, wire.LATEST)[2] == at, "the high watermark")
-        produce = s.conn.produce_body(s.name, 0, batch.encode([b"x"]), acks=0)
-        s.conn.sock.sendall(s.conn.frame(wire.PRODUCE, 7, produce) + s.conn.frame(wire.LIST_OFFSETS, 5, offsets))
-        if struct.unpack(">qi", s.conn.receive().data[-12:])[0] == end:
-            return False
-    return True
+        value = random.randbytes(16)
+        same(0, s.conn.produce(s.name, 0, batch.encode([value])).error, "error of Produce")
+        for ring in s.broker.dir.glob("*/sluice.journal.d/*.ring"):
+            with contextlib.suppress(FileNotFoundError):
+                if value in ring.read_bytes():
+                    return True
+    return False
 
 
 def promotion(s):

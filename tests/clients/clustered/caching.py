@@ -28,11 +28,6 @@ class Written:
         for topic in topics or self.records:
             same(self.records[topic], {offset: self.cluster.read(topic, offset) for offset in self.records[topic]}, f"records of {topic}")
 
-    def after_loss(self, topic):
-        """The topic takes writes again, and what is left of it is a beginning of what it had."""
-        end = self.cluster.write(topic, b"resumed")
-        self.records[topic] = {offset: value for offset, value in self.records[topic].items() if offset < end}
-
 
 def kill(nodes):
     for n in nodes:
@@ -59,7 +54,6 @@ def crashes(ctx):
     written.more()
     kill(c.nodes)
     c.start()
-    written.after_loss("cached")
     written.verify()
     c.sluice("topic", "alter", "cached", "write.caching=false")
     c.until(lambda: not any(map(flags, c.nodes)), "the caching flags to go")
@@ -116,7 +110,6 @@ def mixed(ctx, kind, binary=None):
     written.more()
     kill(ours)
     c.start()
-    written.after_loss("without-other")
     written.verify()
     written.more()
     c.whole()

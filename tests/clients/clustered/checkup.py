@@ -209,11 +209,11 @@ def checklist(ctx):
     def warnings():
         return "\n".join(f"{row['where']}: {row['finding']}" for row in ask(c, "doctor").rows if row["result"] != "ok")
 
-    passing = ["compaction: 1, such as risky", "can lose: 1 (risky)", "single copy: 1 (risky)", "no quota", "nothing has scraped"]
+    passing = ["compaction: 1, such as risky", "single copy: 1 (risky)", "no quota", "nothing has scraped"]
     lasting = ["io_uring is not", "broker 2: settings that may not", "broker 3: the console", "broker 1,2,3: listener PLAINTEXT"]
     text = warnings()
     same([], [words for words in passing + lasting if words not in text], f"what is missing from {text}")
-    same([], [words for words in ("sound", "rack", "NODES", "CONTROLLER", "ACLs") if words in text], f"false alarms in {text}")
+    same([], [words for words in ("sound", "rack", "NODES", "CONTROLLER", "ACLs", "caching") if words in text], f"false alarms in {text}")
     c.sluice("topic", "delete", "risky", "--yes")
     c.sluice("quota", "set", "--default", "user", "producer_byte_rate=10MiB")
     for n in c.nodes:

@@ -1,14 +1,15 @@
-"""A crash of all brokers takes the records that waited for flush.ms, and nothing else: no new record, and no producer."""
+"""A power failure of all brokers takes the records that waited for flush.ms, and nothing else: no new record, and no producer."""
 
 import contextlib
 import json
 import pathlib
 import subprocess
+import time
 
 from lib import share
 from lib.cluster import BOTH, SMALL_JVM, Cluster, three
 from lib.golden_caching import flags
-from lib.results import check, same
+from lib.results import Unavailable, check, same
 
 from .caching import kill
 
@@ -18,6 +19,15 @@ CONFIG = {**share.CONFIG, "offsets.topic.replication.factor": 1, "min.insync.rep
 KEPT, OLD, ALL = 10, 100, 250  # records that are synced, that there are at the crash, and that are ever sent
 NEW = list(range(OLD, ALL))
 LOAD_IN_PROGRESS = 14
+RING_FILE_S = 10  # then a cache ring's records are flushed, whatever flush.ms says
+
+
+def cut_power(nodes, cached_since):
+    kill(nodes)
+    if time.monotonic() - cached_since >= RING_FILE_S:
+        raise Unavailable("the machine is too slow: the cached records were flushed before the crash")
+    for n in nodes:
+        n.lose_cache_rings()
 
 
 @contextlib.contextmanager
@@ -78,14 +88,17 @@ def lose(ctx, nodes, same_producer, in_java=False):
         c.sluice("topic", "alter", "cached", "write.caching=true")
         c.until(lambda: nodes == 1 or all(map(flags, c.nodes)), "the caching flags")
         same(list(range(KEPT)), accept_up_to(c, KEPT), "offsets of the share group")
+        for group in (*GROUPS, "stays"):
+            same(list(range(KEPT)), first("consume", group, "cached", KEPT - 1), f"synced records of {group}")
+        began = time.monotonic()
         first("send", KEPT, OLD)
         same([0, []], first("flush"), "undelivered records, and errors")
         for group in (*GROUPS, "stays"):
-            same(list(range(OLD)), first("consume", group, "cached", OLD - 1), f"records of {group}")
+            same(list(range(KEPT, OLD)), first("consume", group, "cached", OLD - 1), f"records of {group}")
         for group in GROUPS:
             first("close", group)
         same(list(range(KEPT, OLD)), accept_up_to(c, OLD), "offsets of the share group")
-        kill(c.nodes)
+        cut_power(c.nodes, began)
         second("send", OLD, ALL)
         c.start()
         same([0, []], second("flush"), "undelivered records, and errors")
@@ -125,11 +138,14 @@ def offline(ctx):
     c.sluice("topic", "alter", "cached", "write.caching=true")
     c.until(lambda: flags(node), "the caching flag")
     with clients(c) as call:
+        for group in GROUPS:
+            same([-1], call("consume", group, "cached", -1), f"synced records of {group}")
+        began = time.monotonic()
         call("send", 0, OLD)
         for group in GROUPS:
-            same(list(range(-1, OLD)), call("consume", group, "cached", OLD - 1), f"records of {group}")
+            same(list(range(OLD)), call("consume", group, "cached", OLD - 1), f"records of {group}")
             call("close", group)
-        node.kill()
+        cut_power([node], began)
         c.until(lambda: c.partitions("cached")[0].leader < 0, "the partition to go offline")
         for group in GROUPS:
             same([], call("consume", group, "cached", 0, 2), f"records of {group}")

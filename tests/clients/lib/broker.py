@@ -15,6 +15,7 @@ import time
 
 from . import findings, threads, wire
 from .jvm import SHORT_LIVED, java_command
+from .results import check
 from .wait import Timeout, free_port, wait_until
 
 HERE = pathlib.Path(__file__).resolve().parent.parent
@@ -129,6 +130,13 @@ class Broker:
                     log.write("runtime error: undefined behaviour in a thread that blocks signals; see SLUICE_UBSAN_MESSAGES\n")
                 findings.search_logs()
             self.proc = None
+
+    def lose_cache_rings(self):
+        """After a kill: what write caching had not synced is gone, as after a power failure."""
+        rings = list(self.data.glob("sluice.journal.d/*.ring"))
+        check(rings, f"{self.data} has no cache ring")
+        for ring in rings:
+            ring.unlink()
 
     def log_tail(self, lines=60):
         try:

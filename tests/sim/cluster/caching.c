@@ -1,6 +1,7 @@
 // What a topic with write caching may lose, and when; see cluster.h.
 //
-// Committed records may be lost only if every member of the ISR and the ELR has crashed or lacks its disk, and only those that were
+// Committed records may be lost only if every member of the ISR and the ELR has crashed or lacks its disk, and one of them has lost its
+// power or its files: kills alone lose nothing (S20). And only those may be lost that were
 // committed since the topic last was a synced one. The next leader decides how many. history.c checks transactions as ever.
 #include "tests/sim/cluster/cluster.h"
 
@@ -19,6 +20,14 @@ void caching_node_crashed(struct cluster *c, const struct machine *m)
     cluster_each_part(h, c)
     {
         h->cache.crashed |= 1u << m->id;
+    }
+}
+
+void caching_node_harmed(struct cluster *c, const struct machine *m)
+{
+    cluster_each_part(h, c)
+    {
+        h->cache.harmed |= h->cache.crashed & 1u << m->id;
     }
 }
 

@@ -111,9 +111,11 @@ struct history {
         uint64_t ended_at; // when that last ended
         int64_t synced;    // what was committed when that was last impossible
         uint32_t crashed;  // nodes that have crashed, and were not seen to be complete since
-        bool forfeit;      // since the last leader began, there was a time when all of ISR and ELR had
-        uint32_t losses;   // how often committed records were lost for that reason
-        int32_t last_led;  // the newest epoch that had a leader
+        uint32_t harmed;   // those of them that may have lost their page cache
+        bool
+            forfeit; // since the last leader began, there was a time when all of ISR and ELR had, and one was harmed
+        uint32_t losses;  // how often committed records were lost for that reason
+        int32_t last_led; // the newest epoch that had a leader
         struct {
             int64_t start;     // 1 + its first offset; 0: nobody has led in it
             int64_t lost_from; // 1 + the first offset of its records that were lost; 0: none were
@@ -263,6 +265,7 @@ void disks_mount(struct machine *m);
 enum { DISK_DATA = 1, DISK_SECOND = 2 | 4, DISK_METADATA = 8, DISK_ALL = 15 };
 #define DISKS_METADATA_PATH "/metadata"
 void disks_freeze(struct cluster *c, struct machine *m, uint32_t drives, bool frozen);
+void disks_hang(struct cluster *c, struct machine *m, uint32_t drives); // the page cache still takes writes
 void disks_slow(struct cluster *c, struct machine *m, uint32_t drives,
                 uint64_t ns); // for each write and sync; 0: fast again
 // No block is free, but for those of files that are deleted. From then on the node may end with ENOSPC.
@@ -328,6 +331,7 @@ void groups_client(void *cluster);
 // caching.c
 void caching_see_topic(struct history *h, const struct meta_topic *t); // of the newest metadata
 void caching_node_crashed(struct cluster *c, const struct machine *m);
+void caching_node_harmed(struct cluster *c, const struct machine *m); // after a crash, or while it is down
 // The first look at the leader of an epoch. Forgets the committed records that it lacks, if their loss is allowed.
 void caching_leader_begins(struct history *h, const struct epoch_cache *epochs, const struct log_ends *ends);
 bool caching_is_lost(const struct history *h, int32_t epoch, int64_t offset); // `epoch`: the record's, or -1

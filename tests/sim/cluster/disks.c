@@ -22,6 +22,13 @@ void disks_freeze(struct cluster *c, struct machine *m, uint32_t drives, bool fr
     each_drive(d, drives) sim_disk_freeze_drive(m->host, d, frozen);
 }
 
+void disks_hang(struct cluster *c, struct machine *m, uint32_t drives)
+{
+    run_say(c->r, "drives %#x of node %d hang", drives, m->id);
+    c->disks_failed = true;
+    each_drive(d, drives) sim_disk_hang_drive(m->host, d);
+}
+
 void disks_slow(struct cluster *c, struct machine *m, uint32_t drives, uint64_t ns)
 {
     run_say(c->r, "drives %#x of node %d take %u ms more for each write", drives, m->id, (uint32_t)(ns / MS));

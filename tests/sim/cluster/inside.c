@@ -3,7 +3,7 @@
 // - One life of one node leads in an epoch.
 // - No follower has more of an epoch than its leader.
 // - Whatever lay below a high watermark, anywhere, is on the disk of every replica that could be elected. With write caching it is in
-//   their memory at least, unless all of them have crashed (caching.c).
+//   their memory at least, unless all of them have crashed and one has lost its page cache (caching.c).
 #include "tests/sim/cluster/cluster.h"
 
 #include <inttypes.h>
@@ -193,13 +193,15 @@ static void check(const struct look *k, const struct seen *s)
         return;
     int32_t epoch = epoch_below(s, h->committed);
     int64_t end = h->cache.possible ? s->ends.appended_end : s->ends.durable_end;
-    if (end >= h->committed && (epoch == h->committed_epoch || epoch < 0 || h->committed_epoch < 0))
+    if (end >= h->committed && (epoch == h->committed_epoch || epoch < 0 || h->committed_epoch < 0)) {
         h->cache.crashed &= ~bit;
-    else if (!h->cache.forfeit || !(h->cache.crashed & bit))
+        h->cache.harmed &= ~bit;
+    } else if (!h->cache.forfeit || !(h->cache.crashed & bit)) {
         HISTORY_FAIL(h,
                      "node %d could be elected with %" PRId64 " records, epoch %d; committed are %" PRId64
                      ", epoch %d",
                      s->m->id, end, epoch, h->committed, h->committed_epoch);
+    }
 }
 
 // From then on the topic is held to the rules of a synced one.
@@ -224,7 +226,8 @@ static void judge_caching(const struct look *k, struct history *h)
         h->cache.possible = false;
         h->cache.ended_at = sim_now_ns(h->c->r->w);
     }
-    bool all_crashed = h->cache.possible && !((h->isr | h->elr) & ~h->cache.crashed & ~h->offline);
+    bool harmed = h->c->errs || (h->isr | h->elr) & h->cache.harmed; // the operator may have removed a ring
+    bool all_crashed = h->cache.possible && harmed && !((h->isr | h->elr) & ~h->cache.crashed & ~h->offline);
     if (all_crashed) // the longest log is elected, which may be that of a replica that was out of sync
         h->cache.crashed |= h->replicas & ~(h->isr | h->elr);
     h->cache.forfeit |= all_crashed;

@@ -9,6 +9,7 @@
 #include "engine/config/memory_plan.h"
 #include "engine/shard/health.h"
 #include "tests/sim/bounds.h"
+#include "tests/sim/life.h"
 #include "tests/sim/sharers.h"
 #include "tests/sim/shortages.h"
 #include "tests/sim/index_cache.h"
@@ -102,6 +103,9 @@ static struct config *config_make(struct cluster *c, struct machine *m, const st
     if (c->caches &&
         r->k.direct) // else no deferred run of these small segments would be worth a direct write
         machine_set(cfg, "sluice.direct.min.bytes", "4096");
+    if (c->caches)
+        machine_set(cfg, "sluice.cache.ring.bytes", "%llu",
+                    (unsigned long long)life_ring(r).bytes * bounds->reactors);
     machine_set(cfg, "sluice.placement", "%s", run_chance(r, 1, 4) ? "split" : "fused");
     if (c->racks) {
         machine_set(cfg, "broker.rack", "r%d", m->id);
@@ -217,8 +221,12 @@ static void ended(struct cluster *c, struct machine *m, uint64_t down_ns)
 
 void machine_crash(struct cluster *c, struct machine *m, bool power_cut, uint64_t down_ns)
 {
+    power_cut &= !c->r->k.kills_only;
     run_say(c->r, "node %d: %s", m->id, power_cut ? "power cut" : "killed");
+    if (m->state != MACHINE_DOWN)
+        caching_node_crashed(c, m);
     if (power_cut) {
+        caching_node_harmed(c, m);
         sim_power_cut(m->host);
         reboot(c, m);
     }
@@ -227,7 +235,6 @@ void machine_crash(struct cluster *c, struct machine *m, bool power_cut, uint64_
     if (!power_cut)
         sim_process_kill(m->p);
     ++*(power_cut ? &c->r->sum->power_cuts : &c->r->sum->kills);
-    caching_node_crashed(c, m);
     c->r->sum->boots_broken += !broker_serving(m->b);
     ended(c, m, down_ns);
 }

@@ -58,6 +58,7 @@ static void replace_disk(struct cluster *c, struct machine *m)
     bool second_only = m->second_drive && run_chance(c->r, 2, 3);
     run_say(c->r, "node %d loses its %s", m->id, second_only ? "second drive" : "disk");
     machine_crash(c, m, true, cluster_a_while(c));
+    caching_node_harmed(c, m);
     if (second_only)
         m->second_drive++;
     else

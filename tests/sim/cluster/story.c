@@ -261,6 +261,8 @@ static void trouble(struct cluster *c)
         cluster_pass(c, ns / (1 + run_below(r, 2)));
     } else if (what >= 27) {
         disks_trouble(c, m);
+    } else if (what == 26 && c->caches && run_chance(r, 1, 2)) {
+        disks_hang(c, m, disks_choose(c, m));
     } else if (what == 26) {
         disks_freeze(c, m, disks_choose(c, m), true);
     } else if (what == 25) {
@@ -577,6 +579,7 @@ static void choose_settings(struct cluster *c)
         c->lag_ms = 1600;
     c->errs = sometimes(c, WITHOUT_MISTAKES, 3) && !c->default_timeouts;
     c->caches = sometimes(c, WITHOUT_CACHING, 2) && !r->tiered && !cluster_has_rush(r->seed);
+    r->k.kills_only |= c->caches && r->seed / 4 % 3 == 0;
     sl_canary_old_controller = (c->errs || c->caches) && !c->fault && run_chance(r, 1, 4);
     origin_choose(c);
 }

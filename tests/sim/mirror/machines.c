@@ -6,6 +6,7 @@
 
 #include "tests/sim/script.h"
 #include "tests/sim/steer.h"
+#include "tests/sim/stray.h"
 
 static const char *const SOURCE_SETTINGS[][2] = {
     {"node.id", "1"},
@@ -202,8 +203,10 @@ void mirroring_tend(struct mirroring *x)
         trouble(x);
         x->trouble_at = now(x) + run_below(x->r, 1500) * MS;
     }
-    if (x->crash_source)
-        crash(x, &x->source, false);
+    if (x->crash_source) {
+        crash(x, &x->source, true);
+        stray_empty_rings(x->source.host);
+    }
     x->crash_source = false;
     if (script_take(SCRIPT_KILL))
         crash(x, x->copiers, false);

@@ -945,7 +945,7 @@ void plot_tier_caching(struct stage *s)
     stage_set_config(s, "t", "write.caching", "true");
     scene_fill(s, 1);
     scene_rounds(s);
-    disks_freeze(&s->c, stage_node(s, 2), DISK_DATA, true);
+    disks_hang(&s->c, stage_node(s, 2), DISK_DATA);
     if (scene_try_put(s, &BATCH_OPTIONS_DEFAULT, -1) >= 0)
         run_fail(s->r, "a record of a tiered topic is committed, and the follower's disk lacks it");
     disks_repair(&s->c, stage_node(s, 2));

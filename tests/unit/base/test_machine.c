@@ -268,12 +268,38 @@ static void test_headroom_of_groups(void **state)
     assert_int_equal(group_headroom(max, current, "3000", ""), 3500);
     assert_int_equal(group_headroom(max, current, "8000", "shmem 5000\n"), -1250);
     assert_int_equal(group_headroom(max, current, "8000", "inactive_file 4000\nactive_file 1000\n"), 3500);
+    assert_int_equal(group_headroom(max, current, "8000", "file_dirty 500\ninactive_file 5000\n"), 3000);
     assert_int_equal(group_headroom("/cg/a/memory.high", current, "9000", ""), -2250);
     assert_int_equal(group_headroom("/cg/a/memory.limit_in_bytes", usage, "8000",
                                     "inactive_file 1\ntotal_inactive_file 5000\n"),
                      3500);
     assert_int_equal(group_headroom("/unseen", usage, "3000", "hierarchical_memory_limit 8000\n"), 3500);
     assert_int_equal(group_headroom(max, current, "", ""), 6500 << 10);
+}
+
+/* On a machine of 8 GiB, for a process that holds 24 MiB. */
+static uint64_t dirty_threshold(const char *bytes, const char *ratio, const char *limit)
+{
+    struct machine m =
+        with((const struct file[]){{"/proc/sys/vm/dirty_background_bytes", bytes},
+                                   {"/proc/sys/vm/dirty_background_ratio", ratio},
+                                   {"/proc/self/cgroup", "0::/\n"},
+                                   {"/proc/self/mountinfo", "31 30 0:27 / /cg rw - cgroup2 cgroup rw\n"},
+                                   {limit, "1073741824\n"},
+                                   {0}});
+    return machine_dirty_threshold(&m, 24 * MIB);
+}
+
+static void test_dirty_threshold(void **state)
+{
+    const char *none = "/unseen", *v1 = "/cg/memory.limit_in_bytes", *v2 = "/cg/memory.max";
+    assert_int_equal(dirty_threshold("0", "5", none) / MIB, 408);
+    assert_int_equal(dirty_threshold("0", "5", v1) / MIB, 408);
+    assert_int_equal(dirty_threshold("0", "5", v2), 50 * MIB);
+    assert_int_equal(dirty_threshold("", "", v2), 100 * MIB);
+    assert_int_equal(dirty_threshold("67108864", "0", none), 64 * MIB);
+    assert_int_equal(dirty_threshold("67108864", "0", v2), 64 * MIB * 1000 / 8192);
+    assert_in_range(dirty_threshold("0", "0", none), 0, 1);
 }
 
 /* The next sample, 50 periods later. The quota is that of the parent group. */
@@ -316,6 +342,7 @@ int main(void)
         cmocka_unit_test(test_inherited_limit),    cmocka_unit_test(test_resource_limits),
         cmocka_unit_test(test_unusual_mounts),     cmocka_unit_test(test_headroom_follows_mem_available),
         cmocka_unit_test(test_headroom_of_groups), cmocka_unit_test(test_throttling),
+        cmocka_unit_test(test_dirty_threshold),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

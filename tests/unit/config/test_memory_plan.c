@@ -56,6 +56,7 @@ static void defaults_fit_any_limit(void **state)
             assert_in_range(p.pool, 8 * MIB, 256 * MIB);
             assert_in_range(p.recent, p.pool / 2, m.memory / 4);
             assert_in_range(p.dirty, MIB, p.recent / 4);
+            assert_in_range(memory_plan_ring_memory(p.cache_rings), MIB / 2, p.recent / 4);
             assert_in_range(p.compaction, MIB, 128 * MIB);
             assert_true(p.responses >= MIB && p.coordinators >= MIB && p.recovery >= MIB);
             assert_in_range(p.producer_entries, 500, p.limit / 8 / 256);
@@ -163,6 +164,36 @@ static void the_fetch_window_follows_shards_and_memory(void **state)
     assert_int_equal(memory_plan_fetch_window(&small, 1, 1), 4 * MIB);
 }
 
+static uint64_t ring_of(struct machine m, const char *pair)
+{
+    struct config *c = config_of((const char *[]){pair, NULL});
+    struct memory_plan p = memory_plan_make(&m, c, 1);
+    uint32_t dirs = (uint32_t)cfg_list(c, CFG_LOG_DIRS)->count;
+    config_free(c);
+    return memory_plan_ring_bytes(&p, dirs);
+}
+
+static void cache_rings_stay_below_the_threshold_for_dirty_pages(void **state)
+{
+    const struct machine large = {.memory = 23 * GIB}, tuned = {.memory = 23 * GIB, .dirty_bytes = 48 * MIB};
+    assert_int_equal(ring_of(large, NULL), 96 * MIB);
+    assert_int_equal(ring_of(tuned, NULL), 32 * MIB);
+    assert_int_equal(ring_of(tuned, "log.dirs=/a,/b"), 16 * MIB);
+    assert_int_equal(ring_of((struct machine){.memory = GIB, .dirty_bytes = 1}, NULL), MIB);
+    assert_int_equal(ring_of(tuned, "sluice.cache.ring.bytes=67108864"), 64 * MIB);
+    assert_int_equal(ring_of(large, "sluice.cache.ring.bytes=1073741824"), 96 * MIB);
+    assert_int_equal(ring_of(large, "sluice.cache.ring.bytes=0"), 0);
+    for (uint64_t memory = 64 * MIB; memory < 64 * GIB; memory += memory / 7) {
+        struct memory_plan p = plan_of(memory, 16, NULL),
+                           without = plan_of(memory, 16, "sluice.cache.ring.bytes=0");
+        assert_true(p.cache_rings * 3 / 2 <= (memory - p.recent - p.read_cache) / 10);
+        assert_true(p.total == without.total && p.recent == without.recent &&
+                    p.responses == without.responses);
+    }
+    struct memory_plan p = plan_of(128 * MIB, 1, "sluice.cache.ring.bytes=67108864");
+    assert_true(p.total > p.limit);
+}
+
 static void keys_win(void **state)
 {
     struct memory_plan p = plan_of(8 * GIB, 4, "sluice.pool.bytes=6442450944");
@@ -207,6 +238,7 @@ int main(void)
         cmocka_unit_test(roles_follow_the_keys),
         cmocka_unit_test(the_fetch_window_follows_shards_and_memory),
         cmocka_unit_test(keys_win),
+        cmocka_unit_test(cache_rings_stay_below_the_threshold_for_dirty_pages),
         cmocka_unit_test(in_force_for_overlays_too),
         cmocka_unit_test(memory_bounds_the_connections_to_the_store),
         cmocka_unit_test(the_schema_registry_takes_its_part_from_the_others),

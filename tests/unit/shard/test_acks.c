@@ -102,7 +102,7 @@ static void steps(struct broker *b)
     int64_t replicated = 0;
     uint32_t ended = 0;
     c.segment_bytes = 1 << 20;
-    c.write_caching = sl_rand_below(&b->rand, 2);
+    t_set_caching(&c, sl_rand_below(&b->rand, 2));
     assert_int_equal(t_open(b, 0, "steps", 1, &c), 0);
     acks_replicated(part_of(b), 0);
     for (uint32_t i = 0; i < N; i++) {

@@ -299,7 +299,7 @@ static void caching_on(struct broker *b)
     uint32_t least = UINT32_MAX, most = 0;
     assert_int_equal(t_open(b, 0, "cached", 1, &c), 0);
     for (int round = 0; round < 4; round++) {
-        c.write_caching = round % 2 == 0; // switched while appends are on their way
+        t_set_caching(&c, round % 2 == 0); // switched while appends are on their way
         assert_int_equal(t_open(b, 0, "cached", 1, &c), 0);
         for (int i = 0; i < 20; i++) {
             struct t_spec s = {.records = 1, .value = 300, .timestamp = 1};

@@ -123,7 +123,7 @@ static void much_ends_a_delay(struct broker *b)
 static void run_load(struct broker *b)
 {
     struct log_config c = t_log_config();
-    c.write_caching = true; // so that the disk does not group the records
+    t_set_caching(&c, true); // so that the disk does not group the records
     assert_int_equal(t_open(b, 0, "tail", T_PARTS, &c), 0);
     fiber_sleep(T_SECOND);
     for (uint32_t i = 0; i < load->readers; i++)
@@ -184,7 +184,7 @@ static void run_appends(struct broker *b)
 {
     struct log_config c = t_log_config();
     assert_int_equal(t_open(b, 0, "synced", 1, &c), 0);
-    c.write_caching = true;
+    t_set_caching(&c, true);
     assert_int_equal(t_open(b, 1, "cached", 1, &c), 0);
     assert_int_equal(nap_during_write(b, 0, 16000), 0);
     assert_int_equal(nap_during_write(b, 1, 100), 0);

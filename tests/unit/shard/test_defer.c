@@ -21,6 +21,15 @@ static void produce(struct broker *b, int topic, int32_t part, uint32_t bytes)
     assert_int_equal(t_produce(b, topic, part, &s, NULL), 0);
 }
 
+// A segment's first batch is never deferred.
+static void open_cached(struct broker *b, int32_t parts, const struct log_config *c)
+{
+    assert_int_equal(t_open(b, CACHED, "cached", parts, c), 0);
+    for (int32_t p = 0; p < parts; p++)
+        produce(b, CACHED, p, 1);
+    fiber_sleep(100 * MS);
+}
+
 // Small ones more often.
 static uint32_t any_size(struct broker *b, uint32_t most)
 {
@@ -47,6 +56,7 @@ static void for_seeds(unsigned n, void (*fn)(struct broker *b))
         b->cfg.direct = (struct direct_config){.min = 64 << 10, .flying = 32, .adaptive = true};
         b->cfg.tail_pool_bytes = 128 << 20;
         b->cfg.dirty_bytes = 32 << 20;
+        b->cfg.ring.file_ms = HOUR / MS;
         b->cfg.writeback_age_ms = 1000;
         b->cfg.writeback_gap_ms = 20;
         b->cfg.journal.first_file_bytes = b->cfg.journal.file_bytes;
@@ -73,7 +83,7 @@ static void fill_and_wait(struct broker *b)
     const struct log_config c = deferring(flush_ns);
     const struct journal_stats *journal = journal_get_stats(b->s->journal);
     uint64_t bytes = 0;
-    assert_int_equal(t_open(b, CACHED, "cached", T_PARTS, &c), 0);
+    open_cached(b, T_PARTS, &c);
     for (int round = 0; round < 3; round++) {
         uint64_t began = reactor_now(b->r), entries = journal->entries, at_risk = 0;
         for (int32_t p = 0; p < T_PARTS; p++) {
@@ -156,6 +166,7 @@ static void flush_by_each_cause(struct broker *b)
     c.segment_ms = INT32_MAX;
     c.flush_messages = 40 + sl_rand_below(&b->rand, 50);
     assert_int_equal(t_open(b, SYNCED, "synced", 1, &synced), 0);
+    open_cached(b, 1, &c);
     enum cause first = (enum cause)sl_rand_below(&b->rand, CAUSES);
     for (uint32_t i = 0; i < CAUSES; i++) {
         enum cause cause = (first + i) % CAUSES;
@@ -186,6 +197,39 @@ static void causes(struct broker *b)
 static void flushed_for_each_cause(void **state)
 {
     for_seeds(sample_of(4, 40), causes);
+}
+
+// ---- the cache ring ---------------------------------------------------------------------------------------------------------
+static void outlast_ring(struct broker *b)
+{
+    const struct log_config c = deferring(HOUR);
+    open_cached(b, T_PARTS, &c);
+    produce(b, CACHED, 0, 100);
+    fiber_sleep((CACHE_RING_FILE_MS - 1000) * MS);
+    assert_true(log_at_risk_bytes(t_log(b, CACHED, 0)) > 0);
+    fiber_sleep(2 * T_SECOND);
+    assert_int_equal(log_at_risk_bytes(t_log(b, CACHED, 0)), 0);
+
+    produce(b, CACHED, 0, 100);
+    for (uint64_t bytes = 0; bytes < b->cfg.ring.bytes / 2; bytes += 10000) {
+        assert_true(bytes > b->cfg.ring.bytes / 3 || log_at_risk_bytes(t_log(b, CACHED, 0)) > 0);
+        produce(b, CACHED, 1, 10000);
+    }
+    fiber_sleep(100 * MS);
+    assert_int_equal(log_at_risk_bytes(t_log(b, CACHED, 0)), 0);
+    log_env_flush(shard_env(b->s));
+    fiber_sleep(100 * MS);
+}
+
+static void small_ring(struct broker *b)
+{
+    b->cfg.ring = (struct cache_ring_config){.bytes = 1 << 20};
+    survives_a_power_failure(b, outlast_ring);
+}
+
+static void flushed_by_a_new_file_and_a_half_full_ring(void **state)
+{
+    for_seeds(sample_of(2, 10), small_ring);
 }
 
 // ---- a full disk, and the clean stop ----------------------------------------------------------------------------------------
@@ -251,12 +295,15 @@ static uint64_t at_risk(struct broker *b)
     return bytes;
 }
 
-static bool defers; // else the topic has write caching without flush.ms
+static bool has_flush_ms;
 
 static void overload(struct broker *b)
 {
-    const struct log_config c = deferring(!defers ? 0 : sl_rand_chance(&b->rand, 1, 2) ? HOUR : T_SECOND);
+    struct log_config c = deferring(!has_flush_ms                    ? 200 * MS
+                                    : sl_rand_chance(&b->rand, 1, 2) ? HOUR
+                                                                     : T_SECOND);
     const uint64_t total = 3 * (uint64_t)DISK_RATE;
+    c.flush_may_wait = !has_flush_ms;
     assert_int_equal(t_open(b, CACHED, "cached", T_PARTS, &c), 0);
     uint64_t began = reactor_now(b->r);
     for (uint64_t bytes = 0; bytes < total; bytes += BATCH) {
@@ -285,22 +332,26 @@ static void slow_disk(struct broker *b)
 
 static void bounded_when_the_disk_is_slow(void **state)
 {
-    defers = true;
+    has_flush_ms = true;
     for_seeds(sample_of(1, 8), slow_disk);
 }
 
 static void bounded_without_flush_ms(void **state)
 {
-    defers = false;
+    has_flush_ms = false;
     for_seeds(sample_of(2, 8), slow_disk);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(written_once_by_the_deadline),  cmocka_unit_test(flushed_for_each_cause),
-        cmocka_unit_test(flushed_on_a_full_disk),        T_BOTH_ENTRIES(flushed_by_a_clean_stop),
-        cmocka_unit_test(bounded_when_the_disk_is_slow), cmocka_unit_test(bounded_without_flush_ms),
+        cmocka_unit_test(written_once_by_the_deadline),
+        cmocka_unit_test(flushed_for_each_cause),
+        cmocka_unit_test(flushed_on_a_full_disk),
+        T_BOTH_ENTRIES(flushed_by_a_clean_stop),
+        cmocka_unit_test(bounded_when_the_disk_is_slow),
+        cmocka_unit_test(bounded_without_flush_ms),
+        cmocka_unit_test(flushed_by_a_new_file_and_a_half_full_ring),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

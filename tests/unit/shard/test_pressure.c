@@ -258,7 +258,7 @@ static void produce_until_refused(struct broker *b, const char *cause)
 static void stall_in_two_ways(struct broker *b)
 {
     struct log_config c = t_log_config();
-    c.write_caching = true;
+    t_set_caching(&c, true);
     assert_int_equal(t_open(b, 0, "cached", 1, &c), 0);
     b->s->checkpointing = true; // as if one did not end
     produce_until_refused(b, "the journal is full");
@@ -269,7 +269,7 @@ static void stall_in_two_ways(struct broker *b)
     b->s->checkpointing = false;
     background_check_checkpoint(b->s);
     fiber_sleep(20 * T_SECOND);
-    sim_disk_freeze_drive(b->host, 0, true);
+    sim_disk_hang_drive(b->host, 0);
     produce_until_refused(b, "write.caching");
     sim_disk_freeze_drive(b->host, 0, false);
 }
@@ -278,6 +278,7 @@ static void refusal_names_its_cause(struct broker *b)
 {
     b->cfg.journal.file_bytes = b->cfg.journal.first_file_bytes = 256 << 10;
     b->cfg.dirty_bytes = 32 << 10;
+    b->cfg.ring.bytes = 64 << 10;
     sl_log_set_sink(keep_refusal, NULL);
     sl_log_set_clock(simulated_us, b->w);
     t_boot_ok(b);

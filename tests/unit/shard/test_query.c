@@ -702,7 +702,7 @@ static void markers_and_late_batches(struct broker *b)
     assert_int_equal(transactional_as(b, &yes, 80, 0, -1, &first), 0);
     assert_int_equal(transactional_as(b, &yes, 80, 1, -1, &first), 0);
     assert_int_equal(transactional_as(b, &yes, 80, 0, 0, &offset), 0);
-    c.write_caching = true; // not for these
+    t_set_caching(&c, true); // not for these
     c.min_insync_replicas = 2;
     assert_int_equal(t_open(b, 0, "markers", 1, &c), 0);
     assert_int_equal(transactional_as(b, &x, 90, 0, -1, &first), KERR_NOT_ENOUGH_REPLICAS);

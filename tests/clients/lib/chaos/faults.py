@@ -1,7 +1,6 @@
 """What goes wrong, and what the operator does or gets wrong. Each fault ends with all nodes started and all disks in place.
 
 None of them entitles the cluster to lose a record: at any time at least one replica has all records, undamaged.
-The exception is the newest records of a topic with write caching, when all nodes are killed.
 """
 
 import collections
@@ -99,7 +98,6 @@ class Faults:
             node.proc.kill()
         for node in self.nodes:
             node.kill()
-        self.load.excuse_cached()
 
     def all_up(self):
         for node in self.draw.sample(self.nodes, len(self.nodes)):

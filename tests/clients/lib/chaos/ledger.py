@@ -45,7 +45,6 @@ class Ledger:
         self.seen = collections.defaultdict(dict)  # by the consumer group; offset: number
         self.committed = {}  # the group's offsets
         self.outcomes = {}  # by transaction
-        self.excused = collections.defaultdict(list)  # by topic: ranges of numbers that only memory may have had when all nodes were killed
 
     def reported_offset(self, part, offset):
         """Takes a partition's delivery reports in order. Of a batch that was acknowledged without an offset, librdkafka numbers the
@@ -62,10 +61,6 @@ class Ledger:
             for part in [part for part in list(book) if part[0] == topic]:
                 del book[part]
 
-    def is_excused(self, part, number):
-        """Such a record may be missing, or have been sent again."""
-        return any(number in numbers for numbers in self.excused[part[0]])
-
     def is_visible(self, sent):
         return sent.transaction is None or self.outcomes[sent.transaction] == COMMITTED
 
@@ -78,7 +73,6 @@ class Ledger:
 
     def violations(self, part, log):
         """Each begins with its kind and a colon."""
-        log = [entry for entry in log if not self.is_excused(part, entry.number)]
         yield from self._of_entries(part, log)
         there = {entry.number for entry in log}
         yield from (self._of_keys if is_compacted(part[0]) else self._of_absent)(part, log, there)
@@ -118,7 +112,7 @@ class Ledger:
             return number > first if acked[number] == NO_OFFSET else acked[number] >= self.deleted_below[part]
 
         absent = [s.number for s in self.sent[part] if s.number in acked and s.number not in there and self.is_visible(s)]
-        if lost := [acked[number] for number in absent if is_due(number) and not self.is_excused(part, number)]:
+        if lost := [acked[number] for number in absent if is_due(number)]:
             yield f"lost: {len(lost)} records at {lost[0]} to {lost[-1]}; only those below {self.deleted_below[part]} were deleted"
 
     def violations_of_group(self, part, start, log):

@@ -22,7 +22,7 @@ COMPACTED = ["cleanup.policy=compact", "delete.retention.ms=3000", "min.cleanabl
 IDEMPOTENT = {"plain": [], "tiered": TIERED, "toggled": TIERED, "temporary": TIERED, "keys": COMPACTED, "cached": []}
 TRANSACTIONAL = {"txn-plain": [], "txn-tiered": TIERED, "txn-keys": COMPACTED}
 TOPICS = IDEMPOTENT | TRANSACTIONAL
-# Each has write.caching=true in some seeds. Only the first may lose records for that: transactions and tiered topics are always synced.
+# Each has write.caching=true in some seeds. Only the first is cached then: transactions and tiered topics are always synced.
 MAY_CACHE = {"cached": 0.75, "txn-plain": 0.5, "txn-keys": 0.5, "tiered": 0.25}
 GROUP, CONSUMED = "readers", ("plain", "tiered", "txn-plain", "txn-tiered")
 SHARE_GROUP, SHARED = "workers", "plain"
@@ -46,7 +46,6 @@ class Load:
         self.site, self.seed, self.ledger = site, seed, Ledger()
         self.partitions = dict.fromkeys(TOPICS, PARTITIONS)  # that the producers write to
         self.counts, self.errors, self.ending = collections.Counter(), [], threading.Event()
-        self.flowed_at = [0]  # the record numbers at which `flows` returned the last two times
         self.log = logging.Logger("clients")
         self.log.addHandler(handler := logging.FileHandler(site.ctx.tmp / "librdkafka.log"))
         handler.setFormatter(logging.Formatter("%(asctime)s %(message)s"))
@@ -117,15 +116,14 @@ class Load:
 
     def write(self, draw):
         producer = self.producer("idempotent")
-        cached = self.producer("cached")  # after a loss it takes a new epoch, and may then write any of its partitions' records twice
         while not self.ending.wait(0.035):
             topic = draw.choice([*IDEMPOTENT, "tiered"])
             if topic != "temporary":
-                self.burst(cached if topic == "cached" else producer, draw, topic)
+                self.burst(producer, draw, topic)
             elif self.temporary_lock.acquire(blocking=False):
                 self.burst(self.temporary, draw, topic)
                 self.temporary_lock.release()
-        check(not any(each.flush(LIMIT) for each in (producer, cached, self.temporary)), "records are never acknowledged")
+        check(not any(each.flush(LIMIT) for each in (producer, self.temporary)), "records are never acknowledged")
 
     @contextlib.contextmanager
     def without_temporary(self):
@@ -270,12 +268,6 @@ class Load:
             return [name for name, count in self.progress().items() if count <= before[name]]
 
         self.site.until(lambda: not stuck(), lambda: f"progress of {stuck()}")
-        self.flowed_at = [self.flowed_at[-1], next(self.ledger.numbers)]
-
-    def excuse_cached(self):
-        """All nodes were killed. What was sent before the last fault has had time to reach the disks."""
-        if "cached" in self.caching:
-            self.ledger.excused["cached"].append(range(self.flowed_at[0], next(self.ledger.numbers)))
 
     def finish(self):
         self.ending.set()

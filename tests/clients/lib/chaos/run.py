@@ -50,7 +50,9 @@ def strike(site, load, faults, name, draw):
 def upgrade(site, load, faults, seed):
     """Node by node, each with a fault after it while both releases run."""
     draw = random.Random(f"{seed}/upgrade")
-    for node, name in zip(draw.sample(site.nodes, len(site.nodes)), deck(draw, MILD), strict=False):
+    # Releases without a cache ring lose cached records when all nodes are killed.
+    mild = [name for name in MILD if name != "kill_all" or "cached" not in load.caching]
+    for node, name in zip(draw.sample(site.nodes, len(site.nodes)), deck(draw, mild), strict=False):
         strike(site, load, faults, name, random.Random(f"{seed}/upgrade/{node.id}"))
         site.say(f"upgrade node {node.id}")
         site.halt(node, kill=draw.random() < 0.3)

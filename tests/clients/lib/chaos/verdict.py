@@ -86,7 +86,6 @@ def sample(site, ledger, draw, damaged):
         floor = ledger.deleted_below[part]
         check((row["start"] or 0) <= floor, f"{part} starts at {row['start']}, and only the records below {floor} were deleted")
         known = [(offset, number) for number, offset in list(ledger.acked[part].items()) if floor <= offset < (row["end"] or 0)]
-        known = [(offset, number) for offset, number in known if not ledger.is_excused(part, number)]
         for replica in row["replicas"] if known and part[0] in IDEMPOTENT and part not in damaged else ():
             offset, number = draw.choice(known)
             found = [entry.number for entry in read_replica(site, site.cluster.node(replica), part, offset, offset + 1)]

@@ -1,9 +1,10 @@
-// Plots about write caching in a cluster; see stage.h. Node 1 leads "t" at first. A disk that hangs keeps records in memory.
+// Plots about write caching in a cluster; see stage.h. Node 1 leads "t" at first. A disk that hangs keeps records in the page cache.
 #include "tests/sim/cluster/plots/stage.h"
 
 #include "engine/base/canary.h"
+#include "tests/sim/stray.h"
 
-enum { CACHED = 4 }; // records: more than the journal has writes in flight, which a kill does not stop
+enum { CACHED = 4 }; // records: more than the journal has writes in flight
 
 static void begin(struct stage *s, const char *nodes, const char *replicas, const char *min_isr)
 {
@@ -16,7 +17,7 @@ static void begin(struct stage *s, const char *nodes, const char *replicas, cons
 
 static void hang(struct stage *s, int32_t id)
 {
-    disks_freeze(&s->c, stage_node(s, id), DISK_DATA, true);
+    disks_hang(&s->c, stage_node(s, id), DISK_DATA);
 }
 
 static void write_past_disk(struct stage *s, int32_t id)
@@ -29,7 +30,7 @@ static void write_past_disk(struct stage *s, int32_t id)
 
 static void crash(struct stage *s, int32_t id)
 {
-    (run_chance(s->r, 1, 2) ? stage_kill : stage_power_cut)(s, id);
+    stage_power_cut(s, id);
     disks_repair(&s->c, stage_node(s, id));
 }
 
@@ -216,7 +217,8 @@ void plot_old_records_only_in_memory(struct stage *s)
     stage_verify(s, "t");
 }
 
-// Node 2 catches up in memory and restarts. Then the proposal to add it to the ISR arrives, and its leader stops.
+// Node 2 catches up in memory. It restarts without a reboot, but its volume was detached and has lost the page cache.
+// Then the proposal to add it to the ISR arrives, and its leader stops.
 void plot_caught_up_in_memory(struct stage *s)
 {
     begin(s, "412", "12", "1");
@@ -229,6 +231,7 @@ void plot_caught_up_in_memory(struct stage *s)
     write_past_disk(s, 2);
     stage_cut(s, 1, "2", true);
     stage_kill(s, 2);
+    stray_empty_rings(stage_node(s, 2)->host);
     disks_repair(&s->c, stage_node(s, 2));
     stage_up(s, "2");
     sim_release_requests(s->r->w);
@@ -237,4 +240,61 @@ void plot_caught_up_in_memory(struct stage *s)
     stage_cut(s, 1, "2", false);
     stage_up(s, "1");
     stage_verify(s, "t");
+}
+
+// No disk has the last records. The nodes return in any order, also to a controller that compares no logs.
+void plot_all_cached_are_killed(struct stage *s)
+{
+    sl_canary_old_controller = run_chance(s->r, 1, 2);
+    begin(s, "412", "12", "2");
+    stage_set_config(s, "t", "flush.ms", "600000");
+    stage_pass(s, 500 * MS);
+    for (int round = 0; round < 2; round++) {
+        for (int i = 0; i < CACHED; i++)
+            stage_write(s, "t");
+        if (stage_ends(s, 1, "t").durable_end == stage_ends(s, 1, "t").appended_end)
+            run_fail(s->r, "the plot has no cached record");
+        stage_kill(s, 1);
+        stage_kill(s, 2);
+        stage_up(s, run_chance(s->r, 1, 2) ? "1" : "2");
+        stage_pass(s, (uint64_t)run_below(s->r, 3 * STAGE_SESSION_MS) * MS);
+        stage_up(s, "12");
+        stage_verify(s, "t");
+        stage_compare(s, "t", 1, 2);
+        stage_await_sets(s, "t", "12", "");
+        stage_pass(s, 500 * MS);
+    }
+}
+
+// One reactor serves both directories. The frozen one's ring takes nothing, so its topic has to wait.
+void plot_cached_beside_frozen_directory(struct stage *s)
+{
+    static const char *const SETTINGS[] = {"write.caching.default", "true", NULL};
+    struct machine *m = stage_node(s, 1);
+    s->settings = SETTINGS;
+    s->c.standalone = s->one_reactor = m->metadata_drive = true;
+    m->second_drive = 1;
+    stage_up(s, "1");
+    stage_create(s, "t", "1", "1");
+    stage_create(s, "u", "1", "1");
+    bool t_is_second = sim_disk_size(m->host, "/data2/t-0") >= 0;
+    const char *frozen = t_is_second ? "t" : "u", *other = t_is_second ? "u" : "t";
+    SL_ASSERT(t_is_second != (sim_disk_size(m->host, "/data2/u-0") >= 0));
+    stage_write(s, frozen);
+    disks_freeze(&s->c, m, DISK_SECOND, true);
+    int64_t visible = stage_ends(s, 1, frozen).high_watermark;
+    for (int i = 0; i < 24; i++) { // beyond the lifetime of a ring's file
+        stage_begin_write(s, frozen);
+        stage_pass(s, (i < 8 ? 50 : 800) * MS);
+        uint64_t since = sim_now_ns(s->r->w);
+        if (!stage_try_write(s, other, -1) || sim_now_ns(s->r->w) - since > 100 * MS)
+            run_fail(s->r, "a cached topic waits for another directory");
+        if (i < 8 && stage_ends(s, 1, frozen).high_watermark > visible)
+            run_fail(s->r, "consumers get a record that a kill would take");
+    }
+    stage_kill(s, 1);
+    disks_repair(&s->c, m);
+    stage_up(s, "1");
+    stage_verify(s, "t");
+    stage_verify(s, "u");
 }

@@ -559,6 +559,25 @@ void plot_leader_disk_lags(struct stage *s)
     verify(s);
 }
 
+// Its ring takes nothing any more. Later than 250 ms into that, appends bypass the ring and wait for the journal.
+void plot_cached_leader_freezes(struct stage *s)
+{
+    bool bypasses = run_chance(s->r, 1, 2);
+    stage_node(s, 1)->metadata_drive = true;
+    begin(s, "1", 20);
+    stage_set_config(s, "t", "write.caching", "true");
+    stage_pass(s, 500 * MS);
+    disks_freeze(&s->c, stage_node(s, 1), DISK_DATA, true);
+    stage_pass(s, (bypasses ? 400 : 50) * MS);
+    if (bypasses)
+        stage_begin_write(s, "t");
+    begin_election(s);
+    await_successor(s, (bypasses ? 400 : 150) * MS);
+    stage_pass(s, 200 * MS);
+    disks_repair(&s->c, stage_node(s, 1));
+    verify(s);
+}
+
 // The leader's disk is slow, so that appends are waiting for it when the move begins.
 void plot_move_drops_laggard(struct stage *s)
 {

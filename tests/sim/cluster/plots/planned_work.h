@@ -18,6 +18,7 @@ void plot_leader_reaches_no_controller(struct stage *s);
 void plot_force_beside_laggard(struct stage *s);
 void plot_leader_cannot_connect(struct stage *s);
 void plot_leader_disk_lags(struct stage *s);
+void plot_cached_leader_freezes(struct stage *s);
 void plot_move_drops_laggard(struct stage *s);
 void plot_follower_is_far_behind(struct stage *s);
 void plot_late_drain_and_late_controller(struct stage *s);

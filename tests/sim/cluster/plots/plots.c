@@ -377,6 +377,9 @@ static const struct plot {
     {plot_tier_copy_deletes_topic, SL_CANARY_TIER_HOLD_FORGOTTEN},
     {plot_tier_copy_deletes_unseen, SL_CANARY_TIER_DELETED_UNCHECKED},
     {plot_standalone_end_lost, SL_CANARY_LOST_END_REUSED},
+    {plot_all_cached_are_killed, SL_CANARY_NONE},
+    {plot_cached_beside_frozen_directory, SL_CANARY_NONE},
+    {plot_cached_leader_freezes, SL_CANARY_NONE},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)

@@ -252,8 +252,8 @@ void plot_cached_compaction(struct stage *s)
     stage_put(s, "kept", "so that the truncation ends behind the older value");
     stage_set_config(s, "t", "write.caching", "true");
     stage_pass(s, 500 * MS);
-    disks_freeze(&s->c, stage_node(s, 2), DISK_DATA, true);
-    for (int i = 0; i < 4; i++) // a kill does not stop the journal's writes that are in flight
+    disks_hang(&s->c, stage_node(s, 2), DISK_DATA);
+    for (int i = 0; i < 4; i++) // the journal's writes that are in flight may land
         (void)put(s, "other", "value", &BATCH_OPTIONS_DEFAULT, -1);
     (void)put(s, "gone", "newer", &BATCH_OPTIONS_DEFAULT, -1);
     stage_set_config(s, "t", "segment.ms", "1");
@@ -262,7 +262,7 @@ void plot_cached_compaction(struct stage *s)
     stage_pass(s, 500 * MS);
     stage_kill(s, 1);
     stage_await_sets(s, "t", "2", "1");
-    stage_kill(s, 2);
+    stage_power_cut(s, 2);
     disks_repair(&s->c, stage_node(s, 2));
     stage_up(s, "12");
     stage_put(s, "other", "value");
@@ -311,7 +311,7 @@ void plot_cached_transaction(struct stage *s)
     struct batch_options o = transactional_producer(s);
     STAGE_AWAIT(s, put(s, "key", "first", &o, -1) >= 0, "t takes no transaction");
     struct machine *m = stage_node(s, 1 + (int32_t)run_below(s->r, 3));
-    disks_freeze(&s->c, m, DISK_DATA, true);
+    disks_hang(&s->c, m, DISK_DATA);
     stage_put(s, "key", "outside of the transaction");
     int64_t committed = stage_ends(s, 1, "t").high_watermark;
     o.base_sequence++;
@@ -418,7 +418,7 @@ void plot_standalone_cached_transaction(struct stage *s)
     struct batch_options o = begin_standalone_transaction(s);
     stage_set_config(s, "t", "write.caching", "true");
     stage_pass(s, SEC);
-    disks_freeze(&s->c, stage_node(s, 1), DISK_DATA, true);
+    disks_hang(&s->c, stage_node(s, 1), DISK_DATA);
     if (put(s, "key", "second", &o, -1) >= 0)
         run_fail(s->r, "a transaction's batch is acknowledged, and the disk lacks it");
     disks_repair(&s->c, stage_node(s, 1));

@@ -5,6 +5,7 @@
 
 #include "engine/base/file_names.h"
 #include "engine/shard/replica.h"
+#include "tests/sim/stray.h"
 
 static const uint64_t MOMENT_NS = 10 * MS, PATIENCE_NS = 15 * SEC;
 
@@ -135,6 +136,7 @@ void stage_kill(struct stage *s, int32_t id)
 void stage_power_cut(struct stage *s, int32_t id)
 {
     machine_crash(&s->c, stage_node(s, id), true, 0);
+    stray_empty_rings(stage_node(s, id)->host);
 }
 
 void stage_stop(struct stage *s, int32_t id)

@@ -336,6 +336,8 @@ void plot_first_in_line_returns(struct stage *s);
 void plot_turn_while_cut_off(struct stage *s);
 void plot_old_records_only_in_memory(struct stage *s);
 void plot_caught_up_in_memory(struct stage *s);
+void plot_all_cached_are_killed(struct stage *s);
+void plot_cached_beside_frozen_directory(struct stage *s);
 // losses.c
 void stage_begin_deferring(struct stage *s); // "t" is on nodes 1 and 2, or standalone; still synced
 void stage_defer(struct stage *s);           // its records stay in memory from now on

@@ -416,7 +416,9 @@ void plot_move_of_deferred_records(struct stage *s)
     stage_pass(s, SEC);
     stage_write(s, "t");
     stage_begin_move(s);
-    STAGE_AWAIT(s, sim_disk_size(m->host, "/data/t-0") == -ENOENT, "the move does not end");
+    stage_pass(s, CACHE_RING_FILE_MS / 2 * MS); // a new file of the ring would flush them
+    if (sim_disk_size(m->host, "/data/t-0") != -ENOENT)
+        run_fail(s->r, "the move does not end");
     stage_verify(s, "t");
 }
 

@@ -1,0 +1,92 @@
+// See cached.h.
+#include "engine/log/cached.h"
+
+#include "engine/base/canary.h"
+#include "engine/log/log_private.h"
+
+int64_t log_safe_end(const struct log *l)
+{
+    const struct cached *c = &l->cached;
+    if (l->durable.offset < c->uncached_end && !SL_CANARY(RING_HOLE_IGNORED))
+        return l->durable.offset;
+    if (SL_CANARY(RING_NOT_AWAITED) && l->cfg.write_caching)
+        return l->appended.offset;
+    return SL_MAX(l->durable.offset, c->stream.written);
+}
+
+bool log_awaits_only_ring(const struct log *l)
+{
+    return l->cfg.write_caching && l->durable.offset >= l->cached.uncached_end;
+}
+
+// Background writes may take long, and would hold the ring for all other logs. Only the journal begins a segment: it has the last block
+// of the previous one (S5), and knows of a new log, and of a roll over a gap.
+static bool may_enter(const struct log *l, uint32_t bytes)
+{
+    return l->cfg.write_caching && l->env->ring && l->priority == LOG_AWAITED && log_active(l) &&
+           (log_active(l)->size || (SL_CANARY(DEFER_OVER_ROLL) && l->defer.bytes)) &&
+           cache_ring_takes(l->env->ring, bytes);
+}
+
+bool log_awaits_ring(struct log *l, uint32_t bytes)
+{
+    return may_enter(l, bytes) && !cache_ring_has_room(l->env->ring, bytes);
+}
+
+struct log *log_of_stream(struct ring_stream *s)
+{
+    return SL_CONTAINER_OF(s, struct log, cached.stream);
+}
+
+void log_on_ring_lost(struct log *l)
+{
+    if (!SL_CANARY(RING_LOSS_IGNORED))
+        l->cached.uncached_end = l->appended.offset;
+    l->cached.headed = 0;
+    log_flush(l);
+}
+
+bool cached_admits(struct log *l, const struct log_append *a)
+{
+    if (a->must_sync || batch_info_is_control(&a->info))
+        return false;
+    bool enters = may_enter(l, a->bytes) && cache_ring_has_room(l->env->ring, a->bytes);
+    reactor_count(l->env->r, METRIC_CACHE_RING_BYPASSED, !enters);
+    return enters;
+}
+
+void cached_append(struct log *l, const struct log_mark *at, const struct log_append *a, bool joins)
+{
+    struct cached *c = &l->cached;
+    if (!a->cached) {
+        c->uncached_end = a->last_offset + 1;
+        return;
+    }
+    uint8_t head[IO_BLOCK];
+    uint64_t generation = journal_open_generation(l->env->journal);
+    const struct ring_entry e = {
+        .topic_id = l->topic_id,
+        .partition = l->partition,
+        .incarnation = l->incarnation,
+        .segment_base = at->seg->base_offset,
+        .previous_end = at->offset,
+        .position = at->pos,
+        .generation = (uint32_t)generation,
+        .resets = journal_resets(l->env->journal),
+        .head_bytes = c->headed == generation || SL_CANARY(RING_NO_HEAD) ? 0 : at->pos % IO_BLOCK,
+        .bytes = a->bytes,
+        .head = head,
+        .batch = a->batch};
+    bool has_head = !e.head_bytes || segment_peek(at->seg, at->pos - e.head_bytes, head, e.head_bytes);
+    SL_ASSERT(has_head);
+    c->headed = generation;
+    cache_ring_add(l->env->ring, &c->stream, &e, a->last_offset + 1, joins);
+}
+
+void cached_forget(struct log *l)
+{
+    if (l->cached.stream.write)
+        cache_ring_forget(l->env->ring, &l->cached.stream);
+    l->cached = (struct cached){0};
+    ring_stream_init(&l->cached.stream);
+}

@@ -1,0 +1,157 @@
+// See cache_ring_read.h.
+#include "engine/log/journal/cache_ring_read.h"
+
+#include "engine/base/sort.h"
+#include "engine/base/vec.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static void set_path(struct ring_reader *rd, uint64_t number)
+{
+    ring_file_path(rd->dir, rd->life, rd->shard, number, rd->path, sizeof(rd->path));
+}
+
+static int on_dirent(void *arg, const struct io_dirent *e)
+{
+    struct ring_reader *rd = arg;
+    const char *last = strrchr(e->name, '-');
+    if (e->is_dir || !last || last[1] != 'r')
+        return 0;
+    uint64_t number = strtoull(last + 2, NULL, 10);
+    set_path(rd, number);
+    if (strcmp(strrchr(rd->path, '/') + 1, e->name) != 0)
+        return 0;
+    if (!VEC_ROOM(rd->numbers, rd->numbers_n, rd->numbers_cap))
+        return -ENOMEM;
+    rd->numbers[rd->numbers_n++] = number;
+    return 0;
+}
+
+int ring_reader_list(struct ring_reader *rd)
+{
+    int rc = fio_listdir(rd->dir, on_dirent, rd);
+    (void)snprintf(rd->path, sizeof(rd->path), "%s", rd->dir);
+    sl_sort(rd->numbers, rd->numbers_n, sizeof(*rd->numbers), sl_compare_i64);
+    return rc;
+}
+
+static void close_file(struct ring_reader *rd)
+{
+    if (rd->is_open)
+        (void)fio_close(rd->handle);
+    rd->is_open = false;
+}
+
+static int open_file(struct ring_reader *rd, uint64_t number)
+{
+    if (rd->is_open && rd->number == number)
+        return 0;
+    close_file(rd);
+    set_path(rd, number);
+    rd->number = number;
+    rd->handle = fio_open(rd->path, IO_RDONLY, 0);
+    rd->is_open = rd->handle >= 0;
+    return SL_MIN(rd->handle, 0);
+}
+
+static int reserve(struct ring_reader *rd, size_t n)
+{
+    if (n <= rd->buf_cap)
+        return 0;
+    free(rd->buf);
+    rd->buf = malloc(n);
+    rd->buf_cap = rd->buf ? n : 0;
+    return rd->buf ? 0 : -ENOMEM;
+}
+
+// After the whole piece has failed in spite of patience.
+static int read_singly(struct ring_reader *rd, uint64_t at, size_t n)
+{
+    for (size_t i = 0, k = 0; i < n; i += k) {
+        k = SL_MIN(n - i, (size_t)(IO_BLOCK - (at + i) % IO_BLOCK));
+        int rc = fio_read_once(rd->handle, rd->buf + i, k, at + i);
+        if (rc < 0 && rc != -EIO)
+            return rc;
+        size_t got = (size_t)SL_MAX(rc, 0);
+        memset(rd->buf + i + got, 0, k - got);
+        rd->unreadable += rc < 0;
+    }
+    return 0;
+}
+
+// Makes the buffer [at, at + n) of the open file. What cannot be read is zeros.
+static int load(struct ring_reader *rd, uint64_t at, size_t n)
+{
+    int rc = reserve(rd, n);
+    rc = rc ? rc : fio_read(rd->handle, rd->buf, n, at);
+    if (rc < 0)
+        return rc == -EIO ? read_singly(rd, at, n) : rc;
+    memset(rd->buf + rc, 0, n - (size_t)rc);
+    return 0;
+}
+
+static int scan_file(struct ring_reader *rd, uint64_t len, size_t window, ring_entry_fn fn, void *arg)
+{
+    uint64_t from = 0, to = 0; // what the buffer has
+    int rc = reserve(rd, RING_ENTRY_HEADER);
+    for (uint64_t at = 0; at < len && !rc;) {
+        struct ring_entry e;
+        uint64_t size = ring_entry_decode(&e, rd->life, rd->buf + (at - from), to - at);
+        if (size && size <= to - at) {
+            rc = fn(arg, &e, (uint32_t)at);
+            at += size;
+        } else if (size && size <= len - at) {
+            from = at;
+            to = SL_MIN(at + SL_ALIGN_UP(SL_MAX(size, (uint64_t)window), (uint64_t)RING_ALIGN), len);
+            rc = load(rd, from, to - from);
+        } else if (at < to) {
+            at += RING_ALIGN;
+        } else {
+            break;
+        }
+    }
+    return rc;
+}
+
+int ring_reader_scan(struct ring_reader *rd, size_t window, ring_entry_fn fn, void *arg)
+{
+    int rc = 0;
+    for (uint32_t i = 0; i < rd->numbers_n && !rc; i++) {
+        struct io_stat st;
+        rc = open_file(rd, rd->numbers[i]);
+        rc = rc ? rc : fio_stat(rd->path, &st);
+        if (!rc) // no ring is larger
+            rc = scan_file(rd, SL_ALIGN_DOWN(SL_MIN(st.size, (uint64_t)INT32_MAX), (uint64_t)RING_ALIGN),
+                           window, fn, arg);
+    }
+    return rc;
+}
+
+int ring_reader_get(struct ring_reader *rd, uint64_t number, uint32_t at, uint32_t size, struct ring_entry *e)
+{
+    int rc = open_file(rd, number);
+    rc = rc ? rc : load(rd, at, size);
+    if (rc)
+        return rc;
+    return ring_entry_decode(e, rd->life, rd->buf, size) == size ? 0 : -EIO;
+}
+
+int ring_reader_sync(struct ring_reader *rd)
+{
+    int rc = 0;
+    for (uint32_t i = 0; i < rd->numbers_n && !rc; i++) {
+        rc = open_file(rd, rd->numbers[i]);
+        rc = rc ? rc : fio_fsync(rd->handle, false);
+    }
+    return rc ? rc : fio_sync_dir(rd->dir);
+}
+
+void ring_reader_close(struct ring_reader *rd)
+{
+    close_file(rd);
+    free(rd->numbers);
+    free(rd->buf);
+}
