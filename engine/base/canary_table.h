@@ -277,6 +277,8 @@
     X(POSTPONEMENT_UNREPORTED, "hand-over: a leader that waits for a follower seems silent")                 \
     X(MOVE_AWAITS_REMOVED, "hand-over: a move waits for a replica that it removes")                          \
     X(MOVE_FAILS_APPENDS, "hand-over: a moved log is removed before its appends are acknowledged")           \
+    X(CACHED_LEADER_STAYS, "hand-over: a leader whose cache ring lags stays in the ISR")                     \
+    X(CACHED_DISK_UNTIMED, "slow: a leader does not time the writes of topics with write caching")           \
     X(ELECTION_AWAITS_DISK, "hand-over: an election waits for the leader's own disk")                        \
     X(HOLD_IN_VAIN, "hand-over: appends are held for a follower that is far behind")                         \
     X(HOLD_INCLUDES_DRAIN, "hand-over: a long drain shortens the wait for the controller")                   \

@@ -14,11 +14,6 @@ int64_t log_safe_end(const struct log *l)
     return SL_MAX(l->durable.offset, c->stream.written);
 }
 
-bool log_awaits_only_ring(const struct log *l)
-{
-    return l->cfg.write_caching && l->durable.offset >= l->cached.uncached_end;
-}
-
 // Background writes may take long, and would hold the ring for all other logs. Only the journal begins a segment: it has the last block
 // of the previous one (S5), and knows of a new log, and of a roll over a gap.
 static bool may_enter(const struct log *l, uint32_t bytes)

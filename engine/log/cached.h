@@ -20,8 +20,6 @@ struct cached {
 
 // Up to this offset no kill loses a record. It is at least the durable end, and it falls back to that when a batch is not cached.
 int64_t log_safe_end(const struct log *l);
-// Whether it has write caching, and all its batches that are not durable have entered the ring.
-bool log_awaits_only_ring(const struct log *l);
 // True: the log's next batch, of so many bytes, has to wait for cache_ring_owner.changed.
 bool log_awaits_ring(struct log *l, uint32_t bytes);
 // The log of a stream that the ring reports.

@@ -312,8 +312,7 @@ static void part_on_stored(struct part *p, uint64_t bytes, bool durable)
         hw = part_visible(p, &e, bytes);
     release_stored(p, stored_end(p, &e), hw);
     if (p->replica) {
-        if (durable)
-            slow_on_durable(p, e.durable_end, bytes);
+        slow_on_stored(p, bytes, durable);
         release_replicated(p, hw);
         follower_tell_idle(p);
     }

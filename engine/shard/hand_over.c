@@ -211,10 +211,10 @@ static bool has_lasted(const struct part *p, uint64_t ns)
     return reactor_now(p->s->r) >= hand_over_of(p)->since + ns;
 }
 
-// Producers of a topic with write caching do not expect to wait for a disk. A batch that bypassed the ring gets the usual time.
+// Producers of a topic with write caching do not expect to wait for a disk.
 static bool skips_own_cache(const struct part *p)
 {
-    return log_awaits_only_ring(p->log) || (log_get_config(p->log)->write_caching && has_lasted(p, USUAL_NS));
+    return log_get_config(p->log)->write_caching && has_lasted(p, USUAL_NS);
 }
 
 // Below the high watermark all appends have their response. Those above it depend on hand_over_complete.
@@ -238,15 +238,17 @@ static bool own_disk_lags(const struct part *p)
     return hand_over_of(p)->settles || log_safe_end(p->log) < hand_over_of(p)->end;
 }
 
-// Only this disk holds a demotion up, and the partition can do without it. It leaves the ISR, since it lacks what it acknowledges.
-// No other election is worth an in-sync replica.
+// Only this disk holds an election up, and the partition can do without it. It leaves the ISR, since it lacks what it acknowledges.
+// Of a synced topic's elections, only a demotion is worth an in-sync replica.
 static bool resigns_instead(const struct part *p)
 {
     const struct hand_over *h = hand_over_of(p);
     const struct leading *x = &p->replica->lead;
-    return h->cause == HAND_OVER_ELECTION && has_lasted(p, OWN_DISK_NS) && hand_over_is_asked(p) &&
-           x->hand_over_demotes && !x->hand_over_moves && x->peers_in_sync >= x->min_in_sync &&
-           follower_below(p, h->end) < 0 && own_disk_lags(p) && !SL_CANARY(ELECTION_AWAITS_DISK);
+    bool is_due = (x->hand_over_demotes && has_lasted(p, OWN_DISK_NS)) ||
+                  (skips_own_cache(p) && !SL_CANARY(CACHED_LEADER_STAYS));
+    return h->cause == HAND_OVER_ELECTION && is_due && hand_over_is_asked(p) && !x->hand_over_moves &&
+           x->peers_in_sync >= x->min_in_sync && follower_below(p, h->end) < 0 && own_disk_lags(p) &&
+           !SL_CANARY(ELECTION_AWAITS_DISK);
 }
 
 static void note_obstacle(struct part *p, int32_t follower)
@@ -281,7 +283,7 @@ static void drain(struct part *p)
         h->end = leader_own_end(p);
         h->settles = has_queued_append(p);
     }
-    if (!is_drained(p) && resigns_instead(p)) {
+    if (resigns_instead(p)) {
         h->cause = HAND_OVER_SLOW_DISK;
         h->settles = false;
     }

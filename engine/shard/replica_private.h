@@ -145,7 +145,7 @@ void slow_attach(struct part *p, struct progress *f); // after f->is or the role
 void slow_detach(const struct part *p, struct progress *f);
 void slow_refresh(struct part *p);                // after a follower's end or the ISR has changed
 void slow_on_append(struct part *p, int64_t end); // this and the next in any role
-void slow_on_durable(struct part *p, int64_t end, uint64_t bytes);
+void slow_on_stored(struct part *p, uint64_t bytes, bool durable); // false: in the cache ring
 void slow_on_sent(struct part *p, struct progress *f, uint32_t bytes);
 void slow_on_fetch(struct part *p, struct progress *f, uint64_t rack);
 bool slow_is_excluded(const struct part *p, const struct progress *f); // it has to leave the ISR, or stay out

@@ -41,7 +41,7 @@ struct slow_account {
 // Of one reactor.
 struct slow_watch {
     struct shard *front;
-    struct slow_account *accounts, *own[SHARD_DIRS_MAX];
+    struct slow_account *accounts, *own[SHARD_DIRS_MAX][2]; // by directory, and by `cached`
     struct list_node
         delayed; // struct replica: leaders that wait for an outlier, or for a replica outside of the ISR
     struct timer check;
@@ -75,18 +75,19 @@ static struct slow_account *account_of(struct slow_watch *w, int32_t broker, str
     return a;
 }
 
-// NULL with write caching: a write is durable only after its flush, so its time says nothing of the disk. The health check still finds a
-// directory that stalls, since a stalled ring sends its batches to the journal.
+// Its samples end when a response could be sent: at the log's safe end.
 static struct slow_account *own_disk(const struct part *p)
 {
     struct slow_watch *w = p->s->row->slow;
     uint32_t dir = p->s->cfg.dir_no;
-    if (!w->own[dir]) {
-        w->own[dir] = account_of(w, SELF, sl_uuid_make(0, dir), false);
-        w->own[dir]->slot = dir;
-        w->own[dir]->s.heard_at = UINT64_MAX;
+    bool cached = log_get_config(p->log)->write_caching;
+    struct slow_account **own = &w->own[dir][cached];
+    if (!*own) {
+        *own = account_of(w, SELF, sl_uuid_make(0, dir), cached);
+        (*own)->slot = dir;
+        (*own)->s.heard_at = UINT64_MAX;
     }
-    return log_get_config(p->log)->write_caching ? NULL : w->own[dir];
+    return *own;
 }
 
 static bool is_outlier(const struct slow_account *a, uint64_t now)
@@ -202,13 +203,13 @@ static void compare_within(struct slow_account *a, const struct part *p)
     const struct leading *x = &p->replica->lead;
     const struct slow_account *own = own_disk(p);
     struct slowness_peers peers = {0};
-    if (own && own != a)
+    if (own != a)
         peers.v[peers.n++] = &own->s;
     for (const struct progress *f = x->peers; f < x->peers + x->peers_n && peers.n < SLOWNESS_OTHERS; f++)
         if ((f->is.in_sync || (!f->paced && f->current_until > now_of(p->s))) && f->slow.account != a &&
             (f->is.syncs || own != a))
             peers.v[peers.n++] = &f->slow.account->s;
-    peers.remaining = own == a ? SL_MIN(floor_of(x), SL_MAX(peers.n, 2u)) : floor_of(x) - !own;
+    peers.remaining = own == a ? SL_MIN(floor_of(x), SL_MAX(peers.n, 2u)) : floor_of(x);
     if (peers.n >= peers.remaining || !a->s.since)
         a->s.others = peers;
 }
@@ -274,6 +275,8 @@ void slow_on_append(struct part *p, int64_t end)
         a->compared_at = now;
         compare_within(a, p);
     }
+    if (SL_CANARY(CACHED_DISK_UNTIMED) && a && a->cached)
+        a = NULL;
     // After the hand-over, its writes as a follower show when the disk has recovered.
     if (a && !a->s.since && (x->lead.removes_slow || on_probation(a, now))) {
         begin(w, a);
@@ -285,13 +288,19 @@ void slow_on_append(struct part *p, int64_t end)
     slow_refresh(p);
 }
 
-void slow_on_durable(struct part *p, int64_t end, uint64_t bytes)
+void slow_on_stored(struct part *p, uint64_t bytes, bool durable)
 {
     struct slow_watch *w = p->s->row->slow;
     const struct slow_track *t = &p->replica->own_disk;
-    if (w && w->own[p->s->cfg.dir_no])
-        w->own[p->s->cfg.dir_no]->s.bytes += bytes;
-    if (w && is_sampled(t) && end >= t->offset)
+    if (!w)
+        return;
+    // A cached batch may wait for the ring or for the disk, a synced one only for the disk.
+    struct slow_account *synced = w->own[p->s->cfg.dir_no][false], *cached = w->own[p->s->cfg.dir_no][true];
+    if (synced && durable)
+        synced->s.bytes += bytes;
+    if (cached)
+        cached->s.bytes += bytes;
+    if (is_sampled(t) && log_safe_end(p->log) >= t->offset)
         finish(w, t->account);
 }
 

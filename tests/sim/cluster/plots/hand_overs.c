@@ -111,6 +111,30 @@ void plot_slow_leader(struct stage *s)
     recover(s);
 }
 
+// A frozen file system holds the cache ring up too, so write caching is no reason to stay.
+void plot_slow_cached_leader(struct stage *s)
+{
+    start(s);
+    stage_create(s, "t", "123", "2");
+    stage_set_config(s, "t", "write.caching", "true");
+    stage_pass(s, 500 * MS);
+    write_history(s);
+    slow(s, 1, 100 * MS);
+    for (int i = 0; i < HISTORY_WRITES; i++) {
+        stage_write(s, "t");
+        stage_pass(s, 280 * MS);
+    }
+    if (stage_partition(s, "t")->leader_epoch)
+        run_fail(s->r, "a slow disk that delays no producer has changed the leader");
+    disks_freeze(&s->c, stage_node(s, 1), DISK_ALL, true);
+    stage_begin_write(s, "t");
+    stage_pass(s, 3500 * MS);
+    if (stage_leader(s, "t") == 1)
+        run_fail(s->r, "a leader whose cache ring is frozen does not hand over");
+    disks_freeze(&s->c, stage_node(s, 1), DISK_ALL, false);
+    recover(s);
+}
+
 static void expect_kept(struct stage *s, const char *topic, int64_t acknowledged_end)
 {
     STAGE_AWAIT(s, stage_leader(s, topic) != 1, "node 1 goes on leading %s", topic);

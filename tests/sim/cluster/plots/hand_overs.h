@@ -5,6 +5,7 @@
 #include "tests/sim/cluster/plots/stage.h"
 
 void plot_slow_leader(struct stage *s);
+void plot_slow_cached_leader(struct stage *s);
 void plot_slow_leader_is_ahead(struct stage *s);
 void plot_late_resignation(struct stage *s);
 void plot_resignation_response_lost(struct stage *s);

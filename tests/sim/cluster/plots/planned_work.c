@@ -19,7 +19,7 @@ static struct load {
     uint32_t pause_ms, acked[WRITERS];
     int32_t slowed; // a node; 0: none
     uint64_t slowed_at, longest_wait;
-    bool may_refuse, may_repeat;
+    bool may_refuse, may_repeat, acks_all;
 } load;
 
 static uint64_t now(const struct stage *s)
@@ -46,7 +46,7 @@ static void write_batch(struct visitor *v, int32_t *acked_in)
         int32_t epoch = load.leader_epoch;
         if (v->node != load.leader)
             visitor_move_to(v, load.leader);
-        int16_t error = visitor_produce(v, s->c.parts, 1, NULL);
+        int16_t error = visitor_produce(v, s->c.parts, load.acks_all ? -1 : 1, NULL);
         if (!error) {
             *acked_in = epoch;
             break;
@@ -564,16 +564,20 @@ void plot_cached_leader_freezes(struct stage *s)
 {
     bool bypasses = run_chance(s->r, 1, 2);
     stage_node(s, 1)->metadata_drive = true;
-    begin(s, "1", 20);
+    begin(s, run_chance(s->r, 1, 2) ? "1" : "2", 20);
+    load.acks_all = run_chance(s->r, 3, 4);
     stage_set_config(s, "t", "write.caching", "true");
     stage_pass(s, 500 * MS);
     disks_freeze(&s->c, stage_node(s, 1), DISK_DATA, true);
     stage_pass(s, (bypasses ? 400 : 50) * MS);
     if (bypasses)
         stage_begin_write(s, "t");
-    begin_election(s);
-    await_successor(s, (bypasses ? 400 : 150) * MS);
-    stage_pass(s, 200 * MS);
+    uint64_t since = now(s);
+    if (elect(s) || stage_leader(s, "t") != 2 || now(s) - since > 400 * MS)
+        run_fail(s->r, "the election fails, or waits for the frozen disk");
+    stage_pass(s, 100 * MS);
+    if (!stage_try_write(s, "t", -1) || now(s) - since > 600 * MS)
+        run_fail(s->r, "the new leader waits for the frozen disk");
     disks_repair(&s->c, stage_node(s, 1));
     verify(s);
 }

@@ -379,7 +379,8 @@ static const struct plot {
     {plot_standalone_end_lost, SL_CANARY_LOST_END_REUSED},
     {plot_all_cached_are_killed, SL_CANARY_NONE},
     {plot_cached_beside_frozen_directory, SL_CANARY_NONE},
-    {plot_cached_leader_freezes, SL_CANARY_NONE},
+    {plot_cached_leader_freezes, SL_CANARY_CACHED_LEADER_STAYS},
+    {plot_slow_cached_leader, SL_CANARY_CACHED_DISK_UNTIMED},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)
