@@ -10,12 +10,18 @@
 // Bytes. It begins as zeros, which allow no growth.
 struct cache_budget {
     uint64_t held, allowed;
-    bool is_short; // what is held above `allowed` is to be given back
+    uint64_t kept_dirty; // for machine_memory_headroom: what the cache rings may take
+    bool is_short;       // what is held above `allowed` is to be given back
 };
 
 static inline uint64_t cache_budget_held(const struct cache_budget *b)
 {
     return __atomic_load_n(&b->held, __ATOMIC_RELAXED);
+}
+
+static inline void cache_budget_keep_dirty(struct cache_budget *b, uint64_t bytes)
+{
+    __atomic_store_n(&b->kept_dirty, bytes, __ATOMIC_RELAXED);
 }
 
 // `headroom` is machine_memory_headroom, measured while the caches had `held` bytes.

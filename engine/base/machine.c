@@ -344,8 +344,8 @@ static int64_t headroom_of(uint64_t limit, uint64_t used)
     return SL_MAX(available - margin - margin / 2, INT64_C(0));
 }
 
-/* Without the kernel's caches, which it drops before it kills. Dirty pages stay, as a cache ring's should. False: not known. */
-static bool group_use(const char *root, const char *dir, uint64_t *used)
+/* Without the kernel's caches, which it drops before it kills, except for `kept_dirty` bytes of dirty pages. False: not known. */
+static bool group_use(const char *root, const char *dir, uint64_t kept_dirty, uint64_t *used)
 {
     static const char *const V2[] = {"file_dirty ", "inactive_file ", "active_file ", "slab_reclaimable "};
     static const char *const V1[] = {"total_dirty ", "total_inactive_file ", "total_active_file "};
@@ -358,20 +358,21 @@ static bool group_use(const char *root, const char *dir, uint64_t *used)
     read_labels(root, dir, "memory.stat", v2 ? V2 : V1, n, cached);
     for (size_t i = 1; i < n; i++)
         *used -= cached[i] == UINT64_MAX ? 0 : SL_MIN(*used, cached[i]);
-    *used += cached[0] == UINT64_MAX ? 0 : SL_MIN(all[0] - *used, cached[0]);
+    uint64_t dirty = SL_MIN(cached[0], kept_dirty);
+    *used += cached[0] == UINT64_MAX ? 0 : SL_MIN(all[0] - *used, dirty);
     return true;
 }
 
-static int64_t group_headroom(const char *root, const char *dir, uint64_t limit)
+static int64_t group_headroom(const char *root, const char *dir, uint64_t limit, uint64_t kept_dirty)
 {
     uint64_t own[2], used;
     for (enum machine_limit i = MACHINE_MAX; i <= MACHINE_V1; i++)
         if (read_numbers(root, dir, LIMITS[i].name, own) >= 1 && is_limit(own[0]))
             limit = SL_MIN(limit, own[0]);
-    return is_limit(limit) && group_use(root, dir, &used) ? headroom_of(limit, used) : INT64_MAX;
+    return is_limit(limit) && group_use(root, dir, kept_dirty, &used) ? headroom_of(limit, used) : INT64_MAX;
 }
 
-int64_t machine_memory_headroom(const struct machine *m, const char *root)
+int64_t machine_memory_headroom(const struct machine *m, const char *root, uint64_t kept_dirty)
 {
     static const char *const LABELS[] = {"MemTotal:", "MemAvailable:"};
     char dir[sizeof(m->group)];
@@ -384,7 +385,7 @@ int64_t machine_memory_headroom(const struct machine *m, const char *root)
     memcpy(dir, m->group, sizeof(dir));
     for (char *end = strchr(dir, 0); end && end > dir && end >= dir + m->group_top; end = strrchr(dir, '/')) {
         *end = 0;
-        int64_t headroom = group_headroom(root, dir, inherited);
+        int64_t headroom = group_headroom(root, dir, inherited, kept_dirty);
         least = SL_MIN(least, headroom);
     }
     return least;

@@ -41,8 +41,9 @@ void machine_read(struct machine *m, const char *root);
 
 /* The bytes by which caches may grow now, or if negative must shrink, so that the machine and each limited group keep a margin
  * available: an eighth of their memory, at most 4 GiB. It is 0 between one margin and one and a half, so that caches settle.
+ * A group's page cache is available, except for up to `kept_dirty` bytes of dirty pages, which are not meant to be written back.
  * INT64_MAX: nothing is known. Reads a few files. */
-int64_t machine_memory_headroom(const struct machine *m, const char *root);
+int64_t machine_memory_headroom(const struct machine *m, const char *root, uint64_t kept_dirty);
 
 /* The bytes of dirty pages from which the kernel begins to write them back, on the machine or in the process's control group, while
  * the process holds `used` bytes. Pure. */

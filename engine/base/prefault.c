@@ -93,7 +93,8 @@ static void prefault_watch(struct prefault *f)
     if (!f->machine.allowed)
         machine_read(&f->machine, "");
     uint64_t held = cache_budget_held(&f->budget);
-    cache_budget_set(&f->budget, held, machine_memory_headroom(&f->machine, ""));
+    uint64_t kept_dirty = __atomic_load_n(&f->budget.kept_dirty, __ATOMIC_RELAXED);
+    cache_budget_set(&f->budget, held, machine_memory_headroom(&f->machine, "", kept_dirty));
     __atomic_store_n(&f->asked, false, __ATOMIC_RELEASE);
 }
 

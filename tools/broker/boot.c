@@ -3,6 +3,7 @@
 #include "engine/io/expiry_clock.h"
 #include "tools/broker/notify.h"
 
+#include "engine/base/cache_budget.h"
 #include "engine/base/canary.h"
 #include "engine/base/err.h"
 #include "engine/config/config_env.h"
@@ -150,6 +151,8 @@ static int shards_make(struct broker *b, void (*ready)(void *, int))
     for (uint32_t i = 0; i < b->dirs_n; i++)
         n += dir_up(&b->dirs[i]) ? b->dirs[i].shards_n : 0;
     const struct memory_plan plan = memory_plan_of(c);
+    if (b->prefault)
+        cache_budget_keep_dirty(prefault_budget(b->prefault), memory_plan_ring_memory(plan.cache_rings));
     struct shard_config sc = {
         .tail_pool_bytes = divide_recent(b, &plan, n),
         .tail_lender = &b->tail_lender,

@@ -35,6 +35,7 @@ static void put(const struct file *f)
     fclose(out);
 }
 
+enum { RING_BYTES = 1000 };
 static uint64_t now_ns;
 static int64_t headroom; /* in the last call of `with` */
 
@@ -49,7 +50,7 @@ static struct machine with(const struct file *files)
     for (; files->path; files++)
         put(files);
     machine_read(&m, root);
-    headroom = machine_memory_headroom(&m, root);
+    headroom = machine_memory_headroom(&m, root, RING_BYTES);
     cpu_throttle_watch(root, now_ns += UINT64_C(1000000000) * CPU_THROTTLE_EVERY_S);
     snprintf(cmd, sizeof(cmd), "rm -rf '%s'", root);
     assert_int_equal(system(cmd), 0);
@@ -269,6 +270,7 @@ static void test_headroom_of_groups(void **state)
     assert_int_equal(group_headroom(max, current, "8000", "shmem 5000\n"), -1250);
     assert_int_equal(group_headroom(max, current, "8000", "inactive_file 4000\nactive_file 1000\n"), 3500);
     assert_int_equal(group_headroom(max, current, "8000", "file_dirty 500\ninactive_file 5000\n"), 3000);
+    assert_int_equal(group_headroom(max, current, "8000", "file_dirty 5000\ninactive_file 5000\n"), 2500);
     assert_int_equal(group_headroom("/cg/a/memory.high", current, "9000", ""), -2250);
     assert_int_equal(group_headroom("/cg/a/memory.limit_in_bytes", usage, "8000",
                                     "inactive_file 1\ntotal_inactive_file 5000\n"),
