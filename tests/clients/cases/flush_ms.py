@@ -2,10 +2,12 @@
 
 import random
 import subprocess
+import time
 
 from lib import commandline, wire
+from lib.broker import RING_FILE_S
 from lib.coordinators import metric, page
-from lib.results import check, same
+from lib.results import Unavailable, check, same
 from lib.wait import free_port, wait_until
 
 HOUR = 3_600_000
@@ -37,6 +39,17 @@ class Topic:
         start = f'sluice_partition_at_risk_bytes{{topic="{self.name}"'
         return sum(int(line.split()[-1]) for line in page(self.broker, "/metrics/kafka").splitlines() if line.startswith(start))
 
+    def write_waiting(self):
+        """Until a write stays in memory beyond the default wait. The change of a ring's file may flush any one of them."""
+
+        def stays():
+            had = len(self.sent)
+            self.write()
+            time.sleep(0.3)
+            return min(self.at_risk(), metric(self.broker, "sluice_deferred_bytes")) >= len(self.sent) - had
+
+        wait_until(stays, 60, "the broker's log.flush.interval.ms to keep records in memory")
+
     def wait_durable(self):
         wait_until(lambda: self.at_risk() == 0, 60, f"{self.name} to be flushed")
 
@@ -52,7 +65,6 @@ def killed(broker):
     changed = Topic(broker, "changed", CACHING)
     waiting = Topic(broker, "waiting", CACHING)
     waiting.write(1)  # a segment's first batch is always synced
-    first = len(waiting.sent)
     for topic in (short, counted, synced, changed, waiting):
         topic.write()
         check(topic.read() == topic.sent, f"a consumer of {topic.name} does not see its records at once")
@@ -61,8 +73,7 @@ def killed(broker):
         topic.wait_durable()
     wait_until(lambda: counted.at_risk() < 1500, 60, "all but one record of counted to be flushed")
     same(0, synced.at_risk(), "bytes at risk without write caching")
-    wait_until(lambda: waiting.at_risk() >= len(waiting.sent) - first, 60, "the broker's log.flush.interval.ms to keep records in memory")
-    check(metric(broker, "sluice_deferred_bytes") >= len(waiting.sent) - first, "sluice_deferred_bytes lacks them")
+    waiting.write_waiting()
     broker.kill()
     broker.start()
     for topic in (short, counted, synced, changed, waiting):
@@ -73,29 +84,44 @@ def ring_lost(broker):
     counted = Topic(broker, "lost-counted", CACHING | {"flush.messages": "2"})
     waiting = Topic(broker, "lost-waiting", CACHING)
     waiting.write(1)  # a segment's first batch is always synced
-    synced = waiting.sent
-    for topic in (counted, waiting):
-        topic.write()
-    wait_until(lambda: counted.at_risk() < 1500, 60, "all but one record of counted to be flushed")
-    broker.kill()
-    broker.lose_cache_rings()
-    broker.start()
-    left = counted.read()
-    check(counted.sent.startswith(left) and left.count(b"\n") >= 299, "counted has lost more than flush.messages allows")
-    same(synced, waiting.read(), "records that were not only in memory")
-    waiting.sent = synced
+
+    def loses():
+        """The change of a ring's file may have flushed the records just before the kill."""
+        synced = waiting.sent
+        counted.write()
+        wait_until(lambda: counted.at_risk() < 1500, 60, "all but one record of counted to be flushed")
+        waiting.write()
+        broker.kill()
+        for ring in broker.cache_rings():
+            ring.unlink()
+        broker.start()
+        left = counted.read()
+        lost = counted.sent[len(left) :].count(b"\n")
+        check(counted.sent.startswith(left) and lost <= 1, "counted has lost more than flush.messages allows")
+        counted.sent, left = left, waiting.read()
+        check(waiting.sent.startswith(left) and left.startswith(synced), "what is left is not the synced records and some that follow them")
+        waiting.sent = left
+        return left == synced
+
+    wait_until(loses, 120, "the loss of all records that were only in memory")
     waiting.write()
     check(waiting.read() == waiting.sent, "the log does not go on after the loss")
 
 
 def torn(ctx, broker):
     """The kill comes after a flush has reached the journal, and before its write to the segment."""
+    broker.stop()  # so that the ring begins a new file
+    broker.start()
     topic = Topic(broker, "torn", CACHING | {"flush.messages": "300"})
+    began = time.monotonic()
     topic.write(1)
     topic.write(300)
     topic.wait_durable()
     topic.write(20)
     broker.kill()
+    if time.monotonic() - began >= RING_FILE_S:
+        broker.start()
+        raise Unavailable("the machine is too slow: the ring no longer has the flushed records")
     with broker.segments(topic.name)[0].open("r+b") as segment:
         segment.seek(8 * 4096)
         check(any(segment.read(4096)), "the flush was not a direct write")
@@ -113,9 +139,7 @@ def torn(ctx, broker):
 def stopped(broker):
     topic = Topic(broker, "stopped", CACHING)
     topic.write(1)
-    first = len(topic.sent)
-    topic.write()
-    wait_until(lambda: topic.at_risk() >= len(topic.sent) - first, 60, "the records to wait in memory")
+    topic.write_waiting()
     broker.stop()
     check(not (broker.data / "sluice.journal.d").exists(), "a clean shutdown has left the journal directory")
     broker.start()

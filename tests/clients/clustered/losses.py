@@ -7,6 +7,7 @@ import subprocess
 import time
 
 from lib import share
+from lib.broker import RING_FILE_S
 from lib.cluster import BOTH, SMALL_JVM, Cluster, three
 from lib.golden_caching import flags
 from lib.results import Unavailable, check, same
@@ -19,7 +20,6 @@ CONFIG = {**share.CONFIG, "offsets.topic.replication.factor": 1, "min.insync.rep
 KEPT, OLD, ALL = 10, 100, 250  # records that are synced, that there are at the crash, and that are ever sent
 NEW = list(range(OLD, ALL))
 LOAD_IN_PROGRESS = 14
-RING_FILE_S = 10  # then a cache ring's records are flushed, whatever flush.ms says
 
 
 def cut_power(nodes, cached_since):

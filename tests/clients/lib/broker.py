@@ -19,6 +19,7 @@ from .results import check
 from .wait import Timeout, free_port, wait_until
 
 HERE = pathlib.Path(__file__).resolve().parent.parent
+RING_FILE_S = 10  # then a cache ring's records are flushed, whatever flush.ms says
 DETACH_MODES = ("when-short", "when-short", "at-once")  # tests that bear errors can choose "and-fail"
 
 
@@ -131,9 +132,12 @@ class Broker:
                 findings.search_logs()
             self.proc = None
 
+    def cache_rings(self):
+        return list(self.data.glob("sluice.journal.d/*.ring"))
+
     def lose_cache_rings(self):
         """After a kill: what write caching had not synced is gone, as after a power failure."""
-        rings = list(self.data.glob("sluice.journal.d/*.ring"))
+        rings = self.cache_rings()
         check(rings, f"{self.data} has no cache ring")
         for ring in rings:
             ring.unlink()
