@@ -52,6 +52,10 @@ def listed(ctx):
     broker = ctx.broker(name="listed")
     warnings_of(ctx, broker, "topic", "create", "synced")
     same([], findings(ctx, broker), "findings without a cached topic")
+    with wire.Connection(broker.host, broker.port) as c:
+        c.wait_for_leaders("synced", 1)
+        same([0, 0], [c.produce("synced", 0, batch.encode([b"x"])).error for _ in range(2)], "errors of Produce")
+    same([], broker.cache_rings(), "ring files without a cached topic")
     warnings_of(ctx, broker, "topic", "create", "one", "two", "--config", CACHING)
     ((result, text),) = findings(ctx, broker)
     check(result == "ok" and text.endswith(("2 (one, two)", "2 (two, one)")), f"doctor says {result}: {text}")

@@ -3,9 +3,10 @@
 import pathlib
 
 from lib import golden_caching, release
-from lib.cluster import BROKER, CONTROLLER, QUICK, Cluster, three
+from lib.cluster import BOTH, BROKER, CONTROLLER, QUICK, Cluster, three
 from lib.golden_caching import flags
 from lib.results import check, same
+from lib.traffic import java_load
 
 from .checkup import ask
 
@@ -84,6 +85,29 @@ def awaited_node(ctx):
     c.stop()
 
 
+def java_across_kills(ctx, nodes):
+    """Java's producer and group find every acknowledged record at its offset, once."""
+    c = Cluster(ctx, {**QUICK, "offsets.topic.replication.factor": nodes, "min.insync.replicas": min(nodes, 2)})
+    for _ in range(nodes):
+        c.add(BOTH)
+    c.start()
+    with java_load(c, nodes, {"write.caching": "true"}) as load:
+        for i in range(6 if ctx.long else 2):
+            kill(c.nodes if i % 2 else [c.node(c.partitions("steady")[0].leader)])
+            c.start()
+            load.flows()
+    c.stop()
+    c.same_replicas("steady", nodes)
+
+
+def java_standalone(ctx):
+    java_across_kills(ctx, 1)
+
+
+def java_replicated(ctx):
+    java_across_kills(ctx, 3)
+
+
 def golden(ctx):
     golden_caching.opens(ctx, GOLDEN)
 
@@ -132,5 +156,5 @@ def beside_release_without_flags(ctx):
     mixed(ctx, "sluice", release.build_of(release.LAST_WITHOUT_CACHING_FLAGS, ctx.deps) / "sluiced")
 
 
-CASES = [crashes, awaited_node, golden]
-LONG = [beside_kafka, beside_release_without_flags]
+CASES = [crashes, awaited_node, java_standalone, golden]
+LONG = [java_replicated, beside_kafka, beside_release_without_flags]

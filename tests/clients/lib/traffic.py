@@ -61,9 +61,9 @@ def running(cluster, name, command):
         load.proc.wait()
 
 
-def java_load(cluster):
+def java_load(cluster, replicas=3, config=None):
     """Java's producer and consumer group with their default settings: java/Steady.java."""
-    cluster.create("steady", PARTITIONS)
+    cluster.create("steady", PARTITIONS, replicas, config)
     return running(cluster, "steady", cluster.java(SMALL_JVM, "Steady", cluster.bootstrap, "steady", str(PARTITIONS)))
 
 

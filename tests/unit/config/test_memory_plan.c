@@ -179,6 +179,11 @@ static void cache_rings_stay_below_the_threshold_for_dirty_pages(void **state)
     assert_int_equal(ring_of(large, NULL), 96 * MIB);
     assert_int_equal(ring_of(tuned, NULL), 32 * MIB);
     assert_int_equal(ring_of(tuned, "log.dirs=/a,/b"), 16 * MIB);
+    for (uint64_t limit = 64 * MIB; limit <= 128 * MIB; limit *= 2) {
+        const struct machine m = {.memory = 23 * GIB, .dirty_bytes = limit};
+        assert_in_range(ring_of(m, NULL) * 3 / 2, limit - MIB, limit);
+        assert_in_range(ring_of(m, "log.dirs=/a,/b,/c") * 3 * 3 / 2, limit - MIB, limit);
+    }
     assert_int_equal(ring_of((struct machine){.memory = GIB, .dirty_bytes = 1}, NULL), MIB);
     assert_int_equal(ring_of(tuned, "sluice.cache.ring.bytes=67108864"), 64 * MIB);
     assert_int_equal(ring_of(large, "sluice.cache.ring.bytes=1073741824"), 96 * MIB);

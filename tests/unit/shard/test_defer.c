@@ -316,7 +316,7 @@ static void overload(struct broker *b)
     assert_in_range(reactor_now(b->r) - began, 3 * T_SECOND, 3 * T_SECOND * 120 / 100);
 }
 
-static void slow_disk(struct broker *b)
+static void use_slow_disk(struct broker *b)
 {
     struct sim_config c;
     sim_world_destroy(b->w);
@@ -325,6 +325,11 @@ static void slow_disk(struct broker *b)
     c.disk_bytes_per_s = DISK_RATE;
     b->w = sim_world_create(&c);
     b->host = sim_host_create(b->w);
+}
+
+static void slow_disk(struct broker *b)
+{
+    use_slow_disk(b);
     b->cfg.dirty_bytes = (2 + sl_rand_below(&b->rand, 14)) << 20;
     b->cfg.journal.file_bytes = b->cfg.journal.first_file_bytes = 1 << 20;
     survives_a_power_failure(b, overload);
@@ -342,6 +347,41 @@ static void bounded_without_flush_ms(void **state)
     for_seeds(sample_of(2, 8), slow_disk);
 }
 
+static void fill_ring(struct broker *b)
+{
+    const struct log_config c = deferring(HOUR);
+    const uint64_t size = b->cfg.ring.bytes;
+    open_cached(b, T_PARTS, &c);
+    assert_int_equal(metric_get(b->metrics, METRIC_CACHE_RING_BYTES), size);
+    uint64_t bypassed = metric_get(b->metrics, METRIC_CACHE_RING_BYPASSED);
+    produce(b, CACHED, 0, BATCH);
+    assert_in_range(metric_get(b->metrics, METRIC_CACHE_RING_USED_BYTES), BATCH, BATCH + 2 * IO_BLOCK);
+    assert_int_equal(metric_get(b->metrics, METRIC_CACHE_RING_WRITES), 1);
+    assert_int_equal(metric_get(b->metrics, METRIC_CACHE_RING_WAITS), 0);
+    for (uint64_t bytes = 0; bytes < 4 * size; bytes += BATCH) {
+        produce(b, CACHED, 0, BATCH);
+        assert_in_range(metric_get(b->metrics, METRIC_CACHE_RING_USED_BYTES), 0, size);
+    }
+    assert_true(metric_get(b->metrics, METRIC_CACHE_RING_WAITS) > 0);
+    assert_true(metric_get(b->metrics, METRIC_SEGMENT_WAITS) > 0);
+    assert_int_equal(metric_get(b->metrics, METRIC_CACHE_RING_BYPASSED), bypassed);
+    produce(b, CACHED, 0, (uint32_t)size / 3);
+    assert_int_equal(metric_get(b->metrics, METRIC_CACHE_RING_BYPASSED), bypassed + 1);
+    assert_int_equal(metric_get(b->metrics, METRIC_CACHE_RING_USED_BYTES), 0);
+}
+
+static void small_ring_on_slow_disk(struct broker *b)
+{
+    use_slow_disk(b);
+    b->cfg.ring.bytes = 1 << 20;
+    survives_a_power_failure(b, fill_ring);
+}
+
+static void metrics_show_a_full_ring(void **state)
+{
+    for_seeds(sample_of(2, 8), small_ring_on_slow_disk);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -352,6 +392,7 @@ int main(void)
         cmocka_unit_test(bounded_when_the_disk_is_slow),
         cmocka_unit_test(bounded_without_flush_ms),
         cmocka_unit_test(flushed_by_a_new_file_and_a_half_full_ring),
+        cmocka_unit_test(metrics_show_a_full_ring),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -187,11 +187,15 @@ static void commit(struct broker *b)
     assert_int_equal(t_open(b, 0, "paced", 1, &c), 0);
     assert_in_range(groups_for(b, false), APPENDS * 3 / 4, APPENDS);
     assert_in_range(groups_for(b, true), 5, 7);
+    t_set_caching(&c, true); // without a ring its producer waits for the commit too
+    assert_int_equal(t_open(b, 0, "paced", 1, &c), 0);
+    assert_in_range(groups_for(b, false), APPENDS * 3 / 4, APPENDS);
 }
 
 static void only_patient_batches_wait(struct broker *b)
 {
     b->cfg.journal.interval_us = INTERVAL_US;
+    b->cfg.ring.bytes = 0;
     t_boot_ok(b);
     t_run(b, commit);
     assert_int_equal(t_stop(b), 0);
