@@ -279,6 +279,7 @@
     X(MOVE_FAILS_APPENDS, "hand-over: a moved log is removed before its appends are acknowledged")           \
     X(CACHED_LEADER_STAYS, "hand-over: a leader whose cache ring lags stays in the ISR")                     \
     X(CACHED_DISK_UNTIMED, "slow: a leader does not time the writes of topics with write caching")           \
+    X(OWN_SAMPLE_REPLACED, "slow: a sample never ends if write.caching changes during it")                   \
     X(ELECTION_AWAITS_DISK, "hand-over: an election waits for the leader's own disk")                        \
     X(HOLD_IN_VAIN, "hand-over: appends are held for a follower that is far behind")                         \
     X(HOLD_INCLUDES_DRAIN, "hand-over: a long drain shortens the wait for the controller")                   \

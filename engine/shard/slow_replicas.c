@@ -277,8 +277,10 @@ void slow_on_append(struct part *p, int64_t end)
     }
     if (SL_CANARY(CACHED_DISK_UNTIMED) && a && a->cached)
         a = NULL;
+    // Only this partition can end a sample that it began, also one in its account from before a change of write.caching.
+    bool is_busy = is_sampled(&x->own_disk) && !SL_CANARY(OWN_SAMPLE_REPLACED);
     // After the hand-over, its writes as a follower show when the disk has recovered.
-    if (a && !a->s.since && (x->lead.removes_slow || on_probation(a, now))) {
+    if (a && !a->s.since && !is_busy && (x->lead.removes_slow || on_probation(a, now))) {
         begin(w, a);
         x->own_disk = (struct slow_track){.account = a, .sample = a->sample, .offset = end};
     }

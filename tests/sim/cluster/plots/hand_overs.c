@@ -135,6 +135,33 @@ void plot_slow_cached_leader(struct stage *s)
     recover(s);
 }
 
+// "u" changes its account while a write of it is being timed. That sample must end, or it would count against "t".
+void plot_caching_switched_in_sample(struct stage *s)
+{
+    stage_node(s, 1)->metadata_drive = s->one_reactor = true;
+    start(s);
+    for (const char *const *t = (const char *const[]){"t", "u", NULL}; *t; t++) {
+        stage_create(s, *t, "123", "2");
+        stage_set_config(s, *t, "write.caching", "true");
+    }
+    stage_pass(s, 500 * MS);
+    write_history(s);
+    stage_write(s, "u");
+    stage_pass(s, 500 * MS);
+    disks_freeze(&s->c, stage_node(s, 1), DISK_DATA, true);
+    stage_begin_write(s, "u");
+    stage_pass(s, 5 * MS);
+    stage_set_config(s, "u", "write.caching", "false");
+    stage_pass(s, 20 * MS);
+    stage_begin_write(s, "u");
+    stage_pass(s, 5 * MS);
+    disks_freeze(&s->c, stage_node(s, 1), DISK_DATA, false);
+    write_history(s);
+    stage_pass(s, 4 * SEC);
+    if (stage_partition(s, "t")->leader_epoch)
+        run_fail(s->r, "a change of write.caching has made a healthy leader resign");
+}
+
 static void expect_kept(struct stage *s, const char *topic, int64_t acknowledged_end)
 {
     STAGE_AWAIT(s, stage_leader(s, topic) != 1, "node 1 goes on leading %s", topic);

@@ -6,6 +6,7 @@
 
 void plot_slow_leader(struct stage *s);
 void plot_slow_cached_leader(struct stage *s);
+void plot_caching_switched_in_sample(struct stage *s);
 void plot_slow_leader_is_ahead(struct stage *s);
 void plot_late_resignation(struct stage *s);
 void plot_resignation_response_lost(struct stage *s);
