@@ -294,7 +294,7 @@ static void init_state(struct state_budget *b, const struct memory_plan *p)
 
 void memory_plan_adopt(struct config *cfg, const struct memory_plan *plan)
 {
-    char text[512];
+    char text[640];
     SL_ASSERT(cfg->finished && !cfg->below);
     cfg->memory_plan = *plan;
     if (!cfg->state)
