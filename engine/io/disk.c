@@ -10,9 +10,8 @@
 // A window ends after WINDOW_NS if it has enough commits for a mean, else after WINDOW_MAX_NS.
 static const uint64_t WINDOW_NS = 20 * MS, WINDOW_MAX_NS = 100 * MS;
 static const uint64_t COMMITS_NS = 50 * MS;
-static const uint64_t SAVED_NS = 2 * MS;  // of a configured rate that was not used
-static const uint64_t SPENT_NS = 20 * MS; // that commits may run ahead of it
-static const uint64_t NOISE_NS = 200 * US;
+static const uint64_t SAVED_NS = 2 * MS;     // of a configured rate that was not used
+static const uint64_t SPENT_NS = 20 * MS;    // that commits may run ahead of it
 static const uint64_t STAGGER_NS = 400 * US; // overlapping commits start about so far apart, at least
 static const uint64_t BACKOFF_NS = 50 * MS, BACKOFF_MAX_NS = 10 * SECOND;
 static const uint64_t TOLERATED_MAX_NS =
@@ -23,7 +22,6 @@ enum {
     FIRST_COMMITS = 16, // of which the fastest is the first estimate of the round trip
     FIRST_WINDOWS = 16, // in which that estimate still rises quickly, and commits do not overlap
     SLOWER_WINDOWS = 3, // from which the disk counts as having become slower; a stall spoils two at most
-    SMALL_COMMIT = 64 << 10,
     IDLE_BYTES_PER_MS = 20 << 10, // background work at its floors stays below this
     OWED_MAX = 2 << 20,           // readers save up no more, and are never further ahead
     DEPTH_IDLE = 2 << 20,         // the least while there are no commits
@@ -90,8 +88,10 @@ static struct period period_end(const struct disk *d, uint64_t now, struct disk_
 static bool is_slower(const struct period *p, uint64_t usual)
 {
     uint64_t other = p->did.done[DISK_BYTES] - SL_MIN(p->did.commit_bytes, p->did.done[DISK_BYTES]);
-    return p->did.commit_bytes < p->did.commits * SMALL_COMMIT && other < p->ns * IDLE_BYTES_PER_MS / MS &&
-           SL_MIN(p->did.commit_ns, p->ns) > p->did.done[DISK_REQUESTS] * (usual + usual / 2 + NOISE_NS) &&
+    return p->did.commit_bytes < p->did.commits * POLICY_SMALL_COMMIT &&
+           other < p->ns * IDLE_BYTES_PER_MS / MS &&
+           SL_MIN(p->did.commit_ns, p->ns) >
+               p->did.done[DISK_REQUESTS] * (usual + usual / 2 + POLICY_NOISE_NS) &&
            !SL_CANARY(SLOWER_DISK_QUEUES);
 }
 
@@ -100,7 +100,7 @@ static void follow_slower(struct disk *d, const struct period *p, uint64_t mean)
 {
     struct disk_learner *l = &d->learner;
     uint64_t usual = LOAD(d->usual_ns);
-    if (mean <= usual + usual / 2) {
+    if (policy_queue(mean, usual) == QUEUE_NONE) {
         l->slower_windows = 0;
         return;
     }
@@ -117,13 +117,13 @@ static void follow_slower(struct disk *d, const struct period *p, uint64_t mean)
 static uint64_t follow_usual(struct disk *d, const struct period *p, uint64_t mean)
 {
     uint64_t usual = SL_MAX(LOAD(d->usual_ns), US);
-    bool small = !p->did.direct_ns && p->did.commit_bytes < p->did.commits * SMALL_COMMIT;
-    bool unhindered = !p->did.direct_ns && p->did.commit_bytes < p->did.commits * 2 * SMALL_COMMIT &&
+    bool small = !p->did.direct_ns && p->did.commit_bytes < p->did.commits * POLICY_SMALL_COMMIT;
+    bool unhindered = !p->did.direct_ns && p->did.commit_bytes < p->did.commits * 2 * POLICY_SMALL_COMMIT &&
                       (double)p->rate[DISK_BYTES] < 0.8 * d->path.capacity;
     bool early = (small || unhindered) && d->learner.samples < FIRST_WINDOWS;
     bool alone = small && !p->did.background && p->did.commit_ns <= p->ns + p->ns / 8;
     d->learner.samples += early;
-    if (p->did.commits >= WINDOW_COMMITS && mean + NOISE_NS < usual - usual / 8) {
+    if (p->did.commits >= WINDOW_COMMITS && mean + POLICY_NOISE_NS < usual - usual / 8) {
         usual = mean;
         // A queue would pass for the new round trip, unless it drains.
         STORE(d->depth_at, d->learner.window_at + WINDOW_NS);
@@ -157,7 +157,7 @@ static void follow_budget(struct disk *d, uint64_t took_ns, float share)
 
 static bool near_configured(const struct disk *d, const struct period *p, enum disk_unit u)
 {
-    return d->configured[u] && p->rate[u] >= d->configured[u] - d->configured[u] / 8;
+    return policy_is_near_stated(p->rate[u], d->configured[u]);
 }
 
 // Overlap shortens the wait for a commit by less than half a round trip, so it must not lengthen the commit by much. A disk that
@@ -180,7 +180,7 @@ static void look_at_second(struct disk *d, uint64_t now)
 {
     struct disk_learner *l = &d->learner;
     struct period p = period_end(d, now, &l->second, &l->second_at);
-    bool saturated = l->slow_ns >= p.ns / 4 * 3 && p.did.commit_ns + p.did.direct_ns >= p.ns / 4 * 3;
+    bool saturated = policy_is_at_limit(l->slow_ns, p.did.commit_ns + p.did.direct_ns, p.ns);
     l->slow_ns = 0;
     bool stated = near_configured(d, &p, DISK_BYTES) || near_configured(d, &p, DISK_REQUESTS);
     for (enum disk_unit u = 0; u < DISK_UNITS; u++) {
@@ -189,12 +189,6 @@ static void look_at_second(struct disk *d, uint64_t now)
         if (there)
             STORE(d->limit[u], p.rate[u]);
     }
-}
-
-// Large commits, one after the other. They need not look slow: if the load has no others, `usual` includes the time of their bytes.
-static bool waits_for_bytes(const struct period *p)
-{
-    return p->did.commit_bytes >= p->did.commits * 2 * SMALL_COMMIT && p->did.commit_ns >= p->ns - p->ns / 8;
 }
 
 static void look(struct disk *d, uint64_t now)
@@ -207,12 +201,14 @@ static void look(struct disk *d, uint64_t now)
     uint64_t mean = p.did.commit_ns / p.did.commits;
     follow_slower(d, &p, mean);
     uint64_t usual = follow_usual(d, &p, mean);
-    bool slow = mean > 2 * usual + NOISE_NS, scarce = near_configured(d, &p, DISK_REQUESTS);
-    follow_overlap(d, now, usual, scarce || mean > usual + usual / 2);
+    enum disk_queue queue = policy_queue(mean, usual);
+    bool slow = queue == QUEUE_SLOW, scarce = near_configured(d, &p, DISK_REQUESTS);
+    follow_overlap(d, now, usual, scarce || queue != QUEUE_NONE);
     STORE(d->slow, slow);
     STORE(d->mean_ns, mean);
     l->slow_ns += slow ? p.ns : 0;
-    write_path_observe(&d->path, now, slow || waits_for_bytes(&p) ? SL_MIN(p.did.commit_ns, p.ns) : 0,
+    bool waits = slow || policy_waits_for_bytes(p.did.commits, p.did.commit_bytes, p.did.commit_ns, p.ns);
+    write_path_observe(&d->path, now, waits ? SL_MIN(p.did.commit_ns, p.ns) : 0,
                        disk_at_limit(d, now, DISK_BYTES));
     if (now >= l->second_at + SECOND)
         look_at_second(d, now);

@@ -15,6 +15,7 @@
 #define SLUICE_ENGINE_IO_DISK_H
 
 #include "engine/base/err.h"
+#include "engine/io/policy.h"
 #include "engine/io/write_path.h"
 
 #include <stdatomic.h>
@@ -23,7 +24,6 @@
 enum disk_unit { DISK_BYTES, DISK_REQUESTS, DISK_UNITS };
 
 enum {
-    DISK_REQUEST_BYTES = 256 << 10, // a larger transfer counts as several requests
     DISK_OVERLAP_MAX = 4,
     DISK_GAUGES = 8,       // iosched_report
     DISK_BUDGET_US = 2000, // until disk_set_budget

@@ -3,6 +3,7 @@
 #include "engine/base/canary.h"
 #include "engine/base/err.h"
 #include "engine/base/time_units.h"
+#include "engine/io/policy.h"
 
 static const uint64_t STALE_NS = 16 * SECOND; // what direct writes have shown is believed for so long at most
 // A check delays the records of a few tenths of a second, so the wait grows quickly once one has confirmed the overload.
@@ -46,7 +47,7 @@ static struct sample sample_end(struct write_path *p, uint64_t now)
     uint64_t ns = now - p->sample_at;
     double seconds = (double)ns / (double)SECOND;
     bool reader_waited = atomic_exchange_explicit(&p->reader_waited, false, memory_order_relaxed);
-    struct sample s = {.saturated = reader_waited || p->queued_ns >= ns / 2};
+    struct sample s = {.saturated = reader_waited || policy_is_saturated(p->queued_ns, ns)};
     s.writeback_waited = atomic_exchange_explicit(&p->writeback_waited, false, memory_order_relaxed);
     bool busy = atomic_exchange_explicit(&p->longest_ns, 0, memory_order_relaxed) >= ns / 4 || s.saturated;
     s.seconds = SL_MIN(seconds, busy ? MEAN_S / 4 : 1.0);
@@ -289,19 +290,8 @@ void write_path_observe(struct write_path *p, uint64_t now, uint64_t queued_ns, 
         find_transition(p->state, direct ? direct_events(p, now, &s) : journal_events(p, now, &s));
     if (t)
         take(p, now, t);
-    bool exceeds = demand(p, p->mean) > (1 + MARGIN / 2) * p->capacity && p->state != PATH_BACKOFF;
+    bool exceeds = policy_exceeds(demand(p, p->mean), p->capacity) && p->state != PATH_BACKOFF;
     atomic_store_explicit(&p->exceeds, exceeds, memory_order_relaxed);
     if (s.seconds >= MEAN_S) // a pause says nothing of the load that follows it
         p->weight = p->lasting_weight = 0;
-}
-
-// Requests are scarce, so they go to the logs with the largest backlogs. Below three blocks a log's edge in the journal and the file
-// system's metadata cost as much as a direct write saves. Behind a long queue a backlog that fills whole requests costs neither time
-// nor requests, so it needs no measurement.
-uint64_t write_path_backlog_needed(const struct write_path *p, uint64_t usual, uint64_t committing)
-{
-    const uint64_t least = 12 << 10, enough = 64 << 10, request = 256 << 10, long_queue = 4 << 20;
-    if (write_path_is_direct(p))
-        return SL_MIN(SL_MAX(usual / 4, least), enough);
-    return committing >= long_queue ? request : UINT64_MAX;
 }

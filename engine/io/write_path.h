@@ -129,10 +129,6 @@ static inline bool write_path_is_direct(const struct write_path *p)
     return atomic_load_explicit(&p->direct, memory_order_relaxed);
 }
 
-// Any thread. The backlog of a log, in bytes that are not durable, from which its batches go direct; UINT64_MAX: none do.
-// `usual`: the mean backlog of the shard's logs. `committing`: the bytes of its commits in flight.
-uint64_t write_path_backlog_needed(const struct write_path *p, uint64_t usual, uint64_t committing);
-
 // One thread at a time, while there are commits. `queued_ns`: for how long commits queued since the previous call.
 // `at_byte_limit`: the disk is saturated, by requests that are large enough for bytes to be the cause.
 void write_path_observe(struct write_path *p, uint64_t now, uint64_t queued_ns, bool at_byte_limit);

@@ -10,9 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { STUCK_MAX = 64, FEW_RANGES = 12, SLACK_MAX_NS = 25 * 1000 * 1000 };
-// A little more than a commit of the file system's journal on a network volume.
-enum { SYNC_TICK_NS = 3 * 1000 * 1000 };
 enum { BACKLOG_SPAN = 8 }; // appends over which a log's backlog is averaged
 
 struct direct {
@@ -23,15 +20,12 @@ struct direct {
     struct segment *s;
     int64_t before, end; // offsets
     uint32_t from, to;
-    uint32_t at; // written up to here
-    uint32_t stuck;
+    struct whole_write write;
     uint64_t number;
     uint64_t sequence; // the group of its last batch
     bool flying, done;
-    bool background;      // `transfer` is that of a piece, and it does not count in direct_env.flying
-    bool syncs_later;     // it is written without RWF_DSYNC
-    bool waits;           // for space
-    uint64_t short_since; // when it first found none; 0: it did
+    bool background;  // `transfer` is that of a piece, and it does not count in direct_env.flying
+    bool syncs_later; // it is written without RWF_DSYNC
     struct io_transfer transfer;
     struct io_op op;
     struct iovec iov[DIRECT_IOV_MAX];
@@ -44,7 +38,7 @@ void direct_env_init(struct log_env *env, const struct direct_config *cfg)
     struct direct_env *d = &env->direct;
     d->cfg = *cfg;
     d->env = env;
-    timer_init(&d->again, on_again);
+    space_wait_init(&d->space, on_again);
     obj_pool_init(&d->pool, sizeof(struct direct), SIZE_MAX);
     list_init(&d->waiting);
     list_init(&d->all);
@@ -59,6 +53,7 @@ void direct_env_destroy(struct direct_env *d)
         struct direct *x = list_entry(n, struct direct, all);
         list_remove(&x->node);
         list_remove(&x->queue);
+        (void)space_wait_remove(&x->write);
         obj_pool_free(&d->pool, x);
     }
     obj_pool_destroy(&d->pool);
@@ -94,7 +89,8 @@ static uint64_t backlog_needed(const struct log_env *env)
     const struct direct_env *d = &env->direct;
     if (!d->cfg.adaptive)
         return d->cfg.min;
-    return write_path_backlog_needed(&env->sched.disk->path, d->backlog, env->sched.queues[IO_COMMIT].bytes);
+    return policy_backlog_needed(write_path_is_direct(&env->sched.disk->path), d->backlog,
+                                 env->sched.queues[IO_COMMIT].bytes);
 }
 
 // What a log has waiting for the disk is about what its next range would hold.
@@ -155,21 +151,17 @@ static bool is_wanted(struct log *l, const struct segment *s, uint32_t bytes)
     return wanted && has_file(l, s);
 }
 
-// With a few ranges open, producers wait for round trips. With many they wait for the disk's queue, and it pays to save requests.
-// Those that are written and only wait behind a slow one do not count, or it would change how other logs write (S7).
+// Ranges that are written and only wait behind a slow one do not count, or it would change how other logs write (S7).
 static bool is_crowded(const struct log_env *env)
 {
-    return env->direct.flying + env->direct.waiting_n > FEW_RANGES;
+    return policy_is_crowded(env->direct.flying + env->direct.waiting_n);
 }
 
-// Each group ends the runs that it has, at the price of their edges. So a group that is waited for no sooner than a range stays open
-// for as long as one of this log takes: another log's slow write must not count (S7). The upper limit is for a stall of its own.
+// By this log's own ranges: another log's slow write must not count (S7).
 // Not with write caching, where it limits what a crash can take (S12).
 static uint32_t slack_ns(const struct log *l)
 {
-    return l->cfg.write_caching || l->priority != LOG_AWAITED
-               ? 0
-               : (uint32_t)SL_MIN(l->range_ns, (uint64_t)SLACK_MAX_NS);
+    return l->cfg.write_caching || l->priority != LOG_AWAITED ? 0 : policy_slack_ns(l->range_ns);
 }
 
 struct direct_choice direct_choose(struct log *l, struct segment *s, uint32_t pos, uint32_t bytes,
@@ -216,7 +208,7 @@ static struct direct *range_new(struct log *l, struct segment *s, uint32_t pos, 
     x->l = l;
     x->s = s;
     x->before = before;
-    x->from = x->to = x->at = range_from(s, pos);
+    x->from = x->to = x->write.at = range_from(s, pos);
     x->number = ++d->opened;
     list_push_back(&l->directs, &x->node);
     list_push_back(&d->waiting, &x->queue);
@@ -243,10 +235,10 @@ static void range_done(struct io_op *op, int32_t res);
 
 static void range_submit(struct direct *x, uint32_t to, uint32_t flags)
 {
-    uint32_t n = segment_iov(x->s, x->at, to, x->iov, DIRECT_IOV_MAX);
+    uint32_t n = segment_iov(x->s, x->write.at, to, x->iov, DIRECT_IOV_MAX);
     SL_ASSERT(n > 0 && to <= x->to && x->to <= x->s->allocated);
     x->op = (struct io_op){.done = range_done};
-    io_writev(reactor_io(x->l->env->r), &x->op, x->s->file, x->iov, n, x->at, flags);
+    io_writev(reactor_io(x->l->env->r), &x->op, x->s->file, x->iov, n, x->write.at, flags);
 }
 
 static void range_spawn(struct direct *x, fiber_fn fn)
@@ -259,12 +251,12 @@ static void range_write_piece(void *arg)
 {
     struct direct *x = arg;
     struct iosched *sched = &x->l->env->sched;
-    uint32_t bytes = SL_MIN(x->to - x->at, iosched_write_max(sched, IO_CATCH_UP));
+    uint32_t bytes = SL_MIN(x->to - x->write.at, iosched_write_max(sched, IO_CATCH_UP));
     x->transfer = (x->l->priority == LOG_AWAITED ? iosched_begin : iosched_wait)(sched, IO_CATCH_UP, bytes);
     if (x->l->env->failed)
         range_done(&x->op, x->l->env->failed);
     else
-        range_submit(x, x->at + bytes, IO_WRITE_BUSY);
+        range_submit(x, x->write.at + bytes, IO_WRITE_BUSY);
 }
 
 static void range_write(struct direct *x)
@@ -277,7 +269,6 @@ static void range_write(struct direct *x)
     range_submit(x, x->to, x->syncs_later ? flags & ~(uint32_t)IO_WRITE_DSYNC : flags);
 }
 
-// A separate sync costs a worker thread's time and half a tick. That pays for small ranges on a network volume, but not on a local disk.
 static bool syncs_later(const struct direct *x)
 {
     const struct log_env *env = x->l->env;
@@ -289,8 +280,7 @@ static bool syncs_later(const struct direct *x)
         return by_chance(x->l);
     if (x->to <= x->s->reuse.written) // no commit of the file system's journal to share
         return false;
-    return is_crowded(env) && x->to - x->from < DISK_REQUEST_BYTES &&
-           disk_round_trip(env->sched.disk) >= SYNC_TICK_NS / 4;
+    return policy_range_syncs_later(x->to - x->from, is_crowded(env), disk_round_trip(env->sched.disk));
 }
 
 static void commit_begin(struct direct *x)
@@ -342,20 +332,6 @@ static void ranges_end(struct log *l)
     }
 }
 
-// 0: whole; -EAGAIN: there is more to write; or the error.
-static int range_progress(struct direct *x, int32_t res)
-{
-    if (res < 0 && res != -EINTR && res != -EAGAIN)
-        return res;
-    uint32_t whole = res > 0 ? SL_ALIGN_DOWN((uint32_t)res, (uint32_t)IO_BLOCK) : 0;
-    SL_ASSERT(whole <= x->to - x->at);
-    x->at += whole;
-    x->stuck = whole ? 0 : x->stuck + 1;
-    if (x->at == x->to)
-        return 0;
-    return x->stuck < STUCK_MAX ? -EAGAIN : -EIO;
-}
-
 static void range_over(struct direct *x, int rc)
 {
     struct log *l = x->l;
@@ -364,7 +340,7 @@ static void range_over(struct direct *x, int rc)
     x->done = true;
     if (!x->background)
         commit_end(x);
-    x->short_since = 0;
+    (void)space_wait_remove(&x->write);
     if (rc && rc != -EAGAIN && !l->env->failed)
         d->failed(d->ctx, rc);
     gate_join(&l->gate); // it outlives this call
@@ -374,55 +350,15 @@ static void range_over(struct direct *x, int rc)
     gate_leave(&l->gate);
 }
 
-// A file system that copies on write may need space for allocated blocks: the range waits, as groups of the journal do.
-static const uint64_t AGAIN_NS = 100ull * 1000 * 1000, END_NS = 10ull * 1000 * 1000 * 1000;
-
-static void range_wait(struct direct *x, int err)
-{
-    struct log_env *env = x->l->env;
-    struct direct_env *d = &env->direct;
-    uint64_t now = reactor_now(env->r);
-    x->waits = true;
-    d->short_error = err;
-    if (!x->short_since)
-        x->short_since = now;
-    if (!d->again.armed)
-        timer_set(env->r, &d->again, now + AGAIN_NS);
-}
-
-// From the front each time: the end of one range takes those behind it along that were written.
-static struct direct *next_waiting(struct direct_env *d)
-{
-    list_foreach(n, &d->all)
-    {
-        struct direct *x = list_entry(n, struct direct, all);
-        if (x->waits)
-            return x;
-    }
-    return NULL;
-}
-
-uint64_t direct_short_since(const struct direct_env *d)
-{
-    list_foreach(n, &d->all)
-    {
-        const struct direct *x = list_entry(n, struct direct, all);
-        if (x->short_since)
-            return x->short_since;
-    }
-    return 0;
-}
-
 static void on_again(struct timer *t)
 {
-    struct direct_env *d = SL_CONTAINER_OF(t, struct direct_env, again);
-    bool stopping = d->env->stopping || reactor_group_stopping(reactor_get_group(d->env->r));
-    bool ends = stopping && reactor_now(d->env->r) >= direct_short_since(d) + END_NS;
-    struct direct *x;
-    while ((x = next_waiting(d))) {
-        x->waits = false;
+    struct direct_env *d = SL_CONTAINER_OF(t, struct direct_env, space.again);
+    bool ends = space_wait_is_over(&d->space, d->env->r, d->env->stopping);
+    struct whole_write *w;
+    while ((w = space_wait_next(&d->space))) {
+        struct direct *x = SL_CONTAINER_OF(w, struct direct, write);
         if (ends || d->env->failed)
-            range_over(x, d->short_error);
+            range_over(x, d->space.error);
         else
             range_write(x);
     }
@@ -432,7 +368,7 @@ static void on_again(struct timer *t)
 static void range_sync(void *arg)
 {
     struct direct *x = arg;
-    fiber_sleep(SYNC_TICK_NS - reactor_now(x->l->env->r) % SYNC_TICK_NS);
+    fiber_sleep(POLICY_SYNC_TICK_NS - reactor_now(x->l->env->r) % POLICY_SYNC_TICK_NS);
     range_over(x, SL_CANARY(RANGE_NOT_SYNCED) ? 0 : segment_sync_file(x->s, true));
 }
 
@@ -440,50 +376,30 @@ static void range_done(struct io_op *op, int32_t res)
 {
     struct direct *x = SL_CONTAINER_OF(op, struct direct, op);
     struct log *l = x->l;
-    int rc = range_progress(x, res);
+    int rc = whole_write_advance(&x->write, x->to, res);
     if (x->background)
         iosched_end(&l->env->sched, &x->transfer);
     if (rc == -EAGAIN && !l->env->failed)
         range_write(x);
     else if (io_is_shortage(rc) && !l->env->failed)
-        range_wait(x, rc);
+        space_wait_add(&l->env->direct.space, l->env->r, &x->write, x->number, rc);
     else if (rc || !x->syncs_later)
         range_over(x, rc);
     else
         range_spawn(x, range_sync);
 }
 
-// Both the start of a range and the seal of a group end a run, at the price of its edge. If they coincide, that is paid once.
-static bool waits_for_group(const struct direct *x)
-{
-    const struct log_env *env = x->l->env;
-    return is_crowded(env) && x->to - x->from < DISK_REQUEST_BYTES / 2 &&
-           x->sequence == journal_open_sequence(env->journal);
-}
-
-// A range that waits behind another of its log grows, which saves requests. But ranges in flight together share a commit of the file
-// system's journal, so a large one that has half of the log's backlog does not wait.
 static bool may_start(const struct direct *x)
 {
     const struct log *l = x->l;
-    if (waits_for_group(x))
-        return false;
-    // Its group has left. If it waited, the next batch would tie it to the next group, and its producers would wait for both.
-    // But slow ranges show a queue in the disk. Another one would lengthen it, and could no longer grow.
-    bool keeps_up = l->range_ns <= SLACK_MAX_NS / 2 || SL_CANARY(SMALL_RANGES_QUEUE);
-    if (is_crowded(l->env) && slack_ns(l) && keeps_up &&
-        x->sequence != journal_open_sequence(l->env->journal))
-        return true;
-    // While requests are plenty, a higher limit lets the two halves of a small window take turns, at half the rate.
-    uint64_t large = DISK_REQUEST_BYTES / (is_crowded(l->env) ? 1 : 4);
-    return list_first(&l->directs) == &x->node || newest(l) != x ||
-           x->to - x->from >= SL_MAX(l->backlog / 2, large);
-}
-
-// Small ranges need many in flight to keep the disk busy. As many large ones would only wait in its queue, where they no longer grow.
-static bool has_slot(const struct direct_env *d)
-{
-    return d->flying < (d->flying_bytes < DIRECT_RANGE_MAX ? d->cfg.flying : (d->cfg.flying + 1) / 2);
+    return policy_range_may_start(
+        &(struct policy_range){.bytes = x->to - x->from,
+                               .backlog = l->backlog,
+                               .range_ns = l->range_ns,
+                               .crowded = is_crowded(l->env),
+                               .has_slack = slack_ns(l) != 0,
+                               .group_is_open = x->sequence == journal_open_sequence(l->env->journal),
+                               .can_grow = list_first(&l->directs) != &x->node && newest(l) == x});
 }
 
 // What was not started when the directory failed never will be.
@@ -511,7 +427,7 @@ bool direct_flush(struct log_env *env)
     list_foreach_safe(n, &d->waiting)
     {
         struct direct *x = list_entry(n, struct direct, queue);
-        if (!has_slot(d))
+        if (!policy_has_slot(d->flying, d->flying_bytes, d->cfg.flying))
             break;
         if (!may_start(x))
             continue;

@@ -60,7 +60,7 @@ struct log_env;
 struct segment;
 
 enum {
-    DIRECT_RANGE_MAX = 4 << 20, // a longer one is closed, and another opened
+    DIRECT_RANGE_MAX = POLICY_RANGE_MAX, // a longer one is closed, and another opened
     DIRECT_IOV_MAX = 64,
     DIRECT_OPEN_MAX =
         1024 // ranges of a shard; with more, batches go inline, unless they were deferred before
@@ -68,8 +68,6 @@ enum {
 
 void direct_env_init(struct log_env *env, const struct direct_config *cfg);
 void direct_env_destroy(struct direct_env *d);
-// When the oldest of the writes that find no space first found none: monotonic ns; 0: they do.
-uint64_t direct_short_since(const struct direct_env *d);
 
 struct direct_choice {
     uint8_t flags; // of the batch's journal entry; with JE_EDGES, direct_add follows

@@ -173,7 +173,7 @@ void shard_pause(struct shard *s, uint64_t ns)
 uint64_t background_short_since(const struct shard *s)
 {
     uint64_t journal = s->journal ? journal_short_since(s->journal) : 0,
-             direct = direct_short_since(&s->env.direct);
+             direct = space_wait_since(&s->env.direct.space);
     return journal && direct ? SL_MIN(journal, direct) : SL_MAX(journal, direct);
 }
 

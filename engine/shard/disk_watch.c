@@ -221,8 +221,8 @@ static void tick(struct timer *t)
     }
     if (s->journal)
         disk_watch_error(s, journal_short_error(s->journal));
-    if (direct_short_since(&s->env.direct))
-        disk_watch_error(s, s->env.direct.short_error);
+    if (space_wait_since(&s->env.direct.space))
+        disk_watch_error(s, s->env.direct.space.error);
     measure(s);
     if (s->disk.stuck_ns >= stall_ns && !SL_CANARY(STALLED_DISK_LEADS))
         declare(s, DIR_STALLED);

@@ -23,12 +23,8 @@ enum {
     LOG_BYTES = 512 << 10,
     WORKERS = IOSCHED_URGENT_TRANSFERS,
     WORKERS_CALM = 4,
-    // Unspent credit up to which write-back yields to commits while their demand is too high.
-    YIELDED_BYTES = 8 << 20,
-    BEHIND_GROUPS = 4, // unspent credit, in largest commit groups, from which appends wait
 };
 static const uint64_t REST_NS = 100 * MS;
-static const double RIPE_RATE = 1.25, RETURN_RATE = 0.5;
 
 // ---- credit -------------------------------------------------------------------------------------------------------------
 // The oldest log gets 1.75 spans old after a rest, and files are freed and filled a quarter of a span at a time.
@@ -44,14 +40,6 @@ uint64_t writeback_span(const struct shard *s)
     return SL_MAX(SL_MIN(SL_MIN(span, room / 9 * 4), s->cfg.dirty_bytes), 1u);
 }
 
-// Bytes of credit for a byte of journal, when the oldest log is `age` spans old.
-static double rate_at(double age)
-{
-    if (age > 1.75)
-        return SL_MIN(1.5 + 10 * (age - 1.75), 8.0);
-    return SL_MAX(SL_MIN((age - 0.7) / 0.3, 1.5), 0.0);
-}
-
 // Nothing is saved up for later, nor beyond what there is to write.
 static void earn(const struct shard *s, struct writeback_account *a, uint64_t bytes, double rate, bool any)
 {
@@ -59,9 +47,6 @@ static void earn(const struct shard *s, struct writeback_account *a, uint64_t by
     a->credit = SL_MIN(a->credit + (int64_t)((double)bytes * rate), most);
 }
 
-// A load that returns from direct writes is no burst, and the gaps in front of those writes make all logs ripe at once. Write-back
-// that began late, or hurried, would queue commits, which looks like the overload again. Half a byte for a byte over one span leaves
-// the dirty bytes of the steady state.
 static bool is_returning(struct shard *s, uint64_t at, uint64_t span)
 {
     struct writeback *w = &s->writeback;
@@ -78,13 +63,13 @@ static void earn_all(struct shard *s)
     uint64_t at = journal_get_stats(s->journal)->bytes, bytes = at - w->journal_bytes,
              span = writeback_span(s);
     const struct log *oldest = log_env_oldest(&s->env);
-    double rate = oldest ? rate_at((double)(at - log_dirty_age(oldest)->journal_bytes) / (double)span) : 0;
     bool returning = is_returning(s, at, span);
-    if (returning && oldest)
-        rate = SL_MAX(rate, RETURN_RATE);
+    double rate = oldest ? policy_oldest_rate(
+                               (double)(at - log_dirty_age(oldest)->journal_bytes) / (double)span, returning)
+                         : 0;
     w->journal_bytes = at;
     earn(s, &w->oldest, bytes, rate, rate > 0);
-    earn(s, &w->ripe, bytes, returning ? RETURN_RATE : RIPE_RATE, !list_empty(&s->env.ripe));
+    earn(s, &w->ripe, bytes, policy_ripe_rate(returning), !list_empty(&s->env.ripe));
     journal_want(s->journal, journal_for_span(s, span));
 }
 
@@ -97,7 +82,7 @@ static uint64_t backlog(const struct writeback_account *a)
 bool writeback_is_behind(const struct shard *s)
 {
     const struct writeback *w = &s->writeback;
-    return w->oldest.writing && backlog(&w->oldest) > (uint64_t)BEHIND_GROUPS * s->cfg.journal.max_group;
+    return w->oldest.writing && policy_is_behind(backlog(&w->oldest), s->cfg.journal.max_group);
 }
 
 static bool yields(const struct shard *s)
@@ -117,8 +102,7 @@ static uint64_t window_for_credit(const struct shard *s)
     uint64_t depth = disk_depth(d, reactor_now(s->r));
     if (depth < wanted)
         write_path_writeback_waits(&d->path);
-    uint64_t overdue = wanted - SL_MIN(wanted, (uint64_t)YIELDED_BYTES / 2);
-    uint64_t bytes = SL_MAX(depth > 2 * (uint64_t)IOSCHED_CALM_BYTES ? SL_MIN(depth, wanted) : 0, overdue);
+    uint64_t bytes = policy_yielding_window(wanted, depth);
     return bytes > IOSCHED_CALM_BYTES ? bytes : 0;
 }
 
@@ -253,7 +237,7 @@ void writeback_look(struct shard *s)
         return;
     earn_all(s);
     struct write_path *path = &s->env.sched.disk->path;
-    if (s->env.dirty_bytes > YIELDED_BYTES && yields(s) && write_path_is_direct(path))
+    if (s->env.dirty_bytes > POLICY_YIELDED_BYTES && yields(s) && write_path_is_direct(path))
         write_path_writeback_waits(path);
     // Each log once at most: one that has nothing durable yet must wait for the next commit.
     if (reactor_now(s->r) >= w->retry_at)

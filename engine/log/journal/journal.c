@@ -66,7 +66,7 @@ void journal_fail(struct journal *j, int err)
     list_foreach(n, &j->in_flight) // those that wait for space have no completion to come
     {
         const struct jgrp *g = list_entry(n, struct jgrp, node);
-        if (g->waits)
+        if (g->write.waits)
             iosched_end(j->sched, &g->transfer);
     }
     sl_log(SL_ERROR, "journal", "write failed, the directory goes offline dir=%s shard=%u error=%s",
@@ -116,7 +116,7 @@ static void journal_init(struct journal *j, struct reactor *r, const struct jour
     fiber_cond_init(&j->changed);
     timer_init(&j->late, on_late);
     timer_init(&j->idle, on_idle);
-    timer_init(&j->again, on_again);
+    space_wait_init(&j->space, on_again);
     journal_mark_init(j);
     j->notify.run = on_notify;
     for (uint32_t i = 0; i < j->files_most; i++) {
@@ -412,11 +412,8 @@ uint64_t journal_started_ns(const struct journal *j)
 
 uint32_t journal_write_flags(const struct journal *j)
 {
-    static const uint64_t BUSY_NS = 8ull * 1000 * 1000, KNOWN_NS = 50ull * 1000 * 1000;
-    // The disk may have become slow since the last group ended, and then the file system's own commit may be waiting for it.
-    bool fast =
-        j->last_done_ns <= j->last_started_ns + BUSY_NS && reactor_now(j->r) <= j->last_done_ns + KNOWN_NS;
-    return IO_WRITE_DSYNC | (fast ? 0 : IO_WRITE_BUSY);
+    bool busy = policy_write_may_block(j->last_started_ns, j->last_done_ns, reactor_now(j->r));
+    return IO_WRITE_DSYNC | (busy ? IO_WRITE_BUSY : 0);
 }
 
 const struct journal_stats *journal_get_stats(const struct journal *j)
@@ -439,10 +436,9 @@ static uint64_t overlap_gap(const struct journal *j)
 // flight are spread over a round trip.
 static uint64_t open_starts_at(const struct journal *j)
 {
-    enum { WORTH_A_SYNC = 64 << 10 };
     const struct jgrp *g = j->open;
     uint64_t gap = 0;
-    if (!g->urgent && g->len < WORTH_A_SYNC)
+    if (!g->urgent && g->len < POLICY_SMALL_COMMIT)
         gap = j->cfg.interval_us * 1000ull;
     if (j->in_flight_n && g->len < j->cfg.large_group)
         gap = SL_MAX(gap, overlap_gap(j));
@@ -584,74 +580,24 @@ static void complete_in_sequence(struct journal *j)
     j->owner.durable(j->owner.ctx, j->durable);
 }
 
-// Takes note of `res` bytes written. 0: whole; -EAGAIN: more to write; or the error.
-static int write_progress(struct jgrp *g, int32_t res)
-{
-    if (res < 0 && res != -EINTR && res != -EAGAIN)
-        return res;
-    // A short write may end inside a block: that block is written again, whole.
-    uint32_t whole = res > 0 ? SL_ALIGN_DOWN((uint32_t)res, (uint32_t)JOURNAL_BLOCK) : 0;
-    SL_ASSERT(whole <= g->length - g->done);
-    g->done += whole;
-    g->stuck = whole ? 0 : g->stuck + 1;
-    if (g->done == g->length)
-        return 0;
-    return g->stuck < JOURNAL_STUCK_MAX ? -EAGAIN : -EIO;
-}
-
-// ---- writes that find no space --------------------------------------------------------------------------------------
-// The files were allocated and written, but a file system that copies on write needs space for a block all the same: btrfs, and XFS
-// where a copy shares it. Nothing is lost by that: the group waits, and until it is written there is no room for others (S8).
-static const uint64_t AGAIN_NS = 100ull * 1000 * 1000, END_NS = 10ull * 1000 * 1000 * 1000;
-
-static void group_wait(struct journal *j, struct jgrp *g, int err)
-{
-    g->waits = true;
-    j->short_error = err;
-    if (!g->short_since)
-        g->short_since = reactor_now(j->r);
-    SL_LOG_EVERY(10000, SL_ERROR, "journal", "a write waits: %s dir=%s shard=%u", strerror(-err), j->cfg.dir,
-                 j->cfg.shard);
-    if (!j->again.armed)
-        timer_set(j->r, &j->again, reactor_now(j->r) + AGAIN_NS);
-}
-
 static void on_again(struct timer *t)
 {
-    struct journal *j = SL_CONTAINER_OF(t, struct journal, again);
-    if (j->failed)
-        return;
-    // Coordinators wait for their appends, and a stop waits for them first: so it counts from when it was asked for.
-    bool ending = j->ending || reactor_group_stopping(reactor_get_group(j->r));
-    if (ending && reactor_now(j->r) >= journal_short_since(j) + END_NS) {
-        journal_fail(j, j->short_error);
-        return;
-    }
-    list_foreach(n, &j->in_flight)
-    {
-        struct jgrp *g = list_entry(n, struct jgrp, node);
-        if (!g->waits)
-            continue;
-        g->waits = false;
-        group_write(j, g);
-    }
+    struct journal *j = SL_CONTAINER_OF(t, struct journal, space.again);
+    struct whole_write *w;
+    if (space_wait_is_over(&j->space, j->r, j->ending))
+        journal_fail(j, j->space.error);
+    while (!j->failed && (w = space_wait_next(&j->space)))
+        group_write(j, SL_CONTAINER_OF(w, struct jgrp, write));
 }
 
-// The oldest one's: others, which need less, may find space meanwhile.
 uint64_t journal_short_since(const struct journal *j)
 {
-    list_foreach(n, &j->in_flight)
-    {
-        const struct jgrp *g = list_entry(n, struct jgrp, node);
-        if (g->short_since)
-            return g->short_since;
-    }
-    return 0;
+    return space_wait_since(&j->space);
 }
 
 int journal_short_error(const struct journal *j)
 {
-    return journal_short_since(j) ? j->short_error : 0;
+    return journal_short_since(j) ? j->space.error : 0;
 }
 
 void journal_expect_end(struct journal *j)
@@ -663,9 +609,11 @@ void journal_write_done(struct io_op *op, int32_t res)
 {
     struct jgrp *g = SL_CONTAINER_OF(op, struct jgrp, op);
     struct journal *j = g->j;
-    int rc = write_progress(g, res);
+    int rc = whole_write_advance(&g->write, g->length, res);
     if (rc != -EAGAIN && io_is_shortage(rc) && !j->failed && !SL_CANARY(SHORT_JOURNAL_FAILS)) {
-        group_wait(j, g, rc);
+        SL_LOG_EVERY(10000, SL_ERROR, "journal", "a write waits: %s dir=%s shard=%u", strerror(-rc),
+                     j->cfg.dir, j->cfg.shard);
+        space_wait_add(&j->space, j->r, &g->write, g->sequence, rc);
         return;
     }
     if (rc == -EAGAIN && !j->failed) {
@@ -675,10 +623,9 @@ void journal_write_done(struct io_op *op, int32_t res)
     disk_count_group(j->sched->disk, g->length, g->records, j->arrived);
     j->arrived = 0;
     iosched_end(j->sched, &g->transfer);
+    bool was_short = space_wait_remove(&g->write);
     if (rc == 0 && !j->failed) {
         g->written = true;
-        bool was_short = g->short_since != 0;
-        g->short_since = 0;
         if (was_short && !journal_short_since(j))
             journal_room_maybe(j);
         if (SL_CANARY(OUT_OF_SEQUENCE))
@@ -731,7 +678,7 @@ static bool writes_out(const struct journal *j)
     list_foreach(n, &j->in_flight)
     {
         const struct jgrp *g = list_entry(n, struct jgrp, node);
-        if (!g->written && !g->waits)
+        if (!g->written && !g->write.waits)
             return true;
     }
     return false;
@@ -745,7 +692,7 @@ int journal_close(struct journal *j)
     j->closing = true;
     timer_cancel(j->r, &j->late);
     timer_cancel(j->r, &j->idle);
-    timer_cancel(j->r, &j->again);
+    timer_cancel(j->r, &j->space.again);
     timer_cancel(j->r, &j->marker.timer);
     while (writes_out(j) || j->preparing || j->marker.writing)
         fiber_cond_wait(&j->changed, UINT64_MAX);

@@ -25,7 +25,6 @@ enum {
     RESERVE_MIN = 2 * JOURNAL_BLOCK,
     RESERVE_MAX = 1024 * 1024,
     RETRY_MS = 100,
-    SATURATED = 8,   // round trips that a group takes
     ADDED_MAX = 4,   // an added file is at most so many times as large as the others
     FILES_AHEAD = 2, // free files to have while more may be added
     ADD_RETRY_MS = 10000,
@@ -219,7 +218,8 @@ static bool zeros_wanted(const struct journal *j)
     bool needed = j->no_file || (list_empty(&j->free_files) &&
                                  j->cursor + SL_MIN(j->cfg.file_bytes, j->cur->bytes) / 3 > j->cur->bytes);
     const struct disk *d = j->sched->disk;
-    bool saturated = d->mean_ns > SATURATED * disk_round_trip(d) && disk_has_commits(d, reactor_now(j->r));
+    bool saturated = policy_is_too_busy_for_zeros(d->mean_ns, disk_round_trip(d)) &&
+                     disk_has_commits(d, reactor_now(j->r));
     return !needed && !saturated;
 }
 

@@ -253,7 +253,7 @@ void group_write(struct journal *j, struct jgrp *g)
     uint32_t at = 0;
     for (struct jchunk *c = g->first; c; c = c->next) {
         uint32_t len = SL_MIN(g->length - at, (uint32_t)JOURNAL_CHUNK);
-        uint32_t skip = g->done > at ? SL_MIN(g->done - at, len) : 0;
+        uint32_t skip = g->write.at > at ? SL_MIN(g->write.at - at, len) : 0;
         if (len > skip) {
             SL_ASSERT(n < g->iov_cap);
             g->iov[n++] = (struct iovec){.iov_base = c->data + skip, .iov_len = len - skip};
@@ -262,5 +262,6 @@ void group_write(struct journal *j, struct jgrp *g)
     }
     SL_ASSERT(at == g->length && n > 0);
     g->op = (struct io_op){.done = journal_write_done};
-    io_writev(reactor_io(j->r), &g->op, g->file->f, g->iov, n, g->position + g->done, journal_write_flags(j));
+    io_writev(reactor_io(j->r), &g->op, g->file->f, g->iov, n, g->position + g->write.at,
+              journal_write_flags(j));
 }

@@ -14,6 +14,7 @@
 #ifndef SLUICE_ENGINE_LOG_JOURNAL_JOURNAL_PRIVATE_H
 #define SLUICE_ENGINE_LOG_JOURNAL_JOURNAL_PRIVATE_H
 
+#include "engine/io/whole_write.h"
 #include "engine/log/journal/journal.h"
 
 #define JOURNAL_MAGIC 0x474a454349554c53ull // "SLUICEJG", little-endian
@@ -33,7 +34,6 @@ enum {
     JOURNAL_CHUNK = 128 * 1024, // a group's stream is cut into buffers of this size
     JOURNAL_IOV_MAX = 1024,
     JOURNAL_GROUP_MAX = JOURNAL_CHUNK * JOURNAL_IOV_MAX,
-    JOURNAL_STUCK_MAX = 64, // writes in a row that moved less than a block, before it counts as an error
 };
 SL_STATIC_ASSERT(JOURNAL_CHUNK % JOURNAL_BLOCK == 0, "chunks are written with O_DIRECT");
 
@@ -82,11 +82,8 @@ struct jgrp {
     struct io_op op;
     uint64_t started_ns;
     uint32_t length; // padded
-    uint32_t done;   // written so far
-    uint32_t stuck;
+    struct whole_write write;
     bool written;
-    bool waits;           // for space: its write goes on with journal.again
-    uint64_t short_since; // when it first found none; 0: it did
     struct iovec *iov;
     uint32_t iov_cap;
 };
@@ -142,8 +139,8 @@ struct journal {
     bool filling;   // and has the space for a file, which will be free when it is needed
     int failed;
     bool ending;
-    struct timer late, idle, again;
-    int short_error;
+    struct timer late, idle;
+    struct space_wait space; // while a group is in there, others find no room (S8)
     struct journal_marker marker;
     struct ready notify;
     struct fiber_cond changed;

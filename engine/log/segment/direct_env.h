@@ -4,7 +4,7 @@
 
 #include "engine/base/list.h"
 #include "engine/base/pool.h"
-#include "engine/io/reactor.h"
+#include "engine/io/whole_write.h"
 
 struct log;
 struct log_env;
@@ -25,10 +25,9 @@ struct direct_env {
     struct list_node unconfirmed; // logs whose ranges have ended since the journal was last told of them
     uint32_t waiting_n, flying;
     uint64_t flying_bytes;
-    uint64_t backlog;   // that its logs had at recent appends: a moving average, weighted by bytes
-    uint64_t opened;    // number of the newest
-    struct timer again; // for these
-    int short_error;    // what the last one that had to wait was short of, as -errno
+    uint64_t backlog; // that its logs had at recent appends: a moving average, weighted by bytes
+    uint64_t opened;  // number of the newest
+    struct space_wait space;
     struct log_env *env;
     // The log's durable end may move on.
     void (*settled)(void *ctx, struct log *l);

@@ -7,6 +7,7 @@
 #include "engine/base/text.h"
 #include "engine/io/shortage.h"
 #include "engine/io/space.h"
+#include "engine/io/whole_write.h"
 #include "engine/log/format/reuse_marker.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/log/journal/bulk.h"
@@ -21,7 +22,6 @@
 enum {
     WRITES_IN_FLIGHT = 8, // of one segment
     WRITE_IOV_MAX = 64,
-    WRITE_STUCK_MAX = 64,
     IDLE_MAX = 32 // open files of finished segments that nobody reads
 };
 
@@ -277,38 +277,24 @@ struct wb {
 struct wb_op {
     struct io_op op;
     struct wb *wb;
-    uint32_t pos, end;
+    struct whole_write write;
+    uint32_t end;
     struct io_transfer transfer;
-    uint32_t stuck; // writes in a row that moved less than a block
     bool busy;
     struct iovec iov[WRITE_IOV_MAX];
 };
 
 static void wb_start(struct wb_op *w);
 
-// Short writes are completed (S7); one that ends inside a block is gone over again from that block on.
-static bool wb_goes_on(struct wb_op *w, int32_t res)
-{
-    if (res < 0 && res != -EINTR && res != -EAGAIN) {
-        w->wb->rc = w->wb->rc ? w->wb->rc : res;
-        return false;
-    }
-    uint32_t whole = res > 0 ? SL_ALIGN_DOWN((uint32_t)res, (uint32_t)IO_BLOCK) : 0;
-    SL_ASSERT(whole <= w->end - w->pos);
-    w->pos += whole;
-    w->stuck = whole ? 0 : w->stuck + 1;
-    if (w->stuck >= WRITE_STUCK_MAX)
-        w->wb->rc = w->wb->rc ? w->wb->rc : -EIO;
-    return w->pos < w->end && w->stuck < WRITE_STUCK_MAX;
-}
-
 static void wb_done(struct io_op *op, int32_t res)
 {
     struct wb_op *w = SL_CONTAINER_OF(op, struct wb_op, op);
-    if (wb_goes_on(w, res)) {
+    int rc = whole_write_advance(&w->write, w->end, res);
+    if (rc == -EAGAIN) {
         wb_start(w);
         return;
     }
+    w->wb->rc = w->wb->rc ? w->wb->rc : rc;
     w->busy = false;
     iosched_end(&w->wb->s->log->env->sched, &w->transfer);
     w->wb->in_flight--;
@@ -320,11 +306,11 @@ static void wb_start(struct wb_op *w)
 {
     const struct wb *wb = w->wb;
     uint32_t to = SL_MIN(w->end, wb->whole);
-    uint32_t n = w->pos < to ? segment_iov(wb->s, w->pos, to, w->iov, WRITE_IOV_MAX) : 0;
+    uint32_t n = w->write.at < to ? segment_iov(wb->s, w->write.at, to, w->iov, WRITE_IOV_MAX) : 0;
     if (w->end > wb->whole && n < WRITE_IOV_MAX)
         w->iov[n++] = (struct iovec){.iov_base = (void *)wb->last, .iov_len = IO_BLOCK};
     w->op = (struct io_op){.done = wb_done};
-    io_writev(reactor_io(wb->s->log->env->r), &w->op, wb->s->file, w->iov, n, w->pos, IO_WRITE_BUSY);
+    io_writev(reactor_io(wb->s->log->env->r), &w->op, wb->s->file, w->iov, n, w->write.at, IO_WRITE_BUSY);
 }
 
 static struct wb_op *wb_slot(struct wb_op *ops)
@@ -348,7 +334,7 @@ static int write_range(struct segment *s, uint32_t from, uint32_t to, const uint
     while (from < end && !wb.rc) {
         struct wb_op *w = wb_slot(ops);
         uint32_t piece = SL_MIN(end - from, iosched_write_max(sched, IO_WRITEBACK));
-        *w = (struct wb_op){.wb = &wb, .pos = from, .end = from + piece, .busy = true};
+        *w = (struct wb_op){.wb = &wb, .write.at = from, .end = from + piece, .busy = true};
         w->transfer = iosched_wait(sched, IO_WRITEBACK, piece);
         wb.in_flight++;
         wb_start(w);
