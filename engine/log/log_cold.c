@@ -66,6 +66,35 @@ static int header_cached(struct segment *s, uint32_t pos, struct batch_info *out
     return rc ? rc : segment_header_check(s, pos, head, out);
 }
 
+// ---- searches -------------------------------------------------------------------------------------------------------------
+// Fiber. Has the cache read what it lacks of [pos, pos + n), and what a search may want next. Failures show when the bytes are copied.
+static void cache_for_search(struct segment *s, uint32_t pos, uint32_t n)
+{
+    enum { LEAST = 48 << 10 }; // two of Java's batches and the next header
+    struct cache *c = s->log->env->cache;
+    uint32_t upto = pos + SL_MIN(SL_MAX(n + BATCH_HEADER_SIZE, (uint32_t)LEAST), s->size - pos);
+    if (segment_open(s, false))
+        return;
+    for (uint32_t at = pos; at < SL_MIN(pos + n, retained_start(s)) && !gate_is_closed(&s->log->gate);) {
+        struct cache_entry *e = cache_want(c, s, at, SL_MIN(upto, s->mem_start));
+        if (!e)
+            return;
+        at = cache_wait(e) ? UINT32_MAX : cache_entry_end(e);
+        cache_unhold(e);
+    }
+}
+
+int log_read_bytes(struct segment *s, uint32_t pos, uint8_t *dst, uint32_t n)
+{
+    if (segment_is_doubted(s))
+        return segment_read_bytes(s, pos, dst, n);
+    if (!copy_cached(s, pos, dst, n, false))
+        return 0;
+    if (n < SEGMENT_SCAN_WINDOW) // a long walk would evict what fetches need
+        cache_for_search(s, pos, n);
+    return copy_cached(s, pos, dst, n, false) ? segment_read_bytes(s, pos, dst, n) : 0;
+}
+
 // ---- finding --------------------------------------------------------------------------------------------------------------
 // The batches after known damage can be read, although no header leads to them.
 static void pass_damage(const struct segment *s, int64_t offset, struct offset_position *hit)
@@ -138,6 +167,11 @@ int log_find_batch(struct segment *s, int64_t offset, uint32_t *pos, struct batc
     int rc = find_batch(s, offset, &sc, pos, b);
     free(sc.buf);
     return rc;
+}
+
+int log_find_scanning(struct segment_scan *sc, int64_t offset, uint32_t *pos, struct batch_info *b)
+{
+    return find_batch(sc->seg, offset, sc, pos, b);
 }
 
 int log_find_cached(struct segment *s, int64_t offset, uint32_t *pos, struct batch_info *b)

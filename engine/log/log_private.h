@@ -212,8 +212,12 @@ static inline bool log_hit_holds(const struct offset_position *hit, const struct
 }
 // Position and header of the batch that holds `offset`, or the first behind it. -ENOENT: behind the end of the segment.
 int log_find_batch(struct segment *s, int64_t offset, uint32_t *pos, struct batch_info *b);
+// The same within a walk.
+int log_find_scanning(struct segment_scan *sc, int64_t offset, uint32_t *pos, struct batch_info *b);
 // The same through the cold cache: for readers.
 int log_find_cached(struct segment *s, int64_t offset, uint32_t *pos, struct batch_info *b);
+// Fiber. As segment_read_bytes, from memory or through the cold cache if that can help. The caller checks the bytes.
+int log_read_bytes(struct segment *s, uint32_t pos, uint8_t *dst, uint32_t n);
 // A segment that was rolled is written, cut and synced in the background. Takes `snapshot`, which may be NULL.
 void log_seal_later(struct log *l, struct segment *s, uint8_t *snapshot, size_t snapshot_len);
 // Fiber. A new active segment, though the present one has room.

@@ -3,6 +3,7 @@
 
 #include "engine/batch/compress.h"
 #include "engine/log/check.h"
+#include "engine/log/segment/cache.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -156,7 +157,7 @@ static int record_at_time(struct segment *s, uint32_t pos, const struct batch_in
     uint32_t limit = log_of(s->log)->cfg.max_record_bytes;
     struct batch_check check = batch_check_at(s, pos, b->base_offset);
     uint8_t *raw = malloc(b->size);
-    int rc = raw ? segment_read_bytes(s, pos, raw, b->size) : -ENOMEM;
+    int rc = raw ? log_read_bytes(s, pos, raw, b->size) : -ENOMEM;
     if (!rc && !batch_check_feed(&check, s, raw, b->size))
         rc = segment_suspect(s);
     if (!rc && batch_check_overlap(s, check.pos, check.next, true) == -EBADMSG)
@@ -172,41 +173,42 @@ static int record_at_time(struct segment *s, uint32_t pos, const struct batch_in
 
 // ---- segments -----------------------------------------------------------------------------------------------------------------
 // Where to look from: the time index says before which offset nothing is that new. What it says is verified (S10).
-static int time_floor(struct segment *s, int64_t ts, uint32_t *pos)
+// 1: the index confirms the timestamp of the batch at *pos.
+static int time_floor(struct segment_scan *sc, int64_t ts, uint32_t *pos)
 {
     struct batch_info b;
     struct timestamp_offset t;
     *pos = 0;
-    int rc = segment_index_find_time(s, ts, &t);
+    int rc = segment_index_find_time(sc->seg, ts, &t);
     if (rc || t.timestamp < 0)
         return rc;
-    rc = log_find_batch(s, t.offset, pos, &b);
+    rc = log_find_scanning(sc, t.offset, pos, &b);
     if (!rc && batch_info_holds(&b, t.offset) && b.max_timestamp == t.timestamp)
-        return 0;
+        return 1;
     *pos = 0; // it does not fit: the long way
     return rc == -ENOENT ? 0 : rc;
 }
 
-// A changed timestamp would hide the batch. Its CRC is checked if that costs no further read.
-static bool may_pass(const struct segment_scan *sc, uint32_t pos, const struct batch_info *b, int64_t next)
+// A changed timestamp would hide the batch, so its CRC is checked, unless it is very large or has a bad sector behind its header.
+static int pass_batch(struct segment_scan *sc, uint32_t pos, const struct batch_info *b)
 {
-    return batch_is_within(b, next, segment_end_offset(sc->seg)) &&
-           (pos + b->size > sc->pos + sc->len || stored_crc_ok(sc->buf + (pos - sc->pos)));
+    int rc = b->size > SEGMENT_SCAN_WINDOW ? -EBADMSG : segment_scan_load(sc, pos, b->size);
+    if (!rc && !stored_crc_ok(sc->buf + (pos - sc->pos)))
+        return segment_suspect(sc->seg);
+    return !rc || rc == -EBADMSG ? -ENOENT : rc;
 }
 
 static int find_in_segment(struct segment *s, int64_t ts, int64_t limit, struct found *f)
 {
-    struct segment_scan sc = {.seg = s};
+    struct segment_scan sc = {.seg = s, .read = log_read_bytes};
     struct batch_info b;
     uint32_t pos;
-    int rc = time_floor(s, ts, &pos);
-    if (rc)
-        return rc;
-    rc = -ENOENT;
-    bool understates = false;
-    for (int64_t next = 0; pos < s->size && rc == -ENOENT; pos += b.size) {
+    int rc = time_floor(&sc, ts, &pos);
+    bool confirmed = rc > 0, understates = false;
+    rc = rc < 0 ? rc : -ENOENT;
+    for (int64_t next = 0; pos < s->size && rc == -ENOENT; pos += b.size, confirmed = false) {
         int e = segment_scan_header(&sc, pos, &b);
-        if (!e && !may_pass(&sc, pos, &b, next))
+        if (!e && !batch_is_within(&b, next, segment_end_offset(s)))
             e = segment_suspect(s);
         if (e || b.base_offset >= limit) {
             rc = e ? e : -ENOENT;
@@ -216,10 +218,13 @@ static int find_in_segment(struct segment *s, int64_t ts, int64_t limit, struct 
         understates |= b.max_timestamp > s->max_timestamp;
         if (b.max_timestamp >= ts && batch_info_last_offset(&b) >= first_offset(s, f))
             rc = record_at_time(s, pos, &b, ts, f);
-        if (reactor_turn_spent(fiber_reactor(fiber_current())))
-            fiber_yield();
+        else if (!confirmed)
+            rc = pass_batch(&sc, pos, &b);
+        breathe(NULL);
     }
     s->knows_newest |= rc == -ENOENT && pos >= s->size && !understates;
+    if (rc == -EBADMSG) // altered bytes do not stay cached
+        cache_forget(s);
     free(sc.buf);
     return rc;
 }
@@ -372,8 +377,10 @@ int log_time_of(struct log *l, int64_t offset, int64_t *timestamp)
     struct segment *s = log_segment_for(l, offset, &i), *next;
     for (; s && rc == -ENOENT; s = next) {
         int64_t end = log_segment_end(l, s);
+        struct segment_scan sc = {.seg = s, .read = log_read_bytes};
         segment_hold(s);
-        rc = s->size ? log_find_batch(s, offset, &pos, &b) : -ENOENT;
+        rc = s->size ? log_find_scanning(&sc, offset, &pos, &b) : -ENOENT;
+        free(sc.buf);
         next = log_segment_next(l, s, end);
     }
     if (!rc)

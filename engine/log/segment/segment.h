@@ -237,7 +237,11 @@ struct segment_scan {
     struct segment *seg;
     uint8_t *buf;
     uint32_t pos, len;
+    // NULL, or what takes the place of segment_read_bytes, with a cache of its own. The reads then begin small, and double.
+    int (*read)(struct segment *s, uint32_t pos, uint8_t *dst, uint32_t n);
 };
+// Brings `need` bytes of the segment, at most a window, into `buf`.
+int segment_scan_load(struct segment_scan *sc, uint32_t pos, uint32_t need);
 int segment_scan_header(struct segment_scan *sc, uint32_t pos, struct batch_info *out);
 
 #endif

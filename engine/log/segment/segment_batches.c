@@ -60,27 +60,33 @@ int segment_header_at(struct segment *s, uint32_t pos, struct batch_info *out)
     return checked_header(s, pos, head, out);
 }
 
+int segment_scan_load(struct segment_scan *sc, uint32_t pos, uint32_t need)
+{
+    enum { FIRST_BYTES = 1024 };
+    struct segment *s = sc->seg;
+    if (pos >= sc->pos && pos + need <= sc->pos + sc->len)
+        return 0;
+    if (!sc->buf && !(sc->buf = malloc(SEGMENT_SCAN_WINDOW)))
+        return -ENOMEM;
+    uint32_t n = sc->read ? SL_MAX(SL_MAX(need, 2 * sc->len), (uint32_t)FIRST_BYTES) : UINT32_MAX;
+    int rc;
+    n = SL_MIN(SL_MIN(n, (uint32_t)SEGMENT_SCAN_WINDOW), s->size - pos);
+    sc->len = 0;
+    while ((rc = (sc->read ? sc->read : segment_read_bytes)(s, pos, sc->buf, n)) == -EBADMSG &&
+           n > need) // the bad sector may lie beyond what is needed
+        n = SL_MAX(n / 8, need);
+    if (rc)
+        return rc;
+    sc->pos = pos;
+    sc->len = n;
+    return 0;
+}
+
 int segment_scan_header(struct segment_scan *sc, uint32_t pos, struct batch_info *out)
 {
-    struct segment *s = sc->seg;
-    uint32_t need = segment_header_bytes(s, pos);
-    if (!need)
-        return segment_suspect(s);
-    if (pos < sc->pos || pos + need > sc->pos + sc->len) {
-        if (!sc->buf && !(sc->buf = malloc(SEGMENT_SCAN_WINDOW)))
-            return -ENOMEM;
-        uint32_t n = SL_MIN((uint32_t)SEGMENT_SCAN_WINDOW, s->size - pos);
-        int rc;
-        sc->len = 0;
-        while ((rc = segment_read_bytes(s, pos, sc->buf, n)) == -EBADMSG &&
-               n > need) // the bad sector may lie beyond the header
-            n = SL_MAX(n / 8, need);
-        if (rc)
-            return rc;
-        sc->pos = pos;
-        sc->len = n;
-    }
-    return checked_header(s, pos, sc->buf + (pos - sc->pos), out);
+    uint32_t need = segment_header_bytes(sc->seg, pos);
+    int rc = need ? segment_scan_load(sc, pos, need) : segment_suspect(sc->seg);
+    return rc ? rc : checked_header(sc->seg, pos, sc->buf + (pos - sc->pos), out);
 }
 
 // What is on disk from the file, what is not (yet) from memory.
