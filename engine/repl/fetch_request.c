@@ -98,10 +98,19 @@ static bool await_commit(struct followed *t, const struct follower_position *at)
     return true;
 }
 
+// DeleteRecords waits until a fetch reports the new log start, which needs a write here first. The requests meanwhile wait as above.
+static void await_start(struct followed *t, const struct follower_position *at)
+{
+    if (at->log_start < t->leader_start)
+        t->f->commit_wait =
+            SL_MIN(t->f->commit_wait, SL_MAX(reactor_now(t->f->x->r) - t->lags_since, (uint64_t)REPL_MS));
+}
+
 static void name_part(struct question *q, struct followed *t, const struct follower_position *at)
 {
     struct kp_fetch_request *m = q->m;
     bool awaits_commit = await_commit(t, at);
+    await_start(t, at);
     if (t->in_session && t->sent_epoch == t->epoch && t->sent.offset == at->offset &&
         t->sent.last_epoch == at->last_epoch && t->sent.log_start == at->log_start) {
         if (!awaits_commit)
@@ -234,6 +243,8 @@ static void take_records(struct followed *t, const in_part *in)
 {
     struct fetcher *f = t->f;
     uint32_t bytes = (uint32_t)SL_MAX(in->records.n, 0);
+    if (t->sent.log_start >= t->leader_start)
+        t->lags_since = reactor_now(f->x->r);
     t->leader_start = in->log_start_offset;
     t->verified = true;
     if (!catch_up_on_response(t, bytes, in->high_watermark))

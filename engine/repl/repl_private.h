@@ -88,6 +88,7 @@ struct followed {
     int32_t sent_epoch;
     bool parked; // in the session, and nothing has happened to it since `sent`: requests do not visit it
     int64_t leader_start;   // the leader's log start, as last reported
+    uint64_t lags_since;    // when that last rose above its own
     int64_t had_committed;  // its high watermark before this leader truncated it
     bool asked;             // the request under way has it, and it still follows in that epoch
     bool awaited;           // it appends what the last answer brought
@@ -124,8 +125,8 @@ struct fetcher {
     struct list_node parked; // the others
     uint64_t unparked_at;    // when a request last visited all
     uint32_t following, awaited;
-    uint64_t
-        commit_wait; // ns after which the request is to bring a missing high watermark; UINT64_MAX: none is missing
+    // ns after which the request is to bring a missing high watermark, or to make way for a new log start; UINT64_MAX: neither
+    uint64_t commit_wait;
     bool out_of_range; // one of them is
     bool proving;      // one of them may be
     int32_t session_id, session_epoch;

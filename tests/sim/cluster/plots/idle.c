@@ -117,14 +117,19 @@ void plot_idle_partitions(struct stage *s)
     write_at_once(s, "idle");
 }
 
-static void trim_at_once(struct stage *s, const char *topic)
+static bool trim(struct stage *s, const char *topic)
 {
     struct kp_delete_records_request_delete_records_partition part = {.offset = -1};
     struct kp_delete_records_request_delete_records_topic t = {
         .name = kp_str_of(topic), .partitions = &part, .partitions_n = 1};
     struct kp_delete_records_request request = {.topics = &t, .topics_n = 1, .timeout_ms = TRIM_MS};
     struct kp_delete_records_response m;
-    if (!stage_ask(s, 1, KEY_DELETE_RECORDS, 2, &request, &m) || m.topics[0].partitions[0].error_code)
+    return stage_ask(s, 1, KEY_DELETE_RECORDS, 2, &request, &m) && !m.topics[0].partitions[0].error_code;
+}
+
+static void trim_at_once(struct stage *s, const char *topic)
+{
+    if (!trim(s, topic))
         run_fail(s->r, "the log start of %s, which was idle, does not reach the followers at once", topic);
 }
 
@@ -181,6 +186,31 @@ static void settle_fetches(struct stage *s)
     stage_pass(s, 3 * SEC);
     stage_write(s, "t");
     stage_pass(s, 100 * MS);
+}
+
+// DeleteRecords does not wait for a follower's fetch to expire. A follower that cannot store the new log start does not poll for long.
+void plot_trim_beside_long_waits(struct stage *s)
+{
+    enum { FETCHES_MOST = 16 };
+    static const char *const LONG_WAIT[] = {"replica.fetch.wait.max.ms", "500", "replica.lag.time.max.ms",
+                                            "10000", NULL};
+    s->settings = LONG_WAIT;
+    s->one_reactor = true; // one fetcher
+    stage_allow_hangs(s);
+    stage_up(s, "4123");
+    stage_create(s, "t", "123", "2");
+    settle_fetches(s);
+    trim_at_once(s, "t");
+    settle_fetches(s);
+    disks_freeze(&s->c, stage_node(s, 2), DISK_DATA, true);
+    uint64_t before = stage_metric(s, 2, METRIC_REPLICA_FETCHES);
+    (void)trim(s, "t");
+    stage_pass(s, SEC);
+    uint64_t fetches = stage_metric(s, 2, METRIC_REPLICA_FETCHES) - before;
+    run_say(s->r, "  fetches while the log start is not durable: %llu", (unsigned long long)fetches);
+    if (fetches > FETCHES_MOST)
+        run_fail(s->r, "a follower polls with %llu fetches", (unsigned long long)fetches);
+    disks_repair(&s->c, stage_node(s, 2));
 }
 
 // A follower that gains a partition replaces the connection on which its fetch waits. While the leader does not get to the new

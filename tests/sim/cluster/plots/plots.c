@@ -382,6 +382,7 @@ static const struct plot {
     {plot_cached_leader_freezes, SL_CANARY_CACHED_LEADER_STAYS},
     {plot_slow_cached_leader, SL_CANARY_CACHED_DISK_UNTIMED},
     {plot_caching_switched_in_sample, SL_CANARY_OWN_SAMPLE_REPLACED},
+    {plot_trim_beside_long_waits, SL_CANARY_NONE},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)

@@ -353,6 +353,7 @@ void plot_mirror_on_old_broker(struct stage *s);
 // idle.c
 void plot_idle_partitions(struct stage *s);
 void plot_parked_changes(struct stage *s);
+void plot_trim_beside_long_waits(struct stage *s);
 void plot_epoch_overtakes_watermark(struct stage *s);
 void plot_new_connection_queues(struct stage *s);
 // leaders.c
