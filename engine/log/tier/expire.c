@@ -203,6 +203,22 @@ static bool is_held_for_long(const struct log *l)
     return l->life_lock.held && (l->cfg.compacted || log_doubted_segment(l, -1));
 }
 
+// A follower that has rolled elsewhere than its leader waits for an object until the leader's next roll, which may be days away. So
+// while the same segments wait, it lists at doubling intervals.
+static bool is_trim_due(struct tier *t, int64_t end)
+{
+    enum { MOST_ROUNDS = 32 };
+    if (end != t->unwanted_end)
+        t->unwanted_rounds = 0;
+    else if (!t->trim_due) // otherwise the last listing is still to come, or has failed
+        t->unwanted_rounds++;
+    t->unwanted_end = end;
+    uint32_t rounds = t->unwanted_rounds;
+    bool has_turn = (rounds & (rounds - 1)) == 0 || rounds % MOST_ROUNDS == 0;
+    return end > log_local_start(t->log) &&
+           (has_turn || t->trim_due || t->leads || t->env->logs->short_of_space);
+}
+
 int tier_decide(struct tier *t)
 {
     struct log *l = t->log;
@@ -216,7 +232,7 @@ int tier_decide(struct tier *t)
     int rc = count_unwanted(t, &n);
     rc = rc ? rc : roll_if_due(t, n);
     tier_check_delay(t);
-    t->trim_due = trims(t) && n && segment_end(l, n - 1) > log_local_start(l);
+    t->trim_due = is_trim_due(t, trims(t) && n ? segment_end(l, n - 1) : 0);
     if (!rc && t->leads && !l->tier->unknown && !tier_awaits_epochs(t))
         rc = decide_expiry(t, &start);
     if (!rc && start > log_start_offset(l)) {

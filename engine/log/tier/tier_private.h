@@ -115,6 +115,9 @@ struct tier {
     uint32_t changes;      // of settings and role
     // expire.c: the active segment that was last seen with records, and since when it has had some (wall clock)
     int64_t filling_base, filling_since_ms;
+    // where the segments end that local retention lets go, and the rounds since that changed
+    int64_t unwanted_end;
+    uint32_t unwanted_rounds;
     uint64_t remind_at; // of remote records that switching off has kept
     // sweep.c
     bool deletions_fail; // the store refused the last one

@@ -3,8 +3,9 @@
 import contextlib
 import shutil
 import subprocess
+import time
 
-from lib import batch, golden_tiered, release, tiering, wire
+from lib import batch, golden_tiered, release, reuse, tiering, wire
 from lib.archive import JAVA, LIBRDKAFKA, PARTITIONS, Archive
 from lib.cluster import BOTH, LIMIT, QUICK, Cluster
 from lib.results import check, same
@@ -86,6 +87,46 @@ def wiped(ctx):
                 c.start()
 
 
+def rolled_elsewhere(ctx, rounds=50):
+    """A start after a crash rolls a follower's reused segment. The leader's goes on, so no object ends there for a long time."""
+    reuse.require_support(ctx.tmp)
+    with tiering.directory(ctx) as store:
+        c = Cluster(ctx, QUICK | {"sluice.segment.reuse.bytes": 1 << 20})
+        for _ in range(3):
+            c.add(BOTH, config=tiering.config(store))
+        c.start()
+        c.create("rolled", replicas=c.nodes, config=tiering.SMALL)
+        leader, follower = c.node(1), c.node(2)
+
+        def append_batch():
+            with leader.connect() as to:
+                same(0, to.produce("rolled", 0, batch.encode([bytes(5000)])).error, "error of Produce")
+
+        def markers():
+            return list(follower.data.glob("rolled-0/*.reused.deleted"))
+
+        def listings():
+            return tiering.metric(follower, 'sluice_tier_requests_total{op="list"}')
+
+        base = tiering.fill(leader, "rolled", 2)
+        c.until(lambda: tiering.metric(follower, "sluice_segment_reuse_waiting_bytes"), "a file to wait")
+        append_batch()
+        c.until(lambda: markers() and tiering.segments(follower, "rolled") == [base], "a reused segment to be the only one")
+        follower.kill()
+        c.start()
+        c.until(lambda: not markers(), "the roll")
+        append_batch()
+        c.until(lambda: tiering.segments(follower, "rolled") == [base, base + 1], "the follower's own segments")
+        before = listings()
+        time.sleep(rounds * tiering.CONFIG["remote.log.manager.task.interval.ms"] / 1000)
+        listed = listings() - before
+        check(listed < rounds / 4, f"the follower has listed the store {listed:.0f} times in {rounds} rounds")
+        for _ in range(9):
+            append_batch()
+        c.until(lambda: tiering.segments(follower, "rolled")[0] > base + 1, "the follower to remove its segments")
+        c.stop()
+
+
 def restored(ctx):
     """With every disk deleted, a standalone broker has all tiered records, but for those of a deleted topic."""
     with archived(ctx, 128 << 10) as (c, store, archive):
@@ -122,5 +163,5 @@ def downgraded(ctx):
     broker.stop()
 
 
-CASES = [wiped]
+CASES = [wiped, rolled_elsewhere]
 LONG = [across_kills, from_follower, restored, downgraded]
