@@ -154,7 +154,7 @@
     X(SLUICE_SEGMENT_REUSE_BYTES, "sluice.segment.reuse.bytes", LONG, "0", RANGE(0, INT64_MAX), MEDIUM, \
       READ_ONLY, USED, 0, \
       "Limit for each disk of the segment files that retention has deleted, and that stay to be overwritten by their partition's next " \
-      "segments. That lowers the latency of a busy disk with ext4, or with XFS that has reflink=0, " \
+      "segments. That lowers the latency of a busy disk with ext4 or XFS, " \
       "but deleted records stay on it for longer. 0: no file is reused.") \
     X(SLUICE_SEGMENT_REUSE_MS, "sluice.segment.reuse.ms", LONG, "3600000", RANGE(1, INT64_C(31536000000)), MEDIUM, \
       READ_ONLY, USED, 0, \

@@ -200,8 +200,8 @@ static inline void io_ftruncate(struct io *io, struct io_op *op, io_file f, uint
 {
     io->vt->ftruncate(io, op, f, len);
 }
-// Whether writes always overwrite the file's blocks where they are: 0 on ext4, and on XFS without reflinks. -EOPNOTSUPP elsewhere, since
-// a copy may share the blocks at any time. `f` is open for reading and writing. Never made by the caller's thread.
+// Whether writes overwrite the file's blocks where they are, unless a copy shares them: 0 on ext4 and XFS, -EOPNOTSUPP elsewhere.
+// Never made by the caller's thread.
 static inline void io_check_in_place(struct io *io, struct io_op *op, io_file f)
 {
     io->vt->check_in_place(io, op, f);

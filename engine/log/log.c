@@ -11,6 +11,7 @@
 #include "engine/log/old_end.h"
 #include "engine/base/vec.h"
 #include "engine/log/stream.h"
+#include "engine/log/reuse_pause.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -249,6 +250,7 @@ void log_set_config(struct log *l, const struct log_config *cfg)
     if (!cfg->write_caching || cfg->flush_ns != l->cfg.flush_ns ||
         cfg->flush_messages != l->cfg.flush_messages)
         log_flush(l);
+    reuse_pause_if_lowered(l, cfg);
     l->cfg = *cfg;
     ahead_measure(l);
 }

@@ -7,6 +7,7 @@
 #include "engine/log/format/reuse_marker.h"
 #include "engine/log/log_limits.h"
 #include "engine/log/log_private.h"
+#include "engine/log/reuse_pause.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -33,8 +34,7 @@ static bool has_passed(const struct log_env *env, uint64_t deadline)
 static bool may_reuse(const struct log *l)
 {
     const struct reuse_env *e = &l->env->reuse;
-    return e->cfg.bytes && l->cfg.deletes && !l->cfg.compacted && !l->linked &&
-           reactor_now(l->env->r) >= l->late_until;
+    return e->cfg.bytes && l->cfg.deletes && !l->cfg.compacted && !l->linked && !reuse_is_paused(l);
 }
 
 // A longer file would be truncated by much at once, and a shorter one gains little.
@@ -43,7 +43,7 @@ static bool has_size(const struct log *l, uint32_t bytes)
     return bytes <= l->cfg.segment_bytes && bytes >= l->cfg.segment_bytes / 2;
 }
 
-// Overwriting a block that a copy shares needs space, so it would not count as allocated (S8), and nothing reports a copy.
+// A file system that always copies on write would gain nothing, and need space for each block (S8).
 // Behind a link, new records would lie outside of the log directory.
 static io_file open_in_place(struct log *l, const char *path)
 {
@@ -52,8 +52,7 @@ static io_file open_in_place(struct log *l, const char *path)
     int rc = file < 0 ? file : fio_check_in_place(file);
     if (rc == -EOPNOTSUPP && !e->warned) {
         e->warned = true;
-        sl_log(SL_WARN, "log",
-               "sluice.segment.reuse.bytes has no effect, since it needs ext4, or XFS with reflink=0 dir=%s",
+        sl_log(SL_WARN, "log", "sluice.segment.reuse.bytes has no effect, since it needs ext4 or XFS dir=%s",
                l->dir);
     }
     if (rc && file >= 0)
@@ -264,10 +263,8 @@ bool reuse_take(struct log *l, struct segment *s, uint32_t bytes, int64_t max_ti
 {
     const struct segment *full = log_active(l);
     struct log_env *env = l->env;
-    if (bytes && full && full->reuse.old_ms < INT64_MAX && !segment_admits(full, max_timestamp)) {
-        l->late_until = reactor_now(env->r) + env->reuse.cfg.ns; // its producer would end the next ones too
-        reuse_drop(l, l->dir);
-    }
+    if (bytes && full && full->reuse.old_ms < INT64_MAX && !segment_admits(full, max_timestamp))
+        reuse_pause(l); // its producer would end the next ones too
     if (!may_reuse(l) || !full || (uint64_t)full->size + bytes <= l->cfg.segment_bytes)
         return false;
     struct old_file *f = choose(l, full, s->base_offset, max_timestamp);

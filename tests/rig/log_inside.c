@@ -7,6 +7,12 @@ int t_log_roll(struct log *l)
     return log_roll(l);
 }
 
+void t_log_assume_retention(struct log *l, int64_t ms, int64_t bytes)
+{
+    l->cfg.retention_ms = ms;
+    l->cfg.retention_bytes = bytes;
+}
+
 struct fiber_mutex *t_log_life_lock(struct log *l)
 {
     return &l->life_lock;

@@ -190,6 +190,8 @@ void sim_disk_set_capacity(struct sim_host *h, uint64_t bytes); // 0: no limit
 // As file systems that copy on write: a block that was written needs a free one to be written again.
 void sim_disk_set_cow(struct sim_host *h, bool cow);
 bool sim_disk_cow(const struct sim_host *h);
+// io_check_in_place refuses, as on btrfs. Without this, a disk that copies on write is an XFS on which a copy shares every block.
+void sim_disk_never_in_place(struct sim_host *h);
 // As if the disk had become the lower layer of an overlayfs: the directories that there are cannot be renamed any more (-EXDEV).
 void sim_disk_set_lower(struct sim_host *h);
 uint64_t sim_disk_used(const struct sim_host *h);

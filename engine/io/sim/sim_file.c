@@ -725,7 +725,7 @@ void sim_file_ftruncate(struct io *io, struct io_op *op, io_file f, uint64_t len
 static void land_check_in_place(struct sim_event *e)
 {
     struct sim_op *o = op_of(e);
-    finish(o, o->disk->cow ? -EOPNOTSUPP : 0);
+    finish(o, o->disk->never_in_place ? -EOPNOTSUPP : 0);
 }
 
 void sim_file_check_in_place(struct io *io, struct io_op *op, io_file f)

@@ -106,6 +106,11 @@ bool sim_disk_cow(const struct sim_host *h)
     return h->disk.cow;
 }
 
+void sim_disk_never_in_place(struct sim_host *h)
+{
+    h->disk.never_in_place = true;
+}
+
 void sim_disk_set_cow(struct sim_host *h, bool cow)
 {
     h->disk.cow = cow;

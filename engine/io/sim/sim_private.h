@@ -87,7 +87,7 @@ struct sim_disk {
     uint32_t drives, broken_drives; // how many were mounted; bits
     uint64_t capacity, used;        // pages; capacity 0: no limit
     struct sim_drive drive[SIM_DRIVES];
-    bool cow;
+    bool cow, never_in_place;
     struct sim_inode *root;
     struct list_node inodes;
     struct list_node dirops; // in order

@@ -12,6 +12,7 @@
 #include "engine/io/shortage.h"
 #include "engine/log/journal/store.h"
 #include "engine/log/log_limits.h"
+#include "engine/log/reuse_pause.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -99,6 +100,8 @@ int log_remove_below_start(struct log *l)
         rc = remove_some(l);
         removed += SL_MAX(rc, 0);
     } while (rc == REMOVED_AT_ONCE && count_below_start(l) && !l->env->stopping);
+    if (removed && !count_below_start(l))
+        reuse_note_removal(l);
     return rc < 0 && (!removed || rc == -EIO) ? rc : removed;
 }
 

@@ -10,6 +10,7 @@
 #include "engine/log/old_end.h"
 #include "engine/log/recover/reused.h"
 #include "engine/log/segment/aside.h"
+#include "engine/log/reuse_pause.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -629,6 +630,7 @@ int log_recover_end(struct log_recovery *x, struct log **out, char *err, size_t 
     if (!rc && x->sl)
         rc = reused_mark_segments(l, &x->dir);
     rc = rc ? rc : reused_settle(l, &x->dir);
+    reuse_pause_after_start(l);
     if (!rc && x->sl)
         log_apply_summary(l, &x->sl->summary, store_log_start(x->sl));
     rc = rc ? rc : log_aborted_recovered(l);

@@ -15,7 +15,7 @@ struct reuse_env {
     uint64_t due;             // no reused segment has an earlier deadline; UINT64_MAX: none has any
     uint64_t short_since;     // when space became short, which ends all deadlines; UINT64_MAX: it is not
     bool has_strays;          // its directory may have new ones (recover/reused.h)
-    bool warned;              // that a file system does not always overwrite in place
+    bool warned;              // that a file system does not overwrite in place
 };
 
 struct segment_reuse {

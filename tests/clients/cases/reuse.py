@@ -88,6 +88,27 @@ def deleted_topic(ctx):
     p.broker.stop()
 
 
+def purged(ctx):
+    """Records that a lower retention deletes leave the disk after the delete delay, also if a start brings that retention."""
+    p, _ = half_overwritten(ctx, "purged")
+
+    def expect_no_record():
+        wait_until(lambda: p.active().stem == f"{p.end:020}" and len(list(p.dir.glob("*.log"))) == 1, 60, "the purge")
+        wait_until(lambda: not p.leftovers(), 20, "the deleted files to go")
+        same([], offsets_on_disk(*p.dir.glob("*.log*")), "records on the disk")
+
+    p.produce(3 * BATCHES)
+    p.configure({"retention.ms": 1})
+    expect_no_record()
+    p.configure({"retention.ms": None})
+    p.produce(3 * BATCHES)
+    p.broker.stop()
+    p.broker.config["log.retention.ms"] = 1
+    p.broker.start()
+    expect_no_record()
+    p.broker.stop()
+
+
 def kafka_after_stop(ctx):
     p, _ = half_overwritten(ctx, "stopped")
     p.broker.stop()
@@ -127,9 +148,7 @@ def earlier_release_after_kill(ctx):
     for i in range(8):
         direct = {"sluice.direct.min.bytes": BATCH} if i % 2 else {}
         p = reuse.Partition(ctx.broker(reuse.config() | direct, f"new-{i}"))
-        p.produce(12 * BATCHES)
-        p.expire(10)
-        p.retain(4 * SEGMENT)
+        p.leave_waiting(10, then_retain=4 * SEGMENT)
         start, end = kill_under_load(p, draw.randrange(BATCHES, 8 * BATCHES))
         marked += any(p.dir.glob("*.reused.deleted"))
         quiet = {"log.retention.check.interval.ms": 3_600_000}
@@ -152,5 +171,6 @@ def run(ctx):
     if ctx.upstream:
         return
     reuse.require_support(ctx.tmp)
-    for test in (commands_after_kill, journal_given_up, deleted_topic, kafka_after_stop, *[earlier_release_after_kill] * ctx.long):
+    long = [earlier_release_after_kill] * ctx.long
+    for test in (commands_after_kill, journal_given_up, deleted_topic, purged, kafka_after_stop, *long):
         ctx.results.run(f"reuse/{test.__name__}", lambda test=test: test(ctx), ctx.logs)

@@ -7,8 +7,9 @@ import contextlib
 import os
 import re
 import subprocess
+import time
 
-from . import damaged, wire
+from . import batch, damaged, wire
 from .results import Unavailable, same
 from .wait import free_port, wait_until
 
@@ -31,8 +32,8 @@ def config():
 def require_support(directory):
     kind = subprocess.run(["stat", "-f", "-c", "%T", directory], capture_output=True, text=True, check=True).stdout.strip()
     space = os.statvfs(directory)
-    if kind != "ext2/ext3" or space.f_bavail < space.f_blocks // 10:
-        raise Unavailable(f"{directory} is not on ext4 with a tenth of its space free")
+    if kind not in ("ext2/ext3", "xfs") or space.f_bavail < space.f_blocks // 10:
+        raise Unavailable(f"{directory} is not on ext4 or XFS with a tenth of its space free")
 
 
 def value(offset):
@@ -102,22 +103,35 @@ class Partition:
             return self.end - 1 in offsets_on_disk(*self.dir.glob("*.log"))
         return False
 
-    def retain(self, size):
+    def configure(self, settings):
         with wire.Connection(self.broker.host, self.broker.port) as c:
-            same(0, c.alter_config(self.topic, {"retention.bytes": size}), "error of IncrementalAlterConfigs")
+            same(0, c.alter_config(self.topic, settings), "error of IncrementalAlterConfigs")
 
-    def expire(self, segments):
-        """The oldest segments go, and their files wait."""
-        self.start += segments * BATCHES
-        self.retain((self.end - self.start) * BATCH)
-        wait_until(lambda: self.waiting() == segments, 60, "the files to wait")
-        self.retain(-1)
+    def retain(self, size):
+        self.configure({"retention.bytes": size})
+
+    def leave_waiting(self, files, then_retain=-1):
+        """Of a new partition: so many files wait, and its only segment is full. Returns the inode of the first.
+
+        Lowering the retention later would be a purge, which keeps no file. So these segments roll by their timestamps, which takes none.
+        """
+        self.configure({"retention.bytes": SEGMENT, "segment.bytes": SEGMENT + BATCH, "segment.ms": 1000})
+        self.start, self.end = files * BATCHES, (files + 1) * BATCHES
+        hour_ago = int(time.time() - 3600) * 1000
+        with wire.Connection(self.broker.host, self.broker.port) as c:
+            for offset in range(self.end):
+                records = batch.encode([value(offset).encode()], timestamp=hour_ago + offset // BATCHES * 2000)
+                same(0, c.produce(self.topic, 0, records).error, "error of Produce")
+                if offset == BATCHES - 1:
+                    wait_until(lambda: list(self.dir.glob("*.log")), 60, "the first segment's file")
+                    inode = self.active().stat().st_ino
+        wait_until(lambda: self.waiting() == files and self.has_last_record(), 60, "the files to wait")
+        self.configure({"retention.bytes": then_retain, "segment.bytes": SEGMENT, "segment.ms": None})
+        return inode
 
     def half_overwrite(self):
         """Of a new partition. One more file waits."""
-        self.produce(3 * BATCHES)
-        inode = min(self.dir.glob("*.log")).stat().st_ino
-        self.expire(2)
+        inode = self.leave_waiting(2)
         self.produce(BATCHES // 2)
         same((inode, 1, 1), (self.active().stat().st_ino, self.reused(), self.waiting()), "inode, reused and waiting files")
         same([*range(3 * BATCHES, self.end), *range(BATCHES // 2, BATCHES)], offsets_on_disk(self.active()), "records in the file")

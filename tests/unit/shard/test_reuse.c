@@ -217,14 +217,11 @@ static void fill(struct broker *b)
 static void retain(struct broker *b, int64_t ms, int64_t bytes, uint32_t n)
 {
     struct log_config before = b->topics[0].config;
-    struct log_config c = before;
     uint32_t had = segments(b).n;
-    c.retention_ms = ms;
-    c.retention_bytes = bytes;
-    configure(b, c);
+    t_log_assume_retention(the_log(b), ms, bytes);
     assert_true((b->cfg.clustered ? log_retain_following : log_retain)(the_log(b)) >= 0);
     assert_int_equal(segments(b).n, had - n);
-    configure(b, before);
+    t_log_assume_retention(the_log(b), before.retention_ms, before.retention_bytes);
     t_forget(b, 0, 0, ends_of(b).log_start);
     upkeep_trash_later(b->s);
 }
@@ -358,10 +355,7 @@ static void none_waits(struct broker *b)
 static void deleted_on_request(struct broker *b)
 {
     fill(b);
-    struct log_config c = b->topics[0].config;
-    c.retention_ms = DEADLINE_MS;
-    c.retention_bytes = FULL * SEGMENT;
-    configure(b, c);
+    t_log_assume_retention(the_log(b), DEADLINE_MS, FULL * SEGMENT);
     assert_int_equal(t_delete_records(b, BATCHES, NULL), 0);
     assert_true(log_retain(the_log(b)) >= 0);
     upkeep_trash_later(b->s);
@@ -415,7 +409,7 @@ static void beside_reader(struct broker *b)
 
 static void copy_on_write(struct broker *b)
 {
-    sim_disk_set_cow(b->host, true);
+    sim_disk_never_in_place(b->host);
     expires_for_good(b);
 }
 
@@ -427,6 +421,67 @@ static void only_expired_files(void **state)
     play(within_delay);
     play(beside_reader);
     play_on(up(t_sim, (struct reuse_config){.ns = AMPLE.ns}, false), expires_for_good);
+}
+
+// Sets a retention that deletes nothing yet.
+static void lower_retention(struct broker *b)
+{
+    enum { BY_TIME, BY_SIZE, BY_POLICY };
+    struct log_config c = b->topics[0].config;
+    c.retention_ms = variant == BY_TIME ? 100 * DEADLINE_MS : -1;
+    c.retention_bytes = variant == BY_SIZE ? 100 * SEGMENT : -1;
+    c.deletes = variant != BY_POLICY;
+    configure(b, c);
+    c.deletes = true;
+    configure(b, c);
+}
+
+static void expect_waiting_after_expiry(struct broker *b, uint32_t files)
+{
+    expire(b, 1);
+    pass_delay(b);
+    assert_int_equal(waiting(b), files * SEGMENT);
+    assert_int_equal(survey(b).deleted, files);
+}
+
+static void purged_in_steps(struct broker *b)
+{
+    leave_waiting(b, 1);
+    lower_retention(b);
+    expect_waiting_after_expiry(b, 0);
+    expect_waiting_after_expiry(b, 0);
+    append(b, BATCHES);
+    wait_ms(DEADLINE_MS);
+    expect_waiting_after_expiry(b, 1);
+}
+
+static void only_second_removal_is_kept(struct broker *b)
+{
+    expect_waiting_after_expiry(b, 0);
+    expect_waiting_after_expiry(b, 1);
+}
+
+static void retention_raised(struct broker *b)
+{
+    fill(b);
+    struct log_config c = b->topics[0].config;
+    t_log_assume_retention(the_log(b), DEADLINE_MS, FULL * SEGMENT);
+    c.retention_ms = 2 * DEADLINE_MS;
+    configure(b, c);
+    expect_waiting_after_expiry(b, 1);
+}
+
+static void purge_keeps_no_file(void **state)
+{
+    for (variant = 2; variant >= 0; variant--)
+        play(purged_in_steps);
+    variant = 0;
+    play(retention_raised);
+    struct broker *b = up(t_sim, AMPLE, false);
+    t_run(b, fill);
+    t_crash(b, false);
+    t_boot_ok(b);
+    play_on(b, only_second_removal_is_kept);
 }
 
 static void second_link(struct broker *b)
@@ -458,7 +513,8 @@ static void skip_unless_files_are_reused(void)
     uint64_t usable;
     assert_int_equal(statfs(dir, &fs), 0);
     assert_int_equal(io_space(dir, &total, &usable), 0);
-    if (fs.f_type != EXT4_SUPER_MAGIC || usable < disk_watch_keeping_mark(total))
+    if ((fs.f_type != EXT4_SUPER_MAGIC && fs.f_type != XFS_SUPER_MAGIC) ||
+        usable < disk_watch_keeping_mark(total))
         skip();
 }
 
@@ -862,9 +918,7 @@ static void short_disk_takes_them_first(void **state)
 static void follows_start(struct broker *b)
 {
     fill(b);
-    struct log_config c = b->topics[0].config;
-    c.retention_ms = variant ? DEADLINE_MS : 1;
-    configure(b, c);
+    t_log_assume_retention(the_log(b), variant ? DEADLINE_MS : 1, -1);
     feed(b, NULL, 0, FULL * BATCHES, BATCHES);
     wait_ms(DELAY_MS);
     assert_true(log_retain_following(the_log(b)) >= 0);
@@ -892,6 +946,7 @@ int main(void)
         cmocka_unit_test(expired_file_is_reused_kernel),
         cmocka_unit_test(only_expired_files),
         cmocka_unit_test(only_expired_files_kernel),
+        cmocka_unit_test(purge_keeps_no_file),
         cmocka_unit_test(bytes_are_bounded),
         cmocka_unit_test(late_batch_rolls),
         cmocka_unit_test(old_bytes_meet_their_deadline),
