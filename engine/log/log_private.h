@@ -94,10 +94,10 @@ struct log {
     // one naming of segments at a time (ahead.c); beside the others, under none or io_lock
     struct fiber_mutex name_lock;
     struct ahead ahead;
-    uint32_t preallocated;      // bytes, as the gauge has them
-    struct list_node old_files; // for reuse (reuse.c)
-    uint64_t late_until;        // it reuses none until then, since a late batch has ended a reused segment
-    int64_t noted;              // the high watermark that a start would find
+    uint32_t preallocated;       // bytes, as the gauge has them
+    struct list_node old_files;  // for reuse (reuse.c)
+    uint64_t reuse_paused_until; // monotonic ns; see reuse_pause.h
+    int64_t noted;               // the high watermark that a start would find
     // The base offset of a segment that recovery found torn below the log start, and whose files wait for log_drop_torn. -1: none.
     int64_t torn_segment;
     int64_t old_end;    // before its last records were lost (old_end.h); 0: none were

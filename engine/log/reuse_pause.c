@@ -7,12 +7,12 @@ static const uint64_t UNTIL_REMOVAL = UINT64_MAX;
 
 bool reuse_is_paused(const struct log *l)
 {
-    return reactor_now(l->env->r) < l->late_until;
+    return reactor_now(l->env->r) < l->reuse_paused_until;
 }
 
 void reuse_pause(struct log *l)
 {
-    l->late_until = reactor_now(l->env->r) + l->env->reuse.cfg.ns;
+    l->reuse_paused_until = reactor_now(l->env->r) + l->env->reuse.cfg.ns;
     reuse_drop(l, l->dir);
 }
 
@@ -35,11 +35,11 @@ void reuse_pause_if_lowered(struct log *l, const struct log_config *next)
 void reuse_pause_after_start(struct log *l)
 {
     if (log_size_bytes(l))
-        l->late_until = UNTIL_REMOVAL;
+        l->reuse_paused_until = UNTIL_REMOVAL;
 }
 
 void reuse_note_removal(struct log *l)
 {
-    if (l->late_until == UNTIL_REMOVAL && !l->cfg.provisional)
-        l->late_until = 0;
+    if (l->reuse_paused_until == UNTIL_REMOVAL && !l->cfg.provisional)
+        l->reuse_paused_until = 0;
 }
