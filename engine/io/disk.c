@@ -36,6 +36,7 @@ void disk_init(struct disk *d, uint64_t bytes, uint64_t requests)
                        .depth = DISK_REQUEST_BYTES,
                        .budget_ns = DISK_BUDGET_US * US,
                        .overlap = 1,
+                       .path.stated = (double)bytes,
                        .learner.backoff_ns = BACKOFF_NS};
 }
 
@@ -112,8 +113,9 @@ static void follow_slower(struct disk *d, const struct period *p, uint64_t mean)
     STORE(d->usual_ns, l->slower_ns);
 }
 
-// It follows a faster disk at once. A slightly slower one counts only when nothing but single, small commits was on it; at first any small
-// ones do, since a broker may start into its load. So do somewhat larger ones, if the disk is known to carry many more bytes.
+// It follows a much faster disk within a few windows. A slightly slower one counts only when nothing but single, small commits was on
+// it; at first any small ones do, since a broker may start into its load. So do somewhat larger ones, if the disk is known to carry many
+// more bytes. Under load it cannot rise again, so a lucky window must not set it: a disk's jitter would count as delay from then on.
 static uint64_t follow_usual(struct disk *d, const struct period *p, uint64_t mean)
 {
     uint64_t usual = SL_MAX(LOAD(d->usual_ns), US);
@@ -123,14 +125,14 @@ static uint64_t follow_usual(struct disk *d, const struct period *p, uint64_t me
     bool early = (small || unhindered) && d->learner.samples < FIRST_WINDOWS;
     bool alone = small && !p->did.background && p->did.commit_ns <= p->ns + p->ns / 8;
     d->learner.samples += early;
-    if (p->did.commits >= WINDOW_COMMITS && mean + POLICY_NOISE_NS < usual - usual / 8) {
-        usual = mean;
+    if (p->did.commits >= WINDOW_COMMITS && mean + SL_MAX(usual / 3, (uint64_t)POLICY_NOISE_NS) < usual) {
+        usual = (usual + mean) / 2;
         // A queue would pass for the new round trip, unless it drains.
         STORE(d->depth_at, d->learner.window_at + WINDOW_NS);
     } else if (mean < usual) {
-        // As slowly as it rises, where the mean may be mere jitter: that would count as delay from then on.
+        // As slowly as it rises, unless it is still a first estimate that a queue may have lengthened.
         bool light = p->did.commits < WINDOW_COMMITS && p->did.commit_ns < p->ns / 4;
-        usual -= (usual - mean) / (alone || light ? 16 : 4);
+        usual -= (usual - mean) / (alone || light || d->learner.samples >= FIRST_WINDOWS ? 16 : 4);
     } else if (early || alone) {
         usual += SL_MIN(mean - usual, usual) / (early ? 2 : 16);
     }
@@ -180,7 +182,7 @@ static void look_at_second(struct disk *d, uint64_t now)
 {
     struct disk_learner *l = &d->learner;
     struct period p = period_end(d, now, &l->second, &l->second_at);
-    bool saturated = policy_is_at_limit(l->slow_ns, p.did.commit_ns + p.did.direct_ns, p.ns);
+    bool saturated = policy_is_saturated(SL_MIN(l->slow_ns, p.did.commit_ns + p.did.direct_ns), p.ns);
     l->slow_ns = 0;
     bool stated = near_configured(d, &p, DISK_BYTES) || near_configured(d, &p, DISK_REQUESTS);
     for (enum disk_unit u = 0; u < DISK_UNITS; u++) {
@@ -205,7 +207,6 @@ static void look(struct disk *d, uint64_t now)
     bool slow = queue == QUEUE_SLOW, scarce = near_configured(d, &p, DISK_REQUESTS);
     follow_overlap(d, now, usual, scarce || queue != QUEUE_NONE);
     STORE(d->slow, slow);
-    STORE(d->mean_ns, mean);
     l->slow_ns += slow ? p.ns : 0;
     bool waits = slow || policy_waits_for_bytes(p.did.commits, p.did.commit_bytes, p.did.commit_ns, p.ns);
     write_path_observe(&d->path, now, waits ? SL_MIN(p.did.commit_ns, p.ns) : 0,

@@ -16,6 +16,8 @@ static const double QUEUE_S = 0.02;  // of the disk's time: the excess demand th
 static const double MARGIN = 1. / 8; // of the capacity: a smaller reserve or saving does not count
 // Over so long, the ups and downs of queues change a mean by a percent or two. Such a demand needs a smaller reserve.
 static const double LASTING_S = 2, FIT_MARGIN = 1. / 64;
+// A paced load shows no more of the capacity than its own demand. A disk that carries it with ease is credited with so many times that.
+static const double CREDITED = 1.5;
 
 struct sample {
     double rate[FLOWS];
@@ -73,7 +75,7 @@ static bool is_light(const struct write_path *p, const struct sample *s)
     return p->mean[FLOW_RECORDS] < MARGIN * SL_MAX(p->capacity, transferred(s->rate));
 }
 
-// Only the journal's path shows its overhead, and that the capacity has fallen.
+// Only the journal's path shows its overhead, and that the capacity has fallen or has room for the load.
 static void learn_from_journal(struct write_path *p, const struct sample *s)
 {
     double records = p->mean[FLOW_RECORDS];
@@ -81,20 +83,32 @@ static void learn_from_journal(struct write_path *p, const struct sample *s)
     bool fits = p->state == PATH_FITS || p->state == PATH_FITTED;
     if (!fits && p->mean[FLOW_GROUPS] >= records && records >= 1) // else some went direct
         p->overhead = SL_MIN(p->mean[FLOW_GROUPS] / records - 1, 2 * MARGIN);
+    double load = demand(p, p->mean);
+    // Only until the load is measured: a machine may be allowed less than its volume.
+    if (p->weight < JUDGED && p->state == PATH_JOURNAL)
+        p->capacity = SL_MAX(p->capacity, SL_MIN(p->stated, CREDITED * load));
     if (s->saturated) // over a second, because a stall looks the same
         p->capacity += (transferred(s->rate) - p->capacity) * s->seconds;
+    else if (!s->writeback_waited && !policy_exceeds(load, transferred(p->mean))) // so write-back keeps up
+        p->capacity += SL_MAX(CREDITED * load - p->capacity, 0.0) * s->seconds;
 }
 
-// A load that is known to fit needs no reserve, so the disk's present rate counts for it.
+// The disk's present rate counts for a load that is known to fit, and once the saturation has outlasted a stall.
 static double overload_capacity(const struct write_path *p)
 {
-    return SL_MAX(p->state == PATH_FITS ? 0 : p->capacity, p->overload.transferred / p->overload.seconds);
+    bool present = p->state == PATH_FITS || p->overload.seconds >= MEAN_S;
+    return SL_MAX(present ? 0 : p->capacity, p->overload.transferred / p->overload.seconds);
+}
+
+// A load that is known to fit needs no reserve.
+static double usable(const struct write_path *p, double bytes)
+{
+    return (p->state == PATH_FITS ? 1 : 1 - MARGIN) * bytes;
 }
 
 static double overload_excess(const struct write_path *p)
 {
-    double usable = (p->state == PATH_FITS ? 1 : 1 - MARGIN) * overload_capacity(p);
-    return p->overload.demanded - usable * p->overload.seconds;
+    return p->overload.demanded - usable(p, overload_capacity(p)) * p->overload.seconds;
 }
 
 // Sums up the demand that a saturated disk does not meet. So a large excess is noticed within a sample or two, before producers feel
@@ -110,7 +124,7 @@ static void sum_overload(struct write_path *p, const struct sample *s)
     o->seconds += s->seconds;
     o->transferred += s->seconds * transferred(s->rate);
     o->demanded += s->seconds * SL_MAX(arriving, SL_CANARY(WAVES_DELAY_TRIAL) ? 0 : demand(p, p->mean));
-    if (!s->saturated || !lasts || overload_excess(p) <= 0)
+    if (!s->saturated || !lasts || o->demanded <= usable(p, o->transferred))
         *o = (struct path_overload){0};
 }
 
@@ -237,6 +251,7 @@ static const struct transition {
     {IN(JOURNAL) | IN(FITS), PATH_OVERLOAD, PATH_TRIAL,   try_first},
     {IN(FITS) | IN(FITTED),  PATH_NEW_LOAD, PATH_JOURNAL, NULL},
     {IN(CHECK) | IN(FITTED), PATH_OVERLOAD, PATH_TRIAL,   try_again},
+    {IN(FITS) | IN(FITTED),  PATH_ROOM,     PATH_JOURNAL, NULL},
     {IN(FITS),               PATH_TIMEOUT,  PATH_FITTED,  NULL},
     {IN(CHECK) | IN(BACKOFF), PATH_TIMEOUT, PATH_JOURNAL, NULL},
 };

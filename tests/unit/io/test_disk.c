@@ -329,6 +329,27 @@ static void one_slow_commit_after_a_rest_sets_no_limit(void **state)
     assert_in_range(w.read / 4096 * 2, 1500, 2000);
 }
 
+// Beside background work the estimate cannot rise, so one that followed the lucky windows would take the jitter for a queue for good.
+static void jitter_does_not_shorten_the_round_trip(void **state)
+{
+    for (uint64_t seed = 1; seed <= 100; seed++) {
+        struct disk d;
+        struct sl_rand rng;
+        disk_init(&d, 0, 0);
+        sl_rand_seed(&rng, seed);
+        for (uint64_t now = SECOND, took; now < 5 * SECOND; now += took) {
+            took = sl_rand_range(&rng, 200 * MS / 1000, 3 * MS);
+            disk_begin(&d, now, IO_COMMIT, 4096);
+            if (now > 3 * SECOND) {
+                disk_begin(&d, now, IO_READ, 4096);
+                disk_end(&d, now + took, IO_READ, 4096, took, 0);
+            }
+            disk_end(&d, now + took, IO_COMMIT, 4096, took, 0);
+        }
+        assert_in_range(disk_round_trip(&d), MS, 2 * MS);
+    }
+}
+
 // One commit after the other, each with as much write-back. Returns whether direct writes were tried.
 static bool tries_direct(uint64_t bytes, uint64_t took_ns, uint64_t every_ns)
 {
@@ -365,6 +386,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(background_gets_what_commits_leave),
                                        cmocka_unit_test(the_budget_decides),
+                                       cmocka_unit_test(jitter_does_not_shorten_the_round_trip),
                                        cmocka_unit_test(a_slow_start_does_not_pass_for_the_round_trip),
                                        cmocka_unit_test(a_configured_limit_is_never_overrun),
                                        cmocka_unit_test(the_limit_that_is_reached_is_named),
