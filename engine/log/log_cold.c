@@ -90,7 +90,8 @@ int log_read_bytes(struct segment *s, uint32_t pos, uint8_t *dst, uint32_t n)
         return segment_read_bytes(s, pos, dst, n);
     if (!copy_cached(s, pos, dst, n, false))
         return 0;
-    if (n < SEGMENT_SCAN_WINDOW) // a long walk would evict what fetches need
+    // A long walk would evict what fetches need, and a search is too small to wait behind them.
+    if (n < SEGMENT_SCAN_WINDOW && cache_reads_at_once(s->log->env->cache))
         cache_for_search(s, pos, n);
     return copy_cached(s, pos, dst, n, false) ? segment_read_bytes(s, pos, dst, n) : 0;
 }

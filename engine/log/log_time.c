@@ -190,9 +190,13 @@ static int time_floor(struct segment_scan *sc, int64_t ts, uint32_t *pos)
 }
 
 // A changed timestamp would hide the batch, so its CRC is checked, unless it is very large or has a bad sector behind its header.
+// A long walk does not read a batch again for that: large ones would cost it twice the bytes.
 static int pass_batch(struct segment_scan *sc, uint32_t pos, const struct batch_info *b)
 {
-    int rc = b->size > SEGMENT_SCAN_WINDOW ? -EBADMSG : segment_scan_load(sc, pos, b->size);
+    if (b->size > SEGMENT_SCAN_WINDOW ||
+        (sc->len == SEGMENT_SCAN_WINDOW && pos + b->size > sc->pos + sc->len))
+        return -ENOENT;
+    int rc = segment_scan_load(sc, pos, b->size);
     if (!rc && !stored_crc_ok(sc->buf + (pos - sc->pos)))
         return segment_suspect(sc->seg);
     return !rc || rc == -EBADMSG ? -ENOENT : rc;

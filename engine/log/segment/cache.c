@@ -287,6 +287,11 @@ static bool may_start(struct cache *c)
     return at <= now;
 }
 
+bool cache_reads_at_once(struct cache *c)
+{
+    return list_empty(&c->demand) && may_start(c);
+}
+
 // Starts what may start.
 static void pump(struct cache *c)
 {

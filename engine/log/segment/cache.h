@@ -127,6 +127,8 @@ void cache_destroy(struct cache *c);
 // An entry with the byte at `pos` of `s`, held; it may end before `upto` (<= mem_start). If there is none, a read is started that
 // ends at the block of `upto` at the latest. The file must be open, and the caller has entered the log. NULL on lack of memory.
 struct cache_entry *cache_want(struct cache *c, struct segment *s, uint32_t pos, uint32_t upto);
+// Whether a read that is wanted now would start without waiting for others, or for the I/O scheduler.
+bool cache_reads_at_once(struct cache *c);
 // Fiber. Waits until it was read. 0, or -EIO and others.
 int cache_wait(struct cache_entry *e);
 // The same entry if it is ready and reaches `upto`, held; NULL otherwise. No I/O.

@@ -215,6 +215,37 @@ static void count_a_long_walk(struct broker *b)
     assert_in_range(b->s->env.cache->held, 0, MIB);
 }
 
+// Two such batches do not fit into a window.
+static void count_a_walk_over_large_batches(struct broker *b)
+{
+    enum { BATCHES = 60, BYTES = BATCHES * 140000 };
+    fill(b, 0);
+    shape.disorder_ms = 100000000;
+    append(b);
+    for (shape = (typeof(shape)){.records = 4, .value = 35000}; end < INT64_C(4) * BATCHES;)
+        append(b);
+    shape = (typeof(shape)){.records = 16, .disorder_ms = 2000000000};
+    append(b);
+    cool(b);
+    search_at_most(b, 100002000, BATCHES / 2 + 10, BYTES + BYTES / 10);
+}
+
+static void search_beside_queued_reads(struct broker *b)
+{
+    static struct cache_entry *held[600];
+    fill(b, 400);
+    cool(b);
+    struct segment *s = t_log(b, 0, 0)->segments[0];
+    for (uint32_t i = 0; i < SL_ARRAY_LEN(held); i++)
+        held[i] = cache_want(b->s->env.cache, s, i * IO_BLOCK, i * IO_BLOCK + 1);
+    search(b, sent[end - 100].time);
+    assert_int_equal(held[SL_ARRAY_LEN(held) - 1]->state, CACHE_QUEUED);
+    for (uint32_t i = 0; i < SL_ARRAY_LEN(held); i++) {
+        assert_int_equal(cache_wait(held[i]), 0);
+        cache_unhold(held[i]);
+    }
+}
+
 // A lowered timestamp must not hide its batch, and the altered bytes must not stay in the cache.
 static void alter_a_timestamp(struct broker *b)
 {
@@ -265,8 +296,12 @@ static void play(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(agrees_with_the_model), PLAY(count_reads),
-                                       PLAY(count_a_long_walk), PLAY(alter_a_timestamp),
-                                       PLAY(search_without_cache)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(agrees_with_the_model),
+                                       PLAY(count_reads),
+                                       PLAY(count_a_long_walk),
+                                       PLAY(alter_a_timestamp),
+                                       PLAY(search_without_cache),
+                                       PLAY(count_a_walk_over_large_batches),
+                                       PLAY(search_beside_queued_reads)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
