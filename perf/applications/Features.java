@@ -134,7 +134,11 @@ public final class Features {
         var consumer = kept(consumer());
         consumer.endOffsets(all); // until the leaders serve, Kafka may refuse a first batch and take the second
         var producer = kept(producer("linger.ms=1000"));
-        for (int i = 0; i < times.length; i++) for (var p : all) producer.send(record(topic, p.partition(), times[i], i));
+        for (int i = 0; i < times.length; i++) {
+            // The largest timestamp is in one of the last batches. Their size must not depend on the broker's speed.
+            if (i == times.length - 4 * records) producer.flush();
+            for (var p : all) producer.send(record(topic, p.partition(), times[i], i));
+        }
         producer.flush();
         return () -> same(each(p -> (long) times.length), consumer.endOffsets(all));
     }
@@ -167,7 +171,8 @@ public final class Features {
             return () -> receive(send(producer, topic), () -> consumer.poll(POLL));
         case "share":
             alter(new ConfigResource(ConfigResource.Type.GROUP, topic), "share.auto.offset.reset", "earliest");
-            var config = config("group.id=" + topic);
+            // Java's client holds an acknowledgement back while one of its fetches waits.
+            var config = config("group.id=" + topic, "fetch.max.wait.ms=5");
             config.remove("enable.auto.commit");
             var member = kept(new KafkaShareConsumer<>(config, new ByteArrayDeserializer(), new ByteArrayDeserializer()));
             member.subscribe(List.of(topic));
