@@ -75,6 +75,13 @@ static bool is_light(const struct write_path *p, const struct sample *s)
     return p->mean[FLOW_RECORDS] < MARGIN * SL_MAX(p->capacity, transferred(s->rate));
 }
 
+// A stated capacity needs no time to be believed. But a machine may be allowed less than its volume, so it counts only up to `most`.
+static void credit(struct write_path *p, double most, double seconds)
+{
+    double believed = p->stated > 0 ? SL_MIN(p->stated, most) : p->capacity + (most - p->capacity) * seconds;
+    p->capacity = SL_MAX(p->capacity, believed);
+}
+
 // Only the journal's path shows its overhead, and that the capacity has fallen or has room for the load.
 static void learn_from_journal(struct write_path *p, const struct sample *s)
 {
@@ -84,20 +91,16 @@ static void learn_from_journal(struct write_path *p, const struct sample *s)
     if (!fits && p->mean[FLOW_GROUPS] >= records && records >= 1) // else some went direct
         p->overhead = SL_MIN(p->mean[FLOW_GROUPS] / records - 1, 2 * MARGIN);
     double load = demand(p, p->mean);
-    // Only until the load is measured: a machine may be allowed less than its volume.
-    if (p->weight < JUDGED && p->state == PATH_JOURNAL)
-        p->capacity = SL_MAX(p->capacity, SL_MIN(p->stated, CREDITED * load));
     if (s->saturated) // over a second, because a stall looks the same
         p->capacity += (transferred(s->rate) - p->capacity) * s->seconds;
     else if (!s->writeback_waited && !policy_exceeds(load, transferred(p->mean))) // so write-back keeps up
-        p->capacity += SL_MAX(CREDITED * load - p->capacity, 0.0) * s->seconds;
+        credit(p, CREDITED * load, s->seconds);
 }
 
-// The disk's present rate counts for a load that is known to fit, and once the saturation has outlasted a stall.
+// The disk's present rate counts for a load that is known to fit.
 static double overload_capacity(const struct write_path *p)
 {
-    bool present = p->state == PATH_FITS || p->overload.seconds >= MEAN_S;
-    return SL_MAX(present ? 0 : p->capacity, p->overload.transferred / p->overload.seconds);
+    return SL_MAX(p->state == PATH_FITS ? 0 : p->capacity, p->overload.transferred / p->overload.seconds);
 }
 
 // A load that is known to fit needs no reserve.

@@ -455,8 +455,8 @@ static void hiccups_of_a_fast_disk_are_no_overload(void **state)
     }
 }
 
-// Nothing is measured yet when a load begins.
-static void a_stated_capacity_counts_from_the_start(void **state)
+// The credit for a load that has just begun is still small.
+static void a_stated_capacity_counts_at_once(void **state)
 {
     struct world w;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
@@ -486,6 +486,43 @@ static void a_capacity_that_was_too_high_is_soon_corrected(void **state)
             (void)run(&w, STEP_NS);
         assert_true((double)(w.now - began) * (1 - w.journal / w.demand) < 120.0 * (double)MS);
         assert_true(run(&w, 10 * SECOND) > 0.95 * w.demand);
+    }
+}
+
+// The journal's path never carries such a load, so nothing confirms the statement.
+static void a_stated_capacity_does_not_delay_a_new_overload(void **state)
+{
+    struct world w;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        uint64_t direct_at[2];
+        for (int stated = 0; stated < 2; stated++) {
+            world_init(&w, seed);
+            w.p.stated = stated * 2.05 * w.journal * between(&w, 2, 20);
+            w.direct = 2 * w.journal;
+            w.demand = w.journal * between(&w, 1.2, 1.8);
+            while (!write_path_is_direct(&w.p))
+                (void)run(&w, STEP_NS);
+            direct_at[stated] = w.now;
+        }
+        assert_int_equal(direct_at[1], direct_at[0]);
+    }
+}
+
+// Its commits are in flight all the time, but it moves the whole demand. Direct writes would take several of its round trips.
+static void a_longer_round_trip_does_not_void_the_capacity(void **state)
+{
+    struct world w;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        world_init(&w, seed);
+        w.demand = w.journal * between(&w, 0.3, 0.7);
+        (void)run(&w, 5 * SECOND);
+        uint64_t records = (uint64_t)(w.demand * (double)STEP_NS / (double)SECOND);
+        for (uint64_t end = w.now + 600 * MS; w.now < end;) {
+            commit(&w, records);
+            write_path_count(&w.p, FLOW_WRITTEN, 2 * records);
+            write_path_observe(&w.p, w.now += STEP_NS, STEP_NS, false);
+            assert_false(write_path_is_direct(&w.p));
+        }
     }
 }
 
@@ -578,8 +615,10 @@ int main(void)
         cmocka_unit_test(a_slow_moment_does_not_end_the_direct_path),
         cmocka_unit_test(an_early_slow_moment_is_soon_corrected),
         cmocka_unit_test(hiccups_of_a_fast_disk_are_no_overload),
-        cmocka_unit_test(a_stated_capacity_counts_from_the_start),
+        cmocka_unit_test(a_stated_capacity_counts_at_once),
         cmocka_unit_test(a_capacity_that_was_too_high_is_soon_corrected),
+        cmocka_unit_test(a_stated_capacity_does_not_delay_a_new_overload),
+        cmocka_unit_test(a_longer_round_trip_does_not_void_the_capacity),
         cmocka_unit_test(follows_a_disk_that_changes_its_rate),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
