@@ -207,6 +207,7 @@ static void look(struct disk *d, uint64_t now)
     bool slow = queue == QUEUE_SLOW, scarce = near_configured(d, &p, DISK_REQUESTS);
     follow_overlap(d, now, usual, scarce || queue != QUEUE_NONE);
     STORE(d->slow, slow);
+    STORE(d->mean_ns, mean);
     l->slow_ns += slow ? p.ns : 0;
     bool waits = slow || policy_waits_for_bytes(p.did.commits, p.did.commit_bytes, p.did.commit_ns, p.ns);
     write_path_observe(&d->path, now, waits ? SL_MIN(p.did.commit_ns, p.ns) : 0,

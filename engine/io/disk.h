@@ -71,6 +71,7 @@ struct disk {
     _Atomic uint64_t depth, depth_at;   // bytes, and until when they are spent
     _Atomic bool held;                  // that has made background work wait since the last commit
     _Atomic uint64_t usual_ns;          // a small commit on the idle disk; 0: not known
+    _Atomic uint64_t mean_ns;           // of the latest commits
     _Atomic bool slow;                  // in the last window
     _Atomic uint32_t overlap;
     _Atomic int64_t owed;                    // bytes, to readers; negative: they are ahead

@@ -13,6 +13,12 @@ enum disk_queue policy_queue(uint64_t mean_ns, uint64_t usual_ns)
     return mean_ns > usual_ns + usual_ns / 2 ? QUEUE_SHORT : QUEUE_NONE;
 }
 
+// A commit to a file without zeros takes about three times as long, so a lower threshold would keep them from ever being written.
+bool policy_is_too_busy_for_zeros(uint64_t mean_ns, uint64_t usual_ns)
+{
+    return mean_ns > 8 * usual_ns;
+}
+
 bool policy_is_saturated(uint64_t waited_ns, uint64_t ns)
 {
     return waited_ns >= ns / 4 * 3;
@@ -29,10 +35,11 @@ bool policy_is_crowded(uint32_t ranges)
     return ranges > 12;
 }
 
-// They need not look slow: if the load has no others, the usual time includes that of their bytes.
+// They need not look slow: if the load has no others, the usual time includes that of their bytes. A load that fits the journal can keep
+// such commits in flight for 3/4 of the time.
 bool policy_waits_for_bytes(uint64_t commits, uint64_t bytes, uint64_t commit_ns, uint64_t ns)
 {
-    return bytes >= commits * 2 * POLICY_SMALL_COMMIT && policy_is_saturated(commit_ns, ns);
+    return bytes >= commits * 2 * POLICY_SMALL_COMMIT && commit_ns >= ns - ns / 8;
 }
 
 // The disk may have become slow since the last group ended, and then the file system's own commit may be waiting for it.

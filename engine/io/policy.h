@@ -20,7 +20,7 @@ enum {
 };
 
 // ---- a busy disk --------------------------------------------------------------------------------------------------------
-// There are four measures of that. All other conditions are made of these.
+// There are four measures of that. Two conditions below have a threshold of their own.
 //
 // 1. *Queue*: how commits that take `mean_ns` compare with a small one on the idle disk.
 enum disk_queue {
@@ -36,8 +36,10 @@ bool policy_is_long(uint64_t took_ns);
 // 4. *Crowded*: a shard has so many direct writes open that it pays to save requests.
 bool policy_is_crowded(uint32_t ranges);
 
-// Whether `commits` of `bytes` and `commit_ns` in all were large, and saturated the disk for `ns`.
+// Whether `commits` of `bytes` and `commit_ns` in all were large, and followed each other for `ns`.
 bool policy_waits_for_bytes(uint64_t commits, uint64_t bytes, uint64_t commit_ns, uint64_t ns);
+// Whether a disk whose commits take `mean_ns` has no time for the zeros of a journal file.
+bool policy_is_too_busy_for_zeros(uint64_t mean_ns, uint64_t usual_ns);
 // Whether a synced write may block the thread that submits it. The last commit began at `began` and ended at `ended`.
 bool policy_write_may_block(uint64_t began, uint64_t ended, uint64_t now);
 

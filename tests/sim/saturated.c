@@ -532,7 +532,7 @@ static void check_new_load(struct run *r, struct sl_rand *g, struct load load)
             "p99 %.0f, %.0f ms\n",
             (unsigned long long)r->seed, load.percent, load.value_bytes, load.partitions,
             (unsigned long long)load.latency_ns / 1000, direct, chosen);
-    speed_at_most(r, chosen / (direct + 10), CHOICE("p99-percent", 250U) / 100.0,
+    speed_at_most(r, chosen / (direct + 10), 2.5,
                   "a new load: p99 of its first ten seconds over that of direct writes plus 10 ms");
 }
 

@@ -4,7 +4,7 @@
 // checkpoint may wait for, find room while every other file waits to be checkpointed.
 //
 // A synced write to blocks that are only allocated also commits the file system's journal, which about triples the time of a small
-// group. So files are filled with zeros before their first use. But appends never wait for that, and a slow disk gets none.
+// group. So files are filled with zeros before their first use. But appends never wait for that, and a saturated disk gets none.
 // Files that were added meanwhile are used last, and left when the load has fallen.
 #include "engine/log/journal/journal_private.h"
 
@@ -217,7 +217,10 @@ static bool zeros_wanted(const struct journal *j)
         return true;
     bool needed = j->no_file || (list_empty(&j->free_files) &&
                                  j->cursor + SL_MIN(j->cfg.file_bytes, j->cur->bytes) / 3 > j->cur->bytes);
-    return !needed && !disk_is_slow(j->sched->disk, reactor_now(j->r));
+    const struct disk *d = j->sched->disk;
+    bool saturated = policy_is_too_busy_for_zeros(d->mean_ns, disk_round_trip(d)) &&
+                     disk_has_commits(d, reactor_now(j->r));
+    return !needed && !saturated;
 }
 
 bool jfile_worth_leaving(struct journal *j, uint64_t len)
