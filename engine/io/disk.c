@@ -36,7 +36,6 @@ void disk_init(struct disk *d, uint64_t bytes, uint64_t requests)
                        .depth = DISK_REQUEST_BYTES,
                        .budget_ns = DISK_BUDGET_US * US,
                        .overlap = 1,
-                       .path.stated = (double)bytes,
                        .learner.backoff_ns = BACKOFF_NS};
 }
 
@@ -182,7 +181,7 @@ static void look_at_second(struct disk *d, uint64_t now)
 {
     struct disk_learner *l = &d->learner;
     struct period p = period_end(d, now, &l->second, &l->second_at);
-    bool saturated = policy_is_saturated(SL_MIN(l->slow_ns, p.did.commit_ns + p.did.direct_ns), p.ns);
+    bool saturated = policy_is_at_limit(l->slow_ns, p.did.commit_ns + p.did.direct_ns, p.ns);
     l->slow_ns = 0;
     bool stated = near_configured(d, &p, DISK_BYTES) || near_configured(d, &p, DISK_REQUESTS);
     for (enum disk_unit u = 0; u < DISK_UNITS; u++) {

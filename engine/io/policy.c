@@ -13,20 +13,41 @@ enum disk_queue policy_queue(uint64_t mean_ns, uint64_t usual_ns)
     return mean_ns > usual_ns + usual_ns / 2 ? QUEUE_SHORT : QUEUE_NONE;
 }
 
-// A commit to a file without zeros takes about three times as long, so a lower threshold would keep them from ever being written.
 bool policy_is_too_busy_for_zeros(uint64_t mean_ns, uint64_t usual_ns)
 {
     return mean_ns > 8 * usual_ns;
 }
 
-bool policy_is_saturated(uint64_t waited_ns, uint64_t ns)
+// They need not look slow: if the load has no others, the usual time includes that of their bytes.
+bool policy_waits_for_bytes(uint64_t commits, uint64_t bytes, uint64_t commit_ns, uint64_t ns)
 {
-    return waited_ns >= ns / 4 * 3;
+    return bytes >= commits * 2 * POLICY_SMALL_COMMIT && commit_ns >= ns - ns / 8;
 }
 
-bool policy_is_long(uint64_t took_ns)
+bool policy_is_saturated(uint64_t queued_ns, uint64_t ns)
 {
-    return took_ns > 8 * MS;
+    return queued_ns >= ns / 2;
+}
+
+bool policy_is_at_limit(uint64_t slow_ns, uint64_t commit_ns, uint64_t ns)
+{
+    return slow_ns >= ns / 4 * 3 && commit_ns >= ns / 4 * 3;
+}
+
+bool policy_is_near_stated(uint64_t rate, uint64_t stated)
+{
+    return stated && rate >= stated - stated / 8;
+}
+
+bool policy_exceeds(double demand, double capacity)
+{
+    return demand > (1 + 1. / 16) * capacity;
+}
+
+// The disk may have become slow since the last group ended, and then the file system's own commit may be waiting for it.
+bool policy_write_may_block(uint64_t began, uint64_t ended, uint64_t now)
+{
+    return ended > began + 8 * MS || now > ended + 50 * MS;
 }
 
 // With a few ranges open, producers wait for round trips. With many they wait for the disk's queue.
@@ -35,31 +56,9 @@ bool policy_is_crowded(uint32_t ranges)
     return ranges > 12;
 }
 
-// They need not look slow: if the load has no others, the usual time includes that of their bytes. A load that fits the journal can keep
-// such commits in flight for 3/4 of the time.
-bool policy_waits_for_bytes(uint64_t commits, uint64_t bytes, uint64_t commit_ns, uint64_t ns)
-{
-    return bytes >= commits * 2 * POLICY_SMALL_COMMIT && commit_ns >= ns - ns / 8;
-}
-
-// The disk may have become slow since the last group ended, and then the file system's own commit may be waiting for it.
-bool policy_write_may_block(uint64_t began, uint64_t ended, uint64_t now)
-{
-    return policy_is_long(ended - SL_MIN(began, ended)) || now > ended + 50 * MS;
-}
-
-// ---- rates --------------------------------------------------------------------------------------------------------------
-bool policy_is_near_stated(uint64_t rate, uint64_t stated)
-{
-    return stated && rate >= stated - stated / 8;
-}
-
-bool policy_exceeds(double demand, double rate)
-{
-    return demand > (1 + 1. / 16) * rate;
-}
-
 // ---- direct writes ------------------------------------------------------------------------------------------------------
+static const uint64_t SLACK_MAX_NS = 25 * MS;
+
 // Requests are scarce, so they go to the logs with the largest backlogs. Below three blocks a log's edge in the journal and the file
 // system's metadata cost as much as a direct write saves. Behind a long queue a backlog that fills whole requests costs neither time
 // nor requests, so it needs no measurement.
@@ -75,7 +74,7 @@ uint64_t policy_backlog_needed(bool direct, uint64_t usual, uint64_t committing)
 // for as long as one takes. The upper limit is for a stall.
 uint32_t policy_slack_ns(uint64_t range_ns)
 {
-    return (uint32_t)SL_MIN(range_ns, 25 * MS);
+    return (uint32_t)SL_MIN(range_ns, SLACK_MAX_NS);
 }
 
 bool policy_range_may_start(const struct policy_range *x)
@@ -85,7 +84,7 @@ bool policy_range_may_start(const struct policy_range *x)
         return false;
     // Its group has left. If it waited, the next batch would tie it to the next group, and its producers would wait for both.
     // But slow ranges show a queue in the disk. Another one would lengthen it, and could no longer grow.
-    bool keeps_up = !policy_is_long(x->range_ns) || SL_CANARY(SMALL_RANGES_QUEUE);
+    bool keeps_up = x->range_ns <= SLACK_MAX_NS / 2 || SL_CANARY(SMALL_RANGES_QUEUE);
     if (x->crowded && !x->group_is_open && x->has_slack && keeps_up)
         return true;
     // A range that waits behind another of its log grows, which saves requests. But ranges in flight together share a commit of the

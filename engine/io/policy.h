@@ -20,34 +20,29 @@ enum {
 };
 
 // ---- a busy disk --------------------------------------------------------------------------------------------------------
-// There are four measures of that. Two conditions below have a threshold of their own.
-//
-// 1. *Queue*: how commits that take `mean_ns` compare with a small one on the idle disk.
+// How commits that take `mean_ns` compare with a small one on the idle disk.
 enum disk_queue {
     QUEUE_NONE,
     QUEUE_SHORT, // commits stop overlapping
-    QUEUE_SLOW,  // they count as waiting for the disk, and work that can wait does
+    QUEUE_SLOW,  // they count as waiting for the disk
 };
 enum disk_queue policy_queue(uint64_t mean_ns, uint64_t usual_ns);
-// 2. *Saturated*: commits waited for the disk for `waited_ns` of `ns`, which is most of it.
-bool policy_is_saturated(uint64_t waited_ns, uint64_t ns);
-// 3. *Long*: a write took so long that any disk must have a queue. This holds before the usual time is known.
-bool policy_is_long(uint64_t took_ns);
-// 4. *Crowded*: a shard has so many direct writes open that it pays to save requests.
-bool policy_is_crowded(uint32_t ranges);
-
-// Whether `commits` of `bytes` and `commit_ns` in all were large, and followed each other for `ns`.
-bool policy_waits_for_bytes(uint64_t commits, uint64_t bytes, uint64_t commit_ns, uint64_t ns);
 // Whether a disk whose commits take `mean_ns` has no time for the zeros of a journal file.
 bool policy_is_too_busy_for_zeros(uint64_t mean_ns, uint64_t usual_ns);
-// Whether a synced write may block the thread that submits it. The last commit began at `began` and ended at `ended`.
-bool policy_write_may_block(uint64_t began, uint64_t ended, uint64_t now);
-
-// ---- rates, a second ----------------------------------------------------------------------------------------------------
+// Whether `commits` of `bytes` and `commit_ns` in all were large, and followed each other for `ns`.
+bool policy_waits_for_bytes(uint64_t commits, uint64_t bytes, uint64_t commit_ns, uint64_t ns);
+// Whether commits that queued for `queued_ns` of `ns` show a saturated disk.
+bool policy_is_saturated(uint64_t queued_ns, uint64_t ns);
+// The same for the gauges, of commits that were slow for `slow_ns` and in flight for `commit_ns`.
+bool policy_is_at_limit(uint64_t slow_ns, uint64_t commit_ns, uint64_t ns);
 // Whether a rate is about the one that the operator has stated; 0: none.
 bool policy_is_near_stated(uint64_t rate, uint64_t stated);
-// Whether a demand is well above a rate.
-bool policy_exceeds(double demand, double rate);
+// Whether a demand is well above a capacity, both in bytes a second.
+bool policy_exceeds(double demand, double capacity);
+// Whether a synced write may block the thread that submits it. The last commit began at `began` and ended at `ended`.
+bool policy_write_may_block(uint64_t began, uint64_t ended, uint64_t now);
+// Whether a shard has so many direct writes open that it pays to save requests.
+bool policy_is_crowded(uint32_t ranges);
 
 // ---- direct writes ------------------------------------------------------------------------------------------------------
 // The backlog of a log, in bytes that are not durable, from which its batches go direct; UINT64_MAX: none do.

@@ -16,8 +16,6 @@ static const double QUEUE_S = 0.02;  // of the disk's time: the excess demand th
 static const double MARGIN = 1. / 8; // of the capacity: a smaller reserve or saving does not count
 // Over so long, the ups and downs of queues change a mean by a percent or two. Such a demand needs a smaller reserve.
 static const double LASTING_S = 2, FIT_MARGIN = 1. / 64;
-// A paced load shows no more of the capacity than its own demand. A disk that carries it with ease is credited with so many times that.
-static const double CREDITED = 1.5;
 
 struct sample {
     double rate[FLOWS];
@@ -75,14 +73,7 @@ static bool is_light(const struct write_path *p, const struct sample *s)
     return p->mean[FLOW_RECORDS] < MARGIN * SL_MAX(p->capacity, transferred(s->rate));
 }
 
-// A stated capacity needs no time to be believed. But a machine may be allowed less than its volume, so it counts only up to `most`.
-static void credit(struct write_path *p, double most, double seconds)
-{
-    double believed = p->stated > 0 ? SL_MIN(p->stated, most) : p->capacity + (most - p->capacity) * seconds;
-    p->capacity = SL_MAX(p->capacity, believed);
-}
-
-// Only the journal's path shows its overhead, and that the capacity has fallen or has room for the load.
+// Only the journal's path shows its overhead, and that the capacity has fallen.
 static void learn_from_journal(struct write_path *p, const struct sample *s)
 {
     double records = p->mean[FLOW_RECORDS];
@@ -90,28 +81,20 @@ static void learn_from_journal(struct write_path *p, const struct sample *s)
     bool fits = p->state == PATH_FITS || p->state == PATH_FITTED;
     if (!fits && p->mean[FLOW_GROUPS] >= records && records >= 1) // else some went direct
         p->overhead = SL_MIN(p->mean[FLOW_GROUPS] / records - 1, 2 * MARGIN);
-    double load = demand(p, p->mean);
     if (s->saturated) // over a second, because a stall looks the same
         p->capacity += (transferred(s->rate) - p->capacity) * s->seconds;
-    else if (!s->writeback_waited && !policy_exceeds(load, transferred(p->mean))) // so write-back keeps up
-        credit(p, CREDITED * load, s->seconds);
 }
 
-// The disk's present rate counts for a load that is known to fit.
+// A load that is known to fit needs no reserve, so the disk's present rate counts for it.
 static double overload_capacity(const struct write_path *p)
 {
     return SL_MAX(p->state == PATH_FITS ? 0 : p->capacity, p->overload.transferred / p->overload.seconds);
 }
 
-// A load that is known to fit needs no reserve.
-static double usable(const struct write_path *p, double bytes)
-{
-    return (p->state == PATH_FITS ? 1 : 1 - MARGIN) * bytes;
-}
-
 static double overload_excess(const struct write_path *p)
 {
-    return p->overload.demanded - usable(p, overload_capacity(p)) * p->overload.seconds;
+    double usable = (p->state == PATH_FITS ? 1 : 1 - MARGIN) * overload_capacity(p);
+    return p->overload.demanded - usable * p->overload.seconds;
 }
 
 // Sums up the demand that a saturated disk does not meet. So a large excess is noticed within a sample or two, before producers feel
@@ -127,7 +110,7 @@ static void sum_overload(struct write_path *p, const struct sample *s)
     o->seconds += s->seconds;
     o->transferred += s->seconds * transferred(s->rate);
     o->demanded += s->seconds * SL_MAX(arriving, SL_CANARY(WAVES_DELAY_TRIAL) ? 0 : demand(p, p->mean));
-    if (!s->saturated || !lasts || o->demanded <= usable(p, o->transferred))
+    if (!s->saturated || !lasts || overload_excess(p) <= 0)
         *o = (struct path_overload){0};
 }
 
@@ -254,7 +237,6 @@ static const struct transition {
     {IN(JOURNAL) | IN(FITS), PATH_OVERLOAD, PATH_TRIAL,   try_first},
     {IN(FITS) | IN(FITTED),  PATH_NEW_LOAD, PATH_JOURNAL, NULL},
     {IN(CHECK) | IN(FITTED), PATH_OVERLOAD, PATH_TRIAL,   try_again},
-    {IN(FITS) | IN(FITTED),  PATH_ROOM,     PATH_JOURNAL, NULL},
     {IN(FITS),               PATH_TIMEOUT,  PATH_FITTED,  NULL},
     {IN(CHECK) | IN(BACKOFF), PATH_TIMEOUT, PATH_JOURNAL, NULL},
 };

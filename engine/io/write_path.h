@@ -6,7 +6,7 @@
 //
 // - The demand is what the disk would have to transfer if all records took the journal: the commit groups, their write-back,
 //   whenever that happens, and what is owed to readers and replicas that catch up (iosched.h). It can be computed on either path.
-// - The capacity is the highest rate that the disk has kept up, or more if it did so without a queue. It falls only on the journal's path.
+// - The capacity is the highest rate that the disk has kept up. It falls only on the journal's path.
 //
 // Direct writes that are slow lower the demand, and so end themselves. docs/internals/write-path.md has the rules and their reasons.
 //
@@ -58,7 +58,6 @@ enum path_event {
 };
 
 struct write_path {
-    double stated; // bytes a second, by the configuration; 0: none
     // Of the current sample.
     _Atomic uint64_t bytes[FLOWS];
     _Atomic uint64_t longest_ns; // of a commit
@@ -118,7 +117,7 @@ static inline void write_path_writeback_waits(struct write_path *p)
     atomic_store_explicit(&p->writeback_waited, true, memory_order_relaxed);
 }
 
-// Any thread. Whether the demand is well above the capacity. Write-back that hurried then would only build a queue.
+// Any thread. Whether the demand is well above all that the disk has kept up. Write-back that hurried then would only build a queue.
 static inline bool write_path_demand_exceeds(const struct write_path *p)
 {
     return atomic_load_explicit(&p->exceeds, memory_order_relaxed);

@@ -27,7 +27,7 @@ static void more_load_never_looks_less_busy(void **state)
         assert_true(policy_queue(more, usual) >= policy_queue(ns, usual));
         assert_true(policy_queue(ns, usual + draw(&g, 26)) <= policy_queue(ns, usual));
         assert_true(policy_is_saturated(more, span) >= policy_is_saturated(ns, span));
-        assert_true(policy_is_long(more) >= policy_is_long(ns));
+        assert_true(policy_is_too_busy_for_zeros(more, usual) >= policy_is_too_busy_for_zeros(ns, usual));
         assert_true(policy_is_crowded((uint32_t)(more >> 20)) >= policy_is_crowded((uint32_t)(ns >> 20)));
         assert_true(policy_write_may_block(span, span + more, span + more) >=
                     policy_write_may_block(span, span + ns, span + ns));
@@ -42,7 +42,7 @@ static void an_idle_disk_is_not_busy_and_a_full_one_is(void **state)
         uint64_t usual = draw(&g, 26), span = 20 * MS + draw(&g, 32), commits = 1 + draw(&g, 10);
         assert_int_equal(policy_queue(usual, usual), QUEUE_NONE);
         assert_int_equal(policy_queue(3 * usual + MS, usual), QUEUE_SLOW);
-        assert_false(policy_is_saturated(span / 2, span));
+        assert_false(policy_is_saturated(span / 2 - 1, span));
         assert_true(policy_waits_for_bytes(commits, commits * DISK_REQUEST_BYTES, span, span));
         assert_false(policy_waits_for_bytes(commits, commits * 4096, span, span));
         assert_false(policy_is_near_stated(draw(&g, 40), 0));

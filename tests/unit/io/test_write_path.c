@@ -429,103 +429,6 @@ static void an_early_slow_moment_is_soon_corrected(void **state)
     }
 }
 
-// The disk stalls, or the storage thread waits for a core: for up to 200 ms commits queue, and the disk moves a part of the demand.
-static void hiccup(struct world *w)
-{
-    double usual = w->journal;
-    w->journal = w->demand * between(w, 0.6, 1);
-    (void)run(w, (uint64_t)between(w, 40, 200) * MS);
-    w->journal = usual;
-}
-
-// A paced load never shows more of a disk's capacity than its own rate.
-static void hiccups_of_a_fast_disk_are_no_overload(void **state)
-{
-    struct world w;
-    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        world_init(&w, seed);
-        w.direct = w.journal;
-        w.demand = w.journal * between(&w, 0.05, 0.6);
-        (void)run(&w, 3 * SECOND);
-        for (int i = 0; i < 20; i++) {
-            hiccup(&w);
-            assert_false(write_path_is_direct(&w.p));
-            (void)run(&w, (uint64_t)between(&w, 1000, 3000) * MS);
-        }
-    }
-}
-
-// The credit for a load that has just begun is still small.
-static void a_stated_capacity_counts_at_once(void **state)
-{
-    struct world w;
-    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        world_init(&w, seed);
-        w.p.stated = 2.05 * w.journal;
-        w.direct = w.journal;
-        w.demand = w.journal * between(&w, 0.05, 0.6);
-        (void)run(&w, (uint64_t)between(&w, 40, 500) * MS);
-        hiccup(&w);
-        assert_false(write_path_is_direct(&w.p));
-    }
-}
-
-// A machine may be allowed less than its volume. And the reserve that a calm disk is credited with may not exist.
-static void a_capacity_that_was_too_high_is_soon_corrected(void **state)
-{
-    struct world w;
-    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        world_init(&w, seed);
-        w.p.stated = seed % 2 ? 2.05 * w.journal * between(&w, 1, 20) : 0;
-        w.direct = 2 * w.journal;
-        w.demand = w.journal * between(&w, 0.5, 0.99);
-        (void)run(&w, seed % 4 < 2 ? 20 * SECOND : 0);
-        w.demand = w.journal * between(&w, 1.1, 1.8);
-        uint64_t began = w.now;
-        while (!write_path_is_direct(&w.p) && w.now < began + 3 * SECOND)
-            (void)run(&w, STEP_NS);
-        assert_true((double)(w.now - began) * (1 - w.journal / w.demand) < 120.0 * (double)MS);
-        assert_true(run(&w, 10 * SECOND) > 0.95 * w.demand);
-    }
-}
-
-// The journal's path never carries such a load, so nothing confirms the statement.
-static void a_stated_capacity_does_not_delay_a_new_overload(void **state)
-{
-    struct world w;
-    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        uint64_t direct_at[2];
-        for (int stated = 0; stated < 2; stated++) {
-            world_init(&w, seed);
-            w.p.stated = stated * 2.05 * w.journal * between(&w, 2, 20);
-            w.direct = 2 * w.journal;
-            w.demand = w.journal * between(&w, 1.2, 1.8);
-            while (!write_path_is_direct(&w.p))
-                (void)run(&w, STEP_NS);
-            direct_at[stated] = w.now;
-        }
-        assert_int_equal(direct_at[1], direct_at[0]);
-    }
-}
-
-// Its commits are in flight all the time, but it moves the whole demand. Direct writes would take several of its round trips.
-static void a_longer_round_trip_does_not_void_the_capacity(void **state)
-{
-    struct world w;
-    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        world_init(&w, seed);
-        w.demand = w.journal * between(&w, 0.3, 0.7);
-        (void)run(&w, 5 * SECOND);
-        uint64_t records = (uint64_t)(w.demand * (double)STEP_NS / (double)SECOND);
-        for (uint64_t end = w.now + 600 * MS; w.now < end;) {
-            commit(&w, records);
-            write_path_count(&w.p, FLOW_WRITTEN, 2 * records);
-            write_path_observe(&w.p, w.now += STEP_NS, STEP_NS, false);
-            assert_false(write_path_is_direct(&w.p));
-        }
-    }
-}
-
 // A volume whose burst credits run out, and come back.
 static void follows_a_disk_that_changes_its_rate(void **state)
 {
@@ -559,7 +462,7 @@ static void each_event_has_its_documented_effect(void **state)
     // By event: light, overload, tight, room, new load, slower, proven, timeout.
     static const char *const NEXT[PATH_STATES] = {
         [PATH_JOURNAL] = "JTJJJJJJ", [PATH_BACKOFF] = "JBBBBBBJ", [PATH_CHECK] = "JTFJCCCJ",
-        [PATH_FITS] = "JTFJJFFO",    [PATH_FITTED] = "JTOJJOOO",  [PATH_TRIAL] = "TTFJTBDC",
+        [PATH_FITS] = "JTFFJFFO",    [PATH_FITTED] = "JTOOJOOO",  [PATH_TRIAL] = "TTFJTBDC",
         [PATH_DIRECT] = "DDFJDJDC"};
     for (enum path_state s = 0; s < PATH_STATES; s++) {
         assert_int_equal(write_path_next(s, 0), s);
@@ -614,11 +517,6 @@ int main(void)
         cmocka_unit_test(a_paced_load_visits_the_journal_only_briefly),
         cmocka_unit_test(a_slow_moment_does_not_end_the_direct_path),
         cmocka_unit_test(an_early_slow_moment_is_soon_corrected),
-        cmocka_unit_test(hiccups_of_a_fast_disk_are_no_overload),
-        cmocka_unit_test(a_stated_capacity_counts_at_once),
-        cmocka_unit_test(a_capacity_that_was_too_high_is_soon_corrected),
-        cmocka_unit_test(a_stated_capacity_does_not_delay_a_new_overload),
-        cmocka_unit_test(a_longer_round_trip_does_not_void_the_capacity),
         cmocka_unit_test(follows_a_disk_that_changes_its_rate),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
