@@ -7,6 +7,11 @@ int t_log_roll(struct log *l)
     return log_roll(l);
 }
 
+struct segment *t_log_segment(struct log *l, uint32_t i)
+{
+    return i < l->segments_n ? l->segments[i] : NULL;
+}
+
 void t_log_assume_retention(struct log *l, int64_t ms, int64_t bytes)
 {
     l->cfg.retention_ms = ms;

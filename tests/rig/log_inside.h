@@ -8,6 +8,8 @@
 int t_log_roll(struct log *l);
 // As if it had always had this retention.
 void t_log_assume_retention(struct log *l, int64_t ms, int64_t bytes);
+// Its segment of that index; NULL behind the last one.
+struct segment *t_log_segment(struct log *l, uint32_t i);
 // The mutex that retention, a swap and a repair hold.
 struct fiber_mutex *t_log_life_lock(struct log *l);
 // Holds its first segment with the file open, as a fiber that reads it does, until t_log_release.

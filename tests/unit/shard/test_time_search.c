@@ -1,7 +1,11 @@
 // A search by time (engine/log/log_time.c) agrees with a list of all records, wherever they are, and reads little.
 #include "engine/log/clean/compact.h"
 #include "engine/log/cut/cut.h"
-#include "engine/log/log_private.h"
+#include "engine/log/exclusive.h"
+#include "engine/log/segment/cache.h"
+#include "engine/log/segment/segment.h"
+#include "engine/log/summary.h"
+#include "tests/rig/log_inside.h"
 #include "tests/rig/shard.h"
 #include "tests/unit/base/sample.h"
 
@@ -83,8 +87,8 @@ static void cool(struct broker *b)
 {
     struct log *l = t_log(b, 0, 0);
     t_cool(b, 0, 0);
-    for (uint32_t i = 0; i < l->segments_n; i++)
-        cache_forget(l->segments[i]);
+    for (uint32_t i = 0; t_log_segment(l, i); i++)
+        cache_forget(t_log_segment(l, i));
 }
 
 // ---- results --------------------------------------------------------------------------------------------------------------------
@@ -235,7 +239,7 @@ static void search_beside_queued_reads(struct broker *b)
     static struct cache_entry *held[600];
     fill(b, 400);
     cool(b);
-    struct segment *s = t_log(b, 0, 0)->segments[0];
+    struct segment *s = t_log_segment(t_log(b, 0, 0), 0);
     for (uint32_t i = 0; i < SL_ARRAY_LEN(held); i++)
         held[i] = cache_want(b->s->env.cache, s, i * IO_BLOCK, i * IO_BLOCK + 1);
     search(b, sent[end - 100].time);
@@ -260,7 +264,7 @@ static void alter_a_timestamp(struct broker *b)
     assert_int_equal(ask(b, time).error, KERR_KAFKA_STORAGE_ERROR);
     assert_int_equal(sim_disk_poke(b->host, PATH, pos, &byte, 1), 0);
     fiber_sleep(60 * T_SECOND);
-    assert_false(segment_is_doubted(t_log(b, 0, 0)->segments[0]));
+    assert_false(segment_is_doubted(t_log_segment(t_log(b, 0, 0), 0)));
     search(b, time);
 }
 
@@ -271,7 +275,8 @@ static void search_without_cache(struct broker *b)
     uint32_t n = 0;
     fill(b, 400);
     cool(b);
-    for (uint32_t pos = 0; (held[n] = cache_want(b->s->env.cache, t_log(b, 0, 0)->segments[0], pos, pos + 1));
+    for (uint32_t pos = 0;
+         (held[n] = cache_want(b->s->env.cache, t_log_segment(t_log(b, 0, 0), 0), pos, pos + 1));
          pos += IO_BLOCK)
         assert_int_equal(cache_wait(held[n++]), 0);
     for (int i = 0; i < 50; i++)
