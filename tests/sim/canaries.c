@@ -74,7 +74,7 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
         SET("max-batch=600,pause-us=20000")
         SCRIPT("serving,wait=30,kill,entry-replaying,disk-write,kill,serving,wait=5,stop"),
     [SL_CANARY_UNREADABLE_IS_TORN] = READS_FAIL_IN_REPLAY,
-    [SL_CANARY_REREAD_ENDS_JOURNAL] = READS_FAIL_IN_REPLAY,
+    [SL_CANARY_REREAD_ENDS_JOURNAL] = READS_FAIL_IN_REPLAY ONE_LOG,
     [SL_CANARY_NO_PREFIX] = QUIET TORN EAGER_WRITEBACK SCRIPT("serving,block-reopened,within=20,power-cut"),
     [SL_CANARY_NO_SYNC_ON_RECOVERY] = QUIET SET("bulk=0")
         SCRIPT("serving,within=50,power-cut,serving,power-cut"),
