@@ -472,27 +472,16 @@ uint64_t log_journal_batch(struct log *l, const struct log_mark *at, const struc
     journal_prefix(l, s, at->pos);
     journal_confirm(l);
     const struct direct_choice way = direct_choose(l, s, at->pos, b->size, want);
-    struct jentry e = {.type = JE_BATCH,
-                       .flags = way.flags,
-                       .attributes = b->attributes,
-                       .crc = b->crc,
-                       .topic_id = l->topic_id,
-                       .partition = l->partition,
-                       .incarnation = l->incarnation,
-                       .segment_base = s->base_offset,
-                       .position = at->pos,
-                       .bytes = b->size,
-                       .base_offset = b->base_offset,
-                       .last_offset = batch_info_last_offset(b),
-                       .producer_id = b->producer_id,
-                       .base_sequence = b->base_sequence,
-                       .producer_epoch = b->producer_epoch,
-                       .max_timestamp = b->max_timestamp,
-                       .leader_epoch = b->leader_epoch,
-                       .record_count = b->record_count,
-                       .slack_ns = way.slack_ns,
-                       .background = background,
-                       .patient = a && (a->patient || a->cached) && (way.flags == JE_INLINE || background)};
+    struct jentry e = jentry_of_batch(b);
+    e.flags = way.flags;
+    e.topic_id = l->topic_id;
+    e.partition = l->partition;
+    e.incarnation = l->incarnation;
+    e.segment_base = s->base_offset;
+    e.position = at->pos;
+    e.slack_ns = way.slack_ns;
+    e.background = background;
+    e.patient = a && (a->patient || a->cached) && (way.flags == JE_INLINE || background);
     struct iovec iov[PAYLOAD_PIECES];
     uint32_t n = payload_of(&e, s, a, iov);
     uint64_t sequence = journal_add_batch(l->env->journal, &l->run, way.step, &e, iov, n);

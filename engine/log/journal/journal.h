@@ -307,6 +307,9 @@ struct jgroup {
     uint64_t generation, position, sequence, durable_through;
     uint32_t crc, prev_crc, shard, length, count, flags;
 };
+struct batch_info;
+// The JE_BATCH entry of `b`, with all that its header says. The caller adds the flags, and where the batch lies.
+struct jentry jentry_of_batch(const struct batch_info *b);
 void jentry_encode(const struct jentry *e, uint8_t out[JOURNAL_ENTRY]);
 // Of a batch at [position, position + bytes): how many of its bytes lie before the first block boundary at or behind `position`,
 // and how many of the others behind the last one. False: it ends beyond 2^32.

@@ -59,6 +59,22 @@ SL_STATIC_ASSERT(E_TOPIC + 16 == E_PARTITION && E_ZERO + 24 == JOURNAL_ENTRY, "a
 SL_STATIC_ASSERT(JOURNAL_HEADER % 8 == 0 && JOURNAL_ENTRY % 8 == 0, "entries stay 8-byte aligned");
 SL_STATIC_ASSERT(JOURNAL_HEADER <= 512, "a group header lies in one sector: it is never torn in itself");
 
+struct jentry jentry_of_batch(const struct batch_info *b)
+{
+    return (struct jentry){.type = JE_BATCH,
+                           .attributes = b->attributes,
+                           .crc = b->crc,
+                           .bytes = b->size,
+                           .base_offset = b->base_offset,
+                           .last_offset = batch_info_last_offset(b),
+                           .producer_id = b->producer_id,
+                           .base_sequence = b->base_sequence,
+                           .producer_epoch = b->producer_epoch,
+                           .max_timestamp = b->max_timestamp,
+                           .leader_epoch = b->leader_epoch,
+                           .record_count = b->record_count};
+}
+
 void jentry_encode(const struct jentry *e, uint8_t out[JOURNAL_ENTRY])
 {
     memset(out, 0, JOURNAL_ENTRY);

@@ -84,24 +84,13 @@ static int as_entries(const struct ring_entry *e, uint32_t shard, jentry_fn fn, 
     const struct jgroup g = {.shard = shard};
     struct batch_info b;
     SL_ASSERT(batch_parse(e->batch, e->bytes, &b) == 0);
-    const struct jentry batch = {.type = JE_BATCH,
-                                 .flags = JE_INLINE,
-                                 .attributes = b.attributes,
-                                 .crc = b.crc,
-                                 .topic_id = e->topic_id,
-                                 .partition = e->partition,
-                                 .incarnation = e->incarnation,
-                                 .segment_base = e->segment_base,
-                                 .position = e->position,
-                                 .bytes = e->bytes,
-                                 .base_offset = b.base_offset,
-                                 .last_offset = batch_info_last_offset(&b),
-                                 .producer_id = b.producer_id,
-                                 .base_sequence = b.base_sequence,
-                                 .producer_epoch = b.producer_epoch,
-                                 .max_timestamp = b.max_timestamp,
-                                 .leader_epoch = b.leader_epoch,
-                                 .record_count = b.record_count};
+    struct jentry batch = jentry_of_batch(&b);
+    batch.flags = JE_INLINE;
+    batch.topic_id = e->topic_id;
+    batch.partition = e->partition;
+    batch.incarnation = e->incarnation;
+    batch.segment_base = e->segment_base;
+    batch.position = e->position;
     struct jentry head = batch;
     head.type = JE_PREFIX;
     head.position -= e->head_bytes;
