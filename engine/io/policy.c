@@ -13,20 +13,26 @@ enum disk_queue policy_queue(uint64_t mean_ns, uint64_t usual_ns)
     return mean_ns > usual_ns + usual_ns / 2 ? QUEUE_SHORT : QUEUE_NONE;
 }
 
+bool policy_exceeds_serial(uint64_t busy_ns, uint64_t requests, uint64_t usual_ns)
+{
+    return busy_ns > requests * (usual_ns + usual_ns / 2 + POLICY_NOISE_NS);
+}
+
 bool policy_is_too_busy_for_zeros(uint64_t mean_ns, uint64_t usual_ns)
 {
     return mean_ns > 8 * usual_ns;
 }
 
 // They need not look slow: if the load has no others, the usual time includes that of their bytes.
-bool policy_waits_for_bytes(uint64_t commits, uint64_t bytes, uint64_t commit_ns, uint64_t ns)
+bool policy_commits_are_large(uint64_t commits, uint64_t bytes)
 {
-    return bytes >= commits * 2 * POLICY_SMALL_COMMIT && commit_ns >= ns - ns / 8;
+    return bytes >= commits * 2 * POLICY_SMALL_COMMIT;
 }
 
+// A disk at its limit has no rest. Between short stalls, and between a thread's waits for a core, it has.
 bool policy_is_saturated(uint64_t queued_ns, uint64_t ns)
 {
-    return queued_ns >= ns / 2;
+    return queued_ns >= ns - ns / 8;
 }
 
 bool policy_is_at_limit(uint64_t slow_ns, uint64_t commit_ns, uint64_t ns)
@@ -42,6 +48,13 @@ bool policy_is_near_stated(uint64_t rate, uint64_t stated)
 bool policy_exceeds(double demand, double capacity)
 {
     return demand > (1 + 1. / 16) * capacity;
+}
+
+// A paced load shows no more of a capacity than its own rate, so a stated one counts. But a machine may be allowed less than its volume.
+double policy_overload_bytes(double measured, double stated)
+{
+    const double queue_s = 0.02;
+    return queue_s * SL_MAX(measured, SL_MIN(stated, 4 * measured));
 }
 
 // The disk may have become slow since the last group ended, and then the file system's own commit may be waiting for it.
