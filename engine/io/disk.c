@@ -36,7 +36,6 @@ void disk_init(struct disk *d, uint64_t bytes, uint64_t requests)
                        .depth = DISK_REQUEST_BYTES,
                        .budget_ns = DISK_BUDGET_US * US,
                        .overlap = 1,
-                       .path.stated = (double)bytes,
                        .learner.backoff_ns = BACKOFF_NS};
 }
 
@@ -119,7 +118,7 @@ static uint64_t follow_usual(struct disk *d, const struct period *p, uint64_t me
 {
     uint64_t usual = SL_MAX(LOAD(d->usual_ns), US);
     bool small = !p->did.direct_ns && p->did.commit_bytes < p->did.commits * POLICY_SMALL_COMMIT;
-    bool unhindered = !p->did.direct_ns && !policy_commits_are_large(p->did.commits, p->did.commit_bytes) &&
+    bool unhindered = !p->did.direct_ns && p->did.commit_bytes < p->did.commits * 2 * POLICY_SMALL_COMMIT &&
                       (double)p->rate[DISK_BYTES] < 0.8 * d->path.capacity;
     bool early = (small || unhindered) && d->learner.samples < FIRST_WINDOWS;
     bool alone = small && !p->did.background && p->did.commit_ns <= p->ns + p->ns / 8;
@@ -208,7 +207,7 @@ static void look(struct disk *d, uint64_t now)
     STORE(d->slow, slow);
     STORE(d->mean_ns, mean);
     l->slow_ns += slow ? p.ns : 0;
-    bool waits = slow || policy_commits_are_large(p.did.commits, p.did.commit_bytes);
+    bool waits = policy_commits_wait(p.did.commits, p.did.commit_bytes, p.did.commit_ns, p.ns, slow);
     write_path_observe(&d->path, now, waits ? SL_MIN(p.did.commit_ns, p.ns) : 0,
                        disk_at_limit(d, now, DISK_BYTES));
     if (now >= l->second_at + SECOND)

@@ -23,16 +23,19 @@ bool policy_is_too_busy_for_zeros(uint64_t mean_ns, uint64_t usual_ns)
     return mean_ns > 8 * usual_ns;
 }
 
-// They need not look slow: if the load has no others, the usual time includes that of their bytes.
-bool policy_commits_are_large(uint64_t commits, uint64_t bytes)
+// Large commits need not look slow: if the load has no others, the usual time includes that of their bytes. Small and short ones that
+// leave the disk a rest are slow for stalls, or for waits for a core. Between the others the disk may be busy with write-back.
+bool policy_commits_wait(uint64_t commits, uint64_t bytes, uint64_t commit_ns, uint64_t ns, bool slow)
 {
-    return bytes >= commits * 2 * POLICY_SMALL_COMMIT;
+    bool large = bytes >= commits * 2 * POLICY_SMALL_COMMIT;
+    if (commit_ns >= ns - ns / 8)
+        return slow || large;
+    return slow && (large || commit_ns > commits * 2 * MS);
 }
 
-// A disk at its limit has no rest. Between short stalls, and between a thread's waits for a core, it has.
 bool policy_is_saturated(uint64_t queued_ns, uint64_t ns)
 {
-    return queued_ns >= ns - ns / 8;
+    return queued_ns >= ns / 2;
 }
 
 bool policy_is_at_limit(uint64_t slow_ns, uint64_t commit_ns, uint64_t ns)
@@ -48,13 +51,6 @@ bool policy_is_near_stated(uint64_t rate, uint64_t stated)
 bool policy_exceeds(double demand, double capacity)
 {
     return demand > (1 + 1. / 16) * capacity;
-}
-
-// A paced load shows no more of a capacity than its own rate, so a stated one counts. But a machine may be allowed less than its volume.
-double policy_overload_bytes(double measured, double stated)
-{
-    const double queue_s = 0.02;
-    return queue_s * SL_MAX(measured, SL_MIN(stated, 4 * measured));
 }
 
 // The disk may have become slow since the last group ended, and then the file system's own commit may be waiting for it.

@@ -24,16 +24,16 @@ enum {
 enum disk_queue {
     QUEUE_NONE,
     QUEUE_SHORT, // commits stop overlapping
-    QUEUE_SLOW,  // they count as waiting for the disk
+    QUEUE_SLOW,  // they may count as waiting for the disk
 };
 enum disk_queue policy_queue(uint64_t mean_ns, uint64_t usual_ns);
 // Whether a disk was busy for clearly longer than `requests` would usually take one after the other.
 bool policy_exceeds_serial(uint64_t busy_ns, uint64_t requests, uint64_t usual_ns);
 // Whether a disk whose commits take `mean_ns` has no time for the zeros of a journal file.
 bool policy_is_too_busy_for_zeros(uint64_t mean_ns, uint64_t usual_ns);
-// Whether `commits` of `bytes` in all count as waiting for the disk, however long they took.
-bool policy_commits_are_large(uint64_t commits, uint64_t bytes);
-// Whether commits that waited for the disk for `queued_ns` of `ns` show a saturated one.
+// Whether the `commits` of a period of `ns`, of `bytes` and `commit_ns` in all, queued for the disk. `slow`: they were QUEUE_SLOW.
+bool policy_commits_wait(uint64_t commits, uint64_t bytes, uint64_t commit_ns, uint64_t ns, bool slow);
+// Whether commits that queued for `queued_ns` of `ns` show a saturated disk.
 bool policy_is_saturated(uint64_t queued_ns, uint64_t ns);
 // The same for the gauges, of commits that were slow for `slow_ns` and in flight for `commit_ns`.
 bool policy_is_at_limit(uint64_t slow_ns, uint64_t commit_ns, uint64_t ns);
@@ -41,8 +41,6 @@ bool policy_is_at_limit(uint64_t slow_ns, uint64_t commit_ns, uint64_t ns);
 bool policy_is_near_stated(uint64_t rate, uint64_t stated);
 // Whether a demand is well above a capacity, both in bytes a second.
 bool policy_exceeds(double demand, double capacity);
-// The demand that a saturated disk must leave unmet before it counts as overloaded. Its capacities are bytes a second; 0: none stated.
-double policy_overload_bytes(double measured, double stated);
 // Whether a synced write may block the thread that submits it. The last commit began at `began` and ended at `ended`.
 bool policy_write_may_block(uint64_t began, uint64_t ended, uint64_t now);
 // Whether a shard has so many direct writes open that it pays to save requests.

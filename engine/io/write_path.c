@@ -12,6 +12,7 @@ static const uint64_t CHECK_WAIT_MIN_NS = SECOND / 2, CHECK_WAIT_MAX_NS = 512 * 
 static const uint64_t LEFT_OVER_NS = 4 * SECOND;
 static const double MEAN_S = 0.3;    // means cover about so long
 static const double JUDGED = 0.4;    // the weight from which they count: two long samples
+static const double QUEUE_S = 0.02;  // of the disk's time: the excess demand that ends the journal's path
 static const double MARGIN = 1. / 8; // of the capacity: a smaller reserve or saving does not count
 // Over so long, the ups and downs of queues change a mean by a percent or two. Such a demand needs a smaller reserve.
 static const double LASTING_S = 2, FIT_MARGIN = 1. / 64;
@@ -131,8 +132,7 @@ static unsigned journal_events(const struct write_path *p, uint64_t now, const s
     unsigned events = fit_event(p);
     if (is_light(p, s))
         events |= PATH_LIGHT;
-    if (p->overload.seconds > 0 &&
-        overload_excess(p) > policy_overload_bytes(overload_capacity(p), p->stated) &&
+    if (p->overload.seconds > 0 && overload_excess(p) > overload_capacity(p) * QUEUE_S &&
         !SL_CANARY(DIRECT_NOT_TRIED))
         events |= PATH_OVERLOAD;
     if (load >= p->fit.most || load < (1 - MARGIN) * p->fit.demand)

@@ -58,7 +58,6 @@ enum path_event {
 };
 
 struct write_path {
-    double stated; // the capacity by the configuration, in bytes a second; 0: none
     // Of the current sample.
     _Atomic uint64_t bytes[FLOWS];
     _Atomic uint64_t longest_ns; // of a commit

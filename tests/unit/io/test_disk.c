@@ -351,18 +351,32 @@ static void jitter_does_not_shorten_the_round_trip(void **state)
 }
 
 // One commit after the other, each with as much write-back. Returns whether direct writes were tried.
+static bool goes_direct(struct disk *d, uint64_t from, uint64_t bytes, uint64_t took_ns, uint64_t every_ns)
+{
+    for (uint64_t now = from; now < from + 4 * SECOND && !write_path_is_direct(&d->path); now += every_ns) {
+        disk_begin(d, now, IO_COMMIT, bytes);
+        disk_begin(d, now, IO_WRITEBACK, bytes);
+        disk_count_group(d, bytes, bytes, bytes);
+        disk_end(d, now + took_ns, IO_WRITEBACK, bytes, took_ns, 0);
+        disk_end(d, now + took_ns, IO_COMMIT, bytes, took_ns, 0);
+    }
+    return write_path_is_direct(&d->path);
+}
+
 static bool tries_direct(uint64_t bytes, uint64_t took_ns, uint64_t every_ns)
 {
     struct disk d;
     disk_init(&d, 0, 0);
-    for (uint64_t now = SECOND; now < 5 * SECOND && !write_path_is_direct(&d.path); now += every_ns) {
-        disk_begin(&d, now, IO_COMMIT, bytes);
-        disk_begin(&d, now, IO_WRITEBACK, bytes);
-        disk_count_group(&d, bytes, bytes, bytes);
-        disk_end(&d, now + took_ns, IO_WRITEBACK, bytes, took_ns, 0);
-        disk_end(&d, now + took_ns, IO_COMMIT, bytes, took_ns, 0);
-    }
-    return write_path_is_direct(&d.path);
+    return goes_direct(&d, SECOND, bytes, took_ns, every_ns);
+}
+
+// The same on a disk whose commits have taken 0.15 ms so far.
+static bool fast_disk_tries_direct(uint64_t bytes, uint64_t took_ns, uint64_t every_ns)
+{
+    struct disk d;
+    disk_init(&d, 0, 0);
+    assert_false(goes_direct(&d, SECOND, 48 << 10, 150000, MS / 2));
+    return goes_direct(&d, 5 * SECOND, bytes, took_ns, every_ns);
 }
 
 // If a load has only large commits, their time becomes the usual one, and they never look slow.
@@ -382,23 +396,46 @@ static void a_full_load_of_medium_commits_tries_direct_writes(void **state)
         assert_true(tries_direct(bytes, 7 * MS, 7 * MS));
 }
 
+// Short stalls and waits for a core make a fast disk's commits slow. But it rests between them.
+static void jitter_of_a_fast_disk_is_no_overload(void **state)
+{
+    struct sl_rand rng;
+    sl_rand_seed(&rng, 1);
+    for (int i = 0; i < 50; i++) {
+        uint64_t bytes = 4096 * (12 + sl_rand_below(&rng, 19)), took = 3 * MS / 4 + sl_rand_below(&rng, MS);
+        assert_false(fast_disk_tries_direct(bytes, took, took * (120 + sl_rand_below(&rng, 70)) / 100));
+        assert_true(fast_disk_tries_direct(bytes, took, took));
+    }
+}
+
+// While it pauses, write-back has the disk.
+static void a_producer_that_waits_and_then_pauses_tries_direct_writes(void **state)
+{
+    assert_true(fast_disk_tries_direct(1 << 20, 13 * MS, 16 * MS));
+    assert_true(fast_disk_tries_direct(1 << 20, MS, 3 * MS / 2));
+    assert_true(fast_disk_tries_direct(100 << 10, 3 * MS, 5 * MS));
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(background_gets_what_commits_leave),
-                                       cmocka_unit_test(the_budget_decides),
-                                       cmocka_unit_test(jitter_does_not_shorten_the_round_trip),
-                                       cmocka_unit_test(a_slow_start_does_not_pass_for_the_round_trip),
-                                       cmocka_unit_test(a_configured_limit_is_never_overrun),
-                                       cmocka_unit_test(the_limit_that_is_reached_is_named),
-                                       cmocka_unit_test(commits_overlap_only_where_it_pays),
-                                       cmocka_unit_test(write_back_does_not_end_the_overlap),
-                                       cmocka_unit_test(a_disk_that_becomes_slower_keeps_its_overlap),
-                                       cmocka_unit_test(a_queue_is_not_taken_for_a_slower_disk),
-                                       cmocka_unit_test(only_readers_are_owed_twice_the_records),
-                                       cmocka_unit_test(a_start_under_load_finds_the_round_trip),
-                                       cmocka_unit_test(a_start_under_medium_commits_finds_the_round_trip),
-                                       cmocka_unit_test(large_commits_without_a_pause_try_direct_writes),
-                                       cmocka_unit_test(a_full_load_of_medium_commits_tries_direct_writes),
-                                       cmocka_unit_test(one_slow_commit_after_a_rest_sets_no_limit)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(background_gets_what_commits_leave),
+        cmocka_unit_test(the_budget_decides),
+        cmocka_unit_test(jitter_does_not_shorten_the_round_trip),
+        cmocka_unit_test(a_slow_start_does_not_pass_for_the_round_trip),
+        cmocka_unit_test(a_configured_limit_is_never_overrun),
+        cmocka_unit_test(the_limit_that_is_reached_is_named),
+        cmocka_unit_test(commits_overlap_only_where_it_pays),
+        cmocka_unit_test(write_back_does_not_end_the_overlap),
+        cmocka_unit_test(a_disk_that_becomes_slower_keeps_its_overlap),
+        cmocka_unit_test(a_queue_is_not_taken_for_a_slower_disk),
+        cmocka_unit_test(only_readers_are_owed_twice_the_records),
+        cmocka_unit_test(a_start_under_load_finds_the_round_trip),
+        cmocka_unit_test(a_start_under_medium_commits_finds_the_round_trip),
+        cmocka_unit_test(large_commits_without_a_pause_try_direct_writes),
+        cmocka_unit_test(a_full_load_of_medium_commits_tries_direct_writes),
+        cmocka_unit_test(jitter_of_a_fast_disk_is_no_overload),
+        cmocka_unit_test(a_producer_that_waits_and_then_pauses_tries_direct_writes),
+        cmocka_unit_test(one_slow_commit_after_a_rest_sets_no_limit)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -42,10 +42,10 @@ static void an_idle_disk_is_not_busy_and_a_full_one_is(void **state)
         uint64_t usual = draw(&g, 26), span = 20 * MS + draw(&g, 32), commits = 1 + draw(&g, 10);
         assert_int_equal(policy_queue(usual, usual), QUEUE_NONE);
         assert_int_equal(policy_queue(3 * usual + MS, usual), QUEUE_SLOW);
-        assert_false(policy_is_saturated(span / 4 * 3, span));
-        assert_true(policy_is_saturated(span, span));
-        assert_true(policy_commits_are_large(commits, commits * DISK_REQUEST_BYTES));
-        assert_false(policy_commits_are_large(commits, commits * 4096));
+        assert_false(policy_is_saturated(span / 2 - 1, span));
+        assert_true(policy_commits_wait(commits, commits * DISK_REQUEST_BYTES, span, span, false));
+        assert_false(policy_commits_wait(commits, commits * 4096, span, span, false));
+        assert_true(policy_commits_wait(commits, commits * 4096, span, span, true));
         assert_false(policy_is_near_stated(draw(&g, 40), 0));
         assert_false(policy_exceeds((double)span, (double)span));
         // The clock of a turn may be behind the start of a write.

@@ -429,65 +429,6 @@ static void an_early_slow_moment_is_soon_corrected(void **state)
     }
 }
 
-// For `ns`, commits are slow and in flight for the part `busy` of the time, and write-back falls behind. None of it goes direct.
-static void hiccup(struct world *w, uint64_t ns, double busy)
-{
-    uint64_t records = (uint64_t)(w->demand * (double)STEP_NS / (double)SECOND);
-    for (uint64_t end = w->now + ns; w->now < end;) {
-        commit(w, records);
-        write_path_count(&w->p, FLOW_WRITTEN, (uint64_t)((double)records * between(w, 1.5, 2)));
-        write_path_observe(&w->p, w->now += STEP_NS, (uint64_t)(busy * (double)STEP_NS), false);
-        assert_false(write_path_is_direct(&w->p));
-    }
-}
-
-// Short stalls and waits for a core make commits slow. A paced load has shown no more of the capacity than its own rate, or less.
-static void a_disk_that_rests_between_slow_commits_is_not_overloaded(void **state)
-{
-    struct world w;
-    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        world_init(&w, seed);
-        w.demand = w.journal * between(&w, 0.05, 0.6);
-        for (int i = 0; i < 20; i++) {
-            (void)run(&w, (uint64_t)between(&w, 20, 2000) * MS);
-            hiccup(&w, (uint64_t)between(&w, 40, 1000) * MS, between(&w, 0.3, 0.85));
-        }
-    }
-}
-
-static void a_stated_capacity_outweighs_a_stall(void **state)
-{
-    struct world w;
-    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        world_init(&w, seed);
-        w.p.stated = 2.05 * w.journal;
-        w.demand = w.journal * between(&w, 0.05, 0.25);
-        for (int i = 0; i < 20; i++) {
-            (void)run(&w, (uint64_t)between(&w, 1000, 3000) * MS);
-            hiccup(&w, (uint64_t)between(&w, 40, 300) * MS, 1);
-        }
-    }
-}
-
-// A machine may be allowed less than its volume. The queue that forms meanwhile is at most a tenth of a second.
-static void a_stated_capacity_that_is_too_high_does_not_hide_an_overload(void **state)
-{
-    struct world w;
-    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        world_init(&w, seed);
-        w.p.stated = 2.05 * w.journal * between(&w, 1, 100);
-        w.direct = 2 * w.journal;
-        w.demand = w.journal * between(&w, 0.5, 0.99);
-        (void)run(&w, seed % 2 ? 20 * SECOND : 0);
-        w.demand = w.journal * between(&w, 1.1, 1.8);
-        uint64_t began = w.now;
-        while (!write_path_is_direct(&w.p) && w.now < began + 3 * SECOND)
-            (void)run(&w, STEP_NS);
-        assert_true((double)(w.now - began) * (1 - w.journal / w.demand) < 100.0 * (double)MS);
-        assert_true(run(&w, 10 * SECOND) > 0.95 * w.demand);
-    }
-}
-
 // A volume whose burst credits run out, and come back.
 static void follows_a_disk_that_changes_its_rate(void **state)
 {
@@ -576,9 +517,6 @@ int main(void)
         cmocka_unit_test(a_paced_load_visits_the_journal_only_briefly),
         cmocka_unit_test(a_slow_moment_does_not_end_the_direct_path),
         cmocka_unit_test(an_early_slow_moment_is_soon_corrected),
-        cmocka_unit_test(a_disk_that_rests_between_slow_commits_is_not_overloaded),
-        cmocka_unit_test(a_stated_capacity_outweighs_a_stall),
-        cmocka_unit_test(a_stated_capacity_that_is_too_high_does_not_hide_an_overload),
         cmocka_unit_test(follows_a_disk_that_changes_its_rate),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
