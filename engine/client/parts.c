@@ -248,11 +248,11 @@ static bool passes(int16_t error)
 }
 
 // Moves what is left to do to the front: how many there are.
-static uint32_t keep_open(struct client_part **p, uint32_t n)
+static uint32_t keep_open(struct client_part **p, uint32_t n, bool await_leaders)
 {
     uint32_t kept = 0;
     for (uint32_t i = 0; i < n; i++)
-        if (!p[i]->over || passes(p[i]->error))
+        if (!p[i]->over || (passes(p[i]->error) && (await_leaders || p[i]->leader >= 0)))
             p[kept++] = p[i];
     return kept;
 }
@@ -274,8 +274,10 @@ static int ask_all(struct client *c, struct client_part **p, uint32_t n, ask_fn 
     return lost;
 }
 
+enum { COMMITTED = 1, SKIP_OFFLINE = 2 };
+
 // `parts`: n structs of `size` bytes, each of which begins with a client_part.
-static int run(struct client *c, void *parts, size_t size, uint32_t n, ask_fn ask, bool committed)
+static int run(struct client *c, void *parts, size_t size, uint32_t n, ask_fn ask, unsigned flags)
 {
     struct client_part **p = calloc(n + 1, sizeof(*p));
     uint64_t deadline = client_deadline(c);
@@ -300,8 +302,8 @@ static int run(struct client *c, void *parts, size_t size, uint32_t n, ask_fn as
             p[i] = p[asked];
             p[asked++] = one;
         }
-        rc = rc ? rc : ask_all(c, p, asked, ask, committed);
-        left = keep_open(p, left);
+        rc = rc ? rc : ask_all(c, p, asked, ask, flags & COMMITTED);
+        left = keep_open(p, left, !(flags & SKIP_OFFLINE));
         if ((rc && rc != -EAGAIN) || (left && !client_pause(c, tries, deadline)))
             break;
     }
@@ -311,25 +313,30 @@ static int run(struct client *c, void *parts, size_t size, uint32_t n, ask_fn as
 
 int client_list_offsets(struct client *c, struct client_part *parts, uint32_t n, bool committed)
 {
-    return run(c, parts, sizeof(*parts), n, ask_offsets, committed);
+    return run(c, parts, sizeof(*parts), n, ask_offsets, committed ? COMMITTED : 0);
+}
+
+int client_peek_offsets(struct client *c, struct client_part *parts, uint32_t n)
+{
+    return run(c, parts, sizeof(*parts), n, ask_offsets, SKIP_OFFLINE);
 }
 
 int client_list_log_offsets(struct client *c, struct client_part *parts, uint32_t n)
 {
-    return run(c, parts, sizeof(*parts), n, ask_log_offsets, false);
+    return run(c, parts, sizeof(*parts), n, ask_log_offsets, 0);
 }
 
 int client_delete_records(struct client *c, struct client_part *parts, uint32_t n)
 {
-    return run(c, parts, sizeof(*parts), n, ask_delete, false);
+    return run(c, parts, sizeof(*parts), n, ask_delete, 0);
 }
 
 int client_trim_list_ends(struct client *c, struct client_trim *trims, uint32_t n)
 {
-    return run(c, trims, sizeof(*trims), n, ask_trim_ends, false);
+    return run(c, trims, sizeof(*trims), n, ask_trim_ends, 0);
 }
 
 int client_trim_delete(struct client *c, struct client_trim *trims, uint32_t n)
 {
-    return run(c, trims, sizeof(*trims), n, ask_trim, false);
+    return run(c, trims, sizeof(*trims), n, ask_trim, 0);
 }

@@ -21,7 +21,11 @@ struct client_part {
 // there is none. `committed`: CLIENT_LATEST is the last stable offset. 0, with each partition's own error inside, or -errno.
 int client_list_offsets(struct client *c, struct client_part *parts, uint32_t n, bool committed);
 
-// The same up to the end of the leader's log, which may lie above the high watermark. Unlike that, it is known at once after an election.
+// The same for a report: a partition that has no leader gets KERR_LEADER_NOT_AVAILABLE at once, and is not waited for.
+int client_peek_offsets(struct client *c, struct client_part *parts, uint32_t n);
+
+// As client_list_offsets, up to the end of the leader's log, which may lie above the high watermark. Unlike that, it is known
+// at once after an election.
 int client_list_log_offsets(struct client *c, struct client_part *parts, uint32_t n);
 
 // Deletes the records below `offset` (-1: all). Out: where the log begins now. As above.

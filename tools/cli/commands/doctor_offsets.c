@@ -102,7 +102,7 @@ static int compare_with_ends(const struct commits *all)
     for (uint32_t i = 0; i < all->n; i++)
         if (!n || by_partition(&ends[n - 1], &ends[i]))
             ends[n++] = ends[i];
-    int rc = client_list_offsets(c->client, ends, n, false);
+    int rc = client_peek_offsets(c->client, ends, n);
     for (uint32_t i = 0, first = 0; i < all->n && !rc; i++) {
         const struct client_part *p = &all->v[i].part,
                                  *end = bsearch(p, ends, n, sizeof(*ends), by_partition);

@@ -215,7 +215,7 @@ static bool load_ends(struct cli *c, struct group_state *g)
             p[i] = (struct client_part){.topic = g->parts[i].topic,
                                         .partition = g->parts[i].partition,
                                         .time = end ? CLIENT_LATEST : CLIENT_EARLIEST};
-        int rc = client_list_offsets(c->client, p, g->parts_n, false);
+        int rc = client_peek_offsets(c->client, p, g->parts_n);
         if (rc) {
             cli_lost(c, rc);
             return false;

@@ -112,7 +112,7 @@ static int show_grouped(struct top *t)
 // ---- the overview: all topics, with their records -------------------------------------------------------------------------
 struct flow {
     char *topic;
-    int64_t end; // the sum of its partitions' ends
+    int64_t end; // the sum of its partitions' ends; -1: one of them is not known
     double records, rank;
     struct traffic_rate traffic;
 };
@@ -133,7 +133,7 @@ static bool sample_take(const struct top *t, struct sample *s)
     struct client_part *p = topic_parts(c, &m, &parts_n);
     for (uint32_t i = 0; i < parts_n; i++)
         p[i].time = CLIENT_LATEST;
-    int rc = client_list_offsets(c->client, p, parts_n, false);
+    int rc = client_peek_offsets(c->client, p, parts_n);
     if (rc) {
         cli_lost(c, rc);
         return false;
@@ -143,7 +143,7 @@ static bool sample_take(const struct top *t, struct sample *s)
     for (uint32_t k = 0; k < s->n; k++) {
         s->flows[k].topic = must_have(strdup(cli_text(c, m.topics[k].name)));
         for (int32_t i = 0; i < m.topics[k].partitions_n; i++, p++)
-            s->flows[k].end += p->error ? 0 : p->offset;
+            s->flows[k].end = p->error || s->flows[k].end < 0 ? -1 : s->flows[k].end + p->offset;
     }
     return true;
 }
@@ -171,6 +171,7 @@ static void print_topics(struct cli *c, struct sample *now, const struct sample 
                          const struct traffic_report *traffic)
 {
     double sum = 0, seconds = (double)(now->at - last->at) / 1e9;
+    bool complete = true;
     struct flow *sorted = must_array(&c->arena, now->n, sizeof(*sorted));
     for (uint32_t i = 0; i < traffic->n; i++) {
         struct flow *f = sample_find(now, traffic->rows[i].topic);
@@ -181,17 +182,21 @@ static void print_topics(struct cli *c, struct sample *now, const struct sample 
         struct flow f = now->flows[i];
         const struct flow *before = sample_find(last, kp_str_of(f.topic));
         f.records = before ? (double)SL_MAX(f.end - before->end, 0) / seconds : 0;
+        if (f.end < 0 || (before && before->end < 0))
+            f.records = -1;
+        complete &= f.records >= 0;
         f.rank = cli_option(c, "sort") ? f.traffic.rank : f.records;
-        sum += f.records;
+        sum += SL_MAX(f.records, 0.0);
         sorted[i] = f;
     }
     sl_sort(sorted, now->n, sizeof(*sorted), by_rank);
-    out_say(&c->out, CLEAR_SCREEN "%.0f records/s into %u topic%s\n\n", sum, now->n, now->n == 1 ? "" : "s");
+    out_say(&c->out, CLEAR_SCREEN "%s%.0f records/s into %u topic%s\n\n", complete ? "" : "at least ", sum,
+            now->n, now->n == 1 ? "" : "s");
     begin_with_rates(&c->out, "topic #records_per_second #end");
     for (uint32_t i = 0; i < now->n && (i < OVERVIEW_TOPICS || c->out.form != OUT_TABLE); i++) {
         out_text(&c->out, sorted[i].topic);
-        out_int(&c->out, rounded(sorted[i].records));
-        out_int(&c->out, sorted[i].end);
+        out_known(&c->out, sorted[i].records < 0 ? -1 : rounded(sorted[i].records), out_int);
+        out_known(&c->out, sorted[i].end, out_int);
         print_rates(&c->out, traffic->from.reported ? &sorted[i].traffic : NULL);
     }
     out_end(&c->out);

@@ -108,14 +108,26 @@ struct client_part *topic_parts(struct cli *c, const struct kp_metadata_response
     return parts;
 }
 
-int topic_ends(struct client *k, struct client_part *begin, struct client_part *end, uint32_t n)
+static void aim_at_ends(struct client_part *begin, struct client_part *end, uint32_t n)
 {
     for (uint32_t i = 0; i < n; i++) {
         begin[i].time = CLIENT_EARLIEST;
         end[i].time = CLIENT_LATEST;
     }
+}
+
+int topic_ends(struct client *k, struct client_part *begin, struct client_part *end, uint32_t n)
+{
+    aim_at_ends(begin, end, n);
     int rc = client_list_offsets(k, begin, n, false);
     return rc ? rc : client_list_offsets(k, end, n, false);
+}
+
+int topic_peek_ends(struct client *k, struct client_part *begin, struct client_part *end, uint32_t n)
+{
+    aim_at_ends(begin, end, n);
+    int rc = client_peek_offsets(k, begin, n);
+    return rc ? rc : client_peek_offsets(k, end, n);
 }
 
 bool topic_has_offset(struct cli *c, const char *option, int64_t offset, const struct client_part *end,
@@ -261,7 +273,7 @@ static const struct tiers *tiers_of(struct cli *c, const struct kp_metadata_resp
     struct tiers *all = must_array(&c->arena, n, sizeof(*all));
     for (uint32_t i = 0; i < n; i++)
         parts[i].time = EARLIEST_LOCAL;
-    int rc = client_list_offsets(c->client, parts, n, false);
+    int rc = client_peek_offsets(c->client, parts, n);
     for (uint32_t i = 0; i < n; i++)
         all[i] = (struct tiers){rc || parts[i].error ? -1 : parts[i].offset, -1, -1};
     for (int32_t i = 0; i < m->brokers_n; i++)
@@ -308,7 +320,7 @@ int topic_describe(struct cli *c)
     if (!topic_expand(c, 0) || !topic_existing(c, c->args->rest, c->args->rest_n, &m))
         return CLI_FAILED;
     struct client_part *begin = topic_parts(c, &m, &n), *end = topic_parts(c, &m, &n);
-    int rc = topic_ends(c->client, begin, end, n);
+    int rc = topic_peek_ends(c->client, begin, end, n);
     if (rc) {
         cli_lost(c, rc);
         return CLI_FAILED;

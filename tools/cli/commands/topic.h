@@ -31,6 +31,8 @@ struct client_part *topic_parts(struct cli *c, const struct kp_metadata_response
 // Where each partition begins and ends: `begin` and `end` name the same ones. 0, with each one's own error inside, or -errno with
 // client_error.
 int topic_ends(struct client *k, struct client_part *begin, struct client_part *end, uint32_t n);
+// The same by client_peek_offsets.
+int topic_peek_ends(struct client *k, struct client_part *begin, struct client_part *end, uint32_t n);
 // For who goes by these offsets: whether all could be told. False: told which not.
 bool topic_known(struct cli *c, const struct client_part *p, uint32_t n);
 // Whether `offset`, the value of --`option`, is at or before the end of at least one partition. False: reported with cli_wrong.

@@ -97,15 +97,24 @@ static bool preview(struct cli *c, const struct kp_metadata_response *m)
 {
     uint32_t n;
     struct client_part *begin = topic_parts(c, m, &n), *end = topic_parts(c, m, &n);
-    int rc = topic_ends(c->client, begin, end, n);
+    int rc = topic_peek_ends(c->client, begin, end, n);
     if (rc)
         cli_lost(c, rc);
     for (int32_t i = 0; !rc && i < m->topics_n; i++) {
         int64_t records = 0;
-        for (int32_t k = 0; k < m->topics[i].partitions_n; k++, begin++, end++)
-            records += end->offset - begin->offset;
-        fprintf(stderr, "  %s: %d partitions, %lld records\n", cli_text(c, m->topics[i].name),
+        int32_t unknown = 0;
+        for (int32_t k = 0; k < m->topics[i].partitions_n; k++, begin++, end++) {
+            if (begin->error || end->error)
+                unknown++;
+            else
+                records += end->offset - begin->offset;
+        }
+        fprintf(stderr, "  %s: %d partitions, %lld records", cli_text(c, m->topics[i].name),
                 m->topics[i].partitions_n, (long long)records);
+        if (unknown)
+            fprintf(stderr, ", and an unknown number in %d unavailable partition%s", unknown,
+                    unknown == 1 ? "" : "s");
+        fputc('\n', stderr);
     }
     return rc == 0;
 }
