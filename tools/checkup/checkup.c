@@ -47,14 +47,15 @@ const char *checkup_text(const struct checkup *k, const char *fmt, ...)
     return must_have(arena_strndup(k->arena, text, strlen(text)));
 }
 
-void checkup_add_finding(struct checkup *k, enum checkup_level level, int32_t node, const char *check,
-                         const char *text)
+struct checkup_finding *checkup_add_finding(struct checkup *k, enum checkup_level level, int32_t node,
+                                            const char *check, const char *text)
 {
     struct checkup_finding **at = &k->findings, *f = must_array(k->arena, 1, sizeof(*f));
     while (*at && (*at)->level >= level)
         at = &(*at)->next;
-    *f = (struct checkup_finding){level, node, check, text, *at};
+    *f = (struct checkup_finding){level, node, check, text, *at, TROUBLE_NONE};
     *at = f;
+    return f;
 }
 
 const char *checkup_level_name(enum checkup_level level)
@@ -70,9 +71,6 @@ const char *checkup_state_name(enum checkup_state state)
 }
 
 // ---- partitions -------------------------------------------------------------------------------------------------------
-// What happens to a write with acks=all.
-enum outcome { WRITABLE, OFFLINE, BELOW_MIN_ISR, STALLED, DOUBTFUL };
-
 static bool among(const int32_t *ids, int32_t n, int32_t id)
 {
     for (int32_t i = 0; i < n; i++)
@@ -97,21 +95,21 @@ static int32_t replicas_needed(const checkup_partition *p, int32_t min_isr)
     return min_isr ? SL_MIN(min_isr, p->replica_nodes_n) : p->replica_nodes_n;
 }
 
-static enum outcome outcome_of(const struct checkup *k, const checkup_partition *p, int32_t min_isr)
+static enum checkup_trouble outcome_of(const struct checkup *k, const checkup_partition *p, int32_t min_isr)
 {
     if (p->leader_id < 0)
-        return OFFLINE;
+        return TROUBLE_OFFLINE;
     if (min_isr && p->isr_nodes_n < replicas_needed(p, min_isr))
-        return BELOW_MIN_ISR;
+        return TROUBLE_BELOW_MIN_ISR;
     // The metadata names a dead broker until the controller has fenced it, which without a quorum is never.
     if (!replica_serves(k, p, p->leader_id))
-        return STALLED;
+        return TROUBLE_STALLED;
     for (int32_t i = 0; i < p->isr_nodes_n; i++)
         if (!replica_serves(k, p, p->isr_nodes[i]))
-            return STALLED;
+            return TROUBLE_STALLED;
     // Only the last in-sync replica stays on a full disk. Which of the broker's disks has it is not known here.
     bool cannot_resign = p->isr_nodes_n == 1 && checkup_node(k, p->leader_id)->sickness;
-    return cannot_resign || p->isr_nodes_n < replicas_needed(p, min_isr) ? DOUBTFUL : WRITABLE;
+    return cannot_resign || p->isr_nodes_n < replicas_needed(p, min_isr) ? TROUBLE_DOUBTFUL : TROUBLE_NONE;
 }
 
 static void count(struct checkup_tally *t, struct kp_str topic, const checkup_partition *p)
@@ -122,9 +120,8 @@ static void count(struct checkup_tally *t, struct kp_str topic, const checkup_pa
     t->partition = p->partition_index;
 }
 
-// Returns how many of its new replicas are not in sync yet.
-static int32_t tally_move(struct checkup *k, struct checkup_move *move, const checkup_partition *p,
-                          enum outcome outcome)
+static void tally_move(struct checkup *k, struct checkup_move *move, const checkup_partition *p,
+                       enum checkup_trouble outcome)
 {
     const checkup_reassignment *r = move->replicas;
     int32_t copying = 0;
@@ -139,25 +136,44 @@ static int32_t tally_move(struct checkup *k, struct checkup_move *move, const ch
         copying += copies;
     }
     move->ordinary = p->isr_nodes_n + copying >= p->replica_nodes_n;
-    k->moving_unwritable += move->ordinary && outcome == BELOW_MIN_ISR;
+    k->moving_unwritable += move->ordinary && outcome == TROUBLE_BELOW_MIN_ISR;
     count(&k->moving, move->topic, p);
-    return copying;
+}
+
+uint32_t checkup_troubles(const struct checkup *k, int32_t topic, const checkup_partition *p)
+{
+    const struct checkup_move *move = checkup_move(k, k->metadata.topics[topic].name, p->partition_index);
+    enum checkup_trouble outcome = outcome_of(k, p, k->min_isr[topic]);
+    bool under = move ? !move->ordinary : p->isr_nodes_n < p->replica_nodes_n;
+    return (outcome ? 1u << outcome : 0) | (under ? 1u << TROUBLE_UNDER_REPLICATED : 0) |
+           (move ? 1u << TROUBLE_MOVING : 0);
+}
+
+// A user's topic makes a better example than an internal one, which sorts first.
+static void count_users_first(struct checkup_tally *t,
+                              const struct kp_metadata_response_metadata_response_topic *topic,
+                              const checkup_partition *p)
+{
+    count(t, topic->name, p);
+    if (t->topic.n > 0 && t->topic.p[0] == '_' && topic->name.n > 0 && topic->name.p[0] != '_')
+        *t = (struct checkup_tally){t->count, topic->name, p->partition_index};
 }
 
 static void tally_partition(struct checkup *k, int32_t topic, const checkup_partition *p)
 {
-    struct checkup_tally *tallies[] = {[OFFLINE] = &k->offline,
-                                       [BELOW_MIN_ISR] = &k->below_min_isr,
-                                       [STALLED] = &k->stalled,
-                                       [DOUBTFUL] = &k->doubtful};
-    enum outcome outcome = outcome_of(k, p, k->min_isr[topic]);
+    struct checkup_tally *tallies[] = {[TROUBLE_OFFLINE] = &k->offline,
+                                       [TROUBLE_BELOW_MIN_ISR] = &k->below_min_isr,
+                                       [TROUBLE_STALLED] = &k->stalled,
+                                       [TROUBLE_DOUBTFUL] = &k->doubtful,
+                                       [TROUBLE_UNDER_REPLICATED] = &k->under_replicated};
     struct checkup_move *move = checkup_move(k, k->metadata.topics[topic].name, p->partition_index);
-    int32_t copying = move ? tally_move(k, move, p, outcome) : 0;
+    if (move)
+        tally_move(k, move, p, outcome_of(k, p, k->min_isr[topic]));
+    uint32_t troubles = checkup_troubles(k, topic, p);
     k->partitions++;
-    if (outcome != WRITABLE)
-        count(tallies[outcome], k->metadata.topics[topic].name, p);
-    if (p->isr_nodes_n + copying < p->replica_nodes_n)
-        count(&k->under_replicated, k->metadata.topics[topic].name, p);
+    for (size_t i = TROUBLE_OFFLINE; i < SL_ARRAY_LEN(tallies); i++)
+        if (troubles >> i & 1)
+            count_users_first(tallies[i], &k->metadata.topics[topic], p);
     for (int32_t i = 0; i < p->replica_nodes_n; i++) {
         struct checkup_node *n = checkup_node(k, p->replica_nodes[i]);
         SL_ASSERT(n);
@@ -173,13 +189,14 @@ static const char *first_of(const struct checkup *k, const struct checkup_tally 
     return checkup_text(k, "%.*s-%d", t->topic.n, t->topic.p, t->partition);
 }
 
-static void report_tally(struct checkup *k, enum checkup_level level, const struct checkup_tally *t,
-                         const char *which)
+static void report_tally(struct checkup *k, enum checkup_level level, enum checkup_trouble trouble,
+                         const struct checkup_tally *t, const char *which)
 {
     if (t->count)
         checkup_add_finding(k, level, -1, "partitions",
                             checkup_text(k, "%u partition%s %s (%s%s)", t->count, t->count == 1 ? "" : "s",
-                                         which, t->count == 1 ? "" : "such as ", first_of(k, t)));
+                                         which, t->count == 1 ? "" : "such as ", first_of(k, t)))
+            ->trouble = trouble;
 }
 
 static struct kp_str unsynced_replicas(const struct checkup *k, int32_t topic, int32_t i)
@@ -265,13 +282,14 @@ static void judge_partitions(struct checkup *k)
                 stuck = k->metadata.topics[t].name;
         }
     }
-    report_tally(k, CHECKUP_UNAVAILABLE, &k->offline, "without a leader");
-    report_tally(k, CHECKUP_UNAVAILABLE, &k->below_min_isr, "below min.insync.replicas, refusing acks=all");
-    report_tally(k, CHECKUP_UNAVAILABLE, &k->stalled,
+    report_tally(k, CHECKUP_UNAVAILABLE, TROUBLE_OFFLINE, &k->offline, "without a leader");
+    report_tally(k, CHECKUP_UNAVAILABLE, TROUBLE_BELOW_MIN_ISR, &k->below_min_isr,
+                 "below min.insync.replicas, refusing acks=all");
+    report_tally(k, CHECKUP_UNAVAILABLE, TROUBLE_STALLED, &k->stalled,
                  "with a leader or in-sync replica that does not respond or is not ready");
-    report_tally(k, CHECKUP_UNKNOWN, &k->doubtful,
+    report_tally(k, CHECKUP_UNKNOWN, TROUBLE_DOUBTFUL, &k->doubtful,
                  "that may refuse writes: the only in-sync replica is sick, or " UNKNOWN_MIN_ISR);
-    report_tally(k, CHECKUP_DEGRADED, &k->under_replicated, "under-replicated");
+    report_tally(k, CHECKUP_DEGRADED, TROUBLE_UNDER_REPLICATED, &k->under_replicated, "under-replicated");
     if (!k->complete)
         checkup_add_finding(k, CHECKUP_UNKNOWN, -1, "partitions", HIDDEN_TOPICS);
     if (waiting.count)
@@ -439,11 +457,11 @@ static struct checkup_risk partition_risk(const struct stop *s, const checkup_pa
     const struct checkup *k = s->k;
     bool in_sync = among(p->isr_nodes, p->isr_nodes_n, s->id), failing_over = false;
     bool catching_up = among(p->replica_nodes, p->replica_nodes_n, s->id) && replica_serves(k, p, s->id);
-    enum outcome now = outcome_of(k, p, min_isr);
+    enum checkup_trouble now = outcome_of(k, p, min_isr);
     int32_t left = 0;
-    if (now == OFFLINE)
+    if (now == TROUBLE_OFFLINE)
         return unavoidable("it has no leader already");
-    if (!in_sync && now == WRITABLE)
+    if (!in_sync && now == TROUBLE_NONE)
         return NO_RISK;
     if (!in_sync && !catching_up)
         return unavoidable("it may refuse writes already, whether or not this node stops");

@@ -12,11 +12,24 @@
 // In ascending order of severity. A warning leaves the cluster healthy.
 enum checkup_level { CHECKUP_OK, CHECKUP_WARNING, CHECKUP_DEGRADED, CHECKUP_UNKNOWN, CHECKUP_UNAVAILABLE };
 
+// What a finding can say of a partition. The first four exclude each other: they tell what happens to a write with acks=all.
+enum checkup_trouble {
+    TROUBLE_NONE,
+    TROUBLE_OFFLINE,
+    TROUBLE_BELOW_MIN_ISR,
+    TROUBLE_STALLED,
+    TROUBLE_DOUBTFUL,
+    TROUBLE_UNDER_REPLICATED,
+    TROUBLE_MOVING,
+    TROUBLES
+};
+
 struct checkup_finding {
     enum checkup_level level;
     int32_t node; // -1: it is about the cluster
     const char *check, *text;
     struct checkup_finding *next;
+    enum checkup_trouble trouble; // of the partitions that it is about
 };
 
 enum checkup_state { NODE_UP, NODE_UNKNOWN, NODE_BEHIND, NODE_SLOW, NODE_SILENT, NODE_FENCED, NODE_SICK };
@@ -109,8 +122,8 @@ struct checkup_node *checkup_node(const struct checkup *k, int32_t id);
 struct checkup_node *checkup_add_node(struct checkup *k, int32_t id);
 __attribute__((format(printf, 2, 3))) const char *checkup_text(const struct checkup *k, const char *fmt, ...);
 // `check` and `text` must live as long as the arena.
-void checkup_add_finding(struct checkup *k, enum checkup_level level, int32_t node, const char *check,
-                         const char *text);
+struct checkup_finding *checkup_add_finding(struct checkup *k, enum checkup_level level, int32_t node,
+                                            const char *check, const char *text);
 
 // slow_nodes.c. Adds a leader's report, unless it is about a node that the checkup does not have.
 void checkup_note_slow(struct checkup *k, int32_t leader, const struct slow_broker *report);
@@ -135,6 +148,8 @@ void checkup_report_maintenance(struct checkup *k);
 
 // Sets the verdict, the nodes' states and the tallies, and adds findings. Call it once.
 void checkup_judge(struct checkup *k);
+// Of a partition of a judged checkup, whose topic has that index in its metadata: a bit for each of its troubles.
+uint32_t checkup_troubles(const struct checkup *k, int32_t topic, const checkup_partition *p);
 const char *checkup_level_name(enum checkup_level level);
 const char *checkup_state_name(enum checkup_state state);
 

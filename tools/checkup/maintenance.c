@@ -66,7 +66,8 @@ static void report_moves(struct checkup *k)
     checkup_add_finding(k, CHECKUP_WARNING, -1, "reassignments",
                         checkup_text(k, "%u partition%s being reassigned (%s%.*s-%d)%s", t->count,
                                      t->count == 1 ? " is" : "s are", t->count == 1 ? "" : "such as ",
-                                     t->topic.n, t->topic.p, t->partition, refusing));
+                                     t->topic.n, t->topic.p, t->partition, refusing))
+        ->trouble = TROUBLE_MOVING;
 }
 
 void checkup_report_maintenance(struct checkup *k)

@@ -6,7 +6,14 @@
 #include "engine/base/kerr.h"
 #include "engine/base/lag.h"
 
-enum { TOP = 6 };
+enum { TOP = 6, TROUBLED_ROWS = 5000 };
+
+static const char *const TROUBLE_NAMES[TROUBLES] = {[TROUBLE_OFFLINE] = "offline",
+                                                    [TROUBLE_BELOW_MIN_ISR] = "below-min-isr",
+                                                    [TROUBLE_STALLED] = "stalled",
+                                                    [TROUBLE_DOUBTFUL] = "doubtful",
+                                                    [TROUBLE_UNDER_REPLICATED] = "under-replicated",
+                                                    [TROUBLE_MOVING] = "moving"};
 
 // The rows with the highest scores, in order.
 struct top {
@@ -26,7 +33,34 @@ static void top_offer(struct top *t, uint32_t row, double score)
     t->n += t->n < TOP;
 }
 
-static void put_topic(struct sbuf *out, const char *name, const struct survey_topic *t)
+// False: it is printed as null, because a lower bound of 0 says nothing.
+static bool open_sum(struct sbuf *out, const char *name, struct survey_sum sum)
+{
+    if (sum.partial && sum.known)
+        json_open(out, name, '{');
+    else if (sum.partial)
+        json_put_raw(out, name, NULL);
+    return !sum.partial || sum.known;
+}
+
+void put_sum(struct sbuf *out, const char *name, struct survey_sum sum)
+{
+    if (!open_sum(out, name, sum))
+        return;
+    put_count(out, sum.partial ? "atLeast" : name, sum.known);
+    sbuf_puts(out, sum.partial ? "}" : "");
+}
+
+static void put_rate(struct sbuf *out, const struct survey *s, struct survey_sum added)
+{
+    if (!open_sum(out, "rate", added))
+        return;
+    put_real(out, added.partial ? "atLeast" : "rate", survey_rate(s, added));
+    sbuf_puts(out, added.partial ? "}" : "");
+}
+
+static void put_topic(struct sbuf *out, const char *name, const struct survey *s,
+                      const struct survey_topic *t)
 {
     json_open(out, name, '{');
     put_text(out, "name", t->name);
@@ -36,12 +70,12 @@ static void put_topic(struct sbuf *out, const char *name, const struct survey_to
     put_count(out, "offline", t->offline);
     put_count(out, "under", t->under);
     put_count(out, "moving", t->moving);
-    put_count(out, "groups", t->groups);
-    put_count(out, "records", t->records);
-    put_count(out, "size", t->size);
-    put_count(out, "remote", t->remote);
+    put_sum(out, "groups", (struct survey_sum){t->groups, s->readers_missing});
+    put_sum(out, "records", t->records);
+    put_sum(out, "size", t->size);
+    put_sum(out, "remote", t->tiered ? t->remote : (struct survey_sum){.partial = true});
     put_count(out, "written", t->written_ms);
-    put_real(out, "rate", t->rate);
+    put_rate(out, s, t->added);
     sbuf_putc(out, '}');
 }
 
@@ -50,48 +84,80 @@ static bool is_beyond_end(const struct survey_offset *o)
     return consumer_is_beyond_end(o->offset, o->topic->parts[o->partition].end);
 }
 
-static void put_offset(struct sbuf *out, const char *name, const struct survey_offset *o)
+static void put_offset(struct sbuf *out, const struct survey_offset *o)
 {
-    json_open(out, name, '{');
+    json_open(out, NULL, '{');
     put_text(out, "topic", o->topic->name);
+    json_put_uuid(out, "topicId", &o->topic->id);
     put_count(out, "partition", o->partition);
     put_count(out, "offset", o->offset);
+    put_count(out, "begin", o->topic->parts[o->partition].begin);
     put_count(out, "end", o->topic->parts[o->partition].end);
-    put_count(out, "lag", survey_lag(o));
+    put_count(out, "lag", o->lag);
     json_put_bool(out, "beyondEnd", is_beyond_end(o));
     sbuf_putc(out, '}');
+}
+
+// The partitions of a group's topics that its lag leaves out, because it has neither an offset nor an assignment there.
+struct uncounted {
+    int64_t partitions, unknown; // unknown: those whose offsets are not known
+    int64_t records;             // of the others
+};
+
+// `first`: of its topic.
+static void count_offset(struct uncounted *u, const struct survey_offset *o, bool first)
+{
+    const struct survey_part *p = &o->topic->parts[o->partition];
+    if (first) {
+        u->partitions += o->topic->parts_n;
+        u->unknown += o->topic->unknown;
+        u->records += SL_MIN(o->topic->records.known, INT64_MAX - u->records);
+    }
+    if (o->idle)
+        return;
+    u->partitions--;
+    if (survey_records(p) < 0)
+        u->unknown--;
+    else
+        u->records -= SL_MIN(survey_records(p), u->records);
 }
 
 // `only`: with its lag in that topic, and not at all if it has no offset there.
 static void put_group(struct sbuf *out, const char *name, const struct survey_group *g,
                       const struct survey_topic *only)
 {
-    const struct survey_offset *worst = NULL;
-    int64_t lag = 0, topics = 0;
-    bool beyond_end = false;
+    struct survey_sum lag = {0};
+    struct uncounted u = {0};
+    int64_t topics = 0;
+    bool beyond_end = false, reads = false, has_lag = false;
     for (uint32_t i = 0; i < g->offsets_n; i++) {
         const struct survey_offset *o = &g->offsets[i];
-        topics += !i || o->topic != o[-1].topic;
+        bool first = !i || o->topic != o[-1].topic;
+        topics += first;
         if (only && o->topic != only)
             continue;
-        lag = consumer_lag_add(lag, survey_lag(o));
+        reads = true;
+        has_lag |= !o->idle;
+        survey_add(&lag, o->idle ? 0 : o->lag);
+        count_offset(&u, o, first);
         beyond_end |= is_beyond_end(o);
-        // Its lag in time is shown, which needs an offset.
-        if (!worst || worst->offset < 0 || (o->offset >= 0 && survey_lag(o) > survey_lag(worst)))
-            worst = o;
     }
-    if (only && !worst)
+    if (only && !reads)
         return;
     json_open(out, name, '{');
     put_text(out, "id", g->id);
     put_text(out, "state", g->state);
     put_text(out, "type", g->type);
     put_count(out, "node", g->node);
-    put_count(out, "topics", topics);
-    put_count(out, "lag", worst ? lag : -1);
+    put_count(out, "topics", g->fetched ? topics : -1);
+    put_sum(out, "lag", !has_lag ? (struct survey_sum){.partial = true} : only ? lag : g->lag);
     json_put_bool(out, "beyondEnd", beyond_end);
-    if (worst)
-        put_offset(out, "worst", worst);
+    if (u.records || u.unknown) {
+        json_open(out, "uncounted", '{');
+        put_count(out, "partitions", u.partitions);
+        put_sum(out, "records", (struct survey_sum){u.records, u.unknown > 0});
+        sbuf_putc(out, '}');
+    }
     sbuf_putc(out, '}');
 }
 
@@ -113,7 +179,7 @@ static void put_node(struct sbuf *out, const struct survey_node *n)
         put_text(out, "error", d->error ? kp_str_of(kerr_name(d->error)) : KP_STR_NULL);
         put_count(out, "total", d->total);
         put_count(out, "usable", d->usable);
-        put_count(out, "size", d->size);
+        put_count(out, "size", d->error ? -1 : d->size);
         sbuf_putc(out, '}');
     }
     sbuf_puts(out, "]}");
@@ -161,6 +227,8 @@ void put_checkup(struct sbuf *out, const struct checkup *k)
         json_open(out, NULL, '{');
         json_put_text(out, "level", checkup_level_name(f->level));
         json_put_text(out, "text", f->text);
+        put_count(out, "node", f->node);
+        json_put_text(out, "trouble", TROUBLE_NAMES[f->trouble]);
         sbuf_putc(out, '}');
     }
     sbuf_putc(out, ']');
@@ -192,9 +260,56 @@ void put_checkup(struct sbuf *out, const struct checkup *k)
     sbuf_puts(out, "]}");
 }
 
+static void put_ids(struct sbuf *out, const char *name, const int32_t *ids, int32_t n)
+{
+    json_open(out, name, '[');
+    for (int32_t i = 0; i < n; i++)
+        put_count(out, NULL, ids[i]);
+    sbuf_putc(out, ']');
+}
+
+static void put_troubled_row(struct sbuf *out, const struct survey_troubled *p)
+{
+    json_open(out, NULL, '{');
+    put_text(out, "topic", p->topic);
+    json_put_bool(out, "internal", p->internal);
+    put_count(out, "partition", p->partition);
+    put_count(out, "leader", p->leader);
+    put_ids(out, "replicas", p->replicas, p->replicas_n);
+    put_ids(out, "inSync", p->isr, p->isr_n);
+    json_open(out, "troubles", '[');
+    for (enum checkup_trouble t = TROUBLE_OFFLINE; t < TROUBLES; t++)
+        if (p->troubles >> t & 1)
+            json_put_text(out, NULL, TROUBLE_NAMES[t]);
+    sbuf_puts(out, "]}");
+}
+
+// `wanted` may name a trouble, and a broker that has a replica. Internal topics come last.
+static void put_troubled(struct sbuf *out, const struct survey *s, const struct json *wanted)
+{
+    int64_t broker = x_number(wanted, "broker", 0, INT32_MAX, -1), found = 0;
+    uint32_t troubles = UINT32_MAX;
+    for (enum checkup_trouble t = TROUBLE_OFFLINE; t < TROUBLES; t++)
+        if (kp_str_eq(x_string(wanted, "trouble"), kp_str_of(TROUBLE_NAMES[t])))
+            troubles = 1u << t;
+    json_open(out, "troubled", '[');
+    for (int internal = 0; internal < 2; internal++) {
+        for (uint32_t i = 0; i < s->troubled_n; i++) {
+            const struct survey_troubled *p = &s->troubled[i];
+            bool there = broker < 0;
+            for (int32_t r = 0; r < p->replicas_n; r++)
+                there |= p->replicas[r] == broker;
+            if (there && p->internal == internal && p->troubles & troubles && found++ < TROUBLED_ROWS)
+                put_troubled_row(out, p);
+        }
+    }
+    sbuf_putc(out, ']');
+    put_count(out, "unlisted", SL_MAX(found - TROUBLED_ROWS, (int64_t)0));
+}
+
 static void put_topic_sums(struct sbuf *out, const struct survey *s)
 {
-    int64_t topics = 0, parts = 0, offline = 0, under = 0;
+    int64_t topics = 0, parts = 0, offline = 0, under = 0, unknown = 0;
     struct top busiest = {0};
     for (uint32_t i = 0; i < s->topics_n; i++) {
         const struct survey_topic *t = &s->topics[i];
@@ -204,16 +319,19 @@ static void put_topic_sums(struct sbuf *out, const struct survey *s)
             continue;
         topics++;
         parts += t->parts_n;
+        unknown += t->unknown;
         top_offer(&busiest, i,
-                  t->rate > 0 ? t->rate : -1 / ((double)t->records + 2)); // quiet ones by their records
+                  t->added.known ? (double)t->added.known
+                                 : -1 / ((double)t->records.known + 2)); // quiet ones by their records
     }
     put_count(out, "topics", topics);
     put_count(out, "partitions", parts);
     put_count(out, "offline", offline);
     put_count(out, "under", under);
+    put_count(out, "unknown", unknown);
     json_open(out, "busiest", '[');
     for (uint32_t i = 0; i < busiest.n; i++)
-        put_topic(out, NULL, &s->topics[busiest.row[i]]);
+        put_topic(out, NULL, s, &s->topics[busiest.row[i]]);
     sbuf_putc(out, ']');
 }
 
@@ -225,17 +343,20 @@ void serve_cluster(struct exchange *x)
     if (!s)
         return;
     put_text(out, "id", s->cluster);
-    put_count(out, "groups", s->groups_n);
-    put_count(out, "lag", s->lag);
-    put_count(out, "size", s->size);
-    put_real(out, "rate", s->rate);
+    put_sum(out, "groups", (struct survey_sum){s->groups_n, s->groups_missing});
+    json_put_bool(out, "groupsMissing", s->readers_missing);
+    put_sum(out, "lag", s->lag);
+    put_sum(out, "size", s->size);
+    put_rate(out, s, s->added);
+    if (json_member(x->in, "troubled"))
+        put_troubled(out, s, json_member(x->in, "troubled"));
     put_topic_sums(out, s);
     put_missing(out, s);
     put_waiting(out, s);
     json_put_raw(out, "health", s->health.p);
     view_print_totals(x);
     for (uint32_t i = 0; i < s->groups_n; i++)
-        top_offer(&behind, i, (double)s->groups[i].lag);
+        top_offer(&behind, i, (double)s->groups[i].lag.known + (s->groups[i].lag.partial ? 0.5 : 0));
     json_open(out, "behind", '[');
     for (uint32_t i = 0; i < behind.n; i++)
         put_group(out, NULL, &s->groups[behind.row[i]], NULL);
@@ -253,12 +374,13 @@ void serve_topics(struct exchange *x)
         return;
     json_open(&x->out, "topics", '[');
     for (uint32_t i = 0; i < s->topics_n; i++)
-        put_topic(&x->out, NULL, &s->topics[i]);
+        put_topic(&x->out, NULL, s, &s->topics[i]);
     sbuf_putc(&x->out, ']');
 }
 
 static void put_groups(struct sbuf *out, const struct survey *s, const struct survey_topic *only)
 {
+    json_put_bool(out, "groupsMissing", only ? s->readers_missing : s->groups_missing);
     json_open(out, "groups", '[');
     for (uint32_t i = 0; i < s->groups_n; i++)
         put_group(out, NULL, &s->groups[i], only);
@@ -273,7 +395,7 @@ void serve_topic(struct exchange *x)
         x_refuse(x, 404, "The topic does not exist, or you are not authorized to see it.");
     if (!t)
         return;
-    put_topic(&x->out, "topic", t);
+    put_topic(&x->out, "topic", s, t);
     put_groups(&x->out, s, t);
     json_open(&x->out, "parts", '[');
     for (const struct survey_part *p = t->parts; p < t->parts + t->parts_n; p++) {
@@ -298,7 +420,9 @@ void serve_group(struct exchange *x)
 {
     const struct survey *s = view_survey(x);
     const struct survey_group *g = s ? survey_group(s, x_string(x->in, "group")) : NULL;
-    if (s && !g)
+    if (s && !g && s->groups_missing)
+        x_refuse(x, 502, SURVEY_GROUP_AWAY);
+    else if (s && !g)
         x_refuse(x, 404, "The group does not exist, or you are not authorized to see it.");
     if (!g)
         return;
@@ -306,6 +430,6 @@ void serve_group(struct exchange *x)
     view_print_lag(x, g->id);
     json_open(&x->out, "offsets", '[');
     for (uint32_t i = 0; i < g->offsets_n; i++)
-        put_offset(&x->out, NULL, &g->offsets[i]);
+        put_offset(&x->out, &g->offsets[i]);
     sbuf_putc(&x->out, ']');
 }

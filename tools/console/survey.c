@@ -15,6 +15,8 @@
 #include "proto/gen/describe_groups_request.h"
 #include "proto/gen/describe_groups_response.h"
 #include "proto/gen/describe_log_dirs_request.h"
+#include "proto/gen/describe_share_group_offsets_request.h"
+#include "proto/gen/describe_share_group_offsets_response.h"
 #include "proto/gen/keys.h"
 #include "proto/gen/list_groups_request.h"
 #include "proto/gen/list_groups_response.h"
@@ -117,6 +119,7 @@ static void take_part(struct survey *s, struct survey_topic *t,
     for (int32_t i = 0; i < p->replicas_n; i++) {
         p->replicas[i] = m->replica_nodes[i];
         struct survey_node *n = bsearch(&p->replicas[i], s->nodes, s->nodes_n, sizeof(*n), sl_compare_i32);
+        s->size.partial |= !n;
         if (!n)
             continue;
         n->replicas++;
@@ -152,6 +155,7 @@ static int take_metadata(struct taking *k)
     for (int32_t i = 0; i < m.topics_n; i++) {
         struct survey_topic *t = &s->topics[s->topics_n++];
         t->name = keep(s, m.topics[i].name);
+        t->id = m.topics[i].topic_id;
         t->internal = m.topics[i].is_internal;
         t->parts_n = m.topics[i].partitions_n;
         t->parts = array(s, t->parts_n, sizeof(*t->parts));
@@ -173,7 +177,40 @@ static void take_move(const struct survey *s, const struct checkup_move *move)
     p->under &= !move->ordinary;
 }
 
-// Only the JSON is kept, since a checkup holds a second copy of the metadata.
+static int32_t *keep_ids(struct survey *s, const int32_t *ids, int32_t n)
+{
+    int32_t *kept = array(s, n, sizeof(*kept));
+    return n > 0 ? memcpy(kept, ids, (size_t)n * sizeof(*kept)) : kept;
+}
+
+// From the checkup's own metadata, so that the list agrees with the findings.
+static void take_troubled(struct survey *s, const struct checkup *health)
+{
+    for (int32_t i = 0; i < health->metadata.topics_n; i++) {
+        const struct kp_metadata_response_metadata_response_topic *t = &health->metadata.topics[i];
+        struct kp_str name = {0};
+        for (int32_t j = 0; j < t->partitions_n; j++) {
+            const checkup_partition *p = &t->partitions[j];
+            uint32_t troubles = checkup_troubles(health, i, p);
+            if (!troubles)
+                continue;
+            name = name.p ? name : keep(s, t->name);
+            MUST_ROOM(s->troubled, s->troubled_n, s->troubled_cap);
+            s->troubled[s->troubled_n++] =
+                (struct survey_troubled){.topic = name,
+                                         .partition = p->partition_index,
+                                         .leader = p->leader_id,
+                                         .replicas = keep_ids(s, p->replica_nodes, p->replica_nodes_n),
+                                         .replicas_n = p->replica_nodes_n,
+                                         .isr = keep_ids(s, p->isr_nodes, p->isr_nodes_n),
+                                         .isr_n = p->isr_nodes_n,
+                                         .troubles = troubles,
+                                         .internal = t->is_internal};
+        }
+    }
+}
+
+// Only the JSON and the troubled partitions are kept, since a checkup holds a second copy of the metadata.
 static int take_health(struct taking *k, struct prober *prober)
 {
     struct checkup health;
@@ -189,6 +226,7 @@ static int take_health(struct taking *k, struct prober *prober)
     }
     for (uint32_t i = 0; i < health.moves_n; i++)
         take_move(k->s, &health.moves[i]);
+    take_troubled(k->s, &health);
     put_checkup(&json, &health);
     k->s->health = keep(k->s, kp_str_of(sbuf_cstr(&json)));
     sbuf_free(&json);
@@ -202,23 +240,31 @@ static void list_groups(struct taking *k, struct survey_node *n)
     struct kp_list_groups_request q;
     struct kp_list_groups_response m;
     kp_list_groups_request_init(&q);
-    if (!ask_node(k, n, KEY_LIST_GROUPS, 0, &q, &m) || m.groups_n <= 0)
+    bool responds = ask_node(k, n, KEY_LIST_GROUPS, 0, &q, &m);
+    s->groups_missing |= !responds || m.error_code;
+    if (!responds || m.groups_n <= 0)
         return;
     s->groups = reallocarray(s->groups, s->groups_n + (size_t)m.groups_n, sizeof(*s->groups));
     SL_ASSERT(s->groups);
     for (int32_t i = 0; i < m.groups_n; i++)
-        s->groups[s->groups_n++] = (struct survey_group){.id = keep(s, m.groups[i].group_id),
-                                                         .state = keep(s, m.groups[i].group_state),
-                                                         .type = keep(s, m.groups[i].group_type),
-                                                         .node = n->id};
+        s->groups[s->groups_n++] = (struct survey_group){
+            .id = keep(s, m.groups[i].group_id),
+            .state = keep(s, m.groups[i].group_state),
+            .type = keep(s, m.groups[i].group_type),
+            .share = m.groups[i].group_type.n == 5 && !strncasecmp(m.groups[i].group_type.p, "share", 5),
+            .node = n->id};
 }
 
-static void add_offset(struct survey_group *g, struct survey_topic *t, int32_t partition, int64_t offset)
+// NULL: the group or the partition is not in the survey.
+static struct survey_offset *add_offset(struct survey_group *g, struct survey_topic *t, int32_t partition,
+                                        int64_t offset)
 {
     if (!g || !part_of(t, partition))
-        return;
+        return NULL;
     MUST_ROOM(g->offsets, g->offsets_n, g->offsets_cap);
-    g->offsets[g->offsets_n++] = (struct survey_offset){t, partition, offset};
+    g->offsets[g->offsets_n] =
+        (struct survey_offset){.topic = t, .partition = partition, .offset = offset, .lag = -1};
+    return &g->offsets[g->offsets_n++];
 }
 
 static void take_offsets(struct survey *s, const fetched_group *m)
@@ -229,10 +275,12 @@ static void take_offsets(struct survey *s, const fetched_group *m)
     g->fetched = true;
     for (int32_t i = 0; i < m->topics_n; i++) {
         struct survey_topic *t = survey_topic(s, m->topics[i].name);
-        for (int32_t j = 0; j < m->topics[i].partitions_n; j++)
-            if (m->topics[i].partitions[j].committed_offset >= 0)
-                add_offset(g, t, m->topics[i].partitions[j].partition_index,
-                           m->topics[i].partitions[j].committed_offset);
+        for (int32_t j = 0; j < m->topics[i].partitions_n; j++) {
+            const fetched_partition *p = &m->topics[i].partitions[j];
+            g->lag.partial |= t && p->error_code;
+            if (p->committed_offset >= 0)
+                add_offset(g, t, p->partition_index, p->committed_offset);
+        }
     }
 }
 
@@ -244,13 +292,54 @@ static void ask_offsets(struct taking *k, struct survey_node *n)
         struct kp_offset_fetch_response m;
         uint32_t count = 0;
         for (; at < k->s->groups_n && count < SLICE; at++)
-            if (k->s->groups[at].node == n->id)
+            if (k->s->groups[at].node == n->id && !k->s->groups[at].share)
                 groups[count++] = k->s->groups[at].id;
         arena_reset(&k->answer);
         if (!count || !responded(k, n, client_fetch_groups(k->client, to, groups, count, &m, &k->answer)))
             return;
         for (int32_t i = 0; i < m.groups_n; i++)
             take_offsets(k->s, &m.groups[i]);
+    }
+}
+
+static void take_share_offsets(
+    struct survey *s,
+    const struct kp_describe_share_group_offsets_response_describe_share_group_offsets_response_group *m)
+{
+    struct survey_group *g = m->error_code ? NULL : survey_group(s, m->group_id);
+    if (!g)
+        return;
+    g->fetched = true;
+    for (int32_t i = 0; i < m->topics_n; i++) {
+        struct survey_topic *t = survey_topic(s, m->topics[i].topic_name);
+        for (int32_t j = 0; j < m->topics[i].partitions_n; j++) {
+            __auto_type p = &m->topics[i].partitions[j];
+            struct survey_offset *o =
+                add_offset(g, t, p->partition_index, p->error_code ? -1 : p->start_offset);
+            if (!o || p->error_code)
+                continue;
+            o->idle = p->start_offset < 0;
+            o->lag = p->lag;
+        }
+    }
+}
+
+// The coordinator asks other brokers for these, so a failure does not show that it is away itself.
+static void ask_share_offsets(struct taking *k, const struct survey_node *n)
+{
+    const struct client_to to = {.route = CLIENT_NODE, .node = n->id, .no_retry = true};
+    struct kp_describe_share_group_offsets_request_describe_share_group_offsets_request_group groups[SLICE];
+    for (uint32_t at = 0; at < k->s->groups_n && !n->error;) {
+        struct kp_describe_share_group_offsets_request q = {.groups = groups};
+        struct kp_describe_share_group_offsets_response m;
+        for (; at < k->s->groups_n && q.groups_n < SLICE; at++)
+            if (k->s->groups[at].node == n->id && k->s->groups[at].share)
+                groups[q.groups_n++] = (__typeof__(*groups)){.group_id = k->s->groups[at].id, .topics_n = -1};
+        arena_reset(&k->answer);
+        if (!q.groups_n || client_ask(k->client, to, KEY_DESCRIBE_SHARE_GROUP_OFFSETS, &q, &m, &k->answer))
+            return;
+        for (int32_t i = 0; i < m.groups_n; i++)
+            take_share_offsets(k->s, &m.groups[i]);
     }
 }
 
@@ -438,8 +527,10 @@ static void ask_sizes(struct taking *k, struct survey_node *n)
         log_dirs m;
         c.topics[c.topics_n].topic = KP_STR_LIT(KP_REMOTE_DIR);
         c.topics[c.topics_n].partitions_n = 0;
-        if (!ask_node(k, n, KEY_DESCRIBE_LOG_DIRS, 0, &q, &m) || m.error_code)
+        if (!ask_node(k, n, KEY_DESCRIBE_LOG_DIRS, 0, &q, &m) || m.error_code) {
+            n->dirs = NULL; // their sizes would lack the other slices
             return;
+        }
         for (int32_t i = 0; i < m.results_n; i++)
             if (kp_str_eq(m.results[i].log_dir, KP_STR_LIT(KP_REMOTE_DIR)))
                 take_remote(k->s, n, &m.results[i]);
@@ -449,54 +540,98 @@ static void ask_sizes(struct taking *k, struct survey_node *n)
 }
 
 // ---- sums -------------------------------------------------------------------------------------------------------------
-// A sum of which one part is not known is not known.
-static void add(int64_t *sum, int64_t part)
+void survey_add(struct survey_sum *sum, int64_t part)
 {
-    *sum = *sum < 0 || part < 0 ? -1 : *sum + part;
+    sum->partial |= part < 0;
+    if (part > 0 && __builtin_add_overflow(sum->known, part, &sum->known))
+        sum->known = INT64_MAX;
 }
 
-int64_t survey_lag(const struct survey_offset *o)
+static void add_sum(struct survey_sum *sum, struct survey_sum part)
 {
-    const struct survey_part *p = &o->topic->parts[o->partition];
-    return consumer_lag(o->offset, p->begin, p->end);
+    survey_add(sum, part.known);
+    sum->partial |= part.partial;
+}
+
+double survey_rate(const struct survey *s, struct survey_sum added)
+{
+    return s->since_ns ? (double)added.known * 1e9 / (double)s->since_ns : 0;
+}
+
+int64_t survey_records(const struct survey_part *p)
+{
+    return p->begin >= 0 && p->end >= p->begin ? p->end - p->begin : -1;
+}
+
+// A new partition began at 0.
+static int64_t added_to(const struct survey_part *p, const struct survey_part *was)
+{
+    int64_t from = was ? was->end : 0;
+    return from >= 0 && p->end >= from ? p->end - from : -1;
 }
 
 static void sum_topic(struct survey *s, struct survey_topic *t, const struct survey *before)
 {
     const struct survey_topic *was = before ? survey_topic(before, t->name) : NULL;
-    t->remote = -1;
-    for (const struct survey_part *p = t->parts; p < t->parts + t->parts_n; p++) {
-        if (p->remote >= 0)
-            t->remote = SL_MAX(t->remote, (int64_t)0) + p->remote;
-        add(&t->ends, p->end);
-        add(&t->records, p->begin < 0 ? -1 : p->end - p->begin);
-        add(&t->size, p->size);
+    was = was && sl_uuid_eq(&was->id, &t->id) ? was : NULL;
+    for (int32_t i = 0; i < t->parts_n; i++) {
+        const struct survey_part *p = &t->parts[i];
+        t->unknown += survey_records(p) < 0;
+        t->tiered |= p->remote >= 0;
+        survey_add(&t->remote, p->remote);
+        survey_add(&t->records, survey_records(p));
+        survey_add(&t->size, p->size);
+        survey_add(&t->added, before ? added_to(p, part_of(was, i)) : -1);
     }
-    int64_t from = was ? was->ends : 0;
-    bool known = before && from >= 0 && t->ends >= from;
-    t->rate = known ? (double)(t->ends - from) * 1e9 / (double)(s->at - before->at + 1) : -1;
-    t->written_ms = t->rate > 0 ? s->wall_ms : was ? was->written_ms : -1;
-    if (known && !t->internal)
-        s->rate += t->rate;
+    t->written_ms = t->added.known ? s->wall_ms : was ? was->written_ms : -1;
+    if (!t->internal)
+        add_sum(&s->added, t->added);
+}
+
+static void sum_group(struct survey *s, struct survey_group *g)
+{
+    merge_offsets(g);
+    g->lag.partial |= !g->fetched;
+    s->readers_missing |= !g->fetched;
+    for (uint32_t i = 0; i < g->offsets_n; i++) {
+        struct survey_offset *o = &g->offsets[i];
+        const struct survey_part *p = &o->topic->parts[o->partition];
+        if (!g->share || (o->lag < 0 && o->offset >= 0)) // Kafka 4.1 reports no lag of a share group
+            o->lag = consumer_lag(o->offset, p->begin, p->end);
+        if (!o->idle)
+            survey_add(&g->lag, o->lag);
+    }
+    add_sum(&s->lag, g->lag);
+}
+
+// A directory that comes or goes is no growth.
+static void sum_node(struct survey *s, const struct survey_node *n, const struct survey *before)
+{
+    const struct survey_node *was =
+        before ? bsearch(&n->id, before->nodes, before->nodes_n, sizeof(*was), sl_compare_i32) : NULL;
+    s->size.partial |= !n->dirs;
+    for (const struct survey_dir *d = n->dirs; d; d = d->next) {
+        survey_add(&s->size, d->error ? -1 : d->size);
+        for (const struct survey_dir *old = was ? was->dirs : NULL; old; old = old->next)
+            if (kp_str_eq(old->path, d->path) && !old->error && !d->error)
+                s->grown += d->size - old->size;
+    }
 }
 
 static void sum_up(struct survey *s, const struct survey *before)
 {
-    s->rate = before ? 0 : -1;
-    s->size = -1;
+    const struct survey_topic *offsets = survey_topic(s, KP_STR_LIT("__consumer_offsets"));
+    s->groups_missing |= offsets && offsets->offline;
+    s->lag.partial = s->readers_missing = s->groups_missing;
+    s->added.partial = !before;
+    s->since_ns = before ? s->at - before->at + 1 : 0;
+    s->grown = before ? before->grown : 0;
     for (uint32_t i = 0; i < s->topics_n; i++)
         sum_topic(s, &s->topics[i], before);
-    for (uint32_t i = 0; i < s->groups_n; i++) {
-        struct survey_group *g = &s->groups[i];
-        merge_offsets(g);
-        g->lag = g->offsets_n ? 0 : -1;
-        for (uint32_t j = 0; j < g->offsets_n; j++)
-            g->lag = consumer_lag_add(g->lag, survey_lag(&g->offsets[j]));
-        s->lag += SL_MAX(g->lag, (int64_t)0);
-    }
+    for (uint32_t i = 0; i < s->groups_n; i++)
+        sum_group(s, &s->groups[i]);
     for (uint32_t i = 0; i < s->nodes_n; i++)
-        for (const struct survey_dir *d = s->nodes[i].dirs; d; d = d->next)
-            s->size = SL_MAX(s->size, (int64_t)0) + d->size;
+        sum_node(s, &s->nodes[i], before);
 }
 
 // Offsets of groups first, so that none is ahead of its partition's end.
@@ -508,6 +643,7 @@ static void ask_nodes(struct taking *k)
     sl_sort(s->groups, s->groups_n, sizeof(*s->groups), kp_str_order);
     for (uint32_t i = 0; i < s->nodes_n; i++) {
         ask_offsets(k, &s->nodes[i]);
+        ask_share_offsets(k, &s->nodes[i]);
         ask_members(k, &s->nodes[i], true);
         ask_members(k, &s->nodes[i], false);
     }
@@ -548,5 +684,6 @@ void survey_free(struct survey *s)
     for (uint32_t i = 0; i < s->groups_n; i++)
         free(s->groups[i].offsets);
     free(s->groups);
+    free(s->troubled);
     free(s);
 }

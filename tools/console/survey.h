@@ -5,6 +5,12 @@
 
 #include "tools/checkup/prober.h"
 
+// A sum of which parts may be unknown. It is then a lower bound, and must never be shown as the whole.
+struct survey_sum {
+    int64_t known;
+    bool partial;
+};
+
 struct survey_dir {
     struct kp_str path;
     int16_t error;
@@ -16,7 +22,7 @@ struct survey_node {
     struct kp_str host, rack;
     uint32_t leaders, replicas, behind; // behind: replicas that are not in sync
     const char *error;                  // why it does not answer, or NULL
-    struct survey_dir *dirs;
+    struct survey_dir *dirs;            // NULL: it has not reported them
 };
 struct survey_part {
     int32_t leader, *replicas, replicas_n;
@@ -26,29 +32,42 @@ struct survey_part {
 };
 struct survey_topic {
     struct kp_str name;
+    struct sl_uuid id;
     bool internal;
     struct survey_part *parts;
     int32_t parts_n, replicas;
     uint32_t offline, under; // partitions without a leader, and with replicas out of sync that are not new
     uint32_t moving;         // partitions that are being reassigned
-    uint32_t groups;
-    int64_t records, ends, size; // sums over partitions
-    int64_t remote;              // the same; -1: it is not tiered
-    int64_t written_ms;          // when it was last seen to grow
-    double rate;                 // records a second since the survey before
+    uint32_t groups;         // that have an offset or an assignment in it
+    int32_t unknown;         // partitions whose offsets are not known
+    struct survey_sum records, size; // over its partitions
+    struct survey_sum added;         // records since the survey before
+    struct survey_sum remote;        // bytes, if it is tiered
+    bool tiered;
+    int64_t written_ms; // when it was last seen to grow
 };
 struct survey_offset {
     struct survey_topic *topic;
     int32_t partition;
     int64_t offset; // -1: it is assigned to a member, and has none
+    int64_t lag;    // as consumer_lag, or as a share group reports it
+    bool idle;      // a share group has not begun to read it, so it has no lag
 };
 struct survey_group {
     struct kp_str id, state, type;
     int32_t node;
+    bool share;
     bool fetched;                  // its committed offsets are known
     struct survey_offset *offsets; // by topic and partition
     uint32_t offsets_n, offsets_cap;
-    int64_t lag;
+    struct survey_sum lag;
+};
+// A partition that a finding is about.
+struct survey_troubled {
+    struct kp_str topic;
+    int32_t partition, leader, *replicas, replicas_n, *isr, isr_n;
+    uint32_t troubles; // checkup_troubles
+    bool internal;
 };
 
 struct survey {
@@ -65,8 +84,15 @@ struct survey {
         struct kp_str topic;
     } waiting;
     struct kp_str health; // a checkup, as JSON
-    double rate;          // of topics that are not internal
-    int64_t lag, size;
+    struct survey_troubled *troubled;
+    uint32_t troubled_n, troubled_cap;
+    bool groups_missing;         // a coordinator has not listed its groups
+    bool readers_missing;        // that, or the offsets of a group are not known
+    uint64_t since_ns;           // since the survey before; 0: there is none
+    struct survey_sum added;     // records in that time, of topics that are not internal
+    struct survey_sum lag, size; // of all groups, and all log directories
+    int64_t
+        grown; // bytes since the first survey, below 0 if they shrank; only directories that were seen twice in a row count
 };
 
 // Fiber. `before` may be NULL. NULL: no broker answers, see client_error.
@@ -76,7 +102,16 @@ void survey_free(struct survey *s); // NULL is none
 // NULL: there is none.
 struct survey_topic *survey_topic(const struct survey *s, struct kp_str name);
 struct survey_group *survey_group(const struct survey *s, struct kp_str id);
-// As consumer_lag.
-int64_t survey_lag(const struct survey_offset *o);
+#define SURVEY_GROUP_AWAY "The group cannot be found, and some group coordinators are unavailable."
+
+// -1: not known.
+int64_t survey_records(const struct survey_part *p);
+// A `part` below 0 is not known.
+void survey_add(struct survey_sum *sum, int64_t part);
+// As JSON: a number, {"atLeast":NUMBER} if it is partial, or null if that number would be 0.
+struct sbuf;
+void put_sum(struct sbuf *out, const char *name, struct survey_sum sum);
+// Per second, of records that were added since the survey before.
+double survey_rate(const struct survey *s, struct survey_sum added);
 
 #endif

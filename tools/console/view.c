@@ -10,7 +10,10 @@
 
 enum { TIMEOUT_MS = 8000, PAST_GROUPS_MAX = 5000, WATCHED_SHARE = 50, IDLE_SHARE = 300 };
 static const uint32_t STEPS[SPANS] = {10, 600};
-static const char *const TOTALS[] = {"rate", "lag", "size"}, *const LAG[] = {"lag"};
+// NAMEPartial is above 0 in a step in which NAME was only a lower bound, or not known.
+static const char *const TOTALS[] = {"rate", "ratePartial", "lag",  "lagPartial",
+                                     "size", "sizePartial", "grown"};
+static const char *const LAG[] = {"lag", "lagPartial"};
 
 static uint64_t now_of(const struct console_view *v)
 {
@@ -18,9 +21,16 @@ static uint64_t now_of(const struct console_view *v)
 }
 
 // ---- the past -----------------------------------------------------------------------------------------------------------
-static float known(double v)
+// A lower bound of 0 says nothing.
+static float known(struct survey_sum sum, double value)
 {
-    return v < 0 ? NAN : (float)v;
+    return sum.partial && !sum.known ? NAN : (float)value;
+}
+
+static void put_lag(struct group_past *p, uint64_t at, float lag, bool partial)
+{
+    for (int i = 0; i < SPANS; i++)
+        series_put(&p->lag[i], at / SECOND, (const float[]){lag, partial});
 }
 
 static struct group_past *past_find(const struct console_view *v, struct kp_str id)
@@ -36,14 +46,13 @@ static void note_group(struct console_view *v, const struct survey_group *g, uin
     if (!p && HASH_COUNT(v->groups) < PAST_GROUPS_MAX && (p = calloc(1, sizeof(*p) + (size_t)g->id.n))) {
         memcpy(p->id, g->id.p, (size_t)g->id.n);
         for (enum series_span i = 0; i < SPANS; i++)
-            series_init(&p->lag[i], i, STEPS[i], 1);
+            series_init(&p->lag[i], i, STEPS[i], SL_ARRAY_LEN(LAG));
         HASH_ADD_KEYPTR(hh, v->groups, p->id, (size_t)g->id.n, p);
     }
     if (!p)
         return;
     p->seen = at;
-    for (int i = 0; i < SPANS; i++)
-        series_put(&p->lag[i], at / SECOND, &(float){known((double)g->lag)});
+    put_lag(p, at, g->offsets_n ? known(g->lag, (double)g->lag.known) : NAN, g->lag.partial);
 }
 
 // Not at once: a group is missing for a while when its coordinator moves.
@@ -61,14 +70,37 @@ static void forget_groups(struct console_view *v, uint64_t now)
     }
 }
 
+static void put_totals(struct console_view *v, uint64_t at, const float *totals)
+{
+    for (int i = 0; i < SPANS; i++)
+        series_put(&v->totals[i], at / SECOND, totals);
+}
+
+// The groups that the survey of that time has not seen.
+static void note_absent(struct console_view *v, uint64_t at)
+{
+    for (struct group_past *p = v->groups; p; p = p->hh.next)
+        if (p->seen != at)
+            put_lag(p, at, NAN, true);
+}
+
 static void note(struct console_view *v, const struct survey *s)
 {
-    const float totals[] = {known(s->rate), known((double)s->lag), known((double)s->size)};
-    for (int i = 0; i < SPANS; i++)
-        series_put(&v->totals[i], s->at / SECOND, totals);
+    // The first survey has no rate, which is not a gap.
+    put_totals(v, s->at,
+               (const float[]){known(s->added, survey_rate(s, s->added)), s->added.partial && s->since_ns,
+                               known(s->lag, (double)s->lag.known), s->lag.partial,
+                               known(s->size, (double)s->size.known), s->size.partial, (float)s->grown});
     for (uint32_t i = 0; i < s->groups_n; i++)
         note_group(v, &s->groups[i], s->at);
+    note_absent(v, s->at);
     forget_groups(v, s->at);
+}
+
+static void note_failure(struct console_view *v, uint64_t at)
+{
+    put_totals(v, at, (const float[]){NAN, true, NAN, true, NAN, true, NAN});
+    note_absent(v, at);
 }
 
 void view_print_totals(struct exchange *x)
@@ -102,6 +134,8 @@ static void survey_fiber(void *arg)
         note(v, s);
         // Waiting for a broker that is away is no work of the others.
         v->took = SL_MIN(now_of(v) - began, (s->topics_n + s->groups_n) * MS / 20);
+    } else {
+        note_failure(v, now_of(v));
     }
     v->surveying = false;
     view_release(v);

@@ -10,6 +10,7 @@ import { groupsPage } from './groups.js';
 import { latencyPage } from './latency.js';
 import { mirrorsPage } from './mirrors.js';
 import { overviewPage } from './overview.js';
+import { partitionsPage } from './partitions.js';
 import { schemaPage, schemasPage } from './schemas.js';
 import { storagePage } from './storage.js';
 import { topicPage } from './topic.js';
@@ -21,7 +22,7 @@ const MENU = ['Overview', 'Topics', 'Groups', 'Schemas', 'Brokers', 'Latency', '
 const PAGES = new Map(Object.entries({
     overview: overviewPage, topics: topicsPage, topic: topicPage, groups: groupsPage, group: groupPage, brokers: brokersPage,
     broker: brokerPage, latency: latencyPage, storage: storagePage, mirrors: mirrorsPage, clients: clientsPage, access: accessPage,
-    schemas: schemasPage, schema: schemaPage, enter: signInPage,
+    schemas: schemasPage, schema: schemaPage, partitions: partitionsPage, enter: signInPage,
 }));
 
 const nav = h('nav'), main = h('main');

@@ -1,7 +1,7 @@
 // The brokers of the cluster, and its controllers.
 import { api } from './api.js';
 import { badge, card, fill, h, link } from './dom.js';
-import { bytes, sum } from './format.js';
+import { bytes, total } from './format.js';
 import { health, healthUnknown } from './overview.js';
 import { reassignments } from './reassignments.js';
 import { BROKER, settings } from './settings.js';
@@ -26,7 +26,7 @@ export function brokersPage() {
         { title: 'Broker', order: b => b.id, show: b => b.dirs ? link('broker', `${b.id}`) : b.id }, BROKER_STATE,
         words('Address', b => b.address ?? '–'), words('Rack', b => b.rack ?? '–'), words('Version', b => b.version ?? '–'),
         figure('Leaders', b => b.leaders), figure('Replicas', b => b.replicas), figure('Out of sync', b => b.behind),
-        figure('On disk', b => b.dirs?.length ? sum(b.dirs.map(dir => dir.size)) : null, bytes),
+        figure('On disk', b => b.dirs?.length ? total(b.dirs.map(dir => dir.size)) : null, bytes),
     ]);
     /** @type {Table<ClusterNode>} */
     const voters = new Table([

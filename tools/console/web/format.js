@@ -1,7 +1,17 @@
-// Numbers, times and bytes as people read them. What is not known is a dash.
+// Numbers, times and bytes as people read them. What is not known is a dash, and a sum with unknown parts has a ≥.
 
-/** @param {(n: number) => string} show @returns {(n: Count | undefined) => string} */
-const known = show => n => n == null ? '–' : show(n);
+/** @param {(n: number) => string} show @returns {(n: Sum | undefined) => string} */
+const known = show => n => n == null ? '–' : typeof n === 'object' ? `≥ ${show(n.atLeast)}` : show(n);
+
+/** The part that is known.
+ * @param {Sum} n */
+export const least = n => typeof n === 'number' ? n : n?.atLeast ?? 0;
+
+/** @param {number} n @param {boolean} whole @returns {Sum} */
+export const bound = (n, whole) => whole ? n : n ? { atLeast: n } : null;
+
+/** @param {Sum[]} parts */
+export const total = parts => bound(sum(parts.map(least)), parts.every(n => typeof n === 'number'));
 
 /** @param {number} n @param {string[]} units @param {number[]} steps from each unit to the next */
 function scaled(n, units, steps = units.map(() => 1000)) {
@@ -24,8 +34,14 @@ export const time = known(ms => {
     return isNaN(local.getTime()) ? String(ms) : local.toISOString().replace('T', ' ').slice(0, -1);
 });
 
-/** @param {number} n @param {string} thing */
-export const many = (n, thing) => `${count(n)} ${thing}${n === 1 ? '' : 's'}`;
+/** @param {Sum} n @param {string} thing */
+export function many(n, thing) {
+    if (n === null) return `an unknown number of ${thing}s`;
+    return `${typeof n === 'object' ? 'at least ' : ''}${count(least(n))} ${thing}${least(n) === 1 ? '' : 's'}`;
+}
+
+/** @param {string} text */
+export const capital = text => text[0].toUpperCase() + text.slice(1);
 
 /** @param {Count[]} numbers */
 export const sum = numbers => numbers.map(n => n ?? 0).reduce((all, n) => all + n, 0);

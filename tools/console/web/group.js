@@ -1,9 +1,9 @@
 // One group: its members, its offsets, and moving them.
-import { api, call, unlessRefused } from './api.js';
-import { address, card, fill, h, link, select, tiles } from './dom.js';
+import { api, call } from './api.js';
+import { address, card, fill, h, link, notice, select, tiles } from './dom.js';
 import { count, decode, many, short, sum } from './format.js';
 import { action, destroy, dialog, field, placeInput } from './forms.js';
-import { lagColumn, learnAges, showAge } from './groups.js';
+import { Ages, lagColumn, showAge } from './groups.js';
 import { Plot, reach, reachChoice, youngHistory } from './plot.js';
 import { Table, figure, words } from './table.js';
 
@@ -39,15 +39,13 @@ async function membersOf({ id, type, node }) {
     }));
 }
 
-/** A share group commits nothing: it has a start offset in each partition.
- * @param {Group} group @returns {Promise<Offset[]>} */
-async function shareOffsets({ id, node }) {
-    const answer = await call('DescribeShareGroupOffsets', { groups: [{ groupId: id, topics: null }] }, node).catch(unlessRefused);
-    /** @type {{topicName: string, partitions: {partitionIndex: number, startOffset: number, lag: number}[]}[]} */
-    const topics = answer?.groups[0].topics ?? [];
-    return topics.flatMap(t => t.partitions.filter(p => p.startOffset >= 0).map(p =>
-        ({ topic: t.topicName, partition: p.partitionIndex, offset: p.startOffset, end: null, lag: p.lag >= 0 ? p.lag : null })));
-}
+/** It commits nothing: its offsets are the start offsets of its partitions.
+ * @param {Group} group */
+const isShare = group => group.type.toLowerCase() === 'share';
+
+/** @param {Group} group */
+const leftOut = ({ uncounted }) => uncounted && notice('warn', `The lag leaves out ${many(uncounted.partitions, 'partition')} without a committed offset.`,
+    `The group will read or skip ${many(uncounted.records, 'record')} there, as its offset reset policy says.`);
 
 /** Shows what the console makes of a reset, and commits just that.
  * @param {Group} group @param {{to: string, at: number, topic?: string, partition?: number}} wanted */
@@ -70,6 +68,7 @@ async function preview(group, wanted) {
 
 /** @param {Answers['group']} now @param {Offset} [only] */
 function move({ group, offsets: committed }, only) {
+    if (isShare(group)) throw new Error('The console does not reset share groups. Use kafka-share-groups.sh --reset-offsets.');
     if (group.state !== 'Empty') throw new Error('The group has active members. Stop them first, or they would overwrite the new offsets.');
     if (!committed.length) throw new Error('The group has no committed offsets.');
     const topic = select('Topic', ['All topics', ...new Set(committed.map(o => o.topic))]);
@@ -98,7 +97,8 @@ function remove({ group }) {
 
 /** @param {string} id @returns {Page} */
 export function groupPage(id) {
-    const figures = h('div', 'tiles'), plot = new Plot('Lag', { lag: 'records' }, short);
+    const figures = h('div', 'tiles'), plot = new Plot('Lag', { lag: 'records' }, short), state = h('div', 'stack'), ages = new Ages();
+    let shared = false, learning = false;
     const load = () => api('group', { group: id, ...reach });
     /** @type {Table<Member>} */
     const members = new Table([
@@ -108,25 +108,31 @@ export function groupPage(id) {
     /** @type {Table<Offset>} */
     const parts = new Table([
         words('Topic', o => o.topic, o => link('topic', o.topic)), figure('Partition', o => o.partition), figure('Offset', o => o.offset),
-        figure('End', o => o.end), lagColumn(), { title: 'Time lag', show: showAge, style: 'number' },
-        { title: '', show: o => o.end !== null && action('Edit', async () => move(await load(), o), 'plain') },
+        figure('End', o => o.end), lagColumn(), { title: 'Time lag', show: o => showAge(ages.of(o)), style: 'number' },
+        { title: '', show: o => o.end !== null && !shared && action('Edit', async () => move(await load(), o), 'plain') },
     ], { empty: 'No committed offsets.' });
     return {
         title: id,
         actions: [reachChoice(), action('Reset offsets', async () => move(await load())),
             action('Delete', async () => remove(await load()), 'bad')],
-        body: [figures, plot.node, card('Members', members.node), card('Offsets', parts.node)],
+        body: [state, figures, plot.node, card('Members', members.node), card('Offsets', parts.node)],
         async refresh() {
-            const { group, offsets: committed, past } = await load(), shared = group.type.toLowerCase() === 'share';
-            const rows = shared ? await shareOffsets(group) : committed;
-            plot.set(shared ? undefined : past, youngHistory());
-            parts.set(rows.sort((a, b) => a.topic.localeCompare(b.topic) || a.partition - b.partition));
+            const { group, offsets, past } = await load();
+            shared = isShare(group);
+            fill(state, leftOut(group));
+            plot.set(past, youngHistory());
+            parts.set(offsets.sort((a, b) => a.topic.localeCompare(b.topic) || a.partition - b.partition));
             members.set(await membersOf(group));
             fill(figures, tiles({
                 State: group.state, Protocol: group.type || 'classic', Members: count(members.rows.length),
-                Lag: count(shared ? sum(rows.map(o => o.lag)) : group.lag), Coordinator: `Broker ${group.node}`,
+                Lag: count(group.lag), Coordinator: `Broker ${group.node}`,
             }));
-            if (!shared) learnAges(parts, o => o);
+            if (learning) return;
+            learning = true;
+            ages.learn(parts.shown, Infinity, () => parts.node.isConnected).then(() => {
+                learning = false;
+                parts.set(parts.rows);
+            });
         },
     };
 }

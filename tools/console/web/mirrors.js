@@ -1,19 +1,19 @@
 // This page shows each mirror's lag and problems, as its copier last reported them.
 import { api } from './api.js';
 import { address, badge, card, fill, h, link, notice, tiles } from './dom.js';
-import { ago, count, many, millis, sum } from './format.js';
+import { ago, bound, count, many, millis, total } from './format.js';
 import { Table, figure, words } from './table.js';
 
 /** @type {Record<string, Tone>} */
-const TONES = { copying: 'good', waiting: 'warn', stopped: 'bad', promoted: 'dim' };
+const TONES = { copying: 'good', waiting: 'warn', unknown: 'warn', stopped: 'bad', promoted: 'dim' };
 /** A lost source gives all topics the same problem, so only some are spelled out. The table names every one. */
 const EXPLAINED = 5;
 
-/** @param {Count} ms */
+/** @param {Sum} ms */
 const seconds = ms => ms === 0 ? '0 s' : millis(ms);
 
 /** @param {MirrorTopic} t */
-const hasLag = t => t.state !== 'promoted' && t.lag !== null;
+const isOpen = t => t.state !== 'promoted';
 
 /** A copier may be stopped for good once all its topics are promoted.
  * @param {Mirror} m */
@@ -24,6 +24,9 @@ const ended = m => !m.running && m.topics.every(t => t.state === 'promoted');
 function problems(m) {
     if (ended(m)) return [];
     if (!m.running) return [notice('bad', 'The copier is not running.', 'Start it with "sluice mirror run".')];
+    if (m.silence) {
+        return [notice('warn', `The copier has not reported for ${millis(m.silence)}.`, 'It has stopped, cannot reach this cluster, or its clock is behind.')];
+    }
     const troubled = m.topics.filter(t => t.problem).sort((a, b) => Number(b.state === 'stopped') - Number(a.state === 'stopped'));
     return [
         ...m.sourceUp ? [] : [notice('bad', 'The source does not respond.', m.error)],
@@ -44,20 +47,21 @@ function mirrorSection() {
     const table = new Table([
         words('Topic', t => t.name, t => link('topic', t.name), 'wide'),
         words('State', t => t.state, t => badge(TONES[t.state], t.state)),
-        figure('Lag', t => hasLag(t) ? t.lag : null),
-        figure('Lag in time', t => hasLag(t) ? t.lagMs : null, seconds),
+        figure('Lag', t => isOpen(t) ? t.lag : null),
+        figure('Lag in time', t => isOpen(t) ? t.lagMs : null, seconds),
         words('Problem', t => t.problem ?? '', t => t.problem && badge(t.state === 'stopped' ? 'bad' : 'warn', t.problem)),
     ], { empty: 'No topic matches yet.', find: t => `${t.name} ${t.state} ${t.problem ?? ''}` });
     return {
         node: h('section', 'stack mirror', title, notices, figures, card('', table.node)),
         /** @param {Mirror} m */
         set(m) {
-            const open = m.topics.filter(hasLag), promoted = m.topics.filter(t => t.state === 'promoted');
+            const open = m.topics.filter(isOpen), promoted = m.topics.filter(t => t.state === 'promoted');
+            const longest = open.reduce((most, t) => Math.max(most, t.lagMs ?? 0), 0);
             fill(title, `${m.name}, from ${m.source}`);
             fill(notices, problems(m));
             fill(figures, tiles({
-                'Lag in records': count(open.length ? sum(open.map(t => t.lag ?? 0)) : null),
-                'Lag in time': seconds(open.length ? open.reduce((most, t) => Math.max(most, t.lagMs ?? 0), 0) : null),
+                'Lag in records': count(open.length ? total(open.map(t => t.lag)) : null),
+                'Lag in time': seconds(open.length ? bound(longest, open.every(t => t.lagMs !== null)) : null),
                 'Topics promoted': `${count(promoted.length)} of ${count(m.topics.length)}`,
                 'Group offsets saved': ago(m.groupsSaved && Date.now() - m.groupsSaved),
             }));

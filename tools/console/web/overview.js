@@ -1,11 +1,11 @@
 // The first page: is all well, and what goes on.
 import { api, session, unlessRefused } from './api.js';
-import { card, fill, h, notice, tiles } from './dom.js';
-import { byteRate, bytes, count, millis, nanos, short } from './format.js';
-import { groupTable, learnAges } from './groups.js';
+import { address, card, fill, h, notice, tiles } from './dom.js';
+import { byteRate, bytes, capital, count, many, millis, nanos, short } from './format.js';
+import { groupTable, showGroups } from './groups.js';
 import { mirrorWarnings } from './mirrors.js';
 import { Plot, reach, reachChoice, youngHistory } from './plot.js';
-import { untilFull } from './storage.js';
+import { unreported, untilFull } from './storage.js';
 import { Table } from './table.js';
 import { TOPIC_COLUMNS } from './topics.js';
 
@@ -13,7 +13,7 @@ import { TOPIC_COLUMNS } from './topics.js';
 const TONES = { healthy: 'good', degraded: 'warn', unknown: 'warn', unavailable: 'bad' };
 
 /** @param {string} text */
-const sentence = text => `${text[0].toUpperCase()}${text.slice(1)}.`;
+const sentence = text => `${capital(text)}.`;
 
 /** @param {Cluster} c */
 function diskWarnings(c) {
@@ -25,13 +25,32 @@ function diskWarnings(c) {
     }));
 }
 
+/** With a link to the partitions that it is about.
+ * @param {Cluster} c @param {Finding} finding */
+function explained(c, { text, trouble, node, level }) {
+    const away = level !== 'warning' && c.health.nodes.some(n => n.id === node && n.replicas && ['fenced', 'silent'].includes(n.state));
+    const href = address('partitions', trouble ? { trouble } : { broker: `${node}` });
+    return [sentence(text), (trouble || away) && [' ', h('a', { href }, 'Show partitions')]];
+}
+
+/** What the figures of the overview leave out.
+ * @param {Cluster} c */
+function omissions(c) {
+    const brokers = unreported(c).map(m => m.node), left = [
+        c.unknown > 0 && `the records and the lag of ${many(c.unknown, 'unavailable partition')}`,
+        c.groupsMissing && 'groups whose offsets cannot be read',
+        brokers.length > 0 && `the disks of broker${brokers.length > 1 ? 's' : ''} ${brokers.join(', ')}`,
+    ].filter(Boolean);
+    return left.length > 0 && notice('warn', 'Some figures are incomplete.', `They leave out ${left.join('; ')}.`);
+}
+
 /** The verdict of `sluice status`, with its reasons and warnings.
  * @param {Cluster} c */
 export function health(c) {
     const { verdict, findings } = c.health;
-    const reasons = findings.filter(f => f.level !== 'warning').map(f => sentence(f.text));
-    const warnings = [...findings.filter(f => f.level === 'warning').map(f => sentence(f.text)), ...diskWarnings(c)];
-    const lines = (/** @type {string[]} */ texts) => texts.length > 1 ? texts.map(text => h('div', '', text)) : texts[0];
+    const reasons = findings.filter(f => f.level !== 'warning').map(f => explained(c, f));
+    const warnings = [...findings.filter(f => f.level === 'warning').map(f => explained(c, f)), ...diskWarnings(c)];
+    const lines = (/** @type {Child[]} */ texts) => texts.length > 1 ? texts.map(text => h('div', '', text)) : texts[0];
     const well = c.health.nodes.some(n => n.adding) ? 'All nodes serve, and only replicas that are being added may be out of sync.'
         : 'All nodes are up, and all replicas are in sync.';
     return [
@@ -79,7 +98,7 @@ export function overviewPage() {
                 .catch(healthUnknown(state));
             const brokers = c.health.nodes.filter(n => n.broker), running = brokers.filter(n => !['fenced', 'silent'].includes(n.state));
             const connections = own?.metrics.find(m => m.name === 'sluice_net_connections')?.value;
-            fill(state, health(c), !c.topics && firstSteps());
+            fill(state, health(c), omissions(c), !c.topics && firstSteps());
             fill(figures, tiles({
                 Brokers: running.length < brokers.length ? `${running.length} of ${brokers.length}` : brokers.length,
                 Topics: count(c.topics), Partitions: count(c.partitions), Groups: count(c.groups), 'On disk': bytes(c.size),
@@ -88,7 +107,7 @@ export function overviewPage() {
             ofCluster.forEach(plot => plot.set(c.past, youngHistory()));
             ofBroker.forEach(plot => plot.setOfBroker(own));
             topics.set(c.busiest);
-            learnAges(groups.set(c.behind), group => group.worst);
+            showGroups(groups, c.behind);
             learnMirrors();
         },
     };

@@ -1,7 +1,7 @@
 // Plots over time, and bars.
 import { session } from './api.js';
 import { fill, h, refreshNow, select } from './dom.js';
-import { time } from './format.js';
+import { bound, time } from './format.js';
 
 /** How far back all plots reach, as the API takes it. */
 export const reach = { span: 'recent' };
@@ -33,13 +33,14 @@ function ceiling(most) {
     return power * ([2, 3, 4, 6, 8].find(n => n * power >= most) ?? 10);
 }
 
-/** Runs of [x, y] in percent. Large clusters are not measured in every step: only a long gap breaks the line.
- * @param {Count[]} values @param {number} top */
-function runs(values, top) {
+/** Runs of [x, y] in percent. Large clusters are not measured in every step: only a long gap breaks the line, or a failed measurement.
+ * @param {Count[]} values @param {Count[]} partial @param {number} top */
+function runs(values, partial, top) {
     /** @type {string[][][]} */
     const all = [];
     let last = -Infinity;
     values.forEach((value, i) => {
+        if (value === null && partial[i]) last = -Infinity;
         if (value === null) return;
         if (i - last > 8) all.unshift([]);
         all[0].push([100 * i / (values.length - 1), 100 - 100 * value / top].map(n => n.toFixed(2)));
@@ -51,13 +52,16 @@ function runs(values, top) {
 }
 
 export class Plot {
-    /** @param {string} title @param {Record<string, string>} lines labels by the names of series @param {(n: Count) => string} format */
+    /** @param {string} title @param {Record<string, string>} lines labels by the names of series @param {(n: Sum) => string} format */
     constructor(title, lines, format) {
         this.title = title;
         this.lines = lines;
         this.format = format;
         /** @type {Count[][]} */
         this.values = [];
+        /** By step, above 0: the first line is a lower bound there, or not known.
+         * @type {Count[]} */
+        this.partial = [];
         this.step = 0;
         /** Where the pointer is, from 0 to 1.
          * @type {Count} */
@@ -90,8 +94,11 @@ export class Plot {
         this.node.hidden = !past;
         if (!past) return;
         const values = Object.keys(this.lines).map(name => past[name]), n = values[0].length;
-        const first = values[0].findIndex((_, i) => values.some(line => line[i] !== null));
-        this.values = values.map(line => line.slice(Math.min(first < 0 ? n : first, n - 1 - Math.ceil(n / 15))));
+        const partial = past[`${Object.keys(this.lines)[0]}Partial`] ?? [];
+        const first = values[0].findIndex((_, i) => partial[i] || values.some(line => line[i] !== null));
+        const from = Math.min(first < 0 ? n : first, n - 1 - Math.ceil(n / 15));
+        this.values = values.map(line => line.slice(from));
+        this.partial = partial.slice(from);
         this.step = past.step * 1000;
         fill(this.note, (first < 0 || n - first < this.values[0].length) && young);
         this.draw();
@@ -109,15 +116,26 @@ export class Plot {
         const last = this.values[0].length - 1, at = Math.round((this.pointer ?? 1) * last), pointed = this.pointer !== null;
         const top = ceiling(Math.max(...this.values.flat().map(Number)));
         const clock = (/** @type {number} */ i) => time(Date.now() - (last - i) * this.step).slice(11, this.step < 60000 ? 19 : 16);
+        const x = (/** @type {number} */ i) => (100 * Math.max(0, i) / last).toFixed(2);
+        const bands = this.partial.flatMap((partial, i) => partial ? `M${x(i - 1)},0H${x(i)}V100H${x(i - 1)}Z` : []);
         fill(this.picture, svg('path', { class: 'rule', d: 'M0,0H100M0,50H100M0,100H100' }),
-            this.values.map((line, i) => runs(line, top).map(run => [
+            bands.length > 0 && svg('path', { class: 'partial', d: bands.join('') }),
+            this.values.map((line, i) => runs(line, this.partial, top).map(run => [
                 svg('path', { class: `area c${i}`, d: `M${run[0][0]},100L${run.join('L')}V100Z` }),
                 svg('path', { class: `line c${i}`, d: `M${run[0]}L${run.join('L')}` })])),
             pointed && svg('path', { class: 'cursor', d: `M${100 * at / last},0V100` }));
         fill(this.y, [top, top / 2, 0].map(n => h('span', '', this.format(n))));
         fill(this.x, [clock(0), clock(last / 2), 'now'].map(label => h('span', '', label)));
         fill(this.legend, pointed && h('span', 'dim', clock(at)), Object.values(this.lines).map((label, i) =>
-            h('span', `legend c${i}`, `${label} `, h('b', '', this.format(this.values[i][at] ?? this.values[i][at - 1])))));
+            h('span', `legend c${i}`, `${label} `, h('b', '', this.format(this.valueAt(i, at))))),
+        bands.length > 0 && h('span', 'legend partial', 'incomplete'));
+    }
+
+    /** A step that has not been measured takes the value of the one before.
+     * @param {number} line @param {number} at */
+    valueAt(line, at) {
+        const step = this.values[line][at] === null && !this.partial[at] ? at - 1 : at, value = this.values[line][step] ?? null;
+        return value === null ? null : bound(value, !this.partial[step]);
     }
 }
 

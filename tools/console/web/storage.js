@@ -1,7 +1,7 @@
 // Disks of all brokers, and the storage engine of the one that the console runs in.
 import { api, session, unlessRefused } from './api.js';
-import { badge, card, fill, h, tiles } from './dom.js';
-import { byteRate, bytes, count, millis, nanos, short, sum } from './format.js';
+import { badge, card, fill, h, notice, tiles } from './dom.js';
+import { byteRate, bytes, count, least, millis, nanos, short, sum } from './format.js';
 import { Plot, bar, reach, reachChoice, youngHistory } from './plot.js';
 import { Table, figure, words } from './table.js';
 
@@ -9,11 +9,17 @@ import { Table, figure, words } from './table.js';
  * or was watched for less than five minutes.
  * @param {Cluster} c @param {Dir} dir @returns {Count} */
 export function untilFull({ past, size }, dir) {
-    const first = past.size.findIndex(n => n !== null), watched = (past.size.length - 1 - first) * past.step * 1000;
-    if (first < 0 || watched < 300000 || !size || dir.usable === null) return null;
-    const grown = (size - Number(past.size[first])) * dir.size / size;
+    const first = past.grown.findIndex(n => n !== null), seen = past.grown.flatMap(n => n ?? []);
+    const watched = (past.grown.length - 1 - first) * past.step * 1000;
+    if (first < 0 || watched < 300000 || !least(size) || dir.usable === null || dir.size === null) return null;
+    const grown = (seen[seen.length - 1] - seen[0]) * dir.size / least(size);
     return grown > 0 ? dir.usable / grown * watched : null;
 }
+
+/** The brokers that have replicas or are registered, and do not report their directories.
+ * @param {Cluster} c @returns {Missing[]} */
+export const unreported = c => [...c.missing.map(node => ({ node, error: 'It is down.' })),
+    ...c.brokers.flatMap(b => b.error ? { node: b.id, error: b.error } : [])];
 
 /** @param {Answers['broker']} own */
 function engine({ metrics, reactors, node }) {
@@ -38,7 +44,7 @@ function engine({ metrics, reactors, node }) {
 /** @param {Dir} dir */
 function usage({ error, size, total, usable }) {
     if (error) return badge('bad', 'offline');
-    return total !== null && usable !== null && bar([{ title: 'Logs', value: size, colour: 0 },
+    return size !== null && total !== null && usable !== null && bar([{ title: 'Logs', value: size, colour: 0 },
         { title: 'Other files', value: Math.max(0, total - usable - size), colour: 6 }], total);
 }
 
@@ -51,7 +57,7 @@ export function storagePage() {
         figure('Full in', d => d.full, millis),
     ], { empty: 'Log directories require the Describe permission on the cluster.' });
     const legend = h('div', 'row end', h('span', 'legend c0', 'Logs'), h('span', 'legend c6', 'Other files'));
-    const size = new Plot('On disk, all replicas', { size: 'size' }, bytes), figures = h('div', 'tiles');
+    const size = new Plot('On disk, all replicas', { size: 'size' }, bytes), figures = h('div', 'tiles'), state = h('div', 'stack');
     const plots = !session.inside ? [] : [
         new Plot('Synced write (fsync) latency', { commit50: 'median', commit99: 'p99' }, nanos),
         new Plot('Produces and synced writes per second', { produces: 'produces', commits: 'writes' }, short),
@@ -61,9 +67,10 @@ export function storagePage() {
     return {
         title: 'Storage',
         actions: reachChoice(),
-        body: [card('Log directories', dirs.node, legend), figures, h('div', 'grid', [size, ...plots].map(plot => plot.node))],
+        body: [state, card('Log directories', dirs.node, legend), figures, h('div', 'grid', [size, ...plots].map(plot => plot.node))],
         async refresh() {
             const [c, own] = await Promise.all([api('cluster', reach), session.inside ? api('broker', reach).catch(unlessRefused) : null]);
+            fill(state, unreported(c).map(m => notice('warn', `Broker ${m.node} is not included.`, m.error)));
             dirs.set(c.brokers.flatMap(b => b.dirs.map(dir => ({ ...dir, broker: b.id, full: untilFull(c, dir) }))));
             size.set(c.past, youngHistory());
             plots.forEach(plot => plot.setOfBroker(own));

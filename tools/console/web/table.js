@@ -1,10 +1,11 @@
 // A table that sorts, filters and turns pages. Only one page of rows is ever in the document.
 import { button, fill, h } from './dom.js';
-import { count } from './format.js';
+import { count, least } from './format.js';
 
 const NATURAL = new Intl.Collator('en', { numeric: true });
 
-/** @template Row @param {string} title @param {(row: Row) => Count} order @param {(n: Count) => Child} format @returns {Column<Row>} */
+/** @template Row @template {Sum} N
+ * @param {string} title @param {(row: Row) => N} order @param {(n: N) => Child} format @returns {Column<Row>} */
 export const figure = (title, order, format = count) => ({ title, order, show: row => format(order(row)), style: 'number' });
 
 /** @template Row @param {string} title @param {(row: Row) => string} order @param {(row: Row) => Child} show @returns {Column<Row>} */
@@ -73,7 +74,7 @@ export class Table {
     }
 }
 
-/** @param {string | Count} a @param {string | Count} b */
+/** @param {string | Sum} a @param {string | Sum} b */
 function compare(a, b) {
-    return typeof a === 'string' || typeof b === 'string' ? NATURAL.compare(String(a), String(b)) : (a ?? -1) - (b ?? -1);
+    return typeof a === 'string' || typeof b === 'string' ? NATURAL.compare(String(a), String(b)) : least(a ?? -1) - least(b ?? -1);
 }

@@ -1,9 +1,10 @@
 // One topic, and what can be done to it.
 import { api, call } from './api.js';
-import { address, badge, card, fill, h, link, tab, tiles } from './dom.js';
-import { bytes, count, many, millis, short } from './format.js';
+import { address, badge, card, fill, h, link, messageOf, tab, tiles } from './dom.js';
+import { bytes, capital, count, least, many, millis, short } from './format.js';
 import { action, destroy, dialog, field } from './forms.js';
-import { groupTable, learnAges } from './groups.js';
+import { groupTable, groupsMissing, showGroups } from './groups.js';
+import { replicaBadges } from './partitions.js';
 import { produce } from './produce.js';
 import { Browser } from './records.js';
 import { BROKER, TOPIC, settings } from './settings.js';
@@ -28,7 +29,7 @@ function partitionsTab(name) {
         {
             title: 'Replicas',
             order: p => p.isrNodes.length - p.replicaNodes.length,
-            show: p => p.replicaNodes.map(id => p.isrNodes.includes(id) ? badge('good', id) : badge('warn', `${id} out of sync`)),
+            show: p => replicaBadges(p.replicaNodes, p.isrNodes),
         },
         figure('Leader epoch', p => p.leaderEpoch),
         figure('Log start offset', p => p.begin),
@@ -45,8 +46,14 @@ function partitionsTab(name) {
 
 /** @returns {Tab} */
 function groupsTab() {
-    const table = groupTable(false);
-    return { node: card('', table.node), refresh: ({ groups }) => learnAges(table.set(groups), group => group.worst) };
+    const table = groupTable(false), state = h('div', 'stack');
+    return {
+        node: h('div', 'stack', state, card('', table.node)),
+        async refresh(now) {
+            fill(state, groupsMissing(now.groupsMissing));
+            showGroups(table, now.groups, now.topic.name);
+        },
+    };
 }
 
 /** @type {Map<string, (name: string, query: URLSearchParams) => Tab>} */
@@ -64,8 +71,8 @@ function grow({ topic: { name, partitions } }) {
 }
 
 /** @param {Topic} t */
-const loss = t => `${count(t.records)} records (${bytes(t.size)}${t.remote ? `, and ${bytes(t.remote)} in the remote store` : ''}) will be deleted. `
-    + `It is read by ${many(t.groups, 'group')}.`;
+const loss = t => `${capital(many(t.records, 'record'))} (${bytes(t.size)}${least(t.remote) ? `, and ${bytes(t.remote)} in the remote store` : ''})`
+    + ` will be deleted. It is read by ${many(t.groups, 'group')}.`;
 
 /** Up to the ends that the preview has counted.
  * @param {Answers['topic']} now @param {() => void} done */
@@ -73,10 +80,14 @@ function empty({ topic, parts }, done) {
     destroy('Empty', topic.name, loss(topic), async () => {
         const placed = await placement(topic.name);
         if (placed.some(p => p.leaderId < 0 || parts[p.partitionIndex]?.end == null)) throw new Error('A partition is unavailable.');
+        let emptied = 0;
         for (const leader of new Set(placed.map(p => p.leaderId))) {
             const partitions = placed.filter(p => p.leaderId === leader)
                 .map(({ partitionIndex }) => ({ partitionIndex, offset: parts[partitionIndex].end }));
-            await call('DeleteRecords', { topics: [{ name: topic.name, partitions }], timeoutMs }, leader);
+            await call('DeleteRecords', { topics: [{ name: topic.name, partitions }], timeoutMs }, leader).catch(error => {
+                throw emptied ? new Error(`${count(emptied)} of ${many(placed.length, 'partition')} emptied, then: ${messageOf(error)}`) : error;
+            });
+            emptied += partitions.length;
         }
         done();
     });

@@ -2,11 +2,13 @@
 
 /** null: not known. */
 type Count = number | null;
+/** A sum of which parts may be unknown. */
+type Sum = Count | { atLeast: number };
 type Child = Node | string | number | null | undefined | false | Child[];
 type Tone = 'good' | 'warn' | 'bad' | 'dim';
 /** `refresh` runs at once, and then every few seconds while the page is seen. */
 interface Page { title: string; actions?: Child; body: Child; refresh?: () => Promise<void>; }
-interface Column<Row> { title: string; show: (row: Row) => Child; order?: (row: Row) => string | Count; style?: string; }
+interface Column<Row> { title: string; show: (row: Row) => Child; order?: (row: Row) => string | Sum; style?: string; }
 
 type Past = { step: number } & Record<string, Count[]>;
 interface Session {
@@ -15,14 +17,18 @@ interface Session {
     insecure: string;
 }
 interface Topic {
-    name: string; internal: boolean; partitions: number; replicas: number; offline: number; under: number; moving: number; groups: number;
-    records: Count; size: Count; remote: Count; written: Count; rate: Count;
+    name: string; internal: boolean; partitions: number; replicas: number; offline: number; under: number; moving: number; groups: Sum;
+    records: Sum; size: Sum; remote: Sum; written: Count; rate: Sum;
 }
 /** `offset` is null for a partition that is assigned and has none yet. */
-interface Offset { topic: string; partition: number; offset: Count; end: Count; lag: Count; beyondEnd?: boolean; }
+interface Offset { topic: string; topicId: string; partition: number; offset: Count; begin: Count; end: Count; lag: Count; beyondEnd: boolean; }
 interface Move { topic: string; partition: number; offset: Count; to: number; }
-interface Group { id: string; state: string; type: string; node: number; topics: number; lag: Count; beyondEnd: boolean; worst?: Offset; }
-interface Dir { path: string; error: string | null; total: Count; usable: Count; size: number; }
+interface Group {
+    id: string; state: string; type: string; node: number; topics: Count; lag: Sum; beyondEnd: boolean;
+    /** Partitions of its topics that have records, and in which it has no offset. */
+    uncounted?: { partitions: number; records: Sum };
+}
+interface Dir { path: string; error: string | null; total: Count; usable: Count; size: Count; }
 interface Broker {
     id: number; host: string; port: number; rack: string; leaders: number; replicas: number; behind: number;
     error: string | null; dirs: Dir[];
@@ -34,10 +40,17 @@ interface ClusterNode {
     rack: string | null; version: string | null; role: string | null; end: Count; lag: Count; leaders: number; replicas: number;
     behind: number; demoted: boolean; cordoned: boolean; adding: number; removing: number;
 }
+interface Finding { level: Verdict | 'warning'; text: string; node: Count; trouble: string | null; }
+interface Troubled { topic: string; internal: boolean; partition: number; leader: Count; replicas: number[]; inSync: number[]; troubles: string[]; }
 interface Cluster {
-    health: { verdict: Verdict; findings: { level: Verdict | 'warning'; text: string }[]; nodes: ClusterNode[] };
-    id: string; topics: number; partitions: number; offline: number; under: number; groups: number; lag: number; size: Count;
-    rate: Count; busiest: Topic[]; behind: Group[]; brokers: Broker[]; missing: number[]; past: Past;
+    health: { verdict: Verdict; findings: Finding[]; nodes: ClusterNode[] };
+    id: string; topics: number; partitions: number; offline: number; under: number; groups: Sum; lag: Sum; size: Sum;
+    rate: Sum; busiest: Topic[]; behind: Group[]; brokers: Broker[]; missing: number[]; past: Past;
+    /** Partitions whose offsets are not known. */
+    unknown: number;
+    groupsMissing: boolean;
+    /** If the request has `troubled`. */
+    troubled?: Troubled[]; unlisted?: number;
     waiting?: { count: number; topic: string; partition: number; broker: number };
 }
 /** `decoded`: as JSON, with `format`. `problem`: why not, or what it lacks. */
@@ -60,8 +73,10 @@ interface Traffic { client: string | null; user: string | null; topic: string | 
 /** A broker that did not report. */
 interface Missing { node: number; error: string; }
 interface Quota { entity: { entityType: string; entityName: string | null }[]; values: { key: string; value: number }[]; }
-interface MirrorTopic { name: string; state: string; lag: Count; lagMs: Count; problem: string | null; message: string; }
+interface MirrorTopic { name: string; state: string; lag: Sum; lagMs: Count; problem: string | null; message: string; }
 interface Mirror {
+    /** The age of its last report if the next is overdue, else 0. */
+    silence: number;
     name: string; source: string; running: boolean; sourceUp: boolean; groupsSaved: Count; error: string; topics: MirrorTopic[];
 }
 interface Reference { name: string; subject: string; version: number; }
@@ -74,8 +89,8 @@ interface Answers {
     logout: {};
     cluster: Cluster;
     topics: { topics: Topic[] };
-    topic: { topic: Topic; groups: Group[]; parts: { begin: Count; end: Count; size: Count; remote: Count }[] };
-    groups: { groups: Group[] };
+    topic: { topic: Topic; groups: Group[]; groupsMissing: boolean; parts: { begin: Count; end: Count; size: Count; remote: Count }[] };
+    groups: { groups: Group[]; groupsMissing: boolean };
     group: { group: Group; offsets: Offset[]; past?: Past };
     offsets: { offsets: Count[] };
     records: { records: Message[]; scanned: number; bytes: number; unread: number; next: number[] };
