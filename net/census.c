@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "engine/shard/health.h"
 #include "net/traffic.h"
 #include "proto/gen/keys.h"
 
@@ -42,14 +43,6 @@ static void copy_client(char out[SLOW_CLIENT], struct kp_str id)
 void census_copy_client(struct req *r)
 {
     copy_client(r->client, r->client_id);
-}
-
-void census_request(const struct req *r)
-{
-    struct census_seen *seen = &r->conn->seen;
-    seen->requests[kind_of(r->key)]++;
-    if (!seen->client[0])
-        copy_client(seen->client, r->client_id);
 }
 
 static bool is_client_traffic(const struct req *r)
@@ -117,6 +110,27 @@ static bool is_internal(const struct conn *c)
     return probe || seen->follower || c->listener->controller;
 }
 
+static void count_client(struct conn *c, bool counts)
+{
+    if (c->net->cfg.health && counts != c->seen.counted)
+        c->net->cfg.health->clients += counts ? 1 : -1;
+    c->seen.counted = counts;
+}
+
+// Kafka's brokers do not name themselves, and are known by their markers and their fetches.
+void census_request(const struct req *r)
+{
+    struct census_seen *seen = &r->conn->seen;
+    enum census_kind kind = kind_of(r->key);
+    seen->requests[kind]++;
+    if (!seen->client[0])
+        copy_client(seen->client, r->client_id);
+    if (seen->follower || r->key == KEY_WRITE_TXN_MARKERS)
+        count_client(r->conn, false);
+    else if (!seen->counted && kind != CENSUS_LOOKUP && kind != CENSUS_GREETING)
+        count_client(r->conn, !is_internal(r->conn));
+}
+
 void census_describe(const struct conn *c, struct census_row *row)
 {
     *row = (struct census_row){.seen = c->seen,
@@ -130,8 +144,9 @@ void census_describe(const struct conn *c, struct census_row *row)
     memcpy(row->peer, c->peer, SL_MIN(strlen(c->peer), sizeof(row->peer) - 1));
 }
 
-void census_closed(const struct conn *c)
+void census_closed(struct conn *c)
 {
+    count_client(c, false);
     if (c->seen.client[0]) // not the probes of load balancers
         census_describe(c, &c->net->closed[c->net->closed_n++ % CENSUS_CLOSED]);
 }

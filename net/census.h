@@ -14,6 +14,7 @@ struct census_seen {
     uint64_t requests[CENSUS_KINDS];
     char client[SLOW_CLIENT], software[56];
     bool follower;        // its last Fetch was a follower's
+    bool counted;         // in health.clients
     bool api_versions_v0; // it has sent that version
 };
 struct census_row {
@@ -47,7 +48,7 @@ void census_request(const struct req *r);
 void census_records(struct req *r, const struct sl_uuid *topic, int32_t partition, uint32_t in, uint32_t out);
 // A request is done, and still has its client id.
 void census_finished(struct req *r);
-void census_closed(const struct conn *c);
+void census_closed(struct conn *c);
 void census_describe(const struct conn *c, struct census_row *row);
 
 #endif

@@ -284,6 +284,12 @@
     X(HOLD_IN_VAIN, "hand-over: appends are held for a follower that is far behind")                         \
     X(HOLD_INCLUDES_DRAIN, "hand-over: a long drain shortens the wait for the controller")                   \
     X(STOP_HOLDS_ALL, "hand-over: a stop holds all partitions until the last has drained")                   \
+    X(STOP_CLOSES_EARLY, "node: a controlled shutdown closes its clients' connections at once")              \
+    X(STOP_UNLISTED, "node: Metadata does not list a broker that lingers")                                   \
+    X(OLD_STOP_LISTED, "node: a start lists the brokers whose stops it replays")                             \
+    X(IDLE_BROKER_LINGERS, "node: a broker without clients lingers")                                         \
+    X(LAST_BROKER_LINGERS, "node: brokers linger when the whole cluster stops")                              \
+    X(LINGER_UNBOUNDED, "node: a stop that is late already lingers in full")                                 \
     X(ISR_NEEDS_CONNECTION, "hand-over: AlterPartition needs a new connection")                              \
     X(ELECTION_BLOCKS_ADMIN, "hand-over: other forwarded requests wait behind ElectLeaders")                 \
     X(HAND_OVER_STAYS_QUEUED, "hand-over: a leader reports elections, and begins none")                      \

@@ -3,6 +3,8 @@
 #include "engine/meta/meta_private.h"
 
 #include "engine/base/bytes.h"
+#include "engine/base/canary.h"
+#include "engine/base/time_units.h"
 #include "engine/base/varint.h"
 #include "proto/gen/broker_registration_change_record.h"
 #include "proto/gen/clear_elr_record.h"
@@ -274,6 +276,8 @@ static int on_register_broker(struct apply *x, const void *msg)
     if (!g.whole || (r->rack.n >= 0 && !g.b.rack))
         return -ENOMEM;
     const struct broker_state *was = state_broker(x->m, g.b.id);
+    if (was && was->b.epoch == g.b.epoch) // a broker that lingers reports its progress
+        g.b.listed_until = was->b.listed_until;
     x->m->only_progress = was && registration_only_progresses(&was->b, &g.b);
     return state_set_broker(x->m, &g.b);
 }
@@ -325,6 +329,13 @@ static int on_unfence(struct apply *x, const void *msg)
     return set_fenced(x, ((const struct kp_unfence_broker_record *)msg)->id, false);
 }
 
+// A node that is not registered yet replays stops that may be long over.
+static uint64_t listed_until(const struct meta *m, bool lingers)
+{
+    bool is_current = m->image && (m->image->pub.broker_epoch >= 0 || SL_CANARY(OLD_STOP_LISTED));
+    return lingers && is_current ? reactor_now(m->r) + META_LISTED_MS * MS : 0;
+}
+
 static int on_registration_change(struct apply *x, const void *msg)
 {
     const struct kp_broker_registration_change_record *r = msg;
@@ -334,8 +345,10 @@ static int on_registration_change(struct apply *x, const void *msg)
     struct meta_broker changed = b->b;
     set_dirs(&changed, r->log_dirs, r->log_dirs_n, r->cordoned_log_dirs, r->cordoned_log_dirs_n);
     changed.shutting_down |= r->in_controlled_shutdown > 0;
-    if (r->fenced)
+    if (r->fenced) {
         changed.fenced = r->fenced > 0;
+        changed.listed_until = listed_until(x->m, r->lingers);
+    }
     return state_set_broker(x->m, &changed);
 }
 

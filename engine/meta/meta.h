@@ -73,6 +73,8 @@ struct meta_range { // the levels of a feature that a node supports
     const char *name;
     int16_t min, max;
 };
+// For so long Metadata still lists a broker that its controlled shutdown has fenced, if it lingers.
+enum { META_LISTED_MS = 1900 };
 // A broker's registration. That of a controller has id, incarnation, endpoints and features alone.
 struct meta_broker {
     int32_t id;
@@ -83,6 +85,7 @@ struct meta_broker {
     const struct meta_endpoint *endpoints;
     uint32_t endpoints_n;
     bool fenced, shutting_down;
+    uint64_t listed_until; // the end of META_LISTED_MS, in ns of this node's reactors. It is in no snapshot
     const struct sl_uuid *dirs; // its directories that are online; none: it never said
     uint32_t dirs_n;
     const struct sl_uuid *cordoned; // those that take no new partitions

@@ -49,6 +49,7 @@ struct health {
     _Atomic bool unreachable; // its followers' fetches do not arrive
     _Atomic bool joining;     // raft_status.joining
     _Atomic int32_t draining; // reactors with a leader that drains because of a failure (hand_over.h)
+    _Atomic int32_t clients;  // open connections that do more than look brokers up (net/census.c)
     _Atomic bool was_in_sync; // since this start; net services write it (http_not_in_sync)
     _Atomic uint64_t metadata_waiting_since;         // as dir_health.waiting_since
     _Atomic uint64_t fetched_at[HEALTH_FOLLOWERS];   // by health_follower: a broker's last replica fetch

@@ -2,7 +2,8 @@
 //
 // Deviations from upstream 4.3: an automatically created topic is waited for and answered as it then is, where upstream
 // answers UNKNOWN_TOPIC_OR_PARTITION and lets the client ask again; internal topics are not created from here; the
-// controller id is the controller's own where it is a reachable broker, where upstream names a random live broker.
+// controller id is the controller's own where it is a reachable broker, where upstream names a random live broker;
+// a broker that is fenced by its controlled shutdown is listed while it lingers.
 // KP_ALL_TOPICS asks for all topics or none (proto/checkup.h).
 #include "net/api/common.h"
 
@@ -41,6 +42,12 @@ static bool names_leader(const struct kp_metadata_response *out, int32_t id)
     return false;
 }
 
+// Some clients hang if their coordinator leaves the list before it has told them that it has moved (docs/internals/node.md).
+static bool lingers(const struct req *r, const struct meta_broker *b)
+{
+    return reactor_now(r->net->r) < b->listed_until && conn_endpoint(r->conn, b);
+}
+
 // After the topics: a suspended broker lists itself only if it is one of their leaders.
 static void add_brokers(struct req *r, struct kp_metadata_response *out)
 {
@@ -49,7 +56,8 @@ static void add_brokers(struct req *r, struct kp_metadata_response *out)
     for (uint32_t i = 0; i < img->brokers_n; i++) {
         const struct meta_endpoint *ep;
         const struct meta_broker *b = api_live_broker(r, img->brokers[i].id, &ep);
-        if (!b && img->brokers[i].id == img->node_id && names_leader(out, img->node_id)) {
+        if (!b && (lingers(r, &img->brokers[i]) ||
+                   (img->brokers[i].id == img->node_id && names_leader(out, img->node_id)))) {
             b = &img->brokers[i];
             ep = conn_endpoint(r->conn, b);
         }

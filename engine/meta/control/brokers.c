@@ -65,7 +65,7 @@ static registration_change change_of(const struct meta_broker *b)
 }
 
 // Where a decision takes several batches, nobody is to see a fenced broker lead: its partitions go first.
-void rule_fence(struct decision *d, int32_t id)
+static void fence_broker(struct decision *d, int32_t id, bool lingers)
 {
     struct meta_broker *b = broker_edit(d, id);
     registration_change r = change_of(b);
@@ -73,8 +73,14 @@ void rule_fence(struct decision *d, int32_t id)
         return;
     b->fenced = true;
     r.fenced = 1;
+    r.lingers = lingers && !SL_CANARY_OLD_CONTROLLER && !SL_CANARY(STOP_UNLISTED);
     broker_review(d, false);
     recs_add(&d->rs, REC_BROKER_REGISTRATION_CHANGE, WITH_FENCED, &r);
+}
+
+void rule_fence(struct decision *d, int32_t id)
+{
+    fence_broker(d, id, false);
 }
 
 static void unfence(struct decision *d, struct meta_broker *b)
@@ -201,7 +207,7 @@ int16_t rule_heartbeat(struct decision *d, struct meta_control *c)
     out->is_caught_up = in->current_metadata_offset >= b->registered_at;
     out->should_shut_down = in->want_shut_down && (b->fenced || fence || shut_down(d, b));
     if (fence || out->should_shut_down)
-        rule_fence(d, b->id);
+        fence_broker(d, b->id, in->lingers);
     else if (b->fenced && out->is_caught_up && is_alive)
         unfence(d, b);
     else if (!b->fenced && was_silent) // partitions may have waited for this sign of life

@@ -28,7 +28,8 @@ enum {
     DOUBT_MS = 500,  // for the first answers of leaders, before it is elected by its disk's word
     LEAVE_MS = 3000, // that a stop waits for the controller
     REPORT_MS = 500, // and for the response to its last report of progress
-    LINGER_MS = 100, // in which clients are still told who leads now
+    LAST_MS = 100,   // in which it still responds when Metadata no longer lists it
+    STOP_MS = 6000,  // of a stop, after which it does not linger: Docker kills after 10 s
 };
 
 static bool goes_on(const struct node *n)
@@ -83,6 +84,7 @@ static int beat(struct node *n, int64_t epoch, bool want_fence, struct kp_broker
     r.unreachable_brokers_n = reach_unreachable(n, unreachable);
     r.excess_leader_epoch = log_limits_excess_epoch(n->host.limits);
     r.lowered_metadata_bytes = (int64_t)capacity_own_lowered(img->config);
+    r.lingers = n->lingers;
     n->beat_due = false;
     struct arena arena;
     arena_init(&arena, 0);
@@ -469,10 +471,44 @@ static void disown(struct node *n)
     (void)fence_last_life(n);
 }
 
+static bool another_broker_serves(const struct node *n)
+{
+    const struct meta_image *img = &n->m->image->pub;
+    for (const struct meta_broker *b = img->brokers; b < img->brokers + img->brokers_n; b++)
+        if (!b->fenced && b->id != img->node_id)
+            return true;
+    return SL_CANARY(LAST_BROKER_LINGERS);
+}
+
+// Some clients hang if they find a closed port where they expect their coordinator, and not an error that says it has moved.
+static bool is_worth_lingering(const struct node *n)
+{
+    return (n->host.health->clients > 0 || SL_CANARY(IDLE_BROKER_LINGERS)) && !n->failed && in_image(n) &&
+           !registration(n)->fenced && another_broker_serves(n);
+}
+
+// When the whole cluster stops, there is nowhere to send them.
+static void linger(struct node *n, uint64_t fenced_at)
+{
+    uint64_t latest = SL_CANARY(LINGER_UNBOUNDED) ? UINT64_MAX : n->leaving_since + STOP_MS * NODE_MS;
+    uint64_t until = SL_MIN(fenced_at + META_LISTED_MS * NODE_MS, latest),
+             end = fenced_at + LAST_MS * NODE_MS;
+    while (n->lingers && !n->failed && another_broker_serves(n) && !node_past(n, until) &&
+           !SL_CANARY(STOP_CLOSES_EARLY)) {
+        fiber_cond_wait(&n->changed, until);
+        end = node_in(n, LAST_MS);
+    }
+    if (n->lingers && node_past(n, until))
+        sl_log(SL_INFO, "node", "lingered for clients connections=%d", n->host.health->clients);
+    if (!node_past(n, end))
+        fiber_sleep(end - reactor_now(n->m->r));
+}
+
 static void hand_over(struct node *n)
 {
     struct kp_broker_heartbeat_response out;
     n->host.hand_over(n->host.arg);
+    n->lingers = is_worth_lingering(n);
     uint64_t deadline = node_in(n, LEAVE_MS);
     int rc = beat(n, n->m->broker_epoch, true, &out);
     if (rc) {
@@ -481,11 +517,10 @@ static void hand_over(struct node *n)
     }
     while (in_image(n) && !registration(n)->fenced && !n->m->broken && !node_past(n, deadline))
         fiber_cond_wait(&n->changed, deadline);
-    deadline = node_in(n, LINGER_MS);
+    uint64_t fenced_at = reactor_now(n->m->r);
     progress_raise_at_stop(n);
     report_progress(n, REPORT_MS);
-    if (!node_past(n, deadline))
-        fiber_sleep(deadline - reactor_now(n->m->r));
+    linger(n, fenced_at);
 }
 
 // A supervisor restarts the broker that its unregistration has stopped.

@@ -100,6 +100,7 @@ static void on_stop(struct service *svc)
     struct node *n = SL_CONTAINER_OF(svc, struct node, svc);
     SL_ASSERT(n->phase == NODE_RUNNING);
     n->phase = NODE_LEAVING;
+    n->leaving_since = reactor_now(n->m->r);
     if (SL_CANARY(RESIGN_BEFORE_HAND_OVER))
         raft_resign(n->raft, true);
     fiber_cond_broadcast(&n->changed);

@@ -187,7 +187,8 @@ struct node {
     struct fiber_wait fibers;
     struct fiber_cond changed; // broadcast after each change of the image or of the quorum, and at the stop
     enum node_phase phase;
-    bool failed; // the host was notified, and stops the node
+    uint64_t leaving_since; // ns
+    bool failed;            // the host was notified, and stops the node
     // loader.c
     bool due;          // the worker is to read and publish
     bool stale;        // there is something that the image does not show
@@ -207,6 +208,7 @@ struct node {
     int64_t clean_epoch;
     enum broker_phase broker;
     bool listening; // node_host.serving was called
+    bool lingers;   // the stop gives its clients time to learn that it leads nothing
     bool beat_due;
     uint32_t cordons_sent;    // cordons_reported, in the last heartbeat
     bool cordons_need_level;  // in the last image

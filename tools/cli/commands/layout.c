@@ -106,7 +106,7 @@ static struct layout_broker *add_broker(struct layout *l, int32_t id)
     return &v[at];
 }
 
-// Metadata leaves fenced brokers out. So does DescribeCluster before version 2.
+// Metadata leaves fenced brokers out, except at the end of their controlled shutdown. So does DescribeCluster before version 2.
 static bool read_registrations(struct layout *l)
 {
     const struct kp_describe_cluster_request req = {.endpoint_type = 1, .include_fenced_brokers = true};
@@ -121,6 +121,7 @@ static bool read_registrations(struct layout *l)
     for (int32_t i = 0; i < resp.brokers_n; i++) {
         struct layout_broker *b = add_broker(l, resp.brokers[i].broker_id);
         b->registered = true;
+        b->fenced = resp.brokers[i].is_fenced;
         b->rack = resp.brokers[i].rack;
     }
     return true;
@@ -197,7 +198,8 @@ static bool read_partitions(struct layout *l, bool *filtered)
     client_nodes_take(l->c->client, &m);
     for (int32_t i = 0; i < m.brokers_n; i++) {
         struct layout_broker *b = add_broker(l, m.brokers[i].node_id);
-        b->registered = b->up = true;
+        b->registered = true;
+        b->up = !b->fenced;
         b->rack = m.brokers[i].rack;
     }
     for (int32_t t = 0; t < m.topics_n; t++)

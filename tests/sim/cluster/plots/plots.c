@@ -6,6 +6,7 @@
 #include "tests/sim/cluster/plots/full_disks.h"
 #include "tests/sim/cluster/plots/planned_work.h"
 #include "tests/sim/cluster/plots/stage.h"
+#include "tests/sim/cluster/plots/stops.h"
 
 static const struct plot {
     void (*play)(struct stage *s);
@@ -383,6 +384,13 @@ static const struct plot {
     {plot_slow_cached_leader, SL_CANARY_CACHED_DISK_UNTIMED},
     {plot_caching_switched_in_sample, SL_CANARY_OWN_SAMPLE_REPLACED},
     {plot_trim_beside_long_waits, SL_CANARY_NONE},
+    {plot_stop_lingers, SL_CANARY_STOP_UNLISTED},
+    {plot_stop_lingers_under_kafka, SL_CANARY_STOP_CLOSES_EARLY},
+    {plot_killed_while_lingering, SL_CANARY_NONE},
+    {plot_stop_is_replayed, SL_CANARY_OLD_STOP_LISTED},
+    {plot_stop_without_clients, SL_CANARY_IDLE_BROKER_LINGERS},
+    {plot_whole_cluster_stops, SL_CANARY_LAST_BROKER_LINGERS},
+    {plot_late_stop, SL_CANARY_LINGER_UNBOUNDED},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)
