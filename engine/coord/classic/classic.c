@@ -252,12 +252,12 @@ void classic_pending_remove(struct groups *gs, struct classic *c, struct classic
     free(p);
 }
 
-static void topics_free(struct classic *c)
+static void topics_free(struct classic_topic **set)
 {
     struct classic_topic *t, *tmp;
-    HASH_ITER(hh, c->topics, t, tmp)
+    HASH_ITER(hh, *set, t, tmp)
     {
-        HASH_DEL(c->topics, t);
+        HASH_DEL(*set, t);
         free(t->name);
         free(t);
     }
@@ -277,7 +277,7 @@ void classic_free(struct groups *gs, struct classic *c)
     classic_pending_remove(gs, c, p);
     coord_timer_cancel(gs->x, &c->rebalance);
     coord_timer_cancel(gs->x, &c->syncing);
-    topics_free(c);
+    topics_free(&c->topics);
     free(c->protocol_type);
     free(c->protocol);
     free(c->leader);
@@ -388,41 +388,63 @@ bool classic_is_consumer(const struct classic *c)
     return c->protocol_type && !strcmp(c->protocol_type, "consumer");
 }
 
-static void topic_add(struct classic *c, struct kp_str name)
+static void topic_add(struct classic_topic **set, struct kp_str name)
 {
     struct classic_topic *t = NULL;
-    HASH_FIND(hh, c->topics, name.p, (unsigned)name.n, t);
+    HASH_FIND(hh, *set, name.p, (unsigned)name.n, t);
     if (t)
         return;
     t = must(calloc(1, sizeof(*t)));
     t->name = group_strdup(name);
-    HASH_ADD_KEYPTR(hh, c->topics, t->name, (unsigned)name.n, t);
+    HASH_ADD_KEYPTR(hh, *set, t->name, (unsigned)name.n, t);
 }
 
 // A subscription begins with an int16 version; version 0 is how every later one begins.
-static bool read_member(struct classic *c, const struct classic_member *m)
+static bool topics_read(struct classic_topic **set, struct kp_bytes b)
 {
-    struct kp_bytes b = classic_metadata(m, c->protocol);
     struct kp_consumer_protocol_subscription s;
     struct arena a;
     arena_init(&a, 0);
     bool ok = b.n >= 2 && (int16_t)be16_load(b.p) >= 0 &&
               kp_consumer_protocol_subscription_decode(&s, b.p + 2, (size_t)b.n - 2, 0, &a) >= 0;
     for (int32_t i = 0; ok && i < s.topics_n; i++)
-        topic_add(c, s.topics[i]);
+        topic_add(set, s.topics[i]);
     arena_free(&a);
     return ok;
+}
+
+static struct kp_bytes metadata_of_join(const struct kp_join_group_request *req, const char *protocol)
+{
+    for (int32_t i = 0; protocol && i < req->protocols_n; i++)
+        if (kp_str_eq(req->protocols[i].name, kp_str_of(protocol)))
+            return req->protocols[i].metadata;
+    return KP_BYTES_NULL;
+}
+
+bool classic_topics_change(const struct classic *c, const struct classic_member *m,
+                           const struct kp_join_group_request *req)
+{
+    struct classic_topic *was = NULL, *is = NULL;
+    struct kp_bytes joins = metadata_of_join(req, c->protocol);
+    bool known = classic_is_consumer(c) && topics_read(&was, classic_metadata(m, c->protocol)) &&
+                 topics_read(&is, joins);
+    unsigned had = HASH_COUNT(was), has = HASH_COUNT(is);
+    // Two sets of one size are equal if their union is no larger.
+    bool differ = known && (had != has || (topics_read(&was, joins) && HASH_COUNT(was) != had));
+    topics_free(&was);
+    topics_free(&is);
+    return differ;
 }
 
 void classic_read_topics(struct classic *c)
 {
     struct classic_member *m, *tmp;
-    topics_free(c);
+    topics_free(&c->topics);
     c->topics_known = classic_is_consumer(c) && (!c->members || c->protocol);
     if (!c->topics_known)
         return;
     HASH_ITER(hh, c->members, m, tmp)
-    c->topics_known = c->topics_known && read_member(c, m);
+    c->topics_known = c->topics_known && topics_read(&c->topics, classic_metadata(m, c->protocol));
     if (!c->topics_known)
-        topics_free(c);
+        topics_free(&c->topics);
 }

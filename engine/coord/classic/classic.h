@@ -130,6 +130,10 @@ const char *classic_vote(const struct classic *c); // the protocol of the next g
 bool classic_matches(const struct classic_member *m, const struct kp_join_group_request *req);
 struct kp_bytes classic_metadata(const struct classic_member *m, const char *protocol); // n < 0: has it not
 void classic_read_topics(struct classic *c); // what members of the protocol "consumer" subscribe to
+// Whether this join names other topics than the member has. The rest of a subscription changes with every restart. False if either is
+// not a consumer's.
+bool classic_topics_change(const struct classic *c, const struct classic_member *m,
+                           const struct kp_join_group_request *req);
 bool classic_is_consumer(const struct classic *c);
 void classic_set_text(char **at, const char *text); // replaces a malloc'd text; NULL stays NULL
 

@@ -295,13 +295,15 @@ static void update_member(struct groups *gs, struct classic *c, struct classic_m
 static void replace_static(struct groups *gs, struct classic *c, struct classic_member *m,
                            struct coord_req *q, const char *new_id)
 {
-    bool led = classic_is_leader(c, m);
+    bool led = classic_is_leader(c, m), resubscribes = classic_topics_change(c, m, q->in);
     char *old_id = group_strdup(kp_str_of(m->id));
     classic_rename(gs, c, m, new_id);
     classic_session(gs, m, m->session_ms);
     update_member(gs, c, m, q);
     if (c->state == CLASSIC_COMPLETING_REBALANCE) { // the leader may be assigning to the old id
         classic_prepare(gs, c, "a static member comes back");
+    } else if (c->state == CLASSIC_STABLE && resubscribes) { // upstream keeps its assignment
+        classic_rebalance(gs, c, "a static member comes back with other topics");
     } else if (c->state == CLASSIC_STABLE && c->protocol && !strcmp(c->protocol, classic_vote(c))) {
         classic_emit(gs, c);
         if (!coord_fits(gs->x, group_id(c->group))) {

@@ -100,7 +100,10 @@ void cg_find_instance(struct cg_op *op, struct kp_str id, struct kp_str instance
         else
             begin_new(op, id);
     } else if (create) {
-        if (!classic && !was->meta.classic && was->at.epoch != CG_LEAVE_STATIC_EPOCH)
+        bool is_taken = !classic && !was->meta.classic && was->at.epoch != CG_LEAVE_STATIC_EPOCH;
+        if (is_taken && kp_str_eq(kp_str_of(was->id), id)) // the response was lost, or the member was fenced
+            begin_present(op, was);
+        else if (is_taken)
             cg_op_fail(
                 op, KERR_UNRELEASED_INSTANCE_ID,
                 "Static member %.*s with instance id %.*s cannot join the group because the instance id is "

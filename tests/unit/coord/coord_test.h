@@ -223,6 +223,7 @@ static inline void *t_own(struct t_group *t, size_t n)
 
 struct t_join {
     const char *member, *instance, *protocol, *protocol2, *metadata, *type;
+    int32_t metadata_n; // 0: it is a text
     int32_t session, rebalance;
     int16_t version;
 };
@@ -240,7 +241,8 @@ static inline struct coord_req *t_join_with(struct t_group *t, const char *group
     m->protocols = t_own(t, 2 * sizeof(*m->protocols));
     m->protocols[0].name = kp_str_of(j.protocol ? j.protocol : "range");
     const char *meta = j.metadata ? j.metadata : "m";
-    m->protocols[0].metadata = (struct kp_bytes){(const uint8_t *)meta, (int32_t)strlen(meta)};
+    m->protocols[0].metadata =
+        (struct kp_bytes){(const uint8_t *)meta, j.metadata_n ? j.metadata_n : (int32_t)strlen(meta)};
     m->protocols_n = 1;
     if (j.protocol2) {
         m->protocols[1] = m->protocols[0];

@@ -245,6 +245,49 @@ static void static_member_comes_back(void **s)
     t_free(t);
 }
 
+// Each letter is a topic. The user data differs each time, as it does after a restart with a sticky assignor.
+static struct coord_req *join_for(struct t_group *t, const char *type, const char *topics)
+{
+    static uint8_t user_data;
+    uint8_t *bytes = t_own(t, 11 + 3 * strlen(topics)), *at = bytes + 6;
+    be16_store(bytes, 0);
+    be32_store(bytes + 2, (uint32_t)strlen(topics));
+    for (; *topics; at += 3) {
+        be16_store(at, 1);
+        at[2] = (uint8_t)*topics++;
+    }
+    be32_store(at, 1);
+    at[4] = user_data++;
+    return t_join_with(t, "g",
+                       (struct t_join){.instance = "A",
+                                       .type = type,
+                                       .metadata = (const char *)bytes,
+                                       .metadata_n = (int32_t)(at + 5 - bytes)});
+}
+
+static void static_member_comes_back_with_other_topics(void **s)
+{
+    static const struct {
+        const char *type, *before, *after;
+        int32_t generation;
+    } CASES[] = {{"consumer", "a", "ab", 2},  {"consumer", "ab", "a", 2},  {"consumer", "ab", "ac", 2},
+                 {"consumer", "ab", "aa", 2}, {"consumer", "ab", "ab", 1}, {"consumer", "ab", "bab", 1},
+                 {"connect", "a", "ab", 1}};
+    for (size_t i = 0; i < 2 * SL_ARRAY_LEN(CASES); i++) {
+        struct t_group *t = t_new();
+        struct coord_req *j = join_for(t, CASES[i / 2].type, CASES[i / 2].before);
+        t_pass(t, 10000);
+        char *a = t_text(t, t_joined(j)->member_id);
+        t_sync(t, "g", a, 1, (const char *[]){a}, (const char *[]){"1"}, 1);
+        if (i % 2)
+            t_restart(t);
+        const struct kp_join_group_response *r = t_joined(join_for(t, CASES[i / 2].type, CASES[i / 2].after));
+        assert_int_equal(r->generation_id, CASES[i / 2].generation);
+        assert_int_equal(r->skip_assignment, r->generation_id == 1);
+        t_free(t);
+    }
+}
+
 // The new id is not stored before the assignment. Being fenced would end a client that has no rival.
 static void restart_forgets_a_new_static_id(void **s)
 {
@@ -456,6 +499,7 @@ int main(void)
         cmocka_unit_test(protocols),
         cmocka_unit_test(max_size),
         cmocka_unit_test(static_member_comes_back),
+        cmocka_unit_test(static_member_comes_back_with_other_topics),
         cmocka_unit_test(restart_forgets_a_new_static_id),
         cmocka_unit_test(static_member_survives_a_rebalance),
         cmocka_unit_test(restart_keeps_the_generation),

@@ -191,6 +191,25 @@ static void test_static_members(void **state)
     rig_stop();
 }
 
+// The coordinator has stored the join, and moves before it responds.
+static void test_static_member_repeats_its_join(void **state)
+{
+    rig_start(settings);
+    rig_set_topic(0, 4);
+    struct rig_client a = client("a", "a0"), rival = client("a2", "a0");
+    strcpy(a.instance, "one");
+    strcpy(rival.instance, "one");
+    assert_int_equal(rig_beat(&a, "g", true, true), 0);
+    int32_t epoch = rig_group("g")->epoch;
+    rig_reload(false);
+    assert_int_equal(rig_beat(&a, "g", true, false), 0);
+    assert_int_equal(count(&a), 4);
+    assert_int_equal(rig_group("g")->epoch, epoch);
+    assert_int_equal(rig_beat(&rival, "g", true, false), KERR_UNRELEASED_INSTANCE_ID);
+    rig_own_nothing(&a);
+    rig_stop();
+}
+
 static void test_patterns(void **state)
 {
     rig_start(settings);
@@ -524,6 +543,7 @@ static void beat_one(struct life *l, uint32_t i, bool calm)
     l->beat_ms[i] = rig.now_ms;
     int16_t e = rig_beat(c, "g", below(4) == 0, !calm && below(12) == 0);
     if (e == KERR_UNRELEASED_INSTANCE_ID || e == KERR_FENCED_INSTANCE_ID) {
+        assert_string_not_equal(cg_find_static(rig_group("g"), kp_str_of(c->instance))->id, c->id);
         rig_own_nothing(c);
         l->up[i] = false;
         return;
@@ -731,6 +751,7 @@ int main(void)
         cmocka_unit_test(test_session_and_rebalance_timeouts),
         cmocka_unit_test(test_a_group_has_its_own_session_timeout),
         cmocka_unit_test(test_static_members),
+        cmocka_unit_test(test_static_member_repeats_its_join),
         cmocka_unit_test(test_patterns),
         cmocka_unit_test(test_topics_change),
         cmocka_unit_test(test_refusals),

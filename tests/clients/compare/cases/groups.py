@@ -274,6 +274,15 @@ def offsets():
     yield from fetch("after deletion", "o-3", at=[8])
 
 
+def static_with_other_topics():
+    g, both = "static-topics", b64(struct.pack(">hi", 0, 2) + string(TOPIC) + string("other") + struct.pack(">i", -1))
+    yield join("static with one topic", g, "", [9], "one", keep(g))
+    yield sync("static with one topic", g, member(g), 1, [5], GroupInstanceId="one")
+    yield join("static with other topics", g, "", [9], "one", Protocols=[{"Name": "range", "Metadata": both}])
+    yield from leave("static with two topics", g, "", [5], "one")
+    yield Step("DeleteGroups", "static with two topics", {"GroupsNames": [g]}, [2])
+
+
 def listings():
     for label, body in (
         ("all", {}),
@@ -296,5 +305,6 @@ def steps():
         yield from life(i)
     for i in range(5, 10):
         yield from static(i)
+    yield from static_with_other_topics()
     yield from offsets()
     yield from listings()

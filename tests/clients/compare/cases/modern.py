@@ -127,6 +127,7 @@ def static(v):
     g, at = f"modern-static-{v}", [v]
     yield enter(f"static {v}", g, "first", at, remember_epoch(g), InstanceId="one")
     yield beat(f"static takes {v}", g, member(f"{g}-id"), epoch_of(g), at, InstanceId="one", TopicPartitions=owned(0, 1))
+    yield enter(f"static joins again {v}", g, member(f"{g}-id"), at, InstanceId="one")
     yield enter(f"static unreleased {v}", g, "second", at, InstanceId="one")
     yield beat(f"static unknown {v}", g, member(f"{g}-id"), epoch_of(g), at, InstanceId="two")
     yield beat(f"static fenced {v}", g, "second", epoch_of(g), at, InstanceId="one")
