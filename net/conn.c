@@ -590,6 +590,7 @@ static bool may_start(const struct conn *c, const struct req *r)
 static void start_one(struct net *n, struct req *r)
 {
     bool timed = quota_any(n);
+    r->t_started = reactor_now(n->r);
     census_request(r);
     if (timed) {
         n->busy = r;

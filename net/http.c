@@ -62,6 +62,12 @@ static void add_oauth(const struct net *n, struct metrics *sum)
     }
 }
 
+static const char *api_name(int16_t key)
+{
+    const struct kp_api *api = kp_api_find(key);
+    return api ? api->name : "unknown";
+}
+
 int http_print_metrics(const struct net *n, struct sbuf *out)
 {
     struct metrics *sum = metrics_create(1);
@@ -73,29 +79,10 @@ int http_print_metrics(const struct net *n, struct sbuf *out)
     add_process(sum);
     add_oauth(n, sum);
     int rc = metrics_print_reactors(sum, n->cfg.metrics, n->cfg.metrics_n, out);
+    if (!rc)
+        rc = metrics_print_durations(sum, api_name, out);
     metrics_destroy(sum);
     return rc;
-}
-
-static void slow_line(const struct net *n, struct sbuf *out, uint32_t reactor, const struct slow_request *s)
-{
-    const struct kp_api *api = kp_api_find((int16_t)s->api);
-    sbuf_printf(out, "ended_ms=%llu reactor=%u api=%s version=%llu bytes=%llu total_us=%.1f",
-                (unsigned long long)s->wall_ms, reactor, api ? api->name : "?",
-                (unsigned long long)s->version, (unsigned long long)s->bytes, (double)s->total_ns / 1e3);
-    for (int i = REQ_THROTTLED; i < REQ_STAGES; i++)
-        if (s->stage_ns[i])
-            sbuf_printf(out, " %s_us=%.1f", req_stage_name(s->api == KEY_FETCH, (enum req_stage)i),
-                        (double)s->stage_ns[i] / 1e3);
-    const struct meta_topic *t = net_image(n) ? meta_find_topic_id(net_image(n), &s->topic) : NULL;
-    if (t)
-        sbuf_printf(out, " partition=%s-%d", t->name, (int)s->partition);
-    if (s->follower >= 0)
-        sbuf_printf(out, " follower=%d", (int)s->follower);
-    sbuf_puts(out, " client=");
-    for (const char *p = s->client; *p; p++)
-        sbuf_putc(out, *p > ' ' && *p < 127 ? *p : '_');
-    sbuf_putc(out, '\n');
 }
 
 static int page_slow(const struct net *n, struct sbuf *out)
@@ -103,8 +90,11 @@ static int page_slow(const struct net *n, struct sbuf *out)
     struct slow_request kept[2 * SLOW_KEEP];
     for (uint32_t i = 0; i < n->cfg.metrics_n; i++) {
         uint32_t k = slow_read(&n->cfg.metrics[i].slow, kept);
-        for (uint32_t j = 0; j < k; j++)
-            slow_line(n, out, i, &kept[j]);
+        for (uint32_t j = 0; j < k; j++) {
+            sbuf_printf(out, "ended_ms=%llu reactor=%u ", (unsigned long long)kept[j].wall_ms, i);
+            stages_print(n, &kept[j], out);
+            sbuf_putc(out, '\n');
+        }
     }
     return sbuf_reserve(out, 0);
 }

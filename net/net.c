@@ -188,6 +188,7 @@ static void net_tick(struct timer *t)
     bool pressed = frame_pressed(n);
     enum sender_speed starved = starved_senders(n, now);
     report_waits(n, now);
+    stages_configure(n, net_config(n));
     listeners_tick(n);
     http_tick(n);
     renew_tick(n);
@@ -342,6 +343,7 @@ struct net *net_create(struct reactor *r, const struct net_config *cfg)
     if (cfg->budget && cfg_value_from(cfg->cfg, CFG_SOCKET_REQUEST_MAX_BYTES) == CFG_FROM_DEFAULT)
         n->frame_max = (uint32_t)SL_MIN((uint64_t)n->frame_max, cfg->budget->oversized_max);
     n->zc_min = (uint64_t)cfg_int(cfg->cfg, CFG_SLUICE_ZERO_COPY_MIN_BYTES);
+    stages_configure(n, cfg->cfg);
     n->large_limit = cfg->frame_pool_bytes;
     n->frame_share = n->pipelined_limit = cfg->frame_pool_bytes / 2;
     n->big_limit = cfg->frame_pool_bytes - cfg->frame_pool_bytes / 8;

@@ -44,8 +44,8 @@ enum {
     REQ_ARENA_LIMIT = 16 << 20, // decoded structures of one request
 };
 
-// Stage stamps of Produce and Fetch, in order, monotonic ns; 0: not passed. Each stage is what lies between its stamp
-// and the one before. They go to the histograms PRODUCE_PARSED.. and FETCH_PARSED.. when the answer was sent.
+// Stage stamps, in order, monotonic ns; 0: not passed. Each stage is what lies between its stamp and the one before. Only requests
+// with records have those from PARSED to REPLICATED. They go to the histograms PRODUCE_PARSED.. and FETCH_PARSED.. when it was sent.
 enum req_stage {
     REQ_RECEIVED,   // the whole frame is here
     REQ_THROTTLED,  // only if it waited for that: its connection's throttle time is over
@@ -57,7 +57,22 @@ enum req_stage {
     REQ_REPLICATED, // Produce: the followers have it too
     REQ_ANSWERED,   // the response is encoded, and all before it are
     REQ_SENT,       // the socket took the last byte
+    REQ_STAMPS,
+    // Stages without a stamp
+    REQ_HANDLED = REQ_STAMPS, // all that a request without records does and waits for, except for other nodes
+    REQ_COORDINATOR,          // waits for a node in this role
+    REQ_CONTROLLER,
+    REQ_LEADER,
     REQ_STAGES
+};
+
+// What a request has waited for, beside its stamps (stage.c).
+struct req_waits {
+    uint64_t asked_ns;       // its client asked for that; a Fetch has stamps instead
+    uint64_t replicating_ns; // a coordinator's write, for moved.follower
+    uint64_t peer_ns;
+    int32_t peer;
+    enum req_stage role; // the peer's
 };
 
 // A piece of output: an encoded buffer with splices of record bytes, in order.
@@ -134,8 +149,9 @@ struct req {
     struct list_node budget_node;
     uint64_t wants, starved_since;
     uint64_t lent_bytes; // what coordinators needed for it, in arenas of their own
-    uint64_t t_received;
-    uint64_t t[REQ_STAGES]; // stage stamps, see below
+    uint64_t t_received, t_started;
+    uint64_t t[REQ_STAMPS];
+    struct req_waits waits;
     uint32_t frame_len;
     uint32_t pipelined_bytes;        // its part of net->pipelined_bytes
     struct overlap_bytes overlapped; // its part of net->overlapped
@@ -276,10 +292,24 @@ void net_budget_stop(struct net *n); // may be called again
 
 // ---- stages (stage.c) ------------------------------------------------------------------------------------------------
 void req_stamp(struct req *r, enum req_stage s); // now
-// The answer was sent: counts the stages, and keeps the request if it is among the slowest.
-void req_stages_count(struct req *r);
-// "parsed", "queued" or, of a Fetch, "waited" ...
-const char *req_stage_name(bool fetch, enum req_stage s);
+// Takes the stamps of one of its appends, where they are the latest.
+void req_stamps_take(struct req *r, const struct shard_append *a);
+// From `since` until now it has waited for that node (-1: unknown), as REQ_COORDINATOR, REQ_CONTROLLER or REQ_LEADER. The longest
+// such wait is kept.
+void req_waited_for(struct req *r, enum req_stage role, int32_t node, uint64_t since);
+// From `since` until now it has waited as its client asked, or as a penalty for a failed authentication. That is no slowness.
+void req_waited_as_asked(struct req *r, uint64_t since);
+// The answer was sent, or never will be: counts the request, keeps it if it is among the slowest, and logs it if it was slow.
+void req_stages_count(struct req *r, bool sent);
+void stages_configure(struct net *n, const struct config *cfg);
+struct named_stage {
+    const char *name; // static
+    uint64_t ns;
+};
+// The stages that a kept request has passed, in order. Returns how many.
+uint32_t stages_of(const struct slow_request *s, struct named_stage out[REQ_STAGES]);
+// Appends key=value pairs, of which the client is the last.
+void stages_print(const struct net *n, const struct slow_request *s, struct sbuf *out);
 
 // ---- messages ------------------------------------------------------------------------------------------------------------
 // A call to another service on behalf of a request: sends `op` with `ptr` in u[0] to reactor `to`, and runs `done` when
@@ -359,6 +389,8 @@ struct conn {
     bool muted;   // with eof: what is not queued for sending by now is not answered either
     const char *why; // said in the log when it closes: static text, NULL for an ordinary end
     uint64_t last_active, closed_at;
+    uint64_t
+        asked_until;     // when its last request with a wait that the client asked for was answered (stage.c)
     bool has_heartbeats; // BrokerHeartbeats came over it
     int32_t heartbeats_of;
     struct login *login; // login/login.h
@@ -474,6 +506,7 @@ struct net {
     struct overlap_bytes overlapped;
     uint64_t decayed_at;  // when `frames` last gave back its surplus
     uint64_t frame_share; // frame memory that the requests of one connection may hold before it is read on
+    uint64_t slow_ns;     // sluice.slow.request.ms; UINT64_MAX: nothing is logged
     uint64_t zc_min;      // sluice.zero.copy.min.bytes
     uint64_t zc_from;     // until then (ns) every send is a plain one
     struct list_node starved; // struct req that wait for room in the budget, the smallest first

@@ -159,7 +159,7 @@ static void advance(struct conn *c, size_t n)
             continue;
         SL_ASSERT(it->refs > 0);
         if (it->req)
-            req_stages_count(it->req);
+            req_stages_count(it->req, true);
         it->sent = true; // freed when the last operation lets go of it
         list_remove(&it->node);
         list_push_back(&c->leaving, &it->node);

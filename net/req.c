@@ -133,6 +133,8 @@ static void leave(struct conn *c, struct req *r)
     if (r->close_why)
         conn_end(c, r->close_why, true);
     req_stamp(r, REQ_ANSWERED);
+    if (!it || c->muted || c->closing) // the slowest requests are those whose clients have given up
+        req_stages_count(r, false);
     if (!it)
         req_free(r);
     else if (c->muted)

@@ -40,6 +40,9 @@ void metrics_snapshot(const struct metrics *m, uint32_t n, struct metrics *out)
             out->words[i] += __atomic_load_n(&m[r].words[i], __ATOMIC_RELAXED);
         for (size_t i = 0; i < METRIC_API_KEYS; i++)
             out->requests[i] += __atomic_load_n(&m[r].requests[i], __ATOMIC_RELAXED);
+        for (size_t i = 0; i < DURATION_SLOTS; i++)
+            for (size_t k = 0; k < DURATION_WORDS; k++)
+                out->durations[i].words[k] += __atomic_load_n(&m[r].durations[i].words[k], __ATOMIC_RELAXED);
     }
     for (enum metric_id id = 0; id < METRIC_COUNT; id++) {
         if (rows[id].kind != METRIC_PEAK)
@@ -171,6 +174,55 @@ int metrics_print_reactors(const struct metrics *m, const struct metrics *each, 
         else
             sbuf_printf(out, "%s%s%s%s %llu\n", info->name, info->labels[0] ? "{" : "", info->labels,
                         info->labels[0] ? "}" : "", (unsigned long long)metrics_shown(info, w[0]));
+    }
+    return sbuf_reserve(out, 0);
+}
+
+/* ---- durations by API ---- */
+static uint64_t duration_bucket_high(uint32_t i)
+{
+    return i < DURATION_BUCKETS - 1 ? (UINT64_C(1) << (DURATION_FIRST_BITS + i)) - 1 : UINT64_MAX;
+}
+
+uint64_t durations_count(const struct durations *d)
+{
+    uint64_t count = 0;
+    for (uint32_t i = 0; i < DURATION_BUCKETS; i++)
+        count += d->words[i];
+    return count;
+}
+
+uint64_t durations_percentile(const struct durations *d, double percent)
+{
+    double want = (double)durations_count(d) * percent / 100.0;
+    uint64_t seen = 0;
+    for (uint32_t i = 0; i < DURATION_BUCKETS; i++) {
+        seen += d->words[i];
+        if (seen > 0 && (double)seen >= want)
+            return duration_bucket_high(i);
+    }
+    return 0;
+}
+
+int metrics_print_durations(const struct metrics *m, const char *(*name_of)(int16_t key), struct sbuf *out)
+{
+    sbuf_puts(out, "# HELP " METRIC_DURATION_NAME " " METRIC_DURATION_PROSE ".\n"
+                   "# TYPE " METRIC_DURATION_NAME " histogram\n");
+    for (uint32_t slot = 0; slot < DURATION_SLOTS; slot++) {
+        const struct durations *d = &m->durations[slot];
+        unsigned long long count = durations_count(d), seen = 0;
+        if (!count)
+            continue;
+        const char *api = name_of(duration_key(slot));
+        for (uint32_t i = 0; i < DURATION_BUCKETS - 1; i++) {
+            seen += d->words[i];
+            sbuf_printf(out, METRIC_DURATION_NAME "_bucket{api=\"%s\",le=\"%llu\"} %llu\n", api,
+                        (unsigned long long)duration_bucket_high(i), seen);
+        }
+        sbuf_printf(out, METRIC_DURATION_NAME "_bucket{api=\"%s\",le=\"+Inf\"} %llu\n", api, count);
+        sbuf_printf(out, METRIC_DURATION_NAME "_sum{api=\"%s\"} %llu\n", api,
+                    (unsigned long long)d->words[DURATION_BUCKETS]);
+        sbuf_printf(out, METRIC_DURATION_NAME "_count{api=\"%s\"} %llu\n", api, count);
     }
     return sbuf_reserve(out, 0);
 }

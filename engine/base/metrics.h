@@ -45,11 +45,23 @@ enum metric_layout {
 /* Kafka's API keys are below this. */
 enum { METRIC_API_KEYS = 128 };
 
+/* How long the requests of one API took. There are many APIs, so it has only one bucket for each doubling, from 16 us to 34 s,
+ * and one for the rest. */
+#define METRIC_DURATION_NAME  "sluice_request_duration_ns"
+#define METRIC_DURATION_PROSE "Request latency by API, without waits that the client asked for"
+enum { DURATION_FIRST_BITS = 14, DURATION_BUCKETS = 23, DURATION_WORDS = DURATION_BUCKETS + 1 };
+struct durations {
+    uint64_t words[DURATION_WORDS]; /* the buckets, then the sum */
+};
+/* An API's slot is its key. Sluice's own APIs, whose keys are far higher, take the last ones. */
+enum { DURATION_OWN_KEY = 19000, DURATION_OWN_SLOT = 120, DURATION_SLOTS = 128 };
+
 /* One reactor's values. */
 struct metrics {
     uint64_t words[METRIC_WORDS] __attribute__((aligned(SL_CACHE_LINE)));
-    uint64_t requests[METRIC_API_KEYS]; /* handled, by API key; written and summed like the words */
-    struct slow slow;                   /* whole requests; not summed */
+    uint64_t requests[METRIC_API_KEYS];         /* handled, by API key; written and summed like the words */
+    struct durations durations[DURATION_SLOTS]; /* likewise */
+    struct slow slow;                           /* whole requests; not summed */
 };
 
 /* A row of the table. */
@@ -89,6 +101,13 @@ int metrics_print(const struct metrics *m, struct sbuf *out);
 
 /* The same, with a series of METRIC_REACTOR_CPU for each of the n reactors' sets at `each`. */
 int metrics_print_reactors(const struct metrics *m, const struct metrics *each, uint32_t n, struct sbuf *out);
+
+/* The number of requests; and an upper bound of their percentile (0..100), less than twice as high, or UINT64_MAX. */
+uint64_t durations_count(const struct durations *d);
+uint64_t durations_percentile(const struct durations *d, double percent);
+
+/* Appends the series of the APIs that have had requests. `name_of` names an API by its key. Returns 0 or -ENOMEM. */
+int metrics_print_durations(const struct metrics *m, const char *(*name_of)(int16_t key), struct sbuf *out);
 
 /* Appends the table as Markdown: docs/METRICS.md. Returns 0 or -ENOMEM. */
 int metrics_print_docs(struct sbuf *out);
@@ -151,6 +170,27 @@ static inline void metric_observe(struct metrics *m, enum metric_id id, uint64_t
     uint64_t *w = &m->words[metric_at(id)];
     metric_word_add(&w[metric_bucket(v)], 1);
     metric_word_add(&w[METRIC_BUCKETS], v);
+}
+
+/* key: of an API that is served. */
+static inline uint32_t duration_slot(int16_t key)
+{
+    return (uint32_t)(key < DURATION_OWN_KEY ? key : key - DURATION_OWN_KEY + DURATION_OWN_SLOT) %
+           DURATION_SLOTS;
+}
+
+static inline int16_t duration_key(uint32_t slot)
+{
+    return (int16_t)(slot < DURATION_OWN_SLOT ? slot : slot - DURATION_OWN_SLOT + DURATION_OWN_KEY);
+}
+
+/* Owner thread: counts a request. */
+static inline void metric_observe_request(struct metrics *m, int16_t key, uint64_t ns)
+{
+    uint64_t *w = m->durations[duration_slot(key)].words;
+    uint32_t i = 63u - (uint32_t)__builtin_clzll(ns >> (DURATION_FIRST_BITS - 1) | 1);
+    metric_word_add(&w[i < DURATION_BUCKETS ? i : DURATION_BUCKETS - 1], 1);
+    metric_word_add(&w[DURATION_BUCKETS], ns);
 }
 
 /* Owner thread: sets a gauge. */

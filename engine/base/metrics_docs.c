@@ -149,6 +149,10 @@ int metrics_print_docs(struct sbuf *out)
              "Histograms have four fixed buckets for each doubling, so `histogram_quantile` is within\n"
              "25 % of the true value. The buckets cover times from 1 µs to 34 s, sizes from 4 KiB to\n"
              "128 MiB, and counts up to 65,535.\n");
+    sbuf_puts(out, "\n### All requests\n\n| Name | Labels | Type | Unit | Meaning |\n|---|---|---|---|---|\n"
+                   "| `" METRIC_DURATION_NAME "` | `api` | histogram | ns | " METRIC_DURATION_PROSE
+                   ", such as a join or a long poll. It has one bucket for each doubling from 16 µs on, "
+                   "and an API appears with its first request. |\n");
     for (const struct section *s = OWN; s->title; s++)
         print_own_section(out, s);
     sbuf_puts(out,

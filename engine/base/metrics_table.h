@@ -371,6 +371,8 @@
       "Requests throttled by a client quota") \
     X(PRODUCE_THROTTLED, "sluice_produce_stage_ns", "stage=\"throttled\"", HISTOGRAM, "ns", \
       "Produce request latency, by stage: delayed by a client quota") \
+    X(PRODUCE_COORDINATOR, "sluice_produce_stage_ns", "stage=\"coordinator\"", HISTOGRAM, "ns", \
+      "Produce request latency, by stage: waiting for its transaction's coordinator") \
     X(PRODUCE_PARSED, "sluice_produce_stage_ns", "stage=\"parsed\"", HISTOGRAM, "ns", \
       "Produce request latency, by stage: decoding, planning and validation in a network thread") \
     X(PRODUCE_QUEUED, "sluice_produce_stage_ns", "stage=\"queued\"", HISTOGRAM, "ns", \

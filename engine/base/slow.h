@@ -10,19 +10,22 @@
 #include "engine/base/err.h"
 #include "engine/base/uuid.h"
 
-enum { SLOW_KEEP = 8, SLOW_STAGES = 10, SLOW_CLIENT = 256 };
+enum { SLOW_KEEP = 8, SLOW_STAGES = 14, SLOW_CLIENT = 256 };
 #define SLOW_WINDOW_NS UINT64_C(60000000000)
 
 /* 8-byte words throughout. */
 struct slow_request {
     uint64_t wall_ms;               /* when it ended */
-    uint64_t total_ns;              /* from received to sent */
+    uint64_t total_ns;              /* from received to sent, without asked_ns */
+    uint64_t asked_ns;              /* a wait that the client asked for */
     uint64_t stage_ns[SLOW_STAGES]; /* what each stage took; 0: not passed */
     uint64_t bytes;                 /* of the request's frame */
     uint64_t api, version;
+    int64_t correlation_id;
     struct sl_uuid topic; /* with `partition`: the last to be replicated, else the largest; zero: none */
     int64_t partition;
-    int64_t follower;         /* the broker that it waited for longest; -1: none */
+    int64_t follower;         /* the follower that it waited for longest; -1: none */
+    int64_t peer;             /* the coordinator, controller or leader that it waited for; -1: none */
     char client[SLOW_CLIENT]; /* its client id, as census_copy_client leaves it */
 };
 

@@ -73,6 +73,31 @@ int activity_of_cluster(struct client *c, const struct kp_describe_activity_requ
     return 0;
 }
 
+// ---- slow requests ------------------------------------------------------------------------------------------------------
+static int slowest_first(const void *x, const void *y)
+{
+    const struct slow_row *a = x, *b = y;
+    return sl_compare_i64(&b->request->total_ns, &a->request->total_ns);
+}
+
+int activity_slow(struct client *c, struct arena *a, struct slow_report *out)
+{
+    const struct kp_describe_activity_request req = {.traffic_by = TRAFFIC_NONE, .slow_requests = true};
+    size_t rows = 0;
+    int rc = activity_of_cluster(c, &req, a, &out->from);
+    for (uint32_t i = 0; i < out->from.n; i++)
+        rows += (size_t)out->from.brokers[i].response.slow_requests_n;
+    out->rows = must_array(a, rows, sizeof(*out->rows));
+    out->n = 0;
+    for (uint32_t i = 0; i < out->from.n; i++) {
+        const struct broker_activity *b = &out->from.brokers[i];
+        for (int32_t k = 0; k < b->response.slow_requests_n; k++)
+            out->rows[out->n++] = (struct slow_row){b->id, &b->response.slow_requests[k]};
+    }
+    sl_sort(out->rows, out->n, sizeof(*out->rows), slowest_first);
+    return rc;
+}
+
 // ---- traffic ------------------------------------------------------------------------------------------------------------
 static int by_names(const void *x, const void *y)
 {

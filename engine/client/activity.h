@@ -1,4 +1,4 @@
-// Sends DescribeActivity to a cluster's brokers, and adds up their traffic. On the client's thread.
+// Sends DescribeActivity to a cluster's brokers, adds up their traffic, and merges their slowest requests. On the client's thread.
 #ifndef SLUICE_ENGINE_CLIENT_ACTIVITY_H
 #define SLUICE_ENGINE_CLIENT_ACTIVITY_H
 
@@ -23,6 +23,18 @@ void activity_of_broker(struct client *c, const struct kp_describe_activity_requ
 // Fiber. Asks all brokers at once. 0, even if none reports; or -errno with client_error, if they cannot be listed.
 int activity_of_cluster(struct client *c, const struct kp_describe_activity_request *req, struct arena *a,
                         struct activity *out);
+
+struct slow_row {
+    int32_t broker;
+    const struct kp_describe_activity_response_slow_request *request;
+};
+struct slow_report {
+    struct activity from;
+    struct slow_row *rows; // the slowest first
+    uint32_t n;
+};
+// Fiber. The slowest requests of the brokers that report. Returns as activity_of_cluster.
+int activity_slow(struct client *c, struct arena *a, struct slow_report *out);
 
 enum traffic_order {
     TRAFFIC_MOST_BYTES,

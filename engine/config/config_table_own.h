@@ -120,6 +120,9 @@
       "Whether a replica that is far slower than the others leaves the ISR, a leader with such a disk hands over after 3 s, " \
       "and the active controller and coordinators avoid slow disks and dead links. " \
       "For partitions it needs eligible leader replicas (ELR) and min.insync.replicas of 2 or more. A topic can override it.") \
+    X(SLUICE_SLOW_REQUEST_MS, "sluice.slow.request.ms", INT, "1000", RANGE(0, INT32_MAX), LOW, CLUSTER_WIDE, USED, 0, \
+      "A request that takes this long is logged with its client, correlation id and stages, at most once in 10 s for each API. " \
+      "A wait that the client asked for does not count. 0 turns this off.") \
     X(SLUICE_SCRUB_INTERVAL_MS, "sluice.scrub.interval.ms", LONG, "1209600000", RANGE(0, INT64_C(1) << 40), MEDIUM, \
       CLUSTER_WIDE, USED, 0, \
       "The scrubber reads and checks all local data within this time, and has damaged files repaired. 0: it is off.") \

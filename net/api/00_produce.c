@@ -68,6 +68,7 @@ struct state {
     uint32_t txn_parts;
     struct list_node node; // on conn->in_txns
     bool answered;         // its coordinator did
+    int32_t coordinator;   // the broker that was asked
 };
 
 enum { ASK_ADD, ASK_REFUSAL, ASKS }; // requests to the coordinator
@@ -467,22 +468,6 @@ static void plan(struct req *r, struct state *st)
     }
 }
 
-// The latest shard's.
-static void stamps_take(struct req *r, const struct shard_append *a)
-{
-    r->t[REQ_QUEUED] = SL_MAX(r->t[REQ_QUEUED], a->t_taken);
-    r->t[REQ_STORED] = SL_MAX(r->t[REQ_STORED], a->t_appended);
-    r->t[REQ_WRITTEN] = SL_MAX(r->t[REQ_WRITTEN], a->t_written);
-    r->t[REQ_DURABLE] = SL_MAX(r->t[REQ_DURABLE], a->t_durable);
-    if (a->t_replicated <= r->t[REQ_REPLICATED])
-        return;
-    r->t[REQ_REPLICATED] = a->t_replicated;
-    r->moved.awaited = true;
-    r->moved.main_topic = a->awaited->topic_id;
-    r->moved.main_partition = a->awaited->partition;
-    r->moved.follower = a->follower;
-}
-
 static bool breaks_transaction(const struct part *p)
 {
     return p->ask && p->ask->txn_ticket && p->ask->error == KERR_POLICY_VIOLATION;
@@ -532,7 +517,7 @@ static void appended(struct call *c)
     struct state *st = c->req->state;
     if (SL_CANARY_DETACH)
         detach_force_reply(c);
-    stamps_take(c->req, c->ptr);
+    req_stamps_take(c->req, c->ptr);
     if (--st->pending == 0)
         shards_done(c->req, st);
 }
@@ -658,6 +643,7 @@ static void txn_answered(struct req *r)
         if (!st->answered)
             break;
         list_remove(n);
+        req_waited_for(first, REQ_COORDINATOR, st->coordinator, first->t_started);
         txn_apply(first, st);
         plan(first, st);
         if (list_empty(&c->in_txns)) { // c may go with the last answer
@@ -666,6 +652,12 @@ static void txn_answered(struct req *r)
         }
         send_all(first, st);
     }
+}
+
+static int32_t coordinator_of(struct req *r, const struct coord_req *q)
+{
+    const struct meta_topic *t = q->error ? NULL : api_topic_by_id(r, &q->topic_id);
+    return t ? t->partitions[q->partition].leader : -1;
 }
 
 static void txn_ask(struct req *r, struct state *st)
@@ -680,6 +672,7 @@ static void txn_ask(struct req *r, struct state *st)
     groups_answer(r, ASK_ADD)->txn_version = 2;
     if (!txns_partitions(r))
         groups_answer(r, ASK_ADD)->error = KERR_COORDINATOR_NOT_AVAILABLE;
+    st->coordinator = coordinator_of(r, groups_answer(r, ASK_ADD));
     groups_send(r, txn_answered);
 }
 

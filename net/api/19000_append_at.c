@@ -70,8 +70,7 @@ static void appended(struct call *c)
     struct req *r = c->req;
     if (SL_CANARY_DETACH)
         detach_force_reply(c);
-    r->t[REQ_QUEUED] = SL_MAX(r->t[REQ_QUEUED], a->t_taken);
-    r->t[REQ_STORED] = SL_MAX(r->t[REQ_STORED], a->t_appended);
+    req_stamps_take(r, a);
     pending_done(r);
 }
 
@@ -199,6 +198,7 @@ static void start(struct req *r)
     struct shard_append *appends = st->appends = plan(r, st);
     struct call *calls = req_alloc_array(r, net_shards(r->net), sizeof(*calls));
     st->pending = 1;
+    req_stamp(r, REQ_PARSED);
     for (uint32_t s = 0; s < net_shards(r->net); s++) {
         if (!appends[s].n)
             continue;

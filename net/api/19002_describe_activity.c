@@ -93,6 +93,7 @@ static void fill_slow(struct req *r, const struct slow_request *s,
                       struct kp_describe_activity_response_slow_request *o)
 {
     struct kp_str topic = visible_name(r, &s->topic);
+    struct named_stage stages[REQ_STAGES];
     *o = (struct kp_describe_activity_response_slow_request){
         .ended_ms = (int64_t)s->wall_ms,
         .api_key = (int16_t)s->api,
@@ -100,14 +101,14 @@ static void fill_slow(struct req *r, const struct slow_request *s,
         .topic = topic,
         .partition = topic.n < 0 ? -1 : (int32_t)s->partition,
         .follower = (int32_t)s->follower,
+        .peer = (int32_t)s->peer,
+        .correlation_id = (int32_t)s->correlation_id,
         .request_bytes = (int64_t)s->bytes,
         .total_ns = (int64_t)s->total_ns,
         .stages = req_alloc_array(r, REQ_STAGES, sizeof(*o->stages))};
-    bool fetch = s->api == KEY_FETCH;
-    for (enum req_stage i = REQ_THROTTLED; i < REQ_STAGES; i++)
-        if (s->stage_ns[i] && !(fetch && i == REQ_QUEUED)) // the wait for records is no part of the total
-            o->stages[o->stages_n++] = (struct kp_describe_activity_response_stage){
-                .name = kp_str_of(req_stage_name(fetch, i)), .ns = (int64_t)s->stage_ns[i]};
+    for (uint32_t i = 0, n = stages_of(s, stages); i < n; i++)
+        o->stages[o->stages_n++] = (struct kp_describe_activity_response_stage){
+            .name = kp_str_of(stages[i].name), .ns = (int64_t)stages[i].ns};
 }
 
 static void add_slow(struct req *r, struct kp_describe_activity_response *out)
@@ -126,11 +127,13 @@ static void add_slow(struct req *r, struct kp_describe_activity_response *out)
 static void add_metrics(struct req *r, struct kp_describe_activity_response *out)
 {
     int64_t *words = req_alloc_array(r, METRIC_WORDS, sizeof(*words));
+    struct durations *durations = req_alloc_array(r, DURATION_SLOTS, sizeof(*durations));
     struct metrics *sum = must_have(metrics_create(1));
     metrics_snapshot(r->net->cfg.metrics, r->net->cfg.metrics_n, sum);
     memcpy(words, sum->words, sizeof(sum->words));
+    memcpy(durations, sum->durations, sizeof(sum->durations));
     metrics_destroy(sum);
-    out->metrics = req_alloc_array(r, METRIC_COUNT, sizeof(*out->metrics));
+    out->metrics = req_alloc_array(r, METRIC_COUNT + DURATION_SLOTS, sizeof(*out->metrics));
     for (enum metric_id id = 0; id < METRIC_COUNT; id++) {
         const struct metric_info *info = metric_describe(id);
         out->metrics[out->metrics_n++] =
@@ -138,6 +141,15 @@ static void add_metrics(struct req *r, struct kp_describe_activity_response *out
                                                           .labels = kp_str_of(info->labels),
                                                           .values = words + info->at,
                                                           .values_n = METRIC_WORDS_(info->kind)};
+    }
+    for (uint32_t slot = 0; slot < DURATION_SLOTS; slot++) {
+        const struct kp_api *api = kp_api_find(duration_key(slot));
+        if (api && durations_count(&durations[slot]))
+            out->metrics[out->metrics_n++] =
+                (struct kp_describe_activity_response_metric){.name = KP_STR_LIT(METRIC_DURATION_NAME),
+                                                              .labels = api_text(r, "api=\"%s\"", api->name),
+                                                              .values = (int64_t *)durations[slot].words,
+                                                              .values_n = DURATION_WORDS};
     }
 }
 

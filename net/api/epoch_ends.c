@@ -16,6 +16,7 @@ struct survey {
     struct req *r;
     struct query *queries;
     uint32_t pending;
+    uint64_t since;
     void (*done)(struct req *r);
 };
 
@@ -66,6 +67,7 @@ static void broker_responded(struct peer_call *c)
 {
     struct query *q = SL_CONTAINER_OF(c, struct query, peer);
     struct item *it = q->items;
+    req_waited_for(q->survey->r, REQ_LEADER, q->broker, q->survey->since);
     for (int32_t i = 0; !c->err && i < SL_MIN(q->response.topics_n, q->request.topics_n); i++) {
         const struct kp_offset_for_leader_epoch_response_offset_for_leader_topic_result *t =
             &q->response.topics[i];
@@ -126,7 +128,7 @@ void epoch_ends_ask(struct req *r, struct shard_epoch_part *parts, uint32_t n, v
     int32_t self = net_image(r->net)->node_id;
     struct item *items = req_alloc_array(r, n, sizeof(*items));
     struct survey *s = req_alloc(r, sizeof(*s));
-    *s = (struct survey){.r = r, .pending = 1, .done = done};
+    *s = (struct survey){.r = r, .pending = 1, .since = reactor_now(r->net->r), .done = done};
     req_expect(r, n * (sizeof(asked_topic) + sizeof(*parts)));
     req_commit(r);
     for (uint32_t i = 0; i < n; i++) {

@@ -2,6 +2,7 @@
 #include "net/api/groups.h"
 
 #include "net/cluster/cluster.h"
+#include "proto/gen/keys.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -135,6 +136,19 @@ void groups_ask(struct req *r, uint32_t i, struct kp_str id, const void *in)
         q->error = denied ? denied : KERR_INVALID_GROUP_ID;
 }
 
+static void take_replicating(struct req *r, struct coord_req *q)
+{
+    if (q->replicating_ns > r->waits.replicating_ns &&
+        r->key != KEY_PRODUCE) { // that has its own partition and follower
+        r->waits.replicating_ns = q->replicating_ns;
+        r->moved.awaited = true;
+        r->moved.main_topic = q->topic_id;
+        r->moved.main_partition = q->partition;
+        r->moved.follower = q->follower;
+    }
+    q->replicating_ns = 0;
+}
+
 static void chain_done(struct group_asks *a)
 {
     struct req *r = a->r;
@@ -144,7 +158,9 @@ static void chain_done(struct group_asks *a)
         return;
     r->lent_bytes = 0;
     for (uint32_t i = 0; i < a->n; i++) {
-        const struct coord_req *q = &a->v[i].q;
+        struct coord_req *q = &a->v[i].q;
+        if (sl_unlikely(q->replicating_ns))
+            take_replicating(r, q);
         r->lent_bytes += SL_MAX(q->arena.charged, q->arena.refused);
         no_room |= q->no_room;
     }
@@ -168,7 +184,10 @@ static void replied(struct call *c)
 
 void net_coord_done(struct net *n, struct coord_req *q)
 {
+    struct req *r = ((struct group_asks *)q->owner)->r;
     SL_ASSERT(q->parked && n->calls_n > 0);
+    if (r->key == KEY_JOIN_GROUP || r->key == KEY_SYNC_GROUP) // for the other members
+        req_waited_as_asked(r, r->t_started);
     n->calls_n--;
     chain_done(q->owner);
 }

@@ -16,12 +16,15 @@ static void block_arrived(struct call *c)
         n->pids.next = asker->ask.first;
         n->pids.end = asker->ask.first + asker->ask.count;
     }
+    int32_t controller = net_image(n) ? net_image(n)->controller_id : -1;
     int64_t own = error ? -1 : n->pids.next++;
     while (!list_empty(&n->pids.waiting) && (error || n->pids.next < n->pids.end)) {
         w = list_entry(list_pop_front(&n->pids.waiting), struct pid_wait, node);
+        req_waited_for(w->r, REQ_CONTROLLER, controller, c->since);
         w->then(w->r, error, error ? -1 : n->pids.next++);
     }
     blocks_ask(n);
+    req_waited_for(asker->r, REQ_CONTROLLER, controller, c->since);
     asker->then(asker->r, error, own);
 }
 

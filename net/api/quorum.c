@@ -28,6 +28,8 @@ static int answer_encode(const void *answer, int16_t version, struct kp_writer *
 static void answered(struct call *c)
 {
     struct raft_call done = SL_CONTAINER_OF(c, struct quorum_call, call)->raft;
+    if (c->req->api == &api_fetch) // a long poll
+        req_waited_as_asked(c->req, c->since);
     if (done.rc)
         req_close(c->req,
                   done.rc == -EBADMSG ? "a malformed request to the quorum" : "the quorum has stopped");

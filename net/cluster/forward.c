@@ -31,6 +31,8 @@ struct trip {
     struct kp_envelope_response returned;
     uint8_t address[16];
     bool unread; // request and response are struct kp_bytes
+    uint64_t since;
+    int32_t controller; // at that time: if another one responds, this one has made it wait
     // catching up
     struct kp_describe_quorum_request quorum;
     struct kp_describe_quorum_request_topic_data topic;
@@ -47,6 +49,12 @@ static void ask(struct trip *t, int16_t api, const void *request, void *response
     t->ask = (struct meta_ask){
         .api = api, .request = request, .response = response, .arena = t->f->arena, .timeout_ms = ms};
     call_begin(&t->call, t->f->net, net_controller_reactor(t->f->net), META_ASK, &t->ask, done);
+}
+
+static void note_wait(const struct trip *t)
+{
+    if (t->f->req)
+        req_waited_for(t->f->req, REQ_CONTROLLER, t->controller, t->since);
 }
 
 // ---- catching up --------------------------------------------------------------------------------------------------------
@@ -86,6 +94,7 @@ static void look_again(struct timer *timer)
 static void described(struct call *c)
 {
     struct trip *t = SL_CONTAINER_OF(c, struct trip, call);
+    note_wait(t);
     if (!t->ask.rc && t->described.topics_n > 0 && t->described.topics[0].partitions_n > 0)
         t->committed = t->described.topics[0].partitions[0].high_watermark;
     look(t);
@@ -129,6 +138,7 @@ static void returned(struct call *c)
 {
     struct trip *t = SL_CONTAINER_OF(c, struct trip, call);
     struct forward *f = t->f;
+    note_wait(t);
     f->error = t->ask.rc ? KERR_REQUEST_TIMED_OUT : KERR_NONE;
     if (!f->error && f->req)
         f->error = unwrap(t);
@@ -171,6 +181,8 @@ static void begin(struct forward *f, bool unread)
         sl_panic("out of memory for a request to the controller");
     t->f = f;
     t->unread = unread;
+    t->since = reactor_now(f->net->r);
+    t->controller = net_image(f->net) ? net_image(f->net)->controller_id : -1;
     if (!f->req) {
         ask(t, f->api, f->request, f->response, f->timeout_ms, returned);
         return;

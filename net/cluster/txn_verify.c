@@ -154,6 +154,8 @@ static void answered(struct peer_call *c)
     struct enlist *e = SL_CONTAINER_OF(c, struct enlist, call);
     struct net *n = e->r->net;
     bool adds = !e->request.transactions->verify_only;
+    if (e->r->key != KEY_PRODUCE) // that also waits for the requests before it, and notes both
+        req_waited_for(e->r, REQ_COORDINATOR, c->node, e->since);
     if ((c->err || e->response.error_code) && !n->stopping)
         SL_LOG_EVERY(10000, SL_WARN, "net",
                      "transaction verification failed coordinator=%d producer=%lld error=\"%s\"", c->node,

@@ -332,6 +332,7 @@ static void deadline_passed(struct timer *t)
 static void interrupted(struct ready *w)
 {
     struct fetch_state *st = SL_CONTAINER_OF(w, struct fetch_state, go);
+    st->r->t[REQ_QUEUED] = reactor_now(st->r->net->r); // until this turn it waited
     if (st->r->conn->closing)
         fetch_finish(st);
     else

@@ -90,6 +90,7 @@ static void delay_over(struct timer *t)
         return;
     }
     struct req *r = take_pending(g);
+    req_waited_as_asked(r, g->asked_at);
     c->ops++;
     if (g->phase == LOGIN_BARE)
         req_respond_none(r);
@@ -350,6 +351,7 @@ static struct login_source name_of(const struct login *g)
 static void name_turn_came(struct timer *t)
 {
     struct login *g = SL_CONTAINER_OF(t, struct login, name_turn);
+    req_waited_as_asked(g->pending, g->asked_at);
     if (g->conn->closing || g->outcome == SASL_DONE)
         login_failures_give_back(g->conn->net->cfg.failures, name_of(g));
     if (g->conn->closing)

@@ -3,6 +3,7 @@
 #include "net/share/share_private.h"
 
 #include "engine/base/sort.h"
+#include "engine/base/time_units.h"
 
 enum { ITEM_RESPONSE_BYTES = 256 }; // what the response needs for a partition, at most
 
@@ -92,6 +93,11 @@ static void came_back(struct net *n, uint32_t from, uint64_t job)
     struct share_job *j = (struct share_job *)(uintptr_t)job;
     j->r->conn->on_close = NULL;
     j->r->pins = j->pins;
+    if (j->deadline && j->max_wait_ms > 0) { // it looked for records
+        uint64_t allowed = (uint64_t)j->max_wait_ms * MS;
+        req_waited_as_asked(j->r, j->deadline - allowed);
+        j->r->waits.asked_ns = SL_MIN(j->r->waits.asked_ns, allowed);
+    }
     j->answer(j);
 }
 

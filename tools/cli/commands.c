@@ -648,8 +648,10 @@ const struct cli_command cli_commands[] = {
      "need Describe on the cluster. With TOPIC, only the records of those topics count. With --by, the exit "
      "status is 1 if a broker did not report.",
      TOP, top_show, 0, -1, CLI_TOPIC},
-    {"slow", "", "list the slowest Produce and Fetch requests of the last two minutes",
-     "Each is shown with its partition, its longest stage, and the follower that it waited for longest. "
+    {"slow", "", "list the slowest requests of the last two minutes",
+     "Each is shown with its partition, its longest stage, the follower that it waited for longest, and as "
+     "PEER the coordinator, controller or leader that it waited for. A wait that the client asked for, such "
+     "as a join or a long poll, does not count. "
      "Needs Describe on the cluster. The exit status is 1 if a broker did not report. The default of "
      "--timeout is 5s.",
      NULL, slow_show, 0, 0, CLI_WORD},

@@ -85,6 +85,9 @@ struct coord_req {
     struct share_work *work; // of a share group (share/share.h): what the sender is to do; else NULL
     uint64_t ticket;         // AddPartitionsToTxn: of the transaction (txns.h)
     int32_t fenced_by;       // WriteTxnMarkers, TRANSACTION_COORDINATOR_FENCED: shard_append_part.fenced_by
+    // How long the writes that it waited for were held up by followers, and by which one most; 0: not noticeably. The sender clears it.
+    int32_t follower;
+    uint64_t replicating_ns;
     // Set in the reply: the answer comes later, in a COORD_DONE. Only JoinGroup, SyncGroup, and what transactional ids hold, each when
     // it travels alone.
     bool parked;

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { RELOAD_PAUSE_MS = 500, WATCH_MS = 100, HELD_BATCHES_MAX = 64 };
+enum { RELOAD_PAUSE_MS = 500, WATCH_MS = 100, HELD_BATCHES_MAX = 64, NOTICEABLE_NS = 1000000 };
 
 static void crt_free(struct crt_part *p);
 
@@ -527,6 +527,26 @@ static void batch_ended(struct crt_part *p, struct crt_batch *b, int16_t error)
     batch_free(p, b);
 }
 
+// Later batches have waited behind this append.
+static void note_replicating(struct crt_part *p)
+{
+    const struct shard_append *a = &p->append;
+    uint64_t written = SL_MAX(SL_MAX(a->t_taken, a->t_appended), a->t_durable),
+             ns = a->t_replicated - written;
+    if (sl_likely(a->t_replicated < written + NOTICEABLE_NS))
+        return;
+    list_foreach(node, &p->batches)
+    {
+        list_foreach(waiter, &list_entry(node, struct crt_batch, node)->waiters)
+        {
+            struct coord_req *q = list_entry(waiter, struct coord_req, node);
+            if (ns > q->replicating_ns)
+                q->follower = a->follower;
+            q->replicating_ns += ns;
+        }
+    }
+}
+
 void crt_appended(struct crt_part *p)
 {
     SL_ASSERT(p->in_flight);
@@ -534,6 +554,7 @@ void crt_appended(struct crt_part *p)
     lent_free(p);
     if (p->dropped || p->state != CRT_ACTIVE)
         return;
+    note_replicating(p);
     for (uint32_t i = 0; i < p->append.n; i++) {
         const struct shard_append_part *ap = &p->append_parts[i];
         struct crt_batch *b = list_entry(list_first(&p->batches), struct crt_batch, node);

@@ -24,7 +24,8 @@ def throttled(ctx):
         c.sock.sendall(b"".join(c.frame(wire.PRODUCE, 7, c.produce_body("t", 0, r)) for r in (records, batch.encode([b"x"]))))
         same([0, 0], [c.produce_answer(c.receive()).error for _ in range(2)], "errors of Produce")
     cli = Patient(ctx, broker.bootstrap)
-    rows = wait_until(lambda: len(found := cli.rows("slow")) == 2 and found, 60, "both requests")
+    rows = wait_until(lambda: len(found := [r for r in cli.rows("slow") if r["request"] == "Produce"]) == 2 and found, 60,
+                      "both requests")
     check("throttled" in [r["longest_stage"] for r in rows], f"slow shows {rows}")
     check('sluice_produce_stage_ns_count{stage="throttled"} 1\n' in get(listener, "/metrics")[1], "no request counts as throttled")
     broker.stop()

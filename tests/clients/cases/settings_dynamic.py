@@ -790,6 +790,7 @@ def every_key_has_a_test(ctx, broker, apis):
     tested.add((TOPIC, "sluice.unclean.leader"))  # clustered/elections.py
     tested |= {(kind, "sluice.slow.replica.removal") for kind in (TOPIC, BROKER)}  # clustered/slow_report.py
     tested |= {(BROKER, f"sluice.clock.{key}.ms") for key in ("accepted", "leap.max.wait", "tolerance")}  # clustered/clocks.py
+    tested.add((BROKER, "sluice.slow.request.ms"))  # clustered/slow_requests.py
     tested.add((BROKER, "sluice.metadata.max.bytes"))  # clustered/limits.py
     tested |= {(BROKER, f"sluice.{key}.max") for key in ("segments", "aborted.transactions", "producer.entries")}  # flooded/
     rails = ("protected.topics", "min.replication.factor", "max.partitions.per.topic")

@@ -1,22 +1,9 @@
 // `sluice slow` lists the slowest recent requests of all brokers.
-#include "engine/base/must.h"
-#include "engine/base/sort.h"
 #include "engine/client/activity.h"
 #include "tools/cli/cli.h"
 #include "tools/cli/commands.h"
 
 enum { TABLE_ROWS = 20, TIMEOUT_MS = 5000 };
-
-struct row {
-    int32_t broker;
-    const struct kp_describe_activity_response_slow_request *request;
-};
-
-static int slowest_first(const void *x, const void *y)
-{
-    const struct row *a = x, *b = y;
-    return sl_compare_i64(&b->request->total_ns, &a->request->total_ns);
-}
 
 static void print_ms(struct out *o, int64_t ns)
 {
@@ -24,7 +11,7 @@ static void print_ms(struct out *o, int64_t ns)
     out_double(o, (double)tenths / 10);
 }
 
-static void print_row(struct out *o, const struct row *row)
+static void print_row(struct out *o, const struct slow_row *row)
 {
     const struct kp_describe_activity_response_slow_request *s = row->request;
     const struct kp_api *api = kp_api_find(s->api_key);
@@ -42,37 +29,30 @@ static void print_row(struct out *o, const struct row *row)
     out_bytes(o, longest.name.p, longest.name.n);
     print_ms(o, longest.ns);
     out_known(o, s->follower, out_int);
+    out_known(o, s->peer, out_int);
+    out_known(o, s->correlation_id, out_int);
 }
 
 int slow_show(struct cli *c)
 {
-    const struct kp_describe_activity_request req = {.traffic_by = TRAFFIC_NONE, .slow_requests = true};
-    struct activity all;
-    struct row *rows = NULL;
-    size_t n = 0, cap = 0;
+    struct slow_report slow;
     c->timeout_ms = c->timeout_ms ?: TIMEOUT_MS;
     if (!cli_connect(c))
         return CLI_FAILED;
-    int rc = activity_of_cluster(c->client, &req, &c->arena, &all);
+    int rc = activity_slow(c->client, &c->arena, &slow);
     if (rc)
         cli_lost(c, rc);
-    for (uint32_t k = 0; k < all.n; k++) {
-        const struct broker_activity *b = &all.brokers[k];
+    for (uint32_t k = 0; k < slow.from.n; k++) {
+        const struct broker_activity *b = &slow.from.brokers[k];
         if (b->error)
             cli_error(c, "broker %d is not included: %s", b->id, b->error);
-        for (int32_t i = 0; i < b->response.slow_requests_n; i++) {
-            MUST_ROOM(rows, n, cap);
-            rows[n++] = (struct row){b->id, &b->response.slow_requests[i]};
-        }
     }
-    sl_sort(rows, n, sizeof(*rows), slowest_first);
-    out_begin(&c->out,
-              "ended #broker request client topic #partition #total_ms longest_stage #stage_ms #follower");
-    for (size_t i = 0; i < n && (i < TABLE_ROWS || c->out.form != OUT_TABLE); i++)
-        print_row(&c->out, &rows[i]);
+    out_begin(&c->out, "ended #broker request client topic #partition #total_ms longest_stage #stage_ms "
+                       "#follower #peer #correlation_id");
+    for (size_t i = 0; i < slow.n && (i < TABLE_ROWS || c->out.form != OUT_TABLE); i++)
+        print_row(&c->out, &slow.rows[i]);
     out_end(&c->out);
-    if (!n && all.reported)
-        out_say(&c->out, "no Produce or Fetch requests in the last two minutes\n");
-    free(rows);
+    if (!slow.n && slow.from.reported)
+        out_say(&c->out, "no requests in the last two minutes\n");
     return cli_status(c);
 }
