@@ -16,7 +16,8 @@ function(sluice_optimise level)
 endfunction()
 
 # Runs at startup, or when somebody asks. This saves two fifths.
-sluice_optimise(g tools/broker/ tools/checkup/ tools/cli/ tools/console/ tools/registry/ tools/sluice/ tools/sluiced/ tools/zookeeper/
+sluice_optimise(g tools/access/ tools/broker/ tools/checkup/ tools/cli/ tools/console/ tools/registry/ tools/sluice/ tools/sluiced/
+                tools/zookeeper/
   engine/registry/ "engine/.*_re2\\.cc" "engine/config/config_(checks|env|file|legacy|listeners|print|providers|resource|un)"
   "engine/auth/(jks|keystore|pem|pkcs12|truststore)" "engine/mirror/(acls|compare|cut|findings|move|promot|report|status|topics)"
   "net/api/[0-9_]+(describe|create|delete)_" "net/api/.*(acls|configs|token|quotas|credentials|reassignments)"

@@ -45,7 +45,12 @@ int sasl_file_options(const char *path, const char *const sections[2], enum sasl
                       const struct jaas_option **out, char *err, size_t cap);
 // -EINVAL with `err` if the JAAS text of `key` still has a placeholder, which would be a password that anybody can read; else 0.
 int sasl_check_resolved(const char *key, const char *text, char *err, size_t cap);
-// Whether this is the last SCRAM credential of a name in sluice.users, of the node or of a listener: that password would count again.
+// Whether the name is in sluice.users, of the node or of a listener.
+bool sasl_is_in_users(const struct config *cfg, const char *name);
+// The message of DescribeUserScramCredentials for such a name. Tools of other versions compare it.
+#define SASL_IN_USERS                                                                                        \
+    "The user has a password in sluice.users, which counts unless there is a SCRAM credential"
+// Whether this is the last SCRAM credential of such a name: that password would count again.
 struct credentials;
 bool sasl_deletion_revives(const struct config *cfg, const struct credentials *c, const char *name,
                            int mechanism);

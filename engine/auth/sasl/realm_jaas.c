@@ -106,18 +106,22 @@ static bool has_user(const char *users, const char *name)
     return found;
 }
 
-bool sasl_deletion_revives(const struct config *cfg, const struct credentials *c, const char *name,
-                           int mechanism)
+bool sasl_is_in_users(const struct config *cfg, const char *name)
 {
-    enum sasl_mechanism other = mechanism == SASL_SCRAM_256 ? SASL_SCRAM_512 : SASL_SCRAM_256;
-    if (!sasl_is_scram(mechanism) || !credentials_has(c, name) || credentials_user(c, name, other))
-        return false;
     size_t n;
     const struct cfg_listener *l = cfg_listeners(cfg, &n);
     bool found = has_user(cfg_str(cfg, CFG_SLUICE_USERS), name);
     for (size_t i = 0; i < n && !found; i++)
         found = has_user(cfg_listener_str(cfg, l[i].name, CFG_SLUICE_USERS), name);
     return found;
+}
+
+bool sasl_deletion_revives(const struct config *cfg, const struct credentials *c, const char *name,
+                           int mechanism)
+{
+    enum sasl_mechanism other = mechanism == SASL_SCRAM_256 ? SASL_SCRAM_512 : SASL_SCRAM_256;
+    return sasl_is_scram(mechanism) && credentials_has(c, name) && !credentials_user(c, name, other) &&
+           sasl_is_in_users(cfg, name);
 }
 
 int sasl_listener_options(const struct config *cfg, const char *listener, enum sasl_mechanism m,

@@ -1,12 +1,11 @@
 // This file implements `sluice acl` list, allow, deny, remove, declare and check. All but declare take USER and OPERATION...,
 // and resources by options.
-#include "engine/auth/cidr.h"
 #include "engine/base/json.h"
 #include "engine/base/must.h"
 #include "tools/cli/commands/acl.h"
 #include "tools/cli/lines.h"
+#include "tools/cli/vetting.h"
 
-#include <arpa/inet.h>
 #include <stdlib.h>
 #include <strings.h>
 
@@ -29,26 +28,13 @@ const struct cli_option acl_declare_options[] = {
     {0}};
 
 // ---- what the command line names -------------------------------------------------------------------------------------
-static struct acl_text principal_of(struct cli *c, const char *user)
-{
-    if (!user || strncmp(user, "User:", 5) == 0)
-        return acl_text_of(user);
-    size_t cap = strlen(user) + sizeof("User:");
-    char *p = arena_alloc(&c->arena, cap);
-    SL_ASSERT(p);
-    snprintf(p, cap, "User:%s", user);
-    return acl_text_of(p);
-}
-
 // The options are called as the types of resources are.
 static void read_resources(struct cli *c, const struct acl *base, struct acl_list *out)
 {
     for (uint32_t i = 0; i < c->args->given_n; i++) {
         struct acl a = *base;
-        a.resource = acl_word_find(ACL_KIND_RESOURCE, c->args->given[i].option->name);
-        a.name = acl_text_of(a.resource == ACL_CLUSTER ? ACL_CLUSTER_NAME : c->args->given[i].value);
-        a.pattern = a.name.n > 1 && a.name.p[a.name.n - 1] == '*' ? ACL_PREFIXED : ACL_LITERAL;
-        a.name.n -= a.pattern == ACL_PREFIXED;
+        vet_read_resource(&a, acl_word_find(ACL_KIND_RESOURCE, c->args->given[i].option->name),
+                          c->args->given[i].value);
         if (a.resource)
             acl_list_add(c, out, &a);
     }
@@ -62,9 +48,7 @@ static uint32_t operations_of(const char *word, int8_t resource)
         return acl_producer_needs(resource) & ~(1u << ACL_CREATE);
     if (strcasecmp(word, "consume") == 0)
         return acl_consumer_needs(resource);
-    uint32_t has =
-        resource == ACL_ANY ? UINT32_MAX : acl_operations_of((enum acl_resource)resource) | 1u << ACL_ALL;
-    return op >= ACL_ALL ? has & 1u << op : 0;
+    return op >= ACL_ALL && (resource == ACL_ANY || vet_operation_applies(op, resource)) ? 1u << op : 0;
 }
 
 static int by_operations(struct cli *c, const struct acl_list *in, struct acl_list *out)
@@ -91,23 +75,12 @@ static int by_operations(struct cli *c, const struct acl_list *in, struct acl_li
     return CLI_OK;
 }
 
-// A name would be stored and never match. A filter may have one, to find such ACLs.
-static int by_host(struct cli *c, const char *host, bool filter, const struct acl_list *in,
-                   struct acl_list *out)
+static void by_host(struct cli *c, struct acl_text host, const struct acl_list *in, struct acl_list *out)
 {
-    struct in6_addr room;
-    char *java = arena_alloc(&c->arena, ACL_HOST_MAX);
-    bool address = inet_pton(AF_INET, host, &room) == 1 || inet_pton(AF_INET6, host, &room) == 1;
-    SL_ASSERT(java);
-    if (!address && !filter && strcmp(host, "*") != 0 && !cidr_parse(acl_text_of(host)).bytes)
-        return cli_wrong(
-            c, "--host %s: an ACL takes one IP address or a range such as 10.0.0.0/8, not a name", host);
-    acl_host(host, java);
     for (uint32_t i = 0; i < in->n; i++) {
         acl_list_add(c, out, &in->v[i]);
-        out->v[out->n - 1].host = acl_text_of(address ? java : host);
+        out->v[out->n - 1].host = host;
     }
-    return CLI_OK;
 }
 
 // ACLs of that permission; with ACL_ANY filters, in which what was left out matches anything.
@@ -115,10 +88,12 @@ static int read_all(struct cli *c, int8_t permission, struct acl_list *out)
 {
     struct acl base = acl_filter_all;
     struct acl_list resources = {0}, operations = {0};
+    struct vet v = {.arena = &c->arena};
     bool filter = permission == ACL_ANY;
     const char *host;
     base.permission = permission;
-    base.principal = principal_of(c, c->args->rest_n ? c->args->rest[0] : NULL);
+    if (c->args->rest_n)
+        base.principal = vet_read_principal(&v, c->args->rest[0]);
     base.host = filter ? base.host : ACL_WILDCARD;
     read_resources(c, &base, &resources);
     if (!resources.n && !filter)
@@ -127,9 +102,9 @@ static int read_all(struct cli *c, int8_t permission, struct acl_list *out)
         acl_list_add(c, &resources, &base);
     int rc = by_operations(c, &resources, cli_option(c, "host") ? &operations : out);
     for (uint32_t at = 0; !rc && (host = args_next(c->args, "host", &at));)
-        rc = by_host(c, host, filter, &operations, out);
+        by_host(c, vet_read_host(&v, host), &operations, out);
     acl_list_sort(out);
-    return rc;
+    return rc || filter ? rc : vetting_report(c, &v, 0); // a filter may have anything, to find such ACLs
 }
 
 // ---- telling ---------------------------------------------------------------------------------------------------------

@@ -3,10 +3,12 @@
 #include <math.h>
 #include <string.h>
 
+#include "engine/base/must.h"
 #include "engine/base/sort.h"
 #include "proto/gen/alter_client_quotas_response.h"
 #include "proto/gen/describe_client_quotas_request.h"
 #include "tools/cli/commands/topic.h"
+#include "tools/cli/vetting.h"
 
 typedef struct kp_describe_client_quotas_response_entry_data entry;
 enum { MATCH_NAME, MATCH_DEFAULT, MATCH_ANY };
@@ -51,18 +53,32 @@ int quota_find(struct cli *c, const struct quota_entity *who, bool strict,
     return out->error_code;
 }
 
-int quota_alter(struct cli *c, const struct quota_entity *who, quota_change *changes, uint32_t n,
-                struct kp_str *message)
+static struct kp_alter_client_quotas_request_entry_data
+entry_of(struct cli *c, const struct quota_entity *who, quota_change *changes, uint32_t n)
 {
-    struct kp_alter_client_quotas_request_entity_data parts[QUOTA_PARTS_MAX];
-    struct kp_alter_client_quotas_request_entry_data one = {
-        .entity = parts, .entity_n = (int32_t)who->n, .ops = changes, .ops_n = (int32_t)n};
-    const struct kp_alter_client_quotas_request req = {.entries = &one, .entries_n = 1};
-    struct kp_alter_client_quotas_response r;
+    struct kp_alter_client_quotas_request_entity_data *parts = must_array(&c->arena, who->n, sizeof(*parts));
     for (uint32_t i = 0; i < who->n; i++)
         parts[i] = (struct kp_alter_client_quotas_request_entity_data){
             .entity_type = kp_str_of(who->parts[i].type),
             .entity_name = *who->parts[i].name ? kp_str_of(who->parts[i].name) : KP_STR_NULL};
+    return (struct kp_alter_client_quotas_request_entry_data){
+        .entity = parts, .entity_n = (int32_t)who->n, .ops = changes, .ops_n = (int32_t)n};
+}
+
+void quota_warn(struct cli *c, const struct quota_entity *who, quota_change *changes, uint32_t n)
+{
+    const struct kp_alter_client_quotas_request_entry_data one = entry_of(c, who, changes, n);
+    struct vet v = {.arena = &c->arena};
+    (void)vet_quota(&v, c->client, &one, false);
+    vetting_warn(c, &v);
+}
+
+int quota_alter(struct cli *c, const struct quota_entity *who, quota_change *changes, uint32_t n,
+                struct kp_str *message)
+{
+    struct kp_alter_client_quotas_request_entry_data one = entry_of(c, who, changes, n);
+    const struct kp_alter_client_quotas_request req = {.entries = &one, .entries_n = 1};
+    struct kp_alter_client_quotas_response r;
     if (!cli_ask(c, (struct client_to){.route = CLIENT_CONTROLLER}, KEY_ALTER_CLIENT_QUOTAS, &req, &r))
         return -1;
     *message = r.entries_n == 1 ? r.entries->error_message : KP_STR_NULL;
@@ -173,9 +189,11 @@ int quota_set(struct cli *c)
             return cli_wrong(c, "%s: must be KEY=NUMBER, for example producer_byte_rate=10MiB",
                              c->args->rest[i]);
     }
+    const struct kp_alter_client_quotas_request_entry_data one = entry_of(c, &who, changes, c->args->rest_n);
+    struct vet v = {.arena = &c->arena};
+    if (!cli_connect(c) || vetting_report(c, &v, vet_quota(&v, c->client, &one, false)))
+        return CLI_FAILED;
     int rc = quota_alter(c, &who, changes, c->args->rest_n, &message);
-    if (!rc)
-        quota_warn_of_overrides(c, &who, changes, c->args->rest_n);
     return finish(c, &who, rc, message, "set");
 }
 

@@ -25,9 +25,8 @@ int quota_find(struct cli *c, const struct quota_entity *who, bool strict,
 int quota_alter(struct cli *c, const struct quota_entity *who, quota_change *changes, uint32_t n,
                 struct kp_str *message);
 
-// After quota_alter: warns of quotas that override the values that were set, or that these override. Silent if it cannot read them.
-void quota_warn_of_overrides(struct cli *c, const struct quota_entity *who, const quota_change *changes,
-                             uint32_t n);
+// After quota_alter: warns of what vet_quota finds. Silent if it cannot read the quotas.
+void quota_warn(struct cli *c, const struct quota_entity *who, quota_change *changes, uint32_t n);
 
 extern const struct cli_option quota_options[];
 int quota_list(struct cli *c);

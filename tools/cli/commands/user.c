@@ -6,19 +6,9 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "proto/gen/alter_user_scram_credentials_request.h"
-#include "proto/gen/alter_user_scram_credentials_response.h"
 #include "proto/gen/describe_user_scram_credentials_request.h"
 #include "proto/gen/keys.h"
-
-enum { PASSWORD_MAX = 1024 };
-
-void user_salt(struct user_credential *u, const char *password)
-{
-    if (!u->salt_n)
-        u->salt_n = scram_word(NULL, (char *)u->salt);
-    scram_salt(u->mechanism, password, u->salt, u->salt_n, u->iterations, u->salted);
-}
+#include "tools/cli/vetting.h"
 
 bool user_read_config(const char *text, struct user_credential *u)
 {
@@ -42,29 +32,14 @@ const char *user_mechanism_name(int8_t mechanism)
     return sasl_is_scram(mechanism) ? sasl_name((enum sasl_mechanism)mechanism) : "UNKNOWN";
 }
 
-// A request may name a user once, so each mechanism takes its own.
 int user_alter(struct cli *c, const struct user_credential *u, struct kp_str *message)
 {
-    struct kp_alter_user_scram_credentials_request_scram_credential_deletion gone = {kp_str_of(u->name),
-                                                                                     (int8_t)u->mechanism};
-    struct kp_alter_user_scram_credentials_request_scram_credential_upsertion set = {
-        .name = gone.name,
-        .mechanism = gone.mechanism,
-        .iterations = u->iterations,
-        .salt = {u->salt, (int32_t)u->salt_n},
-        .salted_password = {u->salted, (int32_t)scram_size(u->mechanism)}};
-    struct kp_alter_user_scram_credentials_request q = {.deletions = &gone,
-                                                        .deletions_n = !u->iterations,
-                                                        .upsertions = &set,
-                                                        .upsertions_n = u->iterations > 0};
-    struct kp_alter_user_scram_credentials_response m;
-    if (!cli_connect(c) || !cli_ask(c, (struct client_to){0}, KEY_ALTER_USER_SCRAM_CREDENTIALS, &q, &m))
+    if (!cli_connect(c))
         return -1;
-    *message = m.results_n ? m.results[0].error_message : KP_STR_NULL;
-    if (m.results_n && m.results[0].error_code >= 0)
-        return m.results[0].error_code;
-    cli_refused(c, "user", u->name, KERR_UNKNOWN_SERVER_ERROR, *message);
-    return -1;
+    int error = user_send(c->client, (struct client_to){0}, u, message, &c->arena);
+    if (error < 0)
+        cli_lost(c, error);
+    return SL_MAX(error, -1);
 }
 
 bool user_describe(struct cli *c, const char *name, struct kp_describe_user_scram_credentials_response *out)
@@ -102,13 +77,13 @@ int user_list(struct cli *c)
 }
 
 // Never from the command line, which everybody on the machine can read. NULL: there is none, or it is too long or has a NUL.
-static const char *read_password(char line[PASSWORD_MAX + 2])
+static const char *read_password(char line[USER_PASSWORD_MAX + 2])
 {
     size_t n = 0;
     if (isatty(STDIN_FILENO))
-        return EVP_read_pw_string_min(line, 1, PASSWORD_MAX, "Password: ", 1) ? NULL : line;
+        return EVP_read_pw_string_min(line, 1, USER_PASSWORD_MAX, "Password: ", 1) ? NULL : line;
     for (int one; (one = getchar()) != EOF && one != '\n' && one != '\r'; line[n++] = (char)one)
-        if (!one || n == PASSWORD_MAX)
+        if (!one || n == USER_PASSWORD_MAX)
             return NULL;
     line[n] = 0;
     line += strncmp(line, "\xef\xbb\xbf", 3) ? 0 : 3;
@@ -118,23 +93,28 @@ static const char *read_password(char line[PASSWORD_MAX + 2])
 int user_set(struct cli *c)
 {
     const char *name = c->args->rest[0], *only = cli_option(c, "mechanism");
-    char line[PASSWORD_MAX + 2];
+    char line[USER_PASSWORD_MAX + 2];
     int64_t iterations;
     if (!cli_number(c, "iterations", SCRAM_ITERATIONS_MIN, SCRAM_ITERATIONS_MAX, SCRAM_ITERATIONS_MIN,
                     &iterations))
         return CLI_WRONG;
-    if (only && strcasecmp(only, sasl_name(SASL_SCRAM_256)) != 0 &&
-        strcasecmp(only, sasl_name(SASL_SCRAM_512)) != 0)
+    int chosen = 0;
+    for (enum sasl_mechanism m = SASL_SCRAM_256; only && m <= SASL_SCRAM_512; m++)
+        chosen = strcasecmp(only, sasl_name(m)) ? chosen : (int)m;
+    if (only && !chosen)
         return cli_wrong(c, "--mechanism %s: must be SCRAM-SHA-256 or SCRAM-SHA-512", only);
     const char *password = read_password(line);
     if (!password)
         return cli_error(c,
                          "no password: it must be 1 to %d bytes of UTF-8, typed twice or on standard input",
-                         PASSWORD_MAX);
+                         USER_PASSWORD_MAX);
+    struct vet v = {.arena = &c->arena};
+    if (!cli_connect(c) || vetting_report(c, &v, vet_password(&v, c->client, name, chosen, false)))
+        return CLI_FAILED;
     for (enum sasl_mechanism m = SASL_SCRAM_256; m <= SASL_SCRAM_512; m++) {
         struct user_credential u = {.name = name, .mechanism = m, .iterations = (int32_t)iterations};
         struct kp_str message;
-        if (only && strcasecmp(only, sasl_name(m)) != 0)
+        if (chosen && chosen != (int)m)
             continue;
         user_salt(&u, password);
         int error = user_alter(c, &u, &message);
@@ -149,7 +129,9 @@ int user_delete(struct cli *c)
 {
     const char *name = c->args->rest[0];
     bool found = false;
-    if (!cli_sure(c, "user %s will be deleted", name))
+    struct vet v = {.arena = &c->arena};
+    if (!cli_sure(c, "user %s will be deleted", name) || !cli_connect(c) ||
+        vetting_report(c, &v, vet_user_deletion(&v, c->client, name)))
         return CLI_FAILED;
     for (enum sasl_mechanism m = SASL_SCRAM_256; m <= SASL_SCRAM_512; m++) {
         struct kp_str message;

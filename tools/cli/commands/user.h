@@ -1,22 +1,11 @@
 // This header has the commands for SCRAM users, and what kafka-configs and `sluice format` share with them.
-// Passwords are salted here and never leave the program.
 #ifndef SLUICE_TOOLS_CLI_COMMANDS_USER_H
 #define SLUICE_TOOLS_CLI_COMMANDS_USER_H
 
-#include "engine/auth/sasl/scram.h"
 #include "proto/gen/describe_user_scram_credentials_response.h"
+#include "tools/access/credential.h"
 #include "tools/cli/cli.h"
 
-struct user_credential {
-    const char *name;
-    enum sasl_mechanism mechanism;
-    int32_t iterations; // 0: it is to be removed
-    uint8_t salt[SCRAM_SALT_MAX], salted[SCRAM_KEY_MAX];
-    size_t salt_n;
-};
-
-// Sets `salted`, and a random salt if there is none.
-void user_salt(struct user_credential *u, const char *password);
 // [iterations=N,]password=PASSWORD, as kafka-configs takes it. False: it is not that.
 bool user_read_config(const char *text, struct user_credential *u);
 const char *user_mechanism_name(int8_t mechanism); // of any number that a broker sends

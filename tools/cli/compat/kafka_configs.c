@@ -425,7 +425,7 @@ static int alter_quotas(struct configs *x, const struct changes *ch)
         return 1;
     int rc = quota_alter(c, &who, ops, ch->n, &message);
     if (!rc)
-        quota_warn_of_overrides(c, &who, ops, ch->n);
+        quota_warn(c, &who, ops, ch->n);
     return rc > 0 ? refused(c, (int16_t)rc, message) : rc < 0;
 }
 
