@@ -63,11 +63,13 @@ static int unpack(struct lane *l, const uint8_t *batch, const struct batch_info 
 }
 
 static int take_records(struct lane *l, struct reader_part *p, const uint8_t *batch,
-                        const struct batch_info *b)
+                        const struct batch_info *b, bool aborted)
 {
     struct reader *r = l->r;
     struct reader_record out = {.part = p,
                                 .appended = b->attributes & BATCH_ATTR_LOG_APPEND_TIME,
+                                .transactional = batch_info_is_transactional(b),
+                                .aborted = aborted,
                                 .codec = batch_attr_codec(b->attributes)};
     struct record_iter it;
     const uint8_t *plain;
@@ -148,10 +150,10 @@ static int take_batches(struct lane *l, struct reader_part *p, answer *a)
                                "of the log, which seems damaged",
                                p->topic, p->partition, (long long)p->at - 1);
         end = batch_info_last_offset(&b) + 1;
-        bool hidden = r->committed && batch_info_is_transactional(&b) && is_aborted(a, &b);
+        bool aborted = r->committed && batch_info_is_transactional(&b) && is_aborted(a, &b);
         bool wanted = !r->take_batch || r->take_batch(r->arg, p, batch, &b);
-        if (wanted && !hidden && !batch_info_is_control(&b))
-            rc = take_records(l, p, batch, &b);
+        if (wanted && (!aborted || r->takes_aborted) && !batch_info_is_control(&b))
+            rc = take_records(l, p, batch, &b, aborted);
         if (rc == -EFBIG)
             return client_fail(
                 r->client, rc, "%s-%d: the batch at offset %lld decompresses to more than %u MiB", p->topic,

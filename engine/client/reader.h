@@ -18,6 +18,8 @@ struct reader_record {
     const struct reader_part *part;
     int64_t offset, timestamp; // ms of the epoch
     bool appended;             // it is the broker's time, not the producer's
+    bool transactional;
+    bool aborted; // see takes_aborted
     struct record r;
     unsigned codec; // enum batch_codec, of its batch
 };
@@ -29,6 +31,7 @@ struct reader {
     struct reader_part *parts;
     uint32_t parts_n;
     bool committed;      // leaves out what belongs to open and aborted transactions
+    bool takes_aborted;  // with `committed`: `take` also gets aborted records, marked as such
     bool checks_offsets; // fails with -EAGAIN at a base offset that contradicts the rest of its response
     int32_t fetch_bytes; // of an answer; 0: 16 MiB
     int32_t part_bytes;  // of one partition in it; 0: 1 MiB

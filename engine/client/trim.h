@@ -5,6 +5,11 @@
 
 #include "engine/client/parts.h"
 
+// What POLICY_VIOLATION means here. The response has no message.
+#define CLIENT_TRIM_REFUSED                                                                                  \
+    "Records can be deleted only if the topic's cleanup.policy includes delete, and never those of a "       \
+    "schema registry"
+
 struct client_trim {
     struct client_part part;
     int32_t epoch; // the leader epoch in which the offsets were chosen; -1: the broker has none

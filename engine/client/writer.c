@@ -82,7 +82,7 @@ static int init_producer(struct writer *w)
 int writer_open(struct writer *w, struct client *c, const char *topic, unsigned codec, int16_t acks)
 {
     uint64_t deadline = client_deadline(c);
-    *w = (struct writer){.client = c, .topic = topic, .codec = codec, .acks = acks};
+    *w = (struct writer){.client = c, .topic = topic, .codec = codec, .acks = acks, .last_offset = -1};
     for (uint32_t tries = 0;; tries++) {
         int rc = client_learn_topics(c, &topic, 1);
         const struct client_topic *t = rc ? NULL : client_topic(c, topic);
@@ -223,6 +223,12 @@ static int finish(struct writer *w, struct writer_part *p, struct kp_records *ou
     return rc;
 }
 
+// Whether only the broker's own message says what is wrong.
+static bool has_reason(int16_t error)
+{
+    return error == KERR_POLICY_VIOLATION || error == KERR_INVALID_RECORD || error == KERR_INVALID_TIMESTAMP;
+}
+
 // One request to one leader with what waits for it. Sets each partition's error, and *lost if the leader is to be looked up again.
 static int send_to(struct writer *w, int32_t leader, const int32_t *leaders, bool *lost)
 {
@@ -256,10 +262,13 @@ static int send_to(struct writer *w, int32_t leader, const int32_t *leaders, boo
             &r.responses[0].partition_responses[i];
         if (p->index >= 0 && p->index < w->parts_n)
             w->parts[p->index].error = p->error_code == KERR_DUPLICATE_SEQUENCE_NUMBER ? 0 : p->error_code;
-        if (p->error_code == KERR_POLICY_VIOLATION) {
+        if (!p->error_code) {
+            w->last_partition = p->index;
+            w->last_offset = p->base_offset;
+        } else if (has_reason(p->error_code)) {
             struct kp_str why =
                 p->error_message.n > 0 ? p->error_message : kp_str_of(kerr_text(p->error_code));
-            (void)snprintf(w->policy, sizeof(w->policy), "%.*s", why.n, why.p);
+            (void)snprintf(w->reason, sizeof(w->reason), "%.*s", why.n, why.p);
         }
     }
     arena_free(&a);
@@ -360,7 +369,7 @@ static int send_all(struct writer *w)
                 rc = halve(w, i);
             else if (p->b.count && p->sent && !kerr_retriable(p->error))
                 rc = client_fail(w->client, -EPROTO, "%s-%d: %s: %s", w->topic, i, kerr_name(p->error),
-                                 p->error == KERR_POLICY_VIOLATION ? w->policy : kerr_text(p->error));
+                                 has_reason(p->error) ? w->reason : kerr_text(p->error));
             left |= p->b.count > 0;
         }
         if (rc || !left)

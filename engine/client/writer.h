@@ -25,7 +25,10 @@ struct writer {
     struct compress_ctx pack;
     // May be set after writer_open. A record that the topic rejects is then reported here and skipped, and does not end the writer.
     void (*rejected)(const char *why);
-    char policy[256]; // the broker's words for the last POLICY_VIOLATION, which name its remedy
+    char reason[256]; // the broker's words for the last refusal by a policy, or of an invalid record
+    // Where the last acknowledged batch begins. An offset of -1: the broker has not said so.
+    int32_t last_partition;
+    int64_t last_offset;
 };
 
 // Learns the topic and begins a producer. 0 or -errno with client_error, -ENOENT for an unknown topic; writer_close in any case.

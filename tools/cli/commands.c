@@ -91,6 +91,8 @@ static const struct cli_option PRODUCE[] = {
     {"partition", 'p', "N",
      "Write to this partition (default: chosen by the key's hash, or any without a key)", CLI_WORD},
     {"jsonl", 'j', NULL, "Read JSON Lines in the format of consume --json", CLI_WORD},
+    {"repartition", 0, NULL,
+     "With --jsonl: choose partitions by the keys, for a topic with another number of partitions", CLI_WORD},
     {"whole", 'w', NULL, "Send the whole input as one record", CLI_WORD},
     {"null", 'Z', NULL,
      "Send an empty value as null: a tombstone, which deletes its key in a compacted topic", CLI_WORD},

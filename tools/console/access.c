@@ -194,10 +194,12 @@ static void login_by_token(struct exchange *x, const char *given)
 {
     struct console *k = x->k;
     if (k->own && (console_secret_is(k->token, given) ||
-                   console_link_spend(k->token, given, reactor_wall_ms(k->r), &k->last_link_ms)))
+                   console_link_spend(k->token, given, reactor_wall_ms(k->r), &k->links)))
         session_begin(x, view_hold(k->own), OPERATOR, NULL);
     else
-        x_refuse(x, 403, "The token is invalid, or the link was already used or is older than ten minutes.");
+        x_refuse(x, 403,
+                 "The token is invalid, or the link was already used, or is older than ten minutes or than "
+                 "the console's start.");
 }
 
 // The cluster checks the password, and the connection that it let in is the session's. False: it said no.

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "engine/base/kerr.h"
+#include "engine/client/trim.h"
 #include "engine/config/config.h"
 #include "proto/gen/describe_configs_response.h"
 #include "proto/gen/keys.h"
@@ -38,7 +39,6 @@ static const struct allowed {
     {"OffsetCommit", CONSOLE_WRITE, CLIENT_ANY, 10},
     {"DeleteGroups", CONSOLE_WRITE, CLIENT_ANY, 0},
     {"AlterClientQuotas", CONSOLE_WRITE, CLIENT_ANY, 0},
-    {"CreateAcls", CONSOLE_WRITE, CLIENT_ANY, 0},
     {"DeleteAcls", CONSOLE_WRITE, CLIENT_ANY, 0},
 };
 
@@ -80,13 +80,27 @@ static int16_t first_error(const struct kp_struct_info *info, const uint8_t *s, 
     return error;
 }
 
-static void put_answer(struct sbuf *out, const struct kp_struct_info *info, const void *resp, int16_t version)
+// For an error without a message. Kafka's own text does not say what is wrong with these.
+static const char *explain(int16_t api, int16_t error)
+{
+    if (api == KEY_DELETE_RECORDS && error == KERR_POLICY_VIOLATION)
+        return CLIENT_TRIM_REFUSED;
+    if (api == KEY_OFFSET_COMMIT && (error == KERR_UNKNOWN_MEMBER_ID || error == KERR_REBALANCE_IN_PROGRESS ||
+                                     error == KERR_ILLEGAL_GENERATION || error == KERR_STALE_MEMBER_EPOCH))
+        return CONSOLE_HAS_MEMBERS;
+    if (error == KERR_NON_EMPTY_GROUP)
+        return "The group has active members. Stop them first.";
+    return kerr_text(error);
+}
+
+static void put_answer(struct sbuf *out, int16_t api, const struct kp_struct_info *info, const void *resp,
+                       int16_t version)
 {
     struct kp_str message;
     int16_t error = first_error(info, resp, &message);
     if (error) {
         json_put_text(out, "refused", kerr_name(error));
-        put_text(out, "why", message.n > 0 ? message : kp_str_of(kerr_text(error)));
+        put_text(out, "why", message.n > 0 ? message : kp_str_of(explain(api, error)));
     }
     json_put_name(out, "answer");
     message_print(out, info, resp, version);
@@ -115,7 +129,7 @@ void serve_call(struct exchange *x)
         x_refuse(x, 403, "The console does not forward this request; use `sluice api`.");
         return;
     }
-    if (!x_may(x, api->needs) || ((key == KEY_CREATE_ACLS || key == KEY_DELETE_ACLS) && !x_is_signed_in(x)))
+    if (!x_may(x, api->needs) || (key == KEY_DELETE_ACLS && !x_is_signed_in(x)))
         return;
     int32_t node = (int32_t)x_number(x->in, "node", 0, INT32_MAX, -1);
     bool changes = api->needs == CONSOLE_WRITE;
@@ -145,10 +159,12 @@ void serve_call(struct exchange *x)
     const struct kp_describe_configs_response *configs = !rc && key == KEY_DESCRIBE_CONFIGS ? resp : NULL;
     for (int32_t i = 0; configs && i < configs->results_n; i++)
         mark_read_only(&configs->results[i]);
-    if (rc)
+    if (rc && changes)
+        x_lost_change(x);
+    else if (rc)
         x_lost(x);
     else
-        put_answer(&x->out, kp_message_reflect(r), resp, (int16_t)version);
+        put_answer(&x->out, key, kp_message_reflect(r), resp, (int16_t)version);
     if (changes)
         x_changed(x, api->name);
 }

@@ -20,6 +20,8 @@
 enum { CONSOLE_ARENA_MAX = 32 << 20 };
 enum { CONSOLE_STACK = 256 << 10, CONSOLE_SESSIONS = 32, CONSOLE_USER_MAX = 256, CONSOLE_HEADERS_MAX = 100 };
 enum { CONSOLE_HISTORIES = 16 };
+#define CONSOLE_HAS_MEMBERS                                                                                  \
+    "The group has active members. Stop them first, or they would overwrite the new offsets."
 #define CONSOLE_NEEDS_DESCRIBE "This page requires the Describe permission on the cluster."
 
 struct group_past {
@@ -62,7 +64,7 @@ struct console {
     struct console_config cfg;
     enum console_right anonymous;
     char token[CONSOLE_SECRET];
-    int64_t last_link_ms;
+    struct console_links links;
     struct console_session sessions[CONSOLE_SESSIONS];
     struct list_node views;
     // of visitors and of who has the token; NULL: the cluster wants everybody to log in
@@ -119,15 +121,18 @@ const struct route *route_find(struct exchange *x);
 void route_serve(struct exchange *x, const struct route *to, const char *body);
 // Answers with {"error":TEXT}.
 __attribute__((format(printf, 3, 4))) void x_refuse(struct exchange *x, int status, const char *fmt, ...);
-void x_lost(struct exchange *x);                         // with what the client says
-bool x_may(struct exchange *x, enum console_right need); // false: refused
-void x_changed(struct exchange *x, const char *what);    // the cluster was asked to change
+void x_refuse_with(struct exchange *x, int status, const char *text); // of any length
+void x_lost_change(struct exchange *x);                               // as x_lost, after a change was sent
+void x_lost(struct exchange *x);                                      // with what the client says
+bool x_may(struct exchange *x, enum console_right need);              // false: refused
+void x_changed(struct exchange *x, const char *what);                 // the cluster was asked to change
 // False: refused. No setting lets an anonymous visitor change ACLs or users.
 bool x_is_signed_in(struct exchange *x);
 // False: refused, because the request came over plain HTTP from another machine.
 bool x_may_carry_password(struct exchange *x);
 // Members of the request. A string is NULL if there is none or it has a NUL in it.
 const char *x_text(const struct exchange *x, const char *name);
+bool x_flag(const struct exchange *x, const char *name);
 struct kp_str x_string(const struct json *object, const char *name);
 int64_t x_number(const struct json *object, const char *name, int64_t lo, int64_t hi, int64_t none);
 enum series_span x_span(const struct exchange *x);
@@ -169,7 +174,12 @@ void serve_call(struct exchange *x);
 void serve_offsets(struct exchange *x);
 void serve_records(struct exchange *x);
 void serve_produce(struct exchange *x);
+void serve_export(struct exchange *x);
+void serve_acl(struct exchange *x);
 void serve_user(struct exchange *x);
+// `rc` is the result of the check. False: refused. Warnings get status 409, until the request repeats their text in "accepted".
+struct vet;
+bool x_vetted(struct exchange *x, const struct vet *v, int rc);
 void serve_mirrors(struct exchange *x);
 
 // schemas.c

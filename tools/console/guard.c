@@ -2,6 +2,7 @@
 // can send a request without a page.
 #include "tools/console/console_private.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <string.h>
 
@@ -9,7 +10,6 @@
 #include "engine/base/units.h"
 #include "engine/client/admin.h"
 #include "engine/client/reset.h"
-#include "proto/gen/create_acls_request.h"
 #include "proto/gen/create_partitions_request.h"
 #include "proto/gen/delete_acls_request.h"
 #include "proto/gen/delete_records_request.h"
@@ -18,8 +18,7 @@
 #include "proto/gen/keys.h"
 #include "proto/gen/offset_commit_request.h"
 #include "proto/internal_json.h"
-
-enum { ACL_ANY = 1, PATTERN_LITERAL = 3, PATTERN_PREFIXED = 4 };
+#include "tools/access/vet.h"
 
 static const char *text_of(struct exchange *x, struct kp_str s)
 {
@@ -35,11 +34,19 @@ bool guard_topic(struct exchange *x, struct kp_str topic)
     return !internal;
 }
 
-static void expand_units(struct exchange *x, struct kp_str key, struct kp_str *value)
+// False: refused. A broker would say only that it is not a number.
+static bool expand_units(struct exchange *x, struct kp_str name, struct kp_str *value)
 {
-    const char *given = text_of(x, *value), *plain = units_setting(text_of(x, key), given, &x->arena);
+    const char *key = text_of(x, name), *given = text_of(x, *value),
+               *plain = units_setting(key, given, &x->arena);
+    bool time = text_ends_with(key, ".ms"), size = text_ends_with(key, ".bytes");
     if (plain != given)
         *value = kp_str_of(plain);
+    else if ((time || size) && isdigit((uint8_t)*given) && given[strspn(given, "0123456789 ")])
+        x_refuse(x, 400, "%.200s=%.200s: must be %s.", key, given,
+                 time ? "whole milliseconds, or a time such as 30d, without a blank, in ms, s, min, h, d or w"
+                      : "whole bytes, or a size such as 10GiB or 500MB, without a blank");
+    return x->status == 200;
 }
 
 static bool guard_create(struct exchange *x, struct kp_create_topics_request *q)
@@ -48,7 +55,8 @@ static bool guard_create(struct exchange *x, struct kp_create_topics_request *q)
         if (!guard_topic(x, q->topics[i].name))
             return false;
         for (int32_t k = 0; k < q->topics[i].configs_n; k++)
-            expand_units(x, q->topics[i].configs[k].name, &q->topics[i].configs[k].value);
+            if (!expand_units(x, q->topics[i].configs[k].name, &q->topics[i].configs[k].value))
+                return false;
     }
     return true;
 }
@@ -63,7 +71,8 @@ static bool guard_configs(struct exchange *x, struct kp_incremental_alter_config
             return false;
         }
         for (int32_t k = 0; k < q->resources[i].configs_n; k++)
-            expand_units(x, q->resources[i].configs[k].name, &q->resources[i].configs[k].value);
+            if (!expand_units(x, q->resources[i].configs[k].name, &q->resources[i].configs[k].value))
+                return false;
     }
     return true;
 }
@@ -95,17 +104,14 @@ static bool guard_commit(struct exchange *x, const struct kp_offset_commit_reque
     return !negative && x_placed(x, &r, reset_place(&r, RESET_EACH, 0));
 }
 
-static bool guard_new_acls(struct exchange *x, const struct kp_create_acls_request *q)
+static bool guard_quotas(struct exchange *x, const struct kp_alter_client_quotas_request *q)
 {
-    for (int32_t i = 0; i < q->creations_n; i++) {
-        struct kp_str name = q->creations[i].resource_name;
-        if (q->creations[i].resource_pattern_type == PATTERN_PREFIXED && name.n > 0 &&
-            name.p[name.n - 1] == '*') {
-            x_refuse(x, 400, "A prefix has no wildcard: leave out the *.");
-            return false;
-        }
+    struct vet v = {.arena = &x->arena};
+    if (q->entries_n != 1) {
+        x_refuse(x, 400, "The console changes one quota at a time.");
+        return false;
     }
-    return true;
+    return x_vetted(x, &v, vet_quota(&v, x->view->client, q->entries, x_flag(x, "new")));
 }
 
 static bool guard_acl_filters(struct exchange *x, const struct kp_delete_acls_request *q)
@@ -113,7 +119,7 @@ static bool guard_acl_filters(struct exchange *x, const struct kp_delete_acls_re
     for (int32_t i = 0; i < q->filters_n; i++) {
         const struct kp_delete_acls_request_delete_acls_filter *f = &q->filters[i];
         if (f->resource_type_filter == ACL_ANY || f->operation == ACL_ANY || f->permission_type == ACL_ANY ||
-            f->pattern_type_filter < PATTERN_LITERAL || f->resource_name_filter.n < 0 ||
+            f->pattern_type_filter < ACL_LITERAL || f->resource_name_filter.n < 0 ||
             f->principal_filter.n < 0 || f->host_filter.n < 0) {
             x_refuse(x, 403,
                      "The console removes ACLs one by one: a filter must name every field. Use `sluice acl "
@@ -149,8 +155,8 @@ bool guard_request(struct exchange *x, int16_t api, void *req)
         return guard_configs(x, req);
     case KEY_OFFSET_COMMIT:
         return guard_commit(x, req);
-    case KEY_CREATE_ACLS:
-        return guard_new_acls(x, req);
+    case KEY_ALTER_CLIENT_QUOTAS:
+        return guard_quotas(x, req);
     case KEY_DELETE_ACLS:
         return guard_acl_filters(x, req);
     default:

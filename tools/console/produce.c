@@ -68,8 +68,10 @@ static bool encode(struct exchange *x, bool key, bool has_ids, struct record_byt
                  "would fail at plain text.",
                  what, why);
     else if (found == DECODER_UNKNOWN)
-        (void)snprintf(encoded->problem, sizeof(encoded->problem),
-                       "It is plain text, because no schema could be looked up: %.400s", why);
+        x_refuse(x, 409,
+                 "The console cannot find out whether the %s of this topic have a schema: %s. Consumers that "
+                 "expect one would fail at plain text.",
+                 what, why);
     return x->status == 200;
 }
 
@@ -86,8 +88,7 @@ static void drop_old_ids(struct new_record *r)
 
 static bool encode_record(struct exchange *x, struct new_record *r)
 {
-    const struct json *plain = json_member(x->in, "plain");
-    if (plain && plain->type == JSON_TRUE)
+    if (x_flag(x, "plain"))
         return true;
     fiber_lock(&x->k->reading);
     struct schema_use use = schema_use_sample(x->view->client, x_text(x, "topic"), r->partition);
@@ -96,6 +97,14 @@ static bool encode_record(struct exchange *x, struct new_record *r)
               encode(x, true, use.keys, &r->key, &r->encoded_key);
     drop_old_ids(r);
     return ok;
+}
+
+static void put_written(struct sbuf *out, const struct writer *w, const char *warning)
+{
+    put_count(out, "partition", w->last_offset < 0 ? -1 : w->last_partition);
+    put_count(out, "offset", w->last_offset);
+    if (*warning)
+        put_text(out, "warning", kp_str_of(warning));
 }
 
 static void write_record(struct exchange *x, const struct new_record *r)
@@ -108,8 +117,8 @@ static void write_record(struct exchange *x, const struct new_record *r)
                          r->headers_n);
     if (rc || writer_flush(&w))
         x_lost(x);
-    else if (*warning)
-        put_text(&x->out, "warning", kp_str_of(warning));
+    else
+        put_written(&x->out, &w, warning);
     writer_close(&w);
     x_changed(x, "Produce");
 }

@@ -35,12 +35,18 @@ static bool take_group(struct exchange *x, struct reset *r, const char *topic)
     const struct survey_group *g = s ? survey_group(s, x_string(x->in, "group")) : NULL;
     if (!s)
         return false;
-    if (!g || (topic && !survey_topic(s, kp_str_of(topic))))
+    if (!g && s->groups_missing)
+        x_refuse(x, 502, SURVEY_GROUP_AWAY);
+    else if (!g || (topic && !survey_topic(s, kp_str_of(topic))))
         x_refuse(x, 404, "The %s does not exist, or you are not authorized to see it.",
                  g ? "topic" : "group");
-    else if (!kp_str_eq(g->state, KP_STR_LIT("Empty")))
+    else if (g->share)
         x_refuse(x, 409,
-                 "The group has active members. Stop them first, or they would overwrite the new offsets.");
+                 "The console does not reset share groups. Use kafka-share-groups.sh --reset-offsets.");
+    else if (!g->fetched)
+        x_refuse(x, 502, "The offsets of the group cannot be read.");
+    else if (!kp_str_eq(g->state, KP_STR_LIT("Empty")))
+        x_refuse(x, 409, CONSOLE_HAS_MEMBERS);
     if (!g || x->status != 200)
         return false;
     struct client_part *parts = must_array(&x->arena, g->offsets_n, sizeof(*parts));

@@ -22,11 +22,13 @@ static const struct route ROUTES[] = {
     {"/api/group", CONSOLE_READ, serve_group},
     {"/api/offsets", CONSOLE_READ, serve_offsets},
     {"/api/records", CONSOLE_READ, serve_records},
+    {"/api/export", CONSOLE_READ, serve_export},
     {"/api/broker", CONSOLE_READ, serve_broker},
     {"/api/clients", CONSOLE_READ, serve_clients},
     {"/api/traffic", CONSOLE_READ, serve_traffic},
     {"/api/call", CONSOLE_READ, serve_call},
     {"/api/produce", CONSOLE_WRITE, serve_produce},
+    {"/api/acl", CONSOLE_WRITE, serve_acl},
     {"/api/user", CONSOLE_WRITE, serve_user},
     {"/api/reset", CONSOLE_WRITE, serve_reset},
     {"/api/mirrors", CONSOLE_READ, serve_mirrors},
@@ -111,6 +113,11 @@ void x_refuse(struct exchange *x, int status, const char *fmt, ...)
     va_start(ap, fmt);
     vsnprintf(text, sizeof(text), fmt, ap);
     va_end(ap);
+    x_refuse_with(x, status, text);
+}
+
+void x_refuse_with(struct exchange *x, int status, const char *text)
+{
     x->status = status;
     sbuf_reset(&x->out);
     sbuf_putc(&x->out, '{');
@@ -121,6 +128,11 @@ void x_refuse(struct exchange *x, int status, const char *fmt, ...)
 void x_lost(struct exchange *x)
 {
     x_refuse(x, 502, "%s", client_error(x->view->client));
+}
+
+void x_lost_change(struct exchange *x)
+{
+    x_refuse(x, 502, "The change may or may not have been made: %s", client_error(x->view->client));
 }
 
 bool x_may(struct exchange *x, enum console_right need)
@@ -154,6 +166,12 @@ const char *x_text(const struct exchange *x, const char *name)
 {
     struct kp_str s = x_string(x->in, name);
     return s.n >= 0 && strlen(s.p) == (size_t)s.n ? s.p : NULL;
+}
+
+bool x_flag(const struct exchange *x, const char *name)
+{
+    const struct json *j = json_member(x->in, name);
+    return j && j->type == JSON_TRUE;
 }
 
 int64_t x_number(const struct json *object, const char *name, int64_t lo, int64_t hi, int64_t none)

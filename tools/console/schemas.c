@@ -158,6 +158,17 @@ void serve_schema_check(struct exchange *x)
     put_array(&x->out, "messages", said ? json_member(said, "messages") : NULL);
 }
 
+// A registry responds to a schema that the subject has already as it does to a new one. `before`: the versions, or NULL.
+static void put_saved(struct exchange *x, int64_t id, const struct json *before, const char *body)
+{
+    struct call c;
+    int64_t version = before ? rest_number(ask(x, &c, "subjects/", "", body), "version") : -1, old;
+    put_count(&x->out, "id", id);
+    for (uint32_t i = 0; before && i < before->items_n; i++)
+        if (json_int(&before->items[i], 1, INT32_MAX, &old) && old == version)
+            put_count(&x->out, "sameAs", version);
+}
+
 void serve_schema_save(struct exchange *x)
 {
     struct call c;
@@ -171,8 +182,16 @@ void serve_schema_save(struct exchange *x)
     const char *body = new_version(x);
     if (!body)
         return;
+    const struct json *before = ask(x, &c, "subjects/", "/versions", NULL);
+    if (x_flag(x, "new") && c.status != 404) {
+        if (before)
+            x_refuse(x, 409, "This subject exists. To change its schema, open it and choose New version.");
+        else
+            refuse(x, &c);
+        return;
+    }
     if (ask(x, &c, "subjects/", "/versions", body))
-        put_count(&x->out, "id", rest_number(c.response, "id"));
+        put_saved(x, rest_number(c.response, "id"), before, body);
     else
         refuse(x, &c);
     x_changed(x, "RegisterSchema");

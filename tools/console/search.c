@@ -21,7 +21,7 @@ struct condition {
     uint32_t steps_n;
     enum op op;
     struct sbuf literal; // folded
-    bool numeric;
+    bool quoted, numeric;
     long double number;
 };
 
@@ -151,6 +151,27 @@ static bool number_of(const char *text, size_t n, long double *out)
     return end == text + n;
 }
 
+static bool orders(enum op op)
+{
+    return op == OP_LT || op == OP_LE || op == OP_GT || op == OP_GE;
+}
+
+// A number with separators, a currency or a unit, such as 1,000, $100 or 10k. A date, a time or an id such as order-7 is none.
+static bool is_amount(const char *text)
+{
+    text += *text == '-';
+    while (*text == '$' || (uint8_t)*text >= 0x80)
+        text++;
+    text += *text == '-';
+    return *text >= '0' && *text <= '9' && !strpbrk(text, "-:/");
+}
+
+// Digits that are more than their value: a postcode such as 01234, a phone number, an id in hex such as 12e4.
+static bool is_code(const char *text)
+{
+    return (text[0] == '0' && text[1] >= '0' && text[1] <= '9') || strpbrk(text, "+e");
+}
+
 static void skip_blanks(const char **p)
 {
     while (is_blank(**p))
@@ -219,11 +240,15 @@ static const char *read_condition(struct search *s, const char **p, struct condi
     *p += strlen(OPS[c->op]);
     *p += c->op == OP_EQ && **p == '=';
     skip_blanks(p);
-    bool quoted = **p == '"';
+    c->quoted = **p == '"';
     if (**p == '\'' || !read_text(s, p, " \t\r\n", &literal))
         return "a word, a number or text in double quotes";
     fold(s, &c->literal, literal.p, (size_t)literal.n);
-    c->numeric = !quoted && number_of(sbuf_cstr(&c->literal), c->literal.len, &c->number);
+    c->numeric = !c->quoted && number_of(sbuf_cstr(&c->literal), c->literal.len, &c->number);
+    if (orders(c->op) && !c->quoted && !c->numeric && is_amount(sbuf_cstr(&c->literal))) {
+        *p = literal.p;
+        return "a plain number such as 1000.5, or text in double quotes,";
+    }
     skip_blanks(p);
     return NULL;
 }
@@ -263,6 +288,10 @@ static bool is_ascii(struct kp_str text)
 struct search *search_new(struct kp_str text, struct kp_str filter, char *err, size_t cap)
 {
     text = text.n > 0 ? text : KP_STR_LIT("");
+    while (text.n && is_blank(*text.p))
+        text = (struct kp_str){text.p + 1, text.n - 1};
+    while (text.n && is_blank(text.p[text.n - 1]))
+        text.n--;
     filter = filter.n > 0 ? filter : KP_STR_LIT("");
     if (text.n > SEARCH_BYTES_MAX || filter.n > SEARCH_BYTES_MAX || memchr(filter.p, 0, (size_t)filter.n)) {
         (void)snprintf(err, cap, "Search and filter are limited to %d bytes each, and a filter has no NUL.",
@@ -308,8 +337,9 @@ bool search_takes_all(const struct search *s)
 }
 
 // ---- applying it --------------------------------------------------------------------------------------------------------
-// OP_NE is judged as OP_EQ.
-static bool compares(struct search *s, const struct condition *c, const void *text, size_t n)
+// OP_NE is judged as OP_EQ. `is_number`: the field is a number, and no text that may look like one.
+static bool compares_as(struct search *s, const struct condition *c, const void *text, size_t n,
+                        bool is_number)
 {
     long double number;
     int order;
@@ -321,7 +351,10 @@ static bool compares(struct search *s, const struct condition *c, const void *te
     const char *have = sbuf_cstr(&s->folded), *want = sbuf_cstr(&c->literal);
     bool long_ids = n > EXACT_DIGITS && n == c->literal.len && !have[strspn(have, "0123456789")] &&
                     !want[strspn(want, "0123456789")];
-    if (c->numeric && !long_ids) {
+    bool codes = !is_number && !orders(c->op) && (is_code(have) || is_code(want));
+    if (is_number && !c->numeric && !c->quoted)
+        return false;
+    if (c->numeric && !long_ids && !codes) {
         if (!number_of(have, s->folded.len, &number))
             return false;
         order = (number > c->number) - (number < c->number);
@@ -332,6 +365,11 @@ static bool compares(struct search *s, const struct condition *c, const void *te
     return order < 0 ? c->op == OP_LT || c->op == OP_LE
            : order   ? c->op == OP_GT || c->op == OP_GE
                      : c->op != OP_LT && c->op != OP_GT;
+}
+
+static bool compares(struct search *s, const struct condition *c, const void *text, size_t n)
+{
+    return compares_as(s, c, text, n, false);
 }
 
 static bool is_name(struct kp_str step, const void *name, size_t n)
@@ -349,7 +387,7 @@ static bool holds_at(struct search *s, const struct condition *c, uint32_t step,
     if (last && j->type <= JSON_TRUE)
         return compares(s, c, words[j->type], strlen(words[j->type]));
     if (!nests)
-        return last && compares(s, c, j->text, j->text_n);
+        return last && compares_as(s, c, j->text, j->text_n, j->type == JSON_NUMBER);
     if (last && j->type == JSON_OBJECT)
         return c->op == OP_HAS && compares(s, c, j->source, j->source_n);
     // A step ends before a character that is no digit, or before the NUL of its string.
@@ -382,7 +420,7 @@ static bool holds_in_headers(struct search *s, const struct condition *c, const 
 static bool holds_for_number(struct search *s, const struct condition *c, struct record_bytes key)
 {
     const struct record_bytes number = key_as_number(s, key);
-    return number.len && compares(s, c, number.p, (size_t)number.len);
+    return number.len && compares_as(s, c, number.p, (size_t)number.len, true);
 }
 
 enum search_verdict search_judge(struct search *s, const struct record *r)

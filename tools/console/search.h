@@ -8,6 +8,8 @@
 //   literal    "a JSON string" | a word or number
 //
 // A condition on an array holds if it holds for any element. A number is compared as one, also with a string of digits.
+// But strings such as 01234 equal only the same text, and no number is above or below a word. An amount such as 1,000 or $5 is refused
+// after < <= > >=. Blanks around the text of a search are ignored.
 // A binary key of four or eight bytes also counts as its big-endian integer.
 #ifndef SLUICE_TOOLS_CONSOLE_SEARCH_H
 #define SLUICE_TOOLS_CONSOLE_SEARCH_H

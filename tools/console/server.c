@@ -182,7 +182,7 @@ struct console *console_open(struct reactor *r, const struct console_config *cfg
     SL_ASSERT(k);
     k->r = r;
     k->cfg = *cfg;
-    k->last_link_ms = io_wall_ms(reactor_io(r)) - 1; // links of an earlier life may have been used
+    k->links.floor_ms = io_wall_ms(reactor_io(r)) - 1; // links of an earlier run may have been used
     k->inside = cfg->metrics ? inside_create() : NULL;
     list_init(&k->views);
     fiber_mutex_init(&k->reading);

@@ -128,15 +128,23 @@ void console_link_code(const char *token, int64_t now_ms, char out[CONSOLE_SECRE
     hex(mac, out + n);
 }
 
-bool console_link_spend(const char *token, const char *code, int64_t now_ms, int64_t *last_ms)
+bool console_link_spend(const char *token, const char *code, int64_t now_ms, struct console_links *links)
 {
     char right[CONSOLE_SECRET];
     int64_t made = strtoll(code, NULL, 10);
-    if (!*token || made <= *last_ms || made < now_ms - CONSOLE_LINK_MS || made > now_ms + CLOCKS_APART_MS)
+    if (!*token || made <= links->floor_ms || made < now_ms - CONSOLE_LINK_MS ||
+        made > now_ms + CLOCKS_APART_MS)
         return false;
     console_link_code(token, made, right);
     if (!console_secret_is(right, code))
         return false;
-    *last_ms = made;
+    int64_t *oldest = links->spent;
+    for (int64_t *s = links->spent; s < links->spent + SL_ARRAY_LEN(links->spent); s++) {
+        if (*s == made)
+            return false;
+        oldest = *s < *oldest ? s : oldest;
+    }
+    links->floor_ms = SL_MAX(links->floor_ms, *oldest);
+    *oldest = made;
     return true;
 }

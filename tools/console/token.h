@@ -24,7 +24,11 @@ void console_url_save(const char *token_path, const char *url);
 void console_url_load(const char *token_path, char out[CONSOLE_URL_MAX]);
 
 void console_link_code(const char *token, int64_t now_ms, char out[CONSOLE_SECRET]);
-// Whether a code is the token's, at most CONSOLE_LINK_MS old, and made after *last_ms, which then becomes its time: it works once.
-bool console_link_spend(const char *token, const char *code, int64_t now_ms, int64_t *last_ms);
+// The times of the codes that were used. No code up to `floor_ms` is accepted; it rises when one has to be forgotten.
+struct console_links {
+    int64_t floor_ms, spent[64];
+};
+// Whether a code is the token's, at most CONSOLE_LINK_MS old, and not used yet. It then is.
+bool console_link_spend(const char *token, const char *code, int64_t now_ms, struct console_links *links);
 
 #endif

@@ -13,9 +13,9 @@ from lib.results import check, same
 from lib.wait import free_port, wait_until
 
 READING = ["cluster", "topics", "topic", "groups", "group", "offsets", "records", "broker", "clients", "call", "mirrors"]
-READING += ["subjects", "subject", "schema", "schema-check", "traffic"]
+READING += ["subjects", "subject", "schema", "schema-check", "traffic", "export"]
 CHANGING = ["CreateTopics", "CreatePartitions", "DeleteTopics", "DeleteRecords", "IncrementalAlterConfigs", "OffsetCommit", "DeleteGroups"]
-CHANGING += ["CreateAcls", "DeleteAcls", "AlterClientQuotas"]
+CHANGING += ["DeleteAcls", "AlterClientQuotas"]
 ALL = [{"partition": 0, "at": 0, "until": 1}]
 
 
@@ -50,6 +50,7 @@ def rights(c, token):
     for bearer in (None, token[:-1], token + "0"):
         c.ask("produce", bearer, 401, topic="t", value="v")
         c.ask("schema-save", bearer, 401, subject="s", type="AVRO", schema='"int"')
+        c.ask("acl", bearer, 401)
         c.ask("reset", bearer, 401, group="g", to="end")
         for api in CHANGING:
             c.ask("call", bearer, 401, api=api)
@@ -128,7 +129,8 @@ def rules(c, token):
     for key, value in acl.items():
         call(403, "DeleteAcls", filters=[{**acl, key: None if isinstance(value, str) else 1}])
     call(200, "DeleteAcls", filters=[acl])
-    call(400, "CreateAcls", creations=[{"resourceType": 2, "resourceName": "t*", "resourcePatternType": 4}])
+    call(403, "CreateAcls", creations=[])  # it would bypass the checks of /api/acl
+    c.ask("acl", token, 400, principal="a", host="*", name="t", resource=1, operation=3, permission=3)
     same(["t"], [t["name"] for t in c.ask("topics")["topics"]], "topics")
 
 

@@ -300,6 +300,7 @@ class Tour:
         self.open("topic", name="odd")
         rows = self.cli.rows("consume", "odd", "--to", "end", "--registry", self.registry.url)
         same(rows, self.exported("odd"), "the export beside sluice consume --json")
+        self.submit("Close")
         written = rows[3]["value"]
         b.run("document.querySelector('tbody .opens').click()")
         b.sees("offset 3")
@@ -313,7 +314,7 @@ class Tour:
         self.look("record-missing", "No record at this offset")
 
     def export(self):
-        """An export has no aborted record, and is refused while an open transaction hides records."""
+        """An export has no aborted record, and waits while an open transaction hides records."""
         self.cli.run("topic", "create", "paid")
         producer = Transactions(spec.Apis(self.ctx.deps / "jars"), self.broker, "payer", "paid")
         self.cli.run("produce", "paid", data=b"before\n")
@@ -325,9 +326,9 @@ class Tour:
             self.b.click("Export")
             self.b.sees("an open transaction hides the records of partition 0 from offset 1")
         producer.end(False)
-        self.open("topic", name="paid")
-        self.b.sees("3 records")
-        same(["before", "after"], [row["value"] for row in self.exported("paid")], "the exported values")
+        file = self.ctx.tmp / "paid.jsonl"
+        self.b.wait(lambda: file.exists() and file.stat().st_size, "the exported file")
+        same(["before", "after"], [json.loads(line)["value"] for line in file.read_text().splitlines()], "the exported values")
         self.b.sees("Left out: 1 record")
         self.cli.run("topic", "delete", "paid", "--yes")
 

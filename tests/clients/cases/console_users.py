@@ -42,7 +42,7 @@ def users(c, broker):
         check("private" not in json.dumps(c.ask(name, bob, topic="open")), f"bob sees too much in {name}")
     same(["healthy", "unknown"], [c.ask("cluster", user)["health"]["verdict"] for user in (alice, bob)], "the health that each sees")
     same(1, len(c.ask("records", bob, topic="open", parts=ALL)["records"]), "records of what he may read")
-    for name, topic in (("records", "listed"), ("records", "private"), ("offsets", "private"), ("produce", "open")):
+    for name, topic in (("records", "listed"), ("records", "private"), ("export", "listed"), ("offsets", "private"), ("produce", "open")):
         check("AUTHORIZATION_FAILED" in c.ask(name, bob, None, topic=topic, parts=ALL)["error"], f"{name} of {topic}")
     same("TOPIC_AUTHORIZATION_FAILED", c.ask("call", bob, **creation("his"))["refused"], "error of CreateTopics")
     c.ask("broker", bob, 403)
@@ -74,10 +74,10 @@ def edit(b, c, cli):
     b.enter("Principal", "bob")
     b.enter("Name", "*.pii")
     b.click("Add")
-    b.sees("No topic can match this name")
+    b.sees("no topic can match")
     b.click("Cancel")
     b.wait(lambda: b.run("!document.querySelector('dialog')"), "the end of the dialog")
-    submit(b, "New ACL", "Add", Principal=f"User:{MARKUP}", Name="op", Pattern="Prefixed")
+    submit(b, "New ACL", "Add", Principal=f"User:{MARKUP}", Name="op*")
     b.sees(f"User:{MARKUP}\tallow\tRead\tTopic\topprefix")
     same(1, len(c.ask("records", session, topic="open", parts=ALL)["records"]), "records that the ACL allows")
     b.enter("Filter", "onerror")
@@ -92,17 +92,16 @@ def edit(b, c, cli):
 
 def refusals(ctx, c, broker):
     """Neither a user without Alter on the cluster, nor a visitor whose console is a super user."""
-    acl = {"resourceType": 2, "resourceName": "*", "resourcePatternType": 3, "principal": "User:bob", "host": "*", "operation": 2,
-           "permissionType": 3}  # fmt: skip
-    grant, user = {"api": "CreateAcls", "request": {"creations": [acl]}}, {"user": "eve", "mechanism": 1, "password": "p"}
+    grant = {"resource": 2, "name": "*", "principal": "User:bob", "host": "*", "operation": 2, "permission": 3}
+    user = {"user": "eve", "mechanism": 1, "password": "p"}
     bob, alice = sign_in(c, "bob"), sign_in(c, "alice")
-    same("CLUSTER_AUTHORIZATION_FAILED", c.ask("call", bob, **grant)["refused"], "error of CreateAcls")
+    c.ask("acl", bob, 403, **grant)
     c.ask("user", bob, 403, **user)
     c.ask("user", alice, 403, {"Origin": "null"}, **user)
     c.ask("user", alice, 400, **{**user, "password": None})
     with served(ctx.build / "sluice", broker.bootstrap, "--anonymous", "write") as open_to_all:
         open_to_all.ask("user", status=401, **user)
-        open_to_all.ask("call", status=401, **grant)
+        open_to_all.ask("acl", status=401, **grant)
         open_to_all.ask("call", status=401, api="DeleteAcls")
 
 

@@ -34,7 +34,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
         sent = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         r.requests.append(self.path)
         r.responds.wait()
-        if r.user and self.headers.get("Authorization") != f"Basic {base64.b64encode(r.user.encode()).decode()}":
+        if r.fails:
+            status, found = 500, {"error_code": 50001, "message": "Error in the backend data store"}
+        elif r.user and self.headers.get("Authorization") != f"Basic {base64.b64encode(r.user.encode()).decode()}":
             status, found = 401, {"error_code": 401, "message": "Unauthorized"}
         elif found := r.find(path, json.loads(sent) if sent else None, dict(urllib.parse.parse_qsl(url.query)).get("subject")):
             status = 200
@@ -60,6 +62,7 @@ class Registry:
         self.not_found = "Schema not found"
         self.linked = []  # schemas of other contexts, whose subjects begin with :.NAME: and whose ids may be any
         self.objections = []  # to any schema that is checked
+        self.fails = False  # every request gets status 500
         self.strict = False  # an id is not found under a subject that does not have it
         self.responds = threading.Event()
         self.responds.set()

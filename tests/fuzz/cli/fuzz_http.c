@@ -11,7 +11,7 @@ static void read_head(const char *before, const uint8_t *data, size_t size, cons
 {
     struct sbuf b = {0};
     struct httpd_head h;
-    int64_t last = 0;
+    struct console_links last = {0};
     sbuf_puts(&b, before);
     sbuf_append(&b, data, size);
     sbuf_puts(&b, after);

@@ -78,7 +78,8 @@ static void test_hosts(void **state)
 static void test_links(void **state)
 {
     char code[CONSOLE_SECRET];
-    int64_t last = 0, made = 1000000;
+    struct console_links last = {0};
+    int64_t made = 1000000;
     console_link_code("", made, code);
     assert_false(console_link_spend("", code, made, &last) || console_link_spend(TOKEN, code, made, &last));
     assert_false(console_secret_is("", ""));
@@ -89,6 +90,13 @@ static void test_links(void **state)
     assert_false(console_link_spend(TOKEN, code, made, &last));
     code[6] = '1'; // a later time under the same MAC
     assert_false(console_link_spend(TOKEN, code, made, &last));
+    // Older links stay valid, and none works twice, also when more are used than can be remembered.
+    for (int round = 0; round < 2; round++) {
+        for (int64_t i = 0; i < 200; i++) {
+            console_link_code(TOKEN, made - 200 + (i ^ 1), code);
+            assert_int_equal(console_link_spend(TOKEN, code, made, &last), !round);
+        }
+    }
 }
 
 static void test_token_files(void **state)

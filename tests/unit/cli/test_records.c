@@ -105,6 +105,36 @@ static void test_filters(void **state)
     assert_int_equal(judge(NULL, "a", RECORD_NULL), SEARCH_NO);
 }
 
+static void test_numbers_and_text(void **state)
+{
+    static const char value[] =
+        "{\"total\":19.96,\"zip\":\"1234\",\"code\":\"007\",\"month\":7,\"day\":\"2026-02-01\"}";
+    static const struct {
+        const char *filter;
+        int verdict; // -1: refused
+    } cases[] = {{"total > 1,000", -1},
+                 {"total > $100", -1},
+                 {"total > 100€", -1},
+                 {"total <= -€5", -1},
+                 {"total > 10k", -1},
+                 {"total < eur100", SEARCH_NO},
+                 {"total > \"1,000\"", SEARCH_YES},
+                 {"total = 1.996e1", SEARCH_YES},
+                 {"zip = 01234", SEARCH_NO},
+                 {"zip != 01234", SEARCH_YES},
+                 {"zip = +1234", SEARCH_NO},
+                 {"zip = 1234.0", SEARCH_YES},
+                 {"zip > 0999", SEARCH_YES},
+                 {"code = 7", SEARCH_NO},
+                 {"code = 007", SEARCH_YES},
+                 {"month = 07", SEARCH_YES},
+                 {"day > 2026-01-31", SEARCH_YES}};
+    for (size_t i = 0; i < SL_ARRAY_LEN(cases); i++)
+        if (judge(NULL, cases[i].filter, record_bytes_text(value)) != cases[i].verdict)
+            fail_msg("%s", cases[i].filter);
+    assert_int_equal(judge(" 19.96\t", NULL, record_bytes_text(value)), SEARCH_YES);
+}
+
 static void test_filter_limit(void **state)
 {
     struct sbuf b = {0};
@@ -148,8 +178,9 @@ static void test_internal_topics(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_search),  cmocka_unit_test(test_binary_keys),
-        cmocka_unit_test(test_filters), cmocka_unit_test(test_filter_limit),
-        cmocka_unit_test(test_frames),  cmocka_unit_test(test_internal_topics)};
+        cmocka_unit_test(test_search),           cmocka_unit_test(test_binary_keys),
+        cmocka_unit_test(test_filters),          cmocka_unit_test(test_filter_limit),
+        cmocka_unit_test(test_numbers_and_text), cmocka_unit_test(test_frames),
+        cmocka_unit_test(test_internal_topics)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,7 @@
 // `sluice produce` turns lines, JSON or a whole file into records.
 #include <errno.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "tools/cli/commands.h"
@@ -33,7 +34,7 @@ struct producing {
     bool warned; // of a field that is ignored
     bool begun;  // a line that is not blank was read
     bool split;  // a line had the separator
-    bool sampled;
+    bool sampled, repartitions;
     struct schema_use encoded;  // what the topic has schema ids in, until that was reported
     struct schema_use declared; // what it has a subject or a schema file for
     struct encoding encoding;
@@ -302,6 +303,16 @@ static int check_fields(struct producing *p, const struct json *j)
     return wrong_line(p, text);
 }
 
+static int wrong_partition(struct producing *p, int64_t partition)
+{
+    char text[500];
+    (void)snprintf(text, sizeof(text),
+                   "topic %s has no partition %lld, only %d: pass --repartition to place the records by "
+                   "their keys, or add partitions",
+                   p->w.topic, (long long)partition, p->w.parts_n);
+    return wrong_line(p, text);
+}
+
 // As `sluice consume --json` prints them; the offset is not kept.
 static int add_json(struct producing *p, const char *s, size_t n)
 {
@@ -324,10 +335,42 @@ static int add_json(struct producing *p, const char *s, size_t n)
     if ((m = json_member(j, "partition")) && m->type != JSON_NULL && p->partition < 0 &&
         !json_int(m, 0, INT32_MAX, &partition))
         return wrong_line(p, "partition must be a number");
-    if ((m = json_member(j, "timestamp")) && m->type != JSON_NULL && !json_int(m, 0, INT64_MAX, &time))
+    if ((m = json_member(j, "timestamp")) && m->type != JSON_NULL && !json_int(m, -1, INT64_MAX, &time))
         return wrong_line(p, "timestamp must be a number of milliseconds since the epoch");
+    key = key.len < 0 ? p->key : key;
+    if (p->partition < 0 && partition >= 0 &&
+        p->repartitions) // without a key, the records of a partition stay in order
+        partition = key.len < 0 ? partition % p->w.parts_n : -1;
+    if (p->partition < 0 && partition >= p->w.parts_n)
+        return wrong_partition(p, partition);
     int rc = json_headers(p, j, headers, &headers_n);
-    return rc ? rc : add(p, partition, time, key.len < 0 ? p->key : key, value, headers, headers_n);
+    return rc ? rc : add(p, partition, time < 0 ? now() : time, key, value, headers, headers_n);
+}
+
+// A file can be read twice, so one that is for a topic with more partitions is refused before any record is written.
+static int check_partitions(struct producing *p)
+{
+    struct stat st;
+    struct lines in;
+    const char *s;
+    size_t n;
+    int rc = 0;
+    if (p->partition >= 0 || p->repartitions || p->in.fd == STDIN_FILENO || fstat(p->in.fd, &st) ||
+        !S_ISREG(st.st_mode) || lines_open(&in, p->file, p->in.exact))
+        return 0;
+    while (!rc && lines_next(&in, &s, &n)) {
+        char err[64];
+        int64_t partition;
+        p->line++;
+        arena_reset(&p->arena);
+        const struct json *j = json_parse(s, n, &p->arena, err, sizeof(err));
+        const struct json *m = j && j->type == JSON_OBJECT ? json_member(j, "partition") : NULL;
+        if (m && json_int(m, p->w.parts_n, INT32_MAX, &partition))
+            rc = wrong_partition(p, partition);
+    }
+    p->line = 0;
+    lines_close(&in);
+    return rc;
 }
 
 // ---- all of it ------------------------------------------------------------------------------------------------------------
@@ -366,8 +409,8 @@ static int add_lines(struct producing *p)
     bool json = cli_flag(p->c, "jsonl"), typed = p->c->args->rest_n < 2 && isatty(STDIN_FILENO);
     const char *s;
     size_t n;
-    int rc = 0;
-    for (;;) {
+    int rc = json ? check_partitions(p) : 0;
+    while (!rc) {
         if (!typed)
             progress_show(p->c, p->w.records, 0);
         if (p->w.waiting && lines_waits(&p->in))
@@ -380,9 +423,8 @@ static int add_lines(struct producing *p)
         if ((json || (schema_of(p, false) && !p->null)) && is_blank(s, n))
             continue;
         rc = json ? add_json(p, s, n) : add_text(p, s, n);
-        if (rc)
-            return rc;
     }
+    return rc;
 }
 
 static int add_whole(struct producing *p)
@@ -414,6 +456,7 @@ static bool prepare(struct producing *p, unsigned *codec, int16_t *acks)
     int found = text ? batch_codec_from_name(text, strlen(text)) : BATCH_CODEC_NONE;
     p->separator = cli_option(c, "key-separator");
     p->null = cli_flag(c, "null");
+    p->repartitions = cli_flag(c, "repartition");
     p->key = cli_option(c, "key") ? record_bytes_text(cli_option(c, "key")) : RECORD_NULL;
     *codec = (unsigned)found;
     *acks = -1;

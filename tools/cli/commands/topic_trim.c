@@ -155,7 +155,8 @@ static uint32_t delete_records(struct trim *t, bool halfway)
             p->refused = SL_MIN(p->refused, a->offset);
         } else if (a->error) {
             p->failed = true;
-            cli_refused(t->c, "topic", t->topic, a->error, KP_STR_NULL);
+            cli_refused(t->c, "topic", t->topic, a->error,
+                        a->error == KERR_POLICY_VIOLATION ? KP_STR_LIT(CLIENT_TRIM_REFUSED) : KP_STR_NULL);
         } else {
             p->start = SL_MAX(p->start, a->offset);
         }

@@ -1,7 +1,7 @@
 // What clients may do: ACLs, SCRAM users and quotas.
 import { api, call, session, unlessRefused } from './api.js';
 import { badge, card, h, select } from './dom.js';
-import { action, destroy, dialog, field } from './forms.js';
+import { action, destroy, dialog, field, vettedDialog } from './forms.js';
 import { editQuota, entityText, removeQuota } from './quotas.js';
 import { Table, words } from './table.js';
 
@@ -14,7 +14,7 @@ const RESOURCES = ['', '', 'Topic', 'Group', 'Cluster', 'Transactional id', 'Del
 const OPERATIONS = ['', '', 'All', 'Read', 'Write', 'Create', 'Delete', 'Alter', 'Describe', 'ClusterAction', 'DescribeConfigs',
     'AlterConfigs', 'IdempotentWrite', 'CreateTokens', 'DescribeTokens', 'TwoPhaseCommit'];
 const MECHANISMS = ['', 'SCRAM-SHA-256', 'SCRAM-SHA-512'];
-const ANY = 1, DENY = 2, ALLOW = 3, LITERAL = 3, PREFIXED = 4;
+const ANY = 1, DENY = 2, ALLOW = 3, PREFIXED = 4;
 const EVERY_ACL = {
     resourceTypeFilter: ANY, resourceNameFilter: null, patternTypeFilter: ANY, principalFilter: null, hostFilter: null, operation: ANY,
     permissionType: ANY,
@@ -25,38 +25,20 @@ const EVERY_ACL = {
 const change = (label, open, className = '') =>
     Object.assign(action(label, open, className), !session.user && { disabled: true, title: 'Sign in to change ACLs and users' });
 
-/** The schema registry applies topic ACLs to changes of subjects such as shop/money.proto; acl_names.c has the same rule.
- * @param {string} name @param {string} operation */
-function canMatchTopic(name, operation) {
-    const forSubjects = ['All', 'Write', 'Delete', 'AlterConfigs'].includes(operation) && !/[*?^|[\]\\,;"']|\$$/.test(name);
-    return forSubjects || /^(\*|[\w.-]{1,249})$/.test(name);
-}
-
 function addAcl() {
     const principal = h('input', { required: true, placeholder: 'User:alice' }), host = h('input', { required: true, value: '*' });
     const permission = select('Permission', ['Allow', 'Deny']), operation = select('Operation', OPERATIONS.filter(Boolean));
-    const resource = select('Resource', RESOURCES.filter(Boolean)), name = h('input', { required: true, placeholder: '* for all' });
-    const pattern = select('Pattern', ['Literal', 'Prefixed']);
+    const resource = select('Resource', RESOURCES.filter(Boolean)), name = h('input', { required: true });
     operation.value = 'Read';
-    resource.onchange = () => {
-        name.disabled = pattern.disabled = resource.value === 'Cluster';
-    };
-    dialog('New ACL', [
+    resource.onchange = () => { name.disabled = resource.value === 'Cluster'; };
+    vettedDialog('New ACL', [
         field('Principal', principal), field('Permission', permission), field('Operation', operation), field('Resource', resource),
-        field('Name', name), field('Pattern', pattern), field('From host', host),
+        field('Name: orders, a prefix such as eu.*, or * for all', name), field('From host: an IP address, a range, or * for all', host),
         h('p', 'dim', 'Once a resource has an ACL, allow.everyone.if.no.acl.found no longer applies to it.'),
-    ], 'Add', async () => {
-        const who = principal.value.trim(), prefixed = !name.disabled && pattern.value === 'Prefixed';
-        if (prefixed && name.value.trim().endsWith('*')) throw new Error('A prefix has no wildcard: leave out the *.');
-        if (resource.value === 'Topic' && !canMatchTopic(name.value.trim(), operation.value)) {
-            throw new Error('No topic can match this name: enter one whole name, or one prefix with the pattern Prefixed.');
-        }
-        await call('CreateAcls', { creations: [{
-            principal: who.includes(':') ? who : `User:${who}`, host: host.value.trim(), operation: OPERATIONS.indexOf(operation.value),
-            permissionType: permission.value === 'Allow' ? ALLOW : DENY, resourceType: RESOURCES.indexOf(resource.value),
-            resourceName: name.disabled ? 'kafka-cluster' : name.value.trim(), resourcePatternType: prefixed ? PREFIXED : LITERAL,
-        }] });
-    });
+    ], 'Add', accepted => api('acl', {
+        principal: principal.value.trim(), host: host.value.trim(), name: name.value.trim(), resource: RESOURCES.indexOf(resource.value),
+        operation: OPERATIONS.indexOf(operation.value), permission: permission.value === 'Allow' ? ALLOW : DENY, accepted,
+    }));
 }
 
 /** The filter names every field, so it matches this ACL alone.
@@ -71,27 +53,24 @@ function removeAcl(a) {
 }
 
 /** A known user gets the password for all its mechanisms, so that the old one ends.
- * @param {User[]} all @param {User} [known] */
-function setUser(all, known) {
+ * @param {User} [known] */
+function setUser(known) {
     const name = h('input', { required: true, autocomplete: 'off' }), choice = select('Mechanism', ['Both', ...MECHANISMS.slice(1)]);
     const [password, again] = [0, 1].map(() => h('input', { required: true, type: 'password', autocomplete: 'new-password' }));
     const body = [!known && [field('Name', name), field('Mechanism', choice)], field('Password', password), field('Repeat it', again)];
-    dialog(known ? `Password of ${known.user}` : 'New SCRAM user', body, 'Save', async () => {
-        const user = known?.user ?? name.value.trim(), chosen = choice.selectedIndex ? [choice.selectedIndex] : [1, 2];
+    vettedDialog(known ? `Password of ${known.user}` : 'New SCRAM user', body, 'Save', async accepted => {
+        const [one, other] = known?.credentialInfos.map(c => c.mechanism) ?? [choice.selectedIndex || undefined];
         if (session.insecure) throw new Error(session.insecure);
         if (password.value !== again.value) throw new Error('The passwords differ.');
-        if (!known && all.some(u => u.user === user)) throw new Error('This user exists: use Set password.');
-        for (const mechanism of known?.credentialInfos.map(c => c.mechanism) ?? chosen) {
-            await api('user', { user, mechanism, password: password.value });
-        }
+        await api('user', {
+            user: known?.user ?? name.value.trim(), mechanism: other ? undefined : one, password: password.value, new: !known, accepted,
+        });
     });
 }
 
 /** @param {User} known */
-function removeUser({ user, credentialInfos }) {
-    destroy('Delete', user, 'This user can no longer authenticate with SCRAM; its ACLs stay.', async () => {
-        for (const { mechanism } of credentialInfos) await api('user', { user, mechanism, delete: true });
-    });
+function removeUser({ user }) {
+    destroy('Delete', user, 'This user can no longer authenticate with SCRAM; its ACLs stay.', () => api('user', { user, delete: true }));
 }
 
 /** @returns {Page} */
@@ -107,7 +86,7 @@ export function accessPage() {
     /** @type {Table<User>} */
     const users = new Table([
         words('User', u => u.user), words('Mechanisms', u => u.credentialInfos.map(c => MECHANISMS[c.mechanism]).sort().join(', ')),
-        { title: '', show: u => change('Set password', () => setUser([], u), 'plain') },
+        { title: '', show: u => change('Set password', () => setUser(u), 'plain') },
         { title: '', show: u => change('Delete', () => removeUser(u), 'plain') },
     ], { find: u => u.user });
     /** @type {Table<Quota>} */
@@ -119,7 +98,7 @@ export function accessPage() {
     ]);
     return {
         title: 'Access',
-        actions: [change('New ACL', addAcl, 'primary'), change('New user', () => setUser(users.rows)),
+        actions: [change('New ACL', addAcl, 'primary'), change('New user', () => setUser()),
             action('New quota', () => editQuota())],
         body: [card('Access control lists', acls.node), card('SCRAM users', users.node), card('Quotas', quotas.node)],
         async refresh() {
@@ -129,9 +108,9 @@ export function accessPage() {
             const scram = await api('call', { api: 'DescribeUserScramCredentials', request: { users: null } }).catch(unlessRefused);
             users.options.empty = scram ? scram.why ?? 'None.' : 'Not reported by the cluster.';
             users.set(scram?.answer.results ?? []);
-            const limits = await call('DescribeClientQuotas', {}).catch(unlessRefused);
-            quotas.options.empty = limits ? 'None.' : 'Not reported by the cluster.';
-            quotas.set(limits?.entries ?? []);
+            const limits = await api('call', { api: 'DescribeClientQuotas', request: {} }).catch(unlessRefused);
+            quotas.options.empty = limits ? limits.why ?? 'None.' : 'Not reported by the cluster.';
+            quotas.set(limits?.answer.entries ?? []);
         },
     };
 }

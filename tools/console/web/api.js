@@ -13,6 +13,12 @@ export class Refusal extends Error {
     }
 }
 
+/** The session is shared by all tabs.
+ * @param {() => unknown} changed */
+export function onSignInElsewhere(changed) {
+    addEventListener('storage', event => (event.key ?? STORED) === STORED && changed());
+}
+
 /** @template {keyof Answers} Name @param {Name} name @param {object} body @returns {Promise<Answers[Name]>} */
 export async function api(name, body = {}) {
     const id = localStorage.getItem(STORED);
@@ -26,9 +32,9 @@ export async function api(name, body = {}) {
 }
 
 /** A request of Kafka's protocol; an error anywhere in its answer is thrown.
- * @param {string} name @param {object} request @param {number} [node] */
-export async function call(name, request, node) {
-    const { refused, why, answer } = await api('call', { api: name, request, node });
+ * @param {string} name @param {object} request @param {number} [node] @param {object} [more] for the console's own checks */
+export async function call(name, request, node, more) {
+    const { refused, why, answer } = await api('call', { api: name, request, node, ...more });
     if (refused) throw new Refusal(`${why} (${refused})`, 200);
     return answer;
 }
@@ -50,6 +56,12 @@ export function unlessRefused(error) {
 
 export async function learnSession() {
     Object.assign(session, await api('session'));
+}
+
+/** Whether the session has ended, or is another's by now. */
+export async function sessionChanged() {
+    const now = await api('session').catch(unlessRefused);
+    return Boolean(now && (now.user !== session.user || now.right !== session.right));
 }
 
 /** @param {object} proof */

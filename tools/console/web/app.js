@@ -1,6 +1,6 @@
 // The frame around the pages: which one the address names, who is signed in, and refreshing.
 import { accessPage } from './access.js';
-import { Refusal, learnSession, session, signIn, signOut } from './api.js';
+import { Refusal, learnSession, onSignInElsewhere, session, sessionChanged, signIn, signOut } from './api.js';
 import { brokerPage, brokersPage } from './brokers.js';
 import { clientsPage } from './clients.js';
 import { address, button, card, fill, h, messageOf, notice, tab, visible } from './dom.js';
@@ -25,7 +25,7 @@ const PAGES = new Map(Object.entries({
     schemas: schemasPage, schema: schemaPage, partitions: partitionsPage, enter: signInPage,
 }));
 
-const nav = h('nav'), main = h('main');
+const nav = h('nav'), main = h('main'), told = h('div', { className: 'stack', ariaLive: 'polite' });
 /** Ends when another page is shown. */
 let visit = new AbortController();
 
@@ -84,6 +84,7 @@ async function keepFresh(page, problem, signal) {
         }
         if (!signal.aborted) main.ariaBusy = 'false';
         if (!asked) await new Promise(resolve => setTimeout(wake = () => resolve(null), REFRESH_MS));
+        if (!document.hidden && !signal.aborted && await sessionChanged() && !signal.aborted) await start();
     }
 }
 
@@ -96,8 +97,9 @@ function show() {
     document.querySelectorAll('dialog').forEach(box => box.close());
     document.title = `${visible(page.title)} · Sluice`;
     showMenu(name);
+    fill(told);
     main.ariaBusy = String(Boolean(page.refresh));
-    main.replaceChildren(h('header', 'row', h('h1', '', page.title), page.actions), problem, h('div', 'stack', page.body));
+    main.replaceChildren(h('header', 'row', h('h1', '', page.title), page.actions), told, problem, h('div', 'stack', page.body));
     keepFresh(page, problem, visit.signal);
     if (code) {
         history.replaceState(null, '', address('enter'));
@@ -114,4 +116,6 @@ async function start() {
 
 document.body.append(nav, main);
 addEventListener('hashchange', start);
+addEventListener('told', event => fill(told, /** @type {CustomEvent<Child>} */ (event).detail));
+onSignInElsewhere(start);
 start();

@@ -7,7 +7,7 @@ const PAGE = 50, WINDOW_MAX = 20000;
 const BUDGET_BYTES = 256e6, BUDGET_MS = 10000;
 
 export class Cursor {
-    /** @param {{topic: string, search: string, filter: string, committed: number}} query
+    /** @param {Query} query
      * @param {Stretch[]} stretches @param {boolean} backwards */
     constructor(query, stretches, backwards) {
         const window = Math.min(PAGE, Math.ceil(10 * PAGE / stretches.length));

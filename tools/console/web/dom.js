@@ -82,3 +82,7 @@ export const messageOf = error => error instanceof Error ? error.message : Strin
 
 /** Asks the page that is shown for new figures. */
 export const refreshNow = () => dispatchEvent(new Event('refresh'));
+
+/** Says what a change has done. It stays above the page until the next dialog or page.
+ * @param {string} head @param {string} rest */
+export const tell = (head, rest) => dispatchEvent(new CustomEvent('told', { detail: notice('good', head, rest) }));

@@ -1,73 +1,78 @@
-// Records as JSON Lines, in the format of `sluice consume --json --decode`.
-import { LATEST, offsets } from './api.js';
-import { Cursor } from './cursor.js';
-import { decode } from './format.js';
-import { fetchRecord } from './record.js';
+// Saves all committed records that match a search, as JSON Lines. The console sends them piece by piece. The browser keeps the pieces
+// as blobs, which it may move to disk, and gets a file only when all have arrived.
+import { LATEST, api } from './api.js';
+import { button, fill, h, messageOf } from './dom.js';
+import { count, many, sum } from './format.js';
+import { dialog } from './forms.js';
+import { save } from './share.js';
 
-/** @param {Bytes | undefined} field @returns {boolean} */
-const isCut = field => Boolean(field && (atob(field.base64).length < field.size || isCut(field.decoded)));
+const WAIT_MS = 1000, PARTS_MAX = 2000;
 
-/** @param {Message} r */
-const isPartial = r => r.headerCount > r.headers.length || [r, ...r.headers].some(({ key, value }) => isCut(key) || isCut(value));
+/** @typedef {{query: Query, id: string, parts: Stretch[], unavailable: number[]}} Plan */
+/** @typedef {{saved: number, aborted: number, unread: number, pieces: Blob[]}} Result */
 
-/** @param {string} base64 */
-const exactText = base64 => new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(decode(base64));
-
-/** @param {string} name @param {Bytes} field */
-function member(name, field) {
-    try {
-        return `"${name}":${JSON.stringify(field && exactText(field.base64))}`;
-    } catch {
-        return `"${name}_base64":"${field?.base64}"`;
+/** Only then is it known which of the records are aborted.
+ * @param {Plan} plan @param {(text: string) => boolean} report says whether to go on */
+async function awaitTransactions({ query, parts }, report) {
+    for (;;) {
+        const { offsets } = await api('offsets', { topic: query.topic, time: LATEST, committed: 1 });
+        const held = parts.find(p => (offsets[p.partition] ?? -1) < p.until), end = held && offsets[held.partition];
+        if (!held) return;
+        if (end == null) throw new Error(`Partition ${held.partition} is unavailable.`);
+        if (!report(`Waiting: an open transaction hides the records of partition ${held.partition} from offset ${end} on.`)) return;
+        await new Promise(resolve => setTimeout(resolve, WAIT_MS));
     }
 }
 
-/** Decoded JSON goes in as text: parsed, it would lose digits of large numbers.
- * @param {string} name @param {Bytes} field */
-const decoded = (name, field) => (field?.decoded ? `,"${name}_decoded":${exactText(field.decoded.base64)}` : '')
-    + (field?.problem ? `,"${name}_error":${JSON.stringify(field.problem)}` : '');
-
-/** The listed records that are committed: `sluice produce --jsonl` would turn an aborted one into a committed one.
- * @param {Cursor} cursor that has listed them @param {Count[]} written where the partitions ended then
- * @param {Message[]} rows by partition and offset @param {() => boolean} wanted */
-export async function committedRows(cursor, written, rows, wanted) {
-    const { query } = cursor, stable = await offsets(query.topic, LATEST, 1);
-    /** @type {Map<number, Stretch>} */
-    const listed = new Map();
-    for (const { partition, offset } of rows) {
-        listed.set(partition, { partition, at: listed.get(partition)?.at ?? offset, until: offset + 1 });
+/** null: cancelled.
+ * @param {Plan} plan @param {(text: string, share?: number) => boolean} report @returns {Promise<Result | null>} */
+async function collect(plan, report) {
+    let parts = plan.parts.filter(p => p.at < p.until);
+    const left = () => sum(parts.map(p => p.until - p.at)), all = left();
+    /** @type {Result} */
+    const result = { saved: 0, aborted: 0, unread: 0, pieces: [] };
+    if (plan.unavailable.length) throw new Error(`Partition ${plan.unavailable[0]} is unavailable.`);
+    await awaitTransactions({ ...plan, parts }, report);
+    while (report(`${count(all - left())} of ${many(all, 'offset')} read, ${many(result.saved, 'record')} found.`, 1 - left() / (all || 1))) {
+        if (!parts.length) return result;
+        const piece = await api('export', { ...plan.query, parts: parts.slice(0, PARTS_MAX) });
+        if (piece.id !== plan.id) throw new Error('The topic was deleted meanwhile.');
+        if (piece.next.every((at, i) => at <= parts[i].at)) throw new Error(`Partition ${parts[0].partition} is unavailable.`);
+        const blob = new Blob([piece.lines]);
+        // A browser that has no room for a blob says so only when it is read.
+        await blob.slice(-1).arrayBuffer().catch(() => {
+            throw new Error('The browser has no room for more. Use sluice consume --json.');
+        });
+        result.pieces.push(blob);
+        result.saved += piece.saved;
+        result.aborted += piece.aborted;
+        result.unread += piece.unread;
+        parts = parts.map((p, i) => ({ ...p, at: piece.next[i] ?? p.at })).filter(p => p.at < p.until);
     }
-    // A list of committed records ends where an open transaction begins.
-    const cut = query.committed && (cursor.backwards || cursor.done) ? cursor.parts : [];
-    for (const { partition, until } of [...listed.values(), ...cut.map(p => ({ ...p, until: written[p.partition] ?? 0 }))]) {
-        const end = stable[partition];
-        if (end === null) throw new Error(`Not exported: partition ${partition} is unavailable.`);
-        if (end < until) {
-            throw new Error(`Not exported: an open transaction hides the records of partition ${partition} from offset ${end} on. `
-                + 'Try again when it has ended.');
-        }
-    }
-    if (query.committed) return rows;
-    const found = await new Cursor({ ...query, committed: 1 }, [], false).read([...listed.values()], wanted);
-    const places = new Set(found.map(r => `${r.partition}-${r.offset}`));
-    return rows.filter(r => places.has(`${r.partition}-${r.offset}`));
+    return null;
 }
 
-/** A record that cannot be had whole is an error: a part of it would pass for the record.
- * @param {string} topic @param {Message[]} rows @param {() => boolean} wanted */
-export async function exportLines(topic, rows, wanted) {
-    const lines = [];
-    for (const listed of rows) {
-        if (!wanted()) return null;
-        const r = isPartial(listed) ? await fetchRecord(topic, listed.partition, listed.offset) : listed;
-        if (!r || isPartial(r)) {
-            const why = r ? 'is too large for the console; use sluice consume --json' : 'is gone';
-            throw new Error(`Not exported: the record at partition ${listed.partition}, offset ${listed.offset} ${why}.`);
-        }
-        const place = JSON.stringify({ topic, partition: r.partition, offset: r.offset, timestamp: r.time ?? -1 }).slice(0, -1);
-        const headers = r.headers.map(({ key, value }) => `{${member('key', key)},${member('value', value)}}`);
-        lines.push(`${place},${member('key', r.key)},${member('value', r.value)}${decoded('key', r.key)}${decoded('value', r.value)}`
-            + `,"headers":[${headers}]}\n`);
+/** @param {string} topic @param {() => Promise<Plan>} plan */
+export function exportDialog(topic, plan) {
+    const status = h('div', '', h('p', '', 'Starting…')), bar = h('progress', { max: 1, value: 0, ariaLabel: 'Progress' });
+    const box = dialog(`Export from ${topic}`, [bar, status], 'Cancel'), file = `${topic}.jsonl`;
+    /** @param {Result} result */
+    function keep({ pieces, saved, aborted, unread }) {
+        save(pieces, file);
+        fill(status, h('p', '', `Saved ${many(saved, 'record')} as ${file}.`),
+            aborted > 0 && h('p', '', `Left out: ${many(aborted, 'record')} of aborted transactions.`),
+            unread > 0 && h('p', 'warn', `Left out: ${many(unread, 'record')} whose fields could not be read.`));
     }
-    return lines;
+    plan().then(planned => collect(planned, (text, share = 0) => {
+        fill(status, h('p', '', text));
+        bar.value = share;
+        return box.open;
+    })).then(result => {
+        if (!result?.unread) return result && keep(result);
+        return fill(status, h('p', 'bad', `Not exported: the fields of ${many(result.unread, 'record')} could not be read, and may match.`),
+            button(`Save the ${count(result.saved)} found anyway`, () => keep(result)));
+    }).catch(error => {
+        bar.hidden = true;
+        fill(status, h('p', 'bad', `Not exported. ${messageOf(error)}`));
+    }).finally(() => box.querySelector('button.primary')?.replaceChildren('Close'));
 }

@@ -1,8 +1,8 @@
 // One group: its members, its offsets, and moving them.
 import { api, call } from './api.js';
 import { address, card, fill, h, link, notice, select, tiles } from './dom.js';
-import { count, decode, many, short, sum } from './format.js';
-import { action, destroy, dialog, field, placeInput } from './forms.js';
+import { count, decode, many, short, sum, time } from './format.js';
+import { action, destroy, dialog, field, placeInput, zone } from './forms.js';
 import { Ages, lagColumn, showAge } from './groups.js';
 import { Plot, reach, reachChoice, youngHistory } from './plot.js';
 import { Table, figure, words } from './table.js';
@@ -59,10 +59,11 @@ async function preview(group, wanted) {
     const fresh = moves.filter(m => m.offset === null).length;
     const effect = [`${many(total(-1), 'record')} will be read again, and ${count(total(1))} skipped.`,
         fresh > 0 && ` That does not count ${many(fresh, 'partition')} without an offset, where the group will skip all records before the new one.`];
+    const moment = wanted.to === 'time' && h('p', '', `To ${time(wanted.at)}. ${zone()}. In UTC: ${new Date(wanted.at).toISOString()}.`);
     const topics = [...new Set(moves.map(m => m.topic))].map(name => ({
         name, partitions: moves.filter(m => m.topic === name).map(m => ({ partitionIndex: m.partition, committedOffset: m.to })),
     }));
-    dialog(`Reset offsets of ${group.id}`, [h('p', '', effect), table.set(moves).node], 'Reset',
+    dialog(`Reset offsets of ${group.id}`, [moment, h('p', '', effect), table.set(moves).node], 'Reset',
         () => call('OffsetCommit', { groupId: group.id, topics }, group.node));
 }
 
@@ -80,7 +81,7 @@ function move({ group, offsets: committed }, only) {
         how.dispatchEvent(new Event('input'));
         place.input.value = `${only.offset ?? ''}`;
     }
-    const body = [field('Topic', topic), field('Partition', partition), field('Reset to', how), place.input];
+    const body = [field('Topic', topic), field('Partition', partition), field('Reset to', how), place.node];
     dialog(`Reset offsets of ${group.id}`, body, 'Preview', () => preview(group, {
         to: ['start', 'end', 'time', 'offset'][how.selectedIndex], at: place.read(),
         ...topic.selectedIndex > 0 && { topic: topic.value, ...partition.value && { partition: Number(partition.value) } },

@@ -31,6 +31,7 @@ export async function produce(topic, done) {
     }).then(written => {
         done();
         if (written.warning) dialog('The record was written', h('p', 'warn', written.warning));
+        return written.offset === null ? 'Written.' : `Written to partition ${written.partition} at offset ${written.offset}.`;
     }, error => {
         if (!(error instanceof Refusal && error.status === 409)) throw error;
         fill(warning, notice('warn', 'Not encoded.', error.message), h('label', '', plain, ' Write plain text anyway'));

@@ -1,7 +1,7 @@
 // The dialogs that set and remove client quotas.
 import { call } from './api.js';
 import { h, select } from './dom.js';
-import { dialog, field } from './forms.js';
+import { dialog, field, vettedDialog } from './forms.js';
 
 /** The entity types of each choice.
  * @type {Record<string, string[]>} */
@@ -16,7 +16,7 @@ const UNITS = {
 export const entityText = q => q.entity.map(e => `${e.entityType} ${e.entityName ?? '(default)'}`).join(', ');
 
 /** @param {Quota['entity']} entity @param {{key: string, value?: number, remove: boolean}[]} ops */
-const alter = (entity, ops) => call('AlterClientQuotas', { entries: [{ entity, ops }] });
+const alter = (entity, ops, more = {}) => call('AlterClientQuotas', { entries: [{ entity, ops }] }, undefined, more);
 
 /** @param {Quota} [known] */
 export function editQuota(known) {
@@ -35,14 +35,14 @@ export function editQuota(known) {
         for (const limit of limits) limit.node.hidden = types().includes('ip') !== (limit.key === 'connection_creation_rate');
     };
     showFields();
-    dialog(known ? `Quota of ${entityText(known)}` : 'New quota', [
+    vettedDialog(known ? `Quota of ${entityText(known)}` : 'New quota', [
         !known && [field('Applies to', kind), names.map(name => name.node)], limits.map(limit => limit.node),
         h('p', 'dim', 'Each broker applies the limits separately. Those of a user, even the default, override those of a client id.'),
-    ], 'Save', async () => {
+    ], 'Save', async accepted => {
         const ops = limits.filter(limit => !limit.node.hidden && limit.input.value !== limit.before)
             .map(({ key, input }) => ({ key, value: Number(input.value), remove: !input.value }));
         const entity = names.filter(name => !name.node.hidden).map(name => ({ entityType: name.type, entityName: name.input.value || null }));
-        if (ops.length) await alter(known?.entity ?? entity, ops);
+        if (ops.length) await alter(known?.entity ?? entity, ops, { new: !known, accepted });
         else if (!known) throw new Error('Enter at least one limit.');
     });
 }

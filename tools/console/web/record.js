@@ -2,7 +2,7 @@
 import { api, unlessRefused } from './api.js';
 import { address, badge, button, fill, h, visible } from './dom.js';
 import { bytes, decode, hex, text, time } from './format.js';
-import { dialog } from './forms.js';
+import { dialog, openOnce } from './forms.js';
 import { copyButton, linkTo, save } from './share.js';
 
 const WHOLE_BYTES = 1 << 20, HEX_BYTES = 16384, TREE_BYTES = 200000, TREE_DEPTH = 40;
@@ -27,6 +27,15 @@ export function preview(field, letters = 300, isKey = false) {
     if (plain === null) return [badge('dim', 'hex'), h('code', '', ` ${hex(data.subarray(0, letters / 3))}`)];
     return h('code', '', plain.slice(0, letters), (plain.length > letters || data.length < field.size) && '…');
 }
+
+const TRANSACTIONS = {
+    aborted: 'Its transaction was aborted. Consumers with read_committed skip it.',
+    pending: 'When it was read, its transaction or an earlier one was still open. It may yet be aborted.',
+};
+
+/** @param {Message} r */
+export const transactionBadge = ({ transaction }) =>
+    transaction && Object.assign(badge(transaction === 'aborted' ? 'bad' : 'warn', transaction), { title: TRANSACTIONS[transaction] });
 
 /** Made of the text's own tokens: parsed values would lose digits of large numbers, and keys that come twice. Selected, it is JSON.
  * @param {string} json @returns {Child} null if it is no JSON, or too much of it */
@@ -108,6 +117,7 @@ export function recordDialog(topic, r) {
     const link = linkTo(address('topic', { name: topic, record: `${partition}-${offset}` }));
     dialog(`Partition ${partition}, offset ${offset}`, [
         h('p', 'row', h('span', 'dim', time(r.time)), copyButton('Copy link', () => link)),
+        r.transaction && h('p', 'warn', TRANSACTIONS[r.transaction]),
         whole('Key', r.key, `${file}.key`), whole('Value', r.value, `${file}.value`),
         r.headerCount > 0 && [
             h('b', '', 'Headers', r.headerCount > r.headers.length && ` (${r.headers.length} of ${r.headerCount})`),
@@ -117,6 +127,5 @@ export function recordDialog(topic, r) {
 }
 
 /** @param {string} topic @param {Message} listed */
-export async function showRecord(topic, listed) {
-    recordDialog(topic, await fetchRecord(topic, listed.partition, listed.offset).catch(unlessRefused) ?? listed);
-}
+export const showRecord = (topic, listed) => openOnce('Record', async () =>
+    recordDialog(topic, await fetchRecord(topic, listed.partition, listed.offset).catch(unlessRefused) ?? listed));

@@ -1,12 +1,12 @@
 // The records of a topic: browsing, searching, and the live tail.
-import { EARLIEST, LATEST, offsets } from './api.js';
+import { EARLIEST, LATEST, api, offsets } from './api.js';
 import { Cursor } from './cursor.js';
 import { address, button, card, fill, h, messageOf, select } from './dom.js';
-import { committedRows, exportLines } from './export.js';
+import { exportDialog } from './export.js';
 import { bytes, count, many, sum, time } from './format.js';
-import { dialog, placeInput } from './forms.js';
-import { fetchRecord, preview, recordDialog, showRecord } from './record.js';
-import { copyButton, linkTo, save } from './share.js';
+import { dialog, openOnce, placeInput } from './forms.js';
+import { fetchRecord, preview, recordDialog, showRecord, transactionBadge } from './record.js';
+import { copyButton, linkTo } from './share.js';
 import { Table } from './table.js';
 
 const TAIL_MS = 700, TAIL_ROWS = 200, TAIL_SEARCHED = 50000;
@@ -23,8 +23,8 @@ export class Browser {
         /** Counts the starts: what an earlier one began ends by itself. */
         this.run = 0;
         this.live = false;
-        /** @type {{cursor: Cursor, written: Count[]} | undefined} Of the rows that are shown. */
-        this.listing = undefined;
+        /** @type {Query | undefined} Of the rows that are shown. */
+        this.applied = undefined;
         this.from = select('Start position', ['Newest first', 'Oldest first', 'From a time', 'From an offset']);
         this.place = placeInput(this.from);
         this.partition = select('Partition', ['All partitions']);
@@ -34,6 +34,7 @@ export class Browser {
         this.tail = button('Live', () => this.toggle());
         this.more = button('More', () => {});
         this.status = h('span', 'dim');
+        this.stale = h('span', { className: 'warn', hidden: true }, 'Not applied yet: press Show.');
         /** @param {Message} r @param {Bytes} field */
         const opener = (r, field) => h('span', { className: 'opens', onclick: () => String(getSelection()) || showRecord(topic, r) },
             preview(field, undefined, field === r.key));
@@ -43,12 +44,18 @@ export class Browser {
             { title: 'Partition', show: r => r.partition, style: 'number' },
             { title: 'Offset', show: r => button(r.offset, () => showRecord(topic, r), 'plain'), style: 'number' },
             { title: 'Key', show: r => opener(r, r.key), style: 'short' },
-            { title: 'Value', show: r => opener(r, r.value), style: 'wide' },
+            { title: 'Value', show: r => [transactionBadge(r), r.transaction && ' ', opener(r, r.value)], style: 'wide' },
             { title: 'Size', show: r => bytes(r.value?.size), style: 'number' },
         ], { empty: 'No records.', size: Number.MAX_SAFE_INTEGER });
-        const controls = h('form', 'row tools', this.from, this.place.input, this.partition, this.search, this.filter,
+        /** @type {HTMLFormElement} */
+        const controls = h('form', 'row tools', this.from, this.place.node, this.partition, this.search, this.filter,
             h('label', '', this.committed, ' Committed only'), h('button', '', 'Show'), this.tail,
-            copyButton('Copy link', () => linkTo(this.address), ''), button('Export', () => this.export()), this.status);
+            copyButton('Copy link', () => linkTo(this.address), ''),
+            button('Export', () => controls.reportValidity() && openOnce('Export', () => this.export())), this.status, this.stale);
+        controls.oninput = () => {
+            const { search, filter } = this.applied ?? this.query();
+            this.stale.hidden = search === this.search.value && filter === this.filter.value;
+        };
         controls.onsubmit = controls.onchange = event => {
             event.preventDefault();
             if (event.target !== this.search && event.target !== this.filter && controls.checkValidity()) this.restart();
@@ -98,20 +105,26 @@ export class Browser {
         else dialog(`Partition ${partition}, offset ${offset}`, h('p', 'bad', 'No record at this offset. ', found));
     }
 
-    /** The committed records that are listed, in the order of their partitions' logs. */
-    async export() {
-        const rows = [...this.table.rows].sort((a, b) => a.partition - b.partition || a.offset - b.offset);
-        const wanted = () => this.node.isConnected;
-        if (!this.listing) return;
-        try {
-            const kept = await committedRows(this.listing.cursor, this.listing.written, rows, wanted);
-            const lines = await exportLines(this.topic, kept, wanted), left = rows.length - kept.length;
-            if (!lines || !wanted()) return;
-            save(lines, `${this.topic}.jsonl`);
-            if (left) dialog('Export', h('p', '', `Left out: ${many(left, 'record')}, aborted or deleted meanwhile.`));
-        } catch (error) {
-            dialog('Export', h('p', 'bad', messageOf(error)));
-        }
+    /** @returns {Query} */
+    query() {
+        return { topic: this.topic, search: this.search.value, filter: this.filter.value, committed: Number(this.committed.checked) };
+    }
+
+    /** Where the controls say that reading begins, and where the partitions end now. */
+    async range(committed = 0) {
+        const from = this.from.value, place = this.place.read(), only = this.partition.selectedIndex - 1;
+        const [first, last] = await Promise.all([api('offsets', { topic: this.topic, time: from === 'From a time' ? place : EARLIEST }),
+            api('offsets', { topic: this.topic, time: LATEST, committed })]);
+        const begins = from === 'From an offset' ? first.offsets.map(at => Math.max(at ?? 0, place)) : first.offsets;
+        const unavailable = [...first.unavailable, ...last.unavailable].filter(partition => only < 0 || partition === only);
+        return { id: first.id, parts: this.stretches(begins, last.offsets), ends: last.offsets, unavailable };
+    }
+
+    /** By the controls as they are, which the list then follows too. */
+    export() {
+        const query = this.query();
+        if (!this.stale.hidden) this.restart();
+        exportDialog(this.topic, async () => ({ query, ...await this.range() }));
     }
 
     /** What the tail has brought stays when it is stopped. */
@@ -136,24 +149,25 @@ export class Browser {
 
     async restart() {
         const run = ++this.run, wanted = () => run === this.run && this.node.isConnected;
-        const query = { topic: this.topic, search: this.search.value, filter: this.filter.value, committed: Number(this.committed.checked) };
-        const from = this.from.value, place = this.place.read();
+        const query = this.applied = this.query(), backwards = this.from.value === 'Newest first';
         this.remember();
-        this.more.hidden = true;
+        this.more.hidden = this.stale.hidden = true;
+        this.list([], '');
         fill(this.status, 'Reading…');
         try {
-            const [first, written] = await Promise.all([
-                offsets(this.topic, from === 'From a time' ? place : EARLIEST), offsets(this.topic, LATEST)]);
-            const ends = query.committed ? await offsets(this.topic, LATEST, 1) : written;
-            const begins = from === 'From an offset' ? first.map(at => Math.max(at ?? 0, place)) : first;
-            const cursor = new Cursor(query, this.stretches(begins, ends), from === 'Newest first');
+            const { parts, ends, unavailable } = await this.range(query.committed), cursor = new Cursor(query, parts, backwards);
             await this.turn(cursor, [], wanted);
-            if (wanted()) this.listing = { cursor, written };
-            if (wanted() && ends.includes(null)) this.status.append(h('span', 'warn', ' · some partitions are unavailable'));
+            if (wanted() && unavailable.length) this.status.append(h('span', 'warn', ' · some partitions are unavailable'));
             if (this.live) this.follow(cursor, ends, wanted);
         } catch (error) {
             if (wanted()) this.complain(error);
         }
+    }
+
+    /** @param {Message[]} rows */
+    list(rows, empty = 'No records.') {
+        this.table.options.empty = empty;
+        this.table.set(rows);
     }
 
     /** @param {unknown} error */
@@ -171,7 +185,7 @@ export class Browser {
             return wanted();
         }));
         if (!wanted()) return;
-        this.table.set(rows);
+        this.list(rows);
         fill(this.status, many(rows.length, 'record'), searched(), !cursor.done && ' so far');
         this.more.hidden = cursor.done || this.live;
         this.more.onclick = () => this.turn(cursor, rows, wanted).catch(error => this.complain(error));

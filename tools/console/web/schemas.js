@@ -3,7 +3,7 @@ import { api, session } from './api.js';
 import { difference, readable } from './diff.js';
 import { address, button, card, fill, h, link, messageOf, notice, refreshNow, select, tiles } from './dom.js';
 import { count, many } from './format.js';
-import { action, dialog, field, pairs } from './forms.js';
+import { action, dialog, field, openOnce, pairs } from './forms.js';
 import { copyButton } from './share.js';
 import { Table, words } from './table.js';
 
@@ -45,9 +45,10 @@ function edit(name, from) {
         h('p', '', button('Check', () => check().catch(error => fill(verdict, notice('bad', 'Not accepted.', messageOf(error)))))), verdict);
     const title = name ? `New version of ${name}` : 'New subject';
     if (session.right !== 'write') return dialog(title, [body, h('p', 'dim', 'Sign in to save it.')]);
-    dialog(title, body, 'Save', async () => {
-        if (!await check()) throw new Error('The schema was not saved.');
-        await api('schema-save', request());
+    return dialog(title, body, 'Save', async () => {
+        if (name && !await check()) throw new Error('The schema was not saved.');
+        const { sameAs } = await api('schema-save', { ...request(), new: !name });
+        if (sameAs) throw new Error(`No version was added: version ${sameAs} has this schema already.`);
         location.assign(address('schema', { name: request().subject }));
     });
 }
@@ -115,7 +116,8 @@ export function schemaPage(name, query) {
     };
     return {
         title: name,
-        actions: button(session.right === 'write' ? 'New version' : 'Check a new version', () => edit(name, shown), 'primary'),
+        actions: button(session.right === 'write' ? 'New version' : 'Check a new version',
+            () => openOnce('Version', () => edit(name, shown)), 'primary'),
         body: [figures, card('', h('div', 'row tools', version, other, copyButton('Copy', () => shown ? readable(shown) : '', '')), content)],
         async refresh() {
             const { versions, compatibility } = await api('subject', { subject: name });

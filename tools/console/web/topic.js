@@ -7,7 +7,7 @@ import { groupTable, groupsMissing, showGroups } from './groups.js';
 import { replicaBadges } from './partitions.js';
 import { produce } from './produce.js';
 import { Browser } from './records.js';
-import { BROKER, TOPIC, settings } from './settings.js';
+import { BROKER, MIRROR, REGISTRY, TOPIC, settings } from './settings.js';
 import { Table, figure } from './table.js';
 import { timeoutMs } from './topics.js';
 import { traffic } from './traffic.js';
@@ -76,20 +76,28 @@ const loss = t => `${capital(many(t.records, 'record'))} (${bytes(t.size)}${leas
 
 /** Up to the ends that the preview has counted.
  * @param {Answers['topic']} now @param {() => void} done */
-function empty({ topic, parts }, done) {
+async function empty({ topic, parts }, done) {
+    const policy = (await setting(TOPIC, topic.name, 'cleanup.policy'))?.value;
+    if (policy && !policy.includes('delete')) {
+        throw new Error(`A topic with cleanup.policy=${policy} cannot be emptied. Add delete to that setting first, or delete the topic.`);
+    }
     destroy('Empty', topic.name, loss(topic), async () => {
-        const placed = await placement(topic.name);
-        if (placed.some(p => p.leaderId < 0 || parts[p.partitionIndex]?.end == null)) throw new Error('A partition is unavailable.');
-        let emptied = 0;
-        for (const leader of new Set(placed.map(p => p.leaderId))) {
-            const partitions = placed.filter(p => p.leaderId === leader)
-                .map(({ partitionIndex }) => ({ partitionIndex, offset: parts[partitionIndex].end }));
-            await call('DeleteRecords', { topics: [{ name: topic.name, partitions }], timeoutMs }, leader).catch(error => {
-                throw emptied ? new Error(`${count(emptied)} of ${many(placed.length, 'partition')} emptied, then: ${messageOf(error)}`) : error;
-            });
-            emptied += partitions.length;
+        const placed = await placement(topic.name), emptied = [];
+        const lost = placed.find(p => p.leaderId < 0 || parts[p.partitionIndex]?.end == null);
+        if (lost) throw new Error(`Nothing was deleted: partition ${lost.partitionIndex} is unavailable.`);
+        try {
+            for (const leader of new Set(placed.map(p => p.leaderId))) {
+                const partitions = placed.filter(p => p.leaderId === leader)
+                    .map(({ partitionIndex }) => ({ partitionIndex, offset: parts[partitionIndex].end }));
+                await call('DeleteRecords', { topics: [{ name: topic.name, partitions }], timeoutMs }, leader);
+                emptied.push(...partitions);
+            }
+        } catch (error) {
+            throw new Error(`${messageOf(error)}${emptied.length ? ` Before that, ${many(emptied.length, 'partition')} became empty.` : ''}`);
+        } finally {
+            done();
         }
-        done();
+        return 'Its records were deleted.';
     });
 }
 
@@ -127,6 +135,15 @@ async function remove({ topic }) {
     }, await rescue(topic.name));
 }
 
+/** The settings that make a broker refuse changes, if the topic has them.
+ * @param {string} resourceName @returns {Promise<string[]>} */
+async function reservations(resourceName) {
+    const resources = [{ resourceType: TOPIC, resourceName, configurationKeys: [REGISTRY, MIRROR] }];
+    /** @type {{name: string, value: string | null}[]} */
+    const configs = await call('DescribeConfigs', { resources }).then(answer => answer.results[0].configs, () => []);
+    return configs.filter(c => c.value).map(c => c.name);
+}
+
 /** @param {string} name @param {URLSearchParams} query @returns {Page} */
 export function topicPage(name, query) {
     const [chosen, make] = [...TABS].find(([label]) => label === query.get('tab')) ?? [...TABS][0];
@@ -143,8 +160,11 @@ export function topicPage(name, query) {
             content.node],
         async refresh() {
             const now = await load(), t = now.topic;
+            const reserved = await reservations(name), [write, ...others] = changes;
             // Any of these would destroy the state of groups or transactions.
-            fill(actions, t.internal ? badge('dim', 'internal') : changes);
+            if (t.internal) fill(actions, badge('dim', 'internal'));
+            else if (reserved.includes(REGISTRY)) fill(actions, badge('dim', 'schema registry'));
+            else fill(actions, reserved.includes(MIRROR) ? badge('dim', 'written by a mirror') : write, others);
             fill(figures, tiles({
                 Records: count(t.records), Size: bytes(t.size), ...t.remote === null ? {} : { 'Remote size': bytes(t.remote) },
                 'Records per second': short(t.rate), Partitions: count(t.partitions),

@@ -40,7 +40,8 @@ function create() {
 /** @returns {Page} */
 export function topicsPage() {
     const internal = h('input', { type: 'checkbox', onchange: refreshNow });
-    const table = new Table(TOPIC_COLUMNS, { empty: 'No topics.', find: t => t.name, tools: h('label', '', internal, ' Show internal topics') });
+    const table = new Table(TOPIC_COLUMNS,
+        { empty: 'No topics, or none that you may see.', find: t => t.name, tools: h('label', '', internal, ' Show internal topics') });
     return {
         title: 'Topics',
         actions: action('New topic', create, 'primary'),

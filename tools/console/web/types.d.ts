@@ -57,7 +57,9 @@ interface Cluster {
 type Bytes = { size: number; base64: string; decoded?: Bytes; format?: string; problem?: string } | null;
 interface Message {
     partition: number; offset: number; time: Count; key: Bytes; value: Bytes; headerCount: number; headers: { key: Bytes; value: Bytes }[];
+    transaction?: 'aborted' | 'pending';
 }
+interface Query { topic: string; search: string; filter: string; committed: number; }
 interface Stretch { partition: number; at: number; until: number; }
 interface Metric { name: string; labels: string; about: string; value: number; mean: Count; p50: Count; p99: Count; }
 interface Slow {
@@ -92,16 +94,18 @@ interface Answers {
     topic: { topic: Topic; groups: Group[]; groupsMissing: boolean; parts: { begin: Count; end: Count; size: Count; remote: Count }[] };
     groups: { groups: Group[]; groupsMissing: boolean };
     group: { group: Group; offsets: Offset[]; past?: Past };
-    offsets: { offsets: Count[] };
+    offsets: { id: string; offsets: Count[]; unavailable: number[] };
+    export: { id: string; lines: string; saved: number; aborted: number; unread: number; next: number[] };
     records: { records: Message[]; scanned: number; bytes: number; unread: number; next: number[] };
     mirrors: { mirrors: Mirror[]; error?: string };
     reset: { moves: Move[] };
-    produce: { warning?: string };
+    produce: { partition: Count; offset: Count; warning?: string };
     subjects: { subjects: string[] };
     subject: { versions: number[]; compatibility: string | null };
     schema: Schema;
     'schema-check': { compatible: boolean; messages: string[] };
-    'schema-save': { id: number };
+    'schema-save': { id: number; sameAs?: number };
+    acl: {};
     user: {};
     call: { refused?: string; why?: string; answer: any };
     broker: { node: number; reactors: Count; past: Past; metrics: Metric[]; slow: Slow[] };
