@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #define ASK_AGAIN (20 * MS) // who waits for another to leave
 #define UNLIMITED INT32_MAX
@@ -27,6 +28,13 @@ struct address {
     int64_t max; // of overrides
     uint32_t n;  // connections
     UT_hash_handle hh;
+};
+
+// An address of a host name in the configuration file, as it was found at the start.
+struct named {
+    struct named *next;
+    char address[NET_PEER_MAX];
+    char host[];
 };
 
 // An address with a rate of its own.
@@ -51,6 +59,7 @@ struct net_limits {
     struct sl_rate *rate;
     char *overrides_text; // what the table was made of
     struct address *overrides, *addresses;
+    struct named *names;
     struct comer *comers;
     struct door *doors;
     const struct config *cfg;      // for windows: these never change
@@ -75,9 +84,27 @@ static int add_override(struct net_limits *l, const char *text, int64_t max)
     return 0;
 }
 
+static int remember(struct net_limits *l, const char *host, const char *address)
+{
+    size_t bytes = strlen(host) + 1;
+    struct named *n = malloc(sizeof(*n) + bytes);
+    if (!n)
+        return -1;
+    n->next = l->names;
+    snprintf(n->address, sizeof(n->address), "%s", address);
+    memcpy(n->host, host, bytes);
+    l->names = n;
+    return 0;
+}
+
 // A host may have several addresses, each of which gets the limit.
 static int add_host(struct net_limits *l, const char *host, int flags, int64_t max)
 {
+    bool known = false;
+    for (const struct named *n = l->names; n; n = n->next)
+        known |= !strcasecmp(n->host, host) && !add_override(l, n->address, max);
+    if (known)
+        return 0;
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = flags}, *list = NULL;
     char text[NET_PEER_MAX];
     int rc = getaddrinfo(host, NULL, &hints, &list);
@@ -85,7 +112,7 @@ static int add_host(struct net_limits *l, const char *host, int flags, int64_t m
         const void *p = i->ai_family == AF_INET ? (void *)&((struct sockaddr_in *)i->ai_addr)->sin_addr
                                                 : (void *)&((struct sockaddr_in6 *)i->ai_addr)->sin6_addr;
         if (inet_ntop(i->ai_family, p, text, sizeof(text)))
-            rc = add_override(l, text, max);
+            rc = add_override(l, text, max) || (!(flags & AI_NUMERICHOST) && remember(l, host, text));
     }
     if (list)
         freeaddrinfo(list);
@@ -117,14 +144,14 @@ static int parse_overrides(struct net_limits *l, const char *text, int flags, ch
             continue;
         rc = -1;
         snprintf(err, cap, "max.connections.per.ip.overrides=%s: %s is no address%s", text, host,
-                 flags & AI_NUMERICHOST ? "; a host name counts only in the configuration file"
+                 flags & AI_NUMERICHOST ? "; a host name counts only if the configuration file has it too"
                                         : " and no known host name");
     }
     free(copy);
     return rc;
 }
 
-// The table follows the configuration. Names are looked up at the start only: that may take its time.
+// The table follows the configuration. Names are looked up at the start only, since that may take its time, and then keep their addresses.
 static int overrides_set(struct net_limits *l, const char *text, int flags, char *err, size_t cap)
 {
     if (l->overrides_text && !strcmp(l->overrides_text, text))
@@ -222,6 +249,8 @@ void net_limits_destroy(struct net_limits *l)
     }
     table_free(&l->overrides);
     table_free(&l->addresses);
+    for (struct named *n; (n = l->names); free(n))
+        l->names = n->next;
     for (struct door *d; (d = l->doors); free(d)) {
         l->doors = d->next;
         free(d->rate);

@@ -76,6 +76,27 @@ static void a_name_in_a_change_leaves_the_addresses_in_force(void **state)
     config_free(cfg);
 }
 
+static void a_name_of_the_file_survives_a_change(void **state)
+{
+    struct config *cfg;
+    struct net_limits *l =
+        limits_of(&cfg, (const char *const[]){"max.connections.per.ip=1",
+                                              "max.connections.per.ip.overrides=localhost:30", NULL});
+    struct config *changed = rig_config((const char *const[]){
+        "max.connections.per.ip=1", "max.connections.per.ip.overrides=localhost:2,10.0.0.1:5", NULL});
+    struct config *removed = rig_config((const char *const[]){
+        "max.connections.per.ip=1", "max.connections.per.ip.overrides=10.0.0.1:5", NULL});
+    assert_int_equal(enter(l, changed, "127.0.0.1", 0), NET_ADMIT);
+    assert_int_equal(enter(l, changed, "127.0.0.1", 0), NET_ADMIT);
+    assert_int_equal(enter(l, changed, "127.0.0.1", 0), NET_REFUSE);
+    assert_int_equal(enter(l, removed, "127.0.0.1", 0), NET_REFUSE);
+    assert_int_equal(enter(l, cfg, "127.0.0.1", 0), NET_ADMIT); // the change is deleted
+    net_limits_destroy(l);
+    config_free(removed);
+    config_free(changed);
+    config_free(cfg);
+}
+
 static void the_rate_holds_back(void **state)
 {
     struct config *cfg;
@@ -349,6 +370,7 @@ int main(void)
         cmocka_unit_test(an_address_has_its_share),
         cmocka_unit_test(a_host_that_is_none_is_named),
         cmocka_unit_test(a_name_in_a_change_leaves_the_addresses_in_force),
+        cmocka_unit_test(a_name_of_the_file_survives_a_change),
         cmocka_unit_test(the_rate_holds_back),
         cmocka_unit_test(descriptors_are_for_files_too),
         cmocka_unit_test(a_dynamic_key_lifts_the_limit_of_memory),
