@@ -10,7 +10,8 @@
 // its turn; if there is none, the connection is closed without it.
 //
 // A session is checked when a request starts, not when it is read: what was sent ahead dies with it. At its end a waiting fetch is
-// answered with what it has, and whatever else still waits is cut off a little later. A quiet connection stays, and may log in again.
+// answered with what it has, and any other request that has started is answered in its time, as in Kafka: a JoinGroup may wait for minutes.
+// A quiet connection stays, and may log in again.
 #include "net/login/login_private.h"
 
 #include "engine/auth/sasl/kerberos.h"
@@ -26,7 +27,6 @@
 #include <stdlib.h>
 
 #define RENEW_APART_NS (1000 * MS)
-#define GRACE_NS       (5000 * MS)
 #define LINGER_NS      (500 * MS)
 #define LOOK_AGAIN_NS  (50 * MS)
 #define SESSION_MAX_MS (INT64_C(1) << 40)
@@ -154,20 +154,23 @@ static const char *session_over(struct conn *c)
            "end)";
 }
 
+static bool is_fetch(const struct list_node *n)
+{
+    int16_t key = list_entry(n, struct req, node)->key;
+    return key == KEY_FETCH || key == KEY_SHARE_FETCH;
+}
+
+// A fetch can be ended only once it waits, and is the first of its connection.
 static void expired(struct timer *t)
 {
     struct login *g = SL_CONTAINER_OF(t, struct login, expiry);
     struct conn *c = g->conn;
-    uint64_t now = reactor_now(c->net->r);
-    if (c->closing || g->pending || list_empty(&c->requests))
+    bool fetches = false;
+    list_foreach(n, &c->requests) fetches |= is_fetch(n);
+    if (c->closing || g->pending || !fetches)
         return;
-    if (now >= g->ends + GRACE_NS) {
-        conn_close(c, session_over(c));
-        return;
-    }
-    int16_t key = list_entry(list_first(&c->requests), struct req, node)->key;
-    timer_set(c->net->r, t, now + LOOK_AGAIN_NS);
-    if (c->on_close && (key == KEY_FETCH || key == KEY_SHARE_FETCH))
+    timer_set(c->net->r, t, reactor_now(c->net->r) + LOOK_AGAIN_NS);
+    if (c->on_close && is_fetch(list_first(&c->requests)))
         c->on_close(c);
 }
 
@@ -180,9 +183,12 @@ static bool token_gone(const struct login *g)
     return g->token && (!t || token_expired(t, reactor_wall_ms(n->r)));
 }
 
+// A token that has only reached its end is no revocation: its session ends like any other.
 void login_tick(struct conn *c)
 {
-    if (token_gone(c->login) && !list_empty(&c->requests) && !c->login->pending)
+    const struct login *g = c->login;
+    if (token_gone(g) && reactor_wall_ms(c->net->r) < g->token_ends_ms && !list_empty(&c->requests) &&
+        !g->pending)
         conn_close(c, session_over(c));
 }
 
@@ -205,6 +211,7 @@ static void begin_session(struct login *g)
         conn_set_user(c, g->sasl.user.data, g->sasl.user.len);
     free(g->token);
     g->token = g->sasl.token.len ? sbuf_steal(&g->sasl.token) : NULL;
+    g->token_ends_ms = g->sasl.expires_ms;
     c->by_token = g->token;
     c->mechanism = sasl_name(g->sasl.mechanism);
     c->logs_in = false;
@@ -294,6 +301,7 @@ void login_handshake(struct req *r, struct kp_str mechanism)
         answer_handshake(r, KERR_ILLEGAL_SASL_STATE, NULL);
         return;
     }
+    r->counted = true; // as in Kafka, no quota holds up a re-authentication, which a follower needs too
     int m = sasl_find(mechanism.p, (size_t)mechanism.n);
     if (!sasl_realm_offers(g->listener->realm, m)) {
         take_request(g, r);

@@ -37,7 +37,8 @@ struct login {
     // the session
     uint64_t ends, renewed_at; // 0: never
     struct timer expiry;
-    char *token; // id of its delegation token, or NULL
+    char *token;           // id of its delegation token, or NULL
+    int64_t token_ends_ms; // as the session was told; wall clock
 };
 
 // preauth_limits.c: it is none any more.

@@ -7,6 +7,7 @@ import re
 import struct
 import time
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 
 from lib import wire
 from lib.logins import FAILED, HASHES, PLAIN, SECRET, SHA256, SHA512, Session, logged, password_of, secured, upsertion
@@ -175,6 +176,22 @@ def sessions(b):
     same(BRIEF_MS, again.plain("alice")["SessionLifetimeMs"], "the next session of a connection that was quiet")
 
 
+def a_request_outlasts_its_session(b):
+    """A JoinGroup waits until the first member is given up, long after the end of its session, or of its token."""
+    join = {"GroupId": "slow", "SessionTimeoutMs": 30_000, "RebalanceTimeoutMs": BRIEF_MS + 6000, "MemberId": "", "ProtocolType": "other"}
+    join["Protocols"] = [{"Name": "any", "Metadata": b""}]
+    first = Session(b)
+    first.call("FindCoordinator", 2, {"Key": "slow"})
+    wait_until(lambda: not first.call("JoinGroup", 3, join)["ErrorCode"], 60, "the first member to join")
+    later = [logged_in(b, "root", "BRIEF")]
+    if b.kind == "sluice":  # it knows a token at once
+        later.append(Session(b, "SASL"))
+        same(0, later[1].by_token(new_token(logged_in(b, "root"), MaxLifetimeMs=4000))["ErrorCode"], "error of the token's login")
+    with ThreadPoolExecutor() as pool:
+        same({0}, set(pool.map(lambda s: s.call("JoinGroup", 3, join)["ErrorCode"], later)), "errors of JoinGroup")
+    check(not any(s.served() for s in later), "one is served after its session")
+
+
 def restart(b):
     token = new_token(logged_in(b, "alice"))
     before = Session(b).users()
@@ -310,5 +327,5 @@ def run(ctx):
         "sluice.metrics.listener": f"127.0.0.1:{free_port()}",
     }
     b = secured(ctx, {"SASL": "SASL_PLAINTEXT", "BRIEF": "SASL_PLAINTEXT"}, config)
-    for test in BOTH + ([] if ctx.upstream else OURS):
+    for test in ([a_request_outlasts_its_session] if ctx.long else []) + BOTH + ([] if ctx.upstream else OURS):
         ctx.results.run(f"sasl/{test.__name__.replace('_', '-')}", lambda t=test: t(b), ctx.logs)

@@ -251,18 +251,20 @@ static void an_address_waits_only_at_a_crowded_listener(void **state)
     rig_down(&rig);
 }
 
-static void a_request_that_waits_is_cut_off_with_its_session(void **state)
+static void a_request_that_began_in_a_session_is_answered(void **state)
 {
     up(LOGIN_CONFIG("connections.max.reauth.ms=20000"));
     struct client *waits = client_login(client_up(&rig), true), *quiet = client_login(client_up(&rig), true);
     rig.hold = true;
     client_produce(waits, -1, 0, 100);
-    assert_false(client_wait_end(waits, 20 * SEC));
-    assert_true(client_wait_end(waits, 6 * SEC));
+    assert_false(client_wait_end(waits, 28 * SEC));
     rig_release(&rig);
+    assert_true(client_wait(waits, 3, SEC));
+    client_produce(waits, -1, 0, 100);
+    assert_true(client_wait_end(waits, SEC));
     client_produce(client_login(quiet, true), -1, 0, 100);
     assert_true(client_wait(quiet, 5, SEC));
-    assert_int_equal(waits->frames, 2);
+    assert_int_equal(waits->frames, 3);
     client_handshake(quiet, 1, "PLAIN"); // once a second
     assert_true(client_wait(quiet, 6, SEC));
     assert_int_equal(be16_load(quiet->in + quiet->in_n - 6), KERR_ILLEGAL_SASL_STATE);
@@ -350,7 +352,7 @@ int main(void)
         cmocka_unit_test(a_name_that_fails_waits_alone),
         cmocka_unit_test(guesses_beyond_the_rate_learn_nothing),
         cmocka_unit_test(an_address_waits_only_at_a_crowded_listener),
-        cmocka_unit_test(a_request_that_waits_is_cut_off_with_its_session),
+        cmocka_unit_test(a_request_that_began_in_a_session_is_answered),
         cmocka_unit_test(a_link_logs_in_again_and_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
