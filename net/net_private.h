@@ -159,7 +159,7 @@ struct req {
     uint32_t throttle_ms;            // by the quota of what it moved
     bool charged;                    // its bytes were counted for the produce quota
     bool counted;                    // its time was
-    bool untimed;                    // its time is nobody's: it has no response that could tell (acks=0)
+    bool untimed;                    // request_percentage leaves it out: acks=0, a follower's fetch, markers
     char client[SLOW_CLIENT];        // census_copy_client
     struct census_moved moved;
     bool done;

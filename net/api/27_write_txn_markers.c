@@ -41,6 +41,7 @@ struct state {
 static void finish(struct req *r)
 {
     struct state *st = r->state;
+    r->untimed = true; // they end the transactions of all users
     if (--st->pending == 0)
         REQ_RESPOND(r, &st->out, write_txn_markers_response);
 }

@@ -301,6 +301,7 @@ void fetch_respond_error(struct fetch_state *st, int16_t error)
     struct kp_fetch_response out;
     kp_fetch_response_init(&out);
     out.error_code = error;
+    st->r->untimed = st->who.follower;
     REQ_RESPOND(st->r, &out, fetch_response);
 }
 
@@ -618,6 +619,7 @@ void fetch_respond(struct fetch_state *st)
     }
     reactor_count(r->net->r, METRIC_FETCH_NETWORK_VISITS, st->parts_n);
     r->conn->seen.follower = st->who.follower;
+    r->untimed = st->who.follower; // every producer with acks=all would wait for its quota
     if (!out.error_code && throttled(st)) {
         out.session_id = s ? s->id : FETCH_SESSION_NONE;
     } else if (st->places) {

@@ -11,7 +11,7 @@ from lib import batch, wire
 from lib.results import check, same
 from lib.wait import Deadline, wait_until
 
-ALTER_CLIENT_QUOTAS = 49
+WRITE_TXN_MARKERS, ALTER_CLIENT_QUOTAS = 27, 49
 THROTTLING_QUOTA_EXCEEDED = 89
 CONFIG = {"quota.window.num": "3", "quota.window.size.seconds": "1", "num.partitions": "1"}
 TOPIC, FULL, SILENT = "quotas", "full", "silent"
@@ -143,6 +143,29 @@ def time_of_requests(broker):
         alter(broker, c, "busy", "request_percentage", None)
 
 
+def follower_once(c):
+    body = struct.pack(">i", 7) + c.fetch_body(TOPIC, 0, 0, 0, 1, 1000)[4:]
+    return 1, c.call(wire.FETCH, 11, body).num("i")
+
+
+def markers_once(c):
+    """The response has no throttle time, so this gives the seconds that it took."""
+    began = time.monotonic()
+    c.call(WRITE_TXN_MARKERS, 1, b"\0\1\0")
+    return 1, time.monotonic() - began
+
+
+def between_brokers(broker):
+    """Followers' fetches and transaction markers go on, although other requests of their client have used its quota up."""
+    with wire.Connection(broker.host, broker.port) as c:
+        alter(broker, c, "node", "request_percentage", 0.001)
+        load(broker, "node", metadata_once, 1, until_throttled=True)
+        same([], load(broker, "node", follower_once, 5)[1], "throttle times of a follower")
+        took = sorted(load(broker, "node", markers_once, 5)[1])
+        check(took[2] < 0.5, f"markers take {took} s")
+        alter(broker, c, "node", "request_percentage", None)
+
+
 def create_once(c, name, partitions=1):
     """CreateTopics 4, which is never refused by a quota: the error and the throttle time."""
     body = struct.pack(">i", 1) + wire.string(name) + struct.pack(">ihii", partitions, 1, 0, 0)
@@ -208,6 +231,7 @@ def run(ctx):
     results.run("quotas/produce", lambda: held_back(broker, "producer_byte_rate", 100_000, produce_once), logs)
     results.run("quotas/consume", lambda: held_back(broker, "consumer_byte_rate", 200_000, fetch_once), logs)
     results.run("quotas/request", lambda: time_of_requests(broker), logs)
+    results.run("quotas/between-brokers", lambda: between_brokers(broker), logs)
     results.run("quotas/topics", lambda: topic_changes(broker), logs)
     results.run("quotas/first-answer", lambda: first_answer(broker), logs)
     results.run("quotas/without-answers", lambda: without_answers(broker), logs)
