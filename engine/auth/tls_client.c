@@ -3,6 +3,7 @@
 #include "engine/auth/keystore.h"
 #include "engine/auth/sasl/sasl.h"
 #include "engine/config/config.h"
+#include "engine/base/hash.h"
 #include "engine/base/log.h"
 
 #include <errno.h>
@@ -142,6 +143,33 @@ SSL_CTX *tls_client_make(const struct jaas_option *settings, char *err, size_t c
     if (rc)
         SSL_CTX_free(ctx);
     return rc ? NULL : ctx;
+}
+
+int tls_store_stamp(const char *path, uint64_t *stamp)
+{
+    struct stat st;
+    if (stat(path, &st))
+        return -errno;
+    if (!S_ISREG(st.st_mode))
+        return -ESPIPE;
+    int64_t facts[] = {(int64_t)st.st_ino, st.st_size, st.st_mtim.tv_sec, st.st_ctim.tv_sec,
+                       st.st_ctim.tv_nsec};
+    *stamp = sl_hash64(facts, sizeof(facts), *stamp);
+    return 0;
+}
+
+uint64_t tls_client_stamp(const struct jaas_option *settings)
+{
+    static const char *const files[] = {"keystore.location", "key.location", "certificate.location",
+                                        "truststore.location"};
+    const char *ca = value(settings, "ca.location");
+    uint64_t stamp = 1;
+    for (size_t i = 0; i < SL_ARRAY_LEN(files); i++)
+        if (value(settings, files[i]) && tls_store_stamp(value(settings, files[i]), &stamp))
+            return 0;
+    struct stat st;
+    bool is_file = ca && strcmp(ca, "probe") != 0 && (stat(ca, &st) || !S_ISDIR(st.st_mode));
+    return is_file && tls_store_stamp(ca, &stamp) ? 0 : stamp;
 }
 
 SSL *tls_client_begin(SSL_CTX *ctx, const struct jaas_option *settings, const char *host)

@@ -13,6 +13,10 @@
 
 // Reads the stores, so it blocks. NULL, with `err` naming the key at fault.
 SSL_CTX *tls_client_make(const struct jaas_option *settings, char *err, size_t cap);
+// Mixes into *stamp what changes when a store's file is replaced. 0, -errno, or -ESPIPE: it is no regular file, and a read could block.
+int tls_store_stamp(const char *path, uint64_t *stamp);
+// The same of all files that the settings name. 0: one of them is missing or cannot be read again.
+uint64_t tls_client_stamp(const struct jaas_option *settings);
 // A connection to the server of this name or address, without a BIO yet. NULL: no memory, or no name.
 SSL *tls_client_begin(SSL_CTX *ctx, const struct jaas_option *settings, const char *host);
 // Why the last call on `ssl` of this thread failed, and what to do about it.

@@ -14,9 +14,9 @@ struct link_tls {
 
 struct link_tls *link_tls_new(struct link_security *s, const char *name)
 {
-    pthread_mutex_lock(&s->lock);
-    SSL *ssl = tls_client_begin(s->ctx, s->settings, name);
-    pthread_mutex_unlock(&s->lock);
+    SSL_CTX *ctx = link_security_tls(s);
+    SSL *ssl = tls_client_begin(ctx, s->settings, name);
+    SSL_CTX_free(ctx);
     if (!ssl)
         return NULL;
     struct link_tls *t = malloc(sizeof(*t));

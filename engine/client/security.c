@@ -1,6 +1,7 @@
 #include "engine/client/security_private.h"
 
 #include "engine/auth/sasl/realm.h"
+#include "engine/base/log.h"
 #include "engine/base/must.h"
 #include "engine/config/config_providers.h"
 
@@ -255,11 +256,65 @@ int link_security_finish(struct link_security *s, char *err, size_t cap)
         return sasl_refuse(err, cap, "security.protocol: must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL");
     s->tls = protocol == CFG_SSL || protocol == CFG_SASL_SSL;
     s->sasl = cfg_protocol_sasl((enum cfg_protocol)protocol);
-    if (s->tls && !s->ctx && !(s->ctx = tls_client_make(s->settings, err, cap)))
-        return -EINVAL;
+    if (s->tls && !s->ctx) {
+        s->stamp = s->borrows ? 0 : tls_client_stamp(s->settings);
+        if (!(s->ctx = tls_client_make(s->settings, err, cap)))
+            return -EINVAL;
+    }
     int rc = s->sasl ? read_identity(s, err, cap) : 0;
     s->finished = !rc;
     return rc;
+}
+
+static SSL_CTX *held_tls(struct link_security *s, uint64_t *stamp)
+{
+    pthread_mutex_lock(&s->lock);
+    SSL_CTX *ctx = s->ctx && SSL_CTX_up_ref(s->ctx) ? s->ctx : NULL;
+    *stamp = s->stamp;
+    pthread_mutex_unlock(&s->lock);
+    return ctx;
+}
+
+static bool is_valid_now(SSL_CTX *ctx)
+{
+    const X509 *own = SSL_CTX_get0_certificate(ctx);
+    return !own || (X509_cmp_current_time(X509_get0_notBefore(own)) < 0 &&
+                    X509_cmp_current_time(X509_get0_notAfter(own)) > 0);
+}
+
+// Files that cannot be used are tried again for the next link: they may be half replaced, or become valid.
+static void read_stores_again(struct link_security *s)
+{
+    char err[600];
+    uint64_t stamp = s->stamp ? tls_client_stamp(s->settings) : 0;
+    if (!stamp || stamp == s->stamp)
+        return;
+    SSL_CTX *ctx = tls_client_make(s->settings, err, sizeof(err));
+    if (ctx && is_valid_now(ctx)) {
+        SSL_CTX_free(s->ctx);
+        s->ctx = ctx;
+        s->stamp = stamp;
+        return;
+    }
+    SL_LOG_EVERY(60000, SL_WARN, "login",
+                 "a client's stores have changed, but the previous ones stay in use: %s",
+                 ctx ? "the certificate has expired, or is not valid yet" : err);
+    SSL_CTX_free(ctx);
+}
+
+SSL_CTX *link_security_tls(struct link_security *s)
+{
+    uint64_t stamp;
+    pthread_mutex_lock(&s->lock);
+    read_stores_again(s);
+    pthread_mutex_unlock(&s->lock);
+    SSL_CTX *lent = s->lender ? held_tls(s->lender, &stamp) : NULL;
+    return lent ? lent : held_tls(s, &stamp);
+}
+
+void link_security_borrow_tls(struct link_security *s)
+{
+    s->borrows = true;
 }
 
 struct link_security *link_security_as(const struct link_security *base, const char *mechanism,
@@ -280,8 +335,12 @@ struct link_security *link_security_as(const struct link_security *base, const c
         link_security_set(s, "sasl.mechanism", mechanism);
     link_security_set(s, "sasl.username", user);
     link_security_set(s, "sasl.password", password);
-    if (!base->listener && base->ctx && SSL_CTX_up_ref(base->ctx))
-        s->ctx = base->ctx;
+    if (!base->listener) {
+        struct link_security *shared = (struct link_security *)(uintptr_t)base; // for its lock
+        s->ctx = held_tls(shared, &s->stamp);
+        s->borrows = base->borrows;
+        s->lender = base->borrows ? shared : NULL;
+    }
     int rc = cfg_protocol_sasl(link_security_protocol(s))
                  ? link_security_finish(s, err, cap)
                  : sasl_refuse(err, cap, "security.protocol has no SASL: the password would not be checked");
@@ -343,6 +402,7 @@ static int read_node(struct link_security *s, const struct config *cfg, const st
     enum cfg_key key =
         l->controller ? CFG_SASL_MECHANISM_CONTROLLER_PROTOCOL : CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL;
     s->listener = l->name;
+    s->borrows = true;
     s->key_update_bytes = (uint64_t)cfg_int(cfg, CFG_SLUICE_TLS_KEY_UPDATE_BYTES);
     if (cfg_protocol_sasl(l->protocol) &&
         (find_mechanism(cfg_key_name(key), cfg_str(cfg, key), &s->who.mechanism, err, cap) ||

@@ -5,6 +5,8 @@
 // sasl.jaas.config, sluice.jaas.file (its section KafkaClient), or sasl.username and sasl.password;
 // sasl.oauthbearer.token.endpoint.url with a client's id, secret and scope; sasl.kerberos.service.name, .principal and .keytab;
 // config.providers. Others are passed over.
+//
+// A new link uses renewed stores. A node's come from its listener (net/tls); a program reads the files of its settings again.
 #ifndef SLUICE_ENGINE_CLIENT_SECURITY_H
 #define SLUICE_ENGINE_CLIENT_SECURITY_H
 
@@ -30,7 +32,7 @@ int link_security_finish(struct link_security *s, char *err, size_t cap);
 void link_security_free(struct link_security *s); // NULL is allowed
 
 // The protocol and TLS settings of `base`, finished or not, with another user of PLAIN or SCRAM. `mechanism` NULL: that of base.
-// Finished; NULL, with `err`.
+// Finished; NULL, with `err`. If `base` borrows its stores, it must outlive the result.
 struct link_security *link_security_as(const struct link_security *base, const char *mechanism,
                                        const char *user, const char *password, char *err, size_t cap);
 // What its settings ask for, finished or not; CFG_PLAINTEXT for NULL.
@@ -41,7 +43,10 @@ enum cfg_protocol link_security_protocol(const struct link_security *s);
 int link_security_of_node(const struct config *cfg, const struct cfg_listener *listener,
                           struct link_security **out, char *err, size_t cap);
 
-// Renewal of a node's stores; `s` speaks TLS. Any thread.
+// Before it is finished: its stores are a listener's, and change only by link_security_use_tls. Those of a node always are.
+void link_security_borrow_tls(struct link_security *s);
+
+// Renewal of such stores; `s` speaks TLS. Any thread.
 struct ssl_ctx_st;
 struct ssl_st;
 // A TLS context from the settings of `s` with these over them; a NULL value unsets its key. Blocks. The caller frees it; NULL with `err`.

@@ -21,10 +21,16 @@ struct link_security {
     struct sasl_identity who;
     struct bearer *bearer;
     struct kerberos *kerberos;
-    pthread_mutex_t lock; // of what follows
+    bool borrows;                 // its context comes from link_security_use_tls
+    struct link_security *lender; // whose context it uses, if that has one; or NULL
+    pthread_mutex_t lock;         // of what follows
     SSL_CTX *ctx;
+    uint64_t stamp; // of the files from which it has made ctx; 0: it does not read them again
     uint8_t salted_id[32],
         salted[SCRAM_KEY_MAX]; // the last salting, which all brokers of a cluster ask for alike
 };
+
+// A reference to the context for a new link, from the stores as they are now. It blocks if their files have changed.
+SSL_CTX *link_security_tls(struct link_security *s);
 
 #endif

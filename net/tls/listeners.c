@@ -23,6 +23,13 @@ struct tls_listeners {
 };
 
 // ---- renewal ---------------------------------------------------------------------------------------------------------
+static void lend(const struct tls_settings *s)
+{
+    for (const struct tls_borrower *b = s->of->borrowers; b; b = b->next)
+        if (!strcmp(b->listener, s->of->l->name))
+            tls_settings_lend(s, b);
+}
+
 // Puts the stores in use, in both directions, and leaves the previous ones in their place.
 static void install(struct tls_listener *l, struct tls_stores *stores, const struct tls_settings *s)
 {
@@ -34,6 +41,7 @@ static void install(struct tls_listener *l, struct tls_stores *stores, const str
     pthread_mutex_unlock(&l->lock);
     for (size_t i = 0; i < SL_ARRAY_LEN(l->towards) && l->towards[i]; i++)
         link_security_use_tls(l->towards[i], stores->client);
+    lend(s);
     l->in_force = s->fingerprint;
     l->keystore = s->keystore;
     l->refused = 0;
@@ -301,6 +309,19 @@ int tls_listeners_load(const struct config *cfg, const struct peer_security *pee
     else
         tls_listeners_free(all);
     return rc;
+}
+
+// The files may have been replaced since the borrowers read them.
+void tls_listeners_lend(struct tls_listeners *all, const struct tls_borrower *list)
+{
+    for (uint32_t i = 0; all && list && i < all->n; i++) {
+        struct tls_settings s;
+        all->at[i].borrowers = list;
+        tls_settings_read(&s, &all->at[i], NULL, 0);
+        if (!*s.fault)
+            lend(&s);
+        tls_settings_free(&s);
+    }
 }
 
 int tls_listeners_load_one(const struct config *cfg, const struct cfg_listener *l, struct tls_listeners **out,

@@ -1,14 +1,15 @@
 // This file loads the keystore and truststore that a listener's current settings name. See tls_private.h.
 #include "net/tls/tls_private.h"
 
+#include "engine/auth/tls_client.h"
 #include "engine/config/config_providers.h"
 #include "engine/base/hash.h"
+#include "engine/base/log.h"
 #include "engine/client/security.h"
 
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 enum kind { LOCATION, PEM, PASSWORD };
 static const struct {
@@ -64,14 +65,7 @@ static const char *resolve(struct tls_settings *s, size_t i, const char *dynamic
 
 static void look_at_file(struct tls_settings *s, const char *path)
 {
-    struct stat st;
-    if (stat(path, &st))
-        return; // reading it says what is wrong
-    int64_t facts[] = {(int64_t)st.st_ino, st.st_size, st.st_mtim.tv_sec, st.st_ctim.tv_sec,
-                       st.st_ctim.tv_nsec};
-    if (S_ISREG(st.st_mode))
-        s->fingerprint = sl_hash64(facts, sizeof(facts), s->fingerprint);
-    else // a pipe could block for ever
+    if (tls_store_stamp(path, &s->fingerprint) == -ESPIPE) // of other faults, reading it says what is wrong
         snprintf(s->fault, sizeof(s->fault), "listener %s: the location of a store must be a regular file",
                  s->of->l->name);
 }
@@ -145,6 +139,22 @@ int tls_stores_make(const struct tls_settings *s, struct tls_stores *out, char *
     if (tls_stores_certificate(out))
         tls_stores_add_validity(out, tls_stores_certificate(out));
     return 0;
+}
+
+void tls_settings_lend(const struct tls_settings *s, const struct tls_borrower *to)
+{
+    char why[600];
+    size_t from = 0;
+    while (!to->with_key && KEYS[from].key != CFG_SSL_TRUSTSTORE_LOCATION)
+        from++;
+    SSL_CTX *ctx =
+        link_security_make_tls(to->security, s->stores + from, TLS_STORE_KEYS - from, why, sizeof(why));
+    if (ctx)
+        link_security_use_tls(to->security, ctx);
+    else
+        sl_log(SL_WARN, "net", "the console or the registry cannot use the stores of listener %s: %s",
+               to->listener, why);
+    SSL_CTX_free(ctx);
 }
 
 void tls_stores_free(struct tls_stores *stores)

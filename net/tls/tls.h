@@ -15,6 +15,7 @@
 #include <sys/uio.h>
 
 struct io_op;
+struct link_security;
 struct offload;
 struct offload_inbox;
 struct peer_security;
@@ -29,7 +30,17 @@ enum { TLS_WARN_DAYS = 30 }; // before a certificate expires
 // Before the reactors run. *out is NULL when the node has no TLS. 0, or -EINVAL with err naming the listener and the key at fault.
 int tls_listeners_load(const struct config *cfg, const struct peer_security *peers,
                        struct tls_listeners **out, char *err, size_t cap);
-// The same for one port that is no Kafka listener and does its own handshakes (https.h), so without threads. `l` outlives it.
+// A client in this process that connects with the stores of a listener.
+struct tls_borrower {
+    const struct tls_borrower *next;
+    const char *listener;
+    struct link_security *security; // marked with link_security_borrow_tls
+    bool with_key;                  // else it has only the truststore
+};
+// Gives each in the list its listener's stores, now and at every renewal, which they must outlive. Before the reactors run; blocks.
+// Both may be NULL.
+void tls_listeners_lend(struct tls_listeners *all, const struct tls_borrower *list);
+// As tls_listeners_load, for one port that is no Kafka listener and does its own handshakes (https.h), so without threads. `l` outlives it.
 int tls_listeners_load_one(const struct config *cfg, const struct cfg_listener *l, struct tls_listeners **out,
                            char *err, size_t cap);
 // A reference to the context that new connections get. Any thread.

@@ -24,9 +24,10 @@ struct tls_listener {
     struct offload *handshakes; // its own, so that nodes do not queue behind the clients of another listener
     bool listens;               // else it is the controllers', and this node is only a broker
     struct link_security
-        *towards[2];  // who connects to this listener of other nodes; the second with ZooKeeper
-    const char *host; // by which they connect to ours
-    bool fixed;       // its placeholders could be read only once
+        *towards[2]; // who connects to this listener of other nodes; the second with ZooKeeper
+    const struct tls_borrower *borrowers; // of all listeners
+    const char *host;                     // by which they connect to ours
+    bool fixed;                           // its placeholders could be read only once
     pthread_mutex_t
         lock; // of what a renewal changes: the next two. A connection holds a reference to its context
     struct tls_stores stores;
@@ -52,6 +53,8 @@ void tls_settings_read(struct tls_settings *s, const struct tls_listener *l, con
 void tls_settings_free(struct tls_settings *s);
 const char *tls_setting(const struct tls_settings *s,
                         enum cfg_key key); // any ssl. key. NULL: not set, or empty
+void tls_settings_lend(const struct tls_settings *s,
+                       const struct tls_borrower *to); // reads the stores; logs a failure
 // Reads the stores. 0, or -EINVAL with err naming the listener and the key at fault; tls_stores_free in any case.
 int tls_stores_make(const struct tls_settings *s, struct tls_stores *out, char *err, size_t cap);
 void tls_stores_free(struct tls_stores *stores);

@@ -396,6 +396,7 @@ static int boot(struct broker *b)
         return boot_fail(b, -EINVAL, "%s", err);
     if (!rc && tls_listeners_load(b->cfg, &b->security, &b->tls, err, sizeof(err)))
         return boot_fail(b, -EINVAL, "%s", err);
+    tls_listeners_lend(b->tls, b->tls_borrowers);
     if (!rc && b->checks_levels)
         rc = levels_check(b);
     if (!rc) {

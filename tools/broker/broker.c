@@ -36,6 +36,11 @@ struct broker *broker_create_with_rings(const struct config *cfg, uint32_t n, st
     return b;
 }
 
+void broker_set_tls_borrowers(struct broker *b, const struct tls_borrower *list)
+{
+    b->tls_borrowers = list;
+}
+
 void broker_set_endpoint(struct broker *b, struct endpoint *e)
 {
     b->endpoint = e;

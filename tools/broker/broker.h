@@ -27,6 +27,9 @@ int broker_start_cleaner_threads(struct broker *b);
 void broker_on_stuck_shutdown(struct broker *b, void (*fn)(void));
 // Before broker_boot: the metrics endpoint (net/endpoint.h), which outlives the broker; NULL: none.
 void broker_set_endpoint(struct broker *b, struct endpoint *e);
+// Before broker_boot: the clients in this process that use its listeners' stores (net/tls/tls.h), and outlive the broker.
+struct tls_borrower;
+void broker_set_tls_borrowers(struct broker *b, const struct tls_borrower *list);
 // Before broker_boot: unknown feature levels are refused before anything is written, and not only when the metadata is loaded.
 void broker_check_levels_first(struct broker *b);
 // Before broker_boot, for the simulator: a store in place of the configured one, which outlives the broker; and smaller blocks.

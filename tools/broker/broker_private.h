@@ -73,6 +73,7 @@ struct broker {
     struct metrics *metrics;
     struct prefault *prefault;
     struct endpoint *endpoint;
+    const struct tls_borrower *tls_borrowers;
     struct placement placement;
     struct bdir *dirs; // those of log.dirs first
     uint32_t dirs_n, meta_dir;

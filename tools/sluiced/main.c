@@ -17,6 +17,7 @@
 #include "tools/broker/syncs.h"
 #include "tools/sluiced/console.h"
 #include "tools/sluiced/metrics.h"
+#include "tools/sluiced/reach.h"
 #include "tools/sluiced/registry.h"
 #include "tools/sluiced/sandbox.h"
 #include "tools/sluiced/signals.h"
@@ -295,6 +296,7 @@ static int run(const struct config *cfg, uint32_t n, bool pin, struct io **ios, 
         daemon_zookeeper_attach(b);
         broker_on_stuck_shutdown(b, abandon_shutdown);
         broker_set_endpoint(b, daemon_metrics_endpoint());
+        broker_set_tls_borrowers(b, reach_borrowers());
     }
     if (!b || broker_boot(b)) {
         sl_log_plain("sluiced: out of memory");

@@ -1,8 +1,12 @@
 // See reach.h.
 #include "tools/sluiced/reach.h"
 
+#include "engine/auth/sasl/jaas.h"
+
 #include <stdio.h>
 #include <string.h>
+
+static const struct tls_borrower *borrowers;
 
 static bool has_tls(const struct cfg_listener *l)
 {
@@ -59,6 +63,26 @@ bool reach_load_file(const struct config *cfg, enum cfg_key file_key, struct lin
     return !file || !*file || !link_security_load(to, file, err, cap);
 }
 
+static void borrow(const struct cfg_listener *l, bool with_key, struct reach *out)
+{
+    link_security_borrow_tls(out->security);
+    out->borrower = (struct tls_borrower){borrowers, l->name, out->security, with_key};
+    borrowers = &out->borrower;
+}
+
+const struct tls_borrower *reach_borrowers(void)
+{
+    return borrowers;
+}
+
+static bool names_stores(const struct link_security *s)
+{
+    for (const struct jaas_option *o = link_security_settings(s); o; o = o->next)
+        if (strstr(o->key, "ssl.") == o->key && strcmp(o->key, "ssl.endpoint.identification.algorithm") != 0)
+            return true;
+    return false;
+}
+
 static const struct cfg_listener *choose_listener(const struct config *cfg)
 {
     static const enum cfg_protocol liked[] = {CFG_SASL_PLAINTEXT, CFG_SASL_SSL, CFG_PLAINTEXT, CFG_SSL};
@@ -93,6 +117,8 @@ bool reach_for_users(const struct config *cfg, enum cfg_key file_key, struct rea
     set_address(cfg, l, out);
     out->mechanisms = cfg_listener_str(cfg, l->name, CFG_SASL_ENABLED_MECHANISMS);
     link_security_set(out->security, "security.protocol", protocols[l->protocol]);
+    if (has_tls(l) && !names_stores(out->security)) // so far it has only the file's settings
+        borrow(l, false, out);
     if (has_tls(l))
         reach_trust_as(cfg, l->name, "", out->security);
     return reach_load_file(cfg, file_key, out->security, err, cap);
@@ -108,5 +134,9 @@ bool reach_as_broker(const struct config *cfg, struct reach *out, char *err, siz
     if (!l || !l->port)
         return !sl_fail(err, cap, -1, "this node has no listener for brokers");
     set_address(cfg, l, out);
-    return !link_security_of_node(cfg, l, &out->security, err, cap);
+    if (link_security_of_node(cfg, l, &out->security, err, cap))
+        return false;
+    if (has_tls(l))
+        borrow(l, true, out);
+    return true;
 }

@@ -4,6 +4,7 @@
 
 #include "engine/client/client.h"
 #include "engine/client/security.h"
+#include "net/tls/tls.h"
 
 // It may not be moved once it is filled.
 struct reach {
@@ -13,6 +14,7 @@ struct reach {
     struct link_security *security;    // the caller frees it, also after a failure
     struct client_address address;
     char text[300];
+    struct tls_borrower borrower;
 };
 
 // For signing users in: by a listener that takes passwords, if there is one. The client properties in the file that `file_key` names
@@ -21,6 +23,9 @@ bool reach_for_users(const struct config *cfg, enum cfg_key file_key, struct rea
                      size_t cap);
 // With the listener and the credentials by which brokers reach each other. `security` is finished, or NULL for plaintext.
 bool reach_as_broker(const struct config *cfg, struct reach *out, char *err, size_t cap);
+
+// Those of the above that use a listener's stores, for broker_set_tls_borrowers. They must outlive the broker.
+const struct tls_borrower *reach_borrowers(void);
 
 // Reads the file that `file_key` names, if any.
 bool reach_load_file(const struct config *cfg, enum cfg_key file_key, struct link_security *to, char *err,
