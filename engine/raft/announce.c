@@ -7,19 +7,18 @@
 #include "proto/gen/end_quorum_epoch_request.h"
 #include "proto/gen/end_quorum_epoch_response.h"
 
-#define OWN_ENDPOINT(q)                                                                                      \
-    kp_str_of((q)->self.listener), kp_str_of((q)->self.address.host), (q)->self.address.port
-
 // ---- hearing --------------------------------------------------------------------------------------------------------------
 static int16_t begin(struct raft *q, const struct kp_begin_quorum_epoch_request *m)
 {
     const struct kp_begin_quorum_epoch_request_partition_data *p = m->topics->partitions;
-    struct raft_address hint = {.port = 0};
-    for (int32_t i = 0; i < m->leader_endpoints_n; i++)
-        if (!i || kp_str_eq(m->leader_endpoints[i].name, kp_str_of(q->self.listener)))
-            hint = raft_address_of(m->leader_endpoints[i].host, m->leader_endpoints[i].port);
+    struct voter leader = {.others_n = 0};
+    VOTER_TAKE_ENDPOINTS(&leader, q->self.listener, m->leader_endpoints, m->leader_endpoints_n);
     if (p->leader_id >= 0)
-        (void)raft_observe(q, p->leader_epoch, p->leader_id, &hint);
+        (void)raft_observe(q, p->leader_epoch, p->leader_id, &leader.address);
+    // This node's log may have the leader only on another listener.
+    if (p->leader_epoch == q->epoch && p->leader_id == q->leader_id && p->leader_id != q->self.key.id &&
+        !q->heard && leader.address.port)
+        q->leader_address = voters_address(q, p->leader_id, &leader.address);
     return raft_voter_refusal(q, p->leader_id, p->leader_epoch,
                               (struct raft_key){m->voter_id, p->voter_directory_id});
 }
@@ -32,7 +31,7 @@ void raft_on_begin_epoch(struct raft *q, struct raft_inbound *in)
     struct kp_begin_quorum_epoch_response_partition_data part = {
         .error_code = error, .leader_id = raft_leader(q), .leader_epoch = q->epoch};
     struct kp_begin_quorum_epoch_response_topic_data topic = {KP_STR_LIT(RAFT_TOPIC), &part, 1};
-    struct kp_begin_quorum_epoch_response_node_endpoint leader = {RAFT_LEADER_ENDPOINT(q)};
+    struct kp_begin_quorum_epoch_response_node_endpoint leader = {RAFT_LEADER_ENDPOINT(q, in)};
     struct kp_begin_quorum_epoch_response out = {.error_code = refusal,
                                                  .topics = &topic,
                                                  .topics_n = !refusal,
@@ -68,7 +67,7 @@ void raft_on_end_epoch(struct raft *q, struct raft_inbound *in)
     struct kp_end_quorum_epoch_response_partition_data part = {
         .error_code = error, .leader_id = raft_leader(q), .leader_epoch = q->epoch};
     struct kp_end_quorum_epoch_response_topic_data topic = {KP_STR_LIT(RAFT_TOPIC), &part, 1};
-    struct kp_end_quorum_epoch_response_node_endpoint leader = {RAFT_LEADER_ENDPOINT(q)};
+    struct kp_end_quorum_epoch_response_node_endpoint leader = {RAFT_LEADER_ENDPOINT(q, in)};
     struct kp_end_quorum_epoch_response out = {.error_code = refusal,
                                                .topics = &topic,
                                                .topics_n = !refusal,
@@ -95,13 +94,13 @@ static void send_begin(struct raft *q, struct raft_peer *p, const struct raft_ke
     struct kp_begin_quorum_epoch_request_partition_data part = {
         .voter_directory_id = voter->dir, .leader_id = q->leader_id, .leader_epoch = q->epoch};
     struct kp_begin_quorum_epoch_request_topic_data topic = {KP_STR_LIT(RAFT_TOPIC), &part, 1};
-    struct kp_begin_quorum_epoch_request_leader_endpoint own = {OWN_ENDPOINT(q)};
+    struct kp_begin_quorum_epoch_request_leader_endpoint own[VOTER_ENDPOINTS_MAX];
     struct kp_begin_quorum_epoch_request m = {.cluster_id = kp_str_of(q->cluster_id),
                                               .voter_id = voter->id,
                                               .topics = &topic,
                                               .topics_n = 1,
-                                              .leader_endpoints = &own,
-                                              .leader_endpoints_n = 1};
+                                              .leader_endpoints = own,
+                                              .leader_endpoints_n = VOTER_PUT_ENDPOINTS(&q->self, own)};
     raft_peer_send(p, KEY_BEGIN_QUORUM_EPOCH, &m, on_begun);
 }
 
@@ -141,12 +140,12 @@ static void send_end(struct raft *q, struct raft_peer *p)
                                                               .preferred_candidates = best,
                                                               .preferred_candidates_n = n};
     struct kp_end_quorum_epoch_request_topic_data topic = {KP_STR_LIT(RAFT_TOPIC), &part, 1};
-    struct kp_end_quorum_epoch_request_leader_endpoint own = {OWN_ENDPOINT(q)};
+    struct kp_end_quorum_epoch_request_leader_endpoint own[VOTER_ENDPOINTS_MAX];
     struct kp_end_quorum_epoch_request m = {.cluster_id = kp_str_of(q->cluster_id),
                                             .topics = &topic,
                                             .topics_n = 1,
-                                            .leader_endpoints = &own,
-                                            .leader_endpoints_n = 1};
+                                            .leader_endpoints = own,
+                                            .leader_endpoints_n = VOTER_PUT_ENDPOINTS(&q->self, own)};
     raft_peer_send(p, KEY_END_QUORUM_EPOCH, &m, on_ended);
 }
 

@@ -70,6 +70,11 @@ static bool waits(struct raft *q, const struct raft_inbound *in, struct outcome 
     return o.error == KERR_REQUEST_TIMED_OUT && !raft_due(q, in->since + ns);
 }
 
+static bool is_reachable(const struct raft *q, const struct voter *v)
+{
+    return v->address.port && !strcmp(v->listener, q->self.listener);
+}
+
 static struct outcome add(struct raft *q, struct raft_inbound *in, const struct kp_add_raft_voter_request *m)
 {
     struct voter_set s = *voters_now(q);
@@ -79,11 +84,8 @@ static struct outcome add(struct raft *q, struct raft_inbound *in, const struct 
         o.text = other_cluster(q, in, m->cluster_id);
     if (o.error)
         return o;
-    memcpy(v.listener, q->self.listener, sizeof(v.listener));
-    for (int32_t i = 0; i < m->listeners_n; i++)
-        if (kp_str_eq(m->listeners[i].name, kp_str_of(v.listener)))
-            v.address = raft_address_of(m->listeners[i].host, m->listeners[i].port);
-    if (!v.address.port)
+    VOTER_TAKE_ENDPOINTS(&v, q->self.listener, m->listeners, m->listeners_n);
+    if (!is_reachable(q, &v))
         return (struct outcome){
             KERR_INVALID_REQUEST,
             "The voter has no address under the name of the leader's controller listener."};
@@ -155,38 +157,34 @@ void raft_on_remove_voter(struct raft *q, struct raft_inbound *in)
 }
 
 static int16_t take_report(struct raft *q, const struct kp_update_raft_voter_request *m,
-                           const struct raft_address *address)
+                           const struct voter *v)
 {
-    struct voter v = {.key = {m->voter_id, m->voter_directory_id}, .address = *address};
     int16_t max = m->kraft_version_feature.max_supported_version;
     if (m->kraft_version_feature.min_supported_version != 0 || max < 0)
         return KERR_INVALID_REQUEST;
-    memcpy(v.listener, q->self.listener, sizeof(v.listener));
-    return raft_take_report(q, &v, max >= 1);
+    return raft_take_report(q, v, max >= 1);
 }
 
 static int16_t update(struct raft *q, const struct kp_update_raft_voter_request *m)
 {
     struct voter_set s = *voters_now(q);
-    struct raft_key key = {m->voter_id, m->voter_directory_id};
-    struct raft_address address = {.port = 0};
-    int16_t error = may_change(q, m->cluster_id, &key, NULL).error;
+    struct voter told = {.key = {m->voter_id, m->voter_directory_id}};
+    int16_t error = may_change(q, m->cluster_id, &told.key, NULL).error;
     if (error != KERR_INCONSISTENT_CLUSTER_ID && m->current_leader_epoch != q->epoch)
         return m->current_leader_epoch < q->epoch ? KERR_FENCED_LEADER_EPOCH : KERR_UNKNOWN_LEADER_EPOCH;
     if (error && error != KERR_UNSUPPORTED_VERSION)
         return error;
-    for (int32_t i = 0; i < m->listeners_n; i++)
-        if (kp_str_eq(m->listeners[i].name, kp_str_of(q->self.listener)))
-            address = raft_address_of(m->listeners[i].host, m->listeners[i].port);
-    if (!address.port)
+    VOTER_TAKE_ENDPOINTS(&told, q->self.listener, m->listeners, m->listeners_n);
+    if (!is_reachable(q, &told))
         return KERR_INVALID_REQUEST;
     if (!q->sets_n)
-        return take_report(q, m, &address);
-    if (!voters_have(&s, &key))
+        return take_report(q, m, &told);
+    if (!voters_have(&s, &told.key))
         return KERR_VOTER_NOT_FOUND;
-    struct voter *v = &s.v[voters_by_id(&s, key.id) - s.v];
-    if (!raft_address_eq(&v->address, &address)) {
-        v->address = address;
+    struct voter *v = &s.v[voters_by_id(&s, told.key.id) - s.v];
+    if (!voter_endpoints_eq(v, &told)) {
+        told.key = v->key;
+        *v = told;
         raft_append_voters(q, &s);
     }
     return 0;
@@ -200,8 +198,8 @@ void raft_on_update_voter(struct raft *q, struct raft_inbound *in)
     out.current_leader.leader_id = raft_leader(q);
     out.current_leader.leader_epoch = q->epoch;
     if (raft_leader(q) >= 0) {
-        out.current_leader.host = kp_str_of(q->leader_address.host);
-        out.current_leader.port = q->leader_address.port;
+        out.current_leader.host = kp_str_of(raft_leader_address_for(q, in)->host);
+        out.current_leader.port = raft_leader_address_for(q, in)->port;
     }
     raft_reply(q, in, &out);
 }

@@ -31,7 +31,7 @@ void raft_on_describe(struct raft *q, struct raft_inbound *in)
     const struct voter_set *s = voters_now(q);
     int16_t version = in->call->version;
     replica_out voters[RAFT_VOTERS_MAX];
-    struct kp_describe_quorum_response_listener listeners[RAFT_VOTERS_MAX];
+    struct kp_describe_quorum_response_listener listeners[RAFT_VOTERS_MAX][VOTER_ENDPOINTS_MAX];
     struct kp_describe_quorum_response_node nodes[RAFT_VOTERS_MAX];
     struct kp_describe_quorum_response_partition_data part = {.error_message = KP_STR_LIT(""),
                                                               .current_voters = voters};
@@ -52,10 +52,10 @@ void raft_on_describe(struct raft *q, struct raft_inbound *in)
     for (uint32_t i = 0; i < s->n; i++) {
         const struct voter *v = &s->v[i];
         voters[i] = describe_replica(q, &v->key, raft_replica_find(q, &v->key), version);
-        listeners[i] = (struct kp_describe_quorum_response_listener){
-            kp_str_of(v->listener), kp_str_of(v->address.host), v->address.port};
-        nodes[i] = (struct kp_describe_quorum_response_node){
-            .node_id = v->key.id, .listeners = &listeners[i], .listeners_n = 1};
+        nodes[i] =
+            (struct kp_describe_quorum_response_node){.node_id = v->key.id,
+                                                      .listeners = listeners[i],
+                                                      .listeners_n = VOTER_PUT_ENDPOINTS(v, listeners[i])};
     }
     part.observers = arena_array(&in->arena, q->replicas_n, sizeof(replica_out));
     for (uint32_t i = 0; part.observers && i < q->replicas_n; i++)

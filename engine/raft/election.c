@@ -81,7 +81,7 @@ void raft_on_vote(struct raft *q, struct raft_inbound *in)
     part.vote_granted = !refused;
     part.leader_id = raft_leader(q);
     part.leader_epoch = q->epoch;
-    struct kp_vote_response_node_endpoint leader = {RAFT_LEADER_ENDPOINT(q)};
+    struct kp_vote_response_node_endpoint leader = {RAFT_LEADER_ENDPOINT(q, in)};
     out.topics_n = 1;
     out.node_endpoints = &leader;
     out.node_endpoints_n = in->call->version >= 1 && part.leader_id >= 0;

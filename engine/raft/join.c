@@ -16,6 +16,7 @@
 #include "proto/gen/remove_raft_voter_request.h"
 #include "proto/gen/remove_raft_voter_response.h"
 #include "proto/gen/update_raft_voter_request.h"
+#include "proto/gen/update_raft_voter_response.h"
 
 // With an arbiter every voter takes part in every commit; further brokers observe.
 enum { ARBITER_VOTERS = 5 };
@@ -108,30 +109,44 @@ static void replace(struct raft *q, const struct raft_key *old)
 
 static void ask_to_add(struct raft *q)
 {
-    struct kp_add_raft_voter_request_listener own = {kp_str_of(q->self.listener),
-                                                     kp_str_of(q->self.address.host), q->self.address.port};
+    struct kp_add_raft_voter_request_listener own[VOTER_ENDPOINTS_MAX];
     struct kp_add_raft_voter_request m = {.cluster_id = kp_str_of(q->cluster_id),
                                           .timeout_ms = (int32_t)(q->request_ns / 2 / MS),
                                           .voter_id = q->self.key.id,
                                           .voter_directory_id = q->self.key.dir,
-                                          .listeners = &own,
-                                          .listeners_n = 1,
+                                          .listeners = own,
+                                          .listeners_n = VOTER_PUT_ENDPOINTS(&q->self, own),
                                           .ack_when_committed = true};
     raft_peer_send(&q->joiner, KEY_ADD_RAFT_VOTER, &m, on_asked);
 }
 
 void raft_send_update(struct raft *q, raft_answer_fn *fn)
 {
-    struct kp_update_raft_voter_request_listener own = {
-        kp_str_of(q->self.listener), kp_str_of(q->self.address.host), q->self.address.port};
+    struct kp_update_raft_voter_request_listener own[VOTER_ENDPOINTS_MAX];
     struct kp_update_raft_voter_request m = {.cluster_id = kp_str_of(q->cluster_id),
                                              .current_leader_epoch = q->epoch,
                                              .voter_id = q->self.key.id,
                                              .voter_directory_id = q->self.key.dir,
-                                             .listeners = &own,
-                                             .listeners_n = 1,
+                                             .listeners = own,
+                                             .listeners_n = VOTER_PUT_ENDPOINTS(&q->self, own),
                                              .kraft_version_feature.max_supported_version = 1};
     raft_peer_send(&q->joiner, KEY_UPDATE_RAFT_VOTER, &m, fn);
+}
+
+static void on_updated(struct raft *q, struct raft_peer *p, const void *response)
+{
+    const struct kp_update_raft_voter_response *m = response;
+    on_asked(q, p, NULL);
+    if (m && (!m->error_code || m->error_code == KERR_INVALID_REQUEST))
+        q->updated_in = q->role_generation;
+}
+
+// Each leader is told of names and further listeners only once: up to 0.8 it keeps just the address, and one whose own listener
+// this node lacks refuses them.
+static bool needs_update(const struct raft *q, const struct voter *logged)
+{
+    return !raft_address_eq(&logged->address, &q->self.address) ||
+           (q->updated_in != q->role_generation && !voter_endpoints_eq(logged, &q->self));
 }
 
 // Once in a life: a voter that an operator removes stays out until it starts again.
@@ -165,13 +180,13 @@ void raft_join_step(struct raft *q)
     const struct voter *v = voters_by_id(voters_now(q), q->self.key.id);
     bool is_voter = v && raft_key_fits(&v->key, &q->self.key);
     q->joined |= is_voter;
-    if (is_voter ? raft_address_eq(&v->address, &q->self.address) : !wants_to_join(q))
+    if (is_voter ? !needs_update(q, v) : !wants_to_join(q))
         return;
     if (!raft_due(q, q->join_at) ||
         !raft_peer_ready(q, &q->joiner, q->leader_id, &q->leader_address, on_asked))
         return;
     if (is_voter)
-        raft_send_update(q, on_asked);
+        raft_send_update(q, on_updated);
     else if (v)
         replace(q, &v->key);
     else

@@ -194,8 +194,7 @@ void raft_lead(struct raft *q, const struct voter_set *with)
         else
             q->detours[i].server = 0;
         if (all[i].id == q->self.key.id) {
-            moved = !raft_address_eq(&s.v[i].address, &q->self.address) ||
-                    strcmp(s.v[i].listener, q->self.listener) != 0;
+            moved = !voter_endpoints_eq(&s.v[i], &q->self);
             s.v[i] = q->self;
         }
     }

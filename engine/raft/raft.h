@@ -139,7 +139,8 @@ enum { RAFT_CALL = MSG_OP(SVC_RAFT, 1) };
 
 struct raft_call {
     int16_t api, version;
-    const uint8_t *body; // behind the request's header
+    const char *listener; // by which the request came; NULL: the first of controller.listener.names
+    const uint8_t *body;  // behind the request's header
     size_t n;
     int rc;             // out: 0; -EBADMSG or -ESHUTDOWN: there is no answer, close the connection
     struct sbuf answer; // out: the response's body; the caller frees it

@@ -24,11 +24,36 @@ enum { RAFT_APIS = KEY_UPDATE_RAFT_VOTER + 1 };
     (RAFT_SINGLE(m) && kp_str_eq((m)->topics->topic_name, KP_STR_LIT(RAFT_TOPIC)) &&                         \
      !(m)->topics->partitions->partition_index)
 
+// A move to another listener needs two, and an operator's tools may have a third. Sets are copied on the stack, so there are no more.
+enum { VOTER_ENDPOINTS_MAX = 3 };
+
 struct voter {
     struct raft_key key;
+    // The endpoint that this node uses: that of its own first controller listener, else the voter's first.
     char listener[64];
     struct raft_address address;
+    uint32_t others_n;
+    struct voter_endpoint {
+        char listener[64];
+        struct raft_address address;
+    } others[VOTER_ENDPOINTS_MAX - 1];
 };
+
+// Gives voter `v` the endpoints in the `n` items of a message, which have a name, a host and a port. `own`: this node's listener.
+#define VOTER_TAKE_ENDPOINTS(v, own, items, n)                                                               \
+    for (int32_t e_ = 0; e_ < (n); e_++)                                                                     \
+    voter_add_endpoint(v, own, (items)[e_].name, raft_address_of((items)[e_].host, (items)[e_].port))
+// Fills such items, of which there are VOTER_ENDPOINTS_MAX, and evaluates to their number. They point into `v`.
+#define VOTER_PUT_ENDPOINTS(v, items)                                                                        \
+    ({                                                                                                       \
+        for (uint32_t e_ = 0; e_ <= (v)->others_n; e_++) {                                                   \
+            struct record_endpoint at_ = voter_endpoint(v, e_);                                              \
+            (items)[e_].name = kp_str_of(at_.name);                                                          \
+            (items)[e_].host = kp_str_of(at_.host);                                                          \
+            (items)[e_].port = at_.port;                                                                     \
+        }                                                                                                    \
+        (int32_t)(v)->others_n + 1;                                                                          \
+    })
 
 struct voter_set {
     int64_t offset; // of its record; -1: it is not in the log
@@ -205,6 +230,7 @@ struct raft {
     struct raft_peer joiner;
     bool joined, predecessor_silent;
     uint64_t join_at;
+    uint64_t updated_in; // the role_generation in which the leader has decided on this voter's endpoints
 
     // upgrade.c
     struct {
@@ -308,6 +334,12 @@ void raft_peers_destroy(struct raft *q);
 struct raft_address raft_address_of(struct kp_str host, int32_t port); // port 0 if it is none
 bool raft_address_eq(const struct raft_address *a, const struct raft_address *b);
 bool raft_key_fits(const struct raft_key *voter, const struct raft_key *node);
+// The first that is added takes the place of the endpoint in use, until one named `own` comes. A repeated name is passed over.
+void voter_add_endpoint(struct voter *v, const char *own, struct kp_str name, struct raft_address address);
+struct record_endpoint voter_endpoint(const struct voter *v,
+                                      uint32_t i); // 0 is the one in use, then the others
+const struct raft_address *voter_address_on(const struct voter *v, const char *listener); // NULL: it has none
+bool voter_endpoints_eq(const struct voter *a, const struct voter *b);                    // in any order
 int voters_configure(struct raft *q, char *err, size_t cap);
 // Whether that is a loopback address, although the configuration has controllers on other hosts.
 bool voters_cannot_reach(const struct raft *q, const struct raft_address *a);
@@ -327,7 +359,7 @@ struct raft_address voters_address(const struct raft *q, int32_t id, const struc
 struct raft_address voters_route(const struct raft *q, uint32_t voter);
 // It was not found there. `other_node`: somebody else has responded.
 void voters_reroute(struct raft *q, uint32_t voter, bool other_node);
-// The set in a control batch: 1, 0 if it has none, or -errno. Of a voter's endpoints it keeps that of `listener`, else the first.
+// The set in a control batch: 1, 0 if it has none, or -errno. `listener` is this node's.
 int voters_parse(const uint8_t *batch, const char *listener, struct voter_set *out);
 int voters_on_control(struct rlog *l, const uint8_t *batch);
 void voters_truncate(struct raft *q, int64_t end);
@@ -348,13 +380,17 @@ void raft_vote_for(struct raft *q, struct raft_key candidate); // durably, once 
 bool raft_may_stand(const struct raft *q);
 int32_t raft_leader(const struct raft *q); // the one to tell others of, or -1
 
+// Where the sender of `in` finds the leader: on the listener by which it came, since it speaks that one's protocol.
+const struct raft_address *raft_leader_address_for(const struct raft *q, const struct raft_inbound *in);
+
 // The leader's address in a response's NodeEndpoints.
 #define RAFT_HINT(m, id)                                                                                     \
     ((m)->node_endpoints_n > 0 && (m)->node_endpoints->node_id == (id)                                       \
          ? raft_address_of((m)->node_endpoints->host, (m)->node_endpoints->port)                             \
          : (struct raft_address){.port = 0})
-#define RAFT_LEADER_ENDPOINT(q)                                                                              \
-    .node_id = (q)->leader_id, .host = kp_str_of((q)->leader_address.host), .port = (q)->leader_address.port
+#define RAFT_LEADER_ENDPOINT(q, in)                                                                          \
+    .node_id = (q)->leader_id, .host = kp_str_of(raft_leader_address_for(q, in)->host),                      \
+    .port = raft_leader_address_for(q, in)->port
 
 // ---- election.c, announce.c
 void raft_election_step(struct raft *q);

@@ -167,7 +167,7 @@ static bool respond(struct raft *q, struct raft_inbound *in,
                                                                .topic_id = sl_uuid_make(0, 1),
                                                                .partitions = &part,
                                                                .partitions_n = 1};
-    struct kp_fetch_response_node_endpoint leader = {RAFT_LEADER_ENDPOINT(q), .rack = KP_STR_NULL};
+    struct kp_fetch_response_node_endpoint leader = {RAFT_LEADER_ENDPOINT(q, in), .rack = KP_STR_NULL};
     struct kp_fetch_response out = {.error_code = refusal,
                                     .responses = &topic,
                                     .responses_n = !refusal,
@@ -247,7 +247,7 @@ void raft_on_fetch_snapshot(struct raft *q, struct raft_inbound *in)
         .current_leader = {.leader_id = raft_leader(q), .leader_epoch = q->epoch},
         .unaligned_records.p = (const uint8_t *)""};
     struct kp_fetch_snapshot_response_topic_snapshot topic = {.partitions = &part, .partitions_n = 1};
-    struct kp_fetch_snapshot_response_node_endpoint leader = {RAFT_LEADER_ENDPOINT(q)};
+    struct kp_fetch_snapshot_response_node_endpoint leader = {RAFT_LEADER_ENDPOINT(q, in)};
     struct kp_fetch_snapshot_response out = {.error_code = raft_refusal(q, m->cluster_id, RAFT_SINGLE(m)),
                                              .topics = &topic,
                                              .node_endpoints = &leader};

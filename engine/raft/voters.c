@@ -3,6 +3,7 @@
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/must.h"
+#include "engine/config/controller_listeners.h"
 #include "engine/raft/format.h"
 #include "proto/gen/kraft_version_record.h"
 #include "proto/gen/voters_record.h"
@@ -57,6 +58,60 @@ bool raft_parse_node(const char *text, struct raft_node *out)
     return out->address.port != 0;
 }
 
+// ---- endpoints ------------------------------------------------------------------------------------------------------------
+struct record_endpoint voter_endpoint(const struct voter *v, uint32_t i)
+{
+    const struct raft_address *a = i ? &v->others[i - 1].address : &v->address;
+    return (struct record_endpoint){i ? v->others[i - 1].listener : v->listener, a->host, a->port};
+}
+
+const struct raft_address *voter_address_on(const struct voter *v, const char *listener)
+{
+    for (uint32_t i = 0; i < v->others_n; i++)
+        if (!strcmp(v->others[i].listener, listener))
+            return &v->others[i].address;
+    return strcmp(v->listener, listener) == 0 ? &v->address : NULL;
+}
+
+void voter_add_endpoint(struct voter *v, const char *own, struct kp_str name, struct raft_address address)
+{
+    struct voter_endpoint e = {.address = address};
+    if (name.n > 0)
+        memcpy(e.listener, name.p, SL_MIN((size_t)name.n, sizeof(e.listener) - 1));
+    if (!*e.listener || voter_address_on(v, e.listener))
+        return;
+    if (!*v->listener || !strcmp(e.listener, own)) {
+        struct voter_endpoint displaced = {.address = v->address};
+        memcpy(displaced.listener, v->listener, sizeof(v->listener));
+        memcpy(v->listener, e.listener, sizeof(v->listener));
+        v->address = address;
+        e = displaced;
+    }
+    if (e.address.port && v->others_n < SL_ARRAY_LEN(v->others))
+        v->others[v->others_n++] = e;
+}
+
+bool voter_endpoints_eq(const struct voter *a, const struct voter *b)
+{
+    bool same = a->others_n == b->others_n;
+    for (uint32_t i = 0; same && i <= a->others_n; i++) {
+        const char *name = voter_endpoint(a, i).name;
+        same = voter_address_on(b, name) &&
+               raft_address_eq(voter_address_on(a, name), voter_address_on(b, name));
+    }
+    return same;
+}
+
+const struct raft_address *raft_leader_address_for(const struct raft *q, const struct raft_inbound *in)
+{
+    const char *listener = in->call->listener;
+    const struct voter *leader =
+        q->leader_id == q->self.key.id ? &q->self : voters_by_id(voters_now(q), q->leader_id);
+    bool is_other = leader && listener && strcmp(listener, q->self.listener) != 0;
+    const struct raft_address *there = is_other ? voter_address_on(leader, listener) : NULL;
+    return there ? there : &q->leader_address;
+}
+
 // ---- the configuration ----------------------------------------------------------------------------------------------------
 // A connection to the wildcard address goes there too.
 static bool is_loopback(const struct raft_address *a)
@@ -78,6 +133,20 @@ bool voters_list_hides_self(const struct raft *q)
     return is_loopback(&q->self.address) && strcmp(q->self.address.host, cfg_controller(q->o.cfg)->host) != 0;
 }
 
+// Other nodes may have one of them first in controller.listener.names, while the cluster moves to another listener.
+static void add_further_listeners(struct raft *q)
+{
+    size_t n;
+    const struct cfg_listener *all = cfg_listeners(q->o.cfg, &n);
+    for (const struct cfg_listener *l = all; l < all + n && !q->o.arbiter; l++) {
+        uint16_t port;
+        const char *host = cfg_controller_address(q->o.cfg, l, &port);
+        if (l->controller)
+            voter_add_endpoint(&q->self, q->self.listener, kp_str_of(l->name),
+                               raft_address_of(kp_str_of(host), port));
+    }
+}
+
 int voters_configure(struct raft *q, char *err, size_t cap)
 {
     const struct config *c = q->o.cfg;
@@ -91,6 +160,7 @@ int voters_configure(struct raft *q, char *err, size_t cap)
     q->controller = cfg_is_controller(c);
     q->self.address = raft_address_of(kp_str_of(own->host), own->port);
     memcpy(q->self.listener, own->name, sizeof(q->self.listener));
+    add_further_listeners(q);
     for (size_t i = 0; i < list->count && !q->o.arbiter; i++) {
         struct raft_node node;
         if (i == RAFT_VOTERS_MAX || !raft_parse_node(list->items[i], &node) ||
@@ -261,14 +331,7 @@ static int parse_set(struct record_bytes value, const char *listener, struct are
         if (from->voter_id < 0 || voters_by_id(out, from->voter_id))
             return -EUCLEAN;
         *v = (struct voter){.key = {from->voter_id, from->voter_directory_id}};
-        for (int32_t i = 0; i < from->endpoints_n; i++) {
-            const struct kp_voters_record_endpoint *e = &from->endpoints[i];
-            if (i && !kp_str_eq(e->name, kp_str_of(listener)))
-                continue;
-            memset(v->listener, 0, sizeof(v->listener));
-            memcpy(v->listener, e->name.p, SL_MIN((size_t)e->name.n, sizeof(v->listener) - 1));
-            v->address = raft_address_of(e->host, e->port);
-        }
+        VOTER_TAKE_ENDPOINTS(v, listener, from->endpoints, from->endpoints_n);
     }
     return 1;
 }
@@ -315,15 +378,16 @@ int voters_on_control(struct rlog *l, const uint8_t *batch)
 
 int voters_put(struct batch_builder *b, int64_t now, const struct voter_set *s, bool first)
 {
-    struct record_endpoint endpoints[RAFT_VOTERS_MAX];
+    struct record_endpoint endpoints[RAFT_VOTERS_MAX][VOTER_ENDPOINTS_MAX];
     struct record_voter voters[RAFT_VOTERS_MAX] = {0};
     for (uint32_t i = 0; i < s->n; i++) {
         const struct voter *v = &s->v[i];
-        endpoints[i] = (struct record_endpoint){v->listener, v->address.host, v->address.port};
+        for (uint32_t k = 0; k <= v->others_n; k++)
+            endpoints[i][k] = voter_endpoint(v, k);
         voters[i] = (struct record_voter){.id = v->key.id,
                                           .directory_id = v->key.dir,
-                                          .endpoints = &endpoints[i],
-                                          .endpoint_count = 1,
+                                          .endpoints = endpoints[i],
+                                          .endpoint_count = v->others_n + 1,
                                           .kraft_version_max = 1};
     }
     int rc = first ? batch_builder_kraft_version(b, now, 1) : 0;

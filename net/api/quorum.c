@@ -46,7 +46,11 @@ void quorum_start(struct req *r)
     }
     struct quorum_call *c = req_alloc(r, sizeof(*c));
     req_keep_body(r);
-    c->raft = (struct raft_call){.api = r->key, .version = r->version, .body = r->body, .n = r->body_len};
+    c->raft = (struct raft_call){.api = r->key,
+                                 .version = r->version,
+                                 .listener = r->conn->listener->name,
+                                 .body = r->body,
+                                 .n = r->body_len};
     call_send(&c->call, r, net_controller_reactor(r->net), RAFT_CALL, &c->raft, answered);
 }
 

@@ -2,17 +2,22 @@
 
 import base64
 import contextlib
+import time
 
+from cases.console import creation
 from lib.certs import Authority
 from lib.cluster import BOTH, BROKER, CLUSTER_ID, CONTROLLER, Cluster, Node, run, three
+from lib.console import Console, served
 from lib.logins import OAUTH, PLAIN, SCRAM, SECRET, SHA256, SHA512, Session, password_of, sluice, stores
 from lib.provider import CLIENT_SECRET, Provider
 from lib.results import check, same
+from lib.schema_registry import Api
 from lib.traffic import under_load
 from lib.wait import free_port
 
 OWN = f'username="node" password="{password_of("node")}"'
 USERS = " ".join(f'user_{u}="{password_of(u)}"' for u in ("node", "admin"))
+IDLE_MS = 1000
 
 
 class SecuredNode(Node):
@@ -234,11 +239,17 @@ def over_upstream(ctx):
     beside_upstream(ctx, [(BOTH, "sluice"), (BROKER, "upstream")])
 
 
-def from_plaintext(ctx):
-    """SECURITY's three rolling restarts, under load. Only the clients' listener stays, for the test's own clients."""
-    ca = Authority(ctx.tmp / "certificates")
+def logged_listeners(c):
+    """Of each voter, as the metadata log has them: {name: port}."""
+    request = {"Topics": [{"TopicName": "__cluster_metadata", "Partitions": [{"PartitionIndex": 0}]}]}
+    nodes = c.running[0].call("DescribeQuorum", 2, request)["Nodes"]
+    return {v["NodeId"]: {at["Name"]: at["Port"] for at in v["Listeners"]} for v in nodes}
+
+
+def move_to_tls(c, goes_on):
+    """SECURITY's three rolling restarts, the active controller last. Only the clients' listener stays, for the test's own clients."""
+    ca = Authority(c.ctx.tmp / "certificates")
     ca.issue("node")
-    c = three(ctx)
     ports = {n: (free_port(), free_port()) for n in c.nodes}
 
     def settings(n, step):
@@ -252,17 +263,107 @@ def from_plaintext(ctx):
         }
         if step > 1:
             config["inter.broker.listener.name"] = "SSL"
-            config["controller.quorum.voters"] = ",".join(f"{x.id}@{x.host}:{ports[x][1]}" for x in c.nodes)
+            if "controller.quorum.bootstrap.servers" in c.config:
+                config["controller.quorum.bootstrap.servers"] = ",".join(f"{x.host}:{ports[x][1]}" for x in c.nodes)
+            else:
+                config["controller.quorum.voters"] = ",".join(f"{x.id}@{x.host}:{ports[x][1]}" for x in c.nodes)
         return config
 
+    for step in (1, 2, 3):
+        active = c.active()
+        for n in sorted(c.nodes, key=lambda n, active=active: n is active):
+            n.stop()
+            n.config = settings(n, step)
+            c.start()
+            goes_on()
+    wanted = {n.id: {"CONTROLLER_SSL": ports[n][1]} for n in c.nodes}
+    c.until(lambda: logged_listeners(c) == wanted, "the log to have only the new listeners")
+
+
+def from_plaintext(ctx):
+    c = three(ctx)
     with under_load(c) as load:
-        for step in (1, 2, 3):
-            for n in c.nodes:
-                n.stop()
-                n.config = settings(n, step)
-                c.start()
-                load.flows()
+        move_to_tls(c, load.flows)
 
 
-CASES = [scram, open_controller_port, first_user_of_a_broker]
-LONG = [certificates_and_oauth, from_plaintext, nodes_change_their_password, under_upstream, over_upstream]
+def with_bootstrap_servers(ctx):
+    """The nodes find the active controller by what the others tell them, which has to be on the listener that they use."""
+    c = three(ctx)
+    c.create("orders")
+    c.settled_voters(3)
+    c.stop()
+    c.config["controller.quorum.voters"] = None
+    c.config["controller.quorum.bootstrap.servers"] = ",".join(f"{n.host}:{n.controller_port}" for n in c.nodes)
+    c.start()
+    move_to_tls(c, lambda: c.write("orders", b"meanwhile"))
+    end(c)
+
+
+def renamed_listener(ctx):
+    """The log has the voters at their addresses, but under another listener's name, as 0.8.0 has left it after a move to TLS."""
+    c = three(ctx)
+    c.create("orders")
+    c.settled_voters(3)
+    c.stop()
+    c.config |= {"controller.listener.names": "NEW", "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,NEW:PLAINTEXT"}
+    for n in c.nodes:
+        n.config["listeners"] = f"PLAINTEXT://{n.bootstrap},NEW://{n.host}:{n.controller_port}"
+    c.start()
+    c.until(lambda: logged_listeners(c) == {n.id: {"NEW": n.controller_port} for n in c.nodes}, "the log to have the new name")
+    if ctx.long:  # Kafka exits if it has to ask a voter that lacks its listener
+        c.node(1).replace("upstream")
+        c.whole()
+        for n in c.nodes[1:]:
+            n.stop()
+            c.start()
+        c.write("orders", b"with Kafka")
+    c.stop()
+
+
+def clients_in_the_broker(ctx):
+    """The registry and the console connect anew after the authority and the certificates were replaced. So does a program beside them."""
+    api, console, internal = Api(), Console(), free_port()
+    c = cluster(ctx, [(BOTH, "sluice")], {"sasl.mechanism.controller.protocol": "PLAIN", "min.insync.replicas": 1})
+    node = c.node(1)
+    node.config |= {
+        "sluice.cluster.enable": "true",
+        "listeners": f"{node.settings()['listeners']},INTERNAL://{node.host}:{internal}",
+        "listener.security.protocol.map": "PLAINTEXT:SASL_SSL,CONTROLLER:SASL_SSL,INTERNAL:SSL",
+        "inter.broker.listener.name": "INTERNAL",
+        "listener.name.internal.ssl.client.auth": "required",
+        "config.providers": "dir",
+        "ssl.truststore.location": None,
+        "ssl.truststore.certificates": f"${{dir:{c.ca.dir}:ca.crt}}",
+        "offsets.topic.replication.factor": 1,
+        "sluice.registry.listener": api.address,
+        "sluice.console.listener": console.address,
+        "sluice.tls.reload.ms": 100,
+        "connections.max.idle.ms": IDLE_MS,
+    }
+    c.start()
+    settings = ctx.tmp / "beside.properties"
+    settings.write_text("".join(f"{k}={v}\n" for k, v in {"security.protocol": "SSL", **stores(c.ca.dir, "node")}.items()))
+    api.wait_ready()
+    session = console.ask("login", user="admin", password=password_of("admin"))["session"]
+    with served(ctx.build / "sluice", f"{node.host}:{internal}", "-X", settings, "--anonymous", "write") as beside:
+
+        def all_work(name):
+            api.like(("admin", password_of("admin"))).put(f"/config/{name}", compatibility="NONE")
+            same(None, console.ask("call", session, **creation(name)).get("refused"), "error of the console")
+            console.ask("login", user="admin", password=password_of("admin"))
+            same(None, beside.ask("call", **creation(f"{name}-beside")).get("refused"), "error of the program")
+
+        all_work("before")
+        replace_authority(c)
+        time.sleep(3 * IDLE_MS / 1000)
+        all_work("after")
+        (c.ca.dir / "node.pem").write_text("half a file")
+        c.until(lambda: "the previous stores stay in use" in node.said(), "the rejection")
+        time.sleep(3 * IDLE_MS / 1000)
+        all_work("beside-a-damaged-file")
+    c.stop()
+
+
+CASES = [scram, open_controller_port, first_user_of_a_broker, renamed_listener]
+LONG = [certificates_and_oauth, clients_in_the_broker, from_plaintext, with_bootstrap_servers]
+LONG += [nodes_change_their_password, under_upstream, over_upstream]
