@@ -21,12 +21,6 @@ static uint64_t now_of(const struct console_view *v)
 }
 
 // ---- the past -----------------------------------------------------------------------------------------------------------
-// A lower bound of 0 says nothing.
-static float known(struct survey_sum sum, double value)
-{
-    return sum.partial && !sum.known ? NAN : (float)value;
-}
-
 static void put_lag(struct group_past *p, uint64_t at, float lag, bool partial)
 {
     for (int i = 0; i < SPANS; i++)
@@ -52,7 +46,7 @@ static void note_group(struct console_view *v, const struct survey_group *g, uin
     if (!p)
         return;
     p->seen = at;
-    put_lag(p, at, g->offsets_n ? known(g->lag, (double)g->lag.known) : NAN, g->lag.partial);
+    put_lag(p, at, g->offsets_n ? (float)g->lag.known : NAN, g->lag.partial);
 }
 
 // Not at once: a group is missing for a while when its coordinator moves.
@@ -86,11 +80,15 @@ static void note_absent(struct console_view *v, uint64_t at)
 
 static void note(struct console_view *v, const struct survey *s)
 {
-    // The first survey has no rate, which is not a gap.
-    put_totals(v, s->at,
-               (const float[]){known(s->added, survey_rate(s, s->added)), s->added.partial && s->since_ns,
-                               known(s->lag, (double)s->lag.known), s->lag.partial,
-                               known(s->size, (double)s->size.known), s->size.partial, (float)s->grown});
+    bool first = !s->since_ns; // it has no rate, which is no failure
+    const float totals[] = {first ? NAN : (float)survey_rate(s, s->added),
+                            s->added.partial && !first,
+                            (float)s->lag.known,
+                            s->lag.partial,
+                            (float)s->size.known,
+                            s->size.partial,
+                            (float)s->grown};
+    put_totals(v, s->at, totals);
     for (uint32_t i = 0; i < s->groups_n; i++)
         note_group(v, &s->groups[i], s->at);
     note_absent(v, s->at);
@@ -134,7 +132,7 @@ static void survey_fiber(void *arg)
         note(v, s);
         // Waiting for a broker that is away is no work of the others.
         v->took = SL_MIN(now_of(v) - began, (s->topics_n + s->groups_n) * MS / 20);
-    } else {
+    } else if (v->survey) {
         note_failure(v, now_of(v));
     }
     v->surveying = false;

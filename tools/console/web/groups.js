@@ -59,7 +59,7 @@ export class Ages {
 export const lagColumn = () => ({
     title: 'Lag', order: row => row.lag, style: 'number',
     show: row => row.beyondEnd ? badge('bad', 'Offset beyond the end') : [count(row.lag), 'uncounted' in row && row.uncounted
-        && h('div', 'warn small', `+${least(row.uncounted.records) ? count(row.uncounted.records) : 'some'} without an offset`)],
+        && h('div', 'warn small', `${least(row.uncounted.records) ? count(row.uncounted.records) : 'maybe'} more without an offset`)],
 });
 
 /** The time lags of a table's groups, by id.

@@ -24,11 +24,10 @@ const ended = m => !m.running && m.topics.every(t => t.state === 'promoted');
 function problems(m) {
     if (ended(m)) return [];
     if (!m.running) return [notice('bad', 'The copier is not running.', 'Start it with "sluice mirror run".')];
-    if (m.silence) {
-        return [notice('warn', `The copier has not reported for ${millis(m.silence)}.`, 'It has stopped, cannot reach this cluster, or its clock is behind.')];
-    }
     const troubled = m.topics.filter(t => t.problem).sort((a, b) => Number(b.state === 'stopped') - Number(a.state === 'stopped'));
     return [
+        ...m.silence ? [notice('warn', `The copier has not reported for ${millis(m.silence)}.`,
+            'It has stopped, cannot reach this cluster, or its clock is behind.')] : [],
         ...m.sourceUp ? [] : [notice('bad', 'The source does not respond.', m.error)],
         ...m.sourceUp && m.error ? [notice('warn', 'A request fails.', m.error)] : [],
         ...troubled.slice(0, EXPLAINED).map(t => notice(t.state === 'stopped' ? 'bad' : 'warn', `${t.name}:`, t.message)),

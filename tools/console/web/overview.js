@@ -82,10 +82,12 @@ export function overviewPage() {
     const groups = groupTable(true);
     let asking = false;
     // The page does not wait for this, which is slow while the state topic has no leader.
-    async function learnMirrors() {
+    async function learnMirrors(/** @type {boolean} */ outage) {
         if (asking) return;
         asking = true;
-        fill(mirrors, mirrorWarnings((await api('mirrors').catch(unlessRefused))?.mirrors ?? []));
+        const now = await api('mirrors').catch(unlessRefused);
+        // Outside of an outage the error is a missing permission, which is no news.
+        fill(mirrors, mirrorWarnings(now?.mirrors ?? []), outage && now?.error && notice('warn', 'The state of mirrors is unknown.', now.error));
         asking = false;
     }
     return {
@@ -108,7 +110,7 @@ export function overviewPage() {
             ofBroker.forEach(plot => plot.setOfBroker(own));
             topics.set(c.busiest);
             showGroups(groups, c.behind);
-            learnMirrors();
+            learnMirrors(c.health.verdict === 'unavailable');
         },
     };
 }

@@ -97,7 +97,8 @@ export class Plot {
         const partial = past[`${Object.keys(this.lines)[0]}Partial`] ?? [];
         const first = values[0].findIndex((_, i) => partial[i] || values.some(line => line[i] !== null));
         const from = Math.min(first < 0 ? n : first, n - 1 - Math.ceil(n / 15));
-        this.values = values.map(line => line.slice(from));
+        // A lower bound of 0 says nothing.
+        this.values = values.map(line => line.map((value, i) => partial[i] && !value ? null : value).slice(from));
         this.partial = partial.slice(from);
         this.step = past.step * 1000;
         fill(this.note, (first < 0 || n - first < this.values[0].length) && young);
