@@ -2,8 +2,8 @@
 //
 // Deviations from upstream 4.3: an automatically created topic is waited for and answered as it then is, where upstream
 // answers UNKNOWN_TOPIC_OR_PARTITION and lets the client ask again; internal topics are not created from here; the
-// controller id is the controller's own where it is a reachable broker, where upstream names a random live broker;
-// a broker that is fenced by its controlled shutdown is listed while it lingers.
+// controller id is the controller's own where it is a reachable broker, where upstream names a random live broker.
+// A broker that is fenced by its controlled shutdown is listed while it lingers.
 // KP_ALL_TOPICS asks for all topics or none (proto/checkup.h).
 #include "net/api/common.h"
 
@@ -42,7 +42,7 @@ static bool names_leader(const struct kp_metadata_response *out, int32_t id)
     return false;
 }
 
-// Some clients hang if their coordinator leaves the list before it has told them that it has moved (docs/internals/node.md).
+// Some clients hang if their coordinator leaves the list before they have learned that it has moved (docs/internals/node.md).
 static bool lingers(const struct req *r, const struct meta_broker *b)
 {
     return reactor_now(r->net->r) < b->listed_until && conn_endpoint(r->conn, b);

@@ -7,6 +7,9 @@ import time
 from lib import batch, wire
 from lib.cluster import BOTH, BROKER, CONTROLLER, LIMIT, Cluster, three
 from lib.results import check, same
+from lib.schema_registry import TOPIC
+
+from .registry import three_registries
 
 NOT_LEADER, NOT_COORDINATOR = 6, 16
 LINGER_S = 2
@@ -34,7 +37,7 @@ def ends(node):
 
 
 def pause_through_stop(c, node, listed):
-    """A client that does nothing while the leaders move is told so afterwards, on its old connection and on a new one."""
+    """A client that does nothing while the leaders move learns of it afterwards, on its old connection and on a new one."""
     others = [n for n in c.brokers if n is not node]
     c.create("t", 1, [node, *others])
     c.write("t", b"before")
@@ -70,12 +73,13 @@ def lingers(ctx):
 
 
 def quick(ctx):
-    """Neither followers nor a connection that only looks brokers up are clients."""
-    c = three(ctx)
+    """Followers, schema registries and connections that only look brokers up are no clients."""
+    c, apis = three_registries(ctx)
+    apis[0].call("PUT", "/config/s", {"compatibility": "FULL"})
     c.create("t", 3)
     for partition in range(3):
         c.write("t", b"x", partition)
-    node = c.nodes[0]
+    node = c.node(c.until(lambda: c.partitions(TOPIC), "the registry's topic")[0].leader)
     with node.connect() as link:
         link.metadata()
         node.stop()
