@@ -141,7 +141,7 @@ static void on_updated(struct raft *q, struct raft_peer *p, const void *response
         q->updated_in = q->role_generation;
 }
 
-// Each leader is told of names and further listeners only once: up to 0.8 it keeps just the address, and one whose own listener
+// Names and further listeners are reported to each leader only once: up to 0.8 it keeps just the address, and one whose own listener
 // this node lacks refuses them.
 static bool needs_update(const struct raft *q, const struct voter *logged)
 {

@@ -10,7 +10,7 @@
 // its turn; if there is none, the connection is closed without it.
 //
 // A session is checked when a request starts, not when it is read: what was sent ahead dies with it. At its end a waiting fetch is
-// answered with what it has, and any other request that has started is answered in its time, as in Kafka: a JoinGroup may wait for minutes.
+// ended with what it has, and any other request that has started gets its response, as in Kafka: a JoinGroup may wait for minutes.
 // A quiet connection stays, and may log in again.
 #include "net/login/login_private.h"
 

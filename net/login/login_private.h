@@ -38,7 +38,7 @@ struct login {
     uint64_t ends, renewed_at; // 0: never
     struct timer expiry;
     char *token;           // id of its delegation token, or NULL
-    int64_t token_ends_ms; // as the session was told; wall clock
+    int64_t token_ends_ms; // as it was when the session began; wall clock
 };
 
 // preauth_limits.c: it is none any more.
