@@ -14,7 +14,10 @@
 enum {
     META_HAND_OVER_REPORTS = 2,  // also reports those that have to wait
     META_HAND_OVER_FURTHEST = 3, // names the follower that is furthest behind, not just any
+    META_HAND_OVER_DECLINES = 4, // ignores a META_HAND_OVER_RETURN of a fragile topic
 };
+// In meta_partition.hand_over: the preferred leader is back, and nobody has asked for an election.
+enum { META_HAND_OVER_RETURN = 4 };
 // A node that finds dead links (node/reach.c).
 #define META_FEATURE_LINKS "sluice.links"
 // The same in 0.4.0. It must not be registered any more: a controller of that release would fence the broker after 2 s of silence.

@@ -3,6 +3,7 @@
 
 #include "engine/meta/node_flags.h"
 #include "engine/meta/replica_needs.h"
+#include "engine/shard/fragile_topics.h"
 #include "engine/shard/hand_over.h"
 #include "engine/shard/slow_replicas.h"
 
@@ -81,6 +82,14 @@ static bool hand_over_moves(const struct meta_partition *mp, uint32_t min_in_syn
     return in_sync >= min_in_sync && (added >= mp->removing_n || in_sync + mp->removing_n == mp->replicas_n);
 }
 
+// Only a leader sees who writes to a topic.
+static bool hand_over_asked(struct replicator *x, const struct meta_topic *t, const struct meta_partition *mp)
+{
+    if (mp->hand_over == META_HAND_OVER_RETURN)
+        return !fragile_topics_have(x->all->health, reactor_now(x->r), &t->id);
+    return mp->hand_over != META_HAND_OVER_NONE;
+}
+
 static void lead(struct replicator *x, struct part *p, const struct meta_topic *t, int32_t partition)
 {
     const struct meta_image *img = meta_image_get(x->r);
@@ -91,7 +100,7 @@ static void lead(struct replicator *x, struct part *p, const struct meta_topic *
         sl_panic("repl: out of memory for a partition's replicas");
     struct replica_lead role = {.leader_epoch = mp->leader_epoch,
                                 .partition_epoch = mp->partition_epoch,
-                                .hand_over_asked = mp->hand_over != META_HAND_OVER_NONE,
+                                .hand_over_asked = hand_over_asked(x, t, mp),
                                 .min_in_sync = (uint32_t)t->config->min_insync_replicas,
                                 .rack = rack_of(meta_find_broker(img, img->node_id)),
                                 .peers = peers};

@@ -49,7 +49,7 @@ void fragile_topics_note(struct health *h, uint64_t now, const struct sl_uuid *i
     pthread_mutex_unlock(&h->slow_lock);
 }
 
-bool fragile_topics_keep(struct health *h, uint64_t now, const struct sl_uuid *id)
+static bool look_up(struct health *h, uint64_t now, const struct sl_uuid *id, bool keeps)
 {
     struct fragile_topic *t = NULL;
     if (!h)
@@ -57,10 +57,20 @@ bool fragile_topics_keep(struct health *h, uint64_t now, const struct sl_uuid *i
     pthread_mutex_lock(&h->slow_lock);
     fragile_topics_expire(h, now);
     HASH_FIND(hh, h->fragile, id, sizeof(*id), t);
-    if (t)
+    if (t && keeps)
         t->kept_until = now + GRAIN_NS;
     pthread_mutex_unlock(&h->slow_lock);
     return t;
+}
+
+bool fragile_topics_have(struct health *h, uint64_t now, const struct sl_uuid *id)
+{
+    return look_up(h, now, id, false);
+}
+
+bool fragile_topics_keep(struct health *h, uint64_t now, const struct sl_uuid *id)
+{
+    return look_up(h, now, id, true);
 }
 
 void slow_kept_read(struct health *h, uint64_t now, struct slow_kept *out)

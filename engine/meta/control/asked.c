@@ -53,12 +53,18 @@ void asked_clear(struct sessions *s)
         drop(s, s->asked); // NOLINT(clang-analyzer-unix.Malloc): the head of the table moves on
 }
 
+// A leader declines a return by ignoring it, which is no silence.
+static bool is_watched(int8_t hand_over)
+{
+    return hand_over != META_HAND_OVER_NONE && hand_over != META_HAND_OVER_RETURN;
+}
+
 void asked_begin(struct sessions *s, const struct meta_image *img)
 {
     asked_clear(s);
     for (uint32_t i = 0; i < img->topics_n; i++)
         for (uint32_t k = 0; k < img->topics[i]->partitions_n; k++)
-            if (img->topics[i]->partitions[k].hand_over)
+            if (is_watched(img->topics[i]->partitions[k].hand_over))
                 get(s, &img->topics[i]->id, (int32_t)k)->offset = img->offset;
 }
 
@@ -67,8 +73,9 @@ void asked_note(const struct change *c)
     struct sessions *s = c->d->sessions;
     if (!s || c->d->trial)
         return;
-    struct asked *a = c->hand_over ? get(s, &c->topic->id, c->index) : find(s, &c->topic->id, c->index);
-    if (a && !c->hand_over)
+    bool watched = is_watched(c->hand_over);
+    struct asked *a = watched ? get(s, &c->topic->id, c->index) : find(s, &c->topic->id, c->index);
+    if (a && !watched)
         drop(s, a);
     else if (a)
         a->offset = c->d->offset;
@@ -99,7 +106,7 @@ void asked_take_report(struct decision *d, const struct kp_alter_partition_reque
     }
 }
 
-static int16_t leader_version(const struct change *c)
+int16_t asked_leader_version(const struct change *c)
 {
     const struct meta_broker *b = decision_broker(c->d, c->was->leader);
     for (uint32_t i = 0; b && i < b->features_n; i++)
@@ -110,13 +117,13 @@ static int16_t leader_version(const struct change *c)
 
 static bool leader_reports(const struct change *c)
 {
-    return leader_version(c) >= META_HAND_OVER_REPORTS;
+    return asked_leader_version(c) >= META_HAND_OVER_REPORTS;
 }
 
 int32_t asked_laggard(const struct change *c)
 {
     const struct asked *a = c->d->sessions ? find(c->d->sessions, &c->topic->id, c->index) : NULL;
-    bool known = a && a->postponed && leader_version(c) >= META_HAND_OVER_FURTHEST;
+    bool known = a && a->postponed && asked_leader_version(c) >= META_HAND_OVER_FURTHEST;
     return known && !SL_CANARY(FORCE_ELECTS_LAGGARD) ? a->follower : -1;
 }
 

@@ -3,9 +3,16 @@
 // After an outage the first broker to return leads everything. Those partitions do not wait for the periodic election: each goes
 // back to its preferred leader when that is in sync, once. A broker that gives up leaderships while it
 // serves is passed over for a while, so that leaders do not flap.
+//
+// A broker that comes back after a restart does not wait either, once it has been in sync for a while. A new controller cannot tell who
+// has restarted, so it treats all brokers that way.
 #include "engine/meta/control/control_private.h"
 
 #include "engine/base/must.h"
+#include "engine/base/time_units.h"
+
+// Fetching does not show that others can reach it: DNS caches may keep its old address that long, and clients back off for 10 s.
+static const uint64_t SETTLED_NS = 30 * SECOND;
 
 void balance_note(const struct change *c)
 {
@@ -13,6 +20,8 @@ void balance_note(const struct change *c)
     const struct meta_partition *was = c->was;
     if (!s || !s->balance_interval || c->leader == NO_LEADER || c->d->trial)
         return;
+    if (c->returns)
+        session_of(s, c->replicas.v[0])->comeback.not_before = c->d->now + s->balance_interval;
     bool left = !c->drained && !ids_have(c->isr, was->leader) && ids_have(c->replicas, was->leader);
     if (left && change_usable(c, was->leader) && balance_trusts(c->d, was->leader)) { // once for an incident
         struct session *of = session_of(s, was->leader);
@@ -46,19 +55,68 @@ static struct ids add_outsiders(struct decision *d, const struct meta_topic *t, 
     return found;
 }
 
-// A slow broker is in sync in its idle partitions, and stays out of the busy ones. The image shows that to a new controller too.
-struct ids balance_slow_brokers(struct decision *d)
+static struct ids outsiders(struct decision *d, bool of_any_topic)
 {
     struct ids found = {0};
-    for (uint32_t i = 0; d->elr && i < d->img->topics_n; i++) {
+    for (uint32_t i = 0; i < d->img->topics_n; i++) {
         const struct meta_topic *t = d->img->topics[i];
-        bool removes = t->config->slow_replica_removal && t->config->min_insync_replicas > 1;
-        for (uint32_t k = 0; removes && k < t->partitions_n; k++)
+        bool removes = d->elr && t->config->slow_replica_removal && t->config->min_insync_replicas > 1;
+        for (uint32_t k = 0; (removes || of_any_topic) && k < t->partitions_n; k++)
             found = add_outsiders(d, t, (int32_t)k, found);
     }
     return found;
 }
 
+// A slow broker is in sync in its idle partitions, and stays out of the busy ones. The image shows that to a new controller too.
+struct ids balance_slow_brokers(struct decision *d)
+{
+    return outsiders(d, false);
+}
+
+// ---- a broker that comes back -------------------------------------------------------------------------------------------
+static bool is_owed(const struct decision *d, const struct meta_broker *b)
+{
+    struct session *s = session_of(d->sessions, b->id);
+    struct comeback *x = &s->comeback;
+    uint64_t interval = d->sessions->balance_interval;
+    if (!broker_serves(b))
+        return false;
+    if (x->of != s->serving_since) {
+        bool too_soon = d->now < x->not_before;
+        *x = (struct comeback){
+            .of = s->serving_since, .not_before = too_soon ? d->now + interval : 0, .owed = !too_soon};
+    }
+    return x->owed && d->now < x->of + interval; // later the periodic election is as quick
+}
+
+struct ids balance_owed_brokers(struct decision *d)
+{
+    struct ids waiting = {0}, due = {0};
+    for (const struct meta_broker *b = d->img->brokers; b < d->img->brokers + d->img->brokers_n; b++)
+        if (is_owed(d, b))
+            waiting = ids_join(d, waiting, (struct ids){&b->id, 1});
+    struct ids behind = waiting.n ? outsiders(d, true) : waiting;
+    uint64_t settled = SL_MIN(SETTLED_NS, d->sessions->balance_interval / 2);
+    for (uint32_t i = 0; i < waiting.n; i++) {
+        int32_t id = waiting.v[i];
+        struct comeback *x = &session_of(d->sessions, id)->comeback;
+        if (ids_have(behind, id) || !balance_trusts(d, id))
+            x->in_sync_since = 0;
+        else if (!x->in_sync_since)
+            x->in_sync_since = d->now;
+        else if (d->now >= x->in_sync_since + settled && broker_heard_lately(d, id))
+            due = ids_join(d, due, (struct ids){&id, 1});
+    }
+    return due;
+}
+
+void balance_settle(struct decision *d, struct ids brokers)
+{
+    for (uint32_t i = 0; i < brokers.n; i++)
+        session_of(d->sessions, brokers.v[i])->comeback.owed = false;
+}
+
+// ---- after an outage ----------------------------------------------------------------------------------------------------
 // True when nothing more is to be done for it.
 static bool restore(struct decision *d, struct displaced x)
 {

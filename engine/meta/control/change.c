@@ -243,13 +243,29 @@ static struct ids last_isr(const struct change *c, struct ids asked)
     return SL_CANARY(LOST_STAYS_IN_ISR) ? asked : ids_without(c->d, asked, (struct ids){&c->lost, 1});
 }
 
+static bool leader_has_enough_replicas(const struct change *c)
+{
+    uint32_t needed = SL_MIN((uint32_t)c->topic->config->min_insync_replicas, c->replicas.n);
+    return ids_have(c->isr, c->was->leader) && c->isr.n >= needed;
+}
+
 // Coordinators write with acks=all, and their clients retry.
 bool change_can_hand_over(const struct change *c)
 {
-    uint32_t needed = SL_MIN((uint32_t)c->topic->config->min_insync_replicas, c->replicas.n);
-    return ids_have(c->isr, c->was->leader) && c->isr.n >= needed && !c->topic->internal &&
+    return leader_has_enough_replicas(c) && !c->topic->internal &&
            meta_broker_has_feature(decision_broker(c->d, c->was->leader), META_FEATURE_HAND_OVER) &&
            !SL_CANARY_OLD_CONTROLLER && !SL_CANARY(ELECTION_UNDRAINED);
+}
+
+// A return that its leader ignores must not hold up a reassignment.
+bool change_may_return(const struct change *c)
+{
+    if (c->adding.n || c->removing.n || !ids_equal(c->replicas, IDS(c->was, replicas)) ||
+        !leader_has_enough_replicas(c))
+        return false;
+    int32_t first = c->replicas.v[0];
+    return first != c->was->leader && ids_have(c->isr, first) && !is_demoted(c, first) &&
+           broker_heard_lately(c->d, first) && asked_leader_version(c) >= META_HAND_OVER_DECLINES;
 }
 
 // Completes a reassignment. If that or an election would depose a leader that can hand over, it is asked to do so first.
@@ -260,6 +276,12 @@ static void plan(struct change *c)
         !c->preferred && (is_old || c->repeats) ? HAND_OVER_OLD_ELECTION : META_HAND_OVER_ELECTION;
     c->preferred |=
         can_hand_over && (c->was->hand_over == META_HAND_OVER_ELECTION || (is_old && !c->repeats));
+    c->returns |= c->was->hand_over == META_HAND_OVER_RETURN && !c->repeats;
+    c->returns = c->returns && !c->preferred && change_may_return(c);
+    if (c->returns) {
+        c->preferred = true;
+        election = META_HAND_OVER_RETURN;
+    }
     const struct change before = *c;
     complete_reassignment(c);
     if (!can_hand_over || c->drained || elect_clean(c) == c->was->leader)

@@ -11,7 +11,14 @@
 
 #include <stdlib.h>
 
-enum { TICK_MS = 125, RECHECK_MS = 1000, WATCH_MS = 1000, REPEAT_MS = 30000, UNCLEAN_ELECTION = 1 };
+enum {
+    TICK_MS = 125,
+    RECHECK_MS = 1000,
+    WATCH_MS = 1000,
+    RETURN_MS = 500,
+    REPEAT_MS = 30000,
+    UNCLEAN_ELECTION = 1
+};
 
 struct control {
     struct meta *m;
@@ -26,6 +33,7 @@ struct control {
     uint64_t balance_at, leaderless_at; // the next periodic elections
     uint64_t repeat_at;                 // and the next rule_repeat_hand_overs
     uint64_t watch_at;                  // and rule_watch_hand_overs
+    uint64_t return_at;                 // and rule_return_leaderships
     int32_t crashed;                    // the last broker that was fenced before its session ended
     uint64_t crash_hold_until;          // no other one is before then, unless that one is back
     int64_t restored_at;                // the metadata offset at which displaced partitions were last checked
@@ -191,6 +199,17 @@ static void restore_preferred(struct meta *m)
     commit(m, &d);
 }
 
+static void return_leaderships(struct meta *m)
+{
+    struct decision d;
+    begin(m, &d);
+    if (!rule_return_leaderships(&d))
+        m->control->return_at = d.now + RETURN_MS * MS;
+    if (d.rs.n) // the next repetition withdraws them
+        m->control->repeat_at = d.now + REPEAT_MS * MS;
+    commit(m, &d);
+}
+
 static void repeat_hand_overs(struct meta *m)
 {
     struct decision d;
@@ -275,6 +294,8 @@ void control_work(struct meta *m)
         balance(m);
     } else if (now >= c->repeat_at) {
         repeat_hand_overs(m);
+    } else if (now >= c->return_at && c->sessions.balance_interval) {
+        return_leaderships(m);
     }
 }
 

@@ -22,6 +22,12 @@ struct session {
     bool hands_over;               // it has reported so since the last rule_watch_hand_overs
     uint64_t serving_since;        // when it was unfenced, or this controller took over
     uint64_t distrust, trusted_at; // balance.c: for how long and until when it gets no leaderships back
+    struct comeback {              // balance.c; it outlasts a registration
+        uint64_t of;               // the serving_since that it is about
+        uint64_t in_sync_since;    // in all of its partitions; 0: it is not
+        uint64_t not_before;       // a broker that comes back before then waits for the periodic election
+        bool owed;
+    } comeback;
 };
 // A partition that came back from having no leader, under a replica that is not its preferred one.
 struct displaced {
@@ -125,6 +131,7 @@ struct change {
     struct ids replicas, isr, adding, removing;
     bool recovering;
     bool preferred;  // the first replica takes over from a sound leader
+    bool returns;    // the same, if change_may_return, and the leader may decline
     bool repeats;    // rule_repeat_hand_overs
     bool drained;    // a planned change does not wait: the leader has handed over, or is passed over
     int32_t laggard; // if it is passed over: the follower that it has reported as behind; -1: none
@@ -150,6 +157,8 @@ int32_t change_preferred(const struct change *c);
 bool change_usable_but_unsynced(const struct change *c, int32_t broker);
 // Whether a planned change of leader would wait for the leader to hand over.
 bool change_can_hand_over(const struct change *c);
+// Whether the first replica may get the leadership back without an election.
+bool change_may_return(const struct change *c);
 // Takes unusable replicas out of the ISR, completes a reassignment, elects.
 void change_settle(struct change *c);
 // Adds the record of a settled change. False: nothing changes.
@@ -188,6 +197,9 @@ void balance_note(const struct change *c); // a change that is recorded
 bool balance_trusts(const struct decision *d, int32_t broker);
 // Those that may be out of an ISR for their slowness. The list lives as long as the decision.
 struct ids balance_slow_brokers(struct decision *d);
+// Those that have come back, and are to get their leaderships now. To be called about twice a second; the list is like the last one.
+struct ids balance_owed_brokers(struct decision *d);
+void balance_settle(struct decision *d, struct ids brokers); // all their partitions were visited
 // Elects the preferred leaders of displaced partitions that are in sync by now.
 void rule_restore_preferred(struct decision *d);
 
@@ -198,6 +210,8 @@ void asked_clear(struct sessions *s);
 void asked_note(const struct change *c); // a change that is recorded
 void asked_note_request(
     const struct change *c); // an operator wants this election, which waits for the leader
+int16_t
+asked_leader_version(const struct change *c); // of the feature META_FEATURE_HAND_OVER; 0: it lacks that
 void asked_take_report(struct decision *d, const struct kp_alter_partition_request *in);
 int32_t asked_laggard(const struct change *c); // the follower for which the leader waits; -1: none is known
 // Whether the leader has been silent for a while, so that the change is about to go ahead.
@@ -232,6 +246,7 @@ int16_t rule_assign_dirs(struct decision *d, struct meta_control *c);
 // elections.c. The periodic ones return true when more is to be done.
 int16_t rule_elect_leaders(struct decision *d, struct meta_control *c);
 bool rule_balance(struct decision *d);
+bool rule_return_leaderships(struct decision *d);
 bool rule_leaderless(struct decision *d);
 void rule_repeat_hand_overs(struct decision *d); // a leader that has loaded a snapshot does not know of them
 // Whether one of `brokers` has no room for further leader epochs of the partition; `why` then names it and the cure. This refuses only

@@ -10,7 +10,7 @@
 typedef struct kp_elect_leaders_response_replica_election_result out_topic;
 typedef struct kp_elect_leaders_response_partition_result out_part;
 
-enum election { PREFERRED = 0, UNCLEAN = 1, AS_CONFIGURED, PREFERRED_IF_TRUSTED, PREFERRED_BY_FORCE };
+enum election { PREFERRED = 0, UNCLEAN = 1, AS_CONFIGURED, PREFERRED_IF_TRUSTED, PREFERRED_BY_FORCE, RETURN };
 enum { ELECTIONS_AT_ONCE = 1000 };
 
 static int16_t elect(struct decision *d, const struct meta_topic *t, int32_t index, enum election type,
@@ -46,13 +46,28 @@ static int16_t elect(struct decision *d, const struct meta_topic *t, int32_t ind
     return requested ? KERR_PREFERRED_LEADER_NOT_AVAILABLE : KERR_ELIGIBLE_LEADERS_NOT_AVAILABLE;
 }
 
-static bool elect_some(struct decision *d, enum election type, struct ids slow)
+static void give_back(struct decision *d, const struct meta_topic *t, int32_t index, struct ids owed)
+{
+    struct change c;
+    change_begin(&c, d, t, index);
+    if (c.was->hand_over || !change_may_return(&c) || !ids_have(owed, c.replicas.v[0]))
+        return;
+    c.returns = true;
+    change_settle(&c);
+    change_record(&c);
+}
+
+// `brokers`: those that are owed a RETURN, or else the slow ones.
+static bool elect_some(struct decision *d, enum election type, struct ids brokers)
 {
     for (uint32_t i = 0; i < d->img->topics_n; i++)
         for (uint32_t k = 0; k < d->img->topics[i]->partitions_n; k++) {
             if (d->rs.n >= ELECTIONS_AT_ONCE)
                 return true;
-            elect(d, d->img->topics[i], (int32_t)k, type, slow);
+            if (type == RETURN)
+                give_back(d, d->img->topics[i], (int32_t)k, brokers);
+            else
+                elect(d, d->img->topics[i], (int32_t)k, type, brokers);
         }
     return false;
 }
@@ -60,6 +75,15 @@ static bool elect_some(struct decision *d, enum election type, struct ids slow)
 bool rule_balance(struct decision *d)
 {
     return elect_some(d, PREFERRED_IF_TRUSTED, balance_slow_brokers(d));
+}
+
+bool rule_return_leaderships(struct decision *d)
+{
+    struct ids owed = balance_owed_brokers(d);
+    bool more = owed.n && elect_some(d, RETURN, owed);
+    if (!more)
+        balance_settle(d, owed);
+    return more;
 }
 
 bool rule_leaderless(struct decision *d)

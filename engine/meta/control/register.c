@@ -179,7 +179,8 @@ int16_t rule_register_broker(struct decision *d, struct meta_control *c)
     if (!again) {
         b->epoch = d->offset + d->rs.n;
         b->shutting_down = false;
-        *session_of(d->sessions, b->id) = (struct session){.id = b->id, .applied = -1};
+        struct session *s = session_of(d->sessions, b->id);
+        *s = (struct session){.id = b->id, .applied = -1, .comeback = s->comeback};
     }
     add_record(d, b, in);
     ((struct kp_broker_registration_response *)c->response)->broker_epoch = b->epoch;

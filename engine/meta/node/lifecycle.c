@@ -141,7 +141,7 @@ static int send_registration(struct node *n, int64_t timeout_ms)
     features[r.features_n++] = (struct kp_broker_registration_request_feature){
         .name = KP_STR_LIT(META_FEATURE_MIRROR), .max_supported_version = 1};
     features[r.features_n++] = (struct kp_broker_registration_request_feature){
-        .name = KP_STR_LIT(META_FEATURE_HAND_OVER), .max_supported_version = META_HAND_OVER_FURTHEST};
+        .name = KP_STR_LIT(META_FEATURE_HAND_OVER), .max_supported_version = META_HAND_OVER_DECLINES};
     if (cfg_bool(m->cfg, CFG_SLUICE_SLOW_REPLICA_REMOVAL))
         features[r.features_n++] = (struct kp_broker_registration_request_feature){
             .name = KP_STR_LIT(META_FEATURE_LINKS), .max_supported_version = 1};

@@ -86,6 +86,31 @@ def without_acks(ctx):
     c.stop()
 
 
+def leaders_return(ctx):
+    """After the manual's rolling restart, long before the periodic election. The topics of acks=0 and kafkajs wait for that."""
+    c = three(ctx, {"leader.imbalance.check.interval.seconds": 3600, "min.insync.replicas": 1})
+
+    def displaced():
+        return {topic for topic, parts in c.metadata()[1].items() if any(p.leader != p.replicas[0] for p in parts)}
+
+    fragile = {"librdkafka.acks0", "kafkajs.acks1", "kafkajs.defaults"}
+    unseen = {"kafkajs.acks0"}  # it goes on writing to the old leaders
+    with writers.writing(c, ["librdkafka", "kafkajs"], ["acks0", "acks1", "defaults"], period=0.1) as load:
+        c.until(lambda: c.running[0].call("FindCoordinator", 3, {"Key": "g"})["ErrorCode"] == 0, "a coordinator")
+        active = c.active()
+        for node in sorted(c.nodes, key=lambda n: n is active):  # so the last controller knows nothing of the earlier restarts
+            node.replace("sluice")
+            c.whole()
+        check({"__consumer_offsets", *load.topics} <= displaced(), "the last node has its leaderships at once")
+        c.until(lambda: displaced() - unseen <= fragile, "the leaderships to return")
+        load.flows(20)
+        same(fragile, displaced() - unseen, "topics whose leaders have not returned")
+        counts = load.finish()
+    writers.check_none({t: n for t, n in counts.items() if t not in fragile | unseen}, "lost", "failed")
+    c.prefer()
+    c.stop()
+
+
 def day(ctx):
     """An ordinary day with a rolling restart, a demotion and a move. Half of the steps have a hiccup."""
     draw, clients, say = seeded(ctx), writers.available(ctx), ctx.results.say
@@ -124,4 +149,4 @@ def day(ctx):
 
 
 CASES = [elections, without_acks]
-LONG = [day]
+LONG = [leaders_return, day]

@@ -81,7 +81,7 @@ static void begin(struct stage *s, const char *min_isr, uint32_t pause_ms)
     // With the simulator's smaller sizes, every change of the brokers' settings is refused, and a distant follower falls behind.
     static const char *const SETTINGS[] = {"log.cleaner.dedupe.buffer.size", "2097152",
                                            "replica.fetch.max.bytes", "65536", NULL};
-    s->settings = SETTINGS;
+    s->settings = s->settings ? s->settings : SETTINGS;
     s->c.lag_ms = 120000;
     s->c.session_ms = 9000;
     s->c.rush = true; // small records
@@ -674,4 +674,46 @@ void plot_replaced_with_stuck_metadata(struct stage *s)
     disks_freeze(&s->c, stage_node(s, 1), DISK_METADATA, false);
     stage_await_sets(s, "t", "123", "");
     stage_verify(s, "t");
+}
+
+// ---- after a restart --------------------------------------------------------------------------------------------------------
+static void restart(struct stage *s, int32_t id)
+{
+    stage_stop(s, id);
+    stage_up(s, (char[]){(char)('0' + id), 0});
+}
+
+// Node 2 comes back. Then the controller restarts, or another node does at about the time of the hand-over. "u" is written with acks=0.
+void plot_leadership_returns(struct stage *s)
+{
+    static const char *const SETTINGS[] = {"auto.leader.rebalance.enable",
+                                           "true",
+                                           "leader.imbalance.check.interval.seconds",
+                                           "300",
+                                           "replica.fetch.max.bytes",
+                                           "65536",
+                                           NULL};
+    s->settings = SETTINGS;
+    begin(s, run_chance(s->r, 1, 2) ? "1" : "2", 400);
+    stage_create(s, "u", "21", "1");
+    elect_until_done(s);
+    restart(s, 2);
+    (void)stage_try_write(s, "u", 0);
+    stage_await_sets(s, "t", "123", "");
+    uint64_t since = now(s);
+    bool fails_over = run_chance(s->r, 1, 2);
+    if (fails_over)
+        restart(s, STAGE_CONTROLLER);
+    stage_pass(s, since + 20 * SEC - now(s));
+    if (stage_leader(s, "t") != 1)
+        run_fail(s->r, "node 2 leads before DNS caches have its address");
+    delay_links(s, 1, 20 * MS);
+    stage_pass(s, 5 * SEC + run_below(s->r, 6000) * MS);
+    if (!fails_over)
+        restart(s, 3);
+    await_successor(s, 15 * SEC);
+    stage_pass(s, 5 * SEC);
+    if (stage_leader(s, "u") != 1)
+        run_fail(s->r, "a topic that is written with acks=0 changes its leader");
+    verify(s);
 }

@@ -25,5 +25,6 @@ void plot_late_drain_and_late_controller(struct stage *s);
 void plot_stop_beside_laggard(struct stage *s);
 void plot_request_beside_election(struct stage *s);
 void plot_replaced_with_stuck_metadata(struct stage *s);
+void plot_leadership_returns(struct stage *s);
 
 #endif

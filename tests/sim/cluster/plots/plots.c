@@ -391,6 +391,7 @@ static const struct plot {
     {plot_stop_without_clients, SL_CANARY_IDLE_BROKER_LINGERS},
     {plot_whole_cluster_stops, SL_CANARY_LAST_BROKER_LINGERS},
     {plot_late_stop, SL_CANARY_LINGER_UNBOUNDED},
+    {plot_leadership_returns, SL_CANARY_NONE},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)
