@@ -302,7 +302,7 @@ static void replace_static(struct groups *gs, struct classic *c, struct classic_
     update_member(gs, c, m, q);
     if (c->state == CLASSIC_COMPLETING_REBALANCE) { // the leader may be assigning to the old id
         classic_prepare(gs, c, "a static member comes back");
-    } else if (c->state == CLASSIC_STABLE && resubscribes) { // upstream keeps its assignment
+    } else if (c->state == CLASSIC_STABLE && resubscribes) { // Kafka keeps its assignment
         classic_rebalance(gs, c, "a static member comes back with other topics");
     } else if (c->state == CLASSIC_STABLE && c->protocol && !strcmp(c->protocol, classic_vote(c))) {
         classic_emit(gs, c);
