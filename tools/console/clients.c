@@ -1,10 +1,11 @@
-// The clients of all brokers: their traffic and their connections. The brokers decide who may see them.
+// The clients of all brokers: their traffic, their slowest requests and their connections. The brokers decide who may see them.
 #include "tools/console/console_private.h"
 
 #include "engine/base/kerr.h"
 #include "engine/client/activity.h"
+#include "proto/gen/keys.h"
 
-enum { TRAFFIC_ROWS = 500 };
+enum { TRAFFIC_ROWS = 500, SLOW_ROWS = 500 };
 
 void x_unreported(struct exchange *x, const struct broker_activity *b)
 {
@@ -61,6 +62,44 @@ void serve_traffic(struct exchange *x)
     }
     sbuf_putc(&x->out, ']');
     put_count(&x->out, "unlisted", t.n - listed);
+}
+
+void put_slow(struct sbuf *out, const struct slow_row *row)
+{
+    const struct kp_describe_activity_response_slow_request *s = row->request;
+    const struct kp_api *api = kp_api_find(s->api_key);
+    json_open(out, NULL, '{');
+    put_count(out, "node", row->broker);
+    json_put_text(out, "request", api ? api->name : "unknown");
+    json_put_bool(out, "fetch", s->api_key == KEY_FETCH);
+    put_text(out, "client", s->client_id);
+    put_count(out, "correlation", s->correlation_id);
+    put_text(out, "topic", s->topic);
+    put_count(out, "partition", s->partition);
+    put_count(out, "follower", s->follower);
+    put_count(out, "peer", s->peer);
+    put_count(out, "time", s->ended_ms);
+    put_count(out, "took", s->total_ns);
+    put_count(out, "bytes", s->request_bytes);
+    json_open(out, "stages", '[');
+    for (int32_t i = 0; i < s->stages_n; i++) {
+        json_open(out, NULL, '{');
+        put_text(out, "name", s->stages[i].name);
+        put_count(out, "took", s->stages[i].ns);
+        sbuf_putc(out, '}');
+    }
+    sbuf_puts(out, "]}");
+}
+
+void serve_slow(struct exchange *x)
+{
+    struct slow_report slow;
+    if (!put_missing(x, activity_slow(x->view->client, &x->arena, &slow), &slow.from))
+        return;
+    json_open(&x->out, "slow", '[');
+    for (uint32_t i = 0; i < slow.n && i < SLOW_ROWS; i++)
+        put_slow(&x->out, &slow.rows[i]);
+    sbuf_putc(&x->out, ']');
 }
 
 static void put_connection(struct sbuf *out, int32_t node,

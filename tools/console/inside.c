@@ -3,11 +3,11 @@
 #include "tools/console/console_private.h"
 
 #include <math.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "engine/client/activity.h"
 #include "engine/client/admin.h"
-#include "proto/gen/keys.h"
 
 enum measure { RATE, LEVEL, MEAN, P50, P99 };
 
@@ -75,6 +75,10 @@ static const struct metrics *since(struct inside *in, int mark)
     struct metrics *sums = in->sums;
     for (uint32_t i = 0; i < METRIC_WORDS; i++)
         sums[DIFFERENCE].words[i] = sums[NOW].words[i] - sums[mark].words[i];
+    for (uint32_t i = 0; i < DURATION_SLOTS; i++)
+        for (uint32_t k = 0; k < DURATION_WORDS; k++)
+            sums[DIFFERENCE].durations[i].words[k] =
+                sums[NOW].durations[i].words[k] - sums[mark].durations[i].words[k];
     return &sums[DIFFERENCE];
 }
 
@@ -134,9 +138,22 @@ static struct inside *history_of(struct console *k, int32_t node)
     return *oldest;
 }
 
+static void take_durations(struct metrics *to, const struct kp_describe_activity_response_metric *m)
+{
+    for (uint32_t slot = 0; slot < DURATION_SLOTS; slot++) {
+        const struct kp_api *api = kp_api_find(duration_key(slot));
+        char labels[96];
+        (void)snprintf(labels, sizeof(labels), "api=\"%s\"", api ? api->name : "");
+        if (kp_str_eq(m->labels, kp_str_of(labels)))
+            memcpy(&to->durations[slot], m->values, sizeof(struct durations));
+    }
+}
+
 // By name, since the broker may run another release. True: a counter has fallen, so it has restarted.
 static bool take_metric(struct metrics *to, const struct kp_describe_activity_response_metric *m)
 {
+    if (m->values_n == DURATION_WORDS && kp_str_eq(m->name, KP_STR_LIT(METRIC_DURATION_NAME)))
+        take_durations(to, m);
     for (enum metric_id id = 0; id < METRIC_COUNT; id++) {
         const struct metric_info *info = metric_describe(id);
         if (m->values_n != METRIC_WORDS_(info->kind) || !kp_str_eq(m->name, kp_str_of(info->name)) ||
@@ -154,6 +171,8 @@ static struct inside *sample_other(struct console *k, const struct broker_activi
     struct inside *in = history_of(k, b->id);
     uint64_t now = reactor_now(k->r);
     bool gap = !in->sampled || now - in->sampled > STEPS[SPAN_DAY] * SECOND;
+    memset(in->sums[NOW].durations, 0,
+           sizeof(in->sums[NOW].durations)); // after a restart it lists fewer APIs
     for (int32_t i = 0; i < b->response.metrics_n; i++)
         gap |= take_metric(&in->sums[NOW], &b->response.metrics[i]);
     for (int s = 0; s < SPANS && gap; s++) {
@@ -197,25 +216,24 @@ static void put_metric(struct sbuf *out, enum metric_id id, const struct metrics
     sbuf_putc(out, '}');
 }
 
-static void put_slow(struct sbuf *out, const struct kp_describe_activity_response_slow_request *s)
+// The APIs that have had requests, with their recent latency.
+static void put_apis(struct sbuf *out, const struct metrics *all, const struct metrics *lately)
 {
-    json_open(out, NULL, '{');
-    json_put_bool(out, "fetch", s->api_key == KEY_FETCH);
-    put_text(out, "client", s->client_id);
-    put_text(out, "topic", s->topic);
-    put_count(out, "partition", s->partition);
-    put_count(out, "follower", s->follower);
-    put_count(out, "time", s->ended_ms);
-    put_count(out, "took", s->total_ns);
-    put_count(out, "bytes", s->request_bytes);
-    json_open(out, "stages", '[');
-    for (int32_t i = 0; i < s->stages_n; i++) {
+    json_open(out, "apis", '[');
+    for (uint32_t slot = 0; slot < DURATION_SLOTS; slot++) {
+        const struct kp_api *api = kp_api_find(duration_key(slot));
+        const struct durations *d = &lately->durations[slot];
+        uint64_t n = durations_count(d), p99 = durations_percentile(d, 99);
+        if (!api || !durations_count(&all->durations[slot]))
+            continue;
         json_open(out, NULL, '{');
-        put_text(out, "name", s->stages[i].name);
-        put_count(out, "took", s->stages[i].ns);
+        json_put_text(out, "name", api->name);
+        put_count(out, "requests", (int64_t)n);
+        put_real(out, "mean", n ? (double)d->words[DURATION_BUCKETS] / (double)n : -1);
+        put_real(out, "p99", n && p99 != UINT64_MAX ? (double)p99 : -1);
         sbuf_putc(out, '}');
     }
-    sbuf_puts(out, "]}");
+    sbuf_putc(out, ']');
 }
 
 static void put_history(struct exchange *x, struct inside *in)
@@ -230,6 +248,7 @@ static void put_history(struct exchange *x, struct inside *in)
     for (enum metric_id id = 0; id < METRIC_COUNT; id++)
         put_metric(&x->out, id, &in->sums[NOW], lately);
     sbuf_putc(&x->out, ']');
+    put_apis(&x->out, &in->sums[NOW], lately);
 }
 
 void serve_broker(struct exchange *x)
@@ -254,6 +273,6 @@ void serve_broker(struct exchange *x)
     put_history(x, own ? k->inside : sample_other(k, &b));
     json_open(&x->out, "slow", '[');
     for (int32_t i = 0; i < b.response.slow_requests_n; i++)
-        put_slow(&x->out, &b.response.slow_requests[i]);
+        put_slow(&x->out, &(struct slow_row){b.id, &b.response.slow_requests[i]});
     sbuf_putc(&x->out, ']');
 }

@@ -26,6 +26,7 @@ static const struct route ROUTES[] = {
     {"/api/broker", CONSOLE_READ, serve_broker},
     {"/api/clients", CONSOLE_READ, serve_clients},
     {"/api/traffic", CONSOLE_READ, serve_traffic},
+    {"/api/slow", CONSOLE_READ, serve_slow},
     {"/api/call", CONSOLE_READ, serve_call},
     {"/api/produce", CONSOLE_WRITE, serve_produce},
     {"/api/acl", CONSOLE_WRITE, serve_acl},

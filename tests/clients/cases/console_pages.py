@@ -116,7 +116,7 @@ class Tour:
             self.open("latency")
             self.look("1280-latency", "replicated")
             same([], self.b.run(CLIPPED_STAGES), "clipped cells")
-            for card, series, name in ((".plot:first-child", 3, "borderTopStyle"), (".card:nth-child(3)", 9, "backgroundImage")):
+            for card, series, name in ((".plot:first-child", 3, "borderTopStyle"), (".card:nth-child(3)", 10, "backgroundImage")):
                 same(series, len(set(styles(f".grid > {card} .legend", name, "::before"))), f"different {name}s in a legend")
             same(styles(".grid > :nth-child(3) .legend", "background", "::before"), styles(".grid > :nth-child(3) .bar span", "background"),
                  "the bar's patterns")  # fmt: skip

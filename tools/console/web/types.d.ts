@@ -64,8 +64,9 @@ interface Stretch { partition: number; at: number; until: number; }
 interface Metric { name: string; labels: string; about: string; value: number; mean: Count; p50: Count; p99: Count; }
 interface Slow {
     fetch: boolean; client: string; topic: string | null; partition: Count; follower: Count; time: number; took: number; bytes: number;
-    stages: { name: string; took: number }[];
+    node: number; request: string; correlation: Count; peer: Count; stages: { name: string; took: number }[];
 }
+interface ApiLatency { name: string; requests: number; mean: Count; p99: Count; }
 /** `user` is null until it has authenticated. */
 interface Connection {
     node: number; id: string; software: string; user: string | null; address: string; listener: string; produces: number; fetches: number;
@@ -108,7 +109,8 @@ interface Answers {
     acl: {};
     user: {};
     call: { refused?: string; why?: string; answer: any };
-    broker: { node: number; reactors: Count; past: Past; metrics: Metric[]; slow: Slow[] };
+    broker: { node: number; reactors: Count; past: Past; metrics: Metric[]; apis: ApiLatency[]; slow: Slow[] };
+    slow: { slow: Slow[]; missing: Missing[] };
     clients: { node: Count; connections: Connection[]; unlisted: number; missing: Missing[] };
     traffic: { rows: Traffic[]; unlisted: number; missing: Missing[] };
 }
