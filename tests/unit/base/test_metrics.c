@@ -137,7 +137,7 @@ static void test_print(void **state)
     sbuf_reset(&b);
     assert_int_equal(metrics_print_docs(&b), 0);
     /* One row for each name. A name that is missing needs a prefix in metrics_docs.c. */
-    int names = KAFKA_METRICS_N;
+    int names = KAFKA_METRICS_N + 1; /* with METRIC_DURATION_NAME */
     for (enum metric_id id = 0; id < METRIC_COUNT; id++)
         names += !id || strcmp(metric_describe(id)->name, metric_describe(id - 1)->name) != 0;
     assert_int_equal(count_of(sbuf_cstr(&b), "\n| `"), names);
@@ -200,6 +200,35 @@ static void test_no_gauge_wraps_around(void **state)
     metrics_destroy(m);
 }
 
+static const char *api_name(int16_t key)
+{
+    return key == 8 ? "OffsetCommit" : key == 19002 ? "DescribeActivity" : "another";
+}
+
+static void test_durations(void **state)
+{
+    static const uint64_t ns[] = {0, 16383, 16384, 1500000000, UINT64_C(1) << 35};
+    struct metrics *m = metrics_create(3);
+    struct sbuf b = {0};
+    for (size_t i = 0; i < SL_ARRAY_LEN(ns); i++)
+        metric_observe_request(&m[i % 2], 8, ns[i]);
+    metric_observe_request(m, 19002, 5);
+    metrics_snapshot(m, 2, &m[2]);
+    const struct durations *commits = &m[2].durations[duration_slot(8)];
+    assert_int_equal(durations_percentile(commits, 40), 16383);
+    assert_int_equal(durations_percentile(commits, 60), 32767);
+    assert_int_equal(durations_percentile(commits, 80), INT32_MAX);
+    assert_int_equal(durations_percentile(commits, 99), UINT64_MAX);
+    assert_int_equal(metrics_print_durations(&m[2], api_name, &b), 0);
+    const char *t = sbuf_cstr(&b);
+    assert_non_null(strstr(t, "_bucket{api=\"OffsetCommit\",le=\"34359738367\"} 4\n"));
+    assert_non_null(strstr(t, "_bucket{api=\"OffsetCommit\",le=\"+Inf\"} 5\n"));
+    assert_non_null(strstr(t, "_sum{api=\"DescribeActivity\"} 5\n"));
+    assert_null(strstr(t, "another"));
+    sbuf_free(&b);
+    metrics_destroy(m);
+}
+
 enum { WRITES = 300000 };
 
 static void *writer(void *arg)
@@ -243,6 +272,7 @@ int main(void)
         cmocka_unit_test(test_print),
         cmocka_unit_test(test_quantiles_of_the_page),
         cmocka_unit_test(test_no_gauge_wraps_around),
+        cmocka_unit_test(test_durations),
         cmocka_unit_test(test_threads),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
