@@ -57,7 +57,11 @@ func call(ctx context.Context, client *kgo.Client, name string, args []string) e
 }
 
 func clientFor(bootstrap, name string, args []string) *kgo.Client {
-	options := []kgo.Opt{kgo.SeedBrokers(bootstrap), kgo.AllowAutoTopicCreation()}
+	options := []kgo.Opt{kgo.SeedBrokers(strings.Split(bootstrap, ",")...), kgo.AllowAutoTopicCreation()}
+	if ca := os.Getenv("APPLICATION_CA_FILE"); ca != "" {
+		os.Setenv("SSL_CERT_FILE", ca)
+		options = append(options, kgo.DialTLS())
+	}
 	switch name {
 	case "transact":
 		options = append(options, kgo.TransactionalID(args[0]))

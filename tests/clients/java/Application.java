@@ -25,6 +25,10 @@ public final class Application {
     private static Map<String, Object> config(Map<String, Object> more) {
         Map<String, Object> config = new HashMap<>(more);
         config.put("bootstrap.servers", bootstrap);
+        String ca = System.getenv().getOrDefault("APPLICATION_CA_FILE", "");
+        if (!ca.isEmpty()) {
+            config.putAll(Map.of("security.protocol", "SSL", "ssl.truststore.type", "PEM", "ssl.truststore.location", ca));
+        }
         return config;
     }
 

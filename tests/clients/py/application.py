@@ -6,10 +6,12 @@ import functools
 import importlib
 import os
 import queue
+import ssl
 import sys
 import threading
 
 CLIENT, BOOTSTRAP = sys.argv[1:]
+CA_FILE = os.environ.get("APPLICATION_CA_FILE")
 MODES = {"defaults": {}, "idempotent": {"enable_idempotence": True}}
 
 
@@ -17,6 +19,9 @@ class Client:
     def __init__(self, package):
         self.lib, self.admin_lib = importlib.import_module(package), importlib.import_module(f"{package}.admin")
         self.producer, self.admin = functools.cache(self.new_producer), functools.cache(self.new_admin)
+        self.common = {"bootstrap_servers": BOOTSTRAP.split(",")}
+        if CA_FILE:
+            self.common |= {"security_protocol": "SSL", "ssl_context": ssl.create_default_context(cafile=CA_FILE)}
 
     def wait(self, result):
         return result
@@ -38,17 +43,22 @@ class Client:
 
 
 class Librdkafka(Client):
+    def __init__(self, package):
+        super().__init__(package)
+        self.common = {"bootstrap.servers": BOOTSTRAP} | ({"security.protocol": "SSL", "ssl.ca.location": CA_FILE} if CA_FILE else {})
+        self.group_metadata = functools.cache(self.new_group_metadata)
+
     def new_producer(self, **settings):
-        producer = self.lib.Producer({"bootstrap.servers": BOOTSTRAP} | {key.replace("_", "."): value for key, value in settings.items()})
+        producer = self.lib.Producer(self.common | {key.replace("_", "."): value for key, value in settings.items()})
         if "transactional_id" in settings:
             producer.init_transactions()
         return producer
 
     def new_admin(self):
-        return self.admin_lib.AdminClient({"bootstrap.servers": BOOTSTRAP})
+        return self.admin_lib.AdminClient(self.common)
 
     def new_consumer(self, group):
-        return self.lib.Consumer({"bootstrap.servers": BOOTSTRAP, "group.id": group, "auto.offset.reset": "earliest"})
+        return self.lib.Consumer(self.common | {"group.id": group, "auto.offset.reset": "earliest"})
 
     def write(self, producer, topic, value):
         reports = queue.Queue()
@@ -58,9 +68,12 @@ class Librdkafka(Client):
         if error := reports.get():
             raise self.lib.KafkaException(error)
 
-    def offsets(self, topic, offset, group):
+    def new_group_metadata(self, group):
         with contextlib.closing(self.new_consumer(group)) as consumer:
-            return [self.lib.TopicPartition(topic, 0, offset)], consumer.consumer_group_metadata()
+            return consumer.consumer_group_metadata()
+
+    def offsets(self, topic, offset, group):
+        return [self.lib.TopicPartition(topic, 0, offset)], self.group_metadata(group)
 
     def consume(self, group, topic):
         consumer = self.new_consumer(group)
@@ -78,13 +91,13 @@ class Librdkafka(Client):
 
 class KafkaPython(Client):
     def new_producer(self, **settings):
-        producer = self.lib.KafkaProducer(bootstrap_servers=BOOTSTRAP, **settings)
+        producer = self.lib.KafkaProducer(**self.common, **settings)
         if "transactional_id" in settings:
             producer.init_transactions()
         return producer
 
     def new_admin(self):
-        return self.lib.KafkaAdminClient(bootstrap_servers=BOOTSTRAP)
+        return self.lib.KafkaAdminClient(**self.common)
 
     def write(self, producer, topic, value):
         producer.send(topic, value).get()
@@ -93,7 +106,7 @@ class KafkaPython(Client):
         return {self.lib.TopicPartition(topic, 0): self.lib.OffsetAndMetadata(offset, "", -1)}, group
 
     def consume(self, group, topic):
-        for _ in self.lib.KafkaConsumer(topic, bootstrap_servers=BOOTSTRAP, group_id=group, auto_offset_reset="earliest"):
+        for _ in self.lib.KafkaConsumer(topic, group_id=group, auto_offset_reset="earliest", **self.common):
             pass
 
     def create(self, topic):
@@ -113,7 +126,7 @@ class Aiokafka(Client):
         return asyncio.run_coroutine_threadsafe(result, self.loop).result()
 
     async def started(self, kind, *args, **settings):
-        client = kind(*args, bootstrap_servers=BOOTSTRAP, **settings)
+        client = kind(*args, **self.common, **settings)
         await client.start()
         return client
 

@@ -26,8 +26,7 @@ func producerNamed(name string) (sarama.SyncProducer, error) {
 	}
 	c := config()
 	if name == "defaults" {
-		c = sarama.NewConfig()
-		c.Producer.Return.Successes = true
+		c = defaults()
 	} else if name != "idempotent" {
 		c.Producer.Transaction.ID = name
 	}

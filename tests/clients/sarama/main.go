@@ -7,13 +7,14 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"strings"
 
 	"github.com/IBM/sarama"
 )
 
 const perProducer = 20
 
-var brokers, topic = os.Args[1:2], os.Args[2]
+var brokers, topic = strings.Split(os.Args[1], ","), os.Args[2]
 
 func check(err error) {
 	if err != nil {
@@ -26,15 +27,24 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-func config() *sarama.Config {
+func defaults() *sarama.Config {
 	c := sarama.NewConfig()
+	c.Producer.Return.Successes = true
+	if ca := os.Getenv("APPLICATION_CA_FILE"); ca != "" {
+		os.Setenv("SSL_CERT_FILE", ca)
+		c.Net.TLS.Enable = true
+	}
+	return c
+}
+
+func config() *sarama.Config {
+	c := defaults()
 	if topic == "newest" {
 		c.Version = sarama.MaxVersion
 	}
 	c.Net.MaxOpenRequests = 1
 	c.Producer.Idempotent = true
 	c.Producer.RequiredAcks = sarama.WaitForAll
-	c.Producer.Return.Successes = true
 	c.Consumer.IsolationLevel = sarama.ReadCommitted
 	c.Consumer.Offsets.Initial = sarama.OffsetOldest
 	return c
