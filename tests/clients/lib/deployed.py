@@ -9,6 +9,7 @@ import contextlib
 import re
 import shlex
 import shutil
+import signal
 import ssl
 import subprocess
 import threading
@@ -17,7 +18,7 @@ import types
 from . import network
 from .console import Console, fetch
 from .pages import blocks, commands
-from .results import check, same
+from .results import Unavailable, check, same
 from .wait import wait_until
 
 # In an order in which no page takes from a later one what that needs.
@@ -32,6 +33,7 @@ ONLY = {
 }
 # These need no cluster, or set up their own: tests/clients/manual runs them on a standalone broker, or clustered/certificates.py.
 STANDALONE = re.compile(r"^ *([a-z][\w.-]*=\S*$|(\$ )?(sluiced |sluice (log|crash-check) ))|admin\.properties|issue ", re.M)
+BACKUP = "Online backup and disaster recovery"  # it replaces the cluster, and so comes last
 MACHINES = (1, 2, 3, 4)
 SHIMS = {
     "ssh": 'echo "$*" >request.part; mv request.part request; while [ -e request ]; do sleep 0.1; done',
@@ -218,6 +220,11 @@ class Deployment:
         self.start(3)
         self.passes("sluice cluster")
 
+    def exported(self, text):
+        self.r.run("sluice consume orders --json --to end >orders.jsonl; sluice topic create orders-2 -p 6")
+        self.session(text)
+        self.r.run("sluice topic delete orders-2 --yes")
+
     def console_link(self, text):
         ((line, shown),) = commands(text)
         check("https://kafka-1:8080/#/enter?code=" in self.shows(self.on(1, line), shown), "the link has another address")
@@ -241,7 +248,7 @@ class Deployment:
         self.passes("sluice cluster")
 
     def full_disk(self, text):
-        self.r.run("for p in 0 1 2 3 4 5; do seq 1000 | sluice produce orders -p $p; done")
+        self.r.run("for p in 0 1 2 3 4 5; do seq 1000 | sluice produce orders -p $p --yes; done")
         self.session(text)
 
     def fourth_broker(self, text):
@@ -284,6 +291,64 @@ class Deployment:
         self.start(2)
         self.passes("sluice cluster")
 
+    def node_job(self):
+        """NODEJS's job is killed and started again, and bills each order once."""
+        if not (self.r.deps / "native/.sluice-stamp").exists():
+            raise Unavailable("kafka-javascript needs Node's headers")
+        grants, job, invoices = (text for _, _, text in blocks("docs/NODEJS.md"))
+        self.follow("", "sh", grants)
+        (self.root / "billing.js").write_text(job.replace("updateConfig: false", "updateConfig: true"))
+        check(b"403" in self.r.run("! node billing.js 2>&1"), "the job may set a subject's compatibility")
+        (self.root / "billing.js").write_text(job)
+        ((line, shown),) = commands(invoices)
+        for order in (8, 9):
+            self.r.run(f"""echo '{{"id":{order},"item":"tea"}}' | sluice produce orders --encode""")
+            shown += f'{{"order":{order}}}\n'
+            with self.r.broker("node billing.js", signal.SIGKILL, up=lambda: True, log="job.log"):
+                wait_until(lambda want=shown: self.r.run(f"{line} | sort").decode() == want, 120, shown)
+        self.r.run("sluice topic delete invoices --yes")
+
+    def disaster(self):
+        """All three machines lose their disks. Records come back at their offsets, and a group continues where it was."""
+        source, backup, back, restore = (text for heading, _, text in blocks("docs/RECOVERY.md") if heading == BACKUP)
+        (copy, status), (take_over, copy_back, promote) = backup.splitlines(), restore.splitlines()
+        quick = "report.interval.ms=100\n"
+        (self.root / "cluster.properties").write_text((self.root / "admin.properties").read_text() + source + quick)
+        (self.root / "backup.properties").write_text(back + quick)
+        self.r.run("sluice topic create kept -c retention.ms=9d; seq 5 | sluice produce kept; sluice topic trim kept --before 1 --yes")
+        self.r.run("sluice consume kept -g reader -n 2")
+        broker = "sluiced --set log.dirs=backup --set sluice.pin.cores=false"
+        with self.r.broker(broker, log="backup.log"):
+            with self.r.broker(copy, up=lambda: True, log="copier.log"):
+                self.r.until("sluice mirror status -b localhost:9092 --groups", rb"kept\treader\t0\tsaved\t3")
+                self.r.run("echo 6 | sluice produce kept")
+                self.r.until("sluice consume kept -b localhost:9092 --to end", b"6\n")
+                self.passes(status)
+                self.lose_disks()
+            self.r.run(f"{take_over} --yes")
+            with self.r.broker(copy_back, up=lambda: True, log="copier.log"):
+                self.r.until("sluice mirror status kept", b"copying")
+                self.r.run(f"{promote} --quiet-period 200ms")
+        self.r.run("echo 7 | sluice produce kept")
+        same(b"3\n", self.r.run("sluice consume kept --from 2 -n 1"), "the record at offset 2")
+        same(b"4\n5\n6\n7\n", self.r.run("sluice consume kept -g reader -n 4"), "what the group reads")
+        check(b"kept\t1\t3" in self.r.run("sluice topic list"), "the topic has not three replicas")
+        check(b"777600000" in self.r.run("sluice config get topic kept"), "the topic has lost its retention")
+        if b"_schemas" in self.r.run("sluice topic list"):
+            self.r.until("sluice consume orders --decode --to end", b'"tea"')
+            self.r.run("sluice schema add kept-value order.avsc")
+
+    def lose_disks(self):
+        for n in list(self.running):
+            self.running[n].kill()
+            self.running.pop(n).wait()
+            shutil.rmtree(self.root / f"kafka-{n}/var/lib/sluice")
+            (self.root / f"kafka-{n}/var/lib/sluice").mkdir()
+        self.configure(1)  # without the disk that it has retired
+        for n in (1, 2, 3):
+            self.start(n)
+        self.passes("sluice cluster")
+
     def own_console(self):
         """CONSOLE's second command, which runs until it is stopped."""
         line = next(text for _, _, text in blocks("docs/CONSOLE.md")).splitlines()[1]
@@ -295,6 +360,7 @@ SCENES = {
     "Nodes": Deployment.node_down,
     "Stopping a node": Deployment.node_down,
     "A node is down": Deployment.node_down,
+    "Records": Deployment.exported,
     "Access control": Deployment.console_link,
     "Example: 100 MB/s": Deployment.benchmark,
     "Measuring one load": Deployment.benchmark,
@@ -327,5 +393,9 @@ def follow_all(results, reader, build, long):
             results.run("docs/CONSOLE.md on DEPLOY's cluster: console serve", d.own_console)
         for page in (page for page in PAGES if long or page not in LONG):
             for heading, language, text in blocks(f"docs/{page}.md"):
-                if language in ("", "sh", "console") and heading in ONLY.get(page, [heading]) and not STANDALONE.search(text):
+                is_wanted = heading in ONLY.get(page, [heading]) and heading != BACKUP
+                if language in ("", "sh", "console") and is_wanted and not STANDALONE.search(text):
                     results.run(f"docs/{page}.md on DEPLOY's cluster: {heading}", lambda b=(heading, language, text): d.follow(*b))
+            if page == "SERIALIZATION":  # which leaves a registry, and an order with a schema
+                results.run("docs/NODEJS.md on DEPLOY's cluster", d.node_job)
+        results.run(f"docs/RECOVERY.md on DEPLOY's cluster: {BACKUP}", d.disaster)

@@ -38,6 +38,7 @@ class Shell:
     def __init__(self, root, build, deps):
         self.root, self.deps = root, deps
         self.env = {"PATH": f"{build}:{root}:{os.environ['PATH']}", "HOME": str(root), "NODE_PATH": f"{deps}/native/node_modules"}
+        self.env["NODE_PATH"] += f":{deps}/registry_js/node_modules"
         self.env["PATH"] += f":{deps}"  # for sluice-decode, which sanitized builds lack
         self.env["ASAN_OPTIONS"] = os.environ["ASAN_OPTIONS"]  # see lib/findings.py
         self.env["KAFKA_LOG_DIRS"] = str(root / "volume")  # the default of --from-env is the machine's own
@@ -48,7 +49,9 @@ class Shell:
             (root / name).mkdir(parents=True)
 
     def local(self, line):
-        return re.sub(r"(?<=[ =,:])/(?=\w)", f"{self.root}/", line.split(" #")[0])
+        """A benchmark may end as not valid, with status 4, because the test's machine is busy."""
+        line = re.sub(r"(?<=[ =,:])/(?=\w)", f"{self.root}/", line.split(" #")[0])
+        return re.sub(r"\S*sluice bench [^;|&\n]*", r"{ \g<0> || [ $? = 4 ]; }", line)
 
     def run(self, line):
         line = self.local(line).replace("rate=100000 duration.s=60", "rate=1000 duration.s=1")
@@ -77,6 +80,7 @@ class Shell:
     @contextlib.contextmanager
     def broker(self, line="sluiced server.properties", end=signal.SIGTERM, up=None, log="log"):
         log = self.root / log
+        log.touch()
         with subprocess.Popen(["bash", "-c", f"exec env {self.local(line)} 2>{log}"], cwd=self.root, env=self.env) as proc:
             try:
                 up = up or (lambda: wire.answers_api_versions("127.0.0.1", 9092))
