@@ -299,7 +299,7 @@ void req_stamps_take(struct req *r, const struct shard_append *a);
 void req_waited_for(struct req *r, enum req_stage role, int32_t node, uint64_t since);
 // From `since` until now it has waited as its client asked, or as a penalty for a failed authentication. That is no slowness.
 void req_waited_as_asked(struct req *r, uint64_t since);
-// The answer was sent, or never will be: counts the request, keeps it if it is among the slowest, and logs it if it was slow.
+// The response was sent, or never will be: counts the request, keeps it if it is among the slowest, and logs it if it was slow.
 void req_stages_count(struct req *r, bool sent);
 void stages_configure(struct net *n, const struct config *cfg);
 struct named_stage {
@@ -389,9 +389,8 @@ struct conn {
     bool muted;   // with eof: what is not queued for sending by now is not answered either
     const char *why; // said in the log when it closes: static text, NULL for an ordinary end
     uint64_t last_active, closed_at;
-    uint64_t
-        asked_until;     // when its last request with a wait that the client asked for was answered (stage.c)
-    bool has_heartbeats; // BrokerHeartbeats came over it
+    uint64_t asked_until; // when its last request with a wait that the client asked for ended (stage.c)
+    bool has_heartbeats;  // BrokerHeartbeats came over it
     int32_t heartbeats_of;
     struct login *login; // login/login.h
     bool logs_in;        // its first SASL login is not over: it has one request at a time

@@ -51,7 +51,8 @@ const tookIn = (s, stage) => s.stages.find(({ name }) => name === stage)?.took ?
 /** @param {Slow} s */
 const longestStage = s => s.stages.reduce((a, b) => b.took > a.took ? b : a, { name: '–', took: 0 }).name;
 
-/** The other node that it waited for longest. @param {Slow} s */
+/** The other node that it waited for longest.
+ * @param {Slow} s */
 function waitedFor(s) {
     const peer = s.stages.find(({ name }) => PEER_STAGES.includes(name));
     if (peer && s.peer !== null && peer.took > tookIn(s, 'replicated')) return `${peer.name} ${s.peer}`;
