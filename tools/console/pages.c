@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "engine/base/kerr.h"
-#include "engine/base/lag.h"
 
 enum { TOP = 6, TROUBLED_ROWS = 5000 };
 
@@ -79,11 +78,6 @@ static void put_topic(struct sbuf *out, const char *name, const struct survey *s
     sbuf_putc(out, '}');
 }
 
-static bool is_beyond_end(const struct survey_offset *o)
-{
-    return consumer_is_beyond_end(o->offset, o->topic->parts[o->partition].end);
-}
-
 static void put_offset(struct sbuf *out, const struct survey_offset *o)
 {
     json_open(out, NULL, '{');
@@ -94,7 +88,7 @@ static void put_offset(struct sbuf *out, const struct survey_offset *o)
     put_count(out, "begin", o->topic->parts[o->partition].begin);
     put_count(out, "end", o->topic->parts[o->partition].end);
     put_count(out, "lag", o->lag);
-    json_put_bool(out, "beyondEnd", is_beyond_end(o));
+    json_put_bool(out, "beyondEnd", o->beyond_end);
     sbuf_putc(out, '}');
 }
 
@@ -140,7 +134,7 @@ static void put_group(struct sbuf *out, const char *name, const struct survey_gr
         has_lag |= !o->idle;
         survey_add(&lag, o->idle ? 0 : o->lag);
         count_offset(&u, o, first);
-        beyond_end |= is_beyond_end(o);
+        beyond_end |= o->beyond_end;
     }
     if (only && !reads)
         return;

@@ -324,22 +324,65 @@ static void take_share_offsets(
     }
 }
 
-// The coordinator asks other brokers for these, so a failure does not show that it is away itself.
-static void ask_share_offsets(struct taking *k, const struct survey_node *n)
+typedef struct kp_describe_share_group_offsets_request_describe_share_group_offsets_request_group
+    asked_shares;
+
+// The group's partitions whose leader has just responded.
+static asked_shares served_shares(const struct survey_group *g, struct arena *a)
 {
-    const struct client_to to = {.route = CLIENT_NODE, .node = n->id, .no_retry = true};
-    struct kp_describe_share_group_offsets_request_describe_share_group_offsets_request_group groups[SLICE];
+    asked_shares q = {.group_id = g->id, .topics = must_array(a, g->offsets_n, sizeof(*q.topics))};
+    int32_t *next = must_array(a, g->offsets_n, sizeof(*next));
+    const struct survey_topic *last = NULL;
+    for (uint32_t i = 0; i < g->offsets_n; i++) {
+        const struct survey_offset *o = &g->offsets[i];
+        if (o->offset < 0 || o->topic->parts[o->partition].end < 0)
+            continue;
+        if (o->topic != last)
+            q.topics[q.topics_n++] =
+                (__typeof__(*q.topics)){.topic_name = o->topic->name, .partitions = next};
+        last = o->topic;
+        *next++ = o->partition;
+        q.topics[q.topics_n - 1].partitions_n++;
+    }
+    return q;
+}
+
+// Version 0 lists the partitions. Version 1 adds their lags, but waits seconds for one without a leader, so it names the others.
+// The coordinator asks other brokers, so a failure does not show that it is away itself.
+static void ask_shares(struct taking *k, const struct survey_node *n, bool lags)
+{
+    const struct client_to to = {
+        .route = CLIENT_NODE, .node = n->id, .below = lags ? 0 : 1, .no_retry = true};
+    asked_shares groups[SLICE];
     for (uint32_t at = 0; at < k->s->groups_n && !n->error;) {
         struct kp_describe_share_group_offsets_request q = {.groups = groups};
         struct kp_describe_share_group_offsets_response m;
-        for (; at < k->s->groups_n && q.groups_n < SLICE; at++)
-            if (k->s->groups[at].node == n->id && k->s->groups[at].share)
-                groups[q.groups_n++] = (__typeof__(*groups)){.group_id = k->s->groups[at].id, .topics_n = -1};
         arena_reset(&k->answer);
+        for (; at < k->s->groups_n && q.groups_n < SLICE; at++) {
+            const struct survey_group *g = &k->s->groups[at];
+            if (g->node != n->id || !g->share)
+                continue;
+            groups[q.groups_n] =
+                lags ? served_shares(g, &k->answer) : (asked_shares){.group_id = g->id, .topics_n = -1};
+            q.groups_n += groups[q.groups_n].topics_n != 0;
+        }
         if (!q.groups_n || client_ask(k->client, to, KEY_DESCRIBE_SHARE_GROUP_OFFSETS, &q, &m, &k->answer))
             return;
         for (int32_t i = 0; i < m.groups_n; i++)
             take_share_offsets(k->s, &m.groups[i]);
+    }
+}
+
+// Once the ends are known. A coordinator would also wait for an unavailable partition of the state topic.
+static void ask_share_offsets(struct taking *k)
+{
+    const struct survey_topic *state = survey_topic(k->s, KP_STR_LIT("__share_group_state"));
+    for (int32_t i = 0; state && i < state->parts_n; i++)
+        if (state->parts[i].end < 0)
+            return;
+    for (uint32_t i = 0; i < k->s->nodes_n; i++) {
+        ask_shares(k, &k->s->nodes[i], false);
+        ask_shares(k, &k->s->nodes[i], true);
     }
 }
 
@@ -405,14 +448,17 @@ static void ask_members(struct taking *k, struct survey_node *n, bool classic)
     }
 }
 
-// A partition's committed offset comes before its assignment.
+// A partition's committed offset comes before its assignment, and a share group's lag before its start offset alone.
 static int by_partition(const void *x, const void *y)
 {
     const struct survey_offset *a = x, *b = y;
     if (a->topic != b->topic)
         return a->topic < b->topic ? -1 : 1;
-    return a->partition != b->partition ? a->partition - b->partition
-                                        : (a->offset < b->offset) - (a->offset > b->offset);
+    if (a->partition != b->partition)
+        return a->partition - b->partition;
+    if (a->lag != b->lag)
+        return a->lag > b->lag ? -1 : 1;
+    return (a->offset < b->offset) - (a->offset > b->offset);
 }
 
 // Keeps one entry for each partition.
@@ -598,6 +644,8 @@ static void sum_group(struct survey *s, struct survey_group *g)
         const struct survey_part *p = &o->topic->parts[o->partition];
         if (!g->share || (o->lag < 0 && o->offset >= 0)) // Kafka 4.1 reports no lag of a share group
             o->lag = consumer_lag(o->offset, p->begin, p->end);
+        // The offsets of a share group are newer than the ends.
+        o->beyond_end = !g->share && consumer_is_beyond_end(o->offset, p->end);
         if (!o->idle)
             survey_add(&g->lag, o->lag);
     }
@@ -643,7 +691,6 @@ static void ask_nodes(struct taking *k)
     sl_sort(s->groups, s->groups_n, sizeof(*s->groups), kp_str_order);
     for (uint32_t i = 0; i < s->nodes_n; i++) {
         ask_offsets(k, &s->nodes[i]);
-        ask_share_offsets(k, &s->nodes[i]);
         ask_members(k, &s->nodes[i], true);
         ask_members(k, &s->nodes[i], false);
     }
@@ -655,6 +702,7 @@ static void ask_nodes(struct taking *k)
             ask_ends(k, &s->nodes[i], &c, CLIENT_LATEST);
         }
     }
+    ask_share_offsets(k);
     for (uint32_t i = 0; i < s->nodes_n; i++)
         ask_sizes(k, &s->nodes[i]);
 }

@@ -51,7 +51,8 @@ struct survey_offset {
     int32_t partition;
     int64_t offset; // -1: it is assigned to a member, and has none
     int64_t lag;    // as consumer_lag, or as a share group reports it
-    bool idle;      // a share group has not begun to read it, so it has no lag
+    bool beyond_end;
+    bool idle; // a share group has not begun to read it, so it has no lag
 };
 struct survey_group {
     struct kp_str id, state, type;

@@ -55,7 +55,8 @@ class Outage(Tour):
 
     def __init__(self, ctx, browser):
         c, console = Cluster(ctx, {**share.CONFIG, "share.coordinator.state.topic.replication.factor": 3}), Console()
-        c.config |= {"broker.session.timeout.ms": 9000}
+        # The second key loses the lag of the share group if the console lets a coordinator wait for an offline partition.
+        c.config |= {"broker.session.timeout.ms": 9000, "share.coordinator.write.timeout.ms": 60000}
         one = c.add(BOTH, config={"sluice.console.listener": console.address, "sluice.console.anonymous": "write"})
         others = [c.add(BOTH), c.add(BOTH)]
         c.start()
