@@ -33,7 +33,7 @@ CONFIG = {
     "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,TLS:SSL",
     "inter.broker.listener.name": "TLS",
     "sluice.tls.reload.ms": 200,
-    "broker.heartbeat.interval.ms": None,  # it decides how long Kafka answers at a stop
+    "broker.heartbeat.interval.ms": None,  # it decides how long Kafka responds at a stop
     "offsets.topic.num.partitions": 12,
     "transaction.state.log.num.partitions": 12,
 }
