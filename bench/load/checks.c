@@ -29,6 +29,7 @@ static const struct {
     [CHECK_GROUP] = {"group", "a group was not ready"},
     [CHECK_RECORDS] = {"records", "records were not measured"},
     [CHECK_COMPRESSION] = {"compression", "the values repeat"},
+    [CHECK_FETCH] = {"fetch", "a broker did not respond"},
 };
 
 // ---- threads --------------------------------------------------------------------------------------------------------
@@ -184,6 +185,17 @@ static void check_compression(struct conduct *c)
              ratio, (long long)p->compressible);
 }
 
+// Consumers alone have no latency or backlog that would show it.
+static void check_fetch(struct conduct *c)
+{
+    double seconds = report_silence_s(c, c->total.fetch_gap);
+    if (seconds > (c->stuck ? 0 : c->seconds / 2))
+        fail(c, CHECK_FETCH,
+             "A broker served no fetch for %.1f of the %.1f s, so the figures are those of an outage. "
+             "Check the cluster with `sluice status`.",
+             seconds, c->seconds);
+}
+
 void checks_run(struct conduct *c)
 {
     check_cpu(c);
@@ -191,6 +203,7 @@ void checks_run(struct conduct *c)
     check_group(c);
     check_records(c);
     check_compression(c);
+    check_fetch(c);
 }
 
 void checks_merge(struct conduct *c, const struct json *result, int64_t generator)
@@ -217,6 +230,14 @@ enum check checks_first_failed(const struct conduct *c)
     while (k < CHECKS && !c->failed[k][0])
         k++;
     return k;
+}
+
+bool checks_spoil(const struct conduct *c)
+{
+    for (enum check k = 0; k < CHECKS; k++)
+        if (k != CHECK_CPU && c->failed[k][0])
+            return true;
+    return false;
 }
 
 const char *checks_reason(enum check check)

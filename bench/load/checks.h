@@ -1,5 +1,5 @@
-// Whether a run has measured the cluster, and with the load that was asked for. A cluster that is slow or down fails no check: that is
-// a result. Pure but for checks_thread_use; any thread.
+// Whether a run has measured the cluster, and with the load that was asked for. A cluster that is slow or down fails no check if records
+// are written: their latencies are the result. Pure but for checks_thread_use; any thread.
 #ifndef SLUICE_BENCH_LOAD_CHECKS_H
 #define SLUICE_BENCH_LOAD_CHECKS_H
 
@@ -8,7 +8,8 @@
 struct conduct;
 struct json;
 
-enum check { CHECK_CPU, CHECK_SCHEDULE, CHECK_GROUP, CHECK_RECORDS, CHECK_COMPRESSION, CHECKS };
+enum check { CHECK_CPU, CHECK_SCHEDULE, CHECK_GROUP, CHECK_RECORDS, CHECK_COMPRESSION, CHECK_FETCH, CHECKS };
+enum { CHECKS_FAILED = 4 }; // the exit status
 enum { CHECK_TEXT_MAX = 384 };
 
 // Of one thread since its start, in ns.
@@ -40,6 +41,8 @@ void checks_run(struct conduct *c);
 void checks_merge(struct conduct *c, const struct json *result, int64_t generator);
 // The first that failed, or CHECKS.
 enum check checks_first_failed(const struct conduct *c);
+// Whether a check other than CHECK_CPU failed. With that one alone the throughput is still a lower bound.
+bool checks_spoil(const struct conduct *c);
 // A few words on why a comparison names no winner.
 const char *checks_reason(enum check check);
 

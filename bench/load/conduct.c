@@ -256,7 +256,9 @@ double conduct_patience_s(const struct plan *p)
 static bool is_stuck(const struct conduct *c, const struct stats *s, uint64_t *since)
 {
     const struct plan *p = c->run->plan;
-    if (s->acked || c->made_all <= c->acked_all + s->made)
+    if (!plan_writes(p))
+        *since = s->t - s->fetch_overdue;
+    else if (s->acked || c->made_all <= c->acked_all + s->made)
         *since = s->t;
     return !c->run->t_end && !plan_given(p, "duration.s") &&
            (double)(s->t - *since) / 1e9 > conduct_patience_s(p);
@@ -305,6 +307,7 @@ static void measure(struct conduct *c, struct stats *s)
         c->stuck = is_stuck(c, s, &progressed);
     } while (!load_over(c, state, until) && !c->stuck);
     c->cpu_s = own_cpu() - cpu;
+    c->drained.fetch_overdue = s->fetch_overdue;
     // A run that has reached its count was idle for the rest of the last tick.
     bool through = state & (plan_writes(run->plan) ? WORKER_PRODUCED : WORKER_CONSUMED) &&
                    (!run->t_end || until < run->t_end);
@@ -609,12 +612,22 @@ static void warn_of_replicas(struct conduct *c)
     c->warnings[WARN_REPLICAS] = c->replicas_warning;
 }
 
+static void warn_of_silence(struct conduct *c)
+{
+    double seconds = report_silence_s(c, c->total.fetch_gap);
+    if (seconds <= 0)
+        return;
+    snprintf(c->fetch_warning, sizeof(c->fetch_warning), "A broker served no fetch for %.1f s.", seconds);
+    c->warnings[WARN_FETCH] = c->fetch_warning;
+}
+
 void conduct_warn(struct conduct *c)
 {
     const struct run *run = c->run;
     uint64_t early = c->total.early + c->drained.early;
     warn_of_quota(c);
     warn_of_replicas(c);
+    warn_of_silence(c);
     if (run->payloads.n && run->plan->compression && run->payloads.bytes < run->plan->batch_bytes)
         c->warnings[WARN_LOAD] = "The payloads are smaller than one batch, so they repeat within it and "
                                  "compress better than real data.";

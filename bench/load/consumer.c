@@ -48,6 +48,7 @@ struct clane {
     struct kp_fetch_response answer;
     struct ready verify;
     struct timer retry;
+    uint64_t waits_since; // when it first asked after its last good response, ns; 0: it does not wait
     bool asked;
 };
 
@@ -187,6 +188,7 @@ static void fetch(struct clane *l)
     l->call.done = answer_done;
     l->call.no_answer = false;
     l->asked = true;
+    l->waits_since = l->waits_since ?: reactor_now(l->c->w->r);
     link_send(&l->link, &l->call);
 }
 
@@ -232,16 +234,24 @@ static void count_records(struct clane *l, uint64_t records, uint64_t bytes)
 }
 
 // A member's read; gap: that something is missing before it is known.
-static void group_read(struct worker *w, struct cover *c, int64_t from, int64_t next, bool gap)
+static void group_read(struct worker *w, struct cover *c, int64_t from, int64_t next, bool gap, bool marker)
 {
     struct stats *s = &w->now;
     uint64_t missing, twice;
     cover_read(c, from, next, &missing, &twice);
     s->gaps += missing && !gap;
     s->lost += gap ? 0 : missing;
+    twice = marker ? 0 : twice;
     s->twice += twice;
     if (twice && w->timeline)
         timeline_repeat(w->timeline, reactor_now(w->r) / US, twice);
+}
+
+// A transaction's marker takes an offset and is no record, and compaction leaves offsets without one.
+static uint64_t records_from(const struct batch_info *b, int64_t from)
+{
+    int64_t offsets = batch_info_last_offset(b) - from + 1;
+    return batch_info_is_control(b) ? 0 : (uint64_t)SL_MIN(offsets, (int64_t)SL_MAX(b->record_count, 0));
 }
 
 // Walks the headers: offsets go on without gaps. The last batch may be cut short.
@@ -258,10 +268,10 @@ static void walk_headers(struct clane *l, struct cpart *p, const uint8_t *at, ui
             s->lost += (uint64_t)(b.base_offset - p->at);
         }
         if (last >= p->at) {
-            count_records(l, (uint64_t)(last - from + 1), b.size);
+            count_records(l, records_from(&b, from), b.size);
             s->backlog_bytes += p->behind ? b.size : 0;
             if (p->cover)
-                group_read(l->c->w, p->cover, from, last + 1, gap);
+                group_read(l->c->w, p->cover, from, last + 1, gap, batch_info_is_control(&b));
             p->at = last + 1;
         }
         at += b.size;
@@ -277,6 +287,8 @@ static void lane_drop(struct clane *l, struct cpart *p)
     l->parts[p->place] = l->parts[--l->parts_n];
     l->parts[p->place]->place = p->place;
     p->lane = NULL;
+    if (!l->parts_n)
+        l->waits_since = 0;
 }
 
 static void part_through(struct clane *l, struct cpart *p)
@@ -313,6 +325,14 @@ static bool part_refused(struct clane *l, struct cpart *p, const struct kp_fetch
     int16_t error = d->error_code;
     if (error == KERR_OFFSET_OUT_OF_RANGE && w->timeline) {
         part_reset(l, p);
+        return false;
+    }
+    if (error == KERR_OFFSET_OUT_OF_RANGE) { // asking again cannot help
+        l->c->dead = true;
+        stats_error(&w->now,
+                    "%s-%d: fetch: OFFSET_OUT_OF_RANGE at offset %lld: records were deleted unread, or the "
+                    "log was truncated",
+                    w->run->cluster.topics[p->part->topic].name, p->part->index, (long long)p->at);
         return false;
     }
     if (l->c->plan->reconnect && kerr_retriable(error)) {
@@ -443,7 +463,8 @@ static void verify_records(struct clane *l, struct cpart *p, const uint8_t *at, 
     record_iter_init(&it, plain, n, b->record_count);
     for (int32_t i = 0; (rc = record_iter_next(&it, &r)) == 1; i++) {
         s->bad_order += r.offset_delta != i;
-        s->read_bytes += (uint64_t)SL_MAX(r.key.len, 0) + (uint64_t)SL_MAX(r.value.len, 0);
+        if (!l->c->catchup && !batch_info_is_control(b))
+            s->read_bytes += (uint64_t)SL_MAX(r.key.len, 0) + (uint64_t)SL_MAX(r.value.len, 0);
         if (l->c->catchup || l->c->plan->recorded || !prep_stamp_find(&r, &st))
             continue;
         verify_stamp(l, p, &st, now_us);
@@ -545,6 +566,12 @@ static bool answer_walk(struct clane *l)
     return ok;
 }
 
+static uint64_t overdue_ns(const struct clane *l)
+{
+    uint64_t now = reactor_now(l->c->w->r), due = l->waits_since + (uint64_t)l->c->plan->fetch_wait_ms * MS;
+    return l->waits_since && now > due ? now - due : 0;
+}
+
 static void answer_done(struct link_call *call, int rc, const uint8_t *body, uint32_t n)
 {
     struct clane *l = SL_CONTAINER_OF(call, struct clane, call);
@@ -564,8 +591,11 @@ static void answer_done(struct link_call *call, int rc, const uint8_t *body, uin
         return;
     }
     stats_throttle(&l->c->w->now, l->answer.throttle_time_ms);
+    l->c->w->now.fetch_gap = SL_MAX(l->c->w->now.fetch_gap, overdue_ns(l));
     bool ok = answer_walk(l);
     view_announce(l->c->w->view);
+    if (ok)
+        l->waits_since = 0;
     if (ok)
         fetch(l);
     else
@@ -679,6 +709,13 @@ void consumer_watch(struct consumer *c)
         redial_watch(&c->lanes[i]->redial, c->lanes[i]->parts_n > 0, (uint64_t)c->plan->fetch_wait_ms * MS);
     if (c->member)
         member_watch(c->member);
+}
+
+void consumer_report(const struct consumer *c, struct stats *s)
+{
+    for (uint32_t i = 0; i < c->lanes_n; i++)
+        s->fetch_overdue = SL_MAX(s->fetch_overdue, overdue_ns(c->lanes[i]));
+    s->fetch_gap = SL_MAX(s->fetch_gap, s->fetch_overdue);
 }
 
 // ---- members ------------------------------------------------------------------------------------------------------
@@ -816,6 +853,9 @@ bool consumer_done(const struct consumer *c)
 {
     if (c->dead || c->catchup)
         return true;
+    for (uint32_t i = 0; i < c->lanes_n; i++)
+        if (c->lanes[i]->verify.queued) // its last response has yet to be verified
+            return false;
     return c->member ? all_covered(c) : c->through_n == c->parts_n;
 }
 

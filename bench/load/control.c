@@ -14,6 +14,7 @@
 #include "engine/base/sort.h"
 #include "engine/base/time_units.h"
 #include "engine/io/fiber.h"
+#include "proto/checkup.h"
 #include "proto/gen/all.h"
 #include "proto/gen/keys.h"
 
@@ -22,6 +23,9 @@ struct control {
     struct client *client;
     struct arena arena;         // of the last answer
     const struct topic *newest; // the last one that was missing
+    bool knows_created;         // without a replay, all topics that it creates are alike:
+    enum existing_sync created_sync;
+    bool lacks_caching; // the cluster has refused a recorded write.caching
 };
 
 enum { TXN_TIMEOUT_MS = 60000, TXN_TIMEOUT_MAX_MS = 900000 };
@@ -77,7 +81,7 @@ static int32_t configs_parse(char *text, new_topic_config *out, int32_t cap)
 
 // Returns the length of the topic's settings, as snprintf does.
 static size_t topic_specify(const struct run *run, uint32_t index, new_topic *topic, char *settings,
-                            size_t cap)
+                            size_t cap, bool caching)
 {
     const struct plan *p = run->plan;
     struct sbuf text;
@@ -87,12 +91,13 @@ static size_t topic_specify(const struct run *run, uint32_t index, new_topic *to
     topic->replication_factor =
         (int16_t)(run->replay ? replay_replicas(run->replay, p, index) : p->replication);
     if (run->replay)
-        replay_topic_config(run->replay, p, index, &text);
+        replay_topic_config(run->replay, p, index, caching, &text);
     int n = snprintf(settings, cap, "%s", run->replay ? sbuf_cstr(&text) : p->topic_config);
     sbuf_free(&text);
     return (size_t)n;
 }
 
+// NOLINTNEXTLINE(misc-no-recursion): once
 static int topic_create(struct control *c, struct topic *t, bool *created)
 {
     const struct plan *p = c->run->plan;
@@ -100,8 +105,8 @@ static int topic_create(struct control *c, struct topic *t, bool *created)
     new_topic topic = {.name = kp_str_of(t->name), .configs = configs};
     created_topic result;
     char copy[2048];
-    if (topic_specify(c->run, (uint32_t)(t - c->run->cluster.topics), &topic, copy, sizeof(copy)) >=
-        sizeof(copy))
+    if (topic_specify(c->run, (uint32_t)(t - c->run->cluster.topics), &topic, copy, sizeof(copy),
+                      !c->lacks_caching) >= sizeof(copy))
         return fail(c, "topic.config is too long");
     topic.configs_n = configs_parse(copy, configs, SL_ARRAY_LEN(configs));
     if (topic.configs_n < 0)
@@ -112,6 +117,12 @@ static int topic_create(struct control *c, struct topic *t, bool *created)
     if (rc)
         return fail(c, "CreateTopics: %s", client_error(c->client));
     int16_t e = result.error_code;
+    // Kafka has no such key, and behaves as if it were set.
+    if (e == KERR_INVALID_CONFIG && !c->lacks_caching && c->run->replay &&
+        c->run->replay->topics[t - c->run->cluster.topics].recorded->write_caching) {
+        c->lacks_caching = true;
+        return topic_create(c, t, created);
+    }
     *created = !e;
     c->run->created |= !e || e == KERR_TOPIC_ALREADY_EXISTS || kerr_retriable(e);
     if (e && e != KERR_TOPIC_ALREADY_EXISTS)
@@ -211,6 +222,31 @@ static bool configs_ask(struct control *c, const struct topic *t, config_list *f
     return !found->error_code;
 }
 
+// Sluice says whether something keeps write.caching from applying to a topic.
+static bool caching_is_void(struct control *c, const struct topic *t)
+{
+    struct config_query query = {
+        .to = ANY, .type = RESOURCE_TOPIC, .name = t->name, .keys = CONFIG_KEYS(KP_HEALTH)};
+    config_list report;
+    return !client_describe_configs(c->client, query, &report, &c->arena) &&
+           config_list_value(&report, KP_UNCACHED).n > 0;
+}
+
+// Of the load's writes to a topic. Where write.caching is known, transactions are synced in spite of it.
+static enum existing_sync topic_sync(struct control *c, uint32_t index, const config_list *found)
+{
+    const struct run *run = c->run;
+    const struct replay_topic *played = run->replay ? &run->replay->topics[index] : NULL;
+    enum existing_sync sync = existing_sync(found);
+    if (run->plan->acks == PLAN_ACKS_NONE)
+        return SYNC_NO;
+    if (sync != SYNC_NO || config_list_value(found, "write.caching").n < 0)
+        return sync;
+    if (run->plan->transactors || caching_is_void(c, &run->cluster.topics[index]))
+        return SYNC_YES;
+    return !played || !played->has_transactions ? SYNC_NO : played->has_others ? SYNC_PARTLY : SYNC_YES;
+}
+
 static int topic_configs(struct control *c, uint32_t index, bool created)
 {
     struct run *run = c->run;
@@ -218,19 +254,28 @@ static int topic_configs(struct control *c, uint32_t index, bool created)
     bool check = !created && run->plan->topic_config[0];
     const char *why = NULL;
     config_list found;
-    if (!(check || index == 0) || !configs_ask(c, t, &found, &why))
-        return check ? fail(c,
-                            "topic %s exists, and its settings cannot be read (%s): remove topic.config, or "
-                            "choose another topic=NAME",
-                            t->name, why)
-                     : 0;
-    if (index == 0) {
+    if (created && c->knows_created) {
+        existing_syncs_add(&run->cluster.syncs, t->name, c->created_sync);
+        return 0;
+    }
+    bool shown = configs_ask(c, t, &found, &why);
+    if (!shown && check)
+        return fail(c,
+                    "topic %s exists, and its settings cannot be read (%s): remove topic.config, or "
+                    "choose another topic=NAME",
+                    t->name, why);
+    if (shown && index == 0) {
         struct sbuf text;
         sbuf_init(&text);
         existing_settings(&found, &text);
         snprintf(run->cluster.settings, sizeof(run->cluster.settings), "%s", sbuf_cstr(&text));
         sbuf_free(&text);
-        run->cluster.sync = run->plan->acks == PLAN_ACKS_NONE ? SYNC_NO : existing_sync(&found);
+    }
+    enum existing_sync sync = shown ? topic_sync(c, index, &found) : SYNC_UNKNOWN;
+    existing_syncs_add(&run->cluster.syncs, t->name, sync);
+    if (created && !run->replay) {
+        c->knows_created = true;
+        c->created_sync = sync;
     }
     return check ? existing_check_configs(run->plan, t->name, &found, run->error, sizeof(run->error)) : 0;
 }

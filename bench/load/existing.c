@@ -103,6 +103,21 @@ enum existing_sync existing_sync(const config_list *found)
                : SYNC_UNKNOWN;
 }
 
+void existing_syncs_add(struct existing_syncs *s, const char *topic, enum existing_sync sync)
+{
+    static const char MORE[] = "...";
+    size_t n = strlen(s->which), room = sizeof(s->which) - n;
+    if (!s->topics++)
+        s->all = sync;
+    else if (s->all != sync)
+        s->all = s->all == SYNC_UNKNOWN || sync == SYNC_UNKNOWN ? SYNC_UNKNOWN : SYNC_PARTLY;
+    if (sync != SYNC_YES && sync != SYNC_PARTLY)
+        return;
+    if ((size_t)snprintf(s->which + n, room, "%s%s%s", n ? ", " : "",
+                         sync == SYNC_YES ? "" : "the transactions of ", topic) >= room)
+        memcpy(s->which + sizeof(s->which) - sizeof(MORE), MORE, sizeof(MORE));
+}
+
 bool existing_may_expire(const config_list *found, int64_t age_ms)
 {
     char text[24] = "0";

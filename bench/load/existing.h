@@ -16,8 +16,17 @@ int existing_check_configs(const struct plan *p, const char *topic, const config
 void existing_settings(const config_list *found, struct sbuf *out);
 
 // Whether a broker syncs a record to disk before it acknowledges it, as far as the topic's settings say.
-enum existing_sync { SYNC_UNKNOWN, SYNC_YES, SYNC_NO };
+enum existing_sync { SYNC_UNKNOWN, SYNC_YES, SYNC_NO, SYNC_PARTLY };
 enum existing_sync existing_sync(const config_list *found);
+
+// The same for all topics of a load. It begins as zeros.
+struct existing_syncs {
+    enum existing_sync all;
+    uint32_t topics;
+    char which[256]; // the writes that are synced, as "a, the transactions of b"; a long list ends in "..."
+};
+// `sync` is SYNC_PARTLY if only the topic's transactions are synced.
+void existing_syncs_add(struct existing_syncs *s, const char *topic, enum existing_sync sync);
 
 // Whether retention or compaction can remove records that are up to so old.
 bool existing_may_expire(const config_list *found, int64_t age_ms);

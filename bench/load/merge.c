@@ -114,7 +114,7 @@ static void read_target(struct reading *r, const struct json *j, struct cluster 
     cl->nodes_n = (uint32_t)read_count(r, j, "brokers", UINT32_MAX);
     cl->parts_n = (uint32_t)read_count(r, j, "partitions", UINT32_MAX);
     cl->replicas = (uint32_t)read_count(r, j, "replication", UINT32_MAX);
-    cl->sync = syncs->type == JSON_NULL ? SYNC_UNKNOWN : syncs->type == JSON_TRUE ? SYNC_YES : SYNC_NO;
+    cl->syncs.all = syncs->type == JSON_NULL ? SYNC_UNKNOWN : syncs->type == JSON_TRUE ? SYNC_YES : SYNC_NO;
 }
 
 // Reads all but the rows. Returns NULL, or a member that is missing or invalid.

@@ -663,6 +663,8 @@ int plan_check(const struct plan *p, char *err, size_t cap)
         why = "pauses need a rate";
     else if (plan_is_ramp(p) && !p->producers)
         why = "a ramp needs producers";
+    else if (plan_is_ramp(p) && p->records)
+        why = "a ramp cannot end after a count: remove records, and limit it with ramp.to or ramp.steps";
     else if (p->group[0] && !p->consumers)
         why = "a group needs consumers";
     else if (strlen(p->group) > 200)

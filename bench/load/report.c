@@ -26,9 +26,19 @@ uint64_t report_throttled(const struct conduct *c)
     return c->total.throttled + c->drained.throttled;
 }
 
+double report_silence_s(const struct conduct *c, uint64_t ns)
+{
+    const double NOTABLE_S = 2; // a cold read can take less
+    double seconds = (double)ns / 1e9;
+    return seconds < NOTABLE_S || plan_writes(c->run->plan) || c->run->effects || report_throttled(c)
+               ? 0
+               : seconds;
+}
+
 bool report_recovered(const struct conduct *c)
 {
-    bool waiting = c->unsent || c->unread || (c->unacknowledged && report_unacknowledged(c));
+    bool waiting = c->unsent || c->unread || (c->unacknowledged && report_unacknowledged(c)) ||
+                   report_silence_s(c, c->drained.fetch_overdue) > 0;
     return !waiting || c->interrupted || plan_is_ramp(c->run->plan);
 }
 
@@ -38,6 +48,10 @@ static void outage_line(const struct conduct *c, struct sbuf *out)
     uint64_t missing = report_unacknowledged(c);
     if (report_recovered(c))
         return;
+    if (report_silence_s(c, c->drained.fetch_overdue) > 0) {
+        sbuf_puts(out, "The cluster did not recover: a broker served no fetch at the end of the run.\n");
+        return;
+    }
     // Without a command, an outage looks the same as an overload.
     if (report_throttled(c))
         sbuf_puts(out, "A quota throttled the load: ");
@@ -163,11 +177,12 @@ static void produce_text(const struct conduct *c, FILE *out)
     double t = report_seconds(c, true);
     fprintf(out,
             "produced   %llu records, %.1f MB in %.3f s: %.1f MB/s, %.0f records/s, %.1f KB a batch, %.1f "
-            "batches a request\n",
+            "batches a request; MB %s\n",
             (unsigned long long)s->acked, (double)s->acked_bytes / 1e6, t,
             rate((double)s->acked_bytes / 1e6, t), rate((double)s->acked, t),
             s->batches ? (double)s->acked_wire / 1e3 / (double)s->batches : 0,
-            s->requests ? (double)s->batches / (double)s->requests : 0);
+            s->requests ? (double)s->batches / (double)s->requests : 0,
+            c->run->plan->recorded ? "as on the wire" : "of keys and values");
     if (c->run->plan->compression && s->acked_wire)
         fprintf(out, "compressed to %.1f MB on the wire: %.2f to 1\n", (double)s->acked_wire / 1e6,
                 (double)s->acked_bytes / (double)s->acked_wire);
@@ -229,17 +244,24 @@ static void groups_text(const struct conduct *c, FILE *out)
             (double)SL_MAX(s->commit_max_ns, c->drained.commit_max_ns) / 1e9);
 }
 
+// Only then are the bytes of their keys and values known.
+static bool parses_records(const struct plan *p)
+{
+    return p->stamp || p->verify == PLAN_VERIFY_RECORDS;
+}
+
 static void consume_text(const struct conduct *c, FILE *out)
 {
     static const char *const verified[] = {"offsets", "offsets and CRCs", "every record"};
     const struct stats *s = &c->total;
     double t = report_seconds(c, false);
     double mb = (double)s->read_wire / 1e6;
-    fprintf(out,
-            "consumed   %llu records, %.1f MB in %.3f s: %.1f MB/s, %.0f records/s; verified %s; "
-            "MB as on the wire\n",
+    fprintf(out, "consumed   %llu records, %.1f MB in %.3f s: %.1f MB/s, %.0f records/s; verified %s; ",
             (unsigned long long)s->read, mb, t, rate(mb, t), rate((double)s->read, t),
             verified[c->run->plan->verify]);
+    if (parses_records(c->run->plan))
+        fprintf(out, "%.1f MB of keys and values, the other ", (double)s->read_bytes / 1e6);
+    fputs("MB as on the wire\n", out);
     if (s->catchup)
         fprintf(out, "catch-up   %.1f MB/s on the wire\n", rate((double)s->catchup_bytes / 1e6, c->seconds));
     if (s->backlog_bytes)
@@ -495,7 +517,12 @@ static void target_json(const struct conduct *c, struct sbuf *out)
     json_put_uint(out, "partitions", cl->parts_n);
     json_put_uint(out, "replication", cl->replicas);
     json_put_text(out, "topic_config", cl->settings);
-    json_put_raw(out, "syncs", cl->sync == SYNC_UNKNOWN ? NULL : cl->sync == SYNC_YES ? "true" : "false");
+    json_put_raw(out, "syncs",
+                 cl->syncs.all == SYNC_YES  ? "true"
+                 : cl->syncs.all == SYNC_NO ? "false"
+                                            : NULL);
+    if (cl->syncs.all == SYNC_PARTLY)
+        json_put_text(out, "syncs_only", cl->syncs.which);
     sbuf_putc(out, '}');
 }
 
@@ -515,6 +542,8 @@ static void rates_json(const struct conduct *c, struct sbuf *out)
     sbuf_putc(out, '}');
     json_open(out, "consumed", '{');
     json_put_uint(out, "records", s->read);
+    if (parses_records(c->run->plan))
+        json_put_uint(out, "bytes", s->read_bytes);
     json_put_uint(out, "wire_bytes", s->read_wire);
     json_put_uint(out, "fetches", s->fetches);
     json_put_uint(out, "empty_fetches", s->fetches_empty);
@@ -637,8 +666,11 @@ int report_write(const struct conduct *c, const char *json, const char *notes, b
     }
     struct sbuf alarms = {0};
     bool stayed_down = c->run->effects && !report_recovered(c);
+    // A generator's share is judged by the merge, which must not be kept from running.
+    bool spoilt = checks_spoil(c) && (c->run->plan->generators <= 1 || c->generators);
     report_alarms(c, &alarms);
-    if (summary || stayed_down || !c->quiet) // with -q, a container's log holds nothing but the JSON
+    if (summary || stayed_down || spoilt ||
+        !c->quiet) // with -q, a container's log holds nothing but the JSON
         fputs(sbuf_cstr(&alarms), summary ? stdout : stderr);
     sbuf_free(&alarms);
     if (summary) {
@@ -650,5 +682,5 @@ int report_write(const struct conduct *c, const char *json, const char *notes, b
     if (summary || !met)
         fputs(sbuf_cstr(&bounds), summary ? stdout : stderr);
     sbuf_free(&bounds);
-    return status || stayed_down || report_fault(c) ? 1 : met ? 0 : BOUNDS_MISSED;
+    return status || stayed_down || report_fault(c) ? 1 : !met ? BOUNDS_MISSED : spoilt ? CHECKS_FAILED : 0;
 }

@@ -65,11 +65,11 @@ struct subscription {
 };
 
 struct cluster {
-    char id[128];            // empty: it has none
-    char product[192];       // about_product; empty: unknown
-    char settings[512];      // of the first topic (existing_settings); empty: unknown
-    enum existing_sync sync; // of that topic
-    uint32_t replicas;       // the fewest that a partition has
+    char id[128];                // empty: it has none
+    char product[192];           // about_product; empty: unknown
+    char settings[512];          // of the first topic (existing_settings); empty: unknown
+    struct existing_syncs syncs; // of the load's writes
+    uint32_t replicas;           // the fewest that a partition has
     uint32_t
         default_replicas; // of the cluster, if the topic is the benchmark's own and `replication` was not given; else 0
     struct topic *topics;
@@ -229,9 +229,10 @@ bool consumer_join(struct consumer *c); // lets its member join, but reads nothi
 void consumer_begin(struct consumer *c);
 bool consumer_done(const struct consumer *c); // all offsets that were there at the beginning are read
 bool consumer_dead(const struct consumer *c);
-void consumer_moved(struct consumer *c); // the view is new
-void consumer_watch(struct consumer *c); // as view_watch
-void consumer_leave(struct consumer *c); // leaves its group, if it is in one
+void consumer_moved(struct consumer *c);                         // the view is new
+void consumer_watch(struct consumer *c);                         // as view_watch
+void consumer_report(const struct consumer *c, struct stats *s); // notes the waits that go on
+void consumer_leave(struct consumer *c);                         // leaves its group, if it is in one
 bool consumer_left(const struct consumer *c);
 // For its member: gives it a partition (place in the cluster) to read from offset `at` on, or takes it away. The position
 // of one that it has, else -1. Why it is dead now.
@@ -287,7 +288,7 @@ struct series_row {
     struct timeline_level due[TIMELINE_KINDS]; // with --at: of the records that were due in it
 };
 // The first two by the figures that they weaken: all of them, or the end-to-end times.
-enum conduct_warning { WARN_LOAD, WARN_E2E, WARN_QUOTA, WARN_REPLICAS, WARN_KINDS };
+enum conduct_warning { WARN_LOAD, WARN_E2E, WARN_QUOTA, WARN_REPLICAS, WARN_FETCH, WARN_KINDS };
 struct conduct {
     struct run *run;
     struct schedule *schedule; // NULL: no commands
@@ -308,7 +309,7 @@ struct conduct {
     struct series_row *rows;
     uint32_t rows_n;
     struct sbuf partial_rows; // with plan.start_ms: the rows as partial.h writes them
-    char clock_warning[192], quota_warning[320], replicas_warning[640];
+    char clock_warning[192], quota_warning[320], replicas_warning[640], fetch_warning[128];
     struct {
         double rate, achieved;
         uint64_t p50, p99, p999, max;
@@ -343,7 +344,11 @@ double report_drain_mb_per_s(const struct conduct *c); // while consumers were b
 uint64_t report_throttled(const struct conduct *c);    // responses, of the whole run
 bool report_was_late(const struct conduct *c);
 uint64_t report_unacknowledged(const struct conduct *c); // records or offsets that were due, sent or not
-// False if the run ended by itself while records still waited for the cluster. A ramp overloads it on purpose, and does not count.
+// For how many seconds beyond fetch.wait.ms a broker left consumers without a response, given stats.fetch_gap or
+// fetch_overdue. 0: not for long, or the run has writers, whose backlog shows it, or a quota or a command explains it.
+double report_silence_s(const struct conduct *c, uint64_t ns);
+// False if the run ended by itself while records or consumers still waited for the cluster.
+// A ramp overloads it on purpose, and does not count.
 bool report_recovered(const struct conduct *c);
 // Appends the lines that a report begins with: the failed checks, and what was outstanding if it did not recover.
 void report_alarms(const struct conduct *c, struct sbuf *out);

@@ -65,6 +65,8 @@ const struct stats_counter stats_counters[] = {
     {AT(commit_max_ns), STATS_MAX, true, true},
     {AT(throttled), STATS_SUM, true, true},
     {AT(throttle_max_ms), STATS_MAX, true, true},
+    {AT(fetch_gap), STATS_MAX, true, true},
+    {AT(fetch_overdue), STATS_MAX, false, true},
     {0},
 };
 SL_STATIC_ASSERT((sizeof(stats_counters) / sizeof(stats_counters[0]) - 1) * sizeof(uint64_t) ==

@@ -21,6 +21,8 @@ struct stats {
     // what a broker's stop or a moved leader brings; none of it is a fault
     uint64_t refused, retried, reconnects, refreshes; // answers to try again, batches sent again
     uint64_t ack_gap; // ns: the longest time from one acknowledgement of a thread to its next
+    // ns beyond fetch.wait.ms: the longest that a broker has left a consumer without a response, and the longest such wait that goes on
+    uint64_t fetch_gap, fetch_overdue;
     uint64_t throttled, throttle_max_ms; // responses with a throttle time, which only a quota causes
     // members of groups
     uint64_t rebalances, assigned, revoked, commits, commits_refused,

@@ -67,6 +67,8 @@ static void report(struct worker *w, struct stats *out)
     w->now.t = io_now_ns(reactor_io(w->r));
     if (w->acked_at && !all_produced(w)) // an outage that goes on
         w->now.ack_gap = SL_MAX(w->now.ack_gap, w->now.t - w->acked_at);
+    for (uint32_t i = 0; i < w->consumers_n; i++)
+        consumer_report(w->consumers[i], &w->now);
     *out = w->now;
     stats_init(&w->now);
 }

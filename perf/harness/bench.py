@@ -10,6 +10,7 @@ from typing import Any
 
 Json = dict[str, Any]
 Build = pathlib.Path | str
+NOT_VALID = 4  # the exit status of a run that failed a check and had no fault
 
 
 class Load:
@@ -38,13 +39,13 @@ class Load:
         return self.process.poll() is None
 
     def result(self, timeout: float = 600, allow_faults: bool = False) -> Json:
-        """Waits for the end. A run that failed raises, unless it has a result and `allow_faults` is set."""
+        """Waits for the end. A run that failed raises, unless it has a result and `allow_faults` is set. An invalid run only warns."""
         status = self.process.wait(timeout)
         self.out.seek(0)
         self.errors.seek(0)
         text = self.out.read()
         result: Json = json.loads(text) if text.startswith("{") else {}
-        if not result or status and not allow_faults:
+        if not result or status not in (0, NOT_VALID) and not allow_faults:
             raise RuntimeError(f"sluice bench ended with {status}: {self.errors.read()[-1000:]} {result.get('faults', '')}")
         for check in result.get("failed_checks", []):  # earlier releases have none
             print(f"sluice bench: NOT VALID: {check['message']}", file=sys.stderr)

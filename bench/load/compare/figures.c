@@ -469,15 +469,30 @@ void compare_outages(const struct comparison *c, struct sbuf *out)
 char compare_only_synced(const struct comparison *c)
 {
     enum existing_sync a = c->targets[0].sync, b = c->targets[1].sync;
-    if (a == SYNC_UNKNOWN || b == SYNC_UNKNOWN || a == b)
-        return 0;
-    return a == SYNC_YES ? 'A' : 'B';
+    return a == SYNC_YES && b == SYNC_NO ? 'A' : a == SYNC_NO && b == SYNC_YES ? 'B' : 0;
+}
+
+// The table's row is about the first load, and has room for one word.
+static void sync_notes(const struct comparison *c, uint32_t side, const char *name, struct sbuf *out)
+{
+    for (const struct compare_load *load = c->loads; load < c->loads + c->loads_n; load++) {
+        const struct existing_syncs *s = &load->sides[side].syncs;
+        enum existing_sync other = load->sides[!side].syncs.all;
+        const char *start =
+            other != SYNC_UNKNOWN && other != s->all ? "Warning: the sides sync differently. In" : "In";
+        if (s->all == SYNC_PARTLY)
+            sbuf_printf(out, "%s the load %s, %s syncs only these before it acknowledges: %s.\n", start,
+                        load->name, name, s->which);
+        else if (s->all == SYNC_YES && c->targets[side].sync != SYNC_YES)
+            sbuf_printf(out, "%s the load %s, %s syncs before it acknowledges.\n", start, load->name, name);
+    }
 }
 
 static void side_notes(const struct comparison *c, uint32_t side, struct sbuf *out)
 {
     const struct compare_target *t = &c->targets[side];
     const char *name = c->alone ? "the cluster" : side ? "B" : "A";
+    sync_notes(c, side, name, out);
     if (c->ramps && c->loads[0].sides[side].throttled)
         sbuf_printf(out, "Warning: a quota throttled %s during the search, " LOAD_QUOTA_ADVICE ".\n", name);
     if (t->default_replicas > t->replicas)
@@ -496,7 +511,8 @@ void compare_notes(const struct comparison *c, struct sbuf *out)
         sbuf_printf(out,
                     "Warning: only %c syncs to disk before it acknowledges. For equal terms add --%c-config "
                     "flush.messages=1, or, if "
-                    "%c is Sluice, --%c-config write.caching=true.\n",
+                    "%c is Sluice, --%c-config write.caching=true, which does not apply to transactions or a "
+                    "cluster's compacted topics.\n",
                     synced, synced == 'A' ? 'b' : 'a', synced, synced == 'A' ? 'a' : 'b');
     for (uint32_t side = 0; side < compare_sides(c); side++)
         side_notes(c, side, out);

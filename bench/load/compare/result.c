@@ -106,6 +106,7 @@ void compare_keep_run(struct comparison *c, uint32_t load, uint32_t side, const 
     struct sbuf *runs = &c->loads[load].sides[side].runs;
     sbuf_puts(runs, runs->len ? ", " : "");
     report_json(run, runs);
+    c->loads[load].sides[side].syncs = found->syncs;
     c->loads[load].load_warning = run->warnings[WARN_LOAD];
     c->loads[load].sides[side].throttled |= report_throttled(run) > 0;
     if (!c->acks)
@@ -119,7 +120,7 @@ void compare_keep_run(struct comparison *c, uint32_t load, uint32_t side, const 
     t->partitions = found->parts_n;
     t->replicas = found->replicas;
     t->default_replicas = found->default_replicas;
-    t->sync = found->sync;
+    t->sync = found->syncs.all;
 }
 
 static double ms_at(const struct hist *h, double percent)
@@ -137,7 +138,7 @@ static double consumed_mb(const struct conduct *run, double records, double wire
 {
     const struct stats *total = &run->total;
     const struct plan *p = run->run->plan;
-    // A replay has fixed batches, and consumers count transaction markers as records.
+    // A replay and transactions have the same batches on both sides.
     bool sized = !p->recorded && !p->transactors && total->acked && total->acked_bytes;
     return (sized ? records * (double)total->acked_bytes / (double)total->acked : wire_bytes) / 1e6;
 }

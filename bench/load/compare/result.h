@@ -89,7 +89,8 @@ struct compare_side {
     double flaws[COMPARE_FLAWS][COMPARE_ROUNDS_MAX];     // 0: the round is free of it
     bool throttled;                                      // in any run, also in a step of a ramp
     uint32_t unrecovered;                                // rounds: see report_recovered
-    bool invalid[COMPARE_ROUNDS_MAX];                    // the round failed a check
+    struct existing_syncs syncs;
+    bool invalid[COMPARE_ROUNDS_MAX];            // the round failed a check
     const char *why_invalid;                     // of the first such round, or NULL: see checks_reason
     char failed_check[CHECK_TEXT_MAX];           // and the message
     struct effect *commands[COMPARE_ROUNDS_MAX]; // of --at; each round has the load's `commands_n`

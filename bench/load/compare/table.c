@@ -8,7 +8,8 @@
 #include "engine/base/must.h"
 #include "engine/base/text.h"
 
-static const char *const SYNC_TEXTS[] = {[SYNC_UNKNOWN] = "unknown", [SYNC_YES] = "yes", [SYNC_NO] = "no"};
+static const char *const SYNC_TEXTS[] = {
+    [SYNC_UNKNOWN] = "unknown", [SYNC_YES] = "yes", [SYNC_NO] = "no", [SYNC_PARTLY] = "partly"};
 
 static void emit(const struct compare_rows *r, enum compare_kind kind, const char *label, const char *a,
                  const char *b)

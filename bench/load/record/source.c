@@ -1,6 +1,7 @@
 #include "bench/load/record/source.h"
 
 #include <errno.h>
+#include <strings.h>
 #include <fnmatch.h>
 #include <regex.h>
 
@@ -119,6 +120,13 @@ static void take_topics(const struct kp_metadata_response *m, struct recording *
 }
 
 // ---- settings -------------------------------------------------------------------------------------------------------
+// The largest value is the default, and stands for "not set".
+static uint64_t flush_setting(const char *value)
+{
+    long long n = strtoll(value, NULL, 10);
+    return n < 0 || n == INT64_MAX ? 0 : 1 + (uint64_t)n;
+}
+
 static void take_setting(struct recording_topic *t, struct kp_str key, const char *value)
 {
     if (kp_str_eq(key, kp_str_of("min.insync.replicas"))) {
@@ -130,6 +138,12 @@ static void take_setting(struct recording_topic *t, struct kp_str key, const cha
         int codec =
             strcmp(value, "uncompressed") ? batch_codec_from_name(value, strlen(value)) : BATCH_CODEC_NONE;
         t->compression = codec < 0 ? 0 : 1 + (uint32_t)codec;
+    } else if (kp_str_eq(key, kp_str_of("write.caching"))) {
+        t->write_caching = strcasecmp(value, "true") == 0;
+    } else if (kp_str_eq(key, kp_str_of("flush.messages"))) {
+        t->flush_messages = flush_setting(value);
+    } else if (kp_str_eq(key, kp_str_of("flush.ms"))) {
+        t->flush_ms = flush_setting(value);
     }
 }
 
@@ -140,8 +154,9 @@ static void describe_settings(struct client *client, struct recording *r, struct
     for (uint32_t i = 0; i < r->topics_n; i++)
         topics[i].resource_name = kp_str_of(r->topics[i].name);
     client_describe_topics(client, ANY,
-                           CONFIG_KEYS("min.insync.replicas", "cleanup.policy", "compression.type"), topics,
-                           r->topics_n, a);
+                           CONFIG_KEYS("min.insync.replicas", "cleanup.policy", "compression.type",
+                                       "write.caching", "flush.messages", "flush.ms"),
+                           topics, r->topics_n, a);
     for (uint32_t topic = 0; topic < r->topics_n; topic++) {
         const config_list *found = &topics[topic];
         for (int32_t k = 0; !found->error_code && k < found->configs_n; k++) {

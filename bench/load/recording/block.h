@@ -4,7 +4,8 @@
 
 #include "engine/base/err.h"
 
-enum { BLOCK_FIRST = 28, BLOCK_VERSION = 1 }; // the first block's position
+enum { BLOCK_FIRST = 28 }; // the first block's position
+enum { BLOCK_OLDEST_VERSION = 1, BLOCK_VERSION = 2 };
 
 struct block_header {
     uint32_t version;

@@ -129,6 +129,13 @@ static void walk_group(struct walk *w, struct recording_group *g, uint32_t topic
         number(w, "a group's topic", &g->topics[i], i ? g->topics[i - 1] + 1 : 0, topics - 1);
 }
 
+static void walk_sync_settings(struct walk *w, struct recording_topic *t)
+{
+    number(w, "write.caching", &t->write_caching, 0, 1);
+    wide(w, "flush.messages", &t->flush_messages, 0, INT64_MAX);
+    wide(w, "flush.ms", &t->flush_ms, 0, INT64_MAX);
+}
+
 static void walk_all(struct walk *w, struct recording *r)
 {
     wide(w, "the cluster", &r->cluster, 0, UINT64_MAX);
@@ -149,6 +156,10 @@ static void walk_all(struct walk *w, struct recording *r)
         list(w, "the number of groups", r->groups, sizeof(*r->groups), &r->groups_n, RECORDING_GROUPS_MAX);
     for (uint32_t i = 0; i < r->groups_n; i++)
         walk_group(w, &r->groups[i], r->topics_n);
+    if (!w->out && w->at == w->end) // version 1
+        return;
+    for (uint32_t i = 0; i < r->topics_n; i++)
+        walk_sync_settings(w, &r->topics[i]);
 }
 
 void description_write(const struct recording *r, struct sbuf *out)

@@ -168,9 +168,9 @@ static int check_header(int fd, uint64_t *file_bytes, char *err, size_t cap)
         return sl_fail(err, cap, rc, "%s",
                        rc == -EBADMSG ? "this is not a recording of `sluice bench record`, or it is damaged"
                                       : strerror(-rc));
-    if (header.version != BLOCK_VERSION)
+    if (header.version < BLOCK_OLDEST_VERSION || header.version > BLOCK_VERSION)
         return sl_fail(err, cap, -EBADMSG,
-                       "the recording has format version %u, and this program reads %d: use the sluice "
+                       "the recording has format version %u, and this program reads up to %d: use the sluice "
                        "that recorded it",
                        header.version, BLOCK_VERSION);
     if (header.file_bytes != (uint64_t)st.st_size)

@@ -2,7 +2,7 @@
 //
 // The file is a series of zstd frames, so `zstd -dc` shows all that it holds. Skippable frames carry the structure, little-endian:
 //
-//   header   u32 0x184D2A5C | u32 20 | "SLUICELD" | u32 version (1) | u64 bytes of the file
+//   header   u32 0x184D2A5C | u32 20 | "SLUICELD" | u32 version (2; 1 lacks the topics' sync settings) | u64 bytes of the file
 //   block    u32 0x184D2A5D | u32 12 | u32 compressed bytes | u32 plain bytes | u32 CRC-32C of the compressed bytes | a zstd frame
 //
 // The first block is the description: the fields of struct recording as unsigned varints, in the order of description.c. The
@@ -44,8 +44,10 @@ struct recording_topic {
     uint32_t first_partition; // not stored: its place in recording.partitions
     // Its settings. All are 0 if they could not be read.
     uint32_t min_isr;
-    uint32_t policy;      // RECORDING_DELETE, RECORDING_COMPACT or both
-    uint32_t compression; // 0: producer; else 1 + the codec
+    uint32_t policy;                   // RECORDING_DELETE, RECORDING_COMPACT or both
+    uint32_t compression;              // 0: producer; else 1 + the codec
+    uint32_t write_caching;            // 1: it is true
+    uint64_t flush_messages, flush_ms; // 0: not set; else 1 + the value
     // Means of a sample of its records.
     uint32_t key_bytes, value_bytes, headers, header_bytes;
     uint32_t ratio;   // plain bytes for 100 stored ones, of its compressed batches

@@ -217,6 +217,11 @@ static void topic_json(const struct summary *s, uint32_t i, struct sbuf *out)
     json_put_uint(out, "min_insync_replicas", t->min_isr);
     json_put_text(out, "cleanup_policy", POLICIES[t->policy]);
     json_put_text(out, "compression_type", recording_compression_name(t));
+    json_put_bool(out, "write_caching", t->write_caching);
+    if (t->flush_messages)
+        json_put_uint(out, "flush_messages", t->flush_messages - 1);
+    if (t->flush_ms)
+        json_put_uint(out, "flush_ms", t->flush_ms - 1);
     json_put_uint(out, "key_bytes", t->key_bytes);
     json_put_uint(out, "value_bytes", t->value_bytes);
     json_put_uint(out, "headers", t->headers);

@@ -46,8 +46,15 @@ static uint32_t *draw_partitions(struct replay *r, const struct plan *plan)
     return topic_places;
 }
 
+static uint32_t allowed_flags(uint32_t flags, const struct plan *plan)
+{
+    if (plan->requests == PLAN_REQUESTS_SINGLE)
+        flags |= RECORDING_SINGLE;
+    return plan->idempotence && flags & RECORDING_HAS_ID ? flags : flags & RECORDING_SINGLE;
+}
+
 // Sums the topics' bytes, finds the longest transaction, and gives each stream that is played its slot.
-static void read_events(struct replay *r, const uint32_t *topic_places)
+static void read_events(struct replay *r, const struct plan *plan, const uint32_t *topic_places)
 {
     const struct recording *file = r->file;
     struct recording_cursor *cursor = must_have(malloc(sizeof(*cursor)));
@@ -69,6 +76,9 @@ static void read_events(struct replay *r, const uint32_t *topic_places)
         if (r->places[s->partition] == UINT32_MAX)
             continue;
         struct replay_topic *t = &r->topics[topic_places[file->partitions[s->partition].topic]];
+        bool transactional = allowed_flags(file->producers[s->producer], plan) & RECORDING_TRANSACTIONAL;
+        t->has_transactions |= transactional;
+        t->has_others |= !transactional;
         t->bytes += e.bytes;
         bytes[s->partition] += e.bytes;
         r->partition_bytes = SL_MAX(r->partition_bytes, bytes[s->partition]);
@@ -81,13 +91,6 @@ static void read_events(struct replay *r, const uint32_t *topic_places)
     free(begun);
     free(bytes);
     free(cursor);
-}
-
-static uint32_t allowed_flags(uint32_t flags, const struct plan *plan)
-{
-    if (plan->requests == PLAN_REQUESTS_SINGLE)
-        flags |= RECORDING_SINGLE;
-    return plan->idempotence && flags & RECORDING_HAS_ID ? flags : flags & RECORDING_SINGLE;
 }
 
 static int place_producers(struct replay *r, const struct plan *plan, char *err, size_t cap)
@@ -174,7 +177,7 @@ struct replay *replay_new(const struct recording *file, const struct plan *plan,
     r->brokers = RECORDING_REPLICAS_MAX;
     arena_init(&r->arena, 0);
     const uint32_t *topic_places = draw_partitions(r, plan);
-    read_events(r, topic_places);
+    read_events(r, plan, topic_places);
     int rc = place_producers(r, plan, err, cap);
     if (!rc)
         rc = place_groups(r, plan, topic_places, err, cap);
@@ -248,7 +251,8 @@ uint32_t replay_replicas(const struct replay *r, const struct plan *plan, uint32
                                            : SL_MIN(r->topics[topic].recorded->replicas, r->brokers);
 }
 
-void replay_topic_config(const struct replay *r, const struct plan *plan, uint32_t topic, struct sbuf *out)
+void replay_topic_config(const struct replay *r, const struct plan *plan, uint32_t topic, bool caching,
+                         struct sbuf *out)
 {
     const struct recording_topic *t = r->topics[topic].recorded;
     uint64_t message_max =
@@ -261,6 +265,12 @@ void replay_topic_config(const struct replay *r, const struct plan *plan, uint32
         sbuf_puts(&own, ",cleanup.policy=compact");
     if (t->compression)
         sbuf_printf(&own, ",compression.type=%s", recording_compression_name(t));
+    if (t->write_caching && caching)
+        sbuf_puts(&own, ",write.caching=true");
+    if (t->flush_messages)
+        sbuf_printf(&own, ",flush.messages=%llu", (unsigned long long)t->flush_messages - 1);
+    if (t->flush_ms)
+        sbuf_printf(&own, ",flush.ms=%llu", (unsigned long long)t->flush_ms - 1);
     if (message_max > DEFAULT_MESSAGE_MAX)
         sbuf_printf(&own, ",max.message.bytes=%llu", (unsigned long long)message_max);
     existing_merge(sbuf_cstr(&own) + (own.len > 0), plan->topic_config, out);

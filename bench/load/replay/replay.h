@@ -12,8 +12,9 @@
 struct replay_topic {
     const struct recording_topic *recorded;
     uint32_t partitions;
-    uint32_t largest; // batch, in bytes
-    uint64_t bytes;   // of one pass
+    uint32_t largest;                  // batch, in bytes
+    uint64_t bytes;                    // of one pass
+    bool has_transactions, has_others; // among the batches, as they are played
 };
 
 // A recorded producer.
@@ -71,7 +72,9 @@ void replay_transactional_id(const struct plan *plan, uint32_t index, char out[R
 uint32_t replay_replicas(const struct replay *r, const struct plan *plan, uint32_t topic);
 
 // Appends a topic's settings as "key=value,...": the recorded ones, and on top of them the plan's topic.config.
-void replay_topic_config(const struct replay *r, const struct plan *plan, uint32_t topic, struct sbuf *out);
+// Without `caching` a recorded write.caching is left out.
+void replay_topic_config(const struct replay *r, const struct plan *plan, uint32_t topic, bool caching,
+                         struct sbuf *out);
 
 // The bytes that so many seconds at the plan's scale and speed add to a cluster's logs, with all replicas.
 double replay_bytes(const struct replay *r, const struct plan *plan, double seconds);

@@ -11,6 +11,7 @@ import subprocess
 import time
 
 from lib import batch, wire
+from lib.bench_status import ignoring_checks
 from lib.results import check, same
 from lib.wait import ever_longer, wait_until
 
@@ -19,7 +20,7 @@ def bench(ctx, broker, mode, *args, status=0):
     """The JSON result of one run."""
     command = [ctx.build / "sluice", "bench", "-q", "-j", "-", f"brokers={broker.bootstrap}", mode, "drain.s=60", "timeout.ms=60000"]
     done = subprocess.run([*command, *args], capture_output=True, text=True, check=False, timeout=240)
-    same(status, done.returncode, f"exit status of {mode} {args}: {done.stderr[-500:]}")
+    same(status, ignoring_checks(done.returncode), f"exit status of {mode} {args}: {done.stderr[-500:]}")
     return json.loads(done.stdout) if done.stdout.startswith("{") else None
 
 

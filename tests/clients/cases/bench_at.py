@@ -10,6 +10,7 @@ import subprocess
 import xml.etree.ElementTree as ET
 
 from lib import batch, bench_at, wire
+from lib.bench_status import ignoring_checks
 from lib.results import Failure, check, same
 from lib.wait import ever_longer, wait_until
 
@@ -147,7 +148,7 @@ def endless_is_worse(ctx, broker):
                 out = p.communicate(timeout=240)[0]
         finally:
             os.kill(broker.pid, signal.SIGCONT)
-        return p.returncode, out, json.loads(result.read_text())
+        return ignoring_checks(p.returncode), out, json.loads(result.read_text())
 
     for _ in range(5):  # on a busy machine the command may come too late
         status, said, ended = outage("ended", f"sleep 0.6; kill -CONT {broker.pid}")
@@ -182,7 +183,7 @@ def endless_without_a_command(ctx, broker):
             break
     for times in (r["latency_us"], r["e2e_us"]):
         check(times["p99"] > 300_000 and times["at_least"], f"a p99 of {times['p99']} us, with {r['totals']}")
-    same((0, False), (p.returncode, r["recovered"]), "exit status, and recovered")
+    same((0, False), (ignoring_checks(p.returncode), r["recovered"]), "exit status, and recovered")
 
 
 def compared(ctx, broker):

@@ -5,17 +5,19 @@ import json
 import os
 import re
 import signal
+import struct
 import time
 
-from lib import wire
+from lib import batch, wire
+from lib.bench_status import NOT_VALID
 from lib.relay import Relay
-from lib.results import check, same
+from lib.results import Unavailable, check, same
 from lib.wait import ever_longer, free_port, wait_until
 
 from cases.bench_loads import CONFIG, SYNC_GROUP, Load
 from cases.bench_targets import bench, records, start, topics
 
-FIND_COORDINATOR, OFFSET_FETCH = 10, 9
+FIND_COORDINATOR, OFFSET_FETCH, DELETE_RECORDS = 10, 9, 21
 
 
 def report(ctx, broker, words):
@@ -139,6 +141,9 @@ def one_unit(ctx, broker):
     sent = float(re.search(r"^compressed to ([\d.]+) MB on the wire", out, re.M)[1])
     records_read, read = map(float, re.search(r"^consumed +(\d+) records, ([\d.]+) MB .* MB as on the wire$", out, re.M).groups())
     check(sent < 1.5 and abs(read - sent * records_read / 30) <= 0.15, out)
+    check(re.search(r"^produced +30 records, 3.0 MB .*; MB of keys and values$", out, re.M), out)
+    out, r = report(ctx, broker, "consume topic=unit verify=records")
+    check("; 3.0 MB of keys and values, the other MB as on the wire" in out and r["consumed"]["bytes"] == 3_000_000, out)
 
 
 def consumed_bytes_are_counted(ctx, broker):
@@ -198,13 +203,76 @@ def a_count_that_ended_early_is_not_valid(ctx, broker):
             p.kill()
             os.kill(broker.pid, signal.SIGCONT)
     check(re.match(r"NOT VALID: .* no acknowledgement came for 10 s. With duration.s=0 ", out), out)
+    same(NOT_VALID, p.returncode, "the exit status")
+
+
+def consumers_see_a_hang(ctx, broker):
+    report(ctx, broker, "produce topic=silent records=10")
+    file = ctx.tmp / "silent.json"
+    with start(ctx, "-b", broker.bootstrap, "-j", file, "consume", "topic=silent", "duration.s=8") as p:
+        try:
+            check(any("consume " in line for line in p.stderr), "the load did not begin")
+            os.kill(broker.pid, signal.SIGSTOP)
+            out = p.communicate(timeout=60)[0]
+        finally:
+            p.kill()
+            os.kill(broker.pid, signal.SIGCONT)
+    r = json.loads(file.read_text())
+    same((False, False, NOT_VALID), (r["valid"], r["recovered"], p.returncode), f"valid, recovered and the exit status, with {out}")
+    check(re.search("^NOT VALID: A broker served no fetch for", out, re.M) and "The cluster did not recover" in out, out)
+    out, r = report(ctx, broker, "consume topic=silent duration.s=3 fetch.wait.ms=60000")
+    check(r["valid"] and r["recovered"] and not r["warnings"], f"a long poll counts as a hang: {out}")
+
+
+def deleted_records_end_a_read(ctx, broker):
+    with wire.Connection(broker.host, broker.port) as c:
+        same(0, c.create_topic("trimmed", 1), "error of CreateTopics")
+        c.wait_for_leaders("trimmed", 1)
+        same(0, c.produce("trimmed", 0, batch.encode([b"x"] * 10)).error, "error of Produce")
+        c.wait_for_coordinator("trimmed")
+        same([0], c.commit("trimmed", "trimmed", 2, 1), "errors of the commit")
+        c.call(DELETE_RECORDS, 0, struct.pack(">i", 1) + wire.string("trimmed") + struct.pack(">iiqi", 1, 0, 5, 60000))
+    with start(ctx, "-q", "-b", broker.bootstrap, "consume", "topic=trimmed", "group=trimmed") as p:
+        try:
+            out = p.communicate(timeout=40)[0]
+        finally:
+            p.kill()
+    check(p.returncode == 1 and "OFFSET_OUT_OF_RANGE at offset 2" in out, f"status {p.returncode}: {out}")
+
+
+def markers_are_no_records(ctx, broker):
+    written = report(ctx, broker, "txn topic=marked transactors=2 partitions=2 txn.partitions=2 records=20")[1]["totals"]["acked"]
+    wait_until(lambda: records(broker, "marked") == 2 * written, 60, "the last markers")
+    same(written, report(ctx, broker, "consume topic=marked verify=records")[1]["consumed"]["records"], "consumed records")
+
+
+def a_ramp_has_no_count(ctx, broker):
+    _, err = bench(ctx, "-b", broker.bootstrap, "ramp", "records=100", "ramp.from=500", "ramp.to=500", "ramp.step.s=0.5", status=2)
+    check("remove records" in err, err)
+
+
+def syncs_in_force(ctx, broker):
+    """Write caching does not apply to transactions, and a recording keeps the settings that decide."""
+    cached = "topic.config=write.caching=true"
+    same(True, report(ctx, broker, f"txn topic=cached-txn records=8 transactors=1 {cached}")[1]["target"]["syncs"], "syncs of transactions")
+    since, file = int(time.time() * 1000) - 1000, ctx.tmp / "syncs.load"
+    if report(ctx, broker, f"produce topic=mix-cached records=5 {cached}")[1]["target"]["syncs"]:
+        raise Unavailable("this file system has no write caching")
+    report(ctx, broker, f"produce topic=mix-flushed records=5 {cached},flush.messages=1")
+    out, _ = bench(ctx, "record", "-b", broker.bootstrap, "mix-*", "--from", f"@{since}", "--for", "2h", "-o", file, "-j", "-")
+    shown = json.loads(out)
+    same([(True, None), (True, 1)], [(t.get("write_caching"), t.get("flush_messages")) for t in shown["topics"]], "recorded settings")
+    out, _ = compared(ctx, broker, f"-w {file} --same-cluster speed=10 duration.s=1 warmup.s=0")
+    check(["syncs", "before", "ack", "partly", "partly"] in [line.split() for line in out.splitlines()], out)
+    check(re.search(r"A syncs only these before it acknowledges: \S+1\.$", out, re.M), out)
 
 
 def run(ctx):
     broker = ctx.broker(CONFIG)
     for test in (generator_is_the_limit, generator_stalls, ordinary_runs, omb_values_differ, one_unit, consumed_bytes_are_counted,
                  a_count_is_not_cut, a_count_ends_if_the_broker_hangs, a_count_that_ended_early_is_not_valid,
-                 a_group_has_other_members):  # fmt: skip
+                 a_group_has_other_members, consumers_see_a_hang, deleted_records_end_a_read, markers_are_no_records,
+                 a_ramp_has_no_count, syncs_in_force):  # fmt: skip
         ctx.results.run(f"bench_checks/{test.__name__.replace('_', '-')}", lambda t=test: t(ctx, broker))
     broker.stop()
     ctx.results.run("bench_checks/groups-form-first", lambda: groups_form_first(ctx))

@@ -8,6 +8,7 @@ import subprocess
 import xml.etree.ElementTree as ET
 
 from lib import wire
+from lib.bench_status import ignoring_checks
 from lib.results import check, same
 from lib.wait import free_port, wait_until
 
@@ -23,7 +24,7 @@ def bench(ctx, *args, status=0, **variables):
     """Standard output, and standard error."""
     with start(ctx, *args, **variables) as p:
         out, err = p.communicate(timeout=240)
-    same(status, p.returncode, f"exit status of {args}: {err}")
+    same(status, ignoring_checks(p.returncode), f"exit status of {args}: {err}")
     return out, err
 
 

@@ -11,6 +11,7 @@ import xml.etree.ElementTree as ET
 from contextlib import closing, contextmanager
 
 from lib import batch, broker, cluster, distance, drivers, logins, mirror
+from lib.bench_status import ignoring_checks
 from lib.relay import Relay
 from lib.results import check, same
 from lib.wait import free_port, wait_until
@@ -37,7 +38,7 @@ def started(ctx, *args):
 def ended(p, status=0):
     """Standard output, and standard error."""
     out, err = (text.decode() for text in p.communicate(timeout=LIMIT))
-    same(status, p.returncode, f"exit status of {p.args}: {err}{out[:2000]}")
+    same(status, ignoring_checks(p.returncode), f"exit status of {p.args}: {err}{out[:2000]}")
     return out, err
 
 
@@ -339,7 +340,8 @@ def ramp_on_both(ctx, source, target, file):
     same(4, err.count("the replay writes"), f"estimates of the bytes, for the search and its confirmation, in: {err}")
     for side in "AB":
         check(f"\n{side} keeps p99 under 60000 ms at 2 times" in out, out)
-    check(["syncs", "before", "ack", "no", "yes"] in [line.split() for line in out.splitlines()] and "only B syncs" in out, out)
+    check(["syncs", "before", "ack", "partly", "yes"] in [line.split() for line in out.splitlines()], out)
+    check("Warning: the sides sync differently. In the load replay, A syncs only these" in out, out)  # its transactions
     check("Assumed" in out and "a replay does not" in out, out)
     runs = json.loads(raw.read_text())["loads"][0]
     for a, b in zip(runs["a"], runs["b"], strict=True):
@@ -359,6 +361,16 @@ def rounds_on_both(ctx, source, target, file):
     check("no winner: generator late" in out and "is better" not in out and "end-to-end p99" in out, out)
 
 
+def cached_topic_on_kafka(ctx, source, kafka):
+    """Kafka refuses the key write.caching."""
+    since, file = time.time() - 1, ctx.tmp / "cached.load"
+    mirror.create(source, "cached", 1, {"write.caching": "true", "flush.messages": "7"})
+    mirror.send(source, "cached", [b"x"])
+    past(ctx, source.bootstrap, file, since, "cached")
+    out, _ = sluice(ctx, "bench", *one_pass(ctx, file)[1], "-b", kafka.bootstrap, "-q", "-j", "-")
+    check("flush.messages=7" in json.loads(out)["target"]["topic_config"], out[:3000])
+
+
 def with_kafka(ctx, target):
     kafka, file = broker.Upstream(ctx.build, ctx.deps, ctx.tmp / "kafka", SMALL), ctx.tmp / "kafka.load"
     ctx.brokers.append(kafka)
@@ -366,6 +378,7 @@ def with_kafka(ctx, target):
     record_shop(ctx, kafka, kafka.bootstrap, file)
     round_trip(ctx, target.bootstrap, file)
     round_trip(ctx, kafka.bootstrap, file, "--same-cluster", "group.protocol=consumer")
+    cached_topic_on_kafka(ctx, target, kafka)
     kafka.stop()
 
 

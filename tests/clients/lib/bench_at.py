@@ -4,6 +4,7 @@ import json
 import subprocess
 import tempfile
 
+from .bench_status import ignoring_checks
 from .results import check, same
 from .wait import wait_until
 
@@ -43,5 +44,5 @@ def run(ctx, bootstrap, commands, *args, status=0):
         said = (flags / "err").read_text()
         check((flags / "json").exists(), f"no result, and exit status {p.returncode}: {said}")
         result = json.loads((flags / "json").read_text())
-        same(status(result) if callable(status) else status, p.returncode, f"exit status: {said}")
+        same(status(result) if callable(status) else status, ignoring_checks(p.returncode), f"exit status: {said}")
         return result

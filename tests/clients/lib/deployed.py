@@ -16,6 +16,7 @@ import threading
 import types
 
 from . import network
+from .bench_status import NOT_VALID
 from .console import Console, fetch
 from .pages import blocks, commands
 from .results import Unavailable, check, same
@@ -194,7 +195,8 @@ class Deployment:
         self.session(re.sub(r"(\$ sluice top .*)", r"\1 --rounds 1", text))
 
     def benchmark(self, text):
-        self.session(text.replace("rate=100000 duration.s=60", "rate=1000 duration.s=1").replace("duration.s=3", "duration.s=1"))
+        text = text.replace("rate=100000 duration.s=60", "rate=1000 duration.s=1").replace("duration.s=3", "duration.s=1")
+        self.session(re.sub(r"(duration\.s=1\b.*)", rf"\1 || test $? = {NOT_VALID}", text))  # a crowded machine makes it late
 
     def restart_with(self, n, more):
         self.stop(n)
@@ -335,7 +337,7 @@ class Deployment:
         check(b"kept\t1\t3" in self.r.run("sluice topic list"), "the topic has not three replicas")
         check(b"777600000" in self.r.run("sluice config get topic kept"), "the topic has lost its retention")
         if b"_schemas" in self.r.run("sluice topic list"):
-            self.r.until("sluice consume orders --decode --to end", b'"tea"')
+            self.r.until("sluice schema list", b"orders-value")
             self.r.run("sluice schema add kept-value order.avsc")
 
     def lose_disks(self):

@@ -23,7 +23,7 @@ static void prepare(const struct recording *file, struct sbuf *text)
         replay_size_plan(replay, plan, 1);
         replay_notes(replay, plan, text);
         for (uint32_t i = 0; i < replay->topics_n; i++)
-            replay_topic_config(replay, plan, i, text);
+            replay_topic_config(replay, plan, i, true, text);
         classes_free(classes_make(file, replay->places, 2048, 1));
     }
     replay_free(replay);

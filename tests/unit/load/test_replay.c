@@ -189,7 +189,7 @@ static void the_whole_recording(void **state)
     assert_near(replay_partition_bytes(r, p, 10), 1e4 * 10 * 2.5, 1e-9);
     assert_string_equal(replay_unit(r, p), "today's traffic");
     r->brokers = 1;
-    replay_topic_config(r, p, 1, &text);
+    replay_topic_config(r, p, 1, true, &text);
     assert_string_equal(sbuf_cstr(&text),
                         "min.insync.replicas=1,cleanup.policy=compact,compression.type=lz4");
     replay_notes(r, p, &text);
