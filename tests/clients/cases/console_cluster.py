@@ -29,6 +29,23 @@ def reassignment(c, t):
     c.sluice("topic", "delete", "moved", "--yes")
 
 
+def without_leader(t):
+    """Neither an export, nor Empty, nor a reset is done by halves."""
+    b = t.b
+    b.sees("some partitions are unavailable")
+    b.click("Export")
+    b.sees("Not exported. Partition")
+    t.submit("Close")
+    b.click("Empty")
+    b.enter("Type spread", "spread")
+    b.click("Empty")
+    b.sees("Nothing was deleted: partition")
+    t.open("group", name="readers")
+    b.click("Reset offsets")
+    b.click("Preview")
+    t.look("cluster-reset", "Cannot reset")
+
+
 def story(ctx):
     c, console = Cluster(ctx), Console()
     one = c.add(BOTH, config={"sluice.console.listener": console.address, "sluice.console.anonymous": "write"})
@@ -60,7 +77,7 @@ def story(ctx):
         t.open("topic", name="copied", tab="Partitions")
         t.look("cluster-partitions", "3 out of sync")
         t.open("topic", name="spread")
-        browser.sees("some partitions are unavailable")
+        without_leader(t)
         c.start()
         t.open("overview")
         browser.sees("Healthy.")

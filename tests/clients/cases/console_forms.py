@@ -26,8 +26,9 @@ def anonymous_kib(pid):
 
 class Forms(Tour):
     def enter(self):
+        self.open("topics")
         self.b.goto(self.cli.text("console", "link", self.broker.data / "sluice.token", "--url", self.console.url).strip())
-        self.b.sees("Signed in: (token)")
+        self.b.sees("Total consumer lag", "Signed in: (token)")
 
     def open(self, page, **query):
         """The console learns of a new topic or group with its next survey."""
@@ -64,7 +65,7 @@ class Forms(Tour):
             const real = fetch, released = new Promise(resolve => window.release = () => (window.fetch = real, resolve()));
             window.held = 0;
             window.fetch = (url, init) => real(url, init).then(r => %s.test(url + init.body) ? (held++, released.then(() => r)) : r);
-        }""" % pattern)  # noqa: UP031  # fmt: skip
+        }""" % pattern)  # fmt: skip
 
     # ---- one check for the commands and the console ----
     def acls(self):
@@ -150,8 +151,8 @@ class Forms(Tour):
 
     def export(self):
         """More than one piece, and more than the page lists."""
-        b, padding = self.b, MARKUP * 100
-        lines = [{"partition": n % 3, "key": f"k{n}", "value": {"n": n, "paid": n % 3 == 0 or None, "text": padding}} for n in range(RECORDS)]
+        b, text = self.b, MARKUP * 100
+        lines = [{"partition": n % 3, "key": f"k{n}", "value": {"n": n, "paid": n % 3 == 0 or None, "text": text}} for n in range(RECORDS)]
         lines[0]["headers"] = {"large": "h" * 12000}
         self.cli.run("topic", "create", "sales", "-p", 3)
         self.cli.run("produce", "sales", "--jsonl", data="\n".join(map(json.dumps, lines)).encode())
@@ -164,7 +165,7 @@ class Forms(Tour):
         self.close("Close")
         b.enter("Field filter", "n >= 990")
         b.sees("Not applied yet")
-        same(list(range(990, 1000)), sorted(json.loads(r["value"])["n"] for r in self.saved("sales")), "the export of an unsubmitted filter")
+        same(list(range(990, 1000)), sorted(json.loads(r["value"])["n"] for r in self.saved("sales")), "an unsubmitted filter's export")
         self.close("Close")
         b.sees("10 records")
 
@@ -212,10 +213,12 @@ class Forms(Tour):
         b, file, peaks = self.b, self.ctx.tmp / "million.jsonl", [0, 0]
         self.cli.run("topic", "create", "million", "-p", 6)
         self.cli.run("produce", "million", "-K:", data=b"".join(b"%d:%0200d\n" % (n, n) for n in range(10**6)), limit=300)
+        self.enter()
         self.broker.stop()  # which empties its memory of the records
+        self.broker.config["sluice.pool.bytes"] = 32 << 20  # any reader fills the read cache, which could otherwise hold the whole topic
         self.broker.start()
         keep_up(self.broker)
-        self.enter()
+        b.sees("Read only")  # the session has ended with the broker
         self.open("topic", name="million")
         before, began = anonymous_kib(self.broker.pid), time.monotonic()
         b.click("Export")

@@ -39,7 +39,7 @@ class Console:
             r = c.getresponse()
             return r.status, r.headers, r.read()
 
-    def ask(self, name, bearer=None, status=200, fields=None, **body):
+    def ask(self, name, /, bearer=None, status=200, fields=None, **body):
         sent = {"Content-Type": "application/json", **({"Authorization": f"Bearer {bearer}"} if bearer else {}), **(fields or {})}
         got, _, text = self.request("POST", f"/api/{name}", json.dumps(body), sent)
         same(status or got, got, f"status of {name} {str(body)[:200]} {fields}: {text[:300]}")

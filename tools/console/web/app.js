@@ -71,12 +71,12 @@ async function keepFresh(page, problem, signal) {
             wake();
         }, { signal });
     }
-    while (page.refresh && !signal.aborted) {
+    while (!signal.aborted) {
         const wanted = asked || !document.hidden;
         asked = false;
         try {
-            if (wanted) await page.refresh();
-            fill(problem);
+            if (wanted) await page.refresh?.();
+            if (page.refresh) fill(problem);
         } catch (error) {
             if (!(error instanceof Refusal)) console.error(error);
             else if (error.status === 401 && !signal.aborted) setTimeout(start);

@@ -33,7 +33,8 @@ async function collect(plan, report) {
     const result = { saved: 0, aborted: 0, unread: 0, pieces: [] };
     if (plan.unavailable.length) throw new Error(`Partition ${plan.unavailable[0]} is unavailable.`);
     await awaitTransactions({ ...plan, parts }, report);
-    while (report(`${count(all - left())} of ${many(all, 'offset')} read, ${many(result.saved, 'record')} found.`, 1 - left() / (all || 1))) {
+    const progress = () => `${count(all - left())} of ${many(all, 'offset')} read, ${many(result.saved, 'record')} found.`;
+    while (report(progress(), 1 - left() / (all || 1))) {
         if (!parts.length) return result;
         const piece = await api('export', { ...plan.query, parts: parts.slice(0, PARTS_MAX) });
         if (piece.id !== plan.id) throw new Error('The topic was deleted meanwhile.');
