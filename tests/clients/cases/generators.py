@@ -100,7 +100,8 @@ def manual(ctx, b):
         short = re.sub(r"\+ \d+ \)\)", "+ 8 ))", script).replace("rate=30000 duration.s=60", "rate=600 duration.s=1 drain.s=2")
         done = subprocess.run(["sh", "-ec", STAND_INS + short.replace("kafka1:9092", b.bootstrap)], cwd=ctx.tmp, env=env, text=True,
                               capture_output=True, timeout=LIMIT, check=False)
-        check(not ignoring_checks(done.returncode) and "3 generators" in done.stdout and "end-to-end" in done.stdout, done.stdout + done.stderr)
+        check(not ignoring_checks(done.returncode) and "3 generators" in done.stdout and "end-to-end" in done.stdout,
+              done.stdout + done.stderr)
 
 
 def refusals(ctx, b):
