@@ -225,7 +225,6 @@ class Deployment:
     def exported(self, text):
         self.r.run("sluice consume orders --json --to end >orders.jsonl; sluice topic create orders-2 -p 6")
         self.session(text)
-        self.r.run("sluice topic delete orders-2 --yes")
 
     def console_link(self, text):
         ((line, shown),) = commands(text)
@@ -338,7 +337,7 @@ class Deployment:
         check(b"777600000" in self.r.run("sluice config get topic kept"), "the topic has lost its retention")
         if b"_schemas" in self.r.run("sluice topic list"):
             self.r.until("sluice schema list", b"orders-value")
-            self.r.run("sluice schema add kept-value order.avsc")
+            self.r.run("sluice registry take-over --yes; sluice schema add kept-value order.avsc")
 
     def lose_disks(self):
         for n in list(self.running):
