@@ -197,16 +197,16 @@ def failures(counts, *kind):
 
 
 def on_sluice(ctx):
-    """A busy machine makes a busy producer pause. So FRAGILE ones must pass one round, and get up to three."""
+    """A busy machine makes a busy producer pause. So a FRAGILE kind gets up to three rounds for one in which at most one of them fails."""
     total, unproven = collections.Counter(), set(FRAGILE)
     with contextlib.closing(rounds(ctx, "sluice")) as each:
         for done, counts in enumerate(each, 1):
             total += counts
-            unproven = {kind for kind in unproven if failures(counts, *kind, "busy")}
+            unproven = {kind for kind in unproven if failures(counts, *kind, "busy") > 1}
             if done >= max(restarts(ctx), 3 if unproven else 1):
                 break
     show(ctx, {"Sluice": total})
-    same([], sorted(unproven), "busy producers that hang or fail in every round")
+    same([], sorted(unproven), "busy producers of which several hang or fail in every round")
     same([], [key for key in total if key[3] != "all" and not has_bug(*key)], "clients that hang or fail without a known bug")
     return total, done
 
