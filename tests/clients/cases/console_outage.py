@@ -174,7 +174,8 @@ class Outage(Tour):
 
     def pages(self):
         every_page(self, "outage", "orders", (MARKUP, "early", "jobs"), "1")
-        for page, query, pattern in (("topics", {}, r"\norders1 offline\t3\t1\t≥ [\d,]+\t≥ "), ("groups", {}, r"\t≥ [\d,]+\t≥ 3 days"),
+        for page, query, pattern in (("topics", {}, r"\norders1 offline\t3\t1\t≥ [\d,]+\t≥ "),
+                                     ("groups", {}, r"\t≥ [\d,]+\t≥ 3 days"),
                                      ("group", {"name": MARKUP}, r"Lag\n≥ [\d,]+"),
                                      ("group", {"name": "early"}, r"at least 3 records")):  # fmt: skip
             self.open(page, **query)
@@ -208,6 +209,7 @@ class Outage(Tour):
 
         same([3, None], [r["records"] for r in rows("topic", "describe", "orders")][1:], "records in sluice topic describe")
         same([3, None], [r["lag"] for r in rows("group", "describe", MARKUP)][1:], "lags in sluice group describe")
+        same([None], [r["records_per_second"] for r in rows("top", "orders", "-i", "100ms")], "the rate in sluice top")
         said = run("topic", "delete", "orders").stderr
         check(re.search(r"3 partitions, \d+ records, and an unknown number in 1 unavailable", said), said)
 
