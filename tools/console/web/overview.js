@@ -67,7 +67,8 @@ export const healthUnknown = state => (/** @type {unknown} */ error) => {
 };
 
 function firstSteps() {
-    return card('Start here', h('p', '', 'There are no topics yet. Create one on the Topics page, or from a terminal:'),
+    return card('Start here',
+        h('p', '', 'There are no topics, or none that you may see. Create one on the Topics page, or from a terminal:'),
         h('pre', '', "sluice topic create greetings\necho 'hello' | sluice produce greetings\nsluice consume greetings --to end"));
 }
 
