@@ -337,7 +337,7 @@ class Deployment:
         check(b"777600000" in self.r.run("sluice config get topic kept"), "the topic has lost its retention")
         if b"_schemas" in self.r.run("sluice topic list"):
             self.r.until("sluice schema list", b"orders-value")
-            self.r.run("sluice registry take-over --yes; sluice schema add kept-value order.avsc")
+            self.r.run("sluice registry take-over; sluice schema add kept-value order.avsc")
 
     def lose_disks(self):
         for n in list(self.running):
