@@ -193,6 +193,20 @@ static void split_without_records(const struct req *r, uint64_t begin, uint64_t 
         took[r->waits.role] = carve(&took[REQ_HANDLED], r->waits.peer_ns);
 }
 
+static bool is_throttled(const struct slow_request *s)
+{
+    return s->stage_ns[REQ_THROTTLED] > s->total_ns / 2;
+}
+
+// A client that exceeds its quota would take all places. One of its requests shows that, unless another is twice as slow.
+static bool repeats_throttled(const struct slow *kept, uint64_t now, const struct slow_request *s)
+{
+    for (uint64_t i = 0; i < kept->n && now < kept->window_end && is_throttled(s); i++)
+        if (is_throttled(&kept->now[i]) && kept->now[i].total_ns > s->total_ns / 2)
+            return true;
+    return false;
+}
+
 __attribute__((noinline)) static void report(struct req *r, struct metrics *m, uint64_t begin, uint64_t total)
 {
     struct slow_request s = {.wall_ms = (uint64_t)reactor_wall_ms(r->net->r),
@@ -213,9 +227,9 @@ __attribute__((noinline)) static void report(struct req *r, struct metrics *m, u
         split_without_records(r, begin, s.stage_ns);
     }
     memcpy(s.client, r->client, sizeof(s.client));
-    if (slow_wants(&m->slow, r->t[REQ_SENT], total))
+    if (slow_wants(&m->slow, r->t[REQ_SENT], total) && !repeats_throttled(&m->slow, r->t[REQ_SENT], &s))
         slow_keep(&m->slow, r->t[REQ_SENT], &s);
-    if (total >= r->net->slow_ns)
+    if (elapsed(s.stage_ns[REQ_THROTTLED], total) >= r->net->slow_ns)
         log_slow(r->conn, &s);
 }
 

@@ -136,6 +136,29 @@ def client_gives_up(c, cli):
     same("replicated", row_of(cli, "impatient", "OffsetCommit")["longest_stage"], "the longest stage")
 
 
+def throttled(c, cli):
+    """A client that its quota holds back takes neither all places in the list, nor the log's line."""
+    node = c.node(3)
+    c.sluice("quota", "set", "--client-id=greedy", "producer_byte_rate=1000")
+    body = wire.Connection.produce_body("on-3", 0, batch.encode([bytes(2000)]))
+
+    def held():
+        with connect(node, "greedy") as connection:
+            return int.from_bytes(connection.call(wire.PRODUCE, 7, body).data[-4:], "big") > 1200
+
+    c.until(held, "the quota")
+    with contextlib.ExitStack() as stack:
+        crowd = [stack.enter_context(connect(node, "greedy")) for _ in range(12)]
+        small = wire.Connection.produce_body("on-3", 0, batch.encode([b"x"]))
+        for connection in crowd * 2:
+            connection.send(wire.PRODUCE, 7, small)
+        for connection in crowd * 2:
+            connection.receive()
+    rows = [r for r in cli.rows("slow") if r["client"] == "greedy" and r["longest_stage"] == "throttled"]
+    check(0 < len(rows) < 8, f"the throttled requests are {rows}")
+    same([], [line for line in lines_of(node, "Produce") if "client=greedy" in line], "lines for a quota")
+
+
 def transaction(c, cli):
     owner = coordinator(c, "payer", 1)
     leader = other_than(c, owner)
@@ -190,6 +213,7 @@ def other_nodes(ctx):
     c, cli, _ = start(ctx)
     transaction(c, cli)
     forwarded(c, cli)
+    throttled(c, cli)
     c.stop()
 
 
