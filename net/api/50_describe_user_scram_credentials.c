@@ -1,6 +1,6 @@
 // DescribeUserScramCredentials (key 50), version 0 (KIP-554): mechanisms and iterations of the metadata log's users.
 //
-// Deviation from Kafka: the result for a requested name that is in sluice.users has the message SASL_IN_USERS, also without an error.
+// Deviation from Kafka: the result for a single requested name that is in sluice.users has the message SASL_IN_USERS, also without an error.
 #include "net/api/common.h"
 
 #include "engine/auth/sasl/credentials.h"
@@ -31,7 +31,8 @@ static out_user described(struct req *r, struct kp_str name)
     return o;
 }
 
-static out_user described_by_name(struct req *r, struct kp_str name)
+// It parses sluice.users, which would take too long for each of many names.
+static out_user described_alone(struct req *r, struct kp_str name)
 {
     out_user o = described(r, name);
     if (sasl_is_in_users(r->net->cfg.cfg, api_cstr(r, name)))
@@ -59,7 +60,7 @@ static void describe_named(struct req *r, const struct kp_describe_user_scram_cr
         struct kp_str name = m->users[i].name;
         uint32_t at = api_set_put(&seen, name.p, (size_t)name.n, (uint32_t)out->results_n);
         if (at == (uint32_t)out->results_n)
-            out->results[out->results_n++] = described_by_name(r, name);
+            out->results[out->results_n++] = m->users_n == 1 ? described_alone(r, name) : described(r, name);
         else
             out->results[at] = (out_user){
                 .user = name,

@@ -49,7 +49,11 @@ static bool is_disabled(struct vet *v, struct client *c, const char *mechanism)
     const struct config_query q = {
         .to = {.route = CLIENT_NODE, .node = client_node(c, 0)->id, .no_retry = true},
         .type = RESOURCE_BROKER};
-    if (client_describe_configs(c, q, &all, v->arena))
+    uint32_t timeout =
+        client_swap_timeout(c, 2000); // that broker may be silent, and this is only for a warning
+    int rc = client_describe_configs(c, q, &all, v->arena);
+    client_set_timeout(c, timeout);
+    if (rc)
         return false;
     for (int32_t i = 0; i < all.configs_n; i++) {
         const config_entry *e = &all.configs[i];

@@ -27,7 +27,8 @@ void vet_add(struct vet *v, enum vet_level level, const char *fmt, ...)
 bool vet_has_blanks(const char *name)
 {
     for (const char *p = name; *p; p++)
-        if ((uint8_t)*p < ' ' || (*p == ' ' && (p == name || !p[1])))
+        if ((uint8_t)*p < ' ' ||
+            (*p == ' ' && (p == name || (!p[1] && p[-1] != '\\')))) // a distinguished name escapes one
             return true;
     return false;
 }
