@@ -68,6 +68,17 @@ bool fragile_topics_have(struct health *h, uint64_t now, const struct sl_uuid *i
     return look_up(h, now, id, false);
 }
 
+bool fragile_topics_exist(struct health *h, uint64_t now)
+{
+    if (!h)
+        return false;
+    pthread_mutex_lock(&h->slow_lock);
+    fragile_topics_expire(h, now);
+    bool exist = h->fragile;
+    pthread_mutex_unlock(&h->slow_lock);
+    return exist;
+}
+
 bool fragile_topics_keep(struct health *h, uint64_t now, const struct sl_uuid *id)
 {
     return look_up(h, now, id, true);

@@ -40,7 +40,7 @@ def pause_through_stop(c, node, listed):
     """A client that does nothing while the leaders move learns of it afterwards, on its old connection and on a new one."""
     others = [n for n in c.brokers if n is not node]
     c.create("t", 1, [node, *others])
-    c.write("t", b"before")
+    c.write("t", b"before", greets=True)
     group = group_at(c, node)
     with node.connect() as old:
         same([0], old.commit(group, "t", 1, 1), "errors of a commit")
@@ -59,7 +59,7 @@ def pause_through_stop(c, node, listed):
         check(not began or time.monotonic() - began > LINGER_S, "the port is closed before a client has learned of the move")
         ends(node)
     c.until(lambda: node.id not in c.metadata(others[0])[0], "the node to leave the metadata")
-    same(1, c.write("t", b"after"), "offset of the next record")
+    same(1, c.write("t", b"after", greets=True), "offset of the next record")
     node.start()
     c.prefer()
     same(b"after", c.read("t", 1), "the record at the node that has returned")
@@ -78,7 +78,7 @@ def quick(ctx):
     apis[0].call("PUT", "/config/s", {"compatibility": "FULL"})
     c.create("t", 3)
     for partition in range(3):
-        c.write("t", b"x", partition)
+        c.write("t", b"x", partition, greets=True)
     node = c.node(c.until(lambda: c.partitions(TOPIC), "the registry's topic")[0].leader)
     with node.connect() as link:
         link.metadata()
@@ -93,6 +93,19 @@ def quick(ctx):
     check(not any(LINGERED in n.said() for n in c.nodes), "a broker lingers although the whole cluster stops")
 
 
+def fragile_writers(ctx):
+    """kafkajs and producers with acks=0 lose more records at a broker that redirects them than at a closed port."""
+    c = three(ctx)
+    node = c.node(1)
+    c.create("t", 1, c.nodes)
+    with node.connect() as link:
+        link.send(wire.PRODUCE, 7, link.produce_body("t", 0, batch.encode([b"x"]), acks=0))
+        c.until(lambda: link.list_offset("t", 0, wire.LATEST)[2] == 1, "the record")
+        node.stop()
+    check(LINGERED not in node.said(), "the broker lingers")
+    c.stop()
+
+
 def under_kafka(ctx):
     """Its controller fences the broker, and nobody lists it. Its broker's fetches make no client."""
     c = Cluster(ctx, {"offsets.topic.replication.factor": 3})
@@ -100,7 +113,7 @@ def under_kafka(ctx):
     c.add(CONTROLLER, "kafka")
     c.start()
     pause_through_stop(c, node, listed=False)
-    c.write("t", b"followed")
+    c.write("t", b"followed", greets=True)
     node.stop()
     check(LINGERED not in node.said(), "a broker without clients lingers")
     c.stop()
@@ -123,5 +136,5 @@ def beside_kafka(ctx):
     c.stop()
 
 
-CASES = [lingers, quick]
+CASES = [lingers, quick, fragile_writers]
 LONG = [under_kafka, beside_kafka]

@@ -91,7 +91,7 @@ class Consumer:
         if self.call.done():
             return "fatal", self.call.result()
         if since not in self.ends:
-            self.ends[since] = [self.c.write("records", b"mark", p) for p in range(PARTITIONS)]
+            self.ends[since] = [self.c.write("records", b"mark", p, greets=True) for p in range(PARTITIONS)]
         for node in self.c.nodes:
             with node.connect() as link:
                 offsets, _ = link.committed(self.group, "records", PARTITIONS)
@@ -173,10 +173,15 @@ def troubled(members, patience):
     return {member: state for member, state in found.items() if state[0] != "ok"}
 
 
-def rounds(ctx, kind):
-    """Yields a Counter of (client, work, pace, state) for each round, without an end. The state `all` has the totals."""
+def usual_clients(ctx):
+    """A broker that kafkajs writes to does not linger, so that client has a cluster of its own."""
     more = [client for client, part in MORE_CLIENTS.items() if ctx.long and drivers.have(ctx, part, client)]
-    clients, c = writers.available(ctx) + more if ctx.long else SAMPLE, Site(ctx, kind)
+    return [client for client in writers.available(ctx) + more if client != "kafkajs"] if ctx.long else SAMPLE
+
+
+def rounds(ctx, kind, clients):
+    """Yields a Counter of (client, work, pace, state) for each round, without an end. The state `all` has the totals."""
+    c = Site(ctx, kind)
     try:
         for seed in itertools.count(int(os.environ.get("SLUICE_TEST_SEED", "1"))):
             draw = random.Random(seed)
@@ -196,10 +201,10 @@ def failures(counts, *kind):
     return sum(n for key, n in counts.items() if key[: len(kind)] == kind and key[3] != "all")
 
 
-def on_sluice(ctx):
+def on_sluice(ctx, clients):
     """A busy machine makes a busy producer pause. So a FRAGILE kind gets up to three rounds for one in which at most one of them fails."""
     total, unproven = collections.Counter(), set(FRAGILE)
-    with contextlib.closing(rounds(ctx, "sluice")) as each:
+    with contextlib.closing(rounds(ctx, "sluice", clients)) as each:
         for done, counts in enumerate(each, 1):
             total += counts
             unproven = {kind for kind in unproven if failures(counts, *kind, "busy") > 1}
@@ -223,16 +228,20 @@ def show(ctx, totals):
 
 
 def restart(ctx):
-    on_sluice(ctx)
+    on_sluice(ctx, usual_clients(ctx))
+
+
+def kafkajs(ctx):
+    on_sluice(ctx, ["kafkajs"])
 
 
 def beside_kafka(ctx):
-    ours, done = on_sluice(ctx)
-    with contextlib.closing(rounds(ctx, "upstream")) as each:
+    ours, done = on_sluice(ctx, usual_clients(ctx))
+    with contextlib.closing(rounds(ctx, "upstream", usual_clients(ctx))) as each:
         theirs = sum(itertools.islice(each, done), collections.Counter())
     show(ctx, {"Sluice": ours, "Kafka": theirs})
     check(failures(ours) <= failures(theirs), f"{failures(ours)} clients hang or fail, and on Kafka {failures(theirs)}")
 
 
 CASES = [restart]
-LONG = [beside_kafka]
+LONG = [kafkajs, beside_kafka]

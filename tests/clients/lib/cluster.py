@@ -257,10 +257,19 @@ class Cluster:
 
         return self.until(attempt, f"the leader of {topic}-{partition}")
 
-    def write(self, topic, value, partition=0):
-        """With acks=all, and idempotent: a change of the leader does not store it twice. Returns its offset."""
+    def write(self, topic, value, partition=0, greets=False):
+        """With acks=all, and idempotent: a change of the leader does not store it twice. Returns its offset.
+
+        Unless it `greets` with ApiVersions 0, the leader takes it for kafkajs.
+        """
         records = batch.encode([value], pid=next(PRODUCER_IDS), epoch=0, sequence=0)
-        return self.at_leader(topic, partition, lambda c: c.produce(topic, partition, records)).base_offset
+
+        def produce(link):
+            if greets:
+                link.call(wire.API_VERSIONS, 0, b"")
+            return link.produce(topic, partition, records)
+
+        return self.at_leader(topic, partition, produce).base_offset
 
     def read(self, topic, offset, partition=0):
         def attempt():
