@@ -17,7 +17,7 @@ static int16_t begin(struct raft *q, const struct kp_begin_quorum_epoch_request 
         (void)raft_observe(q, p->leader_epoch, p->leader_id, &leader.address);
     // This node's log may have the leader only on another listener.
     if (p->leader_epoch == q->epoch && p->leader_id == q->leader_id && p->leader_id != q->self.key.id &&
-        !q->heard && leader.address.port)
+        !q->heard && leader.address.port && !strcmp(leader.listener, q->self.listener))
         q->leader_address = voters_address(q, p->leader_id, &leader.address);
     return raft_voter_refusal(q, p->leader_id, p->leader_epoch,
                               (struct raft_key){m->voter_id, p->voter_directory_id});

@@ -141,9 +141,15 @@ static void add_further_listeners(struct raft *q)
     for (const struct cfg_listener *l = all; l < all + n && !q->o.arbiter; l++) {
         uint16_t port;
         const char *host = cfg_controller_address(q->o.cfg, l, &port);
-        if (l->controller)
-            voter_add_endpoint(&q->self, q->self.listener, kp_str_of(l->name),
-                               raft_address_of(kp_str_of(host), port));
+        if (!l->controller)
+            continue;
+        voter_add_endpoint(&q->self, q->self.listener, kp_str_of(l->name),
+                           raft_address_of(kp_str_of(host), port));
+        if (q->self.others_n == SL_ARRAY_LEN(q->self.others) && !voter_address_on(&q->self, l->name))
+            sl_log(SL_WARN, "quorum",
+                   "other nodes are not told of controller listener %s, because a controller has at most %d: "
+                   "remove another before you move the cluster to it",
+                   l->name, VOTER_ENDPOINTS_MAX);
     }
 }
 

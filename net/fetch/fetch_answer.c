@@ -301,7 +301,7 @@ void fetch_respond_error(struct fetch_state *st, int16_t error)
     struct kp_fetch_response out;
     kp_fetch_response_init(&out);
     out.error_code = error;
-    st->r->untimed = st->who.follower;
+    st->r->untimed = st->who.follower && auth_is_node(st->r); // fetch_authorize has not run
     REQ_RESPOND(st->r, &out, fetch_response);
 }
 
