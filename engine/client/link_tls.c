@@ -6,6 +6,7 @@ enum { BUFFER = 256 << 10, RECORD = 16 << 10, RECORD_ROOM = RECORD + 2048 };
 
 struct link_tls {
     SSL *ssl;
+    struct link_security *security;
     struct tls_key_use key;
     BIO *wire;              // the other end of OpenSSL's
     uint8_t record[RECORD]; // small pieces are put together here
@@ -14,9 +15,7 @@ struct link_tls {
 
 struct link_tls *link_tls_new(struct link_security *s, const char *name)
 {
-    SSL_CTX *ctx = link_security_tls(s);
-    SSL *ssl = tls_client_begin(ctx, s->settings, name);
-    SSL_CTX_free(ctx);
+    SSL *ssl = link_security_new_tls(s, name);
     if (!ssl)
         return NULL;
     struct link_tls *t = malloc(sizeof(*t));
@@ -24,6 +23,7 @@ struct link_tls *link_tls_new(struct link_security *s, const char *name)
     if (!t || !BIO_new_bio_pair(&inner, BUFFER, &t->wire, BUFFER))
         sl_panic("out of memory for TLS");
     t->ssl = ssl;
+    t->security = s;
     t->key = (struct tls_key_use){.limit = s->key_update_bytes};
     SSL_set_bio(ssl, inner, inner);
     t->drained = false;
@@ -127,5 +127,6 @@ int32_t link_tls_open(struct link_tls *t, uint8_t *out, uint32_t cap, char *why,
     if (what == SSL_ERROR_ZERO_RETURN)
         return -ECONNRESET;
     tls_client_why(t->ssl, why, why_cap);
-    return -EKEYREJECTED;
+    // Callers retry after a lost connection, and not after a rejected certificate.
+    return link_security_tls_failed(t->security, t->ssl) ? -ECONNRESET : -EKEYREJECTED;
 }

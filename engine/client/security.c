@@ -58,6 +58,7 @@ void link_security_free(struct link_security *s)
     bearer_stop(s->bearer);
     kerberos_stop(s->kerberos);
     SSL_CTX_free(s->ctx);
+    SSL_CTX_free(s->lent);
     arena_free(&s->arena);
     free(s);
 }
@@ -257,7 +258,7 @@ int link_security_finish(struct link_security *s, char *err, size_t cap)
     s->tls = protocol == CFG_SSL || protocol == CFG_SASL_SSL;
     s->sasl = cfg_protocol_sasl((enum cfg_protocol)protocol);
     if (s->tls && !s->ctx) {
-        s->stamp = s->borrows ? 0 : tls_client_stamp(s->settings);
+        s->stamp = s->borrows || s->listener ? 0 : tls_client_stamp(s->settings);
         if (!(s->ctx = tls_client_make(s->settings, err, cap)))
             return -EINVAL;
     }
@@ -282,7 +283,8 @@ static bool is_valid_now(SSL_CTX *ctx)
                     X509_cmp_current_time(X509_get0_notAfter(own)) > 0);
 }
 
-// Files that cannot be used are tried again for the next link: they may be half replaced, or become valid.
+// Only when the present stores no longer work: the brokers may not accept what the files have now.
+// Files that cannot be used are tried again the next time: they may be half replaced, or become valid.
 static void read_stores_again(struct link_security *s)
 {
     char err[600];
@@ -302,14 +304,46 @@ static void read_stores_again(struct link_security *s)
     SSL_CTX_free(ctx);
 }
 
-SSL_CTX *link_security_tls(struct link_security *s)
+// A listener's truststore may have only the authority of its clients, so it adds to the borrower's own and never replaces it.
+static bool trust_both(SSL *ssl, SSL_CTX *own, SSL_CTX *lent)
 {
+    X509_STORE *store = SSL_CTX_get_cert_store(own);
+    STACK_OF(X509) *anchors = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(lent));
+    for (int i = 0; i < sk_X509_num(anchors); i++)
+        (void)X509_STORE_add_cert(store, sk_X509_value(anchors, i));
+    sk_X509_pop_free(anchors, X509_free);
+    unsigned long flags = X509_VERIFY_PARAM_get_flags(SSL_CTX_get0_param(own));
+    return X509_VERIFY_PARAM_set_flags(SSL_get0_param(ssl), flags) && SSL_set1_verify_cert_store(ssl, store);
+}
+
+SSL *link_security_new_tls(struct link_security *s, const char *name)
+{
+    struct link_security *lender = s->lender ? s->lender : s;
     uint64_t stamp;
     pthread_mutex_lock(&s->lock);
-    read_stores_again(s);
+    if (!is_valid_now(s->ctx))
+        read_stores_again(s);
     pthread_mutex_unlock(&s->lock);
-    SSL_CTX *lent = s->lender ? held_tls(s->lender, &stamp) : NULL;
-    return lent ? lent : held_tls(s, &stamp);
+    pthread_mutex_lock(&lender->lock);
+    SSL_CTX *lent = lender->lent && SSL_CTX_up_ref(lender->lent) ? lender->lent : NULL;
+    pthread_mutex_unlock(&lender->lock);
+    SSL_CTX *own = held_tls(s, &stamp);
+    SSL *ssl = tls_client_begin(lent ? lent : own, s->settings, name);
+    if (ssl && lent && !trust_both(ssl, own, lent))
+        sl_panic("out of memory for TLS");
+    SSL_CTX_free(own);
+    SSL_CTX_free(lent);
+    return ssl;
+}
+
+bool link_security_tls_failed(struct link_security *s, const SSL *ssl)
+{
+    pthread_mutex_lock(&s->lock);
+    if (SSL_get_SSL_CTX(ssl) == s->ctx)
+        read_stores_again(s);
+    bool renewed = s->stamp && SSL_get_SSL_CTX(ssl) != s->ctx;
+    pthread_mutex_unlock(&s->lock);
+    return renewed;
 }
 
 void link_security_borrow_tls(struct link_security *s)
@@ -369,10 +403,11 @@ SSL_CTX *link_security_make_tls(const struct link_security *s, const struct cfg_
 
 void link_security_use_tls(struct link_security *s, SSL_CTX *ctx)
 {
+    SSL_CTX **place = s->borrows ? &s->lent : &s->ctx;
     (void)SSL_CTX_up_ref(ctx);
     pthread_mutex_lock(&s->lock);
-    SSL_CTX *old = s->ctx;
-    s->ctx = ctx;
+    SSL_CTX *old = *place;
+    *place = ctx;
     pthread_mutex_unlock(&s->lock);
     SSL_CTX_free(old);
 }
@@ -402,7 +437,6 @@ static int read_node(struct link_security *s, const struct config *cfg, const st
     enum cfg_key key =
         l->controller ? CFG_SASL_MECHANISM_CONTROLLER_PROTOCOL : CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL;
     s->listener = l->name;
-    s->borrows = true;
     s->key_update_bytes = (uint64_t)cfg_int(cfg, CFG_SLUICE_TLS_KEY_UPDATE_BYTES);
     if (cfg_protocol_sasl(l->protocol) &&
         (find_mechanism(cfg_key_name(key), cfg_str(cfg, key), &s->who.mechanism, err, cap) ||

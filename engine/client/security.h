@@ -6,7 +6,8 @@
 // sasl.oauthbearer.token.endpoint.url with a client's id, secret and scope; sasl.kerberos.service.name, .principal and .keytab;
 // config.providers. Others are passed over.
 //
-// A new link uses renewed stores. A node's come from its listener (net/tls); a program reads the files of its settings again.
+// A node's renewed stores come from its listener (net/tls). A program reads the files of its settings again when a link has failed in
+// TLS, or its certificate has expired.
 #ifndef SLUICE_ENGINE_CLIENT_SECURITY_H
 #define SLUICE_ENGINE_CLIENT_SECURITY_H
 
@@ -43,10 +44,10 @@ enum cfg_protocol link_security_protocol(const struct link_security *s);
 int link_security_of_node(const struct config *cfg, const struct cfg_listener *listener,
                           struct link_security **out, char *err, size_t cap);
 
-// Before it is finished: its stores are a listener's, and change only by link_security_use_tls. Those of a node always are.
+// Before its first link: link_security_use_tls gives it a listener's stores. It goes on trusting what its own settings name.
 void link_security_borrow_tls(struct link_security *s);
 
-// Renewal of such stores; `s` speaks TLS. Any thread.
+// Renewal of a node's or a borrower's stores; `s` speaks TLS. Any thread.
 struct ssl_ctx_st;
 struct ssl_st;
 // A TLS context from the settings of `s` with these over them; a NULL value unsets its key. Blocks. The caller frees it; NULL with `err`.

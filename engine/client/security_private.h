@@ -21,16 +21,19 @@ struct link_security {
     struct sasl_identity who;
     struct bearer *bearer;
     struct kerberos *kerberos;
-    bool borrows;                 // its context comes from link_security_use_tls
-    struct link_security *lender; // whose context it uses, if that has one; or NULL
+    bool borrows;                 // link_security_use_tls sets `lent`, and not `ctx`
+    struct link_security *lender; // whose `lent` it uses; NULL: its own
     pthread_mutex_t lock;         // of what follows
-    SSL_CTX *ctx;
+    SSL_CTX *ctx, *lent;
     uint64_t stamp; // of the files from which it has made ctx; 0: it does not read them again
     uint8_t salted_id[32],
         salted[SCRAM_KEY_MAX]; // the last salting, which all brokers of a cluster ask for alike
 };
 
-// A reference to the context for a new link, from the stores as they are now. It blocks if their files have changed.
-SSL_CTX *link_security_tls(struct link_security *s);
+// tls_client_begin for a new link. It blocks if its certificate has expired, and the files have changed.
+SSL *link_security_new_tls(struct link_security *s, const char *name);
+// That link has failed in TLS: later ones get the files as they are now. It blocks if those have changed.
+// True: they get other stores than it had, so another try is worthwhile.
+bool link_security_tls_failed(struct link_security *s, const SSL *ssl);
 
 #endif

@@ -18,6 +18,7 @@ from lib.wait import free_port
 OWN = f'username="node" password="{password_of("node")}"'
 USERS = " ".join(f'user_{u}="{password_of(u)}"' for u in ("node", "admin"))
 IDLE_MS = 1000
+FETCH_SESSION_ID_NOT_FOUND = 70
 
 
 class SecuredNode(Node):
@@ -320,8 +321,8 @@ def renamed_listener(ctx):
     c.stop()
 
 
-def clients_in_the_broker(ctx):
-    """The registry and the console connect anew after the authority and the certificates were replaced. So does a program beside them."""
+def with_registry_and_console(ctx):
+    """One node, not started. Its listener for clients is not the one between brokers."""
     api, console, internal = Api(), Console(), free_port()
     c = cluster(ctx, [(BOTH, "sluice")], {"sasl.mechanism.controller.protocol": "PLAIN", "min.insync.replicas": 1})
     node = c.node(1)
@@ -331,14 +332,23 @@ def clients_in_the_broker(ctx):
         "listener.security.protocol.map": "PLAINTEXT:SASL_SSL,CONTROLLER:SASL_SSL,INTERNAL:SSL",
         "inter.broker.listener.name": "INTERNAL",
         "listener.name.internal.ssl.client.auth": "required",
-        "config.providers": "dir",
-        "ssl.truststore.location": None,
-        "ssl.truststore.certificates": f"${{dir:{c.ca.dir}:ca.crt}}",
         "offsets.topic.replication.factor": 1,
         "sluice.registry.listener": api.address,
         "sluice.console.listener": console.address,
         "sluice.tls.reload.ms": 100,
         "connections.max.idle.ms": IDLE_MS,
+    }
+    return c, api, console, internal
+
+
+def clients_in_the_broker(ctx):
+    """The registry and the console connect anew after the authority and the certificates were replaced. So does a program beside them."""
+    c, api, console, internal = with_registry_and_console(ctx)
+    node = c.node(1)
+    node.config |= {
+        "config.providers": "dir",
+        "ssl.truststore.location": None,
+        "ssl.truststore.certificates": f"${{dir:{c.ca.dir}:ca.crt}}",
     }
     c.start()
     settings = ctx.tmp / "beside.properties"
@@ -364,6 +374,71 @@ def clients_in_the_broker(ctx):
     c.stop()
 
 
-CASES = [scram, open_controller_port, first_user_of_a_broker, renamed_listener]
+def truststore_for_clients_only(ctx):
+    """A listener's dynamic truststore lacks the authority of its own certificate. The console and the registry go on trusting that."""
+    c, api, console, _ = with_registry_and_console(ctx)
+    node, admin = c.node(1), ("admin", password_of("admin"))
+    c.start()
+    clients = Authority(c.ca.dir / "clients", "clients")
+    change = {"Name": "listener.name.plaintext.ssl.truststore.location", "ConfigOperation": 0, "Value": str(clients.crt)}
+    done = node.call("IncrementalAlterConfigs", 1, {"Resources": [{"ResourceType": 4, "ResourceName": "1", "Configs": [change]}]})
+    same(0, done["Responses"][0]["ErrorCode"], "error of the change")
+    for name in ("running", "restarted"):
+        c.start()
+        api.wait_ready()
+        time.sleep(2 * IDLE_MS / 1000)
+        console.ask("login", user=admin[0], password=admin[1])
+        api.like(admin).put(f"/config/{name}", compatibility="NONE")
+        node.stop()
+
+
+def rejected_keystore(ctx):
+    """The registry's own settings name the node's keystore. That is replaced by one which the listener rejects."""
+    c, api, _, internal = with_registry_and_console(ctx)
+    node, settings = c.node(1), ctx.tmp / "registry.properties"
+    own = {"bootstrap.servers": f"{node.host}:{internal}", "security.protocol": "SSL", **stores(c.ca.dir, "node")}
+    settings.write_text("".join(f"{k}={v}\n" for k, v in own.items()))
+    node.config |= {"sluice.registry.client.config": settings, "sluice.registry.anonymous": "write", "authorizer.class.name": None}
+    c.start()
+    api.wait_ready()
+    api.put("/config/before", compatibility="NONE")
+    Authority(c.ca.dir / "new", "new").issue("node").replace(c.ca.dir / "node.pem")
+    c.until(lambda: "the previous stores stay in use" in node.said(), "the rejection")
+    time.sleep(3 * IDLE_MS / 1000)
+    api.put("/config/after", compatibility="NONE")
+    c.stop()
+
+
+def fourth_controller_listener(ctx):
+    c = Cluster(ctx, {})
+    c.nodes.append(Node(c, 1, CONTROLLER, "sluice", None))
+    node, names = c.node(1), ("SECOND", "THIRD", "FOURTH")
+    node.config |= {
+        "listeners": ",".join([node.settings()["listeners"], *(f"{name}://{node.host}:{free_port()}" for name in names)]),
+        "controller.listener.names": ",".join(("CONTROLLER", *names)),
+        "listener.security.protocol.map": ",".join(f"{name}:PLAINTEXT" for name in ("CONTROLLER", *names)),
+    }
+    node.spawn()
+    c.until(lambda: "not told of controller listener FOURTH" in node.said(), "the warning")
+    same(1, node.said().count("not told of controller listener"), "warnings")
+    node.kill()
+
+
+def quota_of_a_false_follower(ctx):
+    """A client's fetch counts for request_percentage although it has a replica id, and fails before its partitions are authorized."""
+    c, *_ = with_registry_and_console(ctx)
+    c.start()
+    entity = [{"EntityType": "user", "EntityName": "admin"}]
+    quota = {"Entity": entity, "Ops": [{"Key": "request_percentage", "Value": 0.001, "Remove": False}]}
+    fetch = {"ReplicaId": 7, "SessionId": 12345, "SessionEpoch": 1, "Topics": []}
+    with contextlib.closing(c.node(1).as_admin()) as s:
+        same(0, s.call("AlterClientQuotas", 1, {"Entries": [quota]})["Entries"][0]["ErrorCode"], "error of AlterClientQuotas")
+        same(FETCH_SESSION_ID_NOT_FOUND, s.call("Fetch", 12, fetch)["ErrorCode"], "error of the fetch")
+        c.until(lambda: s.call("Fetch", 12, fetch)["ThrottleTimeMs"], "a throttle time")
+    c.stop()
+
+
+CASES = [scram, open_controller_port, first_user_of_a_broker, renamed_listener, fourth_controller_listener]
 LONG = [certificates_and_oauth, clients_in_the_broker, from_plaintext, with_bootstrap_servers]
+LONG += [truststore_for_clients_only, rejected_keystore, quota_of_a_false_follower]
 LONG += [nodes_change_their_password, under_upstream, over_upstream]
