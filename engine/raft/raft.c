@@ -129,7 +129,8 @@ static void step(struct raft *q)
 
 static bool may_end(struct raft *q)
 {
-    return q->role != ROLE_RESIGNED || raft_announced(q) || raft_due(q, q->role_since + q->election_ns / 4);
+    return q->role != ROLE_RESIGNED || raft_announced(q) || raft_due(q, q->role_since + q->election_ns / 4) ||
+           (q->end_by && raft_due(q, q->end_by));
 }
 
 static void end(struct raft *q)
@@ -179,6 +180,11 @@ void raft_resign(struct raft *q, bool for_good)
     q->leaving |= for_good;
     q->resign_asked |= !for_good && q->role == ROLE_LEADER;
     raft_wake(q);
+}
+
+void raft_end_by(struct raft *q, uint64_t at)
+{
+    q->end_by = at;
 }
 
 static void on_msg(struct service *s, uint32_t from, const struct spsc_msg *m)

@@ -121,6 +121,8 @@ int raft_upgrade(struct raft *q, int32_t epoch, bool validate_only, int32_t *una
 // Gives the lead to another voter, if this node has it. `for_good`: it is about to stop, and does not stand again; the only voter
 // keeps the lead then.
 void raft_resign(struct raft *q, bool for_good);
+// Its stop waits no longer than until this reactor time for the voters to hear that it has resigned.
+void raft_end_by(struct raft *q, uint64_t at);
 
 // Fiber. For other writes of `bytes` to `dir` that fail with `rc`. True: the disk is full, and some of the reserve was freed to try again.
 bool raft_free_space(struct raft *q, int rc, size_t bytes);

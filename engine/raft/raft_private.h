@@ -156,6 +156,7 @@ struct raft {
     struct timer timer;
     uint64_t wake_at;
     bool woken, resign_asked, leaving, stopping, closed;
+    uint64_t end_by; // 0: raft_end_by was not called
     struct list_node waiters;
     struct arena arena; // of the answer in hand
     struct sbuf bytes;

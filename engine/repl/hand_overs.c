@@ -203,10 +203,10 @@ void hand_overs_for_slow_disk(struct replica_owner *o)
     hand_overs_soon(o);
 }
 
-void repl_hand_over(struct repl *x)
+void repl_hand_over(struct repl *x, uint64_t since)
 {
     struct reactor *r = reactor_current();
-    uint64_t until = reactor_now(r) + HAND_OVER_WAIT_NS + BLOCKED_MS * REPL_MS;
+    uint64_t until = since + HAND_OVER_WAIT_NS + BLOCKED_MS * REPL_MS;
     SL_ASSERT(reactor_group_stopping(reactor_get_group(r)));
     for (uint32_t i = 0; i < x->n; i++)
         io_doorbell(NULL, reactor_io(x->at[i].r));

@@ -14,10 +14,10 @@ static void serving(void *arg)
     b->admitted = true;
 }
 
-static void hand_over(void *arg)
+static void hand_over(void *arg, uint64_t since)
 {
     struct broker *b = arg;
-    repl_hand_over(b->repl);
+    repl_hand_over(b->repl, since);
 }
 
 static void failed(void *arg, int rc, const char *why)

@@ -11,6 +11,7 @@
 #include "engine/meta/cordons.h"
 #include "engine/meta/node_flags.h"
 #include "engine/meta/replica_needs.h"
+#include "engine/shard/fragile_topics.h"
 #include "proto/gen/broker_heartbeat_request.h"
 #include "proto/gen/broker_heartbeat_response.h"
 #include "proto/gen/broker_registration_request.h"
@@ -29,7 +30,6 @@ enum {
     LEAVE_MS = 3000, // that a stop waits for the controller
     REPORT_MS = 500, // and for the response to its last report of progress
     LAST_MS = 100,   // in which it still responds when Metadata no longer lists it
-    STOP_MS = 6000,  // of a stop, after which it does not linger: Docker kills after 10 s
 };
 
 static bool goes_on(const struct node *n)
@@ -46,6 +46,13 @@ static bool in_image(const struct node *n)
 {
     const struct meta_broker *b = registration(n);
     return b && b->epoch == n->m->broker_epoch;
+}
+
+// So many ms, or what is left of a stop's time.
+static int64_t within_stop(const struct node *n, int64_t ms)
+{
+    uint64_t now = reactor_now(n->m->r);
+    return SL_MIN(ms, (int64_t)((SL_MAX(node_stop_deadline(n), now) - now) / NODE_MS));
 }
 
 // Results of requests here are 0, -errno, or a Kafka error.
@@ -88,11 +95,12 @@ static int beat(struct node *n, int64_t epoch, bool want_fence, struct kp_broker
     n->beat_due = false;
     struct arena arena;
     arena_init(&arena, 0);
-    int rc = channel_call(n, &(struct meta_ask){.api = KEY_BROKER_HEARTBEAT,
-                                                .request = &r,
-                                                .response = out,
-                                                .arena = &arena,
-                                                .timeout_ms = node_leaving(n) ? LEAVE_MS : ASK_MS});
+    int rc = channel_call(
+        n, &(struct meta_ask){.api = KEY_BROKER_HEARTBEAT,
+                              .request = &r,
+                              .response = out,
+                              .arena = &arena,
+                              .timeout_ms = node_leaving(n) ? within_stop(n, LEAVE_MS) : ASK_MS});
     if (!rc && !out->error_code && !node_leaving(n))
         reach_take_response(n, out);
     arena_free(&arena);
@@ -481,16 +489,18 @@ static bool another_broker_serves(const struct node *n)
 }
 
 // Some clients hang if they find a closed port where they expect their coordinator, and not an error that says it has moved.
+// But the writers of fragile topics lose records by such errors, which is worse.
 static bool is_worth_lingering(const struct node *n)
 {
     return (n->host.health->clients > 0 || SL_CANARY(IDLE_BROKER_LINGERS)) && !n->failed && in_image(n) &&
-           !registration(n)->fenced && another_broker_serves(n);
+           !registration(n)->fenced && another_broker_serves(n) &&
+           !fragile_topics_exist(n->host.health, reactor_now(n->m->r));
 }
 
 // When the whole cluster stops, there is nowhere to send them.
 static void linger(struct node *n, uint64_t fenced_at)
 {
-    uint64_t latest = SL_CANARY(LINGER_UNBOUNDED) ? UINT64_MAX : n->leaving_since + STOP_MS * NODE_MS;
+    uint64_t latest = SL_CANARY(LINGER_UNBOUNDED) ? UINT64_MAX : node_stop_deadline(n);
     uint64_t until = SL_MIN(fenced_at + META_LISTED_MS * NODE_MS, latest),
              end = fenced_at + LAST_MS * NODE_MS;
     while (n->lingers && !n->failed && another_broker_serves(n) && !node_past(n, until) &&
@@ -507,9 +517,9 @@ static void linger(struct node *n, uint64_t fenced_at)
 static void hand_over(struct node *n)
 {
     struct kp_broker_heartbeat_response out;
-    n->host.hand_over(n->host.arg);
+    n->host.hand_over(n->host.arg, n->leaving_since);
     n->lingers = is_worth_lingering(n);
-    uint64_t deadline = node_in(n, LEAVE_MS);
+    uint64_t deadline = node_in(n, within_stop(n, LEAVE_MS));
     int rc = beat(n, n->m->broker_epoch, true, &out);
     if (rc) {
         sl_log(SL_WARN, "node", "leaderships move only when this broker's session ends: %s", reason(rc));
@@ -519,7 +529,7 @@ static void hand_over(struct node *n)
         fiber_cond_wait(&n->changed, deadline);
     uint64_t fenced_at = reactor_now(n->m->r);
     progress_raise_at_stop(n);
-    report_progress(n, REPORT_MS);
+    report_progress(n, within_stop(n, REPORT_MS));
     linger(n, fenced_at);
 }
 

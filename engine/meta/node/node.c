@@ -86,6 +86,7 @@ static void stop_fiber(void *arg)
     timer_cancel(n->m->r, &n->monitor.tick);
     contact_stop(n);
     clock_poll_stop(n);
+    raft_end_by(n->raft, node_stop_deadline(n) + NODE_RESIGN_MS * NODE_MS);
     raft_resign(n->raft, true);
     loader_changed(n);
     for (int i = 0; i < LANES; i++)

@@ -19,8 +19,9 @@ struct node_host {
     struct health *health;           // outlives the node
     const struct log_limits *limits; // likewise
     void *arg;
-    void (*serving)(void *arg);   // clients may come: the broker is registered and not fenced. Once
-    void (*hand_over)(void *arg); // Fiber. The broker is about to give its leaderships away
+    void (*serving)(void *arg); // clients may come: the broker is registered and not fenced. Once
+    // Fiber. The broker is about to give its leaderships away; its stop began at the reactor time `since`.
+    void (*hand_over)(void *arg, uint64_t since);
     void (*failed)(void *arg, int rc, const char *why); // the node cannot go on, and has to be stopped
 };
 

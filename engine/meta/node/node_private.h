@@ -229,6 +229,14 @@ struct node {
     _Atomic int16_t controller_min[PEER_KEYS], controller_max[PEER_KEYS];
 };
 
+// Docker kills after 10 s. A stop's waits end so long after it began, but for the last responses and EndQuorumEpoch.
+enum { NODE_STOP_MS = 6000, NODE_RESIGN_MS = 500 };
+
+static inline uint64_t node_stop_deadline(const struct node *n)
+{
+    return n->leaving_since + NODE_STOP_MS * NODE_MS;
+}
+
 static inline bool node_leaving(const struct node *n)
 {
     return n->phase != NODE_RUNNING;

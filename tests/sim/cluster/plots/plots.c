@@ -392,6 +392,7 @@ static const struct plot {
     {plot_whole_cluster_stops, SL_CANARY_LAST_BROKER_LINGERS},
     {plot_late_stop, SL_CANARY_LINGER_UNBOUNDED},
     {plot_leadership_returns, SL_CANARY_NONE},
+    {plot_stop_under_silence, SL_CANARY_NONE},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)

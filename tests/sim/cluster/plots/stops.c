@@ -197,3 +197,17 @@ void plot_late_stop(struct stage *s)
     stage_cut(s, 1, "3", false);
     expect_return(s);
 }
+
+// In one of the rounds the signal comes just after a heartbeat has left, whose 4 s must count for the stop's deadline.
+void plot_stop_under_silence(struct stage *s)
+{
+    begin(s);
+    for (uint64_t silent_ms = 200; silent_ms <= 2000; silent_ms += 200) {
+        stage_cut(s, 1, "4", true);
+        stage_pass(s, silent_ms * MS);
+        machine_stop(&s->c, stage_node(s, 1));
+        expect_down_within(s, 1, now(s), 7 * SEC);
+        stage_cut(s, 1, "4", false);
+        expect_return(s);
+    }
+}

@@ -11,5 +11,6 @@ void plot_stop_is_replayed(struct stage *s);
 void plot_stop_without_clients(struct stage *s);
 void plot_whole_cluster_stops(struct stage *s);
 void plot_late_stop(struct stage *s);
+void plot_stop_under_silence(struct stage *s);
 
 #endif
