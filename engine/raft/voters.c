@@ -147,7 +147,7 @@ static void add_further_listeners(struct raft *q)
                            raft_address_of(kp_str_of(host), port));
         if (q->self.others_n == SL_ARRAY_LEN(q->self.others) && !voter_address_on(&q->self, l->name))
             sl_log(SL_WARN, "quorum",
-                   "other nodes are not told of controller listener %s, because a controller has at most %d: "
+                   "controller listener %s is not advertised, because a controller has at most %d: "
                    "remove another before you move the cluster to it",
                    l->name, VOTER_ENDPOINTS_MAX);
     }

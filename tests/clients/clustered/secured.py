@@ -419,8 +419,8 @@ def fourth_controller_listener(ctx):
         "listener.security.protocol.map": ",".join(f"{name}:PLAINTEXT" for name in ("CONTROLLER", *names)),
     }
     node.spawn()
-    c.until(lambda: "not told of controller listener FOURTH" in node.said(), "the warning")
-    same(1, node.said().count("not told of controller listener"), "warnings")
+    c.until(lambda: "controller listener FOURTH is not advertised" in node.said(), "the warning")
+    same(1, node.said().count("is not advertised, because"), "warnings")
     node.kill()
 
 
