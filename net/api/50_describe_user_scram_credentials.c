@@ -1,6 +1,6 @@
 // DescribeUserScramCredentials (key 50), version 0 (KIP-554): mechanisms and iterations of the metadata log's users.
 //
-// Deviation from Kafka: the result for a single requested name that is in sluice.users has the message SASL_IN_USERS, also without an error.
+// Deviation from Kafka: the result for a single name that is in sluice.users has the message SASL_IN_USERS, also without an error.
 #include "net/api/common.h"
 
 #include "engine/auth/sasl/credentials.h"
