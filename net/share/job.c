@@ -98,6 +98,8 @@ static void came_back(struct net *n, uint32_t from, uint64_t job)
         req_waited_as_asked(j->r, j->deadline - allowed);
         j->r->waits.asked_ns = SL_MIN(j->r->waits.asked_ns, allowed);
     }
+    if (j->storing_ns)
+        req_waited_for(j->r, REQ_COORDINATOR, j->coordinator, reactor_now(n->r) - j->storing_ns);
     j->answer(j);
 }
 

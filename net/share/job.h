@@ -55,6 +55,8 @@ struct share_job {
     struct share_item *found;
     uint64_t bytes;
     enum pace_pins pins;
+    int32_t coordinator; // the other broker that took longest to store its acknowledgements,
+    uint64_t storing_ns; // and how long; 0: none
     // the home's
     struct net *home;
     struct share_session *session; // while it looks for records

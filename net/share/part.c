@@ -108,9 +108,23 @@ static void failed(struct share_part *p, int16_t error)
         unload(p);
 }
 
+static void note_waits(struct share_store *st)
+{
+    uint64_t ns = reactor_now(st->call.net->r) - st->call.since;
+    list_foreach(node, &st->saving)
+    {
+        struct share_job *j = list_entry(node, struct share_item, saving)->job;
+        if (st->call.broker >= 0 && ns > j->storing_ns) {
+            j->storing_ns = ns;
+            j->coordinator = st->call.broker;
+        }
+    }
+}
+
 static void written(struct share_call *c)
 {
     struct share_store *st = c->owner;
+    note_waits(st);
     answer_all(&st->saving, for_clients(st->ask.error));
     if (!st->stale && st->ask.error) {
         failed(st->part, st->ask.error);

@@ -138,6 +138,7 @@ static void try_now(struct share_call *c)
                                       : a->in.partition;
     int32_t leader = t && (uint32_t)partition < t->partitions_n ? t->partitions[partition].leader : -1;
     arena_reset(&c->q.arena);
+    c->broker = leader == img->node_id ? -1 : leader;
     if (leader == img->node_id)
         ask_here(c, &t->id, partition);
     else if (leader >= 0 && !c->here_only)
@@ -162,6 +163,7 @@ static void pause_over(struct timer *t)
 void share_call_send(struct net *n, struct share_call *c)
 {
     c->net = n;
+    c->since = reactor_now(n->r);
     c->deadline =
         reactor_now(n->r) + (uint64_t)cfg_int(n->cfg.cfg, CFG_SHARE_COORDINATOR_WRITE_TIMEOUT_MS) * 1000000;
     c->pause_ms = 0;

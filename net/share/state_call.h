@@ -26,6 +26,8 @@ struct share_call {
     void (*done)(
         struct share_call *c); // never from within share_call_send; out.batches are valid while it runs
     void *owner;
+    int32_t broker; // out: the other broker that the last try asked; -1: none
+    uint64_t since; // out: ns, when it was sent
     // state_call.c's
     struct net *net;
     uint64_t deadline;

@@ -4,12 +4,13 @@ import contextlib
 import re
 import socket
 import struct
+import threading
 import time
 
 from cases.console_pages import CUT_OFF, MARKUP, Tour
 from cases.incident import Patient
 from clustered.incident import paused
-from lib import batch, wire
+from lib import batch, share, wire
 from lib.browser import Browser
 from lib.cluster import BOTH, LIMIT, Cluster
 from lib.console import Console, fetch, keep_up
@@ -23,7 +24,8 @@ FORGER = "app\n2030 ERROR forged follower=9 \x1b[2J"
 
 def start(ctx):
     """Node 1 has the console. A slow follower stays in the ISR."""
-    c, console = Cluster(ctx, {"sluice.slow.replica.removal": "false", "group.initial.rebalance.delay.ms": ASKED_MS}), Console()
+    common = {"sluice.slow.replica.removal": "false", "group.initial.rebalance.delay.ms": ASKED_MS}
+    c, console = Cluster(ctx, share.CONFIG | common | {"share.coordinator.state.topic.num.partitions": 1}), Console()
     for config in ({"sluice.console.listener": console.address}, {}, {}):
         c.add(BOTH, config={"sluice.metrics.listener": f"127.0.0.1:{free_port()}", **config})
     c.start()
@@ -175,6 +177,31 @@ def transaction(c, cli):
     same((leader.id, "coordinator", owner.id), (row["broker"], row["longest_stage"], row.get("peer")), f"broker, stage and peer of {row}")
 
 
+def acknowledgement(c, cli):
+    """The broker of a share partition waits for the one that stores its state."""
+
+    def taken(node):
+        name = f"on-{node.id}"
+        with node.connect() as connection:
+            same(0, connection.alter_config(name, {"share.auto.offset.reset": "earliest"}, share.GROUP_RESOURCE), "error of the setting")
+        c.write(name, b"job")
+        share.Member(c.apis, coordinator(c, name), name).join()
+        member = share.Member(c.apis, node, name)
+        return member, min(member.take())
+
+    taken(c.node(1))
+    owner = c.node(c.partitions("__share_group_state")[0].leader)
+    leader = other_than(c, owner, c.node(1))
+    member, offset = taken(leader)
+    acknowledges = threading.Thread(target=member.acknowledge, args=[(offset, offset, share.ACCEPT)])
+    with paused(owner):
+        acknowledges.start()
+        time.sleep(PAUSE_S)
+    acknowledges.join()
+    row = c.until(lambda: next((r for r in cli.rows("slow") if r["request"] == "ShareAcknowledge"), None), "the slow acknowledgement")
+    same((leader.id, "coordinator", owner.id), (row["broker"], row["longest_stage"], row.get("peer")), f"broker, stage and peer of {row}")
+
+
 def forwarded(c, cli):
     active = c.active()
     body = struct.pack(">i", 1) + wire.string("on-1") + struct.pack(">i", 30000)
@@ -212,6 +239,7 @@ def every_api(ctx):
 def other_nodes(ctx):
     c, cli, _ = start(ctx)
     transaction(c, cli)
+    acknowledgement(c, cli)
     forwarded(c, cli)
     throttled(c, cli)
     c.stop()
