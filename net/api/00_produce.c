@@ -411,8 +411,7 @@ static void note_fragile(const struct req *r, const struct meta_topic *t, int16_
 {
     if (SL_CANARY(FRAGILE_TOPIC_MOVES))
         return;
-    if ((!acks || may_be_kafkajs(r, records)) &&
-        (t->config->min_insync_replicas > 1 || (t->partitions_n && t->partitions[0].replicas_n > 1)))
+    if (!acks || may_be_kafkajs(r, records))
         fragile_topics_note(r->net->cfg.health, reactor_now(r->net->r), &t->id, t->name, r->conn->seen.client,
                             !acks);
 }

@@ -97,12 +97,14 @@ def fragile_writers(ctx):
     """kafkajs and producers with acks=0 lose more records at a broker that redirects them than at a closed port."""
     c = three(ctx)
     node = c.node(1)
-    c.create("t", 1, c.nodes)
-    with node.connect() as link:
-        link.send(wire.PRODUCE, 7, link.produce_body("t", 0, batch.encode([b"x"]), acks=0))
-        c.until(lambda: link.list_offset("t", 0, wire.LATEST)[2] == 1, "the record")
-        node.stop()
-    check(LINGERED not in node.said(), "the broker lingers")
+    for topic, replicas in (("replicated", c.nodes), ("single", [node])):
+        c.start()
+        c.create(topic, 1, replicas, {"min.insync.replicas": 1})
+        with node.connect() as link:
+            link.send(wire.PRODUCE, 7, link.produce_body(topic, 0, batch.encode([b"x"]), acks=0))
+            c.until(lambda topic=topic, link=link: link.list_offset(topic, 0, wire.LATEST)[2] == 1, "the record")
+            node.stop()
+        check(LINGERED not in node.said(), f"the broker of a {topic} partition lingers")
     c.stop()
 
 
