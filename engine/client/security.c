@@ -267,11 +267,15 @@ int link_security_finish(struct link_security *s, char *err, size_t cap)
     return rc;
 }
 
-static SSL_CTX *held_tls(struct link_security *s, uint64_t *stamp)
+static struct link_security *stores_of(struct link_security *s)
+{
+    return s->base ? s->base : s;
+}
+
+static SSL_CTX *held_tls(struct link_security *s)
 {
     pthread_mutex_lock(&s->lock);
     SSL_CTX *ctx = s->ctx && SSL_CTX_up_ref(s->ctx) ? s->ctx : NULL;
-    *stamp = s->stamp;
     pthread_mutex_unlock(&s->lock);
     return ctx;
 }
@@ -319,7 +323,7 @@ static bool trust_both(SSL *ssl, SSL_CTX *own, SSL_CTX *lent)
 SSL *link_security_new_tls(struct link_security *s, const char *name)
 {
     struct link_security *lender = s->lender ? s->lender : s;
-    uint64_t stamp;
+    s = stores_of(s);
     pthread_mutex_lock(&s->lock);
     if (!is_valid_now(s->ctx))
         read_stores_again(s);
@@ -327,7 +331,7 @@ SSL *link_security_new_tls(struct link_security *s, const char *name)
     pthread_mutex_lock(&lender->lock);
     SSL_CTX *lent = lender->lent && SSL_CTX_up_ref(lender->lent) ? lender->lent : NULL;
     pthread_mutex_unlock(&lender->lock);
-    SSL_CTX *own = held_tls(s, &stamp);
+    SSL_CTX *own = held_tls(s);
     SSL *ssl = tls_client_begin(lent ? lent : own, s->settings, name);
     if (ssl && lent && !trust_both(ssl, own, lent))
         sl_panic("out of memory for TLS");
@@ -338,6 +342,7 @@ SSL *link_security_new_tls(struct link_security *s, const char *name)
 
 bool link_security_tls_failed(struct link_security *s, const SSL *ssl)
 {
+    s = stores_of(s);
     pthread_mutex_lock(&s->lock);
     if (SSL_get_SSL_CTX(ssl) == s->ctx)
         read_stores_again(s);
@@ -371,7 +376,8 @@ struct link_security *link_security_as(const struct link_security *base, const c
     link_security_set(s, "sasl.password", password);
     if (!base->listener) {
         struct link_security *shared = (struct link_security *)(uintptr_t)base; // for its lock
-        s->ctx = held_tls(shared, &s->stamp);
+        s->ctx = held_tls(shared);
+        s->base = s->ctx ? shared : NULL; // one that is not finished has no context
         s->borrows = base->borrows;
         s->lender = base->borrows ? shared : NULL;
     }

@@ -33,7 +33,7 @@ int link_security_finish(struct link_security *s, char *err, size_t cap);
 void link_security_free(struct link_security *s); // NULL is allowed
 
 // The protocol and TLS settings of `base`, finished or not, with another user of PLAIN or SCRAM. `mechanism` NULL: that of base.
-// Finished; NULL, with `err`. If `base` borrows its stores, it must outlive the result.
+// Finished; NULL, with `err`. It shares the stores of `base`, which must outlive it.
 struct link_security *link_security_as(const struct link_security *base, const char *mechanism,
                                        const char *user, const char *password, char *err, size_t cap);
 // What its settings ask for, finished or not; CFG_PLAINTEXT for NULL.

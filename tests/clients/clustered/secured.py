@@ -409,6 +409,22 @@ def rejected_keystore(ctx):
     c.stop()
 
 
+def logins_with_own_truststore(ctx):
+    """A program reads its truststore again for its users' logins too, though its own connection stays open."""
+    c, _, _, _ = with_registry_and_console(ctx)
+    node, settings, admin = c.node(1), ctx.tmp / "console.properties", {"user": "admin", "password": password_of("admin")}
+    own = {"security.protocol": "SASL_SSL", "sasl.mechanism": "PLAIN", "sasl.username": "admin", "sasl.password": admin["password"]}
+    settings.write_text("".join(f"{k}={v}\n" for k, v in (own | stores(c.ca.dir)).items()))
+    node.config["connections.max.idle.ms"] = 600_000
+    c.start()
+    with served(ctx.build / "sluice", node.bootstrap, "-X", settings) as console:
+        console.ask("login", **admin)
+        replace_authority(c)
+        console.ask("login", status=None, **admin)  # it finds the new authority
+        console.ask("login", **admin)
+    c.stop()
+
+
 def fourth_controller_listener(ctx):
     c = Cluster(ctx, {})
     c.nodes.append(Node(c, 1, CONTROLLER, "sluice", None))
@@ -440,5 +456,5 @@ def quota_of_a_false_follower(ctx):
 
 CASES = [scram, open_controller_port, first_user_of_a_broker, renamed_listener, fourth_controller_listener]
 LONG = [certificates_and_oauth, clients_in_the_broker, from_plaintext, with_bootstrap_servers]
-LONG += [truststore_for_clients_only, rejected_keystore, quota_of_a_false_follower]
+LONG += [truststore_for_clients_only, rejected_keystore, logins_with_own_truststore, quota_of_a_false_follower]
 LONG += [nodes_change_their_password, under_upstream, over_upstream]
