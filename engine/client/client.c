@@ -272,7 +272,7 @@ static bool passes(struct client *c, int rc)
 int client_ask(struct client *c, struct client_to to, int16_t api, const void *req, void *resp,
                struct arena *a)
 {
-    uint64_t deadline = client_deadline(c);
+    uint64_t deadline = to.timeout_ms ? io_now_ns(reactor_io(c->r)) + to.timeout_ms * MS : client_deadline(c);
     for (uint32_t tries = 0;; tries++) {
         struct client_watch w;
         client_watch_begin(&w, c, !to.no_retry);

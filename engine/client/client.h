@@ -59,6 +59,7 @@ struct client_to {
     int16_t below; // highest version to use, plus one; 0: the highest that both know
     bool once;     // not sent again when a connection broke and nobody knows whether it was done
     bool no_retry; // one try only, for a caller that looks for another broker after a failure
+    uint32_t timeout_ms; // in place of the client's; 0: that
 };
 
 // Fiber. Asks: `req` and `resp` are the structs of the API's messages, the answer lives in `a`, an initialised arena. Answers

@@ -46,14 +46,11 @@ static bool is_disabled(struct vet *v, struct client *c, const char *mechanism)
     bool set = false;
     if (client_learn_nodes(c) || !client_nodes_n(c))
         return false;
+    // That broker may be silent, and this is only for a warning.
     const struct config_query q = {
-        .to = {.route = CLIENT_NODE, .node = client_node(c, 0)->id, .no_retry = true},
+        .to = {.route = CLIENT_NODE, .node = client_node(c, 0)->id, .no_retry = true, .timeout_ms = 2000},
         .type = RESOURCE_BROKER};
-    uint32_t timeout =
-        client_swap_timeout(c, 2000); // that broker may be silent, and this is only for a warning
-    int rc = client_describe_configs(c, q, &all, v->arena);
-    client_set_timeout(c, timeout);
-    if (rc)
+    if (client_describe_configs(c, q, &all, v->arena))
         return false;
     for (int32_t i = 0; i < all.configs_n; i++) {
         const config_entry *e = &all.configs[i];
