@@ -37,7 +37,7 @@ bool checks_is_saturated(struct busiest thread);
 
 // Sets c->failed from a finished result. What is set already stays.
 void checks_run(struct conduct *c);
-// Adds the failed checks in the JSON of one generator's result, which is untrusted. Those of older releases have none.
+// Adds the failed checks in the JSON of one generator's result, which is untrusted.
 void checks_merge(struct conduct *c, const struct json *result, int64_t generator);
 // The first that failed, or CHECKS.
 enum check checks_first_failed(const struct conduct *c);

@@ -23,19 +23,7 @@ int input_read(const char *path, struct sbuf *out, char *err, size_t cap)
     return rc ? sl_fail(err, cap, rc, "%s: %s", path, strerror(-rc)) : 0;
 }
 
-// Binary data often is valid UTF-16, but hardly ever one whose first characters are ASCII.
-static bool is_utf16(const uint8_t *p, size_t n)
-{
-    if (n >= 2 && (memcmp(p, "\xFF\xFE", 2) == 0 || memcmp(p, "\xFE\xFF", 2) == 0))
-        return true;
-    size_t low = !p[0];
-    for (size_t i = 0; i + 1 < n && i < 8; i += 2)
-        if (p[i + !low] || p[i + low] < '\t')
-            return false;
-    return n >= 4;
-}
-
-static bool convert_utf16(struct sbuf *text)
+static const char *convert_utf16(struct sbuf *text)
 {
     const char *fault;
     bool latin;
@@ -44,17 +32,16 @@ static bool convert_utf16(struct sbuf *text)
     sbuf_reset(text);
     SL_ASSERT(fault || sbuf_append(text, decoded, n) == 0);
     free(decoded);
-    return !fault;
+    return fault;
 }
 
-bool input_decode(struct sbuf *text)
+const char *input_decode(struct sbuf *text)
 {
-    if (!text->len)
-        return true;
-    if (is_utf16((const uint8_t *)text->data, text->len) && !convert_utf16(text))
-        return false;
+    const char *fault = config_is_utf16(text->data, text->len) ? convert_utf16(text) : NULL;
+    if (fault || !text->len)
+        return fault;
     if (memchr(text->data, 0, text->len))
-        return false;
+        return CONFIG_NOT_TEXT;
     char *to = text->data;
     for (const char *from = text->data; *from; from++) {
         if ((to == text->data || to[-1] == '\n') && strncmp(from, "\xEF\xBB\xBF", 3) == 0)
@@ -67,5 +54,5 @@ bool input_decode(struct sbuf *text)
     to -= to > text->data && to[-1] == '\x1A';
     *to = 0;
     text->len = (size_t)(to - text->data);
-    return true;
+    return NULL;
 }

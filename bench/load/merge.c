@@ -16,8 +16,6 @@ struct result {
     struct plan *plan;
     struct run run;
     struct conduct conduct;
-    // Perhaps. Up to 0.7.0 the default was 10 s for a count of records too, and now that has none.
-    bool default_duration;
 };
 
 // A row's histograms so far, as partial.h writes them: that takes a thirtieth of the memory.
@@ -29,7 +27,7 @@ struct merge {
     struct result *sum;
     struct row_hists *hists;
     const char *first, *names[PLAN_GENERATORS_MAX]; // of the files; by generator
-    bool hosts_differ, seconds_differ, durations_differ;
+    bool hosts_differ, seconds_differ;
     struct hist latency, e2e, earlier; // scratch
 };
 
@@ -99,9 +97,6 @@ static bool read_plan(const struct json *j, struct plan *p)
         if (strcmp(key->name, "require") != 0 && plan_set(p, key->name, key->text, err, sizeof(err)))
             return false;
     }
-    // Up to 0.6.0, which lacks this key, a load at full rate was sticky and said round-robin.
-    if (!json_member(j, "own.groups") && p->producers && p->rate == 0 && p->spread == PLAN_ROUND_ROBIN)
-        p->spread = PLAN_STICKY;
     return p->generator < p->generators;
 }
 
@@ -132,7 +127,6 @@ static const char *read_result(const struct json *j, struct result *out)
         return "plan";
     if (!partial_read_stats(share, &c->total, &c->drained))
         return "share";
-    out->default_duration = !json_member(j, "valid") && out->plan->records && out->plan->duration_s == 10;
     out->run.t_end = (uint64_t)(out->plan->duration_s * 1e9);
     out->run.cluster.topics_n = (uint32_t)out->plan->topics;
     read_target(&r, partial_member(j, "target"), &out->run.cluster);
@@ -141,13 +135,11 @@ static const char *read_result(const struct json *j, struct result *out)
     read_text(&r, j, "command", c->command, sizeof(c->command));
     read_number(&r, j, "seconds", &c->seconds);
     read_number(&r, j, "generator_cpu_s", &c->cpu_s);
-    if (json_member(j, "generator_busy")) // 0.7.0 has none
-        read_number(&r, j, "generator_busy", &c->busiest.busy);
+    read_number(&r, j, "generator_busy", &c->busiest.busy);
     c->started_ms = (int64_t)read_count(&r, j, "started_ms", PARTIAL_COUNT_MAX);
     c->unacknowledged = read_count(&r, share, "unacknowledged", 1);
     c->made_all = read_count(&r, totals, "made", PARTIAL_COUNT_MAX);
-    if (json_member(j, "unsent")) // 0.4.0 has none
-        c->unsent = read_count(&r, j, "unsent", PARTIAL_COUNT_MAX);
+    c->unsent = read_count(&r, j, "unsent", PARTIAL_COUNT_MAX);
     c->acked_all = read_count(&r, totals, "acked", PARTIAL_COUNT_MAX);
     c->read_all = read_count(&r, totals, "read", PARTIAL_COUNT_MAX);
     if (payloads) {
@@ -159,21 +151,9 @@ static const char *read_result(const struct json *j, struct result *out)
 }
 
 // ---- adding ---------------------------------------------------------------------------------------------------------
-static void adopt_default_duration(struct merge *m, struct result *to, const struct result *from)
-{
-    if (!from->default_duration || to->plan->duration_s != 0)
-        return;
-    to->plan->duration_s = from->plan->duration_s;
-    to->default_duration = m->durations_differ = true;
-}
-
 static int check_share(struct merge *m, struct result *r, const char *name, char *err, size_t cap)
 {
     struct result *sum = m->sum;
-    adopt_default_duration(m, r, sum);
-    adopt_default_duration(m, sum, r);
-    if (!r->plan->compression) // then it has no effect, and up to 0.7.0 the omb-* workloads set it
-        r->plan->record_repeat = sum->plan->record_repeat;
     const char *differs = plan_difference(sum->plan, r->plan, OWN_KEYS);
     if (sum->conduct.started_ms != r->conduct.started_ms)
         differs = "their start";
@@ -308,13 +288,15 @@ static int add_result(struct merge *m, const char *name, const struct json *j, c
 
 int merge_add(struct merge *m, const char *name, struct sbuf *text, char *err, size_t cap)
 {
-    char why[256] = "it is not text";
+    char why[256];
     struct arena arena;
     if (!text->len)
         return sl_fail(err, cap, -EINVAL, "%s: is empty; its generator may have failed", name);
+    const char *fault = input_decode(text);
+    if (fault)
+        return sl_fail(err, cap, -EINVAL, "%s: %s", name, fault);
     arena_init(&arena, 0);
-    const struct json *j =
-        input_decode(text) ? json_parse(text->data, text->len, &arena, why, sizeof(why)) : NULL;
+    const struct json *j = json_parse(text->data, text->len, &arena, why, sizeof(why));
     int rc = j ? add_result(m, name, j, err, cap)
                : sl_fail(err, cap, -EINVAL, "%s: is not a whole result of --json: %s", name, why);
     arena_free(&arena);
@@ -354,8 +336,7 @@ const struct conduct *merge_finish(struct merge *m, const char *require, char *e
     count_backlog(c);
     conduct_warn(c);
     checks_run(c);
-    if (m->seconds_differ &&
-        (p->records ? m->durations_differ && c->made_all < (uint64_t)p->records : c->run->t_end != 0))
+    if (m->seconds_differ && !p->records && c->run->t_end != 0)
         c->warnings[WARN_LOAD] =
             "The generators measured for different times, so the load was not complete throughout.";
     if (m->hosts_differ && c->total.e2e.count && !c->warnings[WARN_E2E])

@@ -57,10 +57,10 @@ static bool is_indented_json(const char *text)
 
 int payloads_split(struct payloads *p, const char *path, const char *delimiter, char *err, size_t cap)
 {
-    if (!input_decode(&p->text))
+    const char *fault = input_decode(&p->text);
+    if (fault)
         return sl_fail(err, cap, -EINVAL,
-                       "%s: is not a text file; for binary payloads, name a directory with one file for each",
-                       path);
+                       "%s: %s. For binary payloads, name a directory with one file for each", path, fault);
     const char *text = sbuf_cstr(&p->text), *end = text + p->text.len;
     if (!delimiter[0] && is_indented_json(text))
         return sl_fail(err, cap, -EINVAL,

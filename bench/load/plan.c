@@ -450,9 +450,8 @@ static int workload_read(const char *path, struct sbuf *text, char *err, size_t 
     int rc = input_read(path, text, why, sizeof(why));
     if (rc)
         return sl_fail(err, cap, rc, "%s; --list-workloads lists the built-in workloads", why);
-    return input_decode(text)
-               ? 0
-               : sl_fail(err, cap, -EINVAL, "%s: is neither a text file nor a recording", path);
+    const char *fault = input_decode(text);
+    return fault ? sl_fail(err, cap, -EINVAL, "%s: is not a recording, and %s", path, fault) : 0;
 }
 
 int plan_load(struct plan *p, const char *path, char *err, size_t cap)

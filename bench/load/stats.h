@@ -46,7 +46,7 @@ struct stats_counter {
     size_t at;
     enum { STATS_SUM, STATS_MAX, STATS_TIME } kind; // of two times, the later one counts
     bool event;                                     // see stats_merge_events
-    bool optional;                                  // the results of older releases lack it
+    bool optional;                                  // the results of 0.8.0 lack it
 };
 
 SL_EXTERN_C_BEGIN

@@ -86,10 +86,6 @@ def other_loads(ctx, b):
     share["plan"]["spread"] = "round-robin"
     files[0].write_text(json.dumps(share))
     check("differ in spread" in sluice(ctx, "bench", "merge", *files, status=1)[1], "another spread is not named")
-    for key in ("own.groups", "commit.records", "record.repeat"):
-        del share["plan"][key]
-    files[0].write_text(json.dumps(share))
-    same(merged["totals"], json.loads(sluice(ctx, "bench", "merge", *files, "-j", "-")[0])["totals"], "the sum with a share of 0.6.0")
 
 
 def manual(ctx, b):

@@ -98,20 +98,31 @@ static void test_encodings(void **state)
     expect_rack("\xEF\xBB\xBF"
                 "broker.rack=\xC3\xA9\xF0\x9F\x98\x80\r\n",
                 want);
-    expect_rack_of(little, sizeof(little), want);         /* its last 0 is the text's end */
-    expect_rack_of(little + 2, sizeof(little) - 2, want); /* without a mark */
+    expect_rack_of(little, sizeof(little), want); /* its last 0 is the text's end */
     expect_rack_of(big, sizeof(big) - 1, want);
-    expect_rack_of(big + 2, sizeof(big) - 3, want);
     expect_rack("broker.rack=\xE9t\xE9", "\xC3\xA9t\xC3\xA9");     /* ISO-8859-1 */
     expect_rack("broker.rack=\xE9t\xC3\xA9", "\xC3\xA9t\xC3\xA9"); /* and both */
     expect_rack("\xC2\xA0 broker.rack\xC2\xA0=\xC2\xA0"
                 "a\xE2\x80\x8B",
                 "a");
     struct config *c = config_new();
-    assert_int_equal(load_bytes(c, little, sizeof(little) - 1), -EINVAL);
-    assert_string_equal(err, "f: is not valid UTF-16; save it as UTF-8");
-    assert_int_equal(load_bytes(c, "a\0b", 3), -EINVAL);
-    assert_string_equal(err, "f: is not a text file; save it as UTF-8");
+    static const char invalid[] = "f: is not valid UTF-16; save it as UTF-8",
+                      binary[] = "f: is binary, or UTF-16 without a byte order mark; save it as UTF-8";
+    const struct {
+        const char *bytes;
+        size_t len;
+        const char *why;
+    } refused[] = {
+        {little, sizeof(little) - 1, invalid},    {"\xFF\xFE\x3D\xD8x\0", 6, invalid}, /* half of a pair */
+        {"\xFF\xFE\0\xDEx\0", 6, invalid},                                             /* the other half */
+        {"\xFF\xFE\0\0x\0\0\0", 8, invalid},                                           /* UTF-32 */
+        {little + 2, sizeof(little) - 2, binary}, {big + 2, sizeof(big) - 3, binary},  {"a\0b", 3, binary},
+    };
+    for (size_t i = 0; i < SL_ARRAY_LEN(refused); i++) {
+        assert_int_equal(load_bytes(c, refused[i].bytes, refused[i].len), -EINVAL);
+        assert_string_equal(err, refused[i].why);
+    }
+    assert_int_equal(load_bytes(c, little, 2), 0);
     bool warning = false;
     assert_int_equal(load(c, "broker.rack=\xE9t\xC3\xA9\n"), 0);
     assert_non_null(strstr(config_notice(c, 0, &warning), "is not all in UTF-8"));

@@ -131,34 +131,17 @@ static void shares_of_other_loads_are_refused(void **state)
     }
 }
 
-// Up to 0.7.0 a result has no "valid", and a count of records kept the default duration.
-static int add_counted_share(struct merge *m, uint32_t generator, bool old, double duration_s)
+static void a_result_without_a_member_is_refused(void **state)
 {
+    struct merge *m = merge_new();
     struct sbuf text = {0};
-    begin_share(generator, 3);
-    t.plan->records = 300;
-    t.plan->duration_s = duration_s;
+    begin_share(0, 2);
     report_json(&t.c, &text);
-    if (old)
-        strstr(sbuf_cstr(&text), "\"valid\"")[1] = '_';
-    int rc = merge_add(m, "file", &text, t.err, sizeof(t.err));
+    strstr(sbuf_cstr(&text), "\"generator_busy\"")[1] = '_';
+    assert_true(merge_add(m, "file", &text, t.err, sizeof(t.err)) < 0);
+    assert_non_null(strstr(t.err, "another version"));
     sbuf_free(&text);
     plan_free(t.plan);
-    return rc;
-}
-
-static void a_count_merges_with_the_default_duration_of_an_older_release(void **state)
-{
-    for (uint32_t old = 0; old < 3; old++) {
-        struct merge *m = merge_new();
-        for (uint32_t g = 0; g < 3; g++)
-            assert_int_equal(add_counted_share(m, g, g == old, g == old ? 10 : 0), 0);
-        assert_non_null(merge_finish(m, "", t.err, sizeof(t.err)));
-        merge_free(m);
-    }
-    struct merge *m = merge_new();
-    assert_int_equal(add_counted_share(m, 0, false, 0), 0);
-    assert_true(add_counted_share(m, 1, false, 10) < 0 && add_counted_share(m, 1, true, 20) < 0);
     merge_free(m);
 }
 
@@ -201,7 +184,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(merged_percentiles_are_those_of_the_pooled_samples),
         cmocka_unit_test(shares_of_other_loads_are_refused),
-        cmocka_unit_test(a_count_merges_with_the_default_duration_of_an_older_release),
+        cmocka_unit_test(a_result_without_a_member_is_refused),
         cmocka_unit_test(backlog_faults_and_warnings),
         cmocka_unit_test(histograms_that_contradict_themselves),
     };

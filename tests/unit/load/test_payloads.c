@@ -31,7 +31,9 @@ static void line_ends_and_encodings(void **state)
     expect(BYTES("x\ry\r"), "", "[x][y]");
     expect(BYTES("\xEF\xBB\xBFx\n\xEF\xBB\xBFy\n"), "", "[x][y]");
     expect(BYTES("\xFF\xFEx\0\r\0\n\0\xE9\0"), "", "[x][\xC3\xA9]");
-    expect(BYTES("\0x\0\n\0y"), "", "[x][y]");
+    expect(BYTES("\xFE\xFF\0x\0\n\0y"), "", "[x][y]");
+    expect(BYTES("\0x\0\n\0y"), "", "UTF-16 without a byte order mark");
+    expect(BYTES("\xFF\xFEx"), "", "not valid UTF-16");
     expect(BYTES(" x\t\n#\xE9"), "", "[ x\t][#\xE9]");
 }
 
