@@ -260,14 +260,11 @@ static bool is_named(const struct json *j, const char *name)
            memcmp(name + 1, j->name + 1, j->name_n - 1) == 0;
 }
 
-// A field that Kafka has renamed is also found by the name that earlier releases took.
 static const struct kp_field_info *find_field(const struct kp_struct_info *info, const struct json *j)
 {
-    for (uint32_t i = 0; i < info->fields_n; i++) {
-        const char *name = info->fields[i].name;
-        if (is_named(j, name) || (!strcmp(name, "GenerationIdOrMemberEpoch") && is_named(j, "GenerationId")))
+    for (uint32_t i = 0; i < info->fields_n; i++)
+        if (is_named(j, info->fields[i].name))
             return &info->fields[i];
-    }
     return NULL;
 }
 

@@ -116,17 +116,13 @@ void about_machine(char *out, size_t cap)
 static bool name_sluice(struct client *client, struct client_to broker, struct arena *arena, char *out,
                         size_t cap)
 {
-    // Every release has the second key.
-    struct config_query query = {
-        .to = broker, .type = RESOURCE_BROKER, .keys = CONFIG_KEYS(KP_HEALTH, "sluice.placement")};
+    struct config_query query = {.to = broker, .type = RESOURCE_BROKER, .keys = CONFIG_KEYS(KP_HEALTH)};
     config_list found;
     if (client_describe_configs(client, query, &found, arena))
         return false;
     struct kp_str version = config_list_value(&found, KP_VERSION);
     if (version.n > 0)
         snprintf(out, cap, "Sluice %.*s", version.n, version.p);
-    else if (config_list_value(&found, query.keys[1]).n > 0)
-        snprintf(out, cap, "Sluice 0.2.0 or older");
     return out[0] != 0;
 }
 

@@ -19,7 +19,7 @@ struct recs;
 // The number of bytes follows, as in META_FEATURE_PROGRESS. A controller that registers it also enforces guard_rails.h.
 #define META_FEATURE_CAPACITY "sluice.capacity."
 enum { CAPACITY_FEATURE_MAX = sizeof(META_FEATURE_CAPACITY) + 20 };
-// A broker that holds what others borrow (engine/base/state_budget.h). One of 0.4.0 would stop following them.
+// A broker that holds what others borrow (engine/base/state_budget.h). Brokers up to 0.8.0 borrow only if all have it.
 #define META_FEATURE_BORROWS "sluice.borrows"
 
 // The limit in force for the node that has this configuration.

@@ -95,7 +95,7 @@ int16_t replication_check(struct meta *m, int16_t factor, unsigned needs, char *
         snprintf(msg, cap,
                  "Unable to replicate the partition %d time(s): Too few brokers support mirror and schema "
                  "registry topics. "
-                 "Broker %d, for one, must run Sluice 0.3.0 or later.",
+                 "Broker %d, for one, must run Sluice.",
                  factor, too_old);
     else if (leaders == 0)
         snprintf(msg, cap,

@@ -12,12 +12,17 @@ unsigned replica_needs(const struct topic_config *c)
            ((c->mirror || c->registry) && !SL_CANARY(MIRROR_ANY_REPLICA) ? NEEDS_APPEND_AT : 0u);
 }
 
-bool meta_broker_has_feature(const struct meta_broker *b, const char *name)
+int16_t meta_broker_feature_version(const struct meta_broker *b, const char *name)
 {
     for (uint32_t i = 0; b && i < b->features_n; i++)
         if (!strcmp(b->features[i].name, name))
-            return b->features[i].max >= 1;
-    return false;
+            return b->features[i].max;
+    return 0;
+}
+
+bool meta_broker_has_feature(const struct meta_broker *b, const char *name)
+{
+    return meta_broker_feature_version(b, name) >= 1;
 }
 
 unsigned meta_broker_lacks(const struct meta_broker *b, unsigned needs)
@@ -40,7 +45,7 @@ bool replica_needs_met(const struct meta_image *img, unsigned needs, const int32
                  lacks & NEEDS_TIER
                      ? "tiered topic. It must run Sluice with remote.log.storage.system.enable=true and "
                        "sluice.tier.url."
-                     : "mirror or schema registry topic. It must run Sluice 0.3.0 or later.");
+                     : "mirror or schema registry topic. It must run Sluice.");
         return false;
     }
     return true;

@@ -12,7 +12,7 @@
 #define META_FEATURE_HAND_OVER "sluice.handover"
 // From these versions of it on, the broker:
 enum {
-    META_HAND_OVER_REPORTS = 2,  // also reports those that have to wait
+    META_HAND_OVER_REPORTS = 2,  // also reports those that have to wait; 0.7.0 has it
     META_HAND_OVER_FURTHEST = 3, // names the follower that is furthest behind, not just any
     META_HAND_OVER_DECLINES = 4, // ignores a META_HAND_OVER_RETURN of a fragile topic
 };
@@ -20,13 +20,12 @@ enum {
 enum { META_HAND_OVER_RETURN = 4 };
 // A node that finds dead links (node/reach.c).
 #define META_FEATURE_LINKS "sluice.links"
-// The same in 0.4.0. It must not be registered any more: a controller of that release would fence the broker after 2 s of silence.
-#define META_FEATURE_REACH "sluice.reach"
 // A number follows: the broker's progress (node/progress.c), for which a feature's levels are too small. A controller that knows of it
 // registers with 1.
 #define META_FEATURE_PROGRESS "sluice.progress."
 
-bool meta_broker_has_feature(const struct meta_broker *b, const char *name); // `b` may be NULL
+bool meta_broker_has_feature(const struct meta_broker *b, const char *name);        // `b` may be NULL
+int16_t meta_broker_feature_version(const struct meta_broker *b, const char *name); // its highest; 0: none
 // The number in a feature's name of `n` bytes, or -1.
 int64_t meta_progress_parse(const char *name, size_t n);
 int64_t meta_broker_progress(const struct meta_broker *b); // 0: it has none

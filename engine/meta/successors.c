@@ -19,7 +19,7 @@ struct successors {
     uint64_t copies;
 };
 
-// Controllers before 0.4.0 leave these fields zero.
+// A controller that names none leaves these fields zero.
 static bool names_successor(const struct meta_partition *was, const struct meta_partition *next)
 {
     for (uint32_t i = 0; i < next->isr_n; i++)

@@ -8,9 +8,8 @@ int mirror_check_target(struct session *s)
 {
     int rc = s->target_checked ? 0 : client_version(s->target, (struct client_to){0}, KEY_APPEND_AT);
     if (rc == -EPROTONOSUPPORT)
-        return MIRROR_FAIL(
-            s, -EXDEV, "target: %s: the target must be a Sluice that is newer than 0.2.0; " WHICH_IS_WHICH,
-            client_error(s->target));
+        return MIRROR_FAIL(s, -EXDEV, "target: %s: the target must be Sluice; " WHICH_IS_WHICH,
+                           client_error(s->target));
     s->target_checked = rc >= 0;
     return rc < 0 ? mirror_of_target(s, rc) : 0;
 }

@@ -144,7 +144,7 @@ static const char *why_read_only(const struct registry_topic *t, const config_li
                                  struct arena *a)
 {
     if (!conditional)
-        return "is led by a broker without conditional appends: it must be Sluice 0.3.0 or later";
+        return "is led by a broker without conditional appends: it must be Sluice";
     if (t->mirrored)
         return "is a mirror: run `sluice mirror promote`, and then `sluice registry take-over`";
     if (t->partitions != 1)

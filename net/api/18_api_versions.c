@@ -35,8 +35,7 @@ static void add(struct req *r, struct kp_api_versions_response *out, const struc
 static bool is_for_controllers(const char *feature)
 {
     return !strcmp(feature, META_FEATURE_MIRROR) || !strcmp(feature, META_FEATURE_LINKS) ||
-           !strcmp(feature, META_FEATURE_REACH) || !strcmp(feature, META_FEATURE_BORROWS) ||
-           !strcmp(feature, META_FEATURE_HAND_OVER) ||
+           !strcmp(feature, META_FEATURE_BORROWS) || !strcmp(feature, META_FEATURE_HAND_OVER) ||
            !strncmp(feature, META_FEATURE_CAPACITY, strlen(META_FEATURE_CAPACITY)) ||
            meta_progress_parse(feature, strlen(feature)) >= 0;
 }

@@ -98,9 +98,7 @@ struct cores cores_claim(const struct placement *p, const uint32_t *cpus, const 
     for (uint32_t at = p->shards; at + p->shards <= p->reactors; at += p->shards)
         if (!share_a_core(order + at, p->shards) || share_a_core(order, p->shards))
             starts[choices++] = at;
-    // Less one, as in earlier releases, with which a host may be shared.
-    uint64_t preferred =
-        (uint64_t)crc32c(0, cluster_id, strlen(cluster_id)) + (uint32_t)node_id + choices - 1;
+    uint64_t preferred = (uint64_t)crc32c(0, cluster_id, strlen(cluster_id)) + (uint32_t)node_id;
     struct cores c = {.chosen = true};
     for (uint32_t i = 0; i <= choices; i++) { // the last is the preferred one again
         uint32_t start = starts[(preferred + i) % choices];

@@ -5,7 +5,6 @@
 #include "engine/base/state_budget.h"
 #include "engine/config/memory_plan.h"
 #include "engine/meta/capacity.h"
-#include "engine/meta/replica_needs.h"
 
 #include <string.h>
 
@@ -15,16 +14,6 @@ enum {
 };
 // Entries by which the leaders of a cluster may together overshoot a small limit, before they see each other's.
 static const uint64_t PRODUCERS_IN_FLIGHT = 4096;
-
-// A fenced broker counts, because it has to catch up. One that states no capacity, such as Kafka's, has no limits.
-static bool all_hold_loans(const struct meta_image *img)
-{
-    for (uint32_t i = 0; i < img->brokers_n; i++)
-        if (capacity_stated(&img->brokers[i]) &&
-            !meta_broker_has_feature(&img->brokers[i], META_FEATURE_BORROWS))
-            return false;
-    return true;
-}
 
 // Only a coordinator has its state in memory, and this broker may come to lead every partition of which it has a replica.
 // Returns the price of `kind`.
@@ -58,10 +47,8 @@ static void lend(const struct meta_image *img)
         {STATE_TRANSACTIONAL_IDS, ids_price, cfg_int(cfg, CFG_SLUICE_TRANSACTIONAL_IDS_MAX_BYTES)},
         {STATE_SHARE_PARTITIONS, STATE_AT_COST, 0},
     };
-    bool allowed = all_hold_loans(img);
     for (size_t i = 0; i < SL_ARRAY_LEN(loans); i++)
-        state_budget_lend(memory_plan_state(cfg), loans[i].kind,
-                          allowed && !loans[i].key ? loans[i].price : 0);
+        state_budget_lend(memory_plan_state(cfg), loans[i].kind, loans[i].key ? 0 : loans[i].price);
 }
 
 static uint64_t followed_for(uint64_t entries)

@@ -9,11 +9,9 @@
 enum { TEXT_MAX = 2048 };
 
 #define HIDDEN_TOPICS                                                                                        \
-    "ACLs may hide topics from this user, who needs Describe on the cluster, and with Kafka or Sluice "      \
-    "0.2.0 on all topics"
+    "ACLs may hide topics from this user, who needs Describe on the cluster, and with Kafka on all topics"
 #define UNKNOWN_MIN_ISR                                                                                      \
-    "min.insync.replicas could not be read; with Kafka or Sluice 0.2.0 that needs DescribeConfigs on the "   \
-    "topic"
+    "min.insync.replicas could not be read; with Kafka that needs DescribeConfigs on the topic"
 
 struct checkup_node *checkup_node(const struct checkup *k, int32_t id)
 {

@@ -11,8 +11,6 @@
 enum { TIMEOUT_MS = 5000, FENCED_TIMEOUT_MS = 2000 }; // a fenced broker can only add the reason
 enum { VISIT_STACK = 1 << 20 };                       // the resolver and TLS run on it
 
-#define KEY_OF_EVERY_RELEASE "sluice.placement"
-
 static void set_address(struct contact *to, const struct client_address *home, const listed_broker *b)
 {
     bool at_home = home && home->id == b->broker_id;
@@ -172,12 +170,10 @@ static void take_report(const struct checkup *k, struct visit *v)
     v->version = "Kafka";
     for (int32_t i = 0; i < v->report.configs_n; i++) {
         struct kp_str name = v->report.configs[i].name, value = v->report.configs[i].value;
-        if (value.n <= 0) // Kafka lists keys of ours that are in its file, without their values
+        if (value.n <= 0)
             continue;
         const char *text = checkup_text(k, "%.*s", value.n, value.p);
-        if (kp_str_eq(name, KP_STR_LIT(KEY_OF_EVERY_RELEASE)))
-            v->version = "<=0.2.0";
-        else if (kp_str_eq(name, KP_STR_LIT(KP_VERSION)))
+        if (kp_str_eq(name, KP_STR_LIT(KP_VERSION)))
             v->version = text;
         else if (kp_str_eq(name, KP_STR_LIT(KP_METADATA_END)))
             v->metadata_end = strtoll(text, NULL, 10);
@@ -188,9 +184,8 @@ static void report_fiber(void *arg)
 {
     struct contact *to = arg;
     const struct checkup *k = to->prober->k;
-    const struct config_query q = {{.node = to->id, .no_retry = true},
-                                   RESOURCE_BROKER,
-                                   .keys = CONFIG_KEYS(KP_HEALTH, KEY_OF_EVERY_RELEASE)};
+    const struct config_query q = {
+        {.node = to->id, .no_retry = true}, RESOURCE_BROKER, .keys = CONFIG_KEYS(KP_HEALTH)};
     config_list report;
     int rc = client_describe_configs(to->client, q, &report, k->arena);
     if (rc && rc != -EPROTONOSUPPORT) {

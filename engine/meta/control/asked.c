@@ -108,16 +108,7 @@ void asked_take_report(struct decision *d, const struct kp_alter_partition_reque
 
 int16_t asked_leader_version(const struct change *c)
 {
-    const struct meta_broker *b = decision_broker(c->d, c->was->leader);
-    for (uint32_t i = 0; b && i < b->features_n; i++)
-        if (!strcmp(b->features[i].name, META_FEATURE_HAND_OVER))
-            return b->features[i].max;
-    return 0;
-}
-
-static bool leader_reports(const struct change *c)
-{
-    return asked_leader_version(c) >= META_HAND_OVER_REPORTS;
+    return meta_broker_feature_version(decision_broker(c->d, c->was->leader), META_FEATURE_HAND_OVER);
 }
 
 int32_t asked_laggard(const struct change *c)
@@ -143,10 +134,6 @@ struct kp_str asked_obstacle(const struct change *c, struct arena *a)
     if (!broker_heard_lately(c->d, leader))
         return control_text(
             a, "The leader, broker %d, sends no heartbeats. It is replaced after broker.session.timeout.ms.",
-            leader);
-    if (!leader_reports(c))
-        return control_text(
-            a, "The leader, broker %d, has not handed over. It runs Sluice 0.6.0, so only its log says why.",
             leader);
     if (x && x->silence > GO_AHEAD_AFTER)
         return control_text(
@@ -176,7 +163,7 @@ static void count_silence(const struct change *c, struct asked *a, bool counts)
     bool is_alive = broker_heard_lately(c->d, c->was->leader);
     const struct session *s = session_of(c->d->sessions, c->was->leader);
     a->behind = is_alive && s->applied < a->offset ? a->behind + 1 : 0;
-    a->silence = s->hands_over || !leader_reports(c) ? 0 : a->silence + counts;
+    a->silence = s->hands_over ? 0 : a->silence + counts;
     if (a->behind) // it will need time to respond
         a->silence = SL_MIN(a->silence, (uint32_t)(GO_AHEAD_AFTER - SUSPECT_AFTER - 1));
 }

@@ -111,7 +111,7 @@ bool change_usable(const struct change *c, int32_t broker)
 {
     const struct meta_broker *b = decision_broker(c->d, broker);
     struct sl_uuid dir = directory_of(c, broker);
-    // A replica's broker may have come back as an older release.
+    // A replica's broker may have come back as Kafka.
     if ((c->topic->config->mirror || c->topic->config->registry) && c->d->img->clustered &&
         meta_broker_lacks(b, NEEDS_APPEND_AT))
         return false;

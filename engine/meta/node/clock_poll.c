@@ -1,7 +1,7 @@
 // A node asks the voters and some brokers for their clocks (engine/base/steady_clock.h). Steady clocks do not leap, so a poll
 // a minute suffices while the wall clock is trusted.
 //
-// Kafka and Sluice before 0.4.0 do not report theirs. If such a node is the active controller, DescribeQuorum shows its time.
+// Kafka's nodes do not report theirs. If such a node is the active controller, DescribeQuorum shows its time.
 #include "engine/meta/node/node_private.h"
 
 #include "engine/base/must.h"

@@ -148,10 +148,9 @@ struct contact {
 enum { REACH_HOSTS_MAX = 8 }; // that a heartbeat names
 struct reach {
     struct reach_host *hosts;
-    uint64_t image;      // the version that `hosts` and the two flags follow
-    bool enabled;        // a controller knows of dead links
-    bool old_controller; // one of 0.4.0 is registered
-    uint64_t led_since;  // ns: when this node last was not the active controller
+    uint64_t image;     // the version that `hosts` and `enabled` follow
+    bool enabled;       // a controller knows of dead links
+    uint64_t led_since; // ns: when this node last was not the active controller
 };
 
 struct progress {

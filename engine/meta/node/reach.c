@@ -30,6 +30,7 @@ struct reach_host {
     uint32_t failures;   // since it was last heard
     uint32_t alive_from; // their number since when the controller has been hearing it; 0: it does not
     bool link_is_dead;   // stays set until it is heard
+    bool is_too_old;     // and the log has said so
     uint64_t reached_at; // when an attempt last succeeded
     uint64_t beat_at;    // on the active controller: its last heartbeat
     int32_t witness;     // and a broker that cannot reach it; -1: none
@@ -158,8 +159,7 @@ int32_t reach_unreachable(const struct node *n, int32_t out[REACH_HOSTS_MAX])
 
 static bool has_feature(const struct node *n, int32_t id)
 {
-    const struct meta_broker *b = meta_find_broker(&n->m->image->pub, id);
-    return meta_broker_has_feature(b, META_FEATURE_LINKS) || meta_broker_has_feature(b, META_FEATURE_REACH);
+    return meta_broker_has_feature(meta_find_broker(&n->m->image->pub, id), META_FEATURE_LINKS);
 }
 
 static bool is_unreachable(const struct node *n, const struct reach_host *h)
@@ -167,7 +167,7 @@ static bool is_unreachable(const struct node *n, const struct reach_host *h)
     return h->failures >= FAILURES && address_of(n, h->id) && has_feature(n, h->id);
 }
 
-// A controller of 0.4.0 does not say whom it hears. But in two sessions it would have fenced a dead host.
+// Kafka's controller does not say whom it hears. But in two sessions it would have fenced a dead host.
 static bool is_alive(const struct node *n, const struct reach_host *h,
                      const struct kp_broker_heartbeat_response *m)
 {
@@ -252,15 +252,11 @@ static bool can_spare(const struct node *n, const struct meta_topic *t, const st
            census_suffices(&rest, &all, least);
 }
 
-// Whether another follower would have reported it if it missed their leader too. One of 0.4.0 reports only while a controller of
-// that release is registered.
+// Whether another follower would have reported it if it missed their leader too.
 static bool has_possible_witness(const struct node *n, const struct meta_partition *p)
 {
-    const struct meta_image *img = &n->m->image->pub;
     for (const struct reach_host *h = n->reach.hosts; h; h = h->next)
         if (meta_ids_have(p->isr, p->isr_n, h->id) && has_feature(n, h->id) &&
-            (n->reach.old_controller ||
-             meta_broker_has_feature(meta_find_broker(img, h->id), META_FEATURE_LINKS)) &&
             h->beat_at >= n->reach.led_since && fetches_metadata(n, h->id))
             return true;
     return false;
@@ -329,13 +325,10 @@ static void follow_image(struct node *n)
 {
     const struct meta_image *img = &n->m->image->pub;
     n->reach.image = img->version;
-    n->reach.enabled = n->reach.old_controller = false;
-    for (uint32_t i = 0; i < img->controllers_n; i++) {
-        n->reach.old_controller |= meta_broker_has_feature(&img->controllers[i], META_FEATURE_REACH);
+    n->reach.enabled = false;
+    for (uint32_t i = 0; i < img->controllers_n; i++)
         n->reach.enabled |= meta_broker_has_feature(&img->controllers[i], META_FEATURE_LINKS);
-    }
-    n->reach.enabled = (n->reach.enabled || n->reach.old_controller) && node_avoids_slow_nodes(n) &&
-                       node_session_ns(n) > SESSION_MIN_MS * NODE_MS;
+    n->reach.enabled &= node_avoids_slow_nodes(n) && node_session_ns(n) > SESSION_MIN_MS * NODE_MS;
     for (uint32_t i = 0; i < img->brokers_n; i++) {
         const struct meta_broker *b = &img->brokers[i];
         if (b->id == img->node_id || find(n, b->id))
@@ -346,12 +339,30 @@ static void follow_image(struct node *n)
     }
 }
 
+// A registration alone proves nothing: after an upgrade of a stopped cluster it stays until its broker returns.
+static void warn_if_too_old(const struct node *n, struct reach_host *h)
+{
+    if (h->is_too_old || !replicated_at(n, h->id))
+        return;
+    const struct meta_broker *b = meta_find_broker(&n->m->image->pub, h->id);
+    h->is_too_old = meta_broker_has_feature(b, META_FEATURE_MIRROR) && !b->fenced &&
+                    meta_broker_feature_version(b, META_FEATURE_HAND_OVER) < META_HAND_OVER_REPORTS;
+    if (h->is_too_old)
+        sl_log(
+            SL_WARN, "node",
+            "a broker is older than Sluice 0.7.0, too old for a rolling upgrade: stop all nodes and upgrade "
+            "them; see \"From a version before 0.7.0\" in UPGRADING.md broker=%d",
+            h->id);
+}
+
 static void step(struct node *n)
 {
     if (n->reach.image != n->m->image->pub.version)
         follow_image(n);
-    for (struct reach_host *h = n->reach.hosts; h; h = h->next)
+    for (struct reach_host *h = n->reach.hosts; h; h = h->next) {
         step_host(n, h);
+        warn_if_too_old(n, h);
+    }
     if (!meta_active(n->m))
         n->reach.led_since = reactor_now(n->m->r);
     else if (!n->host.arbiter)

@@ -1,8 +1,8 @@
 // A broker leaves ISRs, and gives up its leaderships with them, where it cannot do the work and another
 // replica can.
 //
-// A resignation is an AlterPartition whose new ISR is the present one without the sender. Kafka's controllers, and Sluice's before
-// 0.2.0, refuse that as invalid. Under those the broker has itself fenced for a moment, which takes it out of every ISR.
+// A resignation is an AlterPartition whose new ISR is the present one without the sender. Kafka's controllers
+// refuse that as invalid. Under those the broker has itself fenced for a moment, which takes it out of every ISR.
 // A disk that is only slow is no reason for that.
 //
 // It goes by the image and not by the shards' partitions: a full disk has replicas whose logs could not be created.
@@ -262,9 +262,7 @@ static void note_successor(struct node *n, const struct meta_topic *t, const in_
                                         .partition_epoch = in->partition_epoch,
                                         .isr = in->isr,
                                         .isr_n = (uint32_t)SL_MAX(in->isr_n, 0)};
-    // A controller of 0.4.0 names the successor also if this broker stays in the ELR.
-    if (!n->reach.old_controller)
-        successors_note(&n->m->successors, t, in->partition_index, &next);
+    successors_note(&n->m->successors, t, in->partition_index, &next);
 }
 
 // Returns whether this request has ended the leadership. FENCED_LEADER_EPOCH is what a request gets whose first response was lost.

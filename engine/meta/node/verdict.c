@@ -9,7 +9,7 @@ static struct verdict with_best_copy(enum verdict_action action, const struct re
     return (struct verdict){.action = action, .dir = f->copies ? f->longest : VERDICT_ANY_DIR};
 }
 
-// Kafka's controllers, and Sluice's up to 0.2.0, keep a LOST replica in the ELR. It would be elected as soon as it names a directory.
+// Kafka's controllers keep a LOST replica in the ELR. It would be elected as soon as it names a directory.
 // Kafka's also elect the last known leader once the ELR is empty, and up to 4.2 any assignment empties it.
 static bool doubt_has_ended(const struct replica_facts *f)
 {

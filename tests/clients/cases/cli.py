@@ -176,8 +176,8 @@ def cluster(cli, broker):
     got = cli.rows("api", "metadata", '{"topics":[{"name":"r"}]}')[0]
     same(4, len(got["topics"][0]["partitions"]), "an answer to a question")
     check("topics" in cli.error("api", "Metadata", '{"topic":[]}', status=2), "a field that is none")
-    older = '{"transactionalId":"x","groupId":"x","generationId":-1,"topics":[{"name":"absent","partitions":[{}]}]}'
-    check("no such field" not in cli.error("api", "TxnOffsetCommit", older), "a request that earlier releases sent")
+    older = '{"transactionalId":"x","groupId":"x","topics":[{"name":"absent","partitions":[{}]}]}'
+    check("no such field" not in cli.error("api", "TxnOffsetCommit", older), "fields of an older version")
     check("version 6 has no such field" in cli.error("api", "TxnOffsetCommit", older, "-v", 6, status=2), "a chosen version")
     check(any(r["api"] == "Fetch" for r in cli.rows("api")), "the list of requests")
     check(cli.rows("top", "-i", "200ms")[0].keys() >= {"topic", "records_per_second"}, "top")

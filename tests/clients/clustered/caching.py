@@ -152,9 +152,9 @@ def beside_kafka(ctx):
     mixed(ctx, "upstream")
 
 
-def beside_release_without_flags(ctx):
-    mixed(ctx, "sluice", release.build_of(release.LAST_WITHOUT_CACHING_FLAGS, ctx.deps) / "sluiced")
+def beside_last_release(ctx):
+    mixed(ctx, "sluice", release.build_of(release.LAST, ctx.deps) / "sluiced")
 
 
 CASES = [crashes, awaited_node, java_standalone, golden]
-LONG = [java_replicated, beside_kafka, beside_release_without_flags]
+LONG = [java_replicated, beside_kafka, beside_last_release]

@@ -13,7 +13,7 @@ import signal
 import subprocess
 
 from clustered.acls import Guarded
-from lib import batch, release, wire
+from lib import batch, wire
 from lib import rights as r
 from lib.cluster import BOTH, BROKER, CONTROLLER, LIMIT, QUICK, three
 from lib.console import fetch
@@ -222,13 +222,13 @@ def checklist(ctx):
     c.stop()
 
 
-def from_metadata(c, version):
+def from_metadata(c):
     """Node 1 is the controller. The brokers 2 and 3 give no report."""
     add_users(c)
     c.create("orders", 2, 2, {"min.insync.replicas": 1})
     c.create("single", replicas=[c.node(3)])
     settle(c)
-    same([None, version, version], [row["version"] for row in expect(c, 0, "", "cluster")], "versions")
+    same([None, "Kafka", "Kafka"], [row["version"] for row in expect(c, 0, "", "cluster")], "versions")
     expect(c, 0, "do not report on themselves", "doctor")
     for words in (*zip(VERDICTS), ("may-stop", 2)):
         expect(c, 1, "ACLs may hide topics", *words, user="operator")
@@ -247,15 +247,8 @@ def from_metadata(c, version):
     c.stop()
 
 
-def last_release(ctx):
-    c = Guarded(ctx, [(role, "sluice") for role in (CONTROLLER, BROKER, BROKER)])
-    for n in c.nodes:
-        n.binary = release.build_of(release.LAST_AT_KAFKA_4_3, ctx.deps) / "sluiced"
-    from_metadata(c, "<=0.2.0")
-
-
 def kafka_brokers(ctx):
-    from_metadata(Guarded(ctx, [(CONTROLLER, "sluice"), (BROKER, "upstream"), (BROKER, "upstream")]), "Kafka")
+    from_metadata(Guarded(ctx, [(CONTROLLER, "sluice"), (BROKER, "upstream"), (BROKER, "upstream")]))
 
 
 class State:
@@ -354,4 +347,4 @@ def drawn_states(ctx):
 
 
 CASES = [few_rights, unprotected, drawn_states]
-LONG = [throttled_rejoin, no_quorum, dead_controller, checklist, last_release, kafka_brokers]
+LONG = [throttled_rejoin, no_quorum, dead_controller, checklist, kafka_brokers]

@@ -4,7 +4,6 @@ import re
 import shutil
 import signal
 
-from lib import release
 from lib.cluster import BOTH, BROKER, CONTROLLER, SHORT_SESSION, Cluster, three
 from lib.logins import PLAIN, password_of
 from lib.results import check, same
@@ -26,7 +25,7 @@ def leaders(c, topic):
     return [p.leader for p in c.partitions(topic)]
 
 
-def elect_uncleanly(c, prepare=None, reporter=None):
+def elect_uncleanly(c, prepare=None):
     """One replica lags, one has all, and the last leader returns empty. Unclean elections take the complete one, or the chosen one."""
     controller, behind, whole, wiped = c.nodes
     controller.config |= {**SHORT_SESSION, "sluice.metrics.listener": f"127.0.0.1:{free_port()}"}
@@ -63,7 +62,7 @@ def elect_uncleanly(c, prepare=None, reporter=None):
     c.whole()
     same(offsets["chosen"], c.write("chosen", b"other"), "the next offset of the chosen replica")
     for topic in topics[:2]:
-        logged(c, controller, rf"partition={topic}-0 .* high_watermark\.{(reporter or whole).id}=")
+        logged(c, controller, rf"partition={topic}-0 .* high_watermark\.{whole.id}=")
         same(b"second", c.read(topic, offsets[topic]), f"the last record of {topic}")
         logged(c, controller, f"electing the most complete replica partition={topic}-0 leader={whole.id} compared=epoch:end_offset")
     same(3, metric(controller, "sluice_unclean_elections_total"), "unclean elections")
@@ -86,14 +85,6 @@ def unclean_over_tls(ctx):
     """A node that is only a controller queries brokers that demand TLS, a login and ACLs."""
     logins = {"sasl.mechanism.controller.protocol": "PLAIN", "sasl.mechanism.inter.broker.protocol": "PLAIN"}
     elect_uncleanly(secured.cluster(ctx, [(CONTROLLER, "sluice"), *[(BROKER, "sluice")] * 3], {**UNCLEAN, **logins}))
-
-
-def unclean_beside_older(ctx):
-    """The most complete replica is on a release that does not report its epochs."""
-    c = Cluster(ctx, UNCLEAN)
-    _, behind, whole, _ = (c.add(roles) for roles in (CONTROLLER, BROKER, BROKER, BROKER))
-    whole.binary = release.build_of("49651df", ctx.deps) / "sluiced"
-    elect_uncleanly(c, reporter=behind)
 
 
 def unclean_without_read(ctx):
@@ -199,4 +190,4 @@ def grown_settings(ctx):
 
 
 CASES = (unclean, state_changes, standalone_topics, grown_settings)
-LONG = (unclean_beside_kafka, unclean_beside_older, unclean_over_tls, unclean_without_read, all_killed_one_wiped)
+LONG = (unclean_beside_kafka, unclean_over_tls, unclean_without_read, all_killed_one_wiped)

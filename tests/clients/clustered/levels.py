@@ -181,27 +181,26 @@ def unknown_cluster(ctx):
 
 
 def older_sluice(ctx):
-    """Sluice 0.2.0 blocks the levels while it is registered, and refuses a directory that has them."""
+    """Sluice 0.2.0 lacks the levels, and refuses a directory that has them."""
     old, new = release.build_of(release.LAST_AT_KAFKA_4_3, ctx.deps) / "sluiced", ctx.build / "sluiced"
-    for roles in ([BOTH], [CONTROLLER, BROKER]):
-        c = Cluster(ctx, {"min.insync.replicas": 1})
-        node = [c.add(r) for r in roles][-1]
-        node.binary = old
-        c.start()
-        c.create("kept", 1, 1)
-        turn_on(node, "Broker 2 does not support" if node.roles == BROKER else "only supports versions")
-        node.binary = new
-        node.replace("sluice")
-        same(KAFKA_4_3, levels(node), "the levels after the upgrade")
-        turn_on(node)
-        at = c.write("kept", b"record")
-        node.stop()
-        node.binary = old
-        node.refused("is finalized at level")
-        node.binary = new
-        c.start()
-        same(b"record", c.read("kept", at), "the record")
-        c.stop()
+    c = Cluster(ctx, {"min.insync.replicas": 1})
+    node = c.add(BOTH)
+    node.binary = old
+    c.start()
+    c.create("kept", 1, 1)
+    turn_on(node, "only supports versions")
+    node.binary = new
+    node.replace("sluice")
+    same(KAFKA_4_3, levels(node), "the levels after the upgrade")
+    turn_on(node)
+    at = c.write("kept", b"record")
+    node.stop()
+    node.binary = old
+    node.refused("is finalized at level")
+    node.binary = new
+    c.start()
+    same(b"record", c.read("kept", at), "the record")
+    c.stop()
 
 
 def beside_kafka(ctx):

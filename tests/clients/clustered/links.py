@@ -5,7 +5,7 @@ import pathlib
 import subprocess
 import time
 
-from lib import batch, network, release, traffic
+from lib import batch, network, traffic
 from lib.cluster import SMALL_JVM
 from lib.results import check, same
 
@@ -102,7 +102,7 @@ def fenced_after_session(ctx):
 
 
 def cut_briefly(c, name, node):
-    """For 4 s, of a session of 15. Version 0.4.0 fenced after 2/9 of that."""
+    """For 4 s, of a session of 15."""
     rest = [n for n in c.nodes if n is not node]
     c.create(name, 1, [node, *rest])
     c.write(name, b"first")
@@ -128,22 +128,6 @@ def short_cut(ctx):
         c.start()
         cut_briefly(c, "broker", other(c, c.active()))
         cut_briefly(c, "controller", c.active())
-
-
-def short_cut_under_old_controller(ctx):
-    """The upgrade of a broker ends its early fencing, also if it keeps its broker epoch."""
-    c = cluster(ctx)
-    c.config["broker.session.timeout.ms"] = 15000
-    new = c.node(1).binary
-    for n in c.nodes:
-        n.binary = release.build_of("b012ed3", ctx.deps) / "sluiced"
-    with network.routed(c.nodes):
-        c.start()
-        node = other(c, c.active())
-        node.stop()
-        node.binary = new
-        c.start()
-        cut_briefly(c, "t", node)
 
 
 def second_crash(ctx):
@@ -236,7 +220,6 @@ LONG = [
     silent_host,
     fenced_after_session,
     short_cut,
-    short_cut_under_old_controller,
     second_crash,
     controller_link,
     forgotten,

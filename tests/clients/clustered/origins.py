@@ -1,6 +1,7 @@
 """However a cluster came to be, it keeps its records when all nodes go down and one comes back with an empty disk."""
 
 import functools
+import re
 import shutil
 import subprocess
 
@@ -14,6 +15,7 @@ from .quorum import formats, without_named_voters
 from .zookeeper import brokers
 
 TOPIC, PARTITIONS = "kept", 3
+TOO_OLD = "too old for a rolling upgrade"
 
 
 def create(ctx, standalone):
@@ -99,7 +101,7 @@ def grow_with_zookeeper(ctx, zk):
 
 
 def wipe_beside(zk, c, lost):
-    """A broker that went on alone may have had metadata that no other has. If it is the lost one, docs/ZOOKEEPER.md has a step."""
+    """A broker that went on alone may have had metadata that no other has. If it is the lost one, docs/CLUSTER.md has a step."""
     if zk.get("/sluice/quorum")["isr"] != [lost.id]:
         return wipe(c, lost)
     shutil.rmtree(lost.data)
@@ -158,12 +160,45 @@ def upgraded(ctx, version=release.LAST):
             c.start()
             librdkafka.flows()
             java.flows()
+            check(TOO_OLD not in n.said(), f"node {n.id} takes this release for too old")
         for n in c.nodes:
             n.kill()
         wipe(c, c.node(3))
         librdkafka.flows()
         java.flows()
     c.same_replicas("steady")
+
+
+def upgraded_stopped(ctx, version):
+    """The same nodes are all stopped, and start with this build. Their old registrations cause no warning."""
+    c = readme.grow(ctx, lambda standalone: create(ctx, standalone), release.build_of(version, ctx.deps))
+    offsets = [c.write(TOPIC, b"old", partition) for partition in range(PARTITIONS)]
+    c.stop()
+    readme.install(ctx, ctx.build)
+    c.start()
+    same([], [n.id for n in c.nodes if TOO_OLD in n.said()], "nodes that warn of an old one")
+    for n in c.nodes:
+        n.kill()
+    wipe(c, c.node(3))
+    same([b"old"] * PARTITIONS, [c.read(TOPIC, at, partition) for partition, at in enumerate(offsets)], "records")
+    c.stop()
+    c.same_replicas(TOPIC)
+
+
+def too_old_for_rolling(ctx):
+    """The first upgraded node names each older one once."""
+    c = readme.grow(ctx, lambda standalone: create(ctx, standalone), release.build_of(release.LAST_WITHOUT_ROLLING, ctx.deps))
+    readme.install(ctx, ctx.build)
+    c.node(1).stop()
+    c.start()
+    c.prefer()
+
+    def named():
+        return sorted(re.findall(rf"{TOO_OLD}.* broker=(\d+)", c.node(1).said()))
+
+    c.until(lambda: len(named()) >= 2, "the warnings")
+    c.stop()
+    same(["2", "3"], named(), "the brokers that are named")
 
 
 def downgraded(ctx):
@@ -183,7 +218,5 @@ def downgraded(ctx):
 
 
 CASES = [grown, upgraded]
-LONG = [formed, formatted, with_zookeeper, with_zookeeper_slowly, taken_over, downgraded]
-LONG += release.cases_for((release.FIRST_WITH_CLUSTERS, release.LAST_WITHOUT_CACHING_FLAGS, release.LAST_AT_KAFKA_4_3), upgraded)
-LONG += release.cases_for((release.LAST_WITHOUT_LIMITS, release.LAST_WITHOUT_BORROWING, release.LAST_WITHOUT_DRAINING), upgraded)
-LONG += release.cases_for((release.LAST_WITHOUT_FORCE,), upgraded)
+LONG = [formed, formatted, with_zookeeper, with_zookeeper_slowly, taken_over, too_old_for_rolling, downgraded]
+LONG += [*release.cases_for([release.FIRST_WITH_ROLLING], upgraded), *release.cases_for(release.WITHOUT_ROLLING, upgraded_stopped)]

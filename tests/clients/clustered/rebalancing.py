@@ -17,7 +17,6 @@ from concurrent.futures import ThreadPoolExecutor
 from cases.cli import Cli
 from cases.incident import on_terminal
 from cases.previews import answered
-from lib import release
 from lib.cluster import BOTH, BROKER, CONTROLLER, LIMIT, Cluster
 from lib.results import Unavailable, check, same
 from lib.zookeeper_server import Server
@@ -558,12 +557,6 @@ def beside_kafka(ctx):
     beside(c)
 
 
-def beside_last_release(ctx):
-    c = Cluster(ctx, SMALL)
-    c.add(BOTH).binary = release.build_of(release.LAST_AT_KAFKA_4_3, ctx.deps) / "sluiced"
-    beside(c)
-
-
 def static_quorum(ctx):
     """Kafka's tool has formatted the voters. A broker can be removed, and a voter only emptied."""
     c = Cluster(ctx, SMALL)
@@ -619,4 +612,4 @@ def cancel_stops_writes(ctx):
 
 CASES = [commands, recommissioned, voter, few_rights, cancel_stops_writes]
 LONG = [killed_removals, dead_controller, uncommitted_removal, progress, small_disk]
-LONG += [with_zookeeper, beside_kafka, beside_last_release, static_quorum]
+LONG += [with_zookeeper, beside_kafka, static_quorum]

@@ -11,7 +11,6 @@ from .acls import Guarded
 
 COUNT = 300
 WORDS = [b"first", b"second", b"third"]
-REPAIRS_FROM_LEADER_ONLY = "49651df"
 RACK_READER = """
 import sys
 from confluent_kafka import Consumer, TopicPartition
@@ -160,7 +159,7 @@ def beside(ctx, kind, binary=None):
 
 
 def beside_release(ctx):
-    beside(ctx, "sluice", release.build_of(REPAIRS_FROM_LEADER_ONLY, ctx.deps) / "sluiced")
+    beside(ctx, "sluice", release.build_of(release.FIRST_WITH_ROLLING, ctx.deps) / "sluiced")
 
 
 def beside_kafka(ctx):

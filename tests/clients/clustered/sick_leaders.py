@@ -7,7 +7,7 @@ import resource
 import subprocess
 import time
 
-from lib import batch, certs, release, slowness, writers
+from lib import batch, certs, slowness, writers
 from lib.cluster import BROKER, CONTROLLER, LIMIT, Cluster
 from lib.results import check, same
 
@@ -276,44 +276,14 @@ def busy_controller(ctx):
         c.stop()
 
 
-def with_old_nodes(ctx, *ids):
-    c = four(ctx)
-    for node_id in ids:
-        c.node(node_id).binary = release.build_of(release.LAST_WITHOUT_FORCE, ctx.deps) / "sluiced"
-    start(c)
-    return c
-
-
 def forced_move(ctx):
-    """The leader responds neither to the controller nor to the command."""
-    c = with_old_nodes(ctx, 1)
-    with without_descriptors(c.node(1)):
+    """The leader waits for a follower, which does not respond to the command either."""
+    c = four(ctx)
+    start(c)
+    with lagging(c):
         said = sluice(c, "spread", "moved", "--without", "1", "--replicas", "2", "--yes", "--force", "--timeout", "5s")
         check("Forced elections" in said, said)
         same([2, 3], sorted(c.partitions("moved", c.node(2))[0].replicas), "the replicas")
-    c.stop()
-
-
-def old_brokers(ctx):
-    """The leader reports no postponement, so its silence proves nothing. The force passes through the forwarding broker."""
-    c = with_old_nodes(ctx, 1, 2)
-    with lagging(c):
-        said = sluice(c, "broker", "demote", "1", "--timeout", "14s", status=1)
-        check("It runs Sluice 0.6.0" in said, said)
-        sluice(c, "broker", "demote", "1", "--force")
-        await_successor(c, "demoted")
-    c.stop()
-
-
-def old_controller(ctx):
-    c = with_old_nodes(ctx, 4)
-    with lagging(c):
-        move(c, [2])
-        await_successor(c, "moved")
-        said = sluice(c, "broker", "demote", "1", "--force", status=1)
-        check("ignored --force" in said, said)
-        same(1, c.partitions("demoted")[0].leader, "the leader after its reports")
-    sluice(c, "broker", "demote", "1")
     c.stop()
 
 
@@ -346,4 +316,4 @@ def kafka_controls(ctx):
 CASES = [no_descriptors]
 LONG = [no_descriptors_at_roll, stuck_metadata, silent_leader, expired_certificate, slow_disk, lagging_follower, lagging_successor]
 LONG += [lagging_preferred_leader]
-LONG += [disk_hiccup, slow_new_replica, busy_controller, forced_move, old_brokers, old_controller, kafka_forwards, kafka_controls]
+LONG += [disk_hiccup, slow_new_replica, busy_controller, forced_move, kafka_forwards, kafka_controls]

@@ -145,9 +145,9 @@ def beside_last_release(ctx, commit=release.LAST):
     loses_nothing(ctx, lambda node: setattr(node, "binary", release.build_of(commit, ctx.deps) / "sluiced"))
 
 
-def beside_release_without_removal(ctx):
-    beside_last_release(ctx, release.LAST_WITHOUT_LIMITS)
+def beside_oldest_release(ctx):
+    beside_last_release(ctx, release.FIRST_WITH_ROLLING)
 
 
 CASES = [follower_disk, reactors_never_wait]
-LONG = [reactors_never_wait_on_xfs, beside_kafka, beside_last_release, beside_release_without_removal]
+LONG = [reactors_never_wait_on_xfs, beside_kafka, beside_last_release, beside_oldest_release]

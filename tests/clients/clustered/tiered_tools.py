@@ -88,45 +88,28 @@ def under_kafka(ctx):
     c.stop()
 
 
-def under_an_old_controller(ctx):
-    """It has no tiered topics, but admits brokers that tier. Its successor knows them as such."""
-    c, _, a, b = two_that_tier(ctx)
-    controller, new = c.node(1), c.node(1).binary
-    controller.binary = release.build_of(release.FIRST_WITH_CLUSTERS, ctx.deps) / "sluiced"
-    c.start()
-    c.create("before", replicas=2)
-    c.write("before", b"record")
-    controller.stop()
-    controller.binary = new
-    c.start()
-    c.active()
-    archive(c, a, b)
-    c.stop()
-
-
 def upgrade(ctx):
-    """From 0.2.0, node by node. The upgraded broker claims the store, and its tools read what the other one goes on writing."""
+    """A stopped cluster of 0.2.0 is upgraded. It claims the store, which the tools of both releases read."""
     c, store, a, b = two_that_tier(ctx)
     new, old = a.binary, release.build_of(WITHOUT_CLAIMS, ctx.deps)
     for node in c.nodes:
         node.binary = old / "sluiced"
     c.start()
     archive(c, a, b)
-    for node in (b, a, c.node(1)):
-        node.stop()
+    c.stop()
+    for node in c.nodes:
         node.binary = new
-        c.start()
-        c.whole()
-        end = tiering.fill(c.node(c.partitions("t")[0].leader), "t", 2)
-        for replica in (a, b):
-            tiering.wait_remote(replica, "t")
-        same([tiering.value(i).decode() for i in range(end)], c.sluice("consume", "t", "--to", "end").splitlines(), "the records")
-        for programs in (old, ctx.build):
-            run([programs / "sluice", "tier", "check", "-c", b.properties])
+    c.start()
+    end = tiering.fill(c.node(c.partitions("t")[0].leader), "t", 2)
+    for replica in (a, b):
+        tiering.wait_remote(replica, "t")
+    same([tiering.value(i).decode() for i in range(end)], c.sluice("consume", "t", "--to", "end").splitlines(), "the records")
+    for programs in (old, ctx.build):
+        run([programs / "sluice", "tier", "check", "-c", b.properties])
     same(1, len([k for k in store.list() if k.endswith("/claim")]), f"claims in {store.list()}")
     delete(c, store)
     c.stop()
 
 
 CASES = [placement_and_deletion]
-LONG = [way_back, under_kafka, under_an_old_controller, upgrade]
+LONG = [way_back, under_kafka, upgrade]

@@ -6,7 +6,7 @@ import os
 import random
 import re
 
-from lib import batch, release, share, wire
+from lib import batch, share, wire
 from lib import coordinators as co
 from lib.bulk import array
 from lib.flood import MIB, PATIENCE, Site
@@ -199,27 +199,5 @@ def drawn(limit_mib, nodes):
     return case
 
 
-def upgrade(ctx):
-    """The limits are those of 0.4.0 while such a broker is registered, also a stopped one."""
-    limits = ("producer_entries", "aborted_transactions", "transactional_ids_bytes")
-    with Site(ctx, 128, 3, CONFIG) as site:
-        new, _, old = site.nodes
-        old.binary = release.build_of(release.LAST_WITHOUT_BORROWING, ctx.deps) / "sluiced"
-        with site.bystanders():
-            before = [co.limit(old, name)[1] for name in limits]
-
-            def factors():
-                return [co.limit(new, name)[1] / was for name, was in zip(limits, before, strict=True)]
-
-            wait_until(lambda: max(factors()) < 1.1, PATIENCE, "the limits of 0.4.0")
-            old.stop()
-            new.kill()
-            new.start()
-            wait_until(lambda: all(0 < factor < 1.1 for factor in factors()), PATIENCE, "the same limits after a restart")
-            old.binary = new.binary
-            old.start()
-            wait_until(lambda: min(factors()) > 3, PATIENCE, "higher limits")
-
-
 CASES = [redeployments, leaked_groups]
-LONG_CASES = [each_kind_alone, mostly_coordinators, *(drawn(mib, nodes) for mib in (128, 1024) for nodes in (1, 3)), upgrade]
+LONG_CASES = [each_kind_alone, mostly_coordinators, *(drawn(mib, nodes) for mib in (128, 1024) for nodes in (1, 3))]

@@ -9,10 +9,18 @@ from .results import Unavailable, check
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 FIRST_WITH_CLUSTERS, LAST_WITHOUT_CACHING_FLAGS, LAST_AT_KAFKA_4_3 = "2cacd33", "498ecb7", "cd71fc6"
-LAST_WITHOUT_LIMITS, LAST = "49651df", "29c51c5"  # 0.3.0 has no limits on producers or metadata, and removes no slow replica
-LAST_WITHOUT_BORROWING = "b012ed3"  # in 0.4.0 each kind of state stays within its part of the memory plan
-LAST_WITHOUT_DRAINING = "0896f1d"  # in 0.5.0 a planned change of leader does not wait for the followers
-LAST_WITHOUT_FORCE = "f31af7e"  # in 0.6.0 it always waits for the leader, which reports no postponement
+LAST_WITHOUT_LIMITS = "49651df"  # 0.3.0 has no limits on producers or metadata
+LAST_WITHOUT_ROLLING = "f31af7e"  # a cluster of 0.6.0 or earlier stops for its upgrade
+WITHOUT_ROLLING = (
+    FIRST_WITH_CLUSTERS,
+    LAST_WITHOUT_CACHING_FLAGS,
+    LAST_AT_KAFKA_4_3,
+    LAST_WITHOUT_LIMITS,
+    "b012ed3",  # 0.4.0
+    "0896f1d",  # 0.5.0
+    LAST_WITHOUT_ROLLING,
+)
+FIRST_WITH_ROLLING, LAST = "29c51c5", "bdbfd73"  # 0.7.0 and 0.8.0
 LAST_WITHOUT_REUSE = "29c51c5"  # 0.7.0 does not know the marker of a reused segment file
 LAST_WITHOUT_QUORUM_UPGRADE = "29c51c5"  # and its static voters do not report to the leader
 # The releases of Kafka that Sluice replaces in place, as listed in docs/MIGRATION.md. drivers.kafka installs them.

@@ -147,7 +147,7 @@ static void inherited_groups_change_no_other_limit(void **state)
             assert_about(limit_of(b, STATE_GROUPS), most * led / share);
         }
         state_budget_set_led(b, STATE_GROUPS, &part, share * factor);
-        state_budget_lend(b, STATE_GROUPS, 0); // as beside a broker of 0.4.0
+        state_budget_lend(b, STATE_GROUPS, 0); // as when its key is set
         assert_true(limit_of(b, STATE_GROUPS) <= b->defaults[STATE_GROUPS]);
         config_free(c);
     }

@@ -441,7 +441,7 @@ static void test_mirror_replicas_need_the_feature(void **state)
     for (size_t i = 0; i < 20; i += 2)
         assert_true(SL_MIN(all[i], all[i + 1]) == 5 && all[i] + all[i + 1] == 11);
 
-    // Broker 2 stands for one that has come back as an older release.
+    // Broker 2 stands for one that has come back as Kafka.
     int32_t index = (int32_t)meta_find_topic(image(), "t", 1)->partitions_n;
     add_partition(LIST(5, 2, 6));
     put_record(REC_CONFIG, 0,

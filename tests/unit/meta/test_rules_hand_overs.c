@@ -93,12 +93,12 @@ static void a_move_goes_ahead_to_a_live_successor(void **state)
     cluster_end();
 }
 
-static void a_leader_without_reports_needs_force(void **state)
+static void force_ends_a_move_that_waits(void **state)
 {
-    begin(1);
+    begin(META_HAND_OVER_REPORTS);
     assert_int_equal(reassign(0, LIST(2, 3)), 0);
     assert_int_equal(elect(0, false), KERR_REQUEST_TIMED_OUT);
-    assert_int_equal(leader_after(100, 0), 1);
+    assert_int_equal(leader_after(100, REPORTS), 1);
     assert_int_equal(force(), 0);
     assert_ids(part(0), replicas, 2, 3);
     cluster_end();
@@ -141,7 +141,7 @@ int main(void)
                                        cmocka_unit_test(queued_metadata_is_not_silence),
                                        cmocka_unit_test(an_automatic_election_never_goes_ahead),
                                        cmocka_unit_test(a_move_goes_ahead_to_a_live_successor),
-                                       cmocka_unit_test(a_leader_without_reports_needs_force),
+                                       cmocka_unit_test(force_ends_a_move_that_waits),
                                        cmocka_unit_test(force_avoids_only_the_furthest),
                                        cmocka_unit_test(force_elects_only_from_the_isr)};
     return cmocka_run_group_tests(tests, NULL, NULL);

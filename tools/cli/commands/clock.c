@@ -103,7 +103,7 @@ static struct tally survey(struct cli *c, bool print)
     if (print)
         out_end(&c->out);
     if (!t.known && !c->failures)
-        cli_error(c, "no broker reports its clock: that needs Sluice 0.4.0 or later");
+        cli_error(c, "no broker reports its clock: that needs Sluice");
     return t;
 }
 

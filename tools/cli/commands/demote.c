@@ -58,7 +58,7 @@ static bool move_leaders(struct layout *l, bool demoted)
         } else if (!client_pause(l->c->client, tries, deadline)) {
             return !cli_error(l->c, "leaderships that the controller has not moved: %u%s%s%s", t.movable,
                               obstacle[0] ? "; "
-                              : demoted   ? "; it must run Sluice 0.3.0 or later."
+                              : demoted   ? "; it must run Sluice."
                                           : "",
                               obstacle, demoted ? " `sluice broker promote` withdraws the request" : "");
         }

@@ -119,7 +119,7 @@ static void ask_broker(struct cli *c, const struct checkup *k, const struct chec
     if (!r || r->configs_n <= 0) {
         row.text = !r              ? "not checked: the broker does not serve"
                    : r->error_code ? "not checked: that needs DescribeConfigs on the cluster"
-                                   : "not checked: Kafka and Sluice 0.2.0 do not report on themselves";
+                                   : "not checked: Kafka's brokers do not report on themselves";
         merge(k, rows, n->id, row);
         return;
     }

@@ -152,7 +152,6 @@ static bool is_kafka(struct layout *l)
     return client_version(l->c->client, l->via, KEY_APPEND_AT) == -EPROTONOSUPPORT;
 }
 
-// A controller that knows the force lets no such election wait.
 static bool elect_or_explain(struct layout *l, bool may_force, char obstacle[CAUSE_MAX])
 {
     char known[CAUSE_MAX];
@@ -171,10 +170,7 @@ static bool elect_or_explain(struct layout *l, bool may_force, char obstacle[CAU
     }
     cli_warn("%s Forced elections, which may lose records written with acks=1: %u", obstacle,
              count_chosen(l));
-    if (!elect(l, true, obstacle))
-        return false;
-    return !count_chosen(l) || !cli_error(l->c, "the controller has ignored --force, which needs Sluice "
-                                                "0.7.0 or later: upgrade it, or stop the leader's broker");
+    return elect(l, true, obstacle);
 }
 
 bool moves_elect(struct layout *l, char obstacle[MOVES_CAUSE_MAX])

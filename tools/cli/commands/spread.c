@@ -78,7 +78,7 @@ static bool cordon(struct rebalance *r)
     return true;
 }
 
-// Up to 0.2.0, a later `spread` refilled the broker of --without.
+// --without leaves a broker cordoned, which a user may not expect when spreading again.
 static void warn_of_cordons(const struct layout *l)
 {
     for (const struct layout_broker *b = l->brokers; b < l->brokers + l->brokers_n; b++)
