@@ -281,6 +281,9 @@ def live_source(s):
 def deletion_names_rescue(s):
     s.write([b"saved"])
     s.create("0", "file.delete.delay.ms=0")
+    s.create("-2")  # its directory's name begins like that of partition 2
+    s.cli.run("topic", "delete", s.name + "-2", "--yes")
+    wait_until(lambda: list(s.broker.data.glob(f"{s.name}-2-0.*-delete")), 60, "the other topic's deletion")
     began = int(time.time())
     out, said = s.cli.run("topic", "delete", s.name, s.name + "0", "--yes", "--json")
     same(["deleted"] * 2, [json.loads(row)["done"] for row in out.splitlines()], "standard output")

@@ -174,15 +174,17 @@ static void say_rescue(struct cli *c, const config_list *topic, struct keeping b
         snprintf(span, sizeof(span), "%.15g s, until %s (%s)%s", (double)ms / 1000, date,
                  longer ? TOPIC_DELAY : DELETE_DELAY, broker.ms < 0 ? " or for a longer " TOPIC_DELAY : "");
     // A move to another file system would copy, while the broker deletes.
+    // The second pattern leaves out other topics: the first matches orders-2-0.ID-delete too, for `orders`.
     cli_note(
         c,
         "the files of %s stay for %s, unless disk space is short. To rescue them, rename them now in every "
         "log directory of every Sluice broker: `cd %s && mkdir -p " RESCUE_DIR
-        " && mv ./%s-[0-9]*-delete " RESCUE_DIR
-        "/`. Repeat that a few seconds later: the groups' offsets are saved a moment after the partitions. "
+        " && find . -maxdepth 1 -name '%s-[0-9]*-delete' ! -name '%s-*-*.*' -exec mv -t " RESCUE_DIR
+        " {} +`. Repeat that a few seconds later: the groups' offsets are saved a moment after the "
+        "partitions. "
         "Then run `sluice topic restore %s DIRECTORY...`, and remove " RESCUE_DIR
         "/, beside which Kafka does not start (docs/RECOVERY.md)",
-        name, span, broker.dir, name, name);
+        name, span, broker.dir, name, name, name);
 }
 
 static void say_remote_rescue(struct cli *c, const config_list *topic, const struct sl_uuid *id)
