@@ -21,8 +21,8 @@ static const struct section OWN[] = {
     {"The journal and syncs", "commit_ journal_ dirty_ deferred_ appends_ checkpoint fsyncs_ dsync_ linked_"},
     {"Disks and log directories", "disk log_dir offline_ full_ stalled_ replicas_waiting oldest_write "
                                   "deleted_topic_ log_preallocated_ refusing_"},
-    {"Damage and scrubbing", "logs_incomplete segments_damaged segments_repaired segments_unrepaired "
-                             "segment_read_errors indexes_ scrub_"},
+    {"Corruption and scrubbing", "logs_incomplete segments_damaged segments_repaired segments_unrepaired "
+                                 "segment_read_errors indexes_ scrub_"},
     {"Segments and compaction", "segment open_segments compaction tombstones_"},
     {"Caches", "retained_ cache_ cold_ index_"},
     {"Tiered storage", "tier_"},

@@ -164,11 +164,11 @@
     X(LOGS_INCOMPLETE, "sluice_logs_incomplete", "", GAUGE, "logs", \
       "Logs in which the last startup found records missing") \
     X(SEGMENTS_DAMAGED, "sluice_segments_damaged_total", "", COUNTER, "segments", \
-      "Segments in which a damaged batch was found while the broker ran") \
+      "Segments in which a corrupt batch was found while the broker ran") \
     X(SEGMENTS_REPAIRED, "sluice_segments_repaired_total", "", COUNTER, "segments", \
-      "Damaged segments that were repaired") \
+      "Corrupt segments that were repaired") \
     X(SEGMENTS_UNREPAIRED, "sluice_segments_unrepaired", "", GAUGE, "segments", \
-      "Damaged segments that are not repaired yet") \
+      "Corrupt segments that are not repaired yet") \
     X(SEGMENT_READ_ERRORS, "sluice_segment_read_errors_total", "", COUNTER, "reads", \
       "Reads of segments that failed, or found the file too short or missing") \
     X(INDEXES_REBUILT, "sluice_indexes_rebuilt_total", "", COUNTER, "indexes", \
@@ -184,11 +184,11 @@
     X(SCRUB_OVERDUE, "sluice_scrub_overdue", "", PEAK, "boolean", \
       "1 while some local data has not been checked within sluice.scrub.interval.ms") \
     X(SCRUB_FOUND_SEGMENT, "sluice_scrub_findings_total", "file=\"segment\"", COUNTER, "files", \
-      "Damaged files that the scrubber found: segments, auxiliary files such as indexes, and files of the metadata log") \
+      "Corrupt files that the scrubber found: segments, auxiliary files such as indexes, and files of the metadata log") \
     X(SCRUB_FOUND_AUXILIARY, "sluice_scrub_findings_total", "file=\"auxiliary\"", COUNTER, "files", \
-      "Damaged files that the scrubber found: segments, auxiliary files such as indexes, and files of the metadata log") \
+      "Corrupt files that the scrubber found: segments, auxiliary files such as indexes, and files of the metadata log") \
     X(SCRUB_FOUND_METADATA, "sluice_scrub_findings_total", "file=\"metadata\"", COUNTER, "files", \
-      "Damaged files that the scrubber found: segments, auxiliary files such as indexes, and files of the metadata log") \
+      "Corrupt files that the scrubber found: segments, auxiliary files such as indexes, and files of the metadata log") \
     X(FSYNCS, "sluice_fsyncs_total", "", COUNTER, "calls", \
       "fsync and fdatasync calls") \
     X(DSYNC_WRITES, "sluice_dsync_writes_total", "", COUNTER, "writes", \
@@ -344,7 +344,7 @@
     X(STUCK, "sluice_stuck", "", PEAK, "boolean", \
       "1 while requests wait for a resource without any progress; /readyz then fails") \
     X(CLOCK_SUSPECT, "sluice_clock_suspect", "", PEAK, "boolean", \
-      "1 while the wall clock has leaped, disagrees with the other nodes or cannot be checked; expiry by time is then delayed") \
+      "1 while the wall clock has jumped, disagrees with the other nodes or cannot be checked; expiry by time is then delayed") \
     X(CLOCK_DIFFERENCE, "sluice_clock_difference_ms", "", PEAK, "ms", \
       "How far the wall clock is ahead of or behind the expected time; 0 within sluice.clock.tolerance.ms") \
     X(UNSUPPORTED_REQUESTS, "sluice_unsupported_requests_total", "", COUNTER, "requests", \
@@ -552,7 +552,7 @@
     X(TIER_SERVED, "sluice_tier_served_bytes_total", "", COUNTER, "bytes", \
       "Bytes of remote records that were sent to consumers") \
     X(TIER_HOLES, "sluice_tier_holes_total", "", COUNTER, "reads", \
-      "Reads of remote records that found their object missing or damaged") \
+      "Reads of remote records that found their object missing or corrupt") \
     X(TIER_LAG_BYTES, "sluice_tier_upload_lag_bytes", "", GAUGE, "bytes", \
       "Bytes of closed segments that are due for upload, in partitions that this broker leads") \
     X(TIER_DELAYED_BYTES, "sluice_tier_upload_delayed_bytes", "", GAUGE, "bytes", \

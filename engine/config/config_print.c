@@ -68,7 +68,10 @@ static void print_row(FILE *out, const struct cfg_spec *s, const char *update)
     if (s->flags == CFG_FLAG_INTERNAL || s->meaning != CFG_USED)
         return;
     fprintf(out, "| `%s` | %s | ", s->name, type_name(s->type));
-    if (!s->fallback)
+    /* The row's default of such a key is only what DescribeConfigs shows. */
+    if (strstr(s->doc, "Unless this is set"))
+        fputs("automatic", out);
+    else if (!s->fallback)
         fputs("null", out);
     else if (*s->fallback == '\0')
         fputs("empty", out);
@@ -77,7 +80,7 @@ static void print_row(FILE *out, const struct cfg_spec *s, const char *update)
     fputs(" | ", out);
     /* The bounds of a mere type say nothing. */
     bool number = s->type == CFG_INT || s->type == CFG_SHORT || s->type == CFG_LONG || s->type == CFG_DOUBLE;
-    if (!number || s->check.kind != CFG_CHECK_ANY)
+    if ((!number && s->type != CFG_BOOLEAN) || s->check.kind != CFG_CHECK_ANY)
         print_cell(out, config_allowed(s, allowed, sizeof(allowed)));
     fprintf(out, " | %s | ", update);
     print_cell(out, s->doc);
@@ -127,7 +130,10 @@ static const char docs_head[] =
     "*Update* says how a key changes: by a `restart`, or dynamically with `kafka-configs` or\n"
     "`sluice config set`, for one broker (`per-broker`), for one or all (`cluster-wide`), or `per-topic`.\n"
     "A dynamic change also applies to existing topics and groups.\n\n"
-    "Files are Java properties files in UTF-8, UTF-16 or ISO-8859-1. Numbers have no units and no quotes:\n"
+    "Where the default is *automatic*, the broker chooses. Clients and `--print-config` then show a nominal\n"
+    "value; setting the key, even to that value, ends the automatic choice.\n\n"
+    "Files are Java properties files in UTF-8, ISO-8859-1, or UTF-16 with a byte order mark. "
+    "Numbers have no units and no quotes:\n"
     "`log.retention.ms=604800000`. Quotes around a string are part of its value, and so is a\n"
     "`#` comment after it, which causes a warning.\n\n"
     "**A standalone broker** keeps one replica. There `default.replication.factor`, `min.insync.replicas` "

@@ -11,7 +11,7 @@
       HIGH, READ_ONLY, USED, 0, "Replication factor of __consumer_offsets; in a cluster the default is 3.") \
     X(OFFSETS_TOPIC_SEGMENT_BYTES, "offsets.topic.segment.bytes", INT, "104857600", AT_LEAST(1), \
       HIGH, READ_ONLY, USED, 0, \
-      "Segment size of __consumer_offsets. Unless a size is set, it rolls at 4 MiB, so that it loads quickly.") \
+      "Segment size of __consumer_offsets. Unless this is set, it rolls at 4 MiB, so that it loads quickly.") \
     X(OFFSETS_TOPIC_COMPRESSION_CODEC, "offsets.topic.compression.codec", INT, "0", ANY, HIGH, \
       READ_ONLY, USED, 0, "Codec of __consumer_offsets: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd.") \
     X(OFFSETS_LOAD_BUFFER_SIZE, "offsets.load.buffer.size", INT, "5242880", AT_LEAST(1), HIGH, \
@@ -242,7 +242,7 @@
       READ_ONLY, USED, 0, "min.insync.replicas of __transaction_state; in a cluster the default is 2.") \
     X(TRANSACTION_STATE_LOG_SEGMENT_BYTES, "transaction.state.log.segment.bytes", INT, "104857600", \
       AT_LEAST(1), HIGH, READ_ONLY, USED, 0, \
-      "Segment size of __transaction_state. Unless a size is set, it rolls at 4 MiB, so that it loads quickly.") \
+      "Segment size of __transaction_state. Unless this is set, it rolls at 4 MiB, so that it loads quickly.") \
     X(TRANSACTION_STATE_LOG_LOAD_BUFFER_SIZE, "transaction.state.log.load.buffer.size", INT, \
       "5242880", AT_LEAST(1), HIGH, READ_ONLY, ACCEPTED, 0, "Kafka's read size when a coordinator loads.") \
     X(TRANSACTION_ABORT_TIMED_OUT_TRANSACTION_CLEANUP_INTERVAL_MS, \

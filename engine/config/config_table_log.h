@@ -145,12 +145,13 @@
     X(LOG_CLEANER_ENABLE, "log.cleaner.enable", BOOLEAN, "true", ANY, MEDIUM, READ_ONLY, USED, \
       0, "Whether log compaction runs.") \
     X(LOG_CLEANER_THREADS, "log.cleaner.threads", INT, "1", AT_LEAST(0), MEDIUM, CLUSTER_WIDE, \
-      USED, 0, "Threads that decompress, filter and compress records for compaction; 0 counts as 1. Unless it is set, " \
+      USED, 0, "Threads that decompress, filter and compress records for compaction; 0 counts as 1. Unless this is set, " \
       "there is one for each storage thread.") \
     X(LOG_CLEANER_BACKOFF_MS, "log.cleaner.backoff.ms", LONG, "15000", AT_LEAST(0), MEDIUM, \
       CLUSTER_WIDE, USED, 0, "How long the log cleaner sleeps when there is nothing to compact.") \
     X(LOG_CLEANER_DEDUPE_BUFFER_SIZE, "log.cleaner.dedupe.buffer.size", LONG, "134217728", ANY, \
-      MEDIUM, CLUSTER_WIDE, USED, 0, "Memory for the log cleaner's map of keys.") \
+      MEDIUM, CLUSTER_WIDE, USED, 0, \
+      "Memory for the log cleaner's map of keys. Unless this is set, it follows the broker's memory.") \
     X(LOG_CLEANER_IO_BUFFER_LOAD_FACTOR, "log.cleaner.io.buffer.load.factor", DOUBLE, "0.9", ANY, \
       MEDIUM, CLUSTER_WIDE, USED, 0, "Maximum load factor of the log cleaner's map of keys.") \
     X(LOG_CLEANER_IO_BUFFER_SIZE, "log.cleaner.io.buffer.size", INT, "524288", AT_LEAST(0), MEDIUM, \

@@ -37,7 +37,7 @@
       "holds the newest records, and a quarter caches records read from disk. A batch larger than a reactor's share " \
       "grows that share permanently. Unless this is set, each part follows the machine: up to a quarter of the memory " \
       "limit for recent records, a sixteenth for the read cache, and 32 MiB per network thread for requests. Under a " \
-      "memory limit below about 610 MiB the default is smaller: see sluice.memory.plan.") \
+      "memory limit below about 610 MiB they are smaller: see sluice.memory.plan.") \
     X(SLUICE_MEMORY_PLAN, "sluice.memory.plan", STRING, "", ANY, LOW, READ_ONLY, USED, 0, \
       "Shows how the broker divided its memory limit at startup. A value that is set here is ignored.") \
     X(SLUICE_INDEX_CACHE_BYTES, "sluice.index.cache.bytes", LONG, "0", RANGE(0, INT64_C(1) << 42), LOW, \
@@ -90,11 +90,11 @@
       "use at most half of its cache. 0 turns read-ahead off.") \
     X(SLUICE_JOURNAL_FILE_BYTES, "sluice.journal.file.bytes", LONG, "33554432", \
       RANGE(65536, 1073741824), MEDIUM, READ_ONLY, USED, 0, \
-      "Size of one journal file; a multiple of 4096. Files grow by themselves for larger batches. By default it is " \
-      "less where the journals would take more than an eighth of the volume.") \
+      "Size of one journal file; a multiple of 4096. Files grow by themselves for larger batches. Unless this is set, " \
+      "it is 32 MiB, or less where the journals would take more than an eighth of the volume.") \
     X(SLUICE_JOURNAL_FILES, "sluice.journal.files", INT, "4", RANGE(3, 64), MEDIUM, READ_ONLY, USED, \
-      0, "Journal files per shard and log directory. Unless this is set, more are added while many partitions are " \
-      "written to, within an eighth of the volume.") \
+      0, "Journal files per shard and log directory. Unless this is set, there are 4, and more while many " \
+      "partitions are written to, within an eighth of the volume.") \
     X(SLUICE_JOURNAL_SLOTS, "sluice.journal.slots", INT, "0", RANGE(0, 4), MEDIUM, READ_ONLY, USED, \
       0, "Commit groups that may be in flight at a time per shard and log directory. 0: one, and more on a disk with " \
       "a long round trip, as long as that does not slow them down.") \
@@ -125,22 +125,23 @@
       "A wait that the client asked for does not count. 0 turns this off.") \
     X(SLUICE_SCRUB_INTERVAL_MS, "sluice.scrub.interval.ms", LONG, "1209600000", RANGE(0, INT64_C(1) << 40), MEDIUM, \
       CLUSTER_WIDE, USED, 0, \
-      "The scrubber reads and checks all local data within this time, and has damaged files repaired. 0: it is off.") \
+      "The scrubber reads and checks all local data within this time, and has corrupt files repaired. 0: it is off.") \
     X(SLUICE_CLOCK_TOLERANCE_MS, "sluice.clock.tolerance.ms", LONG, "60000", RANGE(5000, INT64_C(1) << 50), LOW, \
       CLUSTER_WIDE, USED, 0, \
-      "The wall clock may leap, or differ from the other nodes' clocks, by this much before expiry stops following it.") \
+      "The wall clock may jump, or differ from the other nodes' clocks, by this much before expiry stops following it.") \
     X(SLUICE_CLOCK_LEAP_MAX_WAIT_MS, "sluice.clock.leap.max.wait.ms", LONG, "86400000", RANGE(0, INT64_C(1) << 50), LOW, \
       CLUSTER_WIDE, USED, 0, \
-      "A leap of the wall clock takes effect on expiry when it has lasted for a tenth of its size, or for this long.") \
+      "A jump of the wall clock takes effect on expiry when it has lasted for a tenth of its size, or for this long.") \
     X(SLUICE_CLOCK_ACCEPTED_MS, "sluice.clock.accepted.ms", LONG, "-1", RANGE(-1, INT64_C(1) << 50), LOW, \
       CLUSTER_WIDE, USED, 0, \
-      "A leap to this time, in ms since 1970, takes effect at once. sluice clock accept sets and removes it.") \
+      "A jump to this time, in ms since 1970, takes effect at once. sluice clock accept sets and removes it.") \
     X(SLUICE_COMMIT_MAX_BYTES, "sluice.commit.max.bytes", INT, "4194304", RANGE(65536, 67108864), \
       MEDIUM, READ_ONLY, USED, 0, "Maximum size of a commit group.") \
     X(SLUICE_DIRECT_MIN_BYTES, "sluice.direct.min.bytes", INT, "65536", RANGE(0, 1073741824), MEDIUM, \
       READ_ONLY, USED, 0, \
       "When this many bytes of a partition are waiting for the disk, its batches are written directly to the " \
-      "segment, bypassing the journal; 0: never. Unless this is set, the broker measures both ways and takes the faster.") \
+      "segment, bypassing the journal; 0: never. Unless this is set, the broker measures both ways for 64 KiB " \
+      "or more, and takes the faster.") \
     X(SLUICE_WRITEBACK_DIRTY_BYTES, "sluice.writeback.dirty.bytes", LONG, "67108864", \
       RANGE(65536, INT64_C(1) << 40), MEDIUM, READ_ONLY, USED, 0, \
       "Limit of the bytes that are only in the journal, and await write-back to the segments; and, apart from " \
@@ -152,8 +153,8 @@
       "Each shard of each log directory has one, of at most 96 MiB. -1: it follows the broker's memory and the kernel's " \
       "threshold for dirty pages. 0: those topics sync.") \
     X(SLUICE_WRITEBACK_AGE_MS, "sluice.writeback.age.ms", INT, "1000", RANGE(1, 3600000), MEDIUM, \
-      READ_ONLY, USED, 0, "Age of such bytes after which segments are written. Unless this is set, a busy shard writes " \
-      "at most 50 partitions a second for their age alone.") \
+      READ_ONLY, USED, 0, "Age of such bytes after which segments are written. Unless this is set, it is 1 s, but " \
+      "a busy shard writes at most 50 partitions a second for their age alone.") \
     X(SLUICE_SEGMENT_REUSE_BYTES, "sluice.segment.reuse.bytes", LONG, "0", RANGE(0, INT64_MAX), MEDIUM, \
       READ_ONLY, USED, 0, \
       "Limit for each disk of the segment files that retention has deleted, and that stay to be overwritten by their partition's next " \
@@ -174,7 +175,8 @@
       "Lets other nodes join a node that has both roles and is the only voter. Any other quorum is a cluster " \
       "without this key. With zookeeper.connect, the first startup waits for ZooKeeper indefinitely.") \
     X(SLUICE_AUDIT, "sluice.audit", STRING, "denied", ONE_OF("denied|all|off"), LOW, READ_ONLY, USED, 0, \
-      "Which authorization decisions are logged. Changes of ACLs, users and configs are always logged.") \
+      "Which authorization decisions are logged. It needs an authorizer; changes of ACLs, users and configs are " \
+      "then logged with any value.") \
     X(SLUICE_TLS_THREADS, "sluice.tls.threads", INT, "0", RANGE(0, 64), LOW, READ_ONLY, USED, 0, \
       "The most threads for the TLS handshakes of each listener. 0: half of the reactors, rounded up, and at most 16.") \
     X(SLUICE_TLS_RELOAD_MS, "sluice.tls.reload.ms", INT, "10000", RANGE(0, INT32_MAX), LOW, READ_ONLY, USED, 0, \
@@ -250,8 +252,8 @@
       USED, 0, "Whether the schema registry accepts passwords from other machines without HTTPS.") \
     X(SLUICE_REGISTRY_MEMORY_BYTES, "sluice.registry.memory.bytes", LONG, "268435456", RANGE(1048576, INT64_C(1) << 36), LOW, \
       READ_ONLY, USED, 0, \
-      "Memory for the schema registry's schemas and requests, used on demand. Unless this is set, it is lowered to fit " \
-      "the broker's memory: see sluice.memory.plan.") \
+      "Memory for the schema registry's schemas and requests, used on demand. Unless this is set, it is 256 MiB, " \
+      "or less to fit the broker's memory: see sluice.memory.plan.") \
     X(SLUICE_METRICS_LISTENER, "sluice.metrics.listener", STRING, "", ANY, MEDIUM, READ_ONLY, USED, 0, \
       "host:port of an HTTP endpoint with metrics for Prometheus (/metrics; /metrics/kafka by Kafka's names), the slowest " \
       "requests (/slow) and health (/healthz, /readyz, /insyncz); empty: none.") \

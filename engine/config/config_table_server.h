@@ -46,7 +46,8 @@
     X(QUEUED_MAX_REQUEST_BYTES, "queued.max.request.bytes", LONG, "-1", ANY, MEDIUM, READ_ONLY, \
       ACCEPTED, 0, "Kafka's limit on queued request bytes. Use sluice.pool.bytes instead.") \
     X(SOCKET_REQUEST_MAX_BYTES, "socket.request.max.bytes", INT, "104857600", AT_LEAST(1), HIGH, \
-      READ_ONLY, USED, 0, "Maximum size of a request. A larger one closes the connection.") \
+      READ_ONLY, USED, 0, "Maximum size of a request. A larger one closes the connection. " \
+      "Unless this is set, it is 100 MiB, or a quarter of the memory limit if that is less.") \
     X(SOCKET_SEND_BUFFER_BYTES, "socket.send.buffer.bytes", INT, "102400", ANY, HIGH, READ_ONLY, USED, 0, \
       "SO_SNDBUF of accepted connections. With the default, -1 or a value above net.core.wmem_max, the kernel " \
       "sizes the buffer automatically (net.ipv4.tcp_wmem).") \
@@ -70,7 +71,7 @@
     X(CONNECTIONS_MAX_REAUTH_MS, "connections.max.reauth.ms", LONG, "0", ANY, MEDIUM, READ_ONLY, \
       USED, 0, "Maximum SASL session lifetime before re-authentication; 0: until the token expires, or unlimited.") \
     X(MAX_CONNECTIONS, "max.connections", INT, "2147483647", AT_LEAST(0), MEDIUM, CLUSTER_WIDE, \
-      USED, 0, "Maximum number of client connections.") \
+      USED, 0, "Maximum number of client connections. Unless this is set, it follows `ulimit -n` and the broker's memory.") \
     X(MAX_CONNECTIONS_PER_IP, "max.connections.per.ip", INT, "2147483647", AT_LEAST(0), MEDIUM, \
       CLUSTER_WIDE, USED, 0, "Maximum number of client connections from one IP address.") \
     X(MAX_CONNECTIONS_PER_IP_OVERRIDES, "max.connections.per.ip.overrides", STRING, "", ANY, MEDIUM, \

@@ -84,7 +84,7 @@
     X(SLUICE_TIER_CONNECTIONS, "sluice.tier.connections", INT, "48", RANGE(2, 1024), \
       MEDIUM, READ_ONLY, USED, 0, \
       "Requests to the remote store in flight at a time. Uploads take a quarter of them at most. " \
-      "Where it is not set, a broker with less than about 1 GiB of memory uses fewer.") \
+      "Unless this is set, there are 48, or fewer with less than about 1 GiB of memory.") \
     X(SLUICE_TIER_READ_ONLY, "sluice.tier.read.only", BOOLEAN, "false", ANY, \
       MEDIUM, READ_ONLY, USED, 0, \
       "The broker reads from the remote store, but uploads and deletes nothing there.") \

@@ -133,7 +133,7 @@
     X(SEGMENT_MS, "segment.ms", LONG, "604800000", AT_LEAST(1), USED, 0, NUMBER(segment_ms), \
       SYNONYMS({CFG_LOG_ROLL_MS, 1}, {CFG_LOG_ROLL_HOURS, 3600000}), "Age at which the active segment is rolled.") \
     X(SLUICE_DAMAGE_GIVE_UP, "sluice.damage.give.up", STRING, NULL, NOT_EMPTY, USED, OPTIONAL, OFFSETS(give_up), NO_SYNONYM, \
-      "PARTITION:FIRST-LAST. Damaged batches within these offsets are dropped if no replica has a copy, so that consumers " \
+      "PARTITION:FIRST-LAST. Corrupt batches within these offsets are dropped if no replica has a copy, so that consumers " \
       "can continue. Valid batches stay. The broker's log names the value, and says when it needs :commit or :abort at its end.") \
     X(SLUICE_MIRROR, "sluice.mirror", STRING, NULL, NOT_EMPTY, USED, OPTIONAL, PRESENT(mirror), NO_SYNONYM, \
       "Name of the mirror that copies this topic from another cluster. Producers are refused. `sluice mirror run` sets " \

@@ -156,7 +156,7 @@ bool raft_arbiter_explain(const struct raft *q)
         n += (uint32_t)snprintf(ids + n, sizeof(ids) - n, "%s%d", i ? "," : "", view->ruling.members[i].id);
     sl_log(SL_WARN, "quorum",
            "the metadata log has no leader; only brokers [%s] ran last and have all metadata: start one of "
-           "them. If their disks are lost, see docs/ZOOKEEPER.md",
+           "them. If their disks are lost, see \"With ZooKeeper\" in docs/CLUSTER.md",
            ids);
     return true;
 }

@@ -280,7 +280,7 @@ const struct cli_command cli_commands[] = {
      "named. RECOVERY.md has the procedure.\n\n" COPY_CHECKS
      "A restore that keeps the offsets cannot be continued: delete its topic as a second run advises, and "
      "begin anew.\n\n"
-     "sluice topic restore orders /var/lib/sluice/rescue/orders-[0-9]*-delete",
+     "sluice topic restore orders /var/lib/sluice/rescue/*-delete",
      RESTORE, topic_restore, 2, -1, CLI_TOPIC},
     {"topic size", "[TOPIC...]", "show disk usage by topic, largest first", NULL, NULL, topic_size, 0, -1,
      CLI_TOPIC},
@@ -298,7 +298,7 @@ const struct cli_command cli_commands[] = {
      "echo '{\"id\":7}' | sluice produce orders --encode\n\n"
      "With --encode, --registry, or a subject, version or message, keys and values are JSON as consume "
      "--decode prints it, and are written "
-     "with their schema; see SERIALIZATION.md. The first record that does not fit ends the command, with the "
+     "with their schema; see REGISTRY.md. The first record that does not fit ends the command, with the "
      "name of the field. "
      "Without these options nothing is encoded. If the topic has a schema and the input has no schema ids, "
      "the command asks for confirmation. It only warns if the topic's last records already include such "
@@ -328,7 +328,7 @@ const struct cli_command cli_commands[] = {
      "key_decoded and value_decoded. "
      "What cannot be decoded is printed as it is; the reason goes to standard error, and with --json into "
      "key_error or value_error. "
-     "SERIALIZATION.md has the registry's authentication and TLS settings.",
+     "REGISTRY.md has the registry's authentication and TLS settings.",
      CONSUME, consume, 1, -1, CLI_TOPIC},
     {"copy", "TOPIC", "copy a topic to another cluster or another name",
      "Copies the current records with their keys, headers, timestamps and partitions, skipping aborted "
@@ -427,7 +427,7 @@ const struct cli_command cli_commands[] = {
      "A promoted topic that was deleted on the target is mirrored again only after this command.",
      SURE, mirror_restart_command, 1, 1, CLI_TOPIC},
     {"schema list", "[SUBJECT...]", "list a schema registry's subjects, or the versions of some",
-     "The schema commands work with any registry that has Confluent's REST API. SERIALIZATION.md has the "
+     "The schema commands work with any registry that has Confluent's REST API. REGISTRY.md has the "
      "authentication and TLS settings.",
      schema_list_options, schema_list, 0, -1, CLI_WORD},
     {"schema show", "[SUBJECT [VERSION]]", "print a schema",
@@ -596,10 +596,10 @@ const struct cli_command cli_commands[] = {
      "sluice may-stop 2 --wait 1h && systemctl restart sluice",
      MAY_STOP, health_may_stop, 1, 1, CLI_WORD},
     {"clock show", "", "show each broker's clock, and whether expiry follows it",
-     "EXPECTED is the time that the broker would have without recent leaps of its clock. Exits with status 1 "
+     "EXPECTED is the time that the broker would have without recent jumps of its clock. Exits with status 1 "
      "if a broker does not trust its clock. Needs Describe on the cluster.",
      NULL, clock_show, 0, 0, CLI_WORD},
-    {"clock accept", "", "let a real leap of the clock take effect on expiry now",
+    {"clock accept", "", "let a real jump of the clock take effect on expiry now",
      "Shows the clocks, and has each node accept its own if that agrees with this machine's. Records and "
      "offsets that are too old by the new time are then deleted. Exits with status 1 unless all brokers "
      "trust their clock afterwards. Needs Describe and AlterConfigs on the cluster.",

@@ -1,6 +1,6 @@
 """The manual's tables of alerts, limits and JSON fields, from their sources. `tools/lint/lint --write-tables` writes them.
 
-Each of these pages has an introduction that is written by hand, and ends with its table.
+Each table ends its page. What precedes it is written by hand, or in CLI.md by `sluice docs cli`.
 """
 
 import re
@@ -25,9 +25,9 @@ RUNBOOKS = {
     "SlowReplica": "[A slow node](RUNBOOKS.md#a-slow-node)",
     "SlowCommits|DiskAtLimit": "[Disk limits](SIZING.md#disk-limits-iops-and-throughput)",
     "Scrub": "[Scrubbing](DISKS.md#progress-and-findings)",
-    "Damaged": "[Damaged records](RECOVERY.md#damaged-records)",
+    "Damaged": "[Corrupt records](RECOVERY.md#corrupt-records)",
     "Compaction": "[Compaction](RUNBOOKS.md#compaction-falls-behind)",
-    "Stalls": "[Logging](MONITORING.md#logging)",
+    "Stalls": "[Logging](#logging)",
     "Limit|Refusing": "[Limits](SIZING.md#limits)",
     "Descriptors|Shortage": "[Open files](SIZING.md#open-files)",
     "ResponseMemory": "[Memory for responses](SIZING.md#memory-for-responses)",
@@ -136,11 +136,20 @@ def json_fields(read: Read) -> Iterator[list[str]]:
         yield [f"`sluice {command}`", ", ".join(numbers), ", ".join(f"`{name}`" for name in names if name[0] != "#")]
 
 
-PAGES = {"docs/ALERTS.md": alerts, "docs/LIMITS.md": limits, "docs/JSON.md": json_fields}
+PAGES = {"docs/MONITORING.md": alerts, "docs/SIZING.md": limits, "docs/CLI.md": json_fields}
+# What follows the output of `sluice docs cli`.
+JSON_HEADING = "\n## JSON fields\n"
+JSON_INTRODUCTION = """
+With `--json`, fields are never renamed or removed, but new ones may appear. A value that is not known is `null`. Sizes are in bytes.
+The sizes of a tiered topic or of a move appear only where they apply.
+"""
 
 
 def page(path: str, read: Read) -> str:
-    """The page's introduction, with the table as its sources have it now."""
+    """The page, with the table as its sources have it now."""
     heading, *rows = PAGES[path](read)
     lines = [f"| {' | '.join(cells)} |\n" for cells in (heading, *rows)]
-    return read(path).partition("\n|")[0] + "\n" + lines[0] + "|---" * len(heading) + "|\n" + "".join(lines[1:])
+    before = read(path).partition("\n" + lines[0])[0]
+    if PAGES[path] is json_fields:
+        before = before.partition(JSON_HEADING)[0] + JSON_HEADING + JSON_INTRODUCTION
+    return before + "\n" + lines[0] + "|---" * len(heading) + "|\n" + "".join(lines[1:])

@@ -184,7 +184,8 @@ static int check_node(struct recovery *x)
     x->dir = cfg_str(x->cfg, CFG_METADATA_LOG_DIR);
     snprintf(path, sizeof(path), "%s/" KEEPER_MARK, x->dir);
     if (cfg_uses_zookeeper(x->cfg) || !stat(path, &st))
-        return REFUSE(x, "this cluster uses ZooKeeper, which needs no majority: see ZOOKEEPER.md");
+        return REFUSE(
+            x, "this cluster uses ZooKeeper, which needs no majority: see With ZooKeeper in CLUSTER.md");
     if (!cfg_clustered(x->cfg))
         return REFUSE(
             x,

@@ -1,4 +1,4 @@
-// With zookeeper.connect, the keeper does a broker's part in ZooKeeper (docs/ZOOKEEPER.md,
+// With zookeeper.connect, the keeper does a broker's part in ZooKeeper (docs/CLUSTER.md,
 // docs/internals/quorum.md). The truth stays in the metadata log. ZooKeeper is where brokers find each other,
 // the arbiter of their quorum, and a copy of topics and leaders for old tools.
 //

@@ -23,18 +23,19 @@ from .results import Unavailable, check, same
 from .wait import wait_until
 
 # In an order in which no page takes from a later one what that needs.
-PAGES = "SECURITY HEALTH RUNBOOKS MONITORING CONSOLE SIZING BENCH DURABILITY UPGRADING CLIENTS REGISTRY SERIALIZATION".split()
+PAGES = "SECURITY HEALTH RUNBOOKS MONITORING CONSOLE SIZING BENCH DURABILITY UPGRADING CLIENTS REGISTRY".split()
 PAGES += "DISKS CLUSTER REBALANCING RECOVERY OPERATIONS".split()
-LONG = ("RUNBOOKS", "BENCH", "REGISTRY", "SERIALIZATION", "DISKS", "REBALANCING")
+LONG = ("RUNBOOKS", "BENCH", "REGISTRY", "DISKS", "REBALANCING")
 # The other sections of these pages need a second cluster or registry, or a machine of known speed.
 ONLY = {
     "BENCH": ["Measuring one load"],
-    "REGISTRY": ["Managing schemas", "Authentication and ACLs", "Replacing another registry"],
-    "SERIALIZATION": ["Reading and writing Avro, Protobuf and JSON Schema records"],
+    "REGISTRY": ["Managing schemas", "Serialization", "Authentication and ACLs", "Replacing another registry"],
 }
 # These need no cluster, or set up their own: tests/clients/manual runs them on a standalone broker, or clustered/certificates.py.
 STANDALONE = re.compile(r"^ *([a-z][\w.-]*=\S*$|(\$ )?(sluiced |sluice (log|crash-check) ))|admin\.properties|issue ", re.M)
 BACKUP = "Online backup and disaster recovery"  # it replaces the cluster, and so comes last
+JOB = "A secured Node.js job"  # it needs what REGISTRY leaves: a registry, and an order with a schema
+ZOOKEEPER = "Failures with ZooKeeper"  # this cluster has none
 MACHINES = (1, 2, 3, 4)
 SHIMS = {
     "ssh": 'echo "$*" >request.part; mv request.part request; while [ -e request ]; do sleep 0.1; done',
@@ -293,10 +294,10 @@ class Deployment:
         self.passes("sluice cluster")
 
     def node_job(self):
-        """NODEJS's job is killed and started again, and bills each order once."""
+        """CLIENTS's job is killed and started again, and bills each order once."""
         if not (self.r.deps / "native/.sluice-stamp").exists():
             raise Unavailable("kafka-javascript needs Node's headers")
-        grants, job, invoices = (text for _, _, text in blocks("docs/NODEJS.md"))
+        grants, job, invoices = (text for heading, _, text in blocks("docs/CLIENTS.md") if heading == JOB)
         self.follow("", "sh", grants)
         (self.root / "billing.js").write_text(job.replace("updateConfig: false", "updateConfig: true"))
         check(b"403" in self.r.run("! node billing.js 2>&1"), "the job may set a subject's compatibility")
@@ -367,7 +368,7 @@ SCENES = {
     "Measuring one load": Deployment.benchmark,
     "A noisy client": Deployment.noisy_client,
     "Managing schemas": Deployment.registry,
-    "Reading and writing Avro, Protobuf and JSON Schema records": Deployment.encoded,
+    "Serialization": Deployment.encoded,
     "Rolling upgrade and rolling restart": Deployment.rolling_restart,
     "Write caching": lambda d, text: d.session(f"{text}$ sluice topic alter orders write.caching=false\n"),
     "Retiring a disk": Deployment.second_disk,
@@ -394,9 +395,9 @@ def follow_all(results, reader, build, long):
             results.run("docs/CONSOLE.md on DEPLOY's cluster: console serve", d.own_console)
         for page in (page for page in PAGES if long or page not in LONG):
             for heading, language, text in blocks(f"docs/{page}.md"):
-                is_wanted = heading in ONLY.get(page, [heading]) and heading != BACKUP
+                is_wanted = heading in ONLY.get(page, [heading]) and heading not in (BACKUP, JOB, ZOOKEEPER)
                 if language in ("", "sh", "console") and is_wanted and not STANDALONE.search(text):
                     results.run(f"docs/{page}.md on DEPLOY's cluster: {heading}", lambda b=(heading, language, text): d.follow(*b))
-            if page == "SERIALIZATION":  # which leaves a registry, and an order with a schema
-                results.run("docs/NODEJS.md on DEPLOY's cluster", d.node_job)
+            if page == "REGISTRY":
+                results.run(f"docs/CLIENTS.md on DEPLOY's cluster: {JOB}", d.node_job)
         results.run(f"docs/RECOVERY.md on DEPLOY's cluster: {BACKUP}", d.disaster)

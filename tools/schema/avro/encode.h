@@ -1,5 +1,5 @@
 // The Avro encoder turns JSON into Avro's binary encoding. It reads what sluice-decode prints: a union as its bare value, bytes in base64,
-// and logical types as strings (docs/SERIALIZATION.md). Pure.
+// and logical types as strings (docs/REGISTRY.md). Pure.
 #ifndef SLUICE_TOOLS_SCHEMA_AVRO_ENCODE_H
 #define SLUICE_TOOLS_SCHEMA_AVRO_ENCODE_H
 
