@@ -56,9 +56,9 @@ struct client_to {
     enum client_route route;
     int32_t node;
     const char *key;
-    int16_t below; // highest version to use, plus one; 0: the highest that both know
-    bool once;     // not sent again when a connection broke and nobody knows whether it was done
-    bool no_retry; // one try only, for a caller that looks for another broker after a failure
+    int16_t below;       // highest version to use, plus one; 0: the highest that both know
+    bool once;           // not sent again when a connection broke and nobody knows whether it was done
+    bool no_retry;       // one try only, for a caller that looks for another broker after a failure
     uint32_t timeout_ms; // in place of the client's; 0: that
 };
 

@@ -23,7 +23,7 @@ struct link_security {
     struct kerberos *kerberos;
     bool borrows;                 // link_security_use_tls sets `lent`, and not `ctx`
     struct link_security *lender; // whose `lent` it uses; NULL: its own
-    struct link_security *base; // whose `ctx` it uses and renews; NULL: its own
+    struct link_security *base;   // whose `ctx` it uses and renews; NULL: its own
     pthread_mutex_t lock;         // of what follows
     SSL_CTX *ctx, *lent;
     uint64_t stamp; // of the files from which it has made ctx; 0: it does not read them again
