@@ -277,10 +277,10 @@ def busy_controller(ctx):
 
 
 def forced_move(ctx):
-    """The leader waits for a follower, which does not respond to the command either."""
+    """The leader responds neither to the controller nor to the command."""
     c = four(ctx)
     start(c)
-    with lagging(c):
+    with slowness.paused(c.node(1)):
         said = sluice(c, "spread", "moved", "--without", "1", "--replicas", "2", "--yes", "--force", "--timeout", "5s")
         check("Forced elections" in said, said)
         same([2, 3], sorted(c.partitions("moved", c.node(2))[0].replicas), "the replicas")
