@@ -396,7 +396,7 @@ class Tour:
         self.submit("Empty")
         same("", cli.text("consume", "made", "--to", "end"), "records of a topic that was emptied")
         b.click("Delete")
-        b.sees("-name 'made-[0-9]*-delete' ! -name 'made-*-*.*' -exec mv -t rescue")
+        b.sees("find ./made-[0-9]*-delete -prune ! -name 'made-*-*.*' -exec mv -t rescue")
         b.enter("Type made", "another")
         b.click("Delete")
         self.look("delete", "Type made first")

@@ -179,7 +179,7 @@ static void say_rescue(struct cli *c, const config_list *topic, struct keeping b
         c,
         "the files of %s stay for %s, unless disk space is short. To rescue them, rename them now in every "
         "log directory of every Sluice broker: `cd %s && mkdir -p " RESCUE_DIR
-        " && find . -maxdepth 1 -name '%s-[0-9]*-delete' ! -name '%s-*-*.*' -exec mv -t " RESCUE_DIR
+        " && find ./%s-[0-9]*-delete -prune ! -name '%s-*-*.*' -exec mv -t " RESCUE_DIR
         " {} +`. Repeat that a few seconds later: the groups' offsets are saved a moment after the "
         "partitions. "
         "Then run `sluice topic restore %s DIRECTORY...`, and remove " RESCUE_DIR

@@ -121,7 +121,7 @@ async function rescue(name) {
     return [
         h('p', '', `Its files stay for ${ms ? millis(ms) : 'file.delete.delay.ms'}, unless disk space is short. `
             + 'To rescue them, rename them in every log directory of every Sluice broker within that time, and then restore the topic:'),
-        h('pre', '', `mkdir -p rescue\nfind . -maxdepth 1 -name '${name}-[0-9]*-delete' ! -name '${name}-*-*.*' -exec mv -t rescue {} +\n`
+        h('pre', '', `mkdir -p rescue\nfind ./${name}-[0-9]*-delete -prune ! -name '${name}-*-*.*' -exec mv -t rescue {} +\n`
             + `sluice topic restore ${name} DIRECTORY...`),
         h('p', '', 'Repeat the move a few seconds later: the offsets of groups are saved a moment after the partitions. '
             + 'Remove rescue/ afterwards: Kafka does not start beside it.'),
