@@ -213,6 +213,28 @@ static void md_contents(FILE *to, const struct cli_program *programs, size_t n)
     fputs(" |\n\n", to);
 }
 
+// What follows in `o` if it begins with all of `first`, and otherwise `o`. A short list is easier to read again than to look up.
+static const struct cli_option *options_after(const struct cli_option *o, const struct cli_option *first)
+{
+    enum { WORTH_A_REFERENCE = 4 };
+    size_t n = 0;
+    for (; first && first[n].name; n++)
+        if (!o[n].name || strcmp(o[n].name, first[n].name) != 0 || strcmp(o[n].doc, first[n].doc) != 0)
+            return o;
+    return n < WORTH_A_REFERENCE ? o : o + n;
+}
+
+static void md_own_options(FILE *to, const struct section *s, const struct cli_command *k)
+{
+    const struct cli_option *rest = k->options;
+    for (const struct cli_command *e = NULL; rest == k->options && (e = next_in(s, e)) != k;)
+        if ((rest = options_after(rest, e->options)) != k->options)
+            fprintf(to, "It has the options of `sluice %s`%s\n\n", e->name,
+                    rest->name ? ", and these:" : ".");
+    if (rest->name)
+        md_options(to, rest);
+}
+
 static void md_section(FILE *to, const struct section *s)
 {
     fprintf(to, "## %s\n\n", s->title);
@@ -222,7 +244,7 @@ static void md_section(FILE *to, const struct section *s)
         if (k->more)
             md_more(to, k->more);
         if (k->options)
-            md_options(to, k->options);
+            md_own_options(to, s, k);
     }
 }
 

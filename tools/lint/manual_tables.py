@@ -100,11 +100,11 @@ def joined(code: str) -> str:
 
 
 def alerts(read: Read) -> Iterator[list[str]]:
-    yield ["Alert", "Severity", "After", "Message", "Runbook"]
+    yield ["Alert", "Severity", "After", "Meaning", "Runbook"]
     for rule in read("docs/monitoring/alerts.yaml").split("- alert: ")[1:]:
         name, fields = rule.split()[0], dict(re.findall(r"^ +(\w+): (.*)", rule, re.M))
         message = re.sub(r"\{\{ \$labels\.(\w+) \}\}", lambda m: m[1].upper(), fields["summary"].strip('"'))
-        message = re.sub(r"\{\{.*?\}\}B?", "N", re.sub(r": see .* in \w+\.md$", "", message))
+        message = re.sub(r"\{\{.*?\}\}B?", "N", re.sub(r"(?<!\(cause): .*", "", message))  # the alert itself has the advice
         runbook = next(link for pattern, link in RUNBOOKS.items() if re.search(pattern, name))
         yield [f"`{name}`", re.findall(r"severity: (\w+)", rule)[0], fields.get("for", ""), message, runbook]
 
@@ -116,6 +116,7 @@ def limits(read: Read) -> Iterator[list[str]]:
     gauges = r'"sluice_limit_used", "limit=\\"(\w+)\\"".*\n *"Use of a limit: (.*)"'
     for name, counts in re.findall(gauges, read("engine/base/metrics_table.h")) + WITHOUT_GAUGE:
         text = advice.get(name, "[It has no key](internals/memory.md#limits-without-a-key)")
+        text = re.sub(r"^At the limit, (\w)| at the limit(?=:)", lambda m: (m[1] or "").upper(), text)  # the column's heading says so
         text = re.sub(r"(?<= )(\w+(\.\w+)+|__\w+|ulimit -n)", r"`\1`", text)
         yield [f"`{name}`", counts[0].upper() + counts[1:].replace("reactor", "thread"), LIMIT_DEFAULTS[name], text]
 
@@ -149,7 +150,7 @@ def page(path: str, read: Read) -> str:
     """The page, with the table as its sources have it now."""
     heading, *rows = PAGES[path](read)
     lines = [f"| {' | '.join(cells)} |\n" for cells in (heading, *rows)]
-    before = read(path).partition("\n" + lines[0])[0]
+    before = read(path).partition(f"\n| {heading[0]} |")[0]
     if PAGES[path] is json_fields:
         before = before.partition(JSON_HEADING)[0] + JSON_HEADING + JSON_INTRODUCTION
     return before + "\n" + lines[0] + "|---" * len(heading) + "|\n" + "".join(lines[1:])
