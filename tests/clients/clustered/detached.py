@@ -14,9 +14,9 @@ NOT_LEADER, TIMED_OUT = 6, 7
 PRODUCERS, VALUE_BYTES, VALUES = 16, 100_000, 30
 
 
-def produce_large(node, topic):
+def produce_large(node, records):
     with node.connect() as c:
-        return c.produce(topic, 0, batch.encode([bytes(VALUE_BYTES)] * VALUES), timeout_ms=2000).error
+        return c.produce("large", 0, records, timeout_ms=2000).error
 
 
 def producers_wait_for_a_follower(ctx):
@@ -25,8 +25,9 @@ def producers_wait_for_a_follower(ctx):
     leader, _, follower = c.nodes
     c.create("large", 1, c.nodes, {"max.message.bytes": 4 << 20})
     c.write("large", b"first")
+    records = batch.encode([bytes(VALUE_BYTES)] * VALUES)  # its CRC takes seconds, in which a paused follower's session would run out
     with paused(follower), ThreadPoolExecutor(PRODUCERS) as pool:
-        errors = list(pool.map(produce_large, [leader] * PRODUCERS, ["large"] * PRODUCERS))
+        errors = list(pool.map(produce_large, [leader] * PRODUCERS, [records] * PRODUCERS))
     same([TIMED_OUT] * PRODUCERS, errors, "errors of the producers")
     same(1 + PRODUCERS * VALUES, c.write("large", b"last"), "offset of the next record")
     c.stop()
