@@ -22,9 +22,8 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  * Java's producers and consumers under one load after another, so that they stay warm. Each line of input gets one line of output.
  *
  * <p>"BOOTSTRAP TOPIC KEY=VALUE..." begins a load, and gets "ready". Its keys are producers, consumers, rate (records a second; 0 is as
- * fast as possible), keyed, synchronous and the producer's settings. "sample" gets JSON of what has completed since the last one, with
- * latencies in microseconds from when a record was due. "total N..." gets the produce latency of those samples together, which count from
- * the last "forget". "end" ends the load. Any error of a client ends the program.
+ * fast as possible), synchronous and the producer's settings. "sample" gets JSON of what has completed since the last one, with
+ * latencies in microseconds from when a record was due. "end" ends the load. Any error of a client ends the program.
  */
 public final class Published {
     private static final int RECORD_BYTES = 1024, VALUES = 1000;
@@ -36,7 +35,6 @@ public final class Published {
     private final AtomicLong assigned = new AtomicLong();
     private final List<KafkaProducer<byte[], byte[]>> producers = new ArrayList<>();
     private final List<Thread> threads = new ArrayList<>();
-    private final List<Histogram> samples = new ArrayList<>();
     private volatile boolean ending;
     private long sampledAt = System.nanoTime();
 
@@ -45,7 +43,7 @@ public final class Published {
         topic = words[1];
         for (int i = 2; i < words.length; i++) settings.put(words[i].split("=")[0], words[i].split("=")[1]);
         int count = take("producers"), consumers = take("consumers"), rate = take("rate");
-        boolean keyed = take("keyed") > 0, synchronous = take("synchronous") > 0;
+        boolean synchronous = take("synchronous") > 0;
         settings.put("bootstrap.servers", bootstrap);
         for (int i = 0; i < count; i++) {
             producers.add(new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer()));
@@ -54,7 +52,7 @@ public final class Published {
         String group = "published-" + System.nanoTime();
         for (int i = 0; i < consumers; i++) start(() -> consume(group, consumers));
         while (assigned.get() < consumers) Thread.sleep(10);
-        start(() -> produce(rate, keyed, synchronous));
+        start(() -> produce(rate, synchronous));
     }
 
     private int take(String key) {
@@ -73,7 +71,7 @@ public final class Published {
         Runtime.getRuntime().halt(1);
     }
 
-    private void produce(int rate, boolean keyed, boolean synchronous) {
+    private void produce(int rate, boolean synchronous) {
         var random = new Random(1);
         byte[][] values = new byte[VALUES][RECORD_BYTES];
         for (byte[] value : values) random.nextBytes(value);
@@ -82,7 +80,7 @@ public final class Published {
                 long now = System.nanoTime(), due = rate == 0 ? now : begin + n * 1_000_000_000 / rate;
                 for (; now < due; now = System.nanoTime()) LockSupport.parkNanos(Math.max(due - now, LEAST_PAUSE_NS));
                 byte[] value = ByteBuffer.wrap(values[(int) (n % VALUES)]).putLong(due).array(); // send copies it
-                var record = new ProducerRecord<>(topic, keyed ? Long.toString(n).getBytes() : null, value);
+                var record = new ProducerRecord<byte[], byte[]>(topic, value);
                 Callback done = (at, error) -> {
                     if (error == null) acknowledged.recordValue((System.nanoTime() - due) / 1000);
                     else if (!ending) fail(error);
@@ -122,21 +120,8 @@ public final class Published {
     private String sample() {
         long before = sampledAt;
         sampledAt = System.nanoTime();
-        Histogram latency = acknowledged.getIntervalHistogram();
-        samples.add(latency);
-        return "{\"seconds\":" + (sampledAt - before) / 1e9 + ",\"latency\":" + json(latency)
+        return "{\"seconds\":" + (sampledAt - before) / 1e9 + ",\"latency\":" + json(acknowledged.getIntervalHistogram())
                 + ",\"e2e\":" + json(read.getIntervalHistogram()) + "}";
-    }
-
-    private String respond(String[] words) {
-        if (words[0].equals("sample")) return sample();
-        if (words[0].equals("forget")) {
-            sample();
-            samples.clear();
-        }
-        var total = new Histogram(3);
-        for (int i = 1; i < words.length; i++) total.add(samples.get(Integer.parseInt(words[i])));
-        return json(total);
     }
 
     private void end() throws InterruptedException {
@@ -151,7 +136,7 @@ public final class Published {
         for (String line; (line = input.readLine()) != null;) {
             var load = new Published(line.split(" "));
             System.out.println("ready");
-            while ((line = input.readLine()) != null && !line.equals("end")) System.out.println(load.respond(line.split(" ")));
+            while ((line = input.readLine()) != null && !line.equals("end")) System.out.println(load.sample());
             load.end();
             System.out.println("ended");
         }

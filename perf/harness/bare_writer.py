@@ -10,13 +10,13 @@ import time
 from collections.abc import Callable, Iterator
 from multiprocessing.connection import Connection
 
+from . import proc
+
 PAUSE_S, BLOCK = 0.02, 4096
 STALL_MS = 50  # from here on the reports name a round
-Span = tuple[float, float]  # by the monotonic clock
 
 
-def slowest_write(path: pathlib.Path, pause_s: float, ends_within: Callable[[float], bool], sync: bool = False,
-                  stalls: list[Span] | None = None) -> float:
+def slowest_write(path: pathlib.Path, pause_s: float, ends_within: Callable[[float], bool], sync: bool = False) -> float:
     """Overwrites a block with O_DIRECT after each pause, which `ends_within` waits out. In ms, with the delay of the wake-up."""
     fd = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_DIRECT | (os.O_DSYNC if sync else 0))
     block, slowest = mmap.mmap(-1, BLOCK), 0.0
@@ -27,10 +27,7 @@ def slowest_write(path: pathlib.Path, pause_s: float, ends_within: Callable[[flo
             if ends_within(pause_s):
                 return slowest * 1e3
             os.pwrite(fd, block, 0)
-            took = time.monotonic() - began - pause_s
-            slowest = max(slowest, took)
-            if stalls is not None and took > STALL_MS / 1e3:
-                stalls.append((began, time.monotonic()))
+            slowest = max(slowest, time.monotonic() - began - pause_s)
     finally:
         os.close(fd)
 
@@ -39,13 +36,12 @@ def write_until_asked(path: pathlib.Path, pipe: Connection, parent_end: Connecti
     parent_end.close()  # so that the pipe ends with the parent
     with contextlib.suppress(PermissionError):
         os.nice(-10)  # as a modelled volume, so that busy brokers do not delay it
-    stalls: list[Span] = []
-    pipe.send((slowest_write(path, PAUSE_S, pipe.poll, stalls=stalls), stalls))
+    pipe.send(slowest_write(path, PAUSE_S, pipe.poll))
 
 
 @contextlib.contextmanager
-def beside(directory: pathlib.Path, stalls: list[Span] | None = None) -> Iterator[dict[str, float]]:
-    """Writes every 20 ms, without a sync. Afterwards the result has the slowest write, and `stalls` all above STALL_MS."""
+def beside(directory: pathlib.Path) -> Iterator[dict[str, float]]:
+    """Writes every 20 ms, without a sync. Afterwards the result has the slowest write, and the steal time."""
     result: dict[str, float] = {}
     ours, theirs = multiprocessing.Pipe()
     with tempfile.NamedTemporaryFile(dir=directory) as file:
@@ -54,12 +50,13 @@ def beside(directory: pathlib.Path, stalls: list[Span] | None = None) -> Iterato
         writer.start()
         theirs.close()
         try:
+            machine = proc.Machine()
             yield result
-        finally:
+            # Not after an exception: a signal to the process group ends the writer too, and its broken pipe would replace the exit.
             ours.send(None)
-            result["bare_write_ms"], found = ours.recv()
-            if stalls is not None:
-                stalls += found
+            result |= {"bare_write_ms": ours.recv(), "stolen_percent": machine.stolen_percent()}
+        finally:
+            writer.kill()
             writer.join()
 
 

@@ -3,20 +3,22 @@
 import json
 import os
 import pathlib
+import re
 import subprocess
 import sys
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 Json = dict[str, Any]
 Build = pathlib.Path | str
+PROGRESS = re.compile(r" *\d+ s( warm-up)? ")
 NOT_VALID = 4  # the exit status of a run that failed a check and had no fault
 
 
 class Load:
     """One run in the background. Leaving a `with` block ends it.
 
-    `wrapper` goes before the command, as taskset does. With `progress`, the caller reads the progress lines from `process.stderr`.
+    `wrapper` goes before the command, as taskset does. With `progress`, the caller goes through `seconds`.
     """
 
     def __init__(self, build: Build, address: str, *args: object, wrapper: Sequence[object] = (), progress: bool = False) -> None:
@@ -37,6 +39,14 @@ class Load:
 
     def running(self) -> bool:
         return self.process.poll() is None
+
+    def seconds(self) -> Iterator[bool]:
+        """At the end of each second of the run: whether it was of the warm-up."""
+        for line in self.process.stderr or ():
+            if progress := PROGRESS.match(line):
+                yield bool(progress[1])
+            else:
+                self.errors.write(line)
 
     def result(self, timeout: float = 600, allow_faults: bool = False) -> Json:
         """Waits for the end. A run that failed raises, unless it has a result and `allow_faults` is set. An invalid run only warns."""

@@ -3,14 +3,11 @@
 import dataclasses
 import os
 import pathlib
-import re
 import subprocess
 import time
-import urllib.request
 from typing import Any
 
 from . import proc
-from .subjects import Subject, is_upstream
 
 Result = dict[str, Any]
 
@@ -27,17 +24,6 @@ class Sample:
     flushes: int = 0
     read: int = 0
     prefault_s: float = 0  # the part of cpu_s in which Sluice touched new memory
-    compiler_s: float = 0  # of a JVM's compilers, which end their work some day, and so are no part of cpu_s
-
-
-def sample(subject: Subject) -> Sample:
-    now = sample_directory(subject.broker.dir, subject.cpu_seconds())
-    if is_upstream(subject.name):
-        now.compiler_s = proc.named_seconds(subject.broker.pid, *proc.COMPILERS)
-        now.cpu_s -= now.compiler_s
-    else:
-        now.prefault_s = proc.named_seconds(subject.broker.pid, "prefault")
-    return now
 
 
 def sample_directory(directory: pathlib.Path, cpu_s: float = 0) -> Sample:
@@ -52,43 +38,8 @@ def sample_directory(directory: pathlib.Path, cpu_s: float = 0) -> Sample:
     return now
 
 
-def at_risk_bytes(subject: Subject) -> int:
-    with urllib.request.urlopen(f"http://{subject.metrics}/metrics/kafka", timeout=30) as page:
-        return sum(map(int, re.findall(r"^sluice_partition_at_risk_bytes\S* (\d+)", page.read().decode(), re.M)))
-
-
-def sync(subject: Subject) -> None:
-    """Sluice caches writes in its own memory, which a sync of the file system does not reach."""
-    while subject.durability == "write-cached" and at_risk_bytes(subject):
-        time.sleep(0.02)
-    sync_directory(subject.broker.dir)
-
-
 def sync_directory(directory: pathlib.Path) -> None:
     subprocess.run(["sync", "--file-system", directory], check=True, timeout=300)
-
-
-def rest(subject: Subject) -> None:
-    """Waits, 10 s at most, until the device is nearly idle: the previous step's write-back must not count for this one."""
-    sync(subject)
-    for _ in range(40):
-        if not is_writing(subject):
-            return
-
-
-def is_writing(subject: Subject) -> bool:
-    before = sample(subject)
-    time.sleep(0.25)
-    return sample(subject).written - before.written >= 1 << 20
-
-
-def evict(subject: Subject, topic: str) -> None:
-    """Leaves the topic's records only on disk. Kafka keeps running, so that its compiled code is kept."""
-    if not is_upstream(subject.name):
-        subject.broker.stop()
-        subject.broker.start()
-    sync(subject)
-    drop_pages(subject.broker.segments(topic))
 
 
 def drop_pages(paths: list[pathlib.Path]) -> None:
@@ -104,8 +55,6 @@ def costs(first: Sample, last: Sample, produced: int) -> Result:
         result["cpu_s_per_gb"] = (last.cpu_s - first.cpu_s) * 1e9 / produced
     if last.prefault_s:
         result["prefault_cores"] = (last.prefault_s - first.prefault_s) / seconds
-    if last.compiler_s:
-        result["compiler_cores"] = (last.compiler_s - first.compiler_s) / seconds
     if written and produced:
         result |= {"writes_per_s": max(last.writes - first.writes, 0) / seconds, "flushes_per_s": (last.flushes - first.flushes) / seconds,
                    "device_mb_per_s": written / 1e6 / seconds, "amplification": written / produced}

@@ -1,15 +1,26 @@
-"""The subjects and steps of perf/latency, and which seconds of a round count."""
+"""The places, subjects and steps of perf/latency, and its page."""
 
-from collections.abc import Sequence
 from typing import NamedTuple
 
-from .published import AWS, LOADS, RECORD_BYTES, SUBJECTS, VOLUME_BYTES_PER_S, Load
-from .retention import MIB, REUSE
-from .store import Json
+from . import rounds
+from .pages import MEDIANS, table
+from .published import OPEN_MESSAGING, RECORD_BYTES, VOLUME_BYTES_PER_S, Load, aws
+from .store import Json, Results
 
-HEADLINE_S = 60
-AFTER_STALL_S = 3  # a loaded volume needs a multiple of a stall to catch up
-STOLEN_PERCENT = 10
+MIB = 1 << 20
+ROUND_S = 60
+PACE_PERCENT = 98
+
+
+class Place(NamedTuple):
+    title: str
+    nodes: int
+    fs: str = ""  # of a modelled volume for each node; without one, the machine's own disk
+    gib: int = 0
+
+
+PLACES = {"local": Place("Local disk", 1), "volume": Place("Modelled volume", 1, "xfs", 6),
+          "cluster": Place("Three replicas", 3, "xfs", 3), "ext4": Place("Modelled volume with ext4", 1, "ext4", 6)}
 
 
 class Subject(NamedTuple):
@@ -19,61 +30,85 @@ class Subject(NamedTuple):
 
 
 # Settings beside the defaults.
-BROKERS: dict[str, Json] = {"sluice": {}, "reuse": REUSE, "upstream": {}, "threads": {"sluice.io": "threads"},
-                            "no-delays": {"sluice.commit.interval.us": 0, "sluice.coalesce.us": 0}}
-EVERY_SUBJECT = {
-    "sluice": Subject("Sluice", "sluice"),
-    "reuse": Subject("Sluice, segment reuse", "reuse"),
-    "upstream": Subject("Kafka", "upstream"),
-    "upstream-synced": Subject("Kafka, syncing", "upstream", SUBJECTS["upstream-synced"]),
-    "threads": Subject("Sluice without io_uring", "threads"),
-    "no-delays": Subject("Sluice, `sluice.commit.interval.us=0` and `sluice.coalesce.us=0`", "no-delays"),
-    "sluice-cached": Subject("Sluice, write caching", "sluice", SUBJECTS["sluice-cached"]),
+BROKERS: dict[str, Json] = {
+    "sluice": {}, "reuse": {"sluice.segment.reuse.bytes": 64 << 30}, "threads": {"sluice.io": "threads"},
+    "upstream": {"num.network.threads": 8, "socket.send.buffer.bytes": MIB, "socket.receive.buffer.bytes": MIB}}
+SUBJECTS = {
+    "sluice": Subject("Sluice, syncing", "sluice"),
+    "sluice-cached": Subject("Sluice, write caching", "sluice", {"write.caching": "true"}),
+    "upstream": Subject("Kafka's default", "upstream"),
+    "upstream-synced": Subject("Kafka, syncing", "upstream", {"flush.messages": 1, "flush.ms": 0}),
+    "reuse": Subject("Sluice, syncing, segment reuse", "reuse"),
+    "threads": Subject("Sluice, syncing, without io_uring", "threads"),
 }
+COMPARED = ("sluice", "sluice-cached", "upstream")
 
 
 class Step(NamedTuple):
     title: str
+    place: str
     load: Load
-    subjects: tuple[str, ...]
-    seconds: int = HEADLINE_S
-    nodes: int = 1
-    fs: str = "xfs"
+    subjects: tuple[str, ...] = COMPARED
+    seconds: int = ROUND_S
+    lead_s: int = 4  # unmeasured: connections, the level of dirty pages, Sluice's choice of a write path
+    segment_s: int = 45  # the longest with which every partition loses a segment in each round. Small segments would slow Kafka
 
     @property
     def segment_bytes(self) -> int:
-        """The largest with which every partition still rolls and loses a segment in each round. Small segments would slow Kafka."""
+        """At full rate the local disk has the default size, and a volume is assumed to carry half of its limit."""
+        if not self.load.rate and not PLACES[self.place].fs:
+            return 1024 * MIB
         bytes_per_s = self.load.rate * RECORD_BYTES or VOLUME_BYTES_PER_S // 2
-        return max(bytes_per_s * self.seconds * 3 // 4 // self.load.partitions // MIB, 1) * MIB
-
-    @property
-    def brokers(self) -> tuple[str, ...]:
-        return tuple(dict.fromkeys(EVERY_SUBJECT[subject].broker for subject in self.subjects))
+        return bytes_per_s * self.segment_s // self.load.partitions // MIB * MIB
 
 
-BOTH, WITH_REUSE = ("sluice", "upstream"), ("sluice", "reuse", "upstream")
-NO_LINGER = LOADS["aws-40"]._replace(keys=AWS.replace("linger.ms=5", "linger.ms=0"))
-# Reuse is measured only where the broker writes directly: below that it has no effect on a commit.
-STEPS = {
-    "aws-20": Step("26 MB/s", LOADS["aws-20"], BOTH),
-    "aws-40": Step("52 MB/s", LOADS["aws-40"], (*BOTH, "upstream-synced")),
-    "aws-80": Step("105 MB/s", LOADS["aws-80"], WITH_REUSE),
-    "default": Step("One default producer at full rate", LOADS["default"], WITH_REUSE, 15),
-    "synchronous": Step("One record at a time", LOADS["synchronous"], BOTH, 5),
-    "linger-5": Step("52 MB/s, `linger.ms=5`", LOADS["aws-40"], ("threads", "sluice"), 10),
-    "linger-0": Step("52 MB/s, `linger.ms=0`", NO_LINGER, ("sluice", "no-delays", "sluice-cached"), 10),
-    "replicated": Step("5 MB/s, three replicas", Load("", 12, "producers=1", 5000), BOTH, nodes=3),
-    "ext4": Step("52 MB/s, ext4", LOADS["aws-40"], BOTH, fs="ext4"),
+FULL_RATE = Load(12, f"producers=4 {OPEN_MESSAGING}")
+# Those of the README.
+PUBLISHED = {
+    "local-paced": Step("52 MB/s", "local", aws(40)),
+    "local-full": Step("full rate", "local", FULL_RATE),
+    "paced": Step("52 MB/s", "volume", aws(40), (*COMPARED, "upstream-synced")),
+    "full": Step("full rate", "volume", FULL_RATE),
+    "synchronous": Step("one record at a time", "volume", Load(12, "producers=1 synchronous=1 linger.ms=0"), seconds=3, lead_s=2),
+    "burst": Step("a burst of one second", "volume", FULL_RATE, seconds=1, lead_s=0),
+    "replicated": Step("5 MB/s", "cluster", Load(12, "producers=1", 5000)),
 }
+STEPS = PUBLISHED | {
+    "light": Step("26 MB/s", "volume", aws(20)),
+    "heavy": Step("105 MB/s", "volume", aws(80), segment_s=30),
+    "no-linger": Step("52 MB/s without linger", "volume", aws(40, linger_ms=0)),
+    "threads": Step("52 MB/s, with and without io_uring", "volume", aws(40), ("sluice", "threads")),
+    # A file is reused only after retention has deleted it, so the lead has to fill two segments.
+    "reuse": Step("105 MB/s with small segments", "volume", aws(80), ("sluice", "reuse", "upstream"), lead_s=30, segment_s=12),
+    "default": Step("one default producer at full rate", "volume", Load(12, "producers=1")),
+    "omb-16": Step("OpenMessaging's 51 MB/s", "volume", Load(16, f"producers=1 consumers=1 {OPEN_MESSAGING}", 50000)),
+    "omb-100": Step("OpenMessaging's full rate", "volume", Load(100, f"producers=4 consumers=4 {OPEN_MESSAGING}")),
+    "ext4": Step("52 MB/s", "ext4", aws(40)),
+}
+COLUMNS = {"MB/s": "mb_per_s", "p50 ms": "latency.p50", "p99": "latency.p99", "p99.9": "latency.p999", "End to end p50": "e2e.p50",
+           "End to end p99": "e2e.p99", "Broker cores": "cores", "CPU s/GB": "cpu_s_per_gb", "Machine idle, %": "idle_percent",
+           "Bytes written per byte": "amplification", "Deleted per byte": "deleted_share", "Reused segments, %": "reused_percent"}
 
 
-class Second(NamedTuple):
-    began: float
-    ended: float
-    stolen_percent: float
+def is_behind(result: Json) -> bool:
+    return bool(result.get("rate_percent", 100) < PACE_PERCENT)
 
 
-def undisturbed(seconds: Sequence[Second], stalls: Sequence[tuple[float, float]]) -> list[int]:
-    """The indexes of those that the machine left alone. It looks at no latency, and so treats all subjects alike."""
-    spans = [*stalls, *((s.began, s.ended) for s in seconds if s.stolen_percent > STOLEN_PERCENT)]
-    return [i for i, s in enumerate(seconds) if not any(began < s.ended and s.began < ended + AFTER_STALL_S for began, ended in spans)]
+def render(r: Results) -> str:
+    parts = []
+    for name, step in STEPS.items():
+        if not (subjects := [subject for subject in step.subjects if r.rows(subject, name)]):
+            continue
+        columns = {title: key for title, key in COLUMNS.items() if any(r.values(subject, name, key) for subject in subjects)}
+        rows = [[SUBJECTS[subject].label, *(r.cell(subject, name, key) for key in columns.values())] for subject in subjects]
+        parts.append(f"## {PLACES[step.place].title}, {step.title}\n\n`{name}` has {step.load.partitions} partitions, segments of "
+                     f"{step.segment_bytes // MIB:,} MiB, and rounds of {r.median(subjects[0], name, 'seconds'):.0f} s. "
+                     f"Clients: `{step.load.keys}`.\n\n{table(['Broker', *columns], rows)}")
+    return rounds.page(r, "Rate, CPU and latency beside Kafka", f"""\
+Java's producers send records of 1 KiB with `acks=all`, while retention deletes segments. Each node has 2.5 GiB. A modelled volume has
+131 MB/s and 3,000 IOPS. Kafka's default and Sluice's write caching acknowledge a record before it is on disk.
+Latency counts from when a record was due; at full rate it is mostly the wait in the producer's buffer.
+Writes and deletions are those of one node, and CPU that of all.
+{MEDIANS} See [the method](../METHOD.md#rate-cpu-and-latency).
+
+""" + "\n".join(parts), lambda result: [is_behind(result) and "the broker did not keep the pace"])

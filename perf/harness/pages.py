@@ -1,4 +1,4 @@
-"""What all generated pages share: tables, the command, commit and machine that they name, and the index of perf/results."""
+"""What all generated pages share: tables, and the command, commit and machine that they name."""
 
 import json
 import os
@@ -15,11 +15,6 @@ from typing import Any
 RESULTS = pathlib.Path(__file__).resolve().parent.parent / "results"
 TRIAL = "**A trial, with shortened steps or another build or setting. Its figures are not results.**\n"
 MEDIANS = "Figures are medians of the rounds, with the lowest and the highest in brackets."
-INDEX = """# Benchmark results
-
-These pages are generated, and each names its command, commit and machine. Compare figures within a page, not across pages.
-[METHOD](../METHOD.md) has the method, its limits, and the commands of the benchmarks that have no page here.
-"""
 
 
 def show(value: float | None) -> str:
@@ -78,12 +73,3 @@ def save(path: pathlib.Path, data: dict[str, Any]) -> None:
     new = path.with_suffix(".tmp")
     new.write_text(json.dumps(rounded, separators=(",", ":")) + "\n")
     new.replace(path)
-
-
-def write(path: pathlib.Path, text: str) -> None:
-    """A page below perf/results is listed in its index, by its heading."""
-    path.write_text(text)
-    if path.resolve().is_relative_to(RESULTS):
-        found = sorted(page for page in RESULTS.rglob("*.md") if page.name != "README.md")
-        links = [f"- [{page.read_text().splitlines()[0].lstrip('# ')}]({page.relative_to(RESULTS)})\n" for page in found]
-        (RESULTS / "README.md").write_text(INDEX + "\n" + "".join(links))

@@ -8,7 +8,7 @@ import subprocess
 import time
 import traceback
 from collections.abc import Callable, Sequence
-from typing import Any, NamedTuple
+from typing import Any
 
 from . import bare_writer, pages
 
@@ -16,31 +16,14 @@ Json = dict[str, Any]
 STOLEN = 3  # percent: above it, latencies say more about the host than about a broker
 
 
-class Disturbance(NamedTuple):
-    """`size` is false for a result that it did not touch. With a unit, a page counts the rounds; without one, it names each."""
-
-    title: str
-    size: Callable[[Json], Any]
-    unit: str = ""
-
-
-def above(key: str, limit: float) -> Callable[[Json], Any]:
-    return lambda result: result.get(key, 0) > limit and result[key]
-
-
-OF_THE_MACHINE = [Disturbance(f"Steal time above {STOLEN} %", above("stolen_percent", STOLEN), "%"),
-                  Disturbance(f"A bare write to the machine's own disk took over {bare_writer.STALL_MS} ms",
-                              above("bare_write_ms", bare_writer.STALL_MS), "ms")]
-
-
 def say(text: str) -> None:
     print(f"{time.strftime('%H:%M:%S')} {text}", flush=True)
 
 
 class Store:
-    """`render` makes the report and its charts from the data alone: {file name: text}."""
+    """`render` makes the pages from the data alone: {file name: text}."""
 
-    def __init__(self, out: pathlib.Path, keep: bool, render: Callable[[Json], dict[str, str]], name: str = "results") -> None:
+    def __init__(self, out: pathlib.Path, keep: bool, render: Callable[[Json], dict[str, str]], name: str) -> None:
         out.mkdir(parents=True, exist_ok=True)
         self.path, self.render, self.commit = out / f"{name}.json", render, ""
         self.data: Json = json.loads(self.path.read_text()) if keep and self.path.exists() else {"runs": [], "steps": [], "trial": False}
@@ -61,7 +44,7 @@ class Store:
         return any((s["round"], s["subject"], s["step"]) == (round_, subject, step) and "result" in s for s in self.data["steps"])
 
     def add(self, round_: int, subject: str, step: str, **outcome: object) -> None:
-        """`outcome`: a result, an error or why it was skipped. An error stays on record when the step is repeated."""
+        """`outcome`: a result or an error. An error stays on record when the step is repeated."""
         others = [s for s in self.data["steps"] if (s["round"], s["subject"], s["step"]) != (round_, subject, step) or "error" in s]
         self.data["steps"] = [*others, {"round": round_, "subject": subject, "step": step, "commit": self.commit, **outcome}]
         pages.save(self.path, self.data)
@@ -72,7 +55,7 @@ class Store:
 
     def write_report(self) -> None:
         for name, text in self.render(json.loads(self.path.read_text())).items():
-            pages.write(self.path.with_name(name), text)
+            self.path.with_name(name).write_text(text)
 
 
 class Results:
@@ -105,37 +88,13 @@ class Results:
             return f"more than {pages.show(min(values))}"
         return self.bound(subject, step, key) + pages.spread(values) + f", unfinished in {still_open} of {len(values)}" * bool(still_open)
 
-    def summary(self, subject: Callable[[Json], str], step: Callable[[Json], str], own: Sequence[Disturbance]) -> str:
-        """The last section of a page with many rounds: a line for each kind of disturbance. `subject` and `step` name an entry's."""
-
-        def named(entries: list[Json], why: str = "") -> list[str]:
-            rounds: dict[str, list[str]] = {}
-            for s in entries:
-                rounds.setdefault(f"{subject(s)}, {step(s)}" + (f" ({s[why]})" if why else ""), []).append(str(s["round"]))
-            return [f"{name}, round{'s' * (len(each) > 1)} {', '.join(each)}" for name, each in rounds.items()]
-
-        def counted(kind: Disturbance) -> list[str]:
-            sizes: dict[str, list[float]] = {}
-            for s in self.steps:
-                if s["step"] != "start":  # nothing watches the machine then
-                    sizes.setdefault(subject(s), []).append(kind.size(s["result"]) or 0)
-            return [f"{name}, {sum(map(bool, each))} of {len(each)} rounds, up to {pages.show(max(each))} {kind.unit}"
-                    for name, each in sizes.items() if any(each)]
-
-        found = {title: named([s for s in self.data["steps"] if why in s], why)
-                 for title, why in (("Failed", "error"), ("Skipped", "skipped"))}
-        for kind in (*own, *OF_THE_MACHINE):
-            found[kind.title] = counted(kind) if kind.unit else named([s for s in self.steps if kind.size(s["result"])])
-        lines = "".join(f"- **{title}:** {'; '.join(each)}.\n" for title, each in found.items() if each)
-        return lines and f"## Failed, skipped or disturbed\n\n{lines}\n[results.json](results.json) has every round.\n"
-
     def disturbed(self, name: Callable[[Json], str], own: Callable[[Json], list[Any]] = lambda _: []) -> str:
         """A page's last section. `name` says what an entry measured, and `own` has further notes on its result."""
         lines = []
         for step in self.data["steps"]:
             r = step.get("result", {})
-            found = ["error" in step and f"failed ({step['error']})", "skipped" in step and f"skipped ({step['skipped']})", *own(r),
+            found = ["error" in step and f"failed ({step['error']})", *own(r),
                      r.get("stolen_percent", 0) > STOLEN and f"steal time was {r['stolen_percent']:.0f} %", bare_writer.note(r)]
             if notes := "; ".join(note for note in found if note):
                 lines.append(f"- {name(step)}, round {step['round']}: {notes}\n")
-        return "## Failed, skipped or disturbed\n\n" * bool(lines) + "".join(lines)
+        return "## Failed or disturbed\n\n" * bool(lines) + "".join(lines)

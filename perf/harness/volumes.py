@@ -1,8 +1,10 @@
 """A model of a cloud volume (perf/volume) for each node."""
 
+import contextlib
 import os
 import pathlib
 import sys
+from collections.abc import Iterator
 
 from . import ROOT
 
@@ -16,5 +18,14 @@ def enter_volumes(parent: pathlib.Path, count: int = 3) -> list[pathlib.Path]:
     return paths
 
 
-def set_extra_delay(volume: pathlib.Path, ms: int) -> None:
-    pathlib.Path(f"{volume}.extra_us").write_text(str(ms * 1000))
+@contextlib.contextmanager
+def slowed(ms: int, *volumes: pathlib.Path) -> Iterator[None]:
+    """Meanwhile each request takes so much longer."""
+    controls = [pathlib.Path(f"{volume}.extra_us") for volume in volumes]
+    try:
+        for control in controls:
+            control.write_text(str(ms * 1000))
+        yield
+    finally:
+        for control in controls:
+            control.write_text("0")

@@ -3,10 +3,22 @@
 import json
 import pathlib
 import subprocess
+import sys
 
 from lib.results import check, same
 
 FEATURES = pathlib.Path(__file__).resolve().parents[3] / "perf/features"
+TERMINATED = '''
+import os, signal, sys, time
+from harness import bare_writer
+signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+with bare_writer.beside(sys.argv[1]):
+    time.sleep(0.5)
+    try:
+        os.killpg(0, signal.SIGTERM)
+    finally:
+        time.sleep(0.5)  # the writer ends first
+'''
 
 
 def quick(ctx):
@@ -21,5 +33,13 @@ def quick(ctx):
     check("A trial" in page, "a quick run's page does not say that it is a trial")
 
 
+def terminated(ctx):
+    """Any other exception than the exit would count as one failed step, and the benchmark would go on."""
+    done = subprocess.run([sys.executable, "-c", TERMINATED, ctx.tmp], cwd=FEATURES.parent, start_new_session=True, capture_output=True,
+                          text=True, timeout=60, check=False)
+    same(143, done.returncode, f"exit status after SIGTERM to the process group:\n{done.stderr}")
+
+
 def run(ctx):
+    ctx.results.run("feature_times/terminated", lambda: terminated(ctx))
     ctx.results.run("feature_times/quick", lambda: quick(ctx))
