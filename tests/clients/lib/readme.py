@@ -47,6 +47,7 @@ def grow(ctx, use, build=None):
         n.command = functools.partial(command, n, start)
         n.data = ctx.tmp / data
         n.spawn()
+    last = last.replace(" --yes", "") if build else last  # early releases lack it, and none asks without a terminal
     run(["bash", "-ec", f"cd '{ctx.tmp}'; {last} -b {nodes[0].bootstrap}"])
     c.settled_voters(3)
     c.whole()
