@@ -72,8 +72,12 @@ def client_ids(cli, broker):
             c.wait_for_leaders("t", 1)
             same(0, c.produce("t", 0, batch.encode([b"v"])).error, "error of Produce")
         wanted = {*names[:3], "l" * 252 + "..."}
-        wait_until(lambda: len(cli.rows("slow", "--timeout", "60s")) >= len(names), 60, "the requests to be listed")
-        same(wanted, {r["client"] for r in cli.rows("slow", "--timeout", "60s")}, "client ids of the slow requests")
+
+        def producers():
+            listed = [r["client"] for r in cli.rows("slow", "--timeout", "60s") if r["request"] == "Produce"]
+            return len(listed) >= len(names) and set(listed)
+
+        same(wanted, wait_until(producers, 60, "the requests to be listed"), "client ids of the slow requests")
         connections = cli.rows("api", "DescribeActivity", '{"connections":true}')[0]["connections"]
         same(set(), wanted - {c["clientId"] for c in connections}, "client ids that the connections lack")
 

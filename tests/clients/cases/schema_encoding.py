@@ -132,7 +132,7 @@ class Scene:
         written = []
         for schema, text, want in AVRO:
             number, said = self.write("avro-cases", schema, text)
-            check(not said if isinstance(want, bytes) else want in said.get("error", ""), f"{text} as {schema}: {said}")
+            check("offset" in said if isinstance(want, bytes) else want in said.get("error", ""), f"{text} as {schema}: {said}")
             written += [framed(number, want)] if isinstance(want, bytes) else []
         same(written, self.stored("avro-cases"), "records")
 
@@ -142,7 +142,8 @@ class Scene:
         for case in self.generated["json"]:
             for text, valid in case["values"]:
                 said = self.write("verdicts", case["schema"], text, schemaType="JSON")[1]
-                check(not said if valid else "does not fit" in said.get("error", ""), f"{text} by {json.dumps(case['schema'])}: {said}")
+                as_expected = "offset" in said if valid else "does not fit" in said.get("error", "")
+                check(as_expected, f"{text} by {json.dumps(case['schema'])}: {said}")
                 fits += valid
         check(0.2 < fits / (5 * len(self.generated["json"])) < 0.8, f"{fits} values fit")
 
@@ -150,7 +151,7 @@ class Scene:
         self.topic("json-cases")
         for schema, text, want in JSON:
             said = self.write("json-cases", schema, text, schemaType="JSON")[1]
-            check(want in said.get("error", "") if want else not said, f"{text} by {schema}: {said}")
+            check(want in said.get("error", "") if want else "offset" in said, f"{text} by {schema}: {said}")
         (self.ctx.tmp / "never.json").write_text("false")
         for schema in ({"$ref": f"{self.registry.url}/never"}, {"$ref": f"file://{self.ctx.tmp}/never.json"}, {"pattern": "(?=a)"}):
             said = self.write("json-cases", schema, '"b"', schemaType="JSON")[1]
