@@ -279,13 +279,20 @@ def other_origins(s):
         same([("k", value)], compact(s, target), f"the table of `{target}`")
 
 
+def contents(s, target):
+    """What the cleaner, which may run at any time, leaves as it is: the offsets' range, and each key's last record if that has a value."""
+    ranges = [(p["start"], p["end"]) for p in s.cli.rows("topic", "describe", s.name + target)]
+    last = {(r["partition"], r["key"]): r for r in s.rows(target)}
+    return ranges, {key: r for key, r in last.items() if r["value"] is not None}
+
+
 def refused(s, target, count, but_lacking=False):
     """Nothing is written, and nothing that overwrites is advised. Returns standard error."""
-    before = s.rows(target)
+    before = contents(s, target)
     said = s.to(target, "--skip-existing", "--yes", status=1)[1]
     count += sum(map(int, re.findall(r"(\d+) keys may have had a tombstone", said))) * but_lacking
     check(f": {count} keys conflict" in said and "--append" not in said, said)
-    same(before, s.rows(target), "the records after a refusal")
+    same(before, contents(s, target), "the offsets and records after a refusal")
     return said
 
 
