@@ -194,7 +194,7 @@ class Scene:
             raise Failure("records are lost without a report") from None
 
     def run(self, command):
-        words = shlex.split(command.replace("/var/tmp/", f"{self.ctx.tmp}/"))
+        words = shlex.split(command.replace(" /var/tmp/journal-", f" {self.ctx.tmp}/journal-"))
         words[0] = self.ctx.build / "sluice" if words[0] == "sluice" else words[0]
         done = subprocess.run(words, capture_output=True, text=True, timeout=60, check=False)
         same(0, done.returncode, f"exit status of `{command}`: {done.stderr}")
