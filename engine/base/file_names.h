@@ -20,7 +20,8 @@
 #define RESCUE_DIR       "rescue"
 
 // In JOURNAL_DIR.
-#define BALLAST_FILE "ballast"
+#define BALLAST_FILE         "ballast"
+#define REUSE_BALLAST_PREFIX "ballast-reuse-" // and the shard's number
 
 // In the first log directory, or in the one with the metadata log.
 #define CONSOLE_TOKEN_FILE "sluice.token"

@@ -200,8 +200,9 @@ static inline void io_ftruncate(struct io *io, struct io_op *op, io_file f, uint
 {
     io->vt->ftruncate(io, op, f, len);
 }
-// Whether writes overwrite the file's blocks where they are, unless a copy shares them: 0 on ext4 and XFS, -EOPNOTSUPP elsewhere.
-// Never made by the caller's thread.
+// Whether writes overwrite the file's blocks where they are. 0: always, on ext4 and on XFS without reflinks. IO_MAY_SHARE: unless a copy
+// shares them, on XFS with reflinks. -EOPNOTSUPP elsewhere. `f` is open for reading and writing. Never made by the caller's thread.
+enum { IO_MAY_SHARE = 1 };
 static inline void io_check_in_place(struct io *io, struct io_op *op, io_file f)
 {
     io->vt->check_in_place(io, op, f);

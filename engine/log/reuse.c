@@ -55,9 +55,15 @@ static io_file open_in_place(struct log *l, const char *path)
         sl_log(SL_WARN, "log", "sluice.segment.reuse.bytes has no effect, since it needs ext4 or XFS dir=%s",
                l->dir);
     }
-    if (rc && file >= 0)
+    e->may_share |= rc == IO_MAY_SHARE;
+    if (rc < 0 && file >= 0)
         (void)fio_close(file);
-    return rc ? -1 : file;
+    return rc < 0 ? -1 : file;
+}
+
+static bool lacks_ballast(const struct log_env *env)
+{
+    return env->reuse.may_share && !env->reuse.ballast;
 }
 
 static void check_file(struct log *l, struct segment *s)
@@ -66,9 +72,11 @@ static void check_file(struct log *l, struct segment *s)
     segment_path(s, SEG_LOG, path, sizeof(path));
     files_open_begin(l->env);
     io_file file = open_in_place(l, path);
-    s->reusable = file >= 0;
     if (file >= 0)
         (void)fio_close(file);
+    if (lacks_ballast(l->env))
+        l->env->reuse.make_ballast(l->env);
+    s->reusable = file >= 0 && !lacks_ballast(l->env);
     files_open_end(l->env);
 }
 
@@ -240,8 +248,8 @@ static bool open_marked(struct log *l, struct segment *s, const struct old_file 
     io_file file = open_alone(l, f);
     if (file < 0)
         return false;
-    // A restored file may have holes (S8).
-    if (fio_fallocate(file, 0, f->bytes) || make_marker(s, f->max_timestamp)) {
+    // A restored file may have holes (S8). The ballast comes last: it may go until the log has this segment.
+    if (fio_fallocate(file, 0, f->bytes) || make_marker(s, f->max_timestamp) || lacks_ballast(l->env)) {
         (void)fio_close(file);
         undo_marker(l, s);
         return false;

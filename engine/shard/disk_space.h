@@ -17,13 +17,18 @@ uint64_t disk_watch_low_mark(uint64_t total);
 // The free bytes below which deleted files give way that are only kept for a while.
 uint64_t disk_watch_keeping_mark(uint64_t total);
 
-// reused_files.c. Whether files wait for reuse, or a segment or a stray may have old bytes.
+// reused_files.c. Whether files wait for reuse, a segment or a stray may have old bytes, or there is a ballast for them.
 bool reused_files_exist(const struct shard *s);
 // Twice a second while they do, or the shard has trash: ends what has reached its deadline, and all if space is short. No suspension.
 void reused_files_tick(struct shard *s);
-// The bytes that waiting files and old bytes free on this disk, while space has been short
+// The bytes that waiting files, old bytes and their ballast free on this disk, while space has been short
 // for too short a time for a measurement to show that. Later 0.
 uint64_t reused_files_freed(const struct shard *s);
+
+// reuse_ballast.c. After log_env_init.
+void reuse_ballast_init(struct shard *s);
+// The ballast grows with the journal, or is removed if it `gives_way`. No suspension.
+void reuse_ballast_tick(struct shard *s, bool gives_way);
 
 // kept_files.c. Twice a second while the shard has trash: updates the metric of deleted topics' files, and releases those that have to
 // give way. Returns whether the trash has new work. No suspension.

@@ -16,7 +16,8 @@ static bool has_reused_segments(const struct shard *s)
 
 bool reused_files_exist(const struct shard *s)
 {
-    return !list_empty(&s->env.reuse.waiting) || s->env.reuse.has_strays || has_reused_segments(s);
+    return !list_empty(&s->env.reuse.waiting) || s->env.reuse.has_strays || has_reused_segments(s) ||
+           s->env.reuse.ballast;
 }
 
 uint64_t reused_files_freed(const struct shard *s)
@@ -27,7 +28,7 @@ uint64_t reused_files_freed(const struct shard *s)
 
 static void count_old_bytes(struct shard *s)
 {
-    uint64_t bytes = 0;
+    uint64_t bytes = s->env.reuse.ballast;
     for (const struct part *p = s->parts; p && has_reused_segments(s); p = p->hh.next)
         bytes += reuse_old_bytes(p->log);
     s->env.sched.disk->reused_bytes += bytes - s->reused.old_bytes;
@@ -76,6 +77,7 @@ void reused_files_tick(struct shard *s)
     struct reuse_env *e = &s->env.reuse;
     e->short_since = space_is_short(s) ? SL_MIN(e->short_since, reactor_now(s->r)) : UINT64_MAX;
     struct disk *d = s->env.sched.disk;
+    reuse_ballast_tick(s, e->short_since != UINT64_MAX && !has_reused_segments(s));
     count_old_bytes(s);
     uint64_t before =
         e->short_since == UINT64_MAX ? 0 : s->reused.could_free; // another shard may have begun to free it

@@ -7,6 +7,7 @@
 #include "engine/log/segment/cache.h"
 #include "engine/io/shortage.h"
 #include "engine/shard/pins.h"
+#include "engine/shard/disk_space.h"
 #include "engine/shard/fetch_cursor.h"
 #include "engine/shard/sequence_gaps.h"
 #include "engine/shard/scrub.h"
@@ -399,6 +400,7 @@ struct shard *shard_create(struct reactor *r, struct store *store, const struct 
     s->env.indexes.limit = cfg->index_bytes ? cfg->index_bytes : UINT64_MAX;
     s->env.limits = cfg->limits;
     s->env.reuse.cfg = cfg->reuse;
+    reuse_ballast_init(s);
     s->env.files.max = cfg->files_max;
     s->env.producers = cfg->producers;
     s->env.recent_bytes = cfg->recent_bytes;

@@ -272,6 +272,9 @@ struct shard {
     struct {                 // reused_files.c
         uint64_t old_bytes;  // its part of disk.reused_bytes
         uint64_t could_free; // bytes, on the whole disk, when space became short
+        // reuse_ballast.c
+        struct fiber_mutex ballast_lock; // its file
+        uint64_t grow_at;                // the tick does not try earlier, monotonic ns; UINT64_MAX: it is trying
     } reused;
     struct { // producer_limit.c
         struct timer tick;

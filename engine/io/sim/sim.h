@@ -192,6 +192,10 @@ void sim_disk_set_cow(struct sim_host *h, bool cow);
 bool sim_disk_cow(const struct sim_host *h);
 // io_check_in_place refuses, as on btrfs. Without this, a disk that copies on write is an XFS on which a copy shares every block.
 void sim_disk_never_in_place(struct sim_host *h);
+// An XFS with reflinks, of which nothing has been copied.
+void sim_disk_set_reflinks(struct sim_host *h);
+// As `cp` of that file there. The copy is never removed: overwriting a block that was written takes a new one, and removing it frees none.
+void sim_disk_share(struct sim_host *h, const char *path);
 // As if the disk had become the lower layer of an overlayfs: the directories that there are cannot be renamed any more (-EXDEV).
 void sim_disk_set_lower(struct sim_host *h);
 uint64_t sim_disk_used(const struct sim_host *h);

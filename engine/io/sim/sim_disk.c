@@ -82,8 +82,19 @@ static void charge(struct sim_disk *d, const struct sim_inode *i, uint64_t pages
     d->drive[i->drive].used += pages;
 }
 
+// The block is the copy's alone from now on.
+static void page_unshare(struct sim_disk *d, const struct sim_inode *i, struct sim_page *p)
+{
+    if (!p || !p->shared)
+        return;
+    p->shared = false;
+    charge(d, i, 1);
+}
+
 static void page_set_alloc(struct sim_disk *d, struct sim_inode *i, struct sim_page *p, bool on)
 {
+    if (!on)
+        page_unshare(d, i, p);
     if (p->alloc == on)
         return;
     p->alloc = on;
@@ -186,9 +197,9 @@ static uint64_t holes(const struct sim_inode *i, uint64_t pos, uint64_t len)
 static uint64_t takes(const struct sim_disk *d, const struct sim_inode *i, uint64_t pos, uint64_t len)
 {
     uint64_t n = holes(i, pos, len);
-    for (uint64_t k = pos / SIM_PAGE; d->cow && len && k <= (pos + len - 1) / SIM_PAGE; k++) {
+    for (uint64_t k = pos / SIM_PAGE; (d->cow || d->reflinks) && len && k <= (pos + len - 1) / SIM_PAGE; k++) {
         const struct sim_page *p = sim_inode_page(i, k);
-        n += p && p->alloc && p->written;
+        n += p && p->alloc && p->written && (d->cow || p->shared);
     }
     return n;
 }
@@ -247,6 +258,7 @@ int sim_inode_write(struct sim_disk *d, struct sim_inode *i, uint64_t pos, const
         uint32_t off = (uint32_t)(at % SIM_SECTOR);
         uint32_t n = (uint32_t)SL_MIN((uint64_t)SIM_SECTOR - off, len - done);
         struct sim_page *p = page_make(i, at / SIM_PAGE);
+        page_unshare(d, i, p);
         page_set_alloc(d, i, p, true);
         sector_write(d, i, p, (unsigned)(at % SIM_PAGE / SIM_SECTOR), off, buf + done, n);
         done += n;
@@ -346,6 +358,8 @@ void sim_inode_uncharge(struct sim_disk *d, struct sim_inode *i)
 {
     if (!i->charged || i->links || i->opens)
         return;
+    for (uint32_t k = 0; d->reflinks && k < i->pages_cap; k++)
+        page_unshare(d, i, i->pages[k]);
     i->charged = false;
     charge(d, i, -(uint64_t)i->pages_alloc);
 }

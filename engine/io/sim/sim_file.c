@@ -725,7 +725,8 @@ void sim_file_ftruncate(struct io *io, struct io_op *op, io_file f, uint64_t len
 static void land_check_in_place(struct sim_event *e)
 {
     struct sim_op *o = op_of(e);
-    finish(o, o->disk->never_in_place ? -EOPNOTSUPP : 0);
+    const struct sim_disk *d = o->disk;
+    finish(o, d->never_in_place ? -EOPNOTSUPP : d->cow || d->reflinks ? IO_MAY_SHARE : 0);
 }
 
 void sim_file_check_in_place(struct io *io, struct io_op *op, io_file f)

@@ -111,6 +111,21 @@ void sim_disk_never_in_place(struct sim_host *h)
     h->disk.never_in_place = true;
 }
 
+void sim_disk_set_reflinks(struct sim_host *h)
+{
+    h->disk.reflinks = true;
+}
+
+void sim_disk_share(struct sim_host *h, const char *path)
+{
+    int err = 0;
+    struct sim_inode *i = sim_lookup(&h->disk, path, &err);
+    SL_ASSERT(i && h->disk.reflinks);
+    for (uint32_t k = 0; k < i->pages_cap; k++)
+        if (i->pages[k] && i->pages[k]->alloc && i->pages[k]->written)
+            i->pages[k]->shared = true;
+}
+
 void sim_disk_set_cow(struct sim_host *h, bool cow)
 {
     h->disk.cow = cow;

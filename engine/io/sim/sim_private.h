@@ -22,6 +22,7 @@ struct sim_page {
     uint8_t dirty, bad; // per sector
     uint8_t written, dur_written;
     bool alloc, dur_alloc;
+    bool shared; // with a copy, which keeps its block
     uint8_t *cur, *old; // NULL: zeros
     uint32_t alloc_seq;
     uint32_t seq[SIM_SECTORS]; // disk sequence of the last change
@@ -87,7 +88,7 @@ struct sim_disk {
     uint32_t drives, broken_drives; // how many were mounted; bits
     uint64_t capacity, used;        // pages; capacity 0: no limit
     struct sim_drive drive[SIM_DRIVES];
-    bool cow, never_in_place;
+    bool cow, never_in_place, reflinks;
     struct sim_inode *root;
     struct list_node inodes;
     struct list_node dirops; // in order

@@ -5,11 +5,13 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fs.h>
 #include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <sys/utsname.h>
@@ -78,13 +80,22 @@ bool sys_can_syncfs(struct io *io, io_file f)
     return false;
 }
 
+// ioctl_ficlonerange(2). The range is empty and beyond the file's end, so nothing is cloned.
+static bool can_share_blocks(int fd)
+{
+    struct file_clone_range none = {.src_fd = fd, .src_offset = UINT64_C(1) << 40};
+    return ioctl(fd, FICLONERANGE, &none) == 0 || errno != EOPNOTSUPP;
+}
+
 int sys_check_in_place(int fd)
 {
     struct statfs st;
     if (fstatfs(fd, &st) < 0)
         return -errno;
     uint32_t type = (uint32_t)st.f_type;
-    return type == EXT4_SUPER_MAGIC || type == XFS_SUPER_MAGIC ? 0 : -EOPNOTSUPP;
+    if (type == XFS_SUPER_MAGIC)
+        return can_share_blocks(fd) ? IO_MAY_SHARE : 0;
+    return type == EXT4_SUPER_MAGIC ? 0 : -EOPNOTSUPP;
 }
 
 // 0, or -ENOMEM: a directory is not to pass for something else because it could not be looked at.

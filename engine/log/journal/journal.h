@@ -206,6 +206,8 @@ bool journal_book(struct journal *j, uint64_t bytes);
 void journal_unbook(struct journal *j, uint64_t bytes);
 // Whether no file is free to go on to, or about to be: appends will soon wait for a checkpoint, or do.
 bool journal_is_short(const struct journal *j);
+// Bytes that its files have together, with those that are being made or grown.
+uint64_t journal_files_bytes(const struct journal *j);
 // Bytes that its files may come to have together.
 uint64_t journal_capacity(const struct journal *j);
 // Bytes of the files that are full and await a checkpoint.

@@ -121,8 +121,7 @@ uint64_t journal_bytes_left(const struct journal *j)
     return g->file && taken < j->cur->bytes ? j->cur->bytes - taken : 0;
 }
 
-// With those that are being made or grown.
-static uint64_t files_bytes(const struct journal *j)
+uint64_t journal_files_bytes(const struct journal *j)
 {
     uint64_t bytes = 0;
     for (const struct jfile *f = j->files; f < j->files + j->files_n; f++)
@@ -132,7 +131,7 @@ static uint64_t files_bytes(const struct journal *j)
 
 uint64_t journal_capacity(const struct journal *j)
 {
-    uint64_t bytes = files_bytes(j),
+    uint64_t bytes = journal_files_bytes(j),
              more = (uint64_t)(j->files_most - j->files_n) * ADDED_MAX * j->cfg.file_bytes;
     return reactor_now(j->r) < j->add_at ? bytes : SL_MAX(bytes, SL_MIN(bytes + more, j->cfg.bytes_most));
 }
@@ -402,7 +401,7 @@ static uint64_t added_bytes(const struct journal *j)
 static bool may_add(struct journal *j)
 {
     uint32_t ahead = 0;
-    uint64_t total, usable, bytes = files_bytes(j);
+    uint64_t total, usable, bytes = journal_files_bytes(j);
     if (j->files_n == j->files_most || bytes >= j->wanted || bytes + added_bytes(j) > j->cfg.bytes_most ||
         reactor_now(j->r) < j->add_at)
         return false;

@@ -45,6 +45,12 @@ int reused_mark_segments(struct log *l, const struct recover_dir *d)
     return rc;
 }
 
+// Not if nobody knows which batches the marker would allow. Nor where a copy may share its old blocks: this run has no ballast for them (S8).
+static bool takes_batches(struct segment *s)
+{
+    return s->reuse.old_ms != INT64_MIN && !segment_try_open(s) && !fio_check_in_place(s->file);
+}
+
 int reused_settle(struct log *l, const struct recover_dir *d)
 {
     int rc = 0;
@@ -54,8 +60,8 @@ int reused_settle(struct log *l, const struct recover_dir *d)
             rc = segment_remove_marker(l->dir, d->markers.v[i]);
         else if (s && s->reuse.marked && s != log_active(l))
             rc = segment_cut(s, true);
-        else if (s && s->reuse.marked && s->reuse.old_ms == INT64_MIN)
-            s->reuse.old_ms = INT64_MAX; // nobody knows which batches the marker would allow
+        else if (s && s->reuse.marked && !takes_batches(s))
+            s->reuse.old_ms = INT64_MAX;
     }
     return rc;
 }

@@ -4,6 +4,8 @@
 
 #include "engine/base/list.h"
 
+struct log_env;
+
 struct reuse_config {
     uint64_t bytes; // of the files that wait on one disk; 0: no file is reused
     uint64_t ns;    // from a segment's deletion until the removal of its bytes begins
@@ -16,6 +18,10 @@ struct reuse_env {
     uint64_t short_since;     // when space became short, which ends all deadlines; UINT64_MAX: it is not
     bool has_strays;          // its directory may have new ones (recover/reused.h)
     bool warned;              // that a file system does not overwrite in place
+    bool may_share;   // a copy can share the blocks of its files, so none is reused without a ballast (S8)
+    uint64_t ballast; // bytes; 0: it has none
+    // Fiber. Makes the ballast, if there is space for it.
+    void (*make_ballast)(struct log_env *env);
 };
 
 struct segment_reuse {

@@ -1,7 +1,9 @@
 // Files, names, locks and clocks, as io.h promises them.
 #include "contract.h"
 
+#include <linux/fs.h>
 #include <linux/magic.h>
+#include <sys/ioctl.h>
 #include <sys/vfs.h>
 #include <time.h>
 
@@ -338,7 +340,7 @@ static int32_t op_check_in_place(struct io *io, io_file f)
     return test_wait(io, &t);
 }
 
-// The check itself changes nothing.
+// On XFS a real clone is the reference. The check itself changes nothing.
 static void test_check_in_place(void **state)
 {
     static const char block[IO_BLOCK] = "kept";
@@ -347,10 +349,13 @@ static void test_check_in_place(void **state)
     struct io *io = contract_io();
     assert_true(!on->kernel || !statfs(dir, &fs));
     io_file f = test_open(io, in_dir("a"), IO_RDWR | IO_CREATE);
+    io_file copy = test_open(io, in_dir("copy"), IO_RDWR | IO_CREATE);
     assert_int_equal(op_write(io, f, block, IO_BLOCK, 0, 0), IO_BLOCK);
     int32_t rc = op_check_in_place(io, f);
     bool in_place = fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC;
-    assert_int_equal(rc, in_place ? 0 : -EOPNOTSUPP);
+    bool shares = fs.f_type == XFS_SUPER_MAGIC && !ioctl(copy, FICLONE, f);
+    assert_int_equal(rc, shares ? IO_MAY_SHARE : in_place ? 0 : -EOPNOTSUPP);
+    test_close(io, copy);
     assert_int_equal(op_read(io, f, read, sizeof(read), 0), IO_BLOCK);
     assert_memory_equal(read, block, IO_BLOCK);
     test_close(io, f);
