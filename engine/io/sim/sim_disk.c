@@ -197,7 +197,8 @@ static uint64_t holes(const struct sim_inode *i, uint64_t pos, uint64_t len)
 static uint64_t takes(const struct sim_disk *d, const struct sim_inode *i, uint64_t pos, uint64_t len)
 {
     uint64_t n = holes(i, pos, len);
-    for (uint64_t k = pos / SIM_PAGE; (d->cow || d->reflinks) && len && k <= (pos + len - 1) / SIM_PAGE; k++) {
+    for (uint64_t k = pos / SIM_PAGE; (d->cow || d->reflinks) && len && k <= (pos + len - 1) / SIM_PAGE;
+         k++) {
         const struct sim_page *p = sim_inode_page(i, k);
         n += p && p->alloc && p->written && (d->cow || p->shared);
     }

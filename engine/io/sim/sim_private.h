@@ -22,7 +22,7 @@ struct sim_page {
     uint8_t dirty, bad; // per sector
     uint8_t written, dur_written;
     bool alloc, dur_alloc;
-    bool shared; // with a copy, which keeps its block
+    bool shared;        // with a copy, which keeps its block
     uint8_t *cur, *old; // NULL: zeros
     uint32_t alloc_seq;
     uint32_t seq[SIM_SECTORS]; // disk sequence of the last change

@@ -45,7 +45,8 @@ int reused_mark_segments(struct log *l, const struct recover_dir *d)
     return rc;
 }
 
-// Not if nobody knows which batches the marker would allow. Nor where a copy may share its old blocks: this run has no ballast for them (S8).
+// Not if nobody knows which batches the marker would allow.
+// Nor where a copy may share its old blocks, since this run has no ballast for them (S8).
 static bool takes_batches(struct segment *s)
 {
     return s->reuse.old_ms != INT64_MIN && !segment_try_open(s) && !fio_check_in_place(s->file);
