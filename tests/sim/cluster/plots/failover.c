@@ -112,10 +112,16 @@ void plot_slow_controller(struct stage *s)
     WITHIN(s, now(s) + 5 * SLOW, has_successor(s, c), "a controller with a slow disk stays active");
 }
 
+// Only appends are timed, and one that waits for a snapshot begins later.
+static void with_rare_snapshots(struct cluster *c, struct machine *m, struct config *cfg)
+{
+    machine_set(cfg, "metadata.log.max.record.bytes.between.snapshots", "1000000");
+}
+
 // Another leader's writes are fast again before the controller could have completed one append. Its own partition moves later.
 void plot_slow_controller_leads_partition(struct stage *s)
 {
-    struct cast c = begin(s);
+    struct cast c = begin_with(s, with_rare_snapshots);
     create_idle(s, "u", IDS(c.a, c.b, c.active), "2");
     create(s, IDS(c.active, c.a, c.b));
     for (int i = 0; i < 20; i++) {
@@ -126,7 +132,7 @@ void plot_slow_controller_leads_partition(struct stage *s)
     slow(s, c.active, SLOW);
     (void)stage_try_write_at(s, c.active, "t", -1);
     (void)stage_try_write_at(s, c.a, "u", -1);
-    WITHIN(s, began + 3 * SLOW, meta_find_topic(image_of(s, c.a), "u", 1)->partitions->isr_n == 2,
+    WITHIN(s, began + 2 * SLOW, meta_find_topic(image_of(s, c.a), "u", 1)->partitions->isr_n == 2,
            "producers wait for the disk of the controller");
     WITHIN(s, began + 5 * SEC,
            !stage_try_write_at(s, c.active, "t", -1) && stage_try_write_at(s, c.a, "t", -1),
