@@ -82,7 +82,8 @@ struct disk {
     _Atomic uint64_t reported[DISK_GAUGES]; // what the gauges have
     _Atomic uint64_t reuse_bytes;           // of deleted segment files that wait for reuse
     _Atomic uint64_t reused_bytes; // behind the ends of active segments in reused files, and in their ballast
-    _Atomic uint64_t kept_bytes;   // of deleted topics that wait for their delay
+    _Atomic uint64_t ballast_coming; // bytes that shards are allocating for that ballast now
+    _Atomic uint64_t kept_bytes;     // of deleted topics that wait for their delay
     _Atomic uint64_t look_at;
     _Atomic bool looking;
     struct disk_learner learner;

@@ -28,15 +28,6 @@ static uint64_t wanted_bytes(const struct shard *s)
     return SL_ALIGN_UP(journal_files_bytes(s->journal) + s->cfg.ring.bytes, (uint64_t)IO_BLOCK);
 }
 
-// The ballast must not make the disk short of space, even if all shards take theirs at once.
-static bool fits(const struct shard *s, uint64_t bytes)
-{
-    uint64_t total = 0;
-    uint64_t usable = 0;
-    return io_space_recent(s->cfg.dir, UINT64_MAX, &total, &usable) ||
-           usable >= disk_watch_keeping_mark(total) + bytes * s->cfg.shards;
-}
-
 // XFS wants free space for all of a range, and keeps what it got of one that did not fit.
 static int extend(const struct shard *s, uint64_t from, uint64_t to)
 {
@@ -53,6 +44,20 @@ static int extend(const struct shard *s, uint64_t from, uint64_t to)
     return rc ? rc : fio_sync_dir(s->cfg.journal.dir);
 }
 
+// A ballast must not make the disk short of space. Other shards may be taking theirs: what they have finished by the time that this one
+// counts them shows in the measurement, which therefore comes second.
+static int extend_if_fits(const struct shard *s, uint64_t from, uint64_t to)
+{
+    struct disk *d = s->env.sched.disk;
+    uint64_t total = 0;
+    uint64_t usable = 0;
+    uint64_t coming = d->ballast_coming += to - from;
+    bool fits = io_space(s->cfg.dir, &total, &usable) || usable >= disk_watch_keeping_mark(total) + coming;
+    int rc = fits ? extend(s, from, to) : -ENOSPC;
+    d->ballast_coming -= to - from;
+    return rc;
+}
+
 // Holds ballast_lock.
 static int grow(struct shard *s)
 {
@@ -60,7 +65,7 @@ static int grow(struct shard *s)
     uint64_t wanted = wanted_bytes(s);
     if (has >= wanted || s->stopping || s->env.failed)
         return 0;
-    int rc = fits(s, wanted - has) ? extend(s, has, wanted) : -ENOSPC;
+    int rc = extend_if_fits(s, has, wanted);
     if (!rc)
         s->env.reuse.ballast = wanted;
     else if (rc == -EIO && !s->env.failed)
@@ -78,7 +83,8 @@ static void make(struct log_env *env)
 {
     struct shard *s = SL_CONTAINER_OF(env, struct shard, env);
     fiber_lock(&s->reused.ballast_lock);
-    s->reused.grow_at = grow(s) ? reactor_now(s->r) + GROW_RETRY_NS : 0;
+    if (reactor_now(s->r) >= s->reused.grow_at && grow(s))
+        s->reused.grow_at = reactor_now(s->r) + GROW_RETRY_NS;
     fiber_unlock(&s->reused.ballast_lock);
 }
 
@@ -86,6 +92,7 @@ static void grow_fiber(void *arg)
 {
     struct shard *s = arg;
     make(&s->env);
+    s->reused.grows = false;
     shard_fiber_ends(s);
 }
 
@@ -105,13 +112,15 @@ static void remove_fiber(void *arg)
 void reuse_ballast_tick(struct shard *s, bool gives_way)
 {
     struct reuse_env *e = &s->env.reuse;
-    if (!e->ballast || s->reused.grow_at == UINT64_MAX)
+    if (!e->ballast || s->reused.grows)
         return;
     if (gives_way) {
         e->ballast = 0;
+        // Its space would make the disk ample again, and each new shortage puts kept topics at risk.
+        s->reused.grow_at = reactor_now(s->r) + e->cfg.ns;
         shard_spawn(s, remove_fiber, s);
     } else if (e->ballast < wanted_bytes(s) && reactor_now(s->r) >= s->reused.grow_at) {
-        s->reused.grow_at = UINT64_MAX;
+        s->reused.grows = true;
         shard_spawn(s, grow_fiber, s);
     }
 }

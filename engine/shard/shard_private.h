@@ -274,7 +274,8 @@ struct shard {
         uint64_t could_free; // bytes, on the whole disk, when space became short
         // reuse_ballast.c
         struct fiber_mutex ballast_lock; // its file
-        uint64_t grow_at; // the tick does not try earlier, monotonic ns; UINT64_MAX: it is trying
+        uint64_t grow_at;                // it is neither made nor grown earlier, monotonic ns
+        bool grows;                      // by a fiber of the tick
     } reused;
     struct { // producer_limit.c
         struct timer tick;

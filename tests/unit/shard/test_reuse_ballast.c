@@ -124,7 +124,7 @@ static struct broker *up(uint64_t seed, bool reflinks)
     drawn.value = 20000 + (uint32_t)sl_rand_below(&b->rand, 200000);
     drawn.caching = sl_rand_chance(&b->rand, 1, 3);
     drawn.copied_while_waiting = sl_rand_chance(&b->rand, 1, 2);
-    b->cfg.reuse = (struct reuse_config){.bytes = SEGMENT, .ns = 3600 * T_SECOND};
+    b->cfg.reuse = (struct reuse_config){.bytes = SEGMENT, .ns = 300 * T_SECOND};
     b->cfg.journal.file_bytes = JOURNAL_FILE;
     b->cfg.ring.bytes = RING;
     if (reflinks)
@@ -190,6 +190,7 @@ static void has_no_space_for_it(struct broker *b)
     sim_disk_set_capacity(b->host, 0);
     append_until_roll(b);
     assert_int_equal(reused(b), 0);
+    fiber_sleep(10 * T_SECOND); // until it is tried again
     expire_first(b);
     append_until_roll(b);
     assert_int_equal(reused(b), 1);
@@ -229,6 +230,12 @@ static void gives_way(struct broker *b)
     fiber_sleep(TICKS_MS * MS);
     assert_int_equal(sim_disk_size(b->host, BALLAST), -ENOENT);
     space_returns(b);
+    expire_first(b);
+    assert_int_equal(sim_disk_size(b->host, BALLAST), -ENOENT);
+    append_until_roll(b);
+    fiber_sleep(b->cfg.reuse.ns);
+    expire_first(b);
+    assert_true(sim_disk_size(b->host, BALLAST) > 0);
 }
 
 static void ballast_goes_after_the_last_reused_segment(void **state)
