@@ -193,6 +193,8 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_RING_NO_HEAD] = CUT_IN_REPLAY,
     [SL_CANARY_RING_NOT_SYNCED] = CUT_IN_REPLAY,
     [SL_CANARY_RING_NOT_REPLAYED] = RING SCRIPT("serving,wait=20,kill"),
+    [SL_CANARY_RING_UNREADABLE_SKIPPED] = RING SET("unreadable-is-torn=0")
+                                          SCRIPT("serving,wait=20,kill,journal-replayed,fail-reads,ring-scanned,heal"),
     [SL_CANARY_RING_TORN_KEPT] = RING SET("flush-ms=10,slow-disk=1,max-batch=12000") SCRIPT("serving,wait=50,within=50,kill"),
     [SL_CANARY_RING_RESET_IGNORED] = "--follower" RING " --without cuts",
     [SL_CANARY_RING_OLD_GENERATION] = "--follower" RING SET("compacted=0,ring-kb=4096,lives=20,max-batch=600,flush-ms=150000")

@@ -82,13 +82,13 @@ static int read_singly(struct ring_reader *rd, uint64_t at, size_t n)
     return 0;
 }
 
-// Makes the buffer [at, at + n) of the open file. What cannot be read is zeros.
+// Makes the buffer [at, at + n) of the open file.
 static int load(struct ring_reader *rd, uint64_t at, size_t n)
 {
     int rc = reserve(rd, n);
     rc = rc ? rc : fio_read(rd->handle, rd->buf, n, at);
     if (rc < 0)
-        return rc == -EIO ? read_singly(rd, at, n) : rc;
+        return rc == -EIO && rd->skips_unreadable ? read_singly(rd, at, n) : rc;
     memset(rd->buf + rc, 0, n - (size_t)rc);
     return 0;
 }

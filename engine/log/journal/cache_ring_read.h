@@ -1,7 +1,8 @@
 // Reads the files that a shard's cache ring has left (cache_ring_format.h). Fibers.
 //
-// The reads are buffered: after a kill the bytes are only in the page cache. After a power failure any of their blocks may be missing, of
-// an earlier lap, or unreadable. None of that is an error, because nothing that was synced depends on a ring.
+// The reads are buffered: after a kill the bytes are only in the page cache. After a power failure any of their blocks may be missing or of
+// an earlier lap. That is no error, because nothing that was synced depends on a ring. An unreadable block is one: the path to the disk
+// may be away for a while, and after a kill the block may hold acknowledged records (S20).
 #ifndef SLUICE_ENGINE_LOG_JOURNAL_CACHE_RING_READ_H
 #define SLUICE_ENGINE_LOG_JOURNAL_CACHE_RING_READ_H
 
@@ -14,11 +15,12 @@ struct ring_reader {
     const char *dir; // the journal directory
     const struct sl_uuid *life;
     uint32_t shard;
+    bool skips_unreadable; // such blocks count as zeros (sluice.unreadable.is.torn)
     // The rest is zero at first.
     char path[SL_PATH_BYTES]; // of the last file that was tried
     uint64_t *numbers;        // of the files, ascending, after ring_reader_list
     uint32_t numbers_n, numbers_cap;
-    uint32_t unreadable; // blocks
+    uint32_t unreadable; // blocks that were skipped
     bool is_open;
     io_file handle;
     uint64_t number; // of the open file

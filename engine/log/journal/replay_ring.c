@@ -27,7 +27,11 @@ struct ring_replay {
 
 static struct ring_reader reader_of(const struct replay_source *from, uint32_t shard)
 {
-    return (struct ring_reader){.dir = from->dir, .life = from->life, .shard = shard};
+    return (struct ring_reader){.dir = from->dir,
+                                .life = from->life,
+                                .shard = shard,
+                                .skips_unreadable =
+                                    from->unreadable_is_torn || SL_CANARY(RING_UNREADABLE_SKIPPED)};
 }
 
 static struct log_tail tail_of(const struct replay_log *l)
@@ -150,6 +154,7 @@ static int read_ring(struct ring_replay *x, size_t window, char *err, size_t cap
 {
     int rc = ring_reader_list(&x->rd);
     rc = rc ? rc : ring_reader_scan(&x->rd, window, note_entry, x);
+    SL_POINT("ring-scanned");
     // Recovery rewrites blocks whose earlier bytes only the ring has, and a power failure may tear them (S5).
     int unsynced = !rc && x->noted && !SL_CANARY(RING_NOT_SYNCED) ? ring_reader_sync(&x->rd) : 0;
     if (unsynced)
