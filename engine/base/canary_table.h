@@ -100,7 +100,7 @@
     X(RING_NO_HEAD, "S5: the ring lacks the head of a block that its replay rewrites")                       \
     X(RING_NOT_SYNCED, "S5: a start replays the ring without syncing it")                                    \
     X(RING_NOT_REPLAYED, "S20: a start does not read the ring")                                              \
-    X(RING_UNREADABLE_SKIPPED, "S20: a start goes on without the blocks of the ring that it cannot read")    \
+    X(RING_UNREADABLE_SKIPPED, "S20: a start gives up the ring although the whole disk cannot be read")      \
     X(RING_TORN_KEPT, "S20: a torn direct batch ends the log although the ring has it")                      \
     X(RING_RESET_IGNORED, "S20: a start replays batches that were truncated, deleted or moved")              \
     X(RING_OLD_GENERATION, "S20: a start replays batches from before the checkpoint")                        \

@@ -20,6 +20,7 @@
 #define RESCUE_DIR       "rescue"
 
 // In JOURNAL_DIR.
+#define JOURNAL_CURRENT_FILE "current"
 #define BALLAST_FILE         "ballast"
 #define REUSE_BALLAST_PREFIX "ballast-reuse-" // and the shard's number
 

@@ -1,6 +1,8 @@
 // See cache_ring_read.h.
 #include "engine/log/journal/cache_ring_read.h"
 
+#include "engine/base/canary.h"
+#include "engine/base/file_names.h"
 #include "engine/base/sort.h"
 #include "engine/base/vec.h"
 
@@ -67,12 +69,33 @@ static int reserve(struct ring_reader *rd, size_t n)
     return rd->buf ? 0 : -ENOMEM;
 }
 
+// Reads a file that this start has read before, from the disk itself.
+static int check_disk(const struct ring_reader *rd)
+{
+    char path[SL_PATH_BYTES];
+    (void)snprintf(path, sizeof(path), "%s/" JOURNAL_CURRENT_FILE, rd->dir);
+    io_file f = fio_open(path, IO_RDONLY | IO_DIRECT, 0);
+    if (f < 0)
+        return f;
+    uint8_t *block = aligned_alloc(IO_BLOCK, IO_BLOCK);
+    int rc = block ? fio_read_once(f, block, IO_BLOCK, 0) : -ENOMEM;
+    free(block);
+    (void)fio_close(f);
+    return SL_MIN(rc, 0);
+}
+
 // After the whole piece has failed in spite of patience.
 static int read_singly(struct ring_reader *rd, uint64_t at, size_t n)
 {
     for (size_t i = 0, k = 0; i < n; i += k) {
         k = SL_MIN(n - i, (size_t)(IO_BLOCK - (at + i) % IO_BLOCK));
         int rc = fio_read_once(rd->handle, rd->buf + i, k, at + i);
+        if (rc == -EIO && !SL_CANARY(RING_UNREADABLE_SKIPPED)) {
+            rc = check_disk(rd);
+            if (rc)
+                return rc;
+            rc = fio_read_once(rd->handle, rd->buf + i, k, at + i); // the disk may have just returned
+        }
         if (rc < 0 && rc != -EIO)
             return rc;
         size_t got = (size_t)SL_MAX(rc, 0);
@@ -82,13 +105,13 @@ static int read_singly(struct ring_reader *rd, uint64_t at, size_t n)
     return 0;
 }
 
-// Makes the buffer [at, at + n) of the open file.
+// Makes the buffer [at, at + n) of the open file. What cannot be read is zeros.
 static int load(struct ring_reader *rd, uint64_t at, size_t n)
 {
     int rc = reserve(rd, n);
     rc = rc ? rc : fio_read(rd->handle, rd->buf, n, at);
     if (rc < 0)
-        return rc == -EIO && rd->skips_unreadable ? read_singly(rd, at, n) : rc;
+        return rc == -EIO ? read_singly(rd, at, n) : rc;
     memset(rd->buf + rc, 0, n - (size_t)rc);
     return 0;
 }

@@ -1,8 +1,9 @@
 // Reads the files that a shard's cache ring has left (cache_ring_format.h). Fibers.
 //
-// The reads are buffered: after a kill the bytes are only in the page cache. After a power failure any of their blocks may be missing or of
-// an earlier lap. That is no error, because nothing that was synced depends on a ring. An unreadable block is one: the path to the disk
-// may be away for a while, and after a kill the block may hold acknowledged records (S20).
+// The reads are buffered: after a kill the bytes are only in the page cache. After a power failure any of their blocks may be missing, of
+// an earlier lap, or unreadable. None of that is an error, because nothing that was synced depends on a ring.
+// But a disk of which nothing can be read may only be away for a while,
+// and after a kill the ring holds acknowledged records: that is -EIO (S20).
 #ifndef SLUICE_ENGINE_LOG_JOURNAL_CACHE_RING_READ_H
 #define SLUICE_ENGINE_LOG_JOURNAL_CACHE_RING_READ_H
 
@@ -15,12 +16,11 @@ struct ring_reader {
     const char *dir; // the journal directory
     const struct sl_uuid *life;
     uint32_t shard;
-    bool skips_unreadable; // such blocks count as zeros (sluice.unreadable.is.torn)
     // The rest is zero at first.
     char path[SL_PATH_BYTES]; // of the last file that was tried
     uint64_t *numbers;        // of the files, ascending, after ring_reader_list
     uint32_t numbers_n, numbers_cap;
-    uint32_t unreadable; // blocks that were skipped
+    uint32_t unreadable; // blocks
     bool is_open;
     io_file handle;
     uint64_t number; // of the open file

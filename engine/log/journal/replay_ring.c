@@ -27,11 +27,7 @@ struct ring_replay {
 
 static struct ring_reader reader_of(const struct replay_source *from, uint32_t shard)
 {
-    return (struct ring_reader){.dir = from->dir,
-                                .life = from->life,
-                                .shard = shard,
-                                .skips_unreadable =
-                                    from->unreadable_is_torn || SL_CANARY(RING_UNREADABLE_SKIPPED)};
+    return (struct ring_reader){.dir = from->dir, .life = from->life, .shard = shard};
 }
 
 static struct log_tail tail_of(const struct replay_log *l)

@@ -68,7 +68,7 @@ int store_read_current(struct store *s, char *err, size_t cap)
     char path[SL_PATH_BYTES];
     uint8_t *image;
     size_t n;
-    store_journal_path(s, "current", path);
+    store_journal_path(s, JOURNAL_CURRENT_FILE, path);
     int rc = fio_read_file(path, CURRENT_MAX, &image, &n);
     if (rc == -ENOENT)
         return 0; // no life was in force yet, or none is any more
@@ -147,8 +147,8 @@ void store_new_life(struct store *s, struct sl_uuid *life)
 // `keep`: names that begin like this stay; NULL: none.
 static bool is_leftover(void *keep, const struct io_dirent *e)
 {
-    return !e->is_dir &&
-           !(keep && (strcmp(e->name, "current") == 0 || strncmp(e->name, keep, strlen(keep)) == 0));
+    return !e->is_dir && !(keep && (strcmp(e->name, JOURNAL_CURRENT_FILE) == 0 ||
+                                    strncmp(e->name, keep, strlen(keep)) == 0));
 }
 
 // Removes every file of the journal directory, but those of the life that is kept, and syncs the directory.
@@ -224,7 +224,7 @@ static int write_current(struct store *s, uint32_t shards, const struct sl_uuid 
     uint8_t image[CURRENT_MAX];
     char path[SL_PATH_BYTES];
     size_t n = current_encode(image, life, shards);
-    store_journal_path(s, "current", path);
+    store_journal_path(s, JOURNAL_CURRENT_FILE, path);
     return fio_write_file(path, image, n);
 }
 
@@ -524,7 +524,7 @@ int store_flag_journal(struct store *s)
 static int remove_journals(struct store *s)
 {
     char path[SL_PATH_BYTES];
-    store_journal_path(s, "current", path);
+    store_journal_path(s, JOURNAL_CURRENT_FILE, path);
     int rc = fio_unlink(path, false);
     if (rc == 0 || rc == -ENOENT)
         rc = fio_sync_dir(s->journal_dir);
