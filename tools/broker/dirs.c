@@ -131,14 +131,15 @@ static void open_fiber(void *arg)
     bool has_peers = cfg_clustered(o->b->cfg);
     if (o->d->store && o->rc == -EIO && !has_peers)
         sl_log(SL_ERROR, "broker",
-               "a journal cannot be read: check the disk. After a power failure, start once with "
-               "sluice.unreadable.is.torn=true dir=%s",
+               "a journal cannot be read: check the disk, and start again. If that fails too after a power "
+               "failure, start once with sluice.unreadable.is.torn=true dir=%s",
                o->d->path);
     else if (o->d->store && (o->rc == -EUCLEAN || o->rc == -EIO))
         sl_log(SL_ERROR, "broker",
                "a journal cannot be read: %s or, to %s, run `mv %s/" JOURNAL_DIR
                " /var/tmp/journal-%lld` and then `sluice log give-up %s --journal`",
-               o->rc == -EIO ? "after a power failure start once with sluice.unreadable.is.torn=true"
+               o->rc == -EIO ? "check the disk, and start again. If that fails too, after a power failure "
+                               "start once with sluice.unreadable.is.torn=true"
                              : "put its files back",
                has_peers
                    ? "rebuild its replicas from the others, and give up the records that no other replica has"
