@@ -231,10 +231,16 @@ static void name_run(struct later_work *w, bool go)
     log_broken(l, rc); // a shortage: it is tried again by the next write-back or checkpoint
 }
 
+// Naming a reused file takes three syncs instead of one, and until then its records go to the journal and stay there. Logs that are
+// filled evenly roll together, so a few at a time would let the journal fill. Side by side they share the file system's commits.
 void ahead_name_later(struct log *l)
 {
+    enum { TIMES_REUSED = 32 };
     l->ahead.naming = true;
-    later_add(&l->env->names, &l->ahead.give_name, l->direct);
+    if (log_active(l)->reuse.marked)
+        later_add_many(&l->env->names, &l->ahead.give_name, TIMES_REUSED);
+    else
+        later_add(&l->env->names, &l->ahead.give_name, l->direct);
 }
 
 bool ahead_is_naming(const struct log *l)

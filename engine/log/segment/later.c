@@ -30,7 +30,7 @@ static void later_fiber(void *arg)
 }
 
 // Without memory for a fiber it waits for the next call.
-void later_add(struct later *q, struct later_work *w, bool urgent)
+static void add(struct later *q, struct later_work *w, bool urgent, uint32_t most)
 {
     if (!list_linked(&w->node)) {
         if (urgent)
@@ -38,8 +38,18 @@ void later_add(struct later *q, struct later_work *w, bool urgent)
         else
             list_push_back(&q->waiting, &w->node);
     }
-    if (q->running < q->most && fiber_spawn(w->log->env->r, later_fiber, q, 0))
+    if (q->running < most && fiber_spawn(w->log->env->r, later_fiber, q, 0))
         q->running++;
+}
+
+void later_add(struct later *q, struct later_work *w, bool urgent)
+{
+    add(q, w, urgent, q->most);
+}
+
+void later_add_many(struct later *q, struct later_work *w, uint32_t times)
+{
+    add(q, w, true, files_workers(&w->log->env->files, q->most * times));
 }
 
 void later_forget(struct later *q, const struct log_home *l)

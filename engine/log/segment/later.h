@@ -27,6 +27,8 @@ void later_init(struct later *q, uint32_t most);
 void later_work_init(struct later_work *w, struct log_home *l, void (*run)(struct later_work *w, bool go));
 // Asks for a turn, the next one if it is `urgent`. Nothing happens if it waits for one already.
 void later_add(struct later *q, struct later_work *w, bool urgent);
+// Asks for the next turn, for work of which `times` as much may run at the same time, as far as the limit of open files allows.
+void later_add_many(struct later *q, struct later_work *w, uint32_t times);
 // The log's work that waits is forgotten.
 void later_forget(struct later *q, const struct log_home *l);
 
