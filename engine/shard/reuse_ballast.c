@@ -51,7 +51,7 @@ static int extend_if_fits(const struct shard *s, uint64_t from, uint64_t to)
     struct disk *d = s->env.sched.disk;
     uint64_t total = 0;
     uint64_t usable = 0;
-    uint64_t coming = d->ballast_coming += to - from;
+    uint64_t coming = atomic_fetch_add(&d->ballast_coming, to - from) + (to - from);
     bool fits = io_space(s->cfg.dir, &total, &usable) || usable >= disk_watch_keeping_mark(total) + coming;
     int rc = fits ? extend(s, from, to) : -ENOSPC;
     d->ballast_coming -= to - from;
