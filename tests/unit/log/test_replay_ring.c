@@ -2,6 +2,7 @@
 // lost. The model calls an entry present if the file has its very bytes.
 #include "tests/rig/log_journal.h"
 
+#include "engine/base/file_names.h"
 #include "engine/base/path_sizes.h"
 #include "engine/log/journal/cache_ring_format.h"
 #include "tests/unit/base/sample.h"
@@ -249,6 +250,8 @@ static void write_files(void *arg)
     char path[SL_PATH_BYTES];
     const uint8_t *id = m->life.b;
     assert_int_equal(fio_mkdir(DIR, 0700), 0);
+    // Replay only checks that it can be read.
+    assert_int_equal(fio_write_file(DIR "/" JOURNAL_CURRENT_FILE, id, sizeof(m->life.b)), 0);
     (void)t_end(&m->journal, 0);
     journal_file_path(&cfg, 0, path, sizeof(path));
     assert_int_equal(fio_write_file(path, m->journal.data, m->journal.at), 0);
