@@ -1,5 +1,6 @@
-// Brokers store ACLs, users and quotas that cannot do what was meant, as Kafka's do. The commands and the console find them here, before
-// they change anything. Functions that take a client run on a fiber of its reactor; the others are pure.
+// Brokers store ACLs, users and quotas that cannot do what was meant, as Kafka's do, and settings that delete records. The commands and the
+// console find them here and in retention.h, before they change anything.
+// Functions that take a client run on a fiber of its reactor; the others are pure.
 #ifndef SLUICE_TOOLS_ACCESS_VET_H
 #define SLUICE_TOOLS_ACCESS_VET_H
 
@@ -7,13 +8,14 @@
 #include "engine/client/client.h"
 #include "proto/gen/alter_client_quotas_request.h"
 
-// The commands print a warning and continue; the console has it confirmed.
-enum vet_level { VET_FINE, VET_NOTE, VET_WARNING, VET_REFUSAL };
+// The commands print a warning and continue, but ask before a loss. The console has both confirmed.
+enum vet_level { VET_FINE, VET_NOTE, VET_WARNING, VET_LOSS, VET_REFUSAL };
 
 struct vet_finding {
     struct vet_finding *next;
     enum vet_level level;
-    char text[]; // may quote what was typed: escape it
+    const char *gist; // what a consent is for: the text, or for a loss its part that lasts
+    char text[];      // may quote what was typed: escape it
 };
 
 struct vet {
@@ -24,6 +26,11 @@ struct vet {
 
 // Appends a finding, unless there is one with the same text.
 __attribute__((format(printf, 3, 4))) void vet_add(struct vet *v, enum vet_level level, const char *fmt, ...);
+// The same for a loss. Its counts change while a person reads them, so `gist` names it without them. It must live as long as the arena.
+__attribute__((format(printf, 3, 4))) void vet_add_loss(struct vet *v, const char *gist, const char *fmt,
+                                                        ...);
+// Formats a text in the arena.
+__attribute__((format(printf, 2, 3))) const char *vet_text(struct vet *v, const char *fmt, ...);
 // Whether a name begins or ends with a blank, or has a control character. Lists do not show that.
 bool vet_has_blanks(const char *name);
 
@@ -33,10 +40,12 @@ struct acl_text vet_read_principal(struct vet *v, const char *typed);
 struct acl_text vet_read_host(struct vet *v, const char *typed);
 void vet_read_resource(struct acl *a, int8_t resource, const char *typed);
 bool vet_operation_applies(int8_t operation, int8_t resource);
-// Checks the operation and the resource's name.
+// Checks the principal, the operation and the resource's name.
 void vet_acl(struct vet *v, const struct acl *a);
 // Whether its name can be that of no topic, and of no subject of the schema registry.
 bool vet_acl_is_useless(const struct acl *a);
+// Whether its principal, or a name that is no topic's, looks like a list. Such a denial is refused, although it can match.
+bool vet_acl_is_list(const struct acl *a);
 
 // ---- users.c, quotas.c ------------------------------------------------------------------------------------------------
 // These return 0, or -errno with client_error. What the cluster does not let the client see is not checked. `is_new`: the person means

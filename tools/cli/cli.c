@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "engine/base/must.h"
 #include "engine/base/units.h"
 #include "engine/client/program.h"
 #include "tools/cli/commands.h"
@@ -15,6 +16,8 @@
 #include "tools/cli/profile.h"
 #include "tools/cli/progress.h"
 #include "engine/base/text.h"
+#include "tools/access/retention.h"
+#include "tools/cli/vetting.h"
 #include "tools/cli/when.h"
 
 #define CLIENT_ID "sluice"
@@ -178,6 +181,28 @@ void cli_done(struct cli *c, const char *kind, const char *name, const char *don
     out_end(&c->out);
 }
 
+struct cli_pin {
+    struct cli_pin *next;
+    const char *name;
+    struct sl_uuid id;
+};
+
+void cli_pin_topic(struct cli *c, const char *name, const struct sl_uuid *id)
+{
+    struct cli_pin *pin = must_array(&c->arena, 1, sizeof(*pin));
+    *pin = (struct cli_pin){c->pins, name, *id};
+    c->pins = pin;
+}
+
+static bool pins_hold(struct cli *c)
+{
+    struct vet v = {.arena = &c->arena};
+    int rc = 0;
+    for (const struct cli_pin *pin = c->pins; pin && !rc; pin = pin->next)
+        rc = vet_same_topic(&v, c->client, pin->name, &pin->id);
+    return vetting_report(c, &v, rc) == CLI_OK;
+}
+
 bool cli_sure(struct cli *c, const char *fmt, ...)
 {
     char answer[16] = "";
@@ -197,7 +222,7 @@ bool cli_sure(struct cli *c, const char *fmt, ...)
         c->failures++;
         return false;
     }
-    return true;
+    return pins_hold(c);
 }
 
 // ---- the cluster ----------------------------------------------------------------------------------------------------

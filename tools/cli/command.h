@@ -8,6 +8,8 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "tools/access/destroys.h"
+
 struct argp;
 struct cli;
 
@@ -31,6 +33,7 @@ struct cli_command {
     int (*run)(struct cli *c);        // on a fiber; the exit status
     int least, most;                  // arguments; most below 0: any number
     enum cli_kind kind;               // of its first argument
+    enum destroys destroys;
 };
 
 // Commands that read their own arguments: those over files, the load generator. argv[0] is "sluice NAME".
@@ -38,6 +41,7 @@ struct cli_program {
     const char *name, *usage, *doc;
     int (*run)(int argc, char **argv);
     const struct argp *argp; // its options and help; NULL: it has none
+    enum destroys destroys;
 };
 
 extern const struct cli_command cli_commands[]; // name NULL ends it

@@ -8,6 +8,7 @@
 #include "engine/base/table.h"
 #include "engine/base/time_units.h"
 #include "engine/io/fiber.h"
+#include "tools/access/destroys.h"
 #include "tools/console/console.h"
 #include "tools/console/series.h"
 #include "tools/console/survey.h"
@@ -114,6 +115,7 @@ struct route {
     const char *path;
     enum console_right needs;
     void (*serve)(struct exchange *x);
+    enum destroys destroys;
     bool large; // its body may hold a schema
 };
 // From the head alone. NULL: it is answered.
@@ -177,9 +179,6 @@ void serve_produce(struct exchange *x);
 void serve_export(struct exchange *x);
 void serve_acl(struct exchange *x);
 void serve_user(struct exchange *x);
-// `rc` is the result of the check. False: refused. Warnings get status 409, until the request repeats their text in "accepted".
-struct vet;
-bool x_vetted(struct exchange *x, const struct vet *v, int rc);
 void serve_mirrors(struct exchange *x);
 
 // schemas.c
@@ -192,6 +191,11 @@ void serve_schema_check(struct exchange *x);
 void serve_schema_save(struct exchange *x);
 
 // guard.c. False: refused.
+// `rc` is the result of the check. Warnings and losses get status 409, until "accepted" in the request is the response's "accept".
+struct vet;
+bool x_vetted(struct exchange *x, const struct vet *v, int rc);
+// For a change whose page has asked already: the request must have "confirmed":true.
+bool x_confirmed(struct exchange *x);
 bool guard_topic(struct exchange *x, struct kp_str topic); // may its records or partitions be changed?
 // Fiber. Checks a request of /api/call, and replaces settings such as 30d with plain numbers.
 bool guard_request(struct exchange *x, int16_t api, void *req);

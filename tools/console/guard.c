@@ -25,6 +25,38 @@ static const char *text_of(struct exchange *x, struct kp_str s)
     return s.n > 0 ? must_have(arena_strndup(&x->arena, s.p, (size_t)s.n)) : "";
 }
 
+// Has the findings accepted, by a request that repeats the response's "accept".
+static void ask(struct exchange *x, const char *text, const char *accept)
+{
+    x->status = 409;
+    sbuf_reset(&x->out);
+    sbuf_putc(&x->out, '{');
+    json_put_text(&x->out, "error", text);
+    json_put_text(&x->out, "accept", accept);
+    sbuf_puts(&x->out, "}\n");
+}
+
+bool x_vetted(struct exchange *x, const struct vet *v, int rc)
+{
+    struct sbuf text = {0}, gist = {0};
+    const char *accepted = x_text(x, "accepted");
+    for (const struct vet_finding *f = v->first; f; f = f->next) {
+        if (v->worst == VET_REFUSAL && f->level != VET_REFUSAL)
+            continue;
+        sbuf_printf(&text, "%s%s.", text.len ? "\n" : "", f->text);
+        sbuf_printf(&gist, "%s%s.", gist.len ? "\n" : "", f->gist);
+    }
+    if (rc)
+        x_lost(x);
+    else if (v->worst == VET_REFUSAL)
+        x_refuse(x, 400, "%s", sbuf_cstr(&text));
+    else if (text.len && (!accepted || strcmp(accepted, sbuf_cstr(&gist)) != 0))
+        ask(x, sbuf_cstr(&text), sbuf_cstr(&gist));
+    sbuf_free(&text);
+    sbuf_free(&gist);
+    return x->status == 200;
+}
+
 bool guard_topic(struct exchange *x, struct kp_str topic)
 {
     const char *name = text_of(x, topic);
@@ -110,6 +142,12 @@ static bool guard_quotas(struct exchange *x, const struct kp_alter_client_quotas
     if (q->entries_n != 1) {
         x_refuse(x, 400, "The console changes one quota at a time.");
         return false;
+    }
+    for (int32_t i = 0; i < q->entries->ops_n; i++) { // "typed" has the values as a person wrote them, by key
+        const char *key = text_of(x, q->entries->ops[i].key);
+        struct kp_str typed = x_string(json_member(x->in, "typed"), key);
+        if (typed.n > 0 && !units_quota(key, text_of(x, typed), &x->arena, &q->entries->ops[i].value))
+            vet_add(&v, VET_REFUSAL, "%.100s=%.100s: must be a number, or for bytes a size such as 10MiB", key, typed.p);
     }
     return x_vetted(x, &v, vet_quota(&v, x->view->client, q->entries, x_flag(x, "new")));
 }

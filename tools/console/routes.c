@@ -36,8 +36,8 @@ static const struct route ROUTES[] = {
     {"/api/subjects", CONSOLE_READ, serve_subjects},
     {"/api/subject", CONSOLE_READ, serve_subject},
     {"/api/schema", CONSOLE_READ, serve_schema},
-    {"/api/schema-check", CONSOLE_READ, serve_schema_check, true},
-    {"/api/schema-save", CONSOLE_WRITE, serve_schema_save, true},
+    {"/api/schema-check", CONSOLE_READ, serve_schema_check, .large = true},
+    {"/api/schema-save", CONSOLE_WRITE, serve_schema_save, .large = true},
 };
 
 static void serve_file(struct exchange *x)

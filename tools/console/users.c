@@ -9,24 +9,6 @@
 #include "tools/access/credential.h"
 #include "tools/access/vet.h"
 
-bool x_vetted(struct exchange *x, const struct vet *v, int rc)
-{
-    struct sbuf text = {0};
-    const char *accepted = x_text(x, "accepted");
-    for (const struct vet_finding *f = v->first; f; f = f->next)
-        if (v->worst < VET_REFUSAL || f->level == VET_REFUSAL)
-            sbuf_printf(&text, "%s%s.", text.len ? "\n" : "", f->text);
-    if (rc) {
-        x_lost(x);
-    } else if (v->worst == VET_REFUSAL) {
-        x_refuse(x, 400, "%s", sbuf_cstr(&text));
-    } else if (text.len && (!accepted || strcmp(accepted, sbuf_cstr(&text)) != 0)) {
-        x_refuse_with(x, 409, sbuf_cstr(&text));
-    }
-    sbuf_free(&text);
-    return x->status == 200;
-}
-
 // `done`: what was changed before.
 static void refuse(struct exchange *x, int16_t error, struct kp_str message, const char *done)
 {

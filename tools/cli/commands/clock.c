@@ -1,18 +1,13 @@
 // `sluice clock show` and `sluice clock accept` (docs/OPERATIONS.md).
-#include "tools/cli/commands/clock.h"
-
-#include "engine/base/must.h"
-#include "engine/client/node_clock.h"
-#include "engine/client/pipeline.h"
 #include "engine/io/expiry_clock.h"
-#include "proto/gen/keys.h"
+#include "tools/access/lookup.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/commands/topic.h"
 
 #define ACCEPTED_KEY "sluice.clock.accepted.ms"
 // A node accepts within a second, and learns within six more that the others have.
 enum { ACCEPT_TRIES = 30, RETRY_NS = 500 * 1000 * 1000 };
-enum { SHOW_PATIENCE_MS = 5000, WARN_PATIENCE_MS = 2000 }; // for a silent broker, without --timeout
+enum { SHOW_PATIENCE_MS = 5000 }; // for a silent broker, without --timeout
 
 struct tally {
     uint32_t known, untrusted;
@@ -28,74 +23,30 @@ static bool connect_to_all(struct cli *c)
     return !rc;
 }
 
-struct broker_clock {
-    struct cli *c;
-    int32_t id;
-    struct node_clock_query q;
-    const char *failure; // NULL: it has responded
-    struct node_clock clock;
-    bool known, untrusted;
-};
-
-static void ask_clock(void *item)
-{
-    struct broker_clock *b = item;
-    struct cli *c = b->c;
-    node_clock_query_init(&b->q, b->id);
-    if (client_ask(c->client, (struct client_to){.route = CLIENT_NODE, .node = b->id}, KEY_DESCRIBE_CONFIGS,
-                   &b->q.request, &b->q.response, &c->arena))
-        b->failure = cli_text(c, kp_str_of(client_error(c->client)));
-    b->known = !b->failure && node_clock_take(&b->q.response, &b->clock);
-    b->untrusted = b->known && !kp_str_eq(b->clock.state, kp_str_of(clock_state_name(CLOCK_TRUSTED)));
-}
-
-// All at once, so that equal clocks show the same time.
-static struct broker_clock *ask_clocks(struct cli *c, uint32_t *n)
-{
-    *n = client_nodes_n(c->client);
-    struct broker_clock *all = must_array(&c->arena, *n, sizeof(*all));
-    for (uint32_t i = 0; i < *n; i++)
-        all[i] = (struct broker_clock){
-            .c = c, .id = client_node(c->client, i)->id, .clock = {-1, -1, KP_STR_NULL}};
-    client_each_at_once(ask_clock, all, *n, sizeof(*all));
-    return all;
-}
-
-uint32_t clock_count_untrusted(struct cli *c)
-{
-    uint32_t n = 0, untrusted = 0,
-             timeout = client_swap_timeout(c->client, c->timeout_ms ?: WARN_PATIENCE_MS);
-    const struct broker_clock *all = ask_clocks(c, &n);
-    client_set_timeout(c->client, timeout);
-    for (uint32_t i = 0; i < n; i++)
-        untrusted += all[i].untrusted;
-    return untrusted;
-}
-
 // A broker that merely lacks the feature is no failure.
-static void report_failure(const struct broker_clock *b)
+static void report_failure(struct cli *c, const struct broker_clock *b)
 {
     const struct kp_describe_configs_response *m = &b->q.response;
     if (b->failure)
-        cli_error(b->c, "the clock of broker %d is not known: %s", b->id, b->failure);
+        cli_error(c, "the clock of broker %d is not known: %s", b->to.node, b->failure);
     else if (m->results_n == 1 && m->results->error_code)
-        cli_refused(b->c, "broker", b->q.name, m->results->error_code, m->results->error_message);
+        cli_refused(c, "broker", b->q.name, m->results->error_code, m->results->error_message);
 }
 
 static struct tally survey(struct cli *c, bool print)
 {
     struct tally t = {0};
     uint32_t n = 0;
-    const struct broker_clock *all = ask_clocks(c, &n);
+    const struct broker_clock *all = lookup_clocks(c->client, 0, &n, &c->arena);
     if (print)
         out_begin(&c->out, "#node state clock expected");
     for (const struct broker_clock *b = all; b < all + n; b++) {
-        report_failure(b);
+        report_failure(c, b);
         t.known += b->known;
         t.untrusted += b->untrusted;
         if (!print)
             continue;
-        out_int(&c->out, b->id);
+        out_int(&c->out, b->to.node);
         out_text(&c->out, cli_text(c, b->clock.state));
         out_time(&c->out, b->clock.wall_ms);
         out_time(&c->out, b->clock.steady_ms);

@@ -4,6 +4,8 @@
 #include <inttypes.h>
 
 #include "engine/base/must.h"
+#include "tools/access/retention.h"
+#include "tools/cli/vetting.h"
 
 #define TIMESTAMP_TYPE "message.timestamp.type"
 #define BEFORE_MAX     "message.timestamp.before.max.ms"
@@ -30,11 +32,6 @@ static bool has_word(const config_list *settings, const char *key, const char *w
 {
     struct kp_str value = config_list_value(settings, key);
     return value.n > 0 && memmem(value.p, (size_t)value.n, word, strlen(word));
-}
-
-static int64_t retention_of(struct cli *c, const config_list *settings, const char *key)
-{
-    return has_word(settings, "cleanup.policy", "delete") ? limit_of(c, settings, key) : INT64_MAX;
 }
 
 // A dry run of the creation reports the settings that the topic would have.
@@ -182,32 +179,30 @@ static void check_time_limit(struct copy_target *t, const char *key, int64_t nee
                 needed, true, unit);
 }
 
-// Returns whether to ask. `severe`: going on would lose the last copy of records, or copy nothing that lasts.
-static bool check_retention(struct copy_target *t, const char *key, int64_t needed, bool severe,
-                            const char *what)
+// Returns whether to ask. `restamped`: the records lose their timestamps.
+static bool check_retention(struct copy_target *t, bool restamped)
 {
-    int64_t limit = retention_of(t->c, &t->settings, key);
-    char text[2048];
-    if (needed <= limit)
-        return false;
-    if (t->source && retention_of(t->c, t->source, key) <= limit) {
-        cli_note(t->c, "the oldest records may soon be deleted by %s, in the copy as in the source", key);
-        return false;
+    const struct copy_survey *s = &t->survey;
+    struct vet v = {.arena = &t->c->arena};
+    struct arrival a = {.topic = t->topic,
+                        .settings = &t->settings,
+                        .exists = !t->missing,
+                        .where = t->where,
+                        .source = t->source,
+                        .now = reactor_wall_ms(reactor_current()),
+                        .oldest = restamped ? -1 : s->oldest,
+                        .newest = s->newest,
+                        .accepted = cli_flag(t->c, "yes")};
+    for (int32_t i = 0; i < t->partitions; i++) {
+        a.least_bytes = SL_MAX(a.least_bytes, s->sizes[i].least);
+        a.most_bytes = SL_MAX(a.most_bytes, s->sizes[i].most);
     }
-    (void)snprintf(
-        text, sizeof(text),
-        "topic %s has %s=%" PRId64 ", and %s %" PRId64
-        ", so retention may delete records at once. To keep them, first run `sluice topic %s %s %s%s=-1%s`",
-        t->topic, key, limit, what, needed, t->missing ? "create" : "alter", t->topic,
-        t->missing ? "-c " : "", key, t->where);
-    if (severe && !cli_flag(t->c, "yes"))
-        cli_error(t->c, "%s; --yes accepts the loss", text);
-    else
-        cli_warn("%s", text);
-    return true;
+    vet_arrival(&v, &a);
+    vetting_print(t->c, &v);
+    return v.worst >= VET_LOSS;
 }
 
-// Returns whether to ask.
+// Returns whether the records lose their timestamps.
 static bool check_timestamps(struct copy_target *t)
 {
     const struct copy_survey *s = &t->survey;
@@ -229,33 +224,23 @@ static bool check_timestamps(struct copy_target *t)
     // CreateTime alone could be the operator's choice, so a lifted limit goes with it.
     if (replaces && t->deferred_n == 1)
         create_with(t, config_list_find(&t->settings, AFTER_MAX) ? AFTER_MAX : DIFFERENCE_MAX, LIFTED, true);
-    bool all_expired = now - s->newest > retention_of(t->c, &t->settings, "retention.ms");
-    return check_retention(t, "retention.ms", now - s->oldest, !t->source || all_expired,
-                           "the oldest record's age in ms is");
+    return false;
 }
 
-// Returns whether to ask.
-static bool check_sizes(struct copy_target *t)
+static void check_sizes(struct copy_target *t)
 {
     const struct copy_survey *s = &t->survey;
-    struct copy_size largest = {0};
     check_limit(t, "max.message.bytes", s->largest_batch, false, "bytes long");
     check_limit(t, "segment.bytes", s->largest_batch, false, "bytes long");
     check_limit(t, "max.decompressed.message.bytes", s->largest_compressed, false, "bytes long");
-    for (int32_t i = 0; i < t->partitions; i++) {
-        largest.least = SL_MAX(largest.least, s->sizes[i].least);
-        largest.most = SL_MAX(largest.most, s->sizes[i].most);
-    }
-    bool certain = largest.least > retention_of(t->c, &t->settings, "retention.bytes");
-    return check_retention(t, "retention.bytes", largest.most, !t->source && certain,
-                           "a partition's size without compression is");
 }
 
 bool copy_settings_check(struct copy_target *t, bool ask)
 {
     uint32_t failures = t->c->failures;
-    ask |= check_timestamps(t);
-    ask |= check_sizes(t);
+    bool restamped = check_timestamps(t);
+    check_sizes(t);
+    ask |= check_retention(t, restamped) || restamped;
     if (!t->compacts && t->source && has_word(t->source, "cleanup.policy", "compact") &&
         t->existing > t->skipped && t->survey.records)
         cli_warn("topic %s is not compacted, so keys are not compared: the source's values follow its own, "

@@ -15,10 +15,10 @@
 #include "proto/gen/unregister_controller_request.h"
 #include "proto/gen/unregister_controller_response.h"
 #include "tools/checkup/checkup.h"
+#include "tools/access/lookup.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/commands/moves.h"
 #include "tools/cli/commands/overrides.h"
-#include "tools/cli/commands/preview.h"
 #include "tools/cli/commands/rebalance.h"
 #include "tools/cli/commands/throttle.h"
 
@@ -306,7 +306,7 @@ static int32_t find_cordoned(struct layout *l, bool *reported)
     static const char *const KEYS[] = {KP_HEALTH, NULL};
     for (const struct layout_broker *b = l->brokers; b < l->brokers + l->brokers_n; b++) {
         const config_list *report =
-            b->up ? preview_describe(l->c, RESOURCE_BROKER, overrides_broker_name(l->c, b->id), KEYS) : NULL;
+            b->up ? lookup_broker_configs(l->c->client, b->id, KEYS, &l->c->arena) : NULL;
         const config_entry *cordoned = report ? config_list_find(report, KP_CORDONED) : NULL;
         *reported |= cordoned != NULL;
         for (int32_t i = 0; cordoned && i < l->named.n; i++) {

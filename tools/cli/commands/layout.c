@@ -18,14 +18,6 @@ enum { SIZES_TIMEOUT_MS = 10000, LIST_TIMEOUT_MS = 60000, RESERVE_PERCENT = 5 };
 #define UNKNOWN_SPACE (INT64_C(1) << 50) // of a directory, before DescribeLogDirs version 4
 
 // ---- lists of ids ---------------------------------------------------------------------------------------------------------
-bool id_list_has(struct id_list list, int32_t id)
-{
-    for (int32_t i = 0; i < list.n; i++)
-        if (list.v[i] == id)
-            return true;
-    return false;
-}
-
 bool id_list_equal(struct id_list a, struct id_list b)
 {
     return a.n == b.n && (a.n <= 0 || !memcmp(a.v, b.v, (size_t)a.n * sizeof(*a.v)));

@@ -3,12 +3,8 @@
 #ifndef SLUICE_TOOLS_CLI_COMMANDS_LAYOUT_H
 #define SLUICE_TOOLS_CLI_COMMANDS_LAYOUT_H
 
+#include "tools/access/lookup.h"
 #include "tools/cli/commands/topic.h"
-
-struct id_list {
-    int32_t *v;
-    int32_t n;
-};
 
 struct layout_broker {
     int32_t id;
@@ -47,7 +43,6 @@ struct layout {
     bool ordered;      // one broker has reported the registrations, and then the partitions
 };
 
-bool id_list_has(struct id_list list, int32_t id);
 bool id_list_equal(struct id_list a, struct id_list b); // also in their order
 // Appends the ids of "4" or "4,5" that are new, in the command's arena. False: reported with cli_wrong.
 bool id_list_parse(struct cli *c, const char *text, struct id_list *list);

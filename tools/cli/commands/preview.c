@@ -1,35 +1,32 @@
-// This file reads settings for previews, and checks a dead-letter topic and write caching. See preview.h.
+// This file has a loss of records confirmed, and checks a dead-letter topic and write caching. See preview.h.
 #include "tools/cli/commands/preview.h"
 
 #include <strings.h>
 
-#include "engine/base/must.h"
 #include "engine/config/dead_letters.h"
 #include "proto/checkup.h"
+#include "tools/access/retention.h"
+#include "tools/cli/vetting.h"
 
-const struct client_setting *preview_find(const struct client_setting *changes, uint32_t n, const char *key)
-{
-    while (n--)
-        if (!strcmp(changes[n].key, key))
-            return &changes[n];
-    return NULL;
-}
+// A shorter retention is the remedy for a full disk, whose partitions may not tell their offsets.
+// Without --yes a count that fails needs a confirmation, so a slow cluster gets more time.
+enum { PATIENCE_MS = 2000, PATIENCE_UNCONFIRMED_MS = 10000 };
 
-const config_list *preview_describe(struct cli *c, int8_t type, const char *name, const char *const *keys)
+bool preview_confirm(struct cli *c, int8_t type, const char *name, const struct client_setting *changes,
+                     uint32_t n, bool adds_partitions)
 {
-    struct config_query q = {client_resource_route(type, name, CLIENT_ANY), type, name, keys,
-                             .synonyms = true};
-    config_list *list = must_array(&c->arena, 1, sizeof(*list));
-    q.to.no_retry = type == RESOURCE_BROKER;
-    return client_describe_configs(c->client, q, list, &c->arena) || list->resource_type == RESOURCE_MISSING
-               ? NULL
-               : list;
-}
-
-const char *preview_value(struct cli *c, const config_list *list, const char *key)
-{
-    const config_entry *e = list ? config_list_find(list, key) : NULL;
-    return e ? cli_text(c, e->value) : NULL;
+    struct vet v = {.arena = &c->arena};
+    const struct config_change change = {.type = type, .name = name, .settings = changes, .settings_n = n};
+    uint32_t count_ms = cli_flag(c, "yes") ? PATIENCE_MS : PATIENCE_UNCONFIRMED_MS;
+    const struct vet_patience patience = {c->timeout_ms ?: count_ms, c->timeout_ms ?: PATIENCE_MS};
+    if (!cli_connect(c))
+        return false;
+    int rc = vet_settings(&v, c->client, change, patience);
+    if (adds_partitions)
+        vet_more_partitions(&v, kp_str_of(name));
+    if (!rc && v.worst == VET_LOSS && type == RESOURCE_TOPIC && !cli_flag(c, "yes") && !topic_pin(c, name))
+        return false;
+    return vetting_report(c, &v, rc) == CLI_OK;
 }
 
 // What cannot be read is taken to be in order.
@@ -38,15 +35,14 @@ static const char *check_topic(struct cli *c, const char *name)
     static const char *const OF_TOPIC[] = {"errors.deadletterqueue.group.enable", NULL};
     static const char *const OF_BROKER[] = {"errors.deadletterqueue.topic.name.prefix",
                                             "errors.deadletterqueue.auto.create.topics.enable", NULL};
-    const config_list *topic = preview_describe(c, RESOURCE_TOPIC, name, OF_TOPIC), *broker = NULL;
+    const config_list *topic = lookup_topic_configs(c->client, name, OF_TOPIC, &c->arena), *broker = NULL;
     if (!client_learn_nodes(c->client) && client_nodes_n(c->client))
-        broker = preview_describe(c, RESOURCE_BROKER, overrides_broker_name(c, client_node(c->client, 0)->id),
-                                  OF_BROKER);
-    const char *enabled = preview_value(c, topic, OF_TOPIC[0]),
-               *creates = preview_value(c, broker, OF_BROKER[1]);
+        broker = lookup_broker_configs(c->client, client_node(c->client, 0)->id, OF_BROKER, &c->arena);
+    const char *enabled = lookup_value(topic, OF_TOPIC[0], &c->arena),
+               *creates = lookup_value(broker, OF_BROKER[1], &c->arena);
     return dead_letters_check_topic(
         &(struct dead_letter_topic){.name = name,
-                                    .prefix = preview_value(c, broker, OF_BROKER[0]),
+                                    .prefix = lookup_value(broker, OF_BROKER[0], &c->arena),
                                     .exists = !topic || topic->error_code != KERR_UNKNOWN_TOPIC_OR_PARTITION,
                                     .enabled = !enabled || !strcmp(enabled, "true"),
                                     .auto_create = !creates || !strcmp(creates, "true")});
@@ -54,7 +50,7 @@ static const char *check_topic(struct cli *c, const char *name)
 
 void preview_dead_letters(struct cli *c, const struct client_setting *changes, uint32_t n)
 {
-    const struct client_setting *topic = preview_find(changes, n, DEAD_LETTERS_TOPIC_KEY);
+    const struct client_setting *topic = lookup_change(changes, n, DEAD_LETTERS_TOPIC_KEY);
     struct kp_api_versions_response versions;
     if (!topic || !topic->value || !topic->value[0] || cli_api_versions(c, (struct client_to){0}, &versions))
         return;
@@ -70,8 +66,8 @@ void preview_write_caching(struct cli *c, const char *topic, const char *value)
 {
     if (!value || strcasecmp(value, "true") != 0)
         return;
-    const char *why =
-        preview_value(c, preview_describe(c, RESOURCE_TOPIC, topic, CONFIG_KEYS(KP_HEALTH)), KP_UNCACHED);
+    const config_list *health = lookup_topic_configs(c->client, topic, CONFIG_KEYS(KP_HEALTH), &c->arena);
+    const char *why = lookup_value(health, KP_UNCACHED, &c->arena);
     if (why)
         cli_warn(WRITE_CACHING_KEY " has no effect on topic %s: %s", topic, why);
 }

@@ -3,28 +3,18 @@
 #ifndef SLUICE_TOOLS_CLI_COMMANDS_PREVIEW_H
 #define SLUICE_TOOLS_CLI_COMMANDS_PREVIEW_H
 
-#include "tools/cli/commands/overrides.h"
+#include "tools/access/lookup.h"
+#include "tools/cli/commands/topic.h"
 
 #define WRITE_CACHING_KEY "write.caching"
 
-// ---- preview.c
-// The last change of `key`; NULL: there is none.
-const struct client_setting *preview_find(const struct client_setting *changes, uint32_t n, const char *key);
-// Describes `keys`, a list that ends with NULL, with their synonyms. A broker is asked itself. NULL: there is no response.
-const config_list *preview_describe(struct cli *c, int8_t type, const char *name, const char *const *keys);
-// In the command's arena. NULL: it is not listed or has no value, or `list` is NULL.
-const char *preview_value(struct cli *c, const config_list *list, const char *key);
-// After a group's configs have changed: warns if it will get no dead letters in the topic that the change names.
-void preview_dead_letters(struct cli *c, const struct client_setting *changes, uint32_t n);
-// After a topic's configs were set, and `value` is that of write.caching among them, or NULL: warns if the topic syncs all the same.
-void preview_write_caching(struct cli *c, const char *topic, const char *value);
-
-// ---- preview_retention.c
 // Before the configs of a topic or broker change, or a topic gets more partitions: warns of the records that expire, and of the state
 // that an internal topic loses. Then it asks (cli_sure). False: that fails, or the cluster does not respond; reported.
 bool preview_confirm(struct cli *c, int8_t type, const char *name, const struct client_setting *changes,
                      uint32_t n, bool adds_partitions);
-// Warns if the topic is an internal one.
-void preview_deletion(struct kp_str topic);
+// After a group's configs have changed: warns if it will get no dead letters in the topic that the change names.
+void preview_dead_letters(struct cli *c, const struct client_setting *changes, uint32_t n);
+// After a topic's configs were set, and `value` is that of write.caching among them, or NULL: warns if the topic syncs all the same.
+void preview_write_caching(struct cli *c, const char *topic, const char *value);
 
 #endif

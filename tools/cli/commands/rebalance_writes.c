@@ -3,11 +3,12 @@
 // A partition needs min.insync.replicas replicas in sync, or all if it has fewer. Replicas that are being added count among all. So one
 // that has fewer replicas than the setting refuses acks=all from the start of its move until enough of the copies have caught up.
 // A cancellation takes the added replicas away, also those that have stood in for original ones.
+#include "tools/access/lookup.h"
 #include "tools/cli/commands/rebalance.h"
 
 #include "engine/base/must.h"
 #include "proto/checkup.h"
-#include "tools/cli/commands/preview.h"
+#include "tools/cli/commands/overrides.h"
 
 enum { TOPICS_NAMED = 10, PARTITIONS_NAMED = 20 }; // those that get a line each
 
@@ -44,7 +45,7 @@ static void check_topic(const config_list *configs, struct paused *all)
 {
     struct layout *l = all->l;
     const struct layout_part *first = layout_part(l, configs->resource_name, 0);
-    const char *text = preview_value(l->c, configs, MIN_ISR);
+    const char *text = lookup_value(configs, MIN_ISR, &l->c->arena);
     long min_isr = text ? strtol(text, NULL, 10) : 0;
     int32_t fewest = INT32_MAX;
     uint32_t n = 0;
@@ -128,7 +129,7 @@ static void check_cancelled_topic(const config_list *configs, struct paused *all
 {
     struct layout *l = all->l;
     const struct layout_part *first = layout_part(l, configs->resource_name, 0);
-    const char *text = preview_value(l->c, configs, MIN_ISR);
+    const char *text = lookup_value(configs, MIN_ISR, &l->c->arena);
     long min_isr = text ? strtol(text, NULL, 10) : 0;
     for (const struct layout_part *p = first; p && p < l->parts + l->parts_n && p->topic == first->topic;
          p++) {

@@ -3,9 +3,9 @@
 #ifndef SLUICE_TOOLS_CLI_COMMANDS_REGISTRY_H
 #define SLUICE_TOOLS_CLI_COMMANDS_REGISTRY_H
 
+#include "tools/access/retention.h"
 #include "tools/cli/cli.h"
 
-#define REGISTRY_DEFAULT_TOPIC "_schemas"
 #define REGISTRY_TOPIC_OPTION                                                                                \
     {                                                                                                        \
         "topic", 0, "NAME", "The registry's topic (default: " REGISTRY_DEFAULT_TOPIC ")", CLI_TOPIC          \

@@ -6,26 +6,14 @@
 
 #include "engine/client/brokers.h"
 #include "proto/gen/describe_log_dirs_request.h"
-#include "proto/gen/metadata_request.h"
 #include "proto/remote_dir.h"
 #include "engine/base/must.h"
 #include "engine/base/text.h"
 #include "engine/base/sort.h"
+#include "tools/access/lookup.h"
 
 typedef struct kp_metadata_response_metadata_response_topic topic;
 typedef struct kp_metadata_response_metadata_response_partition partition;
-
-static int by_name(const void *x, const void *y)
-{
-    const topic *a = x, *b = y;
-    return kp_str_cmp(a->name, b->name);
-}
-
-static int by_index(const void *x, const void *y)
-{
-    const partition *a = x, *b = y;
-    return (a->partition_index > b->partition_index) - (a->partition_index < b->partition_index);
-}
 
 bool topic_responded(struct cli *c, int rc)
 {
@@ -36,20 +24,7 @@ bool topic_responded(struct cli *c, int rc)
 
 bool topic_metadata(struct cli *c, const char *const *names, uint32_t n, struct kp_metadata_response *out)
 {
-    struct kp_metadata_request req;
-    kp_metadata_request_init(&req);
-    req.allow_auto_topic_creation = false;
-    req.topics_n = n ? (int32_t)n : -1;
-    req.topics = arena_array(&c->arena, n, sizeof(*req.topics));
-    for (uint32_t i = 0; i < n; i++)
-        req.topics[i] = (struct kp_metadata_request_metadata_request_topic){.name = kp_str_of(names[i])};
-    if (!cli_ask(c, (struct client_to){0}, KEY_METADATA, &req, out))
-        return false;
-    sl_sort(out->topics, (size_t)out->topics_n, sizeof(*out->topics), by_name);
-    for (int32_t i = 0; i < out->topics_n; i++)
-        sl_sort(out->topics[i].partitions, (size_t)SL_MAX(out->topics[i].partitions_n, 0), sizeof(partition),
-                by_index);
-    return true;
+    return cli_connect(c) && topic_responded(c, lookup_topics(c->client, names, n, out, &c->arena));
 }
 
 int topic_missing(struct cli *c, const char *name)
@@ -88,7 +63,20 @@ bool topic_existing(struct cli *c, const char *const *names, uint32_t n, struct 
             out->topics[kept++] = *t;
     }
     out->topics_n = kept;
+    if (n && c->command && c->command->destroys == DESTROYS_IF_CONFIRMED)
+        for (int32_t i = 0; i < kept; i++)
+            cli_pin_topic(c, cli_text(c, out->topics[i].name), &out->topics[i].topic_id);
     return kept > 0 || n == 0;
+}
+
+bool topic_pin(struct cli *c, const char *name)
+{
+    struct kp_metadata_response m;
+    if (!topic_metadata(c, &name, 1, &m))
+        return false;
+    if (m.topics_n == 1 && !sl_uuid_is_zero(&m.topics->topic_id))
+        cli_pin_topic(c, cli_text(c, m.topics->name), &m.topics->topic_id);
+    return true;
 }
 
 struct client_part *topic_parts(struct cli *c, const struct kp_metadata_response *m, uint32_t *n)

@@ -12,7 +12,9 @@
 #include "proto/gen/create_partitions_response.h"
 #include "proto/gen/delete_topics_request.h"
 #include "proto/gen/delete_topics_response.h"
+#include "tools/access/retention.h"
 #include "tools/cli/commands/preview.h"
+#include "tools/cli/vetting.h"
 
 static const struct client_to CONTROLLER = {.route = CLIENT_CONTROLLER};
 
@@ -47,7 +49,7 @@ bool topic_configure(struct cli *c, int8_t type, const char *name, const struct 
         return false;
     if (r.error_code)
         cli_refused(c, "", *name ? name : "default", r.error_code, r.error_message);
-    const struct client_setting *caching = preview_find(changes, n, WRITE_CACHING_KEY);
+    const struct client_setting *caching = lookup_change(changes, n, WRITE_CACHING_KEY);
     if (!r.error_code && type == RESOURCE_TOPIC && caching)
         preview_write_caching(c, name, caching->value);
     return !r.error_code;
@@ -203,12 +205,14 @@ int topic_delete(struct cli *c)
 {
     struct kp_metadata_response m;
     struct kp_delete_topics_response resp;
+    struct vet v = {.arena = &c->arena};
     if (!topic_expand(c, 0) || !topic_existing(c, c->args->rest, c->args->rest_n, &m) || c->failures)
         return CLI_FAILED;
     if (!cli_flag(c, "yes") && !preview(c, &m))
         return CLI_FAILED;
     for (int32_t i = 0; i < m.topics_n; i++)
-        preview_deletion(m.topics[i].name);
+        vet_topic_deletion(&v, m.topics[i].name);
+    vetting_warn(c, &v);
     if (!cli_sure(c, "%s and all records will be deleted", m.topics_n == 1 ? "the topic" : "the topics"))
         return CLI_FAILED;
     // By name, which every version knows.

@@ -1,12 +1,9 @@
-// This file counts the records that a shorter retention expires. See preview_retention.h.
-#include "tools/cli/commands/preview_retention.h"
+// This file counts the records that a shorter retention expires. See retention_private.h.
+#include "tools/access/retention_private.h"
 
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
-
-// A shorter retention is the remedy for a full disk, whose partitions may not tell their offsets.
-// Without --yes a count that fails needs a confirmation, so a slow cluster gets more time.
-enum { PATIENCE_MS = 2000, PATIENCE_UNCONFIRMED_MS = 10000 };
+#include "engine/client/parts.h"
 
 enum bound { END, BEGIN, FIRST_KEPT, BOUNDS };
 
@@ -20,7 +17,8 @@ struct part {
 };
 
 struct count {
-    struct cli *c;
+    struct client *client;
+    struct arena *arena;
     struct part *parts; // by topic and index
     uint32_t n;
 };
@@ -30,9 +28,10 @@ static void list_parts(struct count *k, struct shortened *topics, uint32_t n, in
     size_t most = 0;
     for (uint32_t t = 0; t < n; t++)
         most += (size_t)SL_MAX(topics[t].topic->partitions_n, 0);
-    k->parts = must_array(&k->c->arena, most, sizeof(*k->parts));
+    k->parts = must_array(k->arena, most, sizeof(*k->parts));
     for (struct shortened *t = topics; t < topics + n; t++) {
-        const char *name = cli_text(k->c, t->topic->name);
+        const char *name =
+            must_have(arena_strndup(k->arena, t->topic->name.p, (size_t)SL_MAX(t->topic->name.n, 0)));
         t->uncounted = t->topic->partitions_n <= 0;
         for (int32_t i = 0; i < t->topic->partitions_n; i++) {
             const struct kp_metadata_response_metadata_response_partition *p = &t->topic->partitions[i];
@@ -55,7 +54,7 @@ static bool needs(const struct part *p, enum bound bound)
 
 static void read_offsets(struct count *k, enum bound bound)
 {
-    struct client_part *asked = must_array(&k->c->arena, k->n, sizeof(*asked));
+    struct client_part *asked = must_array(k->arena, k->n, sizeof(*asked));
     int64_t now = reactor_wall_ms(reactor_current());
     uint32_t n = 0;
     for (const struct part *p = k->parts; p < k->parts + k->n; p++) {
@@ -65,7 +64,7 @@ static void read_offsets(struct count *k, enum bound bound)
         if (needs(p, bound))
             asked[n++] = (struct client_part){.topic = p->topic, .partition = p->index, .time = time};
     }
-    int rc = n ? client_list_offsets(k->c->client, asked, n, false) : 0;
+    int rc = n ? client_list_offsets(k->client, asked, n, false) : 0;
     for (struct part *p = k->parts; p < k->parts + k->n; p++) {
         if (!needs(p, bound))
             continue;
@@ -97,14 +96,14 @@ static bool needs_size(const struct part *p)
 
 static void read_sizes(struct count *k)
 {
-    struct id_list asked = {must_array(&k->c->arena, k->n, sizeof(int32_t)), 0};
+    struct id_list asked = {must_array(k->arena, k->n, sizeof(int32_t)), 0};
     for (const struct part *p = k->parts; p < k->parts + k->n; p++) {
         const struct client_to to = {.route = CLIENT_NODE, .node = p->leader, .no_retry = true};
         log_dirs resp;
         if (!needs_size(p) || id_list_has(asked, p->leader))
             continue;
         asked.v[asked.n++] = p->leader;
-        if (client_describe_log_dirs(k->c->client, to, true, &resp, &k->c->arena))
+        if (client_describe_log_dirs(k->client, to, true, &resp, k->arena))
             continue;
         for (int32_t d = 0; d < resp.results_n; d++)
             for (int32_t t = 0; t < resp.results[d].topics_n; t++)
@@ -129,16 +128,14 @@ static void add_part(const struct part *p)
     t->expired += SL_MIN(SL_MAX(by_time, by_size), records);
 }
 
-void preview_count_expired(struct cli *c, struct shortened *topics, uint32_t n, int32_t broker)
+void retention_count_expired(struct client *c, struct shortened *topics, uint32_t n, int32_t broker,
+                             struct arena *a)
 {
-    struct count k = {.c = c};
+    struct count k = {.client = c, .arena = a};
     list_parts(&k, topics, n, broker);
-    uint32_t patience = cli_flag(c, "yes") ? PATIENCE_MS : PATIENCE_UNCONFIRMED_MS;
-    uint32_t timeout = client_swap_timeout(c->client, c->timeout_ms ?: patience);
     for (enum bound bound = 0; bound < BOUNDS; bound++)
         read_offsets(&k, bound);
     read_sizes(&k);
-    client_set_timeout(c->client, timeout);
     for (uint32_t i = 0; i < k.n; i++)
         add_part(&k.parts[i]);
 }
