@@ -478,7 +478,7 @@
     X(MIRROR_NO_GAP, "mirror: a forced promotion leaves no gap")                                             \
     X(MIRROR_PROMOTES_EARLY, "mirror: a promotion does not wait until the ends are equal")                   \
     X(MIRROR_LAG_STABLE, "mirror: the lag leaves out what an open transaction holds back")                   \
-    X(MIRROR_TRIMS_UNREAD, "mirror: a promotion deletes records that a group has not read")                  \
+    X(MIRROR_PROMOTION_TRIMS, "M11: a promotion deletes the records that the source has deleted")            \
     X(MIRROR_MOVE_SKIPS_PROMOTED, "mirror: a move leaves a group behind in promoted topics")                 \
     X(MIRROR_NO_RECHECK, "mirror: a promotion does not check the source again")                              \
     X(MIRROR_REWINDS_SILENTLY, "mirror: nobody says that a group's own offset is replaced")                  \
@@ -495,7 +495,7 @@
     X(MIRROR_MISSED_REPLACED, "M10: one copier's report hides the offsets that the other has missed")        \
     X(MIRROR_TRUSTS_OFFSETS, "mirror: the copier takes a damaged base offset for a gap")                     \
     X(MIRROR_COPIES_DELETIONS, "M11: the copy's log start follows the source's before the promotion")        \
-    X(MIRROR_KEEPS_START, "M11: the promotion does not apply the source's log start")                        \
+    X(MIRROR_KEEPS_SILENTLY, "M11: a promotion does not name the deleted records that it keeps")             \
     X(MIRROR_DELETES_TOPIC, "M12: the deletion of a topic at the source is copied")                          \
     X(MIRROR_ADOPTS, "M12: a topic that the target already has follows its namesake at the source")          \
     X(MIRROR_GRANTS_FIRST, "M15: the source's grants are listed before its denials")                         \

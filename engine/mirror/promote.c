@@ -9,7 +9,6 @@
 #include "engine/base/time_units.h"
 #include "engine/mirror/append.h"
 #include "engine/mirror/cutover_private.h"
-#include "engine/mirror/offsets.h"
 #include "proto/gen/keys.h"
 
 enum { CONFLICTS_MAX = 20, NOTICE_TRIES = 8 };
@@ -60,24 +59,16 @@ static int check_source(struct cutover *c)
     return rc ? rc : mirror_cutover_confirmed(c);
 }
 
-// *keeps: why the copy keeps what the source has deleted, or NULL. A log start does not show whether retention has moved it.
-static int copy_settings(struct cutover *c, const struct compared_topic *t, const char **keeps)
+static int copy_settings(struct cutover *c, const struct compared_topic *t)
 {
-    static const char *const RETENTION[] = {"retention.ms", "retention.bytes", "cleanup.policy"};
     struct client_setting *settings;
     uint32_t n = mirror_settings_wanted(&c->s.cfg, t->both, &c->arena, &settings);
     const char *held = mirror_settings_hold(&c->s.cfg, t->both, &c->arena, settings, &n);
-    for (size_t i = 0; i < SL_ARRAY_LEN(RETENTION); i++)
-        if (mirror_list_has(c->s.cfg.settings_exclude, RETENTION[i]) ||
-            !mirror_find_setting(&t->both->source_settings, RETENTION[i]))
-            *keeps = mirror_text(&c->arena, "its %s does not follow the source", RETENTION[i]);
-    if (held) {
-        *keeps = "its retention is longer";
+    if (held)
         MIRROR_WARN(c,
                     "topic %s does not get the source's %s, which would delete records: set it by hand if it "
                     "is meant",
                     t->name, held);
-    }
     if (mirror_settings_denied(t->both))
         MIRROR_WARN(c,
                     "the source does not describe the settings of topic %s: set its cleanup.policy and "
@@ -88,98 +79,37 @@ static int copy_settings(struct cutover *c, const struct compared_topic *t, cons
     return n ? mirror_of_target(&c->s, mirror_alter_topic(c->s.target, t->name, settings, n)) : 0;
 }
 
-static void note_reader(struct cutover *c, const char *group, const struct mirror_topic_offsets *in,
-                        struct mirror_group_position *slowest)
-{
-    const struct compared_topic *t = mirror_compared_topic(&c->now, in->name);
-    for (uint32_t i = 0; t && i < in->n && in->v[i].partition < t->parts_n; i++) {
-        struct mirror_group_position *s = &slowest[t->parts - c->now.parts + in->v[i].partition];
-        if (!s->group || in->v[i].offset < s->target)
-            *s = (struct mirror_group_position){.group = group, .target = in->v[i].offset};
-    }
-}
-
-// For each partition, the group with the lowest offset on the target; `group` stays NULL without one. Groups that only the target has
-// count too, as far as this client may see them.
-static int find_slowest(struct cutover *c, struct mirror_group_position *slowest)
-{
-    struct mirror_groups groups = {0};
-    bool trims = false;
-    for (const struct compared_part *p = c->now.parts; p < c->now.parts + c->now.parts_n; p++)
-        trims |= is_copying(p) && p->source_start > p->start;
-    if (!trims || SL_CANARY(MIRROR_TRIMS_UNREAD))
-        return 0;
-    int rc = mirror_groups_of(c->s.target, &(struct mirror_config){.groups = "*"}, false, &groups, &c->arena);
-    if (rc)
-        return mirror_of_target(&c->s, rc);
-    for (uint32_t i = 0; i < c->now.groups_n; i++)
-        mirror_groups_add(&groups, (struct mirror_group){.name = c->now.groups[i].name}, &c->arena);
-    struct mirror_group_offsets *v = must_array(&c->arena, groups.n, sizeof(*v));
-    for (uint32_t i = 0; i < groups.n; i++)
-        v[i] = (struct mirror_group_offsets){.name = groups.v[i].name, .coordinator = -1};
-    (void)mirror_offsets_fetch(c->s.target, v, groups.n, 0, &c->arena); // each has its own result
-    for (const struct mirror_group_offsets *g = v; g < v + groups.n; g++) {
-        if (g->rc && g->rc != -EACCES)
-            return MIRROR_FAIL(&c->s, g->rc, "target: %s", g->message);
-        for (uint32_t i = 0; i < g->topics_n; i++)
-            note_reader(c, g->name, &g->topics[i], slowest);
-    }
-    return 0;
-}
-
-// Returns where the partition is to start, and prints what that deletes and what it keeps.
-static int64_t choose_start(struct cutover *c, const struct compared_part *p, const char *keeps,
-                            const struct mirror_group_position *slowest)
+// The source may have deleted records by mistake, and then these are their last copy. Its log start does not show that.
+static void tell_kept(struct cutover *c, const struct compared_part *p)
 {
     const config_entry *policy = mirror_find_setting(&p->topic->both->target_settings, "cleanup.policy");
-    int64_t theirs = SL_MIN(p->source_start, p->copied_end), start = keeps ? p->start : theirs;
+    int64_t theirs = SL_MIN(p->source_start, p->copied_end);
     // A topic that is only compacted refuses DeleteRecords.
     if (theirs <= p->start || (policy && kp_str_eq(policy->value, KP_STR_LIT("compact"))) ||
-        SL_CANARY(MIRROR_KEEPS_START))
-        return p->start;
-    if (!keeps && slowest->group && slowest->target < start) {
-        start = SL_MAX(slowest->target, p->start);
-        keeps = mirror_text(&c->arena, "group %s has not read them", slowest->group);
-    }
-    if (start > p->start)
-        MIRROR_WARN(c,
-                    "trimming partition %s-%d to start at offset %" PRId64 ", which deletes %" PRId64
-                    " offsets that the source has deleted",
-                    p->topic->name, p->index, start, start - p->start);
-    if (keeps)
-        MIRROR_WARN(c,
-                    "partition %s-%d keeps the offsets %" PRId64 " to %" PRId64
-                    ", which the source has deleted, because %s: `sluice topic trim %s --partition %d "
-                    "--before %" PRId64 "` deletes them",
-                    p->topic->name, p->index, start, theirs - 1, keeps, p->topic->name, p->index, theirs);
-    return start;
+        SL_CANARY(MIRROR_KEEPS_SILENTLY))
+        return;
+    MIRROR_WARN(c,
+                "partition %s-%d keeps the offsets %" PRId64 " to %" PRId64
+                ", which the source has deleted: if that was meant, run `sluice topic trim %s --partition %d "
+                "--before %" PRId64 "` on the target",
+                p->topic->name, p->index, p->start, theirs - 1, p->topic->name, p->index, theirs);
+    if (SL_CANARY(MIRROR_PROMOTION_TRIMS))
+        (void)client_delete_records(
+            c->s.target,
+            &(struct client_part){.topic = p->topic->name, .partition = p->index, .offset = theirs}, 1);
 }
 
-static int copy_settings_and_starts(struct cutover *c)
+static int prepare_topics(struct cutover *c)
 {
-    struct mirror_group_position *slowest = must_array(&c->arena, c->now.parts_n, sizeof(*slowest));
-    struct client_part *starts = must_array(&c->arena, c->now.parts_n, sizeof(*starts));
-    uint32_t n = 0;
-    int rc = find_slowest(c, slowest);
+    int rc = 0;
     for (const struct compared_topic *t = c->now.topics; t < c->now.topics + c->now.topics_n && !rc; t++) {
-        const char *keeps = NULL;
         if (t->state != TOPIC_COPYING)
             continue;
-        rc = copy_settings(c, t, &keeps);
-        for (const struct compared_part *p = t->parts; p < t->parts + t->parts_n && !rc; p++) {
-            int64_t start = choose_start(c, p, keeps, &slowest[p - c->now.parts]);
-            if (start > p->start)
-                starts[n++] = (struct client_part){.topic = t->name, .partition = p->index, .offset = start};
-        }
+        rc = copy_settings(c, t);
+        for (const struct compared_part *p = t->parts; p < t->parts + t->parts_n && !rc; p++)
+            tell_kept(c, p);
     }
-    if (rc)
-        return rc;
-    rc = client_delete_records(c->s.target, starts, n);
-    for (uint32_t i = 0; i < n && !rc; i++)
-        if (starts[i].error && starts[i].error != KERR_POLICY_VIOLATION) // its policy has just changed
-            rc = mirror_refused(c->s.target, "deleting the records below the source's log start in topic",
-                                starts[i].topic, starts[i].error, KP_STR_NULL);
-    return mirror_of_target(&c->s, rc);
+    return rc;
 }
 
 // ---- the cut ---------------------------------------------------------------------------------------------------------
@@ -380,7 +310,7 @@ static int hand_over(struct cutover *c)
     if (!rc)
         rc = move_groups(c);
     if (!rc)
-        rc = copy_settings_and_starts(c);
+        rc = prepare_topics(c);
     if (!rc && !SL_CANARY(MIRROR_NO_RECHECK))
         rc = mirror_cutover_compare(c);
     if (!rc)

@@ -390,7 +390,7 @@ static int move_starts(struct mirror *m, struct arena *a)
         if (n && mirror_of_target(&m->s, client_delete_records(m->s.target, starts, n)))
             return -EAGAIN;
         for (uint32_t i = 0; i < n; i++) {
-            // A topic that is only compacted refuses, and has no use for a log start. The promotion tries again.
+            // A topic that is only compacted refuses, and has no use for a log start.
             struct part *p = t->parts[starts[i].partition];
             int16_t error = starts[i].error;
             if (!kerr_retriable(error))

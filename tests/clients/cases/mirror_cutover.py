@@ -1,7 +1,8 @@
-"""`sluice mirror` plan, status, move and promote succeed only for what they have verified, and print what they trim or rewind."""
+"""`sluice mirror` plan, status, move and promote succeed only for what they have verified, and print what they keep or rewind."""
 
 import contextlib
 import json
+import re
 import time
 
 from lib import cluster, wire
@@ -62,25 +63,19 @@ def once(relay, api, action):
     relay.before = hook
 
 
-def own_retention(m, _):
-    begin(m, "history", ["history"], {"settings.exclude": "retention.ms"})
-    trim(m, "history", 1000)
+def trimmed_by_mistake(m, _):
+    """The standby has the last copy, whether a group has read it or not."""
+    topics = {"mistake": 1000, "mistake-read": 400}
+    begin(m, "mistake", list(topics))
+    commit(m.source, "mistake", "mistake-read", 1000)
+    for topic, offset in topics.items():
+        trim(m, topic, offset)
     said = m.promote()[1]
-    same([0], offsets(m.target, "history", 1, wire.EARLIEST), "the log start")
-    says(said, "history-0 keeps the offsets 0 to 999", "retention.ms")
-
-
-def unread(m, _):
-    begin(m, "unread", ["unread", "unread-new"])
-    commit(m.target, "only-on-the-target", "unread-new", 50)
-    trim(m, "unread-new", 1000)
-    commit(m.source, "unread", "unread", 100)
-    move(m, "unread")
-    commit(m.target, "unread", "unread", 200)
-    trim(m, "unread", 1000)
-    said = m.promote()[1]
-    same([[200], [50]], [offsets(m.target, t, 1, wire.EARLIEST) for t in ("unread", "unread-new")], "the log starts")
-    says(said, "trimming partition unread-0 to start at offset 200", "group unread has not read")
+    same([[0], [0]], [offsets(m.target, t, 1, wire.EARLIEST) for t in topics], "the log starts")
+    says(said, "mistake-0 keeps the offsets 0 to 999", "mistake-read-0 keeps the offsets 0 to 399")
+    for command in re.findall("`sluice (topic trim .*?)`", said):
+        m.sluice(*command.split(), "-y")
+    same([[1000], [400]], [offsets(m.target, t, 1, wire.EARLIEST) for t in topics], "the log starts after the advice")
 
 
 def open_transaction(m, _):
@@ -285,6 +280,6 @@ def run(ctx):
                 m.log.unlink(missing_ok=True)
                 test(m, relay)
 
-        for test in (own_retention, unread, open_transaction, move_after_promotion, rewind, expression, addresses, failover_of_groups,
+        for test in (trimmed_by_mistake, open_transaction, move_after_promotion, rewind, expression, addresses, failover_of_groups,
                      written_during_commits, written_at_the_cut, messages, still_written, replicas, hidden_group):
             ctx.results.run(f"mirror_cutover/{test.__name__}", lambda test=test: attempt(test), ctx.logs)

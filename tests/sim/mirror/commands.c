@@ -65,10 +65,8 @@ void commands_check_start(struct mirroring *x, uint32_t part, const struct view 
                           const struct view *copy)
 {
     const struct view *shown = &x->shown[part];
-    if (part != KEYED_PART && shown->n && copy->start > shown->v->offset &&
-        !said(x->commands, 0, "trimming partition %s-%u to start at offset %" PRId64 ",", PLAIN_TOPIC, part,
-              copy->start))
-        PART_FAIL(x, part, "nobody said that the records below offset %" PRId64 " are deleted", copy->start);
+    if (part != KEYED_PART && shown->n && copy->start > shown->v->offset)
+        PART_FAIL(x, part, "the records below offset %" PRId64 " were deleted", copy->start);
     if (x->scene == SCENE_PLANNED && !x->late[part] &&
         copy->start < SL_MIN(x->deleted[part], source->start) &&
         !said(x->commands, 0, "partition %s-%u keeps the offsets %" PRId64 " ", PLAIN_TOPIC, part,
@@ -82,10 +80,6 @@ static const char *judge_offset(struct commands *k, uint32_t g, uint32_t part, i
 {
     const struct commits *c = &k->groups[g][part];
     bool shortened = k->x->late[part] || k->x->scene != SCENE_PLANNED;
-    const char *trim =
-        said(k, k->began, "trimming partition %s-%d to start at offset ", topic_of(part), index_of(part));
-    if (trim && at >= 0 && strtoll(trim, NULL, 10) > at)
-        return "records that it has not read were deleted";
     if (c->own >= 0 && at == c->own)
         return NULL;
     // Its own offset may be the end of the copy, which a command has committed too.

@@ -175,7 +175,7 @@ void commands_run(struct mirroring *x);
 bool commands_promote(struct mirroring *x, struct mirror_cutover how);
 // The `note` of a struct mirror_cutover.
 void commands_note(void *mirroring, bool warning, const char *text);
-// The copy starts where the source does, or a command has said why not; and a command has said what it deleted.
+// The copy starts where the source does, or a command has said what it keeps; and it has lost no record.
 void commands_check_start(struct mirroring *x, uint32_t part, const struct view *source,
                           const struct view *copy);
 void commands_end(struct mirroring *x);

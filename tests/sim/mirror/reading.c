@@ -104,7 +104,7 @@ static void view_add(struct mirroring *x, uint32_t part, struct view *v, const s
     v->v[i] = *s;
 }
 
-// No deletion at the source reaches the copy before the promotion.
+// No deletion at the source reaches the copy, not even by its promotion.
 static void check_kept(struct mirroring *x, uint32_t part, const struct sl_uuid *id, int64_t start)
 {
     struct view *v = &x->shown[part];
@@ -113,7 +113,7 @@ static void check_kept(struct mirroring *x, uint32_t part, const struct sl_uuid 
         PART_FAIL(x, part, "the topic was deleted, with offset %" PRId64, v->v->offset);
     v->n = replaced ? 0 : v->n;
     v->id = *id;
-    if (v->n && start > v->v->offset && part != KEYED_PART && !x->promoting)
+    if (v->n && start > v->v->offset && part != KEYED_PART)
         PART_FAIL(x, part, "the record at offset %" PRId64 " was deleted", v->v->offset);
 }
 
