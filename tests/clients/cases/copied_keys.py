@@ -104,14 +104,8 @@ def drawn(s, rng):
 
 
 def add_if_removed(s):
-    """The options of a repeated copy: none, unless a partition of the target has lost a record behind the last copied one."""
-    rows = s.rows("1")
-    for partition in {r["partition"] for r in rows}:
-        its = [r for r in rows if r["partition"] == partition]
-        last = max((r["offset"] for r in its if r["key"] != "roll"), default=-1)
-        if sum(r["offset"] > last for r in its) < its[-1]["offset"] - last:
-            return ["--conflicts", "add"]
-    return []
+    """The options of a repeated copy of old records: none, unless the target has lost a record."""
+    return ["--conflicts", "add"] * (len(s.rows("1")) < sum(p["end"] for p in s.cli.rows("topic", "describe", s.name + "1")))
 
 
 def drawn_repeats(s, rng):
@@ -380,10 +374,33 @@ def deleted_in_the_target(s):
     same(0, s.to("trimmed", "--skip-existing", "--conflicts", "keep", "--yes")[0], "records that are kept out")
     same(3, s.to("trimmed", "--skip-existing", "--conflicts", "add")[0], "records that are added")
     produce(s, "", [{"key": "d", "value": "new"}])
+    refused(s, "trimmed", 1)  # its tombstone would be gone already
+    s.cli.run("topic", "alter", s.name + "trimmed", f"delete.retention.ms={9 * DAY}")
     same(1, s.to("trimmed", "--skip-existing")[0], "newer records of the same source")
     produce(s, "", [{"key": "b", "value": "new"}])
     same(1, s.to("expired", "--skip-existing", "--conflicts", "keep", "--yes")[0], "records beside the keys that are kept out")
     refused(s, "expired", 3)
+
+
+def deleted_between_copies(s):
+    """A copy skips the keys for their tombstones. Then the source replaces the record that shows how far that copy came."""
+    s.cli.run("topic", "alter", s.name, COMPACT, "--yes")
+    s.create("1", COMPACT, f"delete.retention.ms={9 * DAY}")
+    produce(s, "", [{"key": key, "value": "old", "timestamp": NOW - 20 * DAY} for key in "ab"])
+    s.to("1")
+    produce(s, "1", [{"key": key, "value": None} for key in "ab"])
+    produce(s, "", [{"key": "c", "value": "first"}])
+    same(1, s.to("1", "--skip-existing")[0], "records beside the deleted keys")
+    s.cli.run("topic", "alter", s.name + "1", "delete.retention.ms=0", "--yes")
+    wait_until(lambda: compact(s, "1") == [("c", "first")], 120, "the tombstones to go")
+    s.cli.run("topic", "alter", s.name + "1", f"delete.retention.ms={9 * DAY}")
+    produce(s, "", [{"key": "c", "value": "second"}])
+    same(1, s.to("1", "--skip-existing", "--conflicts", "keep", "--yes")[0], "records beside the keys that are kept out")
+    produce(s, "", [{"key": key, "value": "third"} for key in ("c", "new")])
+    compact(s, "")
+    same(["a", "b"], sorted(re.findall(r"-0  (.)", refused(s, "1", 2))), "the keys that are shown")
+    s.to("1", "--skip-existing", "--conflicts", "keep", "--yes")
+    same([("c", "third"), ("new", "third")], compact(s, "1"), "the table")
 
 
 def keeps(s, choice, refusal, table, there, partitions):
@@ -496,7 +513,8 @@ def run(ctx):
                            ("restore", (history, placed_by_key, one_by_one, concurrent_writes))):  # fmt: skip
         for test in (warnings, removed_tombstones, rescued_beside_an_application, *tests):
             play(command, test, test.__name__)
-    play("copy", deleted_in_the_target, "deleted_in_the_target")
+    for test in (deleted_in_the_target, deleted_between_copies):
+        play("copy", test, test.__name__)
     for seed in range(first, first + (30 if ctx.long else 3)):
         for command, test in (("restore", drawn), ("copy", drawn), ("copy", drawn_repeats), ("copy", drawn_conflicts)):
             play(command, test, f"{test.__name__}.{seed:04}", random.Random(f"{command} {seed}"))

@@ -48,8 +48,8 @@ struct copy_key {
         bool differs;  // the source's last record has another value
     } last;            // the target's last record
     struct {
-        int64_t newest;       // timestamp
-        int64_t resume_after; // the position of `last` in `partition`; -1: it is not there
+        int64_t oldest, newest; // timestamps
+        int64_t resume_after;   // the position of `last` in `partition`; -1: it is not there
         int64_t first_position, last_position;
         uint64_t value; // a hash, of the record there
         int32_t partition;
@@ -202,10 +202,11 @@ void copy_keys_survey(struct copy_target *t, struct copy_record r, int32_t to, b
         own->source.exists = true;
         own->source.partition = r.partition;
         own->source.incomplete = r.after_removal;
-        own->source.newest = r.timestamp;
+        own->source.oldest = own->source.newest = r.timestamp;
     }
     own->source.merged |= own->source.partition != r.partition;
     own->source.incomplete |= own->source.merged && r.after_removal;
+    own->source.oldest = SL_MIN(own->source.oldest, r.timestamp);
     own->source.newest = SL_MAX(own->source.newest, r.timestamp);
     own->source.shared |= present;
     own->source.last_position = r.position;
@@ -315,13 +316,22 @@ static void add_conflict(struct copy_keys *keys, struct copy_key *k, enum confli
     keys->conflicts.of[kind].count++;
 }
 
+// Whether compaction may have removed a tombstone that is newer than a record of the source, and than the source's deletion.
+static bool tombstone_may_have_expired(const struct copy_target *t, int64_t timestamp)
+{
+    int64_t since = SL_MAX(timestamp, t->deleted_ms);
+    return t->keys.has_gaps && reactor_wall_ms(reactor_current()) - since >= t->keys.tombstone_ms;
+}
+
 // For a key that the target lacks. Whatever it has removed may have been a tombstone: a trim takes one at any age, and
-// delete.retention.ms may have been lower. A key that the last copy has not seen is new, unless something later is gone.
+// delete.retention.ms may have been lower. A key that the last copy seems not to have seen is new, unless something later is gone,
+// or it is old: a copy may have skipped it for its tombstone, and the record that shows how far that copy came may be gone.
 static bool may_be_deleted(const struct copy_target *t, const struct copy_key *k)
 {
     return finds_conflicts(t) && t->keys.has_gaps && k->source.value &&
            (t->keys.removed_last[k->partition] ||
-            k->source.first_position < t->keys.copied_below[k->source.partition]);
+            k->source.first_position < t->keys.copied_below[k->source.partition] ||
+            tombstone_may_have_expired(t, k->source.oldest));
 }
 
 static void judge_key(struct copy_target *t, struct copy_key *first, struct copy_key *own,
@@ -386,15 +396,12 @@ static void say_skipped(const struct copy_target *t, struct key_counts n)
             n.outdated);
 }
 
-// A tombstone that counts is newer than the source's record, and than the source's deletion.
+// For a command that has no conflicts.
 static void warn_of_removed_tombstones(const struct copy_target *t)
 {
-    int64_t since = SL_MAX(t->keys.oldest_lacking, t->deleted_ms);
-    if (t->keys.has_gaps &&
-        reactor_wall_ms(reactor_current()) - since >= copy_settings_limit(t, "delete.retention.ms"))
+    if (!finds_conflicts(t) && tombstone_may_have_expired(t, t->keys.oldest_lacking))
         cli_warn("compaction may have removed tombstones from topic %s: keys that were deleted there longer "
-                 "ago than "
-                 "delete.retention.ms come back",
+                 "ago than delete.retention.ms come back",
                  t->topic);
 }
 
@@ -402,6 +409,7 @@ bool copy_keys_judge(struct copy_target *t)
 {
     struct key_counts n = {0};
     bool skips = cli_flag(t->c, "skip-existing");
+    t->keys.tombstone_ms = copy_settings_limit(t, "delete.retention.ms");
     for (struct copy_key *first = t->keys.table; first; first = first->hh.next) {
         for (struct copy_key *k = first; k; k = k->next) {
             if (k->source.exists)
@@ -416,8 +424,7 @@ bool copy_keys_judge(struct copy_target *t)
         cli_warn("%" PRIu64 " keys have newer records in other partitions of topic %s: --skip-existing "
                  "leaves their old values out",
                  n.staying, t->topic);
-    if (!t->keys.conflicts.of[CONFLICT_PERHAPS_DELETED].count)
-        warn_of_removed_tombstones(t);
+    warn_of_removed_tombstones(t);
     if (n.merged)
         cli_warn("at least %" PRIu64 " keys lie in several partitions of the source, so an older value may "
                  "end up last: a target with %d "

@@ -43,6 +43,7 @@ struct copy_keys {
     int64_t *
         copied_below; // by partition of the source: the position behind its last record that a copy has left in the target
     int64_t oldest_lacking; // timestamp, of the source's records whose keys are not there; INT64_MAX: none
+    int64_t tombstone_ms;   // the topic's delete.retention.ms
     int16_t mark;           // set by the command: the producer epoch of copies of this source; 0: none
     int16_t batch_mark;     // that the batch that is being read has, of any source; 0: none
     enum conflicts_choice choice; // set by `copy`; a restore has no conflicts
