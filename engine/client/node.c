@@ -314,7 +314,9 @@ int client_node_version(struct client_node *n, int16_t api, int16_t below)
     int16_t v = SL_MIN(ours->max, n->max[k]);
     if (below)
         v = SL_MIN(v, (int16_t)(below - 1));
-    if (v >= ask_oldest_version(ours) && v >= n->min[k])
+    bool lists_segments =
+        api == KEY_LIST_OFFSETS && below == 1; // only version 0 does, and the caller has named it
+    if ((lists_segments ? v == 0 : v >= ask_oldest_version(ours)) && v >= n->min[k])
         return v;
     if (n->max[k] < 0 && n->max[KEY_METADATA] < 0 && n->max[KEY_VOTE] >= 0)
         return client_fail(n->c, -EPROTONOSUPPORT,

@@ -5,14 +5,26 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "engine/base/err.h"
+
 struct shard;
 
 // Whether space is short, or was so at the last measurement, however old that is. Only for what deletes nothing early.
 bool disk_watch_was_short(const struct shard *s);
 // Whether an operation has found no space in the last seconds.
 bool disk_watch_found_no_space(const struct shard *s);
-// The free bytes below which a volume of `total` bytes is DISK_SPACE_LOW.
-uint64_t disk_watch_low_mark(uint64_t total);
+
+// The free bytes below which a volume of `total` bytes is DISK_SPACE_LOW. Pure, so that commands can judge by it too.
+static inline uint64_t disk_watch_low_mark(uint64_t total)
+{
+    return SL_MIN(total / 10, UINT64_C(4) << 30);
+}
+
+// Likewise for DISK_SPACE_NONE. A volume that was full has to have so many free again.
+static inline uint64_t disk_watch_full_mark(uint64_t total)
+{
+    return SL_MIN(total / 20, UINT64_C(256) << 20);
+}
 
 // The free bytes below which deleted files give way that are only kept for a while.
 uint64_t disk_watch_keeping_mark(uint64_t total);

@@ -15,11 +15,8 @@
 #include <stdio.h>
 
 static const uint64_t TICK_NS = 250 * MS;
-static const uint64_t HEADROOM_MAX =
-    256 << 20; // of a twentieth of the volume, which a full one has to have free again
-static const uint64_t LOW_SPACE_MAX = 4ull << 30; // of a tenth of it
-static const uint64_t NO_SPACE_NS = 5000 * MS;    // for which a failed write shows that it is full
-static const uint64_t SPACE_AGE_NS = 2000 * MS;   // for which a measurement holds
+static const uint64_t NO_SPACE_NS = 5000 * MS;  // for which a failed write shows that it is full
+static const uint64_t SPACE_AGE_NS = 2000 * MS; // for which a measurement holds
 enum { PROBE_BYTES = 256 << 10, RELAPSES_MAX = 5 };
 
 static struct dir_health *dir_of(const struct shard *s)
@@ -70,11 +67,6 @@ void disk_watch_error(struct shard *s, int err)
     disk_watch_start(s);
 }
 
-uint64_t disk_watch_low_mark(uint64_t total)
-{
-    return SL_MIN(total / 10, LOW_SPACE_MAX);
-}
-
 uint64_t disk_watch_keeping_mark(uint64_t total)
 {
     enum { FREE_PERCENT = 6 }; // the alert SluiceDiskFull fires at 5
@@ -86,7 +78,7 @@ static enum disk_space measure_space(const struct shard *s, uint64_t max_age_ns)
     uint64_t total, usable;
     if (io_space_recent(s->cfg.dir, max_age_ns, &total, &usable) || usable >= disk_watch_low_mark(total))
         return DISK_SPACE_AMPLE;
-    return usable < SL_MIN(total / 20, HEADROOM_MAX) ? DISK_SPACE_NONE : DISK_SPACE_LOW;
+    return usable < disk_watch_full_mark(total) ? DISK_SPACE_NONE : DISK_SPACE_LOW;
 }
 
 bool disk_watch_found_no_space(const struct shard *s)

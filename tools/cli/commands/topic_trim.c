@@ -8,6 +8,7 @@
 
 #include "engine/base/time_units.h"
 #include "engine/client/trim.h"
+#include "tools/cli/commands/trim_space.h"
 #include "tools/cli/when.h"
 
 enum { LEADER_WAIT_MS = 5000 };
@@ -235,16 +236,20 @@ int topic_trim(struct cli *c)
     if (!plan(&t, &to))
         return CLI_WRONG;
     int64_t records = 0;
-    uint32_t partitions = 0;
-    for (const struct trim_part *p = t.parts; p < t.parts + t.n; p++) {
-        records += is_open(p) ? p->goal - p->start : 0;
-        partitions += is_open(p);
+    t.asked_n = 0;
+    for (struct trim_part *p = t.parts; p < t.parts + t.n; p++) {
+        if (!is_open(p))
+            continue;
+        records += p->goal - p->start;
+        include(&t, p)->offset = p->goal;
     }
+    uint32_t partitions = t.asked_n;
     if (!partitions && !c->failures)
         out_say(&c->out, "no records to delete\n");
     if (!partitions)
         return cli_status(c);
-    if (!cli_sure(c, "%lld records in %u partitions of %s will be deleted", (long long)records, partitions,
+    if (!trim_space_check(c, &m, t.asked, partitions) ||
+        !cli_sure(c, "%lld records in %u partitions of %s will be deleted", (long long)records, partitions,
                   t.topic))
         return CLI_FAILED;
     delete_all(&t);
