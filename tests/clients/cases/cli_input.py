@@ -4,6 +4,7 @@ import json
 import os
 import re
 import subprocess
+import time
 
 from cases.cli import Cli
 from lib import batch, wire
@@ -150,6 +151,32 @@ def reference(cli):
     same(({"--repair"}, set()), (offered("log", "check", "--rep"), offered("log", "check", "")), "what is offered after a subcommand")
 
 
+def expiring(ctx, cli):
+    """A record that retention would delete at once ends the input, and a file with one is not begun."""
+    now = int(time.time() * 1000)
+
+    def lines(old):
+        return "".join(json.dumps({"value": "v", "timestamp": t}) + "\n" for t in (now, None, -1, old, now)).encode()
+
+    def end(topic):
+        return cli.rows("topic", "describe", topic)[0]["end"]
+
+    month = lines(now - 30 * 86_400_000)
+    cli.run("topic", "create", "week")
+    said = cli.error("produce", "week", "--jsonl", data=month)
+    check(all(words in said for words in ("line 4", "sluice copy", "--yes", "3 records before")) and "seconds" not in said, said)
+    check("not seconds" in cli.error("produce", "week", "--jsonl", data=lines(now // 1000)), "no hint at the unit")
+    (ctx.tmp / "month.jsonl").write_bytes(month)
+    for options in ((), ("--repartition",)):
+        check("line 4" in cli.error("produce", "week", "--jsonl", ctx.tmp / "month.jsonl", *options), "the line of a file")
+    same(6, end("week"), "the records before the old ones")
+    cli.run("produce", "week", "--jsonl", "--yes", data=month)
+    same(11, end("week"), "the records with --yes")
+    for i, setting in enumerate(("retention.ms=-1", "cleanup.policy=compact", "message.timestamp.type=LogAppendTime")):
+        cli.run("topic", "create", f"lasting-{i}", "-c", setting)
+        cli.run("produce", f"lasting-{i}", "--jsonl", "-k", "k", data=month)
+
+
 def run(ctx):
     if ctx.upstream:
         return
@@ -159,6 +186,7 @@ def run(ctx):
         ("options", lambda: options(cli)),
         ("client-files", lambda: client_files(ctx, cli)),
         ("files", lambda: files(cli)),
+        ("expiring", lambda: expiring(ctx, cli)),
         ("schemas", lambda: schemas(ctx, cli, broker)),
         ("copy", lambda: copy(ctx, cli)),
         ("controller", lambda: controller(ctx)),

@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "tools/access/retention.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/commands/schema.h"
 #include "tools/cli/encoding.h"
@@ -38,6 +39,8 @@ struct producing {
     struct schema_use encoded;  // what the topic has schema ids in, until that was reported
     struct schema_use declared; // what it has a subject or a schema file for
     struct encoding encoding;
+    bool has_age_limit; // it was read
+    int64_t age_limit_ms;
     uint64_t line;
     struct arena arena; // of a line
 };
@@ -313,6 +316,28 @@ static int wrong_partition(struct producing *p, int64_t partition)
     return wrong_line(p, text);
 }
 
+// The broker would acknowledge such a record, and then delete it with its segment.
+static int check_age(struct producing *p, int64_t time)
+{
+    static const int64_t SECONDS_MAX = INT64_C(10000000000); // in the year 2286, and as milliseconds in 1970
+    char text[1200];
+    if (cli_flag(p->c, "yes"))
+        return 0;
+    if (!p->has_age_limit)
+        p->age_limit_ms = retention_read_age_limit(p->c->client, p->w.topic, &p->c->arena);
+    p->has_age_limit = true;
+    if (!retention_has_expired(p->age_limit_ms, time, now()))
+        return 0;
+    (void)snprintf(
+        text, sizeof(text),
+        "timestamp %lld%s is older than retention.ms=%lld of topic %s, so the record may be deleted "
+        "at once. To keep it, first run `sluice topic alter %s retention.ms=-1`, or use `sluice "
+        "copy`, which creates a topic with its source's settings; --yes accepts the loss",
+        (long long)time, time < SECONDS_MAX ? " (it must be in milliseconds, not seconds)" : "",
+        (long long)p->age_limit_ms, p->w.topic, p->w.topic);
+    return wrong_line(p, text);
+}
+
 // As `sluice consume --json` prints them; the offset is not kept.
 static int add_json(struct producing *p, const char *s, size_t n)
 {
@@ -320,7 +345,7 @@ static int add_json(struct producing *p, const char *s, size_t n)
     struct record_header headers[HEADERS_MAX];
     struct record_bytes key, value;
     size_t headers_n;
-    int64_t partition = p->partition, time = now();
+    int64_t partition = p->partition, time = -1;
     arena_reset(&p->arena);
     const struct json *j = json_parse(s, n, &p->arena, err, sizeof(err)), *m;
     if (!j || j->type != JSON_OBJECT)
@@ -343,30 +368,38 @@ static int add_json(struct producing *p, const char *s, size_t n)
         partition = key.len < 0 ? partition % p->w.parts_n : -1;
     if (p->partition < 0 && partition >= p->w.parts_n)
         return wrong_partition(p, partition);
-    int rc = json_headers(p, j, headers, &headers_n);
+    int rc = time < 0 ? 0 : check_age(p, time);
+    rc = rc ? rc : json_headers(p, j, headers, &headers_n);
     return rc ? rc : add(p, partition, time < 0 ? now() : time, key, value, headers, headers_n);
 }
 
-// A file can be read twice, so one that is for a topic with more partitions is refused before any record is written.
-static int check_partitions(struct producing *p)
+// A file can be read twice, so one that is for a topic with more partitions or a longer retention is refused before any record is
+// written.
+static int check_file(struct producing *p)
 {
+    bool any_partition = p->partition >= 0 || p->repartitions;
     struct stat st;
     struct lines in;
     const char *s;
     size_t n;
     int rc = 0;
-    if (p->partition >= 0 || p->repartitions || p->in.fd == STDIN_FILENO || fstat(p->in.fd, &st) ||
+    if ((any_partition && cli_flag(p->c, "yes")) || p->in.fd == STDIN_FILENO || fstat(p->in.fd, &st) ||
         !S_ISREG(st.st_mode) || lines_open(&in, p->file, p->in.exact))
         return 0;
     while (!rc && lines_next(&in, &s, &n)) {
         char err[64];
-        int64_t partition;
+        int64_t partition, time;
         p->line++;
         arena_reset(&p->arena);
         const struct json *j = json_parse(s, n, &p->arena, err, sizeof(err));
-        const struct json *m = j && j->type == JSON_OBJECT ? json_member(j, "partition") : NULL;
-        if (m && json_int(m, p->w.parts_n, INT32_MAX, &partition))
+        if (!j || j->type != JSON_OBJECT)
+            continue;
+        const struct json *m = json_member(j, "partition");
+        if (!any_partition && m && json_int(m, p->w.parts_n, INT32_MAX, &partition))
             rc = wrong_partition(p, partition);
+        m = json_member(j, "timestamp");
+        if (!rc && m && json_int(m, 0, INT64_MAX, &time))
+            rc = check_age(p, time);
     }
     p->line = 0;
     lines_close(&in);
@@ -409,7 +442,7 @@ static int add_lines(struct producing *p)
     bool json = cli_flag(p->c, "jsonl"), typed = p->c->args->rest_n < 2 && isatty(STDIN_FILENO);
     const char *s;
     size_t n;
-    int rc = json ? check_partitions(p) : 0;
+    int rc = json ? check_file(p) : 0;
     while (!rc) {
         if (!typed)
             progress_show(p->c, p->w.records, 0);
