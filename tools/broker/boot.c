@@ -265,6 +265,22 @@ static bool await(struct broker *b, const _Atomic bool *flag)
     return false;
 }
 
+// The key `listeners` does not show the port that a listener with port 0 has got.
+static void log_serving(const struct broker *b)
+{
+    size_t n;
+    const struct cfg_listener *l = cfg_listeners(b->cfg, &n);
+    struct sbuf addresses;
+    sbuf_init(&addresses);
+    for (size_t i = 0; i < n; i++)
+        sbuf_printf(&addresses, strchr(l[i].host, ':') ? "%s%s://[%s]:%u" : "%s%s://%s:%u", i ? "," : "",
+                    l[i].name, l[i].host, l[i].port);
+    sl_log(SL_INFO, "broker", "serving dir=%s reactors=%u shards=%u dirs=%u pool_mib=%lld listeners=%s",
+           b->dirs[b->meta_dir].path, b->reactors, b->placement.shards, b->dirs_n,
+           (long long)cfg_int(b->cfg, CFG_SLUICE_POOL_BYTES) >> 20, sbuf_cstr(&addresses));
+    sbuf_free(&addresses);
+}
+
 static void listen_fiber(void *arg)
 {
     struct listen_run run = *(struct listen_run *)arg;
@@ -284,9 +300,7 @@ static void listen_fiber(void *arg)
         sl_log(SL_ERROR, "broker", "%s", err);
         reactor_group_stop(b->group);
     } else if (!b->failed && ++b->listening == b->placement.nets) {
-        sl_log(SL_INFO, "broker", "serving dir=%s reactors=%u shards=%u dirs=%u pool_mib=%lld",
-               b->dirs[b->meta_dir].path, b->reactors, b->placement.shards, b->dirs_n,
-               (long long)cfg_int(b->cfg, CFG_SLUICE_POOL_BYTES) >> 20);
+        log_serving(b);
         notify_manager("READY=1");
         notify_status("Serving");
         // Test libraries that start containers wait for one of these phrases of upstream's log.

@@ -10,6 +10,7 @@ typedef int (*command_fn)(int argc, char **argv);
 
 int command_bench(int argc, char **argv);            /* bench.c */
 int command_crash_check(int argc, char **argv);      /* crash_check.c */
+int command_dev(int argc, char **argv);              /* dev.c */
 int command_docs(int argc, char **argv);             /* docs.c */
 int command_format(int argc, char **argv);           /* format.c */
 int command_import_zookeeper(int argc, char **argv); /* import.c */
@@ -19,7 +20,7 @@ int command_tier(int argc, char **argv);             /* tier.c */
 int command_version(int argc, char **argv);          /* version.c */
 
 /* Their options and help texts, from which docs/CLI.md and the completions are made too. */
-extern const struct argp command_bench_argp, command_crash_check_argp, command_format_argp,
+extern const struct argp command_bench_argp, command_crash_check_argp, command_dev_argp, command_format_argp,
     command_import_zookeeper_argp, command_log_argp, command_recover_quorum_argp, command_tier_argp;
 
 /* main.c: the table of these commands. */

@@ -208,17 +208,6 @@ static int run_all(void *arg)
     return rc || status ? 2 : is_sound(run) ? 0 : 1;
 }
 
-/* The broker's program: beside this one. */
-static const char *beside(char *out, size_t cap)
-{
-    ssize_t n = readlink("/proc/self/exe", out, cap - 1);
-    out[n > 0 ? n : 0] = 0;
-    char *slash = strrchr(out, '/');
-    if (slash)
-        snprintf(slash + 1, cap - (size_t)(slash + 1 - out), "sluiced");
-    return out;
-}
-
 const struct argp command_crash_check_argp = {
     OPTIONS,
     parse,
@@ -241,7 +230,7 @@ int command_crash_check(int argc, char **argv)
     if (argp_parse(&command_crash_check_argp, argc, argv, 0, NULL, &o))
         return 2;
     if (!o.sluiced)
-        o.sluiced = beside(program, sizeof(program));
+        o.sluiced = launcher_find_sluiced(program, sizeof(program));
     snprintf(run.data, sizeof(run.data), "%.900s/sluice-crash-check-%d", o.dir, (int)getpid());
     if (mkdir(run.data, 0700)) {
         fprintf(stderr, "sluice crash-check: %s: %s\n", run.data, strerror(errno));

@@ -11,6 +11,7 @@
 #include "engine/client/ask.h"
 #include "engine/base/rand.h"
 #include "engine/io/fiber.h"
+#include "tools/sluice/launcher.h"
 
 #define CRASH_TOPIC "crash-check"
 enum { CRASH_PARTITIONS_MAX = 256, CRASH_TIMEOUT_MS = 15000 };
@@ -62,7 +63,7 @@ struct crash_run {
     const struct crash_options *o;
     uint16_t port;
     char data[1024];
-    pid_t broker; /* 0: none runs */
+    struct launched broker;
     bool stop;
     struct fiber_wait producing;
     struct crash_producer *producers;

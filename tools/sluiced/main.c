@@ -2,6 +2,7 @@
 #include "engine/config/config.h"
 #include "engine/config/config_env.h"
 #include "engine/config/config_start.h"
+#include "engine/config/free_ports.h"
 #include "engine/base/allocator.h"
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
@@ -12,6 +13,7 @@
 #include "engine/io/make.h"
 #include "engine/io/sys/buffers.h"
 #include "engine/io/sys/names.h"
+#include "engine/io/sys/ports.h"
 #include "tools/broker/broker.h"
 #include "tools/broker/cores.h"
 #include "tools/broker/syncs.h"
@@ -388,6 +390,15 @@ static void make_parents(const struct config *cfg)
         sl_log(SL_WARN, "broker", "%s", err);
 }
 
+// The ports must be known before the broker registers, which is before it listens.
+static bool choose_ports(struct config *cfg)
+{
+    int rc = config_choose_free_ports(cfg, sys_reserve_port);
+    if (rc)
+        sl_log_plain("sluiced: listeners: no free port for port 0: %s", strerror(-rc));
+    return !rc;
+}
+
 // Only sanitized builds have these modes.
 static void choose_test_mode(void)
 {
@@ -448,8 +459,9 @@ int main(int argc, char **argv)
     uint32_t n = plan.reactors;
     struct metrics *metrics = metrics_create(n);
     rc = 1;
-    if (takeover(a.cfg) && daemon_zookeeper_open(a.cfg) && !make_ios(a.cfg, ios, n, metrics) &&
-        daemon_metrics_open(a.cfg) && daemon_console_open(a.cfg, metrics, n) && daemon_registry_open(a.cfg)) {
+    if (choose_ports(a.cfg) && takeover(a.cfg) && daemon_zookeeper_open(a.cfg) &&
+        !make_ios(a.cfg, ios, n, metrics) && daemon_metrics_open(a.cfg) &&
+        daemon_console_open(a.cfg, metrics, n) && daemon_registry_open(a.cfg)) {
         struct prefault *prefault = start_prefault();
         rc = run(a.cfg, n, pin_wanted(a.cfg, &machine, n), ios, metrics, prefault);
         prefault_destroy(prefault);
