@@ -1,6 +1,8 @@
 #include "engine/base/units.h"
 
 #include <ctype.h>
+#include <errno.h>
+#include <math.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -59,4 +61,21 @@ const char *units_setting(const char *key, const char *value, struct arena *a)
     if (!(size ? read_size(value, &n) : text_ends_with(key, ".ms") && units_duration_ms(value, &n)))
         return value;
     return must_have(arena_strndup(a, text, (size_t)snprintf(text, sizeof(text), "%lld", (long long)n)));
+}
+
+bool units_offset(const char *text, int64_t *n, bool *relative)
+{
+    char *end;
+    *relative = *text == '-' || *text == '+';
+    errno = 0;
+    *n = strtoll(text, &end, 10);
+    return !errno && !*end && isdigit((unsigned char)text[*relative]);
+}
+
+bool units_quota(const char *key, const char *text, struct arena *a, double *value)
+{
+    const char *plain = units_setting(key, text, a);
+    char *end;
+    *value = strtod(plain, &end);
+    return end != plain && !*end && isfinite(*value);
 }

@@ -108,7 +108,6 @@ bool when_moment(const char *text, int64_t now_ms, int64_t *ms)
 
 bool when_place(const char *text, int64_t now_ms, bool shift, struct when *out)
 {
-    char *end;
     *out = (struct when){0};
     if (!strcasecmp(text, "start") || !strcasecmp(text, "beginning") || !strcasecmp(text, "earliest"))
         out->kind = WHEN_START;
@@ -117,10 +116,8 @@ bool when_place(const char *text, int64_t now_ms, bool shift, struct when *out)
     else if (when_moment(text, now_ms, &out->n))
         out->kind = WHEN_TIME;
     else {
-        bool sign = *text == '-' || *text == '+';
-        errno = 0;
-        out->n = strtoll(text, &end, 10);
-        if (errno || *end || !isdigit((unsigned char)text[sign]) || (*text == '+' && !shift))
+        bool sign;
+        if (!units_offset(text, &out->n, &sign) || (*text == '+' && !shift))
             return false;
         out->kind = !sign ? WHEN_OFFSET : shift ? WHEN_SHIFT : WHEN_BACK;
         if (out->kind == WHEN_BACK)

@@ -1,13 +1,13 @@
 #include "tools/cli/commands/quota.h"
 
-#include <math.h>
 #include <string.h>
 
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
+#include "engine/base/units.h"
 #include "proto/gen/alter_client_quotas_response.h"
 #include "proto/gen/describe_client_quotas_request.h"
-#include "tools/cli/commands/topic.h"
+#include "proto/gen/keys.h"
 #include "tools/cli/vetting.h"
 
 typedef struct kp_describe_client_quotas_response_entry_data entry;
@@ -179,13 +179,8 @@ int quota_set(struct cli *c)
     if (!read_entity(c, true, &who))
         return CLI_WRONG;
     for (uint32_t i = 0; i < c->args->rest_n; i++) {
-        const char *text = NULL;
-        char *end = NULL;
-        if (cli_pair(c, c->args->rest[i], &changes[i].key, &value)) {
-            text = topic_plain_value(c, changes[i].key.p, value.p);
-            changes[i].value = strtod(text, &end);
-        }
-        if (end == text || *end || !isfinite(changes[i].value))
+        if (!cli_pair(c, c->args->rest[i], &changes[i].key, &value) ||
+            !units_quota(changes[i].key.p, value.p, &c->arena, &changes[i].value))
             return cli_wrong(c, "%s: must be KEY=NUMBER, for example producer_byte_rate=10MiB",
                              c->args->rest[i]);
     }
