@@ -3,6 +3,7 @@
 #include "engine/auth/sasl/realm.h"
 #include "engine/base/log.h"
 #include "engine/base/must.h"
+#include "engine/base/text.h"
 #include "engine/config/config_providers.h"
 
 #include <ctype.h>
@@ -157,6 +158,20 @@ static void read_extensions(struct link_security *s)
     }
 }
 
+static int64_t backoff(const struct link_security *s, enum cfg_key key, const char *otherwise)
+{
+    int64_t ms = strtoll(either(value(s, cfg_key_name(key)), otherwise), NULL, 10);
+    return SL_MAX(SL_MIN(ms, (int64_t)INT32_MAX), (int64_t)0);
+}
+
+// Java names a class for it, and librdkafka the grant.
+static bool uses_jwt_grant(const struct link_security *s)
+{
+    const char *retriever = value(s, cfg_key_name(CFG_SASL_OAUTHBEARER_JWT_RETRIEVER_CLASS));
+    return text_ends_with(either(retriever, ""), ".JwtBearerJwtRetriever") ||
+           strcmp(either(value(s, "sasl.oauthbearer.grant.type"), ""), BEARER_JWT_GRANT) == 0;
+}
+
 static int start_bearer(struct link_security *s, char *err, size_t cap)
 {
     const struct jaas_option *o = s->who.options;
@@ -173,7 +188,12 @@ static int start_bearer(struct link_security *s, char *err, size_t cap)
             either(value(s, cfg_key_name(CFG_SASL_OAUTHBEARER_CLIENT_CREDENTIALS_CLIENT_SECRET)),
                    either(value(s, "sasl.oauthbearer.client.secret"), jaas_find(o, "", "clientSecret"))),
         .scope = either(value(s, cfg_key_name(CFG_SASL_OAUTHBEARER_SCOPE)), jaas_find(o, "", "scope")),
-        .urlencode = !strcasecmp(either(value(s, "sasl.oauthbearer.header.urlencode"), ""), "true")};
+        .urlencode = !strcasecmp(either(value(s, "sasl.oauthbearer.header.urlencode"), ""), "true"),
+        .assertion_file = value(s, cfg_key_name(CFG_SASL_OAUTHBEARER_ASSERTION_FILE)),
+        .jwt_grant = uses_jwt_grant(s),
+        .backoff_ms = backoff(s, CFG_SASL_LOGIN_RETRY_BACKOFF_MS, "100"),
+        .backoff_max_ms = backoff(s, CFG_SASL_LOGIN_RETRY_BACKOFF_MAX_MS, "10000"),
+        .retries_first = !s->listener}; // A node's start must not wait: its connections retry.
     read_extensions(s);
     s->bearer = bearer_start(&cfg, err, cap);
     return s->bearer ? 0 : -EINVAL;
@@ -308,18 +328,6 @@ static void read_stores_again(struct link_security *s)
     SSL_CTX_free(ctx);
 }
 
-// A listener's truststore may have only the authority of its clients, so it adds to the borrower's own and never replaces it.
-static bool trust_both(SSL *ssl, SSL_CTX *own, SSL_CTX *lent)
-{
-    X509_STORE *store = SSL_CTX_get_cert_store(own);
-    STACK_OF(X509) *anchors = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(lent));
-    for (int i = 0; i < sk_X509_num(anchors); i++)
-        (void)X509_STORE_add_cert(store, sk_X509_value(anchors, i));
-    sk_X509_pop_free(anchors, X509_free);
-    unsigned long flags = X509_VERIFY_PARAM_get_flags(SSL_CTX_get0_param(own));
-    return X509_VERIFY_PARAM_set_flags(SSL_get0_param(ssl), flags) && SSL_set1_verify_cert_store(ssl, store);
-}
-
 SSL *link_security_new_tls(struct link_security *s, const char *name)
 {
     struct link_security *lender = s->lender ? s->lender : s;
@@ -331,12 +339,9 @@ SSL *link_security_new_tls(struct link_security *s, const char *name)
     pthread_mutex_lock(&lender->lock);
     SSL_CTX *lent = lender->lent && SSL_CTX_up_ref(lender->lent) ? lender->lent : NULL;
     pthread_mutex_unlock(&lender->lock);
-    SSL_CTX *own = held_tls(s);
-    SSL *ssl = tls_client_begin(lent ? lent : own, s->settings, name);
-    if (ssl && lent && !trust_both(ssl, own, lent))
-        sl_panic("out of memory for TLS");
-    SSL_CTX_free(own);
-    SSL_CTX_free(lent);
+    SSL_CTX *ctx = lent ? lent : held_tls(s);
+    SSL *ssl = tls_client_begin(ctx, s->settings, name);
+    SSL_CTX_free(ctx);
     return ssl;
 }
 

@@ -44,7 +44,7 @@ enum cfg_protocol link_security_protocol(const struct link_security *s);
 int link_security_of_node(const struct config *cfg, const struct cfg_listener *listener,
                           struct link_security **out, char *err, size_t cap);
 
-// Before its first link: link_security_use_tls gives it a listener's stores. It goes on trusting what its own settings name.
+// Before its first link: link_security_use_tls gives it a listener's stores, which replace those of its own settings.
 void link_security_borrow_tls(struct link_security *s);
 
 // Renewal of a node's or a borrower's stores; `s` speaks TLS. Any thread.

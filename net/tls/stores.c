@@ -1,13 +1,16 @@
 // This file loads the keystore and truststore that a listener's current settings name. See tls_private.h.
 #include "net/tls/tls_private.h"
 
+#include "engine/auth/keystore.h"
 #include "engine/auth/tls_client.h"
 #include "engine/config/config_providers.h"
 #include "engine/base/hash.h"
 #include "engine/base/log.h"
+#include "engine/base/must.h"
 #include "engine/client/security.h"
 
 #include <ctype.h>
+#include <openssl/err.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -141,25 +144,77 @@ int tls_stores_make(const struct tls_settings *s, struct tls_stores *out, char *
     return 0;
 }
 
-void tls_settings_lend(const struct tls_settings *s, const struct tls_borrower *to)
-{
-    char why[600];
-    size_t from = 0;
-    while (!to->with_key && KEYS[from].key != CFG_SSL_TRUSTSTORE_LOCATION)
-        from++;
-    SSL_CTX *ctx =
-        link_security_make_tls(to->security, s->stores + from, TLS_STORE_KEYS - from, why, sizeof(why));
-    if (ctx)
-        link_security_use_tls(to->security, ctx);
-    else
-        sl_log(SL_WARN, "net", "the console or the registry cannot use the stores of listener %s: %s",
-               to->listener, why);
-    SSL_CTX_free(ctx);
-}
-
 void tls_stores_free(struct tls_stores *stores)
 {
     SSL_CTX_free(stores->server);
     SSL_CTX_free(stores->client);
     *stores = (struct tls_stores){0};
+}
+
+// ---- borrowers -------------------------------------------------------------------------------------------------------
+static SSL_CTX *make_for(const struct tls_settings *s, const struct tls_borrower *to, char *err, size_t cap)
+{
+    size_t from = 0;
+    while (!to->with_key && KEYS[from].key != CFG_SSL_TRUSTSTORE_LOCATION)
+        from++;
+    return link_security_make_tls(to->security, s->stores + from, TLS_STORE_KEYS - from, err, cap);
+}
+
+// Whether this one authority verifies the server's certificate, at whatever time.
+static bool has_issued(X509 *authority, SSL_CTX *server)
+{
+    X509_STORE *store = must_have(X509_STORE_new());
+    X509_STORE_CTX *check = must_have(X509_STORE_CTX_new());
+    STACK_OF(X509) *chain = NULL;
+    (void)SSL_CTX_get0_chain_certs(server, &chain);
+    bool verified = X509_STORE_add_cert(store, authority) &&
+                    X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_NO_CHECK_TIME) &&
+                    X509_STORE_CTX_init(check, store, SSL_CTX_get0_certificate(server), chain) &&
+                    truststore_verify(check, NULL);
+    X509_STORE_CTX_free(check);
+    X509_STORE_free(store);
+    ERR_clear_error();
+    return verified;
+}
+
+// The trusted authority of the listener's certificate, or NULL. It lives as long as `ctx`, which may be NULL.
+static X509 *find_issuer(SSL_CTX *ctx, const struct tls_listener *l)
+{
+    STACK_OF(X509) *trusted = ctx ? X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(ctx)) : NULL;
+    X509 *issuer = NULL;
+    for (int i = 0; i < sk_X509_num(trusted) && !issuer; i++)
+        issuer = has_issued(sk_X509_value(trusted, i), l->stores.server) ? sk_X509_value(trusted, i) : NULL;
+    sk_X509_pop_free(trusted, X509_free);
+    return issuer;
+}
+
+// A dynamic truststore may have only the authority of the listener's clients, and a borrower could then reach no broker. So it also
+// gets the one authority of the listener's present certificate, if the truststore of the static configuration has that now.
+static void add_configured_issuer(SSL_CTX *ctx, const struct tls_settings *s, const struct tls_borrower *to)
+{
+    char why[600];
+    struct tls_settings configured;
+    tls_settings_read(&configured, s->of, NULL, 0);
+    bool wanted = !*configured.fault && configured.fingerprint != s->fingerprint && s->of->stores.server &&
+                  !find_issuer(ctx, s->of);
+    SSL_CTX *other = wanted ? make_for(&configured, to, why, sizeof(why)) : NULL;
+    X509 *issuer = find_issuer(other, s->of);
+    if (issuer)
+        (void)X509_STORE_add_cert(SSL_CTX_get_cert_store(ctx), issuer);
+    SSL_CTX_free(other);
+    tls_settings_free(&configured);
+}
+
+void tls_settings_lend(const struct tls_settings *s, const struct tls_borrower *to)
+{
+    char why[600];
+    SSL_CTX *ctx = make_for(s, to, why, sizeof(why));
+    if (ctx) {
+        add_configured_issuer(ctx, s, to);
+        link_security_use_tls(to->security, ctx);
+    } else {
+        sl_log(SL_WARN, "net", "the console or the registry cannot use the stores of listener %s: %s",
+               to->listener, why);
+    }
+    SSL_CTX_free(ctx);
 }
