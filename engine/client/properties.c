@@ -58,6 +58,12 @@ static const char *const WITH_OAUTH[] = {
     "sasl.login.callback.handler.class=org.apache.kafka.*.OAuthBearerLoginCallbackHandler",
     "sasl.login.connect.timeout.ms=*",
     "sasl.login.read.timeout.ms=*",
+    "sasl.login.retry.backoff.ms=*",
+    "sasl.login.retry.backoff.max.ms=*",
+    "sasl.oauthbearer.assertion.file=*",
+    "sasl.oauthbearer.grant.type=client_credentials",
+    "sasl.oauthbearer.grant.type=urn:ietf:params:oauth:grant-type:jwt-bearer",
+    "sasl.oauthbearer.jwt.retriever.class=org.apache.kafka.*JwtRetriever",
     "https.ca.location=*",
     "https.ca.pem=*",
     NULL};

@@ -208,7 +208,8 @@ static bool is_of_mechanisms(const char *key)
 {
     return has_prefix(key, "sluice.oauthbearer.") || has_prefix(key, "sasl.oauthbearer.") ||
            config_word_in("sasl.jaas.config|sasl.server.callback.handler.class|connections.max.reauth.ms|"
-                          "sasl.login.connect.timeout.ms|sasl.login.read.timeout.ms",
+                          "sasl.login.connect.timeout.ms|sasl.login.read.timeout.ms|"
+                          "sasl.login.retry.backoff.ms|sasl.login.retry.backoff.max.ms",
                           key, false, NULL);
 }
 

@@ -182,6 +182,12 @@ static void quote(struct sbuf *out, const char *text)
         sbuf_putc(out, text[i] >= ' ' && text[i] <= '~' ? text[i] : ' ');
 }
 
+// These are the statuses that Kafka's clients do not retry.
+static bool is_final(int status)
+{
+    return (status >= 400 && status <= 415 && status != 408) || status == 501 || status == 505;
+}
+
 static int describe_status(int status, const struct sbuf *body, char *err, size_t cap)
 {
     struct arena a;
@@ -193,7 +199,7 @@ static int describe_status(int status, const struct sbuf *body, char *err, size_
     int rc = sasl_refuse(err, cap, "it responds with HTTP status %d%s", status, sbuf_cstr(&words));
     sbuf_free(&words);
     arena_free(&a);
-    return rc;
+    return is_final(status) ? rc : -EAGAIN;
 }
 
 int web_send(const struct web_endpoint *to, struct http_request *q, struct sbuf *body, char *err, size_t cap)
@@ -217,8 +223,9 @@ static int send_request(const struct web_request *q, struct sbuf *body, char *er
 {
     char why[512];
     struct sbuf authorization = {0};
-    sbuf_printf(&authorization, "Authorization: Basic %s", q->form ? q->basic : "");
-    const char *const headers[] = {sbuf_cstr(&authorization), "Accept: application/json, */*", NULL};
+    sbuf_printf(&authorization, "Authorization: Basic %s", q->basic ?: "");
+    const char *const headers[] = {"Accept: application/json, */*",
+                                   q->basic ? sbuf_cstr(&authorization) : NULL, NULL};
     struct http_request request = {.url = q->to->url,
                                    .headers = q->form ? headers : NULL,
                                    .body = q->form,
@@ -236,9 +243,10 @@ static int send_request(const struct web_request *q, struct sbuf *body, char *er
                            "%s; the broker connection's truststore does not apply to the provider: put "
                            "ssl.truststore.location=\"FILE\" inside sasl.jaas.config%s",
                            why, q->form ? ", or set https.ca.location for the command line" : "");
-    return sasl_refuse(
+    int rc = sasl_refuse(
         err, cap, "%s%s", why,
         status == -ETIMEDOUT ? "; see sasl.login.connect.timeout.ms and sasl.login.read.timeout.ms" : "");
+    return status == -ETIMEDOUT || status == -EIO ? -EAGAIN : rc;
 }
 
 int web_fetch(const struct web_request *q, struct sbuf *body, char *err, size_t cap)

@@ -21,13 +21,14 @@ struct web_endpoint {
 struct web_request {
     const struct web_endpoint *to;
     const char *form;           // is posted; NULL: a GET
-    const char *basic;          // credentials in base64, with a form
+    const char *basic;          // credentials in base64, with a form; NULL: the form has them
     const _Atomic bool *cancel; // ends the request early
 };
 
 bool web_url_ok(const char *url);
 bool web_is_file(const char *url);
-// Appends the response's body. 0 for status 200; else -EINVAL, with `err`, which quotes the provider's error (RFC 6749, 5.2).
+// Appends the response's body. 0 for status 200; else `err` quotes the provider's error (RFC 6749, 5.2). -EAGAIN: Kafka would try again,
+// as after a connection error, 429 or 503. -EINVAL: any other failure.
 int web_fetch(const struct web_request *q, struct sbuf *body, char *err, size_t cap);
 // http_send, with the TLS settings of `to` in place of those of `q`: for other servers than providers. -EINVAL: they are unusable.
 struct http_request;

@@ -5,7 +5,7 @@ import json
 import time
 
 from lib.logins import FAILED, OAUTH, Session, certificates, logged, secured, sluice, stores
-from lib.provider import AUDIENCE, CLIENT_SECRET, Provider, claims, part
+from lib.provider import ASSERTION, AUDIENCE, CLIENT_SECRET, Provider, claims, part
 from lib.results import check, same
 from lib.wait import wait_until
 
@@ -82,6 +82,46 @@ def provider_hangs(ctx, b, p, d):
     p.answers.set()
 
 
+def command_with(ctx, b, p, d, settings):
+    """How `sluice topic list` ends, and the forms that it has sent to the provider."""
+    del p.forms[:]
+    own = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "OAUTHBEARER", "https.ca.location": f"{d}/ca.crt"}
+    own["sasl.oauthbearer.token.endpoint.url"] = f"{p.url}/token"
+    done = sluice(ctx, f"{b.host}:{b.ports['SASL']}", {**own, **settings}, "topic", "list")
+    return done.returncode, done.stderr, list(p.forms)
+
+
+def assertions(ctx, b, p, d):
+    """The forms are those of Kafka's clients."""
+    (ctx.tmp / "assertion").write_text(ASSERTION + "\r\n")
+    file = {"sasl.oauthbearer.assertion.file": f"{ctx.tmp}/assertion", "sasl.oauthbearer.scope": "a b"}
+    form = {"grant_type": "client_credentials", "client_assertion": ASSERTION, "client_id": "app", "scope": "a b"}
+    form["client_assertion_type"] = "urn:ietf:params:oauth:client-assertion-type:jwt-bearer"
+    same((0, "", [form]), command_with(ctx, b, p, d, {**file, "sasl.oauthbearer.client.credentials.client.id": "app"}), "for a secret")
+    form = {"grant_type": "urn:ietf:params:oauth:grant-type:jwt-bearer", "assertion": ASSERTION, "scope": "a b"}
+    java = {"sasl.oauthbearer.jwt.retriever.class": "org.apache.kafka.common.security.oauthbearer.JwtBearerJwtRetriever"}
+    for spelling in (java, {"sasl.oauthbearer.grant.type": form["grant_type"]}):
+        same((0, "", [form]), command_with(ctx, b, p, d, {**file, **spelling}), "as the grant")
+    for key, words in (("file", "assertion.file: "), ("private.key.file", "private.key.file is not supported")):
+        status, said, forms = command_with(ctx, b, p, d, {f"sasl.oauthbearer.assertion.{key}": f"{ctx.tmp}/missing"})
+        check(status and words in said and not forms, said)
+
+
+def provider_fails(ctx, b, p, d):
+    client = {"sasl.oauthbearer.client.id": "app", "sasl.oauthbearer.client.secret": CLIENT_SECRET}
+    p.failures[:] = [503, 429]
+    status, said, forms = command_with(ctx, b, p, d, {**client, "sasl.login.retry.backoff.max.ms": "100000"})
+    same((0, "", 3), (status, said, len(forms)), "status, messages and requests after failures that pass")
+    p.failures[:] = [401]
+    patient = {"sasl.login.retry.backoff.ms": "100000", "sasl.login.retry.backoff.max.ms": "100000"}
+    status, said, forms = command_with(ctx, b, p, d, {**client, **patient})
+    check(status and "status 401" in said and len(forms) == 1, f"a refusal is retried: {said}")
+    p.failures[:] = [503] * 1000
+    status, said, forms = command_with(ctx, b, p, d, {**client, "sasl.login.retry.backoff.max.ms": "300"})
+    check(status and "status 503" in said, said)
+    del p.failures[:]
+
+
 def untrusted_provider(b, p):
     logged(b, "jwks.endpoint.url: its certificate is not trusted")
     same(FAILED, Session(b, "WARY").bearer(p.token("alice"))["ErrorCode"], "a login by its keys")
@@ -101,6 +141,8 @@ def run(ctx):
         b = secured(ctx, {"SASL": "SASL_PLAINTEXT", "TLS": "SASL_SSL", "WARY": "SASL_PLAINTEXT"}, config)
         for test in (algorithms, bad_tokens, new_keys, untrusted_provider):
             ctx.results.run(f"oauth/{test.__name__.replace('_', '-')}", lambda t=test: t(b, p), ctx.logs)
+        ctx.results.run("oauth/assertions", lambda: assertions(ctx, b, p, d), ctx.logs)
+        ctx.results.run("oauth/provider-fails", lambda: provider_fails(ctx, b, p, d), ctx.logs)
         ctx.results.run("oauth/provider-hangs", lambda: provider_hangs(ctx, b, p, d), ctx.logs)
         ctx.results.run("oauth/super-users-are-warned-of", lambda: logged(b, "has a name of super.users"), ctx.logs)
         ctx.results.run("oauth/clean-stop", b.stop, ctx.logs)

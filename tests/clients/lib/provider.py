@@ -6,11 +6,13 @@ import json
 import ssl
 import threading
 import time
+import urllib.parse
 
 from .drivers import HERE, Driver
 from .wait import free_port
 
 AUDIENCE, ISSUER, CLIENT_SECRET = "kafka", "https://issuer.example", "client-s3cret"
+ASSERTION = "e30.e30.c2lnbmVk"  # a JWT that stands for a client
 
 
 def part(value):
@@ -61,7 +63,15 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         provider = self.server.provider
         form = self.rfile.read(int(self.headers["Content-Length"]))
+        provider.forms.append(dict(urllib.parse.parse_qsl(form.decode())))
         if self.serve_page():
+            return
+        if provider.failures:
+            self.respond(provider.failures.pop(0), {}, {})
+            return
+        if "Authorization" not in self.headers:
+            good = ASSERTION in provider.forms[-1].values()
+            self.respond(200 if good else 401, {}, {"access_token": provider.token("app")} if good else {})
             return
         user, secret = base64.b64decode(self.headers["Authorization"].split()[1]).decode().split(":")
         provider.grants.append((user, secret))
@@ -87,6 +97,7 @@ class Provider:
         self.signer = Driver("issuer", ["node", str(HERE / "node" / "issuer.js")], ctx.tmp / "issuer.log")
         self.published, self.fetches, self.life_s = [], 0, 3600
         self.pages, self.grants = {}, []
+        self.forms, self.failures = [], []  # of the requests for tokens so far; the statuses of the next ones
         self.answers = threading.Event()
         self.answers.set()
         self.published.append(self.key("first"))
