@@ -28,19 +28,6 @@ bool dev_error(const char *fmt, ...)
     return false;
 }
 
-const char *dev_text(struct dev *d, const char *fmt, ...)
-{
-    va_list args;
-    char *text;
-    va_start(args, fmt);
-    int n = vasprintf(&text, fmt, args);
-    va_end(args);
-    SL_ASSERT(n >= 0);
-    const char *kept = must_have(arena_strndup(&d->arena, text, (size_t)n));
-    free(text);
-    return kept;
-}
-
 // ---- options --------------------------------------------------------------------------------------------------------------
 enum { KEY_NODES = 'n', KEY_PORT = 'p', KEY_TOPIC = 't', KEY_SET = 's', KEY_DIR = 'd' };
 enum { KEY_REGISTRY = 0x100, KEY_CONSOLE, KEY_JSON, KEY_PRINT };
@@ -146,7 +133,7 @@ const struct argp command_dev_argp = {.options = OPTIONS,
 // ---- what the user gets ---------------------------------------------------------------------------------------------------
 static const char *url_of(struct dev *d, struct dev_port port)
 {
-    return port.wanted ? dev_text(d, "http://" DEV_HOST ":%u", port.number) : NULL;
+    return port.wanted ? arena_text(&d->arena, "http://" DEV_HOST ":%u", port.number) : NULL;
 }
 
 static void describe_as_json(struct dev *d, struct sbuf *out)
@@ -160,7 +147,7 @@ static void describe_as_json(struct dev *d, struct sbuf *out)
     for (int i = 0; i < d->nodes_n; i++) {
         json_open(out, NULL, '{');
         json_put_int(out, "id", i + 1);
-        json_put_text(out, "address", dev_text(d, DEV_HOST ":%u", d->nodes[i].port.number));
+        json_put_text(out, "address", arena_text(&d->arena, DEV_HOST ":%u", d->nodes[i].port.number));
         json_put_int(out, "pid", d->nodes[i].process.pid);
         json_put_text(out, "log", d->nodes[i].log);
         sbuf_putc(out, '}');
@@ -195,7 +182,7 @@ static void become_command(struct dev *d)
     enum { NOT_EXECUTABLE = 126, NOT_FOUND = 127 };
     const char *pids = "";
     for (int i = 0; i < d->nodes_n; i++)
-        pids = dev_text(d, "%s%s%d", pids, i ? "," : "", (int)d->nodes[i].process.pid);
+        pids = arena_text(&d->arena, "%s%s%d", pids, i ? "," : "", (int)d->nodes[i].process.pid);
     if (!setenv("KAFKA_BROKERS", d->brokers, 1) && !setenv("SLUICE_BROKERS", d->brokers, 1) &&
         !setenv("SLUICE_PIDS", pids, 1) &&
         (!d->registry.wanted || !setenv("SCHEMA_REGISTRY_URL", url_of(d, d->registry), 1)))
@@ -229,7 +216,8 @@ static bool start_nodes(struct dev *d)
     for (int i = 0; i < d->nodes_n; i++) {
         struct dev_node *n = &d->nodes[i];
         for (size_t k = 0; d->print_settings && k < n->settings_n; k++)
-            (void)fprintf(stderr, "%s%s\n", k ? "" : dev_text(d, "# node %d\n", i + 1), n->settings[k]);
+            (void)fprintf(stderr, "%s%s\n", k ? "" : arena_text(&d->arena, "# node %d\n", i + 1),
+                          n->settings[k]);
         int rc = launcher_start(&n->process, sluiced, n->settings, n->settings_n, n->log);
         if (rc)
             return dev_error("cannot start %s: %s", sluiced, strerror(-rc));

@@ -6,7 +6,7 @@
 #include <signal.h>
 #include <stdint.h>
 
-#include "engine/base/arena.h"
+#include "engine/base/arena_text.h"
 #include "engine/config/declared_topics.h"
 #include "tools/sluice/launcher.h"
 
@@ -48,8 +48,6 @@ struct dev {
 
 // Prints "sluice dev: " and a line to standard error. Returns false.
 __attribute__((format(printf, 1, 2))) bool dev_error(const char *fmt, ...);
-// A text in the arena.
-__attribute__((format(printf, 2, 3))) const char *dev_text(struct dev *d, const char *fmt, ...);
 
 // ---- dev_nodes.c. A function that returns false has printed the reason. -------------------------------------------------
 // Creates the directory, reserves the ports, and composes each node's settings.

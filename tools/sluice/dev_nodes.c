@@ -32,7 +32,7 @@ static const char *const QUICK_AND_SMALL[] = {
 // ---- the directory --------------------------------------------------------------------------------------------------------
 static const char *data_dir(struct dev *d, int node)
 {
-    return dev_text(d, "%s/node-%d", d->dir, node + 1);
+    return arena_text(&d->arena, "%s/node-%d", d->dir, node + 1);
 }
 
 // Other voters, or none, cannot take over the data of a quorum.
@@ -49,7 +49,8 @@ static bool check_node_count(struct dev *d)
 static bool make_dir(struct dev *d)
 {
     const char *tmp = getenv("TMPDIR");
-    const char *name = d->kept_dir ?: dev_text(d, "%s/sluice-dev-XXXXXX", tmp && *tmp ? tmp : "/tmp");
+    const char *name =
+        d->kept_dir ?: arena_text(&d->arena, "%s/sluice-dev-XXXXXX", tmp && *tmp ? tmp : "/tmp");
     char *path = must_have(arena_strndup(&d->arena, name, strlen(name)));
     if (strchr(path, ','))
         return dev_error("%s: log.dirs cannot hold a path with a comma; choose another %s", name,
@@ -89,7 +90,8 @@ static bool reserve_ports(struct dev *d)
         n->controller_port.wanted = d->nodes_n > 1;
         if (!reserve(&n->port) || !reserve(&n->controller_port))
             return false;
-        d->brokers = dev_text(d, "%s%s" DEV_HOST ":%u", i ? d->brokers : "", i ? "," : "", n->port.number);
+        d->brokers =
+            arena_text(&d->arena, "%s%s" DEV_HOST ":%u", i ? d->brokers : "", i ? "," : "", n->port.number);
     }
     return reserve(&d->registry) && reserve(&d->console);
 }
@@ -115,24 +117,24 @@ static void set(struct dev_node *n, const char *setting)
 static void set_identity(struct dev *d, int node)
 {
     struct dev_node *n = &d->nodes[node];
-    const char *listeners = dev_text(d, "listeners=PLAINTEXT://" DEV_HOST ":%u", n->port.number),
+    const char *listeners = arena_text(&d->arena, "listeners=PLAINTEXT://" DEV_HOST ":%u", n->port.number),
                *voters = "";
-    set(n, dev_text(d, "node.id=%d", node + 1));
-    set(n, dev_text(d, "log.dirs=%s", data_dir(d, node)));
+    set(n, arena_text(&d->arena, "node.id=%d", node + 1));
+    set(n, arena_text(&d->arena, "log.dirs=%s", data_dir(d, node)));
     set(n, listeners);
     if (node == 0 && d->registry.wanted)
-        set(n, dev_text(d, "sluice.registry.listener=" DEV_HOST ":%u", d->registry.number));
+        set(n, arena_text(&d->arena, "sluice.registry.listener=" DEV_HOST ":%u", d->registry.number));
     if (node == 0 && d->console.wanted)
-        set(n, dev_text(d, "sluice.console.listener=" DEV_HOST ":%u", d->console.number));
+        set(n, arena_text(&d->arena, "sluice.console.listener=" DEV_HOST ":%u", d->console.number));
     if (d->nodes_n == 1)
         return;
     for (int i = 0; i < d->nodes_n; i++)
-        voters = dev_text(d, "%s%s%d@" DEV_HOST ":%u", voters, i ? "," : "", i + 1,
-                          d->nodes[i].controller_port.number);
-    set(n, dev_text(d, "%s,CONTROLLER://" DEV_HOST ":%u", listeners, n->controller_port.number));
+        voters = arena_text(&d->arena, "%s%s%d@" DEV_HOST ":%u", voters, i ? "," : "", i + 1,
+                            d->nodes[i].controller_port.number);
+    set(n, arena_text(&d->arena, "%s,CONTROLLER://" DEV_HOST ":%u", listeners, n->controller_port.number));
     set(n, "process.roles=broker,controller");
     set(n, "controller.listener.names=CONTROLLER");
-    set(n, dev_text(d, "controller.quorum.voters=%s", voters));
+    set(n, arena_text(&d->arena, "controller.quorum.voters=%s", voters));
 }
 
 // The id follows from the directory, so that a node whose data a test has removed joins the same cluster at the next start.
@@ -142,7 +144,7 @@ static void set_cluster_id(struct dev *d, struct dev_node *n)
     XXH128_hash_t hash = XXH3_128bits(d->dir, strlen(d->dir));
     struct sl_uuid id = sl_uuid_make(hash.high64 >> 1, hash.low64); // Kafka's ids never begin with a dash.
     sl_uuid_to_text(&id, text);
-    set(n, dev_text(d, "sluice.cluster.id=%s", text));
+    set(n, arena_text(&d->arena, "sluice.cluster.id=%s", text));
 }
 
 static void set_replication(struct dev *d, struct dev_node *n)
@@ -151,7 +153,7 @@ static void set_replication(struct dev *d, struct dev_node *n)
                                           "transaction.state.log.replication.factor",
                                           "share.coordinator.state.topic.replication.factor"};
     for (size_t i = 0; i < SL_ARRAY_LEN(factors); i++)
-        set(n, dev_text(d, "%s=%d", factors[i], SL_MIN(d->nodes_n, 3)));
+        set(n, arena_text(&d->arena, "%s=%d", factors[i], SL_MIN(d->nodes_n, 3)));
     set(n, "min.insync.replicas=2");
 }
 
@@ -178,7 +180,7 @@ static bool compose_settings(struct dev *d, int node)
             return dev_error("--set %s: a node takes at most %d settings", d->sets[i], DEV_SETTINGS_MAX);
         set(n, d->sets[i]);
     }
-    n->log = dev_text(d, "%s.log", data_dir(d, node));
+    n->log = arena_text(&d->arena, "%s.log", data_dir(d, node));
     return true;
 }
 
