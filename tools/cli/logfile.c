@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -16,6 +15,7 @@
 #include "engine/batch/batch.h"
 #include "engine/batch/compress.h"
 #include "engine/log/format/reuse_marker.h"
+#include "tools/cli/mapping.h"
 
 #define SHARD_CHECKPOINT_MAGIC "SLUICECP"
 enum { NAME_DIGITS = 20 };
@@ -70,11 +70,8 @@ static int map(struct logfile *f, int fd)
     f->len = (size_t)st.st_size;
     if (!f->len)
         return 0;
-    void *p = mmap(NULL, f->len, PROT_READ, MAP_PRIVATE, fd, 0);
-    if (p == MAP_FAILED)
-        return -errno;
-    f->data = p;
-    return 0;
+    f->data = mapping_open(fd, f->len, f->path);
+    return f->data ? 0 : -errno;
 }
 
 static int read_all(void *arg, void *to, uint32_t n, uint64_t position)
@@ -135,7 +132,7 @@ int logfile_open(struct logfile *f, const char *path)
 void logfile_close(struct logfile *f)
 {
     if (f->data)
-        munmap((void *)(uintptr_t)f->data, f->len + f->old_bytes);
+        mapping_close(f->data);
     f->data = NULL;
     f->len = f->old_bytes = 0;
 }

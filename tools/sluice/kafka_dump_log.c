@@ -16,6 +16,7 @@
 #include "proto/gen/producer_snapshot.h"
 #include "tools/sluice/log_command.h"
 #include "tools/cli/log_decode.h"
+#include "tools/cli/mapping.h"
 
 enum { UNPACKED_MAX = 1 << 30, SNAPSHOT_CRC_FROM = 6 };
 
@@ -464,6 +465,7 @@ static int run(struct cli *c)
     int status = 0;
     if (!read_options(&d))
         return 1;
+    mapping_continue_with_zeros();
     for (const char *p = cli_option(c, "files"); *(p += strspn(p, ",")); p += strcspn(p, ","))
         status |= dump_file(&d, arena_strndup(&c->arena, p, strcspn(p, ",")));
     (void)fflush(stdout);
@@ -474,7 +476,7 @@ static int run(struct cli *c)
     sbuf_free(&d.line);
     sbuf_free(&d.key);
     sbuf_free(&d.value);
-    return status;
+    return status | mapping_found_unreadable();
 }
 
 #define DECODERS "offsets-decoder transaction-log-decoder share-group-state-decoder cluster-metadata-decoder"

@@ -11,6 +11,7 @@
 #include "engine/log/format/tier_file.h"
 #include "engine/log/format/timeindex.h"
 #include "engine/log/format/txnindex.h"
+#include "tools/cli/mapping.h"
 #include "tools/sluice/log_command.h"
 
 static int dump_index(const struct logfile *f)
@@ -149,9 +150,10 @@ int log_command_dump(int argc, char **argv)
     }
     if (!files)
         return log_usage();
+    mapping_continue_with_zeros();
     for (int i = 1; i < argc; i++) {
         if (argv[i][0] != '-')
             failed |= dump_path(argv[i], &o);
     }
-    return failed;
+    return failed || mapping_found_unreadable();
 }

@@ -1,5 +1,6 @@
 """`sluice log check` and `sluice log dump` over directories as a kill, a clean stop and damage leave them."""
 
+import os
 import random
 import re
 import shutil
@@ -259,9 +260,44 @@ def refused(broker, why):
     check(why in text and "Going on after damage" in text, text)
 
 
+def segment_of(path, batches):
+    with path.open("wb") as out:
+        for offset in range(batches):
+            out.write(offset.to_bytes(8, "big") + batch.encode([b"value"])[8:])
+    return path
+
+
+def truncated_meanwhile(ctx):
+    """A roll truncates the zeros behind a segment's batches, while the dump waits for its reader."""
+    segment = segment_of(ctx.tmp / f"{0:020}.log", 20_000)
+    length = segment.stat().st_size
+    os.truncate(segment, length + (1 << 20))
+    command = [ctx.build / "sluice", "log", "dump", "--values", segment]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as dump:
+        dump.stdout.readline()
+        os.truncate(segment, length)
+        text = dump.stdout.read().decode()
+    same((0, 20_000), (dump.returncode, text.count('"value"')), f"exit status and records; {text[-500:]}")
+    check("truncated while it was read" in text, text[-500:])
+
+
+def unreadable_sector(ctx, disk):
+    """For diskfaults. The dump goes on to the next file, and the check does not call the directory valid."""
+    (disk.below / "t-0").mkdir()
+    (disk.below / "meta.properties").write_text("version=1\ncluster.id=I0Fh6rB7S0C5VcHejBdTfA\nnode.id=1\n")
+    (disk.below / "t-0/partition.metadata").write_text("version: 0\ntopic_id: to8s9hHVSQexkpIvMVJgcw")
+    bad, good = (disk.dir / "t-0" / segment_of(disk.below / "t-0" / f"{base:020}.log", 2000).name for base in (0, 2000))
+    disk.break_range(bad, 65536, 512)
+    status, text = sluice(ctx, "dump", bad, good)
+    check(status == 1 and f"{bad}: I/O error at position 65536" in text and f"# {good}" in text, f"status {status}: {text[-500:]}")
+    status, text = sluice(ctx, "check", disk.dir)
+    check(status == 2 and f"{bad}: I/O error at position 65536" in text, f"status {status}: {text[-500:]}")
+
+
 def run(ctx):
     if ctx.upstream:
         return
+    ctx.results.run("logtools/truncated-meanwhile", lambda: truncated_meanwhile(ctx))
     ctx.results.run("logtools/wide-gap", lambda: wide_gap(ctx), ctx.logs)
     ctx.results.run("logtools/missing-journal", lambda: missing_journal(ctx), ctx.logs)
     ctx.results.run("logtools/torn-header", lambda: torn_header(ctx), ctx.logs)
