@@ -46,8 +46,6 @@ static struct ids add_outsiders(struct decision *d, const struct meta_topic *t, 
 {
     struct change c;
     change_begin(&c, d, t, index);
-    if (c.isr.n < t->config->min_insync_replicas) // no removal leaves so few
-        return found;
     for (const int32_t *id = c.replicas.v; id < c.replicas.v + c.replicas.n; id++)
         if (!ids_have(c.isr, *id) && !ids_have(c.adding, *id) && !ids_have(found, *id) &&
             change_usable(&c, *id))
@@ -55,14 +53,18 @@ static struct ids add_outsiders(struct decision *d, const struct meta_topic *t, 
     return found;
 }
 
-static struct ids outsiders(struct decision *d, bool of_any_topic)
+// The brokers that serve and are out of an ISR: of any partition, or only where they may have been removed for being slow.
+static struct ids outsiders(struct decision *d, bool of_any_partition)
 {
     struct ids found = {0};
     for (uint32_t i = 0; i < d->img->topics_n; i++) {
         const struct meta_topic *t = d->img->topics[i];
         bool removes = d->elr && t->config->slow_replica_removal && t->config->min_insync_replicas > 1;
-        for (uint32_t k = 0; (removes || of_any_topic) && k < t->partitions_n; k++)
-            found = add_outsiders(d, t, (int32_t)k, found);
+        for (uint32_t k = 0; (removes || of_any_partition) && k < t->partitions_n; k++) {
+            // The removal of a slow replica never leaves fewer than min.insync.replicas.
+            if (of_any_partition || (int32_t)t->partitions[k].isr_n >= t->config->min_insync_replicas)
+                found = add_outsiders(d, t, (int32_t)k, found);
+        }
     }
     return found;
 }

@@ -143,7 +143,7 @@ static void tick(void)
         }
     for (int32_t i = 0; i < PARTS; i++) {
         was[i] = *part(i);
-        for (int32_t id = 1; id <= BROKERS && was[i].isr_n >= min_isr; id++)
+        for (int32_t id = 1; id <= BROKERS; id++)
             if (!ids_have(IDS(part(i), isr), id))
                 of[id].behind_at = now;
     }
