@@ -69,10 +69,15 @@ static bool serves_controller(const struct conn *c)
     return c->listener->controller || c->listener->shared;
 }
 
+static bool is_telemetry(int16_t key)
+{
+    return key == KEY_GET_TELEMETRY_SUBSCRIPTIONS || key == KEY_PUSH_TELEMETRY;
+}
+
 bool api_served(const struct conn *c, int16_t key)
 {
     enum scope s = scope_of(key);
-    if ((key == KEY_GET_TELEMETRY_SUBSCRIPTIONS || key == KEY_PUSH_TELEMETRY) && !telemetry_served(c->net))
+    if (is_telemetry(key) && !telemetry_served(c->net))
         return false;
     return s == BROKER ? !c->listener->controller : s != CONTROLLER || serves_controller(c);
 }
@@ -102,6 +107,9 @@ bool api_announced(const struct conn *c, int16_t key, int16_t *min, int16_t *max
 {
     if (is_forwarded(c->net, key) && !serves_controller(c))
         node_narrow_to_controller(c->net->r, key, min, max);
+    // librdkafka logs a line for an offer of telemetry. A client that has seen the offer is still answered after a subscription's removal.
+    if (is_telemetry(key) && !telemetry_has_subscriptions(c->net))
+        return false;
     return api_served(c, key) && *min <= *max;
 }
 

@@ -76,6 +76,15 @@ static void set_prefixes(struct req *r, struct kp_str list, struct telemetry_sub
     out->prefixes_n = (int32_t)n;
 }
 
+bool telemetry_has_subscriptions(struct net *n)
+{
+    const struct meta_image *img = net_image(n);
+    for (uint32_t i = 0; img && i < img->resources_n && img->resources[i].type <= META_RES_METRICS; i++)
+        if (img->resources[i].type == META_RES_METRICS)
+            return true;
+    return false;
+}
+
 void telemetry_subscription(struct req *r, const struct sl_uuid *instance, struct telemetry_subscription *out)
 {
     const struct meta_image *img = net_image(r->net);

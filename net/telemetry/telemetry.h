@@ -30,6 +30,8 @@ struct telemetry_ask {
 
 // Whether the two APIs are served: only where there is a metrics endpoint.
 bool telemetry_served(const struct net *n);
+// Whether any subscription exists, by this turn's image.
+bool telemetry_has_subscriptions(struct net *n);
 // On the request's reactor; `ask` lies in its arena. `done` may run at once.
 void telemetry_ask(struct req *r, struct telemetry_ask *ask, void (*done)(struct call *c));
 void telemetry_subscription(struct req *r, const struct sl_uuid *instance,

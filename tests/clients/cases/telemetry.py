@@ -6,7 +6,7 @@ import struct
 import subprocess
 
 from cases.metrics import get, page_is_sound
-from lib import debian, drivers
+from lib import debian, drivers, wire
 from lib.results import same
 from lib.spec import Apis, Caller
 from lib.wait import free_port, wait_until
@@ -59,6 +59,22 @@ def push(c, asked, data, **more):
     return c.call("PushTelemetry", 0, body | more)["ErrorCode"]
 
 
+def offered(broker):
+    with wire.Connection(broker.host, broker.port) as conn:
+        return sorted({71, 72} & set(conn.api_versions()[1]))
+
+
+def offers(c, broker):
+    """librdkafka logs a line for an offer, so there is none without a subscription. The APIs are answered all the same."""
+    same([], offered(broker), "APIs that are offered without a subscription")
+    subscribe(c, "brief", metrics="*")
+    wait_until(lambda: offered(broker) == [71, 72], 60, "the offer")
+    removal = {"ResourceType": 16, "ResourceName": "brief", "Configs": [{"Name": "metrics", "ConfigOperation": 1, "Value": None}]}
+    same(0, c.call("IncrementalAlterConfigs", 1, {"Resources": [removal]})["Responses"][0]["ErrorCode"], "error of the removal")
+    wait_until(lambda: not offered(broker), 60, "the end of the offer")
+    same(0, ask(c)["ErrorCode"], "error of a client that has seen the offer")
+
+
 def rules(c, address):
     me = ask(c)
     same(([], 300000), (me["RequestedMetrics"], me["PushIntervalMs"]), "without a subscription")
@@ -109,6 +125,7 @@ def run(ctx):
     address = f"127.0.0.1:{free_port()}"
     broker = ctx.broker({"sluice.metrics.listener": address})
     c = Caller(Apis(f"{ctx.deps}/jars"), broker.host, broker.port, "raw-1")
+    ctx.results.run("telemetry/offers", lambda: offers(c, broker), ctx.logs)
     ctx.results.run("telemetry/rules", lambda: rules(c, address), ctx.logs)
     ctx.results.run("telemetry/numbers", lambda: numbers(c, address), ctx.logs)
     c.close()
