@@ -56,6 +56,7 @@ struct attempt {
     size_t header_count;
     const uint8_t *piece; // what is left of it
     size_t piece_n;
+    bool expects_continue;
     // Of the response.
     enum { RANGE_MISSING, RANGE_RIGHT, RANGE_SHORT, RANGE_WRONG } range;
     bool too_long;
@@ -135,8 +136,9 @@ static bool make_headers(struct attempt *t)
         sbuf_printf(new_header(t), "range:bytes=%" PRIu64 "-%" PRIu64, j->pos + c->delivered,
                     j->pos + j->bytes - 1);
     // A refusal or a closed connection should show before the first piece is gone.
+    t->expects_continue = j->kind == JOB_PUT && j->bytes > j->piece_bytes && !c->s3->never_continues;
     if (j->kind == JOB_PUT)
-        sbuf_puts(new_header(t), j->bytes > j->piece_bytes ? "Expect: 100-continue" : "Expect:");
+        sbuf_puts(new_header(t), t->expects_continue ? "Expect: 100-continue" : "Expect:");
     return list_headers(t);
 }
 
@@ -175,11 +177,24 @@ static void check_range(struct attempt *t, const char *value)
         t->range = RANGE_SHORT;
 }
 
+// Status 200 comes with the whole object. Backblaze responds so to a range that covers the object.
+static void check_whole_object(struct attempt *t, const char *length)
+{
+    const struct job *j = t->call->job;
+    char *end;
+    uint64_t bytes = strtoull(length, &end, 10);
+    if (!j->pos && !t->call->delivered && end != length && !*end && bytes && bytes <= j->bytes)
+        t->range = bytes == j->bytes ? RANGE_RIGHT : RANGE_SHORT;
+}
+
 static void on_header(void *arg, const char *name, const char *value)
 {
     struct attempt *t = arg;
-    if (!strcasecmp(name, "content-range") && !t->range && t->call->job->kind == JOB_GET)
+    bool reads = t->call->job->kind == JOB_GET;
+    if (!strcasecmp(name, "content-range") && reads && t->range != RANGE_WRONG)
         check_range(t, value);
+    else if (!strcasecmp(name, "content-length") && reads && !t->range && t->x.status == 200)
+        check_whole_object(t, value);
     else if (!strcasecmp(name, "x-amz-bucket-region"))
         s3_copy_printable(t->region, sizeof(t->region), value);
 }
@@ -280,6 +295,9 @@ static int send_once(struct call *c, enum s3_verdict *verdict)
                                  .arg = &t};
     int rc = make_headers(&t) ? http_session_send(c->session, &t.x, err, sizeof(err)) : -EIO;
     rc = j->abandoned ? -ECANCELED : judge(&t, rc, err, verdict);
+    if (!rc && t.expects_continue &&
+        !t.x.continued) // Cloudflare's R2 sends none, and each upload would wait for it.
+        c->s3->never_continues = true;
     for (size_t i = 0; i < t.header_count; i++)
         sbuf_free(&t.lines[i]);
     sbuf_free(&t.body);

@@ -116,6 +116,8 @@ struct s3 {
     struct s3_pace pace;
     uint32_t second_ms; // the unit of its timeouts, which tests shorten
     uint32_t list_silence_s;
+    _Atomic bool
+        never_continues; // the store has taken an upload without the `100 Continue` that it was asked for
 };
 int s3_open(const struct config *cfg, struct store *out, char *err, size_t cap);
 

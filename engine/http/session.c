@@ -9,7 +9,7 @@
 #include <string.h>
 #include <time.h>
 
-enum { BUFFER_BYTES = 256 << 10, HEADER_MAX = 512, CONTINUE_MS = 5000 };
+enum { BUFFER_BYTES = 256 << 10, HEADER_MAX = 512, CONTINUE_MS = 1000 };
 
 struct transfer {
     struct http_exchange *x;
@@ -49,6 +49,7 @@ static size_t on_header(char *bytes, size_t size, size_t count, void *arg)
     long status = 0;
     t->heard_ms = sl_monotonic_ms();
     libcurl.easy_getinfo(t->easy, CURLINFO_RESPONSE_CODE, &status);
+    t->x->continued |= status == 100;
     t->x->status = status >= 200 ? (int)status : 0;
     while (n && (unsigned char)bytes[n - 1] <= ' ')
         n--;

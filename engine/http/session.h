@@ -33,6 +33,8 @@ struct http_exchange {
     void *arg;
 
     int status; // is set before the response's callbacks run; 0 until then
+    // Is set by a `100 Continue`. With the header `Expect: 100-continue`, the body waits for that, but for a second at most.
+    bool continued;
 };
 
 // 0 if the whole response has arrived. Otherwise the connection is closed, and `err` has the reason, and never credentials:

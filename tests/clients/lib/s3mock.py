@@ -130,7 +130,8 @@ class Handler(Quiet):
         raise ConnectionAbortedError
 
     def read_body(self):
-        if self.headers.get("Expect"):
+        self.mock.expectations += "Expect" in self.headers
+        if self.headers.get("Expect") and self.mock.continues:
             super().handle_expect_100()
         n, self.unread = self.unread, 0
         self.connection.settimeout(self.mock.silence)
@@ -193,6 +194,8 @@ class Handler(Quiet):
         if first >= len(data):
             raise Refusal(416, "InvalidRange")
         last = min(last, len(data) - 1)
+        if self.mock.whole_objects and (first, last) == (0, len(data) - 1):
+            return 200, {}, data
         return 206, {"Content-Range": f"bytes {first}-{last}/{len(data)}"}, memoryview(data)[first : last + 1]
 
     def op_put(self, q):
@@ -265,6 +268,8 @@ class S3Mock(s3.Server):
     skew         seconds by which its clock is ahead
     silence      seconds after which it drops a request whose body does not go on, and counts it in `dropped`; None: never
     by_folder    it lists as SeaweedFS does, "a/" before "a-b/"
+    continues    it sends `100 Continue`, unlike R2; `expectations` counts the uploads that have asked for it
+    whole_objects  it responds with 200 to a range that covers the object, as Backblaze does
     put_policy   headers and their values, without which a put is denied
     region, buckets, credentials
     """
@@ -273,6 +278,7 @@ class S3Mock(s3.Server):
         self.host = host
         self.delay, self.page, self.skew = 0.0, page, 0
         self.silence, self.dropped = None, 0
+        self.continues, self.expectations, self.whole_objects = True, 0, False
         self.buckets, self.by_folder, self.put_policy = {s3.BUCKET}, False, {}
         self.credentials = {s3.ACCESS_KEY: (s3.SECRET_KEY, None, None)}  # secret, session token, time of expiry
         self.objects, self.faults, self.lock = {}, [], threading.Lock()

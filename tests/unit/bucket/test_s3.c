@@ -119,6 +119,27 @@ static void test_other_bytes_than_the_range_are_an_error(void **state)
     }
 }
 
+static void test_status_200_for_a_range_that_covers_the_object(void **state)
+{
+    tell("mock.whole_objects = True");
+    assert_result(get("x", 0, 1000), 0);
+    assert_result(get("x", 0, 1001), -ERANGE);
+    tell("mock.whole_objects = False; mock.respond(200, bytes(1000))");
+    assert_result(get("x", 0, 999), -EIO);
+    assert_result(get("x", 1, 1000), -EIO);
+}
+
+static void test_a_store_without_100_continue_is_asked_once(void **state)
+{
+    for (int continues = 1; continues >= 0; continues--) {
+        tell(text("mock.expectations = 0; mock.continues = %d", continues));
+        for (int i = 0; i < 3; i++)
+            assert_result(put("y", MIB + 1), 0);
+        assert_int_equal(number("mock.expectations"), continues ? 3 : 1);
+    }
+    tell("mock.continues = True");
+}
+
 static void test_a_put_that_breaks_off(void **state)
 {
     tell("mock.break_off(after_bytes=2 << 20, times=1)");
@@ -313,6 +334,8 @@ int main(int argc, char **argv)
         TEST(test_passing_failures_are_repeated),
         TEST(test_a_get_goes_on_where_it_broke_off),
         TEST(test_other_bytes_than_the_range_are_an_error),
+        TEST(test_status_200_for_a_range_that_covers_the_object),
+        TEST(test_a_store_without_100_continue_is_asked_once),
         TEST(test_a_put_that_breaks_off),
         TEST(test_a_broken_listing_is_never_a_short_one),
         TEST(test_a_connection_is_kept_and_replaced),
