@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "engine/auth/sasl/jaas.h"
+#include "engine/base/machine.h"
 #include "engine/base/must.h"
 #include "tools/schema/client/pipe.h"
 #include "tools/schema/client/rest.h"
@@ -107,10 +108,31 @@ static bool lower(int resource, rlim_t most)
     return !setrlimit(resource, &limit);
 }
 
-// Where memory is short, as in a container, the kernel is to end this process and not the broker.
+// With memory.oom.group, which Kubernetes sets, the kernel kills all processes of the control group together with its victim.
+static bool dies_with_its_group(void)
+{
+    struct machine m;
+    char path[sizeof(m.group) + 32];
+    bool together = false;
+    machine_read(&m, "");
+    for (size_t n = strlen(m.group); n && n >= m.group_top && !together; n--) {
+        if (m.group[n] && m.group[n] != '/')
+            continue;
+        (void)snprintf(path, sizeof(path), "%.*s/memory.oom.group", (int)n, m.group);
+        FILE *file = fopen(path, "re");
+        if (file) {
+            together = fgetc(file) == '1';
+            (void)fclose(file);
+        }
+    }
+    return together;
+}
+
+// Where memory is short, as in a container, the kernel is to end this process and not the broker. If that would end the broker too,
+// a raised score would only make it the first victim of the whole machine.
 static bool limit_self(void)
 {
-    FILE *score = fopen("/proc/self/oom_score_adj", "we");
+    FILE *score = dies_with_its_group() ? NULL : fopen("/proc/self/oom_score_adj", "we");
     if (score) {
         (void)fputs("1000", score);
         (void)fclose(score);

@@ -1,6 +1,8 @@
 """`sluice schema`, `sluice registry export | import | copy` and the console's schema API, with Sluice's registry."""
 
 import json
+import pathlib
+import re
 import subprocess
 
 from cases.cli import Cli
@@ -10,7 +12,7 @@ from cases.schemas import POINT, record
 from lib import logins
 from lib.console import Console, keep_up, served
 from lib.registry import Registry, framed, have_decoder
-from lib.results import check, same
+from lib.results import Unavailable, check, same
 from lib.schema_registry import Api, broker_with_registry
 from lib.wait import free_port, wait_until
 
@@ -201,9 +203,27 @@ def secured(ctx):
     broker.stop()
 
 
+def oom_score(ctx):
+    """sluice-decode offers itself to the OOM killer, unless that would kill its whole control group. Files stand in for the group."""
+    unshare = ["unshare", "--mount", "--map-root-user"]
+    if subprocess.run([*unshare, "true"], capture_output=True, check=False).returncode:
+        raise Unavailable("no mount namespace can be made here")
+    decoder = next(d / "sluice-decode" for d in (ctx.build, ctx.deps) if (d / "sluice-decode").exists())
+    own = pathlib.Path("/proc/self/oom_score_adj").read_text()
+    script = """mount -t tmpfs none /sys/fs/cgroup; mkdir /sys/fs/cgroup/memory
+        for group in /sys/fs/cgroup /sys/fs/cgroup/memory; do echo max >$group/memory.max; echo $1 >$group/memory.oom.group; done
+        exec $0 --protocol-2"""
+    for together, score in (("0", "1000\n"), ("1", own)):
+        with subprocess.Popen([*unshare, "sh", "-ec", script, decoder, together], stdin=subprocess.PIPE) as p:
+            proc = pathlib.Path(f"/proc/{p.pid}")
+            wait_until(lambda at=proc: not re.search("Max data size +unlimited", (at / "limits").read_text()), 60, "its limits")
+            same(score, (proc / "oom_score_adj").read_text(), f"the score with memory.oom.group={together}")
+
+
 def run(ctx):
     if ctx.upstream or not have_decoder(ctx, "schema_commands"):
         return
+    ctx.results.run("schema_commands/oom-score", lambda: oom_score(ctx))
     s = Scene(ctx)
     for step in (s.adding, s.checking, s.deleting, s.mistakes, s.older_registry, s.in_console, s.moving):
         ctx.results.run(f"schema_commands/{step.__name__}", step, ctx.logs)
