@@ -196,7 +196,8 @@ int config_finish(struct config *c, char *err, size_t err_len)
     else if (!c->zookeeper)
         note_replicas(c);
     c->finished = true;
-    return config_finish_tier(c, err, err_len);
+    rc = config_check_quoted_dirs(c, err, err_len);
+    return rc ? rc : config_finish_tier(c, err, err_len);
 }
 
 static const struct cfg_value *read_value(const struct config *c, enum cfg_key key)

@@ -30,6 +30,16 @@ bool config_dirs_formatted(const struct config *c)
     return false;
 }
 
+int config_check_quoted_dirs(const struct config *c, char *err, size_t err_len)
+{
+    const char *dir;
+    for (size_t i = 0; (dir = dir_at(c, i)); i++)
+        if (config_is_quoted(dir) && !config_dirs_formatted(c))
+            return config_fail(err, err_len, "%s=%s: remove the quotes, which would be part of the path",
+                               i < cfg_list(c, CFG_LOG_DIRS)->count ? "log.dirs" : "metadata.log.dir", dir);
+    return 0;
+}
+
 /* A directory whose name is not synced may vanish in a power failure, with all that was acknowledged below it. */
 static int make_durably(const char *path)
 {

@@ -267,6 +267,9 @@ int config_value_read(const struct cfg_spec *s, const char *text, struct cfg_val
 void config_refusal(const struct cfg_spec *s, const char *value, char *err, size_t len);
 void config_double_text(double d, char *buf, size_t len);
 
+/* Refuses a log directory in quotes, unless the broker has stored its data under that name. Reads the disk. */
+int config_check_quoted_dirs(const struct config *c, char *err, size_t err_len);
+
 /* Whether text begins with a quote, which no number and no word does. */
 bool config_is_quoted(const char *text);
 

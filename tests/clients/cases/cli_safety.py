@@ -143,6 +143,17 @@ def corrupt_batch(ctx):
     broker.stop()
 
 
+def numbers_of_pandas(ctx, cli):
+    """pandas writes whole numbers as 0.0."""
+    broker = cli.rows("api", "Metadata", "{}")[0]["brokers"][0]["nodeId"]
+    file = ctx.tmp / "plan.json"
+    for partition, wanted in ((0.0, 0), (0.5, 1)):
+        file.write_text(json.dumps({"version": 1.0, "partitions": [{"topic": "t", "partition": partition, "replicas": [float(broker)]}]}))
+        verify = start(cli, "--verify", "--reassignment-json-file", file, name="kafka-reassign-partitions", stdout=subprocess.PIPE)
+        status, out, err = finish(verify)
+        same((wanted, not wanted), (status, b"t-0 is completed" in out), f"status and result for the partition {partition}: {out} {err}")
+
+
 def run(ctx):
     ctx.results.run("cli_safety/corrupt-batch", lambda: corrupt_batch(ctx), ctx.logs)
     broker = ctx.broker({"group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "1"})
@@ -150,6 +161,8 @@ def run(ctx):
     cli.run("topic", "create", "t")
     cli.run("produce", "t", data=b"".join(b"%05d%s\n" % (i, b"x" * 94) for i in range(RECORDS)))
     ctx.results.run("cli_safety/kafka-reset", lambda: kafka_reset(ctx, cli), ctx.logs)
+    if not ctx.upstream:
+        ctx.results.run("cli_safety/numbers-of-pandas", lambda: numbers_of_pandas(ctx, cli), ctx.logs)
     for test in (beyond_the_end, full_disk, closed_pipe, consumer_settings, jsonl):
         ctx.results.run(f"cli_safety/{test.__name__.replace('_', '-')}", lambda t=test: t(cli), ctx.logs)
     broker.stop()

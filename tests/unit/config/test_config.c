@@ -151,9 +151,11 @@ static void test_quotes_and_units(void **state)
                  "auto.create.topics.enable='true': must be true or false, without quotes");
     expect_error("listeners=\"PLAINTEXT://:9092\"",
                  "listeners=\"PLAINTEXT://:9092\": must be NAME://host:port, without quotes");
-    struct config *c = OK("log.dirs=\"/data\"");
+    expect_error("log.dirs=\"/data\"",
+                 "log.dirs=\"/data\": remove the quotes, which would be part of the path");
+    struct config *c = OK("broker.rack=\"a\"");
     assert_string_equal(config_notice(c, 0, &warning),
-                        "log.dirs: the quotes around its value are part of it");
+                        "broker.rack: the quotes around its value are part of it");
     assert_true(warning);
     config_free(c);
 }

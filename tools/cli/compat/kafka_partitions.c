@@ -160,7 +160,7 @@ static int delete_records(struct cli *c)
     for (uint32_t i = 0; i < n; i++) {
         const struct json *offset = json_member(v[i].json, "offset");
         p[i] = (struct client_part){.topic = v[i].name.topic, .partition = v[i].name.partition};
-        if (!offset || !json_int(offset, -1, INT64_MAX, &p[i].offset))
+        if (!offset || !partition_file_int(offset, -1, INT64_MAX, &p[i].offset))
             return compat_fail(c, stderr, "%s: %s-%d needs an \"offset\", or -1 for all records", path,
                                p[i].topic, p[i].partition);
     }

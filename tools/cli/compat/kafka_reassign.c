@@ -80,7 +80,8 @@ static bool read_entry(struct reassign *r, const struct partition_entry *e, stru
                              .dirs = compat_array(r->c, ids->items_n, sizeof(char *))};
     for (uint32_t i = 0; i < ids->items_n; i++) {
         int64_t id;
-        if (!json_int(&ids->items[i], 0, INT32_MAX, &id) || (dirs && dirs->items[i].type != JSON_STRING))
+        if (!partition_file_int(&ids->items[i], 0, INT32_MAX, &id) ||
+            (dirs && dirs->items[i].type != JSON_STRING))
             return FAIL(r, "%s-%d: replicas must be broker ids, and log_dirs strings", topic,
                         e->name.partition);
         if (reassign_has(a->replicas, (int32_t)id))

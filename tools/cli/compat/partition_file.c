@@ -46,6 +46,19 @@ static const struct json *parse_file(struct cli *c, const char *path)
     return root;
 }
 
+bool partition_file_int(const struct json *number, int64_t lo, int64_t hi, int64_t *out)
+{
+    char digits[24];
+    struct json whole = *number;
+    const char *point = number->type == JSON_NUMBER ? strchr(number->text, '.') : NULL;
+    if (point && !point[1 + strspn(point + 1, "0")] && (size_t)(point - number->text) < sizeof(digits)) {
+        whole.text_n = (size_t)(point - number->text);
+        whole.text = memcpy(digits, number->text, whole.text_n);
+        digits[whole.text_n] = 0;
+    }
+    return json_int(&whole, lo, hi, out);
+}
+
 const struct json *partition_file_array(struct cli *c, const char *path, const char *member)
 {
     const struct json *root = parse_file(c, path);
@@ -56,7 +69,7 @@ const struct json *partition_file_array(struct cli *c, const char *path, const c
     const char *twice = repeated_member(root);
     if (twice)
         compat_fail(c, stderr, "%s: an object has the member \"%s\" twice", path, twice);
-    else if (version && !json_int(version, 1, 1, &number))
+    else if (version && !partition_file_int(version, 1, 1, &number))
         compat_fail(c, stderr, "%s: \"version\" must be 1", path);
     else if (!array || array->type != JSON_ARRAY)
         compat_fail(c, stderr, "%s: must be an object with the array \"%s\"", path, member);
@@ -84,7 +97,7 @@ struct partition_entry *partition_file_read(struct cli *c, const char *path, uin
         const char *topic = partition_file_topic(&array->items[i]);
         const struct json *number = json_member(&array->items[i], "partition");
         int64_t partition;
-        if (!topic || !number || !json_int(number, 0, INT32_MAX, &partition)) {
+        if (!topic || !number || !partition_file_int(number, 0, INT32_MAX, &partition)) {
             compat_fail(c, stderr, "%s: entry %u needs a \"topic\" and a \"partition\" number", path, i + 1);
             return NULL;
         }
