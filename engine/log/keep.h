@@ -13,7 +13,7 @@ int64_t log_keeping_ms(const struct log *l);
 // LOG_OP_DELETE, and appends nothing more. It acquires the log only afterwards, because checkpoints leave it out from then on.
 // A failure is logged, and does not stop the deletion.
 void log_write_for_keeping(struct log *l);
-// As log_delete, but the directory stays for the delay if it can. `partitions`: of the topic; 0: unknown. `leader`: as in removed_file.h.
-int log_delete_keeping(struct log *l, uint32_t partitions, bool leader);
+// As log_delete, but the directory stays for the delay if it can. The others are as in removed_file.h.
+int log_delete_keeping(struct log *l, uint32_t partitions, uint32_t replicas, bool leader);
 
 #endif

@@ -280,8 +280,8 @@ int64_t log_keeping_ms(const struct log *l)
 }
 
 // Kafka loads these directories too, and takes the zeros of allocated space for damage.
-static int put_in_keeping(struct log *l, uint32_t partitions, bool leader, struct removed_file *f, char *gone,
-                          size_t cap)
+static int put_in_keeping(struct log *l, uint32_t partitions, uint32_t replicas, bool leader,
+                          struct removed_file *f, char *gone, size_t cap)
 {
     char text[REMOVED_FILE_MAX], path[SL_PATH_BYTES];
     struct log_ends e;
@@ -305,7 +305,9 @@ static int put_in_keeping(struct log *l, uint32_t partitions, bool leader, struc
                                .deleted_ms = SL_MAX(reactor_wall_ms(l->env->r), INT64_C(0)),
                                .min_lag_ms = l->cfg.min_compaction_lag_ms,
                                .max_lag_ms = l->cfg.max_compaction_lag_ms,
-                               .tombstone_ms = l->cfg.delete_retention_ms};
+                               .tombstone_ms = l->cfg.delete_retention_ms,
+                               .replicas = replicas,
+                               .min_insync = l->cfg.min_insync_replicas};
     snprintf(path, sizeof(path), "%s/" DELETED_FILE, l->dir);
     size_t n = removed_file_print(f, text);
     if (!rc) // an empty log is not worth two syncs
@@ -316,15 +318,15 @@ static int put_in_keeping(struct log *l, uint32_t partitions, bool leader, struc
 
 enum dir_fate { DIR_GOES, DIR_WAITS, DIR_STAYS };
 
-static int delete_log(struct log *l, enum dir_fate fate, uint32_t partitions, bool leader)
+static int delete_log(struct log *l, enum dir_fate fate, uint32_t partitions, uint32_t replicas, bool leader)
 {
     char gone[SL_PATH_BYTES];
     struct removed_file note;
     drain(l, LOG_OP_DELETE);
     fiber_lock(&l->io_lock);
     int rc = log_fence_all(l);
-    if (!rc && fate == DIR_WAITS && (rc = put_in_keeping(l, partitions, leader, &note, gone, sizeof(gone))) &&
-        rc != -EIO) {
+    if (!rc && fate == DIR_WAITS &&
+        (rc = put_in_keeping(l, partitions, replicas, leader, &note, gone, sizeof(gone))) && rc != -EIO) {
         sl_log(SL_WARN, "log", "the files of a deleted topic are not kept partition=%s-%d error=%s", l->topic,
                l->partition, strerror(-rc));
         fate = DIR_GOES;
@@ -352,10 +354,10 @@ static int delete_log(struct log *l, enum dir_fate fate, uint32_t partitions, bo
 
 int log_delete(struct log *l, bool stray)
 {
-    return delete_log(l, stray ? DIR_STAYS : DIR_GOES, 0, false);
+    return delete_log(l, stray ? DIR_STAYS : DIR_GOES, 0, 0, false);
 }
 
-int log_delete_keeping(struct log *l, uint32_t partitions, bool leader)
+int log_delete_keeping(struct log *l, uint32_t partitions, uint32_t replicas, bool leader)
 {
-    return delete_log(l, DIR_WAITS, partitions, leader);
+    return delete_log(l, DIR_WAITS, partitions, replicas, leader);
 }

@@ -3,6 +3,7 @@
 #define SLUICE_ENGINE_MIRROR_ADMIN_PRIVATE_H
 
 #include "engine/client/admin.h"
+#include "engine/client/replicas.h"
 #include "engine/config/mirror_setting.h"
 #include "proto/gen/metadata_response.h"
 

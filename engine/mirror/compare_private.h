@@ -114,8 +114,6 @@ enum mirror_finding_kind mirror_kind_of_error(int rc);
 // Fiber. These add the findings about what was compared.
 void mirror_judge_topics(struct comparison *c);
 void mirror_judge_groups(struct comparison *c);
-// The replication factor; 0: not known. `t` may be NULL.
-int16_t mirror_replicas_of(const mirror_topic_metadata *t);
 // Notes if `replicas` on the target are fewer than the source has.
 void mirror_judge_replicas(struct comparison *c, const struct compared_topic *t, int16_t replicas);
 

@@ -69,17 +69,9 @@ static void judge_ends(struct comparison *c, const struct compared_part *p)
 }
 
 // ---- topics ----------------------------------------------------------------------------------------------------------
-int16_t mirror_replicas_of(const mirror_topic_metadata *t)
-{
-    int32_t least = 0; // a partition has more while it is reassigned
-    for (int32_t i = 0; t && i < t->partitions_n; i++)
-        least = i ? SL_MIN(least, t->partitions[i].replica_nodes_n) : t->partitions[i].replica_nodes_n;
-    return (int16_t)least;
-}
-
 void mirror_judge_replicas(struct comparison *c, const struct compared_topic *t, int16_t replicas)
 {
-    int16_t theirs = mirror_replicas_of(t->both->source);
+    int16_t theirs = client_replicas_of(t->both->source);
     if (replicas > 0 && replicas < theirs)
         MIRROR_ADD_FINDING(c, MIRROR_FOUND_NOTE, t,
                            "topic %s has replication factor %d at the source, and only %d on the target: %s",
@@ -133,7 +125,7 @@ static void judge_copy(struct comparison *c, const struct compared_topic *t, boo
                            "topic %s has missed %" PRId64
                            " offsets, which were gone at the source before they were copied",
                            t->name, t->report.missed);
-    mirror_judge_replicas(c, t, mirror_replicas_of(t->both->target));
+    mirror_judge_replicas(c, t, client_replicas_of(t->both->target));
 }
 
 static void judge_promoted(struct comparison *c, const struct compared_topic *t)

@@ -107,7 +107,7 @@ static const char *plan_action(struct planning *p, const struct compared_topic *
         }
         note(p, true, p->s.error);
     }
-    t->replicas = mirror_replicas_of(c->both->target);
+    t->replicas = client_replicas_of(c->both->target);
     if (c->state == TOPIC_COPYING)
         return "continue";
     return c->state == TOPIC_PROMOTED || c->state == TOPIC_DELETED ? "promoted" : "none";
@@ -142,7 +142,7 @@ static void plan_topic(struct planning *p, const struct compared_topic *compared
                                       .partitions = t.partitions,
                                       .bytes = -1,
                                       .settings = ""};
-    out->source_replicas = mirror_replicas_of(c->source);
+    out->source_replicas = client_replicas_of(c->source);
     out->target_replicas = t.replicas;
     count_offsets(compared, out);
     p->sizes[at] = must_array(p->a, (size_t)t.partitions, sizeof(int64_t));

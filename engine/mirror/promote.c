@@ -226,15 +226,70 @@ static int64_t wait_for_leader(struct cutover *c, const struct compared_part *p)
     return r.error_code == KERR_OFFSET_OUT_OF_RANGE ? r.end_offset : -1;
 }
 
+// 0: it is not known.
+static int16_t source_min_insync(struct cutover *c, const struct compared_topic *t)
+{
+    const char *saved = mirror_state_get(&c->s.state, mirror_key(&c->arena, "insync", t->id, NULL));
+    int16_t n = client_min_insync_of(&t->both->source_settings, client_replicas_of(t->both->source));
+    if (!n)
+        (void)mirror_insync_read(&c->arena, saved, &n);
+    return n;
+}
+
+static int32_t fewest_in_sync(const mirror_topic_metadata *t)
+{
+    int32_t n = INT32_MAX;
+    for (int32_t i = 0; i < t->partitions_n; i++)
+        n = SL_MIN(n, t->partitions[i].isr_nodes_n);
+    return n;
+}
+
+// The value that the topic is to get, or NULL. It is never lowered, and never raised so far that producers would be refused.
+static const char *choose_min_insync(struct cutover *c, const struct compared_topic *t)
+{
+    const config_entry *set = mirror_find_setting(&t->both->target_settings, CLIENT_MIN_INSYNC);
+    int16_t replicas = client_replicas_of(t->both->target), theirs = source_min_insync(c, t);
+    int16_t ours = client_min_insync_of(&t->both->target_settings, replicas);
+    bool chosen = set && mirror_setting_is_own(set);
+    if (mirror_list_has(c->s.cfg.settings_exclude, CLIENT_MIN_INSYNC))
+        return NULL;
+    if (!theirs && !chosen && ours == 1 && replicas > 1)
+        MIRROR_WARN(c, "topic %s has " CLIENT_MIN_INSYNC "=1, and the source's value is not known: check it",
+                    t->name);
+    int32_t n =
+        chosen ? ours : SL_MAX(SL_MIN((int32_t)theirs, fewest_in_sync(t->both->target)), (int32_t)ours);
+    if (n > ours)
+        MIRROR_WARN(c, "topic %s gets the setting " CLIENT_MIN_INSYNC "=%d", t->name, n);
+    if (n < theirs)
+        MIRROR_WARN(c,
+                    "topic %s acknowledges records with %d of the source's %d copies: once it has so many "
+                    "replicas in sync, run `sluice topic alter %s " CLIENT_MIN_INSYNC "=%d` on the target",
+                    t->name, n, theirs, t->name, theirs);
+    return n > ours ? mirror_text(&c->arena, "%d", n) : NULL;
+}
+
+// One request makes both changes, so that no producer's record is acknowledged with fewer copies in between.
+static int open_topic(struct cutover *c, const struct compared_topic *t)
+{
+    const struct client_setting v[] = {
+        {MIRROR_TOPIC_KEY, mirror_text(&c->arena, MIRROR_PROMOTE "%s", c->s.cfg.name)},
+        {CLIENT_MIN_INSYNC, choose_min_insync(c, t)}};
+    int rc = mirror_alter_topic(c->s.target, t->name, v, v[1].value ? 2 : 1);
+    if (rc == -EPROTO && v[1].value) {
+        MIRROR_WARN(c, "topic %s does not get " CLIENT_MIN_INSYNC "=%s: %s", t->name, v[1].value,
+                    client_error(c->s.target));
+        rc = mirror_alter_topic(c->s.target, t->name, v, 1);
+    }
+    return mirror_of_target(&c->s, rc);
+}
+
 static int open_topics(struct cutover *c)
 {
-    const struct client_setting promote = {MIRROR_TOPIC_KEY,
-                                           mirror_text(&c->arena, MIRROR_PROMOTE "%s", c->s.cfg.name)};
     int rc = write_cuts(c, false);
     for (const struct compared_topic *t = c->now.topics; t < c->now.topics + c->now.topics_n && !rc; t++) {
         if (t->state != TOPIC_COPYING)
             continue;
-        rc = mirror_of_target(&c->s, mirror_alter_topic(c->s.target, t->name, &promote, 1));
+        rc = open_topic(c, t);
         c->changed |= !rc;
         if (!rc)
             mirror_cutover_done(c, "topic", t->name, "promoted");

@@ -269,6 +269,23 @@ bool mirror_held_read(struct arena *a, const char *value, struct mirror_held *ou
            get_int(json_member(j, "time"), 0, TIME_MAX, &out->time_ms);
 }
 
+const char *mirror_insync_write(struct arena *a, int16_t replicas)
+{
+    struct sbuf b = begin();
+    json_put_int(&b, "replicas", replicas);
+    return finish(a, &b, "}");
+}
+
+bool mirror_insync_read(struct arena *a, const char *value, int16_t *out)
+{
+    const struct json *j = parse(a, value);
+    int64_t replicas;
+    if (!j || !get_int(json_member(j, "replicas"), 1, INT16_MAX, &replicas))
+        return false;
+    *out = (int16_t)replicas;
+    return true;
+}
+
 const char *mirror_span_write(struct arena *a, const struct mirror_span *span)
 {
     struct sbuf b = begin();

@@ -11,6 +11,7 @@
 //   copy/TOPIC          {"id":ID}                                   the last copy of that name, also after it was deleted
 //   acknowledged/ID/PARTITION                                       the value of missed/ID/PARTITION that an operator has accepted
 //   held/ID             {"settings":TEXT,"time":MS}                 a shorter retention, and when the source first showed it
+//   insync/ID           {"replicas":N}                              what acks=all needs at the source, for a forced promotion
 //   fetched/ID/PARTITION/N, returned/ID/PARTITION/N                 the spans of spans.h, from N = 0
 //                       {"from":OFFSET,"until":OFFSET,"at":OFFSET,"count":N}, while pending also "producer", "epoch" and "sequence";
 //                       "altered":1 if records of the range were left out, or tombstones were added
@@ -85,6 +86,9 @@ struct mirror_held {
 };
 const char *mirror_held_write(struct arena *a, const struct mirror_held *held);
 bool mirror_held_read(struct arena *a, const char *value, struct mirror_held *out);
+
+const char *mirror_insync_write(struct arena *a, int16_t replicas);
+bool mirror_insync_read(struct arena *a, const char *value, int16_t *out);
 
 struct mirror_span {
     int64_t from, until; // offsets of the origin, without `until`

@@ -36,9 +36,9 @@ static int describe(struct client *target, const char *name, struct arena *a, st
 
 static int drop_records(struct state *state, const struct sl_uuid *id, struct arena *a)
 {
-    static const char *const kinds[] = {"pin",     "stop",    "missed",   "acknowledged",
-                                        "held",    "fetched", "returned", "failback",
-                                        "offsets", "moved",   "placed",   "cut"};
+    static const char *const kinds[] = {"pin",     "stop",     "missed",   "acknowledged", "held",
+                                        "fetched", "returned", "failback", "offsets",      "moved",
+                                        "placed",  "cut",      "insync"};
     struct state_changes changes = {.arena = a};
     for (size_t i = 0; i < SL_ARRAY_LEN(kinds); i++)
         mirror_state_drop(state, &changes, mirror_key(a, kinds[i], id, NULL));

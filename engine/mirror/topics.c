@@ -233,6 +233,15 @@ static enum mirror_problem follow_settings(struct mirror *m, const struct catalo
     return MIRROR_SETTINGS;
 }
 
+// The setting is only recorded for the promotion. On the copy it would stall the mirror whenever the target lacks a replica.
+// After a failure the next search for topics records it.
+static void record_min_insync(struct mirror *m, const struct catalog_topic *c, struct arena *a)
+{
+    int16_t n = client_min_insync_of(&c->source_settings, client_replicas_of(c->source));
+    if (n)
+        (void)save(m, mirror_key(a, "insync", &c->target->topic_id, NULL), mirror_insync_write(a, n), a);
+}
+
 static enum mirror_problem follow_source(struct mirror *m, struct topic *t, const struct catalog_topic *c,
                                          struct arena *a)
 {
@@ -244,6 +253,7 @@ static enum mirror_problem follow_source(struct mirror *m, struct topic *t, cons
                c->source->partitions_n);
         mirror_wake(m, &m->topics_alarm, CHANGED_MS);
     }
+    record_min_insync(m, c, a);
     return follow_settings(m, c, a);
 }
 

@@ -265,6 +265,7 @@ static int delete_one(struct part *p, const struct shard_delete *d, bool stray)
     log_claim(p->log, LOG_OP_DELETE);
     bool keeps = keeps_files(p, d);
     bool leader = !p->replica || (replica_leads(p) && !part_owner(p)->suspended);
+    uint32_t replicas = !p->replica ? 1 : replica_leads(p) ? p->replica->lead.peers_n + 1 : 0;
     if (keeps)
         log_write_for_keeping(p->log);
     if (stray)
@@ -278,7 +279,7 @@ static int delete_one(struct part *p, const struct shard_delete *d, bool stray)
     part_close(p);
     // The table has one reference, and so has every append, read and query in flight.
     FIBER_AWAIT(part_changed(p), UINT64_MAX, p->refs == 1);
-    int rc = keeps           ? log_delete_keeping(p->log, d->topic_partitions, leader)
+    int rc = keeps           ? log_delete_keeping(p->log, d->topic_partitions, replicas, leader)
              : p->s->journal ? log_delete(p->log, stray)
                              : 0;
     if (rc == -EIO && !p->s->env.failed)

@@ -10,12 +10,13 @@ size_t removed_file_print(const struct removed_file *f, char out[REMOVED_FILE_MA
     int n = snprintf(out, REMOVED_FILE_MAX,
                      "version=0\ndelay_ms=%lld\npartitions=%lld\nlog_start=%lld\nlocal_start=%lld\n"
                      "high_watermark=%lld\nlog_end=%lld\nbytes=%lld\ngaps=%lld\nleader=%lld\ncleanup=%lld\n"
-                     "deleted_ms=%lld\nmin_lag_ms=%lld\nmax_lag_ms=%lld\ntombstone_ms=%lld\n",
+                     "deleted_ms=%lld\nmin_lag_ms=%lld\nmax_lag_ms=%lld\ntombstone_ms=%lld\n"
+                     "replicas=%lld\nmin_insync=%lld\n",
                      (long long)f->delay_ms, (long long)f->partitions, (long long)f->log_start,
                      (long long)f->local_start, (long long)f->high_watermark, (long long)f->log_end,
                      (long long)f->bytes, (long long)f->gaps, (long long)f->leader, (long long)f->cleanup,
                      (long long)f->deleted_ms, (long long)f->min_lag_ms, (long long)f->max_lag_ms,
-                     (long long)f->tombstone_ms);
+                     (long long)f->tombstone_ms, (long long)f->replicas, (long long)f->min_insync);
     SL_ASSERT(n > 0 && n < REMOVED_FILE_MAX);
     return (size_t)n;
 }
@@ -57,6 +58,9 @@ int removed_file_parse(const char *text, size_t n, struct removed_file *out)
                 take_line(&text, end, "min_lag_ms=", &out->min_lag_ms) &&
                 take_line(&text, end, "max_lag_ms=", &out->max_lag_ms) &&
                 take_line(&text, end, "tombstone_ms=", &out->tombstone_ms);
+    if (whole && text != end)
+        whole = take_line(&text, end, "replicas=", &out->replicas) &&
+                take_line(&text, end, "min_insync=", &out->min_insync);
     bool sound = whole && !version && out->partitions <= INT32_MAX && out->log_start <= out->local_start &&
                  out->local_start <= out->high_watermark && out->high_watermark <= out->log_end;
     return sound ? 0 : -EBADMSG;

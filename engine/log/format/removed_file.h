@@ -1,6 +1,6 @@
 // The directory of a deleted topic's partition has the file sluice.removed for as long as it is kept (trash.h). It has one line
-// KEY=NUMBER for `version`, which is 0, and then for each member below, in their order. Sluice 0.5.0 ends with `leader`, and
-// 0.6.0 with `cleanup`; they ignore what follows. A member that the file lacks is 0. Pure; any thread.
+// KEY=NUMBER for `version`, which is 0, and then for each member below, in their order. Sluice 0.5.0 ends with `leader`,
+// 0.6.0 with `cleanup`, and 0.9.0 with `tombstone_ms`; they ignore what follows. A member that the file lacks is 0. Pure; any thread.
 #ifndef SLUICE_ENGINE_LOG_FORMAT_REMOVED_FILE_H
 #define SLUICE_ENGINE_LOG_FORMAT_REMOVED_FILE_H
 
@@ -25,6 +25,8 @@ struct removed_file {
     int64_t deleted_ms; // of the epoch
     // The topic's min.compaction.lag.ms, max.compaction.lag.ms and delete.retention.ms. They are known if `max_lag_ms` is not 0.
     int64_t min_lag_ms, max_lag_ms, tombstone_ms;
+    int64_t replicas;   // of the partition, if this replica led it; 0: unknown
+    int64_t min_insync; // min.insync.replicas; 0: unknown
 };
 
 // Returns the length of the text.

@@ -50,6 +50,12 @@ static const char *copy(struct arena *a, const char *value)
     return mirror_copy_read(a, value, &r) ? mirror_copy_write(a, &r) : NULL;
 }
 
+static const char *insync(struct arena *a, const char *value)
+{
+    int16_t r;
+    return mirror_insync_read(a, value, &r) ? mirror_insync_write(a, r) : NULL;
+}
+
 static const char *held(struct arena *a, const char *value)
 {
     struct mirror_held r;
@@ -86,7 +92,8 @@ static const char *report(struct arena *a, const char *value)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static const rewrite_fn kinds[] = {pin, halt, missed, offsets, cut, copy, held, span, progress, report};
+    static const rewrite_fn kinds[] = {pin,  halt, missed,   offsets, cut,   copy,
+                                       held, span, progress, report,  insync};
     struct arena a;
     arena_init(&a, 0);
     const char *value = must_have(arena_strndup(&a, size ? (const char *)data : "", size));

@@ -6,6 +6,7 @@
 #include "tools/cli/commands.h"
 #include "engine/base/must.h"
 #include "engine/client/reader.h"
+#include "engine/client/replicas.h"
 #include "engine/config/mirror_setting.h"
 #include "engine/config/registry_setting.h"
 #include "tools/cli/commands/copy_target.h"
@@ -51,7 +52,7 @@ static bool take(void *arg, const struct reader_record *r)
 }
 
 // ---- settings -----------------------------------------------------------------------------------------------------------
-// These decide which records a topic takes and keeps. Others, such as min.insync.replicas, are each cluster's own matter.
+// These decide which records a topic takes and keeps. copy_replicas.c decides its replicas.
 static const char *const KEEPING[] = {"cleanup.policy",
                                       "retention.ms",
                                       "retention.bytes",
@@ -190,6 +191,8 @@ static bool open_target(struct copying *x, const struct kp_metadata_response_met
     t->topic = name;
     t->source = &x->settings;
     t->source_partitions = source->partitions_n;
+    t->source_replicas = client_replicas_of(source);
+    t->source_min_insync = client_min_insync_of(&x->settings, t->source_replicas);
     t->partitions = partitions ? partitions : source->partitions_n;
     t->keeps_partitions = t->partitions == t->source_partitions;
     t->advice = "--as NAME for another topic";

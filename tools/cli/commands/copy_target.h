@@ -61,12 +61,13 @@ struct copy_target {
     struct client *client;
     const char *topic;
     int32_t source_partitions, partitions;
-    bool keeps_partitions;     // otherwise a record goes where its key says
-    const bool *wanted;        // by partition, those that are written to; NULL: all
-    new_topic *missing;        // how to create it; NULL: it exists
-    const config_list *source; // the source topic's settings; NULL: it is deleted
-    int64_t deleted_ms;        // when that was; 0: unknown
-    const char *advice;        // follows the refusal of a topic with other records
+    bool keeps_partitions;                      // otherwise a record goes where its key says
+    const bool *wanted;                         // by partition, those that are written to; NULL: all
+    new_topic *missing;                         // how to create it; NULL: it exists
+    const config_list *source;                  // the source topic's settings; NULL: it is deleted
+    int16_t source_replicas, source_min_insync; // 0: unknown
+    int64_t deleted_ms;                         // when that was; 0: unknown
+    const char *advice;                         // follows the refusal of a topic with other records
     char where[512]; // the option that leads an advised command to its cluster, after a space; or empty
     bool by_key; // a key's last record is its value; copy_target_open also sets it if the topic is compacted
 
@@ -140,6 +141,11 @@ bool copy_keys_admits(const struct copy_keys *keys, struct copy_record r, int32_
 // Warns if others have written since `ends`. `fails`: it is an error if the copy has replaced one of their values.
 void copy_keys_report_others(struct copy_target *t, bool fails);
 void copy_keys_free(struct copy_keys *keys);
+
+// ---- copy_replicas.c
+// Raises a missing topic's replication factor, unless it has one, and its min.insync.replicas to the source's. Warns of what the
+// cluster cannot give, and returns whether to ask.
+bool copy_replicas_plan(struct copy_target *t);
 
 // ---- copy_settings.c
 // Sets `settings`, `batch_max`, `stored_codec` and `compacts`, and defers what an interrupted attempt has left lifted.

@@ -69,6 +69,23 @@ static bool is_same_topic(struct cli *c, struct named_topic *named, const char *
            !cli_error(c, "%s and %s are of different topics: name the directories of one", named->dir, dir);
 }
 
+// Only a leader has noted the replication factor, which is too high in a partition that was being reassigned. Without a note each
+// directory of a partition counts as a replica.
+static void count_replicas(struct restore *x, const struct deleted_log *all, uint32_t n)
+{
+    int64_t *copies = must_array(&x->c->arena, (size_t)x->partitions, sizeof(*copies));
+    int64_t noted = INT64_MAX, given = 0, min_insync = 0;
+    for (const struct deleted_log *l = all; l < all + n; l++) {
+        copies[l->partition]++;
+        given = SL_MAX(given, copies[l->partition]);
+        noted = l->note.replicas ? SL_MIN(noted, l->note.replicas) : noted;
+        min_insync = SL_MAX(min_insync, l->note.min_insync);
+    }
+    int64_t replicas = noted < INT64_MAX ? noted : SL_MAX(given, min_insync);
+    x->target.source_replicas = (int16_t)SL_MIN(replicas, (int64_t)INT16_MAX);
+    x->target.source_min_insync = (int16_t)SL_MIN(min_insync, (int64_t)x->target.source_replicas);
+}
+
 // False: reported.
 static bool open_logs(struct restore *x)
 {
@@ -99,6 +116,7 @@ static bool open_logs(struct restore *x)
             x->logs[all[i].partition] = all[i];
     for (uint32_t i = 0; i < n; i++)
         learn_from(&x->logs[all[i].partition], &all[i]);
+    count_replicas(x, all, n);
     x->mirror = (struct restore_mirror){c, x->topic, restore_mirror_name(c), x->target.codec};
     x->groups.logs = x->logs;
     x->groups.partitions = x->partitions;
