@@ -173,7 +173,7 @@
       "and logs are truncated there. Otherwise such a startup fails.") \
     X(SLUICE_CLUSTER_ENABLE, "sluice.cluster.enable", BOOLEAN, "false", ANY, MEDIUM, READ_ONLY, USED, 0, \
       "Lets other nodes join a node that has both roles and is the only voter. Any other quorum is a cluster " \
-      "without this key. With zookeeper.connect, the first startup waits for ZooKeeper indefinitely.") \
+      "without this key. With zookeeper.connect, the first broker does not run standalone until a second arrives.") \
     X(SLUICE_AUDIT, "sluice.audit", STRING, "denied", ONE_OF("denied|all|off"), LOW, READ_ONLY, USED, 0, \
       "Which authorization decisions are logged. It needs an authorizer; changes of ACLs, users and configs are " \
       "then logged with any value.") \
@@ -208,11 +208,11 @@
     X(ZOOKEEPER_SESSION_TIMEOUT_MS, "zookeeper.session.timeout.ms", INT, "18000", ANY, LOW, READ_ONLY, USED, 0, \
       "ZooKeeper session timeout, after which a broker's registration expires.") \
     X(ZOOKEEPER_CONNECTION_TIMEOUT_MS, "zookeeper.connection.timeout.ms", INT, NULL, ANY, LOW, READ_ONLY, ACCEPTED, 0, \
-      "The first startup of one of several brokers waits for ZooKeeper indefinitely.") \
+      "The first startup waits for ZooKeeper indefinitely.") \
     X(ZOOKEEPER_SET_ACL, "zookeeper.set.acl", STRING, "false", ANY, LOW, READ_ONLY, USED, 0, \
-      "Not supported: if true, the broker runs standalone and writes nothing to ZooKeeper.") \
+      "Not supported: if true, a new broker refuses to start, and one with data runs standalone.") \
     X(ZOOKEEPER_SSL_CLIENT_ENABLE, "zookeeper.ssl.client.enable", STRING, "false", ANY, LOW, READ_ONLY, USED, 0, \
-      "Not supported: if true, the broker runs standalone and writes nothing to ZooKeeper.") \
+      "Not supported: if true, a new broker refuses to start, and one with data runs standalone.") \
     X(SLUICE_CONSOLE_LISTENER, "sluice.console.listener", STRING, "", ANY, MEDIUM, READ_ONLY, USED, 0, \
       "host:port of the web console, :port for every address; empty: none.") \
     X(SLUICE_CONSOLE_ANONYMOUS, "sluice.console.anonymous", STRING, "auto", ONE_OF("auto|none|read|write"), MEDIUM, \
@@ -231,7 +231,9 @@
     X(SLUICE_CONSOLE_SSL_ENABLE, "sluice.console.ssl.enable", BOOLEAN, "false", ANY, MEDIUM, READ_ONLY, USED, 0, \
       "Serve the console over HTTPS, with the broker's `ssl.keystore.*` or with `listener.name.console.ssl.*`.") \
     X(SLUICE_CONSOLE_PLAINTEXT_PASSWORDS, "sluice.console.plaintext.passwords", BOOLEAN, "false", ANY, LOW, READ_ONLY, \
-      USED, 0, "Whether the console accepts passwords from other machines without HTTPS, as behind a proxy that terminates TLS.") \
+      USED, 0, \
+      "Whether the console accepts passwords, and a secured cluster's token, from other machines without HTTPS, as behind a " \
+      "proxy that terminates TLS.") \
     X(SLUICE_REGISTRY_LISTENER, "sluice.registry.listener", STRING, "", ANY, MEDIUM, READ_ONLY, USED, 0, \
       "host:port of the schema registry's REST API, :port for every address; empty: none.") \
     X(SLUICE_REGISTRY_TOPIC, "sluice.registry.topic", STRING, "_schemas", NOT_EMPTY, LOW, READ_ONLY, USED, 0, \

@@ -149,8 +149,6 @@ static int consult(struct keeper *k, bool empty, char *err, size_t cap)
 {
     struct zk_session *z = &k->session;
     const struct sight *s = &k->sight;
-    // Files of a single broker often name a ZooKeeper that is gone. But each of several brokers would found a cluster of its own.
-    bool waits = empty && keeper_one_of_several(k->cfg);
     uint64_t found_at = 0, expiry = 0;
     for (;; zk_idle(z, PAUSE_MS)) {
         k->waiting();
@@ -159,8 +157,8 @@ static int consult(struct keeper *k, bool empty, char *err, size_t cap)
         if (empty && is_denial(rc))
             return refuse_denied(k, rc, err, cap);
         if (rc) {
-            if (!waits)
-                break;
+            if (!empty) // each new broker that went on would found a cluster of its own
+                return 0;
             SL_LOG_EVERY(10000, SL_INFO, "zookeeper",
                          "waiting for %s, to learn whether there are other brokers; for a standalone broker, "
                          "remove zookeeper.connect",
@@ -186,12 +184,6 @@ static int consult(struct keeper *k, bool empty, char *err, size_t cap)
             return -EEXIST;
         }
     }
-    if (empty)
-        sl_log(SL_WARN, "zookeeper",
-               "%s does not respond: this broker creates a cluster of its own (sluice.cluster.enable=true "
-               "would make it wait)",
-               z->connect);
-    return 0;
 }
 
 // ---- keeper.h -------------------------------------------------------------------------------------------------------------

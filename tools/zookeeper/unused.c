@@ -6,17 +6,6 @@
 #include <strings.h>
 #include <unistd.h>
 
-bool keeper_one_of_several(const struct config *cfg)
-{
-    static const enum cfg_key factors[] = {CFG_DEFAULT_REPLICATION_FACTOR,
-                                           CFG_OFFSETS_TOPIC_REPLICATION_FACTOR,
-                                           CFG_TRANSACTION_STATE_LOG_REPLICATION_FACTOR};
-    bool several = cfg_int(cfg, CFG_NODE_ID) > 1 || cfg_bool(cfg, CFG_SLUICE_CLUSTER_ENABLE);
-    for (size_t i = 0; i < SL_ARRAY_LEN(factors); i++)
-        several |= cfg_value_from(cfg, factors[i]) != CFG_FROM_DEFAULT && cfg_int(cfg, factors[i]) > 1;
-    return several;
-}
-
 // Under the rule of a majority, brokers that ZooKeeper has left behind could elect each other.
 static int check_unmarked(const struct config *cfg, char *err, size_t cap)
 {
@@ -31,7 +20,7 @@ static int check_unmarked(const struct config *cfg, char *err, size_t cap)
     return -EINVAL;
 }
 
-// A secured ZooKeeper is not used. That suits a standalone broker, but each of several new ones would found a cluster.
+// A secured ZooKeeper is not used. That suits a standalone broker with data, but each new one would found a cluster.
 static int check_secured(const struct config *cfg, char *err, size_t cap)
 {
     static const enum cfg_key keys[] = {CFG_ZOOKEEPER_SSL_CLIENT_ENABLE, CFG_ZOOKEEPER_SET_ACL};
@@ -40,7 +29,7 @@ static int check_secured(const struct config *cfg, char *err, size_t cap)
     bool kraft = cfg_list(cfg, CFG_CONTROLLER_QUORUM_VOTERS)->count ||
                  cfg_list(cfg, CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS)->count ||
                  cfg_value_from(cfg, CFG_CONTROLLER_LISTENER_NAMES) != CFG_FROM_DEFAULT;
-    if (!*cfg_str(cfg, CFG_ZOOKEEPER_CONNECT) || kraft || !keeper_one_of_several(cfg) || !access(path, F_OK))
+    if (!*cfg_str(cfg, CFG_ZOOKEEPER_CONNECT) || kraft || !access(path, F_OK))
         return 0;
     for (size_t i = 0; i < SL_ARRAY_LEN(keys); i++) {
         if (strcasecmp(cfg_str(cfg, keys[i]), "true") != 0)

@@ -5,9 +5,6 @@
 #include "engine/base/file_names.h"
 #include "engine/config/config.h"
 
-// Whether the configuration looks like that of one broker among several.
-bool keeper_one_of_several(const struct config *cfg);
-
 // 0, or -EINVAL with a sentence in `err`: the broker must not start without ZooKeeper. Reads the metadata directory; main thread.
 int keeper_check_unused(const struct config *cfg, char *err, size_t cap);
 

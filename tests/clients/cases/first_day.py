@@ -122,10 +122,13 @@ def comment_after_a_value(ctx):
 
 
 def single_replica(ctx, name, more):
-    """With ZooKeeper, a replication factor above 1 would make the new broker wait for it."""
+    """A broker without data would wait for ZooKeeper, so `more` comes with the second start."""
     address = f"127.0.0.1:{free_port()}"
-    settings = ["min.insync.replicas=2"] if more else ["default.replication.factor=3", "min.insync.replicas=2"]
-    arguments = [word for s in (*settings, *more, f"listeners=PLAINTEXT://{address}", f"log.dirs={name}") for word in ("--set", s)]
+    settings = ["default.replication.factor=3", "min.insync.replicas=2"]
+    arguments = [word for s in (*settings, f"listeners=PLAINTEXT://{address}", f"log.dirs={name}") for word in ("--set", s)]
+    for setting in more:
+        with serving(ctx, name, arguments):
+            arguments += ["--set", setting]
     with serving(ctx, name, arguments) as log:
         doctor = run_tool(ctx, "sluice", "doctor", "-b", address)
         same(0, doctor.returncode, "exit status of sluice doctor")
@@ -137,6 +140,18 @@ def single_replica(ctx, name, more):
 def no_zookeeper():
     require("libzookeeper-st-dev")
     return [f"zookeeper.connect=127.0.0.1:{free_port()}"]
+
+
+def quoted_directory(ctx):
+    """Quotes are refused, unless an earlier release has stored records under that name."""
+    keys = ["--set", f"listeners=PLAINTEXT://127.0.0.1:{free_port()}", "--set", "sluice.journal.file.bytes=1048576", "--set"]
+    done = run_tool(ctx, "sluiced", *keys, 'log.dirs="quoted"', "--print-config")
+    check(done.returncode == 2 and "remove the quotes" in done.stderr, done.stderr)
+    with serving(ctx, "unquoted", [*keys, "log.dirs=quoted"]):
+        pass
+    (ctx.tmp / "quoted").rename(ctx.tmp / '"quoted"')
+    with serving(ctx, "quoted", [*keys, 'log.dirs="quoted"']) as log:
+        check("the quotes around its value are part of it" in log() and " formatted " not in log(), log())
 
 
 def run(ctx):
@@ -154,6 +169,7 @@ def run(ctx):
         "bitnami/pem": lambda: mounted_stores(ctx, ca, "PEM"),
         "jaas-file-in-kafka-opts": lambda: start_script(ctx),
         "override": lambda: override(ctx),
+        "quoted-directory": lambda: quoted_directory(ctx),
         "missing-parents": lambda: missing_parents(ctx),
         "comment-after-a-value": lambda: comment_after_a_value(ctx),
         "single-replica": lambda: single_replica(ctx, "standalone", []),

@@ -11,8 +11,9 @@ import time
 
 from lib import batch, wire
 from lib.findings import bare_environment
-from lib.results import check, require, same
+from lib.results import check, same
 from lib.wait import free_port, wait_until
+from lib.zookeeper_server import Server
 
 FILES = pathlib.Path(__file__).resolve().parent.parent / "settings"
 SECRET = "not-a-secret"
@@ -149,10 +150,9 @@ def told(host, port):
 
 def from_environment(ctx):
     """--from-env with the variables of a compose file."""
-    require("libzookeeper-st-dev")
-    port, other = free_port(), free_port()
+    port, other, zk = free_port(), free_port(), Server(ctx)
     variables = {
-        "KAFKA_ZOOKEEPER_CONNECT": f"127.0.0.1:{free_port()}",
+        "KAFKA_ZOOKEEPER_CONNECT": zk.address,
         "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT",
         "KAFKA_INTER_BROKER_LISTENER_NAME": "PLAINTEXT",
         "KAFKA_ADVERTISED_LISTENERS": f"PLAINTEXT://kafka:{other},PLAINTEXT_HOST://localhost:{port}",
@@ -164,7 +164,9 @@ def from_environment(ctx):
         same(("kafka", other), told("127.0.0.1", other), "the address told on the other")
         write_read_commit("127.0.0.1", port)
 
-    log, identity = with_variables(ctx, variables, port, look)
+    with zk:
+        zk.start()
+        log, identity = with_variables(ctx, variables, port, look)
     check("Transitioning from RECOVERY to RUNNING" in log, "test libraries would wait for ever")
     check(f"cluster.id={variables['CLUSTER_ID']}" in identity, "another cluster.id")
 

@@ -23,7 +23,7 @@ PATIENCE = 30  # below the 45 s after which the kernel breaks a lease
 
 def without_zookeeper():
     require("libzookeeper-st-dev")
-    return {"zookeeper.connect": f"127.0.0.1:{free_port()}", "sluice.cluster.enable": "true"}
+    return {"zookeeper.connect": f"127.0.0.1:{free_port()}"}
 
 
 def without_quorum(b):

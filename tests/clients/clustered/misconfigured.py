@@ -8,9 +8,10 @@ from lib.results import check, same
 from lib.wait import wait_until
 from lib.zookeeper_server import Server
 
-from .zookeeper import brokers
+from .zookeeper import ALONE, brokers
 
 VOTERS = "controller.quorum.voters"
+FACTORS = [f"{of}.replication.factor" for of in ("default", "offsets.topic", "transaction.state.log")]
 NO_QUORUM = f"neither {VOTERS} nor controller.quorum.bootstrap.servers"
 OTHER_HISTORY = "has the metadata of a standalone broker"
 WAITS = "when a majority of the controllers is up"
@@ -189,10 +190,12 @@ def beside_kafka(ctx):
 
 
 def zookeeper_is_late(ctx):
-    """Empty brokers wait beyond zookeeper.connection.timeout.ms, and then form one cluster."""
+    """Empty brokers wait beyond zookeeper.connection.timeout.ms, and then form one cluster. Each has the settings of a single broker."""
     with Server(ctx) as zk:
-        c = brokers(ctx, zk.address, 2, {"zookeeper.connection.timeout.ms": 1, "default.replication.factor": 2})
+        c = brokers(ctx, zk.address, 2, {"zookeeper.connection.timeout.ms": 1, **ALONE})
         for n in c.nodes:
+            n.id = n.config["broker.id"] = n.id - 1
+            n.config |= dict.fromkeys(FACTORS, 1)
             n.spawn()
         for n in c.nodes:
             says_without_serving(n, "zookeeper waiting for", 2 if ctx.long else 1)

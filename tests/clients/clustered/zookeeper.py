@@ -39,10 +39,14 @@ def shown(c, zk, root=""):
 
 
 def one_then_two(ctx):
-    """One broker serves before ZooKeeper is there. A second joins it, takes a partition by an old tool's order, and outlives it."""
+    """One broker with data serves before ZooKeeper is there. A second joins it, takes a partition by an old tool's order, and outlives it."""
     with Server(ctx) as zk:
         c = brokers(ctx, f"{zk.address}/a/kafka", 1, ALONE)
         first = c.node(1)
+        zk.start()
+        c.start()
+        c.stop()
+        zk.wipe()
         c.start()
         c.create("orders", 2, 1, {"retention.ms": 86400000})
         c.create("gone", 3, 1)

@@ -90,10 +90,15 @@ def access_denied(ctx):
 
 
 def secured(ctx):
-    """TLS and ACLs are not supported: only a broker that may be meant to be standalone starts."""
+    """TLS and ACLs are not supported: only a broker that has run standalone starts."""
     for key in ("zookeeper.ssl.client.enable", "zookeeper.set.acl"):
         c = brokers(ctx, Server(ctx).address, 2, {**ALONE, key: "true"})
-        c.node(2).refused(f"{key}=true is not supported")
+        for n in c.nodes:
+            n.refused(f"{key}=true is not supported")
+    c.node(1).config["zookeeper.connect"] = None
+    c.node(1).start()
+    c.stop()
+    del c.node(1).config["zookeeper.connect"]
     c.node(1).start()
     c.stop()
 
