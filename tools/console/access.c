@@ -29,6 +29,30 @@ static const char *bearer(const struct exchange *x)
     return said && !strncasecmp(said, "Bearer ", 7) ? said + 7 : "";
 }
 
+// Why this connection may not carry a password. NULL: it may.
+static const char *password_refusal(const struct exchange *x)
+{
+    if (x->k->cfg.tls.context || x->k->cfg.plaintext_passwords || httpd_is_loopback(x->peer))
+        return NULL;
+    return x->k->inside
+               ? "Passwords and tokens from other machines need HTTPS: set sluice.console.ssl.enable or, "
+                 "behind a "
+                 "proxy that terminates TLS, sluice.console.plaintext.passwords."
+               : "Passwords and tokens from other machines need HTTPS: start the console with --tls-cert or, "
+                 "behind a proxy that terminates TLS, with --plaintext-passwords.";
+}
+
+static bool is_secured(const struct console *k)
+{
+    return k->cfg.guarded || k->cfg.authenticates;
+}
+
+// False: refused. Of a cluster that is not secured, the token opens nothing that the brokers' own ports do not.
+static bool may_carry_token(struct exchange *x)
+{
+    return !is_secured(x->k) || x_may_carry_password(x);
+}
+
 static struct console_session *session_of(const struct exchange *x)
 {
     for (struct console_session *s = x->k->sessions; s < x->k->sessions + CONSOLE_SESSIONS; s++)
@@ -104,6 +128,8 @@ bool access_identify(struct exchange *x)
     if (!v)
         return true;
     bool known = s || console_secret_is(x->k->token, bearer(x));
+    if (known && !s && !may_carry_token(x))
+        return false;
     x->right = known ? CONSOLE_WRITE : x->k->anonymous;
     x->view = x->right ? view_hold(v) : NULL;
     snprintf(x->user, sizeof(x->user), "%s", s ? s->user : known ? OPERATOR : "");
@@ -154,18 +180,6 @@ static bool offered(const struct console *k, const char *mechanism)
            (!list || strcasestr(list, mechanism));
 }
 
-// Why this connection may not carry a password. NULL: it may.
-static const char *password_refusal(const struct exchange *x)
-{
-    if (x->k->cfg.tls.context || x->k->cfg.plaintext_passwords || httpd_is_loopback(x->peer))
-        return NULL;
-    return x->k->inside
-               ? "Passwords from other machines need HTTPS: set sluice.console.ssl.enable or, behind a "
-                 "proxy that terminates TLS, sluice.console.plaintext.passwords."
-               : "Passwords from other machines need HTTPS: start the console with --tls-cert or, "
-                 "behind a proxy that terminates TLS, with --plaintext-passwords.";
-}
-
 bool x_may_carry_password(struct exchange *x)
 {
     const char *why = password_refusal(x);
@@ -185,7 +199,8 @@ void serve_session(struct exchange *x)
     for (size_t i = 0; i < SL_ARRAY_LEN(MECHANISMS); i++)
         password |= offered(x->k, MECHANISMS[i]);
     json_put_bool(&x->out, "password", password);
-    // The pages then ask for no password: a refusal would come after it has crossed the network.
+    json_put_bool(&x->out, "secured", is_secured(x->k));
+    // The pages then ask for no password or token: a refusal would come after it has crossed the network.
     const char *why = password_refusal(x);
     json_put_text(&x->out, "insecure", why ? why : "");
 }
@@ -193,6 +208,8 @@ void serve_session(struct exchange *x)
 static void login_by_token(struct exchange *x, const char *given)
 {
     struct console *k = x->k;
+    if (!may_carry_token(x))
+        return;
     if (k->own && (console_secret_is(k->token, given) ||
                    console_link_spend(k->token, given, reactor_wall_ms(k->r), &k->links)))
         session_begin(x, view_hold(k->own), OPERATOR, NULL);

@@ -19,12 +19,13 @@ enum console_right { CONSOLE_NONE, CONSOLE_READ, CONSOLE_WRITE };
 struct console_config {
     const char *listen; // host:port; without a host every address
     struct httpd_tls tls;
-    bool plaintext_passwords; // without `tls`, passwords are also taken from other machines
+    bool plaintext_passwords; // without `tls`, passwords and tokens are also taken from other machines
     // names that browsers may call it by, with commas, beside localhost and addresses; may be NULL
     const char *hosts;
     // what a visitor may do: none, read, write; auto: read on loopback unless `guarded`
     const char *anonymous;
-    bool guarded; // the cluster checks rights; always taken so with TLS or SASL
+    bool guarded;       // the cluster checks rights; always taken so with TLS or SASL
+    bool authenticates; // some listener authenticates its clients, though perhaps not the console's
     const char *brokers;
     // Not finished yet. With SASL people sign in as users of the cluster; without a login in it nobody else gets in.
     struct link_security *security;

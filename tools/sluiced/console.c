@@ -146,6 +146,7 @@ bool daemon_console_open(const struct config *cfg, const struct metrics *metrics
                                 .registry = cfg_str(cfg, CFG_SLUICE_CONSOLE_SCHEMA_REGISTRY_URL),
                                 .plaintext_passwords = cfg_bool(cfg, CFG_SLUICE_CONSOLE_PLAINTEXT_PASSWORDS),
                                 .guarded = authorizer && *authorizer,
+                                .authenticates = reach_authenticates_clients(cfg),
                                 .metrics = metrics,
                                 .reactors = reactors,
                                 .node = (int32_t)cfg_int(cfg, CFG_NODE_ID)};

@@ -5,6 +5,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 static const struct tls_borrower *borrowers;
 
@@ -80,6 +81,20 @@ static bool names_stores(const struct link_security *s)
     for (const struct jaas_option *o = link_security_settings(s); o; o = o->next)
         if (strstr(o->key, "ssl.") == o->key && strcmp(o->key, "ssl.endpoint.identification.algorithm") != 0)
             return true;
+    return false;
+}
+
+bool reach_authenticates_clients(const struct config *cfg)
+{
+    size_t n;
+    const struct cfg_listener *all = cfg_listeners(cfg, &n);
+    for (const struct cfg_listener *l = all; l < all + n; l++) {
+        const char *certificates =
+            l->protocol == CFG_SSL ? cfg_listener_str(cfg, l->name, CFG_SSL_CLIENT_AUTH) : NULL;
+        if (!l->controller &&
+            (cfg_protocol_sasl(l->protocol) || (certificates && strcasecmp(certificates, "none") != 0)))
+            return true;
+    }
     return false;
 }
 

@@ -33,6 +33,8 @@ bool reach_load_file(const struct config *cfg, enum cfg_key file_key, struct lin
 // Trusts whom the listener trusts, by settings with that prefix. The broker's own key is not lent.
 void reach_trust_as(const struct config *cfg, const char *listener, const char *prefix,
                     struct link_security *to);
+// Whether any listener for clients has SASL, or asks for certificates.
+bool reach_authenticates_clients(const struct config *cfg);
 // The name by which this machine reaches a port that listens on `host`.
 const char *reach_own_host(const char *host);
 

@@ -38,20 +38,6 @@ static void close_fiber(void *arg)
 }
 
 // ---- the main thread -------------------------------------------------------------------------------------------------
-static bool authenticates_clients(const struct config *cfg)
-{
-    size_t n;
-    const struct cfg_listener *all = cfg_listeners(cfg, &n);
-    for (const struct cfg_listener *l = all; l < all + n; l++) {
-        const char *certificates =
-            l->protocol == CFG_SSL ? cfg_listener_str(cfg, l->name, CFG_SSL_CLIENT_AUTH) : NULL;
-        if (!l->controller &&
-            (cfg_protocol_sasl(l->protocol) || (certificates && strcasecmp(certificates, "none") != 0)))
-            return true;
-    }
-    return false;
-}
-
 // The topic is replicated as the offsets are. With ZooKeeper it is not known yet whether this broker is alone.
 static int16_t replicas_of(const struct config *cfg)
 {
@@ -107,7 +93,7 @@ bool daemon_registry_open(const struct config *cfg)
         .memory = memory_plan_of(cfg).registry,
         .anonymous = cfg_str(cfg, CFG_SLUICE_REGISTRY_ANONYMOUS),
         .report = limit_gauge_set_schemas,
-        .guarded = authorizer || authenticates_clients(cfg),
+        .guarded = authorizer || reach_authenticates_clients(cfg),
         .no_authorizer = !authorizer && !*cfg_str(cfg, CFG_SLUICE_REGISTRY_CLIENT_CONFIG),
         .plaintext_passwords = cfg_bool(cfg, CFG_SLUICE_REGISTRY_PLAINTEXT_PASSWORDS)};
     if (!*the.config.listen || (find_cluster(cfg) && start_thread(cfg)))

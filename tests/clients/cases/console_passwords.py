@@ -1,4 +1,4 @@
-"""Passwords over plain HTTP, from this machine and from another, at the console and the schema registry. For Sluice only."""
+"""Passwords and tokens over plain HTTP, from this machine and from another, at the console and the schema registry. For Sluice only."""
 
 import base64
 import contextlib
@@ -6,6 +6,8 @@ import json
 import ssl
 import subprocess
 
+from cases.cli import Cli
+from cases.console import token_of
 from lib import logins, network
 from lib.browser import Browser
 from lib.console import Console, fetch, keep_up
@@ -39,16 +41,17 @@ def refuses(remote, session, cure):
         check(cure in remote.ask("login", status=403, user="alice", password=password)["error"], f"the refusal does not name {cure}")
     check(cure in remote.ask("user", session, 403, **NEW_USER)["error"], "a new user's password is accepted")
     check(cure in remote.ask("session")["insecure"], "the pages would ask for a password")
-    remote.ask("user", session, user="eve", mechanism=1, delete=True)
+    remote.ask("user", session, user="eve", mechanism=1, delete=True, confirmed=True)
 
 
 @contextlib.contextmanager
-def broker_with(ctx, name, config):
+def broker_with(ctx, name, config, listeners=None):
     """In a network namespace that has loopback and REMOTE."""
     with network.new_namespace():
         network.ip(f"addr add {REMOTE}/32 dev lo")
         c = Console()
-        b = logins.secured(ctx, {"USERS": "SASL_PLAINTEXT"}, {"sluice.console.listener": f":{c.port}", **config}, name)
+        b = logins.secured(ctx, {"USERS": "SASL_PLAINTEXT"} if listeners is None else listeners,
+                           {"sluice.console.listener": f":{c.port}", **config}, name)  # fmt: skip
         keep_up(b)
         yield b, c
         b.stop()
@@ -103,8 +106,44 @@ def on_its_own(ctx):
                     proc.terminate()
 
 
+def mutual_tls(ctx):
+    """The console itself uses the plaintext listener beside it."""
+    return {"ssl.client.auth": "required", **logins.stores(logins.certificates(ctx.tmp / "mutual"), "broker")}, {"SECURE": "SSL"}
+
+
+def link_code(ctx, broker):
+    return Cli(ctx, "").text("console", "link", broker.data / "sluice.token").strip().partition("code=")[2]
+
+
+def tokens(ctx):
+    mutual, listeners = mutual_tls(ctx)
+    acls = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS"}
+    for name, config, more, refused in (("mutual-tls", mutual, listeners, True), ("acls", acls, {}, True),
+                                        ("token-proxy", mutual | {KEY: "true"}, listeners, False), ("open", {}, {}, False)):  # fmt: skip
+        with broker_with(ctx, name, config, more) as (b, c):
+            token, code, remote = token_of(b), link_code(ctx, b), from_afar(c)
+            if refused:
+                said = [remote.ask("login", status=403, token=given) for given in (token, code, "wrong")] + [remote.ask("topics", token, 403)]
+                check(all(KEY in r["error"] for r in said), f"{name}: the refusals do not name the cure: {said}")
+                remote.ask("topics", "the token of a proxy", 401)
+            served = c if refused else remote
+            for bearer in (token, *(served.ask("login", token=given)["session"] for given in (token, code))):
+                served.ask("topics", bearer)
+
+
+def token_page(ctx):
+    """As in `page`. The page neither asks for the token, nor sends the code of a link."""
+    with broker_with(ctx, "token-page", *mutual_tls(ctx)) as (b, c), Browser(ctx.tmp / "chromium-token") as browser:
+        browser.goto(c.url + "#/enter")
+        browser.sees("Or paste the token")
+        far = f"window.asked = []; window.fetch = async url => (asked.push(url), Response.json({json.dumps(from_afar(c).ask('session'))}))"
+        browser.run(f"{far}; location.hash = '#/enter?code={link_code(ctx, b)}'")
+        browser.sees("As the operator", "Not signed in.", KEY)
+        same([False, False], browser.run("[Boolean(document.querySelector('main input')), asked.includes('api/login')]"), "a field, a request")
+
+
 def run(ctx):
     if ctx.upstream:
         return
-    for test in (by_default, page, behind_proxy, over_https, on_its_own):
+    for test in (by_default, page, behind_proxy, over_https, on_its_own, tokens, token_page):
         ctx.results.run(f"console_passwords/{test.__name__.replace('_', '-')}", lambda test=test: test(ctx), ctx.logs)

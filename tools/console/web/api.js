@@ -3,13 +3,16 @@
 const STORED = 'sluice-session';
 
 /** @type {Session} */
-export const session = { right: 'none', user: '', inside: false, registry: false, token: false, password: false, insecure: '' };
+export const session = {
+    right: 'none', user: '', inside: false, registry: false, token: false, password: false, secured: false, insecure: '',
+};
 
 export class Refusal extends Error {
-    /** @param {string} message @param {number} status */
-    constructor(message, status) {
+    /** @param {string} message @param {number} status @param {string} [accept] of a warning: what a request says to accept it */
+    constructor(message, status, accept) {
         super(message);
         this.status = status;
+        this.accept = accept;
     }
 }
 
@@ -27,8 +30,8 @@ export async function api(name, body = {}) {
         throw new Refusal('The console does not respond.', 0);
     });
     if (response.ok) return response.json();
-    const { error } = await response.json().catch(() => ({ error: `HTTP status ${response.status}` }));
-    throw new Refusal(error, response.status);
+    const { error, accept } = await response.json().catch(() => ({ error: `HTTP status ${response.status}` }));
+    throw new Refusal(error, response.status, accept);
 }
 
 /** A request of Kafka's protocol; an error anywhere in its answer is thrown.
@@ -38,6 +41,9 @@ export async function call(name, request, node, more) {
     if (refused) throw new Refusal(`${why} (${refused})`, 200);
     return answer;
 }
+
+/** Goes with a request that destroys something, once the person has confirmed that. */
+export const CONFIRMED = { confirmed: true };
 
 export const LATEST = -1, EARLIEST = -2;
 

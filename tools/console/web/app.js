@@ -29,6 +29,8 @@ const nav = h('nav'), main = h('main'), told = h('div', { className: 'stack', ar
 /** Ends when another page is shown. */
 let visit = new AbortController();
 
+const refusesToken = () => session.secured && Boolean(session.insecure);
+
 /** @returns {Page} */
 function signInPage() {
     const user = h('input', { required: true, autocomplete: 'username' });
@@ -38,14 +40,17 @@ function signInPage() {
         session.password && card('With a SASL user', session.insecure ? h('p', '', session.insecure)
             : form([field('User', user), field('Password', password)], 'Sign in',
                 () => enter({ user: user.value, password: password.value }))),
-        session.token && card('As the operator', h('p', '', 'Run this on the host of the console, and open the link that it prints:'),
+        session.token && card('As the operator', refusesToken() ? h('p', '', session.insecure) : [
+            h('p', '', 'Run this on the host of the console, and open the link that it prints:'),
             h('pre', '', `sluice console link ${session.inside ? '' : 'TOKEN-FILE '}--url ${location.origin}${location.pathname}`),
-            form(field('Or paste the token', token), 'Use the token', () => enter({ token: token.value.trim() }))));
+            form(field('Or paste the token', token), 'Use the token', () => enter({ token: token.value.trim() })),
+        ]));
     return { title: 'Sign in', body };
 }
 
 /** @param {object} proof */
 async function enter(proof) {
+    if (refusesToken()) throw new Error(session.insecure);
     await signIn(proof);
     if (location.hash.startsWith(address('enter'))) history.replaceState(null, '', address('overview'));
     await start();

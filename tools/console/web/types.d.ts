@@ -14,11 +14,12 @@ type Past = { step: number } & Record<string, Count[]>;
 interface Session {
     right: 'none' | 'read' | 'write'; user: string; inside: boolean; registry: boolean; token: boolean; password: boolean;
     /** Why this connection may not carry a password; empty if it may. */
+    secured: boolean;
     insecure: string;
 }
 interface Topic {
-    name: string; internal: boolean; partitions: number; replicas: number; offline: number; under: number; moving: number; groups: Sum;
-    records: Sum; size: Sum; remote: Sum; written: Count; rate: Sum;
+    name: string; id: string; internal: boolean; partitions: number; replicas: number; offline: number; under: number; moving: number;
+    groups: Sum; records: Sum; size: Sum; remote: Sum; written: Count; rate: Sum;
 }
 /** `offset` is null for a partition that is assigned and has none yet. */
 interface Offset { topic: string; topicId: string; partition: number; offset: Count; begin: Count; end: Count; lag: Count; beyondEnd: boolean; }
