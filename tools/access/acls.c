@@ -10,8 +10,9 @@
 #include "engine/base/text.h"
 #include "engine/log/format/textfiles.h"
 
-#define USER        "User:"
-#define NO_PATTERNS "An ACL takes one whole name or one prefix, such as eu.*, and no other pattern or list"
+#define USER            "User:"
+#define NO_PATTERNS     "An ACL takes one whole name or one prefix, such as eu.*, and no other pattern or list"
+#define FOR_SUCH_A_NAME "If it is one name, kafka-acls adds any ACL"
 // A name as it is typed, for "%.*s%s".
 #define NAME_OF(a) (a)->name.n, (a)->name.p, (a)->pattern == ACL_PREFIXED ? "*" : ""
 
@@ -109,10 +110,65 @@ bool vet_acl_is_useless(const struct acl *a)
     return acl_concrete(a) && matches_no_topic(a) && !may_be_for_subjects(a);
 }
 
+// ---- lists --------------------------------------------------------------------------------------------------------------
+// Whether it begins with an attribute of a certificate's name, such as CN= or 1.2.840.113549.1.9.1=.
+static bool has_attribute(const char *p, const char *end)
+{
+    const char *begin = p;
+    while (p < end && (isalnum((uint8_t)*p) || *p == '.'))
+        p++;
+    return p > begin && p < end && *p == '=';
+}
+
+// In a certificate's name an attribute follows each comma, and a backslash escapes other commas and all semicolons (RFC 2253).
+// It has no blank after a comma, so CN=a, CN=b is nobody's name.
+static bool is_list_of_principals(struct acl_text principal)
+{
+    const char *end = principal.p + principal.n, *colon = memchr(principal.p, ':', (size_t)principal.n);
+    const char *name = colon ? colon + 1 : principal.p;
+    bool certificate = has_attribute(name, end);
+    for (const char *p = name; p < end; p++) {
+        bool type_follows = end - p > (ptrdiff_t)strlen(USER) && !strncasecmp(p + 1, USER, strlen(USER));
+        if (certificate && *p == '\\' && p + 1 < end)
+            p++;
+        else if (*p == ';' || (*p == ',' && !(certificate && has_attribute(p + 1, end))) ||
+                 (*p == ' ' && type_follows))
+            return true;
+    }
+    return false;
+}
+
+// A list of topics can match nothing, and vet_acl_is_useless finds it.
+static bool is_list_of_names(const struct acl *a)
+{
+    return a->resource == ACL_USER ? is_list_of_principals(a->name)
+                                   : a->resource != ACL_TOPIC && name_has(a, ",;");
+}
+
+bool vet_acl_is_list(const struct acl *a)
+{
+    return acl_concrete(a) && (is_list_of_principals(a->principal) || is_list_of_names(a));
+}
+
+static void vet_lists(struct vet *v, const struct acl *a)
+{
+    enum vet_level level = a->permission == ACL_DENY ? VET_REFUSAL : VET_WARNING;
+    if (is_list_of_principals(a->principal))
+        vet_add(v, level,
+                "principal '%.*s' would be one user with that whole name. An ACL takes no list: add one for "
+                "each user. A certificate's name has no blank after a comma. " FOR_SUCH_A_NAME,
+                a->principal.n, a->principal.p);
+    if (is_list_of_names(a))
+        vet_add(v, level,
+                "'%.*s%s' would be one name. An ACL takes no list: add one for each name. " FOR_SUCH_A_NAME,
+                NAME_OF(a));
+}
+
 void vet_acl(struct vet *v, const struct acl *a)
 {
     if (!acl_concrete(a))
         return;
+    vet_lists(v, a);
     if (!vet_operation_applies(a->operation, a->resource))
         vet_add(v, VET_REFUSAL, "operation %s does not apply to a resource of type %s",
                 acl_word(ACL_KIND_OPERATION, a->operation), acl_word(ACL_KIND_RESOURCE, a->resource));

@@ -54,7 +54,7 @@ def acls(cli):
         same(1, said.count("no topic can match"), f"refusals of {name!r}: {said}")
     cli.error("acl", "deny", "ANONYMOUS", "read", "--topic", "eu/pii", "--topic", "x" * 250, "--topic", "us.pii")
     same(["us.pii"], [r["name"] for r in cli.rows("acl", "list") if r["permission"] == "DENY"], "denials beside refused ones")
-    same("", cli.run("acl", "deny", "bob", "read", "--topic", "eu.*", "--topic", "*", "--group", "a, b")[1], "warnings for good names")
+    same("", cli.run("acl", "deny", "bob", "read", "--topic", "eu.*", "--topic", "*", "--group", "a b")[1], "warnings for good names")
     for words in ("allow bob produce --topic shop/*", "deny bob all --topic shop/money.proto", "deny bob write --topic a.B$C"):
         check("only subjects" in cli.run("acl", *words.split())[1], f"no note for {words}")
     for resource in (("--topic", ".*"), ("--group", "*-test")):

@@ -4,6 +4,7 @@
 #include "engine/base/text.h"
 #include "engine/mirror/acls.h"
 #include "proto/gen/keys.h"
+#include "tools/access/vet.h"
 #include "tools/cli/commands/acl.h"
 #include "tools/cli/commands/mirror.h"
 
@@ -36,10 +37,12 @@ static bool is_printable(struct acl_text text)
     return plain;
 }
 
-// `sluice acl` takes a name that ends with * for a prefix, and every principal for a user.
+// `sluice acl` takes a name that ends with * for a prefix, and every principal for a user. It refuses a denial for a list.
 static bool can_be_written(const struct acl *a)
 {
     bool starred = a->pattern == ACL_LITERAL && a->name.n > 0 && a->name.p[a->name.n - 1] == '*';
+    if (a->permission == ACL_DENY && vet_acl_is_list(a))
+        return false;
     return a->name.n > 0 && (!starred || (a->name.n == 1 && a->permission == ACL_DENY)) &&
            a->principal.n >= 5 && memcmp(a->principal.p, "User:", 5) == 0 && is_printable(a->principal) &&
            is_printable(a->name) && is_printable(a->host);
