@@ -116,7 +116,7 @@ class Scene:
         """As after an unclean election. An offset at the end is normal, and the remedy leaves a backlog alone."""
         self.fill("lost", [10, 10, 10, 10])
         self.commit("ahead", "lost", {0: 10, 1: 11, 2: 3, 3: 500})
-        self.commit("level", "lost", {0: 10, 1: 10})
+        self.commit("level", "lost", dict.fromkeys(range(4), 10))
         (found,) = [r for r in self.cli.rows("doctor", status=1) if r["check"] == "group offsets"]
         check(found["result"] == "problem" and "group ahead " in found["finding"], f"{found}")
         for command in ("lag", "describe"):

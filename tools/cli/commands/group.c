@@ -18,6 +18,8 @@
 #include "proto/gen/share_group_describe_response.h"
 #include "proto/gen/streams_group_describe_request.h"
 #include "proto/gen/streams_group_describe_response.h"
+#include "engine/base/lag.h"
+#include "engine/base/must.h"
 #include "engine/base/sort.h"
 #include "engine/client/assign.h"
 #include "tools/cli/commands/topic.h"
@@ -226,6 +228,28 @@ static bool load_ends(struct cli *c, struct group_state *g)
                 *(end ? &g->parts[i].end : &g->parts[i].begin) = p[i].offset;
         }
     }
+    return true;
+}
+
+bool group_count_rest(struct cli *c, const struct group_part *parts, uint32_t n, struct group_uncounted *out)
+{
+    *out = (struct group_uncounted){.records = -1};
+    if (!topic_responded(c, client_learn_topics(c->client, &parts->topic, 1)))
+        return false;
+    const struct client_topic *t = client_topic(c->client, parts->topic);
+    if (!t || t->error)
+        return true;
+    struct group_state rest = {.parts = must_array(&c->arena, (size_t)t->parts_n, sizeof(*parts))};
+    for (int32_t i = 0; i < t->parts_n; i++) {
+        const struct group_part p = {.topic = parts->topic, .partition = i, .begin = -1, .end = -1};
+        if (!bsearch(&p, parts, n, sizeof(p), by_part))
+            rest.parts[rest.parts_n++] = p;
+    }
+    if (rest.parts_n && !load_ends(c, &rest))
+        return false;
+    *out = (struct group_uncounted){.partitions = rest.parts_n};
+    for (const struct group_part *p = rest.parts; p < rest.parts + rest.parts_n; p++)
+        out->records = consumer_lag_add(out->records, consumer_lag(-1, p->begin, p->end));
     return true;
 }
 

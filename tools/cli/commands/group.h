@@ -45,6 +45,14 @@ bool group_load(struct cli *c, const char *name, bool lag, struct group_state *o
 // The same for consumer groups only, and an error that the broker answers is returned, and not told. Below 0: told.
 int16_t group_find(struct cli *c, const char *name, bool lag, struct group_state *out);
 
+// The partitions of a topic that a group's lag leaves out, because it has neither an offset nor an assignment there.
+struct group_uncounted {
+    uint32_t partitions;
+    int64_t records; // -1: unknown
+};
+// `parts` are all of a group's in one topic. False: reported.
+bool group_count_rest(struct cli *c, const struct group_part *parts, uint32_t n, struct group_uncounted *out);
+
 // Commits `offset` of each partition for a group without members; they are sorted by topic. 0, Kafka's error, or -errno with
 // client_error.
 int group_commit(struct cli *c, const char *group, const struct client_part *p, uint32_t n);

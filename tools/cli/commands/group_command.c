@@ -85,16 +85,32 @@ const char *group_beyond_end(struct cli *c, const char *group, const struct grou
     return kept;
 }
 
-static void warn_beyond_end(struct cli *c, const struct group_state *g)
+// The number of the group's partitions from `first` on that are of one topic.
+static uint32_t topic_length(const struct group_state *g, uint32_t first)
 {
-    for (uint32_t first = 0, k = 1; k <= g->parts_n; k++) {
-        if (k < g->parts_n && strcmp(g->parts[k].topic, g->parts[first].topic) == 0)
-            continue;
-        const char *text = group_beyond_end(c, g->name, g->parts + first, k - first);
-        if (text)
-            cli_warn("%s", text);
-        first = k;
-    }
+    uint32_t k = first;
+    while (k < g->parts_n && strcmp(g->parts[k].topic, g->parts[first].topic) == 0)
+        k++;
+    return k - first;
+}
+
+// Warns of what the lag in one topic does not show. Returns the records in the partitions that it leaves out; -1: unknown.
+static int64_t warn_of_topic(struct cli *c, const char *group, const struct group_part *parts, uint32_t n)
+{
+    struct group_uncounted rest;
+    const char *beyond = group_beyond_end(c, group, parts, n);
+    char records[40] = "the records";
+    if (beyond)
+        cli_warn("%s", beyond);
+    if (!group_count_rest(c, parts, n, &rest) || !rest.partitions || !rest.records)
+        return rest.records;
+    if (rest.records > 0)
+        (void)snprintf(records, sizeof(records), "%lld record%s", (long long)rest.records,
+                       rest.records == 1 ? "" : "s");
+    cli_warn("the lag of group %s leaves out %u partition%s of %s without a committed offset. The group will "
+             "read or skip %s there, as its offset reset policy says",
+             group, rest.partitions, rest.partitions == 1 ? "" : "s", parts->topic, records);
+    return rest.records;
 }
 
 static void print_parts(struct cli *c, const struct group_state *g)
@@ -151,7 +167,8 @@ int group_describe(struct cli *c)
         if (c->out.form == OUT_TABLE && strcmp(g.type, "share") == 0)
             print_dead_letter_topic(c, g.name);
         print_parts(c, &g);
-        warn_beyond_end(c, &g);
+        for (uint32_t k = 0; k < g.parts_n; k += topic_length(&g, k))
+            (void)warn_of_topic(c, g.name, g.parts + k, topic_length(&g, k));
         uint32_t idle = 0;
         for (uint32_t k = 0; k < g.members_n; k++)
             idle += !g.members[k].parts;
@@ -164,23 +181,25 @@ int group_describe(struct cli *c)
 // ---- lag --------------------------------------------------------------------------------------------------------------
 static bool print_lag(struct cli *c, const char *const *names, uint32_t n)
 {
-    out_begin(&c->out, "group topic #partitions #lag state #members");
+    out_begin(&c->out, "group topic #partitions #lag state #members #uncounted");
     for (uint32_t i = 0; i < n; i++) {
         struct group_state g;
         if (!group_load(c, names[i], true, &g))
             continue;
-        warn_beyond_end(c, &g);
-        for (uint32_t k = 0; k < g.parts_n;) {
-            uint32_t first = k;
+        for (uint32_t first = 0, parts; first < g.parts_n; first += parts) {
+            const struct group_part *p = g.parts + first;
             int64_t sum = 0;
-            for (; k < g.parts_n && strcmp(g.parts[k].topic, g.parts[first].topic) == 0; k++)
-                sum = consumer_lag_add(sum, g.parts[k].missing ? 0 : lag_of(&g.parts[k]));
+            parts = topic_length(&g, first);
+            int64_t uncounted = warn_of_topic(c, g.name, p, parts);
+            for (uint32_t k = 0; k < parts; k++)
+                sum = consumer_lag_add(sum, p[k].missing ? 0 : lag_of(&p[k]));
             out_text(&c->out, g.name);
-            out_text(&c->out, g.parts[first].topic);
-            out_int(&c->out, k - first);
+            out_text(&c->out, p->topic);
+            out_int(&c->out, parts);
             out_known(&c->out, sum, out_int);
             out_text(&c->out, g.state);
             out_int(&c->out, g.members_n);
+            out_known(&c->out, uncounted, out_int);
         }
     }
     out_end(&c->out);
