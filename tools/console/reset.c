@@ -6,6 +6,7 @@
 
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
+#include "engine/base/units.h"
 #include "engine/client/reset.h"
 
 static const char *const KINDS[] = {
@@ -64,6 +65,19 @@ static bool take_group(struct exchange *x, struct reset *r, const char *topic)
     return true;
 }
 
+// "at" may be the text that a person has typed, which means what it does to `sluice group reset`. False: refused.
+static bool read_typed_offset(struct exchange *x, size_t *kind, int64_t *at)
+{
+    const char *typed = x_text(x, "at");
+    bool relative = false;
+    if (*kind != RESET_OFFSET || !typed)
+        return true;
+    if (!units_offset(typed, at, &relative))
+        x_refuse(x, 400, "%.100s: must be an offset, or +N or -N to count from the current one.", typed);
+    *kind = relative ? RESET_SHIFT : RESET_OFFSET;
+    return x->status == 200;
+}
+
 void serve_reset(struct exchange *x)
 {
     struct reset r = {.client = x->view->client, .arena = &x->arena};
@@ -74,7 +88,10 @@ void serve_reset(struct exchange *x)
     size_t kind = 0;
     while (to && kind < SL_ARRAY_LEN(KINDS) && strcmp(KINDS[kind], to) != 0)
         kind++;
-    if (!to || kind == SL_ARRAY_LEN(KINDS) || (kind >= RESET_OFFSET && at < 0) ||
+    bool known = to && kind < SL_ARRAY_LEN(KINDS);
+    if (!read_typed_offset(x, &kind, &at))
+        return;
+    if (!known || ((kind == RESET_OFFSET || kind == RESET_TIME) && at < 0) ||
         (!topic && json_member(x->in, "topic")) ||
         (json_member(x->in, "partition") && (one.partition < 0 || !topic))) {
         x_refuse(x, 400,
@@ -89,6 +106,10 @@ void serve_reset(struct exchange *x)
     int rc = one.partition < 0 ? reset_choose(&r, topic) : 0;
     if (!x_placed(x, &r, rc ? rc : reset_place(&r, (enum reset_kind)kind, at)))
         return;
+    if (kind == RESET_SHIFT && !r.parts_n) {
+        x_refuse(x, 400, "The group has no committed offset there to count from.");
+        return;
+    }
     json_open(&x->out, "moves", '[');
     for (uint32_t i = 0; i < r.parts_n; i++) {
         json_open(&x->out, NULL, '{');

@@ -55,11 +55,10 @@ export function vettedDialog(title, body, verb, act) {
     const warning = h('div', 'stack'), anyway = h('input', { type: 'checkbox' });
     let warned = '';
     dialog(title, [body, warning], verb, () => act(anyway.checked ? warned : '').catch(error => {
-        const warns = error instanceof Refusal && error.status === 409;
-        [warned, anyway.checked] = [warns ? error.message : '', false];
-        fill(warning, warns && [notice('warn', 'Warning.', warned.split('\n').map(line => h('p', '', line))),
+        [warned, anyway.checked] = [error instanceof Refusal && error.accept || '', false];
+        fill(warning, Boolean(warned) && [notice('warn', 'Warning.', messageOf(error).split('\n').map(line => h('p', '', line))),
             h('label', '', anyway, ` ${verb} anyway`)]);
-        throw warns ? new Error('Nothing was changed.') : error;
+        throw warned ? new Error('Nothing was changed.') : error;
     }));
 }
 
@@ -113,14 +112,14 @@ export const zone = () => `Time zone: ${Intl.DateTimeFormat().resolvedOptions().
 
 /** A field for a time or an offset, as a choice beside it asks for.
  * @param {HTMLSelectElement} choice */
-export function placeInput(choice) {
+export function placeInput(choice, offsetType = 'number') {
     const input = h('input', { hidden: true, step: '1', ariaLabel: 'Time or offset' });
     const where = h('span', { className: 'dim', hidden: true }, zone());
     choice.addEventListener('input', () => {
         input.required = /time|offset/.test(choice.value);
         input.hidden = !input.required;
-        input.type = /time/.test(choice.value) ? 'datetime-local' : 'number';
-        where.hidden = input.type === 'number';
+        input.type = /time/.test(choice.value) ? 'datetime-local' : offsetType;
+        where.hidden = input.type === offsetType;
     });
     const read = () => Math.max(0, input.type === 'number' ? Number(input.value) : new Date(input.value).getTime() || 0);
     return { input, node: h('span', 'row', input, where), read };

@@ -1,5 +1,5 @@
 // One group: its members, its offsets, and moving them.
-import { api, call } from './api.js';
+import { CONFIRMED, api, call } from './api.js';
 import { address, card, fill, h, link, notice, select, tiles } from './dom.js';
 import { count, decode, many, short, sum, time } from './format.js';
 import { action, destroy, dialog, field, placeInput, zone } from './forms.js';
@@ -48,7 +48,7 @@ const leftOut = ({ uncounted }) => uncounted && notice('warn', `The lag leaves o
     `The group will read or skip ${many(uncounted.records, 'record')} there, as its offset reset policy says.`);
 
 /** Shows what the console makes of a reset, and commits just that.
- * @param {Group} group @param {{to: string, at: number, topic?: string, partition?: number}} wanted */
+ * @param {Group} group @param {{to: string, at: number | string, topic?: string, partition?: number}} wanted */
 async function preview(group, wanted) {
     const { moves } = await api('reset', { group: group.id, ...wanted });
     /** @type {Table<Move>} */
@@ -64,7 +64,7 @@ async function preview(group, wanted) {
         name, partitions: moves.filter(m => m.topic === name).map(m => ({ partitionIndex: m.partition, committedOffset: m.to })),
     }));
     dialog(`Reset offsets of ${group.id}`, [moment, h('p', '', effect), table.set(moves).node], 'Reset',
-        () => call('OffsetCommit', { groupId: group.id, topics }, group.node));
+        () => call('OffsetCommit', { groupId: group.id, topics }, group.node, CONFIRMED));
 }
 
 /** @param {Answers['group']} now @param {Offset} [only] */
@@ -73,8 +73,8 @@ function move({ group, offsets: committed }, only) {
     if (group.state !== 'Empty') throw new Error('The group has active members. Stop them first, or they would overwrite the new offsets.');
     if (!committed.length) throw new Error('The group has no committed offsets.');
     const topic = select('Topic', ['All topics', ...new Set(committed.map(o => o.topic))]);
-    const partition = h('input', { type: 'number', min: '0', placeholder: 'All partitions', disabled: !only });
-    const how = select('Reset to', ['The start', 'The end', 'A time', 'An offset']), place = placeInput(how);
+    const partition = h('input', { pattern: '[0-9]+', title: 'One number', placeholder: 'All partitions', disabled: !only });
+    const how = select('Reset to', ['The start', 'The end', 'A time', 'An offset']), place = placeInput(how, 'text');
     topic.onchange = () => { partition.disabled = !topic.selectedIndex; };
     if (only) {
         [topic.value, partition.value, how.value] = [only.topic, `${only.partition}`, 'An offset'];
@@ -83,7 +83,7 @@ function move({ group, offsets: committed }, only) {
     }
     const body = [field('Topic', topic), field('Partition', partition), field('Reset to', how), place.node];
     dialog(`Reset offsets of ${group.id}`, body, 'Preview', () => preview(group, {
-        to: ['start', 'end', 'time', 'offset'][how.selectedIndex], at: place.read(),
+        to: ['start', 'end', 'time', 'offset'][how.selectedIndex], at: how.value === 'An offset' ? place.input.value.trim() : place.read(),
         ...topic.selectedIndex > 0 && { topic: topic.value, ...partition.value && { partition: Number(partition.value) } },
     }));
 }
@@ -91,7 +91,7 @@ function move({ group, offsets: committed }, only) {
 /** @param {Answers['group']} now */
 function remove({ group }) {
     destroy('Delete', group.id, 'The committed offsets of the group will be deleted.', async () => {
-        await call('DeleteGroups', { groupsNames: [group.id] }, group.node);
+        await call('DeleteGroups', { groupsNames: [group.id] }, group.node, CONFIRMED);
         location.assign(address('groups'));
     });
 }

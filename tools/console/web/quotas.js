@@ -15,7 +15,7 @@ const UNITS = {
 /** @param {Quota} q */
 export const entityText = q => q.entity.map(e => `${e.entityType} ${e.entityName ?? '(default)'}`).join(', ');
 
-/** @param {Quota['entity']} entity @param {{key: string, value?: number, remove: boolean}[]} ops */
+/** @param {Quota['entity']} entity @param {{key: string, remove: boolean}[]} ops */
 const alter = (entity, ops, more = {}) => call('AlterClientQuotas', { entries: [{ entity, ops }] }, undefined, more);
 
 /** @param {Quota} [known] */
@@ -27,7 +27,8 @@ export function editQuota(known) {
     });
     const limits = Object.entries(UNITS).map(([key, unit]) => {
         const before = String(known?.values.find(v => v.key === key)?.value ?? '');
-        const input = h('input', { type: 'number', step: 'any', value: before });
+        // A field for numbers would drop the letters of 50MiB as they are typed.
+        const input = h('input', { value: before, autocomplete: 'off', placeholder: key.endsWith('_byte_rate') ? 'Such as 10MiB' : '' });
         return { key, before, input, node: field(`${key}: ${unit}`, input) };
     });
     const showFields = kind.onchange = () => {
@@ -39,10 +40,11 @@ export function editQuota(known) {
         !known && [field('Applies to', kind), names.map(name => name.node)], limits.map(limit => limit.node),
         h('p', 'dim', 'Each broker applies the limits separately. Those of a user, even the default, override those of a client id.'),
     ], 'Save', async accepted => {
-        const ops = limits.filter(limit => !limit.node.hidden && limit.input.value !== limit.before)
-            .map(({ key, input }) => ({ key, value: Number(input.value), remove: !input.value }));
+        const changed = limits.filter(limit => !limit.node.hidden && limit.input.value !== limit.before);
+        const typed = Object.fromEntries(changed.map(({ key, input }) => [key, input.value.trim()]));
+        const ops = changed.map(({ key }) => ({ key, remove: !typed[key] }));
         const entity = names.filter(name => !name.node.hidden).map(name => ({ entityType: name.type, entityName: name.input.value || null }));
-        if (ops.length) await alter(known?.entity ?? entity, ops, { new: !known, accepted });
+        if (ops.length) await alter(known?.entity ?? entity, ops, { new: !known, accepted, typed });
         else if (!known) throw new Error('Enter at least one limit.');
     });
 }
