@@ -50,7 +50,7 @@ auth:
   # Further keys of the Secret. These users need ACLs. A change restarts the nodes.
   users: []
   # Likewise, but the Job of `topics` stores their passwords in the cluster, so a change restarts no node.
-  # Removing a name here does not delete the user: run `sluice user delete`.
+  # Removing a name here deletes the user.
   storedUsers: []
   # Added as `sluice acl allow` does, by the Job of `topics`. Removing a grant here revokes it; a denial stays. A name may end in *.
   #   - {user: billing, operations: [consume], topics: [orders], groups: [billing]}

@@ -72,7 +72,7 @@ static const struct cli_option TRIM[] = {
         {"compress", 'z', "CODEC", "Compression: none, gzip, snappy, lz4 or zstd (default: the source's)",   \
          CLI_WORD},                                                                                          \
     {                                                                                                        \
-        "yes", 'y', NULL, "Copy even if records or keys would be deleted, or timestamps replaced", CLI_WORD  \
+        "yes", 'y', NULL, "Copy even if that would lose records, keys, timestamps or replicas", CLI_WORD     \
     }
 #define COPY_CHECKS                                                                                          \
     "The source is read twice: first to check the records against the target's retention, timestamp and "    \
@@ -80,7 +80,8 @@ static const struct cli_option TRIM[] = {
     "command again. If the source has deleted or compacted copied records since, add --skip-existing.\n\n"
 static const struct cli_option RESTORE[] = {
     {"replicas", 'r', "N",
-     "Replication factor of a new topic (default: the broker's default.replication.factor)", CLI_WORD},
+     "Replication factor of a new topic (default: the deleted one's, or the brokers' if that is higher)",
+     CLI_WORD},
     COPY_OPTIONS,
     END};
 static const struct cli_option PRODUCE[] = {
@@ -107,7 +108,8 @@ static const struct cli_option PRODUCE[] = {
     {"message", 0, "NAME", "Its Protobuf message (default: the first)", CLI_WORD},
     {"key-subject", 0, "NAME", "Subject of the keys' schema (default: TOPIC-key, if it exists)", CLI_WORD},
     {"key-message", 0, "NAME", "Its Protobuf message (default: the first)", CLI_WORD},
-    {"yes", 'y', NULL, "Do not check whether the topic's records have a schema", CLI_WORD},
+    {"yes", 'y', NULL, "Write even plain records to a topic with a schema, and records that expire at once",
+     CLI_WORD},
     END};
 static const struct cli_option CONSUME[] = {
     {"format", 'f', "FORMAT", "Output format of a record (default: %v\\n)", CLI_WORD},
@@ -239,10 +241,10 @@ static const struct cli_option COPY[] = {
     "or @1767225600 (seconds or milliseconds since the epoch)."
 
 const struct cli_command cli_commands[] = {
-    {"topic list", "[TOPIC...]", "list topics", NULL, LIST, topic_list, 0, -1, CLI_TOPIC},
+    {"topic list", "[TOPIC...]", "list topics", NULL, LIST, topic_list, 0, -1, CLI_TOPIC, DESTROYS_NOTHING},
     {"topic describe", "TOPIC...",
      "show a topic's partitions, leaders, in-sync replicas, offsets and configuration", NULL, NULL,
-     topic_describe, 1, -1, CLI_TOPIC},
+     topic_describe, 1, -1, CLI_TOPIC, DESTROYS_NOTHING},
     {"topic create", "TOPIC...", "create topics",
      "sluice topic create orders -p 12 -c retention.ms=7d\n\n"
      "The container image runs it with --from-env. KAFKA_CREATE_TOPICS has entries "
@@ -250,15 +252,15 @@ const struct cli_command cli_commands[] = {
      "separated by lines and by commas, or by KAFKA_CREATE_TOPICS_SEPARATOR. A bad entry does not stop the "
      "others. "
      "--wait is then 10m by default.",
-     CREATE, topic_create, 0, -1, CLI_WORD},
+     CREATE, topic_create, 0, -1, CLI_WORD, DESTROYS_NOTHING},
     {"topic alter", "TOPIC [KEY=VALUE...]", "change a topic's configuration, or add partitions",
      "Adding partitions does not move existing records, but new records with the same key may go to another "
      "partition. It warns of the records that a shorter retention expires, and of what an internal topic "
      "loses, and then asks for confirmation.",
-     ALTER, topic_alter, 1, -1, CLI_TOPIC},
+     ALTER, topic_alter, 1, -1, CLI_TOPIC, DESTROYS_IF_CONFIRMED},
     {"topic delete", "TOPIC...", "delete topics and their records",
      "Says on standard error how long the files stay on the brokers' disks, and how to rescue them.", SURE,
-     topic_delete, 1, -1, CLI_TOPIC},
+     topic_delete, 1, -1, CLI_TOPIC, DESTROYS_IF_CONFIRMED},
     {"topic trim", "TOPIC --before PLACE", "delete the oldest records",
      "sluice topic trim orders --before 7d\n"
      "sluice topic trim orders --partition 0 --before 500\n\n" PLACES
@@ -266,8 +268,10 @@ const struct cli_command cli_commands[] = {
      "It empties the named partitions that end before it, and is rejected if all of them do.\n\n"
      "Records above a high watermark are deleted once it has passed them, which the command awaits until "
      "--timeout. "
-     "A partition that fails does not stop the others, and the exit status is then 1.",
-     TRIM, topic_trim, 1, 1, CLI_TOPIC},
+     "A partition that fails does not stop the others, and the exit status is then 1.\n\n"
+     "It says how much disk space it frees. If that is none on a full disk, it deletes nothing, names an "
+     "offset that helps, and exits with 1.",
+     TRIM, topic_trim, 1, 1, CLI_TOPIC, DESTROYS_IF_CONFIRMED},
     {"topic restore", "TOPIC DIRECTORY...", "copy the records of a deleted topic from its files into a topic",
      "A deleted topic's directories stay on the brokers' disks for file.delete.delay.ms, and at least for "
      "sluice.topic.delete.delay.ms. Move them into a subdirectory named rescue of their log directory first. "
@@ -281,9 +285,9 @@ const struct cli_command cli_commands[] = {
      "A restore that keeps the offsets cannot be continued: delete its topic as a second run advises, and "
      "begin anew.\n\n"
      "sluice topic restore orders /var/lib/sluice/rescue/*-delete",
-     RESTORE, topic_restore, 2, -1, CLI_TOPIC},
+     RESTORE, topic_restore, 2, -1, CLI_TOPIC, DESTROYS_IF_CONFIRMED},
     {"topic size", "[TOPIC...]", "show disk usage by topic, largest first", NULL, NULL, topic_size, 0, -1,
-     CLI_TOPIC},
+     CLI_TOPIC, DESTROYS_NOTHING},
     {"produce", "TOPIC [FILE]", "write records, one per input line",
      "Reads standard input if no FILE is given. The producer is idempotent: a broker restart neither loses "
      "nor duplicates records.\n\n"
@@ -295,6 +299,8 @@ const struct cli_command cli_commands[] = {
      "array, which is sent as written; use key_base64 and value_base64 for bytes. A line with a key and no "
      "value is a tombstone. A line with unknown fields and no value is rejected. Blank lines are skipped "
      "with --jsonl and -K, and are empty records otherwise.\n\n"
+     "Without --yes it stops before a record whose timestamp is older than the topic's retention.ms, and "
+     "exits with 1. A regular FILE is checked before anything is written.\n\n"
      "echo '{\"id\":7}' | sluice produce orders --encode\n\n"
      "With --encode, --registry, or a subject, version or message, keys and values are JSON as consume "
      "--decode prints it, and are written "
@@ -304,7 +310,7 @@ const struct cli_command cli_commands[] = {
      "the command asks for confirmation. It only warns if the topic's last records already include such "
      "ones, "
      "or if there is no terminal and the registry does not confirm the schema.",
-     PRODUCE, produce, 1, 2, CLI_TOPIC},
+     PRODUCE, produce, 1, 2, CLI_TOPIC, DESTROYS_IF_CONFIRMED},
     {"consume", "TOPIC...", "read records",
      "sluice consume orders --from 2h -f '%d %k %v\\n'\n"
      "sluice consume orders --from -10 --to end\n\n" PLACES
@@ -329,7 +335,7 @@ const struct cli_command cli_commands[] = {
      "What cannot be decoded is printed as it is; the reason goes to standard error, and with --json into "
      "key_error or value_error. "
      "REGISTRY.md has the registry's authentication and TLS settings.",
-     CONSUME, consume, 1, -1, CLI_TOPIC},
+     CONSUME, consume, 1, -1, CLI_TOPIC, DESTROYS_NOTHING},
     {"copy", "TOPIC", "copy a topic to another cluster or another name",
      "Copies the current records with their keys, headers, timestamps and partitions, skipping aborted "
      "transactions. Offsets are not preserved; `sluice mirror` preserves them.\n\n"
@@ -339,18 +345,20 @@ const struct cli_command cli_commands[] = {
      "A missing target topic is created with the source's own settings. It also gets those for retention, "
      "compaction, record size and timestamps that the source inherits from its "
      "brokers, where the target's brokers differ. If an existing topic differs in these, there is a "
-     "warning.\n\n" COPY_CHECKS "If keys that a copy wrote to a compacted target differ from the source, or "
+     "warning. A new topic gets at least the source's replication factor and min.insync.replicas; if the "
+     "cluster cannot give those, the command asks first.\n\n" COPY_CHECKS
+     "If keys that a copy wrote to a compacted target differ from the source, or "
      "are absent there, --skip-existing "
      "writes nothing, shows some, and exits with 1; --conflicts decides. The same goes for keys that the "
      "target may have deleted. "
      "Newer records of the same source can conflict too: a value with an earlier timestamp than the copied "
      "one, "
      "and a new key if the target has removed records since the last copy, by compaction, retention or a "
-     "trim. "
+     "trim, or at any time if the key is older than the target's delete.retention.ms. "
      "--conflicts keep holds for that run only: a later copy may write those keys.\n\n"
      "sluice copy orders --to staging:9092\n"
      "sluice copy orders --as orders-backup",
-     COPY, copy, 1, 1, CLI_TOPIC},
+     COPY, copy, 1, 1, CLI_TOPIC, DESTROYS_IF_CONFIRMED},
     {"mirror plan", "FILE", "show what a mirror would copy, and what it lacks",
      "A mirror copies topics from any Kafka cluster, the source, to this Sluice cluster, with the same "
      "offsets. "
@@ -370,7 +378,7 @@ const struct cli_command cli_commands[] = {
      "topic "
      "cannot be copied.\n\n"
      "sluice mirror plan old.properties",
-     mirror_plan_options, mirror_plan_command, 1, 1, CLI_FILE},
+     mirror_plan_options, mirror_plan_command, 1, 1, CLI_FILE, DESTROYS_NOTHING},
     {"mirror run", "FILE", "copy topics from another cluster with the same offsets, until stopped",
      "Creates the topics, follows their partitions and settings, copies committed records, and saves the "
      "groups' offsets for "
@@ -378,37 +386,38 @@ const struct cli_command cli_commands[] = {
      "time and started "
      "on any machine. While it is behind, it reports the time left.\n\n"
      "sluice mirror run old.properties --rate 100MiB --metrics :9405",
-     mirror_run_options, mirror_run_command, 1, 1, CLI_FILE},
+     mirror_run_options, mirror_run_command, 1, 1, CLI_FILE, DESTROYS_AS_NAMED},
     {"mirror status", "[TOPIC...]", "show each mirror topic's lag in records and seconds, and its problems",
      "Shows what the copiers last reported. LAG counts offsets, so it includes transaction markers and "
      "compacted records. "
      "The ages say when the copier last saw the source, and last saved the groups' offsets. "
      "Exits with status 1 if there is a problem, something cannot be verified, or there is no such topic.",
-     mirror_status_options, mirror_status_command, 0, -1, CLI_TOPIC},
+     mirror_status_options, mirror_status_command, 0, -1, CLI_TOPIC, DESTROYS_NOTHING},
     {"mirror move", "FILE GROUP", "commit one group's offsets on the target, before or after the promotion",
      "Stop the group's consumers first, and start them on the target afterwards. "
      "A promotion does not change its offsets again. This command does, if they have changed at the source; "
      "it fails if the group has also committed on the target.",
-     mirror_move_options, mirror_move_command, 2, 2, CLI_FILE},
+     mirror_move_options, mirror_move_command, 2, 2, CLI_FILE, DESTROYS_AS_NAMED},
     {"mirror promote", "FILE [PATTERN...]", "end the mirroring of topics, and open them to producers",
      "Stop the source's producers and consumers first, and leave the copier running. The command waits until "
      "the source has "
      "no writes and no open transaction, and everything is copied. Then it commits the groups' offsets and "
      "makes the topics "
      "ordinary ones. Without PATTERN it covers all topics of the mirror. It can be repeated. "
-     "It prints what it trims or rewinds, and exits with status 1 if the source has been written to "
+     "It raises min.insync.replicas to the source's, as far as replicas are in sync, and deletes no record. "
+     "It prints what it keeps or rewinds, and exits with status 1 if the source has been written to "
      "since.\n\n"
      "--force is for a source that is lost. What was not copied is missing, which may be part of a "
      "transaction. New records "
      "begin after a gap, so that they do not reuse offsets that the source has served.\n\n"
      "sluice mirror promote old.properties 'orders.*'",
-     mirror_promote_options, mirror_promote_command, 1, -1, CLI_FILE},
+     mirror_promote_options, mirror_promote_command, 1, -1, CLI_FILE, DESTROYS_IF_CONFIRMED},
     {"mirror fetch-late", "FILE [PATTERN...]", "copy what was written to the source after the promotion",
      "Appends those records to the promoted topics, each once, beside the target's own producers. After a "
      "forced promotion that includes what was not copied. It can be interrupted and repeated. Exits with "
      "status 1 while the source is still written to, or if keys of a compacted topic conflict.\n\n"
      "sluice mirror fetch-late old.properties orders",
-     mirror_transfer_options, mirror_fetch_late_command, 1, -1, CLI_FILE},
+     mirror_transfer_options, mirror_fetch_late_command, 1, -1, CLI_FILE, DESTROYS_IF_CONFIRMED},
     {"mirror failback", "FILE [PATTERN...]",
      "go back to the source: copy what is new since the promotion, and the groups",
      "Appends the target's new records to the source's topics, each once, and without late writes that came "
@@ -417,83 +426,85 @@ const struct cli_command cli_commands[] = {
      "is still written to, or if keys of a compacted topic conflict. Here --conflicts source takes the "
      "values of the mirror's target.\n\n"
      "sluice mirror failback old.properties",
-     mirror_transfer_options, mirror_failback_command, 1, -1, CLI_FILE},
+     mirror_transfer_options, mirror_failback_command, 1, -1, CLI_FILE, DESTROYS_IF_CONFIRMED},
     {"mirror acknowledge", "TOPIC", "accept the offsets that a mirror topic has missed so far",
      "From the copier's next report on they are no longer a problem. A later gap is reported again.", NULL,
-     mirror_acknowledge_command, 1, 1, CLI_TOPIC},
+     mirror_acknowledge_command, 1, 1, CLI_TOPIC, DESTROYS_NOTHING},
     {"mirror restart", "TOPIC", "discard a mirror topic's records, so that it is copied again",
      "Use it when the copying of a topic has stopped because its source was truncated, recreated or "
      "compacted too far ahead. "
      "A promoted topic that was deleted on the target is mirrored again only after this command.",
-     SURE, mirror_restart_command, 1, 1, CLI_TOPIC},
+     SURE, mirror_restart_command, 1, 1, CLI_TOPIC, DESTROYS_IF_CONFIRMED},
     {"schema list", "[SUBJECT...]", "list a schema registry's subjects, or the versions of some",
      "The schema commands work with any registry that has Confluent's REST API. REGISTRY.md has the "
      "authentication and TLS settings.",
-     schema_list_options, schema_list, 0, -1, CLI_WORD},
+     schema_list_options, schema_list, 0, -1, CLI_WORD, DESTROYS_NOTHING},
     {"schema show", "[SUBJECT [VERSION]]", "print a schema",
      "VERSION is a number or latest, the default. A pipe gets the text as it is stored; --json adds its id, "
      "version, type and references.",
-     schema_show_options, schema_show, 0, 2, CLI_WORD},
+     schema_show_options, schema_show, 0, 2, CLI_WORD, DESTROYS_NOTHING},
     {"schema add", "SUBJECT FILE", "register a schema, and print its version and id",
      "A schema that the subject has already keeps its version. FILE may be - for standard input.\n\n"
      "sluice schema add orders-value order.avsc\n"
      "sluice schema add orders-value order.proto -r geo/address.proto=address",
-     schema_add_options, schema_add, 2, 2, CLI_WORD},
+     schema_add_options, schema_add, 2, 2, CLI_WORD, DESTROYS_NOTHING},
     {"schema check", "SUBJECT FILE", "check whether a schema is compatible, without registering it",
      "Exits with status 1, and prints the registry's reasons, if it is not.", schema_add_options,
-     schema_check, 2, 2, CLI_WORD},
+     schema_check, 2, 2, CLI_WORD, DESTROYS_NOTHING},
     {"schema delete", "SUBJECT [VERSION]", "delete a subject, or one of its versions",
      "Without --permanent the deletion is soft: consumers still find the schemas by their ids.",
-     schema_delete_options, schema_delete, 1, 2, CLI_WORD},
+     schema_delete_options, schema_delete, 1, 2, CLI_WORD, DESTROYS_IF_CONFIRMED},
     {"schema compatibility", "[SUBJECT]",
      "show or change the compatibility level of a subject, or the global one",
      "sluice schema compatibility orders-value --set full_transitive", schema_compatibility_options,
-     schema_compatibility, 0, 1, CLI_WORD},
+     schema_compatibility, 0, 1, CLI_WORD, DESTROYS_NOTHING},
     {"schema mode", "[SUBJECT]", "show or change the mode of a subject, or the global one", NULL,
-     schema_mode_options, schema_mode, 0, 1, CLI_WORD},
+     schema_mode_options, schema_mode, 0, 1, CLI_WORD, DESTROYS_NOTHING},
     {"schema alias", "NAME", "show or change the subject that a name is an alias of",
      "Requests for the versions of NAME then go to that subject.\n\nsluice schema alias sales-value --set "
      "orders-value",
-     schema_alias_options, schema_alias, 1, 1, CLI_WORD},
+     schema_alias_options, schema_alias, 1, 1, CLI_WORD, DESTROYS_NOTHING},
     {"registry serve", "", "run a schema registry outside a broker",
      "It has Confluent's REST API, and keeps its data in a topic of the cluster. A broker runs the same "
      "registry with sluice.registry.listener. "
      "Any number of them may serve one topic. REGISTRY.md lists the variables of --from-env.\n\n"
      "sluice registry serve -b kafka:9092 --listen :8081",
-     registry_serve_options, registry_serve_command, 0, 0, CLI_WORD},
+     registry_serve_options, registry_serve_command, 0, 0, CLI_WORD, DESTROYS_NOTHING},
     {"registry status", "", "show what the schema registry's topic holds, and whether it allows changes",
      "Reads the topic, so no registry has to be running. SUSPECT_RECORDS counts records that are unreadable "
      "or contradict others.",
-     registry_status_options, registry_status_command, 0, 0, CLI_WORD},
+     registry_status_options, registry_status_command, 0, 0, CLI_WORD, DESTROYS_NOTHING},
     {"registry take-over", "", "allow changes to schemas that another registry wrote, or that were imported",
      "Skips some ids, ends IMPORT mode, and makes the brokers refuse other writers to the topic, and its "
      "deletion. It can be repeated.",
-     registry_take_over_options, registry_take_over_command, 0, 0, CLI_WORD},
+     registry_take_over_options, registry_take_over_command, 0, 0, CLI_WORD, DESTROYS_IF_CONFIRMED},
     {"registry release", "", "hand the schema registry's topic to another registry",
      "Sluice's registries become read-only, and the topic accepts producers again and can be deleted.",
-     registry_release_options, registry_release_command, 0, 0, CLI_WORD},
+     registry_release_options, registry_release_command, 0, 0, CLI_WORD, DESTROYS_NOTHING},
     {"registry export", "", "print all schemas and settings as JSON Lines",
      "Includes soft-deleted versions.\n\nsluice registry export > schemas.jsonl", schema_registry_options,
-     registry_export_command, 0, 0, CLI_WORD},
+     registry_export_command, 0, 0, CLI_WORD, DESTROYS_NOTHING},
     {"registry import", "FILE", "register exported schemas with their ids and versions",
      "Puts an empty registry into IMPORT mode, and leaves it there until `sluice registry take-over`. It can "
      "be "
      "repeated: versions that are "
      "there already are skipped, and one that has another id is an error.",
-     registry_import_options, registry_import_command, 1, 1, CLI_FILE},
+     registry_import_options, registry_import_command, 1, 1, CLI_FILE, DESTROYS_AS_NAMED},
     {"registry copy", "URL", "copy all schemas from another registry, with their ids and versions",
      "An export from URL and an import, in one step. -X and the profile apply only to the target.\n\n"
      "sluice registry copy https://old:8081 --source-config old.properties --every 1m",
-     registry_copy_options, registry_copy_command, 1, 1, CLI_WORD},
-    {"group list", "", "list consumer groups", NULL, NULL, group_list, 0, 0, CLI_WORD},
+     registry_copy_options, registry_copy_command, 1, 1, CLI_WORD, DESTROYS_AS_NAMED},
+    {"group list", "", "list consumer groups", NULL, NULL, group_list, 0, 0, CLI_WORD, DESTROYS_NOTHING},
     {"group describe", "GROUP...", "show a group's members, assignments, committed offsets and lag",
      "On a terminal it also names the dead-letter topic of a share group. Scripts get that from `sluice "
      "config get group NAME`.",
-     NULL, group_describe, 1, -1, CLI_GROUP},
+     NULL, group_describe, 1, -1, CLI_GROUP, DESTROYS_NOTHING},
     {"group lag", "[GROUP...]", "show consumer lag by group and topic",
      "A partition that is assigned and has no committed offset counts with all its records, and deleted "
-     "records do not count. The console and the metrics count in the same way.",
-     LAG, group_lag, 0, -1, CLI_GROUP},
+     "records do not count. The console and the metrics count in the same way. "
+     "UNCOUNTED has the records in the topic's other partitions, which the group will read or skip as its "
+     "offset reset policy says.",
+     LAG, group_lag, 0, -1, CLI_GROUP, DESTROYS_NOTHING},
     {"group reset", "GROUP [TOPIC...] --to PLACE",
      "reset a group's committed offsets, or a share group's start offsets",
      "The group must have no active members. Without TOPIC, every partition of the topics that it has "
@@ -507,25 +518,26 @@ const struct cli_command cli_commands[] = {
      "The file's fields may also be separated by blanks. If its lines begin with a group, as when "
      "kafka-consumer-groups exports several, "
      "only those of GROUP are used.",
-     RESET, group_reset, 1, -1, CLI_GROUP},
+     RESET, group_reset, 1, -1, CLI_GROUP, DESTROYS_IF_CONFIRMED},
     {"group delete", "GROUP...", "delete groups and their committed offsets", NULL, SURE, group_delete, 1, -1,
-     CLI_GROUP},
+     CLI_GROUP, DESTROYS_IF_CONFIRMED},
     {"transaction list", "", "list transactional ids and their states", NULL, transaction_list_options,
-     transaction_list, 0, 0, CLI_WORD},
+     transaction_list, 0, 0, CLI_WORD, DESTROYS_NOTHING},
     {"transaction describe", "ID...", "show a transaction's producer, timeout, start and partitions", NULL,
-     NULL, transaction_describe, 1, -1, CLI_WORD},
+     NULL, transaction_describe, 1, -1, CLI_WORD, DESTROYS_NOTHING},
     {"transaction hanging", "[TOPIC]", "find hanging transactions",
      "A hanging transaction is open in a partition, and no coordinator will end it. It holds back the last "
      "stable offset, and so read_committed consumers and compaction.",
-     transaction_hanging_options, transaction_hanging, 0, 1, CLI_TOPIC},
+     transaction_hanging_options, transaction_hanging, 0, 1, CLI_TOPIC, DESTROYS_NOTHING},
     {"transaction abort", "[ID]", "abort an open or a hanging transaction",
      "With a transactional id, its coordinator aborts the transaction in all partitions and fences the "
      "producer. "
      "A hanging transaction is named by its partition and start offset.\n\n"
      "sluice transaction abort billing-7\n"
      "sluice transaction abort -t orders -p 3 --start-offset 1200",
-     transaction_abort_options, transaction_abort, 0, 1, CLI_WORD},
-    {"quota list", "", "list client quotas", NULL, quota_options, quota_list, 0, 0, CLI_WORD},
+     transaction_abort_options, transaction_abort, 0, 1, CLI_WORD, DESTROYS_IF_CONFIRMED},
+    {"quota list", "", "list client quotas", NULL, quota_options, quota_list, 0, 0, CLI_WORD,
+     DESTROYS_NOTHING},
     {"quota set", "KEY=VALUE...", "set quotas of a user, a client id or an IP address",
      "The keys are producer_byte_rate, consumer_byte_rate, request_percentage and controller_mutation_rate; "
      "for an "
@@ -533,11 +545,11 @@ const struct cli_command cli_commands[] = {
      "A user's quota, even the default, overrides that of a client id alone; the command warns of that.\n\n"
      "sluice quota set --user alice producer_byte_rate=10MiB\n"
      "sluice quota set --default client-id consumer_byte_rate=50MiB",
-     quota_options, quota_set, 1, -1, CLI_WORD},
+     quota_options, quota_set, 1, -1, CLI_WORD, DESTROYS_NOTHING},
     {"quota delete", "[KEY...]", "delete quotas; without KEY, all of that user, client id or address", NULL,
-     quota_options, quota_delete, 0, -1, CLI_WORD},
+     quota_options, quota_delete, 0, -1, CLI_WORD, DESTROYS_AS_NAMED},
     {"acl list", "[USER [OPERATION...]]", "list ACLs: all, a user's, or those that apply to a resource", NULL,
-     acl_options, acl_show, 0, -1, CLI_WORD},
+     acl_options, acl_show, 0, -1, CLI_WORD, DESTROYS_NOTHING},
     {"acl allow", "USER OPERATION...", "add ACLs that allow a user operations",
      "sluice acl allow alice produce --topic 'orders.*'\n"
      "sluice acl allow bob consume --topic orders.eu --group billing\n\n"
@@ -546,12 +558,13 @@ const struct cli_command cli_commands[] = {
      "alter-configs, cluster-action, idempotent-write, create-tokens, describe-tokens, two-phase-commit, "
      "all. produce is write and describe on topics and transactional ids; consume is read and describe on "
      "topics, and read on groups.",
-     acl_options, acl_allow, 2, -1, CLI_WORD},
+     acl_options, acl_allow, 2, -1, CLI_WORD, DESTROYS_NOTHING},
     {"acl deny", "USER OPERATION...", "add ACLs that deny a user operations; deny overrides allow",
      "It fails for a name that no topic can have, such as *.pii, but adds the other denials.", acl_options,
-     acl_deny, 2, -1, CLI_WORD},
+     acl_deny, 2, -1, CLI_WORD, DESTROYS_NOTHING},
     {"acl remove", "USER [OPERATION...]", "remove a user's allow and deny ACLs",
-     "An omitted operation, resource or host matches any.", acl_remove_options, acl_remove, 1, -1, CLI_WORD},
+     "An omitted operation, resource or host matches any.", acl_remove_options, acl_remove, 1, -1, CLI_WORD,
+     DESTROYS_IF_CONFIRMED},
     {"acl declare", "[FILE]", "add a list of grants, and revoke those that only an earlier list had",
      "sluice acl allow billing consume --topic orders --json >>grants.json\n"
      "sluice acl declare grants.json\n\n"
@@ -559,51 +572,53 @@ const struct cli_command cli_commands[] = {
      "remembered as a second ACL, for the principal Declared:User:NAME, which allows nothing. Denials and "
      "grants that were never declared stay. A cluster has one such list, and the Helm chart uses it for "
      "auth.acls.",
-     acl_declare_options, acl_declare, 0, 1, CLI_WORD},
+     acl_declare_options, acl_declare, 0, 1, CLI_WORD, DESTROYS_IF_CONFIRMED},
     {"acl check", "USER OPERATION...", "check whether the ACLs authorize an operation, and which ACL decides",
-     "Exits with status 1 unless ACLs allow every operation. The brokers' super.users and "
-     "allow.everyone.if.no.acl.found are not considered.",
-     acl_options, acl_check, 2, -1, CLI_WORD},
+     "Exits with status 1 unless every operation is known to be allowed. It takes super.users and "
+     "allow.everyone.if.no.acl.found from one broker, which needs DescribeConfigs on the cluster. If it "
+     "cannot "
+     "read them, ALLOWED is yes or unknown.",
+     acl_options, acl_check, 2, -1, CLI_WORD, DESTROYS_NOTHING},
     {"config get", "topic|broker|group|metrics [NAME] [KEY...]",
      "show configuration values and their sources",
      "sluice config get topic orders retention.ms\n"
      "sluice config get broker 1\n\n"
      "broker without an id, or broker default, shows the cluster-wide dynamic configuration.",
-     NULL, config_get_command, 1, -1, CLI_WORD},
+     NULL, config_get_command, 1, -1, CLI_WORD, DESTROYS_NOTHING},
     {"config diff", "topic|broker|group|metrics [NAME]",
      "show configuration values that differ from their defaults", NULL, NULL, config_diff_command, 1, 2,
-     CLI_WORD},
+     CLI_WORD, DESTROYS_NOTHING},
     {"config set", "topic|broker|group|metrics NAME KEY=VALUE...", "change dynamic configuration",
      "It warns of the records that a shorter retention expires, and then asks for confirmation.\n\n"
      "sluice config set broker default log.retention.ms=604800000",
-     UNSET, config_set_command, 2, -1, CLI_WORD},
+     UNSET, config_set_command, 2, -1, CLI_WORD, DESTROYS_IF_CONFIRMED},
     {"status", "", "show a summary of the cluster's health",
      "The cluster is healthy, degraded, unavailable or unknown; the reasons go to standard error. Exits with "
      "status 0 if every partition is known to accept writes with acks=all, and the controller quorum is not "
      "lost. Needs Describe on the cluster. A node has 5s to respond, or --timeout.",
-     NULL, status_show, 0, 0, CLI_WORD},
+     NULL, status_show, 0, 0, CLI_WORD, DESTROYS_NOTHING},
     {"cluster", "", "show each node's roles, state, metadata lag, replicas and version",
      "LAG is in records of the KRaft metadata log. Exits with status 1 if a node is sick, is fenced, does "
      "not respond, is joining the quorum or has out-of-sync replicas, and if the cluster's health is "
      "unavailable or unknown. The reasons go to standard error; that of a sick or slow node is also in "
      "the JSON field reason. A table gets the column MAINTENANCE while a broker is demoted or cordoned, or a "
      "reassignment adds or removes its replicas.",
-     NULL, cluster_nodes, 0, 0, CLI_WORD},
+     NULL, cluster_nodes, 0, 0, CLI_WORD, DESTROYS_NOTHING},
     {"may-stop", "NODE", "exit with status 0 if a node can be stopped or restarted safely",
      "Lists the partitions that would refuse writes without the node. Exits with status 1 if waiting or a "
      "repair can still protect one of them or the controller quorum, and if it cannot tell. Partitions that "
      "no waiting can protect, such as those with one replica, are listed but do not block.\n\n"
      "sluice may-stop 2 --wait 1h && systemctl restart sluice",
-     MAY_STOP, health_may_stop, 1, 1, CLI_WORD},
+     MAY_STOP, health_may_stop, 1, 1, CLI_WORD, DESTROYS_NOTHING},
     {"clock show", "", "show each broker's clock, and whether expiry follows it",
      "EXPECTED is the time that the broker would have without recent jumps of its clock. Exits with status 1 "
      "if a broker does not trust its clock. Needs Describe on the cluster.",
-     NULL, clock_show, 0, 0, CLI_WORD},
+     NULL, clock_show, 0, 0, CLI_WORD, DESTROYS_NOTHING},
     {"clock accept", "", "let a real jump of the clock take effect on expiry now",
      "Shows the clocks, and has each node accept its own if that agrees with this machine's. Records and "
      "offsets that are too old by the new time are then deleted. Exits with status 1 unless all brokers "
      "trust their clock afterwards. Needs Describe and AlterConfigs on the cluster.",
-     SURE, clock_accept, 0, 0, CLI_WORD},
+     SURE, clock_accept, 0, 0, CLI_WORD, DESTROYS_IF_CONFIRMED},
     {"spread", "[TOPIC...]", "reassign partitions to balance replicas and leaders across brokers",
      "Covers all topics if none is given. Spreads each partition's replicas across racks, then balances the "
      "replicas and preferred leaders of each topic, then the totals per broker, copying as few replicas as "
@@ -615,53 +630,53 @@ const struct cli_command cli_commands[] = {
      "sluice spread --replicas 3\n"
      "sluice spread --by bytes --throttle 50MiB\n"
      "sluice spread --cancel",
-     SPREAD, spread_run, 0, -1, CLI_TOPIC},
+     SPREAD, spread_run, 0, -1, CLI_TOPIC, DESTROYS_IF_CONFIRMED},
     {"broker decommission", "ID...", "remove brokers or controllers from the cluster, running or dead",
      "Cordons the nodes, moves their replicas to the other brokers, removes them from the KRaft quorum and "
      "unregisters them. It exits with 0 only when no replica is left, and their disks may then be deleted. "
      "If it is interrupted, run it again. It asks before it leaves fewer than three voters.\n\n"
      "sluice broker decommission 4 5 --throttle 50MiB",
-     DECOMMISSION, broker_decommission, 1, -1, CLI_WORD},
+     DECOMMISSION, broker_decommission, 1, -1, CLI_WORD, DESTROYS_AS_NAMED},
     {"broker recommission", "ID...", "undo a decommission, or allow a node id to be used again",
      "Cancels the moves off the nodes, removes their cordon, and lets them register and vote again. Replicas "
      "that have moved stay where they are until `sluice spread`.",
-     SURE, broker_recommission, 1, -1, CLI_WORD},
+     SURE, broker_recommission, 1, -1, CLI_WORD, DESTROYS_NOTHING},
     {"broker demote", "ID...", "move all leaderships off brokers, which keep their replicas",
      "Until it is promoted, such a broker is elected only where no other replica can lead. No data is "
      "copied.",
-     LEADERS, broker_demote, 1, -1, CLI_WORD},
+     LEADERS, broker_demote, 1, -1, CLI_WORD, DESTROYS_AS_NAMED},
     {"broker promote", "ID...", "give demoted brokers their leaderships back", NULL, LEADERS, broker_promote,
-     1, -1, CLI_WORD},
+     1, -1, CLI_WORD, DESTROYS_AS_NAMED},
     {"drain", "BROKER DIR", "move all partitions out of a log directory, while the broker serves them",
      "Cordons DIR, moves its partitions to the broker's other log directories, and shows the progress on "
      "standard error. The moves continue if the command is interrupted; run it again to wait for them. "
      "--throttle sets replica.alter.log.dirs.io.max.bytes.per.second on the broker, and removes it when DIR "
      "is empty. DIR stays in cordoned.log.dirs. The metadata log, __cluster_metadata-0, does not move.\n\n"
      "sluice drain 1 /disk2/sluice --throttle 50000000",
-     DRAIN, drain_run, 2, 2, CLI_WORD},
+     DRAIN, drain_run, 2, 2, CLI_WORD, DESTROYS_NOTHING},
     {"ready", "", "exit with status 0 if the broker is ready for clients",
      "Fails when /readyz does, for example for a fenced broker or a stalled disk. For health checks: "
      "HEALTHCHECK CMD sluice ready --from-env\n\n"
      "In a rolling restart, run this before you stop the next broker:\n\n"
      "sluice ready -b HOST:PORT --in-sync --wait 1h",
-     READY, status_ready, 0, 0, CLI_WORD},
+     READY, status_ready, 0, 0, CLI_WORD, DESTROYS_NOTHING},
     {"top", "[TOPIC...]", "show records, bytes and requests per second by topic, client or user",
      "Bytes and requests are means of the last 5 to 10 seconds over all brokers, without replication, and "
      "need Describe on the cluster. With TOPIC, only the records of those topics count. With --by, the exit "
      "status is 1 if a broker did not report.",
-     TOP, top_show, 0, -1, CLI_TOPIC},
+     TOP, top_show, 0, -1, CLI_TOPIC, DESTROYS_NOTHING},
     {"slow", "", "list the slowest requests of the last two minutes",
      "Each is shown with its partition, its longest stage, the follower that it waited for longest, and as "
      "PEER the coordinator, controller or leader that it waited for. A wait that the client asked for, such "
      "as a join or a long poll, does not count. "
      "Needs Describe on the cluster. The exit status is 1 if a broker did not report. The default of "
      "--timeout is 5s.",
-     NULL, slow_show, 0, 0, CLI_WORD},
+     NULL, slow_show, 0, 0, CLI_WORD, DESTROYS_NOTHING},
     {"bundle", "[FILE]", "write a support bundle, without secrets or records",
      "Writes the cluster's state, and each broker's configuration, metrics and recent log, to a new .tar.gz "
      "file (default: sluice-bundle-TIME.tar.gz). What cannot be collected is named on standard error and in "
      "missing.txt, and the exit status is still 0. The default of --timeout is 5s.",
-     NULL, bundle_write, 0, 1, CLI_FILE},
+     NULL, bundle_write, 0, 1, CLI_FILE, DESTROYS_NOTHING},
     {"doctor", "", "check client connections, the cluster's health and the production checklist",
      "Connects from this host to every address in the brokers' advertised.listeners, and reports those that "
      "are unreachable or belong to another cluster. Warns about settings that a Sluice broker accepts but "
@@ -669,13 +684,14 @@ const struct cli_command cli_commands[] = {
      "mount, and shows each "
      "broker's memory plan. Reports what `sluice status` finds, and warns where the cluster falls short of "
      "the production checklist. Exits with status 1 for a problem, and if the cluster's health is unknown.",
-     DOCTOR, doctor, 0, 0, CLI_WORD},
+     DOCTOR, doctor, 0, 0, CLI_WORD, DESTROYS_NOTHING},
     {"console serve", "", "run the web console for any Kafka cluster",
-     "On a terminal it prints a sign-in link.", SERVE, console_serve_command, 0, 0, CLI_WORD},
+     "On a terminal it prints a sign-in link.", SERVE, console_serve_command, 0, 0, CLI_WORD,
+     DESTROYS_NOTHING},
     {"console link", "[FILE]", "print a single-use sign-in link for the console",
      "The link is valid for ten minutes. FILE contains the token; the default is sluice.token in the usual "
      "log directories.",
-     LINK, console_link_command, 0, 1, CLI_FILE},
+     LINK, console_link_command, 0, 1, CLI_FILE, DESTROYS_NOTHING},
     {"api", "[NAME [JSON|-]]", "send any Kafka protocol request, written in JSON",
      "Prints the response, and exits with 1 if an error code in it is set, except for single partitions in "
      "Metadata or in an ElectLeaders for all partitions. "
@@ -684,16 +700,22 @@ const struct cli_command cli_commands[] = {
      "APIs that the broker supports.\n\n"
      "sluice api DescribeCluster\n"
      "sluice api Metadata '{\"topics\":[{\"name\":\"orders\"}]}'",
-     API, api_call, 0, 2, CLI_WORD},
+     API, api_call, 0, 2, CLI_WORD, DESTROYS_AS_NAMED},
     {"user list", "", "list SCRAM users", "Users in the brokers' sluice.users are not listed.", NULL,
-     user_list, 0, 0, CLI_WORD},
+     user_list, 0, 0, CLI_WORD, DESTROYS_NOTHING},
     {"user set", "NAME", "create a SCRAM user, or change the password",
      "Prompts for the password, or reads it from the first line of standard input.", user_set_options,
-     user_set, 1, 1, CLI_WORD},
+     user_set, 1, 1, CLI_WORD, DESTROYS_AS_NAMED},
     {"user delete", "NAME", "delete a SCRAM user",
      "Open connections stay authenticated until their session expires (connections.max.reauth.ms).", SURE,
-     user_delete, 1, 1, CLI_WORD},
-    {"profile list", "", "list connection profiles", NULL, NULL, profile_list, 0, 0, CLI_WORD},
+     user_delete, 1, 1, CLI_WORD, DESTROYS_IF_CONFIRMED},
+    {"user declare", "[NAME...]",
+     "remember a list of SCRAM users, and delete those that only an earlier list had",
+     "It sets no password. Each name is remembered as an ACL for the principal Declared:Password:NAME, which "
+     "allows nothing. Users that no list has had stay. The Helm chart runs this for auth.storedUsers.",
+     user_declare_options, user_declare, 0, -1, CLI_WORD, DESTROYS_IF_CONFIRMED},
+    {"profile list", "", "list connection profiles", NULL, NULL, profile_list, 0, 0, CLI_WORD,
+     DESTROYS_NOTHING},
     {"profile add", "NAME HOST:PORT,...",
      "save a cluster's bootstrap servers and client properties as a profile",
      "The client properties of -X, also those in a file, are saved with it.\n\n"
@@ -704,13 +726,14 @@ const struct cli_command cli_commands[] = {
      "Relative paths are saved as absolute ones, also in ${file:PATH:KEY}. With -b, and with "
      "--bootstrap-server of Kafka's tools, the current profile's "
      "properties apply only to its own addresses, and only without -X; -P applies them to any.",
-     NULL, profile_add, 2, 2, CLI_PROFILE},
-    {"profile use", "NAME", "select the current profile", NULL, NULL, profile_use, 1, 1, CLI_PROFILE},
+     NULL, profile_add, 2, 2, CLI_PROFILE, DESTROYS_AS_NAMED},
+    {"profile use", "NAME", "select the current profile", NULL, NULL, profile_use, 1, 1, CLI_PROFILE,
+     DESTROYS_NOTHING},
     {"completion", "bash|zsh|fish", "print a shell completion script",
      "source <(sluice completion bash)\n"
      "sluice completion zsh > \"${fpath[1]}/_sluice\"\n"
      "sluice completion fish > ~/.config/fish/completions/sluice.fish",
-     NULL, completion, 1, 1, CLI_WORD},
+     NULL, completion, 1, 1, CLI_WORD, DESTROYS_NOTHING},
     {0}};
 
 // What other tools call a word of ours.

@@ -6,7 +6,7 @@
 
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
-#include "engine/client/admin.h"
+#include "engine/client/acl_policy.h"
 #include "proto/gen/describe_acls_request.h"
 #include "proto/gen/describe_acls_response.h"
 #include "proto/gen/keys.h"
@@ -17,34 +17,6 @@ static int refused(struct client *c, const char *request, int16_t error)
                        error == KERR_CLUSTER_AUTHORIZATION_FAILED
                            ? ": the registry's own user needs Describe and DescribeConfigs on the cluster"
                            : "");
-}
-
-static int read_policy_at(struct client *c, int32_t node, struct acl_policy *out, struct arena *a)
-{
-    const struct config_query q = {{.route = CLIENT_NODE, .node = node, .no_retry = true},
-                                   RESOURCE_BROKER,
-                                   .keys = CONFIG_KEYS("super.users", "allow.everyone.if.no.acl.found")};
-    config_list list;
-    int rc = client_describe_configs(c, q, &list, a);
-    if (rc || list.error_code)
-        return rc ? rc : refused(c, "DescribeConfigs", list.error_code);
-    struct kp_str users = config_list_value(&list, q.keys[0]);
-    if (users.n > 0)
-        out->super_users = must_have(arena_strndup(a, users.p, (size_t)users.n));
-    out->allow_if_none |= kp_str_eq(config_list_value(&list, q.keys[1]), KP_STR_LIT("true"));
-    return 0;
-}
-
-// From the first broker that responds.
-static int read_policy(struct client *c, struct acl_policy *out, struct arena *a)
-{
-    int rc = client_learn_nodes(c);
-    for (uint32_t i = 0; !rc && i < client_nodes_n(c); i++) {
-        int failed = read_policy_at(c, client_node(c, i)->id, out, a);
-        if (!failed || failed == -EPROTO || i + 1 >= client_nodes_n(c))
-            return failed;
-    }
-    return rc;
 }
 
 static struct acl_set *make_set(const struct kp_describe_acls_response *m, const struct acl_policy *policy)
@@ -80,7 +52,7 @@ static int read_acls(struct registry_acls *acls, struct arena *a)
                                            .operation = ACL_ANY,
                                            .permission_type = ACL_ANY};
     struct kp_describe_acls_response resp;
-    struct acl_policy policy = {0};
+    struct client_acl_policy settings;
     int rc = client_ask(acls->client, (struct client_to){0}, KEY_DESCRIBE_ACLS, &req, &resp, a);
     if (rc)
         return rc;
@@ -88,11 +60,11 @@ static int read_acls(struct registry_acls *acls, struct arena *a)
     if (resp.error_code)
         return acls->authorizer == AUTHORIZER_NONE ? 0
                                                    : refused(acls->client, "DescribeAcls", resp.error_code);
-    rc = read_policy(acls->client, &policy, a);
-    if (rc)
-        return rc;
+    rc = client_read_acl_policy(acls->client, &settings, a);
+    if (rc || settings.error)
+        return rc ? rc : refused(acls->client, "DescribeConfigs", settings.error);
     acl_set_free(acls->set);
-    acls->set = make_set(&resp, &policy);
+    acls->set = make_set(&resp, &settings.policy);
     return 0;
 }
 

@@ -37,6 +37,12 @@ sluice topic create --if-missing
   {{- range $key, $value := .config }} -c {{ include "sluice.word" (include "sluice.lines" (dict $key $value) | trim) }}{{ end }}
   {{- print " -- " (include "sluice.word" .name) }} || status=1
 {{- end }}
+{{- /* A user that has moved to auth.users needs its stored password until the nodes have restarted. */}}
+{{- if .Values.auth.secretName }}
+sluice user declare --allow-empty --yes
+  {{- range prepend (.Values.auth.users | default list) .Values.auth.admin }} --keep {{ include "sluice.word" . }}{{ end }} --
+  {{- range .Values.auth.storedUsers }} {{ include "sluice.word" . }}{{ end }} || status=1
+{{- end }}
 {{- /* Last, so that a new user finds its topics and denials in place. */}}
 {{- range .Values.auth.storedUsers }}
 sluice user set {{ include "sluice.word" . }} </etc/sluice-users/{{ include "sluice.word" . }} || status=1

@@ -37,11 +37,11 @@ def upgrades(render, env):
         same(status, done.returncode, f"exit status of {script}: {done.stdout}{done.stderr}")
         return done.stdout
 
-    def job(*acls, status=0, **config):
-        values = {"tls": {"secretName": "tls"}, "auth": {"secretName": "users", "acls": acls}, "config": config}
+    def job(*acls, status=0, users=None, **config):
+        values = {"tls": {"secretName": "tls"}, "auth": {"secretName": "users", "acls": acls, **(users or {})}, "config": config}
         command = re.search(r"command: \[sh, -uc, (.*sluice ready --wait 1h.*)\]", render(values))
         check(command, f"no Job for {values}")
-        shell(json.loads(command[1]).replace("$$", "$"), status)
+        shell(json.loads(command[1]).replace("$$", "$").replace("/etc/sluice-users/", '"$XDG_CONFIG_HOME"/'), status)
 
     def stored():
         rows = [json.loads(line) for line in shell("sluice acl list --json").splitlines()]
@@ -68,3 +68,10 @@ def upgrades(render, env):
     expect(*kept, *to_read)
     job()
     wait_until(lambda: stored() == {*kept}, 20, "only the denials and the grant that was added by hand")
+
+    shell('cd "$XDG_CONFIG_HOME"; echo password | tee shop pay | sluice user set by-hand')
+    for users, want in (({"storedUsers": ["shop", "pay"]}, {"shop", "pay"}), ({"storedUsers": ["pay"]}, {"pay"}),
+                        ({"users": ["pay"]}, {"pay"}), ({}, set())):  # fmt: skip
+        job(users=users)
+        same({"by-hand", *want}, {json.loads(line)["user"] for line in shell("sluice user list --json").splitlines()}, f"users for {users}")
+    same({*kept}, stored(), "ACLs after the last user has gone")

@@ -30,16 +30,25 @@ bool acl_delete(struct cli *c, const struct acl *filters, uint32_t n, struct acl
                 struct acl_fault *f);
 bool acl_create(struct cli *c, const struct acl *acls, uint32_t n, struct acl_fault *f);
 
+// Reports a failure of these three, and returns the exit status.
+int acl_report_fault(struct cli *c, const struct acl_fault *f);
+
 // As acl_describe for one filter and one broker, after cli_connect, but a failure is not reported.
 bool acl_describe_quietly(struct cli *c, int32_t node, const struct acl *filter, struct acl_list *out);
 
 // ---- acl_names.c: brokers accept any name, as Kafka's do ---------------------------------------------------------------
 // Warns once of each name that matches less than it seems to. ACLs of one resource must be adjacent.
 void acl_warn_of_names(struct cli *c, const struct acl_list *l);
-// Takes the denials for names that no topic can have out of such a list, and reports each name with cli_error.
+// Takes the denials for lists, and for names that no topic can have, out of `l`, and reports each name with cli_error.
 void acl_drop_useless_denials(struct cli *c, struct acl_list *l);
 
-// Whether it is the twin by which `sluice acl declare` remembers a grant. Its principal is no user, so it allows nothing.
+// `sluice acl declare` remembers a grant by a twin whose principal begins with ACL_DECLARED, and `sluice user declare` a user by an ACL for
+// ACL_DECLARED_USER and the name. Such a principal is no user, so it allows nothing.
+#define ACL_DECLARED      "Declared:"
+#define ACL_DECLARED_USER ACL_DECLARED "Password:"
+// The name of the user that it remembers; `n` is below 0 if it is another ACL.
+struct acl_text acl_declared_user(const struct acl *a);
+// Whether it is of either kind.
 bool acl_is_declaration(const struct acl *a);
 
 // The commands.

@@ -1,7 +1,9 @@
 // This file implements `sluice acl` list, allow, deny, remove, declare and check. All but declare take USER and OPERATION...,
 // and resources by options.
+#include "engine/base/arena_text.h"
 #include "engine/base/json.h"
 #include "engine/base/must.h"
+#include "engine/client/acl_policy.h"
 #include "tools/cli/commands/acl.h"
 #include "tools/cli/lines.h"
 #include "tools/cli/vetting.h"
@@ -108,7 +110,7 @@ static int read_all(struct cli *c, int8_t permission, struct acl_list *out)
 }
 
 // ---- telling ---------------------------------------------------------------------------------------------------------
-static int failed(struct cli *c, const struct acl_fault *f)
+int acl_report_fault(struct cli *c, const struct acl_fault *f)
 {
     if (f->error == KERR_SECURITY_DISABLED)
         return cli_error(c, "the cluster has no authorizer: its brokers need "
@@ -143,7 +145,7 @@ int acl_show(struct cli *c)
         if (filters.v[i].pattern == ACL_LITERAL)
             filters.v[i].pattern = ACL_MATCH;
     if (!acl_describe(c, filters.v, filters.n, &found, &f))
-        return failed(c, &f);
+        return acl_report_fault(c, &f);
     print(c, &found);
     if (!found.n)
         out_say(&c->out, "no matching ACLs\n");
@@ -159,7 +161,7 @@ static int create(struct cli *c, int8_t permission)
     acl_drop_useless_denials(c, &acls); // the other denials must hold, even if a script ignores the status
     acl_warn_of_names(c, &acls);
     if (acls.n && !acl_create(c, acls.v, acls.n, &f))
-        return failed(c, &f);
+        return acl_report_fault(c, &f);
     if (!c->quiet)
         print(c, &acls);
     return cli_status(c);
@@ -188,7 +190,7 @@ int acl_remove(struct cli *c)
     if (read_all(c, ACL_ANY, &filters))
         return CLI_WRONG;
     if (!acl_describe(c, filters.v, filters.n, &found, &f))
-        return failed(c, &f);
+        return acl_report_fault(c, &f);
     if (!found.n)
         return cli_error(c, "no such ACL; `sluice acl list` lists the ACLs");
     for (uint32_t i = 0; i < found.n; i++)
@@ -197,7 +199,7 @@ int acl_remove(struct cli *c)
                   denials))
         return CLI_FAILED;
     if (!acl_delete(c, found.v, found.n, &gone, &f))
-        return failed(c, &f);
+        return acl_report_fault(c, &f);
     if (!c->quiet)
         print(c, &gone);
     return CLI_OK;
@@ -205,13 +207,20 @@ int acl_remove(struct cli *c)
 
 // ---- declared grants -------------------------------------------------------------------------------------------------
 // They are remembered as ACLs, because only those who may change ACLs can change these. Any writer could forge a topic's records.
-#define DECLARED "Declared:"
-enum { DECLARED_LEN = sizeof(DECLARED) - 1 };
+enum { DECLARED_LEN = sizeof(ACL_DECLARED) - 1 };
 
 bool acl_is_declaration(const struct acl *a)
 {
     return a->permission == ACL_ALLOW && a->principal.n > DECLARED_LEN &&
-           memcmp(a->principal.p, DECLARED, DECLARED_LEN) == 0;
+           memcmp(a->principal.p, ACL_DECLARED, DECLARED_LEN) == 0;
+}
+
+struct acl_text acl_declared_user(const struct acl *a)
+{
+    const int32_t n = sizeof(ACL_DECLARED_USER) - 1;
+    bool is = acl_is_declaration(a) && a->principal.n > n &&
+              memcmp(a->principal.p, ACL_DECLARED_USER, (size_t)n) == 0;
+    return is ? (struct acl_text){a->principal.p + n, a->principal.n - n} : acl_text_of(NULL);
 }
 
 static struct acl grant_of(const struct acl *declaration)
@@ -232,25 +241,38 @@ static int8_t word_in(const struct json *row, const char *name, enum acl_kind ki
     return acl_word_find(kind, text_in(row, name) ?: "");
 }
 
-// False: the line is no grant as `print` writes it in JSON.
-static bool read_declaration(struct cli *c, const char *line, size_t n, struct acl *out)
+// Reads a grant as `print` writes it in JSON. Returns NULL, or what is wrong with the line.
+static const char *read_declaration(struct cli *c, const char *line, size_t n, struct acl *out)
 {
+    static const char *const members[] = {"permission", "operation", "resource", "pattern",
+                                          "name",       "principal", "host"};
     char err[128];
     const struct json *row = json_parse(line, n, &c->arena, err, sizeof(err));
-    const char *principal = row && row->type == JSON_OBJECT ? text_in(row, "principal") : NULL;
-    if (!principal)
-        return false;
-    size_t cap = strlen(principal) + sizeof(DECLARED);
-    char *twin = must_array(&c->arena, cap, 1);
-    snprintf(twin, cap, DECLARED "%s", principal);
+    if (!row)
+        return arena_text(&c->arena, "it is not one JSON value: %s", err);
+    if (row->type != JSON_OBJECT)
+        return "it is not a JSON object";
+    for (size_t i = 0; i < SL_ARRAY_LEN(members); i++)
+        if (!text_in(row, members[i]))
+            return arena_text(&c->arena,
+                              json_member(row, members[i]) ? "\"%s\" must be a string, and not empty"
+                                                           : "\"%s\" is missing",
+                              members[i]);
     *out = (struct acl){.permission = word_in(row, "permission", ACL_KIND_PERMISSION),
                         .operation = word_in(row, "operation", ACL_KIND_OPERATION),
                         .resource = word_in(row, "resource", ACL_KIND_RESOURCE),
                         .pattern = word_in(row, "pattern", ACL_KIND_PATTERN),
                         .name = acl_text_of(text_in(row, "name")),
-                        .principal = acl_text_of(twin),
+                        .principal =
+                            acl_text_of(arena_text(&c->arena, ACL_DECLARED "%s", text_in(row, "principal"))),
                         .host = acl_text_of(text_in(row, "host"))};
-    return acl_concrete(out) && out->permission == ACL_ALLOW;
+    if (out->permission != ACL_ALLOW)
+        return "\"permission\" must be ALLOW; add a denial with `sluice acl deny`";
+    if (out->operation <= ACL_ANY)
+        return "\"operation\" must name one operation, such as READ, or ALL";
+    if (out->resource <= ACL_ANY)
+        return "\"resource\" must name one type of resource, such as TOPIC";
+    return acl_concrete(out) ? NULL : "\"pattern\" must be LITERAL or PREFIXED";
 }
 
 static int read_declarations(struct cli *c, const char *path, struct acl_list *out)
@@ -263,10 +285,15 @@ static int read_declarations(struct cli *c, const char *path, struct acl_list *o
         return cli_error(c, "%s: %s", shown, strerror(-rc));
     for (uint32_t number = 1; !rc && lines_next(&in, &line, &n); number++) {
         struct acl a;
-        if (n && !read_declaration(c, line, n, &a))
-            rc = cli_error(c, "%s, line %u: not a grant as `sluice acl allow --json` prints it", shown,
-                           number);
-        else if (n)
+        size_t blanks = 0;
+        while (blanks < n && (line[blanks] == ' ' || line[blanks] == '\t'))
+            blanks++;
+        const char *wrong = blanks < n ? read_declaration(c, line, n, &a) : NULL;
+        if (wrong)
+            rc = cli_error(
+                c, "%s, line %u: %s. Each line must be a grant as `sluice acl allow --json` prints it", shown,
+                number, wrong);
+        else if (blanks < n)
             acl_list_add(c, out, &a);
     }
     if (!rc && in.error)
@@ -290,14 +317,15 @@ int acl_declare(struct cli *c)
     if (!wanted.n && !cli_flag(c, "allow-empty")) // as from a command that has failed
         return cli_error(c, "the list is empty: to revoke all declared grants, pass --allow-empty");
     if (!acl_describe(c, &acl_filter_all, 1, &all, &f))
-        return failed(c, &f);
+        return acl_report_fault(c, &f);
     for (uint32_t i = 0; i < wanted.n; i++) {
         struct acl grant = grant_of(&wanted.v[i]);
         acl_list_add(c, &added, &wanted.v[i]);
         acl_list_add(c, &added, &grant);
     }
     for (uint32_t i = 0; i < all.n; i++) {
-        if (!acl_is_declaration(&all.v[i]) || is_in(&wanted, &all.v[i]))
+        if (!acl_is_declaration(&all.v[i]) || acl_declared_user(&all.v[i]).n >= 0 ||
+            is_in(&wanted, &all.v[i]))
             continue;
         struct acl grant = grant_of(&all.v[i]);
         acl_list_add(c, &stale, &all.v[i]);
@@ -306,38 +334,57 @@ int acl_declare(struct cli *c)
     if (stale.n && !cli_sure(c, "grants that are no longer declared will be deleted: %u", stale.n))
         return CLI_FAILED;
     if (added.n && !acl_create(c, added.v, added.n, &f))
-        return failed(c, &f);
+        return acl_report_fault(c, &f);
     // The twins go last, so that a run that fails half-way leaves the rest to the next one.
     if (stale.n && (!acl_delete(c, revoked.v, revoked.n, &gone, &f) ||
                     !acl_delete(c, stale.v, stale.n, &(struct acl_list){0}, &f)))
-        return failed(c, &f);
+        return acl_report_fault(c, &f);
     if (!c->quiet && gone.n)
         print(c, &gone);
     return CLI_OK;
 }
 
 // ---- checking --------------------------------------------------------------------------------------------------------
-static bool check_one(struct cli *c, const struct acl_set *set, const struct acl *q)
+// `doubt`: why the brokers' settings are not known, or NULL. Without them an ACL that allows is still certain, and a denial is not.
+static bool check_one(struct cli *c, const struct acl_set *set, const struct acl *q, const char *doubt)
 {
     struct acl_who who = {.user = q->principal.p + strlen("User:"), .host = q->host.p};
     const struct acl *by;
-    char why[1024];
+    struct sbuf why = {0};
     bool may =
         acl_may(set, &who, (enum acl_operation)q->operation, (enum acl_resource)q->resource, q->name, &by);
     if (by)
-        snprintf(why, sizeof(why), "%s %s from %s %s on %s%s", acl_word(ACL_KIND_PERMISSION, by->permission),
-                 by->principal.p, by->host.p, acl_word(ACL_KIND_OPERATION, by->operation), by->name.p,
-                 by->pattern == ACL_PREFIXED ? "*" : "");
+        sbuf_printf(&why, "%s %s from %s %s on %s%s", acl_word(ACL_KIND_PERMISSION, by->permission),
+                    by->principal.p, by->host.p, acl_word(ACL_KIND_OPERATION, by->operation), by->name.p,
+                    by->pattern == ACL_PREFIXED ? "*" : "");
     else
-        snprintf(why, sizeof(why), "%s",
-                 may ? "the resource has no ACL: allow.everyone.if.no.acl.found decides"
-                     : "no ACL allows it");
+        sbuf_puts(&why, !may ? "no ACL allows it"
+                        : acl_is_super(set, who.user)
+                            ? "the user is in super.users"
+                            : "the resource has no ACL, and allow.everyone.if.no.acl.found is true");
     out_text(&c->out, acl_word(ACL_KIND_OPERATION, q->operation));
     out_text(&c->out, acl_word(ACL_KIND_RESOURCE, q->resource));
     out_bytes(&c->out, q->name.p, q->name.n);
-    out_bool(&c->out, may && by);
-    out_text(&c->out, why);
-    return may && by;
+    if (may || !doubt) {
+        out_bool(&c->out, may);
+    } else {
+        out_text(&c->out, NULL);
+        sbuf_printf(&why, ", but super.users%s may overrule that: %s",
+                    by ? "" : " or allow.everyone.if.no.acl.found", doubt);
+    }
+    out_text(&c->out, sbuf_cstr(&why));
+    sbuf_free(&why);
+    return may;
+}
+
+// Returns why it is not known, or NULL.
+static const char *read_policy(struct cli *c, struct client_acl_policy *out)
+{
+    if (client_read_acl_policy(c->client, out, &c->arena))
+        return "no broker has told its settings";
+    if (out->error)
+        return "reading the brokers' settings needs DescribeConfigs on the cluster";
+    return out->hidden ? "the brokers hide their settings" : NULL;
 }
 
 int acl_check(struct cli *c)
@@ -352,16 +399,18 @@ int acl_check(struct cli *c)
             return cli_wrong(c, "acl check takes literal names and single operations, not a prefix or all");
     acl_warn_of_names(c, &questions);
     if (!acl_describe(c, &acl_filter_all, 1, &all, &f))
-        return failed(c, &f);
+        return acl_report_fault(c, &f);
     for (uint32_t i = 0; i < all.n; i++)
         if (acl_concrete(&all.v[i]))
             acl_list_add(c, &known, &all.v[i]);
-    struct acl_set *set = acl_set_make(known.v, known.n, &(struct acl_policy){.allow_if_none = true});
+    struct client_acl_policy settings;
+    const char *doubt = read_policy(c, &settings);
+    struct acl_set *set = acl_set_make(known.v, known.n, &settings.policy);
     if (!set)
         return cli_error(c, "out of memory for %u ACLs", known.n);
     out_begin(&c->out, "operation resource name allowed because");
     for (uint32_t i = 0; i < questions.n; i++)
-        may &= check_one(c, set, &questions.v[i]);
+        may &= check_one(c, set, &questions.v[i], doubt);
     out_end(&c->out);
     acl_set_free(set);
     return may ? CLI_OK : CLI_FAILED;

@@ -125,24 +125,37 @@ int user_set(struct cli *c)
     return CLI_OK;
 }
 
+int user_remove(struct cli *c, const char *name)
+{
+    bool found = false;
+    for (enum sasl_mechanism m = SASL_SCRAM_256; m <= SASL_SCRAM_512; m++) {
+        struct kp_str message;
+        int error = user_alter(c, &(struct user_credential){.name = name, .mechanism = m}, &message);
+        if (error > 0 && error != KERR_RESOURCE_NOT_FOUND)
+            cli_refused(c, "user", name, (int16_t)error, message);
+        if (error && error != KERR_RESOURCE_NOT_FOUND)
+            return -1;
+        found |= !error;
+    }
+    if (found) {
+        cli_done(c, "user", name, "deleted");
+        cli_note(c,
+                 "the open connections of %s keep their rights: `sluice acl deny` takes those away at once",
+                 name);
+    }
+    return found;
+}
+
 int user_delete(struct cli *c)
 {
     const char *name = c->args->rest[0];
-    bool found = false;
     struct vet v = {.arena = &c->arena};
     if (!cli_sure(c, "user %s will be deleted", name) || !cli_connect(c) ||
         vetting_report(c, &v, vet_user_deletion(&v, c->client, name)))
         return CLI_FAILED;
-    for (enum sasl_mechanism m = SASL_SCRAM_256; m <= SASL_SCRAM_512; m++) {
-        struct kp_str message;
-        int error = user_alter(c, &(struct user_credential){.name = name, .mechanism = m}, &message);
-        if (error && error != KERR_RESOURCE_NOT_FOUND)
-            return error < 0 ? CLI_FAILED : cli_refused(c, "user", name, (int16_t)error, message);
-        found |= !error;
-    }
+    int found = user_remove(c, name);
     if (!found)
         return cli_error(
             c, "there is no user %s in the metadata log: `sluice user list` lists the SCRAM users", name);
-    cli_done(c, "user", name, "deleted");
-    return CLI_OK;
+    return found < 0 ? CLI_FAILED : CLI_OK;
 }

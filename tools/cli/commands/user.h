@@ -12,12 +12,15 @@ const char *user_mechanism_name(int8_t mechanism); // of any number that a broke
 
 // Kafka's error with its message; -1: told.
 int user_alter(struct cli *c, const struct user_credential *u, struct kp_str *message);
+// Deletes the user's passwords, and reports that. 1; 0: there were none; -1: a failure, which was reported.
+int user_remove(struct cli *c, const char *name);
 // `name` NULL: all. False: told.
 bool user_describe(struct cli *c, const char *name, struct kp_describe_user_scram_credentials_response *out);
 
-extern const struct cli_option user_set_options[];
+extern const struct cli_option user_set_options[], user_declare_options[];
 int user_list(struct cli *c);
 int user_set(struct cli *c);
 int user_delete(struct cli *c);
+int user_declare(struct cli *c);
 
 #endif

@@ -1,5 +1,5 @@
 // What clients may do: ACLs, SCRAM users and quotas.
-import { api, call, session, unlessRefused } from './api.js';
+import { CONFIRMED, api, call, session, unlessRefused } from './api.js';
 import { badge, card, h, select } from './dom.js';
 import { action, destroy, dialog, field, vettedDialog } from './forms.js';
 import { editQuota, entityText, removeQuota } from './quotas.js';
@@ -49,7 +49,7 @@ function removeAcl(a) {
     dialog('Remove this ACL', h('p', '', what), 'Remove', () => call('DeleteAcls', { filters: [{
         resourceTypeFilter: a.resourceType, resourceNameFilter: a.resourceName, patternTypeFilter: a.patternType,
         principalFilter: a.principal, hostFilter: a.host, operation: a.operation, permissionType: a.permissionType,
-    }] }));
+    }] }, undefined, CONFIRMED));
 }
 
 /** A known user gets the password for all its mechanisms, so that the old one ends.
@@ -70,7 +70,8 @@ function setUser(known) {
 
 /** @param {User} known */
 function removeUser({ user }) {
-    destroy('Delete', user, 'This user can no longer authenticate with SCRAM; its ACLs stay.', () => api('user', { user, delete: true }));
+    destroy('Delete', user, 'This user can no longer authenticate with SCRAM. Its ACLs stay, and so do its open connections.',
+        () => api('user', { user, delete: true, ...CONFIRMED }));
 }
 
 /** @returns {Page} */
