@@ -5,7 +5,8 @@
 #include "engine/base/sort.h"
 #include "engine/client/parts.h"
 
-enum bound { END, BEGIN, FIRST_KEPT, BOUNDS };
+enum bound { END, BEGIN, FIRST_KEPT, FIRST_LOCAL, BOUNDS };
+enum { EARLIEST_LOCAL = -4 }; // a time of ListOffsets (KIP-405)
 
 struct part {
     struct shortened *of;
@@ -48,8 +49,10 @@ static void list_parts(struct count *k, struct shortened *topics, uint32_t n, in
 
 static bool needs(const struct part *p, enum bound bound)
 {
-    return !p->failed &&
-           (bound != FIRST_KEPT || (p->of->lower.ms >= 0 && p->offsets[END] > p->offsets[BEGIN]));
+    if (p->failed || bound == END || bound == BEGIN)
+        return !p->failed;
+    return p->offsets[END] > p->offsets[BEGIN] &&
+           (bound == FIRST_KEPT ? p->of->lower.ms >= 0 : p->of->drops_remote);
 }
 
 static void read_offsets(struct count *k, enum bound bound)
@@ -58,9 +61,10 @@ static void read_offsets(struct count *k, enum bound bound)
     int64_t now = reactor_wall_ms(reactor_current());
     uint32_t n = 0;
     for (const struct part *p = k->parts; p < k->parts + k->n; p++) {
-        int64_t time = bound == END     ? CLIENT_LATEST
-                       : bound == BEGIN ? CLIENT_EARLIEST
-                                        : SL_MAX(now - SL_MAX(p->of->lower.ms, INT64_C(0)), INT64_C(0));
+        int64_t time = bound == END           ? CLIENT_LATEST
+                       : bound == BEGIN       ? CLIENT_EARLIEST
+                       : bound == FIRST_LOCAL ? EARLIEST_LOCAL
+                                              : SL_MAX(now - SL_MAX(p->of->lower.ms, INT64_C(0)), INT64_C(0));
         if (needs(p, bound))
             asked[n++] = (struct client_part){.topic = p->topic, .partition = p->index, .time = time};
     }
@@ -124,6 +128,8 @@ static void add_part(const struct part *p)
         by_time = p->offsets[FIRST_KEPT] < 0 ? records : p->offsets[FIRST_KEPT] - p->offsets[BEGIN];
     if (t->lower.bytes >= 0 && p->bytes > t->lower.bytes && !t->tiered)
         by_size = (int64_t)((double)records * (double)(p->bytes - t->lower.bytes) / (double)p->bytes);
+    if (t->drops_remote)
+        t->remote += SL_MAX(p->offsets[FIRST_LOCAL] - p->offsets[BEGIN], INT64_C(0));
     t->records += records;
     t->expired += SL_MIN(SL_MAX(by_time, by_size), records);
 }

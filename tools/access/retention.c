@@ -5,7 +5,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "engine/base/kerr.h"
+#include "engine/base/time_units.h"
+
 #define TIMESTAMP_TYPE "message.timestamp.type"
+enum { NEW_TOPIC_WAIT_MS = 5000 }; // for a broker that does not know the topic yet
 
 static const char *const KEYS[] = {RETENTION_KEY_NAMES, TIMESTAMP_TYPE, NULL};
 
@@ -53,7 +57,13 @@ struct retention retention_of(const config_list *settings)
 
 int64_t retention_read_age_limit(struct client *c, const char *topic, struct arena *a)
 {
-    const config_list *settings = lookup_topic_configs(c, topic, KEYS, a);
+    uint64_t deadline = SL_MIN(client_deadline(c), reactor_now(reactor_current()) + NEW_TOPIC_WAIT_MS * MS);
+    const config_list *settings = NULL;
+    uint32_t tries = 0;
+    do
+        settings = lookup_topic_configs(c, topic, KEYS, a);
+    while (settings && settings->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION &&
+           client_pause(c, ++tries, deadline));
     if (!settings || has_word(config_list_value(settings, TIMESTAMP_TYPE), "LogAppendTime"))
         return -1;
     return retention_of(settings).ms;

@@ -16,7 +16,7 @@ struct retention {
 // From a topic's settings. Those that are hidden set no limit, and neither does a policy without `delete`.
 struct retention retention_of(const config_list *settings);
 // The age in ms above which a record expires as soon as it is written to the topic. -1: none does, because the topic has no such limit,
-// has LogAppendTime, or its settings cannot be read.
+// has LogAppendTime, or its settings cannot be read. Call it once the topic exists: a missing one is waited for, for some seconds.
 int64_t retention_read_age_limit(struct client *c, const char *topic, struct arena *a);
 // A record without a timestamp, -1, has not.
 bool retention_has_expired(int64_t limit_ms, int64_t timestamp_ms, int64_t now_ms);

@@ -16,11 +16,11 @@ bool retention_read(const struct kp_str values[RETENTION_KEYS], struct retention
 struct shortened {
     const metadata_topic *topic; // partitions by index
     struct retention lower;      // only the limits that become stricter
-    bool tiered;
+    bool tiered, drops_remote;
     const char *settings; // that cause it, as KEY=VALUE
     // From retention_count_expired. Offsets are counted, so markers and compacted records are among them.
-    int64_t records, expired;
-    bool uncounted; // some partition is missing from those
+    int64_t records, expired, remote; // `remote`: with drops_remote, those that are not local
+    bool uncounted;                   // some partition is missing from those
 };
 
 // `topics` are sorted by name. With a `broker` other than -1, only the partitions with a replica there count.

@@ -2,6 +2,7 @@
 #include "tools/access/retention_private.h"
 
 #include <stdio.h>
+#include <strings.h>
 
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
@@ -11,8 +12,10 @@
 
 enum { TOPICS_NAMED = 10 }; // those that get a line each
 
-#define TIERED_KEY "remote.storage.enable"
-static const char *const TOPIC_KEYS[] = {RETENTION_KEY_NAMES, TIERED_KEY, NULL};
+#define TIERED_KEY  "remote.storage.enable"
+#define DELETES_KEY "remote.log.delete.on.disable"
+#define FROZEN_KEY  "remote.log.copy.disable"
+static const char *const TOPIC_KEYS[] = {RETENTION_KEY_NAMES, TIERED_KEY, DELETES_KEY, FROZEN_KEY, NULL};
 static const char *const BROKER_KEYS[] = {"log.retention.ms",    "log.retention.bytes",
                                           "log.cleanup.policy",  "log.retention.minutes",
                                           "log.retention.hours", NULL};
@@ -21,6 +24,7 @@ struct change {
     struct vet *v;
     struct client *client;
     struct vet_patience patience;
+    const struct config_change *asked;
     int8_t source;           // at which the settings change
     struct client_to broker; // whose view counts
     bool sets[RETENTION_KEYS], unsets[RETENTION_KEYS];
@@ -98,6 +102,32 @@ static int64_t lower_limit(int64_t before, int64_t after)
     return after >= 0 && (before < 0 || after < before) ? after : -1;
 }
 
+static bool is_true(struct kp_str value)
+{
+    return value.n == (int32_t)strlen("true") && !strncasecmp(value.p, "true", (size_t)value.n);
+}
+
+static bool sets_true(const struct client_setting *s)
+{
+    return s->value && is_true(kp_str_of(s->value));
+}
+
+// A change that has DELETES_KEY itself names the deletion. But that key may have been set long ago.
+static bool ends_tiering_silently(const struct config_change *c)
+{
+    const struct client_setting *tiered = lookup_change(c->settings, c->settings_n, TIERED_KEY);
+    return c->type == RESOURCE_TOPIC && tiered && !sets_true(tiered) &&
+           !lookup_change(c->settings, c->settings_n, DELETES_KEY);
+}
+
+static bool drops_remote(const struct config_change *c, const config_list *list)
+{
+    const struct client_setting *frozen = lookup_change(c->settings, c->settings_n, FROZEN_KEY);
+    return ends_tiering_silently(c) && is_true(config_list_value(list, TIERED_KEY)) &&
+           is_true(config_list_value(list, DELETES_KEY)) &&
+           !(frozen ? sets_true(frozen) : is_true(config_list_value(list, FROZEN_KEY)));
+}
+
 static void take_topic(struct change *x, const metadata_topic *topic, const config_list *list)
 {
     struct kp_str before[RETENTION_KEYS], after[RETENTION_KEYS];
@@ -119,7 +149,8 @@ static void take_topic(struct change *x, const metadata_topic *topic, const conf
         return;
     struct retention lower = {lower_limit(was.ms, is.ms), lower_limit(was.bytes, is.bytes),
                               is.compacts && !was.compacts};
-    if (lower.ms < 0 && lower.bytes < 0 && !lower.compacts)
+    bool drops = drops_remote(x->asked, list);
+    if (lower.ms < 0 && lower.bytes < 0 && !lower.compacts && !drops)
         return;
     const bool named[RETENTION_KEYS] = {lower.ms >= 0, lower.bytes >= 0,
                                         !kp_str_eq(before[CLEANUP_POLICY], after[CLEANUP_POLICY])};
@@ -130,8 +161,10 @@ static void take_topic(struct change *x, const metadata_topic *topic, const conf
     x->topics[x->topics_n++] =
         (struct shortened){.topic = topic,
                            .lower = lower,
-                           .tiered = kp_str_eq(config_list_value(list, TIERED_KEY), KP_STR_LIT("true")),
-                           .settings = vet_text(x->v, "%s", settings)};
+                           .tiered = is_true(config_list_value(list, TIERED_KEY)),
+                           .drops_remote = drops,
+                           .settings = vet_text(x->v, "%s%s%s", settings, drops && *settings ? " with " : "",
+                                                drops ? TIERED_KEY "=false" : "")};
 }
 
 static int read_topics(struct change *x, const char *name)
@@ -166,7 +199,7 @@ static int read_topics(struct change *x, const char *name)
 // ---- the findings ---------------------------------------------------------------------------------------------------------
 static bool loses_records(const struct shortened *t)
 {
-    return t->expired || t->uncounted || (t->lower.compacts && t->records);
+    return t->expired || t->remote || t->uncounted || (t->lower.compacts && t->records);
 }
 
 static bool expiry_may_wait(const struct change *x)
@@ -193,6 +226,11 @@ static void add_topic(struct vet *v, const struct shortened *t, bool waits)
         vet_add_loss(v, gist, "%s expires %s%lld of the %lld records of %s; %s deletes their segments",
                      t->settings, t->lower.bytes >= 0 ? "about " : "", (long long)t->expired,
                      (long long)t->records, name, waits ? "retention" : "the next retention check");
+    if (t->remote)
+        vet_add_loss(v, gist,
+                     TIERED_KEY "=false deletes the %lld of the %lld records of %s that are only in the "
+                                "remote store, because the topic has " DELETES_KEY "=true",
+                     (long long)t->remote, (long long)t->records, name);
     if (t->lower.compacts && t->records)
         vet_add_loss(
             v, gist,
@@ -201,6 +239,17 @@ static void add_topic(struct vet *v, const struct shortened *t, bool waits)
     if (t->uncounted)
         vet_add_loss(v, gist, "%s may delete records of %s that could not be counted%s", t->settings, name,
                      t->expired ? ", too" : "");
+}
+
+// Without its topics a loss is known only by the change itself.
+static const char *gist_of_unread(const struct change *x)
+{
+    const char *gist = vet_text(x->v, "unread for %s", x->asked->name);
+    for (enum retention_key k = 0; k < RETENTION_KEYS; k++)
+        if (x->sets[k] || x->unsets[k])
+            gist = vet_text(x->v, "%s %s=%.*s", gist, TOPIC_KEYS[k], SL_MAX(x->values[k].n, 0),
+                            x->values[k].p ?: "");
+    return gist;
 }
 
 static void add_topics(const struct change *x)
@@ -230,9 +279,10 @@ static void add_topics(const struct change *x)
                 "has run with them for retention.ms. If `sluice clock show` has the right times, `sluice "
                 "clock accept` ends the wait");
     if (x->unread)
-        vet_add(v, VET_LOSS,
-                "topics that may lose records, since their retention or the broker's could not be read: %u",
-                x->unread);
+        vet_add_loss(
+            v, gist_of_unread(x),
+            "topics that may lose records, since their retention or the broker's could not be read: %u",
+            x->unread);
 }
 
 static void count_expired(const struct change *x)
@@ -247,10 +297,11 @@ static void count_expired(const struct change *x)
 
 int vet_settings(struct vet *v, struct client *c, struct config_change change, struct vet_patience patience)
 {
-    bool of_topic = change.type == RESOURCE_TOPIC, any = false;
+    bool of_topic = change.type == RESOURCE_TOPIC, any = ends_tiering_silently(&change);
     struct change x = {.v = v,
                        .client = c,
                        .patience = patience,
+                       .asked = &change,
                        .source = of_topic       ? SOURCE_TOPIC
                                  : *change.name ? SOURCE_BROKER
                                                 : SOURCE_CLUSTER};

@@ -3,6 +3,7 @@
 
 #include "engine/base/log.h"
 #include "engine/registry/registry.h"
+#include "tools/cli/commands/preview.h"
 
 enum { GAP = 10000, GAP_MAX = 100000000 };
 
@@ -11,6 +12,8 @@ const struct cli_option registry_take_over_options[] = {
     REGISTRY_TOPIC_OPTION,
     {"gap", 0, "N",
      "Ids to skip, since the previous registry may have issued more than the topic has (default: 10000)",
+     CLI_WORD},
+    {"yes", 'y', NULL, "Do not ask before a topic with other records than a registry's is compacted",
      CLI_WORD},
     {0}};
 const struct cli_option registry_release_options[] = {
@@ -99,6 +102,11 @@ static int take_over(struct cli *c, struct registry_call *call)
     int64_t gap;
     bool done;
     (void)cli_number(c, "gap", 0, GAP_MAX, GAP, &gap);
+    // Records that are no registry's point to a wrong --topic, whose own records the compaction would delete.
+    const struct client_setting compact = {"cleanup.policy", "compact"};
+    if (registry_store(call->registry)->unreadable &&
+        !preview_confirm(c, RESOURCE_TOPIC, topic_of(c), &compact, 1, false))
+        return REGISTRY_OK; // it is reported, and counts as a failure
     int rc = registry_take_over(call, (int32_t)gap, &done);
     if (rc)
         return rc;
