@@ -17,29 +17,31 @@ static const struct allowed {
     enum console_right needs;
     enum client_route route; // unless a node is named
     int16_t below;           // later versions name topics by id
+    enum destroys destroys;
+    bool previewed; // guard_request finds what would be lost, and has only that confirmed
 } ALLOWED[] = {
-    {"Metadata", CONSOLE_READ, CLIENT_ANY, 0},
-    {"DescribeConfigs", CONSOLE_READ, CLIENT_ANY, 0},
-    {"DescribeQuorum", CONSOLE_READ, CLIENT_ANY, 0},
-    {"DescribeLogDirs", CONSOLE_READ, CLIENT_ANY, 0},
-    {"ListPartitionReassignments", CONSOLE_READ, CLIENT_CONTROLLER, 0},
-    {"DescribeClientQuotas", CONSOLE_READ, CLIENT_ANY, 0},
-    {"DescribeAcls", CONSOLE_READ, CLIENT_ANY, 0},
-    {"DescribeUserScramCredentials", CONSOLE_READ, CLIENT_ANY, 0},
-    {"DescribeGroups", CONSOLE_READ, CLIENT_ANY, 0},
-    {"ConsumerGroupDescribe", CONSOLE_READ, CLIENT_ANY, 0},
-    {"ShareGroupDescribe", CONSOLE_READ, CLIENT_ANY, 0},
-    {"StreamsGroupDescribe", CONSOLE_READ, CLIENT_ANY, 0},
-    {"DescribeShareGroupOffsets", CONSOLE_READ, CLIENT_ANY, 0},
-    {"CreateTopics", CONSOLE_WRITE, CLIENT_CONTROLLER, 0},
-    {"CreatePartitions", CONSOLE_WRITE, CLIENT_CONTROLLER, 0},
-    {"DeleteTopics", CONSOLE_WRITE, CLIENT_CONTROLLER, 6},
-    {"DeleteRecords", CONSOLE_WRITE, CLIENT_ANY, 0},
-    {"IncrementalAlterConfigs", CONSOLE_WRITE, CLIENT_ANY, 0},
-    {"OffsetCommit", CONSOLE_WRITE, CLIENT_ANY, 10},
-    {"DeleteGroups", CONSOLE_WRITE, CLIENT_ANY, 0},
-    {"AlterClientQuotas", CONSOLE_WRITE, CLIENT_ANY, 0},
-    {"DeleteAcls", CONSOLE_WRITE, CLIENT_ANY, 0},
+    {"Metadata", CONSOLE_READ, CLIENT_ANY, 0, DESTROYS_NOTHING},
+    {"DescribeConfigs", CONSOLE_READ, CLIENT_ANY, 0, DESTROYS_NOTHING},
+    {"DescribeQuorum", CONSOLE_READ, CLIENT_ANY, 0, DESTROYS_NOTHING},
+    {"DescribeLogDirs", CONSOLE_READ, CLIENT_ANY, 0, DESTROYS_NOTHING},
+    {"ListPartitionReassignments", CONSOLE_READ, CLIENT_CONTROLLER, 0, DESTROYS_NOTHING},
+    {"DescribeClientQuotas", CONSOLE_READ, CLIENT_ANY, 0, DESTROYS_NOTHING},
+    {"DescribeAcls", CONSOLE_READ, CLIENT_ANY, 0, DESTROYS_NOTHING},
+    {"DescribeUserScramCredentials", CONSOLE_READ, CLIENT_ANY, 0, DESTROYS_NOTHING},
+    {"DescribeGroups", CONSOLE_READ, CLIENT_ANY, 0, DESTROYS_NOTHING},
+    {"ConsumerGroupDescribe", CONSOLE_READ, CLIENT_ANY, 0, DESTROYS_NOTHING},
+    {"ShareGroupDescribe", CONSOLE_READ, CLIENT_ANY, 0, DESTROYS_NOTHING},
+    {"StreamsGroupDescribe", CONSOLE_READ, CLIENT_ANY, 0, DESTROYS_NOTHING},
+    {"DescribeShareGroupOffsets", CONSOLE_READ, CLIENT_ANY, 0, DESTROYS_NOTHING},
+    {"CreateTopics", CONSOLE_WRITE, CLIENT_CONTROLLER, 0, DESTROYS_NOTHING},
+    {"CreatePartitions", CONSOLE_WRITE, CLIENT_CONTROLLER, 0, DESTROYS_NOTHING},
+    {"DeleteTopics", CONSOLE_WRITE, CLIENT_CONTROLLER, 6, DESTROYS_IF_CONFIRMED},
+    {"DeleteRecords", CONSOLE_WRITE, CLIENT_ANY, 0, DESTROYS_IF_CONFIRMED},
+    {"IncrementalAlterConfigs", CONSOLE_WRITE, CLIENT_ANY, 0, DESTROYS_IF_CONFIRMED, .previewed = true},
+    {"OffsetCommit", CONSOLE_WRITE, CLIENT_ANY, 10, DESTROYS_IF_CONFIRMED},
+    {"DeleteGroups", CONSOLE_WRITE, CLIENT_ANY, 0, DESTROYS_IF_CONFIRMED},
+    {"AlterClientQuotas", CONSOLE_WRITE, CLIENT_ANY, 0, DESTROYS_AS_NAMED},
+    {"DeleteAcls", CONSOLE_WRITE, CLIENT_ANY, 0, DESTROYS_IF_CONFIRMED},
 };
 
 static const struct allowed *find(const char *name, int16_t *key)
@@ -150,7 +152,9 @@ void serve_call(struct exchange *x)
         x_refuse(x, 400, "%s: %s", api->name, err);
         return;
     }
-    if (!guard_request(x, key, req))
+    SL_ASSERT(api->destroys != DESTROYS_UNSAID);
+    if (!guard_request(x, key, req) ||
+        (api->destroys == DESTROYS_IF_CONFIRMED && !api->previewed && !x_confirmed(x)))
         return;
     if (key == KEY_METADATA) // else who may only read makes topics
         ((struct kp_metadata_request *)req)->allow_auto_topic_creation = false;

@@ -18,7 +18,7 @@
 #include "proto/gen/keys.h"
 #include "proto/gen/offset_commit_request.h"
 #include "proto/internal_json.h"
-#include "tools/access/vet.h"
+#include "tools/access/retention.h"
 
 static const char *text_of(struct exchange *x, struct kp_str s)
 {
@@ -54,6 +54,15 @@ bool x_vetted(struct exchange *x, const struct vet *v, int rc)
         ask(x, sbuf_cstr(&text), sbuf_cstr(&gist));
     sbuf_free(&text);
     sbuf_free(&gist);
+    return x->status == 200;
+}
+
+bool x_confirmed(struct exchange *x)
+{
+    if (!x_flag(x, "confirmed"))
+        x_refuse(
+            x, 409,
+            "Nothing was changed: this cannot be undone, and needs \"confirmed\":true. Reload the page.");
     return x->status == 200;
 }
 
@@ -93,20 +102,53 @@ static bool guard_create(struct exchange *x, struct kp_create_topics_request *q)
     return true;
 }
 
+// These are the operations of IncrementalAlterConfigs whose result does not depend on the old value.
+enum { CONFIG_SET, CONFIG_DELETE };
+
 static bool guard_configs(struct exchange *x, struct kp_incremental_alter_configs_request *q)
 {
-    for (int32_t i = 0; i < q->resources_n; i++) {
-        if (q->resources[i].resource_type != RESOURCE_TOPIC &&
-            q->resources[i].resource_type != RESOURCE_BROKER) {
-            x_refuse(x, 403,
-                     "The console changes only the settings of topics and brokers; use `sluice config set`.");
+    struct kp_incremental_alter_configs_request_alter_configs_resource *r = q->resources;
+    struct vet v = {.arena = &x->arena};
+    if (q->resources_n != 1 || (r->resource_type != RESOURCE_TOPIC && r->resource_type != RESOURCE_BROKER)) {
+        x_refuse(x, 403,
+                 "The console changes only the settings of one topic or broker at a time; use `sluice config "
+                 "set`.");
+        return false;
+    }
+    uint32_t n = (uint32_t)SL_MAX(r->configs_n, 0);
+    struct client_setting *settings = must_array(&x->arena, n, sizeof(*settings));
+    for (uint32_t i = 0; i < n; i++) {
+        int8_t operation = r->configs[i].config_operation;
+        if (operation != CONFIG_SET && operation != CONFIG_DELETE) {
+            x_refuse(x, 403, "The console only sets or resets a value as a whole.");
             return false;
         }
-        for (int32_t k = 0; k < q->resources[i].configs_n; k++)
-            if (!expand_units(x, q->resources[i].configs[k].name, &q->resources[i].configs[k].value))
-                return false;
+        if (!expand_units(x, r->configs[i].name, &r->configs[i].value))
+            return false;
+        settings[i] = (struct client_setting){
+            text_of(x, r->configs[i].name), operation == CONFIG_SET ? text_of(x, r->configs[i].value) : NULL};
     }
-    return true;
+    const struct config_change change = {.type = r->resource_type,
+                                         .name = text_of(x, r->resource_name),
+                                         .settings = settings,
+                                         .settings_n = n};
+    return q->validate_only ||
+           x_vetted(x, &v, vet_settings(&v, x->view->client, change, (struct vet_patience){0}));
+}
+
+// A dialog may stay open for long, so its request has the id of the topic that it has shown.
+static bool guard_shown_topic(struct exchange *x, const struct kp_str *first, int32_t n)
+{
+    struct vet v = {.arena = &x->arena};
+    const char *text = x_text(x, "topicId");
+    struct sl_uuid id;
+    if (n != 1 || !text || sl_uuid_from_text(text, strlen(text), &id)) {
+        x_refuse(x, 400,
+                 "The console deletes from one topic at a time, whose id must be in \"topicId\". Reload the "
+                 "page.");
+        return false;
+    }
+    return x_vetted(x, &v, vet_same_topic(&v, x->view->client, text_of(x, *first), &id));
 }
 
 // Without a member's id the broker refuses the commit while the group has members.
@@ -143,11 +185,13 @@ static bool guard_quotas(struct exchange *x, const struct kp_alter_client_quotas
         x_refuse(x, 400, "The console changes one quota at a time.");
         return false;
     }
-    for (int32_t i = 0; i < q->entries->ops_n; i++) { // "typed" has the values as a person wrote them, by key
+    const struct json *values = json_member(x->in, "typed"); // as a person wrote them, by key
+    for (int32_t i = 0; values && i < q->entries->ops_n; i++) {
         const char *key = text_of(x, q->entries->ops[i].key);
-        struct kp_str typed = x_string(json_member(x->in, "typed"), key);
+        struct kp_str typed = x_string(values, key);
         if (typed.n > 0 && !units_quota(key, text_of(x, typed), &x->arena, &q->entries->ops[i].value))
-            vet_add(&v, VET_REFUSAL, "%.100s=%.100s: must be a number, or for bytes a size such as 10MiB", key, typed.p);
+            vet_add(&v, VET_REFUSAL, "%.100s=%.100s: must be a number, or for bytes a size such as 10MiB",
+                    key, typed.p);
     }
     return x_vetted(x, &v, vet_quota(&v, x->view->client, q->entries, x_flag(x, "new")));
 }
@@ -182,11 +226,11 @@ bool guard_request(struct exchange *x, int16_t api, void *req)
     case KEY_DELETE_TOPICS:
         for (int32_t i = 0; ok && i < drop->topic_names_n; i++)
             ok = guard_topic(x, drop->topic_names[i]);
-        return ok;
+        return ok && guard_shown_topic(x, drop->topic_names, drop->topic_names_n);
     case KEY_DELETE_RECORDS:
         for (int32_t i = 0; ok && i < trim->topics_n; i++)
             ok = guard_topic(x, trim->topics[i].name);
-        return ok;
+        return ok && guard_shown_topic(x, trim->topics_n > 0 ? &trim->topics->name : NULL, trim->topics_n);
     case KEY_CREATE_TOPICS:
         return guard_create(x, req);
     case KEY_INCREMENTAL_ALTER_CONFIGS:

@@ -63,6 +63,7 @@ static void put_topic(struct sbuf *out, const char *name, const struct survey *s
 {
     json_open(out, name, '{');
     put_text(out, "name", t->name);
+    json_put_uuid(out, "id", &t->id);
     json_put_bool(out, "internal", t->internal);
     put_count(out, "partitions", t->parts_n);
     put_count(out, "replicas", t->replicas);

@@ -11,33 +11,34 @@
 
 #include "engine/base/log.h"
 
+// Only some requests of /api/call and /api/user destroy, so their handlers see to the consent.
 static const struct route ROUTES[] = {
-    {"/api/session", CONSOLE_NONE, serve_session},
-    {"/api/login", CONSOLE_NONE, serve_login},
-    {"/api/logout", CONSOLE_NONE, serve_logout},
-    {"/api/cluster", CONSOLE_READ, serve_cluster},
-    {"/api/topics", CONSOLE_READ, serve_topics},
-    {"/api/topic", CONSOLE_READ, serve_topic},
-    {"/api/groups", CONSOLE_READ, serve_groups},
-    {"/api/group", CONSOLE_READ, serve_group},
-    {"/api/offsets", CONSOLE_READ, serve_offsets},
-    {"/api/records", CONSOLE_READ, serve_records},
-    {"/api/export", CONSOLE_READ, serve_export},
-    {"/api/broker", CONSOLE_READ, serve_broker},
-    {"/api/clients", CONSOLE_READ, serve_clients},
-    {"/api/traffic", CONSOLE_READ, serve_traffic},
-    {"/api/slow", CONSOLE_READ, serve_slow},
-    {"/api/call", CONSOLE_READ, serve_call},
-    {"/api/produce", CONSOLE_WRITE, serve_produce},
-    {"/api/acl", CONSOLE_WRITE, serve_acl},
-    {"/api/user", CONSOLE_WRITE, serve_user},
-    {"/api/reset", CONSOLE_WRITE, serve_reset},
-    {"/api/mirrors", CONSOLE_READ, serve_mirrors},
-    {"/api/subjects", CONSOLE_READ, serve_subjects},
-    {"/api/subject", CONSOLE_READ, serve_subject},
-    {"/api/schema", CONSOLE_READ, serve_schema},
-    {"/api/schema-check", CONSOLE_READ, serve_schema_check, .large = true},
-    {"/api/schema-save", CONSOLE_WRITE, serve_schema_save, .large = true},
+    {"/api/session", CONSOLE_NONE, serve_session, DESTROYS_NOTHING},
+    {"/api/login", CONSOLE_NONE, serve_login, DESTROYS_NOTHING},
+    {"/api/logout", CONSOLE_NONE, serve_logout, DESTROYS_NOTHING},
+    {"/api/cluster", CONSOLE_READ, serve_cluster, DESTROYS_NOTHING},
+    {"/api/topics", CONSOLE_READ, serve_topics, DESTROYS_NOTHING},
+    {"/api/topic", CONSOLE_READ, serve_topic, DESTROYS_NOTHING},
+    {"/api/groups", CONSOLE_READ, serve_groups, DESTROYS_NOTHING},
+    {"/api/group", CONSOLE_READ, serve_group, DESTROYS_NOTHING},
+    {"/api/offsets", CONSOLE_READ, serve_offsets, DESTROYS_NOTHING},
+    {"/api/records", CONSOLE_READ, serve_records, DESTROYS_NOTHING},
+    {"/api/export", CONSOLE_READ, serve_export, DESTROYS_NOTHING},
+    {"/api/broker", CONSOLE_READ, serve_broker, DESTROYS_NOTHING},
+    {"/api/clients", CONSOLE_READ, serve_clients, DESTROYS_NOTHING},
+    {"/api/traffic", CONSOLE_READ, serve_traffic, DESTROYS_NOTHING},
+    {"/api/slow", CONSOLE_READ, serve_slow, DESTROYS_NOTHING},
+    {"/api/call", CONSOLE_READ, serve_call, DESTROYS_IF_CONFIRMED},
+    {"/api/produce", CONSOLE_WRITE, serve_produce, DESTROYS_AS_NAMED},
+    {"/api/acl", CONSOLE_WRITE, serve_acl, DESTROYS_NOTHING},
+    {"/api/user", CONSOLE_WRITE, serve_user, DESTROYS_IF_CONFIRMED},
+    {"/api/reset", CONSOLE_WRITE, serve_reset, DESTROYS_NOTHING},
+    {"/api/mirrors", CONSOLE_READ, serve_mirrors, DESTROYS_NOTHING},
+    {"/api/subjects", CONSOLE_READ, serve_subjects, DESTROYS_NOTHING},
+    {"/api/subject", CONSOLE_READ, serve_subject, DESTROYS_NOTHING},
+    {"/api/schema", CONSOLE_READ, serve_schema, DESTROYS_NOTHING},
+    {"/api/schema-check", CONSOLE_READ, serve_schema_check, DESTROYS_NOTHING, .large = true},
+    {"/api/schema-save", CONSOLE_WRITE, serve_schema_save, DESTROYS_NOTHING, .large = true},
 };
 
 static void serve_file(struct exchange *x)
@@ -93,6 +94,7 @@ void route_serve(struct exchange *x, const struct route *to, const char *body)
 {
     char err[256] = "it is another kind of value";
     size_t n = x->head.length;
+    SL_ASSERT(to->destroys != DESTROYS_UNSAID);
     if (to->large)
         x->arena.limit = CONSOLE_ARENA_MAX;
     x->in = json_parse(n ? body : "{}", n ? n : 2, &x->arena, err, sizeof(err));

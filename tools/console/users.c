@@ -108,6 +108,6 @@ void serve_user(struct exchange *x)
     }
     int rc = deletes ? vet_user_deletion(&v, x->view->client, name)
                      : vet_password(&v, x->view->client, name, only, x_flag(x, "new"));
-    if (x_vetted(x, &v, rc))
+    if (x_vetted(x, &v, rc) && (!deletes || x_confirmed(x)))
         alter_user(x, name, password, only);
 }

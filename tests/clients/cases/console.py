@@ -108,14 +108,19 @@ def stalled(c, token):
         c.ask("topics", token)
         for response in responses:
             check(len(response.read()) > 400000, "a client that paused gets its whole response")
-    c.ask("call", token, api="DeleteTopics", request={"topicNames": ["large"], "timeoutMs": 30000})
+    delete(c, token, "large")
+
+
+def delete(c, token, topic):
+    shown = wait_until(lambda: c.ask("topic", token, None, topic=topic).get("topic"), 60, f"the console to know {topic}")
+    c.ask("call", token, api="DeleteTopics", request={"topicNames": [topic], "timeoutMs": 30000}, topicId=shown["id"], confirmed=True)
 
 
 def rules(c, token):
     """What the pages do not offer is refused without them too."""
 
     def call(status, api, **request):
-        return c.ask("call", token, status, api=api, request=request)
+        return c.ask("call", token, status, api=api, request=request, confirmed=True)
 
     for name in ("__consumer_offsets", "__transaction_state", "__share_group_state"):
         call(403, "DeleteTopics", topicNames=["t", name], timeoutMs=30000)
@@ -144,7 +149,7 @@ def units(c, token):
     asked = {"resources": [{**topic, "configurationKeys": ["retention.bytes", "retention.ms"]}]}
     values = {s["value"] for s in c.ask("call", api="DescribeConfigs", request=asked)["answer"]["results"][0]["configs"]}
     same({str(2**30), "2592000000"}, values, "settings")
-    c.ask("call", token, api="DeleteTopics", request={"topicNames": ["units"], "timeoutMs": 30000})
+    delete(c, token, "units")
 
 
 def links(c, cli, broker):

@@ -281,6 +281,65 @@ class Forms(Tour):
             b.run("release()")
         self.look("told", "Empty brief:", "Its records were deleted.")
 
+    def retention(self):
+        """A shorter retention is saved only after the commands' preview was accepted, although records keep arriving."""
+
+        def write():
+            self.cli.run("produce", "aged", "--jsonl", data=b'{"value":"v","timestamp":%d}' % (time.time() * 1000 - 3600_000))
+
+        def own(*resource):
+            return {r["key"]: r["value"] for r in self.cli.rows("config", "diff", *resource) if "retention" in r["key"]}
+
+        def edit(key, value):
+            self.b.enter("Filter", key)
+            row = f"[...document.querySelectorAll('tbody tr')].find(r => r.cells[0].textContent === '{key}')"
+            self.b.wait(lambda: self.b.run(f"Boolean({row})"), f"the row of {key}")
+            self.b.run(f"{row}.querySelector('button').click()")
+            self.b.enter("Value", value)
+            self.b.click("Save")
+
+        self.cli.run("topic", "create", "aged")
+        write()
+        self.open("broker", name="1")
+        edit("log.retention.ms", "30")
+        self.says("retention.ms=30 expires 1 of the 1 records of aged")
+        self.close()
+        self.open("topic", name="aged", tab="Settings")
+        edit("cleanup.policy", "compact")
+        self.says("keeps only the newest record of each key")
+        self.close()
+        edit("retention.ms", "70")
+        self.says("retention.ms=70 expires 1 of the 1 records of aged")
+        self.b.enter("Value", "7")
+        self.b.run("document.querySelector('dialog .stack [type=checkbox]').click()")
+        self.b.click("Save")
+        self.says("retention.ms=7 expires")  # the consent was for another value
+        self.look("retention-warning", "Save anyway", "Nothing was changed.")
+        same(({}, {}), (own("broker", 1), own("topic", "aged")), "settings before the consent")
+        write()
+        self.anyway("Save")
+        self.b.wait(lambda: own("topic", "aged") == {"retention.ms": "7"}, "the accepted retention")
+        edit("retention.ms", "30d")
+        self.b.wait(lambda: not self.b.run(DIALOGS), "a longer retention to be saved at once")
+
+    def created_anew(self):
+        for verb in ("Delete", "Empty"):
+            topic = f"again-{verb}"
+            self.cli.run("topic", "create", topic)
+            self.cli.run("produce", topic, data=b"old\n")
+            self.b.wait(lambda t=topic: self.console.ask("topic", status=None, topic=t).get("topic", {}).get("records") == 1, "the record")
+            self.open("topic", name=topic)
+            self.b.click(verb)
+            self.b.enter("Type", topic)
+            self.cli.run("topic", "delete", topic, "--yes")
+            self.cli.run("topic", "create", topic)
+            self.cli.run("produce", topic, data=b"new\n")
+            self.b.click(verb)
+            self.says("was deleted and created anew")
+            self.look("created-anew")
+            self.close()
+            same("new\n", self.cli.text("consume", topic, "--to", "end"), f"records after {verb}")
+
     def reasons(self):
         b = self.b
         self.cli.run("topic", "create", "latest", "-c", "cleanup.policy=compact")
@@ -373,6 +432,7 @@ def run(ctx):
         t.enter()
         checks = (t.acls, t.users, t.quotas, *[t.subjects, t.registry_down] * decodes)
         records = (t.export, t.rejected_filter, t.export_ends, t.fewer_partitions, t.aborted)
+        checks += (t.retention, t.created_anew)
         for step in (*checks, *records, t.sent, t.reasons, t.reserved, t.reset, t.links, t.identity, *[t.million] * ctx.long):
             ctx.results.run(f"console_forms/{step.__name__}", step, ctx.logs)
         broker.stop()

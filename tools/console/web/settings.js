@@ -2,7 +2,7 @@
 import { call } from './api.js';
 import { badge, card, h } from './dom.js';
 import { bytes, millis } from './format.js';
-import { action, dialog, field } from './forms.js';
+import { action, field, vettedDialog } from './forms.js';
 import { Table, words } from './table.js';
 
 /** @typedef {{name: string, value: string | null, readOnly: boolean, configSource: number, isSensitive: boolean}} Setting */
@@ -34,10 +34,11 @@ export function settings(resourceType, resourceName) {
         const about = (await call('DescribeConfigs', { resources, includeDocumentation: true }, node)).results[0].configs[0]?.documentation;
         const input = h('input', { value: value ?? '', type: isSensitive ? 'password' : 'text' });
         const unset = h('input', { type: 'checkbox', onchange: () => { input.disabled = unset.checked; } });
-        dialog(name, [h('p', 'dim', about), field(`Value${UNITS.find(([end]) => name.endsWith(end))?.[1] ?? ''}`, input),
-            everywhere ? h('p', '', 'This changes it for all brokers.') : h('label', '', unset, ' Reset to the default')], 'Save', () => {
+        vettedDialog(name, [h('p', 'dim', about), field(`Value${UNITS.find(([end]) => name.endsWith(end))?.[1] ?? ''}`, input),
+            h('p', '', everywhere ? 'This changes it for all brokers.' : h('label', '', unset, ' Reset to the default'))], 'Save', accepted => {
             const configs = [{ name, configOperation: unset.checked ? UNSET : SET, value: input.value }];
-            return call('IncrementalAlterConfigs', { resources: [{ ...resource, ...everywhere && { resourceName: '' }, configs }] }, node);
+            const change = { ...resource, ...everywhere && { resourceName: '' }, configs };
+            return call('IncrementalAlterConfigs', { resources: [change] }, node, { accepted });
         });
     }
 

@@ -1,5 +1,5 @@
 // One topic, and what can be done to it.
-import { api, call } from './api.js';
+import { CONFIRMED, api, call } from './api.js';
 import { address, badge, card, fill, h, link, messageOf, tab, tiles } from './dom.js';
 import { bytes, capital, count, least, many, millis, short } from './format.js';
 import { action, destroy, dialog, field } from './forms.js';
@@ -74,6 +74,10 @@ function grow({ topic: { name, partitions } }) {
 const loss = t => `${capital(many(t.records, 'record'))} (${bytes(t.size)}${least(t.remote) ? `, and ${bytes(t.remote)} in the remote store` : ''})`
     + ` will be deleted. It is read by ${many(t.groups, 'group')}.`;
 
+/** The consent is for this topic, and not for a later one with its name.
+ * @param {Topic} t */
+const shown = t => ({ ...CONFIRMED, topicId: t.id });
+
 /** Up to the ends that the preview has counted.
  * @param {Answers['topic']} now @param {() => void} done */
 async function empty({ topic, parts }, done) {
@@ -89,7 +93,7 @@ async function empty({ topic, parts }, done) {
             for (const leader of new Set(placed.map(p => p.leaderId))) {
                 const partitions = placed.filter(p => p.leaderId === leader)
                     .map(({ partitionIndex }) => ({ partitionIndex, offset: parts[partitionIndex].end }));
-                await call('DeleteRecords', { topics: [{ name: topic.name, partitions }], timeoutMs }, leader);
+                await call('DeleteRecords', { topics: [{ name: topic.name, partitions }], timeoutMs }, leader, shown(topic));
                 emptied.push(...partitions);
             }
         } catch (error) {
@@ -131,7 +135,7 @@ async function rescue(name) {
 /** @param {Answers['topic']} now */
 async function remove({ topic }) {
     destroy('Delete', topic.name, loss(topic), async () => {
-        await call('DeleteTopics', { topicNames: [topic.name], timeoutMs });
+        await call('DeleteTopics', { topicNames: [topic.name], timeoutMs }, undefined, shown(topic));
         location.assign(address('topics'));
     }, await rescue(topic.name));
 }
